@@ -24,6 +24,10 @@ add_project_arguments(cc.get_supported_arguments([
 is_sanitized = get_option('b_sanitize') != 'none'
 is_fuzzing = get_option('fuzz')
 
+if is_sanitized or is_fuzzing or get_option('arena_malloc')
+  add_project_arguments('-DBLOCK_UNCACHED', language: 'c')
+endif
+
 is_hardened = get_option('buildtype') == 'release' and not is_sanitized and not is_fuzzing
 if is_hardened
   add_project_arguments(cc.get_supported_arguments([

@@ -7,26 +7,35 @@
  */
 #include "base/arena.h"
 
-#include <stdlib.h>
+#include "base/block.h"
 
 enum {
 	ARENA_ALIGN = 16,
-	CHUNK_FIRST = 4096 - 64,
-	CHUNK_MAX = 64 * 1024 - 64,
+	CHUNK_FIRST = 4096, /* these two include the header */
+	CHUNK_MAX = 64 * 1024,
 };
+
+/* A small chunk fills a block that can be cached. */
+static size_t next_size(const struct arena *arena, size_t need)
+{
+	size_t header = sizeof(struct arena_chunk);
+	size_t size = CHUNK_FIRST;
+
+	while (size < CHUNK_MAX && arena->chunks && size <= header + arena->chunks->size)
+		size *= 2;
+	while (size < BLOCK_MAX && size < header + need)
+		size *= 2;
+	return size - header < need ? need : size - header;
+}
 
 static struct arena_chunk *add_chunk(struct arena *arena, size_t need)
 {
-	size_t size = CHUNK_FIRST;
+	size_t size = next_size(arena, need);
 	struct arena_chunk *chunk;
 
-	if (arena->chunks)
-		size = arena->chunks->size * 2 < CHUNK_MAX ? arena->chunks->size * 2 : CHUNK_MAX;
-	if (size < need)
-		size = need;
 	if (arena->meter && !arena->meter->grow(arena->meter, size))
 		return NULL;
-	chunk = malloc(sizeof(*chunk) + size);
+	chunk = block_alloc(sizeof(*chunk) + size);
 	if (!chunk)
 		return NULL;
 	*chunk = (struct arena_chunk){.next = arena->chunks, .size = size};

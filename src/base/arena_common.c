@@ -1,9 +1,10 @@
 /* What both arenas share: their life, cleared pieces, copies of text, printf. */
 #include "base/arena.h"
 
+#include "base/block.h"
+
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 void arena_init(struct arena *arena, size_t ceiling)
 {
@@ -22,7 +23,7 @@ void arena_fini(struct arena *arena)
 	arena->has_hit_ceiling = false;
 	while ((chunk = arena->chunks)) {
 		arena->chunks = chunk->next;
-		free(chunk);
+		block_free(chunk, sizeof(*chunk) + chunk->size);
 	}
 	arena->used = 0;
 }

@@ -16,7 +16,7 @@ void *arena_alloc(struct arena *arena, size_t size)
 	chunk = malloc(sizeof(*chunk) + size);
 	if (!chunk)
 		return NULL;
-	chunk->next = arena->chunks;
+	*chunk = (struct arena_chunk){.next = arena->chunks, .size = size};
 	arena->chunks = chunk;
 	arena->used += size;
 	return chunk->bytes;

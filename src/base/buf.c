@@ -4,13 +4,13 @@
  */
 #include "base/buf.h"
 
+#include "base/block.h"
 #include "base/err.h"
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 
-enum { CAPACITY_FIRST = 1024 };
+enum { CAPACITY_FIRST = BLOCK_MIN };
 
 void buf_init(struct buf *buf, size_t max)
 {
@@ -21,7 +21,8 @@ void buf_fini(struct buf *buf)
 {
 	if (!buf)
 		return;
-	free(buf->memory);
+	if (buf->memory)
+		block_free(buf->memory, buf->capacity);
 	buf_init(buf, buf->max);
 }
 
@@ -58,12 +59,12 @@ static int grow(struct buf *buf, size_t need)
 			return FAIL_MEMORY;
 		capacity *= 2;
 	}
-	memory = malloc(capacity);
+	memory = block_alloc(capacity);
 	if (!memory)
 		return FAIL_MEMORY;
 	if (buf->len)
 		memcpy(memory, buf->at, buf->len);
-	free(buf->memory);
+	block_free(buf->memory, buf->capacity);
 	buf->memory = buf->at = memory;
 	buf->capacity = capacity;
 	return 0;

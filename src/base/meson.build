@@ -2,6 +2,7 @@ sources += files(
   'arena_common.c',
   'base32.c',
   'base64.c',
+  'block.c',
   'buf.c',
   'curl_setup.c',
   'env.c',

@@ -7,10 +7,9 @@
  */
 #include "net/connection.h"
 
+#include "base/block.h"
 #include "base/err.h"
 #include "base/memory.h"
-
-#include <stdlib.h>
 
 static const struct http_refusal client_left = {
 	.status = 400,
@@ -24,11 +23,12 @@ static bool may_persist(const struct exchange *exchange);
 
 struct exchange *exchange_new(struct connection *connection)
 {
-	struct exchange *exchange = calloc(1, sizeof(*exchange));
+	struct exchange *exchange = block_alloc(BLOCK_MIN);
 
+	_Static_assert(sizeof(*exchange) <= BLOCK_MIN, "it fits");
 	if (!exchange)
 		return NULL;
-	exchange->connection = connection;
+	*exchange = (struct exchange){.connection = connection};
 	exchange->loop = connection->loop;
 	exchange->is_tls = connection->tls != NULL;
 	exchange->began_us = env_monotonic_us(connection->loop->env);
@@ -47,7 +47,7 @@ void exchange_free(struct exchange *exchange)
 	loop_task_cancel(&exchange->leave);
 	buf_fini(&exchange->collecting);
 	arena_fini(&exchange->mem);
-	free(exchange);
+	block_free(exchange, BLOCK_MIN);
 }
 
 void exchange_release(struct exchange *exchange)

@@ -6,6 +6,7 @@
  */
 #include "net/loop.h"
 
+#include "base/block.h"
 #include "base/err.h"
 
 #include <stdlib.h>
@@ -135,7 +136,9 @@ void loop_run(struct loop *loop)
 
 static void *loop_thread(void *argument)
 {
+	block_cache_reset(BLOCK_CACHE_BYTES);
 	loop_run(argument);
+	block_cache_reset(0);
 	return NULL;
 }
 

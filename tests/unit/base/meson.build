@@ -1,4 +1,4 @@
-foreach subject : ['buf', 'env', 'err', 'hash', 'list', 'log', 'memory', 'str', 'terminal']
+foreach subject : ['block', 'buf', 'env', 'err', 'hash', 'list', 'log', 'memory', 'str', 'terminal']
   test('base-' + subject,
     executable('test_base_' + subject, 'test_' + subject + '.c',
       dependencies: unit_dep),
@@ -12,6 +12,7 @@ foreach twin : ['arena', 'arena_malloc']
       'test_arena.c',
       meson.project_source_root() / 'src/base' / twin + '.c',
       meson.project_source_root() / 'src/base/arena_common.c',
+      meson.project_source_root() / 'src/base/block.c',
       dependencies: cmocka,
       include_directories: include),
     suite: 'unit')
