@@ -19,7 +19,4 @@ struct store_command *chain_take(struct chain *chain); /* the oldest; NULL: empt
 /* Everything of `from`, after what `to` has. */
 void chain_move(struct chain *to, struct chain *from);
 
-/* By operation; those of one operation stay in their order. */
-void chain_sort(struct chain *chain);
-
 #endif

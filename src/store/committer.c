@@ -18,6 +18,7 @@
  */
 #include "store/committer.h"
 #include "store/chain.h"
+#include "store/note_list.h"
 #include "store/publish/sealer.h"
 
 #include "base/err.h"
@@ -42,9 +43,10 @@ struct store {
 	struct log *log;
 	pthread_t thread;
 
-	pthread_mutex_t lock; /* the five below, and `stats` */
+	pthread_mutex_t lock; /* the fields down to `stats` */
 	pthread_cond_t arrived;
 	struct chain queue;
+	struct note_list new_notes;
 	struct chain refused; /* came when the queue was full */
 	bool is_waiting;      /* the thread sleeps on `arrived` */
 	bool is_closing;
@@ -56,10 +58,10 @@ struct store {
 	/* The thread's own. */
 	struct chain busy; /* deferred until busy_due_us */
 	int64_t busy_due_us;
-	struct chain notes; /* and amendments: gathering */
+	struct note_list notes; /* and amendments: gathering */
 	int64_t notes_since_us;
 	uint32_t marks[NOTE_MARKS]; /* unwritten notes, by a hash of their operation */
-	struct chain due;	    /* and being written, by operation */
+	struct note_list due;	    /* and being written, by operation */
 	struct store_inbox *inboxes[INBOXES_MAX]; /* to be woken */
 	size_t inbox_count;
 };
@@ -93,8 +95,6 @@ int committer_start(struct engine *take_engine, const struct env *env, struct lo
 	store->is_healthy = true;
 	chain_init(&store->queue);
 	chain_init(&store->refused);
-	chain_init(&store->notes);
-	chain_init(&store->due);
 	chain_init(&store->busy);
 	take_engine->kind->count(take_engine, store->stats.open);
 	pthread_mutex_init(&store->lock, NULL);
@@ -128,11 +128,53 @@ void store_close(struct store *store)
 	free(store);
 }
 
-/* The sleeping thread has a timer for its pending notes, so one more need not wake it. */
-static bool joins_notes(const struct store *store, const struct store_command *command)
+/* Under the lock. */
+static void wake_thread(struct store *store)
 {
-	return !command->done && store->notes.count && store->queue.count < NOTE_SLICE &&
-	       store->notes.count + store->queue.count < STORE_NOTE_MAX;
+	if (store->is_waiting)
+		pthread_cond_signal(&store->arrived);
+	store->is_waiting = false;
+}
+
+/* False: the queue is full. */
+static bool queue_note(struct store *store, struct pending_note *note)
+{
+	bool has_room, joins_others;
+
+	pthread_mutex_lock(&store->lock);
+	require(!store->is_closing);
+	has_room = store->new_notes.count < STORE_QUEUE_MAX;
+	if (has_room)
+		note_list_append(&store->new_notes, note);
+	/* The sleeping thread has a timer for its pending notes, so one more need not wake it. */
+	joins_others = store->is_waiting && store->notes.count &&
+		       store->notes.count + store->new_notes.count < STORE_NOTE_MAX;
+	if (!joins_others)
+		wake_thread(store);
+	pthread_mutex_unlock(&store->lock);
+	return has_room;
+}
+
+void store_submit_note(struct store *store, struct pending_note *take_note)
+{
+	atomic_fetch_add(&store->unwritten, 1);
+	if (queue_note(store, take_note))
+		return;
+	atomic_fetch_sub(&store->unwritten, 1);
+	free(take_note);
+}
+
+static bool queue_lazy(struct store *store, struct store_command *command)
+{
+	struct pending_note *note = malloc(sizeof(*note));
+
+	if (!note)
+		return false;
+	*note = (struct pending_note){.id = command->operation.id, .command = command};
+	if (queue_note(store, note))
+		return true;
+	free(note);
+	return false;
 }
 
 void store_submit(struct store *store, struct store_command *command)
@@ -146,16 +188,15 @@ void store_submit(struct store *store, struct store_command *command)
 		atomic_fetch_add(&store->unwritten, 1);
 	if (command->next_ms && !command->planned_ms)
 		command->planned_ms = env_wall_ms(store->env);
+	if (is_lazy(command) && queue_lazy(store, command))
+		return;
 	pthread_mutex_lock(&store->lock);
 	require(!store->is_closing);
-	if (store->queue.count < STORE_QUEUE_MAX)
+	if (store->queue.count < STORE_QUEUE_MAX && !is_lazy(command))
 		chain_append(&store->queue, command);
 	else
 		chain_append(&store->refused, command);
-	if (store->is_waiting && !joins_notes(store, command)) {
-		store->is_waiting = false;
-		pthread_cond_signal(&store->arrived);
-	}
+	wake_thread(store);
 	pthread_mutex_unlock(&store->lock);
 }
 
@@ -203,7 +244,7 @@ void store_stats_read(struct store *store, struct store_stats *out_stats)
 {
 	pthread_mutex_lock(&store->lock);
 	*out_stats = store->stats;
-	out_stats->queue_depth = store->queue.count;
+	out_stats->queue_depth = store->queue.count + store->new_notes.count;
 	pthread_mutex_unlock(&store->lock);
 	out_stats->is_held = engine_is_held(store->engine);
 	read_log_stats(&store->engine->log, out_stats);
@@ -360,10 +401,31 @@ static void wait_for_work(struct store *store, int64_t ms)
 	store->is_waiting = false;
 }
 
+static uint32_t *mark_of(struct store *store, const struct operation_id *id)
+{
+	uint32_t random;
+
+	memcpy(&random, id->bytes + OPERATION_ID_SIZE - 4, sizeof(random));
+	return &store->marks[random % NOTE_MARKS];
+}
+
+static void gather_notes(struct store *store, struct note_list *notes)
+{
+	struct pending_note *note;
+
+	if (notes->count && !store->notes.count)
+		store->notes_since_us = env_monotonic_us(store->env);
+	while ((note = note_list_take(notes))) {
+		++*mark_of(store, &note->id);
+		note_list_append(&store->notes, note);
+	}
+}
+
 /* The next batch, which may be empty when notes or tidying are due. False: closed, and nothing
  * waits. */
 static bool take(struct store *store, struct chain *out_batch, struct chain *out_refused)
 {
+	struct note_list notes;
 	bool goes_on;
 
 	chain_init(out_batch);
@@ -371,17 +433,19 @@ static bool take(struct store *store, struct chain *out_batch, struct chain *out
 	pthread_mutex_lock(&store->lock);
 	if (store->engine->is_shared) /* other gateways change the counts too */
 		store->engine->kind->count(store->engine, store->stats.open);
-	while (!store->queue.count && !store->refused.count &&
+	while (!store->queue.count && !store->refused.count && !store->new_notes.count &&
 	       (!store->is_closing || store->busy.count) && due_ms(store) != 0)
 		wait_for_work(store, due_ms(store));
 	if (has_only_deliveries(store))
 		wait_for_work(store, DELIVERY_WAIT_MS);
 	chain_move(out_refused, &store->refused);
 	take_batch(store, &store->queue, out_batch);
-	goes_on = out_batch->count || out_refused->count || store->notes.count ||
-		  store->busy.count || store->due.count || !store->is_closing;
+	notes = store->new_notes;
+	store->new_notes = (struct note_list){0};
+	goes_on = out_batch->count || out_refused->count || store->busy.count || !store->is_closing;
 	pthread_mutex_unlock(&store->lock);
-	return goes_on;
+	gather_notes(store, &notes);
+	return goes_on || store->notes.count || store->due.count;
 }
 
 static bool is_closing(struct store *store)
@@ -394,18 +458,10 @@ static bool is_closing(struct store *store)
 	return closing;
 }
 
-static uint32_t *mark_of(struct store *store, const struct store_command *command)
-{
-	uint32_t random;
-
-	memcpy(&random, command->operation.id.bytes + OPERATION_ID_SIZE - 4, sizeof(random));
-	return &store->marks[random % NOTE_MARKS];
-}
-
 static bool may_miss_notes(struct store *store, const struct store_command *command)
 {
 	if (command->kind == STORE_FIND && command->by_id)
-		return *mark_of(store, command) != 0;
+		return *mark_of(store, &command->operation.id) != 0;
 	return (command->kind == STORE_FIND || command->kind == STORE_LIST) &&
 	       (store->notes.count || store->due.count);
 }
@@ -420,12 +476,20 @@ static void take_notes(struct store *store, struct chain *changes, bool is_urgen
 		       notes_due_ms(store) == 0 || is_closing(store);
 
 	if (are_due && !store->due.count) {
-		chain_move(&store->due, &store->notes);
-		chain_sort(&store->due);
+		store->due = store->notes;
+		store->notes = (struct note_list){0};
+		note_list_sort(&store->due);
 	}
 	for (int i = 0; i < NOTE_SLICE && store->due.count; i++) {
-		--*mark_of(store, store->due.first);
-		chain_append(changes, chain_take(&store->due));
+		struct pending_note *note = note_list_take(&store->due);
+		struct store_command *command;
+
+		--*mark_of(store, &note->id);
+		command = note_unpack(note);
+		if (command)
+			chain_append(changes, command);
+		else
+			atomic_fetch_sub(&store->unwritten, 1);
 	}
 }
 
@@ -477,11 +541,8 @@ static void serve(struct store *store, struct chain *batch)
 	chain_init(&unconfirmed);
 	prefetch(store->engine, batch);
 	while ((command = chain_take(batch))) {
-		if (is_lazy(command)) {
-			if (!store->notes.count)
-				store->notes_since_us = env_monotonic_us(store->env);
-			++*mark_of(store, command);
-			chain_append(&store->notes, command);
+		if (is_lazy(command)) { /* deferred earlier */
+			chain_append(&changes, command);
 		} else if (may_miss_notes(store, command)) {
 			chain_append(&reads, command);
 		} else if (command->kind == STORE_PURGE) {
@@ -727,6 +788,7 @@ static void answer(struct store *store, struct store_command *command)
 	}
 	if (!command->done) { /* a lazy one that nobody waits for */
 		atomic_fetch_sub(&store->unwritten, 1);
+		free(command->owner);
 		free(command);
 		return;
 	}

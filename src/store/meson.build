@@ -2,6 +2,7 @@ sources += files(
   'chain.c',
   'committer.c',
   'directory.c',
+  'note_list.c',
   'notes.c',
   'protection.c',
   'replay_cache.c')

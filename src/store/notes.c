@@ -1,7 +1,22 @@
-/* Commands that nobody waits for. Each is one allocation, which the committer frees. */
-#include "store/store.h"
+/* Commands that nobody waits for. They own copies of their strings; the committer frees them. */
+#include "store/note_list.h"
+
+#include "base/list.h"
 
 #include <stdlib.h>
+
+/* An attempt, with the fields of its operation that history and audit log need. */
+struct compact_note {
+	struct pending_note note;
+	enum store_kind kind;
+	enum operation_state state;
+	uint32_t epoch;
+	int64_t created_ms;
+	struct hash fingerprint;
+	struct str account, token, action, method, path;
+	struct store_attempt attempt;
+	char text[];
+};
 
 /* Copies `from` behind *at, and moves *at on. */
 static struct str pack(char **at, struct str from)
@@ -30,18 +45,6 @@ static void pack_attempt(char **at, const struct store_attempt *attempt,
 	out_copy->note = pack(at, attempt->note);
 }
 
-static void pack_claim(char **at, const struct store_operation *operation,
-		       struct store_operation *out_copy)
-{
-	out_copy->id = operation->id;
-	out_copy->fingerprint = operation->fingerprint;
-	out_copy->account = pack(at, operation->account);
-	out_copy->token = pack(at, operation->token);
-	out_copy->action = pack(at, operation->action);
-	out_copy->method = pack(at, operation->method);
-	out_copy->path = pack(at, operation->path);
-}
-
 static void submit_copy(struct store *store, enum store_kind kind,
 			const struct store_operation *operation,
 			const struct store_attempt *attempt)
@@ -51,21 +54,57 @@ static void submit_copy(struct store *store, enum store_kind kind,
 		      attempt->trace.len + attempt->run.len + attempt->client.len +
 		      attempt->token.len + operation->account.len + operation->token.len +
 		      operation->action.len + operation->method.len + operation->path.len;
-	struct store_command *command = calloc(1, sizeof(*command) + text);
+	struct compact_note *compact = malloc(sizeof(*compact) + text);
 	char *at;
 
-	if (!command)
+	if (!compact)
 		return;
-	at = (char *)(command + 1);
-	command->kind = kind;
-	pack_attempt(&at, attempt, &command->attempt);
-	pack_claim(&at, operation, &command->operation);
-	if (kind == STORE_NOTE) {
-		command->operation.state = operation->state;
-		command->operation.epoch = operation->epoch;
-		command->operation.created_ms = operation->created_ms;
+	at = compact->text;
+	compact->note = (struct pending_note){.id = operation->id};
+	compact->kind = kind;
+	compact->state = operation->state;
+	compact->epoch = operation->epoch;
+	compact->created_ms = operation->created_ms;
+	compact->fingerprint = operation->fingerprint;
+	compact->account = pack(&at, operation->account);
+	compact->token = pack(&at, operation->token);
+	compact->action = pack(&at, operation->action);
+	compact->method = pack(&at, operation->method);
+	compact->path = pack(&at, operation->path);
+	pack_attempt(&at, attempt, &compact->attempt);
+	store_submit_note(store, &compact->note);
+}
+
+static void unpack(struct compact_note *compact, struct store_command *command)
+{
+	struct store_operation *operation = &command->operation;
+
+	command->kind = compact->kind;
+	command->owner = compact;
+	command->attempt = compact->attempt;
+	operation->id = compact->note.id;
+	operation->fingerprint = compact->fingerprint;
+	operation->account = compact->account;
+	operation->token = compact->token;
+	operation->action = compact->action;
+	operation->method = compact->method;
+	operation->path = compact->path;
+	if (compact->kind == STORE_NOTE) {
+		operation->state = compact->state;
+		operation->epoch = compact->epoch;
+		operation->created_ms = compact->created_ms;
 	}
-	store_submit(store, command);
+}
+
+struct store_command *note_unpack(struct pending_note *take_note)
+{
+	struct store_command *command = take_note->command;
+
+	if (!command && (command = calloc(1, sizeof(*command))))
+		unpack(list_entry(take_note, struct compact_note, note), command);
+	else
+		free(take_note);
+	return command;
 }
 
 void store_note(struct store *store, const struct operation_id *id,

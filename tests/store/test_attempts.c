@@ -131,6 +131,38 @@ static void history_is_bounded(void **state)
 	assert_int_equal(find->attempts[STORE_HISTORY_MAX - 1].at_ms, world->now_ms + NOTES);
 }
 
+/* Notes wait in two forms, with or without a command, and are sorted by operation. */
+static void interleaved_notes_keep_their_order(void **state)
+{
+	enum { OPERATIONS = 3, NOTES = 30 };
+	static const char *const tokens[OPERATIONS] = {"t0", "t1", "t2"};
+	struct world *world = world_of(state);
+	struct store_operation made[OPERATIONS];
+
+	for (int i = 0; i < OPERATIONS; i++)
+		made[i] = world_completed(world, "acme", tokens[i]);
+	world_hold(world);
+	for (int i = 0; i < NOTES; i++) {
+		struct store_command *command = note(world, &made[2 - i % OPERATIONS].id, i);
+
+		if (i % 2)
+			world_submit(world, command);
+		else
+			store_note(world->store, &command->operation.id, &command->attempt);
+	}
+	world_submit(world, world_claim(world, "acme", "other", 'a'));
+	world_release(world);
+	world_wait(world, NOTES / 2 + 1);
+	for (int i = 0; i < OPERATIONS; i++) {
+		struct store_command *find = world_find_token(world, "acme", tokens[2 - i]);
+
+		assert_int_equal(find->attempt_count, 1 + NOTES / OPERATIONS);
+		for (int n = 0; n < NOTES / OPERATIONS; n++)
+			assert_int_equal(find->attempts[1 + n].at_ms,
+					 world->now_ms + n * OPERATIONS + i);
+	}
+}
+
 static void note_needs_nobody(void **state)
 {
 	struct world *world = world_of(state);
@@ -281,6 +313,7 @@ int main(void)
 		WORLD_TEST(each_sending_has_its_attempt),
 		WORLD_TEST(settlement_without_a_number_ends_no_attempt),
 		WORLD_TEST(history_is_bounded),
+		WORLD_TEST(interleaved_notes_keep_their_order),
 		WORLD_TEST(note_needs_nobody),
 		WORLD_TEST(note_of_nothing_is_absent),
 		WORLD_TEST(amendment_says_what_became_of_the_answer),

@@ -193,6 +193,30 @@ static void notes_wait_for_others_or_a_second(void **state)
 	await_transaction_after(before + 1); /* although no time has passed */
 }
 
+static void a_flood_of_notes_is_bounded_and_displaces_no_claim(void **state)
+{
+	const struct operation_id purged = {{1}};
+	struct store_attempt attempt = {.outcome = OUTCOME_REPLAYED};
+	struct store_command *claim = world_claim(&world, "acme", "t1", 'a');
+	struct store_command *note = world_command(&world, STORE_NOTE);
+	struct store_stats stats;
+
+	world_hold(&world);
+	for (int i = 0; i < STORE_QUEUE_MAX + 10; i++)
+		store_note(world.store, &purged, &attempt);
+	store_stats_read(world.store, &stats);
+	assert_int_equal(stats.queue_depth, STORE_QUEUE_MAX);
+	assert_false(store_allows_cache(world.store));
+	world_submit(&world, note);
+	world_submit(&world, claim);
+	world_release(&world);
+	world_wait(&world, 2);
+	assert_int_equal(note->result, FAIL_LIMIT);
+	assert_int_equal(claim->result, 0);
+	assert_int_equal(find("t1"), 0); /* waits for the notes */
+	assert_true(store_allows_cache(world.store));
+}
+
 static void lost_notes_trouble_nobody(void **state)
 {
 	struct store_operation first = world_completed(&world, "acme", "t1");
@@ -209,10 +233,15 @@ static void lost_notes_trouble_nobody(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		ROW(refused_batch_changes_nothing),	      ROW(doubt_is_passed_on),
-		ROW(neighbours_of_a_poisonous_command_go_on), ROW(full_disk_refuses_new_ones_only),
-		ROW(answers_of_what_is_durable_do_not_wait),  ROW(one_wake_a_batch),
-		ROW(notes_wait_for_others_or_a_second),	      ROW(lost_notes_trouble_nobody),
+		ROW(refused_batch_changes_nothing),
+		ROW(doubt_is_passed_on),
+		ROW(neighbours_of_a_poisonous_command_go_on),
+		ROW(full_disk_refuses_new_ones_only),
+		ROW(answers_of_what_is_durable_do_not_wait),
+		ROW(one_wake_a_batch),
+		ROW(a_flood_of_notes_is_bounded_and_displaces_no_claim),
+		ROW(notes_wait_for_others_or_a_second),
+		ROW(lost_notes_trouble_nobody),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
