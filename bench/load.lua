@@ -1,6 +1,7 @@
 -- The requests that wrk sends, and what it saw, as one line of JSON.
 --
 --     wrk … URL -- first NAME       every request carries a key of its own
+--     wrk … URL -- sdk NAME         the same, with the headers of a vendor's SDK
 --     wrk … URL -- rules NAME       the same, and its business and its resource are its own, too
 --     wrk … URL -- replay NAME COUNT   COUNT keys, over and over
 --
@@ -29,6 +30,24 @@ local BEGINNING = '{"project":"apollo","title":"The third valve of tank two stic
 	'"priority":"normal","reporter":"agent-7","labels":["valve","tank-2"],"source_event_id":"'
 local END = '","estimate":12.50,"urgent":false}'
 
+local SDK_HEADERS = table.concat({
+	"",
+	"X-Api-Key: bench-0123456789abcdef0123456789abcdef",
+	"Accept: application/json",
+	"Accept-Encoding: gzip, deflate",
+	"Accept-Language: *",
+	"Connection: keep-alive",
+	"Sec-Fetch-Mode: cors",
+	"User-Agent: billing-agent/2.4.1 (Linux; x86_64) node/20.20.2",
+	"traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01",
+	"X-Stainless-Arch: x64",
+	"X-Stainless-Lang: js",
+	"X-Stainless-OS: Linux",
+	"X-Stainless-Package-Version: 1.55.0",
+	"X-Stainless-Retry-Count: 0",
+	"X-Stainless-Runtime: node",
+}, "\r\n")
+
 function init(args)
 	local body = BEGINNING .. "evt_01HZX4Q9T7" .. END
 	local length = #body
@@ -46,7 +65,7 @@ function init(args)
 	end
 	head = "POST " .. wrk.path .. " HTTP/1.1\r\nHost: " .. wrk.headers["Host"] ..
 		"\r\nContent-Type: application/json\r\nContent-Length: " .. length ..
-		"\r\nIdempotency-Key: "
+		(args[1] == "sdk" and SDK_HEADERS or "") .. "\r\nIdempotency-Key: "
 	tail = "\r\n\r\n" .. body
 end
 

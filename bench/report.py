@@ -149,7 +149,7 @@ def rules_lines(result):
 
 def against_lines(result):
     """This build beside the other one."""
-    for kind in ('first', 'replay'):
+    for kind in ('first', 'sdk', 'replay'):
         for connections in result['options']['connections']:
             rate, cpu = (ratio(result, 'gate', 'gate, against', kind, connections, key)
                          for key in ('rate', 'cpu_us'))
