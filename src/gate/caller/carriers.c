@@ -15,6 +15,7 @@
 #include "gate/caller/account.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/caller_jwt.h"
+#include "gate/caller/name_cache.h"
 #include "gate/caller/names.h"
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
@@ -64,6 +65,23 @@ static bool looks_like_credential(struct str name)
 	       (!name_has_ending(name, data_endings) || name_has_word(name, access_words));
 }
 
+enum { NAMES_CREDENTIAL = 1, NAMES_SIGNATURE = 2 };
+
+static uint8_t classify(struct str name)
+{
+	if (name_is_routine(name))
+		return 0;
+	return (looks_like_credential(name) ? NAMES_CREDENTIAL : 0) |
+	       (name_has_word(name, signature_words) ? NAMES_SIGNATURE : 0);
+}
+
+static uint8_t header_traits(struct str name)
+{
+	static _Thread_local struct name_cache cache;
+
+	return name_cache_get(&cache, name, classify);
+}
+
 static bool is_explicit(const struct settings *settings, struct str name)
 {
 	return str_equal_nocase(name, STR("Authorization")) ||
@@ -74,7 +92,7 @@ bool carrier_is_header(const struct settings *settings, struct str name)
 {
 	if (is_explicit(settings, name) || str_equal_nocase(name, STR("Cookie")))
 		return true;
-	return !name_is_routine(name) && looks_like_credential(name) &&
+	return header_traits(name) & NAMES_CREDENTIAL &&
 	       !text_names_header(name, settings->tokens.header);
 }
 
@@ -123,8 +141,7 @@ static void add_headers(struct found *found, const struct settings *settings,
 			add_cookies(found, field->value);
 		else if (carrier_is_header(settings, field->name))
 			add(found, 'h', field->name, field->value);
-		else if (!name_is_routine(field->name) &&
-			 name_has_word(field->name, signature_words))
+		else if (header_traits(field->name) & NAMES_SIGNATURE)
 			add(found, 's', field->name, field->value);
 	}
 }

@@ -7,6 +7,7 @@ sources += files(
   'credential_check.c',
   'issuer.c',
   'keys.c',
+  'name_cache.c',
   'names.c',
   'principal.c',
   'tenant.c')

@@ -7,6 +7,7 @@
  */
 #include "gate/caller/tenant.h"
 
+#include "gate/caller/name_cache.h"
 #include "gate/caller/names.h"
 
 /* Stripe-Account, OpenAI-Organization, Xero-Tenant-Id, X-Goog-User-Project, X-Scope-OrgID. */
@@ -41,40 +42,61 @@ static const char operation_endings[] =
 /* The URL of an Azure copy source can contain a signature. */
 static const char signed_sources[] = "X-Ms-Copy-Source X-Ms-Rename-Source";
 
+enum { NAMES_TENANT = 1, NAMES_USER = 2, NAMES_OPERATION = 4, NAMES_SECRET = 8 };
+
+static bool mentions(struct str name, const char *words, const char *endings)
+{
+	return (name_has_word(name, words) || name_has_ending(name, endings) ||
+		name_has_ending(name_without_ending(name, id_endings), endings)) &&
+	       !name_has_word(name, other_words);
+}
+
+static uint8_t classify(struct str name)
+{
+	uint8_t traits = 0;
+
+	if (name_is_among(name, secret_names) || name_is_secret(name) ||
+	    name_is_among(name, signed_sources))
+		traits |= NAMES_SECRET;
+	if (name_is_routine(name))
+		return traits;
+	if (name_is_among(name, tenant_names) || mentions(name, tenant_words, tenant_endings))
+		traits |= NAMES_TENANT;
+	if (mentions(name, user_words, user_endings))
+		traits |= NAMES_USER;
+	if (name_has_ending(name, operation_endings) || str_equal_nocase(name, STR("Destination")))
+		traits |= NAMES_OPERATION;
+	return traits;
+}
+
+static uint8_t traits_of(struct str name)
+{
+	static _Thread_local struct name_cache cache;
+
+	return name_cache_get(&cache, name, classify);
+}
+
 bool tenant_selects_operation(const struct settings *settings, struct str name)
 {
-	if (name_is_listed(name, &settings->accounts.tenant_headers) ||
-	    name_is_listed(name, &settings->accounts.credential_headers))
-		return false;
-	return name_has_ending(name, operation_endings) ||
-	       str_equal_nocase(name, STR("Destination"));
+	return traits_of(name) & NAMES_OPERATION &&
+	       !name_is_listed(name, &settings->accounts.tenant_headers) &&
+	       !name_is_listed(name, &settings->accounts.credential_headers);
 }
 
 static bool is_secret(const struct settings *settings, struct str name)
 {
-	return (name_is_among(name, secret_names) || name_is_secret(name) ||
-		name_is_among(name, signed_sources)) &&
+	return traits_of(name) & NAMES_SECRET &&
 	       !name_is_listed(name, &settings->accounts.tenant_headers);
-}
-
-static bool mentions(struct str name, const char *words, const char *endings)
-{
-	return name_has_word(name, words) || name_has_ending(name, endings) ||
-	       name_has_ending(name_without_ending(name, id_endings), endings);
 }
 
 /* X-Account-Token selects a tenant. X-User-Token is a credential, which may be renewed. */
 bool tenant_may_select(const struct settings *settings, struct str name)
 {
-	if (name_is_listed(name, &settings->accounts.tenant_headers))
-		return true;
-	if (name_is_routine(name))
-		return false;
-	if (name_is_among(name, tenant_names) || tenant_selects_operation(settings, name))
-		return true;
-	return (mentions(name, tenant_words, tenant_endings) ||
-		(mentions(name, user_words, user_endings) && !is_secret(settings, name))) &&
-	       !name_has_word(name, other_words);
+	uint8_t traits = traits_of(name);
+
+	return traits & NAMES_TENANT || name_is_listed(name, &settings->accounts.tenant_headers) ||
+	       (traits & NAMES_USER && !(traits & NAMES_SECRET)) ||
+	       (traits & NAMES_OPERATION && tenant_selects_operation(settings, name));
 }
 
 /* With accounts.from: header, agents of one account share their keys and business keys. */

@@ -70,31 +70,36 @@ static const struct marker telemetry_headers[] = {
 	{"adyen-library-", SDK_OTHER},
 };
 
+/* The index of the first of `count` markers that starts `text`, which is not empty; or `count`. */
+static size_t find_marker(struct str text, const struct marker *markers, size_t count)
+{
+	char first = ascii_lower(text.at[0]);
+	size_t i = 0;
+
+	while (i < count && (ascii_lower(markers[i].prefix[0]) != first ||
+			     !str_starts_with_nocase(text, str_from(markers[i].prefix))))
+		i++;
+	return i;
+}
+
 static enum sdk detect_by_user_agent(struct str agent)
 {
-	for (size_t i = 0; i < sizeof(products) / sizeof(products[0]); i++) {
-		struct str product = str_from(products[i].prefix);
+	size_t count = sizeof(products) / sizeof(products[0]), best = count;
 
-		for (size_t at = 0; at + product.len <= agent.len; at++) {
-			if ((at == 0 || !isalnum((unsigned char)agent.at[at - 1])) &&
-			    str_starts_with_nocase(str_from_index(agent, at), product))
-				return products[i].sdk;
-		}
+	for (size_t at = 0; at < agent.len; at++) {
+		if (at == 0 || !isalnum((unsigned char)agent.at[at - 1]))
+			best = find_marker(str_from_index(agent, at), products, best);
 	}
-	return SDK_NONE;
+	return best < count ? products[best].sdk : SDK_NONE;
 }
 
 static enum sdk detect_by_header(const struct http_request *request)
 {
-	for (size_t i = 0; i < sizeof(telemetry_headers) / sizeof(telemetry_headers[0]); i++) {
-		struct str prefix = str_from(telemetry_headers[i].prefix);
+	size_t count = sizeof(telemetry_headers) / sizeof(telemetry_headers[0]), best = count;
 
-		for (size_t k = 0; k < request->field_count; k++) {
-			if (str_starts_with_nocase(request->fields[k].name, prefix))
-				return telemetry_headers[i].sdk;
-		}
-	}
-	return SDK_NONE;
+	for (size_t i = 0; i < request->field_count; i++)
+		best = find_marker(request->fields[i].name, telemetry_headers, best);
+	return best < count ? telemetry_headers[best].sdk : SDK_NONE;
 }
 
 /* Current gitbeaker does not name itself. It is a fetch() of GitLab's API with a GitLab token. */
