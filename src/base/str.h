@@ -43,13 +43,13 @@ static inline char ascii_lower(char c)
 	return (c >= 'A' && c <= 'Z') ? (char)(c + ('a' - 'A')) : c;
 }
 
-/* Equal when ASCII letters are compared without case. */
+/* Equal when ASCII letters are compared without case. Most equal names have the same case too. */
 static inline bool str_equal_nocase(struct str a, struct str b)
 {
 	if (a.len != b.len)
 		return false;
 	for (size_t i = 0; i < a.len; i++) {
-		if (ascii_lower(a.at[i]) != ascii_lower(b.at[i]))
+		if (a.at[i] != b.at[i] && ascii_lower(a.at[i]) != ascii_lower(b.at[i]))
 			return false;
 	}
 	return true;

@@ -32,7 +32,7 @@ bool http_field_lists(const struct http_field *fields, size_t count, struct str 
 		struct str rest = fields[i].value;
 		struct str candidate;
 
-		if (!str_equal_nocase(fields[i].name, name))
+		if (!str_equal_nocase(fields[i].name, name) || rest.len < member.len)
 			continue;
 		while (http_next_member(&rest, &candidate)) {
 			if (str_equal_nocase(candidate, member))
@@ -123,16 +123,21 @@ struct str http_line_value(struct str headers, struct str name)
 {
 	struct http_field field;
 
+	return http_line_find(headers, name, &field) ? field.value : STR("");
+}
+
+bool http_line_find(struct str headers, struct str name, struct http_field *out_field)
+{
 	while (headers.len > name.len) {
 		struct str line = str_of(headers.at, str_find(headers, '\n'));
 
 		headers = str_from_index(headers, line.len + 1);
 		if (line.len > name.len && line.at[name.len] == ':' &&
 		    str_equal_nocase(str_of(line.at, name.len), name) &&
-		    http_next_line(&line, &field))
-			return field.value;
+		    http_next_line(&line, out_field))
+			return true;
 	}
-	return STR("");
+	return false;
 }
 
 /* The seconds of one preference: `wait=10`, `wait="10"; extra`. False: it is another one. */

@@ -151,6 +151,8 @@ bool http_next_line(struct str *headers, struct http_field *out_field);
 
 /* The value of the first of them that has this name; empty when there is none. */
 struct str http_line_value(struct str headers, struct str name);
+/* That line itself, whose value may be empty. False: there is none. */
+bool http_line_find(struct str headers, struct str name, struct http_field *out_field);
 
 /* A date (RFC 9110 § 5.6.7), as Unix time; a leap second is the one before it. False: it is none,
  * or of an obsolete form. */

@@ -297,11 +297,7 @@ static bool has_date(struct str headers)
 {
 	struct http_field field;
 
-	while (http_next_line(&headers, &field)) {
-		if (str_equal_nocase(field.name, STR("Date")))
-			return true;
-	}
-	return false;
+	return http_line_find(headers, STR("Date"), &field);
 }
 
 /* May this connection carry another message after the answer? */

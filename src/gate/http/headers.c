@@ -16,29 +16,14 @@
 
 enum { REQUEST_ID_LONGEST = 128 };
 
-static bool is_among(struct str name, const char *const names[], size_t count)
-{
-	for (size_t i = 0; i < count; i++) {
-		if (str_equal_nocase(name, str_from(names[i])))
-			return true;
-	}
-	return false;
-}
-
 /* Said anew here, or meant for this gate's connection only. */
 static bool is_rewritten(struct str name, bool asks_identity)
 {
-	static const char *const names[] = {
-		"Host",
-		"Expect",
-		"X-Forwarded-For",
-		"X-Forwarded-Proto",
-		"X-Forwarded-Host",
-		"X-Request-Id",
-		"Via",
-	};
-
-	return is_among(name, names, sizeof(names) / sizeof(names[0])) ||
+	return str_equal_nocase(name, STR("Host")) || str_equal_nocase(name, STR("Expect")) ||
+	       str_equal_nocase(name, STR("X-Forwarded-For")) ||
+	       str_equal_nocase(name, STR("X-Forwarded-Proto")) ||
+	       str_equal_nocase(name, STR("X-Forwarded-Host")) ||
+	       str_equal_nocase(name, STR("X-Request-Id")) || str_equal_nocase(name, STR("Via")) ||
 	       (asks_identity && str_equal_nocase(name, STR("Accept-Encoding")));
 }
 
@@ -152,7 +137,9 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 	forwarded(exchange, settings, out);
 	buf_append_str(out, STR("Via: "));
 	write_list(request, STR("Via"), out);
-	buf_printf(out, "1.%d counterfoil\r\n", request->minor);
+	buf_append_str(out, STR("1."));
+	buf_append_u64(out, (uint64_t)request->minor);
+	buf_append_str(out, STR(" counterfoil\r\n"));
 	http_write_field(out, STR("X-Request-Id"), request_id);
 }
 
@@ -168,11 +155,13 @@ static bool is_ours(struct str name)
 /* For the first caller only (a session, a challenge, the state of a moment). */
 static bool is_of_the_moment(struct str name)
 {
-	static const char *const names[] = {
-		"Set-Cookie", "Set-Cookie2", "WWW-Authenticate", "Date",
-		"Age",	      "Retry-After", "X-Request-Id",	 "Authentication-Info"};
-
-	return is_among(name, names, sizeof(names) / sizeof(names[0])) ||
+	return str_equal_nocase(name, STR("Set-Cookie")) ||
+	       str_equal_nocase(name, STR("Set-Cookie2")) ||
+	       str_equal_nocase(name, STR("WWW-Authenticate")) ||
+	       str_equal_nocase(name, STR("Date")) || str_equal_nocase(name, STR("Age")) ||
+	       str_equal_nocase(name, STR("Retry-After")) ||
+	       str_equal_nocase(name, STR("X-Request-Id")) ||
+	       str_equal_nocase(name, STR("Authentication-Info")) ||
 	       str_starts_with_nocase(name, STR("RateLimit")) ||
 	       str_starts_with_nocase(name, STR("X-RateLimit")) ||
 	       str_starts_with_nocase(name, STR("Anthropic-RateLimit")) ||
@@ -198,14 +187,10 @@ void headers_expose(struct str lines, struct buf *out)
 {
 	struct http_field field;
 
-	while (http_next_line(&lines, &field)) {
-		if (!str_equal_nocase(field.name, STR("Access-Control-Allow-Origin")))
-			continue;
+	if (http_line_find(lines, STR("Access-Control-Allow-Origin"), &field))
 		buf_append_str(out, STR("Access-Control-Expose-Headers: Operation-Id, "
 					"Operation-State, Operation-Outcome, Operation-Expires, "
 					"Idempotent-Replayed, Retry-After, Link\r\n"));
-		return;
-	}
 }
 
 static bool is_sane(struct str id)

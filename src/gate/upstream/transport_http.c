@@ -217,6 +217,10 @@ static void write_lines(struct forward *forward, const char *key)
 	struct str lines = forward->headers;
 	struct http_field field;
 
+	if (!key[0] && !fencing.len) { /* nothing to replace: see start() */
+		buf_append_str(out, lines);
+		return;
+	}
 	while (http_next_line(&lines, &field)) {
 		if ((rule->header.len && text_names_header(field.name, rule->header)) ||
 		    (fencing.len && text_names_header(field.name, fencing)) ||

@@ -102,11 +102,15 @@ static void lines_are_told_one_by_one(void **state)
 static void a_line_is_found_by_its_name(void **state)
 {
 	struct str headers = STR("HTTP/1.1 200 OK\r\nA: 1\r\nb: 2\r\nB: 3\r\nC:\r\n");
+	struct http_field field;
 
 	(void)state;
 	assert_true(str_equal(http_line_value(headers, STR("B")), STR("2")));
 	assert_int_equal(http_line_value(headers, STR("C")).len, 0);
 	assert_int_equal(http_line_value(headers, STR("D")).len, 0);
+	assert_true(http_line_find(headers, STR("c"), &field));
+	assert_true(str_equal(field.name, STR("C")));
+	assert_false(http_line_find(headers, STR("D"), &field));
 }
 
 static uint32_t wait_of(struct str value)
