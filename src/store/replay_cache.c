@@ -28,6 +28,8 @@ struct replay_cache {
 	size_t bytes;
 	size_t victim; /* advances with each eviction */
 	struct cached *slots[SETS * WAYS];
+	uint8_t tags[SETS *
+		     WAYS]; /* part of each entry's hash, so that a search reads few others */
 };
 
 /* Move the operation's strings to `out`, unless that is NULL. Returns their size with NULs. */
@@ -64,21 +66,30 @@ static size_t move_texts(struct store_operation *op, char *out)
 	return size;
 }
 
-static struct cached **set_of(struct replay_cache *cache, const struct store_operation *op)
+struct place {
+	size_t first; /* slot of the set */
+	uint8_t tag;
+};
+
+static struct place place_of(const struct replay_cache *cache, const struct store_operation *op)
 {
 	uint64_t hash;
 
 	crypto_shorthash((uint8_t *)&hash, (const uint8_t *)op->token.at, op->token.len,
 			 cache->key);
-	return &cache->slots[(hash + op->fingerprint.bytes[0]) % SETS * WAYS];
+	return (struct place){(hash + op->fingerprint.bytes[0]) % SETS * WAYS,
+			      (uint8_t)(hash >> 56)};
 }
 
-static struct cached **find(struct cached **set, const struct store_operation *op)
+static struct cached **find(struct replay_cache *cache, struct place place,
+			    const struct store_operation *op)
 {
-	for (size_t i = 0; i < WAYS; i++) {
-		if (set[i] && str_equal(set[i]->operation.token, op->token) &&
-		    str_equal(set[i]->operation.account, op->account))
-			return &set[i];
+	for (size_t i = place.first; i < place.first + WAYS; i++) {
+		const struct cached *entry = cache->tags[i] == place.tag ? cache->slots[i] : NULL;
+
+		if (entry && str_equal(entry->operation.token, op->token) &&
+		    str_equal(entry->operation.account, op->account))
+			return &cache->slots[i];
 	}
 	return NULL;
 }
@@ -94,7 +105,8 @@ static void evict(struct replay_cache *cache, struct cached **slot)
 static struct cached **make_room(struct replay_cache *cache, const struct store_operation *op,
 				 size_t bytes)
 {
-	struct cached **set = set_of(cache, op), **slot = find(set, op);
+	struct place place = place_of(cache, op);
+	struct cached **set = &cache->slots[place.first], **slot = find(cache, place, op);
 
 	for (size_t i = 0; !slot && i < WAYS; i++)
 		slot = set[i] ? NULL : &set[i];
@@ -104,6 +116,7 @@ static struct cached **make_room(struct replay_cache *cache, const struct store_
 	while (cache->bytes + bytes > BYTES_MAX)
 		evict(cache, &cache->slots[cache->victim++ % ((size_t)SETS * WAYS)]);
 	cache->bytes += bytes;
+	cache->tags[slot - cache->slots] = place.tag;
 	return slot;
 }
 
@@ -153,7 +166,7 @@ bool replay_cache_get(struct replay_cache *cache, const struct env *env,
 
 	if (!cache || !is_claim_by_key(command))
 		return false;
-	slot = find(set_of(cache, &command->operation), &command->operation);
+	slot = find(cache, place_of(cache, &command->operation), &command->operation);
 	if (!slot || !claim_repeats(command, &(*slot)->operation))
 		return false;
 	if (env_wall_ms(env) >= (*slot)->operation.expires_ms ||
