@@ -32,7 +32,7 @@ is_hardened = get_option('buildtype') == 'release' and not is_sanitized and not 
 if is_hardened
   add_project_arguments(cc.get_supported_arguments([
       '-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=3', '-fstack-protector-strong',
-      '-fstack-clash-protection', '-fcf-protection',
+      '-fstack-clash-protection', '-fcf-protection', '-fno-plt',
     ]), language: 'c')
   add_project_link_arguments(cc.get_supported_link_arguments([
       '-Wl,-z,relro', '-Wl,-z,now', '-Wl,-z,noexecstack',
