@@ -108,7 +108,7 @@ static bool set_fixed(CURL *easy, const struct client *client)
 	SET(easy, CURLOPT_OPENSOCKETDATA, (void *)(uintptr_t)client);
 	SET(easy, CURLOPT_CLOSESOCKETFUNCTION, client_socket_closed);
 	SET(easy, CURLOPT_CLOSESOCKETDATA, (void *)(uintptr_t)client);
-	return curl_setup_apply(easy, &setup);
+	return curl_setup_apply(easy, &setup) && client_cache_roots(easy, client);
 }
 
 static CURL *client_take_handle(struct client *client)

@@ -5,6 +5,7 @@
  *   client_watch.c  libcurl's sockets and its timer, on the loop
  *   client_easy.c   easy handles: what a call sends with one, and gets from it
  *   client_pool.c   whether a pooled connection is safe to send on
+ *   client_roots.c  caching of trusted CA certificates
  *   client_direct.c plain HTTP on connections taken over from libcurl
  */
 #ifndef NET_CLIENT_INTERNAL_H
@@ -118,6 +119,9 @@ void call_finish(struct call *call, CURLcode code);
 int64_t call_time_left_ms(const struct call *call);
 /* What goes before the call's target. */
 struct str call_base_path(const struct call *call);
+
+/* Call on a new handle, after curl_setup_apply(). False: no memory. */
+bool client_cache_roots(CURL *easy, const struct client *client);
 
 /* Keep an easy handle for a later call; free those that are kept. */
 void client_put_handle(struct client *client, CURL *easy);

@@ -5,6 +5,7 @@ sources += files(
   'client_direct.c',
   'client_easy.c',
   'client_pool.c',
+  'client_roots.c',
   'client_watch.c',
   'connection.c',
   'connection_http2.c',
