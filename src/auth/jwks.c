@@ -35,6 +35,8 @@ struct jwks {
 	struct arena mem; /* the names */
 };
 
+static _Atomic uint64_t keys_read;
+
 /* The first of a type has its family's name in `alg`-less sets; order does not matter. */
 static const struct jwks_algorithm algorithms[] = {
 	{"RS256", JWKS_RSA},	 {"RS384", JWKS_RSA},	    {"RS512", JWKS_RSA},
@@ -119,6 +121,7 @@ static int read_keys(struct jwks *set, const struct json_value *list, struct are
 			continue;
 		}
 		key.kid = arena_str(&set->mem, key.kid);
+		key.serial = atomic_fetch_add(&keys_read, 1);
 		set->keys[set->count++] = key;
 		if (!key.kid.at)
 			return fail(FAIL_MEMORY);

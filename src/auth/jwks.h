@@ -44,6 +44,7 @@ struct jwks_key {
 	size_t signature_size;		   /* bytes of each of its signatures */
 	struct _cjose_jwk_int *cjose;	   /* RSA and EC */
 	uint8_t ed25519[JWKS_ED25519_SIZE];
+	uint64_t serial; /* unique among all keys that this process has read */
 };
 
 struct jwks;

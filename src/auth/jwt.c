@@ -15,6 +15,7 @@
 #include "base/base64.h"
 #include "base/env.h"
 #include "base/err.h"
+#include "base/hash.h"
 #include "json/json.h"
 
 #include <cjose/jws.h>
@@ -27,6 +28,7 @@ enum {
 	AUDIENCES_MAX = 64,   /* in one token */
 	DATE_DIGITS_MAX = 12, /* of a time's seconds before its point: far beyond year 9999 */
 	MS_DIGITS = 3,	      /* from seconds to milliseconds */
+	VERIFIED_MAX = 512,   /* signatures that a thread remembers */
 };
 
 struct parts {
@@ -160,6 +162,28 @@ static bool signature_is_good(const struct jwks_key *key, struct str token,
 	return crypto_sign_verify_detached((const uint8_t *)signature.at,
 					   (const uint8_t *)parts->input.at, parts->input.len,
 					   key->ed25519) == 0;
+}
+
+/*
+ * A client sends one token many times, and verifying it can cost more than the rest of a request.
+ * Only the signature's verdict is remembered, for this exact token and key. Claims are not.
+ */
+static bool verify_signature(const struct jwks_key *key, struct str token,
+			     const struct parts *parts, struct arena *mem)
+{
+	static _Thread_local struct hash verified[VERIFIED_MAX];
+	struct hasher hasher;
+	struct hash digest, *slot;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, &key->serial, sizeof(key->serial));
+	hasher_add(&hasher, token.at, token.len);
+	hasher_end(&hasher, &digest);
+	slot = &verified[(digest.bytes[0] << 8 | digest.bytes[1]) % VERIFIED_MAX];
+	if (!hash_equal(slot, &digest) && !signature_is_good(key, token, parts, mem))
+		return false;
+	*slot = digest;
+	return true;
 }
 
 /* A time of RFC 7519 § 2: seconds, a fraction too, since 1970. False: none. */
@@ -296,7 +320,7 @@ int jwt_verify(const struct jwks *set, const struct jwt_rules *rules, struct str
 	r = find_key(set, header, &key, &algorithm, out_why);
 	if (r != 0)
 		return r;
-	if (!signature_is_good(key, token, &parts, mem))
+	if (!verify_signature(key, token, &parts, mem))
 		return refuse(out_why, "its signature is invalid");
 	r = read_object(parts.claims, mem, &claims);
 	if (r != 0)

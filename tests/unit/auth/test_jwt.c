@@ -187,6 +187,36 @@ static void test_every_byte_of_the_signature_counts(void **state)
 	refused(world, "signature is invalid");
 }
 
+static void test_a_remembered_signature_does_not_outlive_token_or_key(void **state)
+{
+	struct world *world = *state;
+	struct jwks *rotated;
+	struct jwt_claims claims;
+	char why[JWKS_WHY_MAX];
+	const char *said;
+
+	make_plain(world, &world->other_rsa, "RS256", "rsa");
+	refused(world, "signature is invalid");
+	refused(world, "signature is invalid");
+	make_plain(world, &world->rsa, "RS256", "rsa");
+	taken(world);
+	taken(world);
+	assert_int_equal(jwt_verify(world->set, &rules, buf_str(&world->token),
+				    INT64_C(1000) * (NOW_S + 630), &world->mem, &claims, &said),
+			 JWT_REFUSED);
+
+	buf_clear(&world->text); /* another key under the same name */
+	buf_append_str(&world->text, STR("{\"keys\":["));
+	signer_jwk(&world->other_rsa, ",\"kid\":\"rsa\"", &world->text);
+	buf_append_str(&world->text, STR("]}"));
+	assert_int_equal(jwks_read(buf_str(&world->text), &rotated, why), 0);
+	assert_int_equal(jwt_verify(rotated, &rules, buf_str(&world->token), INT64_C(1000) * NOW_S,
+				    &world->mem, &claims, &said),
+			 JWT_REFUSED);
+	assert_non_null(strstr(said, "signature is invalid"));
+	jwks_drop(rotated);
+}
+
 static void test_the_key_decides_how(void **state)
 {
 	struct world *world = *state;
@@ -420,6 +450,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_every_algorithm),
 		cmocka_unit_test(test_every_byte_of_the_signature_counts),
+		cmocka_unit_test(test_a_remembered_signature_does_not_outlive_token_or_key),
 		cmocka_unit_test(test_the_key_decides_how),
 		cmocka_unit_test(test_a_public_key_is_no_secret),
 		cmocka_unit_test(test_unsigned_ones),
