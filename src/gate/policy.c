@@ -89,13 +89,15 @@ static bool is_disguised(const struct settings *settings, const struct routed_re
 static bool is_mistakable(const struct settings *settings, struct str path, struct str method,
 			  const struct action *action)
 {
+	size_t segments = route_count_loosely(path);
+
 	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *other = &settings->actions[i];
 
 		/* Neither has a rule to evade, and both need an idempotency key. */
 		if (action && action->is_lenient && !action->is_natural && other->is_lenient)
 			continue;
-		if (str_equal_nocase(other->method, method) &&
+		if (other->route.count == segments && str_equal_nocase(other->method, method) &&
 		    route_is_mistakable(&other->route, action ? &action->route : NULL, path))
 			return true;
 	}

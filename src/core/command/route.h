@@ -58,6 +58,9 @@ bool route_matches(const struct route *route, struct str path, struct str *value
  */
 bool route_is_mistakable(const struct route *route, const struct route *found, struct str path);
 
+/* The segments that such a router finds. Only a route with as many can be mistakable. */
+size_t route_count_loosely(struct str path);
+
 /* Which parameter, counted along the route, has that name; false: none has. */
 bool route_parameter(const struct route *route, struct str name, size_t *out_parameter);
 

@@ -138,9 +138,19 @@ static bool is_narrower(const struct route *a, const struct route *b)
 	return false;
 }
 
+size_t route_count_loosely(struct str path)
+{
+	size_t count = 0;
+	struct str text;
+
+	while (next_segment(&path, &text))
+		count++;
+	return count;
+}
+
 bool route_is_mistakable(const struct route *route, const struct route *found, struct str path)
 {
-	if (route == found || route_matches(route, path, NULL) || !resembles(route, path))
+	if (route == found || !resembles(route, path) || route_matches(route, path, NULL))
 		return false;
 	return !found || !resembles(found, path) || is_narrower(route, found);
 }

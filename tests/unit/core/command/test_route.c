@@ -97,6 +97,8 @@ static void test_mistakable(void **state)
 		if (route_is_mistakable(&route, rows[i].found ? &found : NULL,
 					str_from(rows[i].path)) != rows[i].is)
 			fail_msg("%s %s", rows[i].pattern, rows[i].path);
+		if (rows[i].is)
+			assert_int_equal(route_count_loosely(str_from(rows[i].path)), route.count);
 	}
 }
 
