@@ -136,14 +136,14 @@ static void wake_thread(struct store *store)
 	store->is_waiting = false;
 }
 
-/* False: the queue is full. */
+/* `unwritten` already counts the note. False: too many wait, wherever they are. */
 static bool queue_note(struct store *store, struct pending_note *note)
 {
 	bool has_room, joins_others;
 
 	pthread_mutex_lock(&store->lock);
 	require(!store->is_closing);
-	has_room = store->new_notes.count < STORE_QUEUE_MAX;
+	has_room = atomic_load(&store->unwritten) <= STORE_QUEUE_MAX;
 	if (has_room)
 		note_list_append(&store->new_notes, note);
 	/* The sleeping thread has a timer for its pending notes, so one more need not wake it. */
@@ -242,9 +242,12 @@ struct index_drafts *store_index_drafts(struct store *store)
 
 void store_stats_read(struct store *store, struct store_stats *out_stats)
 {
+	size_t notes = atomic_load(&store->unwritten);
+	size_t overdue = notes > STORE_NOTE_MAX ? notes - STORE_NOTE_MAX : 0;
+
 	pthread_mutex_lock(&store->lock);
 	*out_stats = store->stats;
-	out_stats->queue_depth = store->queue.count + store->new_notes.count;
+	out_stats->queue_depth = store->queue.count + overdue;
 	pthread_mutex_unlock(&store->lock);
 	out_stats->is_held = engine_is_held(store->engine);
 	read_log_stats(&store->engine->log, out_stats);

@@ -193,25 +193,32 @@ static void notes_wait_for_others_or_a_second(void **state)
 	await_transaction_after(before + 1); /* although no time has passed */
 }
 
-static void a_flood_of_notes_is_bounded_and_displaces_no_claim(void **state)
+static void flood_with_notes(void)
 {
 	const struct operation_id purged = {{1}};
 	struct store_attempt attempt = {.outcome = OUTCOME_REPLAYED};
+
+	for (int i = 0; i < STORE_QUEUE_MAX; i++)
+		store_note(world.store, &purged, &attempt);
+}
+
+static void a_flood_of_notes_is_bounded_and_displaces_no_claim(void **state)
+{
 	struct store_command *claim = world_claim(&world, "acme", "t1", 'a');
-	struct store_command *note = world_command(&world, STORE_NOTE);
+	uint64_t before = settled_transactions();
 	struct store_stats stats;
 
 	world_hold(&world);
-	for (int i = 0; i < STORE_QUEUE_MAX + 10; i++)
-		store_note(world.store, &purged, &attempt);
-	store_stats_read(world.store, &stats);
-	assert_int_equal(stats.queue_depth, STORE_QUEUE_MAX);
-	assert_false(store_allows_cache(world.store));
-	world_submit(&world, note);
-	world_submit(&world, claim);
+	flood_with_notes();
+	world.script.is_held = true;
 	world_release(&world);
-	world_wait(&world, 2);
-	assert_int_equal(note->result, FAIL_LIMIT);
+	await_transaction_after(before); /* the thread has taken them all, and cannot commit */
+	flood_with_notes();
+	store_stats_read(world.store, &stats);
+	world_submit(&world, claim);
+	world.script.is_held = false;
+	world_wait(&world, 1);
+	assert_int_equal(stats.queue_depth, STORE_QUEUE_MAX - STORE_NOTE_MAX);
 	assert_int_equal(claim->result, 0);
 	assert_int_equal(find("t1"), 0); /* waits for the notes */
 	assert_true(store_allows_cache(world.store));
