@@ -1,4 +1,8 @@
-"""The system's CA certificates. Each gateway has a mount namespace with its own /etc/ssl/certs."""
+"""The system's CA certificates, where Debian's libcurl reads them.
+
+Each gateway has a mount namespace with its own /etc/ssl/certs.
+"""
+import os
 import shutil
 import subprocess
 import time
@@ -24,6 +28,8 @@ def roots(tmp_path, monkeypatch, unrelated_ca):
     directory = tmp_path / 'roots'
     directory.mkdir()
     shutil.copy(unrelated_ca, directory / 'ca-certificates.crt')
+    if not os.path.exists('/etc/debian_version'):
+        pytest.skip('libcurl may have other paths')
     prefix = ['unshare', '--map-root-user', '--mount', 'sh', '-c',
               'mount --bind "$0" /etc/ssl/certs && exec "$@"', str(directory)]
     if subprocess.run([*prefix, 'true'], capture_output=True).returncode:
