@@ -282,6 +282,34 @@ static void waiting_is_bounded(void **state)
 	ruled_done(world, claim);
 }
 
+static struct store_command *enqueue(struct world *world, const char *account, int number)
+{
+	struct str token = arena_printf(&world->mem, "%s-%d", account, number);
+	struct store_command *claim = ruled_outbox(world_claim(world, account, token.at, 'a'));
+
+	claim->waiting_max = 880; /* the last 110 places are the reserve */
+	return claim;
+}
+
+static void a_costly_refusal_stands_briefly_and_for_one_account(void **state)
+{
+	struct world *world = world_of(state);
+	struct store_operation first = ruled_done(world, enqueue(world, "busy", 0));
+
+	world_hold(world);
+	for (int i = 1; i < 770; i++)
+		world_submit(world, enqueue(world, i < 110 ? "busy" : "other", i));
+	world_release(world);
+	world_wait(world, 769);
+	assert_int_equal(world_do(world, enqueue(world, "busy", 110)), STORE_FULL);
+	assert_int_equal(ruled_moved(world, &first, EVENT_CANCELLED)->result, 0);
+	ruled_done(world, enqueue(world, "quiet", 0));
+	assert_int_equal(world_do(world, enqueue(world, "busy", 110)), STORE_FULL);
+	world->now_ms += 100;
+	ruled_done(world, enqueue(world, "busy", 110));
+	ruled_done(world, enqueue(world, "quiet", 1));
+}
+
 /* A request is there as long as it may have to be sent, and not a moment longer. */
 static void requests_are_kept_until_the_end(void **state)
 {
@@ -676,6 +704,7 @@ int main(void)
 		WORLD_TEST(callers_own_is_never_due),
 		WORLD_TEST(nobody_picks_up_the_dispatchers),
 		WORLD_TEST(waiting_is_bounded),
+		WORLD_TEST(a_costly_refusal_stands_briefly_and_for_one_account),
 		WORLD_TEST(requests_are_kept_until_the_end),
 		WORLD_TEST(requests_are_kept_as_they_came),
 		WORLD_TEST(a_request_is_kept_as_it_is_sent),

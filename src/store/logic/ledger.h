@@ -10,6 +10,14 @@
 #include "store/committer.h"
 #include "store/logic/rows.h"
 
+enum { REFUSALS = 64 };
+
+/* An account that recently had too large a share of a queue (sharing.c). */
+struct refusal {
+	uint64_t who; /* a hash of account, upstream and queue */
+	int64_t at_ms;
+};
+
 struct ledger {
 	struct engine engine;
 	const struct row_ops *rows;
@@ -25,6 +33,7 @@ struct ledger {
 	struct vault *vault;	/* NULL: everything is in clear */
 	struct buf sealed;	/* what ledger_seal() made last */
 	struct buf *audit_text; /* the engine's, with ENTRY_TEXT_MAX bytes reserved */
+	struct refusal refusals[REFUSALS];
 };
 
 /* The entry points. ledger_look() implements engine_kind.look. */

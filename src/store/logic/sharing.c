@@ -8,11 +8,32 @@
 #include "base/fair.h"
 
 enum { ACCOUNTS_PER_PICK = 32 }; /* the next pick continues where this one stopped */
+enum { LONG_SCAN = 100, REFUSAL_MS = 100 };
 
 struct candidate {
 	struct row_hit hit;
 	size_t in_flight; /* of its account */
 };
+
+/*
+ * Counting thousands of rows takes a millisecond, and a refused client retries. So a refusal that
+ * needed a long scan stands for a moment.
+ */
+static int refuse_if_found(struct ledger *ledger, const struct row_scan *scan)
+{
+	uint64_t who = fair_account(scan->account) + 31 * fair_account(scan->upstream) + scan->kind;
+	struct refusal *last = &ledger->refusals[who % REFUSALS];
+	struct row_hit hit;
+	int r;
+
+	if (last->who == who && last->at_ms <= ledger->now_ms &&
+	    ledger->now_ms - last->at_ms < REFUSAL_MS)
+		return STORE_FULL;
+	r = ledger->rows->scan(ledger, scan, &hit, 1);
+	if (r > 0 && scan->of >= LONG_SCAN)
+		*last = (struct refusal){who, ledger->now_ms};
+	return r > 0 ? STORE_FULL : r;
+}
 
 int sharing_admit(struct ledger *ledger, const struct store_command *command, enum scan_kind kind,
 		  uint64_t length)
@@ -21,8 +42,6 @@ int sharing_admit(struct ledger *ledger, const struct store_command *command, en
 	struct row_scan scan = {.kind = kind,
 				.upstream = command->operation.upstream,
 				.account = command->operation.account};
-	struct row_hit hit;
-	int r;
 
 	if (length > INT64_MAX) /* an approximate count can drop below zero */
 		return 0;
@@ -31,8 +50,7 @@ int sharing_admit(struct ledger *ledger, const struct store_command *command, en
 	if (limit - length > limit / FAIR_RESERVE_DIVISOR)
 		return 0;
 	scan.of = (int64_t)(limit - length) - 1; /* a hit: it holds as many as are free */
-	r = ledger->rows->scan(ledger, &scan, &hit, 1);
-	return r > 0 ? STORE_FULL : r;
+	return refuse_if_found(ledger, &scan);
 }
 
 /* Replaces `best` if the account of `hit` has fewer requests in flight. */
