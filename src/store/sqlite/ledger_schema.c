@@ -226,10 +226,12 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		" CROSS JOIN lock l ON l.op = r.lock"
 		" WHERE o.state = ?1 AND o.state < 5 AND o.op > ?2 AND l.holder = o.op"
 		" ORDER BY o.op",
-	[SQL_LOCKS_AWAITED] = "SELECT w.lock, o.account, w.lock, min(w.op) FROM line w"
-			      " CROSS JOIN operation o ON o.op = w.op"
-			      " CROSS JOIN lock l ON l.op = w.lock"
-			      " WHERE w.lock > ?1 AND l.holder = 0 GROUP BY w.lock ORDER BY w.lock",
+	/* Grouped before the joins: a queue can be long. */
+	[SQL_LOCKS_AWAITED] =
+		"SELECT w.lock, o.account, w.lock, w.op"
+		" FROM (SELECT lock, min(op) AS op FROM line WHERE lock > ?1 GROUP BY lock) w"
+		" CROSS JOIN lock l ON l.op = w.lock CROSS JOIN operation o ON o.op = w.op"
+		" WHERE l.holder = 0 ORDER BY w.lock",
 	[SQL_LINE_PUT] = "INSERT OR IGNORE INTO line VALUES(?1, ?2)",
 	[SQL_LINE_DELETE] = "DELETE FROM line WHERE lock = ?1 AND op = ?2",
 	[SQL_LINE_COUNT] = "SELECT count(*) FROM line WHERE lock = ?1",
