@@ -12,12 +12,12 @@ import {operations, operation} from './operations.js';
 import {unknown} from './unknown.js';
 import {overview, runs, locks, audit} from './system.js';
 
-const REFRESH_MS = 300, POLL_MS = 20000;
+const REFRESH_MS = 300, REFRESH_MAX_MS = 2000, POLL_MS = 20000;
 
 const pages = {overview, approvals, operations, unknown, runs, locks, audit};
 const navigation = ['approvals', 'unknown', 'operations', 'runs', 'locks', 'audit', 'overview'];
 
-let session = null, shown = null, bell = null, refreshTimer = 0, poll = 0;
+let session = null, shown = null, bell = null, refreshTimer = 0, refreshBy = 0, poll = 0;
 
 const $ = (id) => document.getElementById(id);
 
@@ -152,12 +152,15 @@ function announce(text) {
 
 /* -- keeping fresh ------------------------------------------------------------------ */
 
+/* Waits for a pause in the events, but not for long: a busy gateway has none. */
 function refreshSoon() {
+	refreshBy ||= performance.now() + REFRESH_MAX_MS;
 	clearTimeout(refreshTimer);
 	refreshTimer = setTimeout(() => {
+		refreshBy = 0;
 		shown?.refresh?.();
 		refreshCounts();
-	}, REFRESH_MS);
+	}, Math.min(REFRESH_MS, refreshBy - performance.now()));
 }
 
 function setLive(isLive) {

@@ -1,6 +1,8 @@
 """The console in a browser: what a person sees, does and is refused. Effects are counted at the service."""
 import concurrent.futures
 import json
+import threading
+import time
 
 import pytest
 
@@ -75,6 +77,27 @@ def test_approve(page, gate, upstream):
     assert '3150' in page.text_of(f'[data-operation="{second}"] .changes .was')
     assert '9900' in page.text_of(f'[data-operation="{second}"] .changes .is')
     page.shot('approval-changed')
+
+
+def test_an_approval_request_appears_while_writes_continue(page, gate):
+    page.use_link()
+    page.wait_text('No pending approvals')
+    stop = threading.Event()
+
+    def keep_writing():
+        for n in range(10_000):
+            gate.post('/v1/tickets', f'busy-{n}', account=AGENT, json={'title': 'a'})
+            if stop.wait(0.02):
+                return
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writer = pool.submit(keep_writing)
+        try:
+            time.sleep(0.6)  # until the refresh that follows the sign-in is over
+            page.button('Approve…', ask(gate, 'busy-approval'))
+            assert not writer.done()
+        finally:
+            stop.set()
 
 
 def test_deny_needs_a_reason(page, gate, upstream):
