@@ -18,7 +18,7 @@
  */
 #include "store/committer.h"
 #include "store/chain.h"
-#include "store/note_list.h"
+#include "store/note_backlog.h"
 #include "store/publish/sealer.h"
 
 #include "base/err.h"
@@ -32,7 +32,6 @@ enum {
 	DELIVERY_WAIT_MS = 2,
 	BUSY_DEADLINE_US = 10000000, /* longer than a stopped gateway can keep its locks */
 	BUSY_PAUSE_MAX_US = 200000,
-	NOTE_MARKS = 1 << 14,
 	NOTE_SLICE = 256,  /* notes in one transaction */
 	INBOXES_MAX = 256, /* inboxes woken once a batch; further ones are woken once an answer */
 };
@@ -58,10 +57,8 @@ struct store {
 	/* The thread's own. */
 	struct chain busy; /* deferred until busy_due_us */
 	int64_t busy_due_us;
-	struct note_list notes; /* and amendments: gathering */
+	struct note_backlog notes; /* and amendments */
 	int64_t notes_since_us;
-	uint32_t marks[NOTE_MARKS]; /* unwritten notes, by a hash of their operation */
-	struct note_list due;	    /* and being written, by operation */
 	struct store_inbox *inboxes[INBOXES_MAX]; /* to be woken */
 	size_t inbox_count;
 };
@@ -147,8 +144,8 @@ static bool queue_note(struct store *store, struct pending_note *note)
 	if (has_room)
 		note_list_append(&store->new_notes, note);
 	/* The sleeping thread has a timer for its pending notes, so one more need not wake it. */
-	joins_others = store->is_waiting && store->notes.count &&
-		       store->notes.count + store->new_notes.count < STORE_NOTE_MAX;
+	joins_others = store->is_waiting && store->notes.gathering.count &&
+		       store->notes.gathering.count + store->new_notes.count < STORE_NOTE_MAX;
 	if (!joins_others)
 		wake_thread(store);
 	pthread_mutex_unlock(&store->lock);
@@ -348,9 +345,9 @@ static int64_t notes_due_ms(const struct store *store)
 {
 	int64_t due_us;
 
-	if (store->due.count)
+	if (store->notes.due.count)
 		return 0;
-	if (!store->notes.count)
+	if (!store->notes.gathering.count)
 		return -1;
 	if (store->engine->is_shared)
 		return 0;
@@ -404,26 +401,6 @@ static void wait_for_work(struct store *store, int64_t ms)
 	store->is_waiting = false;
 }
 
-static uint32_t *mark_of(struct store *store, const struct operation_id *id)
-{
-	uint32_t random;
-
-	memcpy(&random, id->bytes + OPERATION_ID_SIZE - 4, sizeof(random));
-	return &store->marks[random % NOTE_MARKS];
-}
-
-static void gather_notes(struct store *store, struct note_list *notes)
-{
-	struct pending_note *note;
-
-	if (notes->count && !store->notes.count)
-		store->notes_since_us = env_monotonic_us(store->env);
-	while ((note = note_list_take(notes))) {
-		++*mark_of(store, &note->id);
-		note_list_append(&store->notes, note);
-	}
-}
-
 /* The next batch, which may be empty when notes or tidying are due. False: closed, and nothing
  * waits. */
 static bool take(struct store *store, struct chain *out_batch, struct chain *out_refused)
@@ -447,8 +424,10 @@ static bool take(struct store *store, struct chain *out_batch, struct chain *out
 	store->new_notes = (struct note_list){0};
 	goes_on = out_batch->count || out_refused->count || store->busy.count || !store->is_closing;
 	pthread_mutex_unlock(&store->lock);
-	gather_notes(store, &notes);
-	return goes_on || store->notes.count || store->due.count;
+	if (notes.count && !store->notes.gathering.count)
+		store->notes_since_us = env_monotonic_us(store->env);
+	note_backlog_add(&store->notes, &notes);
+	return goes_on || note_backlog_count(&store->notes);
 }
 
 static bool is_closing(struct store *store)
@@ -464,9 +443,9 @@ static bool is_closing(struct store *store)
 static bool may_miss_notes(struct store *store, const struct store_command *command)
 {
 	if (command->kind == STORE_FIND && command->by_id)
-		return *mark_of(store, &command->operation.id) != 0;
+		return note_backlog_may_have(&store->notes, &command->operation.id);
 	return (command->kind == STORE_FIND || command->kind == STORE_LIST) &&
-	       (store->notes.count || store->due.count);
+	       note_backlog_count(&store->notes);
 }
 
 /*
@@ -475,20 +454,15 @@ static bool may_miss_notes(struct store *store, const struct store_command *comm
  */
 static void take_notes(struct store *store, struct chain *changes, bool is_urgent)
 {
-	bool are_due = is_urgent || changes->count || store->notes.count >= STORE_NOTE_MAX ||
-		       notes_due_ms(store) == 0 || is_closing(store);
+	bool are_due = is_urgent || changes->count ||
+		       store->notes.gathering.count >= STORE_NOTE_MAX || notes_due_ms(store) == 0 ||
+		       is_closing(store);
 
-	if (are_due && !store->due.count) {
-		store->due = store->notes;
-		store->notes = (struct note_list){0};
-		note_list_sort(&store->due);
-	}
-	for (int i = 0; i < NOTE_SLICE && store->due.count; i++) {
-		struct pending_note *note = note_list_take(&store->due);
-		struct store_command *command;
+	if (are_due)
+		note_backlog_make_due(&store->notes);
+	for (int i = 0; i < NOTE_SLICE && store->notes.due.count; i++) {
+		struct store_command *command = note_unpack(note_backlog_take(&store->notes));
 
-		--*mark_of(store, &note->id);
-		command = note_unpack(note);
 		if (command)
 			chain_append(changes, command);
 		else
@@ -506,7 +480,7 @@ static void serve_after_notes(struct store *store, struct chain *reads)
 {
 	struct chain notes;
 
-	while (store->notes.count || store->due.count) {
+	while (note_backlog_count(&store->notes)) {
 		chain_init(&notes);
 		take_notes(store, &notes, true);
 		commit_changes(store, &notes);

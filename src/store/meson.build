@@ -2,7 +2,7 @@ sources += files(
   'chain.c',
   'committer.c',
   'directory.c',
-  'note_list.c',
+  'note_backlog.c',
   'notes.c',
   'protection.c',
   'replay_cache.c')

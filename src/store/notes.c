@@ -1,5 +1,5 @@
 /* Commands that nobody waits for. They own copies of their strings; the committer frees them. */
-#include "store/note_list.h"
+#include "store/note_backlog.h"
 
 #include "base/list.h"
 

@@ -1,5 +1,5 @@
-/* A singly linked list of notes, with a merge sort. */
-#include "store/note_list.h"
+/* Notes are sorted by operation before they are written, since one operation's share a page. */
+#include "store/note_backlog.h"
 
 void note_list_append(struct note_list *list, struct pending_note *note)
 {
@@ -9,7 +9,7 @@ void note_list_append(struct note_list *list, struct pending_note *note)
 	list->count++;
 }
 
-struct pending_note *note_list_take(struct note_list *list)
+static struct pending_note *take_oldest(struct note_list *list)
 {
 	struct pending_note *note = list->first;
 
@@ -52,7 +52,7 @@ static struct pending_note *sort(struct pending_note *list, size_t count,
 	return merge(left, right);
 }
 
-void note_list_sort(struct note_list *list)
+static void sort_by_operation(struct note_list *list)
 {
 	struct pending_note *rest;
 
@@ -61,4 +61,45 @@ void note_list_sort(struct note_list *list)
 	list->first = sort(list->first, list->count, &rest);
 	while (list->last->next)
 		list->last = list->last->next;
+}
+
+static size_t mark_of(const struct operation_id *id)
+{
+	uint32_t random;
+
+	memcpy(&random, id->bytes + OPERATION_ID_SIZE - 4, sizeof(random));
+	return random % NOTE_MARKS;
+}
+
+void note_backlog_add(struct note_backlog *backlog, struct note_list *notes)
+{
+	struct pending_note *note;
+
+	while ((note = take_oldest(notes))) {
+		backlog->marks[mark_of(&note->id)]++;
+		note_list_append(&backlog->gathering, note);
+	}
+}
+
+bool note_backlog_may_have(const struct note_backlog *backlog, const struct operation_id *id)
+{
+	return backlog->marks[mark_of(id)] != 0;
+}
+
+void note_backlog_make_due(struct note_backlog *backlog)
+{
+	if (backlog->due.count)
+		return;
+	backlog->due = backlog->gathering;
+	backlog->gathering = (struct note_list){0};
+	sort_by_operation(&backlog->due);
+}
+
+struct pending_note *note_backlog_take(struct note_backlog *backlog)
+{
+	struct pending_note *note = take_oldest(&backlog->due);
+
+	if (note)
+		backlog->marks[mark_of(&note->id)]--;
+	return note;
 }
