@@ -229,7 +229,7 @@ bool store_is_healthy(struct store *store)
 bool store_allows_cache(struct store *store)
 {
 	return !store->engine->is_shared && store_is_healthy(store) &&
-	       atomic_load(&store->unwritten) < STORE_NOTE_MAX + STORE_NOTE_MAX / 2;
+	       atomic_load(&store->unwritten) < 3 * (size_t)STORE_NOTE_MAX;
 }
 
 struct index_drafts *store_index_drafts(struct store *store)
