@@ -28,8 +28,7 @@ struct replay_cache {
 	size_t bytes;
 	size_t victim; /* advances with each eviction */
 	struct cached *slots[SETS * WAYS];
-	uint8_t tags[SETS *
-		     WAYS]; /* part of each entry's hash, so that a search reads few others */
+	uint8_t tags[SETS * WAYS]; /* a byte of each entry's hash, compared first */
 };
 
 /* Move the operation's strings to `out`, unless that is NULL. Returns their size with NULs. */
