@@ -491,6 +491,58 @@ static void purge_is_bounded(void **state)
 	assert_int_equal(stats.open[STATE_COMPLETED], 0);
 }
 
+/* Operations expire out of key order, in runs of every length, between others that stay. */
+static void purge_keeps_unexpired_neighbours(void **state)
+{
+	struct world *world = world_of(state);
+	enum { COUNT = 120, DAYS = 4 };
+	int days[COUNT];
+	uint32_t seed = 7;
+	char token[16];
+
+	for (int i = 0; i < COUNT; i++) {
+		struct store_command *claim, *settle;
+
+		seed = seed * 1103515245 + 12345;
+		days[i] = i && seed >> 16 & 1 ? days[i - 1] : 1 + (int)((seed >> 17) % DAYS);
+		snprintf(token, sizeof(token), "t%d", i);
+		claim = world_claim(world, "acme", token, 'a');
+		claim->retention_ms = (int64_t)days[i] * DAY_MS - i;
+		assert_int_equal(world_do(world, claim), 0);
+		settle = world_settle(world, &claim->operation, EVENT_SUCCEEDED);
+		settle->retention_ms = claim->retention_ms;
+		settle->answer.body = claim->operation.token;
+		settle->answer.length = settle->answer.body.len;
+		assert_int_equal(world_do(world, settle), 0);
+	}
+	for (int day = 1; day <= DAYS + 1; day++) {
+		uint64_t operations = 0, tombstones = 0;
+		struct store_command *command;
+
+		world->now_ms += DAY_MS;
+		command = purge(world, DAY_MS);
+		for (int i = 0; i < COUNT; i++) {
+			struct store_command *find;
+
+			operations += days[i] == day;
+			tombstones += days[i] == day - 1;
+			snprintf(token, sizeof(token), "t%d", i);
+			find = world_find_token(world, "acme", token);
+			assert_int_equal(find->result, days[i] > day ? 0 : STORE_ABSENT);
+			if (days[i] == day)
+				assert_int_equal(
+					world_do(world, world_claim(world, "acme", token, 'a')),
+					STORE_EXPIRED);
+			if (days[i] <= day)
+				continue;
+			assert_int_equal(find->operation.attempts, 1);
+			assert_str(find->operation.answer.body, token);
+		}
+		assert_int_equal(command->purged, operations);
+		assert_int_equal(command->tombstones, tombstones);
+	}
+}
+
 static void business_retry_names_a_failed_one(void **state)
 {
 	struct world *world = world_of(state);
@@ -689,6 +741,7 @@ int main(void)
 		WORLD_TEST(without_tombstones_the_token_is_free),
 		WORLD_TEST(open_ones_are_never_purged),
 		WORLD_TEST(purge_is_bounded),
+		WORLD_TEST(purge_keeps_unexpired_neighbours),
 		WORLD_TEST(business_retry_names_a_failed_one),
 		WORLD_TEST(failing_command_harms_nobody),
 		WORLD_TEST(a_full_arena_changes_nothing),

@@ -91,15 +91,15 @@ static int64_t insert(uint32_t key)
 /* Absent, stored, tombstone, and absent again. */
 static void advance(uint32_t key)
 {
-	int64_t op = model.op[key];
+	struct row_hit hit = {.key = model.op[key], .value = 1};
 
-	if (!op) {
+	if (!hit.key) {
 		model.op[key] = insert(key);
 	} else if (!model.is_tombstone[key]) {
-		assert_int_equal(sqlite_rows.operation_delete(&ledger->base, op, 1), 0);
+		assert_int_equal(purge_operations(&ledger->base, &hit, 1), 0);
 		model.is_tombstone[key] = true;
 	} else {
-		assert_int_equal(sqlite_rows.remove(&ledger->base, ROW_TOMBSTONE, op), 0);
+		assert_int_equal(purge_tombstones(&ledger->base, &hit, 1), 0);
 		model.op[key] = 0;
 		model.is_tombstone[key] = false;
 	}

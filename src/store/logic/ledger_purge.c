@@ -32,70 +32,82 @@ static int forget_rule(struct ledger *ledger, int64_t op)
 	return r < 0 ? r : 0;
 }
 
-static int forget_operation(struct ledger *ledger, int64_t op, int64_t until_ms)
+/* Everything that operations_delete() leaves to its caller. */
+static int forget_operation(struct ledger *ledger, int64_t op, int64_t *total_bytes)
 {
 	enum operation_state state;
-	int r = ledger->rows->state_get(ledger, op, &state);
+	int64_t bytes;
+	int r = ledger->rows->expired_get(ledger, op, &state, &bytes);
 
 	if (r != 0)
 		return r < 0 ? r : fail(FAIL_UNPLANNED);
 	require(operation_is_terminal(state));
 	ledger->counts[state]--;
-	r = forget_rule(ledger, op);
-	if (r == 0)
-		r = ledger->rows->remove(ledger, ROW_ANSWER, op);
-	if (r == 0)
-		r = ledger->rows->remove(ledger, ROW_ATTEMPTS, op);
-	if (r == 0)
-		r = ledger->rows->remove(ledger, ROW_ALIASES, op);
-	return r == 0 ? ledger->rows->operation_delete(ledger, op, until_ms) : r;
+	*total_bytes += bytes;
+	return forget_rule(ledger, op);
+}
+
+/* Returns the number of hits to delete. `hits` has room for one more. */
+static int scan_expired(struct ledger *ledger, enum scan_kind kind, int64_t now_ms,
+			struct row_hit *hits, bool *has_more)
+{
+	const struct row_scan scan = {kind, INT64_MIN, now_ms};
+	int count = ledger->rows->scan(ledger, &scan, hits, STORE_PURGE_MAX + 1);
+
+	*has_more = *has_more || count > STORE_PURGE_MAX;
+	return count > STORE_PURGE_MAX ? STORE_PURGE_MAX : count;
 }
 
 static int forget_expired(struct ledger *ledger, struct store_command *command, int64_t now_ms)
 {
-	const struct row_scan scan = {SCAN_OPERATION_EXPIRY, INT64_MIN, now_ms};
 	struct row_hit hits[STORE_PURGE_MAX + 1];
-	int count = ledger->rows->scan(ledger, &scan, hits, STORE_PURGE_MAX + 1), r = count, i;
+	int count = scan_expired(ledger, SCAN_OPERATION_EXPIRY, now_ms, hits, &command->has_more);
+	int r = count, i;
 	int64_t total = 0;
 
-	for (i = 0; r >= 0 && i < count && i < STORE_PURGE_MAX && total <= PURGE_BYTES_MAX; i++) {
-		int64_t until_ms = time_add(hits[i].value, command->tombstone_ms), bytes = 0;
+	for (i = 0; r >= 0 && i < count && total <= PURGE_BYTES_MAX; i++) {
+		int64_t until_ms = time_add(hits[i].value, command->tombstone_ms);
 
-		r = ledger->rows->answer_size(ledger, hits[i].key, &bytes);
-		if (r >= 0)
-			r = forget_operation(ledger, hits[i].key, until_ms > now_ms ? until_ms : 0);
-		total += bytes;
+		hits[i].value = until_ms > now_ms ? until_ms : 0;
+		r = forget_operation(ledger, hits[i].key, &total);
 	}
 	command->purged = (uint64_t)i;
-	command->has_more = i < count;
-	return r;
+	command->has_more = command->has_more || i < count;
+	return r < 0 ? r : ledger->rows->operations_delete(ledger, hits, i);
 }
 
-/* Returns how many rows were deleted. */
-static int drop_expired(struct ledger *ledger, enum scan_kind kind, enum row_table table,
-			int64_t now_ms, bool *has_more)
+static int drop_tombstones(struct ledger *ledger, struct store_command *command, int64_t now_ms)
 {
-	const struct row_scan scan = {kind, INT64_MIN, now_ms};
 	struct row_hit hits[STORE_PURGE_MAX + 1];
-	int count = ledger->rows->scan(ledger, &scan, hits, STORE_PURGE_MAX + 1), r = count, i;
+	int count = scan_expired(ledger, SCAN_TOMBSTONE_EXPIRY, now_ms, hits, &command->has_more);
 
-	for (i = 0; r >= 0 && i < count && i < STORE_PURGE_MAX; i++)
-		r = ledger->rows->remove(ledger, table, hits[i].key);
-	*has_more = *has_more || i < count;
-	return r < 0 ? r : i;
+	if (count < 0)
+		return count;
+	command->tombstones = (uint64_t)count;
+	return ledger->rows->tombstones_delete(ledger, hits, count);
+}
+
+static int drop_budgets(struct ledger *ledger, struct store_command *command, int64_t now_ms)
+{
+	struct row_hit hits[STORE_PURGE_MAX + 1];
+	int count = scan_expired(ledger, SCAN_BUDGET_EXPIRY, now_ms, hits, &command->has_more);
+	int r = count;
+
+	for (int i = 0; r >= 0 && i < count; i++)
+		r = ledger->rows->remove(ledger, ROW_BUDGET, hits[i].key);
+	return r;
 }
 
 int ledger_purge(struct ledger *ledger, struct store_command *command)
 {
 	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
-	int r = forget_expired(ledger, command, now_ms);
+	int r;
 
+	command->has_more = false;
+	r = forget_expired(ledger, command, now_ms);
 	if (r >= 0)
-		r = drop_expired(ledger, SCAN_TOMBSTONE_EXPIRY, ROW_TOMBSTONE, now_ms,
-				 &command->has_more);
-	if (r < 0)
-		return r;
-	command->tombstones = (uint64_t)r;
-	r = drop_expired(ledger, SCAN_BUDGET_EXPIRY, ROW_BUDGET, now_ms, &command->has_more);
+		r = drop_tombstones(ledger, command, now_ms);
+	if (r >= 0)
+		r = drop_budgets(ledger, command, now_ms);
 	return r < 0 ? r : 0;
 }

@@ -78,12 +78,9 @@ enum row_table {
 	ROW_RULE,
 	ROW_REQUEST,
 	ROW_ANSWER,
-	ROW_ATTEMPTS,
 	ROW_APPROVAL,
 	ROW_NOTICES,
 	ROW_BUDGET,
-	ROW_TOMBSTONE,
-	ROW_ALIASES,
 };
 
 /* Each scan selects the rows whose named value is in [from, to], in ascending order of it. */
@@ -154,15 +151,23 @@ struct row_ops {
 	/* Fill id, account and the mutable fields of a zeroed record, if that costs no read. */
 	bool (*operation_recall)(struct ledger *ledger, const struct operation_id *id,
 				 struct store_operation *out);
-	int (*state_get)(struct ledger *ledger, int64_t op, enum operation_state *out);
 	/* Writes the mutable fields: those that record_move() changes. */
 	int (*operation_put)(struct ledger *ledger, const struct store_operation *record);
 	int (*due_put)(struct ledger *ledger, int64_t op, enum operation_state state,
 		       int64_t due_ms);
 	/* Optional: see store_command.leases_probe. operation_put() ends the lease. */
 	int (*probe_lease)(struct ledger *ledger, int64_t op);
-	/* Leaves a tombstone under the same key, unless `until_ms` is 0. */
-	int (*operation_delete)(struct ledger *ledger, int64_t op, int64_t until_ms);
+
+	/* An operation's state, and the size of its stored response. */
+	int (*expired_get)(struct ledger *ledger, int64_t op, enum operation_state *out_state,
+			   int64_t *out_bytes);
+	/*
+	 * Deletes operations with their responses, attempts and aliases. Each leaves a tombstone
+	 * under its key until the hit's value, unless that is 0. Both deletes may change `hits`,
+	 * and take at most STORE_PURGE_MAX rows in a transaction.
+	 */
+	int (*operations_delete)(struct ledger *ledger, struct row_hit *hits, int count);
+	int (*tombstones_delete)(struct ledger *ledger, struct row_hit *hits, int count);
 	int (*tombstone_get)(struct ledger *ledger, int64_t op, int64_t *out_until_ms);
 
 	/* A put replaces the alias, undelivered. Delivery stamps an operation's aliases, once. */
@@ -180,7 +185,6 @@ struct row_ops {
 			  bool is_sealed);
 	int (*answer_get)(struct ledger *ledger, int64_t op, struct store_answer *out,
 			  bool *out_is_sealed);
-	int (*answer_size)(struct ledger *ledger, int64_t op, int64_t *out_bytes);
 
 	int (*attempt_insert)(struct ledger *ledger, int64_t op, uint32_t n,
 			      const struct store_attempt *attempt);

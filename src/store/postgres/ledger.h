@@ -147,7 +147,7 @@ void pg_scan_rows(struct row_ops *rows);
 void pg_list_rows(struct row_ops *rows);
 
 struct pg_operation *pg_operation(struct ledger *ledger, int64_t op, int *r);
-int pg_remove_from_operation(struct ledger *ledger, enum row_table table, int64_t op);
+int pg_remove_answer(struct ledger *ledger, int64_t op);
 /* Run a query whose first column is a key and whose optional second is its value. */
 int pg_query_hits(struct pg_ledger *pg, const char *sql, const struct pg_value *parameters,
 		  struct row_hit *out_hits, int limit);

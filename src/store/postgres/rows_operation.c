@@ -155,6 +155,15 @@ static int probe_lease(struct ledger *ledger, int64_t op)
 	return 0;
 }
 
+static void clear_answer(struct ledger *ledger, struct pg_operation *row)
+{
+	if (row->overflow_bytes)
+		pg_write(ledger, "DELETE FROM counterfoil.answer WHERE op = $1",
+			 PG_VALUES(PG(row->row.key.number)));
+	row->overflow_bytes = 0;
+	row->answer = (struct store_answer){0};
+}
+
 static int operation_delete(struct ledger *ledger, int64_t op, int64_t until_ms)
 {
 	struct pg_ledger *pg = pg_of(ledger);
@@ -165,6 +174,11 @@ static int operation_delete(struct ledger *ledger, int64_t op, int64_t until_ms)
 
 	if (!row)
 		return r;
+	clear_answer(ledger, row);
+	if (row->attempts > 1)
+		pg_write(ledger, "DELETE FROM counterfoil.attempt WHERE op = $1",
+			 PG_VALUES(PG(op)));
+	pg_collect(pg, DELETE_ALIASES, &op);
 	row->row.exists = false;
 	if (row->record.origin.flags)
 		pg_name_delete(pg, pg_hash_name(pg, KIND_ORIGIN, &row->record.origin.request), op);
@@ -181,6 +195,15 @@ static int operation_delete(struct ledger *ledger, int64_t op, int64_t until_ms)
 	return pg_put(pg, &tombstone->row);
 }
 
+static int operations_delete(struct ledger *ledger, struct row_hit *hits, int count)
+{
+	int r = 0;
+
+	for (int i = 0; r == 0 && i < count; i++)
+		r = operation_delete(ledger, hits[i].key, hits[i].value);
+	return r;
+}
+
 static int tombstone_get(struct ledger *ledger, int64_t op, int64_t *out_until_ms)
 {
 	int r;
@@ -190,15 +213,6 @@ static int tombstone_get(struct ledger *ledger, int64_t op, int64_t *out_until_m
 	if (row)
 		*out_until_ms = row->until_ms;
 	return r;
-}
-
-static void clear_answer(struct ledger *ledger, struct pg_operation *row)
-{
-	if (row->overflow_bytes)
-		pg_write(ledger, "DELETE FROM counterfoil.answer WHERE op = $1",
-			 PG_VALUES(PG(row->row.key.number)));
-	row->overflow_bytes = 0;
-	row->answer = (struct store_answer){0};
 }
 
 static int answer_put(struct ledger *ledger, int64_t op, const struct store_answer *answer,
@@ -240,14 +254,17 @@ static int answer_get(struct ledger *ledger, int64_t op, struct store_answer *ou
 	return r == STORE_ABSENT ? FAIL_BUSY : r; /* it changed after an unlocked read */
 }
 
-static int answer_size(struct ledger *ledger, int64_t op, int64_t *out_bytes)
+static int expired_get(struct ledger *ledger, int64_t op, enum operation_state *out_state,
+		       int64_t *out_bytes)
 {
 	int r;
 	const struct pg_operation *row = pg_operation(ledger, op, &r);
 
-	if (row)
-		*out_bytes = row->overflow_bytes + (int64_t)row->answer.body.len;
-	return r;
+	if (!row)
+		return r;
+	*out_state = row->record.state;
+	*out_bytes = row->overflow_bytes + (int64_t)row->answer.body.len;
+	return 0;
 }
 
 static int attempt_insert(struct ledger *ledger, int64_t op, uint32_t n,
@@ -268,16 +285,6 @@ static int attempt_insert(struct ledger *ledger, int64_t op, uint32_t n,
 			"INSERT INTO counterfoil.attempt (op, n, " PG_ATTEMPT_NAMES ") VALUES"
 			" ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16)",
 			PG_VALUES(PG(op), PG(n), PG_ATTEMPT(attempt)));
-}
-
-static int state_get(struct ledger *ledger, int64_t op, enum operation_state *out)
-{
-	int r;
-	const struct pg_operation *row = pg_operation(ledger, op, &r);
-
-	if (row)
-		*out = row->record.state;
-	return r;
 }
 
 static int attempt_last(struct ledger *ledger, int64_t op, uint32_t *out_n)
@@ -335,16 +342,13 @@ static int attempt_trim(struct ledger *ledger, int64_t op, uint32_t n)
 		PG_VALUES(PG(op), PG(n), PG_NUM(STORE_HISTORY_MAX)));
 }
 
-int pg_remove_from_operation(struct ledger *ledger, enum row_table table, int64_t op)
+int pg_remove_answer(struct ledger *ledger, int64_t op)
 {
 	int r;
 	struct pg_operation *row = pg_change(ledger, TABLE_OPERATION, op, &r);
 
-	if (row && table == ROW_ANSWER)
+	if (row)
 		clear_answer(ledger, row);
-	else if (row && row->attempts > 1)
-		pg_write(ledger, "DELETE FROM counterfoil.attempt WHERE op = $1",
-			 PG_VALUES(PG(op)));
 	return r;
 }
 
@@ -357,13 +361,12 @@ void pg_operation_rows(struct row_ops *rows)
 	rows->operation_put = operation_put;
 	rows->due_put = due_put;
 	rows->probe_lease = probe_lease;
-	rows->operation_delete = operation_delete;
+	rows->expired_get = expired_get;
+	rows->operations_delete = operations_delete;
 	rows->tombstone_get = tombstone_get;
 	rows->answer_put = answer_put;
 	rows->answer_get = answer_get;
-	rows->answer_size = answer_size;
 	rows->attempt_insert = attempt_insert;
-	rows->state_get = state_get;
 	rows->attempt_last = attempt_last;
 	rows->attempt_end = attempt_end;
 	rows->attempt_amend = attempt_amend;

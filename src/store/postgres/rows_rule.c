@@ -149,6 +149,15 @@ static int remove_named(struct ledger *ledger, enum pg_table table, int64_t key)
 	return 0;
 }
 
+static int tombstones_delete(struct ledger *ledger, struct row_hit *hits, int count)
+{
+	int r = 0;
+
+	for (int i = 0; r >= 0 && i < count; i++)
+		r = remove_named(ledger, TABLE_TOMBSTONE, hits[i].key);
+	return r < 0 ? r : 0;
+}
+
 static int remove_rows(struct ledger *ledger, enum row_table table, int64_t key)
 {
 	switch (table) {
@@ -156,15 +165,10 @@ static int remove_rows(struct ledger *ledger, enum row_table table, int64_t key)
 		return remove_named(ledger, TABLE_RULE, key);
 	case ROW_BUDGET:
 		return remove_named(ledger, TABLE_BUDGET, key);
-	case ROW_TOMBSTONE:
-		return remove_named(ledger, TABLE_TOMBSTONE, key);
 	case ROW_ANSWER:
-	case ROW_ATTEMPTS:
-		return pg_remove_from_operation(ledger, table, key);
+		return pg_remove_answer(ledger, key);
 	case ROW_REQUEST:
-	case ROW_ALIASES:
-		pg_collect(pg_of(ledger), table == ROW_REQUEST ? DELETE_REQUESTS : DELETE_ALIASES,
-			   &key);
+		pg_collect(pg_of(ledger), DELETE_REQUESTS, &key);
 		return 0;
 	case ROW_APPROVAL:
 		return pg_write(ledger, "DELETE FROM counterfoil.approval WHERE op = $1",
@@ -188,5 +192,6 @@ void pg_rule_rows(struct row_ops *rows)
 	rows->budget_insert = budget_insert;
 	rows->budget_get = budget_get;
 	rows->budget_add = budget_add;
+	rows->tombstones_delete = tombstones_delete;
 	rows->remove = remove_rows;
 }

@@ -46,7 +46,6 @@ enum ledger_statement {
 	SQL_ROLLBACK,
 	SQL_OPERATION_INSERT,
 	SQL_OPERATION_GET,
-	SQL_OPERATION_STATE,
 	SQL_OPERATION_SETTLE,
 	SQL_OPERATION_MOVE,
 	SQL_OPERATION_REFERENCED,
@@ -74,11 +73,8 @@ enum ledger_statement {
 	SQL_REQUEST_PUT,
 	SQL_REQUEST_GET,
 	SQL_REQUEST_DELETE,
-	SQL_OPERATION_DELETE,
-	SQL_OPERATION_HASHES,
 	SQL_ANSWER_PUT,
 	SQL_ANSWER_GET,
-	SQL_ANSWER_LENGTH,
 	SQL_ANSWER_DELETE,
 	SQL_ATTEMPT_LAST,
 	SQL_ATTEMPT_INSERT,
@@ -87,7 +83,6 @@ enum ledger_statement {
 	SQL_ATTEMPT_AMEND,
 	SQL_ATTEMPT_TRIM,
 	SQL_ATTEMPT_LIST,
-	SQL_ATTEMPT_DELETE,
 	SQL_ATTEMPT_END_OPEN,
 	SQL_TOKEN_GET,
 	SQL_TOKEN_PUT,
@@ -102,8 +97,14 @@ enum ledger_statement {
 	SQL_ENTRIES_EXCEED,
 	SQL_TOMBSTONE_GET,
 	SQL_TOMBSTONE_PUT,
-	SQL_TOMBSTONE_DELETE,
-	SQL_TOMBSTONE_HASHES,
+	SQL_EXPIRED_GET,
+	SQL_OPERATIONS_FROM,
+	SQL_ANSWERS_PURGE, /* purge.c runs those from here to SQL_OPERATIONS_PURGE */
+	SQL_ATTEMPTS_PURGE,
+	SQL_ALIASES_PURGE,
+	SQL_OPERATIONS_PURGE,
+	SQL_TOMBSTONES_FROM,
+	SQL_TOMBSTONES_PURGE,
 	SQL_LIST_ALL,
 	SQL_LIST_OPEN,
 	SQL_LIST_TASK,
@@ -131,7 +132,6 @@ enum ledger_statement {
 	SQL_ALIAS_PUT,
 	SQL_ALIAS_GET,
 	SQL_ALIAS_DELIVER,
-	SQL_ALIAS_DELETE,
 	SQL_KNOWN_PUT,
 	SQL_KNOWN_GET,
 	SQL_NOTICE_PUT,
@@ -323,6 +323,10 @@ void sql_release(struct ledger *ledger);
 
 /* rows.c */
 extern const struct row_ops sqlite_rows;
+
+/* purge.c: row_ops.operations_delete and row_ops.tombstones_delete */
+int purge_operations(struct ledger *ledger, struct row_hit *hits, int count);
+int purge_tombstones(struct ledger *ledger, struct row_hit *hits, int count);
 
 /* index.c: keys, and the index from hashes to keys */
 void index_new_id(struct ledger *ledger, bool has_rule, struct operation_id *out_id);

@@ -191,7 +191,6 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		" '', '', '', '', ?, ?, ?, ?, ?)",
 	[SQL_OPERATION_GET] = "SELECT " ROW ", uncertain, accepted_ms, job_state, abs(due), origin"
 			      " FROM operation WHERE op = ?1",
-	[SQL_OPERATION_STATE] = "SELECT state FROM operation WHERE op = ?1",
 	[SQL_OPERATION_SETTLE] = UPDATE_ROW " WHERE op = ?1", /* leaves the due indexes alone */
 	[SQL_OPERATION_MOVE] = UPDATE_ROW ", uncertain = ?11, accepted_ms = ?12, job_state = ?14,"
 					  " due = ?15, scheduled = ?16 WHERE op = ?1",
@@ -250,12 +249,9 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_REQUEST_GET] = "SELECT method, target, headers, has_body, body, lookup, key_place"
 			    " FROM request WHERE op = ?1",
 	[SQL_REQUEST_DELETE] = "DELETE FROM request WHERE op = ?1",
-	[SQL_OPERATION_DELETE] = "DELETE FROM operation WHERE op = ?1",
-	[SQL_OPERATION_HASHES] = "SELECT origin, hash FROM operation WHERE op = ?1",
 	[SQL_ANSWER_PUT] = "INSERT OR REPLACE INTO answer VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7)",
 	[SQL_ANSWER_GET] =
 		"SELECT status, is_kept, length, digest, headers, body FROM answer WHERE op = ?1",
-	[SQL_ANSWER_LENGTH] = "SELECT length(body) FROM answer WHERE op = ?1",
 	[SQL_ANSWER_DELETE] = "DELETE FROM answer WHERE op = ?1",
 	[SQL_ATTEMPT_LAST] = "SELECT n FROM attempt WHERE op = ?1 ORDER BY n DESC LIMIT 1",
 	[SQL_ATTEMPT_INSERT] =
@@ -272,7 +268,6 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		" agent, task, step, request, delivered,"
 		" credential, trace, run, client, sends, remark"
 		" FROM attempt WHERE op = ?1 ORDER BY n",
-	[SQL_ATTEMPT_DELETE] = "DELETE FROM attempt WHERE op = ?1",
 	[SQL_ATTEMPT_END_OPEN] = "UPDATE attempt SET outcome = ?3 WHERE op = ?1 AND outcome = 0",
 	[SQL_TOKEN_GET] = "SELECT op FROM token WHERE hash = ?1",
 	[SQL_TOKEN_PUT] = "INSERT OR REPLACE INTO token VALUES(?1, ?2)",
@@ -286,9 +281,17 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_ENTRIES_OF] = INDEX_ENTRIES("op = ?1"),
 	[SQL_ENTRIES_EXCEED] = INDEX_ENTRIES("op > ?1 AND op <= ?2") " LIMIT 1 OFFSET ?3",
 	[SQL_TOMBSTONE_GET] = "SELECT until_ms FROM tombstone WHERE op = ?1",
-	[SQL_TOMBSTONE_PUT] = "INSERT OR REPLACE INTO tombstone VALUES(?1, ?2, ?3)",
-	[SQL_TOMBSTONE_DELETE] = "DELETE FROM tombstone WHERE op = ?1",
-	[SQL_TOMBSTONE_HASHES] = "SELECT NULL, hash FROM tombstone WHERE op = ?1",
+	/* OR REPLACE would copy two pages to a statement journal for each row. */
+	[SQL_TOMBSTONE_PUT] = "INSERT INTO tombstone VALUES(?1, ?2, ?3)",
+	[SQL_EXPIRED_GET] = "SELECT state, length(body) FROM operation LEFT JOIN answer USING(op)"
+			    " WHERE op = ?1",
+	[SQL_OPERATIONS_FROM] = "SELECT op, hash, origin FROM operation WHERE op >= ?1 ORDER BY op",
+	[SQL_ANSWERS_PURGE] = "DELETE FROM answer WHERE op BETWEEN ?1 AND ?2",
+	[SQL_ATTEMPTS_PURGE] = "DELETE FROM attempt WHERE op BETWEEN ?1 AND ?2",
+	[SQL_ALIASES_PURGE] = "DELETE FROM alias WHERE op BETWEEN ?1 AND ?2",
+	[SQL_OPERATIONS_PURGE] = "DELETE FROM operation WHERE op BETWEEN ?1 AND ?2",
+	[SQL_TOMBSTONES_FROM] = "SELECT op, hash, NULL FROM tombstone WHERE op >= ?1 ORDER BY op",
+	[SQL_TOMBSTONES_PURGE] = "DELETE FROM tombstone WHERE op BETWEEN ?1 AND ?2",
 	[SQL_LIST_ALL] = "SELECT " CANDIDATE "FROM operation o WHERE o.op < ?1 ORDER BY o.op DESC",
 	[SQL_LIST_OPEN] = "SELECT " CANDIDATE "FROM operation o INDEXED BY operation_open"
 			  " WHERE o.state = ?2 AND o.state < 5 AND o.op < ?1 ORDER BY o.op DESC",
@@ -348,7 +351,6 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_ALIAS_GET] = "SELECT op, delivered_ms FROM alias WHERE hash = ?1",
 	[SQL_ALIAS_DELIVER] =
 		"UPDATE alias SET delivered_ms = ?2 WHERE op = ?1 AND delivered_ms = 0",
-	[SQL_ALIAS_DELETE] = "DELETE FROM alias WHERE op = ?1",
 	[SQL_KNOWN_PUT] = "INSERT OR IGNORE INTO known VALUES(?1)",
 	[SQL_KNOWN_GET] = "SELECT 1 FROM known WHERE agent = ?1",
 	[SQL_NOTICE_PUT] = "INSERT INTO notice VALUES(?1, ?2, ?3, ?4, ?4, 0, ?4)",

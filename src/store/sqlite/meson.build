@@ -12,6 +12,7 @@ sources += files(
   'list_related.c',
   'list_rules.c',
   'look.c',
+  'purge.c',
   'rows.c',
   'runs.c',
   'search.c',

@@ -133,9 +133,10 @@ static int operation_get(struct ledger *ledger, int64_t op, struct arena *mem,
 			     COL(out->job.state), COL(out->due_ms), COL(out->origin.request)));
 }
 
-static int state_get(struct ledger *ledger, int64_t op, enum operation_state *out)
+static int expired_get(struct ledger *ledger, int64_t op, enum operation_state *out_state,
+		       int64_t *out_bytes)
 {
-	return GET(ledger, SQL_OPERATION_STATE, op, COL(*out));
+	return GET(ledger, SQL_EXPIRED_GET, op, COL(*out_state), COL(*out_bytes));
 }
 
 static int operation_put(struct ledger *ledger, const struct store_operation *record)
@@ -156,38 +157,6 @@ static int operation_put(struct ledger *ledger, const struct store_operation *re
 static int due_put(struct ledger *ledger, int64_t op, enum operation_state state, int64_t due_ms)
 {
 	return RUN(ledger, SQL_OPERATION_DUE_PUT, COL(op), DUE_COLUMNS(state, due_ms));
-}
-
-/* The index entry of an operation or tombstone, and the origin, which is zero if there is none. */
-static int read_entry(struct ledger *ledger, enum ledger_statement which, struct token_entry *entry,
-		      struct hash *out_origin)
-{
-	int r = GET(ledger, which, entry->op, COL(*out_origin));
-
-	if (r < 0)
-		return r;
-	return r == 0 && ledger_column_token(sqlite_of(ledger)->held, 1, &entry->hash)
-		       ? 0
-		       : STORE_ABSENT;
-}
-
-static int operation_delete(struct ledger *ledger, int64_t op, int64_t until_ms)
-{
-	struct token_entry entry = {.op = op};
-	struct hash origin;
-	int r = read_entry(ledger, SQL_OPERATION_HASHES, &entry, &origin);
-
-	if (r == 0 && !hash_equal(&origin, &(struct hash){0}))
-		r = index_remove_hash(ledger, KIND_ORIGIN, &origin, op);
-	if (r == 0)
-		r = RUN(ledger, SQL_OPERATION_DELETE, COL(op));
-	if (r != 0)
-		return r < 0 ? r : fail(FAIL_UNPLANNED);
-	sqlite_of(ledger)->purged[sqlite_of(ledger)->purged_count++] = op;
-	if (!until_ms)
-		return index_remove(ledger, &entry);
-	return RUN(ledger, SQL_TOMBSTONE_PUT, COL(op), BLOB(&entry.hash, TOKEN_HASH),
-		   COL(until_ms));
 }
 
 static int tombstone_get(struct ledger *ledger, int64_t op, int64_t *out_until_ms)
@@ -258,11 +227,6 @@ static int answer_get(struct ledger *ledger, int64_t op, struct store_answer *ou
 		out->headers = headers.bytes;
 	*out_is_sealed = headers.is_sealed;
 	return r;
-}
-
-static int answer_size(struct ledger *ledger, int64_t op, int64_t *out_bytes)
-{
-	return GET(ledger, SQL_ANSWER_LENGTH, op, COL(*out_bytes));
 }
 
 static int changed_row(struct ledger *ledger, int r)
@@ -479,7 +443,6 @@ static int scan_rows(struct ledger *ledger, const struct row_scan *scan, struct 
 
 static int unindex(struct ledger *ledger, enum row_table table, int64_t key)
 {
-	struct token_entry entry = {.op = key};
 	struct hash hash;
 	int r;
 
@@ -488,11 +451,8 @@ static int unindex(struct ledger *ledger, enum row_table table, int64_t key)
 		r = GET(ledger, SQL_RULE_IDENTITY, key, COL(hash));
 		return r == 0 ? index_remove_hash(ledger, KIND_IDENTITY, &hash, key) : r;
 	case ROW_BUDGET:
-		r = GET(ledger, SQL_BUDGET_GET, key, COL(entry.op), COL(hash));
+		r = GET(ledger, SQL_BUDGET_GET, key, COL(key), COL(hash));
 		return r == 0 ? index_remove_hash(ledger, KIND_BUDGET, &hash, key) : r;
-	case ROW_TOMBSTONE:
-		r = read_entry(ledger, SQL_TOMBSTONE_HASHES, &entry, &hash);
-		return r == 0 ? index_remove(ledger, &entry) : r;
 	default:
 		return 0;
 	}
@@ -501,11 +461,9 @@ static int unindex(struct ledger *ledger, enum row_table table, int64_t key)
 static int remove_rows(struct ledger *ledger, enum row_table table, int64_t key)
 {
 	static const enum ledger_statement deletes[] = {
-		[ROW_RULE] = SQL_RULE_DELETE,	      [ROW_REQUEST] = SQL_REQUEST_DELETE,
-		[ROW_ANSWER] = SQL_ANSWER_DELETE,     [ROW_ATTEMPTS] = SQL_ATTEMPT_DELETE,
-		[ROW_APPROVAL] = SQL_APPROVAL_DELETE, [ROW_NOTICES] = SQL_NOTICE_DELETE,
-		[ROW_BUDGET] = SQL_BUDGET_DELETE,     [ROW_TOMBSTONE] = SQL_TOMBSTONE_DELETE,
-		[ROW_ALIASES] = SQL_ALIAS_DELETE,
+		[ROW_RULE] = SQL_RULE_DELETE,	   [ROW_REQUEST] = SQL_REQUEST_DELETE,
+		[ROW_ANSWER] = SQL_ANSWER_DELETE,  [ROW_APPROVAL] = SQL_APPROVAL_DELETE,
+		[ROW_NOTICES] = SQL_NOTICE_DELETE, [ROW_BUDGET] = SQL_BUDGET_DELETE,
 	};
 	int r = unindex(ledger, table, key);
 
@@ -524,10 +482,11 @@ const struct row_ops sqlite_rows = {
 	.summary_get = summary_get,
 	.operation_get = operation_get,
 	.operation_recall = operation_recall,
-	.state_get = state_get,
 	.operation_put = operation_put,
 	.due_put = due_put,
-	.operation_delete = operation_delete,
+	.expired_get = expired_get,
+	.operations_delete = purge_operations,
+	.tombstones_delete = purge_tombstones,
 	.tombstone_get = tombstone_get,
 	.alias_put = alias_put,
 	.alias_get = alias_get,
@@ -536,7 +495,6 @@ const struct row_ops sqlite_rows = {
 	.request_get = request_get,
 	.answer_put = answer_put,
 	.answer_get = answer_get,
-	.answer_size = answer_size,
 	.attempt_insert = attempt_insert,
 	.attempt_last = attempt_last,
 	.attempt_end = attempt_end,
