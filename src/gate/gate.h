@@ -109,12 +109,16 @@ struct worker {
 	struct loop_timer close; /* given up: ends what is still connected */
 };
 
+enum { JANITOR_PURGES_MAX = 16 };
+
 struct janitor {
 	struct gate *gate;
-	struct store_command command;
+	struct store_command commands[JANITOR_PURGES_MAX];
+	unsigned unanswered;
+	bool has_more;
+	uint64_t created; /* operations so far, as of the last round */
 	struct arena mem;
 	struct loop_timer timer;
-	bool is_asking;
 };
 
 /* When keys were used last, on its way into the store. */

@@ -39,6 +39,9 @@ test('store audit rows', executable('test_store_audit_rows', 'test_audit_rows.c'
 test('store audit index', executable('test_store_audit_index', 'test_audit_index.c', 'logged.c',
   dependencies: store_dep), suite: 'store', timeout: 240)
 
+test('store purge', executable('test_store_purge', 'test_purge.c', 'logged.c',
+  dependencies: store_dep), suite: 'store', timeout: 60)
+
 test('store published', executable('test_store_published', 'test_published.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 

@@ -1,8 +1,8 @@
 /*
  * The janitor: forgets what has expired, a little at a time.
  *
- * One bounded purge a second, and the next one soon while more has expired: writers never
- * wait for more than one small batch of it.
+ * One bounded purge a second. While more has expired, rounds follow at short intervals, each
+ * large enough to outpace the writes since the last.
  */
 #include "gate/gate.h"
 #include "gate/peers/peers.h"
@@ -15,17 +15,32 @@ static void purged(struct store_command *command)
 	struct gate *gate = janitor->gate;
 	struct log_line line;
 
-	janitor->is_asking = false;
-	arena_fini(&janitor->mem);
 	if (command->purged) {
 		log_begin(&line, gate->log, LOG_DEBUG, "purged");
 		log_int(&line, "operations", (int64_t)command->purged);
 		log_int(&line, "tombstones_dropped", (int64_t)command->tombstones);
 		log_end(&line);
 	}
+	janitor->has_more = command->result == 0 && command->has_more;
+	if (--janitor->unanswered)
+		return;
+	arena_fini(&janitor->mem);
 	loop_timer_start(&gate->control.loop, &janitor->timer,
-			 command->result == 0 && command->has_more ? JANITOR_BUSY_MS
-								   : JANITOR_EVERY_MS);
+			 janitor->has_more ? JANITOR_BUSY_MS : JANITOR_EVERY_MS);
+}
+
+static unsigned purges_wanted(struct janitor *janitor)
+{
+	uint64_t before = janitor->created, purges = 1;
+	struct store_stats stats;
+
+	store_stats_read(janitor->gate->store, &stats);
+	janitor->created = stats.purged;
+	for (int state = 0; state < STATE_COUNT; state++)
+		janitor->created += stats.open[state];
+	if (janitor->has_more && janitor->created > before)
+		purges += (janitor->created - before) / STORE_PURGE_MAX;
+	return purges < JANITOR_PURGES_MAX ? (unsigned)purges : JANITOR_PURGES_MAX;
 }
 
 static void time_to_purge(struct loop_timer *timer)
@@ -40,15 +55,17 @@ static void time_to_purge(struct loop_timer *timer)
 		return;
 	}
 	arena_init(&janitor->mem, JANITOR_MEMORY);
-	janitor->is_asking = true;
-	janitor->command = (struct store_command){
-		.kind = STORE_PURGE,
-		.mem = &janitor->mem,
-		.done = purged,
-		.owner = janitor,
-		.tombstone_ms = gate_settings(janitor->gate)->tokens.tombstones_ms,
-	};
-	gate_ask(&janitor->gate->control, &janitor->command);
+	janitor->unanswered = purges_wanted(janitor);
+	for (unsigned i = 0; i < janitor->unanswered; i++) {
+		janitor->commands[i] = (struct store_command){
+			.kind = STORE_PURGE,
+			.mem = &janitor->mem,
+			.done = purged,
+			.owner = janitor,
+			.tombstone_ms = gate_settings(janitor->gate)->tokens.tombstones_ms,
+		};
+		gate_ask(&janitor->gate->control, &janitor->commands[i]);
+	}
 }
 
 void janitor_start(struct gate *gate)
@@ -63,6 +80,6 @@ void janitor_stop(struct gate *gate)
 	if (!gate->janitor.gate)
 		return;
 	loop_timer_cancel(&gate->janitor.timer);
-	if (gate->janitor.is_asking)
+	if (gate->janitor.unanswered)
 		arena_fini(&gate->janitor.mem); /* its answer is not delivered any more */
 }

@@ -1,0 +1,127 @@
+/* Purging deletes exactly the expired rows, and keeps pace with new writes. */
+#include "logged.h"
+
+#include "gate/gate.h"
+
+#include <poll.h>
+#include <stdio.h>
+
+static void complete_operations(int count, int64_t retention_ms)
+{
+	static struct store_command *claims[8 * STORE_PURGE_MAX];
+	static int number;
+	char token[16];
+
+	for (int i = 0; i < count; i++) {
+		snprintf(token, sizeof(token), "t%d", number++);
+		claims[i] = world_claim(&world, "acme", token, 'a');
+		claims[i]->retention_ms = retention_ms;
+		world_submit(&world, claims[i]);
+	}
+	world_wait(&world, count);
+	for (int i = 0; i < count; i++) {
+		struct store_command *settle =
+			world_settle(&world, &claims[i]->operation, EVENT_SUCCEEDED);
+
+		settle->retention_ms = retention_ms;
+		world_submit(&world, settle);
+	}
+	world_wait(&world, count);
+}
+
+static void assert_rows_match_operations(const char *table)
+{
+	char sql[160];
+
+	snprintf(sql, sizeof(sql), "SELECT count(*) FROM %s JOIN operation USING(op)", table);
+	assert_int_equal(number_of(sql), number_of("SELECT count(*) FROM operation"));
+	snprintf(sql, sizeof(sql), "SELECT count(*) FROM %s", table);
+	assert_int_equal(number_of(sql), number_of("SELECT count(*) FROM operation"));
+}
+
+static void dependent_rows_are_deleted_with_their_operation(void **state)
+{
+	struct store_command *purge;
+
+	open_world();
+	for (int count = 1; count <= 4; count++) {
+		complete_operations(count, DAY_MS);
+		complete_operations(5 - count, 2 * (int64_t)DAY_MS);
+	}
+	complete_operations(2, DAY_MS);
+	world_close(&world);
+	execute("INSERT INTO alias SELECT randomblob(32), op, 0 FROM operation");
+
+	open_world();
+	world.now_ms += DAY_MS;
+	purge = world_command(&world, STORE_PURGE);
+	assert_int_equal(world_do(&world, purge), 0);
+	world_close(&world);
+	assert_int_equal(number_of("SELECT count(*) FROM operation"), 10);
+	assert_int_equal(number_of("SELECT count(*) FROM tombstone"), 12);
+	assert_rows_match_operations("answer");
+	assert_rows_match_operations("attempt");
+	assert_rows_match_operations("alias");
+}
+
+static void ignore_wake(struct store_inbox *inbox)
+{
+}
+
+/* Fires the janitor's timer and waits until it is set again. Returns how many were purged. */
+static uint64_t run_janitor(struct gate *gate)
+{
+	struct loop_timer *timer = &gate->janitor.timer;
+	struct store_stats before, after;
+
+	store_stats_read(world.store, &before);
+	loop_timer_cancel(timer);
+	timer->expired(timer);
+	for (int ms = 0; list_is_empty(&gate->control.loop.timers); ms++) {
+		assert_in_range(ms, 0, WORLD_WAIT_S * 1000);
+		poll(NULL, 0, 1);
+		store_deliver(&gate->control.inbox);
+	}
+	world_do(&world, world_command(&world, STORE_COUNT_STATES)); /* statistics lag results */
+	store_stats_read(world.store, &after);
+	return after.purged - before.purged;
+}
+
+static void janitor_keeps_pace_with_writes(void **state)
+{
+	enum { WRITES = 2 * STORE_PURGE_MAX + 50, BACKLOG = 8 * STORE_PURGE_MAX };
+	static struct settings settings;
+	static struct settings_hold hold = {.settings = &settings};
+	static struct gate gate = {.hold = &hold, .control.inbox.wake = ignore_wake};
+
+	open_world();
+	gate.store = world.store;
+	gate.control.gate = &gate;
+	memory_init(&gate.memory);
+	assert_int_equal(loop_init(&gate.control.loop, &world.env, NULL), 0);
+	janitor_start(&gate);
+
+	complete_operations(BACKLOG, DAY_MS);
+	world.now_ms += DAY_MS;
+	assert_int_equal(run_janitor(&gate), STORE_PURGE_MAX);
+	for (int round = 0; round < 2; round++) {
+		complete_operations(WRITES, DAY_MS);
+		assert_in_range(run_janitor(&gate), WRITES, WRITES + STORE_PURGE_MAX);
+	}
+	assert_int_equal(run_janitor(&gate), STORE_PURGE_MAX);
+	assert_int_equal(run_janitor(&gate), 0);
+
+	world_close(&world);
+	janitor_stop(&gate);
+	loop_fini(&gate.control.loop);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		LOGGED_ROW(dependent_rows_are_deleted_with_their_operation),
+		LOGGED_ROW(janitor_keeps_pace_with_writes),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
