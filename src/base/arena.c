@@ -31,15 +31,18 @@ static size_t next_size(const struct arena *arena, size_t need)
 static struct arena_chunk *add_chunk(struct arena *arena, size_t need)
 {
 	size_t size = next_size(arena, need);
-	struct arena_chunk *chunk;
+	struct arena_chunk *chunk, **link = &arena->chunks;
 
 	if (arena->meter && !arena->meter->grow(arena->meter, size))
 		return NULL;
 	chunk = block_alloc(sizeof(*chunk) + size);
 	if (!chunk)
 		return NULL;
-	*chunk = (struct arena_chunk){.next = arena->chunks, .size = size};
-	arena->chunks = chunk;
+	/* Later pieces come from the first chunk in the list: keep the one with more room there. */
+	if (*link && (*link)->size - (*link)->used > size - need)
+		link = &(*link)->next;
+	*chunk = (struct arena_chunk){.next = *link, .size = size};
+	*link = chunk;
 	return chunk;
 }
 

@@ -33,7 +33,7 @@ struct arena_meter {
 };
 
 struct arena {
-	struct arena_chunk *chunks; /* newest first */
+	struct arena_chunk *chunks; /* the first is being filled */
 	size_t used;		    /* bytes handed out, with their padding */
 	size_t ceiling;		    /* bytes at most */
 	struct arena_meter *meter;  /* or NULL */

@@ -79,7 +79,7 @@ struct request {
 	bool has_checked; /* its credential holds, as the service says */
 
 	/* step_55_lookup */
-	struct ask ask;
+	struct ask *ask; /* in `ask_mem`; NULL without a lookup */
 	struct arena ask_mem;
 	bool is_found; /* it was there already: nothing is sent */
 

@@ -36,10 +36,11 @@ enum step step_lookup_start(struct request *request)
 
 	arena_init(&request->ask_mem, LOOKUP_MEMORY);
 	memory_track(&request->worker->gate->memory, &request->ask_mem, request->share);
-	if (lines->is_spoiled ||
+	request->ask = arena_zalloc(&request->ask_mem, sizeof(*request->ask));
+	if (!request->ask || lines->is_spoiled ||
 	    template_finish(request->lookup, &request->result.id, &request->ask_mem, &target) != 0)
 		return in_doubt(request, "out of memory.");
-	request->ask = (struct ask){
+	*request->ask = (struct ask){
 		.inquiry = &request->policy.action->lookup,
 		.policy = &request->policy,
 		.target = target,
@@ -51,13 +52,13 @@ enum step step_lookup_start(struct request *request)
 		.owner = request,
 		.done = answered,
 	};
-	ask_start(request->generation, &request->ask);
+	ask_start(request->generation, request->ask);
 	return FLOW_WAITS;
 }
 
 static enum step found(struct request *request)
 {
-	const struct ask *ask = &request->ask;
+	const struct ask *ask = request->ask;
 
 	request->is_found = true;
 	request->event = EVENT_SUCCEEDED;
@@ -67,12 +68,12 @@ static enum step found(struct request *request)
 
 enum step step_lookup_finish(struct request *request)
 {
-	switch (request->ask.verdict) {
+	switch (request->ask->verdict) {
 	case INQUIRY_FOUND:
 		return found(request);
 	case INQUIRY_ABSENT:
 		return STEP_SEND;
 	default:
-		return in_doubt(request, request->ask.why);
+		return in_doubt(request, request->ask->why);
 	}
 }

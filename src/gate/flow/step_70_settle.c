@@ -92,7 +92,7 @@ enum step step_settle_start(struct request *request)
 		.operation = claimed(request),
 	};
 	if (request->is_found) {
-		ask_settlement(&request->ask, request->account, &request->command);
+		ask_settlement(request->ask, request->account, &request->command);
 		request->command.operation.reason = STR(ASK_THERE_ALREADY);
 	} else if (request->forward.done) { /* else nothing was sent */
 		forward_settlement(&request->forward, request->account, &request->command);
@@ -127,8 +127,8 @@ static enum step tell_found(struct request *request)
 {
 	request->result.outcome = OUTCOME_REUSED;
 	request->result.is_replay = true;
-	request->result.headers = request->ask.answer.headers;
-	request->result.body = request->ask.found_body;
+	request->result.headers = request->ask->answer.headers;
+	request->result.body = request->ask->found_body;
 	return STEP_ANSWER;
 }
 

@@ -127,7 +127,8 @@ static enum step end(struct request *request)
 	struct generation *generation = request->generation;
 
 	forward_fini(&request->forward);
-	ask_fini(&request->ask);
+	if (request->ask)
+		ask_fini(request->ask);
 	credential_check_fini(&request->check);
 	arena_fini(&request->ask_mem);
 	buf_fini(&request->report);

@@ -43,6 +43,26 @@ static void pieces_are_aligned_and_do_not_overlap(void **state)
 	arena_fini(&arena);
 }
 
+static void small_and_large_pieces_do_not_overlap(void **state)
+{
+	struct arena arena;
+	unsigned char *pieces[100];
+	size_t sizes[100];
+
+	arena_init(&arena, 16 * (size_t)ROOMY);
+	for (size_t i = 0; i < 100; i++) {
+		sizes[i] = 1 + i * i * 7919 % (i % 3 ? 900 : 70000);
+		pieces[i] = arena_alloc(&arena, sizes[i]);
+		assert_non_null(pieces[i]);
+		memset(pieces[i], (int)i, sizes[i]);
+	}
+	for (size_t i = 0; i < 100; i++) {
+		for (size_t at = 0; at < sizes[i]; at++)
+			assert_int_equal(pieces[i][at], i);
+	}
+	arena_fini(&arena);
+}
+
 static void a_piece_larger_than_a_chunk_is_whole(void **state)
 {
 	struct arena arena;
@@ -197,6 +217,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_new_arena_holds_no_memory),
 		cmocka_unit_test(pieces_are_aligned_and_do_not_overlap),
+		cmocka_unit_test(small_and_large_pieces_do_not_overlap),
 		cmocka_unit_test(a_piece_larger_than_a_chunk_is_whole),
 		cmocka_unit_test(the_ceiling_is_reached_exactly_and_never_passed),
 		cmocka_unit_test(a_refusal_leaves_room_for_less),
