@@ -1,7 +1,7 @@
 /*
  * The arena: chunks of growing size, filled from the front.
  *
- * The first chunk is small (most requests need little), each next one doubles up to a
+ * The first chunk is small (most requests need little), later ones grow with the arena up to a
  * limit; a piece larger than a chunk gets a chunk of its own. Chunk headers are not
  * charged to the ceiling; there are few of them.
  */
@@ -21,7 +21,7 @@ static size_t next_size(const struct arena *arena, size_t need)
 	size_t header = sizeof(struct arena_chunk);
 	size_t size = CHUNK_FIRST;
 
-	while (size < CHUNK_MAX && arena->chunks && size <= header + arena->chunks->size)
+	while (size < CHUNK_MAX && size <= arena->used / 2)
 		size *= 2;
 	while (size < BLOCK_MAX && size < header + need)
 		size *= 2;
