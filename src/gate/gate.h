@@ -115,8 +115,8 @@ struct janitor {
 	struct gate *gate;
 	struct store_command commands[JANITOR_PURGES_MAX];
 	unsigned unanswered;
-	bool has_more;
-	uint64_t created; /* operations so far, as of the last round */
+	uint64_t per_purge; /* rows that the last one deleted; 0 if it left none to delete */
+	uint64_t created;   /* operations so far, as of the last round */
 	struct arena mem;
 	struct loop_timer timer;
 };

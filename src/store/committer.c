@@ -5,14 +5,14 @@
  * durable state is answered first, without waiting for anybody's fsync. The rest becomes
  * one transaction; while its fsync runs, the next batch gathers, so the batch grows with
  * the load by itself and nobody waits for a timer. Purges follow, each in a transaction of
- * its own, after the others have their answers.
+ * its own, after the others have their answers, and at most PURGES_PER_BATCH in a row.
  *
  * Notes and amendments wait: for the next batch that changes something, for NOTE_WAIT_MS, or until
  * STORE_NOTE_MAX of them are there; then they are written in slices. A read that would show one of
  * them waits until they are written.
  *
- * Always true: a command is in exactly one place (queue, batch, notes, busy, inbox); a change is
- * answered as done only after commit() said so. When a transaction is lost because of one
+ * Always true: a command is in exactly one place (queue, batch, notes, busy, purges, inbox); a
+ * change is answered as done only after commit() said so. When a transaction is lost because of one
  * command, its neighbours are tried again one by one; when it is lost because of the
  * disk, all of them are told so.
  */
@@ -32,7 +32,8 @@ enum {
 	DELIVERY_WAIT_MS = 2,
 	BUSY_DEADLINE_US = 10000000, /* longer than a stopped gateway can keep its locks */
 	BUSY_PAUSE_MAX_US = 200000,
-	NOTE_SLICE = 256,  /* notes in one transaction */
+	PURGES_PER_BATCH = 2, /* they delete more than a full batch creates */
+	NOTE_SLICE = 256,     /* notes in one transaction */
 	INBOXES_MAX = 256, /* inboxes woken once a batch; further ones are woken once an answer */
 };
 
@@ -57,6 +58,7 @@ struct store {
 	/* The thread's own. */
 	struct chain busy; /* deferred until busy_due_us */
 	int64_t busy_due_us;
+	struct chain purges;
 	struct note_backlog notes; /* and amendments */
 	int64_t notes_since_us;
 	struct store_inbox *inboxes[INBOXES_MAX]; /* to be woken */
@@ -93,6 +95,7 @@ int committer_start(struct engine *take_engine, const struct env *env, struct lo
 	chain_init(&store->queue);
 	chain_init(&store->refused);
 	chain_init(&store->busy);
+	chain_init(&store->purges);
 	take_engine->kind->count(take_engine, store->stats.open);
 	pthread_mutex_init(&store->lock, NULL);
 	pthread_condattr_init(&clock);
@@ -333,6 +336,8 @@ static void *run(void *argument)
 		}
 		wake_inboxes(store);
 		serve(store, &batch);
+		for (int i = 0; i < PURGES_PER_BATCH && store->purges.count; i++)
+			commit_alone(store, chain_take(&store->purges));
 		store->engine->kind->tidy(store->engine);
 		if (busy_due_ms(store) == 0)
 			serve_busy(store);
@@ -366,7 +371,7 @@ static int64_t due_ms(const struct store *store)
 	int64_t notes_ms = notes_due_ms(store);
 	int64_t tidy_ms = store->engine->kind->tidy_due_ms(store->engine);
 
-	return sooner(sooner(notes_ms, tidy_ms), busy_due_ms(store));
+	return store->purges.count ? 0 : sooner(sooner(notes_ms, tidy_ms), busy_due_ms(store));
 }
 
 /* No client waits for a delivery mark, so it can share the fsync of the client's next claim. */
@@ -427,7 +432,7 @@ static bool take(struct store *store, struct chain *out_batch, struct chain *out
 	if (notes.count && !store->notes.gathering.count)
 		store->notes_since_us = env_monotonic_us(store->env);
 	note_backlog_add(&store->notes, &notes);
-	return goes_on || note_backlog_count(&store->notes);
+	return goes_on || store->purges.count || note_backlog_count(&store->notes);
 }
 
 static bool is_closing(struct store *store)
@@ -509,11 +514,10 @@ static void answer_once_confirmed(struct store *store, struct chain *unconfirmed
 
 static void serve(struct store *store, struct chain *batch)
 {
-	struct chain changes, purges, reads, unconfirmed;
+	struct chain changes, reads, unconfirmed;
 	struct store_command *command;
 
 	chain_init(&changes);
-	chain_init(&purges);
 	chain_init(&reads);
 	chain_init(&unconfirmed);
 	prefetch(store->engine, batch);
@@ -523,7 +527,7 @@ static void serve(struct store *store, struct chain *batch)
 		} else if (may_miss_notes(store, command)) {
 			chain_append(&reads, command);
 		} else if (command->kind == STORE_PURGE) {
-			chain_append(&purges, command);
+			chain_append(&store->purges, command);
 		} else if (!store->engine->kind->look(store->engine, command)) {
 			chain_append(&changes, command);
 		} else if (store->engine->must_confirm) {
@@ -540,8 +544,6 @@ static void serve(struct store *store, struct chain *batch)
 		answer_once_confirmed(store, &unconfirmed);
 	if (reads.count)
 		serve_after_notes(store, &reads);
-	while ((command = chain_take(&purges)))
-		commit_alone(store, command);
 }
 
 static size_t bucket_of(uint64_t value, uint64_t unit)

@@ -6,8 +6,9 @@
 #include <poll.h>
 #include <stdio.h>
 
-static void complete_operations(int count, int64_t retention_ms)
+static void complete_operations(int count, int64_t retention_ms, size_t body_size)
 {
+	static char body[100 * 1024];
 	static struct store_command *claims[8 * STORE_PURGE_MAX];
 	static int number;
 	char token[16];
@@ -24,6 +25,8 @@ static void complete_operations(int count, int64_t retention_ms)
 			world_settle(&world, &claims[i]->operation, EVENT_SUCCEEDED);
 
 		settle->retention_ms = retention_ms;
+		settle->answer.body = str_of(body, body_size);
+		settle->answer.length = body_size;
 		world_submit(&world, settle);
 	}
 	world_wait(&world, count);
@@ -45,10 +48,10 @@ static void dependent_rows_are_deleted_with_their_operation(void **state)
 
 	open_world();
 	for (int count = 1; count <= 4; count++) {
-		complete_operations(count, DAY_MS);
-		complete_operations(5 - count, 2 * (int64_t)DAY_MS);
+		complete_operations(count, DAY_MS, 8);
+		complete_operations(5 - count, 2 * (int64_t)DAY_MS, 8);
 	}
-	complete_operations(2, DAY_MS);
+	complete_operations(2, DAY_MS, 8);
 	world_close(&world);
 	execute("INSERT INTO alias SELECT randomblob(32), op, 0 FROM operation");
 
@@ -87,28 +90,30 @@ static uint64_t run_janitor(struct gate *gate)
 	return after.purged - before.purged;
 }
 
-static void janitor_keeps_pace_with_writes(void **state)
+/* One purge deletes `per_purge` operations with responses of this size. */
+static void assert_janitor_keeps_pace(size_t body_size, int per_purge)
 {
-	enum { WRITES = 2 * STORE_PURGE_MAX + 50, BACKLOG = 8 * STORE_PURGE_MAX };
 	static struct settings settings;
 	static struct settings_hold hold = {.settings = &settings};
-	static struct gate gate = {.hold = &hold, .control.inbox.wake = ignore_wake};
+	static struct gate gate;
+	int writes = 2 * per_purge + 10;
 
 	open_world();
-	gate.store = world.store;
+	gate = (struct gate){.hold = &hold, .store = world.store};
 	gate.control.gate = &gate;
+	gate.control.inbox.wake = ignore_wake;
 	memory_init(&gate.memory);
 	assert_int_equal(loop_init(&gate.control.loop, &world.env, NULL), 0);
 	janitor_start(&gate);
 
-	complete_operations(BACKLOG, DAY_MS);
+	complete_operations(8 * per_purge, DAY_MS, body_size);
 	world.now_ms += DAY_MS;
-	assert_int_equal(run_janitor(&gate), STORE_PURGE_MAX);
+	assert_int_equal(run_janitor(&gate), per_purge);
 	for (int round = 0; round < 2; round++) {
-		complete_operations(WRITES, DAY_MS);
-		assert_in_range(run_janitor(&gate), WRITES, WRITES + STORE_PURGE_MAX);
+		complete_operations(writes, DAY_MS, body_size);
+		assert_in_range(run_janitor(&gate), writes, writes + per_purge);
 	}
-	assert_int_equal(run_janitor(&gate), STORE_PURGE_MAX);
+	assert_int_equal(run_janitor(&gate), per_purge);
 	assert_int_equal(run_janitor(&gate), 0);
 
 	world_close(&world);
@@ -116,11 +121,61 @@ static void janitor_keeps_pace_with_writes(void **state)
 	loop_fini(&gate.control.loop);
 }
 
+static void janitor_keeps_pace_with_writes(void **state)
+{
+	assert_janitor_keeps_pace(8, STORE_PURGE_MAX);
+}
+
+static void janitor_keeps_pace_with_large_responses(void **state)
+{
+	assert_janitor_keeps_pace(100 * 1024, 41); /* the first to exceed 4 MiB */
+}
+
+static int purges_answered, purges_before_claim;
+
+static void count_purge(struct store_command *command)
+{
+	purges_answered++;
+	world.answered++;
+}
+
+static void note_claim(struct store_command *command)
+{
+	purges_before_claim = purges_answered;
+	world.answered++;
+}
+
+static void a_write_waits_for_two_purges_at_most(void **state)
+{
+	struct store_command *claim;
+
+	open_world();
+	claim = world_claim(&world, "acme", "t", 'a');
+	claim->done = note_claim;
+	world_hold(&world);
+	for (int i = 0; i < STORE_BATCH_MAX; i++) {
+		struct store_command *command = world_command(
+			&world, i < JANITOR_PURGES_MAX ? STORE_PURGE : STORE_COUNT_STATES);
+
+		if (command->kind == STORE_PURGE)
+			command->done = count_purge;
+		world_submit(&world, command);
+	}
+	world_submit(&world, claim); /* in the next batch */
+	world_release(&world);
+	world_wait(&world, STORE_BATCH_MAX + 1);
+	assert_int_equal(purges_before_claim, 2);
+	assert_int_equal(purges_answered, JANITOR_PURGES_MAX);
+	world_close(&world);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		LOGGED_ROW(dependent_rows_are_deleted_with_their_operation),
 		LOGGED_ROW(janitor_keeps_pace_with_writes),
+		LOGGED_ROW(janitor_keeps_pace_with_large_responses),
+		LOGGED_ROW(a_write_waits_for_two_purges_at_most),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

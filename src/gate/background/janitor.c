@@ -7,12 +7,15 @@
 #include "gate/gate.h"
 #include "gate/peers/peers.h"
 
+#include <sys/param.h>
+
 enum { JANITOR_EVERY_MS = 1000, JANITOR_BUSY_MS = 20, JANITOR_MEMORY = 64 * 1024 };
 
 static void purged(struct store_command *command)
 {
 	struct janitor *janitor = command->owner;
 	struct gate *gate = janitor->gate;
+	bool has_more = command->result == 0 && command->has_more;
 	struct log_line line;
 
 	if (command->purged) {
@@ -21,12 +24,12 @@ static void purged(struct store_command *command)
 		log_int(&line, "tombstones_dropped", (int64_t)command->tombstones);
 		log_end(&line);
 	}
-	janitor->has_more = command->result == 0 && command->has_more;
+	janitor->per_purge = has_more ? MAX(command->purged, command->tombstones) : 0;
 	if (--janitor->unanswered)
 		return;
 	arena_fini(&janitor->mem);
 	loop_timer_start(&gate->control.loop, &janitor->timer,
-			 janitor->has_more ? JANITOR_BUSY_MS : JANITOR_EVERY_MS);
+			 has_more ? JANITOR_BUSY_MS : JANITOR_EVERY_MS);
 }
 
 static unsigned purges_wanted(struct janitor *janitor)
@@ -38,9 +41,9 @@ static unsigned purges_wanted(struct janitor *janitor)
 	janitor->created = stats.purged;
 	for (int state = 0; state < STATE_COUNT; state++)
 		janitor->created += stats.open[state];
-	if (janitor->has_more && janitor->created > before)
-		purges += (janitor->created - before) / STORE_PURGE_MAX;
-	return purges < JANITOR_PURGES_MAX ? (unsigned)purges : JANITOR_PURGES_MAX;
+	if (janitor->per_purge && janitor->created > before)
+		purges += (janitor->created - before) / janitor->per_purge;
+	return (unsigned)MIN(purges, JANITOR_PURGES_MAX);
 }
 
 static void time_to_purge(struct loop_timer *timer)
@@ -81,5 +84,5 @@ void janitor_stop(struct gate *gate)
 		return;
 	loop_timer_cancel(&gate->janitor.timer);
 	if (gate->janitor.unanswered)
-		arena_fini(&gate->janitor.mem); /* its answer is not delivered any more */
+		arena_fini(&gate->janitor.mem); /* the answers are not delivered any more */
 }

@@ -444,6 +444,7 @@ static int scan_rows(struct ledger *ledger, const struct row_scan *scan, struct 
 static int unindex(struct ledger *ledger, enum row_table table, int64_t key)
 {
 	struct hash hash;
+	int64_t budget;
 	int r;
 
 	switch (table) {
@@ -451,7 +452,7 @@ static int unindex(struct ledger *ledger, enum row_table table, int64_t key)
 		r = GET(ledger, SQL_RULE_IDENTITY, key, COL(hash));
 		return r == 0 ? index_remove_hash(ledger, KIND_IDENTITY, &hash, key) : r;
 	case ROW_BUDGET:
-		r = GET(ledger, SQL_BUDGET_GET, key, COL(key), COL(hash));
+		r = GET(ledger, SQL_BUDGET_GET, key, COL(budget), COL(hash));
 		return r == 0 ? index_remove_hash(ledger, KIND_BUDGET, &hash, key) : r;
 	default:
 		return 0;
