@@ -12,6 +12,7 @@
 enum {
 	RUNS_KEPT = 2000, /* older ones remain in the audit log */
 	PRUNE_EVERY = 100,
+	UPDATES_MAX = 1000, /* with this many waiting, a new run gets audit entries only */
 	SESSION_RUNS_MAX = 64,
 	CLIENT_NAME_MAX = 128,
 };
@@ -21,13 +22,14 @@ struct mcp_run {
 	struct editor editor;
 	struct str id, client, version, account, agent, credential;
 	int64_t started_ms, active_ms;
+	bool has_document;
 };
 
 /* A store command that nobody waits for. It holds a generation, so shutdown does. */
 struct update {
 	struct store_command command;
 	struct editor editor;
-	struct worker *worker;
+	struct mcp_hub *hub;
 	struct generation *generation;
 };
 
@@ -35,20 +37,22 @@ static void update_free(struct store_command *command)
 {
 	struct update *update = list_entry(command, struct update, command);
 
+	update->hub->run_updates--;
 	editor_fini(&update->editor);
 	generation_drop(update->generation);
 	free(update);
 }
 
-static struct update *update_new(struct worker *worker, enum store_kind kind, struct str id)
+static struct update *update_new(struct mcp_hub *hub, enum store_kind kind, struct str id)
 {
-	struct update *update = worker->is_drained ? NULL : calloc(1, sizeof(*update));
+	struct update *update = hub->worker->is_drained ? NULL : calloc(1, sizeof(*update));
 
 	if (!update)
 		return NULL;
 	editor_init(&update->editor);
-	update->worker = worker;
-	update->generation = worker->generation;
+	hub->run_updates++;
+	update->hub = hub;
+	update->generation = hub->worker->generation;
 	generation_hold(update->generation);
 	update->command = (struct store_command){
 		.kind = kind,
@@ -64,36 +68,38 @@ static void submit(struct update *update)
 	if (update && update->editor.has_failed)
 		update_free(&update->command);
 	else if (update)
-		gate_ask(&update->worker->station, &update->command);
+		gate_ask(&update->hub->worker->station, &update->command);
 }
 
 /* Ids sort by time. */
 static void drop_oldest(struct store_command *command)
 {
-	struct worker *worker = list_entry(command, struct update, command)->worker;
+	struct mcp_hub *hub = list_entry(command, struct update, command)->hub;
 
+	hub->is_listing_runs = false;
 	for (size_t i = 0; command->result == 0 && i + RUNS_KEPT < command->document_count; i++)
-		submit(update_new(worker, STORE_DROP, command->documents[i].name));
+		submit(update_new(hub, STORE_DROP, command->documents[i].name));
 	update_free(command);
 }
 
 /* Runs once a new run is saved. Any earlier, the listing would miss those still queued. */
 static void prune(struct store_command *saved)
 {
-	struct worker *worker = list_entry(saved, struct update, command)->worker;
-	struct update *update = update_new(worker, STORE_KEPT, STR(""));
+	struct mcp_hub *hub = list_entry(saved, struct update, command)->hub;
+	struct update *update = hub->is_listing_runs ? NULL : update_new(hub, STORE_KEPT, STR(""));
 
-	if (update)
+	if (update) {
 		update->command.done = drop_oldest;
+		hub->is_listing_runs = !update->editor.has_failed;
+	}
 	submit(update);
 	update_free(saved);
 }
 
-/* `event` NULL: no audit entry. `ended_ms` 0: it has not ended. */
-static void save(const struct mcp_session *session, const struct mcp_run *run, const char *event,
-		 int64_t ended_ms)
+static void save_document(const struct mcp_session *session, const struct mcp_run *run,
+			  const struct store_administration *entry, int64_t ended_ms)
 {
-	struct update *update = update_new(session->hub->worker, STORE_KEEP, run->id);
+	struct update *update = update_new(session->hub, STORE_KEEP, run->id);
 	struct json_writer json;
 	struct buf out;
 
@@ -114,16 +120,35 @@ static void save(const struct mcp_session *session, const struct mcp_run *run, c
 	json_close_object(&json);
 	update->command.document.value = editor_take(&update->editor, &out);
 	update->command.administration = (struct store_administration){
-		.event = event,
+		.event = entry->event,
 		.subject = update->command.document.name,
-		.account = editor_copy(&update->editor, run->account),
-		.agent = editor_copy(&update->editor, run->agent),
-		.by = STR("caller"),
-		.why = editor_copy(&update->editor, run->client),
+		.account = editor_copy(&update->editor, entry->account),
+		.agent = editor_copy(&update->editor, entry->agent),
+		.by = entry->by,
+		.why = editor_copy(&update->editor, entry->why),
 	};
-	if (event && !ended_ms && session->hub->run_count++ % PRUNE_EVERY == 0)
+	if (entry->event && !ended_ms && session->hub->run_count++ % PRUNE_EVERY == 0)
 		update->command.done = prune;
 	submit(update);
+}
+
+/* `event` NULL: no audit entry. `ended_ms` 0: it has not ended. */
+static void save(const struct mcp_session *session, const struct mcp_run *run, const char *event,
+		 int64_t ended_ms)
+{
+	const struct store_administration entry = {
+		.event = event,
+		.subject = run->id,
+		.account = run->account,
+		.agent = run->agent,
+		.by = STR("caller"),
+		.why = run->client,
+	};
+
+	if (run->has_document)
+		save_document(session, run, &entry, ended_ms);
+	else if (event)
+		store_tell_administration(session->hub->worker->gate->store, &entry);
 }
 
 static struct mcp_run *begin(struct mcp_call *call, struct str client, struct str info)
@@ -148,6 +173,7 @@ static struct mcp_run *begin(struct mcp_call *call, struct str client, struct st
 	run->account = editor_copy(editor, call->caller.account);
 	run->agent = editor_copy(editor, call->caller.agent);
 	run->credential = editor_copy(editor, call->caller.credential);
+	run->has_document = call->session->hub->run_updates < UPDATES_MAX;
 	save(call->session, run, "run_started", 0);
 	return run;
 }

@@ -28,6 +28,8 @@ struct mcp_hub {
 	unsigned child_count; /* including those that are stopping */
 	unsigned remote_stream_count;
 	unsigned run_count;
+	unsigned run_updates; /* that wait for the store */
+	bool is_listing_runs;
 	_Atomic(const char *) console, version; /* its URL, and the release; NULL during start-up */
 	atomic_uint session_count;		/* of stdio clients */
 	atomic_bool has_given_up;		/* limits.drain_timeout has passed */

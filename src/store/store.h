@@ -57,7 +57,7 @@ enum {
 	STORE_SHOWN_MAX = 1024 * 1024,	  /* bytes of `shown` that end a page of questions */
 	STORE_NOTICES_OF_ONE_MAX = 16,	  /* of one question; nobody is told of what follows */
 	STORE_NOTICES_COUNTED = 10000,	  /* of all that wait; what is more is not counted */
-	STORE_DOCUMENTS_MAX = 4096,	  /* of one kind */
+	STORE_DOCUMENTS_MAX = 4096,	  /* of one kind but runs, and in one list */
 	STORE_DOCUMENT_NAME_MAX = 255,	  /* bytes */
 	STORE_DOCUMENT_VALUE_MAX = 65536, /* bytes */
 	STORE_EPOCHS_MAX = 4096,	  /* of one audit log */

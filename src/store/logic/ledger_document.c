@@ -15,12 +15,15 @@ static int judge(struct ledger *ledger, const struct store_command *command)
 	int r = ledger->rows->document_count(ledger, command->document.kind, command->document.name,
 					     &same);
 
-	if (r == 0)
-		r = ledger->rows->document_count(ledger, command->document.kind, STR(""), &all);
 	if (r < 0)
 		return r;
 	if (same)
 		return command->must_be_new ? STORE_EXISTS : 0;
+	if (command->document.kind == DOCUMENT_RUN) /* frequent, and pruned by their writer */
+		return 0;
+	r = ledger->rows->document_count(ledger, command->document.kind, STR(""), &all);
+	if (r < 0)
+		return r;
 	return all >= STORE_DOCUMENTS_MAX ? STORE_FULL : 0;
 }
 

@@ -4,6 +4,8 @@ import signal
 
 import pytest
 
+from harness.fault import Machine, needs_machine
+from harness.gate import command, config
 from harness.mcp import operation, until
 
 CLIENT = 'io.modelcontextprotocol/clientInfo'
@@ -53,23 +55,47 @@ def test_runs_are_paged_and_limited_to_the_account(host, gate):
 
 
 @pytest.mark.slow
-def test_old_runs_are_dropped(start_gate, upstream):
-    def names():
-        found, query = [], ''
-        while query is not None:
-            page = gate.operator('/api/runs' + query).json()
-            found += [run['client'] for run in page['runs']]
-            query = page['next'] and '?cursor=' + page['next']
-        return found
+def listed_clients(gate):
+    found, query = [], ''
+    while query is not None:
+        page = gate.operator('/api/runs' + query).json()
+        found += [run['client'] for run in page['runs']]
+        query = page['next'] and '?cursor=' + page['next']
+    return found
 
-    gate = start_gate(upstream)
+
+def start_runs(gate, names):
     headers = {'Accept': 'application/json, text/event-stream', 'MCP-Protocol-Version': '2026-07-28',
                'Mcp-Method': 'server/discover'}
     meta = {'io.modelcontextprotocol/protocolVersion': '2026-07-28', 'io.modelcontextprotocol/clientCapabilities': {}}
     with gate.connect() as connection:
-        for n in (*range(2150), 2149):
+        for name in names:
             message = {'jsonrpc': '2.0', 'id': 1, 'method': 'server/discover',
-                       'params': {'_meta': {**meta, CLIENT: {'name': str(n)}}}}
+                       'params': {'_meta': {**meta, CLIENT: {'name': str(name)}}}}
             assert gate.post('/.counterfoil/mcp', headers=headers, json=message, connection=connection).status == 200
-    until(lambda: '2149' in (found := names()) and '0' not in found)
-    assert names().count('2149') == 1
+
+
+def test_old_runs_are_dropped(start_gate, upstream):
+    gate = start_gate(upstream)
+    for first in range(0, 2150, 215):
+        start_runs(gate, range(first, first + 215))
+        gate.operator('/api/runs')  # waits for the store
+    start_runs(gate, [2149])
+    until(lambda: '2149' in (found := listed_clients(gate)) and '0' not in found)
+    assert listed_clients(gate).count('2149') == 1
+
+
+@pytest.mark.slow
+@needs_machine
+def test_runs_that_outpace_the_store_are_only_audited(start_gate, upstream, tmp_path):
+    data = tmp_path / 'data'
+    machine = Machine(tmp_path, data)
+    gate = start_gate(config=config(upstream), data=data, env=machine.env)
+    machine.sync_ms = 5000
+    start_runs(gate, range(1500))
+    machine.sync_ms = 0
+    assert 500 <= len(listed_clients(gate)) < 1500
+    gate.stop()
+    assert command('audit', 'export', data, tmp_path / 'audit.jsonl').returncode == 0
+    audit = (tmp_path / 'audit.jsonl').read_text()
+    assert (audit.count('"run_started"'), audit.count('"run_ended"')) == (1500, 1500)
