@@ -54,7 +54,6 @@ def test_runs_are_paged_and_limited_to_the_account(host, gate):
     assert gate.operator('/api/runs?cursor=x').status == 400
 
 
-@pytest.mark.slow
 def listed_clients(gate):
     found, query = [], ''
     while query is not None:
@@ -75,6 +74,7 @@ def start_runs(gate, names):
             assert gate.post('/.counterfoil/mcp', headers=headers, json=message, connection=connection).status == 200
 
 
+@pytest.mark.slow
 def test_old_runs_are_dropped(start_gate, upstream):
     gate = start_gate(upstream)
     for first in range(0, 2150, 215):
