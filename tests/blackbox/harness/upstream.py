@@ -13,6 +13,7 @@ import collections
 import hashlib
 import itertools
 import json
+import selectors
 import socket
 import struct
 import threading
@@ -220,6 +221,10 @@ class Upstream:
                 number = self.connections
                 fault = self._faults.popleft() if self._faults else None
             if fault == 'reset':
+                # Reset before the request is sent, a client may safely connect again.
+                with selectors.PollSelector() as selector:
+                    selector.register(sock, selectors.EVENT_READ)
+                    selector.select(WAIT_SECONDS)
                 reset_socket(sock)
             elif fault == 'close':
                 hang_up(sock)
