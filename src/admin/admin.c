@@ -5,7 +5,7 @@
 
 #include "admin/disk_usage.h"
 #include "admin/files.h"
-#include "audit/verification.h"
+#include "audit/verify/verification.h"
 #include "auth/session.h"
 #include "base/err.h"
 #include "gate/peers/peers.h"

@@ -8,9 +8,9 @@
  */
 #include "admin/api.h"
 
-#include "audit/evidence.h"
-#include "audit/page.h"
-#include "audit/witness.h"
+#include "audit/format/witness.h"
+#include "audit/search/evidence.h"
+#include "audit/search/page.h"
 #include "base/err.h"
 #include "core/command/timestamp.h"
 #include "gate/http/query.h"

@@ -10,7 +10,7 @@
  */
 #include "admin/api.h"
 
-#include "audit/verification.h"
+#include "audit/verify/verification.h"
 #include "gate/peers/peers.h"
 
 enum { TIME_TEXT = 25 };

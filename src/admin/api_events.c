@@ -12,7 +12,7 @@
 #include "admin/api.h"
 
 #include "admin/api_session.h"
-#include "audit/verification.h"
+#include "audit/verify/verification.h"
 #include "base/err.h"
 #include "gate/caller/caller.h"
 #include "gate/peers/peers.h"

@@ -1,11 +1,11 @@
 /*
- * Keeps the audit index (audit/index.h) up to date. A low-priority thread runs whenever the log has
- * a new segment. The log of an older version is indexed as well.
+ * Keeps the audit index (audit/search/index.h) up to date. A low-priority thread runs whenever the
+ * log has a new segment. The log of an older version is indexed as well.
  */
 #include "admin/admin.h"
 
-#include "audit/index.h"
-#include "audit/page.h"
+#include "audit/search/index.h"
+#include "audit/search/page.h"
 #include "gate/peers/peers.h"
 
 #include <limits.h>

@@ -7,7 +7,7 @@
 #include "admin/admin.h"
 
 #include "admin/disk_usage.h"
-#include "audit/verification.h"
+#include "audit/verify/verification.h"
 #include "core/rules/inquiry.h"
 #include "gate/background/background.h"
 #include "gate/peers/peers.h"

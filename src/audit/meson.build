@@ -1,29 +1,5 @@
-sources += files(
-  'checkpoint.c',
-  'cosignature.c',
-  'disk.c',
-  'entry.c',
-  'epoch.c',
-  'evidence.c',
-  'index.c',
-  'keys.c',
-  'log_folder.c',
-  'note.c',
-  'page.c',
-  'proof.c',
-  'prover.c',
-  'prune.c',
-  'publisher.c',
-  'publisher_anchor.c',
-  'publisher_open.c',
-  'publisher_tidy.c',
-  'remote.c',
-  'tiles.c',
-  'tip.c',
-  'tree.c',
-  'verification.c',
-  'verify.c',
-  'verify_entries.c',
-  'verify_report.c',
-  'verify_signed.c',
-  'witness.c')
+subdir('format')
+subdir('files')
+subdir('publish')
+subdir('verify')
+subdir('search')

@@ -8,7 +8,7 @@
  */
 #include "cli/audit_here.h"
 
-#include "audit/keys.h"
+#include "audit/files/keys.h"
 #include "base/log.h"
 #include "cli/command.h"
 #include "gate/peers/peers.h"

@@ -1,8 +1,8 @@
 /* Writing and checking the files of proofs (see audit_proof.h). */
 #include "cli/audit_proof.h"
 
-#include "audit/entry.h"
-#include "audit/evidence.h"
+#include "audit/format/entry.h"
+#include "audit/search/evidence.h"
 #include "base/arena.h"
 
 enum { PROOF_MEMORY = 1 << 20 };

@@ -10,13 +10,13 @@
 #ifndef CLI_AUDIT_PROOF_H
 #define CLI_AUDIT_PROOF_H
 
-#include "audit/note.h"
-#include "audit/proof.h"
+#include "audit/format/note.h"
+#include "audit/format/proof.h"
 
 /* What a file proves, for whoever reads it. */
 struct audit_proof_facts {
 	bool is_consistency;
-	size_t entries;	   /* evidence (audit/evidence.h): how many it proves */
+	size_t entries;	   /* evidence (audit/search/evidence.h): how many it proves */
 	uint64_t size;	   /* of the newer checkpoint */
 	uint64_t old_size; /* consistency: of the older one */
 	uint64_t index;	   /* inclusion: the entry's */

@@ -6,11 +6,11 @@
  */
 #include "cli/audit_read.h"
 
-#include "audit/checkpoint.h"
-#include "audit/keys.h"
-#include "audit/log_reader.h"
-#include "audit/prune.h"
-#include "audit/tiles.h"
+#include "audit/files/keys.h"
+#include "audit/files/log_reader.h"
+#include "audit/format/checkpoint.h"
+#include "audit/format/tiles.h"
+#include "audit/publish/prune.h"
 #include "base/err.h"
 #include "base/progress.h"
 #include "cli/command.h"

@@ -8,8 +8,8 @@
 #ifndef CLI_AUDIT_READ_H
 #define CLI_AUDIT_READ_H
 
-#include "audit/entry.h"
-#include "audit/index.h"
+#include "audit/format/entry.h"
+#include "audit/search/index.h"
 #include "vault/vault.h"
 #include "json/json.h"
 

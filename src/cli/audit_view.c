@@ -1,7 +1,7 @@
 /* A report of verification as lines and as JSON. */
 #include "cli/audit_view.h"
 
-#include "audit/checkpoint.h"
+#include "audit/format/checkpoint.h"
 #include "json/json.h"
 
 static void line(struct buf *out, const char *title)

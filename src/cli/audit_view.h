@@ -4,7 +4,7 @@
 #ifndef CLI_AUDIT_VIEW_H
 #define CLI_AUDIT_VIEW_H
 
-#include "audit/verify.h"
+#include "audit/verify/verify.h"
 #include "base/buf.h"
 
 /* Append lines for a person. Refusals show in out->is_spoiled. */

@@ -4,9 +4,9 @@
  * Verifying needs no gate, no store and no secret: it may be done elsewhere, by somebody else, on
  * a copy. Only --state opens a store, of a gate that does not run, and its data keys.
  */
-#include "audit/cosignature.h"
-#include "audit/evidence.h"
-#include "audit/verify.h"
+#include "audit/format/cosignature.h"
+#include "audit/search/evidence.h"
+#include "audit/verify/verify.h"
 #include "base/err.h"
 #include "base/progress.h"
 #include "cli/audit_proof.h"

@@ -4,7 +4,7 @@
  * The entries are found first, then a checkpoint is read that covers them, and the hashes come from
  * the tiles. A gate that runs may take a tile's part away meanwhile: then all is read once more.
  */
-#include "audit/prover.h"
+#include "audit/search/prover.h"
 #include "base/err.h"
 #include "cli/audit_proof.h"
 #include "cli/audit_read.h"

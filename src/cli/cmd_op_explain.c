@@ -1,6 +1,6 @@
 /* counterfoil op explain: finds operations by any of their names, in the store and the audit log.
  */
-#include "audit/evidence.h"
+#include "audit/search/evidence.h"
 #include "cli/admin_call.h"
 #include "cli/audit_read.h"
 #include "cli/explanation.h"

@@ -4,9 +4,9 @@
  * An anchor or a witness is there against somebody on the way, too: without TLS it has to be on
  * this machine.
  */
-#include "audit/note.h"
-#include "audit/remote.h"
-#include "audit/witness.h"
+#include "audit/format/note.h"
+#include "audit/format/witness.h"
+#include "audit/publish/remote.h"
 #include "base/err.h"
 #include "config/table.h"
 #include "config/values.h"

@@ -6,8 +6,8 @@
  * none knows. A bundle comes apart into pieces that give it back; a row into pieces that follow one
  * another, down to its last byte, and of which all but the last are as long as they say.
  */
-#include "audit/entry.h"
-#include "audit/tiles.h"
+#include "audit/format/entry.h"
+#include "audit/format/tiles.h"
 #include "base/err.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

@@ -1,5 +1,5 @@
 /* Fuzzes evidence verification. An input is a verifier key on one line, followed by the file. */
-#include "audit/evidence.h"
+#include "audit/search/evidence.h"
 #include "base/err.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

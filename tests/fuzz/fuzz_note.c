@@ -5,9 +5,9 @@
  * Nothing is good by a key that no input knows; whatever has one spelling is written as it was
  * read.
  */
-#include "audit/checkpoint.h"
-#include "audit/epoch.h"
-#include "audit/proof.h"
+#include "audit/format/checkpoint.h"
+#include "audit/format/epoch.h"
+#include "audit/format/proof.h"
 #include "base/err.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

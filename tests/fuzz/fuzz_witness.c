@@ -5,7 +5,7 @@
  *
  * No input is a cosignature by a key that none knows; a size that is taken is one.
  */
-#include "audit/witness.h"
+#include "audit/format/witness.h"
 #include "base/err.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

@@ -1,7 +1,7 @@
 /* A store whose audit log is looked at (see logged.h). */
 #include "logged.h"
 
-#include "audit/keys.h"
+#include "audit/files/keys.h"
 
 #include <sqlite3.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #ifndef TESTS_STORE_LOGGED_H
 #define TESTS_STORE_LOGGED_H
 
-#include "audit/verify.h"
+#include "audit/verify/verify.h"
 #include "world.h"
 
 enum { ENTRIES_MAX = 64, TEXT_SIZE = 2048 };

@@ -1,7 +1,7 @@
 /* An audit index made from drafts equals one made by reading the log, also after rollbacks. */
 #include "logged.h"
 
-#include "audit/index.h"
+#include "audit/search/index.h"
 
 #include <stdio.h>
 

@@ -2,8 +2,8 @@
  * Shows that an epoch of the audit log ends as it should, by itself where its time has come, and
  * whatever moment a gate dies at.
  */
-#include "audit/keys.h"
-#include "audit/verify.h"
+#include "audit/files/keys.h"
+#include "audit/verify/verify.h"
 #include "world.h"
 
 #include <sqlite3.h>

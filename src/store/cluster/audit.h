@@ -12,8 +12,8 @@
 #ifndef STORE_CLUSTER_AUDIT_H
 #define STORE_CLUSTER_AUDIT_H
 
-#include "audit/keys.h"
-#include "audit/tip.h"
+#include "audit/files/keys.h"
+#include "audit/format/tip.h"
 #include "store/cluster/cluster.h"
 #include "store/postgres/postgres.h"
 #include "store/publish/sealer.h"

@@ -1,5 +1,5 @@
 /*
- * The shared audit log's keys (audit/epoch.h).
+ * The shared audit log's keys (audit/format/epoch.h).
  *
  * They are kept in audit_epoch or in the key directory. There, each epoch has a subdirectory named
  * after its verifier key, so two gateways that rotate at once cannot overwrite each other. Data and
@@ -8,7 +8,7 @@
  */
 #include "store/cluster/audit.h"
 
-#include "audit/epoch.h"
+#include "audit/format/epoch.h"
 #include "base/err.h"
 
 #include <errno.h>

@@ -7,7 +7,7 @@
  */
 #include "store/cluster/audit.h"
 
-#include "audit/epoch.h"
+#include "audit/format/epoch.h"
 #include "base/err.h"
 #include "json/json.h"
 

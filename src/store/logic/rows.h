@@ -12,7 +12,7 @@
 #ifndef STORE_ROWS_H
 #define STORE_ROWS_H
 
-#include "audit/entry.h"
+#include "audit/format/entry.h"
 #include "store/logic/rules.h"
 
 struct ledger;

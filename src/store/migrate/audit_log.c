@@ -1,8 +1,8 @@
 /* The audit log: its published bundles, its tip and the keys of its epochs. */
 #include "store/migrate/internal.h"
 
-#include "audit/prune.h"
-#include "audit/verify.h"
+#include "audit/publish/prune.h"
+#include "audit/verify/verify.h"
 
 #include <inttypes.h>
 

@@ -2,7 +2,7 @@
 #ifndef STORE_POSTGRES_POSTGRES_H
 #define STORE_POSTGRES_POSTGRES_H
 
-#include "audit/entry.h"
+#include "audit/format/entry.h"
 #include "store/committer.h"
 #include "store/postgres/connection.h"
 

@@ -6,8 +6,8 @@
  */
 #include "store/publish/courier_internal.h"
 
-#include "audit/publisher.h"
-#include "audit/witness.h"
+#include "audit/format/witness.h"
+#include "audit/publish/publisher.h"
 #include "base/err.h"
 
 #include <errno.h>

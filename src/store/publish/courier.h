@@ -19,7 +19,7 @@
 #ifndef STORE_COURIER_H
 #define STORE_COURIER_H
 
-#include "audit/tree.h"
+#include "audit/format/tree.h"
 #include "base/buf.h"
 #include "base/log.h"
 #include "base/str.h"
@@ -42,7 +42,7 @@ struct courier_log {
 struct courier_order {
 	const struct str *anchors; /* addresses; copied, as all of this */
 	size_t anchor_count;
-	const struct str *witnesses; /* "URL KEY" each (audit/witness.h) */
+	const struct str *witnesses; /* "URL KEY" each (audit/format/witness.h) */
 	size_t witness_count;
 	struct courier_log published;
 	struct log *log;

@@ -1,11 +1,11 @@
 /*
- * What the courier says, and what it makes of the answers (see courier.h, audit/witness.h).
+ * What the courier says, and what it makes of the answers (see courier.h, audit/format/witness.h).
  */
 #include "store/publish/courier_internal.h"
 
-#include "audit/log_reader.h"
-#include "audit/publisher.h"
-#include "audit/witness.h"
+#include "audit/files/log_reader.h"
+#include "audit/format/witness.h"
+#include "audit/publish/publisher.h"
 #include "base/err.h"
 
 #include <inttypes.h>

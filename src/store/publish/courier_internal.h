@@ -7,8 +7,8 @@
 #ifndef STORE_COURIER_INTERNAL_H
 #define STORE_COURIER_INTERNAL_H
 
-#include "audit/note.h"
-#include "audit/remote.h"
+#include "audit/format/note.h"
+#include "audit/publish/remote.h"
 #include "store/publish/courier.h"
 
 #include <pthread.h>

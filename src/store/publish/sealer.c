@@ -9,7 +9,7 @@
  */
 #include "store/publish/sealer.h"
 
-#include "audit/remote.h"
+#include "audit/publish/remote.h"
 #include "base/err.h"
 #include "store/publish/courier.h"
 

@@ -2,10 +2,10 @@
  * The thread that publishes the audit log, so that no writer waits for its files.
  *
  * The store's thread hands it committed entries, a slice at a time and in their order; it takes
- * them (audit/publisher.h), seals when told to, and copies each checkpoint to the anchors that are
- * folders; those that are not, and witnesses, have a courier (courier.h). What is published was
- * committed before, so a crash at any point leaves files that are the beginning of the store's log.
- * What whole bundles keep the store need not have any more, published or not.
+ * them (audit/publish/publisher.h), seals when told to, and copies each checkpoint to the anchors
+ * that are folders; those that are not, and witnesses, have a courier (courier.h). What is
+ * published was committed before, so a crash at any point leaves files that are the beginning of
+ * the store's log. What whole bundles keep the store need not have any more, published or not.
  *
  * Can fail: the disk. It says so once in the log, waits, opens the files again and goes on from
  * their checkpoint; `next` says from where. Entries that do not follow what is published, or files
@@ -14,7 +14,7 @@
 #ifndef STORE_SEALER_H
 #define STORE_SEALER_H
 
-#include "audit/publisher.h"
+#include "audit/publish/publisher.h"
 #include "base/log.h"
 
 #include <stdbool.h>

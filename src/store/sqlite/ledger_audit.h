@@ -1,9 +1,9 @@
 /*
  * The audit log inside the ledger: one entry with every change, in the change's own transaction.
  *
- *   table audit       seq → the bytes of entries, as audit/entry.h has them, one after another, the
- *                     first of which has this number; appended
- *   table audit_tip   one row: the log's origin, and its tip (audit/tip.h) after the last entry
+ *   table audit       seq → the bytes of entries, as audit/format/entry.h has them, one after
+ * another, the first of which has this number; appended table audit_tip   one row: the log's
+ * origin, and its tip (audit/format/tip.h) after the last entry
  *
  * An entry says who did what to which operation and what came of it; never a body, a field of one
  * or a credential. The tip is in memory, undone with the transaction and read again with the file.
@@ -17,9 +17,9 @@
 #ifndef STORE_LEDGER_AUDIT_H
 #define STORE_LEDGER_AUDIT_H
 
-#include "audit/index.h"
-#include "audit/keys.h"
-#include "audit/tip.h"
+#include "audit/files/keys.h"
+#include "audit/format/tip.h"
+#include "audit/search/index.h"
 #include "store/publish/sealer.h"
 #include "store/store.h"
 #include "vault/nonces.h"

@@ -4,8 +4,8 @@
  * What a transaction says is one row, under the number of its first entry; where that is very much,
  * it is several. What was committed last stays in memory as well, so that it is not read again only
  * to be handed to the sealer; what does not fit there is read from its rows. A row is dropped soon
- * after all its entries are in whole bundles that last (audit/publisher.h), published or not: the
- * fewer there are, the more often their pages are used again before they are copied to the
+ * after all its entries are in whole bundles that last (audit/publish/publisher.h), published or
+ * not: the fewer there are, the more often their pages are used again before they are copied to the
  * database.
  *
  * Always true: the entries of a row follow one another, and so do rows.

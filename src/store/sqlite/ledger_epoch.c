@@ -1,6 +1,6 @@
 /*
  * Epochs of the audit log: the key that signs, and the one that encrypts, change together
- * (audit/epoch.h).
+ * (audit/format/epoch.h).
  *
  *   table audit_epoch   epoch, its first entry, when it began; `erased`: the entry that says that
  *                       its data key is erased (-1: none); `gone`: and the file is; `prune`: 1 its
@@ -18,7 +18,7 @@
  */
 #include "store/sqlite/ledger.h"
 
-#include "audit/epoch.h"
+#include "audit/format/epoch.h"
 #include "base/err.h"
 
 #include <errno.h>

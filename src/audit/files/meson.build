@@ -1,0 +1,4 @@
+sources += files(
+  'disk.c',
+  'keys.c',
+  'log_folder.c')

@@ -1,0 +1,115 @@
+/* Writing and verifying evidence (evidence.h). */
+#include "audit/search/evidence.h"
+
+#include "base/env.h"
+
+#include <sodium.h>
+
+enum { ITEM_FIELDS = 4, ITEM_MEMORY = 8 << 20, NONCE_TAIL = 8, TIME_TEXT = 25 };
+
+int evidence_write(struct prover *prover, const struct audit_entry *entry, struct json_writer *json)
+{
+	uint8_t subkey[ENTRY_KEY_SIZE];
+	char hex[2 * sizeof(subkey)];
+	struct buf proof;
+	int r;
+
+	buf_init(&proof, PROOF_SIZE_MAX);
+	r = prover_write(prover, entry->entry.seq, entry->bytes, &proof);
+	crypto_core_hchacha20(subkey, entry->entry.nonce, entry->key->secret, NULL);
+	hex_write(subkey, sizeof(subkey), hex);
+	json_open_object(json);
+	json_name(json, "entry");
+	json_raw(json, entry->text);
+	json_put_time(json, "time", (int64_t)entry->entry.time_ms);
+	json_pair(json, "key", str_of(hex, sizeof(hex)));
+	json_pair(json, "proof", buf_str(&proof));
+	json_close_object(json);
+	buf_fini(&proof);
+	return r;
+}
+
+static struct str string_at(const struct json_value *item, struct str name)
+{
+	const struct json_value *value = json_member(item, name);
+
+	return value && value->type == JSON_STRING ? value->string : STR("");
+}
+
+/* Whether the item's readable fields are what the encrypted entry contains. */
+static bool is_faithful(const struct json_value *item, struct str bytes, const struct entry *entry,
+			struct arena *mem)
+{
+	const struct json_value *claimed = json_member(item, STR("entry"));
+	uint8_t subkey[ENTRY_KEY_SIZE], nonce[crypto_aead_chacha20poly1305_ietf_NPUBBYTES] = {0};
+	char *plain = arena_alloc(mem, entry->payload.len), time[TIME_TEXT];
+	struct json_value *actual;
+	struct json_error error;
+	struct str a, b;
+
+	memcpy(nonce + sizeof(nonce) - NONCE_TAIL, entry->nonce + ENTRY_NONCE_SIZE - NONCE_TAIL,
+	       NONCE_TAIL);
+	if (!claimed || !plain || !hex_read(string_at(item, STR("key")), subkey, sizeof(subkey)) ||
+	    crypto_aead_chacha20poly1305_ietf_decrypt((uint8_t *)plain, NULL, NULL,
+						      (const uint8_t *)entry->payload.at,
+						      entry->payload.len, (const uint8_t *)bytes.at,
+						      ENTRY_HEAD_SIZE, nonce, subkey) != 0)
+		return false;
+	time_format((int64_t)entry->time_ms, time);
+	return str_equal(string_at(item, STR("time")), str_from(time)) &&
+	       json_read(str_of(plain, entry->payload.len - ENTRY_TAG_SIZE), &json_limits_default,
+			 mem, &actual, &error) == 0 &&
+	       json_canonical_str(actual, mem, &a) == 0 &&
+	       json_canonical_str(claimed, mem, &b) == 0 && str_equal(a, b);
+}
+
+/* *next is the lowest index allowed, so that one entry cannot be shown twice. */
+static enum proof_verdict check_item(const struct json_value *item, const struct note_verifier *key,
+				     struct arena *mem, uint64_t *next)
+{
+	enum proof_verdict verdict;
+	struct proof proof;
+	struct entry entry;
+	struct hash leaf;
+	const char *why;
+
+	if (item->type != JSON_OBJECT || item->object.count != ITEM_FIELDS ||
+	    !proof_read(string_at(item, STR("proof")), mem, &proof) ||
+	    entry_read(proof.extra, &entry, &why) != 0 || !entry.is_encrypted)
+		return PROOF_MALFORMED;
+	tree_hash_leaf(proof.extra, &leaf);
+	verdict = proof_check(&proof, &leaf, key);
+	if (verdict != PROOF_HOLDS)
+		return verdict;
+	if (entry.seq != proof.index || entry.seq < *next ||
+	    !is_faithful(item, proof.extra, &entry, mem))
+		return PROOF_FALSE;
+	*next = entry.seq + 1;
+	return PROOF_HOLDS;
+}
+
+enum proof_verdict evidence_check(struct str file, const struct note_verifier *key,
+				  size_t *out_count)
+{
+	enum proof_verdict verdict = PROOF_MALFORMED;
+	struct json_value *root, *items = NULL;
+	struct arena mem, item_mem;
+	struct json_error error;
+	uint64_t next = 0;
+
+	*out_count = 0;
+	arena_init(&mem, 4 * (size_t)EVIDENCE_SIZE_MAX);
+	if (json_read(file, &json_limits_default, &mem, &root, &error) == 0 &&
+	    root->type == JSON_OBJECT && root->object.count == 1)
+		items = json_member(root, STR(EVIDENCE_NAME));
+	for (; items && items->type == JSON_ARRAY && *out_count < items->array.count;
+	     ++*out_count) {
+		arena_init(&item_mem, ITEM_MEMORY);
+		verdict = check_item(items->array.items[*out_count], key, &item_mem, &next);
+		arena_fini(&item_mem);
+		if (verdict != PROOF_HOLDS)
+			break;
+	}
+	arena_fini(&mem);
+	return verdict;
+}

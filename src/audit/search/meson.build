@@ -1,0 +1,5 @@
+sources += files(
+  'evidence.c',
+  'index.c',
+  'page.c',
+  'prover.c')
