@@ -1,7 +1,7 @@
 /* Reading what a new key is to be. */
 #include "admin/key_wish.h"
 
-#include "config/values.h"
+#include "config/settings/values.h"
 #include "core/command/timestamp.h"
 #include "gate/caller/account.h"
 

@@ -7,7 +7,7 @@
 #include "cli/command.h"
 
 #include "client/journal.h"
-#include "config/values.h"
+#include "config/settings/values.h"
 
 #include <inttypes.h>
 

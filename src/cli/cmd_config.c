@@ -2,7 +2,7 @@
  * counterfoil config: looks at configurations without starting anything.
  */
 #include "cli/command.h"
-#include "config/import.h"
+#include "config/openapi/import.h"
 #include "config/report.h"
 #include "config/settings.h"
 #include "net/server.h"

@@ -3,7 +3,7 @@
 #include "cli/command.h"
 #include "cli/local_gateway.h"
 #include "config/mcp.h"
-#include "config/values.h"
+#include "config/settings/values.h"
 #include "mcp/wrapper.h"
 
 #include <errno.h>

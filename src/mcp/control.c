@@ -1,7 +1,7 @@
 /* The messages of the control socket (see control.h). */
 #include "mcp/control.h"
 
-#include "config/values.h"
+#include "config/settings/values.h"
 
 #include <poll.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Who may use the MCP endpoints: Origin and Host checks, authentication and OAuth metadata. */
-#include "config/values.h"
+#include "config/settings/values.h"
 #include "gate/caller/caller.h"
 #include "gate/http/headers.h"
 #include "mcp/headers.h"

@@ -2,7 +2,7 @@
  * Turns the arguments of an own tool into an HTTP request. The data listener's parser and routing
  * then judge it, so that it has the same fingerprint and rules as over HTTP.
  */
-#include "config/values.h"
+#include "config/settings/values.h"
 #include "core/rules/template.h"
 #include "core/text.h"
 #include "gate/caller/carriers.h"

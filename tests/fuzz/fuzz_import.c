@@ -5,7 +5,7 @@
  * why and leaves nothing behind.
  */
 #include "base/err.h"
-#include "config/import.h"
+#include "config/openapi/import.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

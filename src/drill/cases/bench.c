@@ -9,7 +9,7 @@
 
 #include "base/env.h"
 #include "base/err.h"
-#include "config/values.h"
+#include "config/settings/values.h"
 #include "drill/cases/count.h"
 #include "drill/scenario/place.h"
 

@@ -5,7 +5,7 @@
 #define DRILL_DERIVED_H
 
 #include "base/buf.h"
-#include "config/yaml.h"
+#include "config/yaml/yaml.h"
 
 struct derived_places {
 	struct str data;     /* the folder of everything kept */

@@ -4,7 +4,7 @@
 #ifndef DRILL_STAGE_H
 #define DRILL_STAGE_H
 
-#include "config/yaml.h"
+#include "config/yaml/yaml.h"
 #include "drill/interrupt.h"
 #include "drill/rehearsal/standin.h"
 #include "drill/wire/shell.h"

@@ -10,7 +10,7 @@
 #include "drill/scenario/init.h"
 
 #include "base/err.h"
-#include "config/import.h"
+#include "config/openapi/import.h"
 #include "drill/rehearsal/sample.h"
 #include "drill/wire/target.h"
 #include "json/json.h"

@@ -1,7 +1,7 @@
 /*
  * From a YAML file to a scenario.
  *
- * The tree of config/yaml.h is walked once: each key is looked up in the table of keys and its
+ * The tree of config/yaml/yaml.h is walked once: each key is looked up in the table of keys and its
  * value read by its kind; a key that no row has is refused with the nearest one. Then what
  * only shows when all keys are there is checked (scenario_check.c). Nothing stops at the first
  * error, short of a file that is no tree: all are in the report, each with its place.
@@ -11,8 +11,8 @@
 #include "drill/scenario/scenario_read.h"
 
 #include "base/err.h"
-#include "config/table.h"
-#include "config/variables.h"
+#include "config/settings/table.h"
+#include "config/yaml/variables.h"
 #include "core/nearest.h"
 #include "drill/scenario/names.h"
 

@@ -4,7 +4,7 @@
 #ifndef DRILL_SCENARIO_READ_H
 #define DRILL_SCENARIO_READ_H
 
-#include "config/yaml.h"
+#include "config/yaml/yaml.h"
 #include "drill/scenario/scenario.h"
 #include "drill/scenario/scenario_table.h"
 

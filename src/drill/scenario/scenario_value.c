@@ -9,7 +9,7 @@
 #include "drill/scenario/scenario_read.h"
 
 #include "base/err.h"
-#include "config/values.h"
+#include "config/settings/values.h"
 #include "core/text.h"
 #include "json/json.h"
 

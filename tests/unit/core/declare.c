@@ -1,7 +1,7 @@
 /* Declarations from JSON, for tests. What is not understood fails the test. */
 #include "declare.h"
 
-#include "config/pattern.h"
+#include "config/settings/pattern.h"
 
 static struct action_field *declare_fields(const struct json_value *fields, struct arena *mem);
 

@@ -1,0 +1,57 @@
+/*
+ * The `store` setting and what a shared store requires. Its value may contain a password, so no
+ * message quotes it.
+ */
+#include "config/settings/table.h"
+
+/* Sections that may differ between the gateways of one database. */
+static bool is_local(struct str name)
+{
+	static const char *const names[] = {"listen",	   "admin",	 "data", "store",
+					    "store_lease", "threads",	 "tls",	 "admin_tls",
+					    "insecure",	   "master_key", "log",	 "limits"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (str_equal(name, str_from(names[i])))
+			return true;
+	return false;
+}
+
+static void hash_node(struct hasher *hasher, const struct node *node, bool is_root)
+{
+	hasher_add_part(hasher, node->text);
+	if (node->value)
+		hash_node(hasher, node->value, false);
+	for (const struct node *child = node->first; child; child = child->next)
+		if (!is_root || !is_local(child->text))
+			hash_node(hasher, child, false);
+	hasher_add(hasher, ")", 1);
+}
+
+void check_store(struct reading *reading)
+{
+	struct settings *settings = reading->settings;
+	struct str url = settings->store_url;
+	struct hasher hasher;
+
+	if (check_is_refused(reading, "store") || !url.len || str_equal(url, STR("sqlite")))
+		return;
+	if (!str_starts_with(url, STR("postgresql://")) &&
+	    !str_starts_with(url, STR("postgres://"))) {
+		report_add(reading->report, check_place(reading, "store"),
+			   "use sqlite, or postgresql://USER@HOST/DATABASE",
+			   "store is neither sqlite nor a PostgreSQL URL");
+		return;
+	}
+	settings->store = SETTINGS_STORE_POSTGRESQL;
+	if (!check_gives(reading, "master_key.file") &&
+	    !check_gives(reading, "master_key.credential") &&
+	    !check_gives(reading, "master_key.passphrase_file"))
+		report_add(reading->report, check_place(reading, "store"),
+			   "create one (umask 077; head -c 32 /dev/urandom >master.key) and set "
+			   "master_key.file in the configuration",
+			   "a PostgreSQL store needs a master_key that all gateways share");
+	hasher_init(&hasher);
+	hash_node(&hasher, reading->root, true);
+	hasher_end(&hasher, &settings->shared_digest);
+}

@@ -1,0 +1,18 @@
+sources += files(
+  'check.c',
+  'check_accounts.c',
+  'check_action.c',
+  'check_approval.c',
+  'check_audit.c',
+  'check_comparison.c',
+  'check_credential.c',
+  'check_field.c',
+  'check_inbox.c',
+  'check_inquiry.c',
+  'check_job.c',
+  'check_part.c',
+  'check_rule.c',
+  'check_statuses.c',
+  'check_store.c',
+  'check_tool.c',
+  'warnings.c')

@@ -1,0 +1,122 @@
+/*
+ * Warnings: valid configurations that probably protect less than their author expects.
+ */
+#include "config/settings/table.h"
+
+#include "base/err.h"
+
+#include <stdarg.h>
+
+enum { WARNING_MAX = 512 };
+
+void reading_warn(struct reading *reading, struct place place, const char *fix, const char *format,
+		  ...)
+{
+	struct arena *mem = &reading->settings->mem;
+	struct settings_warning *warning = arena_zalloc(mem, sizeof(*warning));
+	struct settings_error message = {.line = place.line, .column = place.column, .mend = fix};
+	char text[WARNING_MAX];
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	message.source = arena_str(mem, str_from(place.source)).at;
+	message.what = arena_str(mem, str_from(text)).at;
+	if (!warning || !message.source || !message.what) {
+		reading->has_lost_warning = true;
+		return;
+	}
+	warning->message = message;
+	*reading->warnings_tail = warning;
+	reading->warnings_tail = &warning->next;
+}
+
+static bool authenticates_callers(const struct settings *settings)
+{
+	const struct network_list *trusted = &settings->accounts.header.trusted;
+
+	for (size_t i = 0; i < trusted->count; i++) {
+		if (trusted->networks[i].bits == 0)
+			return false;
+	}
+	return settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL;
+}
+
+static void warn_of_upstream(struct reading *reading, const struct settings_upstream *upstream)
+{
+	const struct node *map = node_at(node_at(reading->root, "upstreams"), upstream->name.at);
+
+	if (upstream->credential.secret.len && !upstream->credential.allow_unauthenticated &&
+	    !authenticates_callers(reading->settings))
+		reading_warn(
+			reading, node_at(map, "credential")->place,
+			"authenticate callers with accounts.from: key, jwt or header (from trusted "
+			"addresses only), or set credential.allow_unauthenticated: true",
+			"upstream %s has a credential but callers are unauthenticated, so anyone "
+			"who "
+			"can reach the gateway can use that credential",
+			upstream->name.at);
+	if (upstream->downstream_key.len && !node_at(map, "downstream_key_for"))
+		reading_warn(
+			reading, node_at(map, "downstream_key")->place,
+			"set downstream_key_for to the key lifetime that the upstream documents",
+			"upstream %s is assumed to remember idempotency keys for 24h, and a resend "
+			"can execute twice if it forgets them sooner",
+			upstream->name.at);
+}
+
+static void warn_of_scope(struct reading *reading, const struct action_draft *draft,
+			  const char *rule, const char *fix)
+{
+	const struct node *node = node_at(draft->key->value, rule);
+
+	if (node && !node_at(node, "scope") && !draft->tool.len &&
+	    reading->settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
+		reading_warn(reading, node->place, fix,
+			     "the %s rule of %s applies per account, so with accounts.from: "
+			     "credential it "
+			     "is not shared between different or rotated credentials",
+			     rule, draft->action.name.at);
+}
+
+static void warn_of_action(struct reading *reading, const struct action_draft *draft)
+{
+	static const char scope_fix[] = "set scope: global, use accounts.from: key, jwt or header, "
+					"or confirm with scope: account";
+	const struct action *action = &draft->action;
+	const char *other = reading->settings->actions[draft - reading->drafts].collides_with;
+
+	if (other)
+		reading_warn(reading, draft->key->place, "rename the action",
+			     "%s is not offered over MCP, because its tool name collides with %s",
+			     action->name.at, other);
+	warn_of_scope(reading, draft, "unique", scope_fix);
+	warn_of_scope(reading, draft, "lock", scope_fix);
+	warn_of_scope(reading, draft, "budget", "use accounts.from: key, jwt or header");
+	if (draft_gives(draft, "downstream_key") && !draft_gives(draft, "downstream_key.for"))
+		reading_warn(
+			reading, draft_place(draft, "downstream_key"),
+			"set downstream_key.for to the key lifetime that the upstream documents",
+			"%s assumes that the upstream remembers idempotency keys for 24h, and a "
+			"resend can execute twice if it forgets them sooner",
+			action->name.at);
+	if (action->probe.get.len && action->probe.settle_ms >= action->probe.give_up_ms)
+		reading_warn(reading, draft_place(draft, "probe.give_up"),
+			     "raise probe.give_up, or set a shorter probe.settle",
+			     "background probes of %s stop before the default probe.settle of 2m, "
+			     "so they "
+			     "never conclude that a write is absent",
+			     action->name.at);
+}
+
+int collect_warnings(struct reading *reading)
+{
+	struct settings *settings = reading->settings;
+
+	for (size_t i = 0; i < settings->upstream_count; i++)
+		warn_of_upstream(reading, &settings->upstreams[i]);
+	for (size_t i = 0; i < reading->draft_count; i++)
+		warn_of_action(reading, &reading->drafts[i]);
+	return reading->has_lost_warning ? fail(FAIL_MEMORY) : 0;
+}

@@ -1,0 +1,10 @@
+sources += files(
+  'import_action.c',
+  'import_body.c',
+  'import_document.c',
+  'import_fields.c',
+  'import_files.c',
+  'import_openapi.c',
+  'import_pattern.c',
+  'import_server.c',
+  'import_writes.c')

@@ -1,0 +1,117 @@
+/*
+ * Looking up settings in the table, and describing them.
+ */
+#include "config/settings/table.h"
+
+/* In the order of enum setting_kind. */
+static const char *const type_names[KIND_COUNT_OF] = {
+	[KIND_ADDRESS] = "host:port",
+	[KIND_PATH] = "a path",
+	[KIND_URL] = "a URL",
+	[KIND_HEADER] = "a header name",
+	[KIND_DURATION] = "a duration",
+	[KIND_SIZE] = "a size",
+	[KIND_COUNT] = "an integer",
+	[KIND_THREADS] = "an integer or cores",
+	[KIND_BOOL] = "true or false",
+	[KIND_CHOICE] = "a keyword",
+	[KIND_METHODS] = "a list of methods",
+	[KIND_STATUSES] = "a list of statuses",
+	[KIND_NETWORKS] = "a list of addresses",
+	[KIND_ROUTE] = "a method and a path",
+	[KIND_TEXT] = "a string",
+	[KIND_POINTER] = "a JSON pointer",
+	[KIND_HEADERS] = "a list of headers",
+	[KIND_FIELDS] = "a mapping of fields",
+	[KIND_ITEM] = "a field",
+	[KIND_VALUE] = "a value",
+	[KIND_VALUES] = "a list of values",
+	[KIND_PATTERN] = "a regular expression",
+	[KIND_NUMBER] = "a number",
+	[KIND_SENT] = "a header name",
+	[KIND_STATUS] = "a status or a list of them",
+	[KIND_PART] = "a field or a route parameter",
+	[KIND_PARTS] = "a list of fields",
+	[KIND_PATHS] = "a list of paths",
+	[KIND_MEMBER] = "a field name",
+	[KIND_ANSWER] = "a JSON pointer into the response",
+	[KIND_QUESTION] = "a path and query",
+	[KIND_CONDITIONS] = "a list of conditions",
+	[KIND_SECRET] = "a secret name",
+	[KIND_CREDENTIAL_HEADER] = "a header name",
+	[KIND_WORDS] = "a list of names",
+	[KIND_WHEN] = "always or a list of conditions",
+	[KIND_ANCHORS] = "a list of directories and URLs",
+	[KIND_WITNESSES] = "a list of URLs with keys",
+	[KIND_ENDPOINT] = "a URL",
+	[KIND_PROXY] = "a URL",
+	[KIND_HEADER_NAMES] = "a list of headers",
+	[KIND_ROUTES] = "a list of routes",
+	[KIND_ROUTE_PATHS] = "a list of paths",
+	[KIND_DIGITS] = "a mapping of currency codes",
+	[KIND_POINTERS] = "a JSON pointer or a list of them",
+	[KIND_SELECTION] = "true, false or a list of fields",
+	[KIND_STRINGS] = "a list of strings",
+	[KIND_ENVIRONMENT] = "a mapping of variables",
+};
+
+enum setting_owner setting_owner(const struct setting *setting)
+{
+	struct str name = str_from(setting->name);
+
+	if (str_starts_with(name, STR(FIELD_PREFIX)))
+		return OWNER_FIELD;
+	if (str_starts_with(name, STR(CONDITION_PREFIX)))
+		return OWNER_CONDITION;
+	if (str_starts_with(name, STR(WHEN_PREFIX)))
+		return OWNER_WHEN;
+	if (str_starts_with(name, STR(ACTION_PREFIX)))
+		return OWNER_ACTION;
+	if (str_starts_with(name, STR(UPSTREAM_PREFIX)))
+		return OWNER_UPSTREAM;
+	return str_starts_with(name, STR(SERVER_PREFIX)) ? OWNER_SERVER : OWNER_SETTINGS;
+}
+
+const char *setting_short_name(const struct setting *setting)
+{
+	static const char *const prefixes[] = {"",	     UPSTREAM_PREFIX,  ACTION_PREFIX,
+					       FIELD_PREFIX, CONDITION_PREFIX, WHEN_PREFIX,
+					       SERVER_PREFIX};
+
+	return setting->name + strlen(prefixes[setting_owner(setting)]);
+}
+
+const char *setting_type(const struct setting *setting)
+{
+	return type_names[setting->kind];
+}
+
+const struct setting *setting_find(struct str path)
+{
+	const struct setting *setting;
+
+	for (size_t i = 0; (setting = setting_at(i)); i++) {
+		if (str_equal(path, str_from(setting->name)))
+			return setting;
+	}
+	return NULL;
+}
+
+bool setting_is_section(struct str path)
+{
+	const struct setting *setting;
+
+	for (size_t i = 0; (setting = setting_at(i)); i++) {
+		struct str name = str_from(setting->name);
+
+		if (name.len > path.len && name.at[path.len] == '.' && str_starts_with(name, path))
+			return true;
+	}
+	return false;
+}
+
+bool setting_is_short(const struct setting *setting)
+{
+	return (setting->kind == KIND_SENT || setting->kind == KIND_SECRET) &&
+	       setting_is_section(str_from(setting->name));
+}

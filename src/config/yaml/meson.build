@@ -1,0 +1,4 @@
+sources += files(
+  'variables.c',
+  'yaml.c',
+  'yaml_alias.c')

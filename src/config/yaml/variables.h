@@ -1,0 +1,30 @@
+/*
+ * Environment variables in YAML values: ${NAME}, ${NAME:-default}, and $${ for a literal ${.
+ *
+ * Expansion happens after parsing and only once, so a variable's value is never read as YAML
+ * structure or expanded again. An unset variable without a default is an error.
+ */
+#ifndef CONFIG_VARIABLES_H
+#define CONFIG_VARIABLES_H
+
+#include "config/yaml/yaml.h"
+
+struct expansion {
+	struct arena *mem;
+	struct settings_report *report;
+	bool keeps_malformed; /* a ${ that starts no variable is text, not an error */
+	/* Optional: is ${name} a dollar sign followed by a template's own {name}? */
+	bool (*is_placeholder)(struct str name, const void *context);
+	const void *context;
+};
+
+/*
+ * Expand the values in and below `node`, in place. Errors are reported and set node->is_refused.
+ * Defaults and command-line options are left alone. 0 or FAIL_MEMORY.
+ */
+int variables_expand(const struct expansion *expansion, struct node *node);
+
+/* In free text, such a name belongs to a template, as in `Pay ${amount}`. */
+bool variable_has_lower_case(struct str name);
+
+#endif
