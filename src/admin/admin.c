@@ -3,8 +3,8 @@
  */
 #include "admin/admin.h"
 
-#include "admin/disk_usage.h"
 #include "admin/files.h"
+#include "admin/monitoring/disk_usage.h"
 #include "audit/verify/verification.h"
 #include "auth/session.h"
 #include "base/err.h"

@@ -1,35 +1,12 @@
+subdir('api')
+subdir('access')
+subdir('console')
+subdir('monitoring')
+
 sources += files(
   'admin.c',
-  'api.c',
-  'api_approvals.c',
-  'api_audit.c',
-  'api_audit_log.c',
-  'api_audit_verify.c',
-  'api_backup.c',
-  'api_budgets.c',
-  'api_caller.c',
-  'api_count.c',
-  'api_events.c',
-  'api_health.c',
-  'api_keys.c',
-  'api_locks.c',
-  'api_operations.c',
-  'api_outcomes.c',
-  'api_resolve.c',
-  'api_runs.c',
-  'api_secrets.c',
-  'api_session.c',
-  'api_table.c',
-  'console.c',
-  'decision.c',
-  'disk_usage.c',
   'files.c',
-  'filter.c',
-  'indexer.c',
-  'key_wish.c',
-  'locks_json.c',
-  'shared_session.c',
-  'metrics.c')
+  'indexer.c')
 
 # The console's pages and the API's description are part of the program.
 console_pages = [

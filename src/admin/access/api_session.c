@@ -1,0 +1,287 @@
+/*
+ * Signing in at the console, and out of it.
+ *
+ * Whoever shows a key (or the admin token, or a link that the gate printed) is given a session: a
+ * cookie that scripts cannot read, and a second text that must come with whatever changes
+ * something. What the session may do is looked up anew on each request, so a key that is revoked
+ * ends it.
+ */
+#include "admin/access/api_session.h"
+#include "admin/api/api.h"
+
+#include "admin/access/shared_session.h"
+#include "auth/cookie.h"
+#include "base/err.h"
+
+enum { COOKIE_LINE_MAX = 512 };
+
+static struct str field(const struct exchange *exchange, struct str name)
+{
+	const struct http_field *found =
+		http_field_find(exchange->request.fields, exchange->request.field_count, name);
+
+	return found ? found->value : STR("");
+}
+
+static bool is_read_only(struct str method)
+{
+	return str_equal(method, STR("GET")) || str_equal(method, STR("HEAD"));
+}
+
+/* Pages refresh themselves; that is nobody's presence. */
+static bool is_somebody(const struct exchange *exchange)
+{
+	return field(exchange, STR("Counterfoil-Refresh")).len == 0;
+}
+
+bool api_brings_cookie(const struct exchange *exchange)
+{
+	struct str cookie;
+
+	return cookie_find(field(exchange, STR("Cookie")), STR(SESSION_COOKIE), &cookie) !=
+	       COOKIE_ABSENT;
+}
+
+struct session *api_session_of(const struct admin *admin, struct exchange *exchange)
+{
+	struct session *session;
+	struct str cookie;
+
+	if (cookie_find(field(exchange, STR("Cookie")), STR(SESSION_COOKIE), &cookie) != 0)
+		return NULL;
+	if (admin->gate->peers)
+		return shared_session_find(admin, exchange, cookie, is_somebody(exchange));
+	if (session_find(admin->sessions, cookie, is_somebody(exchange), &session) != 0)
+		return NULL;
+	return session;
+}
+
+bool api_session_identify(const struct admin *admin, struct exchange *exchange,
+			  struct caller *out_caller, const char **out_detail)
+{
+	struct session *session = api_session_of(admin, exchange);
+
+	if (!session) {
+		*out_detail = "The session is missing or has expired. Sign in.";
+		return false;
+	}
+	if (!is_read_only(exchange->request.method) &&
+	    !session_is_meant(session, field(exchange, STR("X-Counterfoil-CSRF")))) {
+		*out_detail = "This request needs the session's CSRF token in X-Counterfoil-CSRF.";
+		return false;
+	}
+	if (!api_credential_holds(admin, exchange, &session->caller, out_caller)) {
+		if (!admin->gate->peers)
+			session_end(admin->sessions, session);
+		*out_detail = "This session's API key is no longer valid.";
+		return false;
+	}
+	return true;
+}
+
+/* -- the session as JSON ----------------------------------------------------------- */
+
+static void write_powers(struct json_writer *json, enum caller_role role)
+{
+	json_name(json, "powers");
+	json_open_array(json);
+	for (unsigned power = 0; power < POWER_COUNT; power++) {
+		if (role_may(role, (enum caller_power)power))
+			json_text(json, api_power_name((enum caller_power)power));
+	}
+	json_close_array(json);
+}
+
+static void write_session(struct json_writer *json, const struct session *session)
+{
+	const struct caller *caller = &session->caller;
+
+	json_open_object(json);
+	json_name(json, "agent");
+	json_string(json, caller->agent);
+	json_name(json, "account");
+	json_string(json, caller->account);
+	json_name(json, "credential");
+	json_string(json, caller->credential);
+	json_name(json, "role");
+	json_text(json, role_name(caller->role));
+	write_powers(json, caller->role);
+	json_name(json, "all_accounts");
+	json_boolean(json, caller->has_all_accounts);
+	json_name(json, "csrf");
+	json_text(json, session->csrf);
+	json_name(json, "expires_at");
+	json_time(json, session->expires_ms);
+	json_close_object(json);
+}
+
+static void answer(struct api_call *call, const struct session *session, const char *cookie)
+{
+	struct json_writer json;
+	struct buf body, line;
+
+	api_json_begin(&json, &body);
+	buf_init(&line, COOKIE_LINE_MAX);
+	write_session(&json, session);
+	if (cookie) {
+		buf_append_str(&line, STR("Set-Cookie: "));
+		session_cookie_write(&line, cookie, call->exchange->is_tls);
+		buf_append_str(&line, STR("\r\n"));
+	}
+	if (line.is_spoiled)
+		body.is_spoiled = true;
+	api_json_end_with(call, cookie ? 201 : 200, buf_str(&line), &body);
+	buf_fini(&line);
+}
+
+/* -- endpoints --------------------------------------------------------------------- */
+
+static void tell_of(struct api_call *call, const struct caller *caller, const char *how)
+{
+	const struct store_administration begun = {
+		.event = "signed_in",
+		.subject = caller->credential,
+		.account = caller->account,
+		.agent = caller->agent,
+		.role = caller->role,
+		.by = caller->credential,
+		.why = str_from(how),
+	};
+	struct log_line line;
+
+	log_begin(&line, call->admin->gate->log, LOG_INFO, "signed-in");
+	log_str(&line, "agent", caller->agent);
+	log_str(&line, "credential", caller->credential);
+	log_text(&line, "role", role_name(caller->role));
+	log_text(&line, "how", how);
+	log_end(&line);
+	store_tell_administration(call->admin->gate->store, &begun);
+}
+
+/* `r` is that of session_begin(), or SESSION_NONE for a link that is not valid. */
+static void answer_sign_in(struct api_call *call, int r, const struct session *session,
+			   const char *cookie, bool has_link)
+{
+	switch (r) {
+	case 0:
+		tell_of(call, &session->caller,
+			has_link ? "with a link for one use" : "with a key or the admin token");
+		answer(call, session, cookie);
+		break;
+	case SESSION_NONE:
+		api_refuse_caller(
+			call, STR("a link that signs nobody in"),
+			"This link has been used or has expired. Sign in with an API key.");
+		break;
+	case SESSION_FULL:
+		api_problem(call, PROBLEM_OVERLOADED, "Too many sessions are open.");
+		break;
+	default:
+		api_problem(call, r == FAIL_MEMORY ? PROBLEM_OVERLOADED : PROBLEM_STORE_UNAVAILABLE,
+			    NULL);
+		break;
+	}
+}
+
+static void session_stored(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	const struct shared_sign_in *state = call->state;
+	int r = command->result;
+
+	if (r > 0)
+		r = r == STORE_FULL ? SESSION_FULL : SESSION_NONE;
+	answer_sign_in(call, r, &state->session, state->cookie, state->has_link);
+}
+
+static void begin_session(struct api_call *call, const struct caller *caller, struct str link)
+{
+	char cookie[SESSION_TEXT + 1] = "";
+	struct session *session = NULL;
+	int r;
+
+	if (call->admin->gate->peers) {
+		shared_session_begin(call, caller, link, session_stored);
+		return;
+	}
+	r = link.len ? session_link_use(call->admin->sessions, link) : 0;
+	if (r == 0)
+		r = session_begin(call->admin->sessions, caller, cookie, &session);
+	answer_sign_in(call, r, session, cookie, link.len != 0);
+}
+
+/* A page of another origin must not sign somebody in as somebody else. */
+static bool is_own_origin(const struct exchange *exchange)
+{
+	struct str origin = field(exchange, STR("Origin"));
+	struct str scheme = exchange->is_tls ? STR("https://") : STR("http://");
+
+	return !origin.len ||
+	       (str_starts_with(origin, scheme) &&
+		str_equal_nocase(str_from_index(origin, scheme.len), exchange->request.host));
+}
+
+void api_sign_in(struct api_call *call)
+{
+	struct str key = api_text(call, "key"), link = api_text(call, "link");
+	const char *detail = "Send an API key as `key`, or a sign-in link's token as `link`.";
+	struct caller caller;
+
+	if (!is_own_origin(call->exchange))
+		api_problem(call, PROBLEM_FORBIDDEN, "Sign in from the console's own page.");
+	else if (link.len)
+		begin_session(call, &api_operator, link);
+	else if (!api_identify_text(call->admin, call->exchange, key, &caller, &detail))
+		api_refuse_caller(call, STR("authentication failed at the console"), detail);
+	else if (!role_may(caller.role, POWER_LOOK))
+		api_problem(call, PROBLEM_FORBIDDEN,
+			    "Agent keys cannot sign in. Use an approver, operator or auditor key.");
+	else
+		begin_session(call, &caller, link);
+}
+
+void api_show_session(struct api_call *call)
+{
+	struct session *session = api_session_of(call->admin, call->exchange);
+
+	if (session)
+		answer(call, session, NULL);
+	else
+		api_problem(call, PROBLEM_NOT_FOUND,
+			    "Requests with a bearer token have no session.");
+}
+
+static void answer_sign_out(struct api_call *call)
+{
+	struct json_writer json;
+	struct buf body, line;
+
+	buf_init(&line, COOKIE_LINE_MAX);
+	buf_append_str(&line, STR("Set-Cookie: "));
+	session_cookie_write(&line, NULL, call->exchange->is_tls);
+	buf_append_str(&line, STR("\r\n"));
+	api_json_begin(&json, &body);
+	json_open_object(&json);
+	json_close_object(&json);
+	api_json_end_with(call, 200, buf_str(&line), &body);
+	buf_fini(&line);
+}
+
+static void session_deleted(struct store_command *command)
+{
+	if (!api_failed(api_call_of(command), NULL))
+		answer_sign_out(api_call_of(command));
+}
+
+void api_sign_out(struct api_call *call)
+{
+	struct session *session = api_session_of(call->admin, call->exchange);
+
+	if (session && call->admin->gate->peers) {
+		shared_session_end(call, session, session_deleted);
+		return;
+	}
+	if (session)
+		session_end(call->admin->sessions, session);
+	answer_sign_out(call);
+}

@@ -1,0 +1,83 @@
+/* The endpoints behind counterfoil backup and counterfoil restore --acknowledge. */
+#include "admin/api/api.h"
+
+#include "gate/background/background.h"
+
+static struct str actor(const struct api_call *call)
+{
+	return call->caller.agent.len ? call->caller.agent : STR("operator");
+}
+
+static void snapshot_done(struct store_command *command)
+{
+	const struct store_snapshot *snapshot = &command->snapshot;
+	struct api_call *call = api_call_of(command);
+	const struct store_administration entry = {.event = "backup_taken", .by = actor(call)};
+	struct json_writer json;
+	struct buf body;
+
+	if (command->result == STORE_LOST) {
+		api_problem(call, PROBLEM_BACKUP_FAILED, snapshot->failure);
+		return;
+	}
+	if (api_failed(call, NULL))
+		return;
+	if (snapshot->step == SNAPSHOT_END && snapshot->is_ready)
+		store_tell_administration(call->admin->gate->store, &entry);
+	api_json_begin(&json, &body);
+	json_open_object(&json);
+	json_name(&json, "pages");
+	json_integer(&json, snapshot->pages);
+	json_name(&json, "copied");
+	json_integer(&json, snapshot->copied);
+	json_name(&json, "ready");
+	json_boolean(&json, snapshot->is_ready);
+	json_close_object(&json);
+	api_json_end(call, 200, &body);
+}
+
+void api_snapshot(struct api_call *call)
+{
+	static const char *const steps[] = {
+		[SNAPSHOT_BEGIN] = "begin", [SNAPSHOT_POLL] = "poll", [SNAPSHOT_END] = "end"};
+
+	if (call->admin->gate->peers) {
+		api_problem(call, PROBLEM_BACKUP_FAILED, "Back up PostgreSQL with pg_dump.");
+		return;
+	}
+	for (int i = SNAPSHOT_BEGIN; i <= SNAPSHOT_END; i++) {
+		if (!str_equal(api_text(call, "step"), str_from(steps[i])))
+			continue;
+		call->command = (struct store_command){.kind = STORE_SNAPSHOT,
+						       .snapshot.step = (enum snapshot_step)i};
+		api_ask(call, snapshot_done);
+		return;
+	}
+	api_problem(call, PROBLEM_BODY_MALFORMED, "step must be begin, poll or end.");
+}
+
+static void acknowledged(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	struct json_writer json;
+	struct buf body;
+
+	if (command->result != STORE_ABSENT && api_failed(call, NULL))
+		return;
+	background_poke(call->admin->gate);
+	api_json_begin(&json, &body);
+	json_open_object(&json);
+	json_name(&json, "was_held");
+	json_boolean(&json, command->result == 0);
+	json_close_object(&json);
+	api_json_end(call, 200, &body);
+}
+
+void api_acknowledge_restore(struct api_call *call)
+{
+	call->command = (struct store_command){
+		.kind = STORE_ACKNOWLEDGE,
+		.administration = {.by = actor(call), .why = api_text(call, "why")},
+	};
+	api_ask(call, acknowledged);
+}

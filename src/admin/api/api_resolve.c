@@ -1,0 +1,278 @@
+/*
+ * Resolves many unknown operations in one call. Each is read and then moved on its own, like a
+ * single resolution: it has its own audit entry, and one that has changed meanwhile is skipped.
+ */
+#include "admin/api/api.h"
+
+#include "admin/api/decision.h"
+#include "gate/view/operation_json.h"
+
+enum { TARGETS_MAX = 1000, STEP_MEMORY = INT32_MAX };
+
+struct target {
+	struct operation_id id;
+	int64_t epoch; /* negative: the one that it has when it is read */
+};
+
+struct bulk {
+	struct decision decision;
+	bool is_dry_run;
+	struct target targets[TARGETS_MAX];
+	size_t count, done, resolved;
+	bool has_more;
+	struct operation_id next;
+	struct arena step; /* for one page or operation at a time */
+	struct json_writer json;
+	struct buf body;
+};
+
+static void resolve_next(struct api_call *call);
+
+static void report(struct api_call *call, const char *result,
+		   const struct store_operation *operation)
+{
+	struct bulk *bulk = call->state;
+	struct json_writer *json = &bulk->json;
+	char id[OPERATION_ID_TEXT + 1];
+
+	operation_id_write(&bulk->targets[bulk->done++].id, id);
+	json_open_object(json);
+	json_pair(json, "id", str_from(id));
+	json_pair(json, "result", str_from(result));
+	if (operation) {
+		json_pair(json, "state", str_from(operation_state_name(operation->state)));
+		json_name(json, "epoch");
+		json_integer(json, operation->epoch);
+	}
+	if (operation && bulk->is_dry_run) {
+		json_name(json, "operation");
+		operation_json(json, operation, NULL, 0, false);
+	}
+	json_close_object(json);
+	arena_fini(&bulk->step);
+	resolve_next(call);
+}
+
+static void report_skipped(struct api_call *call)
+{
+	const struct store_operation *operation = &call->command.operation;
+
+	if (call->command.result < 0)
+		report(call, "store_unavailable", NULL);
+	else if (call->command.result == STORE_ABSENT)
+		report(call, "not_found", NULL);
+	else
+		report(call, operation->state == STATE_UNKNOWN ? "sent_again" : "not_unknown",
+		       operation);
+}
+
+static void moved(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	struct bulk *bulk = call->state;
+
+	if (command->result != 0) {
+		report_skipped(call);
+		return;
+	}
+	api_announce_decision(call, &bulk->decision);
+	bulk->resolved++;
+	report(call, "resolved", &command->operation);
+}
+
+static void found(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	struct bulk *bulk = call->state;
+	struct gate *gate = call->admin->gate;
+	int64_t epoch = bulk->targets[bulk->done].epoch;
+	struct store_command seen = *command;
+
+	if (seen.result != 0 || seen.operation.state != STATE_UNKNOWN ||
+	    (epoch >= 0 && epoch != seen.operation.epoch)) {
+		report_skipped(call);
+	} else if (bulk->is_dry_run) {
+		report(call, "would_resolve", &seen.operation);
+	} else {
+		bulk->decision.has_epoch = true;
+		bulk->decision.epoch = seen.operation.epoch;
+		decision_command(&bulk->decision, gate_settings(gate), &seen,
+				 env_wall_ms(gate->env), &bulk->step, command);
+		api_ask_in(call, &bulk->step, moved);
+	}
+}
+
+static void resolve_next(struct api_call *call)
+{
+	struct bulk *bulk = call->state;
+
+	if (bulk->done == 0) {
+		api_json_begin(&bulk->json, &bulk->body);
+		json_open_object(&bulk->json);
+		json_name(&bulk->json, "results");
+		json_open_array(&bulk->json);
+	}
+	if (bulk->done < bulk->count) {
+		call->command = (struct store_command){
+			.kind = STORE_FIND,
+			.by_id = true,
+			.operation = {.id = bulk->targets[bulk->done].id,
+				      .account = api_scope(call)},
+		};
+		arena_init(&bulk->step, STEP_MEMORY);
+		api_ask_in(call, &bulk->step, found);
+		return;
+	}
+	json_close_array(&bulk->json);
+	json_name(&bulk->json, "resolved");
+	json_integer(&bulk->json, (int64_t)bulk->resolved);
+	list_next_json(&bulk->json, bulk->has_more ? &bulk->next : NULL, "");
+	json_close_object(&bulk->json);
+	api_json_end(call, 200, &bulk->body);
+}
+
+static void list_next(struct api_call *call);
+
+static void listed(struct store_command *list)
+{
+	struct api_call *call = api_call_of(list);
+	struct bulk *bulk = call->state;
+
+	for (size_t i = 0; list->result == 0 && i < list->found_count; i++)
+		bulk->targets[bulk->count++] =
+			(struct target){list->found[i].id, list->found[i].epoch};
+	arena_fini(&bulk->step);
+	if (api_operation_failed(call))
+		return;
+	bulk->has_more = list->has_more;
+	bulk->next = list->before = list->next_before;
+	if (bulk->has_more && bulk->count + STORE_LIST_MAX <= TARGETS_MAX)
+		list_next(call);
+	else
+		resolve_next(call);
+}
+
+static void list_next(struct api_call *call)
+{
+	struct bulk *bulk = call->state;
+
+	call->command.filter_state = STATE_UNKNOWN;
+	call->command.limit = STORE_LIST_MAX;
+	arena_init(&bulk->step, STEP_MEMORY);
+	api_ask_in(call, &bulk->step, listed);
+}
+
+static bool is_filter(const struct json_member *member)
+{
+	struct str names = STR(
+			   "token task run action account reference business_key from to cursor"),
+		   name;
+
+	if (member->value->type != JSON_STRING)
+		return false;
+	while (str_split(&names, ' ', &name))
+		if (str_equal(name, member->name))
+			return true;
+	return str_equal(member->name, STR("state")) &&
+	       str_equal(member->value->string, STR("unknown"));
+}
+
+/* A filter as the query of a list. A misspelt name must not widen the selection. */
+static void select_by_filter(struct api_call *call, const struct json_value *filter)
+{
+	bool is_valid = filter->type == JSON_OBJECT;
+	struct str query;
+	struct buf text;
+
+	buf_init(&text, 4 * (size_t)API_BODY_MAX);
+	for (size_t i = 0; is_valid && i < filter->object.count; i++) {
+		const struct json_member *member = &filter->object.members[i];
+
+		is_valid = is_filter(member);
+		buf_printf(&text, "%.*s=", STR_ARG(member->name));
+		for (size_t at = 0; is_valid && at < member->value->string.len; at++)
+			buf_printf(&text, "%%%02X", (uint8_t)member->value->string.at[at]);
+		buf_append_byte(&text, '&');
+	}
+	query = arena_str(&call->exchange->mem, buf_str(&text));
+	if (!is_valid)
+		api_problem(call, PROBLEM_BODY_MALFORMED,
+			    "\"filter\" must be an object of strings: token, task, run, action, "
+			    "account, reference, business_key, from, to, cursor.");
+	else if (text.is_spoiled || !query.at)
+		api_problem(call, PROBLEM_OVERLOADED, NULL);
+	else if (api_read_filter(call, query))
+		list_next(call);
+	buf_fini(&text);
+}
+
+static bool read_target(const struct json_value *item, struct target *out)
+{
+	const struct json_value *id = item, *epoch = json_member(item, STR("epoch"));
+
+	out->epoch = -1;
+	if (epoch) {
+		id = json_member(item, STR("id"));
+		if (item->object.count != 2 || epoch->type != JSON_NUMBER ||
+		    !json_number_to_i64(&epoch->number, &out->epoch) || out->epoch < 0)
+			return false;
+	}
+	return id && id->type == JSON_STRING && operation_id_read(id->string, &out->id);
+}
+
+/* A repeated id counts once: by its second turn the operation may have been sent and lost again. */
+static bool read_targets(const struct json_value *list, struct bulk *bulk)
+{
+	if (list->type != JSON_ARRAY || list->array.count > TARGETS_MAX)
+		return false;
+	for (size_t i = 0; i < list->array.count; i++) {
+		struct target *target = &bulk->targets[bulk->count];
+		size_t first = 0;
+
+		if (!read_target(list->array.items[i], target))
+			return false;
+		while (memcmp(&bulk->targets[first].id, &target->id, sizeof(target->id)) != 0)
+			first++;
+		bulk->count += first == bulk->count;
+	}
+	return true;
+}
+
+static const char *read_request(const struct json_value *body, struct bulk *bulk)
+{
+	const struct json_value *list = json_member(body, STR("operations"));
+	const struct json_value *dry_run = json_member(body, STR("dry_run"));
+	const struct json_value *confirm = json_member(body, STR("confirm"));
+
+	if (!list == !json_member(body, STR("filter")))
+		return "Give either \"operations\" or \"filter\".";
+	if (list && !read_targets(list, bulk))
+		return "\"operations\" must be an array of at most 1000 operation IDs, or of "
+		       "objects with \"id\" and \"epoch\".";
+	if (dry_run && dry_run->type != JSON_TRUE && dry_run->type != JSON_FALSE)
+		return "\"dry_run\" must be true or false.";
+	bulk->is_dry_run = dry_run && dry_run->type == JSON_TRUE;
+	if (!bulk->is_dry_run && (confirm ? confirm->type != JSON_TRUE : !list))
+		return "Add \"dry_run\": true to list the matching operations, or \"confirm\": "
+		       "true to resolve them.";
+	return decision_read(DECISION_RESOLVE, body, &bulk->decision);
+}
+
+void api_resolve_many(struct api_call *call)
+{
+	const struct json_value *filter = json_member(call->body, STR("filter"));
+	struct bulk *bulk = api_state_new(call, sizeof(*bulk));
+	const char *wrong;
+
+	if (!bulk)
+		return;
+	wrong = read_request(call->body, bulk);
+	if (wrong)
+		api_problem(call, PROBLEM_BODY_MALFORMED, wrong);
+	else if (!decision_by(&bulk->decision, &call->caller, &call->exchange->mem))
+		exchange_abort(call->exchange);
+	else if (filter)
+		select_by_filter(call, filter);
+	else
+		resolve_next(call);
+}

@@ -1,0 +1,105 @@
+/* Lists agent runs, newest first. mcp/run.c writes the documents. */
+#include "admin/api/api.h"
+
+#include "gate/http/query.h"
+
+static struct str text_of(const struct json_value *run, const char *name)
+{
+	const struct json_value *value = json_member(run, str_from(name));
+
+	return value && value->type == JSON_STRING ? value->string : STR("");
+}
+
+/* Only the gateway that served a run can tell that it stopped without recording the end. */
+static const char *state_of(const struct admin *admin, const struct json_value *run)
+{
+	struct str theirs = text_of(run, "gateway"), ours = str_from(admin->gate->id);
+
+	if (text_of(run, "ended").len)
+		return "ended";
+	if (!str_equal(theirs, ours) &&
+	    str_starts_with(theirs, str_of(ours.at, str_find(ours, '-'))))
+		return "interrupted";
+	return "open";
+}
+
+static void write_run(struct json_writer *json, const struct admin *admin, struct str id,
+		      const struct json_value *run)
+{
+	static const char *const names[] = {"client", "client_version", "server", "account",
+					    "agent",  "started",	"ended"};
+
+	json_open_object(json);
+	json_pair(json, "id", id);
+	json_pair(json, "state", str_from(state_of(admin, run)));
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		json_put_text(json, names[i], text_of(run, names[i]));
+	json_close_object(json);
+}
+
+static void listed(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	const struct str *cursor = call->state;
+	struct str last = STR(""), next = STR("");
+	struct json_writer json;
+	size_t count = 0;
+	struct buf body;
+
+	if (api_failed(call, NULL))
+		return;
+	api_json_begin(&json, &body);
+	json_open_object(&json);
+	json_name(&json, "runs");
+	json_open_array(&json);
+	for (size_t i = command->document_count; i-- > 0 && !next.len;) {
+		const struct store_document *document = &command->documents[i];
+		struct json_error unused;
+		struct json_value *run;
+
+		if ((cursor->len && str_compare(document->name, *cursor) >= 0) ||
+		    json_read(document->value, &json_limits_default, command->mem, &run, &unused) !=
+			    0 ||
+		    !caller_may_see(&call->caller, text_of(run, "account")))
+			continue;
+		if (count++ == command->limit)
+			next = last;
+		else
+			write_run(&json, call->admin, document->name, run);
+		last = document->name;
+	}
+	json_close_array(&json);
+	json_put_text(&json, "next", next);
+	json_close_object(&json);
+	api_json_end(call, 200, &body);
+}
+
+static const char *read_parameter(void *state, struct str name, struct str value)
+{
+	struct api_call *call = state;
+
+	if (str_equal(name, STR("limit")))
+		return query_limit(value, &call->command);
+	if (!str_equal(name, STR("cursor")))
+		return "This list accepts only limit and cursor.";
+	*(struct str *)call->state = value;
+	return str_starts_with(value, STR("run_"))
+		       ? NULL
+		       : "cursor must be the `next` value of the previous page.";
+}
+
+void api_list_runs(struct api_call *call)
+{
+	const char *wrong;
+
+	if (!api_state_new(call, sizeof(struct str)))
+		return;
+	call->command = (struct store_command){
+		.kind = STORE_KEPT, .document.kind = DOCUMENT_RUN, .limit = STORE_LIST_MAX};
+	wrong = query_read_all(call->exchange->request.parts.query, &call->exchange->mem,
+			       read_parameter, call);
+	if (wrong)
+		api_problem(call, PROBLEM_QUERY_MALFORMED, wrong);
+	else
+		api_ask(call, listed);
+}

@@ -1,0 +1,362 @@
+/*
+ * The admin listener's endpoints, one row each.
+ *
+ * What is not here is not served. The rows that are open are those a machine asks without a name,
+ * the console's own files and signing in; they tell nothing of anybody's operations. `GET
+ * /api/endpoints` lists this table, and a test walks it from outside.
+ */
+#include "admin/api/api.h"
+
+#define OPERATION "/api/operations/{operation}"
+#define APPROVAL  "/api/approvals/{operation}"
+
+static const struct api_member why[] = {{"why", true}, {0}};
+static const struct api_member snapshot[] = {{"step", true}, {0}};
+static const struct api_member sign_in[] = {{"key", true}, {"link", true}, {0}};
+static const struct api_member resolve[] = {{"happened", false}, {"why", true},	   {"retry", false},
+					    {"reference", true}, {"epoch", false}, {0}};
+static const struct api_member resolve_many[] = {
+	{"operations", false}, {"filter", false},  {"happened", false}, {"why", true},
+	{"retry", false},      {"dry_run", false}, {"confirm", false},	{0}};
+static const struct api_member answer[] = {
+	{"fingerprint", true}, {"question", true}, {"why", true}, {0}};
+static const struct api_member erase[] = {{"epoch", false}, {"prune", false}, {"why", true}, {0}};
+static const struct api_member secret[] = {{"value", true}, {0}};
+static const struct api_member key[] = {
+	{"account", true},  {"agent", true},	     {"role", true},
+	{"label", true},    {"expires_in", true},    {"expires_at", true},
+	{"actions", false}, {"all_accounts", false}, {0}};
+
+static const struct api_endpoint endpoints[] = {
+	{
+		.method = "GET",
+		.path = "/healthz",
+		.is_open = true,
+		.handler = api_health,
+		.summary = "check liveness",
+	},
+	{
+		.method = "GET",
+		.path = "/readyz",
+		.is_open = true,
+		.handler = api_ready,
+		.summary = "check readiness: the store is writable and the gateway is not shutting "
+			   "down",
+	},
+	{
+		.method = "GET",
+		.path = "/",
+		.is_open = true,
+		.handler = api_console_page,
+		.summary = "get the console page",
+	},
+	{
+		.method = "GET",
+		.path = "/console/{file}",
+		.is_open = true,
+		.handler = api_console_file,
+		.summary = "get a console asset",
+	},
+	{
+		.method = "GET",
+		.path = "/api/openapi.json",
+		.power = POWER_LOOK,
+		.handler = api_description,
+		.summary = "get this API's OpenAPI 3.1 description",
+	},
+	{
+		.method = "POST",
+		.path = "/api/session",
+		.is_open = true,
+		.body = API_BODY_OBJECT,
+		.members = sign_in,
+		.handler = api_sign_in,
+		.summary = "sign in with an API key or a single-use link",
+	},
+	{
+		.method = "GET",
+		.path = "/api/session",
+		.power = POWER_LOOK,
+		.handler = api_show_session,
+		.summary = "get the current session",
+	},
+	{
+		.method = "DELETE",
+		.path = "/api/session",
+		.power = POWER_LOOK,
+		.handler = api_sign_out,
+		.summary = "sign out",
+	},
+	{
+		.method = "GET",
+		.path = "/api/events",
+		.power = POWER_LOOK,
+		.handler = api_events,
+		.summary = "stream change notifications as server-sent events",
+	},
+	{
+		.method = "GET",
+		.path = "/api/outcomes",
+		.power = POWER_LOOK,
+		.is_of_all = true,
+		.handler = api_outcomes,
+		.summary = "get request outcomes over time",
+	},
+	{
+		.method = "GET",
+		.path = "/metrics",
+		.power = POWER_LOOK,
+		.is_of_all = true,
+		.handler = api_metrics,
+		.summary = "get Prometheus metrics",
+	},
+	{
+		.method = "GET",
+		.path = "/.counterfoil/help",
+		.power = POWER_LOOK,
+		.handler = api_help,
+		.summary = "get the idempotency policy and problem types",
+	},
+	{
+		.method = "GET",
+		.path = "/api/endpoints",
+		.power = POWER_LOOK,
+		.handler = api_list_endpoints,
+		.summary = "list the admin endpoints",
+	},
+	{
+		.method = "GET",
+		.path = "/api/operations",
+		.power = POWER_LOOK,
+		.handler = api_list_operations,
+		.summary = "list operations, newest first",
+	},
+	{
+		.method = "GET",
+		.path = "/api/operations/count",
+		.power = POWER_LOOK,
+		.handler = api_count_operations,
+		.summary = "count pending operations",
+	},
+	{
+		.method = "POST",
+		.path = "/api/operations/resolve",
+		.power = POWER_OPERATE,
+		.body = API_BODY_OBJECT,
+		.members = resolve_many,
+		.handler = api_resolve_many,
+		.summary = "record the outcome of many unknown operations",
+	},
+	{
+		.method = "GET",
+		.path = OPERATION,
+		.power = POWER_LOOK,
+		.handler = api_show_operation,
+		.summary = "get an operation and its history",
+	},
+	{
+		.method = "POST",
+		.path = OPERATION "/cancel",
+		.power = POWER_OPERATE,
+		.body = API_BODY_OBJECT,
+		.members = why,
+		.handler = api_cancel,
+		.summary = "cancel an unsent operation",
+	},
+	{
+		.method = "POST",
+		.path = OPERATION "/resolve",
+		.power = POWER_OPERATE,
+		.body = API_BODY_OBJECT,
+		.members = resolve,
+		.handler = api_resolve,
+		.summary = "record the outcome of an unknown operation",
+	},
+	{
+		.method = "POST",
+		.path = OPERATION "/release",
+		.power = POWER_OPERATE,
+		.body = API_BODY_OBJECT,
+		.members = why,
+		.handler = api_release,
+		.summary = "force-release an operation's lock",
+	},
+	{
+		.method = "GET",
+		.path = "/api/locks",
+		.power = POWER_LOOK,
+		.handler = api_list_locks,
+		.summary = "list locks that are held or have waiters",
+	},
+	{
+		.method = "GET",
+		.path = "/api/runs",
+		.power = POWER_LOOK,
+		.handler = api_list_runs,
+		.summary = "list agent runs (MCP connections)",
+	},
+	{
+		.method = "GET",
+		.path = "/api/budgets",
+		.power = POWER_LOOK,
+		.handler = api_list_budgets,
+		.summary = "list open budgets, newest first",
+	},
+	{
+		.method = "GET",
+		.path = "/api/approvals",
+		.power = POWER_LOOK,
+		.handler = api_list_approvals,
+		.summary = "list approval requests, pending first",
+	},
+	{
+		.method = "GET",
+		.path = APPROVAL,
+		.power = POWER_LOOK,
+		.handler = api_show_approval,
+		.summary = "get an approval request",
+	},
+	{
+		.method = "POST",
+		.path = APPROVAL "/approve",
+		.power = POWER_DECIDE,
+		.body = API_BODY_OBJECT,
+		.members = answer,
+		.handler = api_approve,
+		.summary = "approve a request",
+	},
+	{
+		.method = "POST",
+		.path = APPROVAL "/deny",
+		.power = POWER_DECIDE,
+		.body = API_BODY_OBJECT,
+		.members = answer,
+		.handler = api_deny,
+		.summary = "deny a request",
+	},
+	{
+		.method = "GET",
+		.path = "/api/audit",
+		.power = POWER_AUDIT,
+		.handler = api_audit,
+		.summary = "list audit log entries, newest first",
+	},
+	{
+		.method = "GET",
+		.path = "/api/audit/status",
+		.power = POWER_AUDIT,
+		.handler = api_audit_status,
+		.summary = "get the audit log's publication and verification status",
+	},
+	{
+		.method = "POST",
+		.path = "/api/audit/verify",
+		.power = POWER_AUDIT,
+		.handler = api_audit_verify,
+		.summary = "start verifying the audit log in the background",
+	},
+	{
+		.method = "POST",
+		.path = "/api/audit/rotate",
+		.power = POWER_ADMINISTER,
+		.is_of_all = true,
+		.body = API_BODY_OBJECT,
+		.members = why,
+		.handler = api_audit_rotate,
+		.summary = "start a new audit key epoch",
+	},
+	{
+		.method = "POST",
+		.path = "/api/snapshot",
+		.power = POWER_ADMINISTER,
+		.is_of_all = true,
+		.body = API_BODY_OBJECT,
+		.members = snapshot,
+		.handler = api_snapshot,
+		.summary = "control the snapshot of a backup in progress",
+	},
+	{
+		.method = "POST",
+		.path = "/api/restore/acknowledge",
+		.power = POWER_ADMINISTER,
+		.is_of_all = true,
+		.body = API_BODY_OBJECT,
+		.members = why,
+		.handler = api_acknowledge_restore,
+		.summary = "accept the gap after a restore and resume writes",
+	},
+	{
+		.method = "POST",
+		.path = "/api/audit/erase",
+		.power = POWER_ADMINISTER,
+		.is_of_all = true,
+		.body = API_BODY_OBJECT,
+		.members = erase,
+		.handler = api_audit_erase,
+		.summary = "erase a past epoch's data key",
+	},
+	{
+		.method = "GET",
+		.path = "/api/secrets",
+		.power = POWER_ADMINISTER,
+		.is_of_all = true,
+		.handler = api_list_secrets,
+		.summary = "list secret names and the upstreams that use them, without values",
+	},
+	{
+		.method = "PUT",
+		.path = "/api/secrets/{name}",
+		.power = POWER_ADMINISTER,
+		.is_of_all = true,
+		.body = API_BODY_OBJECT,
+		.members = secret,
+		.handler = api_set_secret,
+		.summary = "create or replace a secret",
+	},
+	{
+		.method = "DELETE",
+		.path = "/api/secrets/{name}",
+		.power = POWER_ADMINISTER,
+		.is_of_all = true,
+		.handler = api_remove_secret,
+		.summary = "delete a secret",
+	},
+	{
+		.method = "GET",
+		.path = "/api/keys",
+		.power = POWER_ADMINISTER,
+		.handler = api_list_keys,
+		.summary = "list API keys, without their secrets",
+	},
+	{
+		.method = "POST",
+		.path = "/api/keys",
+		.power = POWER_ADMINISTER,
+		.body = API_BODY_OBJECT,
+		.members = key,
+		.handler = api_create_key,
+		.summary = "create an API key and return its secret once",
+	},
+	{
+		.method = "POST",
+		.path = "/api/keys/{key}/revoke",
+		.power = POWER_ADMINISTER,
+		.body = API_BODY_OBJECT,
+		.members = why,
+		.handler = api_revoke_key,
+		.summary = "revoke an API key immediately",
+	},
+	{
+		.method = "DELETE",
+		.path = "/api/keys/{key}",
+		.power = POWER_ADMINISTER,
+		.handler = api_remove_key,
+		.summary = "delete a revoked or expired API key",
+	},
+};
+
+const struct api_endpoint *api_endpoints(size_t *out_count)
+{
+	*out_count = sizeof(endpoints) / sizeof(endpoints[0]);
+	return endpoints;
+}

@@ -1,0 +1,76 @@
+/* The filters of an operator's operation list, including business keys. */
+#include "admin/api/api.h"
+
+#include "gate/http/query.h"
+#include "http/query.h"
+
+/* Of several parts: their values in declared order, separated by commas or as a JSON array. */
+static bool split_parts(struct str text, const struct json_value *array, struct business_key *key)
+{
+	if (key->count == 1) {
+		key->parts[0] = text;
+		return true;
+	}
+	for (size_t i = 0; i < key->count; i++) {
+		if (array && array->array.count == key->count &&
+		    array->array.items[i]->type == JSON_STRING)
+			key->parts[i] = array->array.items[i]->string;
+		else if (array || !str_split(&text, ',', &key->parts[i]))
+			return false;
+	}
+	return array || !text.at;
+}
+
+/* One key for each action that `text` fits. NULL without memory. */
+static const struct business_key *business_keys(const struct settings *settings, struct str text,
+						struct arena *mem)
+{
+	static const struct business_key matches_nothing = {.action = {"", 0}};
+	const struct business_key *keys = NULL;
+	struct json_error error;
+	struct json_value *array;
+
+	if (json_read(text, &json_limits_default, mem, &array, &error) != 0 ||
+	    array->type != JSON_ARRAY)
+		array = NULL;
+	for (size_t i = 0; i < settings->action_count; i++) {
+		const struct rule_unique *unique = &settings->actions[i].unique;
+		struct business_key key = {.next = keys,
+					   .is_global = unique->is_global,
+					   .count = unique->count},
+				    *copy;
+
+		if (!key.count || !split_parts(text, array, &key))
+			continue;
+		for (size_t part = 0; part < key.count; part++)
+			key.ignores_case[part] = unique->by[part].ignores_case;
+		key.action = arena_str(mem, settings->actions[i].name);
+		copy = arena_alloc(mem, sizeof(*copy));
+		if (!copy || !key.action.at)
+			return NULL;
+		*copy = key;
+		keys = copy;
+	}
+	return keys ? keys : &matches_nothing;
+}
+
+bool api_read_filter(struct api_call *call, struct str query)
+{
+	struct arena *mem = &call->exchange->mem;
+	struct store_command *list = &call->command;
+	const char *wrong;
+	struct str text;
+
+	*list = (struct store_command){.kind = STORE_LIST};
+	wrong = query_list(query, true, mem, list);
+	if (!wrong && http_query_find(query, STR("business_key"), &text)) {
+		if (query_unescape(text, true, mem, &text) && text.len)
+			list->filter_business =
+				business_keys(gate_settings(call->admin->gate), text, mem);
+		if (!list->filter_business)
+			wrong = "business_key must be the percent-encoded value of a business key.";
+	}
+	if (wrong)
+		api_problem(call, PROBLEM_QUERY_MALFORMED, wrong);
+	return !wrong && api_keep_to_scope(call);
+}

@@ -1,0 +1,18 @@
+sources += files(
+  'api.c',
+  'api_approvals.c',
+  'api_audit.c',
+  'api_audit_log.c',
+  'api_audit_verify.c',
+  'api_backup.c',
+  'api_budgets.c',
+  'api_count.c',
+  'api_locks.c',
+  'api_operations.c',
+  'api_resolve.c',
+  'api_runs.c',
+  'api_secrets.c',
+  'api_table.c',
+  'decision.c',
+  'filter.c',
+  'locks_json.c')

@@ -1,0 +1,4 @@
+sources += files(
+  'api_health.c',
+  'disk_usage.c',
+  'metrics.c')
