@@ -4,7 +4,7 @@
 #include "cli/local_gateway.h"
 #include "config/mcp.h"
 #include "config/settings/values.h"
-#include "mcp/wrapper.h"
+#include "mcp/process/wrapper.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,7 +2,7 @@
 #ifndef CLI_LOCAL_GATEWAY_H
 #define CLI_LOCAL_GATEWAY_H
 
-#include "mcp/attach.h"
+#include "mcp/process/attach.h"
 
 /* The per-user data directory, which may not exist; NULL without a home directory. */
 const char *local_user_directory(void);

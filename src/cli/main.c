@@ -6,7 +6,7 @@
  */
 #include "cli/command.h"
 #include "commit.h"
-#include "mcp/supervisor.h"
+#include "mcp/process/supervisor.h"
 
 #include <cjose/version.h>
 #include <curl/curl.h>

@@ -10,7 +10,7 @@
 #include "base/err.h"
 #include "gate/caller/caller.h"
 #include "gate/peers/peers.h"
-#include "mcp/http.h"
+#include "mcp/http/http.h"
 
 #include <errno.h>
 #include <fcntl.h>

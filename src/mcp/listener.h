@@ -3,7 +3,7 @@
 #define MCP_LISTENER_H
 
 #include "admin/admin.h"
-#include "mcp/dispatch.h"
+#include "mcp/write/dispatch.h"
 
 struct mcp_listener {
 	struct admin *admin;

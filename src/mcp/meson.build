@@ -1,38 +1,8 @@
-sources += files(
-  'attach.c',
-  'buffers.c',
-  'catalog.c',
-  'channel.c',
-  'child.c',
-  'continuation.c',
-  'control.c',
-  'dispatch.c',
-  'events.c',
-  'face.c',
-  'headers.c',
-  'http_access.c',
-  'http_endpoint.c',
-  'http_response.c',
-  'http_result.c',
-  'http_session.c',
-  'hub_call.c',
-  'input.c',
-  'listener.c',
-  'mask.c',
-  'message.c',
-  'negotiate.c',
-  'pool.c',
-  'remote.c',
-  'result.c',
-  'run.c',
-  'server.c',
-  'session.c',
-  'span.c',
-  'supervisor.c',
-  'tools.c',
-  'tools_list.c',
-  'tools_read.c',
-  'tools_request.c',
-  'tools_status.c',
-  'transport.c',
-  'wrapper.c')
+subdir('protocol')
+subdir('process')
+subdir('session')
+subdir('write')
+subdir('tools')
+subdir('http')
+
+sources += files('listener.c')

@@ -4,7 +4,7 @@
  */
 #include "base/err.h"
 #include "base/hash.h"
-#include "mcp/message.h"
+#include "mcp/protocol/message.h"
 
 enum { LINE_LIMIT = 512 };
 

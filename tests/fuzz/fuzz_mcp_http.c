@@ -5,8 +5,8 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "drill/wire/tool_result.h"
-#include "mcp/events.h"
-#include "mcp/headers.h"
+#include "mcp/protocol/events.h"
+#include "mcp/protocol/headers.h"
 
 enum { EVENT_MAX = 1024 };
 

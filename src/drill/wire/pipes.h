@@ -3,7 +3,7 @@
 #define DRILL_PIPES_H
 
 #include "drill/wire/shell.h"
-#include "mcp/message.h"
+#include "mcp/protocol/message.h"
 
 /* Zero-initialize it. */
 struct drill_pipes {

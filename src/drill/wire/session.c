@@ -4,7 +4,7 @@
 #include "base/err.h"
 #include "drill/scenario/place.h"
 #include "drill/wire/tool_result.h"
-#include "mcp/headers.h"
+#include "mcp/protocol/headers.h"
 
 #include <inttypes.h>
 #include <stdio.h>

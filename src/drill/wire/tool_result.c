@@ -1,7 +1,7 @@
 /* A gateway states a write's outcome in the result's _meta. A bare server has only isError. */
 #include "drill/wire/tool_result.h"
 
-#include "mcp/events.h"
+#include "mcp/protocol/events.h"
 
 enum { DETAIL_MAX = 200 };
 enum { SUCCEEDED = 200, UNDECIDED = 409, REJECTED = 422, RETRYABLE = 503 };

@@ -3,7 +3,7 @@
 #define DRILL_TOOL_RESULT_H
 
 #include "drill/wire/target.h"
-#include "mcp/message.h"
+#include "mcp/protocol/message.h"
 
 /* The response to `id` among newline-separated messages; empty if there is none. */
 struct str tool_result_find(struct str lines, uint64_t id);

@@ -1,0 +1,390 @@
+/*
+ * A Streamable HTTP client for remote servers. Each message is posted once, with the upstream's
+ * credential and never the caller's. A response stream that breaks off is resumed with GET, which
+ * cannot repeat a write.
+ */
+#include "base/fair.h"
+#include "mcp/http/http.h"
+#include "mcp/protocol/events.h"
+#include "mcp/protocol/headers.h"
+#include "mcp/tools/tools.h"
+
+#include <stdlib.h>
+
+enum {
+	HEADERS_MAX = 256 * 1024,
+	UNACKNOWLEDGED_MAX = 256,
+	SILENCE_MS = 24 * 3600 * 1000, /* requests have their own timeout */
+	LINGER_MS = 1000, /* for the end of a response, so that its connection can be reused */
+	DELETE_MS = 2000,
+	RESUME_MS = 100,
+};
+
+enum fetch_kind { FETCH_REQUEST, FETCH_NOTIFY, FETCH_RESUME, FETCH_LISTEN, FETCH_DELETE };
+
+struct mcp_fetch {
+	enum fetch_kind kind;
+	struct list link;
+	struct mcp_session *session;
+	struct generation *generation;
+	const struct settings_mcp_server *server;
+	struct mcp_rpc *rpc;   /* NULL once it no longer waits */
+	struct mcp_http *http; /* awaits the acknowledgement */
+	struct call call;
+	struct credential_use credential;
+	struct buf headers, body, response;
+	struct mcp_events events;
+	struct loop_timer timer; /* cancels a call that is open, and otherwise resumes */
+	bool is_open, is_event_stream, is_long_lived, is_too_large, lacks_memory, has_extended;
+};
+
+static void free_fetch(struct mcp_fetch *fetch)
+{
+	struct mcp_session *session = fetch->session;
+
+	if (session->remote_stream == fetch)
+		session->remote_stream = NULL;
+	session->hub->remote_stream_count -= fetch->is_long_lived;
+	session->unacknowledged -= fetch->kind == FETCH_NOTIFY;
+	list_remove(&fetch->link);
+	loop_timer_cancel(&fetch->timer);
+	buf_fini(&fetch->body);
+	generation_drop(fetch->generation);
+	free(fetch);
+	loop_soon(session->loop, &session->review);
+}
+
+void mcp_remote_drop(struct mcp_fetch *fetch)
+{
+	if (fetch->rpc)
+		fetch->rpc->fetch = NULL;
+	fetch->rpc = NULL;
+	if (fetch->session->remote_stream == fetch)
+		fetch->session->remote_stream = NULL;
+	loop_timer_start(fetch->session->loop, &fetch->timer, 0);
+}
+
+bool mcp_remote_excuse_timeout(struct mcp_fetch *fetch)
+{
+	struct call *call = &fetch->call;
+
+	if (fetch->kind != FETCH_REQUEST || !fetch->is_open || fetch->has_extended)
+		return false;
+	if (!call->slot.held && !call->sends) {
+		call_cancel(call);
+		mcp_rpc_fail(fetch->rpc, SENDING_NEVER_LEFT,
+			     "No connection to the server became free within mcp.timeout.");
+		return true;
+	}
+	fetch->has_extended = call->queued_us > 0;
+	if (fetch->has_extended)
+		loop_timer_start(fetch->session->loop, &fetch->rpc->timeout,
+				 call->queued_us / 1000);
+	return fetch->has_extended;
+}
+
+/* Errors of the HTTP layer come without an id. */
+static bool is_response(const struct mcp_fetch *fetch, const struct mcp_message *message)
+{
+	int status = fetch->call.answer.status;
+	struct editor editor;
+	bool has_id;
+
+	if (status >= 300)
+		return message->error.len && fetch->kind == FETCH_REQUEST && status >= 400 &&
+		       status < 500 && !fetch->session->is_lost;
+	editor_init(&editor);
+	has_id = str_equal(mcp_id_key(&editor, message->id), fetch->rpc->id_key);
+	editor_fini(&editor);
+	return has_id;
+}
+
+static void route_message(struct mcp_fetch *fetch, struct str text)
+{
+	struct mcp_message message;
+
+	if (!mcp_message_split(text, &message))
+		return;
+	if (message.method.len) {
+		mcp_server_relay(fetch->session, &message, fetch->rpc);
+	} else if (fetch->rpc && is_response(fetch, &message)) {
+		mcp_rpc_finish(fetch->rpc, SENDING_ANSWERED, &message);
+		loop_timer_start(fetch->session->loop, &fetch->timer, LINGER_MS);
+	}
+}
+
+static void on_message(void *owner, struct str text)
+{
+	struct mcp_fetch *fetch = owner;
+	struct editor editor;
+
+	editor_init(&editor);
+	text = mcp_mask(&editor, fetch->generation, fetch->server->upstream, text,
+			MASK_JSON_STRINGS);
+	if (!editor.has_failed)
+		route_message(fetch, text);
+	editor_fini(&editor);
+}
+
+static void on_head(struct call *call)
+{
+	struct mcp_fetch *fetch = call->owner;
+	struct mcp_session *session = fetch->session;
+	struct str lines = buf_str(&call->answer.fields);
+	struct str id = http_line_value(lines, STR(MCP_HEADER_SESSION));
+	int status = call->answer.status;
+
+	fetch->is_event_stream = status == 200 && sse_is_stream(lines);
+	if (fetch->rpc)
+		fetch->rpc->http_status = status;
+	/* Servers without a route for GET respond to it with 404, too. */
+	if (status == 404 && session->remote_id.len && fetch->body.len)
+		session->is_lost = true;
+	if (status == 200 && id.len && fetch->rpc && !session->is_shared && !session->version[0])
+		session->remote_id = arena_str(&session->mem, id);
+}
+
+static size_t received_bytes(const struct mcp_fetch *fetch)
+{
+	return fetch->response.len + fetch->events.line.len + fetch->events.data.len;
+}
+
+size_t mcp_remote_bytes(struct mcp_session *session)
+{
+	struct list *link, *after;
+	size_t bytes = 0;
+
+	list_for_each (link, after, &session->fetches)
+		bytes += received_bytes(list_entry(link, struct mcp_fetch, link));
+	return bytes;
+}
+
+static bool may_keep(const struct mcp_fetch *fetch)
+{
+	if (received_bytes(fetch) <= MCP_SMALL_MESSAGE)
+		return true;
+	if (!fetch->rpc || mcp_rpc_is_expendable(fetch->rpc))
+		return mcp_buffers_reserve(fetch->session, 0);
+	mcp_buffers_count(fetch->session);
+	return true;
+}
+
+static bool on_data(struct call *call, struct str piece)
+{
+	struct mcp_fetch *fetch = call->owner;
+
+	fetch->is_too_large = fetch->is_event_stream ? !mcp_events_feed(&fetch->events, piece)
+						     : buf_append_str(&fetch->response, piece) != 0;
+	fetch->lacks_memory |= !fetch->is_too_large && !may_keep(fetch);
+	fetch->is_too_large |= fetch->lacks_memory;
+	if (fetch->is_too_large)
+		loop_timer_start(fetch->session->loop, &fetch->timer, 0);
+	return !fetch->is_too_large;
+}
+
+/* These statuses are sent before the message is processed. */
+static const char *refusal_of(const struct mcp_fetch *fetch)
+{
+	int status = fetch->kind == FETCH_REQUEST ? fetch->call.answer.status : 0;
+
+	if (status == 401 || status == 403)
+		return "The server rejected the gateway's credential.";
+	return status == 429 ? "The server's rate limit was reached (HTTP 429)." : NULL;
+}
+
+static void fail_request(const struct mcp_fetch *fetch, enum sending sending)
+{
+	const char *refusal = refusal_of(fetch), *why = "The server sent no JSON-RPC response.";
+	struct log_line line;
+
+	if (sending == SENDING_NEVER_LEFT && fetch->kind == FETCH_REQUEST)
+		refusal = "The server could not be reached. See the gateway's log.";
+	if (fetch->session->is_lost)
+		why = "The server has lost the session.";
+	else if (fetch->lacks_memory)
+		why = MCP_RESPONSE_DROPPED;
+	else if (fetch->is_too_large)
+		why = "The server's response is larger than 32 MiB.";
+	log_begin(&line, fetch->session->loop->log, LOG_WARNING, "mcp-request-failed");
+	log_text(&line, "server", fetch->session->hello.name);
+	log_int(&line, "status", fetch->call.answer.status);
+	if (fetch->call.reason)
+		log_text(&line, "what", fetch->call.reason);
+	log_end(&line);
+	mcp_rpc_fail(fetch->rpc, refusal ? SENDING_NEVER_LEFT : SENDING_UNCLEAR,
+		     refusal ? refusal : why);
+}
+
+static void on_done(struct call *call, enum sending sending)
+{
+	struct mcp_fetch *fetch = call->owner;
+	struct mcp_session *session = fetch->session;
+	bool can_resume = fetch->is_event_stream && fetch->events.last_id[0] &&
+			  !fetch->is_too_large && !session->is_shared;
+
+	credential_end(&fetch->credential);
+	if (sending == SENDING_ANSWERED && fetch->rpc && !fetch->is_too_large && !refusal_of(fetch))
+		on_message(fetch, mcp_flatten(fetch->response.at, fetch->response.len));
+	if (fetch->rpc && !can_resume)
+		fail_request(fetch, sending);
+	if (fetch->http && session->is_lost)
+		mcp_http_reject(fetch->http, 404, RPC_INVALID_REQUEST, MCP_SESSION_UNKNOWN);
+	else if (fetch->http)
+		mcp_http_acknowledge(fetch->http, call->answer.status / 100 == 2);
+	if (session->remote_stream == fetch && fetch->is_event_stream && session->stream)
+		mcp_http_end(session->stream); /* the client opens another */
+	fetch->is_open = fetch->is_event_stream = false;
+	call_fini(call);
+	buf_fini_wiped(&fetch->headers);
+	buf_fini(&fetch->response);
+	mcp_events_fini(&fetch->events);
+	if (fetch->rpc)
+		loop_timer_start(session->loop, &fetch->timer,
+				 RESUME_MS + (int64_t)fetch->events.retry_ms);
+	else
+		free_fetch(fetch);
+}
+
+static void start(struct mcp_fetch *fetch, const char *method, int64_t timeout_ms)
+{
+	static const struct call_events events = {
+		.head = on_head, .data = on_data, .done = on_done};
+	const struct mcp_session *session = fetch->session;
+	struct buf *headers = &fetch->headers;
+
+	buf_append_str(headers, STR("Accept: application/json, text/event-stream\r\n"));
+	if (session->version[0])
+		http_write_field(headers, STR(MCP_HEADER_VERSION), str_from(session->version));
+	if (session->remote_id.len)
+		http_write_field(headers, STR(MCP_HEADER_SESSION), session->remote_id);
+	mcp_events_begin(&fetch->events, MCP_MESSAGE_MAX);
+	fetch->is_open = true;
+	fetch->call = (struct call){
+		.events = &events,
+		.owner = fetch,
+		.method = str_from(method),
+		.target = fetch->server->target,
+		.body = buf_str(&fetch->body),
+		.has_body = fetch->body.len > 0,
+		.is_spoiled = fetch->body.is_spoiled,
+		.permit = fetch->rpc ? fetch->rpc->permit : (struct permit){0},
+		.account = fair_account(session->caller.account),
+		.timeout_ms = timeout_ms,
+		.has_total_timeout = timeout_ms != SILENCE_MS,
+	};
+	credential_start(&fetch->credential, fetch->generation, fetch->server->upstream,
+			 &fetch->call, headers);
+}
+
+static void on_timer(struct loop_timer *timer)
+{
+	struct mcp_fetch *fetch = list_entry(timer, struct mcp_fetch, timer);
+
+	if (fetch->is_open) {
+		call_cancel(&fetch->call);
+	} else if (fetch->rpc) {
+		fetch->kind = FETCH_RESUME;
+		buf_fini(&fetch->body);
+		http_write_field(&fetch->headers, STR("Last-Event-ID"),
+				 str_from(fetch->events.last_id));
+		start(fetch, "GET", SILENCE_MS);
+	} else {
+		free_fetch(fetch);
+	}
+}
+
+/* Long-lived streams may take half of the connections, so that requests always get one. */
+static struct mcp_fetch *new_fetch(struct mcp_session *session, enum fetch_kind kind,
+				   bool is_long_lived)
+{
+	const struct settings_mcp_server *server = mcp_pool_server(session);
+	struct generation *generation = session->hub->worker->generation;
+	struct mcp_fetch *fetch;
+
+	if (!server || session->is_lost || session->unacknowledged >= UNACKNOWLEDGED_MAX ||
+	    (is_long_lived &&
+	     session->hub->remote_stream_count >=
+		     generation->settings->upstreams[server->upstream].max_connections / 2))
+		return NULL;
+	fetch = malloc(sizeof(*fetch));
+	if (!fetch)
+		return NULL;
+	*fetch = (struct mcp_fetch){
+		.kind = kind,
+		.session = session,
+		.generation = generation,
+		.server = server,
+		.events = {.on_message = on_message, .owner = fetch},
+		.is_long_lived = is_long_lived,
+	};
+	generation_hold(generation);
+	session->hub->remote_stream_count += is_long_lived;
+	session->unacknowledged += kind == FETCH_NOTIFY;
+	list_append(&session->fetches, &fetch->link);
+	loop_timer_init(&fetch->timer, on_timer);
+	buf_init(&fetch->headers, HEADERS_MAX);
+	buf_init(&fetch->body, MCP_MESSAGE_MAX);
+	buf_init(&fetch->response, MCP_MESSAGE_MAX);
+	return fetch;
+}
+
+static void mirror_body(struct mcp_fetch *fetch, const struct mcp_message *request)
+{
+	struct editor editor;
+
+	editor_init(&editor);
+	mcp_headers_write(&editor, request, &fetch->headers);
+	if (fetch->rpc && fetch->rpc->call)
+		buf_append_str(&fetch->headers, fetch->rpc->call->param_headers);
+	else
+		mcp_params_write(
+			&editor,
+			mcp_catalog_schema(fetch->session,
+					   span_text(&editor, SPAN_AT(request->params, "name"))),
+			SPAN_AT(request->params, "arguments"), &fetch->headers);
+	fetch->headers.is_spoiled |= editor.has_failed;
+	editor_fini(&editor);
+}
+
+bool mcp_remote_post(struct mcp_session *session, struct str line, struct mcp_rpc *rpc,
+		     struct mcp_http *http)
+{
+	struct mcp_message message;
+	struct mcp_fetch *fetch;
+
+	mcp_message_split(line, &message);
+	fetch = new_fetch(session, rpc ? FETCH_REQUEST : FETCH_NOTIFY,
+			  span_is(message.method, "subscriptions/listen"));
+	if (!fetch)
+		return false;
+	fetch->rpc = rpc;
+	fetch->http = http;
+	if (rpc)
+		rpc->fetch = fetch;
+	buf_append_str(&fetch->body, line);
+	buf_append_str(&fetch->headers, STR("Content-Type: application/json\r\n"));
+	if (mcp_is_modern(&message))
+		mirror_body(fetch, &message);
+	start(fetch, "POST", rpc ? SILENCE_MS : 0);
+	return true;
+}
+
+void mcp_remote_listen(struct mcp_session *session)
+{
+	if (session->remote_stream)
+		return;
+	session->remote_stream = new_fetch(session, FETCH_LISTEN, true);
+	if (session->remote_stream)
+		start(session->remote_stream, "GET", SILENCE_MS);
+}
+
+bool mcp_remote_close(struct mcp_session *session)
+{
+	struct mcp_fetch *fetch =
+		session->remote_id.len ? new_fetch(session, FETCH_DELETE, false) : NULL;
+
+	if (fetch)
+		start(fetch, "DELETE", DELETE_MS);
+	session->remote_id = STR("");
+	return list_is_empty(&session->fetches);
+}

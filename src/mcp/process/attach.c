@@ -1,0 +1,230 @@
+/*
+ * Connects to a data directory's gateway, and starts one in the background if none runs.
+ *
+ * Commands take turns at starting it by locking MCP_ATTACH_FILE. That file also records the
+ * configuration, so that commands without one restart the gateway with the same settings: the
+ * file's path, the --upstream and the directory's path, each followed by a NUL.
+ */
+#include "mcp/process/attach.h"
+
+#include "base/env.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define LOG_FILE "gate.log"
+
+enum { ATTACH_MS = 40000, RETRY_US = 20000, STARTS_MAX = 3, LOG_ROTATE_BYTES = 8 * 1024 * 1024 };
+
+static enum mcp_status failed(struct mcp_attach *attach, const char *why)
+{
+	return mcp_reply_set(&attach->reply, MCP_FAILED, "cannot attach to a gateway in %s: %s",
+			     attach->data, why);
+}
+
+/* True: attach->reply is final. */
+static bool exchange(struct mcp_attach *attach, int directory)
+{
+	const struct sockaddr_un address = mcp_socket_address(directory);
+	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	struct mcp_reply *reply = &attach->reply;
+	bool has_reply;
+
+	if (fd < 0)
+		return false;
+	has_reply = connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 &&
+		    mcp_hello_send(fd, &attach->hello, attach->pipes) && mcp_await(fd, ATTACH_MS) &&
+		    recv(fd, reply, sizeof(*reply), 0) == sizeof(*reply);
+	reply->text[sizeof(reply->text) - 1] = '\0';
+	if (has_reply && reply->status == MCP_OK)
+		attach->fd = fd;
+	else
+		close(fd);
+	return has_reply;
+}
+
+static bool is_store_locked(int directory)
+{
+	int fd = openat(directory, "lock", O_RDONLY | O_CLOEXEC);
+	bool is_locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
+
+	if (fd >= 0)
+		close(fd);
+	return is_locked;
+}
+
+static int open_log(int directory)
+{
+	struct stat status;
+
+	if (fstatat(directory, LOG_FILE, &status, 0) == 0 && status.st_size > LOG_ROTATE_BYTES)
+		renameat(directory, LOG_FILE, directory, LOG_FILE ".1");
+	return openat(directory, LOG_FILE, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, 0600);
+}
+
+/* Returns only on failure. The second fork takes the gateway out of the host's process tree. */
+static void exec_gateway(const char *data, const struct mcp_hello *with, int directory)
+{
+	char program[PATH_MAX], folder[PATH_MAX];
+	const char *config = with->config, *options[4] = {0}, **option = options;
+	pid_t pid = setsid() < 0 ? -1 : fork();
+	sigset_t none;
+
+	if (pid > 0)
+		_exit(0);
+	memcpy(folder, config, sizeof(folder));
+	if (pid < 0 || !realpath("/proc/self/exe", program) ||
+	    dup2(open("/dev/null", O_RDONLY), STDIN_FILENO) < 0 ||
+	    dup2(open_log(directory), STDERR_FILENO) < 0 ||
+	    chdir(config[0] ? dirname(folder) : data) != 0)
+		return;
+	closefrom(STDERR_FILENO + 1);
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	unsetenv("COUNTERFOIL_KEY");
+	if (config[0]) {
+		*option++ = "--config";
+		*option++ = config;
+	}
+	if (with->upstream[0]) {
+		*option++ = "--upstream";
+		*option = with->upstream;
+	}
+	execl(program, program, "serve", "--background", "--data", data, options[0], options[1],
+	      options[2], options[3], (char *)NULL);
+}
+
+/* Completes the hello with the directory's last settings. */
+static enum mcp_status choose_settings(struct mcp_attach *attach, struct mcp_hello *with)
+{
+	const struct mcp_hello *hello = &attach->hello;
+
+	mcp_background_config(attach->data, with);
+	/* Calls to the new API would be answered with the old one's stored results. */
+	if (with->upstream[0] && hello->upstream[0] &&
+	    !mcp_is_same_url(str_from(with->upstream), str_from(hello->upstream)))
+		return mcp_reply_set(&attach->reply, MCP_MISCONFIGURED,
+				     "%s was used with another --upstream; use another --data "
+				     "directory, or delete its file " MCP_ATTACH_FILE
+				     " if the same API has a new URL",
+				     attach->data);
+	if (hello->config[0])
+		*with = *hello;
+	else if (hello->upstream[0])
+		memcpy(with->upstream, hello->upstream, sizeof(with->upstream));
+	if (with->config[0] && access(with->config, R_OK) != 0)
+		return mcp_reply_set(&attach->reply, MCP_FAILED,
+				     "cannot read the gateway's configuration %s (%s); restore it, "
+				     "or delete %s/" MCP_ATTACH_FILE " to use the defaults",
+				     with->config, strerror(errno), attach->data);
+	return MCP_OK;
+}
+
+/* The gateway closes its standard output when it is ready, or writes there why it is not. */
+static enum mcp_status start_gateway(struct mcp_attach *attach, int directory, int turn)
+{
+	struct mcp_hello with = attach->hello;
+	char why[512] = "", data[PATH_MAX];
+	struct stat status;
+	int report[2];
+	pid_t pid;
+
+	if (fstat(directory, &status) != 0 || status.st_uid != geteuid())
+		return failed(attach, "none is running, and another user owns the directory");
+	if (choose_settings(attach, &with) != MCP_OK)
+		return attach->reply.status;
+	if (!realpath(attach->data, data) || lseek(turn, 0, SEEK_SET) != 0 ||
+	    dprintf(turn, "%s%c%s%c%s%c", with.config, 0, with.upstream, 0, data, 0) < 0 ||
+	    pipe2(report, O_CLOEXEC) != 0)
+		return failed(attach, strerror(errno));
+	pid = fork();
+	if (pid == 0) {
+		dup2(report[1], STDOUT_FILENO);
+		exec_gateway(data, &with, directory);
+		dprintf(STDOUT_FILENO, "it could not be started (%s)", strerror(errno));
+		_exit(1);
+	}
+	close(report[1]);
+	if (pid > 0)
+		waitpid(pid, NULL, 0);
+	if (pid < 0 || !mcp_await(report[0], ATTACH_MS) ||
+	    read(report[0], why, sizeof(why) - 1) < 0)
+		snprintf(why, sizeof(why), "it did not start");
+	close(report[0]);
+	return why[0] ? failed(attach, why) : MCP_OK;
+}
+
+static enum mcp_status connect_or_start(struct mcp_attach *attach, int directory, int turn)
+{
+	int64_t until_ms = env_monotonic_ms(&env_machine) + ATTACH_MS;
+	unsigned starts = 0;
+
+	while (!exchange(attach, directory)) {
+		if (env_monotonic_ms(&env_machine) >= until_ms)
+			return failed(attach, "the process that holds the directory does not "
+					      "respond; stop it, or use another --data directory");
+		if (flock(turn, LOCK_EX | LOCK_NB) == 0 && !is_store_locked(directory)) {
+			if (!attach->may_start)
+				return failed(attach, "none is running; start counterfoil serve");
+			if (++starts > STARTS_MAX)
+				return failed(attach, "it exits at start-up; see " LOG_FILE);
+			/* Another gateway may have won the directory; that one will do. */
+			if (start_gateway(attach, directory, turn) != MCP_OK &&
+			    starts == STARTS_MAX)
+				return attach->reply.status;
+		}
+		flock(turn, LOCK_UN);
+		usleep(RETRY_US);
+	}
+	return attach->reply.status;
+}
+
+enum mcp_status mcp_attach(struct mcp_attach *attach)
+{
+	int directory = open(attach->data, O_PATH | O_DIRECTORY | O_CLOEXEC), turn;
+	enum mcp_status status;
+
+	if (directory < 0)
+		return failed(attach, strerror(errno));
+	turn = openat(directory, MCP_ATTACH_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (turn >= 0) {
+		status = connect_or_start(attach, directory, turn);
+		close(turn);
+	} else {
+		const char *why = strerror(errno);
+
+		status = exchange(attach, directory) ? attach->reply.status : failed(attach, why);
+	}
+	close(directory);
+	return status;
+}
+
+bool mcp_background_config(const char *data, struct mcp_hello *out)
+{
+	char path[PATH_MAX], saved[3 * PATH_MAX + 3] = "";
+	const char *upstream, *used_in;
+	ssize_t len = 0;
+	int fd = -1;
+
+	if (snprintf(path, sizeof(path), "%s/" MCP_ATTACH_FILE, data) < (int)sizeof(path))
+		fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	if (fd >= 0) {
+		len = read(fd, saved, sizeof(saved) - 3);
+		close(fd);
+	}
+	upstream = saved + strlen(saved) + 1;
+	used_in = upstream + strlen(upstream) + 1;
+	snprintf(out->config, PATH_MAX, "%.*s", PATH_MAX - 1, saved);
+	snprintf(out->upstream, PATH_MAX, "%.*s", PATH_MAX - 1, upstream);
+	return len > 0 && realpath(data, path) && strcmp(path, used_in) == 0;
+}

@@ -1,0 +1,36 @@
+/* A pair of non-blocking pipes that carries lines to and from one peer. */
+#ifndef MCP_CHANNEL_H
+#define MCP_CHANNEL_H
+
+#include "mcp/protocol/message.h"
+#include "net/loop.h"
+
+struct mcp_pipe {
+	uv_poll_t poll;
+	int fd;
+	bool is_open;
+	bool has_handle; /* libuv still uses `poll` */
+};
+
+struct mcp_channel {
+	struct loop *loop;
+	struct loop_task *changed; /* scheduled when a pipe closes or the backlog empties */
+	struct mcp_framer framer;
+	struct mcp_pipe in, out;
+	struct buf backlog;
+	uint64_t written; /* bytes that the pipe has accepted */
+	bool is_paused;
+};
+
+/* Takes both descriptors; -1 is closed. Set loop, changed and the framer's callback first. */
+void mcp_channel_open(struct mcp_channel *channel, int in_fd, int out_fd);
+/* False: the peer has gone or its backlog is full, and it will not get the line. */
+bool mcp_channel_send(struct mcp_channel *channel, struct str line);
+void mcp_channel_pause(struct mcp_channel *channel, bool is_paused);
+bool mcp_channel_has_input(const struct mcp_channel *channel);
+/* May be repeated. True once the channel's memory can be freed. Not from a line callback. */
+bool mcp_channel_close(struct mcp_channel *channel);
+/* Gives up on a peer that cannot be sent what it must get. */
+void mcp_channel_abort(struct mcp_channel *channel);
+
+#endif

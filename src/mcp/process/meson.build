@@ -1,0 +1,6 @@
+sources += files(
+  'attach.c',
+  'channel.c',
+  'control.c',
+  'supervisor.c',
+  'wrapper.c')

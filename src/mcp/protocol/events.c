@@ -1,0 +1,80 @@
+/* Event stream parsing, after section 9.2.6 of the HTML standard (see events.h). */
+#include "mcp/protocol/events.h"
+
+#include "http/http.h"
+
+#include <stdio.h>
+
+static void dispatch(struct mcp_events *events)
+{
+	struct str data = str_trim(buf_str(&events->data));
+
+	memcpy(events->last_id, events->id, sizeof(events->id));
+	if (data.len && !events->has_other_type)
+		events->on_message(events->owner, data);
+	events->has_other_type = false;
+	buf_fini(&events->data);
+}
+
+static void read_field(struct mcp_events *events, struct str line)
+{
+	struct str name = str_of(line.at, str_find(line, ':'));
+	struct str value = str_from_index(line, name.len + 1), bom = STR("\xef\xbb\xbf");
+
+	if (str_starts_with(name, bom))
+		name = str_from_index(name, bom.len);
+	if (str_starts_with(value, STR(" ")))
+		value = str_from_index(value, 1);
+	if (str_equal(name, STR("data"))) {
+		buf_append_str(&events->data, value);
+		buf_append_byte(&events->data, '\t');
+	} else if (str_equal(name, STR("event"))) {
+		events->has_other_type = value.len && !str_equal(value, STR("message"));
+	} else if (str_equal(name, STR("retry"))) {
+		str_to_u64(value, INT32_MAX, &events->retry_ms);
+	} else if (str_equal(name, STR("id"))) {
+		if (value.len >= sizeof(events->id) || !http_is_field_value(value))
+			value.len = 0;
+		snprintf(events->id, sizeof(events->id), "%.*s", STR_ARG(value));
+	}
+}
+
+static void end_line(struct mcp_events *events, char terminator)
+{
+	if (events->line.len)
+		read_field(events, buf_str(&events->line));
+	else if (terminator == '\r' || !events->is_after_cr)
+		dispatch(events);
+	events->is_after_cr = terminator == '\r';
+	buf_fini(&events->line);
+}
+
+bool mcp_events_feed(struct mcp_events *events, struct str bytes)
+{
+	while (!events->line.is_spoiled && !events->data.is_spoiled) {
+		size_t end = 0;
+
+		if (!bytes.len)
+			return true;
+		while (end < bytes.len && bytes.at[end] != '\r' && bytes.at[end] != '\n')
+			end++;
+		if (buf_append(&events->line, bytes.at, end) == 0 && end < bytes.len)
+			end_line(events, bytes.at[end]);
+		bytes = str_from_index(bytes, end + 1);
+	}
+	return false;
+}
+
+void mcp_events_begin(struct mcp_events *events, size_t max)
+{
+	buf_init(&events->line, max);
+	buf_init(&events->data, max);
+	memcpy(events->id, events->last_id, sizeof(events->id));
+	events->is_after_cr = events->has_other_type = false;
+}
+
+void mcp_events_fini(struct mcp_events *events)
+{
+	buf_fini(&events->line);
+	buf_fini(&events->data);
+}

@@ -1,0 +1,5 @@
+sources += files(
+  'events.c',
+  'headers.c',
+  'message.c',
+  'span.c')

@@ -1,0 +1,248 @@
+/* Lists a server's tools to learn which only read. In any doubt, a tool writes. */
+#include "gate/caller/caller.h"
+#include "mcp/tools/tools.h"
+
+#include "mcp/protocol/headers.h"
+
+#include <fnmatch.h>
+
+enum { TOOLS_MAX = 16384, PAGES_MAX = 256, LIST_TIMEOUT_MS = 10000 };
+
+/* A remote server may have no way to announce changes. Listing also finds a lost session early. */
+enum { REMOTE_TTL_MS = 5000 };
+
+/* Treating a tool as a write is always safe, so a ttlMs of 0 need not cost a list per write. */
+enum { WRITE_GRACE_MS = 1000 };
+
+struct tool {
+	struct hash name;
+	unsigned flags;
+	size_t schema_at, schema_len;
+};
+
+static bool is_declared_read(const struct mcp_session *session,
+			     const struct settings_mcp_server *server, struct str name)
+{
+	for (size_t i = 0; server && i < server->read.count; i++) {
+		if (fnmatch(server->read.texts[i].at, name.at, 0) == 0)
+			return true;
+	}
+	for (const char *at = session->hello.read_patterns; *at; at += strlen(at) + 1) {
+		if (fnmatch(at, name.at, 0) == 0)
+			return true;
+	}
+	return false;
+}
+
+unsigned mcp_tool_flags(struct str definition)
+{
+	bool is_read = str_equal(SPAN_AT(definition, "annotations", "readOnlyHint"), STR("true"));
+
+	return (is_read ? 0u : TOOL_WRITES) |
+	       (span_opens(SPAN_AT(definition, "outputSchema"), '{') ? TOOL_HAS_OUTPUT_SCHEMA : 0u);
+}
+
+bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigned flags)
+{
+	const struct settings *settings = mcp_settings(call->session);
+	struct str server_name = str_from(call->session->hello.name);
+	const struct settings_mcp_server *server = settings_mcp_server(settings, server_name);
+	struct problem_facts unused;
+
+	if (settings_tool_action(settings, server_name, name))
+		return true;
+	if (is_declared_read(call->session, server, name) ||
+	    (!(flags & TOOL_WRITES) &&
+	     !(server && server->annotations == SETTINGS_ANNOTATIONS_IGNORE)))
+		return false;
+	/* A write that may not pass is refused in the flow. */
+	return settings->undeclared != SETTINGS_UNDECLARED_PASS ||
+	       !settings_admits_server(settings, server_name) || mcp_tools_check_caller(call) ||
+	       caller_permit(&call->caller, STR(""), &unused) != PROBLEM_NONE;
+}
+
+/* Flags are merged if the server lists the name twice. */
+static bool find_tool(const struct mcp_catalog *catalog, struct str name, struct tool *out)
+{
+	const struct tool *tools = (const void *)catalog->tools.at;
+	bool is_listed = false;
+
+	*out = (struct tool){0};
+	hash_bytes(name.at, name.len, &out->name);
+	for (size_t i = 0; i < catalog->tools.len / sizeof(*tools); i++) {
+		if (hash_equal(&tools[i].name, &out->name)) {
+			out->flags |= tools[i].flags;
+			out->schema_at = tools[i].schema_at;
+			out->schema_len = tools[i].schema_len;
+			is_listed = true;
+		}
+	}
+	return is_listed;
+}
+
+unsigned mcp_catalog_flags(const struct mcp_session *session, struct str tool)
+{
+	struct tool found;
+
+	return find_tool(&session->catalog, tool, &found) ? found.flags : TOOL_WRITES;
+}
+
+struct str mcp_catalog_schema(const struct mcp_session *session, struct str tool)
+{
+	struct tool found;
+
+	if (!find_tool(&session->catalog, tool, &found) || !found.schema_len)
+		return STR("");
+	return str_of(session->catalog.schemas.at + found.schema_at, found.schema_len);
+}
+
+static void finish(struct mcp_catalog *catalog, enum mcp_catalog_state state)
+{
+	catalog->state = state;
+	loop_timer_cancel(&catalog->timeout);
+}
+
+/* A connection can lose a request without any error, and no other is sent while it is pending. */
+static int64_t page_timeout_ms(const struct mcp_session *session)
+{
+	const struct settings_mcp_server *server = mcp_pool_server(session);
+
+	return server && server->is_remote ? server->timeout_ms : 0;
+}
+
+static void request_page(struct mcp_session *session, struct editor *editor, struct str cursor)
+{
+	struct mcp_catalog *catalog = &session->catalog;
+	struct str line =
+		span_put(editor, buf_str(&catalog->request), SPAN_PATH("params", "cursor"), cursor);
+
+	mcp_rpc_drop(&catalog->rpc);
+	if (!cursor.len) {
+		buf_clear(&catalog->tools);
+		buf_clear(&catalog->schemas);
+	}
+	if (++catalog->pages > PAGES_MAX || editor->has_failed || catalog->request.is_spoiled) {
+		finish(catalog, CATALOG_STALE);
+		return;
+	}
+	mcp_rpc_begin(session, &catalog->rpc, page_timeout_ms(session));
+	mcp_rpc_write(&catalog->rpc, line);
+}
+
+static bool is_fresh(const struct mcp_session *session, struct editor *editor, struct str params)
+{
+	const struct mcp_catalog *catalog = &session->catalog;
+	int64_t overdue_ms = session->loop->now_ms - catalog->expires_ms;
+	struct tool tool;
+
+	if (catalog->state != CATALOG_READY || overdue_ms >= WRITE_GRACE_MS)
+		return false;
+	return overdue_ms < 0 ||
+	       (find_tool(catalog, span_text(editor, SPAN_AT(params, "name")), &tool) &&
+		tool.flags & TOOL_WRITES);
+}
+
+void mcp_catalog_load(struct mcp_session *session, struct editor *editor, struct str params)
+{
+	static const char *const copied[] = {MCP_META_VERSION, MCP_META_CAPABILITIES,
+					     MCP_META_CLIENT};
+	struct str request = STR("{\"jsonrpc\":\"2.0\",\"method\":\"tools/list\",\"params\":{}}");
+	struct mcp_catalog *catalog = &session->catalog;
+
+	if (catalog->rpc.session || is_fresh(session, editor, params))
+		return;
+	for (size_t i = 0; i < sizeof(copied) / sizeof(copied[0]); i++)
+		request = span_put(editor, request, SPAN_PATH("params", "_meta", copied[i]),
+				   SPAN_AT(params, "_meta", copied[i]));
+	buf_clear(&catalog->request);
+	buf_append_str(&catalog->request, request);
+	catalog->state = CATALOG_LOADING;
+	catalog->pages = 0;
+	catalog->expires_ms = session->kind == MCP_SERVER_REMOTE
+				      ? session->loop->now_ms + REMOTE_TTL_MS
+				      : INT64_MAX;
+	loop_timer_start(session->loop, &catalog->timeout, LIST_TIMEOUT_MS);
+	request_page(session, editor, STR(""));
+}
+
+static void keep_schema(struct mcp_catalog *catalog, struct tool *tool, struct str schema)
+{
+	tool->schema_at = catalog->schemas.len;
+	if (schema.len &&
+	    memmem(schema.at, schema.len, MCP_HEADER_KEYWORD, strlen(MCP_HEADER_KEYWORD)) &&
+	    buf_append_str(&catalog->schemas, schema) == 0)
+		tool->schema_len = schema.len;
+}
+
+static void read_page(struct mcp_session *session, struct editor *editor, struct str result)
+{
+	struct span_cursor item = {.rest = SPAN_AT(result, "tools")};
+	struct str cursor = SPAN_AT(result, "nextCursor");
+	struct mcp_catalog *catalog = &session->catalog;
+	uint64_t ttl_ms;
+
+	while (!catalog->tools.is_spoiled && span_next(&item)) {
+		struct str name = span_text(editor, SPAN_AT(item.value, "name"));
+		struct tool tool = {.flags = mcp_tool_flags(item.value)};
+
+		hash_bytes(name.at, name.len, &tool.name);
+		keep_schema(catalog, &tool, SPAN_AT(item.value, "inputSchema"));
+		buf_append(&catalog->tools, &tool, sizeof(tool));
+	}
+	if (str_to_u64(SPAN_AT(result, "ttlMs"), INT32_MAX, &ttl_ms))
+		catalog->expires_ms = session->loop->now_ms + (int64_t)ttl_ms;
+	if (span_opens(cursor, '"') && !span_is(cursor, ""))
+		request_page(session, editor, cursor);
+	else
+		finish(catalog, span_opens(result, '{') ? CATALOG_READY : CATALOG_STALE);
+}
+
+static void on_page(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response)
+{
+	struct editor editor;
+
+	editor_init(&editor);
+	read_page(list_entry(rpc, struct mcp_session, catalog.rpc), &editor,
+		  response ? response->result : STR(""));
+	editor_fini(&editor);
+}
+
+void mcp_catalog_invalidate(struct mcp_session *session, struct editor *editor)
+{
+	struct mcp_catalog *catalog = &session->catalog;
+
+	if (catalog->state == CATALOG_STALE)
+		return;
+	if (catalog->state == CATALOG_READY) {
+		catalog->state = CATALOG_LOADING; /* a held call may be about to use the list */
+		loop_timer_start(session->loop, &catalog->timeout, LIST_TIMEOUT_MS);
+	}
+	request_page(session, editor, STR(""));
+}
+
+/* Calls stop waiting, but a late list is still used. */
+static void on_timeout(struct loop_timer *timer)
+{
+	struct mcp_session *session = list_entry(timer, struct mcp_session, catalog.timeout);
+
+	session->catalog.state = CATALOG_OVERDUE;
+	loop_soon(session->loop, &session->review);
+}
+
+void mcp_catalog_init(struct mcp_catalog *catalog)
+{
+	buf_init(&catalog->tools, TOOLS_MAX * sizeof(struct tool));
+	catalog->rpc.done = on_page;
+	buf_init(&catalog->schemas, MCP_MESSAGE_MAX);
+	buf_init(&catalog->request, MCP_MESSAGE_MAX);
+	loop_timer_init(&catalog->timeout, on_timeout);
+}
+
+void mcp_catalog_fini(struct mcp_catalog *catalog)
+{
+	mcp_rpc_drop(&catalog->rpc);
+	buf_fini(&catalog->schemas);
+	buf_fini(&catalog->tools);
+	buf_fini(&catalog->request);
+	loop_timer_cancel(&catalog->timeout);
+}

@@ -1,0 +1,108 @@
+/* Calls a tool without a client: approved writes, probes and lookups. */
+#include "mcp/session/session.h"
+
+#define CLIENT_INFO "{\"name\":\"counterfoil\",\"version\":\"1\"}"
+
+enum { HANDSHAKE_MS = 60000 };
+
+static const char initialize[] = "{\"jsonrpc\":\"2.0\",\"method\":\"initialize\",\"params\":{"
+				 "\"protocolVersion\":\"" MCP_LEGACY "\",\"capabilities\":{},"
+				 "\"clientInfo\":" CLIENT_INFO "}}";
+static const char initialized[] = "{\"jsonrpc\":\"2.0\",\"method\":\"notifications/initialized\"}";
+
+/* A server that rejects the handshake is taken to be a modern one. */
+static void on_initialized(struct mcp_rpc *rpc, enum sending sending,
+			   const struct mcp_message *response)
+{
+	struct mcp_session *session = list_entry(rpc, struct mcp_session, handshake);
+	struct editor editor;
+
+	if (!response) {
+		mcp_session_end(session, false);
+		return;
+	}
+	session->is_ready = true;
+	session->is_modern = response->error.len > 0;
+	if (session->is_modern)
+		return;
+	editor_init(&editor);
+	snprintf(session->version, sizeof(session->version), "%s",
+		 span_text(&editor, SPAN_AT(response->result, "protocolVersion")).at);
+	editor_fini(&editor);
+	mcp_server_notify(session, str_from(initialized), NULL);
+}
+
+static struct mcp_session *find_session(struct mcp_hub *hub, struct str server, struct str account)
+{
+	const struct caller caller = {.account = account, .role = ROLE_AGENT};
+	struct mcp_session *session;
+	const char *why;
+
+	for (struct list *link = hub->sessions.previous; link != &hub->sessions;
+	     link = link->previous) {
+		session = list_entry(link, struct mcp_session, link);
+		if ((session->is_ready || session->handshake.session) && !session->is_ended &&
+		    session->kind != MCP_SERVER_OWN && mcp_server_is_up(session) &&
+		    str_equal(str_from(session->hello.name), server) &&
+		    str_equal(session->caller.account, account))
+			return session;
+	}
+	session = mcp_pool_open(hub, server, &caller, &why);
+	if (session) {
+		session->handshake.done = on_initialized;
+		mcp_rpc_begin(session, &session->handshake, HANDSHAKE_MS);
+		mcp_rpc_write(&session->handshake, str_from(initialize));
+	}
+	return session;
+}
+
+bool mcp_hub_call(struct mcp_hub *hub, struct str server, struct str account, struct mcp_rpc *rpc,
+		  struct str params, int64_t timeout_ms)
+{
+	struct mcp_session *session = server.len ? find_session(hub, server, account) : NULL;
+
+	if (!session)
+		return false;
+	session->used_ms = session->loop->now_ms;
+	mcp_rpc_begin(session, rpc, timeout_ms);
+	rpc->has_listed = false;
+	buf_init(&rpc->held, MCP_MESSAGE_MAX);
+	buf_append_str(&rpc->held, params);
+	mcp_flatten(rpc->held.at, rpc->held.len);
+	return true;
+}
+
+static struct str add_meta(struct editor *editor, struct str params)
+{
+	params = span_put(editor, params, SPAN_PATH("_meta", MCP_META_VERSION),
+			  STR("\"" MCP_MODERN "\""));
+	params = span_put(editor, params, SPAN_PATH("_meta", MCP_META_CLIENT), STR(CLIENT_INFO));
+	return span_put(editor, params, SPAN_PATH("_meta", MCP_META_CAPABILITIES), STR("{}"));
+}
+
+/* The catalog names the headers that a remote call needs, and shows that the handshake worked. */
+void mcp_hub_call_review(struct mcp_rpc *rpc)
+{
+	struct mcp_session *session = rpc->session;
+	struct str params = buf_str(&rpc->held), line;
+	struct editor editor;
+
+	if (!session->is_ready || session->unacknowledged)
+		return;
+	editor_init(&editor);
+	if (session->is_modern)
+		params = add_meta(&editor, params);
+	if (!rpc->has_listed && session->is_pooled)
+		mcp_catalog_load(session, &editor, params);
+	rpc->has_listed = true;
+	if (session->handshake.done && session->catalog.state == CATALOG_STALE) {
+		mcp_session_end(session, false);
+	} else if (session->catalog.state != CATALOG_LOADING) {
+		line = span_put(&editor, STR("{\"jsonrpc\":\"2.0\",\"method\":\"tools/call\"}"),
+				SPAN_PATH("params"), params);
+		if (!editor.has_failed)
+			mcp_rpc_write(rpc, line);
+		buf_fini(&rpc->held);
+	}
+	editor_fini(&editor);
+}

@@ -1,0 +1,198 @@
+/*
+ * The sessions that the gateway opens on demand. Each belongs to one account and one server.
+ * Clients rarely end theirs, so idle ones expire, and give way when a limit is reached.
+ */
+#include "gate/upstream/secrets.h"
+#include "mcp/session/session.h"
+
+#include <stdlib.h>
+
+enum {
+	PLAIN_SESSIONS_MAX = 1024, /* without a child process */
+	SESSION_MEMORY = 128 * 1024,
+	PROTECTED_MS = 60000, /* after its last use, no other account can displace a session */
+};
+
+static bool copy_text(struct str *text, struct arena *mem)
+{
+	*text = arena_str(mem, *text);
+	return text->at != NULL;
+}
+
+bool mcp_caller_copy(const struct caller *caller, struct arena *mem, struct caller *out)
+{
+	*out = *caller;
+	out->evidence.is_in_query = false; /* the endpoint's query is not part of any write */
+	out->evidence.query = out->evidence.legacy_account = out->credential_lines = STR("");
+	out->actions = arena_alloc(mem, (caller->action_count + 1) * sizeof(*out->actions));
+	if (!out->actions)
+		return false;
+	for (size_t i = 0; i < caller->action_count; i++) {
+		out->actions[i] = caller->actions[i];
+		if (!copy_text(&out->actions[i], mem))
+			return false;
+	}
+	return copy_text(&out->account, mem) && copy_text(&out->agent, mem) &&
+	       copy_text(&out->credential, mem);
+}
+
+static struct hash digest_of(const struct worker *worker, const struct settings_mcp_server *server)
+{
+	struct hasher hasher;
+	struct hash digest;
+
+	hasher_init(&hasher);
+	if (server->is_remote)
+		hasher_add_part(&hasher,
+				worker->generation->settings->upstreams[server->upstream].service);
+	for (size_t i = 0; i < server->command.count; i++)
+		hasher_add_part(&hasher, server->command.texts[i]);
+	for (size_t i = 0; i < server->env.count; i++) {
+		const struct settings_variable *variable = &server->env.variables[i];
+		uint64_t version = secrets_version(worker->gate->secrets, variable->secret);
+
+		hasher_add_part(&hasher, variable->name);
+		hasher_add_part(&hasher, variable->value);
+		hasher_add_part(&hasher, variable->secret);
+		hasher_add(&hasher, &version, sizeof(version));
+	}
+	hasher_end(&hasher, &digest);
+	return digest;
+}
+
+const struct settings_mcp_server *mcp_pool_server(const struct mcp_session *session)
+{
+	const struct worker *worker = session->hub->worker;
+	const struct settings_mcp_server *server =
+		settings_mcp_server(worker->generation->settings, str_from(session->hello.name));
+	struct hash digest;
+
+	if (!server || !session->is_pooled)
+		return NULL;
+	digest = digest_of(worker, server);
+	return hash_equal(&digest, &session->configuration) ? server : NULL;
+}
+
+static bool is_outdated(const struct mcp_session *session)
+{
+	return session->kind != MCP_SERVER_OWN && !mcp_pool_server(session);
+}
+
+struct mcp_session *mcp_pool_find(struct mcp_hub *hub, struct str server, struct str account,
+				  struct str id)
+{
+	struct list *link, *after;
+
+	list_for_each (link, after, &hub->sessions) {
+		struct mcp_session *session = list_entry(link, struct mcp_session, link);
+
+		if (str_equal(session->caller.account, account) &&
+		    (id.len ? str_equal(str_from(session->id), id) : session->is_shared) &&
+		    str_equal(str_from(session->hello.name), server) && !session->is_ended &&
+		    mcp_server_is_up(session) && !is_outdated(session)) {
+			session->used_ms = session->loop->now_ms;
+			return session;
+		}
+	}
+	return NULL;
+}
+
+static bool is_idle(const struct mcp_session *session)
+{
+	const struct list *first = session->rpcs.next;
+
+	if (first == &session->catalog.rpc.link) /* a server may never respond to it */
+		first = first->next;
+	return !session->call_count && !session->stream && first == &session->rpcs;
+}
+
+void mcp_pool_sweep(struct mcp_session *session, int64_t now_ms)
+{
+	const struct worker *worker = session->hub->worker;
+
+	if (!is_idle(session))
+		session->used_ms = now_ms;
+	if (worker->is_draining || is_outdated(session) ||
+	    now_ms - session->used_ms > worker->generation->settings->mcp.session_idle_ms)
+		mcp_session_end(session, false);
+}
+
+/* A displaced child takes a moment to stop, so up to twice the limit can exist. */
+static bool make_room(struct mcp_hub *hub, bool is_child, struct str account)
+{
+	size_t count = 0, max = is_child ? hub->worker->generation->settings->mcp.max_sessions
+					 : PLAIN_SESSIONS_MAX;
+	struct mcp_session *oldest = NULL;
+	struct list *link, *after;
+
+	if (is_child && hub->child_count >= 2 * max)
+		return false;
+	list_for_each (link, after, &hub->sessions) {
+		struct mcp_session *session = list_entry(link, struct mcp_session, link);
+
+		if (!session->is_pooled || session->is_ended ||
+		    is_child != (session->kind == MCP_SERVER_CHILD))
+			continue;
+		count++;
+		if (is_idle(session) && (!oldest || session->used_ms < oldest->used_ms) &&
+		    (str_equal(session->caller.account, account) ||
+		     session->kind == MCP_SERVER_OWN ||
+		     session->loop->now_ms - session->used_ms > PROTECTED_MS))
+			oldest = session;
+	}
+	if (count >= max && oldest)
+		mcp_session_end(oldest, false);
+	return count < max || oldest;
+}
+
+/* Returns what went wrong, or NULL. */
+static const char *prepare(struct mcp_session *session, struct str name,
+			   const struct caller *caller)
+{
+	const struct worker *worker = session->hub->worker;
+	const struct settings_mcp_server *server =
+		settings_mcp_server(worker->generation->settings, name);
+	bool is_child = server && server->command.count;
+
+	if (name.len && !is_child && !(server && server->is_remote))
+		return "The server has neither a command nor an upstream.";
+	if (worker->is_draining || !mcp_caller_copy(caller, &session->mem, &session->caller))
+		return "The gateway is stopping or out of memory.";
+	if (!make_room(session->hub, is_child, caller->account))
+		return "Too many sessions are in use (mcp.max_sessions). Try again later.";
+	snprintf(session->hello.name, sizeof(session->hello.name), "%.*s", STR_ARG(name));
+	session->kind = MCP_SERVER_OWN;
+	if (server) {
+		session->kind = is_child ? MCP_SERVER_CHILD : MCP_SERVER_REMOTE;
+		session->configuration = digest_of(worker, server);
+	}
+	return is_child ? mcp_child_start(session, server) : NULL;
+}
+
+struct mcp_session *mcp_pool_open(struct mcp_hub *hub, struct str server,
+				  const struct caller *caller, const char **out_why)
+{
+	struct mcp_session *session = malloc(sizeof(*session));
+
+	*out_why = "The gateway is out of memory.";
+	if (!session)
+		return NULL;
+	*session = (struct mcp_session){
+		.hub = hub,
+		.loop = &hub->worker->station.loop,
+		.hello.repeat_window_ms = -1,
+		.pipes = {-1, -1, -1, -1},
+		.control_fd = -1,
+		.is_pooled = true,
+	};
+	arena_init(&session->mem, SESSION_MEMORY);
+	*out_why = prepare(session, server, caller);
+	if (*out_why) {
+		arena_fini(&session->mem);
+		free(session);
+		return NULL;
+	}
+	hub->worker->mcp_sessions++;
+	mcp_session_open(session);
+	return session;
+}

@@ -1,0 +1,100 @@
+/* The server side of a session: requests to a process on pipes, or to a remote server. */
+#ifndef MCP_SERVER_H
+#define MCP_SERVER_H
+
+#include "base/lease.h"
+#include "config/mcp.h"
+#include "mcp/process/channel.h"
+
+struct mcp_call;
+struct mcp_fetch;
+struct mcp_http;
+struct mcp_hub;
+struct mcp_session;
+
+enum { MCP_OWN_ID_SIZE = 48 };
+
+enum mcp_server_kind {
+	MCP_SERVER_ATTACHED, /* started by `counterfoil mcp --wrap` */
+	MCP_SERVER_CHILD,    /* started by the gateway */
+	MCP_SERVER_REMOTE,
+	MCP_SERVER_OWN, /* the gateway's own tools */
+};
+
+/* One request to the server. Zero it and fill the first part. */
+struct mcp_rpc {
+	/* `response` is valid during the call, and NULL unless `sending` is SENDING_ANSWERED. */
+	void (*done)(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response);
+	struct mcp_call *call; /* gets the related notifications; or NULL */
+	struct permit permit;  /* nothing is sent once it has expired */
+
+	const char *failure; /* why there is no response; a constant */
+	int http_status;     /* of a remote server's response */
+
+	struct mcp_session *session; /* NULL: not pending */
+	struct list link;
+	char id[MCP_OWN_ID_SIZE];
+	struct str id_key;
+	uint64_t offset; /* in the server's input; UINT64_MAX: not queued */
+	struct loop_timer timeout;
+	struct mcp_fetch *fetch;
+	struct buf held; /* params that wait for the handshake and the catalog */
+	bool has_listed;
+};
+
+/* server.c. `done` runs once, and never inside these calls. A timeout of 0 means none. */
+void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t timeout_ms);
+/* Gives the request rpc->id, unless rpc->id_key was changed to its own. */
+void mcp_rpc_write(struct mcp_rpc *rpc, struct str line);
+void mcp_rpc_finish(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response);
+void mcp_rpc_fail(struct mcp_rpc *rpc, enum sending sending, const char *failure);
+/* Stops waiting, without `done`. Fine for one that is not pending. */
+void mcp_rpc_drop(struct mcp_rpc *rpc);
+
+void mcp_server_open(struct mcp_session *session);
+bool mcp_server_is_up(const struct mcp_session *session);
+/* Sends a notification or response, and acknowledges `http`, which may be NULL. */
+void mcp_server_notify(struct mcp_session *session, struct str line, struct mcp_http *http);
+/* A request or notification of the server. `origin` is the request it came with, if known. */
+void mcp_server_relay(struct mcp_session *session, const struct mcp_message *message,
+		      const struct mcp_rpc *origin);
+/* A request of the server has been answered or cancelled. */
+void mcp_server_forget_request(struct mcp_session *session, struct editor *editor, struct str id);
+/* The client's response was rejected: if the request is open, the server gets an error instead. */
+void mcp_server_fail_request(struct mcp_session *session, struct editor *editor, struct str id,
+			     const char *why);
+/* Fails every open request, so that no write waits for a client that has gone. */
+void mcp_server_fail_requests(struct mcp_session *session);
+void mcp_server_log_junk(struct mcp_session *session, struct str text);
+/* Whether its response may be dropped when memory is short: never that of a write. */
+bool mcp_rpc_is_expendable(const struct mcp_rpc *rpc);
+void mcp_server_review(struct mcp_session *session);
+void mcp_server_sweep(struct mcp_session *session);
+/* May be repeated. True once everything is released. */
+bool mcp_server_close(struct mcp_session *session);
+
+/* child.c. Fills the session's pipes and control_fd. Returns what went wrong, or NULL. */
+const char *mcp_child_start(struct mcp_session *session, const struct settings_mcp_server *server);
+/* After control_fd was closed. True once the process has gone. */
+bool mcp_child_reap(struct mcp_session *session);
+
+/* remote.c. `rpc` and `http` may be NULL. False: nothing was sent. */
+bool mcp_remote_post(struct mcp_session *session, struct str line, struct mcp_rpc *rpc,
+		     struct mcp_http *http);
+/* Opens the server's standalone event stream, if it has one. */
+void mcp_remote_listen(struct mcp_session *session);
+void mcp_remote_drop(struct mcp_fetch *fetch);
+/* True: the request waited for a connection, so it gets that time back or has ended as not sent. */
+bool mcp_remote_excuse_timeout(struct mcp_fetch *fetch);
+size_t mcp_remote_bytes(struct mcp_session *session); /* in its buffers */
+bool mcp_remote_close(struct mcp_session *session);
+
+/*
+ * hub_call.c: calls a tool without a client, on the hub's loop. `params` are copied. False: no such
+ * server is attached or can be started, and `done` does not run.
+ */
+bool mcp_hub_call(struct mcp_hub *hub, struct str server, struct str account, struct mcp_rpc *rpc,
+		  struct str params, int64_t timeout_ms);
+void mcp_hub_call_review(struct mcp_rpc *rpc);
+
+#endif

@@ -1,0 +1,473 @@
+/*
+ * Routes the client's messages, and ends the session.
+ *
+ * Relayed requests keep the client's id, unless several clients share the session. Writes get an id
+ * of the gateway's, because they outlive cancellation. The client is always read, so that a hung
+ * server cannot hide its disconnect.
+ */
+#include "mcp/session/session.h"
+
+#include "mcp/http/http.h"
+#include "mcp/protocol/headers.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+	CALLS_MAX = 1024,
+	CALL_BYTES_MAX = 2 * MCP_MESSAGE_MAX,
+	UNSENT_MAX = 1024 * 1024,
+};
+
+static bool has_client(const struct mcp_session *session)
+{
+	return session->client.in.is_open && session->client.out.is_open;
+}
+
+/* A client that missed a message would wait for it forever, so it is disconnected. */
+bool mcp_session_send(struct mcp_session *session, const struct editor *editor, struct str line)
+{
+	if (has_client(session) && !editor->has_failed && mcp_channel_send(&session->client, line))
+		return true;
+	mcp_channel_abort(&session->client);
+	return false;
+}
+
+void mcp_session_new_id(const struct mcp_session *session, char out[MCP_OWN_ID_SIZE])
+{
+	uint8_t random[16];
+	char hex[2 * sizeof(random) + 1] = "";
+
+	env_random(session->loop->env, random, sizeof(random));
+	hex_write(random, sizeof(random), hex);
+	snprintf(out, MCP_OWN_ID_SIZE, "\"mcp-%s\"", hex);
+}
+
+/* A result shows which protocol revision the server has accepted. */
+static void note_result(struct mcp_call *call, struct str result)
+{
+	struct mcp_session *session = call->session;
+
+	if (span_is(call->message.method, "initialize")) {
+		snprintf(session->version, sizeof(session->version), "%s",
+			 span_text(&call->editor, SPAN_AT(result, "protocolVersion")).at);
+		session->is_ready = session->is_modern = false;
+	} else if (!session->is_ready && !span_is(call->message.method, "ping")) {
+		session->is_ready = true;
+		session->is_modern = mcp_is_modern(&call->message);
+	}
+}
+
+bool mcp_call_respond(struct mcp_call *call, const char *kind, struct str value)
+{
+	bool is_error = strcmp(kind, "error") == 0;
+	struct str line;
+
+	if (call->is_closed)
+		return false;
+	call->is_closed = true;
+	if (is_error)
+		value = mcp_adapt_error(call, value);
+	else
+		note_result(call, value);
+	line = mcp_response(&call->editor, call->message.id, kind, value);
+	return call->http ? mcp_http_respond(call, line, is_error ? value : STR(""))
+			  : mcp_session_send(call->session, &call->editor, line);
+}
+
+void mcp_call_free(struct mcp_call *call)
+{
+	struct mcp_session *session = call->session;
+	struct list *link, *after;
+
+	mcp_rpc_drop(&call->rpc);
+	list_for_each (link, after, &session->rpcs) {
+		struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
+
+		if (rpc->call == call)
+			rpc->call = NULL;
+	}
+	if (call->http)
+		mcp_http_end(call->http);
+	if (session->id[0] && !session->version[0])
+		session->is_ended = true; /* initialize has failed */
+	list_remove(&call->link);
+	session->call_count--;
+	session->call_bytes -= call->size;
+	session->used_ms = session->loop->now_ms;
+	arena_fini(&call->request_mem);
+	editor_fini(&call->editor);
+	free(call);
+	loop_soon(session->loop, &session->review);
+}
+
+void mcp_call_reject(struct mcp_call *call, int code, const char *why)
+{
+	mcp_call_respond(call, "error", mcp_error(&call->editor, code, why));
+	mcp_call_free(call);
+}
+
+static struct mcp_call *find_open(struct mcp_session *session, struct str id_key)
+{
+	struct list *link, *after;
+
+	if (session->is_shared)
+		return NULL; /* ids of different clients may be equal */
+	list_for_each (link, after, &session->calls) {
+		struct mcp_call *call = list_entry(link, struct mcp_call, link);
+
+		if (!call->is_closed && str_equal(call->id_key, id_key))
+			return call;
+	}
+	return NULL;
+}
+
+static void on_relayed(struct mcp_rpc *rpc, enum sending sending,
+		       const struct mcp_message *response)
+{
+	struct mcp_call *call = rpc->call;
+	struct str result;
+
+	if (!response) {
+		mcp_call_reject(call, RPC_INTERNAL_ERROR, rpc->failure);
+		return;
+	}
+	result = response->result;
+	if (span_is(call->message.method, "tools/list"))
+		call->session->catalog.expires_ms = 0; /* the client may now know newer tools */
+	if (call->session->is_shared && SPAN_AT(result, "_meta", MCP_META_SUBSCRIPTION).len)
+		result = span_put(&call->editor, result, SPAN_PATH("_meta", MCP_META_SUBSCRIPTION),
+				  call->message.id);
+	if (response->error.len)
+		mcp_call_respond(call, "error", response->error);
+	else
+		mcp_call_respond(call, "result", mcp_adapt_result(call, result));
+	mcp_call_free(call);
+}
+
+static bool is_subscription(const struct mcp_call *call)
+{
+	return span_is(call->message.method, "subscriptions/listen");
+}
+
+static void relay(struct mcp_call *call)
+{
+	struct mcp_session *session = call->session;
+	const struct settings_mcp_server *server = mcp_pool_server(session);
+
+	call->state = CALL_RELAYED;
+	call->rpc = (struct mcp_rpc){.done = on_relayed, .call = call};
+	if (call->is_closed)
+		return;
+	mcp_rpc_begin(session, &call->rpc,
+		      server && !is_subscription(call) ? server->timeout_ms : 0);
+	if (!session->is_shared)
+		call->rpc.id_key = call->id_key;
+	mcp_rpc_write(&call->rpc, call->message.text);
+}
+
+static void classify(struct mcp_call *call)
+{
+	struct mcp_session *session = call->session;
+	const char *mismatch = NULL;
+
+	call->tool_flags = mcp_catalog_flags(session, call->tool);
+	if (session->is_shared)
+		mismatch = mcp_params_check(&call->editor, mcp_catalog_schema(session, call->tool),
+					    SPAN_AT(call->message.params, "arguments"),
+					    call->param_headers);
+	if (mismatch)
+		mcp_call_reject(call, RPC_HEADER_MISMATCH, mismatch);
+	else if (session->is_lost)
+		mcp_call_reject(call, RPC_INVALID_REQUEST, MCP_SESSION_UNKNOWN);
+	else if (!mcp_tool_is_protected(call, call->tool, call->tool_flags))
+		relay(call);
+	else if (mcp_continuation_read(call))
+		mcp_write_begin(call);
+	else
+		mcp_call_reject(
+			call, RPC_INVALID_PARAMS,
+			"requestState is invalid. Send it unchanged, with the same account.");
+	loop_soon(session->loop, &session->review);
+}
+
+void mcp_call_abandon(struct mcp_call *call)
+{
+	call->is_closed = true;
+	loop_soon(call->session->loop, &call->session->review);
+	if (call->http)
+		mcp_http_end(call->http);
+	if (call->request)
+		flow_gone(call->request);
+	if (call->on_gone)
+		call->on_gone(call);
+}
+
+static void route(struct mcp_call *call, struct editor *editor)
+{
+	bool is_tool_call = span_is(call->message.method, "tools/call");
+
+	if (is_tool_call)
+		call->tool = span_text(&call->editor, SPAN_AT(call->message.params, "name"));
+	if (call->editor.has_failed) {
+		mcp_call_reject(call, RPC_INTERNAL_ERROR, "The gateway is out of memory.");
+	} else if (call->session->kind == MCP_SERVER_OWN) {
+		call->state = CALL_IN_FLOW;
+		mcp_tools_begin(call);
+	} else if (is_tool_call) {
+		mcp_catalog_load(call->session, editor, call->message.params);
+	} else {
+		relay(call);
+	}
+}
+
+struct str mcp_session_request(struct mcp_session *session, struct editor *editor,
+			       const struct mcp_message *message, struct mcp_http *http)
+{
+	struct str error = mcp_check_version(editor, message->params);
+	struct mcp_call *call = NULL;
+
+	if (error.len)
+		return error;
+	if (find_open(session, mcp_id_key(editor, message->id)))
+		return mcp_error(editor, RPC_INVALID_REQUEST, "A pending request has this id.");
+	if (session->call_count < CALLS_MAX &&
+	    session->call_bytes + message->text.len <= CALL_BYTES_MAX)
+		call = calloc(1, sizeof(*call));
+	if (!call)
+		return mcp_error(editor, RPC_INTERNAL_ERROR,
+				 "Too many requests are pending. This one was not sent.");
+	call->session = session;
+	call->began_us = env_monotonic_us(session->loop->env);
+	editor_init(&call->editor);
+	mcp_message_split(editor_copy(&call->editor, mcp_adapt_request(editor, message)),
+			  &call->message);
+	call->editor.has_failed |= editor->has_failed;
+	call->id_key = mcp_id_key(&call->editor, call->message.id);
+	list_append(&session->calls, &call->link);
+	session->call_count++;
+	call->size = call->message.text.len;
+	session->call_bytes += call->size;
+	call->caller = session->caller;
+	if (http)
+		mcp_http_attach(http, call);
+	mcp_run_observe(call);
+	route(call, editor);
+	loop_soon(session->loop, &session->review);
+	return STR("");
+}
+
+void mcp_session_notify(struct mcp_session *session, struct editor *editor,
+			const struct mcp_message *message, struct mcp_http *http)
+{
+	bool is_forwarded = true;
+
+	if (span_is(message->method, "notifications/cancelled")) {
+		struct mcp_call *call = find_open(
+			session, mcp_id_key(editor, SPAN_AT(message->params, "requestId")));
+
+		is_forwarded = call && call->state == CALL_RELAYED;
+		if (call)
+			mcp_call_abandon(call);
+	}
+	if (!message->method.len)
+		mcp_server_forget_request(session, editor, message->id);
+	session->is_ready |= span_is(message->method, "notifications/initialized");
+	if (is_forwarded)
+		mcp_server_notify(session, message->text, http);
+	else if (http)
+		mcp_http_finish(http, 202, STR(""));
+}
+
+static bool may_keep_line(void *session)
+{
+	return mcp_buffers_reserve(session, 0);
+}
+
+static void on_client_line(void *owner, struct str line, bool is_cut)
+{
+	struct mcp_session *session = owner;
+	const char *why = "The message is larger than 32 MiB.";
+	int code = RPC_INVALID_REQUEST;
+	struct mcp_message message;
+	struct str error = {0};
+	struct editor editor;
+
+	editor_init(&editor);
+	if (is_cut)
+		mcp_message_split_cut(&session->client.framer, &message);
+	else
+		code = mcp_message_read(&editor, line, &message, &why);
+	if (code ? session->client.framer.is_refused
+		 : message.method.len && message.id.len && !mcp_buffers_admit(session))
+		error = mcp_error(&editor, RPC_INTERNAL_ERROR, MEMORY_EXHAUSTED);
+	else if (code)
+		error = mcp_error(&editor, code, why);
+	else if (message.method.len && message.id.len)
+		error = mcp_session_request(session, &editor, &message, NULL);
+	else
+		mcp_session_notify(session, &editor, &message, NULL);
+	if (code && !message.method.len)
+		mcp_server_fail_request(session, &editor, message.id,
+					session->client.framer.is_refused ? MEMORY_EXHAUSTED : why);
+	if (error.len) {
+		bool has_id = message.method.len && mcp_id_key(&editor, message.id).len;
+
+		mcp_session_send(
+			session, &editor,
+			mcp_response(&editor, has_id ? message.id : STR(""), "error", error));
+	}
+	editor_fini(&editor);
+	loop_soon(session->loop, &session->review);
+}
+
+/* Modern HTTP clients cancel by disconnecting, which a server on pipes cannot see. */
+static void drop_relayed(struct mcp_call *call)
+{
+	struct mcp_session *session = call->session;
+	struct str line = span_put(
+		&call->editor, STR("{\"jsonrpc\":\"2.0\",\"method\":\"notifications/cancelled\"}"),
+		SPAN_PATH("params", "requestId"), call->rpc.id_key);
+
+	if (session->is_shared && call->rpc.session && !call->editor.has_failed)
+		mcp_channel_send(&session->server, line);
+	mcp_call_free(call);
+}
+
+static void review_call(struct mcp_call *call)
+{
+	const struct mcp_session *session = call->session;
+
+	if (!call->is_closed && (session->is_pooled ? session->is_ended && is_subscription(call)
+						    : !has_client(session)))
+		mcp_call_abandon(call);
+	else if (call->state == CALL_RELAYED && call->is_closed)
+		drop_relayed(call);
+	else if (call->state == CALL_HELD && session->catalog.state != CATALOG_LOADING)
+		classify(call);
+	else if (call->state == CALL_ASKING && session->hub->worker->is_draining)
+		mcp_transport_expire(call);
+	else if (call->request && call->request->step == STEP_WAIT)
+		mcp_continuation_meet(call);
+}
+
+/* A write that has asked for input can be continued through any session. */
+static bool is_busy(struct mcp_session *session)
+{
+	struct list *link, *after;
+
+	list_for_each (link, after, &session->calls) {
+		if (!list_entry(link, struct mcp_call, link)->round)
+			return true;
+	}
+	list_for_each (link, after, &session->rpcs) {
+		if (link != &session->catalog.rpc.link && link != &session->handshake.link)
+			return true;
+	}
+	return session->client.backlog.len > 0;
+}
+
+static void close_session(struct mcp_session *session)
+{
+	bool is_client_closed = mcp_channel_close(&session->client);
+
+	mcp_catalog_fini(&session->catalog);
+	mcp_rpc_drop(&session->handshake);
+	if (!mcp_server_close(session) || !is_client_closed || session->call_count)
+		return;
+	mcp_run_end(session);
+	loop_task_cancel(&session->review);
+	list_remove(&session->sweeper.link);
+	list_remove(&session->link);
+	if (session->is_pooled)
+		session->hub->worker->mcp_sessions--;
+	else
+		atomic_fetch_sub(&session->hub->session_count, 1);
+	mcp_charge_set(&session->charge, 0, false);
+	buf_fini(&session->unsent);
+	buf_fini_wiped(&session->secrets);
+	arena_fini(&session->mem);
+	free(session);
+}
+
+/* Runs after every change, outside the callbacks that made it. */
+static void review(struct loop_task *task)
+{
+	struct mcp_session *session = list_entry(task, struct mcp_session, review);
+	struct list *link, *after;
+
+	if (!session->client.in.is_open)
+		mcp_channel_abort(&session->client);
+	mcp_buffers_count(session);
+	mcp_server_review(session);
+	if (!mcp_server_is_up(session) || (!session->is_pooled && !has_client(session)))
+		session->is_ended = true;
+	list_for_each (link, after, &session->calls)
+		review_call(list_entry(link, struct mcp_call, link));
+	if (session->is_ended)
+		mcp_server_fail_requests(session);
+	if (session->is_ended && session->stream)
+		mcp_http_end(session->stream);
+	if (session->is_ended && !is_busy(session))
+		close_session(session);
+}
+
+void mcp_session_end(struct mcp_session *session, bool has_client_left)
+{
+	struct list *link, *after;
+
+	session->is_ended = true;
+	loop_soon(session->loop, &session->review);
+	list_for_each (link, after, &session->calls) {
+		struct mcp_call *call = list_entry(link, struct mcp_call, link);
+
+		if (has_client_left && !call->is_closed)
+			mcp_call_abandon(call);
+	}
+}
+
+static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
+{
+	struct mcp_session *session = list_entry(sweeper, struct mcp_session, sweeper);
+
+	mcp_server_sweep(session);
+	if (session->is_pooled)
+		mcp_pool_sweep(session, now_ms);
+	loop_soon(session->loop, &session->review);
+}
+
+void mcp_session_open(struct mcp_session *session)
+{
+	list_append(&session->hub->sessions, &session->link);
+	list_init(&session->calls);
+	loop_task_init(&session->review, review);
+	mcp_catalog_init(&session->catalog);
+	buf_init(&session->unsent, UNSENT_MAX);
+	session->charge.budget = &session->hub->worker->gate->memory;
+	session->charge.account = fair_account(session->caller.account);
+	session->used_ms = session->loop->now_ms;
+	session->client = (struct mcp_channel){
+		.loop = session->loop,
+		.changed = &session->review,
+		.framer = {.on_line = on_client_line, .may_keep = may_keep_line, .owner = session},
+	};
+	mcp_channel_open(&session->client, session->pipes[MCP_FROM_CLIENT],
+			 session->pipes[MCP_TO_CLIENT]);
+	mcp_server_open(session);
+	session->sweeper.sweep = sweep;
+	loop_add_sweeper(session->loop, &session->sweeper);
+	loop_soon(session->loop, &session->review);
+}
+
+static void start(struct loop_post *post)
+{
+	mcp_session_open(list_entry(post, struct mcp_session, start));
+}
+
+void mcp_session_start(struct mcp_session *session)
+{
+	atomic_fetch_add(&session->hub->session_count, 1);
+	session->loop = &session->hub->worker->station.loop;
+	session->start.run = start;
+	loop_post(session->loop, &session->start);
+}

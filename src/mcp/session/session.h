@@ -1,0 +1,253 @@
+/*
+ * A session joins a client, on stdio or HTTP, to one server. Writes go through the request flow;
+ * all other messages are relayed. Every session runs on the first worker's loop.
+ */
+#ifndef MCP_SESSION_H
+#define MCP_SESSION_H
+
+#include "gate/flow/request.h"
+#include "mcp/process/control.h"
+#include "mcp/session/buffers.h"
+#include "mcp/session/server.h"
+
+/* Responses are stored under HTTP statuses. The numbers never change. */
+enum {
+	MCP_STORED_RESULT = 200,
+	MCP_STORED_REJECTION = 400, /* a JSON-RPC error that proves that the tool did not run */
+	MCP_STORED_NO_INPUT = 408,  /* input_required, and nobody continued it */
+	MCP_STORED_TOOL_ERROR = 422,
+	MCP_STORED_UNCLEAR = 500,
+};
+
+/* What the sessions share. The control thread sets it up, then uses only the atomics. */
+struct mcp_hub {
+	struct worker *worker;
+	char data[PATH_MAX]; /* the canonical data directory */
+	struct list sessions;
+	struct list writes;   /* calls in the flow, oldest first */
+	unsigned child_count; /* including those that are stopping */
+	unsigned remote_stream_count;
+	unsigned run_count;
+	unsigned run_updates; /* that wait for the store */
+	bool is_listing_runs;
+	_Atomic(const char *) console, version; /* its URL, and the release; NULL during start-up */
+	atomic_uint session_count;		/* of stdio clients */
+	atomic_bool has_given_up;		/* limits.drain_timeout has passed */
+};
+
+enum mcp_catalog_state { CATALOG_STALE, CATALOG_LOADING, CATALOG_OVERDUE, CATALOG_READY };
+enum { TOOL_WRITES = 1, TOOL_HAS_OUTPUT_SCHEMA = 2 };
+
+struct mcp_catalog {
+	enum mcp_catalog_state state;
+	struct buf tools;
+	struct buf schemas; /* of the tools that mirror arguments in headers */
+	struct buf request; /* tools/list, without id and cursor */
+	struct mcp_rpc rpc;
+	unsigned pages;
+	int64_t expires_ms; /* monotonic */
+	struct loop_timer timeout;
+};
+
+struct mcp_session {
+	/* filled by the listener or the pool */
+	enum mcp_server_kind kind;
+	struct mcp_hub *hub;
+	struct mcp_hello hello;
+	int pipes[MCP_PIPES];
+	int control_fd; /* to the server's supervisor: closing it stops the server */
+	struct arena mem;
+	struct caller caller;
+
+	/* filled by the pool */
+	bool is_pooled;		  /* it has no stdio client */
+	bool is_shared;		  /* by all of the account's requests that name no session */
+	char id[MCP_OWN_ID_SIZE]; /* Mcp-Session-Id; or empty */
+	struct hash configuration;
+
+	struct list link;
+	struct loop *loop;
+	struct loop_post start;
+	struct loop_task review;
+	struct loop_sweeper sweeper;
+	struct mcp_channel client, server;
+	struct mcp_charge charge;
+	struct mcp_catalog catalog;
+	struct list calls;
+	struct mcp_run *runs;
+	size_t call_count, call_bytes;
+	char version[MCP_VERSION_SIZE]; /* negotiated by initialize; or empty */
+	bool is_ready, is_modern;	/* the server takes calls; they need the _meta fields */
+	bool is_ended;			/* it takes no more requests */
+	int64_t used_ms;		/* monotonic */
+	struct mcp_http *stream;	/* the client's GET */
+	struct buf unsent;		/* lines that wait for an event stream to the client */
+
+	/* the server side */
+	struct list rpcs;
+	struct buf open_ids; /* of its requests that the client has yet to answer, one per line */
+	struct mcp_rpc handshake;	   /* the gateway's own */
+	unsigned junk_lines, recent_lines; /* the latter since the last sweep */
+	bool is_silent;			   /* nothing has arrived since a request timed out */
+	pid_t supervisor;
+	struct buf secrets; /* that a child was started with, one per line */
+	int errors_fd;
+	struct mcp_channel errors; /* a child's stderr */
+	struct list fetches;
+	unsigned unacknowledged; /* notifications and responses among them */
+	struct mcp_fetch *remote_stream;
+	struct str remote_id;
+	bool is_lost; /* the remote server no longer knows remote_id */
+};
+
+enum mcp_call_state {
+	CALL_HELD,    /* until the catalog says whether it writes */
+	CALL_RELAYED, /* awaits the server's response */
+	CALL_IN_FLOW,
+	CALL_SENT,   /* in the flow, and awaits the server's response */
+	CALL_ASKING, /* in the flow, and awaits the client's continuation */
+};
+
+/* One request of the client. */
+struct mcp_call {
+	struct list link;
+	struct mcp_session *session;
+	enum mcp_call_state state;
+	struct editor editor;
+	struct mcp_message message;
+	struct str id_key, tool;
+	int64_t began_us;
+	size_t size;
+	struct caller caller;
+	struct mcp_rpc rpc;
+	void (*on_gone)(struct mcp_call *call); /* optional */
+	bool is_closed; /* answered, cancelled or disconnected: the client gets nothing more */
+
+	struct str run, client_name;
+
+	/* own tools only */
+	struct mcp_request *own;
+	void *tool_state;
+
+	/* HTTP clients only */
+	struct mcp_http *http; /* NULL once the call is closed */
+	bool has_header_key;
+	struct str header_key; /* empty: malformed */
+	struct str header_task, header_step;
+	struct str credential_lines; /* own tools: the caller's credential for the upstream */
+	struct str param_headers;    /* Mcp-Param-* lines */
+
+	/* continuation.c */
+	uint32_t round, answers_round; /* questions asked; the one that this call answers, or 0 */
+	struct str question, server_state;
+	bool has_continued;
+	bool was_asked; /* its response was a question */
+
+	/* writes only */
+	struct list write_link;
+	struct request *request;
+	struct arena request_mem;
+	unsigned tool_flags;
+	char id[MCP_OWN_ID_SIZE]; /* the request id of its attempt */
+	struct str outgoing, response;
+	int64_t sent_us;
+	struct loop_timer wait, timeout;
+	struct operation_id delivered_elsewhere; /* by another call, while this one was open */
+	struct store_command mark;
+	struct loop_task finish;
+	enum delivery delivery;
+};
+
+/* session.c. Start takes a session from calloc(), on the control thread. */
+void mcp_session_start(struct mcp_session *session);
+/* The same on the hub's loop. */
+void mcp_session_open(struct mcp_session *session);
+/* Pending requests still get their responses, unless `has_client_left`. */
+void mcp_session_end(struct mcp_session *session, bool has_client_left);
+/* These take `http`, which is NULL on stdio. A request is left to the caller if it gets an error.
+ */
+struct str mcp_session_request(struct mcp_session *session, struct editor *editor,
+			       const struct mcp_message *message, struct mcp_http *http);
+void mcp_session_notify(struct mcp_session *session, struct editor *editor,
+			const struct mcp_message *message, struct mcp_http *http);
+/* To the stdio client. False: it has gone. */
+bool mcp_session_send(struct mcp_session *session, const struct editor *editor, struct str line);
+/* A JSON string that no client uses as an id. */
+void mcp_session_new_id(const struct mcp_session *session, char out[MCP_OWN_ID_SIZE]);
+/* Sends the call's only response. False: the client does not get it. */
+bool mcp_call_respond(struct mcp_call *call, const char *kind, struct str value);
+/* Responds with an error and frees a call that is not in the flow. */
+void mcp_call_reject(struct mcp_call *call, int code, const char *why);
+void mcp_call_free(struct mcp_call *call);
+/* The client no longer waits. A write continues; anything else is freed later. */
+void mcp_call_abandon(struct mcp_call *call);
+
+/* pool.c: sessions of configured servers, and of own tools if `server` is empty. */
+/* An empty `id` finds the account's shared session. NULL: there is none. */
+struct mcp_session *mcp_pool_find(struct mcp_hub *hub, struct str server, struct str account,
+				  struct str id);
+/* NULL with *out_why on failure. */
+struct mcp_session *mcp_pool_open(struct mcp_hub *hub, struct str server,
+				  const struct caller *caller, const char **out_why);
+/* NULL if a reload has removed the session's server or changed how it is reached. */
+const struct settings_mcp_server *mcp_pool_server(const struct mcp_session *session);
+void mcp_pool_sweep(struct mcp_session *session, int64_t now_ms);
+/* False: out of memory. */
+bool mcp_caller_copy(const struct caller *caller, struct arena *mem, struct caller *out);
+
+/* continuation.c */
+/* Before the flow. False: the call has a requestState that was not issued to its account. */
+bool mcp_continuation_read(struct mcp_call *call);
+/* The server has responded to a write with input_required. */
+void mcp_continuation_ask(struct mcp_call *write, struct str result);
+/* The call has met a running operation. If that awaits input, continues it or asks again. */
+void mcp_continuation_meet(struct mcp_call *call);
+
+/* tools.c: responds to any request for the own tools, and frees the call. */
+void mcp_tools_begin(struct mcp_call *call);
+
+/* run.c. Observe fills the run and client name of every request. */
+void mcp_run_identify_gateway(struct gate *gate, const char *data);
+void mcp_run_observe(struct mcp_call *call);
+void mcp_run_end(struct mcp_session *session);
+
+/* catalog.c */
+void mcp_catalog_init(struct mcp_catalog *catalog);
+void mcp_catalog_fini(struct mcp_catalog *catalog);
+/* Lists the server's tools if needed. `params` are those of the call that needs them. */
+void mcp_catalog_load(struct mcp_session *session, struct editor *editor, struct str params);
+void mcp_catalog_invalidate(struct mcp_session *session, struct editor *editor);
+unsigned mcp_catalog_flags(const struct mcp_session *session, struct str tool);
+/* The input schema of a tool that mirrors arguments in headers; or empty. */
+struct str mcp_catalog_schema(const struct mcp_session *session, struct str tool);
+/* What a definition says, and whether the current settings protect a tool with those flags. */
+unsigned mcp_tool_flags(struct str definition);
+bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigned flags);
+
+/* negotiate.c */
+/* The error for a request of a newer protocol revision; or empty. */
+struct str mcp_check_version(struct editor *editor, struct str params);
+struct str mcp_adapt_request(struct editor *editor, const struct mcp_message *request);
+struct str mcp_adapt_error(struct mcp_call *call, struct str error);
+struct str mcp_adapt_result(struct mcp_call *call, struct str result);
+
+/* face.c */
+void mcp_write_begin(struct mcp_call *call);
+
+/* result.c. False: the client does not get it. */
+bool mcp_result_send(struct mcp_call *call, const struct request_result *result);
+
+/* transport.c */
+extern const struct transport mcp_transport;
+void mcp_classify(struct forward *forward);
+/* Reports the head and the whole body. False: out of memory. */
+bool mcp_forward_response(struct forward *forward, int status, struct str body);
+/* MCP_STORED_*, and the body to store. A request for input counts as a tool error. */
+int mcp_response_status(struct editor *editor, const struct mcp_message *response,
+			struct str *out_body);
+/* Sends one round of a write through the session of `client`. */
+void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct str line);
+/* Fails a write that awaits input. */
+void mcp_transport_expire(struct mcp_call *write);
+
+#endif

@@ -1,0 +1,100 @@
+/* The gateway's own tools, and what they share with wrapped ones. All on the hub's loop. */
+#ifndef MCP_TOOLS_H
+#define MCP_TOOLS_H
+
+#include "mcp/session/session.h"
+
+#define MCP_TOOL_REQUEST "counterfoil_request"
+#define MCP_TOOL_STATUS	 "counterfoil_status"
+#define MCP_TOOL_CANCEL	 "counterfoil_cancel"
+
+#define MCP_VERSIONS "[\"" MCP_MODERN "\",\"" MCP_LEGACY "\",\"2025-06-18\"]"
+
+/* The HTTP request that a call of an own tool stands for. */
+struct mcp_request {
+	struct http_request head;
+	struct str body;
+	bool has_body;
+	struct policy policy;
+	bool is_read;
+};
+
+static inline const struct settings *mcp_settings(const struct mcp_session *session)
+{
+	return session->hub->worker->generation->settings;
+}
+
+static inline bool mcp_is_given(struct str value)
+{
+	return value.len && !str_equal(value, STR("null"));
+}
+
+/* tools.c */
+/* Responds with a problem and frees the call, which is not in the flow. */
+void mcp_tools_refuse(struct mcp_call *call, enum problem problem, const char *detail);
+/* NULL, or why the caller is no longer authenticated. */
+const char *mcp_tools_check_caller(const struct mcp_call *call);
+/* NULL, or which member of `arguments` is not among the NULL-terminated names. */
+const char *mcp_tools_check_names(struct mcp_call *call, struct str arguments,
+				  const char *const *names);
+/* False unless `value` is a number of seconds, 0 or more. */
+bool mcp_read_seconds(struct editor *editor, struct str value, int64_t *out_ms);
+
+/* tools_list.c */
+struct str mcp_tools_list(struct mcp_call *call);
+/* The action behind a tool that the caller is offered; or NULL. */
+const struct action *mcp_tools_action(const struct mcp_call *call);
+bool mcp_tools_may_request(const struct mcp_session *session, struct str upstream);
+bool mcp_tools_has_request(const struct mcp_session *session);
+
+/* tools_request.c */
+/* Fills call->own, or refuses the call and returns false. `action` NULL: counterfoil_request. */
+bool mcp_request_build(struct mcp_call *call, const struct action *action);
+/* The header lines for the upstream, without the idempotency key. */
+void mcp_request_lines(const struct mcp_call *call, struct buf *out);
+/* Starts auth.check with the credential of the call. */
+void mcp_request_check(const struct mcp_call *call, struct credential_check *check);
+/* The path to the idempotency key in the action's body, for span_at(); or NULL. */
+const char *const *mcp_key_path(struct editor *editor, const struct action *action);
+
+/* tools_read.c and tools_status.c. Each responds to the call and frees it. */
+void mcp_read_begin(struct mcp_call *call);
+void mcp_status_begin(struct mcp_call *call);
+void mcp_cancel_begin(struct mcp_call *call);
+
+/* mask.c: `text` with [redacted] in place of the gateway's credential for that upstream. */
+enum mcp_mask_scope { MASK_ANYWHERE, MASK_JSON_STRINGS };
+
+struct str mcp_mask(struct editor *editor, const struct generation *generation, size_t upstream,
+		    struct str text, enum mcp_mask_scope scope);
+/* The same for the secrets in the environment of the session's child. */
+struct str mcp_mask_child(struct editor *editor, const struct mcp_session *session, struct str text,
+			  enum mcp_mask_scope scope);
+
+/* http_result.c: {status, headers, body}, without the gateway's credential for that upstream. */
+struct str mcp_http_result(struct editor *editor, const struct generation *generation,
+			   size_t upstream, const struct store_answer *answer);
+/* JSON on one line and otherwise unchanged; any other text as a string. */
+struct str mcp_json_or_text(struct editor *editor, struct str text);
+
+/* input.c */
+/* Fills the input of call->request, or sets the problem that refuses it. */
+void mcp_write_read(struct mcp_call *call);
+/* Makes `key` the idempotency key that the upstream gets. */
+void mcp_write_set_key(struct mcp_call *call, struct str key);
+void mcp_write_refuse(struct request *request, enum problem problem, const char *detail);
+/* The arguments of a call, without the two retry arguments. */
+struct str mcp_write_arguments(struct mcp_call *call);
+
+/* result.c */
+/* A result with `value` as its structured content and as its text. */
+struct str mcp_result_of(struct editor *editor, struct str value, bool is_error);
+struct str mcp_result_add_text(struct editor *editor, struct str result, struct str text);
+/* Sends any result in the client's protocol revision. False: the client does not get it. */
+bool mcp_result_respond(struct mcp_call *call, struct str result);
+
+/* negotiate.c */
+struct str mcp_version_error(struct editor *editor, struct str requested);
+struct str mcp_add_retry_arguments(struct editor *editor, struct str tool);
+
+#endif

@@ -1,0 +1,224 @@
+/* counterfoil_status and counterfoil_cancel. gate/flow/inquiry.c limits both to the account. */
+#include "gate/flow/inquiry.h"
+#include "gate/view/operation_json.h"
+#include "mcp/tools/tools.h"
+
+enum { NEWEST = 20 };
+
+struct status {
+	struct inquiry inquiry;
+	int64_t until_ms; /* monotonic */
+	enum operation_state seen;
+};
+
+static void finish(struct inquiry *inquiry)
+{
+	struct generation *generation = inquiry->generation;
+
+	mcp_call_free(inquiry->owner);
+	generation_drop(generation);
+}
+
+static void refuse(struct inquiry *inquiry, enum problem problem, const char *detail)
+{
+	struct generation *generation = inquiry->generation;
+
+	mcp_tools_refuse(inquiry->owner, problem, detail);
+	generation_drop(generation);
+}
+
+static struct str stored_result(struct inquiry *inquiry, struct editor *editor)
+{
+	const struct store_operation *operation = &inquiry->command.operation;
+	const struct settings *settings = inquiry->generation->settings;
+	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
+
+	if (!operation->answer.status || !operation_is_terminal(operation->state))
+		return STR("");
+	if (str_equal(operation->method, STR(TOOL_CALL_METHOD)))
+		return operation->answer.is_kept ? mcp_json_or_text(editor, operation->answer.body)
+						 : STR("");
+	return mcp_http_result(editor, inquiry->generation,
+			       upstream ? (size_t)(upstream - settings->upstreams) : SIZE_MAX,
+			       &operation->answer);
+}
+
+static struct str describe(struct inquiry *inquiry, struct editor *editor)
+{
+	const struct store_command *found = &inquiry->command;
+	struct json_writer json;
+	struct buf out;
+
+	buf_init(&out, MCP_MESSAGE_MAX);
+	json_writer_init(&json, &out);
+	if (found->kind == STORE_LIST) {
+		json_open_object(&json);
+		operation_list_json(&json, found, true);
+		json_close_object(&json);
+		return span_put(editor, editor_take(editor, &out), SPAN_PATH("next"), STR(""));
+	}
+	if (found->kind == STORE_FIND)
+		operation_found_json(&json, found, inquiry->generation->settings, true);
+	else
+		operation_json(&json, &found->operation, NULL, 0, true);
+	return span_put(editor, editor_take(editor, &out), SPAN_PATH("result"),
+			stored_result(inquiry, editor));
+}
+
+static void on_marked(struct store_command *command)
+{
+	finish(command->owner);
+}
+
+static void respond(struct inquiry *inquiry)
+{
+	struct mcp_call *call = inquiry->owner;
+	const struct store_operation *operation = &inquiry->command.operation;
+	struct str result = mcp_result_of(&call->editor, describe(inquiry, &call->editor), false);
+
+	if (!mcp_result_respond(call, result) || inquiry->command.kind == STORE_LIST ||
+	    !operation_is_terminal(operation->state)) {
+		finish(inquiry);
+		return;
+	}
+	call->mark = (struct store_command){
+		.kind = STORE_DELIVERED,
+		.mem = inquiry->mem,
+		.done = on_marked,
+		.owner = inquiry,
+		.operation.id = operation->id,
+	};
+	gate_ask(&inquiry->worker->station, &call->mark);
+}
+
+static int64_t remaining_ms(struct inquiry *inquiry)
+{
+	return list_entry(inquiry, struct status, inquiry)->until_ms -
+	       inquiry->worker->station.loop.now_ms;
+}
+
+/* An inquiry ends at the first change, such as an approval. The caller waits for the end. */
+static void on_found(struct inquiry *inquiry)
+{
+	struct status *status = list_entry(inquiry, struct status, inquiry);
+	enum operation_state state = inquiry->command.operation.state;
+
+	if (state == status->seen || (state != STATE_QUEUED && state != STATE_RUNNING) ||
+	    remaining_ms(inquiry) <= 0) {
+		respond(inquiry);
+		return;
+	}
+	status->seen = state;
+	inquiry->is_leaving = false;
+	inquiry_find(inquiry, remaining_ms(inquiry));
+}
+
+static void find(struct inquiry *inquiry)
+{
+	inquiry->answer = on_found;
+	inquiry_find(inquiry, remaining_ms(inquiry));
+}
+
+static void on_key_listed(struct inquiry *inquiry)
+{
+	if (!inquiry->command.found_count) {
+		refuse(inquiry, PROBLEM_NOT_FOUND, "No operation has this idempotency key.");
+		return;
+	}
+	inquiry->id = inquiry->command.found[0].id;
+	find(inquiry);
+}
+
+static void start_check(const struct inquiry *inquiry, struct credential_check *check)
+{
+	mcp_request_check(inquiry->owner, check);
+}
+
+static void on_gone(struct mcp_call *call)
+{
+	inquiry_gone(call->tool_state);
+}
+
+/* NULL: the call was refused. */
+static struct status *begin(struct mcp_call *call, const char *const *names)
+{
+	const char *why =
+		mcp_tools_check_names(call, SPAN_AT(call->message.params, "arguments"), names);
+	struct status *status = arena_zalloc(&call->request_mem, sizeof(*status));
+	struct worker *worker = call->session->hub->worker;
+
+	if (why || !status) {
+		mcp_tools_refuse(call, why ? PROBLEM_REQUEST_MALFORMED : PROBLEM_OVERLOADED, why);
+		return NULL;
+	}
+	status->inquiry = (struct inquiry){
+		.worker = worker,
+		.generation = worker->generation,
+		.mem = &call->request_mem,
+		.caller = call->caller,
+		.owner = call,
+		.answer = respond,
+		.refuse = refuse,
+		.start_check = start_check,
+	};
+	generation_hold(worker->generation);
+	call->tool_state = &status->inquiry;
+	call->on_gone = on_gone;
+	return status;
+}
+
+/* Null and "" count as absent. */
+static struct str argument(const struct mcp_call *call, const char *name)
+{
+	struct str value = SPAN_AT(call->message.params, "arguments", name);
+
+	return mcp_is_given(value) && !span_is(value, "") ? value : STR("");
+}
+
+static void with_operation(struct inquiry *inquiry, void (*then)(struct inquiry *inquiry))
+{
+	struct mcp_call *call = inquiry->owner;
+
+	if (operation_id_read(span_text(&call->editor, argument(call, "operation")), &inquiry->id))
+		then(inquiry);
+	else
+		refuse(inquiry, PROBLEM_REQUEST_MALFORMED,
+		       "operation must be the operation id from an earlier response.");
+}
+
+void mcp_status_begin(struct mcp_call *call)
+{
+	struct str key = argument(call, "token"), id = argument(call, "operation");
+	struct status *status = begin(call, SPAN_PATH("operation", "token", "wait"));
+	struct inquiry *inquiry;
+	int64_t wait_ms;
+
+	if (!status)
+		return;
+	inquiry = &status->inquiry;
+	if (!mcp_read_seconds(&call->editor, argument(call, "wait"), &wait_ms) ||
+	    (key.len && (id.len || !span_opens(key, '"')))) {
+		refuse(inquiry, PROBLEM_REQUEST_MALFORMED,
+		       "Give either operation or token as a string, and wait in seconds.");
+		return;
+	}
+	if (wait_ms > inquiry->generation->settings->tokens.max_wait_ms)
+		wait_ms = inquiry->generation->settings->tokens.max_wait_ms;
+	status->until_ms = call->session->loop->now_ms + wait_ms;
+	if (id.len) {
+		with_operation(inquiry, find);
+		return;
+	}
+	inquiry->command = (struct store_command){
+		.kind = STORE_LIST, .limit = NEWEST, .filter_token = span_text(&call->editor, key)};
+	inquiry->answer = key.len ? on_key_listed : respond;
+	inquiry_list(inquiry);
+}
+
+void mcp_cancel_begin(struct mcp_call *call)
+{
+	struct status *status = begin(call, SPAN_PATH("operation"));
+
+	if (status)
+		with_operation(&status->inquiry, inquiry_cancel);
+}

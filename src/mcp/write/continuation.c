@@ -1,0 +1,164 @@
+/*
+ * Writes that take several rounds (input_required).
+ *
+ * The first call keeps its claim until the last round. A continuation goes through the flow as a
+ * retry of that operation, so its account, permissions and arguments are checked as for any other.
+ * While it waits there, its input is sent. The client's requestState is the operation id and round,
+ * encrypted for the account; the server's own state never leaves the gateway.
+ */
+#include "base/base64.h"
+#include "mcp/session/session.h"
+
+#include <sodium.h>
+
+enum { PLAIN_SIZE = 128, SEALED_SIZE = PLAIN_SIZE + VAULT_OVERHEAD };
+
+static struct vault_place place_of(const struct mcp_call *call)
+{
+	return (struct vault_place){.kind = "mcp-state", .name = call->caller.account};
+}
+
+static struct str issue_state(struct mcp_call *write)
+{
+	char id[OPERATION_ID_TEXT + 1], plain[PLAIN_SIZE], text[2 * SEALED_SIZE] = "";
+	struct buf sealed;
+
+	operation_id_write(&write->request->result.id, id);
+	snprintf(plain, sizeof(plain), "%s %u", id, write->round);
+	buf_init(&sealed, SEALED_SIZE);
+	vault_seal(write->request->worker->gate->vault, place_of(write), str_from(plain), &sealed);
+	if (sealed.is_spoiled)
+		write->editor.has_failed = true;
+	else
+		sodium_bin2base64(text, sizeof(text), (const uint8_t *)sealed.at, sealed.len,
+				  sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+	buf_fini(&sealed);
+	return span_quote(&write->editor, str_from(text));
+}
+
+/* The state alone identifies the operation, so any key is removed. */
+static void make_retry(struct mcp_call *call, struct str id)
+{
+	struct editor *editor = &call->editor;
+	struct str params = call->message.params;
+
+	call->has_header_key = false;
+	params = span_put(editor, params, SPAN_PATH("requestState"), STR(""));
+	params = span_put(editor, params, SPAN_PATH("idempotencyKey"), STR(""));
+	params = span_put(editor, params, SPAN_PATH("_meta", "io.counterfoil/token"), STR(""));
+	params = span_put(editor, params, SPAN_PATH("arguments", MCP_ARGUMENT_RETRY), STR(""));
+	params = span_put(editor, params, SPAN_PATH("arguments", MCP_ARGUMENT_OPERATION),
+			  span_quote(editor, id));
+	mcp_message_split(span_put(editor, call->message.text, SPAN_PATH("params"), params),
+			  &call->message);
+}
+
+bool mcp_continuation_read(struct mcp_call *call)
+{
+	struct str state = SPAN_AT(call->message.params, "requestState"), sealed, plain, id;
+	struct editor *editor = &call->editor;
+	uint64_t round;
+
+	if (!state.len || str_equal(state, STR("null")))
+		return true;
+	sealed = base64_decode(span_text(editor, state), BASE64_URL, &editor->mem);
+	if (!sealed.len ||
+	    vault_unseal(call->session->hub->worker->gate->vault, place_of(call), sealed,
+			 &editor->mem, &plain) != 0 ||
+	    !str_split(&plain, ' ', &id) || !str_to_u64(plain, UINT32_MAX, &round))
+		return false;
+	call->answers_round = (uint32_t)round;
+	make_retry(call, id);
+	return true;
+}
+
+static bool is_same_operation(const struct mcp_call *a, const struct mcp_call *b)
+{
+	const struct request_result *left = &a->request->result, *right = &b->request->result;
+
+	return left->has_operation && memcmp(&left->id, &right->id, sizeof(left->id)) == 0;
+}
+
+static void send_question(const struct mcp_call *write, struct mcp_call *client)
+{
+	client->editor.has_failed |= write->editor.has_failed;
+	client->was_asked |= mcp_call_respond(client, "result", write->question);
+	flow_gone(client->request);
+}
+
+static struct str add_operation(struct mcp_call *write, struct str result)
+{
+	struct str meta = STR("{\"outcome\":\"running\",\"state\":\"running\"}");
+	struct editor *editor = &write->editor;
+	char id[OPERATION_ID_TEXT + 1];
+
+	operation_id_write(&write->request->result.id, id);
+	meta = span_put(editor, meta, SPAN_PATH("id"), span_quote(editor, str_from(id)));
+	meta = span_put(editor, meta, SPAN_PATH("token"),
+			span_quote(editor, write->request->token));
+	return span_put(editor, result, SPAN_PATH("_meta", "io.counterfoil/operation"), meta);
+}
+
+void mcp_continuation_ask(struct mcp_call *write, struct str result)
+{
+	struct editor *editor = &write->editor;
+	struct list *link, *after;
+
+	write->round++;
+	write->server_state = editor_copy(editor, SPAN_AT(result, "requestState"));
+	write->question = add_operation(
+		write, span_put(editor, result, SPAN_PATH("requestState"), issue_state(write)));
+	send_question(write, write);
+	list_for_each (link, after, &write->session->hub->writes) {
+		const struct mcp_call *other = list_entry(link, struct mcp_call, write_link);
+
+		if (is_same_operation(other, write))
+			loop_soon(other->session->loop, &other->session->review);
+	}
+}
+
+/* A server that issued no state of its own accepts input without any. */
+static bool has_answer(const struct mcp_call *write, const struct mcp_call *call)
+{
+	if (call->has_continued)
+		return false;
+	if (call->answers_round)
+		return call->answers_round == write->round;
+	return write->round == 1 && !write->server_state.len &&
+	       span_opens(SPAN_AT(call->message.params, "inputResponses"), '{') &&
+	       !str_equal(SPAN_AT(call->message.params, "inputResponses"),
+			  SPAN_AT(write->message.params, "inputResponses"));
+}
+
+static void send_answer(struct mcp_call *write, struct mcp_call *call)
+{
+	struct editor *editor = &call->editor;
+	struct str line = span_put(editor, call->message.text, SPAN_PATH("params", "requestState"),
+				   write->server_state);
+
+	line = span_put(editor, line, SPAN_PATH("params", "arguments"),
+			SPAN_AT(write->outgoing, "params", "arguments"));
+	call->has_continued = true;
+	if (!editor->has_failed)
+		mcp_transport_send(write, call, line);
+}
+
+void mcp_continuation_meet(struct mcp_call *call)
+{
+	struct list *link, *after;
+
+	if (call->is_closed || !mcp_is_modern(&call->message))
+		return;
+	list_for_each (link, after, &call->session->hub->writes) {
+		struct mcp_call *write = list_entry(link, struct mcp_call, write_link);
+
+		if (write->state != CALL_ASKING || !is_same_operation(call, write) ||
+		    !hash_equal(&call->request->fingerprint, &write->request->fingerprint))
+			continue;
+		if (has_answer(write, call))
+			send_answer(write, call);
+		else
+			send_question(write, call);
+		return;
+	}
+}

@@ -1,0 +1,259 @@
+/*
+ * Takes a tool call that writes through the request flow.
+ *
+ * The store matches a call without a key to its twin, the newest identical operation. If nobody has
+ * the twin's result, the call is a retry and gets it. Otherwise it may be deliberate, so it is
+ * rejected rather than reported as a success. Only the face knows who is still waiting.
+ */
+#include "mcp/tools/tools.h"
+
+enum { FIXED_MEMORY = 256 * 1024 };
+
+static bool is_same_id(const struct operation_id *a, const struct operation_id *b)
+{
+	return memcmp(a, b, sizeof(*a)) == 0;
+}
+
+static bool is_possible_repeat(const struct mcp_call *call)
+{
+	const struct request *request = call->request;
+
+	if (!request->met_twin || call->has_continued)
+		return false;
+	if (!request->command.is_awaited ||
+	    is_same_id(&call->delivered_elsewhere, &request->result.id))
+		return true;
+	for (const struct list *link = call->session->hub->writes.next; link != &call->write_link;
+	     link = link->next) {
+		const struct mcp_call *earlier = list_entry(link, struct mcp_call, write_link);
+
+		if (!earlier->is_closed &&
+		    is_same_id(&earlier->request->result.id, &request->result.id))
+			return true;
+	}
+	return false;
+}
+
+static void report_delivery(struct loop_task *task)
+{
+	const struct mcp_call *call = list_entry(task, struct mcp_call, finish);
+
+	flow_delivered(call->request, call->delivery);
+}
+
+/* A lost mark is safe: the repeat window then starts at the next delivery. */
+static void on_marked(struct store_command *command)
+{
+	report_delivery(command->owner);
+}
+
+/* Later claims queue behind the mark. Those already submitted are told here. */
+static void mark_delivered(struct mcp_call *call)
+{
+	struct request *request = call->request;
+	struct list *link, *after;
+
+	list_for_each (link, after, &call->session->hub->writes) {
+		struct mcp_call *other = list_entry(link, struct mcp_call, write_link);
+
+		if (hash_equal(&other->request->fingerprint, &request->fingerprint) &&
+		    other->request->input.caller.tenant == request->input.caller.tenant)
+			other->delivered_elsewhere = request->result.id;
+	}
+	call->mark = (struct store_command){
+		.kind = STORE_DELIVERED,
+		.mem = request->mem,
+		.done = on_marked,
+		.owner = &call->finish,
+		.operation.id = request->result.id,
+	};
+	gate_ask(&request->worker->station, &call->mark);
+}
+
+/* The last round of a continuation waits like a retry, but it is the first to see the result. */
+static bool send_result(struct mcp_call *call)
+{
+	struct request_result result = call->request->result;
+
+	if (result.outcome == OUTCOME_RUNNING)
+		mcp_continuation_meet(call);
+	if (call->has_continued && call->response.len && result.is_replay) {
+		result.outcome = OUTCOME_CREATED;
+		result.problem.problem = PROBLEM_NONE;
+		result.body = call->response;
+	}
+	return mcp_result_send(call, &result);
+}
+
+static void on_wait(struct request *request)
+{
+	const struct mcp_call *call = request->owner;
+
+	loop_soon(request->loop, &call->session->review); /* the operation may await input */
+}
+
+static bool has_result(const struct request *request)
+{
+	const struct request_result *result = &request->result;
+
+	return result->has_operation && operation_is_terminal(result->state) &&
+	       (result->is_replay || result->outcome == OUTCOME_CREATED ||
+		result->outcome == OUTCOME_DENIED);
+}
+
+/* Over HTTP these outcomes may come with a status document or the upstream's error instead. */
+static enum problem problem_of(enum outcome outcome)
+{
+	switch (outcome) {
+	case OUTCOME_QUEUED:
+		return PROBLEM_OPERATION_QUEUED;
+	case OUTCOME_AWAITING_APPROVAL:
+		return PROBLEM_APPROVAL_PENDING;
+	case OUTCOME_NOT_SENT:
+		return PROBLEM_NOT_SENT;
+	case OUTCOME_UNKNOWN:
+		return PROBLEM_OUTCOME_UNKNOWN;
+	default:
+		return PROBLEM_NONE;
+	}
+}
+
+static void answer(struct request *request)
+{
+	struct mcp_call *call = request->owner;
+	struct request_result *result = &request->result;
+	bool is_sent;
+
+	if (!result->problem.problem)
+		result->problem.problem = problem_of(result->outcome);
+	if (result->outcome == OUTCOME_CREATED && request->is_claimed && !call->own) {
+		result->problem.problem = PROBLEM_NONE; /* in full, even if too large to store */
+		result->body = call->response;
+	}
+	if (result->problem.problem)
+		metrics_add(&request->worker->metrics.problems[result->problem.problem], 1);
+	is_sent = send_result(call);
+	call->delivery = is_sent || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;
+	if (has_result(request) && is_sent)
+		mark_delivered(call);
+	else
+		loop_soon(request->loop, &call->finish);
+}
+
+/* The flow limits only the wait for another call's write. This ends the wait for our own. */
+static void on_wait_over(struct loop_timer *timer)
+{
+	struct mcp_call *call = list_entry(timer, struct mcp_call, wait);
+	struct request_result result = call->request->result;
+
+	result.outcome = call->request->step == STEP_FIND_OUT ? OUTCOME_UNKNOWN : OUTCOME_RUNNING;
+	result.problem = (struct problem_facts){.problem = result.outcome == OUTCOME_UNKNOWN
+								   ? PROBLEM_OUTCOME_UNKNOWN
+								   : PROBLEM_OPERATION_RUNNING,
+						.after_s = -1};
+	mcp_result_send(call, &result);
+	flow_gone(call->request);
+}
+
+static void before_step(struct request *request)
+{
+	struct mcp_call *call = request->owner;
+	enum step step = request->step;
+
+	if (step == STEP_SEND || step == STEP_LOOKUP || step == STEP_FIND_OUT) {
+		int64_t ms = request->input.wait_ms -
+			     (env_monotonic_us(request->loop->env) - call->began_us) / 1000;
+
+		loop_timer_start(request->loop, &call->wait, ms > 0 ? ms : 0);
+	} else if (step != STEP_SETTLE) {
+		loop_timer_cancel(&call->wait);
+	}
+	if (step == STEP_CLAIM && !str_equal(request->token, request->input.token))
+		mcp_write_set_key(call, request->token);
+	if (step == STEP_ANSWER && has_result(request) && !request->is_claimed &&
+	    !request->is_maker && !request->is_reuse && is_possible_repeat(call)) {
+		mcp_write_refuse(request, PROBLEM_POSSIBLE_REPEAT, NULL);
+		request->result.is_replay = true;
+	}
+}
+
+static void write_lines(const struct request *request, struct buf *out)
+{
+	const struct mcp_call *call = request->owner;
+
+	out->is_spoiled |= call->editor.has_failed;
+	if (!call->own) {
+		buf_append_str(out, STR("Content-Type: application/json\r\n"));
+		return;
+	}
+	mcp_request_lines(call, out);
+	http_write_field(out, STR("X-Request-Id"), request->input.request_id);
+	if (!policy_token_in_body(&request->policy))
+		http_write_field(out, request->policy.settings->tokens.header, request->token);
+}
+
+static void start_check(const struct request *request, struct credential_check *check)
+{
+	mcp_request_check(request->owner, check);
+}
+
+static void log_call(const struct request *request, struct log_line *line)
+{
+	log_begin(line, request->loop->log, LOG_INFO, "request");
+	log_str(line, "method", request->input.method);
+	log_str(line, "path", request->input.target);
+}
+
+static void log_traffic(const struct request *request, struct log_line *line)
+{
+	log_str(line, "request_id", request->input.request_id);
+	log_int(line, "bytes_in", (int64_t)request->input.body.len);
+	log_int(line, "duration_us",
+		env_monotonic_us(request->loop->env) - request->input.began_us);
+}
+
+static void release(struct request *request)
+{
+	struct mcp_call *call = request->owner;
+
+	list_remove(&call->write_link);
+	mcp_call_free(call);
+}
+
+static const struct face face = {
+	.before_step = before_step,
+	.collect = flow_wake_soon,
+	.check = start_check,
+	.write_lines = write_lines,
+	.on_wait = on_wait,
+	.answer = answer,
+	.log_begin = log_call,
+	.log_traffic = log_traffic,
+	.release = release,
+};
+
+void mcp_write_begin(struct mcp_call *call)
+{
+	struct mcp_hub *hub = call->session->hub;
+	const struct settings *settings = hub->worker->generation->settings;
+	struct str params = call->message.params;
+
+	if (mcp_is_given(SPAN_AT(params, "task"))) {
+		mcp_call_reject(call, RPC_INVALID_PARAMS, "Counterfoil does not support tasks.");
+		return;
+	}
+	arena_init(&call->request_mem, settings->limits.request_memory +
+					       policy_largest_response(settings) + FIXED_MEMORY);
+	call->request = flow_new(hub->worker, NULL, &face, call, &call->request_mem);
+	if (!call->request) {
+		mcp_call_reject(call, RPC_INTERNAL_ERROR, "The gateway is out of memory.");
+		return;
+	}
+	call->state = CALL_IN_FLOW;
+	call->request->is_gone = call->is_closed;
+	list_append(&hub->writes, &call->write_link);
+	loop_timer_init(&call->wait, on_wait_over);
+	loop_task_init(&call->finish, report_delivery);
+	mcp_write_read(call);
+	flow_begin(call->request);
+}

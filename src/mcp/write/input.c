@@ -1,0 +1,237 @@
+/* Reads a tool call that writes into the input of the request flow. */
+#include "core/token.h"
+#include "gate/caller/tenant.h"
+#include "gate/http/trace.h"
+#include "mcp/tools/tools.h"
+
+static const char one_key[] = "Send one idempotency key of 1 to 255 visible ASCII characters.";
+
+void mcp_write_refuse(struct request *request, enum problem problem, const char *detail)
+{
+	request_problem(request, problem, detail);
+	request->result.outcome = OUTCOME_REFUSED;
+}
+
+/* Where the gateway can put the key, for an action that has it in the body; or NULL. */
+static const char *const *key_path(struct mcp_call *call)
+{
+	const char *const *path = mcp_key_path(&call->editor, call->request->policy.action);
+
+	return path && span_is_object(call->request->input.body) ? path : NULL;
+}
+
+void mcp_write_set_key(struct mcp_call *call, struct str key)
+{
+	const char *const *path = key_path(call);
+	struct request *request = call->request;
+
+	request->input.token = key;
+	if (path)
+		request->input.body = span_put(&call->editor, request->input.body, path,
+					       span_quote(&call->editor, key));
+	buf_fini(&request->lines);
+	request->lines = (struct buf){0};
+}
+
+/* Returns whether the call has a key, valid or not. */
+static bool read_key(struct mcp_call *call, struct str meta)
+{
+	const char *const *path = key_path(call);
+	const struct str places[] = {path ? span_at(call->request->input.body, path) : STR(""),
+				     SPAN_AT(meta, "io.counterfoil/token"),
+				     SPAN_AT(call->message.params, "idempotencyKey")};
+	struct request *request = call->request;
+	bool has_key = call->has_header_key;
+
+	request->input.token = call->header_key;
+	if (has_key && !call->header_key.len)
+		mcp_write_refuse(request, PROBLEM_KEY_MALFORMED, one_key);
+	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+		struct str key = span_text(&call->editor, places[i]);
+
+		if (!mcp_is_given(places[i]))
+			continue;
+		if (!token_is_fine(key) || (has_key && !str_equal(key, request->input.token)))
+			mcp_write_refuse(request, PROBLEM_KEY_MALFORMED, one_key);
+		request->input.token = key;
+		has_key = true;
+	}
+	return has_key || (!path && policy_token_in_body(&request->policy));
+}
+
+/* Returns whether the call names an earlier operation. */
+static bool read_retry(struct mcp_call *call, struct str arguments)
+{
+	struct str named = SPAN_AT(arguments, MCP_ARGUMENT_OPERATION);
+	struct str retry = SPAN_AT(arguments, MCP_ARGUMENT_RETRY);
+	struct request *request = call->request;
+	struct store_repeat *repeat = &request->input.repeat;
+	bool is_again = span_is(retry, "again");
+	char id[OPERATION_ID_TEXT + 1];
+
+	if (mcp_is_given(retry) && !is_again && !span_is(retry, "same") && !span_is(retry, ""))
+		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
+				 MCP_ARGUMENT_RETRY " must be \"same\" or \"again\".");
+	if (!is_again && (!mcp_is_given(named) || span_is(named, "")))
+		return false;
+	if (!operation_id_read(span_text(&call->editor, named), &repeat->named))
+		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
+				 MCP_ARGUMENT_OPERATION
+				 " must be the operation id from an earlier response. "
+				 "For a new call, omit it and " MCP_ARGUMENT_RETRY ".");
+	repeat->match = is_again ? MATCH_AGAIN : MATCH_NAMED;
+	operation_id_write(&repeat->named, id);
+	if (is_again)
+		request->input.token = arena_printf(&call->editor.mem, "again-%s", id);
+	return true;
+}
+
+static int64_t repeat_window_ms(const struct mcp_call *call)
+{
+	const struct policy *policy = &call->request->policy;
+	const struct mcp_hello *hello = &call->session->hello;
+	const struct settings_mcp_server *server =
+		settings_mcp_server(policy->settings, str_from(hello->name));
+
+	if (policy->action && policy->action->has_repeat_window)
+		return policy->action->repeat_window_ms;
+	if (hello->repeat_window_ms >= 0)
+		return hello->repeat_window_ms;
+	return server ? server->repeat_window_ms : policy->settings->mcp.repeat_window_ms;
+}
+
+static void read_identity(struct mcp_call *call, struct str meta, struct str arguments)
+{
+	const struct settings *settings = call->request->generation->settings;
+	struct request_input *input = &call->request->input;
+	char random[MCP_OWN_ID_SIZE];
+
+	input->repeat.match = MATCH_KEY;
+	if (read_key(call, meta))
+		return;
+	mcp_session_new_id(call->session, random);
+	input->token = span_text(&call->editor, str_from(random));
+	if (read_retry(call, arguments))
+		return;
+	if (settings->mcp.without_token == SETTINGS_WITHOUT_TOKEN_REFUSE)
+		mcp_write_refuse(call->request, PROBLEM_KEY_MISSING,
+				 "Send an idempotency key in _meta[\"io.counterfoil/token\"].");
+	input->repeat.match = MATCH_TWIN;
+	input->repeat.window_ms = repeat_window_ms(call);
+	for (size_t i = 0; i < settings->mcp.call_ids.count && !input->repeat.call_id.len; i++) {
+		struct str id = SPAN_AT(meta, settings->mcp.call_ids.texts[i].at);
+
+		if (!span_is(id, ""))
+			input->repeat.call_id = mcp_id_key(&call->editor, id);
+	}
+}
+
+struct str mcp_write_arguments(struct mcp_call *call)
+{
+	struct str arguments = SPAN_AT(call->message.params, "arguments");
+
+	arguments = span_put(&call->editor, arguments, SPAN_PATH(MCP_ARGUMENT_OPERATION), STR(""));
+	return span_put(&call->editor, arguments, SPAN_PATH(MCP_ARGUMENT_RETRY), STR(""));
+}
+
+static void read_own(struct mcp_call *call, struct request_input *input)
+{
+	const struct mcp_request *own = call->own;
+
+	call->request->policy = own->policy;
+	input->method = own->head.method;
+	input->target = own->head.target;
+	input->parts = own->head.parts;
+	input->fields = own->head.fields;
+	input->field_count = own->head.field_count;
+	input->body = own->body;
+	input->has_body = own->has_body;
+	tenant_identify(own->policy.settings, policy_upstream(&own->policy), &own->head,
+			&input->caller);
+}
+
+static void read_wrapped(struct mcp_call *call, struct request_input *input)
+{
+	static const struct http_field json_type = {
+		.name = {"Content-Type", sizeof("Content-Type") - 1},
+		.value = {"application/json", sizeof("application/json") - 1},
+	};
+	const struct settings *settings = mcp_settings(call->session);
+	struct editor *editor = &call->editor;
+	struct str server = str_from(call->session->hello.name), body = mcp_write_arguments(call);
+	struct str upstream = arena_printf(&editor->mem, SETTINGS_MCP_PREFIX "%s", server.at);
+	const struct action *action = settings_tool_action(settings, server, call->tool);
+	struct request *request = call->request;
+
+	request->policy = policy_of_tool(settings, action, &mcp_transport, upstream);
+	request->policy.account = call->caller.account;
+	call->outgoing =
+		span_put(editor, call->message.text, SPAN_PATH("params", "arguments"), body);
+	input->method = STR(TOOL_CALL_METHOD);
+	input->target = input->parts.path = tool_call_path(server, call->tool, &editor->mem);
+	input->fields = &json_type;
+	input->field_count = 1;
+	input->body = mcp_is_given(body) ? body : STR("{}");
+	input->has_body = true;
+	editor->has_failed |= !upstream.at || !input->target.at;
+	if (!settings_admits_server(settings, server))
+		mcp_write_refuse(request, PROBLEM_UNDECLARED,
+				 "The server is not listed in mcp_servers.");
+	else if (action && !str_equal(action->tool, call->tool))
+		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
+				 "Spell the tool's name exactly as its action does.");
+	else if (!action && settings->undeclared == SETTINGS_UNDECLARED_DENY)
+		mcp_write_refuse(request, PROBLEM_UNDECLARED,
+				 "The gateway runs with undeclared: deny.");
+}
+
+static void check_limits(struct mcp_call *call)
+{
+	const char *why = mcp_tools_check_caller(call);
+	struct request *request = call->request;
+
+	if (call->editor.has_failed || request->worker->is_draining)
+		mcp_write_refuse(request, PROBLEM_OVERLOADED,
+				 "The gateway is stopping or out of memory.");
+	else if (why)
+		mcp_write_refuse(request, PROBLEM_UNAUTHENTICATED, why);
+	else if (request->input.body.len > request->policy.max_body)
+		mcp_write_refuse(request, PROBLEM_BODY_TOO_LARGE,
+				 "The arguments exceed limits.max_body.");
+}
+
+void mcp_write_read(struct mcp_call *call)
+{
+	struct str meta = SPAN_AT(call->message.params, "_meta");
+	struct str wait = SPAN_AT(meta, "io.counterfoil/wait");
+	struct request_input *input = &call->request->input;
+	struct editor *editor = &call->editor;
+
+	mcp_session_new_id(call->session, call->id);
+	*input = (struct request_input){
+		.caller = call->caller,
+		.request_id = span_text(editor, str_from(call->id)),
+		.task = call->header_task.len
+				? call->header_task
+				: span_text(editor, SPAN_AT(meta, "io.counterfoil/task")),
+		.task_step = call->header_step.len
+				     ? call->header_step
+				     : span_text(editor, SPAN_AT(meta, "io.counterfoil/step")),
+		.began_us = call->began_us,
+		.trace = trace_id_read(span_text(editor, SPAN_AT(meta, "traceparent"))),
+		.run = call->run,
+		.client = call->client_name,
+		.is_tool_call = true,
+		.wait_ms = mcp_settings(call->session)->mcp.wait_ms,
+	};
+	if (call->own)
+		read_own(call, input);
+	else
+		read_wrapped(call, input);
+	read_identity(call, meta, SPAN_AT(call->message.params, "arguments"));
+	mcp_write_set_key(call, input->token);
+	if (mcp_is_given(wait) && !mcp_read_seconds(editor, wait, &input->wait_ms))
+		mcp_write_refuse(call->request, PROBLEM_REQUEST_MALFORMED,
+				 "io.counterfoil/wait must be a number of seconds, 0 or more.");
+	check_limits(call);
+}

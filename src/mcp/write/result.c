@@ -1,0 +1,308 @@
+/*
+ * Presents the outcome of a write as a tool result. Programs read its _meta. Models see only its
+ * content, so the text always says whether anything ran and what to do next.
+ */
+#include "mcp/tools/tools.h"
+
+enum { TEXT_MAX = 2 * MCP_MESSAGE_MAX, QUOTE_MAX = 4096 };
+
+static const char *outcome_text(const struct request_result *result)
+{
+	return outcome_name(result->outcome ? result->outcome : OUTCOME_REFUSED);
+}
+
+static struct str metadata(struct mcp_call *call, const struct request_result *result,
+			   const char *id)
+{
+	const struct problem_kind *kind = problem_kind(result->problem.problem);
+	struct json_writer json;
+	struct buf out;
+
+	buf_init(&out, TEXT_MAX);
+	json_writer_init(&json, &out);
+	json_open_object(&json);
+	json_pair(&json, "outcome", str_from(outcome_text(result)));
+	if (result->has_operation) {
+		json_pair(&json, "id", str_from(id));
+		if (!call->request->is_reuse || call->request->input.repeat.match == MATCH_KEY)
+			json_pair(&json, "token", call->request->token);
+		json_pair(&json, "state", str_from(operation_state_name(result->state)));
+	}
+	if (result->problem.problem) {
+		json_pair(&json, "problem", str_from(kind->slug));
+		json_name(&json, "retry");
+		json_open_object(&json);
+		json_pair(&json, "advice", str_from(advice_name(kind->advice)));
+		json_name(&json, "after");
+		json_integer(&json, problem_retry_after(&result->problem));
+		json_close_object(&json);
+	}
+	json_close_object(&json);
+	return editor_take(&call->editor, &out);
+}
+
+static void write_detail(struct buf *out, const char *label, struct str text)
+{
+	if (text.len)
+		buf_printf(out, "\n%s: %.*s", label, STR_ARG(text));
+}
+
+/* The upstream's response in the form in which the agent sees it. */
+static struct str shown(struct mcp_call *call, const struct store_answer *answer)
+{
+	if (!call->own || !answer->status)
+		return answer->body;
+	return mcp_http_result(&call->editor, call->request->generation,
+			       call->request->policy.upstream, answer);
+}
+
+static struct str response_of(struct mcp_call *call, const struct request_result *result)
+{
+	const struct store_answer answer = {
+		.status = result->status,
+		.headers = result->headers,
+		.body = result->body,
+		.is_kept = result->problem.problem != PROBLEM_RESPONSE_NOT_RETAINED,
+	};
+
+	return shown(call, &answer);
+}
+
+/* The error that left the operation open: of this attempt, or else the stored one. */
+static void write_last_error(struct buf *out, struct mcp_call *call)
+{
+	const struct forward *forward = &call->request->forward;
+	struct store_answer answer = call->request->command.operation.answer;
+
+	if (forward->status && forward->sending == SENDING_ANSWERED)
+		answer = (struct store_answer){
+			.status = forward->status,
+			.headers = buf_str(&forward->answer_headers),
+			.body = call->own ? buf_str(&forward->answer_body) : call->response,
+			.is_kept = !forward->is_over,
+		};
+	write_detail(out, "The server returned", str_cut(shown(call, &answer), QUOTE_MAX));
+}
+
+static void write_data_option(struct buf *out, const struct mcp_call *call)
+{
+	buf_printf(out, " --data '");
+	for (const char *c = call->session->hub->data; *c; c++)
+		buf_append_str(out, *c == '\'' ? STR("'\\''") : str_of(c, 1));
+	buf_append_byte(out, '\'');
+}
+
+/* What a probe, a lookup or a person found is not a result that the tool produced. */
+static bool is_finding(const struct mcp_call *call, const struct request_result *result)
+{
+	const struct request *request = call->request;
+
+	return !call->own && (result->status == TOOL_CALL_FOUND ||
+			      (!request->is_claimed && request->command.operation.decided_by.len));
+}
+
+static void describe_end(struct buf *out, struct mcp_call *call,
+			 const struct request_result *result, const char *id)
+{
+	const struct store_operation *operation = &call->request->command.operation;
+	const char *state = operation_state_name(result->state);
+	bool has_response = result->body.len || (result->status && !result->problem.problem);
+	char when[25];
+
+	time_format(operation->created_ms, when);
+	if (!result->is_replay)
+		buf_printf(out, "Its state is %s.", state);
+	else if (result->outcome == OUTCOME_REUSED)
+		buf_printf(out,
+			   "A write with the same business key exists (state: %s), so this call "
+			   "was not run, and any other arguments were not applied.",
+			   state);
+	else
+		buf_printf(out,
+			   "An identical call was already made at %s (state: %s), so this one was "
+			   "not run.",
+			   when, state);
+	if (!has_response)
+		buf_printf(out, " No response is stored for it.");
+	else if (is_finding(call, result))
+		write_detail(out, "Found", result->body);
+	else if (result->problem.problem)
+		write_detail(out, "The earlier call returned", response_of(call, result));
+	else if (result->is_replay)
+		buf_printf(out, " The result above is that of the earlier call.");
+	write_detail(out, "Reason", operation->reason);
+	write_detail(out, "Reference", operation->reference);
+	if (operation_is_open(result->state))
+		buf_printf(out,
+			   "\nThe upstream is still working. Follow it with " MCP_TOOL_STATUS ".");
+	else if (result->is_replay && result->outcome != OUTCOME_REUSED)
+		buf_printf(out,
+			   "\nOnly if you intend to run it a second time, send the same arguments "
+			   "plus " MCP_ARGUMENT_OPERATION ": \"%s\" and " MCP_ARGUMENT_RETRY
+			   ": \"again\".",
+			   id);
+}
+
+static void describe_unknown(struct buf *out, struct mcp_call *call, const char *id)
+{
+	buf_printf(
+		out,
+		"The write may or may not have happened. Do not retry it with other arguments. ");
+	if (policy_first_look_ms(&call->request->policy))
+		buf_printf(out,
+			   "The gateway is checking; send the same call later to learn more. ");
+	buf_printf(out,
+		   "Ask a person to check, and then to run this (with --did-not if it did not "
+		   "happen):\ncounterfoil op resolve %s --happened --why checked",
+		   id);
+	write_data_option(out, call);
+	write_detail(out, "Reason", call->request->command.operation.reason);
+	write_last_error(out, call);
+}
+
+static void describe_approval(struct buf *out, const struct mcp_call *call, const char *id)
+{
+	struct str console = call->request->policy.settings->console.url.text;
+
+	if (!console.len)
+		console = str_from(atomic_load(&call->session->hub->console));
+	buf_printf(out,
+		   "The call has not run. Do not approve it yourself or work around it. Ask a "
+		   "person to decide in the console at %.*s/#/approvals/%s or to run:\ncounterfoil "
+		   "approve %s",
+		   STR_ARG(console), id, id);
+	write_data_option(out, call);
+	buf_printf(out, "\nOnce it is approved, the gateway sends it.");
+}
+
+static void describe_open(struct buf *out, struct mcp_call *call, enum outcome outcome,
+			  const char *id)
+{
+	if (outcome == OUTCOME_AWAITING_APPROVAL)
+		describe_approval(out, call, id);
+	else if (outcome == OUTCOME_QUEUED)
+		buf_printf(out,
+			   "The write has not run yet. The gateway sends it when its turn comes.");
+	else
+		buf_printf(out, "The write is still in progress.");
+	if (call->request->is_reuse)
+		buf_printf(out, " It is an earlier call with the same business key. To get its "
+				"result, send this call again.");
+	else
+		buf_printf(
+			out,
+			" To get its result, send the same arguments plus " MCP_ARGUMENT_OPERATION
+			": \"%s\".",
+			id);
+}
+
+static void describe_refusal(struct buf *out, struct mcp_call *call,
+			     const struct request_result *result)
+{
+	const struct problem_facts *problem = &result->problem;
+	enum advice advice = problem_kind(problem->problem)->advice;
+	char holder[OPERATION_ID_TEXT + 1];
+
+	buf_printf(out, "This call was not run. ");
+	problem_message(out, problem);
+	if (problem->problem == PROBLEM_LOCK_HELD && problem->view) {
+		operation_id_write(&problem->view->holder, holder);
+		write_detail(out, "Held by", str_from(holder));
+	}
+	if (result->outcome == OUTCOME_NOT_SENT)
+		write_last_error(out, call);
+	if (problem->problem == PROBLEM_RESTORE_HOLD)
+		buf_printf(out,
+			   "\nDo not run that command yourself; tell the user. If you sent this "
+			   "call before, it may already have run, so do not retry it.");
+	else if (advice == ADVICE_SAME_KEY || result->outcome == OUTCOME_LOCKED)
+		buf_printf(out, "\nIt is safe to send the same call again later.");
+	else if (advice == ADVICE_FIX)
+		buf_printf(out, "\nCorrect the call before you send it again.");
+	else
+		buf_printf(out, "\nDo not retry it; tell the user.");
+}
+
+static struct str describe(struct mcp_call *call, const struct request_result *result,
+			   const char *id)
+{
+	enum outcome outcome = result->outcome;
+	struct buf out;
+
+	buf_init(&out, TEXT_MAX);
+	buf_printf(&out, "Counterfoil: %s", outcome_text(result));
+	if (result->has_operation)
+		buf_printf(&out, " (operation %s)", id);
+	buf_printf(&out, ". ");
+	if (result->is_replay || outcome == OUTCOME_CREATED)
+		describe_end(&out, call, result, id);
+	else if (outcome == OUTCOME_UNKNOWN)
+		describe_unknown(&out, call, id);
+	else if (outcome == OUTCOME_RUNNING || outcome == OUTCOME_QUEUED ||
+		 outcome == OUTCOME_AWAITING_APPROVAL)
+		describe_open(&out, call, outcome, id);
+	else if (result->problem.problem == PROBLEM_KEY_REUSED && !result->problem.detail)
+		buf_printf(&out, "This call was not run: that operation has another tool or other "
+				 "arguments. For a new write, omit " MCP_ARGUMENT_OPERATION
+				 " and " MCP_ARGUMENT_RETRY ", or use a new idempotency key.");
+	else
+		describe_refusal(&out, call, result);
+	return editor_take(&call->editor, &out);
+}
+
+struct str mcp_result_add_text(struct editor *editor, struct str result, struct str text)
+{
+	struct str block = span_put(editor, STR("{\"type\":\"text\"}"), SPAN_PATH("text"),
+				    span_quote(editor, text));
+
+	return span_put(editor, result, SPAN_PATH("content"),
+			span_push(editor, SPAN_AT(result, "content"), block));
+}
+
+struct str mcp_result_of(struct editor *editor, struct str value, bool is_error)
+{
+	struct str result = mcp_result_add_text(
+		editor, is_error ? STR("{\"isError\":true}") : STR("{\"isError\":false}"), value);
+
+	return span_put(editor, result, SPAN_PATH("structuredContent"), value);
+}
+
+bool mcp_result_respond(struct mcp_call *call, struct str result)
+{
+	if (mcp_is_modern(&call->message))
+		result = span_put(&call->editor, result, SPAN_PATH("resultType"),
+				  STR("\"complete\""));
+	return mcp_call_respond(call, "result", result);
+}
+
+/* Clients reject a success that lacks the structured content which the tool promises. */
+static bool is_plain_success(const struct mcp_call *call, const struct request_result *result)
+{
+	return (result->outcome == OUTCOME_CREATED || result->outcome == OUTCOME_REPLAYED ||
+		result->outcome == OUTCOME_REUSED) &&
+	       result->state == STATE_COMPLETED && !(call->tool_flags & TOOL_HAS_OUTPUT_SCHEMA);
+}
+
+bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
+{
+	bool is_text = result->problem.problem || is_finding(call, result);
+	struct editor *editor = &call->editor;
+	struct str body = result->body;
+	char id[OPERATION_ID_TEXT + 1];
+
+	if (call->is_closed)
+		return false;
+	if (is_text)
+		body = is_plain_success(call, result) ? STR("{}") : STR("{\"isError\":true}");
+	else if (call->own)
+		body = mcp_result_of(editor, response_of(call, result),
+				     result->state == STATE_FAILED);
+	else if (result->status == MCP_STORED_REJECTION)
+		return mcp_call_respond(call, "error", body);
+	operation_id_write(&result->id, id);
+	if (is_text || call->own || result->outcome != OUTCOME_CREATED)
+		body = mcp_result_add_text(editor, body, describe(call, result, id));
+	return mcp_result_respond(call, span_put(editor, body,
+						 SPAN_PATH("_meta", "io.counterfoil/operation"),
+						 metadata(call, result, id)));
+}

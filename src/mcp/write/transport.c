@@ -1,0 +1,166 @@
+/* Sends a claimed write to the session's server, and classifies the response. */
+#include "gate/upstream/transport.h"
+#include "mcp/session/session.h"
+
+enum { ROUNDS_MAX = 100 };
+
+static const char needs_input[] =
+	"{\"isError\":true,\"content\":[{\"type\":\"text\",\"text\":\"Counterfoil: the tool "
+	"asked for more input (input_required), and no client continued the call.\"}]}";
+
+static void finish(struct mcp_call *call, enum sending sending, const char *failure)
+{
+	struct forward *forward = &call->request->forward;
+
+	call->state = CALL_IN_FLOW;
+	loop_timer_cancel(&call->timeout);
+	forward->failure = forward->error = failure;
+	forward->duration_us = env_monotonic_us(forward->env) - call->sent_us;
+	forward_done(forward, sending);
+}
+
+static bool is_rejection(struct editor *editor, struct str error)
+{
+	int64_t code = mcp_error_code(editor, error);
+
+	return code == RPC_PARSE_ERROR ||
+	       (code >= RPC_INVALID_PARAMS && code <= RPC_INVALID_REQUEST) ||
+	       (code >= RPC_UNSUPPORTED_VERSION && code <= RPC_HEADER_MISMATCH);
+}
+
+int mcp_response_status(struct editor *editor, const struct mcp_message *response,
+			struct str *out_body)
+{
+	struct str type = SPAN_AT(response->result, "resultType");
+
+	if (response->error.len) {
+		*out_body = response->error;
+		return is_rejection(editor, response->error) && !span_opens(response->result, '{')
+			       ? MCP_STORED_REJECTION
+			       : MCP_STORED_UNCLEAR;
+	}
+	*out_body = response->result;
+	if (span_is(type, "input_required"))
+		*out_body = str_from(needs_input);
+	else if (!span_is_object(*out_body) ||
+		 (span_opens(type, '"') && !span_is(type, "complete")))
+		return MCP_STORED_UNCLEAR;
+	return str_equal(SPAN_AT(*out_body, "isError"), STR("true")) ? MCP_STORED_TOOL_ERROR
+								     : MCP_STORED_RESULT;
+}
+
+bool mcp_forward_response(struct forward *forward, int status, struct str body)
+{
+	forward->status = status;
+	forward->declared_length = (int64_t)body.len;
+	buf_append_str(&forward->answer_headers, STR("Content-Type: application/json\r\n"));
+	forward_head(forward);
+	for (; body.len; body = str_from_index(body, CALL_PIECE_MAX)) {
+		size_t len = body.len < CALL_PIECE_MAX ? body.len : CALL_PIECE_MAX;
+
+		if (!forward_data(forward, str_of(body.at, len)))
+			return false;
+	}
+	return true;
+}
+
+static void complete(struct mcp_call *call, int status, struct str body)
+{
+	call->response = editor_copy(&call->editor, body);
+	if (mcp_forward_response(&call->request->forward, status, body))
+		finish(call, SENDING_ANSWERED, NULL);
+	else
+		finish(call, SENDING_UNCLEAR, "The gateway ran out of memory.");
+}
+
+void mcp_transport_expire(struct mcp_call *write)
+{
+	complete(write, MCP_STORED_NO_INPUT, str_from(needs_input));
+}
+
+static void on_no_input(struct loop_timer *timer)
+{
+	mcp_transport_expire(list_entry(timer, struct mcp_call, timeout));
+}
+
+static void await_input(struct mcp_call *write)
+{
+	write->state = CALL_ASKING;
+	loop_timer_start(write->session->loop, &write->timeout, write->request->policy.timeout_ms);
+	loop_soon(write->session->loop, &write->session->review);
+}
+
+/* Earlier rounds did arrive, so the operation keeps waiting for this one. */
+static void round_not_sent(struct mcp_call *write, struct mcp_call *client)
+{
+	await_input(write);
+	if (!client)
+		return;
+	mcp_call_respond(client, "error",
+			 mcp_error(&client->editor, RPC_INTERNAL_ERROR,
+				   "The input did not reach the server. Send it again."));
+	mcp_call_abandon(client);
+}
+
+static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response)
+{
+	struct mcp_call *write = list_entry(rpc, struct mcp_call, rpc), *client = rpc->call;
+	struct str body;
+	int status;
+
+	if (!response) {
+		if (write->round && sending == SENDING_NEVER_LEFT)
+			round_not_sent(write, client);
+		else
+			finish(write, sending, rpc->failure);
+		return;
+	}
+	status = mcp_response_status(&write->editor, response, &body);
+	if (body.at == needs_input && mcp_is_modern(&write->message) && write->round < ROUNDS_MAX) {
+		await_input(write);
+		mcp_continuation_ask(write, response->result);
+		return;
+	}
+	if (client && client != write && status != MCP_STORED_UNCLEAR)
+		client->response = editor_copy(&client->editor, body);
+	complete(write, status, body);
+}
+
+void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct str line)
+{
+	write->state = CALL_SENT;
+	loop_timer_cancel(&write->timeout);
+	write->rpc = (struct mcp_rpc){
+		.done = on_done, .call = client, .permit = write->request->forward.permit};
+	mcp_rpc_begin(client->session, &write->rpc, write->request->policy.timeout_ms);
+	mcp_rpc_write(&write->rpc, line);
+}
+
+static void start(struct generation *generation, struct forward *forward)
+{
+	const struct request *request = forward->owner;
+	struct mcp_call *call = request->owner;
+
+	call->sent_us = env_monotonic_us(forward->env);
+	loop_timer_init(&call->timeout, on_no_input);
+	mcp_transport_send(call, call, call->outgoing);
+}
+
+void mcp_classify(struct forward *forward)
+{
+	const struct action *action = forward->policy->action;
+	bool is_unclear = forward->status == MCP_STORED_UNCLEAR ||
+			  (forward->status == MCP_STORED_TOOL_ERROR && action &&
+			   action->errors == TOOL_ERRORS_UNKNOWN && !forward->facts.names_failure);
+
+	if (forward->status == MCP_STORED_RESULT && !forward->facts.has_failed)
+		forward->event = EVENT_SUCCEEDED;
+	else /* an error says nothing about an earlier attempt */
+		forward->event =
+			is_unclear || forward->was_uncertain ? EVENT_LOST_SIGHT : EVENT_REFUSED;
+	if (is_unclear && !forward->failure)
+		forward->failure = "The server's response does not say whether the tool ran.";
+}
+
+/* The face does not stream, and sessions end their own calls at shutdown. */
+const struct transport mcp_transport = {.start = start, .classify = mcp_classify};
