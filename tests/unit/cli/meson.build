@@ -1,7 +1,14 @@
-foreach subject : [
-  'approval_view', 'command', 'lock_view', 'op_view', 'suggest', 'table']
+foreach file : [
+    'test_command.c',
+    'test_suggest.c',
+    'view/test_approval_view.c',
+    'view/test_lock_view.c',
+    'view/test_op_view.c',
+    'view/test_table.c',
+  ]
+  subject = fs.stem(file).substring(5)
   test('cli ' + subject,
-    executable('test_cli_' + subject, 'test_' + subject + '.c', dependencies: [unit_dep, cli_dep]),
+    executable('test_cli_' + subject, file, dependencies: [unit_dep, cli_dep]),
     suite: 'unit')
 endforeach
 

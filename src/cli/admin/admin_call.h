@@ -1,0 +1,44 @@
+/*
+ * What the commands that ask a running gate have in common: one question, one answer, shown.
+ *
+ * Each opens a client, asks once, and prints the answer as JSON (--json) or by a function of the
+ * command's own. Outcomes are exit statuses; whatever went wrong has been said on stderr.
+ */
+#ifndef CLI_ADMIN_CALL_H
+#define CLI_ADMIN_CALL_H
+
+#include "cli/admin/admin_client.h"
+#include "cli/view/op_view.h"
+
+/* Shows the answer that `client` has to a person. */
+typedef void admin_print(const struct command_call *call, struct admin_client *client);
+
+/* Ask as admin_ask() does, and show the answer by `print`. */
+int admin_call(const struct command_call *call, const char *method, struct str target,
+	       struct str body, admin_print *print);
+
+/* POST a body that has been written, and let go of it. */
+int admin_call_take_body(const struct command_call *call, struct str target, struct buf *body,
+			 admin_print *print);
+
+/* The answer's list `name` as a table on stdout; `none` is said where it is empty. */
+void admin_print_table(struct admin_client *client, const char *name,
+		       const struct table_column *columns, size_t column_count, op_add_row *add_row,
+		       const char *none);
+
+/* What has been written, on stdout; lets go of it. */
+void admin_print_buf(struct buf *out);
+
+void admin_print_operation(const struct command_call *call, struct admin_client *client);
+
+/* Prints JSON as one line that is safe for a terminal. */
+int admin_print_document(const struct buf *json);
+
+/* As admin_ask(), but client->json stays valid across later requests. */
+int admin_ask_kept(struct admin_client *client, const char *method, struct str target,
+		   struct str body);
+
+/* False, after a message, if the option is given and is not an RFC 3339 time. */
+bool admin_check_time(const struct command_call *call, int option);
+
+#endif

@@ -1,0 +1,6 @@
+cli_sources += files(
+  'admin_call.c',
+  'admin_client.c',
+  'cmd_console.c',
+  'cmd_key.c',
+  'cmd_secret.c')

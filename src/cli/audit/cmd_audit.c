@@ -1,0 +1,327 @@
+/*
+ * counterfoil audit: the audit log, from its files.
+ *
+ * Verifying needs no gate, no store and no secret: it may be done elsewhere, by somebody else, on
+ * a copy. Only --state opens a store, of a gate that does not run, and its data keys.
+ */
+#include "audit/format/cosignature.h"
+#include "audit/search/evidence.h"
+#include "audit/verify/verify.h"
+#include "base/err.h"
+#include "base/progress.h"
+#include "cli/audit/audit_proof.h"
+#include "cli/audit/audit_read.h"
+#include "cli/audit/audit_state.h"
+#include "cli/audit/audit_view.h"
+#include "cli/command.h"
+#include "cli/local_gateway.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+enum {
+	VERIFY_VKEY,
+	VERIFY_SINCE,
+	VERIFY_WITNESS,
+	VERIFY_STATE,
+	VERIFY_PROOF,
+	VERIFY_JSON,
+	VERIFY_CONFIG
+};
+enum { VERIFY_PATH_MAX = 4096, REPORT_MAX = 4096, EXIT_NO_ANCHOR = 2 };
+
+static const struct command_option verify_options[] = {
+	{"--vkey", "KEY", "trusted verifier key, \"name+id+base64\"; never read from the log"},
+	{"--since", "CHECKPOINT", "file with an earlier checkpoint, stored outside the log"},
+	{"--witness", "KEY",
+	 "require this witness key (name+id+base64, algorithm 4)\n"
+	 "to have cosigned the latest checkpoint"},
+	{"--state", "DATA", "also compare this data directory's operations with the log"},
+	{"--proof", "FILE", "verify a file from audit prove or op explain instead of a log"},
+	{"--json", NULL, "print one JSON object"},
+	{"--config", "FILE", "with --state: read master_key from this configuration"},
+};
+
+static int exit_status(enum verify_result result)
+{
+	switch (result) {
+	case VERIFY_OK:
+	case VERIFY_OK_UNSEALED:
+		return EXIT_DONE;
+	case VERIFY_MISSING_ANCHOR:
+	case VERIFY_KEY_MISMATCH:
+	case VERIFY_NOT_WITNESSED:
+		return EXIT_NO_ANCHOR;
+	default:
+		return EXIT_NOT_SO;
+	}
+}
+
+static void print(const struct verify_report *report, bool is_json)
+{
+	struct buf out;
+
+	buf_init(&out, REPORT_MAX);
+	if (is_json)
+		audit_view_json(report, &out);
+	else
+		audit_view_text(report, &out);
+	(void)fwrite(out.at, 1, out.len, stdout);
+	buf_fini(&out);
+}
+
+/* A log reader that shows how much it has read. */
+struct watched_log {
+	const struct log_reader *log;
+	struct progress progress;
+};
+
+static int read_watched(void *state, const char *path, struct buf *out)
+{
+	struct watched_log *watched = state;
+	int r = watched->log->read(watched->log->state, path, out);
+
+	progress_add(&watched->progress, out->len);
+	return r;
+}
+
+static int list_watched(void *state, int (*visit)(void *visitor, struct str name), void *visitor)
+{
+	const struct watched_log *watched = state;
+
+	return watched->log->list(watched->log->state, visit, visitor);
+}
+
+static int verify(const char *path, struct verify_order *order, bool is_json)
+{
+	struct verify_report report;
+	struct log_folder folder;
+	int r = log_folder_open(&folder, path);
+
+	if (r == LOG_ABSENT) {
+		command_message("directory %s does not exist", path);
+		return EXIT_USAGE;
+	}
+	if (r == 0) {
+		struct watched_log watched = {.log = &folder.reader};
+
+		order->log = &(struct log_reader){read_watched, list_watched, &watched};
+		progress_begin(&watched.progress, "Verifying the audit log, bytes", 0);
+		r = verify_log(order, &report);
+		progress_end(&watched.progress);
+		order->log = NULL;
+		log_folder_close(&folder);
+	}
+	if (r != 0) {
+		command_message("cannot read all of %s: %s", path, fail_text(r));
+		return EXIT_NOT_SO;
+	}
+	print(&report, is_json);
+	return exit_status(report.result);
+}
+
+/* -- the state --------------------------------------------------------------------- */
+
+static int compare_state(const struct data_place *place, bool is_json)
+{
+	struct audit_state state;
+
+	if (audit_state_compare(place, is_json, &state) != 0)
+		return EXIT_NOT_SO;
+	if (is_json)
+		printf("{\"result\":\"%s\",\"operations\":%" PRIu64 ",\"different\":%" PRIu64
+		       ",\"forgotten\":%" PRIu64 ",\"untold\":%" PRIu64 "}\n",
+		       state.different ? "differs" : "ok", state.operations, state.different,
+		       state.forgotten, state.untold);
+	else
+		printf("state: %s\n"
+		       "  operations   %" PRIu64 " in the store, %" PRIu64 " differ, %" PRIu64
+		       " purged, %" PRIu64 " unreadable\n",
+		       state.different ? "differs" : "ok", state.operations, state.different,
+		       state.forgotten, state.untold);
+	return state.different ? EXIT_NOT_SO : EXIT_DONE;
+}
+
+/* -- proofs ------------------------------------------------------------------------ */
+
+static const char *const proof_texts[] = {
+	[PROOF_HOLDS] = "ok",
+	[PROOF_MALFORMED] = "malformed",
+	[PROOF_UNKNOWN] = "key-mismatch",
+	[PROOF_BAD_SIGNATURE] = "bad-signature",
+	[PROOF_FALSE] = "false",
+};
+
+static void print_proof(enum proof_verdict verdict, const struct audit_proof_facts *facts,
+			bool is_json)
+{
+	if (is_json) {
+		printf("{\"result\":\"%s\"", proof_texts[verdict]);
+		if (verdict == PROOF_HOLDS && facts->entries)
+			printf(",\"entries\":%zu", facts->entries);
+		else if (verdict == PROOF_HOLDS)
+			printf(",\"size\":%" PRIu64 ",\"%s\":%" PRIu64, facts->size,
+			       facts->is_consistency ? "since" : "entry",
+			       facts->is_consistency ? facts->old_size : facts->index);
+		printf("}\n");
+		return;
+	}
+	printf("%s\n", proof_texts[verdict]);
+	if (verdict == PROOF_HOLDS && facts->entries)
+		printf("  all %zu entries are in the log, exactly as the file shows them\n",
+		       facts->entries);
+	else if (verdict == PROOF_HOLDS && facts->is_consistency)
+		printf("  the log of %" PRIu64 " entries extends the checkpoint of %" PRIu64 "\n",
+		       facts->size, facts->old_size);
+	else if (verdict == PROOF_HOLDS)
+		printf("  entry %" PRIu64 " is in the log of %" PRIu64 " entries\n", facts->index,
+		       facts->size);
+}
+
+static int verify_proof(const char *path, const struct verify_order *order, bool is_json)
+{
+	struct audit_proof_facts facts;
+	enum proof_verdict verdict;
+	struct buf bytes;
+
+	buf_init(&bytes, EVIDENCE_SIZE_MAX);
+	if (!audit_file_read(path, &bytes)) {
+		buf_fini(&bytes);
+		return EXIT_USAGE;
+	}
+	verdict = audit_proof_check(buf_str(&bytes), order->since, order->key, &facts);
+	if (verdict == PROOF_MALFORMED && facts.is_consistency && !order->since.at)
+		command_message(
+			"a consistency proof needs the earlier checkpoint: pass it with --since");
+	print_proof(verdict, &facts, is_json);
+	buf_fini(&bytes);
+	if (verdict == PROOF_UNKNOWN)
+		return EXIT_NO_ANCHOR;
+	return verdict == PROOF_HOLDS ? EXIT_DONE : EXIT_NOT_SO;
+}
+
+/* -- verify ------------------------------------------------------------------------ */
+
+static bool contains(const char *directory, const char *name)
+{
+	char path[VERIFY_PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/%s", directory, name);
+	return access(path, F_OK) == 0;
+}
+
+/* A modified log must not pass because an intact copy was put inside it. */
+static bool is_data_directory(const char *path)
+{
+	return contains(path, "audit") && !contains(path, "checkpoint") && !contains(path, "tile");
+}
+
+static int verify_all(const struct command_call *call, struct verify_order *order)
+{
+	const char *state = call->options[VERIFY_STATE];
+	bool is_json = call->options[VERIFY_JSON] != NULL;
+	char path[VERIFY_PATH_MAX];
+	struct data_place place;
+	int status, state_status;
+
+	if (call->options[VERIFY_PROOF])
+		return verify_proof(call->options[VERIFY_PROOF], order, is_json);
+	if (call->operand_count)
+		snprintf(path, sizeof(path), "%s%s", call->operands[0],
+			 is_data_directory(call->operands[0]) ? "/audit" : "");
+	else
+		snprintf(path, sizeof(path), "%s/audit",
+			 state ? state : local_default_directory("counterfoil-data"));
+	status = verify(path, order, is_json);
+	if (!state)
+		return status;
+	state_status = data_place_find(call->options[VERIFY_CONFIG], state, &place);
+	if (state_status == EXIT_DONE)
+		state_status = compare_state(&place, is_json);
+	data_place_fini(&place);
+	return status == EXIT_DONE ? state_status : status;
+}
+
+static int run_verify(const struct command_call *call)
+{
+	const char *since_path = call->options[VERIFY_SINCE];
+	const char *witness_text = call->options[VERIFY_WITNESS];
+	struct note_verifier key, witness;
+	struct verify_order order = {.key = &key, .witness = witness_text ? &witness : NULL};
+	int status = EXIT_NO_ANCHOR;
+	struct buf since;
+
+	if (!call->options[VERIFY_VKEY])
+		return command_misused(call->command,
+				       "--vkey is required: give the log's verifier key");
+	if (!note_verifier_read(str_from(call->options[VERIFY_VKEY]), &key))
+		return command_misused(
+			call->command,
+			"invalid verifier key \"%s\": expected an Ed25519 key as name+id+base64",
+			call->options[VERIFY_VKEY]);
+	if (witness_text && !cosignature_key_read(str_from(witness_text), &witness))
+		return command_misused(call->command,
+				       "invalid witness key \"%s\": expected an Ed25519 "
+				       "cosignature key as name+id+base64",
+				       witness_text);
+	if (witness_text && call->options[VERIFY_PROOF])
+		return command_misused(call->command, "--witness cannot be used with --proof");
+	buf_init(&since, NOTE_SIZE_MAX);
+	/* To a log, a checkpoint that cannot be read is one that is missing. */
+	if (!since_path || audit_file_read(since_path, &since) || !call->options[VERIFY_PROOF]) {
+		if (since_path)
+			order.since = str_of(since.at ? since.at : "", since.len);
+		status = verify_all(call, &order);
+	}
+	buf_fini(&since);
+	return status;
+}
+
+static const struct command command_verify = {
+	.name = "audit verify",
+	.summary = "verifies an audit log offline, using only public keys",
+	.usage = "[DIR] --vkey KEY [--since CHECKPOINT] [--witness KEY]\n"
+		 "           [--state DATA [--config FILE]] [--json]\n"
+		 "           --proof FILE --vkey KEY [--since CHECKPOINT] [--json]",
+	.text = "DIR is a data directory (default counterfoil-data), its audit directory or a "
+		"copy.\n\n"
+		"Rehashes every entry and checks the signatures without decrypting anything,\n"
+		"then prints counts, the tree head and the first bad entry. A rollback is\n"
+		"detected only with --since or --witness. Use the first epoch's KEY, so that a\n"
+		"stolen current key cannot be used to forge old entries.\n\n"
+		"--state needs the data keys and a stopped gateway. It rebuilds operations from "
+		"the\n"
+		"log and reports each whose state, attempt number, owner, fingerprint, response "
+		"or\n"
+		"upstream reference differs in the store, with exit status 1.\n\n"
+		"Exit status and result:\n"
+		"  0 ok              every entry matches what was signed\n"
+		"  0 ok-unsealed     the same, but the newest entries have no checkpoint yet\n"
+		"  1 tampered        entries or tiles were modified or reordered\n"
+		"  1 truncated       entries or tiles are missing\n"
+		"  1 forked          the log's key signed two different histories\n"
+		"  1 rolled-back     a newer checkpoint was signed than the log contains\n"
+		"  1 bad-signature   a signature or checkpoint is invalid\n"
+		"  2 missing-anchor  there is no signed checkpoint to verify against\n"
+		"  2 key-mismatch    the signing key is neither KEY nor certified by it\n"
+		"  2 not-witnessed   the witness has not cosigned the latest checkpoint\n",
+	.options = verify_options,
+	.option_count = sizeof(verify_options) / sizeof(verify_options[0]),
+	.operands_max = 1,
+	.run = run_verify,
+};
+
+static const struct command *const audit_commands[] = {&command_audit_show,
+						       &command_audit_export,
+						       &command_verify,
+						       &command_audit_rotate,
+						       &command_audit_erase,
+						       &command_audit_prove,
+						       NULL};
+
+const struct command command_audit = {
+	.name = "audit",
+	.summary = "reads, verifies and maintains the audit log",
+	.usage = "show | export | verify | prove | rotate | erase",
+	.commands = audit_commands,
+};

@@ -1,0 +1,10 @@
+cli_sources += files(
+  'audit_here.c',
+  'audit_proof.c',
+  'audit_read.c',
+  'audit_state.c',
+  'audit_view.c',
+  'cmd_audit.c',
+  'cmd_audit_epoch.c',
+  'cmd_audit_prove.c',
+  'cmd_audit_show.c')

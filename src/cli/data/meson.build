@@ -1,0 +1,5 @@
+cli_sources += files(
+  'cmd_backup.c',
+  'cmd_restore.c',
+  'cmd_store.c',
+  'cmd_vault.c')

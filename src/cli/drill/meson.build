@@ -1,0 +1,3 @@
+cli_sources += files(
+  'cmd_drill.c',
+  'cmd_drill_init.c')

@@ -1,0 +1,459 @@
+/*
+ * counterfoil op: operations, and the locks they hold, from the operator's side.
+ *
+ * Each asks the running gate over its admin listener; nothing here opens the store, so an
+ * operator's decision passes through the same table of moves as everything else.
+ */
+#include "cli/admin/admin_call.h"
+#include "cli/command.h"
+#include "cli/suggest.h"
+#include "cli/view/lock_view.h"
+#include "cli/view/op_view.h"
+
+enum {
+	LIST_LIMIT_MAX = 200,	       /* operations of one page */
+	TARGET_MAX = 16 * 1024,	       /* bytes of a path and its query */
+	BODY_MAX = 64 * 1024,	       /* bytes of a decision */
+	OUTPUT_MAX = 32 * 1024 * 1024, /* bytes shown at once */
+};
+
+/* -- what the commands share ------------------------------------------------------- */
+
+/* Ask about one operation, and show the operation that is the answer. */
+static int ask_and_show(const struct command_call *call, const char *method, const char *after_id,
+			struct str body)
+{
+	char id[OPERATION_ID_TEXT + 1], target[128];
+
+	if (!command_read_operation(call->command, call->operands[0], id))
+		return EXIT_USAGE;
+	snprintf(target, sizeof(target), "/api/operations/%s%s", id, after_id);
+	return admin_call(call, method, str_from(target), body, admin_print_operation);
+}
+
+/* -- list -------------------------------------------------------------------------- */
+
+enum {
+	LIST_STATE,
+	LIST_TOKEN,
+	LIST_TASK,
+	LIST_ACTION,
+	LIST_REFERENCE,
+	LIST_ACCOUNT,
+	LIST_BUSINESS_KEY,
+	LIST_RUN,
+	LIST_SINCE,
+	LIST_UNTIL,
+	LIST_LIMIT,
+	LIST_CURSOR,
+	LIST_FILTERS
+};
+
+static const struct command_option list_options[] = {
+	{"--state", "STATE", "filter by state"},
+	{"--token", "TOKEN", "filter by idempotency key"},
+	{"--task", "TASK", "filter by the task of any attempt"},
+	{"--action", "NAME", "filter by action"},
+	{"--reference", "TEXT", "filter by upstream resource ID or upstream idempotency key"},
+	{"--account", "ACCOUNT", "filter by account"},
+	{"--business-key", "VALUE", "filter by business key; separate its parts with commas"},
+	{"--run", "RUN", "filter by the agent run of any attempt"},
+	{"--since", "TIME", "only operations created at or after this time (RFC 3339)"},
+	{"--until", "TIME", "only operations created before this time"},
+	{"--limit", "N", "page size, up to 200"},
+	{"--cursor", "CURSOR", "continue from an earlier page"},
+	ADMIN_OPTIONS,
+};
+
+static int check_state(const struct command_call *call)
+{
+	const char *state = call->options[LIST_STATE];
+	enum operation_state known;
+	struct suggestion suggestion;
+
+	if (!state || operation_state_from(str_from(state), &known))
+		return EXIT_DONE;
+	suggest_begin(&suggestion, state);
+	for (int i = STATE_AWAITING_APPROVAL; i < STATE_COUNT; i++)
+		suggest_offer(&suggestion, operation_state_name((enum operation_state)i));
+	if (suggestion.best)
+		return command_misused(call->command, "unknown state \"%s\"; did you mean %s?",
+				       state, suggestion.best);
+	return command_misused(call->command,
+			       "unknown state \"%s\": use awaiting_approval, queued, running, "
+			       "unknown, completed, failed or cancelled",
+			       state);
+}
+
+static int check_limit(const struct command_call *call, const char *limit)
+{
+	uint64_t number;
+
+	if (!limit || (str_to_u64(str_from(limit), LIST_LIMIT_MAX, &number) && number > 0))
+		return EXIT_DONE;
+	return command_misused(call->command, "--limit must be a number from 1 to %d, not \"%s\"",
+			       LIST_LIMIT_MAX, limit);
+}
+
+/* The path of a list, with those of its parameters that are given: names[i] is values[i]. */
+static void write_target(const char *path, const char *const *names, const char *const *values,
+			 size_t count, struct buf *target)
+{
+	char separator = '?';
+
+	buf_append_str(target, str_from(path));
+	for (size_t i = 0; i < count; i++) {
+		if (!values[i])
+			continue;
+		buf_printf(target, "%c%s=", separator, names[i]);
+		admin_append_encoded(target, str_from(values[i]));
+		separator = '&';
+	}
+}
+
+static int ask_for_list(const struct command_call *call, const char *path, const char *const *names,
+			const char *const *values, size_t count, admin_print *print)
+{
+	struct buf target;
+	int r;
+
+	buf_init(&target, TARGET_MAX);
+	write_target(path, names, values, count, &target);
+	r = target.is_spoiled ? command_misused(call->command, "these options are too long")
+			      : admin_call(call, "GET", buf_str(&target), STR(""), print);
+	buf_fini(&target);
+	return r;
+}
+
+static bool has_queued(const struct json_value *operations, struct arena *mem)
+{
+	size_t count = operations && operations->type == JSON_ARRAY ? operations->array.count : 0;
+
+	for (size_t i = 0; i < count; i++) {
+		if (str_equal(op_member_text(operations->array.items[i], "state", mem),
+			      STR("queued")))
+			return true;
+	}
+	return false;
+}
+
+static void tell_next(struct admin_client *client)
+{
+	const struct json_value *next = json_member(client->json, STR("next"));
+
+	if (next && next->type == JSON_STRING && next->string.len)
+		command_message("more results: add --cursor %.*s", STR_ARG(next->string));
+}
+
+static void print_list(const struct command_call *call, struct admin_client *client)
+{
+	const struct json_value *operations = json_member(client->json, STR("operations"));
+	struct buf out;
+
+	buf_init(&out, OUTPUT_MAX);
+	if (op_view_list(operations, &client->mem, &out) == 0)
+		command_message("no operations found");
+	admin_print_buf(&out);
+	if (has_queued(operations, &client->mem))
+		command_message("run op show OP to see why an operation is queued");
+	tell_next(client);
+}
+
+/* A filter without an index can leave a page empty although older operations match. */
+static int ask_until_found(struct admin_client *client, const char *const *names,
+			   const char *const *options)
+{
+	const char *values[LIST_FILTERS];
+	struct buf target;
+	struct str next;
+	int r;
+
+	memcpy((void *)values, (const void *)options, sizeof(values));
+	buf_init(&target, TARGET_MAX);
+	do {
+		buf_clear(&target);
+		write_target("/api/operations", names, values, LIST_FILTERS, &target);
+		if (target.is_spoiled)
+			command_message("these options are too long");
+		r = target.is_spoiled ? EXIT_USAGE
+				      : admin_ask(client, "GET", buf_str(&target), STR(""));
+		next = arena_str(&client->mem, op_member_text(client->json, "next", &client->mem));
+		values[LIST_CURSOR] = next.at;
+	} while (r == EXIT_DONE && next.len && !op_count(op_member(client->json, "operations")));
+	buf_fini(&target);
+	return r;
+}
+
+static int run_list(const struct command_call *call)
+{
+	static const char *const names[LIST_FILTERS] = {
+		"state",	"token", "task", "action", "reference", "account",
+		"business_key", "run",	 "from", "to",	   "limit",	"cursor"};
+	struct admin_client client;
+	int r = check_state(call);
+
+	if (r == EXIT_DONE)
+		r = check_limit(call, call->options[LIST_LIMIT]);
+	if (r != EXIT_DONE)
+		return r;
+	if (!admin_check_time(call, LIST_SINCE) || !admin_check_time(call, LIST_UNTIL))
+		return EXIT_USAGE;
+	r = admin_client_open(&client, call);
+	if (r == EXIT_DONE)
+		r = ask_until_found(&client, names, call->options);
+	if (r == EXIT_DONE && admin_wants_json(call))
+		admin_print_json(&client);
+	else if (r == EXIT_DONE)
+		print_list(call, &client);
+	admin_client_close(&client);
+	return r;
+}
+
+static const struct command command_list = {
+	.name = "op list",
+	.summary = "lists operations, newest first",
+	.usage = "[--state STATE] [--token TOKEN] [--task TASK] [--action NAME]\n"
+		 "           [--reference TEXT] [--account ACCOUNT] [--business-key VALUE] [--run "
+		 "RUN]\n"
+		 "           [--since TIME] [--until TIME] [--limit N] [--cursor CURSOR] [--json]",
+	.options = list_options,
+	.option_count = sizeof(list_options) / sizeof(list_options[0]),
+	.run = run_list,
+};
+
+/* -- show -------------------------------------------------------------------------- */
+
+static const struct command_option show_options[] = {ADMIN_OPTIONS};
+
+static int run_show(const struct command_call *call)
+{
+	return ask_and_show(call, "GET", "", STR(""));
+}
+
+static const struct command command_show = {
+	.name = "op show",
+	.summary = "shows one operation and its attempts",
+	.usage = "OP [--json]",
+	.text = "Shows the request, state, response, business key, lock, budget and job, and a\n"
+		"timeline of client attempts, gateway activity and operator decisions. With "
+		"--json,\n"
+		"an attempt's `delivered` is false if the client disconnected before the "
+		"response,\n"
+		"and null if no delivery failure is known.\n",
+	.options = show_options,
+	.option_count = ADMIN_OPTION_COUNT,
+	.operands_min = 1,
+	.operands_max = 1,
+	.run = run_show,
+};
+
+/* -- cancel ------------------------------------------------------------------------ */
+
+enum { CANCEL_WHY };
+
+static const struct command_option cancel_options[] = {
+	{"--why", "TEXT", "reason, stored with the operation"},
+	ADMIN_OPTIONS,
+};
+
+/* Send a decision that has been written, and let go of it. */
+static int decide(const struct command_call *call, const char *after_id, struct buf *body)
+{
+	int r = body->is_spoiled ? command_misused(call->command, "the option values are too long")
+				 : ask_and_show(call, "POST", after_id, buf_str(body));
+
+	buf_fini(body);
+	return r;
+}
+
+/* A decision that is nothing but its reason. */
+static int decide_why(const struct command_call *call, const char *after_id, const char *why)
+{
+	struct json_writer writer;
+	struct buf body;
+
+	buf_init(&body, BODY_MAX);
+	json_writer_init(&writer, &body);
+	json_open_object(&writer);
+	json_name(&writer, "why");
+	json_text(&writer, why);
+	json_close_object(&writer);
+	return decide(call, after_id, &body);
+}
+
+static int run_cancel(const struct command_call *call)
+{
+	if (!call->options[CANCEL_WHY])
+		return command_misused(call->command,
+				       "--why is required: give the reason for cancelling");
+	return decide_why(call, "/cancel", call->options[CANCEL_WHY]);
+}
+
+static const struct command command_cancel = {
+	.name = "op cancel",
+	.summary = "cancels an operation that has not been sent",
+	.usage = "OP --why TEXT [--json]",
+	.text = "Only an operation that is queued or awaiting approval can be cancelled. For an\n"
+		"unknown operation, check the outcome at the upstream and use op resolve.\n",
+	.options = cancel_options,
+	.option_count = sizeof(cancel_options) / sizeof(cancel_options[0]),
+	.operands_min = 1,
+	.operands_max = 1,
+	.run = run_cancel,
+};
+
+/* -- locks ------------------------------------------------------------------------- */
+
+enum { LOCKS_HELD, LOCKS_WAITING, LOCKS_LIMIT, LOCKS_CURSOR };
+
+static const struct command_option locks_options[] = {
+	{"--held", NULL, "only held locks"},
+	{"--waiting", NULL, "only locks with waiting operations"},
+	{"--limit", "N", "examine at most N locks (default and maximum 200)"},
+	{"--cursor", "CURSOR", "continue from an earlier page"},
+	ADMIN_OPTIONS,
+};
+
+static void print_locks(const struct command_call *call, struct admin_client *client)
+{
+	struct buf out;
+
+	buf_init(&out, OUTPUT_MAX);
+	if (lock_view_list(json_member(client->json, STR("locks")), &client->mem, &out) == 0)
+		command_message("no locks found");
+	admin_print_buf(&out);
+	tell_next(client);
+}
+
+static int run_locks(const struct command_call *call)
+{
+	static const char *const names[] = {"held", "waiting", "limit", "cursor"};
+	const char *const values[] = {
+		call->options[LOCKS_HELD] ? "true" : NULL,
+		call->options[LOCKS_WAITING] ? "true" : NULL,
+		call->options[LOCKS_LIMIT],
+		call->options[LOCKS_CURSOR],
+	};
+	int r = check_limit(call, call->options[LOCKS_LIMIT]);
+
+	if (r != EXIT_DONE)
+		return r;
+	return ask_for_list(call, "/api/locks", names, values, sizeof(names) / sizeof(names[0]),
+			    print_locks);
+}
+
+static const struct command command_locks = {
+	.name = "op locks",
+	.summary = "lists locks with their holders and wait queues",
+	.usage = "[--held] [--waiting] [--limit N] [--cursor CURSOR] [--json]",
+	.text = "An operation holds its lock while it is running or unknown. Held locks are "
+		"listed\n"
+		"first. FENCE is the fencing token, which counts acquisitions; VERSION counts\n"
+		"successful holders. With both --held and --waiting, a lock must match both.\n",
+	.options = locks_options,
+	.option_count = sizeof(locks_options) / sizeof(locks_options[0]),
+	.run = run_locks,
+};
+
+/* -- runs -------------------------------------------------------------------------- */
+
+enum { RUNS_LIMIT, RUNS_CURSOR };
+
+static const struct command_option runs_options[] = {
+	{"--limit", "N", "list at most N runs (default and maximum 200)"},
+	{"--cursor", "CURSOR", "continue from an earlier page"},
+	ADMIN_OPTIONS,
+};
+
+static void add_run(const struct json_value *run, struct arena *mem, struct table *table)
+{
+	struct str ended = op_member_text(run, "ended", mem);
+	const struct str cells[] = {op_member_text(run, "id", mem),
+				    op_member_text(run, "client", mem),
+				    op_member_text(run, "server", mem),
+				    op_member_text(run, "account", mem),
+				    op_member_text(run, "started", mem),
+				    ended.len ? ended : op_member_text(run, "state", mem)};
+
+	table_add(table, cells);
+}
+
+static void print_runs(const struct command_call *call, struct admin_client *client)
+{
+	static const struct table_column columns[] = {{"RUN", 24},     {"CLIENT", 24},
+						      {"SERVER", 20},  {"ACCOUNT", 20},
+						      {"STARTED", 24}, {"ENDED", 24}};
+
+	admin_print_table(client, "runs", columns, sizeof(columns) / sizeof(columns[0]), add_run,
+			  "no runs found");
+	tell_next(client);
+}
+
+static int run_runs(const struct command_call *call)
+{
+	static const char *const names[] = {"limit", "cursor"};
+	const char *const values[] = {call->options[RUNS_LIMIT], call->options[RUNS_CURSOR]};
+	int r = check_limit(call, call->options[RUNS_LIMIT]);
+
+	if (r != EXIT_DONE)
+		return r;
+	return ask_for_list(call, "/api/runs", names, values, sizeof(names) / sizeof(names[0]),
+			    print_runs);
+}
+
+static const struct command command_runs = {
+	.name = "op runs",
+	.summary = "lists agent runs, newest first",
+	.usage = "[--limit N] [--cursor CURSOR] [--json]",
+	.text = "Each MCP connection is a run. Pass its id to op list --run or audit show --run.\n"
+		"A run is interrupted if the gateway stopped before it ended.\n",
+	.options = runs_options,
+	.option_count = sizeof(runs_options) / sizeof(runs_options[0]),
+	.run = run_runs,
+};
+
+/* -- release ----------------------------------------------------------------------- */
+
+enum { RELEASE_WHY };
+
+static const struct command_option release_options[] = {
+	{"--why", "TEXT", "why releasing is safe, stored with the operation"},
+	ADMIN_OPTIONS,
+};
+
+static int run_release(const struct command_call *call)
+{
+	if (!call->options[RELEASE_WHY])
+		return command_misused(call->command,
+				       "--why is required: explain why releasing the lock is safe");
+	return decide_why(call, "/release", call->options[RELEASE_WHY]);
+}
+
+static const struct command command_release = {
+	.name = "op release",
+	.summary = "force-releases an operation's lock",
+	.usage = "OP --why TEXT [--json]",
+	.text = "The next waiting operation gets the lock. The released operation keeps its "
+		"state,\n"
+		"and its write may still take effect unless the upstream checks fencing tokens.\n"
+		"If you can determine the outcome, prefer op resolve, which also releases the "
+		"lock.\n",
+	.options = release_options,
+	.option_count = sizeof(release_options) / sizeof(release_options[0]),
+	.operands_min = 1,
+	.operands_max = 1,
+	.run = run_release,
+};
+
+static const struct command *const op_commands[] = {
+	&command_list,	  &command_show,       &command_op_explain,
+	&command_cancel,  &command_op_resolve, &command_locks,
+	&command_release, &command_runs,       NULL,
+};
+
+const struct command command_op = {
+	.name = "op",
+	.summary = "inspects and manages operations and locks",
+	.usage = "list|show|explain|cancel|resolve|locks|release|runs [OPTIONS]",
+	.commands = op_commands,
+};

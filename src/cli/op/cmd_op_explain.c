@@ -1,0 +1,434 @@
+/* counterfoil op explain: finds operations by any of their names, in the store and the audit log.
+ */
+#include "audit/search/evidence.h"
+#include "cli/admin/admin_call.h"
+#include "cli/audit/audit_read.h"
+#include "cli/op/explanation.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { OPT_ACCOUNT, OPT_PROOF };
+enum {
+	MATCHES_MAX = 200,
+	QUERY_MAX = 4096,
+	POLL_US = 100000,
+	POLLS_MAX = 600,
+	POLLS_GRACE = 50, /* on a shared store, an entry is counted some time after its commit */
+
+	MEMORY_MAX = INT32_MAX
+};
+
+static const struct command_option options[] = {
+	{"--account", "ACCOUNT", "search only this account"},
+	{"--proof", "FILE", "write the audit entries as evidence that verifies offline"},
+	ADMIN_OPTIONS,
+};
+
+struct match {
+	struct str id;
+	const struct json_value *stored; /* NULL: it was purged */
+};
+
+struct inquiry {
+	const struct command_call *call;
+	struct admin_client client;
+	struct match matches[MATCHES_MAX];
+	size_t count;
+	const struct json_value *log; /* the audit log's status; NULL: it cannot be read */
+	int polls;		      /* spent waiting for a checkpoint */
+	int64_t recorded; /* entries after POLLS_GRACE; what is missing from those is erased or lost
+			   */
+	struct json_value rejected; /* entries of requests with the key that created no operation */
+	struct json_value entries;  /* of all matches */
+};
+
+/* Appends to an array whose capacity is the next power of two. */
+static int append(struct json_value *array, struct json_value *item, struct arena *mem)
+{
+	size_t count = array->array.count;
+
+	if (!(count & (count - 1))) {
+		void *items = arena_alloc(mem, (count ? 2 * count : 1) * sizeof(void *));
+
+		if (!items) {
+			command_message("out of memory");
+			return EXIT_NOT_SO;
+		}
+		if (count)
+			memcpy(items, (void *)array->array.items, count * sizeof(void *));
+		array->array.items = (struct json_value **)items;
+	}
+	array->array.items[array->array.count++] = item;
+	return EXIT_DONE;
+}
+
+static int compare_entries(const void *left, const void *right)
+{
+	int64_t a = op_member_number(*(struct json_value *const *)left, "seq");
+	int64_t b = op_member_number(*(struct json_value *const *)right, "seq");
+
+	return (a > b) - (a < b);
+}
+
+static void sort_entries(struct json_value *entries)
+{
+	if (entries->array.count)
+		qsort((void *)entries->array.items, entries->array.count, sizeof(void *),
+		      compare_entries);
+}
+
+/* All pages of the audit entries, or of the operations, that match one filter. */
+static int search(struct inquiry *inquiry, bool in_log, const char *filter, struct str value,
+		  struct json_value *out)
+{
+	const char *account = inquiry->call->options[OPT_ACCOUNT];
+	struct admin_client *client = &inquiry->client;
+	struct str cursor = STR("");
+	struct buf target;
+	int r = EXIT_DONE;
+
+	*out = (struct json_value){.type = JSON_ARRAY};
+	if (in_log && !inquiry->log)
+		return r;
+	buf_init(&target, ADMIN_ANSWER_MAX);
+	do {
+		const struct json_value *page;
+
+		buf_clear(&target);
+		buf_printf(&target, "/api/%s?limit=200&%s=", in_log ? "audit" : "operations",
+			   filter);
+		admin_append_encoded(&target, value);
+		buf_append_str(&target, account ? STR("&account=") : STR(""));
+		admin_append_encoded(&target, str_from(account));
+		buf_append_str(&target, cursor.len ? STR("&cursor=") : STR(""));
+		admin_append_encoded(&target, cursor);
+		if (in_log && inquiry->call->options[OPT_PROOF])
+			buf_append_str(&target, STR("&evidence=true"));
+		r = admin_ask_kept(client, "GET", buf_str(&target), STR(""));
+		page = op_member(client->json, in_log ? "entries" : "operations");
+		for (size_t i = 0; r == EXIT_DONE && i < op_count(page); i++)
+			r = append(out, page->array.items[i], &client->mem);
+		cursor = op_member_text(client->json, "next", &client->mem);
+	} while (r == EXIT_DONE && cursor.len && (in_log || out->array.count <= MATCHES_MAX));
+	buf_fini(&target);
+	return r;
+}
+
+/* A GET for which the status `absent` is no error, and leaves *out NULL. */
+static int fetch(struct inquiry *inquiry, struct str target, long absent,
+		 const struct json_value **out)
+{
+	struct admin_client *client = &inquiry->client;
+	int r;
+
+	client->quiet_status = absent;
+	r = admin_ask_kept(client, "GET", target, STR(""));
+	client->quiet_status = 0;
+	*out = r == EXIT_DONE ? client->json : NULL;
+	return client->status == absent ? EXIT_DONE : r;
+}
+
+/* Keeps the matches in the order of their creation. */
+static int add_match(struct inquiry *inquiry, struct str id, bool is_guess)
+{
+	const char *account = inquiry->call->options[OPT_ACCOUNT];
+	struct match match = {.id = id};
+	size_t at = 0;
+	int r;
+
+	while (at < inquiry->count && str_compare(inquiry->matches[at].id, id) < 0)
+		at++;
+	if (at < inquiry->count && str_equal(inquiry->matches[at].id, id))
+		return EXIT_DONE;
+	if (inquiry->count == MATCHES_MAX) {
+		command_message("more than %d operations match; add --account, or use op list",
+				MATCHES_MAX);
+		return EXIT_NOT_SO;
+	}
+	r = fetch(inquiry, arena_printf(&inquiry->client.mem, "/api/operations/%.*s", STR_ARG(id)),
+		  404, &match.stored);
+	if (is_guess &&
+	    (!match.stored ||
+	     (account && !str_equal(audit_member(match.stored, "account"), str_from(account)))))
+		return r;
+	memmove(&inquiry->matches[at + 1], &inquiry->matches[at],
+		(inquiry->count++ - at) * sizeof(match));
+	inquiry->matches[at] = match;
+	return r;
+}
+
+static int find_by(struct inquiry *inquiry, bool in_log, const char *filter, struct str value)
+{
+	struct json_value found;
+	int r = search(inquiry, in_log, filter, value, &found);
+
+	for (size_t i = found.array.count; r == EXIT_DONE && i-- > 0;) {
+		struct str id = audit_member(found.array.items[i], in_log ? "operation" : "id");
+
+		r = id.len ? add_match(inquiry, id, false)
+			   : append(&inquiry->rejected, found.array.items[i], &inquiry->client.mem);
+	}
+	return r;
+}
+
+static int find_all(struct inquiry *inquiry)
+{
+	static const struct {
+		bool in_log;
+		const char *filter;
+	} searches[] = {{false, "token"},
+			{false, "reference"},
+			{false, "business_key"},
+			{true, "token"},
+			{true, "reference"}};
+	struct str query = str_from(inquiry->call->operands[0]);
+	struct operation_id id;
+	int r = EXIT_DONE;
+
+	inquiry->rejected = (struct json_value){.type = JSON_ARRAY};
+	if (operation_id_read(query, &id)) {
+		char text[OPERATION_ID_TEXT + 1];
+
+		operation_id_write(&id, text);
+		r = add_match(inquiry, arena_str(&inquiry->client.mem, str_from(text)), true);
+		if (r == EXIT_DONE && !inquiry->count)
+			r = find_by(inquiry, true, "operation", str_from(text));
+		if (inquiry->count)
+			return r;
+	}
+	for (size_t i = 0; r == EXIT_DONE && i < sizeof(searches) / sizeof(searches[0]); i++)
+		r = find_by(inquiry, searches[i].in_log, searches[i].filter, query);
+	return r;
+}
+
+static int read_log_status(struct inquiry *inquiry)
+{
+	return fetch(inquiry, STR("/api/audit/status"), 403, &inquiry->log);
+}
+
+/* Waits for a newer checkpoint. False: none can help, or *r is an error. */
+static bool await_checkpoint(struct inquiry *inquiry, int *r)
+{
+	int64_t size = op_member_number(inquiry->log, "size");
+
+	while (*r == EXIT_DONE && op_member_number(inquiry->log, "size") == size) {
+		if (inquiry->polls < POLLS_GRACE)
+			inquiry->recorded = op_member_number(inquiry->log, "recorded");
+		else if (size >= inquiry->recorded || inquiry->polls == POLLS_MAX)
+			return false;
+		if (inquiry->polls++ == 0)
+			command_message("waiting for the audit log's next checkpoint");
+		usleep(POLL_US);
+		*r = read_log_status(inquiry);
+	}
+	return *r == EXIT_DONE;
+}
+
+/* The log has to catch up only for a proof, or if the store has dropped attempts. */
+static int read_entries(struct inquiry *inquiry, const struct match *match, struct json_value *out)
+{
+	const struct json_value *stored = match->stored;
+	bool is_trimmed = op_member_number(stored, "attempt_count") >
+			  (int64_t)op_count(op_member(stored, "attempts"));
+	bool may_wait = inquiry->log && stored && (is_trimmed || inquiry->call->options[OPT_PROOF]);
+	int r;
+
+	do {
+		r = search(inquiry, true, "operation", match->id, out);
+		sort_entries(out);
+		if (!may_wait || explanation_is_logged(stored, out))
+			return r;
+	} while (await_checkpoint(inquiry, &r));
+	return r;
+}
+
+static int write_report(struct inquiry *inquiry, struct buf *out)
+{
+	struct arena *mem = &inquiry->client.mem;
+	struct json_value entries;
+	struct json_writer json;
+	int r = EXIT_DONE;
+
+	json_writer_init(&json, out);
+	json_open_object(&json);
+	json_name(&json, "operations");
+	json_open_array(&json);
+	for (size_t i = 0; r == EXIT_DONE && i < inquiry->count; i++) {
+		r = read_entries(inquiry, &inquiry->matches[i], &entries);
+		explanation_write(inquiry->matches[i].stored, &entries, mem, &json);
+		for (size_t e = 0; r == EXIT_DONE && e < entries.array.count; e++)
+			r = append(&inquiry->entries, entries.array.items[e], mem);
+	}
+	json_close_array(&json);
+	json_name(&json, "rejected");
+	json_integer(&json, (int64_t)inquiry->rejected.array.count);
+	json_close_object(&json);
+	for (size_t e = 0; r == EXIT_DONE && e < inquiry->rejected.array.count; e++)
+		r = append(&inquiry->entries, inquiry->rejected.array.items[e], mem);
+	return r;
+}
+
+static void view_totals(const struct json_value *operations, struct buf *out)
+{
+	long long forwarded = 0, replayed = 0, completed = 0, unknown = 0;
+	size_t count = op_count(operations);
+
+	for (size_t i = 0; i < count; i++) {
+		const struct json_value *operation = operations->array.items[i];
+
+		forwarded += op_member_number(operation, "forwarded");
+		replayed += op_member_number(operation, "replayed");
+		completed += str_equal(audit_member(operation, "state"), STR("completed"));
+		unknown += str_equal(audit_member(operation, "state"), STR("unknown"));
+	}
+	buf_printf(out, "%zu operation%s, %lld completed", count, count == 1 ? "" : "s", completed);
+	if (unknown)
+		buf_printf(out, ", %lld with an unknown outcome", unknown);
+	buf_printf(out, ": forwarded %lld time%s, replayed %lld time%s.\n", forwarded,
+		   forwarded == 1 ? "" : "s", replayed, replayed == 1 ? "" : "s");
+}
+
+static int print_report(struct inquiry *inquiry, const struct buf *report)
+{
+	struct json_limits limits = json_limits_default;
+	struct arena *mem = &inquiry->client.mem;
+	const struct json_value *operations;
+	struct json_error error;
+	struct json_value *root;
+	struct buf out;
+
+	limits.values = SIZE_MAX;
+	if (admin_wants_json(inquiry->call) || report->is_spoiled ||
+	    json_read(buf_str(report), &limits, mem, &root, &error) != 0)
+		return admin_print_document(report);
+	operations = op_member(root, "operations");
+	buf_init(&out, MEMORY_MAX);
+	view_totals(operations, &out);
+	if (inquiry->rejected.array.count)
+		buf_printf(&out,
+			   "Requests with this key that were rejected without an operation: %zu "
+			   "(see audit show --token).\n",
+			   inquiry->rejected.array.count);
+	for (size_t i = 0; i < op_count(operations); i++) {
+		buf_append_byte(&out, '\n');
+		explanation_view(operations->array.items[i], mem, &out);
+	}
+	admin_print_buf(&out);
+	return EXIT_DONE;
+}
+
+static bool write_private(const char *path, struct str bytes)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+	bool is_written = fd >= 0 && dprintf(fd, "%.*s", STR_ARG(bytes)) == (int)bytes.len;
+
+	if (fd >= 0 && close(fd) != 0)
+		is_written = false;
+	if (!is_written)
+		command_message("%s cannot be written: %s", path, strerror(errno));
+	return is_written;
+}
+
+static int write_proof(struct inquiry *inquiry, const char *path)
+{
+	struct str vkey = audit_member(op_member(inquiry->log, "checkpoint"), "vkey");
+	struct note_verifier verifier;
+	int r = EXIT_NOT_SO;
+	struct buf file;
+	size_t count = 0;
+
+	sort_entries(&inquiry->entries);
+	buf_init(&file, EVIDENCE_SIZE_MAX);
+	buf_append_str(&file, STR("{\"" EVIDENCE_NAME "\":["));
+	for (size_t i = 0; i < inquiry->entries.array.count; i++) {
+		const struct json_value *item =
+			op_member(inquiry->entries.array.items[i], "evidence");
+
+		buf_append_str(&file, i ? STR(",\n") : STR("\n"));
+		if (item)
+			(void)json_canonical(item, &inquiry->client.mem, &file);
+	}
+	buf_append_str(&file, STR("\n]}\n"));
+	if (inquiry->polls == POLLS_MAX)
+		command_message("no proof written: try again after the next checkpoint");
+	else if (!inquiry->entries.array.count)
+		command_message("no proof written: no audit entry can be read");
+	else if (file.is_spoiled)
+		command_message("no proof written: it would exceed 64 MiB; use audit prove");
+	else if (!note_verifier_read(vkey, &verifier) ||
+		 evidence_check(buf_str(&file), &verifier, &count) != PROOF_HOLDS)
+		command_message("no proof written: the entries do not verify; run audit verify");
+	else if (write_private(path, buf_str(&file)))
+		r = EXIT_DONE;
+	if (r == EXIT_DONE)
+		command_message("wrote %zu audit entries; check them with: counterfoil audit "
+				"verify --proof %s --vkey %.*s",
+				count, path, STR_ARG(vkey));
+	buf_fini(&file);
+	return r;
+}
+
+static int explain(struct inquiry *inquiry, struct buf *report)
+{
+	const char *proof = inquiry->call->options[OPT_PROOF];
+	int r = read_log_status(inquiry);
+
+	if (r == EXIT_DONE && !inquiry->log)
+		command_message(
+			"your role cannot read the audit log, so only the store is searched");
+	if (r == EXIT_DONE)
+		r = find_all(inquiry);
+	if (r == EXIT_DONE && !inquiry->count && !inquiry->rejected.array.count) {
+		command_message(
+			"no operation has this ID, idempotency key, upstream reference or business "
+			"key (audit entries after the latest checkpoint were not searched)");
+		return EXIT_NOT_SO;
+	}
+	if (r == EXIT_DONE)
+		r = write_report(inquiry, report);
+	if (r == EXIT_DONE)
+		r = print_report(inquiry, report);
+	if (r == EXIT_DONE && proof)
+		r = read_log_status(inquiry); /* for the key of a checkpoint signed meanwhile */
+	return r == EXIT_DONE && proof ? write_proof(inquiry, proof) : r;
+}
+
+static int run_explain(const struct command_call *call)
+{
+	struct inquiry inquiry = {.call = call, .entries.type = JSON_ARRAY};
+	size_t len = strlen(call->operands[0]);
+	struct buf report;
+	int r;
+
+	if (!len || len > QUERY_MAX)
+		return command_misused(call->command, "QUERY must have 1 to %d bytes", QUERY_MAX);
+	buf_init(&report, MEMORY_MAX);
+	r = admin_client_open(&inquiry.client, call);
+	if (r == EXIT_DONE)
+		r = explain(&inquiry, &report);
+	admin_client_close(&inquiry.client);
+	buf_fini(&report);
+	return r;
+}
+
+const struct command command_op_explain = {
+	.name = "op explain",
+	.summary = "shows who requested a write and how often it was forwarded",
+	.usage = "QUERY [--account ACCOUNT] [--proof FILE] [--json]",
+	.text = "QUERY is an operation ID, idempotency key, upstream resource ID, upstream\n"
+		"idempotency key or business key (separate its parts with commas). For each\n"
+		"match, shows every request and its sender, the key, fingerprint, approvals\n"
+		"and the upstream's result. Purged operations are found in the audit log, by\n"
+		"ID, idempotency key or resource ID. The exit status is 1 if nothing matches.\n\n"
+		"--proof waits for the next checkpoint and writes the decrypted audit entries\n"
+		"with their inclusion proofs. It discloses no other entry. Check the file with\n"
+		"counterfoil audit verify --proof FILE --vkey KEY.\n",
+	.options = options,
+	.option_count = sizeof(options) / sizeof(options[0]),
+	.operands_min = 1,
+	.operands_max = 1,
+	.run = run_explain,
+};

@@ -1,0 +1,420 @@
+/*
+ * counterfoil op resolve: records the outcome of unknown operations.
+ *
+ * Several operations are first selected by a dry run. Exactly those are then resolved, each at the
+ * attempt number it had, so that the confirmation covers nothing that the operator did not see.
+ */
+#include "cli/admin/admin_call.h"
+
+#include <strings.h>
+
+enum { BODY_MAX = 64 * 1024, IDS_PER_CALL = 500, ROWS_SHOWN = 20, LINE_SIZE = 256 };
+
+enum {
+	OPT_HAPPENED,
+	OPT_DID_NOT,
+	OPT_NO_RETRY,
+	OPT_WHY,
+	OPT_REFERENCE,
+	OPT_EPOCH,
+	OPT_DRY_RUN,
+	OPT_YES,
+	OPT_ALL,
+	OPT_STATE,
+	OPT_SINCE,
+	OPT_UNTIL,
+	OPT_ACTION,
+	OPT_ACCOUNT,
+	OPT_TASK,
+	OPT_RUN,
+	OPT_TOKEN,
+	OPT_BUSINESS_KEY,
+	OPT_COUNT,
+};
+
+static const char *const filter_names[OPT_COUNT] = {
+	[OPT_SINCE] = "from",	 [OPT_UNTIL] = "to",
+	[OPT_ACTION] = "action", [OPT_ACCOUNT] = "account",
+	[OPT_TASK] = "task",	 [OPT_RUN] = "run",
+	[OPT_TOKEN] = "token",	 [OPT_BUSINESS_KEY] = "business_key",
+};
+
+static const struct command_option resolve_options[] = {
+	{"--happened", NULL, "the upstream executed the write; mark it completed"},
+	{"--did-not", NULL,
+	 "the upstream did not execute it and no longer can;\n"
+	 "allow a retry with the same idempotency key"},
+	{"--no-retry", NULL, "with --did-not: mark it permanently failed"},
+	{"--why", "TEXT", "evidence, stored with the operation"},
+	{"--reference", "TEXT", "upstream resource ID"},
+	{"--epoch", "N", "only if the attempt number (Epoch in op show) is still N"},
+	{"--dry-run", NULL, "list what would be resolved, and change nothing"},
+	{"--yes", NULL, "do not ask for confirmation"},
+	{"--all", NULL, "select every unknown operation"},
+	{"--state", "unknown", "the same as --all"},
+	{"--since", "TIME", "select those created at or after this time (RFC 3339)"},
+	{"--until", "TIME", "select those created before this time"},
+	{"--action", "NAME", "select by action"},
+	{"--account", "ACCOUNT", "select by account"},
+	{"--task", "TASK", "select by the task of any attempt"},
+	{"--run", "RUN", "select by the agent run of any attempt"},
+	{"--token", "TOKEN", "select by idempotency key"},
+	{"--business-key", "VALUE", "select by business key"},
+	ADMIN_OPTIONS,
+};
+
+struct target {
+	char id[OPERATION_ID_TEXT + 1];
+	int64_t epoch; /* negative: not known yet */
+};
+
+struct bulk {
+	const struct command_call *call;
+	struct admin_client client;
+	struct buf given, selected; /* arrays of struct target */
+	struct buf table;	    /* the selection, for people */
+	struct buf report;
+	struct json_writer results; /* into `report` */
+	size_t resolved, skipped;
+};
+
+static bool has_filter(const struct command_call *call)
+{
+	for (int i = OPT_ALL; i < OPT_COUNT; i++)
+		if (call->options[i])
+			return true;
+	return false;
+}
+
+static bool reads_stdin(const struct command_call *call)
+{
+	return call->operand_count == 1 && strcmp(call->operands[0], "-") == 0;
+}
+
+static bool is_single(const struct command_call *call)
+{
+	return call->operand_count == 1 && !reads_stdin(call);
+}
+
+/* NULL, or what is wrong with the command line. */
+static const char *check(const struct command_call *call, int64_t *out_epoch)
+{
+	const char *const *options = call->options;
+	uint64_t epoch = 0;
+
+	if (has_filter(call) == (call->operand_count > 0))
+		return "give either operation IDs, or a filter such as --action or --all";
+	if (!options[OPT_HAPPENED] == !options[OPT_DID_NOT])
+		return "give either --happened or --did-not";
+	if (options[OPT_HAPPENED] && options[OPT_NO_RETRY])
+		return "--no-retry requires --did-not";
+	if (!options[OPT_WHY] && !options[OPT_DRY_RUN])
+		return "--why is required: describe how you checked the outcome";
+	if (options[OPT_EPOCH] && !str_to_u64(str_from(options[OPT_EPOCH]), UINT32_MAX, &epoch))
+		return "--epoch must be the Epoch number from op show";
+	if ((options[OPT_EPOCH] || options[OPT_REFERENCE]) && !is_single(call))
+		return "--reference and --epoch apply to a single operation";
+	if (options[OPT_STATE] && strcmp(options[OPT_STATE], "unknown") != 0)
+		return "--state must be unknown: no other operation can be resolved";
+	if (reads_stdin(call) && !options[OPT_YES] && !options[OPT_DRY_RUN])
+		return "IDs on standard input need --yes or --dry-run";
+	*out_epoch = options[OPT_EPOCH] ? (int64_t)epoch : -1;
+	return NULL;
+}
+
+static void begin_body(const struct command_call *call, struct json_writer *json, struct buf *body)
+{
+	buf_init(body, BODY_MAX);
+	json_writer_init(json, body);
+	json_open_object(json);
+	json_name(json, "happened");
+	json_boolean(json, call->options[OPT_HAPPENED] != NULL);
+	json_name(json, "retry");
+	json_boolean(json, call->options[OPT_DID_NOT] && !call->options[OPT_NO_RETRY]);
+	json_name(json, "why");
+	json_text(json, call->options[OPT_WHY] ? call->options[OPT_WHY] : "dry run");
+}
+
+static int resolve_one(const struct command_call *call, int64_t epoch)
+{
+	char id[OPERATION_ID_TEXT + 1], path[128];
+	struct json_writer json;
+	struct buf body;
+
+	if (!command_read_operation(call->command, call->operands[0], id))
+		return EXIT_USAGE;
+	begin_body(call, &json, &body);
+	if (call->options[OPT_REFERENCE])
+		json_pair(&json, "reference", str_from(call->options[OPT_REFERENCE]));
+	if (epoch >= 0) {
+		json_name(&json, "epoch");
+		json_integer(&json, epoch);
+	}
+	json_close_object(&json);
+	snprintf(path, sizeof(path), "/api/operations/%s/resolve", id);
+	return admin_call_take_body(call, str_from(path), &body, admin_print_operation);
+}
+
+static size_t count_of(const struct buf *targets)
+{
+	return targets->len / sizeof(struct target);
+}
+
+static void explain_skip(const char *id, struct str result, struct str state)
+{
+	if (str_equal(result, STR("not_unknown")))
+		command_message("%s skipped: it is %.*s", id, STR_ARG(state));
+	else if (str_equal(result, STR("sent_again")))
+		command_message("%s skipped: it was sent again; check its outcome again", id);
+	else if (str_equal(result, STR("not_found")))
+		command_message("%s skipped: there is no such operation", id);
+	else
+		command_message("%s: the store is unavailable; check it with op show", id);
+}
+
+static void take_results(struct bulk *bulk, const struct json_value *results)
+{
+	bool is_dry_run = bulk->call->options[OPT_DRY_RUN] != NULL;
+	struct arena *mem = &bulk->client.mem;
+	struct json_value shown = {.type = JSON_ARRAY};
+
+	shown.array.items =
+		(struct json_value **)arena_zalloc(mem, (op_count(results) + 1) * sizeof(void *));
+	shown.array.count = 0;
+	for (size_t i = 0; i < op_count(results); i++) {
+		const struct json_value *item = results->array.items[i];
+		struct str result = op_member_text(item, "result", mem), text;
+		struct target target = {.epoch = op_member_number(item, "epoch")};
+		bool is_selected = str_equal(result, STR("would_resolve"));
+
+		snprintf(target.id, sizeof(target.id), "%.*s",
+			 STR_ARG(op_member_text(item, "id", mem)));
+		if (is_selected) {
+			if (shown.array.items &&
+			    (is_dry_run || count_of(&bulk->selected) < ROWS_SHOWN))
+				shown.array.items[shown.array.count++] =
+					json_member(item, STR("operation"));
+			buf_append(&bulk->selected, &target, sizeof(target));
+		} else if (str_equal(result, STR("resolved"))) {
+			bulk->resolved++;
+		} else {
+			bulk->skipped++;
+			explain_skip(target.id, result, op_member_text(item, "state", mem));
+		}
+		if ((!is_selected || is_dry_run) && json_canonical_str(item, mem, &text) == 0)
+			json_raw(&bulk->results, text);
+	}
+	op_view_list(&shown, mem, &bulk->table);
+}
+
+static int send_body(struct bulk *bulk, struct json_writer *json, bool is_dry_run)
+{
+	int r;
+
+	json_name(json, "dry_run");
+	json_boolean(json, is_dry_run);
+	json_close_object(json);
+	r = json->out->is_spoiled
+		    ? command_misused(bulk->call->command, "the option values are too long")
+		    : admin_ask(&bulk->client, "POST", STR("/api/operations/resolve"),
+				buf_str(json->out));
+	buf_fini(json->out);
+	if (r == EXIT_DONE)
+		take_results(bulk, op_member(bulk->client.json, "results"));
+	return r;
+}
+
+static void write_target(struct json_writer *json, const struct buf *targets, size_t i)
+{
+	struct target target;
+
+	memcpy(&target, targets->at + i * sizeof(target), sizeof(target));
+	if (target.epoch < 0) {
+		json_text(json, target.id);
+		return;
+	}
+	json_open_object(json);
+	json_pair(json, "id", str_from(target.id));
+	json_name(json, "epoch");
+	json_integer(json, target.epoch);
+	json_close_object(json);
+}
+
+static int send_targets(struct bulk *bulk, const struct buf *targets, bool is_dry_run)
+{
+	size_t count = count_of(targets);
+	struct json_writer json;
+	struct buf body;
+	int r = EXIT_DONE;
+
+	for (size_t from = 0; r == EXIT_DONE && from < count; from += IDS_PER_CALL) {
+		begin_body(bulk->call, &json, &body);
+		json_name(&json, "operations");
+		json_open_array(&json);
+		for (size_t i = from; i < count && i < from + IDS_PER_CALL; i++)
+			write_target(&json, targets, i);
+		json_close_array(&json);
+		r = send_body(bulk, &json, is_dry_run);
+	}
+	return r;
+}
+
+static int select_by_filter(struct bulk *bulk)
+{
+	struct str cursor = STR("");
+	struct json_writer json;
+	struct buf body;
+	int r;
+
+	do {
+		begin_body(bulk->call, &json, &body);
+		json_name(&json, "filter");
+		json_open_object(&json);
+		for (int i = 0; i < OPT_COUNT; i++)
+			if (filter_names[i] && bulk->call->options[i])
+				json_pair(&json, filter_names[i], str_from(bulk->call->options[i]));
+		if (cursor.len)
+			json_pair(&json, "cursor", cursor);
+		json_close_object(&json);
+		r = send_body(bulk, &json, true);
+		cursor = op_member_text(bulk->client.json, "next", &bulk->client.mem);
+	} while (r == EXIT_DONE && cursor.len);
+	return r;
+}
+
+static bool read_ids(struct bulk *bulk, int64_t epoch)
+{
+	const struct command_call *call = bulk->call;
+	struct target target = {.epoch = epoch};
+	bool is_piped = reads_stdin(call);
+	char word[LINE_SIZE];
+
+	for (size_t i = 0; is_piped ? scanf("%255s", word) == 1 : i < call->operand_count; i++) {
+		if (!command_read_operation(call->command, is_piped ? word : call->operands[i],
+					    target.id))
+			return false;
+		if (buf_append(&bulk->given, &target, sizeof(target)) != 0) {
+			command_message("too many operation IDs; use a filter");
+			return false;
+		}
+	}
+	return true;
+}
+
+static const char *outcome_text(const struct command_call *call)
+{
+	if (call->options[OPT_HAPPENED])
+		return "executed";
+	return call->options[OPT_NO_RETRY] ? "not executed and failed"
+					   : "not executed, so they may be sent again";
+}
+
+static bool confirm(const struct bulk *bulk)
+{
+	size_t count = count_of(&bulk->selected);
+	char line[LINE_SIZE];
+
+	if (!count || bulk->call->options[OPT_YES])
+		return true;
+	fprintf(stderr, "%.*s", STR_ARG(buf_str(&bulk->table)));
+	if (count > ROWS_SHOWN)
+		fprintf(stderr, "and %zu more; --dry-run lists all\n", count - ROWS_SHOWN);
+	fprintf(stderr, "Mark %zu operation%s as %s? [y/N] ", count, count == 1 ? "" : "s",
+		outcome_text(bulk->call));
+	if (!fgets(line, sizeof(line), stdin)) {
+		line[0] = '\0';
+		fputc('\n', stderr);
+	}
+	line[strcspn(line, "\r\n")] = '\0';
+	if (strcasecmp(line, "y") == 0 || strcasecmp(line, "yes") == 0)
+		return true;
+	command_message("not confirmed, so nothing was changed; --yes skips this question");
+	return false;
+}
+
+static int print_report(struct bulk *bulk)
+{
+	json_close_array(&bulk->results);
+	json_name(&bulk->results, "resolved");
+	json_integer(&bulk->results, (int64_t)bulk->resolved);
+	json_close_object(&bulk->results);
+	if (admin_wants_json(bulk->call))
+		return admin_print_document(&bulk->report);
+	if (bulk->call->options[OPT_DRY_RUN])
+		printf("%.*sDry run: %zu would be marked as %s; %zu skipped.\n",
+		       STR_ARG(buf_str(&bulk->table)), count_of(&bulk->selected),
+		       outcome_text(bulk->call), bulk->skipped);
+	else
+		printf("%zu marked as %s; %zu skipped.\n", bulk->resolved, outcome_text(bulk->call),
+		       bulk->skipped);
+	return EXIT_DONE;
+}
+
+static int resolve_many(struct bulk *bulk)
+{
+	int r = has_filter(bulk->call) ? select_by_filter(bulk)
+				       : send_targets(bulk, &bulk->given, true);
+
+	if (r != EXIT_DONE)
+		return r;
+	if (!bulk->call->options[OPT_DRY_RUN]) {
+		if (!confirm(bulk))
+			return EXIT_NOT_SO;
+		r = send_targets(bulk, &bulk->selected, false);
+	}
+	return print_report(bulk) != EXIT_DONE || bulk->skipped ? EXIT_NOT_SO : r;
+}
+
+static int run_resolve(const struct command_call *call)
+{
+	struct bulk bulk = {.call = call};
+	struct buf *const buffers[] = {&bulk.given, &bulk.selected, &bulk.table, &bulk.report,
+				       NULL};
+	int64_t epoch;
+	const char *wrong = check(call, &epoch);
+	int r = EXIT_USAGE;
+
+	if (wrong)
+		return command_misused(call->command, "%s", wrong);
+	if (is_single(call) && !call->options[OPT_DRY_RUN])
+		return resolve_one(call, epoch);
+	for (size_t i = 0; buffers[i]; i++)
+		buf_init(buffers[i], ADMIN_MEMORY_MAX);
+	json_writer_init(&bulk.results, &bulk.report);
+	json_open_object(&bulk.results);
+	json_name(&bulk.results, "results");
+	json_open_array(&bulk.results);
+	if (admin_check_time(call, OPT_SINCE) && admin_check_time(call, OPT_UNTIL) &&
+	    read_ids(&bulk, epoch)) {
+		r = admin_client_open(&bulk.client, call);
+		if (r == EXIT_DONE)
+			r = resolve_many(&bulk);
+		admin_client_close(&bulk.client);
+	}
+	for (size_t i = 0; buffers[i]; i++)
+		buf_fini(buffers[i]);
+	return r;
+}
+
+const struct command command_op_resolve = {
+	.name = "op resolve",
+	.summary = "records the outcome of unknown operations",
+	.usage = "OP...|-|FILTERS --happened|--did-not [--no-retry] --why TEXT\n"
+		 "           [--reference TEXT] [--epoch N] [--dry-run] [--yes] [--json]",
+	.text = "An operation is unknown when it was sent but got no definitive response. Check "
+		"the\n"
+		"upstream first: a wrong --did-not allows a duplicate write, and with dispatch: "
+		"outbox\n"
+		"or held: queue the gateway resends immediately. Reconciliation may resend the\n"
+		"request while you investigate; --epoch keeps your decision from applying to that\n"
+		"later attempt.\n\n"
+		"Give several IDs, - to read them from standard input, or filters to resolve\n"
+		"many at once. They are listed for confirmation, and each gets its own audit\n"
+		"entry. One that has changed meanwhile is skipped, with exit status 1.\n\n"
+		"If the action opens a budget, --reference is the budget's ID. Without it,\n"
+		"--happened opens no budget.\n",
+	.options = resolve_options,
+	.option_count = sizeof(resolve_options) / sizeof(resolve_options[0]),
+	.operands_max = COMMAND_OPERANDS_MAX,
+	.run = run_resolve,
+};

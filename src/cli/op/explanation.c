@@ -1,0 +1,298 @@
+/* Merging and presenting an operation's history (explanation.h). */
+#include "cli/op/explanation.h"
+
+#include "base/terminal.h"
+#include "cli/audit/audit_read.h"
+#include "cli/view/op_view.h"
+#include "gate/view/handling.h"
+
+static const char *const handlings[] = {"forwarded", "not_executed", "replayed", "blocked"};
+enum { HANDLINGS = sizeof(handlings) / sizeof(handlings[0]) };
+
+/* What is known about one attempt number. */
+struct sources {
+	const struct json_value *stored;
+	const struct json_value *began, *ended; /* its first and last audit entry */
+};
+
+struct merge {
+	struct json_writer *json;
+	struct arena *mem;
+	const struct json_value *entries;
+	int64_t requests, unlisted, counts[HANDLINGS];
+};
+
+static bool is(const struct json_value *object, const char *name, const char *text)
+{
+	return str_equal(audit_member(object, name), str_from(text));
+}
+
+static void put(struct merge *merge, struct str name, const struct json_value *value)
+{
+	struct str text;
+
+	if (!value)
+		return;
+	json_name_str(merge->json, name);
+	if (json_canonical_str(value, merge->mem, &text) == 0)
+		json_raw(merge->json, text);
+	else
+		merge->json->out->is_spoiled = true;
+}
+
+static void put_number(struct merge *merge, const char *name, int64_t number)
+{
+	json_name(merge->json, name);
+	json_integer(merge->json, number);
+}
+
+/* `names` is a list like "agent at=time": copy `agent`, and copy `time` as `at`. */
+static void copy(struct merge *merge, const struct json_value *from, const char *names)
+{
+	struct str rest = str_from(names), source, name;
+
+	while (from && str_split(&rest, ' ', &source) && str_split(&source, '=', &name))
+		put(merge, name, json_member(from, source.len ? source : name));
+}
+
+static void copy_all(struct merge *merge, const struct json_value *from)
+{
+	for (size_t i = 0; from->type == JSON_OBJECT && i < from->object.count; i++)
+		if (!str_equal(from->object.members[i].name, STR("attempts")))
+			put(merge, from->object.members[i].name, from->object.members[i].value);
+}
+
+static const struct json_value *newest_with(const struct merge *merge, const char *name)
+{
+	for (size_t i = op_count(merge->entries); i-- > 0;)
+		if (op_member(merge->entries->array.items[i], name))
+			return merge->entries->array.items[i];
+	return NULL;
+}
+
+bool explanation_is_logged(const struct json_value *stored, const struct json_value *entries)
+{
+	const struct merge merge = {.entries = entries};
+	const struct json_value *kept = op_member(stored, "attempts"),
+				*last = newest_with(&merge, "to");
+	int64_t wanted = op_member_number(stored, "attempt_count");
+	bool has_request = false;
+
+	for (size_t i = op_count(kept); i-- > 0 && !is(kept->array.items[i], "by", "caller");)
+		wanted--; /* inconclusive probes have no entry */
+	for (size_t i = 0; i < op_count(entries); i++)
+		has_request |= op_member_number(entries->array.items[i], "attempt") >= wanted;
+	return has_request && str_equal(audit_member(last, "to"), audit_member(stored, "state")) &&
+	       op_member_number(last, "epoch") >= op_member_number(stored, "epoch") &&
+	       op_member_number(newest_with(&merge, "needed"), "given") >=
+		       op_member_number(op_member(stored, "approval"), "given");
+}
+
+static void write_logged_approval(struct merge *merge, const struct json_value *newest)
+{
+	json_name(merge->json, "approval");
+	json_open_object(merge->json);
+	copy(merge, newest, "needed given");
+	json_name(merge->json, "answers");
+	json_open_array(merge->json);
+	for (size_t i = 0; i < op_count(merge->entries); i++) {
+		const struct json_value *entry = merge->entries->array.items[i];
+
+		if (!is(entry, "type", "approval") || !op_member(entry, "role"))
+			continue;
+		json_open_object(merge->json);
+		copy(merge, entry, "by agent=answerer role why=reason at=time");
+		put(merge, STR("verdict"), json_at(entry, STR("/events/0")));
+		json_close_object(merge->json);
+	}
+	json_close_array(merge->json);
+	json_close_object(merge->json);
+}
+
+static void write_logged_operation(struct merge *merge)
+{
+	const struct json_value *last = newest_with(merge, "to");
+
+	if (op_count(merge->entries))
+		copy(merge, merge->entries->array.items[0],
+		     "id=operation created=time account token fingerprint action method path "
+		     "retry_of");
+	copy(merge, last, "state=to updated=time epoch reference resource reason");
+	if (op_member(last, "status")) {
+		json_name(merge->json, "response");
+		json_open_object(merge->json);
+		copy(merge, last, "status length digest");
+		json_close_object(merge->json);
+	}
+	if (newest_with(merge, "needed"))
+		write_logged_approval(merge, newest_with(merge, "needed"));
+}
+
+/* Returns its handling. Without an entry for its end, an attempt was interrupted by a crash. */
+static struct str write_logged_attempt(struct merge *merge, const struct sources *sources,
+				       bool is_first)
+{
+	struct store_attempt attempt = {
+		.outcome = OUTCOME_UNKNOWN,
+		.sends =
+			is(sources->began, "to", "running") &&
+			(is(sources->began, "type", "claim") || is(sources->began, "type", "send")),
+		.by = is(sources->began, "by", "caller") ? ACTOR_CALLER : ACTOR_OPERATOR,
+	};
+	const char *field =
+		op_member(sources->ended, "outcome") || attempt.sends ? "outcome" : "to";
+	struct str handling;
+
+	for (int i = OUTCOME_CREATED; i < OUTCOME_COUNT; i++)
+		if (is(sources->ended, field, outcome_name((enum outcome)i)))
+			attempt.outcome = (enum outcome)i;
+	handling = str_from(attempt_handling(&attempt, is_first));
+	copy(merge, sources->began,
+	     "at=time by agent credential task step request_id=request trace_id run client note");
+	json_pair(merge->json, "outcome", str_from(outcome_name(attempt.outcome)));
+	json_put_text(merge->json, "handling", handling);
+	return handling;
+}
+
+static void write_attempt(struct merge *merge, const struct sources *sources, bool is_first)
+{
+	struct str handling = audit_member(sources->stored, "handling");
+
+	if (!sources->stored && !sources->began) {
+		merge->unlisted++;
+		return;
+	}
+	json_open_object(merge->json);
+	if (sources->stored)
+		copy_all(merge, sources->stored);
+	else
+		handling = write_logged_attempt(merge, sources, is_first);
+	copy(merge, sources->began, "token=request_token");
+	copy(merge, sources->ended, "upstream_status=status");
+	json_close_object(merge->json);
+	merge->requests += is(sources->stored ? sources->stored : sources->began, "by", "caller");
+	for (size_t i = 0; i < HANDLINGS; i++)
+		merge->counts[i] += str_equal(handling, str_from(handlings[i]));
+}
+
+static void write_attempts(struct merge *merge, const struct json_value *stored)
+{
+	const struct json_value *kept = op_member(stored, "attempts");
+	size_t count = (uint32_t)op_member_number(stored, "attempt_count");
+	struct sources *all;
+
+	for (size_t i = 0; !stored && i < op_count(merge->entries); i++) {
+		size_t n = (uint32_t)op_member_number(merge->entries->array.items[i], "attempt");
+
+		count = n > count ? n : count;
+	}
+	all = arena_zalloc(merge->mem, (count + 1) * sizeof(*all));
+	if (!all || op_count(kept) > count) {
+		merge->json->out->is_spoiled = true;
+		return;
+	}
+	for (size_t i = 0; i < op_count(kept); i++) /* the first and the newest */
+		all[i ? count - op_count(kept) + i + 1 : 1].stored = kept->array.items[i];
+	for (size_t i = 0; i < op_count(merge->entries); i++) {
+		const struct json_value *entry = merge->entries->array.items[i];
+		size_t n = (uint32_t)op_member_number(entry, "attempt");
+
+		if (n > count)
+			continue;
+		all[n].began = all[n].began ? all[n].began : entry;
+		all[n].ended = entry;
+	}
+	for (size_t n = 1; n <= count; n++)
+		write_attempt(merge, &all[n], n == 1);
+}
+
+void explanation_write(const struct json_value *stored, const struct json_value *entries,
+		       struct arena *mem, struct json_writer *json)
+{
+	struct merge merge = {.json = json, .mem = mem, .entries = entries};
+
+	json_open_object(json);
+	if (stored)
+		copy_all(&merge, stored);
+	else
+		write_logged_operation(&merge);
+	json_name(json, "purged");
+	json_boolean(json, !stored);
+	json_name(json, "attempts");
+	json_open_array(json);
+	write_attempts(&merge, stored);
+	json_close_array(json);
+	put_number(&merge, "requests", merge.requests);
+	put_number(&merge, "unlisted", merge.unlisted);
+	for (size_t i = 0; i < HANDLINGS; i++)
+		put_number(&merge, handlings[i], merge.counts[i]);
+	json_close_object(json);
+}
+
+static void append_word(struct buf *out, const char *label, struct str text)
+{
+	if (!text.len)
+		return;
+	buf_append_str(out, str_from(label));
+	terminal_append(out, text);
+}
+
+static void view_approval(const struct json_value *approval, struct arena *mem, struct buf *out)
+{
+	const struct json_value *answers = op_member(approval, "answers");
+	long long needed = op_member_number(approval, "needed"),
+		  given = op_member_number(approval, "given");
+
+	op_append_fact(out, "Approvals",
+		       needed ? arena_printf(mem, "%lld of %lld", given, needed)
+			      : STR("none required"));
+	for (size_t i = 0; i < op_count(answers); i++) {
+		const struct json_value *answer = answers->array.items[i];
+
+		append_word(out, "  ", audit_member(answer, "at"));
+		append_word(out, "  ", audit_member(answer, "verdict"));
+		append_word(out, " by ", audit_member(answer, "agent"));
+		append_word(out, "  credential ", audit_member(answer, "by"));
+		append_word(out, "  reason: ", audit_member(answer, "why"));
+		buf_append_byte(out, '\n');
+	}
+}
+
+static void view_attempt(const struct json_value *attempt, struct arena *mem, struct buf *out)
+{
+	struct str handling = audit_member(attempt, "handling");
+
+	append_word(out, "  ", audit_member(attempt, "at"));
+	append_word(out, "  ", arena_printf(mem, "%-12.*s", STR_ARG(handling)));
+	append_word(out, " ", op_view_attempt(attempt, mem));
+	append_word(out, "  credential ", audit_member(attempt, "credential"));
+	append_word(out, "  key ", audit_member(attempt, "token"));
+	append_word(out, "  upstream status ", op_member_text(attempt, "upstream_status", mem));
+	buf_append_byte(out, '\n');
+}
+
+void explanation_view(const struct json_value *explained, struct arena *mem, struct buf *out)
+{
+	const struct json_value *attempts = op_member(explained, "attempts");
+	long long unlisted = op_member_number(explained, "unlisted");
+
+	op_view_facts(explained, mem, out);
+	if (op_member(explained, "purged")->type == JSON_TRUE)
+		op_append_fact(out, "Source",
+			       STR("the audit log; the store has purged this operation"));
+	view_approval(op_member(explained, "approval"), mem, out);
+	op_append_fact(out, "Requests", op_member_text(explained, "requests", mem));
+	op_append_fact(out, "Forwarded", op_member_text(explained, "forwarded", mem));
+	if (op_member_number(explained, "not_executed"))
+		op_append_fact(out, "Not executed", op_member_text(explained, "not_executed", mem));
+	op_append_fact(out, "Replayed", op_member_text(explained, "replayed", mem));
+	op_append_fact(out, "Blocked", op_member_text(explained, "blocked", mem));
+	buf_append_str(out, STR("\nTimeline\n"));
+	for (size_t i = 0; i < op_count(attempts); i++)
+		view_attempt(attempts->array.items[i], mem, out);
+	if (unlisted)
+		buf_printf(out,
+			   "  (%lld more are not counted: old probes, or attempts whose audit "
+			   "entries could not be read)\n",
+			   unlisted);
+}

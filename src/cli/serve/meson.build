@@ -1,0 +1,5 @@
+cli_sources += files(
+  'cmd_config.c',
+  'cmd_mcp.c',
+  'cmd_sandbox.c',
+  'cmd_serve.c')

@@ -1,0 +1,5 @@
+cli_sources += files(
+  'approval_view.c',
+  'lock_view.c',
+  'op_view.c',
+  'table.c')
