@@ -13,10 +13,9 @@
 #include "audit/publish/prune.h"
 #include "base/err.h"
 #include "base/progress.h"
-#include "cli/command.h"
 
-#include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 
 enum { PATH_MAX_SIZE = 4096, AGAIN_MAX = 10, RECORD_MEMORY = 16 << 20 };
 
@@ -38,22 +37,6 @@ struct str audit_member(const struct json_value *value, const char *name)
 	const struct json_value *member = value ? json_member(value, str_from(name)) : NULL;
 
 	return member && member->type == JSON_STRING ? member->string : STR("");
-}
-
-bool audit_file_read(const char *path, struct buf *out)
-{
-	FILE *file = fopen(path, "rb");
-	char *at = file ? buf_reserve(out, out->max) : NULL;
-	bool is_read;
-
-	if (at)
-		buf_commit(out, fread(at, 1, out->max, file));
-	is_read = at && !ferror(file);
-	if (!is_read)
-		command_message("%s cannot be read: %s", path, strerror(errno));
-	if (file)
-		(void)fclose(file);
-	return is_read;
 }
 
 /* As far as it is published, or as bundles are read beyond that. */
@@ -230,9 +213,10 @@ static int read_entries(struct reader *reader, int (*told)(struct reader *reader
 	}
 	progress_end(&progress);
 	if ((r == 0 && !count) || r == LOG_ABSENT || r == LOG_TOO_LARGE) {
-		command_message("entry %" PRIu64 " of the audit log cannot be found; see "
-				"counterfoil audit verify",
-				seq);
+		snprintf(reader->reading->why, AUDIT_WHY_MAX,
+			 "entry %" PRIu64 " of the audit log cannot be found; see "
+			 "counterfoil audit verify",
+			 seq);
 		return FAIL_IO;
 	}
 	return r;
@@ -270,7 +254,7 @@ static int find_erased(struct reader *reader)
 	return 0;
 }
 
-/* 0; < 0, and a message has been written. */
+/* 0; < 0, and the reading has the reason. */
 static int open_log(struct reader *reader)
 {
 	const char *data = reader->reading->data;
@@ -283,7 +267,7 @@ static int open_log(struct reader *reader)
 				sizeof(why));
 	/* Where there is a second epoch the first one's may be erased. */
 	if (r < 0 || (r != 0 && !audit_vkey_read(reader->keys, 1, &verifier))) {
-		command_message("%s", why);
+		snprintf(reader->reading->why, AUDIT_WHY_MAX, "%s", why);
 		return FAIL_IO;
 	}
 	snprintf(path, sizeof(path), "%s/audit", data);
@@ -296,7 +280,7 @@ static int open_log(struct reader *reader)
 		}
 	}
 	if (r != 0)
-		command_message("no readable audit log in %s", path);
+		snprintf(reader->reading->why, AUDIT_WHY_MAX, "no readable audit log in %s", path);
 	return r == 0 ? 0 : FAIL_IO;
 }
 
@@ -314,6 +298,7 @@ int audit_read(struct audit_reading *reading)
 	buf_init(&reader.text, ENTRY_TEXT_MAX);
 	arena_init(&reader.mem, RECORD_MEMORY);
 	reading->size = reading->unreadable = reading->erased = reading->pruned = 0;
+	reading->why[0] = '\0';
 	reader.index = audit_index_open(reading->data, reading->vault);
 	r = open_log(&reader);
 	if (r == 0)

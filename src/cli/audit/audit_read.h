@@ -5,15 +5,15 @@
  * them. Nothing is verified here but that an entry was sealed with the key: `audit verify` is for
  * that.
  */
-#ifndef CLI_AUDIT_READ_H
-#define CLI_AUDIT_READ_H
+#ifndef AUDIT_READ_H
+#define AUDIT_READ_H
 
 #include "audit/format/entry.h"
 #include "audit/search/index.h"
 #include "vault/vault.h"
 #include "json/json.h"
 
-enum { AUDIT_EPOCHS_MAX = 4096 };
+enum { AUDIT_EPOCHS_MAX = 4096, AUDIT_WHY_MAX = 4352 };
 
 struct audit_record {
 	struct entry entry;
@@ -42,14 +42,11 @@ struct audit_reading {
 	uint64_t pruned;     /* out: entries that are gone with it */
 	bool skipped;	     /* out: the index ruled some entries out */
 	uint8_t erased_epochs[AUDIT_EPOCHS_MAX / 8]; /* the reader's */
+	char why[AUDIT_WHY_MAX];		     /* out: why the log is unreadable; or empty */
 };
 
-/* 0; what on_record returned; else < 0 and a message has been written. */
+/* 0; what on_record returned; else < 0, with `why` unless memory ran out. */
 int audit_read(struct audit_reading *reading);
-
-/* A whole file of at most out->max bytes; what is longer comes cut off. False after a
- * message. */
-bool audit_file_read(const char *path, struct buf *out);
 
 /* A member that is a text; empty where there is none. */
 struct str audit_member(const struct json_value *value, const char *name);

@@ -13,9 +13,7 @@
 #include "cli/audit/audit_state.h"
 
 #include "base/err.h"
-#include "base/terminal.h"
 #include "cli/audit/audit_read.h"
-#include "cli/command.h"
 #include "store/cluster/cluster.h"
 #include "store/sqlite/look.h"
 
@@ -44,9 +42,9 @@ struct told {
 
 struct comparison {
 	struct audit_state *counts;
-	struct store_look *look;
-	const char *url; /* of the PostgreSQL store; then there is no `look` */
-	bool is_json, has_unreadable;
+	struct store_look *look; /* NULL with PostgreSQL */
+	const struct audit_state_input *input;
+	bool has_unreadable;
 	struct told *table; /* open addressing; room is a power of two */
 	size_t room, count;
 };
@@ -175,58 +173,7 @@ static int replay(void *state, const struct audit_record *record)
 
 /* -- against the store ------------------------------------------------------------- */
 
-enum { NUMBER_TEXT = 24, SAID_MAX = 64 * 1024 };
-
-/* What an operation differs in, and what either side has there. */
-struct difference {
-	const char *what;
-	struct str in_log, in_store;
-	char log_number[NUMBER_TEXT], store_number[NUMBER_TEXT];
-};
-
-static void write_json(const char *id, const struct difference *difference, struct buf *out)
-{
-	struct json_writer json;
-
-	json_writer_init(&json, out);
-	json_open_object(&json);
-	json_name(&json, "operation");
-	json_text(&json, id);
-	json_name(&json, "differs");
-	json_text(&json, difference->what);
-	json_name(&json, "log");
-	json_string(&json, difference->in_log);
-	json_name(&json, "store");
-	json_string(&json, difference->in_store);
-	json_close_object(&json);
-}
-
-/* References are a service's texts: a terminal does not obey them. */
-static void say(struct comparison *all, const struct operation_id *id,
-		const struct difference *difference)
-{
-	char text[OPERATION_ID_TEXT + 1];
-	struct buf out, line;
-
-	buf_init(&out, SAID_MAX);
-	buf_init(&line, SAID_MAX);
-	operation_id_write(id, text);
-	if (all->is_json) {
-		write_json(text, difference, &line);
-		terminal_append_json(&out, buf_str(&line));
-	} else {
-		buf_printf(&out, "%s  %s: the log has ", text, difference->what);
-		terminal_append(&out, difference->in_log);
-		buf_append_str(&out, STR(", the store "));
-		terminal_append(&out, difference->in_store);
-	}
-	buf_append_byte(&out, '\n');
-	(void)fwrite(out.at, 1, out.len, stdout);
-	buf_fini(&line);
-	buf_fini(&out);
-}
-
-static bool differs(struct difference *out, const char *what, struct str in_log,
+static bool differs(struct audit_difference *out, const char *what, struct str in_log,
 		    struct str in_store)
 {
 	out->what = what;
@@ -235,24 +182,24 @@ static bool differs(struct difference *out, const char *what, struct str in_log,
 	return true;
 }
 
-static bool differ_numbers(struct difference *out, const char *what, int64_t in_log,
+static bool differ_numbers(struct audit_difference *out, const char *what, int64_t in_log,
 			   int64_t in_store)
 {
 	if (in_log == in_store)
 		return false;
-	snprintf(out->log_number, NUMBER_TEXT, "%" PRId64, in_log);
-	snprintf(out->store_number, NUMBER_TEXT, "%" PRId64, in_store);
+	snprintf(out->log_number, AUDIT_NUMBER_TEXT, "%" PRId64, in_log);
+	snprintf(out->store_number, AUDIT_NUMBER_TEXT, "%" PRId64, in_store);
 	return differs(out, what, str_from(out->log_number), str_from(out->store_number));
 }
 
-static bool differ_hashes(struct difference *out, const char *what, const struct hash *in_log,
+static bool differ_hashes(struct audit_difference *out, const char *what, const struct hash *in_log,
 			  const struct hash *in_store)
 {
 	return !hash_equal(in_log, in_store) && differs(out, what, STR("one"), STR("another"));
 }
 
-static bool differ_texts(struct difference *out, const char *what, const struct told_text *in_log,
-			 struct str in_store)
+static bool differ_texts(struct audit_difference *out, const char *what,
+			 const struct told_text *in_log, struct str in_store)
 {
 	struct str text = str_of(in_log->at ? in_log->at : "", in_log->len);
 
@@ -264,7 +211,7 @@ static struct str state_text(enum operation_state state)
 	return state ? str_from(operation_state_name(state)) : STR("");
 }
 
-static bool differ_answers(struct difference *out, const struct told *told,
+static bool differ_answers(struct audit_difference *out, const struct told *told,
 			   const struct store_answer *answer)
 {
 	if (!answer->status)
@@ -275,7 +222,7 @@ static bool differ_answers(struct difference *out, const struct told *told,
 }
 
 /* What the service calls the effect; what nobody can read any more may have said it. */
-static bool differ_effects(struct difference *out, const struct comparison *all,
+static bool differ_effects(struct audit_difference *out, const struct comparison *all,
 			   const struct told *told, const struct store_operation *operation)
 {
 	bool may_be_unread = all->has_unreadable;
@@ -288,7 +235,7 @@ static bool differ_effects(struct difference *out, const struct comparison *all,
 }
 
 static bool compare(const struct comparison *all, const struct told *told,
-		    const struct store_operation *operation, struct difference *out)
+		    const struct store_operation *operation, struct audit_difference *out)
 {
 	struct hash whose;
 
@@ -307,7 +254,7 @@ static int meet(void *state, const struct store_operation *operation)
 	struct comparison *all = state;
 	struct told *told = all->room ? place_of(all->table, all->room, &operation->id) : NULL;
 	bool is_told = told && told->is_there;
-	struct difference difference;
+	struct audit_difference difference;
 	bool is_different;
 
 	all->counts->operations++;
@@ -322,7 +269,7 @@ static int meet(void *state, const struct store_operation *operation)
 			: differs(&difference, "state", STR(""), state_text(operation->state));
 	if (is_different) {
 		all->counts->different++;
-		say(all, &operation->id, &difference);
+		all->input->on_difference(all->input->owner, &operation->id, &difference);
 	}
 	return 0;
 }
@@ -330,7 +277,7 @@ static int meet(void *state, const struct store_operation *operation)
 /* Only what has ended is ever forgotten. */
 static void meet_rest(struct comparison *all)
 {
-	struct difference difference;
+	struct audit_difference difference;
 
 	for (size_t i = 0; i < all->room; i++) {
 		const struct told *told = &all->table[i];
@@ -343,7 +290,7 @@ static void meet_rest(struct comparison *all)
 		}
 		all->counts->different++;
 		(void)differs(&difference, "state", state_text(told->state), STR(""));
-		say(all, &told->id, &difference);
+		all->input->on_difference(all->input->owner, &told->id, &difference);
 	}
 }
 
@@ -357,49 +304,41 @@ static int read_rest(void *state, uint64_t from, int (*tell)(void *state, struct
 	return store_look_entries(all->look, from, tell, tell_state);
 }
 
-static int compare_all(struct comparison *all, const char *directory, struct vault *vault)
+static int compare_all(struct comparison *all, char *why, size_t why_size)
 {
-	struct audit_reading reading = {.data = directory,
-					.vault = vault,
+	const char *url = all->input->url;
+	struct audit_reading reading = {.data = all->input->data,
+					.vault = all->input->vault,
 					.on_record = replay,
 					.state = all,
-					.read_rest = all->url ? NULL : read_rest};
-	char why[512] = "";
-	int r = all->url ? 0 : store_look_first_entry(all->look, &reading.rest_from);
+					.read_rest = url ? NULL : read_rest};
+	int r = url ? 0 : store_look_first_entry(all->look, &reading.rest_from);
 
 	if (r == 0)
 		r = audit_read(&reading);
 	all->has_unreadable = reading.unreadable || reading.erased || reading.pruned;
 	if (r == 0)
-		r = all->url ? cluster_visit_operations(all->url, reading.size, meet, all, why,
-							sizeof(why))
-			     : store_look_operations(all->look, meet, all);
+		r = url ? cluster_visit_operations(url, reading.size, meet, all, reading.why,
+						   sizeof(reading.why))
+			: store_look_operations(all->look, meet, all);
 	if (r == 0)
 		meet_rest(all);
 	else
-		command_message("operations and entries could not be compared: %s",
-				why[0] ? why : fail_text(r));
+		snprintf(why, why_size, "operations and entries could not be compared: %s",
+			 reading.why[0] ? reading.why : fail_text(r));
 	return r;
 }
 
-int audit_state_compare(const struct data_place *place, bool is_json, struct audit_state *out_state)
+int audit_state_compare(const struct audit_state_input *input, struct audit_state *out_state,
+			char *why, size_t why_size)
 {
-	struct comparison all = {.counts = out_state, .is_json = is_json};
-	struct vault *vault = NULL;
-	char why[512] = "";
-	int r;
+	struct comparison all = {.counts = out_state, .input = input};
+	int r = input->url ? 0 : store_look_open(input->data, &all.look, why, why_size);
 
 	*out_state = (struct audit_state){0};
-	if (data_place_database(place, &all.url) != EXIT_DONE ||
-	    data_place_vault(place, &vault) != EXIT_DONE)
-		return FAIL_STORE;
-	r = all.url ? 0 : store_look_open(place->data, &all.look, why, sizeof(why));
 	if (r == 0)
-		r = compare_all(&all, place->data, vault);
-	else
-		command_message("%s", why);
+		r = compare_all(&all, why, why_size);
 	free_table(&all);
 	store_look_close(all.look);
-	vault_close(vault);
 	return r;
 }

@@ -2,7 +2,10 @@
 #include "cli/audit/audit_view.h"
 
 #include "audit/format/checkpoint.h"
+#include "base/terminal.h"
 #include "json/json.h"
+
+#include <stdio.h>
 
 static void line(struct buf *out, const char *title)
 {
@@ -90,4 +93,49 @@ void audit_view_json(const struct verify_report *report, struct buf *out)
 	verify_report_write(report, &json);
 	json_close_object(&json);
 	(void)buf_append_byte(out, '\n');
+}
+
+enum { SAID_MAX = 64 * 1024 };
+
+static void write_difference(const char *id, const struct audit_difference *difference,
+			     struct buf *out)
+{
+	struct json_writer json;
+
+	json_writer_init(&json, out);
+	json_open_object(&json);
+	json_name(&json, "operation");
+	json_text(&json, id);
+	json_name(&json, "differs");
+	json_text(&json, difference->what);
+	json_name(&json, "log");
+	json_string(&json, difference->in_log);
+	json_name(&json, "store");
+	json_string(&json, difference->in_store);
+	json_close_object(&json);
+}
+
+/* References are a service's texts: a terminal does not obey them. */
+void audit_view_difference(bool is_json, const struct operation_id *id,
+			   const struct audit_difference *difference)
+{
+	char text[OPERATION_ID_TEXT + 1];
+	struct buf out, line;
+
+	buf_init(&out, SAID_MAX);
+	buf_init(&line, SAID_MAX);
+	operation_id_write(id, text);
+	if (is_json) {
+		write_difference(text, difference, &line);
+		terminal_append_json(&out, buf_str(&line));
+	} else {
+		buf_printf(&out, "%s  %s: the log has ", text, difference->what);
+		terminal_append(&out, difference->in_log);
+		buf_append_str(&out, STR(", the store "));
+		terminal_append(&out, difference->in_store);
+	}
+	buf_append_byte(&out, '\n');
+	(void)fwrite(out.at, 1, out.len, stdout);
+	buf_fini(&line);
+	buf_fini(&out);
 }

@@ -14,6 +14,7 @@
 #include "cli/audit/audit_state.h"
 #include "cli/audit/audit_view.h"
 #include "cli/command.h"
+#include "cli/data_place.h"
 #include "cli/local_gateway.h"
 
 #include <inttypes.h>
@@ -122,12 +123,29 @@ static int verify(const char *path, struct verify_order *order, bool is_json)
 
 /* -- the state --------------------------------------------------------------------- */
 
+static void print_difference(void *is_json, const struct operation_id *id,
+			     const struct audit_difference *difference)
+{
+	audit_view_difference(*(const bool *)is_json, id, difference);
+}
+
 static int compare_state(const struct data_place *place, bool is_json)
 {
+	struct audit_state_input input = {
+		.data = place->data, .on_difference = print_difference, .owner = &is_json};
+	char why[AUDIT_WHY_MAX] = "";
 	struct audit_state state;
+	int r;
 
-	if (audit_state_compare(place, is_json, &state) != 0)
+	if (data_place_database(place, &input.url) != EXIT_DONE ||
+	    data_place_vault(place, &input.vault) != EXIT_DONE)
 		return EXIT_NOT_SO;
+	r = audit_state_compare(&input, &state, why, sizeof(why));
+	vault_close(input.vault);
+	if (r != 0) {
+		command_message("%s", why);
+		return EXIT_NOT_SO;
+	}
 	if (is_json)
 		printf("{\"result\":\"%s\",\"operations\":%" PRIu64 ",\"different\":%" PRIu64
 		       ",\"forgotten\":%" PRIu64 ",\"untold\":%" PRIu64 "}\n",

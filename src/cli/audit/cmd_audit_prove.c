@@ -171,8 +171,11 @@ static int find_and_prove(struct proving *proving, const struct checkpoint *sinc
 		.state = proving,
 	};
 
-	if (audit_read(&reading) != 0)
+	if (audit_read(&reading) != 0) {
+		if (reading.why[0])
+			command_message("%s", reading.why);
 		return EXIT_NOT_SO;
+	}
 	if (!proving->count) {
 		command_message("the entry does not exist, or no checkpoint covers it yet");
 		return EXIT_NOT_SO;

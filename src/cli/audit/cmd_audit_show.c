@@ -323,6 +323,8 @@ static int read_all(struct show *show, const char *data, struct vault *vault)
 	/* A terminal, or a pipe that may end in one, is not seekable. */
 	reading.hides_progress = ftello(show->out) < 0;
 	r = audit_read(&reading);
+	if (reading.why[0])
+		command_message("%s", reading.why);
 	if (fflush(show->out) != 0)
 		show->has_failed = true;
 	if (r == 0 && !reading.skipped)
