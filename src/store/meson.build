@@ -1,4 +1,5 @@
 sources += files(
+  'audit_state.c',
   'chain.c',
   'committer.c',
   'directory.c',

@@ -1,4 +1,5 @@
 sources += files(
+  'audit_read.c',
   'evidence.c',
   'index.c',
   'page.c',

@@ -6,7 +6,7 @@
 
 #include "audit/verify/verify.h"
 #include "base/buf.h"
-#include "cli/audit/audit_state.h"
+#include "store/audit_state.h"
 
 /* Append lines for a person. Refusals show in out->is_spoiled. */
 void audit_view_text(const struct verify_report *report, struct buf *out);

@@ -5,17 +5,17 @@
  * a copy. Only --state opens a store, of a gate that does not run, and its data keys.
  */
 #include "audit/format/cosignature.h"
+#include "audit/search/audit_read.h"
 #include "audit/search/evidence.h"
 #include "audit/verify/verify.h"
 #include "base/err.h"
 #include "base/progress.h"
 #include "cli/audit/audit_proof.h"
-#include "cli/audit/audit_read.h"
-#include "cli/audit/audit_state.h"
 #include "cli/audit/audit_view.h"
 #include "cli/command.h"
 #include "cli/data_place.h"
 #include "cli/local_gateway.h"
+#include "store/audit_state.h"
 
 #include <inttypes.h>
 #include <unistd.h>

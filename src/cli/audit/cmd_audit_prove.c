@@ -4,10 +4,10 @@
  * The entries are found first, then a checkpoint is read that covers them, and the hashes come from
  * the tiles. A gate that runs may take a tile's part away meanwhile: then all is read once more.
  */
+#include "audit/search/audit_read.h"
 #include "audit/search/prover.h"
 #include "base/err.h"
 #include "cli/audit/audit_proof.h"
-#include "cli/audit/audit_read.h"
 #include "cli/command.h"
 #include "cli/data_place.h"
 

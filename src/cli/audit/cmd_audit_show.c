@@ -4,11 +4,11 @@
  * Both read files and the data key, and nothing of the gate: they work while it runs, and on a copy
  * of its data directory. One entry may tell of several events.
  */
+#include "audit/search/audit_read.h"
 #include "base/arena.h"
 #include "base/env.h"
 #include "base/err.h"
 #include "base/terminal.h"
-#include "cli/audit/audit_read.h"
 #include "cli/command.h"
 #include "cli/data_place.h"
 #include "core/command/timestamp.h"

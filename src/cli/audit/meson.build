@@ -1,8 +1,6 @@
 cli_sources += files(
   'audit_here.c',
   'audit_proof.c',
-  'audit_read.c',
-  'audit_state.c',
   'audit_view.c',
   'cmd_audit.c',
   'cmd_audit_epoch.c',

@@ -1,8 +1,8 @@
 /* counterfoil op explain: finds operations by any of their names, in the store and the audit log.
  */
+#include "audit/search/audit_read.h"
 #include "audit/search/evidence.h"
 #include "cli/admin/admin_call.h"
-#include "cli/audit/audit_read.h"
 #include "cli/op/explanation.h"
 
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* Merging and presenting an operation's history (explanation.h). */
 #include "cli/op/explanation.h"
 
+#include "audit/search/audit_read.h"
 #include "base/terminal.h"
-#include "cli/audit/audit_read.h"
 #include "cli/view/op_view.h"
 #include "gate/view/handling.h"
 

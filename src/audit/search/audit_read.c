@@ -4,7 +4,7 @@
  * A gate that runs removes parts of bundles that newer ones have taken the place of, two
  * checkpoints later: where one is gone the newest checkpoint is read again.
  */
-#include "cli/audit/audit_read.h"
+#include "audit/search/audit_read.h"
 
 #include "audit/files/keys.h"
 #include "audit/files/log_reader.h"

@@ -10,10 +10,10 @@
  * Where keys are erased, operations may have entries that nobody can read: one that the store has
  * and no entry speaks of is then counted, not blamed.
  */
-#include "cli/audit/audit_state.h"
+#include "store/audit_state.h"
 
+#include "audit/search/audit_read.h"
 #include "base/err.h"
-#include "cli/audit/audit_read.h"
 #include "store/cluster/cluster.h"
 #include "store/sqlite/look.h"
 
