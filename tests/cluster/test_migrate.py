@@ -194,8 +194,9 @@ def test_the_audit_log_continues_across_pruned_epochs(cluster, upstream, tmp_pat
             '--since', tmp_path / 'checkpoint')
 
 
-def test_a_directory_of_the_released_version(cluster, tmp_path):
-    subprocess.run(['tar', '--no-same-owner', '-xpf', scenario.FIXTURE, '-C', tmp_path], check=True)
+@pytest.mark.parametrize('release', scenario.FIXTURES)
+def test_a_directory_of_the_released_version(cluster, tmp_path, release):
+    subprocess.run(['tar', '--no-same-owner', '-xpf', scenario.FIXTURES[release], '-C', tmp_path], check=True)
     recording, data = json.loads((tmp_path / 'recording.json').read_text()), tmp_path / 'data'
     # Gateways follow the database's clock. Set it to just after the recording, so that nothing expires.
     shift = int(recording['time'] + released.DOWNTIME_SECONDS - time.time())
@@ -214,8 +215,9 @@ def test_a_directory_of_the_released_version(cluster, tmp_path):
             released.test_a_finished_key_replays(gateway, upstream, recording, path)
         released.test_an_unknown_outcome_is_not_sent_again(gateway, upstream, '/running')
         released.test_a_budget_keeps_its_balance(gateway, upstream)
+        released.test_a_business_key_stays_taken(gateway, upstream, recording, release)
         for check in (released.test_a_probe_resolves_an_unknown_outcome, released.test_a_queued_request_is_sent_once,
-                      released.test_a_resend_keeps_its_upstream_key, released.test_a_business_key_stays_taken,
+                      released.test_a_resend_keeps_its_upstream_key,
                       released.test_an_approval_request_keeps_the_first_of_two_approvals,
                       released.test_a_lock_stays_held_until_its_holder_is_resolved):
             check(gateway, upstream, recording)

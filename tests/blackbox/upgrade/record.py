@@ -1,4 +1,4 @@
-"""Regenerate released.tar.xz with the released binary. From the repository root:
+"""Regenerate the fixture of a release with its binary. From the repository root, for example:
 
     git worktree add ../released 4d10b92 && make -C ../released build
     COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.record
@@ -20,9 +20,7 @@ from harness.rules import eventually, said
 from harness.speakers import PROGRAM
 from harness.upstream import answer, drop, hang
 
-from .scenario import CALLERS, CONFIG, FIXTURE, call, send, start_upstream
-
-RELEASE = '4d10b92'
+from .scenario import CALLERS, CONFIG, FIXTURES, call, send, start_upstream
 
 
 def record_operations(gateway, upstream, who):
@@ -79,8 +77,10 @@ def without_owner(member):
 
 
 def main():
-    if f'({RELEASE}' not in command('--version').stdout:
-        sys.exit(f'COUNTERFOIL_BINARY must be a build of commit {RELEASE}')
+    version = command('--version').stdout
+    fixture = next((path for commit, path in FIXTURES.items() if f'({commit}' in version), None)
+    if not fixture:
+        sys.exit(f'COUNTERFOIL_BINARY must be a build of commit {" or ".join(FIXTURES)}')
     with tempfile.TemporaryDirectory() as name:
         directory = pathlib.Path(name)
         upstream, gateway = start_upstream(), Gate(directory, config=CONFIG)
@@ -90,7 +90,7 @@ def main():
             gateway.stop()
             upstream.stop()
         (directory / 'recording.json').write_text(json.dumps(recording, indent=1))
-        with tarfile.open(FIXTURE, 'w:xz') as archive:
+        with tarfile.open(fixture, 'w:xz') as archive:
             for member in ('data', 'journal.db', 'recording.json'):
                 archive.add(directory / member, member, filter=without_owner)
 

@@ -6,12 +6,14 @@ import socket
 from harness.rules import eventually, money, needed, ruled
 from harness.upstream import Upstream
 
-FIXTURE = pathlib.Path(__file__).with_name('released.tar.xz')
+# By the commit of the release that wrote them: 0.1.0 with SQLite schema 8, and 0.2.0 with schema 9.
+FIXTURES = {'4d10b92': pathlib.Path(__file__).with_name('released.tar.xz'),
+            'a91b8186': pathlib.Path(__file__).with_name('released-0.2.0.tar.xz')}
 
 # A stored approval is bound to the upstream's URL, so the port is fixed. It is below the ephemeral range.
 UPSTREAM_PORT = 28419
 
-# The released gateway stored all but the first under the empty account.
+# Release 0.1.0 stored all but the first under the empty account.
 CALLERS = {
     'bearer': {'Authorization': 'Bearer upgrade-test-bearer'},
     'api-key': {'X-Api-Key': 'upgrade-test-api-key'},

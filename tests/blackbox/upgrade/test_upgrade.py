@@ -1,4 +1,4 @@
-"""Data written by the released binary opens in this build, and no retried key executes again.
+"""Data written by each released binary opens in this build, and no retried key executes again.
 
 Each test unpacks the fixture made by record.py. The mock upstream starts empty, so every request it
 counts was sent after the upgrade. The gateway's clock is set to just after the recording, so stored
@@ -18,15 +18,20 @@ from harness.people import Person
 from harness.rules import eventually, op_json, resolve, said
 from harness.speakers import ALL
 
-from .scenario import CALLERS, CONFIG, FIXTURE, call, send, start_upstream
+from .scenario import CALLERS, CONFIG, FIXTURES, call, send, start_upstream
 
 pytestmark = needs_machine
 DOWNTIME_SECONDS = 600
 
 
+@pytest.fixture(params=FIXTURES)
+def release(request):
+    return request.param
+
+
 @pytest.fixture
-def recording(tmp_path):
-    subprocess.run(['tar', '--no-same-owner', '-xpf', FIXTURE, '-C', tmp_path], check=True)
+def recording(release, tmp_path):
+    subprocess.run(['tar', '--no-same-owner', '-xpf', FIXTURES[release], '-C', tmp_path], check=True)
     shutil.copytree(tmp_path / 'data' / 'audit', tmp_path / 'released-audit')
     return json.loads((tmp_path / 'recording.json').read_text())
 
@@ -78,6 +83,15 @@ def test_a_finished_key_replays(gateway, upstream, recording, path):
     assert upstream.effects(path) == 0
 
 
+def test_a_stored_operation_is_not_compared_by_its_headers(gateway, upstream, recording):
+    for who, stored in recording['responses'].items():
+        headers = {**CALLERS[who], 'X-Added-Later': '1'}
+        assert_replayed(gateway.post('/plain', f'{who}/plain', headers=headers, json={'name': who}), stored['/plain'])
+        response = gateway.get(f'/.counterfoil/operations/{stored["/plain"]["id"]}/response', headers=headers)
+        assert_replayed(response, stored['/plain'])
+    assert upstream.effects('/plain') == 0
+
+
 def test_a_key_stored_without_its_tenant_header_is_not_sent_again(gateway, upstream):
     for who in CALLERS:
         assert send(gateway, who, '/tenants').outcome != 'created'
@@ -126,10 +140,11 @@ def test_an_approval_request_keeps_the_first_of_two_approvals(gateway, upstream,
     assert names_sent(upstream, '/wires') == sorted(CALLERS)
 
 
-def test_a_business_key_stays_taken(gateway, upstream, recording):
+def test_a_business_key_stays_taken(gateway, upstream, recording, release):
     for who, stored in recording['responses'].items():
         response = send(gateway, who, '/payments', key=f'new-{who}')
-        if who in ('api-key', 'cookie'):    # the stored response may belong to any caller of the empty account
+        # In 0.1.0 the stored response may belong to any caller of the empty account.
+        if release == '4d10b92' and who in ('api-key', 'cookie'):
             assert (response.slug, response.operation) == ('business-key-taken', None)
         else:
             assert_replayed(response, stored['/payments'])
