@@ -81,6 +81,7 @@ struct store_operation {
 	bool was_uncertain; /* an attempt may have executed; only an operator clears this */
 	int64_t tenant;	    /* digest of its tenant-selecting headers; 0: not recorded */
 	struct store_origin origin;
+	struct str header_digests; /* of its first request; empty: not recorded */
 	struct store_job job;
 	int64_t owner;	      /* the gateway that may settle the current attempt; 0 on SQLite */
 	struct permit permit; /* out, when an attempt starts: check it just before sending */

@@ -215,6 +215,7 @@ static void an_earlier_version_did_not_note_the_opener(void **state)
 			   "DROP INDEX operation_reference; DROP INDEX operation_repeated;"
 			   "ALTER TABLE operation DROP COLUMN uncertain;"
 			   "ALTER TABLE operation DROP COLUMN tenant;"
+			   "ALTER TABLE operation DROP COLUMN header_digests;"
 			   "ALTER TABLE operation DROP COLUMN first_created;"
 			   "ALTER TABLE operation DROP COLUMN origin_flags;"
 			   "ALTER TABLE operation DROP COLUMN origin;"

@@ -4,6 +4,7 @@ migrations = files(
   'schema/002_cluster.sql',
   'schema/003_services.sql',
   'schema/004_migration.sql',
+  'schema/005_release_0_3.sql',
 )
 
 sources += custom_target('postgres-schema',

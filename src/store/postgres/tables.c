@@ -42,6 +42,7 @@ static const struct pg_column operation_columns[] = {
 	FIXED("origin_flags", record.origin.flags),
 	FIXED("origin", record.origin.request),
 	FIXED("principal", record.origin.principal),
+	FIXED("header_digests", record.header_digests),
 	MUTABLE("state", record.state),
 	MUTABLE("epoch", record.epoch),
 	MUTABLE("owner", record.owner),

@@ -149,6 +149,8 @@ static const char *const migrations[] = {
 	"INSERT INTO counter SELECT 12, coalesce(max(op), 0) FROM (" /* COUNTER_LEGACY */
 	" SELECT max(op) AS op FROM operation UNION ALL SELECT max(op) FROM tombstone"
 	" UNION ALL SELECT max(op) FROM lock UNION ALL SELECT max(op) FROM budget);",
+	/* 10 */
+	"ALTER TABLE operation ADD COLUMN header_digests BLOB NOT NULL DEFAULT x'';",
 };
 enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 
@@ -185,12 +187,12 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_BEGIN] = "BEGIN IMMEDIATE",
 	[SQL_COMMIT] = "COMMIT",
 	[SQL_ROLLBACK] = "ROLLBACK",
-	[SQL_OPERATION_INSERT] =
-		"INSERT INTO operation(" ROW ", due, scheduled, hash, origin, summary)"
-		" VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?,"
-		" '', '', '', '', ?, ?, ?, ?, ?)",
-	[SQL_OPERATION_GET] = "SELECT " ROW ", uncertain, accepted_ms, job_state, abs(due), origin"
-			      " FROM operation WHERE op = ?1",
+	[SQL_OPERATION_INSERT] = "INSERT INTO operation(" ROW
+				 ", due, scheduled, hash, origin, summary, header_digests)"
+				 " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?,"
+				 " '', '', '', '', ?, ?, ?, ?, ?, ?)",
+	[SQL_OPERATION_GET] = "SELECT " ROW ", uncertain, accepted_ms, job_state, abs(due), origin,"
+			      " header_digests FROM operation WHERE op = ?1",
 	[SQL_OPERATION_SETTLE] = UPDATE_ROW " WHERE op = ?1", /* leaves the due indexes alone */
 	[SQL_OPERATION_MOVE] = UPDATE_ROW ", uncertain = ?11, accepted_ms = ?12, job_state = ?14,"
 					  " due = ?15, scheduled = ?16 WHERE op = ?1",

@@ -117,7 +117,8 @@ static int operation_insert(struct ledger *ledger, const struct store_operation 
 	sqlite_of(ledger)->unsearchable++;
 	return RUN(ledger, SQL_OPERATION_INSERT, REQUEST_COLUMNS(record), STATE_COLUMNS(record),
 		   DUE_COLUMNS(record->state, record->due_ms), BLOB(&hash, TOKEN_HASH),
-		   BLOB(&origin->request, origin->flags ? HASH_SIZE : 0), COL(summary));
+		   BLOB(&origin->request, origin->flags ? HASH_SIZE : 0), COL(summary),
+		   BLOB(record->header_digests.at, record->header_digests.len));
 }
 
 static int summary_get(struct ledger *ledger, int64_t op, struct stored_text *out)
@@ -130,7 +131,8 @@ static int operation_get(struct ledger *ledger, int64_t op, struct arena *mem,
 {
 	return sql_get(ledger, SQL_OPERATION_GET, CELLS(COL(op)), mem,
 		       CELLS(REQUEST_COLUMNS(out), STATE_COLUMNS(out), RESULT_COLUMNS(out),
-			     COL(out->job.state), COL(out->due_ms), COL(out->origin.request)));
+			     COL(out->job.state), COL(out->due_ms), COL(out->origin.request),
+			     COL(out->header_digests)));
 }
 
 static int expired_get(struct ledger *ledger, int64_t op, enum operation_state *out_state,
