@@ -1,5 +1,6 @@
 """The Debian package."""
 import pathlib
+import re
 
 from commands import AS_ROOT, run
 
@@ -41,3 +42,7 @@ def test_manuals_and_completion_are_included(package):
 
 def test_the_package_has_the_programs_version(package, installed):
     assert run('dpkg-deb', '--field', package, 'Version').strip() == run('/usr/bin/counterfoil', '-V').split()[1]
+
+
+def test_the_maintainer_is_filled_in(package):
+    assert re.fullmatch(r'[^@<]+ <[^@]+@[^@]+>\n', run('dpkg-deb', '--field', package, 'Maintainer'))
