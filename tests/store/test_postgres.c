@@ -489,7 +489,7 @@ static void errors_never_contain_the_password(void **state)
 {
 	static const char *const passwords[] = {"hunter2", "hunter2%zz", "x@hunter2", "hunter2/x",
 						"x?hunter2"};
-	char url[512];
+	static char url[512];
 
 	test_postgres_options.url = url;
 	for (size_t i = 0; i < sizeof(passwords) / sizeof(passwords[0]); i++) {

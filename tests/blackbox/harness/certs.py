@@ -11,6 +11,7 @@ CN = {name}
 [leaf]
 subjectAltName = DNS:{name}, IP:127.0.0.1
 basicConstraints = CA:FALSE
+authorityKeyIdentifier = keyid
 """
 
 
@@ -23,7 +24,8 @@ class Certificates:
         self.ca = self.directory / 'ca.pem'
         self._run('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1',
                   '-nodes', '-keyout', 'ca.key', '-out', 'ca.pem', '-days', '2',
-                  '-subj', '/CN=Test CA', '-addext', 'basicConstraints=critical,CA:TRUE')
+                  '-subj', '/CN=Test CA', '-addext', 'basicConstraints=critical,CA:TRUE',
+                  '-addext', 'keyUsage=critical,keyCertSign')
         self.certificate, self.key = self._leaf('localhost')
         self.other_certificate, self.other_key = self._leaf('elsewhere.test')
 

@@ -135,7 +135,7 @@ def served_name(port):
             text = ssl.DER_cert_to_PEM_cert(secured.getpeercert(binary_form=True))
     shown = subprocess.run(['openssl', 'x509', '-noout', '-subject'], input=text, text=True,
                            stdout=subprocess.PIPE, check=True)
-    return shown.stdout.strip().rpartition(' ')[2]
+    return shown.stdout.strip().rpartition('=')[2].strip()
 
 
 def test_new_certificates_without_a_restart(start_gate, upstream, certs):
