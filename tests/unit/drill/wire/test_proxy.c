@@ -154,6 +154,7 @@ static void test_duplicated(void **state)
 	struct seen seen = client_ask(proxy_port(proxy), request);
 
 	assert_answer(&seen, 1);
+	server_wait(&server, 2);
 	assert_int_equal(server.whole, 2);
 	assert_int_equal(server.over, 2);
 	told_wait(&told, "for the duplicate");

@@ -32,7 +32,7 @@ struct world {
 	_Atomic int posts, gets; /* that arrived whole */
 	_Atomic int manner;	 /* of the next POST; then ANSWER again */
 	_Atomic bool is_there;	 /* a GET finds something */
-	char key[64];		 /* of the last POST; read it when nothing is under way */
+	char keys[2][64];	 /* of the first two POSTs; read one after `posts` has counted it */
 };
 
 /* The service. */
@@ -46,9 +46,10 @@ static void talk(int peer, const char *text)
 static void answer_post(struct world *world, int peer, const char *request)
 {
 	const char *key = strstr(request, "\r\nX-Key: ");
+	int earlier = atomic_load(&world->posts);
 
-	if (key)
-		snprintf(world->key, sizeof(world->key), "%.32s", key + 9);
+	if (key && earlier < 2)
+		snprintf(world->keys[earlier], sizeof(world->keys[0]), "%.32s", key + 9);
 	atomic_fetch_add(&world->posts, 1);
 	switch (atomic_exchange(&world->manner, ANSWER)) {
 	case BUSY:
@@ -530,21 +531,20 @@ static void what_honours_a_key_is_sent_again(void **state)
 {
 	struct world *world = *state;
 	struct store_command lost = lose(world, "/keyed");
-	char first[64];
 
 	atomic_store(&world->manner, DROP);
 	assert_true(background_find_out(&world->gate, &lost.operation.id));
 	while (!atomic_load(&world->posts))
 		poll(NULL, 0, TURN_MS);
 	wait_for(world, &lost.operation.id, STATE_UNKNOWN);
-	memcpy(first, world->key, sizeof(first));
 	while (find(world, &lost.operation.id).operation.state == STATE_UNKNOWN) {
 		background_find_out(&world->gate, &lost.operation.id);
 		poll(NULL, 0, TURN_MS);
 	}
 	wait_for(world, &lost.operation.id, STATE_COMPLETED);
-	assert_int_equal(strlen(first), 32);
-	assert_string_equal(world->key, first);
+	assert_int_equal(atomic_load(&world->posts), 2);
+	assert_int_equal(strlen(world->keys[0]), 32);
+	assert_string_equal(world->keys[1], world->keys[0]);
 }
 
 /* It did not arrive; but the first one may have. */
