@@ -107,7 +107,7 @@ struct json_member {
 int json_read(struct str text, const struct json_limits *limits, struct arena *mem,
 	      struct json_value **out_value, struct json_error *out_error);
 
-/* A member by name; NULL when `object` is no object or has none. */
+/* A member by name; NULL when `object` is NULL, is no object or has none. */
 struct json_value *json_member(const struct json_value *object, struct str name);
 
 /*

@@ -5,7 +5,7 @@
 
 struct json_value *json_member(const struct json_value *object, struct str name)
 {
-	if (object->type != JSON_OBJECT)
+	if (!object || object->type != JSON_OBJECT)
 		return NULL;
 	for (size_t i = 0; i < object->object.count; i++) {
 		if (str_equal(object->object.members[i].name, name))

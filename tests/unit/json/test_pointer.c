@@ -63,6 +63,7 @@ static void members_are_found_by_name(void **state)
 	assert_non_null(json_member(parsed.value, STR("a/b")));
 	assert_null(json_member(parsed.value, STR("fo")));
 	assert_null(json_member(json_member(parsed.value, STR("foo")), STR("0")));
+	assert_null(json_member(json_member(parsed.value, STR("missing")), STR("foo")));
 	parsed_fini(&parsed);
 }
 
