@@ -49,7 +49,7 @@ SANITIZED = -Dbuildtype=debugoptimized -Db_lundef=false -Dwerror=true
 	deb test-packages test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
-	check-clang-tidy check-tidy check-valgrind check-bindings
+	check-clang-tidy check-tidy check-valgrind check-bindings check-debian check-fuzz build-fuzzers
 
 build: ## build the program (build/counterfoil) and the C library
 	@tools/setup build
@@ -191,6 +191,10 @@ check-bindings: build ## test the client libraries on a Node.js with built-in SQ
 	COUNTERFOIL_NODE=$(CURDIR)/$(NEWER_NODE) COUNTERFOIL_BINARY=$(BUILD)/counterfoil \
 		$(PYTEST) -n $(JOBS) $(wildcard tests/blackbox/*/test_bindings*.py)
 
+check-debian: ## make run, test and deb with -Werror on a fresh Debian 13; needs root
+	@tools/setup debian
+	tools/check-debian build-debian $(STEPS)
+
 bench: build ## measure throughput and latency
 	@tools/setup bench
 	bench/run
@@ -204,9 +208,15 @@ bench-postgres: build ## measure the PostgreSQL store beside SQLite
 	@tools/setup bench postgres
 	$(PYTHON) bench/postgres.py --binary $(BUILD)/counterfoil
 
-fuzz: ## each parser under libFuzzer for SECONDS=60
+build-fuzzers:
 	@tools/setup build test check
-	$(call build,build-fuzz,CC=clang,-Dfuzz=true -Dbuildtype=debugoptimized -Db_lundef=false)
+	$(call build,build-fuzz,CC=clang,-Dfuzz=true -Dbuildtype=debugoptimized -Doptimization=1 \
+		-Db_lundef=false,fuzzers)
+
+check-fuzz: build-fuzzers ## each parser under libFuzzer for a few seconds, with a fixed seed
+	tools/fuzz build-fuzz quick $(TARGETS)
+
+fuzz: build-fuzzers ## each parser under libFuzzer for SECONDS=60
 	tools/fuzz build-fuzz $(SECONDS) $(TARGETS)
 
 soak: ## run the long tests, such as repeated crash recovery
@@ -237,7 +247,7 @@ format: ## format every C file
 clean: ## remove all build directories
 	rm -rf $(BUILD) build-gcc build-clang build-asan build-tsan build-fuzz build-node \
 		build-deb build-interop tests/interop/node_modules tools/eslint/node_modules \
-		build-lint bench/peer/node_modules
+		build-lint build-debian bench/peer/node_modules
 
 help: ## list these targets
 	@sed -n 's/^\([a-z-]*\):.*##/\1|/p' $(MAKEFILE_LIST) | sort | \

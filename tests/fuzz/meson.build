@@ -59,12 +59,14 @@ if is_fuzzing
     dependencies: deps,
     gnu_symbol_visibility: 'hidden', # as in src/meson.build
     c_args: fuzz_watch)
+  fuzzers = []
   foreach target : fuzz_targets
-    executable('fuzz_' + target, 'fuzz_' + target + '.c',
+    fuzzers += executable('fuzz_' + target, 'fuzz_' + target + '.c',
       include_directories: include,
       dependencies: deps,
       link_with: fuzz_library,
       c_args: fuzz_watch,
       link_args: ['-fsanitize=fuzzer,address,undefined'])
   endforeach
+  alias_target('fuzzers', fuzzers)
 endif
