@@ -1,0 +1,69 @@
+"""Regenerate exports.tar.xz with release 0.2.0. From the repository root:
+
+    git worktree add ../released a91b8186 && make -C ../released build
+    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.record_exports
+
+The archive holds files that users keep outside the data directory: backups of a running and a stopped
+gateway, and the proof that `op explain` wrote. recording.json has the responses and the log's public
+key. The keys in the backups are generated for the recording and protect nothing else.
+"""
+import json
+import pathlib
+import sys
+import tarfile
+import tempfile
+import time
+
+from harness.gate import Gate, command
+from harness.rules import said
+from harness.upstream import Upstream, drop
+
+from .record import without_owner
+
+RELEASE = 'a91b8186'
+FIXTURE = pathlib.Path(__file__).with_name('exports.tar.xz')
+BACKUPS = ['running.bak', 'stopped.bak']
+HEADERS = {'Authorization': 'Bearer upgrade-test-bearer'}
+
+
+def send(gateway, path, key=None):
+    return gateway.post(path, key or f'key{path}', headers=HEADERS, json={'amount': 100})
+
+
+def export(*arguments):
+    done = command(*arguments)
+    assert done.returncode == 0, done.stderr
+
+
+def record(directory, gateway, upstream):
+    upstream.plan('/paid', said({'id': 'ch_1'}, 201))
+    upstream.plan('/lost', drop())
+    paid, lost = send(gateway, '/paid'), send(gateway, '/lost')
+    assert (paid.outcome, send(gateway, '/paid').outcome, lost.outcome) == ('created', 'replayed', 'unknown')
+    export('op', 'explain', paid.operation, '--proof', directory / 'proof.json', '--data', gateway.data)
+    export('backup', directory / 'running.bak', '--data', gateway.data)
+    gateway.stop()
+    export('backup', directory / 'stopped.bak', '--data', gateway.data)
+    return {'time': time.time(), 'paid': paid.operation, 'body': paid.body.decode(), 'lost': lost.operation,
+            'vkey': (gateway.data / 'keys' / 'audit.vkey').read_text().strip()}
+
+
+def main():
+    if f'({RELEASE}' not in command('--version').stdout:
+        sys.exit(f'COUNTERFOIL_BINARY must be a build of commit {RELEASE}')
+    with tempfile.TemporaryDirectory() as name:
+        directory, upstream = pathlib.Path(name), Upstream()
+        gateway = Gate(directory, upstream)
+        try:
+            recording = record(directory, gateway.start(), upstream)
+        finally:
+            gateway.stop()
+            upstream.stop()
+        (directory / 'recording.json').write_text(json.dumps(recording, indent=1))
+        with tarfile.open(FIXTURE, 'w:xz') as archive:
+            for member in (*BACKUPS, 'proof.json', 'recording.json'):
+                archive.add(directory / member, member, filter=without_owner)
+
+
+if __name__ == '__main__':
+    main()
