@@ -34,4 +34,4 @@ def test_the_jobs(name):
     commands = job.get('script') or [step['run'] for step in job['steps'] if 'run' in step]
     [drill] = [command for command in commands if command.startswith('counterfoil drill ')]
     assert set(re.findall(r'--report (\w+)', drill)) <= {'table', 'tap', 'junit', 'json', 'html'}
-    assert f'examples/ci/{name}' in (ROOT / 'docs' / 'guide' / 'rehearsal.md').read_text()
+    assert f'examples/ci/{name}' in (ROOT / 'docs' / 'guide' / 'config-tests.md').read_text()

@@ -83,7 +83,7 @@ def test_states_outcomes_and_advice_are_documented(gate):
     metrics = gate.operator('/metrics').body.decode()
     names = set(re.findall(r'(?:requests_total\{outcome|operations_open\{state)="([a-z_]+)"\}', metrics))
     assert {'denied', 'unknown'} <= names - {'none'} <= rows('reference/http-api.md')
-    assert rows('guide/calling.md') == {'wait', 'query', 'same_key', 'new_key', 'fix', 'human', 'stop'}
+    assert rows('guide/retrying.md') == {'wait', 'query', 'same_key', 'new_key', 'fix', 'human', 'stop'}
 
 
 def test_alerts_use_exported_metrics(gate):

@@ -1,8 +1,8 @@
-"""Follows docs/guide/api-owners.md on one gateway and counts upstream effects at every stage."""
+"""Follows docs/guide/rollout.md on one gateway and counts upstream effects at every stage."""
 from harness.gate import ROOT
 from harness.walk import blocks
 
-STAGES = [text for _, text in blocks((ROOT / 'docs' / 'guide' / 'api-owners.md').read_text(), 'config')]
+STAGES = [text for _, text in blocks((ROOT / 'docs' / 'guide' / 'rollout.md').read_text(), 'config')]
 
 # Path, the idempotency keys of two otherwise equal requests, and their effects at stages 1 to 4.
 TRAFFIC = [
