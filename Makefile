@@ -49,7 +49,8 @@ SANITIZED = -Dbuildtype=debugoptimized -Db_lundef=false -Dwerror=true
 	deb test-packages test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
-	check-clang-tidy check-tidy check-valgrind check-bindings check-debian check-fuzz build-fuzzers
+	check-clang-tidy check-tidy check-valgrind check-bindings \
+	check-debian check-fuzz build-fuzzers
 
 build: ## build the program (build/counterfoil) and the C library
 	@tools/setup build
@@ -67,7 +68,8 @@ run-cluster: build ## start PostgreSQL and three gateways behind HAProxy
 test: build-tests ## test-unit, test-blackbox and test-browser; a few minutes
 	@echo "Running the unit, black-box and browser tests. This takes a few minutes."
 	@$(MAKE) --no-print-directory --jobs=2 --keep-going --output-sync --old-file=build-tests \
-		test-blackbox test-unit test-browser
+		test-blackbox test-unit test-browser; \
+		status=$$?; tools/skipped $(BUILD); exit $$status
 
 build-tests:
 	@tools/setup build test

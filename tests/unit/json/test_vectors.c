@@ -202,8 +202,8 @@ int main(void)
 	};
 
 	if (!find_vectors()) {
-		fprintf(stderr, "skipped: no shared/vectors beside the checkout, and "
-				"COUNTERFOIL_VECTORS does not name them\n");
+		fprintf(stderr, "skipped: the public vectors are missing; "
+				"set COUNTERFOIL_VECTORS as CONTRIBUTING.md describes\n");
 		return SKIPPED;
 	}
 	return cmocka_run_group_tests(tests, NULL, NULL);
