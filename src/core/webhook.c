@@ -41,11 +41,13 @@ static const struct webhook_scheme schemes[] = {
 			  .missing = MISSING("Stripe-Signature with t= and v1=")},
 	[INBOX_GITHUB] = {.headers = {.id = "X-GitHub-Delivery",
 				      .signature = "X-Hub-Signature-256"},
+			  .delivery_header = "X-GitHub-Hook-ID",
 			  .prefix = "sha256=",
 			  .is_hex = true,
 			  .missing = MISSING("X-Hub-Signature-256")},
 	[INBOX_SHOPIFY] = {.headers = {.id = "X-Shopify-Event-Id",
 				       .signature = "X-Shopify-Hmac-Sha256"},
+			   .delivery_header = "X-Shopify-Webhook-Id",
 			   .prefix = "",
 			   .missing = MISSING("X-Shopify-Hmac-Sha256")},
 	[INBOX_SLACK] = {.headers = {.timestamp = "X-Slack-Request-Timestamp",
@@ -196,6 +198,8 @@ bool webhook_secret_read(int scheme, struct str text, struct arena *mem, struct 
 	static const struct str prefix = {"whsec_", 6};
 	struct str key;
 
+	if (scheme == INBOX_STANDARD && str_starts_with(text, STR("v1,whsec_"))) /* Supabase */
+		text = str_from_index(text, strlen("v1,"));
 	if (scheme == INBOX_STANDARD && str_starts_with(text, prefix)) {
 		if (!decode(str_from_index(text, prefix.len), mem, &key))
 			return false;

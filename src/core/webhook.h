@@ -17,9 +17,11 @@ struct webhook_headers {
 struct webhook_scheme {
 	struct webhook_headers headers;
 	const char *id_pointer; /* the event id, if it is in the body */
-	const char *prefix;	/* of each signature */
-	char separator;		/* between signatures */
-	bool is_hex;		/* otherwise base64 */
+	/* Tells apart the deliveries of one event, and is the same on a redelivery; or NULL. */
+	const char *delivery_header;
+	const char *prefix; /* of each signature */
+	char separator;	    /* between signatures */
+	bool is_hex;	    /* otherwise base64 */
 	bool signs_time;
 	const char *missing; /* the message for a missing header */
 };
@@ -48,8 +50,9 @@ void webhook_signatures(const struct str *keys, size_t count, const struct webho
 			struct buf *out);
 
 /*
- * The key in the text of a secret: "whsec_" and base64, or any other text as its bytes. The
- * vendors' schemes always use the text. False: base64 that cannot be read, or fewer than 16 bytes.
+ * The key in the text of a secret: "whsec_" or "v1,whsec_" and base64, or any other text as its
+ * bytes. The vendors' schemes always use the text. False: base64 that cannot be read, or fewer than
+ * 16 bytes.
  */
 bool webhook_secret_read(int scheme, struct str text, struct arena *mem, struct str *out_key);
 

@@ -240,6 +240,10 @@ struct store_command {
 	struct str legacy_account;
 	const struct rule_facts *legacy_rules;
 
+	/* claim: the key that an earlier release derived for this request; or empty. It is looked
+	 * up if operation.token is not stored, and never stored itself. */
+	struct str former_token;
+
 	/*
 	 * claim, find by id: the caller's current credential headers, as lines. They replace those
 	 * of an open operation's stored request; a queued one is then due at once (makes_due). A

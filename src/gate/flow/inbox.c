@@ -47,25 +47,46 @@ const char *inbox_verify(const struct request *request)
 											  : why;
 }
 
-/* Deliveries for different topics, such as orders/create and orders/paid, must all arrive. */
-static struct str shopify_id(struct request *request, struct str event_id)
+/* "first:second", or the one that is not empty. */
+static struct str join_ids(struct request *request, struct str first, struct str second)
 {
-	struct str topic = single_header(request, "X-Shopify-Topic");
+	if (!first.len || !second.len)
+		return first.len ? first : second;
+	return arena_printf(request->mem, "%.*s:%.*s", STR_ARG(first), STR_ARG(second));
+}
 
-	if (!event_id.len)
-		return single_header(request, "X-Shopify-Webhook-Id");
-	return topic.len
-		       ? arena_printf(request->mem, "%.*s:%.*s", STR_ARG(event_id), STR_ARG(topic))
-		       : event_id;
+/* What tells apart the deliveries that share an event id. Empty if the sender has none. */
+static struct str delivery_suffix(const struct request *request)
+{
+	return single_header(request,
+			     webhook_scheme(request->policy.action->inbox.scheme)->delivery_header);
+}
+
+struct str inbox_former_id(const struct request *request)
+{
+	struct str id = request->token, suffix;
+
+	if (!policy_is_inbox(&request->policy) || request->policy.action->inbox.id_pointer.len)
+		return STR("");
+	suffix = delivery_suffix(request);
+	if (!suffix.len || id.len <= suffix.len ||
+	    !str_equal(str_from_index(id, id.len - suffix.len), suffix))
+		return STR("");
+	return str_of(id.at, id.len - suffix.len - 1);
 }
 
 static const char *read_id_from_header(struct request *request)
 {
 	const char *name = header_names(request)->id;
+	bool is_shopify = request->policy.action->inbox.scheme == INBOX_SHOPIFY;
+	struct str event = single_header(request, name);
 
-	request->token = single_header(request, name);
-	if (request->policy.action->inbox.scheme == INBOX_SHOPIFY)
-		request->token = shopify_id(request, request->token);
+	if (is_shopify && event.len)
+		event = join_ids(request, event, single_header(request, "X-Shopify-Topic"));
+	/* Only Shopify's suffix is unique by itself. A NULL `at` means that memory ran out. */
+	request->token = event.len || (is_shopify && event.at)
+				 ? join_ids(request, event, delivery_suffix(request))
+				 : STR("");
 	if (token_is_fine(request->token))
 		return NULL;
 	snprintf(request->detail, sizeof(request->detail),

@@ -9,8 +9,11 @@
 /* NULL, or why the signature is rejected. */
 const char *inbox_verify(const struct request *request);
 
-/* Make the event id the idempotency key. NULL, or why there is none. */
+/* Make the delivery's id the idempotency key. NULL, or why there is none. */
 const char *inbox_read_id(struct request *request);
+
+/* The key under which releases before 0.3.0 stored this delivery, if it differs; else empty. */
+struct str inbox_former_id(const struct request *request);
 
 /*
  * The id alone identifies an event, so a redelivery with other content takes the fingerprint of

@@ -12,6 +12,7 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/template.h"
+#include "gate/flow/inbox.h"
 #include "gate/view/summary.h"
 
 /* A question, but for what only the operation knows. One that lacks a value cannot be asked. */
@@ -132,6 +133,7 @@ enum step step_claim_start(struct request *request)
 		.kind = STORE_CLAIM,
 		.may_pick_up = request->input.repeat.match <= MATCH_KEY,
 		.repeat = request->input.repeat,
+		.former_token = inbox_former_id(request),
 		.retention_ms = request->policy.retention_ms,
 		.plain_retention_ms = request->policy.plain_retention_ms,
 		.tombstone_ms = settings->tokens.tombstones_ms,

@@ -107,6 +107,9 @@ static int find_way(struct ledger *ledger, struct store_command *command, int64_
 	}
 	r = ledger->rows->find_token(ledger, command->operation.account, command->operation.token,
 				     &op);
+	if (r == STORE_ABSENT && command->former_token.len)
+		r = ledger->rows->find_token(ledger, command->operation.account,
+					     command->former_token, &op);
 	*out_way = CLAIM_IS_NEW;
 	if (r != STORE_ABSENT)
 		return r == 0 ? way_at(ledger, command, op, now_ms, out_way, out_record) : r;

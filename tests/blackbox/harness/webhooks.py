@@ -28,7 +28,7 @@ def sign(sender, event_id, body, age=0):
     if sender == 'github':
         return {'X-GitHub-Delivery': event_id, 'X-Hub-Signature-256': 'sha256=' + mac('').hex()}
     if sender == 'shopify':
-        return {'X-Shopify-Event-Id': event_id, 'X-Shopify-Webhook-Id': f'{event_id}-{age}',
+        return {'X-Shopify-Event-Id': event_id, 'X-Shopify-Webhook-Id': f'{event_id}-delivery',
                 'X-Shopify-Topic': 'orders/create', 'X-Shopify-Shop-Domain': 'example.myshopify.com',
                 'X-Shopify-API-Version': '2026-01', 'X-Shopify-Hmac-Sha256': base64.b64encode(mac('')).decode()}
     if sender == 'slack':

@@ -73,6 +73,37 @@ def test_shopify_topics_are_separate_and_the_webhook_id_is_a_fallback(gate, numb
         assert [post(gate, f'/shopify/{number}', b'{}', headers).outcome for _ in range(2)] == ['created', 'replayed']
 
 
+DELIVERY_HEADERS = [('shopify', 'X-Shopify-Webhook-Id'), ('github', 'X-GitHub-Hook-ID')]
+
+
+@pytest.mark.parametrize('sender, header', DELIVERY_HEADERS)
+def test_each_delivery_of_one_event_arrives_once(gate, upstream, number, token, sender, header):
+    # Shows that deliveries that share an event id are separate, and that their redeliveries are not.
+    path = f'/{sender}/{number}'
+    outcomes = [post(gate, path, b'{}', {**sign(sender, token, b'{}'), header: hook}).outcome for hook in '1212']
+    assert (outcomes, upstream.effects(path)) == (['created', 'created', 'replayed', 'replayed'], 2)
+
+
+@pytest.mark.parametrize('sender, header', DELIVERY_HEADERS)
+@pytest.mark.parametrize('status, outcomes', [(201, ['replayed', 'replayed']), (400, ['created', 'replayed'])])
+def test_event_stored_under_its_event_id_is_recognised(gate, upstream, number, token, sender, header, status,
+                                                       outcomes):
+    # Shows that a redelivery finds what earlier releases stored. Without the header, this release stores the same.
+    path, signed = f'/{sender}/{number}', sign(sender, token, b'{}')
+    signed.pop(header, None)
+    upstream.plan(path, answer(status, works=status == 201))
+    first = post(gate, path, b'{}', signed)
+    again = [post(gate, path, payload(token), {**sign(sender, token, payload(token)), header: '7'}) for _ in outcomes]
+    assert [(r.outcome, r.operation) for r in again] == [(outcome, first.operation) for outcome in outcomes]
+    assert upstream.effects(path) == 1
+
+
+def test_secret_as_supabase_shows_it(start_gate, upstream, tmp_path, path, token):
+    secret = private_file(tmp_path / 'secret', f'v1,{SECRET}'.encode())
+    gate = start_gate(upstream, ruled(upstream, {'events': {'route': f'POST {path}', 'inbox': {'secrets': [secret]}}}))
+    assert (deliver(gate, path, token).status, upstream.effects(path)) == (201, 1)
+
+
 def test_slack_form_with_a_repeated_parameter_is_forwarded_once(gate, upstream, number):
     path, body = f'/slack/{number}', b'text=a&text=b'
     headers = {**sign('slack', '', body), 'Content-Type': 'application/x-www-form-urlencoded'}
