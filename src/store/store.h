@@ -465,6 +465,7 @@ struct store_stats {
 
 	/* The audit log, now. */
 	uint64_t log_entries;	/* since it began */
+	uint64_t log_lost;	/* deferred entries that could not be written since the start */
 	uint64_t log_published; /* of them, by signed checkpoints */
 	bool log_is_stopped; /* nothing is published: its files fail, or are not what was signed */
 	size_t log_anchors_failing;   /* do not have the last checkpoint offered to them */
@@ -518,8 +519,8 @@ void store_submit(struct store *store, struct store_command *command);
 
 /*
  * Record an attempt of operation `id`, copied, with nobody waiting for it. What cannot be
- * recorded (no memory, a full tray, a store that fails) is dropped: notes are a courtesy
- * to the reader of a history, never part of a promise. Any thread.
+ * recorded (no memory, a full tray, a store that fails) is dropped. The loss is counted in
+ * log_lost and recorded by a later `audit_gap` entry. Any thread.
  */
 void store_note(struct store *store, const struct operation_id *id,
 		const struct store_attempt *attempt);

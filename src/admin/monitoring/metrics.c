@@ -247,6 +247,9 @@ static void write_audit(const struct gate *gate, const struct store_stats *stats
 		     stats->log_entries);
 	write_number(out, "audit_entries_published_total", "counter",
 		     "Audit log entries covered by a signed checkpoint.", stats->log_published);
+	write_number(out, "audit_entries_lost_total", "counter",
+		     "Deferred audit log entries, such as replays, that could not be written.",
+		     stats->log_lost);
 	write_number(out, "audit_checkpoint_timestamp_seconds", "gauge",
 		     "Unix time of the latest checkpoint, or 0 if there is none.",
 		     checkpoint_written_s(gate));
