@@ -105,6 +105,8 @@ bool command_read_operation(const struct command *command, const char *text,
 /* The commands, one a file. */
 extern const struct command command_serve;
 extern const struct command command_mcp;
+extern const struct command command_mcp_install; /* of mcp */
+extern const struct command command_mcp_uninstall;
 extern const struct command command_console;
 extern const struct command command_backup;
 extern const struct command command_restore;

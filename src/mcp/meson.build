@@ -4,5 +4,6 @@ subdir('session')
 subdir('write')
 subdir('tools')
 subdir('http')
+subdir('install')
 
 sources += files('listener.c')

@@ -17,6 +17,7 @@ fuzz_targets = [
   'form',
   'form_tree',
   'graphql',
+  'host_config',
   'http',
   'import',
   'index_run',

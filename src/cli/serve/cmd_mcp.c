@@ -2,15 +2,13 @@
 #include "base/hash.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"
+#include "cli/serve/mcp_config.h"
 #include "config/mcp.h"
 #include "config/settings/values.h"
+#include "mcp/install/rewrite.h"
 #include "mcp/process/wrapper.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <libgen.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 enum {
 	OPTION_UPSTREAM,
@@ -19,7 +17,8 @@ enum {
 	OPTION_READ,
 	OPTION_WINDOW,
 	OPTION_CONFIG,
-	OPTION_DATA
+	OPTION_DATA,
+	OPTION_INSTALLED,
 };
 enum { NAME_DIGEST_BYTES = 8 };
 
@@ -35,6 +34,7 @@ static const struct command_option options[] = {
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
 	 "else ~/.local/state/counterfoil/gate)"},
+	{REWRITE_MARK, NULL, "marks an entry that mcp uninstall unwraps"},
 };
 
 /* The command line may hold secrets, so only its digest leaves this process. */
@@ -90,49 +90,6 @@ static const char *read_options(const struct command_call *call, struct mcp_hell
 	return NULL;
 }
 
-static int load_config(const struct mcp_hello *hello, const char *folder, char *out_data,
-		       size_t size)
-{
-	const struct settings_override overrides = {
-		.is_background = true, .upstream = hello->upstream[0] ? hello->upstream : NULL};
-	struct settings_report report;
-	struct settings *settings = NULL;
-	int r;
-
-	settings_report_init(&report);
-	r = settings_load(hello->config[0] ? hello->config : NULL, &overrides, &settings, &report);
-	if (r != 0)
-		settings_report_print(&report, stderr);
-	else if (settings->data.at[0] == '/')
-		snprintf(out_data, size, "%s", settings->data.at);
-	else
-		snprintf(out_data, size, "%s/%s", folder, settings->data.at);
-	settings_report_fini(&report);
-	settings_free(settings);
-	return r == 0 ? EXIT_DONE : EXIT_USAGE;
-}
-
-/* Hosts start servers in arbitrary directories, so relative paths start at the file's folder. */
-static int read_config(const char *file, struct mcp_hello *hello, char *out_data, size_t size)
-{
-	int here = open(".", O_PATH | O_CLOEXEC), status = -1;
-	char path[PATH_MAX];
-
-	if (here >= 0 && realpath(file, hello->config)) {
-		const char *folder = dirname(memcpy(path, hello->config, sizeof(path)));
-
-		if (chdir(folder) == 0)
-			status = load_config(hello, folder, out_data, size);
-	}
-	if (status < 0 || fchdir(here) != 0) {
-		command_message("cannot read %s: %s", file, strerror(errno));
-		status = EXIT_USAGE;
-	}
-	if (here >= 0)
-		close(here);
-	return status;
-}
-
 static int run(const struct command_call *call)
 {
 	struct mcp_attach attach = {
@@ -142,15 +99,12 @@ static int run(const struct command_call *call)
 	};
 	const char *config = call->options[OPTION_CONFIG];
 	const char *wrong = read_options(call, &attach.hello);
-	char configured[PATH_MAX + SETTINGS_TEXT_MAX + 1];
+	char configured[MCP_CONFIG_DATA_SIZE];
 
 	if (wrong)
 		return command_misused(call->command, "%s", wrong);
-	if (config &&
-	    read_config(config, &attach.hello, configured, sizeof(configured)) != EXIT_DONE)
-		return EXIT_USAGE;
-	if (!config && attach.hello.upstream[0] &&
-	    load_config(&attach.hello, ".", configured, sizeof(configured)) != EXIT_DONE)
+	if ((config || attach.hello.upstream[0]) &&
+	    mcp_config_read(config, &attach.hello, configured) != EXIT_DONE)
 		return EXIT_USAGE;
 	if (!attach.data)
 		attach.data = config ? configured : local_user_directory();
@@ -163,6 +117,9 @@ static int run(const struct command_call *call)
 	command_message("%s", attach.reply.text);
 	return (int)attach.reply.status;
 }
+
+static const struct command *const commands[] = {&command_mcp_install, &command_mcp_uninstall,
+						 NULL};
 
 const struct command command_mcp = {
 	.name = "mcp",
@@ -178,5 +135,6 @@ const struct command command_mcp = {
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.takes_program = true,
+	.commands = commands,
 	.run = run,
 };

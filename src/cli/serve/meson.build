@@ -1,5 +1,7 @@
 cli_sources += files(
   'cmd_config.c',
   'cmd_mcp.c',
+  'cmd_mcp_install.c',
   'cmd_sandbox.c',
-  'cmd_serve.c')
+  'cmd_serve.c',
+  'mcp_config.c')

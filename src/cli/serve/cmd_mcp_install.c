@@ -1,0 +1,290 @@
+/*
+ * counterfoil mcp install and uninstall: wrap the servers in hosts' configuration files.
+ *
+ * Each file is replaced whole or left untouched, and a failure does not stop the other files.
+ * Arguments and environments may hold secrets, so only the names of servers are printed.
+ */
+#include "base/err.h"
+#include "base/terminal.h"
+#include "base/text_file.h"
+#include "cli/command.h"
+#include "cli/serve/mcp_config.h"
+#include "mcp/install/host_file.h"
+#include "mcp/install/rewrite.h"
+#include "json/json.h"
+
+#include <stdlib.h>
+#include <strings.h>
+#include <unistd.h>
+
+enum { OPTION_DRY_RUN, OPTION_YES, OPTION_APPROVE, OPTION_CONFIG };
+enum { TREE_MEMORY = 1024 * 1024 * 1024, ANSWER_MAX = 16 };
+
+static const struct command_option options[] = {
+	{"--dry-run", NULL, "list the changes without making them"},
+	{"--yes", NULL, "do not ask before changing the files that were found"},
+	{"--approve", "PATTERN", "require approval for tools that match this glob",
+	 .is_list = true},
+	{"--config", "FILE", "start every server with this configuration file"},
+};
+
+struct installer {
+	struct rewrite rewrite;
+	bool is_preview, is_quiet;
+	struct buf listing; /* of the current file's servers */
+	unsigned files, changed_files, failures;
+};
+
+static void report(void *owner, const struct rewrite_entry *entry)
+{
+	static const char *const texts[][2] = {
+		[REWRITE_WRAPPED] = {"wrapped", "will be wrapped"},
+		[REWRITE_UPDATED] = {"updated", "will be updated"},
+		[REWRITE_UNWRAPPED] = {"unwrapped", "will be unwrapped"},
+	};
+	struct installer *installer = owner;
+	struct buf *out = &installer->listing;
+
+	buf_printf(out, "  ");
+	terminal_append(out, entry->name);
+	buf_append_str(out, entry->project.len ? STR(" in ") : STR(""));
+	terminal_append(out, entry->project);
+	if (entry->change == REWRITE_KEPT)
+		buf_printf(out, ": unchanged (%s)\n", entry->reason);
+	else
+		buf_printf(out, ": %s\n", texts[entry->change][installer->is_preview]);
+}
+
+static enum document_format format_of(const char *path, struct str text)
+{
+	const char *extension = strrchr(path, '.');
+
+	if (extension && strncasecmp(extension, ".json", strlen(".json")) == 0)
+		return DOCUMENT_JSON;
+	if (extension && strcasecmp(extension, ".toml") == 0)
+		return DOCUMENT_TOML;
+	text = text_file_without_bom(text);
+	while (text.len && strchr(" \t\r\n", text.at[0]))
+		text = str_from_index(text, 1);
+	return text.len && strchr("{/", text.at[0]) ? DOCUMENT_JSON : DOCUMENT_TOML;
+}
+
+/* False: a message says why `out` does not hold the new text. */
+static bool rewrite_text(struct installer *installer, const char *path, struct str text,
+			 struct buf *out)
+{
+	struct arena mem;
+	struct document document = {.text = text, .format = format_of(path, text), .mem = &mem};
+	size_t line, column;
+	int r;
+
+	arena_init(&mem, TREE_MEMORY);
+	r = document_read(&document);
+	if (r == 0)
+		r = rewrite_servers(&installer->rewrite, &document, out);
+	arena_fini(&mem);
+	if (r == DOCUMENT_INVALID) {
+		document_position(&document, &line, &column);
+		command_message("%s:%zu:%zu: invalid %s: %s; the file was not changed", path, line,
+				column, document.format == DOCUMENT_TOML ? "TOML" : "JSON",
+				document.error);
+	} else if (r != 0) {
+		command_message("%s is too large to edit; the file was not changed", path);
+	}
+	return r == 0;
+}
+
+static bool save(struct installer *installer, const char *path, const struct host_file *file,
+		 struct str text)
+{
+	const char *error;
+
+	if (str_equal(text, buf_str(&file->content)))
+		return true;
+	error = installer->is_preview ? NULL : host_file_replace(file, text);
+	if (error)
+		command_message("cannot change %s: %s", path, error);
+	installer->changed_files += !error;
+	return !error;
+}
+
+static void print_listing(const struct installer *installer, const char *host, const char *path)
+{
+	struct str listing = buf_str(&installer->listing);
+
+	terminal_print(stdout, str_from(path));
+	if (host)
+		printf(" (%s)", host);
+	printf("\n%.*s", STR_ARG(listing.len ? listing : STR("  no MCP servers\n")));
+}
+
+static void handle_file(void *owner, const char *host, const char *path)
+{
+	struct installer *installer = owner;
+	struct host_file file;
+	const char *error = host_file_read(path, &file);
+	struct buf text;
+
+	buf_init(&text, 2 * (size_t)HOST_FILE_MAX);
+	buf_init(&installer->listing, HOST_FILE_MAX);
+	installer->files++;
+	fflush(stdout);
+	if (error)
+		command_message("cannot read %s: %s", path, error);
+	if (error || !rewrite_text(installer, path, buf_str(&file.content), &text) ||
+	    !save(installer, path, &file, buf_str(&text)))
+		installer->failures++;
+	else if (!installer->is_quiet)
+		print_listing(installer, host, path);
+	buf_fini(&installer->listing);
+	buf_fini(&text);
+	host_file_fini(&file);
+}
+
+static bool is_confirmed(unsigned count)
+{
+	char answer[ANSWER_MAX] = "";
+
+	fflush(stdout);
+	fprintf(stderr, "Change %u file%s? [y/N] ", count, count == 1 ? "" : "s");
+	if (!fgets(answer, sizeof(answer), stdin) || !isatty(STDIN_FILENO))
+		fputc('\n', stderr);
+	answer[strcspn(answer, "\r\n")] = '\0';
+	return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
+}
+
+/* The files are read again after the question, because a running host may have rewritten them. */
+static bool handle_found_files(struct installer *installer, bool asks)
+{
+	installer->is_preview |= asks;
+	host_files_find(handle_file, installer);
+	if (!installer->files) {
+		command_message("found no configuration file of a known MCP host; name the file");
+		return false;
+	}
+	if (!asks || !installer->changed_files)
+		return true;
+	if (!is_confirmed(installer->changed_files)) {
+		command_message("nothing was changed; answer y, pass --yes or name the files");
+		return false;
+	}
+	*installer = (struct installer){.rewrite = installer->rewrite, .is_quiet = true};
+	host_files_find(handle_file, installer);
+	return true;
+}
+
+static bool is_file(const char *path)
+{
+	return access(path, F_OK) == 0;
+}
+
+static int handle_files(const struct command_call *call, struct rewrite rewrite)
+{
+	bool is_dry_run = call->options[OPTION_DRY_RUN] != NULL;
+	struct installer installer = {.rewrite = rewrite, .is_preview = is_dry_run};
+
+	installer.rewrite.is_file = is_file;
+	installer.rewrite.report = report;
+	installer.rewrite.owner = &installer;
+	for (size_t i = 0; i < call->operand_count; i++)
+		handle_file(&installer, NULL, call->operands[i]);
+	if (!call->operand_count &&
+	    !handle_found_files(&installer, !is_dry_run && !call->options[OPTION_YES]))
+		return EXIT_NOT_SO;
+	if (is_dry_run || !installer.changed_files)
+		puts(is_dry_run ? "Dry run: nothing was changed." : "Nothing was changed.");
+	else
+		printf("Changed %u file%s. Restart the host to apply the change.\n",
+		       installer.changed_files, installer.changed_files == 1 ? "" : "s");
+	return installer.failures ? EXIT_NOT_SO : EXIT_DONE;
+}
+
+/*
+ * Desktop hosts have a short PATH, so the path is absolute. A link on PATH is preferred to its
+ * target, because it survives upgrades.
+ */
+static bool find_program(char out[PATH_MAX])
+{
+	struct str rest = str_from(getenv("PATH")), directory;
+	char self[PATH_MAX], target[PATH_MAX];
+
+	if (!realpath("/proc/self/exe", self))
+		return false;
+	while (str_split(&rest, ':', &directory)) {
+		snprintf(out, PATH_MAX, "%.*s/counterfoil", STR_ARG(directory));
+		if (str_starts_with(directory, STR("/")) && realpath(out, target) &&
+		    strcmp(target, self) == 0)
+			return true;
+	}
+	memcpy(out, self, PATH_MAX);
+	return true;
+}
+
+static int install(const struct command_call *call)
+{
+	const char *patterns[COMMAND_VALUES_MAX + 1], *config = call->options[OPTION_CONFIG];
+	char program[PATH_MAX], data[MCP_CONFIG_DATA_SIZE];
+	struct mcp_hello hello = {0};
+	size_t at = 0, count = 0;
+	bool is_utf8;
+	int status;
+
+	if (config && mcp_config_read(config, &hello, data) != EXIT_DONE)
+		return EXIT_USAGE;
+	if (!find_program(program)) {
+		command_message("cannot find the path of this program; mount /proc");
+		return EXIT_NOT_SO;
+	}
+	is_utf8 = json_is_utf8(str_from(program)) && json_is_utf8(str_from(hello.config));
+	while ((patterns[count] = command_next_value(call, OPTION_APPROVE, &at)))
+		is_utf8 &= json_is_utf8(str_from(patterns[count++]));
+	if (!is_utf8)
+		return command_misused(call->command, "hosts need paths and patterns in UTF-8");
+	status = handle_files(call, (struct rewrite){.program = program,
+						     .config = config ? hello.config : NULL,
+						     .approve = patterns});
+	if (config && status == EXIT_DONE) {
+		printf("For console, op list and approve, pass --data ");
+		terminal_print(stdout, str_from(data));
+		putchar('\n');
+	}
+	return status;
+}
+
+static int uninstall(const struct command_call *call)
+{
+	return handle_files(call, (struct rewrite){0});
+}
+
+const struct command command_mcp_install = {
+	.name = "mcp install",
+	.summary = "wraps every stdio server in a host's configuration",
+	.usage = "[OPTIONS] [FILE…]",
+	.text = "FILE is JSON, JSON with comments, or TOML. Without one, the files of Claude "
+		"Code,\n"
+		"Claude Desktop, Cursor, VS Code, Gemini CLI and Codex are looked up for this "
+		"user\n"
+		"and this directory, and you are asked before they are changed.\n"
+		"Each server is named after its entry. Comments, order and permissions are kept,\n"
+		"and a second run wraps only new servers. Exits 1 if a file cannot be read, "
+		"parsed\n"
+		"or written; that file is left untouched.\n",
+	.options = options,
+	.option_count = sizeof(options) / sizeof(options[0]),
+	.operands_max = COMMAND_OPERANDS_MAX,
+	.run = install,
+};
+
+const struct command command_mcp_uninstall = {
+	.name = "mcp uninstall",
+	.summary = "unwraps the servers that mcp install wrapped",
+	.usage = "[--dry-run] [--yes] [FILE…]",
+	.text = "Files are found as by mcp install. A file that has not changed since is restored\n"
+		"byte for byte; otherwise the other changes are kept. Servers that were wrapped "
+		"by\n"
+		"hand stay wrapped, and recorded operations are kept.\n",
+	.options = options,
+	.option_count = OPTION_YES + 1,
+	.operands_max = COMMAND_OPERANDS_MAX,
+	.run = uninstall,
+};

@@ -1,0 +1,197 @@
+/* The files of MCP hosts (see host_file.h). They hold secrets, so no copy is left behind. */
+#include "mcp/install/host_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+#include <uv.h>
+
+#define ACL_ATTRIBUTE "system.posix_acl_access"
+
+enum { READ_SIZE = 64 * 1024, ACL_MAX = 8192, FOUND_MAX = 256 };
+
+static const struct location {
+	const char *host;
+	const char *variable;  /* that overrides `directory` */
+	const char *directory; /* below the home directory; NULL: the working directory */
+	const char *pattern;
+} locations[] = {
+	{"Claude Code", "CLAUDE_CONFIG_DIR", "", ".claude.json"},
+	{"Claude Desktop", "XDG_CONFIG_HOME", "/.config", "Claude/claude_desktop_config.json"},
+	{"Cursor", NULL, "", ".cursor/mcp.json"},
+	{"VS Code", "XDG_CONFIG_HOME", "/.config",
+	 "{Code,Code - Insiders,VSCodium}/User/{,profiles/*/}mcp.json"},
+	{"VS Code", NULL, "", ".vscode-server/data/User/mcp.json"},
+	{"VS Code", "COPILOT_HOME", "/.copilot", "mcp-config.json"},
+	{"Gemini CLI", "GEMINI_CLI_HOME", "", ".gemini/settings.json"},
+	{"Codex", "CODEX_HOME", "/.codex", "config.toml"},
+	{"Claude Code", NULL, NULL, ".mcp.json"},
+	{"Cursor", NULL, NULL, ".cursor/mcp.json"},
+	{"VS Code", NULL, NULL, ".vscode/mcp.json"},
+	{"Gemini CLI", NULL, NULL, ".gemini/settings.json"},
+	{"Codex", NULL, NULL, ".codex/config.toml"},
+};
+
+/* False: the directory is unknown. */
+static bool write_pattern(const struct location *location, struct buf *out)
+{
+	const char *base = location->variable ? getenv(location->variable) : NULL, *below = "";
+	char home[PATH_MAX];
+	size_t size = sizeof(home);
+
+	if (!location->directory) {
+		base = ".";
+	} else if (!base || !base[0]) {
+		if (uv_os_homedir(home, &size) != 0 || !home[0])
+			return false;
+		base = home;
+		below = location->directory;
+	}
+	for (; *base; base++)
+		buf_printf(out, "%s%c", strchr("*?[]{},\\", *base) ? "\\" : "", *base);
+	buf_printf(out, "%s/%s", below, location->pattern);
+	return buf_append_byte(out, '\0') == 0;
+}
+
+static bool is_same_file(const struct stat *a, const struct stat *b)
+{
+	return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
+}
+
+/* A project's file is also the user's when the working directory is the home directory. */
+static bool is_new(const char *path, struct buf *seen)
+{
+	const struct stat *earlier = (const void *)seen->at;
+	struct stat status;
+
+	if (stat(path, &status) != 0)
+		return false;
+	for (size_t i = 0; i < seen->len / sizeof(status); i++) {
+		if (is_same_file(&earlier[i], &status))
+			return false;
+	}
+	buf_append(seen, &status, sizeof(status));
+	return true;
+}
+
+void host_files_find(void (*found)(void *owner, const char *host, const char *path), void *owner)
+{
+	struct buf pattern, seen;
+
+	buf_init(&pattern, PATH_MAX);
+	buf_init(&seen, FOUND_MAX * sizeof(struct stat));
+	for (size_t i = 0; i < sizeof(locations) / sizeof(locations[0]); i++) {
+		glob_t paths;
+
+		buf_clear(&pattern);
+		if (!write_pattern(&locations[i], &pattern) ||
+		    glob(pattern.at, GLOB_BRACE, NULL, &paths) != 0)
+			continue;
+		for (size_t n = 0; n < paths.gl_pathc; n++) {
+			if (is_new(paths.gl_pathv[n], &seen))
+				found(owner, locations[i].host, paths.gl_pathv[n]);
+		}
+		globfree(&paths);
+	}
+	buf_fini(&pattern);
+	buf_fini(&seen);
+}
+
+static const char *read_content(int fd, struct host_file *file)
+{
+	char bytes[READ_SIZE];
+	ssize_t len;
+
+	if (fstat(fd, &file->status) != 0)
+		return strerror(errno);
+	if (!S_ISREG(file->status.st_mode))
+		return "it is not a regular file";
+	while ((len = read(fd, bytes, sizeof(bytes))) > 0) {
+		if (buf_append(&file->content, bytes, (size_t)len) != 0)
+			return "it is larger than 128 MiB";
+	}
+	return len < 0 ? strerror(errno) : NULL;
+}
+
+const char *host_file_read(const char *path, struct host_file *out)
+{
+	const char *error;
+	int fd;
+
+	buf_init(&out->content, HOST_FILE_MAX);
+	fd = realpath(path, out->path) ? open(out->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
+	if (fd < 0)
+		return strerror(errno);
+	error = read_content(fd, out);
+	close(fd);
+	return error;
+}
+
+static bool copy_permissions(const struct host_file *file, int fd)
+{
+	char acl[ACL_MAX];
+	ssize_t len = getxattr(file->path, ACL_ATTRIBUTE, acl, sizeof(acl));
+
+	if (len <= 0)
+		fremovexattr(fd, ACL_ATTRIBUTE); /* one inherited from the directory */
+	return fchown(fd, file->status.st_uid, file->status.st_gid) == 0 &&
+	       (len <= 0 || fsetxattr(fd, ACL_ATTRIBUTE, acl, (size_t)len, 0) == 0) &&
+	       fchmod(fd, file->status.st_mode & ALLPERMS) == 0;
+}
+
+static bool write_content(int fd, struct str content)
+{
+	while (content.len) {
+		ssize_t len = write(fd, content.at, content.len);
+
+		if (len < 0)
+			return false;
+		content = str_from_index(content, (size_t)len);
+	}
+	return fsync(fd) == 0;
+}
+
+static bool is_unchanged(const struct host_file *file)
+{
+	const struct stat *old = &file->status;
+	struct stat now;
+
+	return stat(file->path, &now) == 0 && is_same_file(&now, old) &&
+	       now.st_size == old->st_size && now.st_mtim.tv_sec == old->st_mtim.tv_sec &&
+	       now.st_mtim.tv_nsec == old->st_mtim.tv_nsec;
+}
+
+const char *host_file_replace(const struct host_file *file, struct str content)
+{
+	char temporary[PATH_MAX + sizeof(".XXXXXX")];
+	const char *error = NULL;
+	int fd;
+
+	if (access(file->path, W_OK) != 0)
+		return strerror(errno);
+	if (file->status.st_nlink > 1)
+		return "replacing it would detach its other hard links; use symbolic links";
+	snprintf(temporary, sizeof(temporary), "%s.XXXXXX", file->path);
+	fd = mkostemp(temporary, O_CLOEXEC);
+	if (fd < 0)
+		return strerror(errno);
+	if (!copy_permissions(file, fd) || !write_content(fd, content))
+		error = strerror(errno);
+	else if (!is_unchanged(file))
+		error = "another program changed it meanwhile; quit the host and try again";
+	if (!error && rename(temporary, file->path) != 0)
+		error = strerror(errno);
+	if (error)
+		unlink(temporary);
+	close(fd);
+	return error;
+}
+
+void host_file_fini(struct host_file *file)
+{
+	buf_fini(&file->content);
+}

@@ -1,0 +1,148 @@
+/*
+ * Reads JSON with comments and trailing commas. Only the structure is read here; json_read() checks
+ * and decodes each scalar. A name may occur twice, as hosts allow.
+ */
+#include "base/err.h"
+#include "mcp/install/document.h"
+#include "json/json.h"
+
+static int read_value(struct document *document, struct document_node *node, unsigned depth);
+
+static int skip_space(struct document *document)
+{
+	while (document_sees(document, " \t\r\n/")) {
+		struct str rest = document_rest(document);
+
+		if (document_accept(document, "//")) {
+			while (document_rest(document).len && !document_sees(document, "\r\n"))
+				document->at++;
+		} else if (str_starts_with(rest, STR("/*"))) {
+			const char *end = memmem(rest.at + 2, rest.len - 2, "*/", 2);
+
+			if (!end)
+				return document_invalid(document, "this comment is not closed");
+			document->at += (size_t)(end - rest.at) + 2;
+		} else if (rest.at[0] == '/') {
+			break;
+		} else {
+			document->at++;
+		}
+	}
+	return 0;
+}
+
+int document_read_json(struct document *document)
+{
+	int r = skip_space(document);
+
+	if (r != 0 || !document_rest(document).len)
+		return r;
+	if (!document_sees(document, "{"))
+		return document_invalid(document, "expected a JSON object");
+	r = read_value(document, document->root, 0);
+	if (r == 0)
+		r = skip_space(document);
+	if (r == 0 && document_rest(document).len)
+		return document_invalid(document, "expected the end of the file");
+	return r;
+}
+
+static size_t scalar_length(struct str rest)
+{
+	size_t len = 0;
+
+	if (!str_starts_with(rest, STR("\""))) {
+		while (len < rest.len && !strchr(" \t\r\n,]}/[{", rest.at[len]))
+			len++;
+		return len;
+	}
+	for (len = 1; len < rest.len && rest.at[len] != '"'; len++)
+		len += rest.at[len] == '\\';
+	return len < rest.len ? len + 1 : rest.len;
+}
+
+static int read_scalar(struct document *document, struct str *out_text)
+{
+	struct str text =
+		str_of(document_rest(document).at, scalar_length(document_rest(document)));
+	bool is_string = document_sees(document, "\"");
+	struct json_value *value;
+	struct json_error unused;
+	struct arena scratch;
+	int r;
+
+	arena_init(&scratch, document->mem->ceiling);
+	r = json_read(text, &json_limits_lenient, &scratch, &value, &unused);
+	if (r == 0)
+		*out_text = is_string ? arena_str(document->mem, value->string) : text;
+	arena_fini(&scratch);
+	if (r == JSON_REFUSED)
+		return document_invalid(document, is_string
+							  ? "this string is not closed, or has an "
+							    "invalid escape or control character"
+							  : "expected a value");
+	document->at += text.len;
+	return r == 0 && out_text->at ? 0 : FAIL_MEMORY;
+}
+
+static int read_key(struct document *document, struct document_node *member)
+{
+	int r;
+
+	member->key_begin = member->name_begin = document->at;
+	if (!document_sees(document, "\""))
+		return document_invalid(document, "expected a name in double quotes");
+	r = read_scalar(document, &member->name);
+	if (r == 0)
+		r = skip_space(document);
+	if (r == 0 && !document_accept(document, ":"))
+		return document_invalid(document, "expected a colon");
+	return r == 0 ? skip_space(document) : r;
+}
+
+static int read_children(struct document *document, struct document_node *parent, unsigned depth)
+{
+	bool is_table = parent->kind == DOCUMENT_TABLE;
+	int r = skip_space(document);
+
+	while (r == 0 && !document_accept(document, is_table ? "}" : "]")) {
+		struct document_node *child;
+
+		if (!document_rest(document).len)
+			return document_invalid(document, "the file ends too early");
+		if (parent->last && !parent->last->comma)
+			return document_invalid(document, "expected a comma or a closing bracket");
+		child = document_add(document, parent);
+		if (!child)
+			return FAIL_MEMORY;
+		r = is_table ? read_key(document, child) : 0;
+		if (r == 0)
+			r = read_value(document, child, depth + 1);
+		if (r == 0)
+			r = skip_space(document);
+		if (r == 0 && document_sees(document, ",")) {
+			child->comma = document->at++;
+			r = skip_space(document);
+		}
+	}
+	return r;
+}
+
+static int read_value(struct document *document, struct document_node *node, unsigned depth)
+{
+	int r;
+
+	if (depth > DOCUMENT_DEPTH_MAX)
+		return document_invalid(document, "values are nested too deeply");
+	node->begin = document->at;
+	if (document_sees(document, "{[")) {
+		node->kind = document_sees(document, "{") ? DOCUMENT_TABLE : DOCUMENT_ARRAY;
+		document->at++;
+		r = read_children(document, node, depth);
+	} else {
+		node->kind = document_sees(document, "\"") ? DOCUMENT_STRING : DOCUMENT_SCALAR;
+		r = read_scalar(document, &node->text);
+	}
+	node->end = document->at;
+	return r;
+}

@@ -1,0 +1,414 @@
+/* Collects replacements of byte ranges, then applies them in order (see rewrite.h). */
+#include "mcp/install/rewrite.h"
+
+#include "base/err.h"
+#include "base/hash.h"
+#include "config/mcp.h"
+#include "mcp/process/control.h"
+#include "json/json.h"
+
+#include <stdlib.h>
+
+/* The space after the bracket shows that the entry had no `args`, as opposed to an empty one. */
+#define ADDED_ARGS_OPEN "[ \""
+
+enum { NAME_DIGEST_BYTES = 4, INDENT_MAX = 256 };
+
+struct edit {
+	size_t begin, end;
+	size_t text_begin, text_end; /* in editing.texts */
+};
+
+struct editing {
+	const struct rewrite *rewrite;
+	const struct document *document;
+	struct buf edits, texts;
+	size_t texts_used;
+};
+
+struct server {
+	const struct document_node *table, *command, *args;
+	const struct document_node *mark,
+		*dashes; /* in the args of an installed wrapper; or NULL */
+};
+
+static bool is_string(const struct document_node *node, const char *text)
+{
+	return node && node->kind == DOCUMENT_STRING && str_equal(node->text, str_from(text));
+}
+
+static struct str slice(const struct editing *editing, size_t begin, size_t end)
+{
+	return str_of(editing->document->text.at + begin, end - begin);
+}
+
+/* Replaces a range by what was appended to `texts` since the last replacement. */
+static void replace(struct editing *editing, size_t begin, size_t end)
+{
+	const struct edit edit = {begin, end, editing->texts_used, editing->texts.len};
+
+	buf_append(&editing->edits, &edit, sizeof(edit));
+	editing->texts_used = editing->texts.len;
+}
+
+/* A JSON string is also a TOML string. */
+static void add_string(struct editing *editing, const char *text, const char *after)
+{
+	struct json_writer json;
+
+	json_writer_init(&json, &editing->texts);
+	json_text(&json, text);
+	buf_append_str(&editing->texts, str_from(after));
+}
+
+static void add_option(struct editing *editing, const char *name, const char *value)
+{
+	add_string(editing, name, ", ");
+	add_string(editing, value, ", ");
+}
+
+/* The line break and indentation before `at`; a space if something else is on its line. */
+static struct str gap_before(const struct editing *editing, size_t at)
+{
+	const char *text = editing->document->text.at;
+	size_t begin = at;
+
+	while (begin && at - begin < INDENT_MAX &&
+	       (text[begin - 1] == ' ' || text[begin - 1] == '\t'))
+		begin--;
+	if (!begin || text[--begin] != '\n')
+		return STR(" ");
+	return slice(editing, begin && text[begin - 1] == '\r' ? begin - 1 : begin, at);
+}
+
+/* A key that is no valid name gets a digest, so that two keys never become one name. */
+static void derive_name(struct str key, char out[MCP_NAME_MAX + 1])
+{
+	struct hasher hasher;
+	struct hash digest;
+	size_t len = 0;
+
+	memset(out, 0, MCP_NAME_MAX + 1);
+	if (settings_is_server_name(key) && key.at[0] != '-') {
+		memcpy(out, key.at, key.len);
+		return;
+	}
+	for (size_t i = 0; i < key.len && len < MCP_NAME_MAX - 2 * NAME_DIGEST_BYTES - 1; i++) {
+		if (key.at[i] != '-' && settings_is_server_name(str_of(key.at + i, 1)))
+			out[len++] = key.at[i];
+		else if (len && out[len - 1] != '-')
+			out[len++] = '-';
+	}
+	if (len && out[len - 1] != '-')
+		out[len++] = '-';
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, key);
+	hasher_end(&hasher, &digest);
+	hex_write(digest.bytes, NAME_DIGEST_BYTES, out + len);
+}
+
+/* The value of an installed wrapper's option; with `value`, only if it is that one. */
+static const struct document_node *find_option(const struct server *server, const char *name,
+					       const char *value)
+{
+	for (const struct document_node *item = server->mark ? server->args->first : NULL;
+	     item && item->next != server->dashes; item = item->next) {
+		if (is_string(item, name) && (!value || is_string(item->next, value)))
+			return item->next;
+	}
+	return NULL;
+}
+
+static void add_missing_options(struct editing *editing, const struct server *server)
+{
+	const struct rewrite *rewrite = editing->rewrite;
+
+	if (rewrite->config && !find_option(server, "--config", NULL))
+		add_option(editing, "--config", rewrite->config);
+	for (const char *const *pattern = rewrite->approve; pattern && *pattern; pattern++) {
+		if (!find_option(server, "--approve", *pattern))
+			add_option(editing, "--approve", *pattern);
+	}
+}
+
+/* Everything up to the opening bracket of an `args` member that follows `command`. */
+static void add_args_key(struct editing *editing, const struct document_node *command)
+{
+	struct str gap = gap_before(editing, command->key_begin);
+
+	if (command->is_line && gap.at[0] == ' ')
+		gap = STR("\n");
+	buf_append_str(&editing->texts, command->is_line ? STR("") : STR(","));
+	buf_append_str(&editing->texts, gap);
+	buf_append_str(&editing->texts, slice(editing, command->key_begin, command->name_begin));
+	buf_append_str(&editing->texts, editing->document->format == DOCUMENT_TOML
+						? STR("args = [ ")
+						: STR("\"args\": [ "));
+}
+
+static void wrap(struct editing *editing, const struct server *server)
+{
+	const struct document_node *command = server->command, *args = server->args;
+	char name[MCP_NAME_MAX + 1];
+
+	derive_name(server->table->name, name);
+	add_string(editing, editing->rewrite->program, "");
+	if (args)
+		replace(editing, command->begin, command->end);
+	else
+		add_args_key(editing, command);
+	add_string(editing, "mcp", ", ");
+	add_option(editing, "--name", name);
+	add_missing_options(editing, server);
+	add_string(editing, REWRITE_MARK, ", ");
+	add_option(editing, "--wrap", "--");
+	buf_append_str(&editing->texts, slice(editing, command->begin, command->end));
+	if (!args) {
+		buf_append_str(&editing->texts, STR(" ]"));
+		replace(editing, command->begin, command->end);
+	} else if (args->first) {
+		buf_append_byte(&editing->texts, ',');
+		buf_append_str(&editing->texts, gap_before(editing, args->first->begin));
+		replace(editing, args->first->begin, args->first->begin);
+	} else {
+		replace(editing, args->begin + 1, args->begin + 1);
+	}
+}
+
+static void set_string(struct editing *editing, const struct document_node *node, const char *text)
+{
+	if (!node || !text || is_string(node, text))
+		return;
+	add_string(editing, text, "");
+	replace(editing, node->begin, node->end);
+}
+
+/* Options that the user added by hand stay. Returns whether anything changes. */
+static bool update(struct editing *editing, const struct server *server)
+{
+	size_t before = editing->edits.len;
+
+	set_string(editing, server->command, editing->rewrite->program);
+	set_string(editing, find_option(server, "--config", NULL), editing->rewrite->config);
+	add_missing_options(editing, server);
+	if (editing->texts.len > editing->texts_used)
+		replace(editing, server->args->first->next->begin,
+			server->args->first->next->begin);
+	return editing->edits.len > before;
+}
+
+static bool is_separator(struct str gap)
+{
+	while (gap.len && strchr(", \t\r\n", gap.at[0]))
+		gap = str_from_index(gap, 1);
+	return !gap.len;
+}
+
+static bool has_added_args(const struct editing *editing, const struct server *server)
+{
+	const struct document_node *command = server->command, *args = server->args;
+
+	return command->end <= args->key_begin && !server->dashes->next->next &&
+	       str_starts_with(slice(editing, args->begin, args->end), STR(ADDED_ARGS_OPEN)) &&
+	       is_separator(slice(editing, command->end, args->key_begin));
+}
+
+/* Removes an array's item with its comma, and keeps any comment beside it. */
+static void remove_item(struct editing *editing, const struct document_node *item)
+{
+	if (item->next && is_separator(slice(editing, item->end, item->next->begin))) {
+		replace(editing, item->begin, item->next->begin);
+		return;
+	}
+	replace(editing, item->begin, item->end);
+	if (item->comma)
+		replace(editing, item->comma, item->comma + 1);
+}
+
+static void unwrap(struct editing *editing, const struct server *server)
+{
+	const struct document_node *original = server->dashes->next;
+
+	buf_append_str(&editing->texts, slice(editing, original->begin, original->end));
+	if (has_added_args(editing, server)) {
+		replace(editing, server->command->begin, server->args->end);
+		return;
+	}
+	replace(editing, server->command->begin, server->command->end);
+	for (const struct document_node *item = server->args->first; item != original->next;
+	     item = item->next)
+		remove_item(editing, item);
+}
+
+static void find_mark(struct server *server)
+{
+	const struct document_node *item = server->args->first, *mark = NULL;
+
+	if (!is_string(item, "mcp"))
+		return;
+	for (; item && !is_string(item, "--"); item = item->next) {
+		if (is_string(item, REWRITE_MARK))
+			mark = item;
+	}
+	if (mark && item && item->next && item->next->kind == DOCUMENT_STRING) {
+		server->mark = mark;
+		server->dashes = item;
+	}
+}
+
+static bool contains(struct str text, const char *part)
+{
+	return text.len && memmem(text.at, text.len, part, strlen(part));
+}
+
+/* Also behind `env`, `sh -c` and the like. */
+static bool runs_counterfoil(const struct editing *editing, const struct server *server)
+{
+	struct str command = server->command->text, args = STR("");
+	const char *slash = strrchr(command.at, '/');
+
+	if (server->args)
+		args = slice(editing, server->args->begin, server->args->end);
+	return strcmp(slash ? slash + 1 : command.at, "counterfoil") == 0 ||
+	       is_string(server->command, editing->rewrite->program) ||
+	       (contains(args, "--wrap") &&
+		(contains(args, "counterfoil") || contains(command, "counterfoil")));
+}
+
+static bool has_twice(const struct document_node *member)
+{
+	for (const struct document_node *other = member ? member->next : NULL; other;
+	     other = other->next) {
+		if (str_equal(other->name, member->name))
+			return true;
+	}
+	return false;
+}
+
+/* Why the entry cannot be read as a command line; or NULL. */
+static const char *read_server(const struct document_node *table, struct server *out)
+{
+	*out = (struct server){
+		.table = table,
+		.command = document_member(table, STR("command")),
+		.args = document_member(table, STR("args")),
+	};
+	if (!out->command)
+		return "not a stdio server";
+	if (out->command->kind != DOCUMENT_STRING || !out->command->text.len)
+		return "its command is empty or not a string";
+	if (out->args && (out->args->kind != DOCUMENT_ARRAY || !out->args->end))
+		return "its args are not a list";
+	if (has_twice(out->command) || has_twice(out->args))
+		return "it has command or args twice";
+	if (out->args)
+		find_mark(out);
+	return NULL;
+}
+
+/* Why wrapping would break the server or do nothing; or NULL. */
+static const char *obstacle(const struct editing *editing, const struct server *server)
+{
+	const struct document_node *table = server->table;
+	const struct document_node *type = document_member(table, STR("type"));
+	const struct document_node *sandbox = document_member(table, STR("sandboxEnabled"));
+	const struct document_node *place = document_member(table, STR("experimental_environment"));
+
+	if (type ? !is_string(type, "stdio") && !is_string(type, "local")
+		 : document_member(table, STR("url")) || document_member(table, STR("httpUrl")))
+		return "not a stdio server";
+	if (runs_counterfoil(editing, server))
+		return "it already runs counterfoil";
+	if (sandbox && str_equal(sandbox->text, STR("true")))
+		return "it runs in the host's sandbox, which cannot reach the gateway";
+	if (place && !is_string(place, "local"))
+		return "it runs on another machine";
+	/* Some hosts split such a command into words, but would not split it in args. */
+	if (contains(server->command->text, " ") &&
+	    !editing->rewrite->is_file(server->command->text.at))
+		return "its command contains spaces; move the arguments to args";
+	return NULL;
+}
+
+static void visit_server(struct editing *editing, const struct document_node *table,
+			 struct str project)
+{
+	const struct rewrite *rewrite = editing->rewrite;
+	struct rewrite_entry entry = {.name = table->name, .project = project};
+	struct server server;
+
+	entry.reason = read_server(table, &server);
+	if (!rewrite->program && server.mark) {
+		unwrap(editing, &server);
+		entry.change = REWRITE_UNWRAPPED;
+	} else if (!rewrite->program) {
+		entry.reason = "not wrapped by counterfoil mcp install";
+	} else if (server.mark) {
+		entry.change = update(editing, &server) ? REWRITE_UPDATED : REWRITE_KEPT;
+		entry.reason = "already wrapped";
+	} else if (!entry.reason && !(entry.reason = obstacle(editing, &server))) {
+		wrap(editing, &server);
+		entry.change = REWRITE_WRAPPED;
+	}
+	rewrite->report(rewrite->owner, &entry);
+}
+
+static void visit_lists(struct editing *editing, const struct document_node *table,
+			struct str project)
+{
+	if (!table || table->kind != DOCUMENT_TABLE)
+		return;
+	for (const struct document_node *list = table->first; list; list = list->next) {
+		if (list->kind != DOCUMENT_TABLE || (!str_equal(list->name, STR("mcpServers")) &&
+						     !str_equal(list->name, STR("mcp_servers")) &&
+						     !str_equal(list->name, STR("servers"))))
+			continue;
+		for (const struct document_node *entry = list->first; entry; entry = entry->next)
+			visit_server(editing, entry, project);
+	}
+}
+
+static int by_position(const void *a, const void *b)
+{
+	const struct edit *first = a, *second = b;
+
+	if (first->begin != second->begin)
+		return first->begin < second->begin ? -1 : 1;
+	return (first->end > second->end) - (first->end < second->end);
+}
+
+static void apply(struct editing *editing, struct buf *out)
+{
+	struct edit *edits = (void *)editing->edits.at;
+	size_t count = editing->edits.len / sizeof(*edits), at = 0;
+
+	if (count)
+		qsort(edits, count, sizeof(*edits), by_position);
+	for (const struct edit *edit = edits; count--; at = edit++->end) {
+		require(edit->begin >= at);
+		buf_append_str(out, slice(editing, at, edit->begin));
+		buf_append(out, editing->texts.at + edit->text_begin,
+			   edit->text_end - edit->text_begin);
+	}
+	buf_append_str(out, str_from_index(editing->document->text, at));
+}
+
+int rewrite_servers(const struct rewrite *rewrite, const struct document *document, struct buf *out)
+{
+	const struct document_node *projects = document_member(document->root, STR("projects"));
+	struct editing editing = {.rewrite = rewrite, .document = document};
+
+	buf_init(&editing.edits, document->mem->ceiling);
+	buf_init(&editing.texts, out->max);
+	visit_lists(&editing, document->root, STR(""));
+	visit_lists(&editing, document_member(document->root, STR("mcp")), STR(""));
+	for (const struct document_node *project = projects ? projects->first : NULL; project;
+	     project = project->next)
+		visit_lists(&editing, project, project->name);
+	out->is_spoiled |= editing.edits.is_spoiled || editing.texts.is_spoiled;
+	if (!out->is_spoiled)
+		apply(&editing, out);
+	buf_fini(&editing.edits);
+	buf_fini(&editing.texts);
+	return out->is_spoiled ? FAIL_MEMORY : 0;
+}

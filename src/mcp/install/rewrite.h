@@ -1,0 +1,39 @@
+/*
+ * Wraps and unwraps the stdio servers in a host's configuration. No I/O.
+ *
+ * Unwrapping what was wrapped gives the original bytes, without any saved state: the server's
+ * command moves into `args` as it was spelled, and REWRITE_MARK tells these entries from those that
+ * were wrapped by hand.
+ */
+#ifndef MCP_INSTALL_REWRITE_H
+#define MCP_INSTALL_REWRITE_H
+
+#include "base/buf.h"
+#include "mcp/install/document.h"
+
+#define REWRITE_MARK "--installed"
+
+enum rewrite_change { REWRITE_KEPT, REWRITE_WRAPPED, REWRITE_UPDATED, REWRITE_UNWRAPPED };
+
+struct rewrite_entry {
+	struct str name;
+	struct str project; /* the directory, for one of Claude Code's local servers; or empty */
+	enum rewrite_change change;
+	const char *reason; /* with REWRITE_KEPT */
+};
+
+struct rewrite {
+	/* The strings are UTF-8. */
+	const char *program;	    /* the path of counterfoil; NULL: unwrap */
+	const char *config;	    /* --config for every entry; or NULL */
+	const char *const *approve; /* --approve patterns to add, then NULL; or NULL */
+	bool (*is_file)(const char *path);
+	void (*report)(void *owner, const struct rewrite_entry *entry);
+	void *owner;
+};
+
+/* Reports each server and appends the new text to `out`. 0, FAIL_MEMORY (not logged). */
+int rewrite_servers(const struct rewrite *rewrite, const struct document *document,
+		    struct buf *out);
+
+#endif

@@ -1,0 +1,235 @@
+"""mcp install and uninstall on files in a temporary home directory. No host is started."""
+import json
+import os
+import pathlib
+import stat
+import tomllib
+
+import pytest
+
+from harness.gate import BINARY, ROOT, command
+from harness.mcp import SERVER, Client, check_sanitizers, outcome
+
+SAMPLES = ROOT / 'tests' / 'fuzz' / 'corpus' / 'host_config'
+PROGRAM = str(pathlib.Path(BINARY).resolve())
+OVERRIDES = ('CLAUDE_CONFIG_DIR', 'CODEX_HOME', 'COPILOT_HOME', 'GEMINI_CLI_HOME', 'XDG_CONFIG_HOME')
+SIMPLE = {'.json': '{"mcpServers": {"a": {"command": "x"}}}', '.toml': '[mcp_servers.a]\ncommand = "x"\n'}
+USER_FILES = ['.claude.json', '.config/Claude/claude_desktop_config.json', '.cursor/mcp.json',
+              '.config/Code/User/mcp.json', '.config/Code - Insiders/User/profiles/7f/mcp.json',
+              '.vscode-server/data/User/mcp.json', '.copilot/mcp-config.json', '.gemini/settings.json',
+              '.codex/config.toml']
+PROJECT_FILES = ['.mcp.json', '.cursor/mcp.json', '.vscode/mcp.json', '.gemini/settings.json', '.codex/config.toml']
+
+
+@pytest.fixture
+def home(tmp_path):
+    home = tmp_path / 'a [home]'
+    (home / 'project').mkdir(parents=True)
+    return home
+
+
+@pytest.fixture
+def mcp(home):
+    def run(*arguments, status=0, stdin='', cwd=home / 'project', **env):
+        ran = command('mcp', *arguments, stdin=stdin, cwd=cwd,
+                      env={**dict.fromkeys(OVERRIDES, ''), 'HOME': str(home), 'PATH': '/nowhere', **env})
+        check_sanitizers(ran.stderr)
+        assert ran.returncode == status, ran.stderr
+        return ran
+    return run
+
+
+def write(path, content=None):
+    content = SIMPLE[path.suffix] if content is None else content
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(content if isinstance(content, bytes) else content.encode())
+    return path
+
+
+def write_servers(home, **servers):
+    return write(home / 'mcp.json', json.dumps({'mcpServers': servers}))
+
+
+def servers(file):
+    return json.loads(file.read_text())['mcpServers']
+
+
+def wrapped(entry, name, *options):
+    return {**entry, 'command': PROGRAM, 'args': ['mcp', '--name', name, *options, '--installed', '--wrap', '--',
+                                                  entry['command'], *entry.get('args', [])]}
+
+
+def is_wrapped(file):
+    return '--wrap' in file.read_text()
+
+
+@pytest.mark.parametrize('sample', ['claude.json', 'vscode.jsonc', 'codex.toml', 'inline.toml'])
+@pytest.mark.parametrize('respell', [
+    lambda text: text, lambda text: b'\xef\xbb\xbf' + text.replace(b'\n', b'\r\n'), bytes.rstrip],
+    ids=['plain', 'windows', 'no-final-newline'])
+def test_uninstall_restores_every_byte_and_both_are_safe_to_repeat(mcp, home, sample, respell):
+    original = respell((SAMPLES / sample).read_bytes())
+    file = write(home / sample, original)
+    assert 'will be wrapped' in mcp('install', '--dry-run', file).stdout and file.read_bytes() == original
+    assert 'hunter2' not in mcp('install', file).stdout
+    installed, inode = file.read_bytes(), file.stat().st_ino
+    assert installed != original and (b'\r' not in original or b'\n' not in installed.replace(b'\r\n', b''))
+    mcp('install', file)
+    mcp('uninstall', '--dry-run', file)
+    assert (file.read_bytes(), file.stat().st_ino) == (installed, inode)
+    for _ in range(2):
+        mcp('uninstall', file)
+        assert file.read_bytes() == original
+
+
+def test_only_stdio_entries_change_in_json(mcp, home):
+    file = write(home / '.claude.json', (SAMPLES / 'claude.json').read_text())
+    expected = json.loads(file.read_text())
+    for table, name in ((expected['mcpServers'], 'files'), (expected['projects']['/srv/shop']['mcpServers'], 'db')):
+        table[name] = wrapped(table[name], name)
+    assert 'db in /srv/shop: wrapped' in mcp('install', file).stdout
+    assert json.dumps(json.loads(file.read_text())) == json.dumps(expected)
+
+
+@pytest.mark.parametrize('sample', ['codex.toml', 'inline.toml'])
+def test_only_stdio_entries_change_in_toml(mcp, home, sample):
+    file = write(home / 'config.toml', (SAMPLES / sample).read_text().replace('"no args"', 'none'))
+    expected = tomllib.loads(file.read_text())
+    expected['mcp_servers'] = {name: wrapped(entry, name) if 'command' in entry else entry
+                               for name, entry in expected['mcp_servers'].items()}
+    mcp('install', file)
+    assert tomllib.loads(file.read_text()) == expected
+
+
+def test_comments_stay(mcp, home):
+    file = write(home / 'mcp.json', (SAMPLES / 'vscode.jsonc').read_text())
+    mcp('install', file)
+    text = file.read_text()
+    assert text.count('--wrap') == 3 and text.startswith('// "servers": {"ghost": {"command": "no"}}\n')
+    assert all(comment in text for comment in ('/* the browser */', '// no args', '/* a */', '/* none */', '// first'))
+    write(file, text.replace('"git", "--installed",', '"git", /* mine */ "--installed",'))
+    mcp('uninstall', file)
+    assert '/* mine */' in file.read_text() and 'git: wrapped' in mcp('install', file).stdout
+
+
+def test_uninstall_keeps_later_changes(mcp, home):
+    file = write_servers(home, a={'command': 'x', 'args': ['1']})
+    mcp('install', file)
+    later = servers(file)
+    later['a']['args'].append('2')
+    write(file, json.dumps({'theme': 'dark', 'mcpServers': {**later, 'b': {'command': 'y'}}}, indent=4))
+    mcp('uninstall', file)
+    assert json.loads(file.read_text()) == {
+        'theme': 'dark', 'mcpServers': {'a': {'command': 'x', 'args': ['1', '2']}, 'b': {'command': 'y'}}}
+
+
+def test_installed_entries_run_under_distinct_names(mcp, home, host):
+    """The entries are started as a host would start them."""
+    keys = ['mail', 'my mail', 'my/mail', '--help', 'почта', 'x' * 65]
+    entry = {'command': '/usr/bin/python3', 'args': ['-IS', str(SERVER), str(host.home)]}
+    file = write_servers(home, **dict.fromkeys(keys, entry))
+    mcp('install', file, *host.configure())
+    for installed in servers(file).values():
+        client = Client([installed['command'], *installed['args']], cwd=home, env={**os.environ, **host.env})
+        host.clients.append(client)
+        assert [outcome(client.call()) for _ in range(2)] == ['created', 'possible-repeat']
+    listed = host.run('op', 'list').stdout
+    assert host.effects() == len(keys) and '/mail/write' in listed and listed.count('/my-mail-') == 2
+
+
+@pytest.mark.parametrize('entry, reason', [
+    ({'type': 'sse', 'url': 'http://127.0.0.1:1', 'command': 'x'}, 'not a stdio server'),
+    ({'httpUrl': 'http://127.0.0.1:1', 'command': 'x'}, 'not a stdio server'),
+    (None, 'not a stdio server'),
+    ({'command': ['x']}, 'not a string'),
+    ({'command': 'x', 'args': '-y'}, 'not a list'),
+    ({'command': 'npx -y server'}, 'move the arguments'),
+    ({'command': 'x', 'sandboxEnabled': True}, 'sandbox'),
+    ({'command': '/opt/counterfoil', 'args': ['mcp', '--upstream', 'http://127.0.0.1:1']}, 'already runs'),
+    ({'command': 'sh', 'args': ['-c', 'exec counterfoil mcp --wrap -- x']}, 'already runs'),
+])
+def test_entries_that_wrapping_would_break_are_reported(mcp, home, entry, reason):
+    spaced = {'command': str(write(home / 'my server', ''))}
+    file = write_servers(home, odd=entry, fine=spaced)
+    assert reason in mcp('install', file).stdout
+    assert servers(file) == {'odd': entry, 'fine': wrapped(spaced, 'fine')}
+
+
+def test_a_second_run_adds_options_and_follows_the_program(mcp, home):
+    file = write_servers(home, a={'command': 'x'})
+    mcp('install', '--approve', 'send_*', file)
+    assert servers(file)['a'] == wrapped({'command': 'x'}, 'a', '--approve', 'send_*')
+    (home / 'counterfoil').symlink_to(PROGRAM)
+    config = write(home / 'project' / 'gate.yaml', 'mcp: {wait: 1s}')
+    ran = mcp('install', '--approve', 'send_*', '--approve', 'pay', '--config', 'gate.yaml', file, PATH=str(home))
+    assert f'--data {config.parent}/' in ran.stdout and servers(file)['a']['command'] == str(home / 'counterfoil')
+    assert servers(file)['a']['args'][:9] == [
+        'mcp', '--config', str(config), '--approve', 'pay', '--name', 'a', '--approve', 'send_*']
+    mcp('install', '--config', write(home / 'bad.yaml', 'mpc: {}'), file, status=2)
+    mcp('uninstall', file)
+    assert servers(file) == {'a': {'command': 'x'}}
+
+
+@pytest.mark.parametrize('name, content, message', [
+    ('a.json', '{"mcpServers": {\n"a": {"command": "x" "args": []}}}', 'a.json:2:22: invalid JSON: expected a comma'),
+    ('a.json', SIMPLE['.json'][:-1], 'ends too early'),
+    ('a.json', SIMPLE['.json'] + '}', 'expected the end'),
+    ('a.json', SIMPLE['.json'] + '/*', 'comment is not closed'),
+    ('a.json', '{"a": ' + '[' * 100_000, 'nested too deeply'),
+    ('a.json', SIMPLE['.json'].encode('utf-16'), 'save it as UTF-8'),
+    ('a.toml', SIMPLE['.toml'] * 2, 'defined twice'),
+    ('a.toml', SIMPLE['.toml'] + 'command = "y"', 'a.toml:3:9: invalid TOML: this key already has a value'),
+    ('a.toml', SIMPLE['.toml'] + 'cwd = "C:\\Users"', 'invalid escape'),
+    ('a.toml', SIMPLE['.toml'] + 'cwd = /srv', 'put strings in quotes'),
+    ('a.yaml', 'mcpServers:\n  a: {command: x}', 'invalid TOML'),
+], ids=lambda value: str(value)[:24])
+def test_an_invalid_file_is_untouched_and_does_not_stop_the_others(mcp, home, name, content, message):
+    bad, good = write(home / name, content), write(home / 'good.json')
+    before = bad.read_bytes()
+    assert message in mcp('install', bad, good, status=1).stderr
+    assert bad.read_bytes() == before and is_wrapped(good)
+
+
+def test_missing_and_special_files(mcp, home):
+    os.mkfifo(home / 'fifo')
+    os.link(write(home / 'one.json'), home / 'two.json')
+    for name, message in (('none', 'No such file'), ('fifo', 'not a regular file'), ('one.json', 'hard links')):
+        assert message in mcp('install', home / name, status=1).stderr
+    assert 'no MCP servers' in mcp('install', write(home / 'empty.json', '')).stdout
+
+
+def test_the_file_is_replaced_whole_with_its_permissions_and_links(mcp, home):
+    target, link = write(home / 'dotfiles' / 'mcp.json'), home / 'link.json'
+    link.symlink_to(target)
+    target.chmod(0o640)
+    if os.geteuid() == 0:
+        os.chown(target, 1234, 5678)
+    before = target.stat()
+    with target.open() as reader:
+        mcp('install', link)
+        assert reader.read() == SIMPLE['.json']
+    after = target.stat()
+    assert (stat.S_IMODE(after.st_mode), after.st_uid, after.st_gid) == (0o640, before.st_uid, before.st_gid)
+    assert link.is_symlink() and is_wrapped(target) and os.listdir(target.parent) == ['mcp.json']
+
+
+def test_found_files_change_only_after_a_yes(mcp, home):
+    assert 'name the file' in mcp('install', status=1).stderr
+    files = [write(home / name) for name in USER_FILES] + [write(home / 'project' / name) for name in PROJECT_FILES]
+    for answer in ('', '\n', 'n\n'):
+        assert f'Change {len(files)} files?' in mcp('install', stdin=answer, status=1).stderr
+    assert mcp('install', '--dry-run').stdout.count('will be wrapped') == len(files)
+    assert mcp('install', '--dry-run', cwd=home).stdout.count('will be wrapped') == len(USER_FILES)
+    assert not any(map(is_wrapped, files))
+    mcp('install', stdin='y\n')
+    assert all(map(is_wrapped, files)) and '?' not in mcp('install').stderr
+    mcp('uninstall', '--yes')
+    assert all(file.read_text() == SIMPLE[file.suffix] for file in files)
+
+
+def test_the_hosts_variables_move_their_files(mcp, home):
+    usual = write(home / '.codex' / 'config.toml')
+    files = [write(home / 'moved' / name) for name in (
+        '.claude.json', 'config.toml', 'mcp-config.json', '.gemini/settings.json', 'Code/User/mcp.json')]
+    mcp('install', '--yes', **dict.fromkeys(OVERRIDES, str(home / 'moved')))
+    assert all(map(is_wrapped, files)) and not is_wrapped(usual)

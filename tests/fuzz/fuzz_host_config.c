@@ -1,0 +1,66 @@
+/*
+ * Fuzzes the JSON and TOML readers and the rewriting of hosts' files. Each rewritten text must be
+ * readable, wrapping twice must change nothing, and unwrapping must give the original bytes.
+ */
+#include "base/err.h"
+#include "mcp/install/rewrite.h"
+
+enum { MEMORY = 256 * 1024 * 1024 };
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
+
+static bool is_file(const char *path)
+{
+	return path[0] == '/';
+}
+
+static void count_installed(void *owner, const struct rewrite_entry *entry)
+{
+	*(unsigned *)owner += entry->change == REWRITE_UNWRAPPED;
+}
+
+/* False: the text is invalid. */
+static bool rewrite(struct str text, enum document_format format, const char *program,
+		    unsigned *unwrapped, struct buf *out)
+{
+	static const char *const patterns[] = {"send_*", NULL};
+	const struct rewrite how = {program, "/gate \"1\".yaml", patterns,
+				    is_file, count_installed,	 unwrapped};
+	struct arena mem;
+	struct document document = {.text = text, .format = format, .mem = &mem};
+	int r;
+
+	arena_init(&mem, MEMORY);
+	buf_init(out, MEMORY);
+	r = document_read(&document);
+	require(r == 0 ? rewrite_servers(&how, &document, out) == 0 : r == DOCUMENT_INVALID);
+	arena_fini(&mem);
+	return r == 0;
+}
+
+static void check(struct str text, enum document_format format)
+{
+	struct buf bare, again, once, twice, restored;
+	unsigned installed = 0, unused = 0;
+
+	if (!rewrite(text, format, NULL, &installed, &bare))
+		return;
+	require(rewrite(buf_str(&bare), format, NULL, &unused, &again));
+	require(rewrite(text, format, "/bin/counterfoil", &unused, &once));
+	require(rewrite(buf_str(&once), format, "/bin/counterfoil", &unused, &twice));
+	require(rewrite(buf_str(&once), format, NULL, &unused, &restored));
+	require(str_equal(buf_str(&once), buf_str(&twice)));
+	require(installed || str_equal(buf_str(&restored), text));
+	buf_fini(&bare);
+	buf_fini(&again);
+	buf_fini(&once);
+	buf_fini(&twice);
+	buf_fini(&restored);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
+{
+	check(str_of((const char *)bytes, size), DOCUMENT_JSON);
+	check(str_of((const char *)bytes, size), DOCUMENT_TOML);
+	return 0;
+}
