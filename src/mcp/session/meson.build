@@ -5,7 +5,10 @@ sources += files(
   'hub_call.c',
   'mask.c',
   'negotiate.c',
+  'output_log.c',
   'pool.c',
+  'routing.c',
+  'rpc.c',
   'run.c',
   'server.c',
   'session.c')

@@ -12,7 +12,7 @@ struct mcp_http;
 struct mcp_hub;
 struct mcp_session;
 
-enum { MCP_OWN_ID_SIZE = 48 };
+enum { MCP_OWN_ID_SIZE = 48, MCP_OPEN_IDS_SIZE = 64 * 1024 };
 
 enum mcp_server_kind {
 	MCP_SERVER_ATTACHED, /* started by `counterfoil mcp --wrap` */
@@ -42,7 +42,7 @@ struct mcp_rpc {
 	bool has_listed;
 };
 
-/* server.c. `done` runs once, and never inside these calls. A timeout of 0 means none. */
+/* rpc.c. `done` runs once, and never inside these calls. A timeout of 0 means none. */
 void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t timeout_ms);
 /* Gives the request rpc->id, unless rpc->id_key was changed to its own. */
 void mcp_rpc_write(struct mcp_rpc *rpc, struct str line);
@@ -50,11 +50,26 @@ void mcp_rpc_finish(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 void mcp_rpc_fail(struct mcp_rpc *rpc, enum sending sending, const char *failure);
 /* Stops waiting, without `done`. Fine for one that is not pending. */
 void mcp_rpc_drop(struct mcp_rpc *rpc);
+/* Whether its response may be dropped when memory is short: never that of a write. */
+bool mcp_rpc_is_expendable(const struct mcp_rpc *rpc);
+/* NULL: no pending request has this id. */
+struct mcp_rpc *mcp_rpc_find(struct mcp_session *session, struct editor *editor, struct str id);
+/* Sends a request that was held, and fails one that can get no response. */
+void mcp_rpc_review(struct mcp_session *session, struct mcp_rpc *rpc);
 
+/* server.c */
 void mcp_server_open(struct mcp_session *session);
 bool mcp_server_is_up(const struct mcp_session *session);
+/* To a server on pipes. False: it will not get the line. */
+bool mcp_server_send(struct mcp_session *session, struct str line);
 /* Sends a notification or response, and acknowledges `http`, which may be NULL. */
 void mcp_server_notify(struct mcp_session *session, struct str line, struct mcp_http *http);
+void mcp_server_review(struct mcp_session *session);
+void mcp_server_sweep(struct mcp_session *session);
+/* May be repeated. True once everything is released. */
+bool mcp_server_close(struct mcp_session *session);
+
+/* routing.c */
 /* A request or notification of the server. `origin` is the request it came with, if known. */
 void mcp_server_relay(struct mcp_session *session, const struct mcp_message *message,
 		      const struct mcp_rpc *origin);
@@ -65,13 +80,13 @@ void mcp_server_fail_request(struct mcp_session *session, struct editor *editor,
 			     const char *why);
 /* Fails every open request, so that no write waits for a client that has gone. */
 void mcp_server_fail_requests(struct mcp_session *session);
+/* Responds in the client's place: with an error, or an empty result if `error` is NULL. */
+void mcp_server_reply(struct mcp_session *session, struct str id, const char *error);
+
+/* output_log.c */
 void mcp_server_log_junk(struct mcp_session *session, struct str text);
-/* Whether its response may be dropped when memory is short: never that of a write. */
-bool mcp_rpc_is_expendable(const struct mcp_rpc *rpc);
-void mcp_server_review(struct mcp_session *session);
-void mcp_server_sweep(struct mcp_session *session);
-/* May be repeated. True once everything is released. */
-bool mcp_server_close(struct mcp_session *session);
+/* A framer's callback; `owner` is the session. */
+void mcp_server_log_stderr(void *owner, struct str line, bool is_cut);
 
 /* child.c. Fills the session's pipes and control_fd. Returns what went wrong, or NULL. */
 const char *mcp_child_start(struct mcp_session *session, const struct settings_mcp_server *server);

@@ -1,0 +1,159 @@
+/* Routes the server's notifications and requests to clients, and tracks its open requests. */
+#include "mcp/http/http.h"
+
+#define DISCONNECTED "The client has disconnected."
+
+/* Log messages name no request, so they are passed on only if just one asked for them. */
+static const struct mcp_rpc *find_log_reader(struct mcp_session *session)
+{
+	const struct mcp_rpc *found = NULL;
+	struct list *link, *after;
+
+	list_for_each (link, after, &session->rpcs) {
+		const struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
+
+		if (!rpc->call ||
+		    !SPAN_AT(rpc->call->message.params, "_meta", "io.modelcontextprotocol/logLevel")
+			     .len)
+			continue;
+		if (found)
+			return NULL;
+		found = rpc;
+	}
+	return found;
+}
+
+/* Finds the client that a notification is for, and gives it back its own id and progress token. */
+static void relay_shared(struct mcp_session *session, struct editor *editor,
+			 const struct mcp_message *message, const struct mcp_rpc *origin)
+{
+	struct str subscription = SPAN_AT(message->params, "_meta", MCP_META_SUBSCRIPTION);
+	struct str progress = SPAN_AT(message->params, "progressToken"), line = message->text;
+	bool is_cancelled = span_is(message->method, "notifications/cancelled");
+	struct mcp_call *call;
+
+	if (is_cancelled)
+		subscription = SPAN_AT(message->params, "requestId");
+	if (subscription.len || progress.len)
+		origin = mcp_rpc_find(session, editor, subscription.len ? subscription : progress);
+	else if (!origin && span_is(message->method, "notifications/message"))
+		origin = find_log_reader(session);
+	call = origin ? origin->call : NULL;
+	if (!call || !call->http)
+		return;
+	if (subscription.len)
+		line = span_put(editor, line, SPAN_PATH("params", "_meta", MCP_META_SUBSCRIPTION),
+				call->message.id);
+	if (progress.len)
+		line = span_put(editor, line, SPAN_PATH("params", "progressToken"),
+				SPAN_AT(call->message.params, "_meta", "progressToken"));
+	if (is_cancelled)
+		mcp_call_abandon(call);
+	else if (!editor->has_failed)
+		mcp_http_event(call->http, line);
+}
+
+/* Prefers a pending request's stream, where the message cannot arrive after the response. */
+static bool relay_to_stream(struct mcp_session *session, const struct mcp_message *message,
+			    const struct mcp_rpc *origin)
+{
+	struct str progress = SPAN_AT(message->params, "progressToken");
+	bool may_be_related = message->id.len || progress.len ||
+			      span_is(message->method, "notifications/message");
+	struct list *link, *after;
+
+	if (origin && origin->call && mcp_http_event(origin->call->http, message->text))
+		return true;
+	if (!may_be_related && mcp_http_event(session->stream, message->text))
+		return true;
+	list_for_each (link, after, &session->rpcs) {
+		const struct mcp_call *call = list_entry(link, struct mcp_rpc, link)->call;
+
+		if (call &&
+		    (!progress.len || str_equal(progress, SPAN_AT(call->message.params, "_meta",
+								  "progressToken"))) &&
+		    mcp_http_event(call->http, message->text))
+			return true;
+	}
+	if (mcp_http_event(session->stream, message->text))
+		return true;
+	/* Servers ask for roots right after the handshake, before the client's GET has arrived. */
+	return message->id.len && !session->is_ended &&
+	       buf_printf(&session->unsent, "%.*s\n", STR_ARG(message->text)) == 0;
+}
+
+void mcp_server_reply(struct mcp_session *session, struct str id, const char *error)
+{
+	struct editor editor;
+	struct str value, reply;
+
+	editor_init(&editor);
+	value = error ? mcp_error(&editor, RPC_INTERNAL_ERROR, error) : STR("{}");
+	reply = mcp_response(&editor, id, error ? "error" : "result", value);
+	if (!editor.has_failed)
+		mcp_server_notify(session, reply, NULL);
+	editor_fini(&editor);
+}
+
+static void remember_request(struct mcp_session *session, struct str key)
+{
+	if (key.len && key.len < MCP_OPEN_IDS_SIZE - session->open_ids.len)
+		buf_printf(&session->open_ids, "%.*s\n", STR_ARG(key));
+}
+
+void mcp_server_forget_request(struct mcp_session *session, struct editor *editor, struct str id)
+{
+	struct buf before = session->open_ids;
+	struct str key = mcp_id_key(editor, id), rest = buf_str(&before), other;
+
+	buf_init(&session->open_ids, MCP_OPEN_IDS_SIZE);
+	while (rest.len && str_split(&rest, '\n', &other)) {
+		if (!str_equal(other, key))
+			remember_request(session, other);
+	}
+	buf_fini(&before);
+}
+
+void mcp_server_fail_request(struct mcp_session *session, struct editor *editor, struct str id,
+			     const char *why)
+{
+	size_t before = session->open_ids.len;
+
+	mcp_server_forget_request(session, editor, id);
+	if (session->open_ids.len < before)
+		mcp_server_reply(session, id, why);
+}
+
+void mcp_server_fail_requests(struct mcp_session *session)
+{
+	struct str rest = buf_str(&session->open_ids), id;
+
+	while (rest.len && str_split(&rest, '\n', &id))
+		mcp_server_reply(session, id, DISCONNECTED);
+	buf_fini(&session->open_ids);
+}
+
+void mcp_server_relay(struct mcp_session *session, const struct mcp_message *message,
+		      const struct mcp_rpc *origin)
+{
+	bool is_relayed = false;
+	struct editor editor;
+
+	editor_init(&editor);
+	if (span_is(message->method, "notifications/tools/list_changed") && !session->is_ended)
+		mcp_catalog_invalidate(session, &editor);
+	if (!session->is_pooled)
+		is_relayed = mcp_session_send(session, &editor, message->text);
+	else if (session->id[0])
+		is_relayed = relay_to_stream(session, message, origin);
+	else if (!message->id.len)
+		relay_shared(session, &editor, message, origin);
+	if (message->id.len && is_relayed)
+		remember_request(session, mcp_id_key(&editor, message->id));
+	else if (message->id.len)
+		mcp_server_reply(session, message->id,
+				 span_is(message->method, "ping") ? NULL : DISCONNECTED);
+	else if (span_is(message->method, "notifications/cancelled"))
+		mcp_server_forget_request(session, &editor, SPAN_AT(message->params, "requestId"));
+	editor_fini(&editor);
+}
