@@ -3,5 +3,6 @@ sources += files(
   'dispatch.c',
   'face.c',
   'input.c',
+  'quote.c',
   'result.c',
   'transport.c')

@@ -3,8 +3,9 @@
  * content, so the text always says whether anything ran and what to do next.
  */
 #include "mcp/tools/tools.h"
+#include "mcp/write/quote.h"
 
-enum { TEXT_MAX = 2 * MCP_MESSAGE_MAX, QUOTE_MAX = 4096 };
+enum { TEXT_MAX = 2 * MCP_MESSAGE_MAX };
 
 static const char *outcome_text(const struct request_result *result)
 {
@@ -69,7 +70,7 @@ static struct str response_of(struct mcp_call *call, const struct request_result
 }
 
 /* The error that left the operation open: of this attempt, or else the stored one. */
-static void write_last_error(struct buf *out, struct mcp_call *call)
+static struct store_answer last_error(const struct mcp_call *call)
 {
 	const struct forward *forward = &call->request->forward;
 	struct store_answer answer = call->request->command.operation.answer;
@@ -81,7 +82,14 @@ static void write_last_error(struct buf *out, struct mcp_call *call)
 			.body = call->own ? buf_str(&forward->answer_body) : call->response,
 			.is_kept = !forward->is_over,
 		};
-	write_detail(out, "The server returned", str_cut(shown(call, &answer), QUOTE_MAX));
+	return answer;
+}
+
+static void write_last_error(struct buf *out, struct mcp_call *call)
+{
+	const struct store_answer answer = last_error(call);
+
+	write_detail(out, "The server returned", mcp_quote(&call->editor, shown(call, &answer)));
 }
 
 static void write_data_option(struct buf *out, const struct mcp_call *call)
@@ -101,12 +109,49 @@ static bool is_finding(const struct mcp_call *call, const struct request_result 
 			      (!request->is_claimed && request->command.operation.decided_by.len));
 }
 
+static void write_again(struct buf *out, const char *id)
+{
+	buf_printf(out,
+		   "\nOnly if you intend to run it a second time, send the same arguments "
+		   "plus " MCP_ARGUMENT_OPERATION ": \"%s\" and " MCP_ARGUMENT_RETRY ": \"again\".",
+		   id);
+}
+
+/* What the operation ended with, unless the tool result itself shows that. */
+static void write_ending(struct buf *out, struct mcp_call *call,
+			 const struct request_result *result)
+{
+	const struct store_operation *operation = &call->request->command.operation;
+	struct editor *editor = &call->editor;
+
+	if (!result->body.len && (!result->status || result->problem.problem))
+		buf_printf(out, " No response is stored for it.");
+	else if (is_finding(call, result))
+		write_detail(out, "Found", mcp_quote(editor, result->body));
+	else if (result->problem.problem)
+		write_detail(out, "It returned", mcp_quote(editor, response_of(call, result)));
+	write_detail(out, "Reason", operation->reason);
+	write_detail(out, "Reference", operation->reference);
+}
+
+static void describe_repeat(struct buf *out, struct mcp_call *call,
+			    const struct request_result *result, const char *id)
+{
+	char when[25];
+
+	time_format(call->request->command.operation.created_ms, when);
+	buf_printf(out, "This call was not run, because an identical call was already made.");
+	write_again(out, id);
+	buf_printf(out, "\nThe earlier call was made at %s (state: %s).", when,
+		   operation_state_name(result->state));
+	write_ending(out, call, result);
+}
+
 static void describe_end(struct buf *out, struct mcp_call *call,
 			 const struct request_result *result, const char *id)
 {
 	const struct store_operation *operation = &call->request->command.operation;
 	const char *state = operation_state_name(result->state);
-	bool has_response = result->body.len || (result->status && !result->problem.problem);
 	char when[25];
 
 	time_format(operation->created_ms, when);
@@ -117,32 +162,24 @@ static void describe_end(struct buf *out, struct mcp_call *call,
 			   "A write with the same business key exists (state: %s), so this call "
 			   "was not run, and any other arguments were not applied.",
 			   state);
+	else if (operation->is_asked && result->status)
+		buf_printf(out, "The call was approved and run, once (state: %s).", state);
 	else
 		buf_printf(out,
 			   "An identical call was already made at %s (state: %s), so this one was "
 			   "not run.",
 			   when, state);
-	if (!has_response)
-		buf_printf(out, " No response is stored for it.");
-	else if (is_finding(call, result))
-		write_detail(out, "Found", result->body);
-	else if (result->problem.problem)
-		write_detail(out, "The earlier call returned", response_of(call, result));
-	else if (result->is_replay)
-		buf_printf(out, " The result above is that of the earlier call.");
-	write_detail(out, "Reason", operation->reason);
-	write_detail(out, "Reference", operation->reference);
+	if (result->is_replay && !result->problem.problem && !is_finding(call, result))
+		buf_printf(out, " This is that call's result.");
+	write_ending(out, call, result);
 	if (operation_is_open(result->state))
 		buf_printf(out,
 			   "\nThe upstream is still working. Follow it with " MCP_TOOL_STATUS ".");
 	else if (result->is_replay && result->outcome != OUTCOME_REUSED)
-		buf_printf(out,
-			   "\nOnly if you intend to run it a second time, send the same arguments "
-			   "plus " MCP_ARGUMENT_OPERATION ": \"%s\" and " MCP_ARGUMENT_RETRY
-			   ": \"again\".",
-			   id);
+		write_again(out, id);
 }
 
+/* The command has no verdict, so that pasting it unchecked resolves nothing. */
 static void describe_unknown(struct buf *out, struct mcp_call *call, const char *id)
 {
 	buf_printf(
@@ -152,8 +189,14 @@ static void describe_unknown(struct buf *out, struct mcp_call *call, const char 
 		buf_printf(out,
 			   "The gateway is checking; send the same call later to learn more. ");
 	buf_printf(out,
-		   "Ask a person to check, and then to run this (with --did-not if it did not "
-		   "happen):\ncounterfoil op resolve %s --happened --why checked",
+		   "Do not run the commands below yourself. Ask a person to check whether it "
+		   "happened, and then to add their verdict and evidence to this one:\n"
+		   "counterfoil op resolve %s",
+		   id);
+	write_data_option(out, call);
+	buf_printf(out,
+		   "\nThis one shows what to look for, and how to give the verdict:\n"
+		   "counterfoil op show %s",
 		   id);
 	write_data_option(out, call);
 	write_detail(out, "Reason", call->request->command.operation.reason);
@@ -226,15 +269,18 @@ static void describe_refusal(struct buf *out, struct mcp_call *call,
 static struct str describe(struct mcp_call *call, const struct request_result *result,
 			   const char *id)
 {
+	bool is_repeat = result->problem.problem == PROBLEM_POSSIBLE_REPEAT;
 	enum outcome outcome = result->outcome;
 	struct buf out;
 
 	buf_init(&out, TEXT_MAX);
 	buf_printf(&out, "Counterfoil: %s", outcome_text(result));
-	if (result->has_operation)
+	if (result->has_operation && !is_repeat)
 		buf_printf(&out, " (operation %s)", id);
 	buf_printf(&out, ". ");
-	if (result->is_replay || outcome == OUTCOME_CREATED)
+	if (is_repeat)
+		describe_repeat(&out, call, result, id);
+	else if (result->is_replay || outcome == OUTCOME_CREATED)
 		describe_end(&out, call, result, id);
 	else if (outcome == OUTCOME_UNKNOWN)
 		describe_unknown(&out, call, id);
