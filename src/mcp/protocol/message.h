@@ -16,6 +16,7 @@ enum {
 	RPC_INTERNAL_ERROR = -32603,
 	RPC_HEADER_MISMATCH = -32020,
 	RPC_UNSUPPORTED_VERSION = -32022,
+	RPC_SIGN_IN_REQUIRED = -32042, /* the host must open a URL before the tool can run */
 };
 
 #define MCP_MODERN	       "2026-07-28"

@@ -48,6 +48,31 @@ void mcp_server_notify(struct mcp_session *session, struct str line, struct mcp_
 		mcp_http_acknowledge(http, is_sent);
 }
 
+/* Whoever waits for a message that was dropped gets an error. */
+static void on_cut_line(struct mcp_session *session)
+{
+	bool is_refused = session->server.framer.is_refused;
+	struct mcp_rpc *rpc = NULL;
+	struct mcp_message message;
+	struct editor editor;
+
+	editor_init(&editor);
+	mcp_server_log_junk(session, is_refused ? STR("(beyond limits.memory)")
+						: STR("(larger than 32 MiB)"));
+	mcp_message_split_cut(&session->server.framer, &message);
+	if (!message.method.len)
+		rpc = mcp_rpc_find(session, &editor, message.id);
+	else if (mcp_id_key(&editor, message.id).len)
+		mcp_server_reply(session, message.id,
+				 is_refused ? MEMORY_EXHAUSTED
+					    : "The request is larger than 32 MiB.");
+	if (rpc)
+		mcp_rpc_fail(rpc, SENDING_UNCLEAR,
+			     is_refused ? MCP_RESPONSE_DROPPED
+					: "The server's response is larger than 32 MiB.");
+	editor_fini(&editor);
+}
+
 static void on_line(void *owner, struct str line, bool is_cut)
 {
 	struct mcp_session *session = owner;
@@ -60,21 +85,7 @@ static void on_line(void *owner, struct str line, bool is_cut)
 	if (!is_cut)
 		masked = mcp_mask_child(&editor, session, line, MASK_JSON_STRINGS);
 	if (is_cut || editor.has_failed) {
-		bool is_refused = session->server.framer.is_refused;
-
-		mcp_server_log_junk(session, is_refused ? STR("(beyond limits.memory)")
-							: STR("(larger than 32 MiB)"));
-		mcp_message_split_cut(&session->server.framer, &message);
-		message.error =
-			mcp_error(&editor, RPC_INTERNAL_ERROR,
-				  is_refused ? MCP_RESPONSE_DROPPED
-					     : "The server's response is larger than 32 MiB.");
-		if (!message.method.len)
-			rpc = mcp_rpc_find(session, &editor, message.id);
-		else if (mcp_id_key(&editor, message.id).len)
-			mcp_server_reply(session, message.id,
-					 is_refused ? MEMORY_EXHAUSTED
-						    : "The request is larger than 32 MiB.");
+		on_cut_line(session);
 	} else if (!mcp_message_split(masked, &message)) {
 		mcp_server_log_junk(session, line);
 	} else if (message.method.len) {

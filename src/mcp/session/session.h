@@ -14,8 +14,10 @@
 enum {
 	MCP_STORED_RESULT = 200,
 	MCP_STORED_REJECTION = 400, /* a JSON-RPC error that proves that the tool did not run */
+	MCP_STORED_SIGN_IN = 401,   /* RPC_SIGN_IN_REQUIRED: the operation stays queued */
 	MCP_STORED_NO_INPUT = 408,  /* input_required, and nobody continued it */
 	MCP_STORED_TOOL_ERROR = 422,
+	MCP_STORED_RPC_ERROR = 424, /* any other JSON-RPC error */
 	MCP_STORED_UNCLEAR = 500,
 };
 

@@ -329,6 +329,13 @@ static bool is_plain_success(const struct mcp_call *call, const struct request_r
 	       result->state == STATE_COMPLETED && !(call->tool_flags & TOOL_HAS_OUTPUT_SCHEMA);
 }
 
+static bool needs_sign_in(const struct mcp_call *call, const struct request_result *result)
+{
+	return (result->outcome == OUTCOME_NOT_SENT || result->outcome == OUTCOME_QUEUED) &&
+	       call->request && !call->own && last_error(call).status == MCP_STORED_SIGN_IN &&
+	       last_error(call).body.len;
+}
+
 bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 {
 	bool is_text = result->problem.problem || is_finding(call, result);
@@ -338,12 +345,14 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 
 	if (call->is_closed)
 		return false;
+	if (needs_sign_in(call, result))
+		return mcp_call_respond(call, "error", last_error(call).body);
 	if (is_text)
 		body = is_plain_success(call, result) ? STR("{}") : STR("{\"isError\":true}");
 	else if (call->own)
 		body = mcp_result_of(editor, response_of(call, result),
 				     result->state == STATE_FAILED);
-	else if (result->status == MCP_STORED_REJECTION)
+	else if (result->status == MCP_STORED_REJECTION || result->status == MCP_STORED_RPC_ERROR)
 		return mcp_call_respond(call, "error", body);
 	operation_id_write(&result->id, id);
 	if (is_text || call->own || result->outcome != OUTCOME_CREATED)

@@ -19,13 +19,17 @@ static void finish(struct mcp_call *call, enum sending sending, const char *fail
 	forward_done(forward, sending);
 }
 
-static bool is_rejection(struct editor *editor, struct str error)
+static int error_status(struct editor *editor, struct str error)
 {
 	int64_t code = mcp_error_code(editor, error);
 
-	return code == RPC_PARSE_ERROR ||
-	       (code >= RPC_INVALID_PARAMS && code <= RPC_INVALID_REQUEST) ||
-	       (code >= RPC_UNSUPPORTED_VERSION && code <= RPC_HEADER_MISMATCH);
+	if (code == RPC_SIGN_IN_REQUIRED)
+		return MCP_STORED_SIGN_IN;
+	if (code == RPC_PARSE_ERROR ||
+	    (code >= RPC_INVALID_PARAMS && code <= RPC_INVALID_REQUEST) ||
+	    (code >= RPC_UNSUPPORTED_VERSION && code <= RPC_HEADER_MISMATCH))
+		return MCP_STORED_REJECTION;
+	return MCP_STORED_RPC_ERROR;
 }
 
 int mcp_response_status(struct editor *editor, const struct mcp_message *response,
@@ -35,9 +39,8 @@ int mcp_response_status(struct editor *editor, const struct mcp_message *respons
 
 	if (response->error.len) {
 		*out_body = response->error;
-		return is_rejection(editor, response->error) && !span_opens(response->result, '{')
-			       ? MCP_STORED_REJECTION
-			       : MCP_STORED_UNCLEAR;
+		return span_opens(response->result, '{') ? MCP_STORED_UNCLEAR
+							 : error_status(editor, response->error);
 	}
 	*out_body = response->result;
 	if (span_is(type, "input_required"))
@@ -121,7 +124,10 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 		mcp_continuation_ask(write, response->result);
 		return;
 	}
-	if (client && client != write && status != MCP_STORED_UNCLEAR)
+	if (status == MCP_STORED_SIGN_IN && write->round)
+		status = MCP_STORED_RPC_ERROR; /* its earlier rounds did run */
+	if (client && client != write && status != MCP_STORED_UNCLEAR &&
+	    !(status == MCP_STORED_RPC_ERROR && write->request->policy.action))
 		client->response = editor_copy(&client->editor, body);
 	complete(write, status, body);
 }
@@ -146,15 +152,27 @@ static void start(struct generation *generation, struct forward *forward)
 	mcp_transport_send(call, call, call->outgoing);
 }
 
-void mcp_classify(struct forward *forward)
+/* An error may come after the effect, which matters to the rules of an action. */
+static bool leaves_doubt(const struct forward *forward)
 {
 	const struct action *action = forward->policy->action;
-	bool is_unclear = forward->status == MCP_STORED_UNCLEAR ||
-			  (forward->status == MCP_STORED_TOOL_ERROR && action &&
-			   action->errors == TOOL_ERRORS_UNKNOWN && !forward->facts.names_failure);
 
+	if (forward->status == MCP_STORED_TOOL_ERROR)
+		return action && action->errors == TOOL_ERRORS_UNKNOWN &&
+		       !forward->facts.names_failure;
+	return forward->status == MCP_STORED_UNCLEAR ||
+	       (forward->status == MCP_STORED_RPC_ERROR && action);
+}
+
+void mcp_classify(struct forward *forward)
+{
+	bool is_unclear = leaves_doubt(forward);
+
+	forward->invites_retry = forward->status == MCP_STORED_SIGN_IN;
 	if (forward->status == MCP_STORED_RESULT && !forward->facts.has_failed)
 		forward->event = EVENT_SUCCEEDED;
+	else if (forward->invites_retry)
+		forward->event = EVENT_NOT_SENT;
 	else /* an error says nothing about an earlier attempt */
 		forward->event =
 			is_unclear || forward->was_uncertain ? EVENT_LOST_SIGHT : EVENT_REFUSED;

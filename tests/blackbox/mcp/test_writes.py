@@ -118,7 +118,7 @@ def test_server_errors(host, client):
     cases = [({'result': {'content': [], 'isError': True}}, 'failed'),
              ({'result': {'resultType': 'input_required', 'requestState': 's'}}, 'failed'),
              ({'result': {'resultType': 'task'}}, 'unknown'), ({'result': 7}, 'unknown'),
-             ({'error': {'code': -32603, 'message': 'broken'}}, 'unknown')]
+             ({'result': {}, 'error': {'code': -32603, 'message': 'broken'}}, 'unknown')]
     for reply, state in cases * 2:
         result = client.call(reply=reply)
         assert result['isError'] and operation(result)['state'] == state
@@ -132,9 +132,10 @@ def test_server_errors(host, client):
                                                      ('typed', '--happened', ('replayed', True, 1)),
                                                      ('write', '--did-not', ('unknown', True, 2))])
 def test_the_printed_command_resolves_an_unknown_write(host, client, tool, verdict, expected):
-    reply = {'error': {'code': -32603, 'message': 'broken'}}
-    printed = text(client.call(tool, reply=reply)).splitlines()[1]
-    resolved = host.run(*shlex.split(printed.replace('--happened', verdict))[1:])
+    reply = {'result': 7}
+    printed = shlex.split(text(client.call(tool, reply=reply)).splitlines()[1])[1:]
+    assert host.run(*printed).returncode == 2  # it carries no verdict
+    resolved = host.run(*printed, verdict, '--why', 'checked')
     assert resolved.returncode == 0, resolved.stderr
     result = client.call(tool, reply=reply)
     assert (outcome(result), result.get('isError', False), host.effects()) == expected
