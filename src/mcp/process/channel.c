@@ -2,10 +2,18 @@
 #include "mcp/process/channel.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 enum { BACKLOG_MAX = 2 * MCP_MESSAGE_MAX };
+
+struct mcp_line {
+	struct list link;
+	struct mcp_ticket *ticket; /* NULL once the first byte is written */
+	size_t len, written;
+	char text[];
+};
 
 static void on_closed(uv_handle_t *handle)
 {
@@ -36,22 +44,56 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 		close_pipe(&channel->in);
 }
 
+static void free_line(struct mcp_channel *channel, struct mcp_line *line)
+{
+	if (line->ticket)
+		line->ticket->queued = NULL;
+	channel->backlog -= sizeof(*line) + line->len;
+	list_remove(&line->link);
+	free(line);
+}
+
+/* False: the pipe is full or broken. */
+static bool write_line(struct mcp_channel *channel, struct mcp_line *line)
+{
+	ssize_t n = write(channel->out.fd, line->text + line->written, line->len - line->written);
+
+	if (n <= 0) {
+		if (n < 0 && errno != EAGAIN && errno != EINTR)
+			mcp_channel_abort(channel);
+		return false;
+	}
+	if (line->ticket) {
+		line->ticket->has_left = true;
+		line->ticket->queued = NULL;
+		line->ticket = NULL;
+	}
+	line->written += (size_t)n;
+	if (line->written < line->len)
+		return false;
+	free_line(channel, line);
+	return true;
+}
+
 static void flush(uv_poll_t *poll, int status, int events)
 {
 	struct mcp_channel *channel = poll->data;
-	ssize_t n = write(channel->out.fd, channel->backlog.at, channel->backlog.len);
+	struct list *link, *after;
 
-	if (n > 0) {
-		channel->written += (uint64_t)n;
-		buf_consume(&channel->backlog, (size_t)n);
+	list_for_each (link, after, &channel->lines) {
+		struct mcp_line *line = list_entry(link, struct mcp_line, link);
+
+		if (line->ticket && !permit_is_valid(line->ticket->permit))
+			mcp_channel_withdraw(channel, line->ticket);
+		else if (!write_line(channel, line))
+			break;
 	}
-	if (status < 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
+	if (status < 0 || !channel->out.is_open) {
 		mcp_channel_abort(channel);
-	} else if (channel->backlog.len) {
+	} else if (channel->backlog) {
 		uv_poll_start(poll, UV_WRITABLE, flush);
 	} else {
 		uv_poll_stop(poll);
-		buf_release_if_empty(&channel->backlog);
 		loop_soon(channel->loop, channel->changed);
 	}
 }
@@ -70,23 +112,43 @@ static void open_pipe(struct mcp_channel *channel, struct mcp_pipe *end, int fd)
 void mcp_channel_open(struct mcp_channel *channel, int in_fd, int out_fd)
 {
 	buf_init(&channel->framer.line, MCP_MESSAGE_MAX);
-	buf_init(&channel->backlog, BACKLOG_MAX);
+	list_init(&channel->lines);
 	open_pipe(channel, &channel->in, in_fd);
 	open_pipe(channel, &channel->out, out_fd);
 	if (channel->in.is_open)
 		uv_poll_start(&channel->in.poll, UV_READABLE, on_readable);
 }
 
-bool mcp_channel_send(struct mcp_channel *channel, struct str line)
+bool mcp_channel_send(struct mcp_channel *channel, struct str text, struct mcp_ticket *ticket)
 {
-	if (!channel->out.is_open || line.len >= BACKLOG_MAX - channel->backlog.len)
+	size_t size = sizeof(struct mcp_line) + text.len + 1;
+	struct mcp_line *line;
+
+	if (!channel->out.is_open || size > BACKLOG_MAX - channel->backlog)
 		return false;
-	buf_append_str(&channel->backlog, line);
-	if (buf_append_byte(&channel->backlog, '\n') == 0)
-		flush(&channel->out.poll, 0, UV_WRITABLE);
-	else
+	line = malloc(size);
+	if (!line) {
 		mcp_channel_abort(channel);
+		return false;
+	}
+	*line = (struct mcp_line){.ticket = ticket, .len = text.len + 1};
+	if (text.len)
+		memcpy(line->text, text.at, text.len);
+	line->text[text.len] = '\n';
+	if (ticket)
+		ticket->queued = line;
+	list_append(&channel->lines, &line->link);
+	channel->backlog += size;
+	flush(&channel->out.poll, 0, UV_WRITABLE);
 	return channel->out.is_open;
+}
+
+void mcp_channel_withdraw(struct mcp_channel *channel, struct mcp_ticket *ticket)
+{
+	if (!ticket->queued)
+		return;
+	free_line(channel, ticket->queued);
+	loop_soon(channel->loop, channel->changed);
 }
 
 void mcp_channel_pause(struct mcp_channel *channel, bool is_paused)
@@ -107,7 +169,8 @@ bool mcp_channel_has_input(const struct mcp_channel *channel)
 void mcp_channel_abort(struct mcp_channel *channel)
 {
 	close_pipe(&channel->out);
-	buf_fini(&channel->backlog);
+	while (channel->backlog)
+		free_line(channel, list_entry(channel->lines.next, struct mcp_line, link));
 }
 
 bool mcp_channel_close(struct mcp_channel *channel)

@@ -48,13 +48,9 @@ static size_t pending_bytes(struct mcp_session *session)
 	return bytes;
 }
 
-/* What has been written from a backlog stays allocated until it is empty. */
 static size_t channel_bytes(const struct mcp_channel *channel)
 {
-	const struct buf *backlog = &channel->backlog;
-	size_t written = backlog->len ? (size_t)(backlog->at - backlog->memory) : 0;
-
-	return channel->framer.line.len + written + backlog->len;
+	return channel->framer.line.len + channel->backlog;
 }
 
 static size_t session_bytes(struct mcp_session *session)
@@ -77,7 +73,7 @@ bool mcp_buffers_reserve(struct mcp_session *session, size_t bytes)
 bool mcp_buffers_admit(struct mcp_session *session)
 {
 	/* An own tool charges its request at once, which must not compete with its own line. */
-	if (session->kind == MCP_SERVER_OWN && !session->client.backlog.len)
+	if (session->kind == MCP_SERVER_OWN && !session->client.backlog)
 		return mcp_charge_set(&session->charge, 0, false);
 	return mcp_buffers_reserve(session, 0);
 }

@@ -10,14 +10,14 @@ static void on_timeout(struct loop_timer *timer)
 	rpc->session->is_silent = true;
 	if (rpc->session->is_shared)
 		rpc->session->catalog.expires_ms = 0; /* the next list shows whether it hangs */
-	mcp_rpc_fail(rpc, rpc->offset == UINT64_MAX ? SENDING_NEVER_LEFT : SENDING_UNCLEAR,
+	mcp_rpc_fail(rpc, rpc->ticket.has_left ? SENDING_UNCLEAR : SENDING_NEVER_LEFT,
 		     "The server did not respond within mcp.timeout.");
 }
 
 void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t timeout_ms)
 {
 	rpc->session = session;
-	rpc->offset = UINT64_MAX;
+	rpc->ticket = (struct mcp_ticket){.permit = rpc->permit};
 	mcp_session_new_id(session, rpc->id);
 	rpc->id_key = str_from(rpc->id);
 	list_append(&session->rpcs, &rpc->link);
@@ -35,7 +35,6 @@ bool mcp_rpc_is_expendable(const struct mcp_rpc *rpc)
 void mcp_rpc_write(struct mcp_rpc *rpc, struct str line)
 {
 	struct mcp_session *session = rpc->session;
-	uint64_t offset = session->server.written + session->server.backlog.len;
 	struct editor editor;
 
 	editor_init(&editor);
@@ -44,10 +43,12 @@ void mcp_rpc_write(struct mcp_rpc *rpc, struct str line)
 	if (session->is_shared && SPAN_AT(line, "params", "_meta", "progressToken").len)
 		line = span_put(&editor, line, SPAN_PATH("params", "_meta", "progressToken"),
 				rpc->id_key);
-	if (!editor.has_failed && permit_is_valid(rpc->permit) &&
-	    (session->kind == MCP_SERVER_REMOTE ? mcp_remote_post(session, line, rpc, NULL)
-						: mcp_server_send(session, line)))
-		rpc->offset = offset;
+	if (!editor.has_failed && permit_is_valid(rpc->permit)) {
+		if (session->kind == MCP_SERVER_REMOTE)
+			rpc->ticket.has_left = mcp_remote_post(session, line, rpc, NULL);
+		else
+			mcp_server_send(session, line, &rpc->ticket);
+	}
 	editor_fini(&editor);
 }
 
@@ -57,6 +58,7 @@ void mcp_rpc_drop(struct mcp_rpc *rpc)
 		return;
 	if (rpc->fetch)
 		mcp_remote_drop(rpc->fetch);
+	mcp_channel_withdraw(&rpc->session->server, &rpc->ticket);
 	list_remove(&rpc->link);
 	loop_timer_cancel(&rpc->timeout);
 	buf_fini(&rpc->held);
@@ -92,16 +94,15 @@ struct mcp_rpc *mcp_rpc_find(struct mcp_session *session, struct editor *editor,
 
 void mcp_rpc_review(struct mcp_session *session, struct mcp_rpc *rpc)
 {
-	const struct mcp_channel *server = &session->server;
-
-	if (rpc->fetch)
+	if (rpc->fetch || rpc->ticket.queued)
 		return;
 	if (rpc->held.len && mcp_server_is_up(session) && !session->is_ended)
 		mcp_hub_call_review(rpc);
-	else if (rpc->offset == UINT64_MAX ||
-		 (!server->out.is_open && server->written <= rpc->offset))
+	else if (!rpc->ticket.has_left)
 		mcp_rpc_fail(rpc, SENDING_NEVER_LEFT,
-			     "The server has stopped or is not reading its input.");
-	else if (!server->in.is_open)
+			     permit_is_valid(rpc->permit)
+				     ? "The server has stopped or is not reading its input."
+				     : "The gateway's lease expired before the call was sent.");
+	else if (!session->server.in.is_open)
 		mcp_rpc_fail(rpc, SENDING_UNCLEAR, "The server stopped before it responded.");
 }

@@ -31,16 +31,16 @@ static bool may_keep_line(void *session)
 }
 
 /* A server that does not read gets only as much as the memory budget allows. */
-bool mcp_server_send(struct mcp_session *session, struct str line)
+bool mcp_server_send(struct mcp_session *session, struct str line, struct mcp_ticket *ticket)
 {
-	return (session->server.backlog.len <= MCP_SMALL_MESSAGE ||
+	return (session->server.backlog <= MCP_SMALL_MESSAGE ||
 		mcp_buffers_reserve(session, line.len)) &&
-	       mcp_channel_send(&session->server, line);
+	       mcp_channel_send(&session->server, line, ticket);
 }
 
 void mcp_server_notify(struct mcp_session *session, struct str line, struct mcp_http *http)
 {
-	bool is_sent = session->kind == MCP_SERVER_OWN || mcp_server_send(session, line);
+	bool is_sent = session->kind == MCP_SERVER_OWN || mcp_server_send(session, line, NULL);
 
 	if (session->kind == MCP_SERVER_REMOTE && mcp_remote_post(session, line, NULL, http))
 		return;
@@ -113,7 +113,7 @@ bool mcp_server_is_up(const struct mcp_session *session)
 
 static bool is_client_behind(struct mcp_session *session)
 {
-	size_t unread = session->client.backlog.len;
+	size_t unread = session->client.backlog;
 
 	return unread > PAUSE_BACKLOG ||
 	       (unread > MCP_SMALL_MESSAGE && is_output_expendable(session) &&

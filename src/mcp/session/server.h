@@ -35,7 +35,7 @@ struct mcp_rpc {
 	struct list link;
 	char id[MCP_OWN_ID_SIZE];
 	struct str id_key;
-	uint64_t offset; /* in the server's input; UINT64_MAX: not queued */
+	struct mcp_ticket ticket;
 	struct loop_timer timeout;
 	struct mcp_fetch *fetch;
 	struct buf held; /* params that wait for the handshake and the catalog */
@@ -48,7 +48,7 @@ void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t tim
 void mcp_rpc_write(struct mcp_rpc *rpc, struct str line);
 void mcp_rpc_finish(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response);
 void mcp_rpc_fail(struct mcp_rpc *rpc, enum sending sending, const char *failure);
-/* Stops waiting, without `done`. Fine for one that is not pending. */
+/* Stops waiting, without `done`, and withdraws it if it is unsent. Fine if it is not pending. */
 void mcp_rpc_drop(struct mcp_rpc *rpc);
 /* Whether its response may be dropped when memory is short: never that of a write. */
 bool mcp_rpc_is_expendable(const struct mcp_rpc *rpc);
@@ -60,8 +60,8 @@ void mcp_rpc_review(struct mcp_session *session, struct mcp_rpc *rpc);
 /* server.c */
 void mcp_server_open(struct mcp_session *session);
 bool mcp_server_is_up(const struct mcp_session *session);
-/* To a server on pipes. False: it will not get the line. */
-bool mcp_server_send(struct mcp_session *session, struct str line);
+/* To a server on pipes. False: it will not get the line. `ticket` may be NULL. */
+bool mcp_server_send(struct mcp_session *session, struct str line, struct mcp_ticket *ticket);
 /* Sends a notification or response, and acknowledges `http`, which may be NULL. */
 void mcp_server_notify(struct mcp_session *session, struct str line, struct mcp_http *http);
 void mcp_server_review(struct mcp_session *session);

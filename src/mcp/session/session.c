@@ -27,7 +27,8 @@ static bool has_client(const struct mcp_session *session)
 /* A client that missed a message would wait for it forever, so it is disconnected. */
 bool mcp_session_send(struct mcp_session *session, const struct editor *editor, struct str line)
 {
-	if (has_client(session) && !editor->has_failed && mcp_channel_send(&session->client, line))
+	if (has_client(session) && !editor->has_failed &&
+	    mcp_channel_send(&session->client, line, NULL))
 		return true;
 	mcp_channel_abort(&session->client);
 	return false;
@@ -330,7 +331,7 @@ static void drop_relayed(struct mcp_call *call)
 		SPAN_PATH("params", "requestId"), call->rpc.id_key);
 
 	if (session->is_shared && call->rpc.session && !call->editor.has_failed)
-		mcp_channel_send(&session->server, line);
+		mcp_channel_send(&session->server, line, NULL);
 	mcp_call_free(call);
 }
 
@@ -364,7 +365,7 @@ static bool is_busy(struct mcp_session *session)
 		if (link != &session->catalog.rpc.link && link != &session->handshake.link)
 			return true;
 	}
-	return session->client.backlog.len > 0;
+	return session->client.backlog > 0;
 }
 
 static void close_session(struct mcp_session *session)
