@@ -23,19 +23,19 @@ static const struct mcp_rpc *find_log_reader(struct mcp_session *session)
 	return found;
 }
 
-/* Finds the client that a notification is for, and gives it back its own id and progress token. */
+/* Finds the client that a notification is for, and gives it back its own id. */
 static void relay_shared(struct mcp_session *session, struct editor *editor,
 			 const struct mcp_message *message, const struct mcp_rpc *origin)
 {
 	struct str subscription = SPAN_AT(message->params, "_meta", MCP_META_SUBSCRIPTION);
-	struct str progress = SPAN_AT(message->params, "progressToken"), line = message->text;
+	struct str line = message->text;
 	bool is_cancelled = span_is(message->method, "notifications/cancelled");
 	struct mcp_call *call;
 
 	if (is_cancelled)
 		subscription = SPAN_AT(message->params, "requestId");
-	if (subscription.len || progress.len)
-		origin = mcp_rpc_find(session, editor, subscription.len ? subscription : progress);
+	if (subscription.len)
+		origin = mcp_rpc_find(session, editor, subscription);
 	else if (!origin && span_is(message->method, "notifications/message"))
 		origin = find_log_reader(session);
 	call = origin ? origin->call : NULL;
@@ -44,9 +44,6 @@ static void relay_shared(struct mcp_session *session, struct editor *editor,
 	if (subscription.len)
 		line = span_put(editor, line, SPAN_PATH("params", "_meta", MCP_META_SUBSCRIPTION),
 				call->message.id);
-	if (progress.len)
-		line = span_put(editor, line, SPAN_PATH("params", "progressToken"),
-				SPAN_AT(call->message.params, "_meta", "progressToken"));
 	if (is_cancelled)
 		mcp_call_abandon(call);
 	else if (!editor->has_failed)
@@ -57,21 +54,17 @@ static void relay_shared(struct mcp_session *session, struct editor *editor,
 static bool relay_to_stream(struct mcp_session *session, const struct mcp_message *message,
 			    const struct mcp_rpc *origin)
 {
-	struct str progress = SPAN_AT(message->params, "progressToken");
-	bool may_be_related = message->id.len || progress.len ||
-			      span_is(message->method, "notifications/message");
+	bool may_be_related = message->id.len || span_is(message->method, "notifications/message");
 	struct list *link, *after;
 
 	if (origin && origin->call && mcp_http_event(origin->call->http, message->text))
 		return true;
 	if (!may_be_related && mcp_http_event(session->stream, message->text))
 		return true;
-	list_for_each (link, after, &session->rpcs) {
-		const struct mcp_call *call = list_entry(link, struct mcp_rpc, link)->call;
+	list_for_each (link, after, &session->calls) {
+		const struct mcp_call *call = list_entry(link, struct mcp_call, link);
 
-		if (call &&
-		    (!progress.len || str_equal(progress, SPAN_AT(call->message.params, "_meta",
-								  "progressToken"))) &&
+		if ((call->rpc.session || call->request) &&
 		    mcp_http_event(call->http, message->text))
 			return true;
 	}
@@ -133,6 +126,38 @@ void mcp_server_fail_requests(struct mcp_session *session)
 	buf_fini(&session->open_ids);
 }
 
+/* Progress that belongs to no pending request can only be the client's to judge. */
+static void relay_progress(struct mcp_session *session, struct editor *editor,
+			   const struct mcp_message *message)
+{
+	const struct mcp_rpc *rpc =
+		mcp_rpc_find_progress(session, editor, SPAN_AT(message->params, "progressToken"));
+
+	if (rpc && rpc->is_write)
+		mcp_waiters_send_progress(rpc, message->text);
+	else if (rpc && rpc->call)
+		mcp_call_send_progress(
+			rpc->call, message->text,
+			SPAN_AT(rpc->call->message.params, "_meta", "progressToken"));
+	else if (!session->is_pooled)
+		mcp_session_send(session, editor, message->text);
+	else
+		mcp_http_event(session->stream, message->text);
+}
+
+/* On pipes, nothing shows which of the pending writes has asked. */
+static void note_question(struct mcp_session *session, const struct mcp_rpc *origin)
+{
+	struct list *link, *after;
+
+	list_for_each (link, after, &session->rpcs) {
+		struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
+
+		if (rpc->is_write && (!origin || rpc == origin))
+			mcp_waiters_hold(&rpc->question);
+	}
+}
+
 void mcp_server_relay(struct mcp_session *session, const struct mcp_message *message,
 		      const struct mcp_rpc *origin)
 {
@@ -142,7 +167,9 @@ void mcp_server_relay(struct mcp_session *session, const struct mcp_message *mes
 	editor_init(&editor);
 	if (span_is(message->method, "notifications/tools/list_changed") && !session->is_ended)
 		mcp_catalog_invalidate(session, &editor);
-	if (!session->is_pooled)
+	if (!message->id.len && span_is(message->method, "notifications/progress"))
+		relay_progress(session, &editor, message);
+	else if (!session->is_pooled)
 		is_relayed = mcp_session_send(session, &editor, message->text);
 	else if (session->id[0])
 		is_relayed = relay_to_stream(session, message, origin);
@@ -155,5 +182,7 @@ void mcp_server_relay(struct mcp_session *session, const struct mcp_message *mes
 				 span_is(message->method, "ping") ? NULL : DISCONNECTED);
 	else if (span_is(message->method, "notifications/cancelled"))
 		mcp_server_forget_request(session, &editor, SPAN_AT(message->params, "requestId"));
+	if (message->id.len && is_relayed && !span_is(message->method, "ping"))
+		note_question(session, origin);
 	editor_fini(&editor);
 }

@@ -7,6 +7,10 @@ static void on_timeout(struct loop_timer *timer)
 
 	if (rpc->fetch && mcp_remote_excuse_timeout(rpc->fetch))
 		return;
+	if (rpc->is_stopped) {
+		mcp_rpc_fail(rpc, SENDING_UNCLEAR, "The user stopped the call while it ran.");
+		return;
+	}
 	rpc->session->is_silent = true;
 	if (rpc->session->is_shared)
 		rpc->session->catalog.expires_ms = 0; /* the next list shows whether it hangs */
@@ -22,6 +26,8 @@ void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t tim
 	rpc->id_key = str_from(rpc->id);
 	list_append(&session->rpcs, &rpc->link);
 	loop_timer_init(&rpc->timeout, on_timeout);
+	loop_timer_init(&rpc->question, mcp_waiters_hold);
+	rpc->progress_token = (struct hash){0};
 	if (timeout_ms)
 		loop_timer_start(session->loop, &rpc->timeout, timeout_ms);
 	loop_soon(session->loop, &session->review);
@@ -32,6 +38,51 @@ bool mcp_rpc_is_expendable(const struct mcp_rpc *rpc)
 	return rpc->call && rpc == &rpc->call->rpc && rpc->call->state == CALL_RELAYED;
 }
 
+static struct hash token_digest(struct editor *editor, struct str token)
+{
+	struct str key = mcp_id_key(editor, token);
+	struct hash digest;
+
+	if (!key.len)
+		key = token;
+	hash_bytes(key.at, key.len, &digest);
+	return digest;
+}
+
+struct mcp_rpc *mcp_rpc_find_progress(struct mcp_session *session, struct editor *editor,
+				      struct str token)
+{
+	const struct hash digest = token_digest(editor, token);
+	struct list *link, *after;
+
+	list_for_each (link, after, &session->rpcs) {
+		struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
+
+		if (hash_equal(&digest, &rpc->progress_token))
+			return rpc;
+	}
+	return NULL;
+}
+
+/*
+ * A write outlives its call, whose token the client may then use again. So a token that could be
+ * ambiguous is replaced. A write without a client asks for progress, because calls may wait for it.
+ */
+static struct str note_progress_token(struct mcp_rpc *rpc, struct editor *editor, struct str line)
+{
+	struct str token = SPAN_AT(line, "params", "_meta", "progressToken");
+
+	if (!token.len && (rpc->call || !rpc->is_write))
+		return line;
+	if (!token.len || rpc->session->is_shared ||
+	    mcp_rpc_find_progress(rpc->session, editor, token)) {
+		token = str_from(rpc->id);
+		line = span_put(editor, line, SPAN_PATH("params", "_meta", "progressToken"), token);
+	}
+	rpc->progress_token = token_digest(editor, token);
+	return line;
+}
+
 void mcp_rpc_write(struct mcp_rpc *rpc, struct str line)
 {
 	struct mcp_session *session = rpc->session;
@@ -40,9 +91,7 @@ void mcp_rpc_write(struct mcp_rpc *rpc, struct str line)
 	editor_init(&editor);
 	if (rpc->id_key.at == rpc->id)
 		line = span_put(&editor, line, SPAN_PATH("id"), rpc->id_key);
-	if (session->is_shared && SPAN_AT(line, "params", "_meta", "progressToken").len)
-		line = span_put(&editor, line, SPAN_PATH("params", "_meta", "progressToken"),
-				rpc->id_key);
+	line = note_progress_token(rpc, &editor, line);
 	if (!editor.has_failed && permit_is_valid(rpc->permit)) {
 		if (session->kind == MCP_SERVER_REMOTE)
 			rpc->ticket.has_left = mcp_remote_post(session, line, rpc, NULL);
@@ -61,6 +110,7 @@ void mcp_rpc_drop(struct mcp_rpc *rpc)
 	mcp_channel_withdraw(&rpc->session->server, &rpc->ticket);
 	list_remove(&rpc->link);
 	loop_timer_cancel(&rpc->timeout);
+	loop_timer_cancel(&rpc->question);
 	buf_fini(&rpc->held);
 	loop_soon(rpc->session->loop, &rpc->session->review);
 	rpc->session = NULL;
@@ -92,17 +142,23 @@ struct mcp_rpc *mcp_rpc_find(struct mcp_session *session, struct editor *editor,
 	return NULL;
 }
 
+static const char *why_unsent(const struct mcp_rpc *rpc)
+{
+	if (rpc->is_stopped)
+		return "The user stopped the call before it was sent.";
+	return permit_is_valid(rpc->permit)
+		       ? "The server has stopped or is not reading its input."
+		       : "The gateway's lease expired before the call was sent.";
+}
+
 void mcp_rpc_review(struct mcp_session *session, struct mcp_rpc *rpc)
 {
 	if (rpc->fetch || rpc->ticket.queued)
 		return;
-	if (rpc->held.len && mcp_server_is_up(session) && !session->is_ended)
+	if (rpc->held.len && !rpc->is_stopped && mcp_server_is_up(session) && !session->is_ended)
 		mcp_hub_call_review(rpc);
 	else if (!rpc->ticket.has_left)
-		mcp_rpc_fail(rpc, SENDING_NEVER_LEFT,
-			     permit_is_valid(rpc->permit)
-				     ? "The server has stopped or is not reading its input."
-				     : "The gateway's lease expired before the call was sent.");
+		mcp_rpc_fail(rpc, SENDING_NEVER_LEFT, why_unsent(rpc));
 	else if (!session->server.in.is_open)
 		mcp_rpc_fail(rpc, SENDING_UNCLEAR, "The server stopped before it responded.");
 }

@@ -4,6 +4,7 @@
 
 #include "base/lease.h"
 #include "config/mcp.h"
+#include "core/operation.h"
 #include "mcp/process/channel.h"
 
 struct mcp_call;
@@ -27,6 +28,8 @@ struct mcp_rpc {
 	void (*done)(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response);
 	struct mcp_call *call; /* gets the related notifications; or NULL */
 	struct permit permit;  /* nothing is sent once it has expired */
+	bool is_write;
+	struct operation_id operation; /* of a write: whoever waits for it gets the progress */
 
 	const char *failure; /* why there is no response; a constant */
 	int http_status;     /* of a remote server's response */
@@ -40,6 +43,9 @@ struct mcp_rpc {
 	struct mcp_fetch *fetch;
 	struct buf held; /* params that wait for the handshake and the catalog */
 	bool has_listed;
+	struct hash progress_token; /* as the server got it; or zero */
+	struct loop_timer question; /* runs while the server waits for the client's response */
+	bool is_stopped;	    /* by the user */
 };
 
 /* rpc.c. `done` runs once, and never inside these calls. A timeout of 0 means none. */
@@ -54,6 +60,9 @@ void mcp_rpc_drop(struct mcp_rpc *rpc);
 bool mcp_rpc_is_expendable(const struct mcp_rpc *rpc);
 /* NULL: no pending request has this id. */
 struct mcp_rpc *mcp_rpc_find(struct mcp_session *session, struct editor *editor, struct str id);
+/* The same for a progress token. */
+struct mcp_rpc *mcp_rpc_find_progress(struct mcp_session *session, struct editor *editor,
+				      struct str token);
 /* Sends a request that was held, and fails one that can get no response. */
 void mcp_rpc_review(struct mcp_session *session, struct mcp_rpc *rpc);
 

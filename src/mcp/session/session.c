@@ -67,6 +67,7 @@ bool mcp_call_respond(struct mcp_call *call, const char *kind, struct str value)
 	if (call->is_closed)
 		return false;
 	call->is_closed = true;
+	call->may_be_cancelled = false;
 	if (is_error)
 		value = mcp_adapt_error(call, value);
 	else
@@ -239,6 +240,7 @@ struct str mcp_session_request(struct mcp_session *session, struct editor *edito
 		return mcp_error(editor, RPC_INTERNAL_ERROR,
 				 "Too many requests are pending. This one was not sent.");
 	call->session = session;
+	call->may_be_cancelled = true;
 	call->began_us = env_monotonic_us(session->loop->env);
 	editor_init(&call->editor);
 	mcp_message_split(editor_copy(&call->editor, mcp_adapt_request(editor, message)),
@@ -258,19 +260,49 @@ struct str mcp_session_request(struct mcp_session *session, struct editor *edito
 	return STR("");
 }
 
+/* Prefers an open call. An HTTP client may close a request's connection as it cancels it. */
+static struct mcp_call *find_cancelled(struct mcp_session *session, struct str id_key)
+{
+	struct mcp_call *open = find_open(session, id_key);
+	struct list *link, *after;
+
+	if (open || session->is_shared)
+		return open;
+	list_for_each (link, after, &session->calls) {
+		struct mcp_call *call = list_entry(link, struct mcp_call, link);
+
+		if (call->may_be_cancelled && str_equal(call->id_key, id_key))
+			return call;
+	}
+	return NULL;
+}
+
+/* Returns whether the server must get the notification as it is. */
+static bool cancel(struct mcp_session *session, struct editor *editor,
+		   const struct mcp_message *message)
+{
+	struct mcp_call *call =
+		find_cancelled(session, mcp_id_key(editor, SPAN_AT(message->params, "requestId")));
+	bool is_relayed, is_write;
+
+	if (!call)
+		return false;
+	is_relayed = call->state == CALL_RELAYED;
+	is_write = !is_relayed && session->kind != MCP_SERVER_OWN;
+	call->may_be_cancelled = false;
+	if (!call->is_closed)
+		mcp_call_abandon(call);
+	if (is_write)
+		mcp_write_cancel(call, editor, message);
+	return is_relayed;
+}
+
 void mcp_session_notify(struct mcp_session *session, struct editor *editor,
 			const struct mcp_message *message, struct mcp_http *http)
 {
-	bool is_forwarded = true;
+	bool is_forwarded = !span_is(message->method, "notifications/cancelled") ||
+			    cancel(session, editor, message);
 
-	if (span_is(message->method, "notifications/cancelled")) {
-		struct mcp_call *call = find_open(
-			session, mcp_id_key(editor, SPAN_AT(message->params, "requestId")));
-
-		is_forwarded = call && call->state == CALL_RELAYED;
-		if (call)
-			mcp_call_abandon(call);
-	}
 	if (!message->method.len)
 		mcp_server_forget_request(session, editor, message->id);
 	session->is_ready |= span_is(message->method, "notifications/initialized");

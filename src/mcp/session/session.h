@@ -124,6 +124,8 @@ struct mcp_call {
 	struct mcp_rpc rpc;
 	void (*on_gone)(struct mcp_call *call); /* optional */
 	bool is_closed; /* answered, cancelled or disconnected: the client gets nothing more */
+	bool may_be_cancelled; /* until it is answered or cancelled; a disconnect can come first */
+	bool is_stopped;       /* by the user */
 
 	struct str run, client_name;
 
@@ -154,6 +156,8 @@ struct mcp_call {
 	struct str outgoing, response;
 	int64_t sent_us;
 	struct loop_timer wait, timeout;
+	bool has_fixed_wait;			 /* the client chose it, so nothing extends it */
+	struct str progress_token;		 /* the client's */
 	struct operation_id delivered_elsewhere; /* by another call, while this one was open */
 	struct store_command mark;
 	struct loop_task finish;
@@ -204,6 +208,21 @@ bool mcp_continuation_read(struct mcp_call *call);
 void mcp_continuation_ask(struct mcp_call *write, struct str result);
 /* The call has met a running operation. If that awaits input, continues it or asks again. */
 void mcp_continuation_meet(struct mcp_call *call);
+
+/* waiters.c */
+/* Whether `rpc` is an attempt of the call's operation, and whether the client still waits for it.
+ */
+bool mcp_call_is_for(const struct mcp_call *call, const struct mcp_rpc *rpc);
+bool mcp_call_awaits(const struct mcp_call *call, const struct mcp_rpc *rpc);
+/* Sends a progress notification to the call's client, under `token`. */
+void mcp_call_send_progress(struct mcp_call *call, struct str notification, struct str token);
+void mcp_waiters_send_progress(const struct mcp_rpc *rpc, struct str notification);
+/* The callback of mcp_rpc.question. */
+void mcp_waiters_hold(struct loop_timer *question);
+
+/* stop.c: the client has cancelled a call that was not relayed, and the call is now closed. */
+void mcp_write_cancel(struct mcp_call *call, struct editor *editor,
+		      const struct mcp_message *cancellation);
 
 /* tools.c: responds to any request for the own tools, and frees the call. */
 void mcp_tools_begin(struct mcp_call *call);

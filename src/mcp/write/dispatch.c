@@ -145,6 +145,8 @@ static void start_write(struct generation *generation, struct forward *forward)
 			  &tool);
 	job->finish = finish_write;
 	job->rpc.permit = forward->permit;
+	job->rpc.is_write = true;
+	job->rpc.operation = forward->id;
 	job->timeout_ms = policy_timeout_ms(forward->policy);
 	job_start(job, tool, forward->body);
 }

@@ -230,7 +230,9 @@ void mcp_write_read(struct mcp_call *call)
 		read_wrapped(call, input);
 	read_identity(call, meta, SPAN_AT(call->message.params, "arguments"));
 	mcp_write_set_key(call, input->token);
-	if (mcp_is_given(wait) && !mcp_read_seconds(editor, wait, &input->wait_ms))
+	call->progress_token = SPAN_AT(meta, "progressToken");
+	call->has_fixed_wait = mcp_is_given(wait);
+	if (call->has_fixed_wait && !mcp_read_seconds(editor, wait, &input->wait_ms))
 		mcp_write_refuse(call->request, PROBLEM_REQUEST_MALFORMED,
 				 "io.counterfoil/wait must be a number of seconds, 0 or more.");
 	check_limits(call);

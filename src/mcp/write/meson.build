@@ -5,4 +5,6 @@ sources += files(
   'input.c',
   'quote.c',
   'result.c',
-  'transport.c')
+  'stop.c',
+  'transport.c',
+  'waiters.c')

@@ -8,6 +8,10 @@ static const char needs_input[] =
 	"{\"isError\":true,\"content\":[{\"type\":\"text\",\"text\":\"Counterfoil: the tool "
 	"asked for more input (input_required), and no client continued the call.\"}]}";
 
+static const char stopped[] = "{\"isError\":true,\"content\":[{\"type\":\"text\",\"text\":"
+			      "\"Counterfoil: the user stopped this call while it ran. Some or all "
+			      "of its work may have been done, so check before you repeat it.\"}]}";
+
 static void finish(struct mcp_call *call, enum sending sending, const char *failure)
 {
 	struct forward *forward = &call->request->forward;
@@ -114,6 +118,9 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 	if (!response) {
 		if (write->round && sending == SENDING_NEVER_LEFT)
 			round_not_sent(write, client);
+		else if (rpc->is_stopped && sending == SENDING_UNCLEAR &&
+			 !write->request->policy.action)
+			complete(write, MCP_STORED_TOOL_ERROR, str_from(stopped));
 		else
 			finish(write, sending, rpc->failure);
 		return;
@@ -137,9 +144,16 @@ void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct 
 	write->state = CALL_SENT;
 	loop_timer_cancel(&write->timeout);
 	write->rpc = (struct mcp_rpc){
-		.done = on_done, .call = client, .permit = write->request->forward.permit};
+		.done = on_done,
+		.call = client,
+		.permit = write->request->forward.permit,
+		.is_write = true,
+		.operation = write->request->result.id,
+		.is_stopped = client->is_stopped,
+	};
 	mcp_rpc_begin(client->session, &write->rpc, write->request->policy.timeout_ms);
-	mcp_rpc_write(&write->rpc, line);
+	if (!client->is_stopped)
+		mcp_rpc_write(&write->rpc, line);
 }
 
 static void start(struct generation *generation, struct forward *forward)

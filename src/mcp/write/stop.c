@@ -1,0 +1,80 @@
+/*
+ * Forwards the cancellation of a write when the user stopped it.
+ *
+ * Hosts also cancel when they time out, and then retry. That write must finish, so that the retry
+ * gets its result. Only the free-text reason tells the two apart. A wrong guess either way runs
+ * nothing twice: the write finishes, or its retry is told that it was stopped.
+ */
+#include "core/text.h"
+#include "mcp/session/session.h"
+
+enum {
+	REASON_MAX = 1024,
+	STOP_GRACE_MS = 2000, /* for a response; most servers send none after a cancellation */
+};
+
+static bool has_any(struct str text, const char *const *parts)
+{
+	for (; *parts; parts++) {
+		if (text_contains_nocase(text, str_from(*parts)))
+			return true;
+	}
+	return false;
+}
+
+/* JavaScript hosts stop a call by aborting its signal, and the SDK sends the AbortError as text. */
+static bool is_user_stop(struct str reason)
+{
+	static const char *const stops[] = {"user", "aborterror", "interrupt", NULL};
+	static const char *const timeouts[] = {"timeout",  "timed out", "time out", "timed-out",
+					       "deadline", "expired",	NULL};
+
+	return reason.len <= REASON_MAX && has_any(reason, stops) && !has_any(reason, timeouts);
+}
+
+static struct mcp_rpc *find_attempt(const struct mcp_call *call)
+{
+	struct list *link, *after;
+
+	list_for_each (link, after, &call->session->rpcs) {
+		struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
+
+		if (mcp_call_is_for(call, rpc))
+			return rpc;
+	}
+	return NULL;
+}
+
+static bool is_awaited(const struct mcp_rpc *rpc)
+{
+	struct list *link, *after;
+
+	list_for_each (link, after, &rpc->session->hub->writes) {
+		if (mcp_call_awaits(list_entry(link, struct mcp_call, write_link), rpc))
+			return true;
+	}
+	return false;
+}
+
+void mcp_write_cancel(struct mcp_call *call, struct editor *editor,
+		      const struct mcp_message *cancellation)
+{
+	struct mcp_session *session = call->session;
+	struct mcp_rpc *rpc = find_attempt(call);
+	struct str line;
+
+	if (!is_user_stop(span_text(editor, SPAN_AT(cancellation->params, "reason"))))
+		return;
+	call->is_stopped = true;
+	if (!rpc || rpc->is_stopped || call->request->is_reuse || is_awaited(rpc))
+		return;
+	rpc->is_stopped = true;
+	mcp_channel_withdraw(&session->server, &rpc->ticket);
+	line = span_put(editor, cancellation->text, SPAN_PATH("params", "requestId"), rpc->id_key);
+	if (!rpc->ticket.has_left || editor->has_failed)
+		return;
+	mcp_server_notify(session, line, NULL);
+	/* An action's probe must not look while a server that ignored this is still working. */
+	if (!call->request->policy.action)
+		loop_timer_start(session->loop, &rpc->timeout, STOP_GRACE_MS);
+}
