@@ -7,66 +7,26 @@
  * the load by itself and nobody waits for a timer. Purges follow, each in a transaction of
  * its own, after the others have their answers, and at most PURGES_PER_BATCH in a row.
  *
- * Notes and amendments wait: for the next batch that changes something, for NOTE_WAIT_MS, or until
- * STORE_NOTE_MAX of them are there; then they are written in slices. A read that would show one of
- * them waits until they are written.
+ * History that no client waits for joins the batches from deferred.c; stats.c counts them.
  *
  * Always true: a command is in exactly one place (queue, batch, notes, busy, purges, inbox); a
  * change is answered as done only after commit() said so. When a transaction is lost because of one
  * command, its neighbours are tried again one by one; when it is lost because of the
  * disk, all of them are told so.
  */
-#include "store/committer.h"
-#include "store/chain.h"
-#include "store/note_backlog.h"
-#include "store/publish/sealer.h"
+#include "store/committer_internal.h"
 
 #include "base/err.h"
 
-#include <pthread.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 
 enum {
-	NOTE_WAIT_MS = 1000,
 	DELIVERY_WAIT_MS = 2,
 	BUSY_DEADLINE_US = 10000000, /* longer than a stopped gateway can keep its locks */
 	BUSY_PAUSE_MAX_US = 200000,
 	PURGES_PER_BATCH = 2, /* they delete more than a full batch creates */
-	NOTE_SLICE = 256,     /* notes in one transaction */
-	INBOXES_MAX = 256, /* inboxes woken once a batch; further ones are woken once an answer */
 };
 
-struct store {
-	struct engine *engine;
-	const struct env *env;
-	struct log *log;
-	pthread_t thread;
-
-	pthread_mutex_t lock; /* the fields down to `stats` */
-	pthread_cond_t arrived;
-	struct chain queue;
-	struct note_list new_notes;
-	struct chain refused; /* came when the queue was full */
-	bool is_waiting;      /* the thread sleeps on `arrived` */
-	bool is_closing;
-	struct store_stats stats;
-
-	atomic_bool is_healthy;
-	atomic_size_t unwritten; /* commands that nobody waits for */
-
-	/* The thread's own. */
-	struct chain busy; /* deferred until busy_due_us */
-	int64_t busy_due_us;
-	struct chain purges;
-	struct note_backlog notes; /* and amendments */
-	int64_t notes_since_us;
-	struct store_inbox *inboxes[INBOXES_MAX]; /* to be woken */
-	size_t inbox_count;
-};
-
-static bool is_lazy(const struct store_command *command);
-static void read_log_stats(struct engine_log *log, struct store_stats *stats);
 static void *run(void *argument);
 static bool take(struct store *store, struct chain *out_batch, struct chain *out_refused);
 static void serve(struct store *store, struct chain *batch);
@@ -128,58 +88,16 @@ void store_close(struct store *store)
 	free(store);
 }
 
-/* Under the lock. */
-static void wake_thread(struct store *store)
+void committer_wake(struct store *store)
 {
 	if (store->is_waiting)
 		pthread_cond_signal(&store->arrived);
 	store->is_waiting = false;
 }
 
-/* `unwritten` already counts the note. False: too many wait, wherever they are. */
-static bool queue_note(struct store *store, struct pending_note *note)
-{
-	bool has_room, joins_others;
-
-	pthread_mutex_lock(&store->lock);
-	require(!store->is_closing);
-	has_room = atomic_load(&store->unwritten) <= STORE_QUEUE_MAX;
-	if (has_room)
-		note_list_append(&store->new_notes, note);
-	/* The sleeping thread has a timer for its pending notes, so one more need not wake it. */
-	joins_others = store->is_waiting && store->notes.gathering.count &&
-		       store->notes.gathering.count + store->new_notes.count < STORE_NOTE_MAX;
-	if (!joins_others)
-		wake_thread(store);
-	pthread_mutex_unlock(&store->lock);
-	return has_room;
-}
-
-void store_submit_note(struct store *store, struct pending_note *take_note)
-{
-	atomic_fetch_add(&store->unwritten, 1);
-	if (queue_note(store, take_note))
-		return;
-	atomic_fetch_sub(&store->unwritten, 1);
-	free(take_note);
-}
-
-static bool queue_lazy(struct store *store, struct store_command *command)
-{
-	struct pending_note *note = malloc(sizeof(*note));
-
-	if (!note)
-		return false;
-	*note = (struct pending_note){.id = command->operation.id, .command = command};
-	if (queue_note(store, note))
-		return true;
-	free(note);
-	return false;
-}
-
 void store_submit(struct store *store, struct store_command *command)
 {
-	require(command->done || is_lazy(command));
+	require(command->done || command_is_lazy(command));
 	require(command->home || !command->done);
 	command->record = NULL;
 	command->question = NULL;
@@ -188,15 +106,15 @@ void store_submit(struct store *store, struct store_command *command)
 		atomic_fetch_add(&store->unwritten, 1);
 	if (command->next_ms && !command->planned_ms)
 		command->planned_ms = env_wall_ms(store->env);
-	if (is_lazy(command) && queue_lazy(store, command))
+	if (command_is_lazy(command) && deferred_queue(store, command))
 		return;
 	pthread_mutex_lock(&store->lock);
 	require(!store->is_closing);
-	if (store->queue.count < STORE_QUEUE_MAX && !is_lazy(command))
+	if (store->queue.count < STORE_QUEUE_MAX && !command_is_lazy(command))
 		chain_append(&store->queue, command);
 	else
 		chain_append(&store->refused, command);
-	wake_thread(store);
+	committer_wake(store);
 	pthread_mutex_unlock(&store->lock);
 }
 
@@ -217,13 +135,6 @@ void store_deliver(struct store_inbox *inbox)
 	}
 }
 
-/* Written with company, or after a while. */
-static bool is_lazy(const struct store_command *command)
-{
-	return command->kind == STORE_NOTE || command->kind == STORE_TELL ||
-	       command->kind == STORE_AMEND;
-}
-
 bool store_is_healthy(struct store *store)
 {
 	return atomic_load(&store->is_healthy) && !atomic_load(&store->engine->is_offline);
@@ -238,34 +149,6 @@ bool store_allows_cache(struct store *store)
 struct index_drafts *store_index_drafts(struct store *store)
 {
 	return store->engine->log.drafts;
-}
-
-void store_stats_read(struct store *store, struct store_stats *out_stats)
-{
-	size_t notes = atomic_load(&store->unwritten);
-	size_t overdue = notes > STORE_NOTE_MAX ? notes - STORE_NOTE_MAX : 0;
-
-	pthread_mutex_lock(&store->lock);
-	*out_stats = store->stats;
-	out_stats->queue_depth = store->queue.count + overdue;
-	pthread_mutex_unlock(&store->lock);
-	out_stats->is_held = engine_is_held(store->engine);
-	read_log_stats(&store->engine->log, out_stats);
-}
-
-static void read_log_stats(struct engine_log *log, struct store_stats *stats)
-{
-	struct sealer *sealer = atomic_load(&log->sealer);
-	struct sealer_look look = {.is_stopped = false};
-
-	stats->log_anchors_failing = stats->log_witnesses_failing = 0;
-	if (sealer) {
-		sealer_look(sealer, &look);
-		sealer_failing(sealer, &stats->log_anchors_failing, &stats->log_witnesses_failing);
-	}
-	stats->log_published = look.sealed;
-	stats->log_is_stopped = look.is_stopped || atomic_load(&log->is_unreadable);
-	stats->log_entries = atomic_load(&log->entries);
 }
 
 static void take_batch(const struct store *store, struct chain *from, struct chain *batch)
@@ -345,21 +228,6 @@ static void *run(void *argument)
 	return NULL;
 }
 
-/* Milliseconds until the notes are due; -1 when there are none. */
-static int64_t notes_due_ms(const struct store *store)
-{
-	int64_t due_us;
-
-	if (store->notes.due.count)
-		return 0;
-	if (!store->notes.gathering.count)
-		return -1;
-	if (store->engine->is_shared)
-		return 0;
-	due_us = store->notes_since_us + NOTE_WAIT_MS * 1000 - env_monotonic_us(store->env);
-	return due_us > 0 ? due_us / 1000 + 1 : 0;
-}
-
 static int64_t sooner(int64_t a_ms, int64_t b_ms)
 {
 	return a_ms < 0 || (b_ms >= 0 && b_ms < a_ms) ? b_ms : a_ms;
@@ -368,7 +236,7 @@ static int64_t sooner(int64_t a_ms, int64_t b_ms)
 /* Milliseconds until there is something to do without a command; -1: never. */
 static int64_t due_ms(const struct store *store)
 {
-	int64_t notes_ms = notes_due_ms(store);
+	int64_t notes_ms = deferred_due_ms(store);
 	int64_t tidy_ms = store->engine->kind->tidy_due_ms(store->engine);
 
 	return store->purges.count ? 0 : sooner(sooner(notes_ms, tidy_ms), busy_due_ms(store));
@@ -429,50 +297,8 @@ static bool take(struct store *store, struct chain *out_batch, struct chain *out
 	store->new_notes = (struct note_list){0};
 	goes_on = out_batch->count || out_refused->count || store->busy.count || !store->is_closing;
 	pthread_mutex_unlock(&store->lock);
-	if (notes.count && !store->notes.gathering.count)
-		store->notes_since_us = env_monotonic_us(store->env);
-	note_backlog_add(&store->notes, &notes);
+	deferred_gather(store, &notes);
 	return goes_on || store->purges.count || note_backlog_count(&store->notes);
-}
-
-static bool is_closing(struct store *store)
-{
-	bool closing;
-
-	pthread_mutex_lock(&store->lock);
-	closing = store->is_closing;
-	pthread_mutex_unlock(&store->lock);
-	return closing;
-}
-
-static bool may_miss_notes(struct store *store, const struct store_command *command)
-{
-	if (command->kind == STORE_FIND && command->by_id)
-		return note_backlog_may_have(&store->notes, &command->operation.id);
-	return (command->kind == STORE_FIND || command->kind == STORE_LIST) &&
-	       note_backlog_count(&store->notes);
-}
-
-/*
- * Notes go along with what changes, a slice at a time: those of one operation together, since
- * they share a page, and never so many that the answers of others wait for them.
- */
-static void take_notes(struct store *store, struct chain *changes, bool is_urgent)
-{
-	bool are_due = is_urgent || changes->count ||
-		       store->notes.gathering.count >= STORE_NOTE_MAX || notes_due_ms(store) == 0 ||
-		       is_closing(store);
-
-	if (are_due)
-		note_backlog_make_due(&store->notes);
-	for (int i = 0; i < NOTE_SLICE && store->notes.due.count; i++) {
-		struct store_command *command = note_unpack(note_backlog_take(&store->notes));
-
-		if (command)
-			chain_append(changes, command);
-		else
-			atomic_fetch_sub(&store->unwritten, 1);
-	}
 }
 
 static void prefetch(struct engine *engine, const struct chain *commands)
@@ -487,7 +313,7 @@ static void serve_after_notes(struct store *store, struct chain *reads)
 
 	while (note_backlog_count(&store->notes)) {
 		chain_init(&notes);
-		take_notes(store, &notes, true);
+		deferred_take(store, &notes, true);
 		commit_changes(store, &notes);
 	}
 	serve(store, reads);
@@ -522,9 +348,9 @@ static void serve(struct store *store, struct chain *batch)
 	chain_init(&unconfirmed);
 	prefetch(store->engine, batch);
 	while ((command = chain_take(batch))) {
-		if (is_lazy(command)) { /* deferred earlier */
+		if (command_is_lazy(command)) { /* deferred earlier */
 			chain_append(&changes, command);
-		} else if (may_miss_notes(store, command)) {
+		} else if (deferred_affects_read(store, command)) {
 			chain_append(&reads, command);
 		} else if (command->kind == STORE_PURGE) {
 			chain_append(&store->purges, command);
@@ -537,45 +363,13 @@ static void serve(struct store *store, struct chain *batch)
 		}
 	}
 	wake_inboxes(store);
-	take_notes(store, &changes, false);
+	deferred_take(store, &changes, false);
 	if (changes.count)
 		commit_changes(store, &changes);
 	if (unconfirmed.count)
 		answer_once_confirmed(store, &unconfirmed);
 	if (reads.count)
 		serve_after_notes(store, &reads);
-}
-
-static size_t bucket_of(uint64_t value, uint64_t unit)
-{
-	size_t bucket = 0;
-
-	while (bucket < STORE_BUCKETS - 1 && value > unit << bucket)
-		bucket++;
-	return bucket;
-}
-
-/* What one transaction did, for the statistics and for health. */
-static void record(struct store *store, size_t commands, int r, int64_t took_us)
-{
-	uint64_t us = took_us > 0 ? (uint64_t)took_us : 0;
-
-	pthread_mutex_lock(&store->lock);
-	store->stats.batches++;
-	store->stats.commands += commands;
-	store->stats.failures += r < 0;
-	store->stats.uncertain += r == FAIL_UNCERTAIN;
-	store->stats.batch_sizes[bucket_of(commands, 1)]++;
-	store->stats.commit_us[bucket_of(us, 10)]++;
-	store->stats.commit_us_sum += us;
-	store->engine->kind->count(store->engine, store->stats.open);
-	pthread_mutex_unlock(&store->lock);
-	if (r == FAIL_UNPLANNED) /* one command's fault says nothing about the disk */
-		return;
-	if (atomic_exchange(&store->is_healthy, r == 0) != (r == 0))
-		log_note(store->log, r ? LOG_ERROR : LOG_INFO,
-			 r ? "store_unhealthy" : "store_healthy", "why",
-			 r ? fail_text(r) : "a batch was committed");
 }
 
 /* One transaction over `changes`, and its results in them; then all are answered. */
@@ -597,7 +391,7 @@ static void commit_changes(struct store *store, struct chain *changes)
 	if (r == 0)
 		r = store->engine->kind->commit(store->engine);
 	if (r != FAIL_BUSY)
-		record(store, count, r, env_monotonic_us(store->env) - started_us);
+		stats_count_transaction(store, count, r, env_monotonic_us(store->env) - started_us);
 	if (r == FAIL_UNPLANNED && count > 1) {
 		while ((command = chain_take(changes)))
 			commit_alone(store, command);
@@ -670,47 +464,9 @@ static void forget_result(struct store_command *command)
 	command->makes_due = false;
 }
 
-/* Is there something new to see? What the gate looks after by itself mostly finds nothing to do. */
-static bool may_have_changed(const struct store_command *command)
-{
-	switch (command->kind) {
-	case STORE_PURGE:
-		return command->purged != 0;
-	case STORE_TAKE:
-	case STORE_DUE:
-		return command->errand_count != 0 || command->cancelled_count != 0;
-	default:
-		return true;
-	}
-}
-
-/* The questions to people that a command ended, by how. */
-static void count_questions(const struct store_command *command, uint64_t counts[APPROVAL_STANDS])
-{
-	const struct store_approval *question = command->question;
-	bool has_ended = question && question->stand != APPROVAL_WAITS;
-
-	switch (command->kind) {
-	case STORE_LAPSE:
-		counts[APPROVAL_LAPSED] += command->cancelled_count;
-		break;
-	case STORE_APPROVE:
-	case STORE_DENY:
-		if (has_ended && (command->result == 0 || command->result == STORE_LAPSED))
-			counts[question->stand]++;
-		break;
-	case STORE_MOVE:
-		if (command->result == 0 && question && question->stand == APPROVAL_WITHDRAWN)
-			counts[APPROVAL_WITHDRAWN]++;
-		break;
-	default:
-		break;
-	}
-}
-
 static void settle_results(struct store *store, struct chain *changes, int r)
 {
-	uint64_t purged = 0, tombstones = 0, changed = 0, questions[APPROVAL_STANDS] = {0};
+	struct batch_counts counts = {0};
 	struct store_command *command;
 
 	while ((command = chain_take(changes))) {
@@ -723,24 +479,12 @@ static void settle_results(struct store *store, struct chain *changes, int r)
 				forget_result(command);
 			command->result = r;
 			command->did_pick_up = false;
-		} else if (command->kind == STORE_PURGE) {
-			purged += command->purged;
-			tombstones += command->tombstones;
+		} else {
+			stats_count_command(&counts, command);
 		}
-		changed += r >= 0 && may_have_changed(command);
-		if (r >= 0)
-			count_questions(command, questions);
 		answer(store, command);
 	}
-	if (!purged && !tombstones && !changed)
-		return;
-	pthread_mutex_lock(&store->lock);
-	store->stats.changes += changed;
-	store->stats.purged += purged;
-	store->stats.tombstones_dropped += tombstones;
-	for (int i = 0; i < APPROVAL_STANDS; i++)
-		store->stats.questions[i] += questions[i];
-	pthread_mutex_unlock(&store->lock);
+	stats_add_counts(store, &counts);
 }
 
 /* Remember to wake `inbox`; false when there is no room to remember it. */
@@ -766,9 +510,7 @@ static void answer(struct store *store, struct store_command *command)
 		command->result = FAIL_STORE;
 	}
 	if (!command->done) { /* a lazy one that nobody waits for */
-		atomic_fetch_sub(&store->unwritten, 1);
-		free(command->owner);
-		free(command);
+		deferred_release(store, command);
 		return;
 	}
 	if (command->record)

@@ -49,7 +49,7 @@ void note_backlog_make_due(struct note_backlog *backlog);
 /* The next due note; NULL: there is none. */
 struct pending_note *note_backlog_take(struct note_backlog *backlog);
 
-/* committer.c: queues the note, or frees it if the queue is full. Any thread. */
+/* deferred.c: queues the note, or frees it if the queue is full. Any thread. */
 void store_submit_note(struct store *store, struct pending_note *take_note);
 
 /*

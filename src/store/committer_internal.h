@@ -1,0 +1,82 @@
+/* The store thread's state, shared by committer.c, deferred.c and stats.c. */
+#ifndef STORE_COMMITTER_INTERNAL_H
+#define STORE_COMMITTER_INTERNAL_H
+
+#include "store/chain.h"
+#include "store/committer.h"
+#include "store/note_backlog.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+enum { INBOXES_MAX = 256 }; /* inboxes woken once a batch; further ones are woken once an answer */
+
+struct store {
+	struct engine *engine;
+	const struct env *env;
+	struct log *log;
+	pthread_t thread;
+
+	pthread_mutex_t lock; /* the fields down to `stats` */
+	pthread_cond_t arrived;
+	struct chain queue;
+	struct note_list new_notes;
+	struct chain refused; /* came when the queue was full */
+	bool is_waiting;      /* the thread sleeps on `arrived` */
+	bool is_closing;
+	struct store_stats stats;
+
+	atomic_bool is_healthy;
+	atomic_size_t unwritten; /* commands that nobody waits for */
+
+	/* The thread's own. */
+	struct chain busy; /* deferred until busy_due_us */
+	int64_t busy_due_us;
+	struct chain purges;
+	struct note_backlog notes; /* and amendments */
+	int64_t notes_since_us;
+	struct store_inbox *inboxes[INBOXES_MAX]; /* to be woken */
+	size_t inbox_count;
+};
+
+/* committer.c: wakes the store thread. Any thread, under the lock. */
+void committer_wake(struct store *store);
+
+/* deferred.c: history that is written with a later batch. Store thread, unless noted. */
+
+/* Any thread. */
+bool command_is_lazy(const struct store_command *command);
+
+/* Queues a lazy command that `unwritten` already counts. False: no room. Any thread. */
+bool deferred_queue(struct store *store, struct store_command *command);
+
+/* Moves newly submitted notes to the backlog. */
+void deferred_gather(struct store *store, struct note_list *notes);
+
+/* Milliseconds until the backlog must be written; -1 if it is empty. */
+int64_t deferred_due_ms(const struct store *store);
+
+/* Whether this command is a read that could miss something in the backlog. */
+bool deferred_affects_read(struct store *store, const struct store_command *command);
+
+/* Appends a slice of the backlog to `changes`, if it is due or `is_urgent`. */
+void deferred_take(struct store *store, struct chain *changes, bool is_urgent);
+
+/* Frees a finished command that has no `done` callback. */
+void deferred_release(struct store *store, struct store_command *take_command);
+
+/* stats.c. Store thread. */
+
+/* What the commands of one committed batch did. Empty when zeroed. */
+struct batch_counts {
+	uint64_t changes, purged, tombstones;
+	uint64_t approvals[APPROVAL_STANDS]; /* approval requests that ended, by result */
+};
+
+void stats_count_command(struct batch_counts *counts, const struct store_command *command);
+void stats_add_counts(struct store *store, const struct batch_counts *counts);
+
+/* Counts a transaction with result `r`, and updates the store's health. */
+void stats_count_transaction(struct store *store, size_t commands, int r, int64_t took_us);
+
+#endif

@@ -1,0 +1,131 @@
+/*
+ * Deferred history: attempts, amendments and audit entries that no client waits for.
+ *
+ * They are written with the next batch that changes something, after NOTE_WAIT_MS, or once
+ * STORE_NOTE_MAX of them wait. A read that would show one of them waits until it is written.
+ */
+#include "store/committer_internal.h"
+
+#include "base/err.h"
+
+#include <stdlib.h>
+
+enum {
+	NOTE_WAIT_MS = 1000,
+	NOTE_SLICE = 256, /* notes in one transaction */
+};
+
+bool command_is_lazy(const struct store_command *command)
+{
+	return command->kind == STORE_NOTE || command->kind == STORE_TELL ||
+	       command->kind == STORE_AMEND;
+}
+
+/* `unwritten` already counts the note. False: too many wait, wherever they are. */
+static bool queue_note(struct store *store, struct pending_note *note)
+{
+	bool has_room, joins_others;
+
+	pthread_mutex_lock(&store->lock);
+	require(!store->is_closing);
+	has_room = atomic_load(&store->unwritten) <= STORE_QUEUE_MAX;
+	if (has_room)
+		note_list_append(&store->new_notes, note);
+	/* The sleeping thread has a timer for its pending notes, so one more need not wake it. */
+	joins_others = store->is_waiting && store->notes.gathering.count &&
+		       store->notes.gathering.count + store->new_notes.count < STORE_NOTE_MAX;
+	if (!joins_others)
+		committer_wake(store);
+	pthread_mutex_unlock(&store->lock);
+	return has_room;
+}
+
+void store_submit_note(struct store *store, struct pending_note *take_note)
+{
+	atomic_fetch_add(&store->unwritten, 1);
+	if (queue_note(store, take_note))
+		return;
+	atomic_fetch_sub(&store->unwritten, 1);
+	free(take_note);
+}
+
+bool deferred_queue(struct store *store, struct store_command *command)
+{
+	struct pending_note *note = malloc(sizeof(*note));
+
+	if (!note)
+		return false;
+	*note = (struct pending_note){.id = command->operation.id, .command = command};
+	if (queue_note(store, note))
+		return true;
+	free(note);
+	return false;
+}
+
+void deferred_gather(struct store *store, struct note_list *notes)
+{
+	if (notes->count && !store->notes.gathering.count)
+		store->notes_since_us = env_monotonic_us(store->env);
+	note_backlog_add(&store->notes, notes);
+}
+
+int64_t deferred_due_ms(const struct store *store)
+{
+	int64_t due_us;
+
+	if (store->notes.due.count)
+		return 0;
+	if (!store->notes.gathering.count)
+		return -1;
+	if (store->engine->is_shared)
+		return 0;
+	due_us = store->notes_since_us + NOTE_WAIT_MS * 1000 - env_monotonic_us(store->env);
+	return due_us > 0 ? due_us / 1000 + 1 : 0;
+}
+
+static bool is_closing(struct store *store)
+{
+	bool closing;
+
+	pthread_mutex_lock(&store->lock);
+	closing = store->is_closing;
+	pthread_mutex_unlock(&store->lock);
+	return closing;
+}
+
+bool deferred_affects_read(struct store *store, const struct store_command *command)
+{
+	if (command->kind == STORE_FIND && command->by_id)
+		return note_backlog_may_have(&store->notes, &command->operation.id);
+	return (command->kind == STORE_FIND || command->kind == STORE_LIST) &&
+	       note_backlog_count(&store->notes);
+}
+
+/*
+ * Notes go along with what changes, a slice at a time: those of one operation together, since
+ * they share a page, and never so many that the answers of others wait for them.
+ */
+void deferred_take(struct store *store, struct chain *changes, bool is_urgent)
+{
+	bool are_due = is_urgent || changes->count ||
+		       store->notes.gathering.count >= STORE_NOTE_MAX ||
+		       deferred_due_ms(store) == 0 || is_closing(store);
+
+	if (are_due)
+		note_backlog_make_due(&store->notes);
+	for (int i = 0; i < NOTE_SLICE && store->notes.due.count; i++) {
+		struct store_command *command = note_unpack(note_backlog_take(&store->notes));
+
+		if (command)
+			chain_append(changes, command);
+		else
+			atomic_fetch_sub(&store->unwritten, 1);
+	}
+}
+
+void deferred_release(struct store *store, struct store_command *take_command)
+{
+	atomic_fetch_sub(&store->unwritten, 1);
+	free(take_command->owner);
+	free(take_command);
+}
