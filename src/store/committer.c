@@ -298,7 +298,7 @@ static bool take(struct store *store, struct chain *out_batch, struct chain *out
 	goes_on = out_batch->count || out_refused->count || store->busy.count || !store->is_closing;
 	pthread_mutex_unlock(&store->lock);
 	deferred_gather(store, &notes);
-	return goes_on || store->purges.count || note_backlog_count(&store->notes);
+	return goes_on || store->purges.count || deferred_has_work(store);
 }
 
 static void prefetch(struct engine *engine, const struct chain *commands)

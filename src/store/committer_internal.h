@@ -11,6 +11,17 @@
 
 enum { INBOXES_MAX = 256 }; /* inboxes woken once a batch; further ones are woken once an answer */
 
+/* The `audit_gap` entry for deferred entries that were lost. It needs no allocation. */
+struct audit_gap {
+	struct store_command command;
+	char reason[96];
+	uint64_t recorded; /* losses that committed gap entries cover */
+	uint64_t logged;   /* losses reported in the process log, which outlasts a broken store */
+	uint64_t pending;  /* further losses that `command` covers; 0: it is not in a batch */
+	int64_t due_us;	   /* monotonic: no attempt before then, unless the store is closing */
+	bool was_tried_at_close;
+};
+
 struct store {
 	struct engine *engine;
 	const struct env *env;
@@ -28,6 +39,7 @@ struct store {
 
 	atomic_bool is_healthy;
 	atomic_size_t unwritten; /* commands that nobody waits for */
+	_Atomic uint64_t lost;	 /* deferred audit entries that could not be written */
 
 	/* The thread's own. */
 	struct chain busy; /* deferred until busy_due_us */
@@ -35,6 +47,7 @@ struct store {
 	struct chain purges;
 	struct note_backlog notes; /* and amendments */
 	int64_t notes_since_us;
+	struct audit_gap gap;
 	struct store_inbox *inboxes[INBOXES_MAX]; /* to be woken */
 	size_t inbox_count;
 };
@@ -53,7 +66,7 @@ bool deferred_queue(struct store *store, struct store_command *command);
 /* Moves newly submitted notes to the backlog. */
 void deferred_gather(struct store *store, struct note_list *notes);
 
-/* Milliseconds until the backlog must be written; -1 if it is empty. */
+/* Milliseconds until the backlog or a gap entry must be written; -1 if there is neither. */
 int64_t deferred_due_ms(const struct store *store);
 
 /* Whether this command is a read that could miss something in the backlog. */
@@ -62,8 +75,11 @@ bool deferred_affects_read(struct store *store, const struct store_command *comm
 /* Appends a slice of the backlog to `changes`, if it is due or `is_urgent`. */
 void deferred_take(struct store *store, struct chain *changes, bool is_urgent);
 
-/* Frees a finished command that has no `done` callback. */
+/* Frees a finished command that has no `done` callback, and counts it if it was lost. */
 void deferred_release(struct store *store, struct store_command *take_command);
+
+/* Whether anything remains to be written before the store closes. */
+bool deferred_has_work(const struct store *store);
 
 /* stats.c. Store thread. */
 

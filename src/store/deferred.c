@@ -3,16 +3,23 @@
  *
  * They are written with the next batch that changes something, after NOTE_WAIT_MS, or once
  * STORE_NOTE_MAX of them wait. A read that would show one of them waits until it is written.
+ *
+ * An audit entry is lost if the queue is full, memory runs out or its transaction fails. Losses are
+ * counted, and an `audit_gap` entry is retried until it has recorded them. Released verifiers can
+ * read it, since it is an ordinary administration entry.
  */
 #include "store/committer_internal.h"
 
 #include "base/err.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 enum {
 	NOTE_WAIT_MS = 1000,
-	NOTE_SLICE = 256, /* notes in one transaction */
+	GAP_PAUSE_US = 1000000, /* between attempts to write a gap entry */
+	NOTE_SLICE = 256,	/* notes in one transaction */
 };
 
 bool command_is_lazy(const struct store_command *command)
@@ -40,12 +47,23 @@ static bool queue_note(struct store *store, struct pending_note *note)
 	return has_room;
 }
 
+void store_count_lost(struct store *store, enum store_kind kind)
+{
+	if (kind == STORE_AMEND) /* it has no audit entry */
+		return;
+	atomic_fetch_add(&store->lost, 1);
+	pthread_mutex_lock(&store->lock);
+	committer_wake(store);
+	pthread_mutex_unlock(&store->lock);
+}
+
 void store_submit_note(struct store *store, struct pending_note *take_note)
 {
 	atomic_fetch_add(&store->unwritten, 1);
 	if (queue_note(store, take_note))
 		return;
 	atomic_fetch_sub(&store->unwritten, 1);
+	store_count_lost(store, take_note->kind);
 	free(take_note);
 }
 
@@ -55,7 +73,8 @@ bool deferred_queue(struct store *store, struct store_command *command)
 
 	if (!note)
 		return false;
-	*note = (struct pending_note){.id = command->operation.id, .command = command};
+	*note = (struct pending_note){
+		.id = command->operation.id, .kind = command->kind, .command = command};
 	if (queue_note(store, note))
 		return true;
 	free(note);
@@ -69,7 +88,7 @@ void deferred_gather(struct store *store, struct note_list *notes)
 	note_backlog_add(&store->notes, notes);
 }
 
-int64_t deferred_due_ms(const struct store *store)
+static int64_t notes_due_ms(const struct store *store)
 {
 	int64_t due_us;
 
@@ -81,6 +100,29 @@ int64_t deferred_due_ms(const struct store *store)
 		return 0;
 	due_us = store->notes_since_us + NOTE_WAIT_MS * 1000 - env_monotonic_us(store->env);
 	return due_us > 0 ? due_us / 1000 + 1 : 0;
+}
+
+static bool needs_gap(const struct store *store)
+{
+	return !store->gap.pending && atomic_load(&store->lost) > store->gap.recorded;
+}
+
+int64_t deferred_due_ms(const struct store *store)
+{
+	int64_t notes_ms = notes_due_ms(store), gap_ms;
+
+	if (!needs_gap(store))
+		return notes_ms;
+	gap_ms = (store->gap.due_us - env_monotonic_us(store->env) + 999) / 1000;
+	if (gap_ms <= 0)
+		return 0;
+	return notes_ms >= 0 && notes_ms < gap_ms ? notes_ms : gap_ms;
+}
+
+bool deferred_has_work(const struct store *store)
+{
+	return note_backlog_count(&store->notes) ||
+	       (needs_gap(store) && !store->gap.was_tried_at_close);
 }
 
 static bool is_closing(struct store *store)
@@ -101,6 +143,33 @@ bool deferred_affects_read(struct store *store, const struct store_command *comm
 	       note_backlog_count(&store->notes);
 }
 
+static void take_gap(struct store *store, struct chain *changes)
+{
+	struct audit_gap *gap = &store->gap;
+	int64_t now_us;
+
+	if (!needs_gap(store))
+		return;
+	now_us = env_monotonic_us(store->env);
+	gap->was_tried_at_close = is_closing(store);
+	if (now_us < gap->due_us && !gap->was_tried_at_close)
+		return;
+	gap->due_us = now_us + GAP_PAUSE_US;
+	gap->pending = atomic_load(&store->lost) - gap->recorded;
+	snprintf(gap->reason, sizeof(gap->reason), "%" PRIu64 " deferred %s could not be written",
+		 gap->pending, gap->pending == 1 ? "entry" : "entries");
+	gap->command = (struct store_command){
+		.kind = STORE_TELL,
+		.administration = {.event = "audit_gap",
+				   .by = STR("gate"),
+				   .why = str_from(gap->reason)},
+	};
+	chain_append(changes, &gap->command);
+	if (gap->logged < gap->recorded + gap->pending)
+		log_note(store->log, LOG_ERROR, "audit_gap", "why", gap->reason);
+	gap->logged = gap->recorded + gap->pending;
+}
+
 /*
  * Notes go along with what changes, a slice at a time: those of one operation together, since
  * they share a page, and never so many that the answers of others wait for them.
@@ -108,23 +177,36 @@ bool deferred_affects_read(struct store *store, const struct store_command *comm
 void deferred_take(struct store *store, struct chain *changes, bool is_urgent)
 {
 	bool are_due = is_urgent || changes->count ||
-		       store->notes.gathering.count >= STORE_NOTE_MAX ||
-		       deferred_due_ms(store) == 0 || is_closing(store);
+		       store->notes.gathering.count >= STORE_NOTE_MAX || notes_due_ms(store) == 0 ||
+		       is_closing(store);
 
 	if (are_due)
 		note_backlog_make_due(&store->notes);
 	for (int i = 0; i < NOTE_SLICE && store->notes.due.count; i++) {
-		struct store_command *command = note_unpack(note_backlog_take(&store->notes));
+		struct pending_note *note = note_backlog_take(&store->notes);
+		enum store_kind kind = note->kind;
+		struct store_command *command = note_unpack(note);
 
-		if (command)
+		if (command) {
 			chain_append(changes, command);
-		else
+		} else {
 			atomic_fetch_sub(&store->unwritten, 1);
+			store_count_lost(store, kind);
+		}
 	}
+	take_gap(store, changes);
 }
 
 void deferred_release(struct store *store, struct store_command *take_command)
 {
+	if (take_command == &store->gap.command) {
+		if (take_command->result == 0)
+			store->gap.recorded += store->gap.pending;
+		store->gap.pending = 0;
+		return;
+	}
+	if (take_command->result != 0) /* also an attempt whose operation has been purged since */
+		store_count_lost(store, take_command->kind);
 	atomic_fetch_sub(&store->unwritten, 1);
 	free(take_command->owner);
 	free(take_command);

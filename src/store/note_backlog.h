@@ -13,6 +13,7 @@
 struct pending_note {
 	struct pending_note *next;
 	struct operation_id id;
+	enum store_kind kind;
 	struct store_command *command; /* NULL: the compact form follows */
 };
 
@@ -48,6 +49,9 @@ void note_backlog_make_due(struct note_backlog *backlog);
 
 /* The next due note; NULL: there is none. */
 struct pending_note *note_backlog_take(struct note_backlog *backlog);
+
+/* deferred.c: counts a lazy command that was dropped. Any thread, outside the store's lock. */
+void store_count_lost(struct store *store, enum store_kind kind);
 
 /* deferred.c: queues the note, or frees it if the queue is full. Any thread. */
 void store_submit_note(struct store *store, struct pending_note *take_note);

@@ -8,7 +8,6 @@
 /* An attempt, with the fields of its operation that history and audit log need. */
 struct compact_note {
 	struct pending_note note;
-	enum store_kind kind;
 	enum operation_state state;
 	uint32_t epoch;
 	int64_t created_ms;
@@ -57,11 +56,12 @@ static void submit_copy(struct store *store, enum store_kind kind,
 	struct compact_note *compact = malloc(sizeof(*compact) + text);
 	char *at;
 
-	if (!compact)
+	if (!compact) {
+		store_count_lost(store, kind);
 		return;
+	}
 	at = compact->text;
-	compact->note = (struct pending_note){.id = operation->id};
-	compact->kind = kind;
+	compact->note = (struct pending_note){.id = operation->id, .kind = kind};
 	compact->state = operation->state;
 	compact->epoch = operation->epoch;
 	compact->created_ms = operation->created_ms;
@@ -79,7 +79,7 @@ static void unpack(struct compact_note *compact, struct store_command *command)
 {
 	struct store_operation *operation = &command->operation;
 
-	command->kind = compact->kind;
+	command->kind = compact->note.kind;
 	command->owner = compact;
 	command->attempt = compact->attempt;
 	operation->id = compact->note.id;
@@ -89,7 +89,7 @@ static void unpack(struct compact_note *compact, struct store_command *command)
 	operation->action = compact->action;
 	operation->method = compact->method;
 	operation->path = compact->path;
-	if (compact->kind == STORE_NOTE) {
+	if (compact->note.kind == STORE_NOTE) {
 		operation->state = compact->state;
 		operation->epoch = compact->epoch;
 		operation->created_ms = compact->created_ms;
@@ -152,8 +152,10 @@ void store_tell_administration(struct store *store,
 	struct store_command *command = calloc(1, sizeof(*command) + text);
 	char *at;
 
-	if (!command)
+	if (!command) {
+		store_count_lost(store, STORE_TELL);
 		return;
+	}
 	at = (char *)(command + 1);
 	command->kind = STORE_TELL;
 	command->administration.event = pack_text(&at, from->event);

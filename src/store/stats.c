@@ -29,6 +29,7 @@ void store_stats_read(struct store *store, struct store_stats *out_stats)
 	out_stats->queue_depth = store->queue.count + overdue;
 	pthread_mutex_unlock(&store->lock);
 	out_stats->is_held = engine_is_held(store->engine);
+	out_stats->log_lost = atomic_load(&store->lost);
 	read_log_stats(&store->engine->log, out_stats);
 }
 
