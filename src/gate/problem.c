@@ -239,6 +239,18 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "The earlier request had the same idempotency key and may have executed, so this "
 		 "one was not sent. Retry with the original credential, or ask an operator for the "
 		 "outcome. Do not use a new key."},
+	[PROBLEM_HEADERS_CHANGED] =
+		{"headers-changed", 409, "This request was already made with different headers",
+		 ADVICE_HUMAN, 0,
+		 "The earlier request may have executed, so nothing was sent or disclosed. The "
+		 "`detail` field names the header. Retry with the original headers, or ask an "
+		 "operator for the outcome. Do not use a new key for the same write."},
+	[PROBLEM_RESPONSE_WITHHELD] =
+		{"response-withheld", 403, "The status API does not return this response",
+		 ADVICE_SAME_KEY, 0,
+		 "The request was anonymous, and either its body holds a credential or "
+		 "accounts.anonymous_responses is `deny`. Repeat the request with the same "
+		 "idempotency key to receive the stored response."},
 	[PROBLEM_BUSINESS_KEY_TAKEN] =
 		{"business-key-taken", 409, "The business key is already in use", ADVICE_STOP, 0,
 		 "Another account or tenant has an operation with the same business key, and its "

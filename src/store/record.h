@@ -39,6 +39,8 @@ enum origin_flag {
 	ORIGIN_PASSWORD = 4,   /* the principal is a password, which two users may share */
 	ORIGIN_RANDOM_KEY = 8, /* the idempotency key contains a random UUID */
 	ORIGIN_REPEATED = 16,  /* the store's: an older operation has the same `request` */
+	ORIGIN_ONE_SENDER =
+		32, /* the key is only a random UUID, found nowhere else in the request */
 };
 
 /* What recognises a retry under another credential. Unverified: it may block, never grant. */

@@ -36,6 +36,7 @@
 #include "base/env.h"
 #include "base/list.h"
 #include "base/log.h"
+#include "core/fingerprint/header_digests.h"
 #include "core/rules/rule_facts.h"
 #include "store/record.h"
 #include "vault/vault.h"
@@ -101,6 +102,8 @@ enum {
 	STORE_LEGACY = 20,  /* the idempotency key is stored under legacy_account */
 
 	STORE_HELD = 21, /* claim, move: refused until a restore is acknowledged */
+
+	STORE_WITHHELD = 22, /* find: the caller's headers differ; see `difference` */
 };
 
 enum store_kind {
@@ -250,6 +253,14 @@ struct store_command {
 	 * find adds no header, and counts only if attempt.agent created the operation.
 	 */
 	struct str credentials;
+
+	/*
+	 * claim, find, list: the caller's headers. If they differ from an operation's, a claim is
+	 * not its retry and cannot reuse it, a find is STORE_WITHHELD, and a list leaves it out.
+	 */
+	struct header_check headers;
+	struct header_difference difference; /* out: find, list */
+	size_t withheld_count;		     /* out: list */
 
 	/*
 	 * in: claim: what its rules say; `request` if it is to be kept; operation.is_dispatched,

@@ -4,6 +4,7 @@ sources += files(
   'form.c',
   'form_tree.c',
   'media_type.c',
+  'header_digests.c',
   'multipart.c',
   'parameters.c',
   'path.c')

@@ -50,6 +50,7 @@ struct request {
 
 	/* step_40_claim */
 	struct store_command command;
+	struct header_check headers; /* made for the first claim; empty for an inbox event */
 	struct str lookup;  /* the question of its look-up, but for what only the operation knows */
 	bool is_dispatched; /* the dispatcher sends it, whenever it is queued */
 	bool is_claimed;    /* we hold it: it is ours to settle */
@@ -162,7 +163,7 @@ enum step request_problem(struct request *request, enum problem problem, const c
  */
 int request_unscoped_fingerprint(struct request *request, struct str query, struct hash *out);
 
-/* Add tenant, origin, legacy account and newest credential to a claim. 0, FAIL_MEMORY. */
+/* Add headers, tenant, origin, legacy account and newest credential to a claim. 0, FAIL_MEMORY. */
 int claim_add_caller(struct request *request, struct store_command *command);
 
 /*

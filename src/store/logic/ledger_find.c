@@ -25,12 +25,26 @@ static int read_summary(struct ledger *ledger, struct arena *mem, struct store_o
 	return r == FAIL_MEMORY ? r : 0; /* a damaged summary is logged, and hides nothing else */
 }
 
+/* 0, or STORE_WITHHELD and command->difference. */
+static int compare_headers(struct store_command *command, const struct store_operation *record,
+			   enum header_purpose purpose)
+{
+	if (!header_digests_differ(record->header_digests, &command->headers, purpose,
+				   &command->difference))
+		return 0;
+	command->withheld_count++;
+	return STORE_WITHHELD;
+}
+
 int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_t op)
 {
 	struct store_operation *record;
 	struct hash unused;
 	int r = ledger_read(ledger, op, command->mem, &record);
 
+	if (r == 0)
+		r = compare_headers(command, record,
+				    command->filter_token.len ? HEADERS_FOR_KEY : HEADERS_FOR_LIST);
 	if (r == 0)
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0)
@@ -64,6 +78,9 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 		r = ledger_read_own(ledger, command, &command->operation.id, &record);
 	else
 		r = find_by_token(ledger, command, &record);
+	if (r == 0)
+		r = compare_headers(command, record,
+				    command->by_id ? HEADERS_FOR_ID : HEADERS_FOR_KEY);
 	if (r == 0)
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0)

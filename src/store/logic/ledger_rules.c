@@ -108,8 +108,7 @@ int ledger_judge_identity(struct ledger *ledger, struct store_command *command,
 	r = find_any_owner(ledger, command, &record);
 	if (r == STORE_ABSENT)
 		return 0;
-	if (r == 0 && (!str_equal(record->account, command->operation.account) ||
-		       !claim_has_tenant(command, record))) {
+	if (r == 0 && !claim_may_reuse(command, record)) {
 		command->record = record;
 		return STORE_FOREIGN;
 	}
@@ -417,16 +416,22 @@ int ledger_follow(struct ledger *ledger, const struct ledger_rule *rule,
 	return r;
 }
 
-/* What rows say of a lock; its holder only if that is of `account`. */
+/* What rows say of a lock; its holder only if that is of `account`, and the caller may list it. */
 static int view_lock(struct ledger *ledger, struct str account, const struct ledger_lock *lock,
-		     struct store_rule_view *view)
+		     struct store_command *command)
 {
+	struct store_rule_view *view = &command->view;
+	struct store_operation holder;
 	int r;
 
 	view->lock_version = lock->version;
 	if (!lock->holder)
 		return 0;
-	r = ledger_id_of(ledger, lock->holder, account, &view->holder);
+	r = ledger->rows->operation_get(ledger, lock->holder, NULL, &holder);
+	if (r == 0 && str_equal(holder.account, account) &&
+	    !header_digests_differ(holder.header_digests, &command->headers, HEADERS_FOR_LIST,
+				   NULL))
+		view->holder = holder.id;
 	return r < 0 ? r : 0;
 }
 
@@ -457,7 +462,7 @@ static int view_claim(struct ledger *ledger, const struct ledger_plan *plan,
 		return FAIL_MEMORY;
 	if (rules->has_budget)
 		view_budget(&plan->budget, &rules->spends, view);
-	return rules->has_lock ? view_lock(ledger, command->operation.account, &plan->lock, view)
+	return rules->has_lock ? view_lock(ledger, command->operation.account, &plan->lock, command)
 			       : 0;
 }
 
@@ -486,8 +491,10 @@ int ledger_view(struct ledger *ledger, const struct store_operation *record,
 		if (!view->lock_name.at)
 			return FAIL_MEMORY;
 		if (r == 0)
-			r = view_lock(ledger, record->account, &lock, view);
+			r = view_lock(ledger, record->account, &lock, command);
 		view->holds_lock = lock.holder == id_op(&record->id);
+		if (view->holds_lock)
+			view->holder = record->id;
 	}
 	if (r >= 0 && view->has_budget) {
 		r = rule->budget ? ledger->rows->budget_get(ledger, rule->budget, &budget) : 0;

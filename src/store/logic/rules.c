@@ -36,7 +36,19 @@ bool claim_has_tenant(const struct store_command *claim, const struct store_oper
 bool claim_repeats(const struct store_command *claim, const struct store_operation *record)
 {
 	return hash_equal(&claim->operation.fingerprint, &record->fingerprint) &&
-	       claim_has_tenant(claim, record);
+	       claim_has_tenant(claim, record) &&
+	       !header_digests_differ(record->header_digests, &claim->headers, HEADERS_FOR_RETRY,
+				      NULL);
+}
+
+bool claim_may_reuse(const struct store_command *claim, const struct store_operation *record)
+{
+	return str_equal(record->account, claim->operation.account) &&
+	       claim_has_tenant(claim, record) &&
+	       !header_digests_differ(record->header_digests, &claim->headers, HEADERS_FOR_REUSE,
+				      NULL) &&
+	       (!header_digests_are_private(record->header_digests, &claim->headers) ||
+		hash_equal(&claim->operation.fingerprint, &record->fingerprint));
 }
 
 bool record_is_dormant(const struct store_operation *record)
@@ -56,7 +68,7 @@ bool claim_changes_credential(const struct store_command *claim,
 		return false;
 	if (origin->principal == other->origin.principal && !(shared & ORIGIN_PASSWORD))
 		return true;
-	return (shared & ORIGIN_IMPLICIT) ||
+	return (shared & (ORIGIN_IMPLICIT | ORIGIN_ONE_SENDER)) ||
 	       ((shared & ORIGIN_RANDOM_KEY) && is_open && other->was_uncertain);
 }
 

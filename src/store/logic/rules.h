@@ -27,6 +27,9 @@ bool claim_has_tenant(const struct store_command *claim, const struct store_oper
 /* Is the claim the very request that the record stands for? */
 bool claim_repeats(const struct store_command *claim, const struct store_operation *record);
 
+/* The record holds the claim's business key. May the claim be given its result? */
+bool claim_may_reuse(const struct store_command *claim, const struct store_operation *record);
+
 /* `other` has the claim's key and request. Could the claim be its retry, and a second effect? */
 bool claim_changes_credential(const struct store_command *claim,
 			      const struct store_operation *other, int64_t now_ms);
