@@ -194,6 +194,17 @@ struct difference {
 static void name_those(struct difference *difference, const char *what, const struct json_value *of,
 		       const struct json_value *beside, bool is_in_both);
 
+/* The journal is a file that other programs write, so its shape is checked. */
+static bool is_digest_map(const struct json_value *members)
+{
+	if (members->type != JSON_OBJECT)
+		return false;
+	for (size_t i = 0; i < members->object.count; i++)
+		if (members->object.members[i].value->type != JSON_STRING)
+			return false;
+	return true;
+}
+
 struct str payload_difference(struct str before, struct str after, struct arena *mem)
 {
 	struct difference difference = {.named = 0};
@@ -203,7 +214,8 @@ struct str payload_difference(struct str before, struct str after, struct arena 
 
 	if (!before.len || !after.len ||
 	    json_read(before, &json_limits_default, mem, &old, &error) != 0 ||
-	    json_read(after, &json_limits_default, mem, &new, &error) != 0)
+	    json_read(after, &json_limits_default, mem, &new, &error) != 0 || !is_digest_map(old) ||
+	    !is_digest_map(new))
 		return arena_str(mem, STR("the body differs"));
 	buf_init(&difference.text, MEMBERS_BYTES_MAX);
 	name_those(&difference, "changed", new, old, true);

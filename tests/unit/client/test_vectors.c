@@ -246,6 +246,16 @@ static void differences_are_named(void **state)
 	}
 }
 
+/* Shows that a journal entry of the wrong shape is not read as a map of strings. */
+static void damaged_members_name_nothing(void **state)
+{
+	static const char *const damaged[] = {"[1,2]", "\"text\"", "7", "{\"/a\":[1]}"};
+
+	for (size_t i = 0; i < sizeof(damaged) / sizeof(damaged[0]); i++)
+		assert_text(payload_difference(str_from(damaged[i]), STR("{\"/a\":\"00\"}"), &mem),
+			    STR("the body differs"));
+}
+
 static void credentials_are_marked(void **state)
 {
 	for (size_t i = 0; i < count_of("marks"); i++) {
@@ -260,10 +270,15 @@ static void credentials_are_marked(void **state)
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(urls_are_spelled),	 cmocka_unit_test(methods_are_spelled),
-		cmocka_unit_test(names_are_plain_text),	 cmocka_unit_test(tokens_by_hand_are_read),
-		cmocka_unit_test(tokens_are_derived),	 cmocka_unit_test(payloads_are_digested),
-		cmocka_unit_test(differences_are_named), cmocka_unit_test(credentials_are_marked),
+		cmocka_unit_test(urls_are_spelled),
+		cmocka_unit_test(methods_are_spelled),
+		cmocka_unit_test(names_are_plain_text),
+		cmocka_unit_test(tokens_by_hand_are_read),
+		cmocka_unit_test(tokens_are_derived),
+		cmocka_unit_test(payloads_are_digested),
+		cmocka_unit_test(differences_are_named),
+		cmocka_unit_test(credentials_are_marked),
+		cmocka_unit_test(damaged_members_name_nothing),
 	};
 	int r;
 
