@@ -4,7 +4,6 @@
  */
 #include "ruled.h"
 
-#include <sqlite3.h>
 #include <stdio.h>
 
 static struct store_command *budgets(struct world *world, size_t limit, const char *account)
@@ -183,17 +182,6 @@ static void a_forgotten_opener_is_nobody(void **state)
 	assert_int_equal(budgets(world, 10, "acme")->budget_count, 0);
 }
 
-static void execute(const char *directory, const char *sql)
-{
-	char path[128];
-	sqlite3 *db;
-
-	snprintf(path, sizeof(path), "%s/counterfoil.db", directory);
-	assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
-	assert_int_equal(sqlite3_exec(db, sql, NULL, NULL, NULL), SQLITE_OK);
-	sqlite3_close(db);
-}
-
 /* What an earlier version opened is still there to be spent; by whom it was opened is not known. */
 static void an_earlier_version_did_not_note_the_opener(void **state)
 {
@@ -207,29 +195,30 @@ static void an_earlier_version_did_not_note_the_opener(void **state)
 	open_for(world, "acme", "p1", 'p', RULED_FOR_MS);
 	memcpy(directory, world->directory, sizeof(directory));
 	world_close(world);
-	execute(directory, "DROP INDEX operation_failed; DROP TABLE alias; DROP TABLE token_run;"
-			   "DROP INDEX operation_scheduled;"
-			   "DROP INDEX operation_outbox; DROP INDEX approval_pending;"
-			   "ALTER TABLE operation DROP COLUMN scheduled;"
-			   "ALTER TABLE notice DROP COLUMN scheduled;"
-			   "DROP INDEX operation_reference; DROP INDEX operation_repeated;"
-			   "ALTER TABLE operation DROP COLUMN uncertain;"
-			   "ALTER TABLE operation DROP COLUMN tenant;"
-			   "ALTER TABLE operation DROP COLUMN header_digests;"
-			   "ALTER TABLE operation DROP COLUMN first_created;"
-			   "ALTER TABLE operation DROP COLUMN origin_flags;"
-			   "ALTER TABLE operation DROP COLUMN origin;"
-			   "ALTER TABLE operation DROP COLUMN principal;"
-			   "ALTER TABLE operation DROP COLUMN accepted_ms;"
-			   "ALTER TABLE operation DROP COLUMN job_state;"
-			   "ALTER TABLE operation DROP COLUMN summary; DROP INDEX attempt_run;"
-			   "ALTER TABLE attempt DROP COLUMN trace;"
-			   "ALTER TABLE attempt DROP COLUMN run;"
-			   "ALTER TABLE attempt DROP COLUMN sends;"
-			   "ALTER TABLE attempt DROP COLUMN client;"
-			   "DROP TABLE search_block; DROP TABLE search_account;"
-			   "DELETE FROM counter WHERE id = 12;"
-			   "ALTER TABLE budget DROP COLUMN opener; PRAGMA user_version = 6");
+	world_execute(directory,
+		      "DROP INDEX operation_failed; DROP TABLE alias; DROP TABLE token_run;"
+		      "DROP INDEX operation_scheduled;"
+		      "DROP INDEX operation_outbox; DROP INDEX approval_pending;"
+		      "ALTER TABLE operation DROP COLUMN scheduled;"
+		      "ALTER TABLE notice DROP COLUMN scheduled;"
+		      "DROP INDEX operation_reference; DROP INDEX operation_repeated;"
+		      "ALTER TABLE operation DROP COLUMN uncertain;"
+		      "ALTER TABLE operation DROP COLUMN tenant;"
+		      "ALTER TABLE operation DROP COLUMN header_digests;"
+		      "ALTER TABLE operation DROP COLUMN first_created;"
+		      "ALTER TABLE operation DROP COLUMN origin_flags;"
+		      "ALTER TABLE operation DROP COLUMN origin;"
+		      "ALTER TABLE operation DROP COLUMN principal;"
+		      "ALTER TABLE operation DROP COLUMN accepted_ms;"
+		      "ALTER TABLE operation DROP COLUMN job_state;"
+		      "ALTER TABLE operation DROP COLUMN summary; DROP INDEX attempt_run;"
+		      "ALTER TABLE attempt DROP COLUMN trace;"
+		      "ALTER TABLE attempt DROP COLUMN run;"
+		      "ALTER TABLE attempt DROP COLUMN sends;"
+		      "ALTER TABLE attempt DROP COLUMN client;"
+		      "DROP TABLE search_block; DROP TABLE search_account;"
+		      "DELETE FROM counter WHERE id = 12;"
+		      "ALTER TABLE budget DROP COLUMN opener; PRAGMA user_version = 6");
 	assert_int_equal(world_open(world, directory), 0);
 	ruled_done(world, ruled_budget(ruled_claim(world, "t1"), 'p', 60));
 	open_for(world, "acme", "p2", 'q', RULED_FOR_MS);

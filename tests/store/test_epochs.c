@@ -6,7 +6,6 @@
 #include "audit/verify/verify.h"
 #include "world.h"
 
-#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -28,13 +27,6 @@ static int tear_down(void **state)
 {
 	world_remove(directory);
 	return 0;
-}
-
-static void open_world(void)
-{
-	if (world_open(&world, directory) != 0)
-		print_error("%s\n", world.why);
-	assert_non_null(world.store);
 }
 
 static int count(void *state, uint64_t index, struct str bytes, const struct entry *entry)
@@ -96,7 +88,7 @@ static int erase(uint32_t epoch)
 
 static void each_epoch_has_one_seal(void **state)
 {
-	open_world();
+	world_must_open(&world, directory);
 	world_completed(&world, "acme", "t1");
 	assert_int_equal(rotate(), 0);
 	assert_int_equal(rotate(), 0);
@@ -121,13 +113,13 @@ static void a_crash_ends_in_one_epoch_or_the_next(void **state)
 		int status;
 
 		if (child == 0) {
-			open_world();
+			world_must_open(&world, directory);
 			(void)world_do(&world, world_command(&world, STORE_ROTATE));
 			_exit(0);
 		}
 		assert_int_equal(waitpid(child, &status, 0), child);
 		assert_int_equal(status, 0);
-		open_world();
+		world_must_open(&world, directory);
 		world_close(&world);
 		verify();
 		assert_int_equal(report.seals, i + 1);
@@ -138,7 +130,7 @@ static void a_crash_ends_in_one_epoch_or_the_next(void **state)
 
 static void only_what_has_ended_is_erased(void **state)
 {
-	open_world();
+	world_must_open(&world, directory);
 	assert_int_equal(erase(0), STORE_LOST);
 	assert_int_equal(rotate(), 0);
 	assert_int_equal(erase(0), 0);
@@ -146,7 +138,7 @@ static void only_what_has_ended_is_erased(void **state)
 	assert_int_equal(erase(0), STORE_EXISTS);
 	assert_int_equal(erase(1), STORE_LOST);
 	world_close(&world);
-	open_world();
+	world_must_open(&world, directory);
 	assert_int_equal(erase(0), STORE_EXISTS);
 	world_close(&world);
 	verify();
@@ -159,7 +151,7 @@ static void time_ends_epochs_and_what_they_kept(void **state)
 	int64_t began_ms;
 
 	world_audit = &daily;
-	open_world();
+	world_must_open(&world, directory);
 	began_ms = world.now_ms;
 	world_completed(&world, "acme", "t0");
 	/* A write a day; what has come due is done after it, at the latest before it is closed. */
@@ -188,18 +180,13 @@ static void time_ends_epochs_and_what_they_kept(void **state)
 static void start_up_completes_an_erasure(void **state)
 {
 	const char *commit = "UPDATE audit_epoch SET erased = 0 WHERE epoch = 0";
-	char path[128];
-	sqlite3 *db;
 
-	open_world();
+	world_must_open(&world, directory);
 	assert_int_equal(rotate(), 0);
 	world_close(&world);
-	snprintf(path, sizeof(path), "%s/counterfoil.db", directory);
-	assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
-	assert_int_equal(sqlite3_exec(db, commit, NULL, NULL, NULL), SQLITE_OK);
-	sqlite3_close(db);
+	world_execute(directory, commit);
 	assert_true(is_there("audit-data.key"));
-	open_world();
+	world_must_open(&world, directory);
 	world_close(&world);
 	assert_false(is_there("audit-data.key"));
 }

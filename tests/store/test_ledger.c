@@ -28,17 +28,6 @@ static int tear_down(void **state)
 	return 0;
 }
 
-static void execute(const char *sql)
-{
-	char path[128];
-	sqlite3 *db;
-
-	snprintf(path, sizeof(path), "%s/counterfoil.db", directory);
-	assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
-	assert_int_equal(sqlite3_exec(db, sql, NULL, NULL, NULL), SQLITE_OK);
-	sqlite3_close(db);
-}
-
 static struct store_command *find(struct world *world, const char *token)
 {
 	return world_find_token(world, "acme", token);
@@ -149,8 +138,9 @@ static void purge_leaves_the_token_of_a_newer_claim(void **state)
 	assert_int_equal(world_do(&world, newer), 0);
 	id = newer->operation.id;
 	world_close(&world);
-	execute("INSERT INTO token SELECT hash, max(op) FROM operation GROUP BY hash;"
-		"UPDATE counter SET value = (SELECT max(op) FROM operation) WHERE id = 8");
+	world_execute(directory,
+		      "INSERT INTO token SELECT hash, max(op) FROM operation GROUP BY hash;"
+		      "UPDATE counter SET value = (SELECT max(op) FROM operation) WHERE id = 8");
 
 	assert_int_equal(world_open(&world, directory), 0);
 	command = world_command(&world, STORE_PURGE);
@@ -207,7 +197,7 @@ static void newer_schema_is_refused(void **state)
 
 	assert_int_equal(world_open(&world, directory), 0);
 	world_close(&world);
-	execute("PRAGMA user_version = 999");
+	world_execute(directory, "PRAGMA user_version = 999");
 	assert_int_equal(world_open(&world, directory), FAIL_STORE);
 	assert_non_null(strstr(world.why, "999"));
 	assert_non_null(strstr(world.why, "newer"));

@@ -5,32 +5,11 @@
 #include "ruled.h"
 
 #include <signal.h>
-#include <sqlite3.h>
 #include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-static char directory[64];
 static struct world world;
-
-static int set_up(void **state)
-{
-	world_directory(directory);
-	return world_open(&world, directory);
-}
-
-static int tear_down(void **state)
-{
-	world_close(&world);
-	world_remove(directory);
-	return 0;
-}
-
-static void restart(void)
-{
-	world_close(&world);
-	assert_int_equal(world_open(&world, directory), 0);
-}
 
 static struct store_operation asked(const char *token, unsigned needed)
 {
@@ -45,15 +24,9 @@ static int approved(const struct store_operation *operation, const char *by)
 /* While no gate has the file. */
 static void execute(const char *sql)
 {
-	char path[128];
-	sqlite3 *db;
-
 	world_close(&world);
-	snprintf(path, sizeof(path), "%s/counterfoil.db", directory);
-	assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
-	assert_int_equal(sqlite3_exec(db, sql, NULL, NULL, NULL), SQLITE_OK);
-	sqlite3_close(db);
-	assert_int_equal(world_open(&world, directory), 0);
+	world_execute(world.directory, sql);
+	world_must_open(&world, world.directory);
 }
 
 static void waits_on_after_a_restart(void **state)
@@ -61,16 +34,16 @@ static void waits_on_after_a_restart(void **state)
 	struct store_operation operation = asked("t1", 2);
 	struct store_command *find, *take;
 
-	restart();
+	world_restart(&world);
 	assert_int_equal(world.interrupted, 0);
 	assert_int_equal(approved(&operation, "alice"), 0);
-	restart();
+	world_restart(&world);
 	find = ruled_found(&world, &operation);
 	assert_int_equal(find->operation.state, STATE_AWAITING_APPROVAL);
 	assert_int_equal(find->approval.given, 1);
 	assert_int_equal(approved(&operation, "alice"), STORE_AGAIN);
 	assert_int_equal(approved(&operation, "bob"), 0);
-	restart();
+	world_restart(&world);
 	take = ruled_taken(&world, 8);
 	assert_int_equal(take->errand_count, 1);
 	assert_str(take->errands[0].request.body, "{\"amount\":1}");
@@ -83,7 +56,7 @@ static void lapses_after_a_restart(void **state)
 
 	world_close(&world);
 	world.now_ms += RULED_OPEN_MS;
-	assert_int_equal(world_open(&world, directory), 0);
+	world_must_open(&world, world.directory);
 	lapse = world_command(&world, STORE_LAPSE);
 	lapse->limit = 8;
 	assert_int_equal(world_do(&world, lapse), 0);
@@ -97,7 +70,7 @@ static void known_agents_are_known_after_a_restart(void **state)
 	struct store_command *claim;
 
 	assert_int_equal(approved(&operation, "alice"), 0);
-	restart();
+	world_restart(&world);
 	claim = ruled_asking(ruled_claim(&world, "t2"), 1);
 	claim->approval.unless_known = true;
 	assert_int_equal(ruled_done(&world, claim).state, STATE_RUNNING);
@@ -114,14 +87,14 @@ static void killed_after_the_answer(void **state)
 	child = fork();
 	assert_true(child >= 0);
 	if (child == 0) {
-		bool is_done =
-			world_open(&world, directory) == 0 && approved(&operation, "alice") == 0;
+		bool is_done = world_open(&world, world.directory) == 0 &&
+			       approved(&operation, "alice") == 0;
 
 		kill(getpid(), is_done ? SIGKILL : SIGTERM);
 	}
 	assert_int_equal(waitpid(child, &status, 0), child);
 	assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
-	assert_int_equal(world_open(&world, directory), 0);
+	world_must_open(&world, world.directory);
 	assert_int_equal(approved(&operation, "bob"), STORE_LOST);
 	assert_int_equal(ruled_taken(&world, 8)->errand_count, 1);
 }
@@ -158,7 +131,7 @@ static void another_fingerprint_is_not_sent(void **state)
 	assert_int_equal(ruled_taken(&world, 8)->errand_count, 0);
 }
 
-#define ROW(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+#define ROW(test) WORLD_TEST_IN(&world, test)
 
 int main(void)
 {

@@ -6,51 +6,12 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-static char directory[64];
 static struct world world;
-
-static int set_up(void **state)
-{
-	world_directory(directory);
-	return world_open(&world, directory);
-}
-
-static int tear_down(void **state)
-{
-	world_close(&world);
-	world_remove(directory);
-	return 0;
-}
-
-static void restart(void)
-{
-	world_close(&world);
-	assert_int_equal(world_open(&world, directory), 0);
-}
-
-/* The one number of a query, while no gate has the file. */
-static int number(const char *sql)
-{
-	sqlite3_stmt *statement;
-	char path[128];
-	sqlite3 *db;
-	int n;
-
-	snprintf(path, sizeof(path), "%s/counterfoil.db", directory);
-	assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
-	assert_int_equal(sqlite3_prepare_v2(db, sql, -1, &statement, NULL), SQLITE_OK);
-	assert_int_equal(sqlite3_step(statement), SQLITE_ROW);
-	n = sqlite3_column_int(statement, 0);
-	sqlite3_finalize(statement);
-	sqlite3_close(db);
-	return n;
-}
 
 static struct store_command *claim(const char *token)
 {
@@ -151,7 +112,7 @@ static void identity_is_taken_after_a_restart(void **state)
 
 	first_id = claimed(first);
 	settle(&first->operation, EVENT_SUCCEEDED);
-	restart();
+	world_restart(&world);
 	second = claim_unique("t2", 'i');
 	assert_int_equal(world_do(&world, second), STORE_REUSED);
 	assert_id(&second->operation, &first_id);
@@ -170,7 +131,7 @@ static void newer_identity_counts(void **state)
 	settle(&old->operation, EVENT_REFUSED);
 	new = claim_unique("t2", 'i');
 	new_id = claimed(new);
-	restart();
+	world_restart(&world);
 	third = claim_unique("t3", 'i');
 	assert_int_equal(world_do(&world, third), STORE_REUSED);
 	assert_id(&third->operation, &new_id);
@@ -190,11 +151,11 @@ static void purge_forgets_identities(void **state)
 	assert_int_equal(world_do(&world, purge), 0);
 	assert_int_equal(purge->purged, 1);
 	assert_int_equal(world_do(&world, claim_unique("t3", 'i')), STORE_REUSED);
-	restart();
+	world_restart(&world);
 	assert_int_equal(world_do(&world, claim_unique("t3", 'i')), STORE_REUSED);
 	world_close(&world);
-	assert_int_equal(number("SELECT count(*) FROM rule"), 1);
-	assert_int_equal(world_open(&world, directory), 0);
+	assert_int_equal(world_select_number(world.directory, "SELECT count(*) FROM rule"), 1);
+	world_must_open(&world, world.directory);
 }
 
 /* What was running when the gate died has its lock still, being unknown. */
@@ -205,7 +166,7 @@ static void unknown_holds_its_lock(void **state)
 
 	holder_id = claimed(holder);
 	assert_int_equal(holder->fence, 1);
-	restart();
+	world_restart(&world);
 	second = claim_lock("t2", 'l', false);
 	assert_int_equal(world_do(&world, second), STORE_LOCKED);
 	assert_id(&second->operation, &holder_id);
@@ -236,7 +197,7 @@ static void line_outlives_its_process(void **state)
 	assert_int_equal(second->operation.state, STATE_QUEUED);
 	assert_int_equal(world_do(&world, third), 0);
 	assert_int_equal(errands(STORE_TAKE)->errand_count, 0);
-	restart();
+	world_restart(&world);
 	third = claim_lock("t4", 'm', true);
 	third->operation.state = STATE_QUEUED;
 	third->waiting_max = 2;
@@ -337,10 +298,10 @@ static void budget_outlives_its_process(void **state)
 	struct operation_id spends_id;
 
 	open_budget("t1", 1000, INT64_MAX);
-	restart();
+	world_restart(&world);
 	spends = claim_spending("t2", 700);
 	spends_id = claimed(spends);
-	restart();
+	world_restart(&world);
 	over = claim_spending("t3", 301);
 	assert_int_equal(world_do(&world, over), STORE_OVER_BUDGET);
 	assert_int_equal(over->view.budget_total, 1000);
@@ -365,7 +326,7 @@ static void budget_is_forgotten(void **state)
 	assert_int_equal(world_do(&world, claim_spending("t3", 1)), STORE_NO_BUDGET);
 	purge = world_command(&world, STORE_PURGE);
 	assert_int_equal(world_do(&world, purge), 0);
-	restart();
+	world_restart(&world);
 	assert_int_equal(world_do(&world, claim_spending("t3", 1)), STORE_NO_BUDGET);
 	open_budget("t4", 5, INT64_MAX);
 	assert_int_equal(world_do(&world, claim_spending("t5", 5)), 0);
@@ -382,8 +343,8 @@ static void ended_operations_keep_no_request(void **state)
 	assert_int_equal(world_do(&world, stays), 0);
 	settle(&ends->operation, EVENT_SUCCEEDED);
 	world_close(&world);
-	assert_int_equal(number("SELECT count(*) FROM request"), 1);
-	assert_int_equal(world_open(&world, directory), 0);
+	assert_int_equal(world_select_number(world.directory, "SELECT count(*) FROM request"), 1);
+	world_must_open(&world, world.directory);
 }
 
 /* What the gate can find out about is due at once after a restart, and other things are not. */
@@ -396,7 +357,7 @@ static void interrupted_errands_are_due(void **state)
 	probed->operation.probe = STR("/v1/tickets?reference=7");
 	probed_id = claimed(probed);
 	assert_int_equal(world_do(&world, plain), 0);
-	restart();
+	world_restart(&world);
 	due = errands(STORE_DUE);
 	assert_int_equal(due->errand_count, 1);
 	assert_id(&due->errands[0].operation, &probed_id);
@@ -421,10 +382,10 @@ static void leases_end_with_their_process(void **state)
 
 	probed->operation.probe = STR("/v1/tickets?reference=7");
 	id = claimed(probed);
-	restart();
+	world_restart(&world);
 	assert_int_equal(errands(STORE_DUE)->errand_count, 1);
 	assert_int_equal(errands(STORE_DUE)->errand_count, 0);
-	restart();
+	world_restart(&world);
 	assert_id(&errands(STORE_DUE)->errands[0].operation, &id);
 }
 
@@ -454,7 +415,7 @@ static void retries_are_found(void **state)
 	operation_id_write(&first_id, text);
 	second->operation.retry_of = str_from(text);
 	second_id = claimed(second);
-	restart();
+	world_restart(&world);
 	found = world_find_id(&world, &first_id, "acme");
 	assert_int_equal(found->retry_count, 1);
 	assert_memory_equal(found->retries[0].bytes, second_id.bytes, OPERATION_ID_SIZE);
@@ -470,7 +431,7 @@ static void child(int fd, int round)
 	struct store_command *command;
 	char token[32];
 
-	if (world_open(&world, directory) != 0)
+	if (world_open(&world, world.directory) != 0)
 		_exit(1);
 	for (int i = 0;; i++) {
 		snprintf(token, sizeof(token), "r%d-%d", round, i);
@@ -531,15 +492,15 @@ static void killed_gate_leaves_rules_that_agree(void **state)
 		assert_int_equal(waitpid(pid, &status, 0), pid);
 		assert_true(WIFSIGNALED(status));
 		for (size_t i = 0; i < sizeof(breaches) / sizeof(breaches[0]); i++)
-			assert_int_equal(number(breaches[i]), 0);
-		assert_int_equal(world_open(&world, directory), 0);
+			assert_int_equal(world_select_number(world.directory, breaches[i]), 0);
+		world_must_open(&world, world.directory);
 	}
 	world_close(&world);
-	assert_true(number("SELECT count(*) FROM rule") > 0);
-	assert_int_equal(world_open(&world, directory), 0);
+	assert_true(world_select_number(world.directory, "SELECT count(*) FROM rule") > 0);
+	world_must_open(&world, world.directory);
 }
 
-#define ON_DISK(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+#define ON_DISK(test) WORLD_TEST_IN(&world, test)
 
 int main(void)
 {

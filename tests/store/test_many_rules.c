@@ -16,28 +16,8 @@ enum {
 };
 _Static_assert(2 * IDENTITIES * ROUNDS > TOKENS_RUN + TOKENS_UNDO_MAX, "more than one run");
 
-static char directory[64];
 static struct world world;
 static struct operation_id newest[IDENTITIES];
-
-static int set_up(void **state)
-{
-	world_directory(directory);
-	return world_open(&world, directory);
-}
-
-static int tear_down(void **state)
-{
-	world_close(&world);
-	world_remove(directory);
-	return 0;
-}
-
-static void restart(void)
-{
-	world_close(&world);
-	assert_int_equal(world_open(&world, directory), 0);
-}
 
 static struct store_command *claim(int round, int identity)
 {
@@ -114,21 +94,22 @@ static void many_identities_over_restarts(void **state)
 		for (int from = 0; from < IDENTITIES; from += AT_ONCE)
 			some(round, from);
 		if (round != 1)
-			restart(); /* but once, so that a run fills in one process too */
+			world_restart(
+				&world); /* but once, so that a run fills in one process too */
 	}
 	assert_known(true);
-	restart();
+	world_restart(&world);
 	assert_known(true);
 	forget_failures();
 	assert_known(false);
-	restart();
+	world_restart(&world);
 	assert_known(false);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(many_identities_over_restarts, set_up, tear_down),
+		WORLD_TEST_IN(&world, many_identities_over_restarts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,7 +7,6 @@
 #include "world.h"
 
 #include <ftw.h>
-#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -30,19 +29,6 @@ static int tear_down(void **state)
 	world_is_in_clear = false;
 	world_remove(directory);
 	return 0;
-}
-
-static void open_world(void)
-{
-	if (world_open(&world, directory) != 0)
-		print_error("%s\n", world.why);
-	assert_non_null(world.store);
-}
-
-static void open_again(void)
-{
-	world_close(&world);
-	open_world();
 }
 
 /* -- writes that carry the marker -------------------------------------------------- */
@@ -153,24 +139,13 @@ static size_t files_with_marker(void)
 	return found;
 }
 
-static void execute(const char *sql)
-{
-	char path[128];
-	sqlite3 *db;
-
-	snprintf(path, sizeof(path), "%s/counterfoil.db", directory);
-	assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
-	assert_int_equal(sqlite3_exec(db, sql, NULL, NULL, NULL), SQLITE_OK);
-	sqlite3_close(db);
-}
-
 /* -- tests ------------------------------------------------------------------------- */
 
 static void nothing_is_in_clear(void **state)
 {
 	struct store_operation answered, queued;
 
-	open_world();
+	world_must_open(&world, directory);
 	answered = write_answer("t1");
 	queued = write_request("t2");
 	write_document();
@@ -178,7 +153,7 @@ static void nothing_is_in_clear(void **state)
 	assert_answer_is_read(&answered);
 	assert_request_is_read(&queued);
 	assert_document_is_read();
-	open_again();
+	world_restart(&world);
 	assert_answer_is_read(&answered);
 	assert_request_is_read(&queued);
 	assert_document_is_read();
@@ -191,14 +166,14 @@ static void what_was_left_in_clear_is_read(void **state)
 	struct store_operation answered, queued, later;
 
 	world_is_in_clear = true;
-	open_world();
+	world_must_open(&world, directory);
 	answered = write_answer("t1");
 	queued = write_request("t2");
 	write_document();
 	assert_true(files_with_marker() > 0); /* else the search finds nothing ever */
 	world_close(&world);
 	world_is_in_clear = false;
-	open_world();
+	world_must_open(&world, directory);
 	assert_answer_is_read(&answered);
 	assert_request_is_read(&queued);
 	assert_document_is_read();
@@ -212,7 +187,7 @@ static void taken_request_is_whole(void **state)
 	struct store_command *take;
 	struct store_operation queued;
 
-	open_world();
+	world_must_open(&world, directory);
 	queued = write_request("t2");
 	take = world_command(&world, STORE_TAKE);
 	take->operation.upstream = queued.upstream;
@@ -228,12 +203,13 @@ static void answer_of_another_row_is_not_believed(void **state)
 {
 	struct store_operation first, second;
 
-	open_world();
+	world_must_open(&world, directory);
 	first = write_answer("t1");
 	second = write_answer("t2");
 	world_close(&world);
-	execute("UPDATE answer SET body = (SELECT body FROM answer ORDER BY op LIMIT 1)");
-	open_world();
+	world_execute(directory,
+		      "UPDATE answer SET body = (SELECT body FROM answer ORDER BY op LIMIT 1)");
+	world_must_open(&world, directory);
 	assert_answer_is_read(&first);
 	assert_int_equal(world_find_id(&world, &second.id, "acme")->result, FAIL_STORE);
 	world_close(&world);
@@ -243,12 +219,12 @@ static void changed_answer_is_not_believed(void **state)
 {
 	struct store_operation first;
 
-	open_world();
+	world_must_open(&world, directory);
 	first = write_answer("t1");
 	world_close(&world);
-	execute("UPDATE answer SET body = substr(body, 1, length(body) - 1) ||"
-		" iif(substr(body, -1) = x'00', x'01', x'00')");
-	open_world();
+	world_execute(directory, "UPDATE answer SET body = substr(body, 1, length(body) - 1) ||"
+				 " iif(substr(body, -1) = x'00', x'01', x'00')");
+	world_must_open(&world, directory);
 	assert_int_equal(world_find_id(&world, &first.id, "acme")->result, FAIL_STORE);
 	assert_int_equal(world_do(&world, world_claim(&world, "acme", "t1", 'a')), FAIL_STORE);
 	assert_int_equal(world_do(&world, world_claim(&world, "acme", "t9", 'a')), 0);
@@ -261,7 +237,7 @@ static void headers_are_told_where_the_body_has_no_room(void **state)
 	static char body[40000];
 	struct arena small;
 
-	open_world();
+	world_must_open(&world, directory);
 	claim = world_claim(&world, "acme", "t1", 'a');
 	assert_int_equal(world_do(&world, claim), 0);
 	settle = world_settle(&world, &claim->operation, EVENT_SUCCEEDED);
@@ -286,7 +262,7 @@ static void other_vault_is_refused(void **state)
 {
 	char path[128];
 
-	open_world();
+	world_must_open(&world, directory);
 	write_answer("t1");
 	world_close(&world);
 	snprintf(path, sizeof(path), "%s/keys/vault.json", directory);
@@ -302,14 +278,14 @@ static void older_copy_of_the_keys_is_refused(void **state)
 	char folder[128], why[512];
 	uint32_t number;
 
-	open_world();
+	world_must_open(&world, directory);
 	write_answer("t1");
 	world_close(&world);
 	snprintf(folder, sizeof(folder), "%s/keys", directory);
 	assert_int_equal(setenv("D", directory, 1), 0);
 	assert_int_equal(system("cp -p $D/keys/vault.json $D/older"), 0);
 	assert_int_equal(vault_add_key(folder, &own, &env_machine, &number, why, sizeof(why)), 0);
-	open_world();
+	world_must_open(&world, directory);
 	write_answer("t2");
 	world_close(&world);
 	assert_int_equal(system("cp -p $D/older $D/keys/vault.json"), 0);
@@ -325,7 +301,7 @@ static void new_data_key_is_used_without_a_restart(void **state)
 	char folder[128], why[512];
 	uint32_t number;
 
-	open_world();
+	world_must_open(&world, directory);
 	before = write_answer("t1");
 	snprintf(folder, sizeof(folder), "%s/keys", directory);
 	assert_int_equal(vault_add_key(folder, &own, &env_machine, &number, why, sizeof(why)), 0);
@@ -334,7 +310,9 @@ static void new_data_key_is_used_without_a_restart(void **state)
 	assert_answer_is_read(&before);
 	assert_answer_is_read(&after);
 	world_close(&world);
-	execute("CREATE TABLE told AS SELECT hex(substr(body, 2, 4)) AS key FROM answer ORDER BY "
+	world_execute(
+		directory,
+		"CREATE TABLE told AS SELECT hex(substr(body, 2, 4)) AS key FROM answer ORDER BY "
 		"op;"
 		"CREATE TABLE good(key CHECK (key IN ('00000001', '00000002')));"
 		"INSERT INTO good SELECT key FROM told;"

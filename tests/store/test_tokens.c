@@ -95,23 +95,6 @@ static void claim_all(struct world *world, uint32_t from, uint32_t to, int expec
 	claim_as(world, "", from, to, expected);
 }
 
-static int count_rows(const char *directory, const char *sql)
-{
-	sqlite3_stmt *statement;
-	char path[128];
-	sqlite3 *db;
-	int count;
-
-	snprintf(path, sizeof(path), "%s/counterfoil.db", directory);
-	assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
-	assert_int_equal(sqlite3_prepare_v2(db, sql, -1, &statement, NULL), SQLITE_OK);
-	assert_int_equal(sqlite3_step(statement), SQLITE_ROW);
-	count = sqlite3_column_int(statement, 0);
-	sqlite3_finalize(statement);
-	sqlite3_close(db);
-	return count;
-}
-
 /* More than a run. Identities are found as tokens are. */
 static void ledger_knows_every_token_across_runs_and_restarts(void **state)
 {
@@ -127,14 +110,15 @@ static void ledger_knows_every_token_across_runs_and_restarts(void **state)
 	claim_all(&world, TOKENS_RUN + 40000, MANY, 0); /* the run ends meanwhile */
 	claim_all(&world, 0, MANY, STORE_EXISTS);
 	world_close(&world);
-	assert_true(count_rows(directory, "SELECT sum(length(hints)) / 12 FROM token_run") >=
-		    TOKENS_RUN);
+	assert_true(
+		world_select_number(directory, "SELECT sum(length(hints)) / 12 FROM token_run") >=
+		TOKENS_RUN);
 	assert_int_equal(world_open(&world, directory), 0);
 	claim_all(&world, 0, MANY, STORE_EXISTS);
 	world_close(&world);
 	/* As after an upgrade from schema 8: more unindexed rows than memory holds. */
-	count_rows(directory, "DELETE FROM token_run RETURNING 1");
-	assert_int_equal(count_rows(directory, "SELECT count(*) FROM token_run"), 0);
+	world_select_number(directory, "DELETE FROM token_run RETURNING 1");
+	assert_int_equal(world_select_number(directory, "SELECT count(*) FROM token_run"), 0);
 	assert_int_equal(world_open(&world, directory), 0);
 	claim_all(&world, 0, MANY, STORE_EXISTS);
 	claim_as(&world, "other ", 0, MANY, STORE_REUSED);

@@ -1,6 +1,7 @@
 /* What the tests of this folder share (see world.h). */
 #include "world.h"
 
+#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -75,7 +76,9 @@ int world_open(struct world *world, const char *directory)
 	struct store_options options = {.audit = world_audit};
 	int r;
 	int64_t now_ms = world->now_ms;
+	char kept[sizeof(world->directory)]; /* `directory` may be the world's own */
 
+	snprintf(kept, sizeof(kept), "%s", directory ? directory : "");
 	*world = (struct world){0};
 	world->now_ms = world->began_ms = now_ms ? now_ms : 1700000000000;
 	world->env = (struct env){world_wall_ms, world_monotonic_us, world_random, world};
@@ -90,13 +93,13 @@ int world_open(struct world *world, const char *directory)
 	arena_init(&world->gate_mem, 1 << 20);
 	if (!directory)
 		return faulty_store_open(&world->script, &world->env, NULL, &world->store);
-	snprintf(world->directory, sizeof(world->directory), "%s", directory);
+	memcpy(world->directory, kept, sizeof(kept));
 	r = open_vault(world);
 	if (r != 0)
 		return r;
 	options.vault = world->vault;
 	faulty_store_arm(&world->script);
-	r = test_store_open(directory, &options, &world->env, NULL, &world->store,
+	r = test_store_open(world->directory, &options, &world->env, NULL, &world->store,
 			    &world->interrupted, world->why, sizeof(world->why));
 	if (r != 0) {
 		faulty_store_arm(NULL);
@@ -121,13 +124,14 @@ void world_close(struct world *world)
 
 int world_set_up(void **state)
 {
-	static struct world world;
+	static struct world shared;
+	struct world *world = *state ? *state : &shared;
 	char directory[64];
 
-	*state = &world;
-	world.now_ms = 0;
+	*state = world;
+	world->now_ms = 0;
 	world_directory(directory);
-	return world_open(&world, directory);
+	return world_open(world, directory);
 }
 
 int world_tear_down(void **state)
@@ -137,6 +141,51 @@ int world_tear_down(void **state)
 	world_close(world);
 	world_remove(world->directory);
 	return 0;
+}
+
+void world_must_open(struct world *world, const char *directory)
+{
+	if (world_open(world, directory) != 0)
+		print_error("%s\n", world->why);
+	assert_non_null(world->store);
+}
+
+void world_restart(struct world *world)
+{
+	world_close(world);
+	world_must_open(world, world->directory);
+}
+
+static sqlite3 *open_database(const char *directory)
+{
+	char path[128];
+	sqlite3 *db;
+
+	snprintf(path, sizeof(path), "%s/counterfoil.db", directory);
+	assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
+	return db;
+}
+
+void world_execute(const char *directory, const char *sql)
+{
+	sqlite3 *db = open_database(directory);
+
+	assert_int_equal(sqlite3_exec(db, sql, NULL, NULL, NULL), SQLITE_OK);
+	sqlite3_close(db);
+}
+
+int world_select_number(const char *directory, const char *sql)
+{
+	sqlite3 *db = open_database(directory);
+	sqlite3_stmt *statement;
+	int number;
+
+	assert_int_equal(sqlite3_prepare_v2(db, sql, -1, &statement, NULL), SQLITE_OK);
+	assert_int_equal(sqlite3_step(statement), SQLITE_ROW);
+	number = sqlite3_column_int(statement, 0);
+	sqlite3_finalize(statement);
+	sqlite3_close(db);
+	return number;
 }
 
 struct world *world_of(void **state)

@@ -58,6 +58,18 @@ int world_tear_down(void **state);
 struct world *world_of(void **state);
 
 #define WORLD_TEST(test) cmocka_unit_test_setup_teardown(test, world_set_up, world_tear_down)
+/* The same in a world that the test file owns. */
+#define WORLD_TEST_IN(world, test)                                                                 \
+	cmocka_unit_test_prestate_setup_teardown(test, world_set_up, world_tear_down, world)
+
+/* Open over `directory`, which may be the world's own, or fail the test with the reason. */
+void world_must_open(struct world *world, const char *directory);
+/* Close the store and open it again. */
+void world_restart(struct world *world);
+
+/* Run SQL on the SQLite file of a closed store; return the one number that a query selects. */
+void world_execute(const char *directory, const char *sql);
+int world_select_number(const char *directory, const char *sql);
 
 void assert_str(struct str text, const char *expected);
 
