@@ -4,6 +4,7 @@ sources += files(
   'base64.c',
   'block.c',
   'buf.c',
+  'curl_exchange.c',
   'curl_setup.c',
   'env.c',
   'err.c',

@@ -6,30 +6,15 @@
  */
 #include "audit/publish/remote.h"
 
-#include "base/curl_setup.h"
+#include "base/curl_exchange.h"
 #include "base/err.h"
 
 #include <stdio.h>
-
-struct receiving {
-	struct buf *body;
-	bool is_too_large;
-};
 
 bool remote_is_url(struct str text)
 {
 	return str_starts_with_nocase(text, STR("http://")) ||
 	       str_starts_with_nocase(text, STR("https://"));
-}
-
-static size_t receive(char *bytes, size_t one, size_t count, void *state)
-{
-	struct receiving *receiving = state;
-
-	if (buf_append(receiving->body, bytes, one * count) == 0)
-		return one * count;
-	receiving->is_too_large = true;
-	return CURL_WRITEFUNC_ERROR;
 }
 
 static int may_go_on(void *state, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
@@ -40,88 +25,57 @@ static int may_go_on(void *state, curl_off_t a, curl_off_t b, curl_off_t c, curl
 	return atomic_load(is_stopping) ? 1 : 0;
 }
 
-static bool set_bounds(CURL *easy, const struct remote_call *call)
+static CURL *open_handle(const struct remote_call *call)
 {
-	const struct curl_setup setup = {.url = call->url,
-					 .connect_timeout_ms = REMOTE_CONNECT_MS,
-					 .timeout_ms = REMOTE_TOTAL_MS};
+	CURL *easy = curl_easy_init();
 
+	if (!easy)
+		return NULL;
 	curl_easy_setopt(easy, CURLOPT_USERAGENT, "counterfoil");
 	if (call->is_stopping) {
 		curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
 		curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, may_go_on);
 		curl_easy_setopt(easy, CURLOPT_XFERINFODATA, (void *)(uintptr_t)call->is_stopping);
 	}
-	return curl_setup_apply(easy, &setup);
+	return easy;
 }
 
-static void set_body(CURL *easy, const struct remote_call *call, struct curl_slist *fields)
+static int explain(CURLcode code, const struct curl_exchange *exchange, char *why, size_t why_size)
 {
-	curl_easy_setopt(easy, CURLOPT_HTTPHEADER, fields);
-	if (call->method == REMOTE_GET)
-		return;
-	curl_easy_setopt(easy, CURLOPT_POST, 1L);
-	curl_easy_setopt(easy, CURLOPT_POSTFIELDS, call->body.at);
-	curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body.len);
-	if (call->method == REMOTE_PUT)
-		curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, "PUT");
-}
+	bool is_too_large = exchange->response->is_spoiled;
 
-/* What libcurl keeps of a list it is given is the first item: a list that grows is lost with it. */
-static struct curl_slist *make_fields(void)
-{
-	struct curl_slist *fields = curl_slist_append(NULL, "Content-Type: text/plain");
-	struct curl_slist *more = fields ? curl_slist_append(fields, "Expect:") : NULL;
-
-	if (!more)
-		curl_slist_free_all(fields);
-	return more;
-}
-
-static int explain(CURLcode code, bool is_too_large, const char *said, char *why, size_t why_size)
-{
-	snprintf(why, why_size, "%s",
-		 is_too_large ? "the response is too large"
-		 : said[0]    ? said
-			      : curl_easy_strerror(code));
-	return is_too_large ? FAIL_LIMIT : fail(FAIL_IO);
-}
-
-static int perform(CURL *easy, struct remote_answer *answer, char *why, size_t why_size)
-{
-	struct receiving receiving = {.body = answer->body};
-	char said[CURL_ERROR_SIZE] = "";
-	const char *type = NULL;
-	CURLcode code;
-
-	curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, said);
-	curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, receive);
-	curl_easy_setopt(easy, CURLOPT_WRITEDATA, (void *)&receiving);
-	code = curl_easy_perform(easy);
-	if (code != CURLE_OK)
-		return explain(code, receiving.is_too_large, said, why, why_size);
-	curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &answer->status);
-	curl_easy_getinfo(easy, CURLINFO_CONTENT_TYPE, &type);
-	snprintf(answer->type, sizeof(answer->type), "%s", type ? type : "");
-	return 0;
+	snprintf(why, why_size, "%s", is_too_large ? "the response is too large" : exchange->error);
+	if (is_too_large)
+		return FAIL_LIMIT;
+	return fail(code == CURLE_OUT_OF_MEMORY ? FAIL_MEMORY : FAIL_IO);
 }
 
 int remote_ask(const struct remote_call *call, struct remote_answer *answer, char *why,
 	       size_t why_size)
 {
-	CURL *easy = curl_easy_init();
-	struct curl_slist *fields = make_fields();
-	int r = FAIL_MEMORY;
+	static const char *const methods[] = {
+		[REMOTE_GET] = "GET", [REMOTE_PUT] = "PUT", [REMOTE_POST] = "POST"};
+	struct curl_exchange exchange = {
+		.setup = {.url = call->url,
+			  .connect_timeout_ms = REMOTE_CONNECT_MS,
+			  .timeout_ms = REMOTE_TOTAL_MS},
+		.method = methods[call->method],
+		.headers = STR("Content-Type: text/plain"),
+		.body = call->body,
+		.has_body = call->method != REMOTE_GET,
+		.response = answer->body,
+	};
+	CURL *easy = open_handle(call);
+	const char *type = NULL;
+	CURLcode code;
 
 	buf_clear(answer->body);
-	if (easy && fields && set_bounds(easy, call)) {
-		set_body(easy, call, fields);
-		r = perform(easy, answer, why, why_size);
-	} else {
-		snprintf(why, why_size, "out of memory");
-		fail(r);
+	code = curl_exchange_run(easy, &exchange);
+	if (code == CURLE_OK) {
+		answer->status = exchange.status;
+		curl_easy_getinfo(easy, CURLINFO_CONTENT_TYPE, &type);
+		snprintf(answer->type, sizeof(answer->type), "%s", type ? type : "");
 	}
-	curl_slist_free_all(fields);
 	curl_easy_cleanup(easy);
-	return r;
+	return code == CURLE_OK ? 0 : explain(code, &exchange, why, why_size);
 }

@@ -6,7 +6,7 @@
  */
 #include "cli/admin/admin_client.h"
 
-#include "base/curl_setup.h"
+#include "base/curl_exchange.h"
 #include "base/terminal.h"
 #include "base/text_file.h"
 #include "cli/local_gateway.h"
@@ -284,61 +284,34 @@ void admin_client_close(struct admin_client *client)
 
 /* -- asking it --------------------------------------------------------------------- */
 
-static size_t take_piece(char *bytes, size_t one, size_t len, void *owner)
-{
-	struct admin_client *client = owner;
-
-	return buf_append(&client->text, bytes, len) == 0 ? len : 0;
-}
-
-static bool set_options(struct admin_client *client, const char *method, const char *url,
-			struct str body, struct curl_slist *headers)
-{
-	const struct curl_setup setup = {.url = url,
-					 .connect_timeout_ms = ADMIN_CONNECT_S * INT64_C(1000),
-					 .timeout_ms = ADMIN_TOTAL_S * INT64_C(1000),
-					 .ca_file = client->ca_file.at};
-	CURL *easy = client->easy;
-
-	curl_easy_reset(easy);
-	curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, method);
-	curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
-	curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_piece);
-	curl_easy_setopt(easy, CURLOPT_WRITEDATA, client);
-	if (body.len) {
-		curl_easy_setopt(easy, CURLOPT_POSTFIELDS, body.at);
-		curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)body.len);
-	}
-	return curl_setup_apply(easy, &setup);
-}
-
 /* One request and its whole answer. */
 static CURLcode exchange(struct admin_client *client, const char *method, struct str target,
 			 struct str body)
 {
 	struct str url =
 		arena_printf(&client->mem, "%.*s%.*s", STR_ARG(client->url), STR_ARG(target));
-	struct str bearer =
-		arena_printf(&client->mem, "Authorization: Bearer %.*s", STR_ARG(client->token));
-	struct curl_slist *headers = NULL, *grown;
-	const char *lines[] = {bearer.at, "Accept: application/json, application/problem+json",
-			       body.len ? "Content-Type: application/json" : NULL};
-	CURLcode code = CURLE_OUT_OF_MEMORY;
+	struct curl_exchange request = {
+		.setup = {.url = url.at,
+			  .connect_timeout_ms = ADMIN_CONNECT_S * INT64_C(1000),
+			  .timeout_ms = ADMIN_TOTAL_S * INT64_C(1000),
+			  .ca_file = client->ca_file.at},
+		.method = method,
+		.headers = arena_printf(&client->mem,
+					"Authorization: Bearer %.*s\n"
+					"Accept: application/json, application/problem+json\n%s",
+					STR_ARG(client->token),
+					body.len ? "Content-Type: application/json" : ""),
+		.body = body,
+		.has_body = body.len > 0,
+		.response = &client->text,
+	};
+	CURLcode code;
 
-	if (!url.at || !bearer.at)
-		return code;
-	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]) && lines[i]; i++) {
-		grown = curl_slist_append(headers, lines[i]);
-		if (!grown)
-			goto out;
-		headers = grown;
-	}
-	if (!set_options(client, method, url.at, body, headers))
-		goto out;
-	code = curl_easy_perform(client->easy);
-	curl_easy_getinfo(client->easy, CURLINFO_RESPONSE_CODE, &client->status);
-out:
-	curl_slist_free_all(headers);
+	if (!url.at || !request.headers.at)
+		return CURLE_OUT_OF_MEMORY;
+	curl_easy_reset(client->easy);
+	code = curl_exchange_run(client->easy, &request);
+	client->status = request.status;
 	return code;
 }
 
