@@ -417,6 +417,18 @@ bool sealer_has_pruned(struct sealer *sealer)
 	return has_pruned;
 }
 
+bool sealer_wait_pruned(struct sealer *sealer)
+{
+	bool has_pruned;
+
+	pthread_mutex_lock(&sealer->lock);
+	while (sealer->prune_to && !sealer->look.is_stopped)
+		pthread_cond_wait(&sealer->taken, &sealer->lock);
+	has_pruned = sealer->prune_to == 0;
+	pthread_mutex_unlock(&sealer->lock);
+	return has_pruned;
+}
+
 void sealer_close(struct sealer *sealer)
 {
 	if (!sealer)
@@ -557,7 +569,7 @@ static int reopen(struct sealer *sealer)
 }
 
 /* Under the lock: what was given has been dealt with. False: nothing more can be. */
-static bool settle(struct sealer *sealer, int r)
+static bool settle(struct sealer *sealer, int r, int error)
 {
 	if (r > 0)
 		log_note(sealer->log, LOG_ERROR, "audit_broken", "why",
@@ -567,7 +579,9 @@ static bool settle(struct sealer *sealer, int r)
 		log_note(sealer->log, LOG_ERROR, "audit_not_sealed", "why",
 			 "the files of the audit log cannot be written; entries are safe in the "
 			 "database, and the write will be retried");
+		sealer->look.write_error = error ? error : EIO;
 		r = reopen(sealer);
+		sealer->look.write_error = 0;
 	} else {
 		sealer->pause_s = 0;
 	}
@@ -591,13 +605,14 @@ static void prune(struct sealer *sealer)
 	pthread_mutex_unlock(&sealer->files);
 	pthread_mutex_lock(&sealer->lock);
 	sealer->prune_to = 0;
+	pthread_cond_broadcast(&sealer->taken);
 }
 
 static void *run(void *argument)
 {
 	struct sealer *sealer = argument;
 	bool goes_on = true;
-	int r;
+	int r, error;
 
 	pthread_setname_np(pthread_self(), "sealer");
 	pthread_mutex_lock(&sealer->files);
@@ -615,8 +630,9 @@ static void *run(void *argument)
 			continue;
 		pthread_mutex_unlock(&sealer->lock);
 		r = take_slice(sealer);
+		error = errno;
 		pthread_mutex_lock(&sealer->lock);
-		goes_on = settle(sealer, r);
+		goes_on = settle(sealer, r, error);
 	}
 	sealer->look.has_room = false;
 	sealer->look.is_stopped = true;

@@ -62,6 +62,7 @@ int sealer_start(struct sealer *sealer);
 struct sealer_look {
 	bool has_room;	 /* for a slice that begins with entry `next` */
 	bool is_stopped; /* it waits after a failure, or has ended for good */
+	int write_error; /* errno, while it is stopped because the files cannot be written */
 	uint64_t next;
 	uint64_t sealed; /* entries that are published */
 	uint64_t kept;	 /* entries that whole bundles keep */
@@ -102,6 +103,8 @@ void sealer_turn(struct sealer *sealer, const struct sealer_turn *turn);
  */
 void sealer_prune(struct sealer *sealer, uint64_t from, uint64_t to);
 bool sealer_has_pruned(struct sealer *sealer);
+/* Wait for that. False: the sealer is stopped, and has not pruned. */
+bool sealer_wait_pruned(struct sealer *sealer);
 
 /* Finish what was given, end the thread. Safe on NULL. */
 void sealer_close(struct sealer *sealer);

@@ -166,7 +166,7 @@ static void hand_over_last(struct sqlite_ledger *ledger)
 	}
 }
 
-/* A key that has signed its last is not left for the next start. */
+/* A key that has signed its last is not left for the next start, and neither is a due prune. */
 static void end_epoch(struct sqlite_ledger *ledger)
 {
 	struct sealer_look look;
@@ -175,7 +175,13 @@ static void end_epoch(struct sqlite_ledger *ledger)
 	ledger->audit.sealed = look.sealed;
 	ledger->audit.rotate_ms = 0;
 	ledger->audit.kept_due_ms = INT64_MAX;
-	ledger_epoch_tidy(ledger);
+	for (uint32_t i = 0; i <= ledger->audit.now.number; i++) { /* each pass starts one epoch */
+		bool has_pruned = sealer_wait_pruned(ledger->audit.sealer);
+
+		ledger_epoch_tidy(ledger);
+		if (!has_pruned || !ledger->audit.is_pruning)
+			return;
+	}
 }
 
 void ledger_audit_close(struct sqlite_ledger *ledger)
