@@ -63,6 +63,8 @@ struct audit_mirror {
 	uint64_t turn_first; /* where it changes to that key; 0: it began with it */
 	uint32_t next_prune; /* the first epoch that may still need local pruning */
 	bool has_anchors;
+	bool is_broken;			    /* signing failed, and has not succeeded since */
+	uint64_t published;		    /* entries that were signed at the last update */
 	int64_t signed_ms, anchor_retry_ms; /* monotonic; the second is 0 unless they conflict */
 };
 
@@ -131,5 +133,7 @@ int audit_epochs_maintain(struct shared_audit *audit);
 /* audit_mirror.c: copy entries for up to `budget_ms`, and sign if due. Returns 1 if still behind.
  */
 int audit_mirror_update(struct shared_audit *audit, bool must_sign, int64_t budget_ms);
+/* Before closing: wait until every local prune that is due has finished. */
+void audit_mirror_finish_pruning(struct shared_audit *audit);
 
 #endif

@@ -176,6 +176,20 @@ static bool is_checkpoint_due(const struct shared_audit *audit, const struct sea
 		audit->tip.frontier.size - look->sealed >= settings->checkpoint_entries);
 }
 
+static int refuse_stopped(struct shared_audit *audit, const struct sealer_look *look)
+{
+	if (look->write_error)
+		return audit_refuse(audit,
+				    "cannot write to %s: %s; free space or repair the disk. The "
+				    "entries are safe in the database",
+				    audit->log_path, strerror(look->write_error));
+	return audit_refuse(audit,
+			    "%s does not match the audit log in the database; if the database was "
+			    "restored or lost commits, run counterfoil restore --in-place --config "
+			    "FILE and use a new data directory",
+			    audit->log_path);
+}
+
 static int copy_entries(struct shared_audit *audit, bool must_sign, int64_t until_ms,
 			struct sealer_look *look)
 {
@@ -189,13 +203,7 @@ static int copy_entries(struct shared_audit *audit, bool must_sign, int64_t unti
 
 		sealer_wait(mirror->sealer, look);
 		if (!look->has_room)
-			return audit_refuse(
-				audit,
-				"%s cannot be written, or does not match the audit log "
-				"in the database; if the database was restored or lost commits, "
-				"run counterfoil restore --in-place --config FILE and use a new "
-				"data directory",
-				audit->log_path);
+			return refuse_stopped(audit, look);
 		end = (look->next / TILE_WIDTH + 1) * TILE_WIDTH;
 		signs = end > size;
 		if (look->sealed == size ||
@@ -235,6 +243,30 @@ static void prune(struct shared_audit *audit, uint64_t published)
 	}
 }
 
+void audit_mirror_finish_pruning(struct shared_audit *audit)
+{
+	struct audit_mirror *mirror = &audit->mirror;
+	struct sealer_look look;
+
+	sealer_wait(mirror->sealer, &look);
+	for (uint32_t i = 0; i < audit->epoch && sealer_wait_pruned(mirror->sealer); i++)
+		prune(audit, look.sealed);
+}
+
+/* Between its retries a failing sealer looks healthy, so only a new checkpoint proves it. */
+static void track_health(struct shared_audit *audit, int r, const struct sealer_look *look)
+{
+	struct audit_mirror *mirror = &audit->mirror;
+
+	if (r == FAIL_CONFIG)
+		mirror->is_broken = true;
+	if (r < 0)
+		return;
+	if (look->sealed > mirror->published || look->sealed == audit->tip.frontier.size)
+		mirror->is_broken = false;
+	mirror->published = look->sealed;
+}
+
 int audit_mirror_update(struct shared_audit *audit, bool must_sign, int64_t budget_ms)
 {
 	const struct store_audit *settings = &audit->cluster->options.audit;
@@ -248,6 +280,7 @@ int audit_mirror_update(struct shared_audit *audit, bool must_sign, int64_t budg
 
 	if (r == 0)
 		r = copy_entries(audit, must_sign || needs_anchors, now_ms + budget_ms, &look);
+	track_health(audit, r, &look);
 	if (r == 0 && needs_anchors) {
 		r = reopen(audit, true);
 		mirror->anchor_retry_ms = r == 0 ? 0 : now_ms + ANCHOR_RETRY_MS;

@@ -21,6 +21,7 @@ enum {
 	WORK_MS = 200,	    /* of sequencing, and of copying, in one round */
 	CATCH_UP_MS = 5000, /* the same at start-up and shutdown */
 	BACKLOG_MAX_MS = 60000,
+	LEADER_LEASE_MAX_MS = BACKLOG_MAX_MS / 4, /* a successor must come well before that limit */
 	CONFLICTS_MAX = 20,
 };
 
@@ -39,11 +40,24 @@ static int read_term(void *term, const PGresult *rows)
 	return PQntuples(rows) ? pg_decode(rows, 0, 0, NULL, (struct pg_value){PG_INT64, term}) : 0;
 }
 
-/* Renew or take the lease. A step of the clock in either direction ends it. */
+static int64_t leader_lease_ms(const struct shared_audit *audit)
+{
+	int64_t lease_ms = audit->cluster->options.lease_ms;
+
+	return lease_ms < LEADER_LEASE_MAX_MS ? lease_ms : LEADER_LEASE_MAX_MS;
+}
+
+/*
+ * Renew or take the lease. A step of the clock in either direction ends it.
+ *
+ * A gateway that cannot sign cannot anchor either, so it leads only while no other gateway wants
+ * to: it stores a lease of 0, which a healthy one takes at once, and itself waits a whole lease.
+ */
 static int campaign(struct shared_audit *audit)
 {
 	const struct cluster *cluster = audit->cluster;
 	int64_t now_ms = env_monotonic_ms(&env_machine), term = 0;
+	int64_t lease_ms = leader_lease_ms(audit), wait_ms = audit->mirror.is_broken ? lease_ms : 0;
 	int r;
 
 	if (now_ms < audit->renew_ms)
@@ -53,8 +67,10 @@ static int campaign(struct shared_audit *audit)
 		&audit->db,
 		"UPDATE counterfoil.leader SET instance = $1, term = term + (instance <> $1)::int,"
 		" renewed_ms = counterfoil.clock_ms(), lease_ms = $2 WHERE instance = $1"
-		" OR abs(counterfoil.clock_ms() - renewed_ms) >= lease_ms RETURNING term",
-		PG_VALUES(PG(cluster->instance), PG(cluster->options.lease_ms)), read_term, &term);
+		" OR abs(counterfoil.clock_ms() - renewed_ms) >= greatest(lease_ms, $3)"
+		" RETURNING term",
+		PG_VALUES(PG(cluster->instance), PG_NUM(lease_ms - wait_ms), PG(wait_ms)),
+		read_term, &term);
 	r = pg_commit(&audit->db);
 	if (r != 0)
 		return r;
@@ -62,7 +78,7 @@ static int campaign(struct shared_audit *audit)
 		log_note(cluster->options.log, LOG_INFO, "cluster-role", "role",
 			 term ? "leader" : "follower");
 	audit->term = term;
-	audit->renew_ms = now_ms + (term ? cluster->options.lease_ms / 8 : ELECTION_MS);
+	audit->renew_ms = now_ms + (term ? lease_ms / 8 : ELECTION_MS);
 	return 0;
 }
 
@@ -116,7 +132,7 @@ static void report(struct shared_audit *audit, int r)
 	const struct cluster_options *options = &audit->cluster->options;
 	struct cluster_status status = {
 		.is_leader = audit->term && env_monotonic_ms(&env_machine) <
-						    audit->renew_ms + options->lease_ms / 2,
+						    audit->renew_ms + leader_lease_ms(audit) / 2,
 		.backlog_ms = audit->backlog_ms,
 		.is_backlogged = audit->backlog_ms > BACKLOG_MAX_MS,
 		.entries = audit->tip.frontier.size,
@@ -275,8 +291,9 @@ void shared_audit_close(struct shared_audit *audit)
 	if (!audit)
 		return;
 	poller_stop(&audit->poller);
-	if (audit->is_open && audit->db.link && catch_up(audit, NULL) == 0)
-		(void)audit_mirror_update(audit, true, CATCH_UP_MS);
+	if (audit->is_open && audit->db.link && catch_up(audit, NULL) == 0 &&
+	    audit_mirror_update(audit, true, CATCH_UP_MS) == 0)
+		audit_mirror_finish_pruning(audit);
 	sealer_close(audit->mirror.sealer);
 	if (audit->term && audit->db.link)
 		resign(audit);
