@@ -41,24 +41,23 @@ static void run_on_control(struct loop_post *post)
 
 static void begin_batch(struct intake *intake, struct pg_connection *db)
 {
-	int count = pg_query(
-		db,
-		"SELECT id, account, token, role, head, body FROM ("
-		" SELECT *, sum(length(body)) OVER (ORDER BY due_at, id) - length(body) AS before"
-		" FROM counterfoil.intake WHERE head IS NOT NULL AND due_at <= now()"
-		" ORDER BY due_at, id LIMIT $1) due WHERE before < $2",
-		PG_VALUES(PG_NUM(INTAKE_BATCH_MAX), PG_NUM(BATCH_BYTES)));
+	struct pg_intake_row rows[INTAKE_BATCH_MAX];
+	int count;
 
 	arena_init(&intake->mem, BATCH_MEMORY);
+	count = pg_intake_read_due(db, INTAKE_BATCH_MAX, BATCH_BYTES, &intake->mem, rows);
 	for (; intake->count < count; intake->count++) {
+		const struct pg_intake_row *row = &rows[intake->count];
 		struct intake_request *item = &intake->requests[intake->count];
 
-		*item = (struct intake_request){.intake = intake};
+		*item = (struct intake_request){.intake = intake,
+						.row = row->id,
+						.account = row->account,
+						.token = row->token,
+						.role = row->role,
+						.head = row->head,
+						.body = row->body};
 		buf_init(&item->problem, PROBLEM_MAX);
-		if (pg_read(db->rows, intake->count, &intake->mem,
-			    PG_VALUES(PG(item->row), PG(item->account), PG(item->token),
-				      PG(item->role), PG(item->head), PG(item->body))) != 0)
-			break;
 	}
 	if (!intake->count)
 		return;
@@ -67,9 +66,9 @@ static void begin_batch(struct intake *intake, struct pg_connection *db)
 	loop_post(&intake->gate->control.loop, &intake->post);
 }
 
-static void commit(struct peers *peers)
+static void log_if_failed(struct peers *peers, int r)
 {
-	if (pg_commit(&peers->db) != 0)
+	if (r < 0)
 		log_note(peers->gate->log, LOG_WARNING, "store_statement_failed", "why",
 			 peers->db.why);
 }
@@ -90,21 +89,19 @@ static void end_batch(struct peers *peers)
 		else
 			pg_intake_defer(db, item->row, problem);
 	}
-	commit(peers);
+	log_if_failed(peers, pg_commit(db));
 }
 
 static void purge(struct peers *peers)
 {
 	int64_t now_ms = env_monotonic_ms(peers->gate->env);
-	bool has_more = false;
+	int r;
 
 	if (now_ms < peers->intake.purge_ms)
 		return;
-	pg_begin(&peers->db);
-	(void)pg_get(&peers->db, "SELECT counterfoil.purge_services($1)",
-		     PG_VALUES(PG_NUM(PURGE_ROWS)), PG_VALUES(PG(has_more)));
-	commit(peers);
-	peers->intake.purge_ms = has_more ? now_ms : now_ms + PURGE_MS;
+	r = pg_intake_purge(&peers->db, PURGE_ROWS);
+	log_if_failed(peers, r);
+	peers->intake.purge_ms = r > 0 ? now_ms : now_ms + PURGE_MS;
 }
 
 bool intake_poll(struct peers *peers)

@@ -1,4 +1,4 @@
-/* Ends rows of counterfoil.intake (see intake.h). */
+/* Reads, ends and purges rows of counterfoil.intake (see intake.h). */
 #include "store/postgres/intake.h"
 
 #include "store/logic/ledger.h"
@@ -9,6 +9,40 @@
 #define UPDATE_PENDING(columns)                                                                    \
 	"UPDATE counterfoil.intake SET " columns " WHERE id = (" PENDING_ROW ")"
 #define END_PENDING(columns) UPDATE_PENDING("head = NULL, body = NULL, due_at = now(), " columns)
+
+int pg_intake_read_due(struct pg_connection *db, int limit, size_t body_bytes, struct arena *mem,
+		       struct pg_intake_row *out_rows)
+{
+	int count = pg_query(
+		db,
+		"SELECT id, account, token, role, head, body FROM ("
+		" SELECT *, sum(length(body)) OVER (ORDER BY due_at, id) - length(body) AS before"
+		" FROM counterfoil.intake WHERE head IS NOT NULL AND due_at <= now()"
+		" ORDER BY due_at, id LIMIT $1) due WHERE before < $2",
+		PG_VALUES(PG(limit), PG_NUM(body_bytes)));
+
+	for (int i = 0; i < count; i++) {
+		struct pg_intake_row *row = &out_rows[i];
+
+		if (pg_read(db->rows, i, mem,
+			    PG_VALUES(PG(row->id), PG(row->account), PG(row->token), PG(row->role),
+				      PG(row->head), PG(row->body))) != 0)
+			return i;
+	}
+	return count;
+}
+
+int pg_intake_purge(struct pg_connection *db, int limit)
+{
+	bool has_more = false;
+	int r;
+
+	pg_begin(db);
+	(void)pg_get(db, "SELECT counterfoil.purge_services($1)", PG_VALUES(PG(limit)),
+		     PG_VALUES(PG(has_more)));
+	r = pg_commit(db); /* also reports a failure above */
+	return r < 0 ? r : has_more;
+}
 
 int pg_intake_claim(struct pg_connection *db, struct ledger *ledger, struct store_command *command)
 {
