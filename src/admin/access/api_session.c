@@ -12,6 +12,7 @@
 #include "admin/access/shared_session.h"
 #include "auth/cookie.h"
 #include "base/err.h"
+#include "gate/http/headers.h"
 
 enum { COOKIE_LINE_MAX = 512 };
 
@@ -115,6 +116,26 @@ static void write_session(struct json_writer *json, const struct session *sessio
 	json_close_object(json);
 }
 
+static bool is_origin(struct str text, struct origin origin)
+{
+	size_t host_at = origin.scheme.len + strlen("://");
+
+	return origin.host.len && text.len > host_at &&
+	       str_equal_nocase(str_of(text.at, origin.scheme.len), origin.scheme) &&
+	       str_starts_with(str_from_index(text, origin.scheme.len), STR("://")) &&
+	       str_equal_nocase(str_from_index(text, host_at), origin.host);
+}
+
+/* Does the browser use HTTPS? A proxy may have ended it. */
+static bool is_secure(const struct api_call *call)
+{
+	const struct settings *settings = gate_settings(call->admin->gate);
+
+	return str_equal_nocase(headers_origin(call->exchange, settings).scheme, STR("https")) ||
+	       str_starts_with(field(call->exchange, STR("Origin")), STR("https://")) ||
+	       call->exchange->is_tls;
+}
+
 static void answer(struct api_call *call, const struct session *session, const char *cookie)
 {
 	struct json_writer json;
@@ -125,7 +146,7 @@ static void answer(struct api_call *call, const struct session *session, const c
 	write_session(&json, session);
 	if (cookie) {
 		buf_append_str(&line, STR("Set-Cookie: "));
-		session_cookie_write(&line, cookie, call->exchange->is_tls);
+		session_cookie_write(&line, cookie, is_secure(call));
 		buf_append_str(&line, STR("\r\n"));
 	}
 	if (line.is_spoiled)
@@ -211,14 +232,18 @@ static void begin_session(struct api_call *call, const struct caller *caller, st
 }
 
 /* A page of another origin must not sign somebody in as somebody else. */
-static bool is_own_origin(const struct exchange *exchange)
+static bool is_own_origin(const struct api_call *call)
 {
-	struct str origin = field(exchange, STR("Origin"));
-	struct str scheme = exchange->is_tls ? STR("https://") : STR("http://");
+	const struct settings *settings = gate_settings(call->admin->gate);
+	const struct settings_url *console = &settings->console.url;
+	const struct exchange *exchange = call->exchange;
+	struct str text = field(exchange, STR("Origin"));
 
-	return !origin.len ||
-	       (str_starts_with(origin, scheme) &&
-		str_equal_nocase(str_from_index(origin, scheme.len), exchange->request.host));
+	return !text.len || is_origin(text, headers_origin(exchange, settings)) ||
+	       is_origin(text, (struct origin){exchange->is_tls ? STR("https") : STR("http"),
+					       exchange->request.host}) ||
+	       is_origin(text, (struct origin){console->is_tls ? STR("https") : STR("http"),
+					       console->authority});
 }
 
 void api_sign_in(struct api_call *call)
@@ -227,7 +252,7 @@ void api_sign_in(struct api_call *call)
 	const char *detail = "Send an API key as `key`, or a sign-in link's token as `link`.";
 	struct caller caller;
 
-	if (!is_own_origin(call->exchange))
+	if (!is_own_origin(call))
 		api_problem(call, PROBLEM_FORBIDDEN, "Sign in from the console's own page.");
 	else if (link.len)
 		begin_session(call, &api_operator, link);
@@ -258,7 +283,7 @@ static void answer_sign_out(struct api_call *call)
 
 	buf_init(&line, COOKIE_LINE_MAX);
 	buf_append_str(&line, STR("Set-Cookie: "));
-	session_cookie_write(&line, NULL, call->exchange->is_tls);
+	session_cookie_write(&line, NULL, is_secure(call));
 	buf_append_str(&line, STR("\r\n"));
 	api_json_begin(&json, &body);
 	json_open_object(&json);
