@@ -26,6 +26,12 @@ store_lease: 15s
 # replica loses recent idempotency keys, so retries can execute twice. Changing it requires
 # a restart.
 allow_async_replication: false
+# Application names or replication slots of PostgreSQL archivers and read replicas that
+# never become the primary, so they may be asynchronous. `*` matches any text. The default
+# names of pg_basebackup, pg_receivewal and Barman need no entry. Changing it requires a
+# restart.
+never_promoted: []
+# never_promoted: [wal_archive, "reporting_*"]
 # Number of threads that serve requests. `cores` uses one per available CPU. Range: 1 to 64.
 # Changing it requires a restart.
 threads: cores

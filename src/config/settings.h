@@ -297,6 +297,7 @@ struct settings {
 	struct str store_url; /* may contain a password: never print it */
 	int64_t store_lease_ms;
 	bool allow_async_replication;
+	struct text_list never_promoted;
 	struct hash shared_digest; /* with PostgreSQL: of the settings that gateways must share */
 
 	struct vault_master master_key; /* at most one of its three is given */

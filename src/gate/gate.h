@@ -162,7 +162,7 @@ struct gate {
 	struct mcp_hub *mcp;
 	bool (*serve_mcp)(struct worker *worker,
 			  struct exchange *exchange); /* false: not for MCP */
-	char id[40]; /* a digest of host and data directory, "-", and the start time */
+	char id[40]; /* differs in every process; with PostgreSQL, the id of its lease */
 	_Atomic(struct transport *) tool_transport; /* to MCP servers; NULL during start-up */
 
 	/* the control thread's */

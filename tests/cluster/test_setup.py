@@ -1,7 +1,4 @@
 """Ways to connect, and mistakes. Every gateway's log is also searched for the password."""
-import socket
-import subprocess
-
 import pytest
 
 from gateways import assert_shared, cli
@@ -10,6 +7,7 @@ from harness.gate import command, files_of
 from harness.ports import reserve
 from harness.postgres import TOOL, run, write_key
 from harness.rules import at_once, eventually
+from proxies import pgbouncer
 
 
 def test_gateways_set_up_an_empty_database_at_once(cluster, upstream, server):
@@ -38,25 +36,9 @@ def test_tls(cluster, own_server, upstream, tmp_path):
 
 @pytest.fixture
 def pooled_url(cluster, server):
-    port = reserve()
-    users = server.write('users.txt', f'"counterfoil" "{server.password}"\n')
-    config = server.write('pgbouncer.ini', '\n'.join([
-        '[databases]', f'* = host=127.0.0.1 port={server.port}', '[pgbouncer]', 'listen_addr = 127.0.0.1',
-        f'listen_port = {port}', 'unix_socket_dir =', 'auth_type = scram-sha-256', f'auth_file = {users}',
-        'pool_mode = transaction', 'default_pool_size = 4', 'server_round_robin = 1',
-        'server_reset_query_always = 1', '']))
-
-    def is_listening():
-        with socket.socket() as probe:
-            return probe.connect_ex(('127.0.0.1', port)) == 0
-
-    with subprocess.Popen([TOOL, 'exec', 'pgbouncer', '-q', config]) as pooler:
-        try:
-            eventually(is_listening)
-            yield cluster.url.replace(f':{server.port}/', f':{port}/')
-            cluster.stop()
-        finally:
-            pooler.kill()
+    with pgbouncer(server) as port:
+        yield cluster.url.replace(f':{server.port}/', f':{port}/')
+        cluster.stop()
 
 
 def test_pgbouncer_transaction_pooling(pair, cluster, pooled_url, upstream):

@@ -85,6 +85,7 @@ static bool is_same(const struct setting *setting, const struct settings *old,
 	case KIND_PATHS:
 	case KIND_ANCHORS:
 	case KIND_WITNESSES:
+	case KIND_STRINGS:
 		return same_texts((const struct text_list *)(const void *)a,
 				  (const struct text_list *)(const void *)b);
 	case KIND_PATH:

@@ -56,6 +56,16 @@ static const struct setting general_rows[] = {
 	 .needs_restart = true,
 	 .help = "Accept a PostgreSQL server whose replicas are all asynchronous. A failover to "
 		 "such a replica loses recent idempotency keys, so retries can execute twice."},
+	{.name = "never_promoted",
+	 .kind = KIND_STRINGS,
+	 .at = IN(never_promoted),
+	 .default_value = "[]",
+	 .example = "[wal_archive, \"reporting_*\"]",
+	 .needs_restart = true,
+	 .help = "Application names or replication slots of PostgreSQL archivers and read replicas "
+		 "that never become the primary, so they may be asynchronous. `*` matches any "
+		 "text. The default names of "
+		 "pg_basebackup, pg_receivewal and Barman need no entry."},
 	{.name = "threads",
 	 .kind = KIND_THREADS,
 	 .at = IN(threads),

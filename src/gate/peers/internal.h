@@ -39,6 +39,7 @@ struct peers_job {
 	struct peers *peers;
 	/* Makes the change on the peers thread. NULL: the store has made it. */
 	int (*run)(struct peers_job *job);
+	bool is_read;		       /* it changes nothing, so no gateway has to confirm it */
 	int64_t revision, deadline_ms; /* revision 0: not known yet */
 
 	store_done done; /* the command's own, while the store has it */
@@ -46,6 +47,7 @@ struct peers_job {
 	struct sign_in session;
 	struct hash link;
 	bool has_link;
+	struct live_gateways *live;
 };
 
 /* peers.c: in the command's memory, or NULL. */

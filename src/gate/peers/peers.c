@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -31,6 +32,8 @@ struct cluster_options gate_cluster_options(const struct settings *settings, str
 		.master = settings->master_key,
 		.audit = gate_audit_options(settings),
 		.allows_async_replicas = settings->allow_async_replication,
+		.never_promoted = settings->never_promoted.texts,
+		.never_promoted_count = settings->never_promoted.count,
 		.lease_ms = settings->store_lease_ms,
 		.log = log,
 	};
@@ -63,7 +66,9 @@ int peers_open(struct gate *gate, char *why, size_t why_size)
 	peers->member = (struct member){.instance = peers->cluster->instance,
 					.name = str_from(peers->name)};
 	gate->vault = peers->cluster->vault;
-	return cluster_start(peers->cluster, &gate->store, &gate->interrupted, why, why_size);
+	r = cluster_start(peers->cluster, &gate->store, &gate->interrupted, why, why_size);
+	snprintf(gate->id, sizeof(gate->id), "%" PRId64, peers->cluster->owner);
+	return r;
 }
 
 int peers_start(struct gate *gate, char *why, size_t why_size)
@@ -167,6 +172,28 @@ struct peers_job *peers_job_new(struct gate *gate, struct store_command *command
 					  .done = command->done,
 					  .owner = command->owner};
 	return job;
+}
+
+static int list_live(struct peers_job *job)
+{
+	int r = member_list_owners(&job->peers->db, job->base.command->mem, &job->live->ids);
+
+	job->live->count = r < 0 ? 0 : r;
+	return r < 0 ? r : 0;
+}
+
+bool peers_list_live(struct gate *gate, struct live_gateways *out_live,
+		     struct store_command *command)
+{
+	struct peers_job *job = peers_job_new(gate, command);
+
+	if (!job)
+		return false;
+	job->run = list_live;
+	job->is_read = true;
+	job->live = out_live;
+	poller_submit(&gate->peers->poller, &job->base);
+	return true;
 }
 
 static void stored(struct store_command *command)

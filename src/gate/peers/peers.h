@@ -51,6 +51,14 @@ bool peers_sign_in(struct gate *gate, const struct sign_in *session, const struc
 		   struct store_command *command);
 bool peers_sign_out(struct gate *gate, const struct hash *digest, struct store_command *command);
 
+/* The gateway processes whose lease has not expired, by their gate->id as a number. */
+struct live_gateways {
+	int64_t *ids; /* in the command's memory */
+	int count;
+};
+bool peers_list_live(struct gate *gate, struct live_gateways *out_live,
+		     struct store_command *command);
+
 /* The open session with this digest. `is_use` postpones its idle timeout. */
 bool peers_find_session(struct gate *gate, const struct hash *digest, bool is_use,
 			struct sign_in *out_session);

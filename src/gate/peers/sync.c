@@ -92,7 +92,7 @@ static void run_jobs(struct peers *peers)
 		if (job->run)
 			next->command->result = job->run(job);
 		job->deadline_ms = boot_ms() + MEMBER_LEASE_MS;
-		if (next->command->result == 0)
+		if (next->command->result == 0 && !job->is_read)
 			list_append(&peers->unconfirmed, &next->link);
 		else
 			poller_finish(next);

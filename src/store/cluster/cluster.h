@@ -20,6 +20,8 @@ struct cluster_options {
 	struct vault_master master;
 	struct store_audit audit;
 	bool allows_async_replicas;
+	const struct str *never_promoted;
+	size_t never_promoted_count;
 	int64_t lease_ms;
 	struct log *log;
 };
@@ -27,6 +29,7 @@ struct cluster_options {
 struct cluster {
 	struct cluster_options options;
 	struct hash instance; /* the same after a restart, and unique among live gateways */
+	int64_t owner;	      /* after cluster_start(): this process in counterfoil.owner */
 	int lock_fd;
 	struct vault *vault;
 	struct shared_audit *audit;

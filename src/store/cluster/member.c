@@ -49,6 +49,22 @@ void member_leave(struct pg_connection *db, const struct member *member)
 	(void)pg_commit(db); /* otherwise the lease runs out */
 }
 
+int member_list_owners(struct pg_connection *db, struct arena *mem, int64_t **out_ids)
+{
+	int count = pg_query(db, "SELECT id FROM counterfoil.owner", NULL), r = 0;
+	int64_t *ids;
+
+	if (count <= 0)
+		return count;
+	ids = arena_alloc(mem, (size_t)count * sizeof(*ids));
+	if (!ids)
+		return FAIL_MEMORY;
+	for (int i = 0; r == 0 && i < count; i++)
+		r = pg_read(db->rows, i, NULL, PG_VALUES(PG(ids[i])));
+	*out_ids = ids;
+	return r < 0 ? r : count;
+}
+
 int member_find_moved(struct pg_connection *db, const struct pg_array *keys,
 		      const struct pg_array *states,
 		      void (*visit)(void *context, const struct operation_id *id), void *context)

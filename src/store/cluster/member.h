@@ -26,6 +26,9 @@ int member_poll(struct pg_connection *db, const struct member *member,
 		struct member_view *out_view);
 void member_leave(struct pg_connection *db, const struct member *member);
 
+/* The ids of the gateway processes that hold a lease. Returns their number, or a failure. */
+int member_list_owners(struct pg_connection *db, struct arena *mem, int64_t **out_ids);
+
 /*
  * Of the operations with these row keys, visit those that have left the given state and are not
  * running.

@@ -2,6 +2,7 @@
 #include "store/postgres/connection.h"
 
 #include "base/err.h"
+#include "store/postgres/hosts.h"
 #include "store/store.h"
 
 #include <ctype.h>
@@ -10,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { PARAMETERS_MAX = 64, SERVER_VERSION_MIN = 150000, UNNAMED = -1 };
+enum { PARAMETERS_MAX = 64, SERVER_VERSION_MIN = 150000, UNNAMED = -1, NEXT_HOST_MS = 3000 };
 
 /* A result that the server still owes. */
 struct pending {
@@ -22,10 +23,13 @@ struct pending {
 
 /*
  * $1: for this transaction only. Plans are cached while tables are still empty, so the planner is
- * held to index scans.
+ * held to index scans. The advisory lock marks the session as a gateway's.
  */
 static const char settings_sql[] =
-	"SELECT count(set_config(name, value, $1 = 1)) FROM (VALUES"
+	"SELECT count(set_config(name, value, $1 = 1)), CASE $1"
+	" WHEN 1 THEN pg_advisory_xact_lock_shared(" PG_SESSION_MARK ")"
+	" ELSE pg_advisory_lock_shared(" PG_SESSION_MARK ") END FROM (VALUES"
+	" ('counterfoil.schema', $2::text),"
 	" ('synchronous_commit', CASE current_setting('synchronous_commit')"
 	"  WHEN 'remote_apply' THEN 'remote_apply' ELSE 'on' END),"
 	" ('client_min_messages', 'warning'), ('lock_timeout', '2s'),"
@@ -80,75 +84,74 @@ static void on_notice(void *context, const PGresult *notice)
 		db->has_warning = true;
 }
 
-/* libpq quotes a malformed URL, and takes part of an unescaped password for the host or port. */
-static bool is_valid_url(const char *url)
+/* Asks the server, because a pooler invents the process id and the role that it announces. */
+static int set_up_session(struct pg_connection *db)
 {
-	const char *authority = strstr(url, "://"), *last_at = strrchr(url, '@');
-	PQconninfoOption *options = PQconninfoParse(url, NULL);
-	bool is_valid = options && authority;
-
-	for (const PQconninfoOption *option = options; is_valid && option->keyword; option++) {
-		if (option->val && strcmp(option->keyword, "port") == 0)
-			is_valid = !option->val[strspn(option->val, "0123456789,")];
-		else if (option->val && !strstr(option->keyword, "password"))
-			is_valid = !strstr(option->val, "password="); /* after a mistyped ? or & */
-	}
-	PQconninfoFree(options);
-	return is_valid && (!last_at || last_at == strpbrk(authority + 3, "@/?"));
-}
-
-static PGconn *open_link(const char *url)
-{
-	/* The URL overrides what precedes it. */
-	const char *const options[][2] = {
-		{"connect_timeout", "3"},
-		{"tcp_user_timeout", "10000"},
-		{"fallback_application_name", "counterfoil"},
-		{"dbname", url},
-		{"target_session_attrs", "read-write"},
-		{"client_encoding", "UTF8"},
-		{NULL, NULL},
-	};
-	enum { COUNT = sizeof(options) / sizeof(options[0]) };
-	const char *names[COUNT], *values[COUNT];
-
-	for (int i = 0; i < COUNT; i++) {
-		names[i] = options[i][0];
-		values[i] = options[i][1];
-	}
-	return PQconnectdbParams(names, values, 1);
-}
-
-int pg_connect(struct pg_connection *db, const char *url)
-{
+	bool is_read_only = false;
 	int backend = 0, r;
 
-	if (db->link)
+	r = pg_get(db,
+		   "SELECT pg_backend_pid(),"
+		   " pg_is_in_recovery() OR current_setting('transaction_read_only')::boolean",
+		   NULL, PG_VALUES(PG(backend), PG(is_read_only)));
+	if (r != 0)
+		return r;
+	if (is_read_only) {
+		snprintf(db->why, sizeof(db->why), "the server at \"%s\", port %s is read-only",
+			 PQhost(db->link), PQport(db->link));
+		return FAIL_STORE;
+	}
+	if (backend != PQbackendPID(db->link))
 		return 0;
+	db->is_pooled = false;
+	return pg_get(db, settings_sql, PG_VALUES(PG_NUM(0), PG_NUM(PG_SCHEMA_VERSION)), NULL);
+}
+
+static int connect_to_host(struct pg_connection *db, const char *url, int index, int timeout_ms)
+{
 	*db = (struct pg_connection){
-		.timeout_ms = db->timeout_ms, .round_trips = db->round_trips, .is_pooled = true};
+		.timeout_ms = timeout_ms, .round_trips = db->round_trips, .is_pooled = true};
 	buf_init(&db->pending, INT32_MAX);
-	if (!is_valid_url(url))
-		return drop(db, FAIL_CONFIG,
-			    "the URL is malformed or has an unknown parameter: use "
-			    "postgresql://USER:PASSWORD@HOST:PORT/DATABASE and percent-encode "
-			    "special characters");
-	db->link = open_link(url);
+	db->link = pg_host_open(url, index);
 	if (PQstatus(db->link) != CONNECTION_OK || PQsetnonblocking(db->link, 1) != 0 ||
 	    !PQenterPipelineMode(db->link))
 		return drop(db, FAIL_STORE, PQerrorMessage(db->link));
 	if (PQserverVersion(db->link) < SERVER_VERSION_MIN)
 		return drop(db, FAIL_CONFIG, "the server is too old: use PostgreSQL 15 or newer");
 	PQsetNoticeReceiver(db->link, on_notice, db);
-	/* A pooler invents the process id that it announces. */
-	r = pg_get(db, "SELECT pg_backend_pid()", NULL, PG_VALUES(PG(backend)));
-	if (r == 0 && backend == PQbackendPID(db->link)) {
-		r = pg_get(db, settings_sql, PG_VALUES(PG_NUM(0)), NULL);
-		db->is_pooled = false;
+	if (set_up_session(db) == 0)
+		return 0;
+	pg_disconnect(db);
+	return FAIL_STORE;
+}
+
+int pg_connect(struct pg_connection *db, const char *url)
+{
+	int timeout_ms = db->timeout_ms, hosts, r = FAIL_STORE;
+	char reasons[PG_WHY_SIZE] = "";
+
+	if (db->link)
+		return 0;
+	db->failure = 0;
+	hosts = pg_host_count(url);
+	if (!hosts)
+		return drop(db, FAIL_CONFIG,
+			    "the URL is malformed or has an unknown parameter: use "
+			    "postgresql://USER:PASSWORD@HOST:PORT/DATABASE and percent-encode "
+			    "special characters");
+	for (int i = 0; r == FAIL_STORE && i < hosts; i++) {
+		size_t used = strlen(reasons);
+
+		/* A pooler whose server is down accepts the login and then holds every query. */
+		r = connect_to_host(db, url, i, i + 1 < hosts ? NEXT_HOST_MS : timeout_ms);
+		if (snprintf(reasons + used, sizeof(reasons) - used, "%s%s", used ? "; " : "",
+			     db->why) < 0)
+			break;
 	}
+	db->timeout_ms = timeout_ms;
 	if (r != 0)
-		pg_disconnect(db);
-	return r == 0 ? 0 : FAIL_STORE;
+		memcpy(db->why, reasons, sizeof(db->why));
+	return r;
 }
 
 static void expect(struct pg_connection *db, int was_sent, struct pending pending)
@@ -381,7 +384,7 @@ void pg_begin(struct pg_connection *db)
 	db->is_in_transaction = true;
 	pg_send(db, "BEGIN ISOLATION LEVEL READ COMMITTED", NULL);
 	if (db->is_pooled)
-		pg_send(db, settings_sql, PG_VALUES(PG_NUM(1)));
+		pg_send(db, settings_sql, PG_VALUES(PG_NUM(1), PG_NUM(PG_SCHEMA_VERSION)));
 }
 
 int pg_commit(struct pg_connection *db)

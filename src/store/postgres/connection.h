@@ -16,6 +16,10 @@
 #include "store/postgres/value.h"
 
 enum { PG_PREPARED_MAX = 256, PG_WHY_SIZE = 512, PG_TIMEOUT_MS = 10000 };
+enum { PG_SCHEMA_VERSION = 5 };
+
+/* The keys of a shared advisory lock that every transaction of a gateway holds. */
+#define PG_SESSION_MARK "hashtext('counterfoil'), 2"
 
 /* Receives a statement's result during pg_wait(). Must not use the connection. 0 or a failure. */
 typedef int pg_reader(void *context, const PGresult *rows);

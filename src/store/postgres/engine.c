@@ -336,7 +336,11 @@ static int initialize(struct pg_ledger *pg, const struct pg_options *options, co
 	owner->url = strdup(options->url);
 	owner->log = log;
 	owner->lease_ms = options->lease_ms ? options->lease_ms : PG_LEASE_MS;
-	owner->allows_async_replicas = options->allows_async_replicas;
+	owner->replication = (struct pg_replication_policy){options->allows_async_replicas,
+							    options->never_promoted,
+							    options->never_promoted_count};
+	if (options->out_owner)
+		*options->out_owner = owner->id;
 	if (options->instance.len)
 		hash_bytes(options->instance.at, options->instance.len, &owner->instance);
 	else
@@ -368,7 +372,6 @@ static int initialize(struct pg_ledger *pg, const struct pg_options *options, co
 static int join(struct pg_ledger *pg, const struct pg_hooks *hooks)
 {
 	struct pg_connection *db = &pg->writer.db;
-	bool is_same;
 	int r = pg_connect(db, pg->owner.url);
 
 	if (r == 0)
@@ -384,7 +387,7 @@ static int join(struct pg_ledger *pg, const struct pg_hooks *hooks)
 	if (r == STORE_ABSENT)
 		r = pg_fail(db, FAIL_STORE, "the table counterfoil.store is empty");
 	if (r == 0)
-		r = pg_attach(pg, &is_same);
+		r = pg_attach_first(pg);
 	if (r == 0 && hooks->open)
 		r = hooks->open(hooks->context, &pg->writer);
 	if (r == 0)

@@ -54,6 +54,7 @@ struct pg_ledger {
 	int64_t randoms[PG_RANDOMS];
 	size_t randoms_left;
 	bool is_attached; /* to its writer row, through the current connection */
+	bool has_no_slot; /* the last attempt to attach found every row taken */
 	bool has_lost_data;
 	int64_t abandoned_ms; /* what this gateway began earlier is swept as if it had died */
 
@@ -131,6 +132,8 @@ void pg_name_delete(struct pg_ledger *pg, union pg_key name, int64_t op);
 /* writer.c */
 /* Connect, and fence off earlier connections. *out_is_same: the writer row was still ours. */
 int pg_attach(struct pg_ledger *pg, bool *out_is_same);
+/* At start-up. If every row is taken, wait until the leases of dead gateways have expired. */
+int pg_attach_first(struct pg_ledger *pg);
 void pg_send_read_counters(struct pg_ledger *pg);
 void pg_send_advance(struct pg_ledger *pg);
 

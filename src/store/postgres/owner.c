@@ -8,47 +8,35 @@
 
 #include <stdio.h>
 
-enum { RENEWALS_PER_LEASE = 8, RETRY_MS = 200, STALLED_MS = 5000 };
-
-/* Uses only columns that any role may read. Logical subscribers and backups cannot be promoted. */
-static const char server_sql[] =
-	"SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint,"
-	" current_setting('synchronous_standby_names') = '' AND EXISTS ("
-	"  SELECT FROM pg_stat_replication r FULL JOIN pg_replication_slots s ON s.active_pid = "
-	"r.pid"
-	"  WHERE s.slot_type IS DISTINCT FROM 'logical'"
-	"  AND coalesce(r.application_name, '') NOT IN ('pg_basebackup', 'pg_receivewal')"
-	"  AND CASE WHEN r.pid IS NULL THEN NOT s.temporary ELSE NOT EXISTS ("
-	"   SELECT FROM pg_stat_get_activity(r.pid) WHERE datid IS NOT NULL) END)";
+/* Each renewal also checks replication, so even a long lease is renewed often. */
+enum { RENEWALS_PER_LEASE = 8, RENEW_MAX_MS = 1000, RETRY_MS = 200, STALLED_MS = 5000 };
 
 /*
  * The idle timeout does not cover a client that stops in the middle of a pipeline. A backend that
- * waits for its standby is left alone.
+ * waits for its standby is left alone, and so is every session that is not a gateway's.
  */
 static const char end_stalled_sql[] =
-	"SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+	"SELECT pg_terminate_backend(pid) FROM pg_stat_activity a"
 	" WHERE datname = current_database() AND usename = current_user"
-	" AND application_name = current_setting('application_name')"
 	" AND backend_type = 'client backend' AND state = 'active' AND wait_event_type = 'Client'"
-	" AND query_start < now() - $1 * interval '1 ms'";
+	" AND query_start < now() - $1 * interval '1 ms' AND (SELECT true FROM pg_locks l"
+	"  WHERE l.pid = a.pid AND locktype = 'advisory' AND objsubid = 2"
+	"  AND (classid::int, objid::int) = (" PG_SESSION_MARK ") LIMIT 1)";
 
 static int check_server(struct pg_owner *owner)
 {
 	int64_t asked_ms = lease_clock_ms(), database_ms = 0;
-	bool is_async = false;
-	int r = pg_get(&owner->db, server_sql, NULL, PG_VALUES(PG(database_ms), PG(is_async)));
+	int r = pg_get(&owner->db, "SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint",
+		       NULL, PG_VALUES(PG(database_ms)));
 
 	if (r < 0)
 		return r;
 	pg_clock_observe(database_ms, asked_ms);
 	pg_query(&owner->db, end_stalled_sql, PG_VALUES(PG_NUM(STALLED_MS))); /* best effort */
-	if (!is_async || owner->allows_async_replicas)
-		return 0;
-	owner->lease.until_ms = 0;
-	snprintf(owner->db.why, sizeof(owner->db.why),
-		 "the server replicates asynchronously, so a failover could execute writes twice: "
-		 "set synchronous_standby_names, or accept the risk with allow_async_replication");
-	return FAIL_CONFIG;
+	r = pg_check_replication(&owner->db, &owner->replication);
+	if (r == FAIL_CONFIG)
+		owner->lease.until_ms = 0;
+	return r;
 }
 
 static int read_peers(void *context, const PGresult *rows)
@@ -59,10 +47,13 @@ static int read_peers(void *context, const PGresult *rows)
 
 	for (; count < PQntuples(rows) && count < PG_GATEWAYS_MAX; count++) {
 		struct pg_peer *peer = &peers[count];
+		int r;
 
 		*peer = (struct pg_peer){.seen_ms = lease_clock_ms()};
-		pg_read(rows, count, NULL,
-			PG_VALUES(PG(peer->id), PG(peer->heartbeat), PG(peer->lease_ms)));
+		r = pg_read(rows, count, NULL,
+			    PG_VALUES(PG(peer->id), PG(peer->heartbeat), PG(peer->lease_ms)));
+		if (r < 0)
+			return r;
 		for (int i = 0; i < owner->peer_count; i++)
 			if (owner->peers[i].id == peer->id &&
 			    owner->peers[i].heartbeat == peer->heartbeat)
@@ -104,7 +95,10 @@ static int send_heartbeat(struct pg_owner *owner)
 		PG_VALUES(PG(owner->id), PG(owner->heartbeat), PG(owner->lease_ms),
 			  PG(owner->instance)));
 	expire_peers(owner, sent_ms);
-	pg_send_read(db, "SELECT id, heartbeat, lease_ms FROM counterfoil.owner WHERE id <> $1",
+	/* After a crash loop there are more rows than we watch. Those that hold a slot go first. */
+	pg_send_read(db,
+		     "SELECT id, heartbeat, lease_ms FROM counterfoil.owner WHERE id <> $1"
+		     " ORDER BY id <> ALL(ARRAY(SELECT owner FROM counterfoil.writer)), id",
 		     PG_VALUES(PG(owner->id)), read_peers, owner);
 	r = pg_commit(db);
 	if (r == 0) /* the margin covers clock drift and the write that follows a check */
@@ -139,11 +133,13 @@ static bool is_stopped_within(struct pg_owner *owner, int64_t ms)
 static void *run(void *argument)
 {
 	struct pg_owner *owner = argument;
+	int64_t period_ms = owner->lease_ms / RENEWALS_PER_LEASE;
 	int r = 0;
 
+	if (period_ms > RENEW_MAX_MS)
+		period_ms = RENEW_MAX_MS;
 	pthread_setname_np(pthread_self(), "lease");
-	while (!is_stopped_within(owner,
-				  r == 0 ? owner->lease_ms / RENEWALS_PER_LEASE : RETRY_MS)) {
+	while (!is_stopped_within(owner, r == 0 ? period_ms : RETRY_MS)) {
 		int before = r;
 
 		r = renew(owner);

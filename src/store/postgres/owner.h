@@ -5,6 +5,7 @@
 
 #include "base/lease.h"
 #include "store/postgres/postgres.h"
+#include "store/postgres/replication.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -22,7 +23,7 @@ struct pg_owner {
 	struct log *log;
 	int64_t id, lease_ms;
 	struct hash instance;
-	bool allows_async_replicas;
+	struct pg_replication_policy replication;
 
 	/* Any thread may read these. */
 	struct lease lease;

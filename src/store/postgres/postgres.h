@@ -39,6 +39,8 @@ struct pg_options {
 	const char *url;
 	struct vault *vault; /* as in store_options */
 	bool allows_async_replicas;
+	const struct str *never_promoted; /* see replication.h; must outlive the store */
+	size_t never_promoted_count;
 	int64_t lease_ms; /* 0: PG_LEASE_MS */
 	/*
 	 * Optional: a name that no two live processes can share, such as the boot id with the inode
@@ -47,6 +49,7 @@ struct pg_options {
 	 */
 	struct str instance;
 	struct pg_hooks hooks;
+	int64_t *out_owner; /* optional: receives pg_writer.owner */
 };
 
 /* Like env_machine, but its wall clock follows the database once a store is opened with it. */

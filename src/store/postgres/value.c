@@ -128,9 +128,11 @@ static int decode(struct str bytes, struct arena *mem, struct pg_value out)
 
 int pg_decode(const PGresult *rows, int row, int column, struct arena *mem, struct pg_value out)
 {
-	struct str bytes =
-		str_of(PQgetvalue(rows, row, column), (size_t)PQgetlength(rows, row, column));
+	struct str bytes;
 
+	if (row >= PQntuples(rows) || column >= PQnfields(rows))
+		return fail(FAIL_STORE); /* libpq would report it as NULL, which reads as zero */
+	bytes = str_of(PQgetvalue(rows, row, column), (size_t)PQgetlength(rows, row, column));
 	return decode(bytes, mem, out);
 }
 

@@ -56,7 +56,10 @@ struct pg_array {
 Oid pg_oid(struct pg_value value);
 /* The wire form, which may point into `scratch`. {NULL, 0}: an array ran out of memory. */
 struct str pg_encode(struct pg_value value, uint64_t *scratch);
-/* Strings are copied into `mem`, or point into `rows` if it is NULL. 0, FAIL_MEMORY. */
+/*
+ * Strings are copied into `mem`, or point into `rows` if it is NULL. 0, FAIL_MEMORY, or FAIL_STORE
+ * if the result lacks the row or column.
+ */
 int pg_decode(const PGresult *rows, int row, int column, struct arena *mem, struct pg_value out);
 int pg_read(const PGresult *rows, int row, struct arena *mem, const struct pg_value *columns);
 /* Assign a value of the same type. Strings and the result are as for pg_decode(). */

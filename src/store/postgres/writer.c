@@ -10,6 +10,10 @@
 
 #include "store/backup/mark.h"
 
+#include <unistd.h>
+
+enum { SLOT_RETRY_MS = 250, SLOT_MARGIN_MS = 3000 };
+
 struct position {
 	int64_t slot, fence, batch;
 };
@@ -18,13 +22,13 @@ static int report_lost_commits(struct pg_ledger *pg)
 {
 	log_note(
 		pg->base.log, LOG_ERROR, "store_lost_commits", "why",
-		pg->owner.allows_async_replicas
+		pg->owner.replication.allows_async_replicas
 			? "the database has lost committed transactions, so retries may execute "
 			  "twice: reconcile recent writes with the upstream"
 			: "the database has lost committed transactions, so writes are on hold: "
 			  "restart the gateways with new data directories, reconcile recent writes "
 			  "with the upstream, then run counterfoil restore --acknowledge");
-	if (pg->owner.allows_async_replicas) {
+	if (pg->owner.replication.allows_async_replicas) {
 		/* An operation whose result was lost would otherwise stay running. */
 		pg->abandoned_ms = env_wall_ms(pg->base.env);
 		pg->owner.lease.term++;
@@ -51,8 +55,9 @@ static int take_slot(struct pg_ledger *pg, struct position *out)
 		   " RETURNING slot, fence, batch",
 		   PG_VALUES(PG(pg->writer.owner), PG_NUM(PG_GATEWAYS_MAX)),
 		   PG_VALUES(PG(out->slot), PG(out->fence), PG(out->batch)));
-	return r == STORE_ABSENT ? pg_fail(db, FAIL_STORE, "255 gateways already use this database")
-				 : r;
+	pg->has_no_slot = r == STORE_ABSENT;
+	return pg->has_no_slot ? pg_fail(db, FAIL_STORE, "255 gateways already use this database")
+			       : r;
 }
 
 int pg_attach(struct pg_ledger *pg, bool *out_is_same)
@@ -62,7 +67,7 @@ int pg_attach(struct pg_ledger *pg, bool *out_is_same)
 	int64_t stored_batch = 0;
 	int r = pg_connect(&writer->db, pg->owner.url);
 
-	pg->is_attached = false;
+	pg->is_attached = pg->has_no_slot = false;
 	if (r < 0)
 		return r;
 	pg_begin(&writer->db);
@@ -79,7 +84,7 @@ int pg_attach(struct pg_ledger *pg, bool *out_is_same)
 	if (r == STORE_ABSENT)
 		take_slot(pg, &at);
 	/* The other gateways cannot tell, and would execute the retries. */
-	if (stored_batch < writer->batch && !pg->owner.allows_async_replicas)
+	if (stored_batch < writer->batch && !pg->owner.replication.allows_async_replicas)
 		mark_postgres_in(&writer->db);
 	r = pg_commit(&writer->db); /* also reports the failures above */
 	/* A deposed primary is behind too, but it has no standby to confirm that commit. */
@@ -94,19 +99,44 @@ int pg_attach(struct pg_ledger *pg, bool *out_is_same)
 	return 0;
 }
 
+/* Meanwhile the lease thread watches the other owners, and deletes those that are silent. */
+int pg_attach_first(struct pg_ledger *pg)
+{
+	int64_t lease_ms = 0, until_ms;
+	bool is_same;
+	int r = pg_attach(pg, &is_same);
+
+	if (!pg->has_no_slot)
+		return r;
+	log_note(pg->base.log, LOG_WARNING, "store_waiting_for_slot", "why",
+		 "255 gateways are registered; waiting one lease to see which are still running");
+	r = pg_get(&pg->writer.db, "SELECT max(lease_ms) FROM counterfoil.owner", NULL,
+		   PG_VALUES(PG(lease_ms)));
+	if (r < 0)
+		return r;
+	until_ms = lease_clock_ms() + lease_ms + lease_ms / 2 + SLOT_MARGIN_MS;
+	do {
+		usleep(SLOT_RETRY_MS * 1000);
+		r = pg_attach(pg, &is_same);
+	} while (pg->has_no_slot && lease_clock_ms() < until_ms);
+	return r;
+}
+
 static int read_counters(void *context, const PGresult *rows)
 {
 	struct pg_ledger *pg = context;
 	uint64_t *counts = pg->counts_before;
 	int64_t last_op = 0, restored_ms = 0, acknowledged_ms = 0;
+	int r = pg_read(rows, 0, NULL,
+			PG_VALUES(PG(pg->is_attached), PG(last_op), PG(pg->waiting_before),
+				  PG(counts[STATE_AWAITING_APPROVAL]), PG(counts[STATE_QUEUED]),
+				  PG(counts[STATE_RUNNING]), PG(counts[STATE_UNKNOWN]),
+				  PG(counts[STATE_COMPLETED]), PG(counts[STATE_FAILED]),
+				  PG(counts[STATE_CANCELLED]), PG(restored_ms), PG(acknowledged_ms),
+				  PG(pg->has_standby)));
 
-	pg_read(rows, 0, NULL,
-		PG_VALUES(PG(pg->is_attached), PG(last_op), PG(pg->waiting_before),
-			  PG(counts[STATE_AWAITING_APPROVAL]), PG(counts[STATE_QUEUED]),
-			  PG(counts[STATE_RUNNING]), PG(counts[STATE_UNKNOWN]),
-			  PG(counts[STATE_COMPLETED]), PG(counts[STATE_FAILED]),
-			  PG(counts[STATE_CANCELLED]), PG(restored_ms), PG(acknowledged_ms),
-			  PG(pg->has_standby)));
+	if (r < 0)
+		return r;
 	pg->base.engine.acknowledged_ms = acknowledged_ms;
 	pg->base.engine.restored_ms = restored_ms;
 	memcpy(pg->base.counts, counts, sizeof(pg->base.counts));
