@@ -2,6 +2,15 @@
 #include "admin/api/api.h"
 
 #include "gate/http/query.h"
+#include "gate/peers/peers.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+struct listing {
+	struct str cursor;
+	struct live_gateways live; /* empty with SQLite, where no other gateway can be running */
+};
 
 static struct str text_of(const struct json_value *run, const char *name)
 {
@@ -10,20 +19,24 @@ static struct str text_of(const struct json_value *run, const char *name)
 	return value && value->type == JSON_STRING ? value->string : STR("");
 }
 
-/* Only the gateway that served a run can tell that it stopped without recording the end. */
-static const char *state_of(const struct admin *admin, const struct json_value *run)
+/* A gateway that died could not record the end of its runs. */
+static const char *state_of(const struct api_call *call, const struct json_value *run)
 {
-	struct str theirs = text_of(run, "gateway"), ours = str_from(admin->gate->id);
+	const struct listing *listing = call->state;
+	struct str gateway = text_of(run, "gateway");
+	char id[sizeof(call->admin->gate->id)];
 
 	if (text_of(run, "ended").len)
 		return "ended";
-	if (!str_equal(theirs, ours) &&
-	    str_starts_with(theirs, str_of(ours.at, str_find(ours, '-'))))
-		return "interrupted";
-	return "open";
+	for (int i = 0; i < listing->live.count; i++) {
+		snprintf(id, sizeof(id), "%" PRId64, listing->live.ids[i]);
+		if (str_equal(gateway, str_from(id)))
+			return "open";
+	}
+	return str_equal(gateway, str_from(call->admin->gate->id)) ? "open" : "interrupted";
 }
 
-static void write_run(struct json_writer *json, const struct admin *admin, struct str id,
+static void write_run(struct json_writer *json, const struct api_call *call, struct str id,
 		      const struct json_value *run)
 {
 	static const char *const names[] = {"client", "client_version", "server", "account",
@@ -31,16 +44,16 @@ static void write_run(struct json_writer *json, const struct admin *admin, struc
 
 	json_open_object(json);
 	json_pair(json, "id", id);
-	json_pair(json, "state", str_from(state_of(admin, run)));
+	json_pair(json, "state", str_from(state_of(call, run)));
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		json_put_text(json, names[i], text_of(run, names[i]));
 	json_close_object(json);
 }
 
-static void listed(struct store_command *command)
+static void answer(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
-	const struct str *cursor = call->state;
+	const struct str *cursor = &((struct listing *)call->state)->cursor;
 	struct str last = STR(""), next = STR("");
 	struct json_writer json;
 	size_t count = 0;
@@ -65,13 +78,26 @@ static void listed(struct store_command *command)
 		if (count++ == command->limit)
 			next = last;
 		else
-			write_run(&json, call->admin, document->name, run);
+			write_run(&json, call, document->name, run);
 		last = document->name;
 	}
 	json_close_array(&json);
 	json_put_text(&json, "next", next);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
+}
+
+/* Gateways are listed after the runs, so that one that has just started is not taken for dead. */
+static void listed(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	struct listing *listing = call->state;
+
+	command->done = answer;
+	if (command->result != 0 || !call->admin->gate->peers)
+		answer(command);
+	else if (!peers_list_live(call->admin->gate, &listing->live, command))
+		api_problem(call, PROBLEM_OVERLOADED, NULL);
 }
 
 static const char *read_parameter(void *state, struct str name, struct str value)
@@ -82,7 +108,7 @@ static const char *read_parameter(void *state, struct str name, struct str value
 		return query_limit(value, &call->command);
 	if (!str_equal(name, STR("cursor")))
 		return "This list accepts only limit and cursor.";
-	*(struct str *)call->state = value;
+	((struct listing *)call->state)->cursor = value;
 	return str_starts_with(value, STR("run_"))
 		       ? NULL
 		       : "cursor must be the `next` value of the previous page.";
@@ -92,7 +118,7 @@ void api_list_runs(struct api_call *call)
 {
 	const char *wrong;
 
-	if (!api_state_new(call, sizeof(struct str)))
+	if (!api_state_new(call, sizeof(struct listing)))
 		return;
 	call->command = (struct store_command){
 		.kind = STORE_KEPT, .document.kind = DOCUMENT_RUN, .limit = STORE_LIST_MAX};

@@ -253,6 +253,8 @@ void mcp_run_identify_gateway(struct gate *gate, const char *data)
 	struct hasher hasher;
 	struct hash place;
 
+	if (gate->peers) /* it has the id of its lease */
+		return;
 	gethostname(host, HOST_NAME_MAX);
 	hasher_init(&hasher);
 	hasher_add_part(&hasher, str_from(host));
