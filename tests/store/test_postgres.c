@@ -514,7 +514,7 @@ static void a_newer_schema_is_refused(void **state)
 
 static void asynchronous_replicas_need_an_opt_in(void **state)
 {
-	sql("SELECT pg_create_physical_replication_slot('standby')");
+	sql("SELECT pg_create_physical_replication_slot('standby', true)");
 	assert_int_equal(reopen(a), FAIL_STORE);
 	assert_non_null(strstr(a->why, "synchronous_standby_names"));
 	AWAIT(!store_is_healthy(b->store));
