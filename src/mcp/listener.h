@@ -5,6 +5,8 @@
 #include "admin/admin.h"
 #include "mcp/write/dispatch.h"
 
+enum { MCP_SESSIONS_MAX = 256 };
+
 struct mcp_listener {
 	struct admin *admin;
 	const char *version;
@@ -25,5 +27,11 @@ int mcp_listener_start(struct mcp_listener *listener, struct admin *admin, const
 		       char *why, size_t why_size);
 /* After a successful start, and before gate_close(). */
 void mcp_listener_stop(struct mcp_listener *listener);
+
+/* admission.c. True: a session has taken the connection. */
+bool mcp_admit(struct mcp_listener *listener, int fd);
+
+/* idle.c: on every sweep. */
+void mcp_idle_check(struct mcp_listener *listener, int64_t now_ms);
 
 #endif

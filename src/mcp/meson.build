@@ -6,4 +6,4 @@ subdir('tools')
 subdir('http')
 subdir('install')
 
-sources += files('listener.c')
+sources += files('admission.c', 'idle.c', 'listener.c')

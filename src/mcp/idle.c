@@ -1,0 +1,33 @@
+/* Stops a background gateway that nobody has used for mcp.idle. */
+#include "auth/session.h"
+#include "gate/peers/peers.h"
+#include "mcp/listener.h"
+
+#include <signal.h>
+
+static bool is_in_use(struct mcp_listener *listener)
+{
+	struct admin *admin = listener->admin;
+	struct store_stats stats;
+
+	store_stats_read(admin->gate->store, &stats);
+	return atomic_load(&listener->hub.session_count) || stats.open[STATE_RUNNING] ||
+	       stats.open[STATE_AWAITING_APPROVAL] || sessions_count(admin->sessions) ||
+	       (admin->gate->peers && peers_has_sessions(admin->gate)) ||
+	       !server_is_idle(&admin->server);
+}
+
+void mcp_idle_check(struct mcp_listener *listener, int64_t now_ms)
+{
+	struct gate *gate = listener->admin->gate;
+
+	if (!gate->overrides.is_background || listener->is_stopping ||
+	    atomic_load(&gate->is_draining))
+		return;
+	if (is_in_use(listener)) {
+		listener->active_ms = now_ms;
+	} else if (now_ms - listener->active_ms >= gate_settings(gate)->mcp.idle_ms) {
+		listener->is_stopping = true;
+		raise(SIGTERM);
+	}
+}
