@@ -70,23 +70,37 @@ static void end_line(struct sse_scanner *scanner)
 	scanner->line_len = 0;
 }
 
+struct sse_line_part sse_read_line(struct str *piece, bool *is_after_cr)
+{
+	struct sse_line_part part = {.skipped_lf = *is_after_cr && piece->at[0] == '\n'};
+	struct str rest = str_from_index(*piece, part.skipped_lf);
+	size_t end = 0;
+
+	while (end < rest.len && rest.at[end] != '\r' && rest.at[end] != '\n')
+		end++;
+	part.text = str_of(rest.at, end);
+	part.ends_line = end < rest.len;
+	*is_after_cr = part.ends_line && rest.at[end] == '\r';
+	*piece = str_from_index(rest, end + 1);
+	return part;
+}
+
 void sse_scan(struct sse_scanner *scanner, struct str piece)
 {
-	for (size_t i = 0; i < piece.len; i++) {
-		char c = piece.at[i];
+	while (piece.len) {
+		struct sse_line_part part = sse_read_line(&piece, &scanner->is_after_cr);
 
-		if (c == '\n' && scanner->is_after_cr) {
-			scanner->held += scanner->held > 0; /* it goes wherever its CR went */
-		} else if (c == '\n' || c == '\r') {
-			scanner->held++;
-			end_line(scanner);
-		} else {
-			scanner->held++;
-			scanner->is_in_line = true;
-			if (c != ' ' && scanner->line_len < sizeof(scanner->line))
-				scanner->line[scanner->line_len++] = c;
+		if (part.skipped_lf && scanner->held)
+			scanner->held++; /* it goes wherever its CR went */
+		scanner->held += part.text.len + part.ends_line;
+		scanner->is_in_line |= part.text.len > 0;
+		for (size_t i = 0; i < part.text.len && scanner->line_len < sizeof(scanner->line);
+		     i++) {
+			if (part.text.at[i] != ' ')
+				scanner->line[scanner->line_len++] = part.text.at[i];
 		}
-		scanner->is_after_cr = c == '\r';
+		if (part.ends_line)
+			end_line(scanner);
 	}
 }
 

@@ -9,6 +9,16 @@
 
 enum { SSE_LINE_PREFIX = 64 };
 
+/* As much of one line as a piece of the stream holds. */
+struct sse_line_part {
+	struct str text; /* without the line ending */
+	bool ends_line;
+	bool skipped_lf; /* before the text: the second byte of the previous line's CR LF */
+};
+
+/* Takes the next part from `piece`, which is not empty. *is_after_cr starts as false. */
+struct sse_line_part sse_read_line(struct str *piece, bool *is_after_cr);
+
 /* Zero it to start. */
 struct sse_scanner {
 	size_t held; /* bytes at the end of the input so far that must not be sent yet */

@@ -2,6 +2,7 @@
 #include "mcp/protocol/events.h"
 
 #include "http/http.h"
+#include "http/sse.h"
 
 #include <stdio.h>
 
@@ -39,28 +40,25 @@ static void read_field(struct mcp_events *events, struct str line)
 	}
 }
 
-static void end_line(struct mcp_events *events, char terminator)
+static void end_line(struct mcp_events *events)
 {
 	if (events->line.len)
 		read_field(events, buf_str(&events->line));
-	else if (terminator == '\r' || !events->is_after_cr)
+	else
 		dispatch(events);
-	events->is_after_cr = terminator == '\r';
 	buf_fini(&events->line);
 }
 
 bool mcp_events_feed(struct mcp_events *events, struct str bytes)
 {
 	while (!events->line.is_spoiled && !events->data.is_spoiled) {
-		size_t end = 0;
+		struct sse_line_part part;
 
 		if (!bytes.len)
 			return true;
-		while (end < bytes.len && bytes.at[end] != '\r' && bytes.at[end] != '\n')
-			end++;
-		if (buf_append(&events->line, bytes.at, end) == 0 && end < bytes.len)
-			end_line(events, bytes.at[end]);
-		bytes = str_from_index(bytes, end + 1);
+		part = sse_read_line(&bytes, &events->is_after_cr);
+		if (buf_append_str(&events->line, part.text) == 0 && part.ends_line)
+			end_line(events);
 	}
 	return false;
 }
