@@ -20,6 +20,10 @@ enum {
 	RESUME_MS = 100,
 };
 
+#define USE_MCP_REMOTE                                                                             \
+	"give the server `command: [npx, -y, mcp-remote, URL]` in mcp_servers instead of "         \
+	"`upstream`."
+
 enum fetch_kind { FETCH_REQUEST, FETCH_NOTIFY, FETCH_RESUME, FETCH_LISTEN, FETCH_DELETE };
 
 struct mcp_fetch {
@@ -177,34 +181,69 @@ static bool on_data(struct call *call, struct str piece)
 						     : buf_append_str(&fetch->response, piece) != 0;
 	fetch->lacks_memory |= !fetch->is_too_large && !may_keep(fetch);
 	fetch->is_too_large |= fetch->lacks_memory;
-	if (fetch->is_too_large)
+	if (fetch->is_too_large || fetch->events.has_endpoint)
 		loop_timer_start(fetch->session->loop, &fetch->timer, 0);
 	return !fetch->is_too_large;
 }
 
-/* These statuses are sent before the message is processed. */
+static const char *explain_401(const struct mcp_fetch *fetch)
+{
+	if (fetch->generation->settings->upstreams[fetch->server->upstream].credential.secret.len)
+		return "The server rejected the gateway's credential (HTTP 401). Update the secret "
+		       "of its upstream.";
+	return "The server requires authentication (HTTP 401). Set `credential` on its upstream. "
+	       "If it needs an OAuth sign-in, " USE_MCP_REMOTE;
+}
+
+/*
+ * Why the server did not process the message; NULL without evidence of that. A 403 can come from
+ * the tool itself, after its effect. One from the authorization layer has a challenge (RFC 6750).
+ */
 static const char *refusal_of(const struct mcp_fetch *fetch)
 {
-	int status = fetch->kind == FETCH_REQUEST ? fetch->call.answer.status : 0;
+	const struct status_classes *classes = &fetch->generation->settings->statuses;
+	const struct http_answer *head = &fetch->call.answer;
+	int status = fetch->kind == FETCH_REQUEST ? head->status : 0;
 
-	if (status == 401 || status == 403)
-		return "The server rejected the gateway's credential.";
+	if (!status || status_class_has(classes->unknown, status))
+		return NULL;
+	if (status == 401)
+		return explain_401(fetch);
+	if (status == 403 && (status_class_has(classes->not_sent, status) ||
+			      http_line_value(buf_str(&head->fields), STR("WWW-Authenticate")).len))
+		return "The gateway's credential lacks a permission for this request (HTTP 403).";
 	return status == 429 ? "The server's rate limit was reached (HTTP 429)." : NULL;
+}
+
+/* The specification's test for the old transport is that the first POST gets 400, 404 or 405. */
+static const char *explain_silence(const struct mcp_fetch *fetch)
+{
+	const struct mcp_session *session = fetch->session;
+	int status = fetch->call.answer.status;
+
+	if (session->is_lost)
+		return "The server has lost the session.";
+	if (fetch->lacks_memory)
+		return MCP_RESPONSE_DROPPED;
+	if (fetch->is_too_large)
+		return "The server's response is larger than 32 MiB.";
+	if (fetch->events.has_endpoint || (!session->is_ready && !session->version[0] &&
+					   (status == 400 || status == 404 || status == 405)))
+		return "The server does not speak Streamable HTTP at this URL. Check the `url` of "
+		       "its upstream. If it uses the older HTTP+SSE transport, " USE_MCP_REMOTE;
+	if (status == 403)
+		return "The server returned HTTP 403 without a JSON-RPC response. Check the "
+		       "permissions of its upstream's `credential`.";
+	return "The server sent no JSON-RPC response.";
 }
 
 static void fail_request(const struct mcp_fetch *fetch, enum sending sending)
 {
-	const char *refusal = refusal_of(fetch), *why = "The server sent no JSON-RPC response.";
+	const char *refusal = refusal_of(fetch);
 	struct log_line line;
 
 	if (sending == SENDING_NEVER_LEFT && fetch->kind == FETCH_REQUEST)
 		refusal = "The server could not be reached. See the gateway's log.";
-	if (fetch->session->is_lost)
-		why = "The server has lost the session.";
-	else if (fetch->lacks_memory)
-		why = MCP_RESPONSE_DROPPED;
-	else if (fetch->is_too_large)
-		why = "The server's response is larger than 32 MiB.";
 	log_begin(&line, fetch->session->loop->log, LOG_WARNING, "mcp-request-failed");
 	log_text(&line, "server", fetch->session->hello.name);
 	log_int(&line, "status", fetch->call.answer.status);
@@ -212,7 +251,7 @@ static void fail_request(const struct mcp_fetch *fetch, enum sending sending)
 		log_text(&line, "what", fetch->call.reason);
 	log_end(&line);
 	mcp_rpc_fail(fetch->rpc, refusal ? SENDING_NEVER_LEFT : SENDING_UNCLEAR,
-		     refusal ? refusal : why);
+		     refusal ? refusal : explain_silence(fetch));
 }
 
 static void on_done(struct call *call, enum sending sending)
@@ -220,7 +259,8 @@ static void on_done(struct call *call, enum sending sending)
 	struct mcp_fetch *fetch = call->owner;
 	struct mcp_session *session = fetch->session;
 	bool can_resume = fetch->is_event_stream && fetch->events.last_id[0] &&
-			  !fetch->is_too_large && !session->is_shared;
+			  !fetch->is_too_large && !fetch->events.has_endpoint &&
+			  !session->is_shared;
 
 	credential_end(&fetch->credential);
 	if (sending == SENDING_ANSWERED && fetch->rpc && !fetch->is_too_large && !refusal_of(fetch))
@@ -323,7 +363,7 @@ static struct mcp_fetch *new_fetch(struct mcp_session *session, enum fetch_kind 
 	list_append(&session->fetches, &fetch->link);
 	loop_timer_init(&fetch->timer, on_timer);
 	buf_init(&fetch->headers, HEADERS_MAX);
-	buf_init(&fetch->body, MCP_MESSAGE_MAX);
+	buf_init(&fetch->body, MCP_MESSAGE_MAX + MCP_ID_MAX); /* with the gateway's id */
 	buf_init(&fetch->response, MCP_MESSAGE_MAX);
 	return fetch;
 }

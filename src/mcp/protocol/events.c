@@ -31,6 +31,7 @@ static void read_field(struct mcp_events *events, struct str line)
 		buf_append_byte(&events->data, '\t');
 	} else if (str_equal(name, STR("event"))) {
 		events->has_other_type = value.len && !str_equal(value, STR("message"));
+		events->has_endpoint |= str_equal(value, STR("endpoint"));
 	} else if (str_equal(name, STR("retry"))) {
 		str_to_u64(value, INT32_MAX, &events->retry_ms);
 	} else if (str_equal(name, STR("id"))) {

@@ -12,6 +12,7 @@ struct mcp_events {
 	void *owner;
 	char last_id[MCP_EVENT_ID_SIZE]; /* of the last complete event; empty if unusable */
 	uint64_t retry_ms;
+	bool has_endpoint; /* the event with which the HTTP+SSE transport begins */
 
 	struct buf line, data;
 	char id[MCP_EVENT_ID_SIZE];
