@@ -1,0 +1,75 @@
+"""A server's errors, and what the model reads about earlier results."""
+import base64
+import json
+import os
+import random
+import signal
+
+import pytest
+
+from harness.mcp import operation, outcome, text, until
+
+ENCODED = base64.b64encode(random.Random(1).randbytes(70_000)).decode()
+
+
+@pytest.mark.parametrize('code', [-32603, -32000, -32001, 429])
+def test_an_error_is_relayed_and_needs_no_operator(host, client, code):
+    error = {'code': code, 'message': 'title is required', 'data': {'field': ['title']}}
+    assert client.receive(client.begin(reply={'error': error}))['error'] == error
+    held = client.call(reply={'error': error})
+    assert (outcome(held), operation(held)['state'], host.effects()) == ('possible-repeat', 'failed', 1)
+    assert f'error {code}: title is required' in text(held)
+    again = client.begin(reply={'error': error}, counterfoil_operation=operation(held)['id'], counterfoil_retry='again')
+    assert (client.receive(again)['error'], host.effects()) == (error, 2)
+
+
+def test_a_lost_error_is_replayed(host, client):
+    error = {'code': -32603, 'message': 'broken'}
+    first = client.begin(hold=1, reply={'error': error})
+    until(host.effects)
+    client.send(method='notifications/cancelled', params={'requestId': first})
+    client.request('ping')
+    host.release()
+    assert (client.receive(client.begin(hold=1, reply={'error': error}))['error'], host.effects()) == (error, 1)
+
+
+def test_with_an_action_an_error_stays_unknown(host):
+    options = host.configure(mcp_servers={'mail': {}}, actions={'mail.send': {'tool': 'mail/write'}})
+    client = host.connect(*options, '--name', 'mail')
+    for _ in 'ab':
+        result = client.call(reply={'error': {'code': -32603, 'message': 'broken'}})
+        assert outcome(result) == 'unknown' and 'broken' in text(result)
+        assert 'Do not run the commands below yourself' in text(result) and '--happened' not in text(result)
+    assert host.effects() == 1
+
+
+@pytest.mark.parametrize('result, quoted', [
+    ({'content': [{'type': 'text', 'text': 'Took "it"'}, {'type': 'image', 'mimeType': 'image/png', 'data': ENCODED}]},
+     'Took "it"\n[image omitted: image/png]'),
+    ({'content': [{'type': 'resource', 'resource': {'uri': 'file:///a.pdf', 'blob': ENCODED}}]}, 'file:///a.pdf'),
+    ({'content': [{'type': 'text', 'text': f'See data:image/png;base64,{ENCODED} above'}]}, 'omitted] above'),
+    ({'content': [{'type': 'text', 'text': base64.encodebytes(base64.b64decode(ENCODED)).decode()}]}, 'omitted]'),
+    ({'content': [], 'structuredContent': {'name': 'a.png', 'bytes': ENCODED}}, 'a.png'),
+    ({'content': [{'type': 'text', 'text': 'é line\n' * 20_000}]}, 'the rest is omitted'),
+], ids=['image', 'blob', 'data-url', 'wrapped', 'structured', 'long'])
+def test_a_held_repeat_quotes_briefly(host, client, result, quoted):
+    assert client.call(reply={'result': result})['content'] == result['content']
+    held = client.call(reply={'result': result})
+    assert text(held).startswith('Counterfoil: refused. This call was not run') and quoted in text(held)
+    assert len(text(held)) < 3000 and ENCODED[:16] not in json.dumps(held) and host.effects() == 1
+
+
+def test_a_write_behind_a_stalled_server_is_withdrawn_at_its_timeout(host):
+    client = host.connect(*host.configure(mcp={'timeout': '300ms'}))
+    client.call('look')
+    pid = client.request('ping')['pids'][0]
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        assert outcome(client.call(fills_the_pipe='x' * 500_000)) == 'unknown'
+        assert outcome(client.call(behind=1)) == 'not_sent'
+    finally:
+        os.kill(pid, signal.SIGCONT)
+    client.request('ping')
+    assert (len(host.received('fills_the_pipe')), host.received('behind')) == (1, [])
+    until(lambda: outcome(client.call(behind=1)) != 'not_sent')
+    until(lambda: len(host.received('behind')) == 1)

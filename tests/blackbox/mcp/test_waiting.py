@@ -1,0 +1,202 @@
+"""Progress, open questions and cancellations of long writes."""
+import json
+import sys
+import time
+
+import pytest
+
+from harness import mcp_steps
+from harness.mcp import operation, outcome, until
+from harness.waiting import WAIT_SECONDS
+
+WAIT = 0.6
+NO_WAIT = {'io.counterfoil/wait': 0}
+WITH_ACTION = {'mcp_servers': {'steps': {}}, 'actions': {'steps.write': {'tool': 'steps/write'}}}
+
+
+def connect(host, **settings):
+    options = host.configure(**settings)
+    client = host.attach(*options, '--name', 'steps', '--wrap', '--', sys.executable, '-IS', mcp_steps.__file__,
+                         host.home)
+    client.request('initialize', protocolVersion='2025-11-25', capabilities={})
+    client.send(method='notifications/initialized')
+    return client
+
+
+def read_progress(client, token, seconds=0):
+    """Reads until that token has had progress for so long. Any response stays unclaimed."""
+    first = None
+    while True:
+        message = json.loads(client.lines.get(timeout=WAIT_SECONDS))
+        assert message.get('method') == 'notifications/progress', message
+        if message['params']['progressToken'] == token:
+            first = first or time.monotonic()
+            if time.monotonic() - first >= seconds:
+                return message['params']
+
+
+def approve(host, result):
+    id = operation(result)['id']
+    fingerprint = json.loads(host.run('op', 'show', id, '--json', '--data', host.data).stdout)['fingerprint']
+    approved = host.run('approve', id, '--yes', '--fingerprint', fingerprint, '--data', host.data)
+    assert approved.returncode == 0, approved.stderr
+
+
+def cancel(client, id, reason):
+    client.send(method='notifications/cancelled', params={'requestId': id, **({'reason': reason} if reason else {})})
+    client.request('ping')
+    client.unclaimed.clear()
+
+
+def test_progress_keeps_every_waiting_call_alive(host):
+    client, other = (connect(host, mcp={'wait': f'{WAIT}s'}) for _ in 'ab')
+    first = client.begin(meta={'progressToken': 7, 'io.counterfoil/token': 'k'})
+    until(host.effects)
+    second = other.begin(meta={'progressToken': 'other', 'io.counterfoil/token': 'k'})
+    read_progress(other, 'other', 3 * WAIT)
+    read_progress(client, 7)
+    host.release()
+    assert [outcome(client.result(first)), outcome(other.result(second))] == ['created', 'replayed']
+    assert {message['params']['progressToken'] for message in client.unclaimed} <= {7}
+    assert host.effects() == 1
+
+
+@pytest.mark.parametrize('meta, arguments', [({'progressToken': 1}, {'silent': 1}), ({}, {}),
+                                             ({'progressToken': 1, 'io.counterfoil/wait': WAIT}, {})])
+def test_the_wait_ends_without_progress_or_at_the_clients_own_limit(host, meta, arguments):
+    assert outcome(connect(host, mcp={'wait': f'{WAIT}s'}).call(meta=meta, **arguments)) == 'running'
+
+
+def test_the_follow_up_call_gets_the_progress(host):
+    client = connect(host, mcp={'wait': f'{WAIT}s'})
+    assert outcome(client.call(meta={'progressToken': 1, **NO_WAIT})) == 'running'
+    second = client.begin(meta={'progressToken': 2})
+    read_progress(client, 2, 2 * WAIT)
+    host.release()
+    assert (outcome(client.result(second)), host.effects()) == ('replayed', 1)
+
+
+def test_a_token_that_is_used_again_gets_only_its_own_progress(host):
+    client = connect(host)
+    assert outcome(client.call(meta={'progressToken': 1, **NO_WAIT}, label='old')) == 'running'
+    client.begin(meta={'progressToken': 1}, label='new')
+    assert {read_progress(client, 1)['message'] for _ in range(10)} == {'new'}
+
+
+def test_an_approved_write_reports_progress(host):
+    actions = {'steps.write': {'tool': 'steps/write', 'approval': {'when': 'always'}}}
+    client = connect(host, mcp_servers={'steps': {}}, actions=actions)
+    approve(host, client.call())
+    until(host.effects)
+    fetch = client.begin(meta={'progressToken': 'mine'})
+    read_progress(client, 'mine')
+    host.release()
+    notices = json.dumps(client.result(fetch)['content'])
+    assert 'approved and run' in notices and 'not run' not in notices and host.effects() == 1
+
+
+def test_an_open_question_suspends_the_wait(host):
+    client, other = (connect(host, mcp={'wait': f'{WAIT}s'}) for _ in 'ab')
+    first = client.begin(meta={'io.counterfoil/token': 'k'}, ask=1)
+    assert client.receive('question')['method'] == 'elicitation/create'
+    second = other.begin(meta={'io.counterfoil/token': 'k'}, ask=1)
+    assert outcome(other.call(meta={'io.counterfoil/wait': 3 * WAIT}, unrelated=1)) == 'running'
+    assert client.lines.empty() and not other.unclaimed
+    client.send(id='question', result={'action': 'accept'})
+    assert [outcome(client.result(first)), outcome(other.result(second))] == ['running'] * 2  # it runs again
+
+
+@pytest.mark.parametrize('reason', ['User requested cancellation', 'AbortError: user-cancel',
+                                    'AbortError: This operation was aborted'])
+def test_a_stop_by_the_user_reaches_the_server(host, reason):
+    client = connect(host)
+    first = client.begin()
+    until(host.effects)
+    cancel(client, first, reason)
+    until((host.home / 'stopped').exists)
+    assert json.loads(host.received('cancelled')[0])['params']['reason'] == reason
+
+
+@pytest.mark.parametrize('reason', [None, 'McpError: MCP error -32001: Request timed out',
+                                    'TimeoutError: The operation was aborted due to timeout',
+                                    'MCP request cancelled by caller', 'user-defined timeout'])
+def test_other_cancellations_let_the_write_finish(host, reason):
+    client = connect(host)
+    first = client.begin()
+    until(host.effects)
+    cancel(client, first, reason)
+    cancel(client, first, 'AbortError: This operation was aborted')  # the host cleans up
+    host.release()
+    assert (outcome(client.call()), host.effects(), host.received('cancelled')) == ('replayed', 1, [])
+
+
+def test_a_stopped_write_is_neither_repeated_nor_left_to_an_operator(host):
+    client = connect(host)
+    assert outcome(client.call(meta=NO_WAIT)) == 'running'
+    follow_up = client.begin(meta={'progressToken': 1})
+    assert outcome(client.call(meta={'io.counterfoil/wait': 0.1})) == 'running'
+    cancel(client, follow_up, 'User pressed Stop')
+    retry = client.call()
+    assert retry['isError'] and operation(retry)['state'] == 'failed' and 'user stopped' in json.dumps(retry)
+    assert host.effects() == 1 and not (host.home / 'finished').exists()
+    host.release()
+    again = client.call(counterfoil_operation=operation(retry)['id'], counterfoil_retry='again')
+    assert (outcome(again), host.effects()) == ('created', 2)
+
+
+def test_the_result_of_a_server_that_ignores_the_stop_is_kept(host):
+    client = connect(host, **WITH_ACTION)
+    first = client.begin(stubborn=1)
+    until(host.effects)
+    cancel(client, first, 'User pressed Stop')
+    assert outcome(client.call(meta={'io.counterfoil/wait': 2.5}, stubborn=1)) == 'running'
+    host.release()
+    result = client.call(stubborn=1)
+    assert (operation(result)['state'], host.effects(), len(host.received('cancelled'))) == ('completed', 1, 1)
+
+
+def test_a_write_that_another_call_awaits_is_not_stopped(host):
+    client, other = connect(host), connect(host)
+    first = client.begin(meta={'progressToken': 1, 'io.counterfoil/token': 'k'})
+    until(host.effects)
+    second = other.begin(meta={'progressToken': 2, 'io.counterfoil/token': 'k'})
+    read_progress(other, 2)
+    cancel(client, first, 'User pressed Stop')
+    host.release()
+    assert (outcome(other.result(second)), host.received('cancelled')) == ('replayed', [])
+
+
+def test_a_write_that_is_stopped_at_once_is_not_sent(host):
+    client = connect(host)
+    call = {'jsonrpc': '2.0', 'id': 'a', 'method': 'tools/call', 'params': {'name': 'write', 'arguments': {}}}
+    stop = {'jsonrpc': '2.0', 'method': 'notifications/cancelled', 'params': {'requestId': 'a', 'reason': 'user'}}
+    client.send_line(f'{json.dumps(call)}\n{json.dumps(stop)}'.encode())
+    get = host.console()
+    until(lambda: [listed['state'] for listed in get('/api/operations')['operations']] == ['queued'])
+    assert host.effects() == 0
+    host.release()
+    assert (outcome(client.call()), host.effects()) == ('created', 1)
+
+
+@pytest.mark.parametrize('settings', [{}, WITH_ACTION])
+@pytest.mark.parametrize('meta', [{}, {'io.counterfoil/token': 'k'}])
+def test_a_call_runs_after_the_sign_in_error(host, settings, meta):
+    client = connect(host, **settings)
+    for _ in 'ab':
+        assert client.receive(client.begin(meta=meta, sign_in=1))['error'] == mcp_steps.SIGN_IN
+    host.release()
+    assert outcome(client.call(meta=meta, sign_in=1)) == 'created'
+    assert outcome(client.call(meta=meta, sign_in=1)) != 'created'
+    assert (host.home / 'finished').read_text() == '.'
+
+
+def test_an_approved_write_passes_on_the_sign_in_error(host):
+    actions = {'steps.write': {'tool': 'steps/write', 'approval': {'when': 'always'}}}
+    client = connect(host, mcp_servers={'steps': {}}, actions=actions)
+    approve(host, client.call(sign_in=1))
+    until(host.effects)
+    assert client.receive(client.begin(sign_in=1))['error'] == mcp_steps.SIGN_IN
+    host.release()
+    until((host.home / 'finished').exists)
+    assert operation(client.call(sign_in=1))['state'] == 'completed'
+    assert (host.home / 'finished').read_text() == '.'
