@@ -18,6 +18,7 @@
 
 #include "base/err.h"
 #include "core/backoff.h"
+#include "core/outcome.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -344,6 +345,8 @@ static int learn_answer(struct delivery *delivery, struct answer_facts *facts)
 	lesson.advice = facts->advice;
 	if (is_past_gate || (meaning == MEANS_UNCERTAIN && !facts->operation.len))
 		lesson.advice = STR(""); /* advice on this attempt ignores the earlier one */
+	if (lesson.meaning == MEANS_FAILED && outcome_is_inconclusive(facts->status))
+		lesson.advice = STR("human");
 	lesson.reason = facts->detail;
 	lesson.after_s = facts->after_s;
 	lesson.is_gate = !is_past_gate;

@@ -46,14 +46,25 @@ bool outcome_is_elsewhere(int status)
 
 /*
  * The status of that class which everybody knows, for one of 5xx that is not registered (IANA, HTTP
- * Status Codes: 500 to 508, 510, 511). All that are say that the request was not carried out, but
- * for those that are unknown by default.
+ * Status Codes: 500 to 508, 510, 511). Those say that the request was not carried out, unless
+ * they are unknown by default or inconclusive.
  */
 static int as_known(int status)
 {
 	bool is_known = status <= 508 || status == 510 || status == 511;
 
 	return is_known ? status : 500;
+}
+
+bool outcome_is_inconclusive(int status)
+{
+	bool is_registered = status <= 417 || (status >= 421 && status <= 426) || status == 428 ||
+			     status == 429 || status == 431 || status == 451;
+	/* Blocked by a firewall, expired CSRF token, rate limit, expired session. */
+	bool is_known_refusal = status == 418 || status == 419 || status == 420 || status == 440;
+
+	return status == 507 || status == 508 ||
+	       (status / 100 == 4 && !is_registered && !is_known_refusal);
 }
 
 bool outcome_invites_retry(const struct status_classes *classes,
@@ -84,26 +95,52 @@ static bool is_final_failure(const struct status_classes *classes,
 	if (!response->was_uncertain || response->is_replay ||
 	    status_class_has(classes->failed, status))
 		return true;
+	if (status < 300 && !response->has_failed) /* an RPC error is about this attempt only */
+		return false;
 	if (status < 300)
 		return response->names_failure || response->has_key;
 	return response->names_failure &&
 	       (status == 400 || status == 402 || status == 410 || status == 422);
 }
 
+const char *outcome_doubt(const struct status_classes *classes,
+			  const struct outcome_response *response)
+{
+	int status = response->status;
+
+	if ((response->has_failed && status < 400) || status_class_has(classes->not_sent, status) ||
+	    status_class_has(classes->failed, status) ||
+	    status_class_has(classes->completed, status))
+		return NULL;
+	if (status / 100 == 2 && response->rpc == RPC_INCONCLUSIVE)
+		return "the GraphQL or gRPC response shows neither a success nor that the request "
+		       "did not execute";
+	if (!response->has_rules)
+		return NULL;
+	if (status == 302 || (status == 303 && !response->shows_result))
+		return "the upstream's redirect may lead to a sign-in page; if this status always "
+		       "means success, list it in statuses.completed";
+	if (outcome_is_inconclusive(status))
+		return "the upstream's status does not say whether the request executed; if it "
+		       "always means a rejection, list it in statuses.failed";
+	return NULL;
+}
+
 enum operation_event outcome_of_response(const struct status_classes *classes,
 					 const struct outcome_response *response)
 {
-	int status = response->status;
-	enum operation_event event = outcome_of_sending(classes, SENDING_ANSWERED, status);
+	enum operation_event event =
+		outcome_of_sending(classes, SENDING_ANSWERED, response->status);
+	bool is_success = event == EVENT_SUCCEEDED;
 
-	if (outcome_invites_retry(classes, response))
+	if (outcome_invites_retry(classes, response) ||
+	    (is_success && response->rpc == RPC_THROTTLED))
 		return EVENT_NOT_SENT;
-	if (event == EVENT_REFUSED || (event == EVENT_SUCCEEDED && response->has_failed))
-		return is_final_failure(classes, response) ? EVENT_REFUSED : EVENT_LOST_SIGHT;
-	/* A 302 can lead to the result, or to a sign-in page. */
-	if (event == EVENT_SUCCEEDED && status == 302 && response->has_rules &&
-	    !status_class_has(classes->completed, status))
+	if (outcome_doubt(classes, response))
 		return EVENT_LOST_SIGHT;
+	if (event == EVENT_REFUSED ||
+	    (is_success && (response->has_failed || response->rpc == RPC_REJECTED)))
+		return is_final_failure(classes, response) ? EVENT_REFUSED : EVENT_LOST_SIGHT;
 	return event;
 }
 

@@ -80,9 +80,25 @@ enum operation_event outcome_of_sending(const struct status_classes *classes, en
  */
 bool outcome_is_elsewhere(int status);
 
+/*
+ * Whether this error leaves open that the write executed: 507, 508, or an unregistered 4xx that is
+ * not a known refusal. By default it is unknown on an action with rules, and failed elsewhere.
+ */
+bool outcome_is_inconclusive(int status);
+
+/* What GraphQL or gRPC-Web reports under an HTTP success status, in order of caution. */
+enum rpc_result {
+	RPC_NO_ERROR,
+	RPC_THROTTLED,	  /* not executed, and worth retrying */
+	RPC_REJECTED,	  /* not executed */
+	RPC_INCONCLUSIVE, /* an error that can follow execution */
+};
+
 /* A complete upstream response, and what is known about the operation it belongs to. */
 struct outcome_response {
 	int status;
+	enum rpc_result rpc;
+	bool shows_result; /* Location is a resource, and so no sign-in page */
 	bool has_retry_after;
 	bool should_retry;  /* Stripe-Should-Retry: true */
 	bool is_replay;	    /* the upstream marks it as the stored result of an earlier attempt */
@@ -100,6 +116,13 @@ bool outcome_invites_retry(const struct status_classes *classes,
 /* outcome_of_sending(), refined by the headers, the body and the operation's earlier attempts. */
 enum operation_event outcome_of_response(const struct status_classes *classes,
 					 const struct outcome_response *response);
+
+/*
+ * Why the response is unknown although its status alone would be final, with the setting that
+ * overrides this. A constant; NULL if there is no such doubt.
+ */
+const char *outcome_doubt(const struct status_classes *classes,
+			  const struct outcome_response *response);
 
 /* What an attempt meets under its token (the fingerprints have the account in them). */
 enum verdict {

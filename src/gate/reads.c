@@ -250,6 +250,11 @@ static bool resembles_graphql(const struct settings *settings, struct str path)
 	return false;
 }
 
+bool reads_is_graphql(const struct settings *settings, struct str path)
+{
+	return graphql_route(settings, path) || resembles_graphql(settings, path);
+}
+
 bool reads_lists(const struct settings *settings, struct str method, struct str path)
 {
 	for (size_t i = 0; path.len && i < settings->reads.count; i++) {
@@ -274,7 +279,7 @@ enum access reads_classify(const struct settings *settings, const struct routed_
 {
 	const struct http_request *request = routed->head;
 	const struct route *endpoint = graphql_route(settings, path);
-	bool is_graphql = endpoint || resembles_graphql(settings, path);
+	bool is_graphql = reads_is_graphql(settings, path);
 	struct inspection inspection = {.settings = settings, .routed = routed};
 	enum access access;
 

@@ -33,6 +33,9 @@ enum access reads_classify(const struct settings *settings, const struct routed_
 /* Does `reads` list this method and normalised path, and `graphql` not? */
 bool reads_lists(const struct settings *settings, struct str method, struct str path);
 
+/* Is this normalised path a `graphql` route, or could a lenient router take it for one? */
+bool reads_is_graphql(const struct settings *settings, struct str path);
+
 /* GET, HEAD or OPTIONS. */
 bool reads_is_safe_method(struct str method);
 

@@ -33,6 +33,7 @@ fuzz_targets = [
   'reference',
   'response',
   'route',
+  'rpc',
   'rules',
   'scenario',
   'sse',

@@ -24,8 +24,9 @@ const PROBLEM = 'urn:counterfoil:problem:';
 const OPEN = ['running', 'queued', 'awaiting_approval'];
 const ELSEWHERE = [301, 307, 308];                  // the same request, to another place: not taken here
 const LOST = [408, 500, 502, 503, 504];             // the service may have acted; so at 5xx of no standard
-const NOT_DONE = [501, 505, 506, 507, 508, 510, 511]; // the others of 5xx: it was not carried out
+const NOT_DONE = [501, 505, 506, 507, 508, 510, 511]; // the others of 5xx: a failure
 const NOT_TAKEN = [429];                            // it has not begun
+const LATER_REFUSALS = [428, 429, 431, 440, 451];   // after 400 to 426: registered, or well known
 const REPLAY_MARKS = ['idempotent-replayed', 'idempotency-replayed', 'x-idempotent-replayed', 'x-idempotency-replayed'];
 const EXPIRED = "the gateway's record of this idempotency key has expired; the write may have executed, so " +
 	'check the upstream before using a new key';
@@ -85,7 +86,7 @@ function ofOperationHeaders(reply, problem) {
 		if (!hasEnded)
 			return unknown('query');
 		return (state ? state === 'completed' : reply.status < 400 && !ELSEWHERE.includes(reply.status)) ?
-			known('done', outcome, 'stop') : known('failed', 'failed', 'new_key');
+			known('done', outcome, 'stop') : known('failed', 'failed', adviceOnFailure(reply.status));
 	case 'running':
 	case 'queued':
 	case 'awaiting_approval':
@@ -139,7 +140,14 @@ function ofService(reply, stand) {
 		return finding('done', 'created', {answer: reply});
 	if (!stand.isSure && !REPLAY_MARKS.some((name) => headerOf(reply, name)?.toLowerCase() === 'true'))
 		return lost;
-	return finding('failed', 'failed', {answer: reply, advice: 'new_key', reason: ELSEWHERE.includes(status) ? AWAY : null});
+	return finding('failed', 'failed',
+		{answer: reply, advice: adviceOnFailure(status), reason: ELSEWHERE.includes(status) ? AWAY : null});
+}
+
+/* A new key is safe only if the status proves that the write did not execute. */
+function adviceOnFailure(status) {
+	const isUnregistered = status > 426 && status < 500 && !LATER_REFUSALS.includes(status);
+	return isUnregistered || status === 507 || status === 508 ? 'human' : 'new_key';
 }
 
 function notSent(stand, what, reason) {

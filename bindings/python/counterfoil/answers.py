@@ -17,8 +17,9 @@ PROBLEM = 'urn:counterfoil:problem:'
 OPEN = ('running', 'queued', 'awaiting_approval')
 ELSEWHERE = (301, 307, 308)                   # the same request, to another place: not taken here
 LOST = (408, 500, 502, 503, 504)              # the service may have acted; so at 5xx of no standard
-NOT_DONE = (501, 505, 506, 507, 508, 510, 511)  # the others of 5xx: it was not carried out
+NOT_DONE = (501, 505, 506, 507, 508, 510, 511)  # the others of 5xx: a failure
 NOT_TAKEN = (429,)                            # it has not begun
+REFUSALS = (*range(400, 427), 428, 429, 431, 440, 451)  # the registered 4xx, and well-known refusals
 REPLAY_MARKS = ('idempotent-replayed', 'idempotency-replayed', 'x-idempotent-replayed', 'x-idempotency-replayed')
 EXPIRED = (
     "the gateway's record of this idempotency key has expired; the write may have executed, so "
@@ -97,7 +98,7 @@ def _of_operation_headers(reply: Reply, problem: Dict[str, Any]) -> Finding:
         if state == 'completed' if state else reply.status < 400 and reply.status not in ELSEWHERE:
             return known._replace(state='done', advice=advice or 'stop')
         if not state or state in ('failed', 'cancelled'):
-            return known._replace(state='failed', outcome='failed', advice=advice or 'new_key')
+            return known._replace(state='failed', outcome='failed', advice=advice or _advice_on_failure(reply.status))
         return known._replace(outcome='unknown', next='ask', advice=advice or 'query')  # it has not ended
     if outcome in OPEN:
         return known._replace(state='open', next='' if needs_credential else 'ask', advice=advice or 'wait',
@@ -151,8 +152,13 @@ def _of_service(reply: Reply, stand: Stand) -> Finding:
         return Finding('done', 'created', answer=reply)
     if not stand.is_sure and not any((reply.get(name) or '').lower() == 'true' for name in REPLAY_MARKS):
         return lost
-    return Finding('failed', 'failed', answer=reply, advice='new_key',
+    return Finding('failed', 'failed', answer=reply, advice=_advice_on_failure(status),
                    reason=AWAY if status in ELSEWHERE else None)
+
+
+def _advice_on_failure(status: int) -> str:
+    """A new key is safe only if the status proves that the write did not execute."""
+    return 'human' if status in (507, 508) or (400 <= status < 500 and status not in REFUSALS) else 'new_key'
 
 
 def _not_sent(stand: Stand, what: str, why: Optional[str]) -> Finding:

@@ -148,20 +148,29 @@ static bool is_zero(const struct json_value *value)
 	return value->string.len > 0;
 }
 
-/* Whether the pointer passes through an error object, as /error/code does. */
-static bool is_inside_error(struct str pointer)
+/*
+ * Whether a zero at this pointer can be read as success. It can at the top level, and inside an
+ * envelope that successful responses also have. Any other object may be an error object.
+ */
+static bool zero_means_success(struct str pointer)
 {
-	static const char *const words[] = {"err", "fault", "fail", "exception"};
+	static const char *const envelopes[] = {
+		"base_resp",	  "baseresp", "baseresponse", "body",	  "data",
+		"head",		  "header",   "meta",	      "metadata", "response",
+		"responseheader", "result",   "results",      "status",
+	};
+	struct str rest = str_from_index(pointer, 1), name;
 
-	while (pointer.len && pointer.at[pointer.len - 1] != '/')
-		pointer.len--;
-	for (size_t at = 0; at < pointer.len; at++) {
-		for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-			if (str_starts_with_nocase(str_from_index(pointer, at), str_from(words[i])))
-				return true;
-		}
+	while (str_find(rest, '/') < rest.len && str_split(&rest, '/', &name)) {
+		uint64_t index;
+		bool is_known = str_to_u64(name, UINT32_MAX, &index);
+
+		for (size_t i = 0; i < sizeof(envelopes) / sizeof(envelopes[0]); i++)
+			is_known |= str_equal_nocase(name, str_from(envelopes[i]));
+		if (!is_known)
+			return false;
 	}
-	return false;
+	return true;
 }
 
 static bool is_undecidable(const struct rule_condition *condition, const struct json_value *value)
@@ -172,7 +181,7 @@ static bool is_undecidable(const struct rule_condition *condition, const struct 
 	if (!condition->choice_count && is_repaired_text(found))
 		return false;
 	/* {"error": {"code": 0}} is "OK" in gRPC style, but elsewhere an error without a code. */
-	if (!condition->choice_count && is_zero(found) && is_inside_error(condition->pointer))
+	if (!condition->choice_count && is_zero(found) && !zero_means_success(condition->pointer))
 		return true;
 	return json_is_uncertain_at(value, condition->pointer);
 }

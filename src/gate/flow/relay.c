@@ -9,6 +9,13 @@ static bool is_own_attempt(const struct request *request)
 	return request->command.kind == STORE_SETTLE;
 }
 
+/* A GraphQL or gRPC client expects such an error under a success status. It is never stored. */
+static bool is_rpc_error(const struct request *request)
+{
+	return is_own_attempt(request) && request->forward.rpc != RPC_NO_ERROR &&
+	       !request->forward.was_uncertain;
+}
+
 /* The upstream's last response. Its status is 0 unless it is an error and we have all of it. */
 static struct store_answer upstream_error(const struct request *request)
 {
@@ -23,7 +30,7 @@ static struct store_answer upstream_error(const struct request *request)
 			.headers = buf_str(&forward->answer_headers),
 			.body = buf_str(&forward->answer_body),
 		};
-	if (error.status < 400 || error.status > 599 || !error.is_kept)
+	if ((error.status < 400 && !is_rpc_error(request)) || error.status > 599 || !error.is_kept)
 		error.status = 0;
 	return error;
 }
@@ -50,14 +57,18 @@ static bool is_relayed(const struct request *request, int status)
 {
 	switch (request->result.problem.problem) {
 	case PROBLEM_NOT_SENT:
-		return request->input.is_transparent || invites_retry(request);
+		return request->input.is_transparent || invites_retry(request) ||
+		       is_rpc_error(request);
 	case PROBLEM_OPERATION_QUEUED:
 		return relay_queued_refusal(request) != 0;
 	case PROBLEM_OUTCOME_UNKNOWN:
 	case PROBLEM_OUTCOME_UNKNOWN_NOW:
+		if (is_rpc_error(request))
+			return true;
 		/* Any other 4xx answered a resend, and would read as "the write did not happen". */
 		return request->input.is_transparent &&
-		       (status >= 500 || invites_retry(request) ||
+		       (status >= 500 || outcome_is_inconclusive(status) ||
+			invites_retry(request) ||
 			status_class_has(request->policy.statuses->unknown, status));
 	default:
 		return false;

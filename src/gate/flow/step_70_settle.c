@@ -158,7 +158,10 @@ static enum step tell(struct request *request)
 		return not_sent(request);
 	default:
 		request->result.outcome = OUTCOME_UNKNOWN;
-		return request_problem(request, PROBLEM_OUTCOME_UNKNOWN_NOW, NULL);
+		return request_problem(request, PROBLEM_OUTCOME_UNKNOWN_NOW,
+				       request->forward.sending == SENDING_ANSWERED
+					       ? request->forward.failure
+					       : NULL);
 	}
 }
 

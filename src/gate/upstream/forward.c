@@ -140,7 +140,8 @@ static void doubt_unclear_success(struct forward *forward)
 		return;
 	forward->event = EVENT_LOST_SIGHT;
 	forward->failure = "the response body is invalid or ambiguous, so failed_when cannot be "
-			   "evaluated";
+			   "evaluated; if a nested code of 0 means success, list the failure codes "
+			   "with `in`";
 }
 
 static const char *reason_of(const struct forward *forward)
@@ -154,6 +155,8 @@ static const char *reason_of(const struct forward *forward)
 			       ? forward->failure
 			       : "the upstream's status does not say whether the request executed";
 	case EVENT_NOT_SENT:
+		if (forward->rpc == RPC_THROTTLED)
+			return "The upstream throttled the GraphQL request and did not execute it.";
 		if (forward->invites_retry)
 			return forward->status == 401
 				       ? "The upstream rejected the credential (401). Retry with a "
@@ -164,8 +167,11 @@ static const char *reason_of(const struct forward *forward)
 			       ? "The upstream did not execute the request (see statuses.not_sent)."
 			       : forward->failure;
 	default:
-		return forward->facts.has_failed ? "the response reports a failure (failed_when)"
-						 : NULL;
+		if (forward->facts.has_failed)
+			return "the response reports a failure (failed_when)";
+		return forward->rpc == RPC_REJECTED ? "the upstream rejected the GraphQL or gRPC "
+						      "request before execution"
+						    : NULL;
 	}
 }
 

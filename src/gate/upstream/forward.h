@@ -12,6 +12,7 @@
 #ifndef GATE_FORWARD_H
 #define GATE_FORWARD_H
 
+#include "core/grpc_web.h"
 #include "core/rules/response.h"
 #include "gate/policy.h"
 #include "gate/upstream/backpressure.h"
@@ -63,7 +64,8 @@ struct forward {
 	int retry_after_s;  /* as the service asked; -1: it did not */
 
 	/* out: the transport's, once it is done */
-	const char *failure; /* why there is no complete response; or NULL */
+	enum rpc_result rpc;
+	const char *failure; /* why the response is missing, incomplete or doubted; or NULL */
 	const char *error;   /* the same in detail, for the log; or NULL */
 	int64_t duration_us;
 	bool had_no_turn;  /* not tried: every connection was busy */
@@ -84,6 +86,7 @@ struct forward {
 	struct buf call_headers, call_body;
 	bool is_unframed_stream;    /* an event stream that ends by closing the connection */
 	struct sse_scanner scanner; /* of such a stream */
+	struct grpc_scanner grpc;
 };
 
 /* To the upstream of its policy, with the credential that the gate has for it. */

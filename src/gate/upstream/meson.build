@@ -7,6 +7,7 @@ sources += files(
   'forward.c',
   'grant.c',
   'job.c',
+  'rpc.c',
   'secrets.c',
   'transport.c',
   'transport_http.c')

@@ -7,10 +7,12 @@
  */
 #include "gate/upstream/transport.h"
 
+#include "core/redirect.h"
 #include "core/rules/downstream_key.h"
 #include "core/text.h"
 #include "gate/caller/principal.h"
 #include "gate/http/headers.h"
+#include "gate/upstream/rpc.h"
 
 enum { FORWARD_KEY_ROOM = 1024 }; /* what a spliced body may be longer */
 
@@ -84,7 +86,7 @@ static bool reports_possible_effect(struct str lines)
 	       !str_equal(outcome, STR("not_sent")) && !str_equal(outcome, STR("conflict"));
 }
 
-/* A webhook handler's error is final only if statuses.failed says so: the sender will redeliver. */
+/* A webhook handler's error is final only if statuses.failed says so: it may be redelivered. */
 static void keep_event_open(struct forward *forward, int status)
 {
 	if (forward->event != EVENT_REFUSED || status < 300 || forward->was_uncertain ||
@@ -95,6 +97,18 @@ static void keep_event_open(struct forward *forward, int status)
 	forward->invites_retry = status / 100 == 4;
 }
 
+static bool shows_result(const struct forward *forward)
+{
+	const struct redirect redirect = {
+		.location = http_line_value(buf_str(&forward->call.answer.fields), STR("Location")),
+		.authority = policy_upstream(forward->policy)->url.authority,
+		.path = str_of(forward->target.at, str_find(forward->target, '?')),
+		.body = forward->body,
+	};
+
+	return redirect_shows_result(&redirect);
+}
+
 /* Runs when the headers arrive, and again once the body has been read. */
 static void classify(struct forward *forward)
 {
@@ -103,12 +117,16 @@ static void classify(struct forward *forward)
 	struct outcome_response response = read_head(head->status, buf_str(&head->fields));
 	bool is_natural = policy->action && policy->action->is_natural;
 
+	response.rpc = forward->rpc;
+	response.shows_result = response.status == 303 && shows_result(forward);
 	response.has_failed = forward->facts.has_failed;
 	response.names_failure = forward->facts.names_failure && !is_natural;
 	response.has_rules = has_rules(policy->action);
 	response.has_key = policy_has_downstream_key(policy) && !is_natural;
 	response.was_uncertain = forward->was_uncertain;
 	forward->event = outcome_of_response(policy->statuses, &response);
+	if (forward->event == EVENT_LOST_SIGHT && !forward->was_uncertain)
+		forward->failure = outcome_doubt(policy->statuses, &response);
 	if (forward->event == EVENT_SUCCEEDED && starts_job(forward))
 		forward->event = EVENT_ACCEPTED;
 	forward->invites_retry = outcome_invites_retry(policy->statuses, &response);
@@ -132,12 +150,14 @@ static bool is_unframed_stream(const struct http_answer *head)
 static void call_head(struct call *call)
 {
 	struct forward *forward = call->owner;
+	struct str lines = buf_str(&call->answer.fields);
 
+	grpc_scan_start(&forward->grpc, http_line_value(lines, STR("Content-Type")),
+			http_line_value(lines, STR("grpc-status")));
 	forward->status = call->answer.status;
 	forward->declared_length = call->answer.length;
 	forward->is_unframed_stream = is_unframed_stream(&call->answer);
-	headers_from_upstream(buf_str(&call->answer.fields), &forward->answer_headers,
-			      &forward->first_headers);
+	headers_from_upstream(lines, &forward->answer_headers, &forward->first_headers);
 	forward_head(forward);
 }
 
@@ -149,6 +169,7 @@ static bool call_data(struct call *call, struct str piece)
 		return false;
 	if (forward->is_unframed_stream)
 		sse_scan(&forward->scanner, piece);
+	grpc_scan(&forward->grpc, piece);
 	return true;
 }
 
@@ -169,6 +190,8 @@ static void call_done(struct call *call, enum sending sending)
 		sending = SENDING_UNCLEAR;
 		forward->failure = "the event stream ended in the middle of an event";
 	}
+	if (sending == SENDING_ANSWERED)
+		forward->rpc = rpc_result_of(forward);
 	forward_done(forward, sending);
 }
 

@@ -139,8 +139,11 @@ static enum advice advice_for(const struct store_operation *operation, bool is_n
 		return ADVICE_QUERY;
 	case STATE_COMPLETED:
 		return ADVICE_STOP;
-	default:
-		return ADVICE_NEW_KEY;
+	default: /* without a probe's or an operator's decision, such a status proves nothing */
+		return outcome_is_inconclusive(operation->answer.status) &&
+				       !operation->decided_by.len
+			       ? ADVICE_HUMAN
+			       : ADVICE_NEW_KEY;
 	}
 }
 

@@ -1,0 +1,105 @@
+/*
+ * A response has no `data` member if its request failed before execution (GraphQL specification,
+ * "Response Format"). Null data says only that a resolver failed, possibly after its effect.
+ */
+#include "core/graphql_response.h"
+
+#include "core/rules/response.h"
+#include "core/text.h"
+
+static struct str text_at(const struct json_value *value, struct str pointer)
+{
+	const struct json_value *found = json_at(value, pointer);
+
+	return found && found->type == JSON_STRING ? found->string : STR("");
+}
+
+static bool has_code(const struct json_value *error, struct str part)
+{
+	return text_contains_nocase(text_at(error, STR("/extensions/code")), part) ||
+	       text_contains_nocase(text_at(error, STR("/type")), part);
+}
+
+/* A resolver's error has a path. Some validators give one too, starting with the operation. */
+static bool has_field_path(const struct json_value *error)
+{
+	struct str first = text_at(error, STR("/path/0"));
+
+	first.len = str_find(first, ' ');
+	return first.len && !str_equal(first, STR("mutation")) && !str_equal(first, STR("query")) &&
+	       !str_equal(first, STR("fragment"));
+}
+
+/* Some servers also omit `data` when they crash or time out during execution. */
+static enum rpc_result result_of_error(const struct json_value *error)
+{
+	if (has_field_path(error) || has_code(error, STR("internal")) ||
+	    has_code(error, STR("timeout")))
+		return RPC_INCONCLUSIVE;
+	return has_code(error, STR("throttled")) || has_code(error, STR("rate_limit"))
+		       ? RPC_THROTTLED
+		       : RPC_REJECTED;
+}
+
+/* The order of the enum makes the more cautious of two errors the greater. */
+static enum rpc_result more_cautious(enum rpc_result a, enum rpc_result b)
+{
+	return a > b ? a : b;
+}
+
+static bool has_result(const struct json_value *data)
+{
+	if (data->type != JSON_OBJECT)
+		return response_is_set(data);
+	for (size_t i = 0; i < data->object.count; i++) {
+		const struct json_member *field = &data->object.members[i];
+
+		if (field->value->type != JSON_NULL && !str_equal(field->name, STR("__typename")))
+			return true;
+	}
+	return false;
+}
+
+static enum rpc_result result_of_one(const struct json_value *response)
+{
+	const struct json_value *errors = json_member(response, STR("errors"));
+	const struct json_value *data = json_member(response, STR("data"));
+	enum rpc_result result = RPC_NO_ERROR;
+
+	if (json_is_uncertain_at(response, STR("/data")))
+		return RPC_INCONCLUSIVE;
+	if (!response_is_set(errors) || (data && has_result(data)))
+		return RPC_NO_ERROR;
+	if (data || errors->type != JSON_ARRAY)
+		return RPC_INCONCLUSIVE;
+	for (size_t i = 0; i < errors->array.count; i++)
+		result = more_cautious(result, result_of_error(errors->array.items[i]));
+	return result;
+}
+
+enum rpc_result graphql_response_result(const struct json_value *response)
+{
+	enum rpc_result result = RPC_NO_ERROR;
+
+	if (response->type != JSON_ARRAY)
+		return result_of_one(response);
+	for (size_t i = 0; i < response->array.count; i++) {
+		enum rpc_result one = result_of_one(response->array.items[i]);
+
+		if (one == RPC_NO_ERROR) /* part of the batch has executed */
+			return RPC_NO_ERROR;
+		result = more_cautious(result, one);
+	}
+	return result;
+}
+
+bool graphql_is_request(const struct json_value *body)
+{
+	const struct json_value *request =
+		body->type == JSON_ARRAY ? json_at(body, STR("/0")) : body;
+	struct str query = request ? text_at(request, STR("/query")) : STR("");
+
+	if (request && json_at(request, STR("/extensions/persistedQuery")))
+		return true;
+	return text_contains_nocase(query, STR("mutation")) && str_find(query, '{') < query.len;
+}

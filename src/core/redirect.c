@@ -1,0 +1,95 @@
+/*
+ * A sign-in page can have any name, so a location needs evidence that it is a resource: it is the
+ * URL of the write, a member of that collection, or an ID on the same host. The word list below
+ * only rejects further locations.
+ */
+#include "core/redirect.h"
+
+#include "core/text.h"
+
+enum { ID_DIGITS_MIN = 4 }; /* among other characters; fewer may be a version or a step */
+
+static bool hints_at_sign_in(struct str path, struct str query)
+{
+	static const char *const words[] = {
+		"login",  "log-in", "log_in",	 "logon",    "signin", "sign-in", "sign_in",
+		"/auth/", "/oauth", "authent",	 "authoriz", "/sso",   "/saml",	  "/oidc",
+		"/mfa",	  "/2fa",   "challenge", "error",    "denied", "expired",
+	};
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+		if (text_contains_nocase(path, str_from(words[i])) ||
+		    text_contains_nocase(query, str_from(words[i])))
+			return true;
+	}
+	/* An address to return to. */
+	return str_find(query, '/') < query.len || text_contains_nocase(query, STR("%2f"));
+}
+
+static struct str without_final_slash(struct str path)
+{
+	if (path.len && path.at[path.len - 1] == '/')
+		path.len--;
+	return path;
+}
+
+/* The upstream's base path may come first. */
+static bool is_request_path(struct str path, struct str request)
+{
+	return request.len && path.len >= request.len &&
+	       str_equal(str_from_index(path, path.len - request.len), request);
+}
+
+static size_t count_digits(struct str text)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < text.len; i++)
+		count += text.at[i] >= '0' && text.at[i] <= '9';
+	return count;
+}
+
+/* Removes the scheme and authority from *url, and returns the authority. Empty if it has none. */
+static struct str take_authority(struct str *url)
+{
+	size_t slash = str_find(*url, '/');
+	struct str rest = str_from_index(*url, slash + 2);
+
+	if (!str_starts_with(str_from_index(*url, slash), STR("//")) ||
+	    (slash && url->at[slash - 1] != ':'))
+		return STR("");
+	*url = str_from_index(rest, str_find(rest, '/'));
+	return str_of(rest.at, rest.len - url->len);
+}
+
+bool redirect_shows_result(const struct redirect *redirect)
+{
+	struct str url = str_of(redirect->location.at, str_find(redirect->location, '#'));
+	struct str path = str_of(url.at, str_find(url, '?'));
+	struct str query = str_from_index(url, path.len + 1);
+	struct str authority = take_authority(&path);
+	struct str request = without_final_slash(redirect->path), parent, last;
+	size_t digits;
+
+	path = without_final_slash(path);
+	if (!str_starts_with(path, STR("/")))
+		return false;
+	parent = path;
+	while (parent.at[--parent.len] != '/')
+		;
+	last = str_from_index(path, parent.len + 1);
+	digits = count_digits(last);
+	if (!last.len)
+		return false;
+	if (is_request_path(parent, request))
+		return !hints_at_sign_in(str_from_index(path, parent.len), query) &&
+		       (digits ||
+			(redirect->body.len &&
+			 memmem(redirect->body.at, redirect->body.len, last.at, last.len)));
+	if (hints_at_sign_in(path, query) ||
+	    (authority.len && !str_equal_nocase(authority, redirect->authority)))
+		return false;
+	if (is_request_path(path, request))
+		return !query.len;
+	return parent.len && (digits == last.len || digits >= ID_DIGITS_MIN);
+}

@@ -1,0 +1,85 @@
+/*
+ * Other APIs also have an `errors` field, so a response counts as GraphQL only if its route is
+ * declared as such, a media type says so, or the request is a mutation or a persisted query.
+ */
+#include "gate/upstream/rpc.h"
+
+#include "core/fingerprint/fingerprint.h"
+#include "core/graphql_response.h"
+
+enum { FIXED_MEMORY = 64 * 1024, JSON_FACTOR = 32 }; /* what json/ takes at most, per byte */
+
+static bool has_graphql_type(struct str lines)
+{
+	return str_starts_with_nocase(http_line_value(lines, STR("Content-Type")),
+				      STR("application/graphql"));
+}
+
+static bool is_graphql(const struct forward *forward, struct arena *mem)
+{
+	struct str path = str_of(forward->target.at, str_find(forward->target, '?')), body;
+	const struct json_value *request;
+	struct fingerprint_error unused;
+
+	if (has_graphql_type(forward->headers) ||
+	    has_graphql_type(buf_str(&forward->answer_headers)) ||
+	    (path_normalise(path, mem, &path, &unused) == 0 &&
+	     reads_is_graphql(forward->policy->settings, path)))
+		return true;
+	(void)forward_decode(forward->headers, forward->body, forward->policy->max_body, mem,
+			     &body);
+	request = response_json(STR(""), body, mem, NULL);
+	return request && graphql_is_request(request);
+}
+
+static enum rpc_result read_graphql(const struct forward *forward, struct str body,
+				    struct arena *mem)
+{
+	const struct str marker = STR("\"errors\"");
+	const struct json_value *response;
+	bool is_declared;
+
+	if (!body.len || !memmem(body.at, body.len, marker.at, marker.len) ||
+	    !is_graphql(forward, mem))
+		return RPC_NO_ERROR;
+	response = response_json(
+		http_line_value(buf_str(&forward->answer_headers), STR("Content-Type")), body, mem,
+		&is_declared);
+	if (!response)
+		return is_declared ? RPC_INCONCLUSIVE : RPC_NO_ERROR;
+	return graphql_response_result(response);
+}
+
+/* The scanner has seen the encoded bytes. */
+static enum rpc_result rescan_grpc(struct str headers, struct str body)
+{
+	struct grpc_scanner scanner;
+
+	grpc_scan_start(&scanner, http_line_value(headers, STR("Content-Type")),
+			http_line_value(headers, STR("grpc-status")));
+	grpc_scan(&scanner, body);
+	return grpc_result(&scanner);
+}
+
+enum rpc_result rpc_result_of(const struct forward *forward)
+{
+	const struct policy *policy = forward->policy;
+	struct str headers = buf_str(&forward->answer_headers);
+	struct str encoded = buf_str(&forward->answer_body), body;
+	enum rpc_result result = grpc_result(&forward->grpc);
+	struct arena mem;
+
+	if (forward->status / 100 != 2 || policy_is_inbox(policy))
+		return RPC_NO_ERROR;
+	if (forward->is_over)
+		return result;
+	arena_init(&mem,
+		   FIXED_MEMORY + (JSON_FACTOR + 1) * (policy->max_response + policy->max_body));
+	(void)forward_decode(headers, encoded, policy->max_response, &mem, &body);
+	if (forward->grpc.is_active && body.at != encoded.at)
+		result = rescan_grpc(headers, body);
+	else if (!forward->grpc.is_active && result == RPC_NO_ERROR)
+		result = read_graphql(forward, body, &mem);
+	arena_fini(&mem);
+	return result;
+}
