@@ -321,12 +321,10 @@ static void write_own_members(const struct draft *draft, struct json_writer *wri
 		json_put_text(writer, "payment_intent", draft->intent->id);
 		json_name(writer, "amount");
 		json_integer(writer, draft->amount);
-		json_put_text(writer, "currency",
-			      json_member(draft->source, STR("currency"))->string);
+		json_put_text(writer, "currency", record_text(draft->source, "currency"));
 	}
 	if (draft->resource->kind == KIND_ROLLBACK)
-		json_put_text(writer, "artifact",
-			      json_member(draft->source, STR("artifact"))->string);
+		json_put_text(writer, "artifact", record_text(draft->source, "artifact"));
 	if (draft->version) {
 		json_name(writer, "version");
 		json_integer(writer, draft->version);

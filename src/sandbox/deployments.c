@@ -17,7 +17,7 @@ static struct record *make_environment(const struct world *world,
 				       const struct json_value *deployment, int64_t wall_ms)
 {
 	const struct json_value *fence = json_member(deployment, STR("fence"));
-	struct str name = json_member(deployment, STR("environment"))->string;
+	struct str name = record_text(deployment, "environment");
 	int64_t version = deployment_next_version(world, name), number;
 	struct record *record = NULL;
 	struct json_writer writer;
@@ -32,9 +32,9 @@ static struct record *make_environment(const struct world *world,
 		json_name(&writer, "fence");
 		json_integer(&writer, number);
 	}
-	json_put_text(&writer, "deployment", json_member(deployment, STR("id"))->string);
-	json_put_text(&writer, "service", json_member(deployment, STR("service"))->string);
-	json_put_text(&writer, "artifact", json_member(deployment, STR("artifact"))->string);
+	json_put_text(&writer, "deployment", record_text(deployment, "id"));
+	json_put_text(&writer, "service", record_text(deployment, "service"));
+	json_put_text(&writer, "artifact", record_text(deployment, "artifact"));
 	json_put_time(&writer, "updated", wall_ms);
 	if (!members.is_spoiled)
 		record = record_new(name, buf_str(&members), STR(""), STR(""));
