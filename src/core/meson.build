@@ -10,6 +10,7 @@ sources += files(
   'operation_id.c',
   'outcome.c',
   'redirect.c',
+  'query.c',
   'secret.c',
   'text.c',
   'token.c',

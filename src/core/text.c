@@ -38,10 +38,41 @@ int text_unescape(struct str text, size_t at)
 	return high < 0 || low < 0 ? -1 : high * 16 + low;
 }
 
+char text_take_decoded(struct str *text)
+{
+	char first = text->at[0];
+	int byte = first == '%' ? text_unescape(*text, 0) : -1;
+
+	*text = str_from_index(*text, byte < 0 ? 1 : 3);
+	return (char)(byte < 0 ? first : byte);
+}
+
+bool text_decode(struct str text, bool is_form, char *room, struct str *out_text)
+{
+	bool is_valid = true;
+	size_t len = 0;
+
+	for (size_t i = 0; i < text.len; i++) {
+		char c = text.at[i];
+		int byte = c == '%' ? text_unescape(text, i) : -1;
+
+		if (byte >= 0) {
+			c = (char)byte;
+			i += 2;
+		} else if (c == '%') {
+			is_valid = false;
+		} else if (c == '+' && is_form) {
+			c = ' ';
+		}
+		room[len++] = c;
+	}
+	*out_text = str_of(room, len);
+	return is_valid;
+}
+
 int text_unescape_all(struct str text, struct arena *mem, struct str *out_text)
 {
 	char *decoded;
-	size_t len = 0;
 
 	*out_text = text;
 	if (str_find(text, '%') == text.len)
@@ -49,13 +80,7 @@ int text_unescape_all(struct str text, struct arena *mem, struct str *out_text)
 	decoded = arena_alloc(mem, text.len);
 	if (!decoded)
 		return FAIL_MEMORY;
-	for (size_t i = 0; i < text.len; i++) {
-		int byte = text.at[i] == '%' ? text_unescape(text, i) : -1;
-
-		decoded[len++] = byte < 0 ? text.at[i] : (char)byte;
-		i += byte < 0 ? 0 : 2;
-	}
-	*out_text = str_of(decoded, len);
+	(void)text_decode(text, false, decoded, out_text);
 	return 0;
 }
 

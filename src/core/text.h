@@ -14,6 +14,15 @@ bool text_is_unreserved(char c);
 /* The byte (0–255) of the escape %XX at text.at[at]; -1 when it is broken. */
 int text_unescape(struct str text, size_t at);
 
+/* Take one byte off the non-empty *text, decoding %XX. A malformed escape yields its '%'. */
+char text_take_decoded(struct str *text);
+
+/*
+ * Percent-decode `text` into `room`, which has text.len bytes. In a form, '+' becomes a space.
+ * False: an escape is malformed; it is kept as written and the rest is decoded.
+ */
+bool text_decode(struct str text, bool is_form, char *room, struct str *out_text);
+
 /*
  * `text` without its escapes; what is broken stays as it is written. In `mem` where it has any,
  * else `text` itself. 0, FAIL_MEMORY.

@@ -10,6 +10,7 @@
 #include "core/fingerprint/form.h"
 #include "core/fingerprint/media_type.h"
 #include "core/graphql.h"
+#include "core/query.h"
 #include "core/text.h"
 #include "gate/http/headers.h"
 
@@ -69,20 +70,17 @@ bool reads_is_safe_method(struct str method)
 
 static bool form_has_override(struct str form, struct arena *mem)
 {
-	struct str part, pair, name, unused;
+	struct query_pair pair;
+	struct str name, unused;
 
-	while (str_split(&form, '&', &part)) {
-		while (str_split(&part, ';', &pair)) {
-			size_t equals = str_find(pair, '=');
-			struct str method = str_from_index(pair, equals + 1);
-			int r;
+	while (query_pair_next_loose(&form, &pair)) {
+		int r;
 
-			if (!method.len || reads_is_safe_method(method))
-				continue;
-			r = form_decode_pair(str_of(pair.at, equals), mem, &name, &unused);
-			if (r < 0 || (r == 0 && form_name_aliases(name, STR("_method"))))
-				return true;
-		}
+		if (!pair.value.len || reads_is_safe_method(pair.value))
+			continue;
+		r = form_decode_pair(pair.name, mem, &name, &unused);
+		if (r < 0 || (r == 0 && form_name_aliases(name, STR("_method"))))
+			return true;
 	}
 	return false;
 }
@@ -157,17 +155,18 @@ static bool may_select_document(struct str name)
 static bool read_parameters(struct str text, bool is_url, struct arena *mem,
 			    struct graphql_parameters *out)
 {
-	struct str pair, name, value;
+	struct query_pair pair;
+	struct str name, value;
 
 	out->request = (struct json_value){.type = JSON_OBJECT, .object.members = out->members};
 	if (str_find(text, ';') < text.len)
 		return false;
-	while (str_split(&text, '&', &pair)) {
+	while (query_pair_next(&text, &pair)) {
 		size_t at = out->request.object.count;
 
-		if (!pair.len)
+		if (!pair.text.len)
 			continue;
-		if (form_decode_pair(pair, mem, &name, &value) != 0)
+		if (form_decode_pair(pair.text, mem, &name, &value) != 0)
 			return false;
 		if (is_url && !may_select_document(name))
 			continue;

@@ -8,7 +8,6 @@ sources += files(
   'head_read.c',
   'head_rules.c',
   'head_write.c',
-  'query.c',
   'response_reader.c',
   'sse.c',
   'target.c')

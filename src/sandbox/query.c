@@ -8,15 +8,15 @@
  */
 #include "sandbox/query.h"
 
-#include "http/query.h"
+#include "core/query.h"
 #include "json/json.h"
 
 struct str query_member(struct str query, struct str name, struct arena *mem)
 {
 	struct str value = STR("");
 
-	if (http_query_find(query, name, &value))
-		http_percent_decode(&value, true, mem);
+	if (query_find(query, name, &value))
+		query_decode(&value, true, mem);
 	return value;
 }
 
@@ -32,20 +32,22 @@ static bool read_limit(struct str text, size_t *out_limit)
 
 bool query_read(struct str text, struct arena *mem, struct query *out_query, const char **out_why)
 {
-	struct str name, value;
+	struct query_pair pair;
 
 	*out_query = (struct query){.reference = query_member(text, STR("reference"), mem)};
 	*out_why = "limit= takes a number from 1 to 100.";
 	if (!read_limit(query_member(text, STR("limit"), mem), &out_query->limit))
 		return false;
 	*out_why = "A query can filter on at most 8 fields.";
-	while (http_query_next(&text, &name, &value)) {
+	while (query_pair_next(&text, &pair)) {
+		struct str name = pair.name, value = pair.value;
+
 		if ((!name.len && !value.len) || str_equal(name, STR("reference")) ||
 		    str_equal(name, STR("limit")))
 			continue;
 		if (out_query->filter_count == QUERY_MEMBERS_MAX)
 			return false;
-		http_percent_decode(&value, true, mem);
+		query_decode(&value, true, mem);
 		out_query->filters[out_query->filter_count++] =
 			(struct query_filter){.name = name, .value = value};
 	}

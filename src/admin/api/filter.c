@@ -1,8 +1,8 @@
 /* The filters of an operator's operation list, including business keys. */
 #include "admin/api/api.h"
 
+#include "core/query.h"
 #include "gate/http/query.h"
-#include "http/query.h"
 
 /* Of several parts: their values in declared order, separated by commas or as a JSON array. */
 static bool split_parts(struct str text, const struct json_value *array, struct business_key *key)
@@ -63,7 +63,7 @@ bool api_read_filter(struct api_call *call, struct str query)
 
 	*list = (struct store_command){.kind = STORE_LIST};
 	wrong = query_list(query, true, mem, list);
-	if (!wrong && http_query_find(query, STR("business_key"), &text)) {
+	if (!wrong && query_find(query, STR("business_key"), &text)) {
 		if (query_unescape(text, true, mem, &text) && text.len)
 			list->filter_business =
 				business_keys(gate_settings(call->admin->gate), text, mem);

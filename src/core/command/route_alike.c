@@ -65,11 +65,7 @@ static struct str without_format(struct str text)
 /* Take one character off `text`, decoded and in lower case. */
 static char take_folded(struct str *text)
 {
-	int byte = text->at[0] == '%' ? text_unescape(*text, 0) : -1;
-	char c = byte < 0 ? text->at[0] : (char)byte;
-
-	*text = str_from_index(*text, byte < 0 ? 1 : 3);
-	return ascii_lower(c);
+	return ascii_lower(text_take_decoded(text));
 }
 
 static bool take_literal(struct str *text, struct str literal, bool is_last)

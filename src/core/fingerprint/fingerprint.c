@@ -14,6 +14,7 @@
 #include "core/fingerprint/form_tree.h"
 #include "core/fingerprint/media_type.h"
 #include "core/fingerprint/multipart.h"
+#include "core/query.h"
 #include "core/rules/alike.h"
 #include "core/text.h"
 #include "json/json.h"
@@ -115,12 +116,12 @@ static struct str outer_name(struct str name)
  * A service that looks for a field in the query, too, would not do what the command says: which of
  * the two counts there is anybody's guess.
  */
-static int check_parameter(struct making *making, struct str pair)
+static int check_parameter(struct making *making, struct str encoded_name)
 {
 	const struct action *action = making->request->action;
 	struct str name, outer;
 	bool is_whole = false, is_outer = false;
-	int r = text_unescape_all(str_of(pair.at, str_find(pair, '=')), making->mem, &name);
+	int r = text_unescape_all(encoded_name, making->mem, &name);
 
 	if (r == 0)
 		r = alike_plain(name, making->mem, &name);
@@ -143,15 +144,14 @@ static int check_parameter(struct making *making, struct str pair)
 static int check_query(struct making *making)
 {
 	const struct action *action = making->request->action;
-	struct str query = making->request->query, part, pair;
+	struct str query = making->request->query;
+	struct query_pair pair;
 	int r = 0;
 
 	if (!action || !action->has_fields || action->is_lenient || action->inbox.is_declared)
 		return 0;
-	while (r == 0 && str_split(&query, '&', &part)) {
-		while (r == 0 && str_split(&part, ';', &pair))
-			r = check_parameter(making, pair);
-	}
+	while (r == 0 && query_pair_next_loose(&query, &pair))
+		r = check_parameter(making, pair.name);
 	return r;
 }
 

@@ -9,6 +9,7 @@
 #include "core/fingerprint/form.h"
 
 #include "base/err.h"
+#include "core/query.h"
 #include "core/text.h"
 
 #include <stdlib.h>
@@ -65,29 +66,6 @@ int form_canonical_lists(struct str body, struct arena *mem, struct buf *out,
 	return write_form(body, true, mem, out, out_error);
 }
 
-static int decode(struct str text, char *room, struct str *out_text)
-{
-	size_t len = 0;
-
-	for (size_t i = 0; i < text.len; i++) {
-		char c = text.at[i];
-
-		if (c == '%') {
-			int byte = text_unescape(text, i);
-
-			if (byte < 0)
-				return FINGERPRINT_REFUSED;
-			c = (char)byte;
-			i += 2;
-		} else if (c == '+') {
-			c = ' ';
-		}
-		room[len++] = c;
-	}
-	*out_text = str_of(room, len);
-	return 0;
-}
-
 static bool is_list_name(struct str name)
 {
 	return name.len >= 2 && memmem(name.at, name.len, "[]", 2);
@@ -99,8 +77,8 @@ static int read_pair(struct str text, char *room, struct pair *out_pair)
 	size_t equals = str_find(text, '=');
 
 	out_pair->has_value = equals < text.len;
-	if (decode(str_of(text.at, equals), room, &out_pair->name) != 0 ||
-	    decode(str_from_index(text, equals + 1), room + equals, &out_pair->value) != 0)
+	if (!text_decode(str_of(text.at, equals), true, room, &out_pair->name) ||
+	    !text_decode(str_from_index(text, equals + 1), true, room + equals, &out_pair->value))
 		return FINGERPRINT_REFUSED;
 	out_pair->is_list = is_list_name(out_pair->name);
 	return 0;
@@ -140,11 +118,11 @@ bool form_name_aliases(struct str name, struct str wanted)
 
 static size_t count_pairs(struct str body)
 {
-	struct str part;
+	struct query_pair part;
 	size_t count = 0;
 
-	while (str_split(&body, '&', &part))
-		count += part.len > 0;
+	while (query_pair_next(&body, &part))
+		count += part.text.len > 0;
 	return count;
 }
 
@@ -152,7 +130,8 @@ static int read_pairs(struct str body, struct arena *mem, struct form *out_form,
 		      struct fingerprint_error *out_error)
 {
 	size_t count = count_pairs(body);
-	struct str part, rest = body;
+	struct query_pair part;
+	struct str rest = body;
 	char *room;
 
 	if (count > FORM_PAIRS_MAX)
@@ -162,12 +141,12 @@ static int read_pairs(struct str body, struct arena *mem, struct form *out_form,
 	room = arena_alloc(mem, body.len + 1);
 	if (!out_form->pairs || !room)
 		return FAIL_MEMORY;
-	while (str_split(&rest, '&', &part)) {
+	while (query_pair_next(&rest, &part)) {
 		struct pair *pair = &out_form->pairs[out_form->count];
 
-		if (part.len == 0)
+		if (part.text.len == 0)
 			continue;
-		if (read_pair(part, room + (part.at - body.at), pair) != 0)
+		if (read_pair(part.text, room + (part.text.at - body.at), pair) != 0)
 			return fingerprint_refuse(out_error,
 						  "Form parameter %zu has an invalid escape: %% "
 						  "must be followed by two hexadecimal digits.",

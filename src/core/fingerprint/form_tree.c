@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "core/fingerprint/form.h"
+#include "core/query.h"
 #include "core/text.h"
 
 #include <stdlib.h>
@@ -409,7 +410,7 @@ static int read_form(struct builder *builder, struct str body, struct str charse
 		       str_equal_nocase(charset, STR("utf8"));
 	struct group all = {0};
 	struct json_value *tree;
-	struct str pair;
+	struct query_pair pair;
 	size_t count = 1;
 	int r = check_format(body, charset, is_utf8, builder->error);
 
@@ -424,11 +425,11 @@ static int read_form(struct builder *builder, struct str body, struct str charse
 	tree = arena_zalloc(builder->mem, sizeof(*tree));
 	if (!all.entries || !tree)
 		return FAIL_MEMORY;
-	while (str_split(&body, '&', &pair)) {
-		if (!pair.len)
+	while (query_pair_next(&body, &pair)) {
+		if (!pair.text.len)
 			continue;
 		all.entries[all.count].position = all.count;
-		r = read_entry(builder, pair, is_utf8, &all.entries[all.count++]);
+		r = read_entry(builder, pair.text, is_utf8, &all.entries[all.count++]);
 		if (r != 0)
 			return r;
 	}

@@ -12,6 +12,7 @@
 #include "base/hash.h"
 #include "core/fingerprint/form.h"
 #include "core/fingerprint/media_type.h"
+#include "core/query.h"
 #include "json/json.h"
 
 enum { DOWNSTREAM_KEY_BYTES = DOWNSTREAM_KEY_TEXT / 8 * 5 };
@@ -164,19 +165,20 @@ int downstream_key_splice(struct str body, struct str field, const char *key, st
 /* The key goes first, and the caller's own parameter of that name is dropped. */
 static int splice_form(struct str body, struct str field, const char *key, struct buf *out)
 {
-	struct str pair, name, unused;
+	struct query_pair pair;
+	struct str name, unused;
 	struct arena mem;
 	int r = 0;
 
 	form_encode(field, out);
 	(void)buf_printf(out, "=%s", key);
 	arena_init(&mem, READ_FACTOR * body.len + READ_SPARE);
-	while (r == 0 && str_split(&body, '&', &pair)) {
-		r = form_decode_pair(str_of(pair.at, str_find(pair, '=')), &mem, &name, &unused);
-		if (r != 0 || !pair.len || str_equal(name, field))
+	while (r == 0 && query_pair_next(&body, &pair)) {
+		r = form_decode_pair(pair.name, &mem, &name, &unused);
+		if (r != 0 || !pair.text.len || str_equal(name, field))
 			continue;
 		(void)buf_append_byte(out, '&');
-		(void)buf_append_str(out, pair);
+		(void)buf_append_str(out, pair.text);
 	}
 	arena_fini(&mem);
 	if (r != 0)

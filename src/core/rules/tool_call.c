@@ -1,6 +1,7 @@
 /* Tool calls as paths and queries (see tool_call.h). The configuration bounds the recursion. */
 #include "core/rules/tool_call.h"
 
+#include "core/query.h"
 #include "core/rules/template.h"
 #include "core/text.h"
 
@@ -112,10 +113,10 @@ static void write_scalar(struct conversion *c, const struct json_value *value)
 {
 	struct json_value *parsed;
 	struct json_error unused;
-	struct str pair, text;
+	struct query_pair pair;
+	struct str text;
 
-	if (!str_split(&c->pairs, '&', &pair) ||
-	    text_unescape_all(str_from_index(pair, str_find(pair, '=') + 1), c->mem, &text) != 0)
+	if (!query_pair_next(&c->pairs, &pair) || text_unescape_all(pair.value, c->mem, &text) != 0)
 		c->out.is_spoiled = true;
 	else if ((value->type != JSON_STRING || is_typed_placeholder(c->action, value->string)) &&
 		 json_read(text, &json_limits_default, c->mem, &parsed, &unused) == 0 &&

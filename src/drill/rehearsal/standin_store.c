@@ -5,8 +5,8 @@
  */
 #include "drill/rehearsal/standin_store.h"
 
+#include "core/query.h"
 #include "core/text.h"
-#include "http/query.h"
 
 enum { FOUND_MAX = 16, PLACED_MAX = 3 };
 
@@ -115,7 +115,7 @@ static bool has(const struct record *effect, struct str encoded, struct arena *m
 {
 	struct str text = encoded;
 
-	http_percent_decode(&text, true, mem);
+	query_decode(&text, true, mem);
 	return contains(effect->id, text) || contains(effect->members, text) ||
 	       contains(effect->key, text);
 }
@@ -125,15 +125,16 @@ static bool is_found(const struct record *effect, struct str template,
 		     const struct http_target *target, struct arena *mem)
 {
 	struct str constants = str_from_index(template, str_find(template, '?') + 1);
-	struct str query = target->query, name, value, constant;
+	struct str query = target->query, constant;
+	struct query_pair pair;
 	size_t from = target->path.len;
 	bool has_filter = false;
 
-	while (http_query_next(&query, &name, &value)) {
-		if (http_query_find(constants, name, &constant) &&
+	while (query_pair_next(&query, &pair)) {
+		if (query_find(constants, pair.name, &constant) &&
 		    str_find(constant, '{') == constant.len)
 			continue;
-		if (!has(effect, value, mem))
+		if (!has(effect, pair.value, mem))
 			return false;
 		has_filter = true;
 	}

@@ -6,6 +6,7 @@
  */
 #include "gate/caller/credential_check.h"
 
+#include "core/query.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/caller_jwt.h"
 #include "gate/caller/carriers.h"
@@ -145,19 +146,18 @@ static void write_target(struct credential_check *check, const struct exchange *
 	const struct http_request *request = &exchange->request;
 	struct str path = settings_check_path(settings, check->upstream);
 	char separator = str_find(path, '?') < path.len ? '&' : '?';
-	struct str rest = request->parts.query, pair;
+	struct str rest = request->parts.query;
+	struct query_pair pair;
 	bool expects_key = str_equal(request->parts.path, STR("/.counterfoil/operations"));
 
 	buf_append_str(&check->target, path);
 	if (headers_value(request, STR("Authorization")).len)
 		return;
-	while (rest.len && str_split(&rest, '&', &pair)) {
-		struct str name = str_of(pair.at, str_find(pair, '='));
-
-		if (expects_key && str_equal(name, STR("token"))) {
+	while (query_pair_next(&rest, &pair)) {
+		if (expects_key && str_equal(pair.name, STR("token"))) {
 			expects_key = false; /* the idempotency key being looked up */
-		} else if (carrier_is_header(settings, name)) { /* parameters have the same names */
-			buf_printf(&check->target, "%c%.*s", separator, STR_ARG(pair));
+		} else if (carrier_is_header(settings, pair.name)) { /* named like headers */
+			buf_printf(&check->target, "%c%.*s", separator, STR_ARG(pair.text));
 			separator = '&';
 		}
 	}

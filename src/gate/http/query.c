@@ -2,13 +2,13 @@
 #include "gate/http/query.h"
 
 #include "core/command/timestamp.h"
-#include "http/query.h"
+#include "core/query.h"
 
 enum { LIST_DEFAULT = 50 };
 
 bool query_unescape(struct str text, bool is_query, struct arena *mem, struct str *out)
 {
-	if (!http_percent_decode(&text, is_query, mem))
+	if (!query_decode(&text, is_query, mem))
 		return false;
 	*out = text;
 	return true;
@@ -22,8 +22,12 @@ static void decode_if_escaped(struct str *text, struct arena *mem)
 
 bool query_next(struct str *query, struct arena *mem, struct str *out_name, struct str *out_value)
 {
-	if (!http_query_next(query, out_name, out_value))
+	struct query_pair pair;
+
+	if (!query_pair_next(query, &pair))
 		return false;
+	*out_name = pair.name;
+	*out_value = pair.value;
 	decode_if_escaped(out_name, mem);
 	decode_if_escaped(out_value, mem);
 	return true;
@@ -43,7 +47,7 @@ bool query_value(struct str query, struct str name, struct arena *mem, struct st
 {
 	struct str raw;
 
-	return http_query_find(query, name, &raw) && query_unescape(raw, true, mem, out_value);
+	return query_find(query, name, &raw) && query_unescape(raw, true, mem, out_value);
 }
 
 /*
@@ -55,7 +59,7 @@ static const char *read_filter(struct str query, struct str name, struct arena *
 {
 	struct str raw, value;
 
-	if (!http_query_find(query, name, &raw))
+	if (!query_find(query, name, &raw))
 		return NULL;
 	if (!query_unescape(raw, true, mem, &value) || !value.len)
 		return wrong;

@@ -18,6 +18,7 @@ foreach file : [
     'test_caller.c',
     'test_operation.c',
     'test_outcome.c',
+    'test_query.c',
     'test_secret.c',
     'test_token.c',
     'test_webhook.c',
