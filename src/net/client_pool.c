@@ -113,6 +113,21 @@ static void on_tls_message(int is_outgoing, int version, int type, const void *m
 	if (type == SSL3_RT_ALERT && len == 2 && connection->transfer)
 		connection->transfer->is_certificate_rejected = is_certificate_alert(bytes[1]);
 	SSL_set_msg_callback(ssl, NULL);
+	BIO_set_callback_ex(SSL_get_wbio(ssl), NULL);
+}
+
+/*
+ * If the server resets the connection after its alert, the send fails first and libcurl gives up
+ * with the alert unread. Report the first failure as "try again", so that libcurl reads next.
+ */
+static long on_tls_io(BIO *bio, int operation, const char *bytes, size_t len, int unused_int,
+		      long unused_long, int result, size_t *processed)
+{
+	if (operation != (BIO_CB_WRITE | BIO_CB_RETURN) || result > 0 || BIO_should_retry(bio))
+		return result;
+	BIO_set_callback_ex(bio, NULL);
+	BIO_set_retry_write(bio);
+	return -1;
 }
 
 static void watch_handshake(CURL *easy, struct pool_connection *connection)
@@ -125,11 +140,9 @@ static void watch_handshake(CURL *easy, struct pool_connection *connection)
 		return;
 	SSL_set_msg_callback(tls->internals, on_tls_message);
 	SSL_set_msg_callback_arg(tls->internals, connection);
-	/*
-	 * If the server resets the connection after its alert, the send fails first, and libcurl
-	 * reads the alert only when it closes the connection. So close it unless a response
-	 * arrives.
-	 */
+	BIO_set_callback_ex(SSL_get_wbio(tls->internals), on_tls_io);
+	/* Some versions of libcurl read a late alert on closing, so close unless a response
+	 * arrives. */
 	curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
 }
 
