@@ -4,6 +4,9 @@
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/deployments.yaml
 
+# SDKs get an error for a write that has not executed yet; other clients get 202.
+client_mode: auto
+
 upstreams:
   default: {url: "http://127.0.0.1:9000", timeout: 60s}
 

@@ -8,6 +8,9 @@
 # In production, use accounts that survive credential rotation:
 # accounts: {from: key}
 
+# SDKs get an error for a write that has not executed yet; other clients get 202.
+client_mode: auto
+
 upstreams:
   default: {url: "http://127.0.0.1:9000", timeout: 30s}
 

@@ -1,11 +1,15 @@
 /*
- * Recognises vendor SDKs by their User-Agent and telemetry headers.
+ * Recognises vendor SDKs by their User-Agent and telemetry headers. No list of vendors is complete,
+ * so any product that calls itself an SDK, or pairs an unknown name with "client" or a programming
+ * language, counts too. A general tool missing from the neutral words gets 409 instead of 202.
  *
  * Headers that an API requires from every client (Stripe-Version, anthropic-version) do not
  * count, because curl and the gateway's own clients send them too.
  */
 #include "gate/http/sdk.h"
 
+#include "core/text.h"
+#include "gate/caller/names.h"
 #include "gate/http/headers.h"
 
 #include <ctype.h>
@@ -55,7 +59,7 @@ static const struct marker products[] = {
 	{"PayPal REST API", SDK_OTHER},
 	{"Braintree ", SDK_OTHER},
 	{"Shopify API Library", SDK_OTHER},
-	{"speakeasy-sdk/", SDK_OTHER},
+	{"DiscordBot", SDK_OTHER},
 };
 
 /* Header name prefixes. They also identify SDKs in browsers or with a custom User-Agent. */
@@ -93,6 +97,95 @@ static enum sdk detect_by_user_agent(struct str agent)
 	return best < count ? products[best].sdk : SDK_NONE;
 }
 
+enum { WORD_VENDOR = 1, WORD_SDK = 2, WORD_CLIENT = 4, WORD_LANGUAGE = 8, WORD_PROGRAM = 16 };
+
+/* Words of general HTTP tools, runtimes and platforms. They name no vendor. */
+static const char neutral_words[] =
+	"http* api rest web async my test counterfoil requests urllib* aiohttp fetch curl libcurl "
+	"wget axios got undici superagent needle phin ky okhttp apache jakarta commons jetty "
+	"jersey "
+	"ktor vert netty reactor spring micronaut akka unirest resty guzzle* symfony zend laminas "
+	"faraday libwww tornado twisted thunder vscode intellij google lua luasocket ngx clr asp "
+	"runtime version core linux darwin windows mozilla like";
+
+static unsigned word_traits(struct str word)
+{
+	static const struct {
+		const char *ending;
+		unsigned traits;
+	} endings[] = {
+		{"client", WORD_CLIENT},   {"library", WORD_CLIENT},  {"wrapper", WORD_CLIENT},
+		{"python", WORD_LANGUAGE}, {"node", WORD_LANGUAGE},   {"java", WORD_LANGUAGE},
+		{"ruby", WORD_LANGUAGE},   {"dotnet", WORD_LANGUAGE}, {"php", WORD_LANGUAGE},
+		{"js", WORD_LANGUAGE},
+	};
+
+	if (text_contains_nocase(word, STR("sdk")) ||
+	    name_is_among(word, "*binding *bindings codegen autorest kiota"))
+		return WORD_SDK;
+	for (size_t i = 0; i < sizeof(endings) / sizeof(endings[0]); i++) {
+		struct str ending = str_from(endings[i].ending);
+		size_t at = word.len - ending.len;
+
+		/* As in AcmeClient. The start of the word may only add a vendor. */
+		if (word.len >= ending.len && str_equal_nocase(str_from_index(word, at), ending))
+			return endings[i].traits |
+			       (at > 1 && !name_is_among(str_of(word.at, at), neutral_words) &&
+						!name_is_among(str_of(word.at, at), "node java")
+					? WORD_VENDOR
+					: 0u);
+	}
+	if (name_is_among(word, "lib gem generator generated"))
+		return WORD_CLIENT;
+	if (name_is_among(word,
+			  "py go golang rb ts typescript javascript net csharp rust rs kotlin "
+			  "swift dart elixir perl scala deno"))
+		return WORD_LANGUAGE;
+	if (name_is_among(word, "app agent bot script worker service job"))
+		return WORD_PROGRAM;
+	return word.len < 2 || name_is_among(word, neutral_words) ? 0 : WORD_VENDOR;
+}
+
+static bool is_sdk_product(unsigned traits)
+{
+	bool is_library =
+		traits & WORD_CLIENT || (traits & WORD_LANGUAGE && !(traits & WORD_PROGRAM));
+
+	return traits & WORD_SDK || (traits & WORD_VENDOR && is_library);
+}
+
+/* A product ends at its version, as in "acme/1.0 python/3.11", or at punctuation. */
+static bool ends_product(struct str rest)
+{
+	if (rest.at[0] == '/')
+		return rest.len > 1 && isdigit((unsigned char)rest.at[1]);
+	return str_find(STR(",;()"), rest.at[0]) < 4;
+}
+
+/* Comments mention platforms and home pages, so only a word such as "SDK" counts in them. */
+static bool names_an_sdk(struct str agent)
+{
+	unsigned traits = 0;
+	bool is_comment = false;
+
+	while (agent.len) {
+		struct str word = str_of(agent.at, 0);
+
+		while (word.len < agent.len && isalpha((unsigned char)agent.at[word.len]))
+			word.len++;
+		if (word.len) {
+			traits |= word_traits(word) & (is_comment ? WORD_SDK : ~0u);
+		} else if (ends_product(agent)) {
+			if (is_sdk_product(traits))
+				return true;
+			traits = 0;
+			is_comment = agent.at[0] == '(' || (is_comment && agent.at[0] != ')');
+		}
+		agent = str_from_index(agent, word.len ? word.len : 1);
+	}
+	return is_sdk_product(traits);
+}
+
 static enum sdk detect_by_header(const struct http_request *request)
 {
 	size_t count = sizeof(telemetry_headers) / sizeof(telemetry_headers[0]), best = count;
@@ -113,11 +206,12 @@ static bool is_gitbeaker(const struct http_request *request)
 
 enum sdk sdk_detect(const struct http_request *request)
 {
-	enum sdk sdk = detect_by_user_agent(headers_value(request, STR("User-Agent")));
+	struct str agent = headers_value(request, STR("User-Agent"));
+	enum sdk sdk = detect_by_user_agent(agent);
 
 	if (sdk == SDK_NONE)
 		sdk = detect_by_header(request);
-	return sdk == SDK_NONE && is_gitbeaker(request) ? SDK_OTHER : sdk;
+	return sdk == SDK_NONE && (names_an_sdk(agent) || is_gitbeaker(request)) ? SDK_OTHER : sdk;
 }
 
 bool sdk_is_transparent(enum client_mode mode, const struct http_request *request)

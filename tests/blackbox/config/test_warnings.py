@@ -21,7 +21,7 @@ def probe(get):
 
 
 def when(test):
-    return {'rules': f'approval: {{when: [{{field: env, {test}}}]}}'}
+    return {'rules': f'client_mode: auto, approval: {{when: [{{field: env, {test}}}]}}'}
 
 
 @pytest.mark.parametrize('risky, remedy, fix', [
@@ -46,6 +46,8 @@ def when(test):
     ({'rules': 'budget: {of: id, amount: sum}'}, {'accounts': KEYS}, 'accounts.from'),
     ({'upstream': 'downstream_key: K'}, {'upstream': 'downstream_key: K, downstream_key_for: 24h'},
      'downstream_key_for'),
+    *(({'rules': rule}, {'rules': f'{rule}, client_mode: auto'}, 'client_mode') for rule in (
+        'approval: {when: always}', 'dispatch: outbox', 'lock: {on: [id], held: queue, scope: global}')),
     ({'rules': 'downstream_key: K'}, {'rules': 'downstream_key: {header: K, for: 6h}'}, 'downstream_key.for'),
     ({'rules': 'probe: {get: "/a/{id}", found: {status: 200}, give_up: 1m}'},
      {'rules': 'probe: {get: "/a/{id}", found: {status: 200}, give_up: 1h}'}, 'probe.give_up'),
