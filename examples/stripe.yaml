@@ -4,6 +4,13 @@
 #
 # Callers send their own Stripe API key. docs/guide/sdks.md shows the SDK setup.
 
+# Stripe can also refund through /v1/charges and /v1/credit_notes, which would bypass the approval
+# and the budget. So every write that callers need must be declared below.
+undeclared: deny
+
+# Stripe's SDKs treat every 2xx as a success.
+client_mode: transparent
+
 upstreams:
   default:
     url: "https://api.stripe.com"
@@ -11,8 +18,8 @@ upstreams:
     # Stripe keeps idempotency keys for 24 hours, so the gateway can resend after a lost response.
     downstream_key: Idempotency-Key
     downstream_key_for: 23h
-    # Stripe gives ISK two decimal places; ISO 4217 gives it none.
-    currency_digits: {ISK: 2}
+    # Where Stripe's decimal places differ from those of ISO 4217.
+    currency_digits: {ISK: 2, UGX: 2, MGA: 0}
 
 actions:
   payment_intents.create:
