@@ -1,5 +1,7 @@
 """One audit log, which verifies offline from any gateway's data directory."""
 import collections
+import contextlib
+import sqlite3
 
 import pytest
 
@@ -183,3 +185,18 @@ def test_restored_database_is_refused(cluster, server, tmp_path):
     sql(restored, 'UPDATE counterfoil.store SET restored_ms = 0')  # as after a physical restore
     assert 'restore --in-place' in cluster.refusal(store=restored)
     assert cluster.start(store=restored, audit=None).post('/write', 'first').outcome == 'replayed'
+
+
+@pytest.mark.parametrize('store', ['sqlite', 'postgresql'])
+def test_erasing_on_a_stopped_gateway_finishes_every_prune(cluster, store):
+    gateway = cluster.start(**({'store': None} if store == 'sqlite' else {}))
+    for epoch in range(3):
+        write([gateway], 130, f'epoch{epoch}-')
+        cli(gateway, 'audit', 'rotate')
+    gateway.stop()
+    for epoch in range(3):
+        cli(gateway, 'audit', 'erase', '--epoch', epoch, '--prune')
+        if store == 'sqlite':  # a prune that is left unfinished delays the next command's
+            with contextlib.closing(sqlite3.connect(gateway.data / 'counterfoil.db')) as db:
+                assert db.execute('SELECT count(*) FROM audit_epoch WHERE prune = 2').fetchone() == (epoch + 1,)
+    assert not {file.name for file in gateway.data.glob('audit/tile/entries/*')} & {'000', '001', '002'}

@@ -1,5 +1,6 @@
 """Restoring with PostgreSQL's own tools puts every gateway on hold."""
 import json
+import subprocess
 
 import psycopg
 import pytest
@@ -11,6 +12,7 @@ from harness.rules import eventually, needed
 import test_sql_functions as service
 
 LOCKED = {'route': 'POST /locked', 'fields': {'env': needed()}, 'lock': {'on': ['env'], 'fencing': 'X-Fence'}}
+UNIQUE = {'route': 'POST /unique', 'fields': {'name': needed()}, 'unique': {'by': ['name']}}
 
 
 def is_held(response):
@@ -23,9 +25,10 @@ def test_pg_restore(cluster, server, upstream, tmp_path):
 
     (anchor := tmp_path / 'anchor').mkdir()
     cluster.settings['audit']['anchors'] = [str(anchor)]
-    cluster.settings.update(actions={'locked': LOCKED}, store_lease='4s')
+    cluster.settings.update(actions={'locked': LOCKED, 'unique': UNIQUE}, store_lease='4s')
     old = cluster.start()
     write(old, 'before')
+    assert [old.post('/unique', key, json={'name': 'a'}).outcome for key in 'ab'] == ['created', 'reused']
     assert 'pg_dump' in command('backup', tmp_path / 'dump', '--data', old.data).stderr
     run('pg_dump', '--format=custom', '--file', tmp_path / 'dump', cluster.url)
     write(old, 'after')
@@ -41,6 +44,7 @@ def test_pg_restore(cluster, server, upstream, tmp_path):
     for gateway in (first, second.restart()):
         assert write(gateway, 'before').outcome == 'replayed'
         assert is_held(write(gateway, 'after'))
+        assert is_held(gateway.post('/unique', 'b', json={'name': 'a'}))  # a reused key is not stored
     assert upstream.effects('/locked') == 2
     cli(first, 'restore', '--acknowledge')
     assert write(second, 'new').status == 201
@@ -49,6 +53,18 @@ def test_pg_restore(cluster, server, upstream, tmp_path):
     assert json.dumps(cluster.entries(first)).count('restore_acknowledged') == 1
     eventually(lambda: list(anchor.glob('restored-*/checkpoint')))
     assert (anchor / 'checkpoint').read_bytes() == evidence
+
+
+def test_a_slow_pg_dump_with_the_gateways_url_is_left_alone(cluster):
+    url = f'{cluster.url}?application_name=payments'
+    cluster.start(store=url)
+    cluster.sql("CREATE TABLE public.large AS SELECT repeat('x', 100000) FROM generate_series(1, 400)")
+    with subprocess.Popen(['pg_dump', '--table=public.large', url], stdout=subprocess.PIPE) as dump:
+        # A gateway's own session is ended after waiting 5 s for its client.
+        eventually(lambda: cluster.sql("SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'COPY public.large%'"
+                                       " AND query_start < now() - interval '8 s'") == '1', 60)
+        assert b'dump complete' in dump.stdout.read()
+    assert dump.returncode == 0
 
 
 def test_sql_functions_are_held(cluster, server, upstream, tmp_path):

@@ -1,5 +1,5 @@
 """What a gateway does after it lost its lease or a commit."""
-from gateways import WAIT, paused
+from gateways import WAIT, assert_shared, paused
 from harness.rules import eventually, told
 from harness.upstream import Hold, held
 
@@ -35,3 +35,16 @@ def test_follower_becomes_ready_again_without_traffic(pair, cluster, upstream):
     assert follower.admin('/readyz').status == 503
     cluster.sql('DROP FUNCTION no_space CASCADE')
     eventually(lambda: follower.admin('/readyz').status == 200)
+
+
+def test_a_crash_loop_does_not_lock_gateways_out(cluster, upstream):
+    for _ in range(2):
+        cluster.start(store_lease='4s').kill9()
+    # What 298 more crashes leave: every slot is taken, and some gateways were killed while they waited for one.
+    cluster.sql("""SELECT set_config('counterfoil.schema', version::text, true) FROM counterfoil.schema_version;
+        INSERT INTO counterfoil.owner SELECT n, 1, 4000, int8send(n) FROM generate_series(3, 300) n;
+        INSERT INTO counterfoil.writer (slot, owner) SELECT n, n FROM generate_series(3, 255) n""")
+    gateway = cluster.start()
+    assert 'store_waiting_for_slot' in ''.join(gateway.log)
+    assert_shared(gateway, gateway, upstream)
+    eventually(lambda: cluster.sql('SELECT count(*) FROM counterfoil.owner') == '1')

@@ -196,3 +196,17 @@ def test_the_example_passes_the_drill():
                           env={**os.environ, 'COUNTERFOIL': str(BINARY), 'PORT': str(reserve())}, timeout=600)
     assert done.returncode == 0 and 'one ticket for each' in done.stdout, done
     assert '17 passed' in done.stdout and ', 0 reported an unknown outcome' in done.stdout, done.stdout
+
+
+def test_a_new_claim_holds_one_lock_until_its_transaction_ends(connect):
+    def locks():
+        return db.execute("SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'advisory'"
+                          ).fetchone()[0]
+
+    db = connect()
+    with db.transaction():
+        for n in range(50):
+            claim(db, f'key{n}')
+            finish(db, f'key{n}')
+        assert locks() == 50
+    assert locks() == 0
