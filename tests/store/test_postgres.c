@@ -524,6 +524,18 @@ static void asynchronous_replicas_need_an_opt_in(void **state)
 	AWAIT(store_is_healthy(b->store));
 }
 
+/* Zero would mean, for example, that there is no restore hold. */
+static void a_missing_row_or_column_does_not_read_as_zero(void **state)
+{
+	int64_t first = 0, second = 0;
+
+	assert_int_equal(pg_get(&db, "SELECT 1", NULL, PG_VALUES(PG(first), PG(second))),
+			 FAIL_STORE);
+	assert_int_equal(pg_read(db.rows, 1, NULL, PG_VALUES(PG(first))), FAIL_STORE);
+	assert_int_equal(pg_read(db.rows, 0, NULL, PG_VALUES(PG(second))), 0);
+	assert_int_equal(second, 1);
+}
+
 #define SHARED(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -550,6 +562,7 @@ int main(void)
 		SHARED(claims_and_settlements_take_two_round_trips),
 		SHARED(errors_never_contain_the_password),
 		SHARED(a_newer_schema_is_refused),
+		SHARED(a_missing_row_or_column_does_not_read_as_zero),
 		SHARED(asynchronous_replicas_need_an_opt_in),
 	};
 
