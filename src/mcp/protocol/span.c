@@ -23,20 +23,34 @@ static bool take_byte(struct str *rest, char byte)
 	return true;
 }
 
+/* The index of the quote that ends the string which opens at `start`; text.len if none does. */
+static size_t string_end(struct str text, size_t start)
+{
+	for (size_t i = start + 1; i < text.len; i++) {
+		const char *quote = memchr(text.at + i, '"', text.len - i);
+		size_t backslashes = 0;
+
+		if (!quote)
+			break;
+		i = (size_t)(quote - text.at);
+		while (text.at[i - 1 - backslashes] == '\\')
+			backslashes++;
+		if (backslashes % 2 == 0)
+			return i;
+	}
+	return text.len;
+}
+
 /* 0 if the value is missing or does not end within the text. */
 static size_t value_length(struct str text)
 {
-	bool in_string = false;
 	size_t depth = 0;
 
 	for (size_t i = 0; i < text.len; i++) {
 		char c = text.at[i];
 
-		if (in_string) {
-			i += c == '\\';
-			in_string = c != '"';
-		} else if (c == '"') {
-			in_string = true;
+		if (c == '"') {
+			i = string_end(text, i);
 		} else if (c == '{' || c == '[') {
 			depth++;
 		} else if (depth) {
