@@ -444,9 +444,21 @@ static void append_left_out(const struct json_value *operation, struct buf *out)
 			   (long long)(count - listed), (long long)count);
 }
 
+static void append_unknown_advice(const struct json_value *operation, struct arena *mem,
+				  struct buf *out)
+{
+	if (!str_equal(op_member_text(operation, "state", mem), STR("unknown")))
+		return;
+	buf_printf(
+		out,
+		"\nCheck at the upstream whether this request took effect, at the times above.\n"
+		"Then run op resolve with --happened or --did-not, and your evidence in --why.\n");
+}
+
 void op_view_show(const struct json_value *operation, struct arena *mem, struct buf *out)
 {
 	op_view_facts(operation, mem, out);
 	append_time_line(operation, mem, out);
 	append_left_out(operation, out);
+	append_unknown_advice(operation, mem, out);
 }
