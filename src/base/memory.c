@@ -24,6 +24,7 @@ struct charge {
 	struct fair_ticket ticket;
 	size_t response; /* held in the part for responses */
 	size_t used;	 /* at most ticket.held + response */
+	size_t related;	 /* see memory_set_related() */
 	enum memory_mode mode;
 	bool was_refused;
 };
@@ -90,7 +91,7 @@ static bool fits(const struct charge *charge, size_t bytes)
 	const struct fair_pool *pool = &charge->budget->pool;
 	size_t small = pool->usage.limit / SMALL_DIVISOR;
 
-	if (pool->usage.used - charge->ticket.held <= small)
+	if (pool->usage.used - charge->ticket.held <= small + charge->related)
 		return true;
 	if (charge->ticket.held + bytes > LARGE_REQUEST &&
 	    pool->usage.used + bytes + small > pool->usage.limit)
@@ -187,6 +188,12 @@ bool memory_admit(struct memory_budget *budget, struct arena *mem, uint64_t acco
 void memory_track(struct memory_budget *budget, struct arena *mem, uint64_t account)
 {
 	(void)attach(budget, mem, account, false);
+}
+
+void memory_set_related(struct arena *mem, size_t bytes)
+{
+	if (mem->meter)
+		charge_of(mem)->related = bytes;
 }
 
 bool memory_set_mode(struct arena *mem, enum memory_mode mode)

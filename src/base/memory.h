@@ -56,6 +56,9 @@ bool memory_admit(struct memory_budget *budget, struct arena *mem, uint64_t acco
 /* The same for work that cannot be refused. */
 void memory_track(struct memory_budget *budget, struct arena *mem, uint64_t account);
 
+/* So many bytes of other charges belong to the same work, and do not end its being alone. */
+void memory_set_related(struct arena *mem, size_t bytes);
+
 /* Returns whether an allocation was refused in the previous mode. */
 bool memory_set_mode(struct arena *mem, enum memory_mode mode);
 

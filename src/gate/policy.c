@@ -201,6 +201,8 @@ bool policy_would_protect(const struct settings *settings, struct str method, st
 	       policy_protects(settings, action, method, true);
 }
 
+enum { ARGUMENTS_MAX = 32 * 1024 * 1024 }; /* all that an MCP message can hold */
+
 struct policy policy_of(const struct settings *settings, const struct action *action)
 {
 	struct policy policy = {
@@ -222,6 +224,8 @@ struct policy policy_of(const struct settings *settings, const struct action *ac
 	policy.timeout_ms = action->timeout_ms;
 	if (action->max_body)
 		policy.max_body = action->max_body;
+	else if (action->tool.len)
+		policy.max_body = ARGUMENTS_MAX;
 	if (action->max_response)
 		policy.max_response = action->max_response;
 	if (action->retention_ms)
@@ -253,6 +257,8 @@ struct policy policy_of_tool(const struct settings *settings, const struct actio
 	policy.downstream_key = (struct rule_downstream_key){0};
 	if (!policy.timeout_ms)
 		policy.timeout_ms = entry ? entry->timeout_ms : settings->mcp.timeout_ms;
+	if (!action)
+		policy.max_body = ARGUMENTS_MAX;
 	policy.transport = transport;
 	policy.server = server;
 	return policy;

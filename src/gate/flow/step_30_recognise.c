@@ -11,14 +11,35 @@
 
 #include <stdio.h>
 
-enum { PRELOADED_COPIES = 4 }; /* MCP: the message, its arguments, and two on the way out */
+enum {
+	PRELOADED_COPIES = 4, /* MCP: the message, its arguments, and two on the way out */
+	LARGE_CALL = 1024 * 1024,
+	LARGE_CALL_COPIES = 2, /* the session charges the outgoing line itself */
+	LARGE_CALL_PARSING = 4,
+};
+
+/*
+ * A wrapped tool's arguments may be far larger than the bodies that limits.memory and
+ * limits.request_memory are sized for. Such a call can run beside one more charge of its size: the
+ * HTTP request that carried it, or the attempt that it retries.
+ */
+static bool reserve_preloaded(struct request *request)
+{
+	size_t size = request->input.body.len;
+
+	if (!request->policy.transport || size <= LARGE_CALL)
+		return memory_reserve(request->mem, PRELOADED_COPIES * size);
+	request->mem->ceiling += LARGE_CALL_PARSING * size;
+	memory_set_related(request->mem, LARGE_CALL_COPIES * size + LARGE_CALL);
+	return memory_reserve(request->mem, LARGE_CALL_COPIES * size);
+}
 
 enum step step_recognise_start(struct request *request)
 {
 	request->share = fair_account(request->account);
 	/* A face may have the body already. Otherwise it is charged as it arrives. */
 	if (!memory_admit(&request->worker->gate->memory, request->mem, request->share) ||
-	    !memory_reserve(request->mem, PRELOADED_COPIES * request->input.body.len))
+	    !reserve_preloaded(request))
 		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 	request->face->collect(request);
 	return FLOW_WAITS;

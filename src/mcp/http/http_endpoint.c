@@ -124,10 +124,13 @@ void mcp_http_collected(struct exchange *exchange, const struct http_refusal *re
 	editor_fini(&editor);
 }
 
-static size_t body_limit(const struct settings *settings)
+static size_t body_limit(const struct mcp_http *http)
 {
+	const struct settings *settings = http->generation->settings;
 	size_t max = settings->limits.largest_body;
 
+	if (http->server.len)
+		return MCP_MESSAGE_MAX;
 	return max < MCP_MESSAGE_MAX - BODY_ALLOWANCE ? max + BODY_ALLOWANCE : MCP_MESSAGE_MAX;
 }
 
@@ -135,7 +138,7 @@ static void collect(struct mcp_http *http)
 {
 	if (memory_admit(&http->worker->gate->memory, &http->exchange->mem,
 			 fair_account(http->caller.account)))
-		exchange_collect(http->exchange, body_limit(http->generation->settings));
+		exchange_collect(http->exchange, body_limit(http));
 	else
 		reject_overload(http);
 }

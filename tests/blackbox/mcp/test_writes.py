@@ -100,7 +100,7 @@ def test_invalid_writes_are_refused(host, client):
                    client.request('tools/call', name='write', idempotencyKey='a', _meta={KEY: 'b'}),
                    client.call(counterfoil_operation='mine'), client.call(counterfoil_operation='op_' + '0' * 26),
                    client.call(counterfoil_retry='again'), client.call(counterfoil_retry='twice'),
-                   client.call(meta={'io.counterfoil/wait': 'long'}), client.call(body='x' * 2**20)]:
+                   client.call(meta={'io.counterfoil/wait': 'long'})]:
         assert result['isError'] and operation(result)['outcome'] == 'refused'
         assert operation(result)['retry']['advice'] == 'fix'
     assert host.effects() == 0

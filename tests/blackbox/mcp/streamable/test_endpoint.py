@@ -117,7 +117,6 @@ def test_bad_messages_are_never_forwarded(site):
                        (plain.replace('"id":1,', ''), -32600), (call % '7', -32602)]:
         assert client.send('POST', body).error() == (400, code), body[:100]
     assert client.send('POST', headers={'Content-Length': str(1 << 26)}).error() == (413, -32600)
-    assert outcome(client.call(text='x' * (2 << 20))) == 'body-too-large'
     assert site.effects() == 0
 
 
