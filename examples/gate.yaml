@@ -394,8 +394,13 @@ mcp:
   # refuse.
   without_token: generate
   # How long after the result of an MCP write was delivered an identical call without a key
-  # is rejected as a possible repeat. tokens.retention limits it. Range: 0s to forever.
+  # is rejected as a possible repeat. tokens.retention limits it. Setting it, even to the
+  # default, makes every write tool guarded. Range: 0s to forever.
   repeat_window: 10m
+  # How a model is told to confirm a held call. `tool` adds one tool to each wrapped server.
+  # `arguments` adds counterfoil_operation and counterfoil_retry to the schema of each write
+  # tool instead. Both arguments are always accepted. One of: tool | arguments.
+  confirm_with: tool
   # How long a tool call waits for its write before it returns `running`. Clients commonly
   # give up after 60s. Range: 0s to 10m.
   wait: 45s
@@ -843,8 +848,14 @@ mcp:
     # env: {MAIL_KEY: {secret: mail_key}}
     # Globs for tools that only read. Their calls are not recorded.
     # read: ["search_*"]
-    # With `trust`, a tool with readOnlyHint is a read. With `ignore`, only `read` decides.
-    # One of: trust | ignore. Default: trust.
+    # Globs for write tools that run again when an identical call was answered.
+    # repeatable: ["mark_*"]
+    # Globs for write tools whose identical calls need a confirmation. It overrides
+    # `repeatable`.
+    # guard: ["delete_*"]
+    # With `trust`, a tool with readOnlyHint is a read. With `ignore`, only `read` decides,
+    # and idempotentHint and openWorldHint are ignored too. One of: trust | ignore. Default:
+    # trust.
     # annotations: trust
     # Overrides mcp.timeout for this server. Range: 100ms to 24h.
     # timeout: 10m

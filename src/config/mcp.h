@@ -9,6 +9,8 @@
 
 enum settings_annotations { SETTINGS_ANNOTATIONS_TRUST, SETTINGS_ANNOTATIONS_IGNORE };
 
+enum settings_confirm_with { SETTINGS_CONFIRM_WITH_TOOL, SETTINGS_CONFIRM_WITH_ARGUMENTS };
+
 struct settings_variable {
 	struct str name, value;
 	struct str secret; /* the name of the secret that holds the value; or empty */
@@ -27,9 +29,10 @@ struct settings_mcp_server {
 	struct str target;	  /* after its base path: "/" or "", as its URL was written */
 	struct text_list command; /* empty: the gateway does not start it */
 	struct settings_environment env;
-	struct text_list read;		      /* globs */
-	int annotations;		      /* enum settings_annotations */
-	int64_t timeout_ms, repeat_window_ms; /* its own, or those of `mcp` */
+	struct text_list read, repeatable, guard; /* globs */
+	int annotations;			  /* enum settings_annotations */
+	int64_t timeout_ms, repeat_window_ms;	  /* its own, or those of `mcp` */
+	bool has_repeat_window;			  /* of its own */
 };
 
 bool settings_is_server_name(struct str name);

@@ -322,6 +322,8 @@ struct settings {
 	struct {
 		int without_token; /* enum settings_without_token */
 		int64_t repeat_window_ms, wait_ms, timeout_ms, idle_ms;
+		bool has_repeat_window; /* the file sets it */
+		int confirm_with;	/* enum settings_confirm_with */
 		struct text_list call_ids, origins, request;
 		struct settings_url resource;	     /* empty text: none */
 		struct settings_mcp_server *servers; /* see config/mcp.h */

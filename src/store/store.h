@@ -39,6 +39,7 @@
 #include "core/fingerprint/header_digests.h"
 #include "core/rules/rule_facts.h"
 #include "store/record.h"
+#include "store/repeat.h"
 #include "vault/vault.h"
 
 #include <stdbool.h>
@@ -160,24 +161,6 @@ enum store_lock_part {
 	LOCKS_PARTS,
 };
 
-/* How a claim finds an earlier operation. If it finds none, it uses its idempotency key. */
-enum store_match {
-	MATCH_UNTRACKED, /* by key */
-	MATCH_KEY,	 /* by key; from here on, a later MATCH_TWIN can find the operation */
-	MATCH_TWIN,	 /* by call id; else the newest with the fingerprint, unless its first
-			    STORE_DELIVERED is window_ms old */
-	MATCH_NAMED,	 /* by id; STORE_ABSENT unless it is the account's */
-	MATCH_AGAIN,	 /* the same, but by key if that operation is identical and has ended */
-};
-
-/* For clients that retry without an idempotency key. */
-struct store_repeat {
-	enum store_match match;
-	int64_t window_ms;
-	struct str call_id; /* or empty */
-	struct operation_id named;
-};
-
 /* What a STORE_TAKE needs to share the dispatcher among accounts. */
 struct store_sharing {
 	size_t concurrency;	  /* the limit on requests in flight */
@@ -233,8 +216,8 @@ struct store_command {
 	int64_t intake; /* claim: the row of counterfoil.intake that it consumes; or 0 */
 
 	struct store_repeat repeat; /* claim */
-	bool met_twin;		    /* out: the operation was matched by its fingerprint alone */
-	bool is_awaited; /* out: it last changed within the window, and was never delivered */
+	bool met_twin;
+	struct store_earlier earlier; /* out */
 
 	/*
 	 * claim, find, list by key: the account that the caller had under schema 8, if that is

@@ -55,9 +55,12 @@ const CLIENTS = {
     await client.connect();
     const tools = (await client.listTools()).map((tool) => agents.mcpToFunctionTool(tool, client, true));
     // In strict mode a model must supply every argument, so it sends null for the gateway's optional ones.
-    const unused = { counterfoil_operation: null, counterfoil_retry: null };
-    return [client, (name, input, signal) => tools.find((tool) => tool.name === name)
-      .invoke(new agents.RunContext(), JSON.stringify({ ...unused, ...input }), { signal })];
+    const unused = (tool) => Object.fromEntries(Object.keys(tool.parameters.properties ?? {})
+      .filter((name) => name.startsWith('counterfoil_')).map((name) => [name, null]));
+    return [client, (name, input, signal) => {
+      const tool = tools.find((each) => each.name === name);
+      return tool.invoke(new agents.RunContext(), JSON.stringify({ ...unused(tool), ...input }), { signal });
+    }];
   },
 };
 

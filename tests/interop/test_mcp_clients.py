@@ -78,9 +78,10 @@ def states(gateway):
     return [operation['state'] for operation in gateway.operator('/api/operations').json()['operations']]
 
 
-def again(text):
-    """The arguments that a response tells the model to add for a deliberate repeat."""
-    return dict(re.findall(r'(counterfoil_\w+): "([^"]+)"', text))
+def confirm(client, text):
+    """Calls the tool that a response names for a deliberate repeat."""
+    tool, operation = re.search(r'call the tool (\w+) with operation: "(\w+)"', text).groups()
+    return client.call(tool, operation=operation)
 
 
 @contextlib.contextmanager
@@ -118,8 +119,8 @@ def test_abandoned_edit_runs_once(client, serve, note):
             retry = client.call('edit_file', **EDIT)
             assert expected in retry and '+xx' in retry and 'was not run' in retry
             assert note.read_text() == 'xx'
-        assert '+xxx' in client.call('edit_file', **EDIT, **again(retry))
-        assert 'Counterfoil: replayed' in client.call('edit_file', **EDIT, **again(retry))
+        assert '+xxx' in confirm(client, retry)
+        assert 'was not run' in confirm(client, retry)
         assert client.call('read_text_file', path=note.name) == note.read_text() == 'xxx'
     assert states(gateway) == ['completed'] * 2
 

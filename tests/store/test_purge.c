@@ -53,7 +53,7 @@ static void dependent_rows_are_deleted_with_their_operation(void **state)
 	}
 	complete_operations(2, DAY_MS, 8);
 	world_close(&world);
-	execute("INSERT INTO alias SELECT randomblob(32), op, 0 FROM operation");
+	execute("INSERT INTO alias SELECT randomblob(32), op, 0, 0, 0 FROM operation");
 
 	open_world();
 	world.now_ms += DAY_MS;

@@ -3,6 +3,7 @@
 #include "cli/command.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
+#include "cli/serve/mcp_kinds.h"
 #include "config/mcp.h"
 #include "config/settings/values.h"
 #include "mcp/install/rewrite.h"
@@ -15,6 +16,8 @@ enum {
 	OPTION_WRAP,
 	OPTION_NAME,
 	OPTION_READ,
+	OPTION_REPEATABLE,
+	OPTION_GUARD,
 	OPTION_WINDOW,
 	OPTION_CONFIG,
 	OPTION_DATA,
@@ -27,9 +30,14 @@ static const struct command_option options[] = {
 	{"--wrap", NULL, "run the server command that follows --"},
 	{"--name", "NAME", "server name (default: a digest of the command line)"},
 	{"--read", "PATTERN", "treat tools that match this glob as reads", .is_list = true},
+	{"--repeatable", "PATTERN",
+	 "let tools that match this glob run again once a\nresult was delivered", .is_list = true},
+	{"--guard", "PATTERN", "hold identical calls of tools that match this glob",
+	 .is_list = true},
 	{"--repeat-window", "DURATION",
 	 "how long an identical call is held back after its\n"
-	 "result was delivered (default: mcp.repeat_window)"},
+	 "result was delivered (default: mcp.repeat_window);\n"
+	 "giving it makes every write tool guarded"},
 	{"--config", "FILE", "configuration file; a running gateway reloads it"},
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
@@ -50,19 +58,38 @@ static void name_by_digest(char *const *command, char *out)
 	hex_write(digest.bytes, NAME_DIGEST_BYTES, out);
 }
 
+/* False: they do not fit. */
+static bool read_patterns(const struct command_call *call, size_t option,
+			  char out[MCP_PATTERNS_SIZE])
+{
+	size_t at = 0, used = 0;
+	const char *pattern;
+
+	while ((pattern = command_next_value(call, option, &at))) {
+		size_t size = strlen(pattern) + 1;
+
+		if (used + size >= MCP_PATTERNS_SIZE)
+			return false;
+		memcpy(out + used, pattern, size);
+		used += size;
+	}
+	return true;
+}
+
 /* Returns what is wrong, or NULL. */
-static const char *read_options(const struct command_call *call, struct mcp_hello *hello)
+static const char *read_options(const struct command_call *call, bool wraps,
+				struct mcp_hello *hello)
 {
 	const char *name = call->options[OPTION_NAME], *window = call->options[OPTION_WINDOW];
-	const char *key = getenv("COUNTERFOIL_KEY"), *pattern;
+	const char *key = getenv("COUNTERFOIL_KEY");
 	const char *upstream = call->options[OPTION_UPSTREAM], *data = call->options[OPTION_DATA];
-	bool wraps = call->options[OPTION_WRAP] != NULL;
-	size_t at = 0, used = 0;
 
 	if (wraps != (call->program && call->program[0]))
 		return "give the server's command after --wrap --";
 	if (wraps ? upstream != NULL : name || call->options[OPTION_READ])
 		return "--name and --read need --wrap, and --upstream cannot be used with it";
+	if (!wraps && (call->options[OPTION_REPEATABLE] || call->options[OPTION_GUARD]))
+		return "--repeatable and --guard need --wrap";
 	if (upstream && (!upstream[0] || strlen(upstream) >= sizeof(hello->upstream)))
 		return "--upstream takes a URL such as https://api.example.com";
 	if (data && (data[0] == '~' || data[0] == '$'))
@@ -72,14 +99,11 @@ static const char *read_options(const struct command_call *call, struct mcp_hell
 		       "'.'";
 	if (window && !value_duration(str_from(window), &hello->repeat_window_ms))
 		return "--repeat-window takes a duration such as 30s or 10m";
-	while ((pattern = command_next_value(call, OPTION_READ, &at))) {
-		size_t size = strlen(pattern) + 1;
-
-		if (used + size >= sizeof(hello->read_patterns))
-			return "the --read patterns exceed 8 KiB";
-		memcpy(hello->read_patterns + used, pattern, size);
-		used += size;
-	}
+	if (!read_patterns(call, OPTION_READ, hello->read_patterns))
+		return "the --read patterns exceed 8 KiB";
+	if (!read_patterns(call, OPTION_REPEATABLE, hello->repeatable_patterns) ||
+	    !read_patterns(call, OPTION_GUARD, hello->guard_patterns))
+		return "the --repeatable or --guard patterns exceed 8 KiB";
 	if (name)
 		snprintf(hello->name, sizeof(hello->name), "%s", name);
 	else if (wraps)
@@ -98,7 +122,7 @@ static int run(const struct command_call *call)
 		.hello = {.version = COUNTERFOIL_VERSION, .repeat_window_ms = -1},
 	};
 	const char *config = call->options[OPTION_CONFIG];
-	const char *wrong = read_options(call, &attach.hello);
+	const char *wrong = read_options(call, call->options[OPTION_WRAP] != NULL, &attach.hello);
 	char configured[MCP_CONFIG_DATA_SIZE];
 
 	if (wrong)
@@ -118,8 +142,42 @@ static int run(const struct command_call *call)
 	return (int)attach.reply.status;
 }
 
-static const struct command *const commands[] = {&command_mcp_install, &command_mcp_uninstall,
-						 NULL};
+/* Without --config, a wrapper gets the configuration that its gateway last used. */
+static int run_tools(const struct command_call *call)
+{
+	const char *config = call->options[OPTION_CONFIG], *data = call->options[OPTION_DATA];
+	struct mcp_hello hello = {.repeat_window_ms = -1}, last = {0};
+	const char *wrong = read_options(call, true, &hello);
+	struct settings *settings = NULL;
+	int status;
+
+	if (wrong)
+		return command_misused(call->command, "%s", wrong);
+	if (!data)
+		data = local_user_directory();
+	if (!config && data && mcp_background_config(data, &last) && last.config[0])
+		config = last.config;
+	status = mcp_config_load(config, &hello, &settings);
+	if (status == EXIT_DONE)
+		status = mcp_kinds_print(settings, &hello, call->program);
+	settings_free(settings);
+	return status;
+}
+
+static const struct command command_mcp_tools = {
+	.name = "mcp tools",
+	.summary = "shows which tools of a server are repeatable or guarded",
+	.usage = "[OPTIONS] [--wrap] -- COMMAND [ARGUMENTS]",
+	.text = "Starts the server, lists its tools and prints the kind of each, with the reason.\n"
+		"It calls no tool. Give it the options that the server is wrapped with.\n",
+	.options = options,
+	.option_count = sizeof(options) / sizeof(options[0]),
+	.takes_program = true,
+	.run = run_tools,
+};
+
+static const struct command *const commands[] = {&command_mcp_tools, &command_mcp_install,
+						 &command_mcp_uninstall, NULL};
 
 const struct command command_mcp = {
 	.name = "mcp",

@@ -9,41 +9,36 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static int load(const struct mcp_hello *hello, const char *directory, char *out_data)
+static int load(const struct mcp_hello *hello, struct settings **out_settings)
 {
 	const struct settings_override overrides = {
 		.is_background = true, .upstream = hello->upstream[0] ? hello->upstream : NULL};
 	struct settings_report report;
-	struct settings *settings = NULL;
 	int r;
 
 	settings_report_init(&report);
-	r = settings_load(hello->config[0] ? hello->config : NULL, &overrides, &settings, &report);
+	r = settings_load(hello->config[0] ? hello->config : NULL, &overrides, out_settings,
+			  &report);
 	if (r != 0)
 		settings_report_print(&report, stderr);
-	else if (settings->data.at[0] == '/')
-		snprintf(out_data, MCP_CONFIG_DATA_SIZE, "%s", settings->data.at);
-	else
-		snprintf(out_data, MCP_CONFIG_DATA_SIZE, "%s/%s", directory, settings->data.at);
 	settings_report_fini(&report);
-	settings_free(settings);
 	return r == 0 ? EXIT_DONE : EXIT_USAGE;
 }
 
 /* Hosts start servers in arbitrary directories, so relative paths start at the file's directory. */
-int mcp_config_read(const char *file, struct mcp_hello *hello, char out_data[MCP_CONFIG_DATA_SIZE])
+int mcp_config_load(const char *file, struct mcp_hello *hello, struct settings **out_settings)
 {
 	char path[PATH_MAX];
 	int here, status = -1;
 
 	if (!file)
-		return load(hello, ".", out_data);
+		return load(hello, out_settings);
 	here = open(".", O_PATH | O_CLOEXEC);
 	if (here >= 0 && realpath(file, hello->config)) {
 		const char *directory = dirname(memcpy(path, hello->config, sizeof(path)));
 
 		if (chdir(directory) == 0)
-			status = load(hello, directory, out_data);
+			status = load(hello, out_settings);
 	}
 	if (status < 0 || fchdir(here) != 0) {
 		command_message("cannot read %s: %s", file, strerror(errno));
@@ -51,5 +46,20 @@ int mcp_config_read(const char *file, struct mcp_hello *hello, char out_data[MCP
 	}
 	if (here >= 0)
 		close(here);
+	return status;
+}
+
+int mcp_config_read(const char *file, struct mcp_hello *hello, char out_data[MCP_CONFIG_DATA_SIZE])
+{
+	struct settings *settings = NULL;
+	int status = mcp_config_load(file, hello, &settings);
+	char path[PATH_MAX];
+
+	if (status == EXIT_DONE && settings->data.at[0] == '/')
+		snprintf(out_data, MCP_CONFIG_DATA_SIZE, "%s", settings->data.at);
+	else if (status == EXIT_DONE)
+		snprintf(out_data, MCP_CONFIG_DATA_SIZE, "%s/%s",
+			 dirname(memcpy(path, hello->config, sizeof(path))), settings->data.at);
+	settings_free(settings);
 	return status;
 }

@@ -13,4 +13,7 @@ enum { MCP_CONFIG_DATA_SIZE = PATH_MAX + SETTINGS_TEXT_MAX + 1 };
  */
 int mcp_config_read(const char *file, struct mcp_hello *hello, char out_data[MCP_CONFIG_DATA_SIZE]);
 
+/* The same, but returns the settings, which the caller frees. */
+int mcp_config_load(const char *file, struct mcp_hello *hello, struct settings **out_settings);
+
 #endif

@@ -4,4 +4,5 @@ cli_sources += files(
   'cmd_mcp_install.c',
   'cmd_sandbox.c',
   'cmd_serve.c',
-  'mcp_config.c')
+  'mcp_config.c',
+  'mcp_kinds.c')

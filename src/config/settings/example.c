@@ -316,6 +316,8 @@ static const struct example_line server_lines[] = {
 	{2, "command: [mail-server, --stdio]", "command"},
 	{2, "env: {MAIL_KEY: {secret: mail_key}}", "env"},
 	{2, "read: [\"search_*\"]", "read"},
+	{2, "repeatable: [\"mark_*\"]", "repeatable"},
+	{2, "guard: [\"delete_*\"]", "guard"},
 	{2, "annotations: trust", "annotations"},
 	{2, "timeout: 10m", "timeout"},
 	{2, "repeat_window: 10m", "repeat_window"},

@@ -131,6 +131,7 @@ static void check_server(struct reading *reading, struct settings_mcp_server *se
 		upstream = need_upstream(reading, server->upstream_name,
 					 node_at(map, "upstream")->place);
 	server->is_remote = upstream != NULL;
+	server->has_repeat_window = node_at(map, "repeat_window") != NULL;
 	if (upstream) {
 		const struct node *url = node_at(
 			node_at(node_at(reading->root, "upstreams"), upstream->name.at), "url");
@@ -303,6 +304,7 @@ int check_mcp(struct reading *reading)
 	const struct settings *settings = reading->settings;
 	char shown[QUOTE_SIZE];
 
+	reading->settings->mcp.has_repeat_window = check_gives(reading, "mcp.repeat_window");
 	for (size_t i = 0; i < settings->mcp.request.count; i++)
 		check_request_upstream(reading, settings->mcp.request.texts[i]);
 	for (size_t i = 0; i < settings->mcp.origins.count; i++) {

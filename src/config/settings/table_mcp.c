@@ -64,7 +64,16 @@ const struct setting setting_mcp_rows[] = {
 	 .default_value = "10m",
 	 .range = "0s to forever",
 	 .help = "How long after the result of an MCP write was delivered an identical call "
-		 "without a key is rejected as a possible repeat. tokens.retention limits it."},
+		 "without a key is rejected as a possible repeat. tokens.retention limits it. "
+		 "Setting it, even to the default, makes every write tool guarded."},
+	{.name = "mcp.confirm_with",
+	 .kind = KIND_CHOICE,
+	 .at = IN(mcp.confirm_with),
+	 .default_value = "tool",
+	 .range = "tool | arguments",
+	 .help = "How a model is told to confirm a held call. `tool` adds one tool to each wrapped "
+		 "server. `arguments` adds counterfoil_operation and counterfoil_retry to the "
+		 "schema of each write tool instead. Both arguments are always accepted."},
 	{.name = "mcp.wait",
 	 .kind = KIND_DURATION,
 	 .at = IN(mcp.wait_ms),
@@ -146,13 +155,24 @@ const struct setting setting_mcp_rows[] = {
 	 .at = IN_SERVER(read),
 	 .example = "[\"search_*\"]",
 	 .help = "Globs for tools that only read. Their calls are not recorded."},
+	{.name = SERVER_PREFIX "repeatable",
+	 .kind = KIND_STRINGS,
+	 .at = IN_SERVER(repeatable),
+	 .example = "[\"mark_*\"]",
+	 .help = "Globs for write tools that run again when an identical call was answered."},
+	{.name = SERVER_PREFIX "guard",
+	 .kind = KIND_STRINGS,
+	 .at = IN_SERVER(guard),
+	 .example = "[\"delete_*\"]",
+	 .help = "Globs for write tools whose identical calls need a confirmation. It overrides "
+		 "`repeatable`."},
 	{.name = SERVER_PREFIX "annotations",
 	 .kind = KIND_CHOICE,
 	 .at = IN_SERVER(annotations),
 	 .default_value = "trust",
 	 .range = "trust | ignore",
 	 .help = "With `trust`, a tool with readOnlyHint is a read. With `ignore`, only `read` "
-		 "decides."},
+		 "decides, and idempotentHint and openWorldHint are ignored too."},
 	{.name = SERVER_PREFIX "timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN_SERVER(timeout_ms),

@@ -10,6 +10,7 @@
 #define GATE_FACE_H
 
 #include "gate/caller/credential_check.h"
+#include "gate/flow/repeat.h"
 #include "gate/problem.h"
 
 struct request;
@@ -33,7 +34,9 @@ struct request_input {
 	int64_t began_us;      /* monotonic */
 
 	struct store_repeat repeat; /* may replace `token` with that of an earlier operation */
-	int64_t intake;		    /* see store_command */
+	enum repeat_kind repeat_kind;
+	int rejection_status; /* a stored status that proves that the write did not execute; or 0 */
+	int64_t intake;	      /* see store_command */
 
 	/* the write, as it is fingerprinted and sent upstream */
 	struct str method, target;
@@ -77,6 +80,8 @@ struct face {
 	void (*write_lines)(const struct request *request, struct buf *out);
 	/* Starts `check` with the caller's credential. Used only with auth.check. */
 	void (*check)(const struct request *request, struct credential_check *check);
+	/* Optional. The facts of enum repeat_fact that the face knows of command.operation. */
+	unsigned (*repeat_facts)(const struct request *request);
 	/* Optional. The request now waits for an open operation. */
 	void (*on_wait)(struct request *request);
 	/* Presents the result. flow_delivered() follows, even if the client has gone. */

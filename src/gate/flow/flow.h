@@ -11,7 +11,8 @@
  * lookup is for actions that have one; queued for what the dispatcher sends; check, where a record
  * is met and auth.check is in force, asks about the caller's credential and claims again; approve
  * for what people have to agree to, which is the dispatcher's once they have. stream takes the
- * place of pipe for server-sent events.
+ * place of pipe for server-sent events. repeat follows a claim without a key that has matched an
+ * earlier operation.
  *
  * A step does its part and says where to go; one that has to wait says so, and whoever wakes
  * it calls flow_wake() and does nothing else. The machine refuses a move that the table does
@@ -29,6 +30,7 @@ enum step {
 	STEP_IDENTIFY,
 	STEP_RECOGNISE,
 	STEP_CLAIM,
+	STEP_REPEAT,
 	STEP_WAIT,
 	STEP_FIND_OUT,
 	STEP_REPLACE,
@@ -61,6 +63,7 @@ enum step step_recognise_start(struct request *request);
 enum step step_recognise_finish(struct request *request);
 enum step step_claim_start(struct request *request);
 enum step step_claim_finish(struct request *request);
+enum step step_repeat(struct request *request);
 enum step step_wait_start(struct request *request);
 enum step step_wait_finish(struct request *request);
 enum step step_find_out_start(struct request *request);
@@ -89,6 +92,14 @@ enum step step_answer_start(struct request *request);
 enum step step_answer_finish(struct request *request);
 enum step step_finish_start(struct request *request);
 enum step step_finish_finish(struct request *request);
+
+enum step step_repeat_or_claim_finish(struct request *request);
+
+/* Has the claim met an operation that the request may or may not be a retry of? */
+bool step_repeat_is_due(const struct request *request);
+
+/* Gives a MATCH_AGAIN request its idempotency key, and claims again. */
+enum step step_repeat_set_key(struct request *request);
 
 /* Enter the waiting room of the operation that the request has met. False: it is full, or closed.
  */

@@ -14,6 +14,14 @@
 #include "gate/upstream/forward.h"
 #include "http/sse.h"
 
+struct request_repeat {
+	enum repeat_verdict verdict; /* the latest */
+	unsigned facts;		     /* that led to it: enum repeat_fact */
+	unsigned match_facts;	     /* those that stay as they were when it was matched */
+	bool is_confirmed;	     /* an earlier copy of this confirmation made the operation */
+	bool has_key;		     /* step_repeat_set_key() has run */
+};
+
 struct request {
 	struct worker *worker;
 	struct generation *generation;
@@ -56,10 +64,13 @@ struct request {
 	bool is_claimed;    /* we hold it: it is ours to settle */
 	bool is_maker;	    /* we made it, and the dispatcher sends it */
 	bool is_reuse;	    /* it is another's, which has our business identity */
-	bool met_twin;	    /* it was matched by its fingerprint alone */
+	bool met_twin;
 	uint32_t epoch;
 	uint32_t attempt_number; /* of ours, which its settlement ends; 0: none */
 	bool did_pick_up;	 /* the claim: an earlier request made it */
+
+	/* step_42_repeat */
+	struct request_repeat repeat;
 
 	/* step_45_wait */
 	struct waiter waiter;

@@ -129,6 +129,8 @@ enum step step_claim_start(struct request *request)
 
 	if (!caller_holds(request->worker->gate, &request->input.caller))
 		return no_longer_let_in(request);
+	if (request->input.repeat.match == MATCH_AGAIN && !request->repeat.has_key)
+		return step_repeat_set_key(request);
 	request->command = (struct store_command){
 		.kind = STORE_CLAIM,
 		.may_pick_up = request->input.repeat.match <= MATCH_KEY,

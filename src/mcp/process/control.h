@@ -32,7 +32,10 @@ struct mcp_hello {
 	char upstream[PATH_MAX];  /* --upstream; or empty */
 	char key[256];		  /* API key; or empty */
 	char name[MCP_NAME_MAX + 1];
-	char read_patterns[MCP_PATTERNS_SIZE]; /* NUL-terminated strings, then an empty one */
+	int64_t scope, directory; /* digests; see scope.h */
+	/* Each holds NUL-terminated strings, then an empty one. */
+	char read_patterns[MCP_PATTERNS_SIZE];
+	char repeatable_patterns[MCP_PATTERNS_SIZE], guard_patterns[MCP_PATTERNS_SIZE];
 };
 
 static inline bool mcp_is_session(const struct mcp_hello *hello)

@@ -1,6 +1,8 @@
 /* Copies bytes between the host and the gateway. It keeps no state, so it may die at any time. */
 #include "mcp/process/wrapper.h"
 
+#include "mcp/process/scope.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -82,6 +84,9 @@ enum mcp_status mcp_wrap(struct mcp_attach *attach, char *const *command)
 	signal(SIGCHLD, SIG_DFL);
 	if (!make_pipes(ours, theirs))
 		return cannot_start(attach, errno);
+	attach->hello.scope = MCP_SCOPE_GATEWAY;
+	if (command)
+		mcp_scope_identify(command, &attach->hello);
 	attach->pipes = theirs;
 	status = mcp_attach(attach);
 	attach->pipes = NULL;

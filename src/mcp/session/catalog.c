@@ -4,8 +4,6 @@
 
 #include "mcp/protocol/headers.h"
 
-#include <fnmatch.h>
-
 enum { TOOLS_MAX = 16384, PAGES_MAX = 256, LIST_TIMEOUT_MS = 10000 };
 
 /* A remote server may have no way to announce changes. Listing also finds a lost session early. */
@@ -20,40 +18,15 @@ struct tool {
 	size_t schema_at, schema_len;
 };
 
-static bool is_declared_read(const struct mcp_session *session,
-			     const struct settings_mcp_server *server, struct str name)
-{
-	for (size_t i = 0; server && i < server->read.count; i++) {
-		if (fnmatch(server->read.texts[i].at, name.at, 0) == 0)
-			return true;
-	}
-	for (const char *at = session->hello.read_patterns; *at; at += strlen(at) + 1) {
-		if (fnmatch(at, name.at, 0) == 0)
-			return true;
-	}
-	return false;
-}
-
-unsigned mcp_tool_flags(struct str definition)
-{
-	bool is_read = str_equal(SPAN_AT(definition, "annotations", "readOnlyHint"), STR("true"));
-
-	return (is_read ? 0u : TOOL_WRITES) |
-	       (span_opens(SPAN_AT(definition, "outputSchema"), '{') ? TOOL_HAS_OUTPUT_SCHEMA : 0u);
-}
-
 bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigned flags)
 {
 	const struct settings *settings = mcp_settings(call->session);
 	struct str server_name = str_from(call->session->hello.name);
-	const struct settings_mcp_server *server = settings_mcp_server(settings, server_name);
 	struct problem_facts unused;
 
 	if (settings_tool_action(settings, server_name, name))
 		return true;
-	if (is_declared_read(call->session, server, name) ||
-	    (!(flags & TOOL_WRITES) &&
-	     !(server && server->annotations == SETTINGS_ANNOTATIONS_IGNORE)))
+	if (mcp_tool_kind(settings, &call->session->hello, name, flags).is_read)
 		return false;
 	/* A write that may not pass is refused in the flow. */
 	return settings->undeclared != SETTINGS_UNDECLARED_PASS ||
@@ -84,7 +57,7 @@ unsigned mcp_catalog_flags(const struct mcp_session *session, struct str tool)
 {
 	struct tool found;
 
-	return find_tool(&session->catalog, tool, &found) ? found.flags : TOOL_WRITES;
+	return find_tool(&session->catalog, tool, &found) ? found.flags : TOOL_UNLISTED;
 }
 
 struct str mcp_catalog_schema(const struct mcp_session *session, struct str tool)
@@ -181,6 +154,7 @@ static void read_page(struct mcp_session *session, struct editor *editor, struct
 	struct mcp_catalog *catalog = &session->catalog;
 	uint64_t ttl_ms;
 
+	mcp_confirm_avoid(session, item.rest);
 	while (!catalog->tools.is_spoiled && span_next(&item)) {
 		struct str name = span_text(editor, SPAN_AT(item.value, "name"));
 		struct tool tool = {.flags = mcp_tool_flags(item.value)};

@@ -32,22 +32,35 @@ static void on_initialized(struct mcp_rpc *rpc, enum sending sending,
 	mcp_server_notify(session, str_from(initialized), NULL);
 }
 
-static struct mcp_session *find_session(struct mcp_hub *hub, struct str server, struct str account)
+static bool can_take(const struct mcp_session *session, const struct mcp_target *target)
 {
-	const struct caller caller = {.account = account, .role = ROLE_AGENT};
-	struct mcp_session *session;
+	return (session->is_ready || session->handshake.session) && !session->is_ended &&
+	       session->kind != MCP_SERVER_OWN && mcp_server_is_up(session) &&
+	       str_equal(str_from(session->hello.name), target->server) &&
+	       str_equal(session->caller.account, target->account) &&
+	       (!target->scope || target->scope == session->hello.scope);
+}
+
+/* A call without a recorded scope waits while servers of several scopes could take it. */
+static struct mcp_session *find_session(struct mcp_hub *hub, const struct mcp_target *target)
+{
+	const struct caller caller = {.account = target->account, .role = ROLE_AGENT};
+	struct mcp_session *session = NULL;
+	struct list *link, *after;
 	const char *why;
 
-	for (struct list *link = hub->sessions.previous; link != &hub->sessions;
-	     link = link->previous) {
-		session = list_entry(link, struct mcp_session, link);
-		if ((session->is_ready || session->handshake.session) && !session->is_ended &&
-		    session->kind != MCP_SERVER_OWN && mcp_server_is_up(session) &&
-		    str_equal(str_from(session->hello.name), server) &&
-		    str_equal(session->caller.account, account))
-			return session;
+	list_for_each (link, after, &hub->sessions) {
+		struct mcp_session *newer = list_entry(link, struct mcp_session, link);
+
+		if (!can_take(newer, target))
+			continue;
+		if (session && session->hello.scope != newer->hello.scope)
+			return NULL;
+		session = newer;
 	}
-	session = mcp_pool_open(hub, server, &caller, &why);
+	if (session || target->scope > MCP_SCOPE_GATEWAY)
+		return session;
+	session = mcp_pool_open(hub, target->server, &caller, &why);
 	if (session) {
 		session->handshake.done = on_initialized;
 		mcp_rpc_begin(session, &session->handshake, HANDSHAKE_MS);
@@ -56,10 +69,10 @@ static struct mcp_session *find_session(struct mcp_hub *hub, struct str server, 
 	return session;
 }
 
-bool mcp_hub_call(struct mcp_hub *hub, struct str server, struct str account, struct mcp_rpc *rpc,
+bool mcp_hub_call(struct mcp_hub *hub, const struct mcp_target *target, struct mcp_rpc *rpc,
 		  struct str params, int64_t timeout_ms)
 {
-	struct mcp_session *session = server.len ? find_session(hub, server, account) : NULL;
+	struct mcp_session *session = target->server.len ? find_session(hub, target) : NULL;
 
 	if (!session)
 		return false;

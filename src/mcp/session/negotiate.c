@@ -1,6 +1,7 @@
 /*
  * Edits what client and server offer each other. Tasks and unknown protocol revisions are removed,
- * because a write could complete outside its response. Write tools gain the two retry arguments.
+ * because a write could complete outside its response. A server with write tools gains the
+ * confirmation tool, or each of them the two retry arguments.
  */
 #include "mcp/tools/tools.h"
 
@@ -80,7 +81,8 @@ static struct str adapt_tool(struct mcp_call *call, struct str tool)
 		return STR("");
 	if (!name.len || !mcp_tool_is_protected(call, name, mcp_tool_flags(tool)))
 		return tool;
-	return mcp_add_retry_arguments(editor, tool);
+	call->session->repeats.has_write_tool = true;
+	return mcp_confirm_is_by_tool(call) ? tool : mcp_add_retry_arguments(editor, tool);
 }
 
 /* Maps the items of an array member, and drops those that become empty. */
@@ -111,7 +113,7 @@ struct str mcp_adapt_result(struct mcp_call *call, struct str result)
 	struct str method = call->message.method;
 
 	if (span_is(method, "tools/list"))
-		return adapt_items(call, result, "tools", adapt_tool);
+		return mcp_confirm_offer(call, adapt_items(call, result, "tools", adapt_tool));
 	if (!span_is(method, "initialize") && !span_is(method, "server/discover"))
 		return result;
 	result = adapt_items(call, result, "supportedVersions", adapt_version);

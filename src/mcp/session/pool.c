@@ -180,7 +180,7 @@ struct mcp_session *mcp_pool_open(struct mcp_hub *hub, struct str server,
 	*session = (struct mcp_session){
 		.hub = hub,
 		.loop = &hub->worker->station.loop,
-		.hello.repeat_window_ms = -1,
+		.hello = {.repeat_window_ms = -1, .scope = MCP_SCOPE_GATEWAY},
 		.pipes = {-1, -1, -1, -1},
 		.control_fd = -1,
 		.is_pooled = true,

@@ -113,11 +113,16 @@ bool mcp_remote_excuse_timeout(struct mcp_fetch *fetch);
 size_t mcp_remote_bytes(struct mcp_session *session); /* in its buffers */
 bool mcp_remote_close(struct mcp_session *session);
 
+struct mcp_target {
+	struct str server, account;
+	int64_t scope; /* 0: not recorded */
+};
+
 /*
  * hub_call.c: calls a tool without a client, on the hub's loop. `params` are copied. False: no such
  * server is attached or can be started, and `done` does not run.
  */
-bool mcp_hub_call(struct mcp_hub *hub, struct str server, struct str account, struct mcp_rpc *rpc,
+bool mcp_hub_call(struct mcp_hub *hub, const struct mcp_target *target, struct mcp_rpc *rpc,
 		  struct str params, int64_t timeout_ms);
 void mcp_hub_call_review(struct mcp_rpc *rpc);
 

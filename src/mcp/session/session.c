@@ -173,6 +173,8 @@ static void classify(struct mcp_call *call)
 	struct mcp_session *session = call->session;
 	const char *mismatch = NULL;
 
+	if (!mcp_confirm_read(call))
+		return;
 	call->tool_flags = mcp_catalog_flags(session, call->tool);
 	if (session->is_shared)
 		mismatch = mcp_params_check(&call->editor, mcp_catalog_schema(session, call->tool),
@@ -303,6 +305,9 @@ void mcp_session_notify(struct mcp_session *session, struct editor *editor,
 	bool is_forwarded = !span_is(message->method, "notifications/cancelled") ||
 			    cancel(session, editor, message);
 
+	if (span_is(message->method, "notifications/cancelled"))
+		mcp_repeat_note_cancel(session,
+				       mcp_id_key(editor, SPAN_AT(message->params, "requestId")));
 	if (!message->method.len)
 		mcp_server_forget_request(session, editor, message->id);
 	session->is_ready |= span_is(message->method, "notifications/initialized");
@@ -409,6 +414,7 @@ static void close_session(struct mcp_session *session)
 	if (!mcp_server_close(session) || !is_client_closed || session->call_count)
 		return;
 	mcp_run_end(session);
+	mcp_confirm_fini(session);
 	loop_task_cancel(&session->review);
 	list_remove(&session->sweeper.link);
 	list_remove(&session->link);

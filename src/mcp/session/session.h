@@ -7,8 +7,11 @@
 
 #include "gate/flow/request.h"
 #include "mcp/process/control.h"
+#include "mcp/process/scope.h"
 #include "mcp/session/buffers.h"
 #include "mcp/session/server.h"
+#include "mcp/write/kind.h"
+#include "mcp/write/repeat.h"
 
 /* Responses are stored under HTTP statuses. The numbers never change. */
 enum {
@@ -38,7 +41,6 @@ struct mcp_hub {
 };
 
 enum mcp_catalog_state { CATALOG_STALE, CATALOG_LOADING, CATALOG_OVERDUE, CATALOG_READY };
-enum { TOOL_WRITES = 1, TOOL_HAS_OUTPUT_SCHEMA = 2 };
 
 struct mcp_catalog {
 	enum mcp_catalog_state state;
@@ -75,6 +77,7 @@ struct mcp_session {
 	struct mcp_channel client, server;
 	struct mcp_charge charge;
 	struct mcp_catalog catalog;
+	struct mcp_repeats repeats;
 	struct list calls;
 	struct mcp_run *runs;
 	size_t call_count, call_bytes;
@@ -152,7 +155,8 @@ struct mcp_call {
 	struct request *request;
 	struct arena request_mem;
 	unsigned tool_flags;
-	char id[MCP_OWN_ID_SIZE]; /* the request id of its attempt */
+	bool is_confirmed_by_tool; /* it arrived as a call of the confirmation tool */
+	char id[MCP_OWN_ID_SIZE];  /* the request id of its attempt */
 	struct str outgoing, response;
 	int64_t sent_us;
 	struct loop_timer wait, timeout;
@@ -241,8 +245,7 @@ void mcp_catalog_invalidate(struct mcp_session *session, struct editor *editor);
 unsigned mcp_catalog_flags(const struct mcp_session *session, struct str tool);
 /* The input schema of a tool that mirrors arguments in headers; or empty. */
 struct str mcp_catalog_schema(const struct mcp_session *session, struct str tool);
-/* What a definition says, and whether the current settings protect a tool with those flags. */
-unsigned mcp_tool_flags(struct str definition);
+/* Whether the current settings protect a tool with those flags. */
 bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigned flags);
 
 /* negotiate.c */

@@ -18,7 +18,8 @@ struct job {
 	struct loop *home;
 	struct mcp_hub *hub;
 	struct editor editor;
-	struct str server, account, params;
+	struct mcp_target target;
+	struct str params;
 	int64_t timeout_ms, began_us;
 	void (*finish)(struct job *job); /* on the home loop */
 	void *owner;
@@ -67,11 +68,11 @@ static void arrive_at_hub(struct loop_post *post)
 	job->rpc.done = on_response;
 	if (job->editor.has_failed) {
 		go_home(job, SENDING_NEVER_LEFT, "The gateway could not prepare the call.");
-	} else if (!mcp_hub_call(job->hub, job->server, job->account, &job->rpc, job->params,
-				 job->timeout_ms)) {
+	} else if (!mcp_hub_call(job->hub, &job->target, &job->rpc, job->params, job->timeout_ms)) {
 		job->lacks_server = true;
 		go_home(job, SENDING_NEVER_LEFT,
-			"The MCP server is not attached for this account.");
+			"The MCP server is not attached for this account in the directory and "
+			"environment of the call.");
 	}
 }
 
@@ -88,8 +89,9 @@ static struct job *job_new(struct generation *generation, const struct policy *p
 		return NULL;
 	job->home = generation->home->loop;
 	job->hub = dispatch_of(generation_gate(generation))->hub;
-	job->server = str_from_index(policy_upstream(policy)->name, strlen(SETTINGS_MCP_PREFIX));
-	job->account = policy->account;
+	job->target.server =
+		str_from_index(policy_upstream(policy)->name, strlen(SETTINGS_MCP_PREFIX));
+	job->target.account = policy->account;
 	job->owner = owner;
 	job->began_us = env_monotonic_us(job->home->env);
 	editor_init(&job->editor);
@@ -141,8 +143,9 @@ static void start_write(struct generation *generation, struct forward *forward)
 		loop_soon(generation->home->loop, &forward->unstarted);
 		return;
 	}
-	text_unescape_all(str_from_index(forward->target, job->server.len + 2), &job->editor.mem,
-			  &tool);
+	text_unescape_all(str_from_index(forward->target, job->target.server.len + 2),
+			  &job->editor.mem, &tool);
+	job->target.scope = mcp_scope_read(forward->headers);
 	job->finish = finish_write;
 	job->rpc.permit = forward->permit;
 	job->rpc.is_write = true;
@@ -183,6 +186,7 @@ static void start_ask(struct ask *ask)
 	if (ask->inquiry->with)
 		arguments = tool_call_arguments(ask->policy->action, ask->inquiry, ask->target,
 						&job->editor.mem);
+	job->target.scope = mcp_scope_read(ask->request.headers);
 	job->finish = finish_ask;
 	job->timeout_ms = ask->inquiry->timeout_ms;
 	job_start(job, ask->inquiry->call, arguments);

@@ -1,38 +1,11 @@
 /*
  * Takes a tool call that writes through the request flow.
  *
- * The store matches a call without a key to its twin, the newest identical operation. If nobody has
- * the twin's result, the call is a retry and gets it. Otherwise it may be deliberate, so it is
- * rejected rather than reported as a success. Only the face knows who is still waiting.
+ * The flow decides what a call without a key gets. The face records which results reached a client.
  */
 #include "mcp/tools/tools.h"
 
 enum { FIXED_MEMORY = 256 * 1024 };
-
-static bool is_same_id(const struct operation_id *a, const struct operation_id *b)
-{
-	return memcmp(a, b, sizeof(*a)) == 0;
-}
-
-static bool is_possible_repeat(const struct mcp_call *call)
-{
-	const struct request *request = call->request;
-
-	if (!request->met_twin || call->has_continued)
-		return false;
-	if (!request->command.is_awaited ||
-	    is_same_id(&call->delivered_elsewhere, &request->result.id))
-		return true;
-	for (const struct list *link = call->session->hub->writes.next; link != &call->write_link;
-	     link = link->next) {
-		const struct mcp_call *earlier = list_entry(link, struct mcp_call, write_link);
-
-		if (!earlier->is_closed &&
-		    is_same_id(&earlier->request->result.id, &request->result.id))
-			return true;
-	}
-	return false;
-}
 
 static void report_delivery(struct loop_task *task)
 {
@@ -60,6 +33,7 @@ static void mark_delivered(struct mcp_call *call)
 		    other->request->input.caller.tenant == request->input.caller.tenant)
 			other->delivered_elsewhere = request->result.id;
 	}
+	mcp_repeat_note_answer(call);
 	call->mark = (struct store_command){
 		.kind = STORE_DELIVERED,
 		.mem = request->mem,
@@ -92,13 +66,21 @@ static void on_wait(struct request *request)
 	loop_soon(request->loop, &call->session->review); /* the operation may await input */
 }
 
-static bool has_result(const struct request *request)
+/*
+ * A held call quotes the earlier result, which starts a guarded tool's repeat window. For other
+ * tools that would let a mere resend run, and another scope's client still has to get its result.
+ */
+static bool delivers_result(const struct request *request)
 {
 	const struct request_result *result = &request->result;
 
-	return result->has_operation && operation_is_terminal(result->state) &&
-	       (result->is_replay || result->outcome == OUTCOME_CREATED ||
-		result->outcome == OUTCOME_DENIED);
+	if (!result->has_operation || !operation_is_terminal(result->state))
+		return false;
+	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT)
+		return request->input.repeat_kind == REPEAT_GUARDED &&
+		       !(request->repeat.facts & (REPEAT_ELSEWHERE | REPEAT_SIMILAR));
+	return result->is_replay || result->outcome == OUTCOME_CREATED ||
+	       result->outcome == OUTCOME_DENIED;
 }
 
 /* Over HTTP these outcomes may come with a status document or the upstream's error instead. */
@@ -134,7 +116,9 @@ static void answer(struct request *request)
 		metrics_add(&request->worker->metrics.problems[result->problem.problem], 1);
 	is_sent = send_result(call);
 	call->delivery = is_sent || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;
-	if (has_result(request) && is_sent)
+	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT)
+		mcp_confirm_remember(call);
+	if (delivers_result(request) && is_sent)
 		mark_delivered(call);
 	else
 		loop_soon(request->loop, &call->finish);
@@ -170,11 +154,6 @@ static void before_step(struct request *request)
 	}
 	if (step == STEP_CLAIM && !str_equal(request->token, request->input.token))
 		mcp_write_set_key(call, request->token);
-	if (step == STEP_ANSWER && has_result(request) && !request->is_claimed &&
-	    !request->is_maker && !request->is_reuse && is_possible_repeat(call)) {
-		mcp_write_refuse(request, PROBLEM_POSSIBLE_REPEAT, NULL);
-		request->result.is_replay = true;
-	}
 }
 
 static void write_lines(const struct request *request, struct buf *out)
@@ -184,6 +163,7 @@ static void write_lines(const struct request *request, struct buf *out)
 	out->is_spoiled |= call->editor.has_failed;
 	if (!call->own) {
 		buf_append_str(out, STR("Content-Type: application/json\r\n"));
+		buf_printf(out, MCP_SCOPE_HEADER "%lld\r\n", (long long)call->session->hello.scope);
 		return;
 	}
 	mcp_request_lines(call, out);
@@ -225,6 +205,7 @@ static const struct face face = {
 	.collect = flow_wake_soon,
 	.check = start_check,
 	.write_lines = write_lines,
+	.repeat_facts = mcp_repeat_facts,
 	.on_wait = on_wait,
 	.answer = answer,
 	.log_begin = log_call,

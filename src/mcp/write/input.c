@@ -59,7 +59,10 @@ static bool read_key(struct mcp_call *call, struct str meta)
 	return has_key || (!path && policy_token_in_body(&request->policy));
 }
 
-/* Returns whether the call names an earlier operation. */
+/*
+ * Returns whether the call names an earlier operation. A model that must fill in every argument
+ * sends a placeholder such as "none", which names nothing.
+ */
 static bool read_retry(struct mcp_call *call, struct str arguments)
 {
 	struct str named = SPAN_AT(arguments, MCP_ARGUMENT_OPERATION);
@@ -67,37 +70,20 @@ static bool read_retry(struct mcp_call *call, struct str arguments)
 	struct request *request = call->request;
 	struct store_repeat *repeat = &request->input.repeat;
 	bool is_again = span_is(retry, "again");
-	char id[OPERATION_ID_TEXT + 1];
+	bool is_same = !mcp_is_given(retry) || span_is(retry, "same") || span_is(retry, "") ||
+		       span_is(retry, "none");
 
-	if (mcp_is_given(retry) && !is_again && !span_is(retry, "same") && !span_is(retry, ""))
+	if (!named.len && !is_same)
+		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
+				 MCP_ARGUMENT_RETRY " needs " MCP_ARGUMENT_OPERATION
+						    ". For a new call, omit both.");
+	if (!operation_id_read(span_text(&call->editor, named), &repeat->named))
+		return false;
+	if (!is_again && !is_same)
 		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
 				 MCP_ARGUMENT_RETRY " must be \"same\" or \"again\".");
-	if (!is_again && (!mcp_is_given(named) || span_is(named, "")))
-		return false;
-	if (!operation_id_read(span_text(&call->editor, named), &repeat->named))
-		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
-				 MCP_ARGUMENT_OPERATION
-				 " must be the operation id from an earlier response. "
-				 "For a new call, omit it and " MCP_ARGUMENT_RETRY ".");
 	repeat->match = is_again ? MATCH_AGAIN : MATCH_NAMED;
-	operation_id_write(&repeat->named, id);
-	if (is_again)
-		request->input.token = arena_printf(&call->editor.mem, "again-%s", id);
 	return true;
-}
-
-static int64_t repeat_window_ms(const struct mcp_call *call)
-{
-	const struct policy *policy = &call->request->policy;
-	const struct mcp_hello *hello = &call->session->hello;
-	const struct settings_mcp_server *server =
-		settings_mcp_server(policy->settings, str_from(hello->name));
-
-	if (policy->action && policy->action->has_repeat_window)
-		return policy->action->repeat_window_ms;
-	if (hello->repeat_window_ms >= 0)
-		return hello->repeat_window_ms;
-	return server ? server->repeat_window_ms : policy->settings->mcp.repeat_window_ms;
 }
 
 static void read_identity(struct mcp_call *call, struct str meta, struct str arguments)
@@ -117,7 +103,7 @@ static void read_identity(struct mcp_call *call, struct str meta, struct str arg
 		mcp_write_refuse(call->request, PROBLEM_KEY_MISSING,
 				 "Send an idempotency key in _meta[\"io.counterfoil/token\"].");
 	input->repeat.match = MATCH_TWIN;
-	input->repeat.window_ms = repeat_window_ms(call);
+	input->repeat.named = call->session->repeats.confirmed;
 	for (size_t i = 0; i < settings->mcp.call_ids.count && !input->repeat.call_id.len; i++) {
 		struct str id = SPAN_AT(meta, settings->mcp.call_ids.texts[i].at);
 
@@ -228,6 +214,7 @@ void mcp_write_read(struct mcp_call *call)
 		read_own(call, input);
 	else
 		read_wrapped(call, input);
+	mcp_repeat_read(call);
 	read_identity(call, meta, SPAN_AT(call->message.params, "arguments"));
 	mcp_write_set_key(call, input->token);
 	call->progress_token = SPAN_AT(meta, "progressToken");

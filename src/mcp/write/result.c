@@ -109,14 +109,6 @@ static bool is_finding(const struct mcp_call *call, const struct request_result 
 			      (!request->is_claimed && request->command.operation.decided_by.len));
 }
 
-static void write_again(struct buf *out, const char *id)
-{
-	buf_printf(out,
-		   "\nOnly if you intend to run it a second time, send the same arguments "
-		   "plus " MCP_ARGUMENT_OPERATION ": \"%s\" and " MCP_ARGUMENT_RETRY ": \"again\".",
-		   id);
-}
-
 /* What the operation ended with, unless the tool result itself shows that. */
 static void write_ending(struct buf *out, struct mcp_call *call,
 			 const struct request_result *result)
@@ -134,17 +126,13 @@ static void write_ending(struct buf *out, struct mcp_call *call,
 	write_detail(out, "Reference", operation->reference);
 }
 
+/* A result from another scope is not shown: it says nothing about this one. */
 static void describe_repeat(struct buf *out, struct mcp_call *call,
 			    const struct request_result *result, const char *id)
 {
-	char when[25];
-
-	time_format(call->request->command.operation.created_ms, when);
-	buf_printf(out, "This call was not run, because an identical call was already made.");
-	write_again(out, id);
-	buf_printf(out, "\nThe earlier call was made at %s (state: %s).", when,
-		   operation_state_name(result->state));
-	write_ending(out, call, result);
+	mcp_repeat_write_hold(out, call, id);
+	if (!(call->request->repeat.facts & (REPEAT_ELSEWHERE | REPEAT_OPEN)))
+		write_ending(out, call, result);
 }
 
 static void describe_end(struct buf *out, struct mcp_call *call,
@@ -176,7 +164,7 @@ static void describe_end(struct buf *out, struct mcp_call *call,
 		buf_printf(out,
 			   "\nThe upstream is still working. Follow it with " MCP_TOOL_STATUS ".");
 	else if (result->is_replay && result->outcome != OUTCOME_REUSED)
-		write_again(out, id);
+		mcp_repeat_write_advice(out, call, id);
 }
 
 /* The command has no verdict, so that pasting it unchecked resolves nothing. */
@@ -231,6 +219,8 @@ static void describe_open(struct buf *out, struct mcp_call *call, enum outcome o
 	if (call->request->is_reuse)
 		buf_printf(out, " It is an earlier call with the same business key. To get its "
 				"result, send this call again.");
+	else if (mcp_confirm_is_by_tool(call))
+		buf_printf(out, " To get its result, send the same call again.");
 	else
 		buf_printf(
 			out,
@@ -355,7 +345,9 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 	else if (result->status == MCP_STORED_REJECTION || result->status == MCP_STORED_RPC_ERROR)
 		return mcp_call_respond(call, "error", body);
 	operation_id_write(&result->id, id);
-	if (is_text || call->own || result->outcome != OUTCOME_CREATED)
+	if (!is_text && result->is_replay && call->request->repeat.verdict == REPEAT_REPLAY)
+		body = mcp_repeat_add_notice(call, body, describe(call, result, id));
+	else if (is_text || call->own || result->outcome != OUTCOME_CREATED)
 		body = mcp_result_add_text(editor, body, describe(call, result, id));
 	return mcp_result_respond(call, span_put(editor, body,
 						 SPAN_PATH("_meta", "io.counterfoil/operation"),

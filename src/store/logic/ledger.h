@@ -182,12 +182,21 @@ int ledger_add_notice(struct ledger *ledger, int64_t op, enum notice_event event
 int ledger_noticed(struct ledger *ledger, struct store_command *command);
 
 /* ledger_repeat.c */
-/* An empty `call_id` gives the alias that all identical calls share. */
-struct hash claim_alias(const struct store_command *command, struct str call_id);
+/* The numbers are part of stored hashes. */
+enum alias_kind {
+	ALIAS_IDENTICAL, /* the fingerprint, in any scope */
+	ALIAS_CALL,	 /* the fingerprint and call id */
+	ALIAS_SIMILAR,	 /* repeat.similar, in one scope */
+	ALIAS_SCOPE,	 /* any write to one upstream, in one scope */
+	ALIAS_GROUP,	 /* any write of one group */
+	ALIAS_KINDS,
+};
+/* False: the claim has no alias of that kind. */
+bool claim_alias(const struct store_command *command, enum alias_kind kind, struct hash *out);
 /* The operation that command->repeat leads to, or NULL. 0, STORE_ABSENT or a failure. */
 int ledger_match(struct ledger *ledger, struct store_command *command, int64_t now_ms,
 		 struct store_operation **out_record);
-/* After a claim: stores the aliases of command->record, and sets is_awaited. */
+/* After a claim: stores the aliases of command->record, or fills command->earlier. */
 int ledger_track(struct ledger *ledger, struct store_command *command, bool is_claimed);
 
 /* ledger_claim.c */

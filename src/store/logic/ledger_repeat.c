@@ -1,95 +1,266 @@
 /*
- * Matches a claim that has no key of its own to an earlier operation (see struct store_repeat).
+ * Matches a claim that has no key of its own to an earlier operation (see store/repeat.h). The
+ * store finds it and reports the facts; the request flow decides what they mean.
  *
- * An alias is a hash that leads to an operation. One covers the tenant and the fingerprint, hence
- * the account too, and leads to the newest operation that has them. Each call id adds another.
+ * An alias is a hash that leads to the newest operation of its kind. Every alias covers the
+ * account, directly or through the fingerprint, and is deleted with its operation.
  */
 #include "store/logic/ledger.h"
 
 #include "store/logic/rules.h"
 
 #include <endian.h>
+#include <stdio.h>
 
-struct hash claim_alias(const struct store_command *command, struct str call_id)
+static void add_number(struct hasher *hasher, int64_t number)
 {
-	uint64_t tenant = htobe64((uint64_t)command->operation.tenant);
-	struct hasher hasher;
-	struct hash alias;
+	uint64_t bytes = htobe64((uint64_t)number);
 
-	hasher_init(&hasher);
-	hasher_add(&hasher, &command->operation.fingerprint, HASH_SIZE);
-	hasher_add(&hasher, &tenant, sizeof(tenant));
-	hasher_add_part(&hasher, call_id);
-	hasher_end(&hasher, &alias);
-	return alias;
+	hasher_add(hasher, &bytes, sizeof(bytes));
 }
 
-static int match_named(struct ledger *ledger, struct store_command *command,
-		       struct store_operation **out_record)
+bool claim_alias(const struct store_command *command, enum alias_kind kind, struct hash *out)
 {
-	int r = ledger_read_own(ledger, command, &command->repeat.named, out_record);
+	const struct store_operation *operation = &command->operation;
+	const struct store_repeat *repeat = &command->repeat;
+	bool has_similar = !hash_equal(&repeat->similar, &(struct hash){0});
+	struct hasher hasher;
 
-	if (r == 0 && command->repeat.match == MATCH_AGAIN &&
-	    operation_is_terminal((*out_record)->state) && claim_repeats(command, *out_record))
+	if ((kind == ALIAS_CALL && !repeat->call_id.len) || (kind == ALIAS_GROUP && !repeat->group))
+		return false;
+	hasher_init(&hasher);
+	if (kind == ALIAS_IDENTICAL || kind == ALIAS_CALL) {
+		hasher_add(&hasher, &operation->fingerprint, HASH_SIZE);
+		add_number(&hasher, operation->tenant);
+		hasher_add_part(&hasher, kind == ALIAS_CALL ? repeat->call_id : STR(""));
+	} else {
+		add_number(&hasher, kind);
+		hasher_add_part(&hasher, operation->account);
+		add_number(&hasher, kind == ALIAS_GROUP ? repeat->group : repeat->scope);
+		hasher_add_part(&hasher, kind == ALIAS_GROUP ? STR("") : operation->upstream);
+	}
+	if (kind == ALIAS_SIMILAR) {
+		hasher_add(&hasher, has_similar ? &repeat->similar : &operation->fingerprint,
+			   HASH_SIZE);
+		add_number(&hasher, operation->tenant);
+	}
+	hasher_end(&hasher, out);
+	return true;
+}
+
+/* out->op is 0 if there is none. */
+static int read_alias(struct ledger *ledger, const struct store_command *command,
+		      enum alias_kind kind, struct ledger_alias *out)
+{
+	struct hash hash;
+	int r = 0;
+
+	*out = (struct ledger_alias){0};
+	if (claim_alias(command, kind, &hash))
+		r = ledger->rows->alias_get(ledger, &hash, out);
+	return r < 0 ? r : 0;
+}
+
+/* The alias by content that leads to `record`; out->op is 0 if newer operations have both. */
+static int find_alias(struct ledger *ledger, const struct store_command *command,
+		      const struct store_operation *record, struct ledger_alias *out)
+{
+	int r = read_alias(ledger, command, ALIAS_SIMILAR, out);
+
+	if (r == 0 && out->op != id_op(&record->id))
+		r = read_alias(ledger, command, ALIAS_IDENTICAL, out);
+	if (out->op != id_op(&record->id))
+		*out = (struct ledger_alias){0};
+	return r;
+}
+
+static bool is_elsewhere(const struct store_command *command, const struct ledger_alias *alias)
+{
+	return alias->scope && alias->scope != command->repeat.scope;
+}
+
+/* Leaves *out_record alone if the operation is gone or has expired. */
+static int read_kept(struct ledger *ledger, const struct store_command *command, int64_t op,
+		     int64_t now_ms, struct store_operation **out_record)
+{
+	struct store_operation *record;
+	int r = ledger_read(ledger, op, command->mem, &record);
+
+	if (r == 0 && (operation_is_open(record->state) || record->expires_ms > now_ms))
+		*out_record = record;
+	return r < 0 ? r : 0;
+}
+
+static int match_content(struct ledger *ledger, struct store_command *command,
+			 enum store_found_by found_by, int64_t now_ms,
+			 struct store_operation **out_record)
+{
+	const struct store_repeat *repeat = &command->repeat;
+	struct ledger_alias alias;
+	int r = read_alias(ledger, command,
+			   found_by == FOUND_IN_SCOPE ? ALIAS_SIMILAR : ALIAS_IDENTICAL, &alias);
+
+	if (r < 0 || !alias.op || alias.op == id_op(&repeat->passed[0]) ||
+	    alias.op == id_op(&repeat->passed[1]))
+		return r;
+	r = read_kept(ledger, command, alias.op, now_ms, out_record);
+	if (*out_record && operation_is_terminal((*out_record)->state) && alias.delivered_ms &&
+	    now_ms - alias.delivered_ms >= repeat->window_ms)
 		*out_record = NULL;
+	if (*out_record)
+		command->earlier.found_by = found_by;
 	return r;
 }
 
 static int match_twin(struct ledger *ledger, struct store_command *command, int64_t now_ms,
 		      struct store_operation **out_record)
 {
-	const struct hash call = claim_alias(command, command->repeat.call_id);
-	const struct hash any_call = claim_alias(command, STR(""));
-	struct store_operation *twin;
-	int64_t op, delivered_ms;
-	int r = STORE_ABSENT;
+	struct ledger_alias call;
+	int r = read_alias(ledger, command, ALIAS_CALL, &call);
 
-	if (command->repeat.call_id.len)
-		r = ledger->rows->alias_get(ledger, &call, &op, &delivered_ms);
-	if (r != STORE_ABSENT)
-		return r == 0 ? ledger_read(ledger, op, command->mem, out_record) : r;
-	r = ledger->rows->alias_get(ledger, &any_call, &op, &delivered_ms);
+	if (r == 0 && call.op && !is_elsewhere(command, &call))
+		return ledger_read(ledger, call.op, command->mem, out_record);
 	if (r == 0)
-		r = ledger_read(ledger, op, command->mem, &twin);
-	if (r != 0)
-		return r < 0 ? r : 0;
-	if (operation_is_terminal(twin->state) &&
-	    (twin->expires_ms <= now_ms ||
-	     (delivered_ms && now_ms - delivered_ms >= command->repeat.window_ms)))
-		return 0;
-	command->met_twin = true;
-	*out_record = twin;
-	return 0;
+		r = match_content(ledger, command, FOUND_IN_SCOPE, now_ms, out_record);
+	if (r == 0 && !*out_record)
+		r = match_content(ledger, command, FOUND_ANYWHERE, now_ms, out_record);
+	return r;
+}
+
+static int match_confirmation(struct ledger *ledger, struct store_command *command, struct str key,
+			      int64_t now_ms, struct store_operation **out_record)
+{
+	int64_t op;
+	int r = ledger->rows->find_token(ledger, command->operation.account, key, &op);
+
+	if (r == 0)
+		r = read_kept(ledger, command, op, now_ms, out_record);
+	if (*out_record && claim_repeats(command, *out_record))
+		command->earlier.found_by = FOUND_BY_CONFIRMATION;
+	return r < 0 ? r : 0;
+}
+
+/* An identical operation that is open in this scope is awaited instead. */
+static bool may_repeat(const struct store_command *command, const struct store_operation *named,
+		       const struct ledger_alias *alias)
+{
+	if (!claim_repeats(command, named))
+		return alias->op && named->state != STATE_UNKNOWN;
+	return operation_is_terminal(named->state) ||
+	       (is_elsewhere(command, alias) && !command->rules.has_unique);
+}
+
+static int match_again(struct ledger *ledger, struct store_command *command, int64_t now_ms,
+		       struct store_operation **out_record)
+{
+	char released_key[sizeof(STORE_AGAIN_PREFIX) + OPERATION_ID_TEXT] = STORE_AGAIN_PREFIX;
+	struct ledger_alias alias;
+	int r = match_confirmation(ledger, command, command->operation.token, now_ms, out_record);
+
+	/* Release 0.2.0 added nothing to the id. */
+	operation_id_write(&command->repeat.named, released_key + strlen(STORE_AGAIN_PREFIX));
+	if (r == 0 && !*out_record)
+		r = match_confirmation(ledger, command, str_from(released_key), now_ms, out_record);
+	if (r != 0 || *out_record)
+		return r;
+	r = ledger_read_own(ledger, command, &command->repeat.named, out_record);
+	if (r == 0)
+		r = find_alias(ledger, command, *out_record, &alias);
+	if (r == 0 && may_repeat(command, *out_record, &alias))
+		*out_record = NULL;
+	return r;
 }
 
 int ledger_match(struct ledger *ledger, struct store_command *command, int64_t now_ms,
 		 struct store_operation **out_record)
 {
-	command->met_twin = false;
+	command->earlier = (struct store_earlier){0};
 	*out_record = NULL;
 	switch (command->repeat.match) {
 	case MATCH_TWIN:
 		return match_twin(ledger, command, now_ms, out_record);
 	case MATCH_NAMED:
+		return ledger_read_own(ledger, command, &command->repeat.named, out_record);
 	case MATCH_AGAIN:
-		return match_named(ledger, command, out_record);
+		return match_again(ledger, command, now_ms, out_record);
 	default:
 		return 0;
 	}
 }
 
+/* Sets is_followed if the newest write of the scope or group came after command->record. */
+static int check_followed(struct ledger *ledger, struct store_command *command,
+			  enum alias_kind kind)
+{
+	const struct store_operation *record = command->record;
+	struct store_operation *newest;
+	struct ledger_alias alias;
+	int r = read_alias(ledger, command, kind, &alias);
+
+	if (r < 0 || alias.op == id_op(&record->id))
+		return r;
+	if (kind == ALIAS_SCOPE && !record->is_dispatched)
+		r = STORE_ABSENT; /* any other write is a later one */
+	else
+		r = alias.op ? ledger_read(ledger, alias.op, command->mem, &newest) : STORE_ABSENT;
+	if (r != 0) {
+		command->earlier.is_followed = true;
+		return r < 0 ? r : 0;
+	}
+	/* The same upstream in another scope is another resource. */
+	if (kind == ALIAS_GROUP && str_equal(newest->upstream, record->upstream))
+		return 0;
+	/* A queued or approved write takes effect when it is sent, not when it is claimed. */
+	command->earlier.is_followed =
+		!record->is_dispatched || (record->sent_ms && newest->created_ms > record->sent_ms);
+	return 0;
+}
+
+static int describe_earlier(struct ledger *ledger, struct store_command *command)
+{
+	struct store_earlier *earlier = &command->earlier;
+	struct store_operation *record = command->record;
+	struct ledger_alias alias;
+	int r = find_alias(ledger, command, record, &alias);
+
+	earlier->scope = alias.scope;
+	earlier->connection = alias.connection;
+	earlier->is_delivered = !alias.op || alias.delivered_ms;
+	earlier->age_ms = ledger->now_ms - record->updated_ms;
+	if (r < 0 || !earlier->found_by)
+		return r;
+	r = check_followed(ledger, command, ALIAS_SCOPE);
+	if (r == 0 && !earlier->is_followed && command->repeat.group)
+		r = check_followed(ledger, command, ALIAS_GROUP);
+	if (r == 0 && !earlier->is_delivered && !claim_repeats(command, record))
+		r = ledger_read_answer(ledger, command->mem, record);
+	return r;
+}
+
+static int put_alias(struct ledger *ledger, const struct store_command *command,
+		     enum alias_kind kind)
+{
+	const struct ledger_alias alias = {
+		.op = id_op(&command->record->id),
+		.scope = command->repeat.scope,
+		.connection = command->repeat.connection,
+	};
+	struct hash hash;
+
+	return claim_alias(command, kind, &hash) ? ledger->rows->alias_put(ledger, &hash, &alias)
+						 : 0;
+}
+
 int ledger_track(struct ledger *ledger, struct store_command *command, bool is_claimed)
 {
-	const struct hash call = claim_alias(command, command->repeat.call_id);
-	const struct hash any_call = claim_alias(command, STR(""));
-	int64_t op = id_op(&command->record->id), newest = 0, delivered_ms = 0;
-	int r = is_claimed ? ledger->rows->alias_put(ledger, &any_call, op)
-			   : ledger->rows->alias_get(ledger, &any_call, &newest, &delivered_ms);
+	int r = 0;
 
-	command->is_awaited =
-		newest == op && !delivered_ms &&
-		ledger->now_ms - command->record->updated_ms < command->repeat.window_ms;
-	if (r >= 0 && command->repeat.call_id.len)
-		r = ledger->rows->alias_put(ledger, &call, op);
-	return r < 0 ? r : 0;
+	for (enum alias_kind kind = 0; is_claimed && r == 0 && kind < ALIAS_KINDS; kind++)
+		r = put_alias(ledger, command, kind);
+	if (is_claimed)
+		return r;
+	r = describe_earlier(ledger, command);
+	if (r == 0 && command->repeat.binds_call_id)
+		r = put_alias(ledger, command, ALIAS_CALL);
+	return r;
 }

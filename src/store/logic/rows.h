@@ -70,6 +70,13 @@ struct ledger_budget {
 	int64_t until_ms;
 };
 
+/* A row of `alias`. */
+struct ledger_alias {
+	int64_t op;
+	int64_t delivered_ms;	   /* first; 0: never */
+	int64_t scope, connection; /* see struct store_repeat */
+};
+
 /* What a hash identifies. The numbers are part of stored hashes. */
 enum token_kind { KIND_IDENTITY = 1, KIND_LOCK = 2, KIND_BUDGET = 3, KIND_ORIGIN = 4 };
 
@@ -170,10 +177,10 @@ struct row_ops {
 	int (*tombstones_delete)(struct ledger *ledger, struct row_hit *hits, int count);
 	int (*tombstone_get)(struct ledger *ledger, int64_t op, int64_t *out_until_ms);
 
-	/* A put replaces the alias, undelivered. Delivery stamps an operation's aliases, once. */
-	int (*alias_put)(struct ledger *ledger, const struct hash *alias, int64_t op);
-	int (*alias_get)(struct ledger *ledger, const struct hash *alias, int64_t *out_op,
-			 int64_t *out_delivered_ms);
+	/* A put replaces the alias. Delivery stamps an operation's aliases, once. */
+	int (*alias_put)(struct ledger *ledger, const struct hash *hash,
+			 const struct ledger_alias *alias);
+	int (*alias_get)(struct ledger *ledger, const struct hash *hash, struct ledger_alias *out);
 	int (*alias_deliver)(struct ledger *ledger, int64_t op);
 
 	/* If `is_sealed`, the body holds all encrypted fields and the others of them are empty. */

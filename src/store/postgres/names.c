@@ -82,29 +82,26 @@ void pg_name_delete(struct pg_ledger *pg, union pg_key name, int64_t op)
 	pg_collect(pg, DELETE_NAMES_OF, &op);
 }
 
-static int alias_put(struct ledger *ledger, const struct hash *hash, int64_t op)
+static int alias_put(struct ledger *ledger, const struct hash *hash,
+		     const struct ledger_alias *alias)
 {
 	int r;
-	struct pg_alias *alias = reserve(pg_of(ledger), TABLE_ALIAS, (union pg_key){*hash}, &r);
+	struct pg_alias *entry = reserve(pg_of(ledger), TABLE_ALIAS, (union pg_key){*hash}, &r);
 
-	if (!alias)
+	if (!entry)
 		return r;
-	alias->op = op;
-	alias->delivered_ms = 0;
-	return pg_put(pg_of(ledger), &alias->row);
+	entry->alias = *alias;
+	return pg_put(pg_of(ledger), &entry->row);
 }
 
-static int alias_get(struct ledger *ledger, const struct hash *hash, int64_t *out_op,
-		     int64_t *out_delivered_ms)
+static int alias_get(struct ledger *ledger, const struct hash *hash, struct ledger_alias *out)
 {
 	int r;
-	const struct pg_alias *alias =
+	const struct pg_alias *entry =
 		pg_fetch(pg_of(ledger), TABLE_ALIAS, (union pg_key){*hash}, &r);
 
-	if (alias) {
-		*out_op = alias->op;
-		*out_delivered_ms = alias->delivered_ms;
-	}
+	if (entry)
+		*out = entry->alias;
 	return r;
 }
 
@@ -116,7 +113,7 @@ static int alias_deliver(struct ledger *ledger, int64_t op)
 	if (!pg_operation(ledger, op, &r))
 		return r < 0 ? r : 0;
 	for (; row; row = row->next_in_table) {
-		struct pg_alias *alias = (struct pg_alias *)row;
+		struct ledger_alias *alias = &((struct pg_alias *)row)->alias;
 
 		if (alias->op == op && !alias->delivered_ms)
 			alias->delivered_ms = ledger->now_ms;

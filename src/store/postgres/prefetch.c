@@ -59,11 +59,12 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 	want_rules(pg, &command->rules);
 	if (command->legacy_rules)
 		want_rules(pg, command->legacy_rules);
-	if (command->repeat.match)
-		pg_want(pg, TABLE_ALIAS, (union pg_key){claim_alias(command, STR(""))}, true);
-	if (command->repeat.call_id.len)
-		pg_want(pg, TABLE_ALIAS,
-			(union pg_key){claim_alias(command, command->repeat.call_id)}, true);
+	for (enum alias_kind kind = 0; command->repeat.match && kind < ALIAS_KINDS; kind++) {
+		union pg_key alias;
+
+		if (claim_alias(command, kind, &alias.hash))
+			pg_want(pg, TABLE_ALIAS, alias, true);
+	}
 }
 
 void pg_want_change(struct pg_ledger *pg, int64_t op)

@@ -19,8 +19,10 @@ static const struct pg_column name_columns[] = {
 #define ROW struct pg_alias
 static const struct pg_column alias_columns[] = {
 	KEY("hash", PG_HASH),
-	MUTABLE("op", op),
-	MUTABLE("delivered_ms", delivered_ms),
+	MUTABLE("op", alias.op),
+	MUTABLE("delivered_ms", alias.delivered_ms),
+	MUTABLE("scope", alias.scope),
+	MUTABLE("connection", alias.connection),
 	{NULL},
 };
 #undef ROW

@@ -45,7 +45,7 @@ struct pg_name {
 
 struct pg_alias {
 	struct pg_row row;
-	int64_t op, delivered_ms;
+	struct ledger_alias alias;
 };
 
 struct pg_operation {

@@ -150,6 +150,8 @@ static const char *const migrations[] = {
 	" SELECT max(op) AS op FROM operation UNION ALL SELECT max(op) FROM tombstone"
 	" UNION ALL SELECT max(op) FROM lock UNION ALL SELECT max(op) FROM budget);",
 	/* 10 */
+	"ALTER TABLE alias ADD COLUMN scope INTEGER NOT NULL DEFAULT 0;"
+	"ALTER TABLE alias ADD COLUMN connection INTEGER NOT NULL DEFAULT 0;"
 	"ALTER TABLE operation ADD COLUMN header_digests BLOB NOT NULL DEFAULT x'';",
 };
 enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
@@ -349,8 +351,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 				  " WHERE state = 1 AND state < 5 AND op < ?1 ORDER BY op DESC",
 	[SQL_APPROVALS_PAST] = "SELECT op, account FROM approval WHERE stand <> 1 AND op < ?1"
 			       " ORDER BY op DESC",
-	[SQL_ALIAS_PUT] = "INSERT OR REPLACE INTO alias VALUES(?1, ?2, 0)",
-	[SQL_ALIAS_GET] = "SELECT op, delivered_ms FROM alias WHERE hash = ?1",
+	[SQL_ALIAS_PUT] = "INSERT OR REPLACE INTO alias VALUES(?1, ?2, ?3, ?4, ?5)",
+	[SQL_ALIAS_GET] = "SELECT op, delivered_ms, scope, connection FROM alias WHERE hash = ?1",
 	[SQL_ALIAS_DELIVER] =
 		"UPDATE alias SET delivered_ms = ?2 WHERE op = ?1 AND delivered_ms = 0",
 	[SQL_KNOWN_PUT] = "INSERT OR IGNORE INTO known VALUES(?1)",

@@ -354,16 +354,18 @@ static int approval_mark(struct ledger *ledger, int64_t op, enum approval_stand 
 	return RUN(ledger, SQL_APPROVAL_MARK, COL(op), COL(stand), COL(is_completed));
 }
 
-static int alias_put(struct ledger *ledger, const struct hash *alias, int64_t op)
+static int alias_put(struct ledger *ledger, const struct hash *hash,
+		     const struct ledger_alias *alias)
 {
-	return RUN(ledger, SQL_ALIAS_PUT, COL(*alias), COL(op));
+	return RUN(ledger, SQL_ALIAS_PUT, COL(*hash), COL(alias->op), COL(alias->delivered_ms),
+		   COL(alias->scope), COL(alias->connection));
 }
 
-static int alias_get(struct ledger *ledger, const struct hash *alias, int64_t *out_op,
-		     int64_t *out_delivered_ms)
+static int alias_get(struct ledger *ledger, const struct hash *hash, struct ledger_alias *out)
 {
-	return sql_get(ledger, SQL_ALIAS_GET, CELLS(COL(*alias)), NULL,
-		       CELLS(COL(*out_op), COL(*out_delivered_ms)));
+	return sql_get(
+		ledger, SQL_ALIAS_GET, CELLS(COL(*hash)), NULL,
+		CELLS(COL(out->op), COL(out->delivered_ms), COL(out->scope), COL(out->connection)));
 }
 
 static int alias_deliver(struct ledger *ledger, int64_t op)

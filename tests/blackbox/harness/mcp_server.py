@@ -1,7 +1,8 @@
 """A stdio MCP server without idempotency: mcp_server.py FOLDER [stubborn].
 
 Every line it receives is appended to FOLDER/received. A call's arguments choose its behaviour.
-A stubborn server ignores EOF and SIGTERM, and has a child that does the same.
+FOLDER/tools.json adds tool definitions. A stubborn server ignores EOF and SIGTERM, and has a child that does
+the same.
 """
 import json
 import os
@@ -17,6 +18,8 @@ CAPABILITIES = {'tools': {}, 'tasks': {}, 'extensions': {'io.modelcontextprotoco
 LOOK = {'name': 'look', 'annotations': {'readOnlyHint': True}}
 PAGES = [[{'name': 'write'}, {'name': 'typed', 'outputSchema': {'type': 'object'}}, {'name': 'search_mail'},
           {'name': 'job', 'execution': {'taskSupport': 'required'}}], [LOOK]]
+if (FOLDER / 'tools.json').exists():
+    PAGES[0] += json.loads((FOLDER / 'tools.json').read_text())
 output = threading.Lock()
 
 
@@ -38,6 +41,8 @@ def find(ref):
 def call(id, arguments):
     while 'hold' in arguments and not (FOLDER / 'release').exists():
         time.sleep(0.005)
+    if 'touch' in arguments:
+        pathlib.Path(arguments['touch'] + '.touched').touch()
     if 'make_look_write' in arguments:
         del LOOK['annotations']
         send(method='notifications/tools/list_changed')

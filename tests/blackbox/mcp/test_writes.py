@@ -19,7 +19,7 @@ def test_retry_after_cancellation_gets_the_result(host, client):
     host.release()
     result = client.result(retry)
     assert outcome(result) == 'replayed' and 'isError' not in result
-    assert result['structuredContent'] == {'ok': True} and operation(result)['id'] in text(result)
+    assert result['structuredContent'] == {'ok': True} and operation(result)['id'] in result['content'][0]['text']
     assert outcome(client.call(hold=1)) == 'possible-repeat'
     assert (host.effects(), host.received('cancelled'), client.unclaimed) == (1, [], [])
 
@@ -98,7 +98,7 @@ def test_aliases_are_purged_with_their_operation(host):
 def test_invalid_writes_are_refused(host, client):
     for result in [client.call(meta={KEY: 'a b'}), client.call(meta={KEY: 7}), client.call(meta={KEY: ''}),
                    client.request('tools/call', name='write', idempotencyKey='a', _meta={KEY: 'b'}),
-                   client.call(counterfoil_operation='mine'), client.call(counterfoil_operation='op_' + '0' * 26),
+                   client.call(counterfoil_operation='op_' + '0' * 26),
                    client.call(counterfoil_retry='again'), client.call(counterfoil_retry='twice'),
                    client.call(meta={'io.counterfoil/wait': 'long'})]:
         assert result['isError'] and operation(result)['outcome'] == 'refused'

@@ -5,6 +5,7 @@ foreach file : [
     'caller/test_account.c',
     'caller/test_name_cache.c',
     'flow/test_face.c',
+    'flow/test_repeat.c',
     'flow/test_waiting.c',
     'http/test_headers.c',
     'http/test_query.c',

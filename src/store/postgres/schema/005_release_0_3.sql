@@ -119,3 +119,8 @@ REVOKE ALL ON FUNCTION counterfoil.refuse_older_gateway, counterfoil.timeline, c
 
 -- Keyed digests of the first request's headers. Empty for older operations, whose headers are not compared.
 ALTER TABLE counterfoil.operation ADD header_digests bytea NOT NULL DEFAULT '';
+
+-- See struct store_repeat. Both are 0 in rows of earlier releases.
+ALTER TABLE counterfoil.alias
+    ADD scope bigint NOT NULL DEFAULT 0,
+    ADD connection bigint NOT NULL DEFAULT 0;

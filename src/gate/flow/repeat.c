@@ -1,0 +1,61 @@
+/*
+ * The decision table of repeat detection. The first row that applies decides.
+ *
+ * Always true: a result is replayed only in its own scope, to an identical request, with no other
+ * write in between. A write that may have executed is run again only if it is repeatable.
+ */
+#include "gate/flow/repeat.h"
+
+#include <stddef.h>
+
+enum {
+	ANY_KIND = 1 << REPEAT_GUARDED | 1 << REPEAT_AFTER_WRITE | 1 << REPEAT_FREE,
+	AFTER_WRITE = 1 << REPEAT_AFTER_WRITE,
+	FREE = 1 << REPEAT_FREE,
+
+	NOT_THIS_WRITE = REPEAT_ELSEWHERE | REPEAT_SIMILAR,
+	NOT_REPLAYABLE = REPEAT_DELIVERED | REPEAT_AWAITED | REPEAT_FOLLOWED | REPEAT_UNSCOPED,
+};
+
+static const struct {
+	unsigned kinds;
+	unsigned all_of, none_of;
+	enum repeat_verdict verdict;
+} rows[] = {
+	/* clang-format off */
+	{ANY_KIND,    REPEAT_OPEN,                         NOT_THIS_WRITE,  REPEAT_JOIN},
+	{ANY_KIND,    REPEAT_RETRY,                        NOT_THIS_WRITE,  REPEAT_REPLAY},
+	{ANY_KIND,    REPEAT_JOINED,                       NOT_REPLAYABLE | NOT_THIS_WRITE,
+	                                                                    REPEAT_REPLAY},
+	{ANY_KIND,    REPEAT_JOINED,                       0,               REPEAT_HOLD},
+	{ANY_KIND,    REPEAT_NO_EFFECT,                    0,               REPEAT_RUN},
+
+	{ANY_KIND,    REPEAT_SIMILAR | REPEAT_DELIVERED,   0,               REPEAT_RUN},
+	{ANY_KIND,    REPEAT_SIMILAR | REPEAT_UNKNOWN,     0,               REPEAT_BLOCK},
+	{ANY_KIND,    REPEAT_SIMILAR,                      0,               REPEAT_HOLD},
+
+	/* A host that restarts after losing a result may come back with another environment. */
+	{FREE,        REPEAT_ELSEWHERE | REPEAT_DELIVERED, 0,               REPEAT_RUN},
+	{FREE,        REPEAT_ELSEWHERE | REPEAT_CONNECTED, 0,               REPEAT_RUN},
+	{ANY_KIND,    REPEAT_ELSEWHERE,                    0,               REPEAT_HOLD},
+
+	{ANY_KIND,    0,                    NOT_REPLAYABLE | REPEAT_STALE,  REPEAT_REPLAY},
+	{ANY_KIND,    0,                                   REPEAT_DELIVERED, REPEAT_HOLD},
+	{ANY_KIND,    REPEAT_AWAITED,                      0,               REPEAT_HOLD},
+	{ANY_KIND,    REPEAT_UNSCOPED,                     0,               REPEAT_HOLD},
+
+	{FREE,        REPEAT_UNREAD,                       REPEAT_FOLLOWED, REPEAT_HOLD},
+	{FREE,        0,                                   0,               REPEAT_RUN},
+	{AFTER_WRITE, REPEAT_FOLLOWED | REPEAT_SAME_CONNECTION, 0,          REPEAT_RUN},
+	/* clang-format on */
+};
+
+enum repeat_verdict repeat_decide(enum repeat_kind kind, unsigned facts)
+{
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		if (rows[i].kinds & (1u << kind) && (facts & rows[i].all_of) == rows[i].all_of &&
+		    !(facts & rows[i].none_of))
+			return rows[i].verdict;
+	}
+	return REPEAT_HOLD;
+}

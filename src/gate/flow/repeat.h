@@ -1,0 +1,50 @@
+/*
+ * Repeat detection: what a write without an idempotency key gets when it matches an earlier
+ * operation. The decision is a pure function of the facts below, for every protocol.
+ */
+#ifndef GATE_FLOW_REPEAT_H
+#define GATE_FLOW_REPEAT_H
+
+enum repeat_kind {
+	REPEAT_GUARDED,
+	REPEAT_AFTER_WRITE, /* repeatable on the same connection, once another write has followed */
+	REPEAT_FREE,
+};
+
+/* "It" is the earlier operation. */
+enum repeat_fact {
+	/* from the store */
+	REPEAT_OPEN = 1 << 0,	   /* it has not ended */
+	REPEAT_UNKNOWN = 1 << 1,   /* it is open, and its outcome is unknown */
+	REPEAT_NO_EFFECT = 1 << 2, /* it certainly did not execute */
+	REPEAT_DELIVERED = 1 << 3, /* a client was sent its result */
+	REPEAT_STALE = 1 << 4,	   /* it ended longer ago than the repeat window */
+	REPEAT_FOLLOWED = 1 << 5,  /* another write came after it */
+	REPEAT_SIMILAR = 1 << 6,   /* it matches only after ignoring timeouts and empty values */
+	REPEAT_ELSEWHERE = 1 << 7, /* it belongs to another scope */
+	REPEAT_UNSCOPED = 1 << 8,  /* it was stored by a release that recorded no scope */
+	REPEAT_SAME_CONNECTION = 1 << 9,
+
+	/* from the flow */
+	REPEAT_JOINED = 1 << 10, /* it was open when this request arrived */
+
+	/* from the face */
+	REPEAT_RETRY = 1 << 11,	    /* this request is known to belong to it */
+	REPEAT_CONNECTED = 1 << 12, /* the connection that made it is still open */
+	REPEAT_AWAITED = 1 << 13,   /* another request in progress gets its result */
+	REPEAT_UNREAD = 1 << 14,    /* its client may have given up before the result arrived */
+};
+
+enum repeat_verdict {
+	REPEAT_UNDECIDED,
+	REPEAT_RUN,    /* as a new operation */
+	REPEAT_JOIN,   /* like a retry with its key; decide again when it has ended */
+	REPEAT_REPLAY, /* return its result */
+	REPEAT_HOLD,   /* possible-repeat */
+	REPEAT_BLOCK,  /* outcome-unknown */
+};
+
+/* `facts` is a set of enum repeat_fact. Never returns REPEAT_UNDECIDED. */
+enum repeat_verdict repeat_decide(enum repeat_kind kind, unsigned facts);
+
+#endif

@@ -1,0 +1,191 @@
+/*
+ * Repeat: the claim has no idempotency key of its own, and the store has matched it to an earlier
+ * operation. This step gathers the facts and carries out the verdict of repeat.c.
+ *
+ * To join or replay that operation, the request claims again with its key.
+ * To run the write, it claims again and names the operation that it has passed. The store then
+ * reports any other match, so two requests that pass the same operation cannot both run.
+ */
+#include "gate/flow/request.h"
+
+#include "base/err.h"
+#include "store/logic/rules.h"
+
+static unsigned match_facts(const struct request *request);
+static unsigned state_facts(const struct request *request);
+static enum step run(struct request *request);
+static void adopt(struct request *request);
+static enum step retry(struct request *request);
+static enum step hold(struct request *request);
+
+static bool is_same_id(const struct operation_id *a, const struct operation_id *b)
+{
+	return memcmp(a, b, sizeof(*a)) == 0;
+}
+
+bool step_repeat_is_due(const struct request *request)
+{
+	const struct store_command *command = &request->command;
+
+	return command->result == STORE_EXISTS &&
+	       (command->earlier.found_by ||
+		(request->repeat.verdict == REPEAT_JOIN &&
+		 operation_is_terminal(command->operation.state) &&
+		 is_same_id(&command->operation.id, &request->result.id)));
+}
+
+enum step step_repeat_or_claim_finish(struct request *request)
+{
+	if (!step_repeat_is_due(request) || step_check_is_due(request))
+		return step_claim_finish(request);
+	if (memory_set_mode(request->mem, MEMORY_COUNT))
+		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
+	return STEP_REPEAT;
+}
+
+enum step step_repeat(struct request *request)
+{
+	struct request_repeat *repeat = &request->repeat;
+	enum store_found_by found_by = request->command.earlier.found_by;
+
+	/* A write that arrives during the wait does not come between the two requests. */
+	repeat->match_facts = found_by ? match_facts(request) : repeat->match_facts | REPEAT_JOINED;
+	repeat->is_confirmed |= found_by == FOUND_BY_CONFIRMATION;
+	repeat->facts = repeat->match_facts | state_facts(request);
+	if (request->face->repeat_facts)
+		repeat->facts |= request->face->repeat_facts(request);
+	repeat->verdict = repeat_decide(
+		repeat->is_confirmed ? REPEAT_GUARDED : request->input.repeat_kind, repeat->facts);
+	switch (repeat->verdict) {
+	case REPEAT_RUN:
+		return run(request);
+	case REPEAT_JOIN:
+	case REPEAT_REPLAY:
+		return retry(request);
+	case REPEAT_HOLD:
+		return hold(request);
+	case REPEAT_BLOCK:
+		adopt(request);
+		request->result.outcome = OUTCOME_UNKNOWN;
+		return request_problem(request, PROBLEM_OUTCOME_UNKNOWN, NULL);
+	case REPEAT_UNDECIDED:
+		break;
+	}
+	unreachable("the table always decides");
+}
+
+static unsigned match_facts(const struct request *request)
+{
+	const struct store_earlier *earlier = &request->command.earlier;
+	const struct store_repeat *own = &request->input.repeat;
+	unsigned facts = 0;
+
+	if (!hash_equal(&request->command.operation.fingerprint, &request->fingerprint))
+		facts |= REPEAT_SIMILAR;
+	/* A business key identifies the write in every scope, whatever has happened since. */
+	if (request->rules.has_unique)
+		return facts;
+	if (earlier->is_followed)
+		facts |= REPEAT_FOLLOWED;
+	if (earlier->found_by != FOUND_BY_CONFIRMATION && earlier->scope != own->scope)
+		facts |= earlier->scope ? REPEAT_ELSEWHERE : REPEAT_UNSCOPED;
+	if (own->connection && earlier->connection == own->connection)
+		facts |= REPEAT_SAME_CONNECTION;
+	return facts;
+}
+
+static bool had_no_effect(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+	int rejection = request->input.rejection_status;
+
+	if (operation->state == STATE_FAILED)
+		return rejection && operation->answer.status == rejection;
+	if (operation->state == STATE_CANCELLED)
+		return !operation->action.len && !operation->is_asked;
+	return record_is_dormant(operation);
+}
+
+static unsigned state_facts(const struct request *request)
+{
+	const struct store_command *command = &request->command;
+	enum operation_state state = command->operation.state;
+	unsigned facts = 0;
+
+	if (operation_is_open(state))
+		facts |= REPEAT_OPEN;
+	if (state == STATE_UNKNOWN)
+		facts |= REPEAT_UNKNOWN;
+	if (had_no_effect(request) && !request->repeat.is_confirmed)
+		facts |= REPEAT_NO_EFFECT;
+	if (command->earlier.is_delivered)
+		facts |= REPEAT_DELIVERED;
+	if (command->earlier.age_ms >= request->input.repeat.window_ms)
+		facts |= REPEAT_STALE;
+	return facts;
+}
+
+static enum step run(struct request *request)
+{
+	const struct store_command *command = &request->command;
+
+	request->input.repeat.passed[command->earlier.found_by == FOUND_ANYWHERE] =
+		command->operation.id;
+	return STEP_CLAIM;
+}
+
+/* From here on, the request has the operation's idempotency key. */
+static void adopt(struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+
+	request->result.id = operation->id;
+	request->result.state = operation->state;
+	request->result.expires_ms = operation->expires_ms;
+	request->result.has_operation = true;
+	request->input.repeat.match = MATCH_KEY;
+	request->token = operation->token;
+}
+
+/* Only a replay binds the call id to the operation: resending a held call must not replay it. */
+static enum step retry(struct request *request)
+{
+	adopt(request);
+	request->input.repeat.binds_call_id = request->repeat.verdict == REPEAT_REPLAY;
+	return STEP_CLAIM;
+}
+
+static enum step hold(struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+	struct store_repeat *repeat = &request->input.repeat;
+
+	if (repeat->match == MATCH_TWIN && is_same_id(&repeat->named, &operation->id)) {
+		request->repeat = (struct request_repeat){0};
+		repeat->match = MATCH_AGAIN;
+		return STEP_CLAIM;
+	}
+	adopt(request);
+	request->result.outcome = OUTCOME_REFUSED;
+	if (!(request->repeat.facts & REPEAT_ELSEWHERE) && operation->answer.is_kept) {
+		request->result.status = operation->answer.status;
+		request->result.headers = operation->answer.headers;
+		request->result.body = operation->answer.body;
+	}
+	return request_problem(request, PROBLEM_POSSIBLE_REPEAT, NULL);
+}
+
+/* Each confirmation has its own key, so it runs the write once, however often it is sent. */
+enum step step_repeat_set_key(struct request *request)
+{
+	enum { VARIANT_BYTES = 8 };
+	const struct store_repeat *repeat = &request->input.repeat;
+	char id[OPERATION_ID_TEXT + 1], variant[2 * VARIANT_BYTES + 1] = "";
+
+	operation_id_write(&repeat->named, id);
+	hex_write(request->fingerprint.bytes, VARIANT_BYTES, variant);
+	request->repeat.has_key = true;
+	request->token = arena_printf(request->mem, STORE_AGAIN_PREFIX "%s-%s-%llx", id, variant,
+				      (unsigned long long)repeat->scope);
+	return request->token.at ? STEP_CLAIM : request_problem(request, PROBLEM_OVERLOADED, NULL);
+}

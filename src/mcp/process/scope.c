@@ -1,0 +1,102 @@
+/*
+ * A scope is a digest of the working directory, command line and environment. They may hold
+ * secrets, so only the digest leaves the wrapper. A variable that is missing from the list below
+ * makes a new scope, where a retry is held instead of replayed.
+ */
+#include "mcp/process/scope.h"
+
+#include "gate/caller/names.h"
+
+#include <fnmatch.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { VARIABLE_NAME_MAX = 128 };
+
+/* These describe the terminal or login session, and differ between two starts of one project. */
+static const char session_variables[] =
+	"_ PWD OLDPWD SHLVL PS1 PS2 PROMPT_COMMAND LS_COLORS COLUMNS LINES TERM TERM_* TERMINFO* "
+	"TERMCAP COLORTERM COLORFGBG LC_TERMINAL* TTY GPG_TTY TMUX TMUX_* STY WINDOW WINDOWID "
+	"WINDOWPATH ZELLIJ* KITTY_* ITERM_* WEZTERM_* ALACRITTY_* GHOSTTY_* KONSOLE_* TILIX_ID "
+	"GNOME_TERMINAL_* TERMINATOR_* TERMINAL_EMULATOR VTE_VERSION WT_SESSION WT_PROFILE_ID "
+	"WSL_INTEROP DISPLAY WAYLAND_DISPLAY XAUTHORITY SWAYSOCK I3SOCK SESSION_MANAGER "
+	"DBUS_SESSION_BUS_ADDRESS XDG_SESSION_* XDG_SEAT* XDG_VTNR XDG_ACTIVATION_TOKEN "
+	"DESKTOP_STARTUP_ID GIO_LAUNCHED_* SHELL_SESSION_ID SECURITYSESSIONID STARSHIP_SESSION_KEY "
+	"ATUIN_SESSION ATUIN_HISTORY_ID SSH_AUTH_SOCK SSH_AGENT_PID SSH_CLIENT SSH_CONNECTION "
+	"SSH_TTY "
+	"INVOCATION_ID JOURNAL_STREAM SYSTEMD_EXEC_PID MANAGERPID VSCODE_* CURSOR_TRACE_ID "
+	"CLAUDE_SESSION_ID CLAUDE_CODE_SESSION_ID CLAUDE_CODE_SSE_PORT CODEX_THREAD_ID "
+	"PYTEST_CURRENT_TEST COUNTERFOIL_KEY";
+
+static bool is_session_variable(struct str variable)
+{
+	char name[VARIABLE_NAME_MAX], pattern[VARIABLE_NAME_MAX];
+	struct str rest = str_from(session_variables), entry;
+
+	snprintf(name, sizeof(name), "%.*s", (int)str_find(variable, '='), variable.at);
+	while (str_split(&rest, ' ', &entry)) {
+		snprintf(pattern, sizeof(pattern), "%.*s", STR_ARG(entry));
+		if (fnmatch(pattern, name, 0) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* A sum, because the order of the variables means nothing. */
+static uint64_t environment_digest(void)
+{
+	uint64_t sum = 0;
+
+	for (char **variable = environ; *variable; variable++) {
+		struct hasher hasher;
+
+		if (is_session_variable(str_from(*variable)))
+			continue;
+		hasher_init(&hasher);
+		hasher_add_part(&hasher, str_from(*variable));
+		sum += (uint64_t)hasher_end_number(&hasher);
+	}
+	return sum;
+}
+
+/* Positive, and never MCP_SCOPE_GATEWAY. */
+static int64_t digest_of(struct hasher hasher)
+{
+	return (int64_t)((uint64_t)hasher_end_number(&hasher) >> 1 | 2);
+}
+
+void mcp_scope_identify(char *const *command, struct mcp_hello *hello)
+{
+	uint64_t environment = environment_digest();
+	struct stat status = {0};
+	char directory[PATH_MAX];
+	struct hasher hasher;
+
+	if (!getcwd(directory, sizeof(directory))) { /* deleted, or too deep */
+		stat(".", &status);
+		snprintf(directory, sizeof(directory), "%ju:%ju", (uintmax_t)status.st_dev,
+			 (uintmax_t)status.st_ino);
+	}
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, str_from(directory));
+	hello->directory = digest_of(hasher);
+	hasher_add(&hasher, &environment, sizeof(environment));
+	for (; *command; command++)
+		hasher_add_part(&hasher, str_from(*command));
+	hello->scope = digest_of(hasher);
+}
+
+int64_t mcp_scope_read(struct str lines)
+{
+	struct str line;
+	uint64_t scope;
+
+	while (str_split(&lines, '\r', &line)) {
+		if (str_starts_with(line, STR("\n" MCP_SCOPE_HEADER)) &&
+		    str_to_u64(str_from_index(line, strlen("\n" MCP_SCOPE_HEADER)), INT64_MAX,
+			       &scope))
+			return (int64_t)scope;
+	}
+	return 0;
+}

@@ -1,0 +1,22 @@
+/*
+ * Identifies where a wrapped server runs. Calls without a key are replayed only within one scope,
+ * and the gateway sends a stored call only to a server of the scope that it came from.
+ */
+#ifndef MCP_PROCESS_SCOPE_H
+#define MCP_PROCESS_SCOPE_H
+
+#include "mcp/process/control.h"
+
+/* The scope of the gateway's own tools, and of the servers that it starts or connects to. */
+enum { MCP_SCOPE_GATEWAY = 1 };
+
+/* Stored with a request, followed by the scope in decimal. No server receives it. */
+#define MCP_SCOPE_HEADER "Counterfoil-Scope: "
+
+/* Sets hello->scope and hello->directory for a server that this process starts with `command`. */
+void mcp_scope_identify(char *const *command, struct mcp_hello *hello);
+
+/* The scope among the header lines of a stored request; 0 if an earlier release stored it. */
+int64_t mcp_scope_read(struct str lines);
+
+#endif

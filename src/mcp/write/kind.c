@@ -1,0 +1,112 @@
+/* The user's settings come first, then the server's annotations, then the tool's name. */
+#include "mcp/write/kind.h"
+
+#include "mcp/protocol/span.h"
+
+#include <fnmatch.h>
+
+static bool is_literal(struct str definition, const char *hint, const char *literal)
+{
+	return str_equal(SPAN_AT(definition, "annotations", hint), str_from(literal));
+}
+
+/* Only for a schema whose keywords are all known not to restrict further fields. */
+static bool is_open_schema(struct str schema)
+{
+	static const char *const harmless[] = {"type",	"properties", "required",    "title",
+					       "$defs", "$schema",    "description", "definitions"};
+	struct span_cursor member = {.rest = schema};
+
+	while (span_next(&member)) {
+		bool is_harmless = span_is(member.name, "additionalProperties") &&
+				   (str_equal(member.value, STR("true")) ||
+				    str_equal(member.value, STR("{}")));
+
+		for (size_t i = 0; i < sizeof(harmless) / sizeof(harmless[0]); i++)
+			is_harmless |= span_is(member.name, harmless[i]);
+		if (!is_harmless)
+			return false;
+	}
+	return true;
+}
+
+unsigned mcp_tool_flags(struct str definition)
+{
+	struct str schema = SPAN_AT(definition, "outputSchema");
+	bool has_schema = span_opens(schema, '{');
+
+	return (is_literal(definition, "readOnlyHint", "true") ? 0u : TOOL_WRITES) |
+	       (is_literal(definition, "idempotentHint", "true") ? 0u : TOOL_NOT_IDEMPOTENT) |
+	       (is_literal(definition, "openWorldHint", "false") ? 0u : TOOL_OPEN_WORLD) |
+	       (has_schema ? TOOL_HAS_OUTPUT_SCHEMA : 0u) |
+	       (has_schema && is_open_schema(schema) ? 0u : TOOL_CLOSED_OUTPUT);
+}
+
+/* `options` are those of the command line, as in struct mcp_hello. */
+static bool matches(struct str name, const char *options, struct text_list configured)
+{
+	for (size_t i = 0; i < configured.count; i++) {
+		if (fnmatch(configured.texts[i].at, name.at, 0) == 0)
+			return true;
+	}
+	for (const char *at = options; *at; at += strlen(at) + 1) {
+		if (fnmatch(at, name.at, 0) == 0)
+			return true;
+	}
+	return false;
+}
+
+static struct mcp_kind write_kind(enum repeat_kind repeat, const char *reason)
+{
+	return (struct mcp_kind){.repeat = repeat, .reason = reason};
+}
+
+static struct mcp_kind infer(struct str name, unsigned flags)
+{
+	if (!(flags & TOOL_NOT_IDEMPOTENT))
+		return write_kind(REPEAT_FREE, "it has idempotentHint");
+	switch (mcp_name_meaning(name)) {
+	case NAME_CREATES:
+		return write_kind(REPEAT_GUARDED, "its name says that it may create, send or pay");
+	case NAME_READS:
+		return write_kind(REPEAT_FREE, "its name says that it reads");
+	case NAME_SETS_STATE:
+		return write_kind(REPEAT_FREE, "its name says that it sets state");
+	case NAME_DRIVES_SESSION:
+		return write_kind(REPEAT_FREE, "its name says that it drives a session");
+	case NAME_PUBLISHES_STATE:
+		return write_kind(REPEAT_AFTER_WRITE, "its name says that it pushes a branch");
+	case NAME_UNCLEAR:
+		break;
+	}
+	if (!(flags & TOOL_OPEN_WORLD))
+		return write_kind(REPEAT_AFTER_WRITE, "it has openWorldHint: false");
+	return write_kind(REPEAT_GUARDED, "nothing says that it is safe to repeat");
+}
+
+struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct mcp_hello *hello,
+			      struct str name, unsigned flags)
+{
+	static const struct settings_mcp_server unlisted;
+	const struct settings_mcp_server *server =
+		settings_mcp_server(settings, str_from(hello->name));
+
+	if (!server)
+		server = &unlisted;
+	if (server->annotations == SETTINGS_ANNOTATIONS_IGNORE)
+		flags |= TOOL_UNLISTED;
+	if (settings_tool_action(settings, str_from(hello->name), name))
+		return write_kind(REPEAT_GUARDED, "it has an action");
+	if (matches(name, hello->read_patterns, server->read))
+		return (struct mcp_kind){.is_read = true, .reason = "it matches a read pattern"};
+	if (!(flags & TOOL_WRITES))
+		return (struct mcp_kind){.is_read = true, .reason = "it has readOnlyHint"};
+	if (matches(name, hello->guard_patterns, server->guard))
+		return write_kind(REPEAT_GUARDED, "it matches a guard pattern");
+	if (hello->repeat_window_ms >= 0 || server->has_repeat_window ||
+	    settings->mcp.has_repeat_window)
+		return write_kind(REPEAT_GUARDED, "a repeat window is set");
+	if (matches(name, hello->repeatable_patterns, server->repeatable))
+		return write_kind(REPEAT_FREE, "it matches a repeatable pattern");
+	return infer(name, flags);
+}

@@ -1,0 +1,42 @@
+/* Decides whether a wrapped server's tool reads, is repeatable or is guarded. No I/O. */
+#ifndef MCP_WRITE_KIND_H
+#define MCP_WRITE_KIND_H
+
+#include "config/mcp.h"
+#include "gate/flow/repeat.h"
+#include "mcp/process/control.h"
+
+/* What a tool's definition says. Merging two definitions with | never makes a tool less guarded. */
+enum {
+	TOOL_WRITES = 1,
+	TOOL_HAS_OUTPUT_SCHEMA = 2,
+	TOOL_NOT_IDEMPOTENT = 4,
+	TOOL_OPEN_WORLD = 8,
+	TOOL_CLOSED_OUTPUT = 16, /* its structured content cannot take another field */
+	TOOL_UNLISTED = TOOL_WRITES | TOOL_NOT_IDEMPOTENT | TOOL_OPEN_WORLD | TOOL_CLOSED_OUTPUT,
+};
+
+struct mcp_kind {
+	bool is_read;
+	enum repeat_kind repeat; /* of a write */
+	const char *reason;	 /* a constant */
+};
+
+unsigned mcp_tool_flags(struct str definition);
+
+/* `name` is NUL-terminated. */
+struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct mcp_hello *hello,
+			      struct str name, unsigned flags);
+
+/* tool_name.c */
+enum mcp_name_meaning {
+	NAME_UNCLEAR,
+	NAME_CREATES, /* or sends, or moves money */
+	NAME_READS,
+	NAME_SETS_STATE,
+	NAME_DRIVES_SESSION,
+	NAME_PUBLISHES_STATE, /* git push */
+};
+enum mcp_name_meaning mcp_name_meaning(struct str name);
+
+#endif

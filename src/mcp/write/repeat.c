@@ -1,0 +1,192 @@
+/* Supplies the facts of repeat detection that only the MCP face knows. The flow decides. */
+#include "mcp/tools/tools.h"
+
+#include "gate/caller/names.h"
+
+enum {
+	SLOW_MS = 5000, /* a client that never cancels may have timed out by then */
+	DEPTH_MAX = 4,	/* deeper values are compared as text; each level is another scan */
+};
+
+static bool is_same_id(const struct operation_id *a, const struct operation_id *b)
+{
+	return memcmp(a, b, sizeof(*a)) == 0;
+}
+
+static bool is_timeout(struct str name)
+{
+	for (size_t i = 0; i < name.len; i++) {
+		if (str_starts_with_nocase(str_from_index(name, i), STR("timeout")) ||
+		    str_starts_with_nocase(str_from_index(name, i), STR("time_out")))
+			return true;
+	}
+	return false;
+}
+
+/* Ignores the order of members, and those that are timeouts or empty. 0: the value is empty. */
+// NOLINTNEXTLINE(misc-no-recursion): bounded by DEPTH_MAX
+static uint64_t adjusted_digest(struct str value, unsigned depth)
+{
+	struct span_cursor item = {.rest = value};
+	struct hasher hasher;
+	uint64_t sum = 0;
+
+	if (!mcp_is_given(value) || str_equal(value, STR("\"\"")))
+		return 0;
+	hasher_init(&hasher);
+	if (depth == DEPTH_MAX || !(span_opens(value, '{') || span_opens(value, '['))) {
+		hasher_add_part(&hasher, value);
+		return (uint64_t)hasher_end_number(&hasher);
+	}
+	for (uint64_t index = 0; span_next(&item); index++) {
+		uint64_t digest =
+			is_timeout(item.name) ? 0 : adjusted_digest(item.value, depth + 1);
+
+		if (item.name.len && !digest)
+			continue;
+		hasher_init(&hasher);
+		hasher_add_part(&hasher, item.name);
+		if (!item.name.len)
+			hasher_add(&hasher, &index, sizeof(index));
+		hasher_add(&hasher, &digest, sizeof(digest));
+		sum += (uint64_t)hasher_end_number(&hasher);
+	}
+	return sum;
+}
+
+static struct hash similar_of(const struct request *request)
+{
+	uint64_t arguments = adjusted_digest(request->input.body, 0);
+	struct hasher hasher;
+	struct hash similar;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, policy_action_name(&request->policy));
+	hasher_add_part(&hasher, request->input.target);
+	hasher_add(&hasher, &arguments, sizeof(arguments));
+	hasher_end(&hasher, &similar);
+	return similar;
+}
+
+static int64_t window_ms(const struct mcp_call *call)
+{
+	const struct policy *policy = &call->request->policy;
+	const struct mcp_hello *hello = &call->session->hello;
+	const struct settings_mcp_server *server =
+		settings_mcp_server(policy->settings, str_from(hello->name));
+
+	if (policy->action && policy->action->has_repeat_window)
+		return policy->action->repeat_window_ms;
+	if (hello->repeat_window_ms >= 0)
+		return hello->repeat_window_ms;
+	return server ? server->repeat_window_ms : policy->settings->mcp.repeat_window_ms;
+}
+
+void mcp_repeat_read(struct mcp_call *call)
+{
+	struct mcp_session *session = call->session;
+	struct request *request = call->request;
+	const struct action *action = request->policy.action;
+	struct store_repeat *repeat = &request->input.repeat;
+
+	/* A shared session has many clients, so it is not a connection. */
+	if (!session->repeats.connection && !session->is_shared)
+		env_random(session->loop->env, &session->repeats.connection, sizeof(int64_t));
+	repeat->window_ms = window_ms(call);
+	repeat->scope = session->hello.scope;
+	repeat->group = session->hello.directory;
+	repeat->connection = session->repeats.connection;
+	if (call->own)
+		return;
+	request->input.rejection_status = MCP_STORED_REJECTION;
+	request->input.repeat_kind = mcp_tool_kind(request->policy.settings, &session->hello,
+						   call->tool, call->tool_flags)
+					     .repeat;
+	if (!action || !action->unique.count) /* a business key recognises any rewording */
+		repeat->similar = similar_of(request);
+}
+
+static bool is_connected(const struct mcp_hub *hub, int64_t connection)
+{
+	for (const struct list *link = hub->sessions.next; connection && link != &hub->sessions;
+	     link = link->next) {
+		const struct mcp_session *session = list_entry(link, struct mcp_session, link);
+
+		if (session->repeats.connection == connection)
+			return !session->is_ended;
+	}
+	return false;
+}
+
+static bool is_awaited(const struct mcp_call *call, const struct operation_id *id)
+{
+	if (is_same_id(&call->delivered_elsewhere, id))
+		return true;
+	for (const struct list *link = call->session->hub->writes.next; link != &call->write_link;
+	     link = link->next) {
+		const struct mcp_call *earlier = list_entry(link, struct mcp_call, write_link);
+
+		if (!earlier->is_closed && is_same_id(&earlier->request->result.id, id))
+			return true;
+	}
+	return false;
+}
+
+static bool may_be_unread(const struct mcp_session *session, const struct store_operation *earlier)
+{
+	const struct mcp_repeats *repeats = &session->repeats;
+
+	for (size_t i = 0; i < MCP_ANSWERED_MAX; i++) {
+		if (repeats->answered[i].is_cancelled &&
+		    is_same_id(&repeats->answered[i].id, &earlier->id))
+			return true;
+	}
+	if (mcp_confirm_find(session, &earlier->id))
+		return true; /* resending a held call does not confirm it */
+	return earlier->updated_ms - earlier->created_ms > SLOW_MS && !repeats->has_cancelled;
+}
+
+/* The retry arguments promise that sending a confirmation twice returns the same result. */
+static bool is_retry(const struct mcp_call *call)
+{
+	const struct request_repeat *repeat = &call->request->repeat;
+
+	return call->has_continued || (repeat->is_confirmed && !call->is_confirmed_by_tool &&
+				       !(repeat->facts & REPEAT_FOLLOWED));
+}
+
+unsigned mcp_repeat_facts(const struct request *request)
+{
+	const struct store_command *command = &request->command;
+	const struct mcp_call *call = request->owner;
+
+	return (is_retry(call) ? REPEAT_RETRY : 0u) |
+	       (is_connected(call->session->hub, command->earlier.connection) ? REPEAT_CONNECTED
+									      : 0u) |
+	       (is_awaited(call, &command->operation.id) ? REPEAT_AWAITED : 0u) |
+	       (may_be_unread(call->session, &command->operation) ? REPEAT_UNREAD : 0u);
+}
+
+void mcp_repeat_note_answer(struct mcp_call *call)
+{
+	struct mcp_repeats *repeats = &call->session->repeats;
+	struct mcp_answered *answered =
+		&repeats->answered[repeats->answered_count++ % MCP_ANSWERED_MAX];
+
+	*answered = (struct mcp_answered){.id = call->request->result.id};
+	hash_bytes(call->id_key.at, call->id_key.len, &answered->request_id);
+}
+
+void mcp_repeat_note_cancel(struct mcp_session *session, struct str id_key)
+{
+	struct mcp_repeats *repeats = &session->repeats;
+	struct hash request_id;
+
+	if (session->is_shared || !id_key.len)
+		return;
+	repeats->has_cancelled = true;
+	hash_bytes(id_key.at, id_key.len, &request_id);
+	for (size_t i = 0; i < MCP_ANSWERED_MAX; i++)
+		repeats->answered[i].is_cancelled |=
+			hash_equal(&repeats->answered[i].request_id, &request_id);
+}

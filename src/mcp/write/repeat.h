@@ -1,0 +1,74 @@
+/* The MCP side of repeat detection. Everything here runs on the hub's loop. */
+#ifndef MCP_WRITE_REPEAT_H
+#define MCP_WRITE_REPEAT_H
+
+#include "base/hash.h"
+#include "core/operation.h"
+#include "mcp/protocol/span.h"
+
+struct mcp_call;
+struct mcp_session;
+struct request;
+
+enum { MCP_HELD_MAX = 16, MCP_ANSWERED_MAX = 8, MCP_CONFIRM_NAME_SIZE = 32 };
+
+/* A call that got possible-repeat. */
+struct mcp_held {
+	struct operation_id id; /* of the earlier operation */
+	struct buf params;	/* name and arguments; empty if they were too large to keep */
+};
+
+/* A write whose result was sent to the client. */
+struct mcp_answered {
+	struct hash request_id;
+	struct operation_id id;
+	bool is_cancelled; /* afterwards: the cancellation crossed the result */
+};
+
+/* What a session remembers. Zeroed at first. */
+struct mcp_repeats {
+	int64_t connection;
+	bool has_cancelled;
+	struct mcp_answered answered[MCP_ANSWERED_MAX]; /* both are rings */
+	struct mcp_held held[MCP_HELD_MAX];
+	unsigned answered_count, held_count;
+	struct operation_id confirmed; /* while its call was not remembered */
+	char confirm_name[MCP_CONFIRM_NAME_SIZE];
+	bool has_write_tool;
+};
+
+/* repeat.c */
+/* Fills what the flow needs to match the call: its kind, window, scope and connection. */
+void mcp_repeat_read(struct mcp_call *call);
+/* Implements face.repeat_facts. */
+unsigned mcp_repeat_facts(const struct request *request);
+/* The client has been sent the result of the call's operation. */
+void mcp_repeat_note_answer(struct mcp_call *call);
+/* The client has cancelled the request with this id key, which may have been answered. */
+void mcp_repeat_note_cancel(struct mcp_session *session, struct str id_key);
+
+/* confirm.c */
+/* The name of the added tool. */
+const char *mcp_confirm_name(struct mcp_session *session);
+/* Renames the added tool if this page of the server's tools has its name. */
+void mcp_confirm_avoid(struct mcp_session *session, struct str tools);
+/* Appends the added tool to the last page of a tools/list result, if it is offered. */
+struct str mcp_confirm_offer(struct mcp_call *call, struct str result);
+/* Whether the client is told to use that tool, rather than the two retry arguments. */
+bool mcp_confirm_is_by_tool(const struct mcp_call *call);
+void mcp_confirm_remember(struct mcp_call *call);
+const struct mcp_held *mcp_confirm_find(const struct mcp_session *session,
+					const struct operation_id *id);
+/* Turns a call of the added tool into the call that it confirms. False: answered and freed. */
+bool mcp_confirm_read(struct mcp_call *call);
+void mcp_confirm_fini(struct mcp_session *session);
+
+/* repeat_text.c: what the model reads. */
+/* Why the call was held, and the advice. The earlier result may follow. */
+void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *id);
+/* How to repeat the operation on purpose. */
+void mcp_repeat_write_advice(struct buf *out, struct mcp_call *call, const char *id);
+/* Puts the notice of a replay before the earlier result. */
+struct str mcp_repeat_add_notice(struct mcp_call *call, struct str result, struct str text);
+
+#endif

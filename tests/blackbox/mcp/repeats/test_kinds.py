@@ -1,0 +1,76 @@
+"""How tools are classified, as `counterfoil mcp tools` prints it and as the gateway applies it."""
+import re
+import sys
+
+import pytest
+
+from harness.mcp import SERVER, outcome
+
+from .steps import HELD, offer
+
+AFTER_WRITE = 'repeatable after a write'
+REPEATABLE_NAMES = """
+    browser_click browser_navigate browser_run_code browser_file_chooser puppeteer_fill click fill_form navigate_page
+    take_snapshot take_screenshot evaluate_script new_page handle_dialog performance_start_trace git_add git_commit
+    git_checkout git_set_working_dir execute_sql execute_sql_prod query run_query run_command run_tests bash exec
+    start_process interact_with_process kill_process force_terminate set_config_value update_issue delete_entities
+    API-post-search API-retrieve-a-page jira_search getOrder SQLQuery list_payments""".split()
+GUARDED_NAMES = """
+    process_refund process_claim process execute_trade execute_plan run_payroll run_pipeline run_campaign
+    start_instance create_issue createIssue send_email push_files post_update broadcast_update share_list
+    API-post-page API-patch-block-children get_or_create_user search_and_book update_balance delete_last_message
+    browser_submit_order git_create_issue git_open_pr add_comment take_payment new_customer go_live close_account
+    open_ticket frobnicate поиск""".split()
+
+
+def kinds(host, *options):
+    ran = host.run('mcp', 'tools', *options, '--', sys.executable, '-IS', SERVER, host.home)
+    assert ran.returncode == 0, ran.stderr
+    rows = [re.split(' {2,}', line.strip()) for line in ran.stdout.splitlines()[1:]]
+    return {name: (kind, reason) for name, kind, reason in rows}
+
+
+def test_names(host):
+    offer(host, *({'name': name} for name in REPEATABLE_NAMES + GUARDED_NAMES + ['git_push']))
+    found = {name: kind for name, (kind, _) in kinds(host).items()}
+    assert [name for name in REPEATABLE_NAMES if found[name] != 'repeatable'] == []
+    assert [name for name in GUARDED_NAMES if found[name] != 'guarded'] == []
+    assert found['git_push'] == AFTER_WRITE and host.effects() == 0
+
+
+@pytest.mark.parametrize('configured', [False, True])
+def test_patterns_override_annotations_and_names(host, configured):
+    idempotent, closed = {'idempotentHint': True}, {'openWorldHint': False}
+    offer(host, {'name': 'create_directory', 'annotations': idempotent}, {'name': 'edit_file', 'annotations': closed},
+          {'name': 'pin', 'annotations': idempotent}, {'name': 'send_note', 'annotations': closed},
+          {'name': 'mark_read'}, {'name': 'mark_paid'}, {'name': 'click'})
+    patterns = {'repeatable': ['mark_*'], 'guard': ['*_paid', 'click', 'pin']}
+    options = ['--name', 's', *(host.configure(mcp_servers={'s': patterns}) if configured else
+                                [word for kind, globs in patterns.items() for glob in globs
+                                 for word in (f'--{kind}', glob)])]
+    guarded = ('guarded', 'it matches a guard pattern')
+    expected = {'create_directory': ('repeatable', 'it has idempotentHint'),
+                'edit_file': (AFTER_WRITE, 'it has openWorldHint: false'),
+                'send_note': ('guarded', 'its name says that it may create, send or pay'),
+                'mark_read': ('repeatable', 'it matches a repeatable pattern'),
+                'mark_paid': guarded, 'click': guarded, 'pin': guarded}
+    found = kinds(host, *options, '--wrap')
+    assert {name: found[name] for name in expected} == expected and found['look'] == ('read', 'it has readOnlyHint')
+    client = host.connect(*options)
+    for name, (kind, _) in expected.items():
+        assert [outcome(client.call(name)) for _ in range(2)] == ['created',
+                                                                  'created' if kind == 'repeatable' else HELD]
+
+
+def test_ignored_annotations_make_nothing_repeatable(host):
+    offer(host, {'name': 'pin', 'annotations': {'idempotentHint': True, 'openWorldHint': False}})
+    options = host.configure(mcp_servers={'s': {'annotations': 'ignore'}})
+    assert kinds(host, '--name', 's', *options)['pin'][0] == 'guarded'
+
+
+@pytest.mark.parametrize('arguments, status, message', [
+    (['tools'], 2, "server's command"), (['tools', '--', 'true'], 1, 'exited before'),
+    (['tools', '--', '/nonexistent'], 1, 'cannot run /nonexistent'), (['--guard', 'x'], 2, 'need --wrap')])
+def test_errors_name_their_cause(host, arguments, status, message):
+    ran = host.run('mcp', *arguments)
+    assert ran.returncode == status and message in ran.stderr

@@ -1,0 +1,192 @@
+"""Each cell of the table in docs/guide/mcp-repeats.md, counted at the server."""
+import signal
+import time
+
+import pytest
+
+from harness.mcp import operation, outcome, text, until
+
+from .steps import BOTH, GUARDED, HELD, NO_WAIT, REPEATABLE, confirm, lose, offer, runs, start, wait_end
+
+both = pytest.mark.parametrize('tool', BOTH)
+TOOL_ERROR = {'result': {'content': [{'type': 'text', 'text': 'hook rejected'}], 'isError': True}}
+
+
+@both
+def test_same_key_or_call_id_replays_even_after_another_write(host, client, tool):
+    for n, meta in enumerate([{'io.counterfoil/token': 'a'}, {'claudecode/toolUseId': 'a'}]):
+        first = client.call(tool, meta, n=n)
+        client.call('write', n=n)
+        retry = client.call(tool, meta, n=n)
+        assert outcome(retry) == 'replayed' and retry['content'][0] == first['content'][0]
+    assert outcome(client.call(tool, {'io.counterfoil/token': 'b'}, n=0)) == 'created'
+    assert runs(host, tool) == 3
+
+
+@both
+def test_running_call_is_awaited(host, client, tool):
+    start(host, client, tool)
+    assert outcome(client.call(tool, meta=NO_WAIT, hold=1)) == 'running'
+    retry = client.begin(tool, hold=1)
+    assert outcome(client.call(tool, other=1)) == 'created'  # it came after the retry
+    host.release()
+    assert (outcome(client.result(retry)), runs(host, tool)) == ('replayed', 2)
+
+
+@both
+def test_parallel_duplicates_get_one_success(host, client, tool):
+    first, second = client.begin(tool, hold=1), client.begin(tool, hold=1)
+    assert outcome(client.call(tool, meta=NO_WAIT, hold=1)) == 'running'
+    host.release()
+    assert [outcome(client.result(id)) for id in (first, second)] == ['created', HELD]
+    resent = client.call(tool, hold=1)
+    assert (outcome(resent), runs(host, tool)) == (HELD, 1)
+    assert (outcome(confirm(client, resent)), runs(host, tool)) == ('created', 2)
+
+
+@both
+def test_call_that_was_interrupted_stays_unknown(host, client, tool):
+    start(host, client, tool)
+    host.stop_gateway(signal.SIGKILL)
+    client = host.connect()
+    assert outcome(client.call('write')) == 'created'
+    assert [outcome(client.call(tool, hold=1, **more)) for more in ({}, {'timeout': 9})] == ['unknown'] * 2
+    assert runs(host, tool) == 1
+
+
+@pytest.mark.parametrize('tool, third', [(REPEATABLE, 'created'), (GUARDED, HELD)])
+def test_lost_result_is_replayed_once_with_the_notice_first(host, client, tool, third):
+    id = lose(host, client, tool)
+    client.call('look')
+    host.stop_gateway()
+    client = host.connect()
+    replay = client.call(tool, hold=1)
+    notice, result = replay['content']
+    assert outcome(replay) == 'replayed' and 'isError' not in replay and runs(host, tool) == 1
+    assert notice['text'].startswith(f'Counterfoil: replayed (operation {id})') and len(result['text']) == 16
+    assert outcome(client.call(tool, hold=1)) == third
+
+
+@pytest.mark.parametrize('schema, fields', [({'type': 'object'}, ['counterfoil_notice', 'ok']),
+                                            ({'type': 'object', 'additionalProperties': False}, ['ok'])])
+def test_notice_leads_the_structured_content_if_its_schema_allows(host, schema, fields):
+    offer(host, {'name': GUARDED, 'outputSchema': schema})
+    client = host.connect()
+    lose(host, client, GUARDED)
+    assert list(client.call(GUARDED, hold=1)['structuredContent']) == fields
+
+
+@both
+def test_lost_result_is_held_after_another_write(host, client, tool):
+    lose(host, client, tool)
+    client.call('write')
+    host.stop_gateway()
+    client = host.connect()
+    results = [client.call(tool, {'claudecode/toolUseId': id}, hold=1) for id in 'aab']
+    results.append(host.connect().call(tool, hold=1))
+    assert [outcome(result) for result in results] == [HELD] * 4 and runs(host, tool) == 1
+    assert 'may be out of date' in text(results[0])
+    assert (outcome(confirm(client, results[0])), runs(host, tool)) == ('created', 2)
+
+
+@both
+def test_running_call_is_held_if_another_write_came_first(host, client, tool):
+    start(host, client, tool)
+    client.call('write')
+    retry = client.begin(tool, hold=1)
+    assert outcome(client.call(tool, meta=NO_WAIT, hold=1)) == 'running'
+    host.release()
+    assert (outcome(client.result(retry)), runs(host, tool)) == (HELD, 1)
+
+
+@pytest.mark.parametrize('directory, expected', [('.', HELD), ('/', 'replayed')])
+def test_write_to_another_server_counts_in_the_same_directory(host, client, directory, expected):
+    lose(host, client, 'git_push')
+    host.connect('--name', 'shell', parent=('env', '-C', directory)).call(REPEATABLE)
+    assert (outcome(client.call('git_push', hold=1)), runs(host, 'git_push')) == (expected, 1)
+
+
+@pytest.mark.parametrize('arguments', [{}, {'reply': TOOL_ERROR}])
+def test_delivered_call_runs_again_only_if_repeatable(host, client, arguments):
+    def outcomes(client):
+        return [outcome(client.call(tool, **arguments)) for tool in (REPEATABLE, REPEATABLE, GUARDED, GUARDED)]
+
+    assert outcomes(client) == ['created', 'created', 'created', HELD]
+    host.stop_gateway()
+    assert outcomes(host.connect()) == ['created', 'created', HELD, HELD]
+    assert [runs(host, tool) for tool in BOTH] == [4, 1]
+
+
+def test_slow_call_is_held_if_its_client_may_have_timed_out_silently(host):
+    silent, cancelling, editing = clients = [
+        host.connect('--name', name, parent=('env', '-C', directory))
+        for name, directory in [('a', '.'), ('b', '/'), ('c', '/usr')]]
+    calls = [client.begin(REPEATABLE, hold=1) for client in clients]
+    until(lambda: host.effects() == 3)
+    time.sleep(5.1)
+    host.release()
+    assert [outcome(client.result(id)) for client, id in zip(clients, calls)] == ['created'] * 3
+    cancelling.send(method='notifications/cancelled', params={'requestId': 'another'})
+    editing.call('write')
+    results = [client.call(REPEATABLE, hold=1) for client in (silent, silent, cancelling, editing)]
+    assert [outcome(result) for result in results] == [HELD, HELD, 'created', 'created']
+    assert (outcome(confirm(silent, results[0])), runs(host, REPEATABLE)) == ('created', 6)
+
+
+def test_cancellation_that_crosses_the_result_holds_the_retry(host, client):
+    first = client.begin(REPEATABLE)
+    client.result(first)
+    client.send(method='notifications/cancelled', params={'requestId': first, 'reason': 'timed out'})
+    assert (outcome(client.call(REPEATABLE)), host.effects()) == (HELD, 1)
+
+
+@both
+def test_call_that_did_not_execute_runs(host, client, tool):
+    error = {'code': -32602, 'message': 'Unknown project'}
+    for _ in range(2):
+        assert client.receive(client.begin(tool, reply={'error': error}))['error'] == error
+    assert host.effects() == 2
+
+
+def test_closed_world_tool_repeats_after_a_write_on_its_connection(host):
+    offer(host, *({'name': name, 'annotations': {'openWorldHint': False}} for name in ('edit_file', 'add_note')))
+    client = host.connect()
+    calls = ['edit_file', 'edit_file', 'add_note', 'edit_file', 'add_note', 'write']
+    assert [outcome(client.call(tool)) for tool in calls] == ['created', HELD, 'created', 'created', HELD, 'created']
+    assert (outcome(host.connect().call('edit_file')), runs(host, 'edit_file')) == (HELD, 2)
+
+
+@pytest.mark.parametrize('settings', [
+    {'mcp': {'repeat_window': '10m'}}, {'mcp_servers': {'s': {'repeat_window': '10m'}}},
+    {'mcp_servers': {'s': {}}, 'actions': {'shell': {'tool': f's/{REPEATABLE}'}}}, None])
+def test_action_or_explicit_window_guards_a_repeatable_tool(host, settings):
+    client = host.connect('--name', 's', *(host.configure(**settings) if settings else ('--repeat-window', '10m')))
+    assert [outcome(client.call(REPEATABLE)) for _ in range(2)] == ['created', HELD]
+    assert host.effects() == 1
+
+
+@both
+@pytest.mark.parametrize('adjusted', [
+    {'timeout_ms': 60000}, {}, {'timeout_ms': 5, 'cwd': '', 'env': {}, 'args': [], 'user': None},
+    {'options': {'requestTimeout': 9}}])
+def test_adjusted_retry_of_a_running_or_lost_call_is_held(host, client, tool, adjusted):
+    id = start(host, client, tool, timeout_ms=5)
+    assert outcome(client.call(tool, hold=1, **adjusted)) == HELD
+    host.release()
+    wait_end(host, id)
+    held = client.call(tool, hold=1, **adjusted)
+    assert (outcome(held), operation(held)['id'], host.effects()) == (HELD, id, 1)
+    assert outcome(client.call(tool, hold=1, timeout_ms=5)) == 'replayed'
+    assert (outcome(confirm(client, held)), host.effects()) == ('created', 2)
+    assert ('timeout_ms' in host.received('tools/call')[1]) == ('timeout_ms' in adjusted)
+
+
+@both
+def test_other_changes_and_adjustments_after_delivery_run(host, client, tool):
+    changes = [{'force': False}, {'count': 0}, {'name': ' '}, {'args': ['']}, {'args': ['a', 'b']},
+               {'args': ['b', 'a']}]
+    start(host, client, tool)
+    for change in changes:
+        start(host, client, tool, **change)
+    assert [outcome(client.call(tool, timeout=n)) for n in (1, 2)] == ['created'] * 2
+    assert host.effects() == len(changes) + 3
