@@ -48,6 +48,15 @@ uint32_t vault_newest_key(const struct vault *vault)
 	return newest(vault)->number;
 }
 
+void vault_derive(const struct vault *vault, const char *purpose, uint8_t *out, size_t size)
+{
+	int r;
+
+	require(strlen(purpose) == crypto_kdf_CONTEXTBYTES);
+	r = crypto_kdf_derive_from_key(out, size, 0, purpose, vault->ring->keys[0].secret);
+	require(r == 0);
+}
+
 static void next_nonce(struct vault *vault, uint8_t out[VAULT_NONCE_SIZE])
 {
 	pthread_mutex_lock(&vault->lock);

@@ -108,6 +108,12 @@ void vault_seal_parts(struct vault *vault, struct vault_place place, const struc
 int vault_unseal(struct vault *vault, struct vault_place place, struct str sealed,
 		 struct arena *mem, struct str *out_plain);
 
+/*
+ * Derive a key of 16 to 64 bytes for `purpose`, which is 8 characters. It is the same on every
+ * gateway and survives new data keys and master keys. Any thread.
+ */
+void vault_derive(const struct vault *vault, const char *purpose, uint8_t *out, size_t size);
+
 /* The number of the data key that sealed bytes name; 0: they are none. */
 uint32_t vault_key_of(struct str sealed);
 
