@@ -135,6 +135,12 @@ bool answer_is_gate(const struct answer_facts *facts)
 	return facts->is_problem || (facts->operation.len > 0 && facts->outcome.len > 0);
 }
 
+bool answer_is_changed(const struct answer_facts *facts)
+{
+	return str_equal(facts->slug, STR("credential-changed")) ||
+	       str_equal(facts->slug, STR("headers-changed"));
+}
+
 bool answer_is_past_gate(const struct answer_facts *facts)
 {
 	/* Problems of its passing on; of what it protects it has the words of an operation. */
@@ -221,7 +227,7 @@ static enum meaning gate_meaning(const struct answer_facts *facts)
 	};
 	struct str outcome = facts->outcome;
 
-	if (str_equal(facts->slug, STR("credential-changed")) ||
+	if (answer_is_changed(facts) ||
 	    (str_equal(outcome, STR("not_sent")) && str_equal(facts->state, STR("unknown"))))
 		return MEANS_UNCERTAIN;
 	if (str_equal(facts->slug, STR("key-expired")))

@@ -58,6 +58,9 @@ struct str answer_text(const struct json_value *json, struct str pointer);
 /* Did a gate say this? */
 bool answer_is_gate(const struct answer_facts *facts);
 
+/* Did the gateway refuse it as a retry, because its credential or headers differ? */
+bool answer_is_changed(const struct answer_facts *facts);
+
 /*
  * Did the write go past every gate, to a service that no record protects? Said by whoever is no
  * gate, and by one that passed it on: that such a gate knows of no operation proves nothing.

@@ -350,7 +350,7 @@ static int learn_answer(struct delivery *delivery, struct answer_facts *facts)
 	lesson.reason = facts->detail;
 	lesson.after_s = facts->after_s;
 	lesson.is_gate = !is_past_gate;
-	lesson.is_credential_foreign = str_equal(facts->slug, STR("credential-changed"));
+	lesson.is_credential_foreign = answer_is_changed(facts);
 	is_relayed = lesson.is_gate && !facts->is_problem && facts->status >= 400 &&
 		     (meaning == MEANS_NOT_YET || meaning == MEANS_OPEN);
 	lesson.has_answer = meaning == MEANS_DONE || meaning == MEANS_FAILED ||

@@ -273,39 +273,49 @@ static int learn_nothing_known(struct delivery *delivery)
 
 /* -- what it says of the operation ----------------------------------------------------- */
 
-/* The kept answer into delivery->answer. False: it has none; *out_again: it could not be told. */
-static bool fetch_answer(struct delivery *delivery, struct str id, bool *out_again)
+enum fetched {
+	FETCHED,       /* into delivery->answer */
+	FETCH_NONE,    /* the operation has no stored response */
+	FETCH_AGAIN,   /* it could not be told */
+	FETCH_BY_RETRY /* only repeating the request returns it */
+};
+
+static enum fetched fetch_answer(struct delivery *delivery, struct str id)
 {
 	struct web_answer *answer = &delivery->answer;
 	struct answer_facts facts;
 	char target[TARGET_MAX];
 
-	*out_again = false;
 	snprintf(target, sizeof(target), "/%.*s/response", STR_ARG(id));
-	if (!ask_for(delivery, target, ASK_MS) || answer->sending != SENDING_ANSWERED) {
-		*out_again = true;
-		return false;
-	}
+	if (!ask_for(delivery, target, ASK_MS) || answer->sending != SENDING_ANSWERED)
+		return FETCH_AGAIN;
 	if (str_equal(web_header(buf_str(&answer->headers), STR("Idempotent-Replayed")),
 		      STR("true")))
-		return true;
+		return FETCHED;
 	/* Only a gate says that there is none; too often, too busy or somebody between do not. */
 	answer_facts_read(answer->status, buf_str(&answer->headers), buf_str(&answer->body),
 			  delivery->mem, &facts);
-	*out_again = !facts.is_problem || facts.status >= 429;
-	return false;
+	if (str_equal(facts.slug, STR("response-withheld")))
+		return FETCH_BY_RETRY;
+	return !facts.is_problem || facts.status >= 429 ? FETCH_AGAIN : FETCH_NONE;
 }
 
 static int learn_end(struct delivery *delivery, struct lesson *lesson, bool has_happened)
 {
-	bool again;
+	enum fetched fetched = fetch_answer(delivery, lesson->operation);
 
+	if (fetched == FETCH_BY_RETRY && delivery->may_send) {
+		delivery->move = MOVE_SEND;
+		if (delivery->tries)
+			delivery_pause(delivery, 0);
+		return 0;
+	}
 	lesson->meaning = has_happened ? MEANS_DONE : MEANS_FAILED;
 	lesson->outcome = has_happened ? STR("replayed") : STR("failed");
 	lesson->advice = STR("");
 	lesson->goes_on = false;
-	lesson->has_answer = fetch_answer(delivery, lesson->operation, &again);
-	if (again)
+	lesson->has_answer = fetched == FETCHED;
+	if (fetched == FETCH_AGAIN)
 		return learn_no_word(delivery, str_from(delivery->answer.reason), true, 0);
 	return delivery_settle(delivery, lesson);
 }
@@ -364,6 +374,12 @@ static int learn_operation(struct delivery *delivery, const struct json_value *o
 	if (is_to_be_sent(&lesson) && delivery->entry.attempts > 1 &&
 	    !delivery->entry.operation.len && may_be_other_account(delivery))
 		return stop_unknown(delivery, true, other_account);
+	/* The gateway refused this request as a retry. Only it can tell whether it is one now. */
+	if (delivery->may_send &&
+	    str_equal(delivery->entry.credential, STR(CREDENTIALS_MARK_FOREIGN))) {
+		delivery->move = MOVE_SEND;
+		return 0;
+	}
 	if (after && after->type == JSON_NUMBER)
 		json_number_to_i64(&after->number, &lesson.after_s);
 	lesson.after_s = answer_after(lesson.after_s);

@@ -115,7 +115,7 @@ function ofGateWithoutRecord(reply, problem, stand) {
 		return {...known, isGate: false, isPastGate: true};
 	if (problem.type === `${PROBLEM}key-expired`)
 		return expired('answered', 'answer');
-	if (problem.type === `${PROBLEM}credential-changed`)
+	if ([`${PROBLEM}credential-changed`, `${PROBLEM}headers-changed`].includes(problem.type))
 		return {...known, next: '', isCredentialForeign: true};
 	if (!stand.isSure)
 		return known;
@@ -216,6 +216,11 @@ export function ofKept(reply, known, operation) {
 	const isGood = operation.state === 'completed';
 	return {...known, state: isGood ? 'done' : 'failed', next: '', after: 0,
 		outcome: isGood ? 'replayed' : 'failed', answer: isKept ? reply : null};
+}
+
+/** Does only repeating the request return the stored response? */
+export function isWithheld(reply) {
+	return problemOf(reply)?.type === `${PROBLEM}response-withheld`;
 }
 
 export function headerOf(reply, name) {

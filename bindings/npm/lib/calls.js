@@ -13,7 +13,7 @@ import {closeSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeSync
 import {dirname, resolve as absolute} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 
-import {expired, finding, isOfStep, ofKept, ofLook, ofSending} from './answers.js';
+import {expired, finding, isOfStep, isWithheld, ofKept, ofLook, ofSending} from './answers.js';
 import {FOREIGN_MARK, queryCredentials, requestMark, urlChanged} from './credentials.js';
 import {Refused, originOf} from './identity.js';
 import {payloadOf} from './payload.js';
@@ -218,8 +218,15 @@ class Call {
 		const isWaiting = ['queued', 'awaiting_approval'].includes(operation?.state);
 		if (this.maySend && isWaiting && known.operation && this.sentMark !== this.mark)
 			return {...found, next: 'send', isAtOnce: true};
-		if (found.next === 'fetch')
-			return ofKept(await this.get(`/${found.operation}/response`), found, operation);
+		// The gateway refused this request as a retry. Only it can tell whether it is one now.
+		if (this.maySend && verdict === 'operation' && this.sentMark === FOREIGN_MARK)
+			return {...known, next: 'send', isAtOnce: true};
+		if (found.next === 'fetch') {
+			const reply = await this.get(`/${found.operation}/response`);
+			if (this.maySend && isWithheld(reply))
+				return {...found, next: 'send', isAtOnce: !this.hasSent};
+			return ofKept(reply, found, operation);
+		}
 		return {...found, isAtOnce: doesWait && found.state === 'open' && found.next === 'ask'};
 	}
 

@@ -126,7 +126,7 @@ def _of_gate_without_record(reply: Reply, problem: Dict[str, Any], stand: Stand)
         return known._replace(is_gate=False, is_past_gate=True)
     if slug == 'key-expired':
         return expired('answered', 'answer')
-    if slug == 'credential-changed':
+    if slug in ('credential-changed', 'headers-changed'):
         return known._replace(next='', is_credential_foreign=True)
     if not stand.is_sure:
         return known
@@ -225,6 +225,11 @@ def of_kept(reply: Reply, known: Finding, found: Dict[str, Any]) -> Finding:
     is_good = found['state'] == 'completed'
     return known._replace(state='done' if is_good else 'failed', next='', after=0,
                           outcome='replayed' if is_good else 'failed', answer=reply if is_kept else None)
+
+
+def is_withheld(reply: Reply) -> bool:
+    """Does only repeating the request return the stored response?"""
+    return problem_of(reply).get('type') == PROBLEM + 'response-withheld'
 
 
 def problem_of(reply: Reply) -> Dict[str, Any]:

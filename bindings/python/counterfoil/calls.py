@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any, Dict, NamedTuple, Optional
 from urllib.parse import quote
 
-from .answers import Finding, Stand, expired, is_of_step, of_kept, of_look, of_sending
+from .answers import Finding, Stand, expired, is_of_step, is_withheld, of_kept, of_look, of_sending
 from .credentials import FOREIGN_MARK, query_credentials, request_mark, url_changed
 from .identity import Refused, Step
 from .journal import BODY_BYTES_MAX, Entry, Store
@@ -239,8 +239,14 @@ class _Call:
         is_waiting = operation.get('state') in ('queued', 'awaiting_approval')
         if self.may_send and is_waiting and known.operation and self.sent_mark != self.mark:
             return found._replace(next='send', is_at_once=True)
+        # The gateway refused this request as a retry. Only it can tell whether it is one now.
+        if self.may_send and verdict == 'operation' and self.sent_mark == FOREIGN_MARK:
+            return known._replace(next='send', is_at_once=True)
         if found.next == 'fetch':
-            return of_kept(self._get(f'{STATUS}/{found.operation}/response'), found, operation)
+            reply = self._get(f'{STATUS}/{found.operation}/response')
+            if self.may_send and is_withheld(reply):
+                return found._replace(next='send', is_at_once=not self.has_sent)
+            return of_kept(reply, found, operation)
         return found._replace(is_at_once=does_wait and found.state == 'open' and found.next == 'ask')
 
     def _get(self, target: str) -> Reply:
