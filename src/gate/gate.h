@@ -154,6 +154,7 @@ struct gate {
 	struct caller_failures failures[DOOR_COUNT];
 	struct worker *workers;
 	unsigned worker_count;
+	atomic_bool has_warned_of_anonymous; /* that their responses are readable */
 	atomic_bool is_draining;
 	atomic_uint drained_workers;
 	struct background *background; /* see background.h */

@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "gate/caller/account.h"
 #include "gate/caller/carriers.h"
-#include "gate/caller/principal.h"
+#include "gate/caller/random_key.h"
 #include "gate/caller/tenant.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

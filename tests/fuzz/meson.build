@@ -17,6 +17,7 @@ fuzz_targets = [
   'form',
   'form_tree',
   'graphql',
+  'header_digests',
   'host_config',
   'http',
   'import',

@@ -57,7 +57,7 @@ struct found {
 	struct buf query;  /* the parameters that are no carriers */
 };
 
-static bool looks_like_credential(struct str name)
+bool name_is_credential(struct str name)
 {
 	return (name_is_secret(name) || name_has_word(name, auth_words) ||
 		name_has_word(name, key_words)) &&
@@ -71,7 +71,7 @@ static uint8_t classify(struct str name)
 {
 	if (name_is_routine(name))
 		return 0;
-	return (looks_like_credential(name) ? NAMES_CREDENTIAL : 0) |
+	return (name_is_credential(name) ? NAMES_CREDENTIAL : 0) |
 	       (name_has_word(name, signature_words) ? NAMES_SIGNATURE : 0);
 }
 
@@ -94,6 +94,13 @@ bool carrier_is_header(const struct settings *settings, struct str name)
 		return true;
 	return header_traits(name) & NAMES_CREDENTIAL &&
 	       !text_names_header(name, settings->tokens.header);
+}
+
+bool carrier_is_account(const struct settings *settings, const struct caller_evidence *evidence,
+			struct str name)
+{
+	return evidence->is_implicit ? carrier_is_header(settings, name)
+				     : is_explicit(settings, name);
 }
 
 static void add(struct found *found, char kind, struct str name, struct str value)
@@ -164,7 +171,7 @@ static int add_query(struct found *found, struct exchange *exchange)
 			return FAIL_MEMORY;
 		if (expects_key && str_equal(name, STR("token")))
 			expects_key = false;
-		else if (looks_like_credential(name))
+		else if (name_is_credential(name))
 			add(found, 'q', STR(""), value);
 		else if (name_has_word(name, signature_words))
 			add(found, 's', STR(""), value);
@@ -271,7 +278,7 @@ int carriers_identify(const struct settings *settings, struct exchange *exchange
 }
 
 /* Stricter than carrier_is_header(): X-Project-Key must not change after an approval. */
-static bool is_renewable(const struct settings *settings, struct str name)
+bool carrier_is_renewable(const struct settings *settings, struct str name)
 {
 	if (is_explicit(settings, name) || str_equal_nocase(name, STR("Cookie")) ||
 	    name_is_among(name, signed_names))
@@ -306,7 +313,7 @@ struct str carriers_renewal(const struct settings *settings,
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
 
-		if (!is_renewable(settings, field->name) ||
+		if (!carrier_is_renewable(settings, field->name) ||
 		    caller_is_own_credential(settings, field) ||
 		    (upstream && credential_replaces(upstream, field->name)) ||
 		    http_is_hop_by_hop(request->fields, request->field_count, field->name) ||

@@ -15,8 +15,18 @@
 int carriers_identify(const struct settings *settings, struct exchange *exchange,
 		      struct caller *caller);
 
+/* Is a header, cookie, parameter or field named like a credential? */
+bool name_is_credential(struct str name);
+
 /* Could this header carry a credential? */
 bool carrier_is_header(const struct settings *settings, struct str name);
+
+/* Was it part of the account that carriers_identify() found with this `evidence`? */
+bool carrier_is_account(const struct settings *settings, const struct caller_evidence *evidence,
+			struct str name);
+
+/* May a retry change it, where the account does not depend on it? */
+bool carrier_is_renewable(const struct settings *settings, struct str name);
 
 /*
  * The header lines that may replace those of a stored request, in exchange->mem; empty without

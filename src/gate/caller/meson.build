@@ -1,13 +1,17 @@
 sources += files(
   'account.c',
+  'body_fields.c',
   'caller.c',
   'caller_header.c',
   'caller_jwt.c',
   'carriers.c',
   'credential_check.c',
+  'header_check.c',
+  'header_roles.c',
   'issuer.c',
   'keys.c',
   'name_cache.c',
   'names.c',
   'principal.c',
+  'random_key.c',
   'tenant.c')

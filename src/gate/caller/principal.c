@@ -150,37 +150,3 @@ int principal_of(struct str credential, struct hash *out_principal, bool *out_is
 	arena_fini(&mem);
 	return r;
 }
-
-/* In `shape`, x is a hexadecimal digit, V the version and N the variant (RFC 9562 § 4). */
-static bool begins_with_shape(struct str text, struct str shape)
-{
-	if (text.len < shape.len)
-		return false;
-	for (size_t i = 0; i < shape.len; i++) {
-		int digit = hex_digit(text.at[i]);
-		char wanted = shape.at[i];
-
-		if ((wanted == '-' && text.at[i] != '-') || (wanted == 'x' && digit < 0) ||
-		    (wanted == 'V' && digit != 4 && digit != 7) ||
-		    (wanted == 'N' && (digit < 8 || digit > 11)))
-			return false;
-	}
-	return true;
-}
-
-bool key_has_random_uuid(struct str key)
-{
-	const struct str bare = STR("xxxxxxxxxxxxVxxxNxxxxxxxxxxxxxxx");
-
-	for (size_t i = 0; i + bare.len <= key.len; i++) {
-		struct str rest = str_from_index(key, i);
-		/* Part of a longer run of digits is a digest, which tenants may share. */
-		bool stands_alone = (i == 0 || hex_digit(key.at[i - 1]) < 0) &&
-				    (rest.len == bare.len || hex_digit(rest.at[bare.len]) < 0);
-
-		if (begins_with_shape(rest, STR("xxxxxxxx-xxxx-Vxxx-Nxxx-xxxxxxxxxxxx")) ||
-		    (stands_alone && begins_with_shape(rest, bare)))
-			return true;
-	}
-	return false;
-}

@@ -13,7 +13,4 @@
  */
 int principal_of(struct str credential, struct hash *out_principal, bool *out_is_password);
 
-/* Does an idempotency key contain a random (version 4 or 7) UUID, with or without hyphens? */
-bool key_has_random_uuid(struct str key);
-
 #endif

@@ -1,5 +1,6 @@
 /*
- * Describe the caller to the store, so that a retry is recognised when its credential differs.
+ * Describe the caller to the store, so that a retry is recognised when its credential differs,
+ * and another request is not taken for one when its headers do.
  *
  * Schema 8 kept every caller without Authorization in the anonymous account. Its keys still replay
  * for those callers, which reveals nothing: an exact key also finds them without any credential.
@@ -7,11 +8,105 @@
 #include "gate/flow/request.h"
 
 #include "base/err.h"
+#include "core/fingerprint/coding.h"
 #include "gate/caller/account.h"
+#include "gate/caller/body_fields.h"
+#include "gate/caller/header_check.h"
 #include "gate/caller/names.h"
-#include "gate/caller/principal.h"
+#include "gate/caller/random_key.h"
 
 #include <endian.h>
+
+static bool has_random_key(const struct request *request, struct str body)
+{
+	const struct request_input *input = &request->input;
+
+	return key_is_random(&(struct keyed_request){
+		.key = request->token,
+		.key_header = policy_token_in_body(&request->policy)
+				      ? STR("")
+				      : request->generation->settings->tokens.header,
+		.target = input->target,
+		.fields = input->fields,
+		.field_count = input->field_count,
+		.body = body,
+	});
+}
+
+/* The field that carries the idempotency key is often called a token. */
+static struct str key_field(const struct request *request)
+{
+	struct str rest = request->policy.action ? request->policy.action->token_pointer : STR("");
+	struct str name = STR(""), part;
+
+	while (str_split(&rest, '/', &part))
+		name = part;
+	return name;
+}
+
+/* A body that cannot be decoded may hold anything. 0, FAIL_MEMORY. */
+static int read_body_flags(const struct request *request, unsigned *flags)
+{
+	const struct request_input *input = &request->input;
+	bool is_anonymous = input->caller.evidence.is_anonymous;
+	bool is_uuid = input->repeat.match <= MATCH_KEY && key_is_uuid(request->token);
+	struct fingerprint_error unused;
+	struct buf room = {0};
+	struct str body;
+	int r;
+
+	if (!is_anonymous && !is_uuid)
+		return 0;
+	r = coding_decode(request_header(request, STR("Content-Encoding")), input->body,
+			  request->policy.max_body, &room, &body, &unused);
+	if (is_uuid && has_random_key(request, r == 0 ? body : input->body))
+		*flags |= HEADERS_RANDOM_KEY;
+	if (is_anonymous && (r != 0 || body_has_credential(body, key_field(request))))
+		*flags |= HEADERS_PRIVATE;
+	buf_fini(&room);
+	return r < 0 ? r : 0;
+}
+
+static void warn_if_readable(const struct request *request)
+{
+	struct gate *gate = request->worker->gate;
+
+	if (!request->input.caller.evidence.is_anonymous ||
+	    header_digests_are_private(request->headers.digests, &request->headers) ||
+	    atomic_load(&gate->has_warned_of_anonymous) ||
+	    atomic_exchange(&gate->has_warned_of_anonymous, true))
+		return;
+	log_note(gate->log, LOG_WARNING, "anonymous-responses-readable", "what",
+		 "a write has no recognised credential, so anyone who knows its idempotency key or "
+		 "operation id may be able to read its response; list the credential in "
+		 "accounts.credential_headers, or set accounts.anonymous_responses: deny");
+}
+
+/* Digests the headers for the first claim. Claims after a wait reuse them. */
+static int add_headers(struct request *request, struct store_command *command)
+{
+	/* An MCP server never sees its client's headers. */
+	struct header_request subject = {
+		.settings = request->generation->settings,
+		.vault = request->worker->gate->vault,
+		.caller = &request->input.caller,
+		.fields = request->input.fields,
+		.field_count = request->input.field_count,
+		.flags = request->policy.transport ? 0 : HEADERS_RECORDED,
+	};
+
+	if (policy_is_inbox(&request->policy))
+		return 0;
+	if (!request->headers.digests.len) {
+		if (read_body_flags(request, &subject.flags) != 0 ||
+		    header_check_make(&subject, request->mem, &request->headers) != 0)
+			return FAIL_MEMORY;
+		warn_if_readable(request);
+	}
+	command->headers = request->headers;
+	command->operation.header_digests = request->headers.digests;
+	return 0;
+}
 
 static int add_origin(struct request *request, struct store_origin *origin)
 {
@@ -36,6 +131,8 @@ static int add_origin(struct request *request, struct store_origin *origin)
 	origin->flags = ORIGIN_TRACKED | (evidence->is_implicit ? ORIGIN_IMPLICIT : 0u) |
 			(evidence->is_password ? ORIGIN_PASSWORD : 0u) |
 			(key_has_random_uuid(request->token) ? ORIGIN_RANDOM_KEY : 0u);
+	if (header_digests_flags(request->headers.digests) & HEADERS_RANDOM_KEY)
+		origin->flags |= ORIGIN_ONE_SENDER;
 	return 0;
 }
 
@@ -55,8 +152,10 @@ int claim_add_caller(struct request *request, struct store_command *command)
 {
 	const struct settings *settings = request->generation->settings;
 	struct caller *caller = &request->input.caller;
-	int r = 0;
+	int r = add_headers(request, command);
 
+	if (r != 0)
+		return r;
 	command->intake = request->input.intake;
 	command->operation.tenant = caller->tenant;
 	command->credentials = caller->credential_lines;

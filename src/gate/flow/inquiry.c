@@ -2,7 +2,8 @@
  * Finds, lists and cancels a caller's operations, for any face.
  *
  * Every look-up is limited to the caller's own account inside the store; for anybody else an
- * operation is simply not there (404). With ?wait=N the answer waits for the operation's end,
+ * operation is simply not there (404). The store also withholds an operation from a caller of its
+ * account whose identifying headers differ. With ?wait=N the answer waits for the operation's end,
  * in the same waiting room as duplicates do. What is found is shown, or cancelled, once the
  * services that it is of have said that the caller's credential still holds, where they are asked
  * that.
@@ -11,15 +12,35 @@
 
 #include "gate/background/background.h"
 #include "gate/caller/caller.h"
+#include "gate/caller/header_check.h"
 #include "gate/restore_hold.h"
 
 static void ask(struct inquiry *inquiry, store_done done)
 {
 	inquiry->command.mem = inquiry->mem;
 	inquiry->command.legacy_account = inquiry->caller.evidence.legacy_account;
+	inquiry->command.headers = inquiry->headers;
 	inquiry->command.done = done;
 	inquiry->command.owner = inquiry;
 	gate_ask(&inquiry->worker->station, &inquiry->command);
+}
+
+/* False: the query was refused. */
+static bool digest_headers(struct inquiry *inquiry)
+{
+	const struct header_request subject = {
+		.settings = inquiry->generation->settings,
+		.vault = inquiry->worker->gate->vault,
+		.caller = &inquiry->caller,
+		.fields = inquiry->fields,
+		.field_count = inquiry->field_count,
+		.flags = HEADERS_RECORDED,
+	};
+
+	if (header_check_make(&subject, inquiry->mem, &inquiry->headers) == 0)
+		return true;
+	inquiry->refuse(inquiry, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
+	return false;
 }
 
 /* False: the query was refused. */
@@ -27,9 +48,45 @@ static bool admit(struct inquiry *inquiry)
 {
 	if (memory_admit(&inquiry->worker->gate->memory, inquiry->mem,
 			 fair_account(inquiry->caller.account)))
-		return true;
+		return digest_headers(inquiry);
 	inquiry->refuse(inquiry, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 	return false;
+}
+
+static void refuse_other_headers(struct inquiry *inquiry)
+{
+	const struct header_difference *difference = &inquiry->command.difference;
+
+	inquiry->command.operation.state = 0;
+	inquiry->refuse(
+		inquiry, header_check_problem(difference),
+		header_check_explain(difference,
+				     "That write may have executed, but its operation is shown "
+				     "only to a caller with the same headers.",
+				     inquiry->mem));
+}
+
+/* Removes the response of a private operation, and what was copied from it. True if it is one. */
+static bool conceal(const struct inquiry *inquiry, struct store_operation *operation)
+{
+	if (!header_digests_are_private(operation->header_digests, &inquiry->headers))
+		return false;
+	operation->answer.headers = operation->answer.body = STR("");
+	operation->reference = operation->resource = STR("");
+	return true;
+}
+
+static void answer(struct inquiry *inquiry)
+{
+	struct store_command *command = &inquiry->command;
+
+	if (command->kind == STORE_LIST) {
+		for (size_t i = 0; i < command->found_count; i++)
+			conceal(inquiry, &command->found[i]);
+	} else {
+		inquiry->is_response_withheld = conceal(inquiry, &command->operation);
+	}
+	inquiry->answer(inquiry);
 }
 
 /* True: the command was answered otherwise, and so is the inquiry. */
@@ -46,6 +103,9 @@ static bool failed(struct inquiry *inquiry)
 	case STORE_ABSENT:
 		inquiry->command.operation.state = 0;
 		inquiry->refuse(inquiry, PROBLEM_NOT_FOUND, "Operation not found.");
+		return true;
+	case STORE_WITHHELD:
+		refuse_other_headers(inquiry);
 		return true;
 	case STORE_HELD:
 		inquiry->refuse(inquiry, PROBLEM_RESTORE_HOLD, RESTORE_HOLD_DETAIL);
@@ -215,7 +275,7 @@ static void cancelled(struct store_command *command)
 	waiting_call(&inquiry->worker->gate->waiting, &inquiry->id);
 	if (command->makes_due)
 		background_poke(inquiry->worker->gate);
-	inquiry->answer(inquiry);
+	answer(inquiry);
 }
 
 static void cancel(struct inquiry *inquiry)
@@ -236,8 +296,11 @@ static void cancel(struct inquiry *inquiry)
 	ask(inquiry, cancelled);
 }
 
+/* An empty result for a key would suggest that the write never arrived. */
 static void listed(struct store_command *command)
 {
+	if (command->result == 0 && command->filter_token.len && command->withheld_count)
+		command->result = STORE_WITHHELD;
 	if (!failed(command->owner))
 		show(command->owner);
 }
@@ -250,7 +313,7 @@ static void show(struct inquiry *inquiry)
 	if (inquiry->is_cancel)
 		cancel(inquiry);
 	else
-		inquiry->answer(inquiry);
+		answer(inquiry);
 }
 
 void inquiry_find(struct inquiry *inquiry, int64_t wait_ms)
@@ -266,10 +329,9 @@ void inquiry_find(struct inquiry *inquiry, int64_t wait_ms)
 void inquiry_cancel(struct inquiry *inquiry)
 {
 	inquiry->is_cancel = true;
-	if (credential_check_is_in_force(inquiry->generation->settings))
+	inquiry->caller.credential_lines = STR(""); /* a renewal would hurry the write */
+	if (digest_headers(inquiry))
 		find(inquiry);
-	else
-		cancel(inquiry);
 }
 
 void inquiry_list(struct inquiry *inquiry)

@@ -8,14 +8,17 @@
 
 #include "gate/caller/credential_check.h"
 #include "gate/problem.h"
+#include "http/http.h"
 
 struct inquiry {
 	/* the face's to fill */
 	struct worker *worker;
 	struct generation *generation; /* which the face holds */
 	struct arena *mem;
-	struct caller caller;	/* authenticated, with POWER_CALL */
-	struct operation_id id; /* to find or cancel */
+	struct caller caller;		 /* authenticated, with POWER_CALL */
+	struct operation_id id;		 /* to find or cancel */
+	const struct http_field *fields; /* the caller's headers, compared with each operation's */
+	size_t field_count;
 	void *owner;
 	void (*answer)(struct inquiry *inquiry);
 	void (*refuse)(struct inquiry *inquiry, enum problem problem, const char *detail);
@@ -24,8 +27,11 @@ struct inquiry {
 
 	/* The result. A refusal may name its operation unless operation.state is 0. */
 	struct store_command command;
+	bool is_response_withheld; /* its headers and body are empty; repeating the write gets them
+				    */
 
 	/* its own */
+	struct header_check headers;
 	int64_t wait_until_ms; /* monotonic; 0: answer at once */
 	struct waiter waiter;
 	bool is_cancel, has_waiter, is_leaving, is_gone;

@@ -13,6 +13,7 @@
 #include "gate/flow/request.h"
 
 #include "base/err.h"
+#include "gate/caller/header_check.h"
 #include "gate/flow/inbox.h"
 #include "gate/restore_hold.h"
 #include "store/logic/rules.h"
@@ -105,6 +106,21 @@ static enum step open_problem(struct request *request, enum outcome outcome, enu
 	return request_problem(request, problem, NULL);
 }
 
+/* Another caller's operation is in the way. The response shows nothing of it. */
+static enum step blocked(struct request *request, enum outcome outcome, enum problem problem)
+{
+	request->result.has_operation = false;
+	return open_problem(request, outcome, problem);
+}
+
+/* Compares the request with the operation that its claim met. */
+static bool headers_differ(const struct request *request, enum header_purpose purpose,
+			   struct header_difference *out)
+{
+	return header_digests_differ(request->command.operation.header_digests, &request->headers,
+				     purpose, out);
+}
+
 /* Another attempt runs it: wait for its end, if that is wished and not done already. */
 static enum step running(struct request *request)
 {
@@ -142,7 +158,8 @@ static enum step queued(struct request *request)
 	/* It was matched without its key, which the probe and the upstream must see again. */
 	if (!request->is_reuse && !request->command.may_pick_up)
 		return STEP_CLAIM;
-	if (!request->is_reuse || !hash_equal(&operation->fingerprint, &request->fingerprint))
+	if (!request->is_reuse || !hash_equal(&operation->fingerprint, &request->fingerprint) ||
+	    headers_differ(request, HEADERS_FOR_REPEAT, NULL))
 		return record_is_dormant(operation)
 			       ? STEP_REPLACE
 			       : open_problem(request, OUTCOME_UNKNOWN, PROBLEM_OUTCOME_UNKNOWN);
@@ -161,13 +178,6 @@ static enum step judge(struct request *request)
 		.is_answer_kept = operation->answer.is_kept,
 	};
 
-	if (operation->tenant && operation->tenant != request->input.caller.tenant) {
-		request->result.outcome = OUTCOME_CONFLICT;
-		return request_problem(request, PROBLEM_KEY_REUSED,
-				       "This idempotency key was first used with other tenant or "
-				       "operation headers, such as Stripe-Account or X-Amz-Target. "
-				       "Use a new key for a different request.");
-	}
 	switch (outcome_recognise(&facts)) {
 	case VERDICT_REPLAY:
 		return replay(request);
@@ -191,6 +201,49 @@ static enum step judge(struct request *request)
 		break;
 	}
 	unreachable("a queued operation that may be picked up is picked up by the store");
+}
+
+static enum step other_tenant(struct request *request)
+{
+	struct header_difference difference;
+
+	blocked(request, OUTCOME_CONFLICT, PROBLEM_KEY_REUSED);
+	request->result.problem.detail =
+		headers_differ(request, HEADERS_FOR_RETRY, &difference)
+			? arena_printf(
+				  request->mem,
+				  "This idempotency key was first used with another %s header, "
+				  "so for another tenant or operation. That write may have "
+				  "executed. Use a new key for a different request.",
+				  header_check_name(&difference, request->mem))
+				  .at
+			: "This idempotency key was first used with other tenant or operation "
+			  "headers, such as Stripe-Account or X-Amz-Target. Use a new key for a "
+			  "different request.";
+	return STEP_ANSWER;
+}
+
+/* The idempotency key or the business key has an operation. */
+static enum step met_operation(struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+	struct header_difference difference;
+
+	if (operation->tenant && operation->tenant != request->input.caller.tenant)
+		return other_tenant(request);
+	if (request->is_reuse || !headers_differ(request, HEADERS_FOR_RETRY, &difference)) {
+		take_operation(request);
+		return judge(request);
+	}
+	if (!hash_equal(&operation->fingerprint, &request->fingerprint))
+		return blocked(request, OUTCOME_CONFLICT, PROBLEM_KEY_REUSED);
+	blocked(request, OUTCOME_CONFLICT, header_check_problem(&difference));
+	request->result.problem.detail = header_check_explain(
+		&difference,
+		"That write may have executed, so this one was not sent. Retry with the original "
+		"headers, or ask an operator.",
+		request->mem);
+	return STEP_ANSWER;
 }
 
 static enum step uncertain(struct request *request)
@@ -236,19 +289,29 @@ static enum step refused(struct request *request, enum outcome outcome, enum pro
 	return STEP_ANSWER;
 }
 
-/* Another account is in the way. The response shows nothing of it. */
-static enum step blocked(struct request *request, enum outcome outcome, enum problem problem)
-{
-	request->result.has_operation = false;
-	return open_problem(request, outcome, problem);
-}
-
 /* An operation that was never sent, say for a bad credential, must not keep the business key. */
 static enum step business_key_taken(struct request *request)
 {
-	request->is_reuse = record_is_dormant(&request->command.operation);
-	return request->is_reuse ? STEP_REPLACE
-				 : blocked(request, OUTCOME_REFUSED, PROBLEM_BUSINESS_KEY_TAKEN);
+	const struct store_operation *holder = &request->command.operation;
+	struct header_difference difference;
+
+	request->is_reuse = record_is_dormant(holder);
+	if (request->is_reuse)
+		return STEP_REPLACE;
+	blocked(request, OUTCOME_REFUSED, PROBLEM_BUSINESS_KEY_TAKEN);
+	if (!str_equal(holder->account, request->account))
+		return STEP_ANSWER;
+	if (holder->tenant && holder->tenant != request->input.caller.tenant)
+		return STEP_ANSWER; /* no setting lifts this */
+	request->result.problem.detail =
+		headers_differ(request, HEADERS_FOR_REUSE, &difference)
+			? header_check_explain(&difference,
+					       "That write has this business key and may have "
+					       "executed, so this one was not sent.",
+					       request->mem)
+			: "An anonymous request with other content has this business key. Only the "
+			  "same request receives its response. This request was not sent.";
+	return STEP_ANSWER;
 }
 
 static enum step locked(struct request *request)
@@ -256,7 +319,8 @@ static enum step locked(struct request *request)
 	const struct store_operation *holder = &request->command.operation;
 	struct store_rule_view *view = &request->command.view;
 
-	if (!str_equal(holder->account, request->account))
+	if (!str_equal(holder->account, request->account) ||
+	    headers_differ(request, HEADERS_FOR_LIST, NULL))
 		return blocked(request, OUTCOME_LOCKED, PROBLEM_LOCK_HELD);
 	view->holder = holder->id;
 	refused(request, OUTCOME_LOCKED, PROBLEM_LOCK_HELD);
@@ -342,8 +406,7 @@ enum step step_claim_finish(struct request *request)
 			return STEP_CLAIM;
 		if (step_check_is_due(request))
 			return STEP_CHECK;
-		take_operation(request);
-		return judge(request);
+		return met_operation(request);
 	case STORE_EXPIRED:
 		request->result.outcome = OUTCOME_EXPIRED;
 		return request_problem(request, PROBLEM_KEY_EXPIRED, NULL);

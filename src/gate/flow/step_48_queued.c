@@ -27,6 +27,7 @@ enum step request_look(struct request *request)
 		.kind = STORE_FIND,
 		.by_id = true,
 		.operation = {.id = request->result.id, .account = request->account},
+		.headers = request->headers,
 	};
 	return request_ask(request);
 }

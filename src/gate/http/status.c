@@ -102,8 +102,15 @@ static void answer_response(struct inquiry *inquiry)
 				: "The operation finished without an upstream response.");
 		return;
 	}
-	if (!operation->answer.is_kept) {
+	/* Once the key has expired, repeating the request would not return the response. */
+	if (!operation->answer.is_kept ||
+	    (inquiry->is_response_withheld && operation_is_terminal(operation->state) &&
+	     operation->expires_ms <= env_wall_ms(inquiry->worker->gate->env))) {
 		answer_problem(inquiry, PROBLEM_RESPONSE_NOT_RETAINED, NULL);
+		return;
+	}
+	if (inquiry->is_response_withheld) {
+		answer_problem(inquiry, PROBLEM_RESPONSE_WITHHELD, NULL);
 		return;
 	}
 	operation_id_write(&operation->id, id);
@@ -353,6 +360,8 @@ static struct inquiry *inquiry_new(struct worker *worker, struct exchange *excha
 	inquiry->worker = worker;
 	inquiry->generation = worker->generation;
 	inquiry->mem = &exchange->mem;
+	inquiry->fields = exchange->request.fields;
+	inquiry->field_count = exchange->request.field_count;
 	inquiry->owner = exchange;
 	inquiry->refuse = answer_problem;
 	inquiry->start_check = start_check;

@@ -10,7 +10,7 @@
 #include "core/redirect.h"
 #include "core/rules/downstream_key.h"
 #include "core/text.h"
-#include "gate/caller/principal.h"
+#include "gate/caller/random_key.h"
 #include "gate/http/headers.h"
 #include "gate/upstream/rpc.h"
 

@@ -410,6 +410,10 @@ void operation_list_json(struct json_writer *json, const struct store_command *l
 	for (size_t i = 0; i < list->found_count; i++)
 		operation_json(json, &list->found[i], NULL, 0, is_for_caller);
 	json_close_array(json);
+	if (list->withheld_count) {
+		json_name(json, "withheld");
+		json_integer(json, (int64_t)list->withheld_count);
+	}
 	list_next_json(json, list->has_more ? &list->next_before : NULL, "");
 }
 

@@ -35,6 +35,8 @@ static struct str stored_result(struct inquiry *inquiry, struct editor *editor)
 
 	if (!operation->answer.status || !operation_is_terminal(operation->state))
 		return STR("");
+	if (inquiry->is_response_withheld)
+		return span_quote(editor, str_from(problem_kind(PROBLEM_RESPONSE_WITHHELD)->help));
 	if (str_equal(operation->method, STR(TOOL_CALL_METHOD)))
 		return operation->answer.is_kept ? mcp_json_or_text(editor, operation->answer.body)
 						 : STR("");
@@ -77,7 +79,7 @@ static void respond(struct inquiry *inquiry)
 	struct str result = mcp_result_of(&call->editor, describe(inquiry, &call->editor), false);
 
 	if (!mcp_result_respond(call, result) || inquiry->command.kind == STORE_LIST ||
-	    !operation_is_terminal(operation->state)) {
+	    !operation_is_terminal(operation->state) || inquiry->is_response_withheld) {
 		finish(inquiry);
 		return;
 	}
@@ -139,6 +141,23 @@ static void on_gone(struct mcp_call *call)
 	inquiry_gone(call->tool_state);
 }
 
+/* The headers that this caller's writes carry to the upstream. False without memory. */
+static bool read_credentials(const struct mcp_call *call, struct inquiry *inquiry)
+{
+	struct str rest = call->credential_lines;
+	struct http_field field, *fields;
+	size_t count = 0;
+
+	while (http_next_line(&rest, &field))
+		count++;
+	fields = arena_alloc(inquiry->mem, (count + 1) * sizeof(*fields));
+	rest = call->credential_lines;
+	while (fields && http_next_line(&rest, &fields[inquiry->field_count]))
+		inquiry->field_count++;
+	inquiry->fields = fields;
+	return fields != NULL;
+}
+
 /* NULL: the call was refused. */
 static struct status *begin(struct mcp_call *call, const char *const *names)
 {
@@ -161,6 +180,10 @@ static struct status *begin(struct mcp_call *call, const char *const *names)
 		.refuse = refuse,
 		.start_check = start_check,
 	};
+	if (!read_credentials(call, &status->inquiry)) {
+		mcp_tools_refuse(call, PROBLEM_OVERLOADED, NULL);
+		return NULL;
+	}
 	generation_hold(worker->generation);
 	call->tool_state = &status->inquiry;
 	call->on_gone = on_gone;

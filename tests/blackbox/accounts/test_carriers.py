@@ -61,7 +61,8 @@ def test_a_carrier_separates_callers(gate, upstream, path, token, carrier):
 
 @pytest.mark.parametrize('header', [
     'X-Cache-Key', 'x-ms-documentdb-partitionkey', 'X-Continuation-Token', 'Proxy-Authorization', 'X-Pass-Through'])
-def test_a_data_header_does_not_change_the_account(gate, upstream, path, token, header):
+def test_a_data_header_does_not_change_the_account(gate, upstream, path, header):
+    token = str(uuid.uuid4())   # under another key, the header itself would be compared
     outcomes = [gate.post(path, token, headers={'X-Api-Key': 'alice', header: n}).outcome for n in '12']
     assert outcomes == ['created', 'replayed']
     assert upstream.effects(path) == 1
@@ -112,7 +113,8 @@ def test_named_carriers_keep_tenants_independent(start_gate, upstream, path, tok
     for shared in ({}, {'Authorization': 'Bearer shared-by-a-proxy'}):
         key = f'{token}-{len(shared)}'
         first = gate.post(path, key, headers={'X-Who': 'alice', 'Cookie': 'n=1', **shared})
-        assert gate.post(path, key, headers={'X-Who': 'alice', 'Cookie': 'n=2', **shared}).outcome == 'replayed'
+        assert gate.post(path, key, headers={'X-Who': 'alice', 'Cookie': 'n=1', **shared}).outcome == 'replayed'
+        assert gate.post(path, key, headers={'X-Who': 'alice', 'Cookie': 'n=2', **shared}).slug == 'headers-changed'
         assert gate.get(f'{LIST}/{first.operation}', headers={'X-Who': 'bob', **shared}).status == 404
     assert gate.post(path, f'{token}-0', headers={'X-Who': 'bob'}).outcome == 'created'
     assert upstream.effects(path) == 3
@@ -159,8 +161,9 @@ def test_other_principals_stay_independent(gate, upstream, path, token, one, oth
 
 @pytest.mark.parametrize('key, result, effects', [
     ('retry-3f2b8c1e-9d4a-4c6b-8e1f-0a7d5c3b9e21', drop, 1), ('3F2B8C1E9D4A4C6B8E1F0A7D5C3B9E22', drop, 1),
-    ('3f2b8c1e-9d4a-4c6b-8e1f-0a7d5c3b9e23', created, 2), (str(uuid.uuid5(uuid.NAMESPACE_URL, 'a')), drop, 2)])
-def test_a_random_key_blocks_while_the_outcome_is_unknown(gate, upstream, path, key, result, effects):
+    ('3f2b8c1e-9d4a-4c6b-8e1f-0a7d5c3b9e23', created, 1), ('order-3f2b8c1e-9d4a-4c6b-8e1f-0a7d5c3b9e24', created, 2),
+    (str(uuid.uuid5(uuid.NAMESPACE_URL, 'a')), drop, 2)])
+def test_a_random_key_blocks_a_write_that_may_have_executed(gate, upstream, path, key, result, effects):
     upstream.plan(path, result())
     gate.post(path, key, account='Bearer first-secret')
     assert gate.post(path, key, account='Bearer second-secret').status == (409 if effects == 1 else 201)

@@ -47,11 +47,18 @@ def test_a_key_never_replays_across_tenants(gate, upstream, path, header):
     assert upstream.effects(path) == 1
 
 
-@pytest.mark.parametrize('header', ['X-Bookstore-Request-Id', 'X-MyCompany-Token', 'X-Identity', 'X-UserAgent',
-                                    'X-EndUserIP', 'X-SubMerchantTimestamp', 'Sec-Fetch-User', 'X-Transaction',
-                                    'X-Operation-Id'])
+@pytest.mark.parametrize('header', ['X-Bookstore-Request-Id', 'X-UserAgent', 'X-EndUserIP', 'X-SubMerchantTimestamp',
+                                    'Sec-Fetch-User', 'X-Operation-Id'])
 def test_a_similar_header_may_change_between_retries(gate, upstream, path, header):
     assert [write(gate, path, 1, ALICE, headers={header: n}).outcome for n in '12'] == ['created', 'replayed']
+    assert upstream.effects(path) == 1
+
+
+@pytest.mark.parametrize('header, slug', [('X-MyCompany-Token', 'credential-changed'),
+                                          ('X-Identity', 'headers-changed'), ('X-Transaction', 'headers-changed')])
+def test_another_header_is_compared_but_selects_no_tenant(gate, upstream, path, header, slug):
+    assert write(gate, path, 1, ALICE, headers={header: '1'}).outcome == 'created'
+    assert write(gate, path, 1, ALICE, headers={header: '2'}).slug == slug
     assert upstream.effects(path) == 1
 
 

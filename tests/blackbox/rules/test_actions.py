@@ -532,7 +532,8 @@ def test_selected_headers(gate, upstream, token, mark):
         return send(gate, '/tenant', {'title': 'x'}, token, headers=[*headers, *more])
 
     assert attempt('north').outcome == 'created'
-    assert attempt('north', ('X-Other', '1')).outcome == 'replayed'
+    assert attempt('north', ('X-Request-Id', '1')).outcome == 'replayed'
+    assert_problem(attempt('north', ('X-Other', '1')), 409, 'headers-changed')
     assert_problem(attempt('south'), 422, 'key-reused')
     assert_problem(attempt(None), 422, 'key-reused')
     assert_problem(attempt('north', ('X-Tenant', 'south')), 422, 'key-reused')

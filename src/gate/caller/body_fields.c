@@ -1,0 +1,119 @@
+/*
+ * One scan finds field names in JSON, forms, multipart, XML, YAML and GraphQL, also when one is
+ * quoted inside another: a name is followed by ':' or '=', opens a tag, or is the value of `name=`.
+ */
+#include "gate/caller/body_fields.h"
+
+#include "gate/caller/carriers.h"
+#include "gate/caller/name_cache.h"
+#include "gate/caller/names.h"
+
+enum {
+	NAME_SIZE = 128,
+	FIELDS_MAX = 20000, /* examined; a body with more counts as having a credential */
+};
+
+static const char secret_words[] = "pin otp totp assertion sid sig sign signature hmac";
+static const char secret_endings[] = "*accesscode *authcode codeverifier pw";
+
+struct scan {
+	struct str body;
+	size_t at;
+	char name[NAME_SIZE];
+	size_t name_len;
+};
+
+/* The byte at the position, with %XX and \u00XX decoded. 0 at the end. */
+static char peek(const struct scan *scan, size_t *out_size)
+{
+	struct str rest = str_from_index(scan->body, scan->at);
+	size_t prefix = str_starts_with(rest, STR("%"))	      ? 1
+			: str_starts_with(rest, STR("\\u00")) ? 4
+							      : 0;
+	uint8_t byte = rest.len ? (uint8_t)rest.at[0] : 0;
+
+	*out_size = 1;
+	if (prefix && rest.len >= prefix + 2 && hex_digit(rest.at[prefix]) >= 0 &&
+	    hex_digit(rest.at[prefix + 1]) >= 0) {
+		byte = (uint8_t)(hex_digit(rest.at[prefix]) * 16 + hex_digit(rest.at[prefix + 1]));
+		*out_size = prefix + 2;
+	}
+	return (char)byte;
+}
+
+static bool is_name_byte(char c)
+{
+	return (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z') || (c >= '0' && c <= '9') ||
+	       c == '_' || c == '-';
+}
+
+static void read_name(struct scan *scan)
+{
+	size_t size;
+
+	scan->name_len = 0;
+	for (char c; is_name_byte(c = peek(scan, &size)); scan->at += size) {
+		if (scan->name_len < NAME_SIZE)
+			scan->name[scan->name_len++] = c;
+	}
+}
+
+/* Skips what may stand between a name and its ':' or '=', and returns the next byte. */
+static char skip_closers(struct scan *scan)
+{
+	size_t size;
+	char c;
+
+	while ((c = peek(scan, &size)) && strchr("\"'\\[] \t\r\n", c))
+		scan->at += size;
+	return c;
+}
+
+static bool is_secret(struct str name)
+{
+	return name_is_credential(name) || name_has_word(name, secret_words) ||
+	       name_has_ending(name, secret_endings);
+}
+
+/* Unlike header names, field names keep their case, so passwordHash has two words. */
+static uint8_t classify(struct str name)
+{
+	char words[2 * NAME_SIZE];
+	size_t len = 0;
+
+	for (size_t i = 0; i < name.len; i++) {
+		if (i > 0 && name.at[i] != ascii_lower(name.at[i]) && name.at[i - 1] >= 'a')
+			words[len++] = '_';
+		words[len++] = name.at[i];
+	}
+	return is_secret(str_of(words, len));
+}
+
+bool body_has_credential(struct str body, struct str except)
+{
+	static _Thread_local struct name_cache cache;
+	struct scan scan = {.body = body};
+	bool is_announced = false; /* by '<', a tag's prefix or `name=` */
+	size_t fields = 0, size;
+
+	while (scan.at < body.len) {
+		char c = peek(&scan, &size);
+		struct str name;
+
+		if (!is_name_byte(c)) {
+			is_announced = c == '<' || (is_announced && c && strchr(":=\"'\\", c));
+			scan.at += size;
+			continue;
+		}
+		read_name(&scan);
+		name = str_of(scan.name, scan.name_len);
+		c = skip_closers(&scan);
+		if ((is_announced || c == ':' || c == '=') && !str_equal(name, except) &&
+		    (++fields > FIELDS_MAX || name_cache_get(&cache, name, classify)))
+			return true;
+		/* name="user[password]" announces both. */
+		is_announced = (is_announced && (c == ':' || is_name_byte(c))) ||
+			       (c == '=' && str_equal_nocase(name, STR("name")));
+	}
+	return false;
+}

@@ -1,0 +1,162 @@
+/*
+ * Select the headers of a request that are digested.
+ *
+ * Names that the operator ignores are digested too, so that the setting can change at any time.
+ * The digests' key comes from the vault: a copy of the database does not let anyone guess a value.
+ */
+#include "gate/caller/header_check.h"
+
+#include "base/err.h"
+#include "gate/caller/carriers.h"
+#include "gate/caller/header_roles.h"
+#include "gate/caller/tenant.h"
+
+#include <sodium.h>
+
+enum { NAME_SHOWN_MAX = 80 };
+
+struct selection {
+	const struct settings *settings;
+	struct header_value *values; /* NULL: only count */
+	size_t count;
+};
+
+static void select_value(struct selection *selection, struct header_name name, struct str value)
+{
+	enum header_role role = header_role_of(selection->settings, name);
+
+	/* As for accounts, an empty credential is no credential. */
+	if (role == HEADER_IGNORED || (role >= HEADER_TENANT && !value.len))
+		return;
+	if (selection->values)
+		selection->values[selection->count] = (struct header_value){name, value};
+	selection->count++;
+}
+
+static void select_parts(struct selection *selection, enum header_kind kind, struct str rest)
+{
+	struct str part;
+
+	while (str_split(&rest, kind == HEADER_COOKIE ? ';' : ',', &part)) {
+		size_t equals = str_find(part, '=');
+		struct str name = str_trim(str_cut(part, equals));
+		struct str value = str_trim(str_from_index(part, equals + 1));
+
+		if (!name.len && !value.len)
+			continue;
+		/* A cookie without a name is all value, which must not be stored. */
+		if (kind == HEADER_COOKIE && equals == part.len)
+			select_value(selection, (struct header_name){kind, STR("")},
+				     str_trim(part));
+		else
+			select_value(selection, (struct header_name){kind, name}, value);
+	}
+}
+
+/* Is the header part of the account, or a credential that a stable account may change? */
+static bool is_covered(const struct header_request *request, struct str name)
+{
+	const struct settings *settings = request->settings;
+
+	if (settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
+		return carrier_is_account(settings, &request->caller->evidence, name) &&
+		       (!str_equal_nocase(name, STR("Authorization")) || /* only the first is */
+			http_field_count(request->fields, request->field_count, name) == 1);
+	if (settings->accounts.from == SETTINGS_ACCOUNTS_HEADER &&
+	    (str_equal_nocase(name, settings->accounts.header.account) ||
+	     str_equal_nocase(name, settings->accounts.header.agent)))
+		return true;
+	return str_equal_nocase(name, STR("Counterfoil-Key")) ||
+	       carrier_is_renewable(settings, name) ||
+	       (carrier_is_header(settings, name) && !tenant_may_select(settings, name));
+}
+
+static void select_all(const struct header_request *request, struct selection *selection)
+{
+	selection->count = 0;
+	for (size_t i = 0; i < request->field_count; i++) {
+		const struct http_field *field = &request->fields[i];
+
+		if (is_covered(request, field->name))
+			continue;
+		if (str_equal_nocase(field->name, STR("Cookie")))
+			select_parts(selection, HEADER_COOKIE, field->value);
+		else if (str_equal_nocase(field->name, STR("Prefer")))
+			select_parts(selection, HEADER_PREFERENCE, field->value);
+		else
+			select_value(selection, (struct header_name){HEADER_PLAIN, field->name},
+				     field->value);
+	}
+}
+
+static enum header_role role_in_force(const void *settings, struct header_name name)
+{
+	return header_role_of(settings, name);
+}
+
+int header_check_make(const struct header_request *request, struct arena *mem,
+		      struct header_check *out_check)
+{
+	const struct settings *settings = request->settings;
+	struct selection selection = {.settings = settings};
+	uint8_t key[HEADER_DIGEST_KEY_SIZE] = {0};
+	struct str digests;
+	int r;
+
+	select_all(request, &selection);
+	if (selection.count) {
+		selection.values = arena_alloc(mem, selection.count * sizeof(*selection.values));
+		if (!selection.values)
+			return FAIL_MEMORY;
+		select_all(request, &selection);
+		vault_derive(request->vault, "headers1", key, sizeof(key));
+	}
+	r = header_digests_make(selection.values, selection.count, request->flags, key, mem,
+				&digests);
+	sodium_memzero(key, sizeof(key));
+	if (r != 0)
+		return r;
+	*out_check = (struct header_check){
+		.digests = digests,
+		.role_of = role_in_force,
+		.context = settings,
+	};
+	return 0;
+}
+
+enum problem header_check_problem(const struct header_difference *difference)
+{
+	return difference->role == HEADER_CREDENTIAL ? PROBLEM_CREDENTIAL_CHANGED
+						     : PROBLEM_HEADERS_CHANGED;
+}
+
+const char *header_check_name(const struct header_difference *difference, struct arena *mem)
+{
+	struct str name = str_cut(difference->name.text, NAME_SHOWN_MAX), text;
+	char shown[NAME_SHOWN_MAX + 1];
+
+	for (size_t i = 0; i < name.len; i++) /* a cookie's name may hold any byte */
+		shown[i] = (char)(name.at[i] >= ' ' && name.at[i] <= '~' ? name.at[i] : '?');
+	shown[name.len] = '\0';
+	if (difference->name.kind == HEADER_COOKIE)
+		text = arena_printf(mem, "Cookie (%s)", shown);
+	else if (difference->name.kind == HEADER_PREFERENCE)
+		text = arena_printf(mem, "Prefer (%s)", shown);
+	else
+		text = arena_str(mem, str_from(shown));
+	return text.at ? text.at : "?";
+}
+
+const char *header_check_explain(const struct header_difference *difference,
+				 const char *consequence, struct arena *mem)
+{
+	struct str text =
+		arena_printf(mem,
+			     "The header %s differs from the earlier request's. %s If it varies "
+			     "between attempts "
+			     "of one caller, list it in tokens.ignore_%s.",
+			     header_check_name(difference, mem), consequence,
+			     difference->name.kind == HEADER_COOKIE ? "cookies" : "headers");
+
+	return text.at;
+}

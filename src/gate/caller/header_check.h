@@ -1,0 +1,40 @@
+/*
+ * Prepare a request for the comparison in core/fingerprint/header_digests.h, and explain its
+ * result.
+ */
+#ifndef GATE_CALLER_HEADER_CHECK_H
+#define GATE_CALLER_HEADER_CHECK_H
+
+#include "config/settings.h"
+#include "core/caller.h"
+#include "core/fingerprint/header_digests.h"
+#include "gate/problem.h"
+#include "http/http.h"
+
+struct header_request {
+	const struct settings *settings; /* must outlive the check */
+	const struct vault *vault;
+	const struct caller *caller;
+	const struct http_field *fields;
+	size_t field_count;
+	unsigned flags; /* enum header_flag */
+};
+
+/* 0 and *out_check, whose digests live in `mem`; FAIL_MEMORY. */
+int header_check_make(const struct header_request *request, struct arena *mem,
+		      struct header_check *out_check);
+
+/* PROBLEM_CREDENTIAL_CHANGED or PROBLEM_HEADERS_CHANGED. */
+enum problem header_check_problem(const struct header_difference *difference);
+
+/* The header's name as a caller is told it, in printable ASCII. Never NULL. */
+const char *header_check_name(const struct header_difference *difference, struct arena *mem);
+
+/*
+ * A problem's detail: the name that differs, `consequence` (whole sentences) and the setting that
+ * allows the difference. In `mem`; NULL without memory.
+ */
+const char *header_check_explain(const struct header_difference *difference,
+				 const char *consequence, struct arena *mem);
+
+#endif

@@ -1,0 +1,175 @@
+/*
+ * The word lists behind the comparison of headers.
+ *
+ * A name that no list has is HEADER_UNKNOWN, which is compared. A gap in the lists of attempt
+ * headers therefore costs a refusal. A wrong entry there hides a difference, so they match whole
+ * names, families of tracing headers, or a name's last words: X-Session-Request-Id is a request id.
+ * Proxy headers are spelled out, because their families also hold identities (X-Forwarded-User).
+ */
+#include "gate/caller/header_roles.h"
+
+#include "auth/session.h"
+#include "core/text.h"
+#include "gate/caller/carriers.h"
+#include "gate/caller/name_cache.h"
+#include "gate/caller/names.h"
+#include "gate/caller/tenant.h"
+
+/* The fingerprint covers the body and its media type. */
+static const char framing_names[] =
+	"Connection Keep-Alive TE Trailer Transfer-Encoding Upgrade HTTP2-Settings Expect "
+	"Content-Length Content-Type Content-Encoding Content-MD5 Content-Digest Repr-Digest "
+	"Digest "
+	"X-Amz-Trailer X-Amz-Decoded-Content-Length X-Amz-Checksum-* X-Amz-Sdk-Checksum-Algorithm";
+static const char browser_names[] =
+	"Accept Accept-Encoding Accept-Language Accept-Charset Cache-Control Pragma Origin Referer "
+	"DNT Priority Save-Data Purpose Upgrade-Insecure-Requests X-Requested-With X-Client-Data "
+	"Device-Memory Downlink DPR ECT RTT Viewport-Width Alt-Used Sec-*";
+static const char proxy_names[] =
+	"Via Forwarded Max-Forwards CDN-Loop Early-Data Proxy-Connection Proxy-Authorization "
+	"X-Forwarded-For X-Forwarded-Host X-Forwarded-Port X-Forwarded-Proto X-Forwarded-Protocol "
+	"X-Forwarded-Scheme X-Forwarded-Server X-Forwarded-Ssl X-Forwarded-Prefix X-Forwarded-Uri "
+	"X-Forwarded-Method X-Original-Forwarded-For X-Original-Host X-Scheme X-Real-IP "
+	"X-Real-Port "
+	"X-Client-IP X-Client-Port X-Cluster-Client-IP True-Client-IP X-Varnish X-Timer CF-Ray "
+	"CF-Visitor CF-Connecting-IP CF-Connecting-IPv6 CF-IPCountry CF-EW-Via Fastly-Client-IP "
+	"Fastly-FF Fastly-SSL Fly-Client-IP Fly-Region Fly-Forwarded-* X-Amz-Cf-Id "
+	"CloudFront-Viewer-* CloudFront-Is-* CloudFront-Forwarded-Proto X-Azure-Ref "
+	"X-Azure-ClientIP X-Azure-SocketIP X-Azure-RequestChain X-ARR-LOG-ID X-Vercel-Id "
+	"X-Vercel-IP-* X-Vercel-Forwarded-For Akamai-Origin-Hop X-Envoy-Internal "
+	"X-Envoy-External-Address X-Envoy-Decorator-Operation X-Envoy-Peer-Metadata* "
+	"X-Envoy-Retry-*";
+static const char tracing_names[] =
+	"traceparent tracestate baggage b3 sw8 sw8-* newrelic Request-Context Correlation-Context "
+	"X-Cloud-Trace-Context X-Ot-Span-Context grpc-trace-bin grpc-tags-bin X-Dynatrace MS-CV "
+	"X-Goog-Api-Client X-Goog-Gcs-Idempotency-Token DPoP Signature-Input Signature-Agent "
+	"X-Operation-Id Sandbox-Fault Counterfoil-Task Counterfoil-Step Counterfoil-Retry-Of";
+/* Unless the rest of the name says otherwise, as in X-Datadog-Api-Key. */
+static const char attempt_families[] =
+	"X-B3-* X-Datadog-* X-Instana-* X-NewRelic-* ot-tracer-* X-Stainless-* X-Fern-* amz-sdk-* "
+	"X-SDK-* X-Retry-* Retry-* X-Attempt-* X-Trace-* grpc-accept-*";
+static const char attempt_endings[] =
+	"*requestid requestuuid requestguid reqid *correlationid *traceid *spanid parentspan "
+	"*traceparent *tracestate tracecontext trace sampled invocationid attemptid "
+	"*timestamp ts date xtime requesttime clienttime sendtime senttime sentat requeststart "
+	"queuestart *timeout timeoutms timeoutseconds deadline "
+	"retry retries *retrycount retrynum retrynumber retryreason attempt attempts *attemptcount "
+	"attemptnum attemptnumber attemptno deliverycount redeliverycount "
+	"*signature signaturev signaturesha signatureed sig sign hmac hmacsha contentsha *nonce "
+	"*useragent *clientip *userip telemetry sdkversion clientversion appversion libraryversion "
+	"*idempotencykey idempotencytoken idempotencyid";
+static const char csrf_words[] = "*csrf *csrftoken csrf* xsrf* antiforgery *verificationtoken";
+
+static const char option_names[] = "Content-* If-* Accept-* Depth Overwrite Slug Link";
+static const char option_endings[] = "version beta";
+static const char business_dates[] =
+	"effectivedate businessdate valuedate duedate startdate enddate expirydate "
+	"expirationdate untildate asofdate deliverydate postingdate";
+static const char operation_names[] = "Upload-* X-Upload-* X-Goog-Upload-* X-Amz-Invocation-Type";
+static const char operation_words[] = "dry *dryrun preview simulat* offset chunk*";
+static const char operation_endings[] =
+	"range *offset position partnumber partindex blockid validateonly validationonly checkonly "
+	"testmode livemode sandbox whatif noop";
+static const char operation_preferences[] = "tx dry* validat* preview simulat*";
+
+/* These add to the lists of carriers.c and tenant.c, which stored accounts and digests rely on. */
+static const char credential_endings[] = "sid *ticket accesscode authcode pin otp clientcert";
+static const char tenant_endings[] =
+	"*consumerid *siteid *locationid *connectionid *clientid appid applicationid *partnerid "
+	"*subscriptionid *callerid callerobjectid principal principalid principalname scope role "
+	"email login database schema environment";
+
+static const char credential_cookie_words[] = "*sess sess* *sessid *sid login logged remember*";
+static const char routing_cookies[] = SESSION_COOKIE
+	" AWSALB* AWSELB* ARRAffinity* ApplicationGatewayAffinity* ASLBSA* GCLB GCILB GOOGAPPUID "
+	"BIGipServer* NSC_* SERVERID SERVERUSED SRVNAME SRV_ID srv route ROUTEID INGRESSCOOKIE "
+	"sticky "
+	"__cflb __cf_bm __cfruid __cfwaitingroom _cfuvid cf_clearance ak_bmsc bm_sv bm_sz bm_mi "
+	"_abck "
+	"incap_ses_* visid_incap_* nlbi_* datadome _px* aws-waf-token TS01*";
+static const char analytics_cookies[] =
+	"_ga _ga_* _gid _gat _gat_* _gac_* _gcl_* __utm* __gads __gpi _fbp _fbc _uet* _clck _clsk "
+	"_hj* _pk_* _ttp _pin_unauth _dd_s _mkto_trk __hs* hubspotutk ajs_* amp_* mp_* ph_* AMCV* "
+	"s_cc s_sq ai_user ai_session OptanonConsent __stripe_mid __stripe_sid";
+
+/* What follows from the name alone, before and after the lists of carriers.c and tenant.c. */
+enum { ROLE_MASK = 7, IS_FINAL = 8 };
+
+static uint8_t classify_header(struct str name)
+{
+	if (name_is_among(name, framing_names) || name_is_among(name, browser_names) ||
+	    name_is_among(name, proxy_names) || name_is_among(name, tracing_names) ||
+	    name_has_word(name, csrf_words) ||
+	    (name_has_ending(name, attempt_endings) && !name_has_ending(name, business_dates)))
+		return HEADER_IGNORED | IS_FINAL;
+	if (name_has_ending(name, credential_endings) ||
+	    str_equal_nocase(name, STR("Counterfoil-Key")))
+		return HEADER_CREDENTIAL;
+	if (name_has_ending(name, tenant_endings))
+		return HEADER_TENANT;
+	if (name_is_among(name, attempt_families))
+		return HEADER_IGNORED;
+	if (name_is_among(name, operation_names) || name_has_word(name, operation_words) ||
+	    name_has_ending(name, operation_endings))
+		return HEADER_OPERATION;
+	if (name_is_among(name, option_names) || name_has_ending(name, option_endings))
+		return HEADER_OPTION;
+	return HEADER_UNKNOWN;
+}
+
+static uint8_t classify_cookie(struct str name)
+{
+	if (name_is_among(name, routing_cookies) || name_is_among(name, analytics_cookies) ||
+	    name_has_word(name, csrf_words))
+		return HEADER_IGNORED;
+	return name_is_credential(name) || name_has_word(name, credential_cookie_words)
+		       ? HEADER_CREDENTIAL
+		       : HEADER_UNKNOWN;
+}
+
+static enum header_role role_of_header(const struct settings *settings, struct str name)
+{
+	static _Thread_local struct name_cache cache;
+	uint8_t traits = name_cache_get(&cache, name, classify_header);
+
+	if (name_is_listed(name, &settings->accounts.tenant_headers))
+		return HEADER_TENANT;
+	if (name_is_listed(name, &settings->accounts.credential_headers))
+		return HEADER_CREDENTIAL;
+	if (traits & IS_FINAL || str_equal_nocase(name, STR("Host")) ||
+	    str_equal_nocase(name, settings->tokens.header))
+		return HEADER_IGNORED;
+	if (carrier_is_header(settings, name))
+		return HEADER_CREDENTIAL;
+	if (tenant_selects_operation(settings, name))
+		return HEADER_OPERATION;
+	return tenant_may_select(settings, name) ? HEADER_TENANT : traits & ROLE_MASK;
+}
+
+static enum header_role role_of_cookie(const struct settings *settings, struct str name)
+{
+	static _Thread_local struct name_cache cache;
+	enum header_role role = name_cache_get(&cache, name, classify_cookie);
+
+	return role == HEADER_UNKNOWN && tenant_may_select(settings, name) ? HEADER_TENANT : role;
+}
+
+static enum header_role role_of_preference(struct str name)
+{
+	if (name_is_among(name, "wait respond-async return handling")) /* RFC 7240 § 4 */
+		return HEADER_IGNORED;
+	return name_is_among(name, operation_preferences) ? HEADER_OPERATION : HEADER_OPTION;
+}
+
+enum header_role header_role_of(const struct settings *settings, struct header_name name)
+{
+	switch (name.kind) {
+	case HEADER_PLAIN:
+		return role_of_header(settings, name.text);
+	case HEADER_COOKIE:
+		return role_of_cookie(settings, name.text);
+	case HEADER_PREFERENCE:
+		return role_of_preference(name.text);
+	}
+	return HEADER_UNKNOWN;
+}

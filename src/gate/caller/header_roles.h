@@ -1,0 +1,13 @@
+/*
+ * Decide what a request header, cookie or preference means when two requests are compared.
+ */
+#ifndef GATE_CALLER_HEADER_ROLES_H
+#define GATE_CALLER_HEADER_ROLES_H
+
+#include "config/settings.h"
+#include "core/fingerprint/header_digests.h"
+
+/* The role of `name`, whether or not the operator ignores it. Any thread. */
+enum header_role header_role_of(const struct settings *settings, struct header_name name);
+
+#endif

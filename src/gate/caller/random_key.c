@@ -1,0 +1,123 @@
+/*
+ * A key that is not recognised here is treated as one that callers may share: all headers of its
+ * retries are compared, and another account may use it for its own write.
+ */
+#include "gate/caller/random_key.h"
+
+#include "gate/caller/names.h"
+
+#define HYPHENATED "xxxxxxxx-xxxx-Vxxx-Nxxx-xxxxxxxxxxxx"
+#define BARE	   "xxxxxxxxxxxxVxxxNxxxxxxxxxxxxxxx"
+
+enum { UUID_DIGITS = sizeof(BARE) - 1 };
+
+static const char sdk_prefixes[] =
+	"stripe-node-retry- stainless-node-retry- stainless-python-retry- stainless-java-retry- "
+	"stainless-kotlin-retry- stainless-ruby-retry- stainless-php-retry- stainless-go-retry- "
+	"stainless-csharp-retry- stainless-go-";
+
+/* In `shape`, x is a hexadecimal digit, V the version and N the variant (RFC 9562 § 4). */
+static bool begins_with_shape(struct str text, struct str shape)
+{
+	if (text.len < shape.len)
+		return false;
+	for (size_t i = 0; i < shape.len; i++) {
+		int digit = hex_digit(text.at[i]);
+		char wanted = shape.at[i];
+
+		if ((wanted == '-' && text.at[i] != '-') || (wanted == 'x' && digit < 0) ||
+		    (wanted == 'V' && digit != 4 && digit != 7) ||
+		    (wanted == 'N' && (digit < 8 || digit > 11)))
+			return false;
+	}
+	return true;
+}
+
+bool key_has_random_uuid(struct str key)
+{
+	const struct str bare = STR(BARE);
+
+	for (size_t i = 0; i + bare.len <= key.len; i++) {
+		struct str rest = str_from_index(key, i);
+		/* Part of a longer run of digits is a digest, which tenants may share. */
+		bool stands_alone = (i == 0 || hex_digit(key.at[i - 1]) < 0) &&
+				    (rest.len == bare.len || hex_digit(rest.at[bare.len]) < 0);
+
+		if (begins_with_shape(rest, STR(HYPHENATED)) ||
+		    (stands_alone && begins_with_shape(rest, bare)))
+			return true;
+	}
+	return false;
+}
+
+/* The UUID that ends `key`, if only a known prefix precedes it; or empty. */
+static struct str uuid_of(struct str key)
+{
+	const struct str shapes[] = {STR(HYPHENATED), STR(BARE)};
+
+	for (size_t i = 0; i < 2; i++) {
+		size_t start = key.len > shapes[i].len ? key.len - shapes[i].len : 0;
+
+		if (begins_with_shape(str_from_index(key, start), shapes[i]) &&
+		    (start == 0 || name_is_among(str_cut(key, start), sdk_prefixes)))
+			return str_from_index(key, start);
+	}
+	return STR("");
+}
+
+bool key_is_uuid(struct str key)
+{
+	return uuid_of(key).len > 0;
+}
+
+/* In either letter case, and with or without hyphens, which may be percent-encoded. */
+static bool begins_with_digits(struct str text, const char *digits)
+{
+	size_t at = 0;
+
+	for (size_t i = 0; i < UUID_DIGITS; i++, at++) {
+		if (i > 0 && at < text.len && (text.at[at] == '-' || text.at[at] == '_'))
+			at++;
+		else if (i > 0 && str_starts_with_nocase(str_from_index(text, at), STR("%2D")))
+			at += 3;
+		if (at >= text.len || ascii_lower(text.at[at]) != digits[i])
+			return false;
+	}
+	return true;
+}
+
+static size_t occurrences(struct str text, const char *digits)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i + UUID_DIGITS <= text.len; i++)
+		count += ascii_lower(text.at[i]) == digits[0] &&
+			 ascii_lower(text.at[i + 1]) == digits[1] &&
+			 begins_with_digits(str_from_index(text, i), digits);
+	return count;
+}
+
+bool key_is_random(const struct keyed_request *request)
+{
+	struct str uuid = uuid_of(request->key);
+	char digits[UUID_DIGITS] = {0};
+	size_t count = 0;
+
+	if (!uuid.len)
+		return false;
+	for (size_t i = 0; i < uuid.len; i++) {
+		if (uuid.at[i] != '-')
+			digits[count++] = ascii_lower(uuid.at[i]);
+	}
+	for (size_t i = 0; i < request->field_count; i++) {
+		const struct http_field *field = &request->fields[i];
+
+		/* Some clients send the key under two names. */
+		if (occurrences(field->value, digits) &&
+		    !str_equal_nocase(field->name, request->key_header) &&
+		    !name_has_word(field->name, "idempot*"))
+			return false;
+	}
+	return !occurrences(request->target, digits) &&
+	       occurrences(request->body, digits) <= (request->key_header.len ? 0u : 1u);
+}

@@ -1,0 +1,30 @@
+/*
+ * Recognise idempotency keys that only one sender can know. Pure.
+ */
+#ifndef GATE_CALLER_RANDOM_KEY_H
+#define GATE_CALLER_RANDOM_KEY_H
+
+#include "http/http.h"
+
+struct keyed_request {
+	struct str key;
+	struct str key_header; /* the header that carries it; empty: the body does */
+	struct str target;
+	const struct http_field *fields;
+	size_t field_count;
+	struct str body; /* decoded */
+};
+
+/* Is the key a random (version 4 or 7) UUID, alone or after a known SDK's prefix? */
+bool key_is_uuid(struct str key);
+
+/*
+ * Is it such a UUID, and found nowhere else in the request? One that also names an order or an
+ * event may be shared by several senders.
+ */
+bool key_is_random(const struct keyed_request *request);
+
+/* Does the key contain a random UUID anywhere, with or without hyphens? */
+bool key_has_random_uuid(struct str key);
+
+#endif
