@@ -74,7 +74,8 @@ static void a_note_that_carries_its_record_has_the_same_entry(void **state)
 	store_note_replay(world.store, &retry->operation, &note);
 	retry->operation.id.bytes[3]--; /* as if it had been purged */
 	store_note_replay(world.store, &retry->operation, &note);
-	close_and_read(4);
+	close_and_read(5);
+	assert_told(4, ENTRY_ADMINISTRATION, "\"audit_gap\"");
 	assert_told(3, ENTRY_REPLAY, "\"attempt\":3");
 	strstr(told.texts[3], "\"attempt\":3")[strlen("\"attempt\":")] = '2';
 	assert_string_equal(told.texts[2], told.texts[3]);
