@@ -11,6 +11,7 @@
 
 #include "auth/session.h"
 #include "base/err.h"
+#include "core/query.h"
 #include "core/text.h"
 #include "gate/caller/account.h"
 #include "gate/caller/caller.h"
@@ -160,14 +161,12 @@ static void add_headers(struct found *found, const struct settings *settings,
 static int add_query(struct found *found, struct exchange *exchange)
 {
 	bool expects_key = str_equal(exchange->request.parts.path, STR("/.counterfoil/operations"));
-	struct str rest = exchange->request.parts.query, pair, name, value;
+	struct str rest = exchange->request.parts.query, name, value;
+	struct query_pair pair;
 
-	while (rest.len && str_split(&rest, '&', &pair)) {
-		size_t equals = str_find(pair, '=');
-
-		if (text_unescape_all(str_of(pair.at, equals), &exchange->mem, &name) != 0 ||
-		    text_unescape_all(str_from_index(pair, equals + 1), &exchange->mem, &value) !=
-			    0)
+	while (query_pair_next(&rest, &pair)) {
+		if (text_unescape_all(pair.name, &exchange->mem, &name) != 0 ||
+		    text_unescape_all(pair.value, &exchange->mem, &value) != 0)
 			return FAIL_MEMORY;
 		if (expects_key && str_equal(name, STR("token")))
 			expects_key = false;
@@ -177,7 +176,7 @@ static int add_query(struct found *found, struct exchange *exchange)
 			add(found, 's', STR(""), value);
 		else
 			buf_printf(&found->query, "%s%.*s", found->query.len ? "&" : "",
-				   STR_ARG(pair));
+				   STR_ARG(pair.text));
 	}
 	return found->query.is_spoiled ? FAIL_MEMORY : 0;
 }
