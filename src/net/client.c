@@ -382,13 +382,16 @@ void call_resume(struct call *call)
 	loop_soon(call->client->loop, &call->resume);
 }
 
-void call_be_patient(struct call *call)
+int64_t call_be_patient(struct call *call)
 {
+	int64_t left_ms = call->has_total_timeout ? call_time_left_ms(call) : 0;
+
 	call->has_total_timeout = false;
 	if (call_handle(call))
 		call_set_times(call);
 	else if (call->direct)
 		direct_set_timer(call);
+	return left_ms;
 }
 
 void call_cancel(struct call *call)

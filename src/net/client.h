@@ -131,9 +131,10 @@ void call_resume(struct call *call);
 
 /*
  * A protected call whose answer is passed on as its client takes it: from now on it may take as
- * long as bytes come. Not inside an event.
+ * long as bytes come. Not inside an event. Returns the milliseconds that remained of its total
+ * timeout; 0 if it had none.
  */
-void call_be_patient(struct call *call);
+int64_t call_be_patient(struct call *call);
 
 /* End it now; `done` comes later with what is certain. */
 void call_cancel(struct call *call);

@@ -2,6 +2,9 @@
  * The write has been sent, so its response cannot be refused. A pause does not count against the
  * call's timeout. It is also bounded: an upstream that gave up would leave the outcome unknown,
  * which is worse than exceeding the budget.
+ *
+ * A transport cannot suspend its total timeout, so the first pause takes it over. Each pause then
+ * moves the deadline by its own length.
  */
 #include "gate/upstream/backpressure.h"
 
@@ -18,19 +21,49 @@ static int64_t paused_ms(const struct backpressure *backpressure)
 static void retry(struct loop_timer *timer)
 {
 	struct forward *forward = list_entry(timer, struct forward, backpressure.retry);
+	int64_t left_ms;
 
 	if (paused_ms(&forward->backpressure) > ALLOCATION_WAIT_MAX_MS) {
 		forward_abandon(forward);
 		return;
 	}
-	forward_be_patient(forward);
+	left_ms = forward->transport->be_patient(forward);
+	if (left_ms)
+		forward->backpressure.deadline_ms = forward->backpressure.since_ms + left_ms;
 	forward_resume(forward);
+}
+
+static void time_out(struct loop_timer *timer)
+{
+	struct forward *forward = list_entry(timer, struct forward, backpressure.deadline);
+
+	forward->backpressure.has_timed_out = true;
+	forward_abandon(forward);
+}
+
+static void end_pause(struct backpressure *backpressure)
+{
+	if (backpressure->since_ms && backpressure->deadline_ms) {
+		int64_t left_ms = backpressure->deadline_ms - backpressure->since_ms;
+
+		backpressure->deadline_ms += paused_ms(backpressure);
+		loop_timer_start(backpressure->loop, &backpressure->deadline,
+				 left_ms > 0 ? left_ms : 0);
+	}
+	backpressure->since_ms = 0;
+}
+
+void backpressure_drop_deadline(struct backpressure *backpressure)
+{
+	loop_timer_cancel(&backpressure->deadline);
+	backpressure->deadline_ms = 0;
 }
 
 void backpressure_init(struct backpressure *backpressure, struct loop *loop)
 {
 	*backpressure = (struct backpressure){.loop = loop};
 	loop_timer_init(&backpressure->retry, retry);
+	loop_timer_init(&backpressure->deadline, time_out);
 }
 
 static bool grow(struct forward *forward, size_t len)
@@ -59,9 +92,10 @@ bool backpressure_make_room(struct forward *forward, size_t len)
 	struct backpressure *backpressure = &forward->backpressure;
 
 	if (!buf_growth(&forward->answer_body, len) || grow(forward, len)) {
-		backpressure->since_ms = 0;
+		end_pause(backpressure);
 		return true;
 	}
+	loop_timer_cancel(&backpressure->deadline);
 	if (forward->transport->resume)
 		loop_timer_start(backpressure->loop, &backpressure->retry,
 				 backpressure->since_ms ? RETRY_MS : 0);

@@ -211,6 +211,9 @@ static void write_error_headers(struct forward *forward)
 void forward_done(struct forward *forward, enum sending sending)
 {
 	loop_timer_cancel(&forward->backpressure.retry);
+	backpressure_drop_deadline(&forward->backpressure);
+	if (forward->backpressure.has_timed_out && sending != SENDING_ANSWERED)
+		forward->failure = "the upstream did not finish its response in time";
 	forward->sending = sending;
 	if (sending == SENDING_ANSWERED) {
 		read_answer(forward);
@@ -258,7 +261,8 @@ void forward_resume(struct forward *forward)
 
 void forward_be_patient(struct forward *forward)
 {
-	forward->transport->be_patient(forward);
+	backpressure_drop_deadline(&forward->backpressure);
+	(void)forward->transport->be_patient(forward);
 }
 
 static struct store_answer answer_of(const struct forward *forward)

@@ -19,8 +19,9 @@ struct transport {
 	void (*abandon)(struct forward *forward);
 	/* Offers the piece that forward_data() refused again. */
 	void (*resume)(struct forward *forward);
-	/* From now on the timeout limits each silence, not the whole call. */
-	void (*be_patient)(struct forward *forward);
+	/* From now on the timeout limits each silence, not the whole call. Returns the
+	 * milliseconds that remained of the total timeout; 0 if there was none. */
+	int64_t (*be_patient)(struct forward *forward);
 	/* Sets event and invites_retry: at the head, and again for a complete response. */
 	void (*classify)(struct forward *forward);
 	void (*fini)(struct forward *forward); /* optional */

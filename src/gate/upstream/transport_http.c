@@ -320,9 +320,9 @@ static void resume(struct forward *forward)
 	call_resume(&forward->call);
 }
 
-static void be_patient(struct forward *forward)
+static int64_t be_patient(struct forward *forward)
 {
-	call_be_patient(&forward->call);
+	return call_be_patient(&forward->call);
 }
 
 static void fini(struct forward *forward)

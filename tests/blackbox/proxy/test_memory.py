@@ -126,6 +126,26 @@ def test_responses_beyond_the_budget_are_all_stored(start_gate, upstream, path, 
     assert upstream.effects(path) == 12
 
 
+def test_total_timeout_survives_a_memory_pause(start_gate, upstream, path, hold):
+    # Shows that responses that were paused for memory, and then trickle without end, still time out.
+    def trickle(exchange):
+        exchange.send(b'HTTP/1.1 201 Created\r\nContent-Length: %d\r\n\r\n%s' % (2 * len(STRING), STRING))
+        for _ in range(1200):
+            exchange.wait(0.1)
+            exchange.send(b' ')
+
+    upstream.always(path, held(hold, behaviour(trickle)))
+    gate = start_gate(None, config(upstream, threads=1, limits={'memory': '2MiB'},
+                                   actions={'a': {'route': f'POST {path}', 'timeout': '2s'}}))
+    burst = Burst(gate, path, 3)
+    upstream.wait_seen(path, 3)
+    hold.release()
+    for response in burst.responses():
+        assert_problem(response, 504, 'outcome-unknown')
+        assert 'in time' in gate.operation(response.operation, 'busy')['reason']
+    assert upstream.effects(path) == 3
+
+
 def test_replay_without_memory_is_overload_and_not_a_lost_response(start_gate, upstream, path, hold):
     upstream.always(path + '-large', answer(201, body=STRING))
     gate = start_gate(None, config(upstream, threads=1, limits={'memory': '2MiB'}))
