@@ -10,28 +10,28 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "client/identity.h"
+#include "core/secret_field.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Does `name` contain one of the space-separated `parts`? A part that ends in "$" must end it. */
+/* Does `name` contain one of the space-separated `parts`? */
 static bool has_part(struct str name, const char *parts)
 {
 	struct str rest = str_from(parts), part;
-	char plain[STEP_URL_MAX + 1];
+	char plain[STEP_URL_MAX];
 	size_t len = 0;
 
 	for (size_t i = 0; i < name.len && len < STEP_URL_MAX; i++)
 		if (name.at[i] != '_' && name.at[i] != '-' && name.at[i] != '$')
 			plain[len++] = ascii_lower(name.at[i]);
-	plain[len++] = '$';
 	while (str_split(&rest, ' ', &part))
 		if (memmem(plain, len, part.at, part.len))
 			return true;
 	return false;
 }
 
-/* Covers every parameter that the gateway derives an account from (gate/caller/carriers.c). */
+/* With is_secret(), this covers every parameter that the gateway derives an account from. */
 static bool may_be_credential(struct str name)
 {
 	return has_part(name, "% auth credential hmac jwt key passw secret session sig token");
@@ -40,12 +40,23 @@ static bool may_be_credential(struct str name)
 /* Narrower, because a redacted value such as that of issue_key would no longer tell steps apart. */
 static bool is_secret(struct str name)
 {
-	return str_equal_nocase(name, STR("key")) ||
-	       (has_part(name,
-			 "accesskey$ apikey$ appkey$ auth$ authentication$ authkey$ authorization$ "
-			 "credential$ credentials$ hmac$ jwt$ passwd$ password$ secret$ secretkey$ "
-			 "session$ sig$ signature$ subscriptionkey$ token$") &&
-		!has_part(name, "clienttoken continuation idempot next page sync"));
+	return str_equal_nocase(name, STR("key")) || field_holds_secret(name);
+}
+
+static bool has_parameter(struct str url, struct str pair)
+{
+	struct str query = str_from_index(url, str_find(url, '?') + 1), each;
+
+	while (str_split(&query, '&', &each))
+		if (str_equal(each, pair))
+			return true;
+	return false;
+}
+
+static void add_parameter(struct buf *query, struct str pair)
+{
+	buf_append_str(query, query->len ? STR("&") : STR(""));
+	buf_append_str(query, pair);
 }
 
 int credentials_split_url(struct str url, struct arena *mem, struct url_credentials *out)
@@ -59,19 +70,16 @@ int credentials_split_url(struct str url, struct arena *mem, struct url_credenti
 	buf_append(&redacted, url.at, at);
 	while (at < url.len) {
 		struct str pair = str_from_index(url, at + 1), name;
+		bool has_value, is_hidden;
 
 		pair.len = str_find(pair, '&');
 		name = str_of(pair.at, str_find(pair, '='));
-		if (name.len + 1 < pair.len && may_be_credential(name)) {
-			buf_append_str(&query, query.len ? STR("&") : STR(""));
-			buf_append_str(&query, pair);
-		}
-		if (name.len + 1 < pair.len && is_secret(name)) {
-			buf_append(&redacted, url.at + at, name.len + 1);
-			buf_append_str(&redacted, STR("=REDACTED"));
-		} else {
-			buf_append(&redacted, url.at + at, pair.len + 1);
-		}
+		has_value = name.len + 1 < pair.len;
+		is_hidden = has_value && is_secret(name);
+		if (is_hidden || (has_value && may_be_credential(name)))
+			add_parameter(&query, pair);
+		buf_append(&redacted, url.at + at, (is_hidden ? name.len : pair.len) + 1);
+		buf_append_str(&redacted, is_hidden ? STR("=REDACTED") : STR(""));
 		at += pair.len + 1;
 	}
 	out->redacted = arena_str(mem, buf_str(&redacted));
@@ -81,6 +89,21 @@ int credentials_split_url(struct str url, struct arena *mem, struct url_credenti
 	buf_fini(&redacted);
 	buf_fini_wiped(&query);
 	return is_complete ? 0 : FAIL_MEMORY;
+}
+
+struct str credentials_to_mark(struct str query, struct str stored_url, struct arena *mem)
+{
+	struct str pair, result;
+	struct buf marked;
+
+	buf_init(&marked, query.len + 1);
+	while (query.len && str_split(&query, '&', &pair))
+		if (may_be_credential(str_of(pair.at, str_find(pair, '='))) ||
+		    !has_parameter(stored_url, pair))
+			add_parameter(&marked, pair);
+	result = marked.is_spoiled ? str_of(NULL, 0) : arena_str(mem, buf_str(&marked));
+	buf_fini_wiped(&marked);
+	return result;
 }
 
 static bool may_select_account(struct str name)

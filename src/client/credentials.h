@@ -19,6 +19,12 @@ struct url_credentials {
 int credentials_split_url(struct str url, struct arena *mem, struct url_credentials *out);
 
 /*
+ * The part of a URL's `query` that the mark of its journal entry covers. A secret that an older
+ * client left in `stored_url` was not in its mark, and is omitted. `at` is NULL without memory.
+ */
+struct str credentials_to_mark(struct str query, struct str stored_url, struct arena *mem);
+
+/*
  * A short digest of everything that may select the account: "hhhh" for the header lines, then
  * "?qqqq" for the query's credentials. Each part is left out if there is nothing to digest.
  */

@@ -45,6 +45,7 @@ static int run(struct delivery *delivery)
 {
 	const struct delivery_request *request = delivery->request;
 	int r = check_headers(request, delivery->err);
+	struct str marked;
 
 	if (r == 0)
 		r = check_output(request->output, delivery->err);
@@ -55,8 +56,10 @@ static int run(struct delivery *delivery)
 		return r;
 	if (credentials_split_url(request->step.url, delivery->mem, &delivery->url) != 0)
 		return journal_say(delivery->err, FAIL_MEMORY, "out of memory");
-	credentials_mark(delivery->entry.step.token, request->headers, delivery->url.query,
-			 delivery->mark);
+	marked = credentials_to_mark(delivery->url.query, delivery->entry.step.url, delivery->mem);
+	if (!marked.at)
+		return journal_say(delivery->err, FAIL_MEMORY, "out of memory");
+	credentials_mark(delivery->entry.step.token, request->headers, marked, delivery->mark);
 	delivery->has_mark = delivery->mark[0] != '\0';
 	r = begin(delivery);
 	for (int turn = 0; r == 0 && delivery->move != MOVE_STOP; turn++) {

@@ -16,6 +16,8 @@
 #include "base/err.h"
 #include "client/credentials.h"
 
+enum { REDACTION_MEMORY = 1 << 20 };
+
 static int find_current(struct journal *journal, const struct step *step, struct str full_url,
 			struct arena *mem, struct journal_entry *out, struct journal_error *err);
 static int make_entry(struct journal *journal, const struct step *step, struct arena *mem,
@@ -77,19 +79,42 @@ static void bind_step(sqlite3_stmt *statement, const struct step *step)
 	journal_bind_text(statement, 5, step->token);
 }
 
-/* That of the step; else the one that has its first token already: it was given by hand. */
+/* The SQL function redacted(url). */
+static void redact_in_sql(sqlite3_context *context, int count, sqlite3_value **values)
+{
+	struct str text = str_from((const char *)sqlite3_value_text(values[0]));
+	struct url_credentials url;
+	struct arena mem;
+
+	arena_init(&mem, REDACTION_MEMORY);
+	if (credentials_split_url(text, &mem, &url) == 0)
+		sqlite3_result_text(context, url.redacted.at, (int)url.redacted.len,
+				    SQLITE_TRANSIENT);
+	else
+		sqlite3_result_error_nomem(context);
+	arena_fini(&mem);
+}
+
+/*
+ * That of the step; else the one that has its first token already: it was given by hand. Older
+ * clients redacted fewer parameters or none, so the stored URL is redacted again.
+ */
 static int find_current(struct journal *journal, const struct step *step, struct str full_url,
 			struct arena *mem, struct journal_entry *out, struct journal_error *err)
 {
-	sqlite3_stmt *statement =
-		journal_sql(journal, "SELECT " JOURNAL_COLUMNS
-				     " FROM entry WHERE method = ?3 AND url IN (?4, ?6) AND "
-				     "((task = ?1 AND step = ?2 AND is_current = 1) OR "
-				     "token = ?5) ORDER BY (task IS ?1 AND step IS ?2 AND "
-				     "is_current = 1) DESC, id LIMIT 1");
+	sqlite3_stmt *statement;
 
+	if (sqlite3_create_function(journal->db, "redacted", 1, SQLITE_UTF8, NULL, redact_in_sql,
+				    NULL, NULL) != SQLITE_OK)
+		return journal_broken(journal, err);
+	statement = journal_sql(journal,
+				"SELECT " JOURNAL_COLUMNS " FROM entry WHERE method = ?3 AND "
+				"((task = ?1 AND step = ?2 AND is_current = 1) OR token = ?5) AND "
+				"(url = ?4 OR (?4 != ?6 AND redacted(url) = ?4)) "
+				"ORDER BY (task IS ?1 AND step IS ?2 AND is_current = 1) DESC, "
+				"url = ?6 DESC, token = ?5 DESC, id LIMIT 1");
 	bind_step(statement, step);
-	journal_bind_text(statement, 6, full_url); /* older entries were stored unredacted */
+	journal_bind_text(statement, 6, full_url);
 	return journal_one(journal, statement, mem, out, err);
 }
 

@@ -12,6 +12,7 @@ sources += files(
   'redirect.c',
   'query.c',
   'secret.c',
+  'secret_field.c',
   'text.c',
   'token.c',
   'webhook.c')

@@ -96,7 +96,7 @@ class Call {
 	constructor(store, request, entry, {retryOf, maySend}) {
 		Object.assign(this, {store, request, entry, retryOf, maySend, lostBody: null}); // lostBody: a large one
 		this.deadline = performance.now() + request.wait * 1000;
-		this.mark = requestMark(entry.token, request.headers, request.step.url);
+		this.mark = requestMark(entry.token, request.headers, request.step.url, entry.url);
 		this.hasSent = false;
 	}
 

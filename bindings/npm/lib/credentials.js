@@ -9,12 +9,14 @@ import {credentialMark} from './payload.js';
 /** Stored when the gateway reports an attempt under some other credential. It matches no mark. */
 export const FOREIGN_MARK = '-';
 
-// Covers every parameter that the gateway derives an account from.
+// With the secrets below, this covers every parameter that the gateway derives an account from.
 const MAY_BE_CREDENTIAL = /%|auth|credential|hmac|jwt|key|passw|secret|session|sig|token/;
 // Narrower, because a redacted value such as that of issue_key would no longer tell steps apart.
 const SECRET = new RegExp('(accesskey|apikey|appkey|auth|authentication|authkey|authorization|credential|credentials|hmac|' +
-	'jwt|passwd|password|secret|secretkey|session|sig|signature|subscriptionkey|token)$');
-const NOT_SECRET = /clienttoken|continuation|idempot|next|page|sync/;
+	'jwt|passphrase|passwd|password|privatekey|secret|secretkey|session|sig|signature|subscriptionkey|token)(value|v)?$');
+const PASSWORD_WORD = /(passw(or)?d|pwd|passphrase|passcode|bearer|\bwsse)(id)?\b|\b(pat|pass)$/;
+const NOT_SECRET = /clienttoken|continuation|idempot|(page|next|sync)token/;
+const PAGING_WORDS = ['page', 'next', 'sync'];
 const NEUTRAL_PREFIXES = ['accept', 'baggage', 'content-', 'date', 'prefer', 'sandbox-fault', 'traceparent',
 	'tracestate', 'user-agent', 'x-b3-', 'x-correlation-id', 'x-request-id'];
 
@@ -25,18 +27,23 @@ export function redactedUrl(url) {
 		query.split('&').map((pair) => isSecret(pair) ? `${pair.split('=')[0]}=REDACTED` : pair).join('&');
 }
 
-/** The parameters that may be credentials, joined by "&". */
-export function queryCredentials(url) {
-	return queryOf(url).split('&').filter((pair) => MAY_BE_CREDENTIAL.test(nameOf(pair))).join('&');
+/**
+ * The parameters that may be credentials, joined by "&". A secret that an older client left in `storedUrl` is
+ * omitted, as it was from that client's mark.
+ */
+export function queryCredentials(url, storedUrl = '') {
+	const stored = queryOf(storedUrl).split('&');
+	return queryOf(url).split('&')
+		.filter((pair) => MAY_BE_CREDENTIAL.test(nameOf(pair)) || (isSecret(pair) && !stored.includes(pair))).join('&');
 }
 
 /** A short digest of everything that may select the account: "hhhh" for headers, then "?qqqq" for the query. */
-export function requestMark(key, headers, url) {
+export function requestMark(key, headers, url, storedUrl = '') {
 	const marks = headers.map(([name, value]) => [name.toLowerCase(), String(value)])
 		.filter(([name]) => !NEUTRAL_PREFIXES.some((prefix) => name.startsWith(prefix)))
 		.map(([name, value]) => headerMark(key, name, value));
 	const mark = marks.length ? (marks.reduce((a, b) => a + b) & 0xffff).toString(16).padStart(4, '0') : '';
-	const query = queryCredentials(url);
+	const query = queryCredentials(url, storedUrl);
 	return query ? `${mark}?${credentialMark(key, query)}` : mark || null;
 }
 
@@ -56,7 +63,13 @@ function nameOf(pair) {
 }
 
 function isSecret(pair) {
-	return /^key=./i.test(pair) || (SECRET.test(nameOf(pair)) && !NOT_SECRET.test(nameOf(pair)));
+	const [name] = pair.split('='), hasValue = name.length + 1 < pair.length;
+	const decoded = name.replace(/%([0-9a-f]{2})/gi, (_, hex) => String.fromCharCode(parseInt(hex, 16)));
+	const words = decoded.toLowerCase().match(/[a-z]+/g) ?? [];
+	if (!hasValue || name.toLowerCase() === 'key' || PASSWORD_WORD.test(words.join(' ')))
+		return hasValue;
+	const isData = words.some((word) => PAGING_WORDS.includes(word)) || NOT_SECRET.test(nameOf(pair));
+	return !isData && SECRET.test(words.join(''));
 }
 
 function headerMark(key, name, value) {

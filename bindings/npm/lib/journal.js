@@ -211,12 +211,13 @@ export class Store {
 
 	/* That of the step; or one whose token was given by hand, and is the very token of the step. */
 	current(step) {
-		const [[row]] = this.transact([`${SELECT} WHERE method = ? AND url IN (?, ?) AND (
+		const url = redactedUrl(step.url), token = step.token ?? deriveToken(step);
+		const [rows] = this.transact([`${SELECT} WHERE method = ? AND (url = ? OR ? != ?) AND (
 			(task = ? AND step = ? AND is_current = 1) OR (token = ? AND (? IS NULL OR task IS NULL)))
-			ORDER BY task IS NULL, id LIMIT 1`,
-		step.method, redactedUrl(step.url), step.url, // older entries were stored unredacted
-		step.task, step.step, step.token ?? deriveToken(step), step.task]);
-		return row && asEntry(row);
+			ORDER BY task IS NULL, url = ? DESC, token = ? DESC, id`,
+		step.method, url, url, step.url, step.task, step.step, token, step.task, step.url, token]);
+		// Older clients redacted fewer parameters, or none.
+		return rows.map(asEntry).find((entry) => redactedUrl(entry.url) === url);
 	}
 
 	/* A new entry in the place of `before`; nothing where somebody else was faster. */

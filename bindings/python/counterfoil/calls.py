@@ -117,7 +117,7 @@ class _Call:
         self.may_send, self.is_out, self.has_sent = may_send, False, False
         self.lost_body: Optional[bytes] = None  # a large one that could be written nowhere
         self.deadline = time.monotonic() + request.wait
-        self.mark = request_mark(entry.token, request.headers, request.step.url)
+        self.mark = request_mark(entry.token, request.headers, request.step.url, entry.url)
 
     def has_url_changed(self) -> bool:
         """A parameter such as ?token= may name a resource, so the entry may be a different request's."""

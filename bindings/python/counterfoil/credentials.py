@@ -7,18 +7,22 @@ from __future__ import annotations
 
 import re
 from typing import Iterable, Optional, Tuple
+from urllib.parse import unquote
 
 from .payload import credential_mark
 
 # Stored when the gateway reports an attempt under some other credential. It matches no mark.
 FOREIGN_MARK = '-'
 
-# Covers every parameter that the gateway derives an account from.
+# With the secrets below, this covers every parameter that the gateway derives an account from.
 _MAY_BE_CREDENTIAL = re.compile('%|auth|credential|hmac|jwt|key|passw|secret|session|sig|token')
 # Narrower, because a redacted value such as that of issue_key would no longer tell steps apart.
 _SECRET = re.compile('(accesskey|apikey|appkey|auth|authentication|authkey|authorization|credential|credentials|hmac|'
-                     'jwt|passwd|password|secret|secretkey|session|sig|signature|subscriptionkey|token)$')
-_NOT_SECRET = re.compile('clienttoken|continuation|idempot|next|page|sync')
+                     'jwt|passphrase|passwd|password|privatekey|secret|secretkey|session|sig|signature|'
+                     'subscriptionkey|token)(value|v)?$')
+_PASSWORD_WORD = re.compile(r'(passw(or)?d|pwd|passphrase|passcode|bearer|\bwsse)(id)?\b|\b(pat|pass)$')
+_NOT_SECRET = re.compile('clienttoken|continuation|idempot|(page|next|sync)token')
+_PAGING_WORDS = {'page', 'next', 'sync'}
 _NEUTRAL_PREFIXES = ('accept', 'baggage', 'content-', 'date', 'prefer', 'sandbox-fault', 'traceparent', 'tracestate',
                      'user-agent', 'x-b3-', 'x-correlation-id', 'x-request-id')
 
@@ -30,17 +34,22 @@ def redacted_url(url: str) -> str:
         pair.partition('=')[0] + '=REDACTED' if _is_secret(pair) else pair for pair in query.split('&'))
 
 
-def query_credentials(url: str) -> str:
-    """The parameters that may be credentials, joined by "&"."""
-    return '&'.join(pair for pair in url.partition('?')[2].split('&') if _MAY_BE_CREDENTIAL.search(_name(pair)))
+def query_credentials(url: str, stored_url: str = '') -> str:
+    """The parameters that may be credentials, joined by "&".
+
+    A secret that an older client left in `stored_url` is omitted, as it was from that client's mark.
+    """
+    stored = stored_url.partition('?')[2].split('&')
+    return '&'.join(pair for pair in url.partition('?')[2].split('&')
+                    if _MAY_BE_CREDENTIAL.search(_name(pair)) or (_is_secret(pair) and pair not in stored))
 
 
-def request_mark(key: str, headers: Iterable[Tuple[str, str]], url: str) -> Optional[str]:
+def request_mark(key: str, headers: Iterable[Tuple[str, str]], url: str, stored_url: str = '') -> Optional[str]:
     """A short digest of everything that may select the account: "hhhh" for headers, then "?qqqq" for the query."""
     marks = [_header_mark(key, name.lower(), value) for name, value in headers
              if not name.lower().startswith(_NEUTRAL_PREFIXES)]
     mark = f'{sum(marks) & 0xffff:04x}' if marks else ''
-    query = query_credentials(url)
+    query = query_credentials(url, stored_url)
     return f'{mark}?{credential_mark(key, query)}' if query else mark or None
 
 
@@ -56,8 +65,12 @@ def _name(pair: str) -> str:
 
 
 def _is_secret(pair: str) -> bool:
-    name = _name(pair)
-    return bool(re.match('key=.', pair.lower()) or (_SECRET.search(name) and not _NOT_SECRET.search(name)))
+    name, _, value = pair.partition('=')
+    words = re.findall('[a-z]+', unquote(name, 'latin-1').lower())
+    if not value or name.lower() == 'key' or _PASSWORD_WORD.search(' '.join(words)):
+        return bool(value)
+    is_data = _PAGING_WORDS.intersection(words) or _NOT_SECRET.search(_name(pair))
+    return bool(not is_data and _SECRET.search(''.join(words)))
 
 
 def _header_mark(key: str, name: str, value: str) -> int:

@@ -262,13 +262,14 @@ class Store:
 
     def _current(self, step: Step) -> Optional[Entry]:
         """That of the step; or one whose token was given by hand, and is the very token of the step."""
-        row = self._db.execute(
-            f'SELECT {COLUMNS} FROM entry WHERE method = ?3 AND url IN (?4, ?6) AND ('
+        url = redacted_url(step.url)
+        rows = self._db.execute(
+            f'SELECT {COLUMNS} FROM entry WHERE method = ?3 AND (url = ?4 OR ?4 != ?6) AND ('
             '(task = ?1 AND step = ?2 AND is_current = 1) OR (token = ?5 AND (?1 IS NULL OR task IS NULL)))'
-            ' ORDER BY task IS NULL, id LIMIT 1',
-            (step.task, step.step, step.method, step.url, step.token or identity.derive_token(step),
-             redacted_url(step.url))).fetchone()  # older entries were stored unredacted
-        return Entry(*row) if row else None
+            ' ORDER BY task IS NULL, url = ?6 DESC, token = ?5 DESC, id',
+            (step.task, step.step, step.method, url, step.token or identity.derive_token(step), step.url)).fetchall()
+        # Older clients redacted fewer parameters, or none.
+        return next((entry for entry in map(Entry._make, rows) if redacted_url(entry.url) == url), None)
 
     def _entry(self, entry_id: Optional[int]) -> Entry:
         row = self._db.execute(f'SELECT {COLUMNS} FROM entry WHERE id = ?', (entry_id,)).fetchone()
