@@ -10,6 +10,7 @@
 #include "config/settings.h"
 #include "config/settings/values.h"
 #include "core/command/timestamp.h"
+#include "core/secret_field.h"
 #include "json/json.h"
 
 #include <unistr.h>
@@ -339,8 +340,8 @@ static const char *why_any(const struct schema_view *view)
 
 enum role { ROLE_ITEM, ROLE_OPTIONAL, ROLE_REQUIRED, ROLE_UNCHECKED };
 
-static void write_field(struct import *import, const struct node *schema, enum role role,
-			int indent, int level, const struct schema_path *path);
+static void write_field(struct import *import, struct str name, const struct node *schema,
+			enum role role, int indent, int level, const struct schema_path *path);
 
 static void write_items(struct import *import, const struct schema_view *view, int indent,
 			int level, const struct schema_path *path)
@@ -357,7 +358,7 @@ static void write_items(struct import *import, const struct schema_view *view, i
 	if (!items || items->kind != NODE_MAP || view_get(import, view, "prefixItems"))
 		return;
 	buf_printf(import->out, "%*sitems:\n", indent, "");
-	write_field(import, items, ROLE_ITEM, indent + INDENT, level + 1, path);
+	write_field(import, STR(""), items, ROLE_ITEM, indent + INDENT, level + 1, path);
 }
 
 static void write_description(struct import *import, const struct schema_view *view, int indent)
@@ -372,12 +373,19 @@ static void write_description(struct import *import, const struct schema_view *v
 	buf_append_byte(import->out, '\n');
 }
 
-static void write_flags(struct import *import, const struct schema_view *view, bool is_required,
-			bool is_assigned, int indent)
+/* Few documents mark their secrets, so the name counts too, unless it is a flag or a choice. */
+static bool is_secret_field(struct import *import, const struct schema_view *view, struct str name,
+			    const char *type)
 {
-	bool is_secret = node_is(view_get(import, view, "writeOnly"), "true") ||
-			 node_is(view_get(import, view, "format"), "password");
+	return node_is(view_get(import, view, "writeOnly"), "true") ||
+	       node_is(view_get(import, view, "format"), "password") ||
+	       (field_holds_secret(name) && strcmp(type, "boolean") != 0 &&
+		!view_get(import, view, "enum"));
+}
 
+static void write_flags(struct import *import, const struct schema_view *view, bool is_required,
+			bool is_assigned, bool is_secret, int indent)
+{
 	if (is_assigned)
 		buf_printf(import->out, "%*sserver_assigned: true\n", indent, "");
 	if (is_required && !is_assigned)
@@ -389,8 +397,8 @@ static void write_flags(struct import *import, const struct schema_view *view, b
 }
 
 /* The rules of one field, `indent` columns in; as deep as SETTINGS_FIELD_DEPTH_MAX. */
-static void write_field(struct import *import, const struct node *schema, enum role role,
-			int indent, int level, const struct schema_path *path)
+static void write_field(struct import *import, struct str name, const struct node *schema,
+			enum role role, int indent, int level, const struct schema_path *path)
 {
 	struct schema_view view;
 	struct schema_path here = {.node = import_resolve(import, schema), .outer = path};
@@ -413,7 +421,8 @@ static void write_field(struct import *import, const struct node *schema, enum r
 		write_comment(import, indent, why_any(&view));
 	buf_printf(import->out, "%*stype: %s\n", indent, "", type);
 	write_description(import, &view, indent);
-	write_flags(import, &view, role == ROLE_REQUIRED, is_assigned, indent);
+	write_flags(import, &view, role == ROLE_REQUIRED, is_assigned,
+		    is_secret_field(import, &view, name, type), indent);
 	if (strcmp(type, "object") == 0 && level < import->detail.depth)
 		import_fields(import, &view, indent, level + 1, here.node ? &here : path);
 	if (strcmp(type, "array") == 0 && level < import->detail.depth)
@@ -570,8 +579,8 @@ static void write_property(struct import *import, const struct schema_view *view
 	write_money_hint(import, view, key, indent + INDENT);
 	if (level == 1 && import->detail.has_comments && looks_like_identity(key->text))
 		write_comment(import, indent + INDENT, "Decide: is this a business key?");
-	write_field(import, key->value, role_of(import, view, key, level), indent + INDENT, level,
-		    path);
+	write_field(import, key->text, key->value, role_of(import, view, key, level),
+		    indent + INDENT, level, path);
 }
 
 struct properties {

@@ -7,6 +7,7 @@ import yaml
 
 from harness.gate import command
 from harness.openapi import FORM, JSON, STRING, document, operation, record, run_import, send, serve
+from harness.rules import op
 
 TEXT = record(text=STRING)
 NOTE = operation(TEXT)
@@ -41,6 +42,16 @@ def test_route_shapes(served, upstream):
     assert_validates(gate, upstream, *shapes.values())
     for target in ('/jobs/j1', '/jobs/j1:resume', '/jobs/j1%3Acancel'):
         assert send(gate, target, {'text': 5}).status == 201
+
+
+def test_fields_named_like_credentials_are_hidden(served):
+    # Shows that an operator sees no imported secret, at any depth, and still sees the other fields.
+    fields = record(secret=STRING, apiKey=STRING, login=record(user=STRING, pwd=STRING), key=STRING, pageToken=STRING)
+    gate = served(document({'/hooks': operation(fields)}))
+    response = send(gate, '/hooks', {'secret': 'hidden-1', 'apiKey': 'hidden-2', 'key': 'shown-1',
+                                     'pageToken': 'shown-2', 'login': {'user': 'u', 'pwd': 'hidden-3'}})
+    shown = op(gate, 'show', response.operation).stdout
+    assert response.status == 201 and 'hidden-' not in shown and 'shown-1' in shown and 'shown-2' in shown
 
 
 def test_rules_hold_on_partial_segments(start_gate, upstream):
