@@ -314,8 +314,9 @@ static const char *obstacle(const struct editing *editing, const struct server *
 	const struct document_node *sandbox = document_member(table, STR("sandboxEnabled"));
 	const struct document_node *place = document_member(table, STR("experimental_environment"));
 
-	if (type ? !is_string(type, "stdio") && !is_string(type, "local")
-		 : document_member(table, STR("url")) || document_member(table, STR("httpUrl")))
+	if (type && !is_string(type, "stdio") && !is_string(type, "local"))
+		return "its type is not \"stdio\"";
+	if (!type && (document_member(table, STR("url")) || document_member(table, STR("httpUrl"))))
 		return "not a stdio server";
 	if (runs_counterfoil(editing, server))
 		return "it already runs counterfoil";

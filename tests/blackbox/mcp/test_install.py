@@ -138,7 +138,7 @@ def test_installed_entries_run_under_distinct_names(mcp, home, host):
 
 
 @pytest.mark.parametrize('entry, reason', [
-    ({'type': 'sse', 'url': 'http://127.0.0.1:1', 'command': 'x'}, 'not a stdio server'),
+    ({'type': 'sse', 'url': 'http://127.0.0.1:1', 'command': 'x'}, 'its type is not'),
     ({'httpUrl': 'http://127.0.0.1:1', 'command': 'x'}, 'not a stdio server'),
     (None, 'not a stdio server'),
     ({'command': ['x']}, 'not a string'),
