@@ -7,6 +7,8 @@
 /* A server's operations are stored under this prefix and its name, in place of an upstream. */
 #define SETTINGS_MCP_PREFIX "mcp:"
 
+enum { SETTINGS_NAME_DIGEST_BYTES = 8 }; /* in hexadecimal, the name of a server without --name */
+
 enum settings_annotations { SETTINGS_ANNOTATIONS_TRUST, SETTINGS_ANNOTATIONS_IGNORE };
 
 enum settings_confirm_with { SETTINGS_CONFIRM_WITH_TOOL, SETTINGS_CONFIRM_WITH_ARGUMENTS };
@@ -23,6 +25,7 @@ struct settings_environment {
 
 struct settings_mcp_server {
 	struct str name;
+	bool is_implicit; /* not in the file: see mcp_approve.h */
 	bool is_remote;
 	struct str upstream_name;
 	size_t upstream;	  /* with is_remote: the index of that upstream */
@@ -37,6 +40,9 @@ struct settings_mcp_server {
 
 bool settings_is_server_name(struct str name);
 
+/* While loading: puts an entry for each server after the upstreams. 0, FAIL_MEMORY. */
+int append_mcp_upstreams(struct settings *settings);
+
 /* Whether the upstream at this index is a remote MCP server. */
 bool settings_serves_mcp(const struct settings *settings, size_t upstream);
 
@@ -47,7 +53,12 @@ const struct settings_mcp_server *settings_mcp_server(const struct settings *set
 const struct action *settings_tool_action(const struct settings *settings, struct str server,
 					  struct str tool);
 
-/* Once a tool has rules, servers must be listed, so that a mistyped name cannot disable them. */
+/*
+ * A missing or mistyped name must not disable a tool's rules. So a server that is not listed is
+ * rejected if it has no name or one close to that of a server with rules, and so is a call to it
+ * if another server has an action for a tool of that name.
+ */
 bool settings_admits_server(const struct settings *settings, struct str name);
+bool settings_admits_tool(const struct settings *settings, struct str server, struct str tool);
 
 #endif

@@ -12,8 +12,10 @@
 #include "gate/caller/keys.h"
 
 #include "base/err.h"
+#include "config/mcp_approve.h"
 #include "gate/memory_limit.h"
 #include "gate/peers/peers.h"
+#include "gate/reload.h"
 #include "gate/restore_hold.h"
 #include "gate/upstream/credential.h"
 #include "store/postgres/postgres.h"
@@ -269,20 +271,25 @@ static void put_in_force(struct gate *gate, struct settings_hold *hold)
 }
 
 /* NULL: nothing is. While draining, new clients of services would not be given up in time. */
-static const char *against_reload(struct gate *gate)
+static const char *against_reload(struct gate *gate, struct str server)
 {
-	if (!gate->config_file)
+	if (!gate->config_file && !server.len)
 		return "there is no configuration file to reload";
 	return atomic_load(&gate->is_draining) ? "the gateway is stopping" : NULL;
 }
 
 bool gate_reload(struct gate *gate)
 {
+	return gate_reload_with_server(gate, STR(""));
+}
+
+bool gate_reload_with_server(struct gate *gate, struct str server)
+{
 	bool is_reloaded = false;
 	struct settings *settings = NULL;
 	struct settings_hold *hold;
 	struct settings_report report;
-	const char *against = against_reload(gate);
+	const char *against = against_reload(gate, server);
 	char why[512] = "";
 
 	if (against) {
@@ -305,6 +312,8 @@ bool gate_reload(struct gate *gate)
 		   !gate->overrides.is_background) {
 		log_note(gate->log, LOG_ERROR, "reload-refused", "what",
 			 "no upstream is configured; add upstreams.default");
+		settings_free(settings);
+	} else if (settings_add_implicit_servers(settings, gate_settings(gate), server) != 0) {
 		settings_free(settings);
 	} else if (vault_reload(gate->vault, &settings->master_key, why, sizeof(why)) != 0) {
 		log_note(gate->log, LOG_ERROR, "reload-refused", "what", why);

@@ -1,5 +1,6 @@
 /* Decides whether a command on the control socket gets a session, and tells it why not. */
 #include "gate/caller/caller.h"
+#include "gate/reload.h"
 #include "mcp/listener.h"
 
 #include <sodium.h>
@@ -33,9 +34,19 @@ static bool has_upstream(const struct settings *settings, const char *text)
 	       mcp_is_same_url(str_from(text), settings->upstreams[0].url.text);
 }
 
+/* Approved calls are sent only to servers in the settings. A reload may remove a listed one. */
+static struct str server_to_add(const struct settings *settings, const struct mcp_hello *hello)
+{
+	struct str name = str_from(hello->name);
+	bool may_be_missing = hello->config[0] || !settings_mcp_server(settings, name);
+
+	return hello->approve_patterns[0] && may_be_missing ? name : STR("");
+}
+
 static const char *mismatch(const struct mcp_listener *listener, const struct mcp_hello *hello)
 {
 	struct gate *gate = listener->admin->gate;
+	struct str server = server_to_add(gate_settings(gate), hello);
 
 	if (strcmp(hello->version, listener->version) != 0)
 		return "runs another version of counterfoil";
@@ -43,7 +54,7 @@ static const char *mismatch(const struct mcp_listener *listener, const struct mc
 		return NULL;
 	if (hello->config[0] && !runs_with(gate, hello->config))
 		return "was not started with this configuration file";
-	if (hello->config[0] && !gate_reload(gate))
+	if ((hello->config[0] || server.len) && !gate_reload_with_server(gate, server))
 		return "cannot reload this configuration (see its log)";
 	if (hello->upstream[0] && !has_upstream(gate_settings(gate), hello->upstream))
 		return "was not started with this --upstream";
@@ -89,8 +100,8 @@ static bool admit(struct mcp_listener *listener, struct mcp_session *session,
 	} else if (!settings_admits_server(gate_settings(listener->admin->gate),
 					   str_from(session->hello.name))) {
 		mcp_reply_set(reply, MCP_MISCONFIGURED,
-			      "the gateway has rules for tools, so --wrap needs a --name that is "
-			      "listed in mcp_servers");
+			      "the gateway has rules for tools, and --name is missing or close to "
+			      "the name of their server; correct it, or list it in mcp_servers");
 		return false;
 	}
 	if (session->pipes[MCP_PIPES - 1] < 0 ||

@@ -18,12 +18,12 @@ enum {
 	OPTION_READ,
 	OPTION_REPEATABLE,
 	OPTION_GUARD,
+	OPTION_APPROVE,
 	OPTION_WINDOW,
 	OPTION_CONFIG,
 	OPTION_DATA,
 	OPTION_INSTALLED,
 };
-enum { NAME_DIGEST_BYTES = 8 };
 
 static const struct command_option options[] = {
 	{"--upstream", "URL", "let the agent call this API with counterfoil_request"},
@@ -33,6 +33,8 @@ static const struct command_option options[] = {
 	{"--repeatable", "PATTERN",
 	 "let tools that match this glob run again once a\nresult was delivered", .is_list = true},
 	{"--guard", "PATTERN", "hold identical calls of tools that match this glob",
+	 .is_list = true},
+	{"--approve", "PATTERN", "require approval for tools that match this glob",
 	 .is_list = true},
 	{"--repeat-window", "DURATION",
 	 "how long an identical call is held back after its\n"
@@ -55,7 +57,7 @@ static void name_by_digest(char *const *command, char *out)
 	for (; *command; command++)
 		hasher_add_part(&hasher, str_from(*command));
 	hasher_end(&hasher, &digest);
-	hex_write(digest.bytes, NAME_DIGEST_BYTES, out);
+	hex_write(digest.bytes, SETTINGS_NAME_DIGEST_BYTES, out);
 }
 
 /* False: they do not fit. */
@@ -90,6 +92,8 @@ static const char *read_options(const struct command_call *call, bool wraps,
 		return "--name and --read need --wrap, and --upstream cannot be used with it";
 	if (!wraps && (call->options[OPTION_REPEATABLE] || call->options[OPTION_GUARD]))
 		return "--repeatable and --guard need --wrap";
+	if (!wraps && call->options[OPTION_APPROVE])
+		return "--approve needs --wrap; for an API, declare an action with approval";
 	if (upstream && (!upstream[0] || strlen(upstream) >= sizeof(hello->upstream)))
 		return "--upstream takes a URL such as https://api.example.com";
 	if (data && (data[0] == '~' || data[0] == '$'))
@@ -104,6 +108,8 @@ static const char *read_options(const struct command_call *call, bool wraps,
 	if (!read_patterns(call, OPTION_REPEATABLE, hello->repeatable_patterns) ||
 	    !read_patterns(call, OPTION_GUARD, hello->guard_patterns))
 		return "the --repeatable or --guard patterns exceed 8 KiB";
+	if (!read_patterns(call, OPTION_APPROVE, hello->approve_patterns))
+		return "the --approve patterns exceed 8 KiB";
 	if (name)
 		snprintf(hello->name, sizeof(hello->name), "%s", name);
 	else if (wraps)

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "config/mcp.h"
 #include "config/settings/table.h"
+#include "core/nearest.h"
 #include "core/rules/tool_call.h"
 
 enum { KEY_SIZE = 64 };
@@ -48,11 +49,34 @@ const struct action *settings_tool_action(const struct settings *settings, struc
 	return found;
 }
 
+static bool is_listed(const struct settings *settings, struct str name)
+{
+	const struct settings_mcp_server *server = settings_mcp_server(settings, name);
+
+	return server && !server->is_implicit;
+}
+
 bool settings_admits_server(const struct settings *settings, struct str name)
 {
+	uint8_t digest[SETTINGS_NAME_DIGEST_BYTES];
+	bool is_unnamed = hex_read(name, digest, sizeof(digest));
+
 	for (size_t i = 0; i < settings->action_count; i++) {
-		if (settings->actions[i].tool.len)
-			return settings_mcp_server(settings, name) != NULL;
+		struct str server = settings->actions[i].server;
+
+		if (server.len &&
+		    (is_unnamed || nearest_distance(name, server) <= nearest_allowance(server)))
+			return is_listed(settings, name);
+	}
+	return true;
+}
+
+bool settings_admits_tool(const struct settings *settings, struct str server, struct str tool)
+{
+	for (size_t i = 0; tool.len && i < settings->action_count; i++) {
+		if (settings->actions[i].tool.len &&
+		    str_equal_nocase(settings->actions[i].tool, str_trim(tool)))
+			return is_listed(settings, server);
 	}
 	return true;
 }

@@ -181,8 +181,9 @@ static int read_server(struct reading *reading, struct node *key)
 }
 
 /* Rules, approvals and background work address a server as they do an upstream. */
-static int append_upstreams(struct settings *settings, size_t count)
+int append_mcp_upstreams(struct settings *settings)
 {
+	size_t count = settings->mcp.server_count;
 	struct settings_upstream *all =
 		arena_zalloc(&settings->mem, (settings->upstream_count + count + 1) * sizeof(*all));
 
@@ -231,7 +232,7 @@ int read_mcp_servers(struct reading *reading)
 		if (!key->is_refused && !read_is_duplicate(reading, map, key))
 			r = read_server(reading, key);
 	}
-	return r == 0 ? append_upstreams(settings, settings->mcp.server_count) : r;
+	return r == 0 ? append_mcp_upstreams(settings) : r;
 }
 
 bool reading_uses_mcp(const struct reading *reading)

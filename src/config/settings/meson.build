@@ -6,6 +6,7 @@ sources += files(
   'expand.c',
   'file.c',
   'mcp.c',
+  'mcp_approve.c',
   'pattern.c',
   'quantity.c',
   'read.c',

@@ -4,6 +4,7 @@
 #include "config/settings.h"
 
 #include "base/err.h"
+#include "config/mcp_approve.h"
 #include "config/settings/table.h"
 
 #include <stdlib.h>
@@ -51,7 +52,7 @@ const struct action *settings_action(const struct settings *settings, struct str
 		if (str_equal(settings->actions[i].name, name))
 			return &settings->actions[i];
 	}
-	return NULL;
+	return settings_is_approve_action(name) ? &settings_approve_action : NULL;
 }
 
 bool settings_protects(const struct settings *settings, struct str method)

@@ -2,6 +2,7 @@
 #include "gate/flow/question.h"
 
 #include "base/err.h"
+#include "config/mcp_approve.h"
 #include "core/rules/approval.h"
 #include "gate/caller/tenant.h"
 #include "gate/policy.h"
@@ -35,6 +36,9 @@ static struct hash policy_hash(const struct action *action,
 	struct hasher hasher;
 	struct hash hash;
 
+	/* Its server is in `shown`, and missing from the settings until it attaches. */
+	if (settings_is_approve_action(action->name))
+		upstream = NULL;
 	hasher_init(&hasher);
 	hasher_add(&hasher, POLICY_TAG, sizeof(POLICY_TAG));
 	hasher_add(&hasher, action->approval.policy.bytes, HASH_SIZE);

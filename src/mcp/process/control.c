@@ -95,6 +95,7 @@ bool mcp_hello_receive(int fd, struct mcp_hello *out, int out_pipes[MCP_PIPES])
 	memset(out->read_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->repeatable_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->guard_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
+	memset(out->approve_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	return size > 0;
 }
 

@@ -36,6 +36,7 @@ struct mcp_hello {
 	/* Each holds NUL-terminated strings, then an empty one. */
 	char read_patterns[MCP_PATTERNS_SIZE];
 	char repeatable_patterns[MCP_PATTERNS_SIZE], guard_patterns[MCP_PATTERNS_SIZE];
+	char approve_patterns[MCP_PATTERNS_SIZE];
 };
 
 static inline bool mcp_is_session(const struct mcp_hello *hello)

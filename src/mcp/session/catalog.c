@@ -3,6 +3,7 @@
 #include "mcp/tools/tools.h"
 
 #include "mcp/protocol/headers.h"
+#include "mcp/write/approve.h"
 
 enum { TOOLS_MAX = 16384, PAGES_MAX = 256, LIST_TIMEOUT_MS = 10000 };
 
@@ -24,7 +25,9 @@ bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigne
 	struct str server_name = str_from(call->session->hello.name);
 	struct problem_facts unused;
 
-	if (settings_tool_action(settings, server_name, name))
+	if (settings_tool_action(settings, server_name, name) ||
+	    !settings_admits_tool(settings, server_name, name) ||
+	    mcp_approve_matches(&call->session->hello, name))
 		return true;
 	if (mcp_tool_kind(settings, &call->session->hello, name, flags).is_read)
 		return false;

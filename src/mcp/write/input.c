@@ -3,6 +3,7 @@
 #include "gate/caller/tenant.h"
 #include "gate/http/trace.h"
 #include "mcp/tools/tools.h"
+#include "mcp/write/approve.h"
 
 static const char one_key[] = "Send one idempotency key of 1 to 255 visible ASCII characters.";
 
@@ -146,7 +147,9 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 	struct editor *editor = &call->editor;
 	struct str server = str_from(call->session->hello.name), body = mcp_write_arguments(call);
 	struct str upstream = arena_printf(&editor->mem, SETTINGS_MCP_PREFIX "%s", server.at);
-	const struct action *action = settings_tool_action(settings, server, call->tool);
+	const struct action *declared = settings_tool_action(settings, server, call->tool);
+	const char *refusal;
+	const struct action *action = mcp_approve_action(call, declared, &refusal);
 	struct request *request = call->request;
 
 	request->policy = policy_of_tool(settings, action, &mcp_transport, upstream);
@@ -160,13 +163,17 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 	input->body = mcp_is_given(body) ? body : STR("{}");
 	input->has_body = true;
 	editor->has_failed |= !upstream.at || !input->target.at;
-	if (!settings_admits_server(settings, server))
+	if (!settings_admits_server(settings, server) ||
+	    !settings_admits_tool(settings, server, call->tool))
 		mcp_write_refuse(request, PROBLEM_UNDECLARED,
-				 "The server is not listed in mcp_servers.");
+				 "The server is not listed in mcp_servers, and may be mistaken for "
+				 "one that has rules. List it there, or correct its --name.");
+	else if (refusal)
+		mcp_write_refuse(request, PROBLEM_UNDECLARED, refusal);
 	else if (action && !str_equal(action->tool, call->tool))
 		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
 				 "Spell the tool's name exactly as its action does.");
-	else if (!action && settings->undeclared == SETTINGS_UNDECLARED_DENY)
+	else if (!declared && settings->undeclared == SETTINGS_UNDECLARED_DENY)
 		mcp_write_refuse(request, PROBLEM_UNDECLARED,
 				 "The gateway runs with undeclared: deny.");
 }

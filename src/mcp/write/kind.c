@@ -2,6 +2,7 @@
 #include "mcp/write/kind.h"
 
 #include "mcp/protocol/span.h"
+#include "mcp/write/approve.h"
 
 #include <fnmatch.h>
 
@@ -97,6 +98,8 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct mcp_
 		flags |= TOOL_UNLISTED;
 	if (settings_tool_action(settings, str_from(hello->name), name))
 		return write_kind(REPEAT_GUARDED, "it has an action");
+	if (mcp_approve_matches(hello, name))
+		return write_kind(REPEAT_GUARDED, "it needs approval");
 	if (matches(name, hello->read_patterns, server->read))
 		return (struct mcp_kind){.is_read = true, .reason = "it matches a read pattern"};
 	if (!(flags & TOOL_WRITES))

@@ -1,5 +1,6 @@
 sources += files(
   'confirm.c',
+  'approve.c',
   'continuation.c',
   'dispatch.c',
   'face.c',

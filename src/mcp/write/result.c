@@ -199,9 +199,14 @@ static void describe_approval(struct buf *out, const struct mcp_call *call, cons
 		console = str_from(atomic_load(&call->session->hub->console));
 	buf_printf(out,
 		   "The call has not run. Do not approve it yourself or work around it. Ask a "
-		   "person to decide in the console at %.*s/#/approvals/%s or to run:\ncounterfoil "
-		   "approve %s",
-		   STR_ARG(console), id, id);
+		   "person to run:\ncounterfoil approve %s",
+		   id);
+	write_data_option(out, call);
+	/* The model reads this text, so it must never hold a link that signs in. */
+	buf_printf(out,
+		   "\nThey can also decide at %.*s/#/approvals/%s after signing in, for example "
+		   "with the link from:\ncounterfoil console",
+		   STR_ARG(console), id);
 	write_data_option(out, call);
 	buf_printf(out, "\nOnce it is approved, the gateway sends it.");
 }
