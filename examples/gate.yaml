@@ -158,6 +158,10 @@ accounts:
   # executed. `reject` returns 409 credential-changed. `allow` treats it as another
   # account's request, which can execute the write twice. One of: reject | allow.
   credential_changed: reject
+  # Whether the status API returns the response to a request without a recognised
+  # credential. With `deny`, or if the request's body holds a credential, only repeating the
+  # request returns it. One of: allow | deny.
+  anonymous_responses: allow
 
   jwt:
     # File or URL of the issuer's JSON Web Key Set. A file is reloaded when it changes. A
@@ -215,6 +219,13 @@ tokens:
   required: true
   # Request header that carries the idempotency key.
   header: Idempotency-Key
+  # Headers that may differ between a request and its retries or status queries, in addition
+  # to built-in ones such as request ids and dates. A final `*` matches any text. Never list
+  # a header that identifies a caller.
+  # ignore_headers: [X-Worker, X-Debug-*]
+  # Cookies that may differ in the same way, in addition to built-in routing and analytics
+  # cookies.
+  # ignore_cookies: [lb_node]
   # How long a finished operation is stored and replayed. Pending operations never expire.
   # Range: 100ms to forever.
   retention: 24h

@@ -194,6 +194,8 @@ enum settings_credential_changed {
 	SETTINGS_CREDENTIAL_CHANGED_ALLOW
 };
 
+enum settings_anonymous_responses { SETTINGS_ANONYMOUS_ALLOW, SETTINGS_ANONYMOUS_DENY };
+
 enum settings_without_token { SETTINGS_WITHOUT_TOKEN_GENERATE, SETTINGS_WITHOUT_TOKEN_REFUSE };
 
 struct settings_route {
@@ -233,6 +235,7 @@ struct settings {
 		struct text_list credential_headers; /* empty: the usual carriers */
 		struct text_list tenant_headers;     /* in addition to the built-in ones */
 		int credential_changed;		     /* enum settings_credential_changed */
+		int anonymous_responses;	     /* enum settings_anonymous_responses */
 	} accounts;
 
 	struct {
@@ -246,6 +249,9 @@ struct settings {
 		int64_t tombstones_ms; /* how long its token is remembered after that; 0: not */
 		int64_t max_wait_ms;   /* longest `Prefer: wait` */
 		uint32_t max_waiters;  /* requests that wait at once, over the whole gate */
+
+		/* Names, or prefixes with a final '*', that a retry may change. */
+		struct text_list ignore_headers, ignore_cookies;
 	} tokens;
 
 	struct {

@@ -309,6 +309,14 @@ static const struct setting general_rows[] = {
 	 .help = "How to handle an apparent retry under a new credential when the first request "
 		 "may have executed. `reject` returns 409 credential-changed. `allow` treats it "
 		 "as another account's request, which can execute the write twice."},
+	{.name = "accounts.anonymous_responses",
+	 .kind = KIND_CHOICE,
+	 .at = IN(accounts.anonymous_responses),
+	 .default_value = "allow",
+	 .range = "allow | deny",
+	 .help = "Whether the status API returns the response to a request without a recognised "
+		 "credential. With `deny`, or if the request's body holds a credential, only "
+		 "repeating the request returns it."},
 	{.name = "accounts.jwt.jwks",
 	 .kind = KIND_TEXT,
 	 .at = IN(accounts.jwt.jwks),
@@ -420,6 +428,19 @@ static const struct setting general_rows[] = {
 	 .at = IN(tokens.header),
 	 .default_value = "Idempotency-Key",
 	 .help = "Request header that carries the idempotency key."},
+	{.name = "tokens.ignore_headers",
+	 .kind = KIND_HEADER_NAMES,
+	 .at = IN(tokens.ignore_headers),
+	 .example = "[X-Worker, X-Debug-*]",
+	 .help = "Headers that may differ between a request and its retries or status queries, in "
+		 "addition to built-in ones such as request ids and dates. A final `*` matches any "
+		 "text. Never list a header that identifies a caller."},
+	{.name = "tokens.ignore_cookies",
+	 .kind = KIND_HEADER_NAMES,
+	 .at = IN(tokens.ignore_cookies),
+	 .example = "[lb_node]",
+	 .help = "Cookies that may differ in the same way, in addition to built-in routing and "
+		 "analytics cookies."},
 	{.name = "tokens.retention",
 	 .kind = KIND_DURATION,
 	 .at = IN(tokens.retention_ms),

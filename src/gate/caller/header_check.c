@@ -91,7 +91,7 @@ static void select_all(const struct header_request *request, struct selection *s
 
 static enum header_role role_in_force(const void *settings, struct header_name name)
 {
-	return header_role_of(settings, name);
+	return header_is_ignored(settings, name) ? HEADER_IGNORED : header_role_of(settings, name);
 }
 
 int header_check_make(const struct header_request *request, struct arena *mem,
@@ -120,6 +120,8 @@ int header_check_make(const struct header_request *request, struct arena *mem,
 		.digests = digests,
 		.role_of = role_in_force,
 		.context = settings,
+		.is_all_private = request->caller->evidence.is_anonymous &&
+				  settings->accounts.anonymous_responses == SETTINGS_ANONYMOUS_DENY,
 	};
 	return 0;
 }

@@ -173,3 +173,25 @@ enum header_role header_role_of(const struct settings *settings, struct header_n
 	}
 	return HEADER_UNKNOWN;
 }
+
+static bool has_match(const struct text_list *patterns, struct str name)
+{
+	for (size_t i = 0; i < patterns->count; i++) {
+		struct str pattern = patterns->texts[i], prefix = str_cut(pattern, pattern.len - 1);
+
+		if (pattern.at[prefix.len] == '*' ? str_starts_with_nocase(name, prefix)
+						  : str_equal_nocase(name, pattern))
+			return true;
+	}
+	return false;
+}
+
+bool header_is_ignored(const struct settings *settings, struct header_name name)
+{
+	const struct text_list *headers = &settings->tokens.ignore_headers;
+
+	if (name.kind == HEADER_COOKIE)
+		return has_match(headers, STR("Cookie")) ||
+		       has_match(&settings->tokens.ignore_cookies, name.text);
+	return has_match(headers, name.kind == HEADER_PREFERENCE ? STR("Prefer") : name.text);
+}

@@ -10,4 +10,7 @@
 /* The role of `name`, whether or not the operator ignores it. Any thread. */
 enum header_role header_role_of(const struct settings *settings, struct header_name name);
 
+/* Is it listed in tokens.ignore_headers or tokens.ignore_cookies? */
+bool header_is_ignored(const struct settings *settings, struct header_name name);
+
 #endif

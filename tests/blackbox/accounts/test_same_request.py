@@ -311,6 +311,33 @@ def test_a_business_key_does_not_return_it_either(gate, upstream, path, token):
     assert b'confidential' not in outcomes[1].body and upstream.effects(path) == 1
 
 
+def test_readable_anonymous_responses_are_logged_once_and_can_be_denied(start_gate, upstream, path):
+    gate = start_gate(config=config(upstream))
+    first, _ = [gate.post(path, key) for key in 'ab']
+    named = gate.post(path, 'c', account='c')
+    reload(gate, config(upstream, accounts={'anonymous_responses': 'deny'}))
+    assert sum('anonymous-responses-readable' in str(line) for line in gate.log_lines()) == 1
+    eventually(lambda: gate.get(f'{STATUS}/{first.operation}/response').slug == 'response-withheld')
+    assert gate.get(f'{STATUS}/{named.operation}/response', account='c').body == named.body
+    assert gate.post(path, 'a').body == first.body
+
+
+def test_an_operator_can_ignore_names_also_for_stored_operations(start_gate, upstream, path, token):
+    def send(n, **more):
+        return gate.post(path, token, headers={**SHARED, 'X-Worker-Slot': n, 'Cookie': f'node={n}', **more})
+
+    gate = start_gate(config=config(upstream))
+    send('1')
+    reload(gate, config(upstream, tokens={'ignore_headers': ['x-worker-*']}))
+    eventually(lambda: b'Cookie (node)' in send('2').body)
+    reload(gate, config(upstream, tokens={'ignore_headers': ['x-worker-*'], 'ignore_cookies': ['node']}))
+    eventually(lambda: send('2').outcome == 'replayed')
+    assert_refused(send('2', Branch='paris'), 'Branch')
+    reload(gate, ruled(upstream.url, {}, tokens={'ignore_headers': ['*']}))
+    eventually(lambda: send('3', Branch='paris').outcome == 'replayed')
+    assert upstream.effects(path) == 1
+
+
 def test_a_stable_account_may_renew_its_credential_but_nothing_else(start_gate, upstream, path, token):
     gate = start_gate(config=config(upstream, accounts={'from': 'key'}))
 
