@@ -92,10 +92,12 @@ test-slow: build-tests ## the fault, crash and status sweeps that make test only
 	$(CHROMIUM) -m slow
 	tools/drill $(BUILD)/counterfoil $(BUILD)/drill
 
-test-interop: build ## real SDKs, Gitea, Varnish and nginx; needs micromamba
+test-interop: build ## real SDKs, MCP servers, Gitea, Varnish and nginx; needs micromamba
 	@tools/setup interop
 	@tests/interop/setup
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/interop
+	COUNTERFOIL_BINARY=$(BUILD)/counterfoil tests/interop/conversations/isolate \
+		$(PYTEST) tests/interop/conversations
 
 # POSTGRES_TESTS=. runs every black-box test that does not depend on SQLite's files.
 POSTGRES_TESTS ?= idempotency accounts/test_keys.py admin/test_console_api.py \

@@ -1,4 +1,4 @@
-"""docs/guide/sdks.md shows the code and SDK versions that these tests run."""
+"""docs/guide/sdks.md and CONTRIBUTING.md show the code and versions that these tests run."""
 import json
 import pathlib
 import re
@@ -15,6 +15,6 @@ def test_the_snippets_are_the_tested_clients():
 
 
 def test_the_versions_are_the_pinned_ones():
-    guides = GUIDE + (ROOT / 'docs' / 'guide' / 'mcp.md').read_text()
+    guides = GUIDE + (ROOT / 'CONTRIBUTING.md').read_text()
     for name, version in json.loads((HERE / 'package.json').read_text())['dependencies'].items():
         assert f'`{name}` {version.split("@")[-1]}' in guides
