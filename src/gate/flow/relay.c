@@ -9,11 +9,14 @@ static bool is_own_attempt(const struct request *request)
 	return request->command.kind == STORE_SETTLE;
 }
 
-/* A GraphQL or gRPC client expects such an error under a success status. It is never stored. */
+/*
+ * A GraphQL or gRPC client expects such an error under a success status. It is never stored. A
+ * client without a stream, such as an MCP host, speaks neither and would read it as a success.
+ */
 static bool is_rpc_error(const struct request *request)
 {
 	return is_own_attempt(request) && request->forward.rpc != RPC_NO_ERROR &&
-	       !request->forward.was_uncertain;
+	       !request->forward.was_uncertain && request->face->stream;
 }
 
 /* The upstream's last response. Its status is 0 unless it is an error and we have all of it. */

@@ -131,6 +131,13 @@ def test_invalid_requests_are_never_sent(client, upstream, path):
     assert not upstream.seen(since=mark)
 
 
+@pytest.mark.parametrize('response', [
+    b'{"errors": [{}]}', b'{"errors": [{}], "data": null}', b'{"errors": [{"type": "RATE_LIMITED"}]}'])
+def test_graphql_error_is_a_tool_error(client, upstream, path, response):
+    upstream.plan(path, answer(200, [('Content-Type', 'application/graphql-response+json')], response))
+    assert request(client, path, body='{}')['isError'] and len(upstream.seen(path)) == 1
+
+
 def test_reads_pass_and_each_upstream_has_its_own_writes(client, upstream, path):
     upstream.plan(path, answer(302, [('Location', path)], b'\xff'))
     moved = request(client, path + '?a=1', 'GET')['structuredContent']
