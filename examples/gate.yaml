@@ -628,8 +628,8 @@ mcp:
         # JSON pointer to a value that must be empty or null for the resource to count as
         # absent, or `response` for the whole body. Without it, the status alone decides.
         # empty: /data
-        # JSON pointers that mark a partial or paged result, in addition to the usual
-        # markers. If one has a non-empty value, an empty result is inconclusive.
+        # JSON pointers that mark a partial or paged result. An empty result is inconclusive
+        # if one of them is set; false, zero and empty values are harmless.
         # incomplete: [/meta/more]
       # How long after an attempt an absent result starts to count. Allow for the upstream's
       # longest processing time and search index lag. Range: 0s to 24h. Default: 2m.

@@ -12,9 +12,9 @@ actions:
     fields:
       project: {type: string, required: true}
       title: {type: string, required: true}
-    # After a lost response, search by title. The drill gives each ticket a unique one.
+    # After a lost response, search by title and idempotency key.
     probe:
-      get: "/v1/tickets?title={title}"
+      get: "/v1/tickets?title={title}&reference={token}"
       found: {status: 200, at: /data/0, as: 201}
       absent: {status: 200, empty: /data}
       settle: 300ms

@@ -13,8 +13,9 @@
  */
 #include "base/err.h"
 #include "core/rules/downstream_key.h"
+#include "core/rules/evidence.h"
+#include "core/rules/hit_age.h"
 #include "core/rules/inquiry.h"
-#include "core/rules/match.h"
 #include "core/rules/partial.h"
 #include "core/rules/response.h"
 #include "core/rules/rule_facts.h"
@@ -149,19 +150,16 @@ static enum inquiry_verdict judge(struct str at, bool has_empty, bool is_absent_
 		.found_at = at, .absent_empty = STR("/data"), .has_absent_empty = has_empty};
 	const struct inquiry_input input = {
 		.status = 200, .content_type = STR("application/json"), .body = body};
-	const struct json_value *value = NULL;
-	enum inquiry_verdict verdict;
-	const char *why = NULL;
-	struct str found;
+	struct inquiry_result result;
 
 	status_class_add(inquiry.found, 200);
 	if (is_absent_too)
 		status_class_add(inquiry.absent, 200);
-	verdict = inquiry_judge(&inquiry, &input, mem, &value, &found, &why);
-	require(why && *why);
-	if (verdict == INQUIRY_FOUND && value)
-		check_canonical(found, mem);
-	return verdict;
+	result = inquiry_judge(&inquiry, &input, mem);
+	require(result.why && *result.why);
+	if (result.verdict == INQUIRY_FOUND)
+		check_canonical(result.body, mem);
+	return result.verdict;
 }
 
 /* What is evidence of one is never evidence of the other, however it is declared. */
@@ -179,17 +177,32 @@ static void check_inquiry(struct str body, struct arena *mem)
 	}
 }
 
+/* A request, a hit, and the rest as both the target and the headers. */
 static void check_evidence(struct str text, struct arena *mem)
 {
-	const struct rule_inquiry inquiry = {.get = STR("/?q={x}&b={/a/b}"),
-					     .found_at = STR("/data/0")};
 	const struct json_value *request = response_json(STR(""), first_line(&text), mem, NULL);
 	const struct json_value *hit = response_json(STR(""), first_line(&text), mem, NULL);
+	struct inquiry_input input = {.status = 200,
+				      .headers = text,
+				      .target = text,
+				      .request = request,
+				      .sent_ms = INT64_C(1800000000000),
+				      .now_ms = INT64_C(1800000060000)};
+	struct action probed = action;
+	struct str blamed;
 
-	if (hit)
-		(void)match_hit(&action, &inquiry, text, request, hit, mem);
-	require(partial_result(&inquiry, 200, text, hit, 0) ||
-		!partial_result(&inquiry, 200, STR(""), hit, 0));
+	probed.probe =
+		(struct rule_inquiry){.get = STR("/?q={x}&b={/a/b}"), .found_at = STR("/data/0")};
+	input.action = &probed;
+	if (hit) {
+		(void)evidence_of(&probed.probe, &input, hit, false, mem);
+		(void)hit_is_older(&input, hit, mem, &blamed);
+	}
+	if (partial_result(&probed.probe, &input, hit, 0, mem, &blamed) != PARTIAL_NONE)
+		return;
+	input.headers = STR("");
+	require(partial_result(&probed.probe, &input, hit, 0, mem, &blamed) == PARTIAL_NONE ||
+		mem->has_hit_ceiling);
 }
 
 static void check_response(struct str body, struct arena *mem)

@@ -385,6 +385,7 @@ void check_inquiry(struct reading *reading, struct action_draft *draft, const ch
 	if (has(&asking, "found.status") && has(&asking, "absent.status"))
 		check_overlap(&asking);
 	check_found_as(&asking);
+	check_result(reading, draft, name, asking.inquiry);
 	check_times(&asking);
 }
 

@@ -11,6 +11,7 @@ sources += files(
   'check_inquiry.c',
   'check_job.c',
   'check_part.c',
+  'check_result.c',
   'check_rule.c',
   'check_statuses.c',
   'check_store.c',

@@ -166,7 +166,7 @@ struct rules_draft {
 	struct text_list unique_by, lock_on;
 	int unique_scope, lock_scope; /* enum draft_scope */
 	struct selection unique_ignore_case;
-	struct text_list probe_incomplete, lookup_incomplete;
+	struct text_list probe_incomplete, lookup_incomplete, probe_ignore, lookup_ignore;
 	struct value_list job_completed, job_failed, job_cancelled;
 	struct str lock_version;
 	int lock_held; /* enum draft_held */
@@ -337,6 +337,8 @@ void check_inquiry(struct reading *reading, struct action_draft *draft, const ch
 
 /* An action's `job` rule, and the placeholders in its `get`. 0 or FAIL_MEMORY. */
 int check_job(struct reading *reading, struct action_draft *draft);
+void check_result(struct reading *reading, struct action_draft *draft, const char *name,
+		  struct rule_inquiry *inquiry);
 void check_job_get(struct reading *reading, struct action_draft *draft);
 
 /* Check a `statuses` section (NULL: none) and fill in the lists that it inherits. */

@@ -463,6 +463,12 @@ const struct setting setting_action_rows[] = {
 	 .help = "JSON pointer to the resource in the probe response. Defaults to the whole "
 		 "response. A pointer ending in /0 expects a single result; several are "
 		 "inconclusive."},
+	{.name = ACTION_PREFIX "probe.found.rename",
+	 .kind = KIND_VALUE,
+	 .at = IN_ACTION(action.probe.found_rename),
+	 .example = "{state: status}",
+	 .help = "Maps fields of the resource, by name or JSON pointer, to their names in the "
+		 "request and the upstream's normal response. Applies before found.wrap."},
 	{.name = ACTION_PREFIX "probe.found.wrap",
 	 .kind = KIND_MEMBER,
 	 .at = IN_ACTION(action.probe.found_wrap),
@@ -497,8 +503,15 @@ const struct setting setting_action_rows[] = {
 	 .kind = KIND_POINTERS,
 	 .at = IN_ACTION(rules.probe_incomplete),
 	 .example = "[/meta/more]",
-	 .help = "JSON pointers that mark a partial or paged result, in addition to the usual "
-		 "markers. If one has a non-empty value, an empty result is inconclusive."},
+	 .help = "JSON pointers that mark a partial or paged result. An empty result is "
+		 "inconclusive if one of them is set; false, zero and empty values are harmless."},
+	{.name = ACTION_PREFIX "probe.absent.ignore",
+	 .kind = KIND_STRINGS,
+	 .at = IN_ACTION(rules.probe_ignore),
+	 .example = "[/unread]",
+	 .help = "What does not make an empty result inconclusive: JSON pointers into the "
+		 "response, in which * matches any one step; header names; and query parameters "
+		 "of the write, as ?name, which the probe then leaves out."},
 	{.name = ACTION_PREFIX "probe.settle",
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.probe.settle_ms),
@@ -548,6 +561,11 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(action.lookup.found_at),
 	 .example = "/data/0",
 	 .help = "Like probe.found.at, for the lookup."},
+	{.name = ACTION_PREFIX "lookup.found.rename",
+	 .kind = KIND_VALUE,
+	 .at = IN_ACTION(action.lookup.found_rename),
+	 .example = "{state: status}",
+	 .help = "Like probe.found.rename, for the lookup."},
 	{.name = ACTION_PREFIX "lookup.found.wrap",
 	 .kind = KIND_MEMBER,
 	 .at = IN_ACTION(action.lookup.found_wrap),
@@ -579,6 +597,11 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(rules.lookup_incomplete),
 	 .example = "[/meta/more]",
 	 .help = "Like probe.absent.incomplete, for the lookup."},
+	{.name = ACTION_PREFIX "lookup.absent.ignore",
+	 .kind = KIND_STRINGS,
+	 .at = IN_ACTION(rules.lookup_ignore),
+	 .example = "[/unread]",
+	 .help = "Like probe.absent.ignore, for the lookup."},
 	{.name = ACTION_PREFIX "lookup.timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.lookup.timeout_ms),

@@ -10,11 +10,15 @@
 
 #include "base/err.h"
 #include "base/hash.h"
-#include "core/rules/match.h"
+#include "core/rules/evidence.h"
 #include "core/rules/partial.h"
+#include "core/rules/reshape.h"
 #include "core/rules/response.h"
 
-enum { HITS_MAX = 100 }; /* compared with the request; a longer list is inconclusive */
+enum {
+	HITS_MAX = 100,	 /* compared with the request; a longer list is inconclusive */
+	SHOWN_MAX = 120, /* bytes of a field's name in a message */
+};
 
 /* One answer being judged. */
 struct judging {
@@ -23,8 +27,7 @@ struct judging {
 	struct arena *mem;
 	size_t failures;		/* hits skipped because they are earlier failures */
 	const struct json_value *value; /* NULL: it is not JSON, or cannot be read */
-	bool is_unreadable;		/* it says it is JSON */
-	const char *why;
+	struct inquiry_result result;
 };
 
 /* What one half of the declaration sees in an answer. */
@@ -34,10 +37,32 @@ enum sight {
 	SIGHT_BLURRED, /* that may be it, or not */
 };
 
+struct str inquiry_show(struct str field, struct arena *mem)
+{
+	struct str cut = str_cut(field, SHOWN_MAX);
+	char shown[SHOWN_MAX];
+
+	for (size_t i = 0; i < cut.len; i++)
+		shown[i] = (char)((unsigned char)cut.at[i] < ' ' || cut.at[i] == 0x7f ? '?'
+										      : cut.at[i]);
+	return arena_str(mem, str_of(shown, cut.len));
+}
+
 static enum sight blurred(struct judging *judging, const char *why)
 {
-	judging->why = why;
+	judging->result.why = why;
 	return SIGHT_BLURRED;
+}
+
+/* The reason is the sentence `before`, the field and `after`. An empty field is the whole body. */
+static enum sight blurred_at(struct judging *judging, const char *before, struct str field,
+			     const char *after)
+{
+	struct str shown = field.len ? inquiry_show(field, judging->mem) : STR("response");
+	struct str why = arena_printf(judging->mem, "%s `%.*s`%s", before, STR_ARG(shown), after);
+
+	judging->result.field = shown;
+	return blurred(judging, why.at ? why.at : "The response is too large to inspect.");
 }
 
 static bool is_empty(const struct json_value *value)
@@ -56,40 +81,45 @@ static bool is_empty(const struct json_value *value)
 	}
 }
 
-/* The list that the last step of the pointer is an index of; NULL when it is none. */
-static const struct json_value *list_around(const struct json_value *value, struct str pointer)
+const struct json_value *inquiry_hit_list(const struct rule_inquiry *inquiry,
+					  const struct json_value *body, struct str *out_pointer)
 {
+	const struct str at = inquiry->found_at;
 	const struct json_value *list;
-	size_t slash = pointer.len;
+	size_t slash = at.len;
 
-	while (slash > 0 && pointer.at[slash - 1] != '/')
+	while (slash > 0 && at.at[slash - 1] != '/')
 		slash--;
 	if (slash == 0)
 		return NULL;
-	list = json_at(value, str_of(pointer.at, slash - 1));
+	*out_pointer = str_of(at.at, slash - 1);
+	list = json_at(body, *out_pointer);
 	return list && list->type == JSON_ARRAY ? list : NULL;
 }
 
-/* The hit in the shape of the original response (found.wrap). NULL without memory. */
-static const struct json_value *wrap(struct judging *judging, const struct json_value *hit)
+/* A step `*` matches any one name or index. */
+static bool pointer_matches(struct str pattern, struct str pointer)
 {
-	struct envelope {
-		struct json_value outer, inner;
-		struct json_member member;
-	} * envelope;
+	struct str wanted, step;
 
-	if (!judging->inquiry->found_wrap.len)
-		return hit;
-	envelope = arena_alloc(judging->mem, sizeof(*envelope));
-	if (!envelope)
-		return NULL;
-	*envelope = (struct envelope){
-		.outer = {.type = JSON_OBJECT,
-			  .object = {.members = &envelope->member, .count = 1}},
-		.inner = *hit,
-		.member = {.name = judging->inquiry->found_wrap, .value = &envelope->inner},
-	};
-	return &envelope->outer;
+	while (str_split(&pattern, '/', &wanted)) {
+		if (!str_split(&pointer, '/', &step) ||
+		    !(str_equal(wanted, step) || str_equal(wanted, STR("*"))))
+			return false;
+	}
+	return !pointer.at;
+}
+
+bool inquiry_ignores(const struct rule_inquiry *inquiry, struct str field)
+{
+	for (size_t i = 0; i < inquiry->absent_ignore_count; i++) {
+		struct str entry = inquiry->absent_ignore[i];
+
+		if (str_starts_with(field, STR("/")) ? pointer_matches(entry, field)
+						     : str_equal_nocase(entry, field))
+			return true;
+	}
+	return false;
 }
 
 static bool is_lookup(const struct judging *judging)
@@ -117,72 +147,125 @@ static bool is_earlier_failure(struct judging *judging, const struct json_value 
 	       is_failure(judging, hit);
 }
 
-/* A failure on one page of a list does not rule out a success on the next. */
-static bool may_hide_success(struct judging *judging, const struct json_value *hit, size_t count)
+/* Whether the response may show only part of the result. The reason is then set. */
+static bool is_partial(struct judging *judging, size_t seen)
 {
-	const struct inquiry_input *input = judging->input;
+	static const char *const reasons[] = {
+		[PARTIAL_MARKER] =
+			" announces more results. If it does not, list it in absent.ignore.",
+		[PARTIAL_AMBIGUOUS] = " is repeated or is not valid JSON.",
+		[PARTIAL_UNKNOWN] =
+			" is not known to be harmless. If it is, list it in absent.ignore.",
+	};
+	struct str field;
+	enum partial_kind kind = partial_result(judging->inquiry, judging->input, judging->value,
+						seen, judging->mem, &field);
 
-	return input->action && is_failure(judging, hit) &&
-	       partial_result(judging->inquiry, input->status, input->headers, judging->value,
-			      count);
+	if (kind == PARTIAL_STATUS)
+		blurred(judging, "The result is partial: its status is 206.");
+	else if (kind != PARTIAL_NONE)
+		blurred_at(judging, "The result may be partial:", field, reasons[kind]);
+	return kind != PARTIAL_NONE;
+}
+
+static enum sight rejected(struct judging *judging, struct evidence evidence)
+{
+	switch (evidence.kind) {
+	case EVIDENCE_CONTRADICTS:
+		return blurred_at(judging, "The result contradicts the request in", evidence.field,
+				  ". If the upstream changes that field, mark it server_assigned.");
+	case EVIDENCE_OLDER:
+		return blurred_at(judging,
+				  "The result is older than the first attempt, according to",
+				  evidence.field, ".");
+	case EVIDENCE_NO_RESOURCE:
+		return blurred_at(judging, "The result is not a resource, according to",
+				  evidence.field, ".");
+	default:
+		return blurred_at(
+			judging, "Nothing ties the result to the request: it does not show",
+			evidence.field,
+			" or a distinguishing field. If it uses other names, map them with "
+			"found.rename.");
+	}
+}
+
+static enum sight several(struct judging *judging)
+{
+	struct str list = judging->inquiry->found_at;
+
+	inquiry_hit_list(judging->inquiry, judging->value, &list);
+	return blurred_at(judging, "The search returned more than one result in", list, ".");
+}
+
+static struct evidence evidence_for(struct judging *judging, const struct json_value *hit,
+				    const struct json_value *list)
+{
+	if (!judging->input->action)
+		return (struct evidence){
+			list && list->array.count > 1 ? EVIDENCE_NONE : EVIDENCE_FIELD, STR("")};
+	return evidence_of(judging->inquiry, judging->input, hit, list != NULL, judging->mem);
 }
 
 /* Choose the one hit that fits the request. `list` is NULL if `first` is the only one. */
 static enum sight choose(struct judging *judging, const struct json_value *first,
-			 const struct json_value *list, const struct json_value **out_found)
+			 const struct json_value *list)
 {
-	const struct inquiry_input *input = judging->input;
+	struct inquiry_result *result = &judging->result;
 	size_t count = list ? list->array.count : 1;
+	struct evidence skipped = {0};
 
-	*out_found = NULL;
 	for (size_t i = 0; i < count; i++) {
 		const struct json_value *hit = list ? list->array.items[i] : first;
-		enum match match = match_hit(input->action, judging->inquiry, input->target,
-					     input->request, hit, judging->mem);
+		struct evidence evidence = evidence_for(judging, hit, list);
 
-		if (match == MATCH_CONTRADICTS)
+		if (evidence.kind == EVIDENCE_CONTRADICTS || evidence.kind == EVIDENCE_OLDER) {
+			skipped = skipped.kind ? skipped : evidence;
 			continue;
-		hit = wrap(judging, hit);
+		}
+		hit = reshape_hit(judging->inquiry, hit, judging->mem);
 		if (!hit)
 			return blurred(judging, "The result is too large to store.");
-		if (is_earlier_failure(judging, hit, count))
+		if (is_earlier_failure(judging, hit, count)) {
 			judging->failures++;
-		else if (*out_found || (count > 1 && match != MATCH_AGREES))
-			return blurred(judging, "The search returned more than one result.");
-		else
-			*out_found = hit;
+			continue;
+		}
+		if (!evidence_is_positive(evidence))
+			return count > 1 ? several(judging) : rejected(judging, evidence);
+		if (result->found)
+			return several(judging);
+		result->found = hit;
+		result->is_own = evidence.kind == EVIDENCE_OPERATION;
 	}
-	if (*out_found && list && may_hide_success(judging, *out_found, count))
-		return blurred(judging, "The result is partial and shows only a failure.");
-	if (*out_found)
+	/* A failure on one page of a list does not rule out a success on the next. */
+	if (result->found && list && judging->input->action && is_failure(judging, result->found) &&
+	    is_partial(judging, count))
+		return SIGHT_BLURRED;
+	if (result->found)
 		return SIGHT_CLEAR;
 	if (judging->failures < count)
-		return blurred(judging, "The result has fields that contradict the request.");
-	return is_lookup(judging) ? SIGHT_NOTHING
-				  : blurred(judging, "The search returned more than one result.");
+		return rejected(judging, skipped);
+	return is_lookup(judging) ? SIGHT_NOTHING : several(judging);
 }
 
-static enum sight look_for_it(struct judging *judging, const struct json_value **out_found)
+static enum sight look_for_it(struct judging *judging)
 {
 	const struct str at = judging->inquiry->found_at;
-	const struct json_value *list;
+	const struct json_value *list, *first;
+	struct str unused;
 
-	*out_found = NULL;
-	if (judging->is_unreadable)
-		return blurred(judging, "The response is not valid JSON.");
 	if (!judging->value)
-		return at.len == 0 ? SIGHT_CLEAR
-				   : blurred(judging, "The response is not valid JSON.");
+		return blurred(judging, "The response is not valid JSON.");
 	if (json_is_uncertain_at(judging->value, at))
-		return blurred(judging, "The response is ambiguous at `found.at`.");
-	*out_found = json_at(judging->value, at);
-	if (!*out_found || is_empty(*out_found))
+		return blurred_at(judging, "The response is ambiguous at", at, " (found.at).");
+	first = json_at(judging->value, at);
+	if (!first || is_empty(first))
 		return SIGHT_NOTHING;
-	list = list_around(judging->value, at);
+	list = inquiry_hit_list(judging->inquiry, judging->value, &unused);
 	if ((list && list->array.count > HITS_MAX) ||
-	    ((*out_found)->type == JSON_ARRAY && (*out_found)->array.count > 1))
-		return blurred(judging, "The search returned more than one result.");
-	return choose(judging, *out_found, list, out_found);
+	    (first->type == JSON_ARRAY && first->array.count > 1))
+		return several(judging);
+	return choose(judging, first, list);
 }
 
 static enum sight look_for_absence(struct judging *judging)
@@ -190,14 +273,18 @@ static enum sight look_for_absence(struct judging *judging)
 	const struct rule_inquiry *inquiry = judging->inquiry;
 	const struct json_value *found;
 
-	if (!inquiry->has_absent_empty)
+	if (!inquiry->has_absent_empty &&
+	    (judging->input->status >= 300 || !judging->input->body.len))
 		return SIGHT_CLEAR;
 	if (!judging->value)
 		return blurred(judging, "The response is not valid JSON.");
+	if (!inquiry->has_absent_empty)
+		return SIGHT_CLEAR;
 	if (judging->value->type != JSON_OBJECT && judging->value->type != JSON_ARRAY)
 		return blurred(judging, "The response is neither an object nor a list.");
 	if (json_is_uncertain_at(judging->value, inquiry->absent_empty))
-		return blurred(judging, "The response is ambiguous at `absent.empty`.");
+		return blurred_at(judging, "The response is ambiguous at", inquiry->absent_empty,
+				  " (absent.empty).");
 	found = json_at(judging->value, inquiry->absent_empty);
 	return found && is_empty(found) ? SIGHT_CLEAR : SIGHT_NOTHING;
 }
@@ -205,66 +292,62 @@ static enum sight look_for_absence(struct judging *judging)
 static enum inquiry_verdict weigh(struct judging *judging, enum sight found, enum sight absent)
 {
 	const struct rule_inquiry *inquiry = judging->inquiry;
+	struct str at = inquiry->has_absent_empty ? inquiry->absent_empty : inquiry->found_at;
 	/* A thing at its place outweighs a status that an absence would have as well. */
 	bool is_shown = inquiry->found_at.len && !inquiry->has_absent_empty;
 
-	if (found == SIGHT_CLEAR && (absent == SIGHT_NOTHING || is_shown)) {
-		judging->why = "The resource exists.";
+	if (found == SIGHT_CLEAR && (absent == SIGHT_NOTHING || is_shown))
 		return INQUIRY_FOUND;
-	}
-	if (found == SIGHT_NOTHING && absent == SIGHT_CLEAR) {
-		judging->why = "The resource does not exist.";
-		return INQUIRY_ABSENT;
-	}
+	if (found == SIGHT_NOTHING && absent == SIGHT_CLEAR)
+		return is_partial(judging, judging->failures) ? INQUIRY_DOUBT : INQUIRY_ABSENT;
 	if (found == SIGHT_CLEAR && absent == SIGHT_CLEAR)
-		judging->why = "The response matches both `found` and `absent`.";
+		blurred_at(judging, "The response matches both `found` and `absent` at", at, ".");
 	else if (found == SIGHT_NOTHING && absent == SIGHT_NOTHING)
-		judging->why = "The response matches neither `found` nor `absent`.";
+		blurred_at(judging, "The response matches neither `found` nor `absent` at", at,
+			   ".");
 	return INQUIRY_DOUBT;
 }
 
-enum inquiry_verdict inquiry_judge(const struct rule_inquiry *inquiry,
-				   const struct inquiry_input *input, struct arena *mem,
-				   const struct json_value **out_found, struct str *out_body,
-				   const char **out_why)
+static struct inquiry_result unlisted_status(int status, struct arena *mem)
+{
+	struct str why = arena_printf(
+		mem, "The response's status, %d, is in neither found.status nor absent.status.",
+		status);
+
+	return (struct inquiry_result){.verdict = INQUIRY_DOUBT,
+				       .why = why.at ? why.at : "The response has another status."};
+}
+
+struct inquiry_result inquiry_judge(const struct rule_inquiry *inquiry,
+				    const struct inquiry_input *input, struct arena *mem)
 {
 	struct judging judging = {.inquiry = inquiry, .input = input, .mem = mem};
 	enum sight found = SIGHT_NOTHING, absent = SIGHT_NOTHING;
 	bool says_found = status_class_has(inquiry->found, input->status);
 	bool says_absent = status_class_has(inquiry->absent, input->status);
-	enum inquiry_verdict verdict;
-	const struct json_value *value = NULL;
-	struct str text = STR("");
-	bool is_declared;
+	struct inquiry_result *result = &judging.result;
 
-	*out_why = "The response's status is in neither found.status nor absent.status.";
 	if (!says_found && !says_absent)
-		return INQUIRY_DOUBT;
-	judging.value = response_json(input->content_type, input->body, mem, &is_declared);
-	judging.is_unreadable = is_declared && !judging.value;
+		return unlisted_status(input->status, mem);
+	judging.value = response_json(input->content_type, input->body, mem, NULL);
 	if (says_absent)
 		absent = look_for_absence(&judging);
 	if (says_found)
-		found = look_for_it(&judging, &value);
+		found = look_for_it(&judging);
 	if (found == SIGHT_NOTHING && judging.failures)
 		absent = SIGHT_CLEAR;
-	verdict = weigh(&judging, found, absent);
-	if (verdict == INQUIRY_ABSENT && partial_result(inquiry, input->status, input->headers,
-							judging.value, judging.failures)) {
-		judging.why =
-			"The result is partial or has more pages, so it does not prove absence.";
-		verdict = INQUIRY_DOUBT;
-	}
-	if (verdict == INQUIRY_FOUND && value && json_canonical_str(value, mem, &text) != 0) {
-		judging.why = "The result is too large to store.";
-		verdict = INQUIRY_DOUBT;
-	}
-	if (verdict == INQUIRY_FOUND) {
-		*out_found = value;
-		*out_body = text;
-	}
-	*out_why = judging.why;
-	return verdict;
+	result->verdict = weigh(&judging, found, absent);
+	if (result->verdict == INQUIRY_ABSENT)
+		return (struct inquiry_result){.verdict = INQUIRY_ABSENT,
+					       .why = "The resource does not exist."};
+	if (result->verdict == INQUIRY_DOUBT)
+		return (struct inquiry_result){
+			.verdict = INQUIRY_DOUBT, .why = result->why, .field = result->field};
+	if (json_canonical_str(result->found, mem, &result->body) != 0)
+		return (struct inquiry_result){.verdict = INQUIRY_DOUBT,
+					       .why = "The result is too large to store."};
+	result->why = "The resource exists.";
+	return *result;
 }
 
 enum { MARK_BYTES = 8, MARK_TEXT = 2 * MARK_BYTES + 1 }; /* digits and a space */

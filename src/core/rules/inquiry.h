@@ -8,6 +8,7 @@
 #define CORE_INQUIRY_H
 
 #include "core/command/action.h"
+#include "core/operation.h"
 
 enum inquiry_verdict {
 	INQUIRY_FOUND,	/* once */
@@ -22,21 +23,45 @@ struct inquiry_input {
 	struct str content_type, body;
 	const struct action *action;	  /* NULL: any hit is accepted */
 	struct str target;		  /* that was requested */
-	const struct json_value *request; /* its body; or NULL */
+	const struct json_value *request; /* the write's body; or NULL */
+	struct str path;		  /* the write's, normalised */
+	struct str token;		  /* its idempotency key; or empty */
+	const struct operation_id *id;	  /* its operation; or NULL */
+	struct str reference;		  /* that the upstream already gave it; or empty */
+	int64_t sent_ms, now_ms;	  /* Unix time; sent_ms, of the first attempt, may be 0 */
+	int64_t clock_offset_ms;	  /* the upstream's clock minus ours; 0 if unknown */
+	bool has_clock_offset;
+};
+
+/* Everything in it is constant or lives in the `mem` of inquiry_judge(). */
+struct inquiry_result {
+	enum inquiry_verdict verdict;
+	const char *why;  /* a sentence for the operation's history, always set */
+	struct str field; /* that made it inconclusive: a JSON pointer or a name; or empty */
+
+	/* with INQUIRY_FOUND */
+	const struct json_value *found; /* after found.rename and found.wrap */
+	struct str body;		/* its canonical text */
+	bool is_own;			/* it has a value that only this operation has */
 };
 
 /*
- * Judge one answer. A pointer found_at that ends in /0 (or any index) means one of a list: hits
- * that contradict the request are skipped, and exactly one must remain. A partial result never
- * proves absence. What is empty is not found. With INQUIRY_FOUND *out_found is the value (NULL, and
- * *out_body empty, where the body is not JSON and found_at is the whole) and *out_body its
- * canonical text, in `mem`. *out_why is a constant sentence for the operation's history, always
- * set.
+ * Judge one response. A pointer found_at that ends in /0 (or any index) means one of a list: hits
+ * that contradict the request or are too old are skipped, and exactly one must remain. evidence.h
+ * says when a hit counts, and partial.h when an empty result does.
  */
-enum inquiry_verdict inquiry_judge(const struct rule_inquiry *inquiry,
-				   const struct inquiry_input *input, struct arena *mem,
-				   const struct json_value **out_found, struct str *out_body,
-				   const char **out_why);
+struct inquiry_result inquiry_judge(const struct rule_inquiry *inquiry,
+				    const struct inquiry_input *input, struct arena *mem);
+
+/* The list that found_at is an index of, and its pointer; NULL if there is none in `body`. */
+const struct json_value *inquiry_hit_list(const struct rule_inquiry *inquiry,
+					  const struct json_value *body, struct str *out_pointer);
+
+/* Whether absent.ignore covers a JSON pointer, a header name or a "?parameter". */
+bool inquiry_ignores(const struct rule_inquiry *inquiry, struct str field);
+
+/* An upstream's or client's name, short and printable enough for a message. In `mem`, or empty. */
+struct str inquiry_show(struct str field, struct arena *mem);
 
 /*
  * A question is kept with its operation, and may be asked when the configuration is another: the

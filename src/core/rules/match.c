@@ -10,8 +10,10 @@
 
 #include "core/command/timestamp.h"
 #include "core/rules/alike.h"
+#include "core/rules/distinct.h"
 #include "core/rules/response.h"
 #include "core/rules/template.h"
+#include "core/rules/words.h"
 #include "core/text.h"
 
 enum {
@@ -21,9 +23,14 @@ enum {
 };
 
 struct comparison {
+	const struct match_input *input;
 	const struct action *action;
 	struct arena *mem;
 	size_t work;
+	const struct json_value *root; /* the hit itself, unlike an object inside it */
+	bool is_searched;	       /* the field being compared is in the template */
+	struct str path;	       /* to the latest contradiction, built while returning */
+	struct str field;	       /* the first one that counted */
 };
 
 static enum match stronger(enum match a, enum match b)
@@ -31,9 +38,22 @@ static enum match stronger(enum match a, enum match b)
 	return a > b ? a : b;
 }
 
-static enum match agrees_if(bool is_equal)
+/* Prepend a step to the path of a contradiction. */
+static enum match within(struct comparison *comparison, struct str name, enum match match)
 {
-	return is_equal ? MATCH_AGREES : MATCH_CONTRADICTS;
+	if (match == MATCH_CONTRADICTS)
+		comparison->path = arena_printf(comparison->mem, "/%.*s%.*s", STR_ARG(name),
+						STR_ARG(comparison->path));
+	return match;
+}
+
+/* Record a contradiction below `pointer` as the one to report. */
+static enum match reported(struct comparison *comparison, struct str pointer, enum match match)
+{
+	if (match == MATCH_CONTRADICTS && !comparison->field.len)
+		comparison->field = arena_printf(comparison->mem, "%.*s%.*s", STR_ARG(pointer),
+						 STR_ARG(comparison->path));
+	return match;
 }
 
 static bool spend(struct comparison *comparison, size_t work)
@@ -112,25 +132,58 @@ static bool is_amount(const struct action_field *field)
 	       str_equal(field->name, STR("total")) || str_equal(field->name, STR("value"));
 }
 
+/* "****4242" shows only the end of a value. */
+static bool fits_mask(struct str sent, struct str masked)
+{
+	size_t shown = 0;
+
+	while (shown < masked.len && !strchr("* -", masked.at[masked.len - 1 - shown]))
+		shown++;
+	return shown <= sent.len && str_equal_nocase(str_from_index(sent, sent.len - shown),
+						     str_from_index(masked, masked.len - shown));
+}
+
 static enum match compare_scalars(struct comparison *comparison, const struct action_field *field,
 				  const struct json_value *sent, const struct json_value *got)
 {
-	bool are_strings = sent->type == JSON_STRING && got->type == JSON_STRING;
+	bool are_strings = sent->type == JSON_STRING && got->type == JSON_STRING, is_equal;
 	struct arena *mem = comparison->mem;
 	struct json_number a, b;
 
 	if (!spend(comparison, (sent->type == JSON_STRING ? sent->string.len : 0) +
 				       (got->type == JSON_STRING ? got->string.len : 0)))
 		return MATCH_CONTRADICTS;
+	if (read_boolean(sent) >= 0 && read_boolean(got) >= 0)
+		return read_boolean(sent) == read_boolean(got) ? MATCH_COMMON : MATCH_CONTRADICTS;
 	if ((!are_strings || is_amount(field)) && read_number(sent, mem, &a) &&
 	    read_number(got, mem, &b))
-		return agrees_if(json_number_compare(&a, &b) == 0);
-	if (read_boolean(sent) >= 0 && read_boolean(got) >= 0)
-		return agrees_if(read_boolean(sent) == read_boolean(got));
-	if (!are_strings || !sent->string.len || str_starts_with(got->string, STR("****")))
+		is_equal = json_number_compare(&a, &b) == 0;
+	else if (!are_strings || !sent->string.len)
 		return MATCH_NO_EVIDENCE;
-	return agrees_if(have_same_words(sent->string, got->string, mem) ||
-			 is_same_time(sent->string, got->string, mem));
+	else if (str_starts_with(got->string, STR("****")))
+		return fits_mask(sent->string, got->string) ? MATCH_NO_EVIDENCE : MATCH_CONTRADICTS;
+	else
+		is_equal = have_same_words(sent->string, got->string, mem) ||
+			   is_same_time(sent->string, got->string, mem);
+	return is_equal ? distinct_grade(comparison->action, field, sent, comparison->is_searched)
+			: MATCH_CONTRADICTS;
+}
+
+static bool is_agreement(enum match match)
+{
+	return match != MATCH_NO_EVIDENCE && match != MATCH_CONTRADICTS;
+}
+
+bool match_values(const struct json_value *sent, const struct json_value *got, struct arena *mem)
+{
+	static const struct action no_action;
+	struct comparison comparison = {.action = &no_action, .mem = mem};
+
+	/* Normalising does not change a length much, and this saves copying long texts. */
+	if (sent->type == JSON_STRING && got->type == JSON_STRING &&
+	    (sent->string.len / 4 > got->string.len || got->string.len / 4 > sent->string.len))
+		return false;
+	return is_agreement(compare_scalars(&comparison, &(struct action_field){0}, sent, got));
 }
 
 /* The declaration of a member, or of a list's items if `name` is empty. */
@@ -141,14 +194,36 @@ static struct action_field child_of(const struct action_field *parent, struct st
 	return field ? *field : (struct action_field){.name = name, .type = FIELD_ANY};
 }
 
-static bool may_change(const struct action *action, const struct action_field *field)
+static bool is_status(const struct action_field *field)
+{
+	return str_equal_nocase(field->name, STR("status")) ||
+	       str_equal_nocase(field->name, STR("state"));
+}
+
+static bool is_not_compared(const struct action *action, const struct action_field *field)
 {
 	struct str rest;
 
 	return field->is_server_assigned || field->is_secret ||
-	       str_equal(field->name, STR("status")) || str_equal(field->name, STR("state")) ||
 	       (action->job.is_declared &&
 		text_pointer_enters(action->job.state, field->name, &rest) && !rest.len);
+}
+
+static bool may_change(const struct action *action, const struct action_field *field)
+{
+	return is_status(field) || is_not_compared(action, field);
+}
+
+/* A new object moves on from its first status. Any other status is what the write was to set. */
+static bool may_have_advanced(const struct comparison *comparison, const struct json_value *sent,
+			      const struct json_value *object)
+{
+	const struct words status = words_of(sent->type == JSON_STRING ? sent->string : STR(""));
+
+	return (comparison->input->is_identified && object == comparison->root) ||
+	       (comparison->input->is_create &&
+		words_are(" new open opened draft pending created queued submitted requested ",
+			  &status));
 }
 
 static enum match compare(struct comparison *comparison, const struct action_field *field,
@@ -162,11 +237,15 @@ static enum match compare_objects(struct comparison *comparison, const struct ac
 	for (size_t i = 0; i < sent->object.count && match != MATCH_CONTRADICTS; i++) {
 		const struct json_member *member = &sent->object.members[i];
 		const struct action_field child = child_of(field, member->name);
+		enum match own;
 
 		comparison->work += got->object.count;
-		if (!may_change(comparison->action, &child))
-			match = stronger(match, compare(comparison, &child, member->value,
-							json_member(got, member->name)));
+		if (is_not_compared(comparison->action, &child))
+			continue;
+		own = compare(comparison, &child, member->value, json_member(got, member->name));
+		if (own != MATCH_CONTRADICTS || !is_status(&child) ||
+		    !may_have_advanced(comparison, member->value, got))
+			match = stronger(match, within(comparison, member->name, own));
 	}
 	return match;
 }
@@ -175,11 +254,12 @@ static enum match compare_objects(struct comparison *comparison, const struct ac
 static enum match compare_lists(struct comparison *comparison, const struct action_field *field,
 				const struct json_value *sent, const struct json_value *got)
 {
-	const struct action_field item = child_of(field, STR(""));
+	struct action_field item = child_of(field, STR(""));
 	enum match match = MATCH_NO_EVIDENCE;
 	size_t count = got->array.count;
 	bool *is_paired;
 
+	item.name = field->name;
 	if (count != sent->array.count || !spend(comparison, count))
 		return MATCH_CONTRADICTS;
 	if (!count)
@@ -203,6 +283,7 @@ static enum match compare_lists(struct comparison *comparison, const struct acti
 		}
 		match = stronger(match, best);
 	}
+	comparison->path = STR(""); /* items have no fixed order, so the list is what differs */
 	return match;
 }
 
@@ -240,10 +321,86 @@ static enum match compare_expanded(struct comparison *comparison, const struct a
 	    read_boolean(sent) >= 0 || !has_content(comparison, field, sent))
 		return MATCH_NO_EVIDENCE;
 	for (size_t i = 0; i < got->object.count; i++) {
-		if (compare_scalars(comparison, field, sent, got->object.members[i].value) ==
-		    MATCH_AGREES)
+		if (is_agreement(
+			    compare_scalars(comparison, field, sent, got->object.members[i].value)))
 			return MATCH_NO_EVIDENCE;
 	}
+	return MATCH_CONTRADICTS;
+}
+
+/* Whether any value inside `sent` appears inside `got`, under whatever name. */
+static bool shares_value(struct comparison *comparison, const struct json_value *sent,
+			 const struct json_value *got)
+{
+	static const struct action_field any = {.type = FIELD_ANY};
+	bool splits_sent = sent->type == JSON_OBJECT || sent->type == JSON_ARRAY;
+	const struct json_value *whole = splits_sent ? sent : got;
+	bool is_object = whole->type == JSON_OBJECT;
+
+	if (!spend(comparison, 1))
+		return false;
+	if (!is_object && whole->type != JSON_ARRAY)
+		return read_boolean(sent) < 0 && has_content(comparison, &any, sent) &&
+		       is_agreement(compare_scalars(comparison, &any, sent, got));
+	for (size_t i = 0; i < (is_object ? whole->object.count : whole->array.count); i++) {
+		const struct json_value *part =
+			is_object ? whole->object.members[i].value : whole->array.items[i];
+
+		if (shares_value(comparison, splits_sent ? part : sent, splits_sent ? got : part))
+			return true;
+	}
+	return false;
+}
+
+static bool is_address(const struct json_value *value)
+{
+	return value->type == JSON_STRING && str_find(value->string, '@') < value->string.len &&
+	       str_find(value->string, ' ') == value->string.len;
+}
+
+static bool has_address(const struct json_value *object)
+{
+	for (size_t i = 0; i < object->object.count; i++) {
+		if (is_address(object->object.members[i].value))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * APIs rename fields between request and response, as in {"Email": a} and {"Address": b}. Such
+ * objects must still share a field or a value, and must not show different mail addresses.
+ */
+static bool are_unrelated(struct comparison *comparison, const struct action_field *field,
+			  const struct json_value *sent, const struct json_value *got)
+{
+	bool shows_address = has_address(got), has_any = false, has_common = false;
+
+	for (size_t i = 0; i < sent->object.count; i++) {
+		const struct json_member *member = &sent->object.members[i];
+		const struct action_field child = child_of(field, member->name);
+
+		if (may_change(comparison->action, &child) ||
+		    !has_content(comparison, &child, member->value))
+			continue;
+		has_any = true;
+		if (json_member(got, member->name) || shares_value(comparison, member->value, got))
+			has_common = true;
+		else if (shows_address && is_address(member->value))
+			return true;
+	}
+	return has_any && !has_common;
+}
+
+static enum match compare_nested(struct comparison *comparison, const struct action_field *field,
+				 const struct json_value *sent, const struct json_value *got)
+{
+	enum match match = compare_objects(comparison, field, sent, got);
+
+	if (match == MATCH_CONTRADICTS || got == comparison->root ||
+	    !are_unrelated(comparison, field, sent, got))
+		return match;
+	comparison->path = STR("");
 	return MATCH_CONTRADICTS;
 }
 
@@ -251,6 +408,7 @@ static enum match compare_expanded(struct comparison *comparison, const struct a
 static enum match compare(struct comparison *comparison, const struct action_field *field,
 			  const struct json_value *sent, const struct json_value *got)
 {
+	comparison->path = STR("");
 	if (!spend(comparison, 1))
 		return MATCH_CONTRADICTS;
 	if (!sent || !got)
@@ -258,7 +416,7 @@ static enum match compare(struct comparison *comparison, const struct action_fie
 	if (got->is_uncertain || (!response_is_set(got) && has_content(comparison, field, sent)))
 		return MATCH_CONTRADICTS;
 	if (sent->type == JSON_OBJECT && got->type == JSON_OBJECT)
-		return compare_objects(comparison, field, sent, got);
+		return compare_nested(comparison, field, sent, got);
 	if (sent->type == JSON_ARRAY && got->type == JSON_ARRAY)
 		return compare_lists(comparison, field, sent, got);
 	if ((sent->type == JSON_STRING || sent->type == JSON_NUMBER) && got->type == JSON_OBJECT)
@@ -271,9 +429,23 @@ static enum match compare_identifier(struct comparison *comparison,
 				     const struct action_field *field,
 				     const struct json_value *sent, const struct json_value *got)
 {
+	enum match match;
+
+	comparison->is_searched = true;
+	match = compare(comparison, field, sent, got);
+	comparison->is_searched = false;
 	if (got && got->type == JSON_NULL && response_is_set(sent) && !field->is_secret)
 		return MATCH_CONTRADICTS;
-	return compare(comparison, field, sent, got);
+	return match;
+}
+
+static enum match compare_named(struct comparison *comparison, const struct action_field *field,
+				const struct json_value *sent, const struct json_value *hit)
+{
+	enum match match =
+		compare_identifier(comparison, field, sent, json_member(hit, field->name));
+
+	return reported(comparison, STR(""), within(comparison, field->name, match));
 }
 
 /* Compare one field that identifies the object. */
@@ -292,8 +464,9 @@ static enum match compare_at(struct comparison *comparison, struct str pointer,
 
 		field = child ? *child : (struct action_field){.type = FIELD_ANY};
 	}
-	return compare_identifier(comparison, &field, json_at(request, pointer),
-				  json_at(hit, pointer));
+	return reported(comparison, pointer,
+			compare_identifier(comparison, &field, json_at(request, pointer),
+					   json_at(hit, pointer)));
 }
 
 static enum match compare_bodies(struct comparison *comparison, const struct rule_inquiry *inquiry,
@@ -310,16 +483,17 @@ static enum match compare_bodies(struct comparison *comparison, const struct rul
 
 		match = stronger(match, name.at[0] == '/'
 						? compare_at(comparison, name, request, hit)
-						: compare_identifier(comparison, &field,
-								     json_member(request, name),
-								     json_member(hit, name)));
+						: compare_named(comparison, &field,
+								json_member(request, name), hit));
 	}
 	for (size_t i = 0; i < action->unique.count; i++)
 		match = stronger(
 			match, compare_at(comparison, action->unique.by[i].pointer, request, hit));
 	return inquiry == &action->lookup
 		       ? match
-		       : stronger(match, compare(comparison, &root, request, hit));
+		       : stronger(match,
+				  reported(comparison, STR(""),
+					   compare_objects(comparison, &root, request, hit)));
 }
 
 /* The envelope of a body such as {"issue": {...}}: its only member that is an object. */
@@ -340,13 +514,18 @@ static const struct json_member *envelope_of(const struct json_value *body)
 /* Compare as if the hit were {name: hit}. */
 static enum match compare_wrapped(struct comparison *comparison, const struct rule_inquiry *inquiry,
 				  const struct json_value *request, struct str name,
-				  struct json_value hit)
+				  const struct json_value *hit)
 {
-	struct json_member member = {.name = name, .value = &hit};
+	struct json_value copy = *hit;
+	struct json_member member = {.name = name, .value = &copy};
 	const struct json_value wrapped = {.type = JSON_OBJECT,
 					   .object = {.members = &member, .count = 1}};
+	enum match match;
 
-	return compare_bodies(comparison, inquiry, request, &wrapped);
+	comparison->root = &copy;
+	match = compare_bodies(comparison, inquiry, request, &wrapped);
+	comparison->root = hit;
+	return match;
 }
 
 static enum match compare_request(struct comparison *comparison, const struct rule_inquiry *inquiry,
@@ -358,14 +537,15 @@ static enum match compare_request(struct comparison *comparison, const struct ru
 	match = compare_bodies(comparison, inquiry, request, hit);
 	if (inquiry->found_wrap.len)
 		match = stronger(match, compare_wrapped(comparison, inquiry, request,
-							inquiry->found_wrap, *hit));
+							inquiry->found_wrap, hit));
 	envelope = envelope_of(request);
 	if (match == MATCH_NO_EVIDENCE && envelope)
-		match = compare_wrapped(comparison, inquiry, request, envelope->name, *hit);
+		match = compare_wrapped(comparison, inquiry, request, envelope->name, hit);
 	envelope = envelope_of(hit);
-	if (match == MATCH_NO_EVIDENCE && envelope)
-		match = compare_bodies(comparison, inquiry, request, envelope->value);
-	return match;
+	if (match != MATCH_NO_EVIDENCE || !envelope)
+		return match;
+	comparison->root = envelope->value;
+	return compare_bodies(comparison, inquiry, request, envelope->value);
 }
 
 /* A search value against the hit's field `name`, unless the request body has that field too. */
@@ -381,7 +561,7 @@ static enum match compare_filter(struct comparison *comparison, struct str name,
 		return MATCH_NO_EVIDENCE;
 	if (text_unescape_all(encoded, comparison->mem, &sent.string) != 0)
 		return MATCH_CONTRADICTS;
-	return compare_identifier(comparison, &field, &sent, json_member(hit, name));
+	return compare_named(comparison, &field, &sent, hit);
 }
 
 static struct str after(struct str text, char separator)
@@ -421,20 +601,21 @@ static enum match compare_query(struct comparison *comparison, struct str templa
 	return match;
 }
 
-enum match match_hit(const struct action *action, const struct rule_inquiry *inquiry,
-		     struct str target, const struct json_value *request,
-		     const struct json_value *hit, struct arena *mem)
+enum match match_hit(const struct match_input *input, struct arena *mem, struct str *out_field)
 {
 	static const struct json_value no_fields = {.type = JSON_OBJECT};
-	struct comparison comparison = {.action = action, .mem = mem};
+	struct comparison comparison = {
+		.input = input, .action = input->action, .mem = mem, .root = input->renamed};
+	const struct json_value *request = input->request;
 	enum match match;
 
-	if (hit->type == JSON_ARRAY && hit->array.count == 1)
-		hit = hit->array.items[0];
-	if (!action || hit->type != JSON_OBJECT)
+	if (input->hit->type != JSON_OBJECT)
 		return MATCH_NO_EVIDENCE;
 	if (!request || request->type != JSON_OBJECT)
 		request = &no_fields;
-	match = compare_request(&comparison, inquiry, request, hit);
-	return stronger(match, compare_query(&comparison, inquiry->get, target, request, hit));
+	match = compare_request(&comparison, input->inquiry, request, input->renamed);
+	match = stronger(match, compare_query(&comparison, input->inquiry->get, input->target,
+					      request, input->hit));
+	*out_field = comparison.field;
+	return match;
 }

@@ -1,11 +1,18 @@
 sources += files(
   'alike.c',
   'approval.c',
+  'distinct.c',
   'downstream_key.c',
+  'evidence.c',
+  'harmless.c',
+  'hit_age.c',
   'inquiry.c',
+  'marker.c',
   'match.c',
   'partial.c',
+  'reshape.c',
   'response.c',
   'rule_facts.c',
   'template.c',
-  'tool_call.c')
+  'tool_call.c',
+  'words.c')

@@ -1,293 +1,197 @@
 /*
- * Recognises the common markers of paged and incomplete search results.
+ * Checks everything that a search response contains beside its result.
  *
- * An empty page may be followed by a full one, and a search that times out may return nothing.
- * Only the objects around the result list and their metadata are inspected, because the paging of
- * an unrelated list says nothing.
- *
- * APIs combine the same few words in many ways, so a name is matched both whole (without case and
- * punctuation) and by its words. A missed marker causes a duplicate write, while a false one only
- * leaves the result inconclusive. Resources and headers have many other uses for "next" and
- * "total", so there these words count only beside a paging term.
+ * An empty page may be followed by a full one, and a search that gives up may return nothing. No
+ * list of markers is complete, so each field must be empty, harmless or ignored by the operator.
  */
 #include "core/rules/partial.h"
 
+#include "core/rules/harmless.h"
 #include "core/rules/response.h"
+#include "core/text.h"
 
-enum { NAME_MAX_LENGTH = 64, METADATA_DEPTH = 3 };
+#include <stdio.h>
 
-/* Whole names */
-static const char more_names[] =
-	" next nextpage nextpagetoken nexttoken nextcursor nextlink odatanextlink nexturl nexturi"
-	" nextpageurl nextpageuri nextpagecursor nextmarker nextoffset nextrecordsurl cursor"
-	" continue continuation continuationtoken nextcontinuationtoken mscontinuation"
-	" lastevaluatedkey more hasmore hasnext hasnextpage incomplete incompleteresults"
-	" incompletesearch partial ispartial partialresults truncated istruncated timedout"
-	" nextpagelink nexthref nextkey nextstart nextbatch nextresults pagetoken paginationtoken"
-	" hasmoreresults hasmoreitems hasmorepages morerecords moreitemsincollection isincomplete"
-	" unreachable error errors skiptoken ";
-static const char last_names[] = " islast islastpage last lastpage done complete iscomplete"
-				 " endofstream endoflist listcomplete nomore ";
-static const char position_names[] = " after startafter startingafter lastkey ";
-static const char total_names[] = " total totalcount totalresults totalsize totalitems "
-				  "totalelements count odatacount wptotal ";
-static const char page_count_names[] = " totalpages pagecount lastpage pages ";
-static const char metadata_names[] = " responsemetadata pageinfo resultinfo info additionaldata ";
+enum { POINTER_MAX = 1024, INDEX_TEXT = 24 };
 
-/* Words of a name */
-static const char more_words[] = " continuation truncated ";
-static const char position_words[] = " cursor marker ";
-static const char paging_words[] = " page pages pagination paging token cursor marker offset link"
-				   " results records items ";
-static const char item_words[] = " result results record records item items entry entries elements"
-				 " hits matches found ";
-static const char metadata_words[] = " meta metadata pagination paging pager page pages link links"
-				     " cursor cursors ";
-/* With one of these, a name is about something else. A sync token marks the last page. */
-static const char unrelated_words[] =
-	" prev previous before first current sync no info learn per max limit rate ratelimit quota"
-	" request requests time ms seconds duration amount price cost bytes ";
-
-/* Lower case, with a space before and after each word. */
-struct name {
-	char whole[NAME_MAX_LENGTH + 3];     /* " nextpagekey " */
-	char words[2 * NAME_MAX_LENGTH + 3]; /* " next page key " */
+struct walk {
+	const struct rule_inquiry *inquiry;
+	const struct json_value *body;
+	struct str result; /* pointer to the result list */
+	bool is_tool;
+	char pointer[POINTER_MAX]; /* of the field being checked; after a finding, of that field */
+	size_t len;
 };
 
-/* The object or header block in which a name appears. */
-struct context {
-	size_t seen;	     /* hits in the response */
-	bool is_envelope;    /* it only describes the search, unlike a resource or the headers */
-	bool says_last_page; /* by a flag such as has_more: false */
-};
+static enum partial_kind check_contents(struct walk *walk, const struct json_value *value,
+					struct harmless_context context);
 
-static bool is_lower(char c)
+static struct str pointer_of(const struct walk *walk)
 {
-	return c >= 'a' && c <= 'z';
+	return str_of(walk->pointer, walk->len);
 }
 
-static bool is_upper(char c)
+/* False if the pointer would be too long. */
+static bool enter(struct walk *walk, struct str name)
 {
-	return c >= 'A' && c <= 'Z';
-}
-
-/* Words end at anything but a letter, and before a capital that follows a lower-case letter. */
-static struct name name_of(struct str text)
-{
-	struct name name = {.whole = " ", .words = " "};
-	size_t whole_len = 1, words_len = 1;
-
-	for (size_t i = 0; text.len <= NAME_MAX_LENGTH && i < text.len; i++) {
-		char c = ascii_lower(text.at[i]);
-
-		if (!is_lower(c))
-			continue;
-		if (words_len > 1 && (!is_lower(ascii_lower(text.at[i - 1])) ||
-				      (is_lower(text.at[i - 1]) && is_upper(text.at[i]))))
-			name.words[words_len++] = ' ';
-		name.whole[whole_len++] = name.words[words_len++] = c;
-	}
-	name.whole[whole_len] = name.words[words_len] = ' ';
-	return name;
-}
-
-static bool is_listed(const char *names, const struct name *name)
-{
-	return strstr(names, name->whole) != NULL;
-}
-
-static bool has_word(const char *words, const struct name *name)
-{
-	for (const char *at = name->words; at[1]; at = strchr(at + 1, ' ')) {
-		if (memmem(words, strlen(words), at, strcspn(at + 1, " ") + 2))
-			return true;
-	}
-	return false;
-}
-
-/* The value as a count, which some APIs send as text; -1 if it is none. */
-static int64_t count_of(const struct json_value *value)
-{
-	uint64_t parsed;
-	int64_t count;
-
-	if (value->type == JSON_STRING && str_to_u64(value->string, INT64_MAX, &parsed))
-		return (int64_t)parsed;
-	return value->type == JSON_NUMBER && json_number_to_i64(&value->number, &count) ? count
-											: -1;
-}
-
-static bool is_on(const struct json_value *value)
-{
-	if (value && value->type == JSON_STRING &&
-	    (str_equal_nocase(value->string, STR("false")) ||
-	     str_equal_nocase(value->string, STR("NO_MORE_RESULTS"))))
+	if (walk->len + 1 + 2 * name.len > POINTER_MAX)
 		return false;
-	return value && response_is_set(value) && count_of(value) != 0;
+	walk->pointer[walk->len++] = '/';
+	for (size_t i = 0; i < name.len; i++) {
+		if (name.at[i] == '/' || name.at[i] == '~') {
+			walk->pointer[walk->len++] = '~';
+			walk->pointer[walk->len++] = name.at[i] == '/' ? '1' : '0';
+		} else {
+			walk->pointer[walk->len++] = name.at[i];
+		}
+	}
+	return true;
 }
 
-static bool names_more(const struct name *name, const struct context *context)
+static bool encloses_result(const struct walk *walk)
 {
-	if (is_listed(more_names, name) || has_word(more_words, name))
-		return true;
-	return has_word(" next more ", name) && !has_word(unrelated_words, name) &&
-	       (context->is_envelope || has_word(paging_words, name));
+	return walk->result.len > walk->len && walk->result.at[walk->len] == '/' &&
+	       str_starts_with(walk->result, pointer_of(walk));
 }
 
-/* Where the page ends. Some APIs also report this on the last page. A numeric offset is an echo. */
-static bool names_position(const struct name *name, const struct json_value *value)
+/* Also true for a field of absent.incomplete, which is known by now to be off. */
+static bool is_ignored(const struct walk *walk)
 {
-	if (is_listed(" offset ", name))
-		return value->type == JSON_STRING && count_of(value) < 0;
-	return is_listed(position_names, name) ||
-	       (has_word(position_words, name) && !has_word(unrelated_words, name));
+	for (size_t i = 0; i < walk->inquiry->absent_incomplete_count; i++) {
+		if (str_equal(walk->inquiry->absent_incomplete[i], pointer_of(walk)))
+			return true;
+	}
+	return inquiry_ignores(walk->inquiry, pointer_of(walk));
 }
 
-static bool names_page_count(const struct name *name)
+static bool warns_of_gaps(struct str text)
 {
-	return is_listed(page_count_names, name) ||
-	       (has_word(" page pages ", name) && has_word(" total count ", name) &&
-		!has_word(unrelated_words, name)) ||
-	       (has_word(" pages ", name) && has_word(" num number nb ", name));
+	static const char *const phrases[] = {"partial", "incomplete", "truncat",     "timed out",
+					      "timeout", "more",       "next",	      "cursor",
+					      "error",	 "fail",       "unavailable", "try again"};
+
+	for (size_t i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++) {
+		if (text_contains_nocase(text, str_from(phrases[i])))
+			return true;
+	}
+	return false;
 }
 
-static bool names_total(const struct name *name, const struct context *context)
+/* In MCP, the text of a result presents its structured content and adds nothing to it. */
+static bool is_tool_text(const struct walk *walk, const struct json_value *block, struct arena *mem)
 {
-	if (is_listed(total_names, name))
-		return true;
-	/* CouchDB's total_rows counts the whole view, not the matches. */
-	if (has_word(unrelated_words, name) || has_word(" page pages rows ", name))
+	const struct json_value *structured = json_member(walk->body, STR("structuredContent"));
+	const struct json_value *text = json_member(block, STR("text")), *parsed;
+	struct str a, b;
+
+	if (!walk->is_tool || !str_starts_with(pointer_of(walk), STR("/content/")) || !text ||
+	    text->type != JSON_STRING)
 		return false;
-	if (has_word(" total ", name) &&
-	    (context->is_envelope || has_word(" count pagination ", name)))
-		return true;
-	return has_word(" total count num number nb ", name) && has_word(item_words, name);
+	parsed = response_json(STR(""), text->string, mem, NULL);
+	if (!parsed && str_starts_with(walk->result, STR("/structuredContent")))
+		return !warns_of_gaps(text->string);
+	if (!parsed)
+		return harmless_message(text->string);
+	return !response_is_set(parsed) ||
+	       (structured && json_canonical_str(parsed, mem, &a) == 0 &&
+		json_canonical_str(structured, mem, &b) == 0 && str_equal(a, b));
 }
 
-static bool is_marker(const struct name *name, const struct json_value *value,
-		      const struct context *context)
+static enum partial_kind check_field(struct walk *walk, struct str name,
+				     const struct json_value *value,
+				     struct harmless_context context)
 {
-	const struct json_value *inner = json_member(value, STR("value")); /* Elasticsearch */
-	int64_t count = count_of(inner ? inner : value);
+	const struct words words = words_of(name);
+	bool is_enclosing = encloses_result(walk);
 
-	return (is_on(value) && names_more(name, context)) ||
-	       (is_on(value) && !context->says_last_page && names_position(name, value)) ||
-	       (value->type == JSON_FALSE && is_listed(last_names, name)) ||
-	       (count > (int64_t)context->seen && names_total(name, context)) ||
-	       (count > 1 && names_page_count(name)) ||
-	       (is_listed(" shards ", name) && is_on(json_member(value, STR("failed"))));
-}
+	if (str_equal(pointer_of(walk), walk->result) || (!is_enclosing && is_ignored(walk)))
+		return PARTIAL_NONE;
+	if (value->is_uncertain)
+		return PARTIAL_AMBIGUOUS;
+	if (!is_enclosing) {
+		bool is_shard_count = words_are(" shards clusters ", &context.parent);
 
-static bool is_next(const struct json_value *relation)
-{
-	return relation && relation->type == JSON_STRING &&
-	       str_equal_nocase(relation->string, STR("next"));
-}
-
-/* A list such as [{"rel": "next", "href": "..."}]. */
-static bool lists_next_link(const struct json_value *links)
-{
-	for (size_t i = 0; links->type == JSON_ARRAY && i < links->array.count; i++) {
-		if (is_next(json_member(links->array.items[i], STR("rel"))) ||
-		    is_next(json_member(links->array.items[i], STR("relation"))))
-			return true;
+		if (!is_shard_count && marker_field(&words, value, &context.page))
+			return PARTIAL_MARKER;
+		if ((value->type != JSON_FALSE && !response_is_set(value)) ||
+		    harmless_field(name, value, &context) || is_tool_text(walk, value, context.mem))
+			return PARTIAL_NONE;
+		if (value->type != JSON_OBJECT && value->type != JSON_ARRAY)
+			return PARTIAL_UNKNOWN;
+		context.is_metadata &= value->type == JSON_OBJECT && harmless_container(&words);
 	}
-	return false;
+	context.parent = words;
+	return check_contents(walk, value, context);
 }
 
-static bool says_last_page(const struct json_value *object)
+static struct json_member item_of(const struct json_value *list, size_t i, char index[INDEX_TEXT])
 {
-	for (size_t i = 0; i < object->object.count; i++) {
-		const struct json_member *member = &object->object.members[i];
-		const struct name name = name_of(member->name);
+	snprintf(index, INDEX_TEXT, "%zu", i);
+	return (struct json_member){.name = str_from(index), .value = list->array.items[i]};
+}
 
-		if ((member->value->type == JSON_FALSE &&
-		     is_listed(" more hasmore hasnext hasnextpage ", &name)) ||
-		    (member->value->type == JSON_TRUE &&
-		     is_listed(" islast islastpage endofstream ", &name)))
-			return true;
+/* The JSON reader's depth limit bounds the recursion. */
+static enum partial_kind check_contents(struct walk *walk, const struct json_value *value,
+					struct harmless_context context)
+{
+	bool is_object = value->type == JSON_OBJECT;
+	size_t count = is_object ? value->object.count : 0, len = walk->len;
+
+	if (value->type == JSON_ARRAY)
+		count = value->array.count;
+	context.object = is_object ? value : NULL;
+	context.page.says_last_page |= is_object && marker_says_last_page(value);
+	for (size_t i = 0; i < count; i++) {
+		char index[INDEX_TEXT];
+		struct json_member field =
+			is_object ? value->object.members[i] : item_of(value, i, index);
+		enum partial_kind kind = PARTIAL_UNKNOWN;
+
+		if (enter(walk, field.name))
+			kind = check_field(walk, field.name, field.value, context);
+		if (kind != PARTIAL_NONE)
+			return kind;
+		walk->len = len;
 	}
-	return false;
+	return PARTIAL_NONE;
 }
 
-/* `context` is that of the enclosing object. */
-static bool has_marker(const struct json_value *object, struct context context, int depth)
+/* The list that holds the hits, or else the place of the only one. */
+static struct str result_of(const struct rule_inquiry *inquiry, const struct json_value *body,
+			    size_t seen)
 {
-	bool is_resource;
+	struct str list;
 
-	if (!object || object->type != JSON_OBJECT || depth == 0)
-		return false;
-	is_resource = json_member(object, STR("id")) != NULL;
-	context.is_envelope &= !is_resource;
-	context.says_last_page |= says_last_page(object);
-	for (size_t i = 0; i < object->object.count; i++) {
-		const struct json_member *member = &object->object.members[i];
-		const struct name name = name_of(member->name);
-
-		if (is_resource &&
-		    str_equal(member->name, STR("total"))) /* such as an order's price */
-			continue;
-		if (member->value->is_uncertain || is_marker(&name, member->value, &context))
-			return true;
-		if ((is_listed(metadata_names, &name) || has_word(metadata_words, &name)) &&
-		    (lists_next_link(member->value) ||
-		     has_marker(member->value, context, depth - 1)))
-			return true;
-	}
-	return false;
+	if (inquiry->has_absent_empty && !seen)
+		return inquiry->absent_empty;
+	return inquiry_hit_list(inquiry, body, &list) ? list : inquiry->found_at;
 }
 
-static bool has_marker_above(const struct json_value *body, struct str pointer, size_t seen)
+static enum partial_kind check_body(const struct rule_inquiry *inquiry,
+				    const struct inquiry_input *input,
+				    const struct json_value *body, size_t seen, struct arena *mem,
+				    struct str *out_field)
 {
-	const struct context context = {.seen = seen, .is_envelope = true};
+	struct walk walk = {.inquiry = inquiry,
+			    .body = body,
+			    .result = result_of(inquiry, body, seen),
+			    .is_tool = input->action && input->action->tool.len};
+	const struct harmless_context context = {.page = {.seen = seen, .is_envelope = true},
+						 .parent = words_of(STR("")),
+						 .is_metadata = true,
+						 .target = input->target,
+						 .mem = mem};
+	enum partial_kind kind;
 
-	for (size_t i = 0; i < pointer.len; i++) {
-		if (pointer.at[i] == '/' &&
-		    has_marker(json_at(body, str_of(pointer.at, i)), context, METADATA_DEPTH))
-			return true;
-	}
-	return false;
+	if (!walk.result.len && (seen || inquiry->has_absent_empty))
+		return PARTIAL_NONE; /* nothing stands beside the whole body */
+	kind = check_contents(&walk, body, context);
+	*out_field = arena_str(mem, pointer_of(&walk));
+	return kind;
 }
 
-/* Whether a Link header says "next" outside its URLs. */
-static bool has_next_link(struct str value)
-{
-	bool is_in_url = false;
-
-	for (size_t i = 0; i < value.len; i++) {
-		if (value.at[i] == '<' || value.at[i] == '>')
-			is_in_url = value.at[i] == '<';
-		else if (!is_in_url &&
-			 str_starts_with_nocase(str_from_index(value, i), STR("next")))
-			return true;
-	}
-	return false;
-}
-
-/* Whether a Content-Range such as "items 0-9/25" has a total above `seen`. */
-static bool has_larger_range(struct str value, size_t seen)
-{
-	uint64_t total;
-
-	return !str_starts_with_nocase(value, STR("bytes")) &&
-	       str_to_u64(str_from_index(value, str_find(value, '/') + 1), UINT64_MAX, &total) &&
-	       total > seen;
-}
-
-static bool is_marker_header(struct str text, struct str value, size_t seen)
-{
-	const struct name name =
-		name_of(str_starts_with_nocase(text, STR("X-")) ? str_from_index(text, 2) : text);
-
-	if (is_listed(" link ", &name))
-		return has_next_link(value);
-	if (is_listed(" contentrange ", &name))
-		return has_larger_range(value, seen);
-	return is_marker(&name, &(struct json_value){.type = JSON_STRING, .string = value},
-			 &(struct context){.seen = seen});
-}
-
-static bool has_marker_header(struct str headers, size_t seen)
+static bool find_marker_header(const struct rule_inquiry *inquiry, struct str headers, size_t seen,
+			       struct str *out_name)
 {
 	struct str line;
 
@@ -295,24 +199,31 @@ static bool has_marker_header(struct str headers, size_t seen)
 		struct str name = str_of(line.at, str_find(line, ':'));
 
 		line.len = str_find(line, '\r');
-		if (is_marker_header(name, str_trim(str_from_index(line, name.len + 1)), seen))
+		if (marker_header(name, str_trim(str_from_index(line, name.len + 1)), seen) &&
+		    !inquiry_ignores(inquiry, name)) {
+			*out_name = name;
 			return true;
+		}
 	}
 	return false;
 }
 
-bool partial_result(const struct rule_inquiry *inquiry, int status, struct str headers,
-		    const struct json_value *body, size_t seen)
+enum partial_kind partial_result(const struct rule_inquiry *inquiry,
+				 const struct inquiry_input *input, const struct json_value *body,
+				 size_t seen, struct arena *mem, struct str *out_field)
 {
 	for (size_t i = 0; body && i < inquiry->absent_incomplete_count; i++) {
-		if (is_on(json_at(body, inquiry->absent_incomplete[i])) ||
-		    json_is_uncertain_at(body, inquiry->absent_incomplete[i]))
-			return true;
+		*out_field = inquiry->absent_incomplete[i];
+		if (marker_value_is_on(json_at(body, *out_field)) ||
+		    json_is_uncertain_at(body, *out_field))
+			return PARTIAL_MARKER;
 	}
-	if (status >= 300) /* an error document, not a page of results */
-		return false;
-	if (status == 206 || has_marker_header(headers, seen))
-		return true;
-	return body && (has_marker_above(body, inquiry->absent_empty, seen) ||
-			has_marker_above(body, inquiry->found_at, seen));
+	*out_field = STR("");
+	if (input->status >= 300) /* an error document, not a page of results */
+		return PARTIAL_NONE;
+	if (input->status == 206)
+		return PARTIAL_STATUS;
+	if (find_marker_header(inquiry, input->headers, seen, out_field))
+		return PARTIAL_MARKER;
+	return body ? check_body(inquiry, input, body, seen, mem, out_field) : PARTIAL_NONE;
 }

@@ -1,11 +1,23 @@
-/* Whether a search response is only part of the result, and so cannot prove absence. */
+/* Whether a search response shows the whole result, so that it can prove absence. */
 #ifndef CORE_PARTIAL_H
 #define CORE_PARTIAL_H
 
-#include "core/rules/rule.h"
+#include "core/rules/inquiry.h"
 
-/* `headers` are "Name: value\r\n" lines, `body` may be NULL, `seen` is the number of hits in it. */
-bool partial_result(const struct rule_inquiry *inquiry, int status, struct str headers,
-		    const struct json_value *body, size_t seen);
+enum partial_kind {
+	PARTIAL_NONE,
+	PARTIAL_STATUS,	   /* 206 */
+	PARTIAL_MARKER,	   /* a known or declared marker of more results */
+	PARTIAL_AMBIGUOUS, /* a field that parsers read differently */
+	PARTIAL_UNKNOWN,   /* a field that is not known to be harmless */
+};
+
+/*
+ * The first reason why the response may be partial. *out_field is then its JSON pointer or header
+ * name, in `mem` or in the input. `body` may be NULL, and `seen` is the number of hits in it.
+ */
+enum partial_kind partial_result(const struct rule_inquiry *inquiry,
+				 const struct inquiry_input *input, const struct json_value *body,
+				 size_t seen, struct arena *mem, struct str *out_field);
 
 #endif

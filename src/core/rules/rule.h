@@ -88,15 +88,18 @@ struct rule_downstream_key {
 /* A question to the service: is it there? Of `probe` and of `lookup`. */
 struct rule_inquiry {
 	struct str get; /* path and query with {names}, see core/template.h; empty: no such rule */
-	uint64_t found[STATUS_WORDS];  /* statuses */
-	struct str found_at;	       /* pointer to what is found; "" is the whole answer */
-	int found_as;		       /* status of its replays */
-	struct str found_wrap;	       /* replay the result as {NAME: result}; or empty */
-	uint64_t absent[STATUS_WORDS]; /* statuses; none: absence is never certain */
+	uint64_t found[STATUS_WORDS]; /* statuses */
+	struct str found_at;	      /* pointer to what is found; "" is the whole answer */
+	int found_as;		      /* status of its replays */
+	struct str found_wrap;	      /* replay the result as {NAME: result}; or empty */
+	const struct json_value *found_rename; /* object of old and new names; or NULL */
+	uint64_t absent[STATUS_WORDS];	       /* statuses; none: absence is never certain */
 	struct str absent_empty;       /* pointer to what is then there and empty or null; */
 	bool has_absent_empty;	       /* else the status is enough */
 	struct str *absent_incomplete; /* pointers that mark a partial result */
 	size_t absent_incomplete_count;
+	struct str *absent_ignore; /* pointers, header names and ?parameters */
+	size_t absent_ignore_count;
 	int64_t settle_ms;  /* probe: absence counts only so long after the sending */
 	int64_t every_ms;   /* probe: the first pause between two; they grow */
 	int64_t give_up_ms; /* probe: then it is a person's */

@@ -79,17 +79,22 @@ int template_fill(struct str text, const struct action *action, struct str path,
 	return template_fill_from(text, action, &values, mem, out_text);
 }
 
-bool template_names_operation(struct str text)
+bool template_has(struct str text, struct str name)
 {
-	struct str literal, name;
+	struct str literal, placeholder;
 
-	while (template_next(&text, &literal, &name)) {
-		if (str_equal(name, STR(TEMPLATE_DOWNSTREAM_KEY)) ||
-		    str_equal(name, STR(TEMPLATE_OPERATION)) ||
-		    str_equal(name, STR(TEMPLATE_TOKEN)))
+	while (template_next(&text, &literal, &placeholder)) {
+		if (name.len && str_equal(placeholder, name))
 			return true;
 	}
 	return false;
+}
+
+bool template_names_operation(struct str text)
+{
+	return template_has(text, STR(TEMPLATE_DOWNSTREAM_KEY)) ||
+	       template_has(text, STR(TEMPLATE_OPERATION)) ||
+	       template_has(text, STR(TEMPLATE_TOKEN));
 }
 
 int template_fill_from(struct str text, const struct action *action,

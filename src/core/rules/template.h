@@ -46,6 +46,9 @@ int template_fill_from(struct str text, const struct action *action,
 		       const struct template_values *values, struct arena *mem,
 		       struct str *out_text);
 
+/* Whether the template has the placeholder {name}. */
+bool template_has(struct str text, struct str name);
+
 /* Whether the template contains a value that only one operation has. */
 bool template_names_operation(struct str text);
 

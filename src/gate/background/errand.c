@@ -165,6 +165,7 @@ static void look_up(struct errand *errand)
 		.policy = &errand->policy,
 		.target = target,
 		.request = *errand->request,
+		.token = errand->operation->token,
 		.mem = &errand->mem,
 		.owner = errand,
 		.done = looked_up,

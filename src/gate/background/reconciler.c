@@ -239,6 +239,8 @@ void trial_probe(struct trial *trial)
 		.policy = &trial->policy,
 		.target = target,
 		.request = trial->found.request,
+		.token = trial->found.operation.token,
+		.operation = &trial->found.operation,
 		.mem = &trial->ask_mem,
 		.owner = trial,
 		.done = asked,
@@ -351,14 +353,21 @@ static void doubt(struct trial *trial)
 		trial_postpone_in_vain(trial, trial->why);
 }
 
-/* True if probe.settle has not passed yet; the probe is then repeated later. */
+/* True if probe.settle had not passed when the upstream produced the response; the probe is then
+ * repeated later. */
 static bool wait_to_settle(struct trial *trial, const char *why)
 {
 	const struct plan_facts facts = facts_of(trial);
 	int64_t from_ms, next_ms = time_add(facts.now_ms, PLAN_POLL_MAX_MS);
 
-	if (plan_absence_counts(&facts, trial->asked_ms, &from_ms))
+	if (plan_absence_counts(&facts, trial->asked_ms - trial->ask.freshness.age_ms, &from_ms))
 		return false;
+	if (trial->asked_ms >= from_ms) {
+		ask_doubt_age(&trial->ask);
+		trial->why = asked_in_vain(trial);
+		doubt(trial);
+		return true;
+	}
 	trial->outcome = OUTCOME_UNKNOWN;
 	trial->why = why;
 	trial_postpone(trial, next_ms < from_ms ? next_ms : from_ms);
@@ -371,7 +380,7 @@ static void judge_hit(struct trial *trial)
 	const struct store_operation *operation = &trial->found.operation;
 	const struct action *action = trial->policy.action;
 	const struct response_facts *hit = &trial->ask.facts;
-	bool is_own = template_names_operation(action->probe.get) ||
+	bool is_own = trial->ask.is_own ||
 		      (hit->reference.len && str_equal(hit->reference, operation->reference));
 	bool has_failed = response_shows_failure(hit);
 

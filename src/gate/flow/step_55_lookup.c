@@ -47,6 +47,7 @@ enum step step_lookup_start(struct request *request)
 		.request = {.target = request->input.target,
 			    .headers = buf_str(lines),
 			    .body = request->input.body},
+		.token = request->token,
 		.mem = &request->ask_mem,
 		.account = request->share,
 		.owner = request,

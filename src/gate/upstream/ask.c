@@ -6,6 +6,7 @@
  */
 #include "gate/upstream/ask.h"
 
+#include "gate/gate.h"
 #include "gate/upstream/transport.h"
 
 static enum inquiry_verdict doubt(struct ask *ask, const char *why)
@@ -14,6 +15,22 @@ static enum inquiry_verdict doubt(struct ask *ask, const char *why)
 
 	ask->why = copy.at ? copy.at : "the upstream did not respond";
 	return INQUIRY_DOUBT;
+}
+
+void ask_doubt(struct ask *ask, const char *before, struct str field, const char *after)
+{
+	struct str why;
+
+	ask->field = inquiry_show(field, ask->mem);
+	why = arena_printf(ask->mem, "%s `%.*s`%s", before, STR_ARG(ask->field), after);
+	ask->why = why.at ? why.at : "the response is too large to inspect";
+	ask->verdict = INQUIRY_DOUBT;
+}
+
+void ask_doubt_age(struct ask *ask)
+{
+	ask_doubt(ask, "The response is not fresh enough, according to", ask->freshness.header,
+		  ". To rely on it anyway, list that header in absent.ignore.");
 }
 
 static struct store_answer answer_of(const struct ask *ask, struct str lines)
@@ -42,30 +59,24 @@ static bool is_location(struct str resource)
 	       str_starts_with(resource, STR("https://"));
 }
 
-/* What replays will say: the value's own text, or where it is no JSON the answer as it came. */
-static enum inquiry_verdict keep(struct ask *ask, const struct json_value *found, struct str type,
-				 struct str body)
+/* Prepare the response that replays will return. */
+static enum inquiry_verdict keep(struct ask *ask, const struct inquiry_result *result)
 {
 	const struct action *action = ask->policy->action;
-	struct str lines = STR("");
+	struct str lines = STR("Content-Type: application/json\r\n");
 
-	if (found)
-		type = STR("application/json");
-	else
-		ask->found_body = arena_str(ask->mem, body);
-	if (type.len)
-		lines = arena_printf(ask->mem, "Content-Type: %.*s\r\n", STR_ARG(type));
-	if (found)
-		response_read_value(action, found, ask->mem, &ask->facts);
+	ask->found_body = result->body;
+	ask->is_own = result->is_own;
+	response_read_value(action, result->found, ask->mem, &ask->facts);
 	if (ask->facts.is_unclear)
 		return doubt(ask, "the result is ambiguous at failed_when or job.state");
 	if (ask->inquiry == &action->lookup && action->job.is_declared &&
 	    ask->facts.job == JOB_PENDING)
 		return doubt(ask, "the lookup found a job that has not finished");
-	if (lines.at && is_location(ask->facts.resource))
+	if (is_location(ask->facts.resource))
 		lines = arena_printf(ask->mem, "%.*sLocation: %.*s\r\n", STR_ARG(lines),
 				     STR_ARG(ask->facts.resource));
-	if (!lines.at || !ask->found_body.at)
+	if (!lines.at)
 		return doubt(ask, "the result is too large to store");
 	ask->answer = answer_of(ask, lines);
 	return INQUIRY_FOUND;
@@ -91,42 +102,75 @@ int ask_read_request(const struct policy *policy, const struct store_request *re
 	return r == FINGERPRINT_COMMAND ? 0 : r;
 }
 
-static enum inquiry_verdict judge(struct ask *ask, int status, struct str headers)
+static struct inquiry_input input_of(const struct ask *ask, struct str headers, int64_t now_ms)
 {
-	struct str type = http_line_value(headers, STR("Content-Type"));
-	struct inquiry_input input = {
-		.status = status,
+	const struct store_operation *operation = ask->operation;
+
+	return (struct inquiry_input){
+		.status = ask->status,
 		.headers = headers,
-		.content_type = type,
+		.content_type = http_line_value(headers, STR("Content-Type")),
 		.action = ask->policy->action,
 		.target = ask->target,
+		.token = ask->token,
+		.id = operation ? &operation->id : NULL,
+		.reference = operation ? operation->reference : STR(""),
+		.sent_ms = operation ? operation->sent_ms : 0,
+		.now_ms = now_ms,
+		.clock_offset_ms = ask->freshness.clock_offset_ms,
+		.has_clock_offset = ask->freshness.has_clock_offset,
 	};
+}
+
+static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input)
+{
+	struct str path = str_of(ask->request.target.at, str_find(ask->request.target, '?'));
 	struct fingerprint_command reading = {0};
-	const struct json_value *found;
-	enum inquiry_verdict verdict;
+	struct fingerprint_error unused;
+	struct inquiry_result result;
 
 	if (ask->body.is_spoiled)
 		return doubt(ask, "the response is too large to inspect");
-	if (!forward_decode(headers, buf_str(&ask->body), ASK_ANSWER_MAX, ask->mem, &input.body))
+	if (!forward_decode(input.headers, buf_str(&ask->body), ASK_ANSWER_MAX, ask->mem,
+			    &input.body))
 		return doubt(ask, "the response has a Content-Encoding that cannot be decoded");
 	if (ask->request.body.len &&
 	    ask_read_request(ask->policy, &ask->request, ask->mem, &reading) != 0)
 		return doubt(ask,
 			     "the stored request cannot be parsed to compare it with the result");
 	input.request = reading.body;
-	verdict =
-		inquiry_judge(ask->inquiry, &input, ask->mem, &found, &ask->found_body, &ask->why);
-	return verdict == INQUIRY_FOUND ? keep(ask, found, type, input.body) : verdict;
+	if (path_normalise(path, ask->mem, &input.path, &unused) != 0)
+		input.path = path;
+	result = inquiry_judge(ask->inquiry, &input, ask->mem);
+	ask->why = result.why;
+	ask->field = result.field;
+	return result.verdict == INQUIRY_FOUND ? keep(ask, &result) : result.verdict;
+}
+
+void ask_judge(struct ask *ask, int status, struct str headers)
+{
+	int64_t now_ms = env_wall_ms(generation_gate(ask->generation)->env);
+
+	ask->status = status;
+	ask->field = STR("");
+	ask->freshness = freshness_of(ask->inquiry, headers, now_ms);
+	ask->freshness.header = inquiry_show(ask->freshness.header, ask->mem);
+	ask->verdict = judge(ask, input_of(ask, headers, now_ms));
+	/* A probe weighs the age against `settle`; a lookup has no such margin. */
+	if (ask->verdict == INQUIRY_ABSENT && ask->freshness.is_cached &&
+	    ask->inquiry == &ask->policy->action->lookup)
+		ask_doubt_age(ask);
 }
 
 void ask_answered(struct ask *ask, int status, struct str headers)
 {
-	ask->verdict = judge(ask, status, headers);
+	ask_judge(ask, status, headers);
 	ask->done(ask);
 }
 
 void ask_failed(struct ask *ask, const char *why)
 {
+	ask->status = 0;
 	ask->verdict = doubt(ask, why ? why : "the upstream did not respond");
 	ask->done(ask);
 }

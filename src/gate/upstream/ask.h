@@ -13,6 +13,7 @@
 #include "core/rules/inquiry.h"
 #include "core/rules/response.h"
 #include "gate/policy.h"
+#include "gate/probe/freshness.h"
 #include "gate/upstream/credential.h"
 #include "store/store.h"
 
@@ -21,14 +22,19 @@ enum { ASK_ANSWER_MAX = 1024 * 1024 };
 /* The reason of an operation that a look-up found done. */
 #define ASK_THERE_ALREADY "the resource already existed (lookup)"
 
+/* Which request of an HTTP probe or lookup is in flight: see ask_http.c. */
+enum ask_round { ASK_FIRST, ASK_AFTER_ABSENCE, ASK_AFTER_REJECTION };
+
 struct ask {
 	/* the owner's to fill; borrowed until `done` */
 	const struct rule_inquiry *inquiry;
 	const struct policy *policy;  /* of the action that the inquiry is of */
 	struct str target;	      /* template_finish()ed */
 	struct store_request request; /* that it is about; hits are compared with its body */
-	struct arena *mem;	      /* for what is found */
-	uint64_t account;	      /* see struct call */
+	struct str token;	      /* that request's idempotency key; or empty */
+	const struct store_operation *operation; /* of a probe; else NULL */
+	struct arena *mem;			 /* for what is found */
+	uint64_t account;			 /* see struct call */
 	void *owner;
 	void (*done)(struct ask *ask); /* once, never inside ask_start() */
 
@@ -38,6 +44,10 @@ struct ask {
 	struct str found_body;	     /* its body, also where that is too large to be kept */
 	struct response_facts facts; /* what it says */
 	const char *why;	     /* a sentence for the history; as long as `mem` */
+	struct str field;	     /* that made it inconclusive, in `mem`; or empty */
+	int status;		     /* of the response; 0: there was none */
+	struct freshness freshness;  /* of the response; its header is in `mem` */
+	bool is_own;		     /* what was found has a value that only this operation has */
 	bool had_no_turn;	     /* not sent: no connection or server was available */
 
 	struct list link; /* the owner's: among those that it may break off */
@@ -47,6 +57,9 @@ struct ask {
 	struct loop_task unstarted; /* for a transport that lacks the memory to start */
 	bool is_broken_off;
 	bool is_asked_again; /* with a new access token: once */
+	enum ask_round round;
+	struct str unknown_parameter; /* the first one of the write that may be a scope */
+	struct freshness first_freshness;
 	struct generation *generation;
 	struct credential_use credential;
 	struct call call;
@@ -75,6 +88,15 @@ void ask_settlement(const struct ask *ask, struct str account, struct store_comm
  * could make the service take it for another method's. Appended to `out`.
  */
 void ask_headers(struct str lines, const struct policy *policy, struct buf *out);
+
+/* Set the outputs from the response in ask->body, without calling `done`. */
+void ask_judge(struct ask *ask, int status, struct str headers);
+
+/* Make it inconclusive because of `field`, which stands between the two texts in the reason. */
+void ask_doubt(struct ask *ask, const char *before, struct str field, const char *after);
+
+/* Make it inconclusive because the response is too old. */
+void ask_doubt_age(struct ask *ask);
 
 /* Parse a stored request of the policy's action. 0, or as fingerprint_of(). */
 int ask_read_request(const struct policy *policy, const struct store_request *request,

@@ -138,7 +138,7 @@ def test_term_does_not_wait_for_a_probe(start_gate, upstream, token):
     assert lost.slug == 'outcome-unknown'
     upstream.wait_seen('/v1/find')
     ends_soon(gate)
-    upstream.always('/v1/find', said({'data': [{'id': 'a'}]}, works=False))
+    upstream.always('/v1/find', said({'data': [{'id': 'a', 'n': 'n'}]}, works=False))
     gate.restart()
     gate.wait_state(lost.operation, 'completed')
     assert upstream.effects('/v1/asked') == 1

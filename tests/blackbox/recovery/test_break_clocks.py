@@ -48,7 +48,7 @@ def test_an_absence_while_the_clock_runs_ahead(gate, machine, upstream, token):
     for _ in range(5):
         assert gate.post('/v1/pays', token, json={'name': 'n'}).slug == 'outcome-unknown'
     upstream.wait_seen('/v1/find')
-    upstream.always('/v1/find', said({'data': [{'id': 'there'}]}, works=False))
+    upstream.always('/v1/find', said({'data': [{'id': 'there', 'name': 'n'}]}, works=False))
     eventually(lambda: gate.post('/v1/pays', token, json={'name': 'n'}).status == 201)
     assert upstream.effects('/v1/pays') == 1
 

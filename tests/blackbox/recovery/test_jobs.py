@@ -194,7 +194,7 @@ def test_deadline_ends_in_unknown_and_a_retry_polls_again(endpoint):
 @pytest.mark.parametrize('end, state', [('succeeded', 'completed'), ('failed', 'failed'), ('cancelled', 'cancelled')])
 def test_job_found_by_a_probe(endpoint, end, state):
     api = endpoint('probed')
-    api.finds({'id': 'j1', 'status': 'deploying'})
+    api.finds({'id': 'j1', **api.body, 'status': 'deploying'})
     first = api.lose()
     wait_deploying(api, first)
     api.finds()

@@ -253,7 +253,7 @@ def test_a_question_is_asked_again_once(own, endpoint, upstream, number, token, 
     path, find = f'/v1/probed/{number}', f'/v1/find/{number}'
     upstream.plan(path, drop())
     upstream.plan(find, answer(401, works=False))
-    upstream.always(find, said({'data': [{'id': 'obj_1'}]}, works=False))
+    upstream.always(find, said({'data': [{'id': 'obj_1', 'name': 'n'}]}, works=False))
     lost = own.post(path, token, account=account, json={'name': 'n'})
     own.wait_state(lost.operation, 'completed', account=account)
     assert bearers(upstream, find) == [f'Bearer {given}' for given in endpoint.given[:2]]

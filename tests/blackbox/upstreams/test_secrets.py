@@ -117,7 +117,7 @@ def test_questions_have_it_too(gate, upstream, number, token, account):
     value = fresh()
     put(gate, 'bearer_key', value)
     find = f'/v1/find/{number}'
-    upstream.always(find, said({'data': [{'id': 'obj_1'}]}, works=False))
+    upstream.always(find, said({'data': [{'id': 'obj_1', 'name': f'n{number}'}]}, works=False))
     upstream.plan(f'/v1/probed/{number}', drop())
     lost = write(gate, 'probed', number, token, account)
     assert lost.state == 'unknown'

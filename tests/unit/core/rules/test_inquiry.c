@@ -35,24 +35,19 @@ static void check_as(const struct asking *asking, int status, const char *type, 
 		     enum inquiry_verdict expected, const char *found)
 {
 	const struct rule_inquiry inquiry = inquiry_of(asking);
-	struct str text = str_of(NULL, 0);
-	const struct json_value *value = NULL;
-	enum inquiry_verdict verdict;
-	const char *why = NULL;
+	const struct inquiry_input input = {
+		.status = status, .content_type = str_from(type), .body = str_from(body)};
+	struct inquiry_result result;
 	struct arena mem;
 
 	arena_init(&mem, MEMORY_MAX);
-	verdict = inquiry_judge(&inquiry,
-				&(struct inquiry_input){.status = status,
-							.content_type = str_from(type),
-							.body = str_from(body)},
-				&mem, &value, &text, &why);
-	if (verdict != expected)
-		fail_msg("%d %s: %s: %s", status, body, verdicts[verdict], why);
-	assert_true(why && strlen(why) > 0);
-	if (!str_equal(text, str_from(found)))
-		fail_msg("%d %s: %.*s", status, body, STR_ARG(text));
-	assert_int_equal(value != NULL, found != NULL && *found);
+	result = inquiry_judge(&inquiry, &input, &mem);
+	if (result.verdict != expected)
+		fail_msg("%d %s: %s: %s", status, body, verdicts[result.verdict], result.why);
+	assert_true(result.why && strlen(result.why) > 0);
+	if (!str_equal(result.body, str_from(found)))
+		fail_msg("%d %s: %.*s", status, body, STR_ARG(result.body));
+	assert_int_equal(result.found != NULL, found != NULL);
 	arena_fini(&mem);
 }
 
@@ -107,8 +102,8 @@ static void test_whole_answers(void **state)
 	check(&one, 200, "[1]", INQUIRY_FOUND, "[1]");
 	check(&one, 200, "{\"a\":", INQUIRY_DOUBT, NULL);
 	check(&one, 403, "", INQUIRY_DOUBT, NULL);
-	check_as(&one, 200, "text/plain", "it is there", INQUIRY_FOUND, "");
-	check_as(&one, 200, "", "", INQUIRY_FOUND, "");
+	check_as(&one, 200, "text/plain", "it is there", INQUIRY_DOUBT, NULL);
+	check_as(&one, 200, "", "", INQUIRY_DOUBT, NULL);
 }
 
 static void test_both_at_once_is_doubt(void **state)
@@ -137,20 +132,16 @@ static void test_memory(void **state)
 {
 	static const struct asking list = {"/data/0", "/data", 200};
 	const struct rule_inquiry inquiry = inquiry_of(&list);
-	const struct json_value *value;
-	const char *why = NULL;
-	struct str text;
+	const struct inquiry_input input = {.status = 200,
+					    .content_type = STR("application/json"),
+					    .body = STR("{\"data\":[1]}")};
+	struct inquiry_result result;
 	struct arena mem;
 
 	arena_init(&mem, 0);
-	assert_int_equal(
-		inquiry_judge(&inquiry,
-			      &(struct inquiry_input){.status = 200,
-						      .content_type = STR("application/json"),
-						      .body = STR("{\"data\":[1]}")},
-			      &mem, &value, &text, &why),
-		INQUIRY_DOUBT);
-	assert_non_null(why);
+	result = inquiry_judge(&inquiry, &input, &mem);
+	assert_int_equal(result.verdict, INQUIRY_DOUBT);
+	assert_non_null(result.why);
 	arena_fini(&mem);
 }
 

@@ -148,7 +148,7 @@ static struct settings *settings_for(int port)
 		"  keyed: {route: POST /keyed, downstream_key: X-Key}\n"
 		"  probed:\n"
 		"    route: POST /probed\n"
-		"    probe: {get: \"/probed?of={operation}\", found: {status: 200, at: /data/0, "
+		"    probe: {get: \"/probed/{operation}\", found: {status: 200, at: /data/0, "
 		"as: 201},\n"
 		"            absent: {status: 200, empty: /data}, settle: 3s, every: 1s}\n";
 	struct settings *settings = NULL;
@@ -287,7 +287,7 @@ static struct str probe_of(struct world *world, const char *path)
 	if (action && action->probe.get.len)
 		assert_int_equal(inquiry_mark(&action->probe,
 					      settings->upstreams[action->upstream].url.text,
-					      STR("/probed?of={operation}"), &world->mem, &marked),
+					      STR("/probed/{operation}"), &world->mem, &marked),
 				 0);
 	return marked;
 }

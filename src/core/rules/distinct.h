@@ -1,0 +1,11 @@
+/* How much an equal value says about whether two objects are the same. */
+#ifndef CORE_DISTINCT_H
+#define CORE_DISTINCT_H
+
+#include "core/rules/match.h"
+
+/* MATCH_COMMON to MATCH_DISTINCT for a scalar of the request. `is_searched`: the probe uses it. */
+enum match distinct_grade(const struct action *action, const struct action_field *field,
+			  const struct json_value *value, bool is_searched);
+
+#endif

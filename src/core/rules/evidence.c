@@ -1,0 +1,372 @@
+/*
+ * Decides whether a hit belongs to the request.
+ *
+ * Servers ignore filters that they do not know and match loosely, so being returned by the search
+ * proves nothing. The hit itself must show the operation, its business key or a distinguishing
+ * field, and no field may disagree. Only a path is trusted to select what it names.
+ */
+#include "core/rules/evidence.h"
+
+#include "core/rules/downstream_key.h"
+#include "core/rules/hit_age.h"
+#include "core/rules/match.h"
+#include "core/rules/reshape.h"
+#include "core/rules/response.h"
+#include "core/rules/template.h"
+#include "core/rules/words.h"
+#include "core/text.h"
+
+enum {
+	EMBEDDED_LENGTH_MIN = 16, /* of a key that counts inside a longer text */
+	NUMBER_DIGITS_MIN = 5,	  /* of a number that counts under any name */
+};
+
+/* Fields that repeat the query rather than describe a resource. */
+static const char echo_names[] = " q query search searchterm filter filters params parameters ";
+
+struct weighing {
+	const struct rule_inquiry *inquiry;
+	const struct inquiry_input *input;
+	const struct action *action;
+	const struct json_value *hit;
+	struct arena *mem;
+};
+
+/* A value to look for in a document. */
+struct needle {
+	const struct json_value *value;
+	struct str name;      /* it counts only under this name; empty: under any */
+	bool may_be_embedded; /* in a longer text */
+	struct arena *mem;
+};
+
+static struct json_value text_value(struct str text)
+{
+	return (struct json_value){.type = JSON_STRING, .string = text};
+}
+
+static bool is_scalar(const struct json_value *value)
+{
+	return value && (value->type == JSON_STRING || value->type == JSON_NUMBER);
+}
+
+/* As a word of its own, and not as a parameter of a link to the search. */
+static bool embeds(struct str text, struct str key)
+{
+	const char *at = text.len ? memmem(text.at, text.len, key.at, key.len) : NULL;
+	size_t start = at ? (size_t)(at - text.at) : 0, end = start + key.len;
+
+	return at && str_find(text, '?') >= start &&
+	       (!start || !text_is_unreserved(text.at[start - 1])) &&
+	       (end == text.len || !text_is_unreserved(text.at[end]) || text.at[end] == '.');
+}
+
+/* The JSON reader's depth limit bounds the recursion. */
+static bool find(const struct needle *needle, struct str name, const struct json_value *document)
+{
+	if (document->is_uncertain)
+		return false;
+	for (size_t i = 0; document->type == JSON_ARRAY && i < document->array.count; i++) {
+		if (find(needle, name, document->array.items[i]))
+			return true;
+	}
+	for (size_t i = 0; document->type == JSON_OBJECT && i < document->object.count; i++) {
+		const struct json_member *member = &document->object.members[i];
+		const struct words words = words_of(member->name);
+
+		if (!words_are(echo_names, &words) && find(needle, member->name, member->value))
+			return true;
+	}
+	if (!is_scalar(document) || (needle->name.len && !str_equal_nocase(needle->name, name)))
+		return false;
+	if (needle->may_be_embedded)
+		return document->type == JSON_STRING &&
+		       embeds(document->string, needle->value->string);
+	return match_values(needle->value, document, needle->mem);
+}
+
+bool evidence_contains(const struct json_value *document, const struct json_value *value,
+		       struct arena *mem)
+{
+	return document && find(&(struct needle){.value = value, .mem = mem}, STR(""), document);
+}
+
+static struct str last_step(struct str pointer)
+{
+	size_t start = pointer.len;
+
+	while (start > 0 && pointer.at[start - 1] != '/')
+		start--;
+	return str_from_index(pointer, start);
+}
+
+/* A small number equals some other field too often, so it counts only under its own name. */
+static bool shows(const struct weighing *weighing, struct str name, const struct json_value *value)
+{
+	struct needle needle = {.value = value, .mem = weighing->mem};
+	uint64_t unused;
+
+	if (value->type == JSON_NUMBER ? value->number.digits.len < NUMBER_DIGITS_MIN
+				       : value->string.len < NUMBER_DIGITS_MIN &&
+						 str_to_u64(value->string, UINT64_MAX, &unused))
+		needle.name = last_step(name);
+	return find(&needle, STR(""), weighing->hit);
+}
+
+static bool shows_key(const struct weighing *weighing, struct str key)
+{
+	const struct json_value value = text_value(key);
+	const struct needle needle = {.value = &value, .may_be_embedded = true};
+
+	if (key.len >= EMBEDDED_LENGTH_MIN)
+		return find(&needle, STR(""), weighing->hit);
+	return key.len && shows(weighing, STR(TEMPLATE_TOKEN), &value);
+}
+
+static struct str path_of(struct str target)
+{
+	return str_of(target.at, str_find(target, '?'));
+}
+
+static bool has_operation_value(const struct weighing *weighing)
+{
+	const struct inquiry_input *input = weighing->input;
+	char id[OPERATION_ID_TEXT + 1], key[DOWNSTREAM_KEY_TEXT + 1];
+
+	if (template_names_operation(path_of(weighing->inquiry->get)))
+		return true;
+	/* Clients choose their keys, so only the operator can say that one is unique upstream. */
+	if (template_has(weighing->inquiry->get, STR(TEMPLATE_TOKEN)) &&
+	    shows_key(weighing, input->token))
+		return true;
+	if (!input->id)
+		return false;
+	operation_id_write(input->id, id);
+	downstream_key_write(input->id, key);
+	return shows_key(weighing, str_from(id)) || shows_key(weighing, str_from(key));
+}
+
+/* The upstream named the job when it accepted it. */
+static bool has_known_reference(const struct weighing *weighing)
+{
+	const struct json_value *shaped;
+	struct response_facts facts;
+
+	if (!weighing->input->reference.len)
+		return false;
+	shaped = reshape_hit(weighing->inquiry, weighing->hit, weighing->mem);
+	if (!shaped)
+		return false;
+	response_read_value(weighing->action, shaped, weighing->mem, &facts);
+	return str_equal(facts.reference, weighing->input->reference);
+}
+
+static bool read_parameter(const struct weighing *weighing, size_t index, struct json_value *out)
+{
+	struct str values[ROUTE_SEGMENTS_MAX];
+
+	*out = text_value(STR(""));
+	return route_matches(&weighing->action->route, weighing->input->path, values) &&
+	       text_unescape_all(values[index], weighing->mem, &out->string) == 0;
+}
+
+static bool has_part(const struct weighing *weighing, const struct rule_part *part)
+{
+	struct str path = path_of(weighing->inquiry->get);
+	const struct json_value *request = weighing->input->request, *value = NULL;
+	struct json_value parameter;
+
+	if (template_has(path, part->name) || template_has(path, part->pointer))
+		return true;
+	if (!part->pointer.len && read_parameter(weighing, part->parameter, &parameter))
+		value = &parameter;
+	else if (part->pointer.len && request)
+		value = json_at(request, part->pointer);
+	return is_scalar(value) && shows(weighing, part->name, value);
+}
+
+static bool has_business_key(const struct weighing *weighing)
+{
+	const struct rule_unique *unique = &weighing->action->unique;
+
+	for (size_t i = 0; i < unique->count; i++) {
+		if (!has_part(weighing, &unique->by[i]))
+			return false;
+	}
+	return unique->count > 0;
+}
+
+/* The first body field in the query whose value the hit does not show; or empty. */
+static struct str unconfirmed_search(const struct weighing *weighing)
+{
+	struct str get = weighing->inquiry->get, literal, name;
+	struct str query = str_from_index(get, path_of(get).len);
+	const struct json_value *request = weighing->input->request;
+
+	while (request && template_next(&query, &literal, &name) && name.len) {
+		const struct json_value *value =
+			name.at[0] == '/' ? json_at(request, name) : json_member(request, name);
+
+		if (is_scalar(value) && !evidence_contains(weighing->hit, value, weighing->mem))
+			return name;
+	}
+	return STR("");
+}
+
+/* Whether the request names the hit's id, in its path or in a field such as ticket_id. */
+static bool is_named_by_request(const struct weighing *weighing, const struct json_value *id)
+{
+	const struct json_value *request = weighing->input->request;
+	size_t count = weighing->action->route.parameter_count;
+	struct json_value parameter;
+
+	if (count && read_parameter(weighing, count - 1, &parameter) &&
+	    match_values(&parameter, id, weighing->mem))
+		return true;
+	for (size_t i = 0; request && request->type == JSON_OBJECT && i < request->object.count;
+	     i++) {
+		const struct json_member *member = &request->object.members[i];
+		const struct words name = words_of(member->name);
+
+		if (words_end_in(" id ", &name) && is_scalar(member->value) &&
+		    template_has(weighing->inquiry->get, member->name) &&
+		    match_values(member->value, id, weighing->mem))
+			return true;
+	}
+	return false;
+}
+
+/* Whether the hit is the very resource that the write changes, rather than one that it creates. */
+static bool is_addressed(const struct weighing *weighing)
+{
+	const struct json_value *id = json_member(weighing->hit, STR("id"));
+	const struct route *route = &weighing->action->route;
+
+	if (route->count && route->segments[route->count - 1].is_parameter &&
+	    str_equal(weighing->input->path, weighing->input->target))
+		return true;
+	return is_scalar(id) && is_named_by_request(weighing, id);
+}
+
+static bool has_id(const struct json_value *object)
+{
+	for (size_t i = 0; i < object->object.count; i++) {
+		const struct words name = words_of(object->object.members[i].name);
+
+		if (words_are(" id uuid key number ", &name))
+			return true;
+	}
+	return false;
+}
+
+/* Some APIs answer 200 with an error, or with an empty list beside an echo of the query. */
+static struct str non_resource_field(const struct weighing *weighing)
+{
+	const struct json_value *hit = weighing->hit;
+	bool is_whole_search = !weighing->inquiry->found_at.len;
+
+	if (hit->type != JSON_OBJECT || has_id(hit))
+		return STR("");
+	for (size_t i = 0; i < hit->object.count; i++) {
+		const struct json_member *member = &hit->object.members[i];
+		const struct words name = words_of(member->name);
+		bool is_set = response_is_set(member->value);
+
+		if (json_member(weighing->input->request, member->name))
+			continue;
+		if ((is_set && words_are(" error errors ", &name)) ||
+		    (!is_set && words_are(" ok success found exists ", &name)) ||
+		    (!is_set && is_whole_search &&
+		     words_are(" data items results result records hits ", &name)))
+			return arena_printf(weighing->mem, "/%.*s", STR_ARG(member->name));
+	}
+	return STR("");
+}
+
+/* A list of one stands for its item, and a tool's text for the JSON that it holds. */
+static const struct json_value *content_of(const struct action *action,
+					   const struct json_value *hit, struct arena *mem)
+{
+	const struct json_value *text, *parsed = NULL;
+
+	if (hit->type == JSON_ARRAY && hit->array.count == 1)
+		hit = hit->array.items[0];
+	text = json_member(hit, STR("type")) ? json_member(hit, STR("text")) : hit;
+	if (action->tool.len && text && text->type == JSON_STRING)
+		parsed = response_json(STR(""), text->string, mem, NULL);
+	if (parsed && parsed->type == JSON_ARRAY && parsed->array.count == 1)
+		return parsed->array.items[0];
+	return parsed && parsed->type == JSON_OBJECT ? parsed : hit;
+}
+
+static struct str first_placeholder(struct str text)
+{
+	struct str literal, name = STR("");
+
+	template_next(&text, &literal, &name);
+	return name;
+}
+
+/* For a hit that neither the operation nor its business key identifies. */
+static struct evidence weigh_fields(const struct weighing *weighing, enum match match,
+				    bool is_target, bool is_create)
+{
+	struct str get = weighing->inquiry->get, field = unconfirmed_search(weighing);
+	enum match needed = field.len ? MATCH_DISTINCT : MATCH_SEARCHED;
+
+	if (weighing->inquiry == &weighing->action->lookup)
+		needed = field.len ? MATCH_CONTRADICTS : MATCH_SEARCHED;
+	else if (is_target)
+		needed = MATCH_COMMON;
+	else if (template_names_operation(get))
+		needed = MATCH_PLAIN;
+	if (!field.len)
+		field = first_placeholder(str_from_index(get, path_of(get).len));
+	if (match < needed)
+		return (struct evidence){EVIDENCE_NONE, field.len ? field : first_placeholder(get)};
+	if (is_create && hit_is_older(weighing->input, weighing->hit, weighing->mem, &field))
+		return (struct evidence){EVIDENCE_OLDER, field};
+	return (struct evidence){.kind = EVIDENCE_FIELD};
+}
+
+static bool changes_existing(struct str method)
+{
+	return str_equal(method, STR("PUT")) || str_equal(method, STR("PATCH")) ||
+	       str_equal(method, STR("DELETE"));
+}
+
+struct evidence evidence_of(const struct rule_inquiry *inquiry, const struct inquiry_input *input,
+			    const struct json_value *hit, bool is_listed, struct arena *mem)
+{
+	const struct action *action = input->action;
+	const struct weighing weighing = {inquiry, input, action, content_of(action, hit, mem),
+					  mem};
+	bool is_poll = inquiry != &action->probe && inquiry != &action->lookup;
+	bool is_own = is_poll || has_operation_value(&weighing) || has_known_reference(&weighing);
+	bool is_target = !is_listed && is_addressed(&weighing);
+	bool is_create = !is_target && !changes_existing(action->method);
+	bool has_key = !is_own && has_business_key(&weighing);
+	const struct match_input compared = {
+		.action = action,
+		.inquiry = inquiry,
+		.target = input->target,
+		.request = input->request,
+		.hit = weighing.hit,
+		.renamed = reshape_rename(inquiry, weighing.hit, mem),
+		.is_create = is_create,
+		.is_identified = is_own || (has_key && is_create),
+	};
+	struct str field = STR("");
+	enum match match = compared.renamed ? match_hit(&compared, mem, &field) : MATCH_CONTRADICTS;
+
+	if (match == MATCH_CONTRADICTS)
+		return (struct evidence){EVIDENCE_CONTRADICTS, field};
+	if (!is_poll)
+		field = non_resource_field(&weighing);
+	if (field.len || weighing.hit->type == JSON_FALSE)
+		return (struct evidence){EVIDENCE_NO_RESOURCE, field};
+	if (is_own || has_key)
+		return (struct evidence){.kind = is_own ? EVIDENCE_OPERATION
+							: EVIDENCE_BUSINESS_KEY};
+	return weigh_fields(&weighing, match, is_target, is_create);
+}

@@ -1,0 +1,162 @@
+/*
+ * Dates a search result.
+ *
+ * A known creation field decides. Without one, a hit is older if it has a time before the first
+ * attempt and none since, whatever the fields are called. Times that the request itself supplied
+ * and times in the future say nothing. Each comparison allows for clock skew and for the precision
+ * of the time.
+ */
+#include "core/rules/hit_age.h"
+
+#include "core/command/timestamp.h"
+#include "core/rules/evidence.h"
+#include "core/rules/words.h"
+
+enum {
+	MINUTE_MS = 60 * 1000,
+	SKEW_MS = MINUTE_MS,
+	MEASURED_SKEW_MS = 10 * 1000, /* after correcting by the response's Date */
+	ZONE_MS = 14 * 60 * MINUTE_MS,
+	DAY_MS = 24 * 60 * MINUTE_MS,
+	DATE_LENGTH = sizeof("2026-01-01") - 1,
+	TIME_TEXT_MAX = 40,
+	DEPTH_MAX = 3,
+};
+
+#define UNIX_S_MIN INT64_C(1000000000) /* 2001 */
+#define UNIX_S_MAX INT64_C(4000000000) /* 2096 */
+
+static const char creation_names[] =
+	" created createdat createdon createddate createdtime createddatetime createdtimestamp"
+	" createtime createdate creationtime creationdate creationtimestamp datecreated timecreated"
+	" insertedat ";
+static const char number_words[] = " id ids number no phone amount total size count code ";
+
+/* The span in which something happened, in Unix milliseconds. */
+struct instant {
+	int64_t earliest_ms, latest_ms;
+};
+
+struct dating {
+	const struct inquiry_input *input;
+	struct arena *mem;
+	struct str created_before, other_before; /* pointers to times before the first attempt */
+	bool has_creation, has_recent;
+};
+
+static bool read_unix(const struct json_value *value, struct arena *mem, struct instant *out)
+{
+	struct json_number number = value->number;
+	int64_t whole = 0;
+
+	if (value->type == JSON_STRING &&
+	    json_number_read(value->string, &json_limits_default, mem, &number) != 0)
+		return false;
+	/* Seconds, milliseconds, microseconds or nanoseconds have 10, 13, 16 or 19 digits. */
+	if (number.is_negative || number.point < 10 || number.point > 19 || number.point % 3 != 1)
+		return false;
+	for (size_t i = 0; i < 10; i++)
+		whole = whole * 10 + (i < number.digits.len ? number.digits.at[i] - '0' : 0);
+	*out = (struct instant){whole * 1000, whole * 1000 + 1000};
+	return whole >= UNIX_S_MIN && whole <= UNIX_S_MAX;
+}
+
+static bool read_iso(struct str text, struct arena *mem, int64_t *out_ms)
+{
+	struct str utc;
+
+	if (!text.at || timestamp_read(text, mem, &utc) != 0)
+		return false;
+	*out_ms = timestamp_ms(utc);
+	return true;
+}
+
+/* ISO 8601, also without a time zone or a time, or with a space for the T. */
+static bool read_text(struct str text, struct arena *mem, struct instant *out)
+{
+	int64_t ms, slack_ms = ZONE_MS, length_ms = 0;
+	struct str time = str_from_index(text, DATE_LENGTH + 1), full;
+
+	if (text.len < DATE_LENGTH || text.at[4] != '-')
+		return false;
+	if (!time.len) {
+		time = STR("00:00:00");
+		length_ms = DAY_MS;
+	}
+	full = arena_printf(mem, "%.*sT%.*sZ", DATE_LENGTH, text.at, STR_ARG(time));
+	if (full.at && read_iso(str_of(full.at, full.len - 1), mem, &ms))
+		slack_ms = 0;
+	else if (!read_iso(full, mem, &ms))
+		return false;
+	if (ms % MINUTE_MS == 0) /* perhaps rounded down */
+		length_ms += MINUTE_MS;
+	*out = (struct instant){ms - slack_ms, ms + length_ms + slack_ms};
+	return true;
+}
+
+static bool read_instant(const struct words *name, const struct json_value *value,
+			 struct arena *mem, struct instant *out)
+{
+	if (value->type == JSON_STRING && value->string.len > TIME_TEXT_MAX)
+		return false;
+	if (value->type == JSON_STRING && read_text(value->string, mem, out))
+		return true;
+	return (value->type == JSON_STRING || value->type == JSON_NUMBER) &&
+	       !words_end_in(number_words, name) && read_unix(value, mem, out);
+}
+
+static void note_field(struct dating *dating, struct str parent, const struct json_member *member)
+{
+	const struct inquiry_input *input = dating->input;
+	const struct words name = words_of(member->name);
+	int64_t skew_ms = input->has_clock_offset ? MEASURED_SKEW_MS : SKEW_MS;
+	bool is_creation = words_are(creation_names, &name);
+	struct instant at;
+
+	if (!read_instant(&name, member->value, dating->mem, &at) ||
+	    evidence_contains(input->request, member->value, dating->mem))
+		return;
+	dating->has_creation |= is_creation;
+	if (at.latest_ms + skew_ms < input->sent_ms + input->clock_offset_ms) {
+		struct str *before = is_creation ? &dating->created_before : &dating->other_before;
+
+		*before = arena_printf(dating->mem, "%.*s/%.*s", STR_ARG(parent),
+				       STR_ARG(member->name));
+		if (!before->at)
+			*before = STR("/");
+	} else if (at.earliest_ms - skew_ms <= input->now_ms + input->clock_offset_ms) {
+		dating->has_recent = true;
+	}
+}
+
+/* An inner object with an id is another resource, such as the author, unless it is all there is. */
+static void note_object(struct dating *dating, struct str pointer, const struct json_value *object,
+			int depth)
+{
+	bool has_id = json_member(object, STR("id")) != NULL;
+
+	for (size_t i = 0; i < object->object.count; i++)
+		note_field(dating, pointer, &object->object.members[i]);
+	for (size_t i = 0; i < object->object.count && depth > 1 && !dating->has_creation; i++) {
+		const struct json_member *member = &object->object.members[i];
+
+		if (member->value->type == JSON_OBJECT &&
+		    (!json_member(member->value, STR("id")) || (!has_id && !pointer.len)))
+			note_object(dating,
+				    arena_printf(dating->mem, "%.*s/%.*s", STR_ARG(pointer),
+						 STR_ARG(member->name)),
+				    member->value, depth - 1);
+	}
+}
+
+bool hit_is_older(const struct inquiry_input *input, const struct json_value *hit,
+		  struct arena *mem, struct str *out_field)
+{
+	struct dating dating = {.input = input, .mem = mem};
+
+	if (!input->sent_ms || hit->type != JSON_OBJECT)
+		return false;
+	note_object(&dating, STR(""), hit, DEPTH_MAX);
+	*out_field = dating.has_creation ? dating.created_before : dating.other_before;
+	return out_field->len && (dating.has_creation || !dating.has_recent);
+}

@@ -1,0 +1,11 @@
+/* Whether a search result existed before the write was first sent. */
+#ifndef CORE_HIT_AGE_H
+#define CORE_HIT_AGE_H
+
+#include "core/rules/inquiry.h"
+
+/* True if `hit` is clearly older than input->sent_ms; *out_field then points to the time. */
+bool hit_is_older(const struct inquiry_input *input, const struct json_value *hit,
+		  struct arena *mem, struct str *out_field);
+
+#endif

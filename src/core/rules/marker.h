@@ -1,0 +1,33 @@
+/* The known markers of paged and incomplete search results. */
+#ifndef CORE_MARKER_H
+#define CORE_MARKER_H
+
+#include "core/rules/words.h"
+#include "json/json.h"
+
+/* The object or header block in which a name appears. */
+struct marker_context {
+	size_t seen;	     /* hits in the response */
+	bool is_envelope;    /* it only describes the search, unlike a resource or the headers */
+	bool says_last_page; /* by a flag such as has_more: false */
+};
+
+/* Whether the field or header announces more results than were seen. */
+bool marker_field(const struct words *name, const struct json_value *value,
+		  const struct marker_context *context);
+bool marker_header(struct str name, struct str value, size_t seen);
+
+/* Whether the field is a known marker, and its value rules out more results. */
+bool marker_is_off(const struct words *name, const struct json_value *value,
+		   const struct marker_context *context);
+
+/* Whether a member of `object` says that this is the last page. */
+bool marker_says_last_page(const struct json_value *object);
+
+/* Whether the value is set and is neither false nor zero, even as text. NULL is off. */
+bool marker_value_is_on(const struct json_value *value);
+
+/* The value as a count, which some APIs send as text; -1 if it is none. */
+int64_t marker_count(const struct json_value *value);
+
+#endif

@@ -1,0 +1,3 @@
+sources += files(
+  'ask_scope.c',
+  'freshness.c')
