@@ -215,8 +215,7 @@ struct store_command {
 
 	int64_t intake; /* claim: the row of counterfoil.intake that it consumes; or 0 */
 
-	struct store_repeat repeat; /* claim */
-	bool met_twin;
+	struct store_repeat repeat;   /* claim */
 	struct store_earlier earlier; /* out */
 
 	/*

@@ -32,10 +32,9 @@ static const struct flow_step flow[STEP_COUNT] = {
 	[STEP_RECEIVE]   = RUNS(receive,      TO(IDENTIFY) | TO(ANSWER)),
 	[STEP_IDENTIFY]  = RUNS(identify,     TO(RECOGNISE) | TO(ANSWER)),
 	[STEP_RECOGNISE] = WAITS(recognise,   TO(CLAIM) | TO(ANSWER)),
-	[STEP_CLAIM]     = {"claim", step_claim_start, step_repeat_or_claim_finish,
-					      TO(LOOKUP) | TO(SEND) | TO(WAIT) | TO(FIND_OUT) |
+	[STEP_CLAIM]     = WAITS(claim,       TO(LOOKUP) | TO(SEND) | TO(WAIT) | TO(FIND_OUT) |
 					      TO(REPLACE) | TO(QUEUED) | TO(CHECK) | TO(APPROVE) |
-					      TO(REPEAT) | TO(CLAIM) | TO(ANSWER)},
+					      TO(REPEAT) | TO(CLAIM) | TO(ANSWER)),
 	[STEP_REPEAT]    = RUNS(repeat,       TO(CLAIM) | TO(ANSWER)),
 	[STEP_WAIT]      = WAITS(wait,        TO(CLAIM) | TO(ANSWER)),
 	[STEP_FIND_OUT]  = WAITS(find_out,    TO(CLAIM)),

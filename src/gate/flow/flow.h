@@ -93,8 +93,6 @@ enum step step_answer_finish(struct request *request);
 enum step step_finish_start(struct request *request);
 enum step step_finish_finish(struct request *request);
 
-enum step step_repeat_or_claim_finish(struct request *request);
-
 /* Has the claim met an operation that the request may or may not be a retry of? */
 bool step_repeat_is_due(const struct request *request);
 

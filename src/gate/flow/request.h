@@ -64,7 +64,6 @@ struct request {
 	bool is_claimed;    /* we hold it: it is ours to settle */
 	bool is_maker;	    /* we made it, and the dispatcher sends it */
 	bool is_reuse;	    /* it is another's, which has our business identity */
-	bool met_twin;
 	uint32_t epoch;
 	uint32_t attempt_number; /* of ours, which its settlement ends; 0: none */
 	bool did_pick_up;	 /* the claim: an earlier request made it */

@@ -34,7 +34,6 @@ static void take_operation(struct request *request)
 	if (request->input.repeat.match && !request->is_reuse) {
 		request->input.repeat.match = MATCH_KEY;
 		request->token = operation->token;
-		request->met_twin |= request->command.met_twin;
 	}
 }
 
@@ -232,6 +231,8 @@ static enum step met_operation(struct request *request)
 	if (operation->tenant && operation->tenant != request->input.caller.tenant)
 		return other_tenant(request);
 	if (request->is_reuse || !headers_differ(request, HEADERS_FOR_RETRY, &difference)) {
+		if (step_repeat_is_due(request))
+			return STEP_REPEAT;
 		take_operation(request);
 		return judge(request);
 	}

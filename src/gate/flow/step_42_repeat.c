@@ -34,15 +34,6 @@ bool step_repeat_is_due(const struct request *request)
 		 is_same_id(&command->operation.id, &request->result.id)));
 }
 
-enum step step_repeat_or_claim_finish(struct request *request)
-{
-	if (!step_repeat_is_due(request) || step_check_is_due(request))
-		return step_claim_finish(request);
-	if (memory_set_mode(request->mem, MEMORY_COUNT))
-		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
-	return STEP_REPEAT;
-}
-
 enum step step_repeat(struct request *request)
 {
 	struct request_repeat *repeat = &request->repeat;

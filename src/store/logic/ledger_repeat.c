@@ -232,7 +232,8 @@ static int describe_earlier(struct ledger *ledger, struct store_command *command
 	r = check_followed(ledger, command, ALIAS_SCOPE);
 	if (r == 0 && !earlier->is_followed && command->repeat.group)
 		r = check_followed(ledger, command, ALIAS_GROUP);
-	if (r == 0 && !earlier->is_delivered && !claim_repeats(command, record))
+	if (r == 0 && !earlier->is_delivered &&
+	    !hash_equal(&record->fingerprint, &command->operation.fingerprint))
 		r = ledger_read_answer(ledger, command->mem, record);
 	return r;
 }
