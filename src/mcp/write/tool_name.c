@@ -26,15 +26,16 @@ static const char git_verbs[] =
 	"init "
 	"log merge mv pull rebase reflog remote reset restore revert rm show stage stash status "
 	"submodule switch tag unstage worktree";
-static const char read_verbs[] =
-	"get list read search find query select fetch retrieve describe show view inspect lookup "
-	"count explain grep glob diff status";
+static const char read_verbs[] = "get read find fetch retrieve describe inspect explain grep glob";
+/* These are nouns in names such as `list_add_item`. */
+static const char read_nouns[] = "list search query select show view lookup count diff status";
+static const char other_verbs[] = "send publish push pay sell share subscribe invite";
 static const char state_verbs[] = "set unset update delete remove clear enable disable rename";
 static const char session_verbs[] =
 	"click dblclick tap hover fill type press scroll swipe drag navigate goto reload resize "
 	"emulate focus wait screenshot bash sh zsh powershell cd";
 static const char general_verbs[] =
-	"run execute exec eval evaluate start stop restart kill terminate interact take new open "
+	"run execute exec eval evaluate start stop restart kill terminate interact take open "
 	"close handle switch go next previous";
 static const char session_objects[] =
 	"sql query statement command cmd shell bash terminal script code python javascript js cell "
@@ -54,7 +55,7 @@ static const char sending_words[] =
 	"notification email mail sms tweet reply invite broadcast pay payment payout payroll "
 	"charge "
 	"refund transfer withdraw withdrawal deposit order purchase buy sell trade book booking "
-	"invoice bill credit debit balance wire transaction mint";
+	"invoice bill credit debit balance wire transaction mint reminder timer alarm";
 
 struct words {
 	struct str at[WORDS_MAX];
@@ -132,6 +133,21 @@ static bool is_prefix(const struct words *words, size_t at)
 	return is_in(words->at[at], namespaces);
 }
 
+/* `list_posts` reads, but `list_post` may not. `get_next_job` may take a job off a queue. */
+static bool only_reads(const struct words *words, size_t at)
+{
+	for (size_t i = at + 1; i < words->count; i++) {
+		struct str word = words->at[i];
+
+		if (is_in(word, "next new"))
+			return false;
+		if (is_in(words->at[at], read_nouns) && ascii_lower(word.at[word.len - 1]) != 's' &&
+		    (is_in(word, creating_verbs) || is_in(word, other_verbs)))
+			return false;
+	}
+	return true;
+}
+
 static enum mcp_name_meaning read_verb(const struct words *words, size_t at)
 {
 	struct str verb = words->at[at];
@@ -139,8 +155,8 @@ static enum mcp_name_meaning read_verb(const struct words *words, size_t at)
 
 	if (is_git && is_last && is_in(verb, "push"))
 		return NAME_PUBLISHES_STATE;
-	if (is_in(verb, read_verbs))
-		return NAME_READS;
+	if (is_in(verb, read_verbs) || is_in(verb, read_nouns))
+		return only_reads(words, at) ? NAME_READS : NAME_UNCLEAR;
 	if (has_word(words, at, sending_words))
 		return NAME_CREATES;
 	if (is_git && is_in(verb, git_verbs) && !has_word(words, at + 1, "comment issue request"))
@@ -151,6 +167,8 @@ static enum mcp_name_meaning read_verb(const struct words *words, size_t at)
 		return has_word(words, at, relative_words) ? NAME_UNCLEAR : NAME_SETS_STATE;
 	if (is_in(verb, browsers) || is_in(verb, session_verbs) ||
 	    (is_last && is_in(verb, bare_names)) ||
+	    (is_in(verb, "new") && at + 2 == words->count &&
+	     has_word(words, at + 1, "page tab window")) ||
 	    (is_in(verb, general_verbs) && has_session_object(words, at + 1)))
 		return NAME_DRIVES_SESSION;
 	return NAME_UNCLEAR;

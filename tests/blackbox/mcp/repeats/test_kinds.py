@@ -14,13 +14,13 @@ REPEATABLE_NAMES = """
     take_snapshot take_screenshot evaluate_script new_page handle_dialog performance_start_trace git_add git_commit
     git_checkout git_set_working_dir execute_sql execute_sql_prod query run_query run_command run_tests bash exec
     start_process interact_with_process kill_process force_terminate set_config_value update_issue delete_entities
-    API-post-search API-retrieve-a-page jira_search getOrder SQLQuery list_payments""".split()
+    API-post-search API-retrieve-a-page jira_search getOrder SQLQuery list_payments list_posts""".split()
 GUARDED_NAMES = """
     process_refund process_claim process execute_trade execute_plan run_payroll run_pipeline run_campaign
     start_instance create_issue createIssue send_email push_files post_update broadcast_update share_list
     API-post-page API-patch-block-children get_or_create_user search_and_book update_balance delete_last_message
     browser_submit_order git_create_issue git_open_pr add_comment take_payment new_customer go_live close_account
-    open_ticket frobnicate поиск""".split()
+    open_ticket list_add_item view_create status_post get_next_job set_reminder new_script frobnicate поиск""".split()
 
 
 def kinds(host, *options):
