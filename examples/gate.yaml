@@ -407,7 +407,7 @@ mcp:
   # How long after the result of an MCP write was delivered an identical call without a key
   # is rejected as a possible repeat. tokens.retention limits it. Setting it, even to the
   # default, makes every write tool guarded. Range: 0s to forever.
-  repeat_window: 10m
+  # repeat_window: 10m
   # How a model is told to confirm a held call. `tool` adds one tool to each wrapped server.
   # `arguments` adds counterfoil_operation and counterfoil_retry to the schema of each write
   # tool instead. Both arguments are always accepted. One of: tool | arguments.

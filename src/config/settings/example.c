@@ -88,7 +88,10 @@ static int write_heading(FILE *out, struct str section, struct str last)
 static void write_setting(FILE *out, const struct setting *setting, int indent)
 {
 	const char *dot = strrchr(setting->name, '.');
-	bool is_live = setting->default_value || setting->is_required;
+	/* Giving mcp.repeat_window, even its default, makes every write tool guarded. */
+	bool is_live =
+		(setting->default_value && strcmp(setting->name, "mcp.repeat_window") != 0) ||
+		setting->is_required;
 	const char *value = setting->default_value ? setting->default_value : setting->example;
 	char range[128] = "", comment[COMMENT_MAX];
 
