@@ -264,12 +264,11 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		{"upgrade-unsupported", 501, "Protocol upgrades are not supported", ADVICE_FIX, 0,
 		 "The gateway does not tunnel WebSocket or other upgraded connections. Connect to "
 		 "the upstream directly for those. The request was not sent."},
-	[PROBLEM_POSSIBLE_REPEAT] = {"possible-repeat", 409,
-				     "An identical tool call was already made", ADVICE_STOP, 0,
-				     "MCP only. The call has no idempotency key and may be a "
-				     "retry, so it was not sent. "
-				     "The response quotes the earlier result and says how to "
-				     "repeat the call on purpose."},
+	[PROBLEM_POSSIBLE_REPEAT] =
+		{"possible-repeat", 409, "An identical tool call was already made", ADVICE_STOP, 0,
+		 "MCP only. The call has no idempotency key and may be a retry, so it was not "
+		 "sent. The response quotes the earlier result, unless that came from another "
+		 "directory or environment, and says how to confirm the repeat."},
 };
 
 const struct problem_kind *problem_kind(enum problem problem)

@@ -18,7 +18,7 @@ static const char *hold_detail(unsigned facts)
 		return " It may or may not have taken effect.";
 	if (facts & REPEAT_OPEN && !(facts & REPEAT_ELSEWHERE))
 		return " To get its result, send it again with its original arguments.";
-	if (facts & REPEAT_FOLLOWED && !(facts & REPEAT_ELSEWHERE))
+	if (facts & REPEAT_FOLLOWED && !(facts & (REPEAT_ELSEWHERE | REPEAT_UNSCOPED)))
 		return " Another write came after it, so its result may be out of date.";
 	return "";
 }

@@ -350,7 +350,8 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 	else if (result->status == MCP_STORED_REJECTION || result->status == MCP_STORED_RPC_ERROR)
 		return mcp_call_respond(call, "error", body);
 	operation_id_write(&result->id, id);
-	if (!is_text && result->is_replay && call->request->repeat.verdict == REPEAT_REPLAY)
+	if (!is_text && result->outcome == OUTCOME_REPLAYED &&
+	    call->request->repeat.verdict == REPEAT_REPLAY)
 		body = mcp_repeat_add_notice(call, body, describe(call, result, id));
 	else if (is_text || call->own || result->outcome != OUTCOME_CREATED)
 		body = mcp_result_add_text(editor, body, describe(call, result, id));
