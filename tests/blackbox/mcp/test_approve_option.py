@@ -37,7 +37,8 @@ def test_a_matching_call_runs_once_after_approval(host):
     id = ask(client, path='notes.txt')
     assert ask(client, path='notes.txt') == id and host.effects() == 0
     shown = json.dumps(host.console()(f'/api/approvals/{id}'), ensure_ascii=False)
-    assert 'notes.txt' in shown and 'Call “write” on “files”' in shown and 'files/write' in host.run('op', 'list').stdout
+    assert 'notes.txt' in shown and 'Call “write” on “files”' in shown
+    assert 'files/write' in host.run('op', 'list').stdout
     approve(host, id)
     until(lambda: state(host, id) == 'completed')
     assert outcome(client.call(path='notes.txt')) == 'replayed' and host.effects() == 1

@@ -28,6 +28,7 @@ def play(tmp_path_factory):
 @pytest.mark.parametrize('script', SCRIPTS)
 def test_retries_and_restarts_run_nothing_twice_and_intended_repeats_run(play, script):
     agent = play(script)
+    print(f'{len(agent.repeats)} intended repeats, held: {agent.held}; {len(agent.retries)} retries')
     assert agent.retries and agent.repeats
 
 

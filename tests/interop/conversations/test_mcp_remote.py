@@ -11,13 +11,13 @@ from servers import installed, stop_process
 from .agent import Agent
 
 PROXY = 'mcp-remote/dist/proxy.js'
+SERVER = pathlib.Path(__file__).with_name('remote_server.mjs')
 BROWSER = '#!/usr/bin/python3\nimport sys, urllib.request\nurllib.request.urlopen(sys.argv[1], timeout=60)\n'
 
 
 class Remote:
     def __init__(self, mode):
-        self.process = subprocess.Popen([installed('node'), pathlib.Path(__file__).with_name('remote_server.mjs'), mode],
-                                        stdout=subprocess.PIPE, env={})
+        self.process = subprocess.Popen([installed('node'), SERVER, mode], stdout=subprocess.PIPE, env={})
         self.url = f'http://127.0.0.1:{int(self.process.stdout.readline())}'
 
     def ask(self, path, body=None):
