@@ -410,6 +410,7 @@ static bool would_loop(const struct trial *trial)
 	return operation->is_dispatched && !trial->is_wished &&
 	       outcome_of_sending(trial->policy.statuses, SENDING_ANSWERED, answer->status) ==
 		       EVENT_REFUSED &&
+	       !outcome_is_inconclusive(answer->status) &&
 	       !forward_stored_invites_retry(&trial->policy, answer);
 }
 

@@ -212,6 +212,17 @@ def test_the_named_setting_lifts_the_doubt(gate, upstream, number, token, status
     assert check(gate, upstream, f'/declared/{number}', token, state).status == status
 
 
+def test_dispatcher_retries_an_inconclusive_status_after_a_probe(start_gate, upstream, path, token):
+    # Shows that a 499 that had no effect needs no operator.
+    probe = {'get': path + '/{token}', 'found': {'status': 200}, 'absent': {'status': 404}, 'settle': '100ms',
+             'every': '100ms'}
+    gate = start_gate(upstream, ruled(upstream, {'a': {'route': f'POST {path}', 'dispatch': 'outbox', 'probe': probe}}))
+    upstream.always(f'{path}/{token}', answer(404, body=b'', works=False))
+    upstream.plan(path, answer(499, works=False))
+    gate.wait_state(gate.post(path, token).operation, 'completed')
+    assert (len(upstream.seen(path)), upstream.effects(path)) == (2, 1)
+
+
 def test_sdk_receives_the_inconclusive_status(gate, upstream, number, token):
     upstream.plan(f'/unique/{number}', answer(499, MEDIA, b'{}'))
     response = gate.post(f'/unique/{number}', token, headers={'User-Agent': 'OpenAI/JS 6.49.0'})
