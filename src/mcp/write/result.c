@@ -346,7 +346,8 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 		body = is_plain_success(call, result) ? STR("{}") : STR("{\"isError\":true}");
 	else if (call->own)
 		body = mcp_result_of(editor, response_of(call, result),
-				     result->state == STATE_FAILED);
+				     result->state != STATE_COMPLETED &&
+					     result->state != STATE_RUNNING);
 	else if (result->status == MCP_STORED_REJECTION || result->status == MCP_STORED_RPC_ERROR)
 		return mcp_call_respond(call, "error", body);
 	operation_id_write(&result->id, id);

@@ -138,6 +138,11 @@ def test_graphql_error_is_a_tool_error(client, upstream, path, response):
     assert request(client, path, body='{}')['isError'] and len(upstream.seen(path)) == 1
 
 
+def test_relayed_refusal_is_a_tool_error(client, upstream, path):
+    upstream.plan(path, answer(401, works=False))
+    assert request(client, path, body='{}')['isError'] and len(upstream.seen(path)) == 1
+
+
 def test_reads_pass_and_each_upstream_has_its_own_writes(client, upstream, path):
     upstream.plan(path, answer(302, [('Location', path)], b'\xff'))
     moved = request(client, path + '?a=1', 'GET')['structuredContent']
