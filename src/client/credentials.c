@@ -10,6 +10,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "client/identity.h"
+#include "core/query.h"
 #include "core/secret_field.h"
 
 #include <stdio.h>
@@ -45,10 +46,11 @@ static bool is_secret(struct str name)
 
 static bool has_parameter(struct str url, struct str pair)
 {
-	struct str query = str_from_index(url, str_find(url, '?') + 1), each;
+	struct str query = str_from_index(url, str_find(url, '?') + 1);
+	struct query_pair each;
 
-	while (str_split(&query, '&', &each))
-		if (str_equal(each, pair))
+	while (query_pair_next(&query, &each))
+		if (str_equal(each.text, pair))
 			return true;
 	return false;
 }
@@ -93,14 +95,14 @@ int credentials_split_url(struct str url, struct arena *mem, struct url_credenti
 
 struct str credentials_to_mark(struct str query, struct str stored_url, struct arena *mem)
 {
-	struct str pair, result;
+	struct query_pair pair;
+	struct str result;
 	struct buf marked;
 
 	buf_init(&marked, query.len + 1);
-	while (query.len && str_split(&query, '&', &pair))
-		if (may_be_credential(str_of(pair.at, str_find(pair, '='))) ||
-		    !has_parameter(stored_url, pair))
-			add_parameter(&marked, pair);
+	while (query_pair_next(&query, &pair))
+		if (may_be_credential(pair.name) || !has_parameter(stored_url, pair.text))
+			add_parameter(&marked, pair.text);
 	result = marked.is_spoiled ? str_of(NULL, 0) : arena_str(mem, buf_str(&marked));
 	buf_fini_wiped(&marked);
 	return result;

@@ -9,6 +9,7 @@
 #include "core/rules/match.h"
 
 #include "core/command/timestamp.h"
+#include "core/query.h"
 #include "core/rules/alike.h"
 #include "core/rules/distinct.h"
 #include "core/rules/response.h"
@@ -584,19 +585,19 @@ static enum match compare_query(struct comparison *comparison, struct str templa
 				struct str target, const struct json_value *request,
 				const struct json_value *hit)
 {
-	struct str patterns = after(template, '?'), pairs = after(target, '?'), pattern, pair;
+	struct str patterns = after(template, '?'), pairs = after(target, '?');
+	struct query_pair pattern, pair;
 	enum match match = MATCH_NO_EVIDENCE;
 
-	while (pairs.len && str_split(&patterns, '&', &pattern) && str_split(&pairs, '&', &pair)) {
-		struct str field = str_of(pattern.at, str_find(pattern, '='));
-		struct str rest = after(pattern, '='), literal, name;
+	while (query_pair_next(&patterns, &pattern) && query_pair_next(&pairs, &pair)) {
+		struct str field = pattern.name, rest = pattern.value, literal, name;
 
 		if (!template_next(&rest, &literal, &name) || literal.len || rest.len)
 			continue;
-		if (is_full_text_search(field) && !template_names_operation(pattern))
+		if (is_full_text_search(field) && !template_names_operation(pattern.text))
 			field = name;
 		match = stronger(match,
-				 compare_filter(comparison, field, after(pair, '='), request, hit));
+				 compare_filter(comparison, field, pair.value, request, hit));
 	}
 	return match;
 }

@@ -154,12 +154,10 @@ static void add_encoded(struct buf *out, struct str value)
 /* A segment of the path, in which some bytes are escaped and others need not be. */
 static void add_segment(struct buf *out, struct str segment)
 {
-	for (size_t i = 0; i < segment.len; i++) {
-		int byte = segment.at[i] == '%' ? text_unescape(segment, i) : -1;
-		char c = byte < 0 ? segment.at[i] : (char)byte;
+	while (segment.len) {
+		char c = text_take_decoded(&segment);
 
 		add_encoded(out, str_of(&c, 1));
-		i += byte < 0 ? 0 : 2;
 	}
 }
 
