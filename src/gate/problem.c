@@ -247,7 +247,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "operator for the outcome. Do not use a new key for the same write."},
 	[PROBLEM_RESPONSE_WITHHELD] =
 		{"response-withheld", 403, "The status API does not return this response",
-		 ADVICE_SAME_KEY, 0,
+		 ADVICE_SAME_KEY, 1,
 		 "The request was anonymous, and either its body holds a credential or "
 		 "accounts.anonymous_responses is `deny`. Repeat the request with the same "
 		 "idempotency key to receive the stored response."},
