@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "mcp/protocol/message.h"
+#include "mcp/write/quote.h"
 
 enum { LINE_LIMIT = 512 };
 
@@ -20,6 +21,7 @@ static void check_line(struct editor *editor, struct str line)
 	struct mcp_message message;
 	const char *why;
 
+	require(mcp_quote(editor, line).len < 2 * MCP_QUOTE_MAX);
 	if (mcp_message_read(editor, line, &message, &why) != 0) {
 		require(span_parse(editor, mcp_error(editor, RPC_PARSE_ERROR, why)));
 		return;
@@ -27,6 +29,7 @@ static void check_line(struct editor *editor, struct str line)
 	method = json_member(span_parse(editor, line), STR("method"));
 	require(span_is(message.method, "tools/call") ==
 		(method && str_equal(method->string, STR("tools/call"))));
+	require(json_is_utf8(mcp_quote(editor, message.result)));
 	require(span_is_object(line) && span_parse(editor, pushed));
 	require(span_parse(editor, added) && str_equal(span_at(added, path), STR("1")));
 	require(span_parse(editor, removed) && !span_at(removed, path).len);
