@@ -25,6 +25,7 @@ struct request_input {
 	struct str task, task_step; /* the workflow's own ids */
 	struct str trace;	    /* W3C trace id */
 	struct str run, client;	    /* the agent run and its MCP client */
+	struct str summary;	    /* for operators, unless the action has one; see summary_of() */
 	struct str retry_of;
 	bool has_retry_of;
 	bool is_transparent;   /* client_mode, resolved for this request */

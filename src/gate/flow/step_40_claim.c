@@ -146,6 +146,8 @@ enum step step_claim_start(struct request *request)
 	if (add_rules(request, &request->command) != 0 ||
 	    claim_add_caller(request, &request->command) != 0)
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);
+	if (!request->command.operation.summary.len)
+		request->command.operation.summary = request->input.summary;
 	if (!request->is_maker) /* its write was accepted, so it cannot be refused now */
 		memory_set_mode(request->mem, MEMORY_REPLAY);
 	return request_ask(request);

@@ -11,4 +11,5 @@ sources += files(
   'rpc.c',
   'run.c',
   'server.c',
-  'session.c')
+  'session.c',
+  'summary.c')

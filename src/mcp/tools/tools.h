@@ -71,6 +71,9 @@ struct str mcp_mask(struct editor *editor, const struct generation *generation, 
 struct str mcp_mask_child(struct editor *editor, const struct mcp_session *session, struct str text,
 			  enum mcp_mask_scope scope);
 
+/* summary.c: the first argument values, for operators; or empty. */
+struct str mcp_write_summary(struct editor *editor, struct str arguments);
+
 /* http_result.c: {status, headers, body}, without the gateway's credential for that upstream. */
 struct str mcp_http_result(struct editor *editor, const struct generation *generation,
 			   size_t upstream, const struct store_answer *answer);

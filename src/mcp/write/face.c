@@ -213,6 +213,16 @@ static const struct face face = {
 	.release = release,
 };
 
+/* An action that declares fields decides for itself which of them are shown. */
+static void summarise(struct mcp_call *call)
+{
+	const struct action *action = call->request->policy.action;
+	struct request_input *input = &call->request->input;
+
+	if (!call->own && !(action && action->field_count))
+		input->summary = mcp_write_summary(&call->editor, input->body);
+}
+
 void mcp_write_begin(struct mcp_call *call)
 {
 	struct mcp_hub *hub = call->session->hub;
@@ -236,5 +246,6 @@ void mcp_write_begin(struct mcp_call *call)
 	loop_timer_init(&call->wait, on_wait_over);
 	loop_task_init(&call->finish, report_delivery);
 	mcp_write_read(call);
+	summarise(call);
 	flow_begin(call->request);
 }

@@ -1,6 +1,8 @@
 /* Reading: one operation with all that belongs to it. */
 #include "store/logic/ledger.h"
 
+#include "core/rules/tool_call.h"
+
 #include "base/err.h"
 
 static int find_by_token(struct ledger *ledger, struct store_command *command,
@@ -17,7 +19,8 @@ static int read_summary(struct ledger *ledger, struct arena *mem, struct store_o
 {
 	int64_t op = id_op(&record->id);
 	struct stored_text stored = {0};
-	int r = record->action.len ? ledger->rows->summary_get(ledger, op, &stored) : 0;
+	bool may_have_one = record->action.len || str_equal(record->method, STR(TOOL_CALL_METHOD));
+	int r = may_have_one ? ledger->rows->summary_get(ledger, op, &stored) : 0;
 
 	if (r != 0 || !stored.bytes.len)
 		return r;

@@ -3,6 +3,7 @@ import base64
 import json
 import os
 import random
+import shlex
 import signal
 
 import pytest
@@ -41,6 +42,18 @@ def test_with_an_action_an_error_stays_unknown(host):
         assert outcome(result) == 'unknown' and 'broken' in text(result)
         assert 'Do not run the commands below yourself' in text(result) and '--happened' not in text(result)
     assert host.effects() == 1
+
+
+def test_the_printed_command_shows_what_to_look_for(host, client):
+    result = client.call(title='Fix the \x1b[31mbuild', labels=[{'name': 'needle-7'}], body='é\n' * 5000,
+                         login={'password': 'hunter2'}, api_key='hunter3', reply={'result': 7})
+    [printed] = [line for line in text(result).splitlines() if line.startswith('counterfoil op show')]
+    shown = host.run(*shlex.split(printed)[1:]).stdout
+    assert all(part in shown for part in ('/write', 'title: Fix the', 'labels/0/name: needle-7', 'body: é', '…',
+                                          'login/password', '--happened or --did-not')), shown
+    assert 'hunter' not in shown and '\x1b' not in shown and len(shown) < 3000
+    host.stop_gateway()
+    assert not any(b'needle-7' in file.read_bytes() for file in host.data.rglob('*') if file.is_file())
 
 
 @pytest.mark.parametrize('result, quoted', [

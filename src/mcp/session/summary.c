@@ -1,0 +1,102 @@
+/*
+ * Summarises a tool call's arguments for the operator who has to find out whether it happened.
+ * The result has the form of an action's summary (gate/view/summary.h).
+ */
+#include "gate/view/summary.h"
+#include "core/rules/approval.h"
+#include "gate/caller/names.h"
+#include "mcp/tools/tools.h"
+
+enum {
+	SUMMARY_MAX = 16 * 1024,
+	DEPTH_MAX = 3,
+	VALUES_MAX = 256, /* looked at, including those that are not shown */
+	NAME_BYTES_MAX = 64,
+	ESCAPE_BYTES = 12, /* of a surrogate pair */
+};
+
+struct summary {
+	struct editor scratch;
+	struct json_writer json;
+	size_t shown, seen;
+};
+
+static bool is_secret(struct str name)
+{
+	return name_is_secret(name) ||
+	       name_has_word(name, "auth authorization credential credentials cookie cookies cvc "
+				   "cvv otp pin") ||
+	       name_has_ending(name, "*apikey accesskey privatekey secretkey");
+}
+
+/* Decodes only the start of a long string, backing off from a cut inside an escape or character. */
+static struct str text_of(struct editor *editor, struct str value)
+{
+	struct str text = span_opens(value, '"') ? STR("") : value;
+	size_t cut = (size_t)SUMMARY_VALUE_MAX * ESCAPE_BYTES;
+
+	if (!text.len && value.len <= cut)
+		text = span_text(editor, value);
+	for (size_t i = 0; !text.len && value.len > cut && i < ESCAPE_BYTES; i++)
+		text = span_text(editor,
+				 arena_printf(&editor->mem, "%.*s\"", (int)(cut - i), value.at));
+	if (text.len <= SUMMARY_VALUE_MAX)
+		return text;
+	return arena_printf(&editor->mem, "%.*s…", STR_ARG(str_cut(text, SUMMARY_VALUE_MAX)));
+}
+
+static void show(struct summary *summary, struct str path, struct str text)
+{
+	if (!text.len)
+		return;
+	json_name_str(&summary->json, path);
+	json_string(&summary->json, text);
+	summary->shown++;
+}
+
+/* Names and array indexes are joined as in a JSON pointer. */
+static void add_members(struct summary *summary, struct str prefix, struct str container, int depth)
+{
+	struct span_cursor member = {.rest = container};
+	struct arena *mem = &summary->scratch.mem;
+
+	for (size_t i = 0; summary->shown < SUMMARY_FIELDS_MAX && summary->seen++ < VALUES_MAX &&
+			   span_next(&member);
+	     i++) {
+		struct str name = member.name.len ? span_text(&summary->scratch, member.name)
+						  : arena_printf(mem, "%zu", i);
+		struct str path;
+
+		if (name.len > NAME_BYTES_MAX || memchr(name.at, '/', name.len) ||
+		    memchr(name.at, '\0', name.len) || !mcp_is_given(member.value))
+			continue;
+		path = arena_printf(mem, "%.*s%s%s", STR_ARG(prefix), depth ? "/" : "", name.at);
+		if (is_secret(name))
+			show(summary, path, STR(APPROVAL_MASK));
+		else if (!span_opens(member.value, '{') && !span_opens(member.value, '['))
+			show(summary, path, text_of(&summary->scratch, member.value));
+		else if (depth < DEPTH_MAX)
+			add_members(summary, path, member.value, depth + 1);
+	}
+}
+
+struct str mcp_write_summary(struct editor *editor, struct str arguments)
+{
+	struct summary summary = {0};
+	struct buf out;
+
+	editor_init(&summary.scratch);
+	buf_init(&out, SUMMARY_MAX);
+	json_writer_init(&summary.json, &out);
+	json_open_object(&summary.json);
+	json_put_text(&summary.json, "text", STR(""));
+	json_name(&summary.json, "fields");
+	json_open_object(&summary.json);
+	add_members(&summary, STR(""), arguments, 0);
+	json_close_object(&summary.json);
+	json_close_object(&summary.json);
+	if (!summary.shown || out.is_spoiled)
+		buf_clear(&out);
+	editor_fini(&summary.scratch);
+	return editor_take(editor, &out);
+}
