@@ -312,7 +312,7 @@ notify:
 
 limits:
   # Maximum body size of a protected request, before and after decompression. Larger
-  # requests get 413. Range: 1 to 1GiB.
+  # requests get 413. If it is not set, wrapped MCP tools take 32 MiB. Range: 1 to 1GiB.
   max_body: 1MiB
   # Maximum response size stored for replay. A larger response is relayed in full, but only
   # its status, headers, length and digest are stored. Range: 0 to 1GiB.

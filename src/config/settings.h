@@ -281,6 +281,7 @@ struct settings {
 		size_t max_response;	  /* bytes of an answer's body that are kept */
 		size_t max_head;	  /* bytes of a request's line and fields together */
 		size_t largest_body;	  /* derived: max_body, or an action's if larger */
+		size_t max_arguments;	  /* derived: max_body for wrapped tools */
 		size_t memory;		  /* bytes for all requests together */
 		size_t request_memory;	  /* bytes that understanding one request may take */
 		uint32_t max_connections; /* of clients, over the whole gate */

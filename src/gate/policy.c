@@ -201,8 +201,6 @@ bool policy_would_protect(const struct settings *settings, struct str method, st
 	       policy_protects(settings, action, method, true);
 }
 
-enum { ARGUMENTS_MAX = 32 * 1024 * 1024 }; /* all that an MCP message can hold */
-
 struct policy policy_of(const struct settings *settings, const struct action *action)
 {
 	struct policy policy = {
@@ -225,7 +223,7 @@ struct policy policy_of(const struct settings *settings, const struct action *ac
 	if (action->max_body)
 		policy.max_body = action->max_body;
 	else if (action->tool.len)
-		policy.max_body = ARGUMENTS_MAX;
+		policy.max_body = settings->limits.max_arguments;
 	if (action->max_response)
 		policy.max_response = action->max_response;
 	if (action->retention_ms)
@@ -258,7 +256,7 @@ struct policy policy_of_tool(const struct settings *settings, const struct actio
 	if (!policy.timeout_ms)
 		policy.timeout_ms = entry ? entry->timeout_ms : settings->mcp.timeout_ms;
 	if (!action)
-		policy.max_body = ARGUMENTS_MAX;
+		policy.max_body = settings->limits.max_arguments;
 	policy.transport = transport;
 	policy.server = server;
 	return policy;

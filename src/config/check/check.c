@@ -13,7 +13,8 @@
 #include <unistd.h>
 
 enum {
-	BUDGET_PER_BODY = 16,	 /* the default limits.memory, in units of max_body */
+	ARGUMENTS_MAX = 32 * 1024 * 1024, /* all that an MCP message can hold */
+	BUDGET_PER_BODY = 16,		  /* the default limits.memory, in units of max_body */
 	MEMORY_PER_BODY = 8,	 /* what request_memory is to max_body unless it is given */
 	MEMORY_PER_BODY_MIN = 2, /* a body, and as much again to read it */
 };
@@ -148,6 +149,8 @@ static void check_memory(struct reading *reading)
 	size_t body = largest_body(settings);
 
 	settings->limits.largest_body = body;
+	settings->limits.max_arguments =
+		is_given(reading, "limits.max_body") ? settings->limits.max_body : ARGUMENTS_MAX;
 	check_memory_budget(reading, body);
 	if (!is_given(reading, "limits.request_memory")) {
 		if (settings->limits.request_memory < MEMORY_PER_BODY * body)

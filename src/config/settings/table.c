@@ -610,7 +610,7 @@ static const struct setting general_rows[] = {
 	 .default_value = "1MiB",
 	 .range = "1 to 1GiB",
 	 .help = "Maximum body size of a protected request, before and after decompression. "
-		 "Larger requests get 413."},
+		 "Larger requests get 413. If it is not set, wrapped MCP tools take 32 MiB."},
 	{.name = "limits.max_response",
 	 .kind = KIND_SIZE,
 	 .at = IN(limits.max_response),

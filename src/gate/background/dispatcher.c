@@ -16,6 +16,7 @@
  */
 #include "base/err.h"
 #include "base/fair.h"
+#include "config/mcp.h"
 #include "gate/background/background_internal.h"
 #include "gate/background/errand.h"
 #include "gate/flow/question.h"
@@ -113,8 +114,12 @@ static size_t affordable(const struct lane *lane)
 {
 	const struct settings *settings = lane->background->generation->settings;
 	const struct memory_stats memory = memory_read(&lane->background->gate->memory);
-	size_t count = memory.available / settings->limits.largest_body;
+	size_t largest = settings->limits.largest_body, count;
 
+	if (str_starts_with(lane->name, STR(SETTINGS_MCP_PREFIX)) &&
+	    largest < settings->limits.max_arguments)
+		largest = settings->limits.max_arguments;
+	count = memory.available / largest;
 	return count ? count : !lane->sending || memory.used < memory.limit / 4 * 3;
 }
 

@@ -129,8 +129,8 @@ static size_t body_limit(const struct mcp_http *http)
 	const struct settings *settings = http->generation->settings;
 	size_t max = settings->limits.largest_body;
 
-	if (http->server.len)
-		return MCP_MESSAGE_MAX;
+	if (http->server.len && max < settings->limits.max_arguments)
+		max = settings->limits.max_arguments;
 	return max < MCP_MESSAGE_MAX - BODY_ALLOWANCE ? max + BODY_ALLOWANCE : MCP_MESSAGE_MAX;
 }
 

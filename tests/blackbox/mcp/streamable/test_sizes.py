@@ -60,7 +60,8 @@ def test_a_large_write_can_be_approved(site, size):
     assert (operation(client.call(content=content))['state'], site.effects()) == ('completed', 1)
 
 
-@pytest.mark.parametrize('settings', [{'actions': {'files.write': {'tool': 'child/write', 'max_body': '1MiB'}}}])
+@pytest.mark.parametrize('settings', [{'limits': {'max_body': '1MiB'}},
+                                      {'actions': {'files.write': {'tool': 'child/write', 'max_body': '1MiB'}}}])
 def test_a_configured_limit_applies(site, settings):
     result = connect(site, 'stdio', **settings).call(content='x' * MIB)
     assert (outcome(result), site.effects()) == ('body-too-large', 0) and 'max_body' in text(result)
