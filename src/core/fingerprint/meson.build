@@ -1,10 +1,11 @@
 sources += files(
   'coding.c',
+  'earlier.c',
   'fingerprint.c',
   'form.c',
   'form_tree.c',
-  'media_type.c',
   'header_digests.c',
+  'media_type.c',
   'multipart.c',
   'parameters.c',
   'path.c')

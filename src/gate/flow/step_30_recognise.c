@@ -1,8 +1,10 @@
 /*
  * Recognise: read the body and say what this request is, so that the same one is known again.
  */
+#include "core/fingerprint/earlier.h"
 #include "gate/caller/account.h"
 #include "gate/flow/parse.h"
+#include "gate/flow/recognise.h"
 #include "gate/flow/request.h"
 
 #include "base/err.h"
@@ -137,6 +139,19 @@ int request_unscoped_fingerprint(struct request *request, struct str query, stru
 	r = fingerprint_of(&facts, &mem, out, &reading, &unused);
 	arena_fini(&mem);
 	return r;
+}
+
+bool recognise_adopt_fingerprint(struct request *request)
+{
+	const struct hash *stored = &request->command.operation.fingerprint;
+	struct fingerprint_request facts;
+
+	if (request->is_reuse || !request->policy.action ||
+	    hash_equal(stored, &request->fingerprint) || describe(request, &facts) != 0 ||
+	    !fingerprint_matches_earlier(&facts, stored, request->mem->ceiling))
+		return false;
+	request->fingerprint = *stored;
+	return true;
 }
 
 static int compute(struct request *request, struct fingerprint_error *error)

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "gate/caller/header_check.h"
 #include "gate/flow/inbox.h"
+#include "gate/flow/recognise.h"
 #include "gate/restore_hold.h"
 #include "store/logic/rules.h"
 
@@ -403,7 +404,7 @@ enum step step_claim_finish(struct request *request)
 	case STORE_EXISTS:
 		if (request->command.makes_due)
 			background_poke(request->worker->gate);
-		if (inbox_adopt_fingerprint(request))
+		if (inbox_adopt_fingerprint(request) || recognise_adopt_fingerprint(request))
 			return STEP_CLAIM;
 		if (step_check_is_due(request))
 			return STEP_CHECK;

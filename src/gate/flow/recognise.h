@@ -1,0 +1,13 @@
+/* Recognise a retry whose fingerprint was changed by the configuration. */
+#ifndef GATE_RECOGNISE_H
+#define GATE_RECOGNISE_H
+
+#include "gate/flow/request.h"
+
+/*
+ * After a claim met the key's operation: whether the request is that operation's, sent before
+ * fields became server_assigned. It then has the stored fingerprint and must claim again.
+ */
+bool recognise_adopt_fingerprint(struct request *request);
+
+#endif
