@@ -209,6 +209,19 @@ static void run_reordered_body(struct scene *scene)
 			   STR_ARG(judge_words(&again, &scene->mem)));
 }
 
+/* The mock has the dropped write, so a probe that did not recognise it shows the mock's limits. */
+static bool mock_failed_probe(struct scene *scene, const struct act *act,
+			      const struct target_answer *answer)
+{
+	struct standin_searches searches = standin_searches(scene->stage->standin);
+
+	if (!scene->action->probe.get.len || !searches.all)
+		return false;
+	if (scene_effects(scene, act) > 1)
+		return searches.missed > 0;
+	return !scene_is_success(answer) && (judge_is_open(judge(answer)) || answer->status == 409);
+}
+
 static void run_answer_dropped(struct scene *scene)
 {
 	struct target_answer answer;
@@ -235,6 +248,11 @@ static void run_answer_dropped(struct scene *scene)
 	if (scene_effects(scene, &act) == 0 && judge(&answer) == JUDGED_REFUSED) {
 		scene_skip(scene, "the sample request was rejected: %.*s",
 			   STR_ARG(judge_words(&answer, &scene->mem)));
+		return;
+	}
+	if (mock_failed_probe(scene, &act, &answer)) {
+		scene_skip(scene, "not judged: the mock upstream cannot serve this probe; check it "
+				  "against the real upstream with `op probe`");
 		return;
 	}
 	if (!scene_wants(scene, &act, 1, "retried after a lost response"))

@@ -25,6 +25,7 @@ struct standin {
 	int64_t delay_ms;
 	int writes, jobs; /* in progress; a job runs until it is polled */
 	int most_at_once;
+	struct standin_searches searches;
 };
 
 static bool is_read(const struct http_request *request)
@@ -45,6 +46,8 @@ static int choose_plan(struct sandbox *sandbox, const struct http_request *reque
 		standin->most_at_once = standin->writes + standin->jobs;
 	out_plan->delay_ms = standin->delay_ms;
 	out_plan->ending = standin->drops_next ? ENDING_DROP : ENDING_ANSWER;
+	if (standin->drops_next)
+		standin->searches = (struct standin_searches){0};
 	standin->drops_next = false;
 	pthread_mutex_unlock(&standin->mutex);
 	return 0;
@@ -80,9 +83,14 @@ static int do_read(struct standin *standin, struct exchange *exchange, struct ap
 	if (str_starts_with(target->path, STR(JOBS_PATH)) &&
 	    str_to_u64(str_from_index(target->path, STR(JOBS_PATH).len), UINT64_MAX, &number))
 		effect = shelf_numbered(&standin->effects, number);
-	if (!effect)
-		return standin_store_find(&standin->effects, &standin->manner, target,
-					  &exchange->mem, &reply->body);
+	if (!effect) {
+		size_t count = standin_store_find(&standin->effects, &standin->manner, target,
+						  &exchange->mem, &reply->body);
+
+		standin->searches.all++;
+		standin->searches.missed += count == 0;
+		return count || !standin->manner.is_one ? 200 : 404;
+	}
 	standin->jobs -= standin->jobs > 0;
 	standin_store_show(effect, &standin->manner, false, &exchange->mem, &reply->body);
 	return 200;
@@ -189,6 +197,16 @@ int64_t standin_count(struct standin *standin)
 	count = (int64_t)standin->effects.next - 1;
 	pthread_mutex_unlock(&standin->mutex);
 	return count;
+}
+
+struct standin_searches standin_searches(struct standin *standin)
+{
+	struct standin_searches searches;
+
+	pthread_mutex_lock(&standin->mutex);
+	searches = standin->searches;
+	pthread_mutex_unlock(&standin->mutex);
+	return searches;
 }
 
 int standin_most_at_once(struct standin *standin)

@@ -48,6 +48,12 @@ void standin_slow(struct standin *standin, int64_t delay_ms);
 /* All effects so far. */
 int64_t standin_count(struct standin *standin);
 
+/* How many searches since the last dropped response found nothing, and how many there were. */
+struct standin_searches {
+	int missed, all;
+};
+struct standin_searches standin_searches(struct standin *standin);
+
 /* How many writes and jobs were under way at once, since this was last asked. */
 int standin_most_at_once(struct standin *standin);
 

@@ -143,8 +143,8 @@ static bool is_found(const struct record *effect, struct str template,
 	return has_filter || has(effect, str_from_index(target->path, from), mem);
 }
 
-int standin_store_find(const struct shelf *effects, const struct standin_manner *manner,
-		       const struct http_target *target, struct arena *mem, struct buf *out)
+size_t standin_store_find(const struct shelf *effects, const struct standin_manner *manner,
+			  const struct http_target *target, struct arena *mem, struct buf *out)
 {
 	size_t count = 0, max = manner->is_one ? 1 : FOUND_MAX;
 	struct placed result = {.pointer = manner->list_at};
@@ -166,5 +166,5 @@ int standin_store_find(const struct shelf *effects, const struct standin_manner 
 	buf_fini(&found);
 	json_writer_init(&writer, out);
 	write_placed(&writer, &result, result.json.len ? 1 : 0, NULL, mem);
-	return result.json.len ? 200 : 404;
+	return count;
 }

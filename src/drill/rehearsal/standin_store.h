@@ -17,8 +17,8 @@ const struct record *standin_store_write(struct shelf *effects, const struct sta
 void standin_store_show(const struct record *effect, const struct standin_manner *manner,
 			bool is_running, struct arena *mem, struct buf *out);
 
-/* Append what a GET of `target` answers; returns the status. */
-int standin_store_find(const struct shelf *effects, const struct standin_manner *manner,
-		       const struct http_target *target, struct arena *mem, struct buf *out);
+/* Append what a GET of `target` answers; returns the number of hits. */
+size_t standin_store_find(const struct shelf *effects, const struct standin_manner *manner,
+			  const struct http_target *target, struct arena *mem, struct buf *out);
 
 #endif

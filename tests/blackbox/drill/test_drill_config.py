@@ -131,6 +131,14 @@ def test_a_probe_finds_the_dropped_write(tmp_path, probe):
     assert 'reconciled: 1 effect' in actions['refunds.create']['answer-dropped']['seen']
 
 
+def test_a_probe_that_the_mock_cannot_serve(tmp_path):
+    # Shows that a search syntax which only the real upstream understands is not reported as a duplicate.
+    text = PLAIN + ('    probe: {get: "/v1/search?query=payment:%22{payment_id}%22", settle: 100ms,\n'
+                    '            found: {status: 200, at: /data/0}, absent: {status: 200, empty: /data}}\n')
+    status, actions = rehearse(written(tmp_path, text), tmp_path)
+    assert status == 0 and actions['refunds.create']['answer-dropped']['seen'].startswith('not judged'), actions
+
+
 def test_a_job_with_global_rules(tmp_path):
     # Shows that jobs are followed to their end, whatever their polling settings and client mode.
     text = PLAIN + textwrap.indent(textwrap.dedent("""\
