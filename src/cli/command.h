@@ -113,6 +113,7 @@ extern const struct command command_restore;
 extern const struct command command_sandbox;
 extern const struct command command_call;
 extern const struct command command_op;
+extern const struct command command_op_probe;	/* of op */
 extern const struct command command_op_explain; /* of op */
 extern const struct command command_op_resolve;
 extern const struct command command_approve;

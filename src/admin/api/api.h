@@ -192,6 +192,7 @@ void api_cancel(struct api_call *call);
 void api_resolve(struct api_call *call);
 void api_resolve_many(struct api_call *call);
 void api_count_operations(struct api_call *call);
+void api_probe(struct api_call *call);
 void api_release(struct api_call *call);
 
 void api_list_locks(struct api_call *call);

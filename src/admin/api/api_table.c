@@ -174,6 +174,13 @@ static const struct api_endpoint endpoints[] = {
 	},
 	{
 		.method = "POST",
+		.path = OPERATION "/probe",
+		.power = POWER_OPERATE,
+		.handler = api_probe,
+		.summary = "run an unknown operation's probe once, without acting on the result",
+	},
+	{
+		.method = "POST",
 		.path = OPERATION "/release",
 		.power = POWER_OPERATE,
 		.body = API_BODY_OBJECT,

@@ -9,6 +9,7 @@ sources += files(
   'api_count.c',
   'api_locks.c',
   'api_operations.c',
+  'api_probe.c',
   'api_resolve.c',
   'api_runs.c',
   'api_secrets.c',

@@ -2,5 +2,6 @@ cli_sources += files(
   'cmd_approve.c',
   'cmd_op.c',
   'cmd_op_explain.c',
+  'cmd_op_probe.c',
   'cmd_op_resolve.c',
   'explanation.c')

@@ -6,6 +6,7 @@ sources += files(
   'lapser.c',
   'notifier.c',
   'plan.c',
+  'probe_check.c',
   'reconciler.c',
   'reconciler_job.c',
   'reconciler_resend.c',
