@@ -45,22 +45,24 @@ struct freshness freshness_of(const struct rule_inquiry *inquiry, struct str hea
 	struct str date = http_line_value(headers, STR("Date"));
 	struct freshness freshness = {0};
 	struct http_field field;
-	int64_t date_s;
+	int64_t date_s, oldest_ms = now_ms;
 
 	while (http_next_line(&headers, &field)) {
 		if (inquiry_ignores(inquiry, field.name))
 			continue;
 		if (str_equal_nocase(field.name, STR("Age")))
 			raise_age(&freshness, read_age_ms(field.value), field.name);
+		else if (str_equal_nocase(field.name, STR("Date")) &&
+			 http_date_read(field.value, &date_s))
+			oldest_ms = date_s * 1000 < oldest_ms ? date_s * 1000 : oldest_ms;
 		else if (!has_age && reports_hit(&field))
 			raise_age(&freshness, FRESHNESS_UNKNOWN_MS, field.name);
 	}
 	freshness.is_cached = freshness.age_ms > 0;
+	raise_age(&freshness, now_ms - oldest_ms - DATE_TOLERANCE_MS, STR("Date"));
 	if (!http_date_read(date, &date_s))
 		return freshness;
 	freshness.has_clock_offset = !freshness.is_cached;
 	freshness.clock_offset_ms = freshness.is_cached ? 0 : date_s * 1000 - now_ms;
-	if (!inquiry_ignores(inquiry, STR("Date")))
-		raise_age(&freshness, now_ms - date_s * 1000 - DATE_TOLERANCE_MS, STR("Date"));
 	return freshness;
 }

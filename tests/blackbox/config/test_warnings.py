@@ -37,6 +37,7 @@ def when(test):
     ({'route': '/orders/$number/refunds'}, {'route': '/orders/{number}/refunds'}, '{name}'),
     (probe('/a/{id}?shop=$shop'), probe('/a/{id}?shop=%24shop'), '{name}'),
     (probe('/a/{id}?shop=:shop'), probe('/a/{id}?shop=%3Ashop'), '{name}'),
+    (probe('/a/{id}?env={env}'), probe('/a/{id}?ref={token}'), 'business key'),
     ({'upstream': 'credential: s'}, {'accounts': KEYS}, 'accounts.from'),
     ({'upstream': 'credential: s'}, {'upstream': 'credential: {secret: s, allow_unauthenticated: true}'},
      'allow_unauthenticated'),

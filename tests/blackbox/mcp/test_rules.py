@@ -5,6 +5,7 @@ import pytest
 
 from harness.mcp import operation, outcome, text, until
 from harness.people import Person
+from harness.rules import op_json
 
 NO_WAIT = {'io.counterfoil/wait': 0}
 REF = {'ref': {'type': 'string', 'required': True}}
@@ -188,6 +189,16 @@ def test_failing_probe_proves_nothing(host, mail):
     assert until(lambda: calls(host, 'look')) and len(calls(host)) == 1
 
 
+@pytest.mark.parametrize('content, field', [({'items': [], 'bookmark': 'g1'}, '/structuredContent/bookmark'),
+                                            ({'items': [{'id': 'theirs', 'topic': 'b'}]}, 'ref')])
+def test_probe_needs_evidence(host, mail, content, field):
+    reply = {'result': {'content': [], 'structuredContent': content}}
+    client = mail(errors='unknown', probe={**PROBE, 'with': {'find': '{ref}', 'reply': reply}})
+    results = [client.call(ref='a', reply=ERROR) for _ in range(3)]
+    assert [outcome(result) for result in results] == ['unknown'] * 3 and len(calls(host)) == 1
+    assert op_json(host.gate, 'probe', operation(results[0])['id'])['field'] == field
+
+
 def test_lookup_finds_what_another_tool_made(host, mail):
     client = mail(unique=UNIQUE, lookup=SEARCH)
     client.call('typed', ref='a')
@@ -228,6 +239,8 @@ def test_undeclared_applies_to_other_tools(host, mail, undeclared, effects):
     ({'probe': {**PROBE, 'with': {'find': '{rev}'}}}, 'probe.with uses {rev}'),
     ({'probe': {**PROBE, 'with': {'find': '{token}'}}}, 'never receives'),
     ({'probe': {**PROBE, 'with': {}}}, 'no placeholder'),
+    ({'probe': {**PROBE, 'absent': {'empty': '/a', 'ignore': ['total']}}}, 'names no field'),
+    ({'probe': {**PROBE, 'found': {'at': '/a', 'rename': {'a': 'c', 'b': 'c'}}}}, 'same new name'),
     ({'probe': {'call': 'look'}}, 'probe has no found.at'),
     ({'server': {'env': {'A': 'b'}}}, 'env has no effect'),
     ({'server': {'command': ['x'], 'env': {'A': {'secrets': 'b'}}}}, 'invalid entry `A`'),
