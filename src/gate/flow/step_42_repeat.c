@@ -47,6 +47,13 @@ enum step step_repeat(struct request *request)
 		repeat->facts |= request->face->repeat_facts(request);
 	repeat->verdict = repeat_decide(
 		repeat->is_confirmed ? REPEAT_GUARDED : request->input.repeat_kind, repeat->facts);
+	/* Claiming by key refuses a caller with other headers, without disclosing the operation. */
+	if (repeat->verdict != REPEAT_RUN &&
+	    header_digests_differ(request->command.operation.header_digests, &request->headers,
+				  HEADERS_FOR_LIST, NULL)) {
+		repeat->verdict = REPEAT_BLOCK;
+		return retry(request);
+	}
 	switch (repeat->verdict) {
 	case REPEAT_RUN:
 		return run(request);
