@@ -533,10 +533,10 @@ def test_selected_headers(gate, upstream, token, mark):
 
     assert attempt('north').outcome == 'created'
     assert attempt('north', ('X-Request-Id', '1')).outcome == 'replayed'
-    assert_problem(attempt('north', ('X-Other', '1')), 409, 'headers-changed')
-    assert_problem(attempt('south'), 422, 'key-reused')
-    assert_problem(attempt(None), 422, 'key-reused')
-    assert_problem(attempt('north', ('X-Tenant', 'south')), 422, 'key-reused')
+    assert_problem(attempt('north', ('X-Other', '1')), 409, 'headers-changed', operation=False)
+    assert_problem(attempt('south'), 422, 'key-reused', operation=False)
+    assert_problem(attempt(None), 422, 'key-reused', operation=False)
+    assert_problem(attempt('north', ('X-Tenant', 'south')), 422, 'key-reused', operation=False)
     assert upstream.effects(since=mark) == 1 and upstream.seen(since=mark)[0].get('X-Tenant') == 'north'
 
 
