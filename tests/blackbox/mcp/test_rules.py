@@ -189,8 +189,9 @@ def test_failing_probe_proves_nothing(host, mail):
     assert until(lambda: calls(host, 'look')) and len(calls(host)) == 1
 
 
-@pytest.mark.parametrize('content, field', [({'items': [], 'bookmark': 'g1'}, '/structuredContent/bookmark'),
-                                            ({'items': [{'id': 'theirs', 'topic': 'b'}]}, 'ref')])
+@pytest.mark.parametrize('content, field', [
+    ({'items': [], 'scroll': {'bookmark': 'g1'}}, '/structuredContent/scroll/bookmark'),
+    ({'items': [{'id': 'theirs', 'topic': 'b'}]}, 'ref')])
 def test_probe_needs_evidence(host, mail, content, field):
     reply = {'result': {'content': [], 'structuredContent': content}}
     client = mail(errors='unknown', probe={**PROBE, 'with': {'find': '{ref}', 'reply': reply}})
