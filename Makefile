@@ -100,13 +100,12 @@ test-interop: build ## real SDKs, MCP servers, Gitea, Varnish and nginx; needs m
 		$(PYTEST) tests/interop/conversations
 
 # POSTGRES_TESTS=. runs every black-box test that does not depend on SQLite's files.
-POSTGRES_TESTS ?= idempotency accounts/test_keys.py admin/test_console_api.py \
-	approvals/test_approval.py recovery/test_jobs.py mcp/test_writes.py
-test-postgres: build ## store, multi-gateway and black-box tests on PostgreSQL
+POSTGRES_TESTS ?= accounts admin approvals audit idempotency mcp recovery/test_jobs.py
+test-postgres: build-tests ## store, multi-gateway and black-box tests on PostgreSQL
 	@tools/setup test postgres
 	tests/store/on-postgres $(BUILD)
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) -n 4 tests/cluster
-	COUNTERFOIL_BINARY=$(BUILD)/counterfoil COUNTERFOIL_STORE=postgresql $(PYTEST) -n 4 \
+	COUNTERFOIL_BINARY=$(BUILD)/counterfoil COUNTERFOIL_STORE=postgresql $(PYTEST) -n $(JOBS) \
 		--dist loadfile -m 'not slow and not long' $(POSTGRES_TESTS:%=tests/blackbox/%)
 
 test-failover: build ## short fault test on Patroni and etcd; takes SEED, KEYS and FAILOVERS
