@@ -198,7 +198,7 @@ int header_digests_make(const struct header_value *values, size_t count, unsigne
 			const uint8_t key[HEADER_DIGEST_KEY_SIZE], struct arena *mem,
 			struct str *out_digests)
 {
-	const struct header_value **sorted = arena_alloc(mem, (count + 1) * sizeof(values));
+	const struct header_value **sorted = arena_alloc(mem, (count + 1) * sizeof(void *));
 	size_t size = 1 + ENTRY_OVERHEAD + sizeof(others_name);
 	uint8_t *out;
 
@@ -211,7 +211,7 @@ int header_digests_make(const struct header_value *values, size_t count, unsigne
 	out = arena_alloc(mem, size);
 	if (!out)
 		return FAIL_MEMORY;
-	qsort(sorted, count, sizeof(values), compare_values);
+	qsort(sorted, count, sizeof(void *), compare_values);
 	out[0] = (uint8_t)flags;
 	*out_digests = str_of((const char *)out, 1 + write_entries(sorted, count, key, out + 1));
 	return 0;
