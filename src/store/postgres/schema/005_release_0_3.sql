@@ -34,9 +34,13 @@ CREATE TABLE counterfoil.receiver (
     PRIMARY KEY (slot, name)
 );
 
--- Aurora has no WAL position, so call this only where a physical receiver has been seen.
+-- Some managed services have no WAL position, so this is called only on a server that has had a physical receiver.
 CREATE FUNCTION counterfoil.timeline() RETURNS text LANGUAGE sql AS $$
     SELECT counterfoil.location() || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8)
+$$;
+
+CREATE FUNCTION counterfoil.is_current(timeline text) RETURNS boolean LANGUAGE sql AS $$
+    SELECT CASE WHEN starts_with($1, counterfoil.location() || '/') THEN $1 = counterfoil.timeline() ELSE false END
 $$;
 
 -- Works for any role. Only members of pg_read_all_stats see the positions, which give away an archiver.
@@ -78,7 +82,7 @@ BEGIN
     SET LOCAL synchronous_commit = local;
     DELETE FROM counterfoil.receiver r WHERE r <> ALL(connected) AND CASE
         WHEN slot = '' THEN name IN (SELECT name FROM unnest(connected) WHERE kind IN ('physical', 'archiver'))
-            OR timeline <> counterfoil.timeline()
+            OR NOT counterfoil.is_current(timeline)
         ELSE slot IN (SELECT slot FROM unnest(connected))
             OR slot NOT IN (SELECT slot_name FROM pg_replication_slots) END;
     INSERT INTO counterfoil.receiver
@@ -111,11 +115,11 @@ BEGIN
             AND (s.active_pid IS NULL OR r.slot IS NOT NULL)
     UNION ALL
     SELECT r.slot, r.name, r.kind, false, false, needed FROM counterfoil.receiver r
-        WHERE r.slot = '' AND r <> ALL(connected) AND r.timeline = counterfoil.timeline();
+        WHERE r.slot = '' AND r <> ALL(connected) AND counterfoil.is_current(r.timeline);
 END $$;
 
-REVOKE ALL ON FUNCTION counterfoil.refuse_older_gateway, counterfoil.timeline, counterfoil.connected_receivers,
-    counterfoil.observe_receivers, counterfoil.receivers FROM PUBLIC;
+REVOKE ALL ON FUNCTION counterfoil.refuse_older_gateway, counterfoil.timeline, counterfoil.is_current,
+    counterfoil.connected_receivers, counterfoil.observe_receivers, counterfoil.receivers FROM PUBLIC;
 
 -- Keyed digests of the first request's headers. Empty for older operations, whose headers are not compared.
 ALTER TABLE counterfoil.operation ADD header_digests bytea NOT NULL DEFAULT '';
