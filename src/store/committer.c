@@ -95,8 +95,25 @@ void committer_wake(struct store *store)
 	store->is_waiting = false;
 }
 
+static struct store_schedule *schedule_of(struct store_command *command)
+{
+	switch (command->kind) {
+	case STORE_SETTLE:
+	case STORE_MOVE:
+		return &command->move.schedule;
+	case STORE_POSTPONE:
+		return &command->postpone;
+	case STORE_NOTICED:
+		return &command->noticed.schedule;
+	default:
+		return NULL;
+	}
+}
+
 void store_submit(struct store *store, struct store_command *command)
 {
+	struct store_schedule *schedule = schedule_of(command);
+
 	require(command->done || command_is_lazy(command));
 	require(command->home || !command->done);
 	command->record = NULL;
@@ -104,8 +121,8 @@ void store_submit(struct store *store, struct store_command *command)
 	command->busy_since_us = 0;
 	if (!command->done)
 		atomic_fetch_add(&store->unwritten, 1);
-	if (command->next_ms && !command->planned_ms)
-		command->planned_ms = env_wall_ms(store->env);
+	if (schedule && schedule->next_ms && !schedule->planned_ms)
+		schedule->planned_ms = env_wall_ms(store->env);
 	if (command_is_lazy(command) && deferred_queue(store, command))
 		return;
 	pthread_mutex_lock(&store->lock);
@@ -168,7 +185,6 @@ static bool defer(struct store *store, struct store_command *command)
 	int64_t now_us = env_monotonic_us(store->env), pause_us;
 
 	forget_result(command);
-	command->did_pick_up = false;
 	if (!command->busy_since_us)
 		command->busy_since_us = now_us;
 	if (now_us - command->busy_since_us > BUSY_DEADLINE_US)
@@ -328,7 +344,7 @@ static void answer_once_confirmed(struct store *store, struct chain *unconfirmed
 		if (r < 0) {
 			/* A full page of locks has overwritten its cursor and cannot be repeated.
 			 */
-			bool is_final = command->kind == STORE_LOCKS && command->has_more;
+			bool is_final = command->kind == STORE_LOCKS && command->page.has_more;
 
 			forget_result(command);
 			command->result = is_final ? FAIL_STORE : r;
@@ -431,7 +447,6 @@ static int apply_all(struct store *store, struct chain *changes)
 	prefetch(store->engine, changes);
 	for (command = changes->first; command; command = command->next) {
 		forget_result(command); /* of look(), or of a transaction that was rolled back */
-		command->did_pick_up = false;
 		r = store->engine->kind->apply(store->engine, command);
 		if (r < 0) {
 			store->engine->kind->rollback(store->engine);
@@ -450,7 +465,7 @@ static int apply_all(struct store *store, struct chain *changes)
 static bool keeps_result(const struct store_command *command)
 {
 	bool begins = command->kind == STORE_CLAIM || command->kind == STORE_TAKE ||
-		      (command->kind == STORE_MOVE && command->event == EVENT_RESENT);
+		      (command->kind == STORE_MOVE && command->move.event == EVENT_RESENT);
 
 	return begins && command->result == 0;
 }
@@ -459,9 +474,12 @@ static void forget_result(struct store_command *command)
 {
 	command->record = NULL;
 	command->question = NULL;
-	command->errand_count = 0;
 	command->fence = 0;
 	command->makes_due = false;
+	if (command->kind == STORE_CLAIM)
+		command->claim.did_pick_up = false;
+	if (command->kind == STORE_TAKE || command->kind == STORE_DUE)
+		command->take.errand_count = 0;
 }
 
 static void settle_results(struct store *store, struct chain *changes, int r)
@@ -478,7 +496,8 @@ static void settle_results(struct store *store, struct chain *changes, int r)
 			if (r != FAIL_UNCERTAIN || !keeps_result(command))
 				forget_result(command);
 			command->result = r;
-			command->did_pick_up = false;
+			if (command->kind == STORE_CLAIM)
+				command->claim.did_pick_up = false;
 		} else {
 			stats_count_command(&counts, command);
 		}

@@ -137,7 +137,7 @@ static bool is_closing(struct store *store)
 
 bool deferred_affects_read(struct store *store, const struct store_command *command)
 {
-	if (command->kind == STORE_FIND && command->by_id)
+	if (command->kind == STORE_FIND && command->find.by_id)
 		return note_backlog_may_have(&store->notes, &command->operation.id);
 	return (command->kind == STORE_FIND || command->kind == STORE_LIST) &&
 	       note_backlog_count(&store->notes);

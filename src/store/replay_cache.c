@@ -110,7 +110,7 @@ static struct cached **make_room(struct replay_cache *cache, const struct store_
 
 static bool is_claim_by_key(const struct store_command *command)
 {
-	return command->kind == STORE_CLAIM && !command->repeat.match &&
+	return command->kind == STORE_CLAIM && !command->claim.repeat.match &&
 	       command->operation.token.len;
 }
 

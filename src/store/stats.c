@@ -69,10 +69,10 @@ static bool may_have_changed(const struct store_command *command)
 {
 	switch (command->kind) {
 	case STORE_PURGE:
-		return command->purged != 0;
+		return command->purge.purged != 0;
 	case STORE_TAKE:
 	case STORE_DUE:
-		return command->errand_count != 0 || command->cancelled_count != 0;
+		return command->take.errand_count != 0 || command->take.cancelled_count != 0;
 	default:
 		return true;
 	}
@@ -86,7 +86,7 @@ static void count_questions(const struct store_command *command, uint64_t counts
 
 	switch (command->kind) {
 	case STORE_LAPSE:
-		counts[APPROVAL_LAPSED] += command->cancelled_count;
+		counts[APPROVAL_LAPSED] += command->lapse.cancelled_count;
 		break;
 	case STORE_APPROVE:
 	case STORE_DENY:
@@ -105,8 +105,8 @@ static void count_questions(const struct store_command *command, uint64_t counts
 void stats_count_command(struct batch_counts *counts, const struct store_command *command)
 {
 	if (command->kind == STORE_PURGE) {
-		counts->purged += command->purged;
-		counts->tombstones += command->tombstones;
+		counts->purged += command->purge.purged;
+		counts->tombstones += command->purge.tombstones;
 	}
 	counts->changes += may_have_changed(command);
 	count_questions(command, counts->approvals);

@@ -36,19 +36,19 @@ static void write_query(struct buf *out, const struct store_command *command)
 	static const struct operation_id none;
 	char id[OPERATION_ID_TEXT + 1];
 
-	write_value(out, STR("token"), command->filter_token);
-	write_value(out, STR("task"), command->filter_task);
-	write_value(out, STR("action"), command->filter_action);
-	write_value(out, STR("account"), command->filter_account);
-	if (command->filter_state)
+	write_value(out, STR("token"), command->list.filter_token);
+	write_value(out, STR("task"), command->list.filter_task);
+	write_value(out, STR("action"), command->list.filter_action);
+	write_value(out, STR("account"), command->page.filter_account);
+	if (command->list.filter_state)
 		write_value(out, STR("state"),
-			    str_from(operation_state_name(command->filter_state)));
-	if (memcmp(&command->before, &none, sizeof(none)) != 0) {
-		operation_id_write(&command->before, id);
+			    str_from(operation_state_name(command->list.filter_state)));
+	if (memcmp(&command->page.before, &none, sizeof(none)) != 0) {
+		operation_id_write(&command->page.before, id);
 		write_value(out, STR("cursor"), str_from(id));
 	}
 	buf_append_str(out, out->len ? STR("&limit=") : STR("limit="));
-	buf_append_u64(out, command->limit);
+	buf_append_u64(out, command->page.limit);
 	require(!out->is_spoiled);
 }
 
@@ -60,13 +60,13 @@ static void check_again(const struct store_command *command, struct arena *mem)
 	buf_init(&query, QUERY_MAX);
 	write_query(&query, command);
 	require(query_list(buf_str(&query), true, mem, &again) == NULL);
-	require(str_equal(again.filter_token, command->filter_token));
-	require(str_equal(again.filter_task, command->filter_task));
-	require(str_equal(again.filter_action, command->filter_action));
-	require(str_equal(again.filter_account, command->filter_account));
-	require(again.filter_state == command->filter_state);
-	require(again.limit == command->limit);
-	require(memcmp(&again.before, &command->before, sizeof(again.before)) == 0);
+	require(str_equal(again.list.filter_token, command->list.filter_token));
+	require(str_equal(again.list.filter_task, command->list.filter_task));
+	require(str_equal(again.list.filter_action, command->list.filter_action));
+	require(str_equal(again.page.filter_account, command->page.filter_account));
+	require(again.list.filter_state == command->list.filter_state);
+	require(again.page.limit == command->page.limit);
+	require(memcmp(&again.page.before, &command->page.before, sizeof(again.page.before)) == 0);
 	buf_fini(&query);
 }
 
@@ -80,9 +80,9 @@ static void check_query(struct str query, bool may_choose)
 	arena_init(&mem, 8 * query.len + MEM_MAX);
 	wrong = query_list(query, may_choose, &mem, &command);
 	require(!wrong || wrong[0]);
-	require(may_choose || !command.filter_account.len);
+	require(may_choose || !command.page.filter_account.len);
 	if (!wrong) {
-		require(command.limit >= 1 && command.limit <= STORE_LIST_MAX);
+		require(command.page.limit >= 1 && command.page.limit <= STORE_LIST_MAX);
 		check_again(&command, &mem);
 	}
 	if (query_value(query, STR("wait"), &mem, &value))

@@ -64,7 +64,7 @@ static void hash_number(char kind, uint64_t number, struct hash *out_hash)
 
 static void add_rules(struct bench *bench, struct flight *flight)
 {
-	struct rule_facts *rules = &flight->command.rules;
+	struct rule_facts *rules = &flight->command.claim.rules;
 
 	if (bench->opens) {
 		rules->opens_budget = true;
@@ -94,9 +94,9 @@ static void make_invoice(struct flight *flight, unsigned long long number)
 	key.parts[0] = arena_printf(&flight->mem, "invoice-%llu", number);
 	command->operation.account = str_from(flight->account);
 	command->operation.action = key.action;
-	command->rules.has_unique =
+	command->claim.rules.has_unique =
 		business_key_hashes(&key, command->operation.account, hashes) == 0;
-	command->rules.unique = hashes[0];
+	command->claim.rules.unique = hashes[0];
 }
 
 static void start(struct bench *bench, struct flight *flight)
@@ -115,8 +115,8 @@ static void start(struct bench *bench, struct flight *flight)
 		.home = &bench->inbox,
 		.done = finished,
 		.owner = bench,
-		.retention_ms = 86400000,
-		.tombstone_ms = 86400000,
+		.claim.retention_ms = 86400000,
+		.claim.tombstone_ms = 86400000,
 	};
 	command->operation.account = STR("acme-corporation");
 	command->operation.token = str_from(flight->token);
@@ -141,15 +141,15 @@ static void start(struct bench *bench, struct flight *flight)
 static void settle(struct bench *bench, struct store_command *command)
 {
 	command->kind = STORE_SETTLE;
-	command->event = EVENT_SUCCEEDED;
-	command->answer.status = 201;
-	command->answer.is_kept = true;
-	command->answer.headers = str_from(headers);
-	command->answer.body = str_of(body, sizeof(body));
-	command->answer.length = sizeof(body);
+	command->move = (struct store_move){.event = EVENT_SUCCEEDED, .retention_ms = 86400000};
+	command->move.answer.status = 201;
+	command->move.answer.is_kept = true;
+	command->move.answer.headers = str_from(headers);
+	command->move.answer.body = str_of(body, sizeof(body));
+	command->move.answer.length = sizeof(body);
 	command->attempt.outcome = OUTCOME_CREATED;
 	if (bench->opens)
-		hash_number('b', bench->to_finish % BUDGETS, &command->opens);
+		hash_number('b', bench->to_finish % BUDGETS, &command->move.opens);
 	store_submit(bench->store, command);
 }
 

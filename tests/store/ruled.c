@@ -17,50 +17,50 @@ struct store_command *ruled_claim(struct world *world, const char *token)
 
 struct store_command *ruled_unique(struct store_command *claim, char identity)
 {
-	claim->rules.has_unique = true;
-	claim->rules.unique = ruled_hash('u', identity);
-	claim->rules.unique_ms = RULED_FOR_MS;
+	claim->claim.rules.has_unique = true;
+	claim->claim.rules.unique = ruled_hash('u', identity);
+	claim->claim.rules.unique_ms = RULED_FOR_MS;
 	return claim;
 }
 
 struct store_command *ruled_lock(struct store_command *claim, char lock)
 {
-	claim->rules.has_lock = true;
-	claim->rules.lock = ruled_hash('l', lock);
-	claim->rules.lock_name = STR("service=web");
+	claim->claim.rules.has_lock = true;
+	claim->claim.rules.lock = ruled_hash('l', lock);
+	claim->claim.rules.lock_name = STR("service=web");
 	return claim;
 }
 
 struct store_command *ruled_queue(struct store_command *claim, char lock)
 {
 	ruled_lock(claim, lock);
-	claim->rules.lock_queues = true;
+	claim->claim.rules.lock_queues = true;
 	claim->operation.is_dispatched = true;
-	claim->request.method = STR("POST");
-	claim->request.target = STR("/v1/tickets");
+	claim->claim.request.method = STR("POST");
+	claim->claim.request.target = STR("/v1/tickets");
 	return claim;
 }
 
 struct store_command *ruled_version(struct store_command *claim, int64_t version)
 {
-	claim->rules.has_version = true;
-	claim->rules.version = version;
+	claim->claim.rules.has_version = true;
+	claim->claim.rules.version = version;
 	return claim;
 }
 
 struct store_command *ruled_budget(struct store_command *claim, char budget, int64_t cents)
 {
-	claim->rules.has_budget = true;
-	claim->rules.budget = ruled_hash('b', budget);
-	claim->rules.spends = (struct money){.currency = "EUR", .minor_units = cents};
+	claim->claim.rules.has_budget = true;
+	claim->claim.rules.budget = ruled_hash('b', budget);
+	claim->claim.rules.spends = (struct money){.currency = "EUR", .minor_units = cents};
 	return claim;
 }
 
 struct store_command *ruled_opens(struct store_command *claim, int64_t cents)
 {
-	claim->rules.opens_budget = true;
-	claim->rules.opens = (struct money){.currency = "EUR", .minor_units = cents};
-	claim->rules.budget_ms = RULED_FOR_MS;
+	claim->claim.rules.opens_budget = true;
+	claim->claim.rules.opens = (struct money){.currency = "EUR", .minor_units = cents};
+	claim->claim.rules.budget_ms = RULED_FOR_MS;
 	return claim;
 }
 
@@ -68,13 +68,14 @@ struct store_command *ruled_outbox(struct store_command *claim)
 {
 	claim->operation.state = STATE_QUEUED;
 	claim->operation.is_dispatched = true;
-	claim->request = (struct store_request){.method = STR("POST"),
-						.target = STR("/v1/tickets?dry=no"),
-						.headers = STR("Content-Type: text/plain\r\n"),
-						.body = STR("hello"),
-						.has_body = true,
-						.lookup = STR("/v1/tickets?title=hello"),
-						.key_place = STR("header X-Key")};
+	claim->claim.request =
+		(struct store_request){.method = STR("POST"),
+				       .target = STR("/v1/tickets?dry=no"),
+				       .headers = STR("Content-Type: text/plain\r\n"),
+				       .body = STR("hello"),
+				       .has_body = true,
+				       .lookup = STR("/v1/tickets?title=hello"),
+				       .key_place = STR("header X-Key")};
 	return claim;
 }
 
@@ -82,10 +83,10 @@ struct store_command *ruled_asking(struct store_command *claim, unsigned needed)
 {
 	claim->operation.action = STR("payments.create");
 	claim->operation.upstream = STR("default");
-	claim->request = (struct store_request){.method = STR("POST"),
-						.target = STR("/v1/payments"),
-						.body = STR("{\"amount\":1}"),
-						.has_body = true};
+	claim->claim.request = (struct store_request){.method = STR("POST"),
+						      .target = STR("/v1/payments"),
+						      .body = STR("{\"amount\":1}"),
+						      .has_body = true};
 	claim->approval = (struct store_approval){.needed = needed,
 						  .for_ms = RULED_OPEN_MS,
 						  .policy = ruled_hash('p', 'p'),
@@ -131,7 +132,7 @@ struct store_command *ruled_settled_until(struct world *world,
 {
 	struct store_command *settle = world_settle(world, operation, event);
 
-	settle->next_ms = world->now_ms + after_ms;
+	settle->move.schedule.next_ms = world->now_ms + after_ms;
 	assert_int_equal(world_do(world, settle), 0);
 	return settle;
 }
@@ -142,9 +143,9 @@ struct store_command *ruled_moved(struct world *world, const struct store_operat
 	struct store_command *move = world_command(world, STORE_MOVE);
 
 	move->operation.id = operation->id;
-	move->any_epoch = true;
-	move->event = event;
-	move->next_ms = world->now_ms;
+	move->move.any_epoch = true;
+	move->move.event = event;
+	move->move.schedule.next_ms = world->now_ms;
 	assert_int_equal(world_do(world, move), 0);
 	return move;
 }
@@ -155,7 +156,7 @@ void ruled_open_budget(struct world *world, const char *token, char budget, int6
 		ruled_done(world, ruled_opens(ruled_claim(world, token), cents));
 	struct store_command *settle = world_settle(world, &payment, EVENT_SUCCEEDED);
 
-	settle->opens = ruled_hash('b', budget);
+	settle->move.opens = ruled_hash('b', budget);
 	assert_int_equal(world_do(world, settle), 0);
 }
 
@@ -164,7 +165,7 @@ static struct store_command *errands(struct world *world, enum store_kind kind, 
 	struct store_command *command = world_command(world, kind);
 
 	command->operation.upstream = STR("default");
-	command->limit = limit;
+	command->take.limit = limit;
 	command->attempt = (struct store_attempt){.at_ms = world->now_ms,
 						  .by = ACTOR_DISPATCHER,
 						  .note = STR("its turn"),

@@ -44,7 +44,7 @@ static void unsent_operation_yields_to_the_new_credential(void **state)
 
 	ruled_settled(world, &first, EVENT_NOT_SENT);
 	ruled_done(world, tracked(world, "new", 1));
-	retry->may_pick_up = true;
+	retry->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, retry), STORE_CREDENTIAL_CHANGED);
 }
 
@@ -70,7 +70,9 @@ static int with_legacy(struct world *world, enum store_kind kind, const char *ke
 	struct store_command *command = world_claim(world, "ann", key, 'a');
 
 	command->kind = kind;
-	command->legacy_account = STR("anonymous");
+	if (kind == STORE_FIND)
+		command->find = (struct store_find){0};
+	command->caller.legacy_account = STR("anonymous");
 	return world_do(world, command);
 }
 

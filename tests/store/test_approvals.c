@@ -23,14 +23,14 @@ static struct store_command *lapsed(struct world *world)
 {
 	struct store_command *lapse = world_command(world, STORE_LAPSE);
 
-	lapse->limit = 8;
+	lapse->lapse.limit = 8;
 	assert_int_equal(world_do(world, lapse), 0);
 	return lapse;
 }
 
 static void assert_nothing_is_taken(struct world *world)
 {
-	assert_int_equal(ruled_taken(world, 8)->errand_count, 0);
+	assert_int_equal(ruled_taken(world, 8)->take.errand_count, 0);
 }
 
 /* Asked, agreed to, sent once, done. */
@@ -53,14 +53,14 @@ static void is_sent_when_it_is_agreed_to(void **state)
 	assert_int_equal(answer->approval.stand, APPROVAL_GIVEN);
 	assert_true(answer->makes_due);
 	take = ruled_taken(world, 8);
-	assert_int_equal(take->errand_count, 1);
-	assert_str(take->errands[0].request.body, "{\"amount\":1}");
-	assert_int_equal(take->errands[0].approval.given, 1);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_str(take->take.errands[0].request.body, "{\"amount\":1}");
+	assert_int_equal(take->take.errands[0].approval.given, 1);
 	assert_nothing_is_taken(world);
-	ruled_settled(world, &take->errands[0].operation, EVENT_SUCCEEDED);
+	ruled_settled(world, &take->take.errands[0].operation, EVENT_SUCCEEDED);
 	find = ruled_found(world, &claim->operation);
 	assert_int_equal(find->operation.state, STATE_COMPLETED);
-	assert_int_equal(find->request.method.len, 0);
+	assert_int_equal(find->find.request.method.len, 0);
 	assert_str(find->approval.shown, "{\"summary\":\"Pay\"}");
 	assert_non_null(strstr(find->approval.answers.at, "\"by\":\"alice\""));
 }
@@ -99,7 +99,7 @@ static void two_have_to_agree_and_no_one_twice(void **state)
 	assert_int_equal(world_do(world, answer), STORE_AGAIN);
 	assert_nothing_is_taken(world);
 	assert_int_equal(answered(world, STORE_APPROVE, &operation, "bob"), 0);
-	assert_int_equal(ruled_taken(world, 8)->errand_count, 1);
+	assert_int_equal(ruled_taken(world, 8)->take.errand_count, 1);
 }
 
 static void requester_does_not_agree_to_itself(void **state)
@@ -161,7 +161,7 @@ static void one_of_two_at_the_same_time(void **state)
 		assert_int_equal(answers[1]->result, STORE_LOST);
 		assert_int_equal(answers[1]->approval.given, kinds[i][0] == STORE_APPROVE);
 	}
-	assert_int_equal(ruled_taken(world, 8)->errand_count, 2);
+	assert_int_equal(ruled_taken(world, 8)->take.errand_count, 2);
 }
 
 /* Two of two, at the same time: both count, once. */
@@ -183,7 +183,7 @@ static void both_of_two_at_the_same_time(void **state)
 	assert_int_equal(answers[1]->result, 0);
 	assert_int_equal(answers[2]->result, STORE_LOST);
 	assert_int_equal(answers[1]->approval.given, 2);
-	assert_int_equal(ruled_taken(world, 8)->errand_count, 1);
+	assert_int_equal(ruled_taken(world, 8)->take.errand_count, 1);
 }
 
 static void late_answer_finds_it_over(void **state)
@@ -193,7 +193,7 @@ static void late_answer_finds_it_over(void **state)
 	struct store_command *answer;
 
 	world->now_ms += RULED_OPEN_MS - 1;
-	assert_int_equal(lapsed(world)->cancelled_count, 0);
+	assert_int_equal(lapsed(world)->lapse.cancelled_count, 0);
 	world->now_ms += 1;
 	answer = ruled_answering(world, STORE_APPROVE, &operation, "alice");
 	assert_int_equal(world_do(world, answer), STORE_LAPSED);
@@ -213,15 +213,15 @@ static void nobody_answers(void **state)
 	world->now_ms += 10;
 	second = asked(world, "t2", 2);
 	assert_int_equal(answered(world, STORE_APPROVE, &second, "alice"), 0);
-	assert_int_equal(lapsed(world)->due_ms, world->now_ms + RULED_OPEN_MS - 10);
+	assert_int_equal(lapsed(world)->lapse.due_ms, world->now_ms + RULED_OPEN_MS - 10);
 	world->now_ms += RULED_OPEN_MS - 10;
 	lapse = lapsed(world);
-	assert_int_equal(lapse->cancelled_count, 1);
-	assert_same_id(&lapse->cancelled[0], &first.id);
-	assert_int_equal(lapse->due_ms, world->now_ms + 10);
+	assert_int_equal(lapse->lapse.cancelled_count, 1);
+	assert_same_id(&lapse->lapse.cancelled[0], &first.id);
+	assert_int_equal(lapse->lapse.due_ms, world->now_ms + 10);
 	world->now_ms += 10;
-	assert_int_equal(lapsed(world)->cancelled_count, 1);
-	assert_int_equal(lapsed(world)->due_ms, 0);
+	assert_int_equal(lapsed(world)->lapse.cancelled_count, 1);
+	assert_int_equal(lapsed(world)->lapse.due_ms, 0);
 	assert_int_equal(ruled_found(world, &second)->approval.stand, APPROVAL_LAPSED);
 }
 
@@ -233,22 +233,22 @@ static void oldest_is_the_one_that_waits_longest(void **state)
 	struct store_operation first, second;
 	struct store_command *again;
 
-	assert_int_equal(lapsed(world)->oldest_ms, 0);
+	assert_int_equal(lapsed(world)->lapse.oldest_ms, 0);
 	first = asked(world, "t1", 1);
 	world->now_ms += 10;
 	second = asked(world, "t2", 1);
-	assert_int_equal(lapsed(world)->oldest_ms, first_ms);
+	assert_int_equal(lapsed(world)->lapse.oldest_ms, first_ms);
 	world->now_ms += 10;
 	again = world_command(world, STORE_ASK_AGAIN);
 	again->operation.id = first.id;
 	again->approval =
 		(struct store_approval){.needed = 1, .for_ms = RULED_OPEN_MS, .shown = STR("{}")};
 	assert_int_equal(world_do(world, again), 0);
-	assert_int_equal(lapsed(world)->oldest_ms, first_ms + 10);
+	assert_int_equal(lapsed(world)->lapse.oldest_ms, first_ms + 10);
 	assert_int_equal(answered(world, STORE_DENY, &second, "alice"), 0);
-	assert_int_equal(lapsed(world)->oldest_ms, first_ms + 20);
+	assert_int_equal(lapsed(world)->lapse.oldest_ms, first_ms + 20);
 	ruled_moved(world, &first, EVENT_CANCELLED);
-	assert_int_equal(lapsed(world)->oldest_ms, 0);
+	assert_int_equal(lapsed(world)->lapse.oldest_ms, 0);
 }
 
 static void expect_ends(struct world *world, uint64_t given, uint64_t denied, uint64_t lapsed_count,
@@ -280,7 +280,7 @@ static void each_end_is_counted_once(void **state)
 	world->now_ms += RULED_OPEN_MS;
 	assert_int_equal(answered(world, STORE_APPROVE, &late, "alice"), STORE_LAPSED);
 	expect_ends(world, 1, 1, 1, 0);
-	assert_int_equal(lapsed(world)->cancelled_count, 1);
+	assert_int_equal(lapsed(world)->lapse.cancelled_count, 1);
 	assert_int_equal(answered(world, STORE_APPROVE, &later, "alice"), STORE_LOST);
 	back = asked(world, "t5", 1);
 	ruled_moved(world, &back, EVENT_CANCELLED);
@@ -303,9 +303,9 @@ static void clock_that_is_set_back_opens_nothing_longer(void **state)
 	set_clock_back(world, RULED_OPEN_MS);
 	assert_int_equal(answered(world, STORE_APPROVE, &operation, "alice"), STORE_LAPSED);
 	asked(world, "t2", 1);
-	assert_int_equal(lapsed(world)->cancelled_count, 0);
+	assert_int_equal(lapsed(world)->lapse.cancelled_count, 0);
 	set_clock_back(world, RULED_OPEN_MS);
-	assert_int_equal(lapsed(world)->cancelled_count, 1);
+	assert_int_equal(lapsed(world)->lapse.cancelled_count, 1);
 	assert_nothing_is_taken(world);
 }
 
@@ -320,7 +320,7 @@ static void withdrawn_before_it_is_answered(void **state)
 	assert_int_equal(ruled_found(world, &operation)->approval.stand, APPROVAL_WITHDRAWN);
 	assert_int_equal(answered(world, STORE_APPROVE, &operation, "alice"), STORE_LOST);
 	world->now_ms += RULED_OPEN_MS;
-	assert_int_equal(lapsed(world)->cancelled_count, 0);
+	assert_int_equal(lapsed(world)->lapse.cancelled_count, 0);
 	assert_nothing_is_taken(world);
 }
 
@@ -337,18 +337,18 @@ static void no_other_move_lets_it_through(void **state)
 		struct store_command *move = world_command(world, STORE_MOVE);
 
 		move->operation.id = operation.id;
-		move->any_epoch = true;
-		move->event = events[i];
+		move->move.any_epoch = true;
+		move->move.event = events[i];
 		assert_int_equal(world_do(world, move), STORE_LOST);
 	}
 	pick_up = ruled_claim(world, "t1");
-	pick_up->may_pick_up = true;
+	pick_up->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, pick_up), STORE_EXISTS);
 	assert_int_equal(answered(world, STORE_APPROVE, &operation, "alice"), 0);
 	pick_up = ruled_claim(world, "t1");
-	pick_up->may_pick_up = true;
+	pick_up->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, pick_up), STORE_EXISTS);
-	assert_int_equal(ruled_taken(world, 8)->errand_count, 1);
+	assert_int_equal(ruled_taken(world, 8)->take.errand_count, 1);
 }
 
 /* While it waits it has its identity and its amount; a no gives both back. */
@@ -367,7 +367,7 @@ static void no_gives_back_what_it_had(void **state)
 	claim = ruled_budget(ruled_asking(ruled_claim(world, "t3"), 1), 'b', 70);
 	assert_int_equal(world_do(world, claim), STORE_OVER_BUDGET);
 	assert_int_equal(answered(world, STORE_DENY, &first, "alice"), 0);
-	assert_int_equal(ruled_found(world, &first)->request.method.len, 0);
+	assert_int_equal(ruled_found(world, &first)->find.request.method.len, 0);
 	claim = ruled_budget(ruled_unique(ruled_asking(ruled_claim(world, "t4"), 1), 'u'), 'b',
 			     100);
 	ruled_done(world, claim);
@@ -389,9 +389,9 @@ static void lock_is_for_who_is_agreed_to(void **state)
 	other = ruled_lock(ruled_claim(world, "t3"), 'x');
 	assert_int_equal(world_do(world, other), STORE_LOCKED);
 	take = ruled_taken(world, 8);
-	assert_int_equal(take->errand_count, 1);
-	assert_same_id(&take->errands[0].operation.id, &waits.id);
-	assert_int_equal(take->errands[0].fence, 2);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_same_id(&take->take.errands[0].operation.id, &waits.id);
+	assert_int_equal(take->take.errands[0].fence, 2);
 }
 
 static void version_that_moved_meanwhile(void **state)
@@ -405,8 +405,8 @@ static void version_that_moved_meanwhile(void **state)
 	ruled_settled(world, &holder, EVENT_SUCCEEDED);
 	assert_int_equal(answered(world, STORE_APPROVE, &waits, "alice"), 0);
 	take = ruled_taken(world, 8);
-	assert_int_equal(take->errand_count, 0);
-	assert_int_equal(take->cancelled_count, 1);
+	assert_int_equal(take->take.errand_count, 0);
+	assert_int_equal(take->take.cancelled_count, 1);
 	assert_int_equal(ruled_found(world, &waits)->operation.state, STATE_CANCELLED);
 	assert_int_equal(ruled_found(world, &waits)->approval.stand, APPROVAL_GIVEN);
 }
@@ -486,7 +486,7 @@ static void asked_again_all_answers_are_void(void **state)
 	assert_int_equal(world_do(world, asking_again(world, &operation, 1)), 0); /* queued */
 	assert_nothing_is_taken(world);
 	assert_int_equal(agreed_anew(world, &operation, "bob"), 0);
-	assert_int_equal(ruled_taken(world, 8)->errand_count, 1);
+	assert_int_equal(ruled_taken(world, 8)->take.errand_count, 1);
 }
 
 /* The dispatcher has it in hand, has sent nothing, and sees that the question is another now. */
@@ -499,11 +499,11 @@ static void asked_again_when_it_was_taken(void **state)
 
 	assert_int_equal(answered(world, STORE_APPROVE, &operation, "alice"), 0);
 	take = ruled_taken(world, 8);
-	assert_int_equal(take->errand_count, 1);
+	assert_int_equal(take->take.errand_count, 1);
 	again = asking_again(world, &operation, 1); /* not of its epoch */
 	assert_int_equal(world_do(world, again), STORE_LOST);
-	again = asking_again(world, &take->errands[0].operation, 1);
-	again->attempt_number = take->errands[0].attempt_number;
+	again = asking_again(world, &take->take.errands[0].operation, 1);
+	again->attempt_number = take->take.errands[0].attempt_number;
 	assert_int_equal(world_do(world, again), 0);
 	assert_int_equal(again->operation.state, STATE_AWAITING_APPROVAL);
 	ruled_done(world, ruled_lock(ruled_claim(world, "t2"), 'x')); /* its lock is free */
@@ -527,15 +527,15 @@ static void a_page_ends_where_it_is_full(void **state)
 		ruled_done(world, claim);
 	}
 	for (size_t seen = 0; seen < 4; seen += 2) {
-		page->limit = 8;
+		page->page.limit = 8;
 		assert_int_equal(world_do(world, page), 0);
-		assert_int_equal(page->found_count, 2);
-		assert_true(page->has_more);
-		page->before = page->next_before;
+		assert_int_equal(page->list.found_count, 2);
+		assert_true(page->page.has_more);
+		page->page.before = page->page.next_before;
 	}
 	assert_int_equal(world_do(world, page), 0);
-	assert_int_equal(page->found_count, 1);
-	assert_false(page->has_more);
+	assert_int_equal(page->list.found_count, 1);
+	assert_false(page->page.has_more);
 }
 
 static void pages_have_those_that_wait_first(void **state)
@@ -553,28 +553,28 @@ static void pages_have_those_that_wait_first(void **state)
 	assert_int_equal(answered(world, STORE_DENY, &operations[3], "alice"), 0);
 	assert_int_equal(answered(world, STORE_APPROVE, &operations[1], "alice"), 0);
 	page = world_command(world, STORE_APPROVALS);
-	page->limit = 3;
+	page->page.limit = 3;
 	assert_int_equal(world_do(world, page), 0);
-	assert_int_equal(page->found_count, 3);
-	assert_same_id(&page->found[0].id, &operations[2].id);
-	assert_same_id(&page->found[1].id, &operations[0].id);
-	assert_same_id(&page->found[2].id, &operations[3].id);
-	assert_int_equal(page->approvals[2].stand, APPROVAL_DENIED);
-	assert_str(page->approvals[0].shown, "{\"summary\":\"Pay\"}");
-	assert_true(page->has_more && page->is_past);
-	page->before = page->next_before;
+	assert_int_equal(page->list.found_count, 3);
+	assert_same_id(&page->list.found[0].id, &operations[2].id);
+	assert_same_id(&page->list.found[1].id, &operations[0].id);
+	assert_same_id(&page->list.found[2].id, &operations[3].id);
+	assert_int_equal(page->list.approvals[2].stand, APPROVAL_DENIED);
+	assert_str(page->list.approvals[0].shown, "{\"summary\":\"Pay\"}");
+	assert_true(page->page.has_more && page->list.is_past);
+	page->page.before = page->page.next_before;
 	assert_int_equal(world_do(world, page), 0);
-	assert_int_equal(page->found_count, 1);
-	assert_same_id(&page->found[0].id, &operations[1].id);
-	assert_false(page->has_more);
+	assert_int_equal(page->list.found_count, 1);
+	assert_same_id(&page->list.found[0].id, &operations[1].id);
+	assert_false(page->page.has_more);
 	page = world_command(world, STORE_APPROVALS);
-	page->limit = 8;
-	page->filter_state = STATE_AWAITING_APPROVAL;
+	page->page.limit = 8;
+	page->list.filter_state = STATE_AWAITING_APPROVAL;
 	assert_int_equal(world_do(world, page), 0);
-	assert_int_equal(page->found_count, 2);
-	page->filter_account = STR("other");
+	assert_int_equal(page->list.found_count, 2);
+	page->page.filter_account = STR("other");
 	assert_int_equal(world_do(world, page), 0);
-	assert_int_equal(page->found_count, 0);
+	assert_int_equal(page->list.found_count, 0);
 }
 
 static void equal_questions_know_of_each_other(void **state)
@@ -586,16 +586,16 @@ static void equal_questions_know_of_each_other(void **state)
 	claim->approval.alike = ruled_hash('s', 'o');
 	other = ruled_done(world, claim);
 	find = ruled_found(world, &first);
-	assert_int_equal(find->alike_count, 1);
-	assert_same_id(&find->alike[0], &second.id);
-	assert_same_id(&find->previous, &nobody);
+	assert_int_equal(find->find.alike_count, 1);
+	assert_same_id(&find->find.alike[0], &second.id);
+	assert_same_id(&find->find.previous, &nobody);
 	assert_int_equal(answered(world, STORE_APPROVE, &second, "alice"), 0);
 	take = ruled_taken(world, 8);
-	ruled_settled(world, &take->errands[0].operation, EVENT_SUCCEEDED);
+	ruled_settled(world, &take->take.errands[0].operation, EVENT_SUCCEEDED);
 	find = ruled_found(world, &other);
-	assert_int_equal(find->alike_count, 0);
-	assert_same_id(&find->previous, &second.id);
-	assert_str(find->previous_shown, "{\"summary\":\"Pay\"}");
+	assert_int_equal(find->find.alike_count, 0);
+	assert_same_id(&find->find.previous, &second.id);
+	assert_str(find->find.previous_shown, "{\"summary\":\"Pay\"}");
 }
 
 /* An agent cannot pile up questions without end. */
@@ -607,11 +607,11 @@ static void so_many_may_wait_for_people(void **state)
 
 	asked(world, "t2", 1);
 	claim = ruled_asking(ruled_claim(world, "t3"), 1);
-	claim->waiting_max = 2;
+	claim->claim.waiting_max = 2;
 	assert_int_equal(world_do(world, claim), STORE_FULL);
 	assert_int_equal(answered(world, STORE_DENY, &first, "alice"), 0);
 	claim = ruled_asking(ruled_claim(world, "t3"), 1);
-	claim->waiting_max = 2;
+	claim->claim.waiting_max = 2;
 	assert_int_equal(world_do(world, claim), 0);
 }
 
@@ -624,8 +624,8 @@ static void is_asked_once_for_all_its_sendings(void **state)
 
 	assert_int_equal(answered(world, STORE_APPROVE, &operation, "alice"), 0);
 	take = ruled_taken(world, 8);
-	ruled_settled(world, &take->errands[0].operation, EVENT_NOT_SENT);
-	assert_int_equal(ruled_taken(world, 8)->errand_count, 1);
+	ruled_settled(world, &take->take.errands[0].operation, EVENT_NOT_SENT);
+	assert_int_equal(ruled_taken(world, 8)->take.errand_count, 1);
 }
 
 static void is_forgotten_with_its_operation(void **state)
@@ -638,11 +638,11 @@ static void is_forgotten_with_its_operation(void **state)
 	assert_int_equal(answered(world, STORE_DENY, &operation, "alice"), 0);
 	world->now_ms += 400 * (int64_t)DAY_MS;
 	assert_int_equal(world_do(world, purge), 0);
-	assert_int_equal(purge->purged, 1);
+	assert_int_equal(purge->purge.purged, 1);
 	page = world_command(world, STORE_APPROVALS);
-	page->limit = 8;
+	page->page.limit = 8;
 	assert_int_equal(world_do(world, page), 0);
-	assert_int_equal(page->found_count, 1);
+	assert_int_equal(page->list.found_count, 1);
 }
 
 /* Nobody knows whether the answer was recorded: a second look says. */
@@ -665,7 +665,7 @@ static void uncertain_answer_is_looked_at_again(void **state)
 		assert_int_equal(was_kept, i);
 	}
 	assert_int_equal(answered(world, STORE_APPROVE, &operation, "alice"), STORE_LOST);
-	assert_int_equal(ruled_taken(world, 8)->errand_count, 1);
+	assert_int_equal(ruled_taken(world, 8)->take.errand_count, 1);
 }
 
 int main(void)

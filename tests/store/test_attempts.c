@@ -19,18 +19,18 @@ static void attempt_begins_with_its_claim(void **state)
 	assert_int_equal(claim->operation.attempts, 1);
 	find = world_find_token(world, "acme", "t1");
 	assert_int_equal(find->operation.attempts, 1);
-	assert_int_equal(find->attempt_count, 1);
-	assert_int_equal(find->attempts[0].outcome, 0);
-	assert_str(find->attempts[0].agent, "agent-1");
-	assert_str(find->attempts[0].credential, "key_1");
-	assert_str(find->attempts[0].task, "task-1");
-	assert_str(find->attempts[0].step, "step-1");
-	assert_str(find->attempts[0].request_id, "request-1");
-	assert_int_equal(find->attempts[0].delivered, -1);
-	page->filter_task = STR("task-1");
+	assert_int_equal(find->find.attempt_count, 1);
+	assert_int_equal(find->find.attempts[0].outcome, 0);
+	assert_str(find->find.attempts[0].agent, "agent-1");
+	assert_str(find->find.attempts[0].credential, "key_1");
+	assert_str(find->find.attempts[0].task, "task-1");
+	assert_str(find->find.attempts[0].step, "step-1");
+	assert_str(find->find.attempts[0].request_id, "request-1");
+	assert_int_equal(find->find.attempts[0].delivered, -1);
+	page->list.filter_task = STR("task-1");
 	assert_int_equal(world_do(world, page), 0);
-	assert_int_equal(page->found_count, 1);
-	assert_memory_equal(&page->found[0].id, &claim->operation.id, OPERATION_ID_SIZE);
+	assert_int_equal(page->list.found_count, 1);
+	assert_memory_equal(&page->list.found[0].id, &claim->operation.id, OPERATION_ID_SIZE);
 }
 
 static void attempt_ends_with_its_settlement(void **state)
@@ -47,11 +47,11 @@ static void attempt_ends_with_its_settlement(void **state)
 	assert_int_equal(world_do(world, settle), STORE_LOST);
 	find = world_find_token(world, "acme", "t1");
 	assert_int_equal(find->operation.attempts, 1);
-	assert_int_equal(find->attempt_count, 1);
-	assert_int_equal(find->attempts[0].outcome, OUTCOME_UNKNOWN);
-	assert_int_equal(find->attempts[0].at_ms, world->now_ms - 5000);
-	assert_str(find->attempts[0].agent, "agent-1");
-	assert_str(find->attempts[0].request_id, "request-1");
+	assert_int_equal(find->find.attempt_count, 1);
+	assert_int_equal(find->find.attempts[0].outcome, OUTCOME_UNKNOWN);
+	assert_int_equal(find->find.attempts[0].at_ms, world->now_ms - 5000);
+	assert_str(find->find.attempts[0].agent, "agent-1");
+	assert_str(find->find.attempts[0].request_id, "request-1");
 }
 
 /* A claim that is none begins nothing; one that picks up begins the next attempt. */
@@ -69,21 +69,21 @@ static void each_sending_has_its_attempt(void **state)
 	assert_int_equal(again->attempt_number, 0);
 	assert_int_equal(again->operation.attempts, 1);
 	again = world_claim(world, "acme", "t1", 'a');
-	again->may_pick_up = true;
+	again->claim.may_pick_up = true;
 	again->attempt.agent = STR("agent-2");
 	assert_int_equal(world_do(world, again), 0);
 	assert_int_equal(again->attempt_number, 2);
 	assert_int_equal(again->operation.attempts, 2);
 	find = world_find_token(world, "acme", "t1");
-	assert_int_equal(find->attempt_count, 2);
-	assert_int_equal(find->attempts[0].outcome, OUTCOME_NOT_SENT);
-	assert_int_equal(find->attempts[1].outcome, 0);
-	assert_str(find->attempts[1].agent, "agent-2");
+	assert_int_equal(find->find.attempt_count, 2);
+	assert_int_equal(find->find.attempts[0].outcome, OUTCOME_NOT_SENT);
+	assert_int_equal(find->find.attempts[1].outcome, 0);
+	assert_str(find->find.attempts[1].agent, "agent-2");
 	world_do(world, world_settle(world, &again->operation, EVENT_SUCCEEDED));
 	find = world_find_token(world, "acme", "t1");
-	assert_int_equal(find->attempt_count, 2);
-	assert_int_equal(find->attempts[0].outcome, OUTCOME_NOT_SENT);
-	assert_int_equal(find->attempts[1].outcome, OUTCOME_CREATED);
+	assert_int_equal(find->find.attempt_count, 2);
+	assert_int_equal(find->find.attempts[0].outcome, OUTCOME_NOT_SENT);
+	assert_int_equal(find->find.attempts[1].outcome, OUTCOME_CREATED);
 }
 
 static void settlement_without_a_number_ends_no_attempt(void **state)
@@ -97,8 +97,8 @@ static void settlement_without_a_number_ends_no_attempt(void **state)
 	assert_int_equal(world_do(world, settle), 0);
 	find = world_find_token(world, "acme", "t1");
 	assert_int_equal(find->operation.state, STATE_COMPLETED);
-	assert_int_equal(find->attempt_count, 1);
-	assert_int_equal(find->attempts[0].outcome, 0);
+	assert_int_equal(find->find.attempt_count, 1);
+	assert_int_equal(find->find.attempts[0].outcome, 0);
 }
 
 static struct store_command *note(struct world *world, const struct operation_id *id, int number)
@@ -125,10 +125,11 @@ static void history_is_bounded(void **state)
 	world_wait(world, NOTES);
 	find = world_find_token(world, "acme", "t1");
 	assert_int_equal(find->operation.attempts, NOTES);
-	assert_int_equal(find->attempt_count, STORE_HISTORY_MAX);
-	assert_int_equal(find->attempts[0].outcome, OUTCOME_CREATED);
-	assert_int_equal(find->attempts[1].at_ms, world->now_ms + NOTES - STORE_HISTORY_MAX + 2);
-	assert_int_equal(find->attempts[STORE_HISTORY_MAX - 1].at_ms, world->now_ms + NOTES);
+	assert_int_equal(find->find.attempt_count, STORE_HISTORY_MAX);
+	assert_int_equal(find->find.attempts[0].outcome, OUTCOME_CREATED);
+	assert_int_equal(find->find.attempts[1].at_ms,
+			 world->now_ms + NOTES - STORE_HISTORY_MAX + 2);
+	assert_int_equal(find->find.attempts[STORE_HISTORY_MAX - 1].at_ms, world->now_ms + NOTES);
 }
 
 /* Notes wait in two forms, with or without a command, and are sorted by operation. */
@@ -156,9 +157,9 @@ static void interleaved_notes_keep_their_order(void **state)
 	for (int i = 0; i < OPERATIONS; i++) {
 		struct store_command *find = world_find_token(world, "acme", tokens[2 - i]);
 
-		assert_int_equal(find->attempt_count, 1 + NOTES / OPERATIONS);
+		assert_int_equal(find->find.attempt_count, 1 + NOTES / OPERATIONS);
 		for (int n = 0; n < NOTES / OPERATIONS; n++)
-			assert_int_equal(find->attempts[1 + n].at_ms,
+			assert_int_equal(find->find.attempts[1 + n].at_ms,
 					 world->now_ms + n * OPERATIONS + i);
 	}
 }
@@ -181,17 +182,17 @@ static void note_needs_nobody(void **state)
 	store_note(world->store, &first.id, &attempt);
 	for (int i = 0; i < 600; i++) { /* it is written by itself, within a second or so */
 		find = world_find_token(world, "acme", "t1");
-		if (find->attempt_count == 2)
+		if (find->find.attempt_count == 2)
 			break;
 		nanosleep(&nap, NULL);
 	}
-	assert_int_equal(find->attempt_count, 2);
-	assert_str(find->attempts[1].agent, "agent-2");
-	assert_str(find->attempts[1].task, "task-2");
-	assert_str(find->attempts[1].step, "step-2");
-	assert_str(find->attempts[1].request_id, "request-2");
-	assert_str(find->attempts[1].credential, "key_2");
-	assert_int_equal(find->attempts[1].delivered, 0);
+	assert_int_equal(find->find.attempt_count, 2);
+	assert_str(find->find.attempts[1].agent, "agent-2");
+	assert_str(find->find.attempts[1].task, "task-2");
+	assert_str(find->find.attempts[1].step, "step-2");
+	assert_str(find->find.attempts[1].request_id, "request-2");
+	assert_str(find->find.attempts[1].credential, "key_2");
+	assert_int_equal(find->find.attempts[1].delivered, 0);
 }
 
 static void note_of_nothing_is_absent(void **state)
@@ -236,17 +237,17 @@ static void amendment_says_what_became_of_the_answer(void **state)
 	assert_int_equal(do_lazily(world, note(world, &first.id, 2), "n1"), 0);
 	assert_int_equal(do_lazily(world, amendment(world, &first.id, 1), "n2"), 0);
 	find = world_find_token(world, "acme", "t1");
-	assert_int_equal(find->attempt_count, 2);
-	assert_int_equal(find->attempts[0].delivered, 0);
-	assert_int_equal(find->attempts[0].outcome, OUTCOME_CREATED);
-	assert_int_equal(find->attempts[1].delivered, 1);
+	assert_int_equal(find->find.attempt_count, 2);
+	assert_int_equal(find->find.attempts[0].delivered, 0);
+	assert_int_equal(find->find.attempts[0].outcome, OUTCOME_CREATED);
+	assert_int_equal(find->find.attempts[1].delivered, 1);
 
 	assert_int_equal(do_lazily(world, amendment(world, &first.id, 0), "n3"), STORE_ABSENT);
 	assert_int_equal(do_lazily(world, amendment(world, &first.id, 3), "n4"), STORE_ABSENT);
 	guessed.bytes[OPERATION_ID_SIZE - 1] ^= 1;
 	assert_int_equal(do_lazily(world, amendment(world, &guessed, 2), "n5"), STORE_ABSENT);
 	find = world_find_token(world, "acme", "t1");
-	assert_int_equal(find->attempts[1].delivered, 1);
+	assert_int_equal(find->find.attempts[1].delivered, 1);
 }
 
 static void amendment_needs_nobody(void **state)
@@ -257,7 +258,7 @@ static void amendment_needs_nobody(void **state)
 
 	store_amend(world->store, &sent);
 	assert_int_equal(do_lazily(world, note(world, &first.id, 2), "n1"), 0);
-	assert_int_equal(world_find_token(world, "acme", "t1")->attempts[0].delivered, 0);
+	assert_int_equal(world_find_token(world, "acme", "t1")->find.attempts[0].delivered, 0);
 }
 
 /* One that many others have pushed out of the history ends all the same. */
@@ -270,7 +271,7 @@ static void attempt_that_is_no_longer_kept_ends_quietly(void **state)
 	world_do(world, claim);
 	world_do(world, world_settle(world, &claim->operation, EVENT_NOT_SENT));
 	again = world_claim(world, "acme", "t1", 'a');
-	again->may_pick_up = true;
+	again->claim.may_pick_up = true;
 	world_do(world, again);
 	for (int i = 0; i < NOTES; i++)
 		world_submit(world, note(world, &claim->operation.id, i));
@@ -282,10 +283,10 @@ static void attempt_that_is_no_longer_kept_ends_quietly(void **state)
 			 STORE_ABSENT);
 	find = world_find_token(world, "acme", "t1");
 	assert_int_equal(find->operation.attempts, NOTES + 2);
-	assert_int_equal(find->attempt_count, STORE_HISTORY_MAX);
+	assert_int_equal(find->find.attempt_count, STORE_HISTORY_MAX);
 	for (int i = 1; i < STORE_HISTORY_MAX; i++) {
-		assert_int_equal(find->attempts[i].outcome, OUTCOME_REPLAYED);
-		assert_int_equal(find->attempts[i].delivered, 1);
+		assert_int_equal(find->find.attempts[i].outcome, OUTCOME_REPLAYED);
+		assert_int_equal(find->find.attempts[i].delivered, 1);
 	}
 }
 
@@ -299,10 +300,10 @@ static void attempt_is_not_before_its_operation(void **state)
 	assert_int_equal(do_lazily(world, note(world, &claim->operation.id, -7), "n1"), 0);
 	assert_int_equal(do_lazily(world, note(world, &claim->operation.id, 7), "n2"), 0);
 	find = world_find_token(world, "acme", "t1");
-	assert_int_equal(find->attempt_count, 3);
-	assert_int_equal(find->attempts[0].at_ms, find->operation.created_ms);
-	assert_int_equal(find->attempts[1].at_ms, find->operation.created_ms);
-	assert_int_equal(find->attempts[2].at_ms, find->operation.created_ms + 7);
+	assert_int_equal(find->find.attempt_count, 3);
+	assert_int_equal(find->find.attempts[0].at_ms, find->operation.created_ms);
+	assert_int_equal(find->find.attempts[1].at_ms, find->operation.created_ms);
+	assert_int_equal(find->find.attempts[2].at_ms, find->operation.created_ms + 7);
 }
 
 int main(void)

@@ -104,15 +104,15 @@ static void administration_is_told_with_its_document(void **state)
 
 	open_world();
 	keep = world_command(&world, STORE_KEEP);
-	keep->document =
+	keep->keep.document =
 		(struct store_document){DOCUMENT_SECRET, STR("pay_key"), STR("hunter2"), 0};
-	keep->administration = (struct store_administration){
+	keep->keep.administration = (struct store_administration){
 		"secret_set", STR("pay_key"), STR("acme"), STR("key_1"), STR("it was old")};
 	assert_int_equal(world_do(&world, keep), 0);
-	keep->administration.event = NULL; /* nothing that is to be told */
+	keep->keep.administration.event = NULL; /* nothing that is to be told */
 	assert_int_equal(world_do(&world, keep), 0);
 	keep->kind = STORE_DROP;
-	keep->administration.event = "secret_removed";
+	keep->keep.administration.event = "secret_removed";
 	assert_int_equal(world_do(&world, keep), 0);
 	assert_int_equal(world_do(&world, keep), STORE_ABSENT);
 	close_and_read(2);
@@ -149,8 +149,8 @@ static void resolution_says_who_and_why(void **state)
 	world_do(&world, world_settle(&world, &claim->operation, EVENT_LOST_SIGHT));
 	move = world_command(&world, STORE_MOVE);
 	move->operation.id = claim->operation.id;
-	move->event = EVENT_FOUND_DONE;
-	move->any_epoch = true;
+	move->move.event = EVENT_FOUND_DONE;
+	move->move.any_epoch = true;
 	move->operation.reason = STR("looked");
 	move->operation.reference = STR("ticket-7");
 	move->operation.decided_by = STR("operator");
@@ -191,10 +191,10 @@ static void take_and_forced_release_are_told(void **state)
 	assert_int_equal(world_do(&world, release), 0);
 	take = world_command(&world, STORE_TAKE);
 	take->operation.upstream = next.upstream;
-	take->limit = 4;
+	take->take.limit = 4;
 	take->attempt = (struct store_attempt){.by = ACTOR_DISPATCHER, .delivered = -1};
 	assert_int_equal(world_do(&world, take), 0);
-	assert_int_equal(take->errand_count, 1);
+	assert_int_equal(take->take.errand_count, 1);
 	close_and_read(4);
 	assert_told(1, ENTRY_CLAIM, "\"events\":[\"attempted\"],");
 	assert_told(1, ENTRY_CLAIM, "\"to\":\"queued\"");
@@ -439,7 +439,7 @@ static void people_are_told_of(void **state)
 	ruled_done(&world, ruled_asking(ruled_claim(&world, "t4"), 1));
 	world.now_ms += RULED_OPEN_MS;
 	lapse = world_command(&world, STORE_LAPSE);
-	lapse->limit = 8;
+	lapse->lapse.limit = 8;
 	assert_int_equal(world_do(&world, lapse), 0);
 	close_and_read(13);
 	assert_told(0, ENTRY_CLAIM, "\"events\":[\"attempted\"]");

@@ -10,8 +10,8 @@ static struct store_command *budgets(struct world *world, size_t limit, const ch
 {
 	struct store_command *command = world_command(world, STORE_BUDGETS);
 
-	command->limit = limit;
-	command->filter_account = str_from(account);
+	command->page.limit = limit;
+	command->page.filter_account = str_from(account);
 	assert_int_equal(world_do(world, command), 0);
 	return command;
 }
@@ -25,11 +25,11 @@ static struct store_operation open_for(struct world *world, const char *account,
 	struct store_operation opener;
 
 	claim->operation.action = STR("payments.create");
-	claim->rules.budget_ms = for_ms;
+	claim->claim.rules.budget_ms = for_ms;
 	opener = ruled_done(world, claim);
 	settle = world_settle(world, &opener, EVENT_SUCCEEDED);
 	settle->operation.reference = STR("pay_7");
-	settle->opens = ruled_hash('b', budget);
+	settle->move.opens = ruled_hash('b', budget);
 	assert_int_equal(world_do(world, settle), 0);
 	return opener;
 }
@@ -40,23 +40,23 @@ static void a_budget_is_told_whole(void **state)
 	struct store_operation opener, fails;
 	struct store_command *list;
 
-	assert_int_equal(budgets(world, 10, "")->budget_count, 0);
+	assert_int_equal(budgets(world, 10, "")->budgets.budget_count, 0);
 	opener = open_for(world, "acme", "pay", 'p', RULED_FOR_MS);
 	ruled_done(world, ruled_budget(ruled_claim(world, "t1"), 'p', 60));
 	fails = ruled_done(world, ruled_budget(ruled_claim(world, "t2"), 'p', 30));
-	assert_int_equal(budgets(world, 10, "")->budgets[0].used, 90);
+	assert_int_equal(budgets(world, 10, "")->budgets.budgets[0].used, 90);
 	ruled_settled(world, &fails, EVENT_REFUSED);
 	list = budgets(world, 10, "");
-	assert_int_equal(list->budget_count, 1);
-	assert_false(list->has_more);
-	assert_same_id(&list->budgets[0].opener, &opener.id);
-	assert_str(list->budgets[0].account, "acme");
-	assert_str(list->budgets[0].action, "payments.create");
-	assert_str(list->budgets[0].reference, "pay_7");
-	assert_string_equal(list->budgets[0].currency, "EUR");
-	assert_int_equal(list->budgets[0].total, 100);
-	assert_int_equal(list->budgets[0].used, 60);
-	assert_int_equal(list->budgets[0].until_ms, world->now_ms + RULED_FOR_MS);
+	assert_int_equal(list->budgets.budget_count, 1);
+	assert_false(list->page.has_more);
+	assert_same_id(&list->budgets.budgets[0].opener, &opener.id);
+	assert_str(list->budgets.budgets[0].account, "acme");
+	assert_str(list->budgets.budgets[0].action, "payments.create");
+	assert_str(list->budgets.budgets[0].reference, "pay_7");
+	assert_string_equal(list->budgets.budgets[0].currency, "EUR");
+	assert_int_equal(list->budgets.budgets[0].total, 100);
+	assert_int_equal(list->budgets.budgets[0].used, 60);
+	assert_int_equal(list->budgets.budgets[0].until_ms, world->now_ms + RULED_FOR_MS);
 }
 
 /* A second success under the same name is not its opener. */
@@ -68,8 +68,8 @@ static void the_first_success_is_its_opener(void **state)
 
 	open_for(world, "acme", "p2", 'p', RULED_FOR_MS);
 	list = budgets(world, 10, "");
-	assert_int_equal(list->budget_count, 1);
-	assert_same_id(&list->budgets[0].opener, &opener.id);
+	assert_int_equal(list->budgets.budget_count, 1);
+	assert_same_id(&list->budgets.budgets[0].opener, &opener.id);
 }
 
 static void newest_come_first(void **state)
@@ -80,14 +80,14 @@ static void newest_come_first(void **state)
 	struct store_operation third = open_for(world, "acme", "p3", 'r', RULED_FOR_MS);
 	struct store_command *list = budgets(world, 2, "");
 
-	assert_int_equal(list->budget_count, 2);
-	assert_true(list->has_more);
-	assert_same_id(&list->budgets[0].opener, &third.id);
-	assert_same_id(&list->budgets[1].opener, &second.id);
+	assert_int_equal(list->budgets.budget_count, 2);
+	assert_true(list->page.has_more);
+	assert_same_id(&list->budgets.budgets[0].opener, &third.id);
+	assert_same_id(&list->budgets.budgets[1].opener, &second.id);
 	list = budgets(world, 3, "");
-	assert_int_equal(list->budget_count, 3);
-	assert_false(list->has_more);
-	assert_same_id(&list->budgets[2].opener, &first.id);
+	assert_int_equal(list->budgets.budget_count, 3);
+	assert_false(list->page.has_more);
+	assert_same_id(&list->budgets.budgets[2].opener, &first.id);
 }
 
 static void an_account_has_its_own(void **state)
@@ -98,10 +98,10 @@ static void an_account_has_its_own(void **state)
 
 	open_for(world, "globex", "p2", 'q', RULED_FOR_MS);
 	list = budgets(world, 1, "acme");
-	assert_int_equal(list->budget_count, 1);
-	assert_false(list->has_more);
-	assert_same_id(&list->budgets[0].opener, &own.id);
-	assert_int_equal(budgets(world, 10, "initech")->budget_count, 0);
+	assert_int_equal(list->budgets.budget_count, 1);
+	assert_false(list->page.has_more);
+	assert_same_id(&list->budgets.budgets[0].opener, &own.id);
+	assert_int_equal(budgets(world, 10, "initech")->budgets.budget_count, 0);
 }
 
 /* Of `account`, each budget once, the newest first. */
@@ -115,17 +115,17 @@ static void expect_pages(struct world *world, size_t limit, const char *account,
 	for (int pages = 0; has_more && pages < 20; pages++) {
 		struct store_command *page = world_command(world, STORE_BUDGETS);
 
-		page->limit = limit;
-		page->filter_account = str_from(account);
-		page->before = before;
+		page->page.limit = limit;
+		page->page.filter_account = str_from(account);
+		page->page.before = before;
 		assert_int_equal(world_do(world, page), 0);
-		for (size_t i = 0; i < page->budget_count; i++) {
+		for (size_t i = 0; i < page->budgets.budget_count; i++) {
 			assert_in_range(left, 1, count);
 			left -= step;
-			assert_same_id(&page->budgets[i].opener, &openers[left].id);
+			assert_same_id(&page->budgets.budgets[i].opener, &openers[left].id);
 		}
-		has_more = page->has_more;
-		before = page->next_before;
+		has_more = page->page.has_more;
+		before = page->page.next_before;
 	}
 	assert_false(has_more);
 	assert_int_equal(left, 0);
@@ -156,10 +156,10 @@ static void its_time_is_over(void **state)
 	open_for(world, "acme", "p1", 'p', RULED_FOR_MS);
 	open_for(world, "acme", "p2", 'q', INT64_MAX);
 	world->now_ms += RULED_FOR_MS - 1;
-	assert_int_equal(budgets(world, 10, "")->budget_count, 2);
+	assert_int_equal(budgets(world, 10, "")->budgets.budget_count, 2);
 	world->now_ms += 1;
-	assert_int_equal(budgets(world, 10, "")->budget_count, 1);
-	assert_int_equal(budgets(world, 10, "")->budgets[0].until_ms, INT64_MAX);
+	assert_int_equal(budgets(world, 10, "")->budgets.budget_count, 1);
+	assert_int_equal(budgets(world, 10, "")->budgets.budgets[0].until_ms, INT64_MAX);
 }
 
 /* Nobody knows any more whose it was: no account is shown it. */
@@ -174,12 +174,12 @@ static void a_forgotten_opener_is_nobody(void **state)
 	assert_int_equal(world_do(world, world_command(world, STORE_PURGE)), 0);
 	assert_int_equal(world_find_token(world, "acme", "p1")->result, STORE_ABSENT);
 	list = budgets(world, 10, "");
-	assert_int_equal(list->budget_count, 1);
-	assert_same_id(&list->budgets[0].opener, &nobody);
-	assert_str(list->budgets[0].account, "");
-	assert_str(list->budgets[0].reference, "");
-	assert_int_equal(list->budgets[0].total, 100);
-	assert_int_equal(budgets(world, 10, "acme")->budget_count, 0);
+	assert_int_equal(list->budgets.budget_count, 1);
+	assert_same_id(&list->budgets.budgets[0].opener, &nobody);
+	assert_str(list->budgets.budgets[0].account, "");
+	assert_str(list->budgets.budgets[0].reference, "");
+	assert_int_equal(list->budgets.budgets[0].total, 100);
+	assert_int_equal(budgets(world, 10, "acme")->budgets.budget_count, 0);
 }
 
 /* What an earlier version opened is still there to be spent; by whom it was opened is not known. */
@@ -223,11 +223,11 @@ static void an_earlier_version_did_not_note_the_opener(void **state)
 	ruled_done(world, ruled_budget(ruled_claim(world, "t1"), 'p', 60));
 	open_for(world, "acme", "p2", 'q', RULED_FOR_MS);
 	list = budgets(world, 10, "");
-	assert_int_equal(list->budget_count, 2);
-	assert_str(list->budgets[0].account, "acme");
-	assert_same_id(&list->budgets[1].opener, &nobody);
-	assert_int_equal(list->budgets[1].used, 60);
-	assert_int_equal(budgets(world, 10, "acme")->budget_count, 1);
+	assert_int_equal(list->budgets.budget_count, 2);
+	assert_str(list->budgets.budgets[0].account, "acme");
+	assert_same_id(&list->budgets.budgets[1].opener, &nobody);
+	assert_int_equal(list->budgets.budgets[1].used, 60);
+	assert_int_equal(budgets(world, 10, "acme")->budgets.budget_count, 1);
 }
 
 int main(void)

@@ -21,15 +21,15 @@ static void step_before_the_backoff_is_stored(void **state)
 	struct store_command *settle = world_settle(world, &first, EVENT_NOT_SENT);
 
 	dispatch(world, "second", 'x');
-	settle->next_ms = world->now_ms + PAUSE_MS;
+	settle->move.schedule.next_ms = world->now_ms + PAUSE_MS;
 	world_hold(world);
 	world_submit(world, settle);
 	set_back(world);
 	world_release(world);
 	world_wait(world, 1);
-	assert_int_equal(ruled_taken(world, 10)->due_ms, world->now_ms + PAUSE_MS);
+	assert_int_equal(ruled_taken(world, 10)->take.due_ms, world->now_ms + PAUSE_MS);
 	world->now_ms += PAUSE_MS;
-	assert_same_id(&ruled_taken(world, 10)->errands[0].operation.id, &first.id);
+	assert_same_id(&ruled_taken(world, 10)->take.errands[0].operation.id, &first.id);
 }
 
 static void step_before_the_backoff_is_submitted(void **state)
@@ -39,7 +39,7 @@ static void step_before_the_backoff_is_submitted(void **state)
 
 	set_back(world);
 	ruled_settled_until(world, &sent, EVENT_NOT_SENT, HOUR_MS + PAUSE_MS);
-	assert_int_equal(ruled_taken(world, 10)->due_ms, world->now_ms + PAUSE_MS);
+	assert_int_equal(ruled_taken(world, 10)->take.due_ms, world->now_ms + PAUSE_MS);
 }
 
 static void later_backoff_hides_nothing(void **state)
@@ -53,9 +53,9 @@ static void later_backoff_hides_nothing(void **state)
 	set_back(world);
 	ruled_settled_until(world, &late, EVENT_NOT_SENT, HOUR_MS / 2);
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 1);
-	assert_same_id(&take->errands[0].operation.id, &early.id);
-	assert_int_equal(take->due_ms, world->now_ms + HOUR_MS / 2);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_same_id(&take->take.errands[0].operation.id, &early.id);
+	assert_int_equal(take->take.due_ms, world->now_ms + HOUR_MS / 2);
 }
 
 static void check_polling(struct world *world, enum operation_event event)
@@ -66,15 +66,15 @@ static void check_polling(struct world *world, enum operation_event event)
 	ruled_settled_until(world, &sent, event, PAUSE_MS);
 	for (int step = 0; step < 2; step++) { /* during the pause, then during the lease */
 		set_back(world);
-		assert_int_equal(ruled_looked(world, 10)->errand_count, 1);
-		assert_int_equal(ruled_looked(world, 10)->errand_count, 0);
+		assert_int_equal(ruled_looked(world, 10)->take.errand_count, 1);
+		assert_int_equal(ruled_looked(world, 10)->take.errand_count, 0);
 	}
 	postpone->operation = sent;
-	postpone->planned_ms = world->now_ms;
-	postpone->next_ms = world->now_ms + PAUSE_MS;
+	postpone->postpone.planned_ms = world->now_ms;
+	postpone->postpone.next_ms = world->now_ms + PAUSE_MS;
 	set_back(world);
 	assert_int_equal(world_do(world, postpone), 0);
-	assert_int_equal(ruled_looked(world, 10)->due_ms, world->now_ms + PAUSE_MS);
+	assert_int_equal(ruled_looked(world, 10)->take.due_ms, world->now_ms + PAUSE_MS);
 }
 
 static void unknown_operation_is_probed(void **state)
@@ -97,14 +97,14 @@ static void notification_is_delivered(void **state)
 	claim->approval.is_told = true;
 	ruled_done(world, claim);
 	set_back(world);
-	due->limit = 1;
+	due->notices.limit = 1;
 	assert_int_equal(world_do(world, due), 0);
-	assert_int_equal(due->notice_count, 1);
-	retry->notice = due->notices[0];
-	retry->next_ms = world->now_ms + PAUSE_MS;
+	assert_int_equal(due->notices.notice_count, 1);
+	retry->noticed.notice = due->notices.notices[0];
+	retry->noticed.schedule.next_ms = world->now_ms + PAUSE_MS;
 	assert_int_equal(world_do(world, retry), 0);
 	assert_int_equal(world_do(world, due), 0);
-	assert_int_equal(due->notice_count, 0);
+	assert_int_equal(due->notices.notice_count, 0);
 }
 
 int main(void)

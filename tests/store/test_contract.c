@@ -10,7 +10,7 @@ static struct store_command *purge(struct world *world, int64_t tombstone_ms)
 {
 	struct store_command *command = world_command(world, STORE_PURGE);
 
-	command->tombstone_ms = tombstone_ms;
+	command->purge.tombstone_ms = tombstone_ms;
 	assert_int_equal(world_do(world, command), 0);
 	return command;
 }
@@ -26,7 +26,7 @@ static void claim_is_running(void **state)
 	assert_int_equal(claim->operation.epoch, 1);
 	assert_int_equal(claim->operation.created_ms, world->now_ms);
 	assert_int_equal(claim->operation.expires_ms, world->now_ms + DAY_MS);
-	assert_false(claim->did_pick_up);
+	assert_false(claim->claim.did_pick_up);
 	find = world_find_token(world, "acme", "t1");
 	assert_int_equal(find->result, 0);
 	assert_memory_equal(&find->operation.id, &claim->operation.id, OPERATION_ID_SIZE);
@@ -145,25 +145,25 @@ static void queued_one_is_picked_up_once(void **state)
 	assert_int_equal(world_do(world, tries[0]), STORE_EXISTS);
 	assert_int_equal(tries[0]->operation.state, STATE_QUEUED);
 	tries[0] = world_claim(world, "acme", "t1", 'b'); /* is another command */
-	tries[0]->may_pick_up = true;
+	tries[0]->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, tries[0]), STORE_EXISTS);
 
 	world_hold(world);
 	for (int i = 0; i < 3; i++) {
 		tries[i] = world_claim(world, "acme", "t1", 'a');
-		tries[i]->may_pick_up = true;
+		tries[i]->claim.may_pick_up = true;
 		world_submit(world, tries[i]);
 	}
 	world_release(world);
 	world_wait(world, 3);
 	assert_int_equal(tries[0]->result, 0);
-	assert_true(tries[0]->did_pick_up);
+	assert_true(tries[0]->claim.did_pick_up);
 	assert_int_equal(tries[0]->operation.epoch, 2);
 	assert_int_equal(tries[0]->operation.state, STATE_RUNNING);
 	assert_memory_equal(&tries[0]->operation.id, &claim->operation.id, OPERATION_ID_SIZE);
 	for (int i = 1; i < 3; i++) {
 		assert_int_equal(tries[i]->result, STORE_EXISTS);
-		assert_false(tries[i]->did_pick_up);
+		assert_false(tries[i]->claim.did_pick_up);
 		assert_int_equal(tries[i]->operation.epoch, 2);
 	}
 }
@@ -176,7 +176,7 @@ static void old_epoch_is_lost(void **state)
 	world_do(world, claim);
 	world_do(world, world_settle(world, &claim->operation, EVENT_NOT_SENT));
 	again = world_claim(world, "acme", "t1", 'a');
-	again->may_pick_up = true;
+	again->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, again), 0);
 	late = world_settle(world, &claim->operation, EVENT_SUCCEEDED);
 	assert_int_equal(world_do(world, late), STORE_LOST);
@@ -231,10 +231,10 @@ static void settle_starts_the_retention(void **state)
 	assert_int_equal(find->operation.expires_ms, world->now_ms + DAY_MS);
 	assert_str(find->operation.reason, "the upstream said no");
 	assert_str(find->operation.reference, "ref-9");
-	assert_int_equal(find->attempt_count, 1);
-	assert_str(find->attempts[0].agent, "agent-1");
-	assert_int_equal(find->attempts[0].outcome, OUTCOME_CREATED);
-	assert_int_equal(find->attempts[0].delivered, -1);
+	assert_int_equal(find->find.attempt_count, 1);
+	assert_str(find->find.attempts[0].agent, "agent-1");
+	assert_int_equal(find->find.attempts[0].outcome, OUTCOME_CREATED);
+	assert_int_equal(find->find.attempts[0].delivered, -1);
 }
 
 static void answer_too_large_keeps_its_facts(void **state)
@@ -244,9 +244,9 @@ static void answer_too_large_keeps_its_facts(void **state)
 
 	world_do(world, claim);
 	settle = world_settle(world, &claim->operation, EVENT_SUCCEEDED);
-	settle->answer.is_kept = false;
-	settle->answer.body = STR("");
-	settle->answer.length = 5000000000;
+	settle->move.answer.is_kept = false;
+	settle->move.answer.body = STR("");
+	settle->move.answer.length = 5000000000;
 	assert_int_equal(world_do(world, settle), 0);
 	again = world_claim(world, "acme", "t1", 'a');
 	assert_int_equal(world_do(world, again), STORE_EXISTS);
@@ -266,21 +266,21 @@ static void moves_by_a_person(void **state)
 	move = world_command(world, STORE_MOVE);
 	move->operation.id = claim->operation.id;
 	move->operation.account = STR("acme");
-	move->event = EVENT_CANCELLED;
-	move->any_epoch = true;
+	move->move.event = EVENT_CANCELLED;
+	move->move.any_epoch = true;
 	assert_int_equal(world_do(world, move), STORE_LOST);
 	assert_int_equal(move->operation.state, STATE_UNKNOWN);
 
 	move = world_command(world, STORE_MOVE);
 	move->operation.id = claim->operation.id;
 	move->operation.account = STR("globex");
-	move->event = EVENT_FOUND_DONE;
-	move->any_epoch = true;
+	move->move.event = EVENT_FOUND_DONE;
+	move->move.any_epoch = true;
 	assert_int_equal(world_do(world, move), STORE_ABSENT);
 
 	move = world_command(world, STORE_MOVE);
 	move->operation.id = claim->operation.id;
-	move->event = EVENT_FOUND_DONE;
+	move->move.event = EVENT_FOUND_DONE;
 	move->operation.epoch = 7;
 	assert_int_equal(world_do(world, move), STORE_LOST);
 
@@ -290,7 +290,7 @@ static void moves_by_a_person(void **state)
 	move->operation.reason = STR("seen in the ticket system");
 	move->operation.reference = STR("T-7");
 	move->operation.decided_by = STR("olga");
-	move->event = EVENT_FOUND_DONE;
+	move->move.event = EVENT_FOUND_DONE;
 	assert_int_equal(world_do(world, move), 0);
 	assert_int_equal(move->operation.state, STATE_COMPLETED);
 	assert_str(move->operation.token, "t1");
@@ -315,13 +315,13 @@ static struct store_command *sent_after_all(struct world *world, enum operation_
 	move->operation.resource = STR("/v1/tickets/7");
 	move->operation.reason = STR("not there");
 	move->operation.decided_by = STR("olga");
-	move->event = EVENT_FOUND_NOT_DONE;
-	move->any_epoch = true;
+	move->move.event = EVENT_FOUND_NOT_DONE;
+	move->move.any_epoch = true;
 	assert_int_equal(world_do(world, move), 0);
 	claim = world_claim(world, "acme", "t1", 'a');
-	claim->may_pick_up = true;
+	claim->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, claim), 0);
-	assert_true(claim->did_pick_up);
+	assert_true(claim->claim.did_pick_up);
 	settle = world_settle(world, &claim->operation, event);
 	settle->operation.reason = reason;
 	assert_int_equal(world_do(world, settle), 0);
@@ -370,7 +370,7 @@ static void sent_again_is_a_new_epoch(void **state)
 	move = world_command(world, STORE_MOVE);
 	move->operation.id = claim->operation.id;
 	move->operation.epoch = 1;
-	move->event = EVENT_RESENT;
+	move->move.event = EVENT_RESENT;
 	assert_int_equal(world_do(world, move), 0);
 	assert_int_equal(move->operation.state, STATE_RUNNING);
 	assert_int_equal(move->operation.epoch, 2);
@@ -409,19 +409,19 @@ static void expired_is_refused_before_and_after_the_purge(void **state)
 
 	world->now_ms += DAY_MS - 1;
 	assert_int_equal(world_do(world, world_claim(world, "acme", "t1", 'a')), STORE_EXISTS);
-	assert_int_equal(purge(world, DAY_MS)->purged, 0);
+	assert_int_equal(purge(world, DAY_MS)->purge.purged, 0);
 	world->now_ms += 1;
 	assert_int_equal(world_do(world, world_claim(world, "acme", "t1", 'a')), STORE_EXPIRED);
 	command = purge(world, 30 * (int64_t)DAY_MS);
-	assert_int_equal(command->purged, 1);
-	assert_false(command->has_more);
+	assert_int_equal(command->purge.purged, 1);
+	assert_false(command->purge.has_more);
 	assert_int_equal(world_do(world, world_claim(world, "acme", "t1", 'a')), STORE_EXPIRED);
 	assert_int_equal(world_find_id(world, &first.id, "acme")->result, STORE_ABSENT);
 	assert_int_equal(world_find_token(world, "acme", "t1")->result, STORE_ABSENT);
 	world->now_ms += 30 * (int64_t)DAY_MS;
 	command = purge(world, 30 * (int64_t)DAY_MS);
-	assert_int_equal(command->purged, 0);
-	assert_int_equal(command->tombstones, 1);
+	assert_int_equal(command->purge.purged, 0);
+	assert_int_equal(command->purge.tombstones, 1);
 	assert_int_equal(world_do(world, world_claim(world, "acme", "t1", 'a')), 0);
 }
 
@@ -433,16 +433,16 @@ static void without_tombstones_the_token_is_free(void **state)
 
 	world->now_ms += DAY_MS;
 	claim = world_claim(world, "acme", "t1", 'b'); /* before the purge */
-	claim->tombstone_ms = 0;
+	claim->claim.tombstone_ms = 0;
 	assert_int_equal(world_do(world, claim), 0);
 	assert_memory_not_equal(&claim->operation.id, &first.id, OPERATION_ID_SIZE);
-	assert_int_equal(purge(world, 0)->purged, 1); /* the old one, and not its successor */
+	assert_int_equal(purge(world, 0)->purge.purged, 1); /* the old one, and not its successor */
 	assert_int_equal(world_find_token(world, "acme", "t1")->operation.state, STATE_RUNNING);
 	assert_int_equal(world_do(world, world_claim(world, "acme", "t1", 'b')), STORE_EXISTS);
 
 	world_completed(world, "acme", "t2");
 	world->now_ms += DAY_MS;
-	assert_int_equal(purge(world, 0)->purged, 1);
+	assert_int_equal(purge(world, 0)->purge.purged, 1);
 	assert_int_equal(world_do(world, world_claim(world, "acme", "t2", 'b')), 0);
 }
 
@@ -454,9 +454,9 @@ static void open_ones_are_never_purged(void **state)
 	world_do(world, claim);
 	world_do(world, world_settle(world, &claim->operation, EVENT_LOST_SIGHT));
 	world->now_ms += 1000 * (int64_t)DAY_MS;
-	assert_int_equal(purge(world, 0)->purged, 0);
+	assert_int_equal(purge(world, 0)->purge.purged, 0);
 	claim = world_claim(world, "acme", "t1", 'a');
-	claim->tombstone_ms = 0;
+	claim->claim.tombstone_ms = 0;
 	assert_int_equal(world_do(world, claim), STORE_EXISTS);
 	assert_int_equal(claim->operation.state, STATE_UNKNOWN);
 }
@@ -480,11 +480,11 @@ static void purge_is_bounded(void **state)
 	world_wait(world, COUNT);
 	world->now_ms += DAY_MS;
 	command = purge(world, DAY_MS);
-	assert_int_equal(command->purged, STORE_PURGE_MAX);
-	assert_true(command->has_more);
+	assert_int_equal(command->purge.purged, STORE_PURGE_MAX);
+	assert_true(command->purge.has_more);
 	command = purge(world, DAY_MS);
-	assert_int_equal(command->purged, 10);
-	assert_false(command->has_more);
+	assert_int_equal(command->purge.purged, 10);
+	assert_false(command->purge.has_more);
 	world_do(world, world_command(world, STORE_COUNT_STATES)); /* statistics lag results */
 	store_stats_read(world->store, &stats);
 	assert_int_equal(stats.purged, COUNT);
@@ -507,12 +507,12 @@ static void purge_keeps_unexpired_neighbours(void **state)
 		days[i] = i && seed >> 16 & 1 ? days[i - 1] : 1 + (int)((seed >> 17) % DAYS);
 		snprintf(token, sizeof(token), "t%d", i);
 		claim = world_claim(world, "acme", token, 'a');
-		claim->retention_ms = (int64_t)days[i] * DAY_MS - i;
+		claim->claim.retention_ms = (int64_t)days[i] * DAY_MS - i;
 		assert_int_equal(world_do(world, claim), 0);
 		settle = world_settle(world, &claim->operation, EVENT_SUCCEEDED);
-		settle->retention_ms = claim->retention_ms;
-		settle->answer.body = claim->operation.token;
-		settle->answer.length = settle->answer.body.len;
+		settle->move.retention_ms = claim->claim.retention_ms;
+		settle->move.answer.body = claim->operation.token;
+		settle->move.answer.length = settle->move.answer.body.len;
 		assert_int_equal(world_do(world, settle), 0);
 	}
 	for (int day = 1; day <= DAYS + 1; day++) {
@@ -538,8 +538,8 @@ static void purge_keeps_unexpired_neighbours(void **state)
 			assert_int_equal(find->operation.attempts, 1);
 			assert_str(find->operation.answer.body, token);
 		}
-		assert_int_equal(command->purged, operations);
-		assert_int_equal(command->tombstones, tombstones);
+		assert_int_equal(command->purge.purged, operations);
+		assert_int_equal(command->purge.tombstones, tombstones);
 	}
 }
 
@@ -616,7 +616,7 @@ static struct store_command *pick_up(struct world *world)
 {
 	struct store_command *command = world_claim(world, "acme", "queued", 'a');
 
-	command->may_pick_up = true;
+	command->claim.may_pick_up = true;
 	return command;
 }
 
@@ -626,8 +626,8 @@ static struct store_command *resolve(struct world *world, const struct operation
 
 	command->operation.id = *id;
 	command->operation.reason = STR("looked");
-	command->event = EVENT_FOUND_FAILED;
-	command->any_epoch = true;
+	command->move.event = EVENT_FOUND_FAILED;
+	command->move.any_epoch = true;
 	return command;
 }
 

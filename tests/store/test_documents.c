@@ -13,9 +13,11 @@ static struct store_command *document(struct world *world, enum store_kind kind,
 {
 	struct store_command *command = world_command(world, kind);
 
-	command->document.kind = of;
-	command->document.name = str_from(name);
-	command->document.value = str_from(value);
+	if (kind == STORE_KEPT)
+		command->kept.kind = of;
+	else
+		command->keep.document =
+			(struct store_document){of, str_from(name), str_from(value), 0};
 	world_do(world, command);
 	return command;
 }
@@ -43,15 +45,15 @@ static void are_listed_by_name_within_their_kind(void **state)
 	assert_int_equal(keep(world, DOCUMENT_KEY, "ab", ""), 0);
 	assert_int_equal(keep(world, DOCUMENT_SECRET, "a", "other"), 0);
 	list = kept(world, DOCUMENT_KEY);
-	assert_int_equal(list->document_count, 3);
-	assert_str(list->documents[0].name, "a");
-	assert_str(list->documents[0].value, "one");
-	assert_int_equal(list->documents[0].kind, DOCUMENT_KEY);
-	assert_int_equal(list->documents[0].updated_ms, world->now_ms);
-	assert_str(list->documents[1].name, "ab");
-	assert_str(list->documents[1].value, "");
-	assert_str(list->documents[2].name, "b");
-	assert_int_equal(kept(world, DOCUMENT_SETTING)->document_count, 0);
+	assert_int_equal(list->kept.document_count, 3);
+	assert_str(list->kept.documents[0].name, "a");
+	assert_str(list->kept.documents[0].value, "one");
+	assert_int_equal(list->kept.documents[0].kind, DOCUMENT_KEY);
+	assert_int_equal(list->kept.documents[0].updated_ms, world->now_ms);
+	assert_str(list->kept.documents[1].name, "ab");
+	assert_str(list->kept.documents[1].value, "");
+	assert_str(list->kept.documents[2].name, "b");
+	assert_int_equal(kept(world, DOCUMENT_SETTING)->kept.document_count, 0);
 }
 
 static void later_one_takes_the_place(void **state)
@@ -63,11 +65,11 @@ static void later_one_takes_the_place(void **state)
 	world->now_ms += 5;
 	again = document(world, STORE_KEEP, DOCUMENT_KEY, "a", "two");
 	assert_int_equal(again->result, 0);
-	assert_int_equal(again->document.updated_ms, world->now_ms);
+	assert_int_equal(again->keep.document.updated_ms, world->now_ms);
 	list = kept(world, DOCUMENT_KEY);
-	assert_int_equal(list->document_count, 1);
-	assert_str(list->documents[0].value, "two");
-	assert_int_equal(list->documents[0].updated_ms, world->now_ms);
+	assert_int_equal(list->kept.document_count, 1);
+	assert_str(list->kept.documents[0].value, "two");
+	assert_int_equal(list->kept.documents[0].updated_ms, world->now_ms);
 }
 
 static void new_one_finds_its_name_taken(void **state)
@@ -75,15 +77,15 @@ static void new_one_finds_its_name_taken(void **state)
 	struct world *world = world_of(state);
 	struct store_command *command = world_command(world, STORE_KEEP);
 
-	command->document = (struct store_document){DOCUMENT_KEY, STR("a"), STR("one"), 0};
-	command->must_be_new = true;
+	command->keep.document = (struct store_document){DOCUMENT_KEY, STR("a"), STR("one"), 0};
+	command->keep.must_be_new = true;
 	assert_int_equal(world_do(world, command), 0);
-	command->document.value = STR("two");
+	command->keep.document.value = STR("two");
 	assert_int_equal(world_do(world, command), STORE_EXISTS);
-	assert_str(kept(world, DOCUMENT_KEY)->documents[0].value, "one");
+	assert_str(kept(world, DOCUMENT_KEY)->kept.documents[0].value, "one");
 	document(world, STORE_DROP, DOCUMENT_KEY, "a", "");
 	assert_int_equal(world_do(world, command), 0);
-	assert_str(kept(world, DOCUMENT_KEY)->documents[0].value, "two");
+	assert_str(kept(world, DOCUMENT_KEY)->kept.documents[0].value, "two");
 }
 
 static void two_new_ones_in_one_batch_have_one_winner(void **state)
@@ -94,8 +96,9 @@ static void two_new_ones_in_one_batch_have_one_winner(void **state)
 	world_hold(world);
 	for (int i = 0; i < 2; i++) {
 		both[i] = world_command(world, STORE_KEEP);
-		both[i]->document = (struct store_document){DOCUMENT_KEY, STR("a"), STR("x"), 0};
-		both[i]->must_be_new = true;
+		both[i]->keep.document =
+			(struct store_document){DOCUMENT_KEY, STR("a"), STR("x"), 0};
+		both[i]->keep.must_be_new = true;
 		world_submit(world, both[i]);
 	}
 	world_release(world);
@@ -112,7 +115,7 @@ static void dropped_one_is_gone(void **state)
 	assert_int_equal(document(world, STORE_DROP, DOCUMENT_SECRET, "a", "")->result,
 			 STORE_ABSENT);
 	assert_int_equal(document(world, STORE_DROP, DOCUMENT_KEY, "a", "")->result, 0);
-	assert_int_equal(kept(world, DOCUMENT_KEY)->document_count, 0);
+	assert_int_equal(kept(world, DOCUMENT_KEY)->kept.document_count, 0);
 	assert_int_equal(document(world, STORE_DROP, DOCUMENT_KEY, "a", "")->result, STORE_ABSENT);
 }
 
@@ -129,7 +132,7 @@ static void sizes_have_bounds(void **state)
 	name[STORE_DOCUMENT_NAME_MAX] = '\0';
 	value[STORE_DOCUMENT_VALUE_MAX] = '\0';
 	assert_int_equal(keep(world, DOCUMENT_KEY, name, value), 0);
-	assert_int_equal(kept(world, DOCUMENT_KEY)->documents[0].value.len,
+	assert_int_equal(kept(world, DOCUMENT_KEY)->kept.documents[0].value.len,
 			 STORE_DOCUMENT_VALUE_MAX);
 }
 
@@ -142,13 +145,13 @@ static void kind_has_room_for_so_many(void **state)
 		struct store_command *command = world_command(world, STORE_KEEP);
 
 		snprintf(names[i], sizeof(names[i]), "n%05d", i);
-		command->document.kind = DOCUMENT_SECRET;
-		command->document.name = str_from(names[i]);
+		command->keep.document.kind = DOCUMENT_SECRET;
+		command->keep.document.name = str_from(names[i]);
 		world_submit(world, command);
 		if (i % 128 == 127)
 			world_wait(world, 128);
 	}
-	assert_int_equal(kept(world, DOCUMENT_SECRET)->document_count, STORE_DOCUMENTS_MAX);
+	assert_int_equal(kept(world, DOCUMENT_SECRET)->kept.document_count, STORE_DOCUMENTS_MAX);
 	assert_int_equal(keep(world, DOCUMENT_SECRET, "one more", "x"), STORE_FULL);
 	assert_int_equal(keep(world, DOCUMENT_SECRET, names[7], "x"), 0);
 	assert_int_equal(keep(world, DOCUMENT_KEY, "one more", "x"), 0);
@@ -164,11 +167,11 @@ static void one_that_fails_leaves_what_was(void **state)
 
 	assert_int_equal(keep(world, DOCUMENT_KEY, "a", "a value that is longer than the room"), 0);
 	arena_init(&small, 128);
-	command->document.kind = DOCUMENT_KEY;
+	command->keep.document.kind = DOCUMENT_KEY;
 	command->mem = &small;
 	assert_int_equal(world_do(world, command), FAIL_MEMORY);
 	arena_fini(&small);
-	assert_int_equal(kept(world, DOCUMENT_KEY)->document_count, 1);
+	assert_int_equal(kept(world, DOCUMENT_KEY)->kept.document_count, 1);
 }
 
 static void are_there_after_a_restart(void **state)
@@ -181,8 +184,8 @@ static void are_there_after_a_restart(void **state)
 	assert_int_equal(keep(&world, DOCUMENT_SETTING, "name", "value \1\377"), 0);
 	world_close(&world);
 	assert_int_equal(world_open(&world, directory), 0);
-	assert_int_equal(kept(&world, DOCUMENT_SETTING)->document_count, 1);
-	assert_str(kept(&world, DOCUMENT_SETTING)->documents[0].value, "value \1\377");
+	assert_int_equal(kept(&world, DOCUMENT_SETTING)->kept.document_count, 1);
+	assert_str(kept(&world, DOCUMENT_SETTING)->kept.documents[0].value, "value \1\377");
 	world_close(&world);
 	world_remove(directory);
 }

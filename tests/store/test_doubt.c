@@ -17,7 +17,7 @@ static struct store_command *pick_up_in_doubt(struct world *world, enum store_fa
 	assert_int_equal(world_do(world, world_settle(world, &claim->operation, EVENT_NOT_SENT)),
 			 0);
 	doubt = world_claim(world, "acme", "t1", 'a');
-	doubt->may_pick_up = true;
+	doubt->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, doubt), FAIL_UNCERTAIN);
 	assert_memory_equal(&doubt->operation.id, &claim->operation.id, OPERATION_ID_SIZE);
 	return doubt;
@@ -35,8 +35,8 @@ static void pick_up_in_doubt_can_be_settled(void **state)
 	assert_int_equal(world_do(world, settle), 0);
 	assert_int_equal(settle->operation.state, STATE_QUEUED);
 	find = world_find_token(world, "acme", "t1");
-	assert_int_equal(find->attempt_count, 2);
-	assert_int_equal(find->attempts[1].outcome, OUTCOME_NOT_SENT);
+	assert_int_equal(find->find.attempt_count, 2);
+	assert_int_equal(find->find.attempts[1].outcome, OUTCOME_NOT_SENT);
 }
 
 static void pick_up_in_doubt_settles_nobody_elses(void **state)
@@ -46,11 +46,11 @@ static void pick_up_in_doubt_settles_nobody_elses(void **state)
 
 	doubt = pick_up_in_doubt(world, STORE_FAULT_UNCERTAIN_LOST);
 	next = world_claim(world, "acme", "t1", 'a');
-	next->may_pick_up = true;
+	next->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, next), 0);
 	assert_int_equal(world_do(world, world_settle(world, &doubt->operation, EVENT_NOT_SENT)),
 			 STORE_LOST);
-	assert_int_equal(world_find_token(world, "acme", "t1")->attempts[1].outcome, 0);
+	assert_int_equal(world_find_token(world, "acme", "t1")->find.attempts[1].outcome, 0);
 	assert_int_equal(world_do(world, world_settle(world, &next->operation, EVENT_SUCCEEDED)),
 			 0);
 }
@@ -69,12 +69,12 @@ static struct store_errand take_in_doubt(struct world *world, enum store_fault_k
 
 	ruled_done(world, ruled_lock(ruled_outbox(ruled_claim(world, "t1")), 'x'));
 	take->operation.upstream = STR("default");
-	take->limit = 10;
+	take->take.limit = 10;
 	doubt_the_next(world, fault);
 	assert_int_equal(world_do(world, take), FAIL_UNCERTAIN);
-	assert_int_equal(take->errand_count, 1);
-	assert_int_equal(take->errands[0].operation.state, STATE_RUNNING);
-	return take->errands[0];
+	assert_int_equal(take->take.errand_count, 1);
+	assert_int_equal(take->take.errands[0].operation.state, STATE_RUNNING);
+	return take->take.errands[0];
 }
 
 /* Taken, perhaps: whoever took it can end that sending, and it is due again. */
@@ -86,8 +86,8 @@ static void take_in_doubt_can_be_settled(void **state)
 
 	ruled_settled(world, &errand.operation, EVENT_NOT_SENT);
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 1);
-	assert_int_equal(take->errands[0].fence, errand.fence + 1);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_int_equal(take->take.errands[0].fence, errand.fence + 1);
 }
 
 /* It was not taken after all: who took it next is not ended by who takes back the first taking. */
@@ -97,11 +97,11 @@ static void take_in_doubt_settles_nobody_elses(void **state)
 	struct store_errand errand = take_in_doubt(world, STORE_FAULT_UNCERTAIN_LOST);
 	struct store_command *take = ruled_taken(world, 10);
 
-	assert_int_equal(take->errand_count, 1);
-	assert_true(take->errands[0].operation.epoch > errand.operation.epoch);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_true(take->take.errands[0].operation.epoch > errand.operation.epoch);
 	assert_int_equal(world_do(world, world_settle(world, &errand.operation, EVENT_NOT_SENT)),
 			 STORE_LOST);
-	ruled_settled(world, &take->errands[0].operation, EVENT_SUCCEEDED);
+	ruled_settled(world, &take->take.errands[0].operation, EVENT_SUCCEEDED);
 }
 
 /* Sent again, perhaps: the same holds for it. */
@@ -115,8 +115,8 @@ static void resending_in_doubt_settles_nobody_elses(void **state)
 	for (int i = 0; i < 2; i++) {
 		moves[i] = world_command(world, STORE_MOVE);
 		moves[i]->operation.id = first.id;
-		moves[i]->any_epoch = true;
-		moves[i]->event = EVENT_RESENT;
+		moves[i]->move.any_epoch = true;
+		moves[i]->move.event = EVENT_RESENT;
 		if (i == 0)
 			doubt_the_next(world, STORE_FAULT_UNCERTAIN_LOST);
 		assert_int_equal(world_do(world, moves[i]), i ? 0 : FAIL_UNCERTAIN);
@@ -168,14 +168,14 @@ static void a_clock_that_is_wrong_for_a_while_forgets_nothing(void **state)
 	world->now_ms += 1000 * (int64_t)DAY_MS;
 	purge = world_command(world, STORE_PURGE);
 	assert_int_equal(world_do(world, purge), 0);
-	assert_int_equal(purge->purged, 0);
+	assert_int_equal(purge->purge.purged, 0);
 	assert_int_equal(world_do(world, world_claim(world, "acme", "t1", 'a')), STORE_EXISTS);
 
 	world->now_ms += 61 * 60 * 1000; /* it has lasted */
 	assert_int_equal(world_do(world, world_claim(world, "acme", "t2", 'a')), 0);
 	purge = world_command(world, STORE_PURGE);
 	assert_int_equal(world_do(world, purge), 0);
-	assert_int_equal(purge->purged, 1);
+	assert_int_equal(purge->purge.purged, 1);
 }
 
 int main(void)

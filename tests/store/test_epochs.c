@@ -82,7 +82,7 @@ static int erase(uint32_t epoch)
 {
 	struct store_command *command = world_command(&world, STORE_ERASE);
 
-	command->log_epoch = epoch;
+	command->epoch.log_epoch = epoch;
 	return world_do(&world, command);
 }
 

@@ -35,9 +35,9 @@ static void outbox_is_taken_with_its_request(void **state)
 	assert_true(claim->makes_due);
 	world->now_ms += 7;
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 1);
-	assert_int_equal(take->due_ms, 0);
-	errand = &take->errands[0];
+	assert_int_equal(take->take.errand_count, 1);
+	assert_int_equal(take->take.due_ms, 0);
+	errand = &take->take.errands[0];
 	assert_same_id(&errand->operation.id, &claim->operation.id);
 	assert_str(errand->operation.account, "acme");
 	assert_str(errand->operation.action, "tickets.create");
@@ -58,20 +58,20 @@ static void each_taking_is_an_attempt(void **state)
 	struct store_operation first = ruled_done(world, ruled_outbox(ruled_claim(world, "t1")));
 	struct store_command *take = ruled_taken(world, 10), *settle, *find;
 
-	assert_int_equal(take->errand_count, 1);
-	assert_int_equal(take->errands[0].attempt_number, 2);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_int_equal(take->take.errands[0].attempt_number, 2);
 	find = ruled_found(world, &first);
-	assert_int_equal(find->attempt_count, 2);
-	assert_int_equal(find->attempts[0].by, ACTOR_CALLER);
-	assert_int_equal(find->attempts[0].outcome, OUTCOME_QUEUED);
-	assert_int_equal(find->attempts[1].by, ACTOR_DISPATCHER);
-	assert_str(find->attempts[1].note, "its turn");
-	assert_int_equal(find->attempts[1].outcome, 0);
-	settle = world_settle(world, &take->errands[0].operation, EVENT_SUCCEEDED);
-	settle->attempt_number = take->errands[0].attempt_number;
+	assert_int_equal(find->find.attempt_count, 2);
+	assert_int_equal(find->find.attempts[0].by, ACTOR_CALLER);
+	assert_int_equal(find->find.attempts[0].outcome, OUTCOME_QUEUED);
+	assert_int_equal(find->find.attempts[1].by, ACTOR_DISPATCHER);
+	assert_str(find->find.attempts[1].note, "its turn");
+	assert_int_equal(find->find.attempts[1].outcome, 0);
+	settle = world_settle(world, &take->take.errands[0].operation, EVENT_SUCCEEDED);
+	settle->attempt_number = take->take.errands[0].attempt_number;
 	assert_int_equal(world_do(world, settle), 0);
 	find = ruled_found(world, &first);
-	assert_int_equal(find->attempts[1].outcome, OUTCOME_CREATED);
+	assert_int_equal(find->find.attempts[1].outcome, OUTCOME_CREATED);
 }
 
 static void nothing_is_taken_twice(void **state)
@@ -84,12 +84,12 @@ static void nothing_is_taken_twice(void **state)
 	for (int i = 0; i < 2; i++) {
 		takes[i] = world_command(world, STORE_TAKE);
 		takes[i]->operation.upstream = STR("default");
-		takes[i]->limit = 10;
+		takes[i]->take.limit = 10;
 		world_submit(world, takes[i]);
 	}
 	world_release(world);
 	world_wait(world, 2);
-	assert_int_equal(takes[0]->errand_count + takes[1]->errand_count, 1);
+	assert_int_equal(takes[0]->take.errand_count + takes[1]->take.errand_count, 1);
 }
 
 static void errands_are_their_upstreams(void **state)
@@ -100,13 +100,13 @@ static void errands_are_their_upstreams(void **state)
 	claim->operation.upstream = STR("billing");
 	ruled_done(world, claim);
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 0);
-	assert_int_equal(take->due_ms, 0);
+	assert_int_equal(take->take.errand_count, 0);
+	assert_int_equal(take->take.due_ms, 0);
 	take = world_command(world, STORE_TAKE);
 	take->operation.upstream = STR("billing");
-	take->limit = 10;
+	take->take.limit = 10;
 	assert_int_equal(world_do(world, take), 0);
-	assert_int_equal(take->errand_count, 1);
+	assert_int_equal(take->take.errand_count, 1);
 }
 
 /* The oldest come first, no more than asked for, and the next take is announced. */
@@ -124,14 +124,14 @@ static void taking_is_bounded_and_in_order(void **state)
 		world->now_ms += 10;
 	}
 	take = ruled_taken(world, 3);
-	assert_int_equal(take->errand_count, 3);
+	assert_int_equal(take->take.errand_count, 3);
 	for (int i = 0; i < 3; i++)
-		assert_same_id(&take->errands[i].operation.id, &queued[i].id);
-	assert_int_equal(take->due_ms, began_ms + 30);
+		assert_same_id(&take->take.errands[i].operation.id, &queued[i].id);
+	assert_int_equal(take->take.due_ms, began_ms + 30);
 	take = ruled_taken(world, 3);
-	assert_int_equal(take->errand_count, 2);
-	assert_same_id(&take->errands[1].operation.id, &queued[4].id);
-	assert_int_equal(take->due_ms, 0);
+	assert_int_equal(take->take.errand_count, 2);
+	assert_same_id(&take->take.errands[1].operation.id, &queued[4].id);
+	assert_int_equal(take->take.due_ms, 0);
 }
 
 /* Could not be sent: it comes again, when the gate has said, and is counted. */
@@ -143,18 +143,18 @@ static void not_sent_is_due_again(void **state)
 
 	for (uint32_t tries = 1; tries < 4; tries++) {
 		take = ruled_taken(world, 10);
-		assert_int_equal(take->errand_count, 1);
-		assert_int_equal(take->errands[0].operation.tries, tries);
-		assert_int_equal(take->errands[0].operation.epoch, tries);
-		assert_request(&take->errands[0].request);
-		assert_true(
-			ruled_settled_until(world, &take->errands[0].operation, EVENT_NOT_SENT, 500)
-				->makes_due);
+		assert_int_equal(take->take.errand_count, 1);
+		assert_int_equal(take->take.errands[0].operation.tries, tries);
+		assert_int_equal(take->take.errands[0].operation.epoch, tries);
+		assert_request(&take->take.errands[0].request);
+		assert_true(ruled_settled_until(world, &take->take.errands[0].operation,
+						EVENT_NOT_SENT, 500)
+				    ->makes_due);
 		assert_int_equal(ruled_found(world, &first)->operation.tries, tries);
 		world->now_ms += 499;
 		take = ruled_taken(world, 10);
-		assert_int_equal(take->errand_count, 0);
-		assert_int_equal(take->due_ms, world->now_ms + 1);
+		assert_int_equal(take->take.errand_count, 0);
+		assert_int_equal(take->take.due_ms, world->now_ms + 1);
 		world->now_ms += 1;
 	}
 }
@@ -169,7 +169,7 @@ static void a_turn_outlives_a_wrong_clock(void **state)
 	world->now_ms += DAY_MS;
 	ruled_settled(world, &holder, EVENT_SUCCEEDED);
 	world->now_ms -= DAY_MS;
-	assert_int_equal(ruled_taken(world, 10)->errand_count, 1);
+	assert_int_equal(ruled_taken(world, 10)->take.errand_count, 1);
 }
 
 /* Put back before anything was sent, a pick-up is no try; in doubt or not, and on top of
@@ -179,16 +179,16 @@ static void what_was_never_sent_is_no_try(void **state)
 {
 	struct world *world = world_of(state);
 	struct store_operation first = ruled_done(world, ruled_outbox(ruled_claim(world, "t1")));
-	struct store_operation taken = ruled_taken(world, 10)->errands[0].operation;
+	struct store_operation taken = ruled_taken(world, 10)->take.errands[0].operation;
 	struct store_command *back;
 
 	ruled_settled(world, &taken, EVENT_NOT_SENT);
 	for (int i = 0; i < 3; i++) {
-		taken = ruled_taken(world, 10)->errands[0].operation;
+		taken = ruled_taken(world, 10)->take.errands[0].operation;
 		assert_int_equal(taken.tries, 2);
 		back = world_settle(world, &taken, EVENT_NOT_SENT);
-		back->is_untried = true;
-		back->next_ms = world->now_ms;
+		back->move.is_untried = true;
+		back->move.schedule.next_ms = world->now_ms;
 		assert_int_equal(world_do(world, back), 0);
 		assert_int_equal(ruled_found(world, &first)->operation.tries, 1);
 	}
@@ -201,9 +201,9 @@ static void a_pause_of_a_wrong_clock_is_none(void **state)
 	struct store_operation sent;
 
 	ruled_done(world, ruled_outbox(ruled_claim(world, "t1")));
-	sent = ruled_taken(world, 10)->errands[0].operation;
+	sent = ruled_taken(world, 10)->take.errands[0].operation;
 	ruled_settled_until(world, &sent, EVENT_NOT_SENT, 365 * (int64_t)DAY_MS);
-	assert_int_equal(ruled_taken(world, 10)->errand_count, 1);
+	assert_int_equal(ruled_taken(world, 10)->take.errand_count, 1);
 }
 
 /* Set back, the clock holds up nobody: what was to be due by the wrong one is due now. */
@@ -214,17 +214,17 @@ static void a_clock_that_is_set_back(void **state)
 	struct store_command *take;
 
 	ruled_done(world, ruled_outbox(ruled_claim(world, "t1")));
-	sent = ruled_taken(world, 10)->errands[0].operation;
+	sent = ruled_taken(world, 10)->take.errands[0].operation;
 	ruled_settled_until(world, &sent, EVENT_NOT_SENT, 500);
 	world->now_ms -= 1000;
-	assert_int_equal(ruled_taken(world, 10)->errand_count, 0);
+	assert_int_equal(ruled_taken(world, 10)->take.errand_count, 0);
 	world->now_ms -= 365 * (int64_t)DAY_MS;
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 1);
-	assert_same_id(&take->errands[0].operation.id, &sent.id);
-	ruled_settled_until(world, &take->errands[0].operation, EVENT_NOT_SENT, 500);
-	assert_int_equal(ruled_taken(world, 10)->errand_count, 0);
-	assert_int_equal(ruled_taken(world, 10)->due_ms, world->now_ms + 500);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_same_id(&take->take.errands[0].operation.id, &sent.id);
+	ruled_settled_until(world, &take->take.errands[0].operation, EVENT_NOT_SENT, 500);
+	assert_int_equal(ruled_taken(world, 10)->take.errand_count, 0);
+	assert_int_equal(ruled_taken(world, 10)->take.due_ms, world->now_ms + 500);
 }
 
 /* A caller's own one that was not sent is not the gate's to see to, whatever the time it
@@ -236,7 +236,7 @@ static void callers_own_is_never_due(void **state)
 
 	assert_false(ruled_settled(world, &first, EVENT_NOT_SENT)->makes_due);
 	assert_int_equal(ruled_found(world, &first)->operation.due_ms, 0);
-	assert_int_equal(ruled_taken(world, 10)->errand_count, 0);
+	assert_int_equal(ruled_taken(world, 10)->take.errand_count, 0);
 }
 
 /* A retry does not send what the dispatcher sends. */
@@ -247,11 +247,11 @@ static void nobody_picks_up_the_dispatchers(void **state)
 
 	ruled_done(world, ruled_outbox(ruled_claim(world, "t1")));
 	again = ruled_claim(world, "t1");
-	again->may_pick_up = true;
+	again->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, again), STORE_EXISTS);
-	assert_false(again->did_pick_up);
+	assert_false(again->claim.did_pick_up);
 	assert_int_equal(again->operation.state, STATE_QUEUED);
-	assert_int_equal(ruled_taken(world, 10)->errand_count, 1);
+	assert_int_equal(ruled_taken(world, 10)->take.errand_count, 1);
 }
 
 /* Only so many may wait, by lock or by outbox; who is sent at once is not one of them. */
@@ -263,22 +263,22 @@ static void waiting_is_bounded(void **state)
 	ruled_done(world, ruled_outbox(ruled_claim(world, "o1")));
 	ruled_done(world, ruled_lock(ruled_claim(world, "h"), 'x'));
 	claim = ruled_queue(ruled_claim(world, "w1"), 'x');
-	claim->waiting_max = 2;
+	claim->claim.waiting_max = 2;
 	ruled_done(world, claim);
 	claim = ruled_queue(ruled_claim(world, "w2"), 'x');
-	claim->waiting_max = 2;
+	claim->claim.waiting_max = 2;
 	assert_int_equal(world_do(world, claim), STORE_FULL);
 	claim = ruled_outbox(ruled_claim(world, "o2"));
-	claim->waiting_max = 2;
+	claim->claim.waiting_max = 2;
 	assert_int_equal(world_do(world, claim), STORE_FULL);
 	assert_int_equal(world_find_token(world, "acme", "o2")->result, STORE_ABSENT);
 	claim = ruled_queue(ruled_claim(world, "now"), 'y');
-	claim->waiting_max = 2;
+	claim->claim.waiting_max = 2;
 	ruled_done(world, claim);
 	assert_int_equal(claim->operation.state, STATE_RUNNING);
-	assert_int_equal(ruled_taken(world, 10)->errand_count, 1);
+	assert_int_equal(ruled_taken(world, 10)->take.errand_count, 1);
 	claim = ruled_outbox(ruled_claim(world, "o2"));
-	claim->waiting_max = 2;
+	claim->claim.waiting_max = 2;
 	ruled_done(world, claim);
 }
 
@@ -287,7 +287,7 @@ static struct store_command *enqueue(struct world *world, const char *account, i
 	struct str token = arena_printf(&world->mem, "%s-%d", account, number);
 	struct store_command *claim = ruled_outbox(world_claim(world, account, token.at, 'a'));
 
-	claim->waiting_max = 880; /* the last 110 places are the reserve */
+	claim->claim.waiting_max = 880; /* the last 110 places are the reserve */
 	return claim;
 }
 
@@ -324,18 +324,19 @@ static void requests_are_kept_until_the_end(void **state)
 
 		snprintf(token, sizeof(token), "t%zu", i);
 		operation = ruled_done(world, ruled_outbox(ruled_claim(world, token)));
-		assert_request(&ruled_found(world, &operation)->request);
+		assert_request(&ruled_found(world, &operation)->find.request);
 		take = ruled_taken(world, 10);
-		assert_int_equal(take->errand_count, 1);
-		assert_request(&ruled_found(world, &operation)->request);
-		ruled_settled_until(world, &take->errands[0].operation, ends[i], DAY_MS);
+		assert_int_equal(take->take.errand_count, 1);
+		assert_request(&ruled_found(world, &operation)->find.request);
+		ruled_settled_until(world, &take->take.errands[0].operation, ends[i], DAY_MS);
 		if (i < 2) {
-			assert_int_equal(ruled_found(world, &operation)->request.method.len, 0);
+			assert_int_equal(ruled_found(world, &operation)->find.request.method.len,
+					 0);
 			continue;
 		}
-		assert_request(&ruled_found(world, &operation)->request);
+		assert_request(&ruled_found(world, &operation)->find.request);
 		ruled_moved(world, &operation, i == 2 ? EVENT_FOUND_FAILED : EVENT_CANCELLED);
-		assert_int_equal(ruled_found(world, &operation)->request.method.len, 0);
+		assert_int_equal(ruled_found(world, &operation)->find.request.method.len, 0);
 	}
 }
 
@@ -345,15 +346,16 @@ static void requests_are_kept_as_they_came(void **state)
 	struct world *world = world_of(state);
 	struct store_command *claim = ruled_outbox(ruled_claim(world, "t1")), *find;
 
-	claim->request = (struct store_request){.method = STR("DELETE"), .target = STR("/v1/x")};
+	claim->claim.request =
+		(struct store_request){.method = STR("DELETE"), .target = STR("/v1/x")};
 	ruled_done(world, claim);
 	find = ruled_found(world, &claim->operation);
-	assert_str(find->request.method, "DELETE");
-	assert_false(find->request.has_body);
-	assert_int_equal(find->request.lookup.len, 0);
+	assert_str(find->find.request.method, "DELETE");
+	assert_false(find->find.request.has_body);
+	assert_int_equal(find->find.request.lookup.len, 0);
 	claim = ruled_claim(world, "t2");
 	ruled_done(world, claim);
-	assert_int_equal(ruled_found(world, &claim->operation)->request.method.len, 0);
+	assert_int_equal(ruled_found(world, &claim->operation)->find.request.method.len, 0);
 }
 
 /* What is kept is what is sent: who picks it up may bring the same command in other bytes.
@@ -363,27 +365,27 @@ static void a_request_is_kept_as_it_is_sent(void **state)
 	struct world *world = world_of(state);
 	struct store_command *first = ruled_claim(world, "t1"), *again;
 
-	first->request = (struct store_request){.method = STR("POST"),
-						.target = STR("/v1/x"),
-						.body = STR("one"),
-						.has_body = true,
-						.key_place = STR("header A")};
+	first->claim.request = (struct store_request){.method = STR("POST"),
+						      .target = STR("/v1/x"),
+						      .body = STR("one"),
+						      .has_body = true,
+						      .key_place = STR("header A")};
 	ruled_done(world, first);
 	ruled_settled(world, &first->operation, EVENT_NOT_SENT);
 	again = ruled_claim(world, "t1");
-	again->may_pick_up = true;
-	again->request = first->request;
-	again->request.body = STR("two");
-	again->request.key_place = STR("field b");
+	again->claim.may_pick_up = true;
+	again->claim.request = first->claim.request;
+	again->claim.request.body = STR("two");
+	again->claim.request.key_place = STR("field b");
 	assert_int_equal(world_do(world, again), 0);
-	assert_true(again->did_pick_up);
-	assert_str(ruled_found(world, &first->operation)->request.body, "two");
-	assert_str(ruled_found(world, &first->operation)->request.key_place, "field b");
+	assert_true(again->claim.did_pick_up);
+	assert_str(ruled_found(world, &first->operation)->find.request.body, "two");
+	assert_str(ruled_found(world, &first->operation)->find.request.key_place, "field b");
 	ruled_settled(world, &again->operation, EVENT_NOT_SENT);
 	again = ruled_claim(world, "t1");
-	again->may_pick_up = true;
+	again->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, again), 0);
-	assert_int_equal(ruled_found(world, &first->operation)->request.method.len, 0);
+	assert_int_equal(ruled_found(world, &first->operation)->find.request.method.len, 0);
 }
 
 /* An unknown one that is due is handed out, stays unknown, and is due when that has been
@@ -400,27 +402,27 @@ static void unknown_is_due_as_it_was_said(void **state)
 	assert_true(
 		ruled_settled_until(world, &claim->operation, EVENT_LOST_SIGHT, 1000)->makes_due);
 	look = ruled_looked(world, 10);
-	assert_int_equal(look->errand_count, 0);
-	assert_int_equal(look->due_ms, world->now_ms + 1000);
+	assert_int_equal(look->take.errand_count, 0);
+	assert_int_equal(look->take.due_ms, world->now_ms + 1000);
 	world->now_ms += 1000;
 	look = ruled_looked(world, 10);
-	assert_int_equal(look->errand_count, 1);
-	unknown = look->errands[0].operation;
+	assert_int_equal(look->take.errand_count, 1);
+	unknown = look->take.errands[0].operation;
 	assert_same_id(&unknown.id, &claim->operation.id);
 	assert_int_equal(unknown.state, STATE_UNKNOWN);
 	assert_int_equal(unknown.epoch, 1);
 	assert_int_equal(unknown.tries, 0);
 	assert_str(unknown.probe, "/v1/tickets?reference=7");
-	assert_int_equal(look->errands[0].attempt_number, 0);
-	assert_request(&look->errands[0].request);
+	assert_int_equal(look->take.errands[0].attempt_number, 0);
+	assert_request(&look->take.errands[0].request);
 	later = world_command(world, STORE_POSTPONE);
 	later->operation.id = unknown.id;
 	later->operation.epoch = unknown.epoch;
-	later->next_ms = world->now_ms + 50;
+	later->postpone.next_ms = world->now_ms + 50;
 	assert_int_equal(world_do(world, later), 0);
 	look = ruled_looked(world, 10);
-	assert_int_equal(look->errand_count, 0);
-	assert_int_equal(look->due_ms, world->now_ms + 50);
+	assert_int_equal(look->take.errand_count, 0);
+	assert_int_equal(look->take.due_ms, world->now_ms + 50);
 	assert_int_equal(ruled_found(world, &unknown)->operation.tries, 1);
 	assert_int_equal(ruled_found(world, &unknown)->operation.attempts, 1);
 }
@@ -433,14 +435,14 @@ static void what_is_handed_out_is_leased(void **state)
 	struct store_command *look;
 
 	ruled_settled(world, &first, EVENT_LOST_SIGHT);
-	assert_int_equal(ruled_looked(world, 10)->errand_count, 1);
+	assert_int_equal(ruled_looked(world, 10)->take.errand_count, 1);
 	look = ruled_looked(world, 10);
-	assert_int_equal(look->errand_count, 0);
-	assert_int_equal(look->due_ms, world->now_ms + STORE_LEASE_MS);
+	assert_int_equal(look->take.errand_count, 0);
+	assert_int_equal(look->take.due_ms, world->now_ms + STORE_LEASE_MS);
 	world->now_ms += STORE_LEASE_MS;
 	look = ruled_looked(world, 10);
-	assert_int_equal(look->errand_count, 1);
-	assert_int_equal(look->errands[0].operation.tries, 0);
+	assert_int_equal(look->take.errand_count, 1);
+	assert_int_equal(look->take.errands[0].operation.tries, 0);
 }
 
 static struct store_command *postpone(struct world *world, const struct store_operation *operation,
@@ -450,7 +452,7 @@ static struct store_command *postpone(struct world *world, const struct store_op
 
 	later->operation.id = operation->id;
 	later->operation.epoch = operation->epoch;
-	later->next_ms = next_ms;
+	later->postpone.next_ms = next_ms;
 	later->attempt = (struct store_attempt){.at_ms = world->now_ms,
 						.outcome = OUTCOME_UNKNOWN,
 						.by = ACTOR_RECONCILER,
@@ -471,11 +473,11 @@ static void given_up_is_never_due(void **state)
 	assert_int_equal(postpone(world, &first, INT64_MAX)->result, 0);
 	find = ruled_found(world, &first);
 	assert_int_equal(find->operation.due_ms, INT64_MAX);
-	assert_int_equal(find->attempt_count, 2);
-	assert_int_equal(find->attempts[1].by, ACTOR_RECONCILER);
-	assert_str(find->attempts[1].note, "the service answered 503");
-	assert_int_equal(ruled_looked(world, 10)->errand_count, 0);
-	assert_int_equal(ruled_looked(world, 10)->due_ms, 0);
+	assert_int_equal(find->find.attempt_count, 2);
+	assert_int_equal(find->find.attempts[1].by, ACTOR_RECONCILER);
+	assert_str(find->find.attempts[1].note, "the service answered 503");
+	assert_int_equal(ruled_looked(world, 10)->take.errand_count, 0);
+	assert_int_equal(ruled_looked(world, 10)->take.due_ms, 0);
 	ruled_moved(world, &first, EVENT_FOUND_DONE);
 	assert_int_equal(ruled_found(world, &first)->operation.due_ms, 0);
 }
@@ -495,11 +497,11 @@ static void only_its_own_is_postponed(void **state)
 	assert_int_equal(postpone(world, &other, world->now_ms)->result, STORE_LOST);
 	waits = ruled_done(world, ruled_outbox(ruled_claim(world, "o")));
 	assert_int_equal(postpone(world, &waits, INT64_MAX)->result, STORE_LOST);
-	assert_int_equal(ruled_taken(world, 10)->errand_count, 1);
+	assert_int_equal(ruled_taken(world, 10)->take.errand_count, 1);
 	ruled_done(world, ruled_lock(ruled_claim(world, "h"), 'x'));
 	waits = ruled_done(world, ruled_queue(ruled_claim(world, "w"), 'x'));
 	assert_int_equal(postpone(world, &waits, world->now_ms)->result, STORE_LOST);
-	assert_int_equal(ruled_taken(world, 10)->errand_count, 0);
+	assert_int_equal(ruled_taken(world, 10)->take.errand_count, 0);
 	other.id.bytes[OPERATION_ID_SIZE - 1] ^= 1;
 	assert_int_equal(postpone(world, &other, world->now_ms)->result, STORE_ABSENT);
 	assert_int_equal(ruled_found(world, &first)->operation.attempts, 1);
@@ -521,10 +523,10 @@ static void looks_are_bounded_and_in_order(void **state)
 	}
 	world->now_ms += 100;
 	look = ruled_looked(world, 2);
-	assert_int_equal(look->errand_count, 2);
-	assert_same_id(&look->errands[0].operation.id, &unknown[2].id);
-	assert_same_id(&look->errands[1].operation.id, &unknown[1].id);
-	assert_int_equal(look->due_ms, now_ms + 30);
+	assert_int_equal(look->take.errand_count, 2);
+	assert_same_id(&look->take.errands[0].operation.id, &unknown[2].id);
+	assert_same_id(&look->take.errands[1].operation.id, &unknown[1].id);
+	assert_int_equal(look->take.due_ms, now_ms + 30);
 }
 
 /* It was never done: the dispatcher's is sent anew by itself, and its tries begin anew. */
@@ -534,15 +536,16 @@ static void found_not_done_is_sent_anew(void **state)
 	struct store_operation first = ruled_done(world, ruled_outbox(ruled_claim(world, "t1")));
 	struct store_command *take = ruled_taken(world, 10);
 
-	ruled_settled(world, &take->errands[0].operation, EVENT_LOST_SIGHT);
-	assert_int_equal(postpone(world, &take->errands[0].operation, world->now_ms)->result, 0);
+	ruled_settled(world, &take->take.errands[0].operation, EVENT_LOST_SIGHT);
+	assert_int_equal(postpone(world, &take->take.errands[0].operation, world->now_ms)->result,
+			 0);
 	assert_true(ruled_moved(world, &first, EVENT_FOUND_NOT_DONE)->makes_due);
-	assert_int_equal(ruled_looked(world, 10)->errand_count, 0);
+	assert_int_equal(ruled_looked(world, 10)->take.errand_count, 0);
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 1);
-	assert_int_equal(take->errands[0].operation.tries, 1);
-	assert_int_equal(take->errands[0].operation.epoch, 2);
-	assert_request(&take->errands[0].request);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_int_equal(take->take.errands[0].operation.tries, 1);
+	assert_int_equal(take->take.errands[0].operation.epoch, 2);
+	assert_request(&take->take.errands[0].request);
 }
 
 /* Sent again under its key: the count of tries goes on, and the first sending is
@@ -565,7 +568,7 @@ static void sent_again_remembers_its_first_sending(void **state)
 	assert_int_equal(found.tries, 2);
 	assert_int_equal(found.sent_ms, sent_ms);
 	assert_int_equal(found.due_ms, 0);
-	assert_int_equal(ruled_looked(world, 10)->errand_count, 0);
+	assert_int_equal(ruled_looked(world, 10)->take.errand_count, 0);
 }
 
 /* What the service called its effect, and where it is, stays with the operation. */
@@ -592,7 +595,7 @@ static void retries_are_listed(void **state)
 	char id[OPERATION_ID_TEXT + 1];
 
 	ruled_settled(world, &first, EVENT_REFUSED);
-	assert_int_equal(ruled_found(world, &first)->retry_count, 0);
+	assert_int_equal(ruled_found(world, &first)->find.retry_count, 0);
 	operation_id_write(&first.id, id);
 	for (int i = 0; i < 2; i++) {
 		claim = ruled_claim(world, i ? "t3" : "t2");
@@ -600,10 +603,10 @@ static void retries_are_listed(void **state)
 		retries[i] = ruled_done(world, claim);
 	}
 	find = ruled_found(world, &first);
-	assert_int_equal(find->retry_count, 2);
-	assert_same_id(&find->retries[0], &retries[0].id);
-	assert_same_id(&find->retries[1], &retries[1].id);
-	assert_int_equal(ruled_found(world, &retries[0])->retry_count, 0);
+	assert_int_equal(find->find.retry_count, 2);
+	assert_same_id(&find->find.retries[0], &retries[0].id);
+	assert_same_id(&find->find.retries[1], &retries[1].id);
+	assert_int_equal(ruled_found(world, &retries[0])->find.retry_count, 0);
 }
 
 /* A note is copied whole: whose it was and what it says are there when its owner is not. */
@@ -623,9 +626,9 @@ static void notes_say_who_and_what(void **state)
 	memset(text, 'x', sizeof(text) - 1);
 	ruled_done(world, ruled_claim(world, "t2")); /* the note goes along */
 	find = ruled_found(world, &first);
-	assert_int_equal(find->attempt_count, 2);
-	assert_int_equal(find->attempts[1].by, ACTOR_RECONCILER);
-	assert_str(find->attempts[1].note, "asked, and was told nothing");
+	assert_int_equal(find->find.attempt_count, 2);
+	assert_int_equal(find->find.attempts[1].by, ACTOR_RECONCILER);
+	assert_str(find->find.attempts[1].note, "asked, and was told nothing");
 }
 
 /* With more and more room: a take without enough of it has taken nothing. */
@@ -643,10 +646,10 @@ static void a_full_arena_takes_nothing(void **state)
 		arena_init(&mem, room);
 		take->mem = &mem;
 		take->operation.upstream = STR("default");
-		take->limit = 2;
+		take->take.limit = 2;
 		r = world_do(world, take);
 		if (r == 0)
-			assert_int_equal(take->errand_count, 1);
+			assert_int_equal(take->take.errand_count, 1);
 		arena_fini(&mem);
 		refusals += r == FAIL_MEMORY;
 		if (r == FAIL_MEMORY) {
@@ -671,21 +674,21 @@ static void errands_survive_a_restart(void **state)
 	struct store_command *take, *look;
 	char directory[64];
 
-	assert_int_equal(ruled_taken(world, 10)->errand_count, 1);
+	assert_int_equal(ruled_taken(world, 10)->take.errand_count, 1);
 	waits = ruled_done(world, ruled_outbox(ruled_claim(world, "t2")));
 	memcpy(directory, world->directory, sizeof(directory));
 	world_close(world);
 	assert_int_equal(world_open(world, directory), 0);
 	assert_int_equal(world->interrupted, 1);
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 1);
-	assert_same_id(&take->errands[0].operation.id, &waits.id);
-	assert_request(&take->errands[0].request);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_same_id(&take->take.errands[0].operation.id, &waits.id);
+	assert_request(&take->take.errands[0].request);
 	world->now_ms += DAY_MS;
 	look = ruled_looked(world, 10);
-	assert_int_equal(look->errand_count, 1);
-	assert_same_id(&look->errands[0].operation.id, &sent.id);
-	assert_request(&look->errands[0].request);
+	assert_int_equal(look->take.errand_count, 1);
+	assert_same_id(&look->take.errands[0].operation.id, &sent.id);
+	assert_request(&look->take.errands[0].request);
 }
 
 int main(void)

@@ -8,9 +8,9 @@ static struct store_operation sent(struct world *world, const char *key, char lo
 		ruled_done(world, ruled_queue(ruled_claim(world, key), lock));
 	struct store_command *settle = world_settle(world, &operation, event);
 
-	settle->next_ms = world->now_ms + DAY_MS;
+	settle->move.schedule.next_ms = world->now_ms + DAY_MS;
 	if (event == EVENT_ACCEPTED) {
-		settle->answer = (struct store_answer){.status = 202, .is_kept = true};
+		settle->move.answer = (struct store_answer){.status = 202, .is_kept = true};
 		settle->operation.job.state = STR("pending");
 	}
 	assert_int_equal(world_do(world, settle), 0);
@@ -23,8 +23,8 @@ static struct store_command *move(struct world *world, const struct store_operat
 	struct store_command *command = world_command(world, STORE_MOVE);
 
 	command->operation.id = operation->id;
-	command->any_epoch = true;
-	command->event = event;
+	command->move.any_epoch = true;
+	command->move.event = event;
 	return command;
 }
 
@@ -47,8 +47,8 @@ static void job_survives_a_restart(void **state)
 	assert_int_equal(found->operation.answer.status, 202);
 	assert_str(found->operation.job.state, "pending");
 	assert_true(found->view.holds_lock);
-	assert_int_equal(ruled_looked(&world, 10)->errand_count, 1);
-	assert_int_equal(ruled_taken(&world, 10)->errand_count, 0);
+	assert_int_equal(ruled_looked(&world, 10)->take.errand_count, 1);
+	assert_int_equal(ruled_taken(&world, 10)->take.errand_count, 0);
 	world_close(&world);
 	world_remove(directory);
 }
@@ -75,7 +75,7 @@ static void only_a_successful_job_keeps_its_response(void **state)
 	job = sent(world, "good", 'x', EVENT_ACCEPTED);
 	ruled_moved(world, &job, EVENT_SUCCEEDED);
 	assert_int_equal(ruled_found(world, &job)->operation.answer.status, 202);
-	assert_int_equal(ruled_looked(world, 10)->due_ms, 0);
+	assert_int_equal(ruled_looked(world, 10)->take.due_ms, 0);
 }
 
 static void only_an_operator_clears_uncertainty(void **state)
@@ -85,9 +85,9 @@ static void only_an_operator_clears_uncertainty(void **state)
 	struct store_command *resolve = move(world, &lost, EVENT_FOUND_NOT_DONE);
 
 	ruled_moved(world, &lost, EVENT_FOUND_NOT_DONE);
-	ruled_settled(world, &ruled_taken(world, 1)->errands[0].operation, EVENT_NOT_SENT);
+	ruled_settled(world, &ruled_taken(world, 1)->take.errands[0].operation, EVENT_NOT_SENT);
 	assert_true(ruled_found(world, &lost)->operation.was_uncertain);
-	ruled_settled(world, &ruled_taken(world, 1)->errands[0].operation, EVENT_LOST_SIGHT);
+	ruled_settled(world, &ruled_taken(world, 1)->take.errands[0].operation, EVENT_LOST_SIGHT);
 	resolve->attempt.by = ACTOR_OPERATOR;
 	assert_int_equal(world_do(world, resolve), 0);
 	assert_false(ruled_found(world, &lost)->operation.was_uncertain);
@@ -103,7 +103,7 @@ static int probe_finds(struct world *world, const char *key, const char *path,
 	operation = ruled_done(world, command);
 	ruled_settled(world, &operation, EVENT_LOST_SIGHT);
 	command = move(world, &operation, event);
-	command->checks_reference = true;
+	command->move.checks_reference = true;
 	command->operation.reference = STR("1");
 	return world_do(world, command);
 }

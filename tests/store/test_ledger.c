@@ -72,11 +72,11 @@ static void an_interruption_is_nobodys_decision(void **state)
 	move = world_command(&world, STORE_MOVE);
 	move->operation.id = claim->operation.id;
 	move->operation.decided_by = STR("olga");
-	move->event = EVENT_FOUND_NOT_DONE;
-	move->any_epoch = true;
+	move->move.event = EVENT_FOUND_NOT_DONE;
+	move->move.any_epoch = true;
 	assert_int_equal(world_do(&world, move), 0);
 	claim = world_claim(&world, "acme", "t1", 'a');
-	claim->may_pick_up = true;
+	claim->claim.may_pick_up = true;
 	assert_int_equal(world_do(&world, claim), 0);
 	world_close(&world);
 
@@ -100,7 +100,7 @@ static void interrupted_attempts_are_unknown(void **state)
 	settle->attempt.outcome = OUTCOME_NOT_SENT;
 	assert_int_equal(world_do(&world, settle), 0);
 	again = world_claim(&world, "acme", "t2", 'a');
-	again->may_pick_up = true;
+	again->claim.may_pick_up = true;
 	assert_int_equal(world_do(&world, again), 0);
 	sent = world_claim(&world, "acme", "t3", 'a');
 	sent->attempt.task = STR("nightly");
@@ -109,16 +109,16 @@ static void interrupted_attempts_are_unknown(void **state)
 
 	assert_int_equal(world_open(&world, directory), 0);
 	assert_int_equal(world.interrupted, 2);
-	assert_int_equal(find(&world, "t1")->attempts[0].outcome, OUTCOME_CREATED);
-	assert_int_equal(find(&world, "t2")->attempts[0].outcome, OUTCOME_NOT_SENT);
-	assert_int_equal(find(&world, "t2")->attempts[1].outcome, OUTCOME_UNKNOWN);
+	assert_int_equal(find(&world, "t1")->find.attempts[0].outcome, OUTCOME_CREATED);
+	assert_int_equal(find(&world, "t2")->find.attempts[0].outcome, OUTCOME_NOT_SENT);
+	assert_int_equal(find(&world, "t2")->find.attempts[1].outcome, OUTCOME_UNKNOWN);
 	page = world_command(&world, STORE_LIST);
-	page->filter_task = STR("nightly");
+	page->list.filter_task = STR("nightly");
 	assert_int_equal(world_do(&world, page), 0);
-	assert_int_equal(page->found_count, 1);
-	assert_int_equal(page->found[0].state, STATE_UNKNOWN);
-	assert_int_equal(find(&world, "t3")->attempt_count, 1);
-	assert_int_equal(find(&world, "t3")->attempts[0].outcome, OUTCOME_UNKNOWN);
+	assert_int_equal(page->list.found_count, 1);
+	assert_int_equal(page->list.found[0].state, STATE_UNKNOWN);
+	assert_int_equal(find(&world, "t3")->find.attempt_count, 1);
+	assert_int_equal(find(&world, "t3")->find.attempts[0].outcome, OUTCOME_UNKNOWN);
 	world_close(&world);
 }
 
@@ -134,7 +134,7 @@ static void purge_leaves_the_token_of_a_newer_claim(void **state)
 	world_completed(&world, "acme", "t1");
 	world.now_ms += DAY_MS;
 	newer = world_claim(&world, "acme", "t1", 'b');
-	newer->tombstone_ms = 0;
+	newer->claim.tombstone_ms = 0;
 	assert_int_equal(world_do(&world, newer), 0);
 	id = newer->operation.id;
 	world_close(&world);
@@ -144,9 +144,9 @@ static void purge_leaves_the_token_of_a_newer_claim(void **state)
 
 	assert_int_equal(world_open(&world, directory), 0);
 	command = world_command(&world, STORE_PURGE);
-	command->tombstone_ms = 0;
+	command->purge.tombstone_ms = 0;
 	assert_int_equal(world_do(&world, command), 0);
-	assert_int_equal(command->purged, 1);
+	assert_int_equal(command->purge.purged, 1);
 	command = world_claim(&world, "acme", "t1", 'b');
 	assert_int_equal(world_do(&world, command), STORE_EXISTS);
 	assert_memory_equal(&command->operation.id, &id, OPERATION_ID_SIZE);
@@ -291,10 +291,10 @@ static int check_acknowledged(int fd)
 		if (line.what == ACKNOWLEDGED_SETTLEMENT) {
 			assert_int_equal(command->operation.state, STATE_COMPLETED);
 			assert_int_equal(command->operation.answer.body.len, 8);
-			assert_int_equal(command->attempts[0].outcome, OUTCOME_CREATED);
+			assert_int_equal(command->find.attempts[0].outcome, OUTCOME_CREATED);
 		}
-		assert_int_equal(command->attempt_count, 1);
-		assert_int_not_equal(command->attempts[0].outcome, 0);
+		assert_int_equal(command->find.attempt_count, 1);
+		assert_int_not_equal(command->find.attempts[0].outcome, 0);
 		assert_int_equal(world_do(&world, world_claim(&world, "acme", line.token, 'a')),
 				 STORE_EXISTS);
 		count++;
@@ -510,13 +510,13 @@ static void check_attempt(const struct store_command *found)
 {
 	if (found->result != 0)
 		return;
-	assert_int_equal(found->attempt_count, 1);
+	assert_int_equal(found->find.attempt_count, 1);
 	if (found->operation.state == STATE_RUNNING)
-		assert_int_equal(found->attempts[0].outcome, 0);
+		assert_int_equal(found->find.attempts[0].outcome, 0);
 	else if (found->operation.state == STATE_UNKNOWN)
-		assert_int_equal(found->attempts[0].outcome, OUTCOME_UNKNOWN);
+		assert_int_equal(found->find.attempts[0].outcome, OUTCOME_UNKNOWN);
 	else
-		assert_int_equal(found->attempts[0].outcome, OUTCOME_CREATED);
+		assert_int_equal(found->find.attempts[0].outcome, OUTCOME_CREATED);
 }
 
 /* What the ledger says agrees with every answer that it gave. */
@@ -648,14 +648,14 @@ static void failed_claim_leaves_the_old_one(void **state)
 	disk.stays = true;
 	disk.countdown = 1;
 	claim = world_claim(&world, "acme", "t1", 'b');
-	claim->tombstone_ms = 0;
+	claim->claim.tombstone_ms = 0;
 	assert_int_equal(world_do(&world, claim), FAIL_STORE);
 	command = find(&world, "t1");
 	assert_int_equal(command->result, 0);
 	assert_memory_equal(&command->operation.id, &old.id, OPERATION_ID_SIZE);
 	disk.countdown = 0;
 	claim = world_claim(&world, "acme", "t1", 'b');
-	claim->tombstone_ms = 0;
+	claim->claim.tombstone_ms = 0;
 	assert_int_equal(world_do(&world, claim), 0);
 	world_close(&world);
 }

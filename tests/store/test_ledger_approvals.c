@@ -45,8 +45,8 @@ static void waits_on_after_a_restart(void **state)
 	assert_int_equal(approved(&operation, "bob"), 0);
 	world_restart(&world);
 	take = ruled_taken(&world, 8);
-	assert_int_equal(take->errand_count, 1);
-	assert_str(take->errands[0].request.body, "{\"amount\":1}");
+	assert_int_equal(take->take.errand_count, 1);
+	assert_str(take->take.errands[0].request.body, "{\"amount\":1}");
 }
 
 static void lapses_after_a_restart(void **state)
@@ -58,10 +58,10 @@ static void lapses_after_a_restart(void **state)
 	world.now_ms += RULED_OPEN_MS;
 	world_must_open(&world, world.directory);
 	lapse = world_command(&world, STORE_LAPSE);
-	lapse->limit = 8;
+	lapse->lapse.limit = 8;
 	assert_int_equal(world_do(&world, lapse), 0);
-	assert_int_equal(lapse->cancelled_count, 1);
-	assert_same_id(&lapse->cancelled[0], &operation.id);
+	assert_int_equal(lapse->lapse.cancelled_count, 1);
+	assert_same_id(&lapse->lapse.cancelled[0], &operation.id);
 }
 
 static void known_agents_are_known_after_a_restart(void **state)
@@ -96,7 +96,7 @@ static void killed_after_the_answer(void **state)
 	assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
 	world_must_open(&world, world.directory);
 	assert_int_equal(approved(&operation, "bob"), STORE_LOST);
-	assert_int_equal(ruled_taken(&world, 8)->errand_count, 1);
+	assert_int_equal(ruled_taken(&world, 8)->take.errand_count, 1);
 }
 
 /* Queued by other hands than a person's: not sent, not ended, and seen by whoever looks. */
@@ -117,7 +117,7 @@ static void rows_that_were_changed_send_nothing(void **state)
 		snprintf(token, sizeof(token), "t%zu", i);
 		asked(token, 1);
 		execute(changes[i]);
-		assert_int_equal(ruled_taken(&world, 8)->errand_count, 0);
+		assert_int_equal(ruled_taken(&world, 8)->take.errand_count, 0);
 	}
 }
 
@@ -128,7 +128,7 @@ static void another_fingerprint_is_not_sent(void **state)
 
 	assert_int_equal(approved(&operation, "alice"), 0);
 	execute("UPDATE operation SET fingerprint = randomblob(32)");
-	assert_int_equal(ruled_taken(&world, 8)->errand_count, 0);
+	assert_int_equal(ruled_taken(&world, 8)->take.errand_count, 0);
 }
 
 #define ROW(test) WORLD_TEST_IN(&world, test)

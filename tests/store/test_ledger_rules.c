@@ -22,9 +22,9 @@ static struct store_command *claim_unique(const char *token, char identity)
 {
 	struct store_command *command = claim(token);
 
-	command->rules.has_unique = true;
-	memset(command->rules.unique.bytes, identity, HASH_SIZE);
-	command->rules.unique_ms = DAY_MS;
+	command->claim.rules.has_unique = true;
+	memset(command->claim.rules.unique.bytes, identity, HASH_SIZE);
+	command->claim.rules.unique_ms = DAY_MS;
 	return command;
 }
 
@@ -32,19 +32,20 @@ static struct store_command *claim_lock(const char *token, char lock, bool queue
 {
 	struct store_command *command = claim(token);
 
-	command->rules.has_lock = true;
-	memset(command->rules.lock.bytes, lock, HASH_SIZE);
-	command->rules.lock_name = STR("service=web");
-	command->rules.lock_queues = queues;
+	command->claim.rules.has_lock = true;
+	memset(command->claim.rules.lock.bytes, lock, HASH_SIZE);
+	command->claim.rules.lock_name = STR("service=web");
+	command->claim.rules.lock_queues = queues;
 	if (!queues)
 		return command;
 	command->operation.is_dispatched = true;
-	command->request = (struct store_request){.method = STR("POST"),
-						  .target = STR("/v1/tickets?x=1"),
-						  .headers = STR("Authorization: Bearer t\r\n"),
-						  .body = STR("{\"a\":1}"),
-						  .has_body = true,
-						  .lookup = STR("")};
+	command->claim.request =
+		(struct store_request){.method = STR("POST"),
+				       .target = STR("/v1/tickets?x=1"),
+				       .headers = STR("Authorization: Bearer t\r\n"),
+				       .body = STR("{\"a\":1}"),
+				       .has_body = true,
+				       .lookup = STR("")};
 	return command;
 }
 
@@ -52,9 +53,9 @@ static struct store_command *claim_spending(const char *token, int64_t amount)
 {
 	struct store_command *command = claim(token);
 
-	command->rules.has_budget = true;
-	memset(command->rules.budget.bytes, 'b', HASH_SIZE);
-	command->rules.spends = (struct money){"EUR", amount};
+	command->claim.rules.has_budget = true;
+	memset(command->claim.rules.budget.bytes, 'b', HASH_SIZE);
+	command->claim.rules.spends = (struct money){"EUR", amount};
 	return command;
 }
 
@@ -62,12 +63,12 @@ static void open_budget(const char *token, int64_t amount, int64_t for_ms)
 {
 	struct store_command *command = claim(token), *settle;
 
-	command->rules.opens_budget = true;
-	command->rules.opens = (struct money){"EUR", amount};
-	command->rules.budget_ms = for_ms;
+	command->claim.rules.opens_budget = true;
+	command->claim.rules.opens = (struct money){"EUR", amount};
+	command->claim.rules.budget_ms = for_ms;
 	assert_int_equal(world_do(&world, command), 0);
 	settle = world_settle(&world, &command->operation, EVENT_SUCCEEDED);
-	memset(settle->opens.bytes, 'b', HASH_SIZE);
+	memset(settle->move.opens.bytes, 'b', HASH_SIZE);
 	assert_int_equal(world_do(&world, settle), 0);
 }
 
@@ -85,7 +86,7 @@ static struct store_command *errands(enum store_kind kind)
 	struct store_command *command = world_command(&world, kind);
 
 	command->operation.upstream = STR("default");
-	command->limit = STORE_ERRANDS_MAX;
+	command->take.limit = STORE_ERRANDS_MAX;
 	command->attempt = (struct store_attempt){
 		.at_ms = world.now_ms, .delivered = -1, .by = ACTOR_DISPATCHER};
 	assert_int_equal(world_do(&world, command), 0);
@@ -149,7 +150,7 @@ static void purge_forgets_identities(void **state)
 	assert_int_equal(world_do(&world, second), 0);
 	purge = world_command(&world, STORE_PURGE);
 	assert_int_equal(world_do(&world, purge), 0);
-	assert_int_equal(purge->purged, 1);
+	assert_int_equal(purge->purge.purged, 1);
 	assert_int_equal(world_do(&world, claim_unique("t3", 'i')), STORE_REUSED);
 	world_restart(&world);
 	assert_int_equal(world_do(&world, claim_unique("t3", 'i')), STORE_REUSED);
@@ -173,12 +174,12 @@ static void unknown_holds_its_lock(void **state)
 	assert_str(second->view.lock_name, "service=web");
 	move = world_command(&world, STORE_MOVE);
 	move->operation.id = holder_id;
-	move->any_epoch = true;
-	move->event = EVENT_FOUND_DONE;
+	move->move.any_epoch = true;
+	move->move.event = EVENT_FOUND_DONE;
 	assert_int_equal(world_do(&world, move), 0);
 	second = claim_lock("t2", 'l', false);
-	second->rules.has_version = true;
-	second->rules.version = 1;
+	second->claim.rules.has_version = true;
+	second->claim.rules.version = 1;
 	assert_int_equal(world_do(&world, second), 0);
 	assert_int_equal(second->fence, 2);
 }
@@ -196,25 +197,25 @@ static void line_outlives_its_process(void **state)
 	second_id = claimed(second);
 	assert_int_equal(second->operation.state, STATE_QUEUED);
 	assert_int_equal(world_do(&world, third), 0);
-	assert_int_equal(errands(STORE_TAKE)->errand_count, 0);
+	assert_int_equal(errands(STORE_TAKE)->take.errand_count, 0);
 	world_restart(&world);
 	third = claim_lock("t4", 'm', true);
 	third->operation.state = STATE_QUEUED;
-	third->waiting_max = 2;
+	third->claim.waiting_max = 2;
 	assert_int_equal(world_do(&world, third), STORE_FULL);
 	take = world_command(&world, STORE_MOVE);
 	take->operation.id = holder_id;
-	take->any_epoch = true;
-	take->event = EVENT_FOUND_FAILED;
+	take->move.any_epoch = true;
+	take->move.event = EVENT_FOUND_FAILED;
 	assert_int_equal(world_do(&world, take), 0);
 	assert_true(take->makes_due);
 	take = errands(STORE_TAKE);
-	assert_int_equal(take->errand_count, 1);
-	assert_id(&take->errands[0].operation, &second_id);
-	assert_int_equal(take->errands[0].fence, 2);
-	assert_int_equal(take->errands[0].attempt_number, 2);
-	assert_str(take->errands[0].request.body, "{\"a\":1}");
-	assert_int_equal(errands(STORE_TAKE)->errand_count, 0);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_id(&take->take.errands[0].operation, &second_id);
+	assert_int_equal(take->take.errands[0].fence, 2);
+	assert_int_equal(take->take.errands[0].attempt_number, 2);
+	assert_str(take->take.errands[0].request.body, "{\"a\":1}");
+	assert_int_equal(errands(STORE_TAKE)->take.errand_count, 0);
 }
 
 /* Who comes back is the first again, and the next one waits while it backs off. */
@@ -226,16 +227,16 @@ static void returned_one_keeps_its_place(void **state)
 	second = claim_lock("t2", 'l', true);
 	assert_int_equal(world_do(&world, second), 0);
 	back = world_settle(&world, &first->operation, EVENT_NOT_SENT);
-	back->next_ms = world.now_ms + 5000;
+	back->move.schedule.next_ms = world.now_ms + 5000;
 	assert_int_equal(world_do(&world, back), 0);
 	take = errands(STORE_TAKE);
-	assert_int_equal(take->errand_count, 0);
-	assert_int_equal(take->due_ms, world.now_ms + 5000);
+	assert_int_equal(take->take.errand_count, 0);
+	assert_int_equal(take->take.due_ms, world.now_ms + 5000);
 	world.now_ms += 5000;
 	take = errands(STORE_TAKE);
-	assert_int_equal(take->errand_count, 1);
-	assert_id(&take->errands[0].operation, &first->operation.id);
-	assert_int_equal(take->errands[0].operation.tries, 2);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_id(&take->take.errands[0].operation, &first->operation.id);
+	assert_int_equal(take->take.errands[0].operation.tries, 2);
 }
 
 /* Who expected another version is cancelled when its turn comes, and the next one has it. */
@@ -245,19 +246,19 @@ static void outdated_waiter_is_cancelled(void **state)
 
 	assert_int_equal(world_do(&world, first), 0);
 	second = claim_lock("t2", 'l', true);
-	second->rules.has_version = true;
-	second->rules.version = 0;
+	second->claim.rules.has_version = true;
+	second->claim.rules.version = 0;
 	assert_int_equal(world_do(&world, second), 0);
 	third = claim_lock("t3", 'l', true);
 	assert_int_equal(world_do(&world, third), 0);
 	settle(&first->operation, EVENT_SUCCEEDED);
 	found = errands(STORE_TAKE);
-	assert_int_equal(found->errand_count, 1);
-	assert_id(&found->errands[0].operation, &third->operation.id);
+	assert_int_equal(found->take.errand_count, 1);
+	assert_id(&found->take.errands[0].operation, &third->operation.id);
 	found = world_find_id(&world, &second->operation.id, "acme");
 	assert_int_equal(found->operation.state, STATE_CANCELLED);
 	assert_str(found->operation.decided_by, "gate");
-	assert_int_equal(found->request.method.len, 0);
+	assert_int_equal(found->find.request.method.len, 0);
 }
 
 /* Taken away by force, the lock goes to the next one; the number of the first is the older. */
@@ -270,12 +271,12 @@ static void lock_is_released_by_force(void **state)
 	assert_int_equal(world_do(&world, second), 0);
 	settle(&first->operation, EVENT_LOST_SIGHT);
 	list = world_command(&world, STORE_LOCKS);
-	list->lock_count = 10;
+	list->locks.lock_count = 10;
 	assert_int_equal(world_do(&world, list), 0);
-	assert_int_equal(list->lock_count, 1);
-	assert_memory_equal(&list->locks[0].holder, &first->operation.id, OPERATION_ID_SIZE);
-	assert_int_equal(list->locks[0].holder_state, STATE_UNKNOWN);
-	assert_int_equal(list->locks[0].waiting, 1);
+	assert_int_equal(list->locks.lock_count, 1);
+	assert_memory_equal(&list->locks.locks[0].holder, &first->operation.id, OPERATION_ID_SIZE);
+	assert_int_equal(list->locks.locks[0].holder_state, STATE_UNKNOWN);
+	assert_int_equal(list->locks.locks[0].waiting, 1);
 	release = world_command(&world, STORE_RELEASE);
 	release->operation.id = first->operation.id;
 	release->attempt.outcome = OUTCOME_UNKNOWN;
@@ -283,12 +284,12 @@ static void lock_is_released_by_force(void **state)
 	release->attempt.note = STR("the machine is gone");
 	assert_int_equal(world_do(&world, release), 0);
 	assert_true(release->makes_due);
-	assert_int_equal(errands(STORE_TAKE)->errands[0].fence, 2);
+	assert_int_equal(errands(STORE_TAKE)->take.errands[0].fence, 2);
 	release = world_find_id(&world, &first->operation.id, "acme");
 	assert_false(release->view.holds_lock);
-	assert_int_equal(release->attempts[1].by, ACTOR_OPERATOR);
-	assert_str(release->attempts[1].note, "the machine is gone");
-	assert_str(release->request.target, "/v1/tickets?x=1");
+	assert_int_equal(release->find.attempts[1].by, ACTOR_OPERATOR);
+	assert_str(release->find.attempts[1].note, "the machine is gone");
+	assert_str(release->find.request.target, "/v1/tickets?x=1");
 }
 
 /* What is spent stays spent, and what failed is given back, whatever restarts between. */
@@ -308,8 +309,8 @@ static void budget_outlives_its_process(void **state)
 	assert_int_equal(over->view.budget_used, 700);
 	over = world_command(&world, STORE_MOVE);
 	over->operation.id = spends_id;
-	over->any_epoch = true;
-	over->event = EVENT_FOUND_FAILED;
+	over->move.any_epoch = true;
+	over->move.event = EVENT_FOUND_FAILED;
 	assert_int_equal(world_do(&world, over), 0);
 	assert_int_equal(world_do(&world, claim_spending("t3", INT64_MAX)), STORE_OVER_BUDGET);
 	assert_int_equal(world_do(&world, claim_spending("t3", 1000)), 0);
@@ -359,19 +360,19 @@ static void interrupted_errands_are_due(void **state)
 	assert_int_equal(world_do(&world, plain), 0);
 	world_restart(&world);
 	due = errands(STORE_DUE);
-	assert_int_equal(due->errand_count, 1);
-	assert_id(&due->errands[0].operation, &probed_id);
-	assert_str(due->errands[0].operation.probe, "/v1/tickets?reference=7");
-	epoch = due->errands[0].operation.epoch;
+	assert_int_equal(due->take.errand_count, 1);
+	assert_id(&due->take.errands[0].operation, &probed_id);
+	assert_str(due->take.errands[0].operation.probe, "/v1/tickets?reference=7");
+	epoch = due->take.errands[0].operation.epoch;
 	due = errands(STORE_DUE); /* it is in somebody's hands now */
-	assert_int_equal(due->errand_count, 0);
-	assert_int_equal(due->due_ms, world.now_ms + 60000);
+	assert_int_equal(due->take.errand_count, 0);
+	assert_int_equal(due->take.due_ms, world.now_ms + 60000);
 	probed = world_command(&world, STORE_POSTPONE);
 	probed->operation.id = probed_id;
 	probed->operation.epoch = epoch;
-	probed->next_ms = world.now_ms + 7;
+	probed->postpone.next_ms = world.now_ms + 7;
 	assert_int_equal(world_do(&world, probed), 0);
-	assert_int_equal(errands(STORE_DUE)->due_ms, world.now_ms + 7);
+	assert_int_equal(errands(STORE_DUE)->take.due_ms, world.now_ms + 7);
 }
 
 /* Whoever had it in hand is gone: a restart does not leave it alone until the lease ends. */
@@ -383,10 +384,10 @@ static void leases_end_with_their_process(void **state)
 	probed->operation.probe = STR("/v1/tickets?reference=7");
 	id = claimed(probed);
 	world_restart(&world);
-	assert_int_equal(errands(STORE_DUE)->errand_count, 1);
-	assert_int_equal(errands(STORE_DUE)->errand_count, 0);
+	assert_int_equal(errands(STORE_DUE)->take.errand_count, 1);
+	assert_int_equal(errands(STORE_DUE)->take.errand_count, 0);
 	world_restart(&world);
-	assert_id(&errands(STORE_DUE)->errands[0].operation, &id);
+	assert_id(&errands(STORE_DUE)->take.errands[0].operation, &id);
 }
 
 /* A failure is kept as long as any record, and only a success as long as its identity. */
@@ -396,7 +397,7 @@ static void failures_are_kept_shorter(void **state)
 
 	assert_int_equal(world_do(&world, first), 0);
 	end = world_settle(&world, &first->operation, EVENT_REFUSED);
-	end->plain_retention_ms = 1000;
+	end->move.plain_retention_ms = 1000;
 	assert_int_equal(world_do(&world, end), 0);
 	assert_int_equal(end->operation.expires_ms, world.now_ms + 1000);
 	assert_int_equal(world_find_id(&world, &first->operation.id, "")->operation.expires_ms,
@@ -417,8 +418,8 @@ static void retries_are_found(void **state)
 	second_id = claimed(second);
 	world_restart(&world);
 	found = world_find_id(&world, &first_id, "acme");
-	assert_int_equal(found->retry_count, 1);
-	assert_memory_equal(found->retries[0].bytes, second_id.bytes, OPERATION_ID_SIZE);
+	assert_int_equal(found->find.retry_count, 1);
+	assert_memory_equal(found->find.retries[0].bytes, second_id.bytes, OPERATION_ID_SIZE);
 }
 
 enum { ROUND_LEAST = 4 }; /* claims of a child before it is killed, however slow the machine is */
@@ -436,14 +437,14 @@ static void child(int fd, int round)
 	for (int i = 0;; i++) {
 		snprintf(token, sizeof(token), "r%d-%d", round, i);
 		command = claim_lock(token, (char)('a' + rand() % 9), rand() % 2);
-		command->rules.has_budget = command->rules.has_unique = true;
-		memset(command->rules.budget.bytes, 'b', HASH_SIZE);
-		memset(command->rules.unique.bytes, rand() % 50, HASH_SIZE);
-		command->rules.unique_ms = DAY_MS;
-		command->rules.spends = (struct money){"EUR", 3};
+		command->claim.rules.has_budget = command->claim.rules.has_unique = true;
+		memset(command->claim.rules.budget.bytes, 'b', HASH_SIZE);
+		memset(command->claim.rules.unique.bytes, rand() % 50, HASH_SIZE);
+		command->claim.rules.unique_ms = DAY_MS;
+		command->claim.rules.spends = (struct money){"EUR", 3};
 		if (world_do(&world, command) == 0 && command->operation.state == STATE_RUNNING) {
 			command = world_settle(&world, &command->operation, ends[rand() % 4]);
-			command->next_ms = world.now_ms;
+			command->move.schedule.next_ms = world.now_ms;
 			world_do(&world, command);
 		}
 		if (i % 8 == 0)

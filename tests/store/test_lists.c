@@ -12,7 +12,7 @@ static struct store_command *list(struct world *world, size_t limit)
 {
 	struct store_command *command = world_command(world, STORE_LIST);
 
-	command->limit = limit;
+	command->page.limit = limit;
 	return command;
 }
 
@@ -30,19 +30,19 @@ static void pages_follow_one_another(void **state)
 	}
 	for (int pages = 0; pages < 10; pages++) {
 		page = list(world, 6);
-		page->filter_account = STR("acme");
-		page->before = before;
+		page->page.filter_account = STR("acme");
+		page->page.before = before;
 		assert_int_equal(world_do(world, page), 0);
-		for (size_t i = 0; i < page->found_count; i++) {
+		for (size_t i = 0; i < page->list.found_count; i++) {
 			while ((24 - seen) % 5 == 0)
 				seen++;
 			snprintf(token, sizeof(token), "t%d", 24 - seen++);
-			assert_str(page->found[i].token, token);
-			assert_str(page->found[i].account, "acme");
+			assert_str(page->list.found[i].token, token);
+			assert_str(page->list.found[i].account, "acme");
 		}
-		if (!page->has_more)
+		if (!page->page.has_more)
 			break;
-		before = page->next_before;
+		before = page->page.next_before;
 	}
 	assert_int_equal(seen, 24); /* the last one is globex's */
 }
@@ -56,36 +56,36 @@ static void lists_are_filtered(void **state)
 	world_completed(world, "acme", "t1");
 	assert_int_equal(world_do(world, claim), 0);
 	page = list(world, 10);
-	page->filter_state = STATE_RUNNING;
+	page->list.filter_state = STATE_RUNNING;
 	assert_int_equal(world_do(world, page), 0);
-	assert_int_equal(page->found_count, 1);
-	assert_str(page->found[0].token, "open");
+	assert_int_equal(page->list.found_count, 1);
+	assert_str(page->list.found[0].token, "open");
 	page = list(world, 10);
-	page->filter_state = STATE_COMPLETED;
+	page->list.filter_state = STATE_COMPLETED;
 	world_do(world, page);
-	assert_int_equal(page->found_count, 1);
-	assert_str(page->found[0].token, "t1");
-	assert_int_equal(page->found[0].attempts, 1);
+	assert_int_equal(page->list.found_count, 1);
+	assert_str(page->list.found[0].token, "t1");
+	assert_int_equal(page->list.found[0].attempts, 1);
 
 	world_do(world, world_settle(world, &claim->operation, EVENT_LOST_SIGHT));
 	page = list(world, 10);
-	page->filter_task = STR("nightly");
+	page->list.filter_task = STR("nightly");
 	world_do(world, page);
-	assert_int_equal(page->found_count, 1);
-	assert_str(page->found[0].token, "open");
-	page->filter_account = STR("globex");
+	assert_int_equal(page->list.found_count, 1);
+	assert_str(page->list.found[0].token, "open");
+	page->page.filter_account = STR("globex");
 	world_do(world, page);
-	assert_int_equal(page->found_count, 0);
-	assert_false(page->has_more);
+	assert_int_equal(page->list.found_count, 0);
+	assert_false(page->page.has_more);
 
 	page = list(world, 10);
-	page->filter_account = STR("acme");
-	page->filter_token = STR("t1");
+	page->page.filter_account = STR("acme");
+	page->list.filter_token = STR("t1");
 	world_do(world, page);
-	assert_int_equal(page->found_count, 1);
-	page->filter_state = STATE_RUNNING;
+	assert_int_equal(page->list.found_count, 1);
+	page->list.filter_state = STATE_RUNNING;
 	world_do(world, page);
-	assert_int_equal(page->found_count, 0);
+	assert_int_equal(page->list.found_count, 0);
 }
 
 static void assert_referred_to(struct world *world, const char *reference, const char *account,
@@ -93,13 +93,13 @@ static void assert_referred_to(struct world *world, const char *reference, const
 {
 	struct store_command *page = list(world, 10);
 
-	page->filter_reference = str_from(reference);
-	page->filter_account = str_from(account);
+	page->list.filter_reference = str_from(reference);
+	page->page.filter_account = str_from(account);
 	assert_int_equal(world_do(world, page), 0);
-	assert_false(page->has_more);
-	assert_int_equal(page->found_count, token ? 1 : 0);
+	assert_false(page->page.has_more);
+	assert_int_equal(page->list.found_count, token ? 1 : 0);
 	if (token)
-		assert_str(page->found[0].token, token);
+		assert_str(page->list.found[0].token, token);
 }
 
 /* The service's name for the effect, or the key under which it was sent there. */
@@ -125,11 +125,11 @@ static void lists_are_filtered_by_reference(void **state)
 	assert_referred_to(world, key, "", NULL);
 
 	page = list(world, 10);
-	page->filter_account = STR("acme");
-	page->filter_token = STR("before");
-	page->filter_reference = STR("pay_7");
+	page->page.filter_account = STR("acme");
+	page->list.filter_token = STR("before");
+	page->list.filter_reference = STR("pay_7");
 	assert_int_equal(world_do(world, page), 0);
-	assert_int_equal(page->found_count, 0);
+	assert_int_equal(page->list.found_count, 0);
 }
 
 static void assert_of_action(struct world *world, const char *token, const char *action,
@@ -137,14 +137,14 @@ static void assert_of_action(struct world *world, const char *token, const char 
 {
 	struct store_command *page = list(world, 10);
 
-	page->filter_account = STR("acme");
-	page->filter_token = str_from(token);
-	page->filter_action = str_from(action);
+	page->page.filter_account = STR("acme");
+	page->list.filter_token = str_from(token);
+	page->list.filter_action = str_from(action);
 	assert_int_equal(world_do(world, page), 0);
-	assert_false(page->has_more);
-	assert_int_equal(page->found_count, count);
+	assert_false(page->page.has_more);
+	assert_int_equal(page->list.found_count, count);
 	if (count)
-		assert_str(page->found[0].token, "t1");
+		assert_str(page->list.found[0].token, "t1");
 }
 
 /* By name, whole; an operation of no action has none. */

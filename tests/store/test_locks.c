@@ -96,16 +96,16 @@ static void retry_takes_the_lock_anew(void **state)
 	assert_false(ruled_found(world, &first)->view.waits_for_lock);
 	second = ruled_done(world, ruled_lock(ruled_claim(world, "t2"), 'x'));
 	again = ruled_lock(ruled_claim(world, "t1"), 'x');
-	again->may_pick_up = true;
+	again->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, again), STORE_LOCKED);
 	assert_same_id(&again->operation.id, &second.id);
 	assert_int_equal(ruled_found(world, &first)->operation.state, STATE_QUEUED);
 	assert_int_equal(ruled_found(world, &first)->operation.attempts, 1);
 	ruled_settled(world, &second, EVENT_SUCCEEDED);
 	again = ruled_lock(ruled_claim(world, "t1"), 'x');
-	again->may_pick_up = true;
+	again->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, again), 0);
-	assert_true(again->did_pick_up);
+	assert_true(again->claim.did_pick_up);
 	assert_int_equal(again->fence, 3);
 	assert_true(ruled_found(world, &first)->view.holds_lock);
 }
@@ -146,7 +146,7 @@ static void retry_is_judged_by_its_version(void **state)
 	second = ruled_done(world, ruled_lock(ruled_claim(world, "t2"), 'x'));
 	ruled_settled(world, &second, EVENT_SUCCEEDED);
 	again = ruled_version(ruled_lock(ruled_claim(world, "t1"), 'x'), 0);
-	again->may_pick_up = true;
+	again->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, again), STORE_VERSION);
 	assert_int_equal(again->view.lock_version, 1);
 	assert_int_equal(ruled_found(world, &first)->operation.state, STATE_QUEUED);
@@ -185,16 +185,16 @@ static void line_is_in_the_order_of_claims(void **state)
 		assert_true(ruled_found(world, &waiting[i])->view.waits_for_lock);
 	}
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 0);
-	assert_int_equal(take->due_ms, 0);
+	assert_int_equal(take->take.errand_count, 0);
+	assert_int_equal(take->take.due_ms, 0);
 	for (int i = 0; i < 3; i++) {
 		settle = ruled_settled(world, &holder, EVENT_SUCCEEDED);
 		assert_true(settle->makes_due);
 		take = ruled_taken(world, 10);
-		assert_int_equal(take->errand_count, 1);
-		assert_same_id(&take->errands[0].operation.id, &waiting[i].id);
-		assert_int_equal(take->errands[0].fence, i + 2);
-		holder = take->errands[0].operation;
+		assert_int_equal(take->take.errand_count, 1);
+		assert_same_id(&take->take.errands[0].operation.id, &waiting[i].id);
+		assert_int_equal(take->take.errands[0].fence, i + 2);
+		holder = take->take.errands[0].operation;
 	}
 	assert_false(ruled_settled(world, &holder, EVENT_SUCCEEDED)->makes_due);
 }
@@ -230,14 +230,14 @@ static void nobody_passes_who_backs_off(void **state)
 
 	assert_true(ruled_settled_until(world, &first, EVENT_NOT_SENT, 1000)->makes_due);
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 0);
-	assert_int_equal(take->due_ms, world->now_ms + 1000);
+	assert_int_equal(take->take.errand_count, 0);
+	assert_int_equal(take->take.due_ms, world->now_ms + 1000);
 	assert_int_equal(ruled_found(world, &second)->operation.due_ms, INT64_MAX);
 	world->now_ms += 1000;
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 1);
-	assert_same_id(&take->errands[0].operation.id, &first.id);
-	assert_int_equal(take->errands[0].fence, 2);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_same_id(&take->take.errands[0].operation.id, &first.id);
+	assert_int_equal(take->take.errands[0].fence, 2);
 }
 
 /* The first of the line gives up its place: the next one's turn has come. */
@@ -253,8 +253,8 @@ static void cancelled_one_leaves_the_line(void **state)
 	ruled_settled_until(world, &first, EVENT_NOT_SENT, 1000);
 	assert_true(ruled_moved(world, &first, EVENT_CANCELLED)->makes_due);
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 1);
-	assert_same_id(&take->errands[0].operation.id, &second.id);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_same_id(&take->take.errands[0].operation.id, &second.id);
 }
 
 /* Versions only grow: who expects one that is past does not wait for it. */
@@ -289,12 +289,12 @@ static void moved_version_cancels_who_waits(void **state)
 	second = ruled_done(world, ruled_version(ruled_queue(ruled_claim(world, "w2"), 'x'), 1));
 	ruled_settled(world, &holder, EVENT_SUCCEEDED);
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->cancelled_count, 1);
-	assert_same_id(&take->cancelled[0], &first.id);
-	for (int i = 0; take->errand_count == 0 && i < 2; i++)
+	assert_int_equal(take->take.cancelled_count, 1);
+	assert_same_id(&take->take.cancelled[0], &first.id);
+	for (int i = 0; take->take.errand_count == 0 && i < 2; i++)
 		take = ruled_taken(world, 10); /* it may come with the next take */
-	assert_int_equal(take->errand_count, 1);
-	assert_same_id(&take->errands[0].operation.id, &second.id);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_same_id(&take->take.errands[0].operation.id, &second.id);
 	find = ruled_found(world, &first);
 	assert_int_equal(find->operation.state, STATE_CANCELLED);
 	assert_true(find->operation.reason.len > 0);
@@ -320,13 +320,13 @@ static void many_whose_version_moved(void **state)
 	ruled_settled(world, &holder, EVENT_SUCCEEDED);
 	for (int i = 0; i < 150; i++) {
 		take = ruled_taken(world, 10);
-		cancelled += take->cancelled_count;
-		if (take->errand_count)
+		cancelled += take->take.cancelled_count;
+		if (take->take.errand_count)
 			break;
-		assert_int_equal(take->due_ms, world->now_ms);
+		assert_int_equal(take->take.due_ms, world->now_ms);
 	}
 	assert_int_equal(cancelled, 150);
-	assert_same_id(&take->errands[0].operation.id, &last.id);
+	assert_same_id(&take->take.errands[0].operation.id, &last.id);
 }
 
 static struct store_command *force(struct world *world, const struct store_operation *operation)
@@ -358,13 +358,13 @@ static void lock_is_taken_away_by_force(void **state)
 	assert_false(release->view.holds_lock);
 	find = ruled_found(world, &holder);
 	assert_int_equal(find->operation.state, STATE_UNKNOWN);
-	assert_int_equal(find->attempt_count, 2);
-	assert_int_equal(find->attempts[1].by, ACTOR_OPERATOR);
-	assert_str(find->attempts[1].note, "looked: nothing runs there");
+	assert_int_equal(find->find.attempt_count, 2);
+	assert_int_equal(find->find.attempts[1].by, ACTOR_OPERATOR);
+	assert_str(find->find.attempts[1].note, "looked: nothing runs there");
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 1);
-	assert_same_id(&take->errands[0].operation.id, &next.id);
-	assert_int_equal(take->errands[0].fence, 2);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_same_id(&take->take.errands[0].operation.id, &next.id);
+	assert_int_equal(take->take.errands[0].fence, 2);
 }
 
 /* What is sent again has its lock still, under the same number. */
@@ -407,13 +407,13 @@ static void nothing_is_sent_again_beside_a_holder(void **state)
 		struct store_command *move = world_command(world, STORE_MOVE);
 
 		move->operation.id = first.id;
-		move->any_epoch = true;
-		move->event = EVENT_RESENT;
+		move->move.any_epoch = true;
+		move->move.event = EVENT_RESENT;
 		assert_int_equal(world_do(world, move), STORE_LOCKED);
 		assert_same_id(&move->operation.id, &first.id);
 		assert_int_equal(ruled_found(world, &first)->operation.state, STATE_UNKNOWN);
 		assert_int_equal(ruled_found(world, &first)->operation.epoch, 1);
-		assert_int_equal(ruled_taken(world, 10)->errand_count, i == 0);
+		assert_int_equal(ruled_taken(world, 10)->take.errand_count, i == 0);
 	}
 	assert_true(ruled_found(world, &next)->view.holds_lock);
 }
@@ -431,8 +431,8 @@ static void nothing_is_sent_again_after_a_successor(void **state)
 	next = ruled_done(world, ruled_lock(ruled_claim(world, "n"), 'x'));
 	ruled_settled(world, &next, EVENT_SUCCEEDED);
 	move->operation.id = first.id;
-	move->any_epoch = true;
-	move->event = EVENT_RESENT;
+	move->move.any_epoch = true;
+	move->move.event = EVENT_RESENT;
 	assert_int_equal(world_do(world, move), STORE_LOCKED);
 	assert_int_equal(ruled_found(world, &first)->operation.state, STATE_UNKNOWN);
 }
@@ -447,8 +447,8 @@ static void nothing_is_moved_past_its_lock(void **state)
 	ruled_settled(world, &first, EVENT_NOT_SENT);
 	ruled_done(world, ruled_lock(ruled_claim(world, "h"), 'x'));
 	move->operation.id = first.id;
-	move->any_epoch = true;
-	move->event = EVENT_PICKED_UP;
+	move->move.any_epoch = true;
+	move->move.event = EVENT_PICKED_UP;
 	assert_int_equal(world_do(world, move), STORE_LOST);
 	assert_int_equal(ruled_found(world, &first)->operation.state, STATE_QUEUED);
 }
@@ -502,8 +502,8 @@ static struct store_command *locks(struct world *world, size_t limit, const char
 {
 	struct store_command *command = world_command(world, STORE_LOCKS);
 
-	command->limit = limit;
-	command->filter_account = str_from(account);
+	command->page.limit = limit;
+	command->page.filter_account = str_from(account);
 	assert_int_equal(world_do(world, command), 0);
 	return command;
 }
@@ -523,27 +523,27 @@ static void locks_are_listed(void **state)
 	waiting[0] = ruled_done(world, ruled_queue(ruled_claim(world, "w0"), 'x'));
 	waiting[1] = ruled_done(world, ruled_queue(ruled_claim(world, "w1"), 'x'));
 	list = locks(world, 10, "");
-	assert_int_equal(list->lock_count, 2);
-	assert_true(list->locks[0].is_held);
-	assert_str(list->locks[0].account, "acme");
-	assert_str(list->locks[0].name, "service=web");
-	assert_int_equal(list->locks[0].fence, 1);
-	assert_int_equal(list->locks[0].version, 0);
-	assert_int_equal(list->locks[0].since_ms, world->now_ms);
-	assert_int_equal(list->locks[0].holder_state, STATE_RUNNING);
-	assert_same_id(&list->locks[0].holder, &holder.id);
-	assert_int_equal(list->locks[0].waiting, 2);
-	assert_int_equal(list->locks[0].waiter_count, 2);
-	assert_same_id(&list->locks[0].waiters[0], &waiting[0].id);
-	assert_same_id(&list->locks[0].waiters[1], &waiting[1].id);
-	assert_false(list->locks[1].is_held);
-	assert_int_equal(list->locks[1].waiting, 1);
-	assert_false(list->has_more);
+	assert_int_equal(list->locks.lock_count, 2);
+	assert_true(list->locks.locks[0].is_held);
+	assert_str(list->locks.locks[0].account, "acme");
+	assert_str(list->locks.locks[0].name, "service=web");
+	assert_int_equal(list->locks.locks[0].fence, 1);
+	assert_int_equal(list->locks.locks[0].version, 0);
+	assert_int_equal(list->locks.locks[0].since_ms, world->now_ms);
+	assert_int_equal(list->locks.locks[0].holder_state, STATE_RUNNING);
+	assert_same_id(&list->locks.locks[0].holder, &holder.id);
+	assert_int_equal(list->locks.locks[0].waiting, 2);
+	assert_int_equal(list->locks.locks[0].waiter_count, 2);
+	assert_same_id(&list->locks.locks[0].waiters[0], &waiting[0].id);
+	assert_same_id(&list->locks.locks[0].waiters[1], &waiting[1].id);
+	assert_false(list->locks.locks[1].is_held);
+	assert_int_equal(list->locks.locks[1].waiting, 1);
+	assert_false(list->page.has_more);
 	list = locks(world, 1, "");
-	assert_int_equal(list->lock_count, 1);
-	assert_true(list->has_more);
-	assert_int_equal(locks(world, 10, "acme")->lock_count, 2);
-	assert_int_equal(locks(world, 10, "globex")->lock_count, 0);
+	assert_int_equal(list->locks.lock_count, 1);
+	assert_true(list->page.has_more);
+	assert_int_equal(locks(world, 10, "acme")->locks.lock_count, 2);
+	assert_int_equal(locks(world, 10, "globex")->locks.lock_count, 0);
 }
 
 /* Every lock once, in the order of the parts, whatever the size of the pages. */
@@ -557,14 +557,14 @@ static void expect_pages(struct world *world, size_t limit, const char *account,
 	for (int pages = 0; has_more && pages < 20; pages++) {
 		struct store_command *page = world_command(world, STORE_LOCKS);
 
-		page->limit = limit;
-		page->filter_account = str_from(account);
-		page->before = before;
-		page->lock_part = part;
+		page->page.limit = limit;
+		page->page.filter_account = str_from(account);
+		page->page.before = before;
+		page->locks.lock_part = part;
 		assert_int_equal(world_do(world, page), 0);
-		assert_true(page->lock_count == limit || !page->has_more);
-		for (size_t i = 0; i < page->lock_count; i++) {
-			const struct store_lock *lock = &page->locks[i];
+		assert_true(page->locks.lock_count == limit || !page->page.has_more);
+		for (size_t i = 0; i < page->locks.lock_count; i++) {
+			const struct store_lock *lock = &page->locks.locks[i];
 			enum store_lock_part its = !lock->is_held ? LOCKS_AWAITED
 						   : lock->holder_state == STATE_RUNNING
 							   ? LOCKS_RUNNING
@@ -578,9 +578,9 @@ static void expect_pages(struct world *world, size_t limit, const char *account,
 				assert_memory_not_equal(&seen[k], &seen[count], sizeof(seen[k]));
 			count++;
 		}
-		has_more = page->has_more;
-		before = page->next_before;
-		part = page->lock_part;
+		has_more = page->page.has_more;
+		before = page->page.next_before;
+		part = page->locks.lock_part;
 	}
 	assert_false(has_more);
 	assert_int_equal(count, expected);
@@ -625,9 +625,9 @@ static void waiters_listed_are_bounded(void **state)
 		ruled_done(world, ruled_queue(ruled_claim(world, token), 'x'));
 	}
 	list = locks(world, 10, "");
-	assert_int_equal(list->lock_count, 1);
-	assert_int_equal(list->locks[0].waiter_count, STORE_WAITERS_LISTED);
-	assert_int_equal(list->locks[0].waiting, STORE_WAITERS_LISTED + 3);
+	assert_int_equal(list->locks.lock_count, 1);
+	assert_int_equal(list->locks.locks[0].waiter_count, STORE_WAITERS_LISTED);
+	assert_int_equal(list->locks.locks[0].waiting, STORE_WAITERS_LISTED + 3);
 }
 
 /* The process dies with a lock held: its holder is unknown, and holds it still. */
@@ -646,12 +646,12 @@ static void lock_survives_a_restart(void **state)
 	assert_int_equal(world_do(world, refused), STORE_LOCKED);
 	assert_same_id(&refused->operation.id, &holder.id);
 	assert_int_equal(refused->operation.state, STATE_UNKNOWN);
-	assert_int_equal(ruled_taken(world, 10)->errand_count, 0);
+	assert_int_equal(ruled_taken(world, 10)->take.errand_count, 0);
 	assert_true(ruled_moved(world, &holder, EVENT_FOUND_FAILED)->makes_due);
 	take = ruled_taken(world, 10);
-	assert_int_equal(take->errand_count, 1);
-	assert_same_id(&take->errands[0].operation.id, &waits.id);
-	assert_int_equal(take->errands[0].fence, 2);
+	assert_int_equal(take->take.errand_count, 1);
+	assert_same_id(&take->take.errands[0].operation.id, &waits.id);
+	assert_int_equal(take->take.errands[0].fence, 2);
 }
 
 int main(void)

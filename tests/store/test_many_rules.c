@@ -26,10 +26,10 @@ static struct store_command *claim(int round, int identity)
 
 	snprintf(token, sizeof(token), "t-%d-%d", round, identity);
 	command = world_claim(&world, "acme", token, 'a');
-	command->rules.has_unique = true;
-	memcpy(command->rules.unique.bytes, &identity, sizeof(identity));
-	command->rules.unique_ms = DAY_MS;
-	command->retention_ms = 2 * (int64_t)DAY_MS;
+	command->claim.rules.has_unique = true;
+	memcpy(command->claim.rules.unique.bytes, &identity, sizeof(identity));
+	command->claim.rules.unique_ms = DAY_MS;
+	command->claim.retention_ms = 2 * (int64_t)DAY_MS;
 	return command;
 }
 
@@ -49,8 +49,8 @@ static void some(int round, int from)
 		newest[from + i] = claims[i]->operation.id;
 		settle = world_settle(&world, &claims[i]->operation, event);
 		settle->attempt_number = claims[i]->attempt_number;
-		settle->retention_ms = 2 * (int64_t)DAY_MS;
-		settle->plain_retention_ms = 1000;
+		settle->move.retention_ms = 2 * (int64_t)DAY_MS;
+		settle->move.plain_retention_ms = 1000;
 		world_submit(&world, settle);
 	}
 	world_wait(&world, AT_ONCE);
@@ -83,8 +83,8 @@ static void forget_failures(void)
 	do {
 		purge = world_command(&world, STORE_PURGE);
 		assert_int_equal(world_do(&world, purge), 0);
-		purged += purge->purged;
-	} while (purge->has_more);
+		purged += purge->purge.purged;
+	} while (purge->purge.has_more);
 	assert_int_equal(purged, IDENTITIES * (ROUNDS - 1));
 }
 

@@ -175,7 +175,7 @@ static void draft_spending(struct model *model, struct store_command *claim, str
 		thing->opens = pick(model, BUDGETS);
 		thing->opens_amount = 40 + pick(model, 60);
 		ruled_opens(claim, thing->opens_amount);
-		claim->rules.budget_ms = INT64_MAX;
+		claim->claim.rules.budget_ms = INT64_MAX;
 	}
 	if (happens(model, 40)) {
 		thing->budget = pick(model, BUDGETS);
@@ -189,7 +189,7 @@ static void draft_lock(struct model *model, struct store_command *claim, struct 
 	thing->lock = pick(model, LOCKS);
 	thing->queues = happens(model, 50);
 	(thing->queues ? ruled_queue : ruled_lock)(claim, (char)('a' + thing->lock));
-	claim->rules.lock_name = thing->lock ? STR("lock=b") : STR("lock=a");
+	claim->claim.rules.lock_name = thing->lock ? STR("lock=b") : STR("lock=a");
 	if (!happens(model, 30))
 		return;
 	thing->has_version = true;
@@ -229,7 +229,7 @@ static struct store_command *draft(struct model *model, int n, struct thing *thi
 		thing->state = STATE_AWAITING_APPROVAL;
 		thing->due_ms = 0;
 	}
-	claim->waiting_max = happens(model, 20) ? 3 : 0;
+	claim->claim.waiting_max = happens(model, 20) ? 3 : 0;
 	return claim;
 }
 
@@ -240,7 +240,7 @@ static struct store_command *claim_one(struct model *model, int n, int *out_expe
 	struct store_command *claim = draft(model, n, &thing);
 	bool must_wait;
 
-	*out_expected = judge(model, &thing, claim->waiting_max, &must_wait);
+	*out_expected = judge(model, &thing, claim->claim.waiting_max, &must_wait);
 	if (*out_expected)
 		return claim;
 	if (must_wait)
@@ -319,7 +319,7 @@ static void step_pick_up(struct model *model)
 	find = world_find_id(model->world, &thing->id, "acme");
 	again = ruled_claim(model->world, "");
 	again->operation.token = find->operation.token;
-	again->may_pick_up = true;
+	again->claim.may_pick_up = true;
 	if (thing->is_dispatched)
 		expected = STORE_EXISTS;
 	else if (thing->lock >= 0 && before(model, thing->lock) >= 0)
@@ -367,10 +367,10 @@ static void change(struct model *model, struct thing *thing, struct store_comman
 
 	command->operation.id = thing->id;
 	command->operation.epoch = thing->epoch;
-	command->event = event;
-	command->next_ms = model->world->now_ms + delay_ms;
+	command->move.event = event;
+	command->move.schedule.next_ms = model->world->now_ms + delay_ms;
 	if (thing->opens >= 0)
-		command->opens = ruled_hash('b', (char)('a' + thing->opens));
+		command->move.opens = ruled_hash('b', (char)('a' + thing->opens));
 	snprintf(model->what, sizeof(model->what), "event %d of a %s %s", (int)event,
 		 operation_state_name(thing->state), text_of(model, &thing->id));
 	expect(model, operation_move(thing->state, event, &next) == 0, "a move that there is");
@@ -382,10 +382,10 @@ static void change(struct model *model, struct thing *thing, struct store_comman
 		return;
 	}
 	follow(model, thing, next);
-	thing->due_ms = next == STATE_UNKNOWN || waits(thing) ? command->next_ms : 0;
+	thing->due_ms = next == STATE_UNKNOWN || waits(thing) ? command->move.schedule.next_ms : 0;
 	if (event == EVENT_LOST_SIGHT || event == EVENT_FOUND_NOT_DONE)
 		thing->tries = 0;
-	thing->tries -= command->is_untried;
+	thing->tries -= command->move.is_untried;
 	if (next == STATE_COMPLETED && thing->opens >= 0 && !model->budgets[thing->opens].is_open) {
 		model->budgets[thing->opens].is_open = true;
 		model->budgets[thing->opens].total = thing->opens_amount;
@@ -408,7 +408,7 @@ static void step_settle(struct model *model)
 	expect(model, world_do(model->world, world_settle(model->world, &old, event)) == STORE_LOST,
 	       "the answer");
 	settle = world_settle(model->world, &old, event);
-	settle->is_untried = event == EVENT_NOT_SENT && happens(model, 30);
+	settle->move.is_untried = event == EVENT_NOT_SENT && happens(model, 30);
 	change(model, thing, settle, event);
 }
 
@@ -507,17 +507,20 @@ static void step_take(struct model *model)
 
 	do {
 		take = ruled_taken(model->world, 1 + (size_t)pick(model, STORE_ERRANDS_MAX));
-		taken += (int)take->errand_count;
+		taken += (int)take->take.errand_count;
 		takes++;
-		for (size_t i = 0; i < take->errand_count; i++)
+		for (size_t i = 0; i < take->take.errand_count; i++)
 			for (int n = 0; n < model->count; n++)
-				if (memcmp(&model->things[n].id, &take->errands[i].operation.id,
+				if (memcmp(&model->things[n].id,
+					   &take->take.errands[i].operation.id,
 					   OPERATION_ID_SIZE) == 0 &&
-				    take->errands[i].fence)
+				    take->take.errands[i].fence)
 					expect(model,
-					       take->errands[i].fence == model->things[n].fence,
+					       take->take.errands[i].fence ==
+						       model->things[n].fence,
 					       "the fencing number");
-	} while (takes < TAKES_MAX && take->due_ms && take->due_ms <= model->world->now_ms);
+	} while (takes < TAKES_MAX && take->take.due_ms &&
+		 take->take.due_ms <= model->world->now_ms);
 	snprintf(model->what, sizeof(model->what), "%d taken where %d were due", taken, expected);
 	expect(model, taken == expected, "what is taken");
 }
@@ -538,8 +541,8 @@ static void step_look(struct model *model)
 	}
 	for (int looks = 0; looks < TAKES_MAX; looks++) {
 		look = ruled_looked(model->world, 1 + (size_t)pick(model, 3));
-		handed_out += look->errand_count;
-		if (!look->errand_count)
+		handed_out += look->take.errand_count;
+		if (!look->take.errand_count)
 			break;
 	}
 	snprintf(model->what, sizeof(model->what), "%zu handed out where %zu were due", handed_out,
@@ -564,11 +567,11 @@ static const struct store_command *check_operations(struct model *model)
 {
 	struct store_command *list = world_command(model->world, STORE_LIST);
 
-	list->limit = STORE_LIST_MAX;
+	list->page.limit = STORE_LIST_MAX;
 	expect(model, world_do(model->world, list) == 0, "a list");
-	expect(model, (int)list->found_count == model->count, "the number of operations");
+	expect(model, (int)list->list.found_count == model->count, "the number of operations");
 	for (int i = 0; i < model->count; i++) {
-		const struct store_operation *found = &list->found[model->count - 1 - i];
+		const struct store_operation *found = &list->list.found[model->count - 1 - i];
 		const struct thing *thing = &model->things[i];
 
 		if (memcmp(&found->id, &thing->id, OPERATION_ID_SIZE) != 0 ||
@@ -596,7 +599,7 @@ static void check_alone(struct model *model, const struct store_command *list)
 
 	for (int i = 0; i < model->count; i++) {
 		const struct thing *thing = &model->things[i];
-		struct thing told = {.state = list->found[model->count - 1 - i].state};
+		struct thing told = {.state = list->list.found[model->count - 1 - i].state};
 
 		if (thing->identity >= 0 && thing->identity_until_ms > model->world->now_ms)
 			living[thing->identity] += may_have_happened(&told);
@@ -640,13 +643,13 @@ static void check_locks(struct model *model)
 	struct store_command *list = world_command(model->world, STORE_LOCKS);
 	size_t wanted = 0;
 
-	list->limit = 10;
+	list->page.limit = 10;
 	expect(model, world_do(model->world, list) == 0, "a list of locks");
 	for (int lock = 0; lock < LOCKS; lock++)
 		wanted += before(model, lock) >= 0;
-	expect(model, list->lock_count == wanted, "the number of locks that somebody wants");
-	for (size_t i = 0; i < list->lock_count; i++) {
-		const struct store_lock *told = &list->locks[i];
+	expect(model, list->locks.lock_count == wanted, "the number of locks that somebody wants");
+	for (size_t i = 0; i < list->locks.lock_count; i++) {
+		const struct store_lock *told = &list->locks.locks[i];
 		int lock = str_equal(told->name, STR("lock=b"));
 		int holder = model->locks[lock].holder;
 

@@ -34,7 +34,7 @@ static struct store_command *notices(struct world *world)
 {
 	struct store_command *command = world_command(world, STORE_NOTICES);
 
-	command->limit = LIMIT;
+	command->notices.limit = LIMIT;
 	assert_int_equal(world_do(world, command), 0);
 	return command;
 }
@@ -44,17 +44,17 @@ static void expect_due(struct world *world, const char *events)
 {
 	const struct store_command *command = notices(world);
 
-	assert_int_equal(command->notice_count, strlen(events));
-	for (size_t i = 0; i < command->notice_count; i++)
-		assert_int_equal(command->notices[i].event, events[i] - '0');
+	assert_int_equal(command->notices.notice_count, strlen(events));
+	for (size_t i = 0; i < command->notices.notice_count; i++)
+		assert_int_equal(command->notices.notices[i].event, events[i] - '0');
 }
 
 static void noticed(struct world *world, const struct store_notice *notice, int64_t next_ms)
 {
 	struct store_command *command = world_command(world, STORE_NOTICED);
 
-	command->notice = *notice;
-	command->next_ms = next_ms;
+	command->noticed.notice = *notice;
+	command->noticed.schedule.next_ms = next_ms;
 	assert_int_equal(world_do(world, command), 0);
 }
 
@@ -80,8 +80,8 @@ static void a_question_is_told_until_it_has_been(void **state)
 	struct store_notice notice;
 	struct store_command *command = notices(world);
 
-	assert_int_equal(command->notice_count, 1);
-	notice = command->notices[0];
+	assert_int_equal(command->notices.notice_count, 1);
+	notice = command->notices.notices[0];
 	assert_same_id(&notice.id, &operation.id);
 	assert_int_equal(notice.number, 1);
 	assert_int_equal(notice.event, NOTICE_ASKED);
@@ -89,19 +89,19 @@ static void a_question_is_told_until_it_has_been(void **state)
 	assert_int_equal(notice.tries, 0);
 	noticed(world, &notice, world->now_ms + 500);
 	command = notices(world);
-	assert_int_equal(command->notice_count, 0);
-	assert_int_equal(command->notices_waiting, 1);
-	assert_int_equal(command->due_ms, world->now_ms + 500);
+	assert_int_equal(command->notices.notice_count, 0);
+	assert_int_equal(command->notices.notices_waiting, 1);
+	assert_int_equal(command->notices.due_ms, world->now_ms + 500);
 	world->now_ms += 500;
 	command = notices(world);
-	assert_int_equal(command->notice_count, 1);
-	assert_int_equal(command->notices[0].tries, 1);
-	assert_int_equal(command->notices[0].number, 1);
+	assert_int_equal(command->notices.notice_count, 1);
+	assert_int_equal(command->notices.notices[0].tries, 1);
+	assert_int_equal(command->notices.notices[0].number, 1);
 	noticed(world, &notice, 0);
 	command = notices(world);
-	assert_int_equal(command->notice_count, 0);
-	assert_int_equal(command->notices_waiting, 0);
-	assert_int_equal(command->due_ms, 0);
+	assert_int_equal(command->notices.notice_count, 0);
+	assert_int_equal(command->notices.notices_waiting, 0);
+	assert_int_equal(command->notices.due_ms, 0);
 }
 
 static void each_answer_is_told(void **state)
@@ -131,7 +131,7 @@ static void too_late_is_told(void **state)
 
 	asked(world, "t1", 1);
 	world->now_ms += OPEN_MS;
-	lapse->limit = LIMIT;
+	lapse->lapse.limit = LIMIT;
 	assert_int_equal(world_do(world, lapse), 0);
 	expect_due(world, "15");
 }
@@ -206,9 +206,9 @@ static void one_question_has_so_many_at_most(void **state)
 		assert_int_equal(world_do(world, command), 0);
 	}
 	command = world_command(world, STORE_NOTICES);
-	command->limit = STORE_ERRANDS_MAX;
+	command->notices.limit = STORE_ERRANDS_MAX;
 	assert_int_equal(world_do(world, command), 0);
-	assert_int_equal(command->notice_count, STORE_NOTICES_OF_ONE_MAX);
+	assert_int_equal(command->notices.notice_count, STORE_NOTICES_OF_ONE_MAX);
 }
 
 /* On disk alone: what there is to tell outlives its store. */

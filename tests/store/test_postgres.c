@@ -177,7 +177,7 @@ static void a_changed_credential_is_detected(void **state)
 static void same_tool_call(struct store_command *claim, char round, char gateway)
 {
 	claim->operation.fingerprint = ruled_hash('f', round);
-	claim->repeat = (struct store_repeat){.match = MATCH_TWIN, .window_ms = DAY_MS};
+	claim->claim.repeat = (struct store_repeat){.match = MATCH_TWIN, .window_ms = DAY_MS};
 }
 
 static void a_repeated_tool_call_is_detected(void **state)
@@ -196,7 +196,10 @@ static void run_everywhere(enum store_kind kind, struct store_command *out[GATEW
 	for (int i = 0; i < GATEWAYS; i++) {
 		out[i] = world_command(&worlds[i], kind);
 		out[i]->operation.upstream = STR("default");
-		out[i]->limit = 7;
+		if (kind == STORE_NOTICES)
+			out[i]->notices.limit = 7;
+		if (kind == STORE_TAKE)
+			out[i]->take.limit = 7;
 		world_submit(&worlds[i], out[i]);
 	}
 	for (int i = 0; i < GATEWAYS; i++) {
@@ -214,12 +217,13 @@ static void work_is_taken_and_purged_once(void **state)
 	for (int round = 0; round < total && count_of(a, STATE_QUEUED); round++) {
 		run_everywhere(STORE_TAKE, commands);
 		for (int i = 0; i < GATEWAYS; i++)
-			for (size_t k = 0; k < commands[i]->errand_count; k++, taken++)
-				assert_int_equal(ruled_settled(&worlds[i],
-							       &commands[i]->errands[k].operation,
-							       EVENT_SUCCEEDED)
-							 ->result,
-						 0);
+			for (size_t k = 0; k < commands[i]->take.errand_count; k++, taken++)
+				assert_int_equal(
+					ruled_settled(&worlds[i],
+						      &commands[i]->take.errands[k].operation,
+						      EVENT_SUCCEEDED)
+						->result,
+					0);
 	}
 	assert_int_equal(taken, total);
 	for (int i = 0; i < GATEWAYS; i++)
@@ -227,7 +231,7 @@ static void work_is_taken_and_purged_once(void **state)
 	for (int round = 0; round < total && count_of(a, STATE_COMPLETED); round++) {
 		run_everywhere(STORE_PURGE, commands);
 		for (int i = 0; i < GATEWAYS; i++)
-			purged += commands[i]->purged;
+			purged += commands[i]->purge.purged;
 	}
 	assert_int_equal(purged, total);
 }
@@ -240,15 +244,15 @@ static void a_lock_queue_keeps_its_order_despite_clock_skew(void **state)
 	line[0] = ruled_done(a, ruled_queue(ruled_claim(a, "holder"), 'l'));
 	line[1] = ruled_done(b, ruled_queue(ruled_claim(b, "first"), 'l'));
 	line[2] = ruled_done(a, ruled_queue(ruled_claim(a, "second"), 'l'));
-	assert_int_equal(ruled_taken(b, 8)->errand_count, 0);
+	assert_int_equal(ruled_taken(b, 8)->take.errand_count, 0);
 	ruled_settled(a, &line[0], EVENT_SUCCEEDED);
 	for (int i = 1; i < 3; i++) {
 		const struct store_command *take = ruled_taken(b, 8);
 
-		assert_int_equal(take->errand_count, 1);
-		assert_same_id(&take->errands->operation.id, &line[i].id);
-		assert_int_equal(take->errands->fence, i + 1);
-		ruled_settled(b, &take->errands->operation, EVENT_SUCCEEDED);
+		assert_int_equal(take->take.errand_count, 1);
+		assert_same_id(&take->take.errands->operation.id, &line[i].id);
+		assert_int_equal(take->take.errands->fence, i + 1);
+		ruled_settled(b, &take->take.errands->operation, EVENT_SUCCEEDED);
 	}
 }
 
@@ -285,9 +289,9 @@ static void a_claim_that_began_earlier_does_not_stall_a_lock_queue(void **state)
 	for (int i = 0; i < 2; i++) {
 		const struct store_command *take = ruled_taken(b, 8);
 
-		assert_int_equal(take->errand_count, 1);
-		assert_same_id(&take->errands->operation.id, &line[i]->operation.id);
-		ruled_settled(b, &take->errands->operation, EVENT_SUCCEEDED);
+		assert_int_equal(take->take.errand_count, 1);
+		assert_same_id(&take->take.errands->operation.id, &line[i]->operation.id);
+		ruled_settled(b, &take->take.errands->operation, EVENT_SUCCEEDED);
 	}
 }
 
@@ -413,7 +417,7 @@ static void probes_and_notifications_are_leased(void **state)
 	ruled_settled(a, &unknown, EVENT_LOST_SIGHT);
 	for (int i = 0; i < 2; i++) {
 		finds[i] = ruled_found(&worlds[i], &unknown);
-		finds[i]->leases_probe = true;
+		finds[i]->find.leases_probe = true;
 		assert_int_equal(world_do(&worlds[i], finds[i]), i ? STORE_LOCKED : 0);
 	}
 	asking->approval.is_told = true;
@@ -425,7 +429,7 @@ static void probes_and_notifications_are_leased(void **state)
 
 		run_everywhere(STORE_NOTICES, notices);
 		for (int i = 0; i < GATEWAYS; i++) {
-			count += notices[i]->notice_count;
+			count += notices[i]->notices.notice_count;
 			assert_int_equal(reopen(&worlds[i]), 0);
 		}
 		assert_int_equal(count, 1);
@@ -437,9 +441,9 @@ static size_t take_due(struct world *world)
 	struct store_command *due = world_command(world, STORE_DUE);
 
 	due->operation.upstream = STR("default");
-	due->limit = 1;
+	due->take.limit = 1;
 	assert_int_equal(world_do(world, due), 0);
-	return due->errand_count;
+	return due->take.errand_count;
 }
 
 static void a_probe_that_never_began_is_handed_over(void **state)

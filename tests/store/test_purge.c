@@ -16,7 +16,7 @@ static void complete_operations(int count, int64_t retention_ms, size_t body_siz
 	for (int i = 0; i < count; i++) {
 		snprintf(token, sizeof(token), "t%d", number++);
 		claims[i] = world_claim(&world, "acme", token, 'a');
-		claims[i]->retention_ms = retention_ms;
+		claims[i]->claim.retention_ms = retention_ms;
 		world_submit(&world, claims[i]);
 	}
 	world_wait(&world, count);
@@ -24,9 +24,9 @@ static void complete_operations(int count, int64_t retention_ms, size_t body_siz
 		struct store_command *settle =
 			world_settle(&world, &claims[i]->operation, EVENT_SUCCEEDED);
 
-		settle->retention_ms = retention_ms;
-		settle->answer.body = str_of(body, body_size);
-		settle->answer.length = body_size;
+		settle->move.retention_ms = retention_ms;
+		settle->move.answer.body = str_of(body, body_size);
+		settle->move.answer.length = body_size;
 		world_submit(&world, settle);
 	}
 	world_wait(&world, count);

@@ -143,14 +143,14 @@ static void a_success_is_kept_as_long_as_its_claim_said(void **state)
 	struct store_command *settle = world_settle(world, &first, EVENT_SUCCEEDED);
 	struct store_command *move = world_command(world, STORE_MOVE);
 
-	settle->retention_ms = 1000;
+	settle->move.retention_ms = 1000;
 	assert_int_equal(world_do(world, settle), 0);
 	assert_int_equal(settle->operation.expires_ms, world->now_ms + RULED_FOR_MS);
 	ruled_settled(world, &second, EVENT_LOST_SIGHT);
 	move->operation.id = second.id;
-	move->any_epoch = true;
-	move->event = EVENT_FOUND_DONE;
-	move->retention_ms = 1000;
+	move->move.any_epoch = true;
+	move->move.event = EVENT_FOUND_DONE;
+	move->move.retention_ms = 1000;
 	assert_int_equal(world_do(world, move), 0);
 	world->now_ms += 2000;
 	assert_int_equal(world_do(world, world_command(world, STORE_PURGE)), 0);
@@ -168,12 +168,12 @@ static void failures_have_the_plain_retention(void **state)
 		ruled_done(world, ruled_unique(ruled_claim(world, "t1"), 'i'));
 	struct store_command *settle = world_settle(world, &first, EVENT_REFUSED);
 
-	settle->plain_retention_ms = 5000;
+	settle->move.plain_retention_ms = 5000;
 	assert_int_equal(world_do(world, settle), 0);
 	assert_int_equal(settle->operation.expires_ms, world->now_ms + 5000);
 	first = ruled_done(world, ruled_unique(ruled_claim(world, "t2"), 'i'));
 	settle = world_settle(world, &first, EVENT_SUCCEEDED);
-	settle->plain_retention_ms = 5000;
+	settle->move.plain_retention_ms = 5000;
 	assert_int_equal(world_do(world, settle), 0);
 	assert_int_equal(settle->operation.expires_ms, world->now_ms + DAY_MS);
 }
@@ -270,7 +270,7 @@ static void retry_spends_once(void **state)
 	first = ruled_done(world, ruled_budget(ruled_claim(world, "t1"), 'p', 100));
 	ruled_settled(world, &first, EVENT_NOT_SENT);
 	again = ruled_budget(ruled_claim(world, "t1"), 'p', 100);
-	again->may_pick_up = true;
+	again->claim.may_pick_up = true;
 	assert_int_equal(world_do(world, again), 0);
 	assert_int_equal(ruled_found(world, &first)->view.budget_used, 100);
 }
@@ -283,14 +283,14 @@ static void budget_that_nobody_opened(void **state)
 	assert_int_equal(world_do(world, claim), STORE_NO_BUDGET);
 	assert_free(world, "t1");
 	claim = ruled_budget(ruled_claim(world, "t1"), 'p', 10);
-	claim->rules.lets_unknown_budget = true;
+	claim->claim.rules.lets_unknown_budget = true;
 	ruled_done(world, claim); /* and does not count, now or later */
 	ruled_open_budget(world, "pay", 'p', 100);
 	claim = ruled_budget(ruled_claim(world, "t2"), 'p', 100);
-	claim->rules.lets_unknown_budget = true;
+	claim->claim.rules.lets_unknown_budget = true;
 	ruled_done(world, claim);
 	claim = ruled_budget(ruled_claim(world, "t3"), 'p', 1);
-	claim->rules.lets_unknown_budget = true;
+	claim->claim.rules.lets_unknown_budget = true;
 	assert_int_equal(world_do(world, claim), STORE_OVER_BUDGET);
 }
 
@@ -300,7 +300,7 @@ static void budget_has_one_currency(void **state)
 	struct store_command *claim = ruled_budget(ruled_claim(world, "t1"), 'p', 10);
 
 	ruled_open_budget(world, "pay", 'p', 100);
-	memcpy(claim->rules.spends.currency, "USD", 4);
+	memcpy(claim->claim.rules.spends.currency, "USD", 4);
 	assert_int_equal(world_do(world, claim), STORE_OTHER_CURRENCY);
 	assert_string_equal(claim->view.currency, "EUR");
 	assert_free(world, "t1");
@@ -314,7 +314,7 @@ static void first_success_opens_the_budget(void **state)
 		ruled_done(world, ruled_opens(ruled_claim(world, "p1"), 70));
 	struct store_command *settle = world_settle(world, &payment, EVENT_REFUSED);
 
-	settle->opens = ruled_hash('b', 'p');
+	settle->move.opens = ruled_hash('b', 'p');
 	assert_int_equal(world_do(world, settle), 0);
 	assert_int_equal(world_do(world, ruled_budget(ruled_claim(world, "t1"), 'p', 10)),
 			 STORE_NO_BUDGET);
@@ -334,11 +334,11 @@ static void budget_is_opened_by_who_says_so(void **state)
 	struct store_command *settle = world_settle(world, &second, EVENT_SUCCEEDED), *claim;
 
 	ruled_settled(world, &first, EVENT_SUCCEEDED);
-	settle->opens = ruled_hash('b', 'p');
+	settle->move.opens = ruled_hash('b', 'p');
 	assert_int_equal(world_do(world, settle), 0);
 	claim = ruled_budget(ruled_claim(world, "t1"), 'p', 1);
 	assert_int_equal(world_do(world, claim), STORE_NO_BUDGET);
-	claim->rules.budget = (struct hash){0};
+	claim->claim.rules.budget = (struct hash){0};
 	assert_int_equal(world_do(world, claim), STORE_NO_BUDGET);
 }
 
@@ -352,9 +352,9 @@ static void found_success_opens_the_budget(void **state)
 
 	ruled_settled(world, &payment, EVENT_LOST_SIGHT);
 	move->operation.id = payment.id;
-	move->any_epoch = true;
-	move->event = EVENT_FOUND_DONE;
-	move->opens = ruled_hash('b', 'p');
+	move->move.any_epoch = true;
+	move->move.event = EVENT_FOUND_DONE;
+	move->move.opens = ruled_hash('b', 'p');
 	assert_int_equal(world_do(world, move), 0);
 	ruled_done(world, ruled_budget(ruled_claim(world, "t"), 'p', 100));
 }
@@ -370,8 +370,7 @@ static void budget_outlives_its_operations(void **state)
 	spends = ruled_done(world, ruled_budget(ruled_claim(world, "t1"), 'p', 60));
 	ruled_settled(world, &spends, EVENT_SUCCEEDED);
 	world->now_ms += RULED_FOR_MS - 1;
-	purge->tombstone_ms = 0;
-	purge->kind = STORE_PURGE;
+	purge->purge = (struct store_purge){0};
 	assert_int_equal(world_do(world, purge), 0);
 	assert_int_equal(world_do(world, ruled_budget(ruled_claim(world, "t2"), 'p', 41)),
 			 STORE_OVER_BUDGET);

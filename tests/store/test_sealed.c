@@ -39,8 +39,8 @@ static struct store_operation write_answer(const char *token)
 
 	assert_int_equal(world_do(&world, claim), 0);
 	settle = world_settle(&world, &claim->operation, EVENT_SUCCEEDED);
-	settle->answer.headers = STR("X-Told: zq9-unheard-of-zq9\r\n");
-	settle->answer.body = STR("{\"told\":\"zq9-unheard-of-zq9\"}");
+	settle->move.answer.headers = STR("X-Told: zq9-unheard-of-zq9\r\n");
+	settle->move.answer.body = STR("{\"told\":\"zq9-unheard-of-zq9\"}");
 	assert_int_equal(world_do(&world, settle), 0);
 	return claim->operation;
 }
@@ -52,12 +52,12 @@ static struct store_operation write_request(const char *token)
 	claim->operation.state = STATE_QUEUED;
 	claim->operation.is_dispatched = true;
 	claim->operation.probe = STR("GET /q?is=zq9-unheard-of-zq9");
-	claim->request.method = STR("POST");
-	claim->request.target = STR("/v1/tickets?q=zq9-unheard-of-zq9");
-	claim->request.headers = STR("Authorization: zq9-unheard-of-zq9\r\n");
-	claim->request.body = STR("{\"asked\":\"zq9-unheard-of-zq9\"}");
-	claim->request.has_body = true;
-	claim->request.lookup = STR("GET /is?there=zq9-unheard-of-zq9");
+	claim->claim.request.method = STR("POST");
+	claim->claim.request.target = STR("/v1/tickets?q=zq9-unheard-of-zq9");
+	claim->claim.request.headers = STR("Authorization: zq9-unheard-of-zq9\r\n");
+	claim->claim.request.body = STR("{\"asked\":\"zq9-unheard-of-zq9\"}");
+	claim->claim.request.has_body = true;
+	claim->claim.request.lookup = STR("GET /is?there=zq9-unheard-of-zq9");
 	assert_int_equal(world_do(&world, claim), 0);
 	return claim->operation;
 }
@@ -66,9 +66,9 @@ static void write_document(void)
 {
 	struct store_command *keep = world_command(&world, STORE_KEEP);
 
-	keep->document.kind = DOCUMENT_SECRET;
-	keep->document.name = STR("pay_key");
-	keep->document.value = str_from(marker);
+	keep->keep.document.kind = DOCUMENT_SECRET;
+	keep->keep.document.name = STR("pay_key");
+	keep->keep.document.value = str_from(marker);
 	assert_int_equal(world_do(&world, keep), 0);
 }
 
@@ -88,22 +88,22 @@ static void assert_request_is_read(const struct store_operation *operation)
 
 	assert_int_equal(find->result, 0);
 	assert_str(find->operation.probe, "GET /q?is=zq9-unheard-of-zq9");
-	assert_str(find->request.method, "POST");
-	assert_str(find->request.target, "/v1/tickets?q=zq9-unheard-of-zq9");
-	assert_str(find->request.headers, "Authorization: zq9-unheard-of-zq9\r\n");
-	assert_str(find->request.body, "{\"asked\":\"zq9-unheard-of-zq9\"}");
-	assert_true(find->request.has_body);
-	assert_str(find->request.lookup, "GET /is?there=zq9-unheard-of-zq9");
+	assert_str(find->find.request.method, "POST");
+	assert_str(find->find.request.target, "/v1/tickets?q=zq9-unheard-of-zq9");
+	assert_str(find->find.request.headers, "Authorization: zq9-unheard-of-zq9\r\n");
+	assert_str(find->find.request.body, "{\"asked\":\"zq9-unheard-of-zq9\"}");
+	assert_true(find->find.request.has_body);
+	assert_str(find->find.request.lookup, "GET /is?there=zq9-unheard-of-zq9");
 }
 
 static void assert_document_is_read(void)
 {
 	struct store_command *kept = world_command(&world, STORE_KEPT);
 
-	kept->document.kind = DOCUMENT_SECRET;
+	kept->kept.kind = DOCUMENT_SECRET;
 	assert_int_equal(world_do(&world, kept), 0);
-	assert_int_equal(kept->document_count, 1);
-	assert_str(kept->documents[0].value, marker);
+	assert_int_equal(kept->kept.document_count, 1);
+	assert_str(kept->kept.documents[0].value, marker);
 }
 
 /* -- looking at the files ---------------------------------------------------------- */
@@ -191,11 +191,11 @@ static void taken_request_is_whole(void **state)
 	queued = write_request("t2");
 	take = world_command(&world, STORE_TAKE);
 	take->operation.upstream = queued.upstream;
-	take->limit = 4;
+	take->take.limit = 4;
 	take->attempt = (struct store_attempt){.by = ACTOR_DISPATCHER, .delivered = -1};
 	assert_int_equal(world_do(&world, take), 0);
-	assert_int_equal(take->errand_count, 1);
-	assert_str(take->errands[0].request.body, "{\"asked\":\"zq9-unheard-of-zq9\"}");
+	assert_int_equal(take->take.errand_count, 1);
+	assert_str(take->take.errands[0].request.body, "{\"asked\":\"zq9-unheard-of-zq9\"}");
 	world_close(&world);
 }
 
@@ -242,11 +242,11 @@ static void headers_are_told_where_the_body_has_no_room(void **state)
 	assert_int_equal(world_do(&world, claim), 0);
 	settle = world_settle(&world, &claim->operation, EVENT_SUCCEEDED);
 	memset(body, 'b', sizeof(body));
-	settle->answer.body = str_of(body, sizeof(body));
+	settle->move.answer.body = str_of(body, sizeof(body));
 	assert_int_equal(world_do(&world, settle), 0);
 	arena_init(&small, 30000); /* for the history, and not for the body */
 	find = world_command(&world, STORE_FIND);
-	find->by_id = true;
+	find->find.by_id = true;
 	find->operation.id = claim->operation.id;
 	find->mem = &small;
 	world_do(&world, find);

@@ -35,7 +35,7 @@ static void fill_batch(struct world *world, int first)
 					 'u');
 		assert_int_equal(business_key_hashes(&key, claims[i]->operation.account, hashes),
 				 0);
-		claims[i]->rules.unique = hashes[0];
+		claims[i]->claim.rules.unique = hashes[0];
 		claims[i]->operation.action = key.action;
 		world_submit(world, claims[i]);
 	}
@@ -46,7 +46,7 @@ static void fill_batch(struct world *world, int first)
 
 		ids[first + i] = claims[i]->operation.id;
 		settle->operation.reference = name(world, "charge", (first + i) / 2);
-		settle->retention_ms =
+		settle->move.retention_ms =
 			(first + i) / 2 % KEPT_EVERY ? DAY_MS : INT64_C(100) * DAY_MS;
 		world_submit(world, settle);
 	}
@@ -56,14 +56,14 @@ static void fill_batch(struct world *world, int first)
 /* Pages of one operation list exactly `count` of them, from `newest` downwards. */
 static void expect(struct world *world, struct store_command *list, int newest, int count)
 {
-	list->limit = 1;
+	list->page.limit = 1;
 	do {
 		assert_int_equal(world_do(world, list), 0);
-		assert_int_equal(list->found_count, count > 0);
+		assert_int_equal(list->list.found_count, count > 0);
 		if (count)
-			assert_same_id(&list->found[0].id, &ids[newest--]);
-		assert_int_equal(list->has_more, count > 1);
-		list->before = list->next_before;
+			assert_same_id(&list->list.found[0].id, &ids[newest--]);
+		assert_int_equal(list->page.has_more, count > 1);
+		list->page.before = list->page.next_before;
 	} while (--count > 0);
 }
 
@@ -77,11 +77,11 @@ static void expect_pair(struct world *world, int pair, bool exists)
 	for (int i = 0; i < 5; i++)
 		lists[i] = world_command(world, STORE_LIST);
 	downstream_key_write(&ids[newer], upstream_key);
-	lists[0]->filter_token = name(world, "key", pair);
-	lists[1]->filter_reference = name(world, "charge", pair);
-	lists[2]->filter_business = lists[3]->filter_business = &key;
-	lists[3]->filter_account = name(world, "account", newer % ACCOUNTS);
-	lists[4]->filter_reference = str_from(upstream_key);
+	lists[0]->list.filter_token = name(world, "key", pair);
+	lists[1]->list.filter_reference = name(world, "charge", pair);
+	lists[2]->list.filter_business = lists[3]->list.filter_business = &key;
+	lists[3]->page.filter_account = name(world, "account", newer % ACCOUNTS);
+	lists[4]->list.filter_reference = str_from(upstream_key);
 	for (int i = 0; i < 5; i++)
 		expect(world, lists[i], newer, exists * (i < 3 ? 2 : 1));
 }
@@ -101,7 +101,7 @@ static void every_name_finds_its_operations(void **state)
 	do {
 		purge = world_command(world, STORE_PURGE);
 		assert_int_equal(world_do(world, purge), 0);
-	} while (purge->has_more);
+	} while (purge->purge.has_more);
 	memcpy(directory, world->directory, sizeof(directory));
 	world_close(world);
 	assert_int_equal(world_open(world, directory), 0);
@@ -114,8 +114,8 @@ static void a_time_range_includes_its_start_only(void **state)
 	struct world *world = world_of(state);
 	struct store_command *list = world_command(world, STORE_LIST);
 
-	list->filter_from_ms = world->now_ms + 1000;
-	list->filter_to_ms = world->now_ms + 3000;
+	list->list.filter_from_ms = world->now_ms + 1000;
+	list->list.filter_to_ms = world->now_ms + 3000;
 	for (int i = 0; i < 4; i++, world->now_ms += 1000)
 		ids[i] = world_completed(world, "acme", name(world, "key", i).at).id;
 	expect(world, list, 2, 2);
@@ -136,9 +136,9 @@ static void a_read_sees_notes_and_their_corrections(void **state)
 	first.delivered = 0;
 	store_amend_note(world->store, &id, &first);
 	find = world_find_id(world, &id, "acme");
-	assert_int_equal(find->attempt_count, 3);
-	assert_int_equal(find->attempts[1].delivered, 0);
-	assert_int_equal(find->attempts[2].delivered, 1);
+	assert_int_equal(find->find.attempt_count, 3);
+	assert_int_equal(find->find.attempts[1].delivered, 0);
+	assert_int_equal(find->find.attempts[2].delivered, 1);
 }
 
 int main(void)

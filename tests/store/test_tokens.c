@@ -76,9 +76,9 @@ static void claim_as(struct world *world, const char *prefix, uint32_t from, uin
 			commands[i] = *world_claim(world, "acme", "", 'a');
 			commands[i].operation.token = str_from(texts[i]);
 			commands[i].operation.state = STATE_QUEUED;
-			commands[i].rules.has_unique = true;
-			commands[i].rules.unique_ms = DAY_MS;
-			memcpy(commands[i].rules.unique.bytes, &(uint32_t){from + i}, 4);
+			commands[i].claim.rules.has_unique = true;
+			commands[i].claim.rules.unique_ms = DAY_MS;
+			memcpy(commands[i].claim.rules.unique.bytes, &(uint32_t){from + i}, 4);
 			world_submit(world, &commands[i]);
 		}
 		world_wait(world, (int)count);

@@ -206,6 +206,31 @@ static void done(struct store_command *command)
 	world->answered++;
 }
 
+static void set_defaults(struct store_command *command)
+{
+	switch (command->kind) {
+	case STORE_CLAIM:
+		command->claim.retention_ms = DAY_MS;
+		command->claim.tombstone_ms = 30 * (int64_t)DAY_MS;
+		break;
+	case STORE_SETTLE:
+	case STORE_MOVE:
+		command->move.retention_ms = DAY_MS;
+		break;
+	case STORE_PURGE:
+		command->purge.tombstone_ms = 30 * (int64_t)DAY_MS;
+		break;
+	case STORE_LIST:
+	case STORE_LOCKS:
+	case STORE_BUDGETS:
+	case STORE_APPROVALS:
+		command->page.limit = STORE_LIST_MAX;
+		break;
+	default:
+		break;
+	}
+}
+
 struct store_command *world_command(struct world *world, enum store_kind kind)
 {
 	struct store_command *command = arena_zalloc(&world->mem, sizeof(*command));
@@ -216,9 +241,7 @@ struct store_command *world_command(struct world *world, enum store_kind kind)
 	command->home = &world->inbox;
 	command->done = done;
 	command->owner = world;
-	command->retention_ms = DAY_MS;
-	command->tombstone_ms = 30 * (int64_t)DAY_MS;
-	command->limit = STORE_LIST_MAX;
+	set_defaults(command);
 	command->result = 12345;
 	return command;
 }
@@ -252,14 +275,14 @@ struct store_command *world_settle(struct world *world, const struct store_opera
 
 	command->operation.id = operation->id;
 	command->operation.epoch = operation->epoch;
-	command->event = event;
+	command->move.event = event;
 	if (event == EVENT_SUCCEEDED || event == EVENT_REFUSED) {
-		command->answer.status = event == EVENT_SUCCEEDED ? 201 : 422;
-		command->answer.is_kept = true;
-		command->answer.headers = STR("Location: /v1/tickets/7\r\n");
-		command->answer.body = STR("{\"id\":7}");
-		command->answer.length = 8;
-		memset(command->answer.digest.bytes, 9, HASH_SIZE);
+		command->move.answer.status = event == EVENT_SUCCEEDED ? 201 : 422;
+		command->move.answer.is_kept = true;
+		command->move.answer.headers = STR("Location: /v1/tickets/7\r\n");
+		command->move.answer.body = STR("{\"id\":7}");
+		command->move.answer.length = 8;
+		memset(command->move.answer.digest.bytes, 9, HASH_SIZE);
 	}
 	command->attempt.outcome = OUTCOME_CREATED;
 	command->attempt_number = operation->attempts;
@@ -303,7 +326,7 @@ struct store_command *world_find_id(struct world *world, const struct operation_
 {
 	struct store_command *find = world_command(world, STORE_FIND);
 
-	find->by_id = true;
+	find->find.by_id = true;
 	find->operation.id = *id;
 	find->operation.account = str_from(account);
 	world_do(world, find);

@@ -180,11 +180,11 @@ static void keep(struct api_call *call, const char *event, bool is_new, store_do
 	}
 	call->command = (struct store_command){
 		.kind = STORE_KEEP,
-		.document = {.kind = DOCUMENT_KEY,
-			     .name = change->record.id,
-			     .value = buf_str(&change->value)},
-		.must_be_new = is_new,
-		.administration =
+		.keep.document = {.kind = DOCUMENT_KEY,
+				  .name = change->record.id,
+				  .value = buf_str(&change->value)},
+		.keep.must_be_new = is_new,
+		.keep.administration =
 			{
 				.event = event,
 				.subject = change->record.id,
@@ -321,8 +321,8 @@ void api_remove_key(struct api_call *call)
 	}
 	call->command = (struct store_command){
 		.kind = STORE_DROP,
-		.document = {.kind = DOCUMENT_KEY, .name = change->record.id},
-		.administration =
+		.keep.document = {.kind = DOCUMENT_KEY, .name = change->record.id},
+		.keep.administration =
 			{
 				.event = "key_removed",
 				.subject = change->record.id,

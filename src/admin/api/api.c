@@ -122,7 +122,7 @@ struct str api_scope(const struct api_call *call)
 
 bool api_keep_to_scope(struct api_call *call)
 {
-	struct str *filter = &call->command.filter_account;
+	struct str *filter = &call->command.page.filter_account;
 
 	if (filter->len && !caller_may_see(&call->caller, *filter)) {
 		api_problem(call, PROBLEM_FORBIDDEN,
@@ -162,7 +162,7 @@ void api_find_operation(struct api_call *call, const struct operation_id *id, st
 {
 	call->command = (struct store_command){
 		.kind = STORE_FIND,
-		.by_id = true,
+		.find.by_id = true,
 		.operation = {.id = *id, .account = api_scope(call)},
 	};
 	api_ask(call, done);

@@ -40,19 +40,19 @@ static void filter_by_time(struct store_command *page)
 {
 	size_t kept = 0;
 
-	for (size_t i = 0; i < page->found_count; i++) {
-		int64_t created_ms = page->found[i].created_ms;
-		bool is_last_part =
-			page->filter_state || page->found[i].state != STATE_AWAITING_APPROVAL;
+	for (size_t i = 0; i < page->list.found_count; i++) {
+		int64_t created_ms = page->list.found[i].created_ms;
+		bool is_last_part = page->list.filter_state ||
+				    page->list.found[i].state != STATE_AWAITING_APPROVAL;
 
-		if (created_ms < page->filter_from_ms) {
-			page->has_more = page->has_more && !is_last_part;
-		} else if (!page->filter_to_ms || created_ms < page->filter_to_ms) {
-			page->found[kept] = page->found[i];
-			page->approvals[kept++] = page->approvals[i];
+		if (created_ms < page->list.filter_from_ms) {
+			page->page.has_more = page->page.has_more && !is_last_part;
+		} else if (!page->list.filter_to_ms || created_ms < page->list.filter_to_ms) {
+			page->list.found[kept] = page->list.found[i];
+			page->list.approvals[kept++] = page->list.approvals[i];
 		}
 	}
-	page->found_count = kept;
+	page->list.found_count = kept;
 }
 
 static void listed(struct store_command *command)
@@ -75,7 +75,7 @@ static bool read_cursor(struct str value, struct store_command *command)
 	bool is_one = query_cursor(value, approval_cursor_prefixes, APPROVAL_CURSOR_PARTS, command,
 				   &part);
 
-	command->is_past = part == 1;
+	command->list.is_past = part == 1;
 	return is_one;
 }
 
@@ -85,15 +85,15 @@ static const char *read_parameter(void *state, struct str name, struct str value
 
 	if (str_equal(name, STR("state"))) {
 		if (str_equal(value, STR("waiting")))
-			command->filter_state = STATE_AWAITING_APPROVAL;
+			command->list.filter_state = STATE_AWAITING_APPROVAL;
 		else if (str_equal(value, STR("past")))
-			command->is_past = true;
+			command->list.is_past = true;
 		else if (!str_equal(value, STR("all")))
 			return "state must be waiting, past or all.";
 	} else if (str_equal(name, STR("account"))) {
-		command->filter_account = value;
+		command->page.filter_account = value;
 	} else if (str_equal(name, STR("limit"))) {
-		return query_limit(value, command);
+		return query_limit(value, &command->page.limit);
 	} else if (str_equal(name, STR("cursor"))) {
 		if (!read_cursor(value, command))
 			return "cursor must be the `next` value of an earlier page.";
@@ -107,7 +107,7 @@ void api_list_approvals(struct api_call *call)
 {
 	const char *wrong;
 
-	call->command = (struct store_command){.kind = STORE_APPROVALS, .limit = PAGE_DEFAULT};
+	call->command = (struct store_command){.kind = STORE_APPROVALS, .page.limit = PAGE_DEFAULT};
 	wrong = query_read_all(call->exchange->request.parts.query, &call->exchange->mem,
 			       read_parameter, &call->command);
 	if (!wrong)
@@ -225,19 +225,14 @@ static void consented(struct store_command *command)
 	api_find_operation(call, &answering->id, found);
 }
 
-static void consent(struct api_call *call, const struct store_operation *operation)
+static void consent(struct api_call *call)
 {
 	const struct answering *answering = call->state;
-	const struct settings *settings = gate_settings(call->admin->gate);
-	const struct policy policy =
-		policy_of(settings, settings_action(settings, operation->action));
 
 	call->command = (struct store_command){
 		.kind = answering->is_approval ? STORE_APPROVE : STORE_DENY,
 		.operation = {.id = answering->id, .account = api_scope(call)},
 		.consent = answering->consent,
-		.retention_ms = policy.retention_ms,
-		.plain_retention_ms = policy.plain_retention_ms,
 	};
 	api_ask(call, consented);
 }
@@ -318,7 +313,7 @@ static void judge(struct api_call *call, const struct store_command *seen)
 	int judged;
 
 	if (!answering->is_approval) {
-		consent(call, &seen->operation);
+		consent(call);
 		return;
 	}
 	if (!answering->has_question)
@@ -328,7 +323,8 @@ static void judge(struct api_call *call, const struct store_command *seen)
 		return;
 	}
 	judged = question_judge(settings, call->admin->gate->callers, &seen->operation,
-				&seen->request, &seen->approval, &call->exchange->mem, &question);
+				&seen->find.request, &seen->approval, &call->exchange->mem,
+				&question);
 	if (judged != QUESTION_STANDS && peers_status(call->admin->gate).is_outdated) {
 		api_problem(call, PROBLEM_STORE_UNAVAILABLE,
 			    "Another gateway has a newer configuration. Approve the request there, "
@@ -337,7 +333,7 @@ static void judge(struct api_call *call, const struct store_command *seen)
 	}
 	switch (judged) {
 	case QUESTION_STANDS:
-		consent(call, &seen->operation);
+		consent(call);
 		break;
 	case QUESTION_CHANGED:
 	case QUESTION_REVOKED:

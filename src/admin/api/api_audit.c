@@ -40,7 +40,7 @@ static void rotated(struct store_command *command)
 	api_json_begin(&json, &body);
 	json_open_object(&json);
 	json_name(&json, "epoch");
-	json_integer(&json, command->log_epoch);
+	json_integer(&json, command->epoch.log_epoch);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
@@ -74,9 +74,9 @@ static void erased(struct store_command *command)
 	api_json_begin(&json, &body);
 	json_open_object(&json);
 	json_name(&json, "epoch");
-	json_integer(&json, command->log_epoch);
+	json_integer(&json, command->epoch.log_epoch);
 	json_name(&json, "pruned");
-	json_boolean(&json, command->prunes);
+	json_boolean(&json, command->epoch.prunes);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
@@ -98,8 +98,8 @@ void api_audit_erase(struct api_call *call)
 	}
 	call->command = (struct store_command){
 		.kind = STORE_ERASE,
-		.log_epoch = (uint32_t)number,
-		.prunes = prune && prune->type == JSON_TRUE,
+		.epoch.log_epoch = (uint32_t)number,
+		.epoch.prunes = prune && prune->type == JSON_TRUE,
 		.operation = {.decided_by = who(call), .reason = api_text(call, "why")},
 	};
 	api_ask(call, erased);

@@ -118,10 +118,10 @@ static void listed(struct store_command *command)
 	json_open_object(&json);
 	json_name(&json, "budgets");
 	json_open_array(&json);
-	for (size_t i = 0; i < command->budget_count; i++)
-		write_budget(&json, gate_settings(call->admin->gate), &command->budgets[i]);
+	for (size_t i = 0; i < command->budgets.budget_count; i++)
+		write_budget(&json, gate_settings(call->admin->gate), &command->budgets.budgets[i]);
 	json_close_array(&json);
-	list_next_json(&json, command->has_more ? &command->next_before : NULL, "");
+	list_next_json(&json, command->page.has_more ? &command->page.next_before : NULL, "");
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
@@ -131,10 +131,10 @@ static const char *read_parameter(void *state, struct str name, struct str value
 	struct store_command *command = state;
 
 	if (str_equal(name, STR("limit")))
-		return query_limit(value, command);
+		return query_limit(value, &command->page.limit);
 	if (!str_equal(name, STR("cursor")))
 		return "The supported query parameters are limit and cursor.";
-	return operation_id_read(value, &command->before)
+	return operation_id_read(value, &command->page.before)
 		       ? NULL
 		       : "cursor must be the `next` value of an earlier page.";
 }
@@ -145,8 +145,8 @@ void api_list_budgets(struct api_call *call)
 
 	call->command = (struct store_command){
 		.kind = STORE_BUDGETS,
-		.limit = STORE_LIST_MAX,
-		.filter_account = api_scope(call),
+		.page.limit = STORE_LIST_MAX,
+		.page.filter_account = api_scope(call),
 	};
 	wrong = query_read_all(call->exchange->request.parts.query, &call->exchange->mem,
 			       read_parameter, &call->command);

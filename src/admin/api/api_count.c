@@ -4,6 +4,7 @@
 enum { PAGE_MEMORY = 32 << 20 };
 
 struct counting {
+	enum operation_state state;
 	struct arena page;
 	uint64_t count;
 };
@@ -20,10 +21,10 @@ static void counted(struct store_command *command)
 	arena_fini(&counting->page);
 	if (api_operation_failed(call))
 		return;
-	counting->count += command->kind == STORE_LIST ? command->found_count
-						       : command->counts[command->filter_state];
-	if (command->has_more) {
-		command->before = command->next_before;
+	counting->count += command->kind == STORE_LIST ? command->list.found_count
+						       : command->counts[counting->state];
+	if (command->kind == STORE_LIST && command->page.has_more) {
+		command->page.before = command->page.next_before;
 		ask(call);
 		return;
 	}
@@ -50,13 +51,14 @@ void api_count_operations(struct api_call *call)
 
 	if (!api_state_new(call, sizeof(struct counting)) || !api_read_filter(call, query))
 		return;
-	if (!command->filter_state || !operation_is_open(command->filter_state)) {
+	if (!command->list.filter_state || !operation_is_open(command->list.filter_state)) {
 		api_problem(call, PROBLEM_QUERY_MALFORMED,
 			    "state must be awaiting_approval, queued, running or unknown.");
 		return;
 	}
-	command->limit = STORE_LIST_MAX;
-	if (!command->filter_account.len && str_find(query, '&') == query.len)
+	((struct counting *)call->state)->state = command->list.filter_state;
+	command->page.limit = STORE_LIST_MAX;
+	if (!command->page.filter_account.len && str_find(query, '&') == query.len)
 		command->kind = STORE_COUNT_STATES; /* the state is the only filter */
 	ask(call);
 }

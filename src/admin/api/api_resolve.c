@@ -115,7 +115,7 @@ static void resolve_next(struct api_call *call)
 	if (bulk->done < bulk->count) {
 		call->command = (struct store_command){
 			.kind = STORE_FIND,
-			.by_id = true,
+			.find.by_id = true,
 			.operation = {.id = bulk->targets[bulk->done].id,
 				      .account = api_scope(call)},
 		};
@@ -138,14 +138,14 @@ static void listed(struct store_command *list)
 	struct api_call *call = api_call_of(list);
 	struct bulk *bulk = call->state;
 
-	for (size_t i = 0; list->result == 0 && i < list->found_count; i++)
+	for (size_t i = 0; list->result == 0 && i < list->list.found_count; i++)
 		bulk->targets[bulk->count++] =
-			(struct target){list->found[i].id, list->found[i].epoch};
+			(struct target){list->list.found[i].id, list->list.found[i].epoch};
 	arena_fini(&bulk->step);
 	if (api_operation_failed(call))
 		return;
-	bulk->has_more = list->has_more;
-	bulk->next = list->before = list->next_before;
+	bulk->has_more = list->page.has_more;
+	bulk->next = list->page.before = list->page.next_before;
 	if (bulk->has_more && bulk->count + STORE_LIST_MAX <= TARGETS_MAX)
 		list_next(call);
 	else
@@ -156,8 +156,8 @@ static void list_next(struct api_call *call)
 {
 	struct bulk *bulk = call->state;
 
-	call->command.filter_state = STATE_UNKNOWN;
-	call->command.limit = STORE_LIST_MAX;
+	call->command.list.filter_state = STATE_UNKNOWN;
+	call->command.page.limit = STORE_LIST_MAX;
 	arena_init(&bulk->step, STEP_MEMORY);
 	api_ask_in(call, &bulk->step, listed);
 }

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 struct listing {
+	size_t limit;
 	struct str cursor;
 	struct live_gateways live; /* empty with SQLite, where no other gateway can be running */
 };
@@ -65,8 +66,8 @@ static void answer(struct store_command *command)
 	json_open_object(&json);
 	json_name(&json, "runs");
 	json_open_array(&json);
-	for (size_t i = command->document_count; i-- > 0 && !next.len;) {
-		const struct store_document *document = &command->documents[i];
+	for (size_t i = command->kept.document_count; i-- > 0 && !next.len;) {
+		const struct store_document *document = &command->kept.documents[i];
 		struct json_error unused;
 		struct json_value *run;
 
@@ -75,7 +76,7 @@ static void answer(struct store_command *command)
 			    0 ||
 		    !caller_may_see(&call->caller, text_of(run, "account")))
 			continue;
-		if (count++ == command->limit)
+		if (count++ == ((const struct listing *)call->state)->limit)
 			next = last;
 		else
 			write_run(&json, call, document->name, run);
@@ -105,7 +106,7 @@ static const char *read_parameter(void *state, struct str name, struct str value
 	struct api_call *call = state;
 
 	if (str_equal(name, STR("limit")))
-		return query_limit(value, &call->command);
+		return query_limit(value, &((struct listing *)call->state)->limit);
 	if (!str_equal(name, STR("cursor")))
 		return "This list accepts only limit and cursor.";
 	((struct listing *)call->state)->cursor = value;
@@ -120,8 +121,8 @@ void api_list_runs(struct api_call *call)
 
 	if (!api_state_new(call, sizeof(struct listing)))
 		return;
-	call->command = (struct store_command){
-		.kind = STORE_KEPT, .document.kind = DOCUMENT_RUN, .limit = STORE_LIST_MAX};
+	call->command = (struct store_command){.kind = STORE_KEPT, .kept.kind = DOCUMENT_RUN};
+	((struct listing *)call->state)->limit = STORE_LIST_MAX;
 	wrong = query_read_all(call->exchange->request.parts.query, &call->exchange->mem,
 			       read_parameter, call);
 	if (wrong)

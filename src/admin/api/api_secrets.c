@@ -112,8 +112,8 @@ static void found_out(struct store_command *command)
 	struct secrets *secrets = call->admin->gate->secrets;
 	bool is_there = false;
 
-	for (size_t i = 0; command->result == 0 && i < command->document_count; i++) {
-		const struct store_document *document = &command->documents[i];
+	for (size_t i = 0; command->result == 0 && i < command->kept.document_count; i++) {
+		const struct store_document *document = &command->kept.documents[i];
 
 		if (!str_equal(document->name, change->name))
 			continue;
@@ -131,7 +131,7 @@ static void find_out(struct api_call *call)
 {
 	call->command = (struct store_command){
 		.kind = STORE_KEPT,
-		.document = {.kind = DOCUMENT_SECRET},
+		.kept.kind = DOCUMENT_SECRET,
 	};
 	api_ask(call, found_out);
 }
@@ -186,11 +186,11 @@ static void kept(struct store_command *command)
 	if (command->result == 0) {
 		if (owns_cache(call))
 			r = secrets_put(call->admin->gate->secrets, change->name, change->value,
-					command->document.updated_ms);
+					command->keep.document.updated_ms);
 		wipe_request(call);
 		if (r == 0) {
 			log_changed(call, "secret-set");
-			answer_changed(call, "set", command->document.updated_ms);
+			answer_changed(call, "set", command->keep.document.updated_ms);
 		} else {
 			api_problem(call, PROBLEM_OVERLOADED, NULL);
 		}
@@ -244,13 +244,13 @@ static void change_it(struct api_call *call, enum store_kind kind, const char *e
 
 	call->command = (struct store_command){
 		.kind = kind,
-		.document =
+		.keep.document =
 			{
 				.kind = DOCUMENT_SECRET,
 				.name = change->name,
 				.value = change->value,
 			},
-		.administration =
+		.keep.administration =
 			{
 				.event = event,
 				.subject = change->name,

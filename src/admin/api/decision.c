@@ -128,8 +128,9 @@ static void keep(const struct settings *settings, const struct store_command *fo
 	const struct policy policy = policy_of(settings, action);
 	int64_t taken_ms = found->view.has_unique ? found->view.unique_until_ms - now_ms : 0;
 
-	command->plain_retention_ms = policy.plain_retention_ms;
-	command->retention_ms = taken_ms > policy.retention_ms ? taken_ms : policy.retention_ms;
+	command->move.plain_retention_ms = policy.plain_retention_ms;
+	command->move.retention_ms =
+		taken_ms > policy.retention_ms ? taken_ms : policy.retention_ms;
 }
 
 static struct store_command release_of(const struct decision *decision,
@@ -152,9 +153,10 @@ static struct store_command move_of(const struct decision *decision,
 {
 	struct store_command command = {
 		.kind = STORE_MOVE,
-		.event = event_of(decision),
-		.any_epoch = !decision->has_epoch,
-		.next_ms = now_ms, /* what is the dispatcher's is sent anew without delay */
+		.move.event = event_of(decision),
+		.move.any_epoch = !decision->has_epoch,
+		.move.schedule.next_ms =
+			now_ms, /* what is the dispatcher's is sent anew without delay */
 		.operation =
 			{
 				.id = found->operation.id,
@@ -166,8 +168,8 @@ static struct store_command move_of(const struct decision *decision,
 	};
 
 	keep(settings, found, now_ms, &command);
-	if (command.event == EVENT_FOUND_DONE && decision->reference.len)
-		name_budget(found, decision->reference, &command.opens);
+	if (command.move.event == EVENT_FOUND_DONE && decision->reference.len)
+		name_budget(found, decision->reference, &command.move.opens);
 	return command;
 }
 

@@ -65,9 +65,9 @@ bool api_read_filter(struct api_call *call, struct str query)
 	wrong = query_list(query, true, mem, list);
 	if (!wrong && query_find(query, STR("business_key"), &text)) {
 		if (query_unescape(text, true, mem, &text) && text.len)
-			list->filter_business =
+			list->list.filter_business =
 				business_keys(gate_settings(call->admin->gate), text, mem);
-		if (!list->filter_business)
+		if (!list->list.filter_business)
 			wrong = "business_key must be the percent-encoded value of a business key.";
 	}
 	if (wrong)

@@ -76,18 +76,19 @@ static bool is_wanted(const struct store_lock *lock, const struct locks_filter *
 void locks_json(struct json_writer *json, const struct store_command *command,
 		const struct locks_filter *filter)
 {
-	bool is_past_held = filter->is_held && command->lock_part == LOCKS_AWAITED;
-	bool goes_on = command->has_more && !is_past_held;
+	bool is_past_held = filter->is_held && command->locks.lock_part == LOCKS_AWAITED;
+	bool goes_on = command->page.has_more && !is_past_held;
 
 	json_open_object(json);
 	json_name(json, "locks");
 	json_open_array(json);
-	for (size_t i = 0; i < command->lock_count; i++) {
-		if (is_wanted(&command->locks[i], filter))
-			write_lock(json, &command->locks[i]);
+	for (size_t i = 0; i < command->locks.lock_count; i++) {
+		if (is_wanted(&command->locks.locks[i], filter))
+			write_lock(json, &command->locks.locks[i]);
 	}
 	json_close_array(json);
-	list_next_json(json, goes_on ? &command->next_before : NULL, prefixes[command->lock_part]);
+	list_next_json(json, goes_on ? &command->page.next_before : NULL,
+		       prefixes[command->locks.lock_part]);
 	json_close_object(json);
 }
 
@@ -104,7 +105,7 @@ static const char *read_cursor(struct str value, struct store_command *command)
 
 	if (!query_cursor(value, prefixes, LOCKS_PARTS, command, &part))
 		return "cursor must be the `next` value of an earlier page.";
-	command->lock_part = (enum store_lock_part)part;
+	command->locks.lock_part = (enum store_lock_part)part;
 	return NULL;
 }
 
@@ -123,7 +124,7 @@ static const char *read_parameter(void *state, struct str name, struct str value
 		return read_switch(value, &reading->filter->is_waited_for,
 				   "waiting must be true or false.");
 	if (str_equal(name, STR("limit")))
-		return query_limit(value, reading->command);
+		return query_limit(value, &reading->command->page.limit);
 	if (str_equal(name, STR("cursor")))
 		return read_cursor(value, reading->command);
 	return "The filters are held, waiting, limit and cursor.";

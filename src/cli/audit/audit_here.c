@@ -207,7 +207,7 @@ static int rotate(struct here *here, const char *why, uint32_t *out_epoch)
 		nanosleep(&pause, NULL);
 		ask(here, &command);
 	}
-	*out_epoch = command.log_epoch;
+	*out_epoch = command.epoch.log_epoch;
 	return told(against_ending(command.result));
 }
 
@@ -273,8 +273,8 @@ int audit_erase_here(const struct data_place *place, uint32_t epoch, bool prunes
 
 	if (status == EXIT_DONE) {
 		command = change_of(&here, STORE_ERASE, why);
-		command.log_epoch = epoch;
-		command.prunes = prunes;
+		command.epoch.log_epoch = epoch;
+		command.epoch.prunes = prunes;
 		ask(&here, &command);
 		status = told(against_erasing(command.result));
 	}

@@ -79,8 +79,8 @@ static void ask_for(struct lane *lane, struct haul *haul, size_t limit)
 		.mem = &haul->mem,
 		.done = took,
 		.owner = haul,
-		.limit = limit,
-		.sharing = describe_lane(lane, haul),
+		.take.limit = limit,
+		.take.sharing = describe_lane(lane, haul),
 		.operation = {.upstream = lane->name},
 		.attempt =
 			{
@@ -376,10 +376,10 @@ static void begin_all(struct haul *haul, bool is_doubt)
 	struct store_command *command = &haul->command;
 	struct gate *gate = haul->lane->background->gate;
 
-	for (size_t i = 0; i < command->cancelled_count; i++)
-		waiting_call(&gate->waiting, &command->cancelled[i]);
-	for (size_t i = 0; i < command->errand_count; i++)
-		dispatch_begin(haul, &haul->dispatches[i], &command->errands[i], is_doubt);
+	for (size_t i = 0; i < command->take.cancelled_count; i++)
+		waiting_call(&gate->waiting, &command->take.cancelled[i]);
+	for (size_t i = 0; i < command->take.errand_count; i++)
+		dispatch_begin(haul, &haul->dispatches[i], &command->take.errands[i], is_doubt);
 }
 
 static void took(struct store_command *command)
@@ -392,8 +392,8 @@ static void took(struct store_command *command)
 	switch (command->result) {
 	case 0:
 		lane->cursor = haul->sharing.cursor;
-		lane->take_ms = command->due_ms;
-		lane->takes_again |= command->errand_count == command->limit;
+		lane->take_ms = command->take.due_ms;
+		lane->takes_again |= command->take.errand_count == command->take.limit;
 		begin_all(haul, false);
 		break;
 	case FAIL_UNCERTAIN:

@@ -288,9 +288,9 @@ static void fill_own(const struct errand *errand, struct store_command *command)
 {
 	const struct store_operation *operation = errand->operation;
 
-	command->event = errand->event;
-	command->retention_ms = errand->policy.retention_ms;
-	command->plain_retention_ms = errand->policy.plain_retention_ms;
+	command->move.event = errand->event;
+	command->move.retention_ms = errand->policy.retention_ms;
+	command->move.plain_retention_ms = errand->policy.plain_retention_ms;
 	command->operation.id = operation->id;
 	if (errand->is_found)
 		ask_settlement(&errand->ask, operation->account, command);
@@ -370,7 +370,7 @@ static void settle(struct errand *errand)
 				.note = errand->reason,
 			},
 		.attempt_number = errand->attempt_number,
-		.next_ms = errand->next_ms,
+		.move.schedule.next_ms = errand->next_ms,
 	};
 	/* An outbox that gives up stores no response: its last error must not be replayed. */
 	if (errand->is_forwarded && (errand->forward.event == errand->event || errand->is_resend))
@@ -380,6 +380,6 @@ static void settle(struct errand *errand)
 	if (errand->is_resend && !command->operation.reason.len)
 		command->operation.reason = STR("the upstream responded to a retry");
 	command->operation.epoch = errand->epoch;
-	command->is_untried = errand->is_untried;
+	command->move.is_untried = errand->is_untried;
 	gate_ask(&background_of(errand)->station, command);
 }

@@ -15,16 +15,16 @@ static void purged(struct store_command *command)
 {
 	struct janitor *janitor = command->owner;
 	struct gate *gate = janitor->gate;
-	bool has_more = command->result == 0 && command->has_more;
+	bool has_more = command->result == 0 && command->purge.has_more;
 	struct log_line line;
 
-	if (command->purged) {
+	if (command->purge.purged) {
 		log_begin(&line, gate->log, LOG_DEBUG, "purged");
-		log_int(&line, "operations", (int64_t)command->purged);
-		log_int(&line, "tombstones_dropped", (int64_t)command->tombstones);
+		log_int(&line, "operations", (int64_t)command->purge.purged);
+		log_int(&line, "tombstones_dropped", (int64_t)command->purge.tombstones);
 		log_end(&line);
 	}
-	janitor->per_purge = has_more ? MAX(command->purged, command->tombstones) : 0;
+	janitor->per_purge = has_more ? MAX(command->purge.purged, command->purge.tombstones) : 0;
 	if (--janitor->unanswered)
 		return;
 	arena_fini(&janitor->mem);
@@ -65,7 +65,7 @@ static void time_to_purge(struct loop_timer *timer)
 			.mem = &janitor->mem,
 			.done = purged,
 			.owner = janitor,
-			.tombstone_ms = gate_settings(janitor->gate)->tokens.tombstones_ms,
+			.purge.tombstone_ms = gate_settings(janitor->gate)->tokens.tombstones_ms,
 		};
 		gate_ask(&janitor->gate->control, &janitor->commands[i]);
 	}

@@ -33,8 +33,7 @@ void lapser_look(struct lapser *lapser)
 		.mem = &lapser->mem,
 		.done = lapsed,
 		.owner = lapser,
-		.limit = STORE_ERRANDS_MAX,
-		.retention_ms = background->generation->settings->tokens.retention_ms,
+		.lapse.limit = STORE_ERRANDS_MAX,
 	};
 	lapser->is_asking = true;
 	lapser->asks_again = false;
@@ -78,14 +77,15 @@ static void lapsed(struct store_command *command)
 	else if (command->result != 0)
 		look_in(lapser, BACKGROUND_FAILED_MS);
 	else
-		wait_for_next(lapser, command->due_ms);
+		wait_for_next(lapser, command->lapse.due_ms);
 	if (command->result == 0)
-		metrics_set(&background->metrics.oldest_asked_ms, (uint64_t)command->oldest_ms);
-	for (size_t i = 0; command->result == 0 && i < command->cancelled_count; i++)
-		tell(background, &command->cancelled[i]);
-	if (command->result == 0 && command->cancelled_count)
+		metrics_set(&background->metrics.oldest_asked_ms,
+			    (uint64_t)command->lapse.oldest_ms);
+	for (size_t i = 0; command->result == 0 && i < command->lapse.cancelled_count; i++)
+		tell(background, &command->lapse.cancelled[i]);
+	if (command->result == 0 && command->lapse.cancelled_count)
 		notifier_look(&background->notifier);
-	lapser->asks_again |= command->result == 0 && command->has_more;
+	lapser->asks_again |= command->result == 0 && command->lapse.has_more;
 	arena_fini(&lapser->mem);
 	if (lapser->asks_again)
 		lapser_look(lapser);

@@ -99,7 +99,7 @@ void notifier_look(struct notifier *notifier)
 		.mem = &notifier->mem,
 		.done = looked,
 		.owner = notifier,
-		.limit = NOTIFIER_MAX,
+		.notices.limit = NOTIFIER_MAX,
 	};
 	notifier->is_looking = true;
 	notifier->looks_again = false;
@@ -355,8 +355,8 @@ static void note(struct telling *telling, int64_t next_ms)
 		.mem = &telling->mem,
 		.done = noted,
 		.owner = telling,
-		.notice = {.id = telling->notice.id, .number = telling->notice.number},
-		.next_ms = next_ms,
+		.noticed.notice = {.id = telling->notice.id, .number = telling->notice.number},
+		.noticed.schedule.next_ms = next_ms,
 	};
 	background->commands++;
 	gate_ask(&background->station, &telling->command);
@@ -383,7 +383,7 @@ static void begin(struct notifier *notifier, const struct store_notice *notice)
 		.mem = &telling->mem,
 		.done = found,
 		.owner = telling,
-		.by_id = true,
+		.find.by_id = true,
 		.operation = {.id = notice->id},
 	};
 	background->commands++;
@@ -432,15 +432,15 @@ static void looked(struct store_command *command)
 	notifier->is_looking = false;
 	notifier->has_failed = !is_good;
 	if (is_good)
-		metrics_set(&background->metrics.notices_waiting, command->notices_waiting);
+		metrics_set(&background->metrics.notices_waiting, command->notices.notices_waiting);
 	if (!background->is_draining) {
-		if (is_good && command->notice_count && !has_client(notifier))
+		if (is_good && command->notices.notice_count && !has_client(notifier))
 			notifier->has_failed = true;
 		else
-			for (size_t i = 0; is_good && i < command->notice_count; i++)
-				begin(notifier, &command->notices[i]);
+			for (size_t i = 0; is_good && i < command->notices.notice_count; i++)
+				begin(notifier, &command->notices.notices[i]);
 		if (!notifier->under_way)
-			wait_for_next(notifier, is_good ? command->due_ms : 0);
+			wait_for_next(notifier, is_good ? command->notices.due_ms : 0);
 	}
 	arena_fini(&notifier->mem);
 	if (notifier->looks_again && !notifier->under_way)

@@ -133,7 +133,7 @@ static void found(struct store_command *command)
 		.inquiry = &check->policy.action->probe,
 		.policy = &check->policy,
 		.target = target,
-		.request = command->request,
+		.request = command->find.request,
 		.token = command->operation.token,
 		.operation = &command->operation,
 		.mem = &check->mem,
@@ -170,7 +170,7 @@ bool probe_check_start(struct gate *gate, const struct operation_id *id, probe_c
 					      .mem = &check->mem,
 					      .done = found,
 					      .owner = check,
-					      .by_id = true,
+					      .find.by_id = true,
 					      .operation = {.id = *id}};
 	arena_init(&check->mem, BACKGROUND_MEMORY);
 	loop_post(&gate->background->station.loop, &check->post);

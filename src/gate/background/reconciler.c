@@ -41,8 +41,8 @@ static void find(struct loop_timer *timer)
 		.mem = &trial->mem,
 		.done = found,
 		.owner = trial,
-		.by_id = true,
-		.leases_probe = true,
+		.find.by_id = true,
+		.find.leases_probe = true,
 		.operation = {.id = trial->id},
 	};
 	gate_ask(&trial->background->station, &trial->found);
@@ -138,7 +138,7 @@ static struct plan_facts facts_of(const struct trial *trial)
 	return (struct plan_facts){
 		.policy = &trial->policy,
 		.operation = operation,
-		.request = &trial->found.request,
+		.request = &trial->found.find.request,
 		.now_ms = background_wall_ms(background),
 		.gained_ms = steps_since(&background->steps, operation->updated_ms),
 		.lost_ms = steps_lost_since(&background->steps, operation->sent_ms),
@@ -238,7 +238,7 @@ void trial_probe(struct trial *trial)
 		.inquiry = probe,
 		.policy = &trial->policy,
 		.target = target,
-		.request = trial->found.request,
+		.request = trial->found.find.request,
 		.token = trial->found.operation.token,
 		.operation = &trial->found.operation,
 		.mem = &trial->ask_mem,
@@ -283,8 +283,6 @@ struct store_command *trial_command(struct trial *trial, enum store_kind kind, s
 		.done = done,
 		.owner = trial,
 		.operation = {.id = operation->id, .epoch = operation->epoch},
-		.retention_ms = trial->policy.retention_ms,
-		.plain_retention_ms = trial->policy.plain_retention_ms,
 		.attempt =
 			{
 				.at_ms = background_wall_ms(trial->background),
@@ -294,7 +292,12 @@ struct store_command *trial_command(struct trial *trial, enum store_kind kind, s
 				.note = str_from(trial->why),
 			},
 	};
-	trial->move.checks_reference = trial->is_hit_ambiguous;
+	if (kind == STORE_MOVE)
+		trial->move.move = (struct store_move){
+			.retention_ms = trial->policy.retention_ms,
+			.plain_retention_ms = trial->policy.plain_retention_ms,
+			.checks_reference = trial->is_hit_ambiguous,
+		};
 	trial->move.operation.job = operation->job;
 	if (trial->ask.facts.job_state.len)
 		trial->move.operation.job.state = trial->ask.facts.job_state;
@@ -319,7 +322,7 @@ static void move_found(struct trial *trial)
 	trial->why = trial->ask.facts.has_failed ? "the probe found a failed result (failed_when)"
 						 : "the probe found the result";
 	command = trial_command(trial, STORE_MOVE, trial_moved);
-	command->event = trial->ask.facts.has_failed ? EVENT_FOUND_FAILED : EVENT_FOUND_DONE;
+	command->move.event = trial->ask.facts.has_failed ? EVENT_FOUND_FAILED : EVENT_FOUND_DONE;
 	ask_settlement(&trial->ask, trial->found.operation.account, command);
 	command->operation.reason = str_from(trial->ask.why);
 	command->operation.decided_by = STR("probe");
@@ -333,10 +336,10 @@ static void move_absent(struct trial *trial)
 	trial->outcome = OUTCOME_NOT_SENT;
 	trial->why = "the probe found nothing";
 	command = trial_command(trial, STORE_MOVE, trial_moved);
-	command->event = EVENT_FOUND_NOT_DONE;
+	command->move.event = EVENT_FOUND_NOT_DONE;
 	command->operation.reason = str_from(trial->ask.why);
 	command->operation.decided_by = STR("probe");
-	command->next_ms = background_wall_ms(trial->background);
+	command->move.schedule.next_ms = background_wall_ms(trial->background);
 	trial_submit(trial);
 }
 
@@ -461,7 +464,7 @@ void trial_postpone(struct trial *trial, int64_t next_ms)
 {
 	struct store_command *command = trial_command(trial, STORE_POSTPONE, trial_moved);
 
-	command->next_ms = next_ms;
+	command->postpone.next_ms = next_ms;
 	trial_submit(trial);
 }
 

@@ -18,10 +18,10 @@ static void lose_job(struct trial *trial, const char *why)
 	trial->why = why;
 	if (trial->found.operation.state == STATE_UNKNOWN) {
 		command = trial_command(trial, STORE_POSTPONE, trial_moved);
-		command->next_ms = INT64_MAX;
+		command->postpone.next_ms = INT64_MAX;
 	} else {
 		command = trial_command(trial, STORE_MOVE, trial_moved);
-		command->event = EVENT_LOST_SIGHT;
+		command->move.event = EVENT_LOST_SIGHT;
 		command->operation.reason = str_from(why);
 	}
 	trial_submit(trial);
@@ -46,7 +46,7 @@ void trial_await_job(struct trial *trial, const char *why)
 		why = "the job changed its state";
 	trial->outcome = why ? OUTCOME_RUNNING : 0;
 	trial->why = why;
-	trial_command(trial, STORE_POSTPONE, trial_moved)->next_ms = next_ms;
+	trial_command(trial, STORE_POSTPONE, trial_moved)->postpone.next_ms = next_ms;
 	trial_submit(trial);
 }
 
@@ -68,11 +68,11 @@ static void end_job(struct trial *trial)
 		trial->why = "the job failed at the upstream";
 	}
 	command = trial_command(trial, STORE_MOVE, trial_moved);
-	command->event = event;
+	command->move.event = event;
 	ask_settlement(&trial->ask, operation->account, command);
 	/* Retries replay the response that accepted the job, and only if it succeeded. */
 	if (operation->job.accepted_ms || response_shows_failure(facts))
-		command->answer = (struct store_answer){0};
+		command->move.answer = (struct store_answer){0};
 	command->operation.reason = str_from(trial->why);
 	command->operation.decided_by = STR("job");
 	trial_submit(trial);
@@ -86,10 +86,10 @@ static void adopt_job(struct trial *trial)
 	trial->outcome = OUTCOME_RUNNING;
 	trial->why = "the probe found the job, which has not finished";
 	command = trial_command(trial, STORE_MOVE, trial_moved);
-	command->event = EVENT_ACCEPTED;
+	command->move.event = EVENT_ACCEPTED;
 	ask_settlement(&trial->ask, trial->found.operation.account, command);
-	command->answer.status = 202;
-	command->next_ms =
+	command->move.answer.status = 202;
+	command->move.schedule.next_ms =
 		plan_first_poll_ms(&trial->policy, -1, background_wall_ms(trial->background));
 	trial_submit(trial);
 }
@@ -165,8 +165,8 @@ static void poll_job(struct trial *trial, struct str target)
 		.inquiry = &trial->poll,
 		.policy = &trial->policy,
 		.target = target,
-		.request = {.target = trial->found.request.target,
-			    .headers = trial->found.request.headers},
+		.request = {.target = trial->found.find.request.target,
+			    .headers = trial->found.find.request.headers},
 		.mem = &trial->ask_mem,
 		.owner = trial,
 		.done = polled,
@@ -194,7 +194,7 @@ void trial_follow_job(struct trial *trial)
 	const struct job_source source = {
 		.policy = &trial->policy,
 		.operation = &trial->found.operation,
-		.request = &trial->found.request,
+		.request = &trial->found.find.request,
 		.response = &trial->found.operation.answer,
 	};
 	struct str target;

@@ -34,7 +34,7 @@ static void prepare_errand(struct trial *trial, uint32_t epoch, uint64_t fence)
 		.generation = trial->generation,
 		.policy = trial->policy,
 		.operation = &trial->found.operation,
-		.request = &trial->found.request,
+		.request = &trial->found.find.request,
 		.epoch = epoch,
 		.attempt_number = 0,
 		.fence = fence ? fence : trial->found.view.fence,
@@ -80,7 +80,7 @@ static void look_now(struct loop_timer *timer)
 		.mem = &trial->move_mem,
 		.done = looked,
 		.owner = trial,
-		.by_id = true,
+		.find.by_id = true,
 		.operation = {.id = trial->id},
 	};
 	trial_submit(trial);
@@ -148,7 +148,7 @@ void trial_resend(struct trial *trial)
 					    ? "sent again under its downstream key"
 					    : "sent again (the action is naturally idempotent)");
 	command = trial_command(trial, STORE_MOVE, may_resend);
-	command->event = EVENT_RESENT;
+	command->move.event = EVENT_RESENT;
 	command->attempt.sends = true;
 	trial_submit(trial);
 }

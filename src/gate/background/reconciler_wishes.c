@@ -104,11 +104,11 @@ static void told_due(struct store_command *command)
 	lane->is_looking = false;
 	background->commands--;
 	if (command->result == 0)
-		lane->ask_ms = command->due_ms;
+		lane->ask_ms = command->take.due_ms;
 	else
 		lane_rest(lane);
-	for (size_t i = 0; command->result == 0 && i < command->errand_count; i++) {
-		const struct operation_id *id = &command->errands[i].operation.id;
+	for (size_t i = 0; command->result == 0 && i < command->take.errand_count; i++) {
+		const struct operation_id *id = &command->take.errands[i].operation.id;
 
 		if (!background->is_draining && !is_tried(background, id))
 			try_it(background, lane, id, false);
@@ -135,7 +135,7 @@ static void look(struct lane *lane)
 		.mem = &due->mem,
 		.done = told_due,
 		.owner = due,
-		.limit = lane_asks_max(lane) - lane->trying,
+		.take.limit = lane_asks_max(lane) - lane->trying,
 		.operation = {.upstream = lane->name},
 	};
 	lane->is_looking = true;

@@ -42,11 +42,11 @@ static void listed(struct store_command *command)
 {
 	struct listing *listing = command->owner;
 	struct background *background = listing->background;
-	enum operation_state state = command->filter_state;
+	enum operation_state state = command->list.filter_state;
 
 	background->commands--;
-	for (size_t i = 0; command->result == 0 && i < command->found_count; i++)
-		warn_of(background, &command->found[i]);
+	for (size_t i = 0; command->result == 0 && i < command->list.found_count; i++)
+		warn_of(background, &command->list.found[i]);
 	arena_fini(&listing->mem);
 	if (state != STATE_UNKNOWN && !background->is_draining)
 		list_state(listing, state == STATE_QUEUED ? STATE_RUNNING : STATE_UNKNOWN);
@@ -62,8 +62,8 @@ static void list_state(struct listing *listing, enum operation_state state)
 		.mem = &listing->mem,
 		.done = listed,
 		.owner = listing,
-		.filter_state = state,
-		.limit = STORE_LIST_MAX,
+		.list.filter_state = state,
+		.page.limit = STORE_LIST_MAX,
 	};
 	listing->background->commands++;
 	gate_ask(&listing->background->station, &listing->command);

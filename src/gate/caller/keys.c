@@ -28,7 +28,7 @@ static int ask_for(struct gate *gate, enum document_kind kind, struct arena *mem
 {
 	*command = (struct store_command){
 		.kind = STORE_KEPT,
-		.document = {.kind = kind},
+		.kept.kind = kind,
 		.mem = mem,
 	};
 	gate_ask_now(gate->store, command);
@@ -54,8 +54,8 @@ static int load_keys(struct gate *gate, struct arena *mem, char *why, size_t why
 			 fail_text(r));
 		return r;
 	}
-	for (size_t i = 0; i < command.document_count; i++) {
-		const struct store_document *document = &command.documents[i];
+	for (size_t i = 0; i < command.kept.document_count; i++) {
+		const struct store_document *document = &command.kept.documents[i];
 
 		r = take_document(gate, document, mem);
 		if (r == 0)
@@ -92,9 +92,9 @@ static void load_uses(struct gate *gate, struct arena *mem)
 
 	if (ask_for(gate, DOCUMENT_SETTING, mem, &command) != 0)
 		return;
-	for (size_t i = 0; i < command.document_count; i++) {
-		if (str_equal(command.documents[i].name, STR(USES_DOCUMENT)))
-			take_uses(gate, command.documents[i].value, mem);
+	for (size_t i = 0; i < command.kept.document_count; i++) {
+		if (str_equal(command.kept.documents[i].name, STR(USES_DOCUMENT)))
+			take_uses(gate, command.kept.documents[i].value, mem);
 	}
 }
 
@@ -178,13 +178,13 @@ static void time_to_keep(struct loop_timer *timer)
 		.mem = &state->mem,
 		.done = kept,
 		.owner = gate,
-		.document = {.kind = DOCUMENT_SETTING, .name = STR(USES_DOCUMENT)},
+		.keep.document = {.kind = DOCUMENT_SETTING, .name = STR(USES_DOCUMENT)},
 	};
 	if (!write_uses(gate)) {
 		kept(&state->command);
 		return;
 	}
-	state->command.document.value = buf_str(&state->text);
+	state->command.keep.document.value = buf_str(&state->text);
 	state->is_asking = true;
 	gate_ask(&gate->control, &state->command);
 }

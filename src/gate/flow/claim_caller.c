@@ -103,7 +103,7 @@ static int add_headers(struct request *request, struct store_command *command)
 			return FAIL_MEMORY;
 		warn_if_readable(request);
 	}
-	command->headers = request->headers;
+	command->caller.headers = request->headers;
 	command->operation.header_digests = request->headers.digests;
 	return 0;
 }
@@ -142,8 +142,8 @@ static int add_legacy_rules(struct request *request, struct store_command *comma
 
 	if (!rules)
 		return FAIL_MEMORY;
-	command->legacy_rules = rules;
-	return rule_facts_of(request->policy.action, command->legacy_account,
+	command->claim.legacy_rules = rules;
+	return rule_facts_of(request->policy.action, command->caller.legacy_account,
 			     policy_upstream(&request->policy)->name, request->reading->path,
 			     request->reading->command, request->mem, rules);
 }
@@ -156,15 +156,15 @@ int claim_add_caller(struct request *request, struct store_command *command)
 
 	if (r != 0)
 		return r;
-	command->intake = request->input.intake;
+	command->claim.intake = request->input.intake;
 	command->operation.tenant = caller->tenant;
-	command->credentials = caller->credential_lines;
+	command->caller.credentials = caller->credential_lines;
 	caller->credential_lines = STR(""); /* after a wait they may be outdated */
 	if (settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL ||
-	    policy_is_inbox(&request->policy) || request->policy.transport || command->intake)
+	    policy_is_inbox(&request->policy) || request->policy.transport || command->claim.intake)
 		return 0;
-	command->legacy_account = caller->evidence.legacy_account;
-	if (command->legacy_account.len && request->policy.action)
+	command->caller.legacy_account = caller->evidence.legacy_account;
+	if (command->caller.legacy_account.len && request->policy.action)
 		r = add_legacy_rules(request, command);
 	if (r == 0 && settings->accounts.credential_changed == SETTINGS_CREDENTIAL_CHANGED_REJECT)
 		r = add_origin(request, &command->operation.origin);
@@ -178,7 +178,7 @@ bool claim_adopt_legacy(struct request *request)
 	request->account = STR(ACCOUNT_ANONYMOUS);
 	request->fingerprint = request->unscoped_fingerprint;
 	request->input.caller.evidence.legacy_account = STR("");
-	if (request->command.legacy_rules)
-		request->rules = *request->command.legacy_rules;
+	if (request->command.claim.legacy_rules)
+		request->rules = *request->command.claim.legacy_rules;
 	return true;
 }

@@ -18,8 +18,8 @@
 static void ask(struct inquiry *inquiry, store_done done)
 {
 	inquiry->command.mem = inquiry->mem;
-	inquiry->command.legacy_account = inquiry->caller.evidence.legacy_account;
-	inquiry->command.headers = inquiry->headers;
+	inquiry->command.caller.legacy_account = inquiry->caller.evidence.legacy_account;
+	inquiry->command.caller.headers = inquiry->headers;
 	inquiry->command.done = done;
 	inquiry->command.owner = inquiry;
 	gate_ask(&inquiry->worker->station, &inquiry->command);
@@ -55,7 +55,7 @@ static bool admit(struct inquiry *inquiry)
 
 static void refuse_other_headers(struct inquiry *inquiry)
 {
-	const struct header_difference *difference = &inquiry->command.difference;
+	const struct header_difference *difference = &inquiry->command.caller.difference;
 
 	inquiry->command.operation.state = 0;
 	inquiry->refuse(
@@ -81,8 +81,8 @@ static void answer(struct inquiry *inquiry)
 	struct store_command *command = &inquiry->command;
 
 	if (command->kind == STORE_LIST) {
-		for (size_t i = 0; i < command->found_count; i++)
-			conceal(inquiry, &command->found[i]);
+		for (size_t i = 0; i < command->list.found_count; i++)
+			conceal(inquiry, &command->list.found[i]);
 	} else {
 		inquiry->is_response_withheld = conceal(inquiry, &command->operation);
 	}
@@ -132,8 +132,8 @@ static bool is_of_upstream(const struct inquiry *inquiry, size_t upstream)
 
 	if (command->kind != STORE_LIST)
 		return str_equal(command->operation.upstream, name);
-	for (size_t i = 0; i < command->found_count; i++) {
-		if (str_equal(command->found[i].upstream, name))
+	for (size_t i = 0; i < command->list.found_count; i++) {
+		if (str_equal(command->list.found[i].upstream, name))
 			return true;
 	}
 	return false;
@@ -256,9 +256,9 @@ static void find(struct inquiry *inquiry)
 	}
 	inquiry->command = (struct store_command){
 		.kind = STORE_FIND,
-		.by_id = true,
+		.find.by_id = true,
 		.operation = {.id = inquiry->id, .account = inquiry->caller.account},
-		.credentials = inquiry->caller.credential_lines,
+		.caller.credentials = inquiry->caller.credential_lines,
 		.attempt = {.agent = inquiry->caller.agent},
 	};
 	inquiry->caller.credential_lines = STR(""); /* after a wait they may be outdated */
@@ -282,9 +282,9 @@ static void cancel(struct inquiry *inquiry)
 {
 	inquiry->command = (struct store_command){
 		.kind = STORE_MOVE,
-		.event = EVENT_CANCELLED,
-		.any_epoch = true,
-		.retention_ms = inquiry->generation->settings->tokens.retention_ms,
+		.move.event = EVENT_CANCELLED,
+		.move.any_epoch = true,
+		.move.retention_ms = inquiry->generation->settings->tokens.retention_ms,
 		.operation =
 			{
 				.id = inquiry->id,
@@ -299,7 +299,7 @@ static void cancel(struct inquiry *inquiry)
 /* An empty result for a key would suggest that the write never arrived. */
 static void listed(struct store_command *command)
 {
-	if (command->result == 0 && command->filter_token.len && command->withheld_count)
+	if (command->result == 0 && command->list.filter_token.len && command->list.withheld_count)
 		command->result = STORE_WITHHELD;
 	if (!failed(command->owner))
 		show(command->owner);
@@ -336,13 +336,13 @@ void inquiry_cancel(struct inquiry *inquiry)
 
 void inquiry_list(struct inquiry *inquiry)
 {
-	if (inquiry->caller.evidence.is_anonymous && !inquiry->command.filter_token.len) {
+	if (inquiry->caller.evidence.is_anonymous && !inquiry->command.list.filter_token.len) {
 		inquiry->refuse(inquiry, PROBLEM_UNAUTHENTICATED,
 				"Listing operations needs a credential. Without one, look up a "
 				"single operation by its id or with ?token=IDEMPOTENCY_KEY.");
 		return;
 	}
-	inquiry->command.filter_account = inquiry->caller.account;
+	inquiry->command.page.filter_account = inquiry->caller.account;
 	if (admit(inquiry))
 		ask(inquiry, listed);
 }

@@ -43,7 +43,7 @@ static int keep_request(struct request *request, struct store_command *command)
 	if (!policy_keeps_request(&request->policy) && !command->approval.needed)
 		return 0;
 	lines = request_lines(request);
-	command->request = (struct store_request){
+	command->claim.request = (struct store_request){
 		.method = input->method,
 		.target = input->target,
 		.headers = buf_str(lines),
@@ -52,10 +52,10 @@ static int keep_request(struct request *request, struct store_command *command)
 	};
 	if (policy->action)
 		r = inquiry_mark(&policy->action->lookup, policy_service(policy), request->lookup,
-				 mem, &command->request.lookup);
+				 mem, &command->claim.request.lookup);
 	if (r == 0)
 		r = downstream_key_place(&policy->downstream_key, policy_service(policy), mem,
-					 &command->request.key_place);
+					 &command->claim.request.key_place);
 	return lines->is_spoiled ? FAIL_MEMORY : r;
 }
 
@@ -68,7 +68,7 @@ static int add_rules(struct request *request, struct store_command *command)
 
 	if (!action)
 		return keep_request(request, command);
-	command->rules = request->rules;
+	command->claim.rules = request->rules;
 	request->is_dispatched =
 		action->is_outbox || (request->rules.has_lock && request->rules.lock_queues);
 	command->operation.is_dispatched = request->is_dispatched;
@@ -133,13 +133,13 @@ enum step step_claim_start(struct request *request)
 		return step_repeat_set_key(request);
 	request->command = (struct store_command){
 		.kind = STORE_CLAIM,
-		.may_pick_up = request->input.repeat.match <= MATCH_KEY,
-		.repeat = request->input.repeat,
-		.former_token = inbox_former_id(request),
-		.retention_ms = request->policy.retention_ms,
-		.plain_retention_ms = request->policy.plain_retention_ms,
-		.tombstone_ms = settings->tokens.tombstones_ms,
-		.waiting_max = settings->outbox.max_waiting,
+		.claim.may_pick_up = request->input.repeat.match <= MATCH_KEY,
+		.claim.repeat = request->input.repeat,
+		.claim.former_token = inbox_former_id(request),
+		.claim.retention_ms = request->policy.retention_ms,
+		.claim.plain_retention_ms = request->policy.plain_retention_ms,
+		.claim.tombstone_ms = settings->tokens.tombstones_ms,
+		.claim.waiting_max = settings->outbox.max_waiting,
 		.operation = operation_of(request),
 		.attempt = request_attempt(request),
 	};

@@ -156,7 +156,7 @@ static enum step queued(struct request *request)
 	if (operation->is_dispatched)
 		return step_queued_or_wait(request);
 	/* It was matched without its key, which the probe and the upstream must see again. */
-	if (!request->is_reuse && !request->command.may_pick_up)
+	if (!request->is_reuse && !request->command.claim.may_pick_up)
 		return STEP_CLAIM;
 	if (!request->is_reuse || !hash_equal(&operation->fingerprint, &request->fingerprint) ||
 	    headers_differ(request, HEADERS_FOR_REPEAT, NULL))
@@ -264,7 +264,7 @@ static enum step claimed(struct request *request)
 {
 	take_operation(request);
 	request->attempt_number = request->command.attempt_number;
-	request->did_pick_up = request->command.did_pick_up;
+	request->did_pick_up = request->command.claim.did_pick_up;
 	request->is_dispatched = request->command.operation.is_dispatched; /* as it was made */
 	if (request->command.makes_due || request->result.state == STATE_QUEUED ||
 	    request->result.state == STATE_AWAITING_APPROVAL)

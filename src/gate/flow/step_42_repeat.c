@@ -28,7 +28,7 @@ bool step_repeat_is_due(const struct request *request)
 	const struct store_command *command = &request->command;
 
 	return command->result == STORE_EXISTS &&
-	       (command->earlier.found_by ||
+	       (command->claim.earlier.found_by ||
 		(request->repeat.verdict == REPEAT_JOIN &&
 		 operation_is_terminal(command->operation.state) &&
 		 is_same_id(&command->operation.id, &request->result.id)));
@@ -37,7 +37,7 @@ bool step_repeat_is_due(const struct request *request)
 enum step step_repeat(struct request *request)
 {
 	struct request_repeat *repeat = &request->repeat;
-	enum store_found_by found_by = request->command.earlier.found_by;
+	enum store_found_by found_by = request->command.claim.earlier.found_by;
 
 	/* A write that arrives during the wait does not come between the two requests. */
 	repeat->match_facts = found_by ? match_facts(request) : repeat->match_facts | REPEAT_JOINED;
@@ -74,7 +74,7 @@ enum step step_repeat(struct request *request)
 
 static unsigned match_facts(const struct request *request)
 {
-	const struct store_earlier *earlier = &request->command.earlier;
+	const struct store_earlier *earlier = &request->command.claim.earlier;
 	const struct store_repeat *own = &request->input.repeat;
 	unsigned facts = 0;
 
@@ -116,9 +116,9 @@ static unsigned state_facts(const struct request *request)
 		facts |= REPEAT_UNKNOWN;
 	if (had_no_effect(request) && !request->repeat.is_confirmed)
 		facts |= REPEAT_NO_EFFECT;
-	if (command->earlier.is_delivered)
+	if (command->claim.earlier.is_delivered)
 		facts |= REPEAT_DELIVERED;
-	if (command->earlier.age_ms >= request->input.repeat.window_ms)
+	if (command->claim.earlier.age_ms >= request->input.repeat.window_ms)
 		facts |= REPEAT_STALE;
 	return facts;
 }
@@ -127,7 +127,7 @@ static enum step run(struct request *request)
 {
 	const struct store_command *command = &request->command;
 
-	request->input.repeat.passed[command->earlier.found_by == FOUND_ANYWHERE] =
+	request->input.repeat.passed[command->claim.earlier.found_by == FOUND_ANYWHERE] =
 		command->operation.id;
 	return STEP_CLAIM;
 }

@@ -21,9 +21,9 @@ static enum step cancel(struct request *request)
 
 	request->command = (struct store_command){
 		.kind = STORE_MOVE,
-		.event = EVENT_CANCELLED,
-		.retention_ms = request->policy.retention_ms,
-		.plain_retention_ms = request->policy.plain_retention_ms,
+		.move.event = EVENT_CANCELLED,
+		.move.retention_ms = request->policy.retention_ms,
+		.move.plain_retention_ms = request->policy.plain_retention_ms,
 		.operation =
 			{
 				.id = there.id,

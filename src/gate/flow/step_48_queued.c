@@ -25,9 +25,9 @@ enum step request_look(struct request *request)
 {
 	request->command = (struct store_command){
 		.kind = STORE_FIND,
-		.by_id = true,
+		.find.by_id = true,
 		.operation = {.id = request->result.id, .account = request->account},
-		.headers = request->headers,
+		.caller.headers = request->headers,
 	};
 	return request_ask(request);
 }
@@ -47,8 +47,8 @@ static void show_as_made(struct request *request)
 	bool has_moved = found->operation.epoch != request->made.epoch;
 
 	found->operation = request->made;
-	if (found->attempt_count > 1)
-		found->attempt_count = 1;
+	if (found->find.attempt_count > 1)
+		found->find.attempt_count = 1;
 	if (!has_moved)
 		return;
 	found->view.waits_for_lock = found->view.has_lock;

@@ -82,13 +82,13 @@ enum step step_settle_start(struct request *request)
 	give_up_if_last(request);
 	request->command = (struct store_command){
 		.kind = STORE_SETTLE,
-		.event = request->event,
+		.move.event = request->event,
 		.attempt = {.outcome = outcome_of(request)},
 		.attempt_number = request->attempt_number,
-		.retention_ms = request->policy.retention_ms,
-		.plain_retention_ms = request->policy.plain_retention_ms,
-		.next_ms = next_ms(request),
-		.is_untried = request->is_untried,
+		.move.retention_ms = request->policy.retention_ms,
+		.move.plain_retention_ms = request->policy.plain_retention_ms,
+		.move.schedule.next_ms = next_ms(request),
+		.move.is_untried = request->is_untried,
 		.operation = claimed(request),
 	};
 	if (request->is_found) {
@@ -98,8 +98,8 @@ enum step step_settle_start(struct request *request)
 		forward_settlement(&request->forward, request->account, &request->command);
 	}
 	if (request->has_given_up) {
-		request->command.event = EVENT_REFUSED;
-		request->command.answer = (struct store_answer){0};
+		request->command.move.event = EVENT_REFUSED;
+		request->command.move.answer = (struct store_answer){0};
 		request->command.operation.reason = request->given_up;
 	}
 	return request_ask(request);

@@ -72,29 +72,29 @@ static const char *read_texts(struct str query, bool may_choose_account, struct 
 {
 	const char *wrong = read_filter(query, STR("token"), mem,
 					"token must be a percent-encoded idempotency key.",
-					&command->filter_token);
+					&command->list.filter_token);
 
 	if (!wrong)
 		wrong = read_filter(query, STR("task"), mem,
 				    "task must be a percent-encoded task ID.",
-				    &command->filter_task);
+				    &command->list.filter_task);
 	if (!wrong)
 		wrong = read_filter(query, STR("action"), mem,
 				    "action must be a percent-encoded action name.",
-				    &command->filter_action);
+				    &command->list.filter_action);
 	if (!wrong)
 		wrong = read_filter(query, STR("reference"), mem,
 				    "reference must be a percent-encoded upstream resource ID or "
 				    "upstream idempotency key.",
-				    &command->filter_reference);
+				    &command->list.filter_reference);
 	if (!wrong)
 		wrong = read_filter(query, STR("run"), mem,
 				    "run must be a percent-encoded agent run ID.",
-				    &command->filter_run);
+				    &command->list.filter_run);
 	if (!wrong && may_choose_account)
 		wrong = read_filter(query, STR("account"), mem,
 				    "account must be a percent-encoded account ID.",
-				    &command->filter_account);
+				    &command->page.filter_account);
 	return wrong;
 }
 
@@ -107,18 +107,18 @@ static const char *read_state(struct str query, struct arena *mem, struct store_
 
 	if (said || !value.len)
 		return said;
-	return operation_state_from(value, &command->filter_state) ? NULL : wrong;
+	return operation_state_from(value, &command->list.filter_state) ? NULL : wrong;
 }
 
 static const char wrong_limit[] = "limit must be a number from 1 to 200.";
 
-const char *query_limit(struct str value, struct store_command *command)
+const char *query_limit(struct str value, size_t *out_limit)
 {
 	uint64_t number;
 
 	if (!str_to_u64(value, STORE_LIST_MAX, &number) || number == 0)
 		return wrong_limit;
-	command->limit = (size_t)number;
+	*out_limit = (size_t)number;
 	return NULL;
 }
 
@@ -129,7 +129,7 @@ bool query_cursor(struct str value, const char *const *prefixes, size_t prefix_c
 		struct str prefix = str_from(prefixes[i]);
 
 		if (!str_starts_with(value, prefix) ||
-		    !operation_id_read(str_from_index(value, prefix.len), &command->before))
+		    !operation_id_read(str_from_index(value, prefix.len), &command->page.before))
 			continue;
 		*out_part = i;
 		return true;
@@ -143,12 +143,12 @@ static const char *read_page(struct str query, struct arena *mem, struct store_c
 	struct str limit = {0}, cursor = {0};
 	const char *said = read_filter(query, STR("limit"), mem, wrong_limit, &limit);
 
-	command->limit = LIST_DEFAULT;
+	command->page.limit = LIST_DEFAULT;
 	if (!said && limit.len)
-		said = query_limit(limit, command);
+		said = query_limit(limit, &command->page.limit);
 	if (!said)
 		said = read_filter(query, STR("cursor"), mem, wrong_cursor, &cursor);
-	if (!said && cursor.len && !operation_id_read(cursor, &command->before))
+	if (!said && cursor.len && !operation_id_read(cursor, &command->page.before))
 		said = wrong_cursor;
 	return said;
 }
@@ -166,8 +166,8 @@ static bool read_time(struct str query, struct str name, struct arena *mem, int6
 
 const char *query_times(struct str query, struct arena *mem, struct store_command *command)
 {
-	if (read_time(query, STR("from"), mem, &command->filter_from_ms) &&
-	    read_time(query, STR("to"), mem, &command->filter_to_ms))
+	if (read_time(query, STR("from"), mem, &command->list.filter_from_ms) &&
+	    read_time(query, STR("to"), mem, &command->list.filter_to_ms))
 		return NULL;
 	return "from and to must be times such as 2026-01-31T09:00:00Z.";
 }

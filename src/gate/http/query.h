@@ -30,7 +30,7 @@ const char *query_times(struct str query, struct arena *mem, struct store_comman
  * wrong. Cursor: into command->before; *out_part is which of the prefixes it has (of several that
  * fit, the first whose rest is a place). False: it is none.
  */
-const char *query_limit(struct str value, struct store_command *command);
+const char *query_limit(struct str value, size_t *out_limit);
 bool query_cursor(struct str value, const char *const *prefixes, size_t prefix_count,
 		  struct store_command *command, size_t *out_part);
 

@@ -16,10 +16,10 @@ static int compare_name(const void *name, const void *document)
 
 static const struct store_document *find(const struct store_command *list, struct str name)
 {
-	if (!list->document_count)
+	if (!list->kept.document_count)
 		return NULL;
-	return bsearch(&name, list->documents, list->document_count, sizeof(*list->documents),
-		       compare_name);
+	return bsearch(&name, list->kept.documents, list->kept.document_count,
+		       sizeof(*list->kept.documents), compare_name);
 }
 
 /* Revocation is the only change a key can undergo. */
@@ -49,8 +49,8 @@ static int update_keys(struct gate *gate, const struct store_command *list)
 	for (size_t i = 0; i < count; i++)
 		if (!find(list, cached[i].id))
 			callers_drop(gate->callers, cached[i].id);
-	for (size_t i = 0; r == 0 && i < list->document_count; i++)
-		r = update_key(gate, &list->documents[i], list->mem);
+	for (size_t i = 0; r == 0 && i < list->kept.document_count; i++)
+		r = update_key(gate, &list->kept.documents[i], list->mem);
 	return r;
 }
 
@@ -83,8 +83,8 @@ static int update_secrets(struct gate *gate, const struct store_command *list)
 			r = secrets_put(gate->secrets, stored->name, stored->value,
 					stored->updated_ms);
 	}
-	for (size_t i = 0; i < list->document_count; i++) {
-		const struct store_document *stored = &list->documents[i];
+	for (size_t i = 0; i < list->kept.document_count; i++) {
+		const struct store_document *stored = &list->kept.documents[i];
 
 		if (r == 0 && secret_name_is_fine(stored->name) &&
 		    !is_cached(gate->secrets, stored))
@@ -99,7 +99,7 @@ static int load(struct gate *gate, enum document_kind kind,
 		int (*update)(struct gate *gate, const struct store_command *list))
 {
 	struct arena mem;
-	struct store_command list = {.kind = STORE_KEPT, .document.kind = kind, .mem = &mem};
+	struct store_command list = {.kind = STORE_KEPT, .kept.kind = kind, .mem = &mem};
 	int r;
 
 	arena_init(&mem, LOAD_MEMORY);

@@ -215,7 +215,7 @@ bool peers_ask(struct gate *gate, struct store_command *command)
 	if (!job)
 		return false;
 	if ((command->kind == STORE_KEEP || command->kind == STORE_DROP) &&
-	    command->document.kind <= DOCUMENT_SECRET) {
+	    command->keep.document.kind <= DOCUMENT_SECRET) {
 		command->done = stored;
 		command->owner = job;
 	}

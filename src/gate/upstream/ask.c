@@ -200,12 +200,12 @@ void ask_settlement(const struct ask *ask, struct str account, struct store_comm
 	const struct policy *policy = ask->policy;
 	const struct response_facts *facts = &ask->facts;
 
-	command->answer = ask->answer;
+	command->move.answer = ask->answer;
 	command->operation.reference = facts->reference;
 	command->operation.resource = facts->resource;
 	if (!response_shows_failure(facts) && facts->budget_id.len)
 		budget_hash(account, policy->settings->upstreams[policy->upstream].name,
-			    facts->budget_id, &command->opens);
+			    facts->budget_id, &command->move.opens);
 }
 
 void ask_fini(struct ask *ask)

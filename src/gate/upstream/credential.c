@@ -75,7 +75,7 @@ int credentials_load(struct store *store, struct secrets *secrets)
 {
 	struct store_command command = {
 		.kind = STORE_KEPT,
-		.document = {.kind = DOCUMENT_SECRET},
+		.kept.kind = DOCUMENT_SECRET,
 	};
 	struct arena mem;
 	int r;
@@ -84,8 +84,8 @@ int credentials_load(struct store *store, struct secrets *secrets)
 	command.mem = &mem;
 	gate_ask_now(store, &command);
 	r = command.result;
-	for (size_t i = 0; r == 0 && i < command.document_count; i++) {
-		const struct store_document *document = &command.documents[i];
+	for (size_t i = 0; r == 0 && i < command.kept.document_count; i++) {
+		const struct store_document *document = &command.kept.documents[i];
 
 		if (secret_name_is_fine(document->name))
 			r = secrets_put(secrets, document->name, document->value,

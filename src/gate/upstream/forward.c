@@ -289,10 +289,10 @@ void forward_settlement(struct forward *forward, struct str account, struct stor
 	const struct policy *policy = forward->policy;
 
 	command->kind = STORE_SETTLE;
-	command->event = forward->event;
-	command->answer = answer_of(forward);
-	command->retention_ms = policy->retention_ms;
-	command->plain_retention_ms = policy->plain_retention_ms;
+	command->move.event = forward->event;
+	command->move.answer = answer_of(forward);
+	command->move.retention_ms = policy->retention_ms;
+	command->move.plain_retention_ms = policy->plain_retention_ms;
 	command->operation.id = forward->id;
 	command->operation.reference = forward->facts.reference;
 	command->operation.resource = forward->facts.resource;
@@ -301,7 +301,7 @@ void forward_settlement(struct forward *forward, struct str account, struct stor
 		command->operation.reason = str_from(forward->reason);
 	if (forward->event == EVENT_SUCCEEDED && forward->facts.budget_id.len)
 		budget_hash(account, policy->settings->upstreams[policy->upstream].name,
-			    forward->facts.budget_id, &command->opens);
+			    forward->facts.budget_id, &command->move.opens);
 }
 
 void forward_fini(struct forward *forward)

@@ -194,8 +194,8 @@ static void write_destination(struct json_writer *json, const struct telling *te
 		settings_upstream(telling->settings, operation->upstream);
 	struct str target = operation->path, url = STR("");
 
-	if (telling->find && telling->find->request.target.len)
-		target = telling->find->request.target;
+	if (telling->find && store_found(telling->find)->request.target.len)
+		target = store_found(telling->find)->request.target;
 	if (upstream)
 		url = arena_printf(telling->mem, "%.*s%.*s", STR_ARG(upstream->url.text),
 				   STR_ARG(target));
@@ -220,7 +220,7 @@ static void write_shown(struct json_writer *json, const struct telling *telling)
 static void write_preview(struct json_writer *json, const struct telling *telling)
 {
 	const struct json_value *command = approval_part(telling->shown, "command");
-	struct str body = telling->find ? telling->find->request.body : STR("");
+	struct str body = telling->find ? store_found(telling->find)->request.body : STR("");
 	struct buf visible;
 
 	json_name(json, "body_preview");
@@ -281,7 +281,8 @@ static void write_body(struct json_writer *json, struct telling *telling)
 static void write_previous(struct json_writer *json, const struct telling *telling)
 {
 	const struct store_command *find = telling->find;
-	const struct json_value *then = read_kept(json, find->previous_shown, telling->mem);
+	const struct json_value *then =
+		read_kept(json, store_found(find)->previous_shown, telling->mem);
 
 	json_name(json, "previous");
 	if (!then) {
@@ -293,8 +294,8 @@ static void write_previous(struct json_writer *json, const struct telling *telli
 		return;
 	}
 	json_open_object(json);
-	member_id(json, "operation", &find->previous);
-	json_put_time(json, "at", find->previous_ms);
+	member_id(json, "operation", &store_found(find)->previous);
+	json_put_time(json, "at", store_found(find)->previous_ms);
 	member_value(json, "command", approval_part(then, "command"), telling->mem);
 	json_close_object(json);
 	json_name(json, "changed");
@@ -321,11 +322,11 @@ void approval_found_json(struct json_writer *json, const struct store_command *f
 	operation_found_json(json, find, settings, false);
 	write_body(json, &telling);
 	json_name(json, "alike");
-	json_integer(json, (int64_t)find->alike_count);
+	json_integer(json, (int64_t)store_found(find)->alike_count);
 	json_name(json, "alike_ids");
 	json_open_array(json);
-	for (size_t i = 0; i < find->alike_count; i++)
-		member_id(json, NULL, &find->alike[i]);
+	for (size_t i = 0; i < store_found(find)->alike_count; i++)
+		member_id(json, NULL, &store_found(find)->alike[i]);
 	json_close_array(json);
 	write_previous(json, &telling);
 	json_close_object(json);
@@ -335,9 +336,9 @@ void approval_found_json(struct json_writer *json, const struct store_command *f
 
 static bool are_alike(const struct store_command *list, size_t i, size_t other)
 {
-	return i != other && list->approvals[i].stand == APPROVAL_WAITS &&
-	       list->approvals[other].stand == APPROVAL_WAITS &&
-	       hash_equal(&list->approvals[i].alike, &list->approvals[other].alike);
+	return i != other && list->list.approvals[i].stand == APPROVAL_WAITS &&
+	       list->list.approvals[other].stand == APPROVAL_WAITS &&
+	       hash_equal(&list->list.approvals[i].alike, &list->list.approvals[other].alike);
 }
 
 static void write_alike(struct json_writer *json, const struct store_command *list, size_t i)
@@ -346,10 +347,10 @@ static void write_alike(struct json_writer *json, const struct store_command *li
 
 	json_name(json, "alike_ids");
 	json_open_array(json);
-	for (size_t other = 0; other < list->found_count; other++) {
+	for (size_t other = 0; other < list->list.found_count; other++) {
 		if (!are_alike(list, i, other))
 			continue;
-		member_id(json, NULL, &list->found[other].id);
+		member_id(json, NULL, &list->list.found[other].id);
 		count++;
 	}
 	json_close_array(json);
@@ -363,8 +364,8 @@ static void write_item(struct json_writer *json, const struct store_command *lis
 {
 	struct arena mem;
 	struct telling telling = {
-		.operation = &list->found[i],
-		.approval = &list->approvals[i],
+		.operation = &list->list.found[i],
+		.approval = &list->list.approvals[i],
 		.settings = settings,
 		.mem = &mem,
 	};
@@ -388,10 +389,10 @@ void approval_list_json(struct json_writer *json, const struct store_command *li
 	json_open_object(json);
 	json_name(json, "approvals");
 	json_open_array(json);
-	for (size_t i = 0; i < list->found_count; i++)
+	for (size_t i = 0; i < list->list.found_count; i++)
 		write_item(json, list, i, settings);
 	json_close_array(json);
-	list_next_json(json, list->has_more ? &list->next_before : NULL,
-		       approval_cursor_prefixes[list->is_past]);
+	list_next_json(json, list->page.has_more ? &list->page.next_before : NULL,
+		       approval_cursor_prefixes[list->list.is_past]);
 	json_close_object(json);
 }

@@ -298,8 +298,8 @@ static void write_retries(struct json_writer *json, const struct store_command *
 
 	json_name(json, "retried_by");
 	json_open_array(json);
-	for (size_t i = 0; i < find->retry_count; i++) {
-		operation_id_write(&find->retries[i], id);
+	for (size_t i = 0; i < store_found(find)->retry_count; i++) {
+		operation_id_write(&store_found(find)->retries[i], id);
 		json_text(json, id);
 	}
 	json_close_array(json);
@@ -381,7 +381,7 @@ static bool is_natural(const struct store_command *find, const struct settings *
 	const struct action *action = settings_action(settings, find->operation.action);
 
 	return upstream && action && action->is_natural &&
-	       downstream_key_is_for(find->request.key_place, upstream->service);
+	       downstream_key_is_for(store_found(find)->request.key_place, upstream->service);
 }
 
 void operation_found_json(struct json_writer *json, const struct store_command *find,
@@ -390,8 +390,8 @@ void operation_found_json(struct json_writer *json, const struct store_command *
 	static const struct store_attempt none;
 	const struct telling telling = {
 		.operation = &find->operation,
-		.attempts = find->attempts ? find->attempts : &none,
-		.attempt_count = find->attempt_count,
+		.attempts = store_found(find)->attempts ? store_found(find)->attempts : &none,
+		.attempt_count = store_found(find)->attempt_count,
 		.find = find,
 		.action = settings_action(settings, find->operation.action),
 		.has_downstream_key = has_downstream_key(&find->operation, settings),
@@ -407,14 +407,14 @@ void operation_list_json(struct json_writer *json, const struct store_command *l
 {
 	json_name(json, "operations");
 	json_open_array(json);
-	for (size_t i = 0; i < list->found_count; i++)
-		operation_json(json, &list->found[i], NULL, 0, is_for_caller);
+	for (size_t i = 0; i < list->list.found_count; i++)
+		operation_json(json, &list->list.found[i], NULL, 0, is_for_caller);
 	json_close_array(json);
-	if (list->withheld_count) {
+	if (list->list.withheld_count) {
 		json_name(json, "withheld");
-		json_integer(json, (int64_t)list->withheld_count);
+		json_integer(json, (int64_t)list->list.withheld_count);
 	}
-	list_next_json(json, list->has_more ? &list->next_before : NULL, "");
+	list_next_json(json, list->page.has_more ? &list->page.next_before : NULL, "");
 }
 
 void list_next_json(struct json_writer *json, const struct operation_id *next, const char *prefix)

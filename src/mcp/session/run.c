@@ -58,7 +58,7 @@ static struct update *update_new(struct mcp_hub *hub, enum store_kind kind, stru
 		.kind = kind,
 		.mem = &update->editor.mem,
 		.done = update_free,
-		.document = {.kind = DOCUMENT_RUN, .name = editor_copy(&update->editor, id)},
+		.keep.document = {.kind = DOCUMENT_RUN, .name = editor_copy(&update->editor, id)},
 	};
 	return update;
 }
@@ -77,8 +77,9 @@ static void drop_oldest(struct store_command *command)
 	struct mcp_hub *hub = list_entry(command, struct update, command)->hub;
 
 	hub->is_listing_runs = false;
-	for (size_t i = 0; command->result == 0 && i + RUNS_KEPT < command->document_count; i++)
-		submit(update_new(hub, STORE_DROP, command->documents[i].name));
+	for (size_t i = 0; command->result == 0 && i + RUNS_KEPT < command->kept.document_count;
+	     i++)
+		submit(update_new(hub, STORE_DROP, command->kept.documents[i].name));
 	update_free(command);
 }
 
@@ -118,10 +119,10 @@ static void save_document(const struct mcp_session *session, const struct mcp_ru
 	if (ended_ms)
 		json_put_time(&json, "ended", ended_ms);
 	json_close_object(&json);
-	update->command.document.value = editor_take(&update->editor, &out);
-	update->command.administration = (struct store_administration){
+	update->command.keep.document.value = editor_take(&update->editor, &out);
+	update->command.keep.administration = (struct store_administration){
 		.event = entry->event,
-		.subject = update->command.document.name,
+		.subject = update->command.keep.document.name,
 		.account = editor_copy(&update->editor, entry->account),
 		.agent = editor_copy(&update->editor, entry->agent),
 		.by = entry->by,

@@ -123,11 +123,11 @@ static void find(struct inquiry *inquiry)
 
 static void on_key_listed(struct inquiry *inquiry)
 {
-	if (!inquiry->command.found_count) {
+	if (!inquiry->command.list.found_count) {
 		refuse(inquiry, PROBLEM_NOT_FOUND, "No operation has this idempotency key.");
 		return;
 	}
-	inquiry->id = inquiry->command.found[0].id;
+	inquiry->id = inquiry->command.list.found[0].id;
 	find(inquiry);
 }
 
@@ -232,8 +232,10 @@ void mcp_status_begin(struct mcp_call *call)
 		with_operation(inquiry, find);
 		return;
 	}
-	inquiry->command = (struct store_command){
-		.kind = STORE_LIST, .limit = NEWEST, .filter_token = span_text(&call->editor, key)};
+	inquiry->command =
+		(struct store_command){.kind = STORE_LIST,
+				       .page.limit = NEWEST,
+				       .list.filter_token = span_text(&call->editor, key)};
 	inquiry->answer = key.len ? on_key_listed : respond;
 	inquiry_list(inquiry);
 }

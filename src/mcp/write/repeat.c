@@ -161,8 +161,9 @@ unsigned mcp_repeat_facts(const struct request *request)
 	const struct mcp_call *call = request->owner;
 
 	return (is_retry(call) ? REPEAT_RETRY : 0u) |
-	       (is_connected(call->session->hub, command->earlier.connection) ? REPEAT_CONNECTED
-									      : 0u) |
+	       (is_connected(call->session->hub, command->claim.earlier.connection)
+			? REPEAT_CONNECTED
+			: 0u) |
 	       (is_awaited(call, &command->operation.id) ? REPEAT_AWAITED : 0u) |
 	       (may_be_unread(call->session, &command->operation) ? REPEAT_UNREAD : 0u);
 }

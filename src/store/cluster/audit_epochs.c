@@ -345,7 +345,7 @@ static int rotate(struct shared_audit *audit, struct store_command *command)
 	add_note(audit, ENTRY_SEAL, &next);
 	next.first = audit->draft.tip.frontier.size;
 	r = commit_epoch(audit, &next, &keys);
-	command->log_epoch = next.number;
+	command->epoch.log_epoch = next.number;
 	audit_keys_fini(&keys);
 	return r;
 }
@@ -357,9 +357,9 @@ static int erase(struct shared_audit *audit, const struct store_command *command
 	int64_t range[2];
 	bool has_key;
 
-	if (command->log_epoch >= audit->epoch)
+	if (command->epoch.log_epoch >= audit->epoch)
 		return STORE_LOST;
-	epoch = audit->epochs[command->log_epoch];
+	epoch = audit->epochs[command->epoch.log_epoch];
 	if (epoch.erased >= 0)
 		return STORE_EXISTS;
 	range[0] = (int64_t)epoch.first;
@@ -368,7 +368,7 @@ static int erase(struct shared_audit *audit, const struct store_command *command
 				      audit->db.why, PG_WHY_SIZE) == 0;
 	begin_change(audit, command, "audit_key_erased", epoch.number);
 	epoch.erased = (int64_t)audit->draft.tip.frontier.size;
-	epoch.prunes = command->prunes;
+	epoch.prunes = command->epoch.prunes;
 	epoch_erasure_write(epoch.number, has_key ? &key : NULL, epoch.prunes ? range : NULL,
 			    &audit->draft.text);
 	add_text(audit, ENTRY_KEY_ERASED);
@@ -417,14 +417,14 @@ static bool has_elapsed(int64_t since_ms, int64_t period_ms)
 int audit_epochs_maintain(struct shared_audit *audit)
 {
 	const struct store_audit *settings = &audit->cluster->options.audit;
-	struct store_command command = {.prunes = true};
+	struct store_command command = {.epoch.prunes = true};
 	uint64_t expired_from = 0;
 	int r = 0;
 
 	for (uint32_t i = 0; r == 0 && i < audit->epoch; i++) {
 		struct audit_epoch *epoch = &audit->epochs[i];
 
-		command.log_epoch = i;
+		command.epoch.log_epoch = i;
 		if (epoch->erased < 0 && has_elapsed(epoch[1].begun_ms, settings->keep_ms))
 			return erase(audit, &command);
 		if (epoch->prunes)

@@ -12,9 +12,14 @@ bool hold_defers(const struct ledger *ledger, struct store_command *command)
 	if ((command->kind != STORE_TAKE && command->kind != STORE_LAPSE) ||
 	    !engine_is_held(&ledger->engine))
 		return false;
-	command->errand_count = command->cancelled_count = 0;
-	command->has_more = false;
-	command->due_ms = ledger->now_ms + RECHECK_MS;
+	if (command->kind == STORE_TAKE) {
+		command->take.errand_count = command->take.cancelled_count = 0;
+		command->take.due_ms = ledger->now_ms + RECHECK_MS;
+	} else {
+		command->lapse.cancelled_count = 0;
+		command->lapse.has_more = false;
+		command->lapse.due_ms = ledger->now_ms + RECHECK_MS;
+	}
 	command->result = 0;
 	return true;
 }
@@ -23,8 +28,8 @@ bool hold_forbids_move(const struct ledger *ledger, const struct store_command *
 {
 	if (!engine_is_held(&ledger->engine))
 		return false;
-	return command->event == EVENT_RESENT || command->event == EVENT_PICKED_UP ||
-	       (command->event == EVENT_CANCELLED && command->attempt.by != ACTOR_OPERATOR);
+	return command->move.event == EVENT_RESENT || command->move.event == EVENT_PICKED_UP ||
+	       (command->move.event == EVENT_CANCELLED && command->attempt.by != ACTOR_OPERATOR);
 }
 
 uint64_t hold_next_fence(const struct ledger *ledger, uint64_t last)

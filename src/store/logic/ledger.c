@@ -13,7 +13,7 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 		return true;
 	switch (command->kind) {
 	case STORE_CLAIM:
-		if (command->repeat.match)
+		if (command->claim.repeat.match)
 			return false; /* it must see the deliveries queued before it */
 		r = ledger_claim(ledger, command, true, &changes);
 		break;
@@ -60,7 +60,7 @@ static int claim(struct ledger *ledger, struct store_command *command)
 	bool changes;
 	int result = ledger_claim(ledger, command, false, &changes), r = 0;
 
-	if (command->repeat.match && (result == 0 || result == STORE_EXISTS))
+	if (command->claim.repeat.match && (result == 0 || result == STORE_EXISTS))
 		r = ledger_track(ledger, command, result == 0);
 	return r < 0 ? r : result;
 }

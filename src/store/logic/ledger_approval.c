@@ -75,7 +75,7 @@ int ledger_judge_asking(struct ledger *ledger, struct store_command *command,
 
 	if (!asked->needed)
 		return 0;
-	require(command->request.method.len);
+	require(command->claim.request.method.len);
 	if (asked->unless_known && command->operation.state != STATE_AWAITING_APPROVAL)
 		r = ledger->rows->known_get(ledger, &asked->agent_hash);
 	if (r < 0)
@@ -311,11 +311,11 @@ static int find_next(struct ledger *ledger, struct store_command *command)
 	struct row_hit hit;
 	int r = ledger_first(ledger, &scan, &hit);
 
-	command->due_ms = hit.value;
+	command->lapse.due_ms = hit.value;
 	scan.kind = SCAN_APPROVAL_ASKED;
 	if (r == 0)
 		r = ledger_first(ledger, &scan, &hit);
-	command->oldest_ms = hit.value;
+	command->lapse.oldest_ms = hit.value;
 	return r;
 }
 
@@ -324,8 +324,8 @@ int ledger_has_lapsed(struct ledger *ledger, struct store_command *command)
 	int64_t op = 0;
 	int r = find_over(ledger, ledger->now_ms, &op);
 
-	command->cancelled_count = 0;
-	command->has_more = false;
+	command->lapse.cancelled_count = 0;
+	command->lapse.has_more = false;
 	if (r == 0)
 		r = find_next(ledger, command);
 	return r < 0 ? r : op != 0;
@@ -343,7 +343,7 @@ static int lapse_one(struct ledger *ledger, struct store_command *command, int64
 	if (r != 0)
 		return r < 0 ? r : fail(FAIL_UNPLANNED);
 	r = lapse(ledger, &one, &asked, now_ms);
-	command->cancelled[command->cancelled_count++] = one.operation.id;
+	command->lapse.cancelled[command->lapse.cancelled_count++] = one.operation.id;
 	command->makes_due = command->makes_due || one.makes_due;
 	return r;
 }
@@ -353,21 +353,21 @@ int ledger_lapse(struct ledger *ledger, struct store_command *command)
 	int64_t now_ms = ledger->now_ms, op = 0;
 	int r = 0;
 
-	require(command->limit >= 1 && command->limit <= STORE_ERRANDS_MAX);
-	command->cancelled_count = 0;
-	command->has_more = command->makes_due = false;
-	command->cancelled =
-		arena_zalloc(command->mem, command->limit * sizeof(*command->cancelled));
-	if (!command->cancelled)
+	require(command->lapse.limit >= 1 && command->lapse.limit <= STORE_ERRANDS_MAX);
+	command->lapse.cancelled_count = 0;
+	command->lapse.has_more = command->makes_due = false;
+	command->lapse.cancelled = arena_zalloc(
+		command->mem, command->lapse.limit * sizeof(*command->lapse.cancelled));
+	if (!command->lapse.cancelled)
 		return FAIL_MEMORY;
 	while (r == 0 && (r = find_over(ledger, now_ms, &op)) == 0 && op) {
-		command->has_more = command->cancelled_count == command->limit;
-		if (command->has_more)
+		command->lapse.has_more = command->lapse.cancelled_count == command->lapse.limit;
+		if (command->lapse.has_more)
 			break;
 		r = lapse_one(ledger, command, op, now_ms);
 	}
-	if (r == FAIL_MEMORY && command->cancelled_count) { /* the others are over still */
-		command->has_more = true;
+	if (r == FAIL_MEMORY && command->lapse.cancelled_count) { /* the others are over still */
+		command->lapse.has_more = true;
 		r = 0;
 	}
 	return r == 0 ? find_next(ledger, command) : r;

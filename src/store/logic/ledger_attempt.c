@@ -89,13 +89,13 @@ static int find_note(struct ledger *ledger, const struct store_command *command,
 	arena_init(&mem, INT32_MAX);
 	if (r == 0)
 		r = ledger->rows->list_related(ledger, &find, &record);
-	for (size_t i = 1; r == 0 && i < find.attempt_count; i++) {
-		const struct store_attempt *kept = &find.attempts[i];
+	for (size_t i = 1; r == 0 && i < find.find.attempt_count; i++) {
+		const struct store_attempt *kept = &find.find.attempts[i];
 
 		if (kept->at_ms == wanted->at_ms && kept->outcome == wanted->outcome &&
 		    kept->delivered != wanted->delivered &&
 		    str_equal(kept->request_id, wanted->request_id))
-			*out_n = record.attempts - (uint32_t)(find.attempt_count - 1 - i);
+			*out_n = record.attempts - (uint32_t)(find.find.attempt_count - 1 - i);
 	}
 	arena_fini(&mem);
 	return r;

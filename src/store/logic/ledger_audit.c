@@ -307,15 +307,16 @@ int ledger_say_settled(struct ledger *ledger, const struct store_command *comman
 {
 	struct store_operation operation = command->operation;
 	const struct ledger_said said = {
-		.type = type_of_event(command->event),
-		.events = {event_names[command->event][0], event_names[command->event][1]},
+		.type = type_of_event(command->move.event),
+		.events = {event_names[command->move.event][0],
+			   event_names[command->move.event][1]},
 		.operation = &operation,
 		.from = from,
 		.has_moved = true,
 		.has_end = true,
 		.attempt = &command->attempt,
 		.attempt_number = command->attempt_number,
-		.answer = &command->answer,
+		.answer = &command->move.answer,
 	};
 
 	if (!operation.token.len)
@@ -327,15 +328,15 @@ int ledger_say_moved(struct ledger *ledger, const struct store_command *command,
 		     const struct store_operation *record, enum operation_state from)
 {
 	bool withdraws = record->is_asked && from == STATE_AWAITING_APPROVAL;
-	const char *first = event_names[command->event][0];
+	const char *first = event_names[command->move.event][0];
 	const struct ledger_said said = {
-		.type = withdraws ? ENTRY_APPROVAL : type_of_event(command->event),
+		.type = withdraws ? ENTRY_APPROVAL : type_of_event(command->move.event),
 		.events = {withdraws ? "withdrawn" : first,
-			   withdraws ? first : event_names[command->event][1]},
+			   withdraws ? first : event_names[command->move.event][1]},
 		.operation = record,
 		.from = from,
 		.has_moved = true,
-		.has_end = type_of_event(command->event) != ENTRY_SEND,
+		.has_end = type_of_event(command->move.event) != ENTRY_SEND,
 		.attempt = &command->attempt,
 		.attempt_number = command->attempt.outcome ? record->attempts : 0,
 		.answer = &record->answer,

@@ -58,7 +58,7 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 		command->attempt_number == 1 && command->attempt.outcome == OUTCOME_CREATED;
 	r = ledger->rows->operation_put(ledger, record);
 	if (r == 0)
-		r = write_answer(ledger, step.op, &command->answer);
+		r = write_answer(ledger, step.op, &command->move.answer);
 	if (r == 0 && !record->first_created)
 		r = ledger_end_attempt(ledger, step.op, command->attempt_number,
 				       command->attempt.outcome);
@@ -139,7 +139,8 @@ static int judge_resending(struct ledger *ledger, struct store_command *command,
 static int check_reference(struct ledger *ledger, const struct store_command *command,
 			   const struct store_operation *record)
 {
-	bool fails = command->event == EVENT_FOUND_FAILED || command->event == EVENT_JOB_CANCELLED;
+	bool fails = command->move.event == EVENT_FOUND_FAILED ||
+		     command->move.event == EVENT_JOB_CANCELLED;
 	struct str reference = command->operation.reference;
 	int r = ledger->rows->find_reference(ledger, record, reference,
 					     fails ? STR("") : record->path);
@@ -157,16 +158,17 @@ static int judge_move(struct ledger *ledger, struct store_command *command,
 		      struct ledger_lock *out_lock)
 {
 	uint32_t epoch = claim_epoch(record, ledger->engine.doubts);
-	bool is_sent = command->event == EVENT_RESENT || command->event == EVENT_PICKED_UP;
+	bool is_sent =
+		command->move.event == EVENT_RESENT || command->move.event == EVENT_PICKED_UP;
 	int r = 0;
 
 	if (hold_forbids_move(ledger, command))
 		return STORE_HELD;
-	if (command->event == EVENT_PICKED_UP && rule->flags & RULE_LOCK)
+	if (command->move.event == EVENT_PICKED_UP && rule->flags & RULE_LOCK)
 		return STORE_LOST; /* by a claim or a take alone: nothing is sent past its lock */
 	if (is_sent && record->state == STATE_UNKNOWN && rule->flags & RULE_LOCK)
 		r = judge_resending(ledger, command, record, rule, out_lock);
-	if (r == 0 && command->checks_reference)
+	if (r == 0 && command->move.checks_reference)
 		r = check_reference(ledger, command, record);
 	if (r == 0)
 		r = record_move(record, command, taken_until(rule), ledger->now_ms);
@@ -235,11 +237,11 @@ int ledger_move(struct ledger *ledger, struct store_command *command)
 	if (r == 0)
 		r = follow_move(ledger, command, &rule, &step, record);
 	if (r == 0)
-		r = write_answer(ledger, step.op, &command->answer);
+		r = write_answer(ledger, step.op, &command->move.answer);
 	if (r == 0)
 		r = ledger_record_attempt(ledger, record, &command->attempt);
-	if (command->answer.status || !record_keeps_response(record))
-		record->answer = command->answer;
+	if (command->move.answer.status || !record_keeps_response(record))
+		record->answer = command->move.answer;
 	if (r == 0)
 		r = ledger_say_moved(ledger, command, record, step.before);
 	if (r < 0)

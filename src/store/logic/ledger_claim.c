@@ -107,9 +107,9 @@ static int find_way(struct ledger *ledger, struct store_command *command, int64_
 	}
 	r = ledger->rows->find_token(ledger, command->operation.account, command->operation.token,
 				     &op);
-	if (r == STORE_ABSENT && command->former_token.len)
+	if (r == STORE_ABSENT && command->claim.former_token.len)
 		r = ledger->rows->find_token(ledger, command->operation.account,
-					     command->former_token, &op);
+					     command->claim.former_token, &op);
 	*out_way = CLAIM_IS_NEW;
 	if (r != STORE_ABSENT)
 		return r == 0 ? way_at(ledger, command, op, now_ms, out_way, out_record) : r;
@@ -170,7 +170,7 @@ static void start(struct ledger *ledger, struct store_command *command,
 	if (plan->must_wait)
 		record->state = STATE_QUEUED;
 	ledger->rows->new_id(ledger, claim_has_rule(command), &record->id);
-	record_start(record, now_ms, command->retention_ms);
+	record_start(record, now_ms, command->claim.retention_ms);
 	ledger_own(ledger, record);
 	if (plan->must_wait)
 		record->due_ms = INT64_MAX;
@@ -276,7 +276,7 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 	if (r == 0)
 		r = ledger_put_sending(ledger, op, command->fence, record->sent_ms);
 	if (r == 0 && rule.flags & RULE_REQUEST) /* what is sent now, maybe in other bytes */
-		r = ledger_put_request(ledger, op, &command->request);
+		r = ledger_put_request(ledger, op, &command->claim.request);
 	if (r == 0)
 		r = begin_attempt(ledger, command, record);
 	if (r == 0)
@@ -286,7 +286,7 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 	ledger->counts[before]--;
 	ledger->counts[record->state]++;
 	command->record = record;
-	command->did_pick_up = true;
+	command->claim.did_pick_up = true;
 	return 0;
 }
 

@@ -72,9 +72,9 @@ int ledger_find_legacy(struct ledger *ledger, const struct store_command *comman
 {
 	int r;
 
-	if (!command->legacy_account.len || !ledger->legacy_op)
+	if (!command->caller.legacy_account.len || !ledger->legacy_op)
 		return STORE_ABSENT;
-	r = ledger->rows->find_token(ledger, command->legacy_account, token, out_op);
+	r = ledger->rows->find_token(ledger, command->caller.legacy_account, token, out_op);
 	return r == 0 && *out_op > ledger->legacy_op ? STORE_ABSENT : r;
 }
 
@@ -83,8 +83,10 @@ int ledger_read_own(struct ledger *ledger, const struct store_command *command,
 {
 	int r = ledger_read_id(ledger, id, command->operation.account, command->mem, out_record);
 
-	if (r == STORE_ABSENT && command->legacy_account.len && id_op(id) <= ledger->legacy_op)
-		r = ledger_read_id(ledger, id, command->legacy_account, command->mem, out_record);
+	if (r == STORE_ABSENT && command->caller.legacy_account.len &&
+	    id_op(id) <= ledger->legacy_op)
+		r = ledger_read_id(ledger, id, command->caller.legacy_account, command->mem,
+				   out_record);
 	return r;
 }
 
@@ -107,12 +109,12 @@ int ledger_renew_credentials(struct ledger *ledger, struct store_command *comman
 	struct arena mem;
 	int r;
 
-	if (!command->credentials.len || !operation_is_open(record->state))
+	if (!command->caller.credentials.len || !operation_is_open(record->state))
 		return 0;
 	arena_init(&mem, INT32_MAX); /* the stored body was bounded when it was claimed */
 	r = ledger_read_request(ledger, op, &mem, &request);
 	if (r == 0 && request.method.len)
-		r = credentials_merge(request.headers, command->credentials,
+		r = credentials_merge(request.headers, command->caller.credentials,
 				      command->kind == STORE_CLAIM, &mem, &request.headers);
 	if (r > 0 && out_changes) {
 		*out_changes = true;

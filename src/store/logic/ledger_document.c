@@ -12,16 +12,16 @@
 static int judge(struct ledger *ledger, const struct store_command *command)
 {
 	int64_t same = 0, all = 0;
-	int r = ledger->rows->document_count(ledger, command->document.kind, command->document.name,
-					     &same);
+	int r = ledger->rows->document_count(ledger, command->keep.document.kind,
+					     command->keep.document.name, &same);
 
 	if (r < 0)
 		return r;
 	if (same)
-		return command->must_be_new ? STORE_EXISTS : 0;
-	if (command->document.kind == DOCUMENT_RUN) /* frequent, and pruned by their writer */
+		return command->keep.must_be_new ? STORE_EXISTS : 0;
+	if (command->keep.document.kind == DOCUMENT_RUN) /* frequent, and pruned by their writer */
 		return 0;
-	r = ledger->rows->document_count(ledger, command->document.kind, STR(""), &all);
+	r = ledger->rows->document_count(ledger, command->keep.document.kind, STR(""), &all);
 	if (r < 0)
 		return r;
 	return all >= STORE_DOCUMENTS_MAX ? STORE_FULL : 0;
@@ -42,20 +42,20 @@ static int put(struct ledger *ledger, const struct store_document *document)
 
 int ledger_keep(struct ledger *ledger, struct store_command *command)
 {
-	int r = document_fits(&command->document) ? judge(ledger, command) : FAIL_LIMIT;
+	int r = document_fits(&command->keep.document) ? judge(ledger, command) : FAIL_LIMIT;
 
 	if (r != 0)
 		return r;
-	command->document.updated_ms = ledger->now_ms;
-	r = put(ledger, &command->document);
-	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
+	command->keep.document.updated_ms = ledger->now_ms;
+	r = put(ledger, &command->keep.document);
+	return r == 0 ? ledger_say_administration(ledger, &command->keep.administration) : r;
 }
 
 int ledger_drop(struct ledger *ledger, const struct store_command *command)
 {
-	int r = document_fits(&command->document)
-			? ledger->rows->document_delete(ledger, &command->document)
+	int r = document_fits(&command->keep.document)
+			? ledger->rows->document_delete(ledger, &command->keep.document)
 			: FAIL_LIMIT;
 
-	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
+	return r == 0 ? ledger_say_administration(ledger, &command->keep.administration) : r;
 }

@@ -133,7 +133,7 @@ static int read_next_due(struct ledger *ledger, struct store_command *command)
 	struct row_hit next = {0};
 	int r = read_due(ledger, command, INT64_MAX - 1, &next, 1);
 
-	command->due_ms = next.value;
+	command->take.due_ms = next.value;
 	return r < 0 ? r : 0;
 }
 
@@ -142,10 +142,10 @@ int ledger_has_errand(struct ledger *ledger, struct store_command *command)
 	int64_t now_ms = ledger->now_ms;
 	int r = read_next_due(ledger, command);
 
-	command->errand_count = 0;
+	command->take.errand_count = 0;
 	if (r < 0)
 		return r;
-	return command->due_ms && command->due_ms <= now_ms;
+	return command->take.due_ms && command->take.due_ms <= now_ms;
 }
 
 /* What its owner needs of it. All texts are read before anything is changed, so that an arena
@@ -179,18 +179,20 @@ static int make_round(struct ledger *ledger, struct store_command *command, erra
 {
 	struct row_hit hits[STORE_ERRANDS_MAX];
 	int r = read_due(ledger, command, ledger->now_ms, hits,
-			 command->sharing ? 1 : (int)(command->limit - command->errand_count));
+			 command->take.sharing
+				 ? 1
+				 : (int)(command->take.limit - command->take.errand_count));
 	size_t count;
 
-	if (r > 0 && command->sharing)
+	if (r > 0 && command->take.sharing)
 		r = sharing_pick(ledger, command, hits);
 	count = r > 0 ? (size_t)r : 0;
 	*out_seen = 0;
 	while (r >= 0 && *out_seen < count) {
 		r = make(ledger, command, hits[*out_seen].key, ledger->now_ms,
-			 &command->errands[command->errand_count]);
+			 &command->take.errands[command->take.errand_count]);
 		if (r > 0)
-			command->errand_count++;
+			command->take.errand_count++;
 		if (r >= 0)
 			++*out_seen;
 	}
@@ -199,8 +201,8 @@ static int make_round(struct ledger *ledger, struct store_command *command, erra
 
 static bool may_go_on(const struct store_command *command)
 {
-	return command->errand_count < command->limit &&
-	       command->cancelled_count + STORE_ERRANDS_MAX <= CANCELLED_MAX;
+	return command->take.errand_count < command->take.limit &&
+	       command->take.cancelled_count + STORE_ERRANDS_MAX <= CANCELLED_MAX;
 }
 
 /*
@@ -210,15 +212,16 @@ static bool may_go_on(const struct store_command *command)
 static int make_errands(struct ledger *ledger, struct store_command *command, errand_maker *make)
 {
 	size_t seen = 1, all = 0;
-	int rounds = command->sharing ? ROUNDS_MAX * STORE_ERRANDS_MAX : ROUNDS_MAX;
+	int rounds = command->take.sharing ? ROUNDS_MAX * STORE_ERRANDS_MAX : ROUNDS_MAX;
 	int r = 0;
 
-	require(command->limit >= 1 && command->limit <= STORE_ERRANDS_MAX);
-	command->errand_count = command->cancelled_count = 0;
-	command->errands = arena_zalloc(command->mem, command->limit * sizeof(*command->errands));
-	command->cancelled =
-		arena_zalloc(command->mem, CANCELLED_MAX * sizeof(*command->cancelled));
-	if (!command->errands || !command->cancelled)
+	require(command->take.limit >= 1 && command->take.limit <= STORE_ERRANDS_MAX);
+	command->take.errand_count = command->take.cancelled_count = 0;
+	command->take.errands =
+		arena_zalloc(command->mem, command->take.limit * sizeof(*command->take.errands));
+	command->take.cancelled =
+		arena_zalloc(command->mem, CANCELLED_MAX * sizeof(*command->take.cancelled));
+	if (!command->take.errands || !command->take.cancelled)
 		return FAIL_MEMORY;
 	for (int i = 0; i < rounds && r == 0 && seen && may_go_on(command); i++) {
 		r = make_round(ledger, command, make, &seen);
@@ -291,7 +294,7 @@ static int cancel_outdated(struct ledger *ledger, struct store_command *command,
 	record->due_ms = 0;
 	record->reason = str_from(reason);
 	record->decided_by = STR("gate");
-	command->cancelled[command->cancelled_count++] = record->id;
+	command->take.cancelled[command->take.cancelled_count++] = record->id;
 	r = change_state(ledger, command, record, rule, now_ms);
 	return r == 0 ? ledger_say_outdated(ledger, record) : r;
 }

@@ -28,14 +28,15 @@ static int read_summary(struct ledger *ledger, struct arena *mem, struct store_o
 	return r == FAIL_MEMORY ? r : 0; /* a damaged summary is logged, and hides nothing else */
 }
 
-/* 0, or STORE_WITHHELD and command->difference. */
+/* 0, or STORE_WITHHELD and caller.difference. */
 static int compare_headers(struct store_command *command, const struct store_operation *record,
 			   enum header_purpose purpose)
 {
-	if (!header_digests_differ(record->header_digests, &command->headers, purpose,
-				   &command->difference))
+	if (!header_digests_differ(record->header_digests, &command->caller.headers, purpose,
+				   &command->caller.difference))
 		return 0;
-	command->withheld_count++;
+	if (command->kind == STORE_LIST)
+		command->list.withheld_count++;
 	return STORE_WITHHELD;
 }
 
@@ -47,16 +48,18 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 
 	if (r == 0)
 		r = compare_headers(command, record,
-				    command->filter_token.len ? HEADERS_FOR_KEY : HEADERS_FOR_LIST);
+				    command->list.filter_token.len ? HEADERS_FOR_KEY
+								   : HEADERS_FOR_LIST);
 	if (r == 0)
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0)
 		r = read_summary(ledger, command->mem, record);
 	if (r == 0 && record->is_asked)
 		r = ledger_read_approval(ledger, op, command->mem, false,
-					 &command->approvals[command->found_count], &unused);
+					 &command->list.approvals[command->list.found_count],
+					 &unused);
 	if (r == 0)
-		command->found[command->found_count++] = *record;
+		command->list.found[command->list.found_count++] = *record;
 	return r < 0 ? r : 0;
 }
 
@@ -77,13 +80,13 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 	struct store_operation *record;
 	int r;
 
-	if (command->by_id)
+	if (command->find.by_id)
 		r = ledger_read_own(ledger, command, &command->operation.id, &record);
 	else
 		r = find_by_token(ledger, command, &record);
 	if (r == 0)
 		r = compare_headers(command, record,
-				    command->by_id ? HEADERS_FOR_ID : HEADERS_FOR_KEY);
+				    command->find.by_id ? HEADERS_FOR_ID : HEADERS_FOR_KEY);
 	if (r == 0)
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0)
@@ -96,9 +99,9 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 		r = ledger_tell_approval(ledger, record, command);
 	if (r == 0)
 		r = ledger->rows->list_related(ledger, command, record);
-	if (r == 0 && str_equal(command->attempts[0].agent, command->attempt.agent))
+	if (r == 0 && str_equal(command->find.attempts[0].agent, command->attempt.agent))
 		r = ledger_renew_credentials(ledger, command, record, out_changes);
-	if (r == 0 && command->leases_probe && ledger->rows->probe_lease)
+	if (r == 0 && command->find.leases_probe && ledger->rows->probe_lease)
 		r = lease_probe(ledger, record, out_changes);
 	if (r == 0)
 		command->record = record;
@@ -124,12 +127,12 @@ static int read_rules(struct ledger *ledger, struct store_command *command,
 	int r = ledger_read_rule(ledger, id_op(&record->id), &rule);
 
 	command->view = (struct store_rule_view){0};
-	command->request = (struct store_request){0};
+	command->find.request = (struct store_request){0};
 	if (r != 0)
 		return r < 0 ? r : 0;
 	r = ledger_view(ledger, record, &rule, command);
-	if (r == 0 && command->by_id)
+	if (r == 0 && command->find.by_id)
 		r = ledger_read_request(ledger, id_op(&record->id), command->mem,
-					&command->request);
+					&command->find.request);
 	return r;
 }

@@ -30,6 +30,7 @@ int ledger_add_notice(struct ledger *ledger, int64_t op, enum notice_event event
 
 int ledger_noticed(struct ledger *ledger, struct store_command *command)
 {
-	return ledger->rows->notice_put(ledger, id_op(&command->notice.id), command->notice.number,
-					command_next_ms(command, 0, ledger->now_ms));
+	return ledger->rows->notice_put(
+		ledger, id_op(&command->noticed.notice.id), command->noticed.notice.number,
+		command_next_ms(&command->noticed.schedule, 0, ledger->now_ms));
 }

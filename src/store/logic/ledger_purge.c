@@ -61,36 +61,39 @@ static int scan_expired(struct ledger *ledger, enum scan_kind kind, int64_t now_
 static int forget_expired(struct ledger *ledger, struct store_command *command, int64_t now_ms)
 {
 	struct row_hit hits[STORE_PURGE_MAX + 1];
-	int count = scan_expired(ledger, SCAN_OPERATION_EXPIRY, now_ms, hits, &command->has_more);
+	int count =
+		scan_expired(ledger, SCAN_OPERATION_EXPIRY, now_ms, hits, &command->purge.has_more);
 	int r = count, i;
 	int64_t total = 0;
 
 	for (i = 0; r >= 0 && i < count && total <= PURGE_BYTES_MAX; i++) {
-		int64_t until_ms = time_add(hits[i].value, command->tombstone_ms);
+		int64_t until_ms = time_add(hits[i].value, command->purge.tombstone_ms);
 
 		hits[i].value = until_ms > now_ms ? until_ms : 0;
 		r = forget_operation(ledger, hits[i].key, &total);
 	}
-	command->purged = (uint64_t)i;
-	command->has_more = command->has_more || i < count;
+	command->purge.purged = (uint64_t)i;
+	command->purge.has_more = command->purge.has_more || i < count;
 	return r < 0 ? r : ledger->rows->operations_delete(ledger, hits, i);
 }
 
 static int drop_tombstones(struct ledger *ledger, struct store_command *command, int64_t now_ms)
 {
 	struct row_hit hits[STORE_PURGE_MAX + 1];
-	int count = scan_expired(ledger, SCAN_TOMBSTONE_EXPIRY, now_ms, hits, &command->has_more);
+	int count =
+		scan_expired(ledger, SCAN_TOMBSTONE_EXPIRY, now_ms, hits, &command->purge.has_more);
 
 	if (count < 0)
 		return count;
-	command->tombstones = (uint64_t)count;
+	command->purge.tombstones = (uint64_t)count;
 	return ledger->rows->tombstones_delete(ledger, hits, count);
 }
 
 static int drop_budgets(struct ledger *ledger, struct store_command *command, int64_t now_ms)
 {
 	struct row_hit hits[STORE_PURGE_MAX + 1];
-	int count = scan_expired(ledger, SCAN_BUDGET_EXPIRY, now_ms, hits, &command->has_more);
+	int count =
+		scan_expired(ledger, SCAN_BUDGET_EXPIRY, now_ms, hits, &command->purge.has_more);
 	int r = count;
 
 	for (int i = 0; r >= 0 && i < count; i++)
@@ -103,7 +106,7 @@ int ledger_purge(struct ledger *ledger, struct store_command *command)
 	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
 	int r;
 
-	command->has_more = false;
+	command->purge.has_more = false;
 	r = forget_expired(ledger, command, now_ms);
 	if (r >= 0)
 		r = drop_tombstones(ledger, command, now_ms);

@@ -22,7 +22,7 @@ static void add_number(struct hasher *hasher, int64_t number)
 bool claim_alias(const struct store_command *command, enum alias_kind kind, struct hash *out)
 {
 	const struct store_operation *operation = &command->operation;
-	const struct store_repeat *repeat = &command->repeat;
+	const struct store_repeat *repeat = &command->claim.repeat;
 	bool has_similar = !hash_equal(&repeat->similar, &(struct hash){0});
 	struct hasher hasher;
 
@@ -76,7 +76,7 @@ static int find_alias(struct ledger *ledger, const struct store_command *command
 
 static bool is_elsewhere(const struct store_command *command, const struct ledger_alias *alias)
 {
-	return alias->scope && alias->scope != command->repeat.scope;
+	return alias->scope && alias->scope != command->claim.repeat.scope;
 }
 
 /* Leaves *out_record alone if the operation is gone or has expired. */
@@ -95,7 +95,7 @@ static int match_content(struct ledger *ledger, struct store_command *command,
 			 enum store_found_by found_by, int64_t now_ms,
 			 struct store_operation **out_record)
 {
-	const struct store_repeat *repeat = &command->repeat;
+	const struct store_repeat *repeat = &command->claim.repeat;
 	struct ledger_alias alias;
 	int r = read_alias(ledger, command,
 			   found_by == FOUND_IN_SCOPE ? ALIAS_SIMILAR : ALIAS_IDENTICAL, &alias);
@@ -108,7 +108,7 @@ static int match_content(struct ledger *ledger, struct store_command *command,
 	    now_ms - alias.delivered_ms >= repeat->window_ms)
 		*out_record = NULL;
 	if (*out_record)
-		command->earlier.found_by = found_by;
+		command->claim.earlier.found_by = found_by;
 	return r;
 }
 
@@ -136,7 +136,7 @@ static int match_confirmation(struct ledger *ledger, struct store_command *comma
 	if (r == 0)
 		r = read_kept(ledger, command, op, now_ms, out_record);
 	if (*out_record && claim_repeats(command, *out_record))
-		command->earlier.found_by = FOUND_BY_CONFIRMATION;
+		command->claim.earlier.found_by = FOUND_BY_CONFIRMATION;
 	return r < 0 ? r : 0;
 }
 
@@ -147,7 +147,7 @@ static bool may_repeat(const struct store_command *command, const struct store_o
 	if (!claim_repeats(command, named))
 		return alias->op && named->state != STATE_UNKNOWN;
 	return operation_is_terminal(named->state) ||
-	       (is_elsewhere(command, alias) && !command->rules.has_unique);
+	       (is_elsewhere(command, alias) && !command->claim.rules.has_unique);
 }
 
 static int match_again(struct ledger *ledger, struct store_command *command, int64_t now_ms,
@@ -158,12 +158,12 @@ static int match_again(struct ledger *ledger, struct store_command *command, int
 	int r = match_confirmation(ledger, command, command->operation.token, now_ms, out_record);
 
 	/* Release 0.2.0 added nothing to the id. */
-	operation_id_write(&command->repeat.named, released_key + strlen(STORE_AGAIN_PREFIX));
+	operation_id_write(&command->claim.repeat.named, released_key + strlen(STORE_AGAIN_PREFIX));
 	if (r == 0 && !*out_record)
 		r = match_confirmation(ledger, command, str_from(released_key), now_ms, out_record);
 	if (r != 0 || *out_record)
 		return r;
-	r = ledger_read_own(ledger, command, &command->repeat.named, out_record);
+	r = ledger_read_own(ledger, command, &command->claim.repeat.named, out_record);
 	if (r == 0)
 		r = find_alias(ledger, command, *out_record, &alias);
 	if (r == 0 && may_repeat(command, *out_record, &alias))
@@ -174,13 +174,13 @@ static int match_again(struct ledger *ledger, struct store_command *command, int
 int ledger_match(struct ledger *ledger, struct store_command *command, int64_t now_ms,
 		 struct store_operation **out_record)
 {
-	command->earlier = (struct store_earlier){0};
+	command->claim.earlier = (struct store_earlier){0};
 	*out_record = NULL;
-	switch (command->repeat.match) {
+	switch (command->claim.repeat.match) {
 	case MATCH_TWIN:
 		return match_twin(ledger, command, now_ms, out_record);
 	case MATCH_NAMED:
-		return ledger_read_own(ledger, command, &command->repeat.named, out_record);
+		return ledger_read_own(ledger, command, &command->claim.repeat.named, out_record);
 	case MATCH_AGAIN:
 		return match_again(ledger, command, now_ms, out_record);
 	default:
@@ -204,21 +204,21 @@ static int check_followed(struct ledger *ledger, struct store_command *command,
 	else
 		r = alias.op ? ledger_read(ledger, alias.op, command->mem, &newest) : STORE_ABSENT;
 	if (r != 0) {
-		command->earlier.is_followed = true;
+		command->claim.earlier.is_followed = true;
 		return r < 0 ? r : 0;
 	}
 	/* The same upstream in another scope is another resource. */
 	if (kind == ALIAS_GROUP && str_equal(newest->upstream, record->upstream))
 		return 0;
 	/* A queued or approved write takes effect when it is sent, not when it is claimed. */
-	command->earlier.is_followed =
+	command->claim.earlier.is_followed =
 		!record->is_dispatched || (record->sent_ms && newest->created_ms > record->sent_ms);
 	return 0;
 }
 
 static int describe_earlier(struct ledger *ledger, struct store_command *command)
 {
-	struct store_earlier *earlier = &command->earlier;
+	struct store_earlier *earlier = &command->claim.earlier;
 	struct store_operation *record = command->record;
 	struct ledger_alias alias;
 	int r = find_alias(ledger, command, record, &alias);
@@ -230,7 +230,7 @@ static int describe_earlier(struct ledger *ledger, struct store_command *command
 	if (r < 0 || !earlier->found_by)
 		return r;
 	r = check_followed(ledger, command, ALIAS_SCOPE);
-	if (r == 0 && !earlier->is_followed && command->repeat.group)
+	if (r == 0 && !earlier->is_followed && command->claim.repeat.group)
 		r = check_followed(ledger, command, ALIAS_GROUP);
 	if (r == 0 && !earlier->is_delivered &&
 	    !hash_equal(&record->fingerprint, &command->operation.fingerprint))
@@ -243,8 +243,8 @@ static int put_alias(struct ledger *ledger, const struct store_command *command,
 {
 	const struct ledger_alias alias = {
 		.op = id_op(&command->record->id),
-		.scope = command->repeat.scope,
-		.connection = command->repeat.connection,
+		.scope = command->claim.repeat.scope,
+		.connection = command->claim.repeat.connection,
 	};
 	struct hash hash;
 
@@ -261,7 +261,7 @@ int ledger_track(struct ledger *ledger, struct store_command *command, bool is_c
 	if (is_claimed)
 		return r;
 	r = describe_earlier(ledger, command);
-	if (r == 0 && command->repeat.binds_call_id)
+	if (r == 0 && command->claim.repeat.binds_call_id)
 		r = put_alias(ledger, command, ALIAS_CALL);
 	return r;
 }

@@ -33,11 +33,11 @@ bool op_has_rule(int64_t op)
 
 bool claim_has_rule(const struct store_command *command)
 {
-	const struct rule_facts *rules = &command->rules;
+	const struct rule_facts *rules = &command->claim.rules;
 
 	return rules->has_unique || rules->has_lock || rules->has_budget || rules->opens_budget ||
 	       command->operation.is_dispatched || command->operation.probe.len ||
-	       command->operation.retry_of.len || command->request.method.len ||
+	       command->operation.retry_of.len || command->claim.request.method.len ||
 	       command->approval.needed || command->operation.state == STATE_QUEUED ||
 	       command->operation.state == STATE_AWAITING_APPROVAL;
 }
@@ -85,7 +85,8 @@ static int find_owner(struct ledger *ledger, struct store_command *command,
 static int find_any_owner(struct ledger *ledger, struct store_command *command,
 			  struct store_operation **out_record)
 {
-	const struct rule_facts *rules = &command->rules, *legacy = command->legacy_rules;
+	const struct rule_facts *rules = &command->claim.rules,
+				*legacy = command->claim.legacy_rules;
 	int r = find_owner(ledger, command, &rules->unique, INT64_MAX, out_record);
 
 	if (r == STORE_ABSENT && rules->has_plain_unique)
@@ -103,7 +104,7 @@ int ledger_judge_identity(struct ledger *ledger, struct store_command *command,
 	struct store_operation *record = NULL;
 	int r;
 
-	if (!command->rules.has_unique)
+	if (!command->claim.rules.has_unique)
 		return 0;
 	r = find_any_owner(ledger, command, &record);
 	if (r == STORE_ABSENT)
@@ -150,7 +151,8 @@ static int refuse(struct ledger *ledger, struct store_command *command,
 static int find_former_lock(struct ledger *ledger, const struct store_command *command,
 			    struct ledger_lock *out_lock)
 {
-	const struct rule_facts *rules = &command->rules, *legacy = command->legacy_rules;
+	const struct rule_facts *rules = &command->claim.rules,
+				*legacy = command->claim.legacy_rules;
 	int r = STORE_ABSENT;
 
 	*out_lock = (struct ledger_lock){0};
@@ -174,13 +176,13 @@ static int find_claim_lock(struct ledger *ledger, struct store_command *command,
 {
 	struct ledger_lock former;
 	int64_t before;
-	int r = ledger_find_lock(ledger, &command->rules.lock, &plan->lock);
+	int r = ledger_find_lock(ledger, &command->claim.rules.lock, &plan->lock);
 
 	if (r >= 0)
 		r = find_former_lock(ledger, command, &former);
 	if (r < 0 || !former.key)
 		return r < 0 ? r : 0;
-	if (!command->rules.has_plain_lock) {
+	if (!command->claim.rules.has_plain_lock) {
 		plan->lock = former;
 		return 0;
 	}
@@ -191,7 +193,7 @@ static int find_claim_lock(struct ledger *ledger, struct store_command *command,
 static int judge_lock(struct ledger *ledger, struct store_command *command,
 		      struct ledger_plan *plan)
 {
-	const struct rule_facts *rules = &command->rules;
+	const struct rule_facts *rules = &command->claim.rules;
 	int64_t before;
 	bool fits;
 	int r;
@@ -218,15 +220,15 @@ static int judge_lock(struct ledger *ledger, struct store_command *command,
 static int judge_budget(struct ledger *ledger, struct store_command *command,
 			struct ledger_plan *plan)
 {
-	const struct rule_facts *rules = &command->rules;
+	const struct rule_facts *rules = &command->claim.rules;
 	int r;
 
 	if (!rules->has_budget)
 		return 0;
 	r = ledger_find_budget(ledger, &rules->budget, lapse_now(&ledger->lapse, ledger->env),
 			       &plan->budget);
-	if (r == 0 && !plan->budget.key && command->legacy_rules) {
-		r = ledger_find_budget(ledger, &command->legacy_rules->budget,
+	if (r == 0 && !plan->budget.key && command->claim.legacy_rules) {
+		r = ledger_find_budget(ledger, &command->claim.legacy_rules->budget,
 				       lapse_now(&ledger->lapse, ledger->env), &plan->budget);
 		if (plan->budget.opener > ledger->legacy_op)
 			plan->budget = (struct ledger_budget){0};
@@ -245,23 +247,23 @@ static int judge_room(struct ledger *ledger, struct store_command *command,
 {
 	bool will_wait = plan->must_wait || command->operation.state == STATE_QUEUED;
 
-	if (command->waiting_max && plan->asks)
+	if (command->claim.waiting_max && plan->asks)
 		return sharing_admit(ledger, command, SCAN_ACCOUNT_APPROVALS,
 				     ledger->counts[STATE_AWAITING_APPROVAL]);
-	if (!command->waiting_max || !will_wait || !command->operation.is_dispatched)
+	if (!command->claim.waiting_max || !will_wait || !command->operation.is_dispatched)
 		return 0;
 	return sharing_admit(ledger, command, SCAN_ACCOUNT_QUEUED, ledger->waiting);
 }
 
 static unsigned flags_of(const struct store_command *command)
 {
-	const struct rule_facts *rules = &command->rules;
+	const struct rule_facts *rules = &command->claim.rules;
 
 	return (rules->has_unique ? RULE_IDENTITY : 0u) | (rules->has_lock ? RULE_LOCK : 0u) |
 	       (rules->has_lock && rules->has_version ? RULE_VERSION : 0u) |
 	       (rules->has_budget ? RULE_BUDGET : 0u) | (rules->opens_budget ? RULE_OPENS : 0u) |
 	       (command->record->is_dispatched ? RULE_DISPATCHED : 0u) |
-	       (command->request.method.len ? RULE_REQUEST : 0u) |
+	       (command->claim.request.method.len ? RULE_REQUEST : 0u) |
 	       (command->record->is_asked ? RULE_APPROVAL : 0u);
 }
 
@@ -276,12 +278,12 @@ static int begin_lock(struct ledger *ledger, struct store_command *command,
 					  .fence = takes ? hold_next_fence(ledger, 0) : 0,
 					  .holder = takes ? op : 0,
 					  .since_ms = takes ? record->created_ms : 0,
-					  .name = command->rules.lock_name};
+					  .name = command->claim.rules.lock_name};
 	int r = 0;
 
 	rule->lock = is_new ? op : plan->lock.key;
 	if (is_new)
-		r = ledger->rows->lock_insert(ledger, &first, &command->rules.lock,
+		r = ledger->rows->lock_insert(ledger, &first, &command->claim.rules.lock,
 					      record->account);
 	else if (takes)
 		r = ledger_take_lock(ledger, &plan->lock, op, record->created_ms, &rule->fence);
@@ -297,12 +299,12 @@ int ledger_begin_rules(struct ledger *ledger, struct store_command *command,
 		       const struct ledger_plan *plan)
 {
 	const struct store_operation *record = command->record;
-	const struct rule_facts *rules = &command->rules;
+	const struct rule_facts *rules = &command->claim.rules;
 	int64_t op = id_op(&record->id);
 	struct ledger_rule rule = {
 		.flags = flags_of(command),
-		.plain_ms = command->plain_retention_ms ? command->plain_retention_ms
-							: command->retention_ms,
+		.plain_ms = command->claim.plain_retention_ms ? command->claim.plain_retention_ms
+							      : command->claim.retention_ms,
 		.identity = rules->unique,
 		.until_ms = rules->has_unique ? time_add(record->created_ms, rules->unique_ms) : 0,
 		.sent_ms = record->sent_ms,
@@ -319,7 +321,7 @@ int ledger_begin_rules(struct ledger *ledger, struct store_command *command,
 	if (r == 0 && rule.budget)
 		r = ledger->rows->budget_add(ledger, rule.budget, rule.spends.minor_units);
 	if (r == 0 && rule.flags & RULE_REQUEST)
-		r = ledger_put_request(ledger, op, &command->request);
+		r = ledger_put_request(ledger, op, &command->claim.request);
 	if (r == 0)
 		r = insert_rule(ledger, command, &rule);
 	if (r == 0 && rule.flags & RULE_APPROVAL)
@@ -395,8 +397,8 @@ static int follow_end(struct ledger *ledger, const struct ledger_rule *rule,
 	if (r == 0 && rule->budget && step->next != STATE_COMPLETED)
 		r = ledger->rows->budget_add(ledger, rule->budget, -rule->spends.minor_units);
 	if (r == 0 && rule->flags & RULE_OPENS && step->next == STATE_COMPLETED &&
-	    !hash_equal(&command->opens, &none))
-		r = ledger_open_budget(ledger, &command->opens, rule, step);
+	    !hash_equal(&command->move.opens, &none))
+		r = ledger_open_budget(ledger, &command->move.opens, rule, step);
 	return r;
 }
 
@@ -429,8 +431,8 @@ static int view_lock(struct ledger *ledger, struct str account, const struct led
 		return 0;
 	r = ledger->rows->operation_get(ledger, lock->holder, NULL, &holder);
 	if (r == 0 && str_equal(holder.account, account) &&
-	    !header_digests_differ(holder.header_digests, &command->headers, HEADERS_FOR_LIST,
-				   NULL))
+	    !header_digests_differ(holder.header_digests, &command->caller.headers,
+				   HEADERS_FOR_LIST, NULL))
 		view->holder = holder.id;
 	return r < 0 ? r : 0;
 }
@@ -448,7 +450,7 @@ static void view_budget(const struct ledger_budget *budget, const struct money *
 static int view_claim(struct ledger *ledger, const struct ledger_plan *plan,
 		      struct store_command *command)
 {
-	const struct rule_facts *rules = &command->rules;
+	const struct rule_facts *rules = &command->claim.rules;
 	struct store_rule_view *view = &command->view;
 
 	*view = (struct store_rule_view){

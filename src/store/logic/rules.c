@@ -14,9 +14,9 @@ enum claim_way claim_way(const struct store_command *claim, const struct store_o
 			 int64_t now_ms)
 {
 	if (operation_is_terminal(record->state) && record->expires_ms <= now_ms)
-		return claim_way_tombstone(claim, time_add(record->expires_ms, claim->tombstone_ms),
-					   now_ms);
-	if (claim->may_pick_up && !must_be_asked(claim) && record->state == STATE_QUEUED &&
+		return claim_way_tombstone(
+			claim, time_add(record->expires_ms, claim->claim.tombstone_ms), now_ms);
+	if (claim->claim.may_pick_up && !must_be_asked(claim) && record->state == STATE_QUEUED &&
 	    !record->is_dispatched && claim_repeats(claim, record))
 		return CLAIM_PICKS_UP;
 	return CLAIM_IS_TAKEN;
@@ -25,7 +25,7 @@ enum claim_way claim_way(const struct store_command *claim, const struct store_o
 enum claim_way claim_way_tombstone(const struct store_command *claim, int64_t until_ms,
 				   int64_t now_ms)
 {
-	return claim->tombstone_ms > 0 && until_ms > now_ms ? CLAIM_IS_EXPIRED : CLAIM_IS_NEW;
+	return claim->claim.tombstone_ms > 0 && until_ms > now_ms ? CLAIM_IS_EXPIRED : CLAIM_IS_NEW;
 }
 
 bool claim_has_tenant(const struct store_command *claim, const struct store_operation *record)
@@ -37,17 +37,17 @@ bool claim_repeats(const struct store_command *claim, const struct store_operati
 {
 	return hash_equal(&claim->operation.fingerprint, &record->fingerprint) &&
 	       claim_has_tenant(claim, record) &&
-	       !header_digests_differ(record->header_digests, &claim->headers, HEADERS_FOR_RETRY,
-				      NULL);
+	       !header_digests_differ(record->header_digests, &claim->caller.headers,
+				      HEADERS_FOR_RETRY, NULL);
 }
 
 bool claim_may_reuse(const struct store_command *claim, const struct store_operation *record)
 {
 	return str_equal(record->account, claim->operation.account) &&
 	       claim_has_tenant(claim, record) &&
-	       !header_digests_differ(record->header_digests, &claim->headers, HEADERS_FOR_REUSE,
-				      NULL) &&
-	       (!header_digests_are_private(record->header_digests, &claim->headers) ||
+	       !header_digests_differ(record->header_digests, &claim->caller.headers,
+				      HEADERS_FOR_REUSE, NULL) &&
+	       (!header_digests_are_private(record->header_digests, &claim->caller.headers) ||
 		hash_equal(&claim->operation.fingerprint, &record->fingerprint));
 }
 
@@ -144,9 +144,9 @@ int64_t record_due(bool is_dispatched, enum operation_state next, int64_t next_m
 	return is_the_gates ? next_ms : 0;
 }
 
-int64_t command_next_ms(const struct store_command *command, int64_t changed_ms, int64_t now_ms)
+int64_t command_next_ms(const struct store_schedule *schedule, int64_t changed_ms, int64_t now_ms)
 {
-	int64_t next_ms = command->next_ms, planned_ms = command->planned_ms;
+	int64_t next_ms = schedule->next_ms, planned_ms = schedule->planned_ms;
 
 	if (changed_ms > planned_ms && changed_ms <= next_ms)
 		planned_ms = changed_ms;
@@ -168,9 +168,9 @@ static int64_t record_expiry(const struct store_command *command, enum operation
 			     int64_t taken_until_ms, int64_t now_ms)
 {
 	bool is_plain = state == STATE_FAILED || state == STATE_CANCELLED;
-	int64_t until_ms = time_add(now_ms, is_plain && command->plain_retention_ms
-						    ? command->plain_retention_ms
-						    : command->retention_ms);
+	int64_t until_ms = time_add(now_ms, is_plain && command->move.plain_retention_ms
+						    ? command->move.plain_retention_ms
+						    : command->move.retention_ms);
 
 	return is_plain || until_ms > taken_until_ms ? until_ms : taken_until_ms;
 }
@@ -179,18 +179,18 @@ static int64_t record_expiry(const struct store_command *command, enum operation
  * again and again, and while the reconciler asks and sends in turns. */
 static bool record_tries_anew(const struct store_command *command, enum operation_state next)
 {
-	if (command->event == EVENT_ACCEPTED)
+	if (command->move.event == EVENT_ACCEPTED)
 		return true;
 	if (next == STATE_UNKNOWN)
 		return command->attempt.by != ACTOR_RECONCILER;
-	return next == STATE_QUEUED && command->event != EVENT_NOT_SENT;
+	return next == STATE_QUEUED && command->move.event != EVENT_NOT_SENT;
 }
 
 /* Was the pick-up that `command` ends by leading to `next` no try, since nothing left? */
 static bool record_was_untried(const struct store_command *command, enum operation_state next)
 {
-	return command->kind == STORE_SETTLE && command->is_untried && next == STATE_QUEUED &&
-	       command->event == EVENT_NOT_SENT;
+	return command->kind == STORE_SETTLE && command->move.is_untried && next == STATE_QUEUED &&
+	       command->move.event == EVENT_NOT_SENT;
 }
 
 /* Is the reason of one that `command` leads to `next`, and who decided, what the command says and
@@ -236,9 +236,9 @@ static bool conflicts_with_job(const struct store_operation *record, enum operat
 
 static void move_job(struct store_job *job, const struct store_command *command, int64_t now_ms)
 {
-	if (command->event == EVENT_FOUND_NOT_DONE)
+	if (command->move.event == EVENT_FOUND_NOT_DONE)
 		*job = (struct store_job){0};
-	if (command->event == EVENT_ACCEPTED)
+	if (command->move.event == EVENT_ACCEPTED)
 		*job = (struct store_job){.accepted_ms = now_ms};
 	replace_if_given(&job->state, command->operation.job.state);
 }
@@ -247,16 +247,17 @@ int record_move(struct store_operation *record, const struct store_command *comm
 		int64_t taken_until_ms, int64_t now_ms)
 {
 	const struct store_operation *given = &command->operation;
-	bool any_epoch = command->kind == STORE_MOVE && command->any_epoch;
+	bool any_epoch = command->kind == STORE_MOVE && command->move.any_epoch;
 	enum operation_state next;
 
 	if (!any_epoch && record->epoch != given->epoch)
 		return STORE_LOST;
-	if (is_for_people(record, command->event) || conflicts_with_job(record, command->event))
+	if (is_for_people(record, command->move.event) ||
+	    conflicts_with_job(record, command->move.event))
 		return STORE_LOST;
 	if (command->kind == STORE_SETTLE && record->state != STATE_RUNNING)
 		return STORE_LOST;
-	if (operation_move(record->state, command->event, &next) != 0)
+	if (operation_move(record->state, command->move.event, &next) != 0)
 		return STORE_LOST;
 	if (record->state == STATE_UNKNOWN)
 		record->was_uncertain = command->attempt.by != ACTOR_OPERATOR;
@@ -264,7 +265,7 @@ int record_move(struct store_operation *record, const struct store_command *comm
 		record->was_uncertain = true;
 	move_job(&record->job, command, now_ms);
 	record->state = next;
-	if (next == STATE_RUNNING && command->event != EVENT_ACCEPTED) {
+	if (next == STATE_RUNNING && command->move.event != EVENT_ACCEPTED) {
 		record->epoch++;
 		record->tries++;
 	}
@@ -272,8 +273,8 @@ int record_move(struct store_operation *record, const struct store_command *comm
 		record->tries = 0;
 	if (record_was_untried(command, next) && record->tries)
 		record->tries--;
-	record->due_ms = command_next_ms(command, record->updated_ms, now_ms);
-	if (command->event != EVENT_ACCEPTED)
+	record->due_ms = command_next_ms(&command->move.schedule, record->updated_ms, now_ms);
+	if (command->move.event != EVENT_ACCEPTED)
 		record->due_ms = record_due(record->is_dispatched, next, record->due_ms);
 	record->updated_ms = now_ms;
 	if (operation_is_terminal(next))
@@ -313,7 +314,7 @@ int record_postpone(struct store_operation *record, const struct store_command *
 	    record->epoch != command->operation.epoch)
 		return STORE_LOST;
 	replace_if_given(&record->job.state, command->operation.job.state);
-	record->due_ms = command_next_ms(command, record->updated_ms, now_ms);
+	record->due_ms = command_next_ms(&command->postpone, record->updated_ms, now_ms);
 	record->tries++;
 	return 0;
 }

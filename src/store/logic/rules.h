@@ -100,7 +100,7 @@ int64_t record_due(bool is_dispatched, enum operation_state next, int64_t next_m
  * command->next_ms, keeping its delay if the clock was set back since it was computed. That shows
  * in planned_ms, or in the record's last change (`changed_ms`; 0: none), being in the future.
  */
-int64_t command_next_ms(const struct store_command *command, int64_t changed_ms, int64_t now_ms);
+int64_t command_next_ms(const struct store_schedule *schedule, int64_t changed_ms, int64_t now_ms);
 
 /* Does the response stored before its latest change still describe the record? */
 bool record_keeps_response(const struct store_operation *record);

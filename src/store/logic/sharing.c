@@ -38,7 +38,7 @@ static int refuse_if_found(struct ledger *ledger, const struct row_scan *scan)
 int sharing_admit(struct ledger *ledger, const struct store_command *command, enum scan_kind kind,
 		  uint64_t length)
 {
-	size_t limit = command->waiting_max;
+	size_t limit = command->claim.waiting_max;
 	struct row_scan scan = {.kind = kind,
 				.upstream = command->operation.upstream,
 				.account = command->operation.account};
@@ -57,7 +57,7 @@ int sharing_admit(struct ledger *ledger, const struct store_command *command, en
 static int consider(struct ledger *ledger, const struct store_command *command, struct row_hit hit,
 		    struct candidate *best)
 {
-	const struct store_sharing *sharing = command->sharing;
+	const struct store_sharing *sharing = command->take.sharing;
 	struct store_operation row;
 	size_t in_flight = 0;
 	uint64_t account;
@@ -68,8 +68,8 @@ static int consider(struct ledger *ledger, const struct store_command *command, 
 	account = fair_account(row.account);
 	for (size_t i = 0; i < sharing->count; i++)
 		in_flight += sharing->accounts[i] == account;
-	for (size_t i = 0; i < command->errand_count; i++)
-		in_flight += str_equal(command->errands[i].operation.account, row.account);
+	for (size_t i = 0; i < command->take.errand_count; i++)
+		in_flight += str_equal(command->take.errands[i].operation.account, row.account);
 	if (!best->hit.key || in_flight < best->in_flight)
 		*best = (struct candidate){hit, in_flight};
 	return 0;
@@ -86,12 +86,12 @@ static int visit_accounts(struct ledger *ledger, const struct store_command *com
 		struct row_hit head;
 		int r;
 
-		scan.of = command->sharing->cursor;
+		scan.of = command->take.sharing->cursor;
 		has_wrapped = has_wrapped || !scan.of;
 		r = ledger_first(ledger, &scan, &head);
 		if (r < 0 || (head.key ? head.key == first : has_wrapped))
 			return r;
-		command->sharing->cursor = head.key;
+		command->take.sharing->cursor = head.key;
 		if (!first)
 			first = head.key;
 		if (head.key && head.value <= ledger->now_ms)
@@ -104,10 +104,10 @@ static int visit_accounts(struct ledger *ledger, const struct store_command *com
 
 int sharing_pick(struct ledger *ledger, const struct store_command *command, struct row_hit *hit)
 {
-	struct store_sharing *sharing = command->sharing;
+	struct store_sharing *sharing = command->take.sharing;
 	const struct fair_usage usage = {.limit = sharing->concurrency,
 					 .reserve = sharing->concurrency / FAIR_RESERVE_DIVISOR,
-					 .used = sharing->count + command->errand_count};
+					 .used = sharing->count + command->take.errand_count};
 	struct candidate best = {0};
 	int r = visit_accounts(ledger, command, &best);
 

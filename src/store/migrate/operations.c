@@ -27,8 +27,8 @@ static int read_operation(struct ledger *ledger, struct store_command *history,
 		r = pg_copy((struct pg_value){PG_BYTES, summary}, summary, history->mem);
 	if (r == 0)
 		r = rows->list_related(ledger, history, &out->record);
-	if (r == 0 && history->attempt_count) {
-		out->first = history->attempts[0];
+	if (r == 0 && history->find.attempt_count) {
+		out->first = history->find.attempts[0];
 		r = rows->attempt_last(ledger, op, &out->attempts);
 	}
 	if (r != 0)
@@ -48,11 +48,11 @@ static int write_operation(struct targets *targets, const struct store_command *
 	int r = 0;
 
 	/* A history holds the first attempt and the newest ones. */
-	for (size_t i = 1; r == 0 && i < history->attempt_count; i++)
+	for (size_t i = 1; r == 0 && i < history->find.attempt_count; i++)
 		r = copy_row(&targets->attempts,
 			     PG_VALUES(PG(op),
-				       PG_NUM(row.attempts + i + 1 - history->attempt_count),
-				       PG_ATTEMPT(&history->attempts[i])));
+				       PG_NUM(row.attempts + i + 1 - history->find.attempt_count),
+				       PG_ATTEMPT(&history->find.attempts[i])));
 	if (r == 0 && size > PG_INLINE_RESPONSE_MAX) {
 		r = copy_row(&targets->responses,
 			     PG_VALUES(PG(op), PG(row.answer.headers), PG(row.answer.body)));

@@ -153,7 +153,8 @@ static bool engine_look(struct engine *engine, struct store_command *command)
 	if (pg->has_standby && command->result >= 0 && !is_poll(command))
 		engine->must_confirm = pg->has_reads = true;
 	/* Notifications that are due must be leased. */
-	return command->kind != STORE_NOTICES || command->result != 0 || !command->notice_count;
+	return command->kind != STORE_NOTICES || command->result != 0 ||
+	       !command->notices.notice_count;
 }
 
 static int engine_begin(struct engine *engine)
@@ -173,7 +174,7 @@ static int carry_out(struct pg_ledger *pg, struct store_command *command)
 		command->result = STORE_ABSENT; /* no hook keeps an audit log */
 	else if (command->kind == STORE_NOTICES)
 		command->result = pg->base.rows->list(&pg->base, command);
-	else if (command->intake)
+	else if (command->kind == STORE_CLAIM && command->claim.intake)
 		command->result = pg_intake_claim(&pg->writer.db, &pg->base, command);
 	else
 		command->result = ledger_carry_out(&pg->base, command);

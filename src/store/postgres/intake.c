@@ -46,13 +46,13 @@ int pg_intake_purge(struct pg_connection *db, int limit)
 
 int pg_intake_claim(struct pg_connection *db, struct ledger *ledger, struct store_command *command)
 {
-	int r = pg_get(db, PENDING_ROW, PG_VALUES(PG(command->intake)), NULL);
+	int r = pg_get(db, PENDING_ROW, PG_VALUES(PG(command->claim.intake)), NULL);
 
 	if (r != 0)
 		return r == STORE_ABSENT ? STORE_LOST : r;
 	r = ledger_carry_out(ledger, command);
 	if (r == 0)
-		pg_intake_accept(db, command->intake, &command->record->id);
+		pg_intake_accept(db, command->claim.intake, &command->record->id);
 	return r;
 }
 

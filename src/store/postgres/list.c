@@ -60,11 +60,11 @@ struct page {
 static int fill_page(struct pg_ledger *pg, struct store_command *command, struct page page)
 {
 	struct row_hit hits[STORE_LIST_MAX + 1];
-	size_t room = command->limit - page.taken;
+	size_t room = command->page.limit - page.taken;
 	int count = pg_query_hits(
 		pg, page.sql,
 		PG_VALUES(PG_NUM(page.cursor || page.ascends ? page.cursor : INT64_MAX),
-			  PG(command->filter_account), PG_NUM(room), PG_NUM(STORE_SCAN_MAX),
+			  PG(command->page.filter_account), PG_NUM(room), PG_NUM(STORE_SCAN_MAX),
 			  PG(page.parameter)),
 		hits, STORE_LIST_MAX + 1);
 	int r = pg_load_hits(pg, hits, count);
@@ -72,22 +72,23 @@ static int fill_page(struct pg_ledger *pg, struct store_command *command, struct
 	for (int i = 0; r >= 0 && r != STORE_FULL && i < count; i++) {
 		bool fits = (size_t)i < room && hits[i].value <= STORE_SCAN_MAX;
 
-		id_make(hits[i].key + (page.ascends ? -1 : 1), 0, &command->next_before);
+		id_make(hits[i].key + (page.ascends ? -1 : 1), 0, &command->page.next_before);
 		r = fits ? page.add(&pg->base, command, hits[i].key) : STORE_FULL;
 	}
-	command->has_more = r == STORE_FULL;
+	command->page.has_more = r == STORE_FULL;
 	return r < 0 ? r : 0;
 }
 
 static bool is_visible(const struct store_command *command, struct str account)
 {
-	return !command->filter_account.len || str_equal(command->filter_account, account);
+	return !command->page.filter_account.len ||
+	       str_equal(command->page.filter_account, account);
 }
 
 /* Lists the lock under the account of its holder, or else of its first waiter. */
 static int add_lock(struct ledger *ledger, struct store_command *command, int64_t key)
 {
-	struct store_lock *lock = &command->locks[command->lock_count];
+	struct store_lock *lock = &command->locks.locks[command->locks.lock_count];
 	struct row_hit line[STORE_WAITERS_LISTED] = {0};
 	struct store_operation first = {0};
 	int count, r;
@@ -119,11 +120,11 @@ static int add_lock(struct ledger *ledger, struct store_command *command, int64_
 		lock->since_ms = row->lock.since_ms;
 	}
 	for (int i = 0; r >= 0 && i < count; i++) {
-		r = ledger_id_of(ledger, line[i].key, command->filter_account,
+		r = ledger_id_of(ledger, line[i].key, command->page.filter_account,
 				 &lock->waiters[lock->waiter_count]);
 		lock->waiter_count += r == 0;
 	}
-	command->lock_count++;
+	command->locks.lock_count++;
 	return r;
 }
 
@@ -137,23 +138,24 @@ static int add_lock_of(struct ledger *ledger, struct store_command *command, int
 
 static int list_locks(struct pg_ledger *pg, struct store_command *command)
 {
-	struct page page = {.cursor = id_op(&command->before), .ascends = true};
+	struct page page = {.cursor = id_op(&command->page.before), .ascends = true};
 
-	command->lock_count = 0;
-	command->locks = arena_zalloc(command->mem, command->limit * sizeof(*command->locks));
-	if (!command->locks)
+	command->locks.lock_count = 0;
+	command->locks.locks =
+		arena_zalloc(command->mem, command->page.limit * sizeof(*command->locks.locks));
+	if (!command->locks.locks)
 		return FAIL_MEMORY;
-	for (enum store_lock_part part = command->lock_part; part < LOCKS_PARTS; part++) {
+	for (enum store_lock_part part = command->locks.lock_part; part < LOCKS_PARTS; part++) {
 		int r;
 
 		page.sql = part == LOCKS_AWAITED ? awaited_sql : held_sql;
 		page.add = part == LOCKS_AWAITED ? add_lock : add_lock_of;
 		page.parameter = part == LOCKS_RUNNING ? STATE_RUNNING : STATE_UNKNOWN;
-		page.taken = command->lock_count;
+		page.taken = command->locks.lock_count;
 		r = fill_page(pg, command, page);
-		if (command->has_more)
-			command->lock_part = part;
-		if (r < 0 || command->has_more)
+		if (command->page.has_more)
+			command->locks.lock_part = part;
+		if (r < 0 || command->page.has_more)
 			return r;
 		page.cursor = 0;
 	}
@@ -162,7 +164,7 @@ static int list_locks(struct pg_ledger *pg, struct store_command *command)
 
 static int add_budget(struct ledger *ledger, struct store_command *command, int64_t key)
 {
-	struct store_budget *budget = &command->budgets[command->budget_count];
+	struct store_budget *budget = &command->budgets.budgets[command->budgets.budget_count];
 	struct pg_connection *db = &pg_of(ledger)->writer.db;
 	int r = pg_get(db,
 		       "SELECT o.op, random, account, action, reference, currency, total, used,"
@@ -176,20 +178,21 @@ static int add_budget(struct ledger *ledger, struct store_command *command, int6
 				      PG(budget->action), PG(budget->reference),
 				      {PG_CURRENCY, budget->currency}, PG(budget->total),
 				      PG(budget->used), PG(budget->until_ms)));
-	command->budget_count += r == 0;
+	command->budgets.budget_count += r == 0;
 	return r;
 }
 
 static int list_budgets(struct pg_ledger *pg, struct store_command *command)
 {
 	const struct page page = {.sql = budgets_sql,
-				  .cursor = id_op(&command->before),
+				  .cursor = id_op(&command->page.before),
 				  .parameter = lapse_now(&pg->base.lapse, pg->base.env),
 				  .add = add_budget};
 
-	command->budget_count = 0;
-	command->budgets = arena_zalloc(command->mem, command->limit * sizeof(*command->budgets));
-	return command->budgets ? fill_page(pg, command, page) : FAIL_MEMORY;
+	command->budgets.budget_count = 0;
+	command->budgets.budgets =
+		arena_zalloc(command->mem, command->page.limit * sizeof(*command->budgets.budgets));
+	return command->budgets.budgets ? fill_page(pg, command, page) : FAIL_MEMORY;
 }
 
 static int add_approval(struct ledger *ledger, struct store_command *command, int64_t op)
@@ -199,37 +202,38 @@ static int add_approval(struct ledger *ledger, struct store_command *command, in
 	size_t shown = 0;
 	int r;
 
-	for (size_t i = 0; i < command->found_count; i++)
-		shown += command->approvals[i].shown.len;
+	for (size_t i = 0; i < command->list.found_count; i++)
+		shown += command->list.approvals[i].shown.len;
 	if (shown >= STORE_SHOWN_MAX)
 		return STORE_FULL;
 	r = ledger_read_approval(ledger, op, command->mem, true,
-				 &command->approvals[command->found_count], &agreed);
+				 &command->list.approvals[command->list.found_count], &agreed);
 	if (r == 0)
 		r = ledger_read(ledger, op, command->mem, &record);
 	if (r == 0)
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0)
-		command->found[command->found_count++] = *record;
+		command->list.found[command->list.found_count++] = *record;
 	return r;
 }
 
 static int list_approvals(struct pg_ledger *pg, struct store_command *command)
 {
 	struct page page = {
-		.sql = pending_sql, .cursor = id_op(&command->before), .add = add_approval};
+		.sql = pending_sql, .cursor = id_op(&command->page.before), .add = add_approval};
 	int r;
 
-	if (!command->is_past) {
+	if (!command->list.is_past) {
 		r = fill_page(pg, command, page);
-		if (r < 0 || command->has_more || command->filter_state == STATE_AWAITING_APPROVAL)
+		if (r < 0 || command->page.has_more ||
+		    command->list.filter_state == STATE_AWAITING_APPROVAL)
 			return r;
 		page.cursor = 0;
 	}
 	page.sql = decided_sql;
-	page.taken = command->found_count;
+	page.taken = command->list.found_count;
 	r = fill_page(pg, command, page);
-	command->is_past |= r == 0;
+	command->list.is_past |= r == 0;
 	return r;
 }
 
@@ -237,16 +241,18 @@ static int list_notices(struct pg_ledger *pg, struct store_command *command)
 {
 	struct pg_connection *db = &pg->writer.db;
 	int count = pg_query(db, pg->is_writing ? lease_notices_sql : peek_notices_sql,
-			     PG_VALUES(PG(pg->base.now_ms), PG_NUM(command->limit),
+			     PG_VALUES(PG(pg->base.now_ms), PG_NUM(command->notices.limit),
 				       PG_NUM(CLOCK_SLACK_MS), PG(pg->base.owner),
 				       PG_NUM(STORE_LEASE_MS)));
 
-	command->notice_count = 0;
-	command->notices = arena_zalloc(command->mem, command->limit * sizeof(*command->notices));
-	if (count < 0 || !command->notices)
+	command->notices.notice_count = 0;
+	command->notices.notices = arena_zalloc(
+		command->mem, command->notices.limit * sizeof(*command->notices.notices));
+	if (count < 0 || !command->notices.notices)
 		return count < 0 ? count : FAIL_MEMORY;
 	for (int i = 0; i < count; i++) {
-		struct store_notice *notice = &command->notices[command->notice_count++];
+		struct store_notice *notice =
+			&command->notices.notices[command->notices.notice_count++];
 
 		pg_read(db->rows, i, NULL,
 			PG_VALUES(PG_ID(notice->id), PG(notice->number), PG(notice->event),
@@ -258,7 +264,7 @@ static int list_notices(struct pg_ledger *pg, struct store_command *command)
 		" (SELECT min(due_ms) FROM counterfoil.notice WHERE due_ms > 0 AND due_ms > $1)"
 		" FROM (SELECT FROM counterfoil.notice WHERE due_ms > 0 LIMIT $2) n",
 		PG_VALUES(PG(pg->base.now_ms), PG_NUM(STORE_NOTICES_COUNTED)),
-		PG_VALUES(PG(command->notices_waiting), PG(command->due_ms)));
+		PG_VALUES(PG(command->notices.notices_waiting), PG(command->notices.due_ms)));
 }
 
 static int list_documents(struct pg_ledger *pg, struct store_command *command)
@@ -267,17 +273,17 @@ static int list_documents(struct pg_ledger *pg, struct store_command *command)
 	int r = 0, count = pg_query(db,
 				    "SELECT value, is_sealed, kind, updated_ms, name"
 				    " FROM counterfoil.document WHERE kind = $1 ORDER BY name",
-				    PG_VALUES(PG(command->document.kind)));
+				    PG_VALUES(PG(command->kept.kind)));
 
-	command->document_count = 0;
+	command->kept.document_count = 0;
 	if (count < 0)
 		return count;
-	command->documents =
-		arena_zalloc(command->mem, ((size_t)count + 1) * sizeof(*command->documents));
-	if (!command->documents)
+	command->kept.documents =
+		arena_zalloc(command->mem, ((size_t)count + 1) * sizeof(*command->kept.documents));
+	if (!command->kept.documents)
 		return FAIL_MEMORY;
 	for (int i = 0; r == 0 && i < count; i++) {
-		struct store_document *out = &command->documents[i];
+		struct store_document *out = &command->kept.documents[i];
 		struct stored_text value = {0};
 
 		pg_read(db->rows, i, NULL,
@@ -288,7 +294,7 @@ static int list_documents(struct pg_ledger *pg, struct store_command *command)
 			return FAIL_MEMORY;
 		r = ledger_unseal_text(&pg->base, document_place(out), value, command->mem,
 				       &out->value);
-		command->document_count += r == 0;
+		command->kept.document_count += r == 0;
 	}
 	return r;
 }
@@ -296,22 +302,24 @@ static int list_documents(struct pg_ledger *pg, struct store_command *command)
 static int list(struct ledger *ledger, struct store_command *command)
 {
 	struct pg_ledger *pg = pg_of(ledger);
-	size_t limit = command->limit;
+	size_t limit;
 
 	if (command->kind == STORE_KEPT)
 		return list_documents(pg, command);
+	limit = command->kind == STORE_NOTICES ? command->notices.limit : command->page.limit;
 	require(limit >= 1 && limit <= STORE_LIST_MAX);
-	command->has_more = false;
 	if (command->kind == STORE_NOTICES)
 		return list_notices(pg, command);
+	command->page.has_more = false;
 	if (command->kind == STORE_LOCKS)
 		return list_locks(pg, command);
 	if (command->kind == STORE_BUDGETS)
 		return list_budgets(pg, command);
-	command->found_count = 0;
-	command->found = arena_zalloc(command->mem, limit * sizeof(*command->found));
-	command->approvals = arena_zalloc(command->mem, limit * sizeof(*command->approvals));
-	if (!command->found || !command->approvals)
+	command->list.found_count = 0;
+	command->list.found = arena_zalloc(command->mem, limit * sizeof(*command->list.found));
+	command->list.approvals =
+		arena_zalloc(command->mem, limit * sizeof(*command->list.approvals));
+	if (!command->list.found || !command->list.approvals)
 		return FAIL_MEMORY;
 	return command->kind == STORE_LIST ? pg_search(pg, command) : list_approvals(pg, command);
 }

@@ -28,8 +28,8 @@ static int read_attempts(struct ledger *ledger, struct store_command *command, i
 		return count;
 	for (int i = 0; r == 0 && i < count; i++)
 		r = pg_read(db->rows, i, command->mem, PG_VALUES(PG_ATTEMPT(&out[i + 1])));
-	command->attempts = out;
-	command->attempt_count = (size_t)count + 1;
+	command->find.attempts = out;
+	command->find.attempt_count = (size_t)count + 1;
 	return r;
 }
 
@@ -58,7 +58,7 @@ static int read_similar(struct ledger *ledger, struct store_command *command,
 				       "LIMIT $3",
 		PG_VALUES(PG(command->question->alike), PG(op), PG_NUM(STORE_WAITERS_LISTED)));
 
-	r = read_ids(db, r, command->mem, &command->alike, &command->alike_count);
+	r = read_ids(db, r, command->mem, &command->find.alike, &command->find.alike_count);
 	if (r == 0)
 		r = pg_get(db,
 			   "SELECT op, random, updated_ms, shown, a.is_sealed FROM ("
@@ -66,11 +66,11 @@ static int read_similar(struct ledger *ledger, struct store_command *command,
 			   " AND done = 1 AND op <> $3 ORDER BY op DESC LIMIT 1) a"
 			   " JOIN counterfoil.operation USING (op)",
 			   PG_VALUES(PG(record->account), PG(record->action), PG(op)),
-			   PG_VALUES(PG_ID(command->previous), PG(command->previous_ms),
+			   PG_VALUES(PG_ID(command->find.previous), PG(command->find.previous_ms),
 				     PG(shown.bytes), PG(shown.is_sealed)));
 	if (r == 0)
-		r = ledger_unseal_text(ledger, shown_place(id_op(&command->previous)), shown,
-				       command->mem, &command->previous_shown);
+		r = ledger_unseal_text(ledger, shown_place(id_op(&command->find.previous)), shown,
+				       command->mem, &command->find.previous_shown);
 	return r < 0 ? r : 0;
 }
 
@@ -80,11 +80,11 @@ int pg_list_related(struct ledger *ledger, struct store_command *command,
 	int64_t op = id_op(&record->id);
 	int r;
 
-	command->attempt_count = command->retry_count = command->alike_count = 0;
-	command->retries = NULL;
-	command->previous = (struct operation_id){0};
-	command->previous_ms = 0;
-	command->previous_shown = STR("");
+	command->find.attempt_count = command->find.retry_count = command->find.alike_count = 0;
+	command->find.retries = NULL;
+	command->find.previous = (struct operation_id){0};
+	command->find.previous_ms = 0;
+	command->find.previous_shown = STR("");
 	r = read_attempts(ledger, command, op);
 	if (r == 0 && claim_may_retry(record)) {
 		struct pg_connection *db = pg_flush(pg_of(ledger));
@@ -94,7 +94,8 @@ int pg_list_related(struct ledger *ledger, struct store_command *command,
 			SELECT_IDS(
 				"rule") " WHERE retries = $1 AND retries <> 0 ORDER BY op LIMIT $2",
 			PG_VALUES(PG(op), PG_NUM(STORE_WAITERS_LISTED)));
-		r = read_ids(db, r, command->mem, &command->retries, &command->retry_count);
+		r = read_ids(db, r, command->mem, &command->find.retries,
+			     &command->find.retry_count);
 	}
 	return r == 0 && record->is_asked ? read_similar(ledger, command, record) : r;
 }

@@ -51,15 +51,15 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 
 	want_operation_by(pg, pg_token_name(pg, operation->account, operation->token),
 			  claim_has_rule(command), true);
-	if (command->legacy_account.len && pg->base.legacy_op)
+	if (command->caller.legacy_account.len && pg->base.legacy_op)
 		pg_want(pg, TABLE_NAME,
-			pg_token_name(pg, command->legacy_account, operation->token), true);
+			pg_token_name(pg, command->caller.legacy_account, operation->token), true);
 	if (operation->origin.flags)
 		want_origin(pg, &operation->origin.request);
-	want_rules(pg, &command->rules);
-	if (command->legacy_rules)
-		want_rules(pg, command->legacy_rules);
-	for (enum alias_kind kind = 0; command->repeat.match && kind < ALIAS_KINDS; kind++) {
+	want_rules(pg, &command->claim.rules);
+	if (command->claim.legacy_rules)
+		want_rules(pg, command->claim.legacy_rules);
+	for (enum alias_kind kind = 0; command->claim.repeat.match && kind < ALIAS_KINDS; kind++) {
 		union pg_key alias;
 
 		if (claim_alias(command, kind, &alias.hash))
@@ -83,7 +83,7 @@ void pg_want_command(struct pg_ledger *pg, const struct store_command *command)
 		want_claim(pg, command);
 		break;
 	case STORE_FIND:
-		if (command->by_id)
+		if (command->find.by_id)
 			pg_want(pg, TABLE_OPERATION, pg_number(op), pg->is_writing);
 		else
 			want_operation_by(pg,
@@ -99,7 +99,8 @@ void pg_want_command(struct pg_ledger *pg, const struct store_command *command)
 	default:
 		if (op)
 			pg_want_change(pg, op);
-		if (!hash_equal(&command->opens, &(struct hash){0}))
-			want_shared(pg, KIND_BUDGET, &command->opens);
+		if ((command->kind == STORE_SETTLE || command->kind == STORE_MOVE) &&
+		    !hash_equal(&command->move.opens, &(struct hash){0}))
+			want_shared(pg, KIND_BUDGET, &command->move.opens);
 	}
 }

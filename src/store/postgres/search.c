@@ -29,20 +29,20 @@
 
 static const char *choose_query(const struct store_command *command)
 {
-	if (command->filter_token.len && command->filter_account.len)
+	if (command->list.filter_token.len && command->page.filter_account.len)
 		return PAGE(NEWEST("operation", "true")); /* the range is one key */
-	if (command->filter_token.len)
+	if (command->list.filter_token.len)
 		return PAGE(IN_ANY_STATE("token = $6"));
-	if (command->filter_reference.len)
+	if (command->list.filter_reference.len)
 		return PAGE(IN_ANY_STATE("substr(downstream, 1, 7) = substr($11, 1, 7)") " UNION "
 			NEWEST("operation", "sha256(reference) = sha256($11) AND reference <> ''"));
-	if (command->filter_business)
+	if (command->list.filter_business)
 		return PAGE(NEWEST("rule", "flags & 1 <> 0 AND identity = ANY($14)"));
-	if (command->filter_task.len)
+	if (command->list.filter_task.len)
 		return PAGE(IN_ANY_ATTEMPT("task = $12 AND task <> ''"));
-	if (command->filter_run.len)
+	if (command->list.filter_run.len)
 		return PAGE(IN_ANY_ATTEMPT("run = $13 AND run <> ''"));
-	if (command->filter_state && operation_is_open(command->filter_state))
+	if (command->list.filter_state && operation_is_open(command->list.filter_state))
 		return PAGE(NEWEST("operation", "state = $7 AND state < 5"));
 	return PAGE(NEWEST("operation", "true"));
 }
@@ -94,19 +94,20 @@ static int64_t first_key_at(int64_t ms)
 /* STORE_ABSENT: nothing can match. */
 static int narrow(struct ledger *ledger, const struct store_command *command, struct search *search)
 {
-	int64_t op = id_op(&command->before);
+	int64_t op = id_op(&command->page.before);
 	int r;
 
-	search->from = first_key_at(command->filter_from_ms);
-	search->before = first_key_at(command->filter_to_ms ? command->filter_to_ms : INT64_MAX);
+	search->from = first_key_at(command->list.filter_from_ms);
+	search->before =
+		first_key_at(command->list.filter_to_ms ? command->list.filter_to_ms : INT64_MAX);
 	if (op && op < search->before)
 		search->before = op;
-	if (!command->filter_token.len || !search->account.len)
+	if (!command->list.filter_token.len || !search->account.len)
 		return 0;
-	r = ledger->rows->find_token(ledger, search->account, command->filter_token, &op);
+	r = ledger->rows->find_token(ledger, search->account, command->list.filter_token, &op);
 	if (r == STORE_ABSENT) {
-		r = ledger_find_legacy(ledger, command, command->filter_token, &op);
-		search->account = command->legacy_account;
+		r = ledger_find_legacy(ledger, command, command->list.filter_token, &op);
+		search->account = command->caller.legacy_account;
 	}
 	if (r != 0 || op >= search->before)
 		return r < 0 ? r : STORE_ABSENT;
@@ -118,21 +119,23 @@ static int narrow(struct ledger *ledger, const struct store_command *command, st
 static int fill_page(struct pg_ledger *pg, struct store_command *command, struct search *search)
 {
 	struct row_hit hits[STORE_LIST_MAX + 1];
-	int count = pg_query_hits(pg, choose_query(command),
-				  PG_VALUES(PG(search->from), PG(search->before),
-					    PG_NUM(STORE_SCAN_MAX), PG_NUM(command->limit),
-					    PG(search->account), PG(command->filter_token),
-					    PG(command->filter_state), PG(command->filter_action),
-					    PG(command->filter_from_ms), PG(command->filter_to_ms),
-					    PG(command->filter_reference), PG(command->filter_task),
-					    PG(command->filter_run), PG(search->hashes)),
-				  hits, STORE_LIST_MAX + 1);
+	int count = pg_query_hits(
+		pg, choose_query(command),
+		PG_VALUES(PG(search->from), PG(search->before), PG_NUM(STORE_SCAN_MAX),
+			  PG_NUM(command->page.limit), PG(search->account),
+			  PG(command->list.filter_token), PG(command->list.filter_state),
+			  PG(command->list.filter_action), PG(command->list.filter_from_ms),
+			  PG(command->list.filter_to_ms), PG(command->list.filter_reference),
+			  PG(command->list.filter_task), PG(command->list.filter_run),
+			  PG(search->hashes)),
+		hits, STORE_LIST_MAX + 1);
 	int r = pg_load_hits(pg, hits, count);
 
-	for (int i = 0; r == 0 && i < count && !command->has_more; i++) {
-		command->has_more = (size_t)i == command->limit || hits[i].value > STORE_SCAN_MAX;
-		if (command->has_more)
-			id_make(hits[i].key + 1, 0, &command->next_before);
+	for (int i = 0; r == 0 && i < count && !command->page.has_more; i++) {
+		command->page.has_more =
+			(size_t)i == command->page.limit || hits[i].value > STORE_SCAN_MAX;
+		if (command->page.has_more)
+			id_make(hits[i].key + 1, 0, &command->page.next_before);
 		else
 			r = ledger_list_add(&pg->base, command, hits[i].key);
 	}
@@ -141,11 +144,11 @@ static int fill_page(struct pg_ledger *pg, struct store_command *command, struct
 
 int pg_search(struct pg_ledger *pg, struct store_command *command)
 {
-	struct search search = {.account = command->filter_account};
+	struct search search = {.account = command->page.filter_account};
 	int r = narrow(&pg->base, command, &search);
 
 	pg_array_reset(&search.hashes, PG_HASH);
-	for (const struct business_key *key = command->filter_business; r == 0 && key;
+	for (const struct business_key *key = command->list.filter_business; r == 0 && key;
 	     key = key->next)
 		r = hash_business_key(&pg->writer.db, key, &search);
 	if (r == 0)

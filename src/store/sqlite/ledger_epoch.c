@@ -226,7 +226,7 @@ static int rotate(struct sqlite_ledger *ledger, struct store_command *command)
 			    "INSERT INTO audit_epoch(epoch, first, begun_ms) VALUES(?1, ?2, ?3)",
 			    next.number, (int64_t)next.first, next.begun_ms);
 	if (r == 0) {
-		command->log_epoch = next.number;
+		command->epoch.log_epoch = next.number;
 		audit->now = next;
 		audit->has_turned = true;
 	}
@@ -240,7 +240,7 @@ static int rotate(struct sqlite_ledger *ledger, struct store_command *command)
 static int erase(struct sqlite_ledger *ledger, struct store_command *command)
 {
 	struct ledger_audit *audit = &ledger->audit;
-	uint32_t epoch = command->log_epoch;
+	uint32_t epoch = command->epoch.log_epoch;
 	struct entry_key key;
 	char why[512] = "";
 	bool has_key;
@@ -262,15 +262,15 @@ static int erase(struct sqlite_ledger *ledger, struct store_command *command)
 	r = say_who(ledger, command, "audit_key_erased", epoch);
 	if (r == 0)
 		r = say_erased(ledger, epoch, has_key ? &key : NULL,
-			       command->prunes ? found : NULL);
+			       command->epoch.prunes ? found : NULL);
 	if (has_key)
 		entry_key_fini(&key);
 	if (r == 0)
 		r = run_sql(ledger,
 			    "UPDATE audit_epoch SET erased = ?2, prune = ?3 WHERE epoch = ?1",
-			    epoch, (int64_t)audit->tip.frontier.size - 1, command->prunes);
+			    epoch, (int64_t)audit->tip.frontier.size - 1, command->epoch.prunes);
 	audit->has_erased = true;
-	if (command->prunes && !audit->has_prunes) {
+	if (command->epoch.prunes && !audit->has_prunes) {
 		audit->has_prunes = true;
 		audit->prune_after = audit->tip.frontier.size - 1;
 	}
@@ -391,7 +391,7 @@ void ledger_epoch_tidy(struct sqlite_ledger *ledger)
 {
 	struct ledger_audit *audit = &ledger->audit;
 	struct store_command command = {
-		.kind = STORE_ROTATE, .prunes = true, .log_epoch = audit->kept_oldest};
+		.kind = STORE_ROTATE, .epoch.prunes = true, .epoch.log_epoch = audit->kept_oldest};
 
 	erase_old_seeds(ledger);
 	prune(ledger);

@@ -36,26 +36,29 @@ static bool candidate_matches(sqlite3_stmt *row, const struct listing *listing)
 	const struct store_command *command = listing->command;
 	int64_t created_ms = sqlite3_column_int64(row, 7);
 
-	return column_is(row, 1, listing->account) && column_is(row, 2, command->filter_token) &&
-	       (!command->filter_state ||
-		sqlite3_column_int(row, 3) == (int)command->filter_state) &&
-	       column_is(row, 6, command->filter_action) && created_ms >= command->filter_from_ms &&
-	       (!command->filter_to_ms || created_ms < command->filter_to_ms) &&
-	       is_candidate_referred_to(row, command->filter_reference);
+	return column_is(row, 1, listing->account) &&
+	       column_is(row, 2, command->list.filter_token) &&
+	       (!command->list.filter_state ||
+		sqlite3_column_int(row, 3) == (int)command->list.filter_state) &&
+	       column_is(row, 6, command->list.filter_action) &&
+	       created_ms >= command->list.filter_from_ms &&
+	       (!command->list.filter_to_ms || created_ms < command->list.filter_to_ms) &&
+	       is_candidate_referred_to(row, command->list.filter_reference);
 }
 
 /* The statement whose rows, newest first, are nearest to what is asked for. */
 static sqlite3_stmt *candidates(struct ledger *ledger, const struct store_command *command,
 				int64_t before)
 {
-	if (command->filter_task.len)
+	if (command->list.filter_task.len)
 		return sql_bind(ledger, SQL_LIST_TASK,
-				CELLS(COL(before), COL(command->filter_task)));
-	if (command->filter_run.len)
-		return sql_bind(ledger, SQL_LIST_RUN, CELLS(COL(before), COL(command->filter_run)));
-	if (command->filter_state && operation_is_open(command->filter_state))
+				CELLS(COL(before), COL(command->list.filter_task)));
+	if (command->list.filter_run.len)
+		return sql_bind(ledger, SQL_LIST_RUN,
+				CELLS(COL(before), COL(command->list.filter_run)));
+	if (command->list.filter_state && operation_is_open(command->list.filter_state))
 		return sql_bind(ledger, SQL_LIST_OPEN,
-				CELLS(COL(before), COL(command->filter_state)));
+				CELLS(COL(before), COL(command->list.filter_state)));
 	return sql_bind(ledger, SQL_LIST_ALL, CELLS(COL(before)));
 }
 
@@ -68,11 +71,12 @@ static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 	struct hash identity;
 	int r = 0;
 
-	if (matches && (command->filter_task.len || command->filter_run.len))
+	if (matches && (command->list.filter_task.len || command->list.filter_run.len))
 		r = sql_get(ledger, SQL_ATTEMPT_OF,
-			    CELLS(COL(op), COL(command->filter_task), COL(command->filter_run)),
+			    CELLS(COL(op), COL(command->list.filter_task),
+				  COL(command->list.filter_run)),
 			    NULL, CELLS(COL(matches)));
-	if (r == 0 && matches && command->filter_business) {
+	if (r == 0 && matches && command->list.filter_business) {
 		r = GET(ledger, SQL_RULE_IDENTITY, op, COL(identity));
 		matches = r == 0 && search_has(&listing->business, &identity);
 	}
@@ -88,12 +92,12 @@ static bool advance(struct listing *listing, int64_t op)
 
 	if (!op || op < listing->from)
 		return false;
-	command->has_more =
-		command->found_count == command->limit || listing->scanned++ == STORE_SCAN_MAX;
-	if (command->has_more)
-		id_make(listing->before, 0, &command->next_before);
+	command->page.has_more = command->list.found_count == command->page.limit ||
+				 listing->scanned++ == STORE_SCAN_MAX;
+	if (command->page.has_more)
+		id_make(listing->before, 0, &command->page.next_before);
 	listing->before = op;
-	return !command->has_more;
+	return !command->page.has_more;
 }
 
 static int take_page(struct listing *listing)
@@ -119,24 +123,26 @@ static int begin_lookup(struct listing *listing)
 {
 	struct store_command *command = listing->command;
 	struct ledger *ledger = listing->ledger;
-	struct str token = command->filter_token;
+	struct str token = command->list.filter_token;
 	int r = 0;
 
 	if (token.len && listing->account.len) {
 		r = ledger->rows->find_token(ledger, listing->account, token, &listing->known);
 		if (r == STORE_ABSENT) {
 			r = ledger_find_legacy(ledger, command, token, &listing->known);
-			listing->account = r == 0 ? command->legacy_account : listing->account;
+			listing->account =
+				r == 0 ? command->caller.legacy_account : listing->account;
 		}
 	} else if (token.len) {
 		r = search_text(&listing->text, SEARCH_TOKEN, token);
-	} else if (command->filter_reference.len == DOWNSTREAM_KEY_TEXT) {
-		r = search_text(&listing->text, SEARCH_UPSTREAM_KEY, command->filter_reference);
+	} else if (command->list.filter_reference.len == DOWNSTREAM_KEY_TEXT) {
+		r = search_text(&listing->text, SEARCH_UPSTREAM_KEY,
+				command->list.filter_reference);
 		if (r == 0)
 			r = search_next(ledger, &listing->text, listing->before, &listing->known);
 	}
-	if (r >= 0 && command->filter_business)
-		r = search_business(ledger, &listing->business, command->filter_business,
+	if (r >= 0 && command->list.filter_business)
+		r = search_business(ledger, &listing->business, command->list.filter_business,
 				    listing->account);
 	return r < 0 ? r : 0;
 }
@@ -148,12 +154,12 @@ static int next_hit(const struct listing *listing, int64_t *out_op)
 	int64_t op = 0;
 	int r = 0;
 
-	if (command->filter_token.len) {
+	if (command->list.filter_token.len) {
 		if (!listing->account.len)
 			r = search_next(listing->ledger, &listing->text, listing->before, &op);
-	} else if (command->filter_reference.len) {
+	} else if (command->list.filter_reference.len) {
 		r = sql_get(listing->ledger, SQL_LIST_REFERENCE,
-			    CELLS(COL(listing->before), COL(command->filter_reference)), NULL,
+			    CELLS(COL(listing->before), COL(command->list.filter_reference)), NULL,
 			    CELLS(COL(op)));
 	} else {
 		r = search_next(listing->ledger, &listing->business, listing->before, &op);
@@ -190,23 +196,26 @@ static int ledger_list(struct ledger *ledger, struct store_command *command)
 {
 	struct listing listing = {.ledger = ledger,
 				  .command = command,
-				  .from = key_at(command->filter_from_ms),
-				  .before = command->filter_to_ms ? key_at(command->filter_to_ms)
-								  : INT64_MAX,
-				  .account = command->filter_account};
-	int64_t cursor = id_op(&command->before);
+				  .from = key_at(command->list.filter_from_ms),
+				  .before = command->list.filter_to_ms
+						    ? key_at(command->list.filter_to_ms)
+						    : INT64_MAX,
+				  .account = command->page.filter_account};
+	int64_t cursor = id_op(&command->page.before);
 
-	require(command->limit >= 1 && command->limit <= STORE_LIST_MAX);
+	require(command->page.limit >= 1 && command->page.limit <= STORE_LIST_MAX);
 	if (cursor && cursor < listing.before)
 		listing.before = cursor;
-	command->found_count = 0;
-	command->has_more = false;
-	command->found = arena_zalloc(command->mem, command->limit * sizeof(*command->found));
-	command->approvals =
-		arena_zalloc(command->mem, command->limit * sizeof(*command->approvals));
-	if (!command->found || !command->approvals)
+	command->list.found_count = 0;
+	command->page.has_more = false;
+	command->list.found =
+		arena_zalloc(command->mem, command->page.limit * sizeof(*command->list.found));
+	command->list.approvals =
+		arena_zalloc(command->mem, command->page.limit * sizeof(*command->list.approvals));
+	if (!command->list.found || !command->list.approvals)
 		return FAIL_MEMORY;
-	if (command->filter_token.len || command->filter_reference.len || command->filter_business)
+	if (command->list.filter_token.len || command->list.filter_reference.len ||
+	    command->list.filter_business)
 		return take_hits(&listing);
 	return take_page(&listing);
 }
@@ -215,27 +224,27 @@ static int ledger_kept(struct ledger *ledger, struct store_command *command)
 {
 	sqlite3_stmt *list;
 	int64_t all = 0;
-	int r = ledger->rows->document_count(ledger, command->document.kind, STR(""), &all);
+	int r = ledger->rows->document_count(ledger, command->kept.kind, STR(""), &all);
 
-	command->document_count = 0;
+	command->kept.document_count = 0;
 	if (r < 0)
 		return r;
-	command->documents =
-		arena_zalloc(command->mem, ((size_t)all + 1) * sizeof(*command->documents));
-	if (!command->documents)
+	command->kept.documents =
+		arena_zalloc(command->mem, ((size_t)all + 1) * sizeof(*command->kept.documents));
+	if (!command->kept.documents)
 		return FAIL_MEMORY;
-	list = sql_bind(ledger, SQL_DOCUMENT_LIST, CELLS(COL(command->document.kind), COL(all)));
+	list = sql_bind(ledger, SQL_DOCUMENT_LIST, CELLS(COL(command->kept.kind), COL(all)));
 	while (r == 0 && (r = ledger_step(ledger, list)) > 0) {
-		struct store_document *out = &command->documents[command->document_count];
+		struct store_document *out = &command->kept.documents[command->kept.document_count];
 		struct stored_text value;
 
-		out->kind = command->document.kind;
+		out->kind = command->kept.kind;
 		r = sql_read(list, command->mem,
 			     CELLS(COL(out->name), COL(value), COL(out->updated_ms)));
 		if (r == 0)
 			r = ledger_unseal_text(ledger, document_place(out), value, command->mem,
 					       &out->value);
-		command->document_count += r == 0;
+		command->kept.document_count += r == 0;
 	}
 	sqlite3_reset(list);
 	return r;

@@ -13,7 +13,7 @@ struct page {
 static int add_found(struct ledger *ledger, struct store_command *command, int64_t op,
 		     struct page *page)
 {
-	struct store_approval *approval = &command->approvals[command->found_count];
+	struct store_approval *approval = &command->list.approvals[command->list.found_count];
 	struct store_operation *record;
 	struct hash unused;
 	int r = ledger_read(ledger, op, command->mem, &record);
@@ -25,39 +25,39 @@ static int add_found(struct ledger *ledger, struct store_command *command, int64
 	if (r == STORE_ABSENT)
 		return 0;
 	if (r == 0)
-		command->found[command->found_count++] = *record;
+		command->list.found[command->list.found_count++] = *record;
 	page->shown += approval->shown.len;
 	return r;
 }
 
 static bool is_over(const struct store_command *command, const struct page *page)
 {
-	return command->found_count == command->limit || page->scanned == STORE_SCAN_MAX ||
-	       page->shown >= STORE_SHOWN_MAX;
+	return command->list.found_count == command->page.limit ||
+	       page->scanned == STORE_SCAN_MAX || page->shown >= STORE_SHOWN_MAX;
 }
 
 /* Fill the page from one of its two parts, behind `before`. */
 static int fill_page(struct ledger *ledger, struct store_command *command, int64_t before,
 		     struct page *page)
 {
-	sqlite3_stmt *list = ledger_statement(ledger, command->is_past ? SQL_APPROVALS_PAST
-								       : SQL_APPROVALS_WAITING);
+	sqlite3_stmt *list = ledger_statement(
+		ledger, command->list.is_past ? SQL_APPROVALS_PAST : SQL_APPROVALS_WAITING);
 	int r = 0;
 
 	sqlite3_bind_int64(list, 1, before ? before : INT64_MAX);
 	while (r == 0 && (r = ledger_step(ledger, list)) > 0) {
 		struct str account = column_bytes(list, 1);
 		int64_t op = sqlite3_column_int64(list, 0);
-		bool is_wanted =
-			!command->filter_account.len || str_equal(account, command->filter_account);
+		bool is_wanted = !command->page.filter_account.len ||
+				 str_equal(account, command->page.filter_account);
 
 		r = 0;
 		if (is_over(command, page)) {
-			command->has_more = true;
+			command->page.has_more = true;
 			break;
 		}
 		page->scanned++;
-		id_make(op, 0, &command->next_before);
+		id_make(op, 0, &command->page.next_before);
 		if (is_wanted)
 			r = add_found(ledger, command, op, page);
 	}
@@ -67,25 +67,26 @@ static int fill_page(struct ledger *ledger, struct store_command *command, int64
 
 int ledger_approvals(struct ledger *ledger, struct store_command *command)
 {
-	int64_t before = id_op(&command->before);
+	int64_t before = id_op(&command->page.before);
 	struct page page = {0};
 	int r;
 
-	require(command->limit >= 1 && command->limit <= STORE_LIST_MAX);
-	command->found_count = 0;
-	command->has_more = false;
-	command->next_before = command->before;
-	command->found = arena_zalloc(command->mem, command->limit * sizeof(*command->found));
-	command->approvals =
-		arena_zalloc(command->mem, command->limit * sizeof(*command->approvals));
-	if (!command->found || !command->approvals)
+	require(command->page.limit >= 1 && command->page.limit <= STORE_LIST_MAX);
+	command->list.found_count = 0;
+	command->page.has_more = false;
+	command->page.next_before = command->page.before;
+	command->list.found =
+		arena_zalloc(command->mem, command->page.limit * sizeof(*command->list.found));
+	command->list.approvals =
+		arena_zalloc(command->mem, command->page.limit * sizeof(*command->list.approvals));
+	if (!command->list.found || !command->list.approvals)
 		return FAIL_MEMORY;
 	r = fill_page(ledger, command, before, &page);
-	if (r != 0 || command->has_more || command->is_past ||
-	    command->filter_state == STATE_AWAITING_APPROVAL)
+	if (r != 0 || command->page.has_more || command->list.is_past ||
+	    command->list.filter_state == STATE_AWAITING_APPROVAL)
 		return r;
-	command->is_past = true;
-	command->next_before = (struct operation_id){0};
+	command->list.is_past = true;
+	command->page.next_before = (struct operation_id){0};
 	return fill_page(ledger, command, 0, &page);
 }
 
@@ -102,22 +103,23 @@ static struct store_notice column_notice(sqlite3_stmt *row)
 int ledger_notices(struct ledger *ledger, struct store_command *command)
 {
 	sqlite3_stmt *list = sql_bind(ledger, SQL_NOTICE_DUE,
-				      CELLS(COL(ledger->now_ms), NUM(command->limit),
+				      CELLS(COL(ledger->now_ms), NUM(command->notices.limit),
 					    NUM(time_add(ledger->now_ms, CLOCK_SLACK_MS))));
 	int r;
 
-	require(command->limit >= 1 && command->limit <= STORE_ERRANDS_MAX);
-	command->notice_count = 0;
-	command->notices = arena_zalloc(command->mem, command->limit * sizeof(*command->notices));
-	if (!command->notices)
+	require(command->notices.limit >= 1 && command->notices.limit <= STORE_ERRANDS_MAX);
+	command->notices.notice_count = 0;
+	command->notices.notices = arena_zalloc(
+		command->mem, command->notices.limit * sizeof(*command->notices.notices));
+	if (!command->notices.notices)
 		return FAIL_MEMORY;
 	while ((r = ledger_step(ledger, list)) > 0)
-		command->notices[command->notice_count++] = column_notice(list);
-	command->due_ms = 0;
+		command->notices.notices[command->notices.notice_count++] = column_notice(list);
+	command->notices.due_ms = 0;
 	if (r == 0)
 		r = GET(ledger, SQL_NOTICE_COUNT, STORE_NOTICES_COUNTED,
-			COL(command->notices_waiting));
+			COL(command->notices.notices_waiting));
 	if (r == 0)
-		r = GET(ledger, SQL_NOTICE_NEXT, ledger->now_ms, COL(command->due_ms));
+		r = GET(ledger, SQL_NOTICE_NEXT, ledger->now_ms, COL(command->notices.due_ms));
 	return r < 0 ? r : 0;
 }

@@ -20,23 +20,23 @@ static int read_attempts(struct ledger *ledger, struct store_command *command, i
 	size_t count = 0;
 	int r;
 
-	command->attempts =
+	command->find.attempts =
 		arena_zalloc(command->mem, STORE_HISTORY_MAX * sizeof(struct store_attempt));
-	command->attempt_count = 0;
-	if (!command->attempts)
+	command->find.attempt_count = 0;
+	if (!command->find.attempts)
 		return FAIL_MEMORY;
 	sqlite3_bind_int64(list, 1, op);
 	while (count < STORE_HISTORY_MAX && (r = ledger_step(ledger, list)) != 0) {
 		if (r < 0)
 			return r;
-		if (!read_attempt(list, command->mem, &command->attempts[count])) {
+		if (!read_attempt(list, command->mem, &command->find.attempts[count])) {
 			sqlite3_reset(list);
 			return FAIL_MEMORY;
 		}
 		count++;
 	}
 	sqlite3_reset(list);
-	command->attempt_count = count;
+	command->find.attempt_count = count;
 	return 0;
 }
 
@@ -47,19 +47,19 @@ static int read_retries(struct ledger *ledger, struct store_command *command,
 	sqlite3_stmt *list = ledger_statement(ledger, SQL_OPERATION_RETRIES);
 	int r;
 
-	command->retry_count = 0;
-	command->retries = NULL;
+	command->find.retry_count = 0;
+	command->find.retries = NULL;
 	if (!claim_may_retry(record))
 		return 0;
-	command->retries =
-		arena_zalloc(command->mem, STORE_WAITERS_LISTED * sizeof(*command->retries));
-	if (!command->retries)
+	command->find.retries =
+		arena_zalloc(command->mem, STORE_WAITERS_LISTED * sizeof(*command->find.retries));
+	if (!command->find.retries)
 		return FAIL_MEMORY;
 	sqlite3_bind_int64(list, 1, id_op(&record->id));
 	sqlite3_bind_int(list, 2, STORE_WAITERS_LISTED);
 	while ((r = ledger_step(ledger, list)) > 0)
 		id_make(sqlite3_column_int64(list, 0), sqlite3_column_int64(list, 1),
-			&command->retries[command->retry_count++]);
+			&command->find.retries[command->find.retry_count++]);
 	return r;
 }
 
@@ -70,12 +70,13 @@ static int read_alike(struct ledger *ledger, struct store_command *command, int6
 			 CELLS(COL(command->question->alike), COL(op), NUM(STORE_WAITERS_LISTED)));
 	int r;
 
-	command->alike = arena_zalloc(command->mem, STORE_WAITERS_LISTED * sizeof(*command->alike));
-	if (!command->alike)
+	command->find.alike =
+		arena_zalloc(command->mem, STORE_WAITERS_LISTED * sizeof(*command->find.alike));
+	if (!command->find.alike)
 		return FAIL_MEMORY;
 	while ((r = ledger_step(ledger, list)) > 0)
 		id_make(sqlite3_column_int64(list, 0), sqlite3_column_int64(list, 1),
-			&command->alike[command->alike_count++]);
+			&command->find.alike[command->find.alike_count++]);
 	return r;
 }
 
@@ -83,14 +84,15 @@ static int read_previous(struct ledger *ledger, struct store_command *command,
 			 const struct store_operation *record)
 {
 	struct stored_text shown;
-	int r = sql_get(ledger, SQL_APPROVAL_PREVIOUS,
-			CELLS(COL(record->account), COL(record->action), NUM(id_op(&record->id))),
-			NULL, CELLS(COL(command->previous), COL(command->previous_ms), COL(shown)));
+	int r = sql_get(
+		ledger, SQL_APPROVAL_PREVIOUS,
+		CELLS(COL(record->account), COL(record->action), NUM(id_op(&record->id))), NULL,
+		CELLS(COL(command->find.previous), COL(command->find.previous_ms), COL(shown)));
 
 	if (r != 0)
 		return r < 0 ? r : 0;
-	return ledger_unseal_text(ledger, shown_place(id_op(&command->previous)), shown,
-				  command->mem, &command->previous_shown);
+	return ledger_unseal_text(ledger, shown_place(id_op(&command->find.previous)), shown,
+				  command->mem, &command->find.previous_shown);
 }
 
 int sqlite_list_related(struct ledger *ledger, struct store_command *command,
@@ -98,10 +100,10 @@ int sqlite_list_related(struct ledger *ledger, struct store_command *command,
 {
 	int r;
 
-	command->alike_count = 0;
-	command->previous = (struct operation_id){0};
-	command->previous_ms = 0;
-	command->previous_shown = str_of("", 0);
+	command->find.alike_count = 0;
+	command->find.previous = (struct operation_id){0};
+	command->find.previous_ms = 0;
+	command->find.previous_shown = str_of("", 0);
 	r = read_attempts(ledger, command, id_op(&record->id));
 	if (r == 0)
 		r = read_retries(ledger, command, record);

@@ -40,8 +40,8 @@ static int fill_lock(struct ledger *ledger, int64_t key, struct str account, str
 
 static bool is_wanted(sqlite3_stmt *row, const struct store_command *command)
 {
-	return !command->filter_account.len ||
-	       str_equal(command->filter_account, column_bytes(row, 1));
+	return !command->page.filter_account.len ||
+	       str_equal(command->page.filter_account, column_bytes(row, 1));
 }
 
 static sqlite3_stmt *locks_behind(struct ledger *ledger, enum store_lock_part part, int64_t place)
@@ -59,7 +59,7 @@ static sqlite3_stmt *locks_behind(struct ledger *ledger, enum store_lock_part pa
 static int add_lock(struct ledger *ledger, struct store_command *command, sqlite3_stmt *row,
 		    bool is_held)
 {
-	struct store_lock *lock = &command->locks[command->lock_count];
+	struct store_lock *lock = &command->locks.locks[command->locks.lock_count];
 	int r;
 
 	if (is_held) {
@@ -69,9 +69,9 @@ static int add_lock(struct ledger *ledger, struct store_command *command, sqlite
 	lock->account = arena_str(command->mem, column_bytes(row, 1));
 	if (!lock->account.at)
 		return FAIL_MEMORY;
-	r = fill_lock(ledger, sqlite3_column_int64(row, 0), command->filter_account, command->mem,
-		      lock);
-	command->lock_count += r == 0;
+	r = fill_lock(ledger, sqlite3_column_int64(row, 0), command->page.filter_account,
+		      command->mem, lock);
+	command->locks.lock_count += r == 0;
 	return r;
 }
 
@@ -86,12 +86,13 @@ static int list_locks(struct ledger *ledger, struct store_command *command,
 		bool is_one = is_wanted(list, command);
 
 		r = 0;
-		command->has_more = (is_one && command->lock_count == command->limit) ||
-				    ++*scanned > STORE_SCAN_MAX;
-		if (command->has_more)
+		command->page.has_more =
+			(is_one && command->locks.lock_count == command->page.limit) ||
+			++*scanned > STORE_SCAN_MAX;
+		if (command->page.has_more)
 			break;
-		command->lock_part = part;
-		id_make(sqlite3_column_int64(list, 2), 0, &command->next_before);
+		command->locks.lock_part = part;
+		id_make(sqlite3_column_int64(list, 2), 0, &command->page.next_before);
 		if (is_one)
 			r = add_lock(ledger, command, list, part != LOCKS_AWAITED);
 	}
@@ -101,20 +102,21 @@ static int list_locks(struct ledger *ledger, struct store_command *command,
 
 int ledger_locks(struct ledger *ledger, struct store_command *command)
 {
-	int64_t place = id_op(&command->before);
+	int64_t place = id_op(&command->page.before);
 	size_t scanned = 0;
 	int r = 0;
 
-	require(command->limit >= 1 && command->limit <= STORE_LIST_MAX);
-	require(command->lock_part < LOCKS_PARTS);
-	command->lock_count = 0;
-	command->has_more = false;
-	command->next_before = command->before;
-	command->locks = arena_zalloc(command->mem, command->limit * sizeof(*command->locks));
-	if (!command->locks)
+	require(command->page.limit >= 1 && command->page.limit <= STORE_LIST_MAX);
+	require(command->locks.lock_part < LOCKS_PARTS);
+	command->locks.lock_count = 0;
+	command->page.has_more = false;
+	command->page.next_before = command->page.before;
+	command->locks.locks =
+		arena_zalloc(command->mem, command->page.limit * sizeof(*command->locks.locks));
+	if (!command->locks.locks)
 		return FAIL_MEMORY;
-	for (int part = (int)command->lock_part; r == 0 && !command->has_more && part < LOCKS_PARTS;
-	     part++) {
+	for (int part = (int)command->locks.lock_part;
+	     r == 0 && !command->page.has_more && part < LOCKS_PARTS; part++) {
 		r = list_locks(ledger, command, (enum store_lock_part)part, place, &scanned);
 		place = 0;
 	}
@@ -132,7 +134,7 @@ static bool take_row(sqlite3_stmt *row, struct arena *mem, struct store_budget *
 static bool is_wanted_budget(sqlite3_stmt *row, const struct store_command *command,
 			     int64_t lapse_ms)
 {
-	struct str account = command->filter_account;
+	struct str account = command->page.filter_account;
 
 	return sqlite3_column_int64(row, 8) > lapse_ms &&
 	       (!account.len || str_equal(account, column_bytes(row, 2)));
@@ -143,32 +145,35 @@ int ledger_budgets(struct ledger *ledger, struct store_command *command)
 {
 	sqlite3_stmt *list = ledger_statement(ledger, SQL_BUDGET_LIST);
 	int64_t lapse_ms = lapse_now(&ledger->lapse, ledger->env);
-	int64_t before = id_op(&command->before);
+	int64_t before = id_op(&command->page.before);
 	size_t scanned = 0;
 	int r;
 
-	require(command->limit >= 1 && command->limit <= STORE_LIST_MAX);
-	command->budget_count = 0;
-	command->has_more = false;
-	command->budgets = arena_zalloc(command->mem, command->limit * sizeof(*command->budgets));
-	if (!command->budgets)
+	require(command->page.limit >= 1 && command->page.limit <= STORE_LIST_MAX);
+	command->budgets.budget_count = 0;
+	command->page.has_more = false;
+	command->budgets.budgets =
+		arena_zalloc(command->mem, command->page.limit * sizeof(*command->budgets.budgets));
+	if (!command->budgets.budgets)
 		return FAIL_MEMORY;
 	sqlite3_bind_int64(list, 1, before ? before : INT64_MAX);
 	while ((r = ledger_step(ledger, list)) > 0) {
 		bool is_one = is_wanted_budget(list, command, lapse_ms);
 
-		command->has_more = (is_one && command->budget_count == command->limit) ||
-				    ++scanned > STORE_SCAN_MAX;
-		if (command->has_more)
+		command->page.has_more =
+			(is_one && command->budgets.budget_count == command->page.limit) ||
+			++scanned > STORE_SCAN_MAX;
+		if (command->page.has_more)
 			break;
-		id_make(sqlite3_column_int64(list, 9), 0, &command->next_before);
+		id_make(sqlite3_column_int64(list, 9), 0, &command->page.next_before);
 		if (!is_one)
 			continue;
-		if (!take_row(list, command->mem, &command->budgets[command->budget_count])) {
+		if (!take_row(list, command->mem,
+			      &command->budgets.budgets[command->budgets.budget_count])) {
 			r = FAIL_MEMORY;
 			break;
 		}
-		command->budget_count++;
+		command->budgets.budget_count++;
 	}
 	sqlite3_reset(list);
 	return r < 0 ? r : 0;

@@ -127,8 +127,8 @@ static void a_move_says_who_and_why(void **state)
 
 	decide(desk, DECISION_CANCEL, "{\"why\":\"not wanted\"}");
 	assert_int_equal(desk->command.kind, STORE_MOVE);
-	assert_int_equal(desk->command.event, EVENT_CANCELLED);
-	assert_true(desk->command.any_epoch);
+	assert_int_equal(desk->command.move.event, EVENT_CANCELLED);
+	assert_true(desk->command.move.any_epoch);
 	assert_true(str_equal(desk->command.operation.reason, STR("not wanted")));
 	assert_true(str_equal(desk->command.operation.decided_by, STR("operator")));
 }
@@ -191,14 +191,14 @@ static void what_happened_is_three_events(void **state)
 	struct desk *desk = *state;
 
 	decide(desk, DECISION_RESOLVE, "{\"why\":\"seen\",\"happened\":true,\"reference\":\"p\"}");
-	assert_int_equal(desk->command.event, EVENT_FOUND_DONE);
+	assert_int_equal(desk->command.move.event, EVENT_FOUND_DONE);
 	assert_true(str_equal(desk->command.operation.reference, STR("p")));
 	decide(desk, DECISION_RESOLVE, "{\"why\":\"seen\",\"happened\":false,\"retry\":true}");
-	assert_int_equal(desk->command.event, EVENT_FOUND_NOT_DONE);
+	assert_int_equal(desk->command.move.event, EVENT_FOUND_NOT_DONE);
 	decide(desk, DECISION_RESOLVE, "{\"why\":\"seen\",\"happened\":false}");
-	assert_int_equal(desk->command.event, EVENT_FOUND_FAILED);
+	assert_int_equal(desk->command.move.event, EVENT_FOUND_FAILED);
 	decide(desk, DECISION_RESOLVE, "{\"why\":\"seen\",\"happened\":false,\"retry\":false}");
-	assert_int_equal(desk->command.event, EVENT_FOUND_FAILED);
+	assert_int_equal(desk->command.move.event, EVENT_FOUND_FAILED);
 }
 
 /* What the dispatcher sends is not left lying when a person says that it did not arrive. */
@@ -207,14 +207,14 @@ static void what_did_not_happen_is_due_at_once(void **state)
 	struct desk *desk = *state;
 
 	decide(desk, DECISION_RESOLVE, "{\"why\":\"seen\",\"happened\":false,\"retry\":true}");
-	assert_int_equal(desk->command.next_ms, NOW_MS);
+	assert_int_equal(desk->command.move.schedule.next_ms, NOW_MS);
 }
 
 static const struct hash no_hash;
 
 static bool opens_nothing(const struct desk *desk)
 {
-	return memcmp(&desk->command.opens, &no_hash, sizeof(no_hash)) == 0;
+	return memcmp(&desk->command.move.opens, &no_hash, sizeof(no_hash)) == 0;
 }
 
 static void a_reference_opens_the_budget(void **state)
@@ -226,7 +226,7 @@ static void a_reference_opens_the_budget(void **state)
 	decide(desk, DECISION_RESOLVE,
 	       "{\"why\":\"seen\",\"happened\":true,\"reference\":\"pay_1\"}");
 	budget_hash(STR("acme"), STR("pay"), STR("pay_1"), &wanted);
-	assert_memory_equal(&desk->command.opens, &wanted, sizeof(wanted));
+	assert_memory_equal(&desk->command.move.opens, &wanted, sizeof(wanted));
 }
 
 static void a_budget_opens_by_nothing_else(void **state)
@@ -249,10 +249,10 @@ static void the_action_says_how_long_it_is_kept(void **state)
 	struct desk *desk = *state;
 
 	decide(desk, DECISION_RESOLVE, "{\"why\":\"seen\",\"happened\":true}");
-	assert_int_equal(desk->command.retention_ms, 2 * DAY_MS);
+	assert_int_equal(desk->command.move.retention_ms, 2 * DAY_MS);
 	desk->found.operation.action = STR("");
 	decide(desk, DECISION_RESOLVE, "{\"why\":\"seen\",\"happened\":true}");
-	assert_int_equal(desk->command.retention_ms, DAY_MS);
+	assert_int_equal(desk->command.move.retention_ms, DAY_MS);
 }
 
 /* Forgotten earlier, its business could be done twice; a failed one leaves it free at once. */
@@ -263,11 +263,11 @@ static void an_identity_keeps_its_operation(void **state)
 	desk->found.view.has_unique = true;
 	desk->found.view.unique_until_ms = NOW_MS + 5LL * DAY_MS;
 	decide(desk, DECISION_RESOLVE, "{\"why\":\"seen\",\"happened\":true}");
-	assert_int_equal(desk->command.retention_ms, 5LL * DAY_MS);
-	assert_int_equal(desk->command.plain_retention_ms, 2 * DAY_MS);
+	assert_int_equal(desk->command.move.retention_ms, 5LL * DAY_MS);
+	assert_int_equal(desk->command.move.plain_retention_ms, 2 * DAY_MS);
 	desk->found.view.unique_until_ms = NOW_MS - 1;
 	decide(desk, DECISION_RESOLVE, "{\"why\":\"seen\",\"happened\":true}");
-	assert_int_equal(desk->command.retention_ms, 2 * DAY_MS);
+	assert_int_equal(desk->command.move.retention_ms, 2 * DAY_MS);
 }
 
 static void a_release_is_told_in_the_history(void **state)

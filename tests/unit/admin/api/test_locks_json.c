@@ -36,8 +36,8 @@ static int set_up(void **state)
 	page->locks[2] = page->locks[1];
 	page->locks[2].name = STR("service=job");
 	page->locks[2].is_held = false;
-	page->command.locks = page->locks;
-	page->command.lock_count = 3;
+	page->command.locks.locks = page->locks;
+	page->command.locks.lock_count = 3;
 	*state = page;
 	return 0;
 }
@@ -71,7 +71,7 @@ static void a_lock_is_told_whole(void **state)
 	struct page *page = *state;
 
 	page->locks[0] = page->locks[1];
-	page->command.lock_count = 1;
+	page->command.locks.lock_count = 1;
 	assert_string_equal(
 		text_of(page, &all),
 		"{\"locks\":[{\"name\":\"service=api\",\"account\":\"acme\",\"version\":3,"
@@ -117,11 +117,11 @@ static void what_may_be_left_out_is_said(void **state)
 	struct page *page = *state;
 
 	assert_non_null(strstr(text_of(page, &all), "\"next\":null"));
-	page->command.has_more = true;
-	page->command.lock_part = LOCKS_UNKNOWN;
-	page->command.next_before = (struct operation_id){.bytes = {0, 0, 0, 0, 0, 0, 0, 7}};
+	page->command.page.has_more = true;
+	page->command.locks.lock_part = LOCKS_UNKNOWN;
+	page->command.page.next_before = (struct operation_id){.bytes = {0, 0, 0, 0, 0, 0, 0, 7}};
 	assert_non_null(strstr(text_of(page, &all), "\"next\":\"unknown-op_"));
-	page->command.lock_part = LOCKS_AWAITED;
+	page->command.locks.lock_part = LOCKS_AWAITED;
 	assert_non_null(strstr(text_of(page, &all), "\"next\":\"waiting-op_"));
 }
 
@@ -131,17 +131,17 @@ static void held_ones_end_where_the_others_begin(void **state)
 	const struct locks_filter held = {.is_held = true};
 	struct page *page = *state;
 
-	page->command.has_more = true;
-	page->command.lock_part = LOCKS_UNKNOWN;
+	page->command.page.has_more = true;
+	page->command.locks.lock_part = LOCKS_UNKNOWN;
 	assert_non_null(strstr(text_of(page, &held), "\"next\":\"unknown-op_"));
-	page->command.lock_part = LOCKS_AWAITED;
+	page->command.locks.lock_part = LOCKS_AWAITED;
 	assert_non_null(strstr(text_of(page, &held), "\"next\":null"));
 }
 
 static const char *query(struct page *page, const char *text, struct locks_filter *out_filter)
 {
 	*out_filter = (struct locks_filter){0};
-	page->command.limit = 0;
+	page->command.page.limit = 0;
 	return locks_query(str_from(text), &page->mem, out_filter, &page->command);
 }
 
@@ -185,9 +185,9 @@ static void where_a_page_begins_is_read(void **state)
 	struct locks_filter filter;
 
 	assert_null(query(page, "limit=7&cursor=waiting-op_00000000000000000000000007", &filter));
-	assert_int_equal(page->command.limit, 7);
-	assert_int_equal(page->command.lock_part, LOCKS_AWAITED);
-	assert_int_equal(page->command.before.bytes[OPERATION_ID_SIZE - 1], 7);
+	assert_int_equal(page->command.page.limit, 7);
+	assert_int_equal(page->command.locks.lock_part, LOCKS_AWAITED);
+	assert_int_equal(page->command.page.before.bytes[OPERATION_ID_SIZE - 1], 7);
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
 		assert_non_null(query(page, wrong[i], &filter));
 }

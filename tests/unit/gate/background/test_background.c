@@ -256,7 +256,7 @@ static void ask(struct world *world, struct store_command *command)
 static struct store_command find(struct world *world, const struct operation_id *id)
 {
 	struct store_command command = {
-		.kind = STORE_FIND, .by_id = true, .operation = {.id = *id}};
+		.kind = STORE_FIND, .find.by_id = true, .operation = {.id = *id}};
 
 	ask(world, &command);
 	assert_int_equal(command.result, 0);
@@ -309,7 +309,7 @@ static struct store_command claim(struct world *world, const char *path, enum op
 {
 	struct store_command command = {
 		.kind = STORE_CLAIM,
-		.retention_ms = 3600000,
+		.claim.retention_ms = 3600000,
 		.operation =
 			{
 				.account = STR("account"),
@@ -322,7 +322,7 @@ static struct store_command claim(struct world *world, const char *path, enum op
 				.is_dispatched = state == STATE_QUEUED,
 				.probe = probe_of(world, path),
 			},
-		.request =
+		.claim.request =
 			{
 				.method = STR("POST"),
 				.target = str_from(path),
@@ -345,7 +345,7 @@ static struct store_command lose(struct world *world, const char *path)
 	struct store_command claimed = claim(world, path, STATE_RUNNING);
 	struct store_command command = {
 		.kind = STORE_SETTLE,
-		.event = EVENT_LOST_SIGHT,
+		.move.event = EVENT_LOST_SIGHT,
 		.attempt = {.outcome = OUTCOME_UNKNOWN},
 		.attempt_number = claimed.attempt_number,
 		.operation = {.id = claimed.operation.id, .epoch = claimed.operation.epoch},
@@ -372,9 +372,9 @@ static size_t count_outcomes(const struct store_command *command, enum outcome o
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < command->attempt_count; i++)
-		count += command->attempts[i].by != ACTOR_CALLER &&
-			 command->attempts[i].outcome == outcome;
+	for (size_t i = 0; i < command->find.attempt_count; i++)
+		count += command->find.attempts[i].by != ACTOR_CALLER &&
+			 command->find.attempts[i].outcome == outcome;
 	return count;
 }
 
@@ -629,8 +629,8 @@ static void what_is_due_is_asked_after_without_a_wish(void **state)
 	struct store_command claimed = claim(world, "/probed", STATE_RUNNING);
 	struct store_command command = {
 		.kind = STORE_SETTLE,
-		.event = EVENT_LOST_SIGHT,
-		.next_ms = env_wall_ms(&env_machine) + 200,
+		.move.event = EVENT_LOST_SIGHT,
+		.move.schedule.next_ms = env_wall_ms(&env_machine) + 200,
 		.operation = {.id = claimed.operation.id, .epoch = claimed.operation.epoch},
 	};
 

@@ -88,13 +88,13 @@ static void filters_are_read(void **state)
 	assert_null(list("token=a%20b&task=t&action=a.b&reference=p%2F7&state=unknown"
 			 "&limit=7&cursor=" ID,
 			 false, &mem, &command));
-	assert_text(command.filter_token, STR("a b"));
-	assert_text(command.filter_task, STR("t"));
-	assert_text(command.filter_action, STR("a.b"));
-	assert_text(command.filter_reference, STR("p/7"));
-	assert_int_equal(command.filter_state, STATE_UNKNOWN);
-	assert_int_equal(command.limit, 7);
-	operation_id_write(&command.before, id);
+	assert_text(command.list.filter_token, STR("a b"));
+	assert_text(command.list.filter_task, STR("t"));
+	assert_text(command.list.filter_action, STR("a.b"));
+	assert_text(command.list.filter_reference, STR("p/7"));
+	assert_int_equal(command.list.filter_state, STATE_UNKNOWN);
+	assert_int_equal(command.page.limit, 7);
+	operation_id_write(&command.page.before, id);
 	assert_string_equal(id, ID);
 	arena_fini(&mem);
 }
@@ -106,11 +106,11 @@ static void without_filters_a_page_is_of_the_default_size(void **state)
 
 	arena_init(&mem, 4096);
 	assert_null(list("", false, &mem, &command));
-	assert_int_equal(command.limit, 50);
-	assert_int_equal(command.filter_state, 0);
-	assert_int_equal(command.filter_token.len, 0);
+	assert_int_equal(command.page.limit, 50);
+	assert_int_equal(command.list.filter_state, 0);
+	assert_int_equal(command.list.filter_token.len, 0);
 	assert_null(list("limit=200", false, &mem, &command));
-	assert_int_equal(command.limit, STORE_LIST_MAX);
+	assert_int_equal(command.page.limit, STORE_LIST_MAX);
 	arena_fini(&mem);
 }
 
@@ -121,9 +121,9 @@ static void only_an_operator_chooses_the_account(void **state)
 
 	arena_init(&mem, 4096);
 	assert_null(list("account=other", false, &mem, &command));
-	assert_int_equal(command.filter_account.len, 0);
+	assert_int_equal(command.page.filter_account.len, 0);
 	assert_null(list("account=other", true, &mem, &command));
-	assert_text(command.filter_account, STR("other"));
+	assert_text(command.page.filter_account, STR("other"));
 	arena_fini(&mem);
 }
 

@@ -87,10 +87,10 @@ static struct store_command a_find(struct arena *mem)
 		.mem = mem,
 		.operation = an_operation(ID),
 		.approval = an_approval(),
-		.request = {.method = STR("POST"),
-			    .target = STR("/pay?x=1"),
-			    .body = STR("{\"amount\":9}"),
-			    .has_body = true},
+		.find.request = {.method = STR("POST"),
+				 .target = STR("/pay?x=1"),
+				 .body = STR("{\"amount\":9}"),
+				 .has_body = true},
 	};
 }
 
@@ -120,9 +120,9 @@ static void whoever_answers_is_told_all(void **state)
 
 	begin(&written, &json);
 	find = a_find(&written.mem);
-	find.previous = an_operation(OTHER).id;
-	find.previous_ms = 1769847300250;
-	find.previous_shown = STR("{\"command\":{\"amount\":5,\"to\":\"x\"}}");
+	find.find.previous = an_operation(OTHER).id;
+	find.find.previous_ms = 1769847300250;
+	find.find.previous_shown = STR("{\"command\":{\"amount\":5,\"to\":\"x\"}}");
 	approval_found_json(&json, &find, written.settings);
 	finish(&written);
 	assert_member(written.json, "/operation/id", ID);
@@ -162,7 +162,7 @@ static void a_body_without_a_command_is_made_visible(void **state)
 	begin(&written, &json);
 	find = a_find(&written.mem);
 	find.approval.shown = STR("{\"summary\":\"s\",\"command\":null}");
-	find.request.body = STR("a=\x1b[2J");
+	find.find.request.body = STR("a=\x1b[2J");
 	approval_found_json(&json, &find, written.settings);
 	finish(&written);
 	assert_type(written.json, "/command", JSON_NULL);
@@ -212,18 +212,18 @@ static void equal_ones_of_a_page_name_each_other(void **state)
 					   an_operation("op_01KGAC9FDT1111111111111111")};
 	struct store_approval approvals[3] = {an_approval(), an_approval(), an_approval()};
 	struct store_command list = {.kind = STORE_APPROVALS,
-				     .found = found,
-				     .approvals = approvals,
-				     .found_count = 3,
-				     .has_more = true,
-				     .is_past = true};
+				     .list.found = found,
+				     .list.approvals = approvals,
+				     .list.found_count = 3,
+				     .page.has_more = true,
+				     .list.is_past = true};
 	struct written written;
 	struct json_writer json;
 
 	approvals[2].alike.bytes[0] = 1;
 	begin(&written, &json);
 	list.mem = &written.mem;
-	list.next_before = found[2].id;
+	list.page.next_before = found[2].id;
 	approval_list_json(&json, &list, written.settings);
 	finish(&written);
 	assert_number(written.json, "/approvals/0/alike", 1);

@@ -196,6 +196,7 @@ static void what_the_gate_sees_to_is_waited_for(void **state)
 static void a_find_tells_the_rules(void **state)
 {
 	struct store_command find = {
+		.kind = STORE_FIND,
 		.operation = an_operation(STATE_RUNNING),
 		.view = {.has_unique = true,
 			 .has_lock = true,
@@ -231,7 +232,7 @@ static void a_find_tells_the_rules(void **state)
 
 static void no_rules_are_no_members(void **state)
 {
-	struct store_command find = {.operation = an_operation(STATE_RUNNING)};
+	struct store_command find = {.kind = STORE_FIND, .operation = an_operation(STATE_RUNNING)};
 	struct written written;
 
 	write_found(&written, &find);
@@ -244,6 +245,7 @@ static void no_rules_are_no_members(void **state)
 static void a_lock_that_nobody_holds_names_nobody(void **state)
 {
 	struct store_command find = {
+		.kind = STORE_FIND,
 		.operation = an_operation(STATE_COMPLETED),
 		.view = {.has_lock = true, .lock_name = STR("service=web")},
 	};
@@ -257,7 +259,7 @@ static void a_lock_that_nobody_holds_names_nobody(void **state)
 /* One whose action honours none, or is not declared any more, has none to show. */
 static void the_downstream_key_is_shown_where_there_is_one(void **state)
 {
-	struct store_command find = {.operation = an_operation(STATE_RUNNING)};
+	struct store_command find = {.kind = STORE_FIND, .operation = an_operation(STATE_RUNNING)};
 	static const char *const without[] = {"tell", "gone", ""};
 	struct written written;
 
@@ -276,8 +278,10 @@ static void the_downstream_key_is_shown_where_there_is_one(void **state)
 static void whoever_retried_it_is_named(void **state)
 {
 	struct operation_id retries[2] = {0};
-	struct store_command find = {
-		.operation = an_operation(STATE_FAILED), .retries = retries, .retry_count = 2};
+	struct store_command find = {.kind = STORE_FIND,
+				     .operation = an_operation(STATE_FAILED),
+				     .find.retries = retries,
+				     .find.retry_count = 2};
 	struct written written;
 
 	assert_true(operation_id_read(STR(ID), &retries[1]));
@@ -359,11 +363,12 @@ static void a_page_says_where_the_next_one_begins(void **state)
 {
 	struct store_operation operations[2] = {an_operation(STATE_RUNNING),
 						an_operation(STATE_FAILED)};
-	struct store_command list = {.found = operations, .found_count = 2, .has_more = true};
+	struct store_command list = {
+		.list.found = operations, .list.found_count = 2, .page.has_more = true};
 	struct written written;
 	struct json_writer json;
 
-	list.next_before = operations[1].id;
+	list.page.next_before = operations[1].id;
 	buf_init(&written.text, 64 * 1024);
 	arena_init(&written.mem, 1024 * 1024);
 	json_writer_init(&json, &written.text);
@@ -376,8 +381,8 @@ static void a_page_says_where_the_next_one_begins(void **state)
 	assert_null(json_at(written.json, STR("/operations/0/attempts")));
 	assert_null(json_at(written.json, STR("/operations/0/account")));
 	assert_member(written.json, "/next", ID);
-	list.has_more = false;
-	list.found_count = 0;
+	list.page.has_more = false;
+	list.list.found_count = 0;
 	buf_clear(&written.text);
 	json_writer_init(&json, &written.text);
 	json_open_object(&json);

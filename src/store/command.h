@@ -1,0 +1,397 @@
+/*
+ * The commands of the store: for each kind, its input and its result.
+ *
+ * A command is a tagged union. `kind` selects one member, and only that member may be read or
+ * written. The fields before the union have the same meaning for every kind that uses them.
+ * Result codes are in store.h.
+ */
+#ifndef STORE_COMMAND_H
+#define STORE_COMMAND_H
+
+#include "base/arena.h"
+#include "core/fingerprint/header_digests.h"
+#include "core/rules/rule_facts.h"
+#include "store/record.h"
+#include "store/repeat.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum store_kind {
+	STORE_CLAIM,	/* take the token and begin an attempt, or say who has it */
+	STORE_SETTLE,	/* the end of one sending: event, answer, and how the attempt ended */
+	STORE_MOVE,	/* an event from a person or the gate: cancel, resolve */
+	STORE_NOTE,	/* record an attempt of operation.id; lazy: durable with a later batch or
+			   within a second, and before a find or list. See store_note() */
+	STORE_TELL,	/* see store_tell(); lazy */
+	STORE_AMEND,	/* whether an attempt's answer was delivered; lazy. See store_amend() */
+	STORE_TAKE,	/* pick up queued operations that are due, for the dispatcher */
+	STORE_DUE,	/* hand out unknown operations and jobs that are due; they keep their
+			   state, and are due again after STORE_LEASE_MS */
+	STORE_POSTPONE, /* when the gate asks after an unknown one of that epoch again, and what
+			   it learned just now */
+	STORE_RELEASE,	/* take the lock away from an operation by force */
+	STORE_LOCKS,	/* a page of locks that are held or waited for, in the order of their parts
+			 */
+	STORE_BUDGETS,	/* a page of budgets that are open, newest first; of one account only those
+			   whose opener is still known */
+	STORE_FIND,	/* one operation, by id or by account and token, with answer, attempts, view
+			   and whoever retried it */
+	STORE_LIST,	/* a page, newest first */
+	STORE_APPROVE,	/* one person agrees */
+	STORE_DENY,	/* one person says no, and that is its end */
+	STORE_ASK_AGAIN, /* another question in place of the one that stands, whose answers are void
+			  */
+	STORE_LAPSE,	 /* cancel what nobody has agreed to in time, a bounded number at a time */
+	STORE_APPROVALS, /* a page of questions, those that wait first, each of both newest first */
+	STORE_NOTICES,	 /* what is to be told of questions, and due; see `notices` */
+	STORE_NOTICED,	 /* it has been told, or is to be told again then */
+	STORE_PURGE,	 /* forget what has expired, a bounded number at a time */
+	STORE_COUNT_STATES,
+	STORE_KEEP,   /* keep `document`, in place of the one that had its kind and name */
+	STORE_DROP,   /* forget the document of that kind and name */
+	STORE_KEPT,   /* all documents of a kind */
+	STORE_ROTATE, /* end the audit log's epoch: new keys. STORE_LOST: the last end is not
+			 published yet; STORE_FULL: STORE_EPOCHS_MAX; STORE_ABSENT: the keys cannot
+			 be made, logged */
+	STORE_ERASE,  /* erase the data key of an epoch that has ended. STORE_LOST: it has not;
+			 STORE_EXISTS: it is erased; STORE_ABSENT: there is no such epoch */
+
+	STORE_DELIVERED, /* a caller was given the result of operation.id; see store_repeat */
+
+	STORE_ACKNOWLEDGE, /* end the restore hold; see `administration`. STORE_ABSENT: none */
+	STORE_SNAPSHOT,	   /* SQLite only; see sqlite/snapshot.h. STORE_LOST: it has failed */
+};
+
+/* Where a lock is in the list of them. */
+enum store_lock_part {
+	LOCKS_RUNNING, /* its holder runs */
+	LOCKS_UNKNOWN, /* its holder is unknown */
+	LOCKS_AWAITED, /* nobody holds it, somebody waits for it */
+	LOCKS_PARTS,
+};
+
+/* What a STORE_TAKE needs to share the dispatcher among accounts. */
+struct store_sharing {
+	size_t concurrency;	  /* the limit on requests in flight */
+	const uint64_t *accounts; /* fair_account() of each request in flight */
+	size_t count;
+	int64_t cursor; /* in and out: the round-robin position; 0 at first */
+};
+
+enum snapshot_step { SNAPSHOT_BEGIN, SNAPSHOT_POLL, SNAPSHOT_END };
+
+struct store_snapshot {
+	enum snapshot_step step; /* the other fields are results */
+	bool is_ready;
+	int64_t pages, copied;
+	const char *failure; /* a literal, or NULL */
+};
+
+/* The client on whose behalf a claim, find, move or list runs. Zero for the gateway itself. */
+struct store_caller {
+	/* Its account under schema 8, if that differs. Only rows from before the migration count.
+	 */
+	struct str legacy_account;
+
+	/*
+	 * Its current credential headers, as lines. A claim or a find by id stores them in a
+	 * pending operation's request, and a queued operation is then due at once. A find adds no
+	 * header, and counts only if attempt.agent created the operation.
+	 */
+	struct str credentials;
+
+	/*
+	 * If these differ from an operation's headers, a claim is not its retry and cannot reuse
+	 * it, a find is STORE_WITHHELD, and a list leaves it out.
+	 */
+	struct header_check headers;
+	struct header_difference difference; /* out: find, list */
+};
+
+/* When the gateway next attends to an operation or a notification. */
+struct store_schedule {
+	int64_t next_ms;    /* Unix time; 0: never; INT64_MAX in a postpone: given up */
+	int64_t planned_ms; /* the clock reading that next_ms is based on; 0: set on submission */
+};
+
+/*
+ * STORE_CLAIM. In: operation (account, token, fingerprint, method, path, action, upstream,
+ * retry_of, is_dispatched, and `state` unless it is to be running) and the attempt that begins.
+ *
+ *   0                 a new operation has its id, state, epoch and times; one that was picked up
+ *                     has all fields. attempt_number is set, and `fence` if it holds a lock
+ *   STORE_EXISTS      all fields, with the response if the claim is the same request
+ *   FAIL_UNCERTAIN    id, attempt_number and an epoch above 0 if it would be the caller's
+ *
+ * A claim that queues for a lock needs operation.is_dispatched, and is done with the state queued.
+ *
+ * `approval` holds the approval request, if any: needed, for_ms, policy, alike, shown, asked_by,
+ * asked_agent, unless_known and agent_hash. It needs `request`. If an approver must decide, the
+ * store makes the operation awaiting_approval and the dispatcher's; otherwise approval.needed ends
+ * as 0. The operation holds its business key and budget while it waits, and queues for its lock
+ * once it is approved.
+ */
+struct store_claim {
+	struct rule_facts rules;
+	const struct rule_facts *legacy_rules; /* under caller.legacy_account; or NULL */
+	struct store_request request;	       /* if it is to be stored */
+	struct store_repeat repeat;
+	/* The key that an earlier release derived for this request; or empty. It is looked up if
+	 * operation.token is not stored, and never stored itself. */
+	struct str former_token;
+	bool may_pick_up;     /* a queued operation with this fingerprint becomes running */
+	int64_t intake;	      /* the row of counterfoil.intake that it consumes; or 0 */
+	size_t waiting_max;   /* for queued and for unapproved operations, each; 0: no limit */
+	int64_t retention_ms; /* once terminal; at least rules.unique_ms with a business key */
+	int64_t plain_retention_ms; /* once failed or cancelled; 0: retention_ms */
+	int64_t tombstone_ms;	    /* how long a purged key is STORE_EXPIRED; 0: it is free */
+
+	/* out */
+	bool did_pick_up; /* it existed, and is now the caller's */
+	struct store_earlier earlier;
+};
+
+/*
+ * STORE_SETTLE and STORE_MOVE. In: operation.id and .epoch, and .account unless any will do. The
+ * reference, resource, reason and decided_by replace the stored ones where given; a settlement
+ * that does not queue the operation again always replaces the last two. A settlement that also has
+ * the claim's fields spares the audit log a read. It ends attempt `attempt_number` (0: none) with
+ * attempt.outcome; a move records `attempt` unless its outcome is 0.
+ *
+ * Out: a settlement has id, state, epoch and times; a move and STORE_LOST have all fields. A move
+ * that resends sets `fence`, and after FAIL_UNCERTAIN has the operation to settle but not to send.
+ *
+ * EVENT_ACCEPTED stores operation.job, `answer` and the schedule. The operation stays running
+ * across restarts, with its lock and request. STORE_DUE hands it out, STORE_POSTPONE updates
+ * job.state, and a move ends it. A job is never resent, and loses its response if it fails.
+ */
+struct store_move {
+	enum operation_event event;
+	struct store_answer answer;	/* to store; status 0: none */
+	struct store_schedule schedule; /* if it ends unknown, or queued for the dispatcher */
+	struct hash opens; /* the budget that a success opens, unless it is open; all zero: none */
+	int64_t retention_ms, plain_retention_ms; /* as in a claim */
+	bool any_epoch;				  /* move: ignore operation.epoch */
+	/* move: STORE_REUSED if another operation of the account and action has
+	 * operation.reference, or failed indistinguishably. Unless the move is a failure, only the
+	 * same path counts. */
+	bool checks_reference;
+	bool is_untried; /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
+};
+
+/* STORE_FIND. Out: also all of `operation`, `approval` and `view`. */
+struct store_find {
+	bool by_id; /* by operation.id, within operation.account if given; else by account and key
+		     */
+	bool leases_probe; /* reserve a pending operation until it changes; or STORE_LOCKED */
+
+	/* out */
+	struct store_request request;	/* by id, if one is stored */
+	struct store_attempt *attempts; /* oldest first */
+	size_t attempt_count;
+	struct operation_id *retries; /* operations that name this one as retry_of */
+	size_t retry_count;	      /* STORE_WAITERS_LISTED at most */
+
+	/* out, if it needed approval */
+	struct operation_id *alike; /* others that wait with an equal approval.alike */
+	size_t alike_count;	    /* STORE_WAITERS_LISTED at most */
+	/* The newest completed, approved operation of the account and action; zero: none. */
+	struct operation_id previous;
+	int64_t previous_ms;
+	struct str previous_shown;
+};
+
+/* The paging of STORE_LIST, STORE_APPROVALS, STORE_LOCKS and STORE_BUDGETS. */
+struct store_page {
+	struct str filter_account;  /* empty: any */
+	struct operation_id before; /* next_before of the previous page; all zero: the first page */
+	size_t limit;		    /* 1 to STORE_LIST_MAX */
+
+	/* out */
+	bool has_more; /* also after an empty page, if the filter matches little */
+	struct operation_id next_before; /* for locks and budgets a position, not an operation */
+};
+
+/*
+ * STORE_LIST and STORE_APPROVALS. An empty or zero filter matches everything. Approvals take only
+ * filter_state, where STATE_AWAITING_APPROVAL selects the pending ones.
+ */
+struct store_list {
+	struct str filter_token, filter_task, filter_run, filter_action;
+	struct str filter_reference; /* upstream resource ID or upstream idempotency key */
+	const struct business_key *filter_business; /* any key of this list */
+	int64_t filter_from_ms, filter_to_ms;	    /* created in [from, to) */
+	enum operation_state filter_state;
+	bool is_past; /* approvals, in and out: the page starts among the decided ones */
+
+	/* out */
+	struct store_operation *found;	  /* without responses */
+	struct store_approval *approvals; /* one for each of `found`; in a list without `shown` */
+	size_t found_count;
+	size_t withheld_count; /* left out for the caller's headers */
+};
+
+struct store_locks {
+	enum store_lock_part lock_part; /* in and out: the part in which the page starts */
+	struct store_lock *locks;	/* out */
+	size_t lock_count;
+};
+
+struct store_budgets {
+	struct store_budget *budgets; /* out */
+	size_t budget_count;
+};
+
+/*
+ * STORE_TAKE and STORE_DUE. In: operation.upstream, and for a take the attempt to record for each.
+ *
+ * A take starts the queued operations that are due and whose lock is free and at the expected
+ * version. It cancels those whose version has moved. An operation scheduled in the future is due,
+ * because the clock was set back. After FAIL_UNCERTAIN, settle the errands without sending them.
+ */
+struct store_take {
+	size_t limit;		       /* to STORE_ERRANDS_MAX */
+	struct store_sharing *sharing; /* take; NULL: strictly by due time */
+
+	/* out */
+	struct store_errand *errands; /* with their requests */
+	size_t errand_count;
+	struct operation_id *cancelled; /* if there are many, the rest are still due */
+	size_t cancelled_count;
+	int64_t due_ms; /* of the next one; 0: none is known */
+};
+
+/* STORE_LAPSE. An approval request from the future expires at once: the clock was set back. */
+struct store_lapse {
+	size_t limit; /* to STORE_ERRANDS_MAX */
+
+	/* out */
+	struct operation_id *cancelled;
+	size_t cancelled_count;
+	bool has_more;
+	int64_t due_ms;	   /* when the next one expires; 0: none is pending */
+	int64_t oldest_ms; /* when the oldest pending one was created; 0: none */
+};
+
+/*
+ * STORE_NOTICES. If a claim sets approval.is_told, each change of its approval request stores a
+ * notification in the same transaction.
+ */
+struct store_notices {
+	size_t limit; /* to STORE_ERRANDS_MAX */
+
+	/* out */
+	struct store_notice *notices; /* those that are due, oldest first */
+	size_t notice_count;
+	size_t notices_waiting; /* undelivered; STORE_NOTICES_COUNTED at most */
+	int64_t due_ms;		/* of the next one; 0: none */
+};
+
+/* STORE_NOTICED. An unknown notification is no error. */
+struct store_noticed {
+	struct store_notice notice;	/* id and number */
+	struct store_schedule schedule; /* next_ms 0: it was delivered */
+};
+
+struct store_purge {
+	int64_t tombstone_ms; /* as in a claim */
+
+	/* out */
+	uint64_t purged, tombstones; /* operations and tombstones deleted */
+	bool has_more;
+};
+
+/*
+ * STORE_KEEP and STORE_DROP, which needs only the document's kind and name. A missing or long
+ * name, or a long value, is FAIL_LIMIT.
+ */
+struct store_keep {
+	struct store_document document;		    /* out, keep: updated_ms */
+	struct store_administration administration; /* its audit entry, in the same transaction */
+	bool must_be_new;			    /* keep: otherwise STORE_EXISTS */
+};
+
+struct store_kept {
+	enum document_kind kind;
+	struct store_document *documents; /* out: by name */
+	size_t document_count;
+};
+
+/* STORE_ROTATE and STORE_ERASE. operation.decided_by (empty: the gateway) and .reason are logged.
+ */
+struct store_epoch {
+	uint32_t log_epoch; /* rotate: out, the new epoch. erase: in */
+	bool prunes;	    /* erase: also delete its entries, where nothing needs them */
+};
+
+struct store_inbox;
+struct store_command;
+typedef void (*store_done)(struct store_command *command);
+
+/*
+ * A command: filled by the caller, owned by the store from store_submit() until `done`
+ * runs, and then the caller's again. Strings are borrowed for that time. Result strings
+ * live in `mem`, which the caller does not touch meanwhile.
+ */
+struct store_command {
+	enum store_kind kind;
+	int result;		  /* out */
+	struct arena *mem;	  /* for results; a ceiling that is reached is FAIL_MEMORY */
+	struct store_inbox *home; /* whose loop gets the answer */
+	store_done done;
+	void *owner; /* the caller's */
+
+	/* The operation that the command concerns, if there is one. */
+	struct store_caller caller;
+	struct store_operation operation; /* in: which, and what to set. out: as it is stored */
+	struct store_attempt attempt;	  /* the entry for its history */
+	uint32_t attempt_number;	  /* of that entry */
+	struct store_approval approval;	  /* its approval request */
+	struct store_rule_view view;	  /* out: its business key, lock and budget */
+	uint64_t fence;			  /* out: the fencing token to send it with */
+	bool makes_due; /* out: something has become due, so wake the background thread */
+
+	union {
+		struct store_claim claim;
+		struct store_move move; /* also STORE_SETTLE */
+		struct store_schedule postpone;
+		struct store_find find;
+		struct store_consent consent; /* STORE_APPROVE, STORE_DENY */
+		struct store_take take;	      /* also STORE_DUE */
+		struct store_lapse lapse;
+		struct store_notices notices;
+		struct store_noticed noticed;
+		struct store_purge purge;
+		uint64_t counts[STATE_COUNT]; /* STORE_COUNT_STATES: out */
+		struct store_keep keep;	      /* also STORE_DROP */
+		struct store_kept kept;
+		struct store_administration administration; /* STORE_TELL, STORE_ACKNOWLEDGE */
+		struct store_epoch epoch;		    /* STORE_ROTATE, STORE_ERASE */
+		struct store_snapshot snapshot;
+		struct {
+			struct store_page page;
+			union {
+				struct store_list list; /* also STORE_APPROVALS */
+				struct store_locks locks;
+				struct store_budgets budgets;
+			};
+		};
+	};
+
+	/* the store's */
+	struct store_operation *record;	 /* what becomes `operation` */
+	struct store_approval *question; /* and what becomes `approval` */
+	int64_t busy_since_us;		 /* when it was first deferred; or 0 */
+	struct store_command *next;
+};
+
+/* The result of a find; all zero for another kind, such as a move that is reported like one. */
+static inline const struct store_find *store_found(const struct store_command *command)
+{
+	static const struct store_find nothing;
+
+	return command->kind == STORE_FIND ? &command->find : &nothing;
+}
+
+#endif
