@@ -1,3 +1,6 @@
+# In layer order: each part may include headers only from the parts above it.
+sources += files('admin.h')
+
 subdir('api')
 subdir('access')
 subdir('console')

@@ -1,22 +1,26 @@
+# In layer order: each part may include headers only from the parts above it.
 sources += files(
   'access_token.c',
   'backoff.c',
   'caller.c',
   'graphql.c',
-  'graphql_response.c',
   'grpc_web.c',
   'nearest.c',
   'operation.c',
   'operation_id.c',
   'outcome.c',
-  'redirect.c',
+  'path.c',
   'query.c',
+  'redirect.c',
   'secret.c',
   'secret_field.c',
   'text.c',
-  'token.c',
-  'webhook.c')
+  'token.c')
 
-subdir('fingerprint')
 subdir('command')
+subdir('fingerprint')
 subdir('rules')
+
+sources += files(
+  'graphql_response.c',
+  'webhook.c')

@@ -7,7 +7,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
-#include "core/rules/rule.h"
+#include "core/command/rule.h"
 
 /* Header names. NULL where a scheme has no such header. */
 struct webhook_headers {

@@ -1,10 +1,14 @@
+# In layer order: each part may include headers only from the parts above it.
 sources += files(
-  'drill.c',
   'folder.c',
   'interrupt.c')
 
-subdir('scenario')
-subdir('cases')
-subdir('wire')
-subdir('rehearsal')
 subdir('report')
+subdir('scenario')
+subdir('wire')
+subdir('cases')
+subdir('rehearsal')
+
+sources += files(
+  'drill.c',
+  'init.c')

@@ -1,18 +1,21 @@
+# In layer order: each part may include headers only from the parts above it.
 sources += files(
-  'gate.c',
-  'generation.c',
+  'gate.h',
+  'headers.c',
   'memory_limit.c',
   'policy.c',
   'problem.c',
   'reads.c',
   'restore_hold.c',
-  'worker.c')
+  'waiting.c')
 
+subdir('view')
+subdir('credential')
+subdir('caller')
+subdir('approval')
+subdir('upstream')
+subdir('background')
 subdir('flow')
 subdir('http')
-subdir('caller')
-subdir('upstream')
-subdir('probe')
-subdir('background')
-subdir('view')
 subdir('peers')
+subdir('server')

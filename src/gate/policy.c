@@ -10,7 +10,7 @@
 #include "gate/policy.h"
 
 #include "core/fingerprint/fingerprint.h"
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 #include "gate/http/query.h"
 
 enum { FIRST_LOOK_MS = 1000 }; /* a service that was just lost sight of has a moment */

@@ -12,7 +12,7 @@
 #include "core/graphql.h"
 #include "core/query.h"
 #include "core/text.h"
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 
 enum { GRAPHQL_PARAMETERS_MAX = 4 };
 

@@ -7,7 +7,7 @@
 #include "mcp/listener.h"
 
 #include "base/err.h"
-#include "mcp/http/http.h"
+#include "mcp/session/http.h"
 
 #include <errno.h>
 #include <fcntl.h>

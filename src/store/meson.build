@@ -1,19 +1,22 @@
+# In layer order: each part may include headers only from the parts above it.
 sources += files(
-  'audit_state.c',
   'chain.c',
   'committer.c',
   'deferred.c',
   'directory.c',
   'note_backlog.c',
   'notes.c',
-  'protection.c',
-  'replay_cache.c',
-  'stats.c')
+  'protection.c')
 
-subdir('backup')
+subdir('publish')
 subdir('logic')
 subdir('sqlite')
 subdir('postgres')
-subdir('publish')
+subdir('backup')
 subdir('cluster')
 subdir('migrate')
+
+sources += files(
+  'audit_state.c',
+  'replay_cache.c',
+  'stats.c')

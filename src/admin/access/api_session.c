@@ -12,7 +12,7 @@
 #include "admin/access/shared_session.h"
 #include "auth/cookie.h"
 #include "base/err.h"
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 
 enum { COOKIE_LINE_MAX = 512 };
 

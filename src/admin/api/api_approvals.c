@@ -10,9 +10,9 @@
 #include "admin/api/api.h"
 
 #include "core/rules/approval.h"
+#include "gate/approval/question.h"
 #include "gate/background/background.h"
 #include "gate/caller/account.h"
-#include "gate/flow/question.h"
 #include "gate/http/query.h"
 #include "gate/peers/peers.h"
 #include "gate/policy.h"

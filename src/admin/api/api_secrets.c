@@ -12,7 +12,7 @@
 
 #include "base/err.h"
 #include "core/secret.h"
-#include "gate/upstream/credential.h"
+#include "gate/credential/credential.h"
 
 struct secret_change {
 	struct str name, value; /* an empty value: it goes */

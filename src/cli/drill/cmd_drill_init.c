@@ -6,7 +6,7 @@
  */
 #include "cli/command.h"
 
-#include "drill/scenario/init.h"
+#include "drill/init.h"
 
 #include <errno.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "cli/view/table.h"
 #include "mcp/process/tool_list.h"
 #include "mcp/protocol/message.h"
-#include "mcp/write/kind.h"
+#include "mcp/session/kind.h"
 
 static const struct table_column columns[] = {
 	{"TOOL", MCP_TOOL_NAME_MAX}, {"KIND", 32}, {"REASON", 80}};

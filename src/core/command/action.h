@@ -10,8 +10,8 @@
 
 #include "core/command/matcher.h"
 #include "core/command/route.h"
+#include "core/command/rule.h"
 #include "core/outcome.h"
-#include "core/rules/rule.h"
 #include "json/json.h"
 
 #include <stdbool.h>

@@ -16,8 +16,8 @@
 #include "core/command/command_internal.h"
 
 #include "base/err.h"
+#include "core/command/alike.h"
 #include "core/nearest.h"
-#include "core/rules/alike.h"
 #include "core/text.h"
 
 /* Names of the body are spelled in a pointer up to here; beyond, it points at the object. */

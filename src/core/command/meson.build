@@ -1,5 +1,6 @@
 sources += files(
   'action.c',
+  'alike.c',
   'command.c',
   'command_fault.c',
   'command_field.c',

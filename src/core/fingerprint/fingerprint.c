@@ -9,13 +9,13 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "core/command/alike.h"
 #include "core/fingerprint/coding.h"
 #include "core/fingerprint/form.h"
 #include "core/fingerprint/form_tree.h"
 #include "core/fingerprint/media_type.h"
 #include "core/fingerprint/multipart.h"
 #include "core/query.h"
-#include "core/rules/alike.h"
 #include "core/text.h"
 #include "json/json.h"
 

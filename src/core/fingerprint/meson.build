@@ -7,5 +7,4 @@ sources += files(
   'header_digests.c',
   'media_type.c',
   'multipart.c',
-  'parameters.c',
-  'path.c')
+  'parameters.c')

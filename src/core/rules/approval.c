@@ -8,8 +8,8 @@
 #include "core/rules/approval.h"
 
 #include "base/err.h"
+#include "core/command/alike.h"
 #include "core/command/money.h"
-#include "core/rules/alike.h"
 #include "core/rules/template.h"
 #include "core/text.h"
 

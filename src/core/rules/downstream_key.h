@@ -8,8 +8,8 @@
 #define CORE_DOWNSTREAM_KEY_H
 
 #include "base/buf.h"
+#include "core/command/rule.h"
 #include "core/operation.h"
-#include "core/rules/rule.h"
 
 enum { DOWNSTREAM_KEY_TEXT = 32 };
 enum { DOWNSTREAM_KEY_NO_PLACE = 1 };

@@ -8,9 +8,9 @@
  */
 #include "core/rules/match.h"
 
+#include "core/command/alike.h"
 #include "core/command/timestamp.h"
 #include "core/query.h"
-#include "core/rules/alike.h"
 #include "core/rules/distinct.h"
 #include "core/rules/response.h"
 #include "core/rules/template.h"

@@ -1,5 +1,4 @@
 sources += files(
-  'alike.c',
   'approval.c',
   'distinct.c',
   'downstream_key.c',

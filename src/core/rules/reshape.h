@@ -2,7 +2,7 @@
 #ifndef CORE_RESHAPE_H
 #define CORE_RESHAPE_H
 
-#include "core/rules/rule.h"
+#include "core/command/rule.h"
 
 /* `hit` after found.rename, sharing its values; NULL without memory. */
 const struct json_value *reshape_rename(const struct rule_inquiry *inquiry,

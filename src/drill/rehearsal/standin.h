@@ -8,7 +8,7 @@
 #ifndef DRILL_STANDIN_H
 #define DRILL_STANDIN_H
 
-#include "core/rules/rule.h"
+#include "core/command/rule.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,5 +1,4 @@
 sources += files(
-  'init.c',
   'names.c',
   'place.c',
   'scenario.c',

@@ -17,9 +17,9 @@
 #include "base/err.h"
 #include "base/fair.h"
 #include "config/mcp.h"
+#include "gate/approval/question.h"
 #include "gate/background/background_internal.h"
 #include "gate/background/errand.h"
-#include "gate/flow/question.h"
 #include "gate/peers/peers.h"
 
 #include <stdlib.h>

@@ -12,7 +12,7 @@
 
 #include "gate/caller/caller_jwt.h"
 #include "gate/caller/carriers.h"
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 
 #include "auth/callers.h"
 #include "base/err.h"

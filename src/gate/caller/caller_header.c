@@ -8,7 +8,7 @@
 
 #include "core/text.h"
 #include "gate/caller/account.h"
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 
 static enum problem refuse(struct problem_facts *facts, enum problem problem, const char *detail)
 {

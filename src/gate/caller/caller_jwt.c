@@ -9,7 +9,7 @@
 #include "auth/jwt.h"
 #include "gate/caller/account.h"
 #include "gate/caller/issuer.h"
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 
 #include "base/err.h"
 

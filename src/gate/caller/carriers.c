@@ -20,8 +20,8 @@
 #include "gate/caller/names.h"
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
-#include "gate/http/headers.h"
-#include "gate/upstream/credential.h"
+#include "gate/credential/credential.h"
+#include "gate/headers.h"
 
 #include <stdlib.h>
 

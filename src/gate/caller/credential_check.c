@@ -11,7 +11,7 @@
 #include "gate/caller/caller_jwt.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/tenant.h"
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 
 enum { LINES_MAX = 256 * 1024 };
 

@@ -4,7 +4,6 @@ sources += files(
   'inbox.c',
   'inquiry.c',
   'parse.c',
-  'question.c',
   'relay.c',
   'repeat.c',
   'step_10_receive.c',
@@ -25,5 +24,4 @@ sources += files(
   'step_66_stream.c',
   'step_70_settle.c',
   'step_80_answer.c',
-  'step_90_finish.c',
-  'waiting.c')
+  'step_90_finish.c')

@@ -6,8 +6,8 @@
  * resource shows it; or, where it wishes to wait, its end. Where people were faster than our look,
  * we look at what there is by then, once.
  */
+#include "gate/approval/question.h"
 #include "gate/caller/caller.h"
-#include "gate/flow/question.h"
 #include "gate/flow/request.h"
 
 #include "base/err.h"

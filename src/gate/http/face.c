@@ -8,7 +8,7 @@
 #include "gate/caller/carriers.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/request.h"
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 #include "gate/http/request_line.h"
 #include "gate/http/sdk.h"
 #include "gate/http/sigv4.h"

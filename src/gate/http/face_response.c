@@ -2,8 +2,8 @@
  * Renders the result of a protected request as an HTTP response, with the operation's headers.
  */
 #include "gate/flow/request.h"
+#include "gate/headers.h"
 #include "gate/http/face.h"
-#include "gate/http/headers.h"
 #include "gate/http/links.h"
 #include "gate/http/sdk.h"
 #include "gate/http/stripe_error.h"

@@ -7,7 +7,7 @@
  */
 #include "gate/http/links.h"
 
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 #include "gate/policy.h"
 
 struct rewriter {

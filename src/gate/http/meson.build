@@ -1,7 +1,6 @@
 sources += files(
   'face.c',
   'face_response.c',
-  'headers.c',
   'links.c',
   'pass.c',
   'problem_format.c',

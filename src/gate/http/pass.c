@@ -10,13 +10,13 @@
 #include "gate/http/pass.h"
 
 #include "gate/caller/caller.h"
-#include "gate/http/headers.h"
+#include "gate/credential/credential.h"
+#include "gate/headers.h"
 #include "gate/http/links.h"
 #include "gate/http/request_line.h"
 #include "gate/http/sigv4.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
-#include "gate/upstream/credential.h"
 
 enum {
 	PASS_UPLOAD_MAX = 256 * 1024,  /* bytes from the client that wait for the service */

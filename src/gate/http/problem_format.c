@@ -4,7 +4,7 @@
  */
 #include "gate/http/problem_format.h"
 
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 #include "gate/http/sdk.h"
 #include "gate/http/sigv4.h"
 

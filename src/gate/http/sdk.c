@@ -10,7 +10,7 @@
 
 #include "core/text.h"
 #include "gate/caller/names.h"
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 
 #include <ctype.h>
 

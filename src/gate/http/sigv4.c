@@ -6,7 +6,7 @@
  */
 #include "gate/http/sigv4.h"
 
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 #include "gate/http/sdk.h"
 
 /* The value after `prefix` in "AWS4-HMAC-SHA256 Credential=..., SignedHeaders=..., ...". */

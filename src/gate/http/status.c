@@ -7,7 +7,7 @@
 #include "gate/caller/caller.h"
 #include "gate/caller/carriers.h"
 #include "gate/flow/inquiry.h"
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 #include "gate/http/links.h"
 #include "gate/http/query.h"
 #include "gate/policy.h"

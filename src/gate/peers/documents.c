@@ -2,7 +2,7 @@
 #include "gate/peers/internal.h"
 
 #include "core/secret.h"
-#include "gate/upstream/secrets.h"
+#include "gate/credential/secrets.h"
 
 #include <stdlib.h>
 

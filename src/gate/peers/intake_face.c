@@ -3,7 +3,7 @@
 
 #include "gate/caller/tenant.h"
 #include "gate/flow/request.h"
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 #include "gate/http/trace.h"
 #include "gate/peers/peers.h"
 

@@ -12,9 +12,9 @@
 #include "core/fingerprint/fingerprint.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/response.h"
+#include "gate/credential/credential.h"
 #include "gate/policy.h"
-#include "gate/probe/freshness.h"
-#include "gate/upstream/credential.h"
+#include "gate/upstream/freshness.h"
 #include "store/store.h"
 
 enum { ASK_ANSWER_MAX = 1024 * 1024 };

@@ -14,9 +14,9 @@
 
 #include "core/grpc_web.h"
 #include "core/rules/response.h"
+#include "gate/credential/credential.h"
 #include "gate/policy.h"
 #include "gate/upstream/backpressure.h"
-#include "gate/upstream/credential.h"
 #include "http/sse.h"
 #include "store/store.h"
 

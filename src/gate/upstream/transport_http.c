@@ -11,7 +11,7 @@
 #include "core/rules/downstream_key.h"
 #include "core/text.h"
 #include "gate/caller/random_key.h"
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 #include "gate/upstream/rpc.h"
 
 enum { FORWARD_KEY_ROOM = 1024 }; /* what a spliced body may be longer */

@@ -1,9 +1,9 @@
 /* Who may use the MCP endpoints: Origin and Host checks, authentication and OAuth metadata. */
 #include "config/settings/values.h"
 #include "gate/caller/caller.h"
-#include "gate/http/headers.h"
-#include "mcp/http/http.h"
+#include "gate/headers.h"
 #include "mcp/protocol/headers.h"
+#include "mcp/session/http.h"
 
 enum { TEXT_MAX = 64 * 1024 };
 

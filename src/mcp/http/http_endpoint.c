@@ -1,7 +1,7 @@
 /* Routes and validates MCP requests on the worker that accepted them (see http.h). */
-#include "gate/http/headers.h"
-#include "mcp/http/http.h"
+#include "gate/headers.h"
 #include "mcp/protocol/headers.h"
+#include "mcp/session/http.h"
 
 enum {
 	BODY_ALLOWANCE = 4 * 1024 * 1024

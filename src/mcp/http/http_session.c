@@ -2,9 +2,9 @@
 #include "core/token.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/carriers.h"
-#include "gate/http/headers.h"
-#include "mcp/http/http.h"
+#include "gate/headers.h"
 #include "mcp/protocol/headers.h"
+#include "mcp/session/http.h"
 
 static void flush_unsent(struct mcp_session *session, struct mcp_http *http)
 {

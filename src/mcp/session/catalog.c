@@ -3,7 +3,7 @@
 #include "mcp/tools/tools.h"
 
 #include "mcp/protocol/headers.h"
-#include "mcp/write/approve.h"
+#include "mcp/session/approve.h"
 
 enum { TOOLS_MAX = 16384, PAGES_MAX = 256, LIST_TIMEOUT_MS = 10000 };
 

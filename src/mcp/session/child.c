@@ -3,7 +3,7 @@
  * The supervisor is a new image of this program, so it shares no memory or descriptor with the
  * gateway.
  */
-#include "gate/upstream/secrets.h"
+#include "gate/credential/secrets.h"
 #include "mcp/process/supervisor.h"
 #include "mcp/session/session.h"
 

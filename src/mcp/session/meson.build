@@ -1,15 +1,20 @@
 sources += files(
+  'approve.c',
   'buffers.c',
   'catalog.c',
   'child.c',
+  'http_response.c',
   'hub_call.c',
+  'kind.c',
   'mask.c',
   'negotiate.c',
   'output_log.c',
   'pool.c',
+  'remote.c',
   'routing.c',
   'rpc.c',
   'run.c',
   'server.c',
   'session.c',
-  'summary.c')
+  'summary.c',
+  'tool_name.c')

@@ -2,7 +2,7 @@
  * The sessions that the gateway opens on demand. Each belongs to one account and one server.
  * Clients rarely end theirs, so idle ones expire, and give way when a limit is reached.
  */
-#include "gate/upstream/secrets.h"
+#include "gate/credential/secrets.h"
 #include "mcp/session/session.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Routes the server's notifications and requests to clients, and tracks its open requests. */
-#include "mcp/http/http.h"
+#include "mcp/session/http.h"
 
 #define DISCONNECTED "The client has disconnected."
 

@@ -7,8 +7,8 @@
  */
 #include "mcp/session/session.h"
 
-#include "mcp/http/http.h"
 #include "mcp/protocol/headers.h"
+#include "mcp/session/http.h"
 
 #include <stdio.h>
 #include <stdlib.h>

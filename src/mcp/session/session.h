@@ -9,9 +9,9 @@
 #include "mcp/process/control.h"
 #include "mcp/process/scope.h"
 #include "mcp/session/buffers.h"
+#include "mcp/session/kind.h"
+#include "mcp/session/repeat.h"
 #include "mcp/session/server.h"
-#include "mcp/write/kind.h"
-#include "mcp/write/repeat.h"
 
 /* Responses are stored under HTTP statuses. The numbers never change. */
 enum {

@@ -2,8 +2,8 @@
 #include "core/token.h"
 #include "gate/caller/tenant.h"
 #include "gate/http/trace.h"
+#include "mcp/session/approve.h"
 #include "mcp/tools/tools.h"
-#include "mcp/write/approve.h"
 
 static const char one_key[] = "Send one idempotency key of 1 to 255 visible ASCII characters.";
 

@@ -1,16 +1,13 @@
 sources += files(
   'confirm.c',
-  'approve.c',
   'continuation.c',
   'dispatch.c',
   'face.c',
   'input.c',
   'quote.c',
-  'kind.c',
   'repeat.c',
   'repeat_text.c',
   'result.c',
-  'tool_name.c',
   'stop.c',
   'transport.c',
   'waiters.c')

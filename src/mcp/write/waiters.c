@@ -5,7 +5,7 @@
  * who is answering a question expects no result yet, so both restart mcp.wait. mcp.timeout still
  * bounds the write.
  */
-#include "mcp/http/http.h"
+#include "mcp/session/http.h"
 #include "mcp/tools/tools.h"
 
 enum { RENEWALS_PER_WAIT = 4, RENEWAL_MS_MIN = 10, RENEWAL_MS_MAX = 1000 };

@@ -1,5 +1,5 @@
 /* What some service takes for one text is alike; what none does is not. */
-#include "core/rules/alike.h"
+#include "core/command/alike.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

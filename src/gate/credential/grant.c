@@ -11,7 +11,7 @@
  * A wait is told by a post to its own loop, so it may leave until that post has run: leaving and
  * being told are both on that loop's thread.
  */
-#include "gate/upstream/grant.h"
+#include "gate/credential/grant.h"
 
 #include "base/err.h"
 #include "core/access_token.h"

@@ -5,7 +5,7 @@
  * waiter belongs to its own loop. A call takes waiters out of the room and posts to their
  * loops; the post is part of the waiter, so a waiter with a post on its way cannot go yet.
  */
-#include "gate/flow/waiting.h"
+#include "gate/waiting.h"
 
 #include "base/err.h"
 

@@ -5,7 +5,7 @@
  * verb. Verbs that can start anything, such as `run`, also need a known object. So a word that is
  * missing from those lists leaves a tool guarded.
  */
-#include "mcp/write/kind.h"
+#include "mcp/session/kind.h"
 
 #include <ctype.h>
 

@@ -1,5 +1,5 @@
 /* Questions to people (see question.h). */
-#include "gate/flow/question.h"
+#include "gate/approval/question.h"
 
 #include "base/err.h"
 #include "config/mcp_approve.h"

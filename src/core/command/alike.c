@@ -1,5 +1,5 @@
 /* Texts that a service may take for one another (see alike.h). */
-#include "core/rules/alike.h"
+#include "core/command/alike.h"
 
 #include "base/err.h"
 #include "core/text.h"

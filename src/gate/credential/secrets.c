@@ -2,7 +2,7 @@
  * A table behind one lock (see secrets.h). It is read once for each sending that needs it, and
  * holds a handful of names: a list is enough.
  */
-#include "gate/upstream/secrets.h"
+#include "gate/credential/secrets.h"
 
 #include "base/err.h"
 #include "core/secret.h"

@@ -13,11 +13,11 @@
 
 #include "base/err.h"
 #include "config/mcp_approve.h"
+#include "gate/credential/credential.h"
 #include "gate/memory_limit.h"
 #include "gate/peers/peers.h"
 #include "gate/reload.h"
 #include "gate/restore_hold.h"
-#include "gate/upstream/credential.h"
 #include "store/postgres/postgres.h"
 
 #include <signal.h>

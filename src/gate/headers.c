@@ -4,14 +4,14 @@
  * What a proxy must drop and add is in RFC 9110 § 7.6; what must not be replayed is in the
  * lists below.
  */
-#include "gate/http/headers.h"
+#include "gate/headers.h"
 
 #include "gate/caller/caller_jwt.h"
 
 #include "auth/cookie.h"
 #include "auth/session.h"
 #include "core/text.h"
-#include "gate/upstream/credential.h"
+#include "gate/credential/credential.h"
 #include "http/answer.h"
 
 enum { REQUEST_ID_LONGEST = 128 };

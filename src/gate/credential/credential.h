@@ -12,8 +12,8 @@
 #ifndef GATE_CREDENTIAL_H
 #define GATE_CREDENTIAL_H
 
+#include "gate/credential/grant.h"
 #include "gate/gate.h"
-#include "gate/upstream/grant.h"
 
 enum { CREDENTIAL_WHY_MAX = 256 };
 

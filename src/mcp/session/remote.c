@@ -4,9 +4,9 @@
  * cannot repeat a write.
  */
 #include "base/fair.h"
-#include "mcp/http/http.h"
 #include "mcp/protocol/events.h"
 #include "mcp/protocol/headers.h"
+#include "mcp/session/http.h"
 #include "mcp/tools/tools.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * Gives a call the built-in approval action (see approve.h). From there on, it is handled like a
  * call with a declared action. A matching call never runs without approval.
  */
-#include "mcp/write/approve.h"
+#include "mcp/session/approve.h"
 
 #include "config/mcp_approve.h"
 #include "core/rules/tool_call.h"

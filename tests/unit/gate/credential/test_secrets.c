@@ -1,7 +1,7 @@
 /* Shows that secrets are found by name, change at once, and that each change has a version. */
 #include "gate_test.h"
 
-#include "gate/upstream/secrets.h"
+#include "gate/credential/secrets.h"
 
 #include <sodium.h>
 

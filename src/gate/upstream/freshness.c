@@ -2,7 +2,7 @@
  * Dates a response. A cache may ignore the request's no-cache, as Varnish does by default, and an
  * empty result from before the write was indexed would allow a second write.
  */
-#include "gate/probe/freshness.h"
+#include "gate/upstream/freshness.h"
 
 #include "core/rules/inquiry.h"
 #include "core/text.h"

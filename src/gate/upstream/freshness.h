@@ -2,7 +2,7 @@
 #ifndef GATE_FRESHNESS_H
 #define GATE_FRESHNESS_H
 
-#include "core/rules/rule.h"
+#include "core/command/rule.h"
 
 #define FRESHNESS_UNKNOWN_MS ((int64_t)INT32_MAX * 1000) /* as RFC 9111 § 1.2.2 caps an age */
 

@@ -2,7 +2,7 @@
  * waits is woken once, nobody is woken inside a call, and nothing touches one who has left. */
 #include "gate_test.h"
 
-#include "gate/flow/waiting.h"
+#include "gate/waiting.h"
 
 enum { WAITERS = 4, ROOM_MAX = 3, PATIENCE_MS = 20000, ROUNDS = 300 };
 

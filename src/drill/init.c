@@ -7,7 +7,7 @@
  *
  * Can fail: an answer that is no write, no JSON, no pointer; a description that cannot be read.
  */
-#include "drill/scenario/init.h"
+#include "drill/init.h"
 
 #include "base/err.h"
 #include "config/openapi/import.h"

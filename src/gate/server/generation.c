@@ -5,8 +5,8 @@
  * own. A generation goes when a newer one has come and its last request has ended, so nothing
  * that a request borrows from its settings goes before it.
  */
+#include "gate/credential/credential.h"
 #include "gate/gate.h"
-#include "gate/upstream/credential.h"
 #include "gate/upstream/transport.h"
 
 #include "base/err.h"

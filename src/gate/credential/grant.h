@@ -15,8 +15,8 @@
 #ifndef GATE_GRANT_H
 #define GATE_GRANT_H
 
+#include "gate/credential/secrets.h"
 #include "gate/gate.h"
-#include "gate/upstream/secrets.h"
 
 enum { GRANT_UNSET = 1, GRANT_WAITS = 2 };
 

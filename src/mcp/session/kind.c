@@ -1,8 +1,8 @@
 /* The user's settings come first, then the server's annotations, then the tool's name. */
-#include "mcp/write/kind.h"
+#include "mcp/session/kind.h"
 
 #include "mcp/protocol/span.h"
-#include "mcp/write/approve.h"
+#include "mcp/session/approve.h"
 
 #include <fnmatch.h>
 

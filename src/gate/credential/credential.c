@@ -5,7 +5,7 @@
  * started held, so that its client gives it up and its owner cancels it as any other, and is
  * released with the token.
  */
-#include "gate/upstream/credential.h"
+#include "gate/credential/credential.h"
 
 #include "base/err.h"
 #include "core/secret.h"

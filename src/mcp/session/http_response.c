@@ -4,8 +4,8 @@
  */
 #include "gate/caller/caller.h"
 #include "gate/http/request_line.h"
-#include "mcp/http/http.h"
 #include "mcp/protocol/headers.h"
+#include "mcp/session/http.h"
 
 #include <stdlib.h>
 

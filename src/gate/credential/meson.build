@@ -1,0 +1,4 @@
+sources += files(
+  'credential.c',
+  'grant.c',
+  'secrets.c')

@@ -1,3 +1,0 @@
-sources += files(
-  'ask_scope.c',
-  'freshness.c')

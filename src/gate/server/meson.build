@@ -1,0 +1,4 @@
+sources += files(
+  'gate.c',
+  'generation.c',
+  'worker.c')
