@@ -6,10 +6,13 @@
  * it differently and act elsewhere. For that check alone %2F, %5C and path parameters are
  * seen as some servers see them: as ends of a segment.
  */
-#include "core/fingerprint/fingerprint.h"
+#include "core/path.h"
 
 #include "base/err.h"
 #include "core/text.h"
+
+#include <stdarg.h>
+#include <stdio.h>
 
 static int write_normal(struct str path, char *out, size_t *out_len,
 			struct fingerprint_error *out_error);
@@ -131,4 +134,14 @@ static bool has_dot_segment(struct str path)
 		i += dots ? dots : 1;
 	}
 	return false;
+}
+
+int fingerprint_refuse(struct fingerprint_error *out_error, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(out_error->detail, sizeof(out_error->detail), format, arguments);
+	va_end(arguments);
+	return FINGERPRINT_REFUSED;
 }

@@ -6,26 +6,12 @@
  */
 #include "gate/headers.h"
 
-#include "gate/caller/caller_jwt.h"
-
 #include "auth/cookie.h"
 #include "auth/session.h"
 #include "core/text.h"
-#include "gate/credential/credential.h"
 #include "http/answer.h"
 
 enum { REQUEST_ID_LONGEST = 128 };
-
-/* Said anew here, or meant for this gate's connection only. */
-static bool is_rewritten(struct str name, bool asks_identity)
-{
-	return str_equal_nocase(name, STR("Host")) || str_equal_nocase(name, STR("Expect")) ||
-	       str_equal_nocase(name, STR("X-Forwarded-For")) ||
-	       str_equal_nocase(name, STR("X-Forwarded-Proto")) ||
-	       str_equal_nocase(name, STR("X-Forwarded-Host")) ||
-	       str_equal_nocase(name, STR("X-Request-Id")) || str_equal_nocase(name, STR("Via")) ||
-	       (asks_identity && str_equal_nocase(name, STR("Accept-Encoding")));
-}
 
 struct str headers_value(const struct http_request *request, struct str name)
 {
@@ -44,28 +30,7 @@ bool headers_is_override(const struct http_field *field)
 }
 
 /* The members of a list so far, over all its lines (RFC 9110 § 5.3): each hop adds to the end. */
-static void write_list(const struct http_request *request, struct str name, struct buf *out)
-{
-	for (size_t i = 0; i < request->field_count; i++) {
-		const struct http_field *field = &request->fields[i];
-
-		if (!field->value.len || !str_equal_nocase(field->name, name))
-			continue;
-		buf_append_str(out, field->value);
-		buf_append_str(out, STR(", "));
-	}
-}
-
-static void forwarded_for(const struct exchange *exchange, bool is_trusted, struct buf *out)
-{
-	buf_append_str(out, STR("X-Forwarded-For: "));
-	if (is_trusted)
-		write_list(&exchange->request, STR("X-Forwarded-For"), out);
-	buf_append_str(out, str_from(exchange->peer));
-	buf_append_str(out, STR("\r\n"));
-}
-
-static bool is_from_trusted_proxy(const struct exchange *exchange, const struct settings *settings)
+bool headers_from_trusted_proxy(const struct exchange *exchange, const struct settings *settings)
 {
 	return settings->trusted_proxies.count && settings_trusts_proxy(settings, exchange->peer);
 }
@@ -74,7 +39,7 @@ struct origin headers_origin(const struct exchange *exchange, const struct setti
 {
 	struct origin origin = {0};
 
-	if (is_from_trusted_proxy(exchange, settings)) {
+	if (headers_from_trusted_proxy(exchange, settings)) {
 		origin.scheme = headers_value(&exchange->request, STR("X-Forwarded-Proto"));
 		origin.host = headers_value(&exchange->request, STR("X-Forwarded-Host"));
 	}
@@ -83,17 +48,6 @@ struct origin headers_origin(const struct exchange *exchange, const struct setti
 	if (!origin.host.len)
 		origin.host = exchange->request.host;
 	return origin;
-}
-
-static void forwarded(const struct exchange *exchange, const struct settings *settings,
-		      struct buf *out)
-{
-	struct origin origin = headers_origin(exchange, settings);
-
-	forwarded_for(exchange, is_from_trusted_proxy(exchange, settings), out);
-	http_write_field(out, STR("X-Forwarded-Proto"), origin.scheme);
-	if (origin.host.len)
-		http_write_field(out, STR("X-Forwarded-Host"), origin.host);
 }
 
 /* Browsers send cookies to every port of a host: the console's is not the service's to see. */
@@ -108,39 +62,6 @@ void headers_write_cookies(struct str field, struct buf *out)
 	else if (rest.len)
 		http_write_field(out, STR("Cookie"), buf_str(&rest));
 	buf_fini(&rest);
-}
-
-void headers_to_upstream(const struct exchange *exchange, const struct settings *settings,
-			 const struct settings_upstream *upstream, struct str request_id,
-			 bool asks_identity, struct buf *out)
-{
-	const struct http_request *request = &exchange->request;
-
-	for (size_t i = 0; i < request->field_count; i++) {
-		const struct http_field *field = &request->fields[i];
-
-		if (is_rewritten(field->name, asks_identity) ||
-		    caller_is_own_credential(settings, field) ||
-		    caller_is_false_header(settings, exchange, field->name) ||
-		    credential_replaces(upstream, field->name) ||
-		    http_is_hop_by_hop(request->fields, request->field_count, field->name))
-			continue;
-		if (str_equal_nocase(field->name, STR("Cookie")))
-			headers_write_cookies(field->value, out);
-		else
-			http_write_field(out, field->name, field->value);
-	}
-	if (upstream->preserve_host && request->host.len)
-		http_write_field(out, STR("Host"), request->host);
-	if (asks_identity)
-		buf_append_str(out, STR("Accept-Encoding: identity\r\n"));
-	forwarded(exchange, settings, out);
-	buf_append_str(out, STR("Via: "));
-	write_list(request, STR("Via"), out);
-	buf_append_str(out, STR("1."));
-	buf_append_u64(out, (uint64_t)request->minor);
-	buf_append_str(out, STR(" counterfoil\r\n"));
-	http_write_field(out, STR("X-Request-Id"), request_id);
 }
 
 /* Names by which the gate itself speaks: a service must not be able to. */

@@ -9,17 +9,6 @@
 #include "net/server.h"
 
 /*
- * The lines to send on: what the client sent, without what belongs to its own connection and
- * without a key of the gate's own; with X-Forwarded-For, -Proto, -Host, Via and X-Request-Id set;
- * and without the client's own credential where the gate has one for `upstream`. `asks_identity`:
- * the answer will be
- * kept, so it must not come in a coding that a later client did not ask for.
- */
-void headers_to_upstream(const struct exchange *exchange, const struct settings *settings,
-			 const struct settings_upstream *upstream, struct str request_id,
-			 bool asks_identity, struct buf *out);
-
-/*
  * The service's lines, without what belongs to its connection and without names that are the
  * gate's own. Those that are never kept (cookies, challenges, rate limits, Date) go to
  * `first_only`, the others to `kept`; one buffer may serve for both.
@@ -35,6 +24,8 @@ struct origin {
 	struct str host; /* with its port; empty for HTTP/1.0 without Host */
 };
 struct origin headers_origin(const struct exchange *exchange, const struct settings *settings);
+
+bool headers_from_trusted_proxy(const struct exchange *exchange, const struct settings *settings);
 
 /* Where the service lets another origin read its answer, let it read the gate's own headers too. */
 void headers_expose(struct str lines, struct buf *out);

@@ -5,8 +5,10 @@ sources += files(
   'memory_limit.c',
   'policy.c',
   'problem.c',
+  'query.c',
   'reads.c',
   'restore_hold.c',
+  'station.c',
   'waiting.c')
 
 subdir('view')

@@ -11,7 +11,7 @@
 
 #include "core/fingerprint/fingerprint.h"
 #include "gate/headers.h"
-#include "gate/http/query.h"
+#include "gate/query.h"
 
 enum { FIRST_LOOK_MS = 1000 }; /* a service that was just lost sight of has a moment */
 

@@ -6,7 +6,6 @@
 #include "base/err.h"
 #include "config/settings.h"
 #include "gate/metrics.h"
-#include "gate/view/operation_json.h"
 #include "json/json.h"
 
 #include <stdio.h>
@@ -496,4 +495,14 @@ enum problem problem_of_status(int status)
 	default:
 		return PROBLEM_REQUEST_MALFORMED;
 	}
+}
+
+void budget_room_json(struct json_writer *json, const struct store_rule_view *view)
+{
+	json_name(json, "total");
+	json_integer(json, view->budget_total);
+	json_name(json, "used");
+	json_integer(json, view->budget_used);
+	json_name(json, "left");
+	json_integer(json, view->budget_total - view->budget_used);
 }

@@ -149,4 +149,6 @@ void problem_help(struct buf *body, const struct settings *settings);
 /* The nearest problem for a status that the codec refused with. */
 enum problem problem_of_status(int status);
 
+void budget_room_json(struct json_writer *json, const struct store_rule_view *view);
+
 #endif

@@ -1,8 +1,8 @@
 subdir('protocol')
 subdir('process')
 subdir('session')
-subdir('write')
 subdir('tools')
+subdir('write')
 subdir('http')
 subdir('install')
 

@@ -7,7 +7,7 @@
  */
 #include "base/buf.h"
 #include "base/err.h"
-#include "gate/http/query.h"
+#include "gate/query.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

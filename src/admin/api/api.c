@@ -8,8 +8,8 @@
 
 #include "base/err.h"
 #include "gate/caller/caller.h"
-#include "gate/http/query.h"
 #include "gate/peers/peers.h"
+#include "gate/query.h"
 
 #include <stdio.h>
 

@@ -13,9 +13,9 @@
 #include "gate/approval/question.h"
 #include "gate/background/background.h"
 #include "gate/caller/account.h"
-#include "gate/http/query.h"
 #include "gate/peers/peers.h"
 #include "gate/policy.h"
+#include "gate/query.h"
 #include "gate/view/approval_json.h"
 
 #include <stdio.h>

@@ -13,8 +13,8 @@
 #include "audit/search/page.h"
 #include "base/err.h"
 #include "core/command/timestamp.h"
-#include "gate/http/query.h"
 #include "gate/peers/peers.h"
+#include "gate/query.h"
 
 enum { PAGE_DEFAULT = 50, PAGE_MAX = 200, TIME_TEXT = 25 };
 

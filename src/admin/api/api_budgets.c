@@ -8,7 +8,7 @@
 
 #include "config/settings.h"
 #include "core/command/money.h"
-#include "gate/http/query.h"
+#include "gate/query.h"
 #include "gate/view/operation_json.h"
 
 static void write_opener(struct json_writer *json, const struct store_budget *budget)

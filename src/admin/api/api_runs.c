@@ -1,8 +1,8 @@
 /* Lists agent runs, newest first. mcp/session/run.c writes the documents. */
 #include "admin/api/api.h"
 
-#include "gate/http/query.h"
 #include "gate/peers/peers.h"
+#include "gate/query.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #include "admin/api/api.h"
 
 #include "core/query.h"
-#include "gate/http/query.h"
+#include "gate/query.h"
 
 /* Of several parts: their values in declared order, separated by commas or as a JSON array. */
 static bool split_parts(struct str text, const struct json_value *array, struct business_key *key)

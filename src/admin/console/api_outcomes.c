@@ -7,7 +7,7 @@
  */
 #include "admin/api/api.h"
 
-#include "gate/http/query.h"
+#include "gate/query.h"
 
 #include <stdlib.h>
 

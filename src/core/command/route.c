@@ -8,7 +8,7 @@
 #include "core/command/route.h"
 
 #include "base/err.h"
-#include "core/fingerprint/fingerprint.h"
+#include "core/path.h"
 
 enum { PARAMETER_LENGTH_MAX = 64 };
 

@@ -439,13 +439,3 @@ static int add_body(struct making *making)
 		return FAIL_MEMORY;
 	return r == 0 ? add_canonical(making) : r;
 }
-
-int fingerprint_refuse(struct fingerprint_error *out_error, const char *format, ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	vsnprintf(out_error->detail, sizeof(out_error->detail), format, arguments);
-	va_end(arguments);
-	return FINGERPRINT_REFUSED;
-}

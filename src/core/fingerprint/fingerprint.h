@@ -23,18 +23,12 @@
 #include "base/hash.h"
 #include "base/str.h"
 #include "core/command/command.h"
+#include "core/path.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 
 enum { FINGERPRINT_HEADERS_MAX = 64 }; /* selected header lines of one request */
-
-enum {
-	FINGERPRINT_REFUSED = 1,   /* 400: ambiguous or malformed; never guessed at */
-	FINGERPRINT_TOO_LARGE = 2, /* 413: over the body limit once decoded */
-	FINGERPRINT_CODING = 3,	   /* 415: a coding or media type that is not understood here */
-	FINGERPRINT_COMMAND = 4,   /* 422: the command breaks the action's fields; see its faults */
-};
 
 /* What was sent. Every string is as it came, undecoded; absent headers are empty. */
 struct fingerprint_request {
@@ -64,10 +58,6 @@ struct fingerprint_command {
 	struct command_faults faults; /* with FINGERPRINT_COMMAND */
 };
 
-struct fingerprint_error {
-	char detail[240]; /* a sentence: what is wrong, where, how to mend it */
-};
-
 /*
  * 0 and *out_fingerprint; one of the outcomes above and *out_error; FAIL_MEMORY, also when a
  * body needs more than the ceiling of `mem`, which is for what it needs on the way.
@@ -75,17 +65,5 @@ struct fingerprint_error {
 int fingerprint_of(const struct fingerprint_request *request, struct arena *mem,
 		   struct hash *out_fingerprint, struct fingerprint_command *out_command,
 		   struct fingerprint_error *out_error);
-
-/*
- * The path in its one spelling: unreserved escapes decoded, the others upper-cased, %2F kept.
- * 0 and *out_path (in `mem`); FINGERPRINT_REFUSED (no slash at its start, dot segments also
- * behind %2F and %5C, control bytes, NUL, blanks, \ ? #, broken escapes); FAIL_MEMORY.
- */
-int path_normalise(struct str path, struct arena *mem, struct str *out_path,
-		   struct fingerprint_error *out_error);
-
-/* Write the sentence and return FINGERPRINT_REFUSED: `return fingerprint_refuse(…);`. */
-int fingerprint_refuse(struct fingerprint_error *out_error, const char *format, ...)
-	__attribute__((format(printf, 2, 3)));
 
 #endif

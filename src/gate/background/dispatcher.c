@@ -20,7 +20,7 @@
 #include "gate/approval/question.h"
 #include "gate/background/background_internal.h"
 #include "gate/background/errand.h"
-#include "gate/peers/peers.h"
+#include "gate/peers_status.h"
 
 #include <stdlib.h>
 

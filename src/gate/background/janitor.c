@@ -5,7 +5,7 @@
  * large enough to outpace the writes since the last.
  */
 #include "gate/gate.h"
-#include "gate/peers/peers.h"
+#include "gate/peers_status.h"
 
 #include <sys/param.h>
 

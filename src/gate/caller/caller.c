@@ -16,7 +16,7 @@
 
 #include "auth/callers.h"
 #include "base/err.h"
-#include "gate/peers/peers.h"
+#include "gate/peers_status.h"
 
 #define KEY_HEADER "Counterfoil-Key"
 #define BEARER	   "Bearer "

@@ -6,7 +6,6 @@ sources += files(
   'problem_format.c',
   'problem_help.c',
   'problem_response.c',
-  'query.c',
   'request_line.c',
   'sdk.c',
   'sigv4.c',

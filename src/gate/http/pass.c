@@ -10,8 +10,8 @@
 #include "gate/http/pass.h"
 
 #include "gate/caller/caller.h"
+#include "gate/caller/forwarded_headers.h"
 #include "gate/credential/credential.h"
-#include "gate/headers.h"
 #include "gate/http/links.h"
 #include "gate/http/request_line.h"
 #include "gate/http/sigv4.h"

@@ -9,9 +9,9 @@
 #include "gate/flow/inquiry.h"
 #include "gate/headers.h"
 #include "gate/http/links.h"
-#include "gate/http/query.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
+#include "gate/query.h"
 #include "gate/view/action_json.h"
 #include "gate/view/operation_json.h"
 

@@ -1,9 +1,9 @@
 /* Takes a request from counterfoil.enqueue() through the flow, so every rule applies to it. */
 #include "gate/peers/intake.h"
 
+#include "gate/caller/forwarded_headers.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/request.h"
-#include "gate/headers.h"
 #include "gate/http/trace.h"
 #include "gate/peers/peers.h"
 

@@ -12,6 +12,7 @@
 #define GATE_PEERS_PEERS_H
 
 #include "gate/gate.h"
+#include "gate/peers_status.h"
 #include "store/cluster/cluster.h"
 #include "store/cluster/sign_in.h"
 
@@ -28,15 +29,8 @@ void peers_reload(struct gate *gate);
 void peers_stop(struct gate *gate);
 void peers_close(struct gate *gate);
 
-/* These too, from any thread. */
-struct peers_status {
-	struct cluster_status cluster;
-	int64_t others, mismatched; /* live gateways; those with another configuration */
-	bool is_outdated;	    /* one of them has a newer configuration */
-};
-struct peers_status peers_status(const struct gate *gate);
-bool peers_cache_is_valid(const struct gate *gate);
-/* store_stats_read(), including the shared audit log and the other gateways' changes. */
+/* Any thread. store_stats_read(), including the shared audit log and the other gateways' changes.
+ */
 void gate_store_stats(const struct gate *gate, struct store_stats *out_stats);
 
 /*

@@ -1,4 +1,5 @@
 sources += files(
   'gate.c',
   'generation.c',
+  'routing.c',
   'worker.c')

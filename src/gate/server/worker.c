@@ -1,20 +1,13 @@
 /*
- * A worker: one loop with its listener, its generations and its requests; and the station, a loop
- * that can ask the store. Here it is chosen which way a request goes.
+ * A worker: one loop with its listener, its generations and its requests.
  */
-#include "gate/caller/account.h"
-#include "gate/caller/caller_jwt.h"
 #include "gate/caller/credential_check.h"
 #include "gate/gate.h"
-#include "gate/headers.h"
-#include "gate/http/face.h"
-#include "gate/http/pass.h"
-#include "gate/http/status.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
+#include "gate/server/routing.h"
 
 #include "base/err.h"
-#include "config/mcp.h"
 #include "store/replay_cache.h"
 
 #include <stdlib.h>
@@ -23,112 +16,6 @@ enum {
 	EXCHANGE_FIXED_MEMORY = 256 * 1024,
 	CLOSE_AFTER_MS = 1000, /* from giving the calls up to closing their clients' connections */
 };
-
-/* Stations. */
-
-static void answers_came(uv_async_t *async)
-{
-	struct station *station = async->data;
-
-	store_deliver(&station->inbox);
-}
-
-static void wake_station(struct store_inbox *inbox)
-{
-	struct station *station = inbox->owner;
-
-	uv_async_send(&station->answers);
-}
-
-int station_init(struct station *station, struct gate *gate)
-{
-	int r = loop_init(&station->loop, gate->env, gate->log);
-
-	if (r != 0)
-		return r;
-	station->gate = gate;
-	station->inbox = (struct store_inbox){.wake = wake_station, .owner = station};
-	require(uv_async_init(&station->loop.uv, &station->answers, answers_came) == 0);
-	station->answers.data = station;
-	return 0;
-}
-
-void gate_ask(struct station *station, struct store_command *command)
-{
-	command->home = &station->inbox;
-	store_submit(station->gate->store, command);
-}
-
-/* Serving. */
-
-static bool has_token(const struct settings *settings, const struct http_request *request)
-{
-	return http_field_find(request->fields, request->field_count, settings->tokens.header) !=
-	       NULL;
-}
-
-/* Clients that offer HTTP/2 or TLS carry on without it. Other upgrades would need a tunnel. */
-static bool needs_tunnel(const struct http_request *request)
-{
-	const struct http_field *fields = request->fields;
-	size_t count = request->field_count;
-	struct str protocol = headers_value(request, STR("Upgrade"));
-
-	if (!protocol.len || !(http_field_lists(fields, count, STR("Connection"), STR("upgrade")) ||
-			       http_field_find(fields, count, STR("Sec-WebSocket-Key"))))
-		return false;
-	return http_field_lists(fields, count, STR("Upgrade"), STR("websocket")) ||
-	       !(str_starts_with_nocase(protocol, STR("h2")) ||
-		 str_starts_with_nocase(protocol, STR("HTTP/")) ||
-		 str_starts_with_nocase(protocol, STR("TLS/")));
-}
-
-static bool is_protected(const struct settings *settings, const struct http_request *request,
-			 const struct action *action, enum access access)
-{
-	if (access == ACCESS_WRITE && !action)
-		return settings->tokens.required || has_token(settings, request);
-	return access != ACCESS_READ &&
-	       policy_protects(settings, action, request->method, has_token(settings, request));
-}
-
-static void serve(struct worker *worker, struct exchange *exchange)
-{
-	const struct settings *settings = worker->generation->settings;
-	const struct http_request *request = &exchange->request;
-	const struct action *action;
-	enum problem problem;
-	enum access access;
-
-	if (worker->gate->serve_mcp(worker, exchange))
-		return;
-	if (status_is_ours(exchange)) {
-		status_begin(worker, exchange);
-		return;
-	}
-	problem = policy_find(settings, exchange, &action, &access);
-	/* Proxying to an MCP server would bypass the rules on its tools. */
-	if (!action && (!settings->has_default_upstream || settings_serves_mcp(settings, 0)))
-		problem = PROBLEM_NOT_FOUND;
-	else if (needs_tunnel(request))
-		problem = PROBLEM_UPGRADE_UNSUPPORTED;
-	if (problem != PROBLEM_NONE)
-		status_refuse(worker, exchange, problem);
-	else if (access == ACCESS_NEEDS_BODY)
-		pass_collect(worker, exchange, action, serve);
-	else if (is_protected(settings, request, action, access))
-		http_face_begin(worker, exchange, action);
-	else
-		pass_begin(worker, exchange, action, access);
-}
-
-static void begin(struct service *service, struct exchange *exchange)
-{
-	struct worker *worker = list_entry(service, struct worker, service);
-
-	if (!caller_waits_for_keys(worker, exchange, serve))
-		serve(worker, exchange);
-}
 
 static void refuse(struct service *service, const struct http_refusal *refusal, struct buf *headers,
 		   struct buf *body)
@@ -193,7 +80,7 @@ int worker_start(struct worker *worker, struct gate *gate, unsigned index,
 
 	worker->gate = gate;
 	worker->checks = calloc(1, sizeof(*worker->checks)); /* without, each is asked about */
-	worker->service = (struct service){.begin = begin, .refuse = refuse};
+	worker->service = (struct service){.begin = routing_begin, .refuse = refuse};
 	*why = "out of memory";
 	r = station_init(&worker->station, gate);
 	if (r != 0)

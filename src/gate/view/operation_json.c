@@ -240,16 +240,6 @@ static void write_lock(struct json_writer *json, const struct store_rule_view *v
 	json_close_object(json);
 }
 
-void budget_room_json(struct json_writer *json, const struct store_rule_view *view)
-{
-	json_name(json, "total");
-	json_integer(json, view->budget_total);
-	json_name(json, "used");
-	json_integer(json, view->budget_used);
-	json_name(json, "left");
-	json_integer(json, view->budget_total - view->budget_used);
-}
-
 /* Minor units. */
 static void write_budget(struct json_writer *json, const struct action *action,
 			 const struct store_rule_view *view)

@@ -35,6 +35,4 @@ void list_next_json(struct json_writer *json, const struct operation_id *next, c
 
 /* Members of an open object: what a budget holds, what is used of it and what is left, minor units.
  */
-void budget_room_json(struct json_writer *json, const struct store_rule_view *view);
-
 #endif

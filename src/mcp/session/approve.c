@@ -6,7 +6,6 @@
 
 #include "config/mcp_approve.h"
 #include "core/rules/tool_call.h"
-#include "mcp/tools/tools.h"
 
 #include <fnmatch.h>
 #include <stdio.h>

@@ -1,6 +1,5 @@
 /* Lists a server's tools to learn which only read. In any doubt, a tool writes. */
 #include "gate/caller/caller.h"
-#include "mcp/tools/tools.h"
 
 #include "mcp/protocol/headers.h"
 #include "mcp/session/approve.h"
@@ -222,4 +221,14 @@ void mcp_catalog_fini(struct mcp_catalog *catalog)
 	buf_fini(&catalog->tools);
 	buf_fini(&catalog->request);
 	loop_timer_cancel(&catalog->timeout);
+}
+
+const char *mcp_tools_check_caller(const struct mcp_call *call)
+{
+	if (mcp_settings(call->session)->accounts.from == SETTINGS_ACCOUNTS_KEY &&
+	    !call->caller.credential.len)
+		return "Restart the server with COUNTERFOIL_KEY.";
+	return caller_holds(call->session->hub->worker->gate, &call->caller)
+		       ? NULL
+		       : "The credential has expired or was revoked.";
 }

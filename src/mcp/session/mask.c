@@ -1,7 +1,7 @@
 /* Hides the gateway's secrets in what an upstream or a child sends back. */
 #include "core/secret.h"
 #include "core/text.h"
-#include "mcp/tools/tools.h"
+#include "mcp/session/session.h"
 
 enum {
 	SECRET_MIN = 6,	     /* shorter ones would match ordinary text */

@@ -3,7 +3,7 @@
  * because a write could complete outside its response. A server with write tools gains the
  * confirmation tool, or each of them the two retry arguments.
  */
-#include "mcp/tools/tools.h"
+#include "mcp/session/session.h"
 
 static const char operation_schema[] =
 	"{\"type\":\"string\",\"description\":\"Normally omit this. To retry or repeat an earlier "

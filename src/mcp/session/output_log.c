@@ -1,5 +1,5 @@
 /* Logs the first lines of a server's stderr, and of its output that is not JSON-RPC. */
-#include "mcp/tools/tools.h"
+#include "mcp/session/session.h"
 
 enum {
 	JUNK_LINES_MAX = 100,

@@ -7,7 +7,6 @@
 #include "mcp/protocol/events.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/http.h"
-#include "mcp/tools/tools.h"
 
 #include <stdlib.h>
 

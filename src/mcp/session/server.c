@@ -1,6 +1,5 @@
 /* Opens, reads, pauses and closes the connection to a session's server (see server.h). */
 #include "mcp/session/http.h"
-#include "mcp/tools/tools.h"
 
 #include <unistd.h>
 

@@ -248,6 +248,9 @@ struct str mcp_catalog_schema(const struct mcp_session *session, struct str tool
 /* Whether the current settings protect a tool with those flags. */
 bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigned flags);
 
+/* summary.c: the first argument values, for operators; or empty. */
+struct str mcp_write_summary(struct editor *editor, struct str arguments);
+
 /* negotiate.c */
 /* The error for a request of a newer protocol revision; or empty. */
 struct str mcp_check_version(struct editor *editor, struct str params);
@@ -273,5 +276,36 @@ int mcp_response_status(struct editor *editor, const struct mcp_message *respons
 void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct str line);
 /* Fails a write that awaits input. */
 void mcp_transport_expire(struct mcp_call *write);
+
+#define MCP_VERSIONS "[\"" MCP_MODERN "\",\"" MCP_LEGACY "\",\"2025-06-18\"]"
+
+static inline const struct settings *mcp_settings(const struct mcp_session *session)
+{
+	return session->hub->worker->generation->settings;
+}
+
+static inline bool mcp_is_given(struct str value)
+{
+	return value.len && !str_equal(value, STR("null"));
+}
+
+/* mask.c: `text` with [redacted] in place of the gateway's credential for that upstream. */
+enum mcp_mask_scope { MASK_ANYWHERE, MASK_JSON_STRINGS };
+
+struct str mcp_mask(struct editor *editor, const struct generation *generation, size_t upstream,
+		    struct str text, enum mcp_mask_scope scope);
+/* The same for the secrets in the environment of the session's child. */
+struct str mcp_mask_child(struct editor *editor, const struct mcp_session *session, struct str text,
+			  enum mcp_mask_scope scope);
+
+/* summary.c: the first argument values, for operators; or empty. */
+struct str mcp_write_summary(struct editor *editor, struct str arguments);
+
+/* negotiate.c */
+struct str mcp_version_error(struct editor *editor, struct str requested);
+struct str mcp_add_retry_arguments(struct editor *editor, struct str tool);
+
+/* catalog.c: NULL, or why the caller is no longer authenticated. */
+const char *mcp_tools_check_caller(const struct mcp_call *call);
 
 #endif

@@ -5,7 +5,7 @@
 #include "gate/view/summary.h"
 #include "core/rules/approval.h"
 #include "gate/caller/names.h"
-#include "mcp/tools/tools.h"
+#include "mcp/session/session.h"
 
 enum {
 	SUMMARY_MAX = 16 * 1024,

@@ -23,16 +23,6 @@ void mcp_tools_refuse(struct mcp_call *call, enum problem problem, const char *d
 	mcp_call_free(call);
 }
 
-const char *mcp_tools_check_caller(const struct mcp_call *call)
-{
-	if (mcp_settings(call->session)->accounts.from == SETTINGS_ACCOUNTS_KEY &&
-	    !call->caller.credential.len)
-		return "Restart the server with COUNTERFOIL_KEY.";
-	return caller_holds(call->session->hub->worker->gate, &call->caller)
-		       ? NULL
-		       : "The credential has expired or was revoked.";
-}
-
 const char *mcp_tools_check_names(struct mcp_call *call, struct str arguments,
 				  const char *const *names)
 {

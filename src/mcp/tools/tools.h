@@ -8,8 +8,6 @@
 #define MCP_TOOL_STATUS	 "counterfoil_status"
 #define MCP_TOOL_CANCEL	 "counterfoil_cancel"
 
-#define MCP_VERSIONS "[\"" MCP_MODERN "\",\"" MCP_LEGACY "\",\"2025-06-18\"]"
-
 /* The HTTP request that a call of an own tool stands for. */
 struct mcp_request {
 	struct http_request head;
@@ -19,21 +17,9 @@ struct mcp_request {
 	bool is_read;
 };
 
-static inline const struct settings *mcp_settings(const struct mcp_session *session)
-{
-	return session->hub->worker->generation->settings;
-}
-
-static inline bool mcp_is_given(struct str value)
-{
-	return value.len && !str_equal(value, STR("null"));
-}
-
 /* tools.c */
 /* Responds with a problem and frees the call, which is not in the flow. */
 void mcp_tools_refuse(struct mcp_call *call, enum problem problem, const char *detail);
-/* NULL, or why the caller is no longer authenticated. */
-const char *mcp_tools_check_caller(const struct mcp_call *call);
 /* NULL, or which member of `arguments` is not among the NULL-terminated names. */
 const char *mcp_tools_check_names(struct mcp_call *call, struct str arguments,
 				  const char *const *names);
@@ -62,18 +48,6 @@ void mcp_read_begin(struct mcp_call *call);
 void mcp_status_begin(struct mcp_call *call);
 void mcp_cancel_begin(struct mcp_call *call);
 
-/* mask.c: `text` with [redacted] in place of the gateway's credential for that upstream. */
-enum mcp_mask_scope { MASK_ANYWHERE, MASK_JSON_STRINGS };
-
-struct str mcp_mask(struct editor *editor, const struct generation *generation, size_t upstream,
-		    struct str text, enum mcp_mask_scope scope);
-/* The same for the secrets in the environment of the session's child. */
-struct str mcp_mask_child(struct editor *editor, const struct mcp_session *session, struct str text,
-			  enum mcp_mask_scope scope);
-
-/* summary.c: the first argument values, for operators; or empty. */
-struct str mcp_write_summary(struct editor *editor, struct str arguments);
-
 /* http_result.c: {status, headers, body}, without the gateway's credential for that upstream. */
 struct str mcp_http_result(struct editor *editor, const struct generation *generation,
 			   size_t upstream, const struct store_answer *answer);
@@ -95,9 +69,5 @@ struct str mcp_result_of(struct editor *editor, struct str value, bool is_error)
 struct str mcp_result_add_text(struct editor *editor, struct str result, struct str text);
 /* Sends any result in the client's protocol revision. False: the client does not get it. */
 bool mcp_result_respond(struct mcp_call *call, struct str result);
-
-/* negotiate.c */
-struct str mcp_version_error(struct editor *editor, struct str requested);
-struct str mcp_add_retry_arguments(struct editor *editor, struct str tool);
 
 #endif

@@ -2,14 +2,11 @@
 #include "store/backup/mark.h"
 
 #include "store/postgres/postgres.h"
+#include "store/postgres/restore_mark.h"
 #include "store/sqlite/ledger.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-
-#define MARK_POSTGRES                                                                              \
-	"UPDATE counterfoil.store SET location = counterfoil.location(), restored_ms ="            \
-	" greatest(counterfoil.clock_ms(), restored_ms + 1, acknowledged_ms + 1) WHERE id = 1"
 
 int mark_sqlite(const char *database, const struct reason *why)
 {
@@ -45,14 +42,4 @@ int mark_postgres(const char *url, const struct reason *why)
 	}
 	pg_disconnect(&db);
 	return r == 0 ? 0 : reason_put(why, "cannot mark the database as restored: %s", db.why);
-}
-
-void mark_postgres_in(struct pg_connection *db)
-{
-	pg_send(db, MARK_POSTGRES, NULL);
-}
-
-void mark_postgres_if_copied(struct pg_connection *db)
-{
-	pg_send(db, MARK_POSTGRES " AND location <> counterfoil.location()", NULL);
 }

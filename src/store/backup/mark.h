@@ -4,17 +4,9 @@
 
 #include "vault/files.h"
 
-struct pg_connection;
-
 /* The caller holds the data directory's lock. 0, or a failure and `why`. */
 int mark_sqlite(const char *database, const struct reason *why);
 
 int mark_postgres(const char *url, const struct reason *why);
-
-/* The same, in the caller's transaction. */
-void mark_postgres_in(struct pg_connection *db);
-
-/* In a transaction: mark the store if pg_restore has recreated its tables. */
-void mark_postgres_if_copied(struct pg_connection *db);
 
 #endif

@@ -2,8 +2,8 @@
 #include "store/cluster/audit.h"
 
 #include "base/err.h"
-#include "store/backup/mark.h"
 #include "store/directory.h"
+#include "store/postgres/restore_mark.h"
 #include "vault/files.h"
 
 #include <fcntl.h>

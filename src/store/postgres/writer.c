@@ -8,7 +8,7 @@
  */
 #include "store/postgres/ledger.h"
 
-#include "store/backup/mark.h"
+#include "store/postgres/restore_mark.h"
 
 #include <unistd.h>
 

@@ -8,7 +8,7 @@ foreach file : [
     'flow/test_repeat.c',
     'test_waiting.c',
     'test_headers.c',
-    'http/test_query.c',
+    'test_query.c',
     'test_problem.c',
     'upstream/test_ask.c',
     'credential/test_secrets.c',

@@ -2,7 +2,7 @@
  * the gate's own mouth. */
 #include "gate_test.h"
 
-#include "gate/headers.h"
+#include "gate/caller/forwarded_headers.h"
 #include "gate/http/sigv4.h"
 
 /* What goes to the upstream of a request with these lines. */

@@ -1,5 +1,5 @@
 /* Paths and queries of the gate's own resources. */
-#include "gate/http/query.h"
+#include "gate/query.h"
 
 #include "core/command/timestamp.h"
 #include "core/query.h"

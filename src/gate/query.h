@@ -26,8 +26,8 @@ const char *query_list(struct str query, bool may_choose_account, struct arena *
 const char *query_times(struct str query, struct arena *mem, struct store_command *command);
 
 /*
- * The parts of a page's place. Limit: into command->limit; NULL, or a sentence that says what is
- * wrong. Cursor: into command->before; *out_part is which of the prefixes it has (of several that
+ * The parts of a page's place. Limit: into *out_limit; NULL, or a sentence that says what is
+ * wrong. Cursor: into page.before; *out_part is which of the prefixes it has (of several that
  * fit, the first whose rest is a place). False: it is none.
  */
 const char *query_limit(struct str value, size_t *out_limit);

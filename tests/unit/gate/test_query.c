@@ -2,7 +2,7 @@
  * operation. */
 #include "gate_test.h"
 
-#include "gate/http/query.h"
+#include "gate/query.h"
 
 #define ID "op_01KGAC9FDTZZZZZZZZZZZZZZZZ"
 

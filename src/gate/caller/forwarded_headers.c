@@ -1,0 +1,81 @@
+/* The headers of a client's request as the upstream receives them (RFC 9110 § 7.6). */
+#include "gate/caller/forwarded_headers.h"
+
+#include "gate/caller/caller_jwt.h"
+#include "gate/credential/credential.h"
+
+/* Said anew here, or meant for this gate's connection only. */
+static bool is_rewritten(struct str name, bool asks_identity)
+{
+	return str_equal_nocase(name, STR("Host")) || str_equal_nocase(name, STR("Expect")) ||
+	       str_equal_nocase(name, STR("X-Forwarded-For")) ||
+	       str_equal_nocase(name, STR("X-Forwarded-Proto")) ||
+	       str_equal_nocase(name, STR("X-Forwarded-Host")) ||
+	       str_equal_nocase(name, STR("X-Request-Id")) || str_equal_nocase(name, STR("Via")) ||
+	       (asks_identity && str_equal_nocase(name, STR("Accept-Encoding")));
+}
+
+static void write_list(const struct http_request *request, struct str name, struct buf *out)
+{
+	for (size_t i = 0; i < request->field_count; i++) {
+		const struct http_field *field = &request->fields[i];
+
+		if (!field->value.len || !str_equal_nocase(field->name, name))
+			continue;
+		buf_append_str(out, field->value);
+		buf_append_str(out, STR(", "));
+	}
+}
+
+static void forwarded_for(const struct exchange *exchange, bool is_trusted, struct buf *out)
+{
+	buf_append_str(out, STR("X-Forwarded-For: "));
+	if (is_trusted)
+		write_list(&exchange->request, STR("X-Forwarded-For"), out);
+	buf_append_str(out, str_from(exchange->peer));
+	buf_append_str(out, STR("\r\n"));
+}
+
+static void forwarded(const struct exchange *exchange, const struct settings *settings,
+		      struct buf *out)
+{
+	struct origin origin = headers_origin(exchange, settings);
+
+	forwarded_for(exchange, headers_from_trusted_proxy(exchange, settings), out);
+	http_write_field(out, STR("X-Forwarded-Proto"), origin.scheme);
+	if (origin.host.len)
+		http_write_field(out, STR("X-Forwarded-Host"), origin.host);
+}
+
+void headers_to_upstream(const struct exchange *exchange, const struct settings *settings,
+			 const struct settings_upstream *upstream, struct str request_id,
+			 bool asks_identity, struct buf *out)
+{
+	const struct http_request *request = &exchange->request;
+
+	for (size_t i = 0; i < request->field_count; i++) {
+		const struct http_field *field = &request->fields[i];
+
+		if (is_rewritten(field->name, asks_identity) ||
+		    caller_is_own_credential(settings, field) ||
+		    caller_is_false_header(settings, exchange, field->name) ||
+		    credential_replaces(upstream, field->name) ||
+		    http_is_hop_by_hop(request->fields, request->field_count, field->name))
+			continue;
+		if (str_equal_nocase(field->name, STR("Cookie")))
+			headers_write_cookies(field->value, out);
+		else
+			http_write_field(out, field->name, field->value);
+	}
+	if (upstream->preserve_host && request->host.len)
+		http_write_field(out, STR("Host"), request->host);
+	if (asks_identity)
+		buf_append_str(out, STR("Accept-Encoding: identity\r\n"));
+	forwarded(exchange, settings, out);
+	buf_append_str(out, STR("Via: "));
+	write_list(request, STR("Via"), out);
+	buf_append_str(out, STR("1."));
+	buf_append_u64(out, (uint64_t)request->minor);
+	buf_append_str(out, STR(" counterfoil\r\n"));
+	http_write_field(out, STR("X-Request-Id"), request_id);
+}

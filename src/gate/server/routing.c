@@ -1,0 +1,80 @@
+/* Sends each request to MCP, the status API, the pass-through or the protected flow. */
+#include "gate/server/routing.h"
+
+#include "config/mcp.h"
+#include "gate/caller/account.h"
+#include "gate/caller/caller_jwt.h"
+#include "gate/headers.h"
+#include "gate/http/face.h"
+#include "gate/http/pass.h"
+#include "gate/http/status.h"
+#include "gate/policy.h"
+
+static bool has_token(const struct settings *settings, const struct http_request *request)
+{
+	return http_field_find(request->fields, request->field_count, settings->tokens.header) !=
+	       NULL;
+}
+
+/* Clients that offer HTTP/2 or TLS carry on without it. Other upgrades would need a tunnel. */
+static bool needs_tunnel(const struct http_request *request)
+{
+	const struct http_field *fields = request->fields;
+	size_t count = request->field_count;
+	struct str protocol = headers_value(request, STR("Upgrade"));
+
+	if (!protocol.len || !(http_field_lists(fields, count, STR("Connection"), STR("upgrade")) ||
+			       http_field_find(fields, count, STR("Sec-WebSocket-Key"))))
+		return false;
+	return http_field_lists(fields, count, STR("Upgrade"), STR("websocket")) ||
+	       !(str_starts_with_nocase(protocol, STR("h2")) ||
+		 str_starts_with_nocase(protocol, STR("HTTP/")) ||
+		 str_starts_with_nocase(protocol, STR("TLS/")));
+}
+
+static bool is_protected(const struct settings *settings, const struct http_request *request,
+			 const struct action *action, enum access access)
+{
+	if (access == ACCESS_WRITE && !action)
+		return settings->tokens.required || has_token(settings, request);
+	return access != ACCESS_READ &&
+	       policy_protects(settings, action, request->method, has_token(settings, request));
+}
+
+static void serve(struct worker *worker, struct exchange *exchange)
+{
+	const struct settings *settings = worker->generation->settings;
+	const struct http_request *request = &exchange->request;
+	const struct action *action;
+	enum problem problem;
+	enum access access;
+
+	if (worker->gate->serve_mcp(worker, exchange))
+		return;
+	if (status_is_ours(exchange)) {
+		status_begin(worker, exchange);
+		return;
+	}
+	problem = policy_find(settings, exchange, &action, &access);
+	/* Proxying to an MCP server would bypass the rules on its tools. */
+	if (!action && (!settings->has_default_upstream || settings_serves_mcp(settings, 0)))
+		problem = PROBLEM_NOT_FOUND;
+	else if (needs_tunnel(request))
+		problem = PROBLEM_UPGRADE_UNSUPPORTED;
+	if (problem != PROBLEM_NONE)
+		status_refuse(worker, exchange, problem);
+	else if (access == ACCESS_NEEDS_BODY)
+		pass_collect(worker, exchange, action, serve);
+	else if (is_protected(settings, request, action, access))
+		http_face_begin(worker, exchange, action);
+	else
+		pass_begin(worker, exchange, action, access);
+}
+
+void routing_begin(struct service *service, struct exchange *exchange)
+{
+	struct worker *worker = list_entry(service, struct worker, service);
+
+	if (!caller_waits_for_keys(worker, exchange, serve))
+		serve(worker, exchange);
+}
