@@ -53,6 +53,28 @@ class Tidy(unittest.TestCase):
         self.assert_finds('src/base/bad.c:8: "json/json.h": base may not use json',
                           'src/json/bad.h:1: "cli/cli.h": json may not use cli')
 
+    def test_subfolders_follow_the_order_of_their_folder(self):
+        self.write('src/json/meson.build', "files('value.c', 'all.h')\nsubdir('read')\n"
+                                           "subdir('write')\nfiles('all.c', 'top.c')\n")
+        self.write('src/json/read/good.c', GOOD + '#include "json/value.h"\n#include "json/all.h"\n')
+        self.write('src/json/write/good.c', GOOD + '#include "json/read/good.h"\n')
+        self.write('src/json/all.c', GOOD + '#include "json/write/good.h"\n#include "json/top.h"\n')
+        self.assert_clean()
+        self.write('src/json/read/bad.c', GOOD + '#include "json/write/good.h"\n#include "json/top.h"\n')
+        self.write('src/json/unlisted/x.c', GOOD)
+        self.write('src/json/value.c', GOOD + '#include "json/read/good.h"\n')
+        self.assert_finds('src/json/read/bad.c:8: "json/write/good.h": read may not use write',
+                          'src/json/read/bad.c:9: "json/top.h": read may not use top.h',
+                          'src/json/unlisted/x.c:1: folder unlisted is missing in src/json/',
+                          'src/json/value.c:8: "json/read/good.h": value.c may not use read')
+
+    def test_sql_stays_in_the_store(self):
+        query = GOOD + 'const char *sql = "SELECT 1";\n'
+        self.write('src/meson.build', "subdir('base')\nsubdir('store')\n")
+        self.write('src/store/good.c', query)
+        self.write('src/base/bad.c', query)
+        self.assert_finds('src/base/bad.c:8: SQL belongs in src/store/')
+
     def test_headers_are_named_with_their_folder(self):
         self.write('src/json/bad.c', GOOD + '#include "json.h"\n#include "nowhere/x.h"\n')
         self.assert_finds('src/json/bad.c:8: "json.h": name the folder too, "json/json.h"',
