@@ -100,7 +100,7 @@ test-interop: build ## real SDKs, MCP servers, Gitea, Varnish and nginx; needs m
 		$(PYTEST) tests/interop/conversations
 
 # POSTGRES_TESTS=. runs every black-box test that does not depend on SQLite's files.
-POSTGRES_TESTS ?= accounts admin approvals audit idempotency mcp recovery/test_jobs.py
+POSTGRES_TESTS ?= accounts admin approvals audit idempotency mcp recovery rules
 test-postgres: build-tests ## store, multi-gateway and black-box tests on PostgreSQL
 	@tools/setup test postgres
 	tests/store/on-postgres $(BUILD)
