@@ -24,7 +24,8 @@ const scenarios = {
   question: async () => [await call({ ask: true })],
   async stop() {
     const stop = new AbortController();
-    return [await call({ steps: 1000 }, { signal: stop.signal, onprogress: () => stop.abort() }),
+    const onprogress = () => stop.abort('Stopped by the user');
+    return [await call({ steps: 1000 }, { signal: stop.signal, onprogress }),
       await call({ steps: 1000 })];
   },
 };

@@ -22,14 +22,15 @@ static bool has_any(struct str text, const char *const *parts)
 	return false;
 }
 
-/* JavaScript hosts stop a call by aborting its signal, and the SDK sends the AbortError as text. */
+/* A bare AbortError does not count: JavaScript hosts also abort a signal on a timer. */
 static bool is_user_stop(struct str reason)
 {
-	static const char *const stops[] = {"user", "aborterror", "interrupt", NULL};
-	static const char *const timeouts[] = {"timeout",  "timed out", "time out", "timed-out",
-					       "deadline", "expired",	NULL};
+	static const char *const stops[] = {"user", "interrupt", NULL};
+	static const char *const failures[] = {"timeout",   "timed out", "time out", "timed-out",
+					       "timed_out", "deadline",	 "expired",  "connect",
+					       "network",   "transport", "stream",   NULL};
 
-	return reason.len <= REASON_MAX && has_any(reason, stops) && !has_any(reason, timeouts);
+	return reason.len <= REASON_MAX && has_any(reason, stops) && !has_any(reason, failures);
 }
 
 static struct mcp_rpc *find_attempt(const struct mcp_call *call)

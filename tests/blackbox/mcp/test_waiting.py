@@ -106,8 +106,7 @@ def test_an_open_question_suspends_the_wait(host):
     assert [outcome(client.result(first)), outcome(other.result(second))] == ['running'] * 2  # it runs again
 
 
-@pytest.mark.parametrize('reason', ['User requested cancellation', 'AbortError: user-cancel',
-                                    'AbortError: This operation was aborted'])
+@pytest.mark.parametrize('reason', ['User requested cancellation', 'AbortError: user-cancel', 'interrupt'])
 def test_a_stop_by_the_user_reaches_the_server(host, reason):
     client = connect(host)
     first = client.begin()
@@ -119,13 +118,14 @@ def test_a_stop_by_the_user_reaches_the_server(host, reason):
 
 @pytest.mark.parametrize('reason', [None, 'McpError: MCP error -32001: Request timed out',
                                     'TimeoutError: The operation was aborted due to timeout',
+                                    'AbortError: This operation was aborted', 'Connection interrupted',
                                     'MCP request cancelled by caller', 'user-defined timeout'])
 def test_other_cancellations_let_the_write_finish(host, reason):
     client = connect(host)
     first = client.begin()
     until(host.effects)
     cancel(client, first, reason)
-    cancel(client, first, 'AbortError: This operation was aborted')  # the host cleans up
+    cancel(client, first, 'AbortError: user-cancel')  # the host cleans up
     host.release()
     assert (outcome(client.call()), host.effects(), host.received('cancelled')) == ('replayed', 1, [])
 
