@@ -61,7 +61,8 @@ def verify_audit_log(experiment):
     for gateway in experiment.gateways:
         done = wait_for(verify, 'the audit log to stop growing')
         assert done.returncode == 0, done.stdout + done.stderr
-        assert not [line for line in gateway.log if 'audit_gap' in line]
+        # A failed commit may lose deferred entries, such as those of replays. No committed entry may be missing.
+        assert not [line for line in gateway.log if 'audit_gap' in line and 'deferred entr' not in line]
         gateway.check_log()
     experiment.note(f'verified {size()} audit entries')
 
