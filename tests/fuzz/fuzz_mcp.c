@@ -1,10 +1,12 @@
 /*
  * Fuzzes MCP framing and editing. Splitting the input makes no difference, spans agree with the
- * strict JSON parser, and editing a valid message leaves valid JSON.
+ * strict JSON parser, and editing a valid message leaves valid JSON. Any text is also a tool's
+ * name, and none that ends in a payment verb is repeatable unless it reads.
  */
 #include "base/err.h"
 #include "base/hash.h"
 #include "mcp/protocol/message.h"
+#include "mcp/session/kind.h"
 #include "mcp/write/quote.h"
 
 enum { LINE_LIMIT = 512 };
@@ -35,6 +37,16 @@ static void check_line(struct editor *editor, struct str line)
 	require(span_parse(editor, removed) && !span_at(removed, path).len);
 }
 
+static void check_tool_name(struct editor *editor, struct str name)
+{
+	struct str paying = arena_printf(&editor->mem, "%.*s_pay", STR_ARG(name));
+	enum mcp_name_meaning meaning = mcp_name_meaning(paying);
+
+	require(mcp_name_meaning(name) <= NAME_PUBLISHES_STATE);
+	require(meaning == NAME_UNCLEAR || meaning == NAME_PAYS || meaning == NAME_CREATES ||
+		meaning == NAME_READS);
+}
+
 static void on_line(void *hasher, struct str line, bool is_cut)
 {
 	struct editor editor;
@@ -44,6 +56,7 @@ static void on_line(void *hasher, struct str line, bool is_cut)
 	hasher_add(hasher, &is_cut, sizeof(is_cut));
 	editor_init(&editor);
 	check_line(&editor, line);
+	check_tool_name(&editor, line);
 	editor_fini(&editor);
 }
 

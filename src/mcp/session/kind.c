@@ -64,9 +64,14 @@ static struct mcp_kind write_kind(enum repeat_kind repeat, const char *reason)
 
 static struct mcp_kind infer(struct str name, unsigned flags)
 {
-	if (!(flags & TOOL_NOT_IDEMPOTENT))
+	enum mcp_name_meaning meaning = mcp_name_meaning(name);
+
+	/* Some servers give every tool the same hints. */
+	if (!(flags & TOOL_NOT_IDEMPOTENT) && meaning != NAME_PAYS)
 		return write_kind(REPEAT_FREE, "it has idempotentHint");
-	switch (mcp_name_meaning(name)) {
+	switch (meaning) {
+	case NAME_PAYS:
+		return write_kind(REPEAT_GUARDED, "its name says that it may move money");
 	case NAME_CREATES:
 		return write_kind(REPEAT_GUARDED, "its name says that it may create, send or pay");
 	case NAME_READS:
@@ -77,11 +82,13 @@ static struct mcp_kind infer(struct str name, unsigned flags)
 		return write_kind(REPEAT_FREE, "its name says that it drives a session");
 	case NAME_PUBLISHES_STATE:
 		return write_kind(REPEAT_AFTER_WRITE, "its name says that it pushes a branch");
+	case NAME_EDITS:
+		if (!(flags & TOOL_OPEN_WORLD))
+			return write_kind(REPEAT_AFTER_WRITE, "it has openWorldHint: false");
+		break;
 	case NAME_UNCLEAR:
 		break;
 	}
-	if (!(flags & TOOL_OPEN_WORLD))
-		return write_kind(REPEAT_AFTER_WRITE, "it has openWorldHint: false");
 	return write_kind(REPEAT_GUARDED, "nothing says that it is safe to repeat");
 }
 

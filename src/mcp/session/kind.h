@@ -31,7 +31,9 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct mcp_
 /* tool_name.c */
 enum mcp_name_meaning {
 	NAME_UNCLEAR,
-	NAME_CREATES, /* or sends, or moves money */
+	NAME_PAYS,
+	NAME_CREATES, /* or sends */
+	NAME_EDITS,
 	NAME_READS,
 	NAME_SETS_STATE,
 	NAME_DRIVES_SESSION,

@@ -12,10 +12,11 @@ struct request;
 
 enum { MCP_HELD_MAX = 16, MCP_ANSWERED_MAX = 8, MCP_CONFIRM_NAME_SIZE = 32 };
 
-/* A call that got possible-repeat. */
+/* A call whose response told the client how to confirm a repeat. */
 struct mcp_held {
 	struct operation_id id; /* of the earlier operation */
 	struct buf params;	/* name and arguments; empty if they were too large to keep */
+	bool is_replay;		/* otherwise it got possible-repeat */
 };
 
 /* A write whose result was sent to the client. */

@@ -95,10 +95,16 @@ const struct mcp_held *mcp_confirm_find(const struct mcp_session *session,
 void mcp_confirm_remember(struct mcp_call *call)
 {
 	struct mcp_repeats *repeats = &call->session->repeats;
-	struct mcp_held *held = &repeats->held[repeats->held_count++ % MCP_HELD_MAX];
+	const struct request_result *result = &call->request->result;
+	bool is_replay = result->problem.problem != PROBLEM_POSSIBLE_REPEAT;
 	struct str arguments = call->request->input.body;
+	struct mcp_held *held;
 
-	held->id = call->request->result.id;
+	if (is_replay && mcp_confirm_find(call->session, &result->id))
+		return;
+	held = &repeats->held[repeats->held_count++ % MCP_HELD_MAX];
+	held->id = result->id;
+	held->is_replay = is_replay;
 	buf_fini(&held->params);
 	buf_init(&held->params, HELD_BYTES_MAX);
 	if (call->own || arguments.len > HELD_BYTES_MAX)

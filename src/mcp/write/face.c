@@ -116,7 +116,8 @@ static void answer(struct request *request)
 		metrics_add(&request->worker->metrics.problems[result->problem.problem], 1);
 	is_sent = send_result(call);
 	call->delivery = is_sent || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;
-	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT)
+	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT ||
+	    result->outcome == OUTCOME_REPLAYED)
 		mcp_confirm_remember(call);
 	if (delivers_result(request) && is_sent)
 		mark_delivered(call);

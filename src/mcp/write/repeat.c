@@ -98,7 +98,7 @@ void mcp_repeat_read(struct mcp_call *call)
 	repeat->connection = session->repeats.connection;
 	if (call->own)
 		return;
-	request->input.rejection_status = MCP_STORED_REJECTION;
+	request->input.rejection_status = action ? 0 : MCP_STORED_REJECTION;
 	request->input.repeat_kind = mcp_tool_kind(request->policy.settings, &session->hello,
 						   call->tool, call->tool_flags)
 					     .repeat;
@@ -134,6 +134,7 @@ static bool is_awaited(const struct mcp_call *call, const struct operation_id *i
 
 static bool may_be_unread(const struct mcp_session *session, const struct store_operation *earlier)
 {
+	const struct mcp_held *held = mcp_confirm_find(session, &earlier->id);
 	const struct mcp_repeats *repeats = &session->repeats;
 
 	for (size_t i = 0; i < MCP_ANSWERED_MAX; i++) {
@@ -141,7 +142,7 @@ static bool may_be_unread(const struct mcp_session *session, const struct store_
 		    is_same_id(&repeats->answered[i].id, &earlier->id))
 			return true;
 	}
-	if (mcp_confirm_find(session, &earlier->id))
+	if (held && !held->is_replay)
 		return true; /* resending a held call does not confirm it */
 	return earlier->updated_ms - earlier->created_ms > SLOW_MS && !repeats->has_cancelled;
 }

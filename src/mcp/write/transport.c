@@ -1,8 +1,9 @@
 /* Sends a claimed write to the session's server, and classifies the response. */
 #include "gate/upstream/transport.h"
+#include "core/text.h"
 #include "mcp/session/session.h"
 
-enum { ROUNDS_MAX = 100 };
+enum { ROUNDS_MAX = 100, ERROR_SCAN_MAX = 1024 };
 
 static const char needs_input[] =
 	"{\"isError\":true,\"content\":[{\"type\":\"text\",\"text\":\"Counterfoil: the tool "
@@ -23,6 +24,17 @@ static void finish(struct mcp_call *call, enum sending sending, const char *fail
 	forward_done(forward, sending);
 }
 
+/* The TypeScript SDK also sends "invalid params" after the tool has run, if its result is invalid.
+ */
+static bool rejects_result(struct str error)
+{
+	struct str message = str_cut(SPAN_AT(error, "message"), ERROR_SCAN_MAX);
+
+	return text_contains_nocase(message, STR("tools/call result")) ||
+	       text_contains_nocase(message, STR("output validation")) ||
+	       text_contains_nocase(message, STR("structured content"));
+}
+
 static int error_status(struct editor *editor, struct str error)
 {
 	int64_t code = mcp_error_code(editor, error);
@@ -32,7 +44,7 @@ static int error_status(struct editor *editor, struct str error)
 	if (code == RPC_PARSE_ERROR ||
 	    (code >= RPC_INVALID_PARAMS && code <= RPC_INVALID_REQUEST) ||
 	    (code >= RPC_UNSUPPORTED_VERSION && code <= RPC_HEADER_MISMATCH))
-		return MCP_STORED_REJECTION;
+		return rejects_result(error) ? MCP_STORED_RPC_ERROR : MCP_STORED_REJECTION;
 	return MCP_STORED_RPC_ERROR;
 }
 
@@ -133,6 +145,9 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 	}
 	if (status == MCP_STORED_SIGN_IN && write->round)
 		status = MCP_STORED_RPC_ERROR; /* its earlier rounds did run */
+	if (status == MCP_STORED_REJECTION && !write->request->policy.action &&
+	    mcp_error_code(&write->editor, body) == RPC_INVALID_PARAMS)
+		status = MCP_STORED_RPC_ERROR; /* tools also raise it halfway through their work */
 	if (client && client != write && status != MCP_STORED_UNCLEAR &&
 	    !(status == MCP_STORED_RPC_ERROR && write->request->policy.action))
 		client->response = editor_copy(&client->editor, body);

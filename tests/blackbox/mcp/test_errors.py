@@ -13,7 +13,7 @@ from harness.mcp import operation, outcome, text, until
 ENCODED = base64.b64encode(random.Random(1).randbytes(70_000)).decode()
 
 
-@pytest.mark.parametrize('code', [-32603, -32000, -32001, 429])
+@pytest.mark.parametrize('code', [-32603, -32602, -32000, -32001, 429])
 def test_an_error_is_relayed_and_needs_no_operator(host, client, code):
     error = {'code': code, 'message': 'title is required', 'data': {'field': ['title']}}
     assert client.receive(client.begin(reply={'error': error}))['error'] == error
@@ -34,11 +34,13 @@ def test_a_lost_error_is_replayed(host, client):
     assert (client.receive(client.begin(hold=1, reply={'error': error}))['error'], host.effects()) == (error, 1)
 
 
-def test_with_an_action_an_error_stays_unknown(host):
+@pytest.mark.parametrize('code, message', [(-32603, 'broken'), (-32602, 'Invalid tools/call result: broken'),
+                                           (-32602, 'Output validation error: broken')])
+def test_with_an_action_an_error_stays_unknown(host, code, message):
     options = host.configure(mcp_servers={'mail': {}}, actions={'mail.send': {'tool': 'mail/write'}})
     client = host.connect(*options, '--name', 'mail')
     for _ in 'ab':
-        result = client.call(reply={'error': {'code': -32603, 'message': 'broken'}})
+        result = client.call(reply={'error': {'code': code, 'message': message}})
         assert outcome(result) == 'unknown' and 'broken' in text(result)
         assert 'Do not run the commands below yourself' in text(result) and '--happened' not in text(result)
     assert host.effects() == 1

@@ -5,7 +5,7 @@ import pytest
 
 from harness.mcp import operation, outcome, text
 
-from .steps import GUARDED, HELD, NO_WAIT, again, confirm, offer, runs, start, wait_end
+from .steps import GUARDED, HELD, NO_WAIT, again, confirm, lose, offer, runs, start, wait_end
 
 
 def list_tools(client):
@@ -68,6 +68,12 @@ def test_lost_confirmation_is_replayed(host, client):
     host.release()
     wait_end(host, second)
     assert (outcome(client.call(name, operation=id)), host.effects()) == ('replayed', 2)
+
+
+def test_replayed_call_can_be_confirmed_as_its_notice_says(host, client):
+    name, id = list_tools(client)[-1]['name'], lose(host, client, GUARDED)
+    assert f'{name} with operation: "{id}"' in client.call(GUARDED, hold=1)['content'][0]['text']
+    assert (outcome(client.call(name, operation=id)), host.effects()) == ('created', 2)
 
 
 def test_used_confirmation_is_no_success_after_another_write(host, client):

@@ -14,13 +14,18 @@ REPEATABLE_NAMES = """
     take_snapshot take_screenshot evaluate_script new_page handle_dialog performance_start_trace git_add git_commit
     git_checkout git_set_working_dir execute_sql execute_sql_prod query run_query run_command run_tests bash exec
     start_process interact_with_process kill_process force_terminate set_config_value update_issue delete_entities
-    API-post-search API-retrieve-a-page jira_search getOrder SQLQuery list_payments list_posts""".split()
+    API-post-search API-retrieve-a-page jira_search getOrder SQLQuery list_payments list_posts
+    press_key type_text wait_for resize_page mobile_tap docker_exec shell_run db_execute update_record""".split()
 GUARDED_NAMES = """
     process_refund process_claim process execute_trade execute_plan run_payroll run_pipeline run_campaign
     start_instance create_issue createIssue send_email push_files post_update broadcast_update share_list
     API-post-page API-patch-block-children get_or_create_user search_and_book update_balance delete_last_message
     browser_submit_order git_create_issue git_open_pr add_comment take_payment new_customer go_live close_account
-    open_ticket list_add_item view_create status_post get_next_job set_reminder new_script frobnicate поиск""".split()
+    open_ticket list_add_item view_create status_post get_next_job set_reminder new_script frobnicate поиск
+    swipe_card fill_prescription reload_gift_card type_message wait_list_signup docker_run kubectl_run api_execute
+    notion_new_page set_up_account remove_funds browser_checkout list_item_for_sale status_notify""".split()
+EDITING_NAMES = 'edit_file move_file apply_patch str_replace write_file notebook_edit acme_update_row'.split()
+NOT_EDITING_NAMES = 'save_note record_change log_expense enqueue_build grant_access move_money frobnicate'.split()
 
 
 def kinds(host, *options):
@@ -36,6 +41,17 @@ def test_names(host):
     assert [name for name in REPEATABLE_NAMES if found[name] != 'repeatable'] == []
     assert [name for name in GUARDED_NAMES if found[name] != 'guarded'] == []
     assert found['git_push'] == AFTER_WRITE and host.effects() == 0
+
+
+@pytest.mark.parametrize('hint, kind, names, guarded', [
+    ({'openWorldHint': False}, AFTER_WRITE, EDITING_NAMES, NOT_EDITING_NAMES),
+    ({'idempotentHint': True}, 'repeatable', ['frobnicate', 'create_label', 'set_payment_method'],
+     ['process_refund', 'charge_card', 'transferFunds'])])
+def test_names_limit_what_a_hint_allows(host, hint, kind, names, guarded):
+    offer(host, *({'name': name, 'annotations': hint} for name in names + guarded))
+    found = kinds(host)
+    assert [name for name in names if found[name][0] != kind] == []
+    assert [name for name in guarded if found[name][0] != 'guarded'] == []
 
 
 @pytest.mark.parametrize('configured', [False, True])

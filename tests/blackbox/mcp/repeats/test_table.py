@@ -128,21 +128,23 @@ def test_slow_call_is_held_if_its_client_may_have_timed_out_silently(host):
     assert [outcome(client.result(id)) for client, id in zip(clients, calls)] == ['created'] * 3
     cancelling.send(method='notifications/cancelled', params={'requestId': 'another'})
     editing.call('write')
+    assert outcome(silent.call(REPEATABLE, hold=1, timeout_ms=60000)) == HELD
     results = [client.call(REPEATABLE, hold=1) for client in (silent, silent, cancelling, editing)]
     assert [outcome(result) for result in results] == [HELD, HELD, 'created', 'created']
     assert (outcome(confirm(silent, results[0])), runs(host, REPEATABLE)) == ('created', 6)
 
 
-def test_cancellation_that_crosses_the_result_holds_the_retry(host, client):
+@pytest.mark.parametrize('adjusted', [{}, {'timeout': 9}])
+def test_cancellation_that_crosses_the_result_holds_the_retry(host, client, adjusted):
     first = client.begin(REPEATABLE)
     client.result(first)
     client.send(method='notifications/cancelled', params={'requestId': first, 'reason': 'timed out'})
-    assert (outcome(client.call(REPEATABLE)), host.effects()) == (HELD, 1)
+    assert (outcome(client.call(REPEATABLE, **adjusted)), host.effects()) == (HELD, 1)
 
 
 @both
 def test_call_that_did_not_execute_runs(host, client, tool):
-    error = {'code': -32602, 'message': 'Unknown project'}
+    error = {'code': -32601, 'message': 'Method not found'}
     for _ in range(2):
         assert client.receive(client.begin(tool, reply={'error': error}))['error'] == error
     assert host.effects() == 2
@@ -190,3 +192,22 @@ def test_other_changes_and_adjustments_after_delivery_run(host, client, tool):
         start(host, client, tool, **change)
     assert [outcome(client.call(tool, timeout=n)) for n in (1, 2)] == ['created'] * 2
     assert host.effects() == len(changes) + 3
+
+
+def test_adjusting_a_held_call_does_not_confirm_it(host, client):
+    lose(host, client, GUARDED)
+    client.call('write')
+    assert [outcome(client.call(GUARDED, hold=1, **more)) for more in ({}, {'labels': []})] == [HELD] * 2
+    assert runs(host, GUARDED) == 1
+
+
+def test_business_key_catches_a_reworded_description(host):
+    """The rule for Playwright in docs/guide/mcp-rules.md."""
+    click = {'tool': 'playwright/browser_click', 'fields': {'target': {'type': 'string', 'required': True}},
+             'unique': {'by': ['target'], 'for': '2m'}}
+    options = host.configure(mcp_servers={'playwright': {}}, actions={'browser.click': click})
+    client = host.connect('--name', 'playwright', *options)
+    lose(host, client, 'browser_click', target='e7', element='Order button')
+    retry, other = (client.call('browser_click', hold=1, target=target, element='The button that orders')
+                    for target in ('e7', 'e8'))
+    assert (outcome(retry), outcome(other), host.effects()) == ('reused', 'created', 2)

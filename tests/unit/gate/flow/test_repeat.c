@@ -39,7 +39,7 @@ static void check_run(enum repeat_kind kind, unsigned facts)
 	assert_true(facts & REPEAT_DELIVERED ||
 		    (facts & REPEAT_ELSEWHERE && facts & REPEAT_CONNECTED));
 	if (kind == REPEAT_GUARDED)
-		assert_true(facts & REPEAT_SIMILAR);
+		assert_int_equal(facts & (REPEAT_SIMILAR | REPEAT_UNREAD), REPEAT_SIMILAR);
 }
 
 static void a_lost_or_guarded_write_never_runs_again(void **state)
