@@ -97,11 +97,19 @@ static enum sdk detect_by_user_agent(struct str agent)
 	return best < count ? products[best].sdk : SDK_NONE;
 }
 
-enum { WORD_VENDOR = 1, WORD_SDK = 2, WORD_CLIENT = 4, WORD_LANGUAGE = 8, WORD_PROGRAM = 16 };
+enum {
+	WORD_VENDOR = 1,
+	WORD_SDK = 2,
+	WORD_CLIENT = 4,
+	WORD_LANGUAGE = 8,
+	WORD_PROGRAM = 16,
+	WORD_HTTP = 32
+};
 
 /* Words of general HTTP tools, runtimes and platforms. They name no vendor. */
 static const char neutral_words[] =
-	"http* api rest web async my test counterfoil requests urllib* aiohttp fetch curl libcurl "
+	"http* *http api rest web async* sttp req my test counterfoil requests urllib* aiohttp "
+	"fetch curl libcurl "
 	"wget axios got undici superagent needle phin ky okhttp apache jakarta commons jetty "
 	"jersey "
 	"ktor vert netty reactor spring micronaut akka unirest resty guzzle* symfony zend laminas "
@@ -141,6 +149,8 @@ static unsigned word_traits(struct str word)
 			  "py go golang rb ts typescript javascript net csharp rust rs kotlin "
 			  "swift dart elixir perl scala deno"))
 		return WORD_LANGUAGE;
+	if (str_equal_nocase(word, STR("http")))
+		return WORD_HTTP;
 	if (name_is_among(word, "app agent bot script worker service job"))
 		return WORD_PROGRAM;
 	return word.len < 2 || name_is_among(word, neutral_words) ? 0 : WORD_VENDOR;
@@ -162,28 +172,41 @@ static bool ends_product(struct str rest)
 	return str_find(STR(",;()"), rest.at[0]) < 4;
 }
 
-/* Comments mention platforms and home pages, so only a word such as "SDK" counts in them. */
+/* Comments mention platforms and home pages. "SDK" counts, and "Python client" after a vendor. */
+static bool is_sdk_comment(unsigned traits, unsigned product)
+{
+	const unsigned binding = WORD_CLIENT | WORD_LANGUAGE;
+
+	return traits & WORD_SDK || ((traits & (binding | WORD_HTTP | WORD_VENDOR)) == binding &&
+				     product == WORD_VENDOR);
+}
+
 static bool names_an_sdk(struct str agent)
 {
-	unsigned traits = 0;
+	unsigned traits = 0, product = 0; /* of the current part, and of the last named product */
 	bool is_comment = false;
 
+	if (text_contains_nocase(agent, STR("client library")) ||
+	    text_contains_nocase(agent, STR("client-library")))
+		return true;
 	while (agent.len) {
 		struct str word = str_of(agent.at, 0);
 
 		while (word.len < agent.len && isalpha((unsigned char)agent.at[word.len]))
 			word.len++;
 		if (word.len) {
-			traits |= word_traits(word) & (is_comment ? WORD_SDK : ~0u);
+			traits |= word_traits(word);
 		} else if (ends_product(agent)) {
-			if (is_sdk_product(traits))
+			if (is_comment ? is_sdk_comment(traits, product) : is_sdk_product(traits))
 				return true;
+			if (traits && !is_comment)
+				product = traits;
 			traits = 0;
 			is_comment = agent.at[0] == '(' || (is_comment && agent.at[0] != ')');
 		}
 		agent = str_from_index(agent, word.len ? word.len : 1);
 	}
-	return is_sdk_product(traits);
+	return is_comment ? is_sdk_comment(traits, product) : is_sdk_product(traits);
 }
 
 static enum sdk detect_by_header(const struct http_request *request)

@@ -57,7 +57,8 @@ SDK_AGENTS = [
     'OpenAPI-Generator/1.0.0/python', 'Swagger-Codegen/1.0.0/java', 'speakeasy-sdk/go 0.3.1 2.1.0',
     '{v}-sdk/1.2', '{V}SDK/3 (Linux)', '{v}-sdk-go/v1.2', '@{v}/client/2.0.1', '{V}Client/4', '{V} API Client 2.0',
     '{v}-python/1.0 python-requests/2.31', 'python-{v}/0.3', 'go-{v}', '{V}/JS 1.0', '{V}/v1 RubyBindings/5',
-    '{V} PHP Library 7.1', '{V}.net/4.0', 'my-app/1.0 {v}_java/2.2', '{v}.js/3', '{V}/1.0 (Kotlin SDK)']
+    '{V} PHP Library 7.1', '{V}.net/4.0', 'my-app/1.0 {v}_java/2.2', '{v}.js/3', '{V}/1.0 (Kotlin SDK)',
+    '{V}/1.0 (Python client)', '{v}/1.0 (client library)']
 OTHER_AGENTS = [
     'curl/8.5.0', 'Wget/1.21', 'HTTPie/3.2', 'python-requests/2.31.0', 'python-httpx/0.27', 'Python-urllib/3.11',
     'python-urllib3/2.2', 'Python/3.11 aiohttp/3.9', 'Go-http-client/1.1', 'Java-http-client/17', 'Java/17.0.2',
@@ -66,7 +67,8 @@ OTHER_AGENTS = [
     'rest-client/2.1.0 (linux x86_64) ruby/3.1.2p20', 'Faraday v2.9', 'GuzzleHttp/7', 'Symfony HttpClient/Curl',
     'Dart/3.3 (dart:io)', 'libwww-perl/6.6', 'PostmanRuntime/7.39', 'RestSharp/110', 'ktor-client', 'http.rb/5.1',
     'Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/126.0 Safari/537.36',
-    'counterfoil/0.3.0', '{v}/1.0', '{v}-agent/2 python/3.11', '{V}/1.0 (python 3.11; Linux)', '{v}-python-worker']
+    'counterfoil/0.3.0', '{v}/1.0', '{v}-agent/2 python/3.11', '{V}/1.0 (python 3.11; Linux)', '{v}-python-worker',
+    'AsyncHttpClient/2.12', 'go-retryablehttp/0.7', 'acme/1.0 (Java-http-client/17)']
 
 
 @pytest.mark.parametrize('agents, status', [(SDK_AGENTS, 409), (OTHER_AGENTS, 202)], ids=['sdk', 'other'])
