@@ -99,6 +99,7 @@ bool body_has_credential(struct str body, struct str except)
 	while (scan.at < body.len) {
 		char c = peek(&scan, &size);
 		struct str name;
+		bool has_members; /* as in auth[user]=, where the parent names the credential */
 
 		if (!is_name_byte(c)) {
 			is_announced = c == '<' || (is_announced && c && strchr(":=\"'\\", c));
@@ -107,8 +108,10 @@ bool body_has_credential(struct str body, struct str except)
 		}
 		read_name(&scan);
 		name = str_of(scan.name, scan.name_len);
+		has_members = peek(&scan, &size) == '[';
 		c = skip_closers(&scan);
-		if ((is_announced || c == ':' || c == '=') && !str_equal(name, except) &&
+		if ((is_announced || has_members || c == ':' || c == '=') &&
+		    !str_equal(name, except) &&
 		    (++fields > FIELDS_MAX || name_cache_get(&cache, name, classify)))
 			return true;
 		/* name="user[password]" announces both. */

@@ -1,19 +1,30 @@
 /*
  * Select the headers of a request that are digested.
  *
+ * Beside Authorization, a credential in the query is not part of the account. It is digested like
+ * a header, as "?name", so that callers who share an application's token stay apart.
+ *
  * Names that the operator ignores are digested too, so that the setting can change at any time.
  * The digests' key comes from the vault: a copy of the database does not let anyone guess a value.
  */
 #include "gate/caller/header_check.h"
 
 #include "base/err.h"
+#include "core/query.h"
+#include "core/secret_field.h"
+#include "core/text.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/header_roles.h"
+#include "gate/caller/names.h"
 #include "gate/caller/tenant.h"
 
 #include <sodium.h>
 
 enum { NAME_SHOWN_MAX = 80 };
+
+/* Named like a credential, but it selects where a write goes, so no renewal changes it. */
+static const char selector_endings[] =
+	"configkey connectionkey locationkey sitekey regionkey shardkey environmentkey";
 
 struct selection {
 	const struct settings *settings;
@@ -68,10 +79,43 @@ static bool is_covered(const struct header_request *request, struct str name)
 		return true;
 	return str_equal_nocase(name, STR("Counterfoil-Key")) ||
 	       carrier_is_renewable(settings, name) ||
-	       (carrier_is_header(settings, name) && !tenant_may_select(settings, name));
+	       (carrier_is_header(settings, name) && !tenant_may_select(settings, name) &&
+		!name_has_ending(name, selector_endings));
 }
 
-static void select_all(const struct header_request *request, struct selection *selection)
+/* Only parameters that the clients repeat in their status queries. 0, FAIL_MEMORY. */
+static int select_parameters(const struct header_request *request, struct arena *mem,
+			     struct selection *selection)
+{
+	size_t mark = str_find(request->target, '?');
+	struct str rest = str_from_index(request->target, mark + 1), name, value;
+	bool expects_key =
+		str_equal(str_cut(request->target, mark), STR("/.counterfoil/operations"));
+	struct query_pair pair;
+
+	if (request->settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL ||
+	    request->caller->evidence.is_implicit)
+		return 0;
+	while (query_pair_next(&rest, &pair)) {
+		if (!field_holds_secret(pair.name))
+			continue;
+		if (text_unescape_all(pair.name, mem, &name) != 0 ||
+		    text_unescape_all(pair.value, mem, &value) != 0)
+			return FAIL_MEMORY;
+		if (expects_key && str_equal(name, STR("token"))) {
+			expects_key = false;
+		} else if (name_is_credential(name)) {
+			name = arena_printf(mem, "?%.*s", STR_ARG(name));
+			if (!name.at)
+				return FAIL_MEMORY;
+			select_value(selection, (struct header_name){HEADER_PLAIN, name}, value);
+		}
+	}
+	return 0;
+}
+
+static int select_all(const struct header_request *request, struct arena *mem,
+		      struct selection *selection)
 {
 	selection->count = 0;
 	for (size_t i = 0; i < request->field_count; i++) {
@@ -87,6 +131,7 @@ static void select_all(const struct header_request *request, struct selection *s
 			select_value(selection, (struct header_name){HEADER_PLAIN, field->name},
 				     field->value);
 	}
+	return select_parameters(request, mem, selection);
 }
 
 static enum header_role role_in_force(const void *settings, struct header_name name)
@@ -103,12 +148,12 @@ int header_check_make(const struct header_request *request, struct arena *mem,
 	struct str digests;
 	int r;
 
-	select_all(request, &selection);
+	if (select_all(request, mem, &selection) != 0)
+		return FAIL_MEMORY;
 	if (selection.count) {
 		selection.values = arena_alloc(mem, selection.count * sizeof(*selection.values));
-		if (!selection.values)
+		if (!selection.values || select_all(request, mem, &selection) != 0)
 			return FAIL_MEMORY;
-		select_all(request, &selection);
 		vault_derive(request->vault, "headers1", key, sizeof(key));
 	}
 	r = header_digests_make(selection.values, selection.count, request->flags, key, mem,
@@ -152,12 +197,13 @@ const char *header_check_name(const struct header_difference *difference, struct
 const char *header_check_explain(const struct header_difference *difference,
 				 const char *consequence, struct arena *mem)
 {
+	bool is_parameter = header_is_parameter(difference->name);
 	struct str text =
 		arena_printf(mem,
-			     "The header %s differs from the earlier request's. %s If it varies "
-			     "between attempts "
-			     "of one caller, list it in tokens.ignore_%s.",
-			     header_check_name(difference, mem), consequence,
+			     "The %s %s differs from the earlier request's. %s If it varies "
+			     "between attempts of one caller, list it in tokens.ignore_%s.",
+			     is_parameter ? "query parameter" : "header",
+			     header_check_name(difference, mem) + is_parameter, consequence,
 			     difference->name.kind == HEADER_COOKIE ? "cookies" : "headers");
 
 	return text.at;

@@ -17,7 +17,8 @@ struct header_request {
 	const struct caller *caller;
 	const struct http_field *fields;
 	size_t field_count;
-	unsigned flags; /* enum header_flag */
+	struct str target; /* path and query */
+	unsigned flags;	   /* enum header_flag */
 };
 
 /* 0 and *out_check, whose digests live in `mem`; FAIL_MEMORY. */

@@ -38,20 +38,30 @@ static const char proxy_names[] =
 	"X-Azure-ClientIP X-Azure-SocketIP X-Azure-RequestChain X-ARR-LOG-ID X-Vercel-Id "
 	"X-Vercel-IP-* X-Vercel-Forwarded-For Akamai-Origin-Hop X-Envoy-Internal "
 	"X-Envoy-External-Address X-Envoy-Decorator-Operation X-Envoy-Peer-Metadata* "
-	"X-Envoy-Retry-*";
+	"X-Envoy-Retry-* X-Unique-Id X-Edge-IP CF-IP* CF-Region* CF-Timezone CF-Postal-Code "
+	"CF-Metro-Code X-Amz-Cf-Pop X-Amzn-Tls-* X-AppEngine-Country X-AppEngine-Region "
+	"X-AppEngine-City* Connect-Time Total-Route-Time";
+/* The request line as a proxy received it. It differs between a write and its status query. */
+static const char target_names[] =
+	"X-Original-URI X-Original-URL X-Original-Method X-Forwarded-Path X-Forwarded-URL "
+	"X-Replaced-Path X-Envoy-Original-Path X-Envoy-Original-Method X-WAWS-Unencoded-URL";
 static const char tracing_names[] =
 	"traceparent tracestate baggage b3 sw8 sw8-* newrelic Request-Context Correlation-Context "
 	"X-Cloud-Trace-Context X-Ot-Span-Context grpc-trace-bin grpc-tags-bin X-Dynatrace MS-CV "
 	"X-Goog-Api-Client X-Goog-Gcs-Idempotency-Token DPoP Signature-Input Signature-Agent "
+	"Postman-Token X-Fapi-Interaction-Id X-Flow-Id X-Parent-Id X-Call-Id X-Correlation "
 	"X-Operation-Id Sandbox-Fault Counterfoil-Task Counterfoil-Step Counterfoil-Retry-Of";
 /* Unless the rest of the name says otherwise, as in X-Datadog-Api-Key. */
 static const char attempt_families[] =
 	"X-B3-* X-Datadog-* X-Instana-* X-NewRelic-* ot-tracer-* X-Stainless-* X-Fern-* amz-sdk-* "
-	"X-SDK-* X-Retry-* Retry-* X-Attempt-* X-Trace-* grpc-accept-*";
+	"X-SDK-* X-Retry-* Retry-* X-Attempt-* X-Trace-* grpc-accept-* uberctx-* ot-baggage-*";
 static const char attempt_endings[] =
-	"*requestid requestuuid requestguid reqid *correlationid *traceid *spanid parentspan "
+	"*requestid requestuuid requestguid reqid *correlationid *traceid tracingid logid *spanid "
+	"parentspan "
 	"*traceparent *tracestate tracecontext trace sampled invocationid attemptid "
 	"*timestamp ts date xtime requesttime clienttime sendtime senttime sentat requeststart "
+	"signtime signedat issuedat transmissiontime devicetime currenttime signatureexpires "
+	"noncevalue noncestr *captchatoken retried try trycount taskexecutioncount "
 	"queuestart *timeout timeoutms timeoutseconds deadline "
 	"retry retries *retrycount retrynum retrynumber retryreason attempt attempts *attemptcount "
 	"attemptnum attemptnumber attemptno deliverycount redeliverycount "
@@ -83,14 +93,15 @@ static const char credential_cookie_words[] = "*sess sess* *sessid *sid login lo
 static const char routing_cookies[] = SESSION_COOKIE
 	" AWSALB* AWSELB* ARRAffinity* ApplicationGatewayAffinity* ASLBSA* GCLB GCILB GOOGAPPUID "
 	"BIGipServer* NSC_* SERVERID SERVERUSED SRVNAME SRV_ID srv route ROUTEID INGRESSCOOKIE "
-	"sticky "
+	"sticky* *affinity DO-LB "
 	"__cflb __cf_bm __cfruid __cfwaitingroom _cfuvid cf_clearance ak_bmsc bm_sv bm_sz bm_mi "
 	"_abck "
 	"incap_ses_* visid_incap_* nlbi_* datadome _px* aws-waf-token TS01*";
 static const char analytics_cookies[] =
 	"_ga _ga_* _gid _gat _gat_* _gac_* _gcl_* __utm* __gads __gpi _fbp _fbc _uet* _clck _clsk "
 	"_hj* _pk_* _ttp _pin_unauth _dd_s _mkto_trk __hs* hubspotutk ajs_* amp_* mp_* ph_* AMCV* "
-	"s_cc s_sq ai_user ai_session OptanonConsent __stripe_mid __stripe_sid";
+	"_ym_* _vwo* _sp_* _rdt_* _scid* optimizely* s_cc s_sq ai_user ai_session OptanonConsent "
+	"__stripe_mid __stripe_sid";
 
 /* What follows from the name alone, before and after the lists of carriers.c and tenant.c. */
 enum { ROLE_MASK = 7, IS_FINAL = 8 };
@@ -99,7 +110,7 @@ static uint8_t classify_header(struct str name)
 {
 	if (name_is_among(name, framing_names) || name_is_among(name, browser_names) ||
 	    name_is_among(name, proxy_names) || name_is_among(name, tracing_names) ||
-	    name_has_word(name, csrf_words) ||
+	    name_is_among(name, target_names) || name_has_word(name, csrf_words) ||
 	    (name_has_ending(name, attempt_endings) && !name_has_ending(name, business_dates)))
 		return HEADER_IGNORED | IS_FINAL;
 	if (name_has_ending(name, credential_endings) ||
@@ -161,8 +172,15 @@ static enum header_role role_of_preference(struct str name)
 	return name_is_among(name, operation_preferences) ? HEADER_OPERATION : HEADER_OPTION;
 }
 
+bool header_is_parameter(struct header_name name)
+{
+	return name.kind == HEADER_PLAIN && str_starts_with(name.text, STR("?"));
+}
+
 enum header_role header_role_of(const struct settings *settings, struct header_name name)
 {
+	if (header_is_parameter(name))
+		return HEADER_CREDENTIAL;
 	switch (name.kind) {
 	case HEADER_PLAIN:
 		return role_of_header(settings, name.text);
@@ -190,6 +208,8 @@ bool header_is_ignored(const struct settings *settings, struct header_name name)
 {
 	const struct text_list *headers = &settings->tokens.ignore_headers;
 
+	if (header_is_parameter(name))
+		return has_match(headers, str_from_index(name.text, 1));
 	if (name.kind == HEADER_COOKIE)
 		return has_match(headers, STR("Cookie")) ||
 		       has_match(&settings->tokens.ignore_cookies, name.text);

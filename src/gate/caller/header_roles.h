@@ -13,4 +13,7 @@ enum header_role header_role_of(const struct settings *settings, struct header_n
 /* Is it listed in tokens.ignore_headers or tokens.ignore_cookies? */
 bool header_is_ignored(const struct settings *settings, struct header_name name);
 
+/* Is it a credential from the query? Its name then starts with "?". */
+bool header_is_parameter(struct header_name name);
+
 #endif

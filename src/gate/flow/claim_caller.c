@@ -92,6 +92,7 @@ static int add_headers(struct request *request, struct store_command *command)
 		.caller = &request->input.caller,
 		.fields = request->input.fields,
 		.field_count = request->input.field_count,
+		.target = request->input.target,
 		.flags = request->policy.transport ? 0 : HEADERS_RECORDED,
 	};
 

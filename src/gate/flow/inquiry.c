@@ -34,6 +34,7 @@ static bool digest_headers(struct inquiry *inquiry)
 		.caller = &inquiry->caller,
 		.fields = inquiry->fields,
 		.field_count = inquiry->field_count,
+		.target = inquiry->target,
 		.flags = HEADERS_RECORDED,
 	};
 

@@ -19,6 +19,7 @@ struct inquiry {
 	struct operation_id id;		 /* to find or cancel */
 	const struct http_field *fields; /* the caller's headers, compared with each operation's */
 	size_t field_count;
+	struct str target; /* its query may hold a credential; may be empty */
 	void *owner;
 	void (*answer)(struct inquiry *inquiry);
 	void (*refuse)(struct inquiry *inquiry, enum problem problem, const char *detail);

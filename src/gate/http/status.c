@@ -362,6 +362,7 @@ static struct inquiry *inquiry_new(struct worker *worker, struct exchange *excha
 	inquiry->mem = &exchange->mem;
 	inquiry->fields = exchange->request.fields;
 	inquiry->field_count = exchange->request.field_count;
+	inquiry->target = exchange->request.target;
 	inquiry->owner = exchange;
 	inquiry->refuse = answer_problem;
 	inquiry->start_check = start_check;

@@ -17,6 +17,17 @@ enum {
 	RECORD_MEMORY = 16 * 1024 * 1024,
 };
 
+/* A failure's status tells whether it may have executed. Nothing else of the response is needed. */
+static int read_status(struct ledger *ledger, int64_t op, struct store_operation *record)
+{
+	struct store_answer answer = {0};
+	bool is_sealed;
+	int r = ledger->rows->answer_get(ledger, op, &answer, &is_sealed);
+
+	record->answer.status = answer.status;
+	return r < 0 ? r : 0;
+}
+
 static int check_other(struct ledger *ledger, const struct store_command *claim, int64_t op)
 {
 	struct store_operation *other;
@@ -25,6 +36,8 @@ static int check_other(struct ledger *ledger, const struct store_command *claim,
 
 	arena_init(&mem, RECORD_MEMORY);
 	r = ledger_read(ledger, op, &mem, &other);
+	if (r == 0 && other->state == STATE_FAILED)
+		r = read_status(ledger, op, other);
 	if (r == 0 &&
 	    claim_changes_credential(claim, other, lapse_now(&ledger->lapse, ledger->env)))
 		r = STORE_CREDENTIAL_CHANGED;

@@ -1,6 +1,7 @@
 /* What a claim and an event mean for a record (see rules.h). */
 #include "store/logic/rules.h"
 
+#include "core/outcome.h"
 #include "core/rules/downstream_key.h"
 
 /* Do people have to be asked of it, whoever asks? What was let in before they had is not sent so.
@@ -56,6 +57,14 @@ bool record_is_dormant(const struct store_operation *record)
 	return record->state == STATE_QUEUED && !record->is_dispatched && !record->was_uncertain;
 }
 
+/* Without rules a status such as 499 ends an operation as failed, although it proves nothing. */
+static bool may_take_effect(const struct store_operation *record)
+{
+	if (record->state == STATE_FAILED)
+		return outcome_is_inconclusive(record->answer.status) && !record->decided_by.len;
+	return record->state != STATE_CANCELLED && !record_is_dormant(record);
+}
+
 bool claim_changes_credential(const struct store_command *claim,
 			      const struct store_operation *other, int64_t now_ms)
 {
@@ -63,8 +72,8 @@ bool claim_changes_credential(const struct store_command *claim,
 	unsigned shared = origin->flags & other->origin.flags;
 	bool is_open = operation_is_open(other->state);
 
-	if (str_equal(claim->operation.account, other->account) || claim_may_retry(other) ||
-	    record_is_dormant(other) || (!is_open && other->expires_ms <= now_ms))
+	if (str_equal(claim->operation.account, other->account) || !may_take_effect(other) ||
+	    (!is_open && other->expires_ms <= now_ms))
 		return false;
 	if (origin->principal == other->origin.principal && !(shared & ORIGIN_PASSWORD))
 		return true;

@@ -3,6 +3,7 @@ import concurrent.futures
 import gzip
 import json
 import random
+import urllib.parse
 import uuid
 
 import pytest
@@ -21,6 +22,7 @@ def config_of_file(upstream):
     return ruled(upstream.url, {
         'pay': {'route': 'POST /v1/{thing}/pay', 'fields': {'invoice': needed(), 'password': text()},
                 'unique': {'by': ['thing', 'invoice']}},
+        'open': {'route': 'POST /v1/{thing}/open', 'unique': {'by': ['thing']}},
         'deploy': {'route': 'POST /v1/{thing}/deploy', 'lock': {'on': ['thing'], 'held': 'refuse'}},
         'build': {'route': 'POST /v1/{thing}/build', 'lock': {'on': ['thing'], 'held': 'queue'}},
         'order': {'route': 'POST /v1/{thing}/order', 'token': {'from': 'body', 'pointer': '/token'}}})
@@ -160,7 +162,8 @@ def test_a_random_key_may_be_in_the_body(gate, upstream, path):
     'X-Correlation-ID', 'x-ms-client-request-id', 'X-Amzn-Trace-Id', 'sentry-trace', 'X-B3-SpanId', 'baggage',
     'X-Datadog-Parent-Id', 'X-Amz-Date', 'amz-sdk-request', 'X-Retry-Count', 'X-Attempt', 'X-Hub-Signature-256',
     'OK-ACCESS-TIMESTAMP', 'X-Auth-Nonce', 'DPoP', 'X-SDK-Version', 'Via', 'CF-Ray', 'Sec-Fetch-Site', 'Referer',
-    'X-CSRF-Token', 'Content-MD5', 'Counterfoil-Step', 'X-Envoy-Attempt-Count', 'Stripe-Client-Telemetry'])
+    'X-CSRF-Token', 'Content-MD5', 'Counterfoil-Step', 'X-Envoy-Attempt-Count', 'Stripe-Client-Telemetry',
+    'Postman-Token', 'X-Unique-ID', 'X-Fapi-Interaction-Id', 'X-Captcha-Token', 'X-Original-URI', 'X-Forwarded-Path'])
 def test_a_header_of_the_attempt_may_change(gate, upstream, path, token, name):
     retries = [{name: '1', 'Cookie': 'AWSALB=1; session=a'}, {name: '2', 'Cookie': 'session=a; _ga=2'},
                {'Prefer': 'wait=5', 'Cookie': 'session=a'}]
@@ -207,6 +210,37 @@ def test_a_random_key_that_failed_is_free_for_another_credential(gate, upstream,
     upstream.plan(path, answer(422, works=False))
     assert [gate.post(path, key, account=account).state for account in 'ab'] == ['failed', 'completed']
     assert upstream.effects(path) == 1
+
+
+def test_a_failure_that_may_have_executed_blocks_another_credential(gate, upstream, path):
+    key = str(uuid.uuid4())
+    upstream.plan(path, answer(499))
+    assert gate.post(path, key, account='a').state == 'failed'
+    assert (gate.post(path, key, account='b').slug, upstream.effects(path)) == ('credential-changed', 1)
+
+
+@pytest.mark.parametrize('name', ['api_key', 'token', 'user%5Bpassword%5D'])
+def test_a_credential_in_the_query_separates_callers_who_share_a_header(gate, upstream, path, name):
+    def send(key, user):
+        return gate.post(f'{path}/open?{name}={user}', f'{path}-{key}', headers=SHARED)
+
+    first = send(1, 'alice')
+    by_key, by_id = f'{STATUS}?token={path}-1', f'{STATUS}/{first.operation}/response'
+    shown = urllib.parse.unquote(name)
+    assert (send(1, 'bob').slug, send(1, 'bob').operation) == ('key-reused', None)
+    assert_refused(send(2, 'bob'), shown, ['business-key-taken'])
+    for target in (by_key, f'{by_key}&{name}=bob', f'{by_id}?{name}=bob'):
+        assert_refused(gate.get(target, headers=SHARED), shown)
+
+    assert [send(key, 'alice').outcome for key in (1, 3)] == ['replayed', 'reused']
+    assert gate.get(f'{by_key}&{name}=alice', headers=SHARED).json()['operations'][0]['id'] == first.operation
+    assert gate.get(by_id, headers=SHARED).body == first.body
+
+
+def test_an_operator_can_ignore_a_query_parameter(start_gate, upstream, path):
+    gate = start_gate(config=ruled(upstream.url, {}, tokens={'ignore_headers': ['card_token']}))
+    first = gate.post(f'{path}?card_token=1&page_token=1&key=a', 'k', headers=SHARED)
+    assert gate.get(f'{STATUS}?token=k', headers=SHARED).json()['operations'][0]['id'] == first.operation
 
 
 def test_an_unsent_operation_is_not_sent_with_other_headers(gate, upstream, path, token):
@@ -273,6 +307,7 @@ def credential_bodies(name):
             ('application/json', '{"\\u00%x%s": "x"}' % (ord(name[0]), name[1:])),
             ('application/json', json.dumps({'query': f'mutation {{ pay({name}: "x") {{ id }} }}'})),
             ('application/x-www-form-urlencoded', f'a=1&user%5B{name}%5D=x'),
+            ('application/x-www-form-urlencoded', f'{name}%5Bvalue%5D=x'),
             ('multipart/form-data; boundary=b', part),
             ('text/xml', f'<a><ns:{name} type="text">x</ns:{name}></a>')]
 
@@ -291,7 +326,7 @@ def test_a_response_to_a_credential_in_the_body_needs_the_request(gate, upstream
                     status = gate.get(target)
                     assert b'completed' in status.body and b'confidential' not in status.body
                 assert gate.post(path, key, headers=headers, body=body.encode()).body == first.body
-    assert upstream.effects(path) == 60
+    assert upstream.effects(path) == 70
 
 
 def test_other_responses_stay_readable(gate, path, token):
@@ -341,13 +376,14 @@ def test_an_operator_can_ignore_names_also_for_stored_operations(start_gate, ups
 def test_a_stable_account_may_renew_its_credential_but_nothing_else(start_gate, upstream, path, token):
     gate = start_gate(config=config(upstream, accounts={'from': 'key'}))
 
-    def send(n, branch):
+    def send(n, branch, **more):
         return gate.post(path, token, headers={
             'Counterfoil-Key': gate.key('acme', f'bot{n}')['key'], 'Authorization': f'Bearer {n}',
-            'X-Api-Key': str(n), 'Cookie': f'session={n}', 'X-Branch': branch})
+            'X-Api-Key': str(n), 'Cookie': f'session={n}', 'X-Branch': branch, **more})
 
     assert [send(n, 'berlin').outcome for n in (1, 2)] == ['created', 'replayed']
     assert_refused(send(3, 'paris'), 'X-Branch')
+    assert_refused(send(4, 'berlin', **{'Provider-Config-Key': 'other'}), 'Provider-Config-Key')
     assert upstream.effects(path) == 1
 
 
