@@ -615,6 +615,9 @@ mcp:
         # response. A pointer ending in /0 expects a single result; several are
         # inconclusive.
         # at: /data/0
+        # Maps fields of the resource, by name or JSON pointer, to their names in the
+        # request and the upstream's normal response. Applies before found.wrap.
+        # rename: {state: status}
         # Wrap the resource in an object under this name, to restore the envelope of the
         # upstream's normal response.
         # wrap: payment
@@ -631,6 +634,10 @@ mcp:
         # JSON pointers that mark a partial or paged result. An empty result is inconclusive
         # if one of them is set; false, zero and empty values are harmless.
         # incomplete: [/meta/more]
+        # What does not make an empty result inconclusive: JSON pointers into the response,
+        # in which * matches any one step; header names; and query parameters of the write,
+        # as ?name, which the probe then leaves out.
+        # ignore: [/unread]
       # How long after an attempt an absent result starts to count. Allow for the upstream's
       # longest processing time and search index lag. Range: 0s to 24h. Default: 2m.
       # settle: 2m
@@ -652,6 +659,8 @@ mcp:
         # status: 200
         # Like probe.found.at, for the lookup.
         # at: /data/0
+        # Like probe.found.rename, for the lookup.
+        # rename: {state: status}
         # Like probe.found.wrap, for the lookup.
         # wrap: payment
         # Status returned to the caller, and in replays, when the lookup finds the resource.
@@ -665,6 +674,8 @@ mcp:
         # empty: /data
         # Like probe.absent.incomplete, for the lookup.
         # incomplete: [/meta/more]
+        # Like probe.absent.ignore, for the lookup.
+        # ignore: [/unread]
       # Timeout for one lookup. Range: 10ms to 5m. Default: 10s.
       # timeout: 10s
   # refunds.create:
