@@ -136,7 +136,7 @@ static void check_canonical(struct str text, struct arena *mem)
 	struct json_value *tree;
 	struct buf again;
 
-	require(json_read(text, &json_limits_default, mem, &tree, &error) == 0);
+	require(json_read(text, &json_limits_lenient, mem, &tree, &error) == 0);
 	buf_init(&again, CEILING);
 	require(json_canonical(tree, mem, &again) == 0);
 	require(str_equal(buf_str(&again), text));
