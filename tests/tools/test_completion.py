@@ -38,8 +38,8 @@ class Completion(unittest.TestCase):
         self.assertEqual(complete('--v'), ['--version'])
 
     def test_sub_commands_and_their_options(self):
-        self.assertEqual(complete('op', ''), ['list', 'show', 'explain', 'cancel', 'resolve', 'locks',
-                                              'release', 'runs'])
+        self.assertEqual(complete('op', ''), ['list', 'show', 'explain', 'probe', 'cancel', 'resolve',
+                                              'locks', 'release', 'runs'])
         self.assertEqual(complete('config', ''), ['check', 'example', 'schema', 'import-openapi'])
         self.assertEqual(complete('op', 'resolve', 'op_1', '--h'), ['--help', '--happened'])
         self.assertEqual(complete('help', ''), ['serve', 'mcp', 'console',

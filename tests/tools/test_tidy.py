@@ -85,7 +85,7 @@ class Tidy(unittest.TestCase):
         self.assert_clean()
 
     def test_the_flow_may_not_use_the_http_server(self):
-        uses = '#include "gate/headers.h"\n#include "net/server.h"\nstruct exchange;\n'
+        uses = '#include "gate/http/face.h"\n#include "net/server.h"\nstruct exchange;\n'
         self.write('src/meson.build', "subdir('base')\nsubdir('net')\nsubdir('gate')\n")
         self.write('src/gate/http/good.h', uses)
         self.write('src/gate/flow/bad.h', uses)

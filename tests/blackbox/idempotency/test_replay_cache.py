@@ -21,7 +21,8 @@ def test_only_the_same_request_of_the_same_account_is_replayed(gate, upstream, p
     assert gate.post(path, token, account=account, headers={'Stripe-Account': 'other'}).slug == 'key-reused'
     assert gate.post(path, token, account=account).body == first.body
     assert upstream.effects(path) == 1
-    assert len(gate.operation(first.operation, account)['attempts']) == 7
+    # The other tenant's request is not in the history that the first one can read.
+    assert len(gate.operation(first.operation, account)['attempts']) == 6
     assert gate.post(path, token, account=account + '-other').outcome == 'created'
     assert upstream.effects(path) == 2
 
