@@ -45,7 +45,7 @@ static const char general_verbs[] =
 static const char session_objects[] =
 	"sql query statement command cmd shell bash terminal script code python javascript js "
 	"cell test lint linter check process session search page tab window dialog url "
-	"screenshot snapshot trace back forward";
+	"screenshot snapshot trace back forward expression";
 /* These may stand alone, as in a shell server's only tool. */
 static const char bare_names[] =
 	"run execute exec eval evaluate terminate shell terminal sql python repl";

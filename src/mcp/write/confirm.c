@@ -92,6 +92,13 @@ const struct mcp_held *mcp_confirm_find(const struct mcp_session *session,
 	return NULL;
 }
 
+/* The client now has the result that it was missing, so its next identical call is no retry. */
+static void lift_holds(struct mcp_repeats *repeats, const struct operation_id *id)
+{
+	for (size_t i = 0; i < MCP_HELD_MAX; i++)
+		repeats->held[i].is_replay |= memcmp(&repeats->held[i].id, id, sizeof(*id)) == 0;
+}
+
 void mcp_confirm_remember(struct mcp_call *call)
 {
 	struct mcp_repeats *repeats = &call->session->repeats;
@@ -100,8 +107,11 @@ void mcp_confirm_remember(struct mcp_call *call)
 	struct str arguments = call->request->input.body;
 	struct mcp_held *held;
 
-	if (is_replay && mcp_confirm_find(call->session, &result->id))
+	if (is_replay && mcp_confirm_find(call->session, &result->id)) {
+		if (call->request->input.repeat_kind != REPEAT_GUARDED)
+			lift_holds(repeats, &result->id);
 		return;
+	}
 	held = &repeats->held[repeats->held_count++ % MCP_HELD_MAX];
 	held->id = result->id;
 	held->is_replay = is_replay;

@@ -194,6 +194,13 @@ def test_other_changes_and_adjustments_after_delivery_run(host, client, tool):
     assert host.effects() == len(changes) + 3
 
 
+@pytest.mark.parametrize('tool, last', [(REPEATABLE, 'created'), (GUARDED, HELD)])
+def test_fetching_the_lost_result_ends_the_hold_of_a_repeatable_tool(host, client, tool, last):
+    lose(host, client, tool)
+    outcomes = [outcome(client.call(tool, hold=1, **more)) for more in ({'timeout': 9}, {}, {})]
+    assert outcomes == [HELD, 'replayed', last]
+
+
 def test_adjusting_a_held_call_does_not_confirm_it(host, client):
     lose(host, client, GUARDED)
     client.call('write')
