@@ -7,10 +7,16 @@
 #include "core/command/money.h"
 #include "core/rules/words.h"
 
-enum { CURRENCY_LENGTH = 3, DISTINCT_LENGTH_MIN = 5, DISTINCT_DIGITS_MIN = 7, LONG_WORD = 24 };
+enum {
+	CURRENCY_LENGTH = 3,
+	SPECIFIC_DIGITS_MIN = 3,
+	DISTINCT_LENGTH_MIN = 5,
+	DISTINCT_DIGITS_MIN = 7,
+	LONG_WORD = 24,
+};
 
-static const char common_words[] = " currency status state type kind mode method country locale"
-				   " language lang timezone priority version format ";
+static const char common_words[] = " state type kind mode method country locale language lang"
+				   " timezone priority version format ";
 static const char text_words[] = " name title subject summary text body description message note"
 				 " comment content email slug sku ref reference ";
 
@@ -43,6 +49,28 @@ static bool has_distinct_form(struct str text)
 	return text.len >= LONG_WORD || (text.len >= DISTINCT_LENGTH_MIN && digits + marks > 0);
 }
 
+bool distinct_is_amount(const struct action_field *field)
+{
+	return field->type == FIELD_MONEY || field->type == FIELD_DECIMAL ||
+	       str_equal(field->name, STR("amount")) || str_equal(field->name, STR("price")) ||
+	       str_equal(field->name, STR("total")) || str_equal(field->name, STR("value"));
+}
+
+/* A single word or a small number under an unknown name may be a status or a quantity. */
+static bool is_specific(const struct action_field *field, const struct json_value *value)
+{
+	size_t digits = 0;
+
+	if (distinct_is_amount(field))
+		return true;
+	if (value->type == JSON_NUMBER)
+		return value->number.point >= SPECIFIC_DIGITS_MIN ||
+		       value->number.digits.len >= SPECIFIC_DIGITS_MIN;
+	for (size_t i = 0; value->type == JSON_STRING && i < value->string.len; i++)
+		digits += value->string.at[i] >= '0' && value->string.at[i] <= '9';
+	return digits >= SPECIFIC_DIGITS_MIN || (digits && digits < value->string.len);
+}
+
 enum match distinct_grade(const struct action *action, const struct action_field *field,
 			  const struct json_value *value, bool is_searched)
 {
@@ -50,11 +78,14 @@ enum match distinct_grade(const struct action *action, const struct action_field
 	struct str text = value->type == JSON_STRING ? value->string : STR("");
 
 	if (field->choice_count || words_end_in(common_words, &name) ||
+	    words_include(" currency status ", &name) ||
 	    (field->default_value && json_is_same_scalar(field->default_value, value)))
 		return MATCH_COMMON;
 	if (text.len && (words_end_in(text_words, &name) || has_distinct_form(text)))
 		return MATCH_DISTINCT;
 	if (is_currency(action, text))
 		return MATCH_COMMON;
-	return is_searched ? MATCH_SEARCHED : MATCH_PLAIN;
+	if (is_searched)
+		return MATCH_SEARCHED;
+	return is_specific(field, value) ? MATCH_SPECIFIC : MATCH_PLAIN;
 }

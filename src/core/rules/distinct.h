@@ -8,4 +8,7 @@
 enum match distinct_grade(const struct action *action, const struct action_field *field,
 			  const struct json_value *value, bool is_searched);
 
+/* Whether the field holds an amount, by its type or its name. */
+bool distinct_is_amount(const struct action_field *field);
+
 #endif

@@ -9,6 +9,7 @@
 
 #include "core/rules/downstream_key.h"
 #include "core/rules/hit_age.h"
+#include "core/rules/marker.h"
 #include "core/rules/match.h"
 #include "core/rules/reshape.h"
 #include "core/rules/response.h"
@@ -23,6 +24,8 @@ enum {
 
 /* Fields that repeat the query rather than describe a resource. */
 static const char echo_names[] = " q query search searchterm filter filters params parameters ";
+
+static const char denial_texts[] = " error notfound missing none unauthorized forbidden ";
 
 struct weighing {
 	const struct rule_inquiry *inquiry;
@@ -146,18 +149,25 @@ static bool has_operation_value(const struct weighing *weighing)
 	return shows_key(weighing, str_from(id)) || shows_key(weighing, str_from(key));
 }
 
+/* What the action's response rules read from the hit; nothing if memory runs out. */
+static void read_facts(const struct weighing *weighing, struct response_facts *out)
+{
+	const struct json_value *shaped =
+		reshape_hit(weighing->inquiry, weighing->hit, weighing->mem);
+
+	*out = (struct response_facts){0};
+	if (shaped)
+		response_read_value(weighing->action, shaped, weighing->mem, out);
+}
+
 /* The upstream named the job when it accepted it. */
 static bool has_known_reference(const struct weighing *weighing)
 {
-	const struct json_value *shaped;
 	struct response_facts facts;
 
 	if (!weighing->input->reference.len)
 		return false;
-	shaped = reshape_hit(weighing->inquiry, weighing->hit, weighing->mem);
-	if (!shaped)
-		return false;
-	response_read_value(weighing->action, shaped, weighing->mem, &facts);
+	read_facts(weighing, &facts);
 	return str_equal(facts.reference, weighing->input->reference);
 }
 
@@ -196,6 +206,12 @@ static bool has_business_key(const struct weighing *weighing)
 	return unique->count > 0;
 }
 
+static const struct json_value *field_of(const struct json_value *request, struct str placeholder)
+{
+	return placeholder.at[0] == '/' ? json_at(request, placeholder)
+					: json_member(request, placeholder);
+}
+
 /* The first body field in the query whose value the hit does not show; or empty. */
 static struct str unconfirmed_search(const struct weighing *weighing)
 {
@@ -204,8 +220,7 @@ static struct str unconfirmed_search(const struct weighing *weighing)
 	const struct json_value *request = weighing->input->request;
 
 	while (request && template_next(&query, &literal, &name) && name.len) {
-		const struct json_value *value =
-			name.at[0] == '/' ? json_at(request, name) : json_member(request, name);
+		const struct json_value *value = field_of(request, name);
 
 		if (is_scalar(value) && !evidence_contains(weighing->hit, value, weighing->mem))
 			return name;
@@ -259,22 +274,56 @@ static bool has_id(const struct json_value *object)
 	return false;
 }
 
+/* `false` or zero, or a body that is only a sentence or an error word. */
+static bool is_denial(const struct json_value *value, bool is_whole_body)
+{
+	const struct words text = words_of(value->type == JSON_STRING ? value->string : STR(""));
+
+	if (value->type == JSON_STRING && is_whole_body &&
+	    (str_find(value->string, ' ') < value->string.len || words_are(denial_texts, &text)))
+		return true;
+	return !marker_value_is_on(value);
+}
+
+static bool is_blank(const struct json_value *object)
+{
+	for (size_t i = 0; i < object->object.count; i++) {
+		if (marker_value_is_on(object->object.members[i].value))
+			return false;
+	}
+	return true;
+}
+
+static bool is_declared_failure(const struct weighing *weighing)
+{
+	struct response_facts facts;
+
+	read_facts(weighing, &facts);
+	return response_shows_failure(&facts);
+}
+
 /* Some APIs answer 200 with an error, or with an empty list beside an echo of the query. */
 static struct str non_resource_field(const struct weighing *weighing)
 {
 	const struct json_value *hit = weighing->hit;
-	bool is_whole_search = !weighing->inquiry->found_at.len;
+	bool is_whole_search = !weighing->inquiry->found_at.len, has_no_value;
 
 	if (hit->type != JSON_OBJECT || has_id(hit))
 		return STR("");
+	has_no_value = is_blank(hit);
 	for (size_t i = 0; i < hit->object.count; i++) {
 		const struct json_member *member = &hit->object.members[i];
 		const struct words name = words_of(member->name);
-		bool is_set = response_is_set(member->value);
+		const struct json_value *value = member->value;
+		const struct words text =
+			words_of(value->type == JSON_STRING ? value->string : STR(""));
+		bool is_set = response_is_set(value);
 
 		if (json_member(weighing->input->request, member->name))
 			continue;
-		if ((is_set && words_are(" error errors ", &name)) ||
+		if ((is_set && words_are(" error errors ", &name)) || has_no_value ||
+		    (words_are(" status result code ", &name) && words_are(denial_texts, &text) &&
+		     !is_declared_failure(weighing)) ||
 		    (!is_set && words_are(" ok success found exists ", &name)) ||
 		    (!is_set && is_whole_search &&
 		     words_are(" data items results result records hits ", &name)))
@@ -307,6 +356,54 @@ static struct str first_placeholder(struct str text)
 	return name;
 }
 
+/* Whether every text and number in `value` appears in the hit. The JSON depth limit bounds it. */
+static bool is_shown(const struct weighing *weighing, const struct json_value *value)
+{
+	for (size_t i = 0; value->type == JSON_OBJECT && i < value->object.count; i++) {
+		if (!is_shown(weighing, value->object.members[i].value))
+			return false;
+	}
+	return !is_scalar(value) || !marker_value_is_on(value) ||
+	       evidence_contains(weighing->hit, value, weighing->mem);
+}
+
+/* The first field of the request that the hit shows neither by name nor by value; or empty. */
+static struct str unshown_field(const struct weighing *weighing)
+{
+	const struct json_value *request = weighing->input->request;
+	const struct action *action = weighing->action;
+
+	for (size_t i = 0; request && request->type == JSON_OBJECT && i < request->object.count;
+	     i++) {
+		const struct json_member *member = &request->object.members[i];
+		const struct action_field *field =
+			action_field(action->fields, action->field_count, member->name);
+
+		if (field && (field->is_secret || field->is_server_assigned))
+			continue;
+		if (!(is_scalar(member->value) && json_member(weighing->hit, member->name)) &&
+		    !is_shown(weighing, member->value))
+			return member->name;
+	}
+	return STR("");
+}
+
+/* Whether the path of `get` has a body field that came back as the hit's id. */
+static bool is_fetched_by_field(const struct weighing *weighing)
+{
+	const struct json_value *request = weighing->input->request;
+	const struct json_value *id = json_member(weighing->hit, STR("id"));
+	struct str path = path_of(weighing->inquiry->get), literal, name;
+
+	while (request && is_scalar(id) && template_next(&path, &literal, &name) && name.len) {
+		const struct json_value *value = field_of(request, name);
+
+		if (is_scalar(value) && match_values(value, id, weighing->mem))
+			return true;
+	}
+	return false;
+}
+
 /* For a hit that neither the operation nor its business key identifies. */
 static struct evidence weigh_fields(const struct weighing *weighing, enum match match,
 				    bool is_target, bool is_create)
@@ -314,12 +411,16 @@ static struct evidence weigh_fields(const struct weighing *weighing, enum match 
 	struct str get = weighing->inquiry->get, field = unconfirmed_search(weighing);
 	enum match needed = field.len ? MATCH_DISTINCT : MATCH_SEARCHED;
 
-	if (weighing->inquiry == &weighing->action->lookup)
+	if (weighing->inquiry == &weighing->action->lookup) {
 		needed = field.len ? MATCH_CONTRADICTS : MATCH_SEARCHED;
-	else if (is_target)
-		needed = MATCH_COMMON;
-	else if (template_names_operation(get))
-		needed = MATCH_PLAIN;
+	} else if (is_target) {
+		/* An equal status or currency shows an update only if nothing else was to change.
+		 */
+		field = match == MATCH_COMMON ? unshown_field(weighing) : field;
+		needed = field.len ? MATCH_PLAIN : MATCH_COMMON;
+	} else if (template_names_operation(get)) {
+		needed = MATCH_SPECIFIC;
+	}
 	if (!field.len)
 		field = first_placeholder(str_from_index(get, path_of(get).len));
 	if (match < needed)
@@ -363,10 +464,13 @@ struct evidence evidence_of(const struct rule_inquiry *inquiry, const struct inq
 		return (struct evidence){EVIDENCE_CONTRADICTS, field};
 	if (!is_poll)
 		field = non_resource_field(&weighing);
-	if (field.len || weighing.hit->type == JSON_FALSE)
+	if (field.len || weighing.hit->type == JSON_FALSE ||
+	    (!is_poll && is_denial(weighing.hit, !inquiry->found_at.len)))
 		return (struct evidence){EVIDENCE_NO_RESOURCE, field};
 	if (is_own || has_key)
 		return (struct evidence){.kind = is_own ? EVIDENCE_OPERATION
 							: EVIDENCE_BUSINESS_KEY};
+	if (!is_listed && !is_target && match < MATCH_SEARCHED && is_fetched_by_field(&weighing))
+		match = MATCH_SEARCHED;
 	return weigh_fields(&weighing, match, is_target, is_create);
 }

@@ -8,38 +8,40 @@
 #include "core/rules/harmless.h"
 
 #include "core/query.h"
-#include "core/text.h"
 
 enum { MESSAGE_WORDS_MAX = 6 };
 
 static const char container_names[] =
 	" responsemetadata responseheader pageinfo resultinfo info additionaldata query params"
-	" parameters filter filters request requestparams search criteria ";
+	" parameters filter filters request requestparams search criteria pageable jsonapi ";
 static const char container_words[] = " meta metadata pagination paging pager page pages link links"
 				      " cursor cursors ";
 
-/* Any scalar is harmless. */
+/* Any text or number is harmless. */
 static const char page_size_names[] = " limit perpage pagesize pagelen maxresults itemsperpage"
 				      " hitsperpage resultsperpage pagelimit maxitems ";
 static const char timing_names[] =
-	" took tookms qtime elapsed elapsedms elapsedtime duration durationms latency latencyms"
-	" timems totaltime querytime querytimems searchtime searchtimems processingtime"
+	" qtime timems totaltime querytime querytimems searchtime searchtimems processingtime"
 	" processingtimems responsetime responsetimems executiontime executiontimems servertime"
-	" timestamp generatedat ";
+	" servertimems timestamp generatedat time timetaken ";
+static const char timing_words[] = " took elapsed duration latency ";
 static const char label_names[] =
-	" requestid traceid correlationid apiversion resourceversion etag odatacontext livemode"
-	" sort sortby sortorder order orderby direction nextsynctoken maxscore ";
+	" requestid traceid correlationid apiversion resourceversion etag odatacontext searchtype"
+	" sort sortby sortorder order orderby direction nextsynctoken maxscore outof "
+	"collectionname ";
+/* Either boolean is harmless. */
+static const char flag_names[] = " livemode sorted unsorted paged unpaged ";
 /* Harmless, with their contents, only where they describe the search. */
 static const char description_names[] = " url uri href path self selflink firstpageurl firstpageuri"
-					" kind resourcetype schemas expand version"
-					" iomodelcontextprotocolserverinfo ";
+					" kind resourcetype schemas expand version ";
 
 static const char zero_names[] = " offset start startat skip from to end size skipped failed code"
-				 " status errcode errorcode totalrows ";
+				 " status errcode errorcode totalrows found ";
 static const char first_page_names[] = " page currentpage pagenumber pageno pagenum startindex ";
-static const char success_names[] = " ok success succeeded first isfirst empty numfoundexact ";
+static const char success_names[] = " ok success succeeded first isfirst empty numfoundexact"
+				    " zkconnected exhaustivenbhits exhaustivetypo ";
 static const char false_names[] = " iserror hasprevious haspreviouspage hasprev searchcutoff"
-				  " terminatedearly ";
+				  " terminatedearly found exists ";
 static const char status_names[] = " status statuscode httpstatuscode code result resulttype"
 				   " message msg ";
 static const char success_texts[] = " ok success successful succeeded complete completed ";
@@ -114,14 +116,16 @@ static bool is_echo(struct str name, const struct json_value *value,
 	bool is_free_text = value->type == JSON_STRING && marker_count(value) < 0 &&
 			    marker_value_is_on(value) && !is_text(value, " true ");
 	struct query_pair pair;
-	struct str sent;
 
 	if (value->type == JSON_STRING && query.len && str_equal(value->string, query))
 		return true;
 	while (query_pair_next(&query, &pair)) {
-		if ((is_free_text || str_equal_nocase(pair.name, name)) &&
-		    text_unescape_all(pair.value, context->mem, &sent) == 0 &&
-		    is_same_text(value, sent, context->mem))
+		struct str sent = pair.value;
+
+		if (!is_free_text && !str_equal_nocase(pair.name, name))
+			continue;
+		query_decode(&sent, true, context->mem);
+		if (is_same_text(value, sent, context->mem))
 			return true;
 	}
 	return false;
@@ -152,12 +156,53 @@ static bool is_page_link(const struct words *name, const struct json_value *valu
 					      json_is_same_scalar(first, value));
 }
 
+/* A link that leads to no other page: HAL's, Atom's, or one of Laravel's pager buttons. */
+static bool is_harmless_link(const struct words *name, const struct json_value *value,
+			     const struct harmless_context *context)
+{
+	const struct json_value *active = json_member(value, STR("active"));
+	const struct json_value *label = json_member(value, STR("label"));
+	const struct json_value *url = json_member(value, STR("url"));
+
+	if (active && label && url)
+		return url->type == JSON_NULL ||
+		       (active->type == JSON_TRUE && marker_count(label) == 1);
+	if (is_text(json_member(value, STR("rel")), " self first ") ||
+	    is_text(json_member(value, STR("relation")), " self first "))
+		return true;
+	return context->is_metadata &&
+	       (value->type != JSON_OBJECT || json_member(value, STR("href"))) &&
+	       (words_are(description_names, name) ||
+		(words_are(" links ", &context->parent) &&
+		 words_are(" profile search base context ", name)));
+}
+
+/* Spring's sort order, as an object of flags or as a list. */
+static bool is_sort_order(const struct words *name, const struct json_value *value,
+			  const struct harmless_context *context)
+{
+	if (words_are(" sort ", &context->parent))
+		return words_are(" empty ", name) || json_member(value, STR("property"));
+	return words_are(" pageable ", name) && is_text(value, " instance ");
+}
+
+/* Whether `size` and `number` describe the page, as in Spring and FastAPI, and not its items. */
+static bool is_page_object(const struct json_value *object)
+{
+	return json_member(object, STR("totalElements")) ||
+	       json_member(object, STR("numberOfElements")) ||
+	       (json_member(object, STR("total")) && json_member(object, STR("page")));
+}
+
 static bool is_harmless_number(const struct words *name, int64_t count,
 			       const struct harmless_context *context)
 {
 	if (count == 0 && (words_are(zero_names, name) || words_end_in(" count ", name)))
 		return true;
 	if (count <= 1 && words_are(first_page_names, name))
+		return true;
+	if ((words_are(" size ", name) || (count == 0 && words_are(" number ", name))) &&
+	    is_page_object(context->object))
 		return true;
 	if (count == 200 && words_are(status_names, name))
 		return true;
@@ -172,13 +217,14 @@ static bool is_harmless_scalar(const struct words *name, const struct json_value
 {
 	int64_t count = marker_count(value);
 
-	if (words_are(page_size_names, name) || words_are(timing_names, name) ||
-	    words_are(label_names, name) || marker_is_off(name, value, &context->page))
+	if (marker_is_off(name, value, &context->page))
 		return true;
-	if (value->type == JSON_TRUE)
-		return words_are(success_names, name);
-	if (value->type == JSON_FALSE)
-		return words_are(false_names, name);
+	if (value->type == JSON_TRUE || value->type == JSON_FALSE)
+		return words_are(flag_names, name) ||
+		       words_are(value->type == JSON_TRUE ? success_names : false_names, name);
+	if (words_are(page_size_names, name) || words_are(timing_names, name) ||
+	    words_include(timing_words, name) || words_are(label_names, name))
+		return true;
 	if (count >= 0)
 		return is_harmless_number(name, count, context);
 	if (value->type != JSON_STRING)
@@ -196,13 +242,12 @@ bool harmless_field(struct str name, const struct json_value *value,
 {
 	const struct words words = words_of(name);
 
-	if (context->is_metadata &&
-	    (words_are(description_names, &words) || is_page_link(&words, value, context)))
+	if (is_harmless_link(&words, value, context) || is_sort_order(&words, value, context))
 		return true;
-	if (value->type == JSON_OBJECT) /* {"rel": "self", "href": "..."} */
-		return is_text(json_member(value, STR("rel")), " self first ") ||
-		       is_text(json_member(value, STR("relation")), " self first ");
-	if (value->type == JSON_ARRAY)
+	if (context->is_metadata && (words_are(" iomodelcontextprotocolserverinfo ", &words) ||
+				     is_page_link(&words, value, context)))
+		return true;
+	if (value->type == JSON_OBJECT || value->type == JSON_ARRAY)
 		return false;
 	if (context->is_metadata && words_are(" object ", &words))
 		return !is_text(value, " error ");

@@ -12,6 +12,9 @@
 #include "core/rules/evidence.h"
 #include "core/rules/words.h"
 
+#include <stdio.h>
+#include <time.h>
+
 enum {
 	MINUTE_MS = 60 * 1000,
 	SKEW_MS = MINUTE_MS,
@@ -19,7 +22,7 @@ enum {
 	ZONE_MS = 14 * 60 * MINUTE_MS,
 	DAY_MS = 24 * 60 * MINUTE_MS,
 	DATE_LENGTH = sizeof("2026-01-01") - 1,
-	TIME_TEXT_MAX = 40,
+	TIME_TEXT_MAX = 80,
 	DEPTH_MAX = 3,
 };
 
@@ -94,12 +97,39 @@ static bool read_text(struct str text, struct arena *mem, struct instant *out)
 	return true;
 }
 
+/* The dates of email and HTTP, and others that start with the year. */
+static bool read_other_text(struct str text, struct instant *out)
+{
+	static const char *const formats[] = {"%a, %d %b %Y %T", "%d %b %Y %T", "%Y/%m/%d %T",
+					      "%Y-%m-%d %T"};
+	char copy[TIME_TEXT_MAX + 1];
+
+	snprintf(copy, sizeof(copy), "%.*s", STR_ARG(text));
+	for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
+		struct tm parts = {0}, zone = {0};
+		const char *rest = strptime(copy, formats[i], &parts);
+		int64_t ms, slack_ms = ZONE_MS;
+
+		if (!rest)
+			continue;
+		if (strcmp(rest, " GMT") == 0 || strptime(rest, " %z", &zone))
+			slack_ms = 0;
+		ms = ((int64_t)timegm(&parts) - zone.tm_gmtoff) * 1000;
+		*out = (struct instant){ms - slack_ms, ms + 1000 + slack_ms};
+		return true;
+	}
+	return false;
+}
+
 static bool read_instant(const struct words *name, const struct json_value *value,
 			 struct arena *mem, struct instant *out)
 {
-	if (value->type == JSON_STRING && value->string.len > TIME_TEXT_MAX)
+	struct str text = value->type == JSON_STRING ? value->string : STR("");
+
+	if (text.len > TIME_TEXT_MAX)
 		return false;
-	if (value->type == JSON_STRING && read_text(value->string, mem, out))
+	text.len = str_find(text, '['); /* Java appends the zone's name */
+	if (read_text(text, mem, out) || read_other_text(text, out))
 		return true;
 	return (value->type == JSON_STRING || value->type == JSON_NUMBER) &&
 	       !words_end_in(number_words, name) && read_unix(value, mem, out);

@@ -186,7 +186,8 @@ static enum sight rejected(struct judging *judging, struct evidence evidence)
 			judging, "Nothing ties the result to the request: it does not show",
 			evidence.field,
 			" or a distinguishing field. If it uses other names, map them with "
-			"found.rename.");
+			"found.rename; if the search is by a business key, declare it in "
+			"`unique`.");
 	}
 }
 

@@ -3,8 +3,8 @@
  *
  * In a body, a marker only overrides a harmless reading and improves the explanation, because an
  * unknown field is inconclusive too. Headers have too many other uses for that rule, so there an
- * unknown marker is missed. APIs combine the same few words in many ways, so a name is matched
- * both whole and by its words.
+ * opaque marker under an unknown name is missed. APIs combine the same few words in many ways, so a
+ * name is matched both whole and by its words.
  */
 #include "core/rules/marker.h"
 
@@ -34,6 +34,9 @@ static const char paging_words[] = " page pages pagination paging token cursor m
 				   " results records items ";
 static const char item_words[] = " result results record records item items entry entries elements"
 				 " hits matches found ";
+static const char header_words[] = " bookmark scroll resume partial incomplete timed timedout ";
+/* Headers with one of these repeat the URL that was requested, perhaps normalised. */
+static const char echo_words[] = " content original forwarded self cache cookie last ";
 /* With one of these, a name is about something else. A sync token marks the last page. */
 static const char unrelated_words[] =
 	" prev previous before first current sync no info learn per max limit rate ratelimit quota"
@@ -173,15 +176,55 @@ static bool has_larger_range(struct str value, size_t seen)
 	       total > seen;
 }
 
-bool marker_header(struct str text, struct str value, size_t seen)
+/* Whether the value is a URL of the same search with another query. */
+static bool links_to_other_page(struct str value, struct str target)
+{
+	struct str search = str_cut(target, str_find(target, '?') + 1), rest;
+	const char *at = search.len > strlen("/?") && search.at[search.len - 1] == '?' && value.len
+				 ? memmem(value.at, value.len, search.at, search.len)
+				 : NULL;
+
+	if (!at)
+		return false;
+	rest = str_from_index(value, (size_t)(at - value.at));
+	return !str_equal(str_cut(rest, str_find(rest, '>')), target);
+}
+
+/* X-Pagination: {"TotalCount": 25, "HasNext": true} */
+static bool holds_marker(const struct json_value *object, size_t seen)
+{
+	for (size_t i = 0; object && object->type == JSON_OBJECT && i < object->object.count; i++) {
+		const struct words name = words_of(object->object.members[i].name);
+
+		if (marker_field(&name, object->object.members[i].value,
+				 &(struct marker_context){.seen = seen}))
+			return true;
+	}
+	return false;
+}
+
+bool marker_header(struct str text, struct str value, struct str target, size_t seen,
+		   struct arena *mem)
 {
 	const struct words name =
 		words_of(str_starts_with_nocase(text, STR("X-")) ? str_from_index(text, 2) : text);
+	struct json_value field = {.type = JSON_STRING, .string = value};
 
 	if (words_are(" link ", &name))
 		return has_next_link(value);
 	if (words_are(" contentrange ", &name))
 		return has_larger_range(value, seen);
-	return marker_field(&name, &(struct json_value){.type = JSON_STRING, .string = value},
-			    &(struct marker_context){.seen = seen});
+	if (str_equal_nocase(value, STR("false")))
+		field = (struct json_value){.type = JSON_FALSE};
+	if (marker_field(&name, &field, &(struct marker_context){.seen = seen}))
+		return true;
+	if (words_include(unrelated_words, &name))
+		return false;
+	if (field.type == JSON_FALSE)
+		return words_end_in(" last complete done ", &name);
+	return (marker_value_is_on(&field) &&
+		(words_include(header_words, &name) || words_end_in(" next more ", &name))) ||
+	       (!words_include(echo_words, &name) && links_to_other_page(value, target)) ||
+	       (str_starts_with(value, STR("{")) &&
+		holds_marker(response_json(STR(""), value, mem, NULL), seen));
 }

@@ -12,10 +12,13 @@ struct marker_context {
 	bool says_last_page; /* by a flag such as has_more: false */
 };
 
-/* Whether the field or header announces more results than were seen. */
+/* Whether the field announces more results than were seen. */
 bool marker_field(const struct words *name, const struct json_value *value,
 		  const struct marker_context *context);
-bool marker_header(struct str name, struct str value, size_t seen);
+
+/* The same for a header of the response to `target`. */
+bool marker_header(struct str name, struct str value, struct str target, size_t seen,
+		   struct arena *mem);
 
 /* Whether the field is a known marker, and its value rules out more results. */
 bool marker_is_off(const struct words *name, const struct json_value *value,

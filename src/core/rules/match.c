@@ -19,6 +19,7 @@
 
 enum {
 	WORK_MAX = 4 * 1024 * 1024, /* bytes and members compared for one hit */
+	ADDRESS_MAX = 512,	    /* bytes of an email address with its display name */
 	DATE_LENGTH = sizeof("2026-01-01") - 1,
 	SECONDS_LENGTH = sizeof("2026-01-01T00:00:00") - 1,
 };
@@ -125,14 +126,6 @@ static int read_boolean(const struct json_value *value)
 	return value->type == JSON_FALSE || str_equal_nocase(text, STR("false")) ? 0 : -1;
 }
 
-/* "49.10" and "49.1" are the same amount, but different versions. */
-static bool is_amount(const struct action_field *field)
-{
-	return field->type == FIELD_MONEY || field->type == FIELD_DECIMAL ||
-	       str_equal(field->name, STR("amount")) || str_equal(field->name, STR("price")) ||
-	       str_equal(field->name, STR("total")) || str_equal(field->name, STR("value"));
-}
-
 /* "****4242" shows only the end of a value. */
 static bool fits_mask(struct str sent, struct str masked)
 {
@@ -156,7 +149,8 @@ static enum match compare_scalars(struct comparison *comparison, const struct ac
 		return MATCH_CONTRADICTS;
 	if (read_boolean(sent) >= 0 && read_boolean(got) >= 0)
 		return read_boolean(sent) == read_boolean(got) ? MATCH_COMMON : MATCH_CONTRADICTS;
-	if ((!are_strings || is_amount(field)) && read_number(sent, mem, &a) &&
+	/* "49.10" and "49.1" are the same amount, but different versions. */
+	if ((!are_strings || distinct_is_amount(field)) && read_number(sent, mem, &a) &&
 	    read_number(got, mem, &b))
 		is_equal = json_number_compare(&a, &b) == 0;
 	else if (!are_strings || !sent->string.len)
@@ -227,6 +221,35 @@ static bool may_have_advanced(const struct comparison *comparison, const struct 
 			  &status));
 }
 
+static struct str skip_separators(struct str name)
+{
+	while (name.len && (name.at[0] == '_' || name.at[0] == '-'))
+		name = str_from_index(name, 1);
+	return name;
+}
+
+/* invoice_id, invoiceId and InvoiceID are one name. A leading underscore makes another. */
+static bool is_same_name(struct str a, struct str b)
+{
+	while (a.len && b.len && ascii_lower(a.at[0]) == ascii_lower(b.at[0])) {
+		a = skip_separators(str_from_index(a, 1));
+		b = skip_separators(str_from_index(b, 1));
+	}
+	return !a.len && !b.len;
+}
+
+/* The member of that name, or else of that name in another style; or NULL. */
+static const struct json_value *counterpart(const struct json_value *object, struct str name)
+{
+	const struct json_value *value = json_member(object, name);
+
+	for (size_t i = 0; !value && object->type == JSON_OBJECT && i < object->object.count; i++) {
+		if (is_same_name(object->object.members[i].name, name))
+			value = object->object.members[i].value;
+	}
+	return value;
+}
+
 static enum match compare(struct comparison *comparison, const struct action_field *field,
 			  const struct json_value *sent, const struct json_value *got);
 
@@ -243,7 +266,7 @@ static enum match compare_objects(struct comparison *comparison, const struct ac
 		comparison->work += got->object.count;
 		if (is_not_compared(comparison->action, &child))
 			continue;
-		own = compare(comparison, &child, member->value, json_member(got, member->name));
+		own = compare(comparison, &child, member->value, counterpart(got, member->name));
 		if (own != MATCH_CONTRADICTS || !is_status(&child) ||
 		    !may_have_advanced(comparison, member->value, got))
 			match = stronger(match, within(comparison, member->name, own));
@@ -329,43 +352,88 @@ static enum match compare_expanded(struct comparison *comparison, const struct a
 	return MATCH_CONTRADICTS;
 }
 
+static bool is_container(const struct json_value *value)
+{
+	return value->type == JSON_OBJECT || value->type == JSON_ARRAY;
+}
+
+/* The member or item at `index`; NULL after the last one, and for a scalar. */
+static const struct json_value *part_at(const struct json_value *value, size_t index)
+{
+	if (value->type == JSON_OBJECT)
+		return index < value->object.count ? value->object.members[index].value : NULL;
+	return value->type == JSON_ARRAY && index < value->array.count ? value->array.items[index]
+								       : NULL;
+}
+
 /* Whether any value inside `sent` appears inside `got`, under whatever name. */
 static bool shares_value(struct comparison *comparison, const struct json_value *sent,
 			 const struct json_value *got)
 {
 	static const struct action_field any = {.type = FIELD_ANY};
-	bool splits_sent = sent->type == JSON_OBJECT || sent->type == JSON_ARRAY;
-	const struct json_value *whole = splits_sent ? sent : got;
-	bool is_object = whole->type == JSON_OBJECT;
+	bool splits_sent = is_container(sent);
+	const struct json_value *whole = splits_sent ? sent : got, *part;
 
 	if (!spend(comparison, 1))
 		return false;
-	if (!is_object && whole->type != JSON_ARRAY)
+	if (!is_container(whole))
 		return read_boolean(sent) < 0 && has_content(comparison, &any, sent) &&
 		       is_agreement(compare_scalars(comparison, &any, sent, got));
-	for (size_t i = 0; i < (is_object ? whole->object.count : whole->array.count); i++) {
-		const struct json_value *part =
-			is_object ? whole->object.members[i].value : whole->array.items[i];
-
+	for (size_t i = 0; (part = part_at(whole, i)); i++) {
 		if (shares_value(comparison, splits_sent ? part : sent, splits_sent ? got : part))
 			return true;
 	}
 	return false;
 }
 
-static bool is_address(const struct json_value *value)
+/* The email address of "a@b" or "Name <a@b>"; empty for any other value. */
+static struct str address_of(const struct json_value *value)
 {
-	return value->type == JSON_STRING && str_find(value->string, '@') < value->string.len &&
-	       str_find(value->string, ' ') == value->string.len;
+	struct str text = value->type == JSON_STRING ? value->string : STR("");
+	size_t at;
+
+	if (text.len > ADDRESS_MAX)
+		return STR("");
+	if (text.len && text.at[text.len - 1] == '>')
+		text = str_from_index(str_of(text.at, text.len - 1), str_find(text, '<') + 1);
+	at = str_find(text, '@');
+	return at && at < text.len && str_find(text, ' ') == text.len &&
+			       str_find(text, '/') == text.len
+		       ? text
+		       : STR("");
 }
 
-static bool has_address(const struct json_value *object)
+/* Whether `value` holds the address `wanted`, or any address if that is empty. */
+static bool holds_address(struct comparison *comparison, const struct json_value *value,
+			  struct str wanted)
 {
-	for (size_t i = 0; i < object->object.count; i++) {
-		if (is_address(object->object.members[i].value))
+	struct str address = address_of(value);
+	const struct json_value *part;
+
+	if (!spend(comparison, 1 + address.len))
+		return !wanted.len;
+	for (size_t i = 0; (part = part_at(value, i)); i++) {
+		if (holds_address(comparison, part, wanted))
 			return true;
 	}
-	return false;
+	return address.len && (!wanted.len || str_equal_nocase(address, wanted));
+}
+
+/* Whether `got` shows email addresses, but not one that `sent` holds. */
+static bool shows_other_address(struct comparison *comparison, const struct json_value *sent,
+				const struct json_value *got)
+{
+	struct str address = address_of(sent);
+	const struct json_value *part;
+
+	if (!spend(comparison, 1))
+		return true;
+	for (size_t i = 0; (part = part_at(sent, i)); i++) {
+		if (shows_other_address(comparison, part, got))
+			return true;
+	}
+	return address.len && holds_address(comparison, got, STR("")) &&
+	       !holds_address(comparison, got, address);
 }
 
 /*
@@ -375,7 +443,7 @@ static bool has_address(const struct json_value *object)
 static bool are_unrelated(struct comparison *comparison, const struct action_field *field,
 			  const struct json_value *sent, const struct json_value *got)
 {
-	bool shows_address = has_address(got), has_any = false, has_common = false;
+	bool has_any = false, has_common = false;
 
 	for (size_t i = 0; i < sent->object.count; i++) {
 		const struct json_member *member = &sent->object.members[i];
@@ -385,9 +453,10 @@ static bool are_unrelated(struct comparison *comparison, const struct action_fie
 		    !has_content(comparison, &child, member->value))
 			continue;
 		has_any = true;
-		if (json_member(got, member->name) || shares_value(comparison, member->value, got))
+		if (counterpart(got, member->name) || shares_value(comparison, member->value, got))
 			has_common = true;
-		else if (shows_address && is_address(member->value))
+		else if (address_of(member->value).len &&
+			 shows_other_address(comparison, member->value, got))
 			return true;
 	}
 	return has_any && !has_common;
@@ -405,6 +474,39 @@ static enum match compare_nested(struct comparison *comparison, const struct act
 	return MATCH_CONTRADICTS;
 }
 
+/* A value against a list of values, as with "a,b" and ["a", "b"]: they must have one in common. */
+static enum match compare_with_list(struct comparison *comparison, const struct action_field *field,
+				    const struct json_value *single, const struct json_value *list)
+{
+	for (size_t i = 0; i < list->array.count; i++) {
+		const struct json_value *item = list->array.items[i];
+
+		if (compare_scalars(comparison, field, single, item) != MATCH_CONTRADICTS ||
+		    (address_of(item).len && holds_address(comparison, single, address_of(item))) ||
+		    (single->type == JSON_STRING && item->type == JSON_STRING &&
+		     spend(comparison, single->string.len * item->string.len) &&
+		     text_contains_nocase(single->string, item->string)))
+			return MATCH_NO_EVIDENCE;
+	}
+	return list->array.count && has_content(comparison, field, single) ? MATCH_CONTRADICTS
+									   : MATCH_NO_EVIDENCE;
+}
+
+/* Servers turn a value into an object or a list, and back. That never counts as agreement. */
+static enum match compare_reshaped(struct comparison *comparison, const struct action_field *field,
+				   const struct json_value *sent, const struct json_value *got)
+{
+	if (shows_other_address(comparison, sent, got))
+		return MATCH_CONTRADICTS;
+	if (sent->type == JSON_ARRAY)
+		return compare_with_list(comparison, field, got, sent);
+	if (got->type == JSON_ARRAY)
+		return compare_with_list(comparison, field, sent, got);
+	if (sent->type == JSON_STRING || sent->type == JSON_NUMBER)
+		return compare_expanded(comparison, field, sent, got);
+	return MATCH_NO_EVIDENCE;
+}
+
 /* The JSON reader's depth limit bounds the recursion. */
 static enum match compare(struct comparison *comparison, const struct action_field *field,
 			  const struct json_value *sent, const struct json_value *got)
@@ -420,8 +522,8 @@ static enum match compare(struct comparison *comparison, const struct action_fie
 		return compare_nested(comparison, field, sent, got);
 	if (sent->type == JSON_ARRAY && got->type == JSON_ARRAY)
 		return compare_lists(comparison, field, sent, got);
-	if ((sent->type == JSON_STRING || sent->type == JSON_NUMBER) && got->type == JSON_OBJECT)
-		return compare_expanded(comparison, field, sent, got);
+	if (is_container(sent) || is_container(got))
+		return compare_reshaped(comparison, field, sent, got);
 	return compare_scalars(comparison, field, sent, got);
 }
 
@@ -444,7 +546,7 @@ static enum match compare_named(struct comparison *comparison, const struct acti
 				const struct json_value *sent, const struct json_value *hit)
 {
 	enum match match =
-		compare_identifier(comparison, field, sent, json_member(hit, field->name));
+		compare_identifier(comparison, field, sent, counterpart(hit, field->name));
 
 	return reported(comparison, STR(""), within(comparison, field->name, match));
 }

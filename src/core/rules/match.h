@@ -8,8 +8,9 @@
 enum match {
 	MATCH_NO_EVIDENCE,
 	MATCH_COMMON,	/* only in values that many requests share: a currency, a status, a flag */
-	MATCH_PLAIN,	/* in a number or a single word */
-	MATCH_SEARCHED, /* in such a value that was searched for */
+	MATCH_PLAIN,	/* in a small number or a single word */
+	MATCH_SPECIFIC, /* in an amount, a larger number or a short code */
+	MATCH_SEARCHED, /* in one of those two that was searched for */
 	MATCH_DISTINCT, /* in a name, a text or an identifier */
 	MATCH_CONTRADICTS,
 };

@@ -190,16 +190,18 @@ static enum partial_kind check_body(const struct rule_inquiry *inquiry,
 	return kind;
 }
 
-static bool find_marker_header(const struct rule_inquiry *inquiry, struct str headers, size_t seen,
+static bool find_marker_header(const struct rule_inquiry *inquiry,
+			       const struct inquiry_input *input, size_t seen, struct arena *mem,
 			       struct str *out_name)
 {
-	struct str line;
+	struct str headers = input->headers, line;
 
 	while (str_split(&headers, '\n', &line)) {
 		struct str name = str_of(line.at, str_find(line, ':'));
 
 		line.len = str_find(line, '\r');
-		if (marker_header(name, str_trim(str_from_index(line, name.len + 1)), seen) &&
+		if (marker_header(name, str_trim(str_from_index(line, name.len + 1)), input->target,
+				  seen, mem) &&
 		    !inquiry_ignores(inquiry, name)) {
 			*out_name = name;
 			return true;
@@ -223,7 +225,7 @@ enum partial_kind partial_result(const struct rule_inquiry *inquiry,
 		return PARTIAL_NONE;
 	if (input->status == 206)
 		return PARTIAL_STATUS;
-	if (find_marker_header(inquiry, input->headers, seen, out_field))
+	if (find_marker_header(inquiry, input, seen, mem, out_field))
 		return PARTIAL_MARKER;
 	return body ? check_body(inquiry, input, body, seen, mem, out_field) : PARTIAL_NONE;
 }

@@ -14,7 +14,7 @@ enum use {
 	USE_LEFT_OUT,	/* the template has it, the operator ignores it, or it is for a write */
 	USE_CREDENTIAL, /* a credential */
 	USE_UNKNOWN,	/* a scope, an option of the write or a filter */
-	USE_OVERRIDDEN, /* the template gives it another value */
+	USE_WITHHELD,	/* it may be a scope, but has another value in the template or is unsafe */
 };
 
 /* These could turn the GET into a write. */
@@ -40,6 +40,19 @@ static bool is_same_value(struct str a, struct str b, struct arena *mem)
 	return str_equal(a, b);
 }
 
+/* `task=add` names an operation, but `task=1873` a scope. One digit may be a version. */
+static bool is_identifier(struct str value)
+{
+	size_t digits = 0, len = value.len;
+
+	while (value.len) {
+		char c = text_take_decoded(&value);
+
+		digits += c >= '0' && c <= '9';
+	}
+	return digits > 1 || (digits && digits == len);
+}
+
 /* A header or the gateway's own credential takes the place of one in the query. */
 static bool is_credential(const struct ask *ask, struct str name)
 {
@@ -59,13 +72,13 @@ static enum use use_of(const struct ask *ask, struct query_pair pair)
 		return USE_CREDENTIAL;
 	query_decode(&name, true, ask->mem);
 	words = words_of(name);
-	if (!name.len || words_are(operation_names, &words) ||
-	    tenant_selects_operation(settings, name) ||
-	    text_names_header(name, settings->tokens.header) ||
+	if (!name.len || text_names_header(name, settings->tokens.header) ||
 	    inquiry_ignores(ask->inquiry, shown_name(ask, pair.name)))
 		return USE_LEFT_OUT;
+	if (words_are(operation_names, &words) || tenant_selects_operation(settings, name))
+		return !is_in_template && is_identifier(pair.value) ? USE_WITHHELD : USE_LEFT_OUT;
 	if (is_in_template)
-		return is_same_value(own, pair.value, ask->mem) ? USE_LEFT_OUT : USE_OVERRIDDEN;
+		return is_same_value(own, pair.value, ask->mem) ? USE_LEFT_OUT : USE_WITHHELD;
 	return USE_UNKNOWN;
 }
 
@@ -110,5 +123,5 @@ struct str ask_scope_missing(const struct ask *ask)
 	    tenant_selects_operation(ask->policy->settings, header) &&
 	    !inquiry_ignores(ask->inquiry, header))
 		return header;
-	return select_use(ask, USE_OVERRIDDEN, NULL);
+	return select_use(ask, USE_WITHHELD, NULL);
 }
