@@ -251,8 +251,9 @@ static void run_answer_dropped(struct scene *scene)
 		return;
 	}
 	if (mock_failed_probe(scene, &act, &answer)) {
-		scene_skip(scene, "not judged: the mock upstream cannot serve this probe; check it "
-				  "against the real upstream with `op probe`");
+		scene_skip(scene,
+			   DRILL_NOT_JUDGED ": the mock upstream cannot serve this probe; check it "
+					    "against the real upstream with `op probe`");
 		return;
 	}
 	if (!scene_wants(scene, &act, 1, "retried after a lost response"))

@@ -9,6 +9,7 @@
 #include "drill/rehearsal/scene.h"
 
 #include "base/env.h"
+#include "core/rules/template.h"
 #include "json/json.h"
 
 #include "drill/cases/judge.h"
@@ -94,6 +95,8 @@ void scene_behave(struct scene *scene, const struct action *action)
 
 	if (action->opens_budget.is_declared)
 		manner.id_at = action->opens_budget.id;
+	if (template_has(action->probe.get, STR(TEMPLATE_TOKEN)))
+		manner.token_header = scene->settings->tokens.header;
 	shape(&action->probe, &manner);
 	if (!action->probe.get.len)
 		shape(&action->lookup, &manner);

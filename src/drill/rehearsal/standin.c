@@ -58,9 +58,11 @@ static int do_write(struct standin *standin, struct exchange *exchange, struct a
 	const struct http_request *request = &exchange->request;
 	const struct http_field *key =
 		http_field_find(request->fields, request->field_count, standin->manner.key_header);
-	const struct record *effect =
-		standin_store_write(&standin->effects, &standin->manner, request->target,
-				    key ? key->value : STR(""), exchange->body_text);
+	const struct http_field *token = http_field_find(request->fields, request->field_count,
+							 standin->manner.token_header);
+	const struct record *effect = standin_store_write(
+		&standin->effects, &standin->manner, request->target, key ? key->value : STR(""),
+		token ? token->value : STR(""), exchange->body_text);
 
 	standin->writes--;
 	if (!effect)

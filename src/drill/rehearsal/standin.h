@@ -20,13 +20,14 @@ enum {
 
 /* What the service is like, as the configuration says of it. Texts are borrowed. */
 struct standin_manner {
-	struct str key_header; /* the same one in it is the same effect; empty: no such header */
-	bool knows_body;       /* the same path and body are the same effect */
-	bool knows_path;       /* the same path is the same effect */
-	struct str list_at;    /* pointer to the list, or the thing, in what a GET answers */
-	bool is_one;	       /* the thing itself is there, or a 404 */
-	struct str id_at;      /* pointer to the id in what a write answers; empty: /id */
-	struct str template;   /* of the GET; its constant parameters filter nothing */
+	struct str key_header;	 /* the same one in it is the same effect; empty: no such header */
+	struct str token_header; /* its value is stored and can be searched for; or empty */
+	bool knows_body;	 /* the same path and body are the same effect */
+	bool knows_path;	 /* the same path is the same effect */
+	struct str list_at;	 /* pointer to the list, or the thing, in what a GET answers */
+	bool is_one;		 /* the thing itself is there, or a 404 */
+	struct str id_at;	 /* pointer to the id in what a write answers; empty: /id */
+	struct str template;	 /* of the GET; its constant parameters filter nothing */
 	const struct rule_job *job; /* NULL: writes complete at once */
 };
 

@@ -1,14 +1,15 @@
 /*
  * The mock upstream's effects, and responses shaped as the action's rules expect them.
  *
- * An effect is a sandbox record: `id` holds the request target and `members` the request body.
+ * An effect is a sandbox record: `id` holds the request target, `members` the request body and
+ * `reference` the idempotency key, if the probe searches by it.
  */
 #include "drill/rehearsal/standin_store.h"
 
 #include "core/query.h"
 #include "core/text.h"
 
-enum { FOUND_MAX = 16, PLACED_MAX = 3 };
+enum { FOUND_MAX = 16, PLACED_MAX = 4 };
 
 /* A JSON text, and the pointer at which a response has it. */
 struct placed {
@@ -16,7 +17,8 @@ struct placed {
 };
 
 const struct record *standin_store_write(struct shelf *effects, const struct standin_manner *manner,
-					 struct str path, struct str key, struct str body)
+					 struct str path, struct str key, struct str token,
+					 struct str body)
 {
 	struct record *effect;
 
@@ -29,7 +31,7 @@ const struct record *standin_store_write(struct shelf *effects, const struct sta
 		     (manner->knows_body && str_equal(effect->members, body))))
 			return effect;
 	}
-	effect = record_new(path, body, STR(""), key);
+	effect = record_new(path, body, token, key);
 	if (effect)
 		shelf_put(effects, effect);
 	return effect;
@@ -93,6 +95,10 @@ void standin_store_show(const struct record *effect, const struct standin_manner
 
 	if (manner->id_at.len)
 		values[count++] = (struct placed){manner->id_at, id};
+	if (effect->reference.len)
+		values[count++] =
+			(struct placed){STR("/idempotency_key"),
+					arena_printf(mem, "\"%.*s\"", STR_ARG(effect->reference))};
 	if (manner->job) {
 		struct str state = STR("\"rehearsal-running\"");
 
@@ -117,7 +123,7 @@ static bool has(const struct record *effect, struct str encoded, struct arena *m
 
 	query_decode(&text, true, mem);
 	return contains(effect->id, text) || contains(effect->members, text) ||
-	       contains(effect->key, text);
+	       contains(effect->key, text) || contains(effect->reference, text);
 }
 
 /* Without a variable in the query, the last segment of the path is what is looked for. */

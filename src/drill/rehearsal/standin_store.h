@@ -11,7 +11,8 @@
 
 /* The effect of a write: a new one, or the earlier one that it repeats. NULL: out of memory. */
 const struct record *standin_store_write(struct shelf *effects, const struct standin_manner *manner,
-					 struct str path, struct str key, struct str body);
+					 struct str path, struct str key, struct str token,
+					 struct str body);
 
 /* Append the JSON of an effect; a job has a completed state unless it `is_running`. */
 void standin_store_show(const struct record *effect, const struct standin_manner *manner,

@@ -137,6 +137,8 @@ def test_a_probe_that_the_mock_cannot_serve(tmp_path):
                     '            found: {status: 200, at: /data/0}, absent: {status: 200, empty: /data}}\n')
     status, actions = rehearse(written(tmp_path, text), tmp_path)
     assert status == 0 and actions['refunds.create']['answer-dropped']['seen'].startswith('not judged'), actions
+    shown = command('drill', '--config', written(tmp_path, text), seconds=SECONDS, env={'TMPDIR': str(tmp_path)})
+    assert shown.stdout.endswith(' 1 not judged\n')
 
 
 def test_a_job_with_global_rules(tmp_path):
