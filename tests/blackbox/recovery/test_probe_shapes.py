@@ -17,7 +17,8 @@ EMPTY_PAGES = {
     'spring': {'pageable': {'sort': SORT, 'offset': 0, 'pageNumber': 0, 'pageSize': 20, 'paged': True,
                             'unpaged': False}, 'last': True, 'totalPages': 0, 'totalElements': 0, 'size': 20,
                'number': 0, 'sort': SORT, 'first': True, 'numberOfElements': 0, 'empty': True},
-    'spring sorted': {'pageable': 'INSTANCE', 'last': True, 'sort': {'sorted': True, 'unsorted': False, 'empty': False}},
+    'spring sorted': {'pageable': 'INSTANCE', 'last': True,
+                      'sort': {'sorted': True, 'unsorted': False, 'empty': False}},
     'spring hal': {'page': {'size': 20, 'totalElements': 0, 'totalPages': 0, 'number': 0},
                    '_links': {'self': {'href': '/a'}, 'profile': {'href': '/profile/a'}, 'search': {'href': '/a/s'}}},
     'fastapi': {'total': 0, 'page': 1, 'size': 50, 'pages': 0},
@@ -140,7 +141,8 @@ def test_value_in_another_shape(endpoint, sent, theirs, ours):
     ({'items': [{'price': 'price_1'}]}, {'items': {'object': 'list', 'data': [{'price': {'id': 'price_1'}}]}}),
     ({'fields': {'project': {'key': 'OPS'}, 'assignee': {'id': 'u1'}}},
      {'fields': {'project': {'id': '1', 'key': 'OPS'}, 'assignee': {'accountId': 'u1'}}}),
-    ({'labels': ['bug'], 'assignees': ['ann']}, {'labels': [{'id': 1, 'name': 'bug'}], 'assignees': [{'login': 'ann'}]}),
+    ({'labels': ['bug'], 'assignees': ['ann']},
+     {'labels': [{'id': 1, 'name': 'bug'}], 'assignees': [{'login': 'ann'}]}),
 ], ids=str)
 def test_reshaped_resource_is_found(endpoint, sent, got):
     api = endpoint('named')
