@@ -158,7 +158,7 @@ def test_everything_server_toggles_once(client, serve):
         assert [client.call('echo', message='a') for _ in range(2)] == ['Echo: a'] * 2
         assert client.call('toggle-simulated-logging').startswith('Started')
         retry = client.call('toggle-simulated-logging')
-        assert client.call('toggle-simulated-logging', **again(retry)).startswith('Stopped')
+        assert confirm(client, retry).startswith('Stopped')
     assert states(gateway) == ['completed'] * 2
 
 
