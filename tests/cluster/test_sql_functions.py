@@ -149,8 +149,10 @@ def test_enqueue_follows_the_transaction_and_the_rules(gateway, connect, upstrea
     enqueue(db, 'key', headers={'X-Note': 'hello'})
     sent = wait_for(db, 'key', 'completed')
     for key in ('key', 'same-business-key'):
-        enqueue(db, key)
+        enqueue(db, key, headers={'X-Note': 'hello'})
         assert wait_for(db, key, 'completed') == sent
+    enqueue(db, 'key', headers={'X-Note': 'other'})
+    assert 'headers-changed' in wait_for(db, 'key', 'refused')[1]['type']
     assert [(seen.json(), seen.get('X-Note')) for seen in upstream.seen()] == [({'name': 'a'}, 'hello')]
 
     refusals = [('key', {'body': '{"name": "b"}'}, 'key-reused'), ('a', {'body': '{}'}, 'command-invalid'),
