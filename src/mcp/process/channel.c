@@ -168,9 +168,13 @@ bool mcp_channel_has_input(const struct mcp_channel *channel)
 
 void mcp_channel_abort(struct mcp_channel *channel)
 {
+	struct list *link, *after;
+
 	close_pipe(&channel->out);
-	while (channel->backlog)
-		free_line(channel, list_entry(channel->lines.next, struct mcp_line, link));
+	if (!channel->backlog)
+		return; /* also a channel that was never opened */
+	list_for_each (link, after, &channel->lines)
+		free_line(channel, list_entry(link, struct mcp_line, link));
 }
 
 bool mcp_channel_close(struct mcp_channel *channel)

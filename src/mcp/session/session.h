@@ -248,9 +248,6 @@ struct str mcp_catalog_schema(const struct mcp_session *session, struct str tool
 /* Whether the current settings protect a tool with those flags. */
 bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigned flags);
 
-/* summary.c: the first argument values, for operators; or empty. */
-struct str mcp_write_summary(struct editor *editor, struct str arguments);
-
 /* negotiate.c */
 /* The error for a request of a newer protocol revision; or empty. */
 struct str mcp_check_version(struct editor *editor, struct str params);
