@@ -63,9 +63,6 @@ test('store tokens', executable('test_store_tokens', 'test_tokens.c',
 test('store index', executable('test_store_index', 'test_index.c',
   dependencies: store_dep), suite: 'slow', timeout: 240)
 
-test('store wal buffer', executable('test_store_wal_buffer', 'test_wal_buffer.c',
-  dependencies: store_dep), suite: 'store', timeout: 240)
-
 test('store rules', executable('test_store_rules', 'test_rules.c',
   dependencies: store_dep), suite: 'store', timeout: 120)
 

@@ -35,7 +35,6 @@
 #include "store/sqlite/ledger_audit.h"
 #include "store/sqlite/runs.h"
 #include "store/sqlite/tokens.h"
-#include "store/sqlite/wal_buffer.h"
 
 #include <sqlite3.h>
 #include <sys/types.h>
@@ -189,7 +188,6 @@ struct sqlite_ledger {
 	ino_t inode;	/* 0: it has not been */
 	bool is_missed; /* it was not there when it was last looked for */
 
-	struct wal_buffer_vfs vfs;
 	sqlite3 *db; /* NULL after a failure, until it could be opened again */
 	sqlite3_stmt *statements[SQL_STATEMENTS];
 	sqlite3_stmt *held; /* whose row sql_get() left open; or NULL */

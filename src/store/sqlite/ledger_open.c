@@ -90,12 +90,10 @@ static int open_file(struct sqlite_ledger *ledger)
 	char cache[48];
 	int rc = find_file(ledger);
 
-	if (rc == SQLITE_OK)
-		rc = wal_buffer_register(&ledger->vfs);
 	if (rc != SQLITE_OK)
 		return rc;
 	rc = sqlite3_open_v2(ledger->path, &ledger->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
-			     ledger->vfs.name);
+			     NULL);
 	if (rc != SQLITE_OK)
 		return rc;
 	sqlite3_extended_result_codes(ledger->db, 1);
@@ -137,7 +135,6 @@ void ledger_disconnect(struct sqlite_ledger *ledger)
 	}
 	if (ledger->db)
 		sqlite3_close(ledger->db);
-	wal_buffer_unregister(&ledger->vfs);
 	ledger->db = NULL;
 	ledger->wal_pages = 0;
 }

@@ -18,5 +18,4 @@ sources += files(
   'search.c',
   'snapshot.c',
   'store_sqlite.c',
-  'tokens.c',
-  'wal_buffer.c')
+  'tokens.c')
