@@ -96,7 +96,7 @@ test-interop: build ## real SDKs, MCP servers, Gitea, Varnish and nginx; needs m
 	@tools/setup interop
 	@tests/interop/setup
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/interop
-	COUNTERFOIL_BINARY=$(BUILD)/counterfoil tests/interop/conversations/isolate \
+	COUNTERFOIL_BINARY=$(BUILD)/counterfoil tests/interop/conversations/isolate env \
 		$(PYTEST) tests/interop/conversations
 
 # POSTGRES_TESTS=. runs every black-box test that does not depend on SQLite's files.
