@@ -8,6 +8,7 @@ import pytest
 
 from harness.gate import command, config
 from harness.metrics import sample
+from harness.postgres import databases, sql
 from harness.rules import eventually, needed, op, ruled
 from harness.upstream import answer, drop
 from durability.test_crash import Crowd
@@ -47,6 +48,9 @@ def close(gate):
 def wait_published(gate):
     """Wait until a checkpoint covers every committed entry. The metric changes after the files are synced."""
     size = sample(gate, 'audit_entries_total')
+    if url := databases.get(gate.data):  # PostgreSQL numbers entries after their commit
+        eventually(lambda: sql(url, 'SELECT count(*) FROM counterfoil.audit_pending') == '0')
+        size = int(sql(url, 'SELECT coalesce(max(first + length(leaves) / 32), 0) FROM counterfoil.audit_chunk'))
     eventually(lambda: sample(gate, 'audit_entries_published_total') >= size, what='a checkpoint of all entries')
 
 
@@ -197,7 +201,7 @@ def test_nothing_secret(audited, upstream, number, token):
     words = [w.encode() for w in (SECRET[7:], 'hunter-222222', 'an-answer-of-theirs', 'a-field-of-ours',
                                   'a-task-of-ours', token, path)]
     files = [f for f in (audited.data / 'audit').rglob('*') if f.is_file()]
-    assert len(files) >= 5
+    assert len(files) >= 4 and any('entries' in file.parts for file in files)
     db = sqlite3.connect(audited.data / 'counterfoil.db')
     rows = db.execute('SELECT entry FROM audit').fetchall()
     db.close()

@@ -30,6 +30,10 @@ PATTERNS = {
         'durability/test_sealed.py::test_master_key_elsewhere',
         'durability/test_sealed.py::test_lost_or_older_keys_are_refused',
     ],
+    'takes the whole memory budget, which needs a dispatcher that does not poll': [
+        'mcp/streamable/test_buffer_memory.py::test_stdio_messages_are_refused_until_memory_is_free',
+        'mcp/streamable/test_buffer_memory.py::test_input_that_a_server_does_not_read_*',
+    ],
     "reads unsigned entries from a killed gateway's SQLite file": [
         'audit/test_audit_proofs.py::test_state_after_a_crash',
     ],
