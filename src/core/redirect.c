@@ -66,7 +66,7 @@ bool redirect_shows_result(const struct redirect *redirect)
 {
 	struct str url = str_of(redirect->location.at, str_find(redirect->location, '#'));
 	struct str path = str_of(url.at, str_find(url, '?'));
-	struct str query = str_from_index(url, path.len + 1);
+	struct str query = str_from_index(str_from_index(url, path.len), 1);
 	struct str authority = take_authority(&path);
 	struct str request = without_final_slash(redirect->path), parent, last;
 	size_t digits;
