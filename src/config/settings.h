@@ -99,6 +99,16 @@ struct settings_credential {
 	} oauth2;
 };
 
+struct settings_route {
+	struct str method;
+	struct route route;
+};
+
+struct route_list {
+	struct settings_route *routes;
+	size_t count;
+};
+
 /* A service behind the gate. */
 struct settings_upstream {
 	struct str name;	    /* its key under `upstreams` */
@@ -121,6 +131,9 @@ struct settings_upstream {
 	struct str client_key;	       /* PEM file; set whenever client_certificate is */
 	struct str proxy; /* URL of the egress proxy, may hold a password; empty: direct */
 	struct currency_digits currency_digits;
+	struct str profile; /* its name or file; empty: none */
+	int client_mode;    /* enum client_mode; already resolved against the top level */
+	struct route_list reads, graphql; /* in addition to the top-level ones */
 };
 
 /* An address or a range of them. */
@@ -197,16 +210,6 @@ enum settings_credential_changed {
 enum settings_anonymous_responses { SETTINGS_ANONYMOUS_ALLOW, SETTINGS_ANONYMOUS_DENY };
 
 enum settings_without_token { SETTINGS_WITHOUT_TOKEN_GENERATE, SETTINGS_WITHOUT_TOKEN_REFUSE };
-
-struct settings_route {
-	struct str method;
-	struct route route;
-};
-
-struct route_list {
-	struct settings_route *routes;
-	size_t count;
-};
 
 struct settings {
 	/* Listeners and files. A reload cannot change these. */
@@ -351,6 +354,7 @@ struct settings_override {
 	const char *listen;   /* --listen */
 	const char *admin;    /* --admin */
 	const char *upstream; /* --upstream: the url of the upstream "default" */
+	const char *profile;  /* --profile: the profile of that upstream */
 	const char *data;     /* --data */
 	const char *store;    /* --store */
 	bool is_background;   /* --background: no data listener, so no upstream is needed */

@@ -18,5 +18,6 @@ sources += files(
   'table_actions.c',
   'table_lookup.c',
   'table_mcp.c',
+  'table_upstreams.c',
   'value_json.c',
   'values.c')

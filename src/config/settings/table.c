@@ -4,14 +4,13 @@
  * A new setting is a row here and a member in settings.h; reading it, its default, its
  * place in the example, in the manual and in the schema follow from the row. Rows of one
  * section stand together, in the order in which people read about them; those of
- * actions are in table_actions.c.
+ * upstreams, actions and MCP are in table_*.c.
  */
 #include "config/settings/table.h"
 
-#define IN(member)	    offsetof(struct settings, member)
-#define IN_UPSTREAM(member) offsetof(struct settings_upstream, member)
+#define IN(member) offsetof(struct settings, member)
 
-static const struct setting general_rows[] = {
+static const struct setting listener_rows[] = {
 	{.name = "listen",
 	 .kind = KIND_ADDRESS,
 	 .at = IN(listen),
@@ -106,177 +105,9 @@ static const struct setting general_rows[] = {
 	 .example = "[127.0.0.1, 10.0.0.0/8, \"fd00::/8\"]",
 	 .help = "IP addresses and CIDR ranges whose X-Forwarded-* headers are forwarded. For "
 		 "other clients the gateway replaces these headers."},
+};
 
-	{.name = UPSTREAM_PREFIX "url",
-	 .kind = KIND_URL,
-	 .at = IN_UPSTREAM(url),
-	 .example = "http://127.0.0.1:9000",
-	 .is_required = true,
-	 .help = "Base URL of the upstream. Its path, if any, is prefixed to each request's "
-		 "path."},
-	{.name = UPSTREAM_PREFIX "timeout",
-	 .kind = KIND_DURATION,
-	 .at = IN_UPSTREAM(timeout_ms),
-	 .default_value = "30s",
-	 .range = "10ms to 1h",
-	 .help = "Timeout for one upstream request, from connecting to the last byte of the "
-		 "response. A write that times out after being sent has an unknown outcome."},
-	{.name = UPSTREAM_PREFIX "connect_timeout",
-	 .kind = KIND_DURATION,
-	 .at = IN_UPSTREAM(connect_timeout_ms),
-	 .default_value = "5s",
-	 .range = "10ms to 5m",
-	 .help = "Timeout for connecting, including DNS and the TLS handshake. The default is "
-		 "capped at timeout."},
-	{.name = UPSTREAM_PREFIX "idle_timeout",
-	 .kind = KIND_DURATION,
-	 .at = IN_UPSTREAM(idle_timeout_ms),
-	 .default_value = "1s",
-	 .range = "10ms to 1h",
-	 .help = "How long an idle pooled connection may be reused. Keep it below the upstream's "
-		 "keep-alive timeout."},
-	{.name = UPSTREAM_PREFIX "ca_file",
-	 .kind = KIND_PATH,
-	 .at = IN_UPSTREAM(ca_file),
-	 .example = "/etc/counterfoil/upstream-ca.pem",
-	 .help = "CA certificates (PEM) to trust for this upstream, replacing the system roots."},
-	{.name = UPSTREAM_PREFIX "verify",
-	 .kind = KIND_BOOL,
-	 .at = IN_UPSTREAM(verify),
-	 .default_value = "true",
-	 .help = "Verify the upstream's certificate and host name. Disable it only for testing."},
-	{.name = UPSTREAM_PREFIX "client_certificate",
-	 .kind = KIND_PATH,
-	 .at = IN_UPSTREAM(client_certificate),
-	 .example = "/etc/counterfoil/client.crt",
-	 .help = "Client certificate chain (PEM) for mutual TLS."},
-	{.name = UPSTREAM_PREFIX "client_key",
-	 .kind = KIND_PATH,
-	 .at = IN_UPSTREAM(client_key),
-	 .example = "/etc/counterfoil/client.key",
-	 .help = "Private key (PEM) for client_certificate. By default the key is read from the "
-		 "certificate file."},
-	{.name = UPSTREAM_PREFIX "proxy",
-	 .kind = KIND_PROXY,
-	 .at = IN_UPSTREAM(proxy),
-	 .example = "http://proxy.example.com:3128",
-	 .help = "Egress proxy for this upstream: an http, https, socks5 or socks5h URL, "
-		 "optionally with user:password@. The http_proxy and https_proxy environment "
-		 "variables are ignored."},
-	{.name = UPSTREAM_PREFIX "preserve_host",
-	 .kind = KIND_BOOL,
-	 .at = IN_UPSTREAM(preserve_host),
-	 .default_value = "false",
-	 .help = "Forward the caller's Host header instead of the host in url. Needed when "
-		 "requests are signed over the host, as with AWS SigV4."},
-	{.name = UPSTREAM_PREFIX "currency_digits",
-	 .kind = KIND_DIGITS,
-	 .at = IN_UPSTREAM(currency_digits),
-	 .example = "{IDR: 0, ISK: 2}",
-	 .help = "Decimal places (0 to 4) of the currencies for which this upstream differs from "
-		 "ISO 4217."},
-	{.name = UPSTREAM_PREFIX "max_connections",
-	 .kind = KIND_COUNT,
-	 .at = IN_UPSTREAM(max_connections),
-	 .default_value = "256",
-	 .range = "1 to 65536",
-	 .help = "Maximum number of open connections to this upstream, across all threads."},
-	{.name = UPSTREAM_PREFIX "downstream_key",
-	 .kind = KIND_SENT,
-	 .at = IN_UPSTREAM(downstream_key),
-	 .example = "Idempotency-Key",
-	 .help = "Header in which this upstream accepts an idempotency key for every write. If "
-		 "only some endpoints deduplicate by key, set it on those actions instead."},
-	{.name = UPSTREAM_PREFIX "downstream_key_for",
-	 .kind = KIND_DURATION,
-	 .at = IN_UPSTREAM(downstream_key_ms),
-	 .default_value = "24h",
-	 .range = "1s to forever",
-	 .help = "How long the upstream remembers an idempotency key, counted from the first "
-		 "attempt. Take it from the upstream's documentation."},
-	{.name = UPSTREAM_PREFIX "auth_check",
-	 .kind = KIND_TEXT,
-	 .at = IN_UPSTREAM(auth_check),
-	 .example = "/v1/me",
-	 .help = "Overrides auth.check.get for this upstream. `none` disables the check."},
-	{.name = UPSTREAM_PREFIX "credential",
-	 .kind = KIND_SECRET,
-	 .at = IN_UPSTREAM(credential.secret),
-	 .example = "service_key",
-	 .help = "Shorthand for credential.secret."},
-	{.name = CREDENTIAL_PREFIX "secret",
-	 .kind = KIND_SECRET,
-	 .at = IN_UPSTREAM(credential.secret),
-	 .example = "service_key",
-	 .is_required = true,
-	 .help = "Name of the secret, stored with `counterfoil secret set`, that the gateway "
-		 "uses to authenticate to this upstream. The caller's Authorization header is "
-		 "then not forwarded."},
-	{.name = CREDENTIAL_PREFIX "as",
-	 .kind = KIND_CHOICE,
-	 .at = IN_UPSTREAM(credential.as),
-	 .default_value = "bearer",
-	 .range = "bearer | basic | header",
-	 .help = "How the secret is sent. `bearer` sends it as a bearer token. `basic` uses HTTP "
-		 "Basic authentication, with a secret of the form user:password. `header` sends "
-		 "it unchanged in credential.header."},
-	{.name = CREDENTIAL_PREFIX "header",
-	 .kind = KIND_CREDENTIAL_HEADER,
-	 .at = IN_UPSTREAM(credential.header),
-	 .example = "X-Api-Key",
-	 .help = "Header that carries the secret when credential.as is `header`."},
-	{.name = CREDENTIAL_PREFIX "allow_unauthenticated",
-	 .kind = KIND_BOOL,
-	 .at = IN_UPSTREAM(credential.allow_unauthenticated),
-	 .default_value = "false",
-	 .help = "Confirm that anyone who can reach the gateway may use this credential. "
-		 "Silences the warning given with accounts.from: credential, which does not "
-		 "authenticate callers."},
-	{.name = OAUTH2_PREFIX "token_url",
-	 .kind = KIND_ENDPOINT,
-	 .at = IN_UPSTREAM(credential.oauth2.token_url),
-	 .example = "https://login.example.com/oauth/token",
-	 .is_required = true,
-	 .help = "Token endpoint for the OAuth 2.0 client credentials grant, with "
-		 "credential.secret as the client secret. Must be https, except on loopback. The "
-		 "path and query are used as written."},
-	{.name = OAUTH2_PREFIX "client_id",
-	 .kind = KIND_TEXT,
-	 .at = IN_UPSTREAM(credential.oauth2.client_id),
-	 .example = "counterfoil",
-	 .is_required = true,
-	 .help = "The gateway's OAuth client ID."},
-	{.name = OAUTH2_PREFIX "auth",
-	 .kind = KIND_CHOICE,
-	 .at = IN_UPSTREAM(credential.oauth2.auth),
-	 .default_value = "basic",
-	 .range = "basic | post",
-	 .help = "How the client secret is sent. `basic` uses the Authorization header and "
-		 "`post` uses the request body."},
-	{.name = OAUTH2_PREFIX "scope",
-	 .kind = KIND_TEXT,
-	 .at = IN_UPSTREAM(credential.oauth2.scope),
-	 .example = "payments.write payments.read",
-	 .help = "OAuth scope to request."},
-	{.name = OAUTH2_PREFIX "audience",
-	 .kind = KIND_TEXT,
-	 .at = IN_UPSTREAM(credential.oauth2.audience),
-	 .example = "https://api.example.com",
-	 .help = "Audience to request, if the token endpoint requires one."},
-	{.name = OAUTH2_PREFIX "timeout",
-	 .kind = KIND_DURATION,
-	 .at = IN_UPSTREAM(credential.oauth2.timeout_ms),
-	 .default_value = "10s",
-	 .range = "10ms to 5m",
-	 .help = "Timeout for fetching an access token. Requests waiting for the token are not "
-		 "sent if it is exceeded."},
-	{.name = OAUTH2_PREFIX "token_ca_file",
-	 .kind = KIND_PATH,
-	 .at = IN_UPSTREAM(credential.oauth2.token_ca_file),
-	 .example = "/etc/counterfoil/login-ca.pem",
-	 .help = "CA certificates (PEM) to trust for the token endpoint, replacing the system "
-		 "roots."},
-
+static const struct setting general_rows[] = {
 	{.name = "accounts.from",
 	 .kind = KIND_CHOICE,
 	 .at = IN(accounts.from),
@@ -789,12 +620,21 @@ static const struct setting general_rows[] = {
 
 const struct setting *setting_at(size_t index)
 {
-	const size_t count = sizeof(general_rows) / sizeof(general_rows[0]);
+	const struct {
+		const struct setting *rows;
+		size_t count;
+	} tables[] = {
+		{listener_rows, sizeof(listener_rows) / sizeof(listener_rows[0])},
+		{setting_upstream_rows, setting_upstream_row_count},
+		{general_rows, sizeof(general_rows) / sizeof(general_rows[0])},
+		{setting_action_rows, setting_action_row_count},
+		{setting_mcp_rows, setting_mcp_row_count},
+	};
 
-	if (index < count)
-		return &general_rows[index];
-	if (index - count < setting_action_row_count)
-		return &setting_action_rows[index - count];
-	index -= count + setting_action_row_count;
-	return index < setting_mcp_row_count ? &setting_mcp_rows[index] : NULL;
+	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
+		if (index < tables[i].count)
+			return &tables[i].rows[index];
+		index -= tables[i].count;
+	}
+	return NULL;
 }

@@ -81,7 +81,9 @@ struct setting {
 /* The settings in the order in which people read about them; NULL past the last one. */
 const struct setting *setting_at(size_t index);
 
-/* Its part about actions, for table.c. */
+/* Its parts in other files, for table.c. */
+extern const struct setting setting_upstream_rows[];
+extern const size_t setting_upstream_row_count;
 extern const struct setting setting_action_rows[];
 extern const size_t setting_action_row_count;
 extern const struct setting setting_mcp_rows[];
