@@ -46,7 +46,9 @@ enum store_kind {
 	STORE_APPROVALS, /* a page of questions, those that wait first, each of both newest first */
 	STORE_NOTICES,	 /* what is to be told of questions, and due; see `notices` */
 	STORE_NOTICED,	 /* it has been told, or is to be told again then */
-	STORE_PURGE,	 /* forget what has expired, a bounded number at a time */
+	STORE_NOTIFY_HOLD, /* store the notification of the restore hold, once for each restore */
+	STORE_PREVIEW,	   /* see store_preview(); lazy */
+	STORE_PURGE,	   /* forget what has expired, a bounded number at a time */
 	STORE_COUNT_STATES,
 	STORE_KEEP,   /* keep `document`, in place of the one that had its kind and name */
 	STORE_DROP,   /* forget the document of that kind and name */
@@ -148,7 +150,8 @@ struct store_claim {
 	int64_t tombstone_ms;	    /* how long a purged key is STORE_EXPIRED; 0: it is free */
 
 	/* out */
-	bool did_pick_up; /* it existed, and is now the caller's */
+	bool did_pick_up;   /* it existed, and is now the caller's */
+	bool lacks_preview; /* STORE_EXISTS: it is unknown, and has no request preview */
 	struct store_earlier earlier;
 };
 
@@ -177,7 +180,8 @@ struct store_move {
 	 * operation.reference, or failed indistinguishably. Unless the move is a failure, only the
 	 * same path counts. */
 	bool checks_reference;
-	bool is_untried; /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
+	struct str preview; /* settle: of the request, stored if it ends unknown and has none */
+	bool is_untried;    /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
 };
 
 /* STORE_FIND. Out: also all of `operation`, `approval` and `view`. */
@@ -185,8 +189,10 @@ struct store_find {
 	bool by_id; /* by operation.id, within operation.account if given; else by account and key
 		     */
 	bool leases_probe; /* reserve a pending operation until it changes; or STORE_LOCKED */
+	bool with_preview;
 
 	/* out */
+	struct str preview;		/* with_preview: the request preview; or empty */
 	struct store_request request;	/* by id, if one is stored */
 	struct store_attempt *attempts; /* oldest first */
 	size_t attempt_count;
@@ -276,15 +282,16 @@ struct store_lapse {
 
 /*
  * STORE_NOTICES. If a claim sets approval.is_told, each change of its approval request stores a
- * notification in the same transaction.
+ * notification in the same transaction. An unknown outcome always stores one.
  */
 struct store_notices {
-	size_t limit; /* to STORE_ERRANDS_MAX */
+	size_t limit;	   /* to STORE_NOTICES_MAX */
+	bool is_exclusive; /* list none while another gateway holds any, so that one sees a burst */
 
 	/* out */
 	struct store_notice *notices; /* those that are due, oldest first */
 	size_t notice_count;
-	size_t notices_waiting; /* undelivered; STORE_NOTICES_COUNTED at most */
+	size_t notices_waiting; /* due, or to be retried; STORE_NOTICES_COUNTED at most */
 	int64_t due_ms;		/* of the next one; 0: none */
 };
 
@@ -292,6 +299,7 @@ struct store_notices {
 struct store_noticed {
 	struct store_notice notice;	/* id and number */
 	struct store_schedule schedule; /* next_ms 0: it was delivered */
+	bool is_unsent; /* it is deferred or, with next_ms 0, dropped; no attempt is counted */
 };
 
 struct store_purge {
@@ -362,6 +370,7 @@ struct store_command {
 		struct store_lapse lapse;
 		struct store_notices notices;
 		struct store_noticed noticed;
+		struct str preview; /* STORE_PREVIEW */
 		struct store_purge purge;
 		uint64_t counts[STATE_COUNT]; /* STORE_COUNT_STATES: out */
 		struct store_keep keep;	      /* also STORE_DROP */

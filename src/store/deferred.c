@@ -25,7 +25,7 @@ enum {
 bool command_is_lazy(const struct store_command *command)
 {
 	return command->kind == STORE_NOTE || command->kind == STORE_TELL ||
-	       command->kind == STORE_AMEND;
+	       command->kind == STORE_AMEND || command->kind == STORE_PREVIEW;
 }
 
 /* `unwritten` already counts the note. False: too many wait, wherever they are. */
@@ -49,7 +49,7 @@ static bool queue_note(struct store *store, struct pending_note *note)
 
 void store_count_lost(struct store *store, enum store_kind kind)
 {
-	if (kind == STORE_AMEND) /* it has no audit entry */
+	if (kind == STORE_AMEND || kind == STORE_PREVIEW) /* they have no audit entry */
 		return;
 	atomic_fetch_add(&store->lost, 1);
 	pthread_mutex_lock(&store->lock);

@@ -180,3 +180,17 @@ void store_amend(struct store *store, const struct store_amendment *amendment)
 	command->attempt.delivered = amendment->delivered;
 	store_submit(store, command);
 }
+
+void store_preview(struct store *store, const struct operation_id *id, struct str preview)
+{
+	struct store_command *command = calloc(1, sizeof(*command) + preview.len);
+	char *at;
+
+	if (!command)
+		return;
+	at = (char *)(command + 1);
+	command->kind = STORE_PREVIEW;
+	command->operation.id = *id;
+	command->preview = pack(&at, preview);
+	store_submit(store, command);
+}

@@ -210,7 +210,7 @@ struct store_approval {
 	struct hash agent_hash;
 };
 
-/* What there is to tell of a question. The numbers are stored; they never change. */
+/* What a notification reports. The numbers are stored; they never change. */
 enum notice_event {
 	NOTICE_ASKED = 1,    /* also anew, when its rule has changed */
 	NOTICE_AGREED = 2,   /* one person has, and another has to */
@@ -218,16 +218,25 @@ enum notice_event {
 	NOTICE_DENIED = 4,
 	NOTICE_EXPIRED = 5,
 	NOTICE_WITHDRAWN = 6,
+	NOTICE_RECONCILING = 7,	 /* it became unknown, and reconciliation is scheduled */
+	NOTICE_UNKNOWN = 8,	 /* it is unknown, and no reconciliation is scheduled */
+	NOTICE_RESTORE_HOLD = 9, /* it has no operation */
 };
 
 /* One thing that somebody outside is to be told, and how often that was tried. */
 struct store_notice {
 	struct operation_id id; /* with the number: its name, for good */
-	uint32_t number;	/* of its question's notices, from 1 */
+	uint32_t number;	/* see logic/ledger_notice.c */
 	enum notice_event event;
 	int64_t at_ms;	/* it came about */
 	int64_t due_ms; /* it is told next; 0: it has been */
 	uint32_t tries;
+
+	/* Its operation when it was listed; zero without one. */
+	enum operation_state state;
+	uint32_t epoch;
+	int64_t operation_due_ms, accepted_ms;
+	struct str action;
 };
 
 /* One person's answer. */

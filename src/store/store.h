@@ -55,6 +55,8 @@ enum {
 	STORE_WAITERS_LISTED = 20,
 	STORE_SHOWN_MAX = 1024 * 1024,	  /* bytes of `shown` that end a page of questions */
 	STORE_NOTICES_OF_ONE_MAX = 16,	  /* of one question; nobody is told of what follows */
+	STORE_NOTICE_UNKNOWN_BASE = 100,  /* plus the epoch: the number of a NOTICE_UNKNOWN */
+	STORE_NOTICES_MAX = 4096,	  /* notifications in one list */
 	STORE_NOTICES_COUNTED = 10000,	  /* of all that wait; what is more is not counted */
 	STORE_DOCUMENTS_MAX = 4096,	  /* of one kind but runs, and in one list */
 	STORE_DOCUMENT_NAME_MAX = 255,	  /* bytes */
@@ -216,6 +218,12 @@ void store_tell_administration(struct store *store,
  * note, also where the attempt is no longer kept. Any thread.
  */
 void store_amend(struct store *store, const struct store_amendment *amendment);
+
+/*
+ * Store a copy of the request preview of an operation that is unknown and has none. Nobody waits
+ * for it, and it is dropped like a note. Any thread.
+ */
+void store_preview(struct store *store, const struct operation_id *id, struct str preview);
 
 /* store_note() with the record as a claim returned it. A completed one is not read again. */
 void store_note_replay(struct store *store, const struct store_operation *operation,

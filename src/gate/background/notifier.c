@@ -62,6 +62,11 @@ static const char *event_name(enum notice_event event)
 		return "approval.expired";
 	case NOTICE_WITHDRAWN:
 		return "approval.withdrawn";
+	case NOTICE_RECONCILING:
+	case NOTICE_UNKNOWN:
+		return "operation.unknown";
+	case NOTICE_RESTORE_HOLD:
+		return "restore.hold";
 	}
 	return "approval.changed";
 }
@@ -327,7 +332,7 @@ static void found(struct store_command *command)
 
 	notifier->background->commands--;
 	notifier->has_failed |= command->result < 0;
-	if (command->result == STORE_ABSENT)
+	if (command->result == STORE_ABSENT || telling->notice.event > NOTICE_WITHDRAWN)
 		note(telling, 0);
 	else if (command->result != 0 || notifier->background->is_draining)
 		end(telling);

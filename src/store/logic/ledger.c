@@ -16,6 +16,7 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 		if (command->claim.repeat.match)
 			return false; /* it must see the deliveries queued before it */
 		r = ledger_claim(ledger, command, true, &changes);
+		r = ledger_check_preview(ledger, command, r);
 		break;
 	case STORE_FIND:
 		r = ledger_find(ledger, command, &changes);
@@ -62,7 +63,7 @@ static int claim(struct ledger *ledger, struct store_command *command)
 
 	if (command->claim.repeat.match && (result == 0 || result == STORE_EXISTS))
 		r = ledger_track(ledger, command, result == 0);
-	return r < 0 ? r : result;
+	return r < 0 ? r : ledger_check_preview(ledger, command, result);
 }
 
 int ledger_carry_out(struct ledger *ledger, struct store_command *command)
@@ -105,6 +106,10 @@ int ledger_carry_out(struct ledger *ledger, struct store_command *command)
 		return ledger_lapse(ledger, command);
 	case STORE_NOTICED:
 		return ledger_noticed(ledger, command);
+	case STORE_NOTIFY_HOLD:
+		return ledger_notify_hold(ledger);
+	case STORE_PREVIEW:
+		return ledger_preview(ledger, command);
 	case STORE_ACKNOWLEDGE:
 		return hold_acknowledge(ledger, command);
 	case STORE_PURGE:

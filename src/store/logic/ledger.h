@@ -180,6 +180,18 @@ int ledger_has_lapsed(struct ledger *ledger, struct store_command *command);
 int ledger_begin_notices(struct ledger *ledger, const struct store_command *command);
 int ledger_add_notice(struct ledger *ledger, int64_t op, enum notice_event event, int64_t now_ms);
 int ledger_noticed(struct ledger *ledger, struct store_command *command);
+/* After a change of `record`; does nothing unless it is unknown. */
+int ledger_notify_unknown(struct ledger *ledger, const struct store_operation *record);
+int ledger_notify_hold(struct ledger *ledger);
+
+/* ledger_preview.c */
+/* Does nothing if `preview` is empty or `record` is not unknown. */
+int ledger_put_preview(struct ledger *ledger, const struct store_operation *record,
+		       struct str preview);
+int ledger_preview(struct ledger *ledger, const struct store_command *command);
+int ledger_read_preview(struct ledger *ledger, struct store_command *find, int64_t op);
+/* Sets lacks_preview of a claim that ended with `result`. Returns that, or a failure. */
+int ledger_check_preview(struct ledger *ledger, struct store_command *claim, int result);
 
 /* ledger_repeat.c */
 /* The numbers are part of stored hashes. */

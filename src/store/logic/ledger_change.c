@@ -64,6 +64,10 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 				       command->attempt.outcome);
 	if (r == 0 && rule.flags)
 		r = ledger_follow(ledger, &rule, &step, command);
+	if (r == 0)
+		r = ledger_put_preview(ledger, record, command->move.preview);
+	if (r == 0)
+		r = ledger_notify_unknown(ledger, record);
 	if (r < 0)
 		return r;
 	ledger->counts[step.before]--;
@@ -271,7 +275,7 @@ int ledger_update(struct ledger *ledger, const struct store_operation *record)
 
 	if (r == 0 && !record_keeps_response(record))
 		r = ledger->rows->remove(ledger, ROW_ANSWER, id_op(&record->id));
-	return r;
+	return r == 0 ? ledger_notify_unknown(ledger, record) : r;
 }
 
 static int write_answer(struct ledger *ledger, int64_t op, const struct store_answer *answer)

@@ -93,6 +93,8 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 		r = read_summary(ledger, command->mem, record);
 	if (r == 0)
 		r = ledger_read_answer(ledger, command->mem, record);
+	if (r == 0 && command->find.with_preview)
+		r = ledger_read_preview(ledger, command, id_op(&record->id));
 	if (r == 0)
 		r = read_rules(ledger, command, record);
 	if (r == 0)

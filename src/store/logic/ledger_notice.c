@@ -1,14 +1,17 @@
 /*
- * Notices: what somebody outside is to be told of a question.
+ * Notifications. Each row commits together with its event and is due until it is delivered or
+ * dropped. Rows stay until their operation is purged, so that a number names one message.
  *
- * A row of `notice` is written in the transaction of what it tells of, so neither is there without
- * the other, and it is due until it has been told. The first one of a question says that it was
- * asked; where that one is not there, nobody is told of the others. Rows stay until the question is
- * forgotten, so that a number is never used twice.
+ * An approval request numbers its rows from 1, and has no further rows without the first. Unknown
+ * outcomes have fixed numbers, which makes repeated transitions one notification: one for the time
+ * of reconciliation, and one for each attempt that is left without it. A restore hold is numbered
+ * by the time of the restore.
  */
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
+
+enum { NUMBER_RECONCILING = STORE_NOTICE_UNKNOWN_BASE - 1 };
 
 int ledger_begin_notices(struct ledger *ledger, const struct store_command *command)
 {
@@ -32,5 +35,27 @@ int ledger_noticed(struct ledger *ledger, struct store_command *command)
 {
 	return ledger->rows->notice_put(
 		ledger, id_op(&command->noticed.notice.id), command->noticed.notice.number,
-		command_next_ms(&command->noticed.schedule, 0, ledger->now_ms));
+		command_next_ms(&command->noticed.schedule, 0, ledger->now_ms),
+		!command->noticed.is_unsent);
+}
+
+int ledger_notify_unknown(struct ledger *ledger, const struct store_operation *record)
+{
+	int64_t op = id_op(&record->id);
+
+	if (record->state != STATE_UNKNOWN)
+		return 0;
+	if (record->due_ms && record->due_ms != INT64_MAX)
+		return ledger->rows->notice_insert(ledger, op, NUMBER_RECONCILING,
+						   NOTICE_RECONCILING, ledger->now_ms);
+	return ledger->rows->notice_insert(ledger, op, STORE_NOTICE_UNKNOWN_BASE + record->epoch,
+					   NOTICE_UNKNOWN, ledger->now_ms);
+}
+
+int ledger_notify_hold(struct ledger *ledger)
+{
+	if (!engine_is_held(&ledger->engine))
+		return 0;
+	return ledger->rows->notice_insert(ledger, 0, (uint32_t)ledger->engine.restored_ms,
+					   NOTICE_RESTORE_HOLD, ledger->now_ms);
 }

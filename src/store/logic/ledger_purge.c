@@ -25,8 +25,6 @@ static int forget_rule(struct ledger *ledger, int64_t op)
 
 	if (r == 0 && rule.flags & RULE_APPROVAL)
 		r = ledger->rows->remove(ledger, ROW_APPROVAL, op);
-	if (r == 0 && rule.flags & RULE_APPROVAL)
-		r = ledger->rows->remove(ledger, ROW_NOTICES, op);
 	if (r == 0)
 		r = ledger->rows->remove(ledger, ROW_RULE, op);
 	return r < 0 ? r : 0;

@@ -26,6 +26,8 @@ static int interrupt(struct ledger *ledger, struct store_operation *record)
 	r = ledger->rows->operation_put(ledger, record);
 	if (r == 0)
 		r = ledger->rows->attempt_end(ledger, op, 0, OUTCOME_UNKNOWN);
+	if (r == 0)
+		r = ledger_notify_unknown(ledger, record);
 	return r == 0 ? ledger_say_lost(ledger, record) : r;
 }
 

@@ -15,6 +15,7 @@ sources += files(
   'ledger_find.c',
   'ledger_lock.c',
   'ledger_notice.c',
+  'ledger_preview.c',
   'ledger_purge.c',
   'ledger_record.c',
   'ledger_repeat.c',

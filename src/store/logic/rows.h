@@ -86,7 +86,6 @@ enum row_table {
 	ROW_REQUEST,
 	ROW_ANSWER,
 	ROW_APPROVAL,
-	ROW_NOTICES,
 	ROW_BUDGET,
 };
 
@@ -169,9 +168,9 @@ struct row_ops {
 	int (*expired_get)(struct ledger *ledger, int64_t op, enum operation_state *out_state,
 			   int64_t *out_bytes);
 	/*
-	 * Deletes operations with their responses, attempts and aliases. Each leaves a tombstone
-	 * under its key until the hit's value, unless that is 0. Both deletes may change `hits`,
-	 * and take at most STORE_PURGE_MAX rows in a transaction.
+	 * Deletes operations with their responses, attempts, aliases, previews and notifications.
+	 * Each leaves a tombstone under its key until the hit's value, unless that is 0. Both
+	 * deletes may change `hits`, and take at most STORE_PURGE_MAX rows in a transaction.
 	 */
 	int (*operations_delete)(struct ledger *ledger, struct row_hit *hits, int count);
 	int (*tombstones_delete)(struct ledger *ledger, struct row_hit *hits, int count);
@@ -230,11 +229,18 @@ struct row_ops {
 			     bool is_completed);
 	int (*known_get)(struct ledger *ledger, const struct hash *agent);
 	int (*known_put)(struct ledger *ledger, const struct hash *agent);
-	/* A new notice is due at `at_ms`. notice_put() counts one delivery attempt. */
+	/* A new notice is due at `at_ms`. It replaces one of that number only if that was dropped.
+	 */
 	int (*notice_insert)(struct ledger *ledger, int64_t op, uint32_t n, enum notice_event event,
 			     int64_t at_ms);
+	/* The highest number up to STORE_NOTICES_OF_ONE_MAX. */
 	int (*notice_last)(struct ledger *ledger, int64_t op, uint32_t *out_n);
-	int (*notice_put)(struct ledger *ledger, int64_t op, uint32_t n, int64_t due_ms);
+	int (*notice_put)(struct ledger *ledger, int64_t op, uint32_t n, int64_t due_ms,
+			  bool was_tried);
+
+	/* A put leaves an existing preview alone. */
+	int (*preview_put)(struct ledger *ledger, int64_t op, struct stored_text preview);
+	int (*preview_get)(struct ledger *ledger, int64_t op, struct stored_text *out);
 
 	/* Documents of `kind` called `name` (empty: all). */
 	int (*document_count)(struct ledger *ledger, enum document_kind kind, struct str name,

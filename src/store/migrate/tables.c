@@ -23,6 +23,7 @@ static const struct {
 	{"budget", "SELECT * FROM budget"},
 	{"request", "SELECT *, " IS_SEALED("target") " FROM request"},
 	{"approval", "SELECT *, " IS_SEALED("shown") " FROM approval"},
+	{"preview", "SELECT *, " IS_SEALED("value") " FROM preview"},
 	{"known", "SELECT * FROM known"},
 	{"notice", "SELECT op, n, event, at_ms, due_ms, tries, scheduled AS scheduled_ms,"
 		   " 0 AS owner, 0 AS leased_ms FROM notice"},

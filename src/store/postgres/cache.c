@@ -174,7 +174,10 @@ static void send_deletes(struct pg_ledger *pg)
 		pg_send(db, "DELETE FROM counterfoil.request WHERE op = ANY($1)",
 			PG_VALUES(PG(lists[DELETE_REQUESTS])));
 	if (lists[DELETE_ALIASES].count)
-		pg_send(db, "DELETE FROM counterfoil.alias WHERE op = ANY($1)",
+		pg_send(db,
+			"WITH previews AS (DELETE FROM counterfoil.preview WHERE op = ANY($1)),"
+			" notices AS (DELETE FROM counterfoil.notice WHERE op = ANY($1))"
+			" DELETE FROM counterfoil.alias WHERE op = ANY($1)",
 			PG_VALUES(PG(lists[DELETE_ALIASES])));
 	for (int i = DELETE_NAMES; i < PG_LISTS; i++)
 		pg_array_reset(&lists[i], list_types[i]);

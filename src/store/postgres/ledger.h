@@ -20,7 +20,7 @@ enum pg_list {
 	DELETE_NAMES,
 	DELETE_NAMES_OF, /* for each of those, the row that it must still lead to */
 	DELETE_REQUESTS,
-	DELETE_ALIASES,
+	DELETE_ALIASES, /* of purged operations; also their previews and notifications */
 	PG_LISTS,
 };
 

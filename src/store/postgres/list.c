@@ -30,16 +30,21 @@ static const char pending_sql[] = PAGE("DESC",
 static const char decided_sql[] = PAGE("DESC",
 	"SELECT op, account FROM counterfoil.approval WHERE stand <> 1 AND op < $1");
 
-/* $1 now, $2 limit, $3 clock slack, $4 this gateway, $5 lease. */
+/* $1 now, $2 limit, $3 clock slack, $4 this gateway, $5 lease, $6 is_exclusive. */
+#define LEASED_ELSEWHERE \
+	"abs($1 - leased_ms) <= $5" \
+	" AND owner = ANY(ARRAY(SELECT id FROM counterfoil.owner WHERE id <> $4))"
 #define DUE_NOTICES \
 	"SELECT op, n, event, at_ms, due_ms, tries FROM counterfoil.notice" \
 	" WHERE due_ms > 0 AND (due_ms <= $1 OR scheduled_ms > $1 + $3)" \
-	" AND (abs($1 - leased_ms) > $5" \
-	"  OR owner <> ALL(ARRAY(SELECT id FROM counterfoil.owner WHERE id <> $4)))" \
+	" AND NOT (" LEASED_ELSEWHERE ") AND ($6 = 0 OR NOT EXISTS" \
+	"  (SELECT FROM counterfoil.notice WHERE due_ms > 0 AND " LEASED_ELSEWHERE "))" \
 	" ORDER BY due_ms, op, n LIMIT $2"
 #define READ_NOTICES \
-	" SELECT op, (SELECT random FROM counterfoil.operation WHERE op = due.op)," \
-	" n, event, at_ms, due_ms, tries FROM due ORDER BY due_ms, op, n"
+	" SELECT op, o.random, n, event, at_ms, due_ms, tries, o.state, o.epoch, o.next_ms," \
+	" o.accepted_ms, o.action FROM due LEFT JOIN LATERAL" \
+	" (SELECT random, state, epoch, due_ms AS next_ms, accepted_ms, action" \
+	"  FROM counterfoil.operation WHERE op = due.op LIMIT 1) o ON true ORDER BY due_ms, op, n"
 
 static const char peek_notices_sql[] = "WITH due AS (" DUE_NOTICES ")" READ_NOTICES;
 static const char lease_notices_sql[] =
@@ -237,34 +242,53 @@ static int list_approvals(struct pg_ledger *pg, struct store_command *command)
 	return r;
 }
 
+static int read_notices(struct pg_ledger *pg, struct store_command *command)
+{
+	struct store_notices *notices = &command->notices;
+	struct pg_connection *db = &pg->writer.db;
+	int r = 0, count = pg_query(db, pg->is_writing ? lease_notices_sql : peek_notices_sql,
+				    PG_VALUES(PG(pg->base.now_ms), PG_NUM(notices->limit),
+					      PG_NUM(CLOCK_SLACK_MS), PG(pg->base.owner),
+					      PG_NUM(STORE_LEASE_MS), PG(notices->is_exclusive)));
+
+	if (count < 0)
+		return count;
+	notices->notices =
+		arena_zalloc(command->mem, ((size_t)count + 1) * sizeof(*notices->notices));
+	if (!notices->notices)
+		return FAIL_MEMORY;
+	for (int i = 0; r == 0 && i < count; i++) {
+		struct store_notice *notice = &notices->notices[notices->notice_count++];
+
+		r = pg_read(db->rows, i, command->mem,
+			    PG_VALUES(PG_ID(notice->id), PG(notice->number), PG(notice->event),
+				      PG(notice->at_ms), PG(notice->due_ms), PG(notice->tries),
+				      PG(notice->state), PG(notice->epoch),
+				      PG(notice->operation_due_ms), PG(notice->accepted_ms),
+				      PG(notice->action)));
+	}
+	return r;
+}
+
 static int list_notices(struct pg_ledger *pg, struct store_command *command)
 {
-	struct pg_connection *db = &pg->writer.db;
-	int count = pg_query(db, pg->is_writing ? lease_notices_sql : peek_notices_sql,
-			     PG_VALUES(PG(pg->base.now_ms), PG_NUM(command->notices.limit),
-				       PG_NUM(CLOCK_SLACK_MS), PG(pg->base.owner),
-				       PG_NUM(STORE_LEASE_MS)));
+	struct store_notices *notices = &command->notices;
+	int r = notices->is_exclusive ? pg_lock_topic(pg, STR("notice"), STR("")) : 0;
 
-	command->notices.notice_count = 0;
-	command->notices.notices = arena_zalloc(
-		command->mem, command->notices.limit * sizeof(*command->notices.notices));
-	if (count < 0 || !command->notices.notices)
-		return count < 0 ? count : FAIL_MEMORY;
-	for (int i = 0; i < count; i++) {
-		struct store_notice *notice =
-			&command->notices.notices[command->notices.notice_count++];
-
-		pg_read(db->rows, i, NULL,
-			PG_VALUES(PG_ID(notice->id), PG(notice->number), PG(notice->event),
-				  PG(notice->at_ms), PG(notice->due_ms), PG(notice->tries)));
-	}
+	require(notices->limit >= 1 && notices->limit <= STORE_NOTICES_MAX);
+	notices->notice_count = 0;
+	if (r == 0)
+		r = read_notices(pg, command);
+	if (r < 0)
+		return r;
 	return pg_get(
-		db,
+		&pg->writer.db,
 		"SELECT count(*),"
 		" (SELECT min(due_ms) FROM counterfoil.notice WHERE due_ms > 0 AND due_ms > $1)"
-		" FROM (SELECT FROM counterfoil.notice WHERE due_ms > 0 LIMIT $2) n",
+		" FROM (SELECT FROM counterfoil.notice"
+		"  WHERE due_ms > 0 AND (tries > 0 OR due_ms <= $1) LIMIT $2) n",
 		PG_VALUES(PG(pg->base.now_ms), PG_NUM(STORE_NOTICES_COUNTED)),
-		PG_VALUES(PG(command->notices.notices_waiting), PG(command->notices.due_ms)));
+		PG_VALUES(PG(notices->notices_waiting), PG(notices->due_ms)));
 }
 
 static int list_documents(struct pg_ledger *pg, struct store_command *command)
@@ -306,10 +330,10 @@ static int list(struct ledger *ledger, struct store_command *command)
 
 	if (command->kind == STORE_KEPT)
 		return list_documents(pg, command);
-	limit = command->kind == STORE_NOTICES ? command->notices.limit : command->page.limit;
-	require(limit >= 1 && limit <= STORE_LIST_MAX);
 	if (command->kind == STORE_NOTICES)
 		return list_notices(pg, command);
+	limit = command->page.limit;
+	require(limit >= 1 && limit <= STORE_LIST_MAX);
 	command->page.has_more = false;
 	if (command->kind == STORE_LOCKS)
 		return list_locks(pg, command);

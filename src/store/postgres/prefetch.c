@@ -92,6 +92,7 @@ void pg_want_command(struct pg_ledger *pg, const struct store_command *command)
 		break;
 	case STORE_NOTE:
 	case STORE_AMEND:
+	case STORE_PREVIEW:
 	case STORE_POSTPONE:
 	case STORE_DELIVERED:
 		pg_want(pg, TABLE_OPERATION, pg_number(op), true);

@@ -173,9 +173,6 @@ static int remove_rows(struct ledger *ledger, enum row_table table, int64_t key)
 	case ROW_APPROVAL:
 		return pg_write(ledger, "DELETE FROM counterfoil.approval WHERE op = $1",
 				PG_VALUES(PG(key)));
-	case ROW_NOTICES:
-		return pg_write(ledger, "DELETE FROM counterfoil.notice WHERE op = $1",
-				PG_VALUES(PG(key)));
 	}
 	unreachable("every table is handled");
 }

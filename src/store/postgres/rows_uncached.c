@@ -1,6 +1,7 @@
 /*
- * Requests, approvals, notifications and documents: one statement per access. Writes are pipelined.
- * Rows that belong to an operation are covered by its lock, which reading the operation took.
+ * Requests, previews, approvals, notifications and documents: one statement per access. Writes are
+ * pipelined. Rows that belong to an operation are covered by its lock, which reading the operation
+ * took.
  */
 #include "store/postgres/ledger.h"
 
@@ -109,27 +110,52 @@ static int known_put(struct ledger *ledger, const struct hash *agent)
 			PG_VALUES(PG(*agent)));
 }
 
+/* NOT EXISTS spares the lock on a row that another gateway may be leasing. */
 static int notice_insert(struct ledger *ledger, int64_t op, uint32_t n, enum notice_event event,
 			 int64_t at_ms)
 {
-	return pg_write(ledger,
-			"INSERT INTO counterfoil.notice VALUES ($1, $2, $3, $4, $4, 0, $4, 0, 0)",
-			PG_VALUES(PG(op), PG(n), PG(event), PG(at_ms)));
+	int r = op ? 0 : pg_lock_topic(pg_of(ledger), STR("notice"), STR(""));
+
+	if (r < 0)
+		return r;
+	return pg_write(
+		ledger,
+		"INSERT INTO counterfoil.notice SELECT $1, $2, $3, $4, $4, 0, $4, 0, 0"
+		" WHERE NOT EXISTS (SELECT FROM counterfoil.notice"
+		"  WHERE op = $1 AND n = $2 AND (due_ms <> 0 OR tries <> 0))"
+		" ON CONFLICT (op, n) DO UPDATE SET at_ms = $4, due_ms = $4, scheduled_ms = $4",
+		PG_VALUES(PG(op), PG(n), PG(event), PG(at_ms)));
 }
 
 static int notice_last(struct ledger *ledger, int64_t op, uint32_t *out_n)
 {
 	return pg_get(db_of(ledger),
-		      "SELECT n FROM counterfoil.notice WHERE op = $1 ORDER BY n DESC LIMIT 1",
-		      PG_VALUES(PG(op)), PG_VALUES(PG(*out_n)));
+		      "SELECT n FROM counterfoil.notice WHERE op = $1 AND n <= $2"
+		      " ORDER BY n DESC LIMIT 1",
+		      PG_VALUES(PG(op), PG_NUM(STORE_NOTICES_OF_ONE_MAX)), PG_VALUES(PG(*out_n)));
 }
 
-static int notice_put(struct ledger *ledger, int64_t op, uint32_t n, int64_t due_ms)
+static int notice_put(struct ledger *ledger, int64_t op, uint32_t n, int64_t due_ms, bool was_tried)
 {
 	return pg_write(ledger,
 			"UPDATE counterfoil.notice SET due_ms = $3, scheduled_ms = $4,"
-			" tries = tries + 1, owner = 0 WHERE op = $1 AND n = $2",
-			PG_VALUES(PG(op), PG(n), PG(due_ms), PG(ledger->now_ms)));
+			" tries = tries + $5, owner = 0 WHERE op = $1 AND n = $2",
+			PG_VALUES(PG(op), PG(n), PG(due_ms), PG(ledger->now_ms), PG(was_tried)));
+}
+
+static int preview_put(struct ledger *ledger, int64_t op, struct stored_text preview)
+{
+	return pg_write(
+		ledger,
+		"INSERT INTO counterfoil.preview VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
+		PG_VALUES(PG(op), PG(preview.bytes), PG(preview.is_sealed)));
+}
+
+static int preview_get(struct ledger *ledger, int64_t op, struct stored_text *out)
+{
+	return pg_get(db_of(ledger),
+		      "SELECT value, is_sealed FROM counterfoil.preview WHERE op = $1",
+		      PG_VALUES(PG(op)), PG_VALUES(PG(out->bytes), PG(out->is_sealed)));
 }
 
 static int document_count(struct ledger *ledger, enum document_kind kind, struct str name,
@@ -198,6 +224,8 @@ void pg_uncached_rows(struct row_ops *rows)
 	rows->notice_insert = notice_insert;
 	rows->notice_last = notice_last;
 	rows->notice_put = notice_put;
+	rows->preview_put = preview_put;
+	rows->preview_get = preview_get;
 	rows->document_count = document_count;
 	rows->document_put = document_put;
 	rows->document_delete = document_delete;

@@ -19,7 +19,8 @@
  *   line        (lock, operation): who waits for it
  *   budget      appended when it is opened
  *   approval    of operations that people are asked about: the question and its answers
- *   notice      (operation, n): what somebody outside is to be told of a question
+ *   notice      (operation, n): notifications; operation 0 for a restore hold
+ *   preview     the masked request of an operation that was unknown
  *   known       agents whose use of an action somebody has agreed to
  *   request     of operations that the gate may have to send by itself, until they have ended
  *   document    (kind, name): keys, secrets and other small records
@@ -101,6 +102,8 @@ enum ledger_statement {
 	SQL_ANSWERS_PURGE, /* purge.c runs those from here to SQL_OPERATIONS_PURGE */
 	SQL_ATTEMPTS_PURGE,
 	SQL_ALIASES_PURGE,
+	SQL_PREVIEWS_PURGE,
+	SQL_NOTICES_PURGE,
 	SQL_OPERATIONS_PURGE,
 	SQL_TOMBSTONES_FROM,
 	SQL_TOMBSTONES_PURGE,
@@ -138,8 +141,9 @@ enum ledger_statement {
 	SQL_NOTICE_NEXT,
 	SQL_NOTICE_COUNT,
 	SQL_NOTICE_DONE,
-	SQL_NOTICE_DELETE,
 	SQL_NOTICE_LAST,
+	SQL_PREVIEW_PUT,
+	SQL_PREVIEW_GET,
 	SQL_COUNTER_PUT,
 	SQL_COUNTER_REPLACE,
 	SQL_AUDIT_PUT,

@@ -150,6 +150,7 @@ static const char *const migrations[] = {
 	" SELECT max(op) AS op FROM operation UNION ALL SELECT max(op) FROM tombstone"
 	" UNION ALL SELECT max(op) FROM lock UNION ALL SELECT max(op) FROM budget);",
 	/* 10 */
+	"CREATE TABLE preview(op INTEGER PRIMARY KEY, value BLOB NOT NULL);"
 	"ALTER TABLE alias ADD COLUMN scope INTEGER NOT NULL DEFAULT 0;"
 	"ALTER TABLE alias ADD COLUMN connection INTEGER NOT NULL DEFAULT 0;"
 	"ALTER TABLE operation ADD COLUMN header_digests BLOB NOT NULL DEFAULT x'';",
@@ -293,6 +294,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_ANSWERS_PURGE] = "DELETE FROM answer WHERE op BETWEEN ?1 AND ?2",
 	[SQL_ATTEMPTS_PURGE] = "DELETE FROM attempt WHERE op BETWEEN ?1 AND ?2",
 	[SQL_ALIASES_PURGE] = "DELETE FROM alias WHERE op BETWEEN ?1 AND ?2",
+	[SQL_PREVIEWS_PURGE] = "DELETE FROM preview WHERE op BETWEEN ?1 AND ?2",
+	[SQL_NOTICES_PURGE] = "DELETE FROM notice WHERE op BETWEEN ?1 AND ?2",
 	[SQL_OPERATIONS_PURGE] = "DELETE FROM operation WHERE op BETWEEN ?1 AND ?2",
 	[SQL_TOMBSTONES_FROM] = "SELECT op, hash, NULL FROM tombstone WHERE op >= ?1 ORDER BY op",
 	[SQL_TOMBSTONES_PURGE] = "DELETE FROM tombstone WHERE op BETWEEN ?1 AND ?2",
@@ -357,20 +360,25 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		"UPDATE alias SET delivered_ms = ?2 WHERE op = ?1 AND delivered_ms = 0",
 	[SQL_KNOWN_PUT] = "INSERT OR IGNORE INTO known VALUES(?1)",
 	[SQL_KNOWN_GET] = "SELECT 1 FROM known WHERE agent = ?1",
-	[SQL_NOTICE_PUT] = "INSERT INTO notice VALUES(?1, ?2, ?3, ?4, ?4, 0, ?4)",
+	[SQL_NOTICE_PUT] = "INSERT INTO notice VALUES(?1, ?2, ?3, ?4, ?4, 0, ?4) ON CONFLICT(op, n)"
+			   " DO UPDATE SET at_ms = ?4, due_ms = ?4, scheduled = ?4"
+			   " WHERE due_ms = 0 AND tries = 0",
 	[SQL_NOTICE_DUE] =
-		"SELECT o.op, o.random, n.n, n.event, n.at_ms, n.due_ms, n.tries"
-		" FROM notice n INDEXED BY notice_due CROSS JOIN operation o ON o.op = n.op"
+		"SELECT n.op, o.random, n.n, n.event, n.at_ms, n.due_ms, n.tries,"
+		" o.state, o.epoch, abs(o.due), o.accepted_ms, o.action"
+		" FROM notice n INDEXED BY notice_due LEFT JOIN operation o ON o.op = n.op"
 		" WHERE n.due_ms > 0 AND (n.due_ms <= ?1 OR n.scheduled > ?3)"
 		" ORDER BY n.due_ms, n.op, n.n LIMIT ?2",
 	[SQL_NOTICE_NEXT] = "SELECT due_ms FROM notice INDEXED BY notice_due"
 			    " WHERE due_ms > 0 AND due_ms > ?1 ORDER BY due_ms LIMIT 1",
 	[SQL_NOTICE_COUNT] = "SELECT count(*) FROM (SELECT 1 FROM notice INDEXED BY notice_due"
-			     " WHERE due_ms > 0 LIMIT ?1)",
-	[SQL_NOTICE_DONE] = "UPDATE notice SET due_ms = ?3, scheduled = ?4, tries = tries + 1 "
+			     " WHERE due_ms > 0 AND (tries > 0 OR due_ms <= ?2) LIMIT ?1)",
+	[SQL_NOTICE_DONE] = "UPDATE notice SET due_ms = ?3, scheduled = ?4, tries = tries + ?5 "
 			    "WHERE op = ?1 AND n = ?2",
-	[SQL_NOTICE_DELETE] = "DELETE FROM notice WHERE op = ?1",
-	[SQL_NOTICE_LAST] = "SELECT n FROM notice WHERE op = ?1 ORDER BY n DESC LIMIT 1",
+	[SQL_NOTICE_LAST] =
+		"SELECT n FROM notice WHERE op = ?1 AND n <= ?2 ORDER BY n DESC LIMIT 1",
+	[SQL_PREVIEW_PUT] = "INSERT OR IGNORE INTO preview VALUES(?1, ?2)",
+	[SQL_PREVIEW_GET] = "SELECT value FROM preview WHERE op = ?1",
 	[SQL_COUNTER_REPLACE] = "REPLACE INTO counter VALUES(?1, ?2)",
 	[SQL_COUNTER_PUT] = "UPDATE counter SET value = ?2 WHERE id = ?1",
 	[SQL_AUDIT_PUT] = "INSERT INTO audit VALUES(?1, ?2)",

@@ -90,36 +90,42 @@ int ledger_approvals(struct ledger *ledger, struct store_command *command)
 	return fill_page(ledger, command, 0, &page);
 }
 
-static struct store_notice column_notice(sqlite3_stmt *row)
+static int add_notice(sqlite3_stmt *row, struct store_command *command)
 {
-	struct store_notice notice = {0};
+	struct store_notice *notice = &command->notices.notices[command->notices.notice_count++];
 
-	sql_read(row, NULL,
-		 CELLS(COL(notice.id), COL(notice.number), COL(notice.event), COL(notice.at_ms),
-		       COL(notice.due_ms), COL(notice.tries)));
-	return notice;
+	return sql_read(row, command->mem,
+			CELLS(COL(notice->id), COL(notice->number), COL(notice->event),
+			      COL(notice->at_ms), COL(notice->due_ms), COL(notice->tries),
+			      COL(notice->state), COL(notice->epoch), COL(notice->operation_due_ms),
+			      COL(notice->accepted_ms), COL(notice->action)));
 }
 
 int ledger_notices(struct ledger *ledger, struct store_command *command)
 {
+	struct store_notices *notices = &command->notices;
 	sqlite3_stmt *list = sql_bind(ledger, SQL_NOTICE_DUE,
-				      CELLS(COL(ledger->now_ms), NUM(command->notices.limit),
+				      CELLS(COL(ledger->now_ms), NUM(notices->limit),
 					    NUM(time_add(ledger->now_ms, CLOCK_SLACK_MS))));
 	int r;
 
-	require(command->notices.limit >= 1 && command->notices.limit <= STORE_ERRANDS_MAX);
-	command->notices.notice_count = 0;
-	command->notices.notices = arena_zalloc(
-		command->mem, command->notices.limit * sizeof(*command->notices.notices));
-	if (!command->notices.notices)
+	require(notices->limit >= 1 && notices->limit <= STORE_NOTICES_MAX);
+	notices->notice_count = 0;
+	notices->notices = arena_zalloc(command->mem, notices->limit * sizeof(*notices->notices));
+	if (!notices->notices)
 		return FAIL_MEMORY;
-	while ((r = ledger_step(ledger, list)) > 0)
-		command->notices.notices[command->notices.notice_count++] = column_notice(list);
-	command->notices.due_ms = 0;
+	while ((r = ledger_step(ledger, list)) > 0) {
+		r = add_notice(list, command);
+		if (r < 0)
+			break;
+	}
+	sqlite3_reset(list);
+	notices->due_ms = 0;
 	if (r == 0)
-		r = GET(ledger, SQL_NOTICE_COUNT, STORE_NOTICES_COUNTED,
-			COL(command->notices.notices_waiting));
+		r = sql_get(ledger, SQL_NOTICE_COUNT,
+			    CELLS(NUM(STORE_NOTICES_COUNTED), COL(ledger->now_ms)), NULL,
+			    CELLS(COL(notices->notices_waiting)));
 	if (r == 0)
-		r = GET(ledger, SQL_NOTICE_NEXT, ledger->now_ms, COL(command->notices.due_ms));
+		r = GET(ledger, SQL_NOTICE_NEXT, ledger->now_ms, COL(notices->due_ms));
 	return r < 0 ? r : 0;
 }

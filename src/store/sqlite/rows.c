@@ -391,12 +391,24 @@ static int notice_insert(struct ledger *ledger, int64_t op, uint32_t n, enum not
 
 static int notice_last(struct ledger *ledger, int64_t op, uint32_t *out_n)
 {
-	return GET(ledger, SQL_NOTICE_LAST, op, COL(*out_n));
+	return sql_get(ledger, SQL_NOTICE_LAST, CELLS(COL(op), NUM(STORE_NOTICES_OF_ONE_MAX)), NULL,
+		       CELLS(COL(*out_n)));
 }
 
-static int notice_put(struct ledger *ledger, int64_t op, uint32_t n, int64_t due_ms)
+static int notice_put(struct ledger *ledger, int64_t op, uint32_t n, int64_t due_ms, bool was_tried)
 {
-	return RUN(ledger, SQL_NOTICE_DONE, COL(op), COL(n), COL(due_ms), COL(ledger->now_ms));
+	return RUN(ledger, SQL_NOTICE_DONE, COL(op), COL(n), COL(due_ms), COL(ledger->now_ms),
+		   COL(was_tried));
+}
+
+static int preview_put(struct ledger *ledger, int64_t op, struct stored_text preview)
+{
+	return RUN(ledger, SQL_PREVIEW_PUT, COL(op), COL(preview));
+}
+
+static int preview_get(struct ledger *ledger, int64_t op, struct stored_text *out)
+{
+	return GET(ledger, SQL_PREVIEW_GET, op, COL(*out));
 }
 
 static int document_count(struct ledger *ledger, enum document_kind kind, struct str name,
@@ -466,9 +478,9 @@ static int unindex(struct ledger *ledger, enum row_table table, int64_t key)
 static int remove_rows(struct ledger *ledger, enum row_table table, int64_t key)
 {
 	static const enum ledger_statement deletes[] = {
-		[ROW_RULE] = SQL_RULE_DELETE,	   [ROW_REQUEST] = SQL_REQUEST_DELETE,
-		[ROW_ANSWER] = SQL_ANSWER_DELETE,  [ROW_APPROVAL] = SQL_APPROVAL_DELETE,
-		[ROW_NOTICES] = SQL_NOTICE_DELETE, [ROW_BUDGET] = SQL_BUDGET_DELETE,
+		[ROW_RULE] = SQL_RULE_DELETE,	  [ROW_REQUEST] = SQL_REQUEST_DELETE,
+		[ROW_ANSWER] = SQL_ANSWER_DELETE, [ROW_APPROVAL] = SQL_APPROVAL_DELETE,
+		[ROW_BUDGET] = SQL_BUDGET_DELETE,
 	};
 	int r = unindex(ledger, table, key);
 
@@ -524,6 +536,8 @@ const struct row_ops sqlite_rows = {
 	.notice_insert = notice_insert,
 	.notice_last = notice_last,
 	.notice_put = notice_put,
+	.preview_put = preview_put,
+	.preview_get = preview_get,
 	.document_count = document_count,
 	.document_put = document_put,
 	.document_delete = document_delete,

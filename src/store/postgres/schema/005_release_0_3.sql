@@ -128,3 +128,10 @@ ALTER TABLE counterfoil.operation ADD header_digests bytea NOT NULL DEFAULT '';
 ALTER TABLE counterfoil.alias
     ADD scope bigint NOT NULL DEFAULT 0,
     ADD connection bigint NOT NULL DEFAULT 0;
+
+-- The masked request of an operation that was unknown.
+CREATE TABLE counterfoil.preview (
+    op bigint PRIMARY KEY,
+    value bytea NOT NULL,
+    is_sealed bigint NOT NULL
+);
