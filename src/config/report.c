@@ -50,6 +50,8 @@ static bool comes_after(const struct settings_error *a, const struct settings_er
 	size_t line_a = a->line ? a->line : SIZE_MAX;
 	size_t line_b = b->line ? b->line : SIZE_MAX;
 
+	if (a->line && b->line && strcmp(a->source, b->source) != 0)
+		return strcmp(a->source, b->source) > 0; /* the configuration and a profile */
 	return line_a > line_b || (line_a == line_b && a->column > b->column);
 }
 

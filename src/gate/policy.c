@@ -21,9 +21,18 @@ static bool is_write(struct str method)
 	       !str_equal_nocase(method, STR("OPTIONS")) && !str_equal_nocase(method, STR("TRACE"));
 }
 
+/* Between equal routes, the upstream that the request is addressed to wins. */
+static bool is_better(const struct action *action, const struct action *best, size_t upstream)
+{
+	int order = best ? route_compare(&action->route, &best->route) : -1;
+
+	return order < 0 ||
+	       (order == 0 && action->upstream == upstream && best->upstream != upstream);
+}
+
 /* Of the actions that the path leads to the most specific one; of that method, in its case. */
 static const struct action *find(const struct settings *settings, struct str path,
-				 struct str method)
+				 struct str method, size_t upstream)
 {
 	const struct action *best = NULL;
 
@@ -31,8 +40,7 @@ static const struct action *find(const struct settings *settings, struct str pat
 		const struct action *action = &settings->actions[i];
 
 		if (str_equal(action->method, method) &&
-		    route_matches(&action->route, path, NULL) &&
-		    (!best || route_compare(&action->route, &best->route) < 0))
+		    route_matches(&action->route, path, NULL) && is_better(action, best, upstream))
 			best = action;
 	}
 	return best;
@@ -130,6 +138,7 @@ enum problem policy_route(const struct settings *settings, const struct routed_r
 			  const struct action **out_action, enum access *out_access)
 {
 	const struct http_request *request = routed->head;
+	const struct settings_upstream *upstream = reads_upstream(settings, routed->upstream);
 	bool is_denied = settings->undeclared == SETTINGS_UNDECLARED_DENY;
 	const struct action *action;
 	struct fingerprint_error unused;
@@ -139,8 +148,8 @@ enum problem policy_route(const struct settings *settings, const struct routed_r
 
 	*out_action = NULL;
 	*out_access = ACCESS_BY_METHOD;
-	if (!settings->action_count && !is_denied && !settings->reads.count &&
-	    !settings->graphql.count)
+	if (!settings->action_count && !is_denied && !upstream->reads.count &&
+	    !upstream->graphql.count)
 		return PROBLEM_NONE;
 	r = path_normalise(request->parts.path, routed->mem, &path, &unused);
 	if (r < 0)
@@ -149,7 +158,7 @@ enum problem policy_route(const struct settings *settings, const struct routed_r
 		return PROBLEM_REQUEST_MALFORMED;
 	if (r != 0)
 		path = request->parts.path;
-	action = r == 0 ? find(settings, path, request->method) : NULL;
+	action = r == 0 ? find(settings, path, request->method, routed->upstream) : NULL;
 	if (is_disguised(settings, routed, path, action))
 		return PROBLEM_METHOD_OVERRIDE;
 	if (r != 0)
@@ -196,8 +205,8 @@ bool policy_would_protect(const struct settings *settings, struct str method, st
 
 	if (path_normalise(path, mem, &normal, &unused) != 0)
 		return false;
-	action = find(settings, normal, method);
-	return (action || !reads_lists(settings, method, normal)) &&
+	action = find(settings, normal, method, 0);
+	return (action || !reads_lists(reads_upstream(settings, 0), method, normal)) &&
 	       policy_protects(settings, action, method, true);
 }
 
@@ -260,6 +269,17 @@ struct policy policy_of_tool(const struct settings *settings, const struct actio
 	policy.transport = transport;
 	policy.server = server;
 	return policy;
+}
+
+enum client_mode policy_client_mode(const struct policy *policy)
+{
+	const struct settings *settings = policy->settings;
+
+	if (policy->action)
+		return (enum client_mode)policy->action->client_mode;
+	return (enum client_mode)(policy->upstream < settings->upstream_count
+					  ? policy_upstream(policy)->client_mode
+					  : settings->client_mode);
 }
 
 struct str policy_service(const struct policy *policy)

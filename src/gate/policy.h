@@ -67,6 +67,9 @@ static inline const struct settings_upstream *policy_upstream(const struct polic
 	return &policy->settings->upstreams[policy->upstream];
 }
 
+/* The client_mode of its action, or else of its upstream. */
+enum client_mode policy_client_mode(const struct policy *policy);
+
 /* Who is behind its upstream: its URL and the name of the credential that is shown there. */
 struct str policy_service(const struct policy *policy);
 

@@ -229,38 +229,45 @@ static enum access classify_graphql(struct inspection *inspection)
 
 /* Routes */
 
-static const struct route *graphql_route(const struct settings *settings, struct str path)
+const struct settings_upstream *reads_upstream(const struct settings *settings, size_t index)
 {
-	for (size_t i = 0; path.len && i < settings->graphql.count; i++) {
-		if (route_matches(&settings->graphql.routes[i].route, path, NULL))
-			return &settings->graphql.routes[i].route;
+	static const struct settings_upstream none;
+
+	return index < settings->upstream_count ? &settings->upstreams[index] : &none;
+}
+
+static const struct route *graphql_route(const struct settings_upstream *upstream, struct str path)
+{
+	for (size_t i = 0; path.len && i < upstream->graphql.count; i++) {
+		if (route_matches(&upstream->graphql.routes[i].route, path, NULL))
+			return &upstream->graphql.routes[i].route;
 	}
 	return NULL;
 }
 
 /* Could a lenient router send this path to a GraphQL endpoint? */
-static bool resembles_graphql(const struct settings *settings, struct str path)
+static bool resembles_graphql(const struct settings_upstream *upstream, struct str path)
 {
-	for (size_t i = 0; i < settings->graphql.count; i++) {
+	for (size_t i = 0; i < upstream->graphql.count; i++) {
 		if (!path.len ||
-		    route_is_mistakable(&settings->graphql.routes[i].route, NULL, path))
+		    route_is_mistakable(&upstream->graphql.routes[i].route, NULL, path))
 			return true;
 	}
 	return false;
 }
 
-bool reads_is_graphql(const struct settings *settings, struct str path)
+bool reads_is_graphql(const struct settings_upstream *upstream, struct str path)
 {
-	return graphql_route(settings, path) || resembles_graphql(settings, path);
+	return graphql_route(upstream, path) || resembles_graphql(upstream, path);
 }
 
-bool reads_lists(const struct settings *settings, struct str method, struct str path)
+bool reads_lists(const struct settings_upstream *upstream, struct str method, struct str path)
 {
-	for (size_t i = 0; path.len && i < settings->reads.count; i++) {
-		const struct settings_route *read = &settings->reads.routes[i];
+	for (size_t i = 0; path.len && i < upstream->reads.count; i++) {
+		const struct settings_route *read = &upstream->reads.routes[i];
 
 		if (str_equal(read->method, method) && route_matches(&read->route, path, NULL))
-			return !graphql_route(settings, path);
+			return !graphql_route(upstream, path);
 	}
 	return false;
 }
@@ -277,12 +284,14 @@ enum access reads_classify(const struct settings *settings, const struct routed_
 			   struct str path, const struct action *action)
 {
 	const struct http_request *request = routed->head;
-	const struct route *endpoint = graphql_route(settings, path);
-	bool is_graphql = reads_is_graphql(settings, path);
+	const struct settings_upstream *upstream =
+		reads_upstream(settings, action ? action->upstream : routed->upstream);
+	const struct route *endpoint = graphql_route(upstream, path);
+	bool is_graphql = reads_is_graphql(upstream, path);
 	struct inspection inspection = {.settings = settings, .routed = routed};
 	enum access access;
 
-	if (!is_graphql && !reads_lists(settings, request->method, path))
+	if (!is_graphql && !reads_lists(upstream, request->method, path))
 		return ACCESS_BY_METHOD;
 	if ((action && !admits_queries(action, endpoint)) ||
 	    (str_equal(request->method, STR("OPTIONS")) && !routed->has_body))

@@ -19,6 +19,7 @@ enum access {
 struct routed_request {
 	const struct http_request *head;
 	struct arena *mem;
+	size_t upstream; /* the one it is addressed to; 0, the default, unless it names another */
 	struct str body; /* with is_collected */
 	bool has_body, is_collected;
 };
@@ -30,11 +31,14 @@ struct routed_request {
 enum access reads_classify(const struct settings *settings, const struct routed_request *routed,
 			   struct str path, const struct action *action);
 
+/* The HTTP upstream at this index. If there is none, an empty one that lists no routes. */
+const struct settings_upstream *reads_upstream(const struct settings *settings, size_t index);
+
 /* Does `reads` list this method and normalised path, and `graphql` not? */
-bool reads_lists(const struct settings *settings, struct str method, struct str path);
+bool reads_lists(const struct settings_upstream *upstream, struct str method, struct str path);
 
 /* Is this normalised path a `graphql` route, or could a lenient router take it for one? */
-bool reads_is_graphql(const struct settings *settings, struct str path);
+bool reads_is_graphql(const struct settings_upstream *upstream, struct str path);
 
 /* GET, HEAD or OPTIONS. */
 bool reads_is_safe_method(struct str method);

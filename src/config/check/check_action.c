@@ -213,6 +213,15 @@ static void check_summary(struct reading *reading, struct action_draft *draft)
 	}
 }
 
+/* Upstreams with profiles may share routes, because a request can also select one by its host. */
+static bool are_kept_apart(const struct settings *settings, const struct action *a,
+			   const struct action *b)
+{
+	return a->upstream != b->upstream && !a->tool.len && !b->tool.len &&
+	       (settings->upstreams[a->upstream].profile.len ||
+		settings->upstreams[b->upstream].profile.len);
+}
+
 /* Routes that could take one and the same request, neither before the other. */
 static void check_routes(struct reading *reading, const struct action_draft *later)
 {
@@ -223,7 +232,8 @@ static void check_routes(struct reading *reading, const struct action_draft *lat
 		struct place place;
 
 		if (other->route.pattern.len == 0 || !str_equal(other->method, action->method) ||
-		    !route_overlaps(&other->route, &action->route))
+		    !route_overlaps(&other->route, &action->route) ||
+		    are_kept_apart(reading->settings, other, action))
 			continue;
 		place = draft_place(draft, "route");
 		report_add(reading->report, draft_place(later, "route"),

@@ -116,7 +116,8 @@ static bool may_surprise_with_202(const struct action_draft *draft)
 	const struct action *action = &draft->action;
 
 	return (action->approval.is_declared || action->is_outbox || action->lock.is_queue) &&
-	       !action->inbox.is_declared && !draft->tool.len && !draft_gives(draft, "client_mode");
+	       !action->inbox.is_declared && !draft->tool.len &&
+	       action->client_mode == CLIENT_MODE_AUTO && !draft_gives(draft, "client_mode");
 }
 
 /* Once, since one top-level setting answers it for all actions. */

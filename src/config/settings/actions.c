@@ -57,8 +57,8 @@ static bool is_action_name(struct str name)
 	return name.len > 0 && name.len <= ACTION_NAME_MAX && !action_is_named_like_method(name);
 }
 
-/* Needed before the fields are read, because their defaults are validated against it. */
-static int find_currency_digits(struct reading *reading, struct action_draft *draft)
+/* Runs before the rest is read: fields' defaults are validated against the currency digits. */
+static int inherit_from_upstream(struct reading *reading, struct action_draft *draft)
 {
 	struct node *name = node_at(draft->key->value, "upstream");
 	int r = name ? value_read(reading, setting_find(STR(ACTION_PREFIX "upstream")), draft, name)
@@ -66,8 +66,10 @@ static int find_currency_digits(struct reading *reading, struct action_draft *dr
 	const struct settings_upstream *upstream =
 		settings_upstream(reading->settings, name ? draft->upstream : STR("default"));
 
-	if (upstream && !draft_gives(draft, "tool"))
+	if (upstream && !draft_gives(draft, "tool")) {
 		draft->action.currency_digits = upstream->currency_digits;
+		draft->action.client_mode = upstream->client_mode;
+	}
 	reading->currency_digits = draft->action.currency_digits;
 	return r;
 }
@@ -96,7 +98,7 @@ static int read_action(struct reading *reading, struct node *key)
 	draft->action.client_mode = reading->settings->client_mode;
 	r = read_defaults(reading, draft, OWNER_ACTION);
 	if (r == 0)
-		r = find_currency_digits(reading, draft);
+		r = inherit_from_upstream(reading, draft);
 	if (r == 0)
 		r = read_map(reading, "actions.*", draft, key->value);
 	if (r == 0 && !node_key(key->value, STR("route")) && !draft_gives(draft, "tool"))

@@ -11,6 +11,7 @@
 #include "config/settings.h"
 
 #include "base/err.h"
+#include "config/profiles.h"
 #include "config/settings/empty_sections.h"
 #include "config/settings/table.h"
 #include "core/nearest.h"
@@ -188,6 +189,9 @@ static int put_options(struct arena *tree, struct node *root, const struct setti
 	if (r == 0)
 		r = put_option(tree, root, "upstreams.default.url", "--upstream", given->upstream);
 	if (r == 0)
+		r = put_option(tree, root, "upstreams.default.profile", "--profile",
+			       given->profile);
+	if (r == 0)
 		r = put_option(tree, root, "data", "--data", given->data);
 	if (r == 0)
 		r = put_option(tree, root, "store", "--store", given->store);
@@ -201,7 +205,8 @@ static int put_options(struct arena *tree, struct node *root, const struct setti
 static int make_tree(const struct source *source, struct arena *tree,
 		     struct settings_report *report, struct node **out_root)
 {
-	struct place nowhere = {.source = "--upstream"};
+	bool has_profile = source->overrides && source->overrides->profile;
+	struct place nowhere = {.source = has_profile ? "--profile" : "--upstream"};
 	struct node *root;
 	int r;
 
@@ -221,7 +226,7 @@ static int make_tree(const struct source *source, struct arena *tree,
 	empty_sections_resolve(root);
 	r = put_options(tree, root, source->overrides);
 	*out_root = root;
-	return r;
+	return r == 0 ? profiles_apply(root, source->may_look, tree, report) : r;
 }
 
 static int fill(struct reading *reading)
@@ -235,9 +240,13 @@ static int fill(struct reading *reading)
 	else if (r == 0)
 		r = read_map(reading, "", reading->settings, reading->root);
 	if (r == 0)
+		r = upstreams_inherit(reading);
+	if (r == 0)
 		r = read_mcp_servers(reading);
 	if (r == 0 && actions && actions->kind == NODE_MAP)
 		r = read_actions(reading, actions);
+	if (r == 0)
+		profiles_yield(reading);
 	if (r == 0 && reading->root->kind == NODE_MAP)
 		r = check_settings(reading);
 	return r;

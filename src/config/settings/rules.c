@@ -157,10 +157,9 @@ static int read_texts(struct reading *reading, const struct setting *setting,
 }
 
 /* Values that a condition compares with: an answer's texts, numbers, true, false or null. */
-static bool is_comparable(struct reading *reading, const struct json_value *value)
+static bool is_comparable(struct reading *reading, struct place place,
+			  const struct json_value *value)
 {
-	struct place place = reading->root->place;
-
 	place.line = value->line;
 	place.column = value->column;
 	if (value->type != JSON_OBJECT && value->type != JSON_ARRAY)
@@ -188,7 +187,7 @@ static int put_choices(struct reading *reading, const struct node *map,
 		draft->in.count = 1;
 	}
 	for (size_t i = 0; i < draft->in.count; i++) {
-		if (!is_comparable(reading, draft->in.values[i]))
+		if (!is_comparable(reading, map->place, draft->in.values[i]))
 			break;
 	}
 	if (values_resolve(reading, node_at(map, draft->is ? "is" : "in"), NULL, &draft->in) != 0)

@@ -282,6 +282,12 @@ bool read_is_mapping(struct reading *reading, const char *what, const char *exam
 /* The `actions` of the file into reading->drafts. 0 or FAIL_MEMORY. */
 int read_actions(struct reading *reading, struct node *map);
 
+/* Give each upstream what it inherits from the top level. 0 or FAIL_MEMORY. */
+int upstreams_inherit(struct reading *reading);
+
+/* Remove the drafts of profiles that must give way to the user's own actions. */
+void profiles_yield(struct reading *reading);
+
 /* Readers of single kinds. Invalid input is reported. 0 or FAIL_MEMORY. */
 int read_route(struct reading *reading, const struct setting *setting, const struct node *node,
 	       struct str *out_method, struct route *out_route);

@@ -15,9 +15,14 @@ enum { DEPTH_MAX = 64, INDENT = 2 };
 
 static const char *const kept_sections[] = {"tokens", "protect", "undeclared", "statuses",
 					    "outbox", "limits",	 "reads",      "graphql"};
-static const char *const kept_of_upstream[] = {
-	"timeout",	  "connect_timeout",	"max_connections",
-	"downstream_key", "downstream_key_for", "currency_digits"};
+static const char *const kept_of_upstream[] = {"timeout",
+					       "connect_timeout",
+					       "max_connections",
+					       "downstream_key",
+					       "downstream_key_for",
+					       "currency_digits",
+					       "reads",
+					       "graphql"};
 static const char *const dropped_of_approval[] = {"by", "approvers"};
 static const char *const kept_of_job[] = {"state", "completed", "failed", "cancelled"};
 

@@ -13,6 +13,8 @@
 
 #include "base/env.h"
 #include "base/err.h"
+#include "config/profiles.h"
+#include "config/settings/empty_sections.h"
 #include "drill/rehearsal/protection.h"
 #include "drill/rehearsal/rehearsal_case.h"
 
@@ -67,6 +69,10 @@ static int read_tree(const char *file, struct arena *mem, struct settings_report
 	len = fread(text, 1, SETTINGS_FILE_MAX, in);
 	fclose(in);
 	r = yaml_read(str_of(text, len), file, mem, wrong, out_root);
+	if (r == 0) {
+		empty_sections_resolve(*out_root);
+		r = profiles_apply(*out_root, true, mem, wrong);
+	}
 	return r == SETTINGS_WRONG ? REHEARSAL_WRONG : r;
 }
 

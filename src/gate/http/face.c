@@ -19,9 +19,7 @@
 /* Webhook senders are not SDKs: they need the 202 that acknowledges a queued event. */
 static bool is_transparent(const struct policy *policy, const struct http_request *http)
 {
-	int mode = policy->action ? policy->action->client_mode : policy->settings->client_mode;
-
-	return !policy_is_inbox(policy) && sdk_is_transparent((enum client_mode)mode, http);
+	return !policy_is_inbox(policy) && sdk_is_transparent(policy_client_mode(policy), http);
 }
 
 static void read_head(struct request *request, const struct exchange *exchange)

@@ -76,10 +76,7 @@ static void end_if_over(struct pass *pass)
 
 static void send_problem(struct pass *pass, struct problem_facts facts, struct str headers)
 {
-	const struct action *action = pass->policy.action;
-
-	facts.client_mode = (enum client_mode)(action ? action->client_mode
-						      : pass->policy.settings->client_mode);
+	facts.client_mode = policy_client_mode(&pass->policy);
 	problem_answer(pass->exchange, &facts, headers, &pass->worker->metrics);
 }
 

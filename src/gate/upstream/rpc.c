@@ -24,7 +24,7 @@ static bool is_graphql(const struct forward *forward, struct arena *mem)
 	if (has_graphql_type(forward->headers) ||
 	    has_graphql_type(buf_str(&forward->answer_headers)) ||
 	    (path_normalise(path, mem, &path, &unused) == 0 &&
-	     reads_is_graphql(forward->policy->settings, path)))
+	     reads_is_graphql(policy_upstream(forward->policy), path)))
 		return true;
 	(void)forward_decode(forward->headers, forward->body, forward->policy->max_body, mem,
 			     &body);

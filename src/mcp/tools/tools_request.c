@@ -216,20 +216,37 @@ static const char *parse_head(struct builder *b)
 	return NULL;
 }
 
-static const char *select_upstream(struct builder *b)
+/* The upstream that a call of the request tool means. `action` is its route's, or NULL. */
+static struct str upstream_name(struct builder *b, const struct action *action)
 {
-	struct str given = SPAN_AT(b->arguments, "upstream"), name = STR("default");
+	struct str given = SPAN_AT(b->arguments, "upstream");
 	const struct text_list *listed = &b->settings->mcp.request;
-	struct policy *policy = &b->request->policy;
-	const struct settings_upstream *upstream;
 
 	if (mcp_is_given(given) && !span_is(given, ""))
-		name = span_text(b->editor, given);
-	else if (policy->action)
-		name = policy_upstream(policy)->name;
-	else if (listed->count == 1 && !b->call->session->hello.upstream[0])
-		name = listed->texts[0];
-	upstream = settings_upstream(b->settings, name);
+		return span_text(b->editor, given);
+	if (action)
+		return b->settings->upstreams[action->upstream].name;
+	if (listed->count == 1 && !b->call->session->hello.upstream[0])
+		return listed->texts[0];
+	return STR("default");
+}
+
+static size_t addressed_upstream(struct builder *b, const struct action *called)
+{
+	const struct settings_upstream *upstream;
+
+	if (called)
+		return called->upstream;
+	upstream = settings_upstream(b->settings, upstream_name(b, NULL));
+	return upstream ? (size_t)(upstream - b->settings->upstreams) : 0;
+}
+
+static const char *select_upstream(struct builder *b)
+{
+	struct policy *policy = &b->request->policy;
+	struct str name = upstream_name(b, policy->action);
+	const struct settings_upstream *upstream = settings_upstream(b->settings, name);
+
 	if (!upstream || !mcp_tools_may_request(b->call->session, name))
 		return complain(b, "The upstream", name,
 				"is not available to this tool (see mcp.request).");
@@ -246,6 +263,7 @@ static enum problem route(struct builder *b, const struct action *called, const 
 	const struct routed_request routed = {
 		.head = &request->head,
 		.mem = &b->editor->mem,
+		.upstream = addressed_upstream(b, called),
 		.body = request->body,
 		.has_body = request->body.len > 0,
 		.is_collected = true,

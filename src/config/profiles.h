@@ -1,0 +1,45 @@
+/*
+ * API profiles: configuration files that describe one API and that an upstream can name.
+ *
+ * A profile is written in the ordinary language, as if its API were the upstream `default`. The
+ * built-in ones are the files in profiles/, embedded at build time. Any thread.
+ */
+#ifndef CONFIG_PROFILES_H
+#define CONFIG_PROFILES_H
+
+#include "config/settings.h"
+
+struct node;
+
+/* A built-in profile. Its strings are constants, and only `text` ends in a NUL. */
+struct profile {
+	struct str name;
+	struct str description;
+	struct str text;
+};
+
+/* The built-in profiles in alphabetical order; false past the last one. */
+bool profile_at(size_t index, struct profile *out_profile);
+
+bool profile_find(struct str name, struct profile *out_profile);
+
+/* The built-in profile that describes the API at this host name, which has no port. */
+bool profile_for_host(struct str host, struct profile *out_profile);
+
+/* The host of its default URL; empty if the user has to give a URL. */
+struct str profile_host(const struct profile *profile);
+
+/* Write "did you mean NAME?", or the names of all profiles, for a name that is unknown. */
+void profile_suggest(struct str name, char *out, size_t size);
+
+/*
+ * Merge each upstream's profile into the configuration tree `root`, whose values win. New nodes
+ * live in `mem`. A profile in a file is read only if `may_read_files`.
+ *   0               merged
+ *   SETTINGS_WRONG  a profile is unknown, unreadable or malformed: reported
+ *   FAIL_MEMORY
+ */
+int profiles_apply(struct node *root, bool may_read_files, struct arena *mem,
+		   struct settings_report *report);
+
+#endif

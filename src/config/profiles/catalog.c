@@ -1,0 +1,114 @@
+/*
+ * The built-in profiles.
+ *
+ * Each file starts with two comment lines, so that listing profiles needs no YAML parser:
+ *
+ *   # NAME: description
+ *   # Hosts: api.example.com, *.example.net
+ */
+#include "config/profiles.h"
+
+#include "base/err.h"
+#include "core/nearest.h"
+
+#include <stdio.h>
+
+static const char *const texts[] = {
+#include "config/profiles/profile_texts.h"
+};
+
+/* The rest of the line after the first `prefix`; empty if there is none. */
+static struct str line_after(const char *text, const char *prefix)
+{
+	const char *start = strstr(text, prefix);
+
+	if (!start)
+		return STR("");
+	start += strlen(prefix);
+	return str_of(start, strcspn(start, "\n"));
+}
+
+bool profile_at(size_t index, struct profile *out_profile)
+{
+	struct str title;
+	size_t colon;
+
+	if (index >= sizeof(texts) / sizeof(texts[0]))
+		return false;
+	title = line_after(texts[index], "# ");
+	colon = str_find(title, ':');
+	require(colon < title.len);
+	*out_profile = (struct profile){
+		.name = str_of(title.at, colon),
+		.description = str_trim(str_from_index(title, colon + 1)),
+		.text = str_from(texts[index]),
+	};
+	return true;
+}
+
+bool profile_find(struct str name, struct profile *out_profile)
+{
+	struct profile profile;
+
+	for (size_t i = 0; profile_at(i, &profile); i++) {
+		if (str_equal(profile.name, name)) {
+			*out_profile = profile;
+			return true;
+		}
+	}
+	return false;
+}
+
+/* A pattern may start with `*`, which matches any text. */
+static bool host_matches(struct str pattern, struct str host)
+{
+	struct str suffix = str_from_index(pattern, 1);
+
+	if (!str_starts_with(pattern, STR("*")))
+		return str_equal_nocase(pattern, host);
+	return host.len > suffix.len &&
+	       str_equal_nocase(suffix, str_from_index(host, host.len - suffix.len));
+}
+
+bool profile_for_host(struct str host, struct profile *out_profile)
+{
+	struct profile profile;
+
+	for (size_t i = 0; host.len && profile_at(i, &profile); i++) {
+		struct str patterns = line_after(profile.text.at, "\n# Hosts: "), pattern;
+
+		while (str_split(&patterns, ',', &pattern)) {
+			if (host_matches(str_trim(pattern), host)) {
+				*out_profile = profile;
+				return true;
+			}
+		}
+	}
+	return false;
+}
+
+struct str profile_host(const struct profile *profile)
+{
+	struct str url = line_after(profile->text.at, "\n    url: https://");
+
+	return str_of(url.at, str_find(url, '/'));
+}
+
+void profile_suggest(struct str name, char *out, size_t size)
+{
+	size_t best = nearest_allowance(name) + 1;
+	struct profile profile;
+
+	snprintf(out, size, "use");
+	for (size_t i = 0; profile_at(i, &profile); i++)
+		snprintf(out + strlen(out), size - strlen(out), "%s %.*s", i ? "," : " one of",
+			 STR_ARG(profile.name));
+	for (size_t i = 0; profile_at(i, &profile); i++) {
+		size_t distance = nearest_distance(name, profile.name);
+
+		if (distance >= best)
+			continue;
+		best = distance;
+		snprintf(out, size, "did you mean %.*s?", STR_ARG(profile.name));
+	}
+}

@@ -1,0 +1,365 @@
+/*
+ * Merge profiles into a configuration tree, before any setting is read.
+ *
+ * Mappings are merged key by key. Any other value of the user's replaces the profile's, and an
+ * explicit null removes it. Nodes keep their file and line, so later errors point to whichever file
+ * holds the value. A profile affects only the upstream that names it.
+ */
+#include "config/profiles.h"
+
+#include "base/err.h"
+#include "config/settings/empty_sections.h"
+#include "config/settings/table.h"
+#include "config/yaml/variables.h"
+
+enum { FIX_MAX = 256, SETTING_NAME_MAX = 128 };
+
+/* The merge for one upstream. */
+struct merge {
+	struct node *root;     /* the user's configuration */
+	struct node *upstream; /* the key of the upstream in it */
+	bool may_read_files;
+	struct arena *mem;
+	struct settings_report *report;
+};
+
+static int load_profile(const struct merge *merge, const struct node *name, struct node **out_root);
+static int take_upstream(const struct merge *merge, struct node *profile);
+static int take_actions(const struct merge *merge, struct node *actions);
+
+static int apply(const struct merge *merge)
+{
+	const struct node *name = node_at(merge->upstream->value, "profile");
+	struct node *profile;
+	int r;
+
+	if (!name || name->kind != NODE_SCALAR || yaml_is_null(name))
+		return 0; /* reading the setting reports a wrong type */
+	r = load_profile(merge, name, &profile);
+	if (r == 0)
+		r = take_upstream(merge, profile);
+	return r == 0 ? take_actions(merge, node_at(profile, "actions")) : r;
+}
+
+int profiles_apply(struct node *root, bool may_read_files, struct arena *mem,
+		   struct settings_report *report)
+{
+	const struct node *upstreams = node_at(root, "upstreams");
+	struct merge merge = {
+		.root = root, .may_read_files = may_read_files, .mem = mem, .report = report};
+	int result = 0;
+
+	if (!upstreams || upstreams->kind != NODE_MAP || upstreams->count > SETTINGS_UPSTREAMS_MAX)
+		return 0;
+	for (struct node *key = upstreams->first; key && result >= 0; key = key->next) {
+		int r;
+
+		merge.upstream = key;
+		r = apply(&merge);
+		result = r != 0 ? r : result;
+	}
+	return result;
+}
+
+/* Loading */
+
+static int read_built_in(const struct merge *merge, const struct node *name, struct node **out_root)
+{
+	char shown[QUOTE_SIZE], fix[FIX_MAX];
+	struct profile profile;
+	struct str source;
+
+	if (!profile_find(name->text, &profile)) {
+		profile_suggest(name->text, fix, sizeof(fix));
+		report_add(merge->report, name->place, fix,
+			   "unknown profile `%s` (the path of a file needs a dot or a slash)",
+			   quote(shown, name->text));
+		return SETTINGS_WRONG;
+	}
+	source = arena_printf(merge->mem, "profile %.*s", STR_ARG(profile.name));
+	if (!source.at)
+		return fail(FAIL_MEMORY);
+	return yaml_read(profile.text, source.at, merge->mem, merge->report, out_root);
+}
+
+static int read_own_file(const struct merge *merge, const struct node *name, struct node **out_root)
+{
+	struct str file = arena_str(merge->mem, name->text);
+	char shown[QUOTE_SIZE];
+	struct buf text;
+	int r = SETTINGS_WRONG;
+
+	if (!file.at)
+		return fail(FAIL_MEMORY);
+	buf_init(&text, SETTINGS_FILE_MAX + 1);
+	if (merge->may_read_files)
+		r = file_read(file.at, SETTINGS_FILE_MAX, &text, merge->report);
+	if (r == 0 && text.len <= SETTINGS_FILE_MAX) {
+		r = yaml_read(buf_str(&text), file.at, merge->mem, merge->report, out_root);
+	} else if (r >= 0) {
+		report_add(merge->report, name->place,
+			   "name a file of at most 8 MiB, relative to the working directory",
+			   "the profile `%s` cannot be loaded", quote(shown, file));
+		r = SETTINGS_WRONG;
+	}
+	buf_fini(&text);
+	return r;
+}
+
+static bool is_upstream_setting(struct str name)
+{
+	char path[SETTING_NAME_MAX];
+
+	snprintf(path, sizeof(path), UPSTREAM_PREFIX "%.*s", STR_ARG(name));
+	return setting_find(str_from(path)) != NULL;
+}
+
+static void check_default_only(const struct merge *merge, const struct node *upstreams)
+{
+	for (const struct node *key = upstreams->first; key; key = key->next) {
+		if (key != upstreams->first || !str_equal(key->text, STR("default")) ||
+		    key->value->kind != NODE_MAP)
+			report_add(merge->report, key->place,
+				   "describe the API as upstreams: {default: {url: ...}}",
+				   "a profile has one upstream, a mapping named default");
+		else if (node_at(key->value, "profile"))
+			report_add(merge->report, node_at(key->value, "profile")->place,
+				   "start from a copy: counterfoil config profiles NAME",
+				   "a profile cannot name another profile");
+	}
+}
+
+static void check_section(const struct merge *merge, const struct node *key)
+{
+	bool is_upstreams = str_equal(key->text, STR("upstreams"));
+	char shown[QUOTE_SIZE];
+
+	if (!is_upstreams && !str_equal(key->text, STR("actions"))) {
+		if (!setting_find(key->text) || !is_upstream_setting(key->text))
+			report_add(merge->report, key->place,
+				   "a profile holds upstreams.default, actions, reads and graphql; "
+				   "put other settings in the configuration file",
+				   "a profile cannot set `%s`", quote(shown, key->text));
+	} else if (key->value->kind != NODE_MAP) {
+		report_add(merge->report, key->value->place, "indent its settings below it",
+			   "%s is not a mapping", key->text.at);
+	} else if (is_upstreams) {
+		check_default_only(merge, key->value);
+	}
+}
+
+/* A merge would hide a duplicate key from the check that reads the settings. */
+static void check_duplicates(const struct merge *merge, const struct node *map)
+{
+	struct reading reading = {.report = merge->report};
+
+	if (!map || map->kind != NODE_MAP || map->count > SETTINGS_ACTIONS_MAX)
+		return;
+	for (const struct node *key = map->first; key; key = key->next) {
+		if (!read_is_duplicate(&reading, map, key))
+			check_duplicates(merge, key->value);
+	}
+}
+
+static int check_shape(const struct merge *merge, const struct node *profile)
+{
+	const struct node *actions = node_at(profile, "actions");
+	size_t before = merge->report->count + merge->report->left_out;
+
+	if (profile->kind != NODE_MAP)
+		report_add(merge->report, profile->place,
+			   "write one `name: value` setting per line",
+			   "the profile is not a mapping");
+	else
+		for (const struct node *key = profile->first; key; key = key->next)
+			check_section(merge, key);
+	if (actions && actions->count > SETTINGS_ACTIONS_MAX)
+		report_add(merge->report, actions->place, "declare at most 8192",
+			   "too many actions");
+	check_duplicates(merge, profile);
+	return merge->report->count + merge->report->left_out > before ? SETTINGS_WRONG : 0;
+}
+
+static int load_profile(const struct merge *merge, const struct node *name, struct node **out_root)
+{
+	const struct expansion expansion = {.mem = merge->mem, .report = merge->report};
+	struct node expanded = *name;
+	int r = variables_expand(&expansion, &expanded);
+
+	if (r != 0 || expanded.is_refused)
+		return r != 0 ? r : SETTINGS_WRONG;
+	if (str_find(expanded.text, '.') < expanded.text.len ||
+	    str_find(expanded.text, '/') < expanded.text.len)
+		r = read_own_file(merge, &expanded, out_root);
+	else
+		r = read_built_in(merge, &expanded, out_root);
+	if (r != 0)
+		return r;
+	empty_sections_resolve(*out_root);
+	return check_shape(merge, *out_root);
+}
+
+/* Merging */
+
+/* `null` or `~`, also where it was read as an empty section. A missing value removes nothing. */
+static bool is_removal(const struct node *value)
+{
+	return value->is_plain && value->text.len && yaml_keyword(value->text, false) == JSON_NULL;
+}
+
+static void remove_key(struct node *map, const struct node *key)
+{
+	struct node *previous = NULL;
+
+	for (struct node *other = map->first; other != key; other = other->next)
+		previous = other;
+	node_remove(map, previous);
+}
+
+static void merge_map(struct node *map, struct node *base);
+
+/* Moves `base_key` into `map`, or merges their values. Recursion is bounded by the trees' depth. */
+static void merge_key(struct node *map, struct node *base_key)
+{
+	struct node *key = node_key(map, base_key->text);
+
+	if (!key) {
+		base_key->next = NULL;
+		base_key->is_inherited = true;
+		node_add(map, base_key);
+	} else if (is_removal(key->value)) {
+		remove_key(map, key);
+	} else if (key->value->kind == NODE_MAP && base_key->value->kind == NODE_MAP) {
+		merge_map(key->value, base_key->value);
+	}
+}
+
+static void merge_map(struct node *map, struct node *base)
+{
+	for (struct node *key = base ? base->first : NULL, *next; key; key = next) {
+		next = key->next;
+		merge_key(map, key);
+	}
+}
+
+/* Adds `name: text` unless the mapping has that name. */
+static int add_missing(const struct merge *merge, struct node *map, struct str name,
+		       struct str text)
+{
+	struct node *key;
+
+	if (node_key(map, name))
+		return 0;
+	key = node_new(merge->mem, NODE_SCALAR, map->place, name);
+	if (key)
+		key->value = node_new(merge->mem, NODE_SCALAR, map->place, text);
+	if (!key || !key->value)
+		return fail(FAIL_MEMORY);
+	node_add(map, key);
+	return 0;
+}
+
+/* A single value at the user's top level wins over the profile's. Lists apply side by side. */
+static bool is_set_at_top_level(const struct merge *merge, struct str name)
+{
+	const struct node *key = node_key(merge->root, name);
+
+	return key && key->value->kind == NODE_SCALAR;
+}
+
+static int take_upstream(const struct merge *merge, struct node *profile)
+{
+	static const char *const defaults[][2] = {{"client_mode", "transparent"},
+						  {"without_token", "generate"}};
+	const struct node *own = node_at(profile, "upstreams.default");
+	struct node *base = node_new(merge->mem, NODE_MAP, profile->place, STR(""));
+	const struct node *const sources[] = {own, profile};
+	int r = base ? 0 : fail(FAIL_MEMORY);
+
+	for (size_t i = 0; r == 0 && i < sizeof(sources) / sizeof(sources[0]); i++) {
+		for (const struct node *key = sources[i] ? sources[i]->first : NULL; key;
+		     key = key->next) {
+			struct node *copy;
+
+			if ((sources[i] == profile && !is_upstream_setting(key->text)) ||
+			    is_set_at_top_level(merge, key->text))
+				continue;
+			copy = node_new(merge->mem, NODE_SCALAR, key->place, key->text);
+			if (!copy)
+				return fail(FAIL_MEMORY);
+			copy->value = key->value;
+			node_add(base, copy);
+		}
+	}
+	for (size_t i = 0; r == 0 && i < sizeof(defaults) / sizeof(defaults[0]); i++) {
+		struct str name = str_from(defaults[i][0]);
+
+		if (is_upstream_setting(name) && !is_set_at_top_level(merge, name))
+			r = add_missing(merge, base, name, str_from(defaults[i][1]));
+	}
+	if (r == 0)
+		merge_map(merge->upstream->value, base);
+	return r;
+}
+
+/* The user's `actions`, created if it is missing. NULL without memory. */
+static struct node *user_actions(const struct merge *merge)
+{
+	struct node *actions = node_at(merge->root, "actions");
+
+	if (actions || add_missing(merge, merge->root, STR("actions"), STR("")) != 0)
+		return actions;
+	actions = node_at(merge->root, "actions");
+	actions->kind = NODE_MAP;
+	return actions;
+}
+
+/* Names and routes the profile's action for its upstream. */
+static int adopt_action(const struct merge *merge, struct node *key)
+{
+	struct str upstream = merge->upstream->text;
+	struct node *named = node_at(key->value, "upstream");
+
+	if (key->value->kind != NODE_MAP || str_equal(upstream, STR("default")))
+		return 0;
+	key->text = arena_printf(merge->mem, "%.*s.%.*s", STR_ARG(upstream), STR_ARG(key->text));
+	if (!key->text.at)
+		return fail(FAIL_MEMORY);
+	if (named)
+		named->text = upstream;
+	return add_missing(merge, key->value, STR("upstream"), upstream);
+}
+
+/* Fields that the user declares are meant to be enforced. */
+static void keep_validation(const struct node *own, struct node *inherited)
+{
+	const struct node *key = node_key(inherited, STR("if_invalid"));
+
+	if (key && (node_at(own, "fields") || node_at(own, "unknown_fields")))
+		remove_key(inherited, key);
+}
+
+static int take_actions(const struct merge *merge, struct node *actions)
+{
+	struct node *own;
+
+	if (!actions)
+		return 0;
+	own = user_actions(merge);
+	if (!own)
+		return FAIL_MEMORY;
+	if (own->kind != NODE_MAP || own->count > SETTINGS_ACTIONS_MAX)
+		return 0; /* reading the section reports it */
+	for (struct node *key = actions->first; key; key = key->next) {
+		const struct node *override;
+		int r = adopt_action(merge, key);
+
+		if (r != 0)
+			return r;
+		override = node_key(own, key->text);
+		if (override)
+			keep_validation(override->value, key->value);
+	}
+	merge_map(own, actions);
+	return 0;
+}

@@ -1,0 +1,18 @@
+profiles = [
+  'gitea',
+]
+profile_files = []
+foreach name : profiles
+  profile_files += files('../../../profiles/' + name + '.yaml')
+endforeach
+
+sources += custom_target('profiles',
+  input: profile_files,
+  output: 'profile_texts.h',
+  command: [files('../../../tools/embed-text'), '@INPUT@'],
+  capture: true)
+
+sources += files(
+  'catalog.c',
+  'merge.c',
+  'precedence.c')

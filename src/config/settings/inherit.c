@@ -1,0 +1,43 @@
+/*
+ * Settings that an upstream inherits from the top level. They are resolved once the whole file has
+ * been read, so that request handling only has to look at the upstream.
+ */
+#include "config/settings/table.h"
+
+#include "base/err.h"
+
+static int add_routes(struct arena *mem, struct route_list *list, const struct route_list *more)
+{
+	struct settings_route *routes;
+
+	if (more->count == 0)
+		return 0;
+	routes = arena_alloc(mem, (list->count + more->count) * sizeof(*routes));
+	if (!routes)
+		return fail(FAIL_MEMORY);
+	memcpy(routes, more->routes, more->count * sizeof(*routes));
+	for (size_t i = 0; i < list->count; i++)
+		routes[more->count + i] = list->routes[i];
+	*list = (struct route_list){routes, list->count + more->count};
+	return 0;
+}
+
+int upstreams_inherit(struct reading *reading)
+{
+	struct settings *settings = reading->settings;
+	const struct node *upstreams = node_at(reading->root, "upstreams");
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < settings->upstream_count; i++) {
+		struct settings_upstream *upstream = &settings->upstreams[i];
+		const struct node *key = node_key(upstreams, upstream->name);
+		const struct node *map = key ? key->value : NULL;
+
+		if (!node_at(map, "client_mode"))
+			upstream->client_mode = settings->client_mode;
+		r = add_routes(&settings->mem, &upstream->reads, &settings->reads);
+		if (r == 0)
+			r = add_routes(&settings->mem, &upstream->graphql, &settings->graphql);
+	}
+	return r;
+}
