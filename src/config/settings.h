@@ -77,6 +77,18 @@ struct settings_url {
 	struct str target;    /* token_url and notify.url: the path and query exactly as written */
 };
 
+enum settings_notify_format {
+	SETTINGS_NOTIFY_WEBHOOK,
+	SETTINGS_NOTIFY_SLACK,
+	SETTINGS_NOTIFY_NTFY
+};
+
+enum settings_notify_event {
+	SETTINGS_NOTIFY_APPROVALS = 1,
+	SETTINGS_NOTIFY_UNKNOWN = 2,
+	SETTINGS_NOTIFY_RESTORE = 4,
+};
+
 enum settings_credential_as {
 	SETTINGS_AS_BEARER,
 	SETTINGS_AS_BASIC,
@@ -267,13 +279,22 @@ struct settings {
 	} outbox;
 
 	struct {
-		struct settings_url url; /* who is told of approvals; empty: nobody */
-		struct str secret_file;	 /* what that is signed with */
-		struct str ca_file;	 /* PEM roots to trust; empty: the system's */
-		int64_t timeout_ms;	 /* of one telling */
-		struct str *secrets;	 /* raw keys of that file, where files may be looked at */
+		struct settings_url url; /* empty: no notifications. Its path may be a secret */
+		int format;		 /* enum settings_notify_format */
+		struct text_list event_names; /* as written */
+		unsigned events;	      /* enum settings_notify_event */
+		int64_t unknown_after_ms;     /* how long reconciliation may take unreported */
+		struct str token_file;	/* ntfy: its access token, which goes into `secrets` */
+		struct str secret_file; /* what that is signed with */
+		struct str ca_file;	/* PEM roots to trust; empty: the system's */
+		int64_t timeout_ms;	/* of one telling */
+		struct str *secrets;	/* raw keys of that file, where files may be looked at */
 		size_t secret_count;
 	} notify;
+
+	struct {
+		bool requests; /* store and show a preview of an unknown operation's request */
+	} preview;
 
 	struct {
 		struct settings_url url; /* where people find the console; or empty */

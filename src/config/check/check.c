@@ -182,37 +182,6 @@ static void check_outbox(struct reading *reading)
 		   "outbox.first_pause is longer than max_pause");
 }
 
-/* Whoever is told must be able to know that it was this gate. */
-static void check_notify(struct reading *reading)
-{
-	bool has_url = is_given(reading, "notify.url");
-	bool has_secret = is_given(reading, "notify.secret_file");
-
-	if (has_url && !has_secret)
-		report_add(reading->report, find_place(reading, "notify.url"),
-			   "add notify.secret_file, a file that contains whsec_ followed by base64",
-			   "notify.url requires a signing secret");
-	if (has_secret && !has_url)
-		report_add(reading->report, find_place(reading, "notify.secret_file"),
-			   "add notify.url, or remove notify.secret_file",
-			   "notify.secret_file has no effect without notify.url");
-}
-
-static int read_notify_secrets(struct reading *reading)
-{
-	struct settings *settings = reading->settings;
-	struct rule_inbox inbox = {0};
-	int r;
-
-	if (!settings->notify.secret_file.len)
-		return 0;
-	r = check_secret_file(reading, find_place(reading, "notify.secret_file"),
-			      settings->notify.secret_file.at, &inbox);
-	settings->notify.secrets = inbox.secrets;
-	settings->notify.secret_count = inbox.secret_count;
-	return r;
-}
-
 static void check_master_key(struct reading *reading)
 {
 	static const char *const names[] = {"master_key.file", "master_key.credential",
@@ -376,7 +345,7 @@ int check_settings(struct reading *reading)
 	if (!reading->may_look)
 		return 0;
 	check_files(reading);
-	return read_notify_secrets(reading);
+	return check_notify_secrets(reading);
 }
 
 static void check_client_certificate(struct reading *reading, struct settings_upstream *upstream,

@@ -408,9 +408,38 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_ENDPOINT,
 	 .at = IN(notify.url),
 	 .example = "https://chat.example.com/hooks/approvals",
-	 .help = "Webhook URL that is notified when an approval is requested or decided. The "
-		 "JSON POST is signed according to Standard Webhooks and retried with backoff. A "
-		 "notification does not authorize its receiver to approve."},
+	 .help = "Where notifications are posted: your own webhook, a Slack incoming webhook or an "
+		 "ntfy topic. Deliveries are retried with backoff. A notification does not "
+		 "authorize its receiver to approve or resolve."},
+	{.name = "notify.format",
+	 .kind = KIND_CHOICE,
+	 .at = IN(notify.format),
+	 .default_value = "webhook",
+	 .range = "webhook | slack | ntfy",
+	 .help = "`webhook` posts one JSON event at a time, signed according to Standard Webhooks. "
+		 "`slack` and `ntfy` post a readable message with a link to the console, and "
+		 "summarize a burst in one message."},
+	{.name = "notify.events",
+	 .kind = KIND_WORDS,
+	 .at = IN(notify.event_names),
+	 .example = "[approvals, unknown, restore]",
+	 .help = "What to report: approval requests, unknown outcomes that reconciliation cannot "
+		 "settle, and restore holds. Defaults to all three for slack and ntfy, and to "
+		 "approvals for a webhook."},
+	{.name = "notify.unknown_after",
+	 .kind = KIND_DURATION,
+	 .at = IN(notify.unknown_after_ms),
+	 .default_value = "2m",
+	 .range = "10ms to 24h",
+	 .help = "How long reconciliation may try, after probe.settle, before an unknown outcome "
+		 "is "
+		 "reported. An outcome that cannot be reconciled is reported at once."},
+	{.name = "notify.token_file",
+	 .kind = KIND_PATH,
+	 .at = IN(notify.token_file),
+	 .example = "/etc/counterfoil/ntfy.token",
+	 .help = "File with an ntfy access token for a protected topic, readable only by its "
+		 "owner."},
 	{.name = "notify.secret_file",
 	 .kind = KIND_PATH,
 	 .at = IN(notify.secret_file),
@@ -428,12 +457,19 @@ static const struct setting general_rows[] = {
 	 .at = IN(notify.timeout_ms),
 	 .default_value = "10s",
 	 .range = "10ms to 5m",
-	 .help = "Timeout for one webhook delivery."},
+	 .help = "Timeout for one delivery."},
 	{.name = "console.url",
 	 .kind = KIND_URL,
 	 .at = IN(console.url),
 	 .example = "https://gate.example.com:8081",
 	 .help = "Public URL of the admin console, used for links in notifications."},
+	{.name = "preview.requests",
+	 .kind = KIND_BOOL,
+	 .at = IN(preview.requests),
+	 .default_value = "true",
+	 .help = "Show operators the request of an operation whose outcome is unknown. The preview "
+		 "is bounded, has credential-like values masked, is encrypted at rest and is "
+		 "purged with the operation."},
 
 	{.name = "limits.max_body",
 	 .kind = KIND_SIZE,

@@ -396,6 +396,9 @@ void check_credential_headers(struct reading *reading);
 int check_accounts(struct reading *reading);
 /* `audit`; also brings its URLs into one spelling. 0 or FAIL_MEMORY. */
 int check_audit(struct reading *reading);
+/* `notify`; also selects its events. The second reads its secret file: 0 or FAIL_MEMORY. */
+void check_notify(struct reading *reading);
+int check_notify_secrets(struct reading *reading);
 /* `store`; also selects the engine and computes shared_digest. */
 void check_store(struct reading *reading);
 
