@@ -11,6 +11,7 @@
 #include "core/command/command_internal.h"
 
 #include "base/err.h"
+#include "base/terminal.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -165,22 +166,28 @@ static bool spell(const struct spot *spot, struct arena *mem, struct str *out_po
 /* Written in `quote` if it is not NUL; always with the NUL, three dots where it was cut. */
 static void show(struct str text, char quote, char out[SHOWN_SIZE])
 {
-	size_t shown = text.len > SHOWN_CHARACTERS ? SHOWN_CHARACTERS : text.len, len = 0;
+	const char quotes[] = {quote, '\0'};
+	size_t taken = 0;
+	struct buf shown;
 
-	if (quote)
-		out[len++] = quote;
-	for (size_t i = 0; i < shown; i++) {
-		char c = text.at[i];
+	buf_init(&shown, SHOWN_SIZE);
+	for (size_t count = 0; taken < text.len && count < SHOWN_CHARACTERS; count++) {
+		size_t before = shown.len, len = 1;
 
-		out[len++] = (char)(c < 0x20 || c > 0x7e || c == '"' ? '?' : c);
+		while (taken + len < text.len && len < 4 && (text.at[taken + len] & 0xc0) == 0x80)
+			len++;
+		if (text.at[taken] == '"')
+			buf_append_byte(&shown, '\\');
+		terminal_append(&shown, str_of(text.at + taken, len));
+		if (shown.is_spoiled || shown.len > SHOWN_SIZE - sizeof("\"...\"")) {
+			shown.len = before;
+			break;
+		}
+		taken += len;
 	}
-	if (shown < text.len) {
-		memcpy(out + len, "...", 3);
-		len += 3;
-	}
-	if (quote)
-		out[len++] = quote;
-	out[len] = '\0';
+	snprintf(out, SHOWN_SIZE, "%s%.*s%s%s", quotes, (int)shown.len, shown.len ? shown.at : "",
+		 taken < text.len ? "..." : "", quotes);
+	buf_fini(&shown);
 }
 
 void fault_show_text(struct str text, char out[SHOWN_SIZE])

@@ -422,7 +422,7 @@ static void test_unknown(void **state)
 	expect_fault(&trial, "{\"colour\":1}", "/colour",
 		     "Unknown field \"colour\"; allowed fields: priority, title.");
 	expect_fault(&trial, "{\"\\u001b[31m\\u202e\":1}", "/\x1b[31m\xe2\x80\xae",
-		     "Unknown field \"?[31m???\";");
+		     "Unknown field \"\\x1b[31m\\u202e\";");
 	trial.action.keeps_unknown = true;
 	expect_command(&trial, "{\"colour\":{\"b\":1.0,\"a\":null},\"title\":\"x\"}",
 		       "{\"colour\":{\"a\":null,\"b\":1},\"title\":\"x\"}");
