@@ -7,13 +7,19 @@
  */
 #include "cli/command.h"
 
+#include "base/env.h"
 #include "base/terminal.h"
+#include "cli/aliases.h"
 #include "cli/suggest.h"
+#include "config/settings/values.h"
+#include "core/command/timestamp.h"
 
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <string.h>
+
+enum { LEADING_MAX = 16, TIME_MEMORY = 4096 };
 
 static void print_option(const struct command_option *option, FILE *out);
 
@@ -36,6 +42,24 @@ static const struct command *find_own(const struct command *parent, const char *
 			return parent->commands[i];
 	}
 	return NULL;
+}
+
+static const struct command *find_named(const struct command *parent, const char *name)
+{
+	const struct command *found = strcmp(parent->name, name) == 0 ? parent : NULL;
+
+	for (size_t i = 0; !found && parent->commands && parent->commands[i]; i++)
+		found = find_named(parent->commands[i], name);
+	return found;
+}
+
+static const struct command *find_next(const struct command *root, const struct command *parent,
+				       const char *word)
+{
+	const struct command *own = find_own(parent, word);
+	const char *name = alias_of_command(parent->name, word);
+
+	return own || !name ? own : find_named(root, name);
 }
 
 /* A misplaced argument may be a store URL with its password. */
@@ -75,7 +99,7 @@ const struct command *command_find(const struct command *root, size_t count,
 	const struct command *command = root;
 
 	for (size_t i = 0; i < count; i++) {
-		const struct command *own = find_own(command, words[i]);
+		const struct command *own = find_next(root, command, words[i]);
 
 		if (!own) {
 			no_such_command(command, words[i]);
@@ -105,22 +129,37 @@ static int no_such_option(const struct command *command, const char *word, size_
 	return EXIT_USAGE;
 }
 
+static struct str name_of(const char *word)
+{
+	return str_of(word, strcspn(word, "="));
+}
+
+static size_t find_named_option(const struct command *command, struct str name)
+{
+	const char *usual = alias_of_option(name);
+
+	for (size_t i = 0; i < command->option_count; i++) {
+		const struct command_option *option = &command->options[i];
+
+		if (str_equal(name, str_from(option->name)) ||
+		    (option->alias && str_equal(name, str_from(option->alias))))
+			return i;
+	}
+	return usual ? find_named_option(command, str_from(usual)) : command->option_count;
+}
+
 /* The option that a word begins with, and where its value starts in the word, if it does. */
 static size_t find_option(const struct command *command, const char *word, const char **out_value)
 {
-	size_t name_len = strcspn(word, "="), i;
+	struct str name = name_of(word);
 
-	for (i = 0; i < command->option_count; i++) {
-		const struct command_option *option = &command->options[i];
-
-		*out_value = word[name_len] ? word + name_len + 1 : NULL;
-		if (strlen(option->name) == name_len && memcmp(option->name, word, name_len) == 0)
-			break;
+	for (size_t i = 0; i < command->option_count; i++) {
 		*out_value = word[1] && word[2] ? word + 2 : NULL;
-		if (option->letter && word[1] == option->letter)
-			break;
+		if (command->options[i].letter && word[1] == command->options[i].letter)
+			return i;
 	}
-	return i;
+	*out_value = word[name.len] ? word + name.len + 1 : NULL;
+	return find_named_option(command, name);
 }
 
 static int keep_value(struct command_call *call, size_t i, const char *value)
@@ -151,6 +190,14 @@ const char *command_next_value(const struct command_call *call, size_t option, s
 	return NULL;
 }
 
+static int read_operand(struct command_call *call, const char *word)
+{
+	if (call->operand_count == call->command->operands_max)
+		return command_misused(call->command, "unexpected argument \"%s\"", quotable(word));
+	call->operands[call->operand_count++] = word;
+	return 0;
+}
+
 /*
  * One option at words[*at]; *at is left on its last word. 0, or the exit status after a
  * message.
@@ -162,6 +209,8 @@ static int read_option(struct command_call *call, int count, char *const *words,
 	size_t i = find_option(command, word, &value);
 	const struct command_option *option = &command->options[i];
 
+	if (alias_is_operand(command->name, name_of(word)) && (value || *at + 1 < count))
+		return read_operand(call, value ? value : words[++*at]);
 	if (i == command->option_count)
 		return no_such_option(command, word, strcspn(word, "="));
 	if (!option->value)
@@ -173,14 +222,6 @@ static int read_option(struct command_call *call, int count, char *const *words,
 		return command_misused(command, "%s needs a value: %s %s", option->name,
 				       option->name, option->value);
 	return keep_value(call, i, value);
-}
-
-static int read_operand(struct command_call *call, const char *word)
-{
-	if (call->operand_count == call->command->operands_max)
-		return command_misused(call->command, "unexpected argument \"%s\"", quotable(word));
-	call->operands[call->operand_count++] = word;
-	return 0;
 }
 
 /* The whole line. 0, or the exit status after a message. */
@@ -221,7 +262,27 @@ static bool asks_for_help(int count, char *const *words)
 	return false;
 }
 
-static int run_itself(const struct command *command, int count, char *const *words)
+/* The options that select a gateway and stand before the last word of the command's name. */
+struct leading {
+	char *words[LEADING_MAX];
+	int count;
+};
+
+static int read_leading(struct command_call *call, const struct leading *leading)
+{
+	int r = 0;
+
+	/* Its --data is the request body. */
+	if (leading->count && strcmp(call->command->name, "call") == 0)
+		return command_misused(call->command, "call takes a URL, not %.*s before its name",
+				       STR_ARG(name_of(leading->words[0])));
+	for (int at = 0; r == 0 && at < leading->count; at++)
+		r = read_option(call, leading->count, leading->words, &at);
+	return r;
+}
+
+static int run_itself(const struct command *command, const struct leading *leading, int count,
+		      char *const *words)
 {
 	struct command_call call = {.command = command};
 	int r;
@@ -230,19 +291,15 @@ static int run_itself(const struct command *command, int count, char *const *wor
 		command_help(command, stdout);
 		return EXIT_DONE;
 	}
-	r = read_line(&call, count, words);
+	r = read_leading(&call, leading);
+	if (r == 0)
+		r = read_line(&call, count, words);
 	return r != 0 ? r : command->run(&call);
 }
 
-/* A command that has commands. */
+/* A command that only has commands, none of which was named. */
 static int run_group(const struct command *group, int count, char *const *words)
 {
-	const struct command *own = count ? find_own(group, words[0]) : NULL;
-
-	if (own)
-		return command_run(own, count - 1, words + 1);
-	if (group->run)
-		return run_itself(group, count, words);
 	if (count == 0) {
 		command_help(group, stderr);
 		return EXIT_USAGE;
@@ -259,8 +316,27 @@ static int run_group(const struct command *group, int count, char *const *words)
 
 int command_run(const struct command *command, int count, char *const *words)
 {
-	return command->commands ? run_group(command, count, words)
-				 : run_itself(command, count, words);
+	const struct command *root = command;
+	struct leading leading = {0};
+
+	while (count) {
+		const struct command *next = find_next(root, command, words[0]);
+		int taken = next || strchr(words[0], '=') ? 1 : 2;
+
+		if (next) {
+			command = next;
+		} else if (!command->run && alias_is_global(name_of(words[0])) && taken <= count &&
+			   leading.count + taken <= LEADING_MAX) {
+			for (int i = 0; i < taken; i++)
+				leading.words[leading.count++] = words[i];
+		} else {
+			break;
+		}
+		count -= taken;
+		words += taken;
+	}
+	return command->run ? run_itself(command, &leading, count, words)
+			    : run_group(command, count, words);
 }
 
 /* -- texts ------------------------------------------------------------------------- */
@@ -367,4 +443,30 @@ bool command_read_operation(const struct command *command, const char *text,
 	}
 	operation_id_write(&id, out_id);
 	return true;
+}
+
+bool command_read_time(const struct command_call *call, size_t option, char room[COMMAND_TIME_SIZE],
+		       const char **out_time)
+{
+	const char *text = *out_time = call->options[option];
+	int64_t now_ms = env_wall_ms(&env_machine), ago_ms;
+	struct str instant;
+	struct arena mem;
+	bool is_time;
+
+	arena_init(&mem, TIME_MEMORY);
+	is_time = !text || timestamp_read(str_from(text), &mem, &instant) == 0;
+	arena_fini(&mem);
+	if (is_time)
+		return true;
+	if (value_duration(str_from(text), &ago_ms)) {
+		time_format(ago_ms < now_ms ? now_ms - ago_ms : 1, room);
+		*out_time = room;
+		return true;
+	}
+	command_misused(call->command,
+			"invalid time \"%s\": use the form 2026-01-31T09:00:00Z, or a duration "
+			"before now such as 1h",
+			text);
+	return false;
 }

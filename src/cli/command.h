@@ -38,6 +38,7 @@ struct command_option {
 	bool is_list;	   /* it may be given again: command_next_value() has them all */
 	char letter;	   /* 'H': -H is the same; 0: it has no short form */
 	bool may_be_empty; /* "" is a value, too */
+	const char *alias; /* another name that help does not list; or NULL */
 };
 
 struct command;
@@ -78,6 +79,14 @@ struct command {
 /* Understand `words` (those after the command's own) and run it. Returns the exit status. */
 int command_run(const struct command *command, int count, char *const *words);
 
+/*
+ * An option's value as an RFC 3339 time: the value itself, or that of a duration such as 1h before
+ * now. NULL if the option is not given. False, after a message, if it is neither.
+ */
+enum { COMMAND_TIME_SIZE = 25 };
+bool command_read_time(const struct command_call *call, size_t option, char room[COMMAND_TIME_SIZE],
+		       const char **out_time);
+
 /* The command that `words` lead to from `root`; NULL, with a message, when there is none. */
 const struct command *command_find(const struct command *root, size_t count,
 				   const char *const *words);
@@ -108,6 +117,7 @@ extern const struct command command_mcp;
 extern const struct command command_mcp_install; /* of mcp */
 extern const struct command command_mcp_uninstall;
 extern const struct command command_console;
+extern const struct command command_status;
 extern const struct command command_backup;
 extern const struct command command_restore;
 extern const struct command command_sandbox;

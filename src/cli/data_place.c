@@ -25,7 +25,9 @@ int data_place_find(const char *config, const char *data, struct data_place *out
 {
 	int r;
 
-	*out = (struct data_place){.data = local_default_directory("counterfoil-data")};
+	if (!config && !data)
+		data = local_default_directory(&config);
+	*out = (struct data_place){.data = "counterfoil-data"};
 	r = config ? load(config, out) : EXIT_DONE;
 	if (r != EXIT_DONE)
 		return r;

@@ -2,12 +2,24 @@
 #include "cli/local_gateway.h"
 
 #include "cli/command.h"
+#include "config/settings.h"
 #include "store/store.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
+
+#define SERVICE_CONFIG	  "/etc/counterfoil/gate.yaml"
+#define SERVICE_DIRECTORY "/var/lib/counterfoil"
+
+const char *local_named_directory(void)
+{
+	const char *named = getenv("COUNTERFOIL_DATA");
+
+	return named && named[0] ? named : NULL;
+}
 
 /* XDG_STATE_HOME is ignored: MCP clients remove it from a server's environment. */
 const char *local_user_directory(void)
@@ -16,19 +28,75 @@ const char *local_user_directory(void)
 	static char path[PATH_MAX];
 	size_t len = sizeof(path) - sizeof(suffix);
 
+	if (local_named_directory())
+		return local_named_directory();
 	if (uv_os_homedir(path, &len) != 0 || path[0] != '/')
 		return NULL;
 	memcpy(path + len, suffix, sizeof(suffix));
 	return path;
 }
 
-const char *local_default_directory(const char *usual)
+static bool is_absent(const char *directory, const char *name)
 {
-	const char *user = local_user_directory();
+	char path[PATH_MAX];
 
-	return user && access(usual, F_OK) != 0 && errno == ENOENT && access(user, F_OK) == 0
-		       ? user
-		       : usual;
+	snprintf(path, sizeof(path), "%s/%s", directory, name);
+	return access(path, F_OK) != 0 && errno == ENOENT;
+}
+
+/* The configuration may need variables or files that only the service has. */
+static const char *service_directory(const char **out_config)
+{
+	static char path[PATH_MAX];
+	struct settings *settings = NULL;
+	struct settings_report report;
+
+	if (access(SERVICE_CONFIG, F_OK) != 0 && errno == ENOENT)
+		return NULL;
+	snprintf(path, sizeof(path), "%s", SERVICE_DIRECTORY);
+	settings_report_init(&report);
+	if (settings_load(SERVICE_CONFIG, NULL, &settings, &report) == 0) {
+		bool is_absolute = settings->data.at[0] == '/';
+
+		snprintf(path, sizeof(path), "%s%s", is_absolute ? "" : SERVICE_DIRECTORY "/",
+			 settings->data.at);
+		*out_config = is_absolute ? SERVICE_CONFIG : NULL;
+	}
+	settings_free(settings);
+	settings_report_fini(&report);
+	return is_absent(path, "keys") ? NULL : path;
+}
+
+static const char *announce(const char *data)
+{
+	char path[PATH_MAX];
+
+	command_message("using the gateway in %s", realpath(data, path) ? path : data);
+	return data;
+}
+
+const char *local_default_directory(const char **out_config)
+{
+	const char *user = local_user_directory(), *service, *config = NULL;
+
+	*out_config = NULL;
+	if (local_named_directory())
+		return local_named_directory();
+	if (!is_absent(LOCAL_DIRECTORY, "."))
+		return announce(LOCAL_DIRECTORY);
+	if (user && is_absent(user, "."))
+		user = NULL;
+	service = service_directory(&config);
+	if (service && access(service, R_OK | X_OK) != 0) {
+		command_message(
+			"the system service's data in %s is not readable; use sudo to reach "
+			"that gateway",
+			service);
+	} else if (service && (!user || !is_absent(service, "gate.json"))) {
+		*out_config = config;
+		return announce(service);
+	}
+	return user ? announce(user) : NULL;
 }
 
 int local_make_directory(const char *data)

@@ -4,11 +4,20 @@
 
 #include "mcp/process/attach.h"
 
-/* The per-user data directory, which may not exist; NULL without a home directory. */
+#define LOCAL_DIRECTORY "./counterfoil-data"
+
+/* The value of COUNTERFOIL_DATA; NULL if it is unset or empty. */
+const char *local_named_directory(void);
+
+/* That, or else the per-user data directory. It may not exist. NULL without a home directory. */
 const char *local_user_directory(void);
 
-/* `usual`, unless it is absent and the per-user directory exists. */
-const char *local_default_directory(const char *usual);
+/*
+ * The data directory of a command that was given none: the named one, or else the first in use of
+ * LOCAL_DIRECTORY, the packaged service's and the per-user one, which is then named on stderr. NULL
+ * if none is. *out_config is the packaged service's configuration if it applies, or NULL.
+ */
+const char *local_default_directory(const char **out_config);
 
 /* The functions below return an exit status, after printing any error. */
 

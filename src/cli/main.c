@@ -45,25 +45,10 @@ static const struct command command_help_row = {
 
 /* In the order of `counterfoil help`. */
 static const struct command *const commands[] = {
-	&command_serve,
-	&command_mcp,
-	&command_console,
-	&command_sandbox,
-	&command_call,
-	&command_op,
-	&command_approve,
-	&command_deny,
-	&command_key,
-	&command_secret,
-	&command_audit,
-	&command_vault,
-	&command_store,
-	&command_backup,
-	&command_restore,
-	&command_drill,
-	&command_config,
-	&command_help_row,
-	NULL,
+	&command_serve,	  &command_mcp,	  &command_console, &command_status,   &command_sandbox,
+	&command_call,	  &command_op,	  &command_approve, &command_deny,     &command_key,
+	&command_secret,  &command_audit, &command_vault,   &command_store,    &command_backup,
+	&command_restore, &command_drill, &command_config,  &command_help_row, NULL,
 };
 
 static const struct command root = {
@@ -123,7 +108,8 @@ int main(int count, char **words)
 		return EXIT_NOT_SO;
 	if (count > 1 && strcmp(words[0], MCP_SUPERVISOR_NAME) == 0)
 		mcp_supervisor_main(words + 1);
-	if (count == 2 && (strcmp(words[1], "--version") == 0 || strcmp(words[1], "-V") == 0))
+	if (count == 2 && (strcmp(words[1], "--version") == 0 || strcmp(words[1], "-V") == 0 ||
+			   strcmp(words[1], "version") == 0))
 		return flush(print_version());
 	/* libcurl would write the secrets of TLS sessions into the file that it names. */
 	unsetenv("SSLKEYLOGFILE");

@@ -1,4 +1,5 @@
 cli_sources = files(
+  'aliases.c',
   'command.c',
   'data_place.c',
   'local_gateway.c',

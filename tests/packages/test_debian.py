@@ -22,6 +22,17 @@ def test_a_write_executes_once_across_a_crash(gate, upstream):
         '--vkey', (gate.data / 'keys/audit.vkey').read_text().strip(), cwd='/')
 
 
+def test_commands_find_the_services_gateway(gate, tmp_path):
+    # Shows that a command without --data reads the packaged configuration.
+    config = pathlib.Path('/etc/counterfoil/gate.yaml')
+    operation = gate.post('/charges', 'order-2').operation
+    run(*AS_ROOT, 'sed', '--in-place=.packaged', f's|^data: .*|data: {gate.data}|', config)
+    try:
+        assert operation in run('/usr/bin/counterfoil', 'op', 'list', cwd=tmp_path)
+    finally:
+        run(*AS_ROOT, 'mv', f'{config}.packaged', config)
+
+
 def test_the_service_user_owns_private_data(installed):
     data = pathlib.Path('/var/lib/counterfoil')
     assert (data.owner(), data.stat().st_mode & 0o777) == ('counterfoil', 0o700)

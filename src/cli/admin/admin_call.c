@@ -2,9 +2,8 @@
 #include "cli/admin/admin_call.h"
 
 #include "base/terminal.h"
-#include "core/command/timestamp.h"
 
-enum { TABLE_BYTES_MAX = 4 * 1024 * 1024, OUTPUT_MAX = 32 * 1024 * 1024, TIME_MEMORY = 4096 };
+enum { TABLE_BYTES_MAX = 4 * 1024 * 1024, OUTPUT_MAX = 32 * 1024 * 1024 };
 
 int admin_call(const struct command_call *call, const char *method, struct str target,
 	       struct str body, admin_print *print)
@@ -84,23 +83,6 @@ int admin_ask_kept(struct admin_client *client, const char *method, struct str t
 		return EXIT_DONE;
 	command_message("the result is too large; narrow the selection");
 	return EXIT_NOT_SO;
-}
-
-bool admin_check_time(const struct command_call *call, int option)
-{
-	const char *text = call->options[option];
-	struct str instant;
-	struct arena mem;
-	bool is_valid;
-
-	arena_init(&mem, TIME_MEMORY);
-	is_valid = !text || timestamp_read(str_from(text), &mem, &instant) == 0;
-	arena_fini(&mem);
-	if (!is_valid)
-		(void)command_misused(call->command,
-				      "invalid time \"%s\": use the form 2026-01-31T09:00:00Z",
-				      text);
-	return is_valid;
 }
 
 void admin_print_buf(struct buf *out)

@@ -38,7 +38,4 @@ int admin_print_document(const struct buf *json);
 int admin_ask_kept(struct admin_client *client, const char *method, struct str target,
 		   struct str body);
 
-/* False, after a message, if the option is given and is not an RFC 3339 time. */
-bool admin_check_time(const struct command_call *call, int option);
-
 #endif

@@ -24,8 +24,6 @@ enum { DEPTH_MORE = 8 }; /* answers stand around a command that is as deep as on
 
 #define KEY_VARIABLE "COUNTERFOIL_KEY"
 
-static const char default_data[] = "./counterfoil-data";
-
 static const char *option(const struct command_call *call, size_t which)
 {
 	return call->options[call->command->option_count - ADMIN_OPTION_COUNT + which];
@@ -40,10 +38,9 @@ int admin_wants_json(const struct command_call *call)
 
 static int no_gate_here(const char *data)
 {
-	command_message(
-		"no gateway is running on %s (gate.json not found); specify its data directory "
-		"with --data DIR or --config FILE, or its admin listener with --admin URL",
-		data);
+	command_message("no gateway is running on %s; specify its data directory with --data DIR, "
+			"COUNTERFOIL_DATA or --config FILE, or its admin listener with --admin URL",
+			data);
 	return EXIT_NOT_SO;
 }
 
@@ -254,12 +251,14 @@ int admin_client_open(struct admin_client *client, const struct command_call *ca
 	if (config && data.at)
 		return command_misused(call->command, "--data and --config both name the data "
 						      "directory; give one of them");
+	/* The admin token of a gateway that was only found must not be sent to another one. */
+	if (!config && !data.at)
+		data = str_from(client->url.at ? local_named_directory()
+					       : local_default_directory(&config));
 	if (config)
 		r = read_settings(client, config, &data);
-	/* The per-user gateway's admin token must not be sent to another gateway. */
-	if (r == EXIT_DONE && !data.at)
-		data = str_from(client->url.at ? default_data
-					       : local_default_directory(default_data));
+	if (!data.at)
+		data = STR(LOCAL_DIRECTORY);
 	if (r == EXIT_DONE && !client->url.at)
 		r = local_gateway_resume(data.at);
 	if (r == EXIT_DONE && !client->url.at)

@@ -33,9 +33,9 @@ enum {
 
 /* The options that say where the gate is; a command puts them at the end of its own. */
 #define ADMIN_OPTIONS                                                                              \
-	{"--data", "DIR", "data directory (default ./counterfoil-data)"},                          \
+	{"--data", "DIR", "data directory (default: see counterfoil help status)"},                \
 		{"--config", "FILE", "use the data directory of this configuration"},              \
-		{"--admin", "URL", "admin listener URL (default: from DIR/gate.json)"},            \
+		{"--admin", "URL", "admin listener URL (default: read from DIR)"},                 \
 		{"--key-file", "FILE",                                                             \
 		 "private file with an API key (default: COUNTERFOIL_KEY,\n"                       \
 		 "then DIR/admin-token)"},                                                         \

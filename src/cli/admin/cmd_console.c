@@ -2,29 +2,31 @@
 #include "cli/command.h"
 #include "cli/local_gateway.h"
 
-#include <unistd.h>
-
 enum { OPTION_DATA };
 
 static const struct command_option options[] = {
-	{"--data", "DIR",
-	 "data directory (default ./counterfoil-data if it exists,\n"
-	 "else ~/.local/state/counterfoil/gate)"},
+	{"--data", "DIR", "data directory (default: see counterfoil help status)"},
 };
 
 static int run(const struct command_call *call)
 {
-	struct mcp_attach attach = {.data = "counterfoil-data", .hello.purpose = MCP_CONSOLE_LINK};
-	const char *user = local_user_directory();
+	struct mcp_attach attach = {.data = call->options[OPTION_DATA],
+				    .hello.purpose = MCP_CONSOLE_LINK};
+	const char *user = local_named_directory() ? NULL : local_user_directory(), *config;
 	int status = EXIT_DONE;
 
-	if (call->options[OPTION_DATA]) {
-		attach.data = call->options[OPTION_DATA];
-	} else if (user && access(attach.data, F_OK) != 0) {
+	if (!attach.data)
+		attach.data = local_default_directory(&config);
+	if (!attach.data && user) {
+		command_message("no gateway was found, so this starts an empty one in %s; select "
+				"another with --data DIR or COUNTERFOIL_DATA",
+				user);
 		attach.data = user;
-		attach.may_start = true;
 		status = local_make_directory(user);
 	}
+	if (!attach.data)
+		attach.data = LOCAL_DIRECTORY;
+	attach.may_start = attach.data == user;
 	/* Never open the directory of a stopped `serve`: its settings are unknown. */
 	attach.may_start |= mcp_background_config(attach.data, &attach.hello);
 	if (status == EXIT_DONE)

@@ -3,4 +3,5 @@ cli_sources += files(
   'admin_client.c',
   'cmd_console.c',
   'cmd_key.c',
-  'cmd_secret.c')
+  'cmd_secret.c',
+  'cmd_status.c')

@@ -234,6 +234,13 @@ static bool is_data_directory(const char *path)
 	return contains(path, "audit") && !contains(path, "checkpoint") && !contains(path, "tile");
 }
 
+static const char *default_directory(void)
+{
+	const char *config, *data = local_default_directory(&config);
+
+	return data ? data : "counterfoil-data";
+}
+
 static int verify_all(const struct command_call *call, struct verify_order *order)
 {
 	const char *state = call->options[VERIFY_STATE];
@@ -248,8 +255,7 @@ static int verify_all(const struct command_call *call, struct verify_order *orde
 		snprintf(path, sizeof(path), "%s%s", call->operands[0],
 			 is_data_directory(call->operands[0]) ? "/audit" : "");
 	else
-		snprintf(path, sizeof(path), "%s/audit",
-			 state ? state : local_default_directory("counterfoil-data"));
+		snprintf(path, sizeof(path), "%s/audit", state ? state : default_directory());
 	status = verify(path, order, is_json);
 	if (!state)
 		return status;

@@ -52,7 +52,8 @@ static const struct command_option show_options[] = {
 	{"--reference", "R", "filter by upstream resource ID"},
 	{"--fingerprint", "F", "filter by request fingerprint"},
 	{"--event", "E", "filter by event: attempted, sent, completed, replayed, …"},
-	{"--since", "TIME", "only entries at or after this time (RFC 3339)"},
+	{"--since", "TIME",
+	 "only entries at or after this time (RFC 3339), or within\na duration such as 1h"},
 	{"--until", "TIME", "only entries before this time"},
 	{"--json", NULL, "print a JSON object for each entry"},
 	{"--config", "FILE", "read the data directory and master_key from this configuration"},
@@ -372,13 +373,11 @@ static struct str option(const struct command_call *call, int which)
 static bool read_time(const struct command_call *call, int which, struct arena *mem,
 		      struct str *out_time)
 {
-	const char *text = call->options[which];
+	char room[COMMAND_TIME_SIZE];
+	const char *text;
 
-	if (!text || timestamp_read(str_from(text), mem, out_time) == 0)
-		return true;
-	(void)command_misused(call->command,
-			      "invalid time \"%s\": use the form 2026-01-31T09:00:00Z", text);
-	return false;
+	return command_read_time(call, (size_t)which, room, &text) &&
+	       (!text || timestamp_read(arena_str(mem, str_from(text)), mem, out_time) == 0);
 }
 
 static int run_show(const struct command_call *call)

@@ -28,7 +28,7 @@ const struct command_option call_options[CALL_OPTIONS] = {
 	[CALL_DATA] = {"--data", "BODY",
 		       "request body; @FILE reads a file, @- standard input.\n"
 		       "Content-Type defaults to application/json",
-		       .letter = 'd', .may_be_empty = true},
+		       .letter = 'd', .may_be_empty = true, .alias = "--json"},
 	[CALL_OUTPUT] = {"--output", "FILE", "write the response body to FILE", .letter = 'o'},
 	[CALL_WAIT] = {"--wait", "SECONDS",
 		       "how long to wait for a pending or unknown outcome\n"

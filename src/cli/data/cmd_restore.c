@@ -1,6 +1,7 @@
 /* counterfoil restore: unpacks a backup, and starts or ends the restore hold. */
 #include "cli/admin/admin_call.h"
 #include "cli/audit/audit_here.h"
+#include "cli/local_gateway.h"
 #include "gate/restore_hold.h"
 #include "store/backup/archive.h"
 #include "store/backup/mark.h"
@@ -249,7 +250,8 @@ static int run(const struct command_call *call)
 		return command_misused(call->command,
 				       "--why, --admin and --key-file need --acknowledge");
 	/* The default depends on which directory exists, and the lost one no longer does. */
-	if (call->operand_count && !given[OPTION_CONFIG] && !given[OPTION_DATA])
+	if (call->operand_count && !given[OPTION_CONFIG] && !given[OPTION_DATA] &&
+	    !local_named_directory())
 		return command_misused(call->command,
 				       "name the gateway's data directory with --data or --config");
 	status = data_place_find(given[OPTION_CONFIG], given[OPTION_DATA], &place);

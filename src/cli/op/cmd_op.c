@@ -58,7 +58,9 @@ static const struct command_option list_options[] = {
 	{"--account", "ACCOUNT", "filter by account"},
 	{"--business-key", "VALUE", "filter by business key; separate its parts with commas"},
 	{"--run", "RUN", "filter by the agent run of any attempt"},
-	{"--since", "TIME", "only operations created at or after this time (RFC 3339)"},
+	{"--since", "TIME",
+	 "only operations created at or after this time (RFC 3339),\nor within a duration such as "
+	 "1h"},
 	{"--until", "TIME", "only operations created before this time"},
 	{"--limit", "N", "page size, up to 200"},
 	{"--cursor", "CURSOR", "continue from an earlier page"},
@@ -161,14 +163,12 @@ static void print_list(const struct command_call *call, struct admin_client *cli
 
 /* A filter without an index can leave a page empty although older operations match. */
 static int ask_until_found(struct admin_client *client, const char *const *names,
-			   const char *const *options)
+			   const char **values)
 {
-	const char *values[LIST_FILTERS];
 	struct buf target;
 	struct str next;
 	int r;
 
-	memcpy((void *)values, (const void *)options, sizeof(values));
 	buf_init(&target, TARGET_MAX);
 	do {
 		buf_clear(&target);
@@ -189,6 +189,8 @@ static int run_list(const struct command_call *call)
 	static const char *const names[LIST_FILTERS] = {
 		"state",	"token", "task", "action", "reference", "account",
 		"business_key", "run",	 "from", "to",	   "limit",	"cursor"};
+	char since[COMMAND_TIME_SIZE], until[COMMAND_TIME_SIZE];
+	const char *values[LIST_FILTERS];
 	struct admin_client client;
 	int r = check_state(call);
 
@@ -196,11 +198,13 @@ static int run_list(const struct command_call *call)
 		r = check_limit(call, call->options[LIST_LIMIT]);
 	if (r != EXIT_DONE)
 		return r;
-	if (!admin_check_time(call, LIST_SINCE) || !admin_check_time(call, LIST_UNTIL))
+	memcpy((void *)values, (const void *)call->options, sizeof(values));
+	if (!command_read_time(call, LIST_SINCE, since, &values[LIST_SINCE]) ||
+	    !command_read_time(call, LIST_UNTIL, until, &values[LIST_UNTIL]))
 		return EXIT_USAGE;
 	r = admin_client_open(&client, call);
 	if (r == EXIT_DONE)
-		r = ask_until_found(&client, names, call->options);
+		r = ask_until_found(&client, names, values);
 	if (r == EXIT_DONE && admin_wants_json(call))
 		admin_print_json(&client);
 	else if (r == EXIT_DONE)

@@ -52,7 +52,8 @@ static const struct command_option resolve_options[] = {
 	{"--yes", NULL, "do not ask for confirmation"},
 	{"--all", NULL, "select every unknown operation"},
 	{"--state", "unknown", "the same as --all"},
-	{"--since", "TIME", "select those created at or after this time (RFC 3339)"},
+	{"--since", "TIME",
+	 "select those created at or after this time (RFC 3339),\nor within a duration such as 1h"},
 	{"--until", "TIME", "select those created before this time"},
 	{"--action", "NAME", "select by action"},
 	{"--account", "ACCOUNT", "select by account"},
@@ -76,6 +77,8 @@ struct bulk {
 	struct buf report;
 	struct json_writer results; /* into `report` */
 	size_t resolved, skipped;
+	const char *filters[OPT_COUNT]; /* the options, with times in RFC 3339 */
+	char since[COMMAND_TIME_SIZE], until[COMMAND_TIME_SIZE];
 };
 
 static bool has_filter(const struct command_call *call)
@@ -271,8 +274,8 @@ static int select_by_filter(struct bulk *bulk)
 		json_name(&json, "filter");
 		json_open_object(&json);
 		for (int i = 0; i < OPT_COUNT; i++)
-			if (filter_names[i] && bulk->call->options[i])
-				json_pair(&json, filter_names[i], str_from(bulk->call->options[i]));
+			if (filter_names[i] && bulk->filters[i])
+				json_pair(&json, filter_names[i], str_from(bulk->filters[i]));
 		if (cursor.len)
 			json_pair(&json, "cursor", cursor);
 		json_close_object(&json);
@@ -384,7 +387,9 @@ static int run_resolve(const struct command_call *call)
 	json_open_object(&bulk.results);
 	json_name(&bulk.results, "results");
 	json_open_array(&bulk.results);
-	if (admin_check_time(call, OPT_SINCE) && admin_check_time(call, OPT_UNTIL) &&
+	memcpy((void *)bulk.filters, (const void *)call->options, sizeof(bulk.filters));
+	if (command_read_time(call, OPT_SINCE, bulk.since, &bulk.filters[OPT_SINCE]) &&
+	    command_read_time(call, OPT_UNTIL, bulk.until, &bulk.filters[OPT_UNTIL]) &&
 	    read_ids(&bulk, epoch)) {
 		r = admin_client_open(&bulk.client, call);
 		if (r == EXIT_DONE)

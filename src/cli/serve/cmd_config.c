@@ -99,8 +99,35 @@ static const struct command command_check = {
 	.run = run_check,
 };
 
+static const char starter[] =
+	"# A short configuration to start from. `counterfoil config example` lists every setting.\n"
+	"data: ./counterfoil-data\n"
+	"\n"
+	"upstreams:\n"
+	"  default:\n"
+	"    url: http://127.0.0.1:9000        # your API\n"
+	"\n"
+	"# Every write with an Idempotency-Key is protected. An action adds rules to one route.\n"
+	"actions:\n"
+	"  tickets.create:\n"
+	"    route: POST /v1/tickets\n"
+	"    summary: \"Create {title} in {project}\"      # what operators see\n"
+	"    unknown_fields: keep\n"
+	"    fields:\n"
+	"      project: {type: string, required: true}\n"
+	"      title: {type: string, required: true}\n";
+
+static const struct command_option example_options[] = {
+	{"--starter", NULL, "print a short configuration to start from", .alias = "--short"},
+};
+
 static int run_example(const struct command_call *call)
 {
+	if (call->options[0]) {
+		fputs(starter, stdout);
+		return EXIT_DONE;
+	}
+	puts("# For a short file to start from, run `counterfoil config example --starter`.\n#");
 	settings_write_example(stdout);
 	return EXIT_DONE;
 }
@@ -108,7 +135,9 @@ static int run_example(const struct command_call *call)
 static const struct command command_example = {
 	.name = "config example",
 	.summary = "prints a commented configuration with every setting",
-	.usage = "",
+	.usage = "[--starter]",
+	.options = example_options,
+	.option_count = 1,
 	.run = run_example,
 };
 

@@ -4,6 +4,7 @@
 #include "admin/admin.h"
 #include "base/err.h"
 #include "cli/command.h"
+#include "cli/local_gateway.h"
 #include "gate/gate.h"
 #include "mcp/listener.h"
 #include "net/activation.h"
@@ -26,7 +27,9 @@ static const struct command_option options[] = {
 	{"--listen", "ADDRESS", "data listener (default 127.0.0.1:8080; port 0 picks a free port)"},
 	{"--admin", "ADDRESS", "admin listener (default 127.0.0.1:8081)"},
 	{"--upstream", "URL", "URL of the default upstream; makes --config optional"},
-	{"--data", "DIR", "data directory (default ./counterfoil-data)"},
+	{"--data", "DIR",
+	 "data directory (default: the configuration's; without\n--config, COUNTERFOIL_DATA or "
+	 "./counterfoil-data)"},
 	{"--store", "URL", "sqlite (default) or postgresql://USER@HOST/DATABASE"},
 	{"--background", NULL, "used by counterfoil mcp: no data listener, exit when idle"},
 };
@@ -106,6 +109,8 @@ static int run(const struct command_call *call)
 	char why[512] = "";
 	int r;
 
+	if (!overrides.data && !call->options[OPTION_CONFIG])
+		overrides.data = local_named_directory();
 	if (problem) {
 		command_message("socket activation: %s", problem);
 		return EXIT_USAGE;

@@ -1,0 +1,103 @@
+"""Which gateway a command reaches, and the other spellings of commands and options."""
+import json
+import os
+import shutil
+import signal
+
+import pytest
+
+from harness.gate import command
+from harness.rules import needed, ruled
+from harness.upstream import drop
+
+ACTIONS = {'paint': {'route': 'POST /paint', 'fields': {'colour': needed(enum=['grün', '青'])}}}
+
+
+@pytest.fixture(scope='module')
+def config_of_file(upstream):
+    return ruled(upstream, ACTIONS, undeclared='protect')
+
+
+def ids(done):
+    assert done.returncode == 0, done.stderr
+    return [operation['id'] for operation in json.loads(done.stdout)['operations']]
+
+
+def test_a_gateway_that_was_not_given_is_named(gate, tmp_path):
+    # Shows that only a directory that the command found by itself is named, and on stderr.
+    (tmp_path / 'counterfoil-data').symlink_to(gate.data)
+    found = command('op', 'list', '--json', cwd=tmp_path)
+    assert f'using the gateway in {gate.data.resolve()}' in found.stderr and json.loads(found.stdout)
+    assert command('op', 'list', '--json', '--data', gate.data, cwd=tmp_path).stderr == ''
+
+
+def test_the_per_user_gateway_does_not_hide_that_it_is_another(gate, upstream, path, token, tmp_path):
+    # Shows that an empty gateway started by `console` is named, and that COUNTERFOIL_DATA comes before it.
+    upstream.always(path, drop())
+    lost = gate.post(path, token).operation
+    home = {'HOME': str(tmp_path)}
+    user = tmp_path / '.local/state/counterfoil/gate'
+    try:
+        started = command('console', cwd=tmp_path, env=home)
+        assert started.returncode == 0 and f'starts an empty one in {user}' in started.stderr
+        empty = command('op', 'list', '--state', 'unknown', '--json', cwd=tmp_path, env=home)
+        assert ids(empty) == [] and f'using the gateway in {user}' in empty.stderr
+    finally:
+        stop_background(user)
+    named = {**home, 'COUNTERFOIL_DATA': str(gate.data)}
+    assert lost in ids(command('op', 'list', '--state', 'unknown', '--json', cwd=tmp_path, env=named))
+    assert f':{gate.admin_port}/' in command('console', cwd=tmp_path, env=named).stdout
+    assert command('op', 'list', '--data', tmp_path / 'none', env=named).returncode == 1
+
+
+def stop_background(data):
+    os.kill(json.loads((data / 'gate.json').read_text())['pid'], signal.SIGKILL)
+    shutil.rmtree(data, ignore_errors=True)
+
+
+def test_status_counts_pending_operations(start_gate, upstream, path, token):
+    # Shows that status names the admin listener and counts what needs attention.
+    gate = start_gate(upstream)
+    upstream.always(path, drop())
+    gate.post(path, token)
+    assert json.loads(command('status', '--data', gate.data, '--json').stdout) == {
+        'admin': f'http://127.0.0.1:{gate.admin_port}', 'unknown': 1, 'awaiting_approval': 0, 'queued': 0, 'running': 0}
+    assert 'Unknown      1\n' in command('status', '--data', gate.data).stdout
+
+
+def test_other_spellings(gate, upstream, path, token):
+    # Shows that options before the command, aliases and durations select the same operation.
+    id = gate.post(path, token).operation
+    data = ['--data', gate.data]
+    for words in ([*data, 'op', 'list', '--token', token], ['op', *data, 'ls', '--key', token],
+                  [f'--data-dir={gate.data}', 'ops', 'list', '--idempotency-key', token, '--since', '1h'],
+                  ['explain', token, *data]):
+        assert ids(command(*words, '--json')) == [id], words
+    assert ids(command(*data, 'op', 'list', '--key', token, '--until', '1h', '--json')) == []
+    assert 'such as 1h' in command(*data, 'op', 'list', '--since', 'lately').stderr
+    assert command('version').stdout == command('--version').stdout
+    assert command('op', 'approve', '--help').stdout == command('approve', '--help').stdout
+
+
+def test_call_takes_json_but_no_data_directory(gate, upstream, path, token, tmp_path):
+    # Shows that --json is the body of a call, and that a directory before `call` is never sent as one.
+    words = ['call', 'POST', f'http://127.0.0.1:{gate.port}{path}', '--key', token, '--journal', tmp_path / 'journal']
+    assert command('--data', gate.data, *words).returncode == 2
+    assert upstream.effects(path) == 0
+    assert command(*words, '--json', '{"n": 1}').returncode == 0
+    assert [request.body for request in upstream.seen(path)] == [b'{"n": 1}']
+
+
+def test_the_example_points_to_a_short_valid_starter(tmp_path):
+    assert 'config example --starter' in command('config', 'example').stdout.splitlines()[0]
+    starter = tmp_path / 'gate.yaml'
+    starter.write_text(command('config', 'example', '--starter').stdout)
+    assert len(starter.read_text().splitlines()) < 25
+    assert command('config', 'check', '--config', starter).stdout == f'{starter} is valid\n'
+
+
+@pytest.mark.parametrize('sent, shown', [('rosé 赤', '"rosé 赤"'), ('a\x1b"b', '"a\\x1b\\"b"'), ('é' * 99, '"' + 'é' * 29 + '..."')])
+def test_errors_quote_values_readably(gate, token, sent, shown):
+    # Shows that letters stay letters, controls are escaped, and a long value is cut between characters.
+    [error] = gate.post('/paint', token, json={'colour': sent}).json()['errors']
+    assert f'{shown} was sent' in error['detail'] and '"grün", "青"' in error['detail']
