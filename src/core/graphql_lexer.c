@@ -1,0 +1,169 @@
+/*
+ * GraphQL tokens (GraphQL specification, "Source Text"). See graphql_lexer.h.
+ */
+#include "core/graphql_lexer.h"
+
+#include "core/text.h"
+
+#define BLOCK_QUOTES STR("\"\"\"")
+
+static bool is_one_of(char c, struct str set)
+{
+	return str_find(set, c) < set.len;
+}
+
+static bool is_digit(char c)
+{
+	return c >= '0' && c <= '9';
+}
+
+static bool is_name_byte(char c)
+{
+	return c == '_' || is_digit(c) || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z');
+}
+
+/* Some lexers also end a line at these, which would end a comment or a string early. */
+static bool starts_disputed_break(struct str text)
+{
+	return (text_is_control(text.at[0]) && text.at[0] != '\t') ||
+	       str_starts_with(text, STR("\xc2\x85")) ||
+	       str_starts_with(text, STR("\xe2\x80\xa8")) ||
+	       str_starts_with(text, STR("\xe2\x80\xa9"));
+}
+
+/* Stops at a disputed line break, which then is an invalid token. */
+static struct str skip_ignored(struct str rest)
+{
+	bool is_in_comment = false;
+
+	for (; rest.len; rest = str_from_index(rest, 1)) {
+		char c = rest.at[0];
+
+		if (c == '\n' || str_starts_with(rest, STR("\r\n")))
+			is_in_comment = false;
+		else if (is_in_comment ? starts_disputed_break(rest)
+				       : !is_one_of(c, STR(" \t\r,#")))
+			break;
+		else if (c == '#')
+			is_in_comment = true;
+	}
+	return rest;
+}
+
+/* The length with both quotes; 0 if it is invalid. */
+static size_t string_length(struct str rest)
+{
+	for (size_t i = 1; i < rest.len; i++) {
+		struct str here = str_from_index(rest, i);
+
+		/* A lexer that unescapes first would find a quote or an escape here. */
+		if ((text_is_control(here.at[0]) && here.at[0] != '\t') ||
+		    str_starts_with_nocase(here, STR("\\u0022")) ||
+		    str_starts_with_nocase(here, STR("\\u005c")))
+			return 0;
+		if (here.at[0] == '"')
+			return i + 1;
+		i += here.at[0] == '\\';
+	}
+	return 0;
+}
+
+/* The same for a block string. Lexers disagree about a quote or backslash next to its end. */
+static size_t block_length(struct str rest)
+{
+	for (size_t i = BLOCK_QUOTES.len; i < rest.len; i++) {
+		struct str here = str_from_index(rest, i);
+
+		if (str_starts_with(here, STR("\\\"\"\"")) ||
+		    str_starts_with(here, STR("\"\"\"\"")))
+			return 0;
+		if (str_starts_with(here, BLOCK_QUOTES))
+			return i + BLOCK_QUOTES.len;
+	}
+	return 0;
+}
+
+static size_t word_length(struct str rest, bool is_number)
+{
+	size_t length = 1;
+
+	while (length < rest.len && (is_name_byte(rest.at[length]) ||
+				     (is_number && is_one_of(rest.at[length], STR(".+-")))))
+		length++;
+	return length;
+}
+
+static size_t measure(struct str rest, enum graphql_token *out_token)
+{
+	char c = rest.at[0];
+
+	if (str_starts_with(rest, BLOCK_QUOTES)) {
+		*out_token = GRAPHQL_BLOCK_STRING;
+		return block_length(rest);
+	}
+	if (c == '"') {
+		*out_token = GRAPHQL_STRING;
+		return string_length(rest);
+	}
+	if (c == '-' || is_name_byte(c)) {
+		*out_token = c == '-' || is_digit(c) ? GRAPHQL_NUMBER : GRAPHQL_NAME;
+		return word_length(rest, *out_token == GRAPHQL_NUMBER);
+	}
+	*out_token = GRAPHQL_PUNCTUATOR;
+	if (str_starts_with(rest, STR("...")))
+		return strlen("...");
+	return is_one_of(c, STR("!$():=@[]{}")) ? 1 : 0;
+}
+
+void graphql_lexer_next(struct graphql_lexer *lexer)
+{
+	struct str rest = skip_ignored(lexer->rest);
+	size_t length;
+
+	if (lexer->token == GRAPHQL_INVALID)
+		return;
+	if (rest.len == 0) {
+		*lexer = (struct graphql_lexer){.token = GRAPHQL_END};
+		return;
+	}
+	length = measure(rest, &lexer->token);
+	if (length == 0)
+		lexer->token = GRAPHQL_INVALID;
+	lexer->text = str_of(rest.at, length);
+	lexer->rest = str_from_index(rest, length);
+	if (lexer->token == GRAPHQL_BLOCK_STRING)
+		lexer->text = str_of(rest.at + BLOCK_QUOTES.len, length - 2 * BLOCK_QUOTES.len);
+}
+
+void graphql_lexer_init(struct graphql_lexer *lexer, struct str document)
+{
+	const struct str mark = STR("\xef\xbb\xbf");
+
+	*lexer = (struct graphql_lexer){
+		.rest = str_from_index(document, str_starts_with(document, mark) ? mark.len : 0)};
+	graphql_lexer_next(lexer);
+}
+
+bool graphql_is_at(const struct graphql_lexer *lexer, const char *text)
+{
+	return (lexer->token == GRAPHQL_NAME || lexer->token == GRAPHQL_PUNCTUATOR) &&
+	       str_equal(lexer->text, str_from(text));
+}
+
+bool graphql_take(struct graphql_lexer *lexer, const char *text)
+{
+	if (!graphql_is_at(lexer, text))
+		return false;
+	graphql_lexer_next(lexer);
+	return true;
+}
+
+struct str graphql_take_name(struct graphql_lexer *lexer)
+{
+	struct str name = lexer->text;
+
+	if (lexer->token != GRAPHQL_NAME)
+		return STR("");
+	graphql_lexer_next(lexer);
+	return name;
+}
