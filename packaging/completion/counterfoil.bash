@@ -25,6 +25,9 @@ _counterfoil_value() {
 	'--case '* | '--skip '*)
 		_counterfoil_reply -W "$("$program" drill cases 2>/dev/null | grep '^[a-z]')"
 		;;
+	'--profile '*)
+		_counterfoil_reply -W "$("$program" config profiles 2>/dev/null | cut -d' ' -f1)"
+		;;
 	'--report '*) _counterfoil_reply -W "table tap junit json html" ;;
 	'--role '*) _counterfoil_reply -W "agent approver operator auditor" ;;
 	'--store '*) _counterfoil_reply -W sqlite ;;

@@ -220,11 +220,13 @@ static const struct command command_import = {
 };
 
 static const struct command *const config_commands[] = {
-	&command_check, &command_example, &command_schema_of_config, &command_import, NULL};
+	&command_check,		  &command_example,
+	&command_config_profiles, &command_schema_of_config,
+	&command_import,	  NULL};
 
 const struct command command_config = {
 	.name = "config",
 	.summary = "checks a configuration, or prints one to start from",
-	.usage = "check FILE [--json] | example | schema | import-openapi FILE",
+	.usage = "check FILE [--json] | example | profiles [NAME] | schema | import-openapi FILE",
 	.commands = config_commands,
 };

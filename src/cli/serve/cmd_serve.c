@@ -17,6 +17,7 @@ enum {
 	OPTION_LISTEN,
 	OPTION_ADMIN,
 	OPTION_UPSTREAM,
+	OPTION_PROFILE,
 	OPTION_DATA,
 	OPTION_STORE,
 	OPTION_BACKGROUND,
@@ -27,6 +28,9 @@ static const struct command_option options[] = {
 	{"--listen", "ADDRESS", "data listener (default 127.0.0.1:8080; port 0 picks a free port)"},
 	{"--admin", "ADDRESS", "admin listener (default 127.0.0.1:8081)"},
 	{"--upstream", "URL", "URL of the default upstream; makes --config optional"},
+	{"--profile", "PROFILE",
+	 "API profile of the default upstream, by name or path (see\n"
+	 "counterfoil config profiles); makes --config optional"},
 	{"--data", "DIR",
 	 "data directory (default: the configuration's; without\n--config, COUNTERFOIL_DATA or "
 	 "./counterfoil-data)"},
@@ -98,6 +102,7 @@ static int run(const struct command_call *call)
 		.listen = call->options[OPTION_LISTEN],
 		.admin = call->options[OPTION_ADMIN],
 		.upstream = call->options[OPTION_UPSTREAM],
+		.profile = call->options[OPTION_PROFILE],
 		.data = call->options[OPTION_DATA],
 		.store = call->options[OPTION_STORE],
 		.is_background = call->options[OPTION_BACKGROUND] != NULL,
@@ -134,7 +139,7 @@ static int run(const struct command_call *call)
 const struct command command_serve = {
 	.name = "serve",
 	.summary = "runs the gateway",
-	.usage = "[--config FILE] [--upstream URL] [OPTIONS]",
+	.usage = "[--config FILE] [--upstream URL] [--profile PROFILE] [OPTIONS]",
 	.text = "Prints both listener addresses and a single-use console sign-in link that is "
 		"valid\n"
 		"for one hour, then logs JSON lines to stderr. SIGTERM stops accepting "

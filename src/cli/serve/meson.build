@@ -1,5 +1,6 @@
 cli_sources += files(
   'cmd_config.c',
+  'cmd_config_profiles.c',
   'cmd_mcp.c',
   'cmd_mcp_install.c',
   'cmd_sandbox.c',

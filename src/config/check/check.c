@@ -371,7 +371,9 @@ void check_upstream(struct reading *reading, struct settings_upstream *upstream,
 	bool is_longer = upstream->connect_timeout_ms > upstream->timeout_ms;
 
 	if (!node_key(key->value, STR("url")))
-		report_add(reading->report, key->place, "add url: http://HOST:PORT",
+		report_add(reading->report, key->place,
+			   key->place.line ? "add url: http://HOST:PORT"
+					   : "give the address of your server with --upstream URL",
 			   "the upstream %s has no url", upstream->name.at);
 	if (!connect && is_longer)
 		upstream->connect_timeout_ms = upstream->timeout_ms;
