@@ -141,7 +141,8 @@ struct settings_upstream {
 	int64_t idle_timeout_ms;       /* a pooled connection idle for longer is not reused */
 	struct str client_certificate; /* PEM file for mutual TLS; empty: none */
 	struct str client_key;	       /* PEM file; set whenever client_certificate is */
-	struct str proxy; /* URL of the egress proxy, may hold a password; empty: direct */
+	struct str proxy;  /* URL of the egress proxy, may hold a password; empty: direct */
+	int without_token; /* enum without_token */
 	struct currency_digits currency_digits;
 	struct str profile; /* its name or file; empty: none */
 	int client_mode;    /* enum client_mode; already resolved against the top level */
@@ -324,6 +325,10 @@ struct settings {
 	int client_mode;		/* enum client_mode */
 	struct route_list reads;	/* requests that only read, whatever their method */
 	struct route_list graphql;	/* GraphQL endpoints; their methods are empty */
+
+	int without_token; /* enum without_token */
+	int64_t repeat_window_ms;
+	bool has_keyless_actions; /* derived: an action turns repeat detection on for itself */
 
 	struct str store_url; /* may contain a password: never print it */
 	int64_t store_lease_ms;

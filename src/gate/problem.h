@@ -104,6 +104,10 @@ struct problem_facts {
 	const struct store_rule_view *view; /* lock-held, version-mismatch, budget-…; or NULL */
 	enum operation_state holder_state;  /* of view->holder */
 
+	/* The response to the request that this one may repeat; status 0: none is shown. */
+	int earlier_status;
+	struct str earlier_body; /* UTF-8; possibly its start only */
+
 	enum client_mode client_mode; /* how problem_answer() presents it */
 };
 

@@ -28,6 +28,8 @@
 
 struct exchange;
 struct connection;
+struct keyless_options;
+struct receipt_watch;
 struct server;
 struct tls_context;
 
@@ -84,6 +86,8 @@ struct exchange {
 	/* for the service to fill */
 	const struct exchange_events *events;
 	void *owner;
+	struct receipt_watch *watch;	       /* see receipt.h; or NULL */
+	const struct keyless_options *keyless; /* see gate/http/keyless.h; or NULL */
 
 	/* its connection's */
 	struct connection *connection; /* NULL once it has gone */
@@ -94,6 +98,7 @@ struct exchange {
 	struct http_refusal body_refusal; /* status 0: none, so far */
 	struct buf collecting;		  /* becomes body_text */
 	bool is_collecting;		  /* `collected` is told of the end, not `data_end` */
+	size_t peek_max;		  /* see exchange_peek(); 0: it was not called */
 	size_t discarded;		  /* bytes of a body that there was no memory for */
 	bool is_paused;			  /* stream: no pieces at the moment */
 	struct loop_task body_end;	  /* tells of the end */

@@ -60,6 +60,8 @@ enum store_kind {
 			 STORE_EXISTS: it is erased; STORE_ABSENT: there is no such epoch */
 
 	STORE_DELIVERED, /* a caller was given the result of operation.id; see store_repeat */
+	STORE_PERMIT, /* the next request that is identical to operation.id runs as a new one; see
+			 `administration`. STORE_LOST: it is still in progress */
 
 	STORE_ACKNOWLEDGE, /* end the restore hold; see `administration`. STORE_ABSENT: none */
 	STORE_SNAPSHOT,	   /* SQLite only; see sqlite/snapshot.h. STORE_LOST: it has failed */
@@ -375,8 +377,9 @@ struct store_command {
 		uint64_t counts[STATE_COUNT]; /* STORE_COUNT_STATES: out */
 		struct store_keep keep;	      /* also STORE_DROP */
 		struct store_kept kept;
-		struct store_administration administration; /* STORE_TELL, STORE_ACKNOWLEDGE */
+		struct store_administration administration; /* tell, acknowledge, permit */
 		struct store_epoch epoch;		    /* STORE_ROTATE, STORE_ERASE */
+		struct store_receipt receipt;
 		struct store_snapshot snapshot;
 		struct {
 			struct store_page page;

@@ -17,6 +17,27 @@ enum store_match {
 	MATCH_AGAIN, /* the same, but by key if that operation can be repeated by this claim */
 };
 
+/*
+ * What a face computes if it tracks the client that waits for a result, as HTTP does. Each digest
+ * covers the account. Without `exact`, a claim only counts as another write.
+ */
+struct store_digests {
+	struct hash exact;    /* of the request */
+	struct hash variant;  /* the same, without the headers whose meaning is unknown */
+	struct hash upstream; /* of any write to its upstream; zero: the face computes none */
+};
+
+/*
+ * A waiter is a request that will present an operation's result, unless its client leaves. Its id
+ * holds the time by which it is over, in case its gateway stops before it can say so.
+ */
+enum { WAITER_TIME_SHIFT = 28 };
+static inline int64_t store_waiter_id(int64_t until_ms, uint32_t random)
+{
+	return (until_ms / 1000 + 1) << WAITER_TIME_SHIFT |
+	       (random & ((1u << WAITER_TIME_SHIFT) - 2));
+}
+
 struct store_repeat {
 	enum store_match match;
 	int64_t window_ms;
@@ -31,6 +52,22 @@ struct store_repeat {
 	struct hash similar; /* of the request without what a retry may adjust; zero: as it is */
 
 	struct operation_id passed[2]; /* not to be matched again: in the scope, and anywhere */
+
+	/* In place of scope, group, connection and similar. */
+	struct store_digests digests;
+	int64_t waiter; /* becomes the operation's if that has none; 0: the client has left */
+};
+
+/* STORE_DELIVERED. All zero: operation.id was delivered, and its claims had no `digests`. */
+struct store_receipt {
+	enum store_receipt_kind {
+		STORE_RECEIPT_READ,   /* the waiter's client has the result of operation.id */
+		STORE_RECEIPT_UNSURE, /* it may have */
+		STORE_RECEIPT_MISSED, /* it has not, and no longer waits */
+		STORE_RECEIPT_BYPASS, /* a write went to the upstream without a claim */
+	} kind;
+	struct store_digests digests;
+	int64_t waiter;
 };
 
 enum store_found_by {
@@ -47,6 +84,8 @@ struct store_earlier {
 	int64_t age_ms;		   /* since its last change */
 	bool is_delivered;	   /* or a newer identical operation exists */
 	bool is_followed;	   /* by another write; not set with FOUND_BY_KEY */
+	bool is_awaited;	   /* by another waiter */
+	bool is_unsure;		   /* see STORE_RECEIPT_UNSURE */
 };
 
 #endif

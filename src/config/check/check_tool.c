@@ -16,6 +16,8 @@ static const char *const http_only[] = {"route",
 					"headers",
 					"natural",
 					"client_mode",
+					"without_token",
+					"repeatable",
 					"statuses",
 					"lock.fencing",
 					"downstream_key",
@@ -192,6 +194,8 @@ int check_tool(struct reading *reading, struct action_draft *draft)
 	int r = 0;
 
 	action->has_repeat_window = draft_gives(draft, "repeat_window");
+	reading->settings->has_keyless_actions |= action->without_token == WITHOUT_TOKEN_GENERATE ||
+						  action->without_token == WITHOUT_TOKEN_OBSERVE;
 	if (!draft_gives(draft, "tool")) {
 		reject(reading, draft, tool_only, "applies only to an action with tool");
 		return draft_gives(draft, "inbox") ? 0

@@ -88,10 +88,7 @@ static int write_heading(FILE *out, struct str section, struct str last)
 static void write_setting(FILE *out, const struct setting *setting, int indent)
 {
 	const char *dot = strrchr(setting->name, '.');
-	/* Giving mcp.repeat_window, even its default, makes every write tool guarded. */
-	bool is_live =
-		(setting->default_value && strcmp(setting->name, "mcp.repeat_window") != 0) ||
-		setting->is_required;
+	bool is_live = (setting->default_value && !setting->is_opt_in) || setting->is_required;
 	const char *value = setting->default_value ? setting->default_value : setting->example;
 	char range[128] = "", comment[COMMENT_MAX];
 
@@ -133,6 +130,8 @@ static const struct example_line action_lines[] = {
 	{3, "pointer: /request_id", "token.pointer"},
 	{2, "headers: [X-Tenant]", "headers"},
 	{2, "client_mode: native", "client_mode"},
+	{2, "without_token: generate", "without_token"},
+	{2, "repeatable: false", "repeatable"},
 	{2, "statuses:", NULL},
 	{3, "not_sent: [429]", "statuses.not_sent"},
 	{3, "unknown: [408, 500, 502, 503, 504]", "statuses.unknown"},

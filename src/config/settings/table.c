@@ -314,6 +314,23 @@ static const struct setting general_rows[] = {
 	 .range = "protect | pass | deny",
 	 .help = "How to handle writes that match no action. `protect` deduplicates them, `pass` "
 		 "forwards them without any protection, and `deny` rejects them."},
+	{.name = "without_token",
+	 .kind = KIND_CHOICE,
+	 .at = IN(without_token),
+	 .default_value = "auto",
+	 .range = "auto | generate | observe | refuse",
+	 .help = "How to handle an HTTP write without an idempotency key. `generate` assigns one "
+		 "and detects retries by their content, `observe` assigns one and only reports "
+		 "them, and `refuse` rejects the write. `auto` is generate under `counterfoil "
+		 "run`, "
+		 "and otherwise follows tokens.required."},
+	{.name = "repeat_window",
+	 .kind = KIND_DURATION,
+	 .at = IN(repeat_window_ms),
+	 .default_value = "10m",
+	 .range = "0s to forever",
+	 .help = "How long after an HTTP write an identical request without a key may be its "
+		 "retry. tokens.retention limits it."},
 	{.name = "reads",
 	 .kind = KIND_ROUTES,
 	 .at = IN(reads),

@@ -75,6 +75,7 @@ struct setting {
 	const char *help;	   /* sentences */
 	bool needs_restart;
 	bool is_required;
+	bool is_opt_in;	    /* giving it, even with its default, changes behaviour */
 	bool is_for_routes; /* not required of an action with `tool` */
 };
 

@@ -1,4 +1,4 @@
-/* The rows of the settings table for MCP. */
+/* The rows of the settings table for MCP, and for the repeat detection of actions. */
 #include "config/mcp.h"
 #include "config/settings/table.h"
 
@@ -27,7 +27,19 @@ const struct setting setting_mcp_rows[] = {
 	 .at = IN_ACTION(action.repeat_window_ms),
 	 .range = "0s to forever",
 	 .example = "1h",
-	 .help = "Overrides mcp.repeat_window for this action."},
+	 .help = "Overrides repeat_window and mcp.repeat_window for this action."},
+	{.name = ACTION_PREFIX "without_token",
+	 .kind = KIND_CHOICE,
+	 .at = IN_ACTION(action.without_token),
+	 .range = "auto | generate | observe | refuse",
+	 .example = "generate",
+	 .help = "Overrides without_token for this action."},
+	{.name = ACTION_PREFIX "repeatable",
+	 .kind = KIND_BOOL,
+	 .at = IN_ACTION(action.is_repeatable),
+	 .default_value = "false",
+	 .help = "Run an HTTP request without a key again if an identical one was answered, "
+		 "instead of rejecting it as a possible repeat."},
 	{.name = ACTION_PREFIX "probe.call",
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(action.probe.call),
@@ -61,6 +73,7 @@ const struct setting setting_mcp_rows[] = {
 	{.name = "mcp.repeat_window",
 	 .kind = KIND_DURATION,
 	 .at = IN(mcp.repeat_window_ms),
+	 .is_opt_in = true,
 	 .default_value = "10m",
 	 .range = "0s to forever",
 	 .help = "How long after the result of an MCP write was delivered an identical call "

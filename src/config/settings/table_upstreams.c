@@ -69,6 +69,12 @@ const struct setting setting_upstream_rows[] = {
 	 .help = "Egress proxy for this upstream: an http, https, socks5 or socks5h URL, "
 		 "optionally with user:password@. The http_proxy and https_proxy environment "
 		 "variables are ignored."},
+	{.name = UPSTREAM_PREFIX "without_token",
+	 .kind = KIND_CHOICE,
+	 .at = IN_UPSTREAM(without_token),
+	 .range = "auto | generate | observe | refuse",
+	 .example = "generate",
+	 .help = "Overrides without_token for this upstream and its actions."},
 	{.name = UPSTREAM_PREFIX "preserve_host",
 	 .kind = KIND_BOOL,
 	 .at = IN_UPSTREAM(preserve_host),

@@ -34,6 +34,14 @@ enum field_type {
 /* Which protocol the gateway speaks to a client. */
 enum client_mode { CLIENT_MODE_AUTO, CLIENT_MODE_NATIVE, CLIENT_MODE_TRANSPARENT };
 
+/* How an HTTP write without an idempotency key is handled. AUTO inherits. */
+enum without_token {
+	WITHOUT_TOKEN_AUTO,
+	WITHOUT_TOKEN_GENERATE,
+	WITHOUT_TOKEN_OBSERVE,
+	WITHOUT_TOKEN_REFUSE,
+};
+
 /* A currency for which an upstream uses a different number of decimal places than ISO 4217. */
 struct currency_override {
 	struct str code; /* upper case */
@@ -103,7 +111,9 @@ struct action {
 	struct str token_pointer; /* JSON pointer to the token in the body; empty: the header */
 	struct str *headers;	  /* names that are part of the fingerprint */
 	size_t header_count;
-	bool is_natural; /* the service's own id makes it idempotent: no token needed */
+	bool is_natural;    /* the service's own id makes it idempotent: no token needed */
+	int without_token;  /* enum without_token */
+	bool is_repeatable; /* without a key, an identical request that was answered runs again */
 
 	bool has_statuses; /* else the settings' own */
 	struct status_classes statuses;

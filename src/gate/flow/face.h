@@ -13,6 +13,7 @@
 #include "gate/flow/repeat.h"
 #include "gate/problem.h"
 
+struct keyless;
 struct request;
 
 /* Strings must live until `release`. */
@@ -37,7 +38,10 @@ struct request_input {
 	struct store_repeat repeat; /* may replace `token` with that of an earlier operation */
 	enum repeat_kind repeat_kind;
 	int rejection_status; /* a stored status that proves that the write did not execute; or 0 */
-	int64_t intake;	      /* see store_command */
+	bool observes_repeats;	 /* run the write even if it would be replayed or held */
+	bool has_fallback_token; /* `token` applies if the body should carry a key and has none */
+	struct keyless *keyless; /* the HTTP face's; NULL if the gateway generates no key */
+	int64_t intake;		 /* see store_command */
 
 	/* the write, as it is fingerprinted and sent upstream */
 	struct str method, target;
@@ -81,6 +85,8 @@ struct face {
 	void (*write_lines)(const struct request *request, struct buf *out);
 	/* Starts `check` with the caller's credential. Used only with auth.check. */
 	void (*check)(const struct request *request, struct credential_check *check);
+	/* Optional. May add to command.claim.repeat, just before the claim is submitted. */
+	void (*before_claim)(struct request *request);
 	/* Optional. The facts of enum repeat_fact that the face knows of command.operation. */
 	unsigned (*repeat_facts)(const struct request *request);
 	/* Optional. The request now waits for an open operation. */
