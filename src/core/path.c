@@ -14,12 +14,12 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-static int write_normal(struct str path, char *out, size_t *out_len,
+static int write_normal(struct str path, bool allows_controls, char *out, size_t *out_len,
 			struct fingerprint_error *out_error);
 static bool has_dot_segment(struct str path);
 
-int path_normalise(struct str path, struct arena *mem, struct str *out_path,
-		   struct fingerprint_error *out_error)
+static int normalise(struct str path, bool allows_controls, struct arena *mem, struct str *out_path,
+		     struct fingerprint_error *out_error)
 {
 	char *normal;
 	size_t len = 0;
@@ -30,7 +30,7 @@ int path_normalise(struct str path, struct arena *mem, struct str *out_path,
 	normal = arena_alloc(mem, path.len);
 	if (!normal)
 		return FAIL_MEMORY;
-	r = write_normal(path, normal, &len, out_error);
+	r = write_normal(path, allows_controls, normal, &len, out_error);
 	if (r != 0)
 		return r;
 	if (memchr(normal, '.', len) && has_dot_segment(str_of(normal, len)))
@@ -41,6 +41,18 @@ int path_normalise(struct str path, struct arena *mem, struct str *out_path,
 	return 0;
 }
 
+int path_normalise(struct str path, struct arena *mem, struct str *out_path,
+		   struct fingerprint_error *out_error)
+{
+	return normalise(path, false, mem, out_path, out_error);
+}
+
+int path_normalise_unrouted(struct str path, struct arena *mem, struct str *out_path,
+			    struct fingerprint_error *out_error)
+{
+	return normalise(path, true, mem, out_path, out_error);
+}
+
 /* Bytes that no path has: controls, blanks, and what servers read as something else. */
 static bool is_forbidden(unsigned char c)
 {
@@ -48,7 +60,7 @@ static bool is_forbidden(unsigned char c)
 }
 
 /* Write the escape at path.at[i] in its one spelling: one byte, or three. */
-static int write_escape(struct str path, size_t i, char *out, size_t *len,
+static int write_escape(struct str path, size_t i, bool allows_controls, char *out, size_t *len,
 			struct fingerprint_error *out_error)
 {
 	int byte = text_unescape(path, i);
@@ -58,7 +70,7 @@ static int write_escape(struct str path, size_t i, char *out, size_t *len,
 					  "The path has an invalid escape at byte %zu: %% must be "
 					  "followed by two hexadecimal digits.",
 					  i + 1);
-	if (byte < 0x20 || byte == 0x7f)
+	if (byte == 0 || (!allows_controls && (byte < 0x20 || byte == 0x7f)))
 		return fingerprint_refuse(
 			out_error, "The path has an escaped control byte at byte %zu.", i + 1);
 	if (text_is_unreserved((char)byte)) {
@@ -70,14 +82,14 @@ static int write_escape(struct str path, size_t i, char *out, size_t *len,
 	return 0;
 }
 
-static int write_normal(struct str path, char *out, size_t *out_len,
+static int write_normal(struct str path, bool allows_controls, char *out, size_t *out_len,
 			struct fingerprint_error *out_error)
 {
 	size_t len = 0;
 
 	for (size_t i = 0; i < path.len; i++) {
 		if (path.at[i] == '%') {
-			int r = write_escape(path, i, out, &len, out_error);
+			int r = write_escape(path, i, allows_controls, out, &len, out_error);
 
 			if (r != 0)
 				return r;

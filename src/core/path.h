@@ -24,6 +24,13 @@ struct fingerprint_error {
 int path_normalise(struct str path, struct arena *mem, struct str *out_path,
 		   struct fingerprint_error *out_error);
 
+/*
+ * The same for a path that matches no action. It may have escaped control bytes other than NUL, as
+ * the name of a stored object can.
+ */
+int path_normalise_unrouted(struct str path, struct arena *mem, struct str *out_path,
+			    struct fingerprint_error *out_error);
+
 /* Write the sentence and return FINGERPRINT_REFUSED: `return fingerprint_refuse(…);`. */
 int fingerprint_refuse(struct fingerprint_error *out_error, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

@@ -17,7 +17,7 @@ const uint8_t http_class[256] = {
 	['\t'] = V,
 	[' '] = V,
 	['!'] = T | V | U,
-	['"'] = V,
+	['"'] = V | U,
 	['#'] = T | V,
 	['$' ... '\''] = T | V | U, /* $ % & ' */
 	['(' ... ')'] = V | U,
@@ -27,9 +27,9 @@ const uint8_t http_class[256] = {
 	['/'] = V | U,
 	['0' ... '9'] = T | V | U | H,
 	[':' ... ';'] = V | U,
-	['<'] = V,
+	['<'] = V | U,
 	['='] = V | U,
-	['>'] = V,
+	['>'] = V | U,
 	['?' ... '@'] = V | U,
 	['A' ... 'Z'] = T | V | U | H,
 	['[' ... ']'] = V | U, /* [ \ ] */
@@ -41,7 +41,7 @@ const uint8_t http_class[256] = {
 	['|'] = T | V | U,
 	['}'] = V | U,
 	['~'] = T | V | U | H,
-	[0x80 ... 0xff] = V,
+	[0x80 ... 0xff] = V | U,
 };
 
 bool http_all_in(struct str text, int class)

@@ -42,7 +42,7 @@ struct http_field {
 enum http_framing { HTTP_NO_BODY, HTTP_LENGTH, HTTP_CHUNKED };
 
 struct http_target {
-	struct str path;  /* as sent; starts with '/', or is "*" */
+	struct str path;  /* starts with '/', or is "*"; non-ASCII bytes and "<> are escaped */
 	struct str query; /* after the '?', as sent */
 	bool has_query;
 	struct str authority; /* of an absolute-form target, equal to Host; else empty */

@@ -6,10 +6,10 @@
  *   asterisk form   *                               OPTIONS alone
  *   authority form  host:port                       CONNECT alone: a gate is no tunnel, 501
  *
- * Which bytes: visible ASCII except `"`, `<`, `>` and `#`. A fragment is never sent, and a
- * service that cut it off would act on another target than the gate saw. RFC 3986 forbids
- * `\`, `^`, backquote, `{`, `|`, `}` as well, and `[` `]` outside a host; programs send them
- * in queries all the same and no reader gives them a meaning, so they pass. A `\` in the
+ * Which bytes: all but controls, space and `#`. A fragment is never sent, and a service that
+ * cut it off would act on another target than the gate saw. RFC 3986 also forbids non-ASCII
+ * bytes, `"`, `<`, `>`, `\`, `^`, backquote, `{`, `|`, `}`, and `[` `]` outside a host; programs
+ * send them all the same and no reader gives them a meaning, so they pass. A `\` in the
  * path does not: some services read it as `/`. Nor does a broken percent escape there, or one
  * of NUL: some services keep it, some drop it, some end the path at it. Nor do dot segments
  * that lead above the root, where the service may have a base path. Others are the business
@@ -22,6 +22,7 @@
 #include "http/reader.h"
 
 #include <arpa/inet.h>
+#include <stdio.h>
 
 enum {
 	HOST_MAX = 255, /* RFC 1035 § 2.3.4 */
@@ -32,7 +33,7 @@ enum {
 
 static int read_absolute(struct str text, struct arena *mem, struct http_request *request,
 			 struct http_refusal *out_refusal);
-static int read_origin(struct str text, struct http_request *request,
+static int read_origin(struct str text, struct arena *mem, struct http_request *request,
 		       struct http_refusal *out_refusal);
 static size_t scheme_len(struct str text);
 
@@ -47,9 +48,9 @@ int http_target_read(struct str text, struct arena *mem, struct http_request *re
 		return http_refuse(out_refusal, 501,
 				   "TRACE is not supported because it would echo credentials.");
 	if (text.at[0] == '/')
-		return read_origin(text, request, out_refusal);
+		return read_origin(text, mem, request, out_refusal);
 	if (str_equal(text, STR("*")) && is_options)
-		return read_origin(text, request, out_refusal);
+		return read_origin(text, mem, request, out_refusal);
 	if (scheme_len(text) > 0)
 		return read_absolute(text, mem, request, out_refusal);
 	return http_refuse(out_refusal, 400,
@@ -104,7 +105,32 @@ static bool leads_above_root(struct str path)
 	return false;
 }
 
-static int read_origin(struct str text, struct http_request *request,
+static bool needs_escape(char c)
+{
+	return (unsigned char)c >= 0x80 || c == '"' || c == '<' || c == '>';
+}
+
+/* Routes are written with these bytes escaped, and a raw byte must not evade one. */
+static struct str escape_path(struct str path, struct arena *mem)
+{
+	size_t count = 0, len = 0;
+	char *text;
+
+	for (size_t i = 0; i < path.len; i++)
+		count += needs_escape(path.at[i]);
+	if (!count)
+		return path;
+	text = arena_alloc(mem, path.len + 2 * count + 1);
+	for (size_t i = 0; text && i < path.len; i++) {
+		if (needs_escape(path.at[i]))
+			len += (size_t)snprintf(text + len, 4, "%%%02X", (unsigned char)path.at[i]);
+		else
+			text[len++] = path.at[i];
+	}
+	return str_of(text, len);
+}
+
+static int read_origin(struct str text, struct arena *mem, struct http_request *request,
 		       struct http_refusal *out_refusal)
 {
 	size_t mark = str_find(text, '?');
@@ -117,7 +143,9 @@ static int read_origin(struct str text, struct http_request *request,
 	if (memchr(text.at, '\\', mark))
 		return http_refuse(out_refusal, 400, "The path has a backslash.");
 	request->target = text;
-	request->parts.path = str_of(text.at, mark);
+	request->parts.path = escape_path(str_of(text.at, mark), mem);
+	if (!request->parts.path.at)
+		return FAIL_MEMORY;
 	request->parts.has_query = mark < text.len;
 	request->parts.query = str_from_index(text, mark + 1);
 	return 0;
@@ -148,7 +176,7 @@ static int read_absolute(struct str text, struct arena *mem, struct http_request
 		if (!rest.at)
 			return FAIL_MEMORY;
 	}
-	return read_origin(rest, request, out_refusal);
+	return read_origin(rest, mem, request, out_refusal);
 }
 
 /* Length of "http://" or "https://" at the start; 0: neither. */

@@ -57,7 +57,7 @@ static void check_request(const struct http_request *request)
 	require(http_is_token(request->method));
 	require(request->target.len > 0);
 	require(request->parts.path.len > 0);
-	require(request->target.len ==
+	require(request->target.len <=
 		request->parts.path.len + request->parts.has_query + request->parts.query.len);
 	require(request->host.len > 0 || request->minor == 0);
 	require(request->field_count <= limits.fields);

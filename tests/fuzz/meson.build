@@ -9,6 +9,7 @@ fuzz_targets = [
   'backup_name',
   'carriers',
   'client_headers',
+  'coding',
   'command',
   'config',
   'cookie',

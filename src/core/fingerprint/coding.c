@@ -8,6 +8,7 @@
 #include "core/fingerprint/coding.h"
 
 #include "base/err.h"
+#include "core/text.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -111,4 +112,56 @@ static int inflate_body(z_stream *stream, struct str body, size_t max, struct bu
 	if (result != Z_STREAM_END || stream->avail_in > 0)
 		return refuse_end(result, stream, out_error);
 	return 0;
+}
+
+/* Takes "SIZE[;extension]" and its CRLF off *rest. False: malformed, or the chunk is cut off. */
+static bool take_chunk_size(struct str *rest, size_t *out_size)
+{
+	size_t end = str_find(*rest, '\r'), size = 0, at = 0;
+
+	for (; at < end && hex_digit(rest->at[at]) >= 0; at++) {
+		if (size > rest->len / 16)
+			return false;
+		size = size * 16 + (size_t)hex_digit(rest->at[at]);
+	}
+	if (at == 0 || (at < end && rest->at[at] != ';') ||
+	    !str_starts_with(str_from_index(*rest, end), STR("\r\n")))
+		return false;
+	*rest = str_from_index(*rest, end + 2);
+	*out_size = size;
+	return size <= rest->len;
+}
+
+static bool has_only_aws_trailers(struct str rest)
+{
+	struct str line;
+
+	while (str_split(&rest, '\n', &line)) {
+		if (line.len && !str_equal(line, STR("\r")) &&
+		    !str_starts_with_nocase(line, STR("x-amz-checksum-")) &&
+		    !str_starts_with_nocase(line, STR("x-amz-trailer-signature:")))
+			return false;
+	}
+	return true;
+}
+
+bool coding_digest_aws_chunks(struct str coding, struct str body, struct hash *out_digest)
+{
+	struct hasher hasher;
+	size_t size;
+
+	if (!text_contains_nocase(coding, STR("aws-chunked")))
+		return false;
+	hasher_init(&hasher);
+	while (take_chunk_size(&body, &size)) {
+		if (size == 0) {
+			hasher_end(&hasher, out_digest);
+			return has_only_aws_trailers(body);
+		}
+		if (!str_starts_with(str_from_index(body, size), STR("\r\n")))
+			return false;
+		hasher_add(&hasher, body.at, size);
+		body = str_from_index(body, size + 2);
+	}
+	return false;
 }

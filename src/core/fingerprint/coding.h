@@ -21,4 +21,10 @@
 int coding_decode(struct str coding, struct str body, size_t max, struct buf *room,
 		  struct str *out_body, struct fingerprint_error *out_error);
 
+/*
+ * The SHA-256 of the payload of an aws-chunked body, whatever its chunk sizes, signatures and
+ * checksum trailers. False if `coding` does not name aws-chunked or the framing is broken.
+ */
+bool coding_digest_aws_chunks(struct str coding, struct str body, struct hash *out_digest);
+
 #endif

@@ -39,9 +39,7 @@ struct making {
 };
 
 static int add_target(struct making *making);
-static int add_media_type(struct making *making);
-static int add_headers(struct making *making);
-static int add_body(struct making *making);
+static int add_content(struct making *making);
 
 int fingerprint_of(const struct fingerprint_request *request, struct arena *mem,
 		   struct hash *out_fingerprint, struct fingerprint_command *out_command,
@@ -64,11 +62,7 @@ int fingerprint_of(const struct fingerprint_request *request, struct arena *mem,
 	hasher_add_part(&making.unscoped, request->unscoped_account);
 	r = add_target(&making);
 	if (r == 0)
-		r = add_media_type(&making);
-	if (r == 0)
-		r = add_headers(&making);
-	if (r == 0)
-		r = add_body(&making);
+		r = add_content(&making);
 	if (r == 0)
 		hasher_end(&making.hasher, out_fingerprint);
 	if (r == 0 && request->out_unscoped)
@@ -160,7 +154,9 @@ static int add_target(struct making *making)
 {
 	const struct fingerprint_request *request = making->request;
 	struct str path;
-	int r = path_normalise(request->path, making->mem, &path, making->error);
+	int r = request->action
+			? path_normalise(request->path, making->mem, &path, making->error)
+			: path_normalise_unrouted(request->path, making->mem, &path, making->error);
 
 	if (r == 0)
 		r = check_query(making);
@@ -438,4 +434,82 @@ static int add_body(struct making *making)
 	if (r == FAIL_LIMIT)
 		return FAIL_MEMORY;
 	return r == 0 ? add_canonical(making) : r;
+}
+
+/* An action is strict unless it opts out, which it can only do if it has no rules. */
+static bool may_be_opaque(const struct making *making)
+{
+	const struct action *action = making->request->action;
+	enum body_kind kind;
+
+	if (!making->request->out_is_opaque || !action)
+		return making->request->out_is_opaque != NULL;
+	if (action->token_pointer.len || action->downstream_key.field.len ||
+	    action->inbox.is_declared)
+		return false;
+	if (!action->has_fields)
+		return action->is_lenient || action->accepts_other_bodies;
+	kind = kind_of(making);
+	return action->accepts_other_bodies && making->media_type.subtype.len &&
+	       kind != BODY_JSON && kind != BODY_FORM;
+}
+
+/* Compression and AWS's chunk signatures may differ between retries, so they are removed first. */
+static int write_opaque_body(struct making *making)
+{
+	const struct fingerprint_request *request = making->request;
+	struct str coding = str_trim(request->content_encoding);
+	struct hash digest;
+	int r;
+
+	buf_fini(&making->decoded);
+	r = coding_decode(coding, request->body, request->max_body, &making->decoded, &making->body,
+			  making->error);
+	if (r < 0 || r == FINGERPRINT_TOO_LARGE)
+		return r;
+	if (r == 0)
+		return write_digest(making);
+	if (coding_digest_aws_chunks(coding, request->body, &digest)) {
+		(void)buf_append_byte(&making->canonical, 'a');
+	} else {
+		(void)buf_append_byte(&making->canonical, 'b');
+		hash_bytes(request->body.at, request->body.len, &digest);
+	}
+	text_append_lower(&making->canonical, coding);
+	return buf_append(&making->canonical, digest.bytes, HASH_SIZE);
+}
+
+static int add_opaque_content(struct making *making)
+{
+	int r;
+
+	buf_clear(&making->canonical);
+	(void)buf_append_byte(&making->canonical, '\0');
+	(void)buf_append_str(&making->canonical, str_trim(making->request->content_type));
+	r = add_canonical(making);
+	if (r == 0)
+		r = add_headers(making);
+	if (r == 0)
+		r = write_opaque_body(making);
+	if (r != 0)
+		return r == FAIL_LIMIT ? FAIL_MEMORY : r;
+	*making->request->out_is_opaque = true;
+	return add_canonical(making);
+}
+
+/* The canonical form is always tried first: stored fingerprints depend on it. */
+static int add_content(struct making *making)
+{
+	const struct hasher hasher = making->hasher, unscoped = making->unscoped;
+	int r = add_media_type(making);
+
+	if (r == 0)
+		r = add_headers(making);
+	if (r == 0)
+		r = add_body(making);
+	if ((r != FINGERPRINT_REFUSED && r != FINGERPRINT_CODING) || !may_be_opaque(making))
+		return r;
+	making->hasher = hasher;
+	making->unscoped = unscoped;
+	return add_opaque_content(making);
 }

@@ -15,6 +15,9 @@
  *               name in lower case and trimmed value, each with its own length before it
  *   body        empty for an empty one; JSON: its canonical text; form: form.h;
  *               multipart: multipart.h; all others: SHA-256 of the bytes
+ *
+ * A body that no rule reads may be opaque: its coding, media type or syntax has no canonical form.
+ * Its media type part starts with NUL, so it never matches a body that has one.
  */
 #ifndef CORE_FINGERPRINT_H
 #define CORE_FINGERPRINT_H
@@ -46,6 +49,7 @@ struct fingerprint_request {
 	const struct action *action; /* whose command the body is; NULL: none is declared */
 	struct hash *out_unscoped;   /* receives a second fingerprint; or NULL */
 	struct str unscoped_account; /* the account of that one */
+	bool *out_is_opaque;	     /* NULL: an opaque body is refused, even without an action */
 };
 
 /* What understanding the body brought to light. */

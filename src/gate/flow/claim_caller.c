@@ -44,7 +44,7 @@ static struct str key_field(const struct request *request)
 	return name;
 }
 
-/* A body that cannot be decoded may hold anything. 0, FAIL_MEMORY. */
+/* An opaque body may hold anything, such as a credential or the key itself. 0, FAIL_MEMORY. */
 static int read_body_flags(const struct request *request, unsigned *flags)
 {
 	const struct request_input *input = &request->input;
@@ -59,9 +59,11 @@ static int read_body_flags(const struct request *request, unsigned *flags)
 		return 0;
 	r = coding_decode(request_header(request, STR("Content-Encoding")), input->body,
 			  request->policy.max_body, &room, &body, &unused);
-	if (is_uuid && has_random_key(request, r == 0 ? body : input->body))
+	if (is_uuid && !request->is_body_opaque &&
+	    has_random_key(request, r == 0 ? body : input->body))
 		*flags |= HEADERS_RANDOM_KEY;
-	if (is_anonymous && (r != 0 || body_has_credential(body, key_field(request))))
+	if (is_anonymous &&
+	    (r != 0 || request->is_body_opaque || body_has_credential(body, key_field(request))))
 		*flags |= HEADERS_PRIVATE;
 	buf_fini(&room);
 	return r < 0 ? r : 0;
@@ -132,7 +134,8 @@ static int add_origin(struct request *request, struct store_origin *origin)
 	origin->flags = ORIGIN_TRACKED | (evidence->is_implicit ? ORIGIN_IMPLICIT : 0u) |
 			(evidence->is_password ? ORIGIN_PASSWORD : 0u) |
 			(key_has_random_uuid(request->token) ? ORIGIN_RANDOM_KEY : 0u);
-	if (header_digests_flags(request->headers.digests) & HEADERS_RANDOM_KEY)
+	if (header_digests_flags(request->headers.digests) & HEADERS_RANDOM_KEY ||
+	    (request->is_body_opaque && has_random_key(request, request->input.body)))
 		origin->flags |= ORIGIN_ONE_SENDER;
 	return 0;
 }

@@ -54,6 +54,7 @@ struct request {
 	struct hash fingerprint;
 	struct hash unscoped_fingerprint;    /* computed with the empty account */
 	struct fingerprint_command *reading; /* its body, and what is wrong with it */
+	bool is_body_opaque;		     /* compared by its bytes: it could not be parsed */
 	struct rule_facts rules;	     /* what the rules of its action say of it */
 
 	/* step_40_claim */

@@ -113,6 +113,7 @@ static int describe(struct request *request, struct fingerprint_request *out_fac
 		.body = request->input.body,
 		.max_body = request->policy.max_body,
 		.action = action,
+		.out_is_opaque = request->policy.transport ? NULL : &request->is_body_opaque,
 	};
 
 	facts.headers = selected_headers(request, &facts.header_count);

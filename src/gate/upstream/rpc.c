@@ -6,6 +6,7 @@
 
 #include "core/fingerprint/fingerprint.h"
 #include "core/graphql_response.h"
+#include "core/text.h"
 
 enum { FIXED_MEMORY = 64 * 1024, JSON_FACTOR = 32 }; /* what json/ takes at most, per byte */
 
@@ -15,20 +16,32 @@ static bool has_graphql_type(struct str lines)
 				      STR("application/graphql"));
 }
 
-static bool is_graphql(const struct forward *forward, struct arena *mem)
+/* NUL is part of every ASCII character in UTF-16 and UTF-32. */
+static bool may_hide_document(struct str body)
+{
+	return text_contains_nocase(body, STR("query")) || str_find(body, '\0') < body.len;
+}
+
+/* *out_may_be: the request cannot be read, so it could be GraphQL. */
+static bool is_graphql(const struct forward *forward, struct arena *mem, bool *out_may_be)
 {
 	struct str path = str_of(forward->target.at, str_find(forward->target, '?')), body;
 	const struct json_value *request;
 	struct fingerprint_error unused;
+	bool is_decoded, is_json;
 
 	if (has_graphql_type(forward->headers) ||
 	    has_graphql_type(buf_str(&forward->answer_headers)) ||
 	    (path_normalise(path, mem, &path, &unused) == 0 &&
 	     reads_is_graphql(policy_upstream(forward->policy), path)))
 		return true;
-	(void)forward_decode(forward->headers, forward->body, forward->policy->max_body, mem,
-			     &body);
+	is_decoded = forward_decode(forward->headers, forward->body, forward->policy->max_body, mem,
+				    &body);
 	request = response_json(STR(""), body, mem, NULL);
+	is_json = text_contains_nocase(http_line_value(forward->headers, STR("Content-Type")),
+				       STR("json"));
+	*out_may_be = request ? json_is_uncertain_at(request, STR("/query"))
+			      : !is_decoded || (is_json && may_hide_document(body));
 	return request && graphql_is_request(request);
 }
 
@@ -37,17 +50,19 @@ static enum rpc_result read_graphql(const struct forward *forward, struct str bo
 {
 	const struct str marker = STR("\"errors\"");
 	const struct json_value *response;
-	bool is_declared;
+	bool is_declared, is_unsure = false;
+	enum rpc_result result;
 
 	if (!body.len || !memmem(body.at, body.len, marker.at, marker.len) ||
-	    !is_graphql(forward, mem))
+	    (!is_graphql(forward, mem, &is_unsure) && !is_unsure))
 		return RPC_NO_ERROR;
 	response = response_json(
 		http_line_value(buf_str(&forward->answer_headers), STR("Content-Type")), body, mem,
 		&is_declared);
 	if (!response)
 		return is_declared ? RPC_INCONCLUSIVE : RPC_NO_ERROR;
-	return graphql_response_result(response);
+	result = graphql_response_result(response);
+	return is_unsure && result != RPC_NO_ERROR ? RPC_INCONCLUSIVE : result;
 }
 
 /* The scanner has seen the encoded bytes. */

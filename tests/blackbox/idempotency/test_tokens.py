@@ -114,22 +114,3 @@ def test_case_counts(gate, upstream, path, token):
                                                   ('Content-Type', 'application/json')])
     assert lower.outcome == 'replayed'
     assert upstream.effects(path) == 2
-
-
-@pytest.mark.parametrize('bad', [b'{"a":1,"a":2}', b'{"a":', b'\xff'])
-def test_a_refused_body_leaves_the_token_free(gate, upstream, path, token, bad):
-    # Shows that a body that cannot be understood is 400, and the token then serves a good one.
-    refused = gate.request('POST', path, token=token, body=bad, headers={'Content-Type': 'application/json'})
-    assert_problem(refused, 400, advice='fix', operation=False)
-    assert gate.post(path, token).outcome == 'created'
-    assert upstream.effects(path) == 1
-
-
-def test_an_unknown_content_coding(gate, upstream, path, token):
-    # Shows that a coding the gate cannot look into is 415, and leaves no record.
-    refused = gate.request('POST', path, token=token, body=b'xx', headers={
-        'Content-Type': 'application/json', 'Content-Encoding': 'br'})
-    assert_problem(refused, 415, advice='fix', operation=False)
-    assert upstream.seen(path) == []
-    assert gate.post(path, token).outcome == 'created'
-

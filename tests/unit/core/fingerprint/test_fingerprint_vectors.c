@@ -44,7 +44,8 @@ static struct str body_of(const struct json_value *side, struct arena *mem)
 	return str_of((const char *)decoded, len);
 }
 
-static int fingerprint_side(const struct json_value *side, struct arena *mem, struct hash *out_hash)
+static int fingerprint_side(const struct json_value *side, struct arena *mem, bool *out_is_opaque,
+			    struct hash *out_hash)
 {
 	struct str target = text_at(side, STR("/path"));
 	size_t mark = str_find(target, '?');
@@ -58,6 +59,7 @@ static int fingerprint_side(const struct json_value *side, struct arena *mem, st
 		.content_encoding = text_at(side, STR("/headers/Content-Encoding")),
 		.body = body_of(side, mem),
 		.max_body = 1 << 20,
+		.out_is_opaque = out_is_opaque,
 	};
 	struct fingerprint_error error = {""};
 	int r = fingerprint_of(&request, mem, out_hash, NULL, &error);
@@ -71,8 +73,8 @@ static int fingerprint_side(const struct json_value *side, struct arena *mem, st
 static const char *verdict_of(struct json_value *pair, struct arena *mem)
 {
 	struct hash a, b;
-	int ra = fingerprint_side(json_at(pair, STR("/a")), mem, &a);
-	int rb = fingerprint_side(json_at(pair, STR("/b")), mem, &b);
+	int ra = fingerprint_side(json_at(pair, STR("/a")), mem, NULL, &a);
+	int rb = fingerprint_side(json_at(pair, STR("/b")), mem, NULL, &b);
 
 	if (ra != 0 || rb != 0)
 		return ra == 0 ? "refuse_b" : rb == 0 ? "refuse_a" : "refuse_both";
@@ -93,6 +95,29 @@ static void test_every_pair(void **state)
 			fail_msg("%.*s: want %.*s, got %s", STR_ARG(text_at(pair, STR("/name"))),
 				 STR_ARG(want), got);
 	}
+}
+
+/* Accepting opaque bodies changes no fingerprint of a request that has a canonical form. */
+static void test_opaque_bodies_are_only_a_fallback(void **state)
+{
+	struct vectors *vectors = *state;
+	size_t opaque = 0;
+
+	for (size_t i = 0; i < 2 * vectors->requests->array.count; i++) {
+		const struct json_value *side = json_member(vectors->requests->array.items[i / 2],
+							    i % 2 ? STR("b") : STR("a"));
+		struct hash strict, relaxed;
+		bool is_opaque = false;
+		int r = fingerprint_side(side, &vectors->mem, &is_opaque, &relaxed);
+
+		opaque += is_opaque;
+		if (fingerprint_side(side, &vectors->mem, NULL, &strict) != 0)
+			continue;
+		assert_int_equal(r, 0);
+		assert_false(is_opaque);
+		assert_true(hash_equal(&strict, &relaxed));
+	}
+	assert_true(opaque >= 10);
 }
 
 static int read_vectors(void **state)
@@ -134,6 +159,8 @@ int main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_prestate_setup_teardown(test_every_pair, read_vectors,
 							 forget_vectors, &vectors),
+		cmocka_unit_test_prestate_setup_teardown(test_opaque_bodies_are_only_a_fallback,
+							 read_vectors, forget_vectors, &vectors),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
