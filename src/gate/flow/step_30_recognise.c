@@ -98,6 +98,23 @@ static struct str subject_of(struct request *request)
 			    policy_upstream(policy)->name.at);
 }
 
+/* Tool calls and the routes in `reads` and `graphql` are classified by what their body says. */
+static bool may_be_opaque(const struct request *request)
+{
+	const struct settings_upstream *upstream =
+		reads_upstream(request->policy.settings, request->policy.upstream);
+	struct fingerprint_error unused;
+	struct str path;
+
+	if (request->policy.transport)
+		return false;
+	if (!upstream->reads.count && !upstream->graphql.count)
+		return true;
+	return path_normalise(request->input.parts.path, request->mem, &path, &unused) == 0 &&
+	       !reads_is_graphql(upstream, path) &&
+	       !reads_lists(upstream, request->input.method, path);
+}
+
 static int describe(struct request *request, struct fingerprint_request *out_facts)
 {
 	const struct request_input *input = &request->input;
@@ -113,7 +130,7 @@ static int describe(struct request *request, struct fingerprint_request *out_fac
 		.body = request->input.body,
 		.max_body = request->policy.max_body,
 		.action = action,
-		.out_is_opaque = request->policy.transport ? NULL : &request->is_body_opaque,
+		.out_is_opaque = may_be_opaque(request) ? &request->is_body_opaque : NULL,
 	};
 
 	facts.headers = selected_headers(request, &facts.header_count);

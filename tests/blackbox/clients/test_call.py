@@ -310,7 +310,8 @@ def test_a_known_failure_is_never_retried(caller, upstream, bare, path):
 
 def test_what_was_refused_unrecorded_can_be_mended(caller, upstream, start_gate, path):
     """The gate keeps no record of a body it cannot read: the mended one has the same token."""
-    gate = start_gate(upstream)
+    gate = start_gate(config={'upstreams': {'default': {'url': upstream.url}},
+                              'actions': {'things.create': {'route': f'POST {path}'}}})
     url = f'http://127.0.0.1:{gate.port}{path}'
     refused = caller.call(url, '{"a":1,"a":2}')
     assert (refused.status, refused['outcome'], refused['state']) == (14, 'refused', 'new')

@@ -205,9 +205,9 @@ def test_a_compressed_bomb(gate, upstream, path, token):
 
 
 def test_a_deep_document(gate, upstream, path, token):
-    # Shows that a million brackets are refused, not recursed into.
+    # Shows that a million brackets are compared by their bytes, not recursed into.
     response = gate.post(path, token, body=b'[' * 1000000, headers={'Content-Type': 'application/json'})
-    assert response.status == 400 and upstream.seen(path) == []
+    assert response.status == 201 and upstream.last(path).length == 1000000
 
 
 # -- many ------------------------------------------------------------------------------

@@ -87,8 +87,10 @@ def test_a_retry_may_be_compressed_or_signed_again(gate, upstream, path, token):
 
 
 @each_body
-def test_an_unreadable_graphql_request_is_a_write(gate, upstream, headers, body):
+def test_an_unreadable_graphql_request_is_never_sent(gate, upstream, token, headers, body):
     assert gate.post('/graphql', headers=headers, body=body).slug == 'key-missing'
+    assert gate.post('/graphql', token, headers=headers, body=body).status in (400, 415)
+    assert upstream.seen('/graphql') == []
 
 
 def test_graphql_errors_are_no_success_on_an_undeclared_route(gate, upstream, path, token):
