@@ -13,6 +13,7 @@
 
 static bool begin_head(struct http_answer *answer, struct str line);
 static void take_field(struct http_answer *answer, struct str line);
+static void take_trailer(struct http_answer *answer, struct str line);
 static bool is_sound(const struct http_answer *answer);
 
 static struct str without_end(struct str line)
@@ -25,7 +26,7 @@ static struct str without_end(struct str line)
 static int end_head(struct http_answer *answer)
 {
 	answer->is_in_head = false;
-	if (answer->status < 200)
+	if (answer->status < 200 && answer->status != 101)
 		return 0; /* interim: the next line begins another head */
 	answer->is_whole = is_sound(answer);
 	answer->is_refused = !answer->is_whole;
@@ -37,8 +38,10 @@ int http_answer_line(struct http_answer *answer, struct str line)
 	line = without_end(line);
 	if (answer->is_refused)
 		return HTTP_REFUSED;
-	if (answer->is_whole)
-		return 0; /* a trailer */
+	if (answer->is_whole) {
+		take_trailer(answer, line);
+		return 0;
+	}
 	if (answer->is_in_head && !line.len)
 		return end_head(answer);
 	if (answer->is_in_head)
@@ -61,7 +64,8 @@ static bool begin_head(struct http_answer *answer, struct str line)
 		return false;
 	if (rest.len < 3 || !str_to_u64(str_of(rest.at, 3), 999, &status))
 		return false;
-	if ((rest.len > 3 && rest.at[3] != ' ') || status < 100 || status == 101)
+	if ((rest.len > 3 && rest.at[3] != ' ') || status < 100 ||
+	    (status == 101 && !answer->may_switch))
 		return false;
 	answer->status = (int)status;
 	answer->length = -1;
@@ -97,13 +101,20 @@ static void take_coding(struct http_answer *answer, struct str value)
 }
 
 /* A line that could be read differently by somebody else is dropped, not passed on. */
-static void take_field(struct http_answer *answer, struct str line)
+static bool split_field(struct str line, struct str *out_name, struct str *out_value)
 {
 	size_t colon = str_find(line, ':');
-	struct str name = str_of(line.at, colon);
-	struct str value = str_trim(str_from_index(line, colon + 1));
 
-	if (colon == line.len || !http_is_token(name) || !http_is_field_value(value))
+	*out_name = str_of(line.at, colon);
+	*out_value = str_trim(str_from_index(line, colon + 1));
+	return colon < line.len && http_is_token(*out_name) && http_is_field_value(*out_value);
+}
+
+static void take_field(struct http_answer *answer, struct str line)
+{
+	struct str name, value;
+
+	if (!split_field(line, &name, &value))
 		return;
 	answer->is_refused |= ++answer->field_count > HTTP_ANSWER_FIELDS_MAX;
 	if (str_equal_nocase(name, STR("Content-Length")))
@@ -111,6 +122,20 @@ static void take_field(struct http_answer *answer, struct str line)
 	else if (str_equal_nocase(name, STR("Transfer-Encoding")))
 		take_coding(answer, value);
 	http_write_field(&answer->fields, name, value);
+}
+
+/* The upstream has already acted, so a bad trailer does not invalidate its response. */
+static void take_trailer(struct http_answer *answer, struct str line)
+{
+	struct str name, value;
+
+	if (!split_field(line, &name, &value) || str_equal_nocase(name, STR("Content-Length")) ||
+	    str_equal_nocase(name, STR("Transfer-Encoding")) ||
+	    str_equal_nocase(name, STR("Trailer")))
+		return;
+	if (answer->trailers.len + name.len + value.len + strlen(": \r\n") <=
+	    HTTP_ANSWER_TRAILERS_MAX)
+		http_write_field(&answer->trailers, name, value);
 }
 
 /* Both framings: one reader takes the one, another the other (RFC 9112 § 6.3). */
@@ -125,9 +150,11 @@ void http_answer_init(struct http_answer *answer)
 {
 	*answer = (struct http_answer){.length = -1};
 	buf_init(&answer->fields, HTTP_ANSWER_HEAD_MAX);
+	buf_init(&answer->trailers, HTTP_ANSWER_TRAILERS_MAX);
 }
 
 void http_answer_fini(struct http_answer *answer)
 {
 	buf_fini(&answer->fields);
+	buf_fini(&answer->trailers);
 }

@@ -2,6 +2,8 @@ sources += files(
   'answer_read.c',
   'body_read.c',
   'chars.c',
+  'connection_auth.c',
+  'cut_check.c',
   'date.c',
   'fields.c',
   'head_end.c',

@@ -20,7 +20,10 @@ static bool asks_to_close(struct str line)
 
 static void begin_body(struct response_reader *reader, const struct http_answer *head)
 {
-	if (reader->is_to_head || head->length == 0) {
+	if (head->status == 101) {
+		reader->stage = RESPONSE_UNTIL_CLOSE;
+		reader->keeps_alive = false;
+	} else if (reader->is_to_head || head->length == 0) {
 		reader->stage = RESPONSE_COMPLETE;
 	} else if (head->status == 204 || head->status == 304) {
 		reader->stage = RESPONSE_COMPLETE;
@@ -105,6 +108,7 @@ static enum response_step read_line(struct response_reader *reader, struct http_
 		reader->stage = RESPONSE_CHUNK_SIZE;
 		return line.len ? RESPONSE_STEP_INVALID : RESPONSE_STEP_LINE;
 	default:
+		http_answer_line(head, line);
 		reader->stage = line.len ? RESPONSE_TRAILERS : RESPONSE_COMPLETE;
 		return RESPONSE_STEP_LINE;
 	}

@@ -1,20 +1,15 @@
 /*
- * Calling upstreams: libcurl's multi interface on the loop. This file has the life of clients
- * and of calls; client_internal.h says where the rest is.
+ * The life of clients and calls; client_internal.h says where the rest is.
  *
- * How certainty is won. CURLOPT_PREREQFUNCTION runs each time a request is about to be
- * written to a connection. Before the first time no byte has left: connection refused, no
- * address, a failed TLS handshake are SENDING_NEVER_LEFT. A second time would be libcurl's
- * own retry after a dead connection: it is forbidden, and the call is SENDING_UNCLEAR,
- * because the first may have arrived. Only a whole answer is SENDING_ANSWERED.
- *
- * A stale pooled connection (client_pool.c) is caught before the first byte. The call then starts
- * again on a new connection, and is still sent only once.
+ * `call->sends` decides the result. While it is 0, no byte has left: a refused connection, an
+ * unknown name and a failed TLS handshake are SENDING_NEVER_LEFT. Afterwards only a complete
+ * response is SENDING_ANSWERED, and everything else is SENDING_UNCLEAR.
  */
 #include "net/client_internal.h"
 
 #include "base/err.h"
 
+#include <curl/curl.h>
 #include <stdlib.h>
 
 int client_init_process(void)
@@ -45,25 +40,6 @@ int64_t call_time_left_ms(const struct call *call)
 	return ms < 1 ? 1 : ms;
 }
 
-bool call_may_send(struct call *call)
-{
-	return permit_is_valid(call->permit) && ++call->sends == 1;
-}
-
-static void drop_handle(struct call *call)
-{
-	if (!call_handle(call))
-		return;
-	client_put_handle(call->client, call_handle(call));
-	call->transfer->easy = NULL;
-	pool_detach(call->transfer);
-}
-
-static bool is_certificate_rejected(const struct call *call)
-{
-	return call->transfer && call->transfer->is_certificate_rejected;
-}
-
 static void end_call(struct call *call, enum sending sending, const char *reason)
 {
 	struct client *client = call->client;
@@ -72,16 +48,14 @@ static void end_call(struct call *call, enum sending sending, const char *reason
 	call->reason = reason;
 	call->duration_us = env_monotonic_us(client->loop->env) - call->began_us;
 	loop_timer_cancel(&call->patience);
-	drop_handle(call);
-	direct_release(call);
+	loop_task_cancel(&call->resume);
+	call_drop_transfer(call);
 	fair_leave(&client->slots, &call->slot);
 	call->events->done(call, sending);
 	launch_waiting(client);
 	if (client->is_released)
 		client_release(client);
 }
-
-static const char why_silent[] = "the upstream closed the connection without a response";
 
 static const char *why_failed(const struct call *call)
 {
@@ -111,117 +85,67 @@ static const char *why_too_late(const struct call *call)
 			   : "timed out connecting to the upstream";
 }
 
-static bool is_tunnel_refused(const struct call *call)
+/* One text for each kind of failure: people and programs compare them. */
+static const char *why_ended(const struct call *call, enum call_result result)
 {
-	long status = 0;
-
-	curl_easy_getinfo(call_handle(call), CURLINFO_HTTP_CONNECTCODE, &status);
-	return status >= 300;
-}
-
-/*
- * One text for one kind of fault, whichever version of libcurl says it and however: people and
- * programs compare them. NULL: it ended as it should.
- */
-static const char *why_ended(const struct call *call, CURLcode code)
-{
-	if (call->sends > 1)
-		return why_silent;
-	if (call->sends == 0 && !permit_is_valid(call->permit))
-		return "the gateway's database lease expired before the request was sent";
-	if (is_certificate_rejected(call))
-		return "the upstream requires a valid client certificate (see client_certificate)";
-	if (call->sends == 0 && call_handle(call) && is_tunnel_refused(call))
-		return "the proxy refused to connect to the upstream";
-	switch (code) {
-	case CURLE_OK:
+	switch (result) {
+	case CALL_OK:
 		return NULL;
-	case CURLE_COULDNT_RESOLVE_HOST:
-		return "could not resolve the upstream's host name";
-	case CURLE_COULDNT_RESOLVE_PROXY:
-		return "could not resolve the proxy's host name";
-	case CURLE_SSL_CERTPROBLEM:
-		return "could not load client_certificate or client_key";
-	case CURLE_COULDNT_CONNECT:
-		return *call->client->proxy ? "could not connect to the proxy"
-					    : "could not connect to the upstream";
-	case CURLE_OPERATION_TIMEDOUT:
-		return why_too_late(call);
-	case CURLE_GOT_NOTHING:
-		return why_silent;
-	case CURLE_SEND_ERROR:
-	case CURLE_RECV_ERROR:
-	case CURLE_PARTIAL_FILE:
-	case CURLE_UNRECOVERABLE_POLL:
+	case CALL_CLOSED:
+		return call->answer.status
+			       ? why_broken(call)
+			       : "the upstream closed the connection without a response";
+	case CALL_BROKEN:
+	case CALL_CUT:
 		return why_broken(call);
-	case CURLE_SSL_CONNECT_ERROR:
-		return "the TLS handshake with the upstream failed";
-	case CURLE_PEER_FAILED_VERIFICATION:
-		return "the upstream's certificate failed verification";
-	case CURLE_WRITE_ERROR:
-	case CURLE_WEIRD_SERVER_REPLY:
-	case CURLE_UNSUPPORTED_PROTOCOL:
+	case CALL_TIMED_OUT:
+		return why_too_late(call);
+	case CALL_INVALID:
 		return "the upstream's response is not valid HTTP";
-	case CURLE_ABORTED_BY_CALLBACK:
+	case CALL_BODY_FAILED:
 		return "the request body was incomplete";
-	case CURLE_OUT_OF_MEMORY:
+	case CALL_NOT_PERMITTED:
+		return "the gateway's database lease expired before the request was sent";
+	case CALL_NO_MEMORY:
 		return "out of memory";
-	default:
-		return "the upstream request failed";
 	}
+	unreachable("every result has a text");
 }
 
-static enum sending sending_of(const struct call *call, CURLcode code)
+static void keep_error(struct call *call, enum call_result result, const char *reason)
 {
-	if (code == CURLE_OK && call->answer.is_whole)
-		return SENDING_ANSWERED;
-	if (call->sends == 0 || is_certificate_rejected(call))
-		return SENDING_NEVER_LEFT;
-	return SENDING_UNCLEAR;
+	const char *error = call->connection ? channel_error(call->connection->channel) : "";
+
+	if (!*error && result == CALL_CUT)
+		error = "the connection closed inside a JSON value or compressed data";
+	call->error = strdup(*error ? error : reason);
 }
 
-void call_finish(struct call *call, CURLcode code)
+void call_finish(struct call *call, enum call_result result)
 {
-	call->is_timed_out = code == CURLE_OPERATION_TIMEDOUT;
-	end_call(call, sending_of(call, code), why_ended(call, code));
-}
+	enum sending sending = call->sends ? SENDING_UNCLEAR : SENDING_NEVER_LEFT;
+	const char *reason = why_ended(call, result);
 
-/* Restart a call that was given a stale connection. False: the call has ended. */
-static bool reconnect(struct call *call)
-{
-	struct call_transfer *transfer = call->transfer;
-
-	if (!transfer->is_connection_stale || transfer->has_reconnected || call->sends > 0)
-		return false;
-	transfer->has_reconnected = true;
-	call_set_times(call);
-	return curl_easy_setopt(transfer->easy, CURLOPT_FRESH_CONNECT, 1L) == CURLE_OK &&
-	       curl_multi_add_handle(call->client->multi, transfer->easy) == CURLM_OK;
-}
-
-static void reap_calls(struct loop_task *task)
-{
-	struct client *client = list_entry(task, struct client, reap);
-	CURLMsg *message;
-	int left;
-
-	while (client->multi && (message = curl_multi_info_read(client->multi, &left))) {
-		CURLcode code = message->data.result;
-		CURL *easy = message->easy_handle;
-		struct call *call;
-
-		if (message->msg != CURLMSG_DONE)
-			continue;
-		curl_easy_getinfo(easy, CURLINFO_PRIVATE, (char **)&call);
-		curl_multi_remove_handle(client->multi, easy);
-		if (call->direct) { /* libcurl only had to connect */
-			drop_handle(call);
-			call->transfer->error[0] = '\0';
-			direct_run(call);
-		} else if (!reconnect(call)) {
-			call_finish(call, code);
-		}
+	if (result == CALL_OK) {
+		end_call(call, SENDING_ANSWERED, NULL);
+		return;
 	}
+	if (call->connection && channel_is_certificate_rejected(call->connection->channel)) {
+		sending = SENDING_NEVER_LEFT;
+		reason =
+			"the upstream requires a valid client certificate (see client_certificate)";
+	}
+	call->is_timed_out = result == CALL_TIMED_OUT;
+	keep_error(call, result, reason);
+	pool_give_back(call, false);
+	end_call(call, sending, reason);
+}
+
+void call_fail_to_connect(struct call *call, const struct channel_failure *failure)
+{
+	call->is_timed_out = failure->is_timed_out;
+	keep_error(call, CALL_BROKEN, failure->reason);
+	end_call(call, SENDING_NEVER_LEFT, failure->reason);
 }
 
 /* Cancelled, or never begun. */
@@ -237,37 +161,15 @@ static void tell_failed(struct loop_task *task)
 	}
 }
 
-static void start_transfer(struct call *call)
-{
-	if (!call_set_request(call) ||
-	    curl_multi_add_handle(call->client->multi, call_handle(call)) != CURLM_OK)
-		fail_soon(call);
-}
-
-/*
- * Also starts a call. No event may run inside call_start(), and libcurl accepts no new transfer
- * while it runs the event of another.
- */
+/* Also starts a call, because no event may run inside call_start(). */
 static void run_resume(struct loop_task *task)
 {
 	struct call *call = list_entry(task, struct call, resume);
 
-	if (call->is_ending || list_is_empty(&call->link))
-		return;
-	if (call_handle(call)) {
-		curl_easy_pause(call_handle(call), CURLPAUSE_CONT);
-		loop_soon(call->client->loop, &call->client->reap);
-	} else if (call->direct || direct_reuse(call)) {
-		direct_run(call);
-	} else {
-		start_transfer(call);
-	}
+	if (!call->is_ending && !list_is_empty(&call->link))
+		call_run(call, false);
 }
 
-/*
- * No more calls are under way than connections are allowed: libcurl would let the rest wait
- * too, but each with its buffers.
- */
 static void launch(struct call *call)
 {
 	struct client *client = call->client;
@@ -387,10 +289,8 @@ int64_t call_be_patient(struct call *call)
 	int64_t left_ms = call->has_total_timeout ? call_time_left_ms(call) : 0;
 
 	call->has_total_timeout = false;
-	if (call_handle(call))
-		call_set_times(call);
-	else if (call->direct)
-		direct_set_timer(call);
+	if (call->connection)
+		call_set_timer(call);
 	return left_ms;
 }
 
@@ -400,92 +300,61 @@ void call_cancel(struct call *call)
 		return;
 	call->is_ending = true;
 	loop_timer_cancel(&call->patience);
-	if (call_handle(call))
-		curl_multi_remove_handle(call->client->multi, call_handle(call));
-	direct_release(call);
+	pool_give_back(call, false);
 	fail_soon(call);
 }
 
 const char *call_error(const struct call *call)
 {
-	return call->reason && call->transfer && call->transfer->error[0] ? call->transfer->error
-									  : NULL;
+	return call->error;
 }
 
 void call_fini(struct call *call)
 {
 	if (call->client)
 		loop_task_cancel(&call->resume);
-	free(call->transfer);
-	call->transfer = NULL;
+	free(call->error);
+	call->error = NULL;
 	http_answer_fini(&call->answer);
 }
 
 /* Life of a client. */
 
-static void free_client(struct client *client)
-{
-	if (client->multi)
-		curl_multi_cleanup(client->multi);
-	free(client->url);
-	free(client->ca_file);
-	free(client->certificate);
-	free(client->key);
-	free(client->proxy);
-	free(client->watches);
-	free(client);
-}
-
-/* One more connection than calls may be under way is never wanted. */
-static void set_limits(struct client *client)
-{
-	long max = (long)client->settings.max_connections;
-
-	curl_multi_setopt(client->multi, CURLMOPT_PIPELINING, (long)CURLPIPE_NOTHING);
-	curl_multi_setopt(client->multi, CURLMOPT_MAX_HOST_CONNECTIONS, max);
-	curl_multi_setopt(client->multi, CURLMOPT_MAX_TOTAL_CONNECTIONS, max);
-	curl_multi_setopt(client->multi, CURLMOPT_MAXCONNECTS, max);
-}
-
-static char *copy_optional(const char *text)
-{
-	return strdup(text ? text : "");
-}
-
 int client_new(struct loop *loop, const struct client_settings *settings, struct client **out)
 {
+	const struct dialer_settings destination = {
+		.url = settings->url,
+		.proxy = settings->proxy,
+		.ca_file = settings->ca_file,
+		.certificate = settings->certificate,
+		.key = settings->key,
+		.is_insecure = !settings->verify,
+		.connect_timeout_ms = settings->connect_timeout_ms,
+	};
 	struct client *client = calloc(1, sizeof(*client));
+	int r;
 
 	if (!client)
 		return fail(FAIL_MEMORY);
+	r = dialer_new(loop, &destination, &client->dialer);
+	if (r != 0) {
+		free(client);
+		return r;
+	}
 	client->loop = loop;
 	client->settings = *settings;
-	client->url = strdup(settings->url);
-	client->ca_file = copy_optional(settings->ca_file);
-	client->certificate = copy_optional(settings->certificate);
-	client->key = copy_optional(settings->key);
-	client->proxy = copy_optional(settings->proxy);
 	if (!settings->idle_timeout_ms)
 		client->settings.idle_timeout_ms = CALL_IDLE_TIMEOUT_MS;
-	client->multi = curl_multi_init();
-	if (!client->url || !client->multi || !client->ca_file || !client->certificate ||
-	    !client->key || !client->proxy) {
-		free_client(client);
-		return fail(FAIL_MEMORY);
-	}
 	fair_init(&client->slots, settings->max_connections,
 		  (settings->max_connections + FAIR_RESERVE_DIVISOR / 2) / FAIR_RESERVE_DIVISOR);
-	client->direct_host = direct_authority(client);
-	list_init(&client->idle);
-	list_init(&client->connections);
+	pool_init(client);
 	list_init(&client->calls);
 	list_init(&client->failed);
 	list_init(&client->waiting);
 	list_init(&client->held);
-	loop_task_init(&client->reap, reap_calls);
 	loop_task_init(&client->fail, tell_failed);
-	client_watch_init(client);
-	set_limits(client);
+	require(uv_idle_init(&loop->uv, &client->lifetime) == 0);
+	client->lifetime.data = client;
 	*out = client;
 	return 0;
 }
@@ -501,9 +370,9 @@ void client_give_up(struct client *client)
 		call_cancel(list_entry(client->calls.next, struct call, link));
 }
 
-static void timer_closed(uv_handle_t *timer)
+static void free_client(uv_handle_t *lifetime)
 {
-	free_client(timer->data);
+	free(lifetime->data);
 }
 
 static bool has_calls(const struct client *client)
@@ -520,11 +389,8 @@ void client_release(struct client *client)
 	if (has_calls(client))
 		return;
 	client->is_closing = true;
-	loop_task_cancel(&client->reap);
 	loop_task_cancel(&client->fail);
-	direct_close_idle(client);
-	client_drop_handles(client);
-	curl_multi_cleanup(client->multi);
-	client->multi = NULL;
-	uv_close((uv_handle_t *)&client->timer, timer_closed);
+	pool_close_idle(client);
+	dialer_free(client->dialer);
+	uv_close((uv_handle_t *)&client->lifetime, free_client);
 }

@@ -1,10 +1,9 @@
 /*
- * Calling upstreams, on the loop: through libcurl, or directly for plain HTTP.
+ * The HTTP/1.1 client for upstreams, on the loop: plain or TLS, direct or through a proxy.
  *
- * A call is one sending of one request. libcurl may by itself send a request a second time
- * (when a kept-alive connection turns out dead); here it may not: the second time it is about
- * to, the call is ended instead. So a call that ends tells one of three certain things:
- * no byte left; bytes left and there is no whole answer; here is the whole answer.
+ * A call sends one request, at most once, even if a kept-alive connection turns out to be dead. It
+ * ends with one of three results: no byte was sent; bytes were sent and there is no complete
+ * response; here is the complete response.
  *
  * Redirects are never followed, answers never decoded, no proxy taken from the environment.
  */
@@ -15,7 +14,8 @@
 #include "base/fair.h"
 #include "base/lease.h"
 #include "core/outcome.h"
-#include "http/answer.h"
+#include "http/cut_check.h"
+#include "http/response_reader.h"
 #include "net/loop.h"
 
 enum {
@@ -39,8 +39,6 @@ struct client_settings {
 	int64_t connect_timeout_ms;
 	int64_t idle_timeout_ms; /* a connection idle for this long is not reused; 0: the default */
 	size_t max_connections;	 /* to this upstream from this loop; more calls wait their turn */
-	bool is_libcurl_only; /* also for plain HTTP, so that one set of tests covers both clients
-			       */
 };
 
 struct call;
@@ -57,6 +55,19 @@ struct call_events {
 	void (*done)(struct call *call, enum sending sending);
 };
 enum { CALL_BODY_END = -1, CALL_BODY_BROKEN = -2 };
+
+/* The client's state of one request and its response. */
+struct call_transfer {
+	struct buf out;	   /* unsent: the head, or a piece of a streamed body */
+	struct str body;   /* unsent, after `out` */
+	int64_t to_stream; /* bytes still to ask the caller for; -1: until it says so */
+	bool has_send_failed;
+	bool authenticates_connection; /* with NTLM or Negotiate */
+
+	struct buf in; /* received but not consumed */
+	struct response_reader reader;
+	struct cut_check cut_check;
+};
 
 struct call {
 	/* for the caller to fill (zero the rest) */
@@ -76,9 +87,16 @@ struct call {
 	bool is_spoiled;	/* it could not be put together: it ends as one that never left */
 	bool is_held;		/* something is missing yet: it waits for call_release() */
 	const char *why_not;	/* the reason of one that was spoiled, or held too long; or NULL */
+	bool is_stored; /* the response will be kept: a close-delimited body must look complete */
+	uint64_t client_connection; /* its number, for an NTLM or Negotiate handshake; 0: none */
+	/*
+	 * A protocol to ask for, in a request without a body. After `head` reports 101, `data` and
+	 * `body` carry raw bytes until either side ends. `head` may change `timeout_ms` for that.
+	 */
+	struct str upgrade;
 
 	/* for the caller to read */
-	struct http_answer answer; /* its head */
+	struct http_answer answer; /* its head; once it is over, also its trailers */
 	const char *reason; /* once it is over: why, one text for one kind of fault; NULL: as it
 			       should */
 	bool is_timed_out;
@@ -95,14 +113,15 @@ struct call {
 	struct loop_timer patience; /* while it waits for a connection */
 
 	/* the client's: sending */
-	struct call_transfer *transfer;	  /* NULL unless libcurl was needed */
-	struct direct_connection *direct; /* NULL unless client_direct.c is sending it */
-	unsigned sends;			  /* how often a sending was about to begin */
+	struct pool_connection *connection; /* NULL: none yet, or none any more */
+	struct call_transfer transfer;
+	unsigned sends; /* 1 once a byte may have left */
+	char *error;	/* see call_error() */
 	bool is_paused_in, is_paused_out;
 	struct loop_task resume;
 };
 
-/* 0 or FAIL_MEMORY. Settings are copied. */
+/* 0, FAIL_MEMORY, or FAIL_IO for a malformed URL. Settings are copied. */
 int client_new(struct loop *loop, const struct client_settings *settings, struct client **out);
 
 /*
@@ -139,7 +158,7 @@ int64_t call_be_patient(struct call *call);
 /* End it now; `done` comes later with what is certain. */
 void call_cancel(struct call *call);
 
-/* libcurl's own words for what went wrong, for a log; after done. NULL: it has none. */
+/* The technical cause of a failure, for a log; after done. NULL: it succeeded or was not tried. */
 const char *call_error(const struct call *call);
 
 /* Free what the call holds; after done. */

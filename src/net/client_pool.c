@@ -1,172 +1,176 @@
 /*
- * What we know about the connections in libcurl's pool.
+ * The connections of a client.
  *
- * A request written to a connection that the upstream has closed has an unknown outcome. libcurl's
- * own check misses such connections: 7.88 takes a pending TLS close_notify for a sign of life,
- * newer versions skip the check for a second after the last use, and its idle limit counts whole
- * seconds. So we check the socket ourselves, immediately before the first byte is written.
+ * A request written to a connection that the upstream has closed has an unknown outcome, so a
+ * connection is checked immediately before it is reused. A close that crosses the request on the
+ * wire remains unknown: it looks the same as an upstream that read the request and died. The idle
+ * timeout keeps that case rare.
  *
- * A close that crosses the request on the wire remains unknown: it looks the same as an upstream
- * that read the request and died. The idle timeout keeps that case rare.
+ * NTLM and Negotiate authenticate a connection, not a request (RFC 4559 § 6). A connection that
+ * carried either is kept only in the middle of the handshake, and only for the same client
+ * connection's next handshake message. Once it may be authenticated it is closed, even for that
+ * client: its next request would have no credential, and so no account to store the response under.
  */
 #include "net/client_internal.h"
 
-#include <openssl/ssl.h>
-#include <poll.h>
+#include "http/connection_auth.h"
 
-enum { NS_PER_MS = 1000000 };
+#include <stdlib.h>
 
-void pool_add(struct client *client, struct pool_connection *connection, int socket,
-	      const struct sockaddr *peer)
+static struct pool_connection *connection_at(struct list *link)
 {
-	connection->socket = socket;
-	uv_ip_name(peer, connection->peer, sizeof(connection->peer));
-	list_append(&client->connections, &connection->link);
+	return list_entry(link, struct pool_connection, link);
 }
 
-void pool_remove(struct pool_connection *connection)
+static void close_connection(struct pool_connection *connection)
 {
-	if (connection->transfer)
-		pool_detach(connection->transfer);
+	connection->client->connection_count--;
 	list_remove(&connection->link);
+	channel_close(connection->channel);
+	free(connection);
 }
 
-void pool_detach(struct call_transfer *transfer)
+static void on_opened(void *owner, const struct channel_failure *failure)
 {
-	if (transfer->connection)
-		transfer->connection->transfer = NULL;
-	transfer->connection = NULL;
+	struct pool_connection *connection = owner;
+
+	connection->is_open = !failure;
+	if (failure)
+		call_fail_to_connect(connection->call, failure);
+	else
+		call_run(connection->call, false);
 }
 
-static int local_port_of(int socket)
+/* An idle HTTP/1.1 connection has nothing to read: any input is a close, an alert or a 408. */
+static void on_ready(void *owner, bool is_readable)
 {
-	union {
-		struct sockaddr any;
-		struct sockaddr_in v4;
-		struct sockaddr_in6 v6;
-	} address = {.v6 = {0}};
-	socklen_t size = sizeof(address);
+	struct pool_connection *connection = owner;
 
-	if (getsockname(socket, &address.any, &size) != 0)
-		return 0;
-	return ntohs(address.any.sa_family == AF_INET6 ? address.v6.sin6_port
-						       : address.v4.sin_port);
+	if (connection->call)
+		call_run(connection->call, is_readable);
+	else if (channel_is_quiet(connection->channel))
+		channel_watch(connection->channel, true, false);
+	else
+		close_connection(connection);
 }
 
-/* During a transfer libcurl reports the addresses of its connection, but not the socket. */
-static struct pool_connection *find(struct client *client, const char *peer, int local_port)
+static struct pool_connection *open_connection(struct client *client)
 {
-	struct list *link, *after;
+	static const struct channel_events events = {.opened = on_opened, .ready = on_ready};
+	struct pool_connection *connection = calloc(1, sizeof(*connection));
 
-	list_for_each (link, after, &client->connections) {
-		struct pool_connection *connection = list_entry(link, struct pool_connection, link);
+	/* Connections that are reserved for others count against the limit too. */
+	if (client->connection_count >= client->settings.max_connections &&
+	    !list_is_empty(&client->idle))
+		close_connection(connection_at(client->idle.next));
+	if (connection)
+		connection->channel = channel_open(client->dialer, &events, connection);
+	if (!connection || !connection->channel) {
+		free(connection);
+		return NULL;
+	}
+	connection->client = client;
+	list_init(&connection->link);
+	client->connection_count++;
+	return connection;
+}
 
-		if (!connection->local_port)
-			connection->local_port = local_port_of(connection->socket);
-		if (connection->local_port == local_port && strcmp(connection->peer, peer) == 0)
+static int64_t idle_time_left_ms(const struct pool_connection *connection)
+{
+	const struct client *client = connection->client;
+
+	return connection->last_used_ms + client->settings.idle_timeout_ms -
+	       env_monotonic_ms(client->loop->env);
+}
+
+/* The newest is preferred, so surplus connections grow old at the front. */
+static struct pool_connection *find_idle(struct client *client, uint64_t reserved_for)
+{
+	struct list *link = client->idle.previous;
+
+	while (link != &client->idle) {
+		struct pool_connection *connection = connection_at(link);
+
+		link = link->previous;
+		if (connection->reserved_for != reserved_for)
+			continue;
+		if (idle_time_left_ms(connection) > 0 && channel_is_quiet(connection->channel))
 			return connection;
+		close_connection(connection);
 	}
 	return NULL;
 }
 
-/* An idle HTTP/1.1 connection has nothing to read: any input is a close, an alert or a 408. */
-bool pool_is_stale(const struct client *client, const struct pool_connection *connection)
+bool pool_take(struct call *call)
 {
-	struct pollfd input = {.fd = connection->socket, .events = POLLIN};
-	uint64_t idle_ms = uv_hrtime() / NS_PER_MS - connection->last_used_ms;
+	struct pool_connection *connection = NULL;
 
-	return idle_ms >= (uint64_t)client->settings.idle_timeout_ms || poll(&input, 1, 0) != 0;
-}
-
-static bool is_certificate_alert(int description)
-{
-	switch (description) {
-	case SSL_AD_HANDSHAKE_FAILURE:
-	case SSL_AD_BAD_CERTIFICATE:
-	case SSL_AD_UNSUPPORTED_CERTIFICATE:
-	case SSL_AD_CERTIFICATE_REVOKED:
-	case SSL_AD_CERTIFICATE_EXPIRED:
-	case SSL_AD_CERTIFICATE_UNKNOWN:
-	case SSL_AD_UNKNOWN_CA:
-	case SSL_AD_DECRYPT_ERROR:
-	case SSL_AD_CERTIFICATE_REQUIRED:
-		return true;
-	default:
+	if (call->transfer.authenticates_connection && call->client_connection)
+		connection = find_idle(call->client, call->client_connection);
+	if (!connection)
+		connection = find_idle(call->client, 0);
+	if (!connection)
+		connection = open_connection(call->client);
+	if (!connection)
 		return false;
-	}
-}
-
-/*
- * In TLS 1.3 the client sends its request before the server has checked the client certificate. If
- * the server's very next record is a certificate alert, it aborted the handshake and never
- * decrypted the request. After any other record an alert proves nothing.
- */
-static void on_tls_message(int is_outgoing, int version, int type, const void *message, size_t len,
-			   SSL *ssl, void *owner)
-{
-	const struct pool_connection *connection = owner;
-	const unsigned char *bytes = message;
-
-	if (is_outgoing || type == SSL3_RT_HEADER ||
-	    (type == SSL3_RT_INNER_CONTENT_TYPE && bytes[0] == SSL3_RT_ALERT))
-		return;
-	if (type == SSL3_RT_ALERT && len == 2 && connection->transfer)
-		connection->transfer->is_certificate_rejected = is_certificate_alert(bytes[1]);
-	SSL_set_msg_callback(ssl, NULL);
-	BIO_set_callback_ex(SSL_get_wbio(ssl), NULL);
-}
-
-/*
- * If the server resets the connection after its alert, the send fails first and libcurl gives up
- * with the alert unread. Report the first failure as "try again", so that libcurl reads next.
- */
-static long on_tls_io(BIO *bio, int operation, const char *bytes, size_t len, int unused_int,
-		      long unused_long, int result, size_t *processed)
-{
-	if (operation != (BIO_CB_WRITE | BIO_CB_RETURN) || result > 0 || BIO_should_retry(bio))
-		return result;
-	BIO_set_callback_ex(bio, NULL);
-	BIO_set_retry_write(bio);
-	return -1;
-}
-
-static void watch_handshake(CURL *easy, struct pool_connection *connection)
-{
-	struct curl_tlssessioninfo *tls = NULL;
-
-	if (curl_easy_getinfo(easy, CURLINFO_TLS_SSL_PTR, &tls) != CURLE_OK || !tls ||
-	    tls->backend != CURLSSLBACKEND_OPENSSL || !tls->internals ||
-	    SSL_version(tls->internals) != TLS1_3_VERSION)
-		return;
-	SSL_set_msg_callback(tls->internals, on_tls_message);
-	SSL_set_msg_callback_arg(tls->internals, connection);
-	BIO_set_callback_ex(SSL_get_wbio(tls->internals), on_tls_io);
-	/* Some versions of libcurl read a late alert on closing, so close unless a response
-	 * arrives. */
-	curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
-}
-
-bool pool_attach(struct call *call, const char *peer, int local_port)
-{
-	struct call_transfer *transfer = call->transfer;
-	struct pool_connection *connection = find(call->client, peer, local_port);
-
-	if (!connection) /* it cannot be checked, so it must be new */
-		return transfer->has_reconnected;
-	if (!connection->last_used_ms)
-		watch_handshake(transfer->easy, connection);
-	else if (pool_is_stale(call->client, connection))
-		return false;
-	if (connection->transfer) /* finished, but not reaped yet */
-		pool_detach(connection->transfer);
-	connection->transfer = transfer;
-	transfer->connection = connection;
-	pool_touch(call);
+	list_remove(&connection->link);
+	connection->call = call;
+	call->connection = connection;
 	return true;
 }
 
-void pool_touch(const struct call *call)
+static bool is_in_handshake(const struct call *call)
 {
-	if (call->transfer->connection)
-		call->transfer->connection->last_used_ms = uv_now(&call->client->loop->uv);
+	return call->client_connection && call->answer.status == 401 &&
+	       connection_auth_continues(buf_str(&call->answer.fields));
+}
+
+void pool_give_back(struct call *call, bool is_reusable)
+{
+	struct pool_connection *connection = call->connection;
+	struct client *client = call->client;
+	bool is_private = call->transfer.authenticates_connection;
+
+	if (!connection)
+		return;
+	call->connection = NULL;
+	connection->call = NULL;
+	if (!is_reusable || (is_private && !is_in_handshake(call))) {
+		close_connection(connection);
+		return;
+	}
+	connection->reserved_for = is_private ? call->client_connection : 0;
+	list_append(&client->idle, &connection->link);
+	channel_watch(connection->channel, true, false);
+	if (list_is_empty(&client->expiry.link))
+		loop_timer_start(client->loop, &client->expiry, client->settings.idle_timeout_ms);
+}
+
+static void close_expired(struct loop_timer *timer)
+{
+	struct client *client = list_entry(timer, struct client, expiry);
+
+	while (!list_is_empty(&client->idle)) {
+		struct pool_connection *oldest = connection_at(client->idle.next);
+		int64_t left_ms = idle_time_left_ms(oldest);
+
+		if (left_ms > 0) {
+			loop_timer_start(client->loop, timer, left_ms);
+			return;
+		}
+		close_connection(oldest);
+	}
+}
+
+void pool_init(struct client *client)
+{
+	list_init(&client->idle);
+	loop_timer_init(&client->expiry, close_expired);
+}
+
+void pool_close_idle(struct client *client)
+{
+	loop_timer_cancel(&client->expiry);
+	while (!list_is_empty(&client->idle))
+		close_connection(connection_at(client->idle.next));
 }

@@ -111,7 +111,6 @@ static inline int set_up(void **state)
 		.timeout_ms = 30000,
 		.connect_timeout_ms = 2000,
 		.max_connections = 2,
-		.is_libcurl_only = getenv("TEST_LIBCURL_ONLY") != NULL,
 	};
 	world->peer.fd = -1;
 	assert_int_equal(client_new(&world->loop, &world->settings, &world->client), 0);

@@ -26,7 +26,7 @@ static void only_what_was_asked_for_is_sent(void **state)
 	trial_fini(&trial);
 }
 
-/* libcurl has its own ideas about large bodies: it would ask first (Expect). */
+/* Some clients would ask first (Expect). */
 static void a_large_body_is_sent_without_asking(void **state)
 {
 	struct world *world = *state;
@@ -93,7 +93,7 @@ static void a_base_path_goes_before_every_path_and_no_star(void **state)
 	trial_fini(&trial);
 }
 
-/* A handle that has sent one kind of request must not remember it in the next. */
+/* One kind of request must leave nothing behind for the next. */
 static void a_connection_is_used_again_for_any_kind_of_request(void **state)
 {
 	static const char *const methods[] = {"POST", "HEAD", "GET", "PUT", "DELETE", "GET"};
@@ -240,7 +240,7 @@ static void an_upstream_that_goes_without_a_word_is_unclear(void **state)
 	trial_fini(&trial);
 }
 
-/* libcurl would send it again by itself on a new connection. It must not. */
+/* Many clients would send it again on a new connection. */
 static void a_kept_connection_that_dies_gets_no_second_request(void **state)
 {
 	struct world *world = *state;

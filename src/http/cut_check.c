@@ -1,0 +1,139 @@
+/* Truncation checks for close-delimited bodies (see cut_check.h). */
+#include "http/cut_check.h"
+
+#include "http/http.h"
+
+#include <stdlib.h>
+
+#define ZLIB_CONST
+#include <zlib.h>
+
+enum { GZIP_OR_ZLIB = MAX_WBITS + 32, SCRATCH_BYTES = 8192 };
+
+/* application/json, but also +json, x-ndjson, jsonl and x-amz-json-1.1. */
+static bool names_json(struct str type)
+{
+	type.len = str_find(type, ';');
+	for (size_t i = 0; i < type.len; i++) {
+		if (str_starts_with_nocase(str_from_index(type, i), STR("json")))
+			return true;
+	}
+	return false;
+}
+
+void cut_check_start(struct cut_check *check, struct str lines)
+{
+	struct str coding = http_line_value(lines, STR("Content-Encoding"));
+
+	if (str_equal_nocase(coding, STR("gzip")) || str_equal_nocase(coding, STR("x-gzip")) ||
+	    str_equal_nocase(coding, STR("deflate"))) {
+		check->content = CUT_CONTENT_COMPRESSED;
+		check->inflater = calloc(1, sizeof(*check->inflater));
+		if (check->inflater && inflateInit2(check->inflater, GZIP_OR_ZLIB) != Z_OK) {
+			free(check->inflater);
+			check->inflater = NULL;
+		}
+	} else if ((!coding.len || str_equal_nocase(coding, STR("identity"))) &&
+		   names_json(http_line_value(lines, STR("Content-Type")))) {
+		check->content = CUT_CONTENT_JSON;
+	}
+}
+
+static void add_to_word(struct cut_check *check, char byte)
+{
+	if (!check->is_in_word)
+		check->word_len = 0;
+	if (check->word_len < sizeof(check->word))
+		check->word[check->word_len++] = byte;
+}
+
+static void add_json_byte(struct cut_check *check, char byte)
+{
+	bool is_space = byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
+	bool is_word = !is_space && !strchr("\"{}[]", byte);
+
+	if (check->is_in_string) {
+		check->is_in_string = check->is_escaped || byte != '"';
+		check->is_escaped = !check->is_escaped && byte == '\\';
+		return;
+	}
+	if (byte == '"')
+		check->is_in_string = true;
+	else if (byte == '{' || byte == '[')
+		check->depth++;
+	else if ((byte == '}' || byte == ']') && check->depth)
+		check->depth--;
+	if (is_word && !check->depth)
+		add_to_word(check, byte);
+	else if (!is_space)
+		check->word_len = 0;
+	if (!is_space)
+		check->last = byte;
+	check->is_in_word = is_word;
+}
+
+/* Data that zlib cannot read is not cut but mislabelled, such as deflate without its header. */
+static void add_compressed(struct cut_check *check, struct str piece)
+{
+	z_stream *inflater = check->inflater;
+	unsigned char scratch[SCRATCH_BYTES];
+	int r = Z_OK;
+
+	inflater->next_in = (const unsigned char *)piece.at;
+	inflater->avail_in = (uInt)piece.len;
+	while (inflater->avail_in && (r == Z_OK || r == Z_STREAM_END)) {
+		if (check->has_ended) /* gzip may have several members */
+			inflateReset(inflater);
+		inflater->next_out = scratch;
+		inflater->avail_out = sizeof(scratch);
+		r = inflate(inflater, Z_NO_FLUSH);
+		check->has_ended = r == Z_STREAM_END;
+	}
+	if (r == Z_DATA_ERROR || r == Z_NEED_DICT)
+		cut_check_fini(check);
+}
+
+void cut_check_add(struct cut_check *check, struct str piece)
+{
+	if (check->inflater)
+		add_compressed(check, piece);
+	if (check->content != CUT_CONTENT_JSON)
+		return;
+	if (str_find(piece, '\0') < piece.len) { /* UTF-16, or JSON in binary frames */
+		check->content = CUT_CONTENT_OPAQUE;
+		return;
+	}
+	for (size_t i = 0; i < piece.len; i++)
+		add_json_byte(check, piece.at[i]);
+}
+
+static bool is_digit(char byte)
+{
+	return byte >= '0' && byte <= '9';
+}
+
+static bool ends_with_value(const struct cut_check *check)
+{
+	struct str word = str_of(check->word, check->word_len);
+
+	if (check->depth || check->is_in_string || !check->last)
+		return false;
+	return !word.len || str_equal(word, STR("true")) || str_equal(word, STR("false")) ||
+	       str_equal(word, STR("null")) ||
+	       ((word.at[0] == '-' || is_digit(word.at[0])) && is_digit(check->last));
+}
+
+bool cut_check_is_cut(const struct cut_check *check)
+{
+	if (check->content == CUT_CONTENT_JSON)
+		return !ends_with_value(check);
+	return check->content == CUT_CONTENT_COMPRESSED && !check->has_ended;
+}
+
+void cut_check_fini(struct cut_check *check)
+{
+	if (check->inflater)
+		inflateEnd(check->inflater);
+	free(check->inflater);
+	*check = (struct cut_check){0};
+}

@@ -1,0 +1,86 @@
+/*
+ * What the parts of a channel share.
+ *
+ *   client_channel.c  dialers, a channel's life, and its socket
+ *   client_connect.c  connecting with libcurl
+ *   client_tls.c      TLS on top of the socket
+ */
+#ifndef NET_CLIENT_CHANNEL_INTERNAL_H
+#define NET_CLIENT_CHANNEL_INTERNAL_H
+
+#include "net/client_channel.h"
+
+#include <curl/curl.h>
+#include <openssl/types.h>
+
+struct connector;
+
+struct dialer {
+	struct loop *loop;
+	struct dialer_settings settings; /* owns its strings; `url` is always http://host:port */
+	char *host;			 /* as a certificate names it */
+	char *authority;
+	bool is_tls;
+	struct connector *connector; /* NULL until it is needed */
+
+	/* client_tls.c */
+	SSL_CTX *context;
+	int64_t context_made_ms;
+	struct ssl_session_st *session; /* the newest one, or NULL */
+	struct bio_method_st *socket_method;
+};
+
+struct channel {
+	struct dialer *dialer;
+	const struct channel_events *events;
+	void *owner;
+	bool is_open;
+	char error[CURL_ERROR_SIZE];
+
+	/* client_connect.c */
+	CURL *easy; /* while connecting; with an HTTPS proxy it stays and carries the bytes */
+	struct connector *own_connector; /* with an HTTPS proxy */
+
+	/* client_channel.c */
+	int socket; /* -1: not connected yet */
+	uv_poll_t poll;
+	int polled;		 /* libuv's events */
+	struct loop_timer timer; /* the connect timeout; later a `wake` in the next turn */
+	struct loop_task wake;	 /* reports input that a library has buffered */
+	unsigned wakes;
+	bool may_have_input; /* in a library's buffer, where polling does not see it */
+	uint64_t progress;
+
+	/* client_tls.c */
+	SSL *ssl;
+	bool read_needs_write, write_needs_read, is_record_pending;
+	bool has_input_ended, has_write_failed, has_tls_failed;
+	bool is_certificate_rejected;
+};
+
+/* Start connecting; channel_connected() or channel_fail() follows. False: out of memory. */
+bool connect_start(struct channel *channel);
+/* Free what libcurl holds for the channel. */
+void connect_end(struct channel *channel);
+/* Safe on NULL. */
+void connector_free(struct connector *connector);
+
+/* libcurl has connected `socket`, and still owns it. */
+void channel_connected(struct channel *channel, int socket);
+/* Report that the channel could not be opened. */
+void channel_fail(struct channel *channel, const char *reason, bool is_timed_out);
+void channel_set_error(struct channel *channel, const char *what, const char *cause);
+/* Read and write below TLS. */
+ssize_t channel_read_socket(struct channel *channel, char *out, size_t max);
+ssize_t channel_write_socket(struct channel *channel, struct str first, struct str second);
+
+/* Both return why they failed, or NULL. The handshake sets `is_open` when it is complete. */
+const char *client_tls_start(struct channel *channel);
+const char *client_tls_handshake(struct channel *channel);
+ssize_t client_tls_read(struct channel *channel, char *out, size_t max);
+ssize_t client_tls_write(struct channel *channel, struct str first, struct str second);
+bool client_tls_has_input(const struct channel *channel);
+void client_tls_close(struct channel *channel);
+void client_tls_free_cache(struct dialer *dialer);
+
+#endif
