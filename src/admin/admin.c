@@ -81,6 +81,7 @@ static void write_urls(struct admin *admin, const struct sockaddr_storage *bound
 	take_loopback(&near);
 	address_format((struct sockaddr *)&near, near_text);
 	snprintf(admin->near_url, sizeof(admin->near_url), "%s://%s", scheme, near_text);
+	atomic_store(&admin->gate->admin_url, admin->near_url);
 }
 
 static int listen_on(struct admin *admin, char *why, size_t why_size)

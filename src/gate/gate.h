@@ -183,6 +183,7 @@ struct gate {
 	struct server *control_server;	       /* its own, drained last; NULL: none */
 	void (*on_reload)(void *reload_owner); /* `hold` is new, the old one still there; or NULL */
 	void *reload_owner;
+	_Atomic(const char *) admin_url; /* as this machine reaches it; NULL until it listens */
 
 	/* the control thread's, draining */
 	struct loop_timer drain_timer;

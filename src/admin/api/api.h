@@ -148,6 +148,13 @@ bool api_failed(struct api_call *call, const char *absent_detail);
 /* Ask the store for one operation that the caller may see, with all that is told of it. */
 void api_find_operation(struct api_call *call, const struct operation_id *id, store_done done);
 
+/*
+ * api_contents.c: the same, with the request preview if the caller may see it. Complete it once the
+ * operation has been found.
+ */
+void api_find_with_preview(struct api_call *call, const struct operation_id *id, store_done done);
+void api_complete_preview(struct api_call *call);
+
 /* api_failed() of a command about one operation, or about a list of them. */
 bool api_operation_failed(struct api_call *call);
 
@@ -188,6 +195,7 @@ void api_outcomes(struct api_call *call);
 
 void api_list_operations(struct api_call *call);
 void api_show_operation(struct api_call *call);
+void api_show_response(struct api_call *call);
 void api_cancel(struct api_call *call);
 void api_resolve(struct api_call *call);
 void api_resolve_many(struct api_call *call);

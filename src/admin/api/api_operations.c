@@ -50,6 +50,7 @@ static void found(struct store_command *command)
 
 	if (api_operation_failed(call))
 		return;
+	api_complete_preview(call);
 	api_json_begin(&json, &body);
 	operation_found_json(&json, command, gate_settings(call->admin->gate), false);
 	api_json_end(call, 200, &body);
@@ -60,7 +61,7 @@ void api_show_operation(struct api_call *call)
 	struct operation_id id;
 
 	if (api_operation_id(call, &id))
-		api_find_operation(call, &id, found);
+		api_find_with_preview(call, &id, found);
 }
 
 /* -- deciding ---------------------------------------------------------------------- */

@@ -155,6 +155,13 @@ static const struct api_endpoint endpoints[] = {
 		.summary = "get an operation and its history",
 	},
 	{
+		.method = "GET",
+		.path = OPERATION "/response",
+		.power = POWER_OPERATE,
+		.handler = api_show_response,
+		.summary = "get an operation's stored response, masked; the read is audited",
+	},
+	{
 		.method = "POST",
 		.path = OPERATION "/cancel",
 		.power = POWER_OPERATE,

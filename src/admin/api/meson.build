@@ -6,6 +6,7 @@ sources += files(
   'api_audit_verify.c',
   'api_backup.c',
   'api_budgets.c',
+  'api_contents.c',
   'api_count.c',
   'api_locks.c',
   'api_operations.c',

@@ -9,6 +9,7 @@
 #include "cli/suggest.h"
 #include "cli/view/lock_view.h"
 #include "cli/view/op_view.h"
+#include "cli/view/preview_view.h"
 
 enum {
 	LIST_LIMIT_MAX = 200,	       /* operations of one page */
@@ -227,25 +228,49 @@ static const struct command command_list = {
 
 /* -- show -------------------------------------------------------------------------- */
 
-static const struct command_option show_options[] = {ADMIN_OPTIONS};
+enum { SHOW_RESPONSE };
+
+static const struct command_option show_options[] = {
+	{"--response", NULL, "show the stored response instead; the read is audited"},
+	ADMIN_OPTIONS,
+};
+
+static void print_response(const struct command_call *call, struct admin_client *client)
+{
+	struct buf out;
+
+	buf_init(&out, OUTPUT_MAX);
+	preview_view_response(client->json, &client->mem, &out);
+	admin_print_buf(&out);
+}
 
 static int run_show(const struct command_call *call)
 {
-	return ask_and_show(call, "GET", "", STR(""));
+	char id[OPERATION_ID_TEXT + 1], target[128];
+
+	if (!call->options[SHOW_RESPONSE])
+		return ask_and_show(call, "GET", "", STR(""));
+	if (!command_read_operation(call->command, call->operands[0], id))
+		return EXIT_USAGE;
+	snprintf(target, sizeof(target), "/api/operations/%s/response", id);
+	return admin_call(call, "GET", str_from(target), STR(""), print_response);
 }
 
 static const struct command command_show = {
 	.name = "op show",
 	.summary = "shows one operation and its attempts",
-	.usage = "OP [--json]",
+	.usage = "OP [--response] [--json]",
 	.text = "Shows the request, state, response, business key, lock, budget and job, and a\n"
 		"timeline of client attempts, gateway activity and operator decisions. With "
 		"--json,\n"
 		"an attempt's `delivered` is false if the client disconnected before the "
 		"response,\n"
-		"and null if no delivery failure is known.\n",
+		"and null if no delivery failure is known.\n"
+		"\n"
+		"If the outcome is or was unknown, operators also see what was sent. In that\n"
+		"preview and in --response, credential-like values are masked.\n",
 	.options = show_options,
-	.option_count = ADMIN_OPTION_COUNT,
+	.option_count = sizeof(show_options) / sizeof(show_options[0]),
 	.operands_min = 1,
 	.operands_max = 1,
 	.run = run_show,

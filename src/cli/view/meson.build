@@ -2,4 +2,5 @@ cli_sources += files(
   'approval_view.c',
   'lock_view.c',
   'op_view.c',
+  'preview_view.c',
   'table.c')

@@ -5,6 +5,7 @@
 #include "cli/view/op_view.h"
 
 #include "base/terminal.h"
+#include "cli/view/preview_view.h"
 #include "core/command/money.h"
 #include "core/operation.h"
 
@@ -458,6 +459,7 @@ static void append_unknown_advice(const struct json_value *operation, struct are
 void op_view_show(const struct json_value *operation, struct arena *mem, struct buf *out)
 {
 	op_view_facts(operation, mem, out);
+	preview_view_request(operation, mem, out);
 	append_time_line(operation, mem, out);
 	append_left_out(operation, out);
 	append_unknown_advice(operation, mem, out);

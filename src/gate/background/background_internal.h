@@ -12,6 +12,7 @@
 #include "gate/background/background.h"
 #include "gate/background/plan.h"
 #include "gate/background/steps.h"
+#include "gate/notify/triage.h"
 #include "gate/upstream/ask.h"
 
 #define BACKGROUND_MEMORY                                                                          \
@@ -62,7 +63,7 @@ struct lapser {
 
 enum { NOTIFIER_MAX = 8 }; /* notices on their way at once */
 
-/* Tells somebody outside of questions to people: notifier.c. */
+/* Delivers notifications: notifier.c. */
 struct notifier {
 	struct background *background;
 	struct loop_timer timer; /* the next look */
@@ -70,7 +71,11 @@ struct notifier {
 	bool has_failed; /* the store, or memory: not again at once */
 	struct store_command command;
 	struct arena mem;
-	struct list tellings;
+	bool is_backlogged;   /* a chat message may be due, so list all that it could report */
+	bool has_stored_hold; /* the notification of the current restore hold */
+	const void *settings; /* of the last look; only compared */
+	struct notify_pace pace;
+	struct list envelopes;
 	unsigned under_way;
 };
 

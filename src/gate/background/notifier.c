@@ -1,185 +1,251 @@
 /*
- * The notifier: tells somebody outside of questions to people, by webhooks.
+ * Delivers the store's notifications to notify.url.
  *
- *   look ─► find ─► tell ─► note ─► look …
+ *   look ─► triage ─► find ─► send ─► record ─► look …
+ *              └─ deferred or dropped ─┘
  *
- * What there is to tell, and what of it has been told, the store remembers; each notice has one id
- * (webhook-id) however often it is told, and is told until it was taken (a 2xx) or has grown too
- * old: at least once, then, and whoever receives it tells copies by the id. It is signed at each
- * telling, with the time of that. What it says is what the person at the other end needs to know
- * whether to look; it is no credential: the link leads to a sign-in.
- *
- * NOTIFIER_MAX at most are under way at once. All of it is the background's own thread's.
+ * Delivery is at least once: a notification stays due until a 2xx has been recorded, or it has
+ * grown too old. A webhook gets each one separately, NOTIFIER_MAX at a time. A chat format gets one
+ * message at a time, which may report many. Everything runs on the background thread.
  */
 #include "gate/background/background_internal.h"
 
 #include "core/backoff.h"
-#include "core/webhook.h"
-#include "gate/view/approval_json.h"
+#include "gate/notify/message.h"
+#include "gate/upstream/forward.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 enum {
-	NOTIFIER_MEMORY = 256 * 1024,
+	NOTIFIER_MEMORY = 4 * 1024 * 1024,
 	BODY_MAX = 256 * 1024,
 	HEADERS_MAX = 8 * 1024,
 	FIRST_PAUSE_MS = 1000,
 	MAX_PAUSE_MS = 10 * 60 * 1000,
+	RETRY_AFTER_MAX_S = 60 * 60,
 	CONNECTIONS = 4,
+	POLL_MS = 1000,	  /* any thread or gateway may make an outcome unknown */
+	SEPARATE_MAX = 3, /* more notifications of one kind become a summary */
 };
 
-#define NOTICE_AGE_MAX_MS INT64_C(259200000) /* 3 days: then nobody is told of it any more */
+#define NOTICE_AGE_MAX_MS INT64_C(259200000) /* 3 days: then it is given up */
 
-/* One notice on its way. */
-struct telling {
+/* Notifications that one message reports, or that are rescheduled without one. */
+struct envelope {
 	struct notifier *notifier;
 	struct list link; /* among those under way */
 	struct generation *generation;
-	struct store_notice notice;
-	struct store_command command;
 	struct arena mem;
+	struct store_notice *notices; /* due_ms becomes what is recorded */
+	size_t count, unrecorded;
+	struct store_command found;
+	struct notify_message message;
 	struct call call;
-	struct buf body, headers;
 	bool is_called; /* its call has begun, and has not ended */
 };
 
 static void looked(struct store_command *command);
-static void note(struct telling *telling, int64_t next_ms);
-
-static const char *event_name(enum notice_event event)
-{
-	switch (event) {
-	case NOTICE_ASKED:
-		return "approval.asked";
-	case NOTICE_AGREED:
-		return "approval.agreed";
-	case NOTICE_APPROVED:
-		return "approval.approved";
-	case NOTICE_DENIED:
-		return "approval.denied";
-	case NOTICE_EXPIRED:
-		return "approval.expired";
-	case NOTICE_WITHDRAWN:
-		return "approval.withdrawn";
-	case NOTICE_RECONCILING:
-	case NOTICE_UNKNOWN:
-		return "operation.unknown";
-	case NOTICE_RESTORE_HOLD:
-		return "restore.hold";
-	}
-	return "approval.changed";
-}
 
 static int64_t wall_ms(const struct notifier *notifier)
 {
 	return background_wall_ms(notifier->background);
 }
 
-/* -- looking ----------------------------------------------------------------------- */
+static bool is_chat(const struct generation *generation)
+{
+	return generation->settings->notify.format != SETTINGS_NOTIFY_WEBHOOK;
+}
+
+static void ask(struct notifier *notifier, struct store_command *command)
+{
+	notifier->background->commands++;
+	gate_ask(&notifier->background->station, command);
+}
 
 static void look_in(struct notifier *notifier, int64_t ms)
 {
 	loop_timer_start(&notifier->background->station.loop, &notifier->timer, ms);
 }
 
-void notifier_look(struct notifier *notifier)
+static bool is_held(const struct notifier *notifier)
+{
+	struct store_stats stats;
+
+	store_stats_read(notifier->background->gate->store, &stats);
+	return stats.is_held;
+}
+
+static void look(struct notifier *notifier)
 {
 	struct background *background = notifier->background;
+	const struct settings *settings = background->generation->settings;
+	struct store_command *command = &notifier->command;
 
-	if (notifier->is_looking || notifier->under_way) {
-		notifier->looks_again = true;
-		return;
-	}
 	loop_timer_cancel(&notifier->timer);
 	if (background->is_draining)
 		return;
-	if (!background->generation->settings->notify.url.text.len) {
+	if (!settings->notify.url.text.len) {
 		metrics_set(&background->metrics.notices_waiting, 0); /* for nobody */
+		notifier->pace = (struct notify_pace){0};
 		return;
 	}
+	if (notifier->settings != settings) /* a reload may have corrected the receiver */
+		notifier->pace.paused_until_ms = 0;
+	notifier->settings = settings;
 	arena_init(&notifier->mem, NOTIFIER_MEMORY);
-	notifier->command = (struct store_command){
+	*command = (struct store_command){
 		.kind = STORE_NOTICES,
 		.mem = &notifier->mem,
 		.done = looked,
 		.owner = notifier,
-		.notices.limit = NOTIFIER_MAX,
+		.notices.limit = notifier->is_backlogged ? STORE_NOTICES_MAX : NOTIFIER_MAX,
+		.notices.is_exclusive = is_chat(background->generation),
 	};
+	if (!is_held(notifier))
+		notifier->has_stored_hold = false;
+	else if (!notifier->has_stored_hold && settings->notify.events & SETTINGS_NOTIFY_RESTORE)
+		command->kind = STORE_NOTIFY_HOLD;
 	notifier->is_looking = true;
 	notifier->looks_again = false;
-	background->commands++;
-	gate_ask(&background->station, &notifier->command);
+	ask(notifier, command);
+}
+
+/* While a burst is gathered, each of its events would make it read the whole list again. */
+void notifier_look(struct notifier *notifier)
+{
+	if (notifier->is_looking || notifier->under_way)
+		notifier->looks_again = true;
+	else if (!notifier->pace.gathered)
+		look(notifier);
 }
 
 static void time_to_look(struct loop_timer *timer)
 {
-	notifier_look(list_entry(timer, struct notifier, timer));
+	look(list_entry(timer, struct notifier, timer));
 }
 
-/* -- telling ----------------------------------------------------------------------- */
-
-static void end(struct telling *telling)
+static void end(struct envelope *envelope)
 {
-	struct notifier *notifier = telling->notifier;
+	struct notifier *notifier = envelope->notifier;
 
-	list_remove(&telling->link);
-	if (telling->call.client)
-		call_fini(&telling->call);
-	buf_fini(&telling->body);
-	buf_fini(&telling->headers);
-	arena_fini(&telling->mem);
-	generation_drop(telling->generation);
-	free(telling);
-	if (--notifier->under_way > 0)
+	list_remove(&envelope->link);
+	if (envelope->call.client)
+		call_fini(&envelope->call);
+	buf_fini(&envelope->message.body);
+	buf_fini_wiped(&envelope->message.headers);
+	arena_fini(&envelope->mem);
+	generation_drop(envelope->generation);
+	free(envelope);
+	if (--notifier->under_way > 0 || notifier->is_looking)
 		return;
 	if (notifier->has_failed && !notifier->background->is_draining)
 		look_in(notifier, BACKGROUND_FAILED_MS);
 	else
-		notifier_look(notifier);
+		look(notifier);
 }
 
-static void log_telling(const struct telling *telling, const char *event, const char *why)
+static void recorded(struct store_command *command)
 {
+	struct envelope *envelope = command->owner;
+
+	envelope->notifier->background->commands--;
+	envelope->notifier->has_failed |= command->result != 0;
+	if (--envelope->unrecorded == 0)
+		end(envelope);
+}
+
+/* If the store does not keep this, the notifications stay due. */
+static void record(struct envelope *envelope, bool is_unsent)
+{
+	struct store_command *commands =
+		arena_alloc(&envelope->mem, envelope->count * sizeof(*commands));
+
+	if (!commands) {
+		envelope->notifier->has_failed = true;
+		end(envelope);
+		return;
+	}
+	envelope->unrecorded = envelope->count;
+	for (size_t i = 0; i < envelope->count; i++) {
+		commands[i] = (struct store_command){
+			.kind = STORE_NOTICED,
+			.mem = &envelope->mem,
+			.done = recorded,
+			.owner = envelope,
+			.noticed.notice = envelope->notices[i],
+			.noticed.schedule.next_ms = envelope->notices[i].due_ms,
+			.noticed.is_unsent = is_unsent,
+		};
+		ask(envelope->notifier, &commands[i]);
+	}
+}
+
+static void log_delivery(const struct envelope *envelope, const char *event, const char *why)
+{
+	const struct store_notice *notice = envelope->notices;
 	char id[OPERATION_ID_TEXT + 1];
 	struct log_line line;
 
-	operation_id_write(&telling->notice.id, id);
-	log_begin(&line, telling->notifier->background->gate->log, why ? LOG_WARNING : LOG_INFO,
+	operation_id_write(&notice->id, id);
+	log_begin(&line, envelope->notifier->background->gate->log, why ? LOG_WARNING : LOG_INFO,
 		  event);
-	log_text(&line, "operation", id);
-	log_text(&line, "what", event_name(telling->notice.event));
-	log_int(&line, "tries", telling->notice.tries + 1);
-	if (telling->call.answer.status)
-		log_int(&line, "status", telling->call.answer.status);
+	if (notice->event != NOTICE_RESTORE_HOLD)
+		log_text(&line, "operation", id);
+	log_text(&line, "what", notify_event_name(notice->event));
+	if (envelope->count > 1)
+		log_int(&line, "count", (int64_t)envelope->count);
+	log_int(&line, "tries", notice->tries + 1);
+	if (envelope->call.answer.status)
+		log_int(&line, "status", envelope->call.answer.status);
 	if (why)
 		log_text(&line, "why", why);
 	log_end(&line);
 }
 
-/* Another time, unless it has become too old to matter. */
-static void put_off(struct telling *telling, const char *why)
+static int64_t pause_ms(const struct envelope *envelope, int64_t now_ms)
 {
-	struct metrics *metrics = &telling->notifier->background->metrics;
-	int64_t now_ms = wall_ms(telling->notifier);
-	uint32_t random = background_random(telling->notifier->background);
+	int after_s = forward_retry_after_s(buf_str(&envelope->call.answer.fields), now_ms);
+	int64_t asked_ms =
+		(int64_t)(after_s < RETRY_AFTER_MAX_S ? after_s : RETRY_AFTER_MAX_S) * 1000;
+	uint32_t tries = 0;
+	int64_t ms;
 
-	log_telling(telling, "notice-not-taken", why);
-	metrics_add(&metrics->notices_not_taken, 1);
-	if (now_ms - telling->notice.at_ms > NOTICE_AGE_MAX_MS) {
-		metrics_add(&metrics->notices_given_up, 1);
-		note(telling, 0);
-	} else {
-		note(telling, now_ms + backoff_ms(FIRST_PAUSE_MS, MAX_PAUSE_MS,
-						  telling->notice.tries + 1, random));
+	for (size_t i = 0; i < envelope->count; i++) {
+		if (envelope->notices[i].tries > tries)
+			tries = envelope->notices[i].tries;
 	}
+	ms = backoff_ms(FIRST_PAUSE_MS, MAX_PAUSE_MS, tries + 1,
+			background_random(envelope->notifier->background));
+	return is_chat(envelope->generation) && asked_ms > ms ? asked_ms : ms;
+}
+
+static void retry_later(struct envelope *envelope, const char *why)
+{
+	struct notifier *notifier = envelope->notifier;
+	struct background *background = notifier->background;
+	int64_t now_ms = wall_ms(notifier), ms = pause_ms(envelope, now_ms);
+	size_t given_up = 0;
+
+	log_delivery(envelope, "notice-not-taken", why);
+	metrics_add(&background->metrics.notices_not_taken, 1);
+	for (size_t i = 0; i < envelope->count; i++) {
+		struct store_notice *notice = &envelope->notices[i];
+
+		notice->due_ms = now_ms - notice->at_ms > NOTICE_AGE_MAX_MS ? 0 : now_ms + ms;
+		given_up += !notice->due_ms;
+	}
+	metrics_add(&background->metrics.notices_given_up, given_up);
+	if (is_chat(envelope->generation))
+		notify_pace_failed(&notifier->pace, given_up < envelope->count ? ms + POLL_MS : 0,
+				   background->station.loop.now_ms);
+	record(envelope, false);
 }
 
 static void call_head(struct call *call)
 {
 }
 
-/* What they answer is of no use here; the timeout bounds it. */
+/* The response body is of no use here; the timeout bounds it. */
 static bool call_data(struct call *call, struct str piece)
 {
 	return true;
@@ -187,18 +253,18 @@ static bool call_data(struct call *call, struct str piece)
 
 static void call_done(struct call *call, enum sending sending)
 {
-	struct telling *telling = call->owner;
+	struct envelope *envelope = call->owner;
 	int status = call->answer.status;
 
-	telling->is_called = false;
-	if (sending == SENDING_ANSWERED && status >= 200 && status < 300) {
-		log_telling(telling, "notified", NULL);
-		metrics_add(&telling->notifier->background->metrics.notices_taken, 1);
-		note(telling, 0);
+	envelope->is_called = false;
+	if (sending != SENDING_ANSWERED) {
+		retry_later(envelope, call->reason ? call->reason : "no response");
+	} else if (status < 200 || status >= 300) {
+		retry_later(envelope, "the status was not 2xx");
 	} else {
-		put_off(telling, sending == SENDING_ANSWERED ? "the status was not 2xx"
-				 : call->reason		     ? call->reason
-							     : "no response");
+		log_delivery(envelope, "notified", NULL);
+		metrics_add(&envelope->notifier->background->metrics.notices_taken, 1);
+		record(envelope, false);
 	}
 }
 
@@ -208,208 +274,98 @@ static const struct call_events call_events = {
 	.done = call_done,
 };
 
-static void member_shown(struct json_writer *json, const char *name, const struct json_value *shown,
-			 struct arena *mem)
+static void write_message(struct envelope *envelope, const struct store_command *found)
 {
-	const struct json_value *value = approval_part(shown, name);
-	struct str text;
+	const struct settings *settings = envelope->generation->settings;
+	struct notify_message *message = &envelope->message;
 
-	json_name(json, name);
-	if (value && json_canonical_str(value, mem, &text) == 0)
-		json_raw(json, text);
-	else
-		json_null(json);
-}
-
-static void write_link(struct json_writer *json, const struct telling *telling, const char *id)
-{
-	struct str console = telling->generation->settings->console.url.text;
-	char link[2048];
-
-	json_name(json, "link");
-	snprintf(link, sizeof(link), "%.*s/#/approvals/%s", STR_ARG(console), id);
-	json_text(json, console.len ? link : NULL);
-}
-
-/* The parts that stay what they are until it is told, and where to look for the rest. */
-static void write_data(struct json_writer *json, struct telling *telling)
-{
-	static const char *const shown_names[] = {"class", "summary", "consequence", "reversible"};
-	const struct store_command *found = &telling->command;
-	struct json_value *shown = NULL;
-	char id[OPERATION_ID_TEXT + 1];
-
-	operation_id_write(&telling->notice.id, id);
-	if (approval_kept(found->approval.shown, &telling->mem, &shown) != 0)
-		shown = NULL;
-	json_open_object(json);
-	json_name(json, "operation");
-	json_text(json, id);
-	json_name(json, "account");
-	json_string(json, found->operation.account);
-	json_name(json, "action");
-	json_string(json, found->operation.action);
-	for (size_t i = 0; i < sizeof(shown_names) / sizeof(shown_names[0]); i++)
-		member_shown(json, shown_names[i], shown, &telling->mem);
-	json_name(json, "needed");
-	json_integer(json, found->approval.needed);
-	json_name(json, "expires_at");
-	json_time(json, found->approval.expires_ms);
-	write_link(json, telling, id);
-	json_close_object(json);
-}
-
-static void write_body(struct telling *telling)
-{
-	struct json_writer json;
-
-	buf_init(&telling->body, BODY_MAX);
-	json_writer_init(&json, &telling->body);
-	json_open_object(&json);
-	json_name(&json, "type");
-	json_text(&json, event_name(telling->notice.event));
-	json_name(&json, "timestamp");
-	json_time(&json, telling->notice.at_ms);
-	json_name(&json, "data");
-	write_data(&json, telling);
-	json_close_object(&json);
-}
-
-static void write_headers(struct telling *telling)
-{
-	const struct settings *settings = telling->generation->settings;
-	char id[OPERATION_ID_TEXT + 1], message[OPERATION_ID_TEXT + 32], seconds[24];
-	struct webhook webhook;
-	struct buf signature;
-
-	operation_id_write(&telling->notice.id, id);
-	snprintf(message, sizeof(message), "msg_%s_%u", id, telling->notice.number);
-	snprintf(seconds, sizeof(seconds), "%lld", (long long)(wall_ms(telling->notifier) / 1000));
-	webhook = (struct webhook){
-		.id = str_from(message),
-		.timestamp = str_from(seconds),
-		.body = buf_str(&telling->body),
+	*message = (struct notify_message){
+		.settings = settings,
+		.notice = envelope->notices,
+		.count = found ? envelope->count : 1,
+		.found = found,
+		.console = settings->console.url.text,
+		.now_ms = wall_ms(envelope->notifier),
+		.mem = &envelope->mem,
 	};
-	buf_init(&signature, HEADERS_MAX);
-	webhook_signatures(settings->notify.secrets, settings->notify.secret_count, &webhook,
-			   &signature);
-	buf_init(&telling->headers, HEADERS_MAX);
-	buf_printf(&telling->headers,
-		   "Content-Type: application/json\r\nUser-Agent: counterfoil\r\n"
-		   "webhook-id: %s\r\nwebhook-timestamp: %s\r\n",
-		   message, seconds);
-	http_write_field(&telling->headers, STR("webhook-signature"), buf_str(&signature));
-	telling->headers.is_spoiled |= signature.is_spoiled;
-	buf_fini(&signature);
+	buf_init(&message->body, BODY_MAX);
+	buf_init(&message->headers, HEADERS_MAX);
+	if (!is_chat(envelope->generation)) {
+		notify_write_webhook(message);
+		return;
+	}
+	if (!message->console.len)
+		message->console =
+			str_from(atomic_load(&envelope->notifier->background->gate->admin_url));
+	notify_write_chat(message);
 }
 
-static void send_it(struct telling *telling)
+static void send_message(struct envelope *envelope, const struct store_command *found)
 {
-	const struct settings *settings = telling->generation->settings;
+	const struct settings *settings = envelope->generation->settings;
+	const struct notify_message *message = &envelope->message;
 
-	write_body(telling);
-	write_headers(telling);
-	telling->call = (struct call){
+	write_message(envelope, found);
+	envelope->call = (struct call){
 		.events = &call_events,
-		.owner = telling,
+		.owner = envelope,
 		.method = STR("POST"),
 		.target = settings->notify.url.target,
-		.headers = buf_str(&telling->headers),
-		.body = buf_str(&telling->body),
+		.headers = buf_str(&message->headers),
+		.body = buf_str(&message->body),
 		.has_body = true,
 		.has_total_timeout = true,
 		.timeout_ms = settings->notify.timeout_ms,
-		.is_spoiled = telling->body.is_spoiled || telling->headers.is_spoiled,
+		.is_spoiled = message->body.is_spoiled || message->headers.is_spoiled,
 	};
-	telling->is_called = true;
-	call_start(telling->generation->notify, &telling->call);
+	envelope->is_called = true;
+	call_start(envelope->generation->notify, &envelope->call);
 }
 
 static void found(struct store_command *command)
 {
-	struct telling *telling = command->owner;
-	struct notifier *notifier = telling->notifier;
+	struct envelope *envelope = command->owner;
+	struct notifier *notifier = envelope->notifier;
 
 	notifier->background->commands--;
 	notifier->has_failed |= command->result < 0;
-	if (command->result == STORE_ABSENT || telling->notice.event > NOTICE_WITHDRAWN)
-		note(telling, 0);
-	else if (command->result != 0 || notifier->background->is_draining)
-		end(telling);
-	else
-		send_it(telling);
-}
-
-static void noted(struct store_command *command)
-{
-	struct telling *telling = command->owner;
-
-	telling->notifier->background->commands--;
-	telling->notifier->has_failed |= command->result != 0;
-	end(telling);
-}
-
-/* It has been told (0), or is to be told again then. Should the store not keep that, it is told
- * again as well. */
-static void note(struct telling *telling, int64_t next_ms)
-{
-	struct background *background = telling->notifier->background;
-
-	telling->command = (struct store_command){
-		.kind = STORE_NOTICED,
-		.mem = &telling->mem,
-		.done = noted,
-		.owner = telling,
-		.noticed.notice = {.id = telling->notice.id, .number = telling->notice.number},
-		.noticed.schedule.next_ms = next_ms,
-	};
-	background->commands++;
-	gate_ask(&background->station, &telling->command);
-}
-
-static void begin(struct notifier *notifier, const struct store_notice *notice)
-{
-	struct background *background = notifier->background;
-	struct telling *telling = calloc(1, sizeof(*telling));
-
-	if (!telling) {
-		notifier->has_failed = true;
-		return;
+	if (command->result == STORE_ABSENT) {
+		envelope->count = 1; /* the others stay due */
+		record(envelope, true);
+	} else if (command->result != 0 || notifier->background->is_draining) {
+		end(envelope);
+	} else {
+		send_message(envelope, command);
 	}
-	telling->notifier = notifier;
-	telling->generation = background->generation;
-	telling->notice = *notice;
-	generation_hold(telling->generation);
-	arena_init(&telling->mem, BACKGROUND_MEMORY);
-	list_append(&notifier->tellings, &telling->link);
-	notifier->under_way++;
-	telling->command = (struct store_command){
-		.kind = STORE_FIND,
-		.mem = &telling->mem,
-		.done = found,
-		.owner = telling,
-		.find.by_id = true,
-		.operation = {.id = notice->id},
-	};
-	background->commands++;
-	gate_ask(&background->station, &telling->command);
 }
 
-/* Where nothing is due now, when the next one is. */
-static void wait_for_next(struct notifier *notifier, int64_t due_ms)
+/* NULL: no memory, and the notifications stay due. */
+static struct envelope *begin(struct notifier *notifier, const struct store_notice *notices,
+			      size_t count)
 {
-	int64_t ms = due_ms - wall_ms(notifier);
+	struct envelope *envelope = calloc(1, sizeof(*envelope));
 
-	if (notifier->has_failed)
-		ms = BACKGROUND_FAILED_MS;
-	else if (!due_ms)
-		return;
-	if (ms < BACKGROUND_SOON_MS)
-		ms = BACKGROUND_SOON_MS;
-	look_in(notifier, ms < BACKGROUND_LOOK_MS ? ms : BACKGROUND_LOOK_MS);
+	if (envelope) {
+		arena_init(&envelope->mem, BACKGROUND_MEMORY);
+		envelope->notices = arena_alloc(&envelope->mem, count * sizeof(*notices));
+	}
+	if (!envelope || !envelope->notices) {
+		notifier->has_failed = true;
+		free(envelope);
+		return NULL;
+	}
+	for (; envelope->count < count; envelope->count++) {
+		envelope->notices[envelope->count] = notices[envelope->count];
+		envelope->notices[envelope->count].action = STR(""); /* it lives in the list */
+	}
+	envelope->notifier = notifier;
+	envelope->generation = notifier->background->generation;
+	generation_hold(envelope->generation);
+	list_append(&notifier->envelopes, &envelope->link);
+	notifier->under_way++;
+	return envelope;
 }
 
-/* The one place that calls are made from, and so that needs a client. */
 static bool has_client(struct notifier *notifier)
 {
 	struct generation *generation = notifier->background->generation;
@@ -423,54 +379,148 @@ static bool has_client(struct notifier *notifier)
 		.max_connections = CONNECTIONS,
 	};
 
-	return generation->notify ||
-	       client_new(generation->home->loop, &wanted, &generation->notify) == 0;
+	if (!generation->notify &&
+	    client_new(generation->home->loop, &wanted, &generation->notify) != 0)
+		notifier->has_failed = true;
+	return generation->notify != NULL;
+}
+
+static void deliver(struct notifier *notifier, const struct store_notice *notices, size_t count)
+{
+	struct envelope *envelope = has_client(notifier) ? begin(notifier, notices, count) : NULL;
+
+	if (!envelope)
+		return;
+	if (notices->event == NOTICE_RESTORE_HOLD) {
+		send_message(envelope, NULL);
+		return;
+	}
+	envelope->found = (struct store_command){
+		.kind = STORE_FIND,
+		.mem = &envelope->mem,
+		.done = found,
+		.owner = envelope,
+		.find.by_id = true,
+		.operation = {.id = notices->id},
+	};
+	ask(notifier, &envelope->found);
+}
+
+/* Moves notices[from] to notices[to], which is not behind it. */
+static void move_up(struct store_notice *notices, size_t from, size_t to)
+{
+	struct store_notice moved = notices[from];
+
+	notices[from] = notices[to];
+	notices[to] = moved;
+}
+
+/* Reschedules or drops what is not to be sent now. Returns how many are; they come first. */
+static size_t triage(struct notifier *notifier, struct store_notice *notices, size_t count)
+{
+	const struct settings *settings = notifier->background->generation->settings;
+	bool has_hold = is_held(notifier);
+	int64_t now_ms = wall_ms(notifier);
+	struct envelope *unsent;
+	size_t ready = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		notices[i].due_ms = notify_send_ms(settings, &notices[i], has_hold, now_ms);
+		if (notices[i].due_ms != now_ms)
+			continue;
+		notices[i].due_ms = 0; /* unless its delivery fails */
+		move_up(notices, i, ready++);
+	}
+	unsent = ready < count ? begin(notifier, notices + ready, count - ready) : NULL;
+	if (unsent)
+		record(unsent, true);
+	return ready;
+}
+
+/* One message about the oldest notification, and about the others of its kind if they are many. */
+static void deliver_chat(struct notifier *notifier, struct store_notice *notices, size_t count)
+{
+	size_t alike = 0;
+
+	if (!notify_pace_allows(&notifier->pace, count, notifier->background->station.loop.now_ms))
+		return;
+	for (size_t i = 0; i < count; i++) {
+		if (notify_group(notices[i].event) == notify_group(notices->event))
+			move_up(notices, i, alike++);
+	}
+	deliver(notifier, notices, alike > SEPARATE_MAX ? alike : 1);
+}
+
+static void dispatch(struct notifier *notifier, struct store_notices *due)
+{
+	bool to_chat = is_chat(notifier->background->generation);
+	size_t ready = triage(notifier, due->notices, due->notice_count);
+
+	metrics_set(&notifier->background->metrics.notices_waiting, due->notices_waiting);
+	notifier->is_backlogged = to_chat && due->notice_count;
+	if (to_chat) {
+		deliver_chat(notifier, due->notices, ready);
+		return;
+	}
+	notifier->pace = (struct notify_pace){0};
+	for (size_t i = 0; i < ready && i < NOTIFIER_MAX; i++)
+		deliver(notifier, &due->notices[i], 1);
+}
+
+static void wait_for_next(struct notifier *notifier, int64_t due_ms)
+{
+	const struct generation *generation = notifier->background->generation;
+	bool polls = is_chat(generation) ||
+		     generation->settings->notify.events != SETTINGS_NOTIFY_APPROVALS;
+	int64_t longest_ms = polls ? POLL_MS : BACKGROUND_LOOK_MS;
+	int64_t ms = due_ms ? due_ms - wall_ms(notifier) : longest_ms;
+
+	if (notifier->has_failed)
+		ms = BACKGROUND_FAILED_MS;
+	if (ms < BACKGROUND_SOON_MS)
+		ms = BACKGROUND_SOON_MS;
+	look_in(notifier, ms < longest_ms ? ms : longest_ms);
 }
 
 static void looked(struct store_command *command)
 {
 	struct notifier *notifier = command->owner;
 	struct background *background = notifier->background;
-	bool is_good = command->result == 0;
+	bool has_list = command->result == 0 && command->kind == STORE_NOTICES;
 
 	background->commands--;
+	notifier->has_failed = command->result != 0;
+	if (command->result == 0 && command->kind == STORE_NOTIFY_HOLD)
+		notifier->has_stored_hold = notifier->looks_again = true;
+	if (has_list && !background->is_draining &&
+	    background->generation->settings->notify.url.text.len)
+		dispatch(notifier, &command->notices);
 	notifier->is_looking = false;
-	notifier->has_failed = !is_good;
-	if (is_good)
-		metrics_set(&background->metrics.notices_waiting, command->notices.notices_waiting);
-	if (!background->is_draining) {
-		if (is_good && command->notices.notice_count && !has_client(notifier))
-			notifier->has_failed = true;
-		else
-			for (size_t i = 0; is_good && i < command->notices.notice_count; i++)
-				begin(notifier, &command->notices.notices[i]);
-		if (!notifier->under_way)
-			wait_for_next(notifier, is_good ? command->notices.due_ms : 0);
-	}
 	arena_fini(&notifier->mem);
-	if (notifier->looks_again && !notifier->under_way)
+	if (notifier->under_way || background->is_draining)
+		return;
+	wait_for_next(notifier, has_list ? command->notices.due_ms : 0);
+	if (notifier->looks_again)
 		notifier_look(notifier);
 }
-
-/* -- life -------------------------------------------------------------------------- */
 
 void notifier_init(struct notifier *notifier, struct background *background)
 {
 	notifier->background = background;
-	list_init(&notifier->tellings);
+	list_init(&notifier->envelopes);
 	loop_timer_init(&notifier->timer, time_to_look);
 }
 
-/* What was under way is told again after the next start, under its id. */
+/* What was being sent is sent again after the next start. */
 void notifier_stop(struct notifier *notifier)
 {
 	struct list *link, *after;
 
 	loop_timer_cancel(&notifier->timer);
-	list_for_each (link, after, &notifier->tellings) {
-		struct telling *telling = list_entry(link, struct telling, link);
+	list_for_each (link, after, &notifier->envelopes) {
+		struct envelope *envelope = list_entry(link, struct envelope, link);
 
-		if (telling->is_called)
-			call_cancel(&telling->call);
+		if (envelope->is_called)
+			call_cancel(&envelope->call);
 	}
 }

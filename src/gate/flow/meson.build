@@ -4,6 +4,7 @@ sources += files(
   'inbox.c',
   'inquiry.c',
   'parse.c',
+  'preview.c',
   'relay.c',
   'repeat.c',
   'step_10_receive.c',

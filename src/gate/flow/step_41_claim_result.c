@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "gate/caller/header_check.h"
 #include "gate/flow/inbox.h"
+#include "gate/flow/preview.h"
 #include "gate/flow/recognise.h"
 #include "gate/restore_hold.h"
 #include "store/logic/rules.h"
@@ -408,6 +409,7 @@ enum step step_claim_finish(struct request *request)
 			return STEP_CLAIM;
 		if (step_check_is_due(request))
 			return STEP_CHECK;
+		request_preview_retry(request);
 		return met_operation(request);
 	case STORE_EXPIRED:
 		request->result.outcome = OUTCOME_EXPIRED;

@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "gate/background/background.h"
 #include "gate/background/plan.h"
+#include "gate/flow/preview.h"
 
 static enum outcome outcome_of(const struct request *request)
 {
@@ -89,6 +90,7 @@ enum step step_settle_start(struct request *request)
 		.move.plain_retention_ms = request->policy.plain_retention_ms,
 		.move.schedule.next_ms = next_ms(request),
 		.move.is_untried = request->is_untried,
+		.move.preview = request_preview(request),
 		.operation = claimed(request),
 	};
 	if (request->is_found) {

@@ -329,6 +329,10 @@ static void tell(struct json_writer *json, const struct telling *telling)
 		write_rules(json, telling->action, &telling->find->view);
 		write_retries(json, telling->find);
 	}
+	if (telling->find && store_found(telling->find)->preview.len) {
+		json_name(json, "request_preview");
+		json_raw(json, store_found(telling->find)->preview);
+	}
 	if (telling->attempts)
 		write_attempts(json, telling);
 	if (telling->is_for_caller)

@@ -1,0 +1,95 @@
+/*
+ * What an operation sent and received. These are clients' data, so only operators see them, masked,
+ * and each read of a stored response is audited.
+ */
+#include "admin/api/api.h"
+
+#include "gate/preview/preview.h"
+
+/* The dispatcher and a crash leave no preview, but the request may be stored for sending. */
+static struct str preview_stored_request(struct api_call *call)
+{
+	const struct settings *settings = gate_settings(call->admin->gate);
+	const struct store_command *found = &call->command;
+	const struct action *action = settings_action(settings, found->operation.action);
+	struct str preview = {0};
+	struct buf out;
+
+	/* Without its action, the secret fields are not known. */
+	if (found->operation.state != STATE_UNKNOWN || !found->find.request.method.len ||
+	    (found->operation.action.len && !action))
+		return STR("");
+	buf_init(&out, PREVIEW_MAX);
+	preview_request(settings, action, &found->find.request, "request", &out);
+	if (!out.is_spoiled)
+		preview = arena_str(&call->exchange->mem, buf_str(&out));
+	buf_fini(&out);
+	return preview;
+}
+
+void api_find_with_preview(struct api_call *call, const struct operation_id *id, store_done done)
+{
+	call->command = (struct store_command){
+		.kind = STORE_FIND,
+		.find.by_id = true,
+		.find.with_preview = role_may(call->caller.role, POWER_OPERATE) &&
+				     gate_settings(call->admin->gate)->preview.requests,
+		.operation = {.id = *id, .account = api_scope(call)},
+	};
+	api_ask(call, done);
+}
+
+void api_complete_preview(struct api_call *call)
+{
+	struct store_find *find = &call->command.find;
+
+	if (find->with_preview && !find->preview.len)
+		find->preview = preview_stored_request(call);
+}
+
+static void audit_read(struct api_call *call)
+{
+	const struct store_operation *operation = &call->command.operation;
+	char id[OPERATION_ID_TEXT + 1] = "";
+	const struct store_administration entry = {
+		.event = "response_viewed",
+		.subject = str_of(id, OPERATION_ID_TEXT),
+		.account = operation->account,
+		.by = call->caller.credential,
+		.agent = call->caller.agent,
+		.role = call->caller.role,
+	};
+
+	operation_id_write(&operation->id, id);
+	store_tell_administration(call->admin->gate->store, &entry);
+}
+
+static void response_found(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	const struct settings *settings = gate_settings(call->admin->gate);
+	const struct store_answer *response = &command->operation.answer;
+	const struct action *action;
+	struct json_writer json;
+	struct buf body;
+
+	if (api_operation_failed(call))
+		return;
+	if (!response->status) {
+		api_problem(call, PROBLEM_NOT_FOUND, "This operation has no stored response.");
+		return;
+	}
+	action = settings_action(settings, command->operation.action);
+	audit_read(call);
+	api_json_begin(&json, &body);
+	preview_response(settings, action, response, &body);
+	api_json_end(call, 200, &body);
+}
+
+void api_show_response(struct api_call *call)
+{
+	struct operation_id id;
+
+	if (api_operation_id(call, &id))
+		api_find_operation(call, &id, response_found);
+}

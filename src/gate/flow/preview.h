@@ -1,0 +1,15 @@
+/* Takes the request preview of an unknown operation. Successful writes never come here. */
+#ifndef GATE_FLOW_PREVIEW_H
+#define GATE_FLOW_PREVIEW_H
+
+#include "base/str.h"
+
+struct request;
+
+/* For the settlement of a write whose outcome is unknown; in request->mem. Empty: none is taken. */
+struct str request_preview(struct request *request);
+
+/* Stores a preview if the claim found this very request unknown without one, as after a crash. */
+void request_preview_retry(struct request *request);
+
+#endif

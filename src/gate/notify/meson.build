@@ -1,0 +1,4 @@
+sources += files(
+  'chat.c',
+  'triage.c',
+  'webhook.c')

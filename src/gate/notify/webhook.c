@@ -1,0 +1,148 @@
+/*
+ * The webhook format. An event keeps its webhook-id across deliveries, so that the receiver can
+ * discard duplicates, and each delivery is signed with its own time.
+ */
+#include "gate/notify/message.h"
+
+#include "core/webhook.h"
+#include "gate/notify/triage.h"
+#include "gate/preview/mask.h"
+#include "gate/view/approval_json.h"
+#include "http/http.h"
+
+#include <stdio.h>
+
+enum { SIGNATURES_MAX = 8 * 1024, PATH_SHOWN = 1024 };
+
+const char *notify_event_name(enum notice_event event)
+{
+	switch (event) {
+	case NOTICE_ASKED:
+		return "approval.asked";
+	case NOTICE_AGREED:
+		return "approval.agreed";
+	case NOTICE_APPROVED:
+		return "approval.approved";
+	case NOTICE_DENIED:
+		return "approval.denied";
+	case NOTICE_EXPIRED:
+		return "approval.expired";
+	case NOTICE_WITHDRAWN:
+		return "approval.withdrawn";
+	case NOTICE_RECONCILING:
+	case NOTICE_UNKNOWN:
+		return "operation.unknown";
+	case NOTICE_RESTORE_HOLD:
+		return "restore.hold";
+	}
+	return "approval.changed";
+}
+
+struct str notify_link(const struct notify_message *message)
+{
+	enum settings_notify_event group = notify_group(message->notice->event);
+	char id[OPERATION_ID_TEXT + 2] = "";
+	const char *page = group == SETTINGS_NOTIFY_UNKNOWN ? "unknown" : "approvals";
+
+	if (!message->console.len)
+		return STR("");
+	if (group == SETTINGS_NOTIFY_RESTORE) {
+		page = "overview";
+	} else if (message->count == 1) {
+		id[0] = '/';
+		operation_id_write(&message->notice->id, id + 1);
+	}
+	return arena_printf(message->mem, "%.*s/#/%s%s", STR_ARG(message->console), page, id);
+}
+
+static void write_approval(struct json_writer *json, const struct notify_message *message)
+{
+	static const char *const names[] = {"class", "summary", "consequence", "reversible"};
+	const struct store_approval *approval = &message->found->approval;
+	struct json_value *shown = NULL;
+
+	if (approval_kept(approval->shown, message->mem, &shown) != 0)
+		shown = NULL;
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		const struct json_value *value = approval_part(shown, names[i]);
+		struct str text;
+
+		json_name(json, names[i]);
+		if (value && json_canonical_str(value, message->mem, &text) == 0)
+			json_raw(json, text);
+		else
+			json_null(json);
+	}
+	json_name(json, "needed");
+	json_integer(json, approval->needed);
+	json_put_time(json, "expires_at", approval->expires_ms);
+}
+
+static void write_unknown(struct json_writer *json, const struct notify_message *message)
+{
+	const struct store_operation *operation = &message->found->operation;
+	struct buf path;
+
+	buf_init(&path, (size_t)2 * PATH_SHOWN);
+	mask_target(NULL, operation->path, PATH_SHOWN, &path);
+	json_pair(json, "method", operation->method);
+	json_pair(json, "path", buf_str(&path));
+	json_pair(json, "upstream", operation->upstream);
+	json_name(json, "reconciling");
+	json_boolean(json, message->notice->event == NOTICE_RECONCILING);
+	json->out->is_spoiled |= path.is_spoiled;
+	buf_fini(&path);
+}
+
+static void write_body(struct notify_message *message, const char *id)
+{
+	struct json_writer json;
+
+	json_writer_init(&json, &message->body);
+	json_open_object(&json);
+	json_pair(&json, "type", str_from(notify_event_name(message->notice->event)));
+	json_put_time(&json, "timestamp", message->notice->at_ms);
+	json_name(&json, "data");
+	json_open_object(&json);
+	if (message->found) {
+		json_pair(&json, "operation", str_from(id));
+		json_pair(&json, "account", message->found->operation.account);
+		json_pair(&json, "action", message->found->operation.action);
+		if (notify_group(message->notice->event) == SETTINGS_NOTIFY_UNKNOWN)
+			write_unknown(&json, message);
+		else
+			write_approval(&json, message);
+	}
+	json_put_text(&json, "link", notify_link(message));
+	json_close_object(&json);
+	json_close_object(&json);
+}
+
+void notify_write_webhook(struct notify_message *message)
+{
+	const struct settings *settings = message->settings;
+	char id[OPERATION_ID_TEXT + 1] = "restore", name[OPERATION_ID_TEXT + 32], seconds[24];
+	struct webhook webhook;
+	struct buf signature;
+
+	if (message->found)
+		operation_id_write(&message->notice->id, id);
+	write_body(message, id);
+	snprintf(name, sizeof(name), "msg_%s_%u", id, message->notice->number);
+	snprintf(seconds, sizeof(seconds), "%lld", (long long)(message->now_ms / 1000));
+	webhook = (struct webhook){
+		.id = str_from(name),
+		.timestamp = str_from(seconds),
+		.body = buf_str(&message->body),
+	};
+	buf_init(&signature, SIGNATURES_MAX);
+	webhook_signatures(settings->notify.secrets, settings->notify.secret_count, &webhook,
+			   &signature);
+	buf_printf(&message->headers,
+		   "Content-Type: application/json\r\nUser-Agent: counterfoil\r\n"
+		   "webhook-id: %s\r\nwebhook-timestamp: %s\r\n",
+		   name, seconds);
+	http_write_field(&message->headers, STR("webhook-signature"), buf_str(&signature));
+	message->headers.is_spoiled |= signature.is_spoiled;
+	buf_fini(&signature);
+}

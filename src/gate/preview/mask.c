@@ -1,0 +1,352 @@
+/*
+ * Masks text in one pass (see mask.h). Each rule looks at the start of the remaining text. If it
+ * applies, it writes its replacement and consumes what it has read, so the time is linear.
+ */
+#include "gate/preview/mask.h"
+
+#include "core/query.h"
+#include "core/rules/approval.h"
+#include "core/secret_field.h"
+#include "core/text.h"
+#include "gate/caller/carriers.h"
+#include "gate/caller/names.h"
+#include "gate/preview/token_shape.h"
+
+#include <stdlib.h>
+
+enum {
+	NAME_MAX_BYTES = 256, /* of a longer name, the end is looked at */
+	PEM_LABEL_MAX = 48,
+	GAP_MAX = 16, /* quotes and blanks between a name and its separator */
+};
+
+struct scan {
+	const struct action *action;
+	struct str rest;
+	struct buf *out;
+	size_t limit; /* of out->len */
+	bool is_cut;
+};
+
+static bool is_secret(const struct action_field *field)
+{
+	return field->is_secret ||
+	       (field->field_count == 1 && !field->fields[0].name.len && is_secret(field->fields));
+}
+
+/* `name` NULL: any. Forms write nested fields as card[number] or card.number. */
+static bool declares_secret(const struct action_field *fields, size_t count, const struct str *name)
+{
+	for (size_t i = 0; i < count; i++) {
+		if (is_secret(&fields[i]) && (!name || str_equal_nocase(*name, fields[i].name)))
+			return true;
+		if (declares_secret(fields[i].fields, fields[i].field_count, name))
+			return true;
+	}
+	return false;
+}
+
+bool mask_has_secret_fields(const struct action *action)
+{
+	return action && declares_secret(action->fields, action->field_count, NULL);
+}
+
+static size_t span_of(struct str text, const char *bytes)
+{
+	size_t n = 0;
+
+	while (n < text.len && text.at[n] && strchr(bytes, text.at[n]))
+		n++;
+	return n;
+}
+
+static size_t span_until(struct str text, const char *bytes)
+{
+	size_t n = 0;
+
+	while (n < text.len && !(text.at[n] && strchr(bytes, text.at[n])))
+		n++;
+	return n;
+}
+
+static bool is_declared_secret(const struct action *action, struct str name)
+{
+	if (!mask_has_secret_fields(action))
+		return false;
+	if (declares_secret(action->fields, action->field_count, &name))
+		return true;
+	while (name.len) {
+		struct str part = str_of(name.at, span_until(name, "[]."));
+
+		if (part.len && declares_secret(action->fields, action->field_count, &part))
+			return true;
+		name = str_from_index(name, part.len + 1);
+	}
+	return false;
+}
+
+bool mask_hides_field(const struct action *action, struct str name)
+{
+	if (is_declared_secret(action, name))
+		return true;
+	if (name.len > NAME_MAX_BYTES)
+		name = str_from_index(name, name.len - NAME_MAX_BYTES);
+	if (!name.len || str_equal_nocase(name, STR("key")))
+		return false;
+	return field_holds_secret(name) || name_is_credential(name) || name_is_secret(name) ||
+	       text_contains_nocase(name, STR("password")) ||
+	       (text_contains_nocase(name, STR("secret")) &&
+		!text_contains_nocase(name, STR("secretar"))) ||
+	       name_has_word(name, "*cookie cookies *cvc *cvv otp totp pin pw ssn") ||
+	       name_has_ending(name, "cardnumber securitycode authorizationcode");
+}
+
+bool mask_hides_parameter(const struct action *action, struct str name)
+{
+	return mask_hides_field(action, name) || name_is_among(name, "key code");
+}
+
+static void append(struct scan *scan, struct str text)
+{
+	size_t room = scan->limit > scan->out->len ? scan->limit - scan->out->len : 0;
+
+	if (scan->is_cut)
+		return;
+	scan->is_cut = text.len > room;
+	buf_append_str(scan->out, str_cut(text, room));
+	if (scan->is_cut)
+		buf_append_str(scan->out, STR(MASK_CUT));
+}
+
+static void keep(struct scan *scan, size_t length)
+{
+	append(scan, str_of(scan->rest.at, length));
+	scan->rest = str_from_index(scan->rest, length);
+}
+
+static void hide(struct scan *scan, size_t length)
+{
+	if (length)
+		append(scan, STR(APPROVAL_MASK));
+	scan->rest = str_from_index(scan->rest, length);
+}
+
+/* text.len if `part` does not occur. */
+static size_t find(struct str text, struct str part)
+{
+	const char *at = text.len ? memmem(text.at, text.len, part.at, part.len) : NULL;
+
+	return at ? (size_t)(at - text.at) : text.len;
+}
+
+static size_t word_length(struct str text)
+{
+	size_t n = 0;
+
+	while (n < text.len &&
+	       (text_is_unreserved(text.at[n]) || text.at[n] == '+' || text.at[n] == '/'))
+		n++;
+	return n;
+}
+
+static bool take_private_key(struct scan *scan)
+{
+	if (!str_starts_with(scan->rest, STR("-----BEGIN")) ||
+	    !text_contains_nocase(str_cut(scan->rest, PEM_LABEL_MAX), STR("PRIVATE")))
+		return false;
+	hide(scan, find(scan->rest, STR("-----END")));
+	return true;
+}
+
+/* scheme://user:password@host */
+static bool take_userinfo(struct scan *scan)
+{
+	size_t at;
+
+	if (!str_starts_with(scan->rest, STR("://")))
+		return false;
+	keep(scan, strlen("://"));
+	at = span_until(scan->rest, "/ \t\r\n\"");
+	while (at && scan->rest.at[at - 1] != '@')
+		at--;
+	hide(scan, at ? at - 1 : 0);
+	return true;
+}
+
+/* <ns:Password Type="text">value</ns:Password> */
+static bool take_element(struct scan *scan)
+{
+	struct str tag = str_from_index(scan->rest, 1), name;
+	char closing[NAME_MAX_BYTES + 2] = "</";
+	size_t end;
+
+	if (scan->rest.at[0] != '<')
+		return false;
+	name = str_of(tag.at, span_until(str_cut(tag, NAME_MAX_BYTES), " \t\r\n/<>"));
+	if (!name.len || name.len == tag.len || !mask_hides_field(scan->action, name))
+		return false;
+	keep(scan, 1 + name.len);
+	end = str_find(scan->rest, '>');
+	if (end && end < scan->rest.len && scan->rest.at[end - 1] == '/') {
+		hide(scan, end - 1);
+		return true;
+	}
+	keep(scan, end == 0);
+	memcpy(closing + 2, name.at, name.len);
+	hide(scan, find(scan->rest, str_of(closing, name.len + 2)));
+	return true;
+}
+
+/* Where the value ends is not always known; then more is hidden. */
+static void hide_value(struct scan *scan)
+{
+	struct str value;
+	size_t end = 1;
+
+	keep(scan, span_of(scan->rest, " \t\r\n>"));
+	value = scan->rest;
+	if (span_of(value, "{[|")) {
+		hide(scan, value.len);
+	} else if (span_of(value, "\"'")) {
+		while (end < value.len && value.at[end] != value.at[0])
+			end += value.at[end] == '\\' ? 2 : 1;
+		keep(scan, 1);
+		hide(scan, end - 1);
+	} else {
+		hide(scan, span_until(value, "\r\n"));
+	}
+}
+
+/* name=value, name: value and "name": "value" */
+static bool take_assignment(struct scan *scan, struct str word)
+{
+	struct str after = str_from_index(scan->rest, word.len);
+	size_t gap = span_of(str_cut(after, GAP_MAX), "\"'\\] \t");
+
+	if (!span_of(str_cut(str_from_index(after, gap), 1), "=:") ||
+	    !mask_hides_field(scan->action, word) || token_shape_matches(word))
+		return false;
+	keep(scan, word.len + gap + 1);
+	hide_value(scan);
+	return true;
+}
+
+/* Bearer value, and --password value */
+static bool take_argument(struct scan *scan, struct str word)
+{
+	struct str after = str_from_index(scan->rest, word.len), value = str_from_index(after, 1);
+	bool is_option = str_starts_with(word, STR("--"));
+
+	if (!str_starts_with(after, STR(" ")) ||
+	    !(is_option ? mask_hides_field(scan->action, word) && !token_shape_matches(word)
+			: name_is_among(word, "bearer basic")))
+		return false;
+	value.len = span_until(value, " \t\r\n");
+	/* "Basic plan" is prose, and Basic credentials are base64. */
+	if (str_equal_nocase(word, STR("basic")) &&
+	    (value.len % 4 || span_of(value, "abcdefghijklmnopqrstuvwxyz") + 1 >= value.len))
+		return false;
+	keep(scan, word.len + 1);
+	if (span_of(value, "\"'"))
+		hide_value(scan);
+	else
+		hide(scan, value.len);
+	return true;
+}
+
+/* A word may be a path or a dotted name with a token among its parts. */
+static void take_word(struct scan *scan, struct str word)
+{
+	bool is_path = word.at[0] == '/' || str_find(word, '.') < str_find(word, '/');
+
+	if (token_shape_matches(is_path ? str_of(word.at, str_find(word, '/')) : word)) {
+		hide(scan, word.len);
+		return;
+	}
+	while (word.len && !scan->is_cut) {
+		struct str part = str_of(word.at, str_find(word, '/'));
+
+		if (token_shape_matches(part) || token_shape_card(part))
+			hide(scan, part.len);
+		else
+			keep(scan, part.len);
+		keep(scan, part.len < word.len);
+		word = str_from_index(word, part.len + 1);
+	}
+}
+
+static size_t character_length(struct str text)
+{
+	size_t n = 1;
+
+	while (n < text.len && n < 4 && ((unsigned char)text.at[n] & 0xc0) == 0x80)
+		n++;
+	return n;
+}
+
+static void scan_text(struct scan *scan, struct str text)
+{
+	scan->rest = text;
+	while (scan->rest.len && !scan->is_cut) {
+		struct str word = str_of(scan->rest.at, word_length(scan->rest));
+		size_t card = token_shape_card(scan->rest);
+
+		if (take_private_key(scan) || take_userinfo(scan) || take_element(scan))
+			continue;
+		if (card)
+			hide(scan, card);
+		else if (!word.len)
+			keep(scan, character_length(scan->rest));
+		else if (!take_assignment(scan, word) && !take_argument(scan, word))
+			take_word(scan, word);
+	}
+}
+
+bool mask_text(const struct action *action, struct str text, size_t max, struct buf *out)
+{
+	struct scan scan = {.action = action, .out = out, .limit = out->len + max};
+
+	scan_text(&scan, text);
+	return scan.is_cut;
+}
+
+static void scan_query(struct scan *scan, struct str query, char *room)
+{
+	struct query_pair pair;
+	struct str text;
+
+	for (char separator = '?'; !scan->is_cut && query_pair_next(&query, &pair);
+	     separator = '&') {
+		bool is_hidden;
+
+		append(scan, str_of(&separator, 1));
+		text_decode(pair.name, true, room, &text);
+		is_hidden = mask_hides_parameter(scan->action, text);
+		scan_text(scan, text);
+		if (pair.name.len == pair.text.len)
+			continue;
+		append(scan, STR("="));
+		text_decode(pair.value, true, room, &text);
+		if (is_hidden)
+			append(scan, STR(APPROVAL_MASK));
+		else
+			scan_text(scan, text);
+	}
+}
+
+bool mask_target(const struct action *action, struct str target, size_t max, struct buf *out)
+{
+	struct scan scan = {.action = action, .out = out, .limit = out->len + max};
+	struct str path = str_of(target.at, str_find(target, '?')), decoded;
+	char *room = malloc(target.len + 1);
+
+	if (!room) {
+		out->is_spoiled = true;
+		return false;
+	}
+	text_decode(path, false, room, &decoded);
+	scan_text(&scan, decoded);
+	scan_query(&scan, str_from_index(target, path.len + 1), room);
+	free(room);
+	return scan.is_cut;
+}

@@ -1,0 +1,29 @@
+/*
+ * Hides credential-like values in text that people will read. Pure.
+ *
+ * A value is hidden because of its name or its shape (token_shape.h). Text is masked before it is
+ * cut, so a cut never exposes the start of a secret. Failures show in out->is_spoiled.
+ */
+#ifndef GATE_MASK_H
+#define GATE_MASK_H
+
+#include "base/buf.h"
+#include "core/command/action.h"
+
+#define MASK_CUT "…"
+
+/* Is a field named like a credential, or declared secret anywhere in `action` (may be NULL)? */
+bool mask_hides_field(const struct action *action, struct str name);
+
+/* The same for a header or query parameter, where `key` and `code` are credentials too. */
+bool mask_hides_parameter(const struct action *action, struct str name);
+
+bool mask_has_secret_fields(const struct action *action);
+
+/* Appends about `max` bytes of `text`, masked. True: it was cut, and ends in MASK_CUT. */
+bool mask_text(const struct action *action, struct str text, size_t max, struct buf *out);
+
+/* The same for a path and query, which are percent-decoded. */
+bool mask_target(const struct action *action, struct str target, size_t max, struct buf *out);
+
+#endif

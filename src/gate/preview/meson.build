@@ -1,0 +1,5 @@
+sources += files(
+  'body.c',
+  'mask.c',
+  'preview.c',
+  'token_shape.c')
