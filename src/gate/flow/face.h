@@ -34,6 +34,7 @@ struct request_input {
 	bool is_tool_call;     /* it may wait beyond tokens.max_wait, but never for an approval */
 	int64_t wait_ms;       /* for an operation that is still open */
 	int64_t began_us;      /* monotonic */
+	uint64_t connection;   /* see call.client_connection */
 
 	struct store_repeat repeat; /* may replace `token` with that of an earlier operation */
 	enum repeat_kind repeat_kind;

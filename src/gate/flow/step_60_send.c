@@ -79,6 +79,7 @@ enum step step_send_start(struct request *request)
 		.mem = request->mem,
 		.env = request->worker->gate->env,
 		.account = request->share,
+		.client_connection = request->input.connection,
 		.owner = request,
 		.done = forwarded,
 		.overflow = request->face->stream ? overflow : NULL,

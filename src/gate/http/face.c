@@ -30,6 +30,7 @@ static void read_head(struct request *request, const struct exchange *exchange)
 	struct request_input *input = &request->input;
 
 	input->began_us = exchange->began_us;
+	input->connection = (uintptr_t)exchange->connection;
 	input->request_id = headers_request_id(exchange, request->worker->gate->env, request->mem);
 	input->trace = trace_id_of(http);
 	input->task = headers_value(http, STR("Counterfoil-Task"));

@@ -351,6 +351,7 @@ static void start_call(struct pass *pass)
 		.events = &call_events,
 		.owner = pass,
 		.account = pass->account,
+		.client_connection = (uintptr_t)exchange->connection,
 		.method = request->method,
 		.target = request->target,
 		.body = exchange->body_text,

@@ -34,7 +34,7 @@ struct forward {
 	bool was_uncertain; /* an earlier attempt may have executed */
 	struct arena *mem;  /* for the texts of `facts` */
 	const struct env *env;
-	uint64_t account; /* see struct call */
+	uint64_t account, client_connection; /* see struct call */
 	void *owner;
 	void (*done)(struct forward *forward);
 	/* The answer does not fit: this piece and what follows comes here, as in call_events.data.

@@ -293,6 +293,8 @@ static void start(struct generation *generation, struct forward *forward)
 		.owner = forward,
 		.permit = forward->permit,
 		.account = forward->account,
+		.client_connection = forward->client_connection,
+		.is_stored = true,
 		.method = forward->method,
 		.target = forward->target,
 		.body = body,
