@@ -146,7 +146,7 @@ struct settings_upstream {
 	struct currency_digits currency_digits;
 	struct str profile; /* its name or file; empty: none */
 	int client_mode;    /* enum client_mode; already resolved against the top level */
-	struct route_list reads, graphql; /* in addition to the top-level ones */
+	struct route_list reads, graphql, websockets; /* in addition to the top-level ones */
 };
 
 /* An address or a range of them. */
@@ -302,18 +302,20 @@ struct settings {
 	} console;
 
 	struct {
-		size_t max_body;	  /* bytes of a protected request's body */
-		size_t max_response;	  /* bytes of an answer's body that are kept */
-		size_t max_head;	  /* bytes of a request's line and fields together */
-		size_t largest_body;	  /* derived: max_body, or an action's if larger */
-		size_t max_arguments;	  /* derived: max_body for wrapped tools */
-		size_t memory;		  /* bytes for all requests together */
-		size_t request_memory;	  /* bytes that understanding one request may take */
-		uint32_t max_connections; /* of clients, over the whole gate */
-		int64_t idle_timeout_ms;  /* between two requests of a connection */
-		int64_t head_timeout_ms;  /* from a head's first byte to its last */
-		int64_t body_timeout_ms;  /* without progress of a request's body */
-		int64_t drain_timeout_ms; /* from SIGTERM until what still runs is left behind */
+		size_t max_body;	   /* bytes of a protected request's body */
+		size_t max_response;	   /* bytes of an answer's body that are kept */
+		size_t max_head;	   /* bytes of a request's line and fields together */
+		size_t largest_body;	   /* derived: max_body, or an action's if larger */
+		size_t max_arguments;	   /* derived: max_body for wrapped tools */
+		size_t memory;		   /* bytes for all requests together */
+		size_t request_memory;	   /* bytes that understanding one request may take */
+		uint32_t max_connections;  /* of clients, over the whole gate */
+		int64_t idle_timeout_ms;   /* between two requests of a connection */
+		int64_t head_timeout_ms;   /* from a head's first byte to its last */
+		int64_t body_timeout_ms;   /* without progress of a request's body */
+		int64_t stream_timeout_ms; /* of a response that is forwarded as it arrives */
+		int64_t websocket_idle_ms; /* without a byte in either direction */
+		int64_t drain_timeout_ms;  /* from SIGTERM until what still runs is left behind */
 	} limits;
 
 	struct {
@@ -325,6 +327,7 @@ struct settings {
 	int client_mode;		/* enum client_mode */
 	struct route_list reads;	/* requests that only read, whatever their method */
 	struct route_list graphql;	/* GraphQL endpoints; their methods are empty */
+	struct route_list websockets;	/* tunnelled even where that bypasses rules; likewise */
 
 	int without_token; /* enum without_token */
 	int64_t repeat_window_ms;

@@ -91,7 +91,8 @@ struct call {
 	uint64_t client_connection; /* its number, for an NTLM or Negotiate handshake; 0: none */
 	/*
 	 * A protocol to ask for, in a request without a body. After `head` reports 101, `data` and
-	 * `body` carry raw bytes until either side ends. `head` may change `timeout_ms` for that.
+	 * `body` carry raw bytes until the upstream closes; CALL_BODY_END closes only our
+	 * direction. The events may change `timeout_ms` for that.
 	 */
 	struct str upgrade;
 

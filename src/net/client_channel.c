@@ -396,3 +396,12 @@ struct str dialer_authority(const struct dialer *dialer)
 {
 	return str_from(dialer->authority);
 }
+
+/* A connection through a proxy belongs to libcurl, which cannot close one direction. */
+void channel_end_output(struct channel *channel)
+{
+	if (channel->ssl)
+		client_tls_end_output(channel);
+	else if (!channel->easy)
+		shutdown(channel->socket, SHUT_WR);
+}

@@ -69,6 +69,9 @@ ssize_t channel_read(struct channel *channel, char *out, size_t max);
  */
 ssize_t channel_write(struct channel *channel, struct str first, struct str second);
 
+/* Tell the peer that nothing more will be written. Reading goes on. */
+void channel_end_output(struct channel *channel);
+
 /* Whether the connection is open and has no input. It may consume input to find out. */
 bool channel_is_quiet(struct channel *channel);
 /* A counter that grows whenever a byte may have reached the network. */

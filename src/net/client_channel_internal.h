@@ -80,6 +80,7 @@ const char *client_tls_handshake(struct channel *channel);
 ssize_t client_tls_read(struct channel *channel, char *out, size_t max);
 ssize_t client_tls_write(struct channel *channel, struct str first, struct str second);
 bool client_tls_has_input(const struct channel *channel);
+void client_tls_end_output(struct channel *channel);
 void client_tls_close(struct channel *channel);
 void client_tls_free_cache(struct dialer *dialer);
 

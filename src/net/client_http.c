@@ -3,7 +3,7 @@
  *
  * A request is written once, to one connection. That connection is reusable only after a complete
  * request and a complete response with nothing after it. After a 101 response, both directions
- * carry raw bytes until either side closes.
+ * carry raw bytes until the upstream closes.
  *
  * An event may cancel the call, which takes its connection away but leaves its buffers.
  */
@@ -108,6 +108,8 @@ static bool pull_body(struct call *call)
 	if (len == CALL_BODY_END) {
 		buf_append_str(&transfer->out, is_chunked ? STR("0\r\n\r\n") : STR(""));
 		transfer->to_stream = 0;
+		if (is_tunnel(call))
+			channel_end_output(call->connection->channel);
 	} else if (len == 0) {
 		call->is_paused_out = true;
 	} else if (is_chunked) {
@@ -294,7 +296,7 @@ static bool is_over(const struct call *call)
 	bool is_received = call->transfer.reader.stage == RESPONSE_COMPLETE;
 
 	if (is_tunnel(call))
-		return is_received || is_sent(&call->transfer);
+		return is_received;
 	return is_received && (is_sent(&call->transfer) || is_rejected(call));
 }
 

@@ -394,6 +394,12 @@ bool client_tls_has_input(const struct channel *channel)
 	return channel->ssl && SSL_has_pending(channel->ssl);
 }
 
+void client_tls_end_output(struct channel *channel)
+{
+	SSL_shutdown(channel->ssl);
+	ERR_clear_error();
+}
+
 /* With a record half written, sending the alert could complete a request that was cancelled. */
 void client_tls_close(struct channel *channel)
 {

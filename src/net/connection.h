@@ -124,6 +124,8 @@ void exchange_free(struct exchange *exchange);
 bool exchange_wants_more(const struct exchange *exchange);
 /* Body bytes for the exchange: how many of `bytes` were used. */
 size_t exchange_feed(struct exchange *exchange, struct str bytes);
+/* The same after exchange_switch(). What is left in *bytes was not used. */
+void exchange_feed_raw(struct exchange *exchange, struct str *bytes);
 /* The body will never be whole. */
 void exchange_break_body(struct exchange *exchange, const struct http_refusal *refusal);
 

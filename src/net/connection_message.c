@@ -152,6 +152,8 @@ void connection_pump(struct connection *connection, struct str *input)
 		pump_head(connection, input);
 	if (connection->phase == PHASE_BODY)
 		pump_body(connection, input);
+	if (connection->exchange && connection->exchange->is_switched)
+		exchange_feed_raw(connection->exchange, input);
 	if (connection->phase == PHASE_LINGER)
 		*input = str_from_index(*input, input->len);
 	connection->is_pumping = false;

@@ -33,6 +33,8 @@ static void on_eof(struct connection *connection)
 	if ((connection->phase != PHASE_ANSWER && !may_be_whole) ||
 	    (connection->exchange && connection->exchange->ends_on_eof))
 		connection_close(connection);
+	else if (connection->exchange && connection->exchange->is_switched)
+		connection_pump_soon(connection);
 }
 
 /* More is read than can be understood now. A head is bounded by its own limit. */

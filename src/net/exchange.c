@@ -419,10 +419,54 @@ bool exchange_write(struct exchange *exchange, struct str piece)
 
 void exchange_end(struct exchange *exchange)
 {
+	exchange_end_with(exchange, STR(""));
+}
+
+void exchange_end_with(struct exchange *exchange, struct str trailers)
+{
+	struct connection *connection = exchange->is_chunked ? exchange->connection : NULL;
+
 	require(exchange->is_started && !exchange->is_ended);
-	if (exchange->connection && exchange->is_chunked)
-		connection_send(exchange->connection, STR("0\r\n\r\n"), STR(""));
+	if (connection && !trailers.len)
+		connection_send(connection, STR("0\r\n\r\n"), STR(""));
+	else if (connection && connection_send(connection, STR("0\r\n"), trailers))
+		connection_send(connection, STR("\r\n"), STR(""));
 	end_answer(exchange);
+}
+
+void exchange_switch(struct exchange *exchange, int status, struct str headers)
+{
+	struct connection *connection = exchange->connection;
+	struct buf head;
+
+	require(!exchange->is_started && !exchange_has_body(exchange));
+	exchange->is_started = exchange->is_switched = true;
+	exchange->status = status;
+	if (!connection)
+		return;
+	exchange->body_mode = BODY_STREAM;
+	connection->is_last = true;
+	buf_init(&head, SIZE_MAX / 2);
+	http_write_status(&head, status);
+	buf_append_str(&head, headers);
+	http_write_head_end(&head);
+	if (head.is_spoiled)
+		connection_close(connection);
+	else if (connection_send(connection, buf_str(&head), STR("")))
+		connection_pump_soon(connection);
+	buf_fini(&head);
+}
+
+void exchange_feed_raw(struct exchange *exchange, struct str *bytes)
+{
+	while (bytes->len && !exchange->is_paused && !exchange->is_ended) {
+		struct str piece = str_cut(*bytes, LOOP_READ_BUFFER);
+
+		*bytes = str_from_index(*bytes, piece.len);
+		exchange->events->data(exchange, piece);
+	}
+	if (!bytes->len && exchange->body_mode == BODY_STREAM && exchange->connection->has_eof)
+		end_body(exchange);
 }
 
 static void break_off(struct exchange *exchange, void (*close_it)(struct connection *))

@@ -108,6 +108,7 @@ struct exchange {
 	bool is_ended;	     /* all of it has been written, or it was broken off */
 	bool is_bodiless;    /* by its status or the request's method */
 	bool is_chunked;     /* its length is not known when it begins */
+	bool is_switched;    /* see exchange_switch() */
 	bool ends_on_eof;    /* see exchange_end_on_eof() */
 	bool is_until_close; /* nor does the client know chunks: it is over with the connection */
 	enum delivery delivery;
@@ -205,6 +206,15 @@ enum { EXCHANGE_UNKNOWN_LENGTH = -1, EXCHANGE_HIGH_WATER = 256 * 1024 };
 void exchange_start(struct exchange *exchange, int status, struct str headers, int64_t length);
 bool exchange_write(struct exchange *exchange, struct str piece);
 void exchange_end(struct exchange *exchange);
+/* The same with trailer lines, which are dropped unless the answer is chunked. */
+void exchange_end_with(struct exchange *exchange, struct str trailers);
+
+/*
+ * Start an answer that turns the connection into a tunnel; the request must have no body. From then
+ * on `data` and `data_end` bring the client's raw bytes and their end, without a time limit, and
+ * exchange_write() sends raw bytes. The connection closes after exchange_end().
+ */
+void exchange_switch(struct exchange *exchange, int status, struct str headers);
 
 /* Break the connection off (also instead of any answer), so that the client sees that the answer is
  * not whole. */

@@ -38,6 +38,9 @@ int upstreams_inherit(struct reading *reading)
 		r = add_routes(&settings->mem, &upstream->reads, &settings->reads);
 		if (r == 0)
 			r = add_routes(&settings->mem, &upstream->graphql, &settings->graphql);
+		if (r == 0)
+			r = add_routes(&settings->mem, &upstream->websockets,
+				       &settings->websockets);
 	}
 	return r;
 }
