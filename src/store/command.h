@@ -145,6 +145,8 @@ struct store_claim {
 	 * operation.token is not stored, and never stored itself. */
 	struct str former_token;
 	bool may_pick_up;     /* a queued operation with this fingerprint becomes running */
+	const int64_t *terms; /* digests of its searchable values */
+	size_t term_count;
 	int64_t intake;	      /* the row of counterfoil.intake that it consumes; or 0 */
 	size_t waiting_max;   /* for queued and for unapproved operations, each; 0: no limit */
 	int64_t retention_ms; /* once terminal; at least rules.unique_ms with a business key */
@@ -183,7 +185,10 @@ struct store_move {
 	 * same path counts. */
 	bool checks_reference;
 	struct str preview; /* settle: of the request, stored if it ends unknown and has none */
-	bool is_untried;    /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
+	/* move: only give operation.reference to a completed operation that has none, and open its
+	 * budget. STORE_LOST if it is not such an operation. */
+	bool only_references;
+	bool is_untried; /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
 };
 
 /* STORE_FIND. Out: also all of `operation`, `approval` and `view`. */
@@ -229,6 +234,7 @@ struct store_list {
 	struct str filter_token, filter_task, filter_run, filter_action;
 	struct str filter_reference; /* upstream resource ID or upstream idempotency key */
 	const struct business_key *filter_business; /* any key of this list */
+	int64_t filter_term;			    /* one of store_claim.terms */
 	int64_t filter_from_ms, filter_to_ms;	    /* created in [from, to) */
 	enum operation_state filter_state;
 	bool is_past; /* approvals, in and out: the page starts among the decided ones */

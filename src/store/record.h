@@ -64,6 +64,7 @@ struct store_operation {
 	enum operation_state state;
 	uint32_t epoch;	    /* grows each time it is picked up for sending; see claim_epoch() */
 	uint32_t attempts;  /* recorded so far, also those no longer kept */
+	uint32_t forwarded; /* of those; out: find, list */
 	int64_t created_ms; /* Unix time */
 	int64_t updated_ms;
 	int64_t expires_ms;    /* a terminal one may be forgotten from then on */
@@ -130,6 +131,13 @@ struct store_attempt {
 	enum store_actor by;
 	bool sends;	 /* it began an upstream attempt; implied where it begins without outcome */
 	struct str note; /* what was learned, or why; or empty */
+};
+
+/* Bit N is set if an attempt that `sends` and has outcome N reached the upstream, or may have. */
+enum {
+	OUTCOMES_FORWARDED = ((1 << OUTCOME_COUNT) - 1) &
+			     ~(1 << OUTCOME_REPLAYED | 1 << OUTCOME_REUSED | 1 << OUTCOME_NOT_SENT |
+			       1 << OUTCOME_QUEUED | 1 << OUTCOME_AWAITING_APPROVAL)
 };
 
 /* What is learned about an attempt when it has its number already. */

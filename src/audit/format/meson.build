@@ -5,6 +5,7 @@ sources += files(
   'epoch.c',
   'note.c',
   'proof.c',
+  'summary_commitment.c',
   'tiles.c',
   'tip.c',
   'tree.c',

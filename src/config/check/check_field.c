@@ -30,6 +30,8 @@ static const struct {
 } rules[] = {
 	{"enum", OF(STRING) | OF(INTEGER) | OF(DECIMAL),
 	 "remove it, or use type string, integer or decimal"},
+	{"searchable", OF(STRING) | OF(INTEGER),
+	 "remove it, or set it on a string or integer inside this field"},
 	{"min_length", OF(STRING), "remove it, or use type string"},
 	{"max_length", OF(STRING), "remove it, or use type string"},
 	{"pattern", OF(STRING), "remove it, or use type string"},
@@ -92,6 +94,15 @@ static void make_secret(struct action_field *fields, size_t count)
 	}
 }
 
+static bool has_searchable(const struct action_field *field)
+{
+	bool has = field->is_searchable;
+
+	for (size_t i = 0; !has && i < field->field_count; i++)
+		has = has_searchable(&field->fields[i]);
+	return has;
+}
+
 static void put_together(struct checking *checking)
 {
 	const struct field_draft *draft = checking->draft;
@@ -110,6 +121,9 @@ static void put_together(struct checking *checking)
 	field->keeps_unknown = draft->unknown_fields == DRAFT_KEEP;
 	if (field->is_secret)
 		make_secret(field->fields, field->field_count);
+	if (field->is_secret && has_searchable(field))
+		complain(checking, "secret", "remove secret or searchable",
+			 "is secret, so a search must not confirm its value");
 	if (field->type == FIELD_OBJECT && !is_given(checking, "fields") &&
 	    !is_given(checking, "unknown_fields"))
 		field->keeps_unknown = true;

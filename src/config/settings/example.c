@@ -165,6 +165,7 @@ static const struct example_line action_lines[] = {
 	{4, "type: string", NULL},
 	{4, "nullable: true", "fields.*.nullable"},
 	{4, "secret: true", "fields.*.secret"},
+	{4, "searchable: false", "fields.*.searchable"},
 	{3, "created_at:", NULL},
 	{4, "type: timestamp", NULL},
 	{4, "server_assigned: true", "fields.*.server_assigned"},

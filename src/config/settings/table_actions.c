@@ -233,6 +233,11 @@ const struct setting setting_action_rows[] = {
 	 .example = "true",
 	 .help = "Hide the value in logs, errors and listings. It is not removed from stored "
 		 "responses."},
+	{.name = FIELD_PREFIX "searchable",
+	 .kind = KIND_BOOL,
+	 .at = IN_FIELD(field.is_searchable),
+	 .example = "true",
+	 .help = "Let the console and op explain find later operations by this field's value."},
 	{.name = FIELD_PREFIX "fields",
 	 .kind = KIND_FIELDS,
 	 .at = IN_FIELD(fields),

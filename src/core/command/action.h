@@ -60,6 +60,7 @@ struct action_field {
 	bool is_nullable;	 /* null is a value of it */
 	bool is_server_assigned; /* left out of the fingerprint */
 	bool is_secret;		 /* never in logs, errors, the console or the audit */
+	bool is_searchable;	 /* operators can find the operation by its value */
 	struct str text;	 /* description for people; may be empty */
 
 	const struct json_value *default_value; /* filled in where it is absent; NULL: none */

@@ -13,6 +13,7 @@
 #include "core/rules/inquiry.h"
 #include "core/rules/template.h"
 #include "gate/flow/inbox.h"
+#include "gate/view/search_terms.h"
 #include "gate/view/summary.h"
 
 /* A question, but for what only the operation knows. One that lacks a value cannot be asked. */
@@ -83,6 +84,9 @@ static int add_rules(struct request *request, struct store_command *command)
 	if (r == 0)
 		r = summary_of(action, request->reading->path, request->reading->command,
 			       request->mem, &command->operation.summary);
+	if (r == 0)
+		r = search_terms_of(request->worker->gate->vault, action, request->reading->command,
+				    request->mem, &command->claim);
 	if (r == 0)
 		r = step_approve_ask(request, command);
 	return r == 0 ? keep_request(request, command) : r;

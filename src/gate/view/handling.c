@@ -11,8 +11,5 @@ const char *attempt_handling(const struct store_attempt *attempt, bool is_first)
 		return "replayed";
 	if (!attempt->sends)
 		return is_first ? "held" : "blocked";
-	if (outcome == OUTCOME_NOT_SENT || outcome == OUTCOME_QUEUED ||
-	    outcome == OUTCOME_AWAITING_APPROVAL)
-		return "not_executed";
-	return "forwarded";
+	return OUTCOMES_FORWARDED >> outcome & 1 ? "forwarded" : "not_executed";
 }

@@ -4,4 +4,5 @@ sources += files(
   'difference.c',
   'handling.c',
   'operation_json.c',
+  'search_terms.c',
   'summary.c')

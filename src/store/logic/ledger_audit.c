@@ -6,6 +6,7 @@
  *   events                    what happened: "attempted", "sent", "completed", …
  *   operation                 its id; none where an attempt was refused and left none
  *   account, token, fingerprint, action, method, path, retry_of   whose it is, and what
+ *   summary_digest            of a new operation: see audit/format/summary_commitment.h
  *   from, to, epoch           how it moved, and the number of its sending
  *   attempt, outcome, agent, credential, task, step, request      by which request
  *   trace_id, run, client     its W3C trace, agent run and MCP client
@@ -26,6 +27,7 @@
  */
 #include "store/logic/ledger.h"
 
+#include "audit/format/summary_commitment.h"
 #include "base/err.h"
 #include "store/protection.h"
 #include "json/json.h"
@@ -213,6 +215,8 @@ static void tell_consent(struct teller *teller, const struct store_consent *cons
 static void tell_change(struct teller *teller, const struct ledger_said *said)
 {
 	tell_operation(teller, said->operation);
+	if (said->summary)
+		tell_hash(teller, "summary_digest", said->summary);
 	tell_move(teller, said);
 	if (said->attempt)
 		tell_attempt(teller, said->attempt);
@@ -289,7 +293,8 @@ int ledger_say_claim(struct ledger *ledger, const struct store_command *command,
 		     const struct store_operation *record, enum operation_state from)
 {
 	bool is_sent = record->state == STATE_RUNNING;
-	const struct ledger_said said = {
+	struct hash salt, digest;
+	struct ledger_said said = {
 		.type = ENTRY_CLAIM,
 		.events = {"attempted", is_sent ? "sent" : NULL},
 		.operation = record,
@@ -299,6 +304,10 @@ int ledger_say_claim(struct ledger *ledger, const struct store_command *command,
 		.attempt_number = command->attempt_number,
 	};
 
+	if (!from && record->summary.len && ledger->vault) {
+		summary_salt(ledger->vault, &record->id, &salt);
+		said.summary = summary_commit(&salt, record->summary, &digest) ? &digest : NULL;
+	}
 	return ledger_say(ledger, &said);
 }
 
@@ -415,6 +424,24 @@ int ledger_say_released(struct ledger *ledger, const struct store_command *comma
 	};
 
 	operation.reference = operation.resource = STR("");
+	operation.reason = command->operation.reason;
+	operation.decided_by = command->operation.decided_by;
+	return ledger_say(ledger, &said);
+}
+
+int ledger_say_referenced(struct ledger *ledger, const struct store_command *command,
+			  const struct store_operation *record)
+{
+	struct store_operation operation = *record;
+	const struct ledger_said said = {
+		.type = ENTRY_RESOLUTION,
+		.events = {"reference_added"},
+		.operation = &operation,
+		.has_end = true,
+		.attempt = &command->attempt,
+		.attempt_number = record->attempts,
+	};
+
 	operation.reason = command->operation.reason;
 	operation.decided_by = command->operation.decided_by;
 	return ledger_say(ledger, &said);

@@ -203,6 +203,8 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 				     &summary);
 	if (r == 0)
 		r = ledger->rows->operation_insert(ledger, record, summary);
+	for (size_t i = 0; r == 0 && i < command->claim.term_count; i++)
+		r = ledger->rows->term_insert(ledger, id_op(&record->id), command->claim.terms[i]);
 	if (r == 0 && claim_has_rule(command))
 		r = ledger_begin_rules(ledger, command, &plan);
 	if (r == 0)

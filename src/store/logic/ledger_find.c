@@ -28,6 +28,18 @@ static int read_summary(struct ledger *ledger, struct arena *mem, struct store_o
 	return r == FAIL_MEMORY ? r : 0; /* a damaged summary is logged, and hides nothing else */
 }
 
+/* Releases before 0.3.0 also dropped the forwarded attempts of a long history. */
+static int count_attempts(struct ledger *ledger, struct store_operation *record)
+{
+	int r = ledger_count_attempts(ledger, record);
+
+	if (r == 0 && record->epoch)
+		r = ledger->rows->attempt_forwarded(ledger, id_op(&record->id), &record->forwarded);
+	if (record->epoch && !record->forwarded && record->attempts > STORE_HISTORY_MAX)
+		record->forwarded = record->state == STATE_COMPLETED || record->was_uncertain;
+	return r;
+}
+
 /* 0, or STORE_WITHHELD and caller.difference. */
 static int compare_headers(struct store_command *command, const struct store_operation *record,
 			   enum header_purpose purpose)
@@ -51,7 +63,7 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 				    command->list.filter_token.len ? HEADERS_FOR_KEY
 								   : HEADERS_FOR_LIST);
 	if (r == 0)
-		r = ledger_count_attempts(ledger, record);
+		r = count_attempts(ledger, record);
 	if (r == 0)
 		r = read_summary(ledger, command->mem, record);
 	if (r == 0 && record->is_asked)
@@ -88,7 +100,7 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 		r = compare_headers(command, record,
 				    command->find.by_id ? HEADERS_FOR_ID : HEADERS_FOR_KEY);
 	if (r == 0)
-		r = ledger_count_attempts(ledger, record);
+		r = count_attempts(ledger, record);
 	if (r == 0)
 		r = read_summary(ledger, command->mem, record);
 	if (r == 0)

@@ -150,6 +150,8 @@ struct row_ops {
 	/* Indexes the idempotency key, and a tracked origin unless it is ORIGIN_REPEATED. */
 	int (*operation_insert)(struct ledger *ledger, const struct store_operation *record,
 				struct stored_text summary);
+	/* operations_delete() deletes these too. */
+	int (*term_insert)(struct ledger *ledger, int64_t op, int64_t term);
 	int (*summary_get)(struct ledger *ledger, int64_t op, struct stored_text *out);
 	/* Without the response, summary, number of attempts and fields that `rule` holds. */
 	int (*operation_get)(struct ledger *ledger, int64_t op, struct arena *mem,
@@ -199,7 +201,9 @@ struct row_ops {
 	int (*attempt_end)(struct ledger *ledger, int64_t op, uint32_t n, enum outcome outcome);
 	/* STORE_ABSENT if there is no such attempt. */
 	int (*attempt_amend)(struct ledger *ledger, const struct store_amendment *amendment);
-	/* Deletes attempts 2 to `n`. */
+	/* Counts those that were forwarded. */
+	int (*attempt_forwarded)(struct ledger *ledger, int64_t op, uint32_t *out_count);
+	/* Deletes attempts 2 to `n`, except the forwarded ones, which are only no longer listed. */
 	int (*attempt_trim)(struct ledger *ledger, int64_t op, uint32_t n);
 
 	/* Inserts index the business key (with RULE_IDENTITY), the lock and the budget by hash. */

@@ -179,6 +179,9 @@ static void send_deletes(struct pg_ledger *pg)
 			" notices AS (DELETE FROM counterfoil.notice WHERE op = ANY($1))"
 			" DELETE FROM counterfoil.alias WHERE op = ANY($1)",
 			PG_VALUES(PG(lists[DELETE_ALIASES])));
+	if (lists[DELETE_ALIASES].count) /* it lists every purged operation */
+		pg_send(db, "DELETE FROM counterfoil.term WHERE op = ANY($1)",
+			PG_VALUES(PG(lists[DELETE_ALIASES])));
 	for (int i = DELETE_NAMES; i < PG_LISTS; i++)
 		pg_array_reset(&lists[i], list_types[i]);
 }

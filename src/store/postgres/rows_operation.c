@@ -88,6 +88,12 @@ static bool operation_recall(struct ledger *ledger, const struct operation_id *i
 	return row && row->is_locked && operation_get(ledger, id_op(id), NULL, out) == 0;
 }
 
+static int term_insert(struct ledger *ledger, int64_t op, int64_t term)
+{
+	return pg_write(ledger, "INSERT INTO counterfoil.term VALUES ($1, $2)",
+			PG_VALUES(PG(term), PG(op)));
+}
+
 static int summary_get(struct ledger *ledger, int64_t op, struct stored_text *out)
 {
 	int r;
@@ -338,8 +344,29 @@ static int attempt_trim(struct ledger *ledger, int64_t op, uint32_t n)
 	/* The lower bound skips the dead index entries of a key that is replayed often. */
 	return pg_write(
 		ledger,
-		"DELETE FROM counterfoil.attempt WHERE op = $1 AND n BETWEEN $2 - $3 AND $2",
-		PG_VALUES(PG(op), PG(n), PG_NUM(STORE_HISTORY_MAX)));
+		"DELETE FROM counterfoil.attempt WHERE op = $1 AND n BETWEEN $2 - $3 AND $2"
+		" AND sends & ($4 >> outcome::integer) = 0",
+		PG_VALUES(PG(op), PG(n), PG_NUM(STORE_HISTORY_MAX), PG_NUM(OUTCOMES_FORWARDED)));
+}
+
+static int attempt_forwarded(struct ledger *ledger, int64_t op, uint32_t *out_count)
+{
+	int r;
+	const struct pg_operation *row = pg_operation(ledger, op, &r);
+	uint32_t first;
+
+	if (!row)
+		return r;
+	first = row->first.sends && OUTCOMES_FORWARDED >> row->first.outcome & 1;
+	*out_count = 0;
+	if (row->record.epoch > row->first.sends) /* a later attempt was sent */
+		r = pg_get(&pg_of(ledger)->writer.db,
+			   "SELECT count(*) FROM counterfoil.attempt"
+			   " WHERE op = $1 AND sends & ($2 >> outcome::integer) <> 0",
+			   PG_VALUES(PG(op), PG_NUM(OUTCOMES_FORWARDED)),
+			   PG_VALUES(PG(*out_count)));
+	*out_count += first;
+	return r;
 }
 
 int pg_remove_answer(struct ledger *ledger, int64_t op)
@@ -357,6 +384,7 @@ void pg_operation_rows(struct row_ops *rows)
 	rows->operation_insert = operation_insert;
 	rows->operation_get = operation_get;
 	rows->operation_recall = operation_recall;
+	rows->term_insert = term_insert;
 	rows->summary_get = summary_get;
 	rows->operation_put = operation_put;
 	rows->due_put = due_put;
@@ -370,5 +398,6 @@ void pg_operation_rows(struct row_ops *rows)
 	rows->attempt_last = attempt_last;
 	rows->attempt_end = attempt_end;
 	rows->attempt_amend = attempt_amend;
+	rows->attempt_forwarded = attempt_forwarded;
 	rows->attempt_trim = attempt_trim;
 }

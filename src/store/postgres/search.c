@@ -3,7 +3,8 @@
 
 /*
  * $1, $2 key range; $3 candidates at most; $4 page size; $5 account; $6 idempotency key; $7 state;
- * $8 action; $9, $10 time range; $11 reference; $12 task; $13 run; $14 business key hashes.
+ * $8 action; $9, $10 time range; $11 reference; $12 task; $13 run; $14 business key hashes;
+ * $15 term.
  */
 /* clang-format off */
 #define NEWEST(table, filter) \
@@ -25,6 +26,7 @@
 	HAS_ATTEMPT("task", "$12") HAS_ATTEMPT("run", "$13") \
 	" AND (cardinality($14) = 0" \
 	"  OR (SELECT identity = ANY($14) FROM counterfoil.rule r WHERE r.op = o.op))" \
+	" AND ($15 = 0 OR (SELECT true FROM counterfoil.term t WHERE hash = $15 AND t.op = o.op))" \
 	" FROM counterfoil.operation o WHERE o.op = c.op) ORDER BY op DESC LIMIT $4 + 1"
 
 static const char *choose_query(const struct store_command *command)
@@ -38,6 +40,8 @@ static const char *choose_query(const struct store_command *command)
 			NEWEST("operation", "sha256(reference) = sha256($11) AND reference <> ''"));
 	if (command->list.filter_business)
 		return PAGE(NEWEST("rule", "flags & 1 <> 0 AND identity = ANY($14)"));
+	if (command->list.filter_term)
+		return PAGE(NEWEST("term", "hash = $15"));
 	if (command->list.filter_task.len)
 		return PAGE(IN_ANY_ATTEMPT("task = $12 AND task <> ''"));
 	if (command->list.filter_run.len)
@@ -127,7 +131,7 @@ static int fill_page(struct pg_ledger *pg, struct store_command *command, struct
 			  PG(command->list.filter_action), PG(command->list.filter_from_ms),
 			  PG(command->list.filter_to_ms), PG(command->list.filter_reference),
 			  PG(command->list.filter_task), PG(command->list.filter_run),
-			  PG(search->hashes)),
+			  PG(search->hashes), PG(command->list.filter_term)),
 		hits, STORE_LIST_MAX + 1);
 	int r = pg_load_hits(pg, hits, count);
 

@@ -150,6 +150,9 @@ static const char *const migrations[] = {
 	" SELECT max(op) AS op FROM operation UNION ALL SELECT max(op) FROM tombstone"
 	" UNION ALL SELECT max(op) FROM lock UNION ALL SELECT max(op) FROM budget);",
 	/* 10 */
+	"CREATE TABLE term("
+	" hash INTEGER NOT NULL, op INTEGER NOT NULL, PRIMARY KEY(hash, op)) WITHOUT ROWID;"
+	"CREATE INDEX term_op ON term(op);"
 	"CREATE TABLE preview(op INTEGER PRIMARY KEY, value BLOB NOT NULL);"
 	"ALTER TABLE alias ADD COLUMN scope INTEGER NOT NULL DEFAULT 0;"
 	"ALTER TABLE alias ADD COLUMN connection INTEGER NOT NULL DEFAULT 0;"
@@ -266,13 +269,17 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_ATTEMPT_END] = "UPDATE attempt SET outcome = ?3 WHERE op = ?1 AND n = ?2",
 	[SQL_ATTEMPT_AMEND] = "UPDATE attempt SET delivered = ?4 WHERE op = ?1 AND n = ?3"
 			      " AND EXISTS(SELECT 1 FROM operation WHERE op = ?1 AND random = ?2)",
-	[SQL_ATTEMPT_TRIM] = "DELETE FROM attempt WHERE op = ?1 AND n > 1 AND n <= ?2",
+	[SQL_ATTEMPT_TRIM] = "DELETE FROM attempt WHERE op = ?1 AND n > 1 AND n <= ?2"
+			     " AND NOT (sends & (?3 >> outcome))",
+	[SQL_ATTEMPT_FORWARDED] =
+		"SELECT count(*) FROM attempt WHERE op = ?1 AND sends & (?2 >> outcome)",
 	[SQL_ATTEMPT_LIST] =
 		"SELECT at_ms, iif(n = 1 AND (SELECT first_created FROM operation WHERE op = ?1),"
 		" 1, outcome)," /* OUTCOME_CREATED */
 		" agent, task, step, request, delivered,"
 		" credential, trace, run, client, sends, remark"
-		" FROM attempt WHERE op = ?1 ORDER BY n",
+		" FROM attempt WHERE op = ?1"
+		" AND (n = 1 OR n > (SELECT max(n) - ?2 FROM attempt WHERE op = ?1)) ORDER BY n",
 	[SQL_ATTEMPT_END_OPEN] = "UPDATE attempt SET outcome = ?3 WHERE op = ?1 AND outcome = 0",
 	[SQL_TOKEN_GET] = "SELECT op FROM token WHERE hash = ?1",
 	[SQL_TOKEN_PUT] = "INSERT OR REPLACE INTO token VALUES(?1, ?2)",
@@ -296,6 +303,7 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_ALIASES_PURGE] = "DELETE FROM alias WHERE op BETWEEN ?1 AND ?2",
 	[SQL_PREVIEWS_PURGE] = "DELETE FROM preview WHERE op BETWEEN ?1 AND ?2",
 	[SQL_NOTICES_PURGE] = "DELETE FROM notice WHERE op BETWEEN ?1 AND ?2",
+	[SQL_TERMS_PURGE] = "DELETE FROM term WHERE op BETWEEN ?1 AND ?2",
 	[SQL_OPERATIONS_PURGE] = "DELETE FROM operation WHERE op BETWEEN ?1 AND ?2",
 	[SQL_TOMBSTONES_FROM] = "SELECT op, hash, NULL FROM tombstone WHERE op >= ?1 ORDER BY op",
 	[SQL_TOMBSTONES_PURGE] = "DELETE FROM tombstone WHERE op BETWEEN ?1 AND ?2",
@@ -311,6 +319,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_LIST_REFERENCE] =
 		"SELECT op FROM operation INDEXED BY operation_reference"
 		" WHERE reference = ?2 AND reference <> '' AND op < ?1 ORDER BY op DESC",
+	[SQL_LIST_TERM] = "SELECT op FROM term WHERE hash = ?2 AND op < ?1 ORDER BY op DESC",
+	[SQL_TERM_PUT] = "INSERT INTO term VALUES(?1, ?2)",
 	[SQL_ATTEMPT_OF] =
 		"SELECT max(?2 IN ('', task)) AND max(?3 IN ('', run)) FROM attempt WHERE op = ?1",
 	[SQL_SUMMARY_GET] = "SELECT summary FROM operation WHERE op = ?1",

@@ -62,6 +62,18 @@ static sqlite3_stmt *candidates(struct ledger *ledger, const struct store_comman
 	return sql_bind(ledger, SQL_LIST_ALL, CELLS(COL(before)));
 }
 
+/* The newest operation below `before` that has the wanted term; 0 if there is none. */
+static int next_with_term(const struct listing *listing, int64_t before, int64_t *out_op)
+{
+	int r;
+
+	*out_op = 0;
+	r = sql_get(listing->ledger, SQL_LIST_TERM,
+		    CELLS(COL(before), COL(listing->command->list.filter_term)), NULL,
+		    CELLS(COL(*out_op)));
+	return r < 0 ? r : 0;
+}
+
 static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 {
 	struct store_command *command = listing->command;
@@ -79,6 +91,12 @@ static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 	if (r == 0 && matches && command->list.filter_business) {
 		r = GET(ledger, SQL_RULE_IDENTITY, op, COL(identity));
 		matches = r == 0 && search_has(&listing->business, &identity);
+	}
+	if (r == 0 && matches && command->list.filter_term) {
+		int64_t found;
+
+		r = next_with_term(listing, op + 1, &found);
+		matches = found == op;
 	}
 	if (r == 0 && matches)
 		r = ledger_list_add(ledger, command, op);
@@ -161,6 +179,8 @@ static int next_hit(const struct listing *listing, int64_t *out_op)
 		r = sql_get(listing->ledger, SQL_LIST_REFERENCE,
 			    CELLS(COL(listing->before), COL(command->list.filter_reference)), NULL,
 			    CELLS(COL(op)));
+	} else if (command->list.filter_term) {
+		r = next_with_term(listing, listing->before, &op);
 	} else {
 		r = search_next(listing->ledger, &listing->business, listing->before, &op);
 	}
@@ -215,7 +235,7 @@ static int ledger_list(struct ledger *ledger, struct store_command *command)
 	if (!command->list.found || !command->list.approvals)
 		return FAIL_MEMORY;
 	if (command->list.filter_token.len || command->list.filter_reference.len ||
-	    command->list.filter_business)
+	    command->list.filter_business || command->list.filter_term)
 		return take_hits(&listing);
 	return take_page(&listing);
 }

@@ -26,6 +26,7 @@ static int read_attempts(struct ledger *ledger, struct store_command *command, i
 	if (!command->find.attempts)
 		return FAIL_MEMORY;
 	sqlite3_bind_int64(list, 1, op);
+	sqlite3_bind_int(list, 2, STORE_HISTORY_MAX - 1);
 	while (count < STORE_HISTORY_MAX && (r = ledger_step(ledger, list)) != 0) {
 		if (r < 0)
 			return r;

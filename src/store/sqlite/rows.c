@@ -121,6 +121,11 @@ static int operation_insert(struct ledger *ledger, const struct store_operation 
 		   BLOB(record->header_digests.at, record->header_digests.len));
 }
 
+static int term_insert(struct ledger *ledger, int64_t op, int64_t term)
+{
+	return RUN(ledger, SQL_TERM_PUT, COL(term), COL(op));
+}
+
 static int summary_get(struct ledger *ledger, int64_t op, struct stored_text *out)
 {
 	return GET(ledger, SQL_SUMMARY_GET, op, COL(*out));
@@ -266,7 +271,13 @@ static int attempt_amend(struct ledger *ledger, const struct store_amendment *am
 
 static int attempt_trim(struct ledger *ledger, int64_t op, uint32_t n)
 {
-	return RUN(ledger, SQL_ATTEMPT_TRIM, COL(op), COL(n));
+	return RUN(ledger, SQL_ATTEMPT_TRIM, COL(op), COL(n), NUM(OUTCOMES_FORWARDED));
+}
+
+static int attempt_forwarded(struct ledger *ledger, int64_t op, uint32_t *out_count)
+{
+	return sql_get(ledger, SQL_ATTEMPT_FORWARDED, CELLS(COL(op), NUM(OUTCOMES_FORWARDED)), NULL,
+		       CELLS(COL(*out_count)));
 }
 
 static int rule_insert(struct ledger *ledger, int64_t op, const struct ledger_rule *rule)
@@ -496,6 +507,7 @@ const struct row_ops sqlite_rows = {
 	.scan = scan_rows,
 	.remove = remove_rows,
 	.operation_insert = operation_insert,
+	.term_insert = term_insert,
 	.summary_get = summary_get,
 	.operation_get = operation_get,
 	.operation_recall = operation_recall,
@@ -516,6 +528,7 @@ const struct row_ops sqlite_rows = {
 	.attempt_last = attempt_last,
 	.attempt_end = attempt_end,
 	.attempt_amend = attempt_amend,
+	.attempt_forwarded = attempt_forwarded,
 	.attempt_trim = attempt_trim,
 	.rule_insert = rule_insert,
 	.rule_get = rule_get,

@@ -135,3 +135,11 @@ CREATE TABLE counterfoil.preview (
     value bytea NOT NULL,
     is_sealed bigint NOT NULL
 );
+
+-- Keyed digests of the values of searchable fields.
+CREATE TABLE counterfoil.term (
+    hash bigint NOT NULL,
+    op bigint NOT NULL,
+    PRIMARY KEY (hash, op)
+);
+CREATE INDEX term_op ON counterfoil.term (op);

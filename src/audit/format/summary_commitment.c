@@ -1,0 +1,47 @@
+/* Computing the commitment to a summary (summary_commitment.h). */
+#include "audit/format/summary_commitment.h"
+
+#include <sodium.h>
+
+enum { SUMMARY_MEMORY = 4 << 20 };
+
+void summary_salt(const struct vault *vault, const struct operation_id *id, struct hash *out_salt)
+{
+	uint8_t key[crypto_generichash_KEYBYTES];
+
+	vault_derive(vault, "summary1", key, sizeof(key));
+	crypto_generichash(out_salt->bytes, HASH_SIZE, id->bytes, OPERATION_ID_SIZE, key,
+			   sizeof(key));
+	sodium_memzero(key, sizeof(key));
+}
+
+bool summary_commit_value(const struct hash *salt, const struct json_value *summary,
+			  struct arena *mem, struct hash *out_digest)
+{
+	static const char tag[] = "counterfoil/summary/1";
+	struct hasher hasher;
+	struct str canonical;
+
+	if (json_canonical_str(summary, mem, &canonical) != 0)
+		return false;
+	hasher_init(&hasher);
+	hasher_add(&hasher, tag, sizeof(tag));
+	hasher_add(&hasher, salt->bytes, HASH_SIZE);
+	hasher_add(&hasher, canonical.at, canonical.len);
+	hasher_end(&hasher, out_digest);
+	return true;
+}
+
+bool summary_commit(const struct hash *salt, struct str json, struct hash *out_digest)
+{
+	struct json_value *summary;
+	struct json_error error;
+	struct arena mem;
+	bool is_done;
+
+	arena_init(&mem, SUMMARY_MEMORY);
+	is_done = json_read(json, &json_limits_default, &mem, &summary, &error) == 0 &&
+		  summary_commit_value(salt, summary, &mem, out_digest);
+	arena_fini(&mem);
+	return is_done;
+}

@@ -1,0 +1,91 @@
+/* Collecting and hashing the values of searchable fields (search_terms.h). */
+#include "gate/view/search_terms.h"
+
+#include "base/err.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <unicase.h>
+#include <uninorm.h>
+
+struct terms {
+	const struct vault *vault;
+	struct arena *mem;
+	int64_t found[SEARCH_TERMS_MAX];
+	size_t count;
+};
+
+int64_t search_term(const struct vault *vault, struct str text)
+{
+	uint8_t key[crypto_shorthash_KEYBYTES], digest[crypto_shorthash_BYTES];
+	size_t len = 0;
+	uint8_t *folded =
+		u8_casefold((const uint8_t *)text.at, text.len, NULL, UNINORM_NFC, NULL, &len);
+	uint64_t term = 0;
+
+	vault_derive(vault, "search01", key, sizeof(key));
+	crypto_shorthash(digest, folded ? folded : (const uint8_t *)text.at,
+			 folded ? len : text.len, key);
+	sodium_memzero(key, sizeof(key));
+	free(folded);
+	for (size_t i = 0; i < sizeof(digest); i++)
+		term = term << 8 | digest[i];
+	return (int64_t)(term | 1);
+}
+
+static int add_value(struct terms *terms, const struct json_value *value)
+{
+	struct str text = value->type == JSON_STRING ? value->string : STR("");
+	int64_t term;
+
+	if (value->type == JSON_NUMBER) {
+		if (json_number_to_i64(&value->number, &term))
+			text = arena_printf(terms->mem, "%lld", (long long)term);
+		else if (json_canonical_str(value, terms->mem, &text) != 0)
+			return FAIL_MEMORY;
+	}
+	if (!text.len)
+		return text.at ? 0 : FAIL_MEMORY;
+	term = search_term(terms->vault, text);
+	for (size_t i = 0; i < terms->count; i++)
+		if (terms->found[i] == term)
+			return 0;
+	terms->found[terms->count++] = term;
+	return 0;
+}
+
+static int add_field(struct terms *terms, const struct action_field *field,
+		     const struct json_value *value)
+{
+	int r = 0;
+
+	if (!value || terms->count == SEARCH_TERMS_MAX)
+		return 0;
+	if (field->is_searchable)
+		return add_value(terms, value);
+	if (value->type == JSON_ARRAY && field->field_count)
+		for (size_t i = 0; r == 0 && i < value->array.count; i++)
+			r = add_field(terms, field->fields, value->array.items[i]);
+	for (size_t i = 0; r == 0 && value->type == JSON_OBJECT && i < field->field_count; i++)
+		r = add_field(terms, &field->fields[i], json_member(value, field->fields[i].name));
+	return r;
+}
+
+int search_terms_of(const struct vault *vault, const struct action *action,
+		    const struct json_value *command, struct arena *mem, struct store_claim *claim)
+{
+	const struct action_field body = {.fields = action->fields,
+					  .field_count = action->field_count};
+	struct terms terms = {.vault = vault, .mem = mem};
+	int r = add_field(&terms, &body, command);
+	int64_t *copy;
+
+	if (r != 0 || !terms.count)
+		return r;
+	copy = arena_alloc(mem, terms.count * sizeof(*copy));
+	if (!copy)
+		return FAIL_MEMORY;
+	claim->terms = memcpy(copy, terms.found, terms.count * sizeof(*copy));
+	claim->term_count = terms.count;
+	return 0;
+}
