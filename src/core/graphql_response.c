@@ -4,6 +4,7 @@
  */
 #include "core/graphql_response.h"
 
+#include "core/refusal.h"
 #include "core/rules/response.h"
 #include "core/text.h"
 
@@ -60,6 +61,16 @@ static bool has_result(const struct json_value *data)
 	return false;
 }
 
+/* Without the text of its query nothing can have run, even if the server adds null data. */
+static bool lacks_query(const struct json_value *errors)
+{
+	const struct json_value *error = json_at(errors, STR("/0"));
+
+	return errors->type == JSON_ARRAY && errors->array.count == 1 && !has_field_path(error) &&
+	       (refusal_asks_for_query(text_at(error, STR("/message"))) ||
+		refusal_asks_for_query(text_at(error, STR("/extensions/code"))));
+}
+
 static enum rpc_result result_of_one(const struct json_value *response)
 {
 	const struct json_value *errors = json_member(response, STR("errors"));
@@ -70,6 +81,8 @@ static enum rpc_result result_of_one(const struct json_value *response)
 		return RPC_INCONCLUSIVE;
 	if (!response_is_set(errors) || (data && has_result(data)))
 		return RPC_NO_ERROR;
+	if ((!data || data->type == JSON_NULL) && lacks_query(errors))
+		return RPC_REJECTED;
 	if (data || errors->type != JSON_ARRAY)
 		return RPC_INCONCLUSIVE;
 	for (size_t i = 0; i < errors->array.count; i++)

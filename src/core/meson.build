@@ -15,6 +15,7 @@ sources += files(
   'path.c',
   'query.c',
   'redirect.c',
+  'refusal.c',
   'secret.c',
   'secret_field.c',
   'text.c',

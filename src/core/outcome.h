@@ -100,7 +100,7 @@ struct outcome_response {
 	enum rpc_result rpc;
 	bool shows_result; /* Location is a resource, and so no sign-in page */
 	bool has_retry_after;
-	bool should_retry;  /* Stripe-Should-Retry: true */
+	bool should_retry;  /* Stripe-Should-Retry: true, or AWS's throttling error */
 	bool is_replay;	    /* the upstream marks it as the stored result of an earlier attempt */
 	bool has_failed;    /* failed_when matches the body */
 	bool names_failure; /* it matches a listed code, such as "declined" */

@@ -5,6 +5,7 @@
  */
 #include "core/redirect.h"
 
+#include "base/err.h"
 #include "core/text.h"
 
 enum { ID_DIGITS_MIN = 4 }; /* among other characters; fewer may be a version or a step */
@@ -92,4 +93,65 @@ bool redirect_shows_result(const struct redirect *redirect)
 	if (is_request_path(path, request))
 		return !query.len;
 	return parent.len && (digits == last.len || digits >= ID_DIGITS_MIN);
+}
+
+/* Appends the segments of `path` to the `len` bytes at `out`. Returns the new length. */
+static size_t add_segments(char *out, size_t len, struct str path)
+{
+	struct str segment;
+
+	while (str_split(&path, '/', &segment)) {
+		bool is_parent = str_equal(segment, STR(".."));
+
+		while (is_parent && len && out[--len] != '/')
+			;
+		if (is_parent || str_equal(segment, STR(".")))
+			segment.len = 0;
+		else if (!segment.len && path.at)
+			out[len++] = '/';
+		if (!segment.len && path.at)
+			continue;
+		out[len++] = '/';
+		memcpy(out + len, segment.at, segment.len);
+		len += segment.len;
+	}
+	return len;
+}
+
+int redirect_resolve(struct str location, struct str target, struct arena *mem,
+		     struct redirect_target *out_next)
+{
+	struct str url = str_of(location.len ? location.at : "", str_find(location, '#'));
+	struct str path = str_of(url.at, str_find(url, '?')), query = str_from_index(url, path.len);
+	struct str base = str_of(target.at, str_find(target, '?'));
+	struct str authority = take_authority(&path);
+	bool is_relative = !authority.len && !str_starts_with(path, STR("/"));
+	char *out = arena_alloc(mem, location.len + target.len + 2);
+	size_t len = 0;
+
+	if (!out)
+		return FAIL_MEMORY;
+	if (is_relative && !path.len && !query.len)
+		query = str_from_index(target, base.len);
+	while (path.len && base.len && base.at[--base.len] != '/')
+		;
+	if (is_relative && base.len) {
+		memcpy(out, base.at, base.len);
+		len = base.len;
+	}
+	if (!is_relative || path.len)
+		len = add_segments(out, len, is_relative ? path : str_from_index(path, 1));
+	if (query.len)
+		memcpy(out + len, query.at, query.len);
+	*out_next = (struct redirect_target){authority, str_of(out, len + query.len), is_relative};
+	return 0;
+}
+
+struct str redirect_without_base(struct str target, struct str base, struct arena *mem)
+{
+	struct str rest = str_from_index(target, base.len);
+
+	if (!str_starts_with(target, base) || (rest.len && str_find(STR("/?"), rest.at[0]) == 2))
+		return target;
+	return str_starts_with(rest, STR("/")) ? rest : arena_printf(mem, "/%.*s", STR_ARG(rest));
 }

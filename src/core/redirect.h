@@ -1,7 +1,8 @@
-/* Decide whether a 303 leads to the result of a write. */
+/* Where a redirect leads, and whether a 303 leads to the result of a write. */
 #ifndef CORE_REDIRECT_H
 #define CORE_REDIRECT_H
 
+#include "base/arena.h"
 #include "base/str.h"
 
 struct redirect {
@@ -13,5 +14,18 @@ struct redirect {
 
 /* True only on evidence that the location is a resource. False: it may be a sign-in page. */
 bool redirect_shows_result(const struct redirect *redirect);
+
+struct redirect_target {
+	struct str authority; /* empty: the request's */
+	struct str target;    /* path and query */
+	bool is_relative;     /* the path was resolved against the request's */
+};
+
+/* Resolves `location` against a request's `target` (RFC 3986 § 5.2), in `mem`. 0; FAIL_MEMORY. */
+int redirect_resolve(struct str location, struct str target, struct arena *mem,
+		     struct redirect_target *out_next);
+
+/* `target` without the upstream's `base` path, if it is below that. */
+struct str redirect_without_base(struct str target, struct str base, struct arena *mem);
 
 #endif

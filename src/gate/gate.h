@@ -26,6 +26,7 @@
 
 struct background;
 struct check_cache;
+struct cors_cache;
 struct gate;
 struct issuer;
 struct mcp_hub;
@@ -148,6 +149,7 @@ struct gate {
 	struct vault *vault;	 /* what the store seals with */
 	struct secrets *secrets; /* see secrets.h */
 	struct peers *peers;	 /* see peers.h; NULL with SQLite */
+	struct cors_cache *cors; /* see http/cors.h */
 	struct waiting_room waiting;
 	struct memory_budget memory;
 	struct callers *callers; /* the keys that are in force; keys.h changes them */

@@ -147,6 +147,7 @@ struct store_claim {
 	bool may_pick_up;     /* a queued operation with this fingerprint becomes running */
 	const int64_t *terms; /* digests of its searchable values */
 	size_t term_count;
+	bool is_correction;   /* it takes the key from the refused operation.retry_of */
 	int64_t intake;	      /* the row of counterfoil.intake that it consumes; or 0 */
 	size_t waiting_max;   /* for queued and for unapproved operations, each; 0: no limit */
 	int64_t retention_ms; /* once terminal; at least rules.unique_ms with a business key */
@@ -157,6 +158,10 @@ struct store_claim {
 	bool did_pick_up;   /* it existed, and is now the caller's */
 	bool lacks_preview; /* STORE_EXISTS: it is unknown, and has no request preview */
 	struct store_earlier earlier;
+	/* With STORE_EXISTS, unless it is a plain retry: the refused operations that had the key
+	 * before, newest first and with their responses. */
+	struct store_operation **predecessors;
+	size_t predecessor_count; /* STORE_CORRECTIONS_MAX at most */
 };
 
 /*

@@ -53,6 +53,7 @@ enum {
 	STORE_ERRANDS_MAX = 64,	 /* operations in one take or look */
 	STORE_LEASE_MS = 60000,	 /* one that a look has handed out is left alone so long */
 	STORE_WAITERS_LISTED = 20,
+	STORE_CORRECTIONS_MAX = 20, /* corrected retries of one key; browsers follow 20 redirects */
 	STORE_SHOWN_MAX = 1024 * 1024,	  /* bytes of `shown` that end a page of questions */
 	STORE_NOTICES_OF_ONE_MAX = 16,	  /* of one question; nobody is told of what follows */
 	STORE_NOTICE_UNKNOWN_BASE = 100,  /* plus the epoch: the number of a NOTICE_UNKNOWN */

@@ -200,6 +200,7 @@ static void an_earlier_version_did_not_note_the_opener(void **state)
 		      "DROP INDEX operation_scheduled;"
 		      "DROP INDEX operation_outbox; DROP INDEX approval_pending;"
 		      "ALTER TABLE operation DROP COLUMN scheduled;"
+		      "ALTER TABLE operation DROP COLUMN refusal;"
 		      "ALTER TABLE notice DROP COLUMN scheduled;"
 		      "DROP INDEX operation_reference; DROP INDEX operation_repeated;"
 		      "ALTER TABLE operation DROP COLUMN uncertain;"

@@ -97,6 +97,8 @@ bool header_digests_differ(struct str stored, const struct header_check *check,
 	bool is_random = key_is_evidence(stored, check->digests, purpose);
 	struct header_difference worst = {.role = HEADER_IGNORED};
 	struct str given = check->digests;
+	bool may_omit =
+		purpose == HEADERS_FOR_ID && !(header_digests_flags(stored) & HEADERS_STRICT);
 	struct entry first, now;
 
 	if (!(header_digests_flags(stored) & header_digests_flags(given) & HEADERS_RECORDED))
@@ -109,7 +111,7 @@ bool header_digests_differ(struct str stored, const struct header_check *check,
 		int order = first.digest && now.digest ? compare_names(first.name, now.name)
 						       : !first.digest - !now.digest;
 
-		if (order < 0 && purpose != HEADERS_FOR_ID)
+		if (order < 0 && !may_omit)
 			weigh(check, first.name, purpose, is_random, &worst);
 		if (order > 0 ||
 		    (order == 0 && sodium_memcmp(first.digest, now.digest, DIGEST_SIZE)))
@@ -127,6 +129,17 @@ bool header_digests_differ(struct str stored, const struct header_check *check,
 unsigned header_digests_flags(struct str digests)
 {
 	return digests.len ? (uint8_t)digests.at[0] : 0;
+}
+
+struct str header_digests_with_flag(struct str digests, enum header_flag flag, struct arena *mem)
+{
+	char *copy = arena_alloc(mem, digests.len);
+
+	if (!copy)
+		return str_of(NULL, 0);
+	memcpy(copy, digests.at, digests.len);
+	copy[0] = (char)(header_digests_flags(digests) | flag);
+	return str_of(copy, digests.len);
 }
 
 bool header_digests_are_private(struct str stored, const struct header_check *check)

@@ -30,6 +30,7 @@ enum header_flag {
 	HEADERS_RECORDED = 1,	/* without it, nothing is compared */
 	HEADERS_RANDOM_KEY = 2, /* the idempotency key is evidence of one sender */
 	HEADERS_PRIVATE = 4,	/* anonymous, with a credential in the body */
+	HEADERS_STRICT = 8,	/* a lookup by id may not omit headers */
 };
 
 enum header_role {
@@ -74,6 +75,10 @@ int header_digests_make(const struct header_value *values, size_t count, unsigne
 
 /* 0 for an operation that was stored without digests. */
 unsigned header_digests_flags(struct str digests);
+
+/* A copy in `mem` of digests that are not empty, with one more flag; `at` is NULL without memory.
+ */
+struct str header_digests_with_flag(struct str digests, enum header_flag flag, struct arena *mem);
 
 /* Is there a difference that matters? `out`, unless NULL, receives the most significant one. */
 bool header_digests_differ(struct str stored, const struct header_check *check,

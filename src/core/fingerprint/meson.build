@@ -5,6 +5,7 @@ sources += files(
   'form.c',
   'form_tree.c',
   'header_digests.c',
+  'intent.c',
   'media_type.c',
   'multipart.c',
   'parameters.c')

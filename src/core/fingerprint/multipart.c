@@ -41,9 +41,17 @@ static int open_body(struct reader *reader);
 static int read_part(struct reader *reader, struct part *out_part);
 static int write_part(const struct reader *reader, const struct part *part, struct buf *out);
 static int close_body(struct reader *reader);
+static bool is_taken(const struct multipart_filter *filter, const struct part *part);
 
 int multipart_canonical(struct str body, const struct media_type *media_type, struct buf *out,
 			struct fingerprint_error *out_error)
+{
+	return multipart_canonical_without(body, media_type, NULL, out, out_error);
+}
+
+int multipart_canonical_without(struct str body, const struct media_type *media_type,
+				const struct multipart_filter *filter, struct buf *out,
+				struct fingerprint_error *out_error)
 {
 	char room[2 + MULTIPART_BOUNDARY_MAX];
 	struct reader reader = {.rest = body, .error = out_error};
@@ -55,7 +63,7 @@ int multipart_canonical(struct str body, const struct media_type *media_type, st
 		r = open_body(&reader);
 	while (r == 0 && !str_starts_with(reader.rest, STR("--"))) {
 		r = read_part(&reader, &part);
-		if (r == 0)
+		if (r == 0 && !(filter && is_taken(filter, &part)))
 			r = write_part(&reader, &part, out);
 	}
 	if (r == 0)
@@ -277,6 +285,20 @@ static const struct part_header *find_header(const struct part *part, struct str
 			return &part->headers[i];
 	}
 	return NULL;
+}
+
+static bool is_taken(const struct multipart_filter *filter, const struct part *part)
+{
+	const struct part_header *header = find_header(part, STR("content-disposition"));
+	struct fingerprint_error unused;
+	struct parameters parameters;
+
+	return header &&
+	       parameters_read(str_from_index(header->value, str_find(header->value, ';')), "",
+			       &parameters, &unused) == 0 &&
+	       !parameters_value(&parameters, STR("filename")).at &&
+	       filter->takes(filter->context, parameters_value(&parameters, STR("name")),
+			     part->content);
 }
 
 static bool is_form_field(struct str type, const struct parameters *parameters)

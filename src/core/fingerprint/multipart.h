@@ -23,4 +23,15 @@ enum {
 int multipart_canonical(struct str body, const struct media_type *media_type, struct buf *out,
 			struct fingerprint_error *out_error);
 
+/* Sees each form field's name and content. True: leave that part out. */
+struct multipart_filter {
+	bool (*takes)(void *context, struct str name, struct str content);
+	void *context;
+};
+
+/* The same without the parts that `filter`, which may be NULL, takes. */
+int multipart_canonical_without(struct str body, const struct media_type *media_type,
+				const struct multipart_filter *filter, struct buf *out,
+				struct fingerprint_error *out_error);
+
 #endif

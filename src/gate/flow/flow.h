@@ -12,7 +12,7 @@
  * is met and auth.check is in force, asks about the caller's credential and claims again; approve
  * for what people have to agree to, which is the dispatcher's once they have. stream takes the
  * place of pipe for server-sent events. repeat follows a claim without a key that has matched an
- * earlier operation.
+ * earlier operation. correct claims again for the retry that a refusal asked for.
  *
  * A step does its part and says where to go; one that has to wait says so, and whoever wakes
  * it calls flow_wake() and does nothing else. The machine refuses a move that the table does
@@ -31,6 +31,7 @@ enum step {
 	STEP_RECOGNISE,
 	STEP_CLAIM,
 	STEP_REPEAT,
+	STEP_CORRECT,
 	STEP_WAIT,
 	STEP_FIND_OUT,
 	STEP_REPLACE,
@@ -64,6 +65,8 @@ enum step step_recognise_finish(struct request *request);
 enum step step_claim_start(struct request *request);
 enum step step_claim_finish(struct request *request);
 enum step step_repeat(struct request *request);
+enum step step_correct_start(struct request *request);
+enum step step_correct_finish(struct request *request);
 enum step step_wait_start(struct request *request);
 enum step step_wait_finish(struct request *request);
 enum step step_find_out_start(struct request *request);
@@ -98,6 +101,13 @@ bool step_repeat_is_due(const struct request *request);
 
 /* Gives a MATCH_AGAIN request its idempotency key, and claims again. */
 enum step step_repeat_set_key(struct request *request);
+
+/*
+ * Compares the request with the refusals of its key. True: go to STEP_CORRECT. Otherwise the
+ * request may have become a retry of command.operation, and that may have become an earlier
+ * operation.
+ */
+bool step_correct_review(struct request *request);
 
 /* Enter the waiting room of the operation that the request has met. False: it is full, or closed.
  */

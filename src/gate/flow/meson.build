@@ -13,6 +13,7 @@ sources += files(
   'step_40_claim.c',
   'step_41_claim_result.c',
   'step_42_repeat.c',
+  'step_43_correct.c',
   'step_45_wait.c',
   'step_46_replace.c',
   'step_47_find_out.c',

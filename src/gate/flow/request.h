@@ -22,6 +22,14 @@ struct request_repeat {
 	bool has_key;		     /* step_repeat_set_key() has run */
 };
 
+struct request_correction {
+	struct operation_id of; /* the refused operation whose key it claims */
+	struct str note;	/* for the history; empty: it is no correction */
+	/* Its own, while it passes for a retry of another form of the request. */
+	struct hash fingerprint;
+	struct str header_digests;
+};
+
 struct request {
 	struct worker *worker;
 	struct generation *generation;
@@ -71,6 +79,9 @@ struct request {
 
 	/* step_42_repeat */
 	struct request_repeat repeat;
+
+	/* step_43_correct */
+	struct request_correction correction;
 
 	/* step_45_wait */
 	struct waiter waiter;

@@ -139,6 +139,7 @@ enum step step_claim_start(struct request *request)
 		.kind = STORE_CLAIM,
 		.claim.may_pick_up = request->input.repeat.match <= MATCH_KEY,
 		.claim.repeat = request->input.repeat,
+		.claim.is_correction = request->correction.note.len > 0,
 		.claim.former_token = inbox_former_id(request),
 		.claim.retention_ms = request->policy.retention_ms,
 		.claim.plain_retention_ms = request->policy.plain_retention_ms,
@@ -147,6 +148,7 @@ enum step step_claim_start(struct request *request)
 		.operation = operation_of(request),
 		.attempt = request_attempt(request),
 	};
+	request->command.attempt.note = request->correction.note;
 	if (add_rules(request, &request->command) != 0 ||
 	    claim_add_caller(request, &request->command) != 0)
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);

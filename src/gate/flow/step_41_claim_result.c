@@ -410,7 +410,7 @@ enum step step_claim_finish(struct request *request)
 		if (step_check_is_due(request))
 			return STEP_CHECK;
 		request_preview_retry(request);
-		return met_operation(request);
+		return step_correct_review(request) ? STEP_CORRECT : met_operation(request);
 	case STORE_EXPIRED:
 		request->result.outcome = OUTCOME_EXPIRED;
 		return request_problem(request, PROBLEM_KEY_EXPIRED, NULL);

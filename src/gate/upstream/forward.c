@@ -7,6 +7,7 @@
 #include "gate/upstream/transport.h"
 
 #include "core/fingerprint/coding.h"
+#include "gate/upstream/refused.h"
 
 enum {
 	RETRY_AFTER_MAX_S = 86400,
@@ -228,6 +229,8 @@ void forward_done(struct forward *forward, enum sending sending)
 		write_error_headers(forward);
 	}
 	warn_of_unfollowed_job(forward);
+	if (forward->transport == &transport_http)
+		forward->refusal = refused_write(forward);
 	forward->reason = reason_of(forward);
 	forward->retry_after_s =
 		forward_retry_after_s(buf_str(&forward->first_headers), env_wall_ms(forward->env));
@@ -243,6 +246,7 @@ void forward_start(struct generation *generation, struct forward *forward)
 	backpressure_init(&forward->backpressure, generation->home->loop);
 	forward->retry_after_s = -1;
 	forward->log = generation->home->loop->log;
+	forward->vault = generation_gate(generation)->vault;
 	forward->transport = forward->policy->transport
 				     ? forward->policy->transport
 				     : transport_of(generation, forward->policy->upstream);
@@ -296,6 +300,7 @@ void forward_settlement(struct forward *forward, struct str account, struct stor
 	command->operation.id = forward->id;
 	command->operation.reference = forward->facts.reference;
 	command->operation.resource = forward->facts.resource;
+	command->operation.refusal = forward->refusal;
 	command->operation.job.state = forward->facts.job_state;
 	if (forward->event != EVENT_NOT_SENT) /* that is no end; its try says why */
 		command->operation.reason = str_from(forward->reason);

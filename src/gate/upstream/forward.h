@@ -61,6 +61,7 @@ struct forward {
 	struct response_facts facts;
 	const char *reason; /* a sentence for the history, where the status does not say it all; or
 			       NULL */
+	struct str refusal; /* see refused.h */
 	int retry_after_s;  /* as the service asked; -1: it did not */
 
 	/* out: the transport's, once it is done */
@@ -75,6 +76,7 @@ struct forward {
 	/* its own */
 	const struct transport *transport; /* NULL: never started */
 	struct log *log;
+	const struct vault *vault;
 	struct buf error_headers;
 	struct backpressure backpressure;
 

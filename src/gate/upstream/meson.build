@@ -7,6 +7,7 @@ sources += files(
   'forward.c',
   'freshness.c',
   'job.c',
+  'refused.c',
   'rpc.c',
   'transport.c',
   'transport_http.c')

@@ -8,6 +8,7 @@
 #include "gate/upstream/transport.h"
 
 #include "core/redirect.h"
+#include "core/refusal.h"
 #include "core/rules/downstream_key.h"
 #include "core/text.h"
 #include "gate/caller/random_key.h"
@@ -37,19 +38,34 @@ static bool has_rules(const struct action *action)
 		action_keeps_request(action));
 }
 
-static struct outcome_response read_head(int status, struct str lines)
+/* Most AWS services throttle with 400, and SQS with 403. */
+static bool is_aws_throttling(int status, struct str lines, struct str body)
+{
+	struct str code = http_line_value(lines, STR("X-Amzn-Query-Error"));
+
+	if (status != 400 && status != 403)
+		return false;
+	if (refusal_is_aws_throttling_code(code))
+		return true;
+	code = http_line_value(lines, STR("X-Amzn-ErrorType"));
+	return code.len ? refusal_is_aws_throttling_code(code) : refusal_is_aws_throttling(body);
+}
+
+static struct outcome_response read_response(int status, struct str lines, struct str body)
 {
 	return (struct outcome_response){
 		.status = status,
 		.has_retry_after = http_line_value(lines, STR("Retry-After")).len > 0,
-		.should_retry = is_true(lines, STR("Stripe-Should-Retry")),
+		.should_retry = is_true(lines, STR("Stripe-Should-Retry")) ||
+				is_aws_throttling(status, lines, body),
 		.is_replay = is_marked_as_replay(lines),
 	};
 }
 
 bool forward_stored_invites_retry(const struct policy *policy, const struct store_answer *answer)
 {
-	const struct outcome_response response = read_head(answer->status, answer->headers);
+	const struct outcome_response response =
+		read_response(answer->status, answer->headers, answer->body);
 
 	return outcome_invites_retry(policy->statuses, &response);
 }
@@ -114,7 +130,8 @@ static void classify(struct forward *forward)
 {
 	const struct policy *policy = forward->policy;
 	const struct http_answer *head = &forward->call.answer;
-	struct outcome_response response = read_head(head->status, buf_str(&head->fields));
+	struct outcome_response response =
+		read_response(head->status, buf_str(&head->fields), buf_str(&forward->answer_body));
 	bool is_natural = policy->action && policy->action->is_natural;
 
 	response.rpc = forward->rpc;

@@ -215,6 +215,18 @@ int ledger_track(struct ledger *ledger, struct store_command *command, bool is_c
 int ledger_claim(struct ledger *ledger, struct store_command *command, bool only_look,
 		 bool *out_changes);
 
+/* ledger_correction.c */
+/* Does the claim take over the key of `record`, which is that key's newest operation? */
+bool claim_corrects(const struct store_command *claim, const struct store_operation *record);
+/* For a claim that met `record`: claim.predecessors, and the responses that a correction needs. */
+int ledger_read_corrected(struct ledger *ledger, struct store_command *command,
+			  struct store_operation *record);
+/* ledger_check_origin() for each earlier form of a corrected request. */
+int ledger_check_corrected_origins(struct ledger *ledger, struct store_command *command);
+/* Replaces a refused *record by the newest operation of its key, keeping its origin. */
+int ledger_read_successor(struct ledger *ledger, struct arena *mem,
+			  struct store_operation **record);
+
 /* ledger_credential.c */
 /* 0; STORE_CREDENTIAL_CHANGED. *out_is_repeated: an older operation has this origin. */
 int ledger_check_origin(struct ledger *ledger, const struct store_command *claim,

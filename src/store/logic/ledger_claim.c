@@ -85,7 +85,9 @@ static int way_at(struct ledger *ledger, struct store_command *command, int64_t 
 	if (r < 0)
 		return r;
 	if (r == 0) {
-		*out_way = claim_way(command, *out_record, now_ms);
+		*out_way = claim_corrects(command, *out_record)
+				   ? CLAIM_IS_NEW
+				   : claim_way(command, *out_record, now_ms);
 		return 0;
 	}
 	r = ledger->rows->tombstone_get(ledger, op, &until_ms);
@@ -186,6 +188,8 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 	int r;
 
 	r = ledger_check_origin(ledger, command, &is_repeated);
+	if (r == 0)
+		r = ledger_check_corrected_origins(ledger, command);
 	if (r == 0)
 		r = check_retry(ledger, command);
 	if (r == 0 && claim_has_rule(command))
@@ -299,6 +303,8 @@ static int claim_taken(struct ledger *ledger, struct store_command *command,
 
 	if (r == 0 && claim_repeats(command, record))
 		r = ledger_read_answer(ledger, command->mem, record);
+	if (r == 0)
+		r = ledger_read_corrected(ledger, command, record);
 	if (r == 0)
 		r = ledger_tell_approval(ledger, record, command);
 	if (r < 0)

@@ -36,8 +36,10 @@ static int check_other(struct ledger *ledger, const struct store_command *claim,
 
 	arena_init(&mem, RECORD_MEMORY);
 	r = ledger_read(ledger, op, &mem, &other);
+	if (r == 0 && other->refusal.len && !str_equal(other->account, claim->operation.account))
+		r = ledger_read_successor(ledger, &mem, &other);
 	if (r == 0 && other->state == STATE_FAILED)
-		r = read_status(ledger, op, other);
+		r = read_status(ledger, id_op(&other->id), other);
 	if (r == 0 &&
 	    claim_changes_credential(claim, other, lapse_now(&ledger->lapse, ledger->env)))
 		r = STORE_CREDENTIAL_CHANGED;

@@ -9,6 +9,7 @@ sources += files(
   'ledger_budget.c',
   'ledger_change.c',
   'ledger_claim.c',
+  'ledger_correction.c',
   'ledger_credential.c',
   'ledger_document.c',
   'ledger_errand.c',

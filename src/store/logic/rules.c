@@ -290,6 +290,8 @@ int record_move(struct store_operation *record, const struct store_command *comm
 		record->expires_ms = record_expiry(command, next, taken_until_ms, now_ms);
 	if (record_says_anew(command, next))
 		record->reason = record->decided_by = STR("");
+	if (command->kind == STORE_SETTLE && next == STATE_FAILED && !record->was_uncertain)
+		record->refusal = given->refusal;
 	replace_if_given(&record->reference, given->reference);
 	replace_if_given(&record->resource, given->resource);
 	replace_if_given(&record->reason, given->reason);

@@ -55,6 +55,7 @@ static const struct pg_column operation_columns[] = {
 	MUTABLE("reason", record.reason),
 	MUTABLE("decided_by", record.decided_by),
 	MUTABLE("resource", record.resource),
+	MUTABLE("refusal", record.refusal),
 	MUTABLE("uncertain", record.was_uncertain),
 	MUTABLE("accepted_ms", record.job.accepted_ms),
 	MUTABLE("job_state", record.job.state),

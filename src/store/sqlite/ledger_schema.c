@@ -154,6 +154,7 @@ static const char *const migrations[] = {
 	" hash INTEGER NOT NULL, op INTEGER NOT NULL, PRIMARY KEY(hash, op)) WITHOUT ROWID;"
 	"CREATE INDEX term_op ON term(op);"
 	"CREATE TABLE preview(op INTEGER PRIMARY KEY, value BLOB NOT NULL);"
+	"ALTER TABLE operation ADD COLUMN refusal BLOB NOT NULL DEFAULT x'';"
 	"ALTER TABLE alias ADD COLUMN scope INTEGER NOT NULL DEFAULT 0;"
 	"ALTER TABLE alias ADD COLUMN connection INTEGER NOT NULL DEFAULT 0;"
 	"ALTER TABLE operation ADD COLUMN header_digests BLOB NOT NULL DEFAULT x'';",
@@ -198,10 +199,11 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 				 " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?,"
 				 " '', '', '', '', ?, ?, ?, ?, ?, ?)",
 	[SQL_OPERATION_GET] = "SELECT " ROW ", uncertain, accepted_ms, job_state, abs(due), origin,"
-			      " header_digests FROM operation WHERE op = ?1",
+			      " header_digests, refusal FROM operation WHERE op = ?1",
 	[SQL_OPERATION_SETTLE] = UPDATE_ROW " WHERE op = ?1", /* leaves the due indexes alone */
-	[SQL_OPERATION_MOVE] = UPDATE_ROW ", uncertain = ?11, accepted_ms = ?12, job_state = ?14,"
-					  " due = ?15, scheduled = ?16 WHERE op = ?1",
+	[SQL_OPERATION_MOVE] =
+		UPDATE_ROW ", uncertain = ?11, accepted_ms = ?12, job_state = ?14,"
+			   " due = ?15, scheduled = ?16, refusal = ?17 WHERE op = ?1",
 	[SQL_OPERATION_REFERENCED] = "SELECT op FROM operation INDEXED BY operation_reference"
 				     " WHERE reference = ?2 AND reference <> '' AND op <> ?1"
 				     " AND account = ?3 AND action = ?4"

@@ -137,7 +137,7 @@ static int operation_get(struct ledger *ledger, int64_t op, struct arena *mem,
 	return sql_get(ledger, SQL_OPERATION_GET, CELLS(COL(op)), mem,
 		       CELLS(REQUEST_COLUMNS(out), STATE_COLUMNS(out), RESULT_COLUMNS(out),
 			     COL(out->job.state), COL(out->due_ms), COL(out->origin.request),
-			     COL(out->header_digests)));
+			     COL(out->header_digests), COL(out->refusal)));
 }
 
 static int expired_get(struct ledger *ledger, int64_t op, enum operation_state *out_state,
@@ -151,14 +151,15 @@ static int operation_put(struct ledger *ledger, const struct store_operation *re
 	int64_t op = id_op(&record->id);
 	struct running *slot = running_slot(ledger, op, op);
 	struct str job_state = record->job.accepted_ms ? record->job.state : STR("");
-	bool is_plain =
-		slot && !record->due_ms && !record->job.accepted_ms && !record->was_uncertain;
+	bool is_plain = slot && !record->due_ms && !record->job.accepted_ms &&
+			!record->was_uncertain && !record->refusal.len;
 
 	if (slot)
 		slot->op = 0;
 	return RUN(ledger, is_plain ? SQL_OPERATION_SETTLE : SQL_OPERATION_MOVE, COL(op),
 		   STATE_COLUMNS(record), RESULT_COLUMNS(record), COL(record->first_created),
-		   COL(job_state), DUE_COLUMNS(record->state, record->due_ms));
+		   COL(job_state), DUE_COLUMNS(record->state, record->due_ms),
+		   BLOB(record->refusal.at, record->refusal.len));
 }
 
 static int due_put(struct ledger *ledger, int64_t op, enum operation_state state, int64_t due_ms)

@@ -143,3 +143,6 @@ CREATE TABLE counterfoil.term (
     PRIMARY KEY (hash, op)
 );
 CREATE INDEX term_op ON counterfoil.term (op);
+
+-- Digests of a request that the upstream refused, by which its corrected retry is recognised. Otherwise empty.
+ALTER TABLE counterfoil.operation ADD refusal bytea NOT NULL DEFAULT '';
