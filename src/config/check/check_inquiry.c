@@ -43,6 +43,8 @@ static void complain(const struct asking *asking, const char *key, const char *m
 	va_end(arguments);
 	if (asking->draft->tool.len && strcmp(key, "get") == 0)
 		key = "with";
+	else if (asking->inquiry && asking->inquiry->post.len && strcmp(key, "get") == 0)
+		key = "post";
 	snprintf(path, sizeof(path), "%s.%s", asking->name, key);
 	report_add(asking->reading->report, draft_place(asking->draft, path), mend, "%s %s", path,
 		   what);
@@ -54,6 +56,13 @@ static const struct node *node_of(const struct asking *asking, const char *key)
 
 	snprintf(path, sizeof(path), "%s.%s", asking->name, key);
 	return node_at(asking->draft->key->value, path);
+}
+
+static const struct node *target_node(const struct asking *asking)
+{
+	const struct node *post = node_of(asking, "post");
+
+	return post ? post : node_of(asking, "get");
 }
 
 /* Was it given, and right? */
@@ -161,14 +170,23 @@ static void check_name(const struct asking *asking, struct str name)
 	size_t unused;
 	bool is_declared = field || route_parameter(&action->route, name, &unused);
 	char shown[QUOTE_SIZE];
+	bool is_of_marker = template_is_marker_name(action, name);
 
-	if (is_own_name(name) && is_declared)
+	if ((is_own_name(name) || is_of_marker) && is_declared)
 		complain(asking, "get",
 			 "refer to the field by JSON pointer, as in {/token}, or rename the route "
 			 "parameter",
 			 "uses {%.*s}, which is both a built-in placeholder and a name that the "
 			 "action declares",
 			 STR_ARG(name));
+	else if (is_of_marker && asking->inquiry != &action->probe)
+		complain(asking, "get", "use a field or a route parameter",
+			 "uses {%.*s}, which only a probe has", STR_ARG(name));
+	else if (is_of_marker)
+		return;
+	else if (!is_declared && !asking->is_job && str_equal(name, STR(TEMPLATE_MARKER)))
+		complain(asking, "get", "add one, as in marker: {at: /reference}",
+			 "uses {marker}, but the action has no marker");
 	else if (is_own_name(name))
 		check_own_name(asking, name);
 	else if (field)
@@ -189,7 +207,8 @@ static bool is_known_name(const struct asking *asking, struct str name)
 	const struct action *action = &asking->draft->action;
 	size_t unused;
 
-	return is_own_name(name) || action_field(action->fields, action->field_count, name) ||
+	return is_own_name(name) || template_is_marker_name(action, name) ||
+	       action_field(action->fields, action->field_count, name) ||
 	       route_parameter(&action->route, name, &unused);
 }
 
@@ -243,7 +262,7 @@ static void check_literal(const struct asking *asking, struct str literal)
 			complain(asking, "get", fix, "contains `%s`, which is not a placeholder",
 				 shown);
 		else
-			reading_warn(asking->reading, node_of(asking, "get")->place, fix,
+			reading_warn(asking->reading, target_node(asking)->place, fix,
 				     "%s.get contains `%s`, which is sent literally", asking->name,
 				     shown);
 	}
@@ -282,7 +301,7 @@ static void check_get(const struct asking *asking, struct str rest)
 		names++;
 		check_name(asking, name);
 	}
-	if (names == 0)
+	if (names == 0 && !(asking->inquiry && asking->inquiry->scan.is_declared))
 		complain(asking, "get",
 			 "add one that identifies the operation, such as {invoice_id}",
 			 "has no placeholder, so it is the same for every operation");
@@ -379,12 +398,15 @@ void check_inquiry(struct reading *reading, struct action_draft *draft, const ch
 			   "add the business key, as in unique: {by: [invoice_id]}",
 			   "lookup requires unique, or two concurrent requests could both find "
 			   "nothing and both be sent");
+	if (is_probe)
+		check_scan(reading, draft);
 	check_get(&asking, asking.inquiry->get);
 	if (has(&asking, "absent.status"))
 		check_absent(&asking);
 	if (has(&asking, "found.status") && has(&asking, "absent.status"))
 		check_overlap(&asking);
 	check_found_as(&asking);
+	check_found_body(reading, draft, name, asking.inquiry);
 	check_result(reading, draft, name, asking.inquiry);
 	check_times(&asking);
 }

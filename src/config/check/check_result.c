@@ -98,7 +98,8 @@ static void warn_of_probe(struct reading *reading, const struct action_draft *dr
 	const struct action *action = &draft->action;
 
 	if (!action->probe.get.len || draft_gives(draft, "unique") || action->is_natural ||
-	    template_names_operation(action->probe.get) || probes_addressed_resource(action))
+	    action->marker.at.len || template_names_operation(action->probe.get) ||
+	    probes_addressed_resource(action))
 		return;
 	reading_warn(
 		reading, draft_place(draft, "probe"),

@@ -349,8 +349,12 @@ static void require_setting(struct reading *reading, const struct action_draft *
 	section = node_key(around->value, str_of(rest.at, str_find(rest, '.')));
 	if (section && section->value->kind != NODE_MAP)
 		return; /* reported as such */
-	if (!section && str_equal(name, STR("probe.absent.status")))
-		return; /* a probe without `absent` can only confirm a write */
+	if ((!section || node_at(around->value, "scan")) &&
+	    str_equal(name, STR("probe.absent.status")))
+		return; /* a probe without `absent` can only confirm a write, or has a scan */
+	if ((!section && str_equal(name, STR("probe.scan.items"))) ||
+	    (str_equal(rest, STR("get")) && node_at(around->value, "post")))
+		return;
 	write_addition(setting, rest, section != NULL, mend);
 	report_add(reading->report, section ? section->value->place : around->value->place, mend,
 		   "%.*s has no %s", STR_ARG(rule), rest.at);
@@ -373,7 +377,7 @@ static bool is_at_odds(struct reading *reading, const struct action_draft *draft
 {
 	static const char *const rules[] = {"unique",	"lock",	  "budget",	    "opens_budget",
 					    "probe",	"lookup", "downstream_key", "inbox",
-					    "approval", "job"};
+					    "approval", "job",	  "marker"};
 	bool is_outbox = draft->rules.dispatch == DRAFT_OUTBOX;
 	bool is_odd = false;
 
@@ -409,6 +413,8 @@ static void forget_defaults(struct action_draft *draft)
 		action->unique = (struct rule_unique){0};
 	if (!has_rule(draft, "opens_budget"))
 		action->opens_budget = (struct rule_opens_budget){0};
+	if (!has_rule(draft, "marker"))
+		action->marker = (struct rule_marker){0};
 	if (!has_rule(draft, "probe"))
 		action->probe = (struct rule_inquiry){0};
 	if (!has_rule(draft, "lookup"))
@@ -433,6 +439,12 @@ static int check_parts(struct reading *reading, struct action_draft *draft)
 		r = check_budget(reading, draft);
 	if (r == 0 && has_rule(draft, "opens_budget"))
 		r = check_opens_budget(reading, draft);
+	if (r == 0 && has_rule(draft, "marker"))
+		r = check_marker(reading, draft);
+	if (r == 0 && has_rule(draft, "probe"))
+		r = check_post(reading, draft, "probe", &draft->action.probe);
+	if (r == 0 && has_rule(draft, "lookup"))
+		r = check_post(reading, draft, "lookup", &draft->action.lookup);
 	return r;
 }
 

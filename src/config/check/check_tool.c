@@ -24,16 +24,19 @@ static const char *const http_only[] = {"route",
 					"job",
 					"inbox",
 					"probe.get",
+					"probe.post",
+					"probe.query",
 					"probe.found.status",
 					"probe.found.as",
 					"probe.absent.status",
 					"lookup.get",
+					"lookup.post",
+					"lookup.query",
 					"lookup.found.status",
 					"lookup.found.as",
 					"lookup.absent.status",
 					NULL};
-static const char *const tool_only[] = {"errors",      "probe.call",  "probe.with",
-					"lookup.call", "lookup.with", NULL};
+static const char *const tool_only[] = {"errors", "probe.call", "lookup.call", NULL};
 
 const struct action *settings_tool_action(const struct settings *settings, struct str server,
 					  struct str tool)
@@ -162,9 +165,11 @@ static int resolve_inquiry(struct reading *reading, struct action_draft *draft, 
 	is_complete = need(reading, draft, rule, "call", "add the name of a tool that only reads");
 	is_complete &= need(reading, draft, rule, "with",
 			    "add its arguments, as in with: {ref: \"{ref}\"}");
-	if (need(reading, draft, rule, "found.at", "add found: {at: /structuredContent/items/0}"))
+	if (node_at(map, "scan") ||
+	    need(reading, draft, rule, "found.at", "add found: {at: /structuredContent/items/0}"))
 		status_class_add(inquiry->found, 200);
-	if ((inquiry == &draft->action.lookup || node_at(map, "absent")) &&
+	if ((inquiry == &draft->action.lookup ||
+	     (node_at(map, "absent") && !node_at(map, "scan"))) &&
 	    need(reading, draft, rule, "absent.empty",
 		 "add absent: {empty: /structuredContent/items}"))
 		status_class_add(inquiry->absent, 200);

@@ -18,6 +18,7 @@ sources += files(
   'table.c',
   'table_actions.c',
   'table_lookup.c',
+  'table_markers.c',
   'table_mcp.c',
   'table_upstreams.c',
   'value_json.c',

@@ -702,6 +702,7 @@ const struct setting *setting_at(size_t index)
 		{setting_upstream_rows, setting_upstream_row_count},
 		{general_rows, sizeof(general_rows) / sizeof(general_rows[0])},
 		{setting_action_rows, setting_action_row_count},
+		{setting_marker_rows, setting_marker_row_count},
 		{setting_mcp_rows, setting_mcp_row_count},
 	};
 

@@ -87,6 +87,8 @@ extern const struct setting setting_upstream_rows[];
 extern const size_t setting_upstream_row_count;
 extern const struct setting setting_action_rows[];
 extern const size_t setting_action_row_count;
+extern const struct setting setting_marker_rows[];
+extern const size_t setting_marker_row_count;
 extern const struct setting setting_mcp_rows[];
 extern const size_t setting_mcp_row_count;
 
@@ -343,6 +345,16 @@ int check_rules(struct reading *reading, struct action_draft *draft);
 
 /* Its probe or its look-up, `name`, which the file gives. */
 void check_inquiry(struct reading *reading, struct action_draft *draft, const char *name);
+
+/* Its marker and its probe's scan. 0 or FAIL_MEMORY. */
+int check_marker(struct reading *reading, struct action_draft *draft);
+void check_scan(struct reading *reading, struct action_draft *draft);
+
+/* Parts of its probe or lookup, `name`. check_post() derives inquiry->get. 0 or FAIL_MEMORY. */
+int check_post(struct reading *reading, struct action_draft *draft, const char *name,
+	       struct rule_inquiry *inquiry);
+void check_found_body(struct reading *reading, const struct action_draft *draft, const char *name,
+		      const struct rule_inquiry *inquiry);
 
 /* An action's `job` rule, and the placeholders in its `get`. 0 or FAIL_MEMORY. */
 int check_job(struct reading *reading, struct action_draft *draft);

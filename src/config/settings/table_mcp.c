@@ -50,7 +50,8 @@ const struct setting setting_mcp_rows[] = {
 	 .kind = KIND_VALUE,
 	 .at = IN_ACTION(action.probe.with),
 	 .example = "{ref: \"{ref}\"}",
-	 .help = "Arguments of probe.call. Strings can contain {name} for a field and "
+	 .help = "Arguments of probe.call, or the JSON body of probe.post. Strings can contain "
+		 "{name} for a field and "
 		 "{/json/pointer}."},
 	{.name = ACTION_PREFIX "lookup.call",
 	 .kind = KIND_TEXT,

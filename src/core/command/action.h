@@ -128,6 +128,8 @@ struct action {
 	struct rule_opens_budget opens_budget;
 	struct rule_response response;
 	struct rule_downstream_key downstream_key; /* its own, or its upstream's */
+	struct rule_marker marker;
+	struct str profile_digest; /* of what a profile says about its recovery; or empty */
 	struct rule_inquiry probe;
 	struct rule_inquiry lookup;
 	struct rule_job job;

@@ -85,6 +85,44 @@ struct rule_downstream_key {
 	int64_t for_ms;	   /* how long after the first sending the service still knows it */
 };
 
+/* The numbers of these three are stored with operations; they never change. */
+enum marker_place { MARKER_IN_BODY, MARKER_IN_QUERY };
+enum marker_format { MARKER_BASE32, MARKER_HEX, MARKER_UUID };
+enum marker_nesting { MARKER_NESTED_BRACKETS, MARKER_NESTED_JSON };
+
+/* A value unique to the operation that the gateway writes into the request. */
+struct rule_marker {
+	struct str at;				     /* JSON pointer; empty: no such rule */
+	int place;				     /* enum marker_place */
+	int format;				     /* enum marker_format */
+	int nesting;				     /* enum marker_nesting */
+	const struct json_value *set, *append, *add; /* at most one, with {marker} in a string */
+	const struct json_value *defaults;	     /* object of pointers and constants; or NULL */
+	uint32_t length;			     /* of the value, unless it is a UUID */
+	uint32_t max_length; /* of the text or list that receives it; 0: unlimited */
+	bool creates;	     /* a missing text, list or parent */
+	bool adopts;	     /* a value that the client set */
+};
+
+enum scan_order { SCAN_ANY_ORDER, SCAN_NEWEST_FIRST, SCAN_OLDEST_FIRST };
+enum scan_paging { SCAN_ONE_PAGE, SCAN_BY_LINK, SCAN_BY_CURSOR, SCAN_BY_PAGE, SCAN_BY_OFFSET };
+
+/* How a probe searches a list for the marker. */
+struct rule_scan {
+	bool is_declared;
+	struct str items;			 /* pointer to the list */
+	struct str marker, id, created, updated; /* pointers into an item; the last two optional */
+	const struct json_value *same;		 /* list of pointers to compare; or NULL */
+	int order;				 /* enum scan_order */
+	int64_t margin_ms;			 /* for clock skew */
+	int paging;				 /* enum scan_paging */
+	struct str parameter, size_parameter;	 /* query parameters, or pointers into `with` */
+	struct str cursor, more;		 /* pointers into the response; or empty */
+	uint32_t size, first_page, max_pages;
+	bool is_keyset;	    /* the cursor or link cannot skip an item */
+	bool is_consistent; /* a miss can prove absence */
+};
+
 /* A question to the service: is it there? Of `probe` and of `lookup`. */
 struct rule_inquiry {
 	struct str get; /* path and query with {names}, see core/template.h; empty: no such rule */
@@ -105,9 +143,13 @@ struct rule_inquiry {
 	int64_t give_up_ms; /* probe: then it is a person's */
 	int64_t timeout_ms; /* of one question */
 
-	/* For an MCP tool; `get` is then derived from these. */
-	struct str call;
+	const struct json_value *found_body; /* template of the recovered response; or NULL */
+	struct rule_scan scan;		     /* probe only */
+
+	/* For an MCP tool or a POST; `get` is then derived from these. */
+	struct str call, post;
 	const struct json_value *with;
+	const struct json_value *query; /* a string with a GraphQL document; or NULL */
 };
 
 /* How to follow work that the upstream accepts now and finishes later. */

@@ -152,8 +152,8 @@ static bool has_operation_value(const struct weighing *weighing)
 /* What the action's response rules read from the hit; nothing if memory runs out. */
 static void read_facts(const struct weighing *weighing, struct response_facts *out)
 {
-	const struct json_value *shaped =
-		reshape_hit(weighing->inquiry, weighing->hit, weighing->mem);
+	const struct json_value *shaped = reshape_hit(weighing->inquiry, weighing->hit,
+						      weighing->input->request, weighing->mem);
 
 	*out = (struct response_facts){0};
 	if (shaped)

@@ -35,11 +35,6 @@ static const char creation_names[] =
 	" insertedat ";
 static const char number_words[] = " id ids number no phone amount total size count code ";
 
-/* The span in which something happened, in Unix milliseconds. */
-struct instant {
-	int64_t earliest_ms, latest_ms;
-};
-
 struct dating {
 	const struct inquiry_input *input;
 	struct arena *mem;
@@ -133,6 +128,13 @@ static bool read_instant(const struct words *name, const struct json_value *valu
 		return true;
 	return (value->type == JSON_STRING || value->type == JSON_NUMBER) &&
 	       !words_end_in(number_words, name) && read_unix(value, mem, out);
+}
+
+bool hit_time(const struct json_value *value, struct arena *mem, struct instant *out_time)
+{
+	const struct words unnamed = words_of(STR(""));
+
+	return read_instant(&unnamed, value, mem, out_time);
 }
 
 static void note_field(struct dating *dating, struct str parent, const struct json_member *member)

@@ -4,6 +4,14 @@
 
 #include "core/rules/inquiry.h"
 
+/* The span in which something happened, in Unix milliseconds. */
+struct instant {
+	int64_t earliest_ms, latest_ms;
+};
+
+/* Read a date and time in one of the usual formats, or a Unix time. */
+bool hit_time(const struct json_value *value, struct arena *mem, struct instant *out_time);
+
 /* True if `hit` is clearly older than input->sent_ms; *out_field then points to the time. */
 bool hit_is_older(const struct inquiry_input *input, const struct json_value *hit,
 		  struct arena *mem, struct str *out_field);

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "core/rules/evidence.h"
+#include "core/rules/hit_age.h"
 #include "core/rules/partial.h"
 #include "core/rules/reshape.h"
 #include "core/rules/response.h"
@@ -178,6 +179,9 @@ static enum sight rejected(struct judging *judging, struct evidence evidence)
 		return blurred_at(judging,
 				  "The result is older than the first attempt, according to",
 				  evidence.field, ".");
+	case EVIDENCE_UNMARKED:
+		return blurred_at(judging, "The result does not show the marker as it was sent in",
+				  evidence.field, ".");
 	case EVIDENCE_NO_RESOURCE:
 		return blurred_at(judging, "The result is not a resource, according to",
 				  evidence.field, ".");
@@ -199,12 +203,29 @@ static enum sight several(struct judging *judging)
 	return blurred_at(judging, "The search returned more than one result in", list, ".");
 }
 
+/* A marker decides alone. One that the client chose may be from an earlier write. */
+static struct evidence evidence_of_marker(struct judging *judging, const struct json_value *hit)
+{
+	const struct inquiry_input *input = judging->input;
+	struct str field = STR("");
+
+	if (request_marker_match(hit, input->marker->value, input->marked_text) != MARKER_EXACT)
+		return (struct evidence){EVIDENCE_UNMARKED, input->marker->rule.at};
+	if (!input->marker->is_adopted)
+		return (struct evidence){EVIDENCE_OPERATION, field};
+	if (hit_is_older(input, hit, judging->mem, &field))
+		return (struct evidence){EVIDENCE_OLDER, field};
+	return (struct evidence){EVIDENCE_FIELD, STR("")};
+}
+
 static struct evidence evidence_for(struct judging *judging, const struct json_value *hit,
 				    const struct json_value *list)
 {
 	if (!judging->input->action)
 		return (struct evidence){
 			list && list->array.count > 1 ? EVIDENCE_NONE : EVIDENCE_FIELD, STR("")};
+	if (judging->input->marker)
+		return evidence_of_marker(judging, hit);
 	return evidence_of(judging->inquiry, judging->input, hit, list != NULL, judging->mem);
 }
 
@@ -220,11 +241,12 @@ static enum sight choose(struct judging *judging, const struct json_value *first
 		const struct json_value *hit = list ? list->array.items[i] : first;
 		struct evidence evidence = evidence_for(judging, hit, list);
 
-		if (evidence.kind == EVIDENCE_CONTRADICTS || evidence.kind == EVIDENCE_OLDER) {
+		if (evidence.kind == EVIDENCE_CONTRADICTS || evidence.kind == EVIDENCE_OLDER ||
+		    evidence.kind == EVIDENCE_UNMARKED) {
 			skipped = skipped.kind ? skipped : evidence;
 			continue;
 		}
-		hit = reshape_hit(judging->inquiry, hit, judging->mem);
+		hit = reshape_hit(judging->inquiry, hit, judging->input->request, judging->mem);
 		if (!hit)
 			return blurred(judging, "The result is too large to store.");
 		if (is_earlier_failure(judging, hit, count)) {
@@ -353,6 +375,22 @@ struct inquiry_result inquiry_judge(const struct rule_inquiry *inquiry,
 
 enum { MARK_BYTES = 8, MARK_TEXT = 2 * MARK_BYTES + 1 }; /* digits and a space */
 
+/* Its limits and margin may change, like the timing. */
+static void hash_scan(struct hasher *hasher, const struct rule_scan *scan)
+{
+	const struct str parts[] = {scan->items,   scan->marker,    scan->id,
+				    scan->created, scan->updated,   scan->cursor,
+				    scan->more,	   scan->parameter, scan->size_parameter};
+	const uint8_t how[] = {(uint8_t)scan->order, (uint8_t)scan->paging,
+			       (uint8_t)scan->first_page, scan->is_keyset, scan->is_consistent};
+
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		hasher_add_part(hasher, parts[i]);
+	hasher_add(hasher, how, sizeof(how));
+	for (size_t i = 0; scan->same && i < scan->same->array.count; i++)
+		hasher_add_part(hasher, scan->same->array.items[i]->string);
+}
+
 /* Of all that an answer is judged by; not of when one asks. */
 static void write_mark(const struct rule_inquiry *inquiry, struct str service, char out[MARK_TEXT])
 {
@@ -373,6 +411,10 @@ static void write_mark(const struct rule_inquiry *inquiry, struct str service, c
 
 		hasher_add(&hasher, &says, 1);
 	}
+	if (inquiry->query)
+		hasher_add_part(&hasher, inquiry->query->string);
+	if (inquiry->scan.is_declared)
+		hash_scan(&hasher, &inquiry->scan);
 	hasher_end(&hasher, &hash);
 	hex_write(hash.bytes, MARK_BYTES, out);
 	out[MARK_TEXT - 1] = ' ';

@@ -9,6 +9,7 @@
 
 #include "core/command/action.h"
 #include "core/operation.h"
+#include "core/rules/request_marker.h"
 
 enum inquiry_verdict {
 	INQUIRY_FOUND,	/* once */
@@ -31,6 +32,9 @@ struct inquiry_input {
 	int64_t sent_ms, now_ms;	  /* Unix time; sent_ms, of the first attempt, may be 0 */
 	int64_t clock_offset_ms;	  /* the upstream's clock minus ours; 0 if unknown */
 	bool has_clock_offset;
+	const struct request_marker *marker; /* of a probe's operation; or NULL */
+	struct str marked_text;		     /* the string that carried it */
+	int64_t landed_ms;		     /* when the last attempt is taken to have ended */
 };
 
 /* Everything in it is constant or lives in the `mem` of inquiry_judge(). */
@@ -72,7 +76,8 @@ struct str inquiry_show(struct str field, struct arena *mem);
 int inquiry_mark(const struct rule_inquiry *inquiry, struct str service, struct str question,
 		 struct arena *mem, struct str *out_marked);
 
-/* The question again. False: its declaration or its service is another by now. */
+/* The question again, from pinned.question. False: its declaration or its service is another by
+ * now. */
 bool inquiry_unmark(const struct rule_inquiry *inquiry, struct str service, struct str marked,
 		    struct str *out_question);
 

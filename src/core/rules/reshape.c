@@ -1,4 +1,4 @@
-/* Applies found.rename and found.wrap. The result never has two members of one name. */
+/* Applies found.rename, wrap and body. The result never has two members of one name. */
 #include "core/rules/reshape.h"
 
 #include "core/text.h"
@@ -74,12 +74,70 @@ const struct json_value *reshape_rename(const struct rule_inquiry *inquiry,
 	return renamed;
 }
 
+bool reshape_placeholder(struct str text, bool *out_is_request, struct str *out_pointer)
+{
+	bool is_request = str_starts_with(text, STR("{request"));
+	struct str rest = str_from_index(text, strlen(is_request ? "{request" : "{result"));
+
+	if ((!is_request && !str_starts_with(text, STR("{result"))) || !rest.len ||
+	    str_find(rest, '}') != rest.len - 1 || (rest.len > 1 && rest.at[0] != '/'))
+		return false;
+	*out_is_request = is_request;
+	*out_pointer = str_of(rest.at, rest.len - 1);
+	return true;
+}
+
+/* A missing value becomes null. The configuration's depth limit bounds the recursion. */
+static struct json_value *fill_body(const struct json_value *template, const struct json_value *hit,
+				    const struct json_value *request, struct arena *mem)
+{
+	struct json_value *copy = arena_zalloc(mem, sizeof(*copy));
+	struct str pointer;
+	bool is_request;
+
+	if (!copy)
+		return NULL;
+	if (template->type == JSON_STRING &&
+	    reshape_placeholder(template->string, &is_request, &pointer)) {
+		const struct json_value *source = is_request ? request : hit;
+
+		source = source ? json_at(source, pointer) : NULL;
+		*copy = source ? *source : (struct json_value){.type = JSON_NULL};
+		return copy;
+	}
+	*copy = *template;
+	if (template->type == JSON_ARRAY) {
+		copy->array.items = arena_alloc(mem, (copy->array.count + 1) * sizeof(void *));
+		for (size_t i = 0; copy->array.items && i < copy->array.count; i++) {
+			copy->array.items[i] =
+				fill_body(template->array.items[i], hit, request, mem);
+			if (!copy->array.items[i])
+				return NULL;
+		}
+		return copy->array.items ? copy : NULL;
+	}
+	if (template->type == JSON_OBJECT)
+		copy = object_new(template->object.count + 1, mem);
+	for (size_t i = 0; copy && copy->type == JSON_OBJECT && i < template->object.count; i++) {
+		struct json_member member = template->object.members[i];
+
+		member.value = fill_body(member.value, hit, request, mem);
+		if (!member.value)
+			return NULL;
+		copy->object.members[copy->object.count++] = member;
+	}
+	return copy;
+}
+
 const struct json_value *reshape_hit(const struct rule_inquiry *inquiry,
-				     const struct json_value *hit, struct arena *mem)
+				     const struct json_value *hit, const struct json_value *request,
+				     struct arena *mem)
 {
 	struct json_value *envelope;
 
 	hit = reshape_rename(inquiry, hit, mem);
+	if (hit && inquiry->found_body)
+		return fill_body(inquiry->found_body, hit, request, mem);
 	if (!hit || !inquiry->found_wrap.len)
 		return hit;
 	envelope = object_new(1, mem);

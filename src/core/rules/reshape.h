@@ -8,8 +8,12 @@
 const struct json_value *reshape_rename(const struct rule_inquiry *inquiry,
 					const struct json_value *hit, struct arena *mem);
 
-/* The same after found.rename and then found.wrap. */
+/* The same after found.rename and then found.wrap or found.body. `request` may be NULL. */
 const struct json_value *reshape_hit(const struct rule_inquiry *inquiry,
-				     const struct json_value *hit, struct arena *mem);
+				     const struct json_value *hit, const struct json_value *request,
+				     struct arena *mem);
+
+/* Whether a string of found.body is {result/pointer} or {request/pointer}, and its pointer. */
+bool reshape_placeholder(struct str text, bool *out_is_request, struct str *out_pointer);
 
 #endif

@@ -90,6 +90,24 @@ bool template_has(struct str text, struct str name)
 	return false;
 }
 
+bool template_is_marker_name(const struct action *action, struct str name)
+{
+	return action->marker.at.len &&
+	       (str_equal(name, STR(TEMPLATE_MARKER)) || str_equal(name, STR(TEMPLATE_SINCE)) ||
+		str_equal(name, STR(TEMPLATE_SINCE_UNIX)));
+}
+
+bool template_needs_marker(const struct action *action)
+{
+	struct str text = action->probe.get, literal, name;
+
+	while (template_next(&text, &literal, &name)) {
+		if (template_is_marker_name(action, name))
+			return true;
+	}
+	return action->probe.scan.is_declared;
+}
+
 bool template_names_operation(struct str text)
 {
 	return template_has(text, STR(TEMPLATE_DOWNSTREAM_KEY)) ||
@@ -279,7 +297,8 @@ static int add_name(struct filling *filling, struct str name)
 	const struct action_field *field;
 
 	if (str_equal(name, STR(TEMPLATE_DOWNSTREAM_KEY)) ||
-	    str_equal(name, STR(TEMPLATE_OPERATION))) {
+	    str_equal(name, STR(TEMPLATE_OPERATION)) ||
+	    template_is_marker_name(filling->action, name)) {
 		(void)buf_append_byte(filling->out, '{');
 		(void)buf_append_str(filling->out, name);
 		return buf_append_byte(filling->out, '}');

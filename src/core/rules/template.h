@@ -19,6 +19,15 @@ bool template_next(struct str *text, struct str *out_literal, struct str *out_na
 #define TEMPLATE_OPERATION	"operation"
 #define TEMPLATE_TOKEN		"token"
 
+/* And those of an action with a marker. Other actions may have fields of these names. */
+#define TEMPLATE_MARKER	    "marker"
+#define TEMPLATE_SINCE	    "since"
+#define TEMPLATE_SINCE_UNIX "since_unix"
+bool template_is_marker_name(const struct action *action, struct str name);
+
+/* Whether the action's probe can run only for a request that carries the marker. */
+bool template_needs_marker(const struct action *action);
+
 /*
  * What is known when a command is claimed: fields (by name or JSON pointer; texts, numbers and
  * booleans; money in its own unit), parameters of the route, the token; percent-encoded so that

@@ -1,0 +1,30 @@
+/* One part on each line. Earlier versions stored only the first, the question. */
+#include "core/rules/pinned.h"
+
+struct str pinned_write(const struct pinned *pinned, struct arena *mem)
+{
+	if (!pinned->marker.len && !pinned->unmarked.len && !pinned->profile.len)
+		return pinned->question.len ? pinned->question : STR("");
+	return arena_printf(mem, "%.*s\n%.*s\n%.*s\n%.*s", STR_ARG(pinned->question),
+			    STR_ARG(pinned->marker), STR_ARG(pinned->unmarked),
+			    STR_ARG(pinned->profile));
+}
+
+static struct str take_line(struct str *text)
+{
+	struct str line = str_of(text->at, str_find(*text, '\n'));
+
+	*text = str_from_index(*text, line.len + 1);
+	return line;
+}
+
+struct pinned pinned_read(struct str stored)
+{
+	struct pinned pinned;
+
+	pinned.question = take_line(&stored);
+	pinned.marker = take_line(&stored);
+	pinned.unmarked = take_line(&stored);
+	pinned.profile = take_line(&stored);
+	return pinned;
+}

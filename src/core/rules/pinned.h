@@ -1,0 +1,24 @@
+/*
+ * What an operation keeps of its recovery rules when it is claimed (store_operation.probe), so that
+ * a later configuration cannot change what it sends or how it is recovered.
+ */
+#ifndef CORE_PINNED_H
+#define CORE_PINNED_H
+
+#include "base/arena.h"
+
+/* No part contains a line break. Each may be empty. */
+struct pinned {
+	struct str question; /* of its probe, inquiry_mark()ed */
+	struct str marker;   /* request_marker_write() */
+	struct str unmarked; /* why the request could not be marked */
+	struct str profile;  /* action.profile_digest */
+};
+
+/* The text to store, in `mem`; empty if every part is. `at` is NULL without memory. */
+struct str pinned_write(const struct pinned *pinned, struct arena *mem);
+
+/* The parts point into `stored`. */
+struct pinned pinned_read(struct str stored);
+
+#endif

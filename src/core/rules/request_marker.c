@@ -1,0 +1,207 @@
+/* The value of a marker, its stored rule, and how a result shows it (see request_marker.h). */
+#include "core/rules/request_marker.h"
+
+#include "base/base32.h"
+#include "core/text.h"
+
+enum { BASE32_BYTES = HASH_SIZE / 5 * 5, UUID_BYTES = 16 };
+
+/* Version 4, because APIs that check the version ask for that one (RFC 9562 § 5.4). */
+static struct str uuid_of(struct hash hash, struct arena *mem)
+{
+	char hex[2 * UUID_BYTES];
+
+	hash.bytes[6] = (uint8_t)(0x40 | (hash.bytes[6] & 0x0f));
+	hash.bytes[8] = (uint8_t)(0x80 | (hash.bytes[8] & 0x3f));
+	hex_write(hash.bytes, UUID_BYTES, hex);
+	return arena_printf(mem, "%.8s-%.4s-%.4s-%.4s-%.12s", hex, hex + 8, hex + 12, hex + 16,
+			    hex + 20);
+}
+
+struct str request_marker_value(const struct rule_marker *rule, const struct operation_id *id,
+				struct arena *mem)
+{
+	static const char tag[] = "counterfoil/marker/1"; /* hashed with its NUL */
+	char text[2 * HASH_SIZE + 1] = "";
+	struct hasher hasher;
+	struct hash hash;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, tag, sizeof(tag));
+	hasher_add(&hasher, id->bytes, sizeof(id->bytes));
+	hasher_end(&hasher, &hash);
+	if (rule->format == MARKER_UUID)
+		return uuid_of(hash, mem);
+	if (rule->format == MARKER_HEX)
+		hex_write(hash.bytes, HASH_SIZE, text);
+	else
+		base32_write(hash.bytes, BASE32_BYTES, text);
+	return arena_str(mem, str_cut(str_from(text), rule->length));
+}
+
+const struct json_value *request_marker_template(const struct rule_marker *rule)
+{
+	static const struct json_value plain = {
+		.type = JSON_STRING,
+		.string = {MARKER_PLACEHOLDER, sizeof(MARKER_PLACEHOLDER) - 1}};
+
+	if (rule->append)
+		return rule->append;
+	if (rule->add)
+		return rule->add;
+	return rule->set ? rule->set : &plain;
+}
+
+struct str request_marker_fill(struct str text, struct str value, struct arena *mem)
+{
+	const struct str name = STR(MARKER_PLACEHOLDER);
+	const char *at = text.len ? memmem(text.at, text.len, name.at, name.len) : NULL;
+	size_t start = at ? (size_t)(at - text.at) : 0;
+
+	if (!at)
+		return arena_str(mem, text);
+	return arena_printf(mem, "%.*s%.*s%.*s", STR_ARG(str_of(text.at, start)), STR_ARG(value),
+			    STR_ARG(str_from_index(text, start + name.len)));
+}
+
+static bool is_space(char c)
+{
+	return c == ' ' || c == '\t' || c == '\r' || c == '\n';
+}
+
+bool request_marker_is_same_text(struct str a, struct str b)
+{
+	size_t i = 0, j = 0;
+
+	for (;; i++, j++) {
+		while (i < a.len && is_space(a.at[i]))
+			i++;
+		while (j < b.len && is_space(b.at[j]))
+			j++;
+		if (i == a.len || j == b.len)
+			return i == a.len && j == b.len;
+		if (ascii_lower(a.at[i]) != ascii_lower(b.at[j]))
+			return false;
+	}
+}
+
+/* The first string that passes the test. The JSON reader's depth limit bounds the recursion. */
+static const struct json_value *find_string(const struct json_value *value,
+					    bool (*test)(struct str, struct str), struct str wanted)
+{
+	const struct json_value *found = NULL;
+
+	if (!value)
+		return NULL;
+	if (value->type == JSON_STRING)
+		return test(value->string, wanted) ? value : NULL;
+	for (size_t i = 0; !found && value->type == JSON_ARRAY && i < value->array.count; i++)
+		found = find_string(value->array.items[i], test, wanted);
+	for (size_t i = 0; !found && value->type == JSON_OBJECT && i < value->object.count; i++)
+		found = find_string(value->object.members[i].value, test, wanted);
+	return found;
+}
+
+const struct json_value *request_marker_find(const struct json_value *value, struct str part)
+{
+	return find_string(value, text_contains_nocase, part);
+}
+
+enum marker_match request_marker_match(const struct json_value *item, struct str value,
+				       struct str text)
+{
+	if (!request_marker_find(item, value))
+		return MARKER_MISSING;
+	return find_string(item, request_marker_is_same_text, text) ? MARKER_EXACT : MARKER_QUOTED;
+}
+
+static void write_value(struct json_writer *json, const char *name, const struct json_value *value,
+			struct arena *mem)
+{
+	struct str text;
+
+	if (!value)
+		return;
+	json_name(json, name);
+	if (json_canonical_str(value, mem, &text) == 0)
+		json_raw(json, text);
+	else
+		json->out->is_spoiled = true;
+}
+
+static void write_number(struct json_writer *json, const char *name, int64_t number)
+{
+	json_name(json, name);
+	json_integer(json, number);
+}
+
+void request_marker_write(const struct rule_marker *rule, struct str adopted, struct arena *mem,
+			  struct buf *out)
+{
+	struct json_writer json;
+
+	json_writer_init(&json, out);
+	json_open_object(&json);
+	json_pair(&json, "at", rule->at);
+	json_pair(&json, "adopted", adopted);
+	write_value(&json, "set", rule->set, mem);
+	write_value(&json, "append", rule->append, mem);
+	write_value(&json, "add", rule->add, mem);
+	write_value(&json, "defaults", rule->defaults, mem);
+	write_number(&json, "in", rule->place);
+	write_number(&json, "format", rule->format);
+	write_number(&json, "nested", rule->nesting);
+	write_number(&json, "length", rule->length);
+	write_number(&json, "max_length", rule->max_length);
+	write_number(&json, "create", rule->creates);
+	json_close_object(&json);
+}
+
+static struct str read_text(const struct json_value *object, const char *name)
+{
+	const struct json_value *value = json_member(object, str_from(name));
+
+	return value && value->type == JSON_STRING ? value->string : STR("");
+}
+
+static int read_number(const struct json_value *object, const char *name)
+{
+	const struct json_value *value = json_member(object, str_from(name));
+	int64_t number = 0;
+
+	if (!value || value->type != JSON_NUMBER || !json_number_to_i64(&value->number, &number))
+		return 0;
+	return number > 0 && number <= INT32_MAX ? (int)number : 0;
+}
+
+bool request_marker_read(struct str stored, const struct operation_id *id, struct arena *mem,
+			 struct request_marker *out_marker)
+{
+	struct request_marker marker;
+	struct json_value *object;
+	struct json_error unused;
+
+	if (json_read(stored, &json_limits_default, mem, &object, &unused) != 0)
+		return false;
+	marker.rule = (struct rule_marker){
+		.at = read_text(object, "at"),
+		.set = json_member(object, STR("set")),
+		.append = json_member(object, STR("append")),
+		.add = json_member(object, STR("add")),
+		.defaults = json_member(object, STR("defaults")),
+		.place = read_number(object, "in"),
+		.format = read_number(object, "format"),
+		.nesting = read_number(object, "nested"),
+		.length = (uint32_t)read_number(object, "length"),
+		.max_length = (uint32_t)read_number(object, "max_length"),
+		.creates = read_number(object, "create") != 0,
+	};
+	marker.value = read_text(object, "adopted");
+	marker.is_adopted = marker.value.len > 0;
+	if (!marker.is_adopted)
+		marker.value = request_marker_value(&marker.rule, id, mem);
+	if (!marker.value.len || !marker.rule.at.len)
+		return false;
+	*out_marker = marker;
+	return true;
+}

@@ -1,0 +1,80 @@
+/*
+ * Markers: a value unique to one operation that the gateway writes into its request, so that a
+ * probe can recognise the result. Pure.
+ *
+ * The value derives from the operation's ID, so every attempt carries the same one. The rule is
+ * stored with the operation (pinned.h), so a change of configuration does not move it.
+ */
+#ifndef CORE_REQUEST_MARKER_H
+#define CORE_REQUEST_MARKER_H
+
+#include "core/command/rule.h"
+#include "core/operation.h"
+
+#define MARKER_PLACEHOLDER "{marker}"
+
+enum {
+	MARKER_BODY_MAX = 2 * 1024 * 1024, /* a larger body, once decoded, is not marked */
+	MARKER_MEMORY = 96 * 1024 * 1024,  /* the arena ceiling for marking any such body */
+};
+
+/* The marker of one operation. */
+struct request_marker {
+	struct rule_marker rule;
+	struct str value;
+	bool is_adopted; /* the client chose the value, and the request is not edited */
+};
+
+/* A request as it would be forwarded. */
+struct marker_request {
+	struct str target;
+	struct str headers; /* "Name: value\r\n" lines */
+	struct str body;
+};
+
+struct marker_result {
+	struct str target, body; /* to send */
+	struct str text;	 /* the whole string that contains the marker */
+	struct str adopted;	 /* the client's own value, if nothing was edited; or empty */
+	const char *obstacle;	 /* why it cannot be marked, as a clause; else NULL */
+};
+
+/* Write the marker into the request. The result lives in `mem` and in `request`. */
+struct marker_result request_marker_insert(const struct request_marker *marker,
+					   const struct marker_request *request, struct arena *mem);
+
+/* The value for an operation, in `mem`. `at` is NULL without memory. */
+struct str request_marker_value(const struct rule_marker *rule, const struct operation_id *id,
+				struct arena *mem);
+
+/* The rule's `set`, `append` or `add`. */
+const struct json_value *request_marker_template(const struct rule_marker *rule);
+
+/* `text` with the value in place of its first {marker}, in `mem`. `at` is NULL without memory. */
+struct str request_marker_fill(struct str text, struct str value, struct arena *mem);
+
+/* The string in `value` that contains `part`, ignoring case; NULL if there is none. */
+const struct json_value *request_marker_find(const struct json_value *value, struct str part);
+
+/* The rule as one line of JSON, to be stored. `adopted` may be empty. */
+void request_marker_write(const struct rule_marker *rule, struct str adopted, struct arena *mem,
+			  struct buf *out);
+
+/* The marker of an operation from that line, in `mem`. False without memory. */
+bool request_marker_read(struct str stored, const struct operation_id *id, struct arena *mem,
+			 struct request_marker *out_marker);
+
+enum marker_match {
+	MARKER_MISSING,
+	MARKER_QUOTED, /* in another text than was sent: a quotation, or an edited original */
+	MARKER_EXACT,
+};
+
+/* How `item` shows the marker. `text` is marker_result.text; case and white space are ignored. */
+enum marker_match request_marker_match(const struct json_value *item, struct str value,
+				       struct str text);
+
+/* Whether two strings differ only in case and white space. */
+bool request_marker_is_same_text(struct str a, struct str b);
+
+#endif

@@ -1,0 +1,389 @@
+/*
+ * Judges the pages of a scan (see scan.h).
+ *
+ * An item's times come from the upstream's clock and the first attempt's from ours. Absence allows
+ * the whole of scan.margin for the difference, plus whatever the Date header shows the upstream to
+ * be behind. Decisions that cannot lead to a second write use a tighter margin.
+ */
+#include "core/rules/scan.h"
+
+#include "core/rules/hit_age.h"
+#include "core/rules/partial.h"
+#include "core/rules/reshape.h"
+#include "core/rules/response.h"
+
+enum {
+	MEASURED_MARGIN_MS = 10 * 1000, /* after correcting by Date */
+	PRECISION_MS = 1000,		/* of Date and of most timestamps */
+	PAGING_FIELDS = 4,
+};
+
+/* One response being judged. */
+struct page {
+	struct scan *scan;
+	const struct rule_scan *rule;
+	const struct inquiry_input *input;
+	struct arena *scratch;
+	struct scan_response response;
+	int64_t sent_ms;	    /* the first attempt, by the slower of the two clocks */
+	int64_t wide_ms, narrow_ms; /* that, less each margin */
+};
+
+void scan_start(struct scan *scan, const struct rule_inquiry *inquiry, int64_t sent_ms,
+		struct arena *mem)
+{
+	*scan = (struct scan){
+		.inquiry = inquiry, .mem = mem, .since_ms = sent_ms - inquiry->scan.margin_ms};
+	scan_pager_init(&scan->pager, &inquiry->scan);
+}
+
+static struct inquiry_result inconclusive(const char *why)
+{
+	return (struct inquiry_result){.verdict = INQUIRY_DOUBT, .why = why};
+}
+
+static const char *sentence(struct scan *scan, const char *before, struct str field,
+			    const char *after)
+{
+	struct str shown = field.len ? inquiry_show(field, scan->mem) : STR("response");
+	struct str why = arena_printf(scan->mem, "%s `%.*s`%s", before, STR_ARG(shown), after);
+
+	return why.at ? why.at : "The response is too large to inspect.";
+}
+
+static void rule_out_absence(struct scan *scan, const char *before, struct str field,
+			     const char *after)
+{
+	if (scan->no_absence)
+		return;
+	scan->no_absence = sentence(scan, before, field, after);
+	scan->field = inquiry_show(field, scan->mem);
+}
+
+static bool time_at(const struct page *page, const struct json_value *item, struct str pointer,
+		    struct instant *out_time)
+{
+	const struct json_value *value = pointer.len ? json_at(item, pointer) : NULL;
+
+	return value && !value->is_uncertain && hit_time(value, page->scratch, out_time);
+}
+
+static bool is_created_before(const struct page *page, const struct json_value *item, int64_t ms)
+{
+	struct instant created;
+
+	return time_at(page, item, page->rule->created, &created) && created.latest_ms < ms;
+}
+
+/* Whether the item agrees with the request in each field of scan.same that the request has. */
+static bool has_same_fields(const struct page *page, const struct json_value *item)
+{
+	const struct json_value *same = page->rule->same;
+
+	for (size_t i = 0; same && page->input->request && i < same->array.count; i++) {
+		struct str pointer = same->array.items[i]->string;
+		const struct json_value *sent = json_at(page->input->request, pointer);
+		const struct json_value *shown = json_at(item, pointer);
+
+		if (!response_is_set(sent) || sent->type > JSON_STRING)
+			continue;
+		if (!shown || (sent->type == JSON_STRING && shown->type == JSON_STRING
+				       ? !request_marker_is_same_text(sent->string, shown->string)
+				       : !json_is_same_scalar(sent, shown)))
+			return false;
+	}
+	return true;
+}
+
+/* Whether the field has the text that precedes every marker of this rule. */
+static bool has_other_marker(const struct page *page, const struct json_value *field)
+{
+	const struct str name = STR(MARKER_PLACEHOLDER);
+	const struct json_value *leaf =
+		request_marker_find(request_marker_template(&page->input->marker->rule), name);
+	const char *at = leaf ? memmem(leaf->string.at, leaf->string.len, name.at, name.len) : NULL;
+	struct str prefix = at ? str_of(leaf->string.at, (size_t)(at - leaf->string.at)) : STR("");
+
+	while (prefix.len && (unsigned char)prefix.at[0] <= ' ')
+		prefix = str_from_index(prefix, 1);
+	return prefix.len && request_marker_find(field, prefix);
+}
+
+/* An item from the time of the attempts that was edited since may have lost the marker. */
+static bool may_have_lost_marker(const struct page *page, const struct json_value *item,
+				 const struct json_value *field)
+{
+	const struct inquiry_input *input = page->input;
+	int64_t from_ms = input->has_clock_offset ? page->sent_ms - PRECISION_MS : page->wide_ms;
+	int64_t until_ms = input->landed_ms + page->rule->margin_ms +
+			   (input->clock_offset_ms > 0 ? input->clock_offset_ms : 0);
+	struct instant created, updated;
+
+	return time_at(page, item, page->rule->updated, &updated) &&
+	       time_at(page, item, page->rule->created, &created) &&
+	       updated.earliest_ms > created.earliest_ms && created.latest_ms >= from_ms &&
+	       created.earliest_ms <= until_ms && has_same_fields(page, item) &&
+	       !has_other_marker(page, field);
+}
+
+/* < 0 if `next`, which came later in the list, is the older; 0 if nothing tells. */
+static int compare_age(const struct scan *scan, const struct scan_candidate *next)
+{
+	const struct scan_candidate *first = &scan->candidate;
+	int order = scan->inquiry->scan.order;
+
+	if (next->created_ms && first->created_ms && next->created_ms != first->created_ms)
+		return next->created_ms < first->created_ms ? -1 : 1;
+	if (order == SCAN_ANY_ORDER || scan->is_disordered)
+		return 0;
+	return order == SCAN_NEWEST_FIRST ? -1 : 1;
+}
+
+static void keep_candidate(struct scan *scan, struct scan_candidate next)
+{
+	struct scan_candidate *first = &scan->candidate;
+	int age = first->body.len ? compare_age(scan, &next) : -1;
+
+	if (next.id.len ? str_equal(next.id, first->id) : str_equal(next.body, first->body))
+		return;
+	if (age == 0 && next.is_exact && first->is_exact)
+		first->is_tied = true;
+	if (age > 0 || (age == 0 && (first->is_exact || !next.is_exact)))
+		return;
+	next.body = arena_str(scan->mem, next.body);
+	next.id = arena_str(scan->mem, next.id);
+	if (next.body.at && next.id.at)
+		*first = next;
+	else
+		first->is_tied = true;
+}
+
+static void read_item(const struct page *page, const struct json_value *item)
+{
+	const struct request_marker *marker = page->input->marker;
+	const struct json_value *field = json_at(item, page->rule->marker);
+	const struct json_value *id = json_at(item, page->rule->id);
+	enum marker_match match =
+		request_marker_match(field, marker->value, page->input->marked_text);
+	struct scan_candidate next = {.is_exact = match == MARKER_EXACT};
+	struct instant created = {0};
+	struct scan *scan = page->scan;
+
+	if (match == MARKER_MISSING) {
+		/* The pointer may be wrong, or the list may leave the field out. */
+		if (page->rule->marker.len && !marker->is_adopted &&
+		    request_marker_find(item, marker->value))
+			rule_out_absence(scan, "An item has the marker, but not in",
+					 page->rule->marker, " (scan.marker).");
+		else if (may_have_lost_marker(page, item, field))
+			rule_out_absence(
+				scan, "An item from the time of the write was edited, according to",
+				page->rule->updated, ", and may have lost the marker.");
+		return;
+	}
+	rule_out_absence(scan, "The marker is only in items older than the write, according to",
+			 page->rule->created, ".");
+	next.is_exact &= has_same_fields(page, item);
+	if (is_created_before(page, item,
+			      next.is_exact && !marker->is_adopted ? page->wide_ms
+								   : page->narrow_ms))
+		return;
+	if (time_at(page, item, page->rule->created, &created))
+		next.created_ms = created.earliest_ms;
+	if (json_canonical_str(item, page->scratch, &next.body) != 0 ||
+	    (id && json_canonical_str(id, page->scratch, &next.id) != 0))
+		scan->candidate.is_tied = true;
+	else
+		keep_candidate(scan, next);
+}
+
+static void check_order(const struct page *page)
+{
+	const struct json_value *items = page->response.items;
+	struct instant before = {0}, time;
+
+	for (size_t i = 0; i < items->array.count; i++) {
+		if (!time_at(page, items->array.items[i], page->rule->created, &time))
+			continue;
+		if (before.latest_ms &&
+		    (page->rule->order == SCAN_NEWEST_FIRST
+			     ? time.earliest_ms > before.latest_ms + PRECISION_MS
+			     : time.latest_ms + PRECISION_MS < before.earliest_ms))
+			page->scan->is_disordered = true;
+		before = time;
+	}
+}
+
+/* Whether the rest of the list cannot change the result. */
+static bool has_seen_enough(const struct page *page)
+{
+	const struct json_value *items = page->response.items;
+	const struct scan *scan = page->scan;
+	bool has_candidate = scan->candidate.body.len > 0;
+
+	if (scan->is_disordered || page->rule->order == SCAN_ANY_ORDER || !items->array.count)
+		return false;
+	if (page->rule->order == SCAN_OLDEST_FIRST)
+		return has_candidate;
+	return is_created_before(page, items->array.items[items->array.count - 1],
+				 has_candidate ? page->narrow_ms : page->wide_ms);
+}
+
+/* Anything beside the items that is not known to be harmless rules out absence (partial.h). */
+static void check_envelope(const struct page *page, size_t seen, bool is_last)
+{
+	const struct rule_scan *rule = page->rule;
+	struct rule_inquiry inquiry = *page->scan->inquiry;
+	struct inquiry_input input = *page->input;
+	size_t count = inquiry.absent_ignore_count;
+	struct str *ignore = arena_alloc(page->scratch, (count + PAGING_FIELDS) * sizeof(*ignore));
+	struct str field = STR("");
+
+	for (size_t i = 0; ignore && i < count; i++)
+		ignore[i] = inquiry.absent_ignore[i];
+	if (ignore && rule->cursor.len)
+		ignore[count++] = rule->cursor;
+	if (ignore && rule->more.len)
+		ignore[count++] = rule->more;
+	inquiry.absent_ignore = ignore;
+	inquiry.absent_ignore_count = count;
+	inquiry.absent_empty = rule->items;
+	inquiry.has_absent_empty = true;
+	if (!is_last)
+		input.headers = STR("");
+	if (!ignore || partial_result(&inquiry, &input, page->response.body,
+				      is_last ? seen : INT32_MAX, page->scratch, &field))
+		rule_out_absence(page->scan, "The list may be incomplete, according to", field,
+				 ". If that is harmless, list it in absent.ignore.");
+}
+
+static struct inquiry_result found(const struct page *page)
+{
+	struct scan *scan = page->scan;
+	struct inquiry_result result = {.verdict = INQUIRY_FOUND,
+					.why = "The resource exists.",
+					.is_own = !page->input->marker->is_adopted};
+	struct json_value *item;
+	struct json_error unused;
+
+	if (json_read(scan->candidate.body, &json_limits_lenient, scan->mem, &item, &unused) == 0)
+		result.found = reshape_hit(scan->inquiry, item, page->input->request, scan->mem);
+	if (!result.found || json_canonical_str(result.found, scan->mem, &result.body) != 0)
+		return inconclusive("The result is too large to store.");
+	return result;
+}
+
+static struct inquiry_result conclude(const struct page *page)
+{
+	const struct scan *scan = page->scan;
+
+	if (scan->candidate.is_tied)
+		return inconclusive(
+			"Several items carry the marker, and nothing shows which is the "
+			"oldest. Set scan.created or scan.order.");
+	if (scan->candidate.is_exact)
+		return found(page);
+	if (scan->candidate.body.len)
+		return inconclusive("The oldest item with the marker differs from the request. It "
+				    "was edited, or it quotes the original.");
+	if (!page->rule->is_consistent)
+		return inconclusive("No item has the marker, but the list is not declared "
+				    "consistent, so it may still appear.");
+	if (scan->no_absence)
+		return (struct inquiry_result){
+			.verdict = INQUIRY_DOUBT, .why = scan->no_absence, .field = scan->field};
+	if (scan->pager.may_skip)
+		return inconclusive("No item has the marker, but the paging can skip items. Set "
+				    "scan.keyset, or scan.id and scan.size_parameter.");
+	return (struct inquiry_result){.verdict = INQUIRY_ABSENT,
+				       .why = "No item in the list has the marker."};
+}
+
+/* NULL, or why the response has no list. A tool may return its list as JSON in a text. */
+static const char *read_response(struct page *page)
+{
+	const struct inquiry_input *input = page->input;
+	const struct json_value *body, *items;
+
+	if (!status_class_has(page->scan->inquiry->found, input->status)) {
+		struct str why = arena_printf(page->scan->mem,
+					      "The response's status, %d, is not in found.status.",
+					      input->status);
+
+		return why.at ? why.at : "The response has another status.";
+	}
+	body = response_json(input->content_type, input->body, page->scratch, NULL);
+	if (!body)
+		return "The response is not valid JSON.";
+	items = json_at(body, page->rule->items);
+	if (items && items->type == JSON_STRING)
+		items = response_json(STR(""), items->string, page->scratch, NULL);
+	if (!items || items->type != JSON_ARRAY || json_is_uncertain_at(body, page->rule->items))
+		return sentence(page->scan, "The response has no list at", page->rule->items,
+				" (scan.items).");
+	page->response = (struct scan_response){input->headers, body, items};
+	return NULL;
+}
+
+static void set_cutoffs(struct page *page)
+{
+	const struct inquiry_input *input = page->input;
+	int64_t margin_ms = page->rule->margin_ms;
+
+	page->sent_ms = input->sent_ms + (input->clock_offset_ms < 0 ? input->clock_offset_ms : 0);
+	page->wide_ms = page->sent_ms - margin_ms;
+	page->narrow_ms = page->wide_ms;
+	if (input->has_clock_offset && margin_ms > MEASURED_MARGIN_MS)
+		page->narrow_ms = page->sent_ms - MEASURED_MARGIN_MS;
+}
+
+/* True if it starts again because the upstream's clock is too far behind for {since}. */
+static bool restart_if_late(const struct page *page)
+{
+	struct scan *scan = page->scan;
+
+	if (scan->since_ms <= page->sent_ms - page->rule->margin_ms / 2)
+		return false;
+	if (scan->has_restarted) {
+		rule_out_absence(scan, "The upstream's clock is unsteady, according to",
+				 STR("Date"), ".");
+		return false;
+	}
+	scan_start(scan, scan->inquiry, page->sent_ms, scan->mem);
+	scan->has_restarted = true;
+	return true;
+}
+
+bool scan_page(struct scan *scan, const struct inquiry_input *input, struct arena *scratch,
+	       struct inquiry_result *out_result)
+{
+	struct page page = {
+		.scan = scan, .rule = &scan->inquiry->scan, .input = input, .scratch = scratch};
+	const char *why = read_response(&page);
+	enum scan_progress progress;
+	size_t count, seen;
+
+	*out_result = inconclusive(why);
+	if (why)
+		return true;
+	set_cutoffs(&page);
+	if (restart_if_late(&page))
+		return false;
+	count = page.response.items->array.count;
+	seen = scan->pager.offset + count;
+	check_order(&page);
+	for (size_t i = 0; i < count; i++)
+		read_item(&page, page.response.items->array.items[i]);
+	progress = scan_pager_advance(&scan->pager, &page.response, scan->mem);
+	check_envelope(&page, seen, progress == SCAN_END);
+	if (progress == SCAN_END || (progress != SCAN_DETACHED && has_seen_enough(&page)))
+		*out_result = conclude(&page);
+	else if (progress == SCAN_STUCK)
+		*out_result = inconclusive("The list has more pages, and scan.paging cannot "
+					   "request them.");
+	else if (scan->pager.requests >= page.rule->max_pages)
+		*out_result = inconclusive("The list did not end within scan.max_pages.");
+	else
+		return false;
+	return true;
+}

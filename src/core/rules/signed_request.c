@@ -1,0 +1,66 @@
+/*
+ * Recognises signed requests (see signed_request.h). A false alarm only leaves a request unmarked,
+ * so every doubt counts as a signature.
+ */
+#include "core/rules/signed_request.h"
+
+#include "base/base64.h"
+#include "core/rules/words.h"
+#include "core/text.h"
+
+static const char signature_words[] = " signature signatures sig sign signed hmac digest checksum ";
+/* Digits end a word: Content-MD5, x-amz-content-sha256, x-goog-hash. */
+static const char digest_words[] = " md sha crc hash jws mac ";
+static const char plain_schemes[] = " bearer basic token bot apikey key ssws zohooauthtoken ";
+
+bool signed_by_field(struct str name)
+{
+	const struct words words = words_of(name);
+
+	return words_include(signature_words, &words);
+}
+
+/* Some APIs take a JWT for each request, with a hash of its body or query among the claims. */
+static bool is_request_jwt(struct str token, struct arena *mem)
+{
+	static const char *const claims[] = {"body", "payload", "digest", "query", "\"qsh\""};
+	struct str payload = str_from_index(token, str_find(token, '.') + 1);
+
+	if (!str_starts_with(token, STR("ey")))
+		return false;
+	payload = base64_decode(str_cut(payload, str_find(payload, '.')), BASE64_URL, mem);
+	for (size_t i = 0; i < sizeof(claims) / sizeof(claims[0]); i++) {
+		if (text_contains_nocase(payload, str_from(claims[i])))
+			return true;
+	}
+	return false;
+}
+
+static bool is_signing_credential(struct str value, struct arena *mem)
+{
+	size_t space = str_find(value, ' ');
+	const struct words scheme = words_of(str_of(value.at, space));
+
+	if (space == value.len)
+		return is_request_jwt(value, mem);
+	return !words_are(plain_schemes, &scheme) ||
+	       is_request_jwt(str_trim(str_from_index(value, space)), mem);
+}
+
+bool signed_by_headers(struct str headers, struct arena *mem)
+{
+	struct str line;
+
+	while (str_split(&headers, '\n', &line)) {
+		struct str name = str_of(line.at, str_find(line, ':'));
+		const struct words words = words_of(name);
+
+		line.len = str_find(line, '\r');
+		if (words_include(signature_words, &words) || words_include(digest_words, &words))
+			return true;
+		if (words_end_in(" authorization ", &words) &&
+		    is_signing_credential(str_trim(str_from_index(line, name.len + 1)), mem))
+			return true;
+	}
+	return false;
+}
