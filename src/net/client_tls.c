@@ -94,22 +94,25 @@ static bool has_alternative_names(X509 *certificate)
 	return has_any;
 }
 
+/*
+ * A wildcard stands for the whole first label, above at least two others. It is looked for
+ * literally, because OpenSSL's own matching rejects a label with an underscore.
+ */
 static bool names_host(X509 *certificate, const char *host)
 {
-	unsigned flags =
-		has_alternative_names(certificate) ? X509_CHECK_FLAG_NEVER_CHECK_SUBJECT : 0;
-	char name[HOST_NAME_BYTES];
+	bool has_names = has_alternative_names(certificate);
+	unsigned flags = X509_CHECK_FLAG_NO_WILDCARDS |
+			 (has_names ? X509_CHECK_FLAG_NEVER_CHECK_SUBJECT : 0);
+	const char *domain = strchr(host, '.');
+	char wildcard[HOST_NAME_BYTES];
 
-	if (is_address(host) && flags)
+	if (is_address(host) && has_names)
 		return X509_check_ip_asc(certificate, host, 0) == 1;
-	if (X509_check_host(certificate, host, 0, flags | X509_CHECK_FLAG_NO_WILDCARDS, NULL) == 1)
+	if (X509_check_host(certificate, host, 0, flags, NULL) == 1)
 		return true;
-	if (is_address(host) || !strchr(host, '.'))
-		return false;
-	/* A wildcard stands for any first label, but OpenSSL rejects one with an underscore. */
-	return snprintf(name, sizeof(name), "x%s", strchr(host, '.')) < (int)sizeof(name) &&
-	       X509_check_host(certificate, name, 0, flags | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS,
-			       NULL) == 1;
+	return !is_address(host) && domain && strchr(domain + 1, '.') &&
+	       snprintf(wildcard, sizeof(wildcard), "*%s", domain) < (int)sizeof(wildcard) &&
+	       X509_check_host(certificate, wildcard, 0, flags, NULL) == 1;
 }
 
 static int verify_server(X509_STORE_CTX *chain, void *host)
