@@ -13,6 +13,7 @@ fuzz_targets = [
   'command',
   'config',
   'cookie',
+  'cut_check',
   'entry',
   'evidence',
   'form',

@@ -73,7 +73,7 @@ static void interim_answers_are_not_the_answer(void **state)
 	trial_fini(&trial);
 }
 
-static void trailers_are_dropped(void **state)
+static void trailers_are_kept_apart(void **state)
 {
 	struct world *world = *state;
 	struct trial trial;
@@ -85,7 +85,44 @@ static void trailers_are_dropped(void **state)
 	assert_int_equal(trial.call.answer.status, 200);
 	assert_int_equal(trial.call.answer.length, -1);
 	assert_false(text_has(buf_str(&trial.call.answer.fields), "X-Late: 1"));
+	assert_true(str_equal(buf_str(&trial.call.answer.trailers), STR("X-Late: 1\r\n")));
 	assert_true(str_equal(buf_str(&trial.body), STR("ok")));
+	trial_fini(&trial);
+}
+
+static void a_switch_of_protocol_is_accepted_only_on_request(void **state)
+{
+	struct world *world = *state;
+	struct trial trial;
+
+	answer_with(world, &trial, "HTTP/1.1 101 Switching Protocols\r\n\r\n");
+	ends(&trial, SENDING_UNCLEAR);
+	assert_int_equal(trial.heads, 0);
+	trial_fini(&trial);
+}
+
+static void a_tunnel_carries_raw_bytes_until_the_upstream_closes(void **state)
+{
+	struct world *world = *state;
+	struct trial trial;
+
+	trial_init(&trial, world, "GET", "/");
+	trial.call.upgrade = STR("websocket");
+	trial.upload = "from the client";
+	trial.is_upload_open = true;
+	start(&trial);
+	upstream_hears(world, "\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
+	assert_false(peer_heard(&world->peer, "from"));
+	upstream_says(world, "HTTP/1.1 101 Switching Protocols\r\nContent-Length: 0\r\n\r\nearly");
+	upstream_hears(world, "\r\n\r\nfrom the client");
+	assert_true(str_equal(buf_str(&trial.body), STR("early")));
+	trial.is_upload_open = false;
+	ASK(world, call_resume(&trial.call));
+	turn_until(&world->loop, peer_saw_end(&world->peer));
+	upstream_says(world, ", late");
+	peer_close(&world->peer);
+	ends(&trial, SENDING_ANSWERED);
+	assert_true(str_equal(buf_str(&trial.body), STR("early, late")));
 	trial_fini(&trial);
 }
 
@@ -183,7 +220,9 @@ int main(void)
 		TEST(a_redirect_is_an_answer_and_is_not_followed),
 		TEST(a_coding_is_left_as_it_is),
 		TEST(interim_answers_are_not_the_answer),
-		TEST(trailers_are_dropped),
+		TEST(trailers_are_kept_apart),
+		TEST(a_switch_of_protocol_is_accepted_only_on_request),
+		TEST(a_tunnel_carries_raw_bytes_until_the_upstream_closes),
 		TEST(two_lengths_are_no_answer),
 		TEST(a_length_that_is_none_is_no_answer),
 		TEST(a_head_has_one_status_line),
