@@ -20,14 +20,19 @@ static uint64_t process_limit(void)
 	return bytes;
 }
 
+size_t memory_limit_budget(const struct settings *settings)
+{
+	uint64_t allowed = process_limit() / 2;
+
+	return settings->limits.memory < allowed ? settings->limits.memory : (size_t)allowed;
+}
+
 void memory_limit_apply(struct gate *gate)
 {
-	size_t bytes = gate_settings(gate)->limits.memory;
-	uint64_t allowed = process_limit() / 2;
+	size_t bytes = memory_limit_budget(gate_settings(gate));
 	struct log_line line;
 
-	if (bytes > allowed) {
-		bytes = (size_t)allowed;
+	if (bytes < gate_settings(gate)->limits.memory) {
 		log_begin(&line, gate->log, LOG_WARNING, "memory-budget-reduced");
 		log_int(&line, "bytes", (int64_t)bytes);
 		log_text(&line, "what",

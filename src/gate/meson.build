@@ -4,6 +4,7 @@ sources += files(
   'headers.c',
   'memory_limit.c',
   'policy.c',
+  'pool_limit.c',
   'problem.c',
   'query.c',
   'reads.c',

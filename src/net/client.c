@@ -359,6 +359,11 @@ int client_new(struct loop *loop, const struct client_settings *settings, struct
 	return 0;
 }
 
+size_t client_max_connections(const struct client *client)
+{
+	return client->settings.max_connections;
+}
+
 void client_give_up(struct client *client)
 {
 	client->has_given_up = true;

@@ -88,7 +88,7 @@ struct call {
 	bool is_held;		/* something is missing yet: it waits for call_release() */
 	const char *why_not;	/* the reason of one that was spoiled, or held too long; or NULL */
 	bool is_stored; /* the response will be kept: a close-delimited body must look complete */
-	uint64_t client_connection; /* its number, for an NTLM or Negotiate handshake; 0: none */
+	uint64_t client_connection; /* identifies it for an NTLM handshake; 0: none */
 	/*
 	 * A protocol to ask for, in a request without a body. After `head` reports 101, `data` and
 	 * `body` carry raw bytes until the upstream closes; CALL_BODY_END closes only our
@@ -124,6 +124,8 @@ struct call {
 
 /* 0, FAIL_MEMORY, or FAIL_IO for a malformed URL. Settings are copied. */
 int client_new(struct loop *loop, const struct client_settings *settings, struct client **out);
+
+size_t client_max_connections(const struct client *client);
 
 /*
  * Cancel every call that is under way or waits its turn, and each that is started later, so that

@@ -18,7 +18,7 @@ static void expect_upstream(const struct settings_upstream *upstream)
 	require(str_starts_with(upstream->url.text, STR("http")));
 	require(upstream->timeout_ms >= 10 && upstream->connect_timeout_ms >= 10);
 	require(upstream->connect_timeout_ms <= upstream->timeout_ms);
-	require(upstream->max_connections >= 1);
+	require(upstream->max_connections <= 65536);
 }
 
 static void expect_part(const struct action *action, const struct rule_part *part)

@@ -90,9 +90,11 @@ const struct setting setting_upstream_rows[] = {
 	{.name = UPSTREAM_PREFIX "max_connections",
 	 .kind = KIND_COUNT,
 	 .at = IN_UPSTREAM(max_connections),
-	 .default_value = "256",
+	 .example = "256",
 	 .range = "1 to 65536",
-	 .help = "Maximum number of open connections to this upstream, across all threads."},
+	 .help = "Maximum number of open connections to this upstream, across all threads. By "
+		 "default the pool follows demand, as far as the open file limit and "
+		 "limits.memory allow."},
 	{.name = UPSTREAM_PREFIX "downstream_key",
 	 .kind = KIND_SENT,
 	 .at = IN_UPSTREAM(downstream_key),

@@ -36,6 +36,8 @@ size_t lane_connections(const struct lane *lane)
 	const struct settings *settings = background->generation->settings;
 
 	require(lane->is_declared);
+	if (lane->index < settings->upstream_count) /* the others are MCP servers */
+		return client_max_connections(background->generation->clients[lane->index]);
 	return gate_share(settings->upstreams[lane->index].max_connections,
 			  gate_sharers(settings, background->generations.workers));
 }

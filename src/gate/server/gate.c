@@ -16,6 +16,7 @@
 #include "gate/credential/credential.h"
 #include "gate/memory_limit.h"
 #include "gate/peers/peers.h"
+#include "gate/pool_limit.h"
 #include "gate/reload.h"
 #include "gate/restore_hold.h"
 #include "store/postgres/postgres.h"
@@ -31,7 +32,6 @@ enum {
 	DRAIN_LOOK_MS = 50,
 	DRAIN_GRACE_MS = 2000, /* for what is given up to be recorded and told */
 	DRAIN_LAST_MS = 1000,  /* for the admin listener's last answers */
-	FILES_BESIDES = 64,    /* open files that are no client's */
 	PATH_SIZE = 4096,
 };
 
@@ -111,7 +111,7 @@ static void keep_memory_secret(void)
 /* Each client and each upstream connection is a file: ask for as many as the system allows. */
 static void raise_file_limit(struct gate *gate)
 {
-	uint64_t wanted = gate_settings(gate)->limits.max_connections + FILES_BESIDES;
+	uint64_t wanted = gate_settings(gate)->limits.max_connections + POOL_OTHER_FILES;
 	struct rlimit limit;
 	struct log_line line;
 

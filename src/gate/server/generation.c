@@ -7,6 +7,7 @@
  */
 #include "gate/credential/credential.h"
 #include "gate/gate.h"
+#include "gate/pool_limit.h"
 #include "gate/upstream/transport.h"
 
 #include "base/err.h"
@@ -23,7 +24,7 @@ static int load_tls(const struct settings_tls *tls, struct tls_context **out_con
 	return tls_context_new(tls->certificate.at, tls->key.at, out_context, why, why_size);
 }
 
-/* libcurl reads these files only when it connects; report a bad pair at start-up instead. */
+/* These files are read only when a connection is opened; report a bad pair at start-up instead. */
 static int check_client_certificate(const struct settings_upstream *upstream, char *why,
 				    size_t why_size)
 {
@@ -194,6 +195,7 @@ static int make_token_client(struct generation *generation, size_t index)
 static int make_clients(struct generation *generation, unsigned sharers)
 {
 	const struct settings *settings = generation->settings;
+	const struct pool_resources resources = pool_resources_read(settings);
 
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
@@ -209,7 +211,7 @@ static int make_clients(struct generation *generation, unsigned sharers)
 			.verify = upstream->verify,
 			.timeout_ms = upstream->timeout_ms,
 			.connect_timeout_ms = upstream->connect_timeout_ms,
-			.max_connections = gate_share(upstream->max_connections, loops),
+			.max_connections = gate_share(pool_limit(settings, i, resources), loops),
 		};
 		int r = client_new(generation->home->loop, &wanted, &generation->clients[i]);
 

@@ -343,7 +343,7 @@ static struct mcp_fetch *new_fetch(struct mcp_session *session, enum fetch_kind 
 	if (!server || session->is_lost || session->unacknowledged >= UNACKNOWLEDGED_MAX ||
 	    (is_long_lived &&
 	     session->hub->remote_stream_count >=
-		     generation->settings->upstreams[server->upstream].max_connections / 2))
+		     client_max_connections(generation->clients[server->upstream]) / 2))
 		return NULL;
 	fetch = malloc(sizeof(*fetch));
 	if (!fetch)

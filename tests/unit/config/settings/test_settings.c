@@ -120,7 +120,7 @@ static void expect_default_upstream(const struct settings *settings)
 	assert_int_equal(upstream->connect_timeout_ms, 5000);
 	assert_int_equal(upstream->ca_file.len, 0);
 	assert_true(upstream->verify);
-	assert_int_equal(upstream->max_connections, 256);
+	assert_int_equal(upstream->max_connections, 0);
 	assert_null(settings_upstream(settings, STR("pay")));
 }
 
