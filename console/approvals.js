@@ -5,7 +5,7 @@
  * another meanwhile, the gate refuses. A card that somebody is answering stays as it is while the
  * page refreshes; its time runs on.
  */
-import {h, replace, said, who, codeBlock, json, when, moment, count, badge, facts, fingerprint, emptyPlace, operationLink, field, span, state} from './dom.js';
+import {Exact, h, replace, said, who, codeBlock, json, when, moment, count, badge, facts, fingerprint, emptyPlace, operationLink, field, span, state} from './dom.js';
 import {get, post} from './api.js';
 import {countOf, fetchPage, filterForm, foldedFilter, pager, refresher, table} from './list.js';
 
@@ -44,6 +44,27 @@ function value(of) {
 	return of === undefined || of === null ? h('span', {class: 'quiet'}, 'not set') : h('code', null, json(of));
 }
 
+/* Without API keys, the gateway knows only the digest of a client's credential. */
+function requester(approval) {
+	const name = approval.asked?.agent || approval.operation.attempts?.[0]?.client;
+	const credential = approval.asked?.by ?? '';
+
+	return name ? said(name) : /^([0-9a-f]{64})?$/.test(credential) ? 'an unnamed client' : said(credential);
+}
+
+/* The validated payload has each amount as an object. `amounts` has them as text, by JSON pointer. */
+function withAmounts(value, amounts, pointer = '') {
+	const inner = (name, item) => withAmounts(item, amounts, `${pointer}/${String(name).replaceAll('~', '~0').replaceAll('/', '~1')}`);
+
+	if (amounts?.[pointer])
+		return new Exact(amounts[pointer]);
+	if (Array.isArray(value))
+		return value.map((item, i) => inner(i, item));
+	if (value === null || typeof value !== 'object' || value instanceof Exact)
+		return value;
+	return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, inner(name, item)]));
+}
+
 /* Masks are equal, whatever is behind them. */
 function notCompared(approval) {
 	return JSON.stringify(approval.command ?? null).includes('••••') ? 'Secret fields may differ; they are not compared.' : null;
@@ -51,7 +72,7 @@ function notCompared(approval) {
 
 function changes(approval) {
 	if (!approval.previous)
-		return h('p', {class: 'quiet'}, 'No previous request for this action and account.');
+		return h('p', {class: 'quiet'}, 'Nothing to compare with: this account has no earlier approved request for this action.');
 	const changed = [...(approval.sent_changed ?? []), ...(approval.changed ?? [])];
 
 	if (!changed.length)
@@ -156,7 +177,7 @@ class Card {
 		replace(this.details,
 			h('summary', {class: 'row'}, h('h2', {id: title, class: 'summary'}, said(approval.summary)),
 				approval.alike ? h('span', {class: 'chip'}, `+${approval.alike} identical`) : null,
-				h('span', {class: 'quiet'}, who(approval.asked?.agent || approval.asked?.by)), reversibility(approval), this.time),
+				h('span', {class: 'quiet'}, requester(approval)), reversibility(approval), this.time),
 			h('div', {class: 'chips'}, h('span', {class: 'chip'}, said(approval.action)),
 				approval.class ? h('span', {class: 'chip'}, said(approval.class)) : null),
 			approval.consequence ? h('p', {class: 'consequence'}, said(approval.consequence)) : null,
@@ -164,7 +185,7 @@ class Card {
 				['Destination', destination(approval)],
 				['Path and query', approval.sent?.target?.includes('?') ? h('code', null, said(approval.sent.target)) : null],
 				['Headers', headers(approval)],
-				['Requested by', [who(approval.asked?.agent || approval.asked?.by), ', ', when(approval.asked?.at)]],
+				['Requested by', [requester(approval), ', ', when(approval.asked?.at)]],
 				['Account', who(approval.asked?.account)],
 				['Approvals', approval.needed > 1 ? `${approval.given} of ${approval.needed}` : null],
 				['Operation', operationLink(approval.operation.id)],
@@ -172,7 +193,7 @@ class Card {
 			answersSoFar(approval),
 			h('h3', null, 'Changes'), changes(approval),
 			h('h3', null, 'Request payload'),
-			codeBlock(approval.command ?? approval.body_preview ?? null, 'Request payload'),
+			codeBlock(withAmounts(approval.command ?? approval.body_preview ?? null, approval.amounts), 'Request payload'),
 			h('p', {class: 'fingerprint-line'}, h('span', {class: 'quiet'}, 'Fingerprint '), fingerprint(approval.fingerprint)),
 			equals(approval), this.actions);
 		this.close();
@@ -252,7 +273,7 @@ async function whole(approval, known) {
 		return was.whole;
 	try {
 		const found = await get('/api/approvals/' + encodeURIComponent(approval.operation.id), true);
-		const made = {...approval, previous: found.previous, changed: found.changed, sent_changed: found.sent_changed, command: found.command};
+		const made = {...approval, operation: found.operation, previous: found.previous, changed: found.changed, sent_changed: found.sent_changed, command: found.command};
 		known.set(approval.operation.id, {of: now, whole: made});
 		return made;
 	} catch {
@@ -294,7 +315,7 @@ export const approvals = {
 		const cards = new Map(), known = new Map();
 		const alert = h('p', {class: 'alert', role: 'alert'});
 		const list = h('div', {class: 'cards'});
-		const history = h('div');
+		const history = h('div'), outdated = h('div');
 		const lead = h('p', {class: 'lead'});
 		const values = Object.fromEntries(context.search);
 		const {cursor, past: pastCursor, ...filter} = values;
@@ -303,7 +324,7 @@ export const approvals = {
 		let isFirst = true;
 
 		replace(root, h('h1', null, 'Approvals'), lead, foldedFilter(filter, filterForm('#/approvals', 'Approvals', context, [['account', 'Account']])),
-			alert, list, pages.element, history, pastPages.element);
+			alert, outdated, list, pages.element, history, pastPages.element);
 
 		function place(waiting) {
 			const wanted = new Set(waiting.map((approval) => approval.operation.id));
@@ -339,8 +360,11 @@ export const approvals = {
 		/* A linked request comes first, whichever page it is on. */
 		async function linked() {
 			const found = context.id ? await get('/api/approvals/' + encodeURIComponent(context.id), true).catch(() => null) : null;
+			const isPending = found?.operation.state === 'awaiting_approval';
 
-			return found?.operation.state === 'awaiting_approval' ? [found] : [];
+			replace(outdated, found && !isPending && !cards.has(context.id) ? h('p', {class: 'notice'}, 'The linked request is no longer pending. ',
+				state(found.operation.state), ' ', operationLink(found.operation.id)) : null);
+			return isPending ? [found] : [];
 		}
 
 		async function load() {

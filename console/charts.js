@@ -11,14 +11,21 @@ export const GROUPS = [
 	{name: 'Replayed', className: 'g-replayed', of: ['replayed', 'reused']},
 	{name: 'Pending', className: 'g-waiting', of: ['running', 'queued', 'awaiting_approval']},
 	{name: 'Rejected', className: 'g-refused', of: ['conflict', 'locked', 'refused', 'denied', 'expired']},
+	{name: 'Failed', className: 'g-failed', of: ['failed']},
 	{name: 'Unknown or not sent', className: 'g-uncertain', of: ['unknown', 'not_sent']},
 ];
+
+const COMPACT = new Intl.NumberFormat('en-US', {notation: 'compact', maximumSignificantDigits: 3});
 
 export function groupOf(outcome) {
 	return GROUPS.find((group) => group.of.includes(outcome)) ?? GROUPS[2];
 }
 
-function grouped(counts) {
+/* The API counts a write that the upstream declined as created, and says how many of those failed. */
+function grouped(bucket) {
+	const failed = Number(bucket.failed ?? 0);
+	const counts = {...bucket.counts, failed, created: Math.max(0, Number(bucket.counts.created ?? 0) - failed)};
+
 	return GROUPS.map((group) => group.of.reduce((sum, name) => sum + Number(counts[name] ?? 0), 0));
 }
 
@@ -30,7 +37,7 @@ export function columnsOf(document, columns) {
 
 	for (const bucket of document.buckets) {
 		const i = Math.min(columns - 1, Math.max(0, Math.floor((Date.parse(bucket.at) - from) / width)));
-		grouped(bucket.counts).forEach((n, g) => { made[i].counts[g] += n; });
+		grouped(bucket).forEach((n, g) => { made[i].counts[g] += n; });
 	}
 	return made;
 }
@@ -42,7 +49,7 @@ function round(most) {
 }
 
 export function outcomeChart(columns) {
-	const width = 720, height = 180, left = 40, bottom = 22, top = 8;
+	const width = 720, height = 180, left = 56, bottom = 24, top = 12;
 	const most = round(Math.max(1, ...columns.map((column) => column.counts.reduce((a, b) => a + b, 0))));
 	const step = (width - left) / columns.length;
 	const y = (n) => top + (height - top - bottom) * (1 - n / most);
@@ -59,7 +66,7 @@ export function outcomeChart(columns) {
 	});
 	const lines = [0, most / 2, most].filter(Number.isInteger).map((n) => [
 		s('line', {class: 'grid', x1: left, x2: width, y1: y(n), y2: y(n)}),
-		s('text', {class: 'tick', x: left - 8, y: y(n) + 4, 'text-anchor': 'end'}, n),
+		s('text', {class: 'tick', x: left - 8, y: y(n) + 4, 'text-anchor': 'end'}, COMPACT.format(n)),
 	]);
 	const marks = [0, 0.25, 0.5, 0.75].map((part) => s('text', {class: 'tick', x: left + part * (width - left), y: height - 5},
 		clock(columns[Math.floor(part * columns.length)].at).slice(0, 5)));

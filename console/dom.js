@@ -164,6 +164,7 @@ export function codeBlock(value, label) {
 /* -- times, counts ------------------------------------------------------------------ */
 
 const MINUTE = 60, HOUR = 3600, DAY = 86400;
+const NEVER_S = 900 * 365 * DAY; /* the API reports "forever" as a date a thousand years ahead */
 
 export function span(seconds) {
 	const n = Math.max(0, Math.round(seconds));
@@ -198,6 +199,8 @@ function rough(seconds) {
 export function when(time) {
 	if (!time)
 		return h('span', {class: 'quiet'}, '–');
+	if (Date.parse(time) - Date.now() > NEVER_S * 1000)
+		return 'never';
 	return h('time', {datetime: time, title: time}, ago(time));
 }
 

@@ -3,6 +3,7 @@
  */
 import {h, replace, said, when, moment, state, stateName, badge, count, facts, fingerprint, emptyPlace, operationLink, field} from './dom.js';
 import {get, post, query} from './api.js';
+import {requestPreview, storedResponse} from './contents.js';
 import {timeline, groupOf} from './charts.js';
 import {fetchPage, filterForm, pager, refresher, table} from './list.js';
 
@@ -190,6 +191,7 @@ export const operation = {
 	show(root, context) {
 		const alert = h('p', {class: 'alert', role: 'alert'});
 		const body = h('div');
+		const response = {};
 		let drawn = '';
 
 		replace(root, h('p', {class: 'crumb'}, h('a', {href: '#/operations'}, 'Operations')), alert, body);
@@ -200,9 +202,10 @@ export const operation = {
 
 			replace(body, h('div', {class: 'title-line'}, h('h1', {class: 'id-title'}, found.id), state(found.state)),
 				found.summary?.text ? h('p', {class: 'summary'}, title(found)) : null, summaryFields(found), sentence(found),
-				found.state === 'unknown' ? h('p', {class: 'notice'}, 'The outcome of this write is unknown. ', context.may('operate') ? h('a', {href: query('#/unknown', {token: found.token, account: found.account})}, 'Record the outcome') : null) : null,
+				found.state === 'unknown' ? h('p', {class: 'notice'}, 'The outcome of this write is unknown. ', context.may('operate') ? h('a', {href: '#/unknown/' + found.id}, 'Record the outcome') : null) : null,
 				found.state === 'awaiting_approval' ? h('p', {class: 'notice'}, 'This operation needs approval. ', h('a', {href: '#/approvals/' + found.id}, 'Review the request')) : null,
 				events.length ? h('section', {class: 'panel life', 'aria-label': 'Timeline'}, timeline(found, events)) : null,
+				requestPreview(found, context, 'h2'), storedResponse(found, context, response, 'h2'),
 				h('div', {class: 'columns'},
 					h('section', {'aria-labelledby': 'what-title'}, h('h2', {id: 'what-title'}, 'Details'), allFacts(found), decisions(found, context, () => refresh(false))),
 					h('section', {'aria-labelledby': 'life-title'}, h('h2', {id: 'life-title'}, 'Attempts and events'),

@@ -20,9 +20,9 @@ export const overview = {
 	title: 'Overview',
 	show(root, context) {
 		const alert = h('p', {class: 'alert', role: 'alert'});
-		const figures = h('div', {class: 'figures'}), chart = h('div'), recent = h('div');
+		const figures = h('div', {class: 'figures'}), hold = h('div'), chart = h('div'), recent = h('div');
 
-		replace(root, h('h1', null, 'Overview'), alert, figures, chart, recent);
+		replace(root, h('h1', null, 'Overview'), alert, hold, figures, chart, recent);
 
 		async function drawChart() {
 			if (!context.session.all_accounts)
@@ -35,8 +35,10 @@ export const overview = {
 
 		async function refresh() {
 			try {
-				const [waiting, doubtful, queued, newest] = await Promise.all([countOf('awaiting_approval'), countOf('unknown'), countOf('queued'),
-					get('/api/operations?limit=10', true)]);
+				const [waiting, doubtful, queued, newest, restore] = await Promise.all([countOf('awaiting_approval'), countOf('unknown'), countOf('queued'),
+					get('/api/operations?limit=10', true), get('/api/restore', true)]);
+				replace(hold, restore.held ? h('p', {class: 'notice'}, 'New writes are on hold after a restore, because writes made since the backup would execute again. ',
+					'An operator must reconcile them, then run ', h('code', null, 'counterfoil restore --acknowledge'), '.') : null);
 				replace(figures, figure(waiting, waiting === 1 ? 'pending approval' : 'pending approvals', '#/approvals', waiting ? 'ask' : 'still'),
 					figure(doubtful, 'unknown', '#/unknown', doubtful ? 'warn' : 'still'),
 					figure(queued, 'queued', '#/operations?state=queued', 'still'));

@@ -1,9 +1,10 @@
 /*
  * Unknown operations: what the gate knows of each, and a person's word for those who found out.
  */
-import {h, replace, said, when, count, emptyPlace, operationLink, field} from './dom.js';
+import {h, replace, said, when, count, state, emptyPlace, operationLink, field} from './dom.js';
 import {get, post} from './api.js';
 import {bulkResolver} from './bulk.js';
+import {requestPreview, storedResponse} from './contents.js';
 import {countOf, fetchPage, filterForm, foldedFilter, pager, refresher} from './list.js';
 import {allFacts, summaryFields, title} from './operations.js';
 
@@ -60,6 +61,7 @@ function resolveForm(operation, happened, card) {
 class Card {
 	constructor(operation, context) {
 		this.context = context;
+		this.response = {};
 		this.actions = h('div', {class: 'card-actions'});
 		this.element = h('article', {class: 'card unknown', 'data-operation': operation.id});
 		this.box = h('input', {type: 'checkbox', 'aria-label': 'Select ' + operation.id});
@@ -79,6 +81,7 @@ class Card {
 		replace(this.element, h('header', {class: 'card-head'}, h('h2', {class: 'summary'}, title(operation)), operationLink(operation.id)),
 			summaryFields(operation),
 			known(operation),
+			requestPreview(operation, this.context), storedResponse(operation, this.context, this.response),
 			h('details', {class: 'fold'}, h('summary', null, 'Details'), allFacts(operation)), this.actions);
 		this.close();
 	}
@@ -113,9 +116,35 @@ class Card {
 	}
 }
 
+/* The page that a notification links to. The outcome may have been settled since it was sent. */
+function showOne(root, context) {
+	const alert = h('p', {class: 'alert', role: 'alert'}), list = h('div', {class: 'cards'});
+	const refresh = refresher(alert, async () => {
+		const operation = await get('/api/operations/' + encodeURIComponent(context.id), true);
+
+		if (card?.isDone || card?.open)
+			return;
+		if (operation.state === 'unknown') {
+			card ??= new Card(operation, context);
+			card.update(operation);
+			if (!card.element.isConnected)
+				replace(list, card.element);
+		} else {
+			replace(list, emptyPlace('This outcome is no longer unknown', [state(operation.state), ' ', operationLink(operation.id)]));
+		}
+	});
+	let card = null;
+
+	replace(root, h('p', {class: 'crumb'}, h('a', {href: '#/unknown'}, 'All unknown outcomes')), h('h1', null, 'Unknown outcome'), alert, list);
+	refresh();
+	return {refresh};
+}
+
 export const unknown = {
 	title: 'Unknown',
 	show(root, context) {
+		if (context.id)
+			return showOne(root, context);
 		const cards = new Map();
 		const alert = h('p', {class: 'alert', role: 'alert'});
 		const values = Object.fromEntries(context.search);

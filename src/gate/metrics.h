@@ -23,7 +23,8 @@ enum { METRICS_PROBLEMS = 64, METRICS_CLASSES = 6, METRICS_VERDICTS = 3 };
 enum { METRICS_REPEAT_RESULTS = 4 };
 
 struct metrics {
-	_Atomic uint64_t outcomes[OUTCOME_COUNT];    /* protected requests */
+	_Atomic uint64_t outcomes[OUTCOME_COUNT]; /* protected requests */
+	_Atomic uint64_t created_failed; /* of OUTCOME_CREATED, those whose operation failed */
 	_Atomic uint64_t problems[METRICS_PROBLEMS]; /* answers the gate made, by enum problem */
 	_Atomic uint64_t passed[METRICS_CLASSES];    /* unprotected requests by class of status */
 	_Atomic uint64_t passed_broken;		     /* broken off before their end */

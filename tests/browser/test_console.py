@@ -61,7 +61,8 @@ def test_approve(page, gate, upstream):
     page.button('Approve…', id)
     shown = page.text_of(f'[data-operation="{id}"]')
     for text in ('Refund', 'pay_1', '31.50', 'Pays the money back', 'Cannot be undone',
-                 'No previous request', 'expires in'):
+                 'Nothing to compare with', '"amount": 31.50 EUR', 'an unnamed client',
+                 'expires in'):
         assert text in shown, text
     page.shot('approval')
     page.press('Approve…', id)

@@ -220,6 +220,7 @@ void api_revoke_key(struct api_call *call);
 void api_remove_key(struct api_call *call);
 
 void api_snapshot(struct api_call *call);
+void api_show_restore(struct api_call *call);
 void api_acknowledge_restore(struct api_call *call);
 
 void api_audit(struct api_call *call);

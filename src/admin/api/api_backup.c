@@ -73,6 +73,21 @@ static void acknowledged(struct store_command *command)
 	api_json_end(call, 200, &body);
 }
 
+void api_show_restore(struct api_call *call)
+{
+	struct store_stats stats;
+	struct json_writer json;
+	struct buf body;
+
+	store_stats_read(call->admin->gate->store, &stats);
+	api_json_begin(&json, &body);
+	json_open_object(&json);
+	json_name(&json, "held");
+	json_boolean(&json, stats.is_held);
+	json_close_object(&json);
+	api_json_end(call, 200, &body);
+}
+
 void api_acknowledge_restore(struct api_call *call)
 {
 	call->command = (struct store_command){

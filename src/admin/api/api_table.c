@@ -290,6 +290,13 @@ static const struct api_endpoint endpoints[] = {
 		.summary = "control the snapshot of a backup in progress",
 	},
 	{
+		.method = "GET",
+		.path = "/api/restore",
+		.power = POWER_LOOK,
+		.handler = api_show_restore,
+		.summary = "check whether writes are on hold after a restore",
+	},
+	{
 		.method = "POST",
 		.path = "/api/restore/acknowledge",
 		.power = POWER_ADMINISTER,

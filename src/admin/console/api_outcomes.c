@@ -21,13 +21,14 @@ enum {
 struct bucket {
 	int64_t number; /* since 1970, BUCKET_S each; 0: none yet */
 	uint64_t counts[OUTCOME_COUNT];
+	uint64_t failed; /* of those created */
 };
 
 struct outcomes {
 	struct gate *gate;
 	struct loop_timer timer;
 	int64_t since_ms;
-	uint64_t seen[OUTCOME_COUNT];
+	uint64_t seen[OUTCOME_COUNT], seen_failed;
 	struct bucket buckets[BUCKETS];
 };
 
@@ -48,7 +49,10 @@ static struct bucket *bucket_at(struct outcomes *outcomes, int64_t number)
 static void look(struct outcomes *outcomes)
 {
 	struct bucket *bucket = bucket_at(outcomes, bucket_now(outcomes));
+	uint64_t failed = admin_failed_count(outcomes->gate);
 
+	bucket->failed += failed - outcomes->seen_failed;
+	outcomes->seen_failed = failed;
 	for (int i = OUTCOME_CREATED; i < OUTCOME_COUNT; i++) {
 		uint64_t count = admin_outcome_count(outcomes->gate, (enum outcome)i);
 
@@ -106,6 +110,8 @@ static void write_bucket(struct json_writer *json, const struct bucket *bucket)
 	json_time(json, bucket->number * BUCKET_S * 1000);
 	json_name(json, "counts");
 	write_counts(json, bucket->counts);
+	json_name(json, "failed");
+	json_integer(json, (int64_t)bucket->failed);
 	json_close_object(json);
 }
 

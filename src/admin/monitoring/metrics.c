@@ -365,6 +365,11 @@ static void write_capacity(const struct admin *admin, struct buf *out)
 		     "Free inodes on the data directory's file system.", disk.free_inodes);
 }
 
+uint64_t admin_failed_count(const struct gate *gate)
+{
+	return SUM(gate, created_failed);
+}
+
 uint64_t admin_outcome_count(const struct gate *gate, enum outcome outcome)
 {
 	return SUM_OF(gate, outcomes, outcome);

@@ -77,6 +77,8 @@ static void count(struct request *request)
 	struct metrics *metrics = &request->worker->metrics;
 
 	metrics_add(&metrics->outcomes[request->result.outcome], 1);
+	if (request->result.outcome == OUTCOME_CREATED && request->result.state == STATE_FAILED)
+		metrics_add(&metrics->created_failed, 1);
 	if (request->delivery == DELIVERY_FAILED)
 		metrics_add(&metrics->undelivered, 1);
 	histogram_add(&metrics->request,

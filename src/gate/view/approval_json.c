@@ -12,6 +12,8 @@
 #include "gate/view/operation_json.h"
 #include "http/http.h"
 
+enum { AMOUNT_TEXT_MAX = 128, AMOUNT_ITEMS_MAX = 100 };
+
 enum {
 	PREVIEW_MAX = 4096, /* bytes of a body whose command is not declared */
 	DEPTH_MORE = 8, /* what is shown stands around a command that is as deep as one may be */
@@ -207,6 +209,56 @@ static void write_destination(struct json_writer *json, const struct telling *te
 	json_close_object(json);
 }
 
+static void write_amounts_in(struct json_writer *json, const struct action_field *field,
+			     const struct json_value *value, struct str pointer, struct arena *mem)
+{
+	struct buf text;
+
+	buf_init(&text, AMOUNT_TEXT_MAX);
+	if (value->type == JSON_OBJECT && field->type == FIELD_MONEY)
+		approval_money(&text, field, value);
+	if (text.len) {
+		json_name_str(json, pointer);
+		json_string(json, buf_str(&text));
+	}
+	buf_fini(&text);
+	for (size_t i = 0; field->field_count && value->type == JSON_ARRAY &&
+			   i < value->array.count && i < AMOUNT_ITEMS_MAX;
+	     i++)
+		write_amounts_in(json, field->fields, value->array.items[i],
+				 arena_printf(mem, "%.*s/%zu", STR_ARG(pointer), i), mem);
+	for (size_t i = 0; value->type == JSON_OBJECT && i < field->field_count; i++) {
+		struct str name = field->fields[i].name;
+		const struct json_value *member = json_member(value, name);
+
+		/* A name that needs escaping in a pointer keeps its amounts as objects. */
+		if (member && str_find(name, '/') == name.len && str_find(name, '~') == name.len)
+			write_amounts_in(
+				json, &field->fields[i], member,
+				arena_printf(mem, "%.*s/%.*s", STR_ARG(pointer), STR_ARG(name)),
+				mem);
+	}
+}
+
+/* The money fields of `command` as people read them, by JSON pointer: {"/amount": "31.50 EUR"}. */
+static void write_amounts(struct json_writer *json, const struct telling *telling)
+{
+	const struct action *action =
+		settings_action(telling->settings, telling->operation->action);
+	const struct json_value *command = approval_part(telling->shown, "command");
+
+	json_name(json, "amounts");
+	json_open_object(json);
+	if (action && command) {
+		const struct action_field body = {.type = FIELD_OBJECT,
+						  .fields = action->fields,
+						  .field_count = action->field_count};
+
+		write_amounts_in(json, &body, command, STR(""), telling->mem);
+	}
+	json_close_object(json);
+}
+
 static void write_shown(struct json_writer *json, const struct telling *telling)
 {
 	static const char *const names[] = {"class", "summary", "consequence", "reversible",
@@ -268,6 +320,7 @@ static void write_body(struct json_writer *json, struct telling *telling)
 	json_text(json, approval_stand_name(approval->stand));
 	write_destination(json, telling);
 	write_shown(json, telling);
+	write_amounts(json, telling);
 	member_value(json, "sent", approval_part(telling->shown, "sent"), telling->mem);
 	write_preview(json, telling);
 	member_hash(json, "fingerprint", &telling->operation->fingerprint);

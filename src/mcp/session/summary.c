@@ -4,7 +4,7 @@
  */
 #include "gate/view/summary.h"
 #include "core/rules/approval.h"
-#include "gate/caller/names.h"
+#include "gate/preview/mask.h"
 #include "mcp/session/session.h"
 
 enum {
@@ -21,28 +21,22 @@ struct summary {
 	size_t shown, seen;
 };
 
-static bool is_secret(struct str name)
-{
-	return name_is_secret(name) ||
-	       name_has_word(name, "auth authorization credential credentials cookie cookies cvc "
-				   "cvv otp pin") ||
-	       name_has_ending(name, "*apikey accesskey privatekey secretkey");
-}
-
 /* Decodes only the start of a long string, backing off from a cut inside an escape or character. */
 static struct str text_of(struct editor *editor, struct str value)
 {
 	struct str text = span_opens(value, '"') ? STR("") : value;
 	size_t cut = (size_t)SUMMARY_VALUE_MAX * ESCAPE_BYTES;
+	struct buf masked;
 
 	if (!text.len && value.len <= cut)
 		text = span_text(editor, value);
 	for (size_t i = 0; !text.len && value.len > cut && i < ESCAPE_BYTES; i++)
 		text = span_text(editor,
 				 arena_printf(&editor->mem, "%.*s\"", (int)(cut - i), value.at));
-	if (text.len <= SUMMARY_VALUE_MAX)
-		return text;
-	return arena_printf(&editor->mem, "%.*s…", STR_ARG(str_cut(text, SUMMARY_VALUE_MAX)));
+	buf_init(&masked, SUMMARY_MAX);
+	if (!mask_text(NULL, text, SUMMARY_VALUE_MAX, &masked) && value.len > cut)
+		buf_append_str(&masked, STR(MASK_CUT));
+	return editor_take(editor, &masked);
 }
 
 static void show(struct summary *summary, struct str path, struct str text)
@@ -59,6 +53,7 @@ static void add_members(struct summary *summary, struct str prefix, struct str c
 {
 	struct span_cursor member = {.rest = container};
 	struct arena *mem = &summary->scratch.mem;
+	bool hides_value = false; /* after {"name": "DB_PASSWORD", … */
 
 	for (size_t i = 0; summary->shown < SUMMARY_FIELDS_MAX && summary->seen++ < VALUES_MAX &&
 			   span_next(&member);
@@ -71,12 +66,17 @@ static void add_members(struct summary *summary, struct str prefix, struct str c
 		    memchr(name.at, '\0', name.len) || !mcp_is_given(member.value))
 			continue;
 		path = arena_printf(mem, "%.*s%s%s", STR_ARG(prefix), depth ? "/" : "", name.at);
-		if (is_secret(name))
+		if (mask_hides_field(NULL, name) ||
+		    (hides_value && str_equal_nocase(name, STR("value"))))
 			show(summary, path, STR(APPROVAL_MASK));
 		else if (!span_opens(member.value, '{') && !span_opens(member.value, '['))
 			show(summary, path, text_of(&summary->scratch, member.value));
 		else if (depth < DEPTH_MAX)
 			add_members(summary, path, member.value, depth + 1);
+		if ((str_equal_nocase(name, STR("name")) || str_equal_nocase(name, STR("key"))) &&
+		    span_opens(member.value, '"'))
+			hides_value |=
+				mask_hides_field(NULL, text_of(&summary->scratch, member.value));
 	}
 }
 

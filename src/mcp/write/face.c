@@ -220,7 +220,8 @@ static void summarise(struct mcp_call *call)
 	const struct action *action = call->request->policy.action;
 	struct request_input *input = &call->request->input;
 
-	if (!call->own && !(action && action->field_count))
+	if (!call->own && !(action && action->field_count) &&
+	    call->request->policy.settings->preview.requests)
 		input->summary = mcp_write_summary(&call->editor, input->body);
 }
 

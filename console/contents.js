@@ -1,0 +1,66 @@
+/* What an operation sent and received. The gateway masks both, and returns them only to operators. */
+import {h, replace, said, count} from './dom.js';
+import {get} from './api.js';
+
+function lines(text) {
+	return text.split(/\r?\n/).map((line, i) => [i ? '\n' : null, said(line.replaceAll('\t', '    '))]);
+}
+
+function block(label, content) {
+	return h('pre', {class: 'code', tabindex: 0, role: 'region', 'aria-label': label}, content);
+}
+
+function contents(preview, label, firstLine, remark) {
+	const size = count(Number(preview.body_length), 'byte');
+	const notes = [
+		remark,
+		preview.body_omitted ? `The body of ${size} is not shown: ${preview.body_omitted}.` : null,
+		preview.truncated ? `Shortened; the body has ${size}.` : null,
+		JSON.stringify(preview).includes('••••') ? 'Values that look like credentials appear as ••••.' : null,
+	].filter(Boolean);
+
+	return [
+		block(label, [h('b', null, said(firstLine)), preview.body ? ['\n\n', lines(preview.body)] : null]),
+		notes.length ? h('p', {class: 'hint'}, notes.join(' ')) : null,
+		preview.headers.length ? h('details', {class: 'fold'}, h('summary', null, 'Headers'),
+			block(label + ' headers', lines(preview.headers.map(({name, value}) => `${name}: ${value}`).join('\n')))) : null,
+	];
+}
+
+export function requestPreview(operation, context, heading = 'h3') {
+	const preview = operation.request_preview;
+
+	if (!preview) {
+		return operation.state === 'unknown' && context.may('operate') ?
+			h('p', {class: 'hint'}, 'No preview of the request. After a crash, the next retry supplies one, unless previews are turned off.') : null;
+	}
+	return h('section', {class: 'contents'}, h(heading, null, 'What was sent'),
+		contents(preview, 'Request', `${preview.method} ${preview.target}`, preview.source === 'retry' ? 'Taken from an identical retry.' : null));
+}
+
+/* Each read is audited, so it happens only on request. `kept` is the caller's, and keeps it shown across redraws. */
+export function storedResponse(operation, context, kept, heading = 'h3') {
+	const version = `${operation.state} ${operation.response?.digest ?? operation.upstream_status}`;
+
+	if (!context.may('operate') || !(operation.response || operation.upstream_status))
+		return null;
+	if (kept.version === version)
+		return kept.element;
+	const alert = h('p', {class: 'alert', role: 'alert'});
+	const body = h('div', null, h('div', {class: 'buttons'}, h('button', {type: 'button', onclick: load}, 'Show response')),
+		h('p', {class: 'hint'}, 'The audit log records that you viewed it.'), alert);
+
+	async function load() {
+		try {
+			const response = await get(`/api/operations/${encodeURIComponent(operation.id)}/response`);
+
+			replace(body, contents(response, 'Response', `Status ${response.status}`));
+			body.firstChild.focus();
+		} catch (problem) {
+			alert.textContent = problem.message;
+		}
+	}
+	kept.version = version;
+	kept.element = h('section', {class: 'contents'}, h(heading, null, operation.response ? 'Stored response' : 'Last upstream response'), body);
+	return kept.element;
+}
