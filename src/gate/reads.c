@@ -227,6 +227,26 @@ static enum access classify_graphql(struct inspection *inspection)
 	return decode_body(inspection) && body_is_query(inspection) ? ACCESS_READ : ACCESS_WRITE;
 }
 
+bool reads_is_graphql_query(const struct settings *settings, struct exchange *exchange)
+{
+	const struct routed_request routed = {
+		.head = &exchange->request,
+		.body = exchange->body_text,
+		.has_body = true,
+		.is_collected = true,
+	};
+	struct inspection inspection = {.settings = settings, .routed = &routed};
+	bool is_query;
+
+	arena_init(&inspection.mem, settings->limits.request_memory);
+	buf_init(&inspection.decoded, 0);
+	is_query = !reads_has_override(routed.head, &inspection.mem) &&
+		   classify_graphql(&inspection) == ACCESS_READ;
+	buf_fini(&inspection.decoded);
+	arena_fini(&inspection.mem);
+	return is_query;
+}
+
 /* Routes */
 
 const struct settings_upstream *reads_upstream(const struct settings *settings, size_t index)

@@ -40,6 +40,9 @@ bool reads_lists(const struct settings_upstream *upstream, struct str method, st
 /* Is this normalised path a `graphql` route, or could a lenient router take it for one? */
 bool reads_is_graphql(const struct settings_upstream *upstream, struct str path);
 
+/* Is this collected request a GraphQL query and nothing else, whatever its path? */
+bool reads_is_graphql_query(const struct settings *settings, struct exchange *exchange);
+
 /* GET, HEAD or OPTIONS. */
 bool reads_is_safe_method(struct str method);
 

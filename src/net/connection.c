@@ -118,6 +118,7 @@ static void end_connection(struct connection *connection, bool with_reset)
 
 	if (connection->phase == PHASE_CLOSED)
 		return;
+	receipt_note_close(connection);
 	connection->phase = PHASE_CLOSED;
 	connection->exchange = NULL;
 	connection->server->counters.open--;

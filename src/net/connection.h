@@ -10,6 +10,7 @@
 #ifndef NET_CONNECTION_H
 #define NET_CONNECTION_H
 
+#include "net/receipt.h"
 #include "net/server.h"
 #include "net/tls.h"
 
@@ -50,6 +51,7 @@ struct connection {
 	bool is_reading;       /* the socket is watched */
 	bool is_pumping;       /* `in` is being understood: no need to ask for it */
 	bool has_eof;	       /* the client says no more */
+	bool was_reset;	       /* by the client */
 
 	/* writing */
 	struct buf out;	   /* waits for the socket */
@@ -57,6 +59,7 @@ struct connection {
 	uv_write_t write;
 	bool is_writing;   /* a flight is under way */
 	size_t queue_seen; /* bytes the client had not taken when that was last looked at */
+	struct receipt_watch *watch; /* of the last response; or NULL */
 };
 
 /* connection.c: its life. */

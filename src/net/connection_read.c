@@ -29,6 +29,7 @@ static void on_eof(struct connection *connection)
 	bool may_be_whole = connection->phase == PHASE_BODY && connection->in.len;
 
 	connection->has_eof = true;
+	receipt_note_left(connection->exchange);
 	stop_reading(connection);
 	if ((connection->phase != PHASE_ANSWER && !may_be_whole) ||
 	    (connection->exchange && connection->exchange->ends_on_eof))
@@ -98,6 +99,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
 		return;
 	}
 	if (n < 0) {
+		connection->was_reset = n == UV_ECONNRESET;
 		connection_close(connection);
 		return;
 	}

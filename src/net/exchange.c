@@ -113,9 +113,22 @@ void exchange_collect(struct exchange *exchange, size_t max)
 	want_body(exchange, BODY_COLLECT);
 }
 
+void exchange_peek(struct exchange *exchange, size_t max)
+{
+	exchange->peek_max = max;
+	exchange_collect(exchange, SIZE_MAX / 2);
+}
+
 void exchange_stream(struct exchange *exchange)
 {
-	want_body(exchange, BODY_STREAM);
+	if (!exchange->peek_max) {
+		want_body(exchange, BODY_STREAM);
+		return;
+	}
+	require(exchange->body_mode == BODY_COLLECT);
+	exchange->body_mode = BODY_STREAM;
+	exchange->is_collecting = false;
+	exchange_resume(exchange);
 }
 
 void exchange_pause(struct exchange *exchange)
@@ -182,6 +195,19 @@ static void collect_piece(struct exchange *exchange, struct str piece)
 	buf_fini(body);
 }
 
+static void end_peek_if_full(struct exchange *exchange)
+{
+	if (!exchange->peek_max ||
+	    exchange->collecting.len + exchange->discarded <= exchange->peek_max)
+		return;
+	if (exchange->discarded) {
+		exchange_break_body(exchange, &overloaded);
+		return;
+	}
+	exchange->is_paused = true;
+	loop_soon(exchange->loop, &exchange->body_end);
+}
+
 static bool take_piece(struct exchange *exchange, struct str piece)
 {
 	if (!piece.len)
@@ -197,6 +223,7 @@ static bool take_piece(struct exchange *exchange, struct str piece)
 		exchange_break_body(exchange, &overloaded);
 	else
 		collect_piece(exchange, piece);
+	end_peek_if_full(exchange);
 	return exchange->body_mode != BODY_OVER;
 }
 
@@ -237,6 +264,7 @@ static void tell_finished(struct loop_task *task)
 	struct exchange *exchange = list_entry(task, struct exchange, finish);
 	struct connection *connection = exchange->connection;
 
+	receipt_note_sent(exchange);
 	if (connection) {
 		/* The body may have turned bad, or not have ended, since the head was written. */
 		connection->is_last |= !may_persist(exchange);
@@ -278,6 +306,7 @@ void exchange_on_gone(struct exchange *exchange)
 {
 	exchange->connection = NULL;
 	exchange->is_gone = true;
+	receipt_note_left(exchange);
 	if (exchange->body_mode == BODY_COLLECT || exchange->body_mode == BODY_STREAM)
 		exchange_break_body(exchange, &client_left);
 	if (!exchange->is_ended)

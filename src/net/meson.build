@@ -15,4 +15,5 @@ sources += files(
   'exchange.c',
   'listener.c',
   'loop.c',
+  'receipt.c',
   'tls.c')

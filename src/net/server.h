@@ -191,6 +191,11 @@ bool exchange_is_collected(const struct exchange *exchange);
 /* Body. Call at most one of these, from `begin` or later. */
 void exchange_collect(struct exchange *exchange, size_t max);
 void exchange_stream(struct exchange *exchange);
+/*
+ * Collects, but reports `collected` as soon as body_text has more than `max` bytes. Unless that is
+ * the whole body, answer or call exchange_stream() for the rest from there.
+ */
+void exchange_peek(struct exchange *exchange, size_t max);
 void exchange_pause(struct exchange *exchange); /* stream: no more pieces until resumed */
 void exchange_resume(struct exchange *exchange);
 

@@ -126,6 +126,23 @@ bool header_digests_differ(struct str stored, const struct header_check *check,
 	return worst.role != HEADER_IGNORED;
 }
 
+void header_digests_hash(const struct header_check *check, bool with_unknown, struct hasher *hasher)
+{
+	struct str rest = str_from_index(check->digests, 1);
+
+	for (struct entry entry = next_entry(&rest); entry.digest; entry = next_entry(&rest)) {
+		enum header_role role = check->role_of(check->context, entry.name);
+		uint8_t start[] = {(uint8_t)entry.name.kind, (uint8_t)entry.name.text.len};
+
+		if (role == HEADER_IGNORED || (role == HEADER_UNKNOWN && !with_unknown))
+			continue;
+		hasher_add(hasher, start, sizeof(start));
+		for (size_t i = 0; i < entry.name.text.len; i++)
+			hasher_add(hasher, &(char){ascii_lower(entry.name.text.at[i])}, 1);
+		hasher_add(hasher, entry.digest, DIGEST_SIZE);
+	}
+}
+
 unsigned header_digests_flags(struct str digests)
 {
 	return digests.len ? (uint8_t)digests.at[0] : 0;

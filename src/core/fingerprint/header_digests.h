@@ -8,6 +8,7 @@
 #define CORE_HEADER_DIGESTS_H
 
 #include "base/arena.h"
+#include "base/hash.h"
 #include "base/str.h"
 
 enum { HEADER_DIGEST_KEY_SIZE = 16 };
@@ -83,6 +84,10 @@ struct str header_digests_with_flag(struct str digests, enum header_flag flag, s
 /* Is there a difference that matters? `out`, unless NULL, receives the most significant one. */
 bool header_digests_differ(struct str stored, const struct header_check *check,
 			   enum header_purpose purpose, struct header_difference *out);
+
+/* Adds what HEADERS_FOR_REPEAT compares, with or without the headers of unknown role. */
+void header_digests_hash(const struct header_check *check, bool with_unknown,
+			 struct hasher *hasher);
 
 /* Is the operation's response only for a caller who repeats its request? */
 bool header_digests_are_private(struct str stored, const struct header_check *check);

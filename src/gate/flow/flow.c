@@ -36,7 +36,7 @@ static const struct flow_step flow[STEP_COUNT] = {
 					      TO(REPLACE) | TO(QUEUED) | TO(CHECK) | TO(APPROVE) |
 					      TO(REPEAT) | TO(CORRECT) | TO(CLAIM) | TO(ANSWER)),
 	[STEP_CORRECT]   = WAITS(correct,     TO(CLAIM)),
-	[STEP_REPEAT]    = RUNS(repeat,       TO(CLAIM) | TO(ANSWER)),
+	[STEP_REPEAT]    = WAITS(repeat,      TO(CLAIM) | TO(ANSWER)),
 	[STEP_WAIT]      = WAITS(wait,        TO(CLAIM) | TO(ANSWER)),
 	[STEP_FIND_OUT]  = WAITS(find_out,    TO(CLAIM)),
 	[STEP_REPLACE]   = WAITS(replace,     TO(CLAIM) | TO(ANSWER)),
@@ -155,6 +155,8 @@ static void store_answered(struct store_command *command)
 
 enum step request_ask(struct request *request)
 {
+	if (request->command.kind == STORE_CLAIM && request->face->before_claim)
+		request->face->before_claim(request);
 	request->command.mem = request->mem;
 	request->command.done = store_answered;
 	request->command.owner = request;

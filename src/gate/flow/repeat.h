@@ -5,11 +5,23 @@
 #ifndef GATE_FLOW_REPEAT_H
 #define GATE_FLOW_REPEAT_H
 
+#include <stdbool.h>
+
 enum repeat_kind {
 	REPEAT_GUARDED,
 	REPEAT_AFTER_WRITE, /* repeatable on the same connection, once another write has followed */
 	REPEAT_FREE,
+
+	/* HTTP. Its face knows whether a client still waits. */
+	REPEAT_ROUTE_UNDECLARED,
+	REPEAT_ROUTE_REPEATABLE,
+	REPEAT_ROUTE_GUARDED,
 };
+
+static inline bool repeat_is_route(enum repeat_kind kind)
+{
+	return kind >= REPEAT_ROUTE_UNDECLARED;
+}
 
 /* "It" is the earlier operation. */
 enum repeat_fact {
@@ -20,7 +32,8 @@ enum repeat_fact {
 	REPEAT_DELIVERED = 1 << 3, /* a client was sent its result */
 	REPEAT_STALE = 1 << 4,	   /* it ended longer ago than the repeat window */
 	REPEAT_FOLLOWED = 1 << 5,  /* another write came after it */
-	REPEAT_SIMILAR = 1 << 6,   /* it matches only after ignoring timeouts and empty values */
+	REPEAT_SIMILAR = 1 << 6,   /* it matches only without timeouts and empty values, or
+ without unknown headers */
 	REPEAT_ELSEWHERE = 1 << 7, /* it belongs to another scope */
 	REPEAT_UNSCOPED = 1 << 8,  /* it was stored by a release that recorded no scope */
 	REPEAT_SAME_CONNECTION = 1 << 9,
@@ -33,6 +46,11 @@ enum repeat_fact {
 	REPEAT_CONNECTED = 1 << 12, /* the connection that made it is still open */
 	REPEAT_AWAITED = 1 << 13,   /* another request in progress gets its result */
 	REPEAT_UNREAD = 1 << 14,    /* its client may have given up before the result arrived */
+
+	/* for routes only */
+	REPEAT_PARALLEL = 1 << 15, /* it was open and awaited when this request arrived */
+	REPEAT_PROMISED =
+		1 << 16, /* it was queued, and its client told to come back for the result */
 };
 
 enum repeat_verdict {
@@ -42,6 +60,7 @@ enum repeat_verdict {
 	REPEAT_REPLAY, /* return its result */
 	REPEAT_HOLD,   /* possible-repeat */
 	REPEAT_BLOCK,  /* outcome-unknown */
+	REPEAT_BUSY,   /* operation-running */
 };
 
 /* `facts` is a set of enum repeat_fact. Never returns REPEAT_UNDECIDED. */

@@ -15,11 +15,19 @@
 #include "http/sse.h"
 
 struct request_repeat {
-	enum repeat_verdict verdict; /* the latest */
-	unsigned facts;		     /* that led to it: enum repeat_fact */
-	unsigned match_facts;	     /* those that stay as they were when it was matched */
-	bool is_confirmed;	     /* an earlier copy of this confirmation made the operation */
-	bool has_key;		     /* step_repeat_set_key() has run */
+	enum repeat_verdict verdict;  /* the latest */
+	unsigned facts;		      /* that led to it: enum repeat_fact */
+	unsigned match_facts;	      /* those that stay as they were when it was matched */
+	bool is_confirmed;	      /* an earlier copy of this confirmation made the operation */
+	bool has_key;		      /* step_repeat_set_key() has run */
+	struct operation_id earlier;  /* the latest match */
+	struct operation_id parallel; /* the latest that was open and awaited */
+	int64_t paused_ms;	      /* waiting for news of its client */
+
+	/* With input.observes_repeats: the first verdict that was not carried out; or 0. */
+	enum repeat_verdict observed;
+	unsigned observed_facts;
+	struct operation_id observed_id;
 };
 
 struct request_correction {

@@ -240,6 +240,10 @@ static const char *read_token_in_body(struct request *request, enum problem *out
 	const struct json_value *value = body ? json_at(body, pointer) : NULL;
 
 	*out_problem = value ? PROBLEM_KEY_MALFORMED : PROBLEM_KEY_MISSING;
+	if (!value && request->input.has_fallback_token) {
+		request->token = request->input.token;
+		return NULL;
+	}
 	if (!value) {
 		snprintf(request->detail, sizeof(request->detail),
 			 "Send an idempotency key in the request body at %.*s.", STR_ARG(pointer));

@@ -232,6 +232,8 @@ static enum step met_operation(struct request *request)
 
 	if (operation->tenant && operation->tenant != request->input.caller.tenant)
 		return other_tenant(request);
+	if (request->input.keyless && step_repeat_is_due(request))
+		return STEP_REPEAT; /* other headers may make it another write */
 	if (request->is_reuse || !headers_differ(request, HEADERS_FOR_RETRY, &difference)) {
 		if (step_repeat_is_due(request))
 			return STEP_REPEAT;

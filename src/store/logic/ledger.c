@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "store/logic/hold.h"
+#include "store/logic/receipts.h"
 
 bool ledger_look(struct ledger *ledger, struct store_command *command)
 {
@@ -61,7 +62,7 @@ static int claim(struct ledger *ledger, struct store_command *command)
 	bool changes;
 	int result = ledger_claim(ledger, command, false, &changes), r = 0;
 
-	if (command->claim.repeat.match && (result == 0 || result == STORE_EXISTS))
+	if (result == 0 || (result == STORE_EXISTS && command->claim.repeat.match))
 		r = ledger_track(ledger, command, result == 0);
 	return r < 0 ? r : ledger_check_preview(ledger, command, result);
 }
@@ -72,7 +73,9 @@ int ledger_carry_out(struct ledger *ledger, struct store_command *command)
 	case STORE_CLAIM:
 		return claim(ledger, command);
 	case STORE_DELIVERED:
-		return ledger->rows->alias_deliver(ledger, id_op(&command->operation.id));
+		return receipts_store(ledger, command);
+	case STORE_PERMIT:
+		return receipts_permit(ledger, command);
 	case STORE_FIND:
 		return ledger_find(ledger, command, NULL);
 	case STORE_SETTLE:

@@ -7,6 +7,7 @@
  */
 #include "store/logic/ledger.h"
 
+#include "store/logic/receipts.h"
 #include "store/logic/rules.h"
 
 #include <endian.h>
@@ -19,14 +20,33 @@ static void add_number(struct hasher *hasher, int64_t number)
 	hasher_add(hasher, &bytes, sizeof(bytes));
 }
 
+static bool is_set(const struct hash *hash)
+{
+	return !hash_equal(hash, &(struct hash){0});
+}
+
+static bool given_alias(const struct store_digests *digests, enum alias_kind kind, struct hash *out)
+{
+	if (kind == ALIAS_CALL || kind == ALIAS_GROUP)
+		return false;
+	if (kind == ALIAS_SCOPE)
+		*out = digests->upstream;
+	else
+		*out = kind == ALIAS_SIMILAR ? digests->exact : digests->variant;
+	return is_set(out);
+}
+
 bool claim_alias(const struct store_command *command, enum alias_kind kind, struct hash *out)
 {
 	const struct store_operation *operation = &command->operation;
 	const struct store_repeat *repeat = &command->claim.repeat;
-	bool has_similar = !hash_equal(&repeat->similar, &(struct hash){0});
+	bool has_similar = is_set(&repeat->similar);
 	struct hasher hasher;
 
-	if ((kind == ALIAS_CALL && !repeat->call_id.len) || (kind == ALIAS_GROUP && !repeat->group))
+	if (is_set(&repeat->digests.upstream))
+		return given_alias(&repeat->digests, kind, out);
+	if (!repeat->match || (kind == ALIAS_CALL && !repeat->call_id.len) ||
+	    (kind == ALIAS_GROUP && !repeat->group))
 		return false;
 	hasher_init(&hasher);
 	if (kind == ALIAS_IDENTICAL || kind == ALIAS_CALL) {
@@ -107,22 +127,30 @@ static int match_content(struct ledger *ledger, struct store_command *command,
 	if (*out_record && operation_is_terminal((*out_record)->state) && alias.delivered_ms &&
 	    now_ms - alias.delivered_ms >= repeat->window_ms)
 		*out_record = NULL;
-	if (*out_record)
+	if (!*out_record)
+		return r;
+	r = receipts_find_permit(ledger, &(*out_record)->id);
+	if (r == STORE_ABSENT)
 		command->claim.earlier.found_by = found_by;
-	return r;
+	else
+		*out_record = NULL;
+	return r < 0 ? r : 0;
 }
 
 static int match_twin(struct ledger *ledger, struct store_command *command, int64_t now_ms,
 		      struct store_operation **out_record)
 {
-	struct ledger_alias call;
+	struct ledger_alias call, exact = {0};
 	int r = read_alias(ledger, command, ALIAS_CALL, &call);
 
 	if (r == 0 && call.op && !is_elsewhere(command, &call))
 		return ledger_read(ledger, call.op, command->mem, out_record);
 	if (r == 0)
 		r = match_content(ledger, command, FOUND_IN_SCOPE, now_ms, out_record);
-	if (r == 0 && !*out_record)
+	/* Headers that were seen before do not vary with each attempt. */
+	if (r == 0 && !*out_record && is_set(&command->claim.repeat.digests.exact))
+		r = read_alias(ledger, command, ALIAS_SIMILAR, &exact);
+	if (r == 0 && !*out_record && !exact.op)
 		r = match_content(ledger, command, FOUND_ANYWHERE, now_ms, out_record);
 	return r;
 }
@@ -197,7 +225,12 @@ static int check_followed(struct ledger *ledger, struct store_command *command,
 	struct ledger_alias alias;
 	int r = read_alias(ledger, command, kind, &alias);
 
-	if (r < 0 || alias.op == id_op(&record->id))
+	/* With digests, `scope` is the time of the last write that had no claim. */
+	if (is_set(&command->claim.repeat.digests.upstream) && alias.scope)
+		command->claim.earlier.is_followed =
+			!record->is_dispatched ||
+			(record->sent_ms && alias.scope > record->sent_ms);
+	if (r < 0 || alias.op == id_op(&record->id) || command->claim.earlier.is_followed)
 		return r;
 	if (kind == ALIAS_SCOPE && !record->is_dispatched)
 		r = STORE_ABSENT; /* any other write is a later one */
@@ -227,6 +260,8 @@ static int describe_earlier(struct ledger *ledger, struct store_command *command
 	earlier->connection = alias.connection;
 	earlier->is_delivered = !alias.op || alias.delivered_ms;
 	earlier->age_ms = ledger->now_ms - record->updated_ms;
+	if (r == 0 && is_set(&command->claim.repeat.digests.exact))
+		r = receipts_attend(ledger, command, &alias);
 	if (r < 0 || !earlier->found_by)
 		return r;
 	r = check_followed(ledger, command, ALIAS_SCOPE);
@@ -241,10 +276,11 @@ static int describe_earlier(struct ledger *ledger, struct store_command *command
 static int put_alias(struct ledger *ledger, const struct store_command *command,
 		     enum alias_kind kind)
 {
+	const struct store_repeat *repeat = &command->claim.repeat;
 	const struct ledger_alias alias = {
 		.op = id_op(&command->record->id),
-		.scope = command->claim.repeat.scope,
-		.connection = command->claim.repeat.connection,
+		.scope = repeat->scope,
+		.connection = repeat->waiter ? receipts_first_waiter(command) : repeat->connection,
 	};
 	struct hash hash;
 

@@ -23,5 +23,6 @@ sources += files(
   'ledger_rules.c',
   'ledger_seal.c',
   'ledger_sweep.c',
+  'receipts.c',
   'rules.c',
   'sharing.c')

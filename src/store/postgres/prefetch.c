@@ -59,11 +59,23 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 	want_rules(pg, &command->claim.rules);
 	if (command->claim.legacy_rules)
 		want_rules(pg, command->claim.legacy_rules);
-	for (enum alias_kind kind = 0; command->claim.repeat.match && kind < ALIAS_KINDS; kind++) {
+	for (enum alias_kind kind = 0; kind < ALIAS_KINDS; kind++) {
 		union pg_key alias;
 
 		if (claim_alias(command, kind, &alias.hash))
 			pg_want(pg, TABLE_ALIAS, alias, true);
+	}
+}
+
+static void want_receipt(struct pg_ledger *pg, const struct store_receipt *receipt, int64_t op)
+{
+	if (receipt->kind == STORE_RECEIPT_BYPASS) {
+		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests.upstream}, true);
+	} else if (receipt->waiter) {
+		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests.exact}, true);
+		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests.variant}, true);
+	} else {
+		pg_want(pg, TABLE_OPERATION, pg_number(op), true);
 	}
 }
 
@@ -94,8 +106,11 @@ void pg_want_command(struct pg_ledger *pg, const struct store_command *command)
 	case STORE_AMEND:
 	case STORE_PREVIEW:
 	case STORE_POSTPONE:
-	case STORE_DELIVERED:
+	case STORE_PERMIT:
 		pg_want(pg, TABLE_OPERATION, pg_number(op), true);
+		break;
+	case STORE_DELIVERED:
+		want_receipt(pg, &command->receipt, op);
 		break;
 	default:
 		if (op)

@@ -1,0 +1,40 @@
+/*
+ * Finds out whether a client received its response.
+ *
+ * A successful write only shows that the kernel took the bytes. TCP tells more: a client that
+ * closed before they arrived never acknowledges them, and one that closes without reading them
+ * resets the connection. So a connection is watched until its next request, or for a short time.
+ */
+#ifndef NET_RECEIPT_H
+#define NET_RECEIPT_H
+
+#include "net/server.h"
+
+enum receipt {
+	RECEIPT_READ,	/* nothing suggests otherwise */
+	RECEIPT_RESET,	/* it arrived, then came a reset: some peers always close that way */
+	RECEIPT_CLOSED, /* the client closed its side first, but may still be reading */
+	RECEIPT_MISSED,
+};
+
+/* Set exchange->watch before answering. The callbacks must not use the exchange. */
+struct receipt_watch {
+	/* The client closed its side before the end of the response. May come more than once. */
+	void (*on_left)(struct receipt_watch *watch);
+	/* Once, just before the exchange's `finished`. */
+	void (*on_sent)(struct receipt_watch *watch, enum receipt receipt);
+	/* The last call, possibly much later. Anything but RECEIPT_READ corrects on_sent. */
+	void (*on_end)(struct receipt_watch *watch, enum receipt receipt);
+	int64_t until_ms; /* the connection's */
+};
+
+/* Has the client closed its side of the connection, or gone? */
+bool receipt_has_left(const struct exchange *exchange);
+
+/* For the connection's own use. All do nothing without a watch. */
+void receipt_note_left(struct exchange *exchange);
+void receipt_note_sent(struct exchange *exchange);
+void receipt_note_next_request(struct connection *connection);
+void receipt_note_close(struct connection *connection);
+
+#endif
