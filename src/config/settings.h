@@ -51,6 +51,11 @@ enum {
 /* `forever`: a thousand years of milliseconds, so that adding it to a time is still a time. */
 #define SETTINGS_FOREVER_MS INT64_C(31536000000000)
 
+struct text_list {
+	struct str *texts;
+	size_t count;
+};
+
 /* Where a listener binds. */
 struct settings_address {
 	struct str text;  /* as it is shown: "127.0.0.1:8080", "[::1]:8080" */
@@ -144,8 +149,13 @@ struct settings_upstream {
 	struct str proxy;  /* URL of the egress proxy, may hold a password; empty: direct */
 	int without_token; /* enum without_token */
 	struct currency_digits currency_digits;
-	struct str profile; /* its name or file; empty: none */
-	int client_mode;    /* enum client_mode; already resolved against the top level */
+
+	/* counterfoil run; see config/hosts.h */
+	struct text_list hosts; /* whose requests are intercepted and sent to `url` */
+	bool is_implicit;	/* a run added it; no file declares it */
+	int64_t egress;		/* with is_implicit and no profile: which runs may use it */
+	struct str profile;	/* its name or file; empty: none */
+	int client_mode;	/* enum client_mode; already resolved against the top level */
 	struct route_list reads, graphql, websockets; /* in addition to the top-level ones */
 };
 
@@ -178,11 +188,6 @@ enum settings_undeclared {
 struct settings_pattern {
 	struct matcher matcher;
 	struct settings_pattern *next;
-};
-
-struct text_list {
-	struct str *texts;
-	size_t count;
 };
 
 /* Accounts from tokens that somebody else issues (accounts.from: jwt). */
@@ -378,6 +383,11 @@ struct settings {
 	struct arena mem; /* every string and array above */
 };
 
+/* An upstream that `counterfoil run --profile` adds. */
+struct settings_run_upstream {
+	const char *name, *profile, *url;
+};
+
 /* Options of the command line, which win over the file. NULL: not given. */
 struct settings_override {
 	const char *listen;   /* --listen */
@@ -387,6 +397,8 @@ struct settings_override {
 	const char *data;     /* --data */
 	const char *store;    /* --store */
 	bool is_background;   /* --background: no data listener, so no upstream is needed */
+	const struct settings_run_upstream *run_upstreams;
+	size_t run_upstream_count;
 };
 
 /* One thing that is wrong. All strings end in NUL and live as long as the report. */

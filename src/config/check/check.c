@@ -8,6 +8,7 @@
 #include "config/settings/table.h"
 
 #include "base/err.h"
+#include "config/hosts.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -321,6 +322,7 @@ int check_settings(struct reading *reading)
 	check_pair(reading, "admin_tls");
 	check_default_upstream(reading);
 	check_loops(reading);
+	check_hosts(reading);
 	check_statuses(reading, node_at(reading->root, "statuses"), &reading->settings->statuses);
 	check_outbox(reading);
 	check_master_key(reading);

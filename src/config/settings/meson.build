@@ -5,6 +5,7 @@ sources += files(
   'example.c',
   'expand.c',
   'file.c',
+  'hosts.c',
   'inherit.c',
   'mcp.c',
   'mcp_approve.c',

@@ -20,6 +20,14 @@ const struct setting setting_upstream_rows[] = {
 	 .help = "API profile that supplies this upstream's settings and actions: a name from "
 		 "`counterfoil config profiles`, or the path of a file. Your own settings override "
 		 "the profile's, and null removes one."},
+	{.name = UPSTREAM_PREFIX "hosts",
+	 .kind = KIND_STRINGS,
+	 .at = IN_UPSTREAM(hosts),
+	 .example = "[api.example.com]",
+	 .help = "Hosts that `counterfoil run` intercepts and sends to this upstream's url. A name "
+		 "without a port covers 443, 80 and the port of url. With a profile, the default "
+		 "is "
+		 "the host of url."},
 	{.name = UPSTREAM_PREFIX "timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(timeout_ms),

@@ -1,0 +1,49 @@
+/* The hosts that `counterfoil run` intercepts, and the upstreams that they lead to. */
+#ifndef CONFIG_HOSTS_H
+#define CONFIG_HOSTS_H
+
+#include "config/settings.h"
+
+enum {
+	HOST_NAME_SIZE = 256,
+	HOST_TEXT_SIZE = HOST_NAME_SIZE + 16, /* with a scheme, brackets and a port */
+};
+
+/* In canonical form, so that names compare with strcmp(). */
+struct host {
+	char name[HOST_NAME_SIZE]; /* lower case, without brackets or a final dot */
+	uint16_t port;		   /* 0: none was given */
+};
+
+/* Reads NAME, NAME:PORT, an IPv4 or IPv6 address, or [IPv6]:PORT. False: it is none of these. */
+bool host_read(struct str text, struct host *out);
+
+/* The host and port of a URL. */
+struct host host_of_url(const struct settings_url *url);
+
+/* Writes it as host_read() reads it, leaving out `usual_port`. Returns `out`. */
+const char *host_write(const struct host *host, uint16_t usual_port, char out[HOST_TEXT_SIZE]);
+
+static inline bool host_equal(const struct host *a, const struct host *b)
+{
+	return a->port == b->port && strcmp(a->name, b->name) == 0;
+}
+
+enum { UPSTREAM_HOSTS_PER_ENTRY = 3 };
+
+/*
+ * The names and ports that entry `index` of an upstream's `hosts` stands for. An entry without a
+ * port stands for 443, 80 and the port of the upstream's URL. Returns how many; 0 past the end.
+ */
+size_t upstream_hosts_at(const struct settings_upstream *upstream, size_t index,
+			 struct host out[UPSTREAM_HOSTS_PER_ENTRY]);
+
+/* Whether its `hosts` include this name and port. */
+bool upstream_lists_host(const struct settings_upstream *upstream, const struct host *host);
+
+struct reading;
+
+/* While loading: reports invalid entries, and hosts that lead to two upstreams. */
+void check_hosts(struct reading *reading);
+
+#endif

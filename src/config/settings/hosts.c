@@ -1,0 +1,148 @@
+/* Reads host names, and checks `upstreams.NAME.hosts` (see hosts.h). */
+#include "config/hosts.h"
+
+#include "config/settings/table.h"
+#include "config/settings/values.h"
+
+#include <arpa/inet.h>
+
+enum { URL_MEMORY = 16 * 1024 };
+
+struct host host_of_url(const struct settings_url *url)
+{
+	struct host host = {.port = url->port};
+	struct str name = url->host;
+	struct in6_addr address;
+
+	if (name.len && name.at[name.len - 1] == '.')
+		name.len--;
+	snprintf(host.name, sizeof(host.name), "%.*s", STR_ARG(name));
+	if (inet_pton(AF_INET6, host.name, &address) == 1)
+		inet_ntop(AF_INET6, &address, host.name, sizeof(host.name));
+	return host;
+}
+
+static bool has_port(struct str text)
+{
+	size_t bracket = str_find(text, ']');
+
+	return bracket < text.len ? bracket + 1 < text.len : str_find(text, ':') < text.len;
+}
+
+bool host_read(struct str text, struct host *out)
+{
+	struct str after_colon = str_from_index(text, str_find(text, ':') + 1);
+	bool is_bare_ipv6 =
+		!str_starts_with(text, STR("[")) && str_find(after_colon, ':') < after_colon.len;
+	char written[HOST_TEXT_SIZE];
+	struct value_refusal unused;
+	struct settings_url url;
+	struct arena mem;
+	bool is_valid;
+
+	if (!value_is_url_text(text) || str_find(text, '/') < text.len ||
+	    snprintf(written, sizeof(written), is_bare_ipv6 ? "http://[%.*s]" : "http://%.*s",
+		     STR_ARG(text)) >= (int)sizeof(written))
+		return false;
+	arena_init(&mem, URL_MEMORY);
+	is_valid = value_url(str_from(written), &mem, &url, &unused) == 0;
+	if (is_valid) {
+		*out = host_of_url(&url);
+		if (is_bare_ipv6 || !has_port(text))
+			out->port = 0;
+	}
+	arena_fini(&mem);
+	return is_valid;
+}
+
+const char *host_write(const struct host *host, uint16_t usual_port, char out[HOST_TEXT_SIZE])
+{
+	int len =
+		snprintf(out, HOST_TEXT_SIZE, strchr(host->name, ':') ? "[%s]" : "%s", host->name);
+
+	if (host->port && host->port != usual_port)
+		snprintf(out + len, HOST_TEXT_SIZE - (size_t)len, ":%u", (unsigned)host->port);
+	return out;
+}
+
+size_t upstream_hosts_at(const struct settings_upstream *upstream, size_t index,
+			 struct host out[UPSTREAM_HOSTS_PER_ENTRY])
+{
+	const uint16_t ports[UPSTREAM_HOSTS_PER_ENTRY] = {443, 80, upstream->url.port};
+	struct host host;
+
+	if (index >= upstream->hosts.count || !host_read(upstream->hosts.texts[index], &host))
+		return 0;
+	for (size_t i = 0; i < UPSTREAM_HOSTS_PER_ENTRY; i++) {
+		out[i] = host;
+		out[i].port = host.port ? host.port : ports[i];
+	}
+	return host.port ? 1 : UPSTREAM_HOSTS_PER_ENTRY;
+}
+
+bool upstream_lists_host(const struct settings_upstream *upstream, const struct host *host)
+{
+	struct host listed[UPSTREAM_HOSTS_PER_ENTRY];
+	size_t count;
+
+	for (size_t i = 0; (count = upstream_hosts_at(upstream, i, listed)); i++) {
+		while (count--) {
+			if (host_equal(&listed[count], host))
+				return true;
+		}
+	}
+	return false;
+}
+
+/* An upstream before `index` that lists one of these hosts; NULL if there is none. */
+static const char *listed_earlier(const struct settings *settings, size_t index,
+				  const struct host *hosts, size_t count)
+{
+	for (size_t i = 0; i < index; i++) {
+		for (size_t j = 0; j < count; j++) {
+			if (upstream_lists_host(&settings->upstreams[i], &hosts[j]))
+				return settings->upstreams[i].name.at;
+		}
+	}
+	return NULL;
+}
+
+static void check_entry(struct reading *reading, size_t index, size_t entry, struct place place)
+{
+	const struct settings_upstream *upstream = &reading->settings->upstreams[index];
+	struct host hosts[UPSTREAM_HOSTS_PER_ENTRY];
+	size_t count = upstream_hosts_at(upstream, entry, hosts);
+	const char *other = listed_earlier(reading->settings, index, hosts, count);
+	char shown[QUOTE_SIZE];
+
+	quote(shown, upstream->hosts.texts[entry]);
+	if (!count)
+		report_add(reading->report, place,
+			   "write a name or an IP address with an optional port, such as "
+			   "api.example.com or 10.0.0.7:8443, without a scheme or wildcard",
+			   "hosts lists `%s`, which is not a host", shown);
+	else if (other)
+		report_add(reading->report, place, "list it once, or give each entry its own port",
+			   "hosts lists `%s`, which already leads to the upstream %s", shown,
+			   other);
+}
+
+void check_hosts(struct reading *reading)
+{
+	const struct node *upstreams = node_at(reading->root, "upstreams");
+
+	for (size_t i = 0; i < reading->settings->upstream_count; i++) {
+		const struct settings_upstream *upstream = &reading->settings->upstreams[i];
+		const struct node *list =
+			upstream->hosts.count
+				? node_at(node_key(upstreams, upstream->name)->value, "hosts")
+				: NULL;
+		size_t entry = 0;
+
+		if (!list || list->is_refused)
+			continue;
+		for (const struct node *item = list->first; item && entry < upstream->hosts.count;
+		     item = item->next)
+			check_entry(reading, i, entry++, item->place);
+	}
+}
