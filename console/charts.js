@@ -49,7 +49,8 @@ function round(most) {
 }
 
 export function outcomeChart(columns) {
-	const width = 720, height = 180, left = 56, bottom = 24, top = 12;
+	/* Drawn at a phone's own width, since scaling it down would shrink the labels. */
+	const width = Math.min(720, document.documentElement.clientWidth - 72), height = 180, left = 44, bottom = 22, top = 8;
 	const most = round(Math.max(1, ...columns.map((column) => column.counts.reduce((a, b) => a + b, 0))));
 	const step = (width - left) / columns.length;
 	const y = (n) => top + (height - top - bottom) * (1 - n / most);

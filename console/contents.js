@@ -16,7 +16,7 @@ function contents(preview, label, firstLine, remark) {
 		remark,
 		preview.body_omitted ? `The body of ${size} is not shown: ${preview.body_omitted}.` : null,
 		preview.truncated ? `Shortened; the body has ${size}.` : null,
-		JSON.stringify(preview).includes('••••') ? 'Values that look like credentials appear as ••••.' : null,
+		JSON.stringify(preview).includes('••••') ? '•••• hides a possible credential.' : null,
 	].filter(Boolean);
 
 	return [

@@ -32,6 +32,7 @@ fuzz_targets = [
   'multipart',
   'note',
   'path',
+  'preview',
   'query',
   'reference',
   'response',

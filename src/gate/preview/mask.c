@@ -158,6 +158,14 @@ static bool take_private_key(struct scan *scan)
 	return true;
 }
 
+static bool take_card(struct scan *scan)
+{
+	size_t length = token_shape_card(scan->rest);
+
+	hide(scan, length);
+	return length > 0;
+}
+
 /* scheme://user:password@host */
 static bool take_userinfo(struct scan *scan)
 {
@@ -231,11 +239,11 @@ static bool take_assignment(struct scan *scan, struct str word)
 	return true;
 }
 
-/* Bearer value, and --password value */
+/* Bearer value, --password value and PASSWORD 'value' */
 static bool take_argument(struct scan *scan, struct str word)
 {
 	struct str after = str_from_index(scan->rest, word.len), value = str_from_index(after, 1);
-	bool is_option = str_starts_with(word, STR("--"));
+	bool is_option = str_starts_with(word, STR("--")) || span_of(str_cut(value, 1), "\"'");
 
 	if (!str_starts_with(after, STR(" ")) ||
 	    !(is_option ? mask_hides_field(scan->action, word) && !token_shape_matches(word)
@@ -288,14 +296,13 @@ static void scan_text(struct scan *scan, struct str text)
 {
 	scan->rest = text;
 	while (scan->rest.len && !scan->is_cut) {
-		struct str word = str_of(scan->rest.at, word_length(scan->rest));
-		size_t card = token_shape_card(scan->rest);
+		struct str word;
 
-		if (take_private_key(scan) || take_userinfo(scan) || take_element(scan))
+		if (take_private_key(scan) || take_userinfo(scan) || take_element(scan) ||
+		    take_card(scan))
 			continue;
-		if (card)
-			hide(scan, card);
-		else if (!word.len)
+		word = str_of(scan->rest.at, word_length(scan->rest));
+		if (!word.len)
 			keep(scan, character_length(scan->rest));
 		else if (!take_assignment(scan, word) && !take_argument(scan, word))
 			take_word(scan, word);

@@ -6,6 +6,8 @@ foreach file : [
     'caller/test_name_cache.c',
     'flow/test_face.c',
     'flow/test_repeat.c',
+    'notify/test_triage.c',
+    'preview/test_mask.c',
     'test_waiting.c',
     'test_headers.c',
     'test_query.c',

@@ -1,0 +1,38 @@
+/* Fuzzes request previews: any request gives a bounded JSON object. Input: target, headers, body.
+ */
+#include "base/err.h"
+#include "gate/preview/preview.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
+
+static struct str take_until(struct str *rest, struct str end)
+{
+	const char *at = rest->len ? memmem(rest->at, rest->len, end.at, end.len) : NULL;
+	struct str taken = str_of(rest->at, at ? (size_t)(at - rest->at) + end.len : 0);
+
+	*rest = str_from_index(*rest, taken.len);
+	return taken;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
+{
+	static const struct settings settings;
+	struct store_request request = {.method = STR("POST"),
+					.body = str_of((const char *)bytes, size)};
+	struct json_value *value;
+	struct json_error error;
+	struct arena mem;
+	struct buf out;
+
+	request.target = take_until(&request.body, STR("\n"));
+	request.headers = take_until(&request.body, STR("\r\n\r\n"));
+	buf_init(&out, PREVIEW_MAX);
+	arena_init(&mem, INT32_MAX);
+	preview_request(&settings, NULL, &request, "request", &out);
+	require(!out.is_spoiled);
+	require(json_read(buf_str(&out), &json_limits_default, &mem, &value, &error) == 0);
+	require(json_member(value, STR("truncated")));
+	arena_fini(&mem);
+	buf_fini(&out);
+	return 0;
+}
