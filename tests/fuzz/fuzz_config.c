@@ -65,8 +65,8 @@ static void expect_rules(const struct action *action)
 	}
 	if (action->opens_budget.is_declared)
 		require(action->opens_budget.id.len > 1 && action->opens_budget.amount.len > 1);
-	for (size_t i = 0; i < action->response.failed_when_count; i++)
-		require(action->response.failed_when[i].pointer.at);
+	for (size_t i = 0; i < action->response.failed_when.count; i++)
+		require(action->response.failed_when.items[i].pointer.at);
 	require(!action->downstream_key.header.len || !action->downstream_key.field.len);
 	require(action->lookup.get.len == 0 || action->unique.count > 0);
 	require(!action->is_natural || (action->unique.count + action->lock.count == 0 &&

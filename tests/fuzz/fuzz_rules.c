@@ -38,8 +38,7 @@ static const struct action action = {
 	.lock = {.on = &part, .count = 1},
 	.response = {.reference = {"/id", 3},
 		     .resource = {"/data/0/url", 11},
-		     .failed_when = &condition,
-		     .failed_when_count = 1},
+		     .failed_when = {&condition, 1}},
 	.opens_budget = {.is_declared = true, .id = {"", 0}},
 };
 

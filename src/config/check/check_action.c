@@ -149,6 +149,9 @@ static void check_token(struct reading *reading, struct action_draft *draft)
 			   "needs no idempotency key");
 		return;
 	}
+	if (draft->token_from == DRAFT_BODY && draft_gives(draft, "token.header"))
+		report_add(reading->report, draft_place(draft, "token.header"),
+			   "remove one of them", "token.header cannot be combined with from: body");
 	if (draft_is_refused(draft, "token.from") || draft_is_refused(draft, "token"))
 		return;
 	if (draft->token_from == DRAFT_BODY)
@@ -177,7 +180,7 @@ static void check_headers(struct reading *reading, struct action_draft *draft)
 static void check_summary_name(struct reading *reading, struct action_draft *draft, struct str name)
 {
 	const struct action *action = &draft->action;
-	const struct action_field *field = action_field(action->fields, action->field_count, name);
+	const struct action_field *field = action_summary_field(action, name);
 	char shown[QUOTE_SIZE];
 	size_t unused;
 
@@ -233,6 +236,7 @@ static void check_routes(struct reading *reading, const struct action_draft *lat
 
 		if (other->route.pattern.len == 0 || !str_equal(other->method, action->method) ||
 		    !route_overlaps(&other->route, &action->route) ||
+		    !str_equal(other->mutation, action->mutation) ||
 		    are_kept_apart(reading->settings, other, action))
 			continue;
 		place = draft_place(draft, "route");
@@ -270,6 +274,22 @@ static bool has_rules(const struct action_draft *draft)
 	return false;
 }
 
+/* An invalid request must not become a way around a rule or an allow-list. */
+static bool may_forward_invalid(const struct reading *reading, const struct action_draft *draft)
+{
+	static const char *const rules[] = {"unique", "lock",  "budget",   "opens_budget", "lookup",
+					    "job",    "inbox", "approval", "headers",	   "tool"};
+	const struct action *action = &draft->action;
+
+	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
+		if (draft_gives(draft, rules[i]))
+			return false;
+	}
+	return draft->if_invalid == DRAFT_INVALID_FORWARD && draft->rules.dispatch == DRAFT_SYNC &&
+	       action->without_token != WITHOUT_TOKEN_REFUSE &&
+	       reading->settings->undeclared != SETTINGS_UNDECLARED_DENY;
+}
+
 static void put_together(struct action_draft *draft)
 {
 	struct action *action = &draft->action;
@@ -278,6 +298,7 @@ static void put_together(struct action_draft *draft)
 	action->field_count = draft->fields.count;
 	action->has_fields = draft_gives(draft, "fields");
 	action->keeps_unknown = draft->unknown_fields == DRAFT_KEEP;
+	action->is_token_scoped = draft->token_scope == DRAFT_PER_ACTION;
 	action->has_rules = has_rules(draft);
 	/* A rule holds only if the gateway and the upstream read the same values. */
 	if (action->has_rules)
@@ -289,8 +310,11 @@ static int check_action(struct reading *reading, struct action_draft *draft)
 	int r;
 
 	put_together(draft);
+	draft->action.forwards_invalid = may_forward_invalid(reading, draft);
 	find_upstream(reading, draft);
 	r = check_tool(reading, draft);
+	if (r == 0)
+		r = check_mutation(reading, draft);
 	if (r != 0)
 		return r;
 	check_own_paths(reading, draft);

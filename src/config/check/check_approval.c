@@ -277,8 +277,7 @@ static void check_summary(struct reading *reading, const struct action_draft *dr
 	if (draft_is_refused(draft, "fields") || draft_is_refused(draft, "route"))
 		return;
 	while (template_next(&rest, &literal, &name)) {
-		const struct action_field *field =
-			action_field(action->fields, action->field_count, name);
+		const struct action_field *field = action_summary_field(action, name);
 
 		if (!name.len)
 			continue;

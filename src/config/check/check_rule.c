@@ -232,8 +232,13 @@ static int check_opens_budget(struct reading *reading, struct action_draft *draf
 /* What is said of answers needs a part of one, and answers that are kept. */
 static void check_answers(struct reading *reading, const struct action_draft *draft)
 {
-	static const char *const keys[] = {"response.reference", "response.resource",
-					   "opens_budget.id", "failed_when", "job"};
+	static const char *const keys[] = {"response.reference",
+					   "response.resource",
+					   "opens_budget.id",
+					   "failed_when",
+					   "unknown_when",
+					   "exists_when",
+					   "job"};
 	bool is_none_kept =
 		!draft->action.max_response && reading->settings->limits.max_response == 0;
 

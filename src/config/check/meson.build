@@ -10,6 +10,7 @@ sources += files(
   'check_inbox.c',
   'check_inquiry.c',
   'check_job.c',
+  'check_mutation.c',
   'check_marker.c',
   'check_notify.c',
   'check_part.c',

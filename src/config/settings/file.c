@@ -387,7 +387,6 @@ static const char *section_words(const char *section)
 	} owners[] = {
 		{"upstreams.*", "an upstream"},
 		{"actions.*.fields.*", "a field"},
-		{"actions.*.failed_when.*", "failed_when"},
 		{"actions.*.approval.when.*", "approval.when"},
 		{"actions.*", "an action"},
 		{"mcp_servers.*", "an MCP server"},
@@ -420,7 +419,8 @@ static void report_unknown(struct reading *reading, const char *section, const s
 		snprintf(mend, sizeof(mend),
 			 "remove it; `counterfoil config example` shows every setting");
 	report_add(reading->report, key->place, mend, "unknown setting `%s`%s%s",
-		   quote(shown, key->text), section[0] ? " in " : "", section_words(section));
+		   quote(shown, key->text), section[0] ? " in " : "",
+		   reading->conditions ? reading->conditions : section_words(section));
 }
 
 bool read_is_duplicate(struct reading *reading, const struct node *map, const struct node *key)

@@ -20,6 +20,7 @@ sources += files(
   'table_actions.c',
   'table_lookup.c',
   'table_markers.c',
+  'table_matching.c',
   'table_mcp.c',
   'table_upstreams.c',
   'value_json.c',

@@ -178,6 +178,9 @@ static int put_choices(struct reading *reading, const struct node *map,
 	if (in && node_key(map, STR("is")))
 		report_add(reading->report, in->place, "list all the values under `in`",
 			   "the condition has both `is` and `in`");
+	if (draft->contains.len && (in || node_key(map, STR("is"))))
+		report_add(reading->report, node_at(map, "contains")->place, "write two conditions",
+			   "`contains` cannot be combined with `is` or `in`");
 	if (draft->is) {
 		draft->in.values =
 			arena_alloc(&reading->settings->mem, sizeof(const struct json_value *));
@@ -193,6 +196,7 @@ static int put_choices(struct reading *reading, const struct node *map,
 	if (values_resolve(reading, node_at(map, draft->is ? "is" : "in"), NULL, &draft->in) != 0)
 		return FAIL_MEMORY;
 	condition->pointer = draft->at;
+	condition->contains = draft->contains;
 	condition->choices = draft->in.values;
 	condition->choice_count = draft->in.count;
 	return 0;
@@ -216,7 +220,7 @@ static int read_condition(struct reading *reading, struct node *map,
 }
 
 static int read_conditions(struct reading *reading, const struct setting *setting,
-			   struct rule_response *response, const struct node *list)
+			   struct rule_conditions *member, const struct node *list)
 {
 	struct rule_condition *conditions =
 		arena_zalloc(&reading->settings->mem, (list->count + 1) * sizeof(*conditions));
@@ -228,18 +232,19 @@ static int read_conditions(struct reading *reading, const struct setting *settin
 		value_report(reading, setting, list->place,
 			     "list 1 to 16 conditions, such as [{at: /status, is: failed}]",
 			     list->count == 0 ? "is empty" : "has too many items");
+	reading->conditions = setting_short_name(setting);
 	for (struct node *item = list->first; r == 0 && item; item = item->next) {
 		if (item->is_refused)
 			continue;
 		if (item->kind == NODE_MAP)
-			r = read_condition(reading, item,
-					   &conditions[response->failed_when_count++]);
+			r = read_condition(reading, item, &conditions[member->count++]);
 		else
 			value_report(reading, setting, item->place,
 				     "use a mapping such as {at: /status, is: failed}",
 				     "has an item that is not a condition");
 	}
-	response->failed_when = conditions;
+	reading->conditions = NULL;
+	member->items = conditions;
 	return r;
 }
 

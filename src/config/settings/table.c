@@ -703,6 +703,7 @@ const struct setting *setting_at(size_t index)
 		{general_rows, sizeof(general_rows) / sizeof(general_rows[0])},
 		{setting_action_rows, setting_action_row_count},
 		{setting_marker_rows, setting_marker_row_count},
+		{setting_matching_rows, setting_matching_row_count},
 		{setting_mcp_rows, setting_mcp_row_count},
 	};
 

@@ -41,7 +41,7 @@ enum setting_kind {
 	KIND_MEMBER,	 /* struct str: the name of a member of the body */
 	KIND_ANSWER,	 /* struct str: a JSON pointer into an answer; "" is the whole */
 	KIND_QUESTION,	 /* struct str: path and query, with {names} */
-	KIND_CONDITIONS, /* struct rule_response: its failed_when */
+	KIND_CONDITIONS, /* struct rule_conditions */
 	KIND_SECRET,	 /* struct str: the name of a secret */
 	KIND_CREDENTIAL_HEADER, /* struct str: the name of the header that takes a credential */
 	KIND_WORDS,		/* struct text_list */
@@ -89,6 +89,8 @@ extern const struct setting setting_action_rows[];
 extern const size_t setting_action_row_count;
 extern const struct setting setting_marker_rows[];
 extern const size_t setting_marker_row_count;
+extern const struct setting setting_matching_rows[];
+extern const size_t setting_matching_row_count;
 extern const struct setting setting_mcp_rows[];
 extern const size_t setting_mcp_row_count;
 
@@ -198,11 +200,15 @@ struct action_draft {
 	struct field_list fields;
 	int unknown_fields; /* enum draft_unknown */
 	int token_from;	    /* enum draft_token */
+	int token_scope;    /* enum draft_token_scope */
+	int if_invalid;	    /* enum draft_if_invalid */
 	struct rules_draft rules;
 	const struct node *key; /* its name in the file; the value is its mapping */
 };
 enum draft_unknown { DRAFT_REFUSE, DRAFT_KEEP };
 enum draft_token { DRAFT_HEADER, DRAFT_BODY };
+enum draft_token_scope { DRAFT_PER_ACCOUNT, DRAFT_PER_ACTION };
+enum draft_if_invalid { DRAFT_INVALID_REFUSE, DRAFT_INVALID_FORWARD };
 
 /* Where the setting of that path ("token.from") stands; else where the action's name does. */
 struct place draft_place(const struct action_draft *draft, const char *path);
@@ -231,9 +237,9 @@ struct field_draft {
 };
 enum draft_unit { DRAFT_MINOR, DRAFT_MAJOR };
 
-/* One condition of failed_when. */
+/* One condition of failed_when, unknown_when or exists_when. */
 struct condition_draft {
-	struct str at;
+	struct str at, contains;
 	const struct json_value *is;
 	struct value_list in;
 };
@@ -247,7 +253,8 @@ struct reading {
 
 	struct action_draft *drafts; /* of the actions, in the order of the file */
 	size_t draft_count;
-	size_t field_depth; /* lists of fields that are open, one inside another */
+	const char *conditions; /* the name of the list of conditions that is being read */
+	size_t field_depth;	/* lists of fields that are open, one inside another */
 	struct currency_digits currency_digits; /* of the action that is being read */
 
 	struct settings_warning **warnings_tail; /* where the next warning is linked */
@@ -342,6 +349,9 @@ int check_field(struct reading *reading, struct field_draft *draft,
  * stand for, combinations that cannot be, and what follows from other settings. 0 or FAIL_MEMORY.
  */
 int check_rules(struct reading *reading, struct action_draft *draft);
+
+/* Its `mutation`, once its upstream is known. 0 or FAIL_MEMORY. */
+int check_mutation(struct reading *reading, struct action_draft *draft);
 
 /* Its probe or its look-up, `name`, which the file gives. */
 void check_inquiry(struct reading *reading, struct action_draft *draft, const char *name);

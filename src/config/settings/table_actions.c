@@ -27,7 +27,7 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(action.summary),
 	 .example = "\"Pay {amount} for {invoice_id}\"",
 	 .help = "One-line description shown to operators. {name} inserts a field or a route "
-		 "parameter."},
+		 "parameter, and {/a/b} a value inside a field."},
 	{.name = ACTION_PREFIX "upstream",
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(upstream),
@@ -395,7 +395,7 @@ const struct setting setting_action_rows[] = {
 	 .help = "JSON pointer to the created resource's URL or path in the response."},
 	{.name = ACTION_PREFIX "failed_when",
 	 .kind = KIND_CONDITIONS,
-	 .at = IN_ACTION(action.response),
+	 .at = IN_ACTION(action.response.failed_when),
 	 .example = "[{at: /status, is: failed}, {at: /error}]",
 	 .help = "Conditions on the response body that mark the operation as failed, even with a "
 		 "success status. Any one is enough. List only definitive failures, because a "

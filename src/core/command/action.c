@@ -56,6 +56,24 @@ bool action_is_named_like_method(struct str name)
 	return true;
 }
 
+const struct action_field *action_summary_field(const struct action *action, struct str name)
+{
+	const struct action_field *field = action_field(action->fields, action->field_count, name);
+
+	if (field || !str_starts_with(name, STR("/")))
+		return field;
+	field = action_field_enter(action->fields, action->field_count, &name);
+	while (field && name.len && !field->is_secret) {
+		const struct action_field *inner =
+			action_field_enter(field->fields, field->field_count, &name);
+
+		if (!inner)
+			break;
+		field = inner;
+	}
+	return field;
+}
+
 bool action_may_resend(const struct action *action)
 {
 	return action->is_natural || action->downstream_key.header.len ||

@@ -96,7 +96,8 @@ struct action {
 	struct str summary; /* with {field} in it, for people */
 	struct str method;
 	struct route route;
-	size_t upstream;			/* index into the settings' upstreams */
+	struct str mutation; /* the GraphQL mutation that it matches on that route; or empty */
+	size_t upstream;     /* index into the settings' upstreams */
 	struct currency_digits currency_digits; /* of that upstream */
 	int client_mode; /* enum client_mode; already resolved against the top level */
 
@@ -104,12 +105,15 @@ struct action {
 	size_t field_count;
 	bool has_fields; /* a command is expected; else any body */
 	bool keeps_unknown;
-	bool has_rules; /* something besides validation depends on the request's values */
+	bool has_rules;	       /* something besides validation depends on the request's values */
+	bool forwards_invalid; /* what it would reject is handled as an undeclared write */
 	bool is_body_optional;
 	bool accepts_other_bodies; /* never with has_rules */
 	bool is_lenient;	   /* never with has_rules */
 
 	struct str token_pointer; /* JSON pointer to the token in the body; empty: the header */
+	struct str token_header;  /* used if the request has no tokens.header; or empty */
+	bool is_token_scoped;	  /* a key from either place is prefixed with the action's name */
 	struct str *headers;	  /* names that are part of the fingerprint */
 	size_t header_count;
 	bool is_natural;    /* the service's own id makes it idempotent: no token needed */
@@ -157,6 +161,12 @@ const struct action_field *action_field(const struct action_field *fields, size_
  */
 const struct action_field *action_field_enter(const struct action_field *fields, size_t count,
 					      struct str *pointer);
+
+/*
+ * The field that {name} stands for in a summary; NULL if there is none. For a JSON pointer it is
+ * the first secret field on the way, or else the last declared one.
+ */
+const struct action_field *action_summary_field(const struct action *action, struct str name);
 
 /* May the same operation be sent again without a second effect, once it is unknown? */
 bool action_may_resend(const struct action *action);

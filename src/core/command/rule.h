@@ -33,6 +33,13 @@ struct rule_condition {
 	struct str pointer;		   /* where to look; "" is the whole */
 	const struct json_value **choices; /* true where the value is one of these; */
 	size_t choice_count;		   /* 0: true where there is a value that is not null */
+	struct str contains; /* instead: true where a string contains this; or empty */
+};
+
+/* Any one of them is enough. */
+struct rule_conditions {
+	struct rule_condition *items;
+	size_t count;
 };
 
 /* One effect for each business identity, across tokens and agents of an account. */
@@ -72,10 +79,12 @@ struct rule_opens_budget {
 
 /* What an answer says beyond its status. Pointers into its JSON; empty: nothing. */
 struct rule_response {
-	struct str reference;		    /* what the service calls the effect */
-	struct str resource;		    /* the URL or path of what was made */
-	struct rule_condition *failed_when; /* any: a failure, whatever the status */
-	size_t failed_when_count;
+	struct str reference;		     /* what the service calls the effect */
+	struct str resource;		     /* the URL or path of what was made */
+	struct rule_conditions failed_when;  /* a failure, whatever the status */
+	struct rule_conditions unknown_when; /* it may have executed; overrides the other two */
+	struct rule_conditions
+		exists_when; /* the resource was there already; overrides a failure */
 };
 
 /* A key that the service honours: the same one, the same effect. At most one of the two. */

@@ -15,6 +15,7 @@
 #include "core/fingerprint/form_tree.h"
 #include "core/fingerprint/media_type.h"
 #include "core/fingerprint/multipart.h"
+#include "core/graphql_mutation.h"
 #include "core/query.h"
 #include "core/text.h"
 #include "json/json.h"
@@ -280,6 +281,22 @@ static int refuse_no_command(struct making *making)
 	return FINGERPRINT_CODING;
 }
 
+/* Rules read the arguments. The rest of the request also counts, as it shapes the response. */
+static int write_mutation(struct making *making, const struct json_value *request)
+{
+	struct str name = making->request->action->mutation;
+	struct graphql_mutation mutation;
+	int r = graphql_find_mutation(request, making->mem, &mutation);
+
+	if (r < 0)
+		return r;
+	if (r != 0 || !str_equal(mutation.name, name))
+		return fingerprint_refuse(making->error, "The request must run only %.*s.",
+					  STR_ARG(name));
+	r = write_command(making, mutation.arguments);
+	return r == 0 ? json_canonical(request, making->mem, &making->canonical) : r;
+}
+
 static int write_json(struct making *making)
 {
 	struct json_value *value;
@@ -294,6 +311,8 @@ static int write_json(struct making *making)
 	if (making->command)
 		making->command->body = value;
 	(void)buf_reserve(&making->canonical, making->body.len); /* it is rarely longer */
+	if (making->request->action && making->request->action->mutation.len)
+		return write_mutation(making, value);
 	if (has_command(making) &&
 	    (value->type == JSON_OBJECT || !making->request->action->accepts_other_bodies))
 		return write_command(making, value);

@@ -374,10 +374,11 @@ void approval_money(struct buf *out, const struct action_field *field,
 }
 
 static int add_field(const struct looking *looking, const struct action_field *field,
-		     struct buf *out)
+		     struct str name, struct buf *out)
 {
+	bool is_pointer = looking->command && !str_equal(name, field->name);
 	const struct json_value *value =
-		looking->command ? json_member(looking->command, field->name) : NULL;
+		is_pointer ? json_at(looking->command, name) : json_member(looking->command, name);
 	struct str text;
 
 	if (!value || value->type == JSON_NULL)
@@ -400,13 +401,13 @@ static int add_field(const struct looking *looking, const struct action_field *f
 static int add_name(const struct looking *looking, struct str name, struct buf *out)
 {
 	const struct action *action = looking->action;
-	const struct action_field *field = action_field(action->fields, action->field_count, name);
+	const struct action_field *field = action_summary_field(action, name);
 	struct str text;
 	size_t parameter;
 	int r;
 
 	if (field)
-		return add_field(looking, field, out);
+		return add_field(looking, field, name, out);
 	if (!route_parameter(&action->route, name, &parameter))
 		return buf_printf(out, "{%.*s}", STR_ARG(name)) < 0 ? FAIL_MEMORY : 0;
 	r = parameter_text(looking, parameter, &text);

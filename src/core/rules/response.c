@@ -15,12 +15,19 @@
 
 #include "base/err.h"
 #include "core/fingerprint/media_type.h"
+#include "core/text.h"
+
+static bool has_conditions(const struct rule_response *response)
+{
+	return response->failed_when.count || response->unknown_when.count ||
+	       response->exists_when.count;
+}
 
 bool response_is_read(const struct action *action)
 {
 	const struct rule_response *response = &action->response;
 
-	return response->reference.len || response->resource.len || response->failed_when_count ||
+	return response->reference.len || response->resource.len || has_conditions(response) ||
 	       action->opens_budget.is_declared || action->job.is_declared;
 }
 
@@ -66,6 +73,20 @@ struct json_value *response_json(struct str content_type, struct str body, struc
 	return json_read(body, &json_limits_lenient, mem, &value, &error) == 0 ? value : NULL;
 }
 
+/* Rules address the result by the mutation's name, whichever alias the client chose. */
+static void undo_alias(struct json_value *response, struct str mutation)
+{
+	const struct json_value *data = json_member(response, STR("data"));
+
+	for (size_t i = 0; data && data->type == JSON_OBJECT && i < data->object.count; i++) {
+		struct json_member *member = &data->object.members[i];
+
+		/* A string beside the result is __typename, which can have an alias too. */
+		if (data->object.count == 1 || member->value->type != JSON_STRING)
+			member->name = mutation;
+	}
+}
+
 void response_read(const struct action *action, struct str content_type, struct str body,
 		   struct arena *mem, struct response_facts *out_facts)
 {
@@ -78,11 +99,13 @@ void response_read(const struct action *action, struct str content_type, struct 
 		return;
 	arena_init(&trees, mem->ceiling - mem->used);
 	value = response_json(content_type, body, &trees, &is_declared);
+	if (value && action->mutation.len)
+		undo_alias(value, action->mutation);
 	if (value)
 		response_read_value(action, value, mem, out_facts);
 	else if (is_declared && content_of(body).len)
 		out_facts->is_unclear =
-			action->response.failed_when_count || action->job.is_declared;
+			has_conditions(&action->response) || action->job.is_declared;
 	arena_fini(&trees);
 }
 
@@ -178,12 +201,37 @@ static bool is_undecidable(const struct rule_condition *condition, const struct 
 	const struct json_value *found = json_at(value, condition->pointer);
 
 	/* An error message is present, whatever its encoding. */
+	if (condition->contains.len && !is_repaired_text(found))
+		return json_is_uncertain_at(value, condition->pointer);
 	if (!condition->choice_count && is_repaired_text(found))
 		return false;
 	/* {"error": {"code": 0}} is "OK" in gRPC style, but elsewhere an error without a code. */
 	if (!condition->choice_count && is_zero(found) && !zero_means_success(condition->pointer))
 		return true;
 	return json_is_uncertain_at(value, condition->pointer);
+}
+
+/* Both lists override a failure. One of their conditions that cannot be evaluated is a doubt. */
+static void read_doubts(const struct rule_response *response, const struct json_value *value,
+			struct response_facts *facts)
+{
+	for (size_t i = 0; i < response->unknown_when.count; i++) {
+		const struct rule_condition *condition = &response->unknown_when.items[i];
+
+		facts->is_unknown |=
+			is_undecidable(condition, value) || condition_holds(condition, value);
+	}
+	for (size_t i = 0; i < response->exists_when.count; i++) {
+		const struct rule_condition *condition = &response->exists_when.items[i];
+
+		facts->is_unknown |= is_undecidable(condition, value);
+		facts->exists |= condition_holds(condition, value);
+	}
+	if (!facts->is_unknown && !facts->exists)
+		return;
+	facts->has_failed = facts->names_failure = false;
+	facts->job = JOB_PENDING;
+	facts->is_unclear = true;
 }
 
 void response_read_value(const struct action *action, const struct json_value *value,
@@ -198,8 +246,8 @@ void response_read_value(const struct action *action, const struct json_value *v
 		facts.resource = text_at(value, response->resource, mem);
 	if (action->opens_budget.is_declared)
 		facts.budget_id = text_at(value, action->opens_budget.id, mem);
-	for (size_t i = 0; i < response->failed_when_count; i++) {
-		const struct rule_condition *condition = &response->failed_when[i];
+	for (size_t i = 0; i < response->failed_when.count; i++) {
+		const struct rule_condition *condition = &response->failed_when.items[i];
 		enum json_type type;
 
 		if (is_undecidable(condition, value)) {
@@ -210,12 +258,13 @@ void response_read_value(const struct action *action, const struct json_value *v
 			continue;
 		type = json_at(value, condition->pointer)->type;
 		facts.has_failed = true;
-		facts.names_failure |=
-			condition->choice_count && (type == JSON_STRING || type == JSON_NUMBER);
+		facts.names_failure |= (condition->choice_count || condition->contains.len) &&
+				       (type == JSON_STRING || type == JSON_NUMBER);
 	}
 	if (action->job.is_declared)
 		read_job(&action->job, value, mem, &facts);
 	facts.is_unclear &= !response_shows_failure(&facts);
+	read_doubts(response, value, &facts);
 	*out_facts = facts;
 }
 
@@ -242,6 +291,9 @@ bool condition_holds(const struct rule_condition *condition, const struct json_v
 
 	if (!found)
 		return false;
+	if (condition->contains.len)
+		return found->type == JSON_STRING &&
+		       text_contains_nocase(found->string, condition->contains);
 	if (condition->choice_count == 0)
 		return response_is_set(found) && !is_zero(found);
 	for (size_t i = 0; i < condition->choice_count; i++) {

@@ -18,6 +18,8 @@ struct response_facts {
 	bool has_failed;      /* failed_when */
 	bool names_failure; /* by a listed text or number, rather than by a flag or mere presence */
 	bool is_unclear; /* no failure is shown, but failed_when or job.state cannot be evaluated */
+	bool is_unknown; /* unknown_when; sets is_unclear, as does the next */
+	bool exists;	 /* exists_when */
 	bool has_job_field;   /* job.state exists, even as null */
 	enum job_phase job;   /* only for an action with a job */
 	struct str job_state; /* the value at job.state; empty: none */

@@ -46,7 +46,7 @@ static void without_rules_there_are_none(void **state)
 	assert_int_equal(action->unique.for_ms, 0);
 	assert_false(action->budget.is_declared || action->opens_budget.is_declared);
 	assert_int_equal(action->response.reference.len + action->response.resource.len, 0);
-	assert_int_equal(action->response.failed_when_count, 0);
+	assert_int_equal(action->response.failed_when.count, 0);
 	assert_int_equal(action->downstream_key.header.len + action->downstream_key.field.len, 0);
 	assert_memory_equal(&action->probe, &no_inquiry, sizeof(no_inquiry));
 	assert_memory_equal(&action->lookup, &no_inquiry, sizeof(no_inquiry));
@@ -167,18 +167,18 @@ static void answers_are_read_by_pointers_and_conditions(void **state)
 
 	assert_string_equal(response->reference.at, "/id");
 	assert_string_equal(response->resource.at, "/u");
-	assert_int_equal(response->failed_when_count, 4);
-	assert_string_equal(response->failed_when[0].pointer.at, "/status");
-	assert_int_equal(response->failed_when[0].choice_count, 1);
-	assert_true(str_equal(response->failed_when[0].choices[0]->string, STR("failed")));
-	assert_string_equal(response->failed_when[1].pointer.at, "/error");
-	assert_int_equal(response->failed_when[1].choice_count, 0);
-	assert_int_equal(response->failed_when[2].choice_count, 4);
-	assert_int_equal(response->failed_when[2].choices[0]->type, JSON_NUMBER);
-	assert_int_equal(response->failed_when[2].choices[1]->type, JSON_STRING);
-	assert_int_equal(response->failed_when[2].choices[2]->type, JSON_NULL);
-	assert_int_equal(response->failed_when[2].choices[3]->type, JSON_FALSE);
-	assert_int_equal(response->failed_when[3].pointer.len, 0);
+	assert_int_equal(response->failed_when.count, 4);
+	assert_string_equal(response->failed_when.items[0].pointer.at, "/status");
+	assert_int_equal(response->failed_when.items[0].choice_count, 1);
+	assert_true(str_equal(response->failed_when.items[0].choices[0]->string, STR("failed")));
+	assert_string_equal(response->failed_when.items[1].pointer.at, "/error");
+	assert_int_equal(response->failed_when.items[1].choice_count, 0);
+	assert_int_equal(response->failed_when.items[2].choice_count, 4);
+	assert_int_equal(response->failed_when.items[2].choices[0]->type, JSON_NUMBER);
+	assert_int_equal(response->failed_when.items[2].choices[1]->type, JSON_STRING);
+	assert_int_equal(response->failed_when.items[2].choices[2]->type, JSON_NULL);
+	assert_int_equal(response->failed_when.items[2].choices[3]->type, JSON_FALSE);
+	assert_int_equal(response->failed_when.items[3].pointer.len, 0);
 	settings_free(settings);
 }
 

@@ -400,10 +400,10 @@ static void the_examples_actions_are_right(void **state)
 	buf_append_str(&actions, STR("upstreams: {crm: {url: 'http://127.0.0.1:9/mcp'}}\n"));
 	buf_append_byte(&actions, '\0');
 	settings = parse(actions.at);
-	assert_int_equal(settings->action_count, 6);
+	assert_int_equal(settings->action_count, 7);
 	assert_int_equal(settings->mcp.server_count, 2);
 	assert_int_equal(settings->actions[0].field_count, 8);
-	assert_int_equal(settings->actions[1].response.failed_when_count, 2);
+	assert_int_equal(settings->actions[1].response.failed_when.count, 2);
 	assert_true(settings->actions[4].is_natural);
 	settings_free(settings);
 	buf_fini(&actions);
@@ -453,7 +453,7 @@ static void every_row_is_written_about(void **state)
 		assert_non_null(strstr(example, dot ? dot + 1 : row.name));
 		assert_non_null(strstr(manual, row.name));
 	}
-	assert_in_range(count, 100, 300);
+	assert_in_range(count, 100, 500);
 	free(example);
 	free(manual);
 }

@@ -64,7 +64,7 @@ static void test_length_is_bounded(void **state)
 static bool is_read_as(const char *content_type, const char *body)
 {
 	struct rule_condition any = {.pointer = STR("")};
-	struct action action = {.response = {.failed_when = &any, .failed_when_count = 1}};
+	struct action action = {.response = {.failed_when = {&any, 1}}};
 	struct response_facts facts;
 	struct arena mem;
 
@@ -95,9 +95,9 @@ static void test_is_read(void **state)
 	struct action action = {.name = STR("a")};
 
 	assert_false(response_is_read(&action));
-	action.response.failed_when_count = 1;
+	action.response.failed_when.count = 1;
 	assert_true(response_is_read(&action));
-	action.response.failed_when_count = 0;
+	action.response.failed_when.count = 0;
 	action.opens_budget.is_declared = true;
 	assert_true(response_is_read(&action));
 	action.opens_budget.is_declared = false;
@@ -155,7 +155,7 @@ static void test_no_value_meets_no_condition(void **state)
 static void test_any_condition_is_enough(void **state)
 {
 	struct rule_condition conditions[] = {{.pointer = STR("/a")}, {.pointer = STR("/b")}};
-	struct action action = {.response = {.failed_when = conditions, .failed_when_count = 2}};
+	struct action action = {.response = {.failed_when = {conditions, 2}}};
 	struct response_facts facts;
 	struct arena mem;
 

@@ -1,0 +1,64 @@
+/*
+ * Actions that match one GraphQL mutation. Their route is a `graphql` endpoint of their upstream,
+ * whether or not the file lists it, so that a mutation cannot pass there as a read.
+ */
+#include "config/settings/table.h"
+
+#include "base/err.h"
+#include "core/graphql_lexer.h"
+
+static bool is_graphql_name(struct str text)
+{
+	struct graphql_lexer lexer;
+
+	graphql_lexer_init(&lexer, text);
+	return graphql_take_name(&lexer).len == text.len;
+}
+
+static int add_endpoint(struct arena *mem, struct route_list *endpoints, const struct route *route)
+{
+	struct settings_route *routes;
+
+	for (size_t i = 0; i < endpoints->count; i++) {
+		if (route_overlaps(&endpoints->routes[i].route, route))
+			return 0;
+	}
+	routes = arena_zalloc(mem, (endpoints->count + 1) * sizeof(*routes));
+	if (!routes)
+		return fail(FAIL_MEMORY);
+	for (size_t i = 0; i < endpoints->count; i++)
+		routes[i] = endpoints->routes[i];
+	routes[endpoints->count].route = *route;
+	*endpoints = (struct route_list){routes, endpoints->count + 1};
+	return 0;
+}
+
+int check_mutation(struct reading *reading, struct action_draft *draft)
+{
+	static const char *const excluded[] = {"tool", "inbox", "natural", "token.pointer",
+					       "downstream_key.field"};
+	struct settings *settings = reading->settings;
+	struct action *action = &draft->action;
+	char shown[QUOTE_SIZE];
+
+	if (!action->mutation.len)
+		return 0;
+	action->own_tool = STR(""); /* its fields alone do not make a GraphQL request */
+	if (!is_graphql_name(action->mutation))
+		report_add(reading->report, draft_place(draft, "mutation"),
+			   "use one field of the schema's Mutation type, such as issueCreate",
+			   "mutation is `%s`, which is not a GraphQL name",
+			   quote(shown, action->mutation));
+	for (size_t i = 0; i < sizeof(excluded) / sizeof(excluded[0]); i++) {
+		if (draft_gives(draft, excluded[i]))
+			report_add(reading->report, draft_place(draft, excluded[i]), "remove it",
+				   "%s cannot be combined with mutation", excluded[i]);
+	}
+	if (!action->method.len || action->upstream >= settings->upstream_count)
+		return 0;
+	if (!str_equal(action->method, STR("POST")))
+		report_add(reading->report, draft_place(draft, "route"),
+			   "use a route such as POST /graphql", "a mutation needs a POST route");
+	return add_endpoint(&settings->mem, &settings->upstreams[action->upstream].graphql,
+			    &action->route);
+}

@@ -1,0 +1,60 @@
+/*
+ * More settings of an action: which requests it takes, and what its responses mean. See table.c.
+ */
+#include "config/settings/table.h"
+
+#define IN_ACTION(member)    offsetof(struct action_draft, member)
+#define IN_CONDITION(member) offsetof(struct condition_draft, member)
+
+const struct setting setting_matching_rows[] = {
+	{.name = ACTION_PREFIX "mutation",
+	 .kind = KIND_TEXT,
+	 .at = IN_ACTION(action.mutation),
+	 .example = "issueCreate",
+	 .help = "GraphQL mutation that the action matches on its route, under any alias. Fields "
+		 "and rules then refer to the mutation's arguments. A request that might run it "
+		 "in a batch, beside another mutation or as a persisted query is rejected."},
+	{.name = ACTION_PREFIX "if_invalid",
+	 .kind = KIND_CHOICE,
+	 .at = IN_ACTION(if_invalid),
+	 .range = "refuse | forward",
+	 .example = "refuse",
+	 .help = "What to do with a request whose path, size or body the action cannot accept. "
+		 "`refuse`, the default, rejects it. `forward` handles it as an undeclared write, "
+		 "unless `undeclared` is `deny` or the action has unique, lock, budget, approval "
+		 "or another rule that the request would escape."},
+	{.name = ACTION_PREFIX "token.header",
+	 .kind = KIND_HEADER,
+	 .at = IN_ACTION(action.token_header),
+	 .example = "PayPal-Request-Id",
+	 .help = "The API's own idempotency key header. It is used if the request has no "
+		 "tokens.header."},
+	{.name = ACTION_PREFIX "token.scope",
+	 .kind = KIND_CHOICE,
+	 .at = IN_ACTION(token_scope),
+	 .range = "account | action",
+	 .example = "account",
+	 .help = "Where a key from token.pointer or token.header must be unique. With `action`, "
+		 "other actions may use the same key, and it is stored as ACTION:KEY. Defaults to "
+		 "`account`."},
+	{.name = ACTION_PREFIX "unknown_when",
+	 .kind = KIND_CONDITIONS,
+	 .at = IN_ACTION(action.response.unknown_when),
+	 .example = "[{at: /error, is: internal_error}]",
+	 .help = "Conditions like those of failed_when, under which the write may or may not have "
+		 "executed. They override failed_when and the status."},
+	{.name = ACTION_PREFIX "exists_when",
+	 .kind = KIND_CONDITIONS,
+	 .at = IN_ACTION(action.response.exists_when),
+	 .example = "[{at: /error, is: already_exists}]",
+	 .help = "Conditions like those of failed_when, under which the resource already exists. "
+		 "If the operation itself may have created it, the operation never fails and its "
+		 "probe fetches the result. Otherwise it fails."},
+	{.name = CONDITION_PREFIX "contains",
+	 .kind = KIND_TEXT,
+	 .at = IN_CONDITION(contains),
+	 .example = "already exists",
+	 .help = "Match if the response has a string that contains this text, in any letter case."},
+};
+const size_t setting_matching_row_count =
+	sizeof(setting_matching_rows) / sizeof(setting_matching_rows[0]);
