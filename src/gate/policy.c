@@ -314,6 +314,10 @@ int64_t policy_first_look_ms(const struct policy *policy)
 	const struct action *action = policy->action;
 	bool may_resend = action ? action_may_resend(action) : policy_has_downstream_key(policy);
 
+	/* A marker proves the write as soon as it shows, and before anyone can edit it away. */
+	if (action && action->probe.get.len && action->marker.at.len &&
+	    action->probe.every_ms < action->probe.settle_ms)
+		return action->probe.every_ms;
 	if (action && action->probe.get.len)
 		return action->probe.settle_ms > 0 ? action->probe.settle_ms : 1;
 	return may_resend ? FIRST_LOOK_MS : 0;

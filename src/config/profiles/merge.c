@@ -12,7 +12,7 @@
 #include "config/settings/table.h"
 #include "config/yaml/variables.h"
 
-enum { FIX_MAX = 256, SETTING_NAME_MAX = 128 };
+enum { FIX_MAX = 256, SETTING_NAME_MAX = 128, DIGEST_BYTES = 8 };
 
 /* The merge for one upstream. */
 struct merge {
@@ -25,20 +25,25 @@ struct merge {
 
 static int load_profile(const struct merge *merge, const struct node *name, struct node **out_root);
 static int take_upstream(const struct merge *merge, struct node *profile);
-static int take_actions(const struct merge *merge, struct node *actions);
+static int take_actions(const struct merge *merge, struct node *actions,
+			const struct hasher *shared);
+static struct hasher hash_upstream(const struct node *profile);
 
 static int apply(const struct merge *merge)
 {
 	const struct node *name = node_at(merge->upstream->value, "profile");
 	struct node *profile;
+	struct hasher shared;
 	int r;
 
 	if (!name || name->kind != NODE_SCALAR || yaml_is_null(name))
 		return 0; /* reading the setting reports a wrong type */
 	r = load_profile(merge, name, &profile);
-	if (r == 0)
-		r = take_upstream(merge, profile);
-	return r == 0 ? take_actions(merge, node_at(profile, "actions")) : r;
+	if (r != 0)
+		return r;
+	shared = hash_upstream(profile);
+	r = take_upstream(merge, profile);
+	return r == 0 ? take_actions(merge, node_at(profile, "actions"), &shared) : r;
 }
 
 int profiles_apply(struct node *root, bool may_read_files, struct arena *mem,
@@ -339,7 +344,51 @@ static void keep_validation(const struct node *own, struct node *inherited)
 		remove_key(inherited, key);
 }
 
-static int take_actions(const struct merge *merge, struct node *actions)
+/* Comments and layout do not count. Recursion is bounded by the tree's depth. */
+static void hash_node(struct hasher *hasher, const struct node *node)
+{
+	hasher_add_part(hasher, node->text);
+	if (node->value)
+		hash_node(hasher, node->value);
+	hasher_add(hasher, "[", 1);
+	for (const struct node *child = node->first; child; child = child->next)
+		hash_node(hasher, child);
+	hasher_add(hasher, "]", 1);
+}
+
+/* What the profile says about the recovery of all its actions. */
+static struct hasher hash_upstream(const struct node *profile)
+{
+	const struct node *upstream = node_at(profile, "upstreams.default");
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	for (const struct node *key = upstream ? upstream->first : NULL; key; key = key->next) {
+		if (str_starts_with(key->text, STR("downstream_key")) ||
+		    str_equal(key->text, STR("statuses")))
+			hash_node(&hasher, key);
+	}
+	return hasher;
+}
+
+/* Pending operations keep this digest, and are not recovered by a profile that says otherwise. */
+static struct str digest_of(const struct merge *merge, const struct node *action,
+			    struct hasher hasher)
+{
+	char text[2 * DIGEST_BYTES];
+	struct hash hash;
+
+	for (const struct node *key = action->first; key; key = key->next) {
+		if (!str_equal(key->text, STR("summary")))
+			hash_node(&hasher, key);
+	}
+	hasher_end(&hasher, &hash);
+	hex_write(hash.bytes, DIGEST_BYTES, text);
+	return arena_str(merge->mem, str_of(text, sizeof(text)));
+}
+
+static int take_actions(const struct merge *merge, struct node *actions,
+			const struct hasher *shared)
 {
 	struct node *own;
 
@@ -351,12 +400,14 @@ static int take_actions(const struct merge *merge, struct node *actions)
 	if (own->kind != NODE_MAP || own->count > SETTINGS_ACTIONS_MAX)
 		return 0; /* reading the section reports it */
 	for (struct node *key = actions->first; key; key = key->next) {
-		const struct node *override;
-		int r = adopt_action(merge, key);
+		struct str digest = digest_of(merge, key->value, *shared);
+		struct node *override;
+		int r = digest.at ? adopt_action(merge, key) : fail(FAIL_MEMORY);
 
 		if (r != 0)
 			return r;
 		override = node_key(own, key->text);
+		(override ? override : key)->profile_digest = digest;
 		if (override)
 			keep_validation(override->value, key->value);
 	}

@@ -92,7 +92,8 @@ static int read_action(struct reading *reading, struct node *key)
 		return 0;
 	*draft = (struct action_draft){.key = key};
 	draft->action.name = arena_str(&reading->settings->mem, key->text);
-	if (!draft->action.name.at)
+	draft->action.profile_digest = arena_str(&reading->settings->mem, key->profile_digest);
+	if (!draft->action.name.at || !draft->action.profile_digest.at)
 		return fail(FAIL_MEMORY);
 	reading->draft_count++;
 	draft->action.client_mode = reading->settings->client_mode;

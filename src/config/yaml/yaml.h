@@ -28,9 +28,10 @@ struct node {
 	bool is_block;	       /* a scalar written with | or > */
 	bool is_plain;	       /* a scalar without quotes */
 	bool has_anchor;
-	bool is_inherited; /* a key that comes from a profile, with all below it */
-	bool is_refused;   /* it has been reported: look no further at it */
-	size_t count;	   /* children */
+	bool is_inherited;	   /* a key that comes from a profile, with all below it */
+	struct str profile_digest; /* of an action's key: see action.profile_digest */
+	bool is_refused;	   /* it has been reported: look no further at it */
+	size_t count;		   /* children */
 	struct node *first, *last;
 	struct node *next;  /* sibling */
 	struct node *value; /* of a key */

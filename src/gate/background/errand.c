@@ -246,6 +246,7 @@ static void send_it(struct errand *errand)
 	errand->forward = (struct forward){
 		.policy = &errand->policy,
 		.id = errand->operation->id,
+		.pinned = errand->operation->probe,
 		.fence = errand->fence,
 		.permit = errand->operation->permit,
 		.method = request->method,

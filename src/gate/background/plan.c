@@ -10,12 +10,32 @@
 #include "base/env.h"
 #include "core/backoff.h"
 #include "core/rules/downstream_key.h"
+#include "core/rules/inquiry.h"
+#include "core/rules/pinned.h"
 
 static bool has_probe(const struct plan_facts *facts)
 {
 	const struct action *action = facts->policy->action;
 
-	return action && action->probe.get.len && facts->operation->probe.len;
+	return action && action->probe.get.len && pinned_read(facts->operation->probe).question.len;
+}
+
+bool plan_has_other_profile(const struct policy *policy, const struct store_operation *operation)
+{
+	struct str digest = pinned_read(operation->probe).profile;
+
+	return digest.len && !(policy->action && str_equal(digest, policy->action->profile_digest));
+}
+
+const char *plan_question(const struct policy *policy, const struct store_operation *operation,
+			  struct str *out_question)
+{
+	if (plan_has_other_profile(policy, operation))
+		return "the profile was changed after the request was sent";
+	if (!inquiry_unmark(&policy->action->probe, policy_service(policy),
+			    pinned_read(operation->probe).question, out_question))
+		return "the probe or its upstream was changed after the request was sent";
+	return NULL;
 }
 
 enum plan_step plan_first(const struct plan_facts *facts)
@@ -39,7 +59,7 @@ bool plan_may_resend(const struct plan_facts *facts)
 {
 	const struct policy *policy = facts->policy;
 
-	if (!facts->request->method.len)
+	if (!facts->request->method.len || plan_has_other_profile(policy, facts->operation))
 		return false;
 	if (policy->action && policy->action->is_natural)
 		return facts->is_wished &&

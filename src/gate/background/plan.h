@@ -84,4 +84,11 @@ struct str plan_given_up_text(uint32_t tries, const char *why, struct arena *mem
 int64_t plan_retry_ms(const struct settings *settings, uint32_t tries, int retry_after_s,
 		      int64_t now_ms, uint32_t random);
 
+/* Whether the profile that the operation was claimed under says something else by now. */
+bool plan_has_other_profile(const struct policy *policy, const struct store_operation *operation);
+
+/* The operation's probe, still to be template_finish()ed. NULL, or why it does not run. */
+const char *plan_question(const struct policy *policy, const struct store_operation *operation,
+			  struct str *out_question);
+
 #endif

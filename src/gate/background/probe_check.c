@@ -6,6 +6,7 @@
  */
 #include "gate/background/probe_check.h"
 
+#include "core/rules/pinned.h"
 #include "core/rules/template.h"
 #include "gate/background/background_internal.h"
 
@@ -93,6 +94,7 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 	const struct store_operation *operation = &check->found.operation;
 	const struct action *action = settings_action(settings, operation->action);
 	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
+	const struct pinned pinned = pinned_read(operation->probe);
 	struct str question;
 
 	if (check->found.result != 0)
@@ -103,15 +105,18 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 		return "Only an unknown operation can be probed.";
 	if (!action || !upstream || !action->probe.get.len)
 		return "The configuration declares no probe for this operation.";
-	if (!operation->probe.len)
+	if (!pinned.question.len && pinned.unmarked.len)
+		return "The request could not carry the marker that the probe searches for.";
+	if (!pinned.question.len)
 		return "The request lacks a value that the probe needs, or was sent before the "
 		       "probe "
 		       "was declared.";
 	check->policy = policy_of(settings, action);
 	policy_use_upstream(&check->policy, (size_t)(upstream - settings->upstreams));
 	check->policy.account = operation->account;
-	if (!inquiry_unmark(&action->probe, policy_service(&check->policy), operation->probe,
-			    &question))
+	if (plan_has_other_profile(&check->policy, operation))
+		return "The profile was changed after the request was sent.";
+	if (plan_question(&check->policy, operation, &question))
 		return "The probe or its upstream was changed after the request was sent.";
 	if (template_finish(question, &operation->id, &check->mem, out_target) != 0)
 		return "The gateway is out of memory.";
@@ -136,6 +141,8 @@ static void found(struct store_command *command)
 		.request = command->find.request,
 		.token = command->operation.token,
 		.operation = &command->operation,
+		.clock_lost_ms =
+			steps_lost_since(&check->background->steps, command->operation.sent_ms),
 		.mem = &check->mem,
 		.owner = check,
 		.done = asked,

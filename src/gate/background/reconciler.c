@@ -221,11 +221,12 @@ void trial_probe(struct trial *trial)
 {
 	const struct rule_inquiry *probe = &trial->policy.action->probe;
 	struct str question, target;
+	const char *obstacle = plan_question(&trial->policy, &trial->found.operation, &question);
 
-	if (!inquiry_unmark(probe, policy_service(&trial->policy), trial->found.operation.probe,
-			    &question)) {
-		trial->why = "probe skipped: the probe or its upstream was changed after the "
-			     "request was sent";
+	if (obstacle) {
+		struct str why = arena_printf(&trial->ask_mem, "probe skipped: %s", obstacle);
+
+		trial->why = why.at ? why.at : obstacle;
 		doubt(trial);
 		return;
 	}
@@ -241,6 +242,7 @@ void trial_probe(struct trial *trial)
 		.request = trial->found.find.request,
 		.token = trial->found.operation.token,
 		.operation = &trial->found.operation,
+		.clock_lost_ms = facts_of(trial).lost_ms,
 		.mem = &trial->ask_mem,
 		.owner = trial,
 		.done = asked,

@@ -13,6 +13,7 @@
 #include "core/rules/inquiry.h"
 #include "core/rules/template.h"
 #include "gate/flow/inbox.h"
+#include "gate/upstream/marking.h"
 #include "gate/view/search_terms.h"
 #include "gate/view/summary.h"
 
@@ -60,11 +61,42 @@ static int keep_request(struct request *request, struct store_command *command)
 	return lines->is_spoiled ? FAIL_MEMORY : r;
 }
 
+static int plan_marker(struct request *request, struct pinned *pinned)
+{
+	const struct buf *lines = request_lines(request);
+	const struct marker_request sent = {request->input.target, buf_str(lines),
+					    request->input.body};
+
+	return lines->is_spoiled
+		       ? FAIL_MEMORY
+		       : marking_plan(request->policy.action, &sent, request->mem, pinned);
+}
+
+/* The marker and the probe that the operation keeps, whatever the configuration becomes. */
+static int pin_recovery(struct request *request, struct str *out_stored)
+{
+	const struct action *action = request->policy.action;
+	struct pinned pinned = {0};
+	struct str probe = STR("");
+	int r = action->marker.at.len ? plan_marker(request, &pinned) : 0;
+
+	if (r == 0 && (pinned.marker.len || !template_needs_marker(action)))
+		r = fill_question(request, action->probe.get, &probe);
+	if (r == 0)
+		r = inquiry_mark(&action->probe, policy_service(&request->policy), probe,
+				 request->mem, &pinned.question);
+	if (r != 0)
+		return r;
+	if (policy_keeps_request(&request->policy))
+		pinned.profile = action->profile_digest;
+	*out_stored = pinned_write(&pinned, request->mem);
+	return out_stored->at ? 0 : FAIL_MEMORY;
+}
+
 /* What its action has to do with the claim. */
 static int add_rules(struct request *request, struct store_command *command)
 {
 	const struct action *action = request->policy.action;
-	struct str probe = STR("");
 	int r;
 
 	if (!action)
@@ -75,10 +107,7 @@ static int add_rules(struct request *request, struct store_command *command)
 	command->operation.is_dispatched = request->is_dispatched;
 	if (action->is_outbox)
 		command->operation.state = STATE_QUEUED;
-	r = fill_question(request, action->probe.get, &probe);
-	if (r == 0)
-		r = inquiry_mark(&action->probe, policy_service(&request->policy), probe,
-				 request->mem, &command->operation.probe);
+	r = pin_recovery(request, &command->operation.probe);
 	if (r == 0)
 		r = fill_question(request, action->lookup.get, &request->lookup);
 	if (r == 0)

@@ -67,6 +67,7 @@ enum step step_send_start(struct request *request)
 	request->forward = (struct forward){
 		.policy = &request->policy,
 		.id = request->result.id,
+		.pinned = request->command.operation.probe,
 		.fence = request->command.fence,
 		.permit = request->command.operation.permit,
 		.was_uncertain = request->command.operation.was_uncertain,

@@ -7,7 +7,11 @@
 #include "gate/upstream/ask.h"
 
 #include "gate/gate.h"
+#include "gate/upstream/ask_page.h"
+#include "gate/upstream/marking.h"
 #include "gate/upstream/transport.h"
+
+enum { PAGE_MEMORY = 128 * 1024 * 1024 }; /* to read one page of ASK_PAGE_MAX */
 
 static enum inquiry_verdict doubt(struct ask *ask, const char *why)
 {
@@ -102,6 +106,13 @@ int ask_read_request(const struct policy *policy, const struct store_request *re
 	return r == FINGERPRINT_COMMAND ? 0 : r;
 }
 
+static int64_t sent_ms_of(const struct ask *ask)
+{
+	return ask->operation && ask->operation->sent_ms
+		       ? ask->operation->sent_ms - ask->clock_lost_ms
+		       : 0;
+}
+
 static struct inquiry_input input_of(const struct ask *ask, struct str headers, int64_t now_ms)
 {
 	const struct store_operation *operation = ask->operation;
@@ -111,51 +122,99 @@ static struct inquiry_input input_of(const struct ask *ask, struct str headers, 
 		.headers = headers,
 		.content_type = http_line_value(headers, STR("Content-Type")),
 		.action = ask->policy->action,
-		.target = ask->target,
+		.target = ask->searched,
 		.token = ask->token,
 		.id = operation ? &operation->id : NULL,
 		.reference = operation ? operation->reference : STR(""),
-		.sent_ms = operation ? operation->sent_ms : 0,
+		.sent_ms = sent_ms_of(ask),
+		.landed_ms = operation ? operation->updated_ms + ask->inquiry->settle_ms : 0,
+		.marker = ask->marker.value.len ? &ask->marker : NULL,
+		.marked_text = ask->marked_text,
 		.now_ms = now_ms,
 		.clock_offset_ms = ask->freshness.clock_offset_ms,
 		.has_clock_offset = ask->freshness.has_clock_offset,
 	};
 }
 
-static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input)
+/* `scratch` is ask->mem, except for a scan, which frees each page. */
+static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
+				  struct arena *scratch)
 {
 	struct str path = str_of(ask->request.target.at, str_find(ask->request.target, '?'));
 	struct fingerprint_command reading = {0};
 	struct fingerprint_error unused;
+	bool is_scan = ask->inquiry->scan.is_declared;
 	struct inquiry_result result;
 
-	if (ask->body.is_spoiled)
+	if (ask->body.is_spoiled) {
+		ask->has_next_page = is_scan && scan_pager_shrink(&ask->scan.pager, ask->mem);
 		return doubt(ask, "the response is too large to inspect");
-	if (!forward_decode(input.headers, buf_str(&ask->body), ASK_ANSWER_MAX, ask->mem,
+	}
+	if (!forward_decode(input.headers, buf_str(&ask->body), ask->body.max, scratch,
 			    &input.body))
 		return doubt(ask, "the response has a Content-Encoding that cannot be decoded");
 	if (ask->request.body.len &&
-	    ask_read_request(ask->policy, &ask->request, ask->mem, &reading) != 0)
+	    ask_read_request(ask->policy, &ask->request, scratch, &reading) != 0)
 		return doubt(ask,
 			     "the stored request cannot be parsed to compare it with the result");
 	input.request = reading.body;
-	if (path_normalise(path, ask->mem, &input.path, &unused) != 0)
+	if (path_normalise(path, scratch, &input.path, &unused) != 0)
 		input.path = path;
-	result = inquiry_judge(ask->inquiry, &input, ask->mem);
+	if (is_scan)
+		ask->has_next_page = !scan_page(&ask->scan, &input, scratch, &result);
+	else
+		result = inquiry_judge(ask->inquiry, &input, scratch);
 	ask->why = result.why;
 	ask->field = result.field;
 	return result.verdict == INQUIRY_FOUND ? keep(ask, &result) : result.verdict;
 }
 
+static bool prepare(struct ask *ask)
+{
+	const char *obstacle = ask_page_prepare(ask);
+
+	if (obstacle)
+		ask->verdict = doubt(ask, obstacle);
+	return !obstacle;
+}
+
+/* A scan is as old as its oldest page. */
+static void judge_page(struct ask *ask, struct inquiry_input input, struct freshness before)
+{
+	struct arena scratch;
+
+	arena_init(&scratch, PAGE_MEMORY);
+	ask->verdict = judge(ask, input, &scratch);
+	arena_fini(&scratch);
+	if (before.age_ms > ask->freshness.age_ms)
+		ask->freshness = before;
+	if (ask->has_next_page && ask->is_broken_off) {
+		ask->has_next_page = false;
+		ask->verdict = doubt(ask, "the gateway was shutting down");
+	}
+	ask->has_next_page = ask->has_next_page && prepare(ask);
+}
+
+bool ask_rewind(struct ask *ask)
+{
+	scan_start(&ask->scan, ask->inquiry, sent_ms_of(ask), ask->mem);
+	return prepare(ask);
+}
+
 void ask_judge(struct ask *ask, int status, struct str headers)
 {
 	int64_t now_ms = env_wall_ms(generation_gate(ask->generation)->env);
+	struct freshness before = ask->has_next_page ? ask->freshness : (struct freshness){0};
 
+	ask->has_next_page = false;
 	ask->status = status;
 	ask->field = STR("");
 	ask->freshness = freshness_of(ask->inquiry, headers, now_ms);
 	ask->freshness.header = inquiry_show(ask->freshness.header, ask->mem);
-	ask->verdict = judge(ask, input_of(ask, headers, now_ms));
+	if (ask->inquiry->scan.is_declared)
+		judge_page(ask, input_of(ask, headers, now_ms), before);
+	else
+		ask->verdict = judge(ask, input_of(ask, headers, now_ms), ask->mem);
 	/* A probe weighs the age against `settle`; a lookup has no such margin. */
 	if (ask->verdict == INQUIRY_ABSENT && ask->freshness.is_cached &&
 	    ask->inquiry == &ask->policy->action->lookup)
@@ -165,7 +224,12 @@ void ask_judge(struct ask *ask, int status, struct str headers)
 void ask_answered(struct ask *ask, int status, struct str headers)
 {
 	ask_judge(ask, status, headers);
-	ask->done(ask);
+	if (!ask->has_next_page) {
+		ask->done(ask);
+		return;
+	}
+	buf_clear(&ask->body);
+	ask->transport->ask(ask);
 }
 
 void ask_failed(struct ask *ask, const char *why)
@@ -175,10 +239,36 @@ void ask_failed(struct ask *ask, const char *why)
 	ask->done(ask);
 }
 
+static bool recall_marker(struct ask *ask)
+{
+	bool is_marked = ask->operation && ask->inquiry == &ask->policy->action->probe &&
+			 pinned_read(ask->operation->probe).marker.len;
+
+	if (is_marked ? marking_recall(ask->operation, &ask->request, ask->mem, &ask->marker,
+				       &ask->marked_text)
+		      : !ask->inquiry->scan.is_declared)
+		return true;
+	ask->verdict = doubt(ask, "the operation's marker could not be read");
+	return false;
+}
+
+static void report_unsent(struct loop_task *task)
+{
+	struct ask *ask = list_entry(task, struct ask, unstarted);
+
+	ask->done(ask);
+}
+
 void ask_start(struct generation *generation, struct ask *ask)
 {
 	ask->generation = generation;
-	buf_init(&ask->body, ASK_ANSWER_MAX);
+	ask->question = ask->target;
+	buf_init(&ask->body, ask->inquiry->scan.is_declared ? ASK_PAGE_MAX : ASK_ANSWER_MAX);
+	if (!recall_marker(ask) || !ask_rewind(ask)) {
+		loop_task_init(&ask->unstarted, report_unsent);
+		loop_soon(generation->home->loop, &ask->unstarted);
+		return;
+	}
 	ask->transport = transport_of(generation, ask->policy->upstream);
 	ask->transport->ask(ask);
 }
@@ -186,7 +276,7 @@ void ask_start(struct generation *generation, struct ask *ask)
 void ask_break_off(struct ask *ask)
 {
 	ask->is_broken_off = true;
-	if (ask->transport->abandon_ask)
+	if (ask->transport && ask->transport->abandon_ask)
 		ask->transport->abandon_ask(ask);
 }
 

@@ -1,10 +1,10 @@
 /*
  * Asking a service whether something is there: for probes and for look-ups.
  *
- * A tool call, or a GET with the caller's own credentials (the lines of the kept request, without
- * what belongs to its body, its conditions and its token), or with the gate's own for that service,
- * read up to ASK_ANSWER_MAX, judged by core/inquiry.h. Asking changes nothing and may be done as
- * often as one likes.
+ * A tool call, or a GET or POST with the caller's own credentials (the lines of the kept request,
+ * without what belongs to its body, its conditions and its token), or with the gate's own for that
+ * service, read up to ASK_ANSWER_MAX, judged by core/inquiry.h. Asking changes nothing and may be
+ * done as often as one likes.
  */
 #ifndef GATE_ASK_H
 #define GATE_ASK_H
@@ -12,12 +12,13 @@
 #include "core/fingerprint/fingerprint.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/response.h"
+#include "core/rules/scan.h"
 #include "gate/credential/credential.h"
 #include "gate/policy.h"
 #include "gate/upstream/freshness.h"
 #include "store/store.h"
 
-enum { ASK_ANSWER_MAX = 1024 * 1024 };
+enum { ASK_ANSWER_MAX = 1024 * 1024, ASK_PAGE_MAX = 4 * 1024 * 1024 /* of a scan */ };
 
 /* The reason of an operation that a look-up found done. */
 #define ASK_THERE_ALREADY "the resource already existed (lookup)"
@@ -29,12 +30,13 @@ struct ask {
 	/* the owner's to fill; borrowed until `done` */
 	const struct rule_inquiry *inquiry;
 	const struct policy *policy;  /* of the action that the inquiry is of */
-	struct str target;	      /* template_finish()ed */
+	struct str target;	      /* template_finish()ed; becomes that of each request */
 	struct store_request request; /* that it is about; hits are compared with its body */
 	struct str token;	      /* that request's idempotency key; or empty */
 	const struct store_operation *operation; /* of a probe; else NULL */
-	struct arena *mem;			 /* for what is found */
-	uint64_t account;			 /* see struct call */
+	int64_t clock_lost_ms; /* by which our clock was set back since its first attempt */
+	struct arena *mem;     /* for what is found */
+	uint64_t account;      /* see struct call */
 	void *owner;
 	void (*done)(struct ask *ask); /* once, never inside ask_start() */
 
@@ -56,7 +58,14 @@ struct ask {
 	const struct transport *transport;
 	struct loop_task unstarted; /* for a transport that lacks the memory to start */
 	bool is_broken_off;
-	bool is_asked_again; /* with a new access token: once */
+	bool is_asked_again;	      /* with a new access token: once */
+	struct str question;	      /* the owner's `target` */
+	struct str searched;	      /* that, filled, with the values of a POST as parameters */
+	struct str arguments;	      /* the JSON body of a POST, or a tool's arguments */
+	struct request_marker marker; /* of the operation; its value is empty if it has none */
+	struct str marked_text;
+	struct scan scan;
+	bool has_next_page; /* the last response did not end the scan */
 	enum ask_round round;
 	struct str unknown_parameter; /* the first one of the write that may be a scope */
 	struct freshness first_freshness;
@@ -89,8 +98,14 @@ void ask_settlement(const struct ask *ask, struct str account, struct store_comm
  */
 void ask_headers(struct str lines, const struct policy *policy, struct buf *out);
 
-/* Set the outputs from the response in ask->body, without calling `done`. */
+/*
+ * Set the outputs from the response in ask->body, without calling `done`. With has_next_page, the
+ * request for that page is prepared instead.
+ */
 void ask_judge(struct ask *ask, int status, struct str headers);
+
+/* Prepare the first request again, forgetting any pages. False: it is inconclusive. */
+bool ask_rewind(struct ask *ask);
 
 /* Make it inconclusive because of `field`, which stands between the two texts in the reason. */
 void ask_doubt(struct ask *ask, const char *before, struct str field, const char *after);

@@ -1,5 +1,5 @@
 /*
- * Sends a probe or lookup as an HTTP GET in the write's scope.
+ * Sends a probe or lookup as an HTTP GET or POST in the write's scope.
  *
  * It carries the write's headers, except that a method override would make it a write, an
  * idempotency key a retry, and a condition would hide the resource. An unknown query parameter of
@@ -172,6 +172,10 @@ static void answered(struct ask *ask)
 	struct str missing;
 
 	ask_judge(ask, ask->call.answer.status, buf_str(&ask->call.answer.fields));
+	if (ask->has_next_page) {
+		put_again(ask);
+		return;
+	}
 	next = next_round(ask);
 	if (next != ASK_FIRST && ask->is_broken_off) {
 		ask_failed(ask, "the gateway was shutting down");
@@ -180,11 +184,16 @@ static void answered(struct ask *ask)
 	if (next != ASK_FIRST) {
 		ask->round = next;
 		ask->first_freshness = ask->freshness;
-		put_again(ask);
+		if (ask_rewind(ask))
+			put_again(ask);
+		else
+			ask->done(ask);
 		return;
 	}
 	if (ask->round != ASK_FIRST)
 		judge_second_round(ask);
+	if (ask->verdict == INQUIRY_ABSENT && ask->scan.pager.link.len)
+		(void)ask_rewind(ask); /* the scope is that of the first request */
 	missing = ask->verdict == INQUIRY_ABSENT ? ask_scope_missing(ask) : STR("");
 	if (missing.len)
 		ask_doubt(ask, "The search did not carry the write's", missing,
@@ -218,17 +227,23 @@ static const struct call_events call_events = {
 
 static void put(struct ask *ask)
 {
+	bool is_post = ask->inquiry->post.len > 0;
+
 	buf_init(&ask->call_target, ASK_LINES_MAX);
 	ask->unknown_parameter =
 		ask_scope_target(ask, ask->round == ASK_FIRST && !is_poll(ask), &ask->call_target);
 	buf_init(&ask->call_headers, ASK_LINES_MAX);
 	ask_headers(ask->request.headers, ask->policy, &ask->call_headers);
 	buf_append_str(&ask->call_headers, STR("Cache-Control: no-cache\r\nPragma: no-cache\r\n"));
+	if (is_post)
+		buf_append_str(&ask->call_headers, STR("Content-Type: application/json\r\n"));
 	ask->call = (struct call){
 		.events = &call_events,
 		.owner = ask,
 		.account = ask->account,
-		.method = STR("GET"),
+		.method = is_post ? STR("POST") : STR("GET"),
+		.body = ask->arguments,
+		.has_body = is_post,
 		.target = buf_str(&ask->call_target),
 		.is_spoiled = ask->call_target.is_spoiled,
 		.has_total_timeout = true,

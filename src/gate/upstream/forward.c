@@ -7,6 +7,7 @@
 #include "gate/upstream/transport.h"
 
 #include "core/fingerprint/coding.h"
+#include "gate/upstream/marking.h"
 #include "gate/upstream/refused.h"
 
 enum {
@@ -237,6 +238,24 @@ void forward_done(struct forward *forward, enum sending sending)
 	forward->done(forward);
 }
 
+static void report_unsent(struct loop_task *task)
+{
+	forward_done(list_entry(task, struct forward, unstarted), SENDING_NEVER_LEFT);
+}
+
+static void send_nothing(struct generation *generation, struct forward *forward)
+{
+	loop_task_init(&forward->unstarted, report_unsent);
+	loop_soon(generation->home->loop, &forward->unstarted);
+}
+
+static void abandon_nothing(struct forward *forward)
+{
+}
+
+/* For an attempt that must not be sent. */
+static const struct transport transport_none = {.start = send_nothing, .abandon = abandon_nothing};
+
 void forward_start(struct generation *generation, struct forward *forward)
 {
 	buf_init(&forward->answer_headers, FORWARD_LINES_MAX);
@@ -250,6 +269,8 @@ void forward_start(struct generation *generation, struct forward *forward)
 	forward->transport = forward->policy->transport
 				     ? forward->policy->transport
 				     : transport_of(generation, forward->policy->upstream);
+	if (!marking_apply(forward))
+		forward->transport = &transport_none;
 	forward->transport->start(generation, forward);
 }
 
@@ -313,6 +334,7 @@ void forward_fini(struct forward *forward)
 {
 	if (forward->transport && forward->transport->fini)
 		forward->transport->fini(forward);
+	buf_fini(&forward->marked);
 	buf_fini(&forward->error_headers);
 	buf_fini(&forward->answer_headers);
 	buf_fini(&forward->first_headers);

@@ -24,6 +24,7 @@ struct forward {
 	/* the owner's to fill; borrowed until forward_fini() */
 	const struct policy *policy;
 	struct operation_id id; /* of the operation: the downstream key comes from it */
+	struct str pinned;	/* store_operation.probe, which holds its marker */
 	uint64_t fence;		/* of its lock; 0: none */
 	struct permit permit;	/* nothing is sent once it has expired */
 	struct str method, target;
@@ -78,6 +79,7 @@ struct forward {
 	struct log *log;
 	const struct vault *vault;
 	struct buf error_headers;
+	struct buf marked; /* `target` and `body`, once they carry a marker */
 	struct backpressure backpressure;
 
 	struct loop_task unstarted; /* for a transport that lacks the memory to start */

@@ -24,10 +24,11 @@ static struct str url_part(CURLU *url, CURLUPart which, struct arena *mem)
 }
 
 /* The target of an absolute URL, relative to the upstream's base path. */
-static struct str target_of(const struct job_source *source, CURLU *url, struct arena *mem)
+static struct str target_of(const struct policy *policy, struct str headers, CURLU *url,
+			    struct arena *mem)
 {
-	const struct settings_url *upstream = &policy_upstream(source->policy)->url;
-	struct str headers = source->request->headers, base = upstream->base_path;
+	const struct settings_url *upstream = &policy_upstream(policy)->url;
+	struct str base = upstream->base_path;
 	struct str host = url_part(url, CURLUPART_HOST, mem),
 		   port = url_part(url, CURLUPART_PORT, mem);
 	struct str path = url_part(url, CURLUPART_PATH, mem),
@@ -59,21 +60,27 @@ static struct str location_of(struct str headers)
 	return job.len ? job : http_line_value(headers, STR("Location"));
 }
 
-static struct str from_location(const struct job_source *source, struct arena *mem)
+struct str job_resolve(const struct policy *policy, struct str headers, struct str from,
+		       struct str reference, struct arena *mem)
 {
-	struct str location = arena_str(mem, location_of(source->response->headers));
-	struct str base =
-		arena_printf(mem, "%.*s%.*s", STR_ARG(policy_upstream(source->policy)->url.text),
-			     STR_ARG(source->request->target));
+	struct str location = arena_str(mem, reference);
+	struct str base = arena_printf(mem, "%.*s%.*s", STR_ARG(policy_upstream(policy)->url.text),
+				       STR_ARG(from));
 	struct str target = STR("");
 	CURLU *url = curl_url();
 
 	if (url && location.len && base.len &&
 	    curl_url_set(url, CURLUPART_URL, base.at, 0) == CURLUE_OK &&
 	    curl_url_set(url, CURLUPART_URL, location.at, 0) == CURLUE_OK)
-		target = target_of(source, url, mem);
+		target = target_of(policy, headers, url, mem);
 	curl_url_cleanup(url);
 	return target;
+}
+
+static struct str from_location(const struct job_source *source, struct arena *mem)
+{
+	return job_resolve(source->policy, source->request->headers, source->request->target,
+			   location_of(source->response->headers), mem);
 }
 
 static struct str from_template(const struct job_source *source, struct arena *mem)

@@ -19,4 +19,11 @@ struct job_source {
  */
 struct str job_target(const struct job_source *source, struct arena *mem);
 
+/*
+ * The same for any URL `reference` in the response to the target `from`. `headers` are the write's,
+ * which may name the gateway.
+ */
+struct str job_resolve(const struct policy *policy, struct str headers, struct str from,
+		       struct str reference, struct arena *mem);
+
 #endif

@@ -9,6 +9,7 @@
 
 #include "core/rules/approval.h"
 #include "gate/view/difference.h"
+#include "gate/view/marker_json.h"
 #include "gate/view/operation_json.h"
 #include "http/http.h"
 
@@ -323,6 +324,7 @@ static void write_body(struct json_writer *json, struct telling *telling)
 	write_amounts(json, telling);
 	member_value(json, "sent", approval_part(telling->shown, "sent"), telling->mem);
 	write_preview(json, telling);
+	marker_member_json(json, telling->operation);
 	member_hash(json, "fingerprint", &telling->operation->fingerprint);
 	member_hash(json, "question", &approval->policy);
 	write_asker(json, telling);

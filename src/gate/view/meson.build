@@ -3,6 +3,7 @@ sources += files(
   'approval_json.c',
   'difference.c',
   'handling.c',
+  'marker_json.c',
   'operation_json.c',
   'search_terms.c',
   'summary.c')

@@ -6,6 +6,7 @@
 #include "gate/problem.h"
 #include "gate/view/approval_json.h"
 #include "gate/view/handling.h"
+#include "gate/view/marker_json.h"
 
 #include "base/err.h"
 
@@ -324,6 +325,7 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	write_response(json, operation);
 	if (telling->find) {
 		write_downstream_key(json, telling);
+		marker_member_json(json, operation);
 		approval_member_json(json, &telling->find->approval, telling->is_for_caller,
 				     telling->find->mem);
 		write_rules(json, telling->action, &telling->find->view);

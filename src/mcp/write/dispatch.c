@@ -176,20 +176,16 @@ static void fail_ask(struct loop_task *task)
 static void start_ask(struct ask *ask)
 {
 	struct job *job = job_new(ask->generation, ask->policy, ask);
-	struct str arguments = STR("");
 
 	if (!job) {
 		loop_task_init(&ask->unstarted, fail_ask);
 		loop_soon(ask->generation->home->loop, &ask->unstarted);
 		return;
 	}
-	if (ask->inquiry->with)
-		arguments = tool_call_arguments(ask->policy->action, ask->inquiry, ask->target,
-						&job->editor.mem);
 	job->target.scope = mcp_scope_read(ask->request.headers);
 	job->finish = finish_ask;
 	job->timeout_ms = ask->inquiry->timeout_ms;
-	job_start(job, ask->inquiry->call, arguments);
+	job_start(job, ask->inquiry->call, ask->arguments);
 }
 
 static bool is_attached(struct gate *gate, struct str server)

@@ -171,6 +171,13 @@ void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct 
 		mcp_rpc_write(&write->rpc, line);
 }
 
+static void report_unsent(struct loop_task *task)
+{
+	const struct request *request = list_entry(task, struct forward, unstarted)->owner;
+
+	finish(request->owner, SENDING_NEVER_LEFT, "The gateway ran out of memory.");
+}
+
 static void start(struct generation *generation, struct forward *forward)
 {
 	const struct request *request = forward->owner;
@@ -178,6 +185,14 @@ static void start(struct generation *generation, struct forward *forward)
 
 	call->sent_us = env_monotonic_us(forward->env);
 	loop_timer_init(&call->timeout, on_no_input);
+	if (forward->marked.len)
+		call->outgoing = span_put(&call->editor, call->outgoing,
+					  SPAN_PATH("params", "arguments"), forward->body);
+	if (forward->marked.len && call->editor.has_failed) {
+		loop_task_init(&forward->unstarted, report_unsent);
+		loop_soon(call->session->loop, &forward->unstarted);
+		return;
+	}
 	mcp_transport_send(call, call, call->outgoing);
 }
 

@@ -1,0 +1,80 @@
+/*
+ * Markers between the claim, the attempts and the probe (see marking.h).
+ *
+ * An operation that has a marker sends it in every attempt. Otherwise a scan could miss a write
+ * that executed. The stored request, the fingerprint and the approval cover the client's bytes.
+ */
+#include "gate/upstream/marking.h"
+
+#include "base/err.h"
+
+int marking_plan(const struct action *action, const struct marker_request *request,
+		 struct arena *mem, struct pinned *pinned)
+{
+	struct request_marker marker = {.rule = action->marker};
+	struct marker_result result;
+	struct arena scratch;
+	struct buf stored;
+
+	if (!marker.rule.at.len)
+		return 0;
+	arena_init(&scratch, MARKER_MEMORY);
+	buf_init(&stored, MARKER_BODY_MAX);
+	/* The operation has no ID yet, but all values of one rule have the same length. */
+	marker.value = request_marker_value(&marker.rule, &(struct operation_id){0}, &scratch);
+	result = request_marker_insert(&marker, request, &scratch);
+	request_marker_write(&marker.rule, result.adopted, &scratch, &stored);
+	if (result.obstacle)
+		pinned->unmarked = str_from(result.obstacle);
+	else if (marker.value.len && !stored.is_spoiled)
+		pinned->marker = arena_str(mem, buf_str(&stored));
+	buf_fini(&stored);
+	arena_fini(&scratch);
+	return pinned->marker.len || pinned->unmarked.len ? 0 : FAIL_MEMORY;
+}
+
+bool marking_apply(struct forward *forward)
+{
+	const struct marker_request request = {forward->target, forward->headers, forward->body};
+	struct str stored = pinned_read(forward->pinned).marker;
+	struct marker_result result = {.obstacle = ""};
+	struct buf *kept = &forward->marked;
+	struct request_marker marker;
+	struct arena scratch;
+
+	if (!stored.len)
+		return true;
+	arena_init(&scratch, MARKER_MEMORY);
+	if (request_marker_read(stored, &forward->id, &scratch, &marker))
+		result = request_marker_insert(&marker, &request, &scratch);
+	buf_init(kept, result.target.len + result.body.len);
+	buf_append_str(kept, result.target);
+	buf_append_str(kept, result.body);
+	arena_fini(&scratch);
+	if (result.obstacle || kept->is_spoiled) {
+		forward->failure = "the operation has a marker that this attempt cannot carry; "
+				   "send the request as it was first sent";
+		return false;
+	}
+	forward->target = str_of(kept->at, result.target.len);
+	forward->body = str_from_index(buf_str(kept), result.target.len);
+	return true;
+}
+
+bool marking_recall(const struct store_operation *operation, const struct store_request *request,
+		    struct arena *mem, struct request_marker *out_marker, struct str *out_text)
+{
+	const struct marker_request sent = {request->target, request->headers, request->body};
+	struct marker_result result;
+	struct arena scratch;
+
+	if (!request_marker_read(pinned_read(operation->probe).marker, &operation->id, mem,
+				 out_marker))
+		return false;
+	arena_init(&scratch, MARKER_MEMORY);
+	result = request_marker_insert(out_marker, &sent, &scratch);
+	/* After an attempt that could not be marked, no item is an exact match. */
+	*out_text = arena_str(mem, result.obstacle ? out_marker->value : result.text);
+	arena_fini(&scratch);
+	return out_text->at != NULL;
+}

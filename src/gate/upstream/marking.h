@@ -1,0 +1,29 @@
+/* Decides at the claim whether a request gets a marker, and writes it into each attempt. */
+#ifndef GATE_MARKING_H
+#define GATE_MARKING_H
+
+#include "core/rules/pinned.h"
+#include "core/rules/request_marker.h"
+#include "gate/upstream/forward.h"
+
+/*
+ * Set pinned->marker, or pinned->unmarked if the request cannot carry the action's marker. The
+ * texts live in `mem`. 0, FAIL_MEMORY.
+ */
+int marking_plan(const struct action *action, const struct marker_request *request,
+		 struct arena *mem, struct pinned *pinned);
+
+/*
+ * Replace the target and body of an attempt by their marked forms. False: its operation has a
+ * marker that this attempt cannot carry, so it must not be sent; forward->failure says why.
+ */
+bool marking_apply(struct forward *forward);
+
+/*
+ * The marker of an operation and the string that carried it, in `mem`. `request` is the stored
+ * one. False without memory.
+ */
+bool marking_recall(const struct store_operation *operation, const struct store_request *request,
+		    struct arena *mem, struct request_marker *out_marker, struct str *out_text);
+
+#endif
