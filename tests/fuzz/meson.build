@@ -35,6 +35,7 @@ fuzz_targets = [
   'preview',
   'query',
   'reference',
+  'refusal',
   'response',
   'route',
   'rpc',

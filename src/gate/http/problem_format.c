@@ -22,6 +22,25 @@ static const struct problem_format aws_query = {"text/xml", SYNTAX_XML, "<ErrorR
 static const struct problem_format aws_ec2 = {"text/xml", SYNTAX_XML, "<Response><Errors>",
 					      "</Errors></Response>"};
 
+/* Always the receiver's fault: a client may take the sender's for proof that nothing executed. */
+static const struct problem_format soap_11 = {
+	.media_type = "text/xml; charset=utf-8",
+	.syntax = SYNTAX_SOAP,
+	.fault_open = "<s:Envelope xmlns:s=\"http://schemas.xmlsoap.org/soap/envelope/\"><s:Body>"
+		      "<s:Fault><faultcode>s:Server</faultcode><faultstring>",
+	.xml_open = "</faultstring><detail>",
+	.xml_close = "</detail></s:Fault></s:Body></s:Envelope>",
+};
+static const struct problem_format soap_12 = {
+	.media_type = "application/soap+xml; charset=utf-8",
+	.syntax = SYNTAX_SOAP,
+	.fault_open = "<s:Envelope xmlns:s=\"http://www.w3.org/2003/05/soap-envelope\"><s:Body>"
+		      "<s:Fault><s:Code><s:Value>s:Receiver</s:Value></s:Code>"
+		      "<s:Reason><s:Text xml:lang=\"en\">",
+	.xml_open = "</s:Text></s:Reason><s:Detail>",
+	.xml_close = "</s:Detail></s:Fault></s:Body></s:Envelope>",
+};
+
 static const struct problem_format *aws_format(const struct http_request *request)
 {
 	struct str service = sigv4_service(request);
@@ -108,9 +127,10 @@ const struct problem_format *problem_format_for(const struct http_request *reque
 							      &text_xml, &plain};
 	/* Clients that accept only a vendor type or text/event-stream read errors as JSON. */
 	const struct problem_format *best = &json;
+	enum sdk sdk = sdk_detect(request);
 	int best_rank = 0;
 
-	if (sdk_detect(request) == SDK_AWS)
+	if (sdk == SDK_AWS)
 		return aws_format(request);
 	if (!headers_value(request, STR("Accept")).len)
 		return &problem_format_native;
@@ -122,5 +142,8 @@ const struct problem_format *problem_format_for(const struct http_request *reque
 			best_rank = rank;
 		}
 	}
-	return best;
+	if (sdk == SDK_SOAP_12 && (best->syntax == SYNTAX_XML ||
+				   rank_of(request, STR("application/soap+xml")) > best_rank))
+		return &soap_12;
+	return sdk == SDK_SOAP_11 && best->syntax == SYNTAX_XML ? &soap_11 : best;
 }

@@ -6,12 +6,13 @@
 
 #include "http/http.h"
 
-enum problem_syntax { SYNTAX_JSON, SYNTAX_AWS_JSON, SYNTAX_XML, SYNTAX_TEXT };
+enum problem_syntax { SYNTAX_JSON, SYNTAX_AWS_JSON, SYNTAX_XML, SYNTAX_SOAP, SYNTAX_TEXT };
 
 struct problem_format {
 	const char *media_type;
 	enum problem_syntax syntax;
 	const char *xml_open, *xml_close; /* elements around <Error>; NULL: none */
+	const char *fault_open; /* SYNTAX_SOAP: what precedes the message, which xml_open follows */
 };
 
 /* RFC 9457, the only format in native mode. */

@@ -71,6 +71,10 @@ static void write_xml(struct buf *body, const struct problem_facts *facts,
 	buf_init(&message, RESPONSE_PART_MAX);
 	problem_message(&message, facts);
 	buf_append_str(body, STR("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"));
+	if (format->syntax == SYNTAX_SOAP) {
+		buf_append_str(body, str_from(format->fault_open));
+		write_xml_text(body, buf_str(&message));
+	}
 	buf_append_str(body, str_from(format->xml_open));
 	buf_printf(body, "<Error><Code>%s</Code><Message>", problem_kind(facts->problem)->slug);
 	write_xml_text(body, buf_str(&message));
@@ -101,6 +105,7 @@ static void write_body(struct buf *body, const struct problem_facts *facts,
 		write_aws_json(body, facts);
 		break;
 	case SYNTAX_XML:
+	case SYNTAX_SOAP:
 		write_xml(body, facts, format);
 		break;
 	case SYNTAX_TEXT:

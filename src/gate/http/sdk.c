@@ -227,11 +227,31 @@ static bool is_gitbeaker(const struct http_request *request)
 		headers_value(request, STR("Job-Token")).len);
 }
 
+/* Every SOAP client expects faults. The gateway's own clients read its protocol instead. */
+static enum sdk detect_soap(const struct http_request *request, struct str agent)
+{
+	struct str type = headers_value(request, STR("Content-Type"));
+	enum sdk sdk = SDK_NONE;
+
+	if (text_contains_nocase(type, STR("application/soap+xml")))
+		sdk = SDK_SOAP_12;
+	else if (text_contains_nocase(type, STR("xml")) &&
+		 http_field_find(request->fields, request->field_count, STR("SOAPAction")))
+		sdk = SDK_SOAP_11;
+	if (sdk == SDK_NONE || str_starts_with(agent, STR("counterfoil/")) ||
+	    headers_value(request, STR("Counterfoil-Task")).len)
+		return SDK_NONE;
+	return sdk;
+}
+
 enum sdk sdk_detect(const struct http_request *request)
 {
 	struct str agent = headers_value(request, STR("User-Agent"));
 	enum sdk sdk = detect_by_user_agent(agent);
+	enum sdk soap = sdk == SDK_AWS ? SDK_NONE : detect_soap(request, agent);
 
+	if (soap != SDK_NONE)
+		return soap;
 	if (sdk == SDK_NONE)
 		sdk = detect_by_header(request);
 	return sdk == SDK_NONE && (names_an_sdk(agent) || is_gitbeaker(request)) ? SDK_OTHER : sdk;

@@ -9,7 +9,7 @@
 #include "http/http.h"
 
 /* SDKs that need special treatment have their own value. */
-enum sdk { SDK_NONE, SDK_OTHER, SDK_AWS, SDK_STRIPE_NODE };
+enum sdk { SDK_NONE, SDK_OTHER, SDK_AWS, SDK_STRIPE_NODE, SDK_SOAP_11, SDK_SOAP_12 };
 
 enum sdk sdk_detect(const struct http_request *request);
 

@@ -6,6 +6,7 @@
 
 #include "core/fingerprint/fingerprint.h"
 #include "core/graphql_response.h"
+#include "core/refusal.h"
 #include "core/text.h"
 
 enum { FIXED_MEMORY = 64 * 1024, JSON_FACTOR = 32 }; /* what json/ takes at most, per byte */
@@ -65,6 +66,18 @@ static enum rpc_result read_graphql(const struct forward *forward, struct str bo
 	return is_unsure && result != RPC_NO_ERROR ? RPC_INCONCLUSIVE : result;
 }
 
+/* Some SOAP servers send their faults with status 200. */
+static bool is_soap_fault(const struct forward *forward, struct str body)
+{
+	struct http_field unused;
+
+	return body.len && body.at[0] != '{' &&
+	       (http_line_find(forward->headers, STR("SOAPAction"), &unused) ||
+		text_contains_nocase(http_line_value(forward->headers, STR("Content-Type")),
+				     STR("application/soap+xml"))) &&
+	       refusal_is_soap_fault(body);
+}
+
 /* The scanner has seen the encoded bytes. */
 static enum rpc_result rescan_grpc(struct str headers, struct str body)
 {
@@ -93,6 +106,8 @@ enum rpc_result rpc_result_of(const struct forward *forward)
 	(void)forward_decode(headers, encoded, policy->max_response, &mem, &body);
 	if (forward->grpc.is_active && body.at != encoded.at)
 		result = rescan_grpc(headers, body);
+	else if (is_soap_fault(forward, body))
+		result = RPC_INCONCLUSIVE;
 	else if (!forward->grpc.is_active && result == RPC_NO_ERROR)
 		result = read_graphql(forward, body, &mem);
 	arena_fini(&mem);

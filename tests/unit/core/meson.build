@@ -19,6 +19,7 @@ foreach file : [
     'test_operation.c',
     'test_outcome.c',
     'test_query.c',
+    'test_redirect.c',
     'test_secret.c',
     'test_token.c',
     'test_webhook.c',
