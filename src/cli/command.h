@@ -113,6 +113,7 @@ bool command_read_operation(const struct command *command, const char *text,
 
 /* The commands, one a file. */
 extern const struct command command_serve;
+extern const struct command command_run_agent;
 extern const struct command command_mcp;
 extern const struct command command_mcp_install; /* of mcp */
 extern const struct command command_mcp_uninstall;

@@ -38,6 +38,13 @@ enum { UPSTREAM_HOSTS_PER_ENTRY = 3 };
 size_t upstream_hosts_at(const struct settings_upstream *upstream, size_t index,
 			 struct host out[UPSTREAM_HOSTS_PER_ENTRY]);
 
+/* Whether a run intercepts it without --host. `upstream` may be NULL. */
+static inline bool upstream_has_hosts(const struct settings_upstream *upstream)
+{
+	return upstream && !upstream->is_implicit &&
+	       (upstream->hosts.count || upstream->profile.len);
+}
+
 /* Whether its `hosts` include this name and port. */
 bool upstream_lists_host(const struct settings_upstream *upstream, const struct host *host);
 

@@ -188,6 +188,10 @@ struct gate {
 	void *reload_owner;
 	_Atomic(const char *) admin_url; /* as this machine reaches it; NULL until it listens */
 
+	/* Adds what `counterfoil run` needs to reloaded settings; or NULL. 0, FAIL_MEMORY. */
+	int (*extend_settings)(void *extension_owner, struct settings *settings);
+	void *extension_owner;
+
 	/* the control thread's, draining */
 	struct loop_timer drain_timer;
 	int64_t drain_until_ms; /* monotonic */

@@ -54,6 +54,10 @@ bool policy_would_protect(const struct settings *settings, struct str method, st
 
 struct policy policy_of(const struct settings *settings, const struct action *action);
 
+/* The same for an HTTP request, whose host may select the upstream. */
+struct policy policy_of_exchange(const struct settings *settings, const struct exchange *exchange,
+				 const struct action *action);
+
 /* Without an action, this also selects the downstream key of that upstream. */
 void policy_use_upstream(struct policy *policy, size_t upstream);
 

@@ -50,10 +50,12 @@ static const char *mismatch(const struct mcp_listener *listener, const struct mc
 
 	if (strcmp(hello->version, listener->version) != 0)
 		return "runs another version of counterfoil";
-	if (!mcp_is_session(hello))
+	if (!mcp_is_session(hello) && hello->purpose != MCP_RUN)
 		return NULL;
 	if (hello->config[0] && !runs_with(gate, hello->config))
 		return "was not started with this configuration file";
+	if (hello->purpose == MCP_RUN)
+		return NULL; /* it reloads once it has its hosts */
 	if ((hello->config[0] || server.len) && !gate_reload_with_server(gate, server))
 		return "cannot reload this configuration (see its log)";
 	if (hello->upstream[0] && !has_upstream(gate_settings(gate), hello->upstream))
@@ -78,8 +80,24 @@ static const char *authenticate(struct gate *gate, struct mcp_session *session)
 	return "the API key in COUNTERFOIL_KEY is unknown, expired or revoked";
 }
 
+/* Without COUNTERFOIL_KEY, the run's requests may still carry a key of their own. */
+static void admit_run(struct mcp_listener *listener, struct mcp_session *greeted, int fd,
+		      struct mcp_reply *reply)
+{
+	const char *why = authenticate(listener->admin->gate, greeted);
+
+	if (!greeted->hello.key[0])
+		why = NULL;
+	if (atomic_load(&listener->hub.session_count) >= MCP_SESSIONS_MAX)
+		why = "the gateway cannot take more runs; use another --data directory";
+	if (why)
+		mcp_reply_set(reply, MCP_FAILED, "%s", why);
+	else
+		listener->admit_run(listener->run_owner, greeted, fd, reply);
+}
+
 /* Fills the reply. True: the session may start. */
-static bool admit(struct mcp_listener *listener, struct mcp_session *session,
+static bool admit(struct mcp_listener *listener, struct mcp_session *session, int fd,
 		  struct mcp_reply *reply)
 {
 	const char *why = mismatch(listener, &session->hello);
@@ -93,6 +111,8 @@ static bool admit(struct mcp_listener *listener, struct mcp_session *session,
 	}
 	if (session->hello.purpose == MCP_CONSOLE_LINK)
 		admin_console_link(listener->admin, reply->text);
+	if (session->hello.purpose == MCP_RUN)
+		admit_run(listener, session, fd, reply);
 	if (!mcp_is_session(&session->hello))
 		return false;
 	if (session->hello.purpose == MCP_TOOLS) {
@@ -125,7 +145,7 @@ static bool greet(struct mcp_listener *listener, int fd)
 		return false;
 	arena_init(&session->mem, CALLER_MEMORY);
 	if (mcp_hello_receive(fd, &session->hello, session->pipes)) {
-		is_admitted = admit(listener, session, &reply);
+		is_admitted = admit(listener, session, fd, &reply);
 		is_admitted &= send(fd, &reply, sizeof(reply), MSG_NOSIGNAL) > 0;
 	}
 	sodium_memzero(session->hello.key, sizeof(session->hello.key));

@@ -18,6 +18,11 @@ struct mcp_listener {
 	int64_t active_ms; /* monotonic: when the gateway was last in use */
 	bool has_tried;	   /* to open the socket */
 	bool is_stopping;
+
+	/* Answers an MCP_RUN hello. It copies what it keeps of `greeted` and `fd`. */
+	void (*admit_run)(void *run_owner, const struct mcp_session *greeted, int fd,
+			  struct mcp_reply *reply);
+	void *run_owner;
 };
 
 /* Before gate_start(), because the workers serve MCP over HTTP. */

@@ -10,6 +10,7 @@
 #include "base/err.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 enum { FULL_LOG_EVERY_MS = 1000 };
 
@@ -28,6 +29,7 @@ static void free_connection(uv_handle_t *handle)
 
 	list_remove(&connection->link);
 	tls_free(connection->tls);
+	adoption_drop(connection->adoption);
 	buf_fini(&connection->in);
 	buf_fini(&connection->out);
 	buf_fini(&connection->flying);
@@ -73,29 +75,37 @@ static struct connection *connection_new(struct server *server)
 }
 
 /* False: it cannot be served, or may not. */
-static bool take_socket(struct connection *connection, bool is_full)
+static bool take_socket(struct connection *connection, struct tls_context *tls)
 {
 	struct server *server = connection->server;
 	struct sockaddr_storage peer;
 	int size = sizeof(peer);
 
-	if (uv_accept((uv_stream_t *)&server->listener, (uv_stream_t *)&connection->tcp) != 0)
-		return false;
 	if (uv_tcp_getpeername(&connection->tcp, (struct sockaddr *)&peer, &size) == 0)
 		uv_ip_name((struct sockaddr *)&peer, connection->peer, sizeof(connection->peer));
-	if (is_full) {
+	if (server->counters.open > server->limits.connections) {
 		log_full(connection);
 		return false;
 	}
 	uv_tcp_nodelay(&connection->tcp, 1);
-	if (server->tls)
-		connection->tls = tls_new(server->tls);
-	return !server->tls || connection->tls;
+	if (tls)
+		connection->tls = tls_new(tls);
+	return !tls || connection->tls;
+}
+
+static void begin(struct connection *connection, bool has_socket, struct tls_context *tls)
+{
+	if (!has_socket || !take_socket(connection, tls)) {
+		connection_close(connection);
+		return;
+	}
+	enter_idle(connection);
+	connection_set_deadline(connection, connection->server->limits.head_timeout_ms);
+	connection_start_reading(connection);
 }
 
 void connection_accept(struct server *server)
 {
-	bool is_full = server->counters.open >= server->limits.connections;
 	struct connection *connection = connection_new(server);
 
 	server->owes_accept = !connection;
@@ -103,13 +113,24 @@ void connection_accept(struct server *server)
 		fail(FAIL_MEMORY);
 		return;
 	}
-	if (!take_socket(connection, is_full)) {
-		connection_close(connection);
+	begin(connection,
+	      uv_accept((uv_stream_t *)&server->listener, (uv_stream_t *)&connection->tcp) == 0,
+	      server->tls);
+}
+
+void server_adopt(struct server *server, int fd, struct tls_context *tls, struct adoption *adoption)
+{
+	struct connection *connection = connection_new(server);
+	bool has_socket = connection && uv_tcp_open(&connection->tcp, fd) == 0;
+
+	if (!has_socket)
+		close(fd);
+	if (!connection) {
+		fail(FAIL_MEMORY);
 		return;
 	}
-	enter_idle(connection);
-	connection_set_deadline(connection, server->limits.head_timeout_ms);
-	connection_start_reading(connection);
+	connection->adoption = adoption_hold(adoption);
+	begin(connection, has_socket, tls);
 }
 
 static void end_connection(struct connection *connection, bool with_reset)

@@ -35,8 +35,9 @@ struct connection {
 	struct server *server;
 	struct loop *loop;
 	uv_tcp_t tcp;
-	struct tls *tls; /* NULL: plain */
-	char peer[46];	 /* the client's address, text */
+	struct adoption *adoption; /* or NULL */
+	struct tls *tls;	   /* NULL: plain */
+	char peer[46];		   /* the client's address, text */
 
 	/* its place in the drawing */
 	enum connection_phase phase;

@@ -30,6 +30,7 @@ struct exchange *exchange_new(struct connection *connection)
 		return NULL;
 	*exchange = (struct exchange){.connection = connection};
 	exchange->loop = connection->loop;
+	exchange->adoption = adoption_hold(connection->adoption);
 	exchange->is_tls = connection->tls != NULL;
 	exchange->began_us = env_monotonic_us(connection->loop->env);
 	memcpy(exchange->peer, connection->peer, sizeof(exchange->peer));
@@ -47,6 +48,7 @@ void exchange_free(struct exchange *exchange)
 	loop_task_cancel(&exchange->leave);
 	buf_fini(&exchange->collecting);
 	arena_fini(&exchange->mem);
+	adoption_drop(exchange->adoption);
 	block_free(exchange, BLOCK_MIN);
 }
 

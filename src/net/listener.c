@@ -112,6 +112,21 @@ static bool is_inherited(struct server *server)
 	       activation_socket((struct sockaddr *)&address) >= 0;
 }
 
+static void start_sweeping(struct server *server)
+{
+	write_date(server);
+	server->sweeper.sweep = sweep_server;
+	loop_add_sweeper(server->loop, &server->sweeper);
+}
+
+void server_open(struct server *server, struct loop *loop, struct service *service,
+		 const struct server_limits *limits)
+{
+	*server = (struct server){.loop = loop, .service = service, .limits = *limits};
+	list_init(&server->connections);
+	start_sweeping(server);
+}
+
 int server_listen(struct server *server, struct loop *loop, struct service *service,
 		  const struct server_limits *limits, struct tls_context *tls,
 		  struct sockaddr_storage *address, bool reuse_port, const char **why)
@@ -131,9 +146,7 @@ int server_listen(struct server *server, struct loop *loop, struct service *serv
 		return FAIL_IO;
 	}
 	server->is_listening = true;
-	write_date(server);
-	server->sweeper.sweep = sweep_server;
-	loop_add_sweeper(loop, &server->sweeper);
+	start_sweeping(server);
 	return 0;
 }
 

@@ -33,6 +33,25 @@ struct receipt_watch;
 struct server;
 struct tls_context;
 
+/* What the service knows about a connection from server_adopt(). Only its loop may use it. */
+struct adoption {
+	unsigned holders; /* the connection and each of its exchanges count */
+	void (*release)(struct adoption *adoption);
+};
+
+static inline struct adoption *adoption_hold(struct adoption *adoption)
+{
+	if (adoption)
+		adoption->holders++;
+	return adoption;
+}
+
+static inline void adoption_drop(struct adoption *adoption)
+{
+	if (adoption && --adoption->holders == 0)
+		adoption->release(adoption);
+}
+
 /* What a service does with an exchange. All run on its loop. */
 struct service {
 	/* The head has been read. Choose collect, stream or answer, now or later. */
@@ -75,9 +94,10 @@ struct exchange {
 	struct http_request request;
 	struct arena mem; /* dies with the exchange */
 	struct loop *loop;
-	struct str body_text; /* collected */
-	int64_t began_us;     /* monotonic */
-	char peer[46];	      /* the client's address, text */
+	struct str body_text;	   /* collected */
+	int64_t began_us;	   /* monotonic */
+	char peer[46];		   /* the client's address, text */
+	struct adoption *adoption; /* NULL: the connection came from the listener */
 	bool is_tls;
 	bool is_gone;	       /* the client will not see an answer */
 	int status;	       /* of the answer, once it has started */
@@ -88,6 +108,9 @@ struct exchange {
 	void *owner;
 	struct receipt_watch *watch;	       /* see receipt.h; or NULL */
 	const struct keyless_options *keyless; /* see gate/http/keyless.h; or NULL */
+	size_t upstream; /* that its host leads to; 0, the default, unless it was intercepted */
+	struct str full_target; /* if it was intercepted: the target as it was sent */
+	bool has_base_path;	/* which began with that upstream's base path */
 
 	/* its connection's */
 	struct connection *connection; /* NULL once it has gone */
@@ -173,6 +196,14 @@ int server_listen(struct server *server, struct loop *loop, struct service *serv
 		  const struct server_limits *limits, struct tls_context *tls,
 		  struct sockaddr_storage *address, bool reuse_port, const char **why);
 
+/* A server without a listener. */
+void server_open(struct server *server, struct loop *loop, struct service *service,
+		 const struct server_limits *limits);
+
+/* Takes and serves a socket that was accepted elsewhere. `tls` is NULL for plain HTTP. */
+void server_adopt(struct server *server, int fd, struct tls_context *tls,
+		  struct adoption *adoption);
+
 /* Stop accepting, close idle connections; those at work end after their answer. */
 void server_drain(struct server *server);
 
@@ -236,6 +267,8 @@ void exchange_release(struct exchange *exchange);
 /* TLS for a listener, from PEM files. FAIL_CONFIG with a reason in `why`. */
 int tls_context_new(const char *certificate_file, const char *key_file, struct tls_context **out,
 		    char *why, size_t why_size);
+/* The same from a certificate and an EC private key in DER. 0, FAIL_CONFIG, FAIL_MEMORY. */
+int tls_context_from_der(struct str certificate, struct str key, struct tls_context **out);
 void tls_context_free(struct tls_context *context);
 
 #endif

@@ -60,27 +60,54 @@ static int load_files(SSL_CTX *openssl, const char *certificate_file, const char
 	return 0;
 }
 
-int tls_context_new(const char *certificate_file, const char *key_file, struct tls_context **out,
-		    char *why, size_t why_size)
+/* Without a certificate; NULL without memory. */
+static struct tls_context *context_new(void)
 {
 	struct tls_context *context = calloc(1, sizeof(*context));
-	int r;
 
-	if (!context)
-		return fail(FAIL_MEMORY);
-	context->openssl = SSL_CTX_new(TLS_server_method());
-	if (!context->openssl) {
+	if (context)
+		context->openssl = SSL_CTX_new(TLS_server_method());
+	if (!context || !context->openssl) {
 		free(context);
-		return fail(FAIL_MEMORY);
+		return NULL;
 	}
 	SSL_CTX_set_min_proto_version(context->openssl, TLS1_2_VERSION);
 	SSL_CTX_set_options(context->openssl, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
 	SSL_CTX_set_mode(context->openssl, SSL_MODE_RELEASE_BUFFERS);
 	SSL_CTX_set_alpn_select_cb(context->openssl, choose_protocol, NULL);
+	return context;
+}
+
+int tls_context_new(const char *certificate_file, const char *key_file, struct tls_context **out,
+		    char *why, size_t why_size)
+{
+	struct tls_context *context = context_new();
+	int r;
+
+	if (!context)
+		return fail(FAIL_MEMORY);
 	r = load_files(context->openssl, certificate_file, key_file, why, why_size);
 	if (r != 0) {
 		tls_context_free(context);
 		return r;
+	}
+	*out = context;
+	return 0;
+}
+
+int tls_context_from_der(struct str certificate, struct str key, struct tls_context **out)
+{
+	struct tls_context *context = context_new();
+
+	if (!context)
+		return fail(FAIL_MEMORY);
+	if (SSL_CTX_use_certificate_ASN1(context->openssl, (int)certificate.len,
+					 (const unsigned char *)certificate.at) != 1 ||
+	    SSL_CTX_use_PrivateKey_ASN1(EVP_PKEY_EC, context->openssl,
+					(const unsigned char *)key.at, (long)key.len) != 1) {
+		ERR_clear_error();
+		tls_context_free(context);
+		return fail(FAIL_CONFIG);
 	}
 	*out = context;
 	return 0;

@@ -83,7 +83,6 @@ static const char *read_options(const struct command_call *call, bool wraps,
 				struct mcp_hello *hello)
 {
 	const char *name = call->options[OPTION_NAME], *window = call->options[OPTION_WINDOW];
-	const char *key = getenv("COUNTERFOIL_KEY");
 	const char *upstream = call->options[OPTION_UPSTREAM], *data = call->options[OPTION_DATA];
 
 	if (wraps != (call->program && call->program[0]))
@@ -116,7 +115,6 @@ static const char *read_options(const struct command_call *call, bool wraps,
 		name_by_digest(call->program, hello->name);
 	hello->purpose = wraps ? MCP_WRAP : MCP_TOOLS;
 	snprintf(hello->upstream, sizeof(hello->upstream), "%s", upstream ? upstream : "");
-	snprintf(hello->key, sizeof(hello->key), "%s", key ? key : "");
 	return NULL;
 }
 
@@ -125,24 +123,18 @@ static int run(const struct command_call *call)
 	struct mcp_attach attach = {
 		.data = call->options[OPTION_DATA],
 		.may_start = true,
-		.hello = {.version = COUNTERFOIL_VERSION, .repeat_window_ms = -1},
+		.hello = {.repeat_window_ms = -1},
 	};
 	const char *config = call->options[OPTION_CONFIG];
 	const char *wrong = read_options(call, call->options[OPTION_WRAP] != NULL, &attach.hello);
 	char configured[MCP_CONFIG_DATA_SIZE];
+	int status;
 
 	if (wrong)
 		return command_misused(call->command, "%s", wrong);
-	if ((config || attach.hello.upstream[0]) &&
-	    mcp_config_read(config, &attach.hello, configured) != EXIT_DONE)
-		return EXIT_USAGE;
-	if (!attach.data)
-		attach.data = config ? configured : local_user_directory();
-	if (!attach.data)
-		return command_misused(call->command,
-				       "there is no home directory; pass --data DIR");
-	if (local_make_directory(attach.data) != EXIT_DONE)
-		return EXIT_NOT_SO;
+	status = mcp_config_prepare(call->command, config, &attach, configured);
+	if (status != EXIT_DONE)
+		return status;
 	mcp_wrap(&attach, call->options[OPTION_WRAP] ? call->program : NULL);
 	command_message("%s", attach.reply.text);
 	return (int)attach.reply.status;

@@ -8,6 +8,7 @@
 #include "gate/gate.h"
 #include "mcp/listener.h"
 #include "net/activation.h"
+#include "proxy/gateway/runs.h"
 
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
@@ -35,7 +36,7 @@ static const struct command_option options[] = {
 	 "data directory (default: the configuration's; without\n--config, COUNTERFOIL_DATA or "
 	 "./counterfoil-data)"},
 	{"--store", "URL", "sqlite (default) or postgresql://USER@HOST/DATABASE"},
-	{"--background", NULL, "used by counterfoil mcp: no data listener, exit when idle"},
+	{"--background", NULL, "used by mcp and run: no data listener, exit when idle"},
 };
 
 static int load(const struct command_call *call, const struct settings_override *overrides,
@@ -75,6 +76,7 @@ static void announce(const struct gate *gate, struct admin *admin)
 static int serve(struct gate *gate, struct admin *admin, char *why, size_t why_size)
 {
 	static struct mcp_listener listener;
+	static struct proxy_runs runs;
 	int r;
 
 	mcp_listener_init(&listener, gate);
@@ -85,6 +87,7 @@ static int serve(struct gate *gate, struct admin *admin, char *why, size_t why_s
 		r = mcp_listener_start(&listener, admin, COUNTERFOIL_VERSION, why, why_size);
 	if (r != 0)
 		return r;
+	proxy_runs_start(&runs, &listener);
 	if (gate->overrides.is_background) {
 		dup2(STDERR_FILENO, STDOUT_FILENO); /* signals readiness */
 	} else {

@@ -1,7 +1,7 @@
 /* Loads a configuration as the background gateway will (see mcp_config.h). */
 #include "cli/serve/mcp_config.h"
 
-#include "cli/command.h"
+#include "cli/local_gateway.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -62,4 +62,21 @@ int mcp_config_read(const char *file, struct mcp_hello *hello, char out_data[MCP
 			 dirname(memcpy(path, hello->config, sizeof(path))), settings->data.at);
 	settings_free(settings);
 	return status;
+}
+
+int mcp_config_prepare(const struct command *command, const char *file, struct mcp_attach *attach,
+		       char configured[MCP_CONFIG_DATA_SIZE])
+{
+	struct mcp_hello *hello = &attach->hello;
+	const char *key = getenv("COUNTERFOIL_KEY");
+
+	snprintf(hello->version, sizeof(hello->version), "%s", COUNTERFOIL_VERSION);
+	snprintf(hello->key, sizeof(hello->key), "%s", key ? key : "");
+	if ((file || hello->upstream[0]) && mcp_config_read(file, hello, configured) != EXIT_DONE)
+		return EXIT_USAGE;
+	if (!attach->data)
+		attach->data = file ? configured : local_user_directory();
+	if (!attach->data)
+		return command_misused(command, "there is no home directory; pass --data DIR");
+	return local_make_directory(attach->data) == EXIT_DONE ? EXIT_DONE : EXIT_NOT_SO;
 }

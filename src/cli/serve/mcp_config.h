@@ -2,8 +2,9 @@
 #ifndef CLI_SERVE_MCP_CONFIG_H
 #define CLI_SERVE_MCP_CONFIG_H
 
+#include "cli/command.h"
 #include "config/settings.h"
-#include "mcp/process/control.h"
+#include "mcp/process/attach.h"
 
 enum { MCP_CONFIG_DATA_SIZE = PATH_MAX + SETTINGS_TEXT_MAX + 1 };
 
@@ -15,5 +16,12 @@ int mcp_config_read(const char *file, struct mcp_hello *hello, char out_data[MCP
 
 /* The same, but returns the settings, which the caller frees. */
 int mcp_config_load(const char *file, struct mcp_hello *hello, struct settings **out_settings);
+
+/*
+ * Completes the hello, and chooses and creates the data directory unless attach->data names one.
+ * That may point to `configured` afterwards. Returns an exit status, after printing any error.
+ */
+int mcp_config_prepare(const struct command *command, const char *file, struct mcp_attach *attach,
+		       char configured[MCP_CONFIG_DATA_SIZE]);
 
 #endif

@@ -3,7 +3,9 @@ cli_sources += files(
   'cmd_config_profiles.c',
   'cmd_mcp.c',
   'cmd_mcp_install.c',
+  'cmd_run.c',
   'cmd_sandbox.c',
   'cmd_serve.c',
   'mcp_config.c',
-  'mcp_kinds.c')
+  'mcp_kinds.c',
+  'run_targets.c')

@@ -205,7 +205,7 @@ static void check_master_key(struct reading *reading)
 static void check_default_upstream(struct reading *reading)
 {
 	const struct node *upstreams = node_at(reading->root, "upstreams");
-	bool has_route = false;
+	bool has_route = false, is_for_run = false;
 
 	if (upstreams && upstreams->kind != NODE_MAP)
 		return; /* reported as such */
@@ -213,9 +213,13 @@ static void check_default_upstream(struct reading *reading)
 	if (reading->settings->has_default_upstream)
 		return;
 	for (size_t i = 0; i < reading->draft_count; i++)
-		has_route |= !draft_gives(&reading->drafts[i], "tool");
-	if (!has_route && reading_uses_mcp(reading))
-		return; /* a gateway for MCP alone */
+		has_route |= !draft_gives(&reading->drafts[i], "tool") &&
+			     !upstream_has_hosts(settings_upstream(reading->settings,
+								   reading->drafts[i].upstream));
+	for (size_t i = 0; i < reading->settings->upstream_count; i++)
+		is_for_run |= upstream_has_hosts(&reading->settings->upstreams[i]);
+	if (!has_route && (is_for_run || reading_uses_mcp(reading)))
+		return; /* a gateway for MCP or runs alone */
 	if (reading->root->place.line == 0)
 		report_add(reading->report, reading->root->place,
 			   "pass --upstream URL or --config FILE", "no upstream is configured");

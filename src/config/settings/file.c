@@ -177,6 +177,18 @@ static int put_option(struct arena *tree, struct node *root, const char *path, c
 	return 0;
 }
 
+static int put_run_upstream(struct arena *tree, struct node *root,
+			    const struct settings_run_upstream *upstream)
+{
+	char path[PATH_MAX_BYTES];
+	int r;
+
+	snprintf(path, sizeof(path), "upstreams.%s.url", upstream->name);
+	r = put_option(tree, root, path, "--host", upstream->url);
+	snprintf(path, sizeof(path), "upstreams.%s.profile", upstream->name);
+	return r == 0 ? put_option(tree, root, path, "--profile", upstream->profile) : r;
+}
+
 static int put_options(struct arena *tree, struct node *root, const struct settings_override *given)
 {
 	int r;
@@ -195,6 +207,8 @@ static int put_options(struct arena *tree, struct node *root, const struct setti
 		r = put_option(tree, root, "data", "--data", given->data);
 	if (r == 0)
 		r = put_option(tree, root, "store", "--store", given->store);
+	for (size_t i = 0; r == 0 && i < given->run_upstream_count; i++)
+		r = put_run_upstream(tree, root, &given->run_upstreams[i]);
 	/* An mcp section makes upstreams optional. */
 	if (r == 0 && given->is_background && !node_key(root, STR("mcp")))
 		r = put_option(tree, root, "mcp.idle", "--background",

@@ -5,6 +5,7 @@
 #include "config/settings/table.h"
 
 #include "base/err.h"
+#include "config/implicit_upstream.h"
 
 static int add_routes(struct arena *mem, struct route_list *list, const struct route_list *more)
 {
@@ -24,11 +25,16 @@ static int add_routes(struct arena *mem, struct route_list *list, const struct r
 
 int upstreams_inherit(struct reading *reading)
 {
+	return upstreams_inherit_from(reading, 0);
+}
+
+int upstreams_inherit_from(struct reading *reading, size_t first)
+{
 	struct settings *settings = reading->settings;
 	const struct node *upstreams = node_at(reading->root, "upstreams");
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < settings->upstream_count; i++) {
+	for (size_t i = first; r == 0 && i < settings->upstream_count; i++) {
 		struct settings_upstream *upstream = &settings->upstreams[i];
 		const struct node *key = node_key(upstreams, upstream->name);
 		const struct node *map = key ? key->value : NULL;

@@ -6,6 +6,7 @@ sources += files(
   'expand.c',
   'file.c',
   'hosts.c',
+  'implicit_upstream.c',
   'inherit.c',
   'mcp.c',
   'mcp_approve.c',

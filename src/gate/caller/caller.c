@@ -13,6 +13,7 @@
 #include "gate/caller/caller_jwt.h"
 #include "gate/caller/carriers.h"
 #include "gate/headers.h"
+#include "gate/interception.h"
 
 #include "auth/callers.h"
 #include "base/err.h"
@@ -115,9 +116,12 @@ static enum problem by_key(struct worker *worker, struct exchange *exchange,
 			   struct caller *out_caller, struct problem_facts *out_refusal)
 {
 	struct gate *gate = worker->gate;
+	const struct interception *interception = interception_of(exchange);
 	struct str text = caller_key_shown(&exchange->request);
 	int r;
 
+	if (interception && interception->key.len && !key_is_meant(text))
+		text = interception->key;
 	if (!text.len)
 		return refuse(out_refusal, PROBLEM_UNAUTHENTICATED, show_a_key, -1);
 	if (!peers_cache_is_valid(gate))

@@ -8,11 +8,16 @@
 static bool is_rewritten(struct str name, bool asks_identity)
 {
 	return str_equal_nocase(name, STR("Host")) || str_equal_nocase(name, STR("Expect")) ||
-	       str_equal_nocase(name, STR("X-Forwarded-For")) ||
-	       str_equal_nocase(name, STR("X-Forwarded-Proto")) ||
-	       str_equal_nocase(name, STR("X-Forwarded-Host")) ||
 	       str_equal_nocase(name, STR("X-Request-Id")) || str_equal_nocase(name, STR("Via")) ||
 	       (asks_identity && str_equal_nocase(name, STR("Accept-Encoding")));
+}
+
+/* A reverse proxy writes these. An intercepted request keeps whatever its client sent. */
+static bool is_forwarding(struct str name)
+{
+	return str_equal_nocase(name, STR("X-Forwarded-For")) ||
+	       str_equal_nocase(name, STR("X-Forwarded-Proto")) ||
+	       str_equal_nocase(name, STR("X-Forwarded-Host"));
 }
 
 static void write_list(const struct http_request *request, struct str name, struct buf *out)
@@ -57,6 +62,7 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 		const struct http_field *field = &request->fields[i];
 
 		if (is_rewritten(field->name, asks_identity) ||
+		    (!exchange->adoption && is_forwarding(field->name)) ||
 		    caller_is_own_credential(settings, field) ||
 		    caller_is_false_header(settings, exchange, field->name) ||
 		    credential_replaces(upstream, field->name) ||
@@ -71,7 +77,8 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 		http_write_field(out, STR("Host"), request->host);
 	if (asks_identity)
 		buf_append_str(out, STR("Accept-Encoding: identity\r\n"));
-	forwarded(exchange, settings, out);
+	if (!exchange->adoption)
+		forwarded(exchange, settings, out);
 	buf_append_str(out, STR("Via: "));
 	write_list(request, STR("Via"), out);
 	buf_append_str(out, STR("1."));

@@ -8,6 +8,7 @@
 #include "gate/http/links.h"
 
 #include "gate/headers.h"
+#include "gate/interception.h"
 #include "gate/policy.h"
 
 struct rewriter {
@@ -15,6 +16,8 @@ struct rewriter {
 	const struct settings_upstream *upstream;
 	struct origin gateway;
 	struct buf *out;
+	bool is_by_host;    /* every path leads back to the upstream */
+	bool has_base_path; /* the client uses the upstream's own paths */
 };
 
 /* The part of `text` before the first of `delimiters`. */
@@ -50,7 +53,8 @@ static bool is_routed_back(const struct rewriter *rewriter, struct str path)
 {
 	const struct settings *settings = rewriter->settings;
 
-	if (str_equal(rewriter->upstream->url.text, settings->upstreams[0].url.text))
+	if (rewriter->is_by_host ||
+	    str_equal(rewriter->upstream->url.text, settings->upstreams[0].url.text))
 		return true;
 	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];
@@ -70,7 +74,8 @@ static bool map_target(const struct rewriter *rewriter, struct str *target)
 
 	if (!str_starts_with(*target, base))
 		return false;
-	*target = str_from_index(*target, base.len);
+	if (!rewriter->has_base_path)
+		*target = str_from_index(*target, base.len);
 	path = before_any(*target, "?#");
 	if (!path.len)
 		path = STR("/");
@@ -162,9 +167,17 @@ static void write_link(const struct rewriter *rewriter, struct str value)
 void links_rewrite(const struct exchange *exchange, const struct settings *settings,
 		   const struct settings_upstream *upstream, struct str lines, struct buf *out)
 {
-	struct rewriter rewriter = {settings, upstream, headers_origin(exchange, settings), out};
+	const struct interception *interception = interception_of(exchange);
+	struct rewriter rewriter = {settings,
+				    upstream,
+				    headers_origin(exchange, settings),
+				    out,
+				    interception != NULL,
+				    exchange->has_base_path};
 	struct http_field field;
 
+	if (interception && upstream && destination_is_url(&interception->destination, upstream))
+		upstream = NULL; /* the client already uses its URLs */
 	/* After several proxies these are lists, and the client's value comes first. */
 	rewriter.gateway.scheme = before_any(rewriter.gateway.scheme, ", ");
 	rewriter.gateway.host = before_any(rewriter.gateway.host, ", ");

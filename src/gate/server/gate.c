@@ -271,25 +271,29 @@ static void put_in_force(struct gate *gate, struct settings_hold *hold)
 }
 
 /* NULL: nothing is. While draining, new clients of services would not be given up in time. */
-static const char *against_reload(struct gate *gate, struct str server)
+static const char *against_reload(struct gate *gate, bool needs_file)
 {
-	if (!gate->config_file && !server.len)
+	if (!gate->config_file && needs_file)
 		return "there is no configuration file to reload";
 	return atomic_load(&gate->is_draining) ? "the gateway is stopping" : NULL;
 }
 
-bool gate_reload(struct gate *gate)
+static int add_implicit(struct gate *gate, struct settings *settings, struct str server)
 {
-	return gate_reload_with_server(gate, STR(""));
+	int r = settings_add_implicit_servers(settings, gate_settings(gate), server);
+
+	return r == 0 && gate->extend_settings
+		       ? gate->extend_settings(gate->extension_owner, settings)
+		       : r;
 }
 
-bool gate_reload_with_server(struct gate *gate, struct str server)
+static bool reload(struct gate *gate, struct str server, bool needs_file)
 {
 	bool is_reloaded = false;
 	struct settings *settings = NULL;
 	struct settings_hold *hold;
 	struct settings_report report;
-	const char *against = against_reload(gate, server);
+	const char *against = against_reload(gate, needs_file);
 	char why[512] = "";
 
 	if (against) {
@@ -313,7 +317,7 @@ bool gate_reload_with_server(struct gate *gate, struct str server)
 		log_note(gate->log, LOG_ERROR, "reload-refused", "what",
 			 "no upstream is configured; add upstreams.default");
 		settings_free(settings);
-	} else if (settings_add_implicit_servers(settings, gate_settings(gate), server) != 0) {
+	} else if (add_implicit(gate, settings, server) != 0) {
 		settings_free(settings);
 	} else if (vault_reload(gate->vault, &settings->master_key, why, sizeof(why)) != 0) {
 		log_note(gate->log, LOG_ERROR, "reload-refused", "what", why);
@@ -326,6 +330,21 @@ bool gate_reload_with_server(struct gate *gate, struct str server)
 	}
 	settings_report_fini(&report);
 	return is_reloaded;
+}
+
+bool gate_reload(struct gate *gate)
+{
+	return reload(gate, STR(""), true);
+}
+
+bool gate_reload_with_server(struct gate *gate, struct str server)
+{
+	return reload(gate, server, !server.len);
+}
+
+bool gate_reload_for_run(struct gate *gate)
+{
+	return reload(gate, STR(""), false);
 }
 
 static void reload_again(struct loop_timer *timer)

@@ -1,5 +1,6 @@
 sources += files(
   'gate.c',
   'generation.c',
+  'interception.c',
   'routing.c',
   'worker.c')

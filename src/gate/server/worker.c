@@ -92,7 +92,7 @@ int worker_start(struct worker *worker, struct gate *gate, unsigned index,
 	if (!worker->generation)
 		return fail(FAIL_MEMORY);
 	if (gate->overrides.is_background)
-		list_init(&worker->server.connections); /* no data listener */
+		server_open(&worker->server, &worker->station.loop, &worker->service, &limits);
 	else
 		r = server_listen(&worker->server, &worker->station.loop, &worker->service, &limits,
 				  hold->tls, address, index > 0, why);

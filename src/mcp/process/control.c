@@ -50,43 +50,56 @@ struct sockaddr_un mcp_socket_address(int directory_fd)
 	return address;
 }
 
-bool mcp_hello_send(int fd, const struct mcp_hello *hello, const int *pipes)
+bool mcp_message_send(int fd, const void *bytes, size_t size, const int *files, size_t count)
 {
 	_Alignas(struct cmsghdr) char control[CMSG_SPACE(PIPES_SIZE)] = {0};
-	struct iovec data = {(void *)hello, sizeof(*hello)};
+	struct iovec data = {(void *)bytes, size};
 	struct msghdr message = {.msg_iov = &data, .msg_iovlen = 1};
 
-	if (pipes) {
+	if (count) {
 		struct cmsghdr *header = (struct cmsghdr *)control;
 
 		message.msg_control = control;
-		message.msg_controllen = sizeof(control);
-		header->cmsg_len = CMSG_LEN(PIPES_SIZE);
+		message.msg_controllen = CMSG_SPACE(count * sizeof(int));
+		header->cmsg_len = CMSG_LEN(count * sizeof(int));
 		header->cmsg_level = SOL_SOCKET;
 		header->cmsg_type = SCM_RIGHTS;
-		memcpy(CMSG_DATA(header), pipes, PIPES_SIZE);
+		memcpy(CMSG_DATA(header), files, count * sizeof(int));
 	}
 	return sendmsg(fd, &message, MSG_NOSIGNAL) > 0;
 }
 
-bool mcp_hello_receive(int fd, struct mcp_hello *out, int out_pipes[MCP_PIPES])
+bool mcp_message_receive(int fd, void *out, size_t size, int *out_files, size_t count)
 {
 	_Alignas(struct cmsghdr) char control[CMSG_SPACE(PIPES_SIZE)];
-	struct iovec data = {out, sizeof(*out)};
+	struct iovec data = {out, size};
 	struct msghdr message = {
 		.msg_iov = &data,
 		.msg_iovlen = 1,
 		.msg_control = control,
-		.msg_controllen = sizeof(control),
+		.msg_controllen = CMSG_LEN(count * sizeof(int)), /* the kernel closes any others */
 	};
-	ssize_t size = recvmsg(fd, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
-	const struct cmsghdr *header = size < 0 ? NULL : CMSG_FIRSTHDR(&message);
+	ssize_t len = recvmsg(fd, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+	const struct cmsghdr *header = len < 0 ? NULL : CMSG_FIRSTHDR(&message);
 
-	memset(out_pipes, -1, PIPES_SIZE);
-	if (header && header->cmsg_type == SCM_RIGHTS && header->cmsg_len <= CMSG_LEN(PIPES_SIZE))
-		memcpy(out_pipes, CMSG_DATA(header), header->cmsg_len - CMSG_LEN(0));
-	if (size != sizeof(*out) || message.msg_flags & MSG_TRUNC)
-		memset(out, 0, sizeof(*out));
+	memset(out_files, -1, count * sizeof(int));
+	if (header && header->cmsg_type == SCM_RIGHTS &&
+	    header->cmsg_len <= CMSG_LEN(count * sizeof(int)))
+		memcpy(out_files, CMSG_DATA(header), header->cmsg_len - CMSG_LEN(0));
+	if (len != (ssize_t)size || message.msg_flags & MSG_TRUNC)
+		memset(out, 0, size);
+	return len > 0;
+}
+
+bool mcp_hello_send(int fd, const struct mcp_hello *hello, const int *pipes)
+{
+	return mcp_message_send(fd, hello, sizeof(*hello), pipes, pipes ? MCP_PIPES : 0);
+}
+
+bool mcp_hello_receive(int fd, struct mcp_hello *out, int out_pipes[MCP_PIPES])
+{
+	bool has_hello = mcp_message_receive(fd, out, sizeof(*out), out_pipes, MCP_PIPES);
+
 	TERMINATE(out->version);
 	TERMINATE(out->config);
 	TERMINATE(out->upstream);
@@ -96,7 +109,7 @@ bool mcp_hello_receive(int fd, struct mcp_hello *out, int out_pipes[MCP_PIPES])
 	memset(out->repeatable_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->guard_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->approve_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
-	return size > 0;
+	return has_hello;
 }
 
 void mcp_pipes_close(const int pipes[MCP_PIPES])

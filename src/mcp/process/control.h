@@ -18,7 +18,7 @@
 
 enum { MCP_NAME_MAX = 64, MCP_PATTERNS_SIZE = 8192 };
 
-enum mcp_purpose { MCP_PING, MCP_CONSOLE_LINK, MCP_WRAP, MCP_TOOLS };
+enum mcp_purpose { MCP_PING, MCP_CONSOLE_LINK, MCP_WRAP, MCP_TOOLS, MCP_RUN };
 
 /* The pipes that come with a session. MCP_TOOLS leaves those of the server unused. */
 enum { MCP_FROM_CLIENT, MCP_TO_CLIENT, MCP_FROM_SERVER, MCP_TO_SERVER, MCP_PIPES };
@@ -60,6 +60,11 @@ bool mcp_is_same_url(struct str a, struct str b);
 
 /* Goes through the descriptor, because the directory's path may not fit in a socket address. */
 struct sockaddr_un mcp_socket_address(int directory_fd);
+
+/* One message with `count` descriptors, at most MCP_PIPES. */
+bool mcp_message_send(int fd, const void *bytes, size_t size, const int *files, size_t count);
+/* Missing descriptors are -1. A message of another size is zeroed. False: there is none. */
+bool mcp_message_receive(int fd, void *out, size_t size, int *out_files, size_t count);
 
 /* `pipes` may be NULL. */
 bool mcp_hello_send(int fd, const struct mcp_hello *hello, const int *pipes);

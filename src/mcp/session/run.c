@@ -1,8 +1,10 @@
 /*
- * Records each MCP connection as an agent run: a document that GET /api/runs lists, and an audit
- * entry at each end. Stateless HTTP clients share a session, and are told apart by their credential
- * and name. No call waits for these records or depends on them.
+ * Records an agent run: a document that GET /api/runs lists, and an audit entry at each end. Each
+ * MCP connection is one. Stateless HTTP clients share a session, and are told apart by their
+ * credential and name. No call waits for these records or depends on them.
  */
+#include "mcp/session/run.h"
+
 #include "mcp/session/session.h"
 
 #include <inttypes.h>
@@ -14,13 +16,13 @@ enum {
 	PRUNE_EVERY = 100,
 	UPDATES_MAX = 1000, /* with this many waiting, a new run gets audit entries only */
 	SESSION_RUNS_MAX = 64,
-	CLIENT_NAME_MAX = 128,
 };
 
 struct mcp_run {
 	struct mcp_run *next; /* used less recently */
+	struct mcp_hub *hub;
 	struct editor editor;
-	struct str id, client, version, account, agent, credential;
+	struct str id, client, version, server, account, agent, credential;
 	int64_t started_ms, active_ms;
 	bool has_document;
 };
@@ -97,10 +99,10 @@ static void prune(struct store_command *saved)
 	update_free(saved);
 }
 
-static void save_document(const struct mcp_session *session, const struct mcp_run *run,
-			  const struct store_administration *entry, int64_t ended_ms)
+static void save_document(const struct mcp_run *run, const struct store_administration *entry,
+			  int64_t ended_ms)
 {
-	struct update *update = update_new(session->hub, STORE_KEEP, run->id);
+	struct update *update = update_new(run->hub, STORE_KEEP, run->id);
 	struct json_writer json;
 	struct buf out;
 
@@ -111,10 +113,10 @@ static void save_document(const struct mcp_session *session, const struct mcp_ru
 	json_open_object(&json);
 	json_pair(&json, "client", run->client);
 	json_pair(&json, "client_version", run->version);
-	json_pair(&json, "server", str_from(session->hello.name));
+	json_pair(&json, "server", run->server);
 	json_pair(&json, "account", run->account);
 	json_pair(&json, "agent", run->agent);
-	json_pair(&json, "gateway", str_from(session->hub->worker->gate->id));
+	json_pair(&json, "gateway", str_from(run->hub->worker->gate->id));
 	json_put_time(&json, "started", run->started_ms);
 	if (ended_ms)
 		json_put_time(&json, "ended", ended_ms);
@@ -128,14 +130,13 @@ static void save_document(const struct mcp_session *session, const struct mcp_ru
 		.by = entry->by,
 		.why = editor_copy(&update->editor, entry->why),
 	};
-	if (entry->event && !ended_ms && session->hub->run_count++ % PRUNE_EVERY == 0)
+	if (entry->event && !ended_ms && run->hub->run_count++ % PRUNE_EVERY == 0)
 		update->command.done = prune;
 	submit(update);
 }
 
 /* `event` NULL: no audit entry. `ended_ms` 0: it has not ended. */
-static void save(const struct mcp_session *session, const struct mcp_run *run, const char *event,
-		 int64_t ended_ms)
+static void save(const struct mcp_run *run, const char *event, int64_t ended_ms)
 {
 	const struct store_administration entry = {
 		.event = event,
@@ -147,36 +148,66 @@ static void save(const struct mcp_session *session, const struct mcp_run *run, c
 	};
 
 	if (run->has_document)
-		save_document(session, run, &entry, ended_ms);
+		save_document(run, &entry, ended_ms);
 	else if (event)
-		store_tell_administration(session->hub->worker->gate->store, &entry);
+		store_tell_administration(run->hub->worker->gate->store, &entry);
 }
 
-static struct mcp_run *begin(struct mcp_call *call, struct str client, struct str info)
+void mcp_run_write_id(const struct env *env, int64_t started_ms, char out[MCP_RUN_ID_SIZE])
 {
-	const struct env *env = call->session->loop->env;
+	uint32_t random;
+
+	env_random(env, &random, sizeof(random));
+	snprintf(out, MCP_RUN_ID_SIZE, "run_%011" PRIx64 "%08" PRIx32, (uint64_t)started_ms,
+		 random);
+}
+
+struct mcp_run *mcp_run_open(struct mcp_hub *hub, const struct mcp_run_facts *facts)
+{
 	struct mcp_run *run = calloc(1, sizeof(*run));
 	struct editor *editor;
-	uint32_t random;
 
 	if (!run)
 		return NULL;
 	editor = &run->editor;
 	editor_init(editor);
-	env_random(env, &random, sizeof(random));
-	run->started_ms = env_wall_ms(env);
-	run->id = arena_printf(&editor->mem, "run_%011" PRIx64 "%08" PRIx32,
-			       (uint64_t)run->started_ms, random);
-	run->client = editor_copy(editor, client);
-	run->version =
-		editor_copy(editor, str_cut(span_text(&call->editor, SPAN_AT(info, "version")),
-					    CLIENT_NAME_MAX));
-	run->account = editor_copy(editor, call->caller.account);
-	run->agent = editor_copy(editor, call->caller.agent);
-	run->credential = editor_copy(editor, call->caller.credential);
-	run->has_document = call->session->hub->run_updates < UPDATES_MAX;
-	save(call->session, run, "run_started", 0);
+	run->hub = hub;
+	run->started_ms = facts->started_ms;
+	run->id = editor_copy(editor, facts->id);
+	run->client = editor_copy(editor, facts->client);
+	run->version = editor_copy(editor, facts->version);
+	run->server = editor_copy(editor, facts->server);
+	run->account = editor_copy(editor, facts->caller->account);
+	run->agent = editor_copy(editor, facts->caller->agent);
+	run->credential = editor_copy(editor, facts->caller->credential);
+	run->has_document = hub->run_updates < UPDATES_MAX;
+	save(run, "run_started", 0);
 	return run;
+}
+
+void mcp_run_close(struct mcp_run *run, int64_t ended_ms)
+{
+	save(run, "run_ended", ended_ms);
+	editor_fini(&run->editor);
+	free(run);
+}
+
+static struct mcp_run *begin(struct mcp_call *call, struct str client, struct str info)
+{
+	const struct env *env = call->session->loop->env;
+	char id[MCP_RUN_ID_SIZE];
+	struct mcp_run_facts facts = {
+		.client = client,
+		.version = str_cut(span_text(&call->editor, SPAN_AT(info, "version")),
+				   MCP_RUN_CLIENT_MAX),
+		.server = str_from(call->session->hello.name),
+		.caller = &call->caller,
+		.started_ms = env_wall_ms(env),
+	};
+
+	mcp_run_write_id(env, facts.started_ms, id);
+	facts.id = str_from(id);
+	return mcp_run_open(call->session->hub, &facts);
 }
 
 static void end(struct mcp_session *session, struct mcp_run **link)
@@ -184,10 +215,7 @@ static void end(struct mcp_session *session, struct mcp_run **link)
 	struct mcp_run *run = *link;
 
 	*link = run->next;
-	save(session, run, "run_ended",
-	     session->is_shared ? run->active_ms : env_wall_ms(session->loop->env));
-	editor_fini(&run->editor);
-	free(run);
+	mcp_run_close(run, session->is_shared ? run->active_ms : env_wall_ms(session->loop->env));
 }
 
 /* Unlinks the call's run, if it has one. Runs of a shared session end when they are idle. */
@@ -223,13 +251,13 @@ void mcp_run_observe(struct mcp_call *call)
 				  ? SPAN_AT(params, "clientInfo")
 				  : SPAN_AT(params, "_meta", MCP_META_CLIENT);
 	struct str client =
-		str_cut(span_text(&call->editor, SPAN_AT(info, "name")), CLIENT_NAME_MAX);
+		str_cut(span_text(&call->editor, SPAN_AT(info, "name")), MCP_RUN_CLIENT_MAX);
 	int64_t now_ms = env_wall_ms(session->loop->env);
 	struct mcp_run *run = take(call, client, now_ms);
 
 	if (run && client.len && !run->client.len) { /* it names itself only now */
 		run->client = editor_copy(&run->editor, client);
-		save(session, run, NULL, 0);
+		save(run, NULL, 0);
 	}
 	if (!run)
 		run = begin(call, client, info);

@@ -45,7 +45,9 @@ static const char cancel_tool[] = JSON({
 
 static bool is_offered(const struct mcp_call *call, const struct action *action)
 {
-	return action->own_tool.len && role_may(call->caller.role, POWER_CALL) &&
+	return action->own_tool.len &&
+	       !mcp_settings(call->session)->upstreams[action->upstream].is_implicit &&
+	       role_may(call->caller.role, POWER_CALL) &&
 	       caller_may_call(&call->caller, action->name) && !action->collides_with;
 }
 

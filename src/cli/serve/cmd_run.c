@@ -1,0 +1,197 @@
+/* counterfoil run: starts a command behind an intercepting proxy that protects its writes. */
+#include "cli/command.h"
+#include "cli/serve/mcp_config.h"
+#include "cli/serve/run_targets.h"
+#include "proxy/process/certificate.h"
+#include "proxy/process/child.h"
+#include "proxy/process/environment.h"
+#include "proxy/process/listener.h"
+#include "proxy/process/roots.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+
+enum { OPTION_HOST, OPTION_PROFILE, OPTION_OBSERVE, OPTION_CONFIG, OPTION_DATA };
+enum { EXIT_CANNOT_EXECUTE = 126, EXIT_NOT_FOUND = 127, SUMMARY_MAX = 1024 };
+
+static const struct command_option options[] = {
+	{"--host", "NAME", "intercept this host, on every port or as NAME:PORT", .is_list = true},
+	{"--profile", "NAME",
+	 "intercept an API and apply its profile; give a\n"
+	 "self-hosted one as NAME=HOST",
+	 .is_list = true},
+	{"--observe", NULL, "only report the repeats that would have been stopped"},
+	{"--config", "FILE", "configuration file; a running gateway reloads it"},
+	{"--data", "DIR",
+	 "data directory (default: that of --config,\n"
+	 "else ~/.local/state/counterfoil/gate)"},
+};
+
+/* The listener's threads use it until the process exits. */
+struct supervision {
+	struct link link;
+	struct proxy_listener listener;
+	struct environment environment;
+	struct child child;
+	char data[MCP_CONFIG_DATA_SIZE];
+	size_t named_count; /* of the targets, those from the command line */
+};
+
+static int cannot(const char *what, int error)
+{
+	command_message("cannot %s: %s", what, strerror(error));
+	return EXIT_NOT_SO;
+}
+
+static void report_gateway(const char *why)
+{
+	command_message("requests to intercepted hosts fail: %s", why);
+}
+
+/* The arguments may hold secrets, so only the program's name is recorded. */
+static int describe(const struct command_call *call, struct run_shared *shared)
+{
+	const char *slash = strrchr(call->program[0], '/');
+	struct str name = str_from(slash ? slash + 1 : call->program[0]);
+	const char *too_long = egress_read(&shared->egress);
+
+	if (too_long) {
+		command_message("the value of %s is too long", too_long);
+		return EXIT_USAGE;
+	}
+	shared->started_ms = env_wall_ms(&env_machine);
+	mcp_run_write_id(&env_machine, shared->started_ms, shared->id);
+	snprintf(shared->client, sizeof(shared->client), "%.*s",
+		 STR_ARG(str_cut(name, MCP_RUN_CLIENT_MAX)));
+	shared->observes = call->options[OPTION_OBSERVE] != NULL;
+	return run_targets_read(call, OPTION_HOST, OPTION_PROFILE, shared);
+}
+
+static int attach(const struct command_call *call, struct supervision *run)
+{
+	struct mcp_reply reply;
+	int status;
+
+	run->link.attach.data = call->options[OPTION_DATA];
+	status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG], &run->link.attach,
+				    run->data);
+	if (status != EXIT_DONE)
+		return status;
+	run->listener.link = &run->link;
+	run->listener.report = report_gateway;
+	if (!proxy_listener_open(&run->listener))
+		return cannot("listen on 127.0.0.1", errno);
+	if (link_ensure(&run->link, &reply))
+		return EXIT_DONE;
+	command_message("%s", reply.text);
+	return (int)reply.status;
+}
+
+static int start(const struct command_call *call, struct supervision *run)
+{
+	char data[PATH_MAX];
+	struct buf ca;
+	int error = 0;
+
+	buf_init(&ca, ROOTS_MAX);
+	if (!certificate_issue(run->link.shared, &ca))
+		error = ENOMEM;
+	else if (!realpath(run->link.attach.data, data) ||
+		 !environment_build(&run->environment, run->link.shared, run->listener.url,
+				    buf_str(&ca), data))
+		error = errno;
+	buf_fini(&ca);
+	if (error)
+		return cannot("write the run's CA files to TMPDIR", error);
+	error = child_start(&run->child, call->program, run->environment.variables);
+	if (error) {
+		command_message("cannot run %s: %s", call->program[0], strerror(error));
+		return error == ENOENT ? EXIT_NOT_FOUND : EXIT_CANNOT_EXECUTE;
+	}
+	error = proxy_listener_start(&run->listener);
+	return error ? cannot("start the proxy", error) : EXIT_DONE;
+}
+
+static void add_count(struct buf *line, unsigned long long count, const char *what)
+{
+	if (count)
+		buf_printf(line, ", %llu %s", count, what);
+}
+
+static void summarise(const struct supervision *run)
+{
+	struct run_shared *shared = run->link.shared;
+	struct run_counters *counters = &shared->counters;
+	/* Read in this order, no difference is negative while writes finish. */
+	unsigned long long stopped = counters->stopped, failed = counters->failed;
+	unsigned long long answered = counters->answered, writes = counters->writes;
+	char hint[SUMMARY_MAX / 2];
+	struct buf line;
+
+	buf_init(&line, SUMMARY_MAX);
+	buf_printf(&line, "%llu write%s", writes, writes == 1 ? "" : "s");
+	add_count(&line, counters->replayed, "replayed");
+	add_count(&line, stopped, "stopped as a repeat");
+	add_count(&line, failed > stopped ? failed - stopped : 0, "with a gateway error");
+	add_count(&line, writes - answered,
+		  mcp_await(run->link.attach.fd, 0) || run->link.attach_count > 1
+			  ? "unfinished after the gateway stopped"
+			  : "still in flight");
+	if (shared->observes)
+		buf_printf(&line, ", %llu would have been stopped", counters->observed + 0);
+	if (!counters->requests)
+		buf_append_str(&line, STR("; no request was intercepted"));
+	run_targets_suggest(shared, run->named_count, hint, sizeof(hint));
+	command_message("%s: %.*s%s", shared->id, STR_ARG(buf_str(&line)), hint);
+	buf_fini(&line);
+}
+
+static int run(const struct command_call *call)
+{
+	static struct supervision run;
+	int status;
+
+	if (!call->program || !call->program[0])
+		return command_misused(call->command, "give the command to run after --");
+	if (!link_init(&run.link))
+		return cannot("prepare the run", errno);
+	status = describe(call, run.link.shared);
+	run.named_count = run.link.shared->target_count;
+	if (status == EXIT_DONE)
+		status = attach(call, &run);
+	if (status != EXIT_DONE)
+		return status;
+	prctl(PR_SET_DUMPABLE, 0); /* its memory holds the certificate's key */
+	child_prepare(&run.child);
+	status = start(call, &run);
+	if (status != EXIT_DONE) {
+		environment_fini(&run.environment);
+		return status;
+	}
+	status = child_wait(&run.child);
+	proxy_listener_settle(&run.listener);
+	environment_fini(&run.environment);
+	summarise(&run);
+	child_exit_like(status);
+}
+
+const struct command command_run_agent = {
+	.name = "run",
+	.summary = "runs a command and protects its HTTP writes through a proxy",
+	.usage = "[--host NAME]... [OPTIONS] -- COMMAND [ARGUMENTS]",
+	.text = "Sets the proxy and CA variables for the command. Requests to the given hosts, "
+		"and\n"
+		"to those in upstreams.NAME.hosts, go through the gateway, so a retried write "
+		"does\n"
+		"not run twice. All other traffic is tunnelled unchanged. A program that ignores\n"
+		"these variables or pins certificates is not protected.\n"
+		"Runs and MCP servers with the same data directory share one gateway, which is\n"
+		"started in the background if needed. Prints one summary line to stderr, and "
+		"exits\n"
+		"as the command does: 126 if it cannot be executed, and 127 if it is not found.\n",
+	.options = options,
+	.option_count = sizeof(options) / sizeof(options[0]),
+	.takes_program = true,
+	.run = run,
+};

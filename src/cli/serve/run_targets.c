@@ -1,0 +1,133 @@
+/*
+ * Reads --host and --profile (see run_targets.h).
+ *
+ * A profile on the wrong host could resend a write that the host does not deduplicate. So it gets
+ * a host that it does not know only if the command line leaves no other reading.
+ */
+#include "cli/serve/run_targets.h"
+
+#include "config/profiles.h"
+
+static bool is_profile_of(const struct run_target *target, struct str name)
+{
+	struct profile fitting;
+
+	return profile_for_host(str_from(target->host.name), &fitting) &&
+	       (!name.len || str_equal(fitting.name, name));
+}
+
+static void set_profile(struct run_target *target, struct str name)
+{
+	snprintf(target->profile, sizeof(target->profile), "%.*s", STR_ARG(name));
+}
+
+/* NULL after a message. A URL is taken for its host and port. */
+static struct run_target *add(const struct command_call *call, struct str text,
+			      struct run_shared *shared)
+{
+	struct str bare = text;
+	struct host host;
+
+	if (str_starts_with_nocase(bare, STR("http://")) ||
+	    str_starts_with_nocase(bare, STR("https://"))) {
+		bare = str_from_index(bare, str_find(bare, '/') + 2);
+		bare.len -= bare.len && bare.at[bare.len - 1] == '/';
+	}
+	if (!host_read(bare, &host)) {
+		command_misused(
+			call->command,
+			"`%.*s` is not a host; give a name or an IP address with an optional "
+			"port, such as git.example.com:3000, without a path or wildcard",
+			STR_ARG(text));
+		return NULL;
+	}
+	for (size_t i = 0; i < shared->target_count; i++) {
+		if (host_equal(&shared->targets[i].host, &host))
+			return &shared->targets[i];
+	}
+	_Static_assert((int)COMMAND_VALUES_MAX <= (int)RUN_TARGETS_MAX, "each value adds one");
+	shared->targets[shared->target_count] = (struct run_target){.host = host};
+	return &shared->targets[shared->target_count++];
+}
+
+/* Whether the only --host may be meant for this profile, although the profile does not know it. */
+static bool takes_only_host(const struct command_call *call, const struct profile *profile,
+			    const struct run_shared *shared, size_t host_count)
+{
+	const struct run_target *only = &shared->targets[0];
+	bool is_self_hosted = !profile_host(profile).len;
+
+	return host_count == 1 && !only->profile[0] && !is_profile_of(only, STR("")) &&
+	       (is_self_hosted ||
+		(call->value_count == 2 && !strstr(profile->text.at, "downstream_key")));
+}
+
+static int apply_profile(const struct command_call *call, const struct profile *profile,
+			 struct str host, struct run_shared *shared, size_t host_count)
+{
+	struct run_target *target;
+	bool has_host = false;
+
+	for (size_t i = 0; i < host_count && !host.len; i++) {
+		if (is_profile_of(&shared->targets[i], profile->name) ||
+		    takes_only_host(call, profile, shared, host_count)) {
+			set_profile(&shared->targets[i], profile->name);
+			has_host = true;
+		}
+	}
+	if (!host.len)
+		host = profile_host(profile);
+	if (!host.len && has_host)
+		return EXIT_DONE;
+	if (!host.len)
+		return command_misused(call->command,
+				       "the profile %.*s needs a host; write --profile %.*s=HOST",
+				       STR_ARG(profile->name), STR_ARG(profile->name));
+	target = add(call, host, shared);
+	if (target)
+		set_profile(target, profile->name);
+	return target ? EXIT_DONE : EXIT_USAGE;
+}
+
+int run_targets_read(const struct command_call *call, size_t host_option, size_t profile_option,
+		     struct run_shared *shared)
+{
+	size_t at = 0, host_count;
+	const char *value;
+
+	while ((value = command_next_value(call, host_option, &at))) {
+		if (!add(call, str_from(value), shared))
+			return EXIT_USAGE;
+	}
+	host_count = shared->target_count;
+	at = 0;
+	while ((value = command_next_value(call, profile_option, &at))) {
+		struct str text = str_from(value), name = str_of(value, str_find(text, '='));
+		struct profile profile;
+		char hint[512];
+
+		if (!profile_find(name, &profile)) {
+			profile_suggest(name, hint, sizeof(hint));
+			return command_misused(call->command, "unknown profile `%.*s`; %s",
+					       STR_ARG(name), hint);
+		}
+		if (apply_profile(call, &profile, str_from_index(text, name.len + 1), shared,
+				  host_count) != EXIT_DONE)
+			return EXIT_USAGE;
+	}
+	return EXIT_DONE;
+}
+
+void run_targets_suggest(const struct run_shared *shared, size_t count, char *out, size_t size)
+{
+	struct profile profile;
+
+	out[0] = '\0';
+	for (size_t i = 0; i < count && !out[0]; i++) {
+		const struct run_target *target = &shared->targets[i];
+
+		if (!target->profile[0] && profile_for_host(str_from(target->host.name), &profile))
+			snprintf(out, size, "; --profile %.*s can recover lost responses from %s",
+				 STR_ARG(profile.name), target->host.name);
+	}
+}

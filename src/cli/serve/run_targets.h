@@ -1,0 +1,15 @@
+/* The hosts that `counterfoil run` is told to intercept, and their profiles. */
+#ifndef CLI_SERVE_RUN_TARGETS_H
+#define CLI_SERVE_RUN_TARGETS_H
+
+#include "cli/command.h"
+#include "proxy/protocol.h"
+
+/* Fills shared->targets from the two options. EXIT_DONE, or EXIT_USAGE after a message. */
+int run_targets_read(const struct command_call *call, size_t host_option, size_t profile_option,
+		     struct run_shared *shared);
+
+/* Writes a sentence that suggests a profile for one of the first `count` targets; or nothing. */
+void run_targets_suggest(const struct run_shared *shared, size_t count, char *out, size_t size);
+
+#endif

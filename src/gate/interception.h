@@ -1,0 +1,69 @@
+/* Requests that `counterfoil run` intercepted: whose they are, and where their host leads. */
+#ifndef GATE_INTERCEPTION_H
+#define GATE_INTERCEPTION_H
+
+#include "config/hosts.h"
+#include "gate/problem.h"
+
+#include <stdatomic.h>
+
+/* For the run's summary. Only the worker that serves the run writes them. */
+struct run_counters {
+	atomic_ullong requests;
+	atomic_ullong writes, answered; /* of the protected requests */
+	atomic_ullong replayed, failed; /* of the answered ones; failed: with a gateway error */
+	atomic_ullong stopped;		/* of the failed ones: by repeat detection */
+	atomic_ullong observed;		/* ran, but would have been replayed or stopped */
+};
+
+/* Where a client asked to go. */
+struct destination {
+	struct host host;
+	bool is_https;
+	struct str profile; /* that the run gave this host; or empty */
+	int64_t egress;	    /* digest of the run's proxies and roots */
+};
+
+/* One connection's. Its strings live as long as it does. */
+struct interception {
+	struct adoption adoption;
+	struct destination destination;
+	bool is_tunnel; /* otherwise the connection may name another host next, and so must close */
+	struct str run, client;
+	struct str key; /* the run's API key; or empty */
+	const struct keyless_options *keyless;
+	struct run_counters *counters;
+};
+
+/* NULL unless the exchange was intercepted. */
+static inline const struct interception *interception_of(const struct exchange *exchange)
+{
+	return exchange->adoption ? list_entry(exchange->adoption, struct interception, adoption)
+				  : NULL;
+}
+
+/* Once for each intercepted request, before it is routed. */
+void interception_begin(struct exchange *exchange);
+
+/*
+ * Sets exchange->upstream, and takes that upstream's base path off the target. It may be repeated
+ * with newer settings. False: reject the request with `out_refusal`.
+ */
+bool interception_route(const struct settings *settings, struct exchange *exchange,
+			struct problem_facts *out_refusal);
+
+/* Whether the settings have an upstream for every path at this destination. */
+bool destination_is_served(const struct settings *settings, const struct destination *destination);
+
+/* Whether the client asked for the host in the upstream's URL. Otherwise it used an alias. */
+bool destination_is_url(const struct destination *destination,
+			const struct settings_upstream *upstream);
+
+/* An unchanged client does not know the gateway, so `auto` means transparent. */
+static inline enum client_mode interception_client_mode(const struct exchange *exchange,
+							enum client_mode mode)
+{
+	return exchange->adoption && mode == CLIENT_MODE_AUTO ? CLIENT_MODE_TRANSPARENT : mode;
+}
+
+#endif

@@ -1,0 +1,168 @@
+/*
+ * Routes intercepted requests by host (see interception.h).
+ *
+ * A declared upstream always wins over one that a run added, so `--host` cannot bypass its rules.
+ */
+#include "gate/interception.h"
+
+#include "core/path.h"
+#include "gate/reads.h"
+
+enum { STATUS_MISDIRECTED = 421 };
+
+bool destination_is_url(const struct destination *destination,
+			const struct settings_upstream *upstream)
+{
+	struct host own;
+
+	if (upstream->url.port != destination->host.port)
+		return false;
+	own = host_of_url(&upstream->url);
+	return host_equal(&own, &destination->host);
+}
+
+static bool is_below(struct str path, struct str base)
+{
+	return !base.len ||
+	       (str_starts_with(path, base) && (path.len == base.len || path.at[base.len] == '/'));
+}
+
+/* How well an upstream fits; 0: not at all. */
+static size_t fit(const struct settings_upstream *upstream, const struct destination *destination,
+		  struct str path)
+{
+	bool is_listed = upstream_lists_host(upstream, &destination->host);
+
+	if (!destination_is_url(destination, upstream))
+		return is_listed ? SIZE_MAX : 0;
+	if ((!is_listed && upstream->url.is_tls != destination->is_https) ||
+	    !is_below(path, upstream->url.base_path))
+		return 0;
+	if (!upstream->is_implicit)
+		return 2 + 2 * upstream->url.base_path.len + is_listed;
+	return str_equal(upstream->profile, destination->profile) &&
+	       (upstream->profile.len || upstream->egress == destination->egress);
+}
+
+/* NULL if there is none. */
+static const struct settings_upstream *find(const struct settings *settings,
+					    const struct destination *destination, struct str path)
+{
+	const struct settings_upstream *best = NULL;
+	size_t best_fit = 0;
+
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		size_t its_fit = fit(&settings->upstreams[i], destination, path);
+
+		if (its_fit > best_fit) {
+			best = &settings->upstreams[i];
+			best_fit = its_fit;
+		}
+	}
+	return best;
+}
+
+bool destination_is_served(const struct settings *settings, const struct destination *destination)
+{
+	return find(settings, destination, STR("/")) != NULL;
+}
+
+/* Could the server take this path for one below the base path of another declared upstream? */
+static bool evades_base_path(const struct settings *settings, struct exchange *exchange,
+			     const struct settings_upstream *chosen)
+{
+	const struct destination *destination = &interception_of(exchange)->destination;
+	struct fingerprint_error unused;
+	struct str path;
+
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct settings_upstream *other = &settings->upstreams[i];
+		struct str base = other->url.base_path;
+
+		if (base.len <= chosen->url.base_path.len ||
+		    !destination_is_url(destination, other))
+			continue;
+		if (path_normalise(exchange->request.parts.path, &exchange->mem, &path, &unused) !=
+		    0)
+			return true;
+		while (str_starts_with(path, STR("//")))
+			path = str_from_index(path, 1);
+		if (str_starts_with_nocase(path, base) &&
+		    (path.len == base.len || strchr("/;%", path.at[base.len])))
+			return true;
+	}
+	return false;
+}
+
+/* Without a port, it names the same server. HTTP/1.0 may have no Host at all. */
+static bool is_for(struct str authority, const struct host *host)
+{
+	struct host named;
+
+	return !authority.len ||
+	       (host_read(authority, &named) && strcmp(named.name, host->name) == 0 &&
+		(!named.port || named.port == host->port));
+}
+
+/* Routes are relative to the base path, which the upstream client puts back. */
+static bool cut_base_path(struct exchange *exchange, struct str base)
+{
+	struct http_request *request = &exchange->request;
+
+	exchange->has_base_path = base.len && is_below(request->parts.path, base);
+	if (!exchange->has_base_path)
+		return true;
+	request->target = str_from_index(request->target, base.len);
+	if (request->parts.path.len == base.len)
+		request->target = arena_printf(&exchange->mem, "/%.*s", STR_ARG(request->target));
+	request->parts.path = str_of(request->target.at, str_find(request->target, '?'));
+	return request->target.at != NULL;
+}
+
+static bool refuse(struct problem_facts *out, enum problem problem, int status, const char *detail)
+{
+	*out = (struct problem_facts){
+		.problem = problem, .status = status, .after_s = -1, .detail = detail};
+	return false;
+}
+
+void interception_begin(struct exchange *exchange)
+{
+	const struct interception *interception = interception_of(exchange);
+
+	atomic_fetch_add(&interception->counters->requests, 1);
+	exchange->keyless = interception->keyless;
+	exchange->request.is_persistent &= interception->is_tunnel;
+	exchange->full_target = exchange->request.target;
+}
+
+bool interception_route(const struct settings *settings, struct exchange *exchange,
+			struct problem_facts *out_refusal)
+{
+	const struct destination *destination = &interception_of(exchange)->destination;
+	struct http_request *request = &exchange->request;
+	const struct settings_upstream *upstream;
+
+	request->target = exchange->full_target;
+	request->parts.path = str_of(request->target.at, str_find(request->target, '?'));
+	if (!is_for(request->host, &destination->host))
+		return refuse(
+			out_refusal, PROBLEM_REQUEST_MALFORMED, STATUS_MISDIRECTED,
+			"The Host header differs from the host that the tunnel was opened to. "
+			"Nothing was sent.");
+	upstream = find(settings, destination, request->parts.path);
+	if (!upstream) {
+		request->is_persistent = false;
+		return refuse(out_refusal, PROBLEM_UPSTREAM_UNREACHABLE, 0,
+			      "The gateway no longer has an upstream for this connection. Nothing "
+			      "was sent; retry on a new connection.");
+	}
+	if (!reads_is_safe_method(request->method) && destination_is_url(destination, upstream) &&
+	    evades_base_path(settings, exchange, upstream))
+		return refuse(out_refusal, PROBLEM_REQUEST_MALFORMED, 0,
+			      "The path must spell the upstream's base path exactly, without dot "
+			      "segments. Nothing was sent.");
+	exchange->upstream = (size_t)(upstream - settings->upstreams);
+	return cut_base_path(exchange, upstream->url.base_path) ||
+	       refuse(out_refusal, PROBLEM_OVERLOADED, 0, NULL);
+}

@@ -1,0 +1,34 @@
+/* How the command would have reached the network without the run: its proxies and extra roots. */
+#ifndef PROXY_EGRESS_H
+#define PROXY_EGRESS_H
+
+#include "config/hosts.h"
+
+enum { EGRESS_PROXY_SIZE = 4096, EGRESS_NO_PROXY_SIZE = 32768 };
+
+struct egress {
+	/* Empty: none. They may hold a password, so never print them. */
+	char https_proxy[EGRESS_PROXY_SIZE], http_proxy[EGRESS_PROXY_SIZE];
+	char no_proxy[EGRESS_NO_PROXY_SIZE];
+	int64_t roots; /* digest of the trusted roots; 0: they are the system's */
+};
+
+/* Reads the proxy variables. Returns the name of one that is too long, or NULL. */
+const char *egress_read(struct egress *egress);
+
+/* The proxy for this host and port; empty for a direct connection. */
+const char *egress_proxy(const struct egress *egress, const struct host *host, bool is_https);
+
+/* Whether its HTTPS proxy is the listener of a run on this port. */
+bool egress_is_run(const struct egress *egress, uint16_t port);
+
+/* Cuts the next entry off a NO_PROXY list. False at its end. */
+bool no_proxy_next(struct str *list, struct str *out_entry);
+
+/* Whether an entry exempts the host. Port 0 stands for every port. */
+bool no_proxy_matches(struct str entry, const struct host *host);
+
+/* The same for the client that reads it most broadly, as a plain suffix or prefix. */
+bool no_proxy_may_match(struct str entry, const struct host *host);
+
+#endif

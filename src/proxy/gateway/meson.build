@@ -1,0 +1,1 @@
+sources += files('runs.c', 'session.c', 'upstreams.c')

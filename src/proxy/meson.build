@@ -1,0 +1,4 @@
+sources += files('egress.c')
+
+subdir('process')
+subdir('gateway')

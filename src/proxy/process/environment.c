@@ -1,0 +1,174 @@
+/*
+ * Builds the command's environment (see environment.h).
+ *
+ * A CA variable that was set gets a file with its own roots and the run's CA. The others share one
+ * with the usual roots.
+ */
+#include "proxy/process/environment.h"
+
+#include "proxy/process/roots.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define USUAL_FILE "ca"
+
+enum { ENVIRONMENT_MEMORY = 8 * 1024 * 1024, ADDED_MAX = ROOTS_VARIABLES + 16 };
+
+static bool put(struct environment *environment, const char *name, struct str value)
+{
+	struct str entry = arena_printf(&environment->mem, "%s=%.*s", name, STR_ARG(value));
+	size_t kept = 0;
+
+	if (!entry.at)
+		return false;
+	for (size_t i = 0; i < environment->count; i++) {
+		if (strncmp(environment->variables[i], entry.at, strlen(name) + 1) != 0)
+			environment->variables[kept++] = environment->variables[i];
+	}
+	environment->variables[kept++] = (char *)(uintptr_t)entry.at;
+	environment->variables[kept] = NULL;
+	environment->count = kept;
+	return true;
+}
+
+static struct str file_path(struct environment *environment, const char *name)
+{
+	return arena_printf(&environment->mem, "%s/%s.pem", environment->directory, name);
+}
+
+/* `variable` NULL: the file with the usual roots. The command may switch to another user. */
+static bool write_file(struct environment *environment, const char *variable, struct str ca_pem)
+{
+	struct str path = file_path(environment, variable ? variable : USUAL_FILE);
+	int fd = path.at ? open(path.at, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644) : -1;
+	struct buf roots;
+	bool is_done;
+
+	if (fd < 0)
+		return false;
+	buf_init(&roots, ROOTS_MAX);
+	if (variable)
+		roots_add_variable(variable, &roots);
+	else
+		roots_add_usual(&roots);
+	is_done = fchmod(fd, 0644) == 0 && roots_write(fd, buf_str(&roots)) &&
+		  roots_write(fd, ca_pem);
+	buf_fini(&roots);
+	return close(fd) == 0 && is_done;
+}
+
+static bool put_roots(struct environment *environment, struct str ca_pem)
+{
+	bool is_done = write_file(environment, NULL, ca_pem);
+
+	for (size_t i = 0; is_done && i < ROOTS_VARIABLES; i++) {
+		const char *variable = roots_variables[i], *value = getenv(variable);
+		bool is_set = value && value[0];
+		struct str path = file_path(environment, is_set ? variable : USUAL_FILE);
+
+		is_done = path.at && (!is_set || write_file(environment, variable, ca_pem)) &&
+			  put(environment, variable, path);
+	}
+	return is_done;
+}
+
+static bool exempts_target(struct str entry, const struct run_shared *shared)
+{
+	for (size_t i = 0; i < shared->target_count; i++) {
+		if (no_proxy_may_match(entry, &shared->targets[i].host))
+			return true;
+	}
+	return false;
+}
+
+/* The listener applies the entries that are removed here, so other hosts keep their route. */
+static bool filter_no_proxy(struct environment *environment, const char *variable,
+			    const struct run_shared *shared)
+{
+	const char *value = getenv(variable);
+	struct str list = str_from(value ? value : ""), entry;
+	struct buf kept;
+	bool is_done;
+
+	if (!value)
+		return true;
+	buf_init(&kept, list.len + 1);
+	while (no_proxy_next(&list, &entry)) {
+		if (exempts_target(entry, shared))
+			continue;
+		if (kept.len)
+			buf_append_byte(&kept, ',');
+		buf_append_str(&kept, entry);
+	}
+	is_done =
+		!kept.is_spoiled && put(environment, variable, kept.len ? buf_str(&kept) : STR(""));
+	buf_fini(&kept);
+	return is_done;
+}
+
+static bool put_proxy(struct environment *environment, const struct run_shared *shared,
+		      const char *url)
+{
+	static const char *const names[] = {"HTTPS_PROXY", "https_proxy", "HTTP_PROXY",
+					    "http_proxy"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (!put(environment, names[i], str_from(url)))
+			return false;
+	}
+	return filter_no_proxy(environment, "NO_PROXY", shared) &&
+	       filter_no_proxy(environment, "no_proxy", shared) &&
+	       put(environment, "NODE_USE_ENV_PROXY", STR("1"));
+}
+
+static bool make_directory(struct environment *environment)
+{
+	const char *parent = getenv("TMPDIR");
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/counterfoil-run-XXXXXX",
+		 parent && parent[0] == '/' ? parent : "/tmp");
+	if (!mkdtemp(path))
+		return false;
+	memcpy(environment->directory, path, sizeof(path));
+	return chmod(path, 0755) == 0;
+}
+
+bool environment_build(struct environment *environment, const struct run_shared *shared,
+		       const char *proxy_url, struct str ca_pem, const char *data)
+{
+	size_t count = 0;
+
+	while (environ[count])
+		count++;
+	*environment = (struct environment){.count = count};
+	arena_init(&environment->mem, ENVIRONMENT_MEMORY);
+	errno = ENOMEM;
+	environment->variables =
+		arena_alloc(&environment->mem, (count + ADDED_MAX) * sizeof(char *));
+	if (!environment->variables)
+		return false;
+	memcpy(environment->variables, environ, count * sizeof(char *));
+	return put_proxy(environment, shared, proxy_url) &&
+	       put(environment, "COUNTERFOIL_RUN", str_from(shared->id)) &&
+	       put(environment, "COUNTERFOIL_DATA", str_from(data)) &&
+	       make_directory(environment) && put_roots(environment, ca_pem);
+}
+
+void environment_fini(struct environment *environment)
+{
+	for (size_t i = 0; environment->directory[0] && i <= ROOTS_VARIABLES; i++) {
+		struct str path = file_path(environment,
+					    i < ROOTS_VARIABLES ? roots_variables[i] : USUAL_FILE);
+
+		if (path.at)
+			unlink(path.at);
+	}
+	if (environment->directory[0])
+		rmdir(environment->directory);
+	arena_fini(&environment->mem);
+}

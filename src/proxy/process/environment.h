@@ -1,0 +1,24 @@
+/* The command's environment: proxy variables, and CA files in a temporary directory. */
+#ifndef PROXY_ENVIRONMENT_H
+#define PROXY_ENVIRONMENT_H
+
+#include "proxy/protocol.h"
+
+struct environment {
+	char **variables; /* for execve() */
+	size_t count;
+	char directory[PATH_MAX]; /* empty until it exists */
+	struct arena mem;
+};
+
+/*
+ * Builds it from this process's environment, which stays as it is: a gateway that is started later
+ * must not inherit the secret. `data` is the gateway's directory. False: see errno.
+ */
+bool environment_build(struct environment *environment, const struct run_shared *shared,
+		       const char *proxy_url, struct str ca_pem, const char *data);
+
+/* Deletes the files. Call it after a failed build too. */
+void environment_fini(struct environment *environment);
+
+#endif

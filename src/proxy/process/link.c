@@ -1,0 +1,104 @@
+/*
+ * Attaches the run to its gateway, and hands over connections (see link.h).
+ *
+ * The gateway replies before it reads from a socket. So without a reply the client's bytes are
+ * untouched, and the next gateway can have the socket.
+ */
+#include "proxy/process/link.h"
+
+#include "proxy/process/roots.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum { HANDOVER_MS = 30000, RESEND_US = 2000 };
+
+bool link_init(struct link *link)
+{
+	int shared = memfd_create("counterfoil-run", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+	int roots = memfd_create("counterfoil-roots", MFD_CLOEXEC);
+
+	if (shared < 0 || roots < 0 || ftruncate(shared, sizeof(*link->shared)) != 0 ||
+	    fcntl(shared, F_ADD_SEALS, F_SEAL_SHRINK) != 0)
+		return false;
+	link->shared =
+		mmap(NULL, sizeof(*link->shared), PROT_READ | PROT_WRITE, MAP_SHARED, shared, 0);
+	if (link->shared == MAP_FAILED || !roots_write_all(roots, &link->shared->egress.roots))
+		return false;
+	if (link->shared->egress.roots)
+		snprintf(link->roots_path, sizeof(link->roots_path), "/proc/self/fd/%d", roots);
+	for (size_t i = 0; i < MCP_PIPES; i++)
+		link->files[i] = i == RUN_FD_SHARED ? shared : roots;
+	link->attach.hello.purpose = MCP_RUN;
+	link->attach.pipes = link->files;
+	link->attach.may_start = true;
+	link->attach.fd = -1;
+	return pthread_mutex_init(&link->lock, NULL) == 0;
+}
+
+static void detach(struct link *link)
+{
+	close(link->attach.fd);
+	link->attach.fd = -1;
+}
+
+static bool ensure(struct link *link, struct mcp_reply *out_reply)
+{
+	if (link->attach.fd >= 0 && mcp_await(link->attach.fd, 0))
+		detach(link);
+	if (link->attach.fd >= 0)
+		return true;
+	if (mcp_attach(&link->attach) != MCP_OK) {
+		*out_reply = link->attach.reply;
+		return false;
+	}
+	link->attach_count++;
+	/* A background gateway in the place of `serve` would lack its rules. */
+	link->attach.may_start &= link->shared->is_background;
+	return true;
+}
+
+bool link_ensure(struct link *link, struct mcp_reply *out_reply)
+{
+	bool is_attached;
+
+	pthread_mutex_lock(&link->lock);
+	is_attached = ensure(link, out_reply);
+	pthread_mutex_unlock(&link->lock);
+	return is_attached;
+}
+
+/* False: send it again. */
+static bool exchange(struct link *link, const struct run_handover *handover, int client,
+		     struct mcp_reply *reply)
+{
+	int fd = link->attach.fd;
+
+	if (!mcp_message_send(fd, handover, sizeof(*handover), &client, 1) ||
+	    !mcp_await(fd, HANDOVER_MS) || recv(fd, reply, sizeof(*reply), 0) != sizeof(*reply)) {
+		detach(link);
+		return false;
+	}
+	reply->text[sizeof(reply->text) - 1] = '\0';
+	return !run_must_resend(reply);
+}
+
+bool link_hand_over(struct link *link, const struct run_handover *handover, int client,
+		    struct mcp_reply *out_reply)
+{
+	int64_t until_ms = env_monotonic_ms(&env_machine) + HANDOVER_MS;
+
+	pthread_mutex_lock(&link->lock);
+	while (ensure(link, out_reply) && !exchange(link, handover, client, out_reply)) {
+		if (env_monotonic_ms(&env_machine) >= until_ms) {
+			mcp_reply_set(out_reply, MCP_FAILED, "the gateway in %s does not respond",
+				      link->attach.data);
+			break;
+		}
+		usleep(RESEND_US);
+	}
+	pthread_mutex_unlock(&link->lock);
+	return out_reply->status == MCP_OK;
+}

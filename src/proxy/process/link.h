@@ -1,0 +1,29 @@
+/* The run's connection to its gateway. It is restored when a request next needs it. */
+#ifndef PROXY_LINK_H
+#define PROXY_LINK_H
+
+#include "mcp/process/attach.h"
+#include "proxy/protocol.h"
+
+#include <pthread.h>
+
+struct link {
+	struct mcp_attach attach; /* the caller fills data and hello */
+	struct run_shared *shared;
+	int files[MCP_PIPES];
+	char roots_path[32]; /* for this process's own connections; empty: the system's roots */
+	pthread_mutex_t lock;
+	atomic_uint attach_count;
+};
+
+/* Creates link->shared, with the trusted roots. False: see errno. */
+bool link_init(struct link *link);
+
+/* Any thread. Attaches unless it is attached. Otherwise returns false and fills `out_reply`. */
+bool link_ensure(struct link *link, struct mcp_reply *out_reply);
+
+/* Any thread. Gives the gateway a copy of the client's socket. Returns as link_ensure() does. */
+bool link_hand_over(struct link *link, const struct run_handover *handover, int client,
+		    struct mcp_reply *out_reply);
+
+#endif

@@ -1,0 +1,275 @@
+/*
+ * Accepts the command's connections, checks the secret, and decides by host: the gateway gets the
+ * socket of an intercepted one, and any other is relayed here. So model traffic neither loads the
+ * gateway nor breaks when it restarts.
+ *
+ * A request head is only peeked at, which leaves the socket complete for the gateway.
+ */
+#include "proxy/process/listener.h"
+
+#include "proxy/process/relay.h"
+#include "proxy/process/tunnel.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#define USER "counterfoil"
+
+enum {
+	CONNECTIONS_MAX = 1024,
+	STACK_SIZE = 1024 * 1024,
+	HEAD_MS = 10000,
+	FIRST_BYTE_MS = 60000, /* after CONNECT; clients open tunnels ahead of use */
+	LINGER_MS = 1000,
+	SETTLE_MS = 500,
+	PAUSE_US = 1000,
+	TLS_HANDSHAKE = 0x16, /* the type of a ClientHello's record */
+};
+
+struct client {
+	struct proxy_listener *listener;
+	int fd;
+	struct proxy_request request;
+	char head[PROXY_HEAD_MAX];
+};
+
+static int64_t now_ms(void)
+{
+	return env_monotonic_ms(&env_machine);
+}
+
+/* Closing with unread input would reset the connection and could discard the response. */
+static void refuse(struct client *client, int status, const char *detail)
+{
+	int64_t until_ms = now_ms() + LINGER_MS;
+
+	dprintf(client->fd,
+		"HTTP/1.1 %d %s\r\n%sContent-Type: text/plain\r\nContent-Length: %zu\r\n"
+		"Connection: close\r\n\r\ncounterfoil run: %s\n",
+		status, http_reason(status),
+		status == 407 ? "Proxy-Authenticate: Basic realm=\"counterfoil run\"\r\n" : "",
+		strlen("counterfoil run: \n") + strlen(detail), detail);
+	shutdown(client->fd, SHUT_WR);
+	while (now_ms() < until_ms && mcp_await(client->fd, LINGER_MS) &&
+	       recv(client->fd, client->head, sizeof(client->head), MSG_DONTWAIT) > 0)
+		continue;
+}
+
+/* Waits for more than `seen` unread bytes and copies them. Returns how many there are. */
+static size_t peek(struct client *client, size_t seen, int64_t until_ms)
+{
+	int wanted = (int)seen + 1, one = 1;
+	int64_t left_ms = until_ms - now_ms();
+	ssize_t len = 0;
+
+	setsockopt(client->fd, SOL_SOCKET, SO_RCVLOWAT, &wanted, sizeof(wanted));
+	if (left_ms > 0 && mcp_await(client->fd, (int)left_ms))
+		len = recv(client->fd, client->head, sizeof(client->head), MSG_PEEK | MSG_DONTWAIT);
+	setsockopt(client->fd, SOL_SOCKET, SO_RCVLOWAT, &one, sizeof(one));
+	return len > 0 ? (size_t)len : 0;
+}
+
+static bool read_request(struct client *client)
+{
+	struct http_refusal refusal = {400, "The request is incomplete."};
+	int64_t until_ms = now_ms() + HEAD_MS;
+	size_t seen = 0, len;
+	int r = HTTP_MORE;
+
+	while (r == HTTP_MORE && (len = peek(client, seen, until_ms)) > seen) {
+		seen = len;
+		r = proxy_request_read(str_of(client->head, len), &client->request, &refusal);
+	}
+	if (r != 0 && seen)
+		refuse(client, refusal.status, refusal.detail);
+	return r == 0;
+}
+
+static bool has_secret(const struct client *client)
+{
+	struct str value = client->request.authorization;
+	struct str given = str_trim(str_from_index(value, strlen("Basic ")));
+	const char *wanted = client->listener->credentials;
+
+	return str_starts_with_nocase(value, STR("Basic ")) && given.len == strlen(wanted) &&
+	       sodium_memcmp(given.at, wanted, given.len) == 0;
+}
+
+/* Takes the head from the socket. After CONNECT, what follows belongs to the tunnel. */
+static bool take_head(struct client *client)
+{
+	const struct str established = STR("HTTP/1.1 200 Connection established\r\n\r\n");
+	size_t len = client->request.head_len;
+
+	return recv(client->fd, client->head, len, MSG_WAITALL) == (ssize_t)len &&
+	       (!client->request.is_connect ||
+		send(client->fd, established.at, established.len, MSG_NOSIGNAL) > 0);
+}
+
+static void relay(struct client *client)
+{
+	const struct link *link = client->listener->link;
+	char detail[HOST_TEXT_SIZE + 256], host[HOST_TEXT_SIZE];
+	struct tunnel tunnel;
+	const char *why =
+		tunnel_open(&tunnel, &client->request, &link->shared->egress, link->roots_path);
+
+	if (why) {
+		snprintf(detail, sizeof(detail), "Cannot connect to %s: %s.",
+			 host_write(&client->request.host, 0, host), why);
+		refuse(client, 502, detail);
+	} else if (take_head(client)) {
+		relay_run(client->fd, tunnel.server, &client->request,
+			  tunnel.is_to_proxy ? tunnel.proxy_lines.at : NULL);
+	}
+	tunnel_close(&tunnel);
+}
+
+/* Without a gateway the request fails. It is never sent unprotected. */
+static void intercept(struct client *client, const struct run_target *target)
+{
+	struct proxy_listener *listener = client->listener;
+	struct run_handover handover = {*target, client->request.is_https,
+					client->request.is_connect};
+	struct mcp_reply reply;
+	bool is_done = link_ensure(listener->link, &reply);
+
+	handover.target.host = client->request.host;
+	if (is_done && handover.is_tunnel) {
+		if (!take_head(client) || !peek(client, 0, now_ms() + FIRST_BYTE_MS))
+			return;
+		handover.is_https = client->head[0] == TLS_HANDSHAKE;
+	}
+	is_done = is_done && link_hand_over(listener->link, &handover, client->fd, &reply);
+	if (!atomic_exchange(&listener->has_reported, !is_done) && !is_done)
+		listener->report(reply.text);
+	if (!is_done)
+		refuse(client, 503, reply.text);
+}
+
+static void dispatch(struct client *client)
+{
+	const struct run_shared *shared = client->listener->link->shared;
+	const struct run_target *target =
+		run_target_find(shared->targets, shared->target_count, &client->request.host);
+
+	if (!has_secret(client))
+		refuse(client, 407, "Send the credentials that are in this run's HTTPS_PROXY.");
+	else if (target)
+		intercept(client, target);
+	else
+		relay(client);
+}
+
+static void *serve(void *argument)
+{
+	struct client *client = argument;
+
+	if (read_request(client))
+		dispatch(client);
+	close(client->fd);
+	atomic_fetch_sub(&client->listener->connections, 1);
+	free(client);
+	return NULL;
+}
+
+static int start_thread(void *(*run)(void *), void *argument)
+{
+	pthread_attr_t attributes;
+	pthread_t thread;
+	int error = pthread_attr_init(&attributes);
+
+	if (error)
+		return error;
+	pthread_attr_setstacksize(&attributes, STACK_SIZE);
+	pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
+	error = pthread_create(&thread, &attributes, run, argument);
+	pthread_attr_destroy(&attributes);
+	return error;
+}
+
+/* False: there was none, or there is no capacity for it. */
+static bool accept_one(struct proxy_listener *listener)
+{
+	struct client *client = malloc(sizeof(*client));
+	int fd = client ? accept4(listener->fd, NULL, NULL, SOCK_CLOEXEC) : -1, one = 1;
+
+	if (fd >= 0) {
+		setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+		client->listener = listener;
+		client->fd = fd;
+		if (start_thread(serve, client) == 0)
+			return true;
+		close(fd);
+	}
+	free(client);
+	return false;
+}
+
+/* A connection counts before it leaves the backlog, so that settling cannot miss it. */
+static void *accept_all(void *argument)
+{
+	struct proxy_listener *listener = argument;
+
+	for (;;) {
+		if (!mcp_await(listener->fd, -1))
+			continue;
+		if (atomic_fetch_add(&listener->connections, 1) < CONNECTIONS_MAX &&
+		    accept_one(listener))
+			continue;
+		atomic_fetch_sub(&listener->connections, 1);
+		usleep(10 * PAUSE_US);
+	}
+	return NULL;
+}
+
+bool proxy_listener_open(struct proxy_listener *listener)
+{
+	struct sockaddr_in address = {.sin_family = AF_INET,
+				      .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	char pair[sizeof(USER ":") + 2 * (size_t)PROXY_SECRET_BYTES] = USER ":";
+	uint8_t secret[PROXY_SECRET_BYTES];
+	socklen_t size = sizeof(address);
+
+	listener->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	if (listener->fd < 0 || bind(listener->fd, (struct sockaddr *)&address, size) != 0 ||
+	    listen(listener->fd, SOMAXCONN) != 0 ||
+	    getsockname(listener->fd, (struct sockaddr *)&address, &size) != 0)
+		return false;
+	listener->link->shared->port = ntohs(address.sin_port);
+	env_random(&env_machine, secret, sizeof(secret));
+	hex_write(secret, sizeof(secret), pair + strlen(pair));
+	snprintf(listener->url, sizeof(listener->url), "http://%s@127.0.0.1:%u", pair,
+		 (unsigned)ntohs(address.sin_port));
+	sodium_bin2base64(listener->credentials, sizeof(listener->credentials),
+			  (const unsigned char *)pair, strlen(pair),
+			  sodium_base64_VARIANT_ORIGINAL);
+	return true;
+}
+
+int proxy_listener_start(struct proxy_listener *listener)
+{
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
+		files.rlim_cur = files.rlim_max;
+		setrlimit(RLIMIT_NOFILE, &files);
+	}
+	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
+		return ENOMEM;
+	return start_thread(accept_all, listener);
+}
+
+void proxy_listener_settle(struct proxy_listener *listener)
+{
+	int64_t until_ms = now_ms() + SETTLE_MS;
+
+	while ((mcp_await(listener->fd, 0) || atomic_load(&listener->connections)) &&
+	       now_ms() < until_ms)
+		usleep(PAUSE_US);
+}

@@ -1,0 +1,28 @@
+/* The run's proxy listener, on loopback. Each connection has a thread. */
+#ifndef PROXY_LISTENER_H
+#define PROXY_LISTENER_H
+
+#include "proxy/process/link.h"
+
+enum { PROXY_SECRET_BYTES = 24 };
+
+struct proxy_listener {
+	struct link *link;
+	void (*report)(const char *why); /* the gateway cannot be used; any thread */
+	int fd;
+	char url[128];	       /* for the proxy variables; it holds the secret */
+	char credentials[128]; /* the same secret, as Basic authentication encodes it */
+	atomic_uint connections;
+	atomic_bool has_reported;
+};
+
+/* Listens, and sets the run's port. Set `link` and `report` first. False: see errno. */
+bool proxy_listener_open(struct proxy_listener *listener);
+
+/* Serves in the background until the process exits. 0, or an errno value. */
+int proxy_listener_start(struct proxy_listener *listener);
+
+/* Waits briefly for requests that the command sent just before it exited. */
+void proxy_listener_settle(struct proxy_listener *listener);
+
+#endif

@@ -1,0 +1,154 @@
+/*
+ * Collects trusted certificates (see roots.h).
+ *
+ * Only certificate blocks are copied, because such a file may also hold a private key. A path that
+ * cannot be read adds nothing, as it did for the client.
+ */
+#include "proxy/process/roots.h"
+
+#include "gate/caller/names.h"
+
+#include <curl/curl.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <openssl/x509.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { DIRECTORY_FILES_MAX = 4096 };
+
+const char *const roots_variables[ROOTS_VARIABLES] = {
+	"SSL_CERT_FILE",     "CURL_CA_BUNDLE",	  "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS",
+	"GIT_SSL_CAINFO",    "AWS_CA_BUNDLE",	  "PIP_CERT",		"DENO_CERT",
+	"CARGO_HTTP_CAINFO", "HTTPLIB2_CA_CERTS", "NIX_SSL_CERT_FILE",
+};
+
+static const char *find(struct str text, struct str wanted)
+{
+	return text.len ? memmem(text.at, text.len, wanted.at, wanted.len) : NULL;
+}
+
+/* Takes CERTIFICATE and TRUSTED CERTIFICATE blocks that `out` does not hold yet. */
+static void add_blocks(struct str text, struct buf *out)
+{
+	const struct str begin = STR("-----BEGIN "), label = STR("CERTIFICATE-----");
+	const char *start;
+
+	while ((start = find(text, begin))) {
+		struct str rest = str_from_index(text, (size_t)(start - text.at));
+		const char *first = find(str_of(rest.at, str_find(rest, '\n')), label), *last;
+
+		text = str_from_index(rest,
+				      first ? (size_t)(first - start) + label.len : begin.len);
+		last = first ? find(text, label) : NULL;
+		if (!last)
+			continue;
+		rest.len = (size_t)(last - start) + label.len;
+		text = str_from_index(text, (size_t)(last - text.at));
+		if (find(str_from_index(rest, 1), begin) || find(buf_str(out), rest))
+			continue;
+		buf_append_str(out, rest);
+		buf_append_byte(out, '\n');
+	}
+}
+
+static void add_file(int directory, const char *path, struct buf *out)
+{
+	int fd = openat(directory, path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	struct stat status;
+	char *bytes = NULL;
+	ssize_t len = 0;
+
+	if (fd < 0)
+		return;
+	if (fstat(fd, &status) == 0 && S_ISREG(status.st_mode) && status.st_size < ROOTS_MAX)
+		bytes = malloc((size_t)status.st_size + 1);
+	if (bytes)
+		len = read(fd, bytes, (size_t)status.st_size);
+	if (len > 0)
+		add_blocks(str_of(bytes, (size_t)len), out);
+	free(bytes);
+	close(fd);
+}
+
+static void add_path(const char *path, struct buf *out)
+{
+	DIR *directory = path ? opendir(path) : NULL;
+	const struct dirent *entry;
+
+	if (!directory) {
+		if (path)
+			add_file(AT_FDCWD, path, out);
+		return;
+	}
+	for (size_t i = 0; i < DIRECTORY_FILES_MAX && (entry = readdir(directory)); i++)
+		add_file(dirfd(directory), entry->d_name, out);
+	closedir(directory);
+}
+
+/* curl ignores SSL_CERT_DIR once CURL_CA_BUNDLE is set, so its certificates go in the files. */
+static void add_directories(struct buf *out)
+{
+	const char *list = getenv("SSL_CERT_DIR");
+	struct str rest = str_from(list ? list : ""), part;
+	char path[PATH_MAX];
+
+	while (rest.len && str_split(&rest, ':', &part)) {
+		snprintf(path, sizeof(path), "%.*s", STR_ARG(part));
+		add_path(path, out);
+	}
+}
+
+void roots_add_usual(struct buf *out)
+{
+	const char *system = curl_version_info(CURLVERSION_NOW)->cainfo;
+
+	add_path(system ? system : X509_get_default_cert_file(), out);
+	add_path(getenv("SSL_CERT_FILE"), out);
+	add_path(getenv("CURL_CA_BUNDLE"), out);
+	add_directories(out);
+}
+
+void roots_add_variable(const char *variable, struct buf *out)
+{
+	add_path(getenv(variable), out);
+}
+
+bool roots_write(int fd, struct str text)
+{
+	while (text.len) {
+		ssize_t n = write(fd, text.at, text.len);
+
+		if (n < 0)
+			return false;
+		text = str_from_index(text, (size_t)n);
+	}
+	return true;
+}
+
+bool roots_write_all(int fd, int64_t *out_digest)
+{
+	bool is_needed = getenv("SSL_CERT_DIR") != NULL, is_done;
+	struct hasher hasher;
+	struct buf all;
+
+	for (size_t i = 0; i < ROOTS_VARIABLES; i++)
+		is_needed |= getenv(roots_variables[i]) != NULL;
+	*out_digest = 0;
+	if (!is_needed)
+		return true;
+	buf_init(&all, ROOTS_MAX);
+	roots_add_usual(&all);
+	for (size_t i = 0; i < ROOTS_VARIABLES; i++)
+		roots_add_variable(roots_variables[i], &all);
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, buf_str(&all));
+	*out_digest = hasher_end_number(&hasher) | 1;
+	errno = EFBIG;
+	is_done = !all.is_spoiled && roots_write(fd, buf_str(&all));
+	buf_fini(&all);
+	return is_done;
+}

@@ -1,0 +1,29 @@
+/* The certificates that the user already trusts, by the variables that name them. */
+#ifndef PROXY_ROOTS_H
+#define PROXY_ROOTS_H
+
+#include "base/buf.h"
+
+#include <stdint.h>
+
+enum { ROOTS_MAX = 16 * 1024 * 1024, ROOTS_VARIABLES = 11 };
+
+/* Each names a file of trusted certificates for some client. */
+extern const char *const roots_variables[ROOTS_VARIABLES];
+
+/* Appends the roots of a client whose own variable is not set. */
+void roots_add_usual(struct buf *out);
+
+/* Appends the roots of a client whose variable is set. */
+void roots_add_variable(const char *variable, struct buf *out);
+
+/*
+ * Writes the system's roots and those of every variable to `fd`, and sets *out_digest. If no
+ * variable is set, it writes nothing and the digest is 0. False: see errno.
+ */
+bool roots_write_all(int fd, int64_t *out_digest);
+
+/* Writes all of `text`. False: see errno. */
+bool roots_write(int fd, struct str text);
+
+#endif

@@ -1,0 +1,100 @@
+/* Opens the server side of a tunnel with libcurl (see tunnel.h). */
+#include "proxy/process/tunnel.h"
+
+#include "base/curl_setup.h"
+
+#include <sodium.h>
+
+enum { CONNECT_MS = 60000, URL_SIZE = HOST_TEXT_SIZE + 16 };
+
+static void write_credentials(CURLU *url, struct buf *out)
+{
+	char *user = NULL, *password = NULL, pair[EGRESS_PROXY_SIZE];
+	char encoded[sodium_base64_ENCODED_LEN(EGRESS_PROXY_SIZE, sodium_base64_VARIANT_ORIGINAL)];
+
+	curl_url_get(url, CURLUPART_USER, &user, CURLU_URLDECODE);
+	curl_url_get(url, CURLUPART_PASSWORD, &password, CURLU_URLDECODE);
+	snprintf(pair, sizeof(pair), "%s:%s", user ? user : "", password ? password : "");
+	sodium_bin2base64(encoded, sizeof(encoded), (const unsigned char *)pair, strlen(pair),
+			  sodium_base64_VARIANT_ORIGINAL);
+	if (user)
+		buf_printf(out, "Proxy-Authorization: Basic %s\r\n", encoded);
+	buf_append_byte(out, '\0');
+	curl_free(user);
+	curl_free(password);
+}
+
+/* Proxies often refuse CONNECT to port 80, so a plain request goes to them as it came. */
+static bool address_proxy(struct tunnel *tunnel, const char *proxy, char out_url[URL_SIZE])
+{
+	bool is_tls = str_starts_with_nocase(str_from(proxy), STR("https://"));
+	char *host = NULL, *port = NULL;
+	CURLU *url = curl_url();
+	bool is_valid = url &&
+			curl_url_set(url, CURLUPART_URL, proxy, CURLU_GUESS_SCHEME) == CURLUE_OK &&
+			curl_url_get(url, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
+			curl_url_get(url, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == CURLUE_OK;
+
+	if (is_valid) {
+		snprintf(out_url, URL_SIZE, "%s://%s:%s", is_tls ? "https" : "http", host, port);
+		write_credentials(url, &tunnel->proxy_lines);
+	}
+	curl_free(host);
+	curl_free(port);
+	curl_url_cleanup(url);
+	return is_valid && !tunnel->proxy_lines.is_spoiled;
+}
+
+static const char *explain(CURL *server, CURLcode code)
+{
+	long status = 0;
+
+	curl_easy_getinfo(server, CURLINFO_HTTP_CONNECTCODE, &status);
+	if (status == 407)
+		return "the proxy in HTTPS_PROXY or HTTP_PROXY rejected its credentials";
+	return status >= 300 ? "the proxy in HTTPS_PROXY or HTTP_PROXY refused the connection"
+			     : curl_easy_strerror(code);
+}
+
+const char *tunnel_open(struct tunnel *tunnel, const struct proxy_request *request,
+			const struct egress *egress, const char *roots_path)
+{
+	/* Node.js also sends http:// requests through CONNECT. */
+	bool is_https = request->is_connect ? request->host.port != 80 : request->is_https;
+	char url[URL_SIZE], authority[HOST_TEXT_SIZE];
+	struct curl_setup setup = {
+		.url = url,
+		.connect_timeout_ms = CONNECT_MS,
+		.proxy = egress_proxy(egress, &request->host, is_https),
+		.ca_file = roots_path,
+	};
+	CURL *server = curl_easy_init();
+	CURLcode code;
+
+	*tunnel = (struct tunnel){.server = server};
+	buf_init(&tunnel->proxy_lines, (size_t)2 * EGRESS_PROXY_SIZE);
+	snprintf(url, sizeof(url), "%s://%s", request->is_https ? "https" : "http",
+		 host_write(&request->host, 0, authority));
+	tunnel->is_to_proxy = !request->is_connect && !request->is_https && setup.proxy[0] &&
+			      !str_starts_with_nocase(str_from(setup.proxy), STR("socks"));
+	if (tunnel->is_to_proxy && !address_proxy(tunnel, setup.proxy, url))
+		return "HTTP_PROXY is not a valid URL";
+	if (tunnel->is_to_proxy)
+		setup.proxy = "";
+	if (!server || !curl_setup_apply(server, &setup) ||
+	    curl_easy_setopt(server, CURLOPT_CONNECT_ONLY, 1L) != CURLE_OK ||
+	    curl_easy_setopt(server, CURLOPT_TCP_KEEPALIVE, 1L) != CURLE_OK ||
+	    curl_easy_setopt(server, CURLOPT_HTTPPROXYTUNNEL, setup.proxy[0] ? 1L : 0L) !=
+		    CURLE_OK ||
+	    (roots_path[0] &&
+	     curl_easy_setopt(server, CURLOPT_PROXY_CAINFO, roots_path) != CURLE_OK))
+		return "out of memory";
+	code = curl_easy_perform(server);
+	return code == CURLE_OK ? NULL : explain(server, code);
+}
+
+void tunnel_close(struct tunnel *tunnel)
+{
+	curl_easy_cleanup(tunnel->server);
+	buf_fini_wiped(&tunnel->proxy_lines);
+}

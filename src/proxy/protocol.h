@@ -1,0 +1,88 @@
+/*
+ * What `counterfoil run` and its gateway exchange.
+ *
+ * The run's process owns the listener and the secret, and tunnels other hosts itself. It sends an
+ * MCP_RUN hello with two memory files: a `struct run_shared`, and the roots that upstreams are
+ * verified with. Then it hands over each intercepted socket with a `struct run_handover`. The run
+ * ends when the control connection closes. If the gateway stops, the same hello resumes the run.
+ */
+#ifndef PROXY_PROTOCOL_H
+#define PROXY_PROTOCOL_H
+
+#include "gate/interception.h"
+#include "mcp/process/control.h"
+#include "mcp/session/run.h"
+#include "proxy/egress.h"
+
+enum {
+	RUN_TARGETS_MAX = 256,
+	RUN_PROFILE_SIZE = 64,
+	RUN_CERTIFICATE_SIZE = RUN_TARGETS_MAX * HOST_TEXT_SIZE + 1024,
+	RUN_KEY_SIZE = 256,
+};
+
+/* Positions among the hello's descriptors. */
+enum { RUN_FD_SHARED, RUN_FD_ROOTS };
+
+/* A host to intercept. */
+struct run_target {
+	struct host host;		/* port 0: every port */
+	char profile[RUN_PROFILE_SIZE]; /* or empty */
+};
+
+/* The certificate that the gateway presents for every target, and its key. Both are DER. */
+struct run_identity {
+	unsigned char certificate[RUN_CERTIFICATE_SIZE], key[RUN_KEY_SIZE];
+	size_t certificate_len, key_len;
+};
+
+struct run_shared {
+	/* The run writes these before its first hello. */
+	char id[MCP_RUN_ID_SIZE];
+	char client[MCP_RUN_CLIENT_MAX + 1]; /* the command's name */
+	int64_t started_ms;
+	uint16_t port; /* of its listener */
+	bool observes;
+	struct egress egress;
+	struct run_target targets[RUN_TARGETS_MAX];
+	size_t target_count;
+
+	/* The first gateway also appends its configured hosts to the targets. */
+	bool has_attached;
+	bool is_background;
+
+	struct run_identity identity; /* the run writes it before its first handover */
+	struct run_counters counters;
+};
+
+/* Comes with the client's socket, and gets a `struct mcp_reply`. */
+struct run_handover {
+	struct run_target target; /* with its port */
+	bool is_https;		  /* the scheme of the URL that the client asked for */
+	bool is_tunnel;		  /* after CONNECT; otherwise a single request in absolute form */
+};
+
+/* MCP_FAILED without a text: the gateway is reloading, so send it again. */
+static inline bool run_must_resend(const struct mcp_reply *reply)
+{
+	return reply->status == MCP_FAILED && !reply->text[0];
+}
+
+/* The target for a host, preferring one that names its port; NULL if there is none. */
+static inline const struct run_target *run_target_find(const struct run_target *targets,
+						       size_t count, const struct host *host)
+{
+	const struct run_target *found = NULL;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct host *listed = &targets[i].host;
+
+		if (host_equal(listed, host))
+			return &targets[i];
+		if (!found && !listed->port && strcmp(listed->name, host->name) == 0)
+			found = &targets[i];
+	}
+	return found;
+}
+
+#endif
