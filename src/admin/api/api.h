@@ -118,6 +118,16 @@ void api_ask_in(struct api_call *call, struct arena *mem, store_done done);
 /* Makes call->command the list that `query` asks for. False: an error has been answered. */
 bool api_read_filter(struct api_call *call, struct str query);
 
+/* One business key for each action that `text` fits. NULL without memory. */
+const struct business_key *api_business_keys(const struct settings *settings, struct str text,
+					     struct arena *mem);
+
+/*
+ * As api_ask() of a list, narrowed to the operations that `text` names: by ID, idempotency key,
+ * reference, business key or searchable value.
+ */
+void api_search(struct api_call *call, struct str text, store_done done);
+
 /* Logs the decision that call->command has carried out, and wakes whoever waits for it. */
 void api_announce_decision(struct api_call *call, const struct decision *decision);
 
@@ -198,6 +208,7 @@ void api_show_operation(struct api_call *call);
 void api_show_response(struct api_call *call);
 void api_cancel(struct api_call *call);
 void api_resolve(struct api_call *call);
+void api_add_reference(struct api_call *call);
 void api_resolve_many(struct api_call *call);
 void api_count_operations(struct api_call *call);
 void api_probe(struct api_call *call);

@@ -8,6 +8,7 @@
  */
 #include "admin/api/api.h"
 
+#include "audit/format/summary_commitment.h"
 #include "audit/format/witness.h"
 #include "audit/search/evidence.h"
 #include "audit/search/page.h"
@@ -20,6 +21,9 @@ enum { PAGE_DEFAULT = 50, PAGE_MAX = 200, TIME_TEXT = 25 };
 
 struct looking {
 	struct str operation, token, reference, account, agent, event, from, to; /* empty: any */
+	struct str search;  /* an operation ID, idempotency key or reference */
+	struct str summary; /* of the filter's operation, for its evidence; or empty */
+	struct hash salt;
 	struct str scope; /* the only account that is shown; empty: all */
 	uint64_t before;  /* the entry before which the page begins */
 	uint64_t limit, count;
@@ -83,6 +87,10 @@ static bool is_wanted(const struct looking *looking, const struct audit_entry *e
 	const struct json_value *value = entry->value;
 
 	return is_in_time(looking, time) && is_any_or(looking->scope, value, "account") &&
+	       (is_any_or(looking->search, value, "operation") ||
+		is_any_or(looking->search, value, "token") ||
+		is_any_or(looking->search, value, "request_token") ||
+		is_any_or(looking->search, value, "reference")) &&
 	       is_any_or(looking->operation, value, "operation") &&
 	       (is_any_or(looking->token, value, "token") ||
 		is_any_or(looking->token, value, "request_token")) &&
@@ -123,7 +131,8 @@ static void write_entry(struct looking *looking, const struct audit_entry *entry
 	}
 	if (looking->wants_evidence && entry->value && entry->key) {
 		json_name(json, "evidence");
-		looking->lacks_evidence |= evidence_write(&looking->prover, entry, json) != 0;
+		looking->lacks_evidence |= evidence_write(&looking->prover, entry, looking->summary,
+							  &looking->salt, json) != 0;
 	}
 	json_close_object(json);
 }
@@ -159,6 +168,7 @@ static const char *read_parameter(void *state, struct str name, struct str value
 		{"operation", &looking->operation}, {"token", &looking->token},
 		{"account", &looking->account},	    {"agent", &looking->agent},
 		{"event", &looking->event},	    {"reference", &looking->reference},
+		{"search", &looking->search},
 	};
 	struct arena *mem = &looking->call->exchange->mem;
 
@@ -184,7 +194,8 @@ static const char *read_parameter(void *state, struct str name, struct str value
 		return str_to_u64(value, INT64_MAX, &looking->before)
 			       ? NULL
 			       : "cursor must be the `next` value of an earlier page.";
-	return "The filters are operation, token, reference, account, agent, event, from, to, "
+	return "The filters are search, operation, token, reference, account, agent, event, from, "
+	       "to, "
 	       "evidence, limit and cursor.";
 }
 
@@ -206,7 +217,7 @@ static void answer_page(struct api_call *call, struct looking *looking)
 	int r;
 
 	if (!page.query.term.len)
-		page.query.term = looking->reference;
+		page.query.term = looking->reference.len ? looking->reference : looking->search;
 	if (page.query.term.len || page.query.to_ms)
 		page.looks = AUDIT_PAGE_SEARCH_MAX;
 	api_json_begin(&json, &body);
@@ -235,19 +246,41 @@ static void answer_page(struct api_call *call, struct looking *looking)
 	api_problem(call, PROBLEM_STORE_UNAVAILABLE, "The audit log's files cannot be read.");
 }
 
+/* A purged operation has no summary any more. */
+static void found_summary(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	struct looking *looking = call->state;
+
+	if (command->result != STORE_ABSENT && api_operation_failed(call))
+		return;
+	if (command->result == 0) {
+		looking->summary = command->operation.summary;
+		summary_salt(call->admin->gate->vault, &command->operation.id, &looking->salt);
+	}
+	answer_page(call, looking);
+}
+
 void api_audit(struct api_call *call)
 {
-	struct looking looking = {.before = UINT64_MAX,
-				  .limit = PAGE_DEFAULT,
-				  .scope = api_scope(call),
-				  .call = call};
-	const char *wrong = query_read_all(call->exchange->request.parts.query,
-					   &call->exchange->mem, read_parameter, &looking);
+	struct looking *looking = api_state_new(call, sizeof(*looking));
+	struct operation_id id;
+	const char *wrong;
 
+	if (!looking)
+		return;
+	*looking = (struct looking){.before = UINT64_MAX,
+				    .limit = PAGE_DEFAULT,
+				    .scope = api_scope(call),
+				    .call = call};
+	wrong = query_read_all(call->exchange->request.parts.query, &call->exchange->mem,
+			       read_parameter, looking);
 	if (wrong)
 		api_problem(call, PROBLEM_QUERY_MALFORMED, wrong);
+	else if (looking->wants_evidence && operation_id_read(looking->operation, &id))
+		api_find_operation(call, &id, found_summary);
 	else
-		answer_page(call, &looking);
+		answer_page(call, looking);
 }
 
 /* -- how far it is signed ----------------------------------------------------------- */

@@ -8,7 +8,9 @@
 #include "admin/api/api.h"
 
 #include "admin/api/decision.h"
+#include "core/query.h"
 #include "gate/background/background.h"
+#include "gate/query.h"
 #include "gate/view/operation_json.h"
 
 #include <stdio.h>
@@ -38,8 +40,17 @@ static void listed(struct store_command *command)
 
 void api_list_operations(struct api_call *call)
 {
-	if (api_read_filter(call, call->exchange->request.parts.query))
+	struct str query = call->exchange->request.parts.query, text;
+
+	if (!api_read_filter(call, query))
+		return;
+	if (!query_find(query, STR("search"), &text))
 		api_ask(call, listed);
+	else if (query_unescape(text, true, &call->exchange->mem, &text) && text.len)
+		api_search(call, text, listed);
+	else
+		api_problem(call, PROBLEM_QUERY_MALFORMED,
+			    "search must be a percent-encoded ID, key, reference or value.");
 }
 
 static void found(struct store_command *command)
@@ -78,6 +89,9 @@ static void answer_lost(struct api_call *call, const struct decision *decision)
 		[DECISION_RESOLVE] = {PROBLEM_NOT_RESOLVABLE,
 				      "only an unknown operation can be resolved"},
 		[DECISION_RELEASE] = {PROBLEM_NOT_RELEASABLE, "it holds no lock"},
+		[DECISION_REFERENCE] =
+			{PROBLEM_NOT_RESOLVABLE,
+			 "only a completed one without a reference can be given one"},
 	};
 	const struct store_operation *operation = &call->command.operation;
 	char detail[128];
@@ -121,6 +135,11 @@ static void decided(struct store_command *command)
 
 	if (api_operation_failed(call))
 		return;
+	if (command->result == STORE_REUSED) {
+		api_problem(call, PROBLEM_NOT_RESOLVABLE,
+			    "Another operation of this account and action has that reference.");
+		return;
+	}
 	if (command->result == STORE_LOST) {
 		answer_lost(call, &deciding->decision);
 		return;
@@ -132,12 +151,18 @@ static void decided(struct store_command *command)
 static void considered(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
-	const struct deciding *deciding = call->state;
+	struct deciding *deciding = call->state;
+	struct decision *decision = &deciding->decision;
 	struct gate *gate = call->admin->gate;
 	struct store_command seen = *command;
 
 	if (api_operation_failed(call))
 		return;
+	/* The same verdict again, now with the reference that it lacked. */
+	if (decision->kind == DECISION_RESOLVE && decision->has_happened &&
+	    decision->reference.len && seen.operation.state == STATE_COMPLETED &&
+	    !seen.operation.reference.len && !seen.operation.answer.status)
+		decision->kind = DECISION_REFERENCE;
 	decision_command(&deciding->decision, gate_settings(gate), &seen, env_wall_ms(gate->env),
 			 &call->exchange->mem, &call->command);
 	api_ask(call, decided);
@@ -167,6 +192,11 @@ void api_cancel(struct api_call *call)
 void api_resolve(struct api_call *call)
 {
 	decide(call, DECISION_RESOLVE);
+}
+
+void api_add_reference(struct api_call *call)
+{
+	decide(call, DECISION_REFERENCE);
 }
 
 void api_release(struct api_call *call)

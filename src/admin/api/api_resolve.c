@@ -19,6 +19,7 @@ struct bulk {
 	bool is_dry_run;
 	struct target targets[TARGETS_MAX];
 	size_t count, done, resolved;
+	const char *warning; /* about the operation at hand; or NULL */
 	bool has_more;
 	struct operation_id next;
 	struct arena step; /* for one page or operation at a time */
@@ -44,6 +45,9 @@ static void report(struct api_call *call, const char *result,
 		json_name(json, "epoch");
 		json_integer(json, operation->epoch);
 	}
+	if (operation && bulk->warning)
+		json_pair(json, "reference_warning", str_from(bulk->warning));
+	bulk->warning = NULL;
 	if (operation && bulk->is_dry_run) {
 		json_name(json, "operation");
 		operation_json(json, operation, NULL, 0, false);
@@ -88,6 +92,9 @@ static void found(struct store_command *command)
 	int64_t epoch = bulk->targets[bulk->done].epoch;
 	struct store_command seen = *command;
 
+	if (seen.result == 0 && seen.operation.state == STATE_UNKNOWN &&
+	    bulk->decision.has_happened)
+		bulk->warning = operation_reference_warning(&seen, gate_settings(gate));
 	if (seen.result != 0 || seen.operation.state != STATE_UNKNOWN ||
 	    (epoch >= 0 && epoch != seen.operation.epoch)) {
 		report_skipped(call);

@@ -15,6 +15,7 @@ static const struct api_member snapshot[] = {{"step", true}, {0}};
 static const struct api_member sign_in[] = {{"key", true}, {"link", true}, {0}};
 static const struct api_member resolve[] = {{"happened", false}, {"why", true},	   {"retry", false},
 					    {"reference", true}, {"epoch", false}, {0}};
+static const struct api_member reference[] = {{"reference", true}, {"why", true}, {0}};
 static const struct api_member resolve_many[] = {
 	{"operations", false}, {"filter", false},  {"happened", false}, {"why", true},
 	{"retry", false},      {"dry_run", false}, {"confirm", false},	{0}};
@@ -178,6 +179,15 @@ static const struct api_endpoint endpoints[] = {
 		.members = resolve,
 		.handler = api_resolve,
 		.summary = "record the outcome of an unknown operation",
+	},
+	{
+		.method = "POST",
+		.path = OPERATION "/reference",
+		.power = POWER_OPERATE,
+		.body = API_BODY_OBJECT,
+		.members = reference,
+		.handler = api_add_reference,
+		.summary = "add the missing upstream reference to a completed operation",
 	},
 	{
 		.method = "POST",

@@ -17,11 +17,12 @@ static const char *const verbs[] = {
 	[DECISION_CANCEL] = "cancel",
 	[DECISION_RESOLVE] = "resolve",
 	[DECISION_RELEASE] = "release",
+	[DECISION_REFERENCE] = "reference",
 };
 
 const char *decision_kind_name(enum decision_kind kind)
 {
-	require(kind <= DECISION_RELEASE);
+	require(kind < sizeof(verbs) / sizeof(verbs[0]));
 	return verbs[kind];
 }
 
@@ -72,6 +73,8 @@ const char *decision_read(enum decision_kind kind, const struct json_value *body
 		return "\"why\" must be a string of 1 to 2000 bytes that gives your reason.";
 	if (decision.reference.len > TEXT_MAX)
 		return "\"reference\" must be a string of at most 2000 bytes.";
+	if (kind == DECISION_REFERENCE && !decision.reference.len)
+		return "\"reference\" must be the upstream's ID of what the write created.";
 	if (!read_flag(body, "happened", false, &decision.has_happened) ||
 	    (kind == DECISION_RESOLVE && !json_member(body, STR("happened"))))
 		return "\"happened\" must be true or false: whether the upstream executed the "
@@ -105,7 +108,7 @@ static enum operation_event event_of(const struct decision *decision)
 {
 	if (decision->kind == DECISION_CANCEL)
 		return EVENT_CANCELLED;
-	if (decision->has_happened)
+	if (decision->has_happened || decision->kind == DECISION_REFERENCE)
 		return EVENT_FOUND_DONE;
 	return decision->may_retry ? EVENT_FOUND_NOT_DONE : EVENT_FOUND_FAILED;
 }
@@ -155,6 +158,7 @@ static struct store_command move_of(const struct decision *decision,
 		.kind = STORE_MOVE,
 		.move.event = event_of(decision),
 		.move.any_epoch = !decision->has_epoch,
+		.move.only_references = decision->kind == DECISION_REFERENCE,
 		.move.schedule.next_ms =
 			now_ms, /* what is the dispatcher's is sent anew without delay */
 		.operation =
@@ -180,6 +184,8 @@ static const char *deed_of(const struct decision *decision)
 		return "released its lock";
 	if (decision->kind == DECISION_CANCEL)
 		return "cancelled";
+	if (decision->kind == DECISION_REFERENCE)
+		return "added the reference";
 	if (decision->has_happened)
 		return "resolved: it happened";
 	return decision->may_retry ? "resolved: it did not happen"

@@ -14,9 +14,10 @@
 #include "json/json.h"
 
 enum decision_kind {
-	DECISION_CANCEL,  /* one that has not been sent */
-	DECISION_RESOLVE, /* one that is unknown */
-	DECISION_RELEASE, /* the lock of one, whatever became of it */
+	DECISION_CANCEL,    /* one that has not been sent */
+	DECISION_RESOLVE,   /* one that is unknown */
+	DECISION_RELEASE,   /* the lock of one, whatever became of it */
+	DECISION_REFERENCE, /* for a completed one that has none */
 };
 
 struct decision {
@@ -31,7 +32,7 @@ struct decision {
 	struct str agent, credential; /* the same for its attempt */
 };
 
-/* Its verb: "cancel", "resolve", "release". */
+/* Its verb: "cancel", "resolve", "release", "reference". */
 const char *decision_kind_name(enum decision_kind kind);
 
 /*

@@ -21,9 +21,8 @@ static bool split_parts(struct str text, const struct json_value *array, struct 
 	return array || !text.at;
 }
 
-/* One key for each action that `text` fits. NULL without memory. */
-static const struct business_key *business_keys(const struct settings *settings, struct str text,
-						struct arena *mem)
+const struct business_key *api_business_keys(const struct settings *settings, struct str text,
+					     struct arena *mem)
 {
 	static const struct business_key matches_nothing = {.action = {"", 0}};
 	const struct business_key *keys = NULL;
@@ -66,7 +65,7 @@ bool api_read_filter(struct api_call *call, struct str query)
 	if (!wrong && query_find(query, STR("business_key"), &text)) {
 		if (query_unescape(text, true, mem, &text) && text.len)
 			list->list.filter_business =
-				business_keys(gate_settings(call->admin->gate), text, mem);
+				api_business_keys(gate_settings(call->admin->gate), text, mem);
 		if (!list->list.filter_business)
 			wrong = "business_key must be the percent-encoded value of a business key.";
 	}

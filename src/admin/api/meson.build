@@ -17,4 +17,5 @@ sources += files(
   'api_table.c',
   'decision.c',
   'filter.c',
-  'locks_json.c')
+  'locks_json.c',
+  'search.c')

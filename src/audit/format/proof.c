@@ -126,3 +126,17 @@ enum proof_verdict proof_check(const struct proof *proof, const struct hash *lea
 		       ? PROOF_HOLDS
 		       : PROOF_FALSE;
 }
+
+const char *proof_verdict_reason(enum proof_verdict verdict)
+{
+	static const char *const reasons[] = {
+		[PROOF_MALFORMED] = "it is damaged, or is not a proof",
+		[PROOF_UNKNOWN] =
+			"its checkpoint was not signed with this key; pass the verifier key "
+			"that the same log had when the proof was written",
+		[PROOF_BAD_SIGNATURE] = "its checkpoint was changed after it was signed",
+		[PROOF_FALSE] = "its hashes do not lead to the signed checkpoint",
+	};
+
+	return reasons[verdict];
+}

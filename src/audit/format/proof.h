@@ -51,4 +51,7 @@ bool proof_read(struct str bytes, struct arena *mem, struct proof *out_proof);
 enum proof_verdict proof_check(const struct proof *proof, const struct hash *leaf,
 			       const struct note_verifier *verifier);
 
+/* Why a proof with this verdict fails, as a clause; NULL for PROOF_HOLDS. */
+const char *proof_verdict_reason(enum proof_verdict verdict);
+
 #endif

@@ -1,13 +1,40 @@
 /* Writing and verifying evidence (evidence.h). */
 #include "audit/search/evidence.h"
 
+#include "audit/format/summary_commitment.h"
 #include "base/env.h"
 
 #include <sodium.h>
 
 enum { ITEM_FIELDS = 4, ITEM_MEMORY = 8 << 20, NONCE_TAIL = 8, TIME_TEXT = 25 };
 
-int evidence_write(struct prover *prover, const struct audit_entry *entry, struct json_writer *json)
+static struct str string_at(const struct json_value *item, struct str name);
+
+static bool commits_to(const struct json_value *entry, const struct hash *digest)
+{
+	struct hash logged;
+
+	return hex_read(string_at(entry, STR("summary_digest")), logged.bytes, HASH_SIZE) &&
+	       hash_equal(&logged, digest);
+}
+
+static void write_summary(const struct json_value *entry, struct str summary,
+			  const struct hash *salt, struct json_writer *json)
+{
+	char hex[2 * HASH_SIZE];
+	struct hash digest;
+
+	if (!summary.len || !json_member(entry, STR("summary_digest")) ||
+	    !summary_commit(salt, summary, &digest) || !commits_to(entry, &digest))
+		return;
+	hex_write(salt->bytes, HASH_SIZE, hex);
+	json_name(json, "summary");
+	json_raw(json, summary);
+	json_pair(json, "salt", str_of(hex, sizeof(hex)));
+}
+
+int evidence_write(struct prover *prover, const struct audit_entry *entry, struct str summary,
+		   const struct hash *salt, struct json_writer *json)
 {
 	uint8_t subkey[ENTRY_KEY_SIZE];
 	char hex[2 * sizeof(subkey)];
@@ -24,6 +51,7 @@ int evidence_write(struct prover *prover, const struct audit_entry *entry, struc
 	json_put_time(json, "time", (int64_t)entry->entry.time_ms);
 	json_pair(json, "key", str_of(hex, sizeof(hex)));
 	json_pair(json, "proof", buf_str(&proof));
+	write_summary(entry->value, summary, salt, json);
 	json_close_object(json);
 	buf_fini(&proof);
 	return r;
@@ -36,9 +64,21 @@ static struct str string_at(const struct json_value *item, struct str name)
 	return value && value->type == JSON_STRING ? value->string : STR("");
 }
 
-/* Whether the item's readable fields are what the encrypted entry contains. */
-static bool is_faithful(const struct json_value *item, struct str bytes, const struct entry *entry,
-			struct arena *mem)
+static const char *check_summary(const struct json_value *item, struct arena *mem)
+{
+	const struct json_value *summary = json_member(item, STR("summary"));
+	struct hash salt, digest;
+
+	if (!summary || (hex_read(string_at(item, STR("salt")), salt.bytes, HASH_SIZE) &&
+			 summary_commit_value(&salt, summary, mem, &digest) &&
+			 commits_to(json_member(item, STR("entry")), &digest)))
+		return NULL;
+	return "its summary, with the amount and business key, is not the one in the log";
+}
+
+/* NULL if the item's readable fields are what the encrypted entry contains; or what differs. */
+static const char *check_fields(const struct json_value *item, struct str bytes,
+				const struct entry *entry, struct arena *mem)
 {
 	const struct json_value *claimed = json_member(item, STR("entry"));
 	uint8_t subkey[ENTRY_KEY_SIZE], nonce[crypto_aead_chacha20poly1305_ietf_NPUBBYTES] = {0};
@@ -54,42 +94,51 @@ static bool is_faithful(const struct json_value *item, struct str bytes, const s
 						      (const uint8_t *)entry->payload.at,
 						      entry->payload.len, (const uint8_t *)bytes.at,
 						      ENTRY_HEAD_SIZE, nonce, subkey) != 0)
-		return false;
+		return "its key does not decrypt the logged entry";
 	time_format((int64_t)entry->time_ms, time);
-	return str_equal(string_at(item, STR("time")), str_from(time)) &&
-	       json_read(str_of(plain, entry->payload.len - ENTRY_TAG_SIZE), &json_limits_default,
-			 mem, &actual, &error) == 0 &&
-	       json_canonical_str(actual, mem, &a) == 0 &&
-	       json_canonical_str(claimed, mem, &b) == 0 && str_equal(a, b);
+	if (!str_equal(string_at(item, STR("time")), str_from(time)))
+		return "its time is not that of the logged entry";
+	if (json_read(str_of(plain, entry->payload.len - ENTRY_TAG_SIZE), &json_limits_default, mem,
+		      &actual, &error) != 0 ||
+	    json_canonical_str(actual, mem, &a) != 0 || json_canonical_str(claimed, mem, &b) != 0 ||
+	    !str_equal(a, b))
+		return "its readable entry differs from the logged one";
+	return check_summary(item, mem);
 }
 
 /* *next is the lowest index allowed, so that one entry cannot be shown twice. */
 static enum proof_verdict check_item(const struct json_value *item, const struct note_verifier *key,
-				     struct arena *mem, uint64_t *next)
+				     struct arena *mem, uint64_t *next, const char **out_why)
 {
+	size_t fields = ITEM_FIELDS + (json_member(item, STR("summary")) ? 2 : 0);
 	enum proof_verdict verdict;
 	struct proof proof;
 	struct entry entry;
 	struct hash leaf;
 	const char *why;
 
-	if (item->type != JSON_OBJECT || item->object.count != ITEM_FIELDS ||
-	    !proof_read(string_at(item, STR("proof")), mem, &proof) ||
+	*out_why = "it lacks a field or has an unknown one";
+	if (item->type != JSON_OBJECT || item->object.count != fields)
+		return PROOF_MALFORMED;
+	*out_why = "its inclusion proof cannot be read";
+	if (!proof_read(string_at(item, STR("proof")), mem, &proof) ||
 	    entry_read(proof.extra, &entry, &why) != 0 || !entry.is_encrypted)
 		return PROOF_MALFORMED;
 	tree_hash_leaf(proof.extra, &leaf);
 	verdict = proof_check(&proof, &leaf, key);
+	if (verdict == PROOF_HOLDS && entry.seq != proof.index)
+		verdict = PROOF_FALSE;
+	*out_why = proof_verdict_reason(verdict);
 	if (verdict != PROOF_HOLDS)
 		return verdict;
-	if (entry.seq != proof.index || entry.seq < *next ||
-	    !is_faithful(item, proof.extra, &entry, mem))
-		return PROOF_FALSE;
+	*out_why = entry.seq < *next ? "it is repeated or out of order"
+				     : check_fields(item, proof.extra, &entry, mem);
 	*next = entry.seq + 1;
-	return PROOF_HOLDS;
+	return *out_why ? PROOF_FALSE : PROOF_HOLDS;
 }
 
 enum proof_verdict evidence_check(struct str file, const struct note_verifier *key,
-				  size_t *out_count)
+				  struct evidence_report *report)
 {
 	enum proof_verdict verdict = PROOF_MALFORMED;
 	struct json_value *root, *items = NULL;
@@ -97,18 +146,23 @@ enum proof_verdict evidence_check(struct str file, const struct note_verifier *k
 	struct json_error error;
 	uint64_t next = 0;
 
-	*out_count = 0;
+	report->count = 0;
+	report->why = NULL;
 	arena_init(&mem, 4 * (size_t)EVIDENCE_SIZE_MAX);
 	if (json_read(file, &json_limits_default, &mem, &root, &error) == 0 &&
 	    root->type == JSON_OBJECT && root->object.count == 1)
 		items = json_member(root, STR(EVIDENCE_NAME));
-	for (; items && items->type == JSON_ARRAY && *out_count < items->array.count;
-	     ++*out_count) {
+	for (; items && items->type == JSON_ARRAY && report->count < items->array.count;
+	     report->count++) {
+		const struct json_value *item = items->array.items[report->count];
+
 		arena_init(&item_mem, ITEM_MEMORY);
-		verdict = check_item(items->array.items[*out_count], key, &item_mem, &next);
+		verdict = check_item(item, key, &item_mem, &next, &report->why);
 		arena_fini(&item_mem);
 		if (verdict != PROOF_HOLDS)
 			break;
+		if (report->on_item)
+			report->on_item(report->state, item);
 	}
 	arena_fini(&mem);
 	return verdict;

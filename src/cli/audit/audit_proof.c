@@ -2,7 +2,6 @@
 #include "cli/audit/audit_proof.h"
 
 #include "audit/format/entry.h"
-#include "audit/search/evidence.h"
 #include "base/arena.h"
 #include "cli/command.h"
 
@@ -128,9 +127,8 @@ enum proof_verdict audit_proof_check(struct str bytes, struct str since,
 	enum proof_verdict verdict;
 	struct arena mem;
 
-	*out_facts = (struct audit_proof_facts){0};
 	if (str_starts_with(bytes, STR("{")))
-		return evidence_check(bytes, key, &out_facts->entries);
+		return evidence_check(bytes, key, &out_facts->evidence);
 	if (str_starts_with(bytes, old_word))
 		return check_consistency(bytes, since, key, out_facts);
 	arena_init(&mem, PROOF_MEMORY);

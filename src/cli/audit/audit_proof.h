@@ -12,19 +12,21 @@
 
 #include "audit/format/note.h"
 #include "audit/format/proof.h"
+#include "audit/search/evidence.h"
 
 /* What a file proves, for whoever reads it. */
 struct audit_proof_facts {
 	bool is_consistency;
-	size_t entries;	   /* evidence (audit/search/evidence.h): how many it proves */
-	uint64_t size;	   /* of the newer checkpoint */
-	uint64_t old_size; /* consistency: of the older one */
-	uint64_t index;	   /* inclusion: the entry's */
+	struct evidence_report evidence; /* its callback is an input */
+	uint64_t size;			 /* of the newer checkpoint */
+	uint64_t old_size;		 /* consistency: of the older one */
+	uint64_t index;			 /* inclusion: the entry's */
 };
 
 /*
- * A file as bytes. PROOF_HOLDS and *out_facts; else what is wrong. `since` is the older checkpoint
- * of a consistency proof, whole; `at` NULL: there is none, which is PROOF_MALFORMED there.
+ * A file as bytes. PROOF_HOLDS and *out_facts, which starts zeroed; else what is wrong. `since` is
+ * the older checkpoint of a consistency proof, whole; `at` NULL: there is none, which is
+ * PROOF_MALFORMED there.
  */
 enum proof_verdict audit_proof_check(struct str bytes, struct str since,
 				     const struct note_verifier *key,

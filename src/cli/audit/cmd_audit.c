@@ -6,12 +6,12 @@
  */
 #include "audit/format/cosignature.h"
 #include "audit/search/audit_read.h"
-#include "audit/search/evidence.h"
 #include "audit/verify/verify.h"
 #include "base/err.h"
 #include "base/progress.h"
 #include "cli/audit/audit_proof.h"
 #include "cli/audit/audit_view.h"
+#include "cli/audit/proof_view.h"
 #include "cli/command.h"
 #include "cli/data_place.h"
 #include "cli/local_gateway.h"
@@ -160,64 +160,6 @@ static int compare_state(const struct data_place *place, bool is_json)
 	return state.different ? EXIT_NOT_SO : EXIT_DONE;
 }
 
-/* -- proofs ------------------------------------------------------------------------ */
-
-static const char *const proof_texts[] = {
-	[PROOF_HOLDS] = "ok",
-	[PROOF_MALFORMED] = "malformed",
-	[PROOF_UNKNOWN] = "key-mismatch",
-	[PROOF_BAD_SIGNATURE] = "bad-signature",
-	[PROOF_FALSE] = "false",
-};
-
-static void print_proof(enum proof_verdict verdict, const struct audit_proof_facts *facts,
-			bool is_json)
-{
-	if (is_json) {
-		printf("{\"result\":\"%s\"", proof_texts[verdict]);
-		if (verdict == PROOF_HOLDS && facts->entries)
-			printf(",\"entries\":%zu", facts->entries);
-		else if (verdict == PROOF_HOLDS)
-			printf(",\"size\":%" PRIu64 ",\"%s\":%" PRIu64, facts->size,
-			       facts->is_consistency ? "since" : "entry",
-			       facts->is_consistency ? facts->old_size : facts->index);
-		printf("}\n");
-		return;
-	}
-	printf("%s\n", proof_texts[verdict]);
-	if (verdict == PROOF_HOLDS && facts->entries)
-		printf("  all %zu entries are in the log, exactly as the file shows them\n",
-		       facts->entries);
-	else if (verdict == PROOF_HOLDS && facts->is_consistency)
-		printf("  the log of %" PRIu64 " entries extends the checkpoint of %" PRIu64 "\n",
-		       facts->size, facts->old_size);
-	else if (verdict == PROOF_HOLDS)
-		printf("  entry %" PRIu64 " is in the log of %" PRIu64 " entries\n", facts->index,
-		       facts->size);
-}
-
-static int verify_proof(const char *path, const struct verify_order *order, bool is_json)
-{
-	struct audit_proof_facts facts;
-	enum proof_verdict verdict;
-	struct buf bytes;
-
-	buf_init(&bytes, EVIDENCE_SIZE_MAX);
-	if (!audit_file_read(path, &bytes)) {
-		buf_fini(&bytes);
-		return EXIT_USAGE;
-	}
-	verdict = audit_proof_check(buf_str(&bytes), order->since, order->key, &facts);
-	if (verdict == PROOF_MALFORMED && facts.is_consistency && !order->since.at)
-		command_message(
-			"a consistency proof needs the earlier checkpoint: pass it with --since");
-	print_proof(verdict, &facts, is_json);
-	buf_fini(&bytes);
-	if (verdict == PROOF_UNKNOWN)
-		return EXIT_NO_ANCHOR;
-	return verdict == PROOF_HOLDS ? EXIT_DONE : EXIT_NOT_SO;
-}
-
 /* -- verify ------------------------------------------------------------------------ */
 
 static bool contains(const char *directory, const char *name)
@@ -250,7 +192,7 @@ static int verify_all(const struct command_call *call, struct verify_order *orde
 	int status, state_status;
 
 	if (call->options[VERIFY_PROOF])
-		return verify_proof(call->options[VERIFY_PROOF], order, is_json);
+		return proof_view_verify(call->options[VERIFY_PROOF], order, is_json);
 	if (call->operand_count)
 		snprintf(path, sizeof(path), "%s%s", call->operands[0],
 			 is_data_directory(call->operands[0]) ? "/audit" : "");

@@ -5,4 +5,5 @@ cli_sources += files(
   'cmd_audit.c',
   'cmd_audit_epoch.c',
   'cmd_audit_prove.c',
-  'cmd_audit_show.c')
+  'cmd_audit_show.c',
+  'proof_view.c')

@@ -9,7 +9,9 @@
 #include "cli/suggest.h"
 #include "cli/view/lock_view.h"
 #include "cli/view/op_view.h"
+
 #include "cli/view/preview_view.h"
+#include <strings.h>
 
 enum {
 	LIST_LIMIT_MAX = 200,	       /* operations of one page */
@@ -244,23 +246,66 @@ static void print_response(const struct command_call *call, struct admin_client 
 	admin_print_buf(&out);
 }
 
+/* The ID of the only operation that the operand names. */
+static int find_only(const struct command_call *call, struct admin_client *client,
+		     char out_id[OPERATION_ID_TEXT + 1])
+{
+	const struct json_value *found;
+	struct buf target;
+	int r;
+
+	buf_init(&target, TARGET_MAX);
+	buf_append_str(&target, STR("/api/operations?search="));
+	admin_append_encoded(&target, str_from(call->operands[0]));
+	r = target.is_spoiled ? command_misused(call->command, "OP is too long")
+			      : admin_ask(client, "GET", buf_str(&target), STR(""));
+	buf_fini(&target);
+	if (r != EXIT_DONE)
+		return r;
+	found = op_member(client->json, "operations");
+	if (op_count(found) != 1) {
+		command_message("%s stored operation has this key or reference; op explain shows "
+				"every match, also from the audit log",
+				op_count(found) ? "more than one" : "no");
+		return EXIT_NOT_SO;
+	}
+	snprintf(out_id, OPERATION_ID_TEXT + 1, "%.*s",
+		 STR_ARG(op_member_text(found->array.items[0], "id", &client->mem)));
+	return EXIT_DONE;
+}
+
 static int run_show(const struct command_call *call)
 {
-	char id[OPERATION_ID_TEXT + 1], target[128];
+	const char *text = call->operands[0];
+	bool is_id = !text[0] || strncasecmp(text, "op_", strlen("op_")) == 0;
+	bool wants_response = call->options[SHOW_RESPONSE] != NULL;
+	char id[OPERATION_ID_TEXT + 1] = "", target[128];
+	struct admin_client client;
+	int r;
 
-	if (!call->options[SHOW_RESPONSE])
-		return ask_and_show(call, "GET", "", STR(""));
-	if (!command_read_operation(call->command, call->operands[0], id))
+	if (is_id && !command_read_operation(call->command, text, id))
 		return EXIT_USAGE;
-	snprintf(target, sizeof(target), "/api/operations/%s/response", id);
-	return admin_call(call, "GET", str_from(target), STR(""), print_response);
+	r = admin_client_open(&client, call);
+	if (r == EXIT_DONE && !is_id)
+		r = find_only(call, &client, id);
+	snprintf(target, sizeof(target), "/api/operations/%s%s", id,
+		 wants_response ? "/response" : "");
+	if (r == EXIT_DONE)
+		r = admin_ask(&client, "GET", str_from(target), STR(""));
+	if (r == EXIT_DONE && admin_wants_json(call))
+		admin_print_json(&client);
+	else if (r == EXIT_DONE)
+		(wants_response ? print_response : admin_print_operation)(call, &client);
+	admin_client_close(&client);
+	return r;
 }
 
 static const struct command command_show = {
 	.name = "op show",
 	.summary = "shows one operation and its attempts",
 	.usage = "OP [--response] [--json]",
-	.text = "Shows the request, state, response, business key, lock, budget and job, and a\n"
+	.text = "OP is an operation ID, or a key or reference that only one operation has.\n\n"
+		"Shows the request, state, response, business key, lock, budget and job, and a\n"
 		"timeline of client attempts, gateway activity and operator decisions. With "
 		"--json,\n"
 		"an attempt's `delivered` is false if the client disconnected before the "
@@ -329,6 +374,44 @@ static const struct command command_cancel = {
 	.operands_min = 1,
 	.operands_max = 1,
 	.run = run_cancel,
+};
+
+/* -- reference --------------------------------------------------------------------- */
+
+static const struct command_option reference_options[] = {
+	{"--why", "TEXT", "evidence, stored with the operation"},
+	ADMIN_OPTIONS,
+};
+
+static int run_reference(const struct command_call *call)
+{
+	struct json_writer writer;
+	struct buf body;
+
+	if (!call->options[0])
+		return command_misused(call->command,
+				       "--why is required: say where you found the reference");
+	buf_init(&body, BODY_MAX);
+	json_writer_init(&writer, &body);
+	json_open_object(&writer);
+	json_pair(&writer, "reference", str_from(call->operands[1]));
+	json_pair(&writer, "why", str_from(call->options[0]));
+	json_close_object(&writer);
+	return decide(call, "/reference", &body);
+}
+
+static const struct command command_reference = {
+	.name = "op reference",
+	.summary = "adds the missing upstream reference to a completed operation",
+	.usage = "OP REFERENCE --why TEXT [--json]",
+	.text = "REFERENCE is the upstream's ID of what the write created. If the action opens a\n"
+		"budget, it is opened now under that ID. A reference cannot be changed "
+		"afterwards.\n",
+	.options = reference_options,
+	.option_count = sizeof(reference_options) / sizeof(reference_options[0]),
+	.operands_min = 2,
+	.operands_max = 2,
+	.run = run_reference,
 };
 
 /* -- locks ------------------------------------------------------------------------- */
@@ -475,16 +558,22 @@ static const struct command command_release = {
 };
 
 static const struct command *const op_commands[] = {
-	&command_list,	     &command_show,
-	&command_op_explain, &command_op_probe,
-	&command_cancel,     &command_op_resolve,
-	&command_locks,	     &command_release,
-	&command_runs,	     NULL,
+	&command_list,
+	&command_show,
+	&command_op_explain,
+	&command_op_probe,
+	&command_cancel,
+	&command_op_resolve,
+	&command_reference,
+	&command_locks,
+	&command_release,
+	&command_runs,
+	NULL,
 };
 
 const struct command command_op = {
 	.name = "op",
 	.summary = "inspects and manages operations and locks",
-	.usage = "list|show|explain|probe|cancel|resolve|locks|release|runs [OPTIONS]",
+	.usage = "list|show|explain|probe|cancel|resolve|reference|locks|release|runs [OPTIONS]",
 	.commands = op_commands,
 };

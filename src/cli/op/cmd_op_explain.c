@@ -132,9 +132,8 @@ static int fetch(struct inquiry *inquiry, struct str target, long absent,
 }
 
 /* Keeps the matches in the order of their creation. */
-static int add_match(struct inquiry *inquiry, struct str id, bool is_guess)
+static int add_match(struct inquiry *inquiry, struct str id)
 {
-	const char *account = inquiry->call->options[OPT_ACCOUNT];
 	struct match match = {.id = id};
 	size_t at = 0;
 	int r;
@@ -150,25 +149,21 @@ static int add_match(struct inquiry *inquiry, struct str id, bool is_guess)
 	}
 	r = fetch(inquiry, arena_printf(&inquiry->client.mem, "/api/operations/%.*s", STR_ARG(id)),
 		  404, &match.stored);
-	if (is_guess &&
-	    (!match.stored ||
-	     (account && !str_equal(audit_member(match.stored, "account"), str_from(account)))))
-		return r;
 	memmove(&inquiry->matches[at + 1], &inquiry->matches[at],
 		(inquiry->count++ - at) * sizeof(match));
 	inquiry->matches[at] = match;
 	return r;
 }
 
-static int find_by(struct inquiry *inquiry, bool in_log, const char *filter, struct str value)
+static int find_by(struct inquiry *inquiry, bool in_log, struct str value)
 {
 	struct json_value found;
-	int r = search(inquiry, in_log, filter, value, &found);
+	int r = search(inquiry, in_log, "search", value, &found);
 
 	for (size_t i = found.array.count; r == EXIT_DONE && i-- > 0;) {
 		struct str id = audit_member(found.array.items[i], in_log ? "operation" : "id");
 
-		r = id.len ? add_match(inquiry, id, false)
+		r = id.len ? add_match(inquiry, id)
 			   : append(&inquiry->rejected, found.array.items[i], &inquiry->client.mem);
 	}
 	return r;
@@ -176,32 +171,17 @@ static int find_by(struct inquiry *inquiry, bool in_log, const char *filter, str
 
 static int find_all(struct inquiry *inquiry)
 {
-	static const struct {
-		bool in_log;
-		const char *filter;
-	} searches[] = {{false, "token"},
-			{false, "reference"},
-			{false, "business_key"},
-			{true, "token"},
-			{true, "reference"}};
 	struct str query = str_from(inquiry->call->operands[0]);
+	char text[OPERATION_ID_TEXT + 1];
 	struct operation_id id;
-	int r = EXIT_DONE;
+	int r;
 
 	inquiry->rejected = (struct json_value){.type = JSON_ARRAY};
-	if (operation_id_read(query, &id)) {
-		char text[OPERATION_ID_TEXT + 1];
-
-		operation_id_write(&id, text);
-		r = add_match(inquiry, arena_str(&inquiry->client.mem, str_from(text)), true);
-		if (r == EXIT_DONE && !inquiry->count)
-			r = find_by(inquiry, true, "operation", str_from(text));
-		if (inquiry->count)
-			return r;
-	}
-	for (size_t i = 0; r == EXIT_DONE && i < sizeof(searches) / sizeof(searches[0]); i++)
-		r = find_by(inquiry, searches[i].in_log, searches[i].filter, query);
-	return r;
+	r = find_by(inquiry, false, query);
+	if (r != EXIT_DONE || !operation_id_read(query, &id))
+		return r == EXIT_DONE ? find_by(inquiry, true, query) : r;
+	operation_id_write(&id, text);
+	return inquiry->count ? r : find_by(inquiry, true, str_from(text));
 }
 
 static int read_log_status(struct inquiry *inquiry)
@@ -337,8 +317,8 @@ static int write_proof(struct inquiry *inquiry, const char *path)
 	struct str vkey = audit_member(op_member(inquiry->log, "checkpoint"), "vkey");
 	struct note_verifier verifier;
 	int r = EXIT_NOT_SO;
+	struct evidence_report report = {0};
 	struct buf file;
-	size_t count = 0;
 
 	sort_entries(&inquiry->entries);
 	buf_init(&file, EVIDENCE_SIZE_MAX);
@@ -359,14 +339,14 @@ static int write_proof(struct inquiry *inquiry, const char *path)
 	else if (file.is_spoiled)
 		command_message("no proof written: it would exceed 64 MiB; use audit prove");
 	else if (!note_verifier_read(vkey, &verifier) ||
-		 evidence_check(buf_str(&file), &verifier, &count) != PROOF_HOLDS)
+		 evidence_check(buf_str(&file), &verifier, &report) != PROOF_HOLDS)
 		command_message("no proof written: the entries do not verify; run audit verify");
 	else if (write_private(path, buf_str(&file)))
 		r = EXIT_DONE;
 	if (r == EXIT_DONE)
 		command_message("wrote %zu audit entries; check them with: counterfoil audit "
 				"verify --proof %s --vkey %.*s",
-				count, path, STR_ARG(vkey));
+				report.count, path, STR_ARG(vkey));
 	buf_fini(&file);
 	return r;
 }
@@ -382,9 +362,10 @@ static int explain(struct inquiry *inquiry, struct buf *report)
 	if (r == EXIT_DONE)
 		r = find_all(inquiry);
 	if (r == EXIT_DONE && !inquiry->count && !inquiry->rejected.array.count) {
-		command_message(
-			"no operation has this ID, idempotency key, upstream reference or business "
-			"key (audit entries after the latest checkpoint were not searched)");
+		command_message("no operation has this ID, idempotency key, upstream reference, "
+				"business key "
+				"or searchable value (audit entries after the latest checkpoint "
+				"were not searched)");
 		return EXIT_NOT_SO;
 	}
 	if (r == EXIT_DONE)
@@ -419,12 +400,14 @@ const struct command command_op_explain = {
 	.summary = "shows who requested a write and how often it was forwarded",
 	.usage = "QUERY [--account ACCOUNT] [--proof FILE] [--json]",
 	.text = "QUERY is an operation ID, idempotency key, upstream resource ID, upstream\n"
-		"idempotency key or business key (separate its parts with commas). For each\n"
-		"match, shows every request and its sender, the key, fingerprint, approvals\n"
-		"and the upstream's result. Purged operations are found in the audit log, by\n"
-		"ID, idempotency key or resource ID. The exit status is 1 if nothing matches.\n\n"
+		"idempotency key, business key (separate its parts with commas) or the value\n"
+		"of a searchable field. For each match, shows every request and its sender,\n"
+		"the key, fingerprint, approvals and the upstream's result. Purged operations\n"
+		"are found in the audit log, by ID, idempotency key or resource ID. The exit\n"
+		"status is 1 if nothing matches.\n\n"
 		"--proof waits for the next checkpoint and writes the decrypted audit entries\n"
-		"with their inclusion proofs. It discloses no other entry. Check the file with\n"
+		"with their inclusion proofs, and each operation's summary, amount and business\n"
+		"key. It discloses no other entry. Check the file with\n"
 		"counterfoil audit verify --proof FILE --vkey KEY.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),

@@ -47,7 +47,7 @@ static const struct command_option resolve_options[] = {
 	{"--no-retry", NULL, "with --did-not: mark it permanently failed"},
 	{"--why", "TEXT", "evidence, stored with the operation"},
 	{"--reference", "TEXT", "upstream resource ID"},
-	{"--epoch", "N", "only if the attempt number (Epoch in op show) is still N"},
+	{"--epoch", "N", "only if the attempt number (Attempt in op show) is still N"},
 	{"--dry-run", NULL, "list what would be resolved, and change nothing"},
 	{"--yes", NULL, "do not ask for confirmation"},
 	{"--all", NULL, "select every unknown operation"},
@@ -77,6 +77,8 @@ struct bulk {
 	struct buf report;
 	struct json_writer results; /* into `report` */
 	size_t resolved, skipped;
+	size_t unreferenced; /* selected operations with a reference_warning */
+	struct str warning;
 	const char *filters[OPT_COUNT]; /* the options, with times in RFC 3339 */
 	char since[COMMAND_TIME_SIZE], until[COMMAND_TIME_SIZE];
 };
@@ -114,7 +116,7 @@ static const char *check(const struct command_call *call, int64_t *out_epoch)
 	if (!options[OPT_WHY] && !options[OPT_DRY_RUN])
 		return "--why is required: describe how you checked the outcome";
 	if (options[OPT_EPOCH] && !str_to_u64(str_from(options[OPT_EPOCH]), UINT32_MAX, &epoch))
-		return "--epoch must be the Epoch number from op show";
+		return "--epoch must be the Attempt number from op show";
 	if ((options[OPT_EPOCH] || options[OPT_REFERENCE]) && !is_single(call))
 		return "--reference and --epoch apply to a single operation";
 	if (options[OPT_STATE] && strcmp(options[OPT_STATE], "unknown") != 0)
@@ -198,6 +200,9 @@ static void take_results(struct bulk *bulk, const struct json_value *results)
 				shown.array.items[shown.array.count++] =
 					json_member(item, STR("operation"));
 			buf_append(&bulk->selected, &target, sizeof(target));
+			if (op_member(item, "reference_warning") && !bulk->unreferenced++)
+				bulk->warning = arena_str(
+					mem, op_member_text(item, "reference_warning", mem));
 		} else if (str_equal(result, STR("resolved"))) {
 			bulk->resolved++;
 		} else {
@@ -360,6 +365,10 @@ static int resolve_many(struct bulk *bulk)
 
 	if (r != EXIT_DONE)
 		return r;
+	if (bulk->unreferenced)
+		command_message("warning for %zu of these: %.*s Resolve them one by one with "
+				"--reference, or add it later with op reference.",
+				bulk->unreferenced, STR_ARG(bulk->warning));
 	if (!bulk->call->options[OPT_DRY_RUN]) {
 		if (!confirm(bulk))
 			return EXIT_NOT_SO;
@@ -417,7 +426,7 @@ const struct command command_op_resolve = {
 		"many at once. They are listed for confirmation, and each gets its own audit\n"
 		"entry. One that has changed meanwhile is skipped, with exit status 1.\n\n"
 		"If the action opens a budget, --reference is the budget's ID. Without it,\n"
-		"--happened opens no budget.\n",
+		"--happened opens no budget until you add it with op reference.\n",
 	.options = resolve_options,
 	.option_count = sizeof(resolve_options) / sizeof(resolve_options[0]),
 	.operands_max = COMMAND_OPERANDS_MAX,

@@ -58,7 +58,8 @@ static void copy(struct merge *merge, const struct json_value *from, const char 
 static void copy_all(struct merge *merge, const struct json_value *from)
 {
 	for (size_t i = 0; from->type == JSON_OBJECT && i < from->object.count; i++)
-		if (!str_equal(from->object.members[i].name, STR("attempts")))
+		if (!str_equal(from->object.members[i].name, STR("attempts")) &&
+		    !str_equal(from->object.members[i].name, STR("forwarded")))
 			put(merge, from->object.members[i].name, from->object.members[i].value);
 }
 

@@ -8,6 +8,7 @@
 #include "cli/view/preview_view.h"
 #include "core/command/money.h"
 #include "core/operation.h"
+#include "gate/caller/account.h"
 
 #include <stdlib.h>
 
@@ -20,8 +21,8 @@ enum {
 #define FOREVER "2900-"
 
 static const struct table_column columns[COLUMNS] = {
-	{"OPERATION", 29}, {"STATE", 17}, {"CREATED", 24}, {"TRIES", 6},
-	{"REQUEST", 44},   {"TOKEN", 36}, {"ACCOUNT", 24},
+	{"OPERATION", 29}, {"STATE", 17}, {"CREATED", 24}, {"FORWARDED", 9},
+	{"REQUEST", 44},   {"KEY", 36},	  {"ACCOUNT", 24},
 };
 
 const struct json_value *op_member(const struct json_value *object, const char *name)
@@ -81,16 +82,22 @@ static struct str request_text(const struct json_value *operation, struct arena 
 	return arena_printf(mem, "%.*s %.*s", STR_ARG(method), STR_ARG(path));
 }
 
+static bool is_anonymous(const struct json_value *operation, struct arena *mem)
+{
+	return str_equal(op_member_text(operation, "account", mem), STR(ACCOUNT_ANONYMOUS));
+}
+
 static void add_row(const struct json_value *operation, struct arena *mem, struct table *table)
 {
 	const struct str texts[COLUMNS] = {
 		op_member_text(operation, "id", mem),
 		op_member_text(operation, "state", mem),
 		op_member_text(operation, "created", mem),
-		op_member_text(operation, "attempt_count", mem),
+		op_member_text(operation, "forwarded", mem),
 		request_text(operation, mem),
 		op_member_text(operation, "token", mem),
-		op_member_text(operation, "account", mem),
+		is_anonymous(operation, mem) ? STR("(anonymous)")
+					     : op_member_text(operation, "account", mem),
 	};
 
 	table_add(table, texts);
@@ -256,17 +263,21 @@ static void append_budget(const struct json_value *budget, struct arena *mem, st
 
 static void append_rules(const struct json_value *rules, struct arena *mem, struct buf *out)
 {
-	op_append_fact(out, "Unique until",
-		       time_or(op_member(rules, "unique"), "until", "forever", mem));
+	struct str until = time_or(op_member(rules, "unique"), "until", "permanently", mem);
+
+	if (until.len && until.at[0] != 'p')
+		until = arena_printf(mem, "until %.*s", STR_ARG(until));
+	op_append_fact(out, "Reserved", until);
 	append_lock(op_member(rules, "lock"), mem, out);
 	append_budget(op_member(rules, "budget"), mem, out);
 }
 
-static void append_summary(const struct json_value *summary, struct arena *mem, struct buf *out)
+void op_view_summary(const struct json_value *summary, struct arena *mem, struct buf *out)
 {
 	const struct json_value *fields = op_member(summary, "fields");
 
 	op_append_fact(out, "Summary", op_member_text(summary, "text", mem));
+	append_names("Business key", op_member(summary, "business_key"), mem, out);
 	for (size_t i = 0; fields && fields->type == JSON_OBJECT && i < fields->object.count; i++) {
 		const struct json_member *field = &fields->object.members[i];
 		struct str value = value_text(field->value, mem);
@@ -285,10 +296,10 @@ void op_view_facts(const struct json_value *operation, struct arena *mem, struct
 	} facts[] = {
 		{"Action", "action", false},
 		{"Upstream", "upstream", false},
-		{"Token", "token", false},
+		{"Key", "token", false},
 		{"Account", "account", false},
 		{"Fingerprint", "fingerprint", false},
-		{"Epoch", "epoch", false},
+		{"Attempt", "epoch", false},
 		{"Expires", "expires", true},
 		{"Retry of", "retry_of", false},
 		{"Upstream key", "downstream_key", false},
@@ -309,11 +320,15 @@ void op_view_facts(const struct json_value *operation, struct arena *mem, struct
 		op_append_fact(out, "Request",
 			       arena_printf(mem, "%.*s %.*s", STR_ARG(method),
 					    STR_ARG(op_member_text(operation, "path", mem))));
-	for (size_t i = 0; i < sizeof(facts) / sizeof(facts[0]); i++)
-		op_append_fact(out, facts[i].title,
-			       facts[i].is_time ? time_or(operation, facts[i].name, "never", mem)
-						: op_member_text(operation, facts[i].name, mem));
-	append_summary(op_member(operation, "summary"), mem, out);
+	for (size_t i = 0; i < sizeof(facts) / sizeof(facts[0]); i++) {
+		struct str text = facts[i].is_time ? time_or(operation, facts[i].name, "never", mem)
+						   : op_member_text(operation, facts[i].name, mem);
+
+		if (strcmp(facts[i].name, "account") == 0 && is_anonymous(operation, mem))
+			text = STR("anonymous (" ACCOUNT_ANONYMOUS ")");
+		op_append_fact(out, facts[i].title, text);
+	}
+	op_view_summary(op_member(operation, "summary"), mem, out);
 	append_names("Retried by", op_member(operation, "retried_by"), mem, out);
 	append_tries(operation, mem, out);
 	append_rules(op_member(operation, "rules"), mem, out);
@@ -362,7 +377,12 @@ static bool is_a_decision(const struct json_value *attempt, struct arena *mem)
 
 static struct str deed_text(const struct json_value *attempt, struct arena *mem)
 {
-	return op_member_text(attempt, is_a_decision(attempt, mem) ? "note" : "outcome", mem);
+	struct str deed =
+		op_member_text(attempt, is_a_decision(attempt, mem) ? "note" : "outcome", mem);
+	bool only_asked = str_equal(op_member_text(attempt, "by", mem), STR("reconciler")) &&
+			  !op_member_text(attempt, "handling", mem).len;
+
+	return only_asked && str_equal(deed, STR("created")) ? STR("found") : deed;
 }
 
 static struct str note_text(const struct json_value *attempt, struct arena *mem)
@@ -456,6 +476,23 @@ static void append_unknown_advice(const struct json_value *operation, struct are
 		"Then run op resolve with --happened or --did-not, and your evidence in --why.\n");
 }
 
+static void append_reference_warning(const struct json_value *operation, struct arena *mem,
+				     struct buf *out)
+{
+	struct str warning = op_member_text(operation, "reference_warning", mem);
+
+	if (!warning.len)
+		return;
+	buf_append_str(out, STR("\nWarning: "));
+	terminal_append(out, warning);
+	if (has_ended(operation, mem))
+		buf_printf(out,
+			   "\nAdd it with: counterfoil op reference %.*s REFERENCE --why TEXT\n",
+			   STR_ARG(op_member_text(operation, "id", mem)));
+	else
+		buf_append_str(out, STR("\nIf it executed, pass --reference as well.\n"));
+}
+
 void op_view_show(const struct json_value *operation, struct arena *mem, struct buf *out)
 {
 	op_view_facts(operation, mem, out);
@@ -463,4 +500,5 @@ void op_view_show(const struct json_value *operation, struct arena *mem, struct 
 	append_time_line(operation, mem, out);
 	append_left_out(operation, out);
 	append_unknown_advice(operation, mem, out);
+	append_reference_warning(operation, mem, out);
 }

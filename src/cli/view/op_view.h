@@ -46,4 +46,7 @@ const struct json_value *op_member(const struct json_value *object, const char *
 /* The text of a member: a string as it is, null or nothing as "", anything else as JSON. */
 struct str op_member_text(const struct json_value *object, const char *name, struct arena *mem);
 
+/* The lines of an operation's `summary`, which may be NULL. */
+void op_view_summary(const struct json_value *summary, struct arena *mem, struct buf *out);
+
 #endif

@@ -198,28 +198,56 @@ int business_key_hashes(const struct business_key *key, struct str account, stru
 	return r == 0 && may_differ ? hash_unique(key, account, true, &out[1]) : r;
 }
 
+/* 0; PART_ABSENT if the request has no business key. The key may point into `parts`. */
+static int read_unique(struct looking *looking, struct part_text parts[RULE_PARTS_MAX],
+		       struct business_key *out_key)
+{
+	const struct rule_unique *unique = &looking->action->unique;
+
+	require(unique->count <= RULE_PARTS_MAX);
+	*out_key = (struct business_key){.action = looking->action->name,
+					 .is_global = unique->is_global,
+					 .count = unique->count};
+	for (size_t i = 0; i < unique->count; i++) {
+		int r = find_part(looking, &unique->by[i], &parts[i]);
+
+		if (r != 0 || parts[i].text.len == 0)
+			return r < 0 ? r : PART_ABSENT;
+		out_key->parts[i] = parts[i].text;
+		out_key->ignores_case[i] = unique->by[i].ignores_case;
+	}
+	return unique->count ? 0 : PART_ABSENT;
+}
+
+int business_key_of(const struct action *action, struct str path, const struct json_value *command,
+		    struct arena *mem, struct business_key *out_key)
+{
+	struct looking looking = {.action = action, .command = command, .mem = mem};
+	struct part_text parts[RULE_PARTS_MAX];
+	int r;
+
+	find_parameters(&looking, path);
+	r = read_unique(&looking, parts, out_key);
+	if (r != 0)
+		out_key->count = 0;
+	for (size_t i = 0; i < out_key->count; i++) {
+		out_key->parts[i] = arena_str(mem, out_key->parts[i]);
+		if (!out_key->parts[i].at)
+			return FAIL_MEMORY;
+	}
+	return r < 0 ? r : 0;
+}
+
 static int find_unique(struct looking *looking, struct rule_facts *facts)
 {
 	const struct rule_unique *unique = &looking->action->unique;
 	struct part_text parts[RULE_PARTS_MAX];
-	struct business_key key = {.action = looking->action->name,
-				   .is_global = unique->is_global,
-				   .count = unique->count};
+	struct business_key key;
 	struct hash hashes[2];
-	int r;
+	int r = read_unique(looking, parts, &key);
 
-	if (unique->count == 0)
-		return 0;
-	require(unique->count <= RULE_PARTS_MAX);
-	for (size_t i = 0; i < unique->count; i++) {
-		r = find_part(looking, &unique->by[i], &parts[i]);
-		if (r < 0)
-			return r;
-		if (r == PART_ABSENT || parts[i].text.len == 0)
-			return 0;
-		key.parts[i] = parts[i].text;
-		key.ignores_case[i] = unique->by[i].ignores_case;
-	}
+	if (r != 0)
+		return r < 0 ? r : 0;
 	r = business_key_hashes(&key, looking->account, hashes);
 	facts->unique = hashes[0];
 	facts->plain_unique = hashes[1];

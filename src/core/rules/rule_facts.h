@@ -73,6 +73,11 @@ struct business_key {
 	bool ignores_case[RULE_PARTS_MAX];
 };
 
+/* The key of a request, as for rule_facts_of(), in `mem`; count 0 if it has none. 0, FAIL_MEMORY.
+ */
+int business_key_of(const struct action *action, struct str path, const struct json_value *command,
+		    struct arena *mem, struct business_key *out_key);
+
 /* rule_facts.unique and .plain_unique of that key for `account`. 0, FAIL_MEMORY. */
 int business_key_hashes(const struct business_key *key, struct str account, struct hash out[2]);
 

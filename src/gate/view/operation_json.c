@@ -19,6 +19,7 @@ struct telling {
 	size_t attempt_count;
 	const struct store_command *find; /* with the rules and who retried it; NULL: left out */
 	const struct action *action;	  /* or NULL */
+	const char *reference_warning;	  /* or NULL */
 	bool has_downstream_key;
 	bool is_natural;
 	bool is_for_caller;
@@ -321,6 +322,12 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	json_open_object(json);
 	write_identity(json, operation, telling->is_for_caller);
 	write_state(json, operation);
+	if (!telling->is_for_caller) {
+		json_name(json, "forwarded");
+		json_integer(json, operation->forwarded);
+	}
+	if (telling->reference_warning)
+		json_pair(json, "reference_warning", str_from(telling->reference_warning));
 	write_job(json, &operation->job);
 	write_response(json, operation);
 	if (telling->find) {
@@ -380,6 +387,33 @@ static bool is_natural(const struct store_command *find, const struct settings *
 	       downstream_key_is_for(store_found(find)->request.key_place, upstream->service);
 }
 
+const char *operation_reference_warning(const struct store_command *find,
+					const struct settings *settings)
+{
+	const struct store_operation *operation = &find->operation;
+	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
+	const char *warning = NULL;
+
+	if (!find->view.opens_budget || operation->reference.len ||
+	    !(operation->state == STATE_UNKNOWN ||
+	      (operation->state == STATE_COMPLETED && !operation->answer.status)))
+		return NULL;
+	for (size_t i = 0; i < settings->action_count; i++) {
+		const struct action *action = &settings->actions[i];
+
+		if (!action->budget.is_declared ||
+		    (upstream && !action->tool.len &&
+		     upstream != &settings->upstreams[action->upstream]))
+			continue;
+		if (!action->budget.lets_unknown)
+			return "Without the upstream's reference, this write opens no budget, so "
+			       "refunds against it are refused.";
+		warning = "Without the upstream's reference, this write opens no budget, so "
+			  "refunds against it are not limited.";
+	}
+	return warning;
+}
+
 void operation_found_json(struct json_writer *json, const struct store_command *find,
 			  const struct settings *settings, bool is_for_caller)
 {
@@ -391,6 +425,8 @@ void operation_found_json(struct json_writer *json, const struct store_command *
 		.find = find,
 		.action = settings_action(settings, find->operation.action),
 		.has_downstream_key = has_downstream_key(&find->operation, settings),
+		.reference_warning =
+			is_for_caller ? NULL : operation_reference_warning(find, settings),
 		.is_natural = is_natural(find, settings),
 		.is_for_caller = is_for_caller,
 	};

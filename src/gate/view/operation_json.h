@@ -35,4 +35,8 @@ void list_next_json(struct json_writer *json, const struct operation_id *next, c
 
 /* Members of an open object: what a budget holds, what is used of it and what is left, minor units.
  */
+/* What an operator risks by leaving a found operation without a reference; or NULL. */
+const char *operation_reference_warning(const struct store_command *find,
+					const struct settings *settings);
+
 #endif

@@ -67,16 +67,38 @@ static void add_business_key(struct summary *summary, const struct action *actio
 	}
 }
 
+static void write_business_key(struct summary *summary, const struct action *action,
+			       const struct business_key *key)
+{
+	json_name(&summary->json, "business_key");
+	json_open_array(&summary->json);
+	for (size_t i = 0; i < key->count; i++) {
+		struct str pointer = action->unique.by[i].pointer, part = key->parts[i];
+
+		if (pointer.len && rule_is_secret(action, pointer))
+			part = STR(APPROVAL_MASK);
+		buf_clear(&summary->value);
+		buf_append_str(&summary->value, str_cut(part, SUMMARY_KEY_PART_MAX));
+		if (part.len > SUMMARY_KEY_PART_MAX)
+			buf_append_str(&summary->value, STR("…"));
+		json_string(&summary->json, buf_str(&summary->value));
+	}
+	json_close_array(&summary->json);
+}
+
 int summary_of(const struct action *action, struct str path, const struct json_value *command,
 	       struct arena *mem, struct str *out_json)
 {
 	struct summary summary = {.mem = mem};
 	struct str text = STR("");
+	struct business_key key;
 	struct buf out;
 
 	*out_json = STR("");
 	if ((action->summary.len || action->approval.summary.len) &&
 	    approval_sentence(action, path, command, mem, &text) != 0)
+		return FAIL_MEMORY;
+	if (business_key_of(action, path, command, mem, &key) != 0)
 		return FAIL_MEMORY;
 	buf_init(&out, SUMMARY_MAX);
 	buf_init(&summary.value, SUMMARY_MAX);
@@ -91,8 +113,10 @@ int summary_of(const struct action *action, struct str path, const struct json_v
 		add_fields(&summary, action, command, false);
 	}
 	json_close_object(&summary.json);
+	if (key.count)
+		write_business_key(&summary, action, &key);
 	json_close_object(&summary.json);
-	if (!out.is_spoiled && (text.len || summary.count))
+	if (!out.is_spoiled && (text.len || summary.count || key.count))
 		*out_json = arena_str(mem, buf_str(&out));
 	buf_fini(&summary.value);
 	buf_fini(&out);

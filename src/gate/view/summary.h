@@ -5,11 +5,12 @@
 
 #include "core/command/action.h"
 
-enum { SUMMARY_FIELDS_MAX = 8, SUMMARY_VALUE_MAX = 80 };
+enum { SUMMARY_FIELDS_MAX = 8, SUMMARY_VALUE_MAX = 80, SUMMARY_KEY_PART_MAX = 512 };
 
 /*
  * JSON in `mem`: {"text": the action's summary, filled in, "fields": {name: text}}. The fields are
  * the amounts, the business key and then the other declared scalars; secret ones are masked.
+ * "business_key", if there is one, lists its parts in the order of `unique.by`.
  * Empty if the action declares nothing to show. `command` may be NULL. 0, FAIL_MEMORY.
  */
 int summary_of(const struct action *action, struct str path, const struct json_value *command,

@@ -33,18 +33,18 @@ static void a_table_has_aligned_columns(void **state)
 	struct view view;
 	struct json_value *operations = read_json(
 		&view, "[{\"id\":\"op_1\",\"state\":\"unknown\",\"created\":\"2026\","
-		       "\"attempt_count\":12,\"method\":\"POST\",\"path\":\"/v1\",\"action\":null,"
+		       "\"forwarded\":12,\"method\":\"POST\",\"path\":\"/v1\",\"action\":null,"
 		       "\"token\":\"\xc3\xa9\",\"account\":\"a\"},"
-		       "{\"id\":\"op_22\",\"state\":\"failed\",\"attempt_count\":1,"
+		       "{\"id\":\"op_22\",\"state\":\"failed\",\"forwarded\":1,"
 		       "\"action\":\"pay\",\"token\":\"t\\n\"}]");
 
 	assert_int_equal(op_view_list(operations, &view.mem, &view.out), 2);
 	assert_false(view.out.is_spoiled);
 	buf_append_byte(&view.out, '\0');
 	assert_string_equal(view.out.at,
-			    "OPERATION  STATE    CREATED  TRIES  REQUEST   TOKEN  ACCOUNT\n"
-			    "op_1       unknown  2026     12     POST /v1  \xc3\xa9      a\n"
-			    "op_22      failed            1      pay       t\\n    \n");
+			    "OPERATION  STATE    CREATED  FORWARDED  REQUEST   KEY  ACCOUNT\n"
+			    "op_1       unknown  2026     12         POST /v1  \xc3\xa9    a\n"
+			    "op_22      failed            1          pay       t\\n  \n");
 	end_view(&view);
 }
 
@@ -164,7 +164,7 @@ static void an_amount_in_words_is_taken_as_it_is(void **state)
 {
 	assert_shown("{\"rules\":{\"unique\":{\"until\":\"2027\"},\"budget\":{\"currency\":\"?\","
 		     "\"spends\":2005}}}",
-		     "Unique until 2027\n"
+		     "Reserved     until 2027\n"
 		     "Budget       spends 2005 ?\n\nTimeline\n");
 }
 
@@ -193,7 +193,7 @@ static void forever_is_shown_as_never(void **state)
 	assert_shown("{\"expires\":\"3026-11-02T10:00:00.000Z\","
 		     "\"rules\":{\"unique\":{\"until\":\"3026-11-02T10:00:00.000Z\"}}}",
 		     "Expires      never\n"
-		     "Unique until forever\n"
+		     "Reserved     permanently\n"
 		     "\nTimeline\n");
 	assert_shown("{\"expires\":\"2126-11-02T10:00:00.000Z\"}",
 		     "Expires      2126-11-02T10:00:00.000Z\n"
