@@ -10,6 +10,7 @@
 #include "core/token.h"
 
 #include "base/err.h"
+#include "base/hash.h"
 #include "json/json.h"
 
 static const char detail_empty[] =
@@ -159,4 +160,16 @@ int token_read(struct str value, struct arena *mem, struct str *out_token, const
 	if (value.at[0] == '"')
 		return read_string(str_from_index(value, 1), mem, out_token, out_detail);
 	return read_bare(value, out_token, out_detail);
+}
+
+struct str token_scoped(struct str action, struct str key, struct arena *mem)
+{
+	char text[2 * HASH_SIZE + 1] = "";
+	struct hash digest;
+
+	if (token_is_fine(key) && action.len + 1 + key.len <= TOKEN_MAX)
+		return arena_printf(mem, "%.*s:%.*s", STR_ARG(action), STR_ARG(key));
+	hash_bytes(key.at, key.len, &digest);
+	hex_write(digest.bytes, HASH_SIZE, text);
+	return arena_printf(mem, "%.*s#%s", STR_ARG(action), text);
 }

@@ -23,6 +23,12 @@ int token_read(struct str value, struct arena *mem, struct str *out_token, const
 /* Is this text, as it is, a token: 1 to 255 visible ASCII characters? */
 bool token_is_fine(struct str text);
 
+/*
+ * A key of the API's own, which may be any text, as a token for one action: "ACTION:KEY", or with
+ * the key's SHA-256 if that would not be a valid token. In `mem`; .at is NULL without memory.
+ */
+struct str token_scoped(struct str action, struct str key, struct arena *mem);
+
 struct json_value;
 
 /* A key in a body: a string, or a number in its canonical spelling. False if it is invalid. */

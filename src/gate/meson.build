@@ -3,6 +3,7 @@ sources += files(
   'gate.h',
   'headers.c',
   'memory_limit.c',
+  'mutations.c',
   'policy.c',
   'pool_limit.c',
   'problem.c',

@@ -11,6 +11,7 @@
 
 #include "core/fingerprint/fingerprint.h"
 #include "gate/headers.h"
+#include "gate/mutations.h"
 #include "gate/query.h"
 
 enum { FIRST_LOOK_MS = 1000 }; /* a service that was just lost sight of has a moment */
@@ -39,20 +40,20 @@ static const struct action *find(const struct settings *settings, struct str pat
 	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];
 
-		if (str_equal(action->method, method) &&
+		if (str_equal(action->method, method) && !action->mutation.len &&
 		    route_matches(&action->route, path, NULL) && is_better(action, best, upstream))
 			best = action;
 	}
 	return best;
 }
 
-/* Does an action of that method, in whatever case it is written, have this path? */
+/* Does a strict action of that method, in whatever case it is written, have this path? */
 static bool is_declared(const struct settings *settings, struct str path, struct str method)
 {
 	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];
 
-		if (str_equal_nocase(action->method, method) &&
+		if (str_equal_nocase(action->method, method) && !action->forwards_invalid &&
 		    route_matches(&action->route, path, NULL))
 			return true;
 	}
@@ -98,15 +99,19 @@ static bool is_mistakable(const struct settings *settings, struct str path, stru
 			  const struct action *action)
 {
 	size_t segments = route_count_loosely(path);
+	/* A match on /a.json is no reason to let a request around the rules of /a. */
+	const struct route *found = action && !action->forwards_invalid ? &action->route : NULL;
 
 	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *other = &settings->actions[i];
 
+		if (other->forwards_invalid)
+			continue;
 		/* Neither has a rule to evade, and both need an idempotency key. */
 		if (action && action->is_lenient && !action->is_natural && other->is_lenient)
 			continue;
 		if (other->route.count == segments && str_equal_nocase(other->method, method) &&
-		    route_is_mistakable(&other->route, action ? &action->route : NULL, path))
+		    route_is_mistakable(&other->route, found, path))
 			return true;
 	}
 	return false;
@@ -127,11 +132,27 @@ static enum problem check_access(const struct settings *settings, struct str met
 	if (is_write(method) && is_mistakable(settings, path, method, action))
 		return PROBLEM_REQUEST_MALFORMED;
 	/* A mutation sent by another method would skip the rules of the endpoint's POST action. */
-	if (!action && access == ACCESS_WRITE &&
+	if (!action && access == ACCESS_WRITE && !str_equal(method, STR("POST")) &&
 	    (is_declared(settings, path, STR("POST")) ||
 	     is_mistakable(settings, path, STR("POST"), NULL)))
 		return PROBLEM_METHOD_OVERRIDE;
 	return PROBLEM_NONE;
+}
+
+/*
+ * if_invalid: forward. A request that the action would reject by its head alone is undeclared,
+ * unless that would send it to another upstream or lift a lower size limit.
+ */
+static bool is_left_undeclared(const struct settings *settings, const struct routed_request *routed,
+			       struct str path, const struct action *action)
+{
+	size_t max_body = action->max_body ? action->max_body : settings->limits.max_body;
+
+	if (!action->forwards_invalid || action->upstream != routed->upstream)
+		return false;
+	return is_disguised(settings, routed, path, action) ||
+	       (max_body >= settings->limits.max_body && routed->head->framing == HTTP_LENGTH &&
+		routed->head->length > max_body);
 }
 
 enum problem policy_route(const struct settings *settings, const struct routed_request *routed,
@@ -159,12 +180,16 @@ enum problem policy_route(const struct settings *settings, const struct routed_r
 	if (r != 0)
 		path = request->parts.path;
 	action = r == 0 ? find(settings, path, request->method, routed->upstream) : NULL;
+	if (action && is_left_undeclared(settings, routed, path, action))
+		action = NULL;
 	if (is_disguised(settings, routed, path, action))
 		return PROBLEM_METHOD_OVERRIDE;
 	if (r != 0)
 		path = STR("");
 	*out_access = reads_classify(settings, routed, path, action);
-	problem = check_access(settings, request->method, path, action, *out_access);
+	problem = mutations_route(settings, routed, path, &action, out_access);
+	if (problem == PROBLEM_NONE)
+		problem = check_access(settings, request->method, path, action, *out_access);
 	if (problem == PROBLEM_NONE)
 		*out_action = action;
 	return problem;

@@ -247,6 +247,40 @@ bool reads_is_graphql_query(const struct settings *settings, struct exchange *ex
 	return is_query;
 }
 
+static bool has_url_variables(struct str query, struct arena *mem)
+{
+	struct query_pair pair;
+	struct str name, unused;
+
+	while (query_pair_next(&query, &pair)) {
+		if (pair.name.len && (form_decode_pair(pair.name, mem, &name, &unused) != 0 ||
+				      text_contains_nocase(name, STR("variable"))))
+			return true;
+	}
+	return false;
+}
+
+const struct json_value *reads_graphql_body(const struct settings *settings,
+					    const struct routed_request *routed, struct arena *mem)
+{
+	struct inspection inspection = {.settings = settings, .routed = routed};
+	struct str query = routed->head->parts.query, text = str_of(NULL, 0), charset;
+	struct graphql_parameters url;
+
+	if (!read_parameters(query, true, mem, &url) || has_url_variables(query, mem) ||
+	    url.request.object.count > (json_member(&url.request, STR("operationName")) != NULL) ||
+	    !read_type(&inspection) || media_type_kind(&inspection.type) != BODY_JSON)
+		return NULL;
+	charset = parameters_value(&inspection.type.parameters, STR("charset"));
+	if (charset.len && !str_equal_nocase(charset, STR("utf-8")))
+		return NULL;
+	buf_init(&inspection.decoded, 0);
+	if (decode_body(&inspection))
+		text = inspection.decoded.len ? arena_str(mem, inspection.body) : inspection.body;
+	buf_fini(&inspection.decoded);
+	return text.at ? parse_json(text, mem) : NULL;
+}
+
 /* Routes */
 
 const struct settings_upstream *reads_upstream(const struct settings *settings, size_t index)

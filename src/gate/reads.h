@@ -31,6 +31,13 @@ struct routed_request {
 enum access reads_classify(const struct settings *settings, const struct routed_request *routed,
 			   struct str path, const struct action *action);
 
+/*
+ * The collected JSON body of a GraphQL request, in `mem`. NULL if it is not JSON, or if the URL
+ * could change the document or its variables.
+ */
+const struct json_value *reads_graphql_body(const struct settings *settings,
+					    const struct routed_request *routed, struct arena *mem);
+
 /* The HTTP upstream at this index. If there is none, an empty one that lists no routes. */
 const struct settings_upstream *reads_upstream(const struct settings *settings, size_t index);
 

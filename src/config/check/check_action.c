@@ -8,6 +8,7 @@
 #include "config/settings/table.h"
 
 #include "base/err.h"
+#include "core/rules/template.h"
 
 struct place draft_place(const struct action_draft *draft, const char *path)
 {
@@ -139,6 +140,24 @@ static void check_token_in_body(struct reading *reading, struct action_draft *dr
 			   "token.pointer %s", why);
 }
 
+/* A search for a key that the upstream never saw would find nothing, and allow a second write. */
+static void check_own_key(struct reading *reading, const struct action_draft *draft)
+{
+	const struct action *action = &draft->action;
+	const struct str token = STR(TEMPLATE_TOKEN);
+
+	if (draft->token_from == DRAFT_BODY && draft_gives(draft, "token.header"))
+		report_add(reading->report, draft_place(draft, "token.header"),
+			   "remove one of them", "token.header cannot be combined with from: body");
+	if ((action->token_header.len || action->is_token_scoped) &&
+	    (template_has(action->probe.get, token) || template_has(action->lookup.get, token) ||
+	     template_has(action->job.get, token)))
+		report_add(
+			reading->report, draft_place(draft, "token"),
+			"use {downstream_key} or a marker instead",
+			"with token.header or token.scope, the upstream may not receive {token}");
+}
+
 static void check_token(struct reading *reading, struct action_draft *draft)
 {
 	const struct action *action = &draft->action;
@@ -149,9 +168,6 @@ static void check_token(struct reading *reading, struct action_draft *draft)
 			   "needs no idempotency key");
 		return;
 	}
-	if (draft->token_from == DRAFT_BODY && draft_gives(draft, "token.header"))
-		report_add(reading->report, draft_place(draft, "token.header"),
-			   "remove one of them", "token.header cannot be combined with from: body");
 	if (draft_is_refused(draft, "token.from") || draft_is_refused(draft, "token"))
 		return;
 	if (draft->token_from == DRAFT_BODY)
@@ -330,7 +346,9 @@ static int check_action(struct reading *reading, struct action_draft *draft)
 	check_headers(reading, draft);
 	if (draft_knows_fields(draft) && !draft_is_refused(draft, "route"))
 		check_summary(reading, draft);
-	return check_rules(reading, draft);
+	r = check_rules(reading, draft);
+	check_own_key(reading, draft);
+	return r;
 }
 
 int check_actions(struct reading *reading)

@@ -1,5 +1,6 @@
 profiles = [
-  'gitea',
+  'adyen', 'gitea', 'github', 'gitlab', 'jira', 'linear', 'paypal', 'resend', 'slack', 'square',
+  'stripe', 'zendesk',
 ]
 profile_files = []
 foreach name : profiles

@@ -100,6 +100,8 @@ static const char *prepare(struct scene *scene, struct drill_case_result *aside)
 	scene->began_us = env_monotonic_us(&env_machine);
 	if (action->inbox.is_declared)
 		return "inbound webhooks need their signing secret, which the drill does not use";
+	if (action->mutation.len)
+		return "the drill cannot compose a GraphQL document";
 	scene_behave(scene, action);
 	if (scene_open(scene, SCENE_ENOUGH, &scene->opened))
 		return NULL;

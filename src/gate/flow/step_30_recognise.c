@@ -3,6 +3,7 @@
  */
 #include "core/fingerprint/earlier.h"
 #include "gate/caller/account.h"
+#include "gate/caller/caller.h"
 #include "gate/flow/parse.h"
 #include "gate/flow/recognise.h"
 #include "gate/flow/request.h"
@@ -232,6 +233,19 @@ static enum step refuse(struct request *request, int r, const struct fingerprint
 	return request_problem(request, problem, request->detail);
 }
 
+static bool read_key_value(struct request *request, const struct json_value *value)
+{
+	const struct action *action = request->policy.action;
+	struct str key = value->type == JSON_STRING ? value->string : STR("");
+
+	if (!action->is_token_scoped)
+		return token_from_json(value, request->mem, &request->token);
+	if (!key.len && !token_from_json(value, request->mem, &key))
+		return false;
+	request->token = token_scoped(action->name, key, request->mem);
+	return request->token.at != NULL;
+}
+
 /* NULL, or why the body holds no token where the action has it. */
 static const char *read_token_in_body(struct request *request, enum problem *out_problem)
 {
@@ -253,7 +267,7 @@ static const char *read_token_in_body(struct request *request, enum problem *out
 	    value == json_member(body, request->policy.downstream_key.field))
 		return "The gateway replaces this field with the upstream idempotency key; send it "
 		       "as a string.";
-	if (!token_from_json(value, request->mem, &request->token))
+	if (!read_key_value(request, value))
 		return "The idempotency key in the body must be a number or a string of 1 to 255 "
 		       "visible ASCII characters.";
 	return NULL;
@@ -310,12 +324,48 @@ static const char *read_token(struct request *request, enum problem *out_problem
 						      : NULL;
 }
 
-enum step step_recognise_finish(struct request *request)
+static enum step recognise(struct request *request)
 {
 	struct fingerprint_error error;
 	enum problem problem;
+	int r = compute(request, &error);
+
+	if (r == 0 || r == FINGERPRINT_COMMAND) {
+		const char *wrong = read_token(request, &problem);
+
+		if (wrong)
+			return request_problem(request, problem, wrong);
+	}
+	return r == 0 ? read_rules(request) : refuse(request, r, &error);
+}
+
+/* if_invalid: forward. Makes a request that its action has rejected an undeclared write. */
+static bool drop_action(struct request *request)
+{
+	const struct action *action = request->policy.action;
+	enum problem problem = request->result.problem.problem;
+	struct problem_facts unused;
+
+	if (!action || !action->forwards_invalid || problem == PROBLEM_OVERLOADED ||
+	    problem == PROBLEM_BODY_TOO_LARGE ||
+	    (!request->token.len && !request->input.has_fallback_token) ||
+	    caller_permit(&request->input.caller, STR(""), &unused) != PROBLEM_NONE)
+		return false;
+	if (!request->token.len)
+		request->token = request->input.token;
+	request->policy.action = NULL;
+	request->policy.statuses = &request->policy.settings->statuses;
+	request->policy.downstream_key = (struct rule_downstream_key){0};
+	policy_use_upstream(&request->policy, action->upstream);
+	request->reading = NULL;
+	return true;
+}
+
+enum step step_recognise_finish(struct request *request)
+{
+	const struct request_result before = request->result;
 	const char *wrong;
-	int r;
+	enum step step;
 
 	if (request->result.problem.problem)
 		return STEP_ANSWER;
@@ -324,13 +374,11 @@ enum step step_recognise_finish(struct request *request)
 	wrong = policy_is_inbox(&request->policy) ? inbox_verify(request) : NULL;
 	if (wrong)
 		return request_problem(request, PROBLEM_SIGNATURE_INVALID, wrong);
-	r = compute(request, &error);
-	if (r == 0 || r == FINGERPRINT_COMMAND) {
-		wrong = read_token(request, &problem);
-		if (wrong)
-			return request_problem(request, problem, wrong);
-	}
-	return r == 0 ? read_rules(request) : refuse(request, r, &error);
+	step = recognise(request);
+	if (step != STEP_ANSWER || !drop_action(request))
+		return step;
+	request->result = before;
+	return recognise(request);
 }
 
 struct store_operation request_subject(const struct request *request)

@@ -128,11 +128,34 @@ static void read_answer(struct forward *forward)
 	forward->facts.has_failed = read.has_failed;
 	forward->facts.names_failure = read.names_failure;
 	forward->facts.is_unclear = read.is_unclear;
+	forward->facts.is_unknown = read.is_unknown;
+	forward->facts.exists = read.exists;
 	forward->facts.has_job_field = read.has_job_field;
 	forward->facts.job = read.job;
 	forward->facts.job_state = arena_str(forward->mem, read.job_state);
 	arena_fini(&mem);
 	arena_fini(&decoded);
+}
+
+/* unknown_when and exists_when override whatever the transport made of the response. */
+static void apply_conditions(struct forward *forward)
+{
+	struct response_facts *facts = &forward->facts;
+
+	if (!facts->is_unknown && !facts->exists)
+		return;
+	forward->invites_retry = false;
+	if (!facts->is_unknown && !forward->was_uncertain) {
+		*facts = (struct response_facts){.exists = true};
+		forward->event = EVENT_REFUSED;
+		return;
+	}
+	forward->event = EVENT_LOST_SIGHT;
+	forward->failure = facts->is_unknown
+				   ? "the response does not rule out that the write executed "
+				     "(unknown_when)"
+				   : "the resource already exists, so an earlier attempt may have "
+				     "created it (exists_when)";
 }
 
 /* A success status proves nothing on an API that reports failures in the body. */
@@ -169,6 +192,8 @@ static const char *reason_of(const struct forward *forward)
 			       ? "The upstream did not execute the request (see statuses.not_sent)."
 			       : forward->failure;
 	default:
+		if (forward->facts.exists)
+			return "the resource already exists (exists_when)";
 		if (forward->facts.has_failed)
 			return "the response reports a failure (failed_when)";
 		return forward->rpc == RPC_REJECTED ? "the upstream rejected the GraphQL or gRPC "
@@ -220,6 +245,7 @@ void forward_done(struct forward *forward, enum sending sending)
 	if (sending == SENDING_ANSWERED) {
 		read_answer(forward);
 		forward->transport->classify(forward);
+		apply_conditions(forward);
 		doubt_unclear_success(forward);
 	} else {
 		forward->event = outcome_of_sending(forward->policy->statuses, sending, 0);

@@ -1,0 +1,131 @@
+/*
+ * Route GraphQL mutations (see mutations.h).
+ *
+ * A request belongs to a mutation's action only if it runs that mutation and no other. Any other
+ * request goes on as if the action did not exist, but only if it certainly does not run the
+ * mutation, or the action forwards what it cannot accept. Running out of memory counts as doubt.
+ */
+#include "gate/mutations.h"
+
+#include "core/graphql_mutation.h"
+
+/* The mutation actions that a request can reach. */
+struct endpoint {
+	const struct settings *settings;
+	const struct routed_request *routed;
+	struct str path;
+	bool is_own; /* the addressed upstream has this endpoint, so other upstreams do not count */
+};
+
+static bool belongs(const struct endpoint *endpoint, const struct action *action)
+{
+	return action->mutation.len &&
+	       (!endpoint->is_own || action->upstream == endpoint->routed->upstream) &&
+	       route_matches(&action->route, endpoint->path, NULL);
+}
+
+/* Some servers accept issue_create for issueCreate. */
+static bool is_alike(struct str a, struct str b)
+{
+	size_t i = 0, j = 0;
+
+	for (;; i++, j++) {
+		while (i < a.len && a.at[i] == '_')
+			i++;
+		while (j < b.len && b.at[j] == '_')
+			j++;
+		if (i == a.len || j == b.len)
+			return i == a.len && j == b.len;
+		if (ascii_lower(a.at[i]) != ascii_lower(b.at[j]))
+			return false;
+	}
+}
+
+/* Whether an action that must see every request has this mutation. An empty name stands for any. */
+static bool is_guarded(const struct endpoint *endpoint, struct str name)
+{
+	for (size_t i = 0; i < endpoint->settings->action_count; i++) {
+		const struct action *action = &endpoint->settings->actions[i];
+
+		if (action->mutation.len && !action->forwards_invalid &&
+		    (!name.len || is_alike(name, action->mutation)) && belongs(endpoint, action))
+			return true;
+	}
+	return false;
+}
+
+/* The action with the most specific route for this mutation. An empty name stands for any. */
+static const struct action *find(const struct endpoint *endpoint, struct str name)
+{
+	const struct action *best = NULL;
+
+	for (size_t i = 0; i < endpoint->settings->action_count; i++) {
+		const struct action *action = &endpoint->settings->actions[i];
+
+		if ((!name.len || str_equal(name, action->mutation)) && belongs(endpoint, action) &&
+		    (!best || route_compare(&action->route, &best->route) < 0))
+			best = action;
+	}
+	return best;
+}
+
+static bool may_run_guarded(const struct endpoint *endpoint, const struct json_value *request,
+			    struct arena *mem)
+{
+	struct graphql_mutation *mutation;
+
+	if (!request || graphql_list_mutations(request, mem, &mutation) != 0)
+		return is_guarded(endpoint, STR(""));
+	for (; mutation; mutation = mutation->next) {
+		if (is_guarded(endpoint, mutation->name))
+			return true;
+	}
+	return false;
+}
+
+static enum problem route_body(const struct endpoint *endpoint, struct arena *mem,
+			       const struct action **action, enum access *access)
+{
+	const struct json_value *body =
+		reads_graphql_body(endpoint->settings, endpoint->routed, mem);
+	const struct action *found = NULL;
+	struct graphql_mutation only;
+
+	if (body && graphql_find_mutation(body, mem, &only) == 0)
+		found = find(endpoint, only.name);
+	if (found) {
+		*action = found;
+		*access = ACCESS_WRITE;
+		return PROBLEM_NONE;
+	}
+	if (!body || body->type != JSON_ARRAY)
+		return may_run_guarded(endpoint, body, mem) ? PROBLEM_BODY_MALFORMED : PROBLEM_NONE;
+	for (size_t i = 0; i < body->array.count; i++) {
+		if (may_run_guarded(endpoint, body->array.items[i], mem))
+			return PROBLEM_BODY_MALFORMED;
+	}
+	return PROBLEM_NONE;
+}
+
+enum problem mutations_route(const struct settings *settings, const struct routed_request *routed,
+			     struct str path, const struct action **action, enum access *access)
+{
+	struct endpoint endpoint = {.settings = settings, .routed = routed, .path = path};
+	enum problem problem;
+	struct arena mem;
+
+	if (!str_equal(routed->head->method, STR("POST")) || !path.len ||
+	    (*access != ACCESS_BY_METHOD && *access != ACCESS_WRITE))
+		return PROBLEM_NONE;
+	endpoint.is_own = reads_is_graphql(reads_upstream(settings, routed->upstream), path);
+	if (!find(&endpoint, STR("")))
+		return PROBLEM_NONE;
+	if (routed->has_body && !routed->is_collected) {
+		*access = ACCESS_NEEDS_BODY;
+		return PROBLEM_NONE;
+	}
+	arena_init(&mem, settings->limits.request_memory);
+	problem = route_body(&endpoint, &mem, action, access);
+	arena_fini(&mem);
+	return problem;
+}
