@@ -1,0 +1,98 @@
+# paypal: PayPal orders, payments, subscriptions and vault: resends with the same request ID
+# Hosts: api-m.paypal.com, api-m.sandbox.paypal.com
+#
+# For the sandbox, set the URL to https://api-m.sandbox.paypal.com.
+#
+# PayPal-Request-Id is stored for a different time by each API. Only endpoints for which both
+# sources give a time are resent.
+#
+# Sources:
+#   [1] https://github.com/paypal/paypal-rest-api-specifications, openapi/*.json
+#   [2] npm package @paypal/paypal-server-sdk 2.5.0
+
+upstreams:
+  default:
+    url: https://api-m.paypal.com
+
+reads:
+  # An access token must never be stored or replayed.
+  - POST /v1/oauth2/token
+  - POST /v2/invoicing/search-invoices
+
+x-write: &write
+  if_invalid: forward
+  # A client's own request ID identifies its retries. It may use one ID for several kinds of call.
+  token: {header: PayPal-Request-Id, scope: action}
+  response: {reference: /id}
+
+x-orders: &orders # 6 hours
+  <<: *write
+  downstream_key: {header: PayPal-Request-Id, for: 5h}
+
+x-payments: &payments # 45 days
+  <<: *write
+  downstream_key: {header: PayPal-Request-Id, for: 44d}
+
+x-billing: &billing # 72 hours
+  <<: *write
+  downstream_key: {header: PayPal-Request-Id, for: 71h}
+
+x-vault: &vault # 3 hours
+  <<: *write
+  downstream_key: {header: PayPal-Request-Id, for: 2h}
+
+actions:
+  orders.create:
+    <<: *orders
+    route: POST /v2/checkout/orders
+    summary: "Create an order"
+
+  orders.authorize:
+    <<: *orders
+    route: POST /v2/checkout/orders/{order}/authorize
+    summary: "Authorize order {order}"
+
+  orders.capture:
+    <<: *orders
+    route: POST /v2/checkout/orders/{order}/capture
+    summary: "Capture order {order}"
+
+  authorizations.capture:
+    <<: *payments
+    route: POST /v2/payments/authorizations/{authorization}/capture
+    summary: "Capture authorization {authorization}"
+
+  authorizations.reauthorize:
+    <<: *payments
+    route: POST /v2/payments/authorizations/{authorization}/reauthorize
+    summary: "Renew authorization {authorization}"
+
+  captures.refund:
+    <<: *payments
+    route: POST /v2/payments/captures/{capture}/refund
+    summary: "Refund capture {capture}"
+
+  plans.create:
+    <<: *billing
+    route: POST /v1/billing/plans
+    summary: "Create a billing plan"
+
+  subscriptions.create:
+    <<: *billing
+    route: POST /v1/billing/subscriptions
+    summary: "Create a subscription"
+
+  subscriptions.capture:
+    <<: *billing
+    route: POST /v1/billing/subscriptions/{subscription}/capture
+    summary: "Capture a payment for subscription {subscription}"
+
+  payment_tokens.create:
+    <<: *vault
+    route: POST /v3/vault/payment-tokens
+    summary: "Save a payment method"
+
+  setup_tokens.create:
+    <<: *vault
+    route: POST /v3/vault/setup-tokens
+    summary: "Create a setup token"

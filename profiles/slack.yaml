@@ -1,0 +1,102 @@
+# slack: Slack messages: confirms a message by its metadata, never resends
+# Hosts: slack.com
+#
+# Sources:
+#   [1] npm packages @slack/web-api 8.8.0 and @slack/types: methods, metadata, include_all_metadata
+#   [2] The error list shared by Slack's method reference pages, https://docs.slack.dev/reference/methods
+
+upstreams:
+  default:
+    url: https://slack.com
+
+# The SDK sends every method as a POST [1].
+reads:
+  # Tokens and socket URLs must never be stored or replayed.
+  - POST /api/oauth.v2.access
+  - POST /api/apps.connections.open
+  - POST /api/api.test
+  - POST /api/auth.test
+  - POST /api/auth.teams.list
+  - POST /api/bookmarks.list
+  - POST /api/bots.info
+  - POST /api/calls.info
+  - POST /api/chat.getPermalink
+  - POST /api/chat.scheduledMessages.list
+  - POST /api/conversations.history
+  - POST /api/conversations.info
+  - POST /api/conversations.list
+  - POST /api/conversations.members
+  - POST /api/conversations.replies
+  - POST /api/dnd.info
+  - POST /api/emoji.list
+  - POST /api/files.info
+  - POST /api/files.list
+  - POST /api/pins.list
+  - POST /api/reactions.get
+  - POST /api/reactions.list
+  - POST /api/reminders.info
+  - POST /api/reminders.list
+  - POST /api/search.all
+  - POST /api/search.files
+  - POST /api/search.messages
+  - POST /api/team.info
+  - POST /api/team.profile.get
+  - POST /api/usergroups.list
+  - POST /api/usergroups.users.list
+  - POST /api/users.conversations
+  - POST /api/users.getPresence
+  - POST /api/users.identity
+  - POST /api/users.info
+  - POST /api/users.list
+  - POST /api/users.lookupByEmail
+  - POST /api/users.profile.get
+
+x-message: &message
+  if_invalid: forward
+  repeatable: true
+  unknown_fields: keep
+  fields:
+    channel: {type: any}
+  # Errors come with status 200. After the first two, part of the operation may have succeeded [2].
+  failed_when: [{at: /ok, is: false}]
+  unknown_when: [{at: /error, in: [fatal_error, internal_error, service_unavailable]}]
+
+actions:
+  chat.postMessage:
+    <<: *message
+    route: POST /api/chat.postMessage
+    summary: "Post a message to {channel}"
+    response: {reference: /ts}
+    # Metadata is not shown in the message. The client's own metadata is kept.
+    marker:
+      at: /metadata/event_payload/counterfoil_id
+      nested: json
+      create: true
+      defaults: {/metadata/event_type: counterfoil_write}
+    # Needs the channel's ID and a history scope. The history has no replies in threads.
+    probe:
+      get: "/api/conversations.history?channel={channel}&oldest={since_unix}&include_all_metadata=true&limit=100"
+      found:
+        status: 200
+        body: {ok: true, channel: "{request/channel}", ts: "{result/ts}", message: "{result}"}
+      settle: 2s
+      scan:
+        items: /messages
+        marker: /metadata
+        id: /ts
+        created: /ts
+        order: newest_first
+        paging: cursor
+        parameter: cursor
+        cursor: /response_metadata/next_cursor
+        more: /has_more
+
+  chat.postEphemeral:
+    <<: *message
+    route: POST /api/chat.postEphemeral
+    summary: "Post an ephemeral message to {channel}"
+
+  chat.scheduleMessage:
+    <<: *message
+    route: POST /api/chat.scheduleMessage
+    summary: "Schedule a message to {channel}"
