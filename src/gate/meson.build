@@ -11,6 +11,7 @@ sources += files(
   'reads.c',
   'restore_hold.c',
   'station.c',
+  'trailers.c',
   'waiting.c')
 
 subdir('view')

@@ -260,9 +260,11 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "The AWS SigV4 signature covers a part of the request that the gateway changes. "
 		 "The `detail` field names the fix. The request was not sent."},
 	[PROBLEM_UPGRADE_UNSUPPORTED] =
-		{"upgrade-unsupported", 501, "Protocol upgrades are not supported", ADVICE_FIX, 0,
-		 "The gateway does not tunnel WebSocket or other upgraded connections. Connect to "
-		 "the upstream directly for those. The request was not sent."},
+		{"upgrade-unsupported", 501, "Protocol upgrade not allowed", ADVICE_FIX, 0,
+		 "The gateway tunnels only WebSockets, and only on routes that it does not "
+		 "protect. "
+		 "Where a tunnel would bypass a rule, its path must be listed in `websockets`. The "
+		 "request was not sent."},
 	[PROBLEM_POSSIBLE_REPEAT] =
 		{"possible-repeat", 409, "An identical tool call was already made", ADVICE_STOP, 0,
 		 "MCP only. The call has no idempotency key and may be a retry, so it was not "

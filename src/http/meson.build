@@ -12,4 +12,5 @@ sources += files(
   'head_write.c',
   'response_reader.c',
   'sse.c',
+  'stream.c',
   'target.c')

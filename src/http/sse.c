@@ -19,7 +19,7 @@ bool sse_is_stream(struct str headers)
 	return !encoding.len || str_equal_nocase(encoding, STR("identity"));
 }
 
-static bool is_terminal_name(struct str name)
+bool sse_is_terminal_name(struct str name)
 {
 	static const char *const names[] = {
 		"message_stop",
@@ -47,10 +47,10 @@ static bool is_terminal_line(struct str line)
 	struct str event = STR("event:"), typed_data = STR("data:{\"type\":\"");
 
 	if (str_starts_with(line, event))
-		return is_terminal_name(str_from_index(line, event.len));
+		return sse_is_terminal_name(str_from_index(line, event.len));
 	if (str_starts_with(line, typed_data)) {
 		line = str_from_index(line, typed_data.len);
-		return is_terminal_name(str_of(line.at, str_find(line, '"')));
+		return sse_is_terminal_name(str_of(line.at, str_find(line, '"')));
 	}
 	return str_starts_with(line, STR("data:[DONE]"));
 }

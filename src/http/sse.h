@@ -32,6 +32,9 @@ struct sse_scanner {
 /* Do these response headers describe an uncompressed event stream? */
 bool sse_is_stream(struct str headers);
 
+/* Is it a name that vendors give to the last event, such as message_stop? */
+bool sse_is_terminal_name(struct str name);
+
 /* Scans the next piece. The result does not depend on where the input is split. */
 void sse_scan(struct sse_scanner *scanner, struct str piece);
 

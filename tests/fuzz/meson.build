@@ -42,6 +42,7 @@ fuzz_targets = [
   'rules',
   'scenario',
   'sse',
+  'stream',
   'timestamp',
   'token',
   'trace',

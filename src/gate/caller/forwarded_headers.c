@@ -52,6 +52,18 @@ static void forwarded(const struct exchange *exchange, const struct settings *se
 		http_write_field(out, STR("X-Forwarded-Host"), origin.host);
 }
 
+/* TE needs its connection option (RFC 9110 § 10.1.4), but gRPC clients leave that out. */
+static bool asks_for_trailers(const struct http_request *request)
+{
+	const struct http_field *fields = request->fields;
+	size_t count = request->field_count;
+
+	return http_field_lists(fields, count, STR("TE"), STR("trailers")) && request->minor > 0 &&
+	       (http_field_lists(fields, count, STR("Connection"), STR("TE")) ||
+		str_starts_with_nocase(headers_value(request, STR("Content-Type")),
+				       STR("application/grpc")));
+}
+
 void headers_to_upstream(const struct exchange *exchange, const struct settings *settings,
 			 const struct settings_upstream *upstream, struct str request_id,
 			 bool asks_identity, struct buf *out)
@@ -75,6 +87,8 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 	}
 	if (upstream->preserve_host && request->host.len)
 		http_write_field(out, STR("Host"), request->host);
+	if (asks_for_trailers(request))
+		buf_append_str(out, STR("TE: trailers\r\nConnection: TE\r\n"));
 	if (asks_identity)
 		buf_append_str(out, STR("Accept-Encoding: identity\r\n"));
 	if (!exchange->adoption)

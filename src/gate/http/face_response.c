@@ -7,6 +7,7 @@
 #include "gate/http/links.h"
 #include "gate/http/sdk.h"
 #include "gate/http/stripe_error.h"
+#include "gate/trailers.h"
 
 enum { ANSWER_HEAD_MAX = 256 * 1024 };
 
@@ -119,7 +120,7 @@ static void answer_whole(struct request *request)
 	if (headers.is_spoiled || error.is_spoiled)
 		exchange_abort(request->owner);
 	else
-		exchange_answer(request->owner, request->result.status, buf_str(&headers), body);
+		trailers_answer(request->owner, request->result.status, buf_str(&headers), body);
 	buf_fini(&headers);
 	buf_fini(&error);
 }
@@ -158,6 +159,9 @@ static void stream_open(struct request *request, int64_t length)
 
 	buf_init(&headers, ANSWER_HEAD_MAX);
 	answer_headers(request, &headers);
+	if (length < 0)
+		trailers_announce(request->owner, buf_str(&request->forward.call.answer.fields),
+				  &headers);
 	if (headers.is_spoiled)
 		exchange_abort(request->owner);
 	else
@@ -175,13 +179,21 @@ static bool stream_write(struct request *request, struct str piece)
 static void stream_end(struct request *request, bool is_complete)
 {
 	struct exchange *exchange = request->owner;
+	struct buf trailers;
 
 	if (exchange->is_ended)
 		return;
-	if (is_complete)
-		exchange_end(exchange);
+	buf_init(&trailers, ANSWER_HEAD_MAX);
+	trailers_restore(buf_str(&request->forward.answer_headers), &trailers);
+	trailers_restore(buf_str(&request->forward.first_headers), &trailers);
+	/* An HTTP/1.0 client cannot receive the trailer that reports the failure. */
+	if (trailers.len && !exchange->is_chunked && request->forward.rpc != RPC_NO_ERROR)
+		is_complete = false;
+	if (is_complete && !trailers.is_spoiled)
+		exchange_end_with(exchange, buf_str(&trailers));
 	else
 		exchange_abort(exchange);
+	buf_fini(&trailers);
 }
 
 const struct face_stream http_face_stream = {stream_open, stream_write, stream_end};

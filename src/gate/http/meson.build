@@ -11,4 +11,5 @@ sources += files(
   'sigv4.c',
   'status.c',
   'stripe_error.c',
-  'trace.c')
+  'trace.c',
+  'tunnel.c')

@@ -5,23 +5,30 @@
  * the client's download. Each pair shares one bounded buffer; the faster side is paused when
  * it is full and resumed when it has room. Nothing is kept, and nothing is promised.
  *
+ * A WebSocket is the same relay: after the upstream's 101, upload and download are raw bytes.
+ *
  * It ends when both sides have: the call is done and the exchange is finished.
  */
 #include "gate/http/pass.h"
 
+#include "core/path.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/credential/credential.h"
 #include "gate/http/links.h"
 #include "gate/http/request_line.h"
 #include "gate/http/sigv4.h"
+#include "gate/http/tunnel.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
+#include "gate/trailers.h"
 
 enum {
 	PASS_UPLOAD_MAX = 256 * 1024,  /* bytes from the client that wait for the service */
 	PASS_UPLOAD_HIGH = 128 * 1024, /* over it, the client is paused */
 	PASS_LINES_MAX = 256 * 1024,
+	TUNNEL_MEMORY = 64 * 1024, /* charged for a tunnel, whose buffers are usually empty */
+	TUNNEL_CHECK_MS = 1000,
 };
 
 struct pass {
@@ -39,6 +46,12 @@ struct pass {
 	struct buf upload;
 	bool is_upload_over, is_upload_broken, is_full, is_call_open, is_finished;
 	enum delivery delivery;
+	struct caller caller;
+	struct loop_sweeper sweeper; /* from the response's head until the call is done */
+	int64_t due_ms;		     /* monotonic: a stream's end, or a tunnel's next check */
+	const char *failure;	     /* why the response was rejected; or NULL */
+	bool wants_tunnel;	     /* it counts in worker->tunnels */
+	struct str path;	     /* of a tunnel; normalised, or empty if it cannot be */
 };
 
 static void log_pass(const struct pass *pass)
@@ -67,6 +80,7 @@ static void end_if_over(struct pass *pass)
 	if (pass->delivery == DELIVERY_FAILED)
 		metrics_add(&metrics->passed_broken, 1);
 	log_pass(pass);
+	pass->worker->tunnels -= pass->wants_tunnel;
 	call_fini(&pass->call);
 	buf_fini_wiped(&pass->call_headers);
 	buf_fini(&pass->upload);
@@ -101,7 +115,8 @@ static void upload_data(struct exchange *exchange, struct str piece)
 		pass->is_upload_broken = true;
 	if (pass->upload.len > PASS_UPLOAD_HIGH)
 		exchange_pause(exchange);
-	call_resume(&pass->call);
+	if (pass->is_call_open)
+		call_resume(&pass->call);
 }
 
 static void upload_end(struct exchange *exchange, const struct http_refusal *refusal)
@@ -111,6 +126,8 @@ static void upload_end(struct exchange *exchange, const struct http_refusal *ref
 	pass->is_upload_over = true;
 	if (refusal)
 		pass->is_upload_broken = true;
+	if (exchange->is_switched) /* half-closed: only the upstream's last words are awaited */
+		pass->call.timeout_ms = policy_timeout_ms(&pass->policy);
 	if (pass->is_call_open)
 		call_resume(&pass->call);
 }
@@ -173,6 +190,47 @@ static const struct exchange_events exchange_events = {
 
 /* The service's side. */
 
+/* A reload or a revoked credential must also reach a tunnel that is already open. */
+static bool may_keep_tunnel(const struct pass *pass)
+{
+	const struct settings *settings = pass->worker->generation->settings;
+	const struct settings_upstream *opened = policy_upstream(&pass->policy);
+	const struct settings_upstream *upstream = settings_upstream(settings, opened->name);
+
+	return caller_holds(pass->worker->gate, &pass->caller) && upstream &&
+	       str_equal(upstream->service, opened->service) &&
+	       settings->accounts.from == pass->policy.settings->accounts.from &&
+	       !tunnel_refusal(settings, upstream, &pass->caller, pass->path);
+}
+
+static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
+{
+	struct pass *pass = list_entry(sweeper, struct pass, sweeper);
+	bool is_tunnel = pass->exchange->is_switched;
+
+	if (now_ms < pass->due_ms && !(is_tunnel && pass->worker->is_draining))
+		return;
+	if (is_tunnel && !pass->worker->is_draining && may_keep_tunnel(pass))
+		pass->due_ms = now_ms + TUNNEL_CHECK_MS;
+	else
+		call_cancel(&pass->call);
+}
+
+static void open_tunnel(struct pass *pass, struct buf *lines)
+{
+	struct str protocol = http_line_value(buf_str(&pass->call.answer.fields), STR("Upgrade"));
+
+	buf_append_str(lines, STR("Connection: Upgrade\r\nUpgrade: websocket\r\n"));
+	if (!str_equal_nocase(protocol, STR("websocket")) || lines->is_spoiled) {
+		pass->failure = "the upstream switched to a protocol other than WebSocket";
+		call_cancel(&pass->call);
+		return;
+	}
+	pass->due_ms = 0;
+	pass->call.timeout_ms = pass->policy.settings->limits.websocket_idle_ms;
+	exchange_switch(pass->exchange, 101, buf_str(lines));
+}
+
 static void call_head(struct call *call)
 {
 	struct pass *pass = call->owner;
@@ -180,6 +238,9 @@ static void call_head(struct call *call)
 
 	if (pass->exchange->is_ended)
 		return;
+	pass->due_ms =
+		pass->exchange->loop->now_ms + pass->policy.settings->limits.stream_timeout_ms;
+	loop_add_sweeper(pass->exchange->loop, &pass->sweeper);
 	buf_init(&lines, PASS_LINES_MAX);
 	buf_init(&received, PASS_LINES_MAX);
 	headers_from_upstream(buf_str(&call->answer.fields), &received, &received);
@@ -190,8 +251,12 @@ static void call_head(struct call *call)
 	buf_append_str(&lines, STR("Via: 1.1 counterfoil\r\n"));
 	http_write_field(&lines, STR("X-Request-Id"), pass->request_id);
 	headers_expose(buf_str(&lines), &lines);
+	if (call->answer.length < 0)
+		trailers_announce(pass->exchange, buf_str(&call->answer.fields), &lines);
 	if (lines.is_spoiled)
 		exchange_abort(pass->exchange);
+	else if (call->answer.status == 101)
+		open_tunnel(pass, &lines);
 	else
 		exchange_start(pass->exchange, call->answer.status, buf_str(&lines),
 			       call->answer.length);
@@ -232,6 +297,22 @@ static enum problem problem_of(const struct pass *pass, enum sending sending)
 	return pass->call.is_timed_out ? PROBLEM_UPSTREAM_TIMEOUT : PROBLEM_UPSTREAM_FAILED;
 }
 
+static void end_response(struct pass *pass)
+{
+	struct exchange *exchange = pass->exchange;
+	struct buf trailers;
+
+	buf_init(&trailers, PASS_LINES_MAX);
+	if (pass->call.answer.trailers.len)
+		headers_from_upstream(buf_str(&pass->call.answer.trailers), &trailers, &trailers);
+	if (trailers.is_spoiled ||
+	    (!exchange->is_chunked && trailers_report_error(buf_str(&trailers))))
+		exchange_abort(exchange);
+	else
+		exchange_end_with(exchange, buf_str(&trailers));
+	buf_fini(&trailers);
+}
+
 static void call_done(struct call *call, enum sending sending)
 {
 	struct pass *pass = call->owner;
@@ -239,16 +320,18 @@ static void call_done(struct call *call, enum sending sending)
 
 	credential_end(&pass->credential);
 	pass->is_call_open = false;
+	list_remove(&pass->sweeper.link);
 	if (exchange->is_ended)
 		end_if_over(pass);
 	else if (sending == SENDING_ANSWERED && exchange->is_started)
-		exchange_end(exchange);
+		end_response(pass);
 	else if (exchange->is_started || exchange->is_gone)
 		exchange_abort(exchange);
 	else if (pass->is_upload_broken)
 		answer_problem(pass, PROBLEM_REQUEST_MALFORMED, exchange->body_refusal.detail);
 	else
-		answer_problem(pass, problem_of(pass, sending), call->reason);
+		answer_problem(pass, problem_of(pass, sending),
+			       pass->failure ? pass->failure : call->reason);
 }
 
 static const struct call_events call_events = {
@@ -305,12 +388,37 @@ static bool reserve_memory(struct pass *pass, struct str account)
 		buffers = 0;
 	else if (exchange->request.framing == HTTP_LENGTH && exchange->request.length < buffers)
 		buffers = (size_t)exchange->request.length;
+	if (pass->wants_tunnel)
+		buffers = TUNNEL_MEMORY;
 	pass->account = fair_account(account);
 	if (memory_admit(&pass->worker->gate->memory, &exchange->mem, pass->account) &&
 	    memory_reserve(&exchange->mem, buffers))
 		return true;
 	answer_problem(pass, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 	return false;
+}
+
+/* False: the request asks for a tunnel, and was rejected. */
+static bool admits_tunnel(struct pass *pass)
+{
+	struct exchange *exchange = pass->exchange;
+	const struct settings_upstream *upstream = policy_upstream(&pass->policy);
+	struct fingerprint_error unused;
+	const char *refusal;
+
+	if (!tunnel_is_websocket(exchange))
+		return true;
+	(void)path_normalise(exchange->request.parts.path, &exchange->mem, &pass->path, &unused);
+	refusal = tunnel_refusal(pass->policy.settings, upstream, &pass->caller, pass->path);
+	if (refusal)
+		answer_problem(pass, PROBLEM_UPGRADE_UNSUPPORTED, refusal);
+	else if (!tunnel_has_room(pass->worker, upstream))
+		answer_problem(pass, PROBLEM_OVERLOADED,
+			       "WebSockets may use only half of the upstream's max_connections.");
+	else
+		pass->wants_tunnel = true;
+	pass->worker->tunnels += pass->wants_tunnel;
+	return pass->wants_tunnel;
 }
 
 /*
@@ -324,6 +432,10 @@ static bool is_let_in(struct pass *pass, const struct action *action)
 	struct problem_facts refusal;
 	enum problem problem = caller_identify(pass->worker, pass->exchange, &caller, &refusal);
 
+	if (problem == PROBLEM_NONE)
+		pass->caller = caller;
+	if (problem == PROBLEM_NONE && !admits_tunnel(pass))
+		return false;
 	if (problem == PROBLEM_NONE && is_read)
 		caller.action_count = 0;
 	if (problem == PROBLEM_NONE)
@@ -359,6 +471,7 @@ static void start_call(struct pass *pass)
 		.is_streamed = exchange_has_body(exchange) && !exchange_is_collected(exchange),
 		.body_length = request->framing == HTTP_LENGTH ? (int64_t)request->length : -1,
 		.timeout_ms = pass->policy.timeout_ms,
+		.upgrade = pass->wants_tunnel ? STR("websocket") : STR(""),
 	};
 	pass->is_call_open = true;
 	credential_start(&pass->credential, pass->generation, pass->policy.upstream, &pass->call,
@@ -383,6 +496,8 @@ static struct pass *admit(struct worker *worker, struct exchange *exchange,
 	generation_hold(pass->generation);
 	pass->policy = policy_of(pass->generation->settings, action);
 	pass->exchange = exchange;
+	pass->sweeper.sweep = sweep;
+	list_init(&pass->sweeper.link);
 	buf_init(&pass->upload, PASS_UPLOAD_MAX);
 	buf_init(&pass->call_headers, PASS_LINES_MAX);
 	exchange->owner = pass;

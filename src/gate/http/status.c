@@ -12,6 +12,7 @@
 #include "gate/policy.h"
 #include "gate/problem.h"
 #include "gate/query.h"
+#include "gate/trailers.h"
 #include "gate/view/action_json.h"
 #include "gate/view/operation_json.h"
 
@@ -123,7 +124,7 @@ static void answer_response(struct inquiry *inquiry)
 			 str_from(operation_state_name(operation->state)));
 	buf_append_str(&headers, STR("Idempotent-Replayed: true\r\n"));
 	headers_expose(operation->answer.headers, &headers);
-	exchange_answer(exchange_of(inquiry), operation->answer.status, buf_str(&headers),
+	trailers_answer(exchange_of(inquiry), operation->answer.status, buf_str(&headers),
 			operation->answer.body);
 	buf_fini(&headers);
 }

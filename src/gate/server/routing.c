@@ -8,28 +8,13 @@
 #include "gate/http/face.h"
 #include "gate/http/pass.h"
 #include "gate/http/status.h"
+#include "gate/http/tunnel.h"
 #include "gate/policy.h"
 
 static bool has_token(const struct settings *settings, const struct http_request *request)
 {
 	return http_field_find(request->fields, request->field_count, settings->tokens.header) !=
 	       NULL;
-}
-
-/* Clients that offer HTTP/2 or TLS carry on without it. Other upgrades would need a tunnel. */
-static bool needs_tunnel(const struct http_request *request)
-{
-	const struct http_field *fields = request->fields;
-	size_t count = request->field_count;
-	struct str protocol = headers_value(request, STR("Upgrade"));
-
-	if (!protocol.len || !(http_field_lists(fields, count, STR("Connection"), STR("upgrade")) ||
-			       http_field_find(fields, count, STR("Sec-WebSocket-Key"))))
-		return false;
-	return http_field_lists(fields, count, STR("Upgrade"), STR("websocket")) ||
-	       !(str_starts_with_nocase(protocol, STR("h2")) ||
-		 str_starts_with_nocase(protocol, STR("HTTP/")) ||
-		 str_starts_with_nocase(protocol, STR("TLS/")));
 }
 
 static bool is_protected(const struct settings *settings, const struct http_request *request,
@@ -59,7 +44,8 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	/* Proxying to an MCP server would bypass the rules on its tools. */
 	if (!action && (!settings->has_default_upstream || settings_serves_mcp(settings, 0)))
 		problem = PROBLEM_NOT_FOUND;
-	else if (needs_tunnel(request))
+	else if (tunnel_is_requested(request) && (action || !tunnel_is_websocket(exchange) ||
+						  is_protected(settings, request, action, access)))
 		problem = PROBLEM_UPGRADE_UNSUPPORTED;
 	if (problem != PROBLEM_NONE)
 		status_refuse(worker, exchange, problem);

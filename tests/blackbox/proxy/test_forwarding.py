@@ -110,8 +110,8 @@ def test_trailers_are_dropped(gate, upstream, path, token):
         assert seen.get('X-Trailer') is None and seen.get('Authorization') is None
 
 
-def test_trailers_of_the_service_are_dropped(gate, upstream, path):
-    # Shows the same for an answer that passes.
+def test_trailers_of_the_service_never_become_headers(gate, upstream, path):
+    # Shows that they stay behind the body, and that the connection remains usable.
     upstream.plan(path, chunks(b'abc', trailers=b'X-Trailer: 1\r\n'))
     with gate.connect() as connection:
         response = connection.request('GET', path)

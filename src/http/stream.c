@@ -1,0 +1,112 @@
+/*
+ * Many clients stop reading at their protocol's last record instead of the end of the HTTP message,
+ * so that record is held back too. A JSON record that only looks like the last one is released when
+ * the next one begins.
+ */
+#include "http/stream.h"
+
+#include "core/text.h"
+#include "http/http.h"
+
+enum { GRPC_FLAG_TRAILERS = 0x80 };
+
+static enum stream_format format_of(struct str headers, int64_t length)
+{
+	static const char *const sequences[] = {"ndjson", "jsonl", "json-seq", "stream+json"};
+	struct str type = http_line_value(headers, STR("Content-Type"));
+	struct str encoding = http_line_value(headers, STR("Content-Encoding"));
+
+	if (sse_is_stream(headers))
+		return STREAM_EVENTS;
+	if (encoding.len && !str_equal_nocase(encoding, STR("identity")))
+		return STREAM_NONE;
+	type.len = str_find(type, ';');
+	for (size_t i = 0; i < sizeof(sequences) / sizeof(sequences[0]); i++) {
+		if (text_contains_nocase(type, str_from(sequences[i])))
+			return STREAM_LINES;
+	}
+	if (length >= 0)
+		return STREAM_NONE;
+	if (str_starts_with_nocase(type, STR("application/grpc-web")))
+		return STREAM_GRPC_WEB;
+	if (str_starts_with_nocase(type, STR("application/connect+")))
+		return STREAM_BYTES;
+	return text_contains_nocase(type, STR("json")) ? STREAM_JSON : STREAM_BYTES;
+}
+
+void stream_scan_start(struct stream_scanner *scanner, struct str headers, int64_t length)
+{
+	*scanner = (struct stream_scanner){
+		.format = format_of(headers, length),
+		.json.content = CUT_CONTENT_JSON,
+	};
+	if (scanner->format == STREAM_GRPC_WEB)
+		grpc_scan_start(&scanner->grpc, http_line_value(headers, STR("Content-Type")),
+				STR(""));
+}
+
+static void scan_frame_byte(struct stream_scanner *scanner, struct str byte)
+{
+	grpc_scan(&scanner->grpc, byte);
+	scanner->is_in_trailers |= scanner->grpc.flags & GRPC_FLAG_TRAILERS;
+	scanner->held += scanner->is_in_trailers;
+}
+
+/* Looks for a top-level "done":true, and for a first member such as "type":"message_stop". */
+static void look_for_end(struct stream_scanner *scanner, char byte)
+{
+	const struct str done = STR("\"done\":true"), typed = STR("{\"type\":\"");
+	struct str start = str_of(scanner->start, scanner->start_len);
+
+	scanner->done_len =
+		byte == done.at[scanner->done_len] ? scanner->done_len + 1 : byte == '"';
+	if (scanner->done_len == done.len) {
+		scanner->is_terminal |= scanner->json.depth == 1;
+		scanner->done_len = 0;
+	}
+	if (scanner->start_len == sizeof(scanner->start))
+		return;
+	if (byte == '"' && str_starts_with(start, typed))
+		scanner->is_terminal |= sse_is_terminal_name(str_from_index(start, typed.len));
+	scanner->start[scanner->start_len++] = byte;
+}
+
+static void scan_record_byte(struct stream_scanner *scanner, struct str byte)
+{
+	bool was_in_record = scanner->json.depth > 0;
+
+	cut_check_add(&scanner->json, byte);
+	/* One malformed line must not hold up those after it. */
+	if (byte.at[0] == '\n' && scanner->json.is_in_string)
+		scanner->json = (struct cut_check){.content = CUT_CONTENT_JSON};
+	if (!was_in_record && scanner->json.depth) {
+		scanner->records++;
+		scanner->held = scanner->start_len = scanner->done_len = 0;
+		scanner->is_terminal = false;
+	}
+	if (scanner->json.depth && (unsigned char)byte.at[0] > ' ')
+		look_for_end(scanner, byte.at[0]);
+	scanner->held = scanner->json.depth || scanner->is_terminal ? scanner->held + 1 : 0;
+}
+
+void stream_scan(struct stream_scanner *scanner, struct str piece)
+{
+	switch (scanner->format) {
+	case STREAM_EVENTS:
+		sse_scan(&scanner->events, piece);
+		scanner->held = scanner->events.held;
+		break;
+	case STREAM_LINES:
+	case STREAM_JSON:
+		for (size_t i = 0; i < piece.len; i++)
+			scan_record_byte(scanner, str_of(piece.at + i, 1));
+		break;
+	case STREAM_GRPC_WEB:
+		for (size_t i = 0; i < piece.len; i++)
+			scan_frame_byte(scanner, str_of(piece.at + i, 1));
+		break;
+	case STREAM_NONE:
+	case STREAM_BYTES:
+		break;
+	}
+}
