@@ -93,10 +93,7 @@ def main() -> int:
     print('| --- ' * 7 + '|')
     with tempfile.TemporaryDirectory(dir=binary.parent) as directory:
         folder = pathlib.Path(directory)
-        upstream = services.Upstream(folder / 'upstream')
-        slow = services.UPSTREAM.replace('echo_sleep 0.05', f'echo_sleep {SLOW_SECONDS}')
-        upstream.configure(slow.format(
-            address=upstream.address, answer=services.ANSWER, status=services.STATUS))
+        upstream = services.Upstream(folder / 'upstream', SLOW_SECONDS)
         try:
             upstream.start()
             for n, scenario in enumerate(SCENARIOS):

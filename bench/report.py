@@ -12,24 +12,18 @@ import time
 
 median = statistics.median
 
-# (what, key of figures(), whether more is better, the bound): at 64 connections.
+# (what, key of figures(), whether more is better, the bound): at 64 connections, unless it says so.
 GOALS = [
-    ('first writes, of nginx\'s rate', 'first_ratio', True, 0.35),
+    ('first writes over HTTPS ÷ nginx', 'https_ratio', True, 0.3),
+    ('their CPU ÷ plain HTTP', 'https_cpu_ratio', False, 1.2),
+    ('50 ms upstream at 1,000 connections ÷ nginx', 'slow_ratio', True, 0.5),
+    ('the same ÷ the Node peer', 'slow_node_ratio', True, 1),
     ('first writes ÷ the Node peer', 'first_node_ratio', True, 2),
-    ('replays, of nginx\'s rate', 'replay_ratio', True, 1.0),
-    ('replay p99 ÷ the Node peer, at 1 connection', 'replay_p99_1', False, 1),
-    ('replay p99 ÷ the Node peer', 'replay_p99_64', False, 1),
-    ('disk bytes per first write', 'disk_bytes', False, 1200),
-    ('first writes on a full store while purging ÷ empty', 'purging_ratio', True, 0.8),
-    ('peak memory on a full store while purging, in MiB', 'purging_mib', False, 128),
-    ('CPU of a first write, in nginx\'s', 'first_cpu_ratio', False, 3.3),
-    ('CPU of a first write under rules, of the same one undeclared', 'rules_cpu_ratio', False, 1.25),
-    ('CPU of a first write, of the same without audit log and sealing', 'protection_cpu_ratio', False, 1.2),
-    ('first writes with all that stored, of the rate without', 'stored_first_ratio', True, 0.8),
-    ('replays with all that stored, of the rate without', 'stored_replay_ratio', True, 0.8),
-    ('peak memory under 1,000 connections with all that stored, in MiB', 'memory_mib', False,
-     64),
+    ('replay p99 ÷ the Node peer', 'replay_p99', False, 1),
+    ('the same right after a burst of writes', 'burst_p99', False, 1),
+    ('peak memory, in MiB', 'peak_mib', False, 64),
 ]
+SLOW_CONNECTIONS = 1000
 GOAL_CONNECTIONS = 64
 
 
@@ -65,25 +59,16 @@ def ratio(result, one, other, kind, connections, key='rate'):
 
 def figures(result):
     """The numbers that GOALS speaks of."""
-    found = {'first_node_ratio': ratio(result, 'gate', 'node', 'first', GOAL_CONNECTIONS),
-             'purging_ratio': ratio(result, 'gate, stored', 'gate', 'purging', GOAL_CONNECTIONS),
-             'disk_bytes': result.get('disk_bytes')}
-    for connections in (1, GOAL_CONNECTIONS):
-        found[f'replay_p99_{connections}'] = ratio(result, 'gate', 'node', 'replay', connections, 'p99_us')
-    for kind in ('first', 'replay'):
-        at = (kind, GOAL_CONNECTIONS)
-        found[f'{kind}_ratio'] = ratio(result, 'gate', 'nginx', *at)
-        found[f'{kind}_cpu_ratio'] = ratio(result, 'gate', 'nginx', *at, key='cpu_us')
-        found[f'stored_{kind}_ratio'] = ratio(result, 'gate, stored', 'gate', *at)
-    for key, what in (('rules_ratio', 'rate'), ('rules_cpu_ratio', 'cpu_us')):
-        found[key] = ratio(result, 'gate, rules', 'gate, undeclared', 'rules', GOAL_CONNECTIONS,
-                           what)
-    if result['options'].get('against', '').endswith('-unprotected'):
-        found['protection_cpu_ratio'] = ratio(result, 'gate', 'gate, against', 'first', GOAL_CONNECTIONS,
-                                              'cpu_us')
-    if 'memory_kib' in result:
-        found['purging_mib'] = result['purging_peak_kib'] / 1024
-        found['memory_mib'] = max(result['memory_kib'].values()) / 1024
+    first = ('first', GOAL_CONNECTIONS)
+    found = {'https_ratio': ratio(result, 'gate, https', 'nginx, https', *first),
+             'https_cpu_ratio': ratio(result, 'gate, https', 'gate', *first, 'cpu_us'),
+             'slow_ratio': ratio(result, 'gate', 'nginx', 'slow', SLOW_CONNECTIONS),
+             'slow_node_ratio': ratio(result, 'gate', 'node', 'slow', SLOW_CONNECTIONS),
+             'first_node_ratio': ratio(result, 'gate', 'node', *first)}
+    for kind in ('replay', 'burst'):
+        found[f'{kind}_p99'] = ratio(result, 'gate', 'node', kind, GOAL_CONNECTIONS, 'p99_us')
+    if 'goal_peak_kib' in result:
+        found['peak_mib'] = result['goal_peak_kib'] / 1024
     return found
 
 
@@ -118,13 +103,14 @@ def load_rows(result):
         def middle(key):
             return median(seen[key] for seen in rounds)
 
-        beside = [ratio(result, target, 'nginx', kind, connections, key)
+        nginx = 'nginx, https' if target.endswith(', https') else 'nginx'
+        beside = [ratio(result, target, nginx, kind, connections, key)
                   for key in ('rate', 'cpu_us')]
         yield [kind, str(connections), target, f'{middle("rate"):,.0f}',
                f'{middle("p50_us") / 1000:.2f}', f'{middle("p99_us") / 1000:.2f}',
                f'{middle("cpu_us"):.1f}', f'{middle("upstream_cpu_us"):.1f}',
                f'{middle("wrk_cpu_us"):.1f}',
-               *('' if target == 'nginx' or one is None else f'{one:.2f}' for one in beside)]
+               *('' if target == nginx or one is None else f'{one:.2f}' for one in beside)]
 
 
 def commit_lines(result):
@@ -149,7 +135,7 @@ def rules_lines(result):
 
 def against_lines(result):
     """This build beside the other one."""
-    for kind in ('first', 'sdk', 'replay'):
+    for kind in ('first', 'sdk', 'replay', 'burst'):
         for connections in result['options']['connections']:
             rate, cpu = (ratio(result, 'gate', 'gate, against', kind, connections, key)
                          for key in ('rate', 'cpu_us'))
@@ -165,7 +151,12 @@ def stored_lines(result):
              f'{start["killed"]:.2f} s after SIGKILL.', '']
     purged = median(seen['purged'] / seen['requests']
                     for seen in rounds_of(result, 'gate, stored', 'purging', GOAL_CONNECTIONS))
-    lines += [f'Operations purged per write in the purging rounds: {purged:.2f}.', '']
+    lines += [f'Operations purged per write in the purging rounds: {purged:.2f}; peak memory '
+              f'{result["purging_peak_kib"] / 1024:.1f} MiB.', '']
+    for kind in ('first', 'replay', 'purging'):
+        rate = ratio(result, 'gate, stored', 'gate', kind, GOAL_CONNECTIONS)
+        if rate is not None:
+            lines += [f'Rate ÷ an empty store, {kind}: {rate:.2f}.', '']
     memory = result['memory_kib']
     lines += [f'Peak memory with them: {memory["open"] / 1024:.1f} MiB with 1,000 connections '
               f'open, {memory["open_and_64_busy"] / 1024:.1f} MiB with 64 more that write, '
@@ -191,6 +182,8 @@ def markdown(result):
         lines += [f'This build ÷ {result["options"]["against"]}:', '', *against_lines(result), '']
     if 'memory_kib' in result:
         lines += stored_lines(result)
+    if 'disk_bytes' in result:
+        lines += [f'Disk use per first write: {result["disk_bytes"]:,.0f} bytes.', '']
     if 'lookups' in result:
         lines += lookups.report_lines(result['lookups'])
     lines += ['Peak memory after all rounds: ' +

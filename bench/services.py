@@ -39,6 +39,11 @@ def get(address, path, headers=None):
         connection.close()
 
 
+def named(name, scheme):
+    """A proxy's name in the results."""
+    return f'{name}, https' if scheme == 'https' else name
+
+
 def family(pid):
     """The process and all below it."""
     pids = [pid]
@@ -57,13 +62,15 @@ class Service:
         self.command = command
         self.process = None
         self.pids = []
+        self.environment = {}
 
     def start(self, address, path, status):
         """Start it; seconds until `path` gives `status`."""
         began = time.monotonic()
         with self.log.open('ab') as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, start_new_session=True)
+                                            stderr=log, start_new_session=True,
+                                            env={**os.environ, **self.environment})
         while time.monotonic() - began < START_S:
             if self.process.poll() is not None:
                 break
@@ -132,6 +139,10 @@ http {{
 UPSTREAM = '''
     server {{
         listen {address} backlog=4096;
+        listen {tls_address} ssl backlog=4096;
+        ssl_protocols TLSv1.3;
+        ssl_certificate {certificate};
+        ssl_certificate_key {key};
         location / {{
             default_type application/json;
             add_header Location /v1/tickets/tkt_0001;
@@ -142,7 +153,7 @@ UPSTREAM = '''
             add_header Location /v1/tickets/tkt_0001;
             echo_status 201;
             echo_read_request_body;
-            echo_sleep 0.05;
+            echo_sleep {slow_seconds};
             echo -n '{answer}';
         }}
         location = {status} {{ stub_status; }}
@@ -152,15 +163,19 @@ UPSTREAM = '''
 KEEPALIVE_PROXY = '''
     upstream service {{
         server {upstream};
-        keepalive 256;
+        keepalive 1024;
         keepalive_requests 1000000000;
     }}
     server {{
         listen {address} backlog=4096;
         location / {{
-            proxy_pass http://service;
+            proxy_pass {scheme}://service;
             proxy_http_version 1.1;
             proxy_set_header Connection "";
+            proxy_ssl_protocols TLSv1.3;
+            proxy_ssl_verify on;
+            proxy_ssl_name localhost;
+            proxy_ssl_trusted_certificate {certificate};
         }}
         location = {status} {{ stub_status; }}
     }}
@@ -198,11 +213,21 @@ class Nginx(Service):
 
 
 class Upstream(Nginx):
-    """Answers every write at once with the same small JSON, and counts them."""
+    """Answers every write at once with the same small JSON, over HTTP and HTTPS, and counts them."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, slow_seconds=0.05):
         super().__init__('upstream', folder)
-        self.configure(UPSTREAM.format(address=self.address, answer=ANSWER, status=STATUS))
+        self.tls_address = free_address()
+        self.certificate, key = folder / 'certificate.pem', folder / 'key.pem'
+        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256',
+                        '-nodes', '-subj', '/CN=localhost', '-addext', 'subjectAltName=DNS:localhost,IP:127.0.0.1',
+                        '-out', self.certificate, '-keyout', key], capture_output=True, check=True)
+        self.configure(UPSTREAM.format(address=self.address, tls_address=self.tls_address, key=key,
+                                       certificate=self.certificate, slow_seconds=slow_seconds,
+                                       answer=ANSWER, status=STATUS))
+
+    def address_for(self, scheme):
+        return self.tls_address if scheme == 'https' else self.address
 
     def count(self):
         """Requests so far, without ours; once none has come for a while."""
@@ -220,9 +245,10 @@ class Upstream(Nginx):
 class Proxy(Nginx):
     """The baseline: a reverse proxy with upstream keep-alive."""
 
-    def __init__(self, folder, upstream):
-        super().__init__('nginx', folder)
-        self.configure(KEEPALIVE_PROXY.format(address=self.address, upstream=upstream.address,
+    def __init__(self, folder, upstream, scheme='http'):
+        super().__init__(named('nginx', scheme), folder)
+        self.configure(KEEPALIVE_PROXY.format(address=self.address, upstream=upstream.address_for(scheme),
+                                              scheme=scheme, certificate=upstream.certificate,
                                               status=STATUS))
 
     def wait_until_idle(self, held=0):
@@ -240,12 +266,13 @@ class NodePeer(Service):
 
     SOURCE = pathlib.Path(__file__).with_name('peer')
 
-    def __init__(self, folder, upstream):
-        super().__init__('node', folder, [])
+    def __init__(self, folder, upstream, scheme='http'):
+        super().__init__(named('node', scheme), folder, [])
+        self.environment = {'NODE_EXTRA_CA_CERTS': str(upstream.certificate)}
         folder.mkdir()
         self.redis = Service('redis', folder, [])
         self.command = ['node', str(self.SOURCE / 'cluster.mjs'),
-                        self.address, upstream.address, self.redis.address]
+                        self.address, f'{scheme}://{upstream.address_for(scheme)}', self.redis.address]
 
     def start(self):
         if not (self.SOURCE / 'node_modules').is_dir():
@@ -296,13 +323,14 @@ actions:
 class Gate(Service):
     """The gate with its defaults; its access log goes to a file."""
 
-    def __init__(self, name, folder, upstream, binary, actions='', upstream_options=''):
+    def __init__(self, name, folder, upstream, binary, actions='', scheme='http'):
         super().__init__(name, folder, [str(binary), 'serve', '--config', f'{folder}/gate.yaml'])
         folder.mkdir(exist_ok=True)
         self.admin = free_address()
+        roots = f', ca_file: "{upstream.certificate}"' if scheme == 'https' else ''
         (folder / 'gate.yaml').write_text(
             f'listen: {self.address}\nadmin: {self.admin}\ndata: {folder}/data\n'
-            f'upstreams:\n  default: {{url: "http://{upstream.address}"{upstream_options}}}\n'
+            f'upstreams:\n  default: {{url: "{scheme}://{upstream.address_for(scheme)}"{roots}}}\n'
             + actions)
 
     def start(self):

@@ -1,15 +1,15 @@
 // The durable peer: a Fastify proxy that deduplicates with node-idempotency on Redis.
 //
-//     node server.mjs ADDRESS UPSTREAM_ADDRESS REDIS_ADDRESS
+//     node server.mjs ADDRESS UPSTREAM_URL REDIS_ADDRESS
 import {Idempotency} from '@node-idempotency/core';
 import {RedisStorageAdapter} from '@node-idempotency/storage-adapter-redis';
 import Fastify from 'fastify';
 import {Pool} from 'undici';
 
-const [address, upstreamAddress, redisAddress] = process.argv.slice(2);
+const [address, upstreamUrl, redisAddress] = process.argv.slice(2);
 const storage = new RedisStorageAdapter({url: `redis://${redisAddress}`});
 const idempotency = new Idempotency(storage, {enforceIdempotency: true});
-const upstream = new Pool(`http://${upstreamAddress}`);
+const upstream = new Pool(upstreamUrl);
 const app = Fastify();
 
 async function forward({method, path, body}) {
