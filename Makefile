@@ -97,7 +97,7 @@ test-interop: build ## real SDKs, MCP servers, Gitea, Varnish and nginx; needs m
 	@tests/interop/setup
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/interop
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil tests/interop/conversations/isolate env \
-		$(PYTEST) tests/interop/conversations
+		$(PYTEST) tests/interop/conversations tests/interop/profiles
 
 # POSTGRES_TESTS=. runs every black-box test that does not depend on SQLite's files.
 POSTGRES_TESTS ?= accounts admin approvals audit idempotency mcp recovery rules
