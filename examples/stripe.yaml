@@ -4,31 +4,19 @@
 #
 # Callers send their own Stripe API key. docs/guide/sdks.md shows the SDK setup.
 
+upstreams:
+  # The profile recovers lost responses. `counterfoil config profiles stripe` prints it.
+  default: {profile: stripe}
+
 # Stripe can also refund through /v1/charges and /v1/credit_notes, which would bypass the approval
-# and the budget. So every write that callers need must be declared below.
+# and the budget. So only the actions named below are allowed.
 undeclared: deny
 
-# Stripe's SDKs treat every 2xx as a success.
-client_mode: transparent
-
-upstreams:
-  default:
-    url: "https://api.stripe.com"
-    timeout: 80s
-    # Stripe keeps idempotency keys for 24 hours, so the gateway can resend after a lost response.
-    downstream_key: Idempotency-Key
-    downstream_key_for: 23h
-    # Where Stripe's decimal places differ from those of ISO 4217.
-    currency_digits: {ISK: 2, UGX: 2, MGA: 0}
-
+# These settings are added to the profile's actions of the same name.
 actions:
   payment_intents.create:
-    route: POST /v1/payment_intents
-    # Stripe has many optional parameters. Declare only those that a rule needs.
-    unknown_fields: keep
     fields:
-      amount: {type: money, currency: currency, unit: minor, required: true, minimum: 1}
-      currency: {type: string, required: true}
+      amount: {minimum: 1}
       # The SDK sends this as the form field metadata[invoice_id].
       metadata:
         type: object
@@ -39,11 +27,8 @@ actions:
     # Global, so that an invoice is paid once even if agents use different API keys.
     unique: {by: [/metadata/invoice_id], scope: global, for: forever}
     opens_budget: {id: response/id, amount: amount}
-    response: {reference: /id}
 
   refunds.create:
-    route: POST /v1/refunds
-    unknown_fields: keep
     fields:
       payment_intent: {type: string, required: true}
       # A refund request names no currency, so set yours here. The amount is required because
@@ -57,4 +42,3 @@ actions:
       summary: "Refund {amount} of {payment_intent}"
       consequence: Returns the money to the customer.
       reversible: false
-    response: {reference: /id}
