@@ -8,7 +8,8 @@ import {h, replace} from './dom.js';
 import * as api from './api.js';
 import {countOf, formatted} from './list.js';
 import {approvals} from './approvals.js';
-import {operations, operation} from './operations.js';
+import {operation} from './operations.js';
+import {operations} from './search.js';
 import {unknown} from './unknown.js';
 import {overview, runs, locks, audit} from './system.js';
 

@@ -21,8 +21,8 @@ async function dryRun(operations, filter) {
 
 	do {
 		const selection = operations.length ? {operations} : {filter: {...filter, cursor}};
-		const page = await post(PATH, {...selection, dry_run: true, happened: false, why: 'dry run'});
-		found.push(...page.results.filter((item) => item.result === 'would_resolve').map((item) => item.operation));
+		const page = await post(PATH, {...selection, dry_run: true, happened: true, why: 'dry run'});
+		found.push(...page.results.filter((item) => item.result === 'would_resolve').map((item) => ({...item.operation, warning: item.reference_warning})));
 		cursor = page.next;
 	} while (cursor);
 	return found;
@@ -33,7 +33,11 @@ function confirmation(found, close) {
 	const why = h('textarea', {rows: 2, name: 'why', required: true, maxlength: 2000});
 	const send = h('button', {type: 'submit', class: 'danger'}, `Resolve ${count(found.length, 'operation')}`);
 	const alert = h('p', {class: 'alert', role: 'alert'});
+	const warned = found.filter((operation) => operation.warning), warning = h('div', {role: 'status'});
 	let done = 0, resolved = 0;
+
+	outcome.addEventListener('change', () => replace(warning, warned.length && OUTCOMES[outcome.value]?.[1].happened ?
+		h('p', {class: 'notice'}, `For ${formatted(warned.length)} of these: ${warned[0].warning} You can add it later on each operation’s page.`) : null));
 
 	async function submit(event) {
 		const decision = {...OUTCOMES[outcome.value][1], why: why.value.trim()};
@@ -56,7 +60,7 @@ function confirmation(found, close) {
 		found.length > PREVIEW ? h('p', {class: 'hint'}, `and ${formatted(found.length - PREVIEW)} more`) : null,
 		h('form', {class: 'answer-form', onsubmit: submit},
 			field('Outcome at the upstream', outcome, 'It must be true of every one. If an executed write is marked as not executed, a retry will duplicate it.'),
-			field('Evidence', why), alert,
+			warning, field('Evidence', why), alert,
 			h('div', {class: 'buttons'}, send, h('button', {type: 'button', class: 'plain', onclick: () => close('')}, 'Back'))));
 }
 

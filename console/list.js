@@ -2,7 +2,7 @@
 import {h, field, moment} from './dom.js';
 import {get, query} from './api.js';
 
-const REQUESTS_PER_PAGE = 200;
+const REQUESTS_PER_PAGE = 200, REQUEST_LIMIT = 200;
 const TIMES = [['from', 'From'], ['to', 'Until']];
 
 export const formatted = (n) => n.toLocaleString('en-US');
@@ -17,7 +17,7 @@ export async function fetchPage(path, name, values, limit, isRefresh = true) {
 	let next = values.cursor;
 
 	for (let i = 0; i < REQUESTS_PER_PAGE && items.length < limit && (i === 0 || next); i++) {
-		const page = await get(query(path, {...values, cursor: next, limit: limit - items.length}), isRefresh);
+		const page = await get(query(path, {...values, cursor: next, limit: Math.min(limit - items.length, REQUEST_LIMIT)}), isRefresh);
 		items.push(...page[name]);
 		({next} = page);
 	}

@@ -1,16 +1,14 @@
 /*
- * Operations: looking for them, and one of them with its whole life.
+ * The table of operations, and the page of one with its whole history.
  */
-import {h, replace, said, when, moment, state, stateName, badge, count, facts, fingerprint, emptyPlace, operationLink, field} from './dom.js';
+import {h, replace, said, when, moment, state, stateName, badge, count, facts, fingerprint, who, operationLink, field} from './dom.js';
 import {get, post, query} from './api.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {timeline, groupOf} from './charts.js';
-import {fetchPage, filterForm, pager, refresher, table} from './list.js';
+import {table} from './list.js';
+import {otherKeys, proofButton} from './proof.js';
 
-const PAGE = 50;
 const PERMANENT_MS = 900 * 365 * 86400 * 1000;
-const STATES = ['awaiting_approval', 'queued', 'running', 'unknown', 'completed', 'failed', 'cancelled'];
-const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['task', 'Task'], ['run', 'Agent run'], ['action', 'Action'], ['reference', 'Reference'], ['account', 'Account']];
 const HANDLINGS = {
 	forwarded: ['Forwarded to the upstream', 'ask'],
 	not_executed: ['Tried, not executed', 'warn'],
@@ -33,47 +31,24 @@ export function summaryFields(operation) {
 
 export function operationRows(list) {
 	return list.map((operation) => h('tr', null,
-		h('td', null, operationLink(operation.id)),
-		h('td', null, state(operation.state)),
+		h('td', null, operation.purged ? h('a', {class: 'id', href: query('#/audit', {operation: operation.id})}, operation.id) : operationLink(operation.id)),
+		h('td', null, operation.state ? state(operation.state) : null, operation.purged ? [' ', badge('purged', 'still')] : null),
 		h('td', {class: 'what'}, title(operation)),
-		h('td', {class: 'wide'}, h('code', {class: 'cut'}, said(operation.token))),
-		h('td', null, operation.attempt_count),
+		h('td', {class: 'wide'}, [operation.token, ...operation.otherKeys ?? []].map((key) => h('div', null, h('code', {class: 'cut'}, said(key))))),
+		h('td', null, operation.forwarded ?? '–'),
 		h('td', null, when(operation.updated))));
 }
 
 export function operationTable(list, label) {
-	return table(label, ['Operation', 'State', 'Request', 'Idempotency key', 'Attempts', 'Updated'], operationRows(list));
+	return table(label, ['Operation', 'State', 'Request', 'Idempotency key', 'Forwarded', 'Updated'], operationRows(list));
 }
-
-/* -- the list ------------------------------------------------------------------------ */
-
-export const operations = {
-	title: 'Operations',
-	show(root, context) {
-		const values = Object.fromEntries(context.search);
-		const alert = h('p', {class: 'alert', role: 'alert'});
-		const list = h('div'), pages = pager('#/operations', values);
-		const select = h('select', {name: 'state'}, h('option', {value: ''}, 'any'),
-			STATES.map((name) => h('option', {value: name, selected: values.state === name}, stateName(name))));
-		const refresh = refresher(alert, async (isRefresh) => {
-			const page = await fetchPage('/api/operations', 'operations', values, PAGE, isRefresh);
-			replace(list, page.items.length ? operationTable(page.items, 'Operations') :
-				emptyPlace('No results', page.next ? 'No matches on this page. Older operations may match.' : 'No operations match these filters.'));
-			pages.show(page.next);
-		});
-
-		replace(root, h('h1', null, 'Operations'), filterForm('#/operations', 'Operations', context, FILTERS, field('State', select)), alert, list, pages.element);
-		refresh(false);
-		return {refresh};
-	},
-};
 
 /* -- one ----------------------------------------------------------------------------- */
 
 function whoAsked(attempt) {
-	const who = attempt.agent || (attempt.by === 'caller' ? 'the client' : `the ${attempt.by}`);
+	const name = attempt.agent || (attempt.by === 'caller' ? 'the client' : `the ${attempt.by}`);
 
-	return [said(who), attempt.task ? [' (task ', said(attempt.task), attempt.step ? [', step ', said(attempt.step)] : null, ')'] : null];
+	return [said(name), attempt.task ? [' (task ', said(attempt.task), attempt.step ? [', step ', said(attempt.step)] : null, ')'] : null];
 }
 
 /* "Created once, replayed 3 times; last requested by …" */
@@ -83,7 +58,8 @@ export function sentence(operation) {
 	const asked = attempts.filter((attempt) => attempt.by === 'caller');
 	const last = asked[asked.length - 1];
 	const handled = (how) => attempts.filter((attempt) => attempt.handling === how).length;
-	const times = (many) => (operation.attempt_count > attempts.length ? 'at least ' : '') + (many === 1 ? 'once' : many === 2 ? 'twice' : `${many} times`);
+	const often = (many) => (many === 1 ? 'once' : many === 2 ? 'twice' : `${many} times`);
+	const times = (many) => (operation.attempt_count > attempts.length ? 'at least ' : '') + often(many);
 	const parts = [operation.state === 'completed' ? 'Created once' : `${stateName(operation.state)}`];
 
 	if (n('replayed'))
@@ -92,16 +68,22 @@ export function sentence(operation) {
 		parts.push(`reused by another idempotency key ${times(n('reused'))}`);
 	if (n('conflict'))
 		parts.push(`rejected ${times(n('conflict'))} because the payload differed`);
-	if (handled('forwarded'))
-		parts.push(`forwarded ${times(handled('forwarded'))}`);
+	if (operation.forwarded)
+		parts.push(`forwarded ${often(operation.forwarded)}`);
 	if (handled('blocked') > n('conflict'))
 		parts.push(`blocked ${times(handled('blocked') - n('conflict'))}`);
 	return h('p', {class: 'sentence'}, parts.join(', '), last ? ['; last requested by ', whoAsked(last), ' ', when(last.at)] : null, '.');
 }
 
+function eventName(attempt) {
+	if (attempt.by === 'operator')
+		return 'decision';
+	return attempt.by === 'reconciler' && attempt.outcome === 'created' && !attempt.handling ? 'found' : String(attempt.outcome).replace('_', ' ');
+}
+
 function attemptRow(attempt) {
 	return h('li', {class: 'event'}, h('span', {class: `event-dot ${groupOf(attempt.outcome).className} ${attempt.handling ?? ''}`, 'aria-hidden': 'true'}),
-		h('div', null, h('p', {class: 'event-head'}, h('b', null, String(attempt.outcome).replace('_', ' ')), ' – ', whoAsked(attempt),
+		h('div', null, h('p', {class: 'event-head'}, h('b', null, eventName(attempt)), ' – ', whoAsked(attempt),
 			attempt.handling ? [' ', badge(...HANDLINGS[attempt.handling])] : null,
 			attempt.delivered === false ? [' ', badge('response not delivered', 'warn')] : null),
 		attempt.note ? h('p', null, said(attempt.note)) : null,
@@ -133,8 +115,9 @@ function ruleFacts(rules) {
 
 export function allFacts(operation) {
 	return facts([
-		['Account', said(operation.account)],
+		['Account', who(operation.account)],
 		['Idempotency key', h('code', null, said(operation.token))],
+		['Other keys', operation.otherKeys?.length ? operation.otherKeys.map((key) => h('div', null, h('code', null, said(key)))) : null],
 		['Action', operation.action ? said(operation.action) : null],
 		['Request', h('code', null, said(`${operation.method} ${operation.path}`))],
 		['Upstream', operation.upstream ? said(operation.upstream) : null],
@@ -157,19 +140,20 @@ export function allFacts(operation) {
 	]);
 }
 
-function decisionForm(operation, verb, label, danger, done) {
+/* `reference` is an input for the upstream's reference, if the decision takes one. */
+function decisionForm(operation, verb, label, danger, done, reference) {
 	const why = h('input', {name: 'why', required: true, maxlength: 2000, autocomplete: 'off'});
 	const alert = h('p', {class: 'alert', role: 'alert'});
 
 	return h('form', {class: 'answer-form', onsubmit: async (event) => {
 		event.preventDefault();
 		try {
-			await post(`/api/operations/${encodeURIComponent(operation.id)}/${verb}`, {why: why.value.trim()});
+			await post(`/api/operations/${encodeURIComponent(operation.id)}/${verb}`, {why: why.value.trim(), reference: reference?.value.trim()});
 			done();
 		} catch (problem) {
 			alert.textContent = problem.message;
 		}
-	}}, field('Reason', why, danger), alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: 'danger'}, label)));
+	}}, reference ? field('Upstream resource ID', reference) : null, field('Reason', why, danger), alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: 'danger'}, label)));
 }
 
 function decisions(operation, context, done) {
@@ -183,6 +167,10 @@ function decisions(operation, context, done) {
 	if (operation.rules?.lock?.holds)
 		made.push(h('details', {class: 'fold'}, h('summary', null, 'Force-release lock…'),
 			decisionForm(operation, 'release', 'Release lock', 'Other operations can then change the resource while this write may still take effect. The release is audited.', done)));
+	if (operation.state === 'completed' && !operation.reference && !operation.response)
+		made.push(h('details', {class: 'fold', open: Boolean(operation.reference_warning)}, h('summary', null, 'Add reference…'),
+			decisionForm(operation, 'reference', 'Add reference', 'The change is audited and cannot be undone.', done,
+				h('input', {name: 'reference', required: true, autocomplete: 'off', spellcheck: 'false'}))));
 	return made.length ? h('div', {class: 'decisions'}, made) : null;
 }
 
@@ -192,6 +180,7 @@ export const operation = {
 		const alert = h('p', {class: 'alert', role: 'alert'});
 		const body = h('div');
 		const response = {};
+		const proof = context.may('audit') ? proofButton(() => [context.id]) : null;
 		let drawn = '';
 
 		replace(root, h('p', {class: 'crumb'}, h('a', {href: '#/operations'}, 'Operations')), alert, body);
@@ -204,10 +193,11 @@ export const operation = {
 				found.summary?.text ? h('p', {class: 'summary'}, title(found)) : null, summaryFields(found), sentence(found),
 				found.state === 'unknown' ? h('p', {class: 'notice'}, 'The outcome of this write is unknown. ', context.may('operate') ? h('a', {href: '#/unknown/' + found.id}, 'Record the outcome') : null) : null,
 				found.state === 'awaiting_approval' ? h('p', {class: 'notice'}, 'This operation needs approval. ', h('a', {href: '#/approvals/' + found.id}, 'Review the request')) : null,
+				found.state === 'completed' && found.reference_warning ? h('p', {class: 'notice'}, found.reference_warning) : null,
 				events.length ? h('section', {class: 'panel life', 'aria-label': 'Timeline'}, timeline(found, events)) : null,
 				requestPreview(found, context, 'h2'), storedResponse(found, context, response, 'h2'),
 				h('div', {class: 'columns'},
-					h('section', {'aria-labelledby': 'what-title'}, h('h2', {id: 'what-title'}, 'Details'), allFacts(found), decisions(found, context, () => refresh(false))),
+					h('section', {'aria-labelledby': 'what-title'}, h('h2', {id: 'what-title'}, 'Details'), allFacts(found), decisions(found, context, () => refresh(false)), proof),
 					h('section', {'aria-labelledby': 'life-title'}, h('h2', {id: 'life-title'}, 'Attempts and events'),
 						hidden > 0 ? h('p', {class: 'quiet'}, `${count(hidden, 'attempt')} between the first and the newest ${hidden === 1 ? 'is' : 'are'} no longer stored.`) : null,
 						h('ol', {class: 'events'}, events.map(attemptRow)))));
@@ -216,6 +206,7 @@ export const operation = {
 		async function refresh(isRefresh = true) {
 			try {
 				const found = await get('/api/operations/' + encodeURIComponent(context.id), isRefresh);
+				found.otherKeys = context.may('audit') ? await otherKeys(found, isRefresh).catch(() => []) : [];
 				const now = JSON.stringify(found);
 				if (now !== drawn && !(isRefresh && body.querySelector('form:focus-within')))
 					draw(found);

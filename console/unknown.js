@@ -52,7 +52,8 @@ function resolveForm(operation, happened, card) {
 	}},
 		h('p', null, happened ? 'Confirm that the upstream executed this write.' : 'Confirm that the upstream did not execute this write. If it did, a retry will duplicate it.'),
 		field('Evidence', why),
-		happened ? field('Upstream resource ID (optional)', reference) :
+		happened ? [field('Upstream resource ID (optional)', reference),
+			operation.reference_warning ? h('p', {class: 'notice'}, operation.reference_warning, ' You can add it later on the operation’s page.') : null] :
 			h('p', {class: 'check'}, retry, h('label', {for: retry.id}, 'Allow a retry with the same idempotency key')),
 		alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: happened ? 'primary' : 'danger'}, happened ? 'Mark as executed' : 'Mark as not executed'),
 			h('button', {type: 'button', class: 'plain', onclick: () => card.close()}, 'Back')));

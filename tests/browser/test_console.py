@@ -212,8 +212,8 @@ def test_operations_are_found(page, gate, upstream):
                          headers=[('Counterfoil-Task', 'nightly')]).outcome == 'replayed'
     page.use_link()
     page.open('operations')
-    page.write('input[name=token]', 'find-1')
-    page.press('Search')
+    page.write('input[type=search]', 'find-1')
+    page.press('Find')
     page.wait(lambda: len(page.all('tbody tr')) == 1, 'the one row')
     eventually(lambda: gate.operation(id, AGENT)['attempt_count'] == 3)
     # In one step: the list is drawn anew whenever something happens.

@@ -1,0 +1,108 @@
+"""The console's search box, its proof download, and adding a reference."""
+import pytest
+
+from harness.gate import Gate, command
+from harness.rules import eventually, money, needed, ruled, said, text
+from harness.upstream import drop
+
+ACTIONS = {
+    'payments.create': {
+        'route': 'POST /pay', 'summary': 'Pay {amount} for {invoice}', 'response': {'reference': '/id'},
+        'fields': {**money(), 'invoice': needed(), 'customer': text(searchable=True)},
+        'unique': {'by': ['invoice'], 'for': 'forever'}, 'opens_budget': {'id': '/id', 'amount': 'amount'}},
+    'refunds.create': {'route': 'POST /refund', 'fields': {**money(), 'payment': needed()},
+                       'budget': {'of': 'payment', 'amount': 'amount', 'if_unknown': 'refuse'}},
+    'pings.send': {'route': 'POST /ping', 'retention': '1s'},
+}
+
+
+@pytest.fixture
+def gate(upstream, tmp_path):
+    running = Gate(tmp_path / 'gate', None, ruled(upstream, ACTIONS, audit={'checkpoint_interval': '1s'})).start()
+    yield running
+    running.stop()
+
+
+def pay(gate, key, invoice, customer='cus_1'):
+    return gate.post('/pay', key, json={'amount': 4900, 'currency': 'EUR', 'invoice': invoice, 'customer': customer})
+
+
+def find(page, text, *expected):
+    page.open('overview')
+    page.wait_no_text('Filter')
+    page.open('operations')
+    page.write('input[type=search]', text + '\n')
+    page.wait(lambda: 'search=' in page.driver.current_url and
+              [link.text for link in page.all('tbody a.id')] == list(expected), f'the results for {text}')
+
+
+def test_one_box_finds_by_every_name_on_a_phone(page, gate, upstream, tmp_path):
+    upstream.plan('/pay', said({'id': 'ch_77'}, 201))
+    id = pay(gate, 'first-key', 'INV-77').operation
+    assert pay(gate, 'second-key', 'INV-77').outcome == 'reused'
+    other = pay(gate, 'third-key', 'INV-770', '<b>cus_2</b>').operation
+    eventually(lambda: gate.operator('/api/audit?token=third-key').json()['entries'] and
+               gate.operator('/api/audit?token=second-key').json()['entries'])
+    page.look(390, 844)
+    page.use_link()
+    for name in (id, 'ch_77', 'cus_1', 'second-key', 'INV-77'):
+        find(page, name, id)
+    page.wait(lambda: 'second-key' in page.wait_for('tbody').get_attribute('textContent'), 'the second key')
+    assert page.wait(lambda: page.wait_for('tbody tr').location['y'], 'the row') < 400
+    assert not page.is_wider_than_screen() and page.text_of('td[data-label=Forwarded]') == '1'
+    page.shot('search-phone')
+
+    page.driver.execute_cdp_cmd('Browser.setDownloadBehavior', {'behavior': 'allow', 'downloadPath': str(tmp_path)})
+    page.press('Download proof')
+    file = tmp_path / f'{id}-proof.json'
+    eventually(lambda: file.exists() and file.stat().st_size)
+    checked = command('audit', 'verify', '--proof', file, '--vkey', page.text_of('.proof code').split()[-1])
+    assert checked.returncode == 0 and all(word in checked.stdout for word in ('49.00 EUR', 'INV-77', 'reused'))
+
+    find(page, '<b>cus_2</b>', other)
+    find(page, 'payments', other, id)
+    page.wait_text('Nothing matches exactly')
+    find(page, 'nothing like it')
+    page.wait_text('No results')
+    page.look()
+    page.open(f'operations/{id}')
+    page.wait_text('second-key')
+    page.shot('operation-keys')
+
+
+def test_a_purged_operation_is_found_in_the_audit_log(page, gate):
+    id = gate.post('/ping', 'brief-key').operation
+    eventually(lambda: gate.operator(f'/api/operations/{id}').status == 404)
+    eventually(lambda: gate.operator(f'/api/audit?operation={id}&event=completed').json()['entries'])
+    page.use_link()
+    find(page, 'brief-key', id)
+    page.wait_text('purged')
+
+
+def test_resolving_warns_of_blocked_refunds_and_the_reference_can_follow(page, gate, upstream):
+    upstream.always('/pay', drop())
+    id = pay(gate, 'lost-key', 'INV-1').operation
+    refund = {'amount': 100, 'currency': 'EUR', 'payment': 'pay_1'}
+    page.use_link()
+    page.open('unknown')
+    page.press('Mark as executed…')
+    page.wait_text('refunds against it are refused')
+    page.press('Back')
+    page.press('Resolve all 1…')
+    page.wait_for('select[name=outcome]')
+    assert 'refunds against it' not in page.text
+    page.write('select[name=outcome]', 'Executed')
+    page.wait_text('For 1 of these')
+    page.write('.bulk textarea', 'settlement report')
+    page.shot('bulk-warning')
+    page.press('Resolve 1 operation')
+    page.wait_text('Resolved 1 operation')
+    assert gate.post('/refund', 'refund-key', json=refund).status == 422
+
+    page.open(f'operations/{id}')
+    page.wait_text('refunds against it are refused')
+    page.write('input[name=reference]', 'pay_1')
+    page.write('input[name=why]', 'bank statement')
+    page.press('Add reference')
+    page.wait_text('added the reference; bank statement')
+    assert gate.post('/refund', 'refund-key', json=refund).status == 201 and upstream.effects('/refund') == 1
