@@ -141,10 +141,11 @@ void call_finish(struct call *call, enum call_result result)
 	end_call(call, sending, reason);
 }
 
-void call_fail_to_connect(struct call *call, const struct channel_failure *failure)
+void call_fail_to_connect(struct call *call, const struct channel_failure *failure,
+			  const char *error)
 {
 	call->is_timed_out = failure->is_timed_out;
-	keep_error(call, CALL_BROKEN, failure->reason);
+	call->error = strdup(*error ? error : failure->reason);
 	end_call(call, SENDING_NEVER_LEFT, failure->reason);
 }
 
@@ -182,7 +183,13 @@ static void launch(struct call *call)
 		loop_soon(client->loop, &call->resume);
 }
 
-/* A queued call gets its full timeout: with only the remainder, its outcome could be unknown. */
+/* With only the remainder of its timeout, the call's outcome could be unknown. */
+void call_end_wait(struct call *call)
+{
+	if (call->account != FAIR_GATEWAY) /* resends are planned around one timeout */
+		call->queued_us = env_monotonic_us(call->client->loop->env) - call->began_us;
+}
+
 static void launch_waiting(struct client *client)
 {
 	struct fair_ticket *slot;
@@ -190,8 +197,7 @@ static void launch_waiting(struct client *client)
 	while ((slot = fair_next(&client->slots))) {
 		struct call *call = list_entry(slot, struct call, slot);
 
-		if (call->account != FAIR_GATEWAY) /* resends are planned around one timeout */
-			call->queued_us = env_monotonic_us(client->loop->env) - call->began_us;
+		call_end_wait(call);
 		loop_timer_cancel(&call->patience);
 		list_remove(&call->link);
 		launch(call);
@@ -242,6 +248,7 @@ void call_start(struct client *client, struct call *call)
 	loop_task_init(&call->resume, run_resume);
 	loop_timer_init(&call->patience, waited_too_long);
 	list_init(&call->link);
+	list_init(&call->pool_link);
 	if (client->has_given_up) {
 		call->is_ending = true;
 		fail_soon(call);
@@ -395,7 +402,7 @@ void client_release(struct client *client)
 		return;
 	client->is_closing = true;
 	loop_task_cancel(&client->fail);
-	pool_close_idle(client);
+	pool_close(client);
 	dialer_free(client->dialer);
 	uv_close((uv_handle_t *)&client->lifetime, free_client);
 }

@@ -61,7 +61,7 @@ struct call_transfer {
 	struct buf out;	   /* unsent: the head, or a piece of a streamed body */
 	struct str body;   /* unsent, after `out` */
 	int64_t to_stream; /* bytes still to ask the caller for; -1: until it says so */
-	bool has_send_failed;
+	bool is_prepared, has_send_failed;
 	bool authenticates_connection; /* with NTLM or Negotiate */
 
 	struct buf in; /* received but not consumed */
@@ -115,6 +115,7 @@ struct call {
 
 	/* the client's: sending */
 	struct pool_connection *connection; /* NULL: none yet, or none any more */
+	struct list pool_link;		    /* among those that have no open connection yet */
 	struct call_transfer transfer;
 	unsigned sends; /* 1 once a byte may have left */
 	char *error;	/* see call_error() */

@@ -73,6 +73,7 @@ static bool prepare_request(struct call *call)
 
 	buf_init(out, BUFFER_MAX);
 	buf_init(&transfer->in, BUFFER_MAX);
+	transfer->is_prepared = true;
 	transfer->reader.is_to_head = is_head;
 	call->answer.may_switch = call->upgrade.len > 0;
 	buf_append_str(out, call->method);
@@ -284,8 +285,7 @@ static void timed_out(struct loop_timer *timer)
 void call_set_timer(struct call *call)
 {
 	call->patience.expired = timed_out;
-	/* Connecting has its own limit, and while the response is paused the silence is ours. */
-	if (!call->has_total_timeout && (!call->connection->is_open || call->is_paused_in))
+	if (!call->has_total_timeout && call->is_paused_in) /* the silence is ours */
 		loop_timer_cancel(&call->patience);
 	else
 		loop_timer_start(call->client->loop, &call->patience, call_time_left_ms(call));
@@ -325,14 +325,15 @@ static void advance(struct call *call, bool is_readable)
 
 void call_run(struct call *call, bool is_readable)
 {
-	if (!call->connection) {
-		if (!prepare_request(call) || !pool_take(call)) {
+	if (!call->transfer.is_prepared) {
+		if (!prepare_request(call)) {
 			call_finish(call, CALL_NO_MEMORY);
 			return;
 		}
 		call_set_timer(call);
+		pool_take(call);
 	}
-	if (!call->connection->is_open)
+	if (!call->connection || !call->connection->is_open)
 		return;
 	if (call->sends || permit_is_valid(call->permit))
 		advance(call, is_readable);

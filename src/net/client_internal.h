@@ -18,10 +18,10 @@ enum {
 };
 
 struct pool_connection {
-	struct list link; /* in client.idle while it has no call */
+	struct list link; /* in client.opening or client.idle */
 	struct client *client;
 	struct channel *channel;
-	struct call *call;
+	struct call *call; /* NULL: idle, or opening for a call that has got another since */
 	bool is_open;
 	int64_t last_used_ms;  /* when it last received something; monotonic */
 	uint64_t reserved_for; /* the client connection in whose handshake it is; or 0 */
@@ -44,8 +44,11 @@ struct client {
 	bool is_released, is_closing;
 
 	/* client_pool.c */
-	size_t connection_count;
-	struct list idle; /* connections, oldest first */
+	size_t connection_count, opening_count;
+	struct list unconnected; /* calls, oldest first */
+	struct loop_task assign; /* finds connections for them */
+	struct list opening;	 /* connections */
+	struct list idle;	 /* connections, oldest first */
 	struct loop_timer expiry;
 };
 
@@ -63,11 +66,12 @@ enum call_result {
 };
 
 void pool_init(struct client *client);
-/* Give the call an idle connection, or start a new one. False: out of memory. */
-bool pool_take(struct call *call);
+/* Give the call an idle connection, or call_run() it later when it has one. */
+void pool_take(struct call *call);
 /* Keep or close the call's connection, if it has one. */
 void pool_give_back(struct call *call, bool is_reusable);
-void pool_close_idle(struct client *client);
+/* Close all connections. The client has no calls. */
+void pool_close(struct client *client);
 
 /* Start or resume a launched call. Runs events. */
 void call_run(struct call *call, bool is_readable);
@@ -77,7 +81,10 @@ void call_drop_transfer(struct call *call);
 
 /* End a launched call and run its `done` event. */
 void call_finish(struct call *call, enum call_result result);
-void call_fail_to_connect(struct call *call, const struct channel_failure *failure);
+void call_fail_to_connect(struct call *call, const struct channel_failure *failure,
+			  const char *error);
+/* The call has waited for its turn until now, which does not count against its timeout. */
+void call_end_wait(struct call *call);
 /* What is left of a total timeout, or the longest silence allowed. At least 1. */
 int64_t call_time_left_ms(const struct call *call);
 /* What goes before the call's target. */

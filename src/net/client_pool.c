@@ -6,6 +6,10 @@
  * wire remains unknown: it looks the same as an upstream that read the request and died. The idle
  * timeout keeps that case rare.
  *
+ * A call that finds no idle connection starts one, but takes whichever is free first. Only
+ * OPENING_MAX are opened at a time: a thousand TLS handshakes at once would all finish late, and
+ * could all exceed the connect timeout.
+ *
  * NTLM and Negotiate authenticate a connection, not a request (RFC 4559 § 6). A connection that
  * carried either is kept only in the middle of the handshake, and only for the same client
  * connection's next handshake message. Once it may be authenticated it is closed, even for that
@@ -17,28 +21,95 @@
 
 #include <stdlib.h>
 
+enum { OPENING_MAX = 64 };
+
 static struct pool_connection *connection_at(struct list *link)
 {
 	return list_entry(link, struct pool_connection, link);
 }
 
+static struct call *call_at(struct list *link)
+{
+	return list_entry(link, struct call, pool_link);
+}
+
+static void assign_soon(struct client *client)
+{
+	if (!list_is_empty(&client->unconnected))
+		loop_soon(client->loop, &client->assign);
+}
+
 static void close_connection(struct pool_connection *connection)
 {
-	connection->client->connection_count--;
+	struct client *client = connection->client;
+
+	client->connection_count--;
+	client->opening_count -= !connection->is_open;
 	list_remove(&connection->link);
 	channel_close(connection->channel);
 	free(connection);
+	assign_soon(client);
+}
+
+static void make_idle(struct pool_connection *connection)
+{
+	struct client *client = connection->client;
+
+	list_append(&client->idle, &connection->link);
+	channel_watch(connection->channel, true, false);
+	if (list_is_empty(&client->expiry.link))
+		loop_timer_start(client->loop, &client->expiry, client->settings.idle_timeout_ms);
+	assign_soon(client);
+}
+
+/* NULL: every waiting call has a connection attempt of its own. */
+static struct call *next_to_connect(struct client *client)
+{
+	struct list *link, *after;
+
+	list_for_each (link, after, &client->unconnected) {
+		if (!call_at(link)->connection)
+			return call_at(link);
+	}
+	return NULL;
+}
+
+/* If the upstream is unreachable, the calls behind need not wait for a timeout each. */
+static void fail_to_open(struct pool_connection *connection, const struct channel_failure *failure)
+{
+	struct client *client = connection->client;
+	bool is_unreachable =
+		failure->is_timed_out && client->connection_count == client->opening_count;
+	struct call *call;
+
+	if (connection->call)
+		call_fail_to_connect(connection->call, failure, channel_error(connection->channel));
+	else
+		close_connection(connection);
+	while (is_unreachable && (call = next_to_connect(client)))
+		call_fail_to_connect(call, failure, "");
 }
 
 static void on_opened(void *owner, const struct channel_failure *failure)
 {
 	struct pool_connection *connection = owner;
+	struct client *client = connection->client;
 
-	connection->is_open = !failure;
-	if (failure)
-		call_fail_to_connect(connection->call, failure);
-	else
-		call_run(connection->call, false);
+	if (failure) {
+		fail_to_open(connection, failure);
+		return;
+	}
+	client->opening_count--;
+	list_remove(&connection->link);
+	connection->is_open = true;
+	connection->last_used_ms = env_monotonic_ms(client->loop->env);
+	if (!connection->call) {
+		make_idle(connection);
+		return;
+	}
+	list_remove(&connection->call->pool_link);
+	assign_soon(client);
+	call_run(connection->call, false);
 }
 
 /* An idle HTTP/1.1 connection has nothing to read: any input is a close, an alert or a 408. */
@@ -54,25 +125,36 @@ static void on_ready(void *owner, bool is_readable)
 		close_connection(connection);
 }
 
-static struct pool_connection *open_connection(struct client *client)
+/* Connections that are reserved for other clients give way. */
+static bool make_room(struct client *client)
 {
-	static const struct channel_events events = {.opened = on_opened, .ready = on_ready};
-	struct pool_connection *connection = calloc(1, sizeof(*connection));
-
-	/* Connections that are reserved for others count against the limit too. */
+	if (client->opening_count >= OPENING_MAX)
+		return false;
 	if (client->connection_count >= client->settings.max_connections &&
 	    !list_is_empty(&client->idle))
 		close_connection(connection_at(client->idle.next));
+	return client->connection_count < client->settings.max_connections;
+}
+
+static void open_connection(struct call *call)
+{
+	static const struct channel_events events = {.opened = on_opened, .ready = on_ready};
+	struct pool_connection *connection = calloc(1, sizeof(*connection));
+	struct client *client = call->client;
+
 	if (connection)
 		connection->channel = channel_open(client->dialer, &events, connection);
 	if (!connection || !connection->channel) {
 		free(connection);
-		return NULL;
+		call_finish(call, CALL_NO_MEMORY);
+		return;
 	}
 	connection->client = client;
-	list_init(&connection->link);
+	connection->call = call;
+	call->connection = connection;
+	list_append(&client->opening, &connection->link);
 	client->connection_count++;
-	return connection;
+	client->opening_count++;
 }
 
 static int64_t idle_time_left_ms(const struct pool_connection *connection)
@@ -101,22 +183,57 @@ static struct pool_connection *find_idle(struct client *client, uint64_t reserve
 	return NULL;
 }
 
-bool pool_take(struct call *call)
+static void attach(struct call *call, struct pool_connection *connection)
 {
-	struct pool_connection *connection = NULL;
-
-	if (call->transfer.authenticates_connection && call->client_connection)
-		connection = find_idle(call->client, call->client_connection);
-	if (!connection)
-		connection = find_idle(call->client, 0);
-	if (!connection)
-		connection = open_connection(call->client);
-	if (!connection)
-		return false;
+	if (call->connection)
+		call->connection->call = NULL;
+	list_remove(&call->pool_link);
 	list_remove(&connection->link);
 	connection->call = call;
 	call->connection = connection;
-	return true;
+}
+
+static void end_wait(struct call *call)
+{
+	if (call->connection) /* connecting counts against the timeout */
+		return;
+	call_end_wait(call);
+	call_set_timer(call);
+}
+
+static void assign_connections(struct loop_task *task)
+{
+	struct client *client = list_entry(task, struct client, assign);
+	struct pool_connection *connection;
+	struct call *call;
+
+	while (!list_is_empty(&client->unconnected) && (connection = find_idle(client, 0))) {
+		call = call_at(client->unconnected.next);
+		end_wait(call);
+		attach(call, connection);
+		call_run(call, false);
+	}
+	while ((call = next_to_connect(client)) && make_room(client)) {
+		end_wait(call);
+		open_connection(call);
+	}
+}
+
+void pool_take(struct call *call)
+{
+	struct client *client = call->client;
+	struct pool_connection *connection = NULL;
+
+	if (call->transfer.authenticates_connection && call->client_connection)
+		connection = find_idle(client, call->client_connection);
+	if (!connection && list_is_empty(&client->unconnected))
+		connection = find_idle(client, 0);
+	if (connection) {
+		attach(call, connection);
+		return;
+	}
+	list_append(&client->unconnected, &call->pool_link);
+	assign_soon(client);
 }
 
 static bool is_in_handshake(const struct call *call)
@@ -128,9 +245,9 @@ static bool is_in_handshake(const struct call *call)
 void pool_give_back(struct call *call, bool is_reusable)
 {
 	struct pool_connection *connection = call->connection;
-	struct client *client = call->client;
 	bool is_private = call->transfer.authenticates_connection;
 
+	list_remove(&call->pool_link);
 	if (!connection)
 		return;
 	call->connection = NULL;
@@ -140,10 +257,7 @@ void pool_give_back(struct call *call, bool is_reusable)
 		return;
 	}
 	connection->reserved_for = is_private ? call->client_connection : 0;
-	list_append(&client->idle, &connection->link);
-	channel_watch(connection->channel, true, false);
-	if (list_is_empty(&client->expiry.link))
-		loop_timer_start(client->loop, &client->expiry, client->settings.idle_timeout_ms);
+	make_idle(connection);
 }
 
 static void close_expired(struct loop_timer *timer)
@@ -164,12 +278,18 @@ static void close_expired(struct loop_timer *timer)
 
 void pool_init(struct client *client)
 {
+	list_init(&client->unconnected);
+	list_init(&client->opening);
 	list_init(&client->idle);
+	loop_task_init(&client->assign, assign_connections);
 	loop_timer_init(&client->expiry, close_expired);
 }
 
-void pool_close_idle(struct client *client)
+void pool_close(struct client *client)
 {
+	loop_task_cancel(&client->assign);
+	while (!list_is_empty(&client->opening))
+		close_connection(connection_at(client->opening.next));
 	loop_timer_cancel(&client->expiry);
 	while (!list_is_empty(&client->idle))
 		close_connection(connection_at(client->idle.next));

@@ -152,11 +152,21 @@ static int keep_session(SSL *ssl, SSL_SESSION *session)
 {
 	struct dialer *dialer = ((struct channel *)SSL_get_app_data(ssl))->dialer;
 
-	if (SSL_get_SSL_CTX(ssl) != dialer->context)
-		return 0;
-	SSL_SESSION_free(dialer->session);
-	dialer->session = session;
-	return 1;
+	if (SSL_get_SSL_CTX(ssl) == dialer->context) {
+		SSL_SESSION_free(dialer->session);
+		dialer->session = SSL_SESSION_dup(session);
+	}
+	return 0;
+}
+
+/* Each connection has its own copy, because OpenSSL invalidates a session once it is used. */
+static bool offer_session(SSL *ssl, const SSL_SESSION *session)
+{
+	SSL_SESSION *copy = session ? SSL_SESSION_dup(session) : NULL;
+	bool is_set = !copy || SSL_set_session(ssl, copy);
+
+	SSL_SESSION_free(copy);
+	return is_set;
 }
 
 static int refuse_passphrase(char *out, int size, int is_for_writing, void *owner)
@@ -261,7 +271,7 @@ const char *client_tls_start(struct channel *channel)
 	}
 	if (!SSL_set_app_data(channel->ssl, channel) ||
 	    (!is_address(dialer->host) && !SSL_set_tlsext_host_name(channel->ssl, dialer->host)) ||
-	    (dialer->session && !SSL_set_session(channel->ssl, dialer->session))) {
+	    !offer_session(channel->ssl, dialer->session)) {
 		note_error(channel, "TLS handshake");
 		return why_handshake_failed;
 	}

@@ -402,6 +402,48 @@ static void calls_over_the_limit_wait_their_turn(void **state)
 	peer_fini(&second);
 }
 
+static void do_nothing(struct loop_timer *timer)
+{
+}
+
+/* The upstream never answers the TLS handshake. */
+static void few_connections_are_opened_at_once_and_a_timeout_ends_all_waits(void **state)
+{
+	enum { CALLS = 100, AT_ONCE = 64 };
+	struct world *world = *state;
+	struct trial *trials = calloc(CALLS, sizeof(*trials));
+	struct peer peers[AT_ONCE];
+	struct loop_timer wake;
+	char url[80];
+
+	snprintf(url, sizeof(url), "https%s", world->url + strlen("http"));
+	world->settings.url = url;
+	world->settings.verify = false;
+	world->settings.connect_timeout_ms = 20000;
+	world->settings.max_connections = 2 * CALLS;
+	settle_anew(world);
+	assert_int_equal(listen(world->listener, CALLS), 0);
+	for (int i = 0; i < CALLS; i++) {
+		trial_init(&trials[i], world, "POST", "/");
+		start(&trials[i]);
+	}
+	for (int i = 0; i < AT_ONCE; i++)
+		turn_until(&world->loop, peer_accept(&peers[i], world->listener));
+	turn_times(&world->loop, 50);
+	assert_int_equal(accept(world->listener, NULL, NULL), -1);
+	loop_timer_init(&wake, do_nothing);
+	loop_timer_start(&world->loop, &wake, 1); /* libuv sleeps by the real clock */
+	twin_pass(&world->twin, 20000);
+	for (int i = 0; i < CALLS; i++) {
+		ends(&trials[i], SENDING_NEVER_LEFT);
+		assert_string_equal(trials[i].reason, "timed out connecting to the upstream");
+		trial_fini(&trials[i]);
+	}
+	for (int i = 0; i < AT_ONCE; i++)
+		peer_fini(&peers[i]);
+	free(trials);
+}
+
 static void once_it_has_given_up_nothing_leaves(void **state)
 {
 	struct world *world = *state;
@@ -522,6 +564,7 @@ int main(void)
 		TEST(a_cancelled_call_tells_whether_it_had_left),
 		TEST(a_client_that_is_released_finishes_its_calls),
 		TEST(calls_over_the_limit_wait_their_turn),
+		TEST(few_connections_are_opened_at_once_and_a_timeout_ends_all_waits),
 		TEST(once_it_has_given_up_nothing_leaves),
 		TEST(a_held_call_is_sent_once_it_is_released),
 		TEST(a_held_call_that_is_not_sent_never_left),
