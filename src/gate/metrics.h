@@ -18,7 +18,7 @@ struct histogram {
 	_Atomic uint64_t count;
 };
 
-enum { METRICS_PROBLEMS = 64, METRICS_CLASSES = 6, METRICS_VERDICTS = 3 };
+enum { METRICS_PROBLEMS = 80, METRICS_CLASSES = 6, METRICS_VERDICTS = 3 };
 
 enum { METRICS_REPEAT_RESULTS = 4 };
 
@@ -37,9 +37,9 @@ struct metrics {
 	_Atomic uint64_t notices_taken;		     /* told of a question, with a 2xx */
 	_Atomic uint64_t notices_not_taken;	     /* tries that ended otherwise */
 	_Atomic uint64_t notices_given_up;	     /* too old to be told any more */
-	_Atomic uint64_t repeats[2][METRICS_REPEAT_RESULTS]; /* [is observed][keyless_result] */
-	struct histogram upstream;			     /* protected calls */
-	struct histogram request;			     /* protected requests as a whole */
+	_Atomic uint64_t repeats[2 * METRICS_REPEAT_RESULTS]; /* by result: stopped, observed */
+	struct histogram upstream;			      /* protected calls */
+	struct histogram request;			      /* protected requests as a whole */
 
 	/* as the store said at the last look */
 	_Atomic uint64_t oldest_asked_ms; /* when the question that waits longest was; 0: none */

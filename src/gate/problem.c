@@ -192,6 +192,10 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_NOT_RESOLVABLE] = {"not-resolvable", 409, "Operation cannot be resolved",
 				    ADVICE_STOP, 0,
 				    "Only an operation with an unknown outcome can be resolved."},
+	[PROBLEM_NOT_REPEATABLE] =
+		{"not-repeatable", 409, "A repeat cannot be permitted", ADVICE_STOP, 0,
+		 "A repeat can be permitted only for an operation that has a generated idempotency "
+		 "key and no business key, and that is no longer in progress."},
 	[PROBLEM_NOT_RELEASABLE] = {"not-releasable", 409, "No lock to release", ADVICE_STOP, 0,
 				    "The operation does not hold a lock."},
 	[PROBLEM_AUDIT_EPOCH] =
@@ -266,10 +270,11 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "Where a tunnel would bypass a rule, its path must be listed in `websockets`. The "
 		 "request was not sent."},
 	[PROBLEM_POSSIBLE_REPEAT] =
-		{"possible-repeat", 409, "An identical tool call was already made", ADVICE_STOP, 0,
-		 "MCP only. The call has no idempotency key and may be a retry, so it was not "
+		{"possible-repeat", 409, "An identical request was already made", ADVICE_STOP, 0,
+		 "The request or tool call has no idempotency key and may be a retry, so it was "
+		 "not "
 		 "sent. The response quotes the earlier result, unless that came from another "
-		 "directory or environment, and says how to confirm the repeat."},
+		 "directory or environment, and says how to repeat it on purpose."},
 };
 
 const struct problem_kind *problem_kind(enum problem problem)
@@ -385,6 +390,17 @@ static void write_faults(struct json_writer *json, const struct command_faults *
 	}
 }
 
+static void write_earlier(struct json_writer *json, const struct problem_facts *facts)
+{
+	json_name(json, "earlier_response");
+	json_open_object(json);
+	json_name(json, "status");
+	json_integer(json, facts->earlier_status);
+	if (facts->earlier_body.len)
+		json_pair(json, "body", facts->earlier_body);
+	json_close_object(json);
+}
+
 static void write_retry(struct json_writer *json, const struct problem_facts *facts)
 {
 	json_name(json, "retry");
@@ -459,6 +475,8 @@ void problem_write_fields(struct json_writer *json, const struct problem_facts *
 		write_rule(json, facts);
 	if (facts->id)
 		write_operation(json, "operation", facts->id, facts->state);
+	if (facts->earlier_status)
+		write_earlier(json, facts);
 	write_retry(json, facts);
 	write_sdk_fields(json, facts);
 }

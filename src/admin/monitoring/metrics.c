@@ -10,6 +10,7 @@
 #include "audit/verify/verification.h"
 #include "core/rules/inquiry.h"
 #include "gate/background/background.h"
+#include "gate/http/keyless.h"
 #include "gate/peers/peers.h"
 
 #include <stddef.h>
@@ -86,6 +87,24 @@ static void write_problems(const struct gate *gate, struct buf *out)
 			count += SUM_OF(gate, problems, PROBLEM_OUTCOME_UNKNOWN_NOW);
 		write_labelled(out, "problems_total", "problem",
 			       problem_kind((enum problem)i)->slug, count);
+	}
+}
+
+static void write_repeats(const struct gate *gate, struct buf *out)
+{
+	static const char *const names[] = {"repeats_stopped_total", "repeats_observed_total"};
+	static const char *const helps[] = {
+		"HTTP writes without a key that matched an earlier one and were not sent, by "
+		"result.",
+		"HTTP writes that were sent only because without_token is observe, by the result "
+		"they would have had."};
+
+	for (int i = 0; i < 2; i++) {
+		describe(out, names[i], "counter", helps[i]);
+		for (int result = 0; result < METRICS_REPEAT_RESULTS; result++)
+			write_labelled(out, names[i], "result",
+				       keyless_result_name((enum keyless_result)result),
+				       SUM_OF(gate, repeats, i * METRICS_REPEAT_RESULTS + result));
 	}
 }
 
@@ -383,6 +402,7 @@ void admin_metrics(const struct admin *admin, struct buf *out)
 	gate_store_stats(gate, &stats);
 	write_requests(gate, out);
 	write_problems(gate, out);
+	write_repeats(gate, out);
 	write_passed(gate, out);
 	write_background(gate, out);
 	write_approvals(gate, &stats, out);

@@ -9,6 +9,7 @@
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/request.h"
+#include "gate/http/keyless.h"
 #include "gate/http/request_line.h"
 #include "gate/http/sdk.h"
 #include "gate/http/sigv4.h"
@@ -100,6 +101,7 @@ static void identify(struct request *request, struct exchange *exchange)
 		caller->credential_lines = carriers_renewal(settings, upstream, exchange);
 	if (!policy_token_in_body(&request->policy))
 		request->input.token_problem = read_token(request, &exchange->request);
+	keyless_begin(request);
 }
 
 /* What the flow asks of the exchange. */
@@ -114,6 +116,7 @@ static void write_lines(const struct request *request, struct buf *out)
 	headers_to_upstream(request->owner, request->generation->settings,
 			    policy_upstream(&request->policy), request->input.request_id, true,
 			    out);
+	keyless_write_lines(request, out);
 }
 
 static void start_check(const struct request *request, struct credential_check *check)
@@ -139,6 +142,8 @@ static void release(struct request *request)
 }
 
 static const struct face http_face = {
+	.before_step = keyless_before_step,
+	.before_claim = keyless_before_claim,
 	.collect = collect,
 	.write_lines = write_lines,
 	.check = start_check,

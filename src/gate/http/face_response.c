@@ -4,6 +4,7 @@
 #include "gate/flow/request.h"
 #include "gate/headers.h"
 #include "gate/http/face.h"
+#include "gate/http/keyless.h"
 #include "gate/http/links.h"
 #include "gate/http/sdk.h"
 #include "gate/http/stripe_error.h"
@@ -69,7 +70,8 @@ static void answer_problem(struct request *request)
 		request->result.problem.id = &request->result.id;
 		request->result.problem.state = request->result.state;
 	}
-	if (request->result.problem.problem == PROBLEM_RESPONSE_NOT_RETAINED)
+	if (request->result.problem.problem == PROBLEM_RESPONSE_NOT_RETAINED ||
+	    request->result.problem.problem == PROBLEM_POSSIBLE_REPEAT)
 		kept_location(request, &lines);
 	request->result.problem.client_mode =
 		request->input.is_transparent ? CLIENT_MODE_TRANSPARENT : CLIENT_MODE_NATIVE;
@@ -147,6 +149,7 @@ static void replace_failed_redirect(struct request *request)
 void http_face_answer(struct request *request)
 {
 	replace_failed_redirect(request);
+	keyless_explain(request);
 	if (request->result.problem.problem)
 		answer_problem(request);
 	else

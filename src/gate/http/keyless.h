@@ -6,7 +6,7 @@
 #define GATE_HTTP_KEYLESS_H
 
 #include "gate/flow/face.h"
-#include "gate/metrics.h"
+#include "gate/gate.h"
 #include "gate/policy.h"
 
 #define KEYLESS_KEY_PREFIX "generated-"
@@ -45,5 +45,48 @@ struct keyless_options {
 			  const struct keyless_repeat *repeat);
 	void *owner;
 };
+
+/* keyless_route.c */
+
+/* The setting in force. WITHOUT_TOKEN_AUTO: tokens.required decides. */
+enum without_token keyless_mode(const struct policy *policy, const struct keyless_options *options);
+
+/* The same outside `counterfoil run`. Always AUTO for tools and inbound webhooks. */
+enum without_token keyless_mode_of(const struct settings *settings, const struct action *action);
+
+static inline bool keyless_generates(enum without_token mode)
+{
+	return mode == WITHOUT_TOKEN_GENERATE || mode == WITHOUT_TOKEN_OBSERVE;
+}
+
+/* Could a write under this policy come between a keyless write and its retry? */
+bool keyless_counts_writes(const struct policy *policy, const struct exchange *exchange);
+
+/*
+ * Starts a request that has no idempotency key header, if without_token affects it. False: route
+ * it as usual. `route` is called again once a part of the body is known.
+ */
+bool keyless_route(struct worker *worker, struct exchange *exchange, const struct action *action,
+		   enum access access, void (*route)(struct worker *, struct exchange *));
+
+/* keyless.c: the hooks of the HTTP face. */
+
+/* After the key header was read. Generates a key if the request needs one. */
+void keyless_begin(struct request *request);
+void keyless_before_step(struct request *request);
+void keyless_before_claim(struct request *request);
+void keyless_write_lines(const struct request *request, struct buf *out);
+
+/* A write passes through without a claim. */
+void keyless_count_write(struct worker *worker, const struct policy *policy,
+			 const struct exchange *exchange, struct str account);
+
+/* keyless_report.c */
+
+/* Before a keyless request is answered: explains its problem to a client that has no key. */
+void keyless_explain(struct request *request);
+
+/* Once it is answered: logs and counts it, if it was or would have been stopped. */
+void keyless_report(const struct request *request);
 
 #endif

@@ -1,6 +1,9 @@
 sources += files(
   'face.c',
   'face_response.c',
+  'keyless.c',
+  'keyless_report.c',
+  'keyless_route.c',
   'links.c',
   'pass.c',
   'problem_format.c',

@@ -15,6 +15,7 @@
 #include "gate/caller/caller.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/credential/credential.h"
+#include "gate/http/keyless.h"
 #include "gate/http/links.h"
 #include "gate/http/request_line.h"
 #include "gate/http/sigv4.h"
@@ -44,6 +45,7 @@ struct pass {
 	struct credential_use credential;
 	struct buf call_headers;
 	struct buf upload;
+	struct str peeked; /* the part of a streamed body that goes before `upload` */
 	bool is_upload_over, is_upload_broken, is_full, is_call_open, is_finished;
 	enum delivery delivery;
 	struct caller caller;
@@ -281,6 +283,12 @@ static ssize_t call_body(struct call *call, char *out, size_t max)
 
 	if (pass->is_upload_broken)
 		return CALL_BODY_BROKEN;
+	if (pass->peeked.len) {
+		len = pass->peeked.len < max ? pass->peeked.len : max;
+		memcpy(out, pass->peeked.at, len);
+		pass->peeked = str_from_index(pass->peeked, len);
+		return (ssize_t)len;
+	}
 	if (!len)
 		return pass->is_upload_over ? CALL_BODY_END : 0;
 	memcpy(out, pass->upload.at, len);
@@ -440,6 +448,8 @@ static bool is_let_in(struct pass *pass, const struct action *action)
 		caller.action_count = 0;
 	if (problem == PROBLEM_NONE)
 		problem = caller_permit(&caller, action ? action->name : STR(""), &refusal);
+	if (problem == PROBLEM_NONE && pass->access == ACCESS_WRITE)
+		keyless_count_write(pass->worker, &pass->policy, pass->exchange, caller.account);
 	if (problem == PROBLEM_NONE)
 		return reserve_memory(pass, caller.account);
 	send_problem(pass, refusal, STR(""));
@@ -473,6 +483,10 @@ static void start_call(struct pass *pass)
 		.timeout_ms = pass->policy.timeout_ms,
 		.upgrade = pass->wants_tunnel ? STR("websocket") : STR(""),
 	};
+	if (pass->call.is_streamed) {
+		pass->peeked = exchange->body_text;
+		pass->call.body = STR("");
+	}
 	pass->is_call_open = true;
 	credential_start(&pass->credential, pass->generation, pass->policy.upstream, &pass->call,
 			 &pass->call_headers);
@@ -515,6 +529,17 @@ void pass_collect(struct worker *worker, struct exchange *exchange, const struct
 		return;
 	pass->route = route;
 	exchange_collect(exchange, pass->policy.max_body);
+}
+
+void pass_peek(struct worker *worker, struct exchange *exchange,
+	       void (*route)(struct worker *worker, struct exchange *exchange))
+{
+	struct pass *pass = admit(worker, exchange, NULL, ACCESS_NEEDS_BODY);
+
+	if (!pass)
+		return;
+	pass->route = route;
+	exchange_peek(exchange, pass->policy.max_body);
 }
 
 void pass_begin(struct worker *worker, struct exchange *exchange, const struct action *action,

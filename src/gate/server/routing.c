@@ -6,6 +6,7 @@
 #include "gate/caller/caller_jwt.h"
 #include "gate/headers.h"
 #include "gate/http/face.h"
+#include "gate/http/keyless.h"
 #include "gate/http/pass.h"
 #include "gate/http/status.h"
 #include "gate/http/tunnel.h"
@@ -51,6 +52,9 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		status_refuse(worker, exchange, problem);
 	else if (access == ACCESS_NEEDS_BODY)
 		pass_collect(worker, exchange, action, serve);
+	else if (!has_token(settings, request) &&
+		 keyless_route(worker, exchange, action, access, serve))
+		return;
 	else if (is_protected(settings, request, action, access))
 		http_face_begin(worker, exchange, action);
 	else

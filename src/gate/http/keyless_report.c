@@ -1,0 +1,267 @@
+/*
+ * What clients and operators are told about repeat detection.
+ *
+ * The reader of an error is often a model that sees only its message. So each message says whether
+ * the request was sent, what became of the earlier one, and how to repeat it on purpose.
+ */
+#include "gate/http/keyless.h"
+
+#include "core/fingerprint/coding.h"
+#include "gate/caller/account.h"
+#include "gate/flow/request.h"
+
+enum { QUOTE_MAX = 400, EARLIER_BODY_MAX = 16 * 1024, TEXT_MAX = 2048 };
+
+static struct str cut_utf8(struct str text, size_t max)
+{
+	if (text.len <= max)
+		return text;
+	while (max && (text.at[max] & 0xc0) == 0x80)
+		max--;
+	return str_cut(text, max);
+}
+
+/* The start of a stored body, without its content encoding; empty unless it is text. */
+static struct str readable_body(struct request *request, const struct store_answer *answer)
+{
+	struct fingerprint_error unused;
+	struct str body, text = STR("");
+	struct buf room = {0};
+
+	if (answer->is_kept &&
+	    coding_decode(http_line_value(answer->headers, STR("Content-Encoding")), answer->body,
+			  request->policy.max_response, &room, &body, &unused) == 0 &&
+	    json_is_utf8(cut_utf8(body, EARLIER_BODY_MAX)) && str_find(body, '\0') == body.len)
+		text = arena_str(request->mem, cut_utf8(body, EARLIER_BODY_MAX));
+	buf_fini(&room);
+	return text.at ? text : STR("");
+}
+
+static void quote_earlier(struct request *request, struct buf *out)
+{
+	const struct store_answer *answer = &request->command.operation.answer;
+	struct problem_facts *problem = &request->result.problem;
+	struct str quoted;
+
+	if (request->command.kind != STORE_CLAIM || !answer->status)
+		return;
+	problem->earlier_status = answer->status;
+	problem->earlier_body = readable_body(request, answer);
+	quoted = cut_utf8(str_trim(problem->earlier_body), QUOTE_MAX);
+	buf_printf(out, " The earlier response had status %d", answer->status);
+	if (quoted.len)
+		buf_printf(out, ": %.*s%s", STR_ARG(quoted),
+			   quoted.len < str_trim(problem->earlier_body).len ? "..." : "");
+	else
+		buf_append_byte(out, '.');
+}
+
+static void advise_key(const struct request *request, struct buf *out)
+{
+	const struct policy *policy = &request->policy;
+
+	buf_printf(out, " Only if you intend a second write, send the request with ");
+	if (policy_token_in_body(policy))
+		buf_printf(out, "a new idempotency key in the body at %.*s",
+			   STR_ARG(policy->action->token_pointer));
+	else
+		buf_printf(out, "a new, unique %.*s header",
+			   STR_ARG(policy->settings->tokens.header));
+}
+
+static void advise_repeat(const struct request *request, const char *id, struct buf *out)
+{
+	if (request->rules.has_unique)
+		return; /* neither way gets past a business key */
+	advise_key(request, out);
+	if (request->result.state == STATE_UNKNOWN || operation_is_terminal(request->result.state))
+		buf_printf(out, ", or run `counterfoil op repeat %s` and send it again", id);
+	buf_append_byte(out, '.');
+}
+
+static const char *hold_reason(unsigned facts)
+{
+	if (facts & REPEAT_DELIVERED)
+		return facts & (REPEAT_PARALLEL | REPEAT_JOINED)
+			       ? "It ran at the same time, and its own client got the response."
+			       : "Its response was delivered.";
+	if (facts & REPEAT_FOLLOWED)
+		return "Its client left before the response, and another write followed, so its "
+		       "result may be out of date.";
+	return "Its client may not have received the response.";
+}
+
+static void explain_hold(struct request *request, const char *id, struct buf *out)
+{
+	char when[25];
+
+	time_format(request->command.operation.created_ms, when);
+	buf_printf(out,
+		   "This request was not sent. The earlier one was made at %s (operation %s, %s). "
+		   "%s If this is a retry, do not send it again.",
+		   when, id, operation_state_name(request->result.state),
+		   hold_reason(request->repeat.facts));
+	advise_repeat(request, id, out);
+	quote_earlier(request, out);
+}
+
+static void explain_unknown(struct request *request, const char *id, struct buf *out)
+{
+	if (request->is_claimed)
+		buf_printf(out, "The request was sent (operation %s)", id);
+	else
+		buf_printf(out,
+			   "This request was not sent. An identical one was sent earlier "
+			   "(operation %s)",
+			   id);
+	buf_printf(out, ", and may or may not have taken effect. Check the upstream for its result "
+			"before you do anything else.");
+	if (request->policy.action && !request->input.observes_repeats)
+		buf_printf(out, " Sending the identical request again is safe.");
+	advise_repeat(request, id, out);
+	if (request->result.problem.detail)
+		buf_printf(out, " Cause: %s", request->result.problem.detail);
+	quote_earlier(request, out);
+}
+
+static void explain_running(const struct request *request, const char *id, struct buf *out)
+{
+	buf_printf(out, "This request was not sent. An identical one is in progress (operation %s)",
+		   id);
+	if (request->repeat.verdict != REPEAT_BUSY) {
+		buf_printf(out, ". Send the identical request again to get its result.");
+		return;
+	}
+	buf_printf(out, ", and its client is still waiting for the response. If this is a retry, "
+			"use that response and do not send it again.");
+	advise_repeat(request, id, out);
+}
+
+/* The usual texts tell a client to reuse its key. Leaves `out` empty if they do no harm. */
+static void explain(struct request *request, const char *id, struct buf *out)
+{
+	const struct problem_facts *problem = &request->result.problem;
+	enum advice advice = problem_kind(problem->problem)->advice;
+
+	switch (problem->problem) {
+	case PROBLEM_POSSIBLE_REPEAT:
+		explain_hold(request, id, out);
+		break;
+	case PROBLEM_OUTCOME_UNKNOWN:
+	case PROBLEM_OUTCOME_UNKNOWN_NOW:
+		explain_unknown(request, id, out);
+		break;
+	case PROBLEM_OPERATION_RUNNING:
+		explain_running(request, id, out);
+		break;
+	case PROBLEM_APPROVAL_PENDING:
+	case PROBLEM_OPERATION_QUEUED:
+		buf_printf(
+			out,
+			"The write has not run yet. The gateway has stored it (operation %s) and "
+			"will send it%s. Send the identical request again later to get its "
+			"result; a changed one would be a second write.",
+			id,
+			problem->problem == PROBLEM_APPROVAL_PENDING ? " once it is approved" : "");
+		break;
+	case PROBLEM_HEADERS_CHANGED:
+		buf_printf(out, "%s", problem->detail ? problem->detail : "");
+		advise_key(request, out);
+		buf_append_byte(out, '.');
+		break;
+	default:
+		if (!problem->detail && (advice == ADVICE_SAME_KEY || advice == ADVICE_WAIT))
+			buf_printf(out, "This request did not execute. Send it again later.");
+	}
+}
+
+void keyless_explain(struct request *request)
+{
+	struct request_result *result = &request->result;
+	char id[OPERATION_ID_TEXT + 1];
+	struct buf text;
+
+	if (!request->input.keyless || !request->input.repeat.match)
+		return;
+	/* The stored error alone would suggest that this request was sent too. */
+	if (result->outcome == OUTCOME_UNKNOWN && !result->problem.problem &&
+	    !request->relays_own_attempt)
+		request_problem(request, PROBLEM_OUTCOME_UNKNOWN, NULL);
+	operation_id_write(&result->id, id);
+	buf_init(&text, TEXT_MAX);
+	explain(request, id, &text);
+	if (text.len)
+		result->problem.detail = arena_str(request->mem, buf_str(&text)).at;
+	buf_fini(&text);
+}
+
+static enum keyless_result observed_result(const struct request_repeat *repeat)
+{
+	if (repeat->observed == REPEAT_BUSY)
+		return KEYLESS_RUNNING;
+	if (repeat->observed == REPEAT_HOLD)
+		return KEYLESS_HELD;
+	return repeat->observed_facts & REPEAT_UNKNOWN ? KEYLESS_UNKNOWN : KEYLESS_REPLAYED;
+}
+
+/* False: the request was not stopped. Asking again for a queued write's result does not count. */
+static bool find_repeat(const struct request *request, struct keyless_repeat *out)
+{
+	const struct request_repeat *repeat = &request->repeat;
+	enum problem problem = request->result.problem.problem;
+
+	*out = (struct keyless_repeat){.earlier = repeat->earlier};
+	if (repeat->observed) {
+		*out = (struct keyless_repeat){observed_result(repeat), true, repeat->observed_id};
+		return true;
+	}
+	if (!repeat->verdict || repeat->verdict == REPEAT_RUN || request->is_claimed)
+		return false;
+	if (problem == PROBLEM_POSSIBLE_REPEAT || problem == PROBLEM_HEADERS_CHANGED)
+		out->result = KEYLESS_HELD;
+	else if (problem == PROBLEM_OPERATION_RUNNING)
+		out->result = KEYLESS_RUNNING;
+	else if (problem == PROBLEM_OUTCOME_UNKNOWN)
+		out->result = KEYLESS_UNKNOWN;
+	else
+		return request->result.is_replay;
+	return true;
+}
+
+static void log_repeat(const struct request *request, const struct keyless_repeat *repeat)
+{
+	char id[OPERATION_ID_TEXT + 1];
+	struct log_line line;
+
+	log_begin(&line, request->worker->gate->log, LOG_INFO,
+		  repeat->is_observed ? "repeat-observed" : "repeat-stopped");
+	log_str(&line, "method", request->input.method);
+	log_str(&line, "path", request->input.parts.path);
+	log_text(&line, "result", keyless_result_name(repeat->result));
+	operation_id_write(&repeat->earlier, id);
+	log_text(&line, "earlier", id);
+	if (repeat->is_observed && request->result.has_operation) {
+		operation_id_write(&request->result.id, id);
+		log_text(&line, "operation", id);
+	}
+	log_str(&line, "account", account_shown(request->account));
+	log_str(&line, "request_id", request->input.request_id);
+	log_end(&line);
+}
+
+void keyless_report(const struct request *request)
+{
+	const struct exchange *exchange = request->owner;
+	struct keyless_repeat repeat;
+
+	if (!find_repeat(request, &repeat))
+		return;
+	metrics_add(&request->worker->metrics
+			     .repeats[repeat.result +
+				      (repeat.is_observed ? METRICS_REPEAT_RESULTS : 0u)],
+		    1);
+	if (repeat.is_observed || request->policy.settings->log.requests)
+		log_repeat(request, &repeat);
+	if (exchange->keyless && exchange->keyless->on_repeat)
+		exchange->keyless->on_repeat(exchange->keyless, &repeat);
+}

@@ -1,0 +1,157 @@
+/*
+ * Decides which requests without an idempotency key get a generated one.
+ *
+ * A declared action always does, unless it is natural. Undeclared traffic must keep working, so
+ * what is too large to store passes through, and so do reads that a protocol sends as POST.
+ */
+#include "gate/http/keyless.h"
+
+#include "core/text.h"
+#include "gate/headers.h"
+#include "gate/http/face.h"
+#include "gate/http/pass.h"
+
+enum handling { HANDLE_PROTECT, HANDLE_PEEK, HANDLE_READ, HANDLE_BYPASS, HANDLE_OVERSIZED };
+
+static enum without_token upstream_mode(const struct policy *policy,
+					const struct keyless_options *options)
+{
+	int mode = policy_upstream(policy)->without_token;
+
+	if (mode == WITHOUT_TOKEN_AUTO)
+		mode = policy->settings->without_token;
+	if (mode == WITHOUT_TOKEN_AUTO && options)
+		mode = WITHOUT_TOKEN_GENERATE;
+	return (enum without_token)mode;
+}
+
+enum without_token keyless_mode(const struct policy *policy, const struct keyless_options *options)
+{
+	enum without_token mode = policy->action && policy->action->without_token
+					  ? (enum without_token)policy->action->without_token
+					  : upstream_mode(policy, options);
+
+	if (mode == WITHOUT_TOKEN_GENERATE && options && options->observes)
+		return WITHOUT_TOKEN_OBSERVE;
+	return mode;
+}
+
+enum without_token keyless_mode_of(const struct settings *settings, const struct action *action)
+{
+	const struct policy policy = policy_of(settings, action);
+
+	if (policy_is_inbox(&policy) || (action && action->tool.len) || !settings->upstream_count)
+		return WITHOUT_TOKEN_AUTO;
+	return keyless_mode(&policy, NULL);
+}
+
+bool keyless_counts_writes(const struct policy *policy, const struct exchange *exchange)
+{
+	return !policy_is_inbox(policy) &&
+	       (policy->settings->has_keyless_actions ||
+		keyless_generates(upstream_mode(policy, exchange->keyless)));
+}
+
+static bool is_git(const struct http_request *request, const char *media_type, const char *ending)
+{
+	struct str path = request->parts.path;
+	size_t len = strlen(ending);
+
+	return str_starts_with_nocase(headers_value(request, STR("Content-Type")),
+				      str_from(media_type)) &&
+	       path.len >= len && str_equal(str_from_index(path, path.len - len), str_from(ending));
+}
+
+static enum handling handle_undeclared(const struct policy *policy, struct exchange *exchange,
+				       enum access access)
+{
+	const struct http_request *request = &exchange->request;
+	bool may_be_query = access == ACCESS_BY_METHOD && exchange_has_body(exchange) &&
+			    text_contains_nocase(request->parts.path, STR("graphql"));
+
+	if (is_git(request, "application/x-git-upload-pack-request", "/git-upload-pack") ||
+	    is_git(request, "application/vnd.git-lfs+json", "/objects/batch"))
+		return HANDLE_READ;
+	/* A push names the commit that each ref must be at, so it cannot take effect twice. */
+	if (is_git(request, "application/x-git-receive-pack-request", "/git-receive-pack"))
+		return HANDLE_BYPASS;
+	if ((request->framing == HTTP_LENGTH && request->length > policy->max_body) ||
+	    exchange->body_text.len > policy->max_body)
+		return HANDLE_OVERSIZED;
+	if (!exchange_is_collected(exchange) && (request->framing == HTTP_CHUNKED || may_be_query))
+		return HANDLE_PEEK;
+	return may_be_query && reads_is_graphql_query(policy->settings, exchange) ? HANDLE_READ
+										  : HANDLE_PROTECT;
+}
+
+static void log_oversized(const struct worker *worker, const struct exchange *exchange)
+{
+	struct log_line line;
+
+	log_begin(&line, worker->gate->log, LOG_WARNING, "write-unprotected");
+	log_str(&line, "method", exchange->request.method);
+	log_str(&line, "path", exchange->request.parts.path);
+	log_text(&line, "what",
+		 "the body exceeds limits.max_body, so the write is forwarded unprotected");
+	log_end(&line);
+}
+
+/* Would the request be protected, if it had a key or if it has none? */
+static bool is_protected(const struct policy *policy, const struct http_request *request,
+			 enum access access, bool has_key)
+{
+	if (access == ACCESS_WRITE && !policy->action)
+		return has_key || policy->settings->tokens.required;
+	return policy_protects(policy->settings, policy->action, request->method, has_key);
+}
+
+static enum handling choose(const struct policy *policy, struct exchange *exchange,
+			    enum access access)
+{
+	const struct http_request *request = &exchange->request;
+	enum without_token mode = keyless_mode(policy, exchange->keyless);
+
+	if (policy->action)
+		return policy->action->is_natural ? HANDLE_BYPASS : HANDLE_PROTECT;
+	if (!is_protected(policy, request, access, true))
+		return HANDLE_BYPASS;
+	if (keyless_generates(mode))
+		return handle_undeclared(policy, exchange, access);
+	if (mode == WITHOUT_TOKEN_REFUSE &&
+	    (access == ACCESS_WRITE || settings_protects(policy->settings, request->method)))
+		return HANDLE_PROTECT;
+	return is_protected(policy, request, access, false) ? HANDLE_PROTECT : HANDLE_BYPASS;
+}
+
+bool keyless_route(struct worker *worker, struct exchange *exchange, const struct action *action,
+		   enum access access, void (*route)(struct worker *, struct exchange *))
+{
+	const struct settings *settings = worker->generation->settings;
+	const struct policy policy = policy_of(settings, action);
+	struct str method = exchange->request.method;
+
+	if (access == ACCESS_READ ||
+	    (access != ACCESS_WRITE && reads_is_safe_method(method) && !action &&
+	     !settings_protects(settings, method)) ||
+	    (keyless_mode(&policy, exchange->keyless) == WITHOUT_TOKEN_AUTO &&
+	     !keyless_counts_writes(&policy, exchange)))
+		return false;
+	switch (choose(&policy, exchange, access)) {
+	case HANDLE_PROTECT:
+		http_face_begin(worker, exchange, action);
+		break;
+	case HANDLE_PEEK:
+		pass_peek(worker, exchange, route);
+		break;
+	case HANDLE_READ: /* a guess from the path must not widen what an API key may do */
+		pass_begin(worker, exchange, action, ACCESS_BY_METHOD);
+		break;
+	case HANDLE_OVERSIZED:
+		log_oversized(worker, exchange);
+		/* fall through */
+	case HANDLE_BYPASS:
+		pass_begin(worker, exchange, action, ACCESS_WRITE);
+		break;
+	}
+	return true;
+}
