@@ -212,6 +212,7 @@ void api_add_reference(struct api_call *call);
 void api_resolve_many(struct api_call *call);
 void api_count_operations(struct api_call *call);
 void api_probe(struct api_call *call);
+void api_permit_repeat(struct api_call *call);
 void api_release(struct api_call *call);
 
 void api_list_locks(struct api_call *call);

@@ -198,6 +198,15 @@ static const struct api_endpoint endpoints[] = {
 	},
 	{
 		.method = "POST",
+		.path = OPERATION "/repeat",
+		.power = POWER_OPERATE,
+		.body = API_BODY_OBJECT,
+		.members = why,
+		.handler = api_permit_repeat,
+		.summary = "let the next identical request without a key run as a new operation",
+	},
+	{
+		.method = "POST",
 		.path = OPERATION "/release",
 		.power = POWER_OPERATE,
 		.body = API_BODY_OBJECT,

@@ -11,6 +11,7 @@ sources += files(
   'api_locks.c',
   'api_operations.c',
   'api_probe.c',
+  'api_repeat.c',
   'api_resolve.c',
   'api_runs.c',
   'api_secrets.c',

@@ -3,5 +3,6 @@ cli_sources += files(
   'cmd_op.c',
   'cmd_op_explain.c',
   'cmd_op_probe.c',
+  'cmd_op_repeat.c',
   'cmd_op_resolve.c',
   'explanation.c')

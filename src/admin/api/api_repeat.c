@@ -1,0 +1,94 @@
+/*
+ * Lets a write without an idempotency key be repeated on purpose. Nothing is sent from here: the
+ * next identical request runs as a new operation. The permission and its audit entry commit
+ * together.
+ */
+#include "admin/api/api.h"
+
+#include "admin/api/decision.h"
+#include "config/mcp.h"
+#include "gate/http/keyless.h"
+
+enum { WHY_MAX = 2000 };
+
+static void permitted(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	struct json_writer json;
+	struct buf body;
+
+	if (api_operation_failed(call))
+		return;
+	if (command->result == STORE_LOST) {
+		api_problem(
+			call, PROBLEM_NOT_REPEATABLE,
+			"The operation is still in progress. Wait for it to end, or cancel it.");
+		return;
+	}
+	api_json_begin(&json, &body);
+	json_open_object(&json);
+	json_pair(&json, "id", command->administration.subject);
+	json_pair(&json, "method", command->operation.method);
+	json_pair(&json, "path", command->operation.path);
+	json_pair(&json, "state", str_from(operation_state_name(command->operation.state)));
+	json_close_object(&json);
+	api_json_end(call, 200, &body);
+}
+
+/* NULL if a permission would have an effect. */
+static const char *why_not(const struct store_command *found)
+{
+	const struct store_operation *operation = &found->operation;
+
+	if (!str_starts_with(operation->token, STR(KEYLESS_KEY_PREFIX)) &&
+	    !str_starts_with(operation->upstream, STR(SETTINGS_MCP_PREFIX)))
+		return "The gateway did not generate this operation's idempotency key. To repeat "
+		       "the write, send it with a new key.";
+	if (found->view.has_unique && operation->state != STATE_FAILED &&
+	    operation->state != STATE_CANCELLED)
+		return "The operation has a business key, which allows only one such write.";
+	return NULL;
+}
+
+static void found(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	struct arena *mem = &call->exchange->mem;
+	const struct store_operation operation = command->operation;
+	struct decision decision = {0};
+	char id[OPERATION_ID_TEXT + 1];
+	struct str subject;
+
+	if (api_operation_failed(call))
+		return;
+	if (why_not(command)) {
+		api_problem(call, PROBLEM_NOT_REPEATABLE, why_not(command));
+		return;
+	}
+	operation_id_write(&operation.id, id);
+	subject = arena_str(mem, str_from(id));
+	if (!subject.at || !decision_by(&decision, &call->caller, mem)) {
+		api_problem(call, PROBLEM_OVERLOADED, NULL);
+		return;
+	}
+	call->command = (struct store_command){
+		.kind = STORE_PERMIT,
+		.operation = {.id = operation.id, .account = operation.account},
+		.administration = {.event = "repeat_permitted",
+				   .subject = subject,
+				   .account = operation.account,
+				   .by = decision.by,
+				   .why = api_text(call, "why")},
+	};
+	api_ask(call, permitted);
+}
+
+void api_permit_repeat(struct api_call *call)
+{
+	struct operation_id id;
+
+	if (api_text(call, "why").len > WHY_MAX)
+		api_problem(call, PROBLEM_BODY_MALFORMED, "\"why\" must be at most 2000 bytes.");
+	else if (api_operation_id(call, &id))
+		api_find_operation(call, &id, found);
+}

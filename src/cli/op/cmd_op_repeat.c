@@ -1,0 +1,51 @@
+/* counterfoil op repeat: lets the next identical request without a key run as a new write. */
+#include "cli/admin/admin_call.h"
+
+enum { BODY_MAX = 64 * 1024 };
+enum { OPT_WHY };
+
+static const struct command_option repeat_options[] = {
+	{"--why", "TEXT", "the reason, stored in the audit log"},
+	ADMIN_OPTIONS,
+};
+
+static void print_permitted(const struct command_call *call, struct admin_client *client)
+{
+	printf("The next request that is identical to %.*s will run once, as a new operation.\n"
+	       "Nothing was sent: send the request again now.\n",
+	       STR_ARG(op_member_text(client->json, "id", &client->mem)));
+}
+
+static int run_repeat(const struct command_call *call)
+{
+	char id[OPERATION_ID_TEXT + 1], path[128];
+	struct json_writer json;
+	struct buf body;
+
+	if (!command_read_operation(call->command, call->operands[0], id))
+		return EXIT_USAGE;
+	buf_init(&body, BODY_MAX);
+	json_writer_init(&json, &body);
+	json_open_object(&json);
+	if (call->options[OPT_WHY])
+		json_pair(&json, "why", str_from(call->options[OPT_WHY]));
+	json_close_object(&json);
+	snprintf(path, sizeof(path), "/api/operations/%s/repeat", id);
+	return admin_call_take_body(call, str_from(path), &body, print_permitted);
+}
+
+const struct command command_op_repeat = {
+	.name = "op repeat",
+	.summary = "lets a write without an idempotency key run again",
+	.usage = "OP [--why TEXT] [--json]",
+	.text = "Use it when the gateway took an intended repeat for a retry. It sends nothing. "
+		"The\n"
+		"next request that is identical to OP runs once, as a new operation. If the "
+		"outcome\n"
+		"of OP is unknown, check the upstream first, because both may take effect.\n",
+	.options = repeat_options,
+	.option_count = sizeof(repeat_options) / sizeof(repeat_options[0]),
+	.operands_min = 1,
+	.operands_max = 1,
+	.run = run_repeat,
+};
