@@ -65,9 +65,9 @@ const char *tunnel_refusal(const struct settings *settings,
 
 bool tunnel_has_room(const struct worker *worker, const struct settings_upstream *upstream)
 {
-	size_t pool =
-		gate_share(upstream->max_connections,
-			   gate_sharers(worker->generation->settings, worker->gate->worker_count));
+	const struct generation *generation = worker->generation;
+	const struct client *client =
+		generation->clients[upstream - generation->settings->upstreams];
 
-	return worker->tunnels < pool / 2;
+	return worker->tunnels < client_max_connections(client) / 2;
 }

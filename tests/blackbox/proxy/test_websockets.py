@@ -139,8 +139,8 @@ def test_tunnels_leave_connections_for_writes(start_gate, upstream, path, token)
     with open_tunnel(gate, path), open_tunnel(gate, path):
         assert gate.get(path, headers=HANDSHAKE).slug == 'overloaded'
         assert gate.post('/orders', token).status == 201
-    gate.wait_gauge('requests_open', 0)
-    open_tunnel(gate, path).close()
+    upstream.always(path, answer(426))
+    eventually(lambda: gate.get(path, headers=HANDSHAKE).status == 426)
 
 
 def test_only_its_own_idle_timeout_closes_a_quiet_tunnel(start_gate, upstream, path):
