@@ -98,12 +98,19 @@ static void scan_base64(struct grpc_scanner *scanner, char letter)
 
 void grpc_scan(struct grpc_scanner *scanner, struct str piece)
 {
+	scanner->has_message |= !scanner->is_active && piece.len;
 	for (size_t i = 0; scanner->is_active && i < piece.len; i++) {
 		if (scanner->is_text)
 			scan_base64(scanner, piece.at[i]);
 		else
 			scan_byte(scanner, (uint8_t)piece.at[i]);
 	}
+}
+
+void grpc_scan_trailer(struct grpc_scanner *scanner, struct str status)
+{
+	if (status.len)
+		read_status(scanner, status);
 }
 
 enum rpc_result grpc_result(const struct grpc_scanner *scanner)

@@ -34,6 +34,9 @@ void grpc_scan_start(struct grpc_scanner *scanner, struct str content_type, stru
 
 void grpc_scan(struct grpc_scanner *scanner, struct str piece);
 
+/* After the body: the value of an HTTP trailer grpc-status, which may be empty. */
+void grpc_scan_trailer(struct grpc_scanner *scanner, struct str status);
+
 /* After the whole body. Only status 0 is a success; a missing status is inconclusive. */
 enum rpc_result grpc_result(const struct grpc_scanner *scanner);
 

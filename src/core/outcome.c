@@ -113,9 +113,8 @@ const char *outcome_doubt(const struct status_classes *classes,
 	    status_class_has(classes->completed, status))
 		return NULL;
 	if (status / 100 == 2 && response->rpc == RPC_INCONCLUSIVE)
-		return "the GraphQL, gRPC or SOAP response shows neither a success nor that the "
-		       "request "
-		       "did not execute";
+		return "the GraphQL, gRPC or SOAP response, or an error trailer, shows neither a "
+		       "success nor that the request did not execute";
 	if (!response->has_rules)
 		return NULL;
 	if (status == 302 || (status == 303 && !response->shows_result))

@@ -137,7 +137,15 @@ enum step step_approve_or_wait(struct request *request);
  * answer that is not kept (false: not now). */
 void step_wait_gone(struct request *request);
 bool step_pipe_data(struct request *request, struct str piece);
-bool step_stream_data(struct request *request, struct str piece);
+
+/* Prepare and cancel the timers of a call. Between the two, `observe` is the forward's hook. */
+struct forward;
+void step_stream_init(struct request *request);
+void step_stream_stop(struct request *request);
+bool step_stream_observe(struct forward *forward, struct str piece);
+
+/* Leaves the send step soon. Returns false, so that the piece at hand comes again. */
+bool step_pipe_begin(struct request *request);
 
 /* Sends the response headers to the client and resumes the paused upstream call. */
 enum step step_pipe_open(struct request *request, int64_t length);

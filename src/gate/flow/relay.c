@@ -13,7 +13,7 @@ static bool is_own_attempt(const struct request *request)
  * A GraphQL or gRPC client expects such an error under a success status. It is never stored. A
  * client without a stream, such as an MCP host, speaks neither and would read it as a success.
  */
-static bool is_rpc_error(const struct request *request)
+bool relay_is_rpc_error(const struct request *request)
 {
 	return is_own_attempt(request) && request->forward.rpc != RPC_NO_ERROR &&
 	       !request->forward.was_uncertain && request->face->stream;
@@ -33,7 +33,8 @@ static struct store_answer upstream_error(const struct request *request)
 			.headers = buf_str(&forward->answer_headers),
 			.body = buf_str(&forward->answer_body),
 		};
-	if ((error.status < 400 && !is_rpc_error(request)) || error.status > 599 || !error.is_kept)
+	if ((error.status < 400 && !relay_is_rpc_error(request)) || error.status > 599 ||
+	    !error.is_kept)
 		error.status = 0;
 	return error;
 }
@@ -61,12 +62,12 @@ static bool is_relayed(const struct request *request, int status)
 	switch (request->result.problem.problem) {
 	case PROBLEM_NOT_SENT:
 		return request->input.is_transparent || invites_retry(request) ||
-		       is_rpc_error(request);
+		       relay_is_rpc_error(request);
 	case PROBLEM_OPERATION_QUEUED:
 		return relay_queued_refusal(request) != 0;
 	case PROBLEM_OUTCOME_UNKNOWN:
 	case PROBLEM_OUTCOME_UNKNOWN_NOW:
-		if (is_rpc_error(request))
+		if (relay_is_rpc_error(request))
 			return true;
 		/* Any other 4xx answered a resend, and would read as "the write did not happen". */
 		return request->input.is_transparent &&

@@ -12,7 +12,7 @@
 #include "gate/policy.h"
 #include "gate/upstream/ask.h"
 #include "gate/upstream/forward.h"
-#include "http/sse.h"
+#include "http/stream.h"
 
 struct request_repeat {
 	enum repeat_verdict verdict;  /* the latest */
@@ -122,10 +122,13 @@ struct request {
 	bool is_full;  /* its client takes no more at the moment */
 
 	/* step_66_stream */
-	bool is_event_stream;
-	struct sse_scanner scanner;
-	struct loop_timer abandoned; /* ends a stream that has lost its client */
-	struct buf held_events;	     /* received, not yet sent to the client */
+	bool is_stream;
+	bool awaits_record; /* JSON: it is a stream if a second document begins */
+	struct stream_scanner scanner;
+	struct loop_timer buffering;	/* until an unfinished response becomes a stream */
+	struct loop_timer stream_limit; /* limits.stream_timeout */
+	struct loop_timer abandoned;	/* ends a stream that has lost its client */
+	struct buf held_events;		/* received, not yet sent to the client */
 
 	/* step_70_settle */
 	enum operation_event event;
@@ -163,6 +166,9 @@ enum step request_report(struct request *request, enum problem problem);
 /* Replaces the request's problem with the upstream's error response, if the caller should get it.
  */
 void relay_upstream_error(struct request *request);
+
+/* Did this request's attempt end in an error that its client expects under a success status? */
+bool relay_is_rpc_error(const struct request *request);
 
 /* The status of the retryable refusal that keeps the operation queued; 0: none to relay. */
 int relay_queued_refusal(const struct request *request);

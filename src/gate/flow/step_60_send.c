@@ -2,7 +2,7 @@
  * Send: the one sending of a claimed request, by its caller's own attempt.
  *
  * How that is done and what its answer means is in forward.c. An answer over
- * limits.max_response goes on in step_65_pipe, an event stream in step_66_stream.
+ * limits.max_response goes on in step_65_pipe, a stream in step_66_stream.
  */
 #include "gate/flow/request.h"
 
@@ -19,35 +19,14 @@ const struct buf *request_lines(struct request *request)
 	return lines;
 }
 
-/* The piece comes again when the call is resumed. */
-static bool begin_piping(struct request *request)
-{
-	if (!request->is_piped) {
-		request->is_piped = true;
-		flow_wake_soon(request);
-	}
-	return false;
-}
-
 static bool overflow(struct forward *forward, struct str piece)
 {
 	struct request *request = forward->owner;
 
-	if (request->is_event_stream)
-		return true; /* observe() has passed it on */
-	return request->step == STEP_PIPE ? step_pipe_data(request, piece) : begin_piping(request);
-}
-
-static bool observe(struct forward *forward, struct str piece)
-{
-	struct request *request = forward->owner;
-
-	if (request->step == STEP_STREAM)
-		return step_stream_data(request, piece);
-	if (!piece.len)
-		request->is_event_stream =
-			forward->status < 204 && sse_is_stream(buf_str(&forward->answer_headers));
-	return !request->is_event_stream || begin_piping(request);
+	if (request->is_stream)
+		return true; /* step_stream_observe() has passed it on */
+	return request->step == STEP_PIPE ? step_pipe_data(request, piece)
+					  : step_pipe_begin(request);
 }
 
 static void forwarded(struct forward *forward)
@@ -55,6 +34,7 @@ static void forwarded(struct forward *forward)
 	struct request *request = forward->owner;
 
 	request->is_call_open = false;
+	step_stream_stop(request);
 	request->event = forward->event;
 	histogram_add(&request->worker->metrics.upstream, forward->duration_us);
 	flow_wake(request);
@@ -84,8 +64,9 @@ enum step step_send_start(struct request *request)
 		.owner = request,
 		.done = forwarded,
 		.overflow = request->face->stream ? overflow : NULL,
-		.observe = request->face->stream ? observe : NULL,
+		.observe = request->face->stream ? step_stream_observe : NULL,
 	};
+	step_stream_init(request);
 	forward_start(request->generation, &request->forward);
 	request->is_call_open = true;
 	return FLOW_WAITS;
@@ -95,7 +76,7 @@ enum step step_send_start(struct request *request)
 enum step step_send_finish(struct request *request)
 {
 	if (request->is_call_open)
-		return request->is_event_stream ? STEP_STREAM : STEP_PIPE;
+		return request->is_stream ? STEP_STREAM : STEP_PIPE;
 	request->is_piped = false;
 	request->is_untried = request->forward.lacks_secret;
 	request->result.status = request->forward.status;

@@ -9,6 +9,15 @@
  */
 #include "gate/flow/request.h"
 
+bool step_pipe_begin(struct request *request)
+{
+	if (!request->is_piped) {
+		request->is_piped = true;
+		flow_wake_soon(request);
+	}
+	return false;
+}
+
 enum step step_pipe_open(struct request *request, int64_t length)
 {
 	request->result.status = request->forward.status;
@@ -16,6 +25,8 @@ enum step step_pipe_open(struct request *request, int64_t length)
 	request->result.headers = buf_str(&request->forward.answer_headers);
 	request->result.first_headers = buf_str(&request->forward.first_headers);
 	request->face->stream->open(request, length);
+	loop_timer_start(request->loop, &request->stream_limit,
+			 request->policy.settings->limits.stream_timeout_ms);
 	forward_be_patient(&request->forward);
 	forward_resume(&request->forward);
 	return FLOW_WAITS;

@@ -14,8 +14,9 @@ enum { SOCKET_BUFFER = 16384 };
 static void end_piped(struct request *request)
 {
 	const struct buf *held =
-		request->is_event_stream ? &request->held_events : &request->forward.answer_body;
-	bool is_complete = !request->result.problem.problem;
+		request->is_stream ? &request->held_events : &request->forward.answer_body;
+	bool is_complete = !request->result.problem.problem ||
+			   (relay_is_rpc_error(request) && request->command.result == 0);
 
 	if (is_complete)
 		request->face->stream->write(request, buf_str(held));

@@ -35,10 +35,7 @@ static void retry(struct loop_timer *timer)
 
 static void time_out(struct loop_timer *timer)
 {
-	struct forward *forward = list_entry(timer, struct forward, backpressure.deadline);
-
-	forward->backpressure.has_timed_out = true;
-	forward_abandon(forward);
+	forward_time_out(list_entry(timer, struct forward, backpressure.deadline));
 }
 
 static void end_pause(struct backpressure *backpressure)

@@ -305,6 +305,12 @@ void forward_abandon(struct forward *forward)
 	forward->transport->abandon(forward);
 }
 
+void forward_time_out(struct forward *forward)
+{
+	forward->backpressure.has_timed_out = true;
+	forward_abandon(forward);
+}
+
 void forward_resume(struct forward *forward)
 {
 	forward->transport->resume(forward);

@@ -99,6 +99,9 @@ void forward_start(struct generation *generation, struct forward *forward);
 /* Stops waiting for the response; `done` follows. Not from inside a callback. */
 void forward_abandon(struct forward *forward);
 
+/* The same because a limit on its duration has passed. */
+void forward_time_out(struct forward *forward);
+
 /* Continues after `overflow` or `observe` returned false. */
 void forward_resume(struct forward *forward);
 

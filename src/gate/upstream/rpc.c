@@ -8,6 +8,7 @@
 #include "core/graphql_response.h"
 #include "core/refusal.h"
 #include "core/text.h"
+#include "gate/trailers.h"
 
 enum { FIXED_MEMORY = 64 * 1024, JSON_FACTOR = 32 }; /* what json/ takes at most, per byte */
 
@@ -78,15 +79,27 @@ static bool is_soap_fault(const struct forward *forward, struct str body)
 	       refusal_is_soap_fault(body);
 }
 
-/* The scanner has seen the encoded bytes. */
-static enum rpc_result rescan_grpc(struct str headers, struct str body)
+static enum rpc_result finish_grpc(const struct forward *forward, struct grpc_scanner scanner)
 {
+	struct str trailers = buf_str(&forward->call.answer.trailers);
+	enum rpc_result result;
+
+	grpc_scan_trailer(&scanner, http_line_value(trailers, STR("grpc-status")));
+	result = grpc_result(&scanner);
+	return result == RPC_NO_ERROR && trailers_report_error(trailers) ? RPC_INCONCLUSIVE
+									 : result;
+}
+
+/* The scanner has seen the encoded bytes. */
+static enum rpc_result rescan_grpc(const struct forward *forward, struct str body)
+{
+	struct str headers = buf_str(&forward->answer_headers);
 	struct grpc_scanner scanner;
 
 	grpc_scan_start(&scanner, http_line_value(headers, STR("Content-Type")),
 			http_line_value(headers, STR("grpc-status")));
 	grpc_scan(&scanner, body);
-	return grpc_result(&scanner);
+	return finish_grpc(forward, scanner);
 }
 
 enum rpc_result rpc_result_of(const struct forward *forward)
@@ -94,7 +107,7 @@ enum rpc_result rpc_result_of(const struct forward *forward)
 	const struct policy *policy = forward->policy;
 	struct str headers = buf_str(&forward->answer_headers);
 	struct str encoded = buf_str(&forward->answer_body), body;
-	enum rpc_result result = grpc_result(&forward->grpc);
+	enum rpc_result result = finish_grpc(forward, forward->grpc);
 	struct arena mem;
 
 	if (forward->status / 100 != 2 || policy_is_inbox(policy))
@@ -105,7 +118,7 @@ enum rpc_result rpc_result_of(const struct forward *forward)
 		   FIXED_MEMORY + (JSON_FACTOR + 1) * (policy->max_response + policy->max_body));
 	(void)forward_decode(headers, encoded, policy->max_response, &mem, &body);
 	if (forward->grpc.is_active && body.at != encoded.at)
-		result = rescan_grpc(headers, body);
+		result = rescan_grpc(forward, body);
 	else if (is_soap_fault(forward, body))
 		result = RPC_INCONCLUSIVE;
 	else if (!forward->grpc.is_active && result == RPC_NO_ERROR)

@@ -13,6 +13,7 @@
 #include "core/text.h"
 #include "gate/caller/random_key.h"
 #include "gate/headers.h"
+#include "gate/trailers.h"
 #include "gate/upstream/rpc.h"
 
 enum { FORWARD_KEY_ROOM = 1024 }; /* what a spliced body may be longer */
@@ -207,8 +208,11 @@ static void call_done(struct call *call, enum sending sending)
 		sending = SENDING_UNCLEAR;
 		forward->failure = "the event stream ended in the middle of an event";
 	}
-	if (sending == SENDING_ANSWERED)
+	if (sending == SENDING_ANSWERED) {
+		trailers_keep(buf_str(&call->answer.trailers), &forward->answer_headers,
+			      &forward->first_headers);
 		forward->rpc = rpc_result_of(forward);
+	}
 	forward_done(forward, sending);
 }
 
