@@ -3,6 +3,7 @@
  */
 #include "gate/flow/request.h"
 #include "gate/headers.h"
+#include "gate/http/cors.h"
 #include "gate/http/face.h"
 #include "gate/http/keyless.h"
 #include "gate/http/links.h"
@@ -11,6 +12,11 @@
 #include "gate/trailers.h"
 
 enum { ANSWER_HEAD_MAX = 256 * 1024 };
+
+static const struct http_request *http_of(const struct request *request)
+{
+	return &((const struct exchange *)request->owner)->request;
+}
 
 static void operation_headers(const struct request *request, struct buf *out)
 {
@@ -44,9 +50,14 @@ static void upstream_headers(const struct request *request, struct str lines, st
 static void answer_headers(const struct request *request, struct buf *out)
 {
 	upstream_headers(request, request->result.headers, out);
+	if (request->forward.status && !request->is_maker)
+		cors_relay(request->worker->gate, request->policy.settings, http_of(request),
+			   request->forward.status, out);
+	else
+		cors_replay(request->worker->gate, http_of(request), out);
 	buf_append_str(out, request->result.first_headers);
 	buf_append_str(out, STR("Via: 1.1 counterfoil\r\n"));
-	headers_expose(request->result.headers, out);
+	headers_expose(buf_str(out), out);
 	operation_headers(request, out);
 }
 
@@ -76,6 +87,7 @@ static void answer_problem(struct request *request)
 	request->result.problem.client_mode =
 		request->input.is_transparent ? CLIENT_MODE_TRANSPARENT : CLIENT_MODE_NATIVE;
 	operation_headers(request, &lines);
+	cors_permit(request->worker->gate, http_of(request), &lines);
 	problem_answer(request->owner, &request->result.problem, buf_str(&lines),
 		       &request->worker->metrics);
 	buf_fini(&lines);
@@ -104,6 +116,7 @@ static void report_lines(const struct request *request, struct buf *out)
 		   "Retry-After: %d\r\n",
 		   id, request->result.problem.after_s);
 	operation_headers(request, out);
+	cors_permit(request->worker->gate, http_of(request), out);
 }
 
 static void answer_whole(struct request *request)

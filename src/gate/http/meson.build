@@ -1,4 +1,5 @@
 sources += files(
+  'cors.c',
   'face.c',
   'face_response.c',
   'keyless.c',

@@ -15,6 +15,7 @@
 #include "gate/caller/caller.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/credential/credential.h"
+#include "gate/http/cors.h"
 #include "gate/http/keyless.h"
 #include "gate/http/links.h"
 #include "gate/http/request_line.h"
@@ -93,7 +94,7 @@ static void end_if_over(struct pass *pass)
 static void send_problem(struct pass *pass, struct problem_facts facts, struct str headers)
 {
 	facts.client_mode = policy_client_mode(&pass->policy);
-	problem_answer(pass->exchange, &facts, headers, &pass->worker->metrics);
+	cors_answer_problem(pass->worker, pass->exchange, &facts, headers);
 }
 
 static void answer_problem(struct pass *pass, enum problem problem, const char *detail)
@@ -252,6 +253,8 @@ static void call_head(struct call *call)
 	buf_fini(&received);
 	buf_append_str(&lines, STR("Via: 1.1 counterfoil\r\n"));
 	http_write_field(&lines, STR("X-Request-Id"), pass->request_id);
+	cors_relay(pass->worker->gate, pass->policy.settings, &pass->exchange->request,
+		   call->answer.status, &lines);
 	headers_expose(buf_str(&lines), &lines);
 	if (call->answer.length < 0)
 		trailers_announce(pass->exchange, buf_str(&call->answer.fields), &lines);
@@ -438,8 +441,11 @@ static bool is_let_in(struct pass *pass, const struct action *action)
 	bool is_read = !action && only_reads(pass);
 	struct caller caller;
 	struct problem_facts refusal;
-	enum problem problem = caller_identify(pass->worker, pass->exchange, &caller, &refusal);
+	enum problem problem;
 
+	if (is_read && cors_needs_no_credential(&pass->policy, pass->exchange))
+		return reserve_memory(pass, STR(""));
+	problem = caller_identify(pass->worker, pass->exchange, &caller, &refusal);
 	if (problem == PROBLEM_NONE)
 		pass->caller = caller;
 	if (problem == PROBLEM_NONE && !admits_tunnel(pass))
@@ -464,6 +470,7 @@ static void start_call(struct pass *pass)
 
 	headers_to_upstream(exchange, pass->generation->settings, policy_upstream(&pass->policy),
 			    pass->request_id, false, &pass->call_headers);
+	cors_prepare_preflight(pass->policy.settings, request, &pass->call_headers);
 	conflict = sigv4_conflict(request, &pass->policy, buf_str(&pass->call_headers), false);
 	if (conflict) {
 		answer_problem(pass, PROBLEM_SIGNATURE_CONFLICT, conflict);

@@ -8,6 +8,7 @@
 #include "gate/caller/carriers.h"
 #include "gate/flow/inquiry.h"
 #include "gate/headers.h"
+#include "gate/http/cors.h"
 #include "gate/http/links.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
@@ -66,7 +67,7 @@ static void answer_problem(struct inquiry *inquiry, enum problem problem, const 
 		.client_mode = (enum client_mode)inquiry->generation->settings->client_mode,
 	};
 
-	problem_answer(exchange_of(inquiry), &facts, STR(""), &inquiry->worker->metrics);
+	cors_answer_problem(inquiry->worker, exchange_of(inquiry), &facts, STR(""));
 }
 
 #define JSON_HEADERS STR("Content-Type: application/json\r\nCache-Control: no-store\r\n")
@@ -386,7 +387,7 @@ static bool identify(struct inquiry *inquiry)
 	if (problem == PROBLEM_NONE)
 		return true;
 	refusal.client_mode = (enum client_mode)inquiry->generation->settings->client_mode;
-	problem_answer(exchange_of(inquiry), &refusal, STR(""), &inquiry->worker->metrics);
+	cors_answer_problem(inquiry->worker, exchange_of(inquiry), &refusal, STR(""));
 	return false;
 }
 

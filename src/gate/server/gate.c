@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "config/mcp_approve.h"
 #include "gate/credential/credential.h"
+#include "gate/http/cors.h"
 #include "gate/memory_limit.h"
 #include "gate/peers/peers.h"
 #include "gate/pool_limit.h"
@@ -155,7 +156,8 @@ int gate_open(struct gate *gate, const char *config_file, const struct settings_
 	if (r != 0)
 		return r;
 	gate->workers = calloc(gate->worker_count, sizeof(*gate->workers));
-	if (!gate->log || !gate->workers || client_init_process() != 0 ||
+	gate->cors = cors_cache_new();
+	if (!gate->log || !gate->workers || !gate->cors || client_init_process() != 0 ||
 	    callers_new(&gate->callers) != 0)
 		return explain(why, why_size, FAIL_MEMORY, "out of memory");
 	raise_file_limit(gate);
@@ -466,6 +468,7 @@ void gate_close(struct gate *gate)
 	waiting_room_fini(&gate->waiting);
 	callers_free(gate->callers);
 	limiter_fini(&gate->limiter);
+	cors_cache_free(gate->cors);
 	free(gate->workers);
 	log_free(gate->log);
 }

@@ -1,0 +1,278 @@
+/* The permissions are a set-associative cache under a random key, so a client cannot aim at one. */
+#include "gate/http/cors.h"
+
+#include "gate/headers.h"
+
+#include <pthread.h>
+#include <sodium.h>
+#include <stdlib.h>
+
+enum {
+	SETS = 2048,
+	WAYS = 8,
+	LINES_MAX = 256 * 1024,
+	KEPT_MS = 25 * 3600 * 1000, /* no browser caches a preflight for more than a day */
+};
+
+enum permission { PERMITS_NONE, PERMITS_ANY_ORIGIN, PERMITS_ORIGIN, PERMITS_CREDENTIALS };
+
+struct entry {
+	uint64_t tag[2];
+	int64_t until_ms; /* monotonic; 0: the slot is free */
+	enum permission permission;
+};
+
+struct cors_cache {
+	pthread_mutex_t lock;
+	uint8_t key[HASH_SIZE];
+	struct entry sets[SETS][WAYS];
+};
+
+struct cors_cache *cors_cache_new(void)
+{
+	struct cors_cache *cache = calloc(1, sizeof(*cache));
+
+	if (!cache)
+		return NULL;
+	pthread_mutex_init(&cache->lock, NULL);
+	randombytes_buf(cache->key, sizeof(cache->key));
+	return cache;
+}
+
+void cors_cache_free(struct cors_cache *cache)
+{
+	if (cache)
+		pthread_mutex_destroy(&cache->lock);
+	free(cache);
+}
+
+static struct str origin_of(const struct http_request *request)
+{
+	return headers_value(request, STR("Origin"));
+}
+
+static struct str requested_method(const struct http_request *request)
+{
+	return headers_value(request, STR("Access-Control-Request-Method"));
+}
+
+static bool is_preflight(const struct http_request *request)
+{
+	return str_equal(request->method, STR("OPTIONS")) && origin_of(request).len &&
+	       requested_method(request).len;
+}
+
+bool cors_needs_no_credential(const struct policy *policy, const struct exchange *exchange)
+{
+	return policy->settings->accounts.from == SETTINGS_ACCOUNTS_JWT &&
+	       !policy_upstream(policy)->credential.secret.len &&
+	       is_preflight(&exchange->request) && !exchange_has_body(exchange) &&
+	       !headers_value(&exchange->request, STR("Upgrade")).len &&
+	       !headers_value(&exchange->request, STR("Authorization")).len;
+}
+
+static struct entry entry_for(const struct cors_cache *cache, const struct http_request *request)
+{
+	struct entry entry = {0};
+	struct hasher hasher;
+	struct hash hash;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, cache->key, sizeof(cache->key));
+	hasher_add_part(&hasher, origin_of(request));
+	hasher_add_part(&hasher,
+			is_preflight(request) ? requested_method(request) : request->method);
+	hasher_add_part(&hasher, request->host);
+	hasher_add_part(&hasher, request->parts.path);
+	hasher_end(&hasher, &hash);
+	memcpy(entry.tag, hash.bytes, sizeof(entry.tag));
+	return entry;
+}
+
+static bool is_same(const struct entry *a, const struct entry *b)
+{
+	return a->tag[0] == b->tag[0] && a->tag[1] == b->tag[1];
+}
+
+/* The slot of `wanted`, or else the oldest of its set. Needs the lock. */
+static struct entry *slot_of(struct cors_cache *cache, const struct entry *wanted)
+{
+	struct entry *set = cache->sets[wanted->tag[0] % SETS], *oldest = set;
+
+	for (size_t i = 0; i < WAYS; i++) {
+		if (is_same(&set[i], wanted))
+			return &set[i];
+		if (set[i].until_ms < oldest->until_ms)
+			oldest = &set[i];
+	}
+	return oldest;
+}
+
+static void remember(struct gate *gate, const struct http_request *request,
+		     enum permission permission)
+{
+	struct entry entry = entry_for(gate->cors, request), *slot;
+
+	entry.permission = permission;
+	entry.until_ms = permission ? env_monotonic_ms(gate->env) + KEPT_MS : 0;
+	pthread_mutex_lock(&gate->cors->lock);
+	slot = slot_of(gate->cors, &entry);
+	if (permission || is_same(slot, &entry))
+		*slot = entry;
+	pthread_mutex_unlock(&gate->cors->lock);
+}
+
+static enum permission recall(struct gate *gate, const struct http_request *request)
+{
+	struct entry wanted = entry_for(gate->cors, request), found;
+
+	pthread_mutex_lock(&gate->cors->lock);
+	found = *slot_of(gate->cors, &wanted);
+	pthread_mutex_unlock(&gate->cors->lock);
+	return is_same(&found, &wanted) && found.until_ms > env_monotonic_ms(gate->env)
+		       ? found.permission
+		       : PERMITS_NONE;
+}
+
+/* As a browser reads them (Fetch, "CORS check"): two values admit nobody. */
+static enum permission permission_in(struct str lines, struct str origin)
+{
+	struct str credentials = http_line_value(lines, STR("Access-Control-Allow-Credentials"));
+	struct str allowed = STR("");
+	struct http_field field;
+	size_t count = 0;
+
+	while (http_next_line(&lines, &field)) {
+		if (str_equal_nocase(field.name, STR("Access-Control-Allow-Origin"))) {
+			allowed = field.value;
+			count++;
+		}
+	}
+	if (count == 1 && str_equal(allowed, STR("*")))
+		return PERMITS_ANY_ORIGIN;
+	if (count != 1 || !str_equal(allowed, origin))
+		return PERMITS_NONE;
+	return str_equal(credentials, STR("true")) ? PERMITS_CREDENTIALS : PERMITS_ORIGIN;
+}
+
+static void write_permission(enum permission permission, struct str origin, struct buf *out)
+{
+	if (!permission)
+		return;
+	http_write_field(out, STR("Access-Control-Allow-Origin"),
+			 permission == PERMITS_ANY_ORIGIN ? STR("*") : origin);
+	if (permission == PERMITS_CREDENTIALS)
+		buf_append_str(out, STR("Access-Control-Allow-Credentials: true\r\n"));
+	buf_append_str(out, STR("Vary: Origin\r\n"));
+}
+
+static void remove_lines(struct buf *lines, struct str prefix)
+{
+	struct str rest = buf_str(lines);
+	struct http_field field;
+	struct buf kept;
+
+	buf_init(&kept, lines->max);
+	kept.is_spoiled = lines->is_spoiled;
+	while (http_next_line(&rest, &field)) {
+		if (!str_starts_with_nocase(field.name, prefix))
+			http_write_field(&kept, field.name, field.value);
+	}
+	buf_fini(lines);
+	*lines = kept;
+}
+
+static bool is_own_header(const struct settings *settings, struct str name)
+{
+	return str_equal_nocase(name, settings->tokens.header) ||
+	       str_starts_with_nocase(name, STR("Counterfoil-"));
+}
+
+/* Writes the requested headers that are the gateway's own, or the others, as one line. */
+static void write_requested(const struct settings *settings, const struct http_request *request,
+			    bool wants_own, struct str line_name, struct buf *out)
+{
+	struct str rest = headers_value(request, STR("Access-Control-Request-Headers")), name;
+	size_t count = 0;
+
+	while (str_split(&rest, ',', &name)) {
+		name = str_trim(name);
+		if (!name.len || is_own_header(settings, name) != wants_own)
+			continue;
+		if (!count++)
+			buf_append_str(out, line_name);
+		buf_printf(out, "%s%.*s", count == 1 ? ": " : ",", STR_ARG(name));
+	}
+	if (count)
+		buf_append_str(out, STR("\r\n"));
+}
+
+void cors_prepare_preflight(const struct settings *settings, const struct http_request *request,
+			    struct buf *lines)
+{
+	if (!is_preflight(request))
+		return;
+	remove_lines(lines, STR("Access-Control-Request-Headers"));
+	write_requested(settings, request, false, STR("Access-Control-Request-Headers"), lines);
+}
+
+void cors_relay(struct gate *gate, const struct settings *settings,
+		const struct http_request *request, int status, struct buf *lines)
+{
+	bool is_asking = is_preflight(request);
+	enum permission permission;
+
+	if (!origin_of(request).len)
+		return;
+	permission = permission_in(buf_str(lines), origin_of(request));
+	if (is_asking && status / 100 != 2)
+		permission = PERMITS_NONE;
+	/* Only the upstream's own refusal of a preflight withdraws a permission. */
+	if (permission || (is_asking && status < 500 && status != 429))
+		remember(gate, request, permission);
+	if (permission && is_asking)
+		write_requested(settings, request, true, STR("Access-Control-Allow-Headers"),
+				lines);
+}
+
+void cors_replay(struct gate *gate, const struct http_request *request, struct buf *lines)
+{
+	struct str origin = origin_of(request);
+	enum permission stored, known;
+
+	if (!origin.len)
+		return;
+	stored = permission_in(buf_str(lines), origin);
+	known = stored > PERMITS_ANY_ORIGIN ? stored : recall(gate, request);
+	if (stored && known <= stored)
+		return;
+	remove_lines(lines, STR("Access-Control-Allow-"));
+	write_permission(known, origin, lines);
+}
+
+void cors_permit(struct gate *gate, const struct http_request *request, struct buf *lines)
+{
+	enum permission permission = origin_of(request).len && !is_preflight(request)
+					     ? recall(gate, request)
+					     : PERMITS_NONE;
+
+	if (!permission)
+		return;
+	write_permission(permission, origin_of(request), lines);
+	buf_append_str(lines, STR("Access-Control-Expose-Headers: Location, X-Request-Id, "
+				  "X-Should-Retry, Stripe-Should-Retry, X-Amzn-ErrorType\r\n"));
+	headers_expose(buf_str(lines), lines);
+}
+
+void cors_answer_problem(struct worker *worker, struct exchange *exchange,
+			 const struct problem_facts *facts, struct str headers)
+{
+	struct buf lines;
+
+	buf_init(&lines, LINES_MAX);
+	buf_append_str(&lines, headers);
+	cors_permit(worker->gate, &exchange->request, &lines);
+	problem_answer(exchange, facts, lines.is_spoiled ? headers : buf_str(&lines),
+		       &worker->metrics);
+	buf_fini(&lines);
+}
