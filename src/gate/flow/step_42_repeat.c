@@ -271,6 +271,8 @@ static void adopt(struct request *request)
 static enum step retry(struct request *request)
 {
 	adopt(request);
+	if (request->input.keyless) /* it may differ in a CSRF token or a persisted query's text */
+		request->fingerprint = request->command.operation.fingerprint;
 	/* HTTP has no other way to ask for the result, so it waits in native mode too. */
 	if (request->input.keyless && !request->input.is_transparent && !request->wait_until_ms &&
 	    request->result.state == STATE_RUNNING)

@@ -7,7 +7,9 @@
  */
 #include "gate/http/keyless.h"
 
+#include "core/fingerprint/intent.h"
 #include "core/rules/template.h"
+#include "core/text.h"
 #include "gate/flow/request.h"
 #include "net/receipt.h"
 
@@ -128,7 +130,7 @@ static void on_sent(struct receipt_watch *watch, enum receipt receipt)
 	request->input.keyless = NULL;
 	if (!keyless->receipt.waiter)
 		return;
-	keyless->is_stream = request->is_event_stream;
+	keyless->is_stream = request->is_stream;
 	if (has_result)
 		keyless->id = request->result.id;
 	mark(keyless, has_result ? kind_of(keyless, receipt) : STORE_RECEIPT_MISSED);
@@ -287,8 +289,45 @@ static struct hash upstream_digest(const struct policy *policy, const struct exc
 	return digest;
 }
 
+/* Saves parsing most bodies a second time. */
+static bool may_be_adjusted(struct str text)
+{
+	return text_contains_nocase(text, STR("srf")) || text_contains_nocase(text, STR("token")) ||
+	       text_contains_nocase(text, STR("persistedQuery"));
+}
+
+/*
+ * The fingerprint, unless a retry may come with another CSRF token, or with the hash of a persisted
+ * query whose text has executed. An action with fields says by itself which of them count.
+ */
+static struct hash content_digest(const struct request *request)
+{
+	const struct action *action = request->policy.action;
+	const struct intent_request sent = {
+		.method = request->input.method,
+		.target = request->input.target,
+		.content_type = request_header(request, STR("Content-Type")),
+		.content_encoding = request_header(request, STR("Content-Encoding")),
+		.body = request->input.body,
+		.max_body = request->policy.max_body,
+	};
+	struct intent intent;
+	struct hasher hasher;
+	struct hash digest;
+
+	if ((action && (action->has_fields || action->header_count)) ||
+	    !(may_be_adjusted(sent.target) || may_be_adjusted(sent.body)) ||
+	    intent_of(&sent, &intent) != 0 || !intent.is_adjustable)
+		return request->fingerprint;
+	hasher_init(&hasher);
+	hasher_add(&hasher, &intent.target, HASH_SIZE);
+	hasher_add(&hasher, &intent.content, HASH_SIZE);
+	hasher_end(&hasher, &digest);
+	return digest;
+}
+
 static struct hash request_digest(const struct request *request, const struct hash *upstream,
-				  bool is_exact)
+				  const struct hash *content, bool is_exact)
 {
 	uint64_t tenant = htobe64((uint64_t)request->input.caller.tenant);
 	struct hasher hasher;
@@ -296,7 +335,7 @@ static struct hash request_digest(const struct request *request, const struct ha
 
 	hasher_init(&hasher);
 	hasher_add(&hasher, upstream, HASH_SIZE);
-	hasher_add(&hasher, &request->fingerprint, HASH_SIZE);
+	hasher_add(&hasher, content, HASH_SIZE);
 	hasher_add(&hasher, &tenant, sizeof(tenant));
 	hasher_add(&hasher, &is_exact, 1);
 	header_digests_hash(&request->headers, is_exact, &hasher);
@@ -309,14 +348,16 @@ void keyless_before_claim(struct request *request)
 	struct store_repeat *repeat = &request->command.claim.repeat;
 	struct keyless *keyless = request->input.keyless;
 	struct store_digests *digests = &repeat->digests;
+	struct hash content;
 
 	if (!keyless_counts_writes(&request->policy, request->owner))
 		return;
 	digests->upstream = upstream_digest(&request->policy, request->owner, request->account);
 	if (!keyless || !keyless->receipt.waiter)
 		return;
-	digests->exact = request_digest(request, &digests->upstream, true);
-	digests->variant = request_digest(request, &digests->upstream, false);
+	content = content_digest(request);
+	digests->exact = request_digest(request, &digests->upstream, &content, true);
+	digests->variant = request_digest(request, &digests->upstream, &content, false);
 	keyless->receipt.digests = *digests;
 	repeat->waiter = keyless->left_ms ? 0 : keyless->receipt.waiter;
 }
