@@ -144,6 +144,9 @@ void step_stream_init(struct request *request);
 void step_stream_stop(struct request *request);
 bool step_stream_observe(struct forward *forward, struct str piece);
 
+/* Whether the request comes from `counterfoil call` or one of the client libraries. */
+bool step_stream_has_own_client(const struct request *request);
+
 /* Leaves the send step soon. Returns false, so that the piece at hand comes again. */
 bool step_pipe_begin(struct request *request);
 

@@ -15,10 +15,31 @@ enum { HELD_MAX = 4 * 1024 * 1024 }; /* of a larger record, only the end is held
 enum { ABANDONED_TIMEOUTS = 10 };    /* how long a stream may go on without its client */
 enum { BUFFERED_MS = 250 };
 
+/*
+ * Counterfoil's own clients return a response only when it is complete. They take its outcome from
+ * Operation-State, except for server-sent events, where a clean end means success.
+ */
+bool step_stream_has_own_client(const struct request *request)
+{
+	struct str agent = request_header(request, STR("User-Agent"));
+
+	return agent.len ? str_starts_with(agent, STR("counterfoil/"))
+			 : request->input.task.len > 0;
+}
+
 static bool begin_stream(struct request *request)
 {
 	request->is_stream = true;
 	return step_pipe_begin(request);
+}
+
+static void keep_buffering(struct request *request)
+{
+	forward_be_patient(&request->forward);
+	loop_timer_start(request->loop, &request->stream_limit,
+			 request->policy.settings->limits.stream_timeout_ms);
+	loop_timer_start(request->loop, &request->abandoned,
+			 ABANDONED_TIMEOUTS * policy_timeout_ms(&request->policy));
 }
 
 static void stop_buffering(struct loop_timer *timer)
@@ -27,6 +48,11 @@ static void stop_buffering(struct loop_timer *timer)
 
 	if (request->is_piped)
 		return;
+	if (step_stream_has_own_client(request)) {
+		if (request->scanner.format != STREAM_JSON)
+			keep_buffering(request);
+		return;
+	}
 	if (request->scanner.format == STREAM_JSON) {
 		request->awaits_record = true;
 		stream_scan(&request->scanner, buf_str(&request->forward.answer_body));
@@ -86,7 +112,8 @@ static bool observe_head(struct request *request)
 	if (format == STREAM_NONE || must_buffer(request))
 		return true;
 	if (format == STREAM_EVENTS ||
-	    (format == STREAM_LINES && request->forward.declared_length < 0))
+	    (format == STREAM_LINES && request->forward.declared_length < 0 &&
+	     !step_stream_has_own_client(request)))
 		return begin_stream(request);
 	loop_timer_start(request->loop, &request->buffering, BUFFERED_MS);
 	return true;

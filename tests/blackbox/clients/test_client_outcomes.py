@@ -152,6 +152,15 @@ def test_a_complete_event_stream_is_done(send, upstream, url, path):
     assert (result['outcome'], result['body'], upstream.effects(path)) == ('created', 'data: 1\n\ndata: 2\n\n', 1)
 
 
+@every_client
+@pytest.mark.parametrize('media, trailers, outcome', [
+    ('application/x-ndjson', b'', 'created'), ('application/x-ndjson', b'X-Stream-Error: full\r\n', 'unknown'),
+    ('text/event-stream', b'X-Stream-Error: full\r\n', 'unknown')])
+def test_a_stream_has_the_outcome_that_the_gateway_stored(send, upstream, url, path, media, trailers, outcome):
+    upstream.plan(path, chunks(b'{}\n\n', headers=[('Content-Type', media)], trailers=trailers))
+    assert (send(url)['outcome'], upstream.effects(path)) == (outcome, 1)
+
+
 def test_a_business_key_of_another_account_is_refused(send, gate, upstream, url, path, token, account):
     assert gate.post(path + '/unique', token, account=account).outcome == 'created'
     result = send(url + '/unique', headers={'Authorization': 'Bearer other'}, wait=20)

@@ -105,6 +105,14 @@ def test_timeout_limits_gaps_and_stream_timeout_the_whole(start_gate, upstream, 
         assert strict.post(path, token, body=b'').slug == 'outcome-unknown'
 
 
+@pytest.mark.slow
+def test_the_gateways_own_clients_get_a_long_stream_with_its_final_state(start_gate, upstream, path, token):
+    gate = start_gate(config=config({'url': upstream.url, 'timeout': '3s'}))
+    upstream.plan(path, stream(NDJSON, *[LINE] * 35, interval=0.1, then=end()))
+    response = gate.post(path, token, headers={'User-Agent': 'counterfoil/0.2.0'})
+    assert (response.state, response.body) == ('completed', LINE * 35)
+
+
 def raw_response(gate, method, path, token=None):
     with gate.connect() as connection:
         connection.send_request(method, path, {**WANTS_TRAILERS, **({'Idempotency-Key': token} if token else {})}, b'')
