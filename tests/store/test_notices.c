@@ -211,6 +211,59 @@ static void one_question_has_so_many_at_most(void **state)
 	assert_int_equal(command->notices.notice_count, STORE_NOTICES_OF_ONE_MAX);
 }
 
+static void an_unknown_outcome_is_listed_with_its_state_in_the_same_batch(void **state)
+{
+	struct world *world = world_of(state);
+	struct store_operation operation = ruled_done(world, ruled_claim(world, "t2"));
+	struct store_command *list = world_command(world, STORE_NOTICES);
+
+	asked(world, "t1", 1); /* one is due, so PostgreSQL lists inside the transaction */
+	list->notices.limit = LIMIT;
+	world_hold(world);
+	world_submit(world, world_settle(world, &operation, EVENT_LOST_SIGHT));
+	world_submit(world, list);
+	world_release(world);
+	world_wait(world, 2);
+	for (size_t i = 0; i < list->notices.notice_count; i++) {
+		const struct store_notice *notice = &list->notices.notices[i];
+
+		assert_int_equal(notice->state, notice->event == NOTICE_UNKNOWN
+							? STATE_UNKNOWN
+							: STATE_AWAITING_APPROVAL);
+	}
+	assert_int_equal(notices(world)->notices.notice_count, 2);
+}
+
+static void postpone(struct world *world, const struct store_operation *operation, int64_t next_ms)
+{
+	struct store_command *command = world_command(world, STORE_POSTPONE);
+
+	command->operation = *operation;
+	command->postpone.next_ms = next_ms;
+	assert_int_equal(world_do(world, command), 0);
+}
+
+static void reconciliation_is_reported_once_and_so_is_its_end(void **state)
+{
+	struct world *world = world_of(state);
+	struct store_operation operation = ruled_done(world, ruled_claim(world, "t1"));
+	struct store_command *drop = world_command(world, STORE_NOTICED);
+
+	ruled_settled_until(world, &operation, EVENT_LOST_SIGHT, 10);
+	drop->noticed.notice = notices(world)->notices.notices[0];
+	drop->noticed.is_unsent = true;
+	assert_int_equal(world_do(world, drop), 0);
+	expect_due(world, "");
+	postpone(world, &operation, world->now_ms + 10);
+	expect_due(world, "7"); /* a dropped one returns; a delivered one does not */
+	noticed(world, &drop->noticed.notice, 0);
+	postpone(world, &operation, world->now_ms + 10);
+	expect_due(world, "");
+	postpone(world, &operation, INT64_MAX);
+	postpone(world, &operation, INT64_MAX);
+	expect_due(world, "8");
+}
+
 /* On disk alone: what there is to tell outlives its store. */
 static void it_is_there_after_a_restart(void **state)
 {
@@ -242,6 +295,8 @@ int main(void)
 		WORLD_TEST(what_was_refused_is_not_told),
 		WORLD_TEST(what_is_not_there_has_been_told),
 		WORLD_TEST(one_question_has_so_many_at_most),
+		WORLD_TEST(an_unknown_outcome_is_listed_with_its_state_in_the_same_batch),
+		WORLD_TEST(reconciliation_is_reported_once_and_so_is_its_end),
 		cmocka_unit_test(it_is_there_after_a_restart),
 	};
 

@@ -432,7 +432,7 @@ static void probes_and_notifications_are_leased(void **state)
 			count += notices[i]->notices.notice_count;
 			assert_int_equal(reopen(&worlds[i]), 0);
 		}
-		assert_int_equal(count, 1);
+		assert_int_equal(count, 2); /* the unknown outcome and the approval request */
 	}
 }
 

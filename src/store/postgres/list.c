@@ -245,7 +245,8 @@ static int list_approvals(struct pg_ledger *pg, struct store_command *command)
 static int read_notices(struct pg_ledger *pg, struct store_command *command)
 {
 	struct store_notices *notices = &command->notices;
-	struct pg_connection *db = &pg->writer.db;
+	struct pg_connection *db =
+		pg_flush(pg); /* a new notice must meet its operation's new state */
 	int r = 0, count = pg_query(db, pg->is_writing ? lease_notices_sql : peek_notices_sql,
 				    PG_VALUES(PG(pg->base.now_ms), PG_NUM(notices->limit),
 					      PG_NUM(CLOCK_SLACK_MS), PG(pg->base.owner),

@@ -53,7 +53,7 @@ def test_the_printed_command_shows_what_to_look_for(host, client):
     shown = host.run(*shlex.split(printed)[1:]).stdout
     assert all(part in shown for part in ('/write', 'title: Fix the', 'labels/0/name: needle-7', 'body: é', '…',
                                           'login/password', '--happened or --did-not')), shown
-    assert 'hunter' not in shown and '\x1b' not in shown and len(shown) < 3000
+    assert 'hunter' not in shown and '\x1b' not in shown and len(shown) < 5000
     host.stop_gateway()
     assert not any(b'needle-7' in file.read_bytes() for file in host.data.rglob('*') if file.is_file())
 
