@@ -31,13 +31,14 @@ static bool stops(struct body_preview *preview)
 	return true;
 }
 
+/* Text may be in another encoding than UTF-8; its other bytes are shown as U+FFFD. */
 static bool is_text(struct str bytes)
 {
 	for (size_t i = 0; i < bytes.len; i++) {
 		if ((unsigned char)bytes.at[i] < '\t')
 			return false;
 	}
-	return json_is_utf8(bytes);
+	return true;
 }
 
 static void write_masked(struct body_preview *preview, struct str text, size_t max)

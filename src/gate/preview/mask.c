@@ -16,6 +16,7 @@
 
 enum {
 	NAME_MAX_BYTES = 256, /* of a longer name, the end is looked at */
+	WORD_MAX = 4096,      /* bytes that are judged at once */
 	PEM_LABEL_MAX = 48,
 	GAP_MAX = 16, /* quotes and blanks between a name and its separator */
 };
@@ -268,7 +269,7 @@ static void take_word(struct scan *scan, struct str word)
 	bool is_path = word.at[0] == '/' || str_find(word, '.') < str_find(word, '/');
 
 	if (token_shape_matches(is_path ? str_of(word.at, str_find(word, '/')) : word)) {
-		hide(scan, word.len);
+		hide(scan, word_length(scan->rest));
 		return;
 	}
 	while (word.len && !scan->is_cut) {
@@ -301,7 +302,7 @@ static void scan_text(struct scan *scan, struct str text)
 		if (take_private_key(scan) || take_userinfo(scan) || take_element(scan) ||
 		    take_card(scan))
 			continue;
-		word = str_of(scan->rest.at, word_length(scan->rest));
+		word = str_of(scan->rest.at, word_length(str_cut(scan->rest, WORD_MAX)));
 		if (!word.len)
 			keep(scan, character_length(scan->rest));
 		else if (!take_assignment(scan, word) && !take_argument(scan, word))
