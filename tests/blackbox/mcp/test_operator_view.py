@@ -25,7 +25,8 @@ def test_an_unknown_call_is_reported_and_shown(host, chat):
     client = host.connect(*host.configure(**chat.settings()), '--name', 'mail')
     result = client.call(to='ann', password='hunter2', note='ghp_hunter2hunter2', reply=LOST)
     shown = show(host, result)
-    assert json.loads(shown['request_preview']['body']) == {'to': 'ann', 'password': '••••', 'note': '••••', 'reply': LOST}
+    arguments = json.loads(shown['request_preview']['body'])
+    assert arguments == {'to': 'ann', 'password': '••••', 'note': '••••', 'reply': LOST}
     assert 'hunter2' not in json.dumps(shown)
     message, = chat.messages()
     assert 'Tool mail/write' in message.text and message.link.endswith('/#/unknown/' + shown['id'])
