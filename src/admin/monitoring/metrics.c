@@ -234,15 +234,15 @@ static void write_approvals(const struct gate *gate, const struct store_stats *s
 		     "Age of the oldest pending approval request, or 0 if there is none.",
 		     oldest_age_s(gate));
 	describe(out, "notice_tries_total", "counter",
-		 "Approval webhook delivery attempts, by result.");
+		 "Notification delivery attempts, by result.");
 	write_labelled(out, "notice_tries_total", "result", "taken", SUM(gate, notices_taken));
 	write_labelled(out, "notice_tries_total", "result", "not_taken",
 		       SUM(gate, notices_not_taken));
 	write_number(out, "notices_given_up_total", "counter",
-		     "Approval webhooks that expired without being acknowledged.",
+		     "Notifications given up after three days without a 2xx.",
 		     SUM(gate, notices_given_up));
 	write_number(out, "notices_waiting", "gauge",
-		     "Approval webhooks awaiting delivery, counted up to 10000.",
+		     "Notifications awaiting delivery, counted up to 10000.",
 		     SUM(gate, notices_waiting));
 }
 

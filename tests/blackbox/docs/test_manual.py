@@ -64,6 +64,8 @@ def test_configuration_is_valid(name, tmp_path, certs):
     (tmp_path / 'gate.key').symlink_to(certs.key)
     (tmp_path / 'webhook.secret').touch(0o600)
     (tmp_path / 'webhook.secret').write_text('whsec_' + 'QUJD' * 8 + '\n')
+    (tmp_path / 'ntfy.token').touch(0o600)
+    (tmp_path / 'ntfy.token').write_text('tk_' + 'a' * 29 + '\n')
     text = CONFIGURATIONS[name].replace('/etc/counterfoil', str(tmp_path))
     if 'upstreams' not in yaml.safe_load(text):
         text += 'upstreams: {default: {url: "http://127.0.0.1:9000"}}\n'
