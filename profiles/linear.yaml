@@ -26,6 +26,8 @@ x-create: &create
   failed_when:
     - at: /errors/0/extensions/type
       in: [invalid input, user error, forbidden, authentication error, feature not accessible, usage limit exceeded]
+  # An error below the mutation's own field comes after the write.
+  unknown_when: [{at: /errors/0/path/1}]
   # Linear's users report this message for an ID that is taken, also as "invalid input". It is not
   # in the source, and only stops an existing issue from being recorded as failed.
   exists_when: [{at: /errors/0/message, contains: conflict on insert}]

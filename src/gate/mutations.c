@@ -99,10 +99,11 @@ static enum problem route_body(const struct endpoint *endpoint, struct arena *me
 		return PROBLEM_NONE;
 	}
 	if (!body || body->type != JSON_ARRAY)
-		return may_run_guarded(endpoint, body, mem) ? PROBLEM_BODY_MALFORMED : PROBLEM_NONE;
+		return may_run_guarded(endpoint, body, mem) ? PROBLEM_MUTATION_AMBIGUOUS
+							    : PROBLEM_NONE;
 	for (size_t i = 0; i < body->array.count; i++) {
 		if (may_run_guarded(endpoint, body->array.items[i], mem))
-			return PROBLEM_BODY_MALFORMED;
+			return PROBLEM_MUTATION_AMBIGUOUS;
 	}
 	return PROBLEM_NONE;
 }

@@ -11,7 +11,7 @@
  * `path` is normalised. *action and *access come in as the route alone decides them, and are
  * replaced if the request runs a declared mutation or its body is needed to tell.
  *   PROBLEM_NONE
- *   PROBLEM_BODY_MALFORMED  it might run a declared mutation without that action's rules
+ *   PROBLEM_MUTATION_AMBIGUOUS  it might run a declared mutation without that action's rules
  */
 enum problem mutations_route(const struct settings *settings, const struct routed_request *routed,
 			     struct str path, const struct action **action, enum access *access);

@@ -44,6 +44,13 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "A header or query parameter would make the upstream treat this request as a "
 		 "different write. Use that HTTP method directly, with an idempotency key. This "
 		 "request was not sent."},
+	[PROBLEM_MUTATION_AMBIGUOUS] =
+		{"mutation-ambiguous", 400, "GraphQL request cannot be matched to one action",
+		 ADVICE_FIX, 0,
+		 "This endpoint has rules for single mutations. Send one valid mutation per "
+		 "request, "
+		 "as a JSON body with its full text and its variables, and not in a batch, as a "
+		 "persisted query or as an upload. This request was not sent."},
 	[PROBLEM_UNDECLARED] = {"undeclared", 403, "No action matches this write", ADVICE_STOP, 0,
 				"This gateway forwards only writes that match a configured action. "
 				"This request was not sent."},

@@ -64,12 +64,43 @@ static bool check_signature(struct request *request, const struct http_request *
 	return !conflict;
 }
 
+/* tokens.header, or the API's own header if the request has only that. */
+static struct str key_header(const struct policy *policy, const struct http_request *http)
+{
+	struct str header = policy->settings->tokens.header;
+	struct str own = policy->action ? policy->action->token_header : STR("");
+
+	if (own.len && !http_field_find(http->fields, http->field_count, header) &&
+	    headers_value(http, own).len)
+		return own;
+	return header;
+}
+
+static enum problem read_key_value(struct request *request, struct str header, struct str value)
+{
+	const struct policy *policy = &request->policy;
+	struct request_input *input = &request->input;
+	bool is_scoped = policy->action && policy->action->is_token_scoped &&
+			 str_equal(header, policy->action->token_header);
+	int r = token_read(value, request->mem, &input->token, &input->token_detail);
+
+	/* Under a profile, the API decides which keys are valid. */
+	if (is_scoped ||
+	    (r == TOKEN_MALFORMED && value.len && policy_upstream(policy)->profile.len)) {
+		input->token = token_scoped(is_scoped ? policy->action->name : STR("key"), value,
+					    request->mem);
+		return input->token.at ? PROBLEM_NONE : PROBLEM_OVERLOADED;
+	}
+	if (r == TOKEN_MALFORMED)
+		return PROBLEM_KEY_MALFORMED;
+	return r < 0 ? PROBLEM_OVERLOADED : PROBLEM_NONE;
+}
+
 static enum problem read_token(struct request *request, const struct http_request *http)
 {
-	struct str header = request->generation->settings->tokens.header;
+	struct str header = key_header(&request->policy, http);
 	size_t count = http_field_count(http->fields, http->field_count, header);
 	struct request_input *input = &request->input;
-	int r;
 
 	if (count != 1) {
 		snprintf(request->detail, sizeof(request->detail),
@@ -80,11 +111,7 @@ static enum problem read_token(struct request *request, const struct http_reques
 		input->token_detail = request->detail;
 		return count ? PROBLEM_KEY_MALFORMED : PROBLEM_KEY_MISSING;
 	}
-	r = token_read(headers_value(http, header), request->mem, &input->token,
-		       &input->token_detail);
-	if (r == TOKEN_MALFORMED)
-		return PROBLEM_KEY_MALFORMED;
-	return r < 0 ? PROBLEM_OVERLOADED : PROBLEM_NONE;
+	return read_key_value(request, header, headers_value(http, header));
 }
 
 static void identify(struct request *request, struct exchange *exchange)
@@ -101,6 +128,9 @@ static void identify(struct request *request, struct exchange *exchange)
 		caller->credential_lines = carriers_renewal(settings, upstream, exchange);
 	if (!policy_token_in_body(&request->policy))
 		request->input.token_problem = read_token(request, &exchange->request);
+	else if (request->policy.action->forwards_invalid)
+		request->input.has_fallback_token =
+			read_token(request, &exchange->request) == PROBLEM_NONE;
 	keyless_begin(request);
 }
 
