@@ -6,6 +6,8 @@ import subprocess
 import time
 from typing import Any
 
+import services
+
 ROUNDS = 5
 INDEX_WAIT_S = 600
 INDEX_SEGMENT = 8192
@@ -49,6 +51,34 @@ def time_commands(binary: pathlib.Path, data: pathlib.Path) -> dict[str, float]:
     return medians
 
 
+def time_searches(gate: Any) -> dict[str, float]:
+    """Median milliseconds of the requests that the console's search box makes, one after the other."""
+    headers = {'Authorization': 'Bearer ' + (gate.folder / 'data/admin-token').read_text().strip()}
+
+    def search(path: str, name: str, text: str) -> list[dict[str, Any]]:
+        found: list[dict[str, Any]] = []
+        cursor = ''
+        while True:
+            page = json.loads(services.get(gate.admin, f'{path}?search={text}{cursor}', headers)[1])
+            found += page[name]
+            if not page['next']:
+                return found
+            cursor = f'&cursor={page["next"]}'
+
+    [oldest] = search('/api/operations', 'operations', 'charge-0')
+    medians = {}
+    for kind, text in (('key', oldest['token']), ('business key', 'invoice-0'), ('customer', 'customer-0')):
+        times = []
+        for _ in range(ROUNDS):
+            began = time.monotonic()
+            if search('/api/operations', 'operations', text) != [oldest]:
+                raise RuntimeError(f'the search by {kind} did not find the oldest operation')
+            search('/api/audit', 'entries', text)
+            times.append(1000 * (time.monotonic() - began))
+        medians[f'search by {kind}'] = statistics.median(times)
+    return medians
+
+
 def measure(gate: Any, binary: pathlib.Path) -> dict[str, Any]:
     """Starts the stopped gateway with a business key declared, and leaves it stopped and as configured before."""
     config = gate.folder / 'gate.yaml'
@@ -56,7 +86,8 @@ def measure(gate: Any, binary: pathlib.Path) -> dict[str, Any]:
     config.write_text(original + ACTIONS)
     try:
         gate.start()
-        return {'index_s': wait_for_index(gate.folder / 'data'), 'ms': time_commands(binary, gate.folder / 'data')}
+        index_s = wait_for_index(gate.folder / 'data')
+        return {'index_s': index_s, 'ms': {**time_commands(binary, gate.folder / 'data'), **time_searches(gate)}}
     finally:
         gate.stop()
         config.write_text(original)
@@ -66,6 +97,6 @@ def report_lines(result: dict[str, Any]) -> list[str]:
     lines = [f'Finding the oldest operation, after {result["index_s"]:.1f} s to index the audit log:', '',
              '| command | median, ms | target, ms | |', '| --- | --- | --- | --- |']
     for command, ms in result['ms'].items():
-        target = 100 if command.startswith('op list') else 1000
+        target = 100 if command.startswith(('op list', 'search')) else 1000
         lines.append(f'| `{command}` | {ms:.0f} | {target} | {"met" if ms < target else "missed"} |')
     return [*lines, '']

@@ -9,6 +9,7 @@
  * CPU is the whole process's: the store's thread and the loop that feeds it.
  */
 #include "base/env.h"
+#include "gate/view/search_terms.h"
 #include "store/store.h"
 
 #include <pthread.h>
@@ -25,10 +26,12 @@ struct flight {
 	struct store_command command;
 	struct arena mem;
 	char token[40], account[40], reference[40];
+	int64_t term;
 };
 
 struct bench {
 	struct store *store;
+	struct vault *vault; /* or NULL */
 	struct store_inbox inbox;
 	pthread_mutex_t lock;
 	pthread_cond_t woken;
@@ -82,8 +85,9 @@ static void add_rules(struct bench *bench, struct flight *flight)
 	rules->spends = (struct money){"EUR", 100};
 }
 
-/* For bench/lookups.py: a business key and a reference, in an account of their own. */
-static void make_invoice(struct flight *flight, unsigned long long number)
+/* For bench/lookups.py: a business key, a reference and a searchable customer, in its account. */
+static void make_invoice(const struct bench *bench, struct flight *flight,
+			 unsigned long long number)
 {
 	struct store_command *command = &flight->command;
 	struct business_key key = {.action = STR("invoices.pay"), .count = 1};
@@ -97,6 +101,11 @@ static void make_invoice(struct flight *flight, unsigned long long number)
 	command->claim.rules.has_unique =
 		business_key_hashes(&key, command->operation.account, hashes) == 0;
 	command->claim.rules.unique = hashes[0];
+	if (!bench->vault)
+		return;
+	flight->term = search_term(bench->vault, command->operation.account);
+	command->claim.terms = &flight->term;
+	command->claim.term_count = 1;
 }
 
 static void start(struct bench *bench, struct flight *flight)
@@ -133,7 +142,7 @@ static void start(struct bench *bench, struct flight *flight)
 	add_rules(bench, flight);
 	flight->reference[0] = '\0';
 	if (!bench->has_rules && bench->started % INVOICE_EVERY == 0)
-		make_invoice(flight, bench->started);
+		make_invoice(bench, flight, bench->started);
 	bench->started++;
 	store_submit(bench->store, command);
 }
@@ -242,6 +251,7 @@ static void open_store(struct bench *bench, const char *directory)
 	uint64_t interrupted;
 	char why[512];
 
+	bench->vault = options.vault;
 	if (store_open_sqlite(directory, &options, &env_machine, NULL, &bench->store, &interrupted,
 			      why, sizeof(why)) != 0) {
 		fprintf(stderr, "%s\n", why);
