@@ -11,6 +11,7 @@
 #include "drill/cases/body.h"
 #include "drill/cases/judge.h"
 #include "drill/rehearsal/protection.h"
+#include "gate/http/keyless.h"
 
 #include <stdio.h>
 
@@ -73,6 +74,10 @@ static void run_key_missing(struct scene *scene)
 
 	if (scene->action->is_natural) {
 		scene_skip(scene, "the action needs no idempotency key");
+		return;
+	}
+	if (keyless_generates(keyless_mode_of(scene->settings, scene->action))) {
+		scene_skip(scene, "without_token lets the gateway generate a key");
 		return;
 	}
 	if (!scene->settings->tokens.required || scene->action->token_pointer.len) {

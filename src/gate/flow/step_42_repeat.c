@@ -292,8 +292,11 @@ static enum step hold(struct request *request)
 		repeat->match = MATCH_AGAIN;
 		return STEP_CLAIM;
 	}
-	adopt(request);
 	request->result.outcome = OUTCOME_REFUSED;
+	if (request->input.keyless && request->repeat.facts & REPEAT_SIMILAR)
+		return request_problem(request, PROBLEM_POSSIBLE_REPEAT,
+				       NULL); /* maybe another's */
+	adopt(request);
 	if (!(request->repeat.facts & REPEAT_ELSEWHERE) && operation->answer.is_kept) {
 		request->result.status = operation->answer.status;
 		request->result.headers = operation->answer.headers;

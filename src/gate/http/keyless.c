@@ -11,6 +11,7 @@
 #include "core/rules/template.h"
 #include "core/text.h"
 #include "gate/flow/request.h"
+#include "gate/headers.h"
 #include "net/receipt.h"
 
 #include <endian.h>
@@ -326,6 +327,24 @@ static struct hash content_digest(const struct request *request)
 	return digest;
 }
 
+/* Behind a trusted proxy, the address that it added. */
+static struct str client_address(const struct request *request)
+{
+	const struct exchange *exchange = request->owner;
+	struct str address = str_from(exchange->peer), rest;
+
+	if (!headers_from_trusted_proxy(exchange, request->policy.settings))
+		return address;
+	for (size_t i = 0; i < request->input.field_count; i++) {
+		rest = request->input.fields[i].value;
+		if (str_equal_nocase(request->input.fields[i].name, STR("X-Forwarded-For")))
+			while (str_split(&rest, ',', &address))
+				continue;
+	}
+	return str_trim(address);
+}
+
+/* Anonymous clients share an account, and anyone can guess a request. Their addresses differ. */
 static struct hash request_digest(const struct request *request, const struct hash *upstream,
 				  const struct hash *content, bool is_exact)
 {
@@ -338,6 +357,8 @@ static struct hash request_digest(const struct request *request, const struct ha
 	hasher_add(&hasher, content, HASH_SIZE);
 	hasher_add(&hasher, &tenant, sizeof(tenant));
 	hasher_add(&hasher, &is_exact, 1);
+	if (is_exact && request->input.caller.evidence.is_anonymous)
+		hasher_add_part(&hasher, client_address(request));
 	header_digests_hash(&request->headers, is_exact, &hasher);
 	hasher_end(&hasher, &digest);
 	return digest;

@@ -95,6 +95,15 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 {
 	char when[25];
 
+	if (!request->result.has_operation) {
+		buf_printf(
+			out,
+			"This request was not sent. An identical one without credentials came "
+			"from another address, and its response was lost. It may have executed.");
+		advise_key(request, out);
+		buf_append_byte(out, '.');
+		return;
+	}
 	time_format(request->command.operation.created_ms, when);
 	buf_printf(out,
 		   "This request was not sent. The earlier one was made at %s (operation %s, %s). "

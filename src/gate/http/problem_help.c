@@ -2,6 +2,7 @@
  * The help page: how tokens are used here, and what each problem means. What it says of problems is
  * their table's.
  */
+#include "gate/http/keyless.h"
 #include "gate/problem.h"
 
 #include "config/settings.h"
@@ -40,12 +41,17 @@ static struct str undeclared_rule(const struct settings *settings)
 
 static void write_usage(struct buf *body, const struct settings *settings)
 {
+	bool generates = keyless_generates(keyless_mode_of(settings, NULL));
+
 	buf_append_str(body, STR("Using idempotency keys with this gateway\n\n"));
 	if (settings->undeclared == SETTINGS_UNDECLARED_PROTECT)
 		write_protected(body, settings);
 	buf_printf(body, "The idempotency key goes in the header %.*s and is %s.\n",
 		   STR_ARG(settings->tokens.header),
-		   settings->tokens.required ? "required" : "optional");
+		   settings->tokens.required && !generates ? "required" : "optional");
+	if (generates)
+		buf_append_str(
+			body, STR("Without one, an identical request may be taken for a retry.\n"));
 	if (settings->action_count)
 		buf_append_str(body,
 			       STR("Requests that match an action are protected and validated, "

@@ -179,6 +179,7 @@ void worker_free(struct worker *worker)
 	free(worker->checks);
 	replay_cache_free(worker->replays);
 	worker->replays = NULL;
+	worker->is_drained = true; /* the store is closed, so nothing more may be submitted */
 	if (worker->server.loop)
 		server_close(&worker->server);
 	if (worker->generation && worker->generations.requests == 0)

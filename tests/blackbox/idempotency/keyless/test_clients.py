@@ -57,6 +57,20 @@ def test_unknown_header_never_duplicates_or_discloses(on):
     assert client.effects == 4
 
 
+def test_anonymous_clients_are_told_apart_by_address(start_gate, upstream, path):
+    gate = start_gate(upstream, ruled(upstream, {'a': {'route': f'POST {path}'}}, without_token='generate',
+                                      trusted_proxies=['127.0.0.1']))
+    client = Keyless(gate, upstream, None, path)
+    ann, bob = ({'X-Forwarded-For': f'192.0.2.1, 192.0.2.{n}'} for n in (2, 3))
+    lost = client.lose(headers=ann)
+    refused = client.write(headers=bob)
+    assert_stopped(refused, 'possible-repeat')
+    assert lost['id'].encode() not in refused.head + refused.body and b'obj_' not in refused.body
+    assert_replayed(client.write(headers=ann))
+    assert_ran(client.write(headers=bob))
+    assert client.effects == 2
+
+
 def test_regenerated_timestamp_needs_a_declaration(on):
     for kind, effects in ('undeclared', 2), ('stamped', 1), ('unique', 1):
         client = on(kind)

@@ -80,6 +80,18 @@ def test_client_of_a_killed_gateway_has_left(start_gate, upstream, account, path
     assert client.write().slug == 'response-not-retained' and client.effects == 1
 
 
+def test_forced_exit_with_a_waiting_client(start_gate, upstream, account, path):
+    # Its connection is closed after the store is.
+    gate = start_gate(upstream, ruled(upstream, {}, without_token='generate'))
+    connection, hold = Keyless(gate, upstream, account, path).start()
+    with connection:
+        gate.terminate()
+        gate.wait_log('draining')
+        gate.terminate()
+        assert gate.wait_exit() >= 0
+    hold.release()
+
+
 def test_op_repeat_lets_one_request_run(on, gate):
     client = on('guarded')
     first = client.write()

@@ -57,12 +57,41 @@ static void only_the_same_open_write_is_awaited(void **state)
 	for_each(REPEAT_JOIN, check_join);
 }
 
+static void check_route(enum repeat_kind kind, unsigned facts)
+{
+	enum repeat_verdict verdict = repeat_decide(kind, facts);
+
+	if (facts & REPEAT_NO_EFFECT)
+		return;
+	if (verdict == REPEAT_REPLAY)
+		assert_false(facts & (REPEAT_SIMILAR | REPEAT_OPEN | REPEAT_FOLLOWED |
+				      REPEAT_DELIVERED | REPEAT_AWAITED | REPEAT_UNREAD));
+	if (verdict != REPEAT_RUN)
+		return;
+	if (facts & REPEAT_SIMILAR && facts & (REPEAT_DELIVERED | REPEAT_AWAITED))
+		return; /* another write */
+	if (facts & REPEAT_UNKNOWN)
+		assert_true(kind == REPEAT_ROUTE_UNDECLARED && facts & REPEAT_STALE);
+	else if (!(facts & REPEAT_STALE))
+		assert_true(kind != REPEAT_ROUTE_GUARDED && facts & REPEAT_DELIVERED &&
+			    !(facts & (REPEAT_PARALLEL | REPEAT_JOINED)));
+}
+
+static void a_route_never_merges_or_duplicates_a_write(void **state)
+{
+	for (unsigned kind = REPEAT_ROUTE_UNDECLARED; kind <= REPEAT_ROUTE_GUARDED; kind++) {
+		for (unsigned facts = 0; facts < REPEAT_PROMISED << 1; facts++)
+			check_route(kind, facts & REPEAT_UNKNOWN ? facts | REPEAT_OPEN : facts);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_a_lost_and_current_result_is_replayed),
 		cmocka_unit_test(a_lost_or_guarded_write_never_runs_again),
 		cmocka_unit_test(only_the_same_open_write_is_awaited),
+		cmocka_unit_test(a_route_never_merges_or_duplicates_a_write),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
