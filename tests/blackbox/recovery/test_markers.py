@@ -1,0 +1,238 @@
+"""Markers go into a request without changing anything else, and stay with their operation."""
+import base64
+import gzip
+import json
+import re
+import urllib.parse
+import uuid
+import zlib
+
+import pytest
+
+from harness.gate import command
+from harness.people import Person, cli
+from harness.rules import eventually, op_json, ruled, said
+from harness.upstream import answer, drop
+
+from .tracker import APPEND, Tracker
+
+JSON, FORM = 'application/json', 'application/x-www-form-urlencoded'
+SCAN = {'get': '/list/{n}', 'found': {'status': 200, 'as': 201}, 'settle': '0s', 'every': '1h',
+        'scan': {'items': '/items', 'consistent': True}}
+BY_ID = {'post': '/graphql/{n}', 'query': 'query($id: ID!) { issue(id: $id) { id } }', 'with': {'id': '{marker}'},
+         'found': {'status': 200, 'at': '/data/issue',
+                   'body': {'ok': True, 'team': '{request/team}', 'ids': ['{result/id}'], 'issue': '{result}'}},
+         'absent': {'status': 200, 'empty': '/data/issue'}, 'settle': '0s', 'every': '1h'}
+MARKERS = {
+    'append': {'at': '/body', 'append': ' [{marker}]', 'max_length': 50},
+    'create': {'at': '/a/body', 'append': '\n{marker}', 'create': True},
+    'set': {'at': '/a/id'},
+    'add': {'at': '/labels', 'add': 'x-{marker}', 'create': True, 'max_length': 3},
+    'query': {'at': '/ref', 'in': 'query'},
+    'slack': {'at': '/metadata/payload/id', 'nested': 'json', 'create': True, 'defaults': {'/metadata/type': 'write'}},
+    'nonce': {'at': '/nonce', 'format': 'hex', 'length': 25, 'defaults': {'/enforce': True}},
+}
+
+
+def jwt(claims):
+    return 'Bearer eyJhbGciOiJub25lIn0.' + base64.urlsafe_b64encode(json.dumps(claims).encode()).decode().rstrip('=') + '.x'
+
+
+@pytest.fixture(scope='module')
+def config_of_file(upstream):
+    actions = {name: {'marker': marker, 'probe': SCAN} for name, marker in MARKERS.items()}
+    actions['asked'] = {'marker': APPEND, 'approval': {'when': 'always'}, 'client_mode': 'native'}
+    actions['chosen'] = {'marker': {'at': '/id', 'format': 'uuid', 'adopt': True}, 'probe': BY_ID,
+                         'fields': {'team': {'type': 'any'}}, 'unknown_fields': 'keep'}
+    return ruled(upstream, {f'{name}.create': {'route': f'POST /{name}/{{n}}', **rules} for name, rules in actions.items()})
+
+
+@pytest.fixture
+def send(gate, upstream, number, token):
+    def run(name, body, media=JSON, query='', headers=None):
+        path = f'/{name}/{number}'
+        response = gate.post(path + query, token, body=body if isinstance(body, bytes) else body.encode(),
+                             headers={'Content-Type': media, **(headers or {})})
+        return response, upstream.last(path), gate.operation(response.operation)['marker']
+    return run
+
+
+@pytest.mark.parametrize('name, media, body, expected', [
+    ('append', JSON, '{ "n": 1.50e0,\r\n "b\\u006fdy" : "\\u00e9\\"" }', '{ "n": 1.50e0,\r\n "b\\u006fdy" : "\\u00e9\\" [M]" }'),
+    ('append', FORM, 'z=%7e&body=a+b&a=1', 'z=%7e&body=a+b%20%5BM%5D&a=1'),
+    ('create', JSON, '{"t":1}', '{"a":{"body":"M"},"t":1}'),
+    ('create', JSON, '{"a":null}', '{"a":{"body":"M"}}'),
+    ('create', JSON, '{"a":{"body":null }}', '{"a":{"body":"M" }}'),
+    ('create', JSON, '{"a":{"body":""}}', '{"a":{"body":"M"}}'),
+    ('create', FORM, 'a[body]=x', 'a[body]=x%0AM'),
+    ('set', JSON, '{"a":{ }}', '{"a":{"id":"M" }}'),
+    ('set', FORM, 'a[b]=1', 'a[b]=1&a%5Bid%5D=M'),
+    ('add', JSON, '{"labels":["]", [1] ]}', '{"labels":["]", [1] ,"x-M"]}'),
+    ('add', JSON, '{"labels":[]}', '{"labels":["x-M"]}'),
+    ('add', JSON, '{}', '{"labels":["x-M"]}'),
+    ('add', FORM, 'labels[]=a', 'labels[]=a&labels%5B%5D=x-M'),
+    ('slack', JSON, '{"text":"a"}', '{"metadata":{"type":"write","payload":{"id":"M"}},"text":"a"}'),
+    ('slack', JSON, '{"metadata":"{\\"type\\":\\"own\\"}"}',
+     '{"metadata":"{\\"payload\\":{\\"id\\":\\"M\\"},\\"type\\":\\"own\\"}"}'),
+    ('slack', FORM, 'text=a', 'text=a&metadata=' + urllib.parse.quote('{"type":"write","payload":{"id":"M"}}')),
+    ('slack', FORM, 'metadata={"type":"own","payload":{"k":1}}&text=a',
+     'metadata=' + urllib.parse.quote('{"type":"own","payload":{"id":"M","k":1}}') + '&text=a'),
+    ('nonce', JSON, '{"enforce":false}', '{"nonce":"M","enforce":false}'),
+    ('nonce', FORM, 'a=1', 'a=1&nonce=M&enforce=true')])
+def test_only_the_marker_is_added(send, name, media, body, expected):
+    response, seen, marker = send(name, body, media)
+    assert re.fullmatch('[0-9a-f]{25}' if name == 'nonce' else '[a-z2-7]{32}', marker['value'])
+    assert (response.status, seen.body.decode()) == (201, expected.replace('M', marker['value']))
+    assert send(name, body, media)[0].outcome == 'replayed'
+
+
+def test_a_marker_in_the_query(send):
+    _, seen, marker = send('query', 'any bytes', 'text/plain', '?a=%7e')
+    assert (seen.target.partition('?')[2], seen.body) == (f'a=%7e&ref={marker["value"]}', b'any bytes')
+
+
+@pytest.mark.parametrize('coding, module', [('gzip', gzip), ('deflate', zlib)])
+def test_a_compressed_body_stays_compressed(send, coding, module):
+    _, seen, marker = send('append', module.compress(b'{"body":"a"}'), headers={'Content-Encoding': coding})
+    assert seen.get('Content-Encoding') == coding
+    assert json.loads(module.decompress(seen.body)) == {'body': f'a [{marker["value"]}]'}
+
+
+@pytest.mark.parametrize('name, body, options', [
+    ('append', '{}', {}), ('append', '{"body":null}', {}), ('append', '{"body":" "}', {}), ('append', '{"body":5}', {}),
+    ('append', '{"body":{"a":"b"}}', {}), ('append', '{"body":"0123456789abcdef"}', {}), ('append', '[]', {}),
+    ('append', '', {}), ('create', '{"a":{"Body":"x"}}', {}), ('create', '{"a":"x"}', {}), ('set', '{}', {}),
+    ('set', '{"a":{"id":"theirs"}}', {}), ('add', '{"labels":"a,b"}', {}), ('add', '{"labels":[1,2,3]}', {}),
+    ('add', 'labels=a,b', {'media': FORM}), ('add', 'labels[0]=a', {'media': FORM}),
+    ('add', '{"t":1}', {'media': FORM}), ('add', '{}', {'media': 'text/plain'}),
+    ('slack', 'metadata=text', {'media': FORM}), ('add', '{}', {'query': '?labels=a'}),
+    ('query', '{"ref":"a"}', {}), ('query', '{}', {'query': '?a=' + 'x' * 2030}),
+    ('add', '{}', {'query': '?X-Amz-Signature=1'}), ('add', 'a=1&sign=2', {'media': FORM}),
+    *[('add', '{}', {'headers': {header: value}}) for header, value in [
+        ('Content-MD5', 'x'), ('Content-Digest', 'sha-256=:x:'), ('X-Hub-Signature-256', 'x'), ('X-Amz-Content-Sha256', 'x'),
+        ('OK-ACCESS-SIGN', 'x')]]])
+def test_a_request_without_room_or_with_a_signature_is_unchanged_and_never_resent(gate, upstream, number, send, name, body,
+                                                                                  options):
+    upstream.always(f'/list/{number}', said({'items': []}, works=False))
+    upstream.plan(f'/{name}/{number}', drop())
+    for _ in range(2):
+        response, seen, marker = send(name, body, **options)
+        assert response.state == 'unknown' and marker['value'] is None and 'unchanged' in marker['description']
+    assert (seen.body.decode(), seen.target) == (body, seen.path + options.get('query', ''))
+    assert upstream.effects(seen.path) == 1 and not upstream.seen(f'/list/{number}')
+
+
+@pytest.mark.parametrize('credential, is_marked', [
+    ('token abc', True), ('lin_api_abc', True), (jwt({'sub': 'a'}), True), (jwt({'bodyHash': 'a'}), False),
+    ('OAuth oauth_signature="a"', False), ('Hawk id="a", mac="b"', False)])
+def test_credentials_that_sign_the_request(gate, upstream, number, token, credential, is_marked):
+    gate.post(f'/add/{number}', token, account=credential, json={'assignees': ['a']})
+    assert ('labels' in upstream.last(f'/add/{number}').json()) == is_marked
+
+
+def test_a_retry_that_cannot_carry_the_marker_is_not_sent(upstream, number, send):
+    upstream.plan(f'/add/{number}', answer(429, works=False))
+    send('add', '{}')
+    assert send('add', '{}', headers={'Content-MD5': 'x'})[0].status == 503
+    assert upstream.effects(f'/add/{number}') == 0
+    response, seen, marker = send('add', '{}')
+    assert response.status == 201 and marker['value'] in seen.body.decode()
+
+
+def test_approvers_see_the_marker_that_is_sent(gate, upstream, number, token):
+    id = gate.post(f'/asked/{number}', token, json={'body': 'a'}).operation
+    marker = Person(gate).see(id)['marker']
+    assert f'<!-- counterfoil:{marker["value"]} -->' in marker['description'] and marker['at'] == '/body'
+    assert [each['marker'] for each in Person(gate).waiting()] == [marker]
+    assert marker['value'] in cli(gate, 'op', 'show', id).stdout
+    assert Person(gate).approve(id).status == 200
+    upstream.wait_seen(f'/asked/{number}')
+    assert upstream.last(f'/asked/{number}').json() == {'body': f'a\n\n<!-- counterfoil:{marker["value"]} -->'}
+
+
+@pytest.mark.parametrize('own', [{}, {'id': '6f1c2a9e-0b7d-4c55-9a43-2f0e8d7b1a66'}])
+def test_a_graphql_probe_by_a_chosen_id_and_the_shape_of_its_response(gate, upstream, number, token, own):
+    def look(exchange):
+        said({'data': {'issue': {'id': exchange.request.json()['variables']['id']}}})(exchange)
+    upstream.always(f'/graphql/{number}', look)
+    upstream.plan(f'/chosen/{number}', drop())
+    response = eventually(lambda: (r := gate.post(f'/chosen/{number}', token, json={'team': 7, **own})).status == 200 and r)
+    id = upstream.last(f'/chosen/{number}').json()['id']
+    assert uuid.UUID(id).version == 4 and id == own.get('id', id) and upstream.effects(f'/chosen/{number}') == 1
+    assert response.json() == {'ok': True, 'team': 7, 'ids': [id], 'issue': {'id': id}}
+    assert upstream.last(f'/graphql/{number}').json() == {'query': BY_ID['query'], 'variables': {'id': id}}
+
+
+def test_an_older_resource_with_the_clients_id_is_not_the_result(gate, upstream, number, token):
+    id = str(uuid.uuid4())
+    upstream.always(f'/graphql/{number}', said({'data': {'issue': {'id': id, 'createdAt': '2020-01-01T00:00:01Z'}}}))
+    upstream.plan(f'/chosen/{number}', drop(works=False))
+    first = gate.post(f'/chosen/{number}', token, json={'id': id})
+    assert op_json(gate, 'probe', first.operation)['field'] == '/createdAt'
+
+
+def tracked(upstream, marker, **rules):
+    return ruled(upstream, {'a.create': {'route': 'POST /single/{n}', **({'marker': marker} if marker else {}), **rules}})
+
+
+@pytest.mark.parametrize('later', [None, {'at': '/title', 'append': ' {marker}', 'format': 'uuid'}])
+def test_a_pending_operation_keeps_its_marker(start_gate, upstream, number, token, later):
+    asks = {'approval': {'when': 'always'}, 'client_mode': 'native'}
+    gate, path = start_gate(config=tracked(upstream, APPEND, **asks)), f'/single/{number}'
+    id = gate.post(path, token, json={'title': 'a'}).operation
+    marker = Person(gate).see(id)['marker']
+    gate.reload(tracked(upstream, later, **asks))
+    gate.wait_log('"reloaded"')
+    assert Person(gate).see(id)['marker'] == marker and Person(gate).approve(id).status == 200
+    upstream.wait_seen(path)
+    assert upstream.last(path).json() == {'title': 'a', 'body': f'<!-- counterfoil:{marker["value"]} -->'}
+
+
+@pytest.mark.parametrize('change, recovers', [({'summary': 'New words'}, True), ({'probe': SCAN}, False)])
+def test_a_changed_profile_does_not_recover_a_pending_operation(start_gate, upstream, number, token, tmp_path, change,
+                                                                recovers):
+    def write_profile(**rules):
+        action = {'route': 'POST /single/{n}', 'marker': APPEND, 'probe': {**SCAN, 'settle': '1h'}, **rules}
+        profile.write_text(json.dumps({'actions': {'a.create': action}}))
+
+    def post():
+        return gate.post(tracker.path, token, json={'title': 'a'})
+    tracker, profile = Tracker(upstream, 'single', number), tmp_path / 'api.yaml'
+    write_profile()
+    gate = start_gate(config=json.dumps({'upstreams': {'default': {'url': upstream.url, 'profile': str(profile)}}}))
+    tracker.faults, tracker.after_write = ['response'], lambda item: hidden.append(tracker.items.pop())
+    hidden = []
+    assert post().state == 'unknown'
+    gate.kill9()
+    write_profile(**change)
+    tracker.items = hidden if recovers else []
+    gate.restart()
+    assert [post().status == 201 for _ in range(2)] == [recovers] * 2 and tracker.writes == 1
+    gate.kill9()
+    write_profile()
+    tracker.items = hidden
+    gate.restart()
+    assert post().json() == hidden[0] and tracker.writes == 1
+
+
+@pytest.mark.parametrize('rules, message', [
+    ({'marker': {'append': '{marker}'}}, 'marker has no at'),
+    ({'marker': {'at': '/a', 'append': 'text'}}, 'needs one {marker}'),
+    ({'marker': {'at': '/a', 'append': '{marker}', 'add': '{marker}'}}, 'more than one of'),
+    ({'marker': {'at': '/a', 'format': 'hex', 'length': 16}}, 'too short'),
+    ({'marker': {'at': '/a/b', 'defaults': {'/a': 1}}}, 'beside marker.at'),
+    ({'probe': SCAN}, 'has no marker'),
+    ({'probe': BY_ID}, 'the action has no marker'),
+    ({'marker': APPEND, 'probe': {**BY_ID, 'query': 'mutation { a }'}}, 'not a GraphQL query'),
+    ({'marker': APPEND, 'probe': {**BY_ID, 'get': '/a/{n}'}}, 'cannot be combined with get'),
+    ({'marker': APPEND, 'probe': {'post': '/single/{n}', 'found': {'status': 200}}}, 'route of a declared write'),
+    ({'marker': APPEND, 'probe': {**SCAN, 'with': {'a': 1}}}, 'applies only with post'),
+    ({'marker': APPEND, 'probe': {**SCAN, 'absent': {'status': 404}}}, 'cannot be combined with scan'),
+    ({'marker': APPEND, 'probe': {**SCAN, 'found': {'status': 200, 'body': {'a': '{item}'}}}}, 'unknown placeholder'),
+    ({'marker': APPEND, 'probe': {**SCAN, 'scan': {'items': '/a', 'paging': 'cursor', 'parameter': 'c'}}}, 'needs cursor'),
+    ({'marker': APPEND, 'probe': {**SCAN, 'scan': {'items': '/a', 'paging': 'page', 'parameter': '/p'}}}, 'GET has no body'),
+    ({'marker': APPEND, 'probe': {**SCAN, 'scan': {'items': '/a', 'same': 'title'}}}, 'not a list')])
+def test_invalid_configuration(upstream, tmp_path, rules, message):
+    (tmp_path / 'gate.yaml').write_text(ruled(upstream, {'a.create': {'route': 'POST /single/{n}', **rules}}))
+    ran = command('config', 'check', tmp_path / 'gate.yaml')
+    assert ran.returncode != 0 and message in ran.stdout + ran.stderr
