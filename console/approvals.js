@@ -185,6 +185,7 @@ class Card {
 				['Destination', destination(approval)],
 				['Path and query', approval.sent?.target?.includes('?') ? h('code', null, said(approval.sent.target)) : null],
 				['Headers', headers(approval)],
+				['Marker', approval.marker ? h('code', null, said(approval.marker.description)) : null],
 				['Requested by', [requester(approval), ', ', when(approval.asked?.at)]],
 				['Account', who(approval.asked?.account)],
 				['Approvals', approval.needed > 1 ? `${approval.given} of ${approval.needed}` : null],

@@ -243,6 +243,8 @@ void approval_view_show(const struct json_value *approval, struct arena *mem, st
 	append_alike(approval, mem, out);
 	append_headers(approval, mem, out);
 	append_command(approval, mem, out);
+	op_append_fact(out, "Marker",
+		       op_member_text(op_member(approval, "marker"), "description", mem));
 	append_changes(approval, mem, out);
 	buf_append_byte(out, '\n');
 	op_append_fact(out, "Fingerprint", op_member_text(approval, "fingerprint", mem));

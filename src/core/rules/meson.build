@@ -12,6 +12,7 @@ sources += files(
   'partial.c',
   'pinned.c',
   'request_marker.c',
+  'request_marker_graphql.c',
   'request_marker_insert.c',
   'reshape.c',
   'response.c',

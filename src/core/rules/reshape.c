@@ -74,6 +74,22 @@ const struct json_value *reshape_rename(const struct rule_inquiry *inquiry,
 	return renamed;
 }
 
+const struct json_value *reshape_alias(const struct json_value *response, struct str name,
+				       struct str alias, struct arena *mem)
+{
+	const struct json_value *field = json_member(json_member(response, STR("data")), name);
+	struct json_value *root, *data;
+
+	if (!field)
+		return response;
+	root = object_new(1, mem);
+	data = object_new(1, mem);
+	return root && data && add_copy(data, alias, field, mem) &&
+			       add_copy(root, STR("data"), data, mem)
+		       ? root
+		       : NULL;
+}
+
 bool reshape_placeholder(struct str text, bool *out_is_request, struct str *out_pointer)
 {
 	bool is_request = str_starts_with(text, STR("{request"));

@@ -13,6 +13,10 @@ const struct json_value *reshape_hit(const struct rule_inquiry *inquiry,
 				     const struct json_value *hit, const struct json_value *request,
 				     struct arena *mem);
 
+/* A GraphQL response with /data/NAME under the client's alias; NULL without memory. */
+const struct json_value *reshape_alias(const struct json_value *response, struct str name,
+				       struct str alias, struct arena *mem);
+
 /* Whether a string of found.body is {result/pointer} or {request/pointer}, and its pointer. */
 bool reshape_placeholder(struct str text, bool *out_is_request, struct str *out_pointer);
 

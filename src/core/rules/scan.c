@@ -268,8 +268,11 @@ static struct inquiry_result found(const struct page *page)
 
 	if (json_read(scan->candidate.body, &json_limits_lenient, scan->mem, &item, &unused) == 0)
 		result.found = reshape_hit(scan->inquiry, item, page->input->request, scan->mem);
-	if (!result.found || json_canonical_str(result.found, scan->mem, &result.body) != 0)
+	/* Read again, because values from the request live only as long as this page. */
+	if (!result.found || json_canonical_str(result.found, scan->mem, &result.body) != 0 ||
+	    json_read(result.body, &json_limits_lenient, scan->mem, &item, &unused) != 0)
 		return inconclusive("The result is too large to store.");
+	result.found = item;
 	return result;
 }
 
@@ -302,6 +305,7 @@ static struct inquiry_result conclude(const struct page *page)
 /* NULL, or why the response has no list. A tool may return its list as JSON in a text. */
 static const char *read_response(struct page *page)
 {
+	static const struct json_value empty = {.type = JSON_ARRAY};
 	const struct inquiry_input *input = page->input;
 	const struct json_value *body, *items;
 
@@ -316,6 +320,8 @@ static const char *read_response(struct page *page)
 	if (!body)
 		return "The response is not valid JSON.";
 	items = json_at(body, page->rule->items);
+	if (items && items->type == JSON_NULL)
+		items = &empty;
 	if (items && items->type == JSON_STRING)
 		items = response_json(STR(""), items->string, page->scratch, NULL);
 	if (!items || items->type != JSON_ARRAY || json_is_uncertain_at(body, page->rule->items))

@@ -9,6 +9,7 @@
  */
 #include "drill/rehearsal/derived.h"
 
+#include "drill/rehearsal/standin.h"
 #include "json/json.h"
 
 enum { DEPTH_MAX = 64, INDENT = 2 };
@@ -120,6 +121,28 @@ static void write_job(const struct node *job, struct buf *out)
 	}
 }
 
+/* The mock upstream tells a POST search from a write by its path. */
+static void write_search(const struct node *search, struct buf *out)
+{
+	buf_append_byte(out, '\n');
+	for (const struct node *key = search->first; key; key = key->next) {
+		struct buf path;
+
+		write_key(out, key, 3);
+		if (!str_equal(key->text, STR("post"))) {
+			write_node(out, key->value, 4);
+			continue;
+		}
+		buf_init(&path, out->max);
+		buf_printf(&path, STANDIN_SEARCH_PATH "%.*s", STR_ARG(key->value->text));
+		out->is_spoiled |= path.is_spoiled;
+		buf_append_byte(out, ' ');
+		write_quoted(out, buf_str(&path));
+		buf_append_byte(out, '\n');
+		buf_fini(&path);
+	}
+}
+
 static void write_actions(const struct node *actions, struct buf *out)
 {
 	bool has_any = false;
@@ -140,6 +163,10 @@ static void write_actions(const struct node *actions, struct buf *out)
 				write_approval(key->value, out);
 			else if (str_equal(key->text, STR("job")) && key->value->first)
 				write_job(key->value, out);
+			else if ((str_equal(key->text, STR("probe")) ||
+				  str_equal(key->text, STR("lookup"))) &&
+				 node_at(key->value, "post"))
+				write_search(key->value, out);
 			else
 				write_node(out, key->value, 3);
 		}

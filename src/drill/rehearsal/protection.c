@@ -201,6 +201,10 @@ static void say_lost_answer(struct saying *saying)
 	if (action->probe.get.len)
 		holds(saying,
 		      "After a lost response the gateway probes the upstream for the outcome.");
+	if (!action_may_resend(action) && action->probe.scan.is_declared &&
+	    !action->probe.scan.is_consistent)
+		lacks(saying, "The scan only confirms: after a lost request the outcome stays "
+			      "unknown until an operator resolves it.");
 	if (!action_may_resend(action) && !action->probe.get.len)
 		lacks(saying, "No probe or downstream key: after a lost response the outcome stays "
 			      "unknown until an operator resolves it.");

@@ -77,8 +77,11 @@ static void shape(const struct rule_inquiry *inquiry, struct standin_manner *man
 	while (end > 0 && at.at[end - 1] >= '0' && at.at[end - 1] <= '9')
 		end--;
 	manner->template = inquiry->get;
+	manner->inquiry = inquiry;
 	manner->list_at = at;
-	if (inquiry->has_absent_empty)
+	if (inquiry->scan.is_declared)
+		manner->list_at = inquiry->scan.items;
+	else if (inquiry->has_absent_empty)
 		manner->list_at = inquiry->absent_empty;
 	else if (end > 0 && end < at.len && at.at[end - 1] == '/')
 		manner->list_at.len = end - 1;
@@ -93,6 +96,7 @@ void scene_behave(struct scene *scene, const struct action *action)
 					.knows_path = action->is_natural,
 					.job = action->job.is_declared ? &action->job : NULL};
 
+	manner.has_marker = action->marker.at.len > 0;
 	if (action->opens_budget.is_declared)
 		manner.id_at = action->opens_budget.id;
 	if (template_has(action->probe.get, STR(TEMPLATE_TOKEN)))

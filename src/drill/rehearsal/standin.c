@@ -30,7 +30,8 @@ struct standin {
 
 static bool is_read(const struct http_request *request)
 {
-	return str_equal(request->method, STR("GET")) || str_equal(request->method, STR("HEAD"));
+	return str_equal(request->method, STR("GET")) || str_equal(request->method, STR("HEAD")) ||
+	       str_starts_with(request->target, STR(STANDIN_SEARCH_PATH "/"));
 }
 
 static int choose_plan(struct sandbox *sandbox, const struct http_request *request,
@@ -86,8 +87,9 @@ static int do_read(struct standin *standin, struct exchange *exchange, struct ap
 	    str_to_u64(str_from_index(target->path, STR(JOBS_PATH).len), UINT64_MAX, &number))
 		effect = shelf_numbered(&standin->effects, number);
 	if (!effect) {
-		size_t count = standin_store_find(&standin->effects, &standin->manner, target,
-						  &exchange->mem, &reply->body);
+		size_t count =
+			standin_store_find(&standin->effects, &standin->manner, target,
+					   exchange->body_text, &exchange->mem, &reply->body);
 
 		standin->searches.all++;
 		standin->searches.missed += count == 0;

@@ -13,6 +13,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* A POST below this path is a search, not a write. */
+#define STANDIN_SEARCH_PATH "/counterfoil-rehearsal/search"
+
 enum {
 	STANDIN_REQUEST_MAX = 2 * 1024 * 1024,
 	STANDIN_WHY_MAX = 256,
@@ -25,10 +28,12 @@ struct standin_manner {
 	bool knows_body;	 /* the same path and body are the same effect */
 	bool knows_path;	 /* the same path is the same effect */
 	struct str list_at;	 /* pointer to the list, or the thing, in what a GET answers */
+	bool has_marker;	 /* searches look for a marker */
 	bool is_one;		 /* the thing itself is there, or a 404 */
 	struct str id_at;	 /* pointer to the id in what a write answers; empty: /id */
 	struct str template;	 /* of the GET; its constant parameters filter nothing */
-	const struct rule_job *job; /* NULL: writes complete at once */
+	const struct rule_inquiry *inquiry; /* that the mock serves; or NULL */
+	const struct rule_job *job;	    /* NULL: writes complete at once */
 };
 
 struct standin;

@@ -7,9 +7,10 @@
 #include "drill/rehearsal/standin_store.h"
 
 #include "core/query.h"
+#include "core/rules/json_edit.h"
 #include "core/text.h"
 
-enum { FOUND_MAX = 16, PLACED_MAX = 4 };
+enum { FOUND_MAX = 16, PLACED_MAX = 5 };
 
 /* A JSON text, and the pointer at which a response has it. */
 struct placed {
@@ -83,6 +84,21 @@ static void write_placed(struct json_writer *writer, const struct placed *values
 	json_close_object(writer);
 }
 
+/* The upstream may show a marker elsewhere than it was sent: the whole request goes there. */
+static struct str everything_sent(const struct record *effect, struct arena *mem)
+{
+	struct str query = str_from_index(effect->id, str_find(effect->id, '?') + 1);
+	struct str list = effect->members.len ? effect->members : STR("null");
+	struct query_pair pair;
+
+	while (query_pair_next(&query, &pair)) {
+		query_decode(&pair.value, true, mem);
+		list = arena_printf(mem, "%.*s,%.*s", STR_ARG(list),
+				    STR_ARG(json_quote(pair.value, mem)));
+	}
+	return arena_printf(mem, "[%.*s]", STR_ARG(list));
+}
+
 void standin_store_show(const struct record *effect, const struct standin_manner *manner,
 			bool is_running, struct arena *mem, struct buf *out)
 {
@@ -99,6 +115,12 @@ void standin_store_show(const struct record *effect, const struct standin_manner
 		values[count++] =
 			(struct placed){STR("/idempotency_key"),
 					arena_printf(mem, "\"%.*s\"", STR_ARG(effect->reference))};
+	if (manner->inquiry && manner->has_marker && !is_running) {
+		struct str at = manner->inquiry->scan.marker;
+
+		values[count++] =
+			(struct placed){at.len ? at : STR("/sent"), everything_sent(effect, mem)};
+	}
 	if (manner->job) {
 		struct str state = STR("\"rehearsal-running\"");
 
@@ -149,8 +171,47 @@ static bool is_found(const struct record *effect, struct str template,
 	return has_filter || has(effect, str_from_index(target->path, from), mem);
 }
 
+/* Whether the effect has each string of a POST search that its template filled in. */
+static bool has_posted(const struct record *effect, const struct json_value *with,
+		       const struct json_value *posted, struct arena *mem)
+{
+	bool has_all = true;
+
+	if (!posted || posted->type != with->type)
+		return true;
+	if (with->type == JSON_STRING)
+		return str_equal(with->string, posted->string) || has(effect, posted->string, mem);
+	for (size_t i = 0; with->type == JSON_OBJECT && i < with->object.count; i++)
+		has_all &= has_posted(effect, with->object.members[i].value,
+				      json_member(posted, with->object.members[i].name), mem);
+	for (size_t i = 0;
+	     with->type == JSON_ARRAY && i < with->array.count && i < posted->array.count; i++)
+		has_all &= has_posted(effect, with->array.items[i], posted->array.items[i], mem);
+	return has_all;
+}
+
+/* A scan gets the newest effect, which is the one whose response was dropped. */
+static bool is_result(const struct shelf *effects, const struct record *effect,
+		      const struct standin_manner *manner, const struct http_target *target,
+		      struct str body, struct arena *mem)
+{
+	const struct rule_inquiry *inquiry = manner->inquiry;
+	struct json_value *posted;
+	struct json_error unused;
+
+	if (inquiry && inquiry->scan.is_declared)
+		return effect->number + 1 == effects->next && !body.len == !inquiry->post.len;
+	if (!inquiry || !inquiry->post.len)
+		return !body.len && is_found(effect, manner->template, target, mem);
+	if (json_read(body, &json_limits_default, mem, &posted, &unused) != 0)
+		return false;
+	return has_posted(effect, inquiry->with,
+			  inquiry->query ? json_member(posted, STR("variables")) : posted, mem);
+}
+
 size_t standin_store_find(const struct shelf *effects, const struct standin_manner *manner,
-			  const struct http_target *target, struct arena *mem, struct buf *out)
+			  const struct http_target *target, struct str body, struct arena *mem,
+			  struct buf *out)
 {
 	size_t count = 0, max = manner->is_one ? 1 : FOUND_MAX;
 	struct placed result = {.pointer = manner->list_at};
@@ -161,7 +222,7 @@ size_t standin_store_find(const struct shelf *effects, const struct standin_mann
 	for (uint64_t number = effects->first; number < effects->next && count < max; number++) {
 		const struct record *effect = shelf_numbered(effects, number);
 
-		if (!is_found(effect, manner->template, target, mem))
+		if (!is_result(effects, effect, manner, target, body, mem))
 			continue;
 		if (count++)
 			buf_append_byte(&found, ',');

@@ -20,6 +20,7 @@ void standin_store_show(const struct record *effect, const struct standin_manner
 
 /* Append what a GET of `target` answers; returns the number of hits. */
 size_t standin_store_find(const struct shelf *effects, const struct standin_manner *manner,
-			  const struct http_target *target, struct arena *mem, struct buf *out);
+			  const struct http_target *target, struct str body, struct arena *mem,
+			  struct buf *out);
 
 #endif

@@ -67,9 +67,9 @@ static int plan_marker(struct request *request, struct pinned *pinned)
 	const struct marker_request sent = {request->input.target, buf_str(lines),
 					    request->input.body};
 
-	return lines->is_spoiled
-		       ? FAIL_MEMORY
-		       : marking_plan(request->policy.action, &sent, request->mem, pinned);
+	return lines->is_spoiled ? FAIL_MEMORY
+				 : marking_plan(request->policy.action, &sent,
+						request->reading->body, request->mem, pinned);
 }
 
 /* The marker and the probe that the operation keeps, whatever the configuration becomes. */

@@ -6,6 +6,8 @@
  */
 #include "gate/upstream/ask.h"
 
+#include "core/graphql_mutation.h"
+#include "core/rules/reshape.h"
 #include "gate/gate.h"
 #include "gate/upstream/ask_page.h"
 #include "gate/upstream/marking.h"
@@ -63,13 +65,18 @@ static bool is_location(struct str resource)
 	       str_starts_with(resource, STR("https://"));
 }
 
-/* Prepare the response that replays will return. */
-static enum inquiry_verdict keep(struct ask *ask, const struct inquiry_result *result)
+/* Prepare the response that replays will return. `alias` is the client's for its mutation. */
+static enum inquiry_verdict keep(struct ask *ask, const struct inquiry_result *result,
+				 struct str alias)
 {
 	const struct action *action = ask->policy->action;
 	struct str lines = STR("Content-Type: application/json\r\n");
+	const struct json_value *aliased =
+		alias.len ? reshape_alias(result->found, action->mutation, alias, ask->mem) : NULL;
 
 	ask->found_body = result->body;
+	if (alias.len && (!aliased || json_canonical_str(aliased, ask->mem, &ask->found_body) != 0))
+		return doubt(ask, "the result is too large to store");
 	ask->is_own = result->is_own;
 	response_read_value(action, result->found, ask->mem, &ask->facts);
 	if (ask->facts.is_unclear)
@@ -143,6 +150,7 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 	struct str path = str_of(ask->request.target.at, str_find(ask->request.target, '?'));
 	struct fingerprint_command reading = {0};
 	struct fingerprint_error unused;
+	struct graphql_mutation mutation = {0};
 	bool is_scan = ask->inquiry->scan.is_declared;
 	struct inquiry_result result;
 
@@ -157,7 +165,10 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 	    ask_read_request(ask->policy, &ask->request, scratch, &reading) != 0)
 		return doubt(ask,
 			     "the stored request cannot be parsed to compare it with the result");
-	input.request = reading.body;
+	if (ask->policy->action->mutation.len &&
+	    (!reading.body || graphql_find_mutation(reading.body, scratch, &mutation) != 0))
+		return doubt(ask, "the stored request is not the action's mutation");
+	input.request = mutation.arguments ? mutation.arguments : reading.body;
 	if (path_normalise(path, scratch, &input.path, &unused) != 0)
 		input.path = path;
 	if (is_scan)
@@ -166,7 +177,8 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 		result = inquiry_judge(ask->inquiry, &input, scratch);
 	ask->why = result.why;
 	ask->field = result.field;
-	return result.verdict == INQUIRY_FOUND ? keep(ask, &result) : result.verdict;
+	return result.verdict == INQUIRY_FOUND ? keep(ask, &result, mutation.alias)
+					       : result.verdict;
 }
 
 static bool prepare(struct ask *ask)

@@ -7,12 +7,14 @@
 #include "gate/upstream/marking.h"
 
 #include "base/err.h"
+#include "core/rules/request_marker_graphql.h"
 
 int marking_plan(const struct action *action, const struct marker_request *request,
-		 struct arena *mem, struct pinned *pinned)
+		 const struct json_value *parsed, struct arena *mem, struct pinned *pinned)
 {
 	struct request_marker marker = {.rule = action->marker};
-	struct marker_result result;
+	struct marker_result result = {.obstacle =
+					       "the argument is not a GraphQL variable of its own"};
 	struct arena scratch;
 	struct buf stored;
 
@@ -22,7 +24,9 @@ int marking_plan(const struct action *action, const struct marker_request *reque
 	buf_init(&stored, MARKER_BODY_MAX);
 	/* The operation has no ID yet, but all values of one rule have the same length. */
 	marker.value = request_marker_value(&marker.rule, &(struct operation_id){0}, &scratch);
-	result = request_marker_insert(&marker, request, &scratch);
+	if (!action->mutation.len || marker.rule.place == MARKER_IN_QUERY ||
+	    request_marker_aim_at_variables(&marker.rule, parsed, &scratch))
+		result = request_marker_insert(&marker, request, &scratch);
 	request_marker_write(&marker.rule, result.adopted, &scratch, &stored);
 	if (result.obstacle)
 		pinned->unmarked = str_from(result.obstacle);

@@ -8,10 +8,10 @@
 
 /*
  * Set pinned->marker, or pinned->unmarked if the request cannot carry the action's marker. The
- * texts live in `mem`. 0, FAIL_MEMORY.
+ * texts live in `mem`. `parsed` is the body, which only a GraphQL mutation needs. 0, FAIL_MEMORY.
  */
 int marking_plan(const struct action *action, const struct marker_request *request,
-		 struct arena *mem, struct pinned *pinned);
+		 const struct json_value *parsed, struct arena *mem, struct pinned *pinned);
 
 /*
  * Replace the target and body of an attempt by their marked forms. False: its operation has a

@@ -10,7 +10,7 @@ import zlib
 import pytest
 
 from harness.gate import command
-from harness.people import Person, cli
+from harness.people import Person, on_terminal
 from harness.rules import eventually, op_json, ruled, said
 from harness.upstream import answer, drop
 
@@ -23,6 +23,9 @@ BY_ID = {'post': '/graphql/{n}', 'query': 'query($id: ID!) { issue(id: $id) { id
          'found': {'status': 200, 'at': '/data/issue',
                    'body': {'ok': True, 'team': '{request/team}', 'ids': ['{result/id}'], 'issue': '{result}'}},
          'absent': {'status': 200, 'empty': '/data/issue'}, 'settle': '0s', 'every': '1h'}
+MUTATION = {'mutation': 'issueCreate', 'marker': {'at': '/input/id', 'format': 'uuid'}, 'response': {'reference': '/data/issueCreate/id'},
+            'probe': {**BY_ID, 'found': {**BY_ID['found'], 'body': {'data': {'issueCreate': {
+                'id': '{result/id}', 'title': '{request/input/title}'}}}}}}
 MARKERS = {
     'append': {'at': '/body', 'append': ' [{marker}]', 'max_length': 50},
     'create': {'at': '/a/body', 'append': '\n{marker}', 'create': True},
@@ -44,6 +47,7 @@ def config_of_file(upstream):
     actions['asked'] = {'marker': APPEND, 'approval': {'when': 'always'}, 'client_mode': 'native'}
     actions['chosen'] = {'marker': {'at': '/id', 'format': 'uuid', 'adopt': True}, 'probe': BY_ID,
                          'fields': {'team': {'type': 'any'}}, 'unknown_fields': 'keep'}
+    actions['mutation'] = MUTATION
     return ruled(upstream, {f'{name}.create': {'route': f'POST /{name}/{{n}}', **rules} for name, rules in actions.items()})
 
 
@@ -144,7 +148,7 @@ def test_approvers_see_the_marker_that_is_sent(gate, upstream, number, token):
     marker = Person(gate).see(id)['marker']
     assert f'<!-- counterfoil:{marker["value"]} -->' in marker['description'] and marker['at'] == '/body'
     assert [each['marker'] for each in Person(gate).waiting()] == [marker]
-    assert marker['value'] in cli(gate, 'op', 'show', id).stdout
+    assert marker['value'] in on_terminal(gate, 'approve', id, say='no\n')[1]
     assert Person(gate).approve(id).status == 200
     upstream.wait_seen(f'/asked/{number}')
     assert upstream.last(f'/asked/{number}').json() == {'body': f'a\n\n<!-- counterfoil:{marker["value"]} -->'}
@@ -161,6 +165,40 @@ def test_a_graphql_probe_by_a_chosen_id_and_the_shape_of_its_response(gate, upst
     assert uuid.UUID(id).version == 4 and id == own.get('id', id) and upstream.effects(f'/chosen/{number}') == 1
     assert response.json() == {'ok': True, 'team': 7, 'ids': [id], 'issue': {'id': id}}
     assert upstream.last(f'/graphql/{number}').json() == {'query': BY_ID['query'], 'variables': {'id': id}}
+
+
+@pytest.mark.parametrize('query, variables, field', [
+    ('mutation($data: I!) { issueCreate(input: $data) { id } }', {'data': {'title': 'a'}}, 'issueCreate'),
+    ('mutation($data: I!) { made: issueCreate(input: $data) { id } }', {'data': {'title': 'a'}}, 'made'),
+    ('mutation($data: I!) { issueCreate(input: $data) { id like(input: $data) } }', {'data': {'title': 'a'}}, None),
+    ('mutation($data: I = {title: "a"}) { issueCreate(input: $data) { id } }', {}, None),
+    ('mutation { issueCreate(input: {title: "a"}) { id } }', {'input': {}}, None)])
+def test_a_marker_in_the_variable_of_a_mutation(upstream, number, send, query, variables, field):
+    upstream.always(f'/graphql/{number}', lambda ex: said({'data': {'issue': ex.request.json()['variables']}})(ex))
+    upstream.plan(f'/mutation/{number}', drop())
+    request = json.dumps({'query': query, 'variables': variables})
+    _, seen, marker = send('mutation', request)
+    if field:
+        assert seen.json() == {'query': query, 'variables': {'data': {'title': 'a', 'id': marker['value']}}}
+        assert send('mutation', request)[0].json() == {'data': {field: {'id': marker['value'], 'title': 'a'}}}
+    else:
+        assert seen.body.decode() == request and send('mutation', request)[0].state == 'unknown'
+    assert upstream.effects(seen.path) == 1
+
+
+def test_the_drill_rehearses_markers(tmp_path):
+    fields = {'fields': {'ref': {'type': 'string', 'required': True}, 'body': {'type': 'string'}}}
+    search = {'post': '/find', 'with': {'filter': [{'ref': '{ref}'}], 'limit': 5}, 'found': {'status': 200, 'at': '/data/0'},
+              'absent': {'status': 200, 'empty': '/data'}}
+    moved = {**SCAN, 'scan': {**SCAN['scan'], 'marker': '/properties/mine', 'same': ['/ref']}}
+    actions = {'scan': {'marker': APPEND, 'probe': SCAN}, 'moved': {'marker': MARKERS['slack'], 'probe': moved},
+               'query': {'marker': {'at': '/tag', 'in': 'query'}, 'probe': SCAN},
+               'graphql': {'marker': {'at': '/id', 'format': 'uuid'}, 'probe': BY_ID},
+               'post': {'unique': {'by': ['ref']}, 'probe': {**search, 'settle': '0s'}, 'lookup': search}}
+    (tmp_path / 'gate.yaml').write_text(ruled('http://127.0.0.1:9', {
+        name: {'route': f'POST /{name}-write/{{n}}', **fields, **rules} for name, rules in actions.items()}))
+    ran = command('drill', '--config', tmp_path / 'gate.yaml', seconds=120)
+    assert ran.returncode == 0 and ran.stdout.count('reconciled: 1 effect') == len(actions), ran.stdout + ran.stderr
 
 
 def test_an_older_resource_with_the_clients_id_is_not_the_result(gate, upstream, number, token):

@@ -1,0 +1,56 @@
+"""Markers in the arguments of wrapped tools, and scans through a tool that lists."""
+import json
+
+import pytest
+
+from harness.mcp import operation, outcome, text, until
+from harness.people import Person
+
+from .test_rules import ALWAYS, ERROR, NO_WAIT, calls, connect, mail, stored  # noqa: F401
+
+MARKER = {'at': '/note', 'append': ' [{marker}]', 'create': True}
+SCAN = {'items': '/structuredContent/items', 'consistent': True}
+
+
+def listing(*items, **more):
+    """A probe whose tool returns these items; the mock server replies as its arguments say."""
+    reply = {'result': {'content': [], 'structuredContent': {'items': items, **more}}}
+    return {'call': 'look', 'with': {'reply': reply}, 'scan': SCAN, 'settle': '0s', 'every': '100ms'}
+
+
+def test_the_server_gets_the_marker_and_a_retry_is_replayed(host, mail):
+    client = mail(marker=MARKER)
+    first = client.call(ref='a', note='Hello', big=2**53 + 1)
+    marker = stored(host, first)['marker']['value']
+    assert outcome(client.call(ref='a', note='Hello', big=2**53 + 1)) != 'created'
+    assert outcome(client.call(ref='b', note=5)) == 'created'
+    assert calls(host) == [{'ref': 'a', 'note': f'Hello [{marker}]', 'big': 2**53 + 1}, {'ref': 'b', 'note': 5}]
+
+
+def test_an_approved_call_carries_the_marker_that_was_shown(host, mail):
+    id = operation(mail(marker=MARKER, approval=ALWAYS).call(ref='a'))['id']
+    marker = Person(host.gate).see(id)['marker']['value']
+    Person(host.gate).approve(id)
+    until(host.effects)
+    assert calls(host) == [{'ref': 'a', 'note': f'[{marker}]'}]
+
+
+def test_a_scan_finds_a_call_after_a_crash(host, mail):
+    client = mail(marker=MARKER, probe=listing({'id': 'theirs', 'note': 'Hello'}, {'id': 'mine', 'note': 'Hello [{marker}]'}))
+    first = client.call(meta=NO_WAIT, ref='a', note='Hello', hold=1)
+    until(host.effects)
+    host.gate.kill9()
+    host.gate.start()
+    client = connect(host)
+    until(lambda: stored(host, first)['state'] == 'completed')
+    assert 'mine' in text(client.call(ref='a', note='Hello', hold=1)) and len(calls(host)) == 1
+
+
+@pytest.mark.parametrize('cursor, state', [(None, 'queued'), ('more', 'unknown')])
+def test_a_scan_pages_through_the_arguments(host, mail, cursor, state):
+    paging = {'paging': 'cursor', 'parameter': '/after', 'cursor': '/structuredContent/next', 'keyset': True, 'max_pages': 2}
+    client = mail(marker=MARKER, errors='unknown', probe={**listing({'id': 1}, next=cursor), 'scan': {**SCAN, **paging}})
+    first = client.call(ref='a', reply=ERROR)
+    until(lambda: 'probe' in json.dumps(stored(host, first)['attempts']))
+    assert stored(host, first)['state'] == state
+    assert {look.get('after') for look in calls(host, 'look')} == {None, cursor}
