@@ -128,6 +128,7 @@ export function allFacts(operation) {
 		['Reference', operation.reference ? said(operation.reference) : null],
 		['Resource', operation.resource ? said(operation.resource) : null],
 		['Upstream key', operation.downstream_key ? h('code', null, said(operation.downstream_key)) : null],
+		['Marker', operation.marker ? h('code', null, said(operation.marker.description)) : null],
 		['Reason', operation.reason ? said(operation.reason) : null],
 		['Decided by', operation.decided_by ? said(operation.decided_by) : null],
 		['Next attempt', operation.due ? when(operation.due) : null],

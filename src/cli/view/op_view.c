@@ -313,6 +313,8 @@ void op_view_facts(const struct json_value *operation, struct arena *mem, struct
 
 	op_append_fact(out, "Operation", op_member_text(operation, "id", mem));
 	op_append_fact(out, "State", op_member_text(operation, "state", mem));
+	op_append_fact(out, "Marker",
+		       op_member_text(op_member(operation, "marker"), "description", mem));
 	op_append_fact(out, "Job state", op_member_text(op_member(operation, "job"), "state", mem));
 	op_append_fact(out, "Job accepted",
 		       op_member_text(op_member(operation, "job"), "accepted", mem));
