@@ -33,6 +33,7 @@ fuzz_targets = [
   'note',
   'path',
   'preview',
+  'proxy_request',
   'query',
   'reference',
   'refusal',

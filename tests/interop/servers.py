@@ -24,6 +24,7 @@ HTTP_PORT = {port}
 ROOT_URL = {public_url}/
 DISABLE_SSH = true
 OFFLINE_MODE = true
+{https}
 [database]
 DB_TYPE = sqlite3
 SQLITE_TIMEOUT = 60000
@@ -113,12 +114,20 @@ class Server:
 
 
 class Gitea(Server):
-    """Has one user, alice, whose API token is `token`. Its links start with `public_url`."""
+    """Has one user, alice, whose API token is `token`. Its links start with `public_url`.
 
-    def __init__(self, public_url):
-        self.public_url = public_url
+    With `certs`, it serves HTTPS itself, under their name.
+    """
+
+    def __init__(self, public_url=None, certs=None):
+        self.public_url, self.certs, self.https = public_url, certs, ''
 
     def start(self):
+        if self.certs:
+            self.public_url, self.tls = f'https://{self.certs.name}:{self.port}', self.certs.client()
+            self.tls.check_hostname = False
+            certificate, key = (shutil.copy(file, self.directory) for file in (self.certs.certificate, self.certs.key))
+            self.https = f'PROTOCOL = https\nCERT_FILE = {certificate}\nKEY_FILE = {key}'
         program, user, options = installed('gitea'), pwd.getpwuid(os.geteuid()), {}
         if user.pw_uid == 0:
             # Gitea does not run as root, and another user may be unable to read the checkout.

@@ -16,17 +16,17 @@ authorityKeyIdentifier = keyid
 
 
 class Certificates:
-    """`ca`, and `certificate`/`key` for localhost; `other_*` for another name."""
+    """`ca`, and `certificate`/`key` for `name`; `other_*` for another name."""
 
-    def __init__(self, directory):
-        self.directory = pathlib.Path(directory)
+    def __init__(self, directory, name='localhost'):
+        self.directory, self.name = pathlib.Path(directory), name
         self.directory.mkdir(parents=True, exist_ok=True)
         self.ca = self.directory / 'ca.pem'
         self._run('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1',
                   '-nodes', '-keyout', 'ca.key', '-out', 'ca.pem', '-days', '2',
                   '-subj', '/CN=Test CA', '-addext', 'basicConstraints=critical,CA:TRUE',
                   '-addext', 'keyUsage=critical,keyCertSign')
-        self.certificate, self.key = self._leaf('localhost')
+        self.certificate, self.key = self._leaf(name)
         self.other_certificate, self.other_key = self._leaf('elsewhere.test')
 
     def server(self, other=False):
