@@ -20,6 +20,7 @@ struct endpoint {
 static bool belongs(const struct endpoint *endpoint, const struct action *action)
 {
 	return action->mutation.len &&
+	       reads_action_applies(endpoint->settings, endpoint->routed, action) &&
 	       (!endpoint->is_own || action->upstream == endpoint->routed->upstream) &&
 	       route_matches(&action->route, endpoint->path, NULL);
 }

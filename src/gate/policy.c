@@ -32,8 +32,9 @@ static bool is_better(const struct action *action, const struct action *best, si
 }
 
 /* Of the actions that the path leads to the most specific one; of that method, in its case. */
-static const struct action *find(const struct settings *settings, struct str path,
-				 struct str method, size_t upstream)
+static const struct action *find(const struct settings *settings,
+				 const struct routed_request *routed, struct str path,
+				 struct str method)
 {
 	const struct action *best = NULL;
 
@@ -41,32 +42,37 @@ static const struct action *find(const struct settings *settings, struct str pat
 		const struct action *action = &settings->actions[i];
 
 		if (str_equal(action->method, method) && !action->mutation.len &&
-		    route_matches(&action->route, path, NULL) && is_better(action, best, upstream))
+		    route_matches(&action->route, path, NULL) &&
+		    reads_action_applies(settings, routed, action) &&
+		    is_better(action, best, routed->upstream))
 			best = action;
 	}
 	return best;
 }
 
 /* Does a strict action of that method, in whatever case it is written, have this path? */
-static bool is_declared(const struct settings *settings, struct str path, struct str method)
+static bool is_declared(const struct settings *settings, const struct routed_request *routed,
+			struct str path, struct str method)
 {
 	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];
 
 		if (str_equal_nocase(action->method, method) && !action->forwards_invalid &&
-		    route_matches(&action->route, path, NULL))
+		    route_matches(&action->route, path, NULL) &&
+		    reads_action_applies(settings, routed, action))
 			return true;
 	}
 	return false;
 }
 
 /* Would a request that the service takes to have that method be judged otherwise? */
-static bool is_judged_otherwise(const struct settings *settings, const struct http_request *request,
-				struct str path, const struct action *action, struct str method)
+static bool is_judged_otherwise(const struct settings *settings,
+				const struct routed_request *routed, struct str path,
+				const struct action *action, struct str method)
 {
-	if (str_equal_nocase(method, request->method))
+	if (str_equal_nocase(method, routed->head->method))
 		return false;
-	return action || is_declared(settings, path, method) ||
+	return action || is_declared(settings, routed, path, method) ||
 	       (settings->undeclared == SETTINGS_UNDECLARED_DENY && is_write(method));
 }
 
@@ -80,14 +86,14 @@ static bool is_disguised(const struct settings *settings, const struct routed_re
 
 	for (size_t i = 0; i < request->field_count; i++) {
 		if (headers_is_override(&request->fields[i]) &&
-		    is_judged_otherwise(settings, request, path, action, request->fields[i].value))
+		    is_judged_otherwise(settings, routed, path, action, request->fields[i].value))
 			return true;
 	}
 	while (query_next(&query, routed->mem, &name, &method)) {
 		if (method.len == 0 || !str_equal(name, STR("_method")))
 			continue;
 		/* Which of two counts is anybody's guess; and looking for very many takes long. */
-		if (is_named || is_judged_otherwise(settings, request, path, action, method))
+		if (is_named || is_judged_otherwise(settings, routed, path, action, method))
 			return true;
 		is_named = true;
 	}
@@ -95,8 +101,8 @@ static bool is_disguised(const struct settings *settings, const struct routed_re
 }
 
 /* Would the service, which may be free with paths, take it for another action's? */
-static bool is_mistakable(const struct settings *settings, struct str path, struct str method,
-			  const struct action *action)
+static bool is_mistakable(const struct settings *settings, const struct routed_request *routed,
+			  struct str path, struct str method, const struct action *action)
 {
 	size_t segments = route_count_loosely(path);
 	/* A match on /a.json is no reason to let a request around the rules of /a. */
@@ -110,7 +116,9 @@ static bool is_mistakable(const struct settings *settings, struct str path, stru
 		/* Neither has a rule to evade, and both need an idempotency key. */
 		if (action && action->is_lenient && !action->is_natural && other->is_lenient)
 			continue;
-		if (other->route.count == segments && str_equal_nocase(other->method, method) &&
+		if (other->route.count == segments &&
+		    reads_action_applies(settings, routed, other) &&
+		    str_equal_nocase(other->method, method) &&
 		    route_is_mistakable(&other->route, found, path))
 			return true;
 	}
@@ -118,9 +126,11 @@ static bool is_mistakable(const struct settings *settings, struct str path, stru
 }
 
 /* The checks that depend on whether the request writes. `path` is empty if it is malformed. */
-static enum problem check_access(const struct settings *settings, struct str method,
-				 struct str path, const struct action *action, enum access access)
+static enum problem check_access(const struct settings *settings,
+				 const struct routed_request *routed, struct str path,
+				 const struct action *action, enum access access)
 {
+	struct str method = routed->head->method;
 	bool writes = access == ACCESS_BY_METHOD ? is_write(method) : access == ACCESS_WRITE;
 
 	if (access == ACCESS_OVERRIDE)
@@ -129,12 +139,12 @@ static enum problem check_access(const struct settings *settings, struct str met
 		return PROBLEM_UNDECLARED;
 	if (!path.len)
 		return writes ? PROBLEM_REQUEST_MALFORMED : PROBLEM_NONE;
-	if (is_write(method) && is_mistakable(settings, path, method, action))
+	if (is_write(method) && is_mistakable(settings, routed, path, method, action))
 		return PROBLEM_REQUEST_MALFORMED;
 	/* A mutation sent by another method would skip the rules of the endpoint's POST action. */
 	if (!action && access == ACCESS_WRITE && !str_equal(method, STR("POST")) &&
-	    (is_declared(settings, path, STR("POST")) ||
-	     is_mistakable(settings, path, STR("POST"), NULL)))
+	    (is_declared(settings, routed, path, STR("POST")) ||
+	     is_mistakable(settings, routed, path, STR("POST"), NULL)))
 		return PROBLEM_METHOD_OVERRIDE;
 	return PROBLEM_NONE;
 }
@@ -179,7 +189,7 @@ enum problem policy_route(const struct settings *settings, const struct routed_r
 		return PROBLEM_REQUEST_MALFORMED;
 	if (r != 0)
 		path = request->parts.path;
-	action = r == 0 ? find(settings, path, request->method, routed->upstream) : NULL;
+	action = r == 0 ? find(settings, routed, path, request->method) : NULL;
 	if (action && is_left_undeclared(settings, routed, path, action))
 		action = NULL;
 	if (is_disguised(settings, routed, path, action))
@@ -189,7 +199,7 @@ enum problem policy_route(const struct settings *settings, const struct routed_r
 	*out_access = reads_classify(settings, routed, path, action);
 	problem = mutations_route(settings, routed, path, &action, out_access);
 	if (problem == PROBLEM_NONE)
-		problem = check_access(settings, request->method, path, action, *out_access);
+		problem = check_access(settings, routed, path, action, *out_access);
 	if (problem == PROBLEM_NONE)
 		*out_action = action;
 	return problem;
@@ -201,6 +211,8 @@ enum problem policy_find(const struct settings *settings, struct exchange *excha
 	const struct routed_request routed = {
 		.head = &exchange->request,
 		.mem = &exchange->mem,
+		.upstream = exchange->upstream,
+		.is_by_host = exchange->adoption != NULL,
 		.body = exchange->body_text,
 		.has_body = exchange_has_body(exchange),
 		.is_collected = exchange_is_collected(exchange),
@@ -230,7 +242,7 @@ bool policy_would_protect(const struct settings *settings, struct str method, st
 
 	if (path_normalise(path, mem, &normal, &unused) != 0)
 		return false;
-	action = find(settings, normal, method, 0);
+	action = find(settings, &(struct routed_request){0}, normal, method);
 	return (action || !reads_lists(reads_upstream(settings, 0), method, normal)) &&
 	       policy_protects(settings, action, method, true);
 }
@@ -268,6 +280,16 @@ struct policy policy_of(const struct settings *settings, const struct action *ac
 	policy.downstream_key = action->downstream_key;
 	if (action->has_statuses)
 		policy.statuses = &action->statuses;
+	return policy;
+}
+
+struct policy policy_of_exchange(const struct settings *settings, const struct exchange *exchange,
+				 const struct action *action)
+{
+	struct policy policy = policy_of(settings, action);
+
+	if (!action && exchange->upstream)
+		policy_use_upstream(&policy, exchange->upstream);
 	return policy;
 }
 

@@ -20,6 +20,7 @@ struct routed_request {
 	const struct http_request *head;
 	struct arena *mem;
 	size_t upstream; /* the one it is addressed to; 0, the default, unless it names another */
+	bool is_by_host; /* only that upstream's actions apply */
 	struct str body; /* with is_collected */
 	bool has_body, is_collected;
 };
@@ -40,6 +41,20 @@ const struct json_value *reads_graphql_body(const struct settings *settings,
 
 /* The HTTP upstream at this index. If there is none, an empty one that lists no routes. */
 const struct settings_upstream *reads_upstream(const struct settings *settings, size_t index);
+
+/* Declared upstreams may share a URL. One that a run added is reached only through its host. */
+static inline bool reads_action_applies(const struct settings *settings,
+					const struct routed_request *routed,
+					const struct action *action)
+{
+	const struct settings_upstream *own = reads_upstream(settings, action->upstream);
+	const struct settings_upstream *addressed = reads_upstream(settings, routed->upstream);
+
+	if (!routed->is_by_host)
+		return !own->is_implicit;
+	return own == addressed || (!own->is_implicit && !addressed->is_implicit &&
+				    str_equal(own->url.text, addressed->url.text));
+}
 
 /* Does `reads` list this method and normalised path, and `graphql` not? */
 bool reads_lists(const struct settings_upstream *upstream, struct str method, struct str path);

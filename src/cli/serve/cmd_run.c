@@ -35,7 +35,7 @@ struct supervision {
 	struct environment environment;
 	struct child child;
 	char data[MCP_CONFIG_DATA_SIZE];
-	size_t named_count; /* of the targets, those from the command line */
+	size_t suggested_count; /* of the first targets, which may get a profile suggested */
 };
 
 static int cannot(const char *what, int error)
@@ -142,7 +142,7 @@ static void summarise(const struct supervision *run)
 		buf_printf(&line, ", %llu would have been stopped", counters->observed + 0);
 	if (!counters->requests)
 		buf_append_str(&line, STR("; no request was intercepted"));
-	run_targets_suggest(shared, run->named_count, hint, sizeof(hint));
+	run_targets_suggest(shared, run->suggested_count, hint, sizeof(hint));
 	command_message("%s: %.*s%s", shared->id, STR_ARG(buf_str(&line)), hint);
 	buf_fini(&line);
 }
@@ -157,7 +157,7 @@ static int run(const struct command_call *call)
 	if (!link_init(&run.link))
 		return cannot("prepare the run", errno);
 	status = describe(call, run.link.shared);
-	run.named_count = run.link.shared->target_count;
+	run.suggested_count = call->options[OPTION_CONFIG] ? 0 : run.link.shared->target_count;
 	if (status == EXIT_DONE)
 		status = attach(call, &run);
 	if (status != EXIT_DONE)

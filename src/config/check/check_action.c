@@ -8,6 +8,7 @@
 #include "config/settings/table.h"
 
 #include "base/err.h"
+#include "config/hosts.h"
 #include "core/rules/template.h"
 
 struct place draft_place(const struct action_draft *draft, const char *path)
@@ -232,13 +233,13 @@ static void check_summary(struct reading *reading, struct action_draft *draft)
 	}
 }
 
-/* Upstreams with profiles may share routes, because a request can also select one by its host. */
+/* Upstreams with hosts or profiles may share routes, because a request can select one by host. */
 static bool are_kept_apart(const struct settings *settings, const struct action *a,
 			   const struct action *b)
 {
 	return a->upstream != b->upstream && !a->tool.len && !b->tool.len &&
-	       (settings->upstreams[a->upstream].profile.len ||
-		settings->upstreams[b->upstream].profile.len);
+	       (upstream_has_hosts(&settings->upstreams[a->upstream]) ||
+		upstream_has_hosts(&settings->upstreams[b->upstream]));
 }
 
 /* Routes that could take one and the same request, neither before the other. */

@@ -9,18 +9,22 @@
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/request.h"
+#include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
 #include "gate/http/request_line.h"
 #include "gate/http/sdk.h"
 #include "gate/http/sigv4.h"
 #include "gate/http/trace.h"
+#include "gate/interception.h"
 
 #include <stdio.h>
 
 /* Webhook senders are not SDKs: they need the 202 that acknowledges a queued event. */
-static bool is_transparent(const struct policy *policy, const struct http_request *http)
+static bool is_transparent(const struct policy *policy, const struct exchange *exchange)
 {
-	return !policy_is_inbox(policy) && sdk_is_transparent(policy_client_mode(policy), http);
+	enum client_mode mode = interception_client_mode(exchange, policy_client_mode(policy));
+
+	return !policy_is_inbox(policy) && sdk_is_transparent(mode, &exchange->request);
 }
 
 static void read_head(struct request *request, const struct exchange *exchange)
@@ -38,7 +42,7 @@ static void read_head(struct request *request, const struct exchange *exchange)
 	input->task_step = headers_value(http, STR("Counterfoil-Step"));
 	input->has_retry_of = retry_of != NULL;
 	input->retry_of = retry_of ? retry_of->value : STR("");
-	input->is_transparent = is_transparent(&request->policy, http);
+	input->is_transparent = is_transparent(&request->policy, exchange);
 	input->wait_ms = (int64_t)http_prefer_wait(http->fields, http->field_count) * 1000;
 	input->waits_by_default =
 		input->is_transparent && input->wait_ms == 0 &&
@@ -124,6 +128,7 @@ static void identify(struct request *request, struct exchange *exchange)
 	    PROBLEM_NONE)
 		return;
 	tenant_identify(settings, upstream, &exchange->request, caller);
+	intercepted_identify(request);
 	if (policy_keeps_request(&request->policy) || request->policy.action)
 		caller->credential_lines = carriers_renewal(settings, upstream, exchange);
 	if (!policy_token_in_body(&request->policy))
@@ -135,6 +140,12 @@ static void identify(struct request *request, struct exchange *exchange)
 }
 
 /* What the flow asks of the exchange. */
+
+static void before_step(struct request *request)
+{
+	keyless_before_step(request);
+	intercepted_before_step(request);
+}
 
 static void collect(struct request *request)
 {
@@ -172,7 +183,7 @@ static void release(struct request *request)
 }
 
 static const struct face http_face = {
-	.before_step = keyless_before_step,
+	.before_step = before_step,
 	.before_claim = keyless_before_claim,
 	.collect = collect,
 	.write_lines = write_lines,
@@ -227,11 +238,13 @@ void http_face_begin(struct worker *worker, struct exchange *exchange, const str
 		exchange_abort(exchange);
 		return;
 	}
+	request->policy = policy_of_exchange(request->generation->settings, exchange, action);
 	exchange->owner = request;
 	exchange->events = &exchange_events;
 	if (exchange->is_gone)
 		flow_gone(request);
 	read_head(request, exchange);
+	intercepted_begin(request);
 	if (check_signature(request, &exchange->request) && !policy_is_inbox(&request->policy))
 		identify(request, exchange);
 	flow_begin(request);

@@ -127,7 +127,7 @@ bool keyless_route(struct worker *worker, struct exchange *exchange, const struc
 		   enum access access, void (*route)(struct worker *, struct exchange *))
 {
 	const struct settings *settings = worker->generation->settings;
-	const struct policy policy = policy_of(settings, action);
+	const struct policy policy = policy_of_exchange(settings, exchange, action);
 	struct str method = exchange->request.method;
 
 	if (access == ACCESS_READ ||

@@ -515,7 +515,7 @@ static struct pass *admit(struct worker *worker, struct exchange *exchange,
 	pass->worker = worker;
 	pass->generation = worker->generation;
 	generation_hold(pass->generation);
-	pass->policy = policy_of(pass->generation->settings, action);
+	pass->policy = policy_of_exchange(pass->generation->settings, exchange, action);
 	pass->exchange = exchange;
 	pass->sweeper.sweep = sweep;
 	list_init(&pass->sweeper.link);

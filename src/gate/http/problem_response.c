@@ -4,6 +4,7 @@
  */
 #include "gate/http/problem_format.h"
 #include "gate/http/sdk.h"
+#include "gate/interception.h"
 #include "gate/metrics.h"
 #include "gate/problem.h"
 #include "json/json.h"
@@ -123,7 +124,8 @@ void problem_answer(struct exchange *exchange, const struct problem_facts *facts
 
 	buf_init(&headers, RESPONSE_PART_MAX);
 	buf_init(&body, RESPONSE_PART_MAX);
-	if (sdk_is_transparent(facts->client_mode, &exchange->request)) {
+	if (sdk_is_transparent(interception_client_mode(exchange, facts->client_mode),
+			       &exchange->request)) {
 		format = problem_format_for(&exchange->request);
 		write_retry_hint(&headers, facts->problem);
 		if (problem_status(facts) < 400)

@@ -399,6 +399,13 @@ void status_begin(struct worker *worker, struct exchange *exchange)
 		exchange_collect(exchange, STATUS_REQUEST_MAX);
 }
 
+void status_refuse_with(struct worker *worker, struct exchange *exchange,
+			const struct problem_facts *facts)
+{
+	if (inquiry_new(worker, exchange))
+		problem_answer(exchange, facts, STR(""), &worker->metrics);
+}
+
 void status_refuse(struct worker *worker, struct exchange *exchange, enum problem problem)
 {
 	struct inquiry *inquiry = inquiry_new(worker, exchange);

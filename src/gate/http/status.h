@@ -16,4 +16,8 @@ void status_begin(struct worker *worker, struct exchange *exchange);
 /* Refuse a request by what its head says; what is malformed is the path of a write. */
 void status_refuse(struct worker *worker, struct exchange *exchange, enum problem problem);
 
+/* Rejects a request without authenticating its client first. */
+void status_refuse_with(struct worker *worker, struct exchange *exchange,
+			const struct problem_facts *facts);
+
 #endif

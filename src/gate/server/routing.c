@@ -10,6 +10,7 @@
 #include "gate/http/pass.h"
 #include "gate/http/status.h"
 #include "gate/http/tunnel.h"
+#include "gate/interception.h"
 #include "gate/policy.h"
 
 static bool has_token(const struct settings *settings, const struct http_request *request)
@@ -27,23 +28,34 @@ static bool is_protected(const struct settings *settings, const struct http_requ
 	       policy_protects(settings, action, request->method, has_token(settings, request));
 }
 
+/* Proxying to an MCP server would bypass the rules on its tools. */
+static bool has_upstream(const struct settings *settings, const struct exchange *exchange)
+{
+	return (exchange->adoption || settings->has_default_upstream) &&
+	       !settings_serves_mcp(settings, exchange->upstream);
+}
+
 static void serve(struct worker *worker, struct exchange *exchange)
 {
 	const struct settings *settings = worker->generation->settings;
 	const struct http_request *request = &exchange->request;
 	const struct action *action;
+	struct problem_facts refusal;
 	enum problem problem;
 	enum access access;
 
-	if (worker->gate->serve_mcp(worker, exchange))
+	if (exchange->adoption && !interception_route(settings, exchange, &refusal)) {
+		status_refuse_with(worker, exchange, &refusal);
+		return;
+	}
+	if (!exchange->adoption && worker->gate->serve_mcp(worker, exchange))
 		return;
 	if (status_is_ours(exchange)) {
 		status_begin(worker, exchange);
 		return;
 	}
 	problem = policy_find(settings, exchange, &action, &access);
-	/* Proxying to an MCP server would bypass the rules on its tools. */
-	if (!action && (!settings->has_default_upstream || settings_serves_mcp(settings, 0)))
+	if (!action && !has_upstream(settings, exchange))
 		problem = PROBLEM_NOT_FOUND;
 	else if (tunnel_is_requested(request) && (action || !tunnel_is_websocket(exchange) ||
 						  is_protected(settings, request, action, access)))
@@ -65,6 +77,8 @@ void routing_begin(struct service *service, struct exchange *exchange)
 {
 	struct worker *worker = list_entry(service, struct worker, service);
 
+	if (exchange->adoption)
+		interception_begin(exchange);
 	if (!caller_waits_for_keys(worker, exchange, serve))
 		serve(worker, exchange);
 }
