@@ -17,7 +17,8 @@ class Server:
 
     def __init__(self, origin):
         script = pathlib.Path(__file__).with_name('refusing_server.mjs')
-        self.process = subprocess.Popen([installed('node'), script, origin], stdout=subprocess.PIPE, env={'DO_NOT_TRACK': '1'})
+        self.process = subprocess.Popen([installed('node'), script, origin], stdout=subprocess.PIPE,
+                                        env={'DO_NOT_TRACK': '1'})
         self.port = int(self.process.stdout.readline())
         self.url = f'http://127.0.0.1:{self.port}'
 

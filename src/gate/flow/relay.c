@@ -4,6 +4,8 @@
  */
 #include "gate/flow/request.h"
 
+#include "core/refusal.h"
+
 static bool is_own_attempt(const struct request *request)
 {
 	return request->command.kind == STORE_SETTLE;
@@ -79,11 +81,22 @@ static bool is_relayed(const struct request *request, int status)
 	}
 }
 
+/* Like a 4xx, the fault for a resend would read as "the write did not happen". */
+static bool is_fault_of_resend(const struct request *request, struct str body)
+{
+	bool may_follow_effect = is_own_attempt(request) ? request->forward.was_uncertain
+							 : request->command.operation.epoch > 1;
+
+	return request->result.state == STATE_UNKNOWN && may_follow_effect &&
+	       refusal_is_soap_fault(body);
+}
+
 void relay_upstream_error(struct request *request)
 {
 	const struct store_answer error = upstream_error(request);
 
-	if (!error.status || !is_relayed(request, error.status))
+	if (!error.status || !is_relayed(request, error.status) ||
+	    is_fault_of_resend(request, error.body))
 		return;
 	request->result.problem.problem = PROBLEM_NONE;
 	request->result.status = error.status;

@@ -48,7 +48,8 @@ def test_a_followed_redirect_executes_once(gate, upstream, path, token, status, 
     # Shows that the announced location takes over the key, also for a client that starts again at the first URL.
     first, target = f'{path}/old', target.format(path=path)
     mark = upstream.mark()
-    upstream.plan(first, redirect(location.format(path=path, upstream=upstream.url, gate=f'127.0.0.1:{gate.port}'), status))
+    location = location.format(path=path, upstream=upstream.url, gate=f'127.0.0.1:{gate.port}')
+    upstream.plan(first, redirect(location, status))
     refused = gate.post(first, token)
     assert (refused.status, refused.state) == (status, 'failed')
     assert gate.post(f'{path}-unannounced', token).slug == 'key-reused'
@@ -98,7 +99,8 @@ def test_a_chain_of_refusals_from_the_first_url(gate, upstream, path, token):
     def follow(csrf, version):
         response, target = None, path
         for _ in range(3):
-            response = gate.post(target, token, body=f'n=1&_csrf={csrf}'.encode(), headers={**FORM, 'If-Match': version})
+            response = gate.post(target, token, body=f'n=1&_csrf={csrf}'.encode(),
+                                 headers={**FORM, 'If-Match': version})
             target = response.get('Location')
         return response.status, response.outcome
 
@@ -112,7 +114,8 @@ CORRECTIONS = {
     'csrf-header': (refuse(403), {'headers': {'X-CSRF-Token': 'old'}}, {'headers': {'X-CSRF-Token': 'new'}}),
     'csrf-added': (refuse(419), {}, {'headers': {'X-XSRF-TOKEN': 'new'}}),
     'csrf-cookie': (refuse(403), {'headers': {'Cookie': 'csrftoken=old'}}, {'headers': {'Cookie': 'csrftoken=new'}}),
-    'csrf-form': (refuse(419), {'body': b'_token=old&n=1', 'headers': FORM}, {'body': b'n=1&_token=new', 'headers': FORM}),
+    'csrf-form': (refuse(419), {'body': b'_token=old&n=1', 'headers': FORM},
+                  {'body': b'n=1&_token=new', 'headers': FORM}),
     'csrf-json': (refuse(400), {'json': {'n': 1, 'csrfToken': 'old'}}, {'json': {'n': 1, 'csrfToken': 'new'}}),
     'csrf-multipart': (refuse(403), multipart('old', 'one'), multipart('new', 'two')),
     'crumb': (refuse(403), {'headers': {'Jenkins-Crumb': 'old'}}, {'headers': {'Jenkins-Crumb': 'new'}}),
@@ -126,7 +129,8 @@ CORRECTIONS = {
     'content-type': (refuse(400, 'Content-Type must be JSON'), {'body': b'{}'}, {'body': b'{}', 'headers': JSON}),
     'persisted': (query_not_found(), {'json': persisted()}, {'json': persisted(MUTATION)}),
     'persisted-404': (query_not_found(404), {'json': persisted()}, {'json': persisted(MUTATION)}),
-    'persisted-null': (query_not_found(data=None), {'json': persisted()}, {'json': {'query': MUTATION, 'variables': {}}}),
+    'persisted-null': (query_not_found(data=None), {'json': persisted()},
+                       {'json': {'query': MUTATION, 'variables': {}}}),
 }
 
 
@@ -188,7 +192,8 @@ def test_a_header_that_may_name_a_caller_hides_the_result(gate, upstream, path, 
     gate.post(path, token, account='Bearer app', headers={'X-Shopper': 'alice'})
     made = gate.post(path, token, account='Bearer app', headers={'X-Shopper': 'bob'})
     assert gate.post(path, token, account='Bearer app', headers={'X-Shopper': 'eve'}).slug == 'headers-changed'
-    statuses = [gate.get(f'/.counterfoil/operations/{made.operation}/response', account='Bearer app', headers=headers).status
+    target = f'/.counterfoil/operations/{made.operation}/response'
+    statuses = [gate.get(target, account='Bearer app', headers=headers).status
                 for headers in ({}, {'X-Shopper': 'alice'}, {'X-Shopper': 'bob'})]
     assert statuses == [409, 409, 201]
 
@@ -230,7 +235,8 @@ def test_corrections_across_crashes(start_gate, upstream, path, token):
     gate.kill9()
     gate.restart()
     with gate.connect() as connection:
-        connection.send_request('POST', path, [('Idempotency-Key', token), *JSON], json.dumps(persisted(MUTATION)).encode())
+        connection.send_request('POST', path, [('Idempotency-Key', token), *JSON],
+                                json.dumps(persisted(MUTATION)).encode())
         hold.wait_entered()
         gate.kill9()
     hold.release()
@@ -285,6 +291,19 @@ def test_a_correction_passes_rules_and_approval_again(start_gate, upstream, path
     assert gate.get(f'/.counterfoil/operations?token={token}').json()['operations'][0]['id'] == ids[2]
 
 
+def test_the_key_outlives_its_refused_operation(start_gate, upstream, path, token):
+    # Shows that purging the refusal and its tombstone leaves the key with the correction, also after a restart.
+    gate = start_gate(upstream, ruled(upstream, {'old': {'route': f'POST {path}', 'retention': '2s'}},
+                                      tokens={'tombstones': '1ms'}))
+    upstream.always(path, redirect(f'{path}-new'))
+    refused, made = gate.post(path, token), gate.post(f'{path}-new', token)
+    eventually(lambda: gate.get(f'/.counterfoil/operations/{refused.operation}').status == 404)
+    gate.kill9()
+    gate.restart()
+    assert (gate.post(path, token).slug, gate.post(f'{path}-new', token).body) == ('key-reused', made.body)
+    assert upstream.effects(f'{path}-new') == 1
+
+
 def test_a_status_listed_as_failed_is_final(start_gate, upstream, path, token):
     # Shows the way to switch corrections off.
     gate = start_gate(upstream, ruled(upstream, {}, statuses={'failed': [403]}))
@@ -295,7 +314,7 @@ def test_a_status_listed_as_failed_is_final(start_gate, upstream, path, token):
 
 @pytest.mark.parametrize('body, headers, is_throttled', [
     ('{"__type": "com.amazonaws.dynamodb.v20120810#ProvisionedThroughputExceededException"}', [], True),
-    ('<?xml version="1.0"?><ErrorResponse><Error><Type>Sender</Type><Code>Throttling</Code></Error></ErrorResponse>', [], True),
+    ('<?xml version="1.0"?><ErrorResponse><Error><Code>Throttling</Code></Error></ErrorResponse>', [], True),
     ('<Response><Errors><Error><Code>RequestLimitExceeded</Code></Error></Errors></Response>', [], True),
     ('{}', [('x-amzn-ErrorType', 'ThrottlingException:http://internal.amazon.test/')], True),
     ('{"__type": "Other"}', [('x-amzn-query-error', 'RequestThrottled;Sender')], True),

@@ -50,8 +50,8 @@ def test_other_origins_and_paths_get_no_permission(gate, upstream, path, lines, 
     for origin in (APP, EVIL):
         preflight(gate, upstream, path, origin, [(ALLOW, origin)])
     preflight(gate, upstream, path, EVIL, lines, status)
-    assert [gate.post(target, headers={'Origin': origin}).all(ALLOW)
-            for target, origin in ((path, APP), (path, EVIL), (path, OTHER), (f'{path}/private', APP))] == [[APP], [], [], []]
+    requests = (path, APP), (path, EVIL), (path, OTHER), (f'{path}/private', APP)
+    assert [gate.post(target, headers={'Origin': origin}).all(ALLOW) for target, origin in requests] == [[APP], [], [], []]
 
 
 def test_a_replay_has_the_permission_of_its_own_origin(gate, upstream, path, token):
@@ -81,7 +81,8 @@ def test_a_preflight_needs_no_jwt(start_gate, upstream, path, tmp_path, mode, st
     issuer = Issuer(tmp_path)
     issuer.add('ec')
     (tmp_path / 'jwks.json').write_text(issuer.jwks())
-    gate = start_gate(upstream, config(upstream, accounts=accounts(tmp_path / 'jwks.json') if mode == 'jwt' else {'from': mode}))
+    settings = accounts(tmp_path / 'jwks.json') if mode == 'jwt' else {'from': mode}
+    gate = start_gate(upstream, config(upstream, accounts=settings))
     assert preflight(gate, upstream, path, APP, [(ALLOW, APP)]).status == status
     assert gate.request('OPTIONS', path, headers={'Origin': APP}).status == 401
     rejected = gate.post(path, 'key', headers={'Origin': APP})

@@ -3,7 +3,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from harness.rules import ruled
+from harness.rules import eventually, ruled
 from harness.upstream import answer, drop
 
 V11, V12 = 'http://schemas.xmlsoap.org/soap/envelope/', 'http://www.w3.org/2003/05/soap-envelope'
@@ -12,14 +12,16 @@ HEADERS = {V11: {'Content-Type': 'text/xml; charset=utf-8', 'SOAPAction': '"pay"
 
 
 def envelope(version, body):
-    return f'<?xml version="1.0"?><s:Envelope xmlns:s="{version}"><s:Header/><s:Body>{body}</s:Body></s:Envelope>'.encode()
+    content = f'<s:Header/><s:Body>{body}</s:Body>'
+    return f'<?xml version="1.0"?><s:Envelope xmlns:s="{version}">{content}</s:Envelope>'.encode()
 
 
 def call(gate, path, token, version, **headers):
     return gate.post(path, token, body=envelope(version, '<pay/>'), headers={**HEADERS[version], **headers})
 
 
-@pytest.mark.parametrize('version, code', [(V11, '<faultcode>s:Client</faultcode>'), (V11, '<faultcode>s:Server</faultcode>'),
+@pytest.mark.parametrize('version, code', [(V11, '<faultcode>s:Client</faultcode>'),
+                                           (V11, '<faultcode>s:Server</faultcode>'),
                                            (V12, '<s:Code><s:Value>s:Receiver</s:Value></s:Code>')])
 def test_a_fault_reaches_the_caller_and_is_not_sent_again(gate, upstream, path, token, version, code):
     # Shows that the fault is relayed while the outcome stays unknown: servers raise either code after an effect.
@@ -54,3 +56,14 @@ def test_native_mode_keeps_the_problem(start_gate, upstream, path, token):
     gate = start_gate(upstream, ruled(upstream, {}, client_mode='native'))
     upstream.plan(path, answer(500, body=envelope(V11, '<s:Fault/>')))
     assert call(gate, path, token, V11).slug == 'outcome-unknown'
+
+
+def test_the_fault_for_a_resend_is_withheld(start_gate, upstream, path, token):
+    # Shows that a rejected resend does not pass for the result of the attempt whose response was lost.
+    gate = start_gate(upstream, ruled({'url': upstream.url, 'downstream_key': 'X-Key'}, {}))
+    upstream.plan(path, drop())
+    upstream.always(path, answer(500, body=envelope(V11, '<s:Fault/>'), works=False))
+    id = call(gate, path, token, V11).operation
+    assert call(gate, path, token, V11).status != 500
+    eventually(lambda: gate.operation(id).get('upstream_status') == 500)
+    assert call(gate, path, token, V11, Prefer='wait=0').status == 409
