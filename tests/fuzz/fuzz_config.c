@@ -105,7 +105,8 @@ static void expect_explained(const struct settings_report *report, size_t size)
 	for (size_t i = 0; i < report->count; i++) {
 		const struct settings_error *error = &report->errors[i];
 
-		require(error->line <= size + 2 && error->column <= size + 2);
+		require(str_starts_with(str_from(error->source), STR("profile ")) ||
+			(error->line <= size + 2 && error->column <= size + 2));
 		require(error->source[0] && error->what[0] && error->mend[0]);
 	}
 	buf_init(&out, JSON_MAX);

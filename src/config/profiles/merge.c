@@ -206,10 +206,16 @@ static int load_profile(const struct merge *merge, const struct node *name, stru
 
 /* Merging */
 
-/* `null` or `~`, also where it was read as an empty section. A missing value removes nothing. */
-static bool is_removal(const struct node *value)
+/*
+ * `null` or `~`, also where it was read as an empty section, or `false` in place of a mapping. A
+ * missing value removes nothing.
+ */
+static bool is_removal(const struct node *value, const struct node *inherited)
 {
-	return value->is_plain && value->text.len && yaml_keyword(value->text, false) == JSON_NULL;
+	enum json_type keyword = yaml_keyword(value->text, false);
+
+	return value->is_plain && value->text.len &&
+	       (keyword == JSON_NULL || (keyword == JSON_FALSE && inherited->kind == NODE_MAP));
 }
 
 static void remove_key(struct node *map, const struct node *key)
@@ -232,7 +238,7 @@ static void merge_key(struct node *map, struct node *base_key)
 		base_key->next = NULL;
 		base_key->is_inherited = true;
 		node_add(map, base_key);
-	} else if (is_removal(key->value)) {
+	} else if (is_removal(key->value, base_key->value)) {
 		remove_key(map, key);
 	} else if (key->value->kind == NODE_MAP && base_key->value->kind == NODE_MAP) {
 		merge_map(key->value, base_key->value);
@@ -264,12 +270,12 @@ static int add_missing(const struct merge *merge, struct node *map, struct str n
 	return 0;
 }
 
-/* A single value at the user's top level wins over the profile's. Lists apply side by side. */
+/* A value other than `auto` at the user's top level wins. Lists apply side by side. */
 static bool is_set_at_top_level(const struct merge *merge, struct str name)
 {
 	const struct node *key = node_key(merge->root, name);
 
-	return key && key->value->kind == NODE_SCALAR;
+	return key && key->value->kind == NODE_SCALAR && !str_equal(key->value->text, STR("auto"));
 }
 
 static int take_upstream(const struct merge *merge, struct node *profile)

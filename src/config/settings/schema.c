@@ -338,10 +338,16 @@ static void write_keys(struct json_writer *json, const char *section)
 		json_name(json, "patternProperties");
 		json_raw(json, STR("{\"^x-\":true}"));
 	}
-	write_required(json, str_from(section));
+	/* A profile can supply the url, and the route of an action. */
+	if (strcmp(section, "upstreams.*") == 0) {
+		json_name(json, "anyOf");
+		json_raw(json, STR("[{\"required\":[\"url\"]},{\"required\":[\"profile\"]}]"));
+	} else {
+		write_required(json, str_from(section));
+	}
 	if (strcmp(section, "actions.*") == 0) {
-		json_name(json, "oneOf");
-		json_raw(json, STR("[{\"required\":[\"route\"]},{\"required\":[\"tool\"]}]"));
+		json_name(json, "not");
+		json_raw(json, STR("{\"required\":[\"route\",\"tool\"]}"));
 	}
 	json_name(json, "additionalProperties");
 	json_boolean(json, false);

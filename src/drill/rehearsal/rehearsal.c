@@ -33,6 +33,35 @@ static int read_tree(const char *file, struct arena *mem, struct settings_report
 		     struct node **out_root);
 static int rehearse_all(struct rehearsal *rehearsal, struct drill_report *out_report);
 
+/* Whether the default upstream, or an earlier one, gets the requests on this action's route. */
+static bool needs_host(const struct settings *settings, const struct action *action)
+{
+	for (size_t i = 0; i < settings->action_count; i++) {
+		const struct action *other = &settings->actions[i];
+
+		if (other->upstream < action->upstream && !action->tool.len &&
+		    str_equal(other->method, action->method) &&
+		    route_overlaps(&other->route, &action->route))
+			return true;
+	}
+	return false;
+}
+
+/* The tree has every action of a profile, also those that gave way to another. */
+static void remove_unreachable(struct node *actions, const struct settings *settings)
+{
+	struct node *previous = NULL;
+
+	for (struct node *key = actions ? actions->first : NULL; key; key = key->next) {
+		const struct action *action = settings_action(settings, key->text);
+
+		if (action && !needs_host(settings, action))
+			previous = key;
+		else
+			node_remove(actions, previous);
+	}
+}
+
 int drill_rehearse(const struct rehearsal_options *options, struct interrupt *interrupt,
 		   struct arena *mem, struct drill_report *out_report,
 		   struct settings_report *wrong, char why[REHEARSAL_WHY_MAX])
@@ -46,6 +75,7 @@ int drill_rehearse(const struct rehearsal_options *options, struct interrupt *in
 		return r == SETTINGS_WRONG ? REHEARSAL_WRONG : r;
 	r = read_tree(options->config, mem, wrong, &root);
 	if (r == 0) {
+		remove_unreachable(node_at(root, "actions"), rehearsal.settings);
 		r = stage_begin(&rehearsal.stage, root, options->gate, interrupt, mem, why);
 		r = r == STAGE_FAILED ? REHEARSAL_FAILED : r;
 		if (r == 0)
@@ -100,6 +130,8 @@ static const char *prepare(struct scene *scene, struct drill_case_result *aside)
 	scene->began_us = env_monotonic_us(&env_machine);
 	if (action->inbox.is_declared)
 		return "inbound webhooks need their signing secret, which the drill does not use";
+	if (needs_host(scene->settings, action))
+		return "another upstream has the same route, and the drill names no host";
 	if (action->mutation.len)
 		return "the drill cannot compose a GraphQL document";
 	scene_behave(scene, action);

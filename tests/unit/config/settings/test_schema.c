@@ -89,7 +89,7 @@ static void it_says_what_values_may_be(void **state)
 	assert_true(found && str_equal(found->string, STR("#/$defs/field")));
 	found = json_at(schema, STR("/properties/tokens/properties/max_waiters/maximum"));
 	assert_true(found && json_number_to_i64(&found->number, &number) && number == 1000000);
-	found = json_at(schema, STR("/properties/actions/additionalProperties/oneOf/0/required/0"));
+	found = json_at(schema, STR("/properties/actions/additionalProperties/not/required/0"));
 	assert_true(found && str_equal(found->string, STR("route")));
 	found = json_at(schema, STR("/$defs/field/additionalProperties"));
 	assert_true(found && found->type == JSON_FALSE);
