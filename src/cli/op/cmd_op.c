@@ -267,7 +267,7 @@ static int find_only(const struct command_call *call, struct admin_client *clien
 		command_message("%s stored operation has this key or reference; op explain shows "
 				"every match, also from the audit log",
 				op_count(found) ? "more than one" : "no");
-		return EXIT_NOT_SO;
+		return EXIT_USAGE;
 	}
 	snprintf(out_id, OPERATION_ID_TEXT + 1, "%.*s",
 		 STR_ARG(op_member_text(found->array.items[0], "id", &client->mem)));

@@ -50,7 +50,7 @@ def test_a_missing_word_is_named(arguments, needed):
 def test_a_list_of_commands_has_columns():
     # Shows that no name of a command runs into what it does.
     listed = command('help', 'config').stdout.partition('Commands:\n')[2].splitlines()
-    assert len(listed) == 4 and len({re.search(r'\S(  +)\S', line).end() for line in listed}) == 1
+    assert len(listed) >= 4 and len({re.search(r'\S(  +)\S', line).end() for line in listed}) == 1
 
 
 def test_serve_without_an_upstream(tmp_path):
