@@ -252,6 +252,8 @@ static void write_headers(const struct delivery *delivery, struct buf *out)
 	const struct journal_entry *entry = &delivery->entry;
 
 	buf_append_str(out, delivery->request->headers);
+	if (!web_header(delivery->request->headers, STR("User-Agent")).len)
+		add_header(out, "User-Agent", STR("counterfoil/c"));
 	add_header(out, "Idempotency-Key", entry->step.token);
 	add_header(out, "Counterfoil-Task", entry->step.task);
 	add_header(out, "Counterfoil-Step", entry->step.step);

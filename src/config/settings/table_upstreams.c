@@ -34,7 +34,8 @@ const struct setting setting_upstream_rows[] = {
 	 .default_value = "30s",
 	 .range = "10ms to 1h",
 	 .help = "Timeout for one upstream request, from connecting to the last byte of the "
-		 "response. A write that times out after being sent has an unknown outcome."},
+		 "response, or for each gap in a streamed response. A write that times out after "
+		 "being sent has an unknown outcome."},
 	{.name = UPSTREAM_PREFIX "connect_timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(connect_timeout_ms),

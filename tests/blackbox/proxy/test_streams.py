@@ -1,11 +1,12 @@
 """Streams other than server-sent events are forwarded as they arrive, and trailers are relayed."""
 import http.client
+import json
 from contextlib import closing
 
 import pytest
 
 from harness.client import Closed
-from harness.gate import config
+from harness.gate import command, config
 from harness.rules import ruled
 from harness.upstream import Hold, behaviour, chunks, drop, held
 
@@ -111,6 +112,12 @@ def test_the_gateways_own_clients_get_a_long_stream_with_its_final_state(start_g
     upstream.plan(path, stream(NDJSON, *[LINE] * 35, interval=0.1, then=end()))
     response = gate.post(path, token, headers={'User-Agent': 'counterfoil/0.2.0'})
     assert (response.state, response.body) == ('completed', LINE * 35)
+
+
+def test_call_with_an_explicit_key_reads_a_stream(caller, url, upstream, path, token):
+    upstream.plan(path, stream(NDJSON, LINE, then=end()))
+    done = command('call', 'POST', url, '--key', token, '--data', '{}', '--wait', '0', '--journal', caller.journal)
+    assert (done.returncode, json.loads(done.stdout)['outcome'], upstream.effects(path)) == (0, 'created', 1), done
 
 
 def raw_response(gate, method, path, token=None):
