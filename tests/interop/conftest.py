@@ -50,8 +50,8 @@ def start_gateway(tmp_path_factory):
 @pytest.fixture
 def start_example(start_gateway):
     """start_example(name, upstream) runs examples/NAME.yaml with only the upstream's URL changed."""
-    def start(name, upstream):
-        config = yaml.safe_load((ROOT / 'examples' / f'{name}.yaml').read_text())
+    def start(name, upstream, directory='examples'):
+        config = yaml.safe_load((ROOT / directory / f'{name}.yaml').read_text())
         config['upstreams']['default']['url'] = upstream.url
         return start_gateway(json.dumps(config, indent=1))
     return start

@@ -12,6 +12,8 @@ from harness.upstream import Hold, Upstream, behaviour, drop, held
 from servers import Gitea
 
 SET_BY_RELAY = ('connection', 'content-length', 'date', 'transfer-encoding')
+ALSO_AS_RELEASED = pytest.mark.parametrize('gateway', ['examples', 'tests/blackbox/upgrade/examples-0.2.0'],
+                                           ids=['current', 'released'], indirect=True)
 
 
 @pytest.fixture(scope='module')
@@ -42,8 +44,8 @@ def forward(gitea, instead=None):
 
 
 @pytest.fixture
-def gateway(start_example, relay):
-    return start_example('gitea', relay)
+def gateway(request, start_example, relay):
+    return start_example('gitea', relay, getattr(request, 'param', 'examples'))
 
 
 class Repository:
@@ -77,6 +79,7 @@ def test_a_completed_issue_replays_after_a_kill(repository, gateway):
     assert repository.titles() == ['Pump leaks']
 
 
+@ALSO_AS_RELEASED
 def test_octokits_own_retries_recover_a_lost_response(repository, relay, gitea):
     # The request names labels and assignees by ID or name, but Gitea returns them as objects.
     label = gitea.api('POST', f'/repos/alice/{repository.name}/labels', {'name': 'bug', 'color': '#ff0000'})
@@ -113,6 +116,7 @@ def test_a_kill_after_gitea_created_the_issue(repository, gateway, relay, gitea)
     assert repository.titles() == ['Pump leaks']
 
 
+@ALSO_AS_RELEASED
 def test_a_similar_issue_is_not_mistaken_for_a_lost_request(repository, gateway, relay, gitea):
     gitea.api('POST', repository.issues, {'title': 'Pump leaks in hall 2', 'body': 'Seen at 09:00.'})
     repository.wait_indexed()

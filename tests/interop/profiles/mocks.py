@@ -28,7 +28,7 @@ class Mock:
     def __call__(self, exchange):
         said(*self.respond(exchange.request))(exchange)
 
-    def create(self, key=None, **fields):
+    def create(self, key=None, /, **fields):
         """A new resource, unless `key` has made one already."""
         if key not in self.by_key:
             self.made.append({'id': str(len(self.made) + 1), **fields})

@@ -117,11 +117,11 @@ def api(write, upstream, server_of):
 
 @pytest.fixture
 def send(write, api, upstream, driver, tmp_path):
-    """send(key) makes the SDK call and returns {'value': ID} or {'error': …}."""
+    """send(key) starts the SDK call, whose value is the resource's ID."""
     gateway = Gate(tmp_path, upstream, options=['--profile', write.profile]).start()
     token = api.server.token if isinstance(api, Proxied) else TOKEN
     default_key = uuid.uuid4().hex if write.profile in NEEDS_KEY else None
-    yield lambda key=default_key: driver.call('../profiles/clients/writes', write.function, gateway, token, key).result()
+    yield lambda key=default_key: driver.call('../profiles/clients/writes', write.function, gateway, token, key)
     gateway.stop()
 
 
@@ -144,7 +144,7 @@ def lose_response(api):
 
 def retry_until_success(send):
     """Calls again after an error, as an application or an agent would."""
-    return eventually(lambda: send().get('value'), what='a successful call')
+    return eventually(lambda: send().result().get('value'), what='a successful call')
 
 
 def test_a_lost_response_is_recovered(write, api, upstream, send):
@@ -157,18 +157,18 @@ def test_a_lost_request_is_resent_only_where_that_is_safe(write, api, upstream, 
     if write.recovery == 'resend':
         assert [retry_until_success(send)] == api.ids()
     else:
-        assert ['error' in send() for _ in range(2)] == [True, True]
+        assert send().error() and send().error()
         assert api.ids() == []
 
 
 def test_an_intended_repeat_runs_and_a_retry_does_not(write, api, send):
     if write.repeat == 'same':
-        made = [send()['value'], send()['value']]
+        made = [send().value(), send().value()]
     elif write.repeat == 'key':
-        made = [send('first')['value']]
-        assert send('first') == {'value': made[0]}
-        made.append(send('second')['value'])
+        made = [send('first').value()]
+        assert send('first').value() == made[0]
+        made.append(send('second').value())
     else:
-        made = [send()['value']]
-        assert 'error' in send()
+        made = [send().value()]
+        assert send().error()
     assert sorted(made) == sorted(api.ids())

@@ -50,8 +50,8 @@ export async function resend({ gateway, token }, key) {
 }
 
 export async function zendesk({ gateway, token }, key) {
-  const { createClient } = await import('node-zendesk');
-  const client = createClient({
+  const { default: sdk } = await import('node-zendesk');
+  const client = sdk.createClient({
     username: 'ada@example.test', token, endpointUri: `${gateway}/api/v2`, customHeaders: key ? { 'Idempotency-Key': key } : {},
   });
   return (await client.tickets.create({ ticket: { subject: 'Printer', comment: { body: 'It is offline.' } } })).result.id;

@@ -404,7 +404,7 @@ static void the_examples_actions_are_right(void **state)
 	assert_int_equal(settings->mcp.server_count, 2);
 	assert_int_equal(settings->actions[0].field_count, 8);
 	assert_int_equal(settings->actions[1].response.failed_when.count, 2);
-	assert_true(settings->actions[4].is_natural);
+	assert_true(settings_action(settings, STR("orders.put"))->is_natural);
 	settings_free(settings);
 	buf_fini(&actions);
 	free(text);

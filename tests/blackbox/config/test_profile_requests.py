@@ -1,0 +1,142 @@
+"""A built-in profile leaves it to the API to judge a request, and keeps a client's own key working."""
+import gzip
+import json
+import re
+
+import pytest
+
+from harness.gate import ROOT, Gate
+from harness.rules import eventually, said
+from harness.upstream import drop
+
+JSON, FORM = 'application/json', 'application/x-www-form-urlencoded'
+FIELDS = ('title', 'body', 'amount', 'currency', 'channel', 'ticket', 'fields', 'subject', 'idempotency_key')
+MULTIPART = b'--b\r\nContent-Disposition: form-data; name="title"\r\n\r\nx\r\n--b--\r\n'
+
+# A suffix for the path, headers and a body.
+BODIES = [
+    ('', {'Content-Type': JSON}, b'{"new_field": [1, {"a": null}]}'),
+    *(('', {'Content-Type': JSON}, json.dumps(dict.fromkeys(FIELDS, value)).encode()) for value in (None, 1.5, [], 'é é')),
+    ('', {'Content-Type': JSON}, b'{"Title": "x", "BODY": "y", "Amount": 1, "Channel": "z"}'),
+    ('', {'Content-Type': JSON}, b'{"title": "a", "title": "b"}'),
+    ('', {'Content-Type': JSON}, b'[{"title": "x"}]'),
+    ('', {'Content-Type': JSON}, b''),
+    ('', {}, b''),
+    ('', {}, b'{"title": "x"}'),
+    ('', {'Content-Type': 'text/plain'}, b'{"title": "x"}'),
+    ('', {'Content-Type': FORM}, b'{"title": "x; y"}'),
+    ('', {'Content-Type': FORM}, b'title=a&title=b&amount=1;2&labels[]=x&labels[0]=y'),
+    ('', {'Content-Type': 'multipart/form-data; boundary=b'}, MULTIPART),
+    ('', {'Content-Type': JSON, 'Content-Encoding': 'gzip'}, gzip.compress(b'{"title": "x"}')),
+    ('?' + '&'.join(f'{name}=x' for name in FIELDS), {}, b''),
+    ('?title=x&amount=1&channel=y', {'Content-Type': JSON}, b'{}'),
+    ('/', {'Content-Type': JSON}, b'{}'),
+    ('.json', {'Content-Type': JSON}, b'{}'),
+    ('', {'Content-Type': JSON, 'X-HTTP-Method-Override': 'PUT'}, b'{}'),
+    ('', {'Content-Type': JSON}, json.dumps({'attachment': 'x' * (1 << 20)}).encode()),
+]
+CREATE = 'issueCreate(input: {title: "x", teamId: "y"}) { success }'
+DOCUMENTS = [
+    {'query': f'mutation {{ {CREATE} }}'},
+    {'query': f'mutation {{ a: {CREATE} b: {CREATE} }}'},
+    [{'query': f'mutation {{ {CREATE} }}'}],
+    {'query': 'mutation($input: IssueCreateInput!) { issueCreate(input: $input) { success } }', 'variables': '{}'},
+    {'extensions': {'persistedQuery': {'version': 1, 'sha256Hash': '0' * 64}}},
+]
+
+
+def routes_of(name):
+    routes = re.findall(r'^ +route: POST (\S+)', (ROOT / 'profiles' / f'{name}.yaml').read_text(), re.MULTILINE)
+    return [re.sub(r'{\w+}', 'a%2Fb', route) for route in routes]
+
+
+@pytest.fixture
+def serve(tmp_path, upstream):
+    gates = []
+
+    def start(name):
+        gates.append(Gate(tmp_path, upstream, options=['--profile', name]).start())
+        return gates[-1]
+    upstream.forget()
+    yield start
+    for gate in gates:
+        gate.stop()
+
+
+@pytest.mark.parametrize('name', sorted(file.stem for file in (ROOT / 'profiles').glob('*.yaml')))
+def test_every_request_reaches_the_api(serve, upstream, name):
+    gate, rejected = serve(name), []
+    for path in routes_of(name)[:3]:
+        variants = BODIES if 'graphql' not in path else [
+            ('', {'Content-Type': JSON}, json.dumps(document).encode()) for document in DOCUMENTS]
+        for number, (suffix, headers, body) in enumerate(variants):
+            mark = upstream.mark()
+            response = gate.post(path + suffix, account=f'Bearer {number}', headers=headers, body=body)
+            if (response.status, upstream.effects(since=mark)) != (201, 1):
+                rejected.append((path + suffix, headers, body[:60], response.status, response.body[:200]))
+    assert rejected == []
+
+
+def test_a_paypal_request_id_identifies_retries_of_one_kind_of_call(serve, upstream):
+    gate = serve('paypal')
+
+    def post(path, key):
+        return gate.post(f'/v2/checkout/orders{path}', headers={'PayPal-Request-Id': key})
+
+    upstream.plan('/v2/checkout/orders', drop())
+    assert post('', 'order 1').state == 'unknown'
+    eventually(lambda: post('', 'order 1').state == 'completed')
+    assert [post(*call).outcome for call in (('', 'order 1'), ('/1/capture', 'order 1'), ('', 'order-2'))] == [
+        'replayed', 'created', 'created']
+    assert len({request.get('PayPal-Request-Id') for request in upstream.seen()}) == 3
+
+
+def test_a_square_key_is_forwarded_and_never_resent(serve, upstream):
+    gate = serve('square')
+    body = {'idempotency_key': 'sale-1', 'reference_id': 'mine'}
+    assert [gate.post(path, json=body).outcome for path in ('/v2/orders', '/v2/payments', '/v2/payments')] == [
+        'created', 'created', 'replayed']
+    upstream.plan('/v2/refunds', drop())
+    assert [gate.post('/v2/refunds', json=body).state for _ in range(2)] == ['unknown'] * 2
+    assert [request.json() for request in upstream.seen()] == [body] * 3
+
+
+def test_a_key_in_the_header_serves_where_the_body_has_none(serve, upstream, token):
+    gate = serve('square')
+    assert [gate.post('/v2/orders', token).outcome for _ in range(2)] == ['created', 'replayed']
+
+
+@pytest.mark.parametrize('path', ['/v1/refunds', '/v1/customers'])
+def test_any_key_that_the_api_accepts_identifies_retries(serve, upstream, path):
+    gate = serve('stripe')
+    keys = ['order 1, café', 'order 1, café', 'order 2, café', 'k' * 256]
+    assert [gate.post(path, key).outcome for key in keys] == ['created', 'replayed', 'created', 'created']
+    assert upstream.effects() == 3
+
+
+def test_a_forwarded_request_is_still_deduplicated(serve, upstream, token):
+    gate = serve('stripe')
+    upstream.plan('/v1/payment_intents', drop())
+    request = {'body': b'amount=1&currency=usdc', 'headers': {'Content-Type': FORM}}
+    assert gate.post('/v1/payment_intents', token, **request).state == 'unknown'
+    eventually(lambda: gate.post('/v1/payment_intents', token, **request).outcome == 'replayed')
+    assert len({request.get('Idempotency-Key') for request in upstream.seen()}) == 1
+
+
+@pytest.mark.parametrize('error, state', [('channel_not_found', 'failed'), ('fatal_error', 'unknown')])
+def test_slack_errors_under_status_200(serve, upstream, error, state):
+    upstream.plan('/api/chat.postMessage', said({'ok': False, 'error': error}))
+    assert serve('slack').post('/api/chat.postMessage', json={'channel': 'C1', 'text': 'x'}).state == state
+
+
+def test_a_linear_validation_error_reaches_the_client(serve, upstream):
+    refusal = {'data': None, 'errors': [{'message': 'Argument Validation Error', 'extensions': {'type': 'invalid input'}}]}
+    upstream.plan('/graphql', said(refusal))
+    response = serve('linear').post('/graphql', json=DOCUMENTS[0])
+    assert (response.state, response.json()) == ('failed', refusal)
+
+
+def test_a_rule_on_one_zendesk_path_closes_the_other(start_gate, upstream, token):
+    gate = start_gate(config=json.dumps({'upstreams': {'default': {'url': upstream.url, 'profile': 'zendesk'}},
+                                         'actions': {'tickets.create': {'approval': {'when': 'always'}}}}))
+    assert gate.post('/api/v2/tickets.json', token).status == 400
