@@ -180,13 +180,13 @@ static int put_option(struct arena *tree, struct node *root, const char *path, c
 static int put_run_upstream(struct arena *tree, struct node *root,
 			    const struct settings_run_upstream *upstream)
 {
-	char path[PATH_MAX_BYTES];
-	int r;
+	/* The new keys point into these. */
+	const char *url = arena_printf(tree, "upstreams.%s.url", upstream->name).at;
+	const char *profile = arena_printf(tree, "upstreams.%s.profile", upstream->name).at;
+	int r = url && profile ? put_option(tree, root, url, "--host", upstream->url)
+			       : fail(FAIL_MEMORY);
 
-	snprintf(path, sizeof(path), "upstreams.%s.url", upstream->name);
-	r = put_option(tree, root, path, "--host", upstream->url);
-	snprintf(path, sizeof(path), "upstreams.%s.profile", upstream->name);
-	return r == 0 ? put_option(tree, root, path, "--profile", upstream->profile) : r;
+	return r == 0 ? put_option(tree, root, profile, "--profile", upstream->profile) : r;
 }
 
 static int put_options(struct arena *tree, struct node *root, const struct settings_override *given)
