@@ -1,0 +1,164 @@
+"""Commands under `counterfoil run`, and a proxy that stands for the user's own."""
+import base64
+import contextlib
+import json
+import os
+import socket
+import socketserver
+import ssl
+import subprocess
+import threading
+import urllib.parse
+
+from harness.gate import BINARY
+from harness.mcp import Host, check_sanitizers
+from harness.postgres import ON_POSTGRES
+from harness.waiting import WAIT_SECONDS
+
+INHERITED = ('PATH', 'LD_PRELOAD', 'ASAN_OPTIONS', 'UBSAN_OPTIONS', 'TSAN_OPTIONS')
+PRINT_AND_WAIT = ('sh', '-c', 'env; echo; read -r line; exit 0')
+
+
+class Shell(Host):
+    """Starts runs in a clean environment, so that the machine's own proxy and CA variables do not matter."""
+
+    def __init__(self, home):
+        super().__init__(home)
+        self.processes = []
+        (home / 'tmp').mkdir()
+        self.variables = {name: os.environ[name] for name in INHERITED if name in os.environ}
+        self.variables.update(HOME=str(home), TMPDIR=str(home / 'tmp'))
+
+    def argv(self, options, command):
+        if ON_POSTGRES and not {'--config', '--data'} & set(options):
+            options = (*self.configure(), *options)
+        return [str(word) for word in (BINARY, 'run', *options, '--', *command)]
+
+    def start(self, options, command, env=None, **more):
+        variables = {**self.variables, **{name: str(value) for name, value in (env or {}).items()}}
+        streams = {'stdin': subprocess.PIPE, 'stdout': subprocess.PIPE, 'stderr': subprocess.PIPE, **more}
+        self.processes.append(subprocess.Popen(self.argv(options, command), cwd=self.home, env=variables, text=True,
+                                               **streams))
+        return self.processes[-1]
+
+    def finish(self, process, stdin=None, seconds=WAIT_SECONDS):
+        stdout, stderr = process.communicate(stdin, timeout=seconds)
+        check_sanitizers(stderr)
+        return subprocess.CompletedProcess(process.args, process.returncode, stdout, stderr)
+
+    def under(self, options, command, env=None, stdin=None, seconds=WAIT_SECONDS):
+        return self.finish(self.start(options, command, env), stdin, seconds)
+
+    def open(self, *options, env=None):
+        return Run(self, self.start(options, PRINT_AND_WAIT, env))
+
+    def ask(self, *arguments):
+        ran = self.run(*arguments, '--json')
+        assert ran.returncode == 0, ran.stderr
+        return json.loads(ran.stdout)
+
+    def stop(self):
+        for process in self.processes:
+            process.kill()
+            process.wait()
+            for stream in filter(None, (process.stdin, process.stdout, process.stderr)):
+                stream.close()
+        super().stop()
+
+
+class Run:
+    """A run whose command waits. The test acts as that command, with its environment."""
+
+    def __init__(self, shell, process):
+        self.shell, self.process, self.env = shell, process, {}
+        while line := process.stdout.readline().rstrip('\n'):
+            name, _, self.env[name] = line.partition('=')
+        assert self.env, process.stderr.read()
+        proxy = urllib.parse.urlsplit(self.env['HTTPS_PROXY'])
+        self.id, self.port, self.secret = self.env['COUNTERFOIL_RUN'], proxy.port, proxy.password
+        self.authorization = 'Basic ' + base64.b64encode(f'{proxy.username}:{self.secret}'.encode()).decode()
+
+    def end(self):
+        """Returns the summary line."""
+        return self.shell.finish(self.process, '\n').stderr.splitlines()[-1]
+
+    def curl(self, *arguments, wait=True):
+        """Returns the status and body; or, without `wait`, the process."""
+        process = subprocess.Popen(['curl', '-sS', '-w', '\n%{http_code}', *map(str, arguments)], env=self.env,
+                                   stdout=subprocess.PIPE, text=True)
+        self.shell.processes.append(process)
+        if not wait:
+            return process
+        body, _, status = process.communicate(timeout=WAIT_SECONDS)[0].rpartition('\n')
+        return int(status), body
+
+    def send(self, data):
+        sock = socket.create_connection(('127.0.0.1', self.port), WAIT_SECONDS)
+        sock.sendall(data)
+        return sock
+
+    def tunnel(self, authority):
+        sock = self.send(f'CONNECT {authority} HTTP/1.1\r\nProxy-Authorization: {self.authorization}\r\n\r\n'.encode())
+        head = read_head(sock)
+        assert head.startswith(b'HTTP/1.1 200 '), head
+        return sock
+
+    def context(self):
+        context = ssl.create_default_context(cafile=self.env['SSL_CERT_FILE'])
+        context.verify_flags |= ssl.VERIFY_X509_STRICT  # the default from Python 3.13 on
+        return context
+
+
+def read_head(sock):
+    head = b''
+    while not head.endswith(b'\r\n\r\n') and (byte := sock.recv(1)):
+        head += byte
+    return head
+
+
+def read_all(sock):
+    with sock, sock.makefile('rb') as stream:
+        return stream.read()
+
+
+def pipe(source, destination):
+    with contextlib.suppress(OSError):
+        while data := source.recv(65536):
+            destination.sendall(data)
+        destination.shutdown(socket.SHUT_WR)
+
+
+class ProxyHandler(socketserver.BaseRequestHandler):
+    def handle(self):
+        head = read_head(self.request)
+        method, target, _ = head.decode().split(' ', 2)
+        self.server.heads.append(head.decode())
+        if b'Proxy-Authorization: Basic ' + base64.b64encode(b'ann:p@ss word') not in head:
+            self.request.sendall(b'HTTP/1.1 407 Sign in\r\nContent-Length: 0\r\n\r\n')
+            return
+        url = urllib.parse.urlsplit('//' + target if method == 'CONNECT' else target)
+        with socket.create_connection(('127.0.0.1', url.port)) as server:
+            if method == 'CONNECT':
+                self.request.sendall(b'HTTP/1.1 200 OK\r\n\r\n')
+            else:
+                server.sendall(head.replace(target.encode(), url.path.encode(), 1))
+            threading.Thread(target=pipe, args=(self.request, server), daemon=True).start()
+            pipe(server, self.request)
+
+
+class UserProxy(socketserver.ThreadingTCPServer):
+    """Needs a password, and takes every host for 127.0.0.1."""
+    daemon_threads = True
+
+    def __init__(self):
+        super().__init__(('127.0.0.1', 0), ProxyHandler)
+        self.heads = []
+        self.url = f'http://ann:p%40ss%20word@127.0.0.1:{self.server_address[1]}'
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def targets(self):
+        return [' '.join(head.split()[:2]) for head in self.heads]
+
+    def stop(self):
+        self.shutdown()
+        self.server_close()

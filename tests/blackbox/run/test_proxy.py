@@ -1,0 +1,208 @@
+"""Which connections are intercepted, and what the listener and the certificates are like."""
+import os
+import pathlib
+import socket
+import ssl
+import subprocess
+import threading
+
+import pytest
+
+from harness.certs import Certificates
+from harness.run import read_all, read_head
+from harness.upstream import answer, echo
+
+
+def issuer(run, name, port):
+    with run.context().wrap_socket(run.tunnel(f'{name}:{port}'), server_hostname=name) as tls:
+        return dict(part[0] for part in tls.getpeercert()['issuer'])['commonName']
+
+
+def test_only_named_hosts_are_intercepted(shell, api, certs):
+    """Names match in any case, and a port narrows a host. Other hosts show their own certificate."""
+    other_port = type(api)(tls=certs.server())
+    run = shell.open('--host', f'LocalHost.:{api.port}')
+    assert issuer(run, 'localhost', api.port) == issuer(run, 'LOCALHOST', api.port) == run.id
+    assert issuer(run, '127.0.0.1', api.port) == issuer(run, 'localhost', other_port.port) == 'Test CA'
+    assert run.curl('-d', 'a=1', other_port.url + '/x')[0] == 201
+    assert not other_port.last('/x').get('Via') and run.end().endswith('no request was intercepted')
+    run = shell.open('--host', '127.0.0.1')
+    assert issuer(run, '127.0.0.1', api.port) == issuer(run, '127.0.0.1', other_port.port) == run.id
+    assert run.curl('-d', 'a=1', f'https://127.0.0.1:{other_port.port}/y')[0] == 201
+    assert other_port.effects('/y') == 1 and run.end().endswith(': 1 write')
+    other_port.stop()
+
+
+def test_tunnel_passes_any_bytes_and_half_closes(shell):
+    """The server speaks first, reads to the end, and only then replies."""
+    data = os.urandom(3_000_000)
+    with socket.create_server(('127.0.0.1', 0)) as server:
+        def serve():
+            with server.accept()[0] as peer, peer.makefile('rb') as stream:
+                peer.sendall(b'!')
+                peer.sendall(stream.read()[::-1])
+        threading.Thread(target=serve, daemon=True).start()
+        sock = shell.open('--host', 'localhost').tunnel(f'127.0.0.1:{server.getsockname()[1]}')
+        assert sock.recv(1) == b'!'
+        sock.sendall(data)
+        sock.shutdown(socket.SHUT_WR)
+        assert read_all(sock) == data[::-1]
+
+
+def test_plain_http_is_routed_for_each_request(shell, plain):
+    """curl reuses its proxy connection across hosts, and each request still goes its own way."""
+    run = shell.open('--host', 'localhost')
+    named = f'http://localhost:{plain.port}'
+    run.curl('-d', 'a=1', plain.url + '/1', named + '/2', plain.url + '/3', named + '/4')
+    assert [bool(seen.get('Via')) for seen in plain.seen()] == [False, True, False, True]
+    plain.always('/echo', echo())
+    (shell.home / 'body').write_text('x' * 2_000_000)
+    assert run.curl('-H', 'Host: other.test', '-H', 'Transfer-Encoding: chunked', '-H', 'Expect: 100-continue',
+                    '--data-binary', f'@{shell.home}/body', plain.url + '/echo') == (200, 'x' * 2_000_000)
+    assert run.curl('--proxytunnel', '-d', 'a=1', named + '/5')[0] == 201 and plain.last('/5').get('Via')
+    assert run.end().endswith(': 3 writes')
+
+
+def test_https_url_in_absolute_form(shell, api):
+    """Some clients send it without CONNECT. It reaches the server over TLS either way."""
+    run = shell.open('--host', 'localhost')
+    for name in ('localhost', '127.0.0.1'):
+        sock = run.send(f'POST https://{name}:{api.port}/x HTTP/1.1\r\nHost: {name}:{api.port}\r\n'
+                        f'Proxy-Authorization: {run.authorization}\r\nContent-Length: 1\r\n\r\na'.encode())
+        assert read_all(sock).startswith(b'HTTP/1.1 201')
+    assert api.effects('/x') == 2 and run.end().endswith(': 1 write')
+
+
+def test_listener_needs_the_secret_of_its_own_run(shell, plain):
+    """It is on loopback, and connects nowhere without the secret."""
+    run, other = shell.open('--host', 'localhost'), shell.open('--host', 'localhost')
+    assert run.env['HTTPS_PROXY'].endswith(f'@127.0.0.1:{run.port}')
+    assert f' 0100007F:{run.port:04X} 00000000:0000 0A' in pathlib.Path('/proc/net/tcp').read_text()
+    for line in (f'CONNECT localhost:{plain.port}', f'CONNECT 127.0.0.1:{plain.port}', f'GET {plain.url}/'):
+        for header in ('', f'Proxy-Authorization: {other.authorization}\r\n', 'Proxy-Authorization: Basic\r\n'):
+            response = read_all(run.send(f'{line} HTTP/1.1\r\n{header}\r\n'.encode()))
+            assert response.startswith(b'HTTP/1.1 407') and b'Proxy-Authenticate: Basic' in response
+    assert plain.connections == 0
+
+
+def test_malformed_requests_and_handshakes_get_an_error(shell, api):
+    """None of them waits for a timeout, and the run goes on."""
+    run = shell.open('--host', 'localhost')
+    for line in (b'CONNECT localhost HTTP/1.1', b'CONNECT localhost:0 HTTP/1.1', b'CONNECT :443 HTTP/1.1',
+                 b'CONNECT localhost:65536 HTTP/1.1', b'CONNECT a@localhost:1 HTTP/1.1', b'CONNECT [::1 HTTP/1.1',
+                 b'CONNECT localhost:443', b'CONNECT localhost:443 HTTP/2', b'GET / HTTP/1.1', b'\x16\x03\x01\x00',
+                 b'GET ftp://localhost/ HTTP/1.1', b'CONNECT ' + b'a' * 70000):
+        assert read_all(run.send(line + b'\r\n\r\n')).startswith(b'HTTP/1.1 4'), line
+    unfinished = run.send(b'CONNECT local')
+    unfinished.shutdown(socket.SHUT_WR)
+    assert read_all(unfinished).startswith(b'HTTP/1.1 400')
+    for hello, reply in ((b'\x16\x03\x01\x00\x04\x01\x00\x00\x00', b'\x15'), (b'\x00garbage', b'HTTP/1.1 400')):
+        sock = run.tunnel(f'localhost:{api.port}')
+        sock.sendall(hello)
+        assert read_all(sock).startswith(reply)
+    assert run.curl(api.url + '/x')[0] == 200
+
+
+def test_head_may_arrive_in_pieces_and_with_early_data(shell, plain):
+    """Bytes that follow CONNECT at once belong to the tunnel."""
+    run = shell.open('--host', 'localhost')
+    for name in ('localhost', '127.0.0.1'):
+        sock = run.send(b'CONN')
+        sock.sendall(f'ECT {name}:{plain.port} HTTP/1.0\r\nproxy-authorization: {run.authorization}\r\n\r\n'
+                     f'GET /x HTTP/1.1\r\nHost: {name}:{plain.port}\r\n\r\n'.encode())
+        assert read_head(sock).startswith(b'HTTP/1.1 200 Connection') and b'application/json' in read_head(sock)
+        sock.close()
+
+
+def test_host_header_must_name_the_tunnel(shell, api):
+    """Another name or port is rejected before anything is sent, even if it is intercepted too."""
+    run = shell.open('--host', 'localhost', '--host', '127.0.0.1')
+    for host in (f'127.0.0.1:{api.port}', 'localhost:1', 'other.test'):
+        status, body = run.curl('-H', f'Host: {host}', '-d', 'a=1', api.url + '/x')
+        assert status == 421 and 'Host header differs' in body
+    assert run.curl('-H', f'Host: LOCALHOST:{api.port}', '-d', 'a=1', api.url + '/x')[0] == 201
+    assert api.effects('/x') == 1
+
+
+def test_request_and_links_are_not_rewritten(shell, api):
+    """The upstream sees no reverse proxy, and the client gets its URLs as they were."""
+    run = shell.open('--host', 'localhost')
+    api.plan('/x', answer(201, [('Location', f'http://localhost:{api.port}')]))
+    assert f'Location: http://localhost:{api.port}\n' in run.curl('-i', '-d', 'a=1', api.url + '/x?b=%2f')[1]
+    assert api.last('/x').target == '/x?b=%2f' and not api.last('/x').get('X-Forwarded-For')
+
+
+@pytest.mark.parametrize('hosts, permitted', [
+    (['localhost'], ['DNS:localhost', 'Excluded:', 'IP:0.0.0.0/0.0.0.0', 'IP:0:0:0:0:0:0:0:0/0:0:0:0:0:0:0:0']),
+    (['127.0.0.1', '[::1]:8443'], ['IP:127.0.0.1/255.255.255.255', 'IP:0:0:0:0:0:0:0:1/' + ':'.join(['FFFF'] * 8),
+                                   'DNS:invalid']),
+])
+def test_ca_is_new_and_constrained(shell, api, hosts, permitted):
+    """Names and addresses outside the hosts are ruled out, and strict verifiers accept the chain."""
+    run, other = (shell.open(*[word for host in hosts for word in ('--host', host)]) for _ in range(2))
+    begin = '-----BEGIN CERTIFICATE-----'
+    ca = begin + pathlib.Path(run.env['SSL_CERT_FILE']).read_text().rpartition(begin)[2]
+    shown = subprocess.run(['openssl', 'x509', '-noout', '-ext', 'nameConstraints'], input=ca, text=True,
+                           capture_output=True, check=True).stdout
+    assert shown.split() == ['X509v3', 'Name', 'Constraints:', 'critical', 'Permitted:', *permitted]
+    context = run.context()
+    context.set_alpn_protocols(['h2', 'http/1.1'])
+    with context.wrap_socket(run.tunnel(f'{hosts[0]}:{api.port}'), server_hostname=hosts[0]) as tls:
+        assert tls.selected_alpn_protocol() == 'http/1.1'
+    with pytest.raises(ssl.SSLCertVerificationError):
+        other.context().wrap_socket(run.tunnel(f'{hosts[0]}:{api.port}'), server_hostname=hosts[0])
+
+
+def test_ca_files_keep_the_existing_roots(shell, certs):
+    """Each variable keeps its own roots, the others get the system's, and no private key is copied."""
+    second = Certificates(shell.home / 'second')
+    combined = shell.home / 'combined.pem'
+    combined.write_text(second.key.read_text() + second.ca.read_text())
+    run = shell.open('--host', 'localhost', env={'NODE_EXTRA_CA_CERTS': combined, 'GIT_SSL_CAINFO': second.directory})
+    files = {name: pathlib.Path(run.env[name]).read_text() for name in (
+        'SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS', 'GIT_SSL_CAINFO', 'REQUESTS_CA_BUNDLE', 'CURL_CA_BUNDLE')}
+    assert certs.ca.read_text() in files['SSL_CERT_FILE'] and second.ca.read_text() not in files['SSL_CERT_FILE']
+    assert second.ca.read_text() in files['NODE_EXTRA_CA_CERTS'] and second.ca.read_text() in files['GIT_SSL_CAINFO']
+    system = pathlib.Path('/etc/ssl/certs/ca-certificates.crt').read_text()
+    assert system[:system.index('-----END')] in files['REQUESTS_CA_BUNDLE']
+    assert not any('PRIVATE KEY' in content for content in files.values())
+
+
+def test_upstreams_are_verified_with_the_roots_of_each_run(shell, api, certs):
+    """One run's roots do not help another, and a certificate for another name never passes."""
+    del shell.variables['SSL_CERT_FILE']
+    runs = {name: shell.open('--host', 'localhost', env={name: certs.ca} if name else {})
+            for name in ('REQUESTS_CA_BUNDLE', '', 'NODE_EXTRA_CA_CERTS')}
+    assert [run.curl(api.url + '/x')[0] for run in runs.values()] == [200, 502, 200]
+    misnamed = type(api)(tls=certs.server(other=True))
+    assert runs['REQUESTS_CA_BUNDLE'].curl(misnamed.url + '/x')[0] == 502 and not misnamed.seen()
+    misnamed.stop()
+
+
+def test_existing_proxy_carries_all_traffic(shell, api, plain, user_proxy):
+    """It gets its own credentials, for intercepted and tunnelled hosts, and plain HTTP without CONNECT."""
+    run = shell.open('--host', 'localhost', env={'HTTPS_PROXY': user_proxy.url, 'http_proxy': user_proxy.url})
+    for url in (api.url, f'https://127.0.0.1:{api.port}', plain.url):
+        assert run.curl('-d', 'a=1', url + '/x')[0] == 201
+    assert user_proxy.targets() == [f'CONNECT localhost:{api.port}', f'CONNECT 127.0.0.1:{api.port}',
+                                    f'POST {plain.url}/x']
+    assert not any(run.authorization in head for head in user_proxy.heads)
+    wrong = shell.open('--host', 'localhost', env={'HTTPS_PROXY': user_proxy.url.replace('ann', 'bob')})
+    refused = read_all(wrong.send(f'CONNECT 127.0.0.1:{api.port} HTTP/1.1\r\n'
+                                  f'Proxy-Authorization: {wrong.authorization}\r\n\r\n'.encode()))
+    assert refused.startswith(b'HTTP/1.1 502') and b'rejected its credentials' in refused
+    assert wrong.curl(api.url + '/y')[0] == 502 and not api.seen('/y')
+    assert 'p%40ss' not in (shell.data / 'gate.log').read_text()
+
+
+@pytest.mark.parametrize('host, exempt, kept', [
+    ('localhost', 'other.test, .LOCALHOST,host,localhost:1', 'other.test'),
+    ('localhost', '*', ''),
+    ('127.0.0.1', '10.0.0.0/8,127.0.0.1/8,127.*,::1', '10.0.0.0/8,::1'),
+])
+def test_no_proxy_cannot_exempt_an_intercepted_host(shell, api, user_proxy, host, exempt, kept):
+    """The host is protected, and is still reached without the user's proxy."""
+    run = shell.open('--host', host, env={'HTTPS_PROXY': user_proxy.url, 'NO_PROXY': exempt, 'no_proxy': exempt})
+    assert run.env['NO_PROXY'] == run.env['no_proxy'] == kept
+    assert run.curl('-d', 'a=1', f'https://{host}:{api.port}/x')[0] == 201
+    assert run.end().endswith(': 1 write') and not user_proxy.heads

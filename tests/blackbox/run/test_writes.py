@@ -1,0 +1,218 @@
+"""What the gateway does with the writes of a run."""
+import json
+import signal
+
+import pytest
+
+from harness.gate import command, config
+from harness.mcp import operation, until
+from harness.upstream import Hold, answer, drop, held
+
+HOST = ('--host', 'localhost')
+WRITE = ('-H', 'Authorization: Bearer one', '--json', '{"title": "a"}')
+
+
+def states(shell):
+    return [each['state'] for each in shell.ask('op', 'list')['operations']]
+
+
+def abandon(run, server, url, path='/x'):
+    """Sends a write and kills its client while the upstream holds it."""
+    hold = Hold()
+    server.plan(path, held(hold))
+    client = run.curl(*WRITE, url + path, wait=False)
+    hold.wait_entered()
+    client.kill()
+    client.wait()
+    return hold
+
+
+@pytest.mark.parametrize('scheme', ['https', 'http'])
+def test_retry_from_a_later_run_gets_the_first_result(shell, api, plain, scheme):
+    """The write finishes after its run has ended. Once it was delivered, an equal write runs again."""
+    server = api if scheme == 'https' else plain
+    url = f'{scheme}://localhost:{server.port}'
+    first = shell.open(*HOST)
+    hold = abandon(first, server, url)
+    assert first.end().endswith(': 1 write, 1 still in flight')
+    hold.release()
+    until(lambda: states(shell) == ['completed'])
+    shell.stop_gateway()
+    second = shell.open('--host', f'LOCALHOST:{server.port}')
+    status, body = second.curl(*WRITE, url + '/x')
+    assert (status, json.loads(body)['id'], server.effects('/x')) == (201, 'obj_1', 1)
+    assert second.curl(*WRITE, url + '/x')[0] == 201 and server.effects('/x') == 2
+    assert second.end().endswith(': 2 writes, 1 replayed')
+
+
+def test_repeat_after_another_write_is_stopped_until_confirmed(shell, api):
+    """The agent can confirm it with the command that the error names, in the run's own environment."""
+    options = ('--data', shell.home / 'elsewhere', *HOST)
+    shell.data = options[1]
+    run = shell.open(*options)
+    abandon(run, api, api.url).release()
+    assert run.curl(*WRITE, api.url + '/other')[0] == 201
+    until(lambda: api.effects('/x') == 1 and 'running' not in shell.run('op', 'list', *options[:2]).stdout)
+    status, body = run.curl(*WRITE, api.url + '/x')
+    assert status == 409 and 'possible-repeat' in body and api.effects('/x') == 1
+    id = body[body.index('op repeat ') + 10:].split()[0].rstrip('`.,\\"')
+    assert command('op', 'repeat', id, env=run.env).returncode == 0
+    assert run.curl(*WRITE, api.url + '/x')[0] == 201 and api.effects('/x') == 2
+    assert run.end().endswith(': 4 writes, 1 stopped as a repeat')
+
+
+def test_observe_reports_repeats_and_still_honours_keys(shell, api):
+    """The retry runs and is counted. Another run at the same time is not affected."""
+    run, strict = shell.open('--observe', *HOST), shell.open(*HOST)
+    for each, path, effects in ((run, '/x', 2), (strict, '/y', 1)):
+        abandon(each, api, api.url, path).release()
+        until(lambda: 'running' not in states(shell))
+        assert each.curl(*WRITE, api.url + path)[0] == 201 and api.effects(path) == effects
+    for _ in range(2):
+        assert run.curl('-H', 'Idempotency-Key: k', *WRITE, api.url + '/keyed')[0] == 201
+    assert api.effects('/keyed') == 1 and run.end().endswith(': 4 writes, 1 replayed, 1 would have been stopped')
+
+
+def test_host_is_part_of_the_identity(shell, api, plain):
+    """An equal request to another host is no retry, also where two hosts lead to one upstream."""
+    file = shell.configure(upstreams={'both': {'url': plain.url, 'hosts': ['a.test', 'b.test']}})
+    run = shell.open(*file, *HOST, '--host', '127.0.0.1')
+    for server, first, second in ((api, api.url, f'https://127.0.0.1:{api.port}'),
+                                  (plain, 'https://a.test', 'https://b.test')):
+        abandon(run, server, first).release()
+        until(lambda: 'running' not in states(shell))
+        assert run.curl(*WRITE, second + '/x')[0] == 201 and server.effects('/x') == 2
+        key = ('-H', f'Idempotency-Key: {server.port}')
+        assert run.curl(*key, *WRITE, first + '/keyed')[0] == 201
+        assert run.curl(*key, *WRITE, second + '/keyed')[0] == 422 and server.effects('/keyed') == 1
+
+
+def test_runs_and_mcp_share_one_gateway(shell, api, plain):
+    """Each run has its own hosts, record and operations, and adding one does not disturb the others."""
+    client = shell.connect('--name', 'mail')
+    written = operation(client.call(n=1))['id']
+    first, second = shell.open(*HOST), shell.open('--host', '127.0.0.1')
+    gateway = shell.gateway_pid()
+    for run in (first, second):
+        for url in (api.url, plain.url):
+            assert run.curl(*WRITE, url + '/x')[0] == 201
+    assert operation(client.call(n=2))['id'] != written and shell.effects() == 2
+    assert first.end().endswith(': 1 write') and shell.gateway_pid() == gateway
+    get = shell.console()
+    runs = until(lambda: (listed := {run['id']: run for run in get('/api/runs')['runs']})[first.id]['ended'] and listed)
+    assert (runs[first.id]['client'], runs[first.id]['server']) == ('sh', 'localhost')
+    assert runs[second.id]['state'] == 'open'
+    [own] = shell.ask('op', 'list', '--run', first.id)['operations']
+    assert own['upstream'] == api.url
+    shell.stop_gateway()
+    audit = shell.run('audit', 'show', '--run', first.id, '--json').stdout
+    assert all(word in audit for word in ('run_started', 'run_ended', own['id'])) and second.id not in audit
+
+
+def test_nested_runs_protect_each_write_once(shell, api, plain):
+    """The inner command is protected for the hosts of both runs."""
+    script = 'for url; do curl -sS -o /dev/null -w "%{http_code} " -d a=1 "$url"; done'
+    inner = shell.argv(HOST, ('sh', '-c', script, 'sh', api.url + '/x', plain.url + '/x'))
+    ran = shell.under((*HOST, '--host', '127.0.0.1'), inner)
+    assert ran.stdout == '201 201 ' and (api.effects('/x'), plain.effects('/x')) == (1, 1)
+    assert [line.split(': ')[-1] for line in ran.stderr.splitlines()] == ['1 write', '1 write']
+    assert states(shell) == ['completed', 'completed']
+
+
+def test_run_outlives_its_gateway(shell, api):
+    """Tunnels stay open, the next request restarts the gateway, and the interrupted write is not sent again."""
+    run = shell.open(*HOST)
+    hold, tunnelled = Hold(), Hold()
+    api.plan('/x', held(hold))
+    api.plan('/model', held(tunnelled))
+    clients = [run.curl(*WRITE, url, wait=False) for url in (api.url + '/x', f'https://127.0.0.1:{api.port}/model')]
+    hold.wait_entered()
+    tunnelled.wait_entered()
+    shell.stop_gateway(signal.SIGKILL)
+    hold.release()
+    tunnelled.release()
+    assert [client.communicate()[0][-3:] for client in clients] == ['000', '201']
+    status, body = run.curl(*WRITE, api.url + '/x')
+    assert status == 409 and 'outcome-unknown' in body and api.effects('/x') == 1
+    shell.stop_gateway()
+    assert run.curl(*WRITE, api.url + '/y')[0] == 201
+    assert '1 unfinished after the gateway stopped' in run.end()
+
+
+def test_run_does_not_replace_a_stopped_serve(shell, start_gate, plain):
+    """A background gateway would lack its rules, so requests fail until it is back."""
+    gate = start_gate(plain)
+    run = shell.open('--data', gate.data, *HOST)
+    url = f'http://localhost:{plain.port}/x'
+    assert run.curl(*WRITE, url)[0] == 201
+    gate.kill9()
+    status, body = run.curl(*WRITE, url)
+    assert status == 503 and 'start counterfoil serve' in body and plain.effects('/x') == 1
+    gate.restart()
+    assert run.curl(*WRITE, url)[0] == 201 and gate.post('/own', 'key').status == 201
+
+
+def test_rules_approvals_and_credentials_apply(shell, api, plain):
+    """The agent holds a placeholder and never sees a 202, and the actions apply to their own host only."""
+    file = shell.configure(
+        tokens={'max_wait': '1s'},
+        upstreams={'pay': {'url': api.url + '/v1', 'hosts': ['localhost'],
+                           'credential': {'secret': 'token', 'allow_unauthenticated': True}}},
+        actions={'refund': {'upstream': 'pay', 'route': 'POST /refunds', 'approval': {'when': 'always'},
+                            'fields': {'title': {'type': 'string', 'max_length': 3}}}})
+    run = shell.open('--observe', *file, '--host', '127.0.0.1')
+    assert command('secret', 'set', 'token', '--data', shell.data, stdin='real-token').returncode == 0
+    assert run.curl('--json', '{"title": "long"}', api.url + '/v1/refunds')[0] == 422
+    for path in ('/V1/refunds', '//v1/refunds', '/%761/refunds', '/a/../v1/refunds'):
+        assert run.curl('--path-as-is', *WRITE, api.url + path)[0] == 400
+    status, body = run.curl(*WRITE, api.url + '/v1/refunds')
+    assert status == 409 and 'approval-pending' in body and not api.seen()
+    [pending] = shell.ask('op', 'list')['operations']
+    fingerprint = shell.ask('op', 'show', pending['id'])['fingerprint']
+    assert shell.run('approve', pending['id'], '--yes', '--fingerprint', fingerprint).returncode == 0
+    api.wait_seen('/v1/refunds')
+    assert api.last('/v1/refunds').get('Authorization') == 'Bearer real-token'
+    assert run.curl(*WRITE, api.url + '/outside')[0] == 201 == run.curl(*WRITE, plain.url + '/refunds')[0]
+    assert api.last('/outside').get('Authorization') == plain.last('/refunds').get('Authorization') == 'Bearer one'
+
+
+def test_host_option_uses_the_declared_upstream_and_its_probe(shell, api):
+    """--host does not bypass the actions of an upstream with that URL. The probe uses the run's roots."""
+    file = shell.configure(upstreams={'default': {'url': api.url}}, actions={'create': {
+        'route': 'POST /x', 'fields': {'title': {'type': 'string'}},
+        'probe': {'get': '/x/{title}', 'settle': '1s', 'found': {'status': 200}, 'absent': {'status': 404}}}})
+    run = shell.open(*file, *HOST)
+    api.plan('/x', drop())
+    api.always('/x/a', answer(200, [('Content-Type', 'application/json')], b'{"title": "a"}', works=False))
+    run.curl(*WRITE, api.url + '/x')
+    until(lambda: states(shell) == ['completed'])
+    assert api.effects('/x') == 1
+    other = shell.under((*file, *HOST), ('true',), env={'SSL_CERT_FILE': '/nonexistent'})
+    assert other.returncode == 2 and 'another run reaches the upstream default' in other.stderr
+
+
+def test_api_key_of_the_run_names_the_account(shell, start_gate, plain):
+    """The command sends no key of its own, and revoking the run's key takes effect at once."""
+    gate = start_gate(config=config(plain, accounts={'from': 'key'}))
+    key = gate.key('acme', 'bot')
+    run = shell.open('--data', gate.data, '--host', '127.0.0.1', env={'COUNTERFOIL_KEY': key['key']})
+    assert run.curl(*WRITE, plain.url + '/x')[0] == 201 and plain.last('/x').get('Authorization') == 'Bearer one'
+    assert gate.operator('/api/operations').json()['operations'][0]['account'] == 'acme'
+    gate.revoke(key['id'])
+    assert run.curl(*WRITE, plain.url + '/x')[0] == 401 and plain.effects('/x') == 1
+
+
+def test_profile_applies_only_to_runs_that_ask_for_it(shell, api):
+    """It needs no file, and MCP clients of the same gateway are not offered its actions."""
+    runs = shell.open('--profile', 'gitea', *HOST), shell.open(*HOST)
+    for number, run in enumerate(runs):
+        assert run.curl(*WRITE, f'{api.url}/api/v1/repos/o/r{number}/issues')[0] == 201
+    actions = [shell.ask('op', 'list', '--run', run.id)['operations'][0].get('action') for run in runs]
+    assert actions[0].endswith('.issues.create') and not actions[1]
+    assert 'gitea' not in json.dumps(shell.attach().request('tools/list'))
+
+
+def test_summary_suggests_a_profile(shell, plain):
+    """The host's traffic is pointed at a local server, and there is none."""
+    ran = shell.under(('--host', 'api.github.com'), ('true',), env={'HTTPS_PROXY': plain.url})
+    assert '--profile github can recover' in ran.stderr and not plain.connections
