@@ -45,7 +45,7 @@ SANITIZER_OPTIONS = ASAN_OPTIONS=detect_stack_use_after_return=1 \
 SANITIZED = -Dbuildtype=debugoptimized -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
-	run-cluster test-failover test-failover-full bench-postgres bench-mcp \
+	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run \
 	deb test-packages test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
@@ -206,6 +206,10 @@ bench-mcp: build ## measure MCP calls beside mcp-proxy; needs micromamba
 	@tools/setup bench
 	@tests/interop/setup
 	$(PYTHON) bench/mcp/run.py
+
+bench-run: build ## measure the intercepting proxy of counterfoil run
+	@tools/setup test
+	$(PYTHON) bench/intercept.py --binary $(BUILD)/counterfoil --directory $(BUILD)
 
 bench-postgres: build ## measure the PostgreSQL store beside SQLite
 	@tools/setup bench postgres

@@ -1,0 +1,190 @@
+"""Measures `counterfoil run`: start-up, a keep-alive write, a tunnel and memory. Run it with `make bench-run`.
+
+The upstream is nginx over HTTPS. Writes are compared with a direct connection and with nginx as a TLS proxy, which
+records nothing, in alternating rounds. The gateway has its default settings, and the upstream's log counts the effects.
+"""
+import argparse
+import base64
+import contextlib
+import http.client
+import itertools
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import ssl
+import statistics
+import subprocess
+import tempfile
+import time
+import urllib.parse
+from collections.abc import Iterator
+
+ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROUNDS, WRITES, STARTS, DOWNLOAD_BYTES, WAIT_S = 5, 400, 7, 512 * 2**20, 60
+NUMBERS = itertools.count()
+NGINX = """
+daemon off;
+pid nginx.pid;
+worker_processes 2;
+events {{}}
+http {{
+  client_body_temp_path body; proxy_temp_path proxy; fastcgi_temp_path fastcgi;
+  uwsgi_temp_path uwsgi; scgi_temp_path scgi;
+  ssl_certificate cert.pem; ssl_certificate_key key.pem; ssl_protocols TLSv1.3;
+  access_log off;
+  keepalive_requests 1000000;
+  log_format bare $request_uri;
+  upstream api {{ server 127.0.0.1:{api}; keepalive 4; keepalive_requests 1000000; }}
+  server {{
+    listen 127.0.0.1:{api} ssl;
+    root .;
+    location /issues {{ access_log effects.log bare; default_type application/json; return 201 '{{"id":1}}'; }}
+  }}
+  server {{
+    listen 127.0.0.1:{peer} ssl;
+    location / {{
+      proxy_pass https://api; proxy_http_version 1.1; proxy_set_header Connection ""; proxy_ssl_protocols TLSv1.3;
+    }}
+  }}
+}}
+"""
+
+
+def free_port() -> int:
+    with socket.create_server(('127.0.0.1', 0)) as server:
+        return int(server.getsockname()[1])
+
+
+def memory_mib(pid: int) -> float:
+    """The peak resident size."""
+    return int(pathlib.Path(f'/proc/{pid}/status').read_text().split('VmHWM:')[1].split()[0]) / 1024
+
+
+class Bench:
+    def __init__(self, binary: pathlib.Path, folder: pathlib.Path) -> None:
+        self.binary, self.folder, self.api, self.peer = binary, folder, free_port(), free_port()
+        self.env = {'PATH': os.environ['PATH'], 'HOME': str(folder), 'SSL_CERT_FILE': str(folder / 'cert.pem')}
+
+    @contextlib.contextmanager
+    def nginx(self) -> Iterator[None]:
+        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes',
+                        '-keyout', 'key.pem', '-out', 'cert.pem', '-subj', '/CN=bench', '-addext',
+                        'subjectAltName=DNS:localhost,IP:127.0.0.1'], cwd=self.folder, check=True, capture_output=True)
+        self.folder.chmod(0o755)
+        with (self.folder / 'download').open('wb') as file:
+            file.truncate(DOWNLOAD_BYTES)
+        (self.folder / 'nginx.conf').write_text(NGINX.format(api=self.api, peer=self.peer))
+        program = shutil.which('nginx') or '/usr/sbin/nginx'
+        with subprocess.Popen([program, '-p', self.folder, '-c', 'nginx.conf', '-e', 'stderr']) as process:
+            try:
+                for _ in range(WAIT_S * 10):
+                    with contextlib.suppress(ConnectionRefusedError), socket.create_connection(('127.0.0.1', self.peer)):
+                        break
+                    time.sleep(0.1)
+                yield
+            finally:
+                process.terminate()
+
+    def argv(self, data: str, *command: str) -> list[str]:
+        return [str(self.binary), 'run', '--data', str(self.folder / data), '--host', 'localhost', '--', *command]
+
+    def gateway(self, data: str) -> int:
+        return int((self.folder / data / 'lock').read_text())
+
+    def stop_gateway(self, data: str) -> None:
+        os.kill(self.gateway(data), signal.SIGTERM)
+        subprocess.run(['flock', '--timeout', str(WAIT_S), self.folder / data / 'lock', 'true'], check=True)
+
+    def start_ms(self, data: str) -> float:
+        began = time.perf_counter()
+        subprocess.run(self.argv(data, 'true'), env=self.env, check=True, capture_output=True)
+        return (time.perf_counter() - began) * 1000
+
+    def report_start(self) -> None:
+        samples: dict[str, list[float]] = {'new data directory': [], 'gateway running': [], 'gateway stopped': []}
+        for data in (f'start{number}' for number in range(STARTS)):
+            for kind, times in samples.items():
+                times.append(self.start_ms(data))
+                if kind != 'new data directory':
+                    self.stop_gateway(data)
+        for kind, times in samples.items():
+            print(f'`run -- true`, {kind}: median {statistics.median(times):.0f} ms, slowest {max(times):.0f} ms')
+
+    def connect(self, port: int, env: dict[str, str]) -> http.client.HTTPSConnection:
+        context = ssl.create_default_context(cafile=env['SSL_CERT_FILE'])
+        if 'HTTPS_PROXY' not in env:
+            return http.client.HTTPSConnection('localhost', port, context=context, timeout=WAIT_S)
+        proxy = urllib.parse.urlsplit(env['HTTPS_PROXY'])
+        connection = http.client.HTTPSConnection('127.0.0.1', proxy.port, context=context, timeout=WAIT_S)
+        credentials = base64.b64encode(f'{proxy.username}:{proxy.password}'.encode()).decode()
+        connection.set_tunnel('localhost', port, {'Proxy-Authorization': f'Basic {credentials}'})
+        return connection
+
+    def write_ms(self, port: int, env: dict[str, str]) -> list[float]:
+        """The first write opens the connections, and is not counted."""
+        times = []
+        with contextlib.closing(self.connect(port, env)) as connection:
+            for _ in range(WRITES + 1):
+                body, began = b'{"title":"issue %d"}' % next(NUMBERS), time.perf_counter()
+                connection.request('POST', '/issues', body, {'Content-Type': 'application/json',
+                                                             'Authorization': 'Bearer bench'})
+                response = connection.getresponse()
+                assert (response.status, response.read()) == (201, b'{"id":1}')
+                times.append((time.perf_counter() - began) * 1000)
+        return times[1:]
+
+    def report_writes(self, env: dict[str, str]) -> None:
+        routes = {'direct': (self.api, self.env), 'nginx proxy': (self.peer, self.env), 'run': (self.api, env)}
+        samples: dict[str, list[float]] = {name: [] for name in routes}
+        for _, name in itertools.product(range(ROUNDS), routes):
+            samples[name] += self.write_ms(*routes[name])
+        time.sleep(0.2)  # nginx logs a request after its response
+        assert len((self.folder / 'effects.log').read_text().splitlines()) == next(NUMBERS)
+        for name, times in samples.items():
+            median = statistics.median(times)
+            print(f'keep-alive write, {name}: median {median:.2f} ms '
+                  f'({median - statistics.median(samples["direct"]):+.2f}), '
+                  f'p99 {statistics.quantiles(times, n=100)[98]:.2f} ms')
+
+    def download_rate(self, env: dict[str, str]) -> float:
+        """127.0.0.1 is not the intercepted name, so a run tunnels it."""
+        printed = subprocess.check_output(['curl', '-sSf', '-o', os.devnull, '-w', '%{size_download} %{time_total}',
+                                           f'https://127.0.0.1:{self.api}/download'], env=env, timeout=WAIT_S).split()
+        assert int(printed[0]) == DOWNLOAD_BYTES
+        return DOWNLOAD_BYTES / float(printed[1]) / 2**20
+
+    def report_tunnel(self, env: dict[str, str]) -> None:
+        rounds = [(self.download_rate(self.env), self.download_rate(env)) for _ in range(ROUNDS)]
+        direct, tunnelled = (statistics.median(rates) for rates in zip(*rounds))
+        print(f'download: direct {direct:.0f} MiB/s, tunnelled {tunnelled:.0f} MiB/s ({tunnelled / direct:.0%})')
+
+    def report_run(self) -> None:
+        with subprocess.Popen(self.argv('data', 'sh', '-c', 'env; echo; cat'), env=self.env, text=True,
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as run:
+            assert run.stdout
+            env = dict(line.rstrip('\n').split('=', 1) for line in itertools.takewhile(str.strip, run.stdout))
+            try:
+                self.report_writes(env)
+                self.report_tunnel(env)
+                print(f'peak memory: gateway {memory_mib(self.gateway("data")):.0f} MiB, '
+                      f'run {memory_mib(run.pid):.0f} MiB', flush=True)
+            finally:
+                self.stop_gateway('data')
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument('--binary', type=pathlib.Path, default=ROOT / 'build/counterfoil')
+    parser.add_argument('--directory', help='where the data directories go; it should be on a real disk')
+    options = parser.parse_args()
+    with tempfile.TemporaryDirectory(prefix='counterfoil-bench-', dir=options.directory) as folder:
+        bench = Bench(options.binary.resolve(), pathlib.Path(folder).resolve())
+        with bench.nginx():
+            bench.report_start()
+            bench.report_run()
+
+
+if __name__ == '__main__':
+    main()
