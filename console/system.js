@@ -156,8 +156,8 @@ export const runs = {
 		const refresh = refresher(alert, async () => {
 			const {items, next} = await fetchPage('/api/runs', 'runs', values, 50);
 
-			replace(list, items.length ? table('Agent runs', ['Run', 'Client', 'Server', 'Account', 'Started', 'Ended'], items.map(runRow)) :
-				emptyPlace('No agent runs', 'Each MCP connection appears here.'));
+			replace(list, items.length ? table('Agent runs', ['Run', 'Client', 'Server or hosts', 'Account', 'Started', 'Ended'], items.map(runRow)) :
+				emptyPlace('No agent runs', 'Each MCP connection and each counterfoil run appears here.'));
 			pages.show(next);
 		});
 

@@ -226,7 +226,7 @@ static const struct api_endpoint endpoints[] = {
 		.path = "/api/runs",
 		.power = POWER_LOOK,
 		.handler = api_list_runs,
-		.summary = "list agent runs (MCP connections)",
+		.summary = "list agent runs",
 	},
 	{
 		.method = "GET",

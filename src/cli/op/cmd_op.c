@@ -517,7 +517,8 @@ static const struct command command_runs = {
 	.name = "op runs",
 	.summary = "lists agent runs, newest first",
 	.usage = "[--limit N] [--cursor CURSOR] [--json]",
-	.text = "Each MCP connection is a run. Pass its id to op list --run or audit show --run.\n"
+	.text = "Each MCP connection and each counterfoil run is a run. Pass its id to\n"
+		"op list --run or audit show --run.\n"
 		"A run is interrupted if the gateway stopped before it ended.\n",
 	.options = runs_options,
 	.option_count = sizeof(runs_options) / sizeof(runs_options[0]),
