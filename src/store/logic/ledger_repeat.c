@@ -279,6 +279,8 @@ static int put_alias(struct ledger *ledger, const struct store_command *command,
 	const struct store_repeat *repeat = &command->claim.repeat;
 	const struct ledger_alias alias = {
 		.op = id_op(&command->record->id),
+		/* It is read only by content, so a delivery need not rewrite the other rows. */
+		.delivered_ms = kind != ALIAS_IDENTICAL && kind != ALIAS_SIMILAR,
 		.scope = repeat->scope,
 		.connection = repeat->waiter ? receipts_first_waiter(command) : repeat->connection,
 	};

@@ -42,12 +42,23 @@ static bool is_awaited(const struct ledger_alias *alias, const struct store_oper
 	       alias->connection >> WAITER_TIME_SHIFT;
 }
 
+/* STORE_ABSENT: the alias leads elsewhere. */
+static int take_over(struct ledger *ledger, const struct hash *hash, int64_t op, int64_t waiter)
+{
+	struct ledger_alias alias;
+	int r = ledger->rows->alias_get(ledger, hash, &alias);
+
+	if (r != 0 || alias.op != op)
+		return r < 0 ? r : STORE_ABSENT;
+	alias.connection = waiter;
+	return ledger->rows->alias_put(ledger, hash, &alias);
+}
+
 int receipts_attend(struct ledger *ledger, struct store_command *claim,
 		    const struct ledger_alias *alias)
 {
 	const struct store_repeat *repeat = &claim->claim.repeat;
 	struct store_earlier *earlier = &claim->claim.earlier;
-	struct ledger_alias exact;
 	int r;
 
 	if (earlier->is_delivered || is_waiter(alias, repeat->waiter))
@@ -56,11 +67,10 @@ int receipts_attend(struct ledger *ledger, struct store_command *claim,
 	earlier->is_awaited = is_awaited(alias, claim->record, ledger->now_ms);
 	if (earlier->is_unsure || earlier->is_awaited || !repeat->waiter)
 		return 0;
-	r = ledger->rows->alias_get(ledger, &repeat->digests.exact, &exact);
-	if (r != 0 || exact.op != alias->op)
-		return r < 0 ? r : 0;
-	exact.connection = repeat->waiter;
-	return ledger->rows->alias_put(ledger, &repeat->digests.exact, &exact);
+	r = take_over(ledger, &repeat->digests.exact, alias->op, repeat->waiter);
+	if (r == 0)
+		r = take_over(ledger, &repeat->digests.variant, alias->op, repeat->waiter);
+	return r < 0 ? r : 0;
 }
 
 /* False: the receipt does not concern this alias. */
