@@ -10,6 +10,7 @@
 #include "drill/rehearsal/protection.h"
 
 #include "base/err.h"
+#include "gate/http/keyless.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -59,6 +60,10 @@ const char *protection_undeclared(const struct settings *settings)
 	case SETTINGS_UNDECLARED_DENY:
 		return "Undeclared writes are rejected.";
 	default:
+		if (keyless_mode_of(settings, NULL) == WITHOUT_TOKEN_GENERATE)
+			return "Undeclared writes are protected by their idempotency key. Without "
+			       "one, "
+			       "an identical request runs again once it was answered.";
 		return "Undeclared writes are protected only by their idempotency key, and only if "
 		       "`protect` lists their method.";
 	}
@@ -120,10 +125,16 @@ static const char *list_parts(const struct rule_part *parts, size_t count, char 
 
 static void say_token(struct saying *saying)
 {
+	enum without_token mode = keyless_mode_of(saying->settings, saying->action);
+
 	if (saying->action->is_natural)
 		holds(saying,
 		      "No idempotency key is needed: the request is inherently idempotent.");
-	else if (saying->settings->tokens.required || saying->action->inbox.is_declared)
+	else if (mode == WITHOUT_TOKEN_GENERATE)
+		holds(saying, "Each idempotency key executes at most once. Without a key, only an "
+			      "identical request is recognised as a retry.");
+	else if ((saying->settings->tokens.required && mode != WITHOUT_TOKEN_OBSERVE) ||
+		 saying->action->inbox.is_declared)
 		holds(saying,
 		      "An idempotency key is required, and each key executes at most once.");
 	else
@@ -218,9 +229,11 @@ static void summarise(struct saying *saying)
 	saying->out->summary = arena_printf(
 		saying->mem,
 		"idempotency key %s, business key %s, lock %s, budget %.*s, approval %s",
-		action->is_natural		    ? "not needed"
-		: saying->settings->tokens.required ? "yes"
-						    : "optional",
+		action->is_natural ? "not needed"
+		: saying->settings->tokens.required &&
+				!keyless_generates(keyless_mode_of(saying->settings, action))
+			? "yes"
+			: "optional",
 		action->unique.count ? list_parts(action->unique.by, action->unique.count, unique)
 				     : "none",
 		action->lock.count ? list_parts(action->lock.on, action->lock.count, lock) : "none",

@@ -107,6 +107,20 @@ def test_read_sent_as_post_is_no_write(on, number, path, read):
     assert client.effects == 1
 
 
+def test_git_push_passes_through_and_counts(on, number):
+    # Git probes with the same four bytes before each large push, also in parallel.
+    client, path = on('undeclared'), f'/{number}.git/git-receive-pack'
+    probe = {'headers': {'Content-Type': 'application/x-git-receive-pack-request'}, 'body': b'0000'}
+    client.lose()
+    connection, hold = client.start(path, **probe)
+    with connection:
+        assert client.write(path, **probe).status == 201
+        hold.release()
+        assert connection.read_response().status == 201
+    assert_stopped(client.write(), 'possible-repeat')
+    assert (client.upstream.effects(path), client.effects) == (2, 1)
+
+
 @pytest.mark.parametrize('size', [65536, 65537, 3 << 20])
 @pytest.mark.parametrize('is_chunked', [False, True])
 def test_large_undeclared_body_passes_unprotected(on, gate, size, is_chunked):
@@ -155,15 +169,17 @@ def test_client_that_leaves_during_the_response(on):
 def test_client_that_is_killed_with_the_response_unread(on, gate):
     # Its reset looks like that of a proxy which has read the response, so neither is assumed.
     client = on('undeclared')
-    with client.send() as connection:
+    gate.wait_gauge('connections_open', 0)
+    with gate.connect() as connection:
+        gate.wait_gauge('connections_open', 1)
+        connection.send_request('POST', client.path, {'Authorization': client.account}, b'a')
         assert connection.has_bytes_within(25)
     gate.wait_gauge('connections_open', 0)
-    retry = client.write()
-    assert retry.slug == 'possible-repeat' and client.effects == 1
+    assert client.write(body=b'a').slug == 'possible-repeat' and client.effects == 1
 
 
-def test_client_that_half_closes_is_not_replayed_to(on):
-    # It gets its response, so a replay could merge two writes. The hold keeps the order certain.
+def test_client_that_half_closes_gets_its_response(on):
+    # A relay does the same when its own client has died, so the write must not run again.
     client = on('undeclared')
     connection, hold = client.start()
     with connection:
