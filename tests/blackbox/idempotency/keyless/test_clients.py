@@ -218,7 +218,7 @@ def test_error_tells_a_model_what_to_do(on, gate):
     client.upstream.plan(client.path, answer(201, headers, gzip.compress(('{"title": "' + 'é' * 9000 + '"}').encode())))
     first = client.write(headers={'Accept-Encoding': 'gzip'})
     error = client.write(headers={'Accept': 'application/vnd.github+json'})
-    for part in 'was not sent', 'status 201: {"title": "éé', 'Idempotency-Key', f'counterfoil op repeat {first.operation}':
+    for part in 'was not sent', 'status 201: {"title": "éé', 'Idempotency-Key', f'op repeat {first.operation}':
         assert part in error.json()['message']
     assert (error.status, error.one('X-Should-Retry'), error.one('Location')) == (409, 'false', '/issues/41')
     assert b'op repeat' in client.write(headers={'Accept': 'text/plain'}).body

@@ -14,7 +14,8 @@ def mode():
 
 
 def reports(client):
-    return [line for line in client.gate.log_lines() if line['event'] == 'repeat-observed' and line['path'] == client.path]
+    return [line for line in client.gate.log_lines()
+            if line['event'] == 'repeat-observed' and line['path'] == client.path]
 
 
 @pytest.mark.parametrize('result', ['replayed', 'held', 'running', 'unknown'])

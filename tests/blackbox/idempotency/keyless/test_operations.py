@@ -27,7 +27,8 @@ def test_settings_select_the_writes(start_gate, upstream, account, number):
 
 def test_keys_work_as_before(on):
     client = on('undeclared')
-    assert [client.write(headers={'Idempotency-Key': key}).outcome for key in 'aab'] == ['created', 'replayed', 'created']
+    outcomes = [client.write(headers={'Idempotency-Key': key}).outcome for key in 'aab']
+    assert outcomes == ['created', 'replayed', 'created']
     assert client.write(headers={'Idempotency-Key': ''}).slug == 'key-malformed' and client.effects == 2
 
 
