@@ -14,15 +14,19 @@ struct endpoint {
 	const struct settings *settings;
 	const struct routed_request *routed;
 	struct str path;
-	bool is_own; /* the addressed upstream has this endpoint, so other upstreams do not count */
+	bool is_own; /* the addressed upstream has this endpoint, so other APIs do not count */
 };
 
 static bool belongs(const struct endpoint *endpoint, const struct action *action)
 {
-	return action->mutation.len &&
-	       reads_action_applies(endpoint->settings, endpoint->routed, action) &&
-	       (!endpoint->is_own || action->upstream == endpoint->routed->upstream) &&
-	       route_matches(&action->route, endpoint->path, NULL);
+	const struct settings *settings = endpoint->settings;
+
+	if (!action->mutation.len || !reads_action_applies(settings, endpoint->routed, action) ||
+	    !route_matches(&action->route, endpoint->path, NULL))
+		return false;
+	return !endpoint->is_own ||
+	       str_equal(reads_upstream(settings, action->upstream)->url.text,
+			 reads_upstream(settings, endpoint->routed->upstream)->url.text);
 }
 
 /* Some servers accept issue_create for issueCreate. */

@@ -33,6 +33,20 @@ static int add_endpoint(struct arena *mem, struct route_list *endpoints, const s
 	return 0;
 }
 
+/* Another upstream with the same URL leads to the same endpoint. */
+static int add_endpoints(struct settings *settings, const struct action *action)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < settings->upstream_count; i++) {
+		struct settings_upstream *upstream = &settings->upstreams[i];
+
+		if (str_equal(upstream->url.text, settings->upstreams[action->upstream].url.text))
+			r = add_endpoint(&settings->mem, &upstream->graphql, &action->route);
+	}
+	return r;
+}
+
 int check_mutation(struct reading *reading, struct action_draft *draft)
 {
 	static const char *const excluded[] = {"tool", "inbox", "natural", "token.pointer",
@@ -59,6 +73,5 @@ int check_mutation(struct reading *reading, struct action_draft *draft)
 	if (!str_equal(action->method, STR("POST")))
 		report_add(reading->report, draft_place(draft, "route"),
 			   "use a route such as POST /graphql", "a mutation needs a POST route");
-	return add_endpoint(&settings->mem, &settings->upstreams[action->upstream].graphql,
-			    &action->route);
+	return add_endpoints(settings, action);
 }

@@ -156,3 +156,14 @@ def test_a_key_belongs_to_the_whole_request(gate, upstream, token, account):
     upstream.plan('/open', drop())
     gate.post('/open', token, account=account, json={'query': 'mutation { note { a } }'})
     assert gate.post('/open', token, account=account, json={'query': 'mutation { note { b } }'}).outcome == 'conflict'
+
+
+@pytest.mark.parametrize('base_path, state', [('', 'awaiting_approval'), ('/other', 'completed')])
+def test_an_action_guards_its_api_under_any_upstream_name(start_gate, upstream, token, base_path, state):
+    upstream.always('/graphql', said({}, 201))
+    gate = start_gate(config=json.dumps({
+        'upstreams': {'default': {'url': upstream.url, 'graphql': ['/graphql']},
+                      'second': {'url': upstream.url + base_path}},
+        'actions': {'pay': {**ACTIONS['pay'], 'upstream': 'second'}}}))
+    assert gate.post('/graphql', token, json={'query': PAY}).state == state
+    assert gate.get('/graphql?query=' + quote(PAY), token=token + '2').status == 400
