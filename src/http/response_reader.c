@@ -23,7 +23,9 @@ static void begin_body(struct response_reader *reader, const struct http_answer 
 	if (head->status == 101) {
 		reader->stage = RESPONSE_UNTIL_CLOSE;
 		reader->keeps_alive = false;
-	} else if (reader->is_to_head || head->length == 0) {
+		return;
+	}
+	if (reader->is_to_head || head->length == 0) {
 		reader->stage = RESPONSE_COMPLETE;
 	} else if (head->status == 204 || head->status == 304) {
 		reader->stage = RESPONSE_COMPLETE;

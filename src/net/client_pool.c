@@ -171,6 +171,7 @@ static struct pool_connection *find_idle(struct client *client, uint64_t reserve
 	struct list *link = client->idle.previous;
 
 	while (link != &client->idle) {
+		// NOLINTNEXTLINE(clang-analyzer-unix.Malloc): closed connections are unlinked
 		struct pool_connection *connection = connection_at(link);
 
 		link = link->previous;
@@ -263,9 +264,10 @@ void pool_give_back(struct call *call, bool is_reusable)
 static void close_expired(struct loop_timer *timer)
 {
 	struct client *client = list_entry(timer, struct client, expiry);
+	struct list *link, *after;
 
-	while (!list_is_empty(&client->idle)) {
-		struct pool_connection *oldest = connection_at(client->idle.next);
+	list_for_each (link, after, &client->idle) {
+		struct pool_connection *oldest = connection_at(link);
 		int64_t left_ms = idle_time_left_ms(oldest);
 
 		if (left_ms > 0) {
@@ -285,12 +287,18 @@ void pool_init(struct client *client)
 	loop_timer_init(&client->expiry, close_expired);
 }
 
+static void close_all(struct list *connections)
+{
+	struct list *link, *after;
+
+	list_for_each (link, after, connections)
+		close_connection(connection_at(link));
+}
+
 void pool_close(struct client *client)
 {
 	loop_task_cancel(&client->assign);
-	while (!list_is_empty(&client->opening))
-		close_connection(connection_at(client->opening.next));
 	loop_timer_cancel(&client->expiry);
-	while (!list_is_empty(&client->idle))
-		close_connection(connection_at(client->idle.next));
+	close_all(&client->opening);
+	close_all(&client->idle);
 }

@@ -33,6 +33,8 @@ class Proxy(socketserver.BaseRequestHandler):
                 other = {far: near, near: far}
                 while (ready := select.select(list(other), [], [], 60)[0]) and (data := ready[0].recv(65536)):
                     other[ready[0]].sendall(data)
+                if self.server.tls:
+                    near.unwrap()
 
     def read_port(self, near):
         request = near.recv(4096)
