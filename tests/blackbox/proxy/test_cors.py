@@ -51,7 +51,8 @@ def test_other_origins_and_paths_get_no_permission(gate, upstream, path, lines, 
         preflight(gate, upstream, path, origin, [(ALLOW, origin)])
     preflight(gate, upstream, path, EVIL, lines, status)
     requests = (path, APP), (path, EVIL), (path, OTHER), (f'{path}/private', APP)
-    assert [gate.post(target, headers={'Origin': origin}).all(ALLOW) for target, origin in requests] == [[APP], [], [], []]
+    assert [gate.post(target, headers={'Origin': origin}).all(ALLOW) for target, origin in requests] == [
+        [APP], [], [], []]
 
 
 def test_a_replay_has_the_permission_of_its_own_origin(gate, upstream, path, token):
