@@ -27,7 +27,7 @@ ACTIONS = {
     'brief': {'route': 'POST /brief', **NAMED, 'retention': '100ms'},
 }
 SAME_ROWS = {'operation', 'tombstone', 'alias', 'rule', 'lock', 'line', 'budget', 'request', 'approval', 'known',
-             'notice', 'preview', 'document', 'audit_epoch'}
+             'notice', 'preview', 'term', 'document', 'audit_epoch'}
 CONVERTED = {'secret', 'counter', 'answer', 'attempt', 'token', 'token_run', 'audit', 'audit_tip', 'search_block',
              'search_account'}
 

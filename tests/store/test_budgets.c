@@ -218,6 +218,7 @@ static void an_earlier_version_did_not_note_the_opener(void **state)
 		      "ALTER TABLE attempt DROP COLUMN sends;"
 		      "ALTER TABLE attempt DROP COLUMN client;"
 		      "DROP TABLE search_block; DROP TABLE search_account;"
+		      "DROP TABLE term; DROP TABLE preview;"
 		      "DELETE FROM counter WHERE id = 12;"
 		      "ALTER TABLE budget DROP COLUMN opener; PRAGMA user_version = 6");
 	assert_int_equal(world_open(world, directory), 0);
