@@ -52,6 +52,21 @@ static struct str checked(struct edit *edit, struct str text)
 	return text.at ? text : give_up(edit, no_memory);
 }
 
+/* Not arena_printf(), because the client's texts may contain a NUL. */
+static struct str join(struct edit *edit, struct str first, struct str second, struct str third)
+{
+	const struct str parts[] = {first, second, third};
+	char *room = arena_alloc(edit->mem, first.len + second.len + third.len + 1);
+	size_t len = 0;
+
+	for (size_t i = 0; room && i < sizeof(parts) / sizeof(parts[0]); i++) {
+		if (parts[i].len)
+			memcpy(room + len, parts[i].at, parts[i].len);
+		len += parts[i].len;
+	}
+	return checked(edit, str_of(room, len));
+}
+
 static bool exceeds(const struct edit *edit, size_t length)
 {
 	return edit->rule->max_length && length > edit->rule->max_length;
@@ -94,7 +109,7 @@ static struct str append_text(struct edit *edit, const struct json_slot *slot)
 	if (exceeds(edit, old.len + suffix.len))
 		return give_up(edit, too_long);
 	quoted = json_quote(suffix, edit->mem);
-	edit->result.text = arena_printf(edit->mem, "%.*s%.*s", STR_ARG(old), STR_ARG(suffix));
+	edit->result.text = join(edit, old, suffix, STR(""));
 	if (!suffix.at || !quoted.at || !edit->result.text.at)
 		return give_up(edit, no_memory);
 	if (json_slot_is_free(slot))
@@ -246,9 +261,7 @@ static struct str extend_field(struct edit *edit, struct str form, struct str pa
 
 	if (!tail.at)
 		return tail;
-	return checked(edit, arena_printf(edit->mem, "%.*s%.*s%.*s", STR_ARG(str_of(form.at, end)),
-					  STR_ARG(str_from_index(tail, 1)),
-					  STR_ARG(str_from_index(form, end))));
+	return join(edit, str_of(form.at, end), str_from_index(tail, 1), str_from_index(form, end));
 }
 
 /* A JSON text as a form value: strings lose their quotes. */
@@ -299,6 +312,8 @@ static struct str put_form(struct edit *edit, struct str form, struct str pointe
 		return give_up(edit, no_place);
 	if (field.count && !pointer.len && !is_item)
 		old = json_quote(field.value, edit->mem);
+	else if (str_starts_with(without_leading_space(field.value), STR("\"")))
+		return give_up(edit, no_place);
 	else if (field.value.len)
 		old = field.value;
 	value = put_json(edit, old, pointer);

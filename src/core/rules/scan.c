@@ -15,7 +15,8 @@
 enum {
 	MEASURED_MARGIN_MS = 10 * 1000, /* after correcting by Date */
 	PRECISION_MS = 1000,		/* of Date and of most timestamps */
-	PAGING_FIELDS = 4,
+	PAGING_FIELDS = 2,
+	CUT_MIN = 64, /* bytes: a shorter common start is a coincidence */
 };
 
 /* One response being judged. */
@@ -75,6 +76,26 @@ static bool is_created_before(const struct page *page, const struct json_value *
 	return time_at(page, item, page->rule->created, &created) && created.latest_ms < ms;
 }
 
+/* Whether the upstream may have shortened `sent` to `shown`, perhaps with an ellipsis. */
+static bool is_cut_from(struct str shown, struct str sent)
+{
+	const size_t ellipsis = strlen("...");
+
+	return shown.len >= CUT_MIN && shown.len < sent.len + ellipsis &&
+	       str_starts_with(sent, str_cut(shown, shown.len - ellipsis)) &&
+	       (str_starts_with(sent, shown) ||
+		str_equal(str_from_index(shown, shown.len - ellipsis), STR("...")) ||
+		str_equal(str_from_index(shown, shown.len - ellipsis), STR("…")));
+}
+
+static bool is_same_value(const struct json_value *sent, const struct json_value *shown)
+{
+	if (sent->type != JSON_STRING || shown->type != JSON_STRING)
+		return json_is_same_scalar(sent, shown);
+	return request_marker_is_same_text(sent->string, shown->string) ||
+	       is_cut_from(shown->string, sent->string);
+}
+
 /* Whether the item agrees with the request in each field of scan.same that the request has. */
 static bool has_same_fields(const struct page *page, const struct json_value *item)
 {
@@ -87,9 +108,7 @@ static bool has_same_fields(const struct page *page, const struct json_value *it
 
 		if (!response_is_set(sent) || sent->type > JSON_STRING)
 			continue;
-		if (!shown || (sent->type == JSON_STRING && shown->type == JSON_STRING
-				       ? !request_marker_is_same_text(sent->string, shown->string)
-				       : !json_is_same_scalar(sent, shown)))
+		if (!shown || !is_same_value(sent, shown))
 			return false;
 	}
 	return true;
@@ -124,6 +143,25 @@ static bool may_have_lost_marker(const struct page *page, const struct json_valu
 	       updated.earliest_ms > created.earliest_ms && created.latest_ms >= from_ms &&
 	       created.earliest_ms <= until_ms && has_same_fields(page, item) &&
 	       !has_other_marker(page, field);
+}
+
+/* An upstream that shortens a long text drops the marker at its end. The client's whole text alone
+ * is another writer's equal item. */
+static bool may_have_cut_marker(const struct page *page, const struct json_value *item,
+				const struct json_value *field)
+{
+	const struct request_marker *marker = page->input->marker;
+	struct str sent = page->input->marked_text, suffix;
+
+	if (!marker->rule.append || sent.len < CUT_MIN ||
+	    is_created_before(page, item, page->narrow_ms))
+		return false;
+	field = request_marker_find(field, str_cut(sent, CUT_MIN / 2));
+	suffix = request_marker_fill(marker->rule.append->string, marker->value, page->scratch);
+	return field && is_cut_from(field->string, sent) &&
+	       !request_marker_is_same_text(
+		       field->string,
+		       str_of(sent.at, sent.len > suffix.len ? sent.len - suffix.len : 0));
 }
 
 /* < 0 if `next`, which came later in the list, is the older; 0 if nothing tells. */
@@ -175,6 +213,10 @@ static void read_item(const struct page *page, const struct json_value *item)
 		    request_marker_find(item, marker->value))
 			rule_out_absence(scan, "An item has the marker, but not in",
 					 page->rule->marker, " (scan.marker).");
+		else if (may_have_cut_marker(page, item, field))
+			rule_out_absence(scan, "An item has a shortened copy of the text in",
+					 marker->rule.at,
+					 ". Set marker.max_length to the API's limit.");
 		else if (may_have_lost_marker(page, item, field))
 			rule_out_absence(
 				scan, "An item from the time of the write was edited, according to",

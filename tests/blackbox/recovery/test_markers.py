@@ -64,6 +64,7 @@ def send(gate, upstream, number, token):
 @pytest.mark.parametrize('name, media, body, expected', [
     ('append', JSON, '{ "n": 1.50e0,\r\n "b\\u006fdy" : "\\u00e9\\"" }', '{ "n": 1.50e0,\r\n "b\\u006fdy" : "\\u00e9\\" [M]" }'),
     ('append', FORM, 'z=%7e&body=a+b&a=1', 'z=%7e&body=a+b%20%5BM%5D&a=1'),
+    ('append', FORM, 'a=\0&body=b&c=\0d', 'a=\0&body=b%20%5BM%5D&c=\0d'),
     ('create', JSON, '{"t":1}', '{"a":{"body":"M"},"t":1}'),
     ('create', JSON, '{"a":null}', '{"a":{"body":"M"}}'),
     ('create', JSON, '{"a":{"body":null }}', '{"a":{"body":"M" }}'),
@@ -109,7 +110,8 @@ def test_a_compressed_body_stays_compressed(send, coding, module):
     ('set', '{"a":{"id":"theirs"}}', {}), ('add', '{"labels":"a,b"}', {}), ('add', '{"labels":[1,2,3]}', {}),
     ('add', 'labels=a,b', {'media': FORM}), ('add', 'labels[0]=a', {'media': FORM}),
     ('add', '{"t":1}', {'media': FORM}), ('add', '{}', {'media': 'text/plain'}),
-    ('slack', 'metadata=text', {'media': FORM}), ('add', '{}', {'query': '?labels=a'}),
+    ('slack', 'metadata=text', {'media': FORM}), ('slack', 'metadata="{}"', {'media': FORM}),
+    ('add', '{}', {'query': '?labels=a'}),
     ('query', '{"ref":"a"}', {}), ('query', '{}', {'query': '?a=' + 'x' * 2030}),
     ('add', '{}', {'query': '?X-Amz-Signature=1'}), ('add', 'a=1&sign=2', {'media': FORM}),
     *[('add', '{}', {'headers': {header: value}}) for header, value in [

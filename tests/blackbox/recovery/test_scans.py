@@ -41,10 +41,10 @@ def config_of_file(upstream):
 class Client:
     def __init__(self, gate, tracker, token):
         self.gate, self.tracker, self.token, self.operation = gate, tracker, token, None
+        self.issue = {'title': 'Pump leaks', 'body': 'Seen at 09:00.'}
 
     def post(self):
-        response = self.gate.post(self.tracker.path, self.token, json={'title': 'Pump leaks', 'body': 'Seen at 09:00.'},
-                                  headers={'Prefer': 'wait=20'})
+        response = self.gate.post(self.tracker.path, self.token, json=self.issue, headers={'Prefer': 'wait=20'})
         self.operation = response.operation
         return response
 
@@ -227,8 +227,24 @@ def test_edits_of_other_items_do_not_block_absence(api):
         tracker.add(title='Valve leaks', updated_at=stamp(4_000_000_000))
         tracker.add(body='Seen.\n\n<!-- counterfoil:another -->', updated_at=stamp(4_000_000_000))
     tracker, client = api('page')
-    tracker.add(age=30, updated_at=stamp(4_000_000_000))
+    tracker.add(age=100, updated_at=stamp(4_000_000_000))
     client.lose('request', edit)
+    client.recovered()
+
+
+def test_a_shortened_title_still_matches(api):
+    tracker, client = api('page')
+    client.issue['title'] = 'Pump leaks. ' * 30
+    client.lose('response', lambda item: item.update(title=item['title'][:252] + '…'))
+    assert client.recovered()['id'] == 1
+
+
+def test_a_shortened_text_is_not_absence_but_an_equal_one_is(api):
+    tracker, client = api('page')
+    client.issue['body'] = 'Seen at 09:00. ' * 30
+    client.lose('request', lambda item: tracker.add(body=client.issue['body'][:255]))
+    assert 'shortened' in client.reason()
+    tracker.items[0]['body'] = client.issue['body']
     client.recovered()
 
 
