@@ -15,8 +15,9 @@ reads:
 #   `since` filters by the last update (models/issues/issue_search.go).
 # - The comments of an issue come from the database in one response, oldest first
 #   (routers/api/v1/repo/issue_comment.go, models/issues/comment.go).
-# - Writes run under the request's context, which ends when its connection closes. `settle` allows
-#   for a proxy that holds a request for a minute; raise it if yours can take longer.
+# A write that waits for a database lock still executes after its connection has closed (observed on
+# Gitea 1.25 with SQLite). `settle` allows a minute for that; raise it if your database or a proxy
+# can hold a request for longer.
 actions:
   issues.create:
     route: POST /api/v1/repos/{owner}/{repo}/issues
