@@ -16,7 +16,8 @@ MULTIPART = b'--b\r\nContent-Disposition: form-data; name="title"\r\n\r\nx\r\n--
 # A suffix for the path, headers and a body.
 BODIES = [
     ('', {'Content-Type': JSON}, b'{"new_field": [1, {"a": null}]}'),
-    *(('', {'Content-Type': JSON}, json.dumps(dict.fromkeys(FIELDS, value)).encode()) for value in (None, 1.5, [], 'é é')),
+    *(('', {'Content-Type': JSON}, json.dumps(dict.fromkeys(FIELDS, value)).encode())
+      for value in (None, 1.5, [], 'é é')),
     ('', {'Content-Type': JSON}, b'{"Title": "x", "BODY": "y", "Amount": 1, "Channel": "z"}'),
     ('', {'Content-Type': JSON}, b'{"title": "a", "title": "b"}'),
     ('', {'Content-Type': JSON}, b'[{"title": "x"}]'),
@@ -130,7 +131,7 @@ def test_slack_errors_under_status_200(serve, upstream, error, state):
 
 
 def test_a_linear_validation_error_reaches_the_client(serve, upstream):
-    refusal = {'data': None, 'errors': [{'message': 'Argument Validation Error', 'extensions': {'type': 'invalid input'}}]}
+    refusal = {'data': None, 'errors': [{'message': 'Invalid argument', 'extensions': {'type': 'invalid input'}}]}
     upstream.plan('/graphql', said(refusal))
     response = serve('linear').post('/graphql', json=DOCUMENTS[0])
     assert (response.state, response.json()) == ('failed', refusal)

@@ -142,7 +142,7 @@ def test_a_rule_of_the_users_makes_the_action_strict(serve, upstream, token, ove
 
 
 def test_a_profile_takes_no_request_from_the_users_own_action(serve, upstream, token):
-    gate = serve(actions={'all': {'route': 'POST /{anything}', 'approval': {'when': 'always'}, 'client_mode': 'native'}})
+    gate = serve(actions={'all': {'route': 'POST /{anything}', 'approval': {'when': 'always'}}}, client_mode='native')
     assert [gate.post(path, token + path).state for path in ('/orders', '/search')] == ['awaiting_approval'] * 2
 
 

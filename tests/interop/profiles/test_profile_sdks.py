@@ -39,7 +39,8 @@ WRITES = [
     Write('gitea', 'giteaComment', '/api/v1/repos/alice/shop/issues/1/comments', 'confirm', 'same'),
     Write('gitlab', 'gitlabIssue', '/api/v4/projects/alice%2Fshop/issues', 'confirm', 'refused'),
     Write('gitlab', 'gitlabIssueNote', '/api/v4/projects/alice%2Fshop/issues/1/notes', 'confirm', 'same'),
-    Write('gitlab', 'gitlabMergeRequestNote', '/api/v4/projects/alice%2Fshop/merge_requests/1/notes', 'confirm', 'same'),
+    Write('gitlab', 'gitlabMergeRequestNote', '/api/v4/projects/alice%2Fshop/merge_requests/1/notes', 'confirm',
+          'same'),
     Write('slack', 'slack', '/api/chat.postMessage', 'confirm', 'same'),
     Write('jira', 'jira', '/rest/api/3/issue', 'confirm', 'refused'),
     Write('linear', 'linearIssue', '/graphql', 'confirm', 'refused'),
@@ -80,8 +81,8 @@ class Proxied:
 
 
 def call(server, method, path, body=None):
-    response = server.request(method, path, {'Authorization': f'Bearer {server.token}', 'Content-Type': 'application/json'},
-                              body and json.dumps(body).encode())
+    headers = {'Authorization': f'Bearer {server.token}', 'Content-Type': 'application/json'}
+    response = server.request(method, path, headers, body and json.dumps(body).encode())
     assert response.status in (200, 201), response
     return response.json()
 
@@ -97,7 +98,8 @@ def server_of():
                 if profile == 'gitea':
                     call(server, 'POST', '/api/v1/user/repos', {'name': 'shop'})
                 if profile != 'resend':
-                    call(server, 'POST', '/api/v1' * (profile == 'gitea') + '/repos/alice/shop/issues', {'title': 'First'})
+                    prefix = '/api/v1' if profile == 'gitea' else ''
+                    call(server, 'POST', f'{prefix}/repos/alice/shop/issues', {'title': 'First'})
                 servers[profile] = server
             return servers[profile]
         yield server_of
