@@ -96,7 +96,8 @@ def test_the_example_points_to_a_short_valid_starter(tmp_path):
     assert command('config', 'check', '--config', starter).stdout == f'{starter} is valid\n'
 
 
-@pytest.mark.parametrize('sent, shown', [('rosé 赤', '"rosé 赤"'), ('a\x1b"b', '"a\\x1b\\"b"'), ('é' * 99, '"' + 'é' * 29 + '..."')])
+@pytest.mark.parametrize('sent, shown', [
+    ('rosé 赤', '"rosé 赤"'), ('a\x1b"b', '"a\\x1b\\"b"'), ('é' * 99, '"' + 'é' * 29 + '..."')])
 def test_errors_quote_values_readably(gate, token, sent, shown):
     # Shows that letters stay letters, controls are escaped, and a long value is cut between characters.
     [error] = gate.post('/paint', token, json={'colour': sent}).json()['errors']

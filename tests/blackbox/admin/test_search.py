@@ -65,10 +65,10 @@ def test_a_search_stays_within_the_callers_account(gate, token, account):
 
 def test_pages_of_several_indexes_miss_and_repeat_nothing(gate, upstream):
     # Shows that operations found by key, reference, business key and field come once each, newest first.
-    chance, made = random.Random(32), []
+    chance, made, names = random.Random(32), [], ('key', 'reference', 'invoice', 'customer')
     for n in range(30):
-        by = {name for name in ('key', 'reference', 'invoice', 'customer') if chance.random() < 0.4}
-        value = {name: 'shared' if name in by else f'{name}-{n}' for name in ('key', 'reference', 'invoice', 'customer')}
+        by = {name for name in names if chance.random() < 0.4}
+        value = {name: 'shared' if name in by else f'{name}-{n}' for name in names}
         upstream.plan('/pay', said({'id': value['reference']}, 201))
         sent = pay(gate, value['key'], value['invoice'], f'Bearer paging-{n}', customer=value['customer'])
         assert sent.outcome == 'created'
@@ -112,7 +112,8 @@ def test_lists_count_forwards_not_attempts(gate, upstream, path, token):
 
 
 def verify(gate, file, vkey=None):
-    return command('audit', 'verify', '--proof', file, '--vkey', vkey or (gate.data / 'keys/audit.vkey').read_text().strip())
+    vkey = vkey or (gate.data / 'keys/audit.vkey').read_text().strip()
+    return command('audit', 'verify', '--proof', file, '--vkey', vkey)
 
 
 def test_the_proof_binds_invoice_and_amount(gate, start_gate, upstream, token, account, tmp_path):

@@ -54,7 +54,8 @@ def test_a_reference_added_later_opens_the_budget_once(gate, upstream, token, ac
     [entry] = eventually(lambda: gate.operator(f'/api/audit?operation={first}&event=reference_added').json()['entries'])
     assert (entry['reference'], entry['reason'], entry['by']) == ('pay_1', 'statement', 'operator')
 
-    assert op_json(gate, 'resolve', second, '--happened', '--reference', 'pay_2', '--why', 'again')['reference'] == 'pay_2'
+    again = op_json(gate, 'resolve', second, '--happened', '--reference', 'pay_2', '--why', 'again')
+    assert again['reference'] == 'pay_2'
     assert refund(gate, token + '-r3', account, 'pay_2', 100).outcome == 'created'
 
 
