@@ -50,8 +50,12 @@ export const overview = {
 				alert.textContent = problem.message;
 			}
 		}
+		/* The chart is drawn for the screen's width, which changes when a phone is turned. */
+		const narrow = matchMedia('(max-width: 34rem)');
+
+		narrow.addEventListener('change', refresh);
 		refresh();
-		return {refresh};
+		return {refresh, stop: () => narrow.removeEventListener('change', refresh)};
 	},
 };
 

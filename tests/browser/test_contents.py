@@ -35,13 +35,14 @@ def test_the_overview_counts_failures_and_fits_a_phone(page, gate, upstream):
     with gate.connect() as connection:
         for _ in range(1200):
             gate.post('/v1/notes', 'c', connection=connection)
-    page.look(390, 844)
     page.use_link()
     page.open('overview')
     page.wait(lambda: 'Created 1 Replayed 1200 Pending 0 Rejected 0 Failed 2' in ' '.join(page.text.split()), 'counts')
-    assert page.driver.execute_script(
-        "return [...document.querySelectorAll('.chart .tick')].every((tick) => tick.getBBox().x >= 0)")
-    page.shot('overview-phone')
+    page.look(390, 844)
+    page.wait(lambda: page.driver.execute_script(
+        "return [...document.querySelectorAll('.chart .tick')]"
+        ".every((tick) => tick.getBBox().x >= 0 && tick.getBoundingClientRect().height >= 10)"), 'readable labels')
+    page.shot('overview-failures')
 
 
 def test_permanent_retention_never_ends(page, gate, upstream):

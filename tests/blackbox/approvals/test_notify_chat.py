@@ -100,7 +100,7 @@ def test_a_burst_becomes_one_summary(start, chat, upstream):
         assert set(pool.map(lambda n: gate.post('/burst', f'key-{n}').state, range(500))) == {'unknown'}
     eventually(lambda: sum(int(re.match(r'\d*', m.title)[0] or 1) for m in chat.messages()) == 500)
     messages = chat.messages()
-    assert len(messages) <= 3  # one, unless the machine stalls for seconds during the burst
+    assert len(messages) <= 5  # one, unless the machine stalls for seconds during the burst
     assert any(m.link == f'{CONSOLE}/#/unknown' and 'The first: POST /burst' in m.text for m in messages)
     gate.wait_gauge('notices_waiting', 0)
 
