@@ -28,7 +28,7 @@ ECHO = behaviour(echo)
 
 
 def read(connection, count):
-    data, connection.buffer = bytearray(connection.buffer), b''
+    data, connection.buffer = bytearray(connection.buffer[:count]), connection.buffer[count:]
     while len(data) < count and (piece := connection.sock.recv(count - len(data))):
         data += piece
     return bytes(data)
