@@ -50,6 +50,7 @@ struct run_shared {
 	/* The first gateway also appends its configured hosts to the targets. */
 	bool has_attached;
 	bool is_background;
+	struct egress upstream_egress; /* for a nested run, that of the outer one */
 
 	struct run_identity identity; /* the run writes it before its first handover */
 	struct run_counters counters;

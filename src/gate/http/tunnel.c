@@ -36,10 +36,10 @@ static bool has_actions(const struct settings *settings, const struct settings_u
 {
 	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];
+		const struct settings_upstream *own = &settings->upstreams[action->upstream];
 
-		if (!action->tool.len &&
-		    str_equal_nocase(settings->upstreams[action->upstream].url.authority,
-				     upstream->url.authority))
+		if (!action->tool.len && (!own->is_implicit || own == upstream) &&
+		    str_equal_nocase(own->url.authority, upstream->url.authority))
 			return true;
 	}
 	return false;

@@ -161,7 +161,7 @@ static void take_egress(struct run *run, const struct run_shared *shared, int ro
 	struct list *link, *after;
 	struct hasher hasher;
 
-	run->egress = shared->egress;
+	run->egress = shared->has_attached ? shared->upstream_egress : shared->egress;
 	TERMINATE(run->egress.https_proxy);
 	TERMINATE(run->egress.http_proxy);
 	TERMINATE(run->egress.no_proxy);
@@ -249,6 +249,7 @@ static enum mcp_status configure(struct run *run, struct run_shared *shared,
 			"upstreams.NAME.hosts");
 	if (!shared->has_attached)
 		shared->is_background = gate->overrides.is_background;
+	shared->upstream_egress = run->egress;
 	shared->has_attached = true;
 	return MCP_OK;
 }

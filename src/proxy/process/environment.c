@@ -8,9 +8,11 @@
 
 #include "proxy/process/roots.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -74,6 +76,32 @@ static bool put_roots(struct environment *environment, struct str ca_pem)
 			  put(environment, variable, path);
 	}
 	return is_done;
+}
+
+/* Debian's wget reads no CA variable. The system's settings follow ours, and so still win. */
+static bool put_wget(struct environment *environment)
+{
+	const char *named = getenv("SYSTEM_WGETRC");
+	struct str path = arena_printf(&environment->mem, "%s/wgetrc", environment->directory);
+	struct str roots = file_path(environment, USUAL_FILE);
+	int fd = path.at && roots.at ? open(path.at, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)
+				     : -1;
+	struct stat status = {.st_mode = S_IROTH};
+	bool is_done;
+	int system;
+
+	if (fd < 0)
+		return false;
+	is_done = dprintf(fd, "ca_certificate = %s\n", roots.at) > 0;
+	system = open(named ? named : "/etc/wgetrc", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	if (system >= 0) {
+		is_done = is_done && fstat(system, &status) == 0 &&
+			  (!S_ISREG(status.st_mode) || sendfile(fd, system, NULL, ROOTS_MAX) >= 0);
+		close(system);
+	}
+	if (status.st_mode & S_IROTH) /* otherwise it may hold a password */
+		is_done = is_done && fchmod(fd, 0644) == 0;
+	return close(fd) == 0 && is_done && put(environment, "SYSTEM_WGETRC", path);
 }
 
 static bool exempts_target(struct str entry, const struct run_shared *shared)
@@ -156,19 +184,20 @@ bool environment_build(struct environment *environment, const struct run_shared 
 	return put_proxy(environment, shared, proxy_url) &&
 	       put(environment, "COUNTERFOIL_RUN", str_from(shared->id)) &&
 	       put(environment, "COUNTERFOIL_DATA", str_from(data)) &&
-	       make_directory(environment) && put_roots(environment, ca_pem);
+	       make_directory(environment) && put_roots(environment, ca_pem) &&
+	       put_wget(environment);
 }
 
 void environment_fini(struct environment *environment)
 {
-	for (size_t i = 0; environment->directory[0] && i <= ROOTS_VARIABLES; i++) {
-		struct str path = file_path(environment,
-					    i < ROOTS_VARIABLES ? roots_variables[i] : USUAL_FILE);
+	DIR *directory = environment->directory[0] ? opendir(environment->directory) : NULL;
+	const struct dirent *entry;
 
-		if (path.at)
-			unlink(path.at);
-	}
-	if (environment->directory[0])
+	if (directory) {
+		while ((entry = readdir(directory)))
+			unlinkat(dirfd(directory), entry->d_name, 0);
+		closedir(directory);
 		rmdir(environment->directory);
+	}
 	arena_fini(&environment->mem);
 }

@@ -1,4 +1,6 @@
 """Which connections are intercepted, and what the listener and the certificates are like."""
+import base64
+import hashlib
 import os
 import pathlib
 import socket
@@ -10,7 +12,9 @@ import pytest
 
 from harness.certs import Certificates
 from harness.run import read_all, read_head
-from harness.upstream import answer, echo
+from harness.upstream import answer, behaviour, echo
+
+WEBSOCKET_GUID = b'258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
 
 
 def issuer(run, name, port):
@@ -61,6 +65,31 @@ def test_plain_http_is_routed_for_each_request(shell, plain):
                     '--data-binary', f'@{shell.home}/body', plain.url + '/echo') == (200, 'x' * 2_000_000)
     assert run.curl('--proxytunnel', '-d', 'a=1', named + '/5')[0] == 201 and plain.last('/5').get('Via')
     assert run.end().endswith(': 3 writes')
+
+
+def test_websockets_work_on_every_route(shell, api, plain):
+    """Intercepted over TLS, and forwarded as plain HTTP."""
+    def switch(ex):
+        digest = hashlib.sha1(ex.request.get('Sec-WebSocket-Key').encode() + WEBSOCKET_GUID).digest()
+        ex.send(b'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n'
+                b'Sec-WebSocket-Accept: ' + base64.b64encode(digest) + b'\r\n\r\n')
+        ex.send(ex.sock.recv(1).upper())
+        ex.close()
+
+    shell.open('--profile', f'gitea=localhost:{api.port}')  # another run's actions do not count
+    run = shell.open('--host', 'localhost')
+    rest = ('Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n'
+            'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n')
+    for server in (api, plain):
+        server.plan('/ws', behaviour(switch))
+    secure = run.context().wrap_socket(run.tunnel(f'localhost:{api.port}'), server_hostname='localhost')
+    secure.sendall(f'GET /ws HTTP/1.1\r\nHost: localhost:{api.port}\r\n{rest}'.encode())
+    forwarded = run.send(f'GET {plain.url}/ws HTTP/1.1\r\nProxy-Authorization: {run.authorization}\r\n{rest}'.encode())
+    for sock in (secure, forwarded):
+        assert read_head(sock).startswith(b'HTTP/1.1 101')
+        sock.sendall(b'a')
+        assert sock.recv(1) == b'A'
+        sock.close()
 
 
 def test_https_url_in_absolute_form(shell, api):

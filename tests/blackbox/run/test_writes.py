@@ -119,6 +119,21 @@ def test_nested_runs_protect_each_write_once(shell, api, plain):
     assert states(shell) == ['completed', 'completed']
 
 
+def test_nested_run_resumes_before_the_outer_one(shell, api):
+    """The new gateway does not send the inner run's writes back through the outer run."""
+    outer = shell.open(*HOST)
+    inner = shell.open(*HOST, env=outer.env)
+    shell.stop_gateway(signal.SIGKILL)
+    assert inner.curl(*WRITE, api.url + '/x')[0] == 201 and states(shell) == ['completed']
+
+
+def test_many_runs_start_at_once(shell, api):
+    """Each needs a reload for its port, and each write runs once."""
+    runs = [shell.start(HOST, ('curl', '-sSf', *WRITE, f'{api.url}/{number}')) for number in range(8)]
+    assert [shell.finish(run).returncode for run in runs] == [0] * 8
+    assert [api.effects(f'/{number}') for number in range(8)] == [1] * 8
+
+
 def test_run_outlives_its_gateway(shell, api):
     """Tunnels stay open, the next request restarts the gateway, and the interrupted write is not sent again."""
     run = shell.open(*HOST)

@@ -40,6 +40,8 @@ CLIENTS = {
                                  r'--json "{\"title\": \"$1\"}" "$0"'),
     'gh': lambda: ('sh', '-c', 'exec timeout --foreground "$2" gh api "$0" -H "Authorization: token $TOKEN" '
                                '-f title="$1"'),
+    'wget': lambda: ('sh', '-c', r'exec wget -q -O - -t 1 -T "$2" --header "Authorization: token $TOKEN" '
+                                 r'--header "Content-Type: application/json" --post-data "{\"title\": \"$1\"}" "$0"'),
     'requests': lambda: ('/usr/bin/python3', '-c', REQUESTS),
     'fetch': lambda: (installed('node'), '--input-type=module', '-e', FETCH),
 }
