@@ -1,5 +1,6 @@
 """Any gateway can judge the retry of a write without a key."""
 from harness.keyless import Keyless, assert_ran, assert_replayed, assert_stopped
+from harness.rules import at_once
 
 
 def clients(pair, upstream):
@@ -32,3 +33,13 @@ def test_write_on_the_other_gateway_counts_as_another(pair, upstream):
     assert_ran(b.write(name='b'))
     assert_stopped(a.write(), 'possible-repeat')
     assert upstream.effects() == 2
+
+
+def test_burst_across_gateways(pair, upstream):
+    # Different writes of one account all run. Of identical ones, only those that ran succeed.
+    both = clients(pair, upstream)
+    for response in at_once(32, lambda n: both[n % 2].write(name=str(n))):
+        assert_ran(response)
+    responses = at_once(16, lambda n: both[n % 2].write())
+    assert {response.status for response in responses} <= {201, 409}
+    assert upstream.effects() == 32 + sum(response.status == 201 for response in responses) > 32
