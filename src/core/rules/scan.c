@@ -15,6 +15,7 @@
 enum {
 	MEASURED_MARGIN_MS = 10 * 1000, /* after correcting by Date */
 	PRECISION_MS = 1000,		/* of Date and of most timestamps */
+	CREATION_MS = 3000, /* an upstream may update an item while it creates it, as for labels */
 	PAGING_FIELDS = 2,
 	CUT_MIN = 64, /* bytes: a shorter common start is a coincidence */
 };
@@ -140,9 +141,9 @@ static bool may_have_lost_marker(const struct page *page, const struct json_valu
 
 	return time_at(page, item, page->rule->updated, &updated) &&
 	       time_at(page, item, page->rule->created, &created) &&
-	       updated.earliest_ms > created.earliest_ms && created.latest_ms >= from_ms &&
-	       created.earliest_ms <= until_ms && has_same_fields(page, item) &&
-	       !has_other_marker(page, field);
+	       updated.earliest_ms > created.earliest_ms + CREATION_MS &&
+	       created.latest_ms >= from_ms && created.earliest_ms <= until_ms &&
+	       has_same_fields(page, item) && !has_other_marker(page, field);
 }
 
 /* An upstream that shortens a long text drops the marker at its end. The client's whole text alone

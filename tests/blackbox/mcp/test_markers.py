@@ -6,8 +6,10 @@ import pytest
 from harness.mcp import operation, outcome, text, until
 from harness.people import Person
 
-from .test_rules import ALWAYS, ERROR, NO_WAIT, calls, connect, mail, stored  # noqa: F401
+from . import test_rules
+from .test_rules import ALWAYS, ERROR, NO_WAIT, calls, connect, stored
 
+mail = test_rules.mail
 MARKER = {'at': '/note', 'append': ' [{marker}]', 'create': True}
 SCAN = {'items': '/structuredContent/items', 'consistent': True}
 
@@ -36,7 +38,8 @@ def test_an_approved_call_carries_the_marker_that_was_shown(host, mail):
 
 
 def test_a_scan_finds_a_call_after_a_crash(host, mail):
-    client = mail(marker=MARKER, probe=listing({'id': 'theirs', 'note': 'Hello'}, {'id': 'mine', 'note': 'Hello [{marker}]'}))
+    probe = listing({'id': 'theirs', 'note': 'Hello'}, {'id': 'mine', 'note': 'Hello [{marker}]'})
+    client = mail(marker=MARKER, probe=probe)
     first = client.call(meta=NO_WAIT, ref='a', note='Hello', hold=1)
     until(host.effects)
     host.gate.kill9()
@@ -48,8 +51,9 @@ def test_a_scan_finds_a_call_after_a_crash(host, mail):
 
 @pytest.mark.parametrize('cursor, state', [(None, 'queued'), ('more', 'unknown')])
 def test_a_scan_pages_through_the_arguments(host, mail, cursor, state):
-    paging = {'paging': 'cursor', 'parameter': '/after', 'cursor': '/structuredContent/next', 'keyset': True, 'max_pages': 2}
-    client = mail(marker=MARKER, errors='unknown', probe={**listing({'id': 1}, next=cursor), 'scan': {**SCAN, **paging}})
+    scan = {**SCAN, 'paging': 'cursor', 'parameter': '/after', 'cursor': '/structuredContent/next', 'keyset': True,
+            'max_pages': 2}
+    client = mail(marker=MARKER, errors='unknown', probe={**listing({'id': 1}, next=cursor), 'scan': scan})
     first = client.call(ref='a', reply=ERROR)
     until(lambda: 'probe' in json.dumps(stored(host, first)['attempts']))
     assert stored(host, first)['state'] == state

@@ -10,7 +10,7 @@ import zlib
 import pytest
 
 from harness.gate import command
-from harness.people import Person, on_terminal
+from harness.people import Person, cli, on_terminal
 from harness.rules import eventually, op_json, ruled, said
 from harness.upstream import answer, drop
 
@@ -23,7 +23,8 @@ BY_ID = {'post': '/graphql/{n}', 'query': 'query($id: ID!) { issue(id: $id) { id
          'found': {'status': 200, 'at': '/data/issue',
                    'body': {'ok': True, 'team': '{request/team}', 'ids': ['{result/id}'], 'issue': '{result}'}},
          'absent': {'status': 200, 'empty': '/data/issue'}, 'settle': '0s', 'every': '1h'}
-MUTATION = {'mutation': 'issueCreate', 'marker': {'at': '/input/id', 'format': 'uuid'}, 'response': {'reference': '/data/issueCreate/id'},
+MUTATION = {'mutation': 'issueCreate', 'marker': {'at': '/input/id', 'format': 'uuid'},
+            'response': {'reference': '/data/issueCreate/id'},
             'probe': {**BY_ID, 'found': {**BY_ID['found'], 'body': {'data': {'issueCreate': {
                 'id': '{result/id}', 'title': '{request/input/title}'}}}}}}
 MARKERS = {
@@ -38,7 +39,8 @@ MARKERS = {
 
 
 def jwt(claims):
-    return 'Bearer eyJhbGciOiJub25lIn0.' + base64.urlsafe_b64encode(json.dumps(claims).encode()).decode().rstrip('=') + '.x'
+    payload = base64.urlsafe_b64encode(json.dumps(claims).encode()).decode().rstrip('=')
+    return f'Bearer eyJhbGciOiJub25lIn0.{payload}.x'
 
 
 @pytest.fixture(scope='module')
@@ -48,7 +50,8 @@ def config_of_file(upstream):
     actions['chosen'] = {'marker': {'at': '/id', 'format': 'uuid', 'adopt': True}, 'probe': BY_ID,
                          'fields': {'team': {'type': 'any'}}, 'unknown_fields': 'keep'}
     actions['mutation'] = MUTATION
-    return ruled(upstream, {f'{name}.create': {'route': f'POST /{name}/{{n}}', **rules} for name, rules in actions.items()})
+    return ruled(upstream, {f'{name}.create': {'route': f'POST /{name}/{{n}}', **rules}
+                            for name, rules in actions.items()})
 
 
 @pytest.fixture
@@ -62,7 +65,8 @@ def send(gate, upstream, number, token):
 
 
 @pytest.mark.parametrize('name, media, body, expected', [
-    ('append', JSON, '{ "n": 1.50e0,\r\n "b\\u006fdy" : "\\u00e9\\"" }', '{ "n": 1.50e0,\r\n "b\\u006fdy" : "\\u00e9\\" [M]" }'),
+    ('append', JSON, '{ "n": 1.50e0,\r\n "b\\u006fdy" : "\\u00e9\\"" }',
+     '{ "n": 1.50e0,\r\n "b\\u006fdy" : "\\u00e9\\" [M]" }'),
     ('append', FORM, 'z=%7e&body=a+b&a=1', 'z=%7e&body=a+b%20%5BM%5D&a=1'),
     ('append', FORM, 'a=\0&body=b&c=\0d', 'a=\0&body=b%20%5BM%5D&c=\0d'),
     ('create', JSON, '{"t":1}', '{"a":{"body":"M"},"t":1}'),
@@ -115,10 +119,9 @@ def test_a_compressed_body_stays_compressed(send, coding, module):
     ('query', '{"ref":"a"}', {}), ('query', '{}', {'query': '?a=' + 'x' * 2030}),
     ('add', '{}', {'query': '?X-Amz-Signature=1'}), ('add', 'a=1&sign=2', {'media': FORM}),
     *[('add', '{}', {'headers': {header: value}}) for header, value in [
-        ('Content-MD5', 'x'), ('Content-Digest', 'sha-256=:x:'), ('X-Hub-Signature-256', 'x'), ('X-Amz-Content-Sha256', 'x'),
-        ('OK-ACCESS-SIGN', 'x')]]])
-def test_a_request_without_room_or_with_a_signature_is_unchanged_and_never_resent(gate, upstream, number, send, name, body,
-                                                                                  options):
+        ('Content-MD5', 'x'), ('Content-Digest', 'sha-256=:x:'), ('X-Hub-Signature-256', 'x'),
+        ('X-Amz-Content-Sha256', 'x'), ('OK-ACCESS-SIGN', 'x')]]])
+def test_a_request_that_cannot_be_marked_is_unchanged_and_never_resent(upstream, number, send, name, body, options):
     upstream.always(f'/list/{number}', said({'items': []}, works=False))
     upstream.plan(f'/{name}/{number}', drop())
     for _ in range(2):
@@ -151,6 +154,7 @@ def test_approvers_see_the_marker_that_is_sent(gate, upstream, number, token):
     assert f'<!-- counterfoil:{marker["value"]} -->' in marker['description'] and marker['at'] == '/body'
     assert [each['marker'] for each in Person(gate).waiting()] == [marker]
     assert marker['value'] in on_terminal(gate, 'approve', id, say='no\n')[1]
+    assert marker['value'] in cli(gate, 'op', 'show', id).stdout
     assert Person(gate).approve(id).status == 200
     upstream.wait_seen(f'/asked/{number}')
     assert upstream.last(f'/asked/{number}').json() == {'body': f'a\n\n<!-- counterfoil:{marker["value"]} -->'}
@@ -162,7 +166,8 @@ def test_a_graphql_probe_by_a_chosen_id_and_the_shape_of_its_response(gate, upst
         said({'data': {'issue': {'id': exchange.request.json()['variables']['id']}}})(exchange)
     upstream.always(f'/graphql/{number}', look)
     upstream.plan(f'/chosen/{number}', drop())
-    response = eventually(lambda: (r := gate.post(f'/chosen/{number}', token, json={'team': 7, **own})).status == 200 and r)
+    body = {'team': 7, **own}
+    response = eventually(lambda: (r := gate.post(f'/chosen/{number}', token, json=body)).status == 200 and r)
     id = upstream.last(f'/chosen/{number}').json()['id']
     assert uuid.UUID(id).version == 4 and id == own.get('id', id) and upstream.effects(f'/chosen/{number}') == 1
     assert response.json() == {'ok': True, 'team': 7, 'ids': [id], 'issue': {'id': id}}
@@ -190,8 +195,8 @@ def test_a_marker_in_the_variable_of_a_mutation(upstream, number, send, query, v
 
 def test_the_drill_rehearses_markers(tmp_path):
     fields = {'fields': {'ref': {'type': 'string', 'required': True}, 'body': {'type': 'string'}}}
-    search = {'post': '/find', 'with': {'filter': [{'ref': '{ref}'}], 'limit': 5}, 'found': {'status': 200, 'at': '/data/0'},
-              'absent': {'status': 200, 'empty': '/data'}}
+    search = {'post': '/find', 'with': {'filter': [{'ref': '{ref}'}], 'limit': 5},
+              'found': {'status': 200, 'at': '/data/0'}, 'absent': {'status': 200, 'empty': '/data'}}
     moved = {**SCAN, 'scan': {**SCAN['scan'], 'marker': '/properties/mine', 'same': ['/ref']}}
     actions = {'scan': {'marker': APPEND, 'probe': SCAN}, 'moved': {'marker': MARKERS['slack'], 'probe': moved},
                'query': {'marker': {'at': '/tag', 'in': 'query'}, 'probe': SCAN},
@@ -212,7 +217,8 @@ def test_an_older_resource_with_the_clients_id_is_not_the_result(gate, upstream,
 
 
 def tracked(upstream, marker, **rules):
-    return ruled(upstream, {'a.create': {'route': 'POST /single/{n}', **({'marker': marker} if marker else {}), **rules}})
+    marked = {'marker': marker} if marker else {}
+    return ruled(upstream, {'a.create': {'route': 'POST /single/{n}', **marked, **rules}})
 
 
 @pytest.mark.parametrize('later', [None, {'at': '/title', 'append': ' {marker}', 'format': 'uuid'}])
@@ -269,8 +275,10 @@ def test_a_changed_profile_does_not_recover_a_pending_operation(start_gate, upst
     ({'marker': APPEND, 'probe': {**SCAN, 'with': {'a': 1}}}, 'applies only with post'),
     ({'marker': APPEND, 'probe': {**SCAN, 'absent': {'status': 404}}}, 'cannot be combined with scan'),
     ({'marker': APPEND, 'probe': {**SCAN, 'found': {'status': 200, 'body': {'a': '{item}'}}}}, 'unknown placeholder'),
-    ({'marker': APPEND, 'probe': {**SCAN, 'scan': {'items': '/a', 'paging': 'cursor', 'parameter': 'c'}}}, 'needs cursor'),
-    ({'marker': APPEND, 'probe': {**SCAN, 'scan': {'items': '/a', 'paging': 'page', 'parameter': '/p'}}}, 'GET has no body'),
+    ({'marker': APPEND, 'probe': {**SCAN, 'scan': {'items': '/a', 'paging': 'cursor', 'parameter': 'c'}}},
+     'needs cursor'),
+    ({'marker': APPEND, 'probe': {**SCAN, 'scan': {'items': '/a', 'paging': 'page', 'parameter': '/p'}}},
+     'GET has no body'),
     ({'marker': APPEND, 'probe': {**SCAN, 'scan': {'items': '/a', 'same': 'title'}}}, 'not a list')])
 def test_invalid_configuration(upstream, tmp_path, rules, message):
     (tmp_path / 'gate.yaml').write_text(ruled(upstream, {'a.create': {'route': 'POST /single/{n}', **rules}}))

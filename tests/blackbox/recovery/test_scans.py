@@ -1,6 +1,7 @@
 """Scans find an operation's marker in a paged list, and conclude absence only without a gap."""
 import json
 import random
+from datetime import datetime
 
 import pytest
 
@@ -19,7 +20,8 @@ STYLES = ['page', 'offset', 'keyset_link', 'cursor', 'post', 'graphql']
 
 def action(name, scan, **request):
     return {f'{name}.create': {
-        'route': f'POST /{name}/{{n}}', 'marker': APPEND, 'fields': {'title': {'type': 'any'}}, 'unknown_fields': 'keep',
+        'route': f'POST /{name}/{{n}}', 'marker': APPEND,
+        'fields': {'title': {'type': 'any'}}, 'unknown_fields': 'keep',
         'probe': {**(request or {'get': '/list/{n}'}), 'found': {'status': 200, 'as': 201}, 'scan': {**SCAN, **scan},
                   'settle': '0s', 'every': '1h'}}}
 
@@ -224,6 +226,8 @@ def test_an_edit_that_removes_the_marker_does_not_cause_a_second_write(api):
 
 def test_edits_of_other_items_do_not_block_absence(api):
     def edit(item):
+        labelled = tracker.add()
+        labelled['updated_at'] = stamp(datetime.fromisoformat(labelled['created_at']).timestamp() + 1)
         tracker.add(title='Valve leaks', updated_at=stamp(4_000_000_000))
         tracker.add(body='Seen.\n\n<!-- counterfoil:another -->', updated_at=stamp(4_000_000_000))
     tracker, client = api('page')
