@@ -69,8 +69,8 @@ class Bench:
 
     @contextlib.contextmanager
     def nginx(self) -> Iterator[None]:
-        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes',
-                        '-keyout', 'key.pem', '-out', 'cert.pem', '-subj', '/CN=bench', '-addext',
+        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1',
+                        '-nodes', '-keyout', 'key.pem', '-out', 'cert.pem', '-subj', '/CN=bench', '-addext',
                         'subjectAltName=DNS:localhost,IP:127.0.0.1'], cwd=self.folder, check=True, capture_output=True)
         self.folder.chmod(0o755)
         with (self.folder / 'download').open('wb') as file:
@@ -80,7 +80,8 @@ class Bench:
         with subprocess.Popen([program, '-p', self.folder, '-c', 'nginx.conf', '-e', 'stderr']) as process:
             try:
                 for _ in range(WAIT_S * 10):
-                    with contextlib.suppress(ConnectionRefusedError), socket.create_connection(('127.0.0.1', self.peer)):
+                    with contextlib.suppress(ConnectionRefusedError):
+                        socket.create_connection(('127.0.0.1', self.peer)).close()
                         break
                     time.sleep(0.1)
                 yield

@@ -228,6 +228,7 @@ static enum mcp_status configure(struct run *run, struct run_shared *shared,
 {
 	struct gate *gate = run->runs->gate;
 
+	drop_oldest(run->runs);
 	if (!runs_reload(run->runs))
 		return cannot_reload(reply);
 	if (run->conflict[0])
@@ -287,10 +288,8 @@ static void admit(void *owner, const struct mcp_session *greeted, int fd, struct
 {
 	struct proxy_runs *runs = owner;
 	struct run_shared *shared = map_shared(greeted->pipes[RUN_FD_SHARED]);
-	struct run *run;
+	struct run *run = shared ? run_new(runs, shared, greeted->pipes[RUN_FD_ROOTS]) : NULL;
 
-	drop_oldest(runs);
-	run = shared ? run_new(runs, shared, greeted->pipes[RUN_FD_ROOTS]) : NULL;
 	if (run && !watch(run, fd)) {
 		run_free(run);
 		run = NULL;

@@ -18,6 +18,7 @@ REPORTS_SIGNALS = """
 import os, signal
 numbers = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1}
 signal.pthread_sigmask(signal.SIG_BLOCK, numbers)
+signal.signal(signal.SIGTSTP, signal.SIG_DFL)
 print('ready', os.getpid(), os.isatty(0), flush=True)
 while True:
     info = signal.sigwaitinfo(numbers)

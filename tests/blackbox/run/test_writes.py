@@ -134,6 +134,14 @@ def test_many_runs_start_at_once(shell, api):
     assert [api.effects(f'/{number}') for number in range(8)] == [1] * 8
 
 
+def test_long_run_is_unaffected_by_many_short_ones(shell, api):
+    """The gateway forgets the oldest ended runs and their files, but never a live one."""
+    run = shell.open(*HOST)
+    for _ in range(20):
+        assert shell.under(('--host', f'127.0.0.1:{api.port}'), ('true',)).returncode == 0
+    assert run.curl(*WRITE, api.url + '/x')[0] == 201
+
+
 def test_run_outlives_its_gateway(shell, api):
     """Tunnels stay open, the next request restarts the gateway, and the interrupted write is not sent again."""
     run = shell.open(*HOST)
