@@ -132,6 +132,7 @@ static void summarise(const struct supervision *run)
 	buf_init(&line, SUMMARY_MAX);
 	buf_printf(&line, "%llu write%s", writes, writes == 1 ? "" : "s");
 	add_count(&line, counters->replayed, "replayed");
+	add_count(&line, counters->unapproved, "awaiting approval");
 	add_count(&line, stopped, "stopped as a repeat");
 	add_count(&line, failed > stopped ? failed - stopped : 0, "with a gateway error");
 	add_count(&line, writes - answered,

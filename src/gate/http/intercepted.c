@@ -40,7 +40,9 @@ void intercepted_before_step(struct request *request)
 
 	if (!interception || request->step != STEP_ANSWER)
 		return;
-	if (request->result.problem.problem)
+	if (request->result.has_operation && request->result.state == STATE_AWAITING_APPROVAL)
+		atomic_fetch_add(&interception->counters->unapproved, 1);
+	else if (request->result.problem.problem)
 		atomic_fetch_add(&interception->counters->failed, 1);
 	else if (request->result.is_replay)
 		atomic_fetch_add(&interception->counters->replayed, 1);

@@ -166,13 +166,13 @@ def test_run_does_not_replace_a_stopped_serve(shell, start_gate, plain):
     """A background gateway would lack its rules, so requests fail until it is back."""
     gate = start_gate(plain)
     run = shell.open('--data', gate.data, *HOST)
-    url = f'http://localhost:{plain.port}/x'
-    assert run.curl(*WRITE, url)[0] == 201
+    url = f'http://localhost:{plain.port}'
+    assert run.curl(*WRITE, url + '/x')[0] == 201
     gate.kill9()
-    status, body = run.curl(*WRITE, url)
-    assert status == 503 and 'start counterfoil serve' in body and plain.effects('/x') == 1
+    status, body = run.curl(*WRITE, url + '/y')
+    assert status == 503 and 'start counterfoil serve' in body and not plain.seen('/y')
     gate.restart()
-    assert run.curl(*WRITE, url)[0] == 201 and gate.post('/own', 'key').status == 201
+    assert run.curl(*WRITE, url + '/y')[0] == 201 and gate.post('/own', 'key').status == 201
 
 
 def test_rules_approvals_and_credentials_apply(shell, api, plain):
@@ -197,6 +197,7 @@ def test_rules_approvals_and_credentials_apply(shell, api, plain):
     assert api.last('/v1/refunds').get('Authorization') == 'Bearer real-token'
     assert run.curl(*WRITE, api.url + '/outside')[0] == 201 == run.curl(*WRITE, plain.url + '/refunds')[0]
     assert api.last('/outside').get('Authorization') == plain.last('/refunds').get('Authorization') == 'Bearer one'
+    assert ': 4 writes, 1 awaiting approval, 1 with a gateway error' in run.end()
 
 
 def test_host_option_uses_the_declared_upstream_and_its_probe(shell, api):
