@@ -1,3 +1,5 @@
+# For a short file to start from, run `counterfoil config example --starter`.
+#
 # Counterfoil configuration with every setting. Values are the defaults, except for the
 # upstream url; settings without a default are commented out. Durations are integers with
 # ms, s, m, h or d. Sizes are bytes, or integers with KiB, MiB, GiB, KB, MB or GB.
@@ -60,10 +62,20 @@ trusted_proxies: []
 # that name another upstream.
 upstreams:
   default:
-    # Base URL of the upstream. Its path, if any, is prefixed to each request's path.
+    # Base URL of the upstream. Its path, if any, is prefixed to each request's path. A
+    # profile may supply it.
     url: http://127.0.0.1:9000
-    # Timeout for one upstream request, from connecting to the last byte of the response. A
-    # write that times out after being sent has an unknown outcome. Range: 10ms to 1h.
+    # API profile that supplies this upstream's settings and actions: a name from
+    # `counterfoil config profiles`, or the path of a file. Your own settings override the
+    # profile's, and null removes one.
+    # profile: stripe
+    # Hosts that `counterfoil run` intercepts and sends to this upstream's url. A name
+    # without a port covers 443, 80 and the port of url. With a profile, the default is the
+    # host of url.
+    # hosts: [api.example.com]
+    # Timeout for one upstream request, from connecting to the last byte of the response, or
+    # for each gap in a streamed response. A write that times out after being sent has an
+    # unknown outcome. Range: 10ms to 1h.
     timeout: 30s
     # Timeout for connecting, including DNS and the TLS handshake. The default is capped at
     # timeout. Range: 10ms to 5m.
@@ -83,21 +95,34 @@ upstreams:
     # Egress proxy for this upstream: an http, https, socks5 or socks5h URL, optionally with
     # user:password@. The http_proxy and https_proxy environment variables are ignored.
     # proxy: http://proxy.example.com:3128
+    # Overrides without_token for this upstream and its actions. One of: auto | generate |
+    # observe | refuse.
+    # without_token: generate
     # Forward the caller's Host header instead of the host in url. Needed when requests are
     # signed over the host, as with AWS SigV4.
     preserve_host: false
     # Decimal places (0 to 4) of the currencies for which this upstream differs from ISO
     # 4217.
     # currency_digits: {IDR: 0, ISK: 2}
-    # Maximum number of open connections to this upstream, across all threads. Range: 1 to
-    # 65536.
-    max_connections: 256
+    # Maximum number of open connections to this upstream, across all threads. By default
+    # the pool follows demand, as far as the open file limit and limits.memory allow. Range:
+    # 1 to 65536.
+    # max_connections: 256
     # Header in which this upstream accepts an idempotency key for every write. If only some
     # endpoints deduplicate by key, set it on those actions instead.
     # downstream_key: Idempotency-Key
     # How long the upstream remembers an idempotency key, counted from the first attempt.
     # Take it from the upstream's documentation. Range: 1s to forever.
     downstream_key_for: 24h
+    # Overrides client_mode for this upstream. With a profile it is `transparent`, unless
+    # the top-level setting is given. One of: auto | native | transparent.
+    # client_mode: transparent
+    # Adds to the top-level reads, for this upstream only.
+    # reads: [POST /search]
+    # Adds to the top-level graphql, for this upstream only.
+    # graphql: [/graphql]
+    # Adds to the top-level websockets, for this upstream only.
+    # websockets: [/events]
     # Overrides auth.check.get for this upstream. `none` disables the check.
     # auth_check: /v1/me
     # credential:
@@ -246,6 +271,14 @@ protect: [POST, PATCH]
 # How to handle writes that match no action. `protect` deduplicates them, `pass` forwards
 # them without any protection, and `deny` rejects them. One of: protect | pass | deny.
 undeclared: protect
+# How to handle an HTTP write without an idempotency key. `generate` assigns one and detects
+# retries by their content, `observe` assigns one and only reports them, and `refuse`
+# rejects the write. `auto` is generate under `counterfoil run`, and otherwise follows
+# tokens.required. One of: auto | generate | observe | refuse.
+without_token: auto
+# How long after an HTTP write an identical request without a key may be its retry.
+# tokens.retention limits it. Range: 0s to forever.
+repeat_window: 10m
 # Routes that only read although their method is protected. They are forwarded without an
 # idempotency key.
 reads: []
@@ -254,6 +287,11 @@ reads: []
 # requests are protected.
 graphql: []
 # graphql: [/graphql]
+# Paths at which WebSockets are tunnelled although their messages bypass rules. Needed if
+# the upstream has actions or a gateway credential, the API key is limited to some actions,
+# or undeclared is `deny`.
+websockets: []
+# websockets: [/events]
 # How the gateway responds to clients. `native` uses its own status codes and problem
 # documents. With `transparent`, a duplicate waits for the first result, an unsent request
 # never gets a 2xx, and upstream errors are relayed. `auto` is transparent for recognised
@@ -294,21 +332,40 @@ outbox:
   max_pause: 10m
 
 notify:
-  # Webhook URL that is notified when an approval is requested or decided. The JSON POST is
-  # signed according to Standard Webhooks and retried with backoff. A notification does not
-  # authorize its receiver to approve.
+  # Where notifications are posted: your own webhook, a Slack incoming webhook or an ntfy
+  # topic. Deliveries are retried with backoff. A notification does not authorize its
+  # receiver to approve or resolve.
   # url: https://chat.example.com/hooks/approvals
+  # `webhook` posts one JSON event at a time, signed according to Standard Webhooks. `slack`
+  # and `ntfy` post a readable message with a link to the console, and summarize a burst in
+  # one message. One of: webhook | slack | ntfy.
+  format: webhook
+  # What to report: approval requests, unknown outcomes that reconciliation cannot settle,
+  # and restore holds. Defaults to all three for slack and ntfy, and to approvals for a
+  # webhook.
+  # events: [approvals, unknown, restore]
+  # How long reconciliation may try, after probe.settle, before an unknown outcome is
+  # reported. An outcome that cannot be reconciled is reported at once. Range: 10ms to 24h.
+  unknown_after: 2m
+  # File with an ntfy access token for a protected topic, readable only by its owner.
+  # token_file: /etc/counterfoil/ntfy.token
   # File with the webhook signing secret (whsec_ followed by base64), readable only by its
   # owner. To rotate it, list two secrets on separate lines; both sign.
   # secret_file: /etc/counterfoil/notify.secret
   # CA certificates (PEM) to trust for notify.url, replacing the system roots.
   # ca_file: /etc/counterfoil/notify-ca.pem
-  # Timeout for one webhook delivery. Range: 10ms to 5m.
+  # Timeout for one delivery. Range: 10ms to 5m.
   timeout: 10s
 
 # console:
   # Public URL of the admin console, used for links in notifications.
   # url: https://gate.example.com:8081
+
+preview:
+  # Show operators the request of an operation whose outcome is unknown. The preview is
+  # bounded, has credential-like values masked, is encrypted at rest and is purged with the
+  # operation.
+  requests: true
 
 limits:
   # Maximum body size of a protected request, before and after decompression. Larger
@@ -336,6 +393,11 @@ limits:
   head_timeout: 10s
   # How long a request body can stall before the request gets 408. Range: 100ms to 1h.
   body_timeout: 30s
+  # Maximum total duration of a response that is forwarded as it arrives. The upstream's
+  # timeout limits the gaps in it. Range: 1s to forever.
+  stream_timeout: 24h
+  # How long a WebSocket stays open without traffic in either direction. Range: 1s to 30d.
+  websocket_idle_timeout: 1h
   # How long the gateway waits for in-flight requests after SIGTERM. Writes still in flight
   # after that have an unknown outcome. Range: 0s to 1h.
   drain_timeout: 30s
@@ -447,7 +509,8 @@ mcp:
     # one as in {id}.json; there are no wildcards. If two routes match, a literal segment
     # wins over a parameter.
     # route: POST /v1/payments
-    # One-line description shown to operators. {name} inserts a field or a route parameter.
+    # One-line description shown to operators. {name} inserts a field or a route parameter,
+    # and {/a/b} a value inside a field.
     # summary: "Pay {amount} for {invoice_id}"
     # Name of the upstream that receives the action's requests. Defaults to `default`.
     # upstream: default
@@ -474,6 +537,11 @@ mcp:
     # headers: [X-Tenant]
     # Overrides client_mode for this action. One of: auto | native | transparent.
     # client_mode: native
+    # Overrides without_token for this action. One of: auto | generate | observe | refuse.
+    # without_token: generate
+    # Run an HTTP request without a key again if an identical one was answered, instead of
+    # rejecting it as a possible repeat. Default: false.
+    # repeatable: false
     # statuses:
       # Overrides statuses.not_sent for this action. Range: 300 to 599.
       # not_sent: [429]
@@ -539,6 +607,8 @@ mcp:
         # Hide the value in logs, errors and listings. It is not removed from stored
         # responses.
         # secret: true
+        # Let the console and op explain find later operations by this field's value.
+        # searchable: false
       # created_at:
         # type: timestamp
         # Exclude the field from the fingerprint because the upstream sets its value.
@@ -824,11 +894,180 @@ mcp:
       # Maximum difference between a signature's timestamp and the current time. Events are
       # stored for at least 7 days to detect redeliveries. Range: 1s to 24h. Default: 5m.
       # tolerance: 5m
+  # issues.create:
+    # route: POST /v1/issues
+    # marker:
+      # JSON pointer to the place where the gateway writes a value unique to the operation,
+      # so that a probe can recognise the result. A request that has no room for it, or is
+      # signed, is forwarded unchanged.
+      # at: /body
+      # Whether marker.at addresses the body (JSON, a form or a tool's arguments) or the
+      # query string. One of: body | query. Default: body.
+      # in: body
+      # Text to append to a string, with {marker} in it.
+      # append: "\n\n<!-- counterfoil:{marker} -->"
+      # Also create a missing or empty text or list, and the objects around the field. Use
+      # it only if the API treats them as optional. Default: false.
+      # create: true
+      # Alphabet of the marker. `base32` uses a-z and 2-7, and `uuid` has the form of a
+      # version 4 UUID. One of: base32 | hex | uuid. Default: base32.
+      # format: base32
+      # Characters of a base32 or hex marker. Range: 16 to 48. Default: 32.
+      # length: 32
+      # The API's limit for the text (in bytes) or list (in items) that receives the marker.
+      # A request that would exceed it is forwarded unmarked. Range: 1 to 100000000.
+      # max_length: 65536
+    # probe:
+      # get: "/v1/issues?since={since}"
+      # found: {status: 200, as: 201}
+      # scan:
+        # Search a list for the action's marker. This is the JSON pointer to the list, or
+        # `response` for the whole body.
+        # items: response
+        # JSON pointer to the part of an item that holds the marker. Defaults to anywhere in
+        # the item.
+        # marker: /body
+        # JSON pointers whose values must be equal in the request and the item.
+        # same: [/title]
+        # JSON pointer to an item's unique ID. Default: /id.
+        # id: /id
+        # JSON pointer to an item's creation time. It tells the original from a copy, and
+        # ends the scan of a newest_first list at the first attempt's time.
+        # created: /created_at
+        # JSON pointer to the time of an item's last change. An edited item from the time of
+        # the write may have lost its marker, so it makes absence inconclusive.
+        # updated: /updated_at
+        # Order of the list by creation time. One of: any | newest_first | oldest_first.
+        # Default: any.
+        # order: newest_first
+        # How far before the first attempt the scan and {since} reach, to allow for clock
+        # skew. Range: 10s to 30d. Default: 5m.
+        # margin: 5m
+        # How to request the next page: by the Link header, a cursor from the body, a page
+        # number or an item offset. One of: none | link | cursor | page | offset. Default:
+        # none.
+        # paging: page
+        # Query parameter, or JSON pointer into probe.with, that takes the cursor, page
+        # number or offset.
+        # parameter: page
+        # Number of the first page. Range: 0 to 1. Default: 1.
+        # first_page: 1
+        # Query parameter, or JSON pointer into probe.with, that takes the page size. With
+        # page numbers, the gateway varies it so that pages overlap and no item is skipped.
+        # size_parameter: limit
+        # Largest page size to ask for. Range: 10 to 1000.
+        # size: 50
+        # Most pages that one scan reads. A longer list is inconclusive. Range: 1 to 200.
+        # Default: 20.
+        # max_pages: 20
+        # Declares that the list shows every write within probe.settle, and that its items
+        # keep their order. Only then can the scan prove absence and let the request be sent
+        # again. Default: false.
+        # consistent: true
+  # messages.post:
+    # route: POST /v1/messages
+    # marker:
+      # at: /metadata/payload
+      # Value to write if the field is absent or null, with {marker} in one of its strings.
+      # Without set, append or add, the bare marker is written.
+      # set: {id: "{marker}"}
+      # How a form or query holds nested values: as a[b]=c, or as JSON text in one field.
+      # One of: brackets | json. Default: brackets.
+      # nested: json
+      # Constants to write beside the marker where the request has none, by JSON pointer.
+      # defaults: {/metadata/event_type: write}
+      # create: true
+    # probe:
+      # Path and query of a POST request that only reads, in place of probe.get. probe.with
+      # is its JSON body.
+      # post: /v1/messages/history
+      # with: {oldest: "{since_unix}"}
+      # found:
+        # status: 200
+        # Template of the recovered response. A string that is {result}, {result/pointer} or
+        # {request/pointer} is replaced by that value.
+        # body: {ok: true, message: "{result}"}
+      # scan:
+        # items: /messages
+        # paging: cursor
+        # parameter: /cursor
+        # JSON pointer to the next page's cursor in the response.
+        # cursor: /next_cursor
+        # JSON pointer to a flag in the response that announces more pages.
+        # more: /has_more
+        # Declares that the cursor or link names an item, not a position, so that it cannot
+        # skip items. Without it, only the first page of such a list can prove absence.
+        # Default: false.
+        # keyset: true
+  # cards.create:
+    # route: POST /v1/cards
+    # marker:
+      # at: /labels
+      # Item to add to a list, with {marker} in one of its strings.
+      # add: "counterfoil-{marker}"
+  # tasks.create:
+    # route: POST /v1/tasks
+    # fields: {ref: {type: string}, id: {type: string}}
+    # unique: {by: [ref], scope: account}
+    # marker:
+      # at: /id
+      # format: uuid
+      # If the client already set the field, such as an ID, probe for its value. By default
+      # such a request is unmarked. Default: false.
+      # adopt: true
+    # probe:
+      # post: /graphql
+      # GraphQL query to send to probe.post, with probe.with as its variables. Mutations are
+      # rejected.
+      # query: "query($id: ID!) { task(id: $id) { id } }"
+      # with: {id: "{marker}"}
+      # found: {status: 200, at: /data/task}
+    # lookup:
+      # Like probe.post, for the lookup.
+      # post: /graphql
+      # Like probe.query, for the lookup.
+      # query: "query($ref: ID!) { task(ref: $ref) { id ref } }"
+      # with: {ref: "{ref}"}
+      # found:
+        # status: 200
+        # at: /data/task
+        # Like probe.found.body, for the lookup.
+        # body: {task: "{result}"}
+      # absent: {status: 200, empty: /data/task}
   # orders.put:
     # route: PUT /v1/orders/{order_id}
     # Marks the action as inherently idempotent, such as a PUT to an ID. It needs no
     # idempotency key and can be resent.
     # natural: true
+  # labels.create:
+    # route: POST /graphql
+    # GraphQL mutation that the action matches on its route, under any alias. Fields and
+    # rules then refer to the mutation's arguments. A request that might run it in a batch,
+    # beside another mutation or as a persisted query is rejected.
+    # mutation: labelCreate
+    # What to do with a request whose path, size or body the action cannot accept. `refuse`,
+    # the default, rejects it. `forward` handles it as an undeclared write, unless
+    # `undeclared` is `deny` or the action has unique, lock, budget, approval or another
+    # rule that the request would escape. One of: refuse | forward.
+    # if_invalid: refuse
+    # token:
+      # The API's own idempotency key header. It is used if the request has no
+      # tokens.header.
+      # header: Api-Request-Id
+      # Where a key from token.pointer or token.header must be unique. With `action`, other
+      # actions may use the same key, and it is stored as ACTION:KEY. Defaults to `account`.
+      # One of: account | action.
+      # scope: account
+    # Conditions like those of failed_when, under which the write may or may not have
+    # executed. They override failed_when and the status.
+    # unknown_when: [{at: /errors/0/type, is: internal}]
+    # Conditions like those of failed_when, under which the resource already exists. If the
+    # operation itself may have created it, the operation never fails and its probe fetches
+    # the result. Otherwise it fails.
+    # exists_when:
+      # - at: /errors/0/message
+        # Match if the response has a string that contains this text, in any letter case.
+        # contains: already exists
   # mail.send:
     # The MCP tool that the action matches, as SERVER/TOOL, in place of route. Its arguments
     # are the fields, unknown_fields defaults to keep, and pointers address its result.
@@ -839,13 +1078,14 @@ mcp:
     # that the write may have happened. Defaults to unknown with unique, lock or budget,
     # else to final. One of: final | unknown.
     # errors: unknown
-    # Overrides mcp.repeat_window for this action. Range: 0s to forever.
+    # Overrides repeat_window and mcp.repeat_window for this action. Range: 0s to forever.
     # repeat_window: 1h
     # probe:
       # For an action with tool: a read-only tool of the same server, in place of probe.get
       # and the statuses.
       # call: search_sent
-      # Arguments of probe.call. Strings can contain {name} for a field and {/json/pointer}.
+      # Arguments of probe.call, or the JSON body of probe.post. Strings can contain {name}
+      # for a field and {/json/pointer}.
       # with: {ref: "{ref}"}
       # found: {at: /structuredContent/items/0}
     # lookup:
