@@ -205,10 +205,9 @@ enum problem policy_route(const struct settings *settings, const struct routed_r
 	return problem;
 }
 
-enum problem policy_find(const struct settings *settings, struct exchange *exchange,
-			 const struct action **out_action, enum access *out_access)
+static struct routed_request routed_of(struct exchange *exchange)
 {
-	const struct routed_request routed = {
+	return (struct routed_request){
 		.head = &exchange->request,
 		.mem = &exchange->mem,
 		.upstream = exchange->upstream,
@@ -217,8 +216,45 @@ enum problem policy_find(const struct settings *settings, struct exchange *excha
 		.has_body = exchange_has_body(exchange),
 		.is_collected = exchange_is_collected(exchange),
 	};
+}
+
+enum problem policy_find(const struct settings *settings, struct exchange *exchange,
+			 const struct action **out_action, enum access *out_access)
+{
+	const struct routed_request routed = routed_of(exchange);
 
 	return policy_route(settings, &routed, out_action, out_access);
+}
+
+const struct action *policy_find_redirected(const struct settings *settings,
+					    struct exchange *exchange)
+{
+	struct routed_request routed = routed_of(exchange);
+	struct http_request head = exchange->request;
+	struct fingerprint_error unused;
+	const struct action *action;
+	enum access access;
+	struct str path;
+
+	if (path_normalise(head.parts.path, routed.mem, &path, &unused) != 0 || path.len < 2 ||
+	    find(settings, &routed, path, head.method))
+		return NULL;
+	head.parts.path = path.at[path.len - 1] == '/'
+				  ? str_cut(path, path.len - 1)
+				  : arena_printf(routed.mem, "%.*s/", STR_ARG(path));
+	routed.head = &head;
+	if (!head.parts.path.at ||
+	    policy_route(settings, &routed, &action, &access) != PROBLEM_NONE || !action ||
+	    access == ACCESS_READ || access == ACCESS_NEEDS_BODY || action->forwards_invalid ||
+	    action->inbox.is_declared || route_matches(&action->route, path, NULL))
+		return NULL;
+	return action;
+}
+
+bool policy_is_redirected(const struct policy *policy, struct str path)
+{
+	return policy->action && !policy->transport &&
+	       !route_matches(&policy->action->route, path, NULL);
 }
 
 bool policy_protects(const struct settings *settings, const struct action *action,

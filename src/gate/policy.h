@@ -38,6 +38,22 @@ enum problem policy_find(const struct settings *settings, struct exchange *excha
 enum problem policy_route(const struct settings *settings, const struct routed_request *routed,
 			  const struct action **out_action, enum access *out_access);
 
+#define POLICY_PATH_DETAIL                                                                         \
+	"The path must not contain dot segments, control characters or invalid escapes. An "       \
+	"action's path must match its route exactly, including case and slashes, with no suffix. " \
+	"Nothing was sent."
+
+/*
+ * For a request that policy_find() rejects: the action whose route differs only in a final slash,
+ * or NULL. The upstream may have redirected that action's request here. The claim decides, since
+ * only the operation of the request's idempotency key can tell.
+ */
+const struct action *policy_find_redirected(const struct settings *settings,
+					    struct exchange *exchange);
+
+/* Was the action of a request with this normalised path found by policy_find_redirected()? */
+bool policy_is_redirected(const struct policy *policy, struct str path);
+
 /*
  * What is declared is protected, unless the service makes it idempotent by itself. Else a PUT or
  * DELETE is when it brings a token, and a protected method may go without where none is required.

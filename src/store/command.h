@@ -144,7 +144,9 @@ struct store_claim {
 	/* The key that an earlier release derived for this request; or empty. It is looked up if
 	 * operation.token is not stored, and never stored itself. */
 	struct str former_token;
-	bool may_pick_up;     /* a queued operation with this fingerprint becomes running */
+	struct store_origin former_origin; /* likewise for operation.origin; or zero */
+	bool needs_key;	  /* it may retry or correct its key's operation, but not take a free key */
+	bool may_pick_up; /* a queued operation with this fingerprint becomes running */
 	const int64_t *terms; /* digests of its searchable values */
 	size_t term_count;
 	bool is_correction;   /* it takes the key from the refused operation.retry_of */

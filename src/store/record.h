@@ -86,6 +86,7 @@ struct store_operation {
 	struct store_origin origin;
 	struct str header_digests; /* of its first request; empty: not recorded */
 	struct str refusal; /* failed, and a retry may correct it: see gate/upstream/refused.h */
+	bool is_corrected;  /* a corrected retry has taken over its key; out: find */
 	struct store_job job;
 	int64_t owner;	      /* the gateway that may settle the current attempt; 0 on SQLite */
 	struct permit permit; /* out, when an attempt starts: check it just before sending */

@@ -105,6 +105,8 @@ enum {
 	STORE_HELD = 21, /* claim, move: refused until a restore is acknowledged */
 
 	STORE_WITHHELD = 22, /* find: the caller's headers differ; see `difference` */
+
+	STORE_KEY_FREE = 23, /* claim with needs_key: the key has no operation */
 };
 
 /*

@@ -277,6 +277,14 @@ static int read_segments(struct arena *mem, struct route *route, const char **ou
 
 bool route_matches(const struct route *route, struct str path, struct str *values)
 {
+	bool has_slash;
+
+	inner(path, &has_slash);
+	return has_slash == route->has_slash && route_values(route, path, values);
+}
+
+bool route_values(const struct route *route, struct str path, struct str *values)
+{
 	size_t matched = 0, parameters = 0;
 	struct str rest, text;
 	bool has_slash;
@@ -284,8 +292,6 @@ bool route_matches(const struct route *route, struct str path, struct str *value
 	if (!str_starts_with(path, STR("/")))
 		return false;
 	rest = inner(path, &has_slash);
-	if (has_slash != route->has_slash)
-		return false;
 	if (path.len == 1)
 		return route->count == 0;
 	while (str_split(&rest, '/', &text)) {

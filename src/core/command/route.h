@@ -52,6 +52,9 @@ bool route_is_dollar_keyword(struct str name);
  * values in order, as they stand in the path; may be NULL. */
 bool route_matches(const struct route *route, struct str path, struct str *values);
 
+/* The same for an operation's path, whose final slash may differ after a redirect. */
+bool route_values(const struct route *route, struct str path, struct str *values);
+
 /*
  * Might a service that reads paths freely take the normalised `path` for `route`'s, though it is
  * spelled as `found`'s (which matches it; NULL: as that of none)?

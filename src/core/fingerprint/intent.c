@@ -25,6 +25,7 @@ struct reading {
 	struct arena mem;
 	struct hasher content, csrf;
 	struct intent *intent;
+	bool is_form_tree;
 };
 
 static bool ends_with(struct str text, struct str ending)
@@ -52,6 +53,27 @@ bool intent_is_csrf_name(struct str name)
 	}
 	return str_equal(name, STR("_token")) || ends_with(name, STR("[_token]")) ||
 	       str_starts_with(name, STR(".AspNetCore.Antiforgery."));
+}
+
+/* Every name above has one of these words. `access_token` and `max_tokens` have none. */
+bool intent_may_be_adjustable(struct str text)
+{
+	static const struct str words[256] = {
+		['a'] = STR("authenticity"), ['c'] = STR("crumb"),
+		['d'] = STR("digest"),	     ['f'] = STR("forgery"),
+		['n'] = STR("nonce"),	     ['p'] = STR("persistedQuery"),
+		['s'] = STR("srf"),	     ['v'] = STR("verification"),
+		['%'] = STR("%5B_token"),    ['_'] = STR("_token"),
+	};
+
+	for (size_t i = 0; i < text.len; i++) {
+		struct str word = words[(unsigned char)ascii_lower(text.at[i])];
+
+		if (word.len && str_starts_with_nocase(str_from_index(text, i), word) &&
+		    (text.at[i] != '_' || !i || !isalnum((unsigned char)text.at[i - 1])))
+			return true;
+	}
+	return false;
 }
 
 static bool is_csrf_parameter(struct str encoded_name)
@@ -189,21 +211,29 @@ static void take_document(struct reading *reading, struct json_value *request)
 		remove_member(request, STR("extensions"));
 }
 
-static void take_members(struct reading *reading, struct json_value *object)
+/* The recursion is bounded by the JSON reader's depth limit. */
+static void take_tokens(struct reading *reading, struct json_value *object)
 {
 	size_t kept = 0;
 
-	if (object->type != JSON_OBJECT)
-		return;
 	for (size_t i = 0; i < object->object.count; i++) {
 		const struct json_member member = object->object.members[i];
 
+		if (member.value->type == JSON_OBJECT && reading->is_form_tree)
+			take_tokens(reading, member.value);
 		if (member.value->type == JSON_STRING && intent_is_csrf_name(member.name))
 			add_token(reading, member.name, member.value->string);
 		else
 			object->object.members[kept++] = member;
 	}
 	object->object.count = kept;
+}
+
+static void take_members(struct reading *reading, struct json_value *object)
+{
+	if (object->type != JSON_OBJECT)
+		return;
+	take_tokens(reading, object);
 	take_document(reading, object);
 }
 
@@ -278,7 +308,7 @@ static int add_body(struct reading *reading, const struct intent_request *reques
 int intent_of(const struct intent_request *request, struct intent *out_intent)
 {
 	struct intent intent = {0};
-	struct reading reading = {.intent = &intent};
+	struct reading reading = {.intent = &intent, .is_form_tree = request->is_form_tree};
 	struct hasher bytes;
 
 	hasher_init(&reading.csrf);

@@ -14,7 +14,8 @@ struct intent_request {
 	struct str target; /* path and query */
 	struct str content_type, content_encoding;
 	struct str body;
-	size_t max_body; /* bytes, once decoded */
+	size_t max_body;   /* bytes, once decoded */
+	bool is_form_tree; /* the JSON stands for a form, where a token may be user[_token] */
 };
 
 /* Stored as it is, so it holds only bytes. */
@@ -29,6 +30,10 @@ struct intent {
 
 /* A body that cannot be parsed counts by its bytes. 0; FAIL_MEMORY. */
 int intent_of(const struct intent_request *request, struct intent *out_intent);
+
+/* A quick look at a target or an uncompressed body. False: it does not make a request adjustable.
+ */
+bool intent_may_be_adjustable(struct str text);
 
 /* The `target` digest alone. */
 void intent_of_target(struct str target, struct hash *out_hash);

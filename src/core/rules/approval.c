@@ -34,7 +34,7 @@ static struct looking look(const struct action *action, struct str path,
 {
 	struct looking looking = {.action = action, .command = command, .mem = mem};
 
-	looking.has_values = route_matches(&action->route, path, looking.values);
+	looking.has_values = route_values(&action->route, path, looking.values);
 	return looking;
 }
 

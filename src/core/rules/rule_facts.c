@@ -91,7 +91,7 @@ static void find_parameters(struct looking *looking, struct str path)
 	looking->value_count = 0;
 	if (action->unique.count == 0 && action->lock.count == 0 && !action->budget.is_declared)
 		return;
-	if (!route_matches(&action->route, path, looking->values))
+	if (!route_values(&action->route, path, looking->values))
 		return;
 	looking->value_count = action->route.parameter_count;
 }

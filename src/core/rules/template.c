@@ -134,7 +134,7 @@ int template_fill_from(struct str text, const struct action *action,
 	if (!buf_reserve(&out, TEMPLATE_FILLED_MAX)) /* from here on it is only ever too long */
 		return FAIL_MEMORY;
 	filling.out = &out;
-	filling.has_values = route_matches(&action->route, values->path, filling.values);
+	filling.has_values = route_values(&action->route, values->path, filling.values);
 	r = fill(&filling, text);
 	if (r == 0)
 		r = out.is_spoiled ? TEMPLATE_ABSENT : keep(&out, mem, &filled);

@@ -14,6 +14,7 @@
 #include "gate/caller/header_check.h"
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
+#include "gate/flow/lasting_digest.h"
 
 #include <endian.h>
 
@@ -111,18 +112,15 @@ static int add_headers(struct request *request, struct store_command *command)
 	return 0;
 }
 
-static int add_origin(struct request *request, struct store_origin *origin)
+static void describe_origin(const struct request *request, const struct hash *content,
+			    struct store_origin *origin)
 {
 	const struct caller_evidence *evidence = &request->input.caller.evidence;
-	struct hash fingerprint = request->unscoped_fingerprint;
 	uint64_t tenant = htobe64(evidence->tenant);
 	struct hasher hasher;
 
-	if (evidence->is_in_query &&
-	    request_unscoped_fingerprint(request, evidence->query, &fingerprint) != 0)
-		return FAIL_MEMORY;
 	hasher_init(&hasher);
-	hasher_add(&hasher, &fingerprint, HASH_SIZE);
+	hasher_add(&hasher, content, HASH_SIZE);
 	hasher_add(&hasher, &tenant, sizeof(tenant));
 	hasher_add_part(&hasher, request->token);
 	hasher_end(&hasher, &origin->request);
@@ -137,6 +135,24 @@ static int add_origin(struct request *request, struct store_origin *origin)
 	if (header_digests_flags(request->headers.digests) & HEADERS_RANDOM_KEY ||
 	    (request->is_body_opaque && has_random_key(request, request->input.body)))
 		origin->flags |= ORIGIN_ONE_SENDER;
+}
+
+/* A new CSRF cookie makes another account, and comes with a new token in the request. */
+static int add_origin(struct request *request, struct store_command *command)
+{
+	const struct caller_evidence *evidence = &request->input.caller.evidence;
+	struct str query = evidence->is_in_query ? evidence->query : request->input.parts.query;
+	struct hash content = request->unscoped_fingerprint;
+	int r;
+
+	if (evidence->is_in_query && request_unscoped_fingerprint(request, query, &content) != 0)
+		return FAIL_MEMORY;
+	describe_origin(request, &content, &command->operation.origin);
+	r = lasting_digest_of(request, query, &content);
+	if (r != 0)
+		return r < 0 ? r : 0;
+	command->claim.former_origin = command->operation.origin;
+	describe_origin(request, &content, &command->operation.origin);
 	return 0;
 }
 
@@ -171,7 +187,7 @@ int claim_add_caller(struct request *request, struct store_command *command)
 	if (command->caller.legacy_account.len && request->policy.action)
 		r = add_legacy_rules(request, command);
 	if (r == 0 && settings->accounts.credential_changed == SETTINGS_CREDENTIAL_CHANGED_REJECT)
-		r = add_origin(request, &command->operation.origin);
+		r = add_origin(request, command);
 	return r;
 }
 

@@ -3,6 +3,7 @@ sources += files(
   'flow.c',
   'inbox.c',
   'inquiry.c',
+  'lasting_digest.c',
   'parse.c',
   'preview.c',
   'relay.c',

@@ -102,6 +102,7 @@ static int add_rules(struct request *request, struct store_command *command)
 	if (!action)
 		return keep_request(request, command);
 	command->claim.rules = request->rules;
+	command->claim.needs_key = policy_is_redirected(&request->policy, request->reading->path);
 	request->is_dispatched =
 		action->is_outbox || (request->rules.has_lock && request->rules.lock_queues);
 	command->operation.is_dispatched = request->is_dispatched;

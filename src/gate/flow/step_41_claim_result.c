@@ -358,7 +358,17 @@ static enum step not_claimed(struct request *request)
 	switch (request->command.result) {
 	case STORE_RETRY_REFUSED:
 		request->result.outcome = OUTCOME_REFUSED;
-		return request_problem(request, PROBLEM_RETRY_REFUSED, NULL);
+		return request_problem(
+			request, PROBLEM_RETRY_REFUSED,
+			request->command.operation.is_corrected
+				? "A corrected retry has taken over that operation's idempotency "
+				  "key and may have executed. Look up the key to see its newest "
+				  "operation. This request was not sent."
+				: NULL);
+	case STORE_KEY_FREE:
+		if (request->generation->settings->undeclared == SETTINGS_UNDECLARED_DENY)
+			return request_problem(request, PROBLEM_UNDECLARED, NULL);
+		return request_problem(request, PROBLEM_REQUEST_MALFORMED, POLICY_PATH_DETAIL);
 	case STORE_ABSENT:
 		request->result.outcome = OUTCOME_REFUSED;
 		return request_problem(request, PROBLEM_REQUEST_MALFORMED,

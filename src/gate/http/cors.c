@@ -1,10 +1,12 @@
 /* The permissions are a set-associative cache under a random key, so a client cannot aim at one. */
 #include "gate/http/cors.h"
 
+#include "gate/caller/names.h"
 #include "gate/headers.h"
 
 #include <pthread.h>
 #include <sodium.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 enum {
@@ -25,6 +27,8 @@ struct entry {
 struct cors_cache {
 	pthread_mutex_t lock;
 	uint8_t key[HASH_SIZE];
+	atomic_bool
+		is_proxy_admitting; /* a proxy in front answers preflights and adds the headers */
 	struct entry sets[SETS][WAYS];
 };
 
@@ -111,18 +115,18 @@ static struct entry *slot_of(struct cors_cache *cache, const struct entry *wante
 static void remember(struct gate *gate, const struct http_request *request,
 		     enum permission permission)
 {
-	struct entry entry = entry_for(gate->cors, request), *slot;
+	struct entry entry = entry_for(gate->cors, request);
 
 	entry.permission = permission;
-	entry.until_ms = permission ? env_monotonic_ms(gate->env) + KEPT_MS : 0;
+	entry.until_ms = env_monotonic_ms(gate->env) + KEPT_MS;
 	pthread_mutex_lock(&gate->cors->lock);
-	slot = slot_of(gate->cors, &entry);
-	if (permission || is_same(slot, &entry))
-		*slot = entry;
+	*slot_of(gate->cors, &entry) = entry;
 	pthread_mutex_unlock(&gate->cors->lock);
 }
 
-static enum permission recall(struct gate *gate, const struct http_request *request)
+/* `otherwise` applies if the upstream's decision is not remembered. */
+static enum permission recall(struct gate *gate, const struct http_request *request,
+			      enum permission otherwise)
 {
 	struct entry wanted = entry_for(gate->cors, request), found;
 
@@ -131,7 +135,24 @@ static enum permission recall(struct gate *gate, const struct http_request *requ
 	pthread_mutex_unlock(&gate->cors->lock);
 	return is_same(&found, &wanted) && found.until_ms > env_monotonic_ms(gate->env)
 		       ? found.permission
-		       : PERMITS_NONE;
+		       : otherwise;
+}
+
+/*
+ * A browser sends such a request to another origin only after a preflight has admitted it, with
+ * credentials if it carries any. Pages cannot set Sec-Fetch-*, and other clients ignore CORS.
+ */
+static bool has_passed_preflight(const struct http_request *request)
+{
+	struct str site = headers_value(request, STR("Sec-Fetch-Site"));
+
+	if (!str_equal(headers_value(request, STR("Sec-Fetch-Mode")), STR("cors")) ||
+	    (!str_equal(site, STR("cross-site")) && !str_equal(site, STR("same-site"))))
+		return false;
+	return headers_value(request, STR("Idempotency-Key")).len ||
+	       !name_is_among(request->method, "GET HEAD POST OPTIONS") ||
+	       str_starts_with_nocase(headers_value(request, STR("Content-Type")),
+				      STR("application/json"));
 }
 
 /* As a browser reads them (Fetch, "CORS check"): two values admit nobody. */
@@ -227,6 +248,8 @@ void cors_relay(struct gate *gate, const struct settings *settings,
 	permission = permission_in(buf_str(lines), origin_of(request));
 	if (is_asking && status / 100 != 2)
 		permission = PERMITS_NONE;
+	if (!permission && !is_asking && status / 100 == 2 && has_passed_preflight(request))
+		atomic_store(&gate->cors->is_proxy_admitting, true);
 	/* Only the upstream's own refusal of a preflight withdraws a permission. */
 	if (permission || (is_asking && status < 500 && status != 429))
 		remember(gate, request, permission);
@@ -243,7 +266,7 @@ void cors_replay(struct gate *gate, const struct http_request *request, struct b
 	if (!origin.len)
 		return;
 	stored = permission_in(buf_str(lines), origin);
-	known = stored > PERMITS_ANY_ORIGIN ? stored : recall(gate, request);
+	known = stored > PERMITS_ANY_ORIGIN ? stored : recall(gate, request, PERMITS_NONE);
 	if (stored && known <= stored)
 		return;
 	remove_lines(lines, STR("Access-Control-Allow-"));
@@ -252,10 +275,13 @@ void cors_replay(struct gate *gate, const struct http_request *request, struct b
 
 void cors_permit(struct gate *gate, const struct http_request *request, struct buf *lines)
 {
-	enum permission permission = origin_of(request).len && !is_preflight(request)
-					     ? recall(gate, request)
-					     : PERMITS_NONE;
+	enum permission permission = PERMITS_NONE;
 
+	if (!origin_of(request).len || is_preflight(request))
+		return;
+	if (has_passed_preflight(request) && !atomic_load(&gate->cors->is_proxy_admitting))
+		permission = PERMITS_CREDENTIALS;
+	permission = recall(gate, request, permission);
 	if (!permission)
 		return;
 	write_permission(permission, origin_of(request), lines);

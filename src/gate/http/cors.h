@@ -3,7 +3,8 @@
  *
  * The gateway has no policy of its own. It remembers which origins the upstream admitted for each
  * method and path, from the preflights and responses that it relays. An origin that is not
- * remembered gets no permission. Any thread.
+ * remembered, as after a restart, may read errors only if its browser has passed a preflight.
+ * Any thread.
  */
 #ifndef GATE_CORS_H
 #define GATE_CORS_H

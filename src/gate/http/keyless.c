@@ -7,9 +7,8 @@
  */
 #include "gate/http/keyless.h"
 
-#include "core/fingerprint/intent.h"
 #include "core/rules/template.h"
-#include "core/text.h"
+#include "gate/flow/lasting_digest.h"
 #include "gate/flow/request.h"
 #include "gate/headers.h"
 #include "net/receipt.h"
@@ -290,43 +289,6 @@ static struct hash upstream_digest(const struct policy *policy, const struct exc
 	return digest;
 }
 
-/* Saves parsing most bodies a second time. */
-static bool may_be_adjusted(struct str text)
-{
-	return text_contains_nocase(text, STR("srf")) || text_contains_nocase(text, STR("token")) ||
-	       text_contains_nocase(text, STR("persistedQuery"));
-}
-
-/*
- * The fingerprint, unless a retry may come with another CSRF token, or with the hash of a persisted
- * query whose text has executed. An action with fields says by itself which of them count.
- */
-static struct hash content_digest(const struct request *request)
-{
-	const struct action *action = request->policy.action;
-	const struct intent_request sent = {
-		.method = request->input.method,
-		.target = request->input.target,
-		.content_type = request_header(request, STR("Content-Type")),
-		.content_encoding = request_header(request, STR("Content-Encoding")),
-		.body = request->input.body,
-		.max_body = request->policy.max_body,
-	};
-	struct intent intent;
-	struct hasher hasher;
-	struct hash digest;
-
-	if ((action && (action->has_fields || action->header_count)) ||
-	    !(may_be_adjusted(sent.target) || may_be_adjusted(sent.body)) ||
-	    intent_of(&sent, &intent) != 0 || !intent.is_adjustable)
-		return request->fingerprint;
-	hasher_init(&hasher);
-	hasher_add(&hasher, &intent.target, HASH_SIZE);
-	hasher_add(&hasher, &intent.content, HASH_SIZE);
-	hasher_end(&hasher, &digest);
-	return digest;
-}
-
 /* Behind a trusted proxy, the address that it added. */
 static struct str client_address(const struct request *request)
 {
@@ -376,7 +338,8 @@ void keyless_before_claim(struct request *request)
 	digests->upstream = upstream_digest(&request->policy, request->owner, request->account);
 	if (!keyless || !keyless->receipt.waiter)
 		return;
-	content = content_digest(request);
+	if (lasting_digest_of(request, request->input.parts.query, &content) != 0)
+		content = request->fingerprint;
 	digests->exact = request_digest(request, &digests->upstream, &content, true);
 	digests->variant = request_digest(request, &digests->upstream, &content, false);
 	keyless->receipt.digests = *digests;

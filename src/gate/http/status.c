@@ -411,11 +411,6 @@ void status_refuse(struct worker *worker, struct exchange *exchange, enum proble
 	struct inquiry *inquiry = inquiry_new(worker, exchange);
 
 	if (inquiry && identify(inquiry))
-		answer_problem(
-			inquiry, problem,
-			problem == PROBLEM_REQUEST_MALFORMED
-				? "The path must not contain dot segments, control characters or "
-				  "invalid escapes. An action's path must match its route exactly, "
-				  "including case and slashes, with no suffix. Nothing was sent."
-				: NULL);
+		answer_problem(inquiry, problem,
+			       problem == PROBLEM_REQUEST_MALFORMED ? POLICY_PATH_DETAIL : NULL);
 }

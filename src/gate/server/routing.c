@@ -35,6 +35,22 @@ static bool has_upstream(const struct settings *settings, const struct exchange 
 	       !settings_serves_mcp(settings, exchange->upstream);
 }
 
+/* Only a request with an idempotency key can be tied to the redirect that it follows. */
+static bool serve_redirected(struct worker *worker, struct exchange *exchange, enum problem problem)
+{
+	const struct settings *settings = worker->generation->settings;
+	const struct action *action;
+
+	if ((problem != PROBLEM_REQUEST_MALFORMED && problem != PROBLEM_UNDECLARED) ||
+	    tunnel_is_requested(&exchange->request))
+		return false;
+	action = policy_find_redirected(settings, exchange);
+	if (!action || (!has_token(settings, &exchange->request) && !action->token_pointer.len))
+		return false;
+	http_face_begin(worker, exchange, action);
+	return true;
+}
+
 static void serve(struct worker *worker, struct exchange *exchange)
 {
 	const struct settings *settings = worker->generation->settings;
@@ -55,6 +71,8 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		return;
 	}
 	problem = policy_find(settings, exchange, &action, &access);
+	if (serve_redirected(worker, exchange, problem))
+		return;
 	if (!action && !has_upstream(settings, exchange))
 		problem = PROBLEM_NOT_FOUND;
 	else if (tunnel_is_requested(request) && (action || !tunnel_is_websocket(exchange) ||

@@ -120,6 +120,8 @@ static enum advice advice_for(const struct store_operation *operation, bool is_n
 			      int *out_after_s)
 {
 	*out_after_s = 0;
+	if (operation->is_corrected) /* the key's newest operation decides */
+		return ADVICE_STOP;
 	switch (operation->state) {
 	case STATE_RUNNING:
 		*out_after_s = 2;

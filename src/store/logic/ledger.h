@@ -223,14 +223,15 @@ int ledger_read_corrected(struct ledger *ledger, struct store_command *command,
 			  struct store_operation *record);
 /* ledger_check_origin() for each earlier form of a corrected request. */
 int ledger_check_corrected_origins(struct ledger *ledger, struct store_command *command);
+/* Sets record->is_corrected. */
+int ledger_read_is_corrected(struct ledger *ledger, struct store_operation *record);
 /* Replaces a refused *record by the newest operation of its key, keeping its origin. */
 int ledger_read_successor(struct ledger *ledger, struct arena *mem,
 			  struct store_operation **record);
 
 /* ledger_credential.c */
 /* 0; STORE_CREDENTIAL_CHANGED. *out_is_repeated: an older operation has this origin. */
-int ledger_check_origin(struct ledger *ledger, const struct store_command *claim,
-			bool *out_is_repeated);
+int ledger_check_origin(struct ledger *ledger, struct store_command *claim, bool *out_is_repeated);
 /* What `token` stands for under command->legacy_account: 0 and *out_op; STORE_ABSENT. */
 int ledger_find_legacy(struct ledger *ledger, const struct store_command *command, struct str token,
 		       int64_t *out_op);

@@ -37,6 +37,8 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	r = find_way(ledger, command, lapse_now(&ledger->lapse, ledger->env), &way, &record);
 	if (r != 0)
 		return r;
+	if (way == CLAIM_IS_NEW && command->claim.needs_key && !command->claim.is_correction)
+		return STORE_KEY_FREE;
 	*out_changes = way == CLAIM_IS_NEW || way == CLAIM_PICKS_UP;
 	if (*out_changes && engine_is_held(&ledger->engine)) {
 		*out_changes = false;
@@ -134,9 +136,11 @@ static int check_retry(struct ledger *ledger, struct store_command *command)
 		return 0;
 	if (operation_id_read(command->operation.retry_of, &id))
 		r = ledger_read_own(ledger, command, &id, &named);
+	if (r == 0)
+		r = ledger_read_is_corrected(ledger, named);
 	if (r < 0)
 		return r;
-	if (r == 0 && claim_may_retry(named))
+	if (r == 0 && claim_may_retry(named) && !named->is_corrected)
 		return 0;
 	if (!named)
 		named = arena_zalloc(command->mem, sizeof(*named));

@@ -83,6 +83,17 @@ int ledger_check_corrected_origins(struct ledger *ledger, struct store_command *
 	return r == STORE_ABSENT ? 0 : r;
 }
 
+int ledger_read_is_corrected(struct ledger *ledger, struct store_operation *record)
+{
+	int64_t newest;
+	int r = record->refusal.len
+			? ledger->rows->find_token(ledger, record->account, record->token, &newest)
+			: STORE_ABSENT;
+
+	record->is_corrected = r == 0 && newest != id_op(&record->id);
+	return r < 0 ? r : 0;
+}
+
 int ledger_read_successor(struct ledger *ledger, struct arena *mem, struct store_operation **record)
 {
 	struct store_operation *newest;

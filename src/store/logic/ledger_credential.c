@@ -65,7 +65,7 @@ static int check_repeats(struct ledger *ledger, const struct store_command *clai
 	return count < 0 ? count : r;
 }
 
-int ledger_check_origin(struct ledger *ledger, const struct store_command *claim,
+static int check_origin(struct ledger *ledger, const struct store_command *claim,
 			bool *out_is_repeated)
 {
 	const struct store_origin *origin = &claim->operation.origin;
@@ -80,6 +80,20 @@ int ledger_check_origin(struct ledger *ledger, const struct store_command *claim
 	if (r == 0)
 		r = check_other(ledger, claim, first);
 	return r == 0 || r == STORE_ABSENT ? check_repeats(ledger, claim) : r;
+}
+
+int ledger_check_origin(struct ledger *ledger, struct store_command *claim, bool *out_is_repeated)
+{
+	const struct store_origin own = claim->operation.origin;
+	int r = check_origin(ledger, claim, out_is_repeated);
+	bool unused;
+
+	if (r != 0 || !claim->claim.former_origin.flags)
+		return r;
+	claim->operation.origin = claim->claim.former_origin;
+	r = check_origin(ledger, claim, &unused);
+	claim->operation.origin = own;
+	return r;
 }
 
 int ledger_find_legacy(struct ledger *ledger, const struct store_command *command, struct str token,

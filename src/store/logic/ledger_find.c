@@ -102,6 +102,8 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 	if (r == 0)
 		r = count_attempts(ledger, record);
 	if (r == 0)
+		r = ledger_read_is_corrected(ledger, record);
+	if (r == 0)
 		r = read_summary(ledger, command->mem, record);
 	if (r == 0)
 		r = ledger_read_answer(ledger, command->mem, record);

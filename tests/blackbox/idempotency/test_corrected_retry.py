@@ -210,6 +210,66 @@ def test_a_renewed_credential_does_not_execute_the_other_form(gate, upstream, pa
     assert (first.status, second.slug, upstream.effects(path)) == (201, 'credential-changed', 1)
 
 
+@pytest.mark.parametrize('is_refused_first', [False, True])
+@pytest.mark.parametrize('place', ['body', 'query'])
+def test_a_new_csrf_cookie_and_field_do_not_execute_again(gate, upstream, path, token, place, is_refused_first):
+    # Shows that a retry is recognised although its cookies make it another account, and that another write runs.
+    def send(csrf, n=1):
+        field = f'csrfmiddlewaretoken={csrf}'
+        target, body = (path, f'n={n}&{field}') if place == 'body' else (f'{path}?{field}', f'n={n}')
+        return gate.post(target, token, body=body.encode(), headers={**FORM, 'Cookie': f'sid=s; csrftoken={csrf}'})
+
+    if is_refused_first:
+        upstream.plan(path, refuse(403))
+        assert send('stale').status == 403
+    upstream.plan(path, drop())
+    assert send('a').state == 'unknown'
+    assert (send('b').slug, upstream.effects(path)) == ('credential-changed', 1)
+    assert send('c', n=2).status == 201
+
+
+def test_a_corrected_operation_invites_no_new_key(gate, upstream, path, token):
+    # Shows that the advice and Counterfoil-Retry-Of move on to the key's newest operation.
+    def advice(operation):
+        return gate.get(f'/.counterfoil/operations/{operation}').json()['retry']['advice']
+
+    def retry(operation):
+        return gate.post(path, f'{token}-new', headers={'Counterfoil-Retry-Of': operation})
+
+    upstream.plan(path, refuse(403), refuse(403))
+    first = gate.post(path, token).operation
+    assert advice(first) == 'new_key'
+    second = gate.post(path, token, headers=CSRF).operation
+    assert [advice(second), advice(first)] == ['new_key', 'stop']
+    assert (retry(first).slug, retry(second).status, upstream.effects(path)) == ('retry-refused', 201, 1)
+
+
+@pytest.mark.parametrize('undeclared, status', [('protect', 400), ('deny', 403)])
+@pytest.mark.parametrize('declared, other', [('', '/'), ('/', '')])
+def test_an_action_follows_its_redirect_to_a_final_slash(start_gate, upstream, path, token, declared, other,
+                                                         undeclared, status):
+    # Shows that only the redirected key gets there, and that the action's business key and approval still apply.
+    gate = start_gate(upstream, ruled(upstream, {'pay': {
+        'route': f'POST {path}/{{invoice}}{declared}', 'fields': {'n': {'type': 'integer'}},
+        'unique': {'by': ['invoice']}, 'approval': {'when': [{'field': 'n', 'over': 1}]}}}, undeclared=undeclared))
+    first, target = f'{path}/7{declared}', f'{path}/7{other}'
+    upstream.always(first, redirect(target))
+    assert (gate.post(target, token).status, gate.post(target).status) == (status, status)
+    assert gate.post(first, token).status == 307
+    assert gate.post(target, token, json={'n': 0}).slug == 'key-reused'
+    assert [gate.post(target, token).outcome for _ in range(2)] == ['created', 'replayed']
+    assert gate.post(target, f'{token}-2').status == status
+    assert (gate.post(first, f'{token}-2').outcome, upstream.effects(target)) == ('reused', 1)
+
+    first, target = f'{path}/8{declared}', f'{path}/8{other}'
+    upstream.always(first, redirect(target))
+    for each, state in ((first, 'failed'), (target, 'completed')):
+        pending = gate.post(each, f'{token}-3', json={'n': 2})
+        assert (pending.outcome, upstream.effects(target)) == ('awaiting_approval', 0)
+        Person(gate).approve(pending.operation)
+        gate.wait_state(pending.operation, state)
+
+
 def test_racing_corrections_execute_once(gate, upstream, path, token):
     # Shows that retries which each fetched their own token share one execution.
     hold = Hold()

@@ -55,6 +55,22 @@ def test_other_origins_and_paths_get_no_permission(gate, upstream, path, lines, 
         [APP], [], [], []]
 
 
+def test_a_browser_with_a_cached_preflight_reads_errors(start_gate, upstream, path, token):
+    # Shows that a gateway which saw no preflight trusts only a request that a browser cannot send without one.
+    gate = start_gate(upstream)
+    browser = {'Origin': APP, 'Sec-Fetch-Mode': 'cors', 'Sec-Fetch-Site': 'cross-site'}
+    upstream.plan(path, drop())
+    lost = gate.post(path, token, headers=browser)
+    assert (lost.status, lost.all(ALLOW), lost.all(CREDENTIALS)) == (504, [APP], ['true'])
+    simple = gate.post(path, body=b'n=1', headers={**browser, 'Content-Type': 'text/plain'})
+    assert (simple.status, simple.all(ALLOW)) == (400, [])
+    preflight(gate, upstream, path, EVIL, [])
+    assert gate.post(path, token, headers={**browser, 'Origin': EVIL}).all(ALLOW) == []
+    # The upstream sends no permission, so a proxy in front adds it, and two would admit nobody.
+    assert gate.post(f'{path}/proxied', f'{token}-2', headers=browser).status == 201
+    assert gate.post(path, token, headers=browser).all(ALLOW) == []
+
+
 def test_a_replay_has_the_permission_of_its_own_origin(gate, upstream, path, token):
     # Shows that a stored permission is kept for its origin, replaced for another admitted one, and otherwise removed.
     preflight(gate, upstream, path, OTHER, [(ALLOW, OTHER)])

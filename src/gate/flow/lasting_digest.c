@@ -1,0 +1,97 @@
+/*
+ * An action with fields is compared by its canonical command, so that server_assigned fields and
+ * defaults work as they do in the fingerprint. A mutation is compared by its whole body, because
+ * its hash alone belongs to no action.
+ */
+#include "gate/flow/lasting_digest.h"
+
+#include "base/err.h"
+#include "core/fingerprint/intent.h"
+#include "core/fingerprint/media_type.h"
+#include "json/json.h"
+
+/* Adds the headers that the action selects, if `hasher` is given. True: one is a CSRF token. */
+static bool add_selected(const struct request *request, struct hasher *hasher)
+{
+	const struct action *action = request->policy.action;
+	bool has_token = false;
+
+	for (size_t i = 0; action && i < action->header_count; i++) {
+		bool is_token = intent_is_csrf_name(action->headers[i]);
+
+		has_token |= is_token;
+		for (size_t j = 0; hasher && !is_token && j < request->input.field_count; j++) {
+			const struct http_field *field = &request->input.fields[j];
+
+			if (!str_equal_nocase(field->name, action->headers[i]))
+				continue;
+			hasher_add_part(hasher, action->headers[i]);
+			hasher_add_part(hasher, str_trim(field->value));
+		}
+	}
+	return has_token;
+}
+
+static bool is_form(struct str content_type)
+{
+	struct fingerprint_error unused;
+	struct media_type media_type;
+
+	return media_type_read(content_type, "", &media_type, &unused) == 0 &&
+	       media_type_kind(&media_type) == BODY_FORM;
+}
+
+static int read_intent(const struct request *request, struct intent_request sent,
+		       struct intent *out_intent)
+{
+	const struct action *action = request->policy.action;
+	struct arena mem;
+	struct buf text;
+	int r;
+
+	if (!action || !action->has_fields || action->mutation.len || !request->reading->command)
+		return intent_of(&sent, out_intent);
+	arena_init(&mem, request->mem->ceiling);
+	buf_init(&text, UINT32_MAX);
+	r = json_canonical(request->reading->command, &mem, &text);
+	sent.is_form_tree = is_form(sent.content_type);
+	sent.content_type = STR("application/json");
+	sent.content_encoding = STR("");
+	sent.body = buf_str(&text);
+	sent.max_body = text.len;
+	r = r == 0 ? intent_of(&sent, out_intent) : FAIL_MEMORY;
+	buf_fini(&text);
+	arena_fini(&mem);
+	return r;
+}
+
+int lasting_digest_of(const struct request *request, struct str query, struct hash *out_digest)
+{
+	bool selects_token = add_selected(request, NULL);
+	struct intent_request sent = {
+		.method = request->input.method,
+		.content_type = request_header(request, STR("Content-Type")),
+		.content_encoding = request_header(request, STR("Content-Encoding")),
+		.body = request->input.body,
+		.max_body = request->policy.max_body,
+	};
+	struct intent intent;
+	struct hasher hasher;
+
+	if (!selects_token && !sent.content_encoding.len && !intent_may_be_adjustable(query) &&
+	    !intent_may_be_adjustable(sent.body))
+		return LASTING_DIGEST_NONE;
+	sent.target = arena_printf(request->mem, "%.*s?%.*s", STR_ARG(request->input.parts.path),
+				   STR_ARG(query));
+	if (!sent.target.at || read_intent(request, sent, &intent) != 0)
+		return FAIL_MEMORY;
+	if (!intent.is_adjustable && !selects_token)
+		return LASTING_DIGEST_NONE;
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, policy_upstream(&request->policy)->name);
+	hasher_add(&hasher, &intent.target, HASH_SIZE);
+	hasher_add(&hasher, &intent.content, HASH_SIZE);
+	add_selected(request, &hasher);
+	hasher_end(&hasher, out_digest);
+	return 0;
+}
