@@ -3,6 +3,7 @@
 
 #include "gate/caller/names.h"
 #include "gate/flow/request.h"
+#include "gate/http/keyless.h"
 #include "gate/interception.h"
 
 void intercepted_begin(struct request *request)
@@ -34,6 +35,18 @@ void intercepted_identify(struct request *request)
 	caller->tenant = (int64_t)(((uint64_t)caller->tenant ^ digest >> 1) | 1);
 }
 
+static void count_repeat(const struct request *request, struct run_counters *counters)
+{
+	struct keyless_repeat repeat;
+
+	if (!keyless_find_repeat(request, &repeat))
+		return;
+	if (repeat.is_observed)
+		atomic_fetch_add(&counters->observed, 1);
+	else if (repeat.result != KEYLESS_REPLAYED)
+		atomic_fetch_add(&counters->stopped, 1);
+}
+
 void intercepted_before_step(struct request *request)
 {
 	const struct interception *interception = interception_of(request->owner);
@@ -46,5 +59,6 @@ void intercepted_before_step(struct request *request)
 		atomic_fetch_add(&interception->counters->failed, 1);
 	else if (request->result.is_replay)
 		atomic_fetch_add(&interception->counters->replayed, 1);
+	count_repeat(request, interception->counters);
 	atomic_fetch_add(&interception->counters->answered, 1);
 }

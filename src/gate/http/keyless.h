@@ -40,10 +40,6 @@ struct keyless_repeat {
 struct keyless_options {
 	bool observes;	 /* generate means observe */
 	struct str host; /* part of a request's identity; or empty */
-	/* Optional. Called on the exchange's worker, at most once for a request. */
-	void (*on_repeat)(const struct keyless_options *options,
-			  const struct keyless_repeat *repeat);
-	void *owner;
 };
 
 /* keyless_route.c */
@@ -88,5 +84,8 @@ void keyless_explain(struct request *request);
 
 /* Once it is answered: logs and counts it, if it was or would have been stopped. */
 void keyless_report(const struct request *request);
+
+/* Once the request has its result. False: it was not stopped, and would not have been. */
+bool keyless_find_repeat(const struct request *request, struct keyless_repeat *out);
 
 #endif

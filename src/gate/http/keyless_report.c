@@ -213,8 +213,8 @@ static enum keyless_result observed_result(const struct request_repeat *repeat)
 	return repeat->observed_facts & REPEAT_UNKNOWN ? KEYLESS_UNKNOWN : KEYLESS_REPLAYED;
 }
 
-/* False: the request was not stopped. Asking again for a queued write's result does not count. */
-static bool find_repeat(const struct request *request, struct keyless_repeat *out)
+/* Asking again for a queued write's result does not count. */
+bool keyless_find_repeat(const struct request *request, struct keyless_repeat *out)
 {
 	const struct request_repeat *repeat = &request->repeat;
 	enum problem problem = request->result.problem.problem;
@@ -260,10 +260,9 @@ static void log_repeat(const struct request *request, const struct keyless_repea
 
 void keyless_report(const struct request *request)
 {
-	const struct exchange *exchange = request->owner;
 	struct keyless_repeat repeat;
 
-	if (!find_repeat(request, &repeat))
+	if (!keyless_find_repeat(request, &repeat))
 		return;
 	metrics_add(&request->worker->metrics
 			     .repeats[repeat.result +
@@ -271,6 +270,4 @@ void keyless_report(const struct request *request)
 		    1);
 	if (repeat.is_observed || request->policy.settings->log.requests)
 		log_repeat(request, &repeat);
-	if (exchange->keyless && exchange->keyless->on_repeat)
-		exchange->keyless->on_repeat(exchange->keyless, &repeat);
 }

@@ -120,16 +120,6 @@ void run_session_end(struct run_session *session)
 	loop_post(&session->hub->worker->station.loop, &session->end);
 }
 
-static void count_repeat(const struct keyless_options *options, const struct keyless_repeat *repeat)
-{
-	struct run_counters *counters = options->owner;
-
-	if (repeat->is_observed)
-		atomic_fetch_add(&counters->observed, 1);
-	else if (repeat->result != KEYLESS_REPLAYED)
-		atomic_fetch_add(&counters->stopped, 1);
-}
-
 static void connection_free(struct adoption *adoption)
 {
 	struct run_connection *connection =
@@ -152,8 +142,6 @@ struct run_connection *run_connection_new(struct run_session *session,
 	connection->keyless = (struct keyless_options){
 		.observes = session->shared->observes,
 		.host = str_from(host_write(&target->host, 0, connection->host)),
-		.on_repeat = count_repeat,
-		.owner = &session->shared->counters,
 	};
 	connection->interception = (struct interception){
 		.adoption = {.holders = 1, .release = connection_free},
