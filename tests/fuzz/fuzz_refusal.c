@@ -57,6 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	(void)refusal_is_aws_throttling(text);
 	(void)refusal_is_aws_throttling_code(text);
 	(void)intent_is_csrf_name(text);
+	(void)intent_may_be_adjustable(text);
 	check_location(text, &mem);
 	check_intent(STR("application/json"), text);
 	check_intent(STR("application/x-www-form-urlencoded"), text);

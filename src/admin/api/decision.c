@@ -9,6 +9,7 @@
 #include "admin/api/decision.h"
 
 #include "base/err.h"
+#include "core/rules/response.h"
 #include "gate/policy.h"
 
 enum { TEXT_MAX = 2000 }; /* bytes of a reason, and of a reference */
@@ -113,13 +114,31 @@ static enum operation_event event_of(const struct decision *decision)
 	return decision->may_retry ? EVENT_FOUND_NOT_DONE : EVENT_FOUND_FAILED;
 }
 
-/* Nobody read an answer, so the reference is all that can say which budget it is. */
-static void name_budget(const struct store_command *found, struct str reference,
-			struct hash *out_opens)
+/* A second budget under another ID would let refunds exceed the payment. */
+static bool has_opened_budget(const struct settings *settings,
+			      const struct store_operation *operation)
+{
+	const struct action *action = settings_action(settings, operation->action);
+	struct response_facts facts;
+	struct arena mem;
+
+	if (operation->state != STATE_COMPLETED || !operation->answer.status)
+		return false;
+	if (!action || !operation->answer.is_kept)
+		return true;
+	arena_init(&mem, settings->limits.request_memory);
+	response_read(action, STR("application/json"), operation->answer.body, &mem, &facts);
+	arena_fini(&mem);
+	return facts.budget_id.len > 0;
+}
+
+/* Unless a response named the budget, the reference is all that can say which one it is. */
+static void name_budget(const struct settings *settings, const struct store_command *found,
+			struct str reference, struct hash *out_opens)
 {
 	const struct store_operation *operation = &found->operation;
 
-	if (found->view.opens_budget)
+	if (found->view.opens_budget && !has_opened_budget(settings, operation))
 		budget_hash(operation->account, operation->upstream, reference, out_opens);
 }
 
@@ -173,7 +192,7 @@ static struct store_command move_of(const struct decision *decision,
 
 	keep(settings, found, now_ms, &command);
 	if (command.move.event == EVENT_FOUND_DONE && decision->reference.len)
-		name_budget(found, decision->reference, &command.move.opens);
+		name_budget(settings, found, decision->reference, &command.move.opens);
 	return command;
 }
 

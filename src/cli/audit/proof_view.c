@@ -32,6 +32,7 @@ static void add_item(void *state, const struct json_value *item)
 	struct story *story = state;
 	struct buf *out = &story->text;
 	struct str reference = audit_member(entry, "reference");
+	struct str other_key = audit_member(entry, "request_token");
 
 	if (op_member(item, "summary")) {
 		buf_append_byte(out, '\n');
@@ -49,6 +50,8 @@ static void add_item(void *state, const struct json_value *item)
 	}
 	buf_append_str(out, reference.len ? STR("  reference ") : STR(""));
 	terminal_append(out, reference);
+	buf_append_str(out, other_key.len ? STR("  key ") : STR(""));
+	terminal_append(out, other_key);
 	buf_append_byte(out, '\n');
 }
 

@@ -149,6 +149,15 @@ def test_the_proof_binds_invoice_and_amount(gate, start_gate, upstream, token, a
     assert other.returncode == 2 and 'not signed with this key' in other.stderr
 
 
+def test_the_proof_names_the_other_key_of_an_invoice(gate, token, account, tmp_path):
+    # Shows that the verified story answers "was it paid under a second key too?".
+    pay(gate, token, 'INV-twice', account)
+    assert pay(gate, 'second-key', 'INV-twice', account).outcome == 'reused'
+    eventually(lambda: gate.operator('/api/audit?token=second-key').json()['entries'])
+    assert op(gate, 'explain', 'second-key', '--proof', tmp_path / 'proof.json').returncode == 0
+    assert 'reused  key second-key' in verify(gate, tmp_path / 'proof.json').stdout
+
+
 def test_the_proof_names_a_business_key_from_the_path(gate, token, tmp_path):
     gate.post('/orders/A%2017/close', token, body=b'')
     assert op(gate, 'explain', 'A 17', '--proof', tmp_path / 'proof.json').returncode == 0

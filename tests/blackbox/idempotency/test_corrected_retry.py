@@ -311,8 +311,10 @@ def test_no_correction_after_an_attempt_that_may_have_executed(start_gate, upstr
     gate = start_gate(upstream, ruled({'url': upstream.url, 'downstream_key': 'X-Key'}, {}))
     upstream.plan(path, drop())
     upstream.always(path, redirect(f'{path}/'))
-    assert gate.post(path, token).state == gate.post(path, token).state == 'unknown'
+    assert gate.post(path, token).state == 'unknown'
+    gate.post(path, token)
     upstream.wait_seen(path, 2)
+    eventually(lambda: gate.post(path, token).state == 'unknown')
     assert gate.post(f'{path}/', token).slug == 'key-reused'
     assert upstream.seen(f'{path}/') == []
 

@@ -3,12 +3,13 @@ import pytest
 
 from harness.client import assert_problem
 from harness.gate import command
-from harness.rules import eventually, money, needed, op, op_json, ruled
+from harness.rules import eventually, money, needed, op, op_json, ruled, said
 from harness.upstream import drop
 
 ACTIONS = {
     'pay': {'route': 'POST /pay', 'fields': money(), 'opens_budget': {'id': '/id', 'amount': 'amount'},
             'response': {'reference': '/id'}},
+    'charge': {'route': 'POST /charge', 'fields': money(), 'opens_budget': {'id': '/id', 'amount': 'amount'}},
     'refund': {'route': 'POST /refund', 'fields': {**money(), 'payment': needed()},
                'budget': {'of': 'payment', 'amount': 'amount', 'if_unknown': 'refuse'}},
 }
@@ -57,6 +58,15 @@ def test_a_reference_added_later_opens_the_budget_once(gate, upstream, token, ac
     again = op_json(gate, 'resolve', second, '--happened', '--reference', 'pay_2', '--why', 'again')
     assert again['reference'] == 'pay_2'
     assert refund(gate, token + '-r3', account, 'pay_2', 100).outcome == 'created'
+
+
+@pytest.mark.parametrize('body, statuses', [({'id': 'ch_1'}, [201, 422]), ({}, [422, 201])])
+def test_a_payment_opens_one_budget(gate, upstream, token, account, body, statuses):
+    # Shows that a reference opens a budget only if the payment's response did not.
+    upstream.plan('/charge', said(body, 201))
+    id = gate.post('/charge', token, account=account, json={'amount': 100, 'currency': 'EUR'}).operation
+    assert add(gate, id, 'order_1').status == 200
+    assert [refund(gate, f'{token}-{name}', account, name, 100).status for name in ('ch_1', 'order_1')] == statuses
 
 
 def test_a_reference_never_decides_an_outcome(gate, token, account):
