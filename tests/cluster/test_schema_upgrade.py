@@ -60,6 +60,7 @@ def test_released_database_upgrades_and_its_keys_replay(cluster, server, recordi
             released.test_a_finished_key_replays(gateway, upstream, recording, path)
         eventually(lambda: cluster.sql('SELECT count(*) FROM counterfoil.owner') == '1')
         released.test_an_unknown_outcome_is_not_sent_again(gateway, upstream, '/running')
+        released.assert_unknown_outcomes_are_reported(gateway, recording)
         released.test_a_budget_keeps_its_balance(gateway, upstream)
         released.test_a_business_key_stays_taken(gateway, upstream, recording, RELEASE)
         for check in (released.test_a_probe_resolves_an_unknown_outcome, released.test_a_queued_request_is_sent_once,

@@ -154,6 +154,10 @@ static const char *const migrations[] = {
 	" hash INTEGER NOT NULL, op INTEGER NOT NULL, PRIMARY KEY(hash, op)) WITHOUT ROWID;"
 	"CREATE INDEX term_op ON term(op);"
 	"CREATE TABLE preview(op INTEGER PRIMARY KEY, value BLOB NOT NULL);"
+	/* Unknown outcomes that nothing will update again; see ledger_notify_unknown(). */
+	"INSERT OR IGNORE INTO notice SELECT op, 100 + epoch, 8, now, now, 0, now"
+	" FROM operation, (SELECT 1000 * strftime('%s', 'now') AS now)"
+	" WHERE state < 5 AND state = 4 AND abs(due) IN (0, 9223372036854775807);"
 	"ALTER TABLE operation ADD COLUMN refusal BLOB NOT NULL DEFAULT x'';"
 	"ALTER TABLE alias ADD COLUMN scope INTEGER NOT NULL DEFAULT 0;"
 	"ALTER TABLE alias ADD COLUMN connection INTEGER NOT NULL DEFAULT 0;"

@@ -5,6 +5,7 @@ counts was sent after the upgrade. The gateway's clock is set to just after the 
 keys and approval requests never age out.
 """
 import json
+import re
 import shutil
 import subprocess
 import time
@@ -12,6 +13,7 @@ import time
 import pytest
 
 from harness.audit_log import read_entries
+from harness.chat import Chat
 from harness.fault import Machine, needs_machine
 from harness.gate import Gate, command
 from harness.people import Person
@@ -159,6 +161,26 @@ def test_a_lock_stays_held_until_its_holder_is_resolved(gateway, upstream, recor
         resolve(gateway, stored['/deployments']['id'], 'happened')
         assert send(gateway, who, '/deployments', key=f'new-{who}').outcome == 'created'
     assert names_sent(upstream, '/deployments') == sorted(CALLERS)
+
+
+def assert_unknown_outcomes_are_reported(gateway, recording):
+    """Each caller has an unknown deployment, which nothing reconciles."""
+    def unreconciled():
+        unknown = gateway.operator('/api/operations?state=unknown').json()['operations']
+        return {operation['id'] for operation in unknown if not operation['due']}
+
+    chat = Chat()
+    try:
+        gateway.reload(json.dumps({**json.loads(gateway.config_file.read_text()), **chat.settings(events=['unknown'])}))
+        gateway.wait_log('"reloaded"')
+        assert {stored['/deployments']['id'] for stored in recording['responses'].values()} <= unreconciled()
+        eventually(lambda: sum(int(re.match(r'\d*', m.title)[0] or 1) for m in chat.messages()) == len(unreconciled()))
+    finally:
+        chat.stop()
+
+
+def test_released_unknown_outcomes_are_reported(gateway, recording):
+    assert_unknown_outcomes_are_reported(gateway, recording)
 
 
 def test_a_budget_keeps_its_balance(gateway, upstream):

@@ -136,6 +136,10 @@ CREATE TABLE counterfoil.preview (
     is_sealed bigint NOT NULL
 );
 
+-- Report the unknown outcomes that nothing will update again; see ledger_notify_unknown().
+INSERT INTO counterfoil.notice SELECT op, 100 + epoch, 8, now_ms, now_ms, 0, now_ms, 0, 0
+    FROM counterfoil.operation, counterfoil.clock_ms() now_ms WHERE state = 4 AND due_ms IN (0, 9223372036854775807);
+
 -- Keyed digests of the values of searchable fields.
 CREATE TABLE counterfoil.term (
     hash bigint NOT NULL,
