@@ -59,13 +59,13 @@ actions:
 
   authorizations.capture:
     <<: *payments
-    route: POST /v2/payments/authorizations/{authorization}/capture
-    summary: "Capture authorization {authorization}"
+    route: POST /v2/payments/authorizations/{id}/capture
+    summary: "Capture authorization {id}"
 
   authorizations.reauthorize:
     <<: *payments
-    route: POST /v2/payments/authorizations/{authorization}/reauthorize
-    summary: "Renew authorization {authorization}"
+    route: POST /v2/payments/authorizations/{id}/reauthorize
+    summary: "Renew authorization {id}"
 
   captures.refund:
     <<: *payments

@@ -24,6 +24,7 @@ enum { REQUEST_MAX = 1000, NAME_MAX_BYTES = 200, DETAILS_MAX = 2900, SCRATCH_MAX
 
 struct chat {
 	struct notify_message *message;
+	const struct action *action; /* of the operation; or NULL */
 	bool is_slack;
 	char title[96];
 	const char *link_text, *tag;
@@ -105,7 +106,7 @@ static void append_client_text(struct chat *chat, struct str text, enum client_t
 	buf_init(&masked, SCRATCH_MAX);
 	buf_init(&visible, SCRATCH_MAX);
 	if (kind == TEXT_PATH)
-		mask_target(NULL, text, max, &masked);
+		mask_target(chat->action, text, max, &masked);
 	else
 		mask_text(NULL, text, max, &masked);
 	if (kind != TEXT_SUMMARY)
@@ -131,7 +132,8 @@ static void append_request(struct chat *chat, struct str summary)
 {
 	const struct store_operation *operation = &chat->message->found->operation;
 
-	if (summary.len && !str_equal(summary, operation->action)) {
+	if (summary.len && chat->action && !str_equal(summary, operation->action) &&
+	    !mask_hides_summary(chat->action, summary)) {
 		append_client_text(chat, summary, TEXT_SUMMARY, REQUEST_MAX);
 	} else if (str_equal(operation->method, STR(TOOL_CALL_METHOD))) {
 		buf_append_str(&chat->details, STR("Tool "));
@@ -150,6 +152,7 @@ static void append_operation(struct chat *chat, struct str summary)
 	struct str agent = found->find.attempt_count ? found->find.attempts[0].agent : STR("");
 	char id[OPERATION_ID_TEXT + 1];
 
+	chat->action = settings_action(chat->message->settings, found->operation.action);
 	buf_printf(&chat->details, chat->message->count > 1 ? "The first: " : "Request: ");
 	append_request(chat, summary);
 	if (found->operation.action.len) {

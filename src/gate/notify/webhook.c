@@ -84,7 +84,8 @@ static void write_unknown(struct json_writer *json, const struct notify_message 
 	struct buf path;
 
 	buf_init(&path, (size_t)2 * PATH_SHOWN);
-	mask_target(NULL, operation->path, PATH_SHOWN, &path);
+	mask_target(settings_action(message->settings, operation->action), operation->path,
+		    PATH_SHOWN, &path);
 	json_pair(json, "method", operation->method);
 	json_pair(json, "path", buf_str(&path));
 	json_pair(json, "upstream", operation->upstream);

@@ -65,16 +65,17 @@ static void start_line(struct body_preview *preview, bool needs_comma, int depth
 		   2 * (depth < INDENT_MAX ? depth : INDENT_MAX), "");
 }
 
-/* {"name": "DB_PASSWORD", "value": "…"} */
-static bool names_secret(const struct body_preview *preview, const struct json_value *object)
+static bool names_secret(const struct body_preview *preview, const struct json_value *label)
+{
+	return label->type == JSON_STRING && mask_hides_field(preview->action, label->string);
+}
+
+static bool has_secret_label(const struct body_preview *preview, const struct json_value *object)
 {
 	for (size_t i = 0; i < object->object.count; i++) {
 		const struct json_member *member = &object->object.members[i];
 
-		if ((str_equal_nocase(member->name, STR("name")) ||
-		     str_equal_nocase(member->name, STR("key"))) &&
-		    member->value->type == JSON_STRING &&
-		    mask_hides_field(preview->action, member->value->string))
+		if (mask_is_label(member->name) && names_secret(preview, member->value))
 			return true;
 	}
 	return false;
@@ -83,7 +84,7 @@ static bool names_secret(const struct body_preview *preview, const struct json_v
 static void write_members(struct body_preview *preview, const struct json_value *object, int depth,
 			  struct arena *mem)
 {
-	bool hides_value = names_secret(preview, object);
+	bool hides_value = has_secret_label(preview, object);
 
 	for (size_t i = 0; i < object->object.count && !stops(preview); i++) {
 		const struct json_member *member = &object->object.members[i];
@@ -92,7 +93,7 @@ static void write_members(struct body_preview *preview, const struct json_value 
 		write_string(preview, member->name, NAME_SHOWN);
 		buf_append_str(&preview->text, STR(": "));
 		if (mask_hides_field(preview->action, member->name) ||
-		    (hides_value && str_equal_nocase(member->name, STR("value"))))
+		    (hides_value && mask_is_labelled_value(member->name)))
 			buf_append_str(&preview->text, STR("\"" APPROVAL_MASK "\""));
 		else
 			write_value(preview, member->value, depth, mem);
@@ -103,13 +104,18 @@ static void write_container(struct body_preview *preview, const struct json_valu
 			    struct arena *mem)
 {
 	bool is_array = value->type == JSON_ARRAY;
+	bool is_secret_pair = /* ["X-Api-Key", "…"] */
+		is_array && value->array.count == 2 && names_secret(preview, value->array.items[0]);
 
 	buf_append_byte(&preview->text, is_array ? '[' : '{');
 	if (!is_array)
 		write_members(preview, value, depth + 1, mem);
 	for (size_t i = 0; is_array && i < value->array.count && !stops(preview); i++) {
 		start_line(preview, i > 0, depth + 1);
-		write_value(preview, value->array.items[i], depth + 1, mem);
+		if (is_secret_pair && i == 1)
+			buf_append_str(&preview->text, STR("\"" APPROVAL_MASK "\""));
+		else
+			write_value(preview, value->array.items[i], depth + 1, mem);
 	}
 	if (stops(preview))
 		return;

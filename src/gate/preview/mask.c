@@ -6,6 +6,7 @@
 
 #include "core/query.h"
 #include "core/rules/approval.h"
+#include "core/rules/template.h"
 #include "core/secret_field.h"
 #include "core/text.h"
 #include "gate/caller/carriers.h"
@@ -23,6 +24,7 @@ enum {
 
 struct scan {
 	const struct action *action;
+	const char *start; /* of the text that `rest` is the end of */
 	struct str rest;
 	struct buf *out;
 	size_t limit; /* of out->len */
@@ -107,6 +109,52 @@ bool mask_hides_parameter(const struct action *action, struct str name)
 	return mask_hides_field(action, name) || name_is_among(name, "key code");
 }
 
+bool mask_is_label(struct str name)
+{
+	return name_is_among(name, "*name *key path");
+}
+
+bool mask_is_labelled_value(struct str name)
+{
+	return name_is_among(name, "*value");
+}
+
+/* text.len if `part` does not occur. */
+static size_t find(struct str text, struct str part)
+{
+	const char *at = text.len ? memmem(text.at, text.len, part.at, part.len) : NULL;
+
+	return at ? (size_t)(at - text.at) : text.len;
+}
+
+/* A summary puts each of the client's strings in quotation marks, and has none inside them. */
+static bool quotes_secret_name(struct str summary)
+{
+	while (summary.len) {
+		summary = str_from_index(summary, find(summary, STR("“")) + strlen("“"));
+		if (mask_hides_field(NULL, str_of(summary.at, find(summary, STR("”")))))
+			return true;
+	}
+	return false;
+}
+
+bool mask_hides_summary(const struct action *action, struct str summary)
+{
+	struct str rest = action->approval.summary.len ? action->approval.summary : action->summary;
+	struct str literal, name;
+
+	while (template_next(&rest, &literal, &name)) {
+		const struct action_field *field = action_summary_field(action, name);
+
+		if (!name.len || (field && field->is_secret)) /* the summary masks those itself */
+			continue;
+		if (mask_hides_field(NULL, name) ||
+		    (mask_is_labelled_value(name) && quotes_secret_name(summary)))
+			return true;
+	}
+	return false;
+}
+
 static void append(struct scan *scan, struct str text)
 {
 	size_t room = scan->limit > scan->out->len ? scan->limit - scan->out->len : 0;
@@ -130,14 +178,6 @@ static void hide(struct scan *scan, size_t length)
 	if (length)
 		append(scan, STR(APPROVAL_MASK));
 	scan->rest = str_from_index(scan->rest, length);
-}
-
-/* text.len if `part` does not occur. */
-static size_t find(struct str text, struct str part)
-{
-	const char *at = text.len ? memmem(text.at, text.len, part.at, part.len) : NULL;
-
-	return at ? (size_t)(at - text.at) : text.len;
 }
 
 static size_t word_length(struct str text)
@@ -231,9 +271,11 @@ static bool take_assignment(struct scan *scan, struct str word)
 {
 	struct str after = str_from_index(scan->rest, word.len);
 	size_t gap = span_of(str_cut(after, GAP_MAX), "\"'\\] \t");
+	bool is_in_query = word.at > scan->start && (word.at[-1] == '?' || word.at[-1] == '&');
 
 	if (!span_of(str_cut(str_from_index(after, gap), 1), "=:") ||
-	    !mask_hides_field(scan->action, word) || token_shape_matches(word))
+	    !(is_in_query ? mask_hides_parameter : mask_hides_field)(scan->action, word) ||
+	    token_shape_matches(word))
 		return false;
 	keep(scan, word.len + gap + 1);
 	hide_value(scan);
@@ -295,6 +337,7 @@ static size_t character_length(struct str text)
 
 static void scan_text(struct scan *scan, struct str text)
 {
+	scan->start = text.at;
 	scan->rest = text;
 	while (scan->rest.len && !scan->is_cut) {
 		struct str word;
@@ -342,19 +385,56 @@ static void scan_query(struct scan *scan, struct str query, char *room)
 	}
 }
 
-bool mask_target(const struct action *action, struct str target, size_t max, struct buf *out)
+static void scan_encoded(struct scan *scan, struct str text, char *room)
+{
+	text_decode(text, false, room, &text);
+	scan_text(scan, text);
+}
+
+/* A path that is spelled differently from its route has the parameters in the same segments. */
+static void scan_path(struct scan *scan, const struct route *route, struct str path, char *room)
+{
+	size_t parameter = 0, at = 0, from = 0;
+
+	for (size_t i = 0; route && i < route->count && at < path.len; i++) {
+		size_t start = at + span_of(str_from_index(path, at), "/");
+		bool is_hidden = false;
+
+		at = start + str_find(str_from_index(path, start), '/');
+		for (size_t n = 0; n < route->segments[i].parameter_count; n++)
+			is_hidden |= mask_hides_field(scan->action, route->parameters[parameter++]);
+		if (!is_hidden)
+			continue;
+		scan_encoded(scan, str_of(path.at + from, start - from), room);
+		append(scan, STR(APPROVAL_MASK));
+		from = at;
+	}
+	scan_encoded(scan, str_from_index(path, from), room);
+}
+
+static bool mask_address(const struct action *action, const struct route *route, struct str target,
+			 size_t max, struct buf *out)
 {
 	struct scan scan = {.action = action, .out = out, .limit = out->len + max};
-	struct str path = str_of(target.at, str_find(target, '?')), decoded;
+	struct str path = str_of(target.at, str_find(target, '?'));
 	char *room = malloc(target.len + 1);
 
 	if (!room) {
 		out->is_spoiled = true;
 		return false;
 	}
-	text_decode(path, false, room, &decoded);
-	scan_text(&scan, decoded);
+	scan_path(&scan, route, path, room);
 	scan_query(&scan, str_from_index(target, path.len + 1), room);
 	free(room);
 	return scan.is_cut;
+}
+
+bool mask_url(const struct action *action, struct str url, size_t max, struct buf *out)
+{
+	return mask_address(action, NULL, url, max, out);
+}
+
+bool mask_target(const struct action *action, struct str target, size_t max, struct buf *out)
+{
+	return mask_address(action, action ? &action->route : NULL, target, max, out);
 }

@@ -20,10 +20,20 @@ bool mask_hides_parameter(const struct action *action, struct str name);
 
 bool mask_has_secret_fields(const struct action *action);
 
+/* In {"name": "DB_PASSWORD", "value": "…"}, a label says whether the value beside it is hidden. */
+bool mask_is_label(struct str name);
+bool mask_is_labelled_value(struct str name);
+
+/* Might `summary`, written from the action's template, hold a value that its name would hide? */
+bool mask_hides_summary(const struct action *action, struct str summary);
+
 /* Appends about `max` bytes of `text`, masked. True: it was cut, and ends in MASK_CUT. */
 bool mask_text(const struct action *action, struct str text, size_t max, struct buf *out);
 
-/* The same for a path and query, which are percent-decoded. */
+/* The same for a URL, whose path and query are percent-decoded. */
+bool mask_url(const struct action *action, struct str url, size_t max, struct buf *out);
+
+/* The same for the target of a request to `action`, whose route names parts of the path. */
 bool mask_target(const struct action *action, struct str target, size_t max, struct buf *out);
 
 #endif

@@ -41,7 +41,7 @@ static void write_header(struct preview *preview, const struct http_field *field
 		buf_append_str(&preview->scratch, STR(APPROVAL_MASK));
 	else if (name_is_among(field->name, "Referer *Location"))
 		preview->is_cut |=
-			mask_target(preview->action, field->value, HEADER_SHOWN, &preview->scratch);
+			mask_url(preview->action, field->value, HEADER_SHOWN, &preview->scratch);
 	else
 		preview->is_cut |=
 			mask_text(preview->action, field->value, HEADER_SHOWN, &preview->scratch);

@@ -48,35 +48,53 @@ static void show(struct summary *summary, struct str path, struct str text)
 	summary->shown++;
 }
 
+/* Whether a label of the object, or the first item of the array, names a secret. */
+static bool has_secret_label(struct summary *summary, struct str container)
+{
+	struct span_cursor member = {.rest = container};
+
+	for (size_t i = 0; i < VALUES_MAX && span_next(&member); i++) {
+		bool is_label = member.name.len
+					? mask_is_label(span_text(&summary->scratch, member.name))
+					: i == 0;
+
+		if (is_label && span_opens(member.value, '"') &&
+		    mask_hides_field(NULL, text_of(&summary->scratch, member.value)))
+			return true;
+		if (!member.name.len)
+			break;
+	}
+	return false;
+}
+
 /* Names and array indexes are joined as in a JSON pointer. */
 static void add_members(struct summary *summary, struct str prefix, struct str container, int depth)
 {
 	struct span_cursor member = {.rest = container};
 	struct arena *mem = &summary->scratch.mem;
-	bool hides_value = false; /* after {"name": "DB_PASSWORD", … */
+	bool has_checked = false, hides_value = false;
 
 	for (size_t i = 0; summary->shown < SUMMARY_FIELDS_MAX && summary->seen++ < VALUES_MAX &&
 			   span_next(&member);
 	     i++) {
 		struct str name = member.name.len ? span_text(&summary->scratch, member.name)
 						  : arena_printf(mem, "%zu", i);
+		bool is_value = member.name.len ? mask_is_labelled_value(name) : i == 1;
 		struct str path;
 
 		if (name.len > NAME_BYTES_MAX || memchr(name.at, '/', name.len) ||
 		    memchr(name.at, '\0', name.len) || !mcp_is_given(member.value))
 			continue;
 		path = arena_printf(mem, "%.*s%s%s", STR_ARG(prefix), depth ? "/" : "", name.at);
-		if (mask_hides_field(NULL, name) ||
-		    (hides_value && str_equal_nocase(name, STR("value"))))
+		if (is_value && !has_checked)
+			hides_value = has_secret_label(summary, container);
+		has_checked |= is_value;
+		if (mask_hides_field(NULL, name) || (is_value && hides_value))
 			show(summary, path, STR(APPROVAL_MASK));
 		else if (!span_opens(member.value, '{') && !span_opens(member.value, '['))
 			show(summary, path, text_of(&summary->scratch, member.value));
 		else if (depth < DEPTH_MAX)
 			add_members(summary, path, member.value, depth + 1);
-		if ((str_equal_nocase(name, STR("name")) || str_equal_nocase(name, STR("key"))) &&
-		    span_opens(member.value, '"'))
-			hides_value |=
-				mask_hides_field(NULL, text_of(&summary->scratch, member.value));
 	}
 }
 

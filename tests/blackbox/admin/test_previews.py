@@ -82,6 +82,15 @@ def test_bodies(gate, upstream, path, token, headers, body, wanted):
     assert preview['body_omitted'] == (None if wanted else 'binary data')
 
 
+def test_a_value_is_masked_by_the_name_beside_it(gate, upstream, path, token):
+    def body(secret):
+        return {'headers': [['X-Api-Key', secret], ['X-Team', 'blue']],
+                'patch': [{'value': secret, 'path': '/password'}, {'value': 'ann', 'path': '/owner'}],
+                'options': [{'OptionName': 'DBPassword', 'OptionValue': secret}],
+                'callback': f'https://a.test/cb?page=2&code={secret}'}
+    assert json.loads(preview_of(gate, lose(gate, upstream, path, token, json=body('hunter2')))['body']) == body(MASK)
+
+
 def test_a_preview_is_bounded(gate, upstream, path, token):
     body = {'long': 'é ' * 100000, 'after': 'visible', 'many': list(range(20000))}
     preview = preview_of(gate, lose(gate, upstream, path, token, json=body))

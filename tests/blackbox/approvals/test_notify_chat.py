@@ -24,6 +24,10 @@ PROBE = {'get': '/find?name={name}', 'found': {'status': 200, 'at': '/data/0'},
 ACTIONS = {
     'pay': {'route': 'POST /pay', 'fields': {'name': needed(), 'memo': text(secret=True)},
             'summary': 'Pay {name}', 'approval': {'when': 'always', 'consequence': 'Charges a card.'}},
+    'reset': {'route': 'POST /users/{user}/reset', 'fields': {'password': needed()},
+              'summary': 'Set {user} to {password}', 'approval': {'when': 'always'}},
+    'invite': {'route': 'POST /teams/{team}/invites/{token}/accept', 'summary': 'Accept {token}'},
+    'env': {'route': 'POST /env', 'fields': {'name': needed(), 'value': needed()}, 'summary': 'Set {name} to {value}'},
     'probed': {'route': 'POST /probed', 'fields': {'name': needed()}, 'probe': PROBE},
     'brief': {'route': 'POST /brief', 'fields': {'name': needed()}, 'probe': {**PROBE, 'give_up': '1s'}},
     'keyed': {'route': 'POST /keyed', 'downstream_key': 'Idempotency-Key'},
@@ -85,6 +89,19 @@ def test_client_text_stays_text_in_an_approval_request(start, chat):
     assert not re.search(r'@here|://|\.example|10\.0|sk_live|hunter2|\n.*12\.50|12\.50\n', message.text), message.text
     assert all(part in message.text for part in ('b[.]example', '12.50', '••••', 'Charges a card.', '30 minutes'))
     assert ('&lt;!channel&gt;' if chat.format == 'slack' else '<!channel>') in message.text
+
+
+def test_a_summary_that_would_show_a_credential_is_left_out(start, chat, upstream):
+    gate = start()
+    gate.post('/users/ann/reset', 'a', json={'password': 'hunter2'})
+    invite = lose(gate, upstream, '/teams/blue/invites/hunter2/accept', 'b')
+    lose(gate, upstream, '/env', 'c', json={'name': 'DB_PASSWORD', 'value': 'hunter2'})
+    lose(gate, upstream, '/env', 'd', json={'name': 'REGION', 'value': 'eu'})
+    assert {message.text.partition('\n')[0] for message in chat.messages(4)} == {
+        'Request: POST /users/ann/reset', 'Request: POST /teams/blue/invites/••••/accept', 'Request: POST /env',
+        'Request: Set “REGION” to “eu”'}
+    preview = gate.operator(f'/api/operations/{invite}').json()['request_preview']
+    assert preview['target'] == '/teams/blue/invites/••••/accept'
 
 
 @both_formats

@@ -32,6 +32,13 @@ def test_an_unknown_call_is_reported_and_shown(host, chat):
     assert 'Tool mail/write' in message.text and message.link.endswith('/#/unknown/' + shown['id'])
 
 
+def test_a_value_is_masked_by_the_name_beside_it(host, client):
+    result = client.call(env=[{'value': 'hunter2', 'name': 'DB_PASSWORD'}, {'value': 'eu-west', 'name': 'REGION'}],
+                         header=['X-Api-Key', 'hunter2'])
+    shown = json.dumps(show(host, result))
+    assert 'hunter2' not in shown and 'eu-west' in shown
+
+
 def test_an_approval_request_is_reported(host, chat):
     options = host.configure(**chat.settings(), mcp_servers={'mail': {}},
                              actions={'mail.send': {'tool': 'mail/write', 'approval': {'when': 'always'}}})

@@ -31,6 +31,7 @@ static void credentials_are_hidden(void **state)
 		{"wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", "••••"},
 		{"https://hooks.test/T0/B0/a1B2c3D4e5F6g7H8i9J0k1L2",
 		 "https://hooks.test/T0/B0/••••"},
+		{"https://a.test/cb?page=2&code=abc", "https://a.test/cb?page=2&code=••••"},
 		{"postgres://ann:p@ss@db.test/shop", "postgres://••••@db.test/shop"},
 		{"A=1\nDB_PASSWORD=two words\nB=2", "A=1\nDB_PASSWORD=••••\nB=2"},
 		{"{\"apiKey\": \"a\\\"b\", \"n\": 1}", "{\"apiKey\": \"••••\", \"n\": 1}"},
