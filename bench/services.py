@@ -172,6 +172,7 @@ KEEPALIVE_PROXY = '''
             proxy_pass {scheme}://service;
             proxy_http_version 1.1;
             proxy_set_header Connection "";
+            proxy_ignore_client_abort on;  # or the end of a round would close its upstream connections
             proxy_ssl_protocols TLSv1.3;
             proxy_ssl_verify on;
             proxy_ssl_name localhost;
