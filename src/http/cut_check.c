@@ -2,13 +2,9 @@
 #include "http/cut_check.h"
 
 #include "http/http.h"
+#include "http/inflater.h"
 
-#include <stdlib.h>
-
-#define ZLIB_CONST
-#include <zlib.h>
-
-enum { GZIP_OR_ZLIB = MAX_WBITS + 32, SCRATCH_BYTES = 8192 };
+enum { SCRATCH_BYTES = 8192 };
 
 /* application/json, but also +json, x-ndjson, jsonl and x-amz-json-1.1. */
 static bool names_json(struct str type)
@@ -25,14 +21,9 @@ void cut_check_start(struct cut_check *check, struct str lines)
 {
 	struct str coding = http_line_value(lines, STR("Content-Encoding"));
 
-	if (str_equal_nocase(coding, STR("gzip")) || str_equal_nocase(coding, STR("x-gzip")) ||
-	    str_equal_nocase(coding, STR("deflate"))) {
+	if (inflater_reads(coding)) {
 		check->content = CUT_CONTENT_COMPRESSED;
-		check->inflater = calloc(1, sizeof(*check->inflater));
-		if (check->inflater && inflateInit2(check->inflater, GZIP_OR_ZLIB) != Z_OK) {
-			free(check->inflater);
-			check->inflater = NULL;
-		}
+		check->inflater = inflater_new();
 	} else if ((!coding.len || str_equal_nocase(coding, STR("identity"))) &&
 		   names_json(http_line_value(lines, STR("Content-Type")))) {
 		check->content = CUT_CONTENT_JSON;
@@ -75,27 +66,22 @@ static void add_json_byte(struct cut_check *check, char byte)
 /* Data that zlib cannot read is not cut but mislabelled, such as deflate without its header. */
 static void add_compressed(struct cut_check *check, struct str piece)
 {
-	z_stream *inflater = check->inflater;
-	unsigned char scratch[SCRATCH_BYTES];
-	int r = Z_OK;
+	char scratch[SCRATCH_BYTES];
+	enum inflater_result result;
 
-	inflater->next_in = (const unsigned char *)piece.at;
-	inflater->avail_in = (uInt)piece.len;
-	while (inflater->avail_in && (r == Z_OK || r == Z_STREAM_END)) {
-		if (check->has_ended) /* gzip may have several members */
-			inflateReset(inflater);
-		inflater->next_out = scratch;
-		inflater->avail_out = sizeof(scratch);
-		r = inflate(inflater, Z_NO_FLUSH);
-		check->has_ended = r == Z_STREAM_END;
-	}
-	if (r == Z_DATA_ERROR || r == Z_NEED_DICT)
+	do {
+		size_t len = sizeof(scratch);
+
+		result = inflater_run(check->inflater, &piece, scratch, &len);
+	} while (result == INFLATER_HAS_MORE);
+	check->has_ended = result == INFLATER_ENDED;
+	if (result == INFLATER_FAILED)
 		cut_check_fini(check);
 }
 
 void cut_check_add(struct cut_check *check, struct str piece)
 {
-	if (check->inflater)
+	if (check->inflater && piece.len)
 		add_compressed(check, piece);
 	if (check->content != CUT_CONTENT_JSON)
 		return;
@@ -132,8 +118,6 @@ bool cut_check_is_cut(const struct cut_check *check)
 
 void cut_check_fini(struct cut_check *check)
 {
-	if (check->inflater)
-		inflateEnd(check->inflater);
-	free(check->inflater);
+	inflater_free(check->inflater);
 	*check = (struct cut_check){0};
 }

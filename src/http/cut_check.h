@@ -24,7 +24,7 @@ struct cut_check {
 	char last;		    /* the last byte outside strings that is not white space */
 
 	/* compressed data */
-	struct z_stream_s *inflater; /* NULL: out of memory */
+	struct inflater *inflater; /* NULL: out of memory */
 	bool has_ended;
 };
 

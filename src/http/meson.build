@@ -10,6 +10,7 @@ sources += files(
   'head_read.c',
   'head_rules.c',
   'head_write.c',
+  'inflater.c',
   'response_reader.c',
   'sse.c',
   'stream.c',

@@ -7,20 +7,29 @@
 
 #include "core/text.h"
 #include "http/http.h"
+#include "http/inflater.h"
 
-enum { GRPC_FLAG_TRAILERS = 0x80 };
+enum { GRPC_FLAG_TRAILERS = 0x80, TEXT_BYTES = 2048 };
+
+static enum stream_coding coding_of(struct str headers)
+{
+	struct str coding = http_line_value(headers, STR("Content-Encoding"));
+
+	if (!coding.len || str_equal_nocase(coding, STR("identity")))
+		return STREAM_PLAIN;
+	return inflater_reads(coding) ? STREAM_DEFLATED : STREAM_UNREADABLE;
+}
 
 static enum stream_format format_of(struct str headers, int64_t length)
 {
 	static const char *const sequences[] = {"ndjson", "jsonl", "json-seq", "stream+json"};
 	struct str type = http_line_value(headers, STR("Content-Type"));
-	struct str encoding = http_line_value(headers, STR("Content-Encoding"));
 
-	if (sse_is_stream(headers))
-		return STREAM_EVENTS;
-	if (encoding.len && !str_equal_nocase(encoding, STR("identity")))
+	if (length >= 0 && coding_of(headers) != STREAM_PLAIN)
 		return STREAM_NONE;
 	type.len = str_find(type, ';');
+	if (str_equal_nocase(str_trim(type), STR("text/event-stream")))
+		return STREAM_EVENTS;
 	for (size_t i = 0; i < sizeof(sequences) / sizeof(sequences[0]); i++) {
 		if (text_contains_nocase(type, str_from(sequences[i])))
 			return STREAM_LINES;
@@ -38,6 +47,7 @@ void stream_scan_start(struct stream_scanner *scanner, struct str headers, int64
 {
 	*scanner = (struct stream_scanner){
 		.format = format_of(headers, length),
+		.coding = coding_of(headers),
 		.json.content = CUT_CONTENT_JSON,
 	};
 	if (scanner->format == STREAM_GRPC_WEB)
@@ -49,7 +59,7 @@ static void scan_frame_byte(struct stream_scanner *scanner, struct str byte)
 {
 	grpc_scan(&scanner->grpc, byte);
 	scanner->is_in_trailers |= scanner->grpc.flags & GRPC_FLAG_TRAILERS;
-	scanner->held += scanner->is_in_trailers;
+	scanner->text_held += scanner->is_in_trailers;
 }
 
 /* Looks for a top-level "done":true, and for a first member such as "type":"message_stop". */
@@ -81,20 +91,21 @@ static void scan_record_byte(struct stream_scanner *scanner, struct str byte)
 		scanner->json = (struct cut_check){.content = CUT_CONTENT_JSON};
 	if (!was_in_record && scanner->json.depth) {
 		scanner->records++;
-		scanner->held = scanner->start_len = scanner->done_len = 0;
+		scanner->text_held = scanner->start_len = scanner->done_len = 0;
 		scanner->is_terminal = false;
 	}
 	if (scanner->json.depth && (unsigned char)byte.at[0] > ' ')
 		look_for_end(scanner, byte.at[0]);
-	scanner->held = scanner->json.depth || scanner->is_terminal ? scanner->held + 1 : 0;
+	scanner->text_held =
+		scanner->json.depth || scanner->is_terminal ? scanner->text_held + 1 : 0;
 }
 
-void stream_scan(struct stream_scanner *scanner, struct str piece)
+static void scan_text(struct stream_scanner *scanner, struct str piece)
 {
 	switch (scanner->format) {
 	case STREAM_EVENTS:
 		sse_scan(&scanner->events, piece);
-		scanner->held = scanner->events.held;
+		scanner->text_held = scanner->events.held;
 		break;
 	case STREAM_LINES:
 	case STREAM_JSON:
@@ -109,4 +120,60 @@ void stream_scan(struct stream_scanner *scanner, struct str piece)
 	case STREAM_BYTES:
 		break;
 	}
+}
+
+/*
+ * One compressed byte can end a record and begin the next, so there may never be a moment when no
+ * text is held. The bytes up to a mark are then released once all of their text is.
+ */
+static void release_compressed(struct stream_scanner *scanner)
+{
+	if (scanner->text_held > scanner->text_after_mark)
+		return;
+	scanner->held = scanner->text_held ? scanner->held - scanner->marked : 0;
+	scanner->marked = scanner->held;
+	scanner->text_after_mark = 0;
+}
+
+/* The byte that ends the compressed data is held, like a last record. False: it is unreadable. */
+static bool scan_compressed_byte(struct stream_scanner *scanner, struct str byte)
+{
+	char text[TEXT_BYTES];
+	enum inflater_result result;
+
+	do {
+		size_t len = sizeof(text);
+
+		result = inflater_run(scanner->inflater, &byte, text, &len);
+		scan_text(scanner, str_of(text, len));
+		scanner->text_after_mark += len;
+	} while (result == INFLATER_HAS_MORE);
+	scanner->held++;
+	if (result == INFLATER_NEEDS_INPUT)
+		release_compressed(scanner);
+	return result != INFLATER_FAILED;
+}
+
+void stream_scan(struct stream_scanner *scanner, struct str piece)
+{
+	if (scanner->coding == STREAM_PLAIN || scanner->format == STREAM_BYTES) {
+		scan_text(scanner, piece);
+		scanner->held = scanner->text_held;
+		return;
+	}
+	if (scanner->coding == STREAM_DEFLATED && !scanner->inflater)
+		scanner->inflater = inflater_new();
+	for (; piece.len && scanner->inflater; piece = str_from_index(piece, 1)) {
+		if (!scan_compressed_byte(scanner, str_of(piece.at, 1)))
+			stream_scan_fini(scanner);
+	}
+	if (!scanner->inflater) /* any of it could be the last record */
+		scanner->coding = STREAM_UNREADABLE;
+	scanner->held += piece.len;
+}
+
+void stream_scan_fini(struct stream_scanner *scanner)
+{
+	inflater_free(scanner->inflater);
+	scanner->inflater = NULL;
 }

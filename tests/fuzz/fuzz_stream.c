@@ -22,6 +22,8 @@ static void check(struct str headers, struct str input)
 	}
 	require(whole.held == split.held);
 	require(whole.records == split.records);
+	stream_scan_fini(&whole);
+	stream_scan_fini(&split);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
@@ -31,6 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	check(STR("Content-Type: application/x-ndjson\r\n"), input);
 	check(STR("Content-Type: application/grpc-web+proto\r\n"), input);
 	check(STR("Content-Type: application/grpc-web-text\r\n"), input);
+	check(STR("Content-Type: text/event-stream\r\nContent-Encoding: deflate\r\n"), input);
 	check(input, input);
 	return 0;
 }

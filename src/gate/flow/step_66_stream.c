@@ -88,6 +88,7 @@ void step_stream_stop(struct request *request)
 
 static void start_scanner(struct request *request)
 {
+	stream_scan_fini(&request->scanner);
 	stream_scan_start(&request->scanner, buf_str(&request->forward.answer_headers),
 			  request->forward.declared_length);
 }
@@ -168,8 +169,12 @@ enum step step_stream_start(struct request *request)
 
 	buf_init(&request->held_events, HELD_MAX + CALL_PIECE_MAX);
 	start_scanner(request);
-	for (; collected.len; collected = str_from_index(collected, CALL_PIECE_MAX))
-		pass_on(request, str_cut(collected, CALL_PIECE_MAX));
+	while (collected.len) {
+		size_t len = collected.len < CALL_PIECE_MAX ? collected.len : CALL_PIECE_MAX;
+
+		pass_on(request, str_of(collected.at, len));
+		collected = str_from_index(collected, len);
+	}
 	return next;
 }
 

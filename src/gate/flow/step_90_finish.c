@@ -136,6 +136,7 @@ static enum step end(struct request *request)
 	buf_fini(&request->report);
 	buf_fini(&request->lines);
 	buf_fini(&request->held_events);
+	stream_scan_fini(&request->scanner);
 	loop_task_cancel(&request->soon);
 	request->face->release(request);
 	generation_drop(generation);

@@ -1,6 +1,7 @@
 """Streams other than server-sent events are forwarded as they arrive, and trailers are relayed."""
 import http.client
 import json
+import zlib
 from contextlib import closing
 
 import pytest
@@ -43,7 +44,9 @@ def open_stream(gate, path, token, method='POST'):
 @pytest.mark.parametrize('media, first, last', [
     (NDJSON, LINE, LINE), ('application/jsonl', b'{"broken\n' + LINE, b'{}'), ('text/plain', b'step 1', b'step 2'),
     ('application/json', LINE + LINE, LINE), (GRPC, MESSAGE, status_frame(0)),
-    ('application/vnd.amazon.eventstream', b'\0\1', b'\2')])
+    ('application/vnd.amazon.eventstream', b'\0\1', b'\2'),
+    pytest.param('text/plain', '€'.encode() * 20000, b'.', id='text-across-pieces'),
+    pytest.param('audio/mpeg', b'\x80' * 40000, b'.', id='binary-across-pieces')])
 def test_forwarded_before_its_end_and_replayed(gate, upstream, path, token, media, first, last):
     hold = Hold()
     upstream.plan(path, stream(media, first, then=held(hold, end(last))))
@@ -68,6 +71,55 @@ def test_a_broken_stream_never_shows_its_end(gate, upstream, path, token, media,
             response.read()
     assert broken.value.partial == b''
     assert (gate.post(path, token, body=b'').slug, upstream.effects(path)) == ('outcome-unknown', 1)
+
+
+def compressed(coding, *texts):
+    """One piece for each text, flushed as a streaming server does, and one that ends the data."""
+    packer = zlib.compressobj(wbits=31 if coding == 'gzip' else 15)
+    return [packer.compress(text) + packer.flush(zlib.Z_SYNC_FLUSH) for text in texts] + [packer.flush()]
+
+
+def read_decoded(response, unpacker, count):
+    text = b''
+    while len(text) < count and (byte := response.read(1)):
+        text += unpacker.decompress(byte)
+    return text
+
+
+@pytest.mark.parametrize('is_broken', [False, True])
+@pytest.mark.parametrize('media, coding, first, last', [
+    (NDJSON, 'gzip', LINE * 500, b'{"done": true}\n'), ('application/json', 'gzip', LINE * 2, b'{"done": true}'),
+    ('text/event-stream', 'deflate', b'data: 1\n\n', b'data: [DONE]\n\n')], ids=['ndjson', 'json', 'events'])
+def test_a_compressed_stream_is_forwarded_up_to_its_last_record(gate, upstream, path, token, media, coding, first, last,
+                                                                is_broken):
+    hold, unpacker = Hold(), zlib.decompressobj(47)
+    body = b''.join(compressed(coding, first, last))
+    upstream.plan(path, stream(f'{media}\r\nContent-Encoding: {coding}', body,
+                               then=held(hold, drop() if is_broken else end())))
+    with open_stream(gate, path, token) as response:
+        assert read_decoded(response, unpacker, len(first)) == first
+        hold.release()
+        if is_broken:
+            with pytest.raises(http.client.IncompleteRead) as broken:
+                response.read()
+            assert unpacker.decompress(broken.value.partial) == b''
+        else:
+            assert (unpacker.decompress(response.read()), unpacker.eof) == (last, True)
+    retry = gate.post(path, token, body=b'')
+    assert (retry.state, upstream.effects(path)) == ('unknown' if is_broken else 'completed', 1)
+    assert is_broken or retry.body == body
+
+
+@pytest.mark.parametrize('coding', ['br', 'gzip'])
+def test_a_stream_that_cannot_be_decoded_is_held_but_not_changed(gate, upstream, path, token, coding):
+    hold, media = Hold(), f'{NDJSON}\r\nContent-Encoding: {coding}'
+    upstream.plan(path, stream(media, b'??' + LINE, then=end()), stream(media, b'??' + LINE, then=held(hold, drop())))
+    assert gate.post(path, token + '-whole').body == b'??' + LINE
+    with open_stream(gate, path, token) as response:
+        hold.release()
+        with pytest.raises(http.client.IncompleteRead) as broken:
+            response.read()
+    assert LINE not in broken.value.partial
 
 
 def test_a_record_that_only_looks_final_is_released(gate, upstream, path, token):

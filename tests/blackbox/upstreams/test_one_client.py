@@ -17,6 +17,8 @@ from harness.gate import config
 from harness.tokens import openssl
 from harness.upstream import Upstream, behaviour, drop, echo, half
 
+from proxy.test_websockets import ECHO, open_tunnel, read
+
 from .test_system_roots import add_to_directory, roots, unrelated_ca  # noqa: F401
 
 
@@ -99,6 +101,17 @@ def test_every_route_carries_bodies_and_reports_losses(route, path, token, schem
         gate.wait_log('"upstream_error"', since)
     assert server.effects(path) == 5
     assert not proxy or server.proxy.tunnels == 3
+
+
+@pytest.mark.parametrize('scheme, proxy', [('https', 'http'), ('http', 'https'), ('https', 'https'), ('http', 'socks5')])
+def test_a_websocket_goes_through_a_proxy(route, path, scheme, proxy):
+    gate, server = route(scheme, proxy)
+    server.plan(path, ECHO)
+    with open_tunnel(gate, path) as connection:
+        for size in (1, 16384, 60000):
+            connection.send(b'x' * size)
+            assert read(connection, size) == b'x' * size
+    assert server.proxy.tunnels == 1
 
 
 def test_tls_needs_the_closure_alert_only_for_a_close_delimited_body(route, path, token):
