@@ -9,6 +9,7 @@
 #include "core/fingerprint/coding.h"
 #include "gate/caller/account.h"
 #include "gate/flow/request.h"
+#include "gate/interception.h"
 
 enum { QUOTE_MAX = 400, EARLIER_BODY_MAX = 16 * 1024, TEXT_MAX = 2048 };
 
@@ -69,13 +70,22 @@ static void advise_key(const struct request *request, struct buf *out)
 			   STR_ARG(policy->settings->tokens.header));
 }
 
+/* The command of a run uses the admin token, unless it was given an agent's API key. */
+static bool is_operator(const struct request *request)
+{
+	const struct interception *interception = interception_of(request->owner);
+
+	return interception && !interception->key.len;
+}
+
 static void advise_repeat(const struct request *request, const char *id, struct buf *out)
 {
 	if (request->rules.has_unique)
 		return; /* neither way gets past a business key */
 	advise_key(request, out);
 	if (request->result.state == STATE_UNKNOWN || operation_is_terminal(request->result.state))
-		buf_printf(out, ", or run `counterfoil op repeat %s` and send it again", id);
+		buf_printf(out, ", or %srun `counterfoil op repeat %s` and then send it again",
+			   is_operator(request) ? "" : "ask the gateway's operator to ", id);
 	buf_append_byte(out, '.');
 }
 

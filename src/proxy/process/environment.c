@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #define USUAL_FILE "ca"
+#define PROGRAM	   "counterfoil"
 
 enum { ENVIRONMENT_MEMORY = 8 * 1024 * 1024, ADDED_MAX = ROOTS_VARIABLES + 16 };
 
@@ -153,6 +154,36 @@ static bool put_proxy(struct environment *environment, const struct run_shared *
 	       put(environment, "NODE_USE_ENV_PROXY", STR("1"));
 }
 
+static bool is_on_path(const char *list)
+{
+	struct str rest = str_from(list), entry;
+	char path[PATH_MAX];
+
+	while (str_split(&rest, ':', &entry)) {
+		snprintf(path, sizeof(path), "%.*s/" PROGRAM, STR_ARG(entry));
+		if (entry.len && entry.at[0] == '/' && access(path, X_OK) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Errors tell the command to run `counterfoil op`, which may not be installed. */
+static bool put_path(struct environment *environment)
+{
+	const char *list = getenv("PATH");
+	char program[PATH_MAX], *name;
+	struct str longer;
+
+	if (!list || !list[0] || is_on_path(list) || !realpath("/proc/self/exe", program))
+		return true;
+	name = strrchr(program, '/');
+	if (name == program || strcmp(name + 1, PROGRAM) != 0 || strchr(program, ':'))
+		return true;
+	*name = '\0';
+	longer = arena_printf(&environment->mem, "%s:%s", list, program);
+	return longer.at && put(environment, "PATH", longer);
+}
+
 static bool make_directory(struct environment *environment)
 {
 	const char *parent = getenv("TMPDIR");
@@ -183,7 +214,7 @@ bool environment_build(struct environment *environment, const struct run_shared 
 	memcpy(environment->variables, environ, count * sizeof(char *));
 	return put_proxy(environment, shared, proxy_url) &&
 	       put(environment, "COUNTERFOIL_RUN", str_from(shared->id)) &&
-	       put(environment, "COUNTERFOIL_DATA", str_from(data)) &&
+	       put(environment, "COUNTERFOIL_DATA", str_from(data)) && put_path(environment) &&
 	       make_directory(environment) && put_roots(environment, ca_pem) &&
 	       put_wget(environment);
 }

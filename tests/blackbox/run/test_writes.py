@@ -1,6 +1,8 @@
 """What the gateway does with the writes of a run."""
 import json
+import re
 import signal
+import subprocess
 
 import pytest
 
@@ -55,8 +57,7 @@ def test_repeat_after_another_write_is_stopped_until_confirmed(shell, api):
     until(lambda: api.effects('/x') == 1 and 'running' not in shell.run('op', 'list', *options[:2]).stdout)
     status, body = run.curl(*WRITE, api.url + '/x')
     assert status == 409 and 'possible-repeat' in body and api.effects('/x') == 1
-    id = body[body.index('op repeat ') + 10:].split()[0].rstrip('`.,\\"')
-    assert command('op', 'repeat', id, env=run.env).returncode == 0
+    subprocess.run(['sh', '-c', re.search('or run `(.*?)`', body)[1]], env=run.env, check=True)
     assert run.curl(*WRITE, api.url + '/x')[0] == 201 and api.effects('/x') == 2
     assert run.end().endswith(': 4 writes, 1 stopped as a repeat')
 
@@ -224,6 +225,17 @@ def test_api_key_of_the_run_names_the_account(shell, start_gate, plain):
     assert gate.operator('/api/operations').json()['operations'][0]['account'] == 'acme'
     gate.revoke(key['id'])
     assert run.curl(*WRITE, plain.url + '/x')[0] == 401 and plain.effects('/x') == 1
+
+
+def test_agent_with_an_api_key_is_told_to_ask_the_operator(shell, start_gate, plain):
+    """Its role cannot permit a repeat."""
+    gate = start_gate(config=config(plain, accounts={'from': 'key'}, actions={'a': {'route': 'POST /x'}}))
+    run = shell.open('--data', gate.data, '--host', '127.0.0.1', env={'COUNTERFOIL_KEY': gate.key('acme', 'bot')['key']})
+    assert run.curl(*WRITE, plain.url + '/x')[0] == 201
+    advised = re.search("ask the gateway's operator to run `counterfoil (.*?)`", run.curl(*WRITE, plain.url + '/x')[1])
+    assert command(*advised[1].split(), env=run.env).returncode == 1
+    assert command(*advised[1].split(), '--data', gate.data).returncode == 0
+    assert run.curl(*WRITE, plain.url + '/x')[0] == 201 and plain.effects('/x') == 2
 
 
 def test_profile_applies_only_to_runs_that_ask_for_it(shell, api):
