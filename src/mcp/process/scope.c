@@ -9,6 +9,7 @@
 
 #include <fnmatch.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -27,7 +28,7 @@ static const char session_variables[] =
 	"SSH_TTY "
 	"INVOCATION_ID JOURNAL_STREAM SYSTEMD_EXEC_PID MANAGERPID VSCODE_* CURSOR_TRACE_ID "
 	"CLAUDE_SESSION_ID CLAUDE_CODE_SESSION_ID CLAUDE_CODE_SSE_PORT CODEX_THREAD_ID "
-	"PYTEST_CURRENT_TEST COUNTERFOIL_KEY";
+	"PYTEST_CURRENT_TEST COUNTERFOIL_KEY COUNTERFOIL_RUN";
 
 static bool is_session_variable(struct str variable)
 {
@@ -43,6 +44,14 @@ static bool is_session_variable(struct str variable)
 	return false;
 }
 
+/* The proxy and the CA files of `counterfoil run` are new in each run. */
+static bool is_run_variable(const char *variable)
+{
+	return getenv("COUNTERFOIL_RUN") &&
+	       (fnmatch("*=http://counterfoil:*@127.0.0.1:*", variable, 0) == 0 ||
+		(strstr(variable, "/counterfoil-run-") && !strchr(variable, ':')));
+}
+
 /* A sum, because the order of the variables means nothing. */
 static uint64_t environment_digest(void)
 {
@@ -51,7 +60,7 @@ static uint64_t environment_digest(void)
 	for (char **variable = environ; *variable; variable++) {
 		struct hasher hasher;
 
-		if (is_session_variable(str_from(*variable)))
+		if (is_session_variable(str_from(*variable)) || is_run_variable(*variable))
 			continue;
 		hasher_init(&hasher);
 		hasher_add_part(&hasher, str_from(*variable));

@@ -3,6 +3,7 @@ import json
 
 import pytest
 
+from harness.gate import BINARY
 from harness.mcp import operation, outcome, text, until
 
 from .steps import BOTH, GUARDED, HELD, NO_WAIT, REPEATABLE, confirm, lose, start, wait_end
@@ -80,6 +81,16 @@ def test_terminal_and_session_variables_do_not_count(host, client):
     lose(host, client, GUARDED)
     variables = ['TERM=dumb', 'SHLVL=9', 'TMUX_PANE=%3', 'SSH_AUTH_SOCK=/tmp/a', 'TERM_SESSION_ID=w1', 'OLDPWD=/']
     assert outcome(host.connect(parent=('env', *variables)).call(GUARDED, hold=1)) == 'replayed'
+
+
+def test_variables_of_counterfoil_run_do_not_count(host):
+    def in_new_run(*variables):
+        return host.connect(parent=(BINARY, 'run', '--data', host.data, '--host', 'localhost', '--', 'env', *variables))
+
+    host.connect().request('ping')
+    lose(host, in_new_run(), GUARDED)
+    assert outcome(in_new_run('HTTPS_PROXY=http://other.test').call(GUARDED, hold=1)) == HELD
+    assert outcome(in_new_run().call(GUARDED, hold=1)) == 'replayed' and host.effects() == 1
 
 
 def test_other_command_line_under_the_same_name_is_another_scope(host):
