@@ -2,6 +2,7 @@
 import pytest
 
 from harness.mcp import Host, outcome
+from harness.run import Shell
 
 
 @pytest.mark.slow
@@ -20,3 +21,17 @@ def test_run_leads_to_its_operations(page, gate, tmp_path):
     page.driver.execute_script("document.querySelector('main tbody a').click()")
     page.wait_text('/mail/work')
     assert '/mail/plan' not in page.text
+
+
+@pytest.mark.slow
+def test_command_under_run_is_listed_with_its_writes(page, gate, upstream, tmp_path):
+    shell = Shell(tmp_path)
+    ran = shell.under(('--data', gate.data, '--host', '127.0.0.1'), ('curl', '-sSf', '-d', 'a', upstream.url + '/notes'))
+    assert ran.returncode == 0, ran.stderr
+    page.use_link()
+    page.open('runs')
+    page.wait_text('curl')
+    assert '127.0.0.1' in page.text_of('main tbody')
+    page.shot('runs')
+    page.driver.execute_script("document.querySelector('main tbody a').click()")
+    page.wait_text('/notes')

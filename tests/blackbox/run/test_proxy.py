@@ -12,7 +12,7 @@ import pytest
 
 from harness.certs import Certificates
 from harness.run import read_all, read_head
-from harness.upstream import answer, behaviour, echo
+from harness.upstream import Hold, answer, behaviour, echo, held
 
 WEBSOCKET_GUID = b'258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
 
@@ -90,6 +90,26 @@ def test_websockets_work_on_every_route(shell, api, plain):
         sock.sendall(b'a')
         assert sock.recv(1) == b'A'
         sock.close()
+
+
+@pytest.mark.parametrize('method', ['GET', 'POST'])
+def test_stream_of_an_intercepted_host_arrives_before_its_end(shell, api, method):
+    hold = Hold()
+    api.plan('/events', behaviour(lambda ex: (
+        ex.send(b'HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n'
+                b'9\r\ndata: 1\n\n\r\n'),
+        held(hold, behaviour(lambda ex: ex.send(b'e\r\ndata: [DONE]\n\n\r\n0\r\n\r\n')))(ex))))
+    client = shell.open('--host', 'localhost').curl('-N', '-X', method, api.url + '/events', wait=False)
+    assert client.stdout.readline() == 'data: 1\n'
+    hold.release()
+    assert client.stdout.read() == '\ndata: [DONE]\n\n\n200' and api.effects('/events') == 1
+
+
+@pytest.mark.parametrize('scheme', ['https', 'http'])
+def test_ipv6_address_is_intercepted(shell, plain, scheme):
+    """The upstream is on IPv4, so the machine needs no IPv6."""
+    run = shell.open(*shell.configure(upstreams={'a': {'url': plain.url, 'hosts': ['[0:0::1]:8443']}}))
+    assert run.curl('-d', 'a=1', f'{scheme}://[::1]:8443/x')[0] == 201 and plain.effects('/x') == 1
 
 
 def test_https_url_in_absolute_form(shell, api):

@@ -189,6 +189,16 @@ def test_client_that_half_closes_gets_its_response(on):
     assert client.write().outcome != 'created' and client.effects == 1
 
 
+def test_client_that_half_closes_at_once_never_causes_a_duplicate(on):
+    # Whether the repeat is stopped or replayed depends on how soon the gateway sees the close.
+    client = on('undeclared')
+    with client.send() as connection:
+        connection.half_close()
+        assert_ran(connection.read_response())
+    repeat = client.write()
+    assert (repeat.outcome == 'replayed' or repeat.slug == 'possible-repeat') and client.effects == 1
+
+
 def test_event_stream_is_answered_or_replayed(on):
     client = on('undeclared')
     events = chunks(b'data: 1\n\n', b'data: [DONE]\n\n', status=201, headers=[('Content-Type', 'text/event-stream')])

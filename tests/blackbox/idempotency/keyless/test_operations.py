@@ -81,6 +81,18 @@ def test_client_of_a_killed_gateway_has_left(start_gate, upstream, account, path
     assert client.write().slug == 'response-not-retained' and client.effects == 1
 
 
+def test_gateway_killed_after_its_response_does_not_replay_it(start_gate, upstream, account, path):
+    # It may not have stored the delivery yet. A replay would report a second write that never ran.
+    gate = start_gate(upstream, ruled(upstream, {}, without_token='generate'))
+    client = Keyless(gate, upstream, account, path)
+    with client.send() as connection:
+        assert_ran(connection.read_response())
+        gate.kill9()
+    gate.restart()
+    repeat = client.write()
+    assert (repeat.status, client.effects) in ((201, 2), (409, 1))
+
+
 def test_forced_exit_with_a_waiting_client(start_gate, upstream, account, path):
     # Its connection is closed after the store is.
     gate = start_gate(upstream, ruled(upstream, {}, without_token='generate'))
