@@ -6,7 +6,8 @@
  * a trust anchor, and the common name only when there is no alternative name.
  *
  * Parsing the system's roots blocks the loop for tens of milliseconds, so they are kept for a
- * minute. The client certificate is read for each connection, so it can be rotated in place.
+ * minute. The client certificate can be rotated in place: it is read for each connection, and a
+ * session that was made with the old one is dropped with the roots.
  */
 #include "net/client_channel_internal.h"
 

@@ -103,7 +103,8 @@ def test_every_route_carries_bodies_and_reports_losses(route, path, token, schem
     assert not proxy or server.proxy.tunnels == 3
 
 
-@pytest.mark.parametrize('scheme, proxy', [('https', 'http'), ('http', 'https'), ('https', 'https'), ('http', 'socks5')])
+@pytest.mark.parametrize('scheme, proxy', [
+    ('https', 'http'), ('http', 'https'), ('https', 'https'), ('http', 'socks5')])
 def test_a_websocket_goes_through_a_proxy(route, path, scheme, proxy):
     gate, server = route(scheme, proxy)
     server.plan(path, ECHO)
@@ -120,8 +121,7 @@ def test_tls_needs_the_closure_alert_only_for_a_close_delimited_body(route, path
         exchange.close()
 
     gate, server = route('https')
-    server.plan(path, until_close(b'whole', 'text/plain'), until_close(b'ha', 'text/plain', alert=False),
-                behaviour(with_length))
+    server.plan(path, until_close(b'whole', 'text/plain'), until_close(b'{}', alert=False), behaviour(with_length))
     assert gate.post(path, f'{token}-alert').body == b'whole'
     assert [gate.post(path, f'{token}-cut').outcome for _ in range(2)] == ['unknown'] * 2
     gate.wait_log('closure alert')
