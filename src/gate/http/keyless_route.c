@@ -2,7 +2,8 @@
  * Decides which requests without an idempotency key get a generated one.
  *
  * A declared action always does, unless it is natural. Undeclared traffic must keep working, so
- * what is too large to store passes through, and so do reads that a protocol sends as POST.
+ * what is too large to store passes through, and so do reads that a protocol sends as POST. An
+ * action with `if_invalid: forward` leaves a body that is too large undeclared.
  */
 #include "gate/http/keyless.h"
 
@@ -11,7 +12,14 @@
 #include "gate/http/face.h"
 #include "gate/http/pass.h"
 
-enum handling { HANDLE_PROTECT, HANDLE_PEEK, HANDLE_READ, HANDLE_BYPASS, HANDLE_OVERSIZED };
+enum handling {
+	HANDLE_PROTECT,
+	HANDLE_PEEK,
+	HANDLE_COLLECT,
+	HANDLE_READ,
+	HANDLE_BYPASS,
+	HANDLE_OVERSIZED,
+};
 
 static enum without_token upstream_mode(const struct policy *policy,
 					const struct keyless_options *options)
@@ -62,6 +70,19 @@ static bool is_git(const struct http_request *request, const char *media_type, c
 	       path.len >= len && str_equal(str_from_index(path, path.len - len), str_from(ending));
 }
 
+/* `fitting` is the handling of a body that is known to fit. */
+static enum handling handle_by_size(const struct policy *policy, struct exchange *exchange,
+				    enum handling fitting)
+{
+	const struct http_request *request = &exchange->request;
+
+	if ((request->framing == HTTP_LENGTH && request->length > policy->max_body) ||
+	    exchange->body_text.len > policy->max_body)
+		return HANDLE_OVERSIZED;
+	return request->framing == HTTP_CHUNKED && !exchange_is_collected(exchange) ? HANDLE_PEEK
+										    : fitting;
+}
+
 static enum handling handle_undeclared(const struct policy *policy, struct exchange *exchange,
 				       enum access access)
 {
@@ -75,13 +96,42 @@ static enum handling handle_undeclared(const struct policy *policy, struct excha
 	/* A push names the commit that each ref must be at, so it cannot take effect twice. */
 	if (is_git(request, "application/x-git-receive-pack-request", "/git-receive-pack"))
 		return HANDLE_BYPASS;
-	if ((request->framing == HTTP_LENGTH && request->length > policy->max_body) ||
-	    exchange->body_text.len > policy->max_body)
-		return HANDLE_OVERSIZED;
-	if (!exchange_is_collected(exchange) && (request->framing == HTTP_CHUNKED || may_be_query))
-		return HANDLE_PEEK;
-	return may_be_query && reads_is_graphql_query(policy->settings, exchange) ? HANDLE_READ
-										  : HANDLE_PROTECT;
+	if (may_be_query && !exchange_is_collected(exchange))
+		return handle_by_size(policy, exchange, HANDLE_PEEK);
+	if (may_be_query && reads_is_graphql_query(policy->settings, exchange))
+		return HANDLE_READ;
+	return handle_by_size(policy, exchange, HANDLE_PROTECT);
+}
+
+/* Forwarding must neither reach another upstream nor lift a lower size limit. */
+static enum handling handle_declared(const struct policy *policy, struct exchange *exchange,
+				     enum without_token mode)
+{
+	if (policy->action->is_natural)
+		return HANDLE_BYPASS;
+	if (!policy->action->forwards_invalid || !keyless_generates(mode) ||
+	    !keyless_generates(upstream_mode(policy, exchange->keyless)) ||
+	    policy->upstream != exchange->upstream ||
+	    policy->max_body < policy->settings->limits.max_body)
+		return HANDLE_PROTECT;
+	return handle_by_size(policy, exchange, HANDLE_PROTECT);
+}
+
+/* A `reads` or `graphql` route. A body that is not read could hide a mutation that has rules. */
+static enum handling handle_undecided(const struct policy *policy, struct exchange *exchange,
+				      enum without_token mode)
+{
+	const struct settings *settings = policy->settings;
+
+	if (policy->action || !keyless_generates(mode) ||
+	    settings->undeclared == SETTINGS_UNDECLARED_DENY ||
+	    !str_equal(exchange->request.method, STR("POST")))
+		return HANDLE_COLLECT;
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (settings->actions[i].mutation.len && !settings->actions[i].forwards_invalid)
+			return HANDLE_COLLECT;
+	}
+	return handle_by_size(policy, exchange, HANDLE_COLLECT);
 }
 
 static void log_oversized(const struct worker *worker, const struct exchange *exchange)
@@ -111,8 +161,10 @@ static enum handling choose(const struct policy *policy, struct exchange *exchan
 	const struct http_request *request = &exchange->request;
 	enum without_token mode = keyless_mode(policy, exchange->keyless);
 
+	if (access == ACCESS_NEEDS_BODY)
+		return handle_undecided(policy, exchange, mode);
 	if (policy->action)
-		return policy->action->is_natural ? HANDLE_BYPASS : HANDLE_PROTECT;
+		return handle_declared(policy, exchange, mode);
 	if (!is_protected(policy, request, access, true))
 		return HANDLE_BYPASS;
 	if (keyless_generates(mode))
@@ -141,14 +193,17 @@ bool keyless_route(struct worker *worker, struct exchange *exchange, const struc
 		http_face_begin(worker, exchange, action);
 		break;
 	case HANDLE_PEEK:
-		pass_peek(worker, exchange, route);
+		pass_peek(worker, exchange, action, route);
 		break;
+	case HANDLE_COLLECT:
+		return false;
 	case HANDLE_READ: /* a guess from the path must not widen what an API key may do */
 		pass_begin(worker, exchange, action, ACCESS_BY_METHOD);
 		break;
 	case HANDLE_OVERSIZED:
 		log_oversized(worker, exchange);
-		/* fall through */
+		pass_begin(worker, exchange, NULL, ACCESS_WRITE);
+		break;
 	case HANDLE_BYPASS:
 		pass_begin(worker, exchange, action, ACCESS_WRITE);
 		break;

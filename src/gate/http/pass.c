@@ -538,10 +538,10 @@ void pass_collect(struct worker *worker, struct exchange *exchange, const struct
 	exchange_collect(exchange, pass->policy.max_body);
 }
 
-void pass_peek(struct worker *worker, struct exchange *exchange,
+void pass_peek(struct worker *worker, struct exchange *exchange, const struct action *action,
 	       void (*route)(struct worker *worker, struct exchange *exchange))
 {
-	struct pass *pass = admit(worker, exchange, NULL, ACCESS_NEEDS_BODY);
+	struct pass *pass = admit(worker, exchange, action, ACCESS_NEEDS_BODY);
 
 	if (!pass)
 		return;

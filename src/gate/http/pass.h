@@ -18,8 +18,8 @@ void pass_begin(struct worker *worker, struct exchange *exchange, const struct a
 void pass_collect(struct worker *worker, struct exchange *exchange, const struct action *action,
 		  void (*route)(struct worker *worker, struct exchange *exchange));
 
-/* The same for an undeclared request, but a body that is too large is left to be streamed. */
-void pass_peek(struct worker *worker, struct exchange *exchange,
+/* The same, but a body that is too large is left to be streamed. */
+void pass_peek(struct worker *worker, struct exchange *exchange, const struct action *action,
 	       void (*route)(struct worker *worker, struct exchange *exchange));
 
 #endif

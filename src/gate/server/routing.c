@@ -80,11 +80,11 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		problem = PROBLEM_UPGRADE_UNSUPPORTED;
 	if (problem != PROBLEM_NONE)
 		status_refuse(worker, exchange, problem);
-	else if (access == ACCESS_NEEDS_BODY)
-		pass_collect(worker, exchange, action, serve);
 	else if (!has_token(settings, request) &&
 		 keyless_route(worker, exchange, action, access, serve))
 		return;
+	else if (access == ACCESS_NEEDS_BODY)
+		pass_collect(worker, exchange, action, serve);
 	else if (is_protected(settings, request, action, access))
 		http_face_begin(worker, exchange, action);
 	else
