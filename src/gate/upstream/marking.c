@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "core/rules/request_marker_graphql.h"
+#include "core/rules/signed_request.h"
 
 int marking_plan(const struct action *action, const struct marker_request *request,
 		 const struct json_value *parsed, struct arena *mem, struct pinned *pinned)
@@ -24,8 +25,11 @@ int marking_plan(const struct action *action, const struct marker_request *reque
 	buf_init(&stored, MARKER_BODY_MAX);
 	/* The operation has no ID yet, but all values of one rule have the same length. */
 	marker.value = request_marker_value(&marker.rule, &(struct operation_id){0}, &scratch);
-	if (!action->mutation.len || marker.rule.place == MARKER_IN_QUERY ||
-	    request_marker_aim_at_variables(&marker.rule, parsed, &scratch))
+	/* Only here, so that a random value in a retry cannot stop a marked operation. */
+	if (signed_by_values(request->target, request->headers, &scratch))
+		result.obstacle = "a header or query parameter looks like a signature";
+	else if (!action->mutation.len || marker.rule.place == MARKER_IN_QUERY ||
+		 request_marker_aim_at_variables(&marker.rule, parsed, &scratch))
 		result = request_marker_insert(&marker, request, &scratch);
 	request_marker_write(&marker.rule, result.adopted, &scratch, &stored);
 	if (result.obstacle)

@@ -120,7 +120,9 @@ def test_a_compressed_body_stays_compressed(send, coding, module):
     ('add', '{}', {'query': '?X-Amz-Signature=1'}), ('add', 'a=1&sign=2', {'media': FORM}),
     *[('add', '{}', {'headers': {header: value}}) for header, value in [
         ('Content-MD5', 'x'), ('Content-Digest', 'sha-256=:x:'), ('X-Hub-Signature-256', 'x'),
-        ('X-Amz-Content-Sha256', 'x'), ('OK-ACCESS-SIGN', 'x')]]])
+        ('X-Amz-Content-Sha256', 'x'), ('OK-ACCESS-SIGN', 'x'), ('X-Seal', 't=1,v1=' + 'a1' * 32),
+        ('Proof', 'q1VxW3p0Zk9yY2+Bc/hkUz09RmE=')]],
+    ('add', '{}', {'query': '?h=' + '0f' * 16})])
 def test_a_request_that_cannot_be_marked_is_unchanged_and_never_resent(upstream, number, send, name, body, options):
     upstream.always(f'/list/{number}', said({'items': []}, works=False))
     upstream.plan(f'/{name}/{number}', drop())
@@ -137,6 +139,14 @@ def test_a_request_that_cannot_be_marked_is_unchanged_and_never_resent(upstream,
 def test_credentials_that_sign_the_request(gate, upstream, number, token, credential, is_marked):
     gate.post(f'/add/{number}', token, account=credential, json={'assignees': ['a']})
     assert ('labels' in upstream.last(f'/add/{number}').json()) == is_marked
+
+
+def test_keys_and_trace_ids_are_not_signatures(gate, upstream, number, token):
+    headers = dict.fromkeys(['X-Api-Key', 'Private-Token', 'X-Request-Id', 'X-B3-TraceId', 'Sentry-Trace'], 'a1' * 16)
+    headers.update({'Accept': 'application/vnd.github.merge-info-preview+json', 'X-GitHub-Api-Version': '2022-11-28',
+                    'Time-Zone': 'America/Argentina/Buenos_Aires', 'X-Run': '6f1c2a9e-0b7d-4c55-9a43-2f0e8d7b1a66'})
+    gate.post(f'/add/{number}?access_token=' + 'a1' * 20, token, headers=headers, json={})
+    assert 'labels' in upstream.last(f'/add/{number}').json()
 
 
 def test_a_retry_that_cannot_carry_the_marker_is_not_sent(upstream, number, send):
