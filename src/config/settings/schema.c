@@ -29,15 +29,42 @@ static void write_ref(struct json_writer *json)
 	json_close_object(json);
 }
 
-/* "a | b | c" as an array. */
-static void write_words(struct json_writer *json, const char *words)
+/* `null` removes what a profile says. */
+static bool is_removable(const char *path)
 {
-	struct str rest = str_from(words), word;
+	return str_starts_with(str_from(path), STR("actions.")) ||
+	       str_starts_with(str_from(path), STR("upstreams."));
+}
+
+/* The one or two types of the setting or section at `path`. */
+static void write_types(struct json_writer *json, const char *path, const char *first,
+			const char *second)
+{
+	if (!second && !is_removable(path)) {
+		write_pair(json, "type", first);
+		return;
+	}
+	json_name(json, "type");
+	json_open_array(json);
+	json_text(json, first);
+	if (second)
+		json_text(json, second);
+	if (is_removable(path))
+		json_text(json, "null");
+	json_close_array(json);
+}
+
+/* "a | b | c" as an array. */
+static void write_words(struct json_writer *json, const struct setting *setting)
+{
+	struct str rest = str_from(setting->range), word;
 
 	json_name(json, "enum");
 	json_open_array(json);
 	while (str_split(&rest, '|', &word))
 		json_string(json, str_trim(word));
+	if (is_removable(setting->name))
+		json_raw(json, STR("null"));
 	json_close_array(json);
 }
 
@@ -59,22 +86,19 @@ static void write_range(struct json_writer *json, const char *range)
 }
 
 /* A whole number, or text of that pattern. */
-static void write_number_or_text(struct json_writer *json, const char *pattern)
+static void write_number_or_text(struct json_writer *json, const char *path, const char *pattern)
 {
-	json_name(json, "type");
-	json_open_array(json);
-	json_text(json, "integer");
-	json_text(json, "string");
-	json_close_array(json);
+	write_types(json, path, "integer", "string");
 	json_name(json, "minimum");
 	json_integer(json, 0);
 	write_pair(json, "pattern", pattern);
 }
 
 /* An array whose items are of one type. */
-static void write_list(struct json_writer *json, const char *type, const char *range)
+static void write_list(struct json_writer *json, const char *path, const char *type,
+		       const char *range)
 {
-	write_pair(json, "type", "array");
+	write_types(json, path, "array", NULL);
 	json_name(json, "items");
 	json_open_object(json);
 	if (type)
@@ -84,28 +108,19 @@ static void write_list(struct json_writer *json, const char *type, const char *r
 	json_close_object(json);
 }
 
-static void write_map_of_fields(struct json_writer *json)
+static void write_map_of_fields(struct json_writer *json, const char *path)
 {
-	write_pair(json, "type", "object");
+	write_types(json, path, "object", NULL);
 	json_name(json, "additionalProperties");
 	write_ref(json);
 }
 
 static void write_section(struct json_writer *json, const char *section);
 
-static void write_list_or(struct json_writer *json, const char *type)
-{
-	json_name(json, "type");
-	json_open_array(json);
-	json_text(json, type);
-	json_text(json, "array");
-	json_close_array(json);
-}
-
 /* A status, or an array of them. */
-static void write_status(struct json_writer *json, const char *range)
+static void write_status(struct json_writer *json, const char *path, const char *range)
 {
-	write_list_or(json, "integer");
+	write_types(json, path, "integer", "array");
 	write_range(json, range);
 	json_name(json, "items");
 	json_open_object(json);
@@ -114,9 +129,9 @@ static void write_status(struct json_writer *json, const char *range)
 	json_close_object(json);
 }
 
-static void write_conditions(struct json_writer *json)
+static void write_conditions(struct json_writer *json, const char *path)
 {
-	write_pair(json, "type", "array");
+	write_types(json, path, "array", NULL);
 	json_name(json, "items");
 	write_section(json, "actions.*.failed_when.*");
 }
@@ -141,31 +156,31 @@ static void write_scalar_type(struct json_writer *json, const struct setting *se
 {
 	switch (setting->kind) {
 	case KIND_BOOL:
-		write_pair(json, "type", "boolean");
+		write_types(json, setting->name, "boolean", NULL);
 		return;
 	case KIND_COUNT:
-		write_pair(json, "type", "integer");
+		write_types(json, setting->name, "integer", NULL);
 		write_range(json, setting->range);
 		return;
 	case KIND_THREADS:
-		write_number_or_text(json, "^(cores|[0-9]+)$");
+		write_number_or_text(json, setting->name, "^(cores|[0-9]+)$");
 		return;
 	case KIND_SIZE:
-		write_number_or_text(json, "^[0-9][0-9.]* *[A-Za-z]*$");
+		write_number_or_text(json, setting->name, "^[0-9][0-9.]* *[A-Za-z]*$");
 		return;
 	case KIND_DURATION:
-		write_pair(json, "type", "string");
+		write_types(json, setting->name, "string", NULL);
 		write_pair(json, "pattern",
 			   "^([Ff]orever|FOREVER|0|(PT?)?([0-9][0-9.]* *[A-Za-z]+ *)+)$");
 		return;
 	case KIND_CHOICE:
-		write_words(json, setting->range);
+		write_words(json, setting);
 		return;
 	case KIND_NUMBER:
-		write_pair(json, "type", "number");
+		write_types(json, setting->name, "number", NULL);
 		return;
 	default:
-		write_pair(json, "type", "string");
+		write_types(json, setting->name, "string", NULL);
 		return;
 	}
 }
@@ -174,20 +189,20 @@ static void write_type(struct json_writer *json, const struct setting *setting)
 {
 	switch (setting->kind) {
 	case KIND_STATUSES:
-		write_list(json, "integer", setting->range);
+		write_list(json, setting->name, "integer", setting->range);
 		return;
 	case KIND_POINTERS:
-		write_list_or(json, "string");
+		write_types(json, setting->name, "string", "array");
 		return;
 	case KIND_SELECTION:
-		write_list_or(json, "boolean");
+		write_types(json, setting->name, "boolean", "array");
 		return;
 	case KIND_STRINGS:
-		write_list(json, NULL, NULL);
+		write_list(json, setting->name, NULL, NULL);
 		return;
 	case KIND_ENVIRONMENT:
 	case KIND_DIGITS:
-		write_pair(json, "type", "object");
+		write_types(json, setting->name, "object", NULL);
 		return;
 	case KIND_HEADER_NAMES:
 	case KIND_ROUTES:
@@ -200,25 +215,25 @@ static void write_type(struct json_writer *json, const struct setting *setting)
 	case KIND_WORDS:
 	case KIND_ANCHORS:
 	case KIND_WITNESSES:
-		write_list(json, "string", NULL);
+		write_list(json, setting->name, "string", NULL);
 		return;
 	case KIND_VALUES:
-		write_list(json, NULL, NULL);
+		write_list(json, setting->name, NULL, NULL);
 		return;
 	case KIND_FIELDS:
-		write_map_of_fields(json);
+		write_map_of_fields(json, setting->name);
 		return;
 	case KIND_ITEM:
 		write_pair(json, "$ref", FIELD_SCHEMA);
 		return;
 	case KIND_STATUS:
-		write_status(json, setting->range);
+		write_status(json, setting->name, setting->range);
 		return;
 	case KIND_WHEN:
 		write_when(json);
 		return;
 	case KIND_CONDITIONS:
-		write_conditions(json);
+		write_conditions(json, setting->name);
 		return;
 	case KIND_VALUE:
 		return;
@@ -233,11 +248,7 @@ static void write_keys(struct json_writer *json, const char *section);
 /* A text that is short for a section: what an object must be is then said beside it. */
 static void write_short(struct json_writer *json, const struct setting *setting)
 {
-	json_name(json, "type");
-	json_open_array(json);
-	json_text(json, "string");
-	json_text(json, "object");
-	json_close_array(json);
+	write_types(json, setting->name, "string", "object");
 	write_keys(json, setting->name);
 }
 
@@ -331,6 +342,14 @@ static void write_properties(struct json_writer *json, const char *section)
 	json_close_object(json);
 }
 
+/* The sections of which a profile usually supplies the rest. */
+static bool may_be_partial(struct str section)
+{
+	return str_starts_with(section, STR("actions.*.marker")) ||
+	       str_starts_with(section, STR("actions.*.probe")) ||
+	       str_starts_with(section, STR("actions.*.downstream_key"));
+}
+
 static void write_keys(struct json_writer *json, const char *section)
 {
 	write_properties(json, section);
@@ -342,12 +361,12 @@ static void write_keys(struct json_writer *json, const char *section)
 	if (strcmp(section, "upstreams.*") == 0) {
 		json_name(json, "anyOf");
 		json_raw(json, STR("[{\"required\":[\"url\"]},{\"required\":[\"profile\"]}]"));
-	} else {
+	} else if (!may_be_partial(str_from(section))) {
 		write_required(json, str_from(section));
 	}
 	if (strcmp(section, "actions.*") == 0) {
 		json_name(json, "not");
-		json_raw(json, STR("{\"required\":[\"route\",\"tool\"]}"));
+		json_raw(json, STR("{\"type\":\"object\",\"required\":[\"route\",\"tool\"]}"));
 	}
 	json_name(json, "additionalProperties");
 	json_boolean(json, false);
@@ -360,7 +379,7 @@ static void write_members(struct json_writer *json, const char *section)
 			 str_equal(str_from(section), STR("mcp_servers")) ||
 			 str_equal(str_from(section), STR("actions"));
 
-	write_pair(json, "type", "object");
+	write_types(json, section, "object", NULL);
 	if (has_names) {
 		json_name(json, "additionalProperties");
 		write_child(json, section, STR("*"));
