@@ -1,7 +1,8 @@
 # gitea: Gitea issues and comments (needs the server's URL)
 # Hosts: gitea.com
 
-# git clone and git fetch use POST but change nothing, and neither does rendering.
+# git clone and git fetch use POST but change nothing, and neither does rendering. The routes are
+# in Gitea's API description, https://docs.gitea.com/api/.
 reads:
   - POST /{owner}/{repo}/git-upload-pack
   - POST /api/v1/markdown
@@ -18,11 +19,14 @@ reads:
 # A write that waits for a database lock still executes after its connection has closed (observed on
 # Gitea 1.25 with SQLite). `settle` allows a minute for that; raise it if your database or a proxy
 # can hold a request for longer.
+# An item that is deleted before a scan sees it leaves no trace, and the write is sent again. The
+# first scan therefore starts after a second. Set `consistent: false` to never resend.
 actions:
   issues.create:
     route: POST /api/v1/repos/{owner}/{repo}/issues
     summary: "Open issue {title} in {owner}/{repo}"
     if_invalid: forward
+    max_body: 8MiB
     unknown_fields: keep
     fields:
       title: {type: any}
@@ -46,6 +50,7 @@ actions:
         size: 50
         max_pages: 100
         consistent: true
+      every: 1s
       settle: 1m
 
   comments.create:
@@ -53,6 +58,7 @@ actions:
     summary: "Comment on {owner}/{repo}#{number}"
     repeatable: true
     if_invalid: forward
+    max_body: 8MiB
     unknown_fields: keep
     fields:
       body: {type: any}
@@ -69,4 +75,5 @@ actions:
         order: oldest_first
         margin: 1m
         consistent: true
+      every: 1s
       settle: 1m

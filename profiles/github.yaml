@@ -4,7 +4,10 @@
 # GitHub has no idempotency keys and does not promise that a list shows a write at once, so a
 # missing marker proves nothing.
 #
-# Source: GitHub's REST API description, in npm package @octokit/openapi-types 29.0.1
+# Sources:
+#   [1] GitHub's REST API description, in npm package @octokit/openapi-types 29.0.1
+#   [2] GitHub's GraphQL schema, https://github.com/octokit/graphql-schema
+#   [3] https://github.com/cli/cli, api/queries_*.go: the mutations that gh sends
 
 upstreams:
   default:
@@ -32,6 +35,24 @@ x-titled: &titled
 # A comment in Markdown is not rendered. Near the length limit, the text is left alone.
 x-marker: &marker {at: /body, append: "\n\n<!-- counterfoil:{marker} -->", max_length: 65535}
 x-scan: &scan {items: response, marker: /body, created: /created_at, paging: link}
+
+x-mutation: &mutation
+  route: POST /graphql
+  if_invalid: forward
+  unknown_fields: keep
+  fields:
+    input: {type: any}
+  marker: {<<: *marker, at: /input/body, create: true}
+
+x-nodes: &nodes
+  items: /data/node/list/nodes
+  marker: /body
+  created: /createdAt
+  order: newest_first
+  paging: cursor
+  parameter: /after
+  cursor: /data/node/list/pageInfo/endCursor
+  more: /data/node/list/pageInfo/hasNextPage
 
 actions:
   issues.create:
@@ -69,3 +90,51 @@ actions:
       found: {status: 200, as: 201}
       settle: 2s
       scan: {<<: *scan, order: newest_first}
+
+  # The same writes through GraphQL [2], as gh makes them [3].
+  issues.create_graphql:
+    <<: *mutation
+    mutation: createIssue
+    summary: "Open issue {/input/title}"
+    response: {reference: /data/createIssue/issue/id, resource: /data/createIssue/issue/url}
+    probe:
+      post: /graphql
+      query: "query($id: ID!, $after: String) { node(id: $id) { ... on Repository { list: issues(first: 50, after: $after, orderBy: {field: CREATED_AT, direction: DESC}) { nodes { id number title body url createdAt } pageInfo { hasNextPage endCursor } } } } }"
+      with: {id: "{/input/repositoryId}"}
+      found: {status: 200, body: {data: {createIssue: {issue: "{result}"}}}}
+      settle: 2s
+      scan: *nodes
+
+  comments.create_graphql:
+    <<: *mutation
+    mutation: addComment
+    summary: "Comment on {/input/subjectId}"
+    repeatable: true
+    marker: {<<: *marker, at: /input/body}
+    response: {resource: /data/addComment/commentEdge/node/url}
+    probe:
+      post: /graphql
+      query: "query($id: ID!, $after: String) { node(id: $id) { ... on Issue { list: comments(first: 100, after: $after) { ...page } } ... on PullRequest { list: comments(first: 100, after: $after) { ...page } } } } fragment page on IssueCommentConnection { nodes { id body url createdAt } pageInfo { hasNextPage endCursor } }"
+      with: {id: "{/input/subjectId}"}
+      # Only the URL, because gh rejects a field that it did not select.
+      found: {status: 200, body: {data: {addComment: {commentEdge: {node: {url: "{result/url}"}}}}}}
+      settle: 2s
+      scan: {<<: *nodes, order: oldest_first}
+
+  pulls.create_graphql:
+    <<: *mutation
+    mutation: createPullRequest
+    summary: "Open pull request {/input/title}"
+    response:
+      reference: /data/createPullRequest/pullRequest/id
+      resource: /data/createPullRequest/pullRequest/url
+    # As for "No commits between", in recorded responses. A retry is harmless, because GitHub allows
+    # only one open pull request for a pair of branches.
+    failed_when: [{at: /errors/0/type, is: UNPROCESSABLE}]
+    probe:
+      post: /graphql
+      query: "query($id: ID!, $after: String) { node(id: $id) { ... on Repository { list: pullRequests(first: 50, after: $after, orderBy: {field: CREATED_AT, direction: DESC}) { nodes { id number title body url createdAt } pageInfo { hasNextPage endCursor } } } } }"
+      with: {id: "{/input/repositoryId}"}
+      found: {status: 200, body: {data: {createPullRequest: {pullRequest: "{result}"}}}}
+      settle: 2s
+      scan: *nodes

@@ -4,7 +4,8 @@
 # For a self-managed instance, set its URL. GitLab does not promise that a list shows a write at
 # once, so a missing marker proves nothing.
 #
-# Sources: doc/api/issues.md and doc/api/notes.md in GitLab's repository (https://docs.gitlab.com/api/)
+# Sources: issues.md, notes.md and oauth2.md in doc/api of GitLab's repository
+# (https://docs.gitlab.com/api/), and npm package @gitbeaker/core for the rendering and lint routes
 
 upstreams:
   default:

@@ -3,7 +3,10 @@
 #
 # The URL is https://SITE.atlassian.net. Search results can lag, so a missing marker proves nothing.
 #
-# Source: the Jira Cloud REST API reference, as reproduced in the types of npm package jira.js 6.2.0
+# Sources:
+#   [1] The Jira Cloud REST API reference, as reproduced in the types of npm package jira.js 6.2.0
+#   [2] https://support.atlassian.com/jira-software-cloud/docs/jql-functions/: currentUser() applies
+#       to the field creator (checked against quotations of that page)
 
 reads:
   - POST /rest/api/{version}/search/jql

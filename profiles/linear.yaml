@@ -4,7 +4,9 @@
 # Both mutations accept a UUID v4 in input.id. Linear does not promise that a query shows a write at
 # once, so a missing ID proves nothing. A recovered response has the fields that the probe selects.
 #
-# Source: npm package @linear/sdk 104.2.0: the schema and the error types
+# Sources:
+#   [1] npm package @linear/sdk 104.2.0: the schema and the error types
+#   [2] https://linear.app/developers/oauth-2-0-authentication
 
 upstreams:
   default:
@@ -13,7 +15,7 @@ upstreams:
 graphql: [/graphql]
 
 reads:
-  # An access token must never be stored or replayed.
+  # An access token must never be stored or replayed [2].
   - POST /oauth/token
 
 x-create: &create
@@ -28,8 +30,8 @@ x-create: &create
       in: [invalid input, user error, forbidden, authentication error, feature not accessible, usage limit exceeded]
   # An error below the mutation's own field comes after the write.
   unknown_when: [{at: /errors/0/path/1}]
-  # Linear's users report this message for an ID that is taken, also as "invalid input". It is not
-  # in the source, and only stops an existing issue from being recorded as failed.
+  # Recorded responses show this message for an ID that is taken, also as "invalid input". It is not
+  # in the sources, and only stops an existing issue from being recorded as failed.
   exists_when: [{at: /errors/0/message, contains: conflict on insert}]
 
 actions:

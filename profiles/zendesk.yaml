@@ -4,7 +4,7 @@
 # The URL is https://SUBDOMAIN.zendesk.com.
 #
 # Source: https://developer.zendesk.com/api-reference/ticketing/introduction/#idempotency
-# The expiry was checked only against third-party quotations of that page.
+# The header was checked against that page, and the expiry against word-for-word quotations of it.
 
 x-ticket: &ticket
   summary: "Open ticket {/ticket/subject}"

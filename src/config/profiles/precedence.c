@@ -15,6 +15,9 @@ static struct str upstream_of(const struct action_draft *draft)
 /* Whether the profile's action would get, or compete for, a request that `own` matches. */
 static bool would_shadow(const struct action *inherited, const struct action *own)
 {
+	if (own->mutation.len && inherited->mutation.len &&
+	    !str_equal(own->mutation, inherited->mutation))
+		return false;
 	return own->route.pattern.len && inherited->route.pattern.len &&
 	       str_equal(own->method, inherited->method) &&
 	       route_intersects(&own->route, &inherited->route) &&

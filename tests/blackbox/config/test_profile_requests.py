@@ -5,9 +5,10 @@ import re
 
 import pytest
 
+from harness.client import chunked
 from harness.gate import ROOT, Gate
 from harness.rules import eventually, said
-from harness.upstream import drop
+from harness.upstream import behaviour, drop
 
 JSON, FORM = 'application/json', 'application/x-www-form-urlencoded'
 FIELDS = ('title', 'body', 'amount', 'currency', 'channel', 'ticket', 'fields', 'subject', 'idempotency_key')
@@ -42,6 +43,7 @@ DOCUMENTS = [
     {'query': f'mutation {{ a: {CREATE} b: {CREATE} }}'},
     [{'query': f'mutation {{ {CREATE} }}'}],
     {'query': 'mutation($input: IssueCreateInput!) { issueCreate(input: $input) { success } }', 'variables': '{}'},
+    {'query': 'mutation { createIssue(input: {}) { issue { id } } addComment(input: {}) { clientMutationId } }'},
     {'extensions': {'persistedQuery': {'version': 1, 'sha256Hash': '0' * 64}}},
 ]
 
@@ -67,7 +69,7 @@ def serve(tmp_path, upstream):
 @pytest.mark.parametrize('name', sorted(file.stem for file in (ROOT / 'profiles').glob('*.yaml')))
 def test_every_request_reaches_the_api(serve, upstream, name):
     gate, rejected = serve(name), []
-    for path in routes_of(name)[:3]:
+    for path in routes_of(name)[:4]:
         variants = BODIES if 'graphql' not in path else [
             ('', {'Content-Type': JSON}, json.dumps(document).encode()) for document in DOCUMENTS]
         for number, (suffix, headers, body) in enumerate(variants):
@@ -141,3 +143,80 @@ def test_a_rule_on_one_zendesk_path_closes_the_other(start_gate, upstream, token
     gate = start_gate(config=json.dumps({'upstreams': {'default': {'url': upstream.url, 'profile': 'zendesk'}},
                                          'actions': {'tickets.create': {'approval': {'when': 'always'}}}}))
     assert gate.post('/api/v2/tickets.json', token).status == 400
+
+
+@pytest.mark.parametrize('is_chunked', [False, True])
+@pytest.mark.parametrize('name, path', [
+    ('github', '/repos/o/r/issues'), ('github', '/graphql'), ('github', '/markdown'), ('linear', '/graphql')])
+def test_a_large_body_without_a_key_reaches_the_api(serve, upstream, name, path, is_chunked):
+    gate = serve(name)
+    for size, outcome in ((1 << 20, None), (1, None if path == '/markdown' else 'created')):
+        body = json.dumps({'query': f'mutation {{ {CREATE} }}', 'text': 'x' * size}).encode()
+        headers = {'Content-Type': JSON, **({'Transfer-Encoding': 'chunked'} if is_chunked else {})}
+        response = gate.post(path, headers=headers, body=chunked(body[:9], body[9:]) if is_chunked else body)
+        assert (response.status, response.outcome) == (201, outcome)
+        assert upstream.last(path).json()['text'] == 'x' * size
+    assert upstream.effects() == 2
+
+
+def test_a_large_body_cannot_avoid_a_rule_on_a_mutation(start_gate, upstream):
+    upstream.forget()
+    gate = start_gate(config=json.dumps({'upstreams': {'default': {'url': upstream.url, 'profile': 'linear'}},
+                                         'actions': {'issues.create': {'approval': {'when': 'always'}}}}))
+    assert gate.post('/graphql', json={**DOCUMENTS[0], 'text': 'x' * (1 << 20)}).status == 413
+    assert upstream.effects() == 0
+
+
+def test_a_rule_on_the_graphql_endpoint_covers_the_mutations_of_a_profile(start_gate, upstream, token):
+    upstream.forget()
+    gate = start_gate(config=json.dumps({
+        'upstreams': {'default': {'url': upstream.url, 'profile': 'github'}}, 'client_mode': 'native',
+        'actions': {'any': {'route': 'POST /graphql', 'approval': {'when': 'always'}}}}))
+    response = gate.post('/graphql', token, json={'query': 'mutation { createIssue(input: {}) { issue { id } } }'})
+    assert (response.state, upstream.effects()) == ('awaiting_approval', 0)
+
+
+@pytest.mark.parametrize('mutation, is_marked', [('issueDelete', True), ('issueCreate', False)])
+def test_an_action_replaces_only_the_same_mutation_of_a_profile(start_gate, upstream, token, mutation, is_marked):
+    gate = start_gate(config=json.dumps({'upstreams': {'default': {'url': upstream.url, 'profile': 'linear'}},
+                                         'actions': {'own': {'route': 'POST /graphql', 'mutation': mutation}}}))
+    gate.post('/graphql', token, json={**DOCUMENTS[3], 'variables': {'input': {}}})
+    assert ('id' in upstream.last('/graphql').json()['variables']['input']) == is_marked
+
+
+@pytest.mark.parametrize('mutation, parent, steps', [
+    ('createIssue', 'repositoryId', ['issue']), ('createPullRequest', 'repositoryId', ['pullRequest']),
+    ('addComment', 'subjectId', ['commentEdge', 'node'])])
+def test_a_github_mutation_is_found_on_a_later_page(serve, upstream, mutation, parent, steps):
+    """Another writer has made an equal item."""
+    made = []
+
+    def github(exchange):
+        variables = exchange.request.json()['variables']
+        if 'input' in variables:
+            made.append({'id': 'I_2', 'url': 'mine', 'body': variables['input']['body']})
+            exchange.close()
+            return
+        assert variables['id'] == 'P_1'
+        is_first = not variables.get('after')
+        page = {'nodes': [{'id': 'I_1', 'url': 'other', 'body': 'Again.'}] if is_first else made,
+                'pageInfo': {'hasNextPage': is_first, 'endCursor': 'next'}}
+        said({'data': {'node': {'list': page}}})(exchange)
+
+    upstream.always('/graphql', behaviour(github))
+    gate = serve('github')
+    request = {'query': f'mutation($input: Input!) {{ {mutation}(input: $input) {{ clientMutationId }} }}',
+               'variables': {'input': {parent: 'P_1', 'title': 'Leak', 'body': 'Again.'}}}
+    result = eventually(lambda: gate.post('/graphql', json=request).json().get('data'))[mutation]
+    for step in steps:
+        result = result[step]
+    assert result['url'] == 'mine' and len(made) == 1
+
+
+def test_a_rejected_github_pull_request_can_be_sent_again(serve, upstream):
+    upstream.plan('/graphql', said({'data': {'createPullRequest': None},
+                                    'errors': [{'type': 'UNPROCESSABLE', 'path': ['createPullRequest']}]}))
+    gate = serve('github')
+    request = {'query': 'mutation($input: Input!) { createPullRequest(input: $input) { clientMutationId } }',
+               'variables': {'input': {'repositoryId': 'R_1', 'title': 'Fix'}}}
+    assert [gate.post('/graphql', json=request).state for _ in range(2)] == ['failed', 'completed']
