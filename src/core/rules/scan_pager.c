@@ -71,15 +71,17 @@ struct str scan_next_link(struct str headers)
 	struct str line;
 
 	while (str_split(&headers, '\n', &line)) {
-		line.len = str_starts_with_nocase(line, STR("Link:")) ? str_find(line, '\r') : 0;
-		while (line.len) {
-			struct str url = str_from_index(line, str_find(line, '<') + 1);
-			struct str rest = str_from_index(url, str_find(url, '>') + 1);
-			struct str parameters = str_of(rest.at, find_unquoted(rest, ','));
+		struct str before, url;
+
+		if (!str_starts_with_nocase(line, STR("Link:")))
+			continue;
+		line = str_of(line.at, str_find(line, '\r'));
+		while (str_split(&line, '<', &before) && str_split(&line, '>', &url) && line.len) {
+			struct str parameters = str_of(line.at, find_unquoted(line, ','));
 
 			if (has_next_relation(parameters))
-				return str_of(url.at, str_find(url, '>'));
-			line = str_from_index(rest, parameters.len);
+				return url;
+			line = str_from_index(line, parameters.len);
 		}
 	}
 	return STR("");
