@@ -279,9 +279,10 @@ static void attempt_that_is_no_longer_kept_ends_quietly(void **state)
 	world_wait(world, NOTES + 1);
 	assert_int_equal(world_do(world, world_settle(world, &again->operation, EVENT_LOST_SIGHT)),
 			 0);
-	assert_int_equal(do_lazily(world, amendment(world, &claim->operation.id, 2), "n1"),
+	assert_int_equal(do_lazily(world, amendment(world, &claim->operation.id, 3), "n1"),
 			 STORE_ABSENT);
 	find = world_find_token(world, "acme", "t1");
+	assert_int_equal(find->operation.forwarded, 1);
 	assert_int_equal(find->operation.attempts, NOTES + 2);
 	assert_int_equal(find->find.attempt_count, STORE_HISTORY_MAX);
 	for (int i = 1; i < STORE_HISTORY_MAX; i++) {

@@ -30,7 +30,7 @@ class Completion(unittest.TestCase):
         self.assertEqual(complete('call', 'POST', '--data', ''), [])
 
     def test_commands(self):
-        self.assertEqual(complete(''), ['serve', 'mcp', 'console', 'status',
+        self.assertEqual(complete(''), ['serve', 'run', 'mcp', 'console', 'status',
                                         'sandbox', 'call', 'op', 'approve', 'deny', 'key', 'secret',
                                         'audit', 'vault', 'store', 'backup', 'restore',
                                         'drill', 'config', 'help', '--version', '--help'])
@@ -39,16 +39,16 @@ class Completion(unittest.TestCase):
 
     def test_sub_commands_and_their_options(self):
         self.assertEqual(complete('op', ''), ['list', 'show', 'explain', 'probe', 'cancel', 'resolve',
-                                              'locks', 'release', 'runs'])
-        self.assertEqual(complete('config', ''), ['check', 'example', 'schema', 'import-openapi'])
+                                              'repeat', 'reference', 'locks', 'release', 'runs'])
+        self.assertEqual(complete('config', ''), ['check', 'example', 'profiles', 'schema', 'import-openapi'])
         self.assertEqual(complete('op', 'resolve', 'op_1', '--h'), ['--help', '--happened'])
-        self.assertEqual(complete('help', ''), ['serve', 'mcp', 'console', 'status',
+        self.assertEqual(complete('help', ''), ['serve', 'run', 'mcp', 'console', 'status',
                                                 'sandbox', 'call', 'op', 'approve', 'deny', 'key', 'secret',
                                               'audit', 'vault', 'store', 'backup', 'restore', 'drill', 'config'])
         self.assertEqual(complete('op', 'release', 'op_1', '--w'), ['--why'])
         self.assertEqual(complete('op', 'list', '--re'), ['--reference'])
         self.assertEqual(complete('op', 'locks', '--h'), ['--help', '--held'])
-        self.assertEqual(complete('help', 'op', 're'), ['resolve', 'release'])
+        self.assertEqual(complete('help', 'op', 're'), ['resolve', 'repeat', 'reference', 'release'])
         self.assertEqual(complete('help', 'config', 'i'), ['import-openapi'])
         self.assertEqual(complete('audit', ''), ['show', 'export', 'verify', 'rotate', 'erase', 'prove'])
         self.assertEqual(complete('secret', ''), ['set', 'list', 'rm'])

@@ -127,7 +127,6 @@ static int run_example(const struct command_call *call)
 		fputs(starter, stdout);
 		return EXIT_DONE;
 	}
-	puts("# For a short file to start from, run `counterfoil config example --starter`.\n#");
 	settings_write_example(stdout);
 	return EXIT_DONE;
 }

@@ -500,7 +500,8 @@ void settings_write_example(FILE *out)
 	struct str section = STR("");
 	int indent = 0;
 
-	fputs("# Counterfoil configuration with every setting. Values are the defaults, except for "
+	fputs("# For a short file to start from, run `counterfoil config example --starter`.\n#\n"
+	      "# Counterfoil configuration with every setting. Values are the defaults, except for "
 	      "the\n"
 	      "# upstream url; settings without a default are commented out. Durations are "
 	      "integers with\n"

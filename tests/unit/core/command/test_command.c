@@ -533,7 +533,7 @@ static void test_shown_values(void **state)
 {
 	static const char fields[] = "{\"i\":{\"type\":\"integer\"}}";
 
-	check_fault(fields, "{\"i\":\"a\\u0007\\\"b\"}", "/i", "\"a??b\" was sent.");
+	check_fault(fields, "{\"i\":\"a\\u0007\\\"b\"}", "/i", "\"a\\x07\\\"b\" was sent.");
 	check_fault(fields, "{\"i\":\"0123456789012345678901234567890123456789tail\"}", "/i",
 		    "; \"0123456789012345678901234567890123456789...\" was sent.");
 	check_fault(fields, "{\"i\":1.0000000000000000000000000000000000000000000000001}", "/i",
