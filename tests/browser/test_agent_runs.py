@@ -26,7 +26,7 @@ def test_run_leads_to_its_operations(page, gate, tmp_path):
 @pytest.mark.slow
 def test_command_under_run_is_listed_with_its_writes(page, gate, upstream, tmp_path):
     shell = Shell(tmp_path)
-    ran = shell.under(('--data', gate.data, '--host', '127.0.0.1'), ('curl', '-sSf', '-d', 'a', upstream.url + '/notes'))
+    ran = shell.under(('--data', gate.data, '--host', '127.0.0.1'), ('curl', '-sSfd', 'a', upstream.url + '/notes'))
     assert ran.returncode == 0, ran.stderr
     page.use_link()
     page.open('runs')

@@ -24,6 +24,8 @@
 
 static const char show_a_key[] =
 	"Send a gateway API key as a bearer token or in the Counterfoil-Key header.";
+static const char give_run_a_key[] =
+	"This gateway requires an API key. Start counterfoil run with one in COUNTERFOIL_KEY.";
 
 static struct str bearer_of(struct str value)
 {
@@ -123,7 +125,8 @@ static enum problem by_key(struct worker *worker, struct exchange *exchange,
 	if (interception && interception->key.len && !key_is_meant(text))
 		text = interception->key;
 	if (!text.len)
-		return refuse(out_refusal, PROBLEM_UNAUTHENTICATED, show_a_key, -1);
+		return refuse(out_refusal, PROBLEM_UNAUTHENTICATED,
+			      interception ? give_run_a_key : show_a_key, -1);
 	if (!peers_cache_is_valid(gate))
 		return refuse(out_refusal, PROBLEM_STORE_UNAVAILABLE, NULL, -1);
 	r = callers_find(gate->callers, text, env_wall_ms(gate->env), &exchange->mem, out_caller);

@@ -225,12 +225,15 @@ def test_api_key_of_the_run_names_the_account(shell, start_gate, plain):
     assert gate.operator('/api/operations').json()['operations'][0]['account'] == 'acme'
     gate.revoke(key['id'])
     assert run.curl(*WRITE, plain.url + '/x')[0] == 401 and plain.effects('/x') == 1
+    status, body = shell.open('--data', gate.data, '--host', '127.0.0.1').curl('-d', 'a', plain.url + '/x')
+    assert status == 401 and 'COUNTERFOIL_KEY' in body
 
 
 def test_agent_with_an_api_key_is_told_to_ask_the_operator(shell, start_gate, plain):
     """Its role cannot permit a repeat."""
     gate = start_gate(config=config(plain, accounts={'from': 'key'}, actions={'a': {'route': 'POST /x'}}))
-    run = shell.open('--data', gate.data, '--host', '127.0.0.1', env={'COUNTERFOIL_KEY': gate.key('acme', 'bot')['key']})
+    key = gate.key('acme', 'bot')['key']
+    run = shell.open('--data', gate.data, '--host', '127.0.0.1', env={'COUNTERFOIL_KEY': key})
     assert run.curl(*WRITE, plain.url + '/x')[0] == 201
     advised = re.search("ask the gateway's operator to run `counterfoil (.*?)`", run.curl(*WRITE, plain.url + '/x')[1])
     assert command(*advised[1].split(), env=run.env).returncode == 1

@@ -10,7 +10,7 @@ from harness.client import chunked
 from harness.keyless import Keyless, assert_ran, assert_replayed, assert_stopped
 from harness.metrics import sample
 from harness.rules import MEDIA, eventually, ruled
-from harness.upstream import answer, chunks
+from harness.upstream import Hold, answer, chunks, held
 
 CHUNKED = {'Transfer-Encoding': 'chunked'}
 
@@ -191,9 +191,12 @@ def test_client_that_half_closes_gets_its_response(on):
 
 def test_client_that_half_closes_at_once_never_causes_a_duplicate(on):
     # Whether the repeat is stopped or replayed depends on how soon the gateway sees the close.
-    client = on('undeclared')
+    client, hold = on('undeclared'), Hold()
+    client.upstream.plan(client.path, held(hold))
     with client.send() as connection:
         connection.half_close()
+        hold.wait_entered()
+        hold.release()
         assert_ran(connection.read_response())
     repeat = client.write()
     assert (repeat.outcome == 'replayed' or repeat.slug == 'possible-repeat') and client.effects == 1
