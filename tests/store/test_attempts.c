@@ -266,10 +266,13 @@ static void attempt_that_is_no_longer_kept_ends_quietly(void **state)
 {
 	struct world *world = world_of(state);
 	struct store_command *claim = world_claim(world, "acme", "t1", 'a'), *again, *find;
+	struct store_command *refused;
 	enum { NOTES = 70 };
 
 	world_do(world, claim);
-	world_do(world, world_settle(world, &claim->operation, EVENT_NOT_SENT));
+	refused = world_settle(world, &claim->operation, EVENT_NOT_SENT);
+	refused->attempt.outcome = OUTCOME_NOT_SENT;
+	world_do(world, refused);
 	again = world_claim(world, "acme", "t1", 'a');
 	again->claim.may_pick_up = true;
 	world_do(world, again);
