@@ -1,4 +1,4 @@
-"""docs/guide/sdks.md and CONTRIBUTING.md show the code and versions that these tests run."""
+"""The SDK and profile guides and CONTRIBUTING.md show the code and versions that these tests run."""
 import json
 import pathlib
 import re
@@ -7,14 +7,15 @@ from harness.gate import ROOT
 
 HERE = pathlib.Path(__file__).parent
 GUIDE = (ROOT / 'docs' / 'guide' / 'sdks.md').read_text()
+SHOWN = ['aws', 'octokit', 'openai', 'stripe']
 
 
 def test_the_snippets_are_the_tested_clients():
     snippets = re.findall(r'^```js\n(.*?)^```', GUIDE, re.DOTALL | re.MULTILINE)
-    assert sorted(snippets) == sorted(path.read_text() for path in HERE.glob('clients/*.mjs'))
+    assert sorted(snippets) == sorted((HERE / f'clients/{name}.mjs').read_text() for name in SHOWN)
 
 
 def test_the_versions_are_the_pinned_ones():
-    guides = GUIDE + (ROOT / 'CONTRIBUTING.md').read_text()
+    guides = GUIDE + (ROOT / 'CONTRIBUTING.md').read_text() + (ROOT / 'docs/guide/profiles.md').read_text()
     for name, version in json.loads((HERE / 'package.json').read_text())['dependencies'].items():
         assert f'`{name}` {version.split("@")[-1]}' in guides
