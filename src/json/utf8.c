@@ -49,7 +49,7 @@ size_t json_utf8_length(const char *at, const char *end)
 
 bool json_is_utf8(struct str text)
 {
-	const char *at = text.at, *end = at + text.len;
+	const char *at = text.at, *end = text.len ? at + text.len : at;
 	size_t length = 1;
 
 	for (; at < end && length; at += length)

@@ -24,7 +24,7 @@ static void check_split(struct str payload, size_t at)
 	struct buf body;
 
 	buf_init(&body, payload.len + 256);
-	append_chunk(&body, str_cut(payload, at));
+	append_chunk(&body, str_of(payload.at, at));
 	append_chunk(&body, str_from_index(payload, at));
 	buf_append_str(&body, STR("0\r\nx-amz-checksum-crc32:AAAAAA==\r\n\r\n"));
 	hash_bytes(payload.at, payload.len, &expected);
