@@ -94,8 +94,8 @@ def test_gateway_killed_after_its_response_does_not_replay_it(start_gate, upstre
 
 
 def test_forced_exit_with_a_waiting_client(start_gate, upstream, account, path):
-    # Its connection is closed after the store is.
-    gate = start_gate(upstream, ruled(upstream, {}, without_token='generate'))
+    # Its connection is closed after the store is. A forced exit does not free the request in flight.
+    gate = start_gate(upstream, ruled(upstream, {}, without_token='generate'), env={'ASAN_OPTIONS': 'detect_leaks=0'})
     connection, hold = Keyless(gate, upstream, account, path).start()
     with connection:
         gate.terminate()
