@@ -68,9 +68,10 @@ def demo(tmp_path_factory):
 
 def test_proxy_does_not_resend_a_write_when_its_gateway_dies(demo, background):
     created = demo.post('before')
+    eventually(lambda: not any(map(demo.open_requests, (1, 2, 3))))  # the gauge lags behind the response
     interrupted = background(demo.post, 'interrupted', [('Sandbox-Fault', 'hang;work')])
-    eventually(lambda: demo.effects('interrupted') == 1 and sum(map(demo.open_requests, (1, 2, 3))) == 1)
-    victim = next(number for number in (1, 2, 3) if demo.open_requests(number))
+    eventually(lambda: demo.effects('interrupted') == 1)
+    [victim] = eventually(lambda: len(busy := [n for n in (1, 2, 3) if demo.open_requests(n)]) == 1 and busy)
     os.kill(*demo.pids(f'gateway{victim}'), signal.SIGKILL)
     # Another gateway would have responded with 409.
     assert (interrupted.result().status, interrupted.result().operation) == (502, None)
