@@ -13,7 +13,9 @@ static const struct table_column columns[] = {
 static const char *const write_kinds[] = {
 	[REPEAT_GUARDED] = "guarded",
 	[REPEAT_AFTER_WRITE] = "repeatable after a write",
+	[REPEAT_SETS_STATE] = "repeatable",
 	[REPEAT_FREE] = "repeatable",
+	[REPEAT_IDEMPOTENT] = "idempotent",
 };
 
 static void write_table(const struct settings *settings, const struct mcp_hello *hello,

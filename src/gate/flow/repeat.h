@@ -10,7 +10,9 @@
 enum repeat_kind {
 	REPEAT_GUARDED,
 	REPEAT_AFTER_WRITE, /* repeatable on the same connection, once another write has followed */
+	REPEAT_SETS_STATE,  /* repeatable only by its name, so it is held once after an error */
 	REPEAT_FREE,
+	REPEAT_IDEMPOTENT,
 
 	/* HTTP. Its face knows whether a client still waits. */
 	REPEAT_ROUTE_UNDECLARED,
@@ -51,6 +53,9 @@ enum repeat_fact {
 	REPEAT_PARALLEL = 1 << 15, /* it was open and awaited when this request arrived */
 	REPEAT_PROMISED =
 		1 << 16, /* it was queued, and its client told to come back for the result */
+
+	/* from the face */
+	REPEAT_ERRED = 1 << 17, /* its result was an error, and no repeat of it was held yet */
 };
 
 enum repeat_verdict {
