@@ -16,6 +16,7 @@ sources += files(
   'query.c',
   'redirect.c',
   'refusal.c',
+  'request_pattern.c',
   'secret.c',
   'secret_field.c',
   'text.c',

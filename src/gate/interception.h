@@ -3,6 +3,7 @@
 #define GATE_INTERCEPTION_H
 
 #include "config/hosts.h"
+#include "core/request_pattern.h"
 #include "gate/problem.h"
 
 #include <stdatomic.h>
@@ -33,6 +34,7 @@ struct interception {
 	struct str run, client;
 	struct str key; /* the run's API key; or empty */
 	const struct keyless_options *keyless;
+	const struct request_patterns *patterns;
 	struct run_counters *counters;
 };
 

@@ -32,14 +32,18 @@ struct graphql_parameters {
 	struct json_value values[GRAPHQL_PARAMETERS_MAX];
 };
 
-static bool read_type(struct inspection *inspection)
+bool reads_media_type(const struct http_request *http, struct media_type *out_type)
 {
-	const struct http_request *http = inspection->routed->head;
 	struct fingerprint_error unused;
 
 	return http_field_count(http->fields, http->field_count, STR("Content-Type")) <= 1 &&
-	       media_type_read(headers_value(http, STR("Content-Type")), "Content-Type",
-			       &inspection->type, &unused) == 0;
+	       media_type_read(headers_value(http, STR("Content-Type")), "Content-Type", out_type,
+			       &unused) == 0;
+}
+
+static bool read_type(struct inspection *inspection)
+{
+	return reads_media_type(inspection->routed->head, &inspection->type);
 }
 
 static bool decode_body(struct inspection *inspection)
@@ -68,7 +72,7 @@ bool reads_is_safe_method(struct str method)
 	       str_equal(method, STR("OPTIONS"));
 }
 
-static bool form_has_override(struct str form, struct arena *mem)
+bool reads_form_has_override(struct str form, struct arena *mem)
 {
 	struct query_pair pair;
 	struct str name, unused;
@@ -92,7 +96,7 @@ bool reads_has_override(const struct http_request *request, struct arena *mem)
 		    !reads_is_safe_method(request->fields[i].value))
 			return true;
 	}
-	return form_has_override(request->parts.query, mem);
+	return reads_form_has_override(request->parts.query, mem);
 }
 
 /* For bodies that are not parsed: is there a word that starts with _method? */
@@ -125,8 +129,8 @@ static enum access classify_read(struct inspection *inspection)
 	if (!decode_body(inspection))
 		return ACCESS_BY_METHOD;
 	if (kind == BODY_FORM)
-		return form_has_override(inspection->body, &inspection->mem) ? ACCESS_OVERRIDE
-									     : ACCESS_READ;
+		return reads_form_has_override(inspection->body, &inspection->mem) ? ACCESS_OVERRIDE
+										   : ACCESS_READ;
 	json = kind == BODY_JSON ? parse_json(inspection->body, &inspection->mem) : NULL;
 	if (json)
 		return json_member(json, STR("_method")) ? ACCESS_OVERRIDE : ACCESS_READ;

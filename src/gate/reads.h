@@ -5,6 +5,7 @@
 #define GATE_READS_H
 
 #include "config/settings.h"
+#include "core/fingerprint/media_type.h"
 #include "net/server.h"
 
 enum access {
@@ -70,5 +71,11 @@ bool reads_is_safe_method(struct str method);
 
 /* Does a header or the query override the method with one that is not safe? */
 bool reads_has_override(const struct http_request *request, struct arena *mem);
+
+/* The same for the fields of a form. */
+bool reads_form_has_override(struct str form, struct arena *mem);
+
+/* False if Content-Type is repeated or malformed. Without that header, the type is empty. */
+bool reads_media_type(const struct http_request *http, struct media_type *out_type);
 
 #endif

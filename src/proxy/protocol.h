@@ -43,6 +43,7 @@ struct run_shared {
 	int64_t started_ms;
 	uint16_t port; /* of its listener */
 	bool observes;
+	struct request_patterns patterns;
 	struct egress egress;
 	struct run_target targets[RUN_TARGETS_MAX];
 	size_t target_count;

@@ -17,6 +17,7 @@ struct run_session {
 	struct caller caller;
 	struct mcp_run_facts facts;
 	char key[sizeof(((struct mcp_hello *)NULL)->key)];
+	struct request_patterns patterns;
 	struct loop_post start, end;
 
 	/* the worker's */
@@ -86,6 +87,7 @@ struct run_session *run_session_start(struct mcp_hub *hub, struct run_shared *sh
 	mem = &session->mem;
 	arena_init(mem, SESSION_MEMORY);
 	snprintf(session->key, sizeof(session->key), "%s", key);
+	request_patterns_copy(&shared->patterns, &session->patterns);
 	session->caller.account = arena_str(mem, caller->account);
 	session->caller.agent = arena_str(mem, caller->agent.len ? caller->agent : STR(""));
 	session->facts = (struct mcp_run_facts){
@@ -152,6 +154,7 @@ struct run_connection *run_connection_new(struct run_session *session,
 		.client = session->facts.client,
 		.key = str_from(session->key),
 		.keyless = &connection->keyless,
+		.patterns = &session->patterns,
 		.counters = &session->shared->counters,
 	};
 	return connection;

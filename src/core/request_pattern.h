@@ -1,0 +1,39 @@
+/*
+ * The `METHOD /path` globs of `counterfoil run --guard`, `--read` and `--repeatable`.
+ *
+ * Servers read paths more freely than a glob does. So a pattern that adds protection also matches
+ * other spellings of its path, and a read pattern matches only the plain one.
+ */
+#ifndef CORE_REQUEST_PATTERN_H
+#define CORE_REQUEST_PATTERN_H
+
+#include "base/arena.h"
+#include "base/str.h"
+
+enum { REQUEST_PATTERNS_SIZE = 8192 };
+
+/* If several kinds match a request, the first one wins. */
+enum pattern_kind { PATTERN_GUARD, PATTERN_READ, PATTERN_REPEATABLE, PATTERN_NONE };
+
+/* All zero: there are none. */
+struct request_patterns {
+	/* For each kind: NUL-terminated pairs of method and path, then an empty string. */
+	char lists[PATTERN_NONE][REQUEST_PATTERNS_SIZE];
+};
+
+/* Returns NULL, or a phrase that says what is wrong with `text` and how to fix it. */
+const char *request_patterns_add(struct request_patterns *patterns, enum pattern_kind kind,
+				 struct str text);
+
+/* Copies patterns that another process wrote, and terminates their lists. */
+void request_patterns_copy(const struct request_patterns *from, struct request_patterns *out);
+
+/*
+ * `path` is as the client sent it, without the query. GET, HEAD and OPTIONS match only a pattern
+ * that names them. Without memory, or if the path has no canonical form, a pattern that adds
+ * protection matches by its method alone.
+ */
+enum pattern_kind request_patterns_match(const struct request_patterns *patterns, struct str method,
+					 struct str path, struct arena *mem);
+
+#endif
