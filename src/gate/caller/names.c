@@ -30,30 +30,6 @@ bool name_is_routine(struct str name)
 	       str_equal_nocase(name, STR("User-Agent"));
 }
 
-static bool matches(struct str name, struct str wanted)
-{
-	if (wanted.at[0] == '*')
-		return name.len >= wanted.len - 1 &&
-		       str_equal_nocase(str_from_index(name, name.len - (wanted.len - 1)),
-					str_from_index(wanted, 1));
-	if (wanted.at[wanted.len - 1] == '*')
-		return str_starts_with_nocase(name, str_of(wanted.at, wanted.len - 1));
-	return text_names_header(name, wanted);
-}
-
-bool name_is_among(struct str name, const char *names)
-{
-	while (name.len && *names) {
-		const char *end = strchrnul(names, ' ');
-
-		if ((*names == '*' || ascii_lower(*names) == ascii_lower(*name.at)) &&
-		    matches(name, str_of(names, (size_t)(end - names))))
-			return true;
-		names = *end ? end + 1 : end;
-	}
-	return false;
-}
-
 static bool is_letter(char c)
 {
 	return ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z';

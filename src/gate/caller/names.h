@@ -5,15 +5,13 @@
 #define GATE_NAMES_H
 
 #include "config/settings.h"
+#include "core/name_words.h"
 
 /* Is `name` one of the configured names? */
 bool name_is_listed(struct str name, const struct text_list *names);
 
 /* A header of most requests that names neither a credential nor a tenant. Saves the word search. */
 bool name_is_routine(struct str name);
-
-/* Is it one of the space-separated `names`? A leading or final '*' matches any text. */
-bool name_is_among(struct str name, const char *names);
 
 /* Is one of its words, with or without a final "id", among the space-separated `words`? */
 bool name_has_word(struct str name, const char *words);

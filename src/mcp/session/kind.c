@@ -75,6 +75,7 @@ static struct mcp_kind infer(struct str name, unsigned flags)
 	case NAME_CREATES:
 		return write_kind(REPEAT_GUARDED, "its name says that it may create, send or pay");
 	case NAME_READS:
+	case NAME_LOOKS_UP:
 		return write_kind(REPEAT_FREE, "its name says that it reads");
 	case NAME_SETS_STATE:
 		return write_kind(REPEAT_FREE, "its name says that it sets state");

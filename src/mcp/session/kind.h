@@ -35,6 +35,7 @@ enum mcp_name_meaning {
 	NAME_CREATES, /* or sends */
 	NAME_EDITS,
 	NAME_READS,
+	NAME_LOOKS_UP, /* probably reads, as find and query do, but may write */
 	NAME_SETS_STATE,
 	NAME_DRIVES_SESSION,
 	NAME_PUBLISHES_STATE, /* git push */

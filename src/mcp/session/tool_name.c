@@ -7,6 +7,8 @@
  */
 #include "mcp/session/kind.h"
 
+#include "core/name.h"
+
 #include <ctype.h>
 
 enum { WORDS_MAX = 16 };
@@ -212,7 +214,7 @@ static enum mcp_name_meaning read_verb(const struct words *words, size_t at)
 	    is_in(verb, "push"))
 		return NAME_PUBLISHES_STATE;
 	if (is_in(verb, read_verbs) || is_in(verb, read_nouns))
-		return only_reads(words, at) ? NAME_READS : NAME_UNCLEAR;
+		return only_reads(words, at) ? NAME_LOOKS_UP : NAME_UNCLEAR;
 	if (is_git_command(words, at))
 		return NAME_DRIVES_SESSION;
 	if (sends_or_pays(words, at) || has_word(words, at + 1, creating_verbs))
@@ -247,6 +249,8 @@ enum mcp_name_meaning mcp_name_meaning(struct str name)
 	struct words words = {0};
 	size_t verb = 0;
 
+	if (name_is_read_tool(name))
+		return NAME_READS;
 	if (!split(name, &words))
 		return NAME_UNCLEAR;
 	while (verb < words.count && is_prefix(&words, verb))

@@ -63,3 +63,8 @@ test('core command vectors',
     dependencies: unit_dep),
   args: files('../../vectors/fingerprint.json'),
   suite: 'unit')
+
+test('core name',
+  executable('test_core_name', 'test_name.c', dependencies: unit_dep),
+  args: files('../../vectors/names.json'),
+  suite: 'unit')
