@@ -1,4 +1,4 @@
-"""Regenerate released-0.2.0.tar.xz, a database with schema version 4. From the repository root:
+"""Regenerate the database of a release with its binary. From the repository root, for example:
 
     git worktree add ../released a91b8186 && make -C ../released build
     COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 tests/cluster/record_release.py
@@ -8,23 +8,22 @@ callers got. The master key in it is generated for the recording and protects no
 """
 import json
 import pathlib
-import sys
 import tarfile
 import tempfile
 
 from gateways import Cluster
-from harness.gate import command
 from harness.postgres import run, shared_server
-from upgrade.record import record, without_owner
+from upgrade.record import record, recorded_release, without_owner
 from upgrade.scenario import CONFIG, start_upstream
 
-FIXTURE = pathlib.Path(__file__).with_name('released-0.2.0.tar.xz')
-RELEASE = 'a91b8186'
+# By the commit of the release that wrote them.
+FIXTURES = {'a91b8186': pathlib.Path(__file__).with_name('released-0.2.0.tar.xz'),
+            'c59dc684': pathlib.Path(__file__).with_name('released-0.3.0.tar.xz')}
+SCHEMAS = {'a91b8186': '4', 'c59dc684': '5'}
 
 
 def main():
-    if f'({RELEASE}' not in command('--version').stdout:
-        sys.exit(f'COUNTERFOIL_BINARY must be a build of commit {RELEASE}')
+    fixture = FIXTURES[recorded_release(FIXTURES)]
     with tempfile.TemporaryDirectory() as name:
         directory, upstream = pathlib.Path(name), start_upstream()
         cluster = Cluster(directory, shared_server().create(), upstream, **json.loads(CONFIG), store_lease='4s')
@@ -35,7 +34,7 @@ def main():
             upstream.stop()
         (directory / 'recording.json').write_text(json.dumps(recording, indent=1))
         run('pg_dump', '--format=custom', '--compress=0', '--file', directory / 'dump', cluster.url)
-        with tarfile.open(FIXTURE, 'w:xz') as archive:
+        with tarfile.open(fixture, 'w:xz') as archive:
             for member in ('dump', 'data', 'master.key', 'recording.json'):
                 archive.add(directory / member, member, filter=without_owner)
 

@@ -1,4 +1,4 @@
-"""A database that release 0.2.0 wrote (see record_release.py), and change capture."""
+"""Databases that earlier releases wrote (see record_release.py), and change capture."""
 import json
 import subprocess
 import threading
@@ -10,7 +10,7 @@ import pytest
 from gateways import assert_shared, cli
 from harness.postgres import run
 from harness.rules import eventually, said
-from record_release import FIXTURE, RELEASE
+from record_release import FIXTURES, SCHEMAS
 from upgrade import scenario
 from upgrade import test_upgrade as released
 
@@ -33,16 +33,16 @@ def publish(server, url):
 
 
 @pytest.fixture
-def recording(cluster, tmp_path):
-    subprocess.run(['tar', '--no-same-owner', '-xpf', FIXTURE, '-C', tmp_path], check=True)
+def recording(release, cluster, tmp_path):
+    subprocess.run(['tar', '--no-same-owner', '-xpf', FIXTURES[release], '-C', tmp_path], check=True)
     run('pg_restore', '--single-transaction', '--dbname', cluster.url, tmp_path / 'dump')
     cluster.sql('UPDATE counterfoil.store SET location = counterfoil.location()')  # the original, not a restore
-    assert cluster.sql('TABLE counterfoil.schema_version') == '4'
+    assert cluster.sql('TABLE counterfoil.schema_version') == SCHEMAS[release]
     return json.loads((tmp_path / 'recording.json').read_text())
 
 
-@pytest.mark.parametrize('is_published', [False, True])
-def test_released_database_upgrades_and_its_keys_replay(cluster, server, recording, tmp_path, is_published):
+@pytest.mark.parametrize('release, is_published', [('a91b8186', False), ('a91b8186', True), ('c59dc684', True)])
+def test_released_database_upgrades_and_its_keys_replay(cluster, server, release, recording, tmp_path, is_published):
     # Gateways follow the database's clock. Set it to just after the recording, so that nothing expires.
     shift = int(recording['time'] + released.DOWNTIME_SECONDS - time.time())
     cluster.sql(f"""CREATE FUNCTION public.clock_timestamp() RETURNS timestamptz
@@ -62,7 +62,7 @@ def test_released_database_upgrades_and_its_keys_replay(cluster, server, recordi
         released.test_an_unknown_outcome_is_not_sent_again(gateway, upstream, '/running')
         released.assert_unknown_outcomes_are_reported(gateway, recording)
         released.test_a_budget_keeps_its_balance(gateway, upstream)
-        released.test_a_business_key_stays_taken(gateway, upstream, recording, RELEASE)
+        released.test_a_business_key_stays_taken(gateway, upstream, recording, release)
         for check in (released.test_a_probe_resolves_an_unknown_outcome, released.test_a_queued_request_is_sent_once,
                       released.test_a_resend_keeps_its_upstream_key,
                       released.test_an_approval_request_keeps_the_first_of_two_approvals,
@@ -74,6 +74,7 @@ def test_released_database_upgrades_and_its_keys_replay(cluster, server, recordi
         upstream.stop()
 
 
+@pytest.mark.parametrize('release', ['a91b8186'])
 def test_releases_do_not_run_together(cluster, recording, upstream, background):
     is_stopped = threading.Event()
 

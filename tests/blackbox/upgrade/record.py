@@ -76,11 +76,17 @@ def without_owner(member):
     return member
 
 
-def main():
+def recorded_release(commits):
+    """The commit that the binary was built from, which must be one of these."""
     version = command('--version').stdout
-    fixture = next((path for commit, path in FIXTURES.items() if f'({commit}' in version), None)
-    if not fixture:
-        sys.exit(f'COUNTERFOIL_BINARY must be a build of commit {" or ".join(FIXTURES)}')
+    release = next((commit for commit in commits if f'({commit}' in version), None)
+    if not release:
+        sys.exit(f'COUNTERFOIL_BINARY must be a build of commit {" or ".join(commits)}')
+    return release
+
+
+def main():
+    fixture = FIXTURES[recorded_release(FIXTURES)]
     with tempfile.TemporaryDirectory() as name:
         directory = pathlib.Path(name)
         upstream, gateway = start_upstream(), Gate(directory, config=CONFIG)

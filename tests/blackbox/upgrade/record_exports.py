@@ -1,4 +1,4 @@
-"""Regenerate exports.tar.xz with release 0.2.0. From the repository root:
+"""Regenerate the exported files of a release with its binary. From the repository root, for example:
 
     git worktree add ../released a91b8186 && make -C ../released build
     COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.record_exports
@@ -9,19 +9,22 @@ key. The keys in the backups are generated for the recording and protect nothing
 """
 import json
 import pathlib
-import sys
 import tarfile
 import tempfile
 import time
 
 from harness.gate import Gate, command
-from harness.rules import said
+from harness.rules import ruled, said
 from harness.upstream import Upstream, drop
 
-from .record import without_owner
+from .record import recorded_release, without_owner
 
-RELEASE = 'a91b8186'
-FIXTURE = pathlib.Path(__file__).with_name('exports.tar.xz')
+# By the commit of the release that wrote them. Proofs have a summary since 0.3.0.
+FIXTURES = {'a91b8186': pathlib.Path(__file__).with_name('exports.tar.xz'),
+            'c59dc684': pathlib.Path(__file__).with_name('exports-0.3.0.tar.xz')}
+ACTIONS = {'a91b8186': {},
+           'c59dc684': {'pay': {'route': 'POST /paid', 'summary': 'Pay {amount} cents',
+                                'fields': {'amount': {'type': 'integer'}}}}}
 BACKUPS = ['running.bak', 'stopped.bak']
 HEADERS = {'Authorization': 'Bearer upgrade-test-bearer'}
 
@@ -49,18 +52,17 @@ def record(directory, gateway, upstream):
 
 
 def main():
-    if f'({RELEASE}' not in command('--version').stdout:
-        sys.exit(f'COUNTERFOIL_BINARY must be a build of commit {RELEASE}')
+    release = recorded_release(FIXTURES)
     with tempfile.TemporaryDirectory() as name:
         directory, upstream = pathlib.Path(name), Upstream()
-        gateway = Gate(directory, upstream)
+        gateway = Gate(directory, config=ruled(upstream, ACTIONS[release]))
         try:
             recording = record(directory, gateway.start(), upstream)
         finally:
             gateway.stop()
             upstream.stop()
         (directory / 'recording.json').write_text(json.dumps(recording, indent=1))
-        with tarfile.open(FIXTURE, 'w:xz') as archive:
+        with tarfile.open(FIXTURES[release], 'w:xz') as archive:
             for member in (*BACKUPS, 'proof.json', 'recording.json'):
                 archive.add(directory / member, member, filter=without_owner)
 

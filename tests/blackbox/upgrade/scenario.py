@@ -6,9 +6,10 @@ import socket
 from harness.rules import eventually, money, needed, ruled
 from harness.upstream import Upstream
 
-# By the commit of the release that wrote them: 0.1.0 with SQLite schema 8, and 0.2.0 with schema 9.
+# By the commit of the release that wrote them: 0.1.0 with SQLite schema 8, 0.2.0 with 9, and 0.3.0 with 10.
 FIXTURES = {'4d10b92': pathlib.Path(__file__).with_name('released.tar.xz'),
-            'a91b8186': pathlib.Path(__file__).with_name('released-0.2.0.tar.xz')}
+            'a91b8186': pathlib.Path(__file__).with_name('released-0.2.0.tar.xz'),
+            'c59dc684': pathlib.Path(__file__).with_name('released-0.3.0.tar.xz')}
 
 # A stored approval is bound to the upstream's URL, so the port is fixed. It is below the ephemeral range.
 UPSTREAM_PORT = 28419

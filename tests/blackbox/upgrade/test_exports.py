@@ -1,4 +1,4 @@
-"""Backups and proofs that release 0.2.0 wrote still restore and verify. record_exports.py made the fixture."""
+"""Backups and proofs that earlier releases wrote still restore and verify. record_exports.py made the fixtures."""
 import json
 import subprocess
 import time
@@ -7,14 +7,20 @@ import pytest
 
 from harness.fault import Machine, needs_machine
 from harness.gate import Gate, command
+from harness.rules import ruled
 from harness.upstream import Upstream
 
-from .record_exports import BACKUPS, FIXTURE, send
+from .record_exports import ACTIONS, BACKUPS, FIXTURES, send
+
+
+@pytest.fixture(params=FIXTURES)
+def release(request):
+    return request.param
 
 
 @pytest.fixture
-def recording(tmp_path):
-    subprocess.run(['tar', '--no-same-owner', '-xpf', FIXTURE, '-C', tmp_path], check=True)
+def recording(release, tmp_path):
+    subprocess.run(['tar', '--no-same-owner', '-xpf', FIXTURES[release], '-C', tmp_path], check=True)
     return json.loads((tmp_path / 'recording.json').read_text())
 
 
@@ -26,13 +32,13 @@ def upstream():
 
 
 @pytest.fixture(params=BACKUPS)
-def restored(request, recording, upstream, tmp_path):
+def restored(request, release, recording, upstream, tmp_path):
     """A gateway on the restored backup. Its clock is just after the recording, so no key ages out."""
     done = command('restore', tmp_path / request.param, '--data', tmp_path / 'data')
     assert done.returncode == 0, done.stderr
     machine = Machine(tmp_path, tmp_path / 'data')
     machine.clock_ms = int(1000 * (recording['time'] + 600 - time.time()))
-    gateway = Gate(tmp_path, upstream, env=machine.env)
+    gateway = Gate(tmp_path, config=ruled(upstream, ACTIONS[release]), env=machine.env)
     try:
         yield gateway.start()
     finally:
@@ -85,12 +91,20 @@ def test_a_proof_verifies_unless_altered(recording, tmp_path):
     assert verify(proof, recording) == 1
 
 
+@pytest.mark.parametrize('release', ['c59dc684'])
+def test_a_proof_exposes_a_changed_summary(recording, tmp_path):
+    proof = tmp_path / 'proof.json'
+    assert 'Pay 100 cents' in proof.read_text()
+    proof.write_text(proof.read_text().replace('Pay 100 cents', 'Pay 900 cents'))
+    assert verify(proof, recording) == 1
+
+
 @needs_machine
 def test_a_new_proof_has_the_released_entries(restored, recording, tmp_path):
-    # Shows that this build explains a released operation with the same entries and keys.
+    # Shows that this build explains a released operation with the same entries, keys and summary.
     def disclosed(file):
         items = json.loads(file.read_text())['counterfoil_evidence']
-        return [(item['entry'], item['time'], item['key']) for item in items]
+        return [(item['entry'], item['time'], item['key'], item.get('summary'), item.get('salt')) for item in items]
 
     proof = tmp_path / 'new-proof.json'
     done = command('op', 'explain', recording['paid'], '--proof', proof, '--data', restored.data)

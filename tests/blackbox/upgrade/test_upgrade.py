@@ -85,6 +85,7 @@ def test_a_finished_key_replays(gateway, upstream, recording, path):
     assert upstream.effects(path) == 0
 
 
+@pytest.mark.parametrize('release', ['4d10b92', 'a91b8186'])
 def test_a_stored_operation_is_not_compared_by_its_headers(gateway, upstream, recording):
     for who, stored in recording['responses'].items():
         headers = {**CALLERS[who], 'X-Added-Later': '1'}
