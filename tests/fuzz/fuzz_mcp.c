@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "mcp/protocol/message.h"
+#include "mcp/protocol/similar.h"
 #include "mcp/session/kind.h"
 #include "mcp/write/quote.h"
 
@@ -24,6 +25,8 @@ static void check_line(struct editor *editor, struct str line)
 	const char *why;
 
 	require(mcp_quote(editor, line).len < 2 * MCP_QUOTE_MAX);
+	mcp_similar_digest(editor, line, line);
+	mcp_similar_digest(editor, SPAN_AT(line, "params", "arguments"), SPAN_AT(line, "schema"));
 	if (mcp_message_read(editor, line, &message, &why) != 0) {
 		require(span_parse(editor, mcp_error(editor, RPC_PARSE_ERROR, why)));
 		return;

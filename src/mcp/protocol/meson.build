@@ -2,4 +2,5 @@ sources += files(
   'events.c',
   'headers.c',
   'message.c',
+  'similar.c',
   'span.c')
