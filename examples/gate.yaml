@@ -1115,9 +1115,9 @@ mcp:
     # Globs for write tools whose identical calls need a confirmation. It overrides
     # `repeatable`.
     # guard: ["delete_*"]
-    # With `trust`, a tool with readOnlyHint is a read. With `ignore`, only `read` decides,
-    # and idempotentHint and openWorldHint are ignored too. One of: trust | ignore. Default:
-    # trust.
+    # With `trust`, a tool with readOnlyHint or a name that reads is a read. With `ignore`,
+    # only `read` decides, and idempotentHint and openWorldHint are ignored too. One of:
+    # trust | ignore. Default: trust.
     # annotations: trust
     # Overrides mcp.timeout for this server. Range: 100ms to 24h.
     # timeout: 10m

@@ -181,13 +181,18 @@ const struct command command_mcp = {
 	.name = "mcp",
 	.summary = "wraps a stdio MCP server, or serves an API as tools",
 	.usage = "[OPTIONS] [--wrap -- COMMAND [ARGUMENTS]]",
-	.text = "Put this before a server's command in the host's configuration. Calls to tools\n"
-		"without readOnlyHint are recorded, and an identical retry does not run again.\n"
+	.text = "Put this before a server's command in the host's configuration. Reads always "
+		"run.\n"
+		"Writes are recorded, and a retry of a lost one gets its result. Once a result "
+		"was\n"
+		"delivered, an identical call runs again if the tool is repeatable, and is held "
+		"if\n"
+		"it is guarded. counterfoil mcp tools shows the kind of each tool.\n"
 		"Without --wrap, it serves the gateway's own tools: one for each declared action,\n"
 		"counterfoil_request, counterfoil_status and counterfoil_cancel.\n"
 		"Servers with the same data directory share one gateway, which is started in the\n"
-		"background if needed. Exits 0 on EOF or SIGTERM, and 1 if the server or the\n"
-		"gateway stops.\n",
+		"background if needed. Exits 0 on SIGTERM, or on EOF once pending requests are\n"
+		"answered, and 1 if the server or the gateway stops.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.takes_program = true,

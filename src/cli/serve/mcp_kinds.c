@@ -11,11 +11,9 @@ static const struct table_column columns[] = {
 	{"TOOL", MCP_TOOL_NAME_MAX}, {"KIND", 32}, {"REASON", 80}};
 
 static const char *const write_kinds[] = {
-	[REPEAT_GUARDED] = "guarded",
-	[REPEAT_AFTER_WRITE] = "repeatable after a write",
-	[REPEAT_SETS_STATE] = "repeatable",
-	[REPEAT_FREE] = "repeatable",
-	[REPEAT_IDEMPOTENT] = "idempotent",
+	[REPEAT_GUARDED] = "guarded",	    [REPEAT_AFTER_WRITE] = "repeatable after a write",
+	[REPEAT_SETS_STATE] = "repeatable", [REPEAT_FREE] = "repeatable",
+	[REPEAT_IDEMPOTENT] = "repeatable", /* programs know this word; the reason names the hint */
 };
 
 static void write_table(const struct settings *settings, const struct mcp_hello *hello,

@@ -185,7 +185,8 @@ const struct setting setting_mcp_rows[] = {
 	 .at = IN_SERVER(annotations),
 	 .default_value = "trust",
 	 .range = "trust | ignore",
-	 .help = "With `trust`, a tool with readOnlyHint is a read. With `ignore`, only `read` "
+	 .help = "With `trust`, a tool with readOnlyHint or a name that reads is a read. With "
+		 "`ignore`, only `read` "
 		 "decides, and idempotentHint and openWorldHint are ignored too."},
 	{.name = SERVER_PREFIX "timeout",
 	 .kind = KIND_DURATION,

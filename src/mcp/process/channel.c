@@ -93,7 +93,7 @@ static void flush(uv_poll_t *poll, int status, int events)
 	} else if (channel->backlog) {
 		uv_poll_start(poll, UV_WRITABLE, flush);
 	} else {
-		uv_poll_stop(poll);
+		uv_poll_start(poll, channel->watches_reader ? UV_DISCONNECT : 0, flush);
 		loop_soon(channel->loop, channel->changed);
 	}
 }
@@ -157,6 +157,13 @@ void mcp_channel_pause(struct mcp_channel *channel, bool is_paused)
 		return;
 	channel->is_paused = is_paused;
 	uv_poll_start(&channel->in.poll, is_paused ? 0 : UV_READABLE, on_readable);
+}
+
+void mcp_channel_watch_reader(struct mcp_channel *channel)
+{
+	channel->watches_reader = true;
+	if (channel->out.is_open && !channel->backlog)
+		uv_poll_start(&channel->out.poll, UV_DISCONNECT, flush);
 }
 
 bool mcp_channel_has_input(const struct mcp_channel *channel)

@@ -29,6 +29,7 @@ struct mcp_channel {
 	struct list lines; /* that are not completely written, oldest first */
 	size_t backlog;	   /* the memory that they hold */
 	bool is_paused;
+	bool watches_reader;
 };
 
 /* Takes both descriptors; -1 is closed. Set loop, changed and the framer's callback first. */
@@ -38,6 +39,8 @@ bool mcp_channel_send(struct mcp_channel *channel, struct str text, struct mcp_t
 /* Drops the ticket's line if none of it is written yet. */
 void mcp_channel_withdraw(struct mcp_channel *channel, struct mcp_ticket *ticket);
 void mcp_channel_pause(struct mcp_channel *channel, bool is_paused);
+/* From now on, `out` closes as soon as its reader has gone, without waiting for a write to fail. */
+void mcp_channel_watch_reader(struct mcp_channel *channel);
 bool mcp_channel_has_input(const struct mcp_channel *channel);
 /* May be repeated. True once the channel's memory can be freed. Not from a line callback. */
 bool mcp_channel_close(struct mcp_channel *channel);

@@ -1,4 +1,9 @@
-/* Copies bytes between the host and the gateway. It keeps no state, so it may die at any time. */
+/*
+ * Copies bytes between the host and the gateway. It keeps no state, so it may die at any time.
+ *
+ * After its input has ended, it runs until the gateway has answered every request. The gateway then
+ * sends an empty line, unless the server has stopped. That line is not passed on.
+ */
 #include "mcp/process/wrapper.h"
 
 #include "mcp/process/scope.h"
@@ -21,31 +26,63 @@ static bool may_retry(int fd, short event)
 	return (errno == EAGAIN && poll(&watched, 1, -1) > 0) || errno == EINTR;
 }
 
-/* Returns the descriptor that ended. */
-static int copy(int from, int to)
+/* False: the reader has gone. */
+static bool write_all(int to, const char *bytes, size_t len)
 {
-	char bytes[COPY_SIZE];
+	for (size_t done = 0; done < len;) {
+		ssize_t n = write(to, bytes + done, len - done);
+
+		if (n >= 0)
+			done += (size_t)n;
+		else if (!may_retry(to, POLLOUT))
+			return false;
+	}
+	return true;
+}
+
+/* 0: the input has ended. */
+static size_t read_some(int from, char bytes[COPY_SIZE])
+{
 	ssize_t len;
 
-	while ((len = read(from, bytes, sizeof(bytes))) > 0 ||
-	       (len < 0 && may_retry(from, POLLIN))) {
-		for (ssize_t done = 0; done < len;) {
-			ssize_t n = write(to, bytes + done, (size_t)(len - done));
-
-			if (n >= 0)
-				done += n;
-			else if (!may_retry(to, POLLOUT))
-				return to;
-		}
-	}
-	return from;
+	while ((len = read(from, bytes, COPY_SIZE)) < 0 && may_retry(from, POLLIN))
+		continue;
+	return len > 0 ? (size_t)len : 0;
 }
 
 static void *copy_input(void *fd)
 {
-	if (copy(STDIN_FILENO, (int)(intptr_t)fd) == STDIN_FILENO)
-		_exit(0);
-	return NULL;
+	struct pollfd output = {.fd = STDOUT_FILENO};
+	int to = (int)(intptr_t)fd;
+	char bytes[COPY_SIZE];
+	size_t len = read_some(STDIN_FILENO, bytes);
+
+	if (!len)
+		_exit(0); /* nothing was asked */
+	for (; len; len = read_some(STDIN_FILENO, bytes)) {
+		if (!write_all(to, bytes, len))
+			return NULL;
+	}
+	close(to);
+	while (poll(&output, 1, -1) < 0 && errno == EINTR)
+		continue;
+	_exit(0); /* nobody reads the responses */
+}
+
+/* Returns only if the gateway's output ends before the host is done. */
+static void copy_output(int from)
+{
+	char bytes[COPY_SIZE], previous = '\n';
+	size_t len;
+
+	while ((len = read_some(from, bytes)) > 0) {
+		bool is_done =
+			bytes[len - 1] == '\n' && (len > 1 ? bytes[len - 2] : previous) == '\n';
+
+		if (!write_all(STDOUT_FILENO, bytes, len - is_done) || is_done)
+			_exit(0);
+		previous = bytes[len - 1];
+	}
 }
 
 static void on_signal(int number)
@@ -110,8 +147,7 @@ enum mcp_status mcp_wrap(struct mcp_attach *attach, char *const *command)
 	if (error)
 		return cannot_start(attach, error);
 	pthread_detach(thread);
-	if (copy(ours[MCP_TO_CLIENT], STDOUT_FILENO) == STDOUT_FILENO)
-		_exit(0);
+	copy_output(ours[MCP_TO_CLIENT]);
 	return mcp_reply_set(&attach->reply, MCP_FAILED,
 			     "the MCP server or the gateway in %s has stopped", attach->data);
 }

@@ -2,9 +2,12 @@
 #include "gate/caller/caller.h"
 
 #include "mcp/protocol/headers.h"
+#include "mcp/protocol/similar.h"
 #include "mcp/session/approve.h"
 
 enum { TOOLS_MAX = 16384, PAGES_MAX = 256, LIST_TIMEOUT_MS = 10000 };
+
+enum { DEFAULTS_BYTES_MAX = 2 * 1024 * 1024 };
 
 /* A remote server may have no way to announce changes. Listing also finds a lost session early. */
 enum { REMOTE_TTL_MS = 5000 };
@@ -22,17 +25,23 @@ bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigne
 {
 	const struct settings *settings = mcp_settings(call->session);
 	struct str server_name = str_from(call->session->hello.name);
+	bool is_unprotected = settings->undeclared == SETTINGS_UNDECLARED_PASS;
 	struct problem_facts unused;
+	struct mcp_kind kind;
 
 	if (settings_tool_action(settings, server_name, name) ||
 	    !settings_admits_tool(settings, server_name, name) ||
 	    mcp_approve_matches(&call->session->hello, name))
 		return true;
-	if (mcp_tool_kind(settings, &call->session->hello, name, flags).is_read)
+	kind = mcp_tool_kind(settings, &call->session->hello, name, flags);
+	if (kind.is_read && !kind.is_by_name)
 		return false;
-	/* A write that may not pass is refused in the flow. */
-	return settings->undeclared != SETTINGS_UNDECLARED_PASS ||
-	       !settings_admits_server(settings, server_name) || mcp_tools_check_caller(call) ||
+	if (kind.is_read && settings->undeclared != SETTINGS_UNDECLARED_DENY &&
+	    settings->mcp.without_token != SETTINGS_WITHOUT_TOKEN_REFUSE)
+		is_unprotected |= !mcp_write_is_identified(call);
+	/* A call that may not pass is refused in the flow. */
+	return !is_unprotected || !settings_admits_server(settings, server_name) ||
+	       mcp_tools_check_caller(call) ||
 	       caller_permit(&call->caller, STR(""), &unused) != PROBLEM_NONE;
 }
 
@@ -140,11 +149,20 @@ void mcp_catalog_load(struct mcp_session *session, struct editor *editor, struct
 	request_page(session, editor, STR(""));
 }
 
+static bool mentions(struct str schema, const char *keyword)
+{
+	return schema.len && memmem(schema.at, schema.len, keyword, strlen(keyword));
+}
+
+/* Defaults are optional, so they leave room for the schemas that headers need. */
 static void keep_schema(struct mcp_catalog *catalog, struct tool *tool, struct str schema)
 {
+	bool has_defaults = schema.len <= MCP_SIMILAR_SCHEMA_MAX &&
+			    catalog->schemas.len < DEFAULTS_BYTES_MAX &&
+			    mentions(schema, "\"default\"");
+
 	tool->schema_at = catalog->schemas.len;
-	if (schema.len &&
-	    memmem(schema.at, schema.len, MCP_HEADER_KEYWORD, strlen(MCP_HEADER_KEYWORD)) &&
+	if ((has_defaults || mentions(schema, MCP_HEADER_KEYWORD)) &&
 	    buf_append_str(&catalog->schemas, schema) == 0)
 		tool->schema_len = schema.len;
 }

@@ -31,6 +31,18 @@ static bool is_open_schema(struct str schema)
 	return true;
 }
 
+/* mcp-go gives a tool without annotations all four defaults of the protocol, which say nothing. */
+static bool claims_write(struct str definition)
+{
+	bool denies_reading = is_literal(definition, "readOnlyHint", "false");
+	bool is_destructive = is_literal(definition, "destructiveHint", "true");
+
+	if (denies_reading && is_destructive && is_literal(definition, "idempotentHint", "false") &&
+	    is_literal(definition, "openWorldHint", "true"))
+		return false;
+	return denies_reading || is_destructive;
+}
+
 unsigned mcp_tool_flags(struct str definition)
 {
 	struct str schema = SPAN_AT(definition, "outputSchema");
@@ -39,6 +51,7 @@ unsigned mcp_tool_flags(struct str definition)
 	return (is_literal(definition, "readOnlyHint", "true") ? 0u : TOOL_WRITES) |
 	       (is_literal(definition, "idempotentHint", "true") ? 0u : TOOL_NOT_IDEMPOTENT) |
 	       (is_literal(definition, "openWorldHint", "false") ? 0u : TOOL_OPEN_WORLD) |
+	       (claims_write(definition) ? TOOL_CLAIMS_WRITE : 0u) |
 	       (has_schema ? TOOL_HAS_OUTPUT_SCHEMA : 0u) |
 	       (has_schema && is_open_schema(schema) ? 0u : TOOL_CLOSED_OUTPUT);
 }
@@ -62,13 +75,19 @@ static struct mcp_kind write_kind(enum repeat_kind repeat, const char *reason)
 	return (struct mcp_kind){.repeat = repeat, .reason = reason};
 }
 
-static struct mcp_kind infer(struct str name, unsigned flags)
+static struct mcp_kind read_by_name(enum repeat_kind if_recorded)
 {
-	enum mcp_name_meaning meaning = mcp_name_meaning(name);
+	return (struct mcp_kind){.is_read = true,
+				 .is_by_name = true,
+				 .repeat = if_recorded,
+				 .reason = "its name says that it reads"};
+}
 
+static struct mcp_kind infer(enum mcp_name_meaning meaning, unsigned flags)
+{
 	/* Some servers give every tool the same hints. */
 	if (!(flags & TOOL_NOT_IDEMPOTENT) && meaning != NAME_PAYS)
-		return write_kind(REPEAT_FREE, "it has idempotentHint");
+		return write_kind(REPEAT_IDEMPOTENT, "it has idempotentHint");
 	switch (meaning) {
 	case NAME_PAYS:
 		return write_kind(REPEAT_GUARDED, "its name says that it may move money");
@@ -76,9 +95,9 @@ static struct mcp_kind infer(struct str name, unsigned flags)
 		return write_kind(REPEAT_GUARDED, "its name says that it may create, send or pay");
 	case NAME_READS:
 	case NAME_LOOKS_UP:
-		return write_kind(REPEAT_FREE, "its name says that it reads");
+		return write_kind(REPEAT_FREE, "its name says that it probably reads");
 	case NAME_SETS_STATE:
-		return write_kind(REPEAT_FREE, "its name says that it sets state");
+		return write_kind(REPEAT_SETS_STATE, "its name says that it sets state");
 	case NAME_DRIVES_SESSION:
 		return write_kind(REPEAT_FREE, "its name says that it drives a session");
 	case NAME_PUBLISHES_STATE:
@@ -99,11 +118,13 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct mcp_
 	static const struct settings_mcp_server unlisted;
 	const struct settings_mcp_server *server =
 		settings_mcp_server(settings, str_from(hello->name));
+	enum mcp_name_meaning meaning;
+	bool has_window, is_repeatable;
 
 	if (!server)
 		server = &unlisted;
 	if (server->annotations == SETTINGS_ANNOTATIONS_IGNORE)
-		flags |= TOOL_UNLISTED;
+		flags |= TOOL_UNLISTED | TOOL_CLAIMS_WRITE; /* only a read pattern makes a read */
 	if (settings_tool_action(settings, str_from(hello->name), name))
 		return write_kind(REPEAT_GUARDED, "it has an action");
 	if (mcp_approve_matches(hello, name))
@@ -114,10 +135,15 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct mcp_
 		return (struct mcp_kind){.is_read = true, .reason = "it has readOnlyHint"};
 	if (matches(name, hello->guard_patterns, server->guard))
 		return write_kind(REPEAT_GUARDED, "it matches a guard pattern");
-	if (hello->repeat_window_ms >= 0 || server->has_repeat_window ||
-	    settings->mcp.has_repeat_window)
+	has_window = hello->repeat_window_ms >= 0 || server->has_repeat_window ||
+		     settings->mcp.has_repeat_window;
+	is_repeatable = matches(name, hello->repeatable_patterns, server->repeatable);
+	meaning = mcp_name_meaning(name);
+	if (meaning == NAME_READS && !is_repeatable && !(flags & TOOL_CLAIMS_WRITE))
+		return read_by_name(has_window ? REPEAT_GUARDED : REPEAT_FREE);
+	if (has_window)
 		return write_kind(REPEAT_GUARDED, "a repeat window is set");
-	if (matches(name, hello->repeatable_patterns, server->repeatable))
+	if (is_repeatable)
 		return write_kind(REPEAT_FREE, "it matches a repeatable pattern");
-	return infer(name, flags);
+	return infer(meaning, flags);
 }

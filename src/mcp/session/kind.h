@@ -13,12 +13,14 @@ enum {
 	TOOL_NOT_IDEMPOTENT = 4,
 	TOOL_OPEN_WORLD = 8,
 	TOOL_CLOSED_OUTPUT = 16, /* its structured content cannot take another field */
+	TOOL_CLAIMS_WRITE = 32,	 /* an annotation says so, which outweighs a name that reads */
 	TOOL_UNLISTED = TOOL_WRITES | TOOL_NOT_IDEMPOTENT | TOOL_OPEN_WORLD | TOOL_CLOSED_OUTPUT,
 };
 
 struct mcp_kind {
 	bool is_read;
-	enum repeat_kind repeat; /* of a write */
+	bool is_by_name;	 /* it is a read only by its name, which exempts it from no rule */
+	enum repeat_kind repeat; /* of a write, and of such a read if it is recorded */
 	const char *reason;	 /* a constant */
 };
 

@@ -5,6 +5,7 @@ sources += files(
   'child.c',
   'http_response.c',
   'hub_call.c',
+  'input_end.c',
   'kind.c',
   'mask.c',
   'negotiate.c',

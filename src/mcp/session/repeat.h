@@ -9,14 +9,21 @@
 struct mcp_call;
 struct mcp_session;
 struct request;
+struct request_result;
 
-enum { MCP_HELD_MAX = 16, MCP_ANSWERED_MAX = 8, MCP_CONFIRM_NAME_SIZE = 32 };
+enum {
+	MCP_HELD_MAX = 16,
+	MCP_ANSWERED_MAX = 8,
+	MCP_DECLINED_MAX = 16,
+	MCP_WARNINGS_MAX = 256,
+	MCP_CONFIRM_NAME_SIZE = 32
+};
 
 /* A call whose response told the client how to confirm a repeat. */
 struct mcp_held {
 	struct operation_id id; /* of the earlier operation */
 	struct buf params;	/* name and arguments; empty if they were too large to keep */
-	bool is_replay;		/* otherwise it got possible-repeat */
+	bool stays_held;	/* when it is sent again; not after a replay or a warning */
 };
 
 /* A write whose result was sent to the client. */
@@ -26,13 +33,22 @@ struct mcp_answered {
 	bool is_cancelled; /* afterwards: the cancellation crossed the result */
 };
 
+/* The failed operations whose retry was held once. One that is forgotten is held again. */
+struct mcp_warnings {
+	struct mcp_warning {
+		struct operation_id id;
+		int64_t sent_us; /* monotonic */
+	} ring[MCP_WARNINGS_MAX];
+	unsigned count;
+};
+
 /* What a session remembers. Zeroed at first. */
 struct mcp_repeats {
 	int64_t connection;
-	bool has_cancelled;
-	struct mcp_answered answered[MCP_ANSWERED_MAX]; /* both are rings */
+	struct mcp_answered answered[MCP_ANSWERED_MAX]; /* all three are rings */
 	struct mcp_held held[MCP_HELD_MAX];
-	unsigned answered_count, held_count;
+	struct operation_id declined[MCP_DECLINED_MAX];
+	unsigned answered_count, held_count, declined_count;
 	struct operation_id confirmed; /* while its call was not remembered */
 	char confirm_name[MCP_CONFIRM_NAME_SIZE];
 	bool has_write_tool;
@@ -43,6 +59,10 @@ struct mcp_repeats {
 void mcp_repeat_read(struct mcp_call *call);
 /* Implements face.repeat_facts. */
 unsigned mcp_repeat_facts(const struct request *request);
+/* Whether the call is held only after an error, so that it runs if it is sent again. */
+bool mcp_repeat_is_warning(const struct request *request);
+/* The client has been sent such a hold. */
+void mcp_repeat_note_warning(struct mcp_call *call);
 /* The client has been sent the result of the call's operation. */
 void mcp_repeat_note_answer(struct mcp_call *call);
 /* The client has cancelled the request with this id key, which may have been answered. */
@@ -67,6 +87,12 @@ void mcp_confirm_fini(struct mcp_session *session);
 /* repeat_text.c: what the model reads. */
 /* Why the call was held, and the advice. The earlier result may follow. */
 void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *id);
+/* The operation's state in parentheses, unless that rests only on what a tool returned. */
+void mcp_repeat_write_state(struct buf *out, const struct mcp_call *call,
+			    const struct request_result *result);
+/* In that other case: that an error does not rule out an effect. */
+void mcp_repeat_write_doubt(struct buf *out, const struct mcp_call *call,
+			    const struct request_result *result);
 /* How to repeat the operation on purpose. */
 void mcp_repeat_write_advice(struct buf *out, struct mcp_call *call, const char *id);
 /* Puts the notice of a replay before the earlier result. */

@@ -130,9 +130,11 @@ void mcp_server_fail_requests(struct mcp_session *session)
 static void relay_progress(struct mcp_session *session, struct editor *editor,
 			   const struct mcp_message *message)
 {
-	const struct mcp_rpc *rpc =
+	struct mcp_rpc *rpc =
 		mcp_rpc_find_progress(session, editor, SPAN_AT(message->params, "progressToken"));
 
+	if (rpc)
+		rpc->consent.has_progressed = true;
 	if (rpc && rpc->is_write)
 		mcp_waiters_send_progress(rpc, message->text);
 	else if (rpc && rpc->call)
@@ -184,5 +186,7 @@ void mcp_server_relay(struct mcp_session *session, const struct mcp_message *mes
 		mcp_server_forget_request(session, &editor, SPAN_AT(message->params, "requestId"));
 	if (message->id.len && is_relayed && !span_is(message->method, "ping"))
 		note_question(session, origin);
+	if (message->id.len)
+		mcp_decline_note_request(session, &editor, message, origin);
 	editor_fini(&editor);
 }

@@ -22,6 +22,13 @@ enum mcp_server_kind {
 	MCP_SERVER_OWN, /* the gateway's own tools */
 };
 
+/* What the user was asked during a write, in all of its rounds. */
+struct mcp_consent {
+	unsigned asked, refused;
+	struct hash open_question; /* of the server's request id, if this write certainly sent it */
+	bool has_progressed;
+};
+
 /* One request to the server. Zero it and fill the first part. */
 struct mcp_rpc {
 	/* `response` is valid during the call, and NULL unless `sending` is SENDING_ANSWERED. */
@@ -46,6 +53,7 @@ struct mcp_rpc {
 	struct hash progress_token; /* as the server got it; or zero */
 	struct loop_timer question; /* runs while the server waits for the client's response */
 	bool is_stopped;	    /* by the user */
+	struct mcp_consent consent;
 };
 
 /* rpc.c. `done` runs once, and never inside these calls. A timeout of 0 means none. */

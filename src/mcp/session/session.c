@@ -3,7 +3,7 @@
  *
  * Relayed requests keep the client's id, unless several clients share the session. Writes get an id
  * of the gateway's, because they outlive cancellation. The client is always read, so that a hung
- * server cannot hide its disconnect.
+ * server cannot hide its disconnect. One that only closes its input still gets its responses.
  */
 #include "mcp/session/session.h"
 
@@ -21,12 +21,15 @@ enum {
 
 static bool has_client(const struct mcp_session *session)
 {
-	return session->client.in.is_open && session->client.out.is_open;
+	return session->client.out.is_open;
 }
 
 /* A client that missed a message would wait for it forever, so it is disconnected. */
 bool mcp_session_send(struct mcp_session *session, const struct editor *editor, struct str line)
 {
+	if (session->is_output_ended)
+		return false;
+	session->has_sent = true;
 	if (has_client(session) && !editor->has_failed &&
 	    mcp_channel_send(&session->client, line, NULL))
 		return true;
@@ -308,8 +311,10 @@ void mcp_session_notify(struct mcp_session *session, struct editor *editor,
 	if (span_is(message->method, "notifications/cancelled"))
 		mcp_repeat_note_cancel(session,
 				       mcp_id_key(editor, SPAN_AT(message->params, "requestId")));
-	if (!message->method.len)
+	if (!message->method.len) {
 		mcp_server_forget_request(session, editor, message->id);
+		mcp_decline_note_response(session, editor, message);
+	}
 	session->is_ready |= span_is(message->method, "notifications/initialized");
 	if (is_forwarded)
 		mcp_server_notify(session, message->text, http);
@@ -372,12 +377,20 @@ static void drop_relayed(struct mcp_call *call)
 	mcp_call_free(call);
 }
 
+static bool is_unwanted(const struct mcp_call *call)
+{
+	const struct mcp_session *session = call->session;
+
+	if (session->is_pooled)
+		return session->is_ended && is_subscription(call);
+	return !has_client(session) || (session->answer_until_ms && is_subscription(call));
+}
+
 static void review_call(struct mcp_call *call)
 {
 	const struct mcp_session *session = call->session;
 
-	if (!call->is_closed && (session->is_pooled ? session->is_ended && is_subscription(call)
-						    : !has_client(session)))
+	if (!call->is_closed && is_unwanted(call))
 		mcp_call_abandon(call);
 	else if (call->state == CALL_RELAYED && call->is_closed)
 		drop_relayed(call);
@@ -435,14 +448,16 @@ static void review(struct loop_task *task)
 	struct mcp_session *session = list_entry(task, struct mcp_session, review);
 	struct list *link, *after;
 
-	if (!session->client.in.is_open)
-		mcp_channel_abort(&session->client);
+	if (has_client(session) && !session->client.in.is_open && !session->answer_until_ms)
+		mcp_input_end_begin(session);
 	mcp_buffers_count(session);
 	mcp_server_review(session);
 	if (!mcp_server_is_up(session) || (!session->is_pooled && !has_client(session)))
 		session->is_ended = true;
 	list_for_each (link, after, &session->calls)
 		review_call(list_entry(link, struct mcp_call, link));
+	if (session->answer_until_ms)
+		mcp_input_end_review(session);
 	if (session->is_ended)
 		mcp_server_fail_requests(session);
 	if (session->is_ended && session->stream)

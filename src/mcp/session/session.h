@@ -29,7 +29,8 @@ struct mcp_hub {
 	struct worker *worker;
 	char data[PATH_MAX]; /* the canonical data directory */
 	struct list sessions;
-	struct list writes;   /* calls in the flow, oldest first */
+	struct list writes; /* calls in the flow, oldest first */
+	struct mcp_warnings warnings;
 	unsigned child_count; /* including those that are stopping */
 	unsigned remote_stream_count;
 	unsigned run_count;
@@ -45,7 +46,7 @@ enum mcp_catalog_state { CATALOG_STALE, CATALOG_LOADING, CATALOG_OVERDUE, CATALO
 struct mcp_catalog {
 	enum mcp_catalog_state state;
 	struct buf tools;
-	struct buf schemas; /* of the tools that mirror arguments in headers */
+	struct buf schemas; /* of the tools that have defaults or mirror arguments in headers */
 	struct buf request; /* tools/list, without id and cursor */
 	struct mcp_rpc rpc;
 	unsigned pages;
@@ -84,6 +85,9 @@ struct mcp_session {
 	char version[MCP_VERSION_SIZE]; /* negotiated by initialize; or empty */
 	bool is_ready, is_modern;	/* the server takes calls; they need the _meta fields */
 	bool is_ended;			/* it takes no more requests */
+	bool has_sent;			/* anything to the stdio client */
+	int64_t answer_until_ms;	/* monotonic; 0 until that client has closed its input */
+	bool is_output_ended;		/* since then, all its requests were answered */
 	int64_t used_ms;		/* monotonic */
 	struct mcp_http *stream;	/* the client's GET */
 	struct buf unsent;		/* lines that wait for an event stream to the client */
@@ -129,6 +133,7 @@ struct mcp_call {
 	bool is_closed; /* answered, cancelled or disconnected: the client gets nothing more */
 	bool may_be_cancelled; /* until it is answered or cancelled; a disconnect can come first */
 	bool is_stopped;       /* by the user */
+	bool may_be_abandoned; /* the client closed its input while it waited for this write */
 
 	struct str run, client_name;
 
@@ -192,6 +197,10 @@ void mcp_call_free(struct mcp_call *call);
 /* The client no longer waits. A write continues; anything else is freed later. */
 void mcp_call_abandon(struct mcp_call *call);
 
+/* input_end.c: the stdio client has closed its input. Review runs after every later change. */
+void mcp_input_end_begin(struct mcp_session *session);
+void mcp_input_end_review(struct mcp_session *session);
+
 /* pool.c: sessions of configured servers, and of own tools if `server` is empty. */
 /* An empty `id` finds the account's shared session. NULL: there is none. */
 struct mcp_session *mcp_pool_find(struct mcp_hub *hub, struct str server, struct str account,
@@ -208,6 +217,8 @@ bool mcp_caller_copy(const struct caller *caller, struct arena *mem, struct call
 /* continuation.c */
 /* Before the flow. False: the call has a requestState that was not issued to its account. */
 bool mcp_continuation_read(struct mcp_call *call);
+/* Whether the gateway issued the call's requestState, rather than the server. */
+bool mcp_continuation_is_own(const struct mcp_call *call);
 /* The server has responded to a write with input_required. */
 void mcp_continuation_ask(struct mcp_call *write, struct str result);
 /* The call has met a running operation. If that awaits input, continues it or asks again. */
@@ -243,7 +254,7 @@ void mcp_catalog_fini(struct mcp_catalog *catalog);
 void mcp_catalog_load(struct mcp_session *session, struct editor *editor, struct str params);
 void mcp_catalog_invalidate(struct mcp_session *session, struct editor *editor);
 unsigned mcp_catalog_flags(const struct mcp_session *session, struct str tool);
-/* The input schema of a tool that mirrors arguments in headers; or empty. */
+/* The input schema of a tool that has defaults or mirrors arguments in headers; or empty. */
 struct str mcp_catalog_schema(const struct mcp_session *session, struct str tool);
 /* Whether the current settings protect a tool with those flags. */
 bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigned flags);
@@ -255,8 +266,21 @@ struct str mcp_adapt_request(struct editor *editor, const struct mcp_message *re
 struct str mcp_adapt_error(struct mcp_call *call, struct str error);
 struct str mcp_adapt_result(struct mcp_call *call, struct str result);
 
+/* input.c: whether the call has an idempotency key, or names or continues an operation. */
+bool mcp_write_is_identified(const struct mcp_call *call);
+
+/* decline.c: the server's request and the client's response, a continuation, and the result. */
+void mcp_decline_note_request(struct mcp_session *session, struct editor *editor,
+			      const struct mcp_message *request, const struct mcp_rpc *origin);
+void mcp_decline_note_response(struct mcp_session *session, struct editor *editor,
+			       const struct mcp_message *response);
+void mcp_decline_note_round(struct mcp_call *write, struct mcp_call *client);
+void mcp_decline_note_result(const struct mcp_rpc *rpc);
+
 /* face.c */
 void mcp_write_begin(struct mcp_call *call);
+/* Tells the client that the call's operation is still open. The write continues. */
+void mcp_write_stop_waiting(struct mcp_call *call);
 
 /* result.c. False: the client does not get it. */
 bool mcp_result_send(struct mcp_call *call, const struct request_result *result);

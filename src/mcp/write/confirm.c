@@ -96,7 +96,7 @@ const struct mcp_held *mcp_confirm_find(const struct mcp_session *session,
 static void lift_holds(struct mcp_repeats *repeats, const struct operation_id *id)
 {
 	for (size_t i = 0; i < MCP_HELD_MAX; i++)
-		repeats->held[i].is_replay |= memcmp(&repeats->held[i].id, id, sizeof(*id)) == 0;
+		repeats->held[i].stays_held &= memcmp(&repeats->held[i].id, id, sizeof(*id)) != 0;
 }
 
 void mcp_confirm_remember(struct mcp_call *call)
@@ -114,7 +114,7 @@ void mcp_confirm_remember(struct mcp_call *call)
 	}
 	held = &repeats->held[repeats->held_count++ % MCP_HELD_MAX];
 	held->id = result->id;
-	held->is_replay = is_replay;
+	held->stays_held = !is_replay && !mcp_repeat_is_warning(call->request);
 	buf_fini(&held->params);
 	buf_init(&held->params, HELD_BYTES_MAX);
 	if (call->own || arguments.len > HELD_BYTES_MAX)

@@ -53,19 +53,36 @@ static void make_retry(struct mcp_call *call, struct str id)
 			  &call->message);
 }
 
+static bool open_state(const struct mcp_call *call, struct editor *editor, struct str *out_plain)
+{
+	struct str state = SPAN_AT(call->message.params, "requestState");
+	struct str sealed = base64_decode(span_text(editor, state), BASE64_URL, &editor->mem);
+
+	return sealed.len && vault_unseal(call->session->hub->worker->gate->vault, place_of(call),
+					  sealed, &editor->mem, out_plain) == 0;
+}
+
+bool mcp_continuation_is_own(const struct mcp_call *call)
+{
+	struct editor editor;
+	struct str unused;
+	bool is_own;
+
+	editor_init(&editor);
+	is_own = open_state(call, &editor, &unused);
+	editor_fini(&editor);
+	return is_own;
+}
+
 bool mcp_continuation_read(struct mcp_call *call)
 {
-	struct str state = SPAN_AT(call->message.params, "requestState"), sealed, plain, id;
-	struct editor *editor = &call->editor;
+	struct str plain, id;
 	uint64_t round;
 
-	if (!state.len || str_equal(state, STR("null")))
+	if (!mcp_is_given(SPAN_AT(call->message.params, "requestState")))
 		return true;
-	sealed = base64_decode(span_text(editor, state), BASE64_URL, &editor->mem);
-	if (!sealed.len ||
-	    vault_unseal(call->session->hub->worker->gate->vault, place_of(call), sealed,
-			 &editor->mem, &plain) != 0 ||
-	    !str_split(&plain, ' ', &id) || !str_to_u64(plain, UINT32_MAX, &round))
+	if (!open_state(call, &call->editor, &plain) || !str_split(&plain, ' ', &id) ||
+	    !str_to_u64(plain, UINT32_MAX, &round))
 		return false;
 	call->answers_round = (uint32_t)round;
 	make_retry(call, id);
@@ -139,6 +156,7 @@ static void send_answer(struct mcp_call *write, struct mcp_call *call)
 	line = span_put(editor, line, SPAN_PATH("params", "arguments"),
 			SPAN_AT(write->outgoing, "params", "arguments"));
 	call->has_continued = true;
+	mcp_decline_note_round(write, call);
 	if (!editor->has_failed)
 		mcp_transport_send(write, call, line);
 }

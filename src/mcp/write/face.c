@@ -119,16 +119,16 @@ static void answer(struct request *request)
 	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT ||
 	    result->outcome == OUTCOME_REPLAYED)
 		mcp_confirm_remember(call);
-	if (delivers_result(request) && is_sent)
+	if (is_sent && mcp_repeat_is_warning(request))
+		mcp_repeat_note_warning(call);
+	if (delivers_result(request) && is_sent && !call->may_be_abandoned)
 		mark_delivered(call);
 	else
 		loop_soon(request->loop, &call->finish);
 }
 
-/* The flow limits only the wait for another call's write. This ends the wait for our own. */
-static void on_wait_over(struct loop_timer *timer)
+void mcp_write_stop_waiting(struct mcp_call *call)
 {
-	struct mcp_call *call = list_entry(timer, struct mcp_call, wait);
 	struct request_result result = call->request->result;
 
 	result.outcome = call->request->step == STEP_FIND_OUT ? OUTCOME_UNKNOWN : OUTCOME_RUNNING;
@@ -138,6 +138,12 @@ static void on_wait_over(struct loop_timer *timer)
 						.after_s = -1};
 	mcp_result_send(call, &result);
 	flow_gone(call->request);
+}
+
+/* The flow limits only the wait for another call's write. This ends the wait for our own. */
+static void on_wait_over(struct loop_timer *timer)
+{
+	mcp_write_stop_waiting(list_entry(timer, struct mcp_call, wait));
 }
 
 static void before_step(struct request *request)

@@ -87,6 +87,17 @@ static bool read_retry(struct mcp_call *call, struct str arguments)
 	return true;
 }
 
+bool mcp_write_is_identified(const struct mcp_call *call)
+{
+	struct str params = call->message.params;
+
+	return call->has_header_key || mcp_is_given(SPAN_AT(params, "idempotencyKey")) ||
+	       mcp_is_given(SPAN_AT(params, "_meta", "io.counterfoil/token")) ||
+	       SPAN_AT(params, "arguments", MCP_ARGUMENT_OPERATION).len ||
+	       SPAN_AT(params, "arguments", MCP_ARGUMENT_RETRY).len ||
+	       mcp_continuation_is_own(call);
+}
+
 static void read_identity(struct mcp_call *call, struct str meta, struct str arguments)
 {
 	const struct settings *settings = call->request->generation->settings;

@@ -1,6 +1,7 @@
 sources += files(
   'confirm.c',
   'continuation.c',
+  'decline.c',
   'dispatch.c',
   'face.c',
   'input.c',

@@ -1,62 +1,15 @@
 /* Supplies the facts of repeat detection that only the MCP face knows. The flow decides. */
 #include "mcp/tools/tools.h"
 
-#include "gate/caller/names.h"
-
-enum {
-	SLOW_MS = 5000, /* a client that never cancels may have timed out by then */
-	DEPTH_MAX = 4,	/* deeper values are compared as text; each level is another scan */
-};
+#include "mcp/protocol/similar.h"
 
 static bool is_same_id(const struct operation_id *a, const struct operation_id *b)
 {
 	return memcmp(a, b, sizeof(*a)) == 0;
 }
 
-static bool is_timeout(struct str name)
+static struct hash similar_of(const struct request *request, uint64_t arguments)
 {
-	for (size_t i = 0; i < name.len; i++) {
-		if (str_starts_with_nocase(str_from_index(name, i), STR("timeout")) ||
-		    str_starts_with_nocase(str_from_index(name, i), STR("time_out")))
-			return true;
-	}
-	return false;
-}
-
-/* Ignores the order of members, and those that are timeouts or empty. 0: the value is empty. */
-// NOLINTNEXTLINE(misc-no-recursion): bounded by DEPTH_MAX
-static uint64_t adjusted_digest(struct str value, unsigned depth)
-{
-	struct span_cursor item = {.rest = value};
-	struct hasher hasher;
-	uint64_t sum = 0;
-
-	if (!mcp_is_given(value) || str_equal(value, STR("\"\"")))
-		return 0;
-	hasher_init(&hasher);
-	if (depth == DEPTH_MAX || !(span_opens(value, '{') || span_opens(value, '['))) {
-		hasher_add_part(&hasher, value);
-		return (uint64_t)hasher_end_number(&hasher);
-	}
-	for (uint64_t index = 0; span_next(&item); index++) {
-		uint64_t digest =
-			is_timeout(item.name) ? 0 : adjusted_digest(item.value, depth + 1);
-
-		if (item.name.len && !digest)
-			continue;
-		hasher_init(&hasher);
-		hasher_add_part(&hasher, item.name);
-		if (!item.name.len)
-			hasher_add(&hasher, &index, sizeof(index));
-		hasher_add(&hasher, &digest, sizeof(digest));
-		sum += (uint64_t)hasher_end_number(&hasher);
-	}
-	return sum;
-}
-
-static struct hash similar_of(const struct request *request)
-{
-	uint64_t arguments = adjusted_digest(request->input.body, 0);
 	struct hasher hasher;
 	struct hash similar;
 
@@ -66,6 +19,18 @@ static struct hash similar_of(const struct request *request)
 	hasher_add(&hasher, &arguments, sizeof(arguments));
 	hasher_end(&hasher, &similar);
 	return similar;
+}
+
+static uint64_t loose_digest(const struct mcp_call *call)
+{
+	struct editor scratch;
+	uint64_t digest;
+
+	editor_init(&scratch);
+	digest = mcp_similar_digest(&scratch, call->request->input.body,
+				    mcp_catalog_schema(call->session, call->tool));
+	editor_fini(&scratch);
+	return digest;
 }
 
 static int64_t window_ms(const struct mcp_call *call)
@@ -103,7 +68,7 @@ void mcp_repeat_read(struct mcp_call *call)
 						   call->tool, call->tool_flags)
 					     .repeat;
 	if (!action || !action->unique.count) /* a business key recognises any rewording */
-		repeat->similar = similar_of(request);
+		repeat->similar = similar_of(request, loose_digest(call));
 }
 
 static bool is_connected(const struct mcp_hub *hub, int64_t connection)
@@ -126,7 +91,8 @@ static bool is_awaited(const struct mcp_call *call, const struct operation_id *i
 	     link = link->next) {
 		const struct mcp_call *earlier = list_entry(link, struct mcp_call, write_link);
 
-		if (!earlier->is_closed && is_same_id(&earlier->request->result.id, id))
+		if (!earlier->is_closed && !earlier->may_be_abandoned &&
+		    is_same_id(&earlier->request->result.id, id))
 			return true;
 	}
 	return false;
@@ -142,9 +108,39 @@ static bool may_be_unread(const struct mcp_session *session, const struct store_
 		    is_same_id(&repeats->answered[i].id, &earlier->id))
 			return true;
 	}
-	if (held && !held->is_replay)
-		return true; /* resending a held call does not confirm it */
-	return earlier->updated_ms - earlier->created_ms > SLOW_MS && !repeats->has_cancelled;
+	return held && held->stays_held; /* resending a held call does not confirm it */
+}
+
+/* Only a client that has read the result can know that the tool did nothing before it asked. */
+static bool was_declined(const struct mcp_call *call)
+{
+	const struct request *request = call->request;
+	const struct mcp_repeats *repeats = &call->session->repeats;
+
+	if (!request->command.claim.earlier.is_delivered || request->repeat.is_confirmed ||
+	    request->repeat.facts & REPEAT_JOINED)
+		return false;
+	for (size_t i = 0; i < MCP_DECLINED_MAX; i++) {
+		if (is_same_id(&repeats->declined[i], &request->command.operation.id))
+			return true;
+	}
+	return false;
+}
+
+/* A call that was already on its way is no reaction to the warning. */
+static bool has_unseen_error(const struct mcp_call *call)
+{
+	const struct store_operation *earlier = &call->request->command.operation;
+	const struct mcp_warnings *warnings = &call->session->hub->warnings;
+
+	if (earlier->state != STATE_FAILED || earlier->decided_by.len)
+		return false;
+	for (size_t i = 0; i < MCP_WARNINGS_MAX; i++) {
+		if (is_same_id(&warnings->ring[i].id, &earlier->id) &&
+		    warnings->ring[i].sent_us <= call->began_us)
+			return false;
+	}
+	return true;
 }
 
 /* The retry arguments promise that sending a confirmation twice returns the same result. */
@@ -160,13 +156,34 @@ unsigned mcp_repeat_facts(const struct request *request)
 {
 	const struct store_command *command = &request->command;
 	const struct mcp_call *call = request->owner;
+	unsigned facts = (is_retry(call) ? REPEAT_RETRY : 0u) |
+			 (is_awaited(call, &command->operation.id) ? REPEAT_AWAITED : 0u) |
+			 (may_be_unread(call->session, &command->operation) ? REPEAT_UNREAD : 0u);
 
-	return (is_retry(call) ? REPEAT_RETRY : 0u) |
-	       (is_connected(call->session->hub, command->claim.earlier.connection)
-			? REPEAT_CONNECTED
-			: 0u) |
-	       (is_awaited(call, &command->operation.id) ? REPEAT_AWAITED : 0u) |
-	       (may_be_unread(call->session, &command->operation) ? REPEAT_UNREAD : 0u);
+	if (!facts && was_declined(call))
+		facts |= REPEAT_NO_EFFECT;
+	if (is_connected(call->session->hub, command->claim.earlier.connection))
+		facts |= REPEAT_CONNECTED;
+	return facts | (has_unseen_error(call) ? REPEAT_ERRED : 0u);
+}
+
+bool mcp_repeat_is_warning(const struct request *request)
+{
+	unsigned facts = request->repeat.facts;
+
+	return request->repeat.verdict == REPEAT_HOLD && !request->repeat.is_confirmed &&
+	       repeat_decide(request->input.repeat_kind, facts & ~(unsigned)REPEAT_ERRED) ==
+		       REPEAT_RUN;
+}
+
+void mcp_repeat_note_warning(struct mcp_call *call)
+{
+	struct mcp_warnings *warnings = &call->session->hub->warnings;
+
+	warnings->ring[warnings->count++ % MCP_WARNINGS_MAX] = (struct mcp_warning){
+		.id = call->request->result.id,
+		.sent_us = env_monotonic_us(call->session->loop->env),
+	};
 }
 
 void mcp_repeat_note_answer(struct mcp_call *call)
@@ -186,7 +203,6 @@ void mcp_repeat_note_cancel(struct mcp_session *session, struct str id_key)
 
 	if (session->is_shared || !id_key.len)
 		return;
-	repeats->has_cancelled = true;
 	hash_bytes(id_key.at, id_key.len, &request_id);
 	for (size_t i = 0; i < MCP_ANSWERED_MAX; i++)
 		repeats->answered[i].is_cancelled |=

@@ -8,7 +8,9 @@ static const char *hold_reason(unsigned facts)
 	if (facts & REPEAT_ELSEWHERE)
 		return "an identical call was made in another directory or environment";
 	if (facts & REPEAT_SIMILAR)
-		return "it differs from an earlier call only in a timeout or in empty arguments";
+		return "it differs from an earlier call only in details such as a timeout, white "
+		       "space "
+		       "or a default value";
 	return "an identical call was already made";
 }
 
@@ -23,6 +25,34 @@ static const char *hold_detail(unsigned facts)
 	return "";
 }
 
+/* A tool may report an error after its effect, or report one in an ordinary result. */
+static bool is_only_reported(const struct mcp_call *call, const struct request_result *result)
+{
+	return !call->own && !call->request->command.operation.decided_by.len &&
+	       result->status != TOOL_CALL_FOUND &&
+	       (result->state == STATE_COMPLETED || result->state == STATE_FAILED);
+}
+
+void mcp_repeat_write_state(struct buf *out, const struct mcp_call *call,
+			    const struct request_result *result)
+{
+	if (!is_only_reported(call, result))
+		buf_printf(out, " (state: %s)", operation_state_name(result->state));
+}
+
+void mcp_repeat_write_doubt(struct buf *out, const struct mcp_call *call,
+			    const struct request_result *result)
+{
+	if (!is_only_reported(call, result) || result->status == MCP_STORED_REJECTION)
+		return;
+	if (result->state == STATE_FAILED)
+		buf_printf(out, " That call returned an error, but it may have taken effect. Check "
+				"that first.");
+	else
+		buf_printf(out, " Even if its result reports an error, that call may have taken "
+				"effect; check that first.");
+}
+
 void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *id)
 {
 	const struct request *request = call->request;
@@ -30,9 +60,13 @@ void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *i
 
 	time_format(request->command.operation.created_ms, when);
 	buf_printf(out, "This call was not run, because %s.", hold_reason(request->repeat.facts));
+	mcp_repeat_write_doubt(out, call, &request->result);
 	mcp_repeat_write_advice(out, call, id);
-	buf_printf(out, "\nThe earlier call was made at %s (state: %s).%s", when,
-		   operation_state_name(request->result.state), hold_detail(request->repeat.facts));
+	if (mcp_repeat_is_warning(request))
+		buf_printf(out, " Sending this call again also runs it.");
+	buf_printf(out, "\nThe earlier call was made at %s", when);
+	mcp_repeat_write_state(out, call, &request->result);
+	buf_printf(out, ".%s", hold_detail(request->repeat.facts));
 }
 
 void mcp_repeat_write_advice(struct buf *out, struct mcp_call *call, const char *id)

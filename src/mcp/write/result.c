@@ -135,30 +135,38 @@ static void describe_repeat(struct buf *out, struct mcp_call *call,
 		write_ending(out, call, result);
 }
 
-static void describe_end(struct buf *out, struct mcp_call *call,
-			 const struct request_result *result, const char *id)
+static void describe_replay(struct buf *out, struct mcp_call *call,
+			    const struct request_result *result)
 {
 	const struct store_operation *operation = &call->request->command.operation;
-	const char *state = operation_state_name(result->state);
+	const char *consequence = ", so this one was not run.";
 	char when[25];
 
 	time_format(operation->created_ms, when);
-	if (!result->is_replay)
-		buf_printf(out, "Its state is %s.", state);
-	else if (result->outcome == OUTCOME_REUSED)
-		buf_printf(out,
-			   "A write with the same business key exists (state: %s), so this call "
-			   "was not run, and any other arguments were not applied.",
-			   state);
-	else if (operation->is_asked && result->status)
-		buf_printf(out, "The call was approved and run, once (state: %s).", state);
-	else
-		buf_printf(out,
-			   "An identical call was already made at %s (state: %s), so this one was "
-			   "not run.",
-			   when, state);
-	if (result->is_replay && !result->problem.problem && !is_finding(call, result))
+	if (result->outcome == OUTCOME_REUSED) {
+		buf_printf(out, "A write with the same business key exists");
+		consequence =
+			", so this call was not run, and any other arguments were not applied.";
+	} else if (operation->is_asked && result->status) {
+		buf_printf(out, "The call was approved and run, once");
+		consequence = ".";
+	} else {
+		buf_printf(out, "An identical call was already made at %s", when);
+	}
+	mcp_repeat_write_state(out, call, result);
+	buf_printf(out, "%s", consequence);
+	if (!result->problem.problem && !is_finding(call, result))
 		buf_printf(out, " This is that call's result.");
+	mcp_repeat_write_doubt(out, call, result);
+}
+
+static void describe_end(struct buf *out, struct mcp_call *call,
+			 const struct request_result *result, const char *id)
+{
+	if (result->is_replay)
+		describe_replay(out, call, result);
+	else
+		buf_printf(out, "Its state is %s.", operation_state_name(result->state));
 	write_ending(out, call, result);
 	if (operation_is_open(result->state))
 		buf_printf(out,

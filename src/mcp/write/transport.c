@@ -151,6 +151,7 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 	if (client && client != write && status != MCP_STORED_UNCLEAR &&
 	    !(status == MCP_STORED_RPC_ERROR && write->request->policy.action))
 		client->response = editor_copy(&client->editor, body);
+	mcp_decline_note_result(rpc);
 	complete(write, status, body);
 }
 
@@ -165,6 +166,7 @@ void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct 
 		.is_write = true,
 		.operation = write->request->result.id,
 		.is_stopped = client->is_stopped,
+		.consent = write->rpc.consent,
 	};
 	mcp_rpc_begin(client->session, &write->rpc, write->request->policy.timeout_ms);
 	if (!client->is_stopped)

@@ -101,6 +101,12 @@ class Client:
     def wait_exit(self):
         return self.process.wait(WAIT_SECONDS)
 
+    def shut_down(self):
+        """As a host does that does not wait for its pending requests."""
+        self.process.stdin.close()
+        self.process.terminate()
+        return self.wait_exit()
+
     def close(self):
         with contextlib.suppress(BrokenPipeError):
             self.process.stdin.close()

@@ -39,8 +39,9 @@ class Peer:
             self.answered.wait(120)
         done = int(params.get('requestState', 'round 0').split()[1])
         if done < arguments.get('rounds', 0):
+            method = 'elicitation/create' if 'elicit' in arguments else 'roots/list'
             return {'resultType': 'input_required', 'requestState': f'round {done + 1}',
-                    'inputRequests': {f'question{done + 1}': {'method': 'roots/list'}}}
+                    'inputRequests': {f'question{done + 1}': {'method': method}}}
         for _ in range(12000):
             if 'hold' not in arguments or os.path.exists(f'{self.folder}/release'):
                 break

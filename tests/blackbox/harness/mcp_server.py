@@ -7,6 +7,7 @@ the same.
 import json
 import os
 import pathlib
+import queue
 import signal
 import sys
 import threading
@@ -21,6 +22,7 @@ PAGES = [[{'name': 'write'}, {'name': 'typed', 'outputSchema': {'type': 'object'
 if (FOLDER / 'tools.json').exists():
     PAGES[0] += json.loads((FOLDER / 'tools.json').read_text())
 output = threading.Lock()
+responses = queue.Queue()
 
 
 def emit(line):
@@ -38,7 +40,9 @@ def find(ref):
     return [{'ref': ref, 'id': 'sent-1'} for call in calls if call.get('ref') == ref and 'lost' not in call]
 
 
-def call(id, arguments):
+def call(id, arguments, meta):
+    if 'progress' in arguments:
+        send(method='notifications/progress', params={'progressToken': meta['progressToken'], 'progress': 1})
     while 'hold' in arguments and not (FOLDER / 'release').exists():
         time.sleep(0.005)
     if 'touch' in arguments:
@@ -50,6 +54,9 @@ def call(id, arguments):
         emit(line)
     if 'ask' in arguments:
         send(id='asked', method='sampling/createMessage', params={'pad': 'x' * arguments['ask']})
+    for answer in range(arguments.get('elicit', 0)):
+        send(id=f'{id} {answer}', method='elicitation/create', params={'message': 'Sure?'})
+        responses.get(timeout=LIFETIME_SECONDS)
     text = os.urandom(8).hex() + 'x' * arguments.get('pad', 0)
     result = {'content': [{'type': 'text', 'text': text}], 'structuredContent': {'ok': True}}
     if 'find' in arguments:
@@ -60,10 +67,11 @@ def call(id, arguments):
 
 def handle(id, method, params):
     if method == 'tools/call':
-        threading.Thread(target=call, args=(id, params.get('arguments') or {}), daemon=True).start()
+        threading.Thread(target=call, args=(id, params.get('arguments') or {}, params.get('_meta')),
+                         daemon=True).start()
     elif method == 'tools/list':
         page = int(params.get('cursor', 0))
-        tools = [{**tool, 'inputSchema': {'type': 'object'}} for tool in PAGES[page]]
+        tools = [{'inputSchema': {'type': 'object'}, **tool} for tool in PAGES[page]]
         send(id=id, result={'tools': tools, **({} if page else {'nextCursor': '1'})})
     elif method == 'initialize':
         send(id=id, result={'protocolVersion': params['protocolVersion'], 'capabilities': CAPABILITIES})
@@ -87,5 +95,7 @@ if pids[-1]:
             request = json.loads(line)
             if 'id' in request and 'method' in request:
                 handle(request['id'], request['method'], request.get('params', {}))
+            elif 'id' in request:
+                responses.put(request)
 if 'stubborn' in sys.argv:
     time.sleep(LIFETIME_SECONDS)

@@ -10,9 +10,10 @@ import pytest
 from harness.gate import BINARY, config
 from harness.mcp import Client, is_alive, outcome, until
 
-# A host process that owns the wrapper's input pipe.
-PARENT = (sys.executable, '-c', '''import subprocess, sys
-child = subprocess.Popen(sys.argv[1:], stdin=subprocess.PIPE, bufsize=0)
+# A host process that owns both of the wrapper's pipes.
+PARENT = (sys.executable, '-c', '''import shutil, subprocess, sys, threading
+child = subprocess.Popen(sys.argv[1:], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+threading.Thread(target=shutil.copyfileobj, args=(child.stdout, open(1, 'wb', 0)), daemon=True).start()
 child.stdin.writelines(sys.stdin.buffer)''')
 
 
@@ -43,7 +44,8 @@ def test_ten_wrappers_share_one_gateway(host, configured):
     assert json.loads((host.data / 'gate.json').read_text())['listen'] == ''
 
 
-@pytest.mark.parametrize('ending', ['eof', 'sigterm', 'wrapper killed', 'host killed'])
+@pytest.mark.parametrize('ending', [pytest.param('eof', marks=pytest.mark.slow), 'sigterm', 'wrapper killed',
+                                    'host killed'])
 def test_write_in_flight_outlives_its_client(host, ending):
     client = host.connect(parent=PARENT if ending == 'host killed' else ())
     _, pids = begin_held_write(host, client)

@@ -111,7 +111,7 @@ def test_hung_server_is_bounded_and_stalls_nobody(host, client):
         client.send(id=id, method='ping', params={'pad': 'x' * 100})
     assert 'Too many' in client.receive(1024)['error']['message']
     assert outcome(host.connect().call()) == 'created'
-    assert client.close() == 0
+    assert client.shut_down() == 0
 
 
 @pytest.mark.slow

@@ -92,7 +92,7 @@ class Agent:
                 self.client.send(method='notifications/cancelled', params={'requestId': id, 'reason': TIMED_OUT})
                 self.wait_until_read()
             else:
-                self.client.close()
+                self.client.shut_down()
                 self.host.attach().request('initialize', protocolVersion='2025-11-25')  # the exit has been seen
         finally:
             os.kill(self.pid, signal.SIGCONT)

@@ -14,8 +14,9 @@ REPEATABLE_NAMES = """
     take_snapshot take_screenshot evaluate_script new_page handle_dialog performance_start_trace git_add git_commit
     git_checkout git_set_working_dir execute_sql execute_sql_prod query run_query run_command run_tests bash exec
     start_process interact_with_process kill_process force_terminate set_config_value update_issue delete_entities
-    API-post-search API-retrieve-a-page jira_search getOrder SQLQuery list_payments list_posts
+    API-retrieve-a-page SQLQuery
     press_key type_text wait_for resize_page mobile_tap docker_exec shell_run db_execute update_record""".split()
+READ_NAMES = 'jira_search getOrder list_payments list_posts job_status ticket_get'.split()
 GUARDED_NAMES = """
     process_refund process_claim process execute_trade execute_plan run_payroll run_pipeline run_campaign
     start_instance create_issue createIssue send_email push_files post_update broadcast_update share_list
@@ -36,8 +37,9 @@ def kinds(host, *options):
 
 
 def test_names(host):
-    offer(host, *({'name': name} for name in REPEATABLE_NAMES + GUARDED_NAMES + ['git_push']))
+    offer(host, *({'name': name} for name in READ_NAMES + REPEATABLE_NAMES + GUARDED_NAMES + ['git_push']))
     found = {name: kind for name, (kind, _) in kinds(host).items()}
+    assert [name for name in READ_NAMES if found[name] != 'read'] == []
     assert [name for name in REPEATABLE_NAMES if found[name] != 'repeatable'] == []
     assert [name for name in GUARDED_NAMES if found[name] != 'guarded'] == []
     assert found['git_push'] == AFTER_WRITE and host.effects() == 0

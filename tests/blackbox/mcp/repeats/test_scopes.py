@@ -68,7 +68,7 @@ def test_running_call_is_not_awaited_from_elsewhere(host, client, tool, expected
 @elsewhere
 def test_repeatable_tool_is_held_if_the_connection_that_lost_it_is_gone(host, client, parent):
     id = start(host, client, REPEATABLE)
-    client.close()
+    client.shut_down()
     host.release()
     wait_end(host, id)
     other = host.connect(parent=parent)

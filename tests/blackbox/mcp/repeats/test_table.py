@@ -117,21 +117,16 @@ def test_delivered_call_runs_again_only_if_repeatable(host, client, arguments):
     assert [runs(host, tool) for tool in BOTH] == [4, 1]
 
 
-def test_slow_call_is_held_if_its_client_may_have_timed_out_silently(host):
-    silent, cancelling, editing = clients = [
-        host.connect('--name', name, parent=('env', '-C', directory))
-        for name, directory in [('a', '.'), ('b', '/'), ('c', '/usr')]]
-    calls = [client.begin(REPEATABLE, hold=1) for client in clients]
-    until(lambda: host.effects() == 3)
+@pytest.mark.slow
+def test_slow_call_that_was_delivered_runs_again(host, client):
+    """Test, edit with the host's own tool, and test again."""
+    first = client.begin('run_tests', hold=1)
+    until(host.effects)
     time.sleep(5.1)
     host.release()
-    assert [outcome(client.result(id)) for client, id in zip(clients, calls)] == ['created'] * 3
-    cancelling.send(method='notifications/cancelled', params={'requestId': 'another'})
-    editing.call('write')
-    assert outcome(silent.call(REPEATABLE, hold=1, timeout_ms=60000)) == HELD
-    results = [client.call(REPEATABLE, hold=1) for client in (silent, silent, cancelling, editing)]
-    assert [outcome(result) for result in results] == [HELD, HELD, 'created', 'created']
-    assert (outcome(confirm(silent, results[0])), runs(host, REPEATABLE)) == ('created', 6)
+    assert [outcome(client.result(first)), *(outcome(client.call('run_tests', hold=1)) for _ in range(2))] == [
+        'created'] * 3
+    assert host.effects() == 3
 
 
 @pytest.mark.parametrize('adjusted', [{}, {'timeout': 9}])
