@@ -6,7 +6,7 @@
  */
 import {h, replace} from './dom.js';
 import * as api from './api.js';
-import {countOf, formatted} from './list.js';
+import {TO_RESOLVE, countOf, formatted} from './list.js';
 import {approvals} from './approvals.js';
 import {operation} from './operations.js';
 import {operations} from './search.js';
@@ -127,7 +127,7 @@ function go() {
 
 async function refreshCounts() {
 	try {
-		const [waiting, doubtful] = await Promise.all([countOf('awaiting_approval'), countOf('unknown')]);
+		const [waiting, doubtful] = await Promise.all([countOf('awaiting_approval'), countOf('unknown', TO_RESOLVE)]);
 		setCount('approvals', waiting, 'pending');
 		setCount('unknown', doubtful, 'unknown');
 	} catch {

@@ -11,6 +11,9 @@ export async function countOf(state, filter = {}) {
 	return (await get(query('/api/operations/count', {...filter, state}), true)).count;
 }
 
+/* Selects the unknown operations that still block something. */
+export const TO_RESOLVE = {needs_operator: 'true'};
+
 /* The gateway examines a limited number of records per request, so filling a page can take several. */
 export async function fetchPage(path, name, values, limit, isRefresh = true) {
 	const items = [];

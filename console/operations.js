@@ -113,6 +113,19 @@ function ruleFacts(rules) {
 	];
 }
 
+const UNBLOCKED = {
+	idempotent: 'it is idempotent, so an identical request runs',
+	repeat_window: 'the repeat window has passed, so an identical request runs',
+	repeated: 'an operator allowed a repeat, and it is now an operation of its own',
+};
+
+/* Why an unknown operation needs no action, or until when it blocks; null if it blocks until it is resolved. */
+export function blocking(operation) {
+	if (operation.unblocked_by)
+		return `No action is needed: ${UNBLOCKED[operation.unblocked_by]}. `;
+	return operation.blocks_until ? ['The block on identical requests ends ', when(operation.blocks_until), '. '] : null;
+}
+
 export function allFacts(operation) {
 	return facts([
 		['Account', who(operation.account)],
@@ -192,7 +205,7 @@ export const operation = {
 
 			replace(body, h('div', {class: 'title-line'}, h('h1', {class: 'id-title'}, found.id), state(found.state)),
 				found.summary?.text ? h('p', {class: 'summary'}, title(found)) : null, summaryFields(found), sentence(found),
-				found.state === 'unknown' ? h('p', {class: 'notice'}, 'The outcome of this write is unknown. ', context.may('operate') ? h('a', {href: '#/unknown/' + found.id}, 'Record the outcome') : null) : null,
+				found.state === 'unknown' ? h('p', {class: 'notice'}, 'The outcome of this write is unknown. ', blocking(found), context.may('operate') ? h('a', {href: '#/unknown/' + found.id}, 'Record the outcome') : null) : null,
 				found.state === 'awaiting_approval' ? h('p', {class: 'notice'}, 'This operation needs approval. ', h('a', {href: '#/approvals/' + found.id}, 'Review the request')) : null,
 				found.state === 'completed' && found.reference_warning ? h('p', {class: 'notice'}, found.reference_warning) : null,
 				events.length ? h('section', {class: 'panel life', 'aria-label': 'Timeline'}, timeline(found, events)) : null,

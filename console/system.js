@@ -5,7 +5,7 @@ import {h, replace, said, who, when, moment, state, badge, count, facts, emptyPl
 import {get, query} from './api.js';
 import {columnsOf, outcomeChart, legend} from './charts.js';
 import {operationTable} from './operations.js';
-import {countOf, fetchPage, filterForm, formatted, pager, refresher, table} from './list.js';
+import {TO_RESOLVE, countOf, fetchPage, filterForm, formatted, pager, refresher, table} from './list.js';
 import {verificationPanel} from './verification.js';
 
 const COLUMNS = 48;
@@ -35,7 +35,7 @@ export const overview = {
 
 		async function refresh() {
 			try {
-				const [waiting, doubtful, queued, newest, restore] = await Promise.all([countOf('awaiting_approval'), countOf('unknown'), countOf('queued'),
+				const [waiting, doubtful, queued, newest, restore] = await Promise.all([countOf('awaiting_approval'), countOf('unknown', TO_RESOLVE), countOf('queued'),
 					get('/api/operations?limit=10', true), get('/api/restore', true)]);
 				replace(hold, restore.held ? h('p', {class: 'notice'}, 'New writes are on hold after a restore, because writes made since the backup would execute again. ',
 					'An operator must reconcile them, then run ', h('code', null, 'counterfoil restore --acknowledge'), '.') : null);

@@ -2,11 +2,11 @@
  * Unknown operations: what the gate knows of each, and a person's word for those who found out.
  */
 import {h, replace, said, when, count, state, emptyPlace, operationLink, field} from './dom.js';
-import {get, post} from './api.js';
+import {get, post, query} from './api.js';
 import {bulkResolver} from './bulk.js';
 import {requestPreview, storedResponse} from './contents.js';
-import {countOf, fetchPage, filterForm, foldedFilter, pager, refresher} from './list.js';
-import {allFacts, summaryFields, title} from './operations.js';
+import {TO_RESOLVE, countOf, fetchPage, filterForm, foldedFilter, pager, refresher} from './list.js';
+import {allFacts, blocking, summaryFields, title} from './operations.js';
 
 const SHOWN = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
@@ -18,6 +18,7 @@ function known(operation) {
 	return [
 		h('p', null, 'Sent ', when(operation.created), '; no definitive response was received. ',
 			operation.due ? ['Next reconciliation attempt: ', when(operation.due), '.'] : 'No automatic reconciliation is scheduled.'),
+		blocking(operation) ? h('p', null, blocking(operation)) : null,
 		last ? h('p', {class: 'consequence'}, said(last.note), ' (', when(last.at), ')') : null,
 	];
 }
@@ -149,15 +150,15 @@ export const unknown = {
 		const cards = new Map();
 		const alert = h('p', {class: 'alert', role: 'alert'});
 		const values = Object.fromEntries(context.search);
-		const {cursor, ...filter} = values;
+		const {cursor, ...filter} = values, selection = {...filter, ...TO_RESOLVE};
 		const list = h('div', {class: 'cards', onchange: showSelection}), lead = h('p', {class: 'lead'});
 		const pages = pager('#/unknown', values);
 		const refresh = refresher(alert, load);
-		const bulk = bulkResolver(filter, refresh);
+		const bulk = bulkResolver(selection, refresh), others = h('p', {class: 'hint'});
 		let total = 0;
 
 		replace(root, h('h1', null, 'Unknown'), lead, foldedFilter(filter, filterForm('#/unknown', 'Unknown operations', context, FILTERS)),
-			alert, context.may('operate') ? bulk.element : null, list, pages.element);
+			alert, context.may('operate') ? bulk.element : null, list, pages.element, others);
 
 		function showSelection() {
 			bulk.show(total, [...cards.values()].filter((card) => card.box.checked).map((card) => card.operation));
@@ -185,12 +186,16 @@ export const unknown = {
 		}
 
 		async function load() {
-			const page = await fetchPage('/api/operations', 'operations', {...filter, cursor, state: 'unknown'}, SHOWN);
+			const page = await fetchPage('/api/operations', 'operations', {...selection, cursor, state: 'unknown'}, SHOWN);
 			const found = await Promise.all(page.items.map((operation) => get('/api/operations/' + operation.id, true)));
 
-			total = await countOf('unknown', filter);
+			total = await countOf('unknown', selection);
+			const more = await countOf('unknown', filter) - total;
+
+			replace(others, more > 0 ? [h('a', {href: query('#/operations', {...filter, state: 'unknown'})}, count(more, 'other unknown write')),
+				more === 1 ? ' blocks nothing and needs no action.' : ' block nothing and need no action.'] : null);
 			place(found.filter((operation) => operation.state === 'unknown'));
-			lead.textContent = total ? `${count(total, 'write')} with an unknown outcome. They remain here until reconciliation or an operator resolves them.` : '';
+			lead.textContent = total ? `${count(total, 'write')} with an unknown outcome. They remain here until they are resolved or no longer block anything.` : '';
 			pages.show(page.next);
 			showSelection();
 		}

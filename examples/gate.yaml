@@ -251,7 +251,8 @@ tokens:
   # Cookies that may differ in the same way, in addition to built-in routing and analytics
   # cookies.
   # ignore_cookies: [lb_node]
-  # How long a finished operation is stored and replayed. Pending operations never expire.
+  # How long a finished operation is stored and replayed. Pending operations never expire,
+  # except an unknown write without a key, this long after it has stopped blocking retries.
   # Range: 100ms to forever.
   retention: 24h
   # How long an idempotency key is still rejected after its retention ends, so that a late

@@ -13,9 +13,9 @@ groups:
         expr: increase(counterfoil_connections_refused_total[5m]) > 0
         annotations: {summary: "The gateway has reached limits.max_connections"}
       - alert: UnknownOutcomes
-        expr: counterfoil_operations_open{state="unknown"} > 0
+        expr: counterfoil_operations_needing_operator > 0
         for: 15m
-        annotations: {summary: "Operations need resolving; run counterfoil op list --state unknown"}
+        annotations: {summary: "Operations need resolving; run counterfoil op list --needs-operator"}
       - alert: QueueGrowing
         expr: delta(counterfoil_operations_open{state="queued"}[10m]) > 0
         for: 30m

@@ -123,6 +123,21 @@ struct janitor {
 	struct loop_timer timer;
 };
 
+/* Control thread. */
+struct survey {
+	struct gate *gate;
+	uint64_t blocking; /* as of the last whole round; UINT64_MAX before the first */
+	struct survey_round {
+		int64_t after, pages;
+		uint64_t blocking;
+		bool has_more;
+	} round;
+	struct store_command command;
+	int64_t expired[STORE_PURGE_MAX];
+	struct arena mem;
+	struct loop_timer timer;
+};
+
 /* When keys were used last, on its way into the store. */
 struct key_uses {
 	struct store_command command;
@@ -172,6 +187,7 @@ struct gate {
 	/* the control thread's */
 	struct station control;
 	struct janitor janitor;
+	struct survey survey;
 	struct key_uses key_uses;
 	struct settings_hold *hold; /* the newest */
 	const char *config_file;    /* NULL: none */
@@ -241,6 +257,11 @@ static inline const struct settings *gate_settings(const struct gate *gate)
 
 void janitor_start(struct gate *gate);
 void janitor_stop(struct gate *gate); /* once the store is closed */
+
+void survey_start(struct gate *gate);
+void survey_stop(struct gate *gate); /* once the store is closed */
+/* The unknown operations that need an operator; it lags by a round. Control thread. */
+uint64_t survey_blocking(const struct gate *gate, const struct store_stats *stats);
 
 /*
  * Workers. Start: 0, or a failure with *why; `address` gets the port when it was 0. Reload:

@@ -11,6 +11,7 @@
 #include "base/arena.h"
 #include "core/fingerprint/header_digests.h"
 #include "core/rules/rule_facts.h"
+#include "store/blocking.h"
 #include "store/record.h"
 #include "store/repeat.h"
 
@@ -49,6 +50,7 @@ enum store_kind {
 	STORE_NOTIFY_HOLD, /* store the notification of the restore hold, once for each restore */
 	STORE_PREVIEW,	   /* see store_preview(); lazy */
 	STORE_PURGE,	   /* forget what has expired, a bounded number at a time */
+	STORE_SURVEY,	   /* count a page of unknown operations; see store_survey */
 	STORE_COUNT_STATES,
 	STORE_KEEP,   /* keep `document`, in place of the one that had its kind and name */
 	STORE_DROP,   /* forget the document of that kind and name */
@@ -141,6 +143,7 @@ struct store_claim {
 	const struct rule_facts *legacy_rules; /* under caller.legacy_account; or NULL */
 	struct store_request request;	       /* if it is to be stored */
 	struct store_repeat repeat;
+	struct store_blocking blocking; /* should it become unknown; its rules may override this */
 	/* The key that an earlier release derived for this request; or empty. It is looked up if
 	 * operation.token is not stored, and never stored itself. */
 	struct str former_token;
@@ -159,6 +162,7 @@ struct store_claim {
 	/* out */
 	bool did_pick_up;   /* it existed, and is now the caller's */
 	bool lacks_preview; /* STORE_EXISTS: it is unknown, and has no request preview */
+	int64_t permitted;  /* the key of the operation whose STORE_PERMIT it used; or 0 */
 	struct store_earlier earlier;
 	/* With STORE_EXISTS, unless it is a plain retry: the refused operations that had the key
 	 * before, newest first and with their responses. */
@@ -244,7 +248,8 @@ struct store_list {
 	int64_t filter_term;			    /* one of store_claim.terms */
 	int64_t filter_from_ms, filter_to_ms;	    /* created in [from, to) */
 	enum operation_state filter_state;
-	bool is_past; /* approvals, in and out: the page starts among the decided ones */
+	bool filter_blocking; /* only unknown operations that need an operator */
+	bool is_past;	      /* approvals, in and out: the page starts among the decided ones */
 
 	/* out */
 	struct store_operation *found;	  /* without responses */
@@ -319,9 +324,23 @@ struct store_noticed {
 
 struct store_purge {
 	int64_t tombstone_ms; /* as in a claim */
+	/* If there are any: store_survey.expired. Nothing else is purged, and each only if it has
+	 * still expired. */
+	const int64_t *unknown;
+	size_t unknown_count;
 
 	/* out */
 	uint64_t purged, tombstones; /* operations and tombstones deleted */
+	bool has_more;
+};
+
+/* STORE_SURVEY. Submit the same command again while has_more is set. */
+struct store_survey {
+	int64_t after;	  /* in and out: the position; 0 at first */
+	int64_t *expired; /* out: the keys of those to purge. Room for STORE_PURGE_MAX; or NULL */
+
+	/* out, for this page */
+	size_t seen, blocking, expired_count;
 	bool has_more;
 };
 
@@ -387,6 +406,7 @@ struct store_command {
 		struct store_noticed noticed;
 		struct str preview; /* STORE_PREVIEW */
 		struct store_purge purge;
+		struct store_survey survey;
 		uint64_t counts[STATE_COUNT]; /* STORE_COUNT_STATES: out */
 		struct store_keep keep;	      /* also STORE_DROP */
 		struct store_kept kept;

@@ -45,10 +45,15 @@ enum origin_flag {
 
 /* What recognises a retry under another credential. Unverified: it may block, never grant. */
 struct store_origin {
-	unsigned flags;	     /* enum origin_flag */
+	uint64_t flags;	     /* enum origin_flag; the upper half is the store's, see blocking.h */
 	struct hash request; /* digest of the idempotency key and request, without the account */
 	int64_t principal;   /* digest of whom the credential names */
 };
+
+static inline bool origin_is_set(const struct store_origin *origin)
+{
+	return (uint32_t)origin->flags != 0;
+}
 
 /* One operation as the ledger has it. */
 struct store_operation {
@@ -85,8 +90,9 @@ struct store_operation {
 	int64_t tenant;	    /* digest of its tenant-selecting headers; 0: not recorded */
 	struct store_origin origin;
 	struct str header_digests; /* of its first request; empty: not recorded */
-	struct str refusal; /* failed, and a retry may correct it: see gate/upstream/refused.h */
-	bool is_corrected;  /* a corrected retry has taken over its key; out: find */
+	struct str refusal;  /* failed, and a retry may correct it: see gate/upstream/refused.h */
+	bool is_corrected;   /* a corrected retry has taken over its key; out: find */
+	bool blocks_nothing; /* it is unknown, but needs no operator; out: find, list */
 	struct store_job job;
 	int64_t owner;	      /* the gateway that may settle the current attempt; 0 on SQLite */
 	struct permit permit; /* out, when an attempt starts: check it just before sending */
@@ -247,6 +253,7 @@ struct store_notice {
 	uint32_t epoch;
 	int64_t operation_due_ms, accepted_ms;
 	struct str action;
+	bool blocks_nothing;
 };
 
 /* One person's answer. */

@@ -50,6 +50,7 @@ enum {
 	STORE_LIST_MAX = 200,	 /* operations in one page */
 	STORE_SCAN_MAX = 8192,	 /* operations looked at for one page */
 	STORE_PURGE_MAX = 256,	 /* records, and tombstones, forgotten by one command */
+	STORE_SURVEY_MAX = 1024, /* unknown operations in one page of a survey */
 	STORE_ERRANDS_MAX = 64,	 /* operations in one take or look */
 	STORE_LEASE_MS = 60000,	 /* one that a look has handed out is left alone so long */
 	STORE_WAITERS_LISTED = 20,

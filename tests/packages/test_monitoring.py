@@ -18,7 +18,7 @@ def test_rules_are_valid():
     ('GatewayDown', 'up{job="counterfoil"}', '1+0x30 0+0x30'),
     ('GatewayDown', 'up{job="counterfoil"}', '1+0x30'),
     ('StoreFailing', 'counterfoil_store_failures_total', '0+0x30 1+1x30'),
-    ('UnknownOutcomes', 'counterfoil_operations_open{state="unknown"}', '0+0x30 1+0x30'),
+    ('UnknownOutcomes', 'counterfoil_operations_needing_operator', '0+0x30 1+0x30'),
 ])
 def test_an_alert_fires_only_after_the_fault(alert, series, values, tmp_path):
     firing = f'count(ALERTS{{alertname="{alert}",alertstate="firing"}})'

@@ -81,6 +81,9 @@ test('store errands', executable('test_store_errands', 'test_errands.c',
 test('store notices', executable('test_store_notices', 'test_notices.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
+test('store blocking', executable('test_store_blocking', 'test_blocking.c',
+  dependencies: store_dep), suite: 'store', timeout: 120)
+
 test('store approvals', executable('test_store_approvals', 'test_approvals.c',
   dependencies: store_dep), suite: 'store', timeout: 120)
 

@@ -11,6 +11,23 @@ struct counting {
 
 static void ask(struct api_call *call);
 
+/* True if the command is to be submitted again. */
+static bool add_page(struct counting *counting, struct store_command *command)
+{
+	switch (command->kind) {
+	case STORE_LIST:
+		counting->count += command->list.found_count;
+		command->page.before = command->page.next_before;
+		return command->page.has_more;
+	case STORE_SURVEY:
+		counting->count += command->survey.blocking;
+		return command->survey.has_more;
+	default:
+		counting->count += command->counts[counting->state];
+		return false;
+	}
+}
+
 static void counted(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
@@ -21,10 +38,7 @@ static void counted(struct store_command *command)
 	arena_fini(&counting->page);
 	if (api_operation_failed(call))
 		return;
-	counting->count += command->kind == STORE_LIST ? command->list.found_count
-						       : command->counts[counting->state];
-	if (command->kind == STORE_LIST && command->page.has_more) {
-		command->page.before = command->page.next_before;
+	if (add_page(counting, command)) {
 		ask(call);
 		return;
 	}
@@ -44,6 +58,17 @@ static void ask(struct api_call *call)
 	api_ask_in(call, &counting->page, counted);
 }
 
+static bool has_only_state(struct str query)
+{
+	struct str parameter;
+
+	while (str_split(&query, '&', &parameter))
+		if (!str_starts_with(parameter, STR("state=")) &&
+		    !str_starts_with(parameter, STR("needs_operator=")))
+			return false;
+	return true;
+}
+
 void api_count_operations(struct api_call *call)
 {
 	struct str query = call->exchange->request.parts.query;
@@ -58,7 +83,9 @@ void api_count_operations(struct api_call *call)
 	}
 	((struct counting *)call->state)->state = command->list.filter_state;
 	command->page.limit = STORE_LIST_MAX;
-	if (!command->page.filter_account.len && str_find(query, '&') == query.len)
-		command->kind = STORE_COUNT_STATES; /* the state is the only filter */
+	if (!command->page.filter_account.len && has_only_state(query)) {
+		command->kind = command->list.filter_blocking ? STORE_SURVEY : STORE_COUNT_STATES;
+		command->survey = (struct store_survey){0};
+	}
 	ask(call);
 }

@@ -172,7 +172,8 @@ static void list_next(struct api_call *call)
 static bool is_filter(const struct json_member *member)
 {
 	struct str names = STR(
-			   "token task run action account reference business_key from to cursor"),
+			   "token task run action account reference business_key from to cursor "
+			   "needs_operator"),
 		   name;
 
 	if (member->value->type != JSON_STRING)
@@ -205,7 +206,7 @@ static void select_by_filter(struct api_call *call, const struct json_value *fil
 	if (!is_valid)
 		api_problem(call, PROBLEM_BODY_MALFORMED,
 			    "\"filter\" must be an object of strings: token, task, run, action, "
-			    "account, reference, business_key, from, to, cursor.");
+			    "account, reference, business_key, from, to, cursor, needs_operator.");
 	else if (text.is_spoiled || !query.at)
 		api_problem(call, PROBLEM_OVERLOADED, NULL);
 	else if (api_read_filter(call, query))

@@ -53,6 +53,19 @@ const struct business_key *api_business_keys(const struct settings *settings, st
 	return keys ? keys : &matches_nothing;
 }
 
+static const char *read_needs_operator(struct str text, struct arena *mem, struct store_list *list)
+{
+	if (!query_unescape(text, true, mem, &text) || !str_equal(text, STR("true")))
+		return "needs_operator must be true, or left out.";
+	if (list->filter_state && list->filter_state != STATE_UNKNOWN)
+		return "needs_operator selects unknown operations, so state must be unknown or "
+		       "left "
+		       "out.";
+	list->filter_state = STATE_UNKNOWN;
+	list->filter_blocking = true;
+	return NULL;
+}
+
 bool api_read_filter(struct api_call *call, struct str query)
 {
 	struct arena *mem = &call->exchange->mem;
@@ -69,6 +82,8 @@ bool api_read_filter(struct api_call *call, struct str query)
 		if (!list->list.filter_business)
 			wrong = "business_key must be the percent-encoded value of a business key.";
 	}
+	if (!wrong && query_find(query, STR("needs_operator"), &text))
+		wrong = read_needs_operator(text, mem, &list->list);
 	if (wrong)
 		api_problem(call, PROBLEM_QUERY_MALFORMED, wrong);
 	return !wrong && api_keep_to_scope(call);

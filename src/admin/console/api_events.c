@@ -38,6 +38,7 @@ struct listeners {
 	unsigned count;
 	int64_t beat_ms;	/* monotonic: of the last line that was written */
 	struct store_stats was; /* at the last look */
+	uint64_t blocking;	/* survey_blocking() then */
 	uint64_t verifications; /* beginnings and ends, at the last look */
 };
 
@@ -127,15 +128,18 @@ static bool has_verified(struct listeners *listeners)
 static void ring(struct listeners *listeners)
 {
 	struct store_stats is;
+	uint64_t blocking;
 
 	if (has_verified(listeners))
 		tell_all(listeners, STR("data: {\"kind\":\"audit\",\"id\":null}\n\n"));
 	gate_store_stats(listeners->admin->gate, &is);
 	if (has_asked(&listeners->was, &is))
 		tell_all(listeners, STR("data: {\"kind\":\"approval\",\"id\":null}\n\n"));
-	if (listeners->was.changes != is.changes)
+	blocking = survey_blocking(listeners->admin->gate, &is); /* also changes as time passes */
+	if (listeners->was.changes != is.changes || listeners->blocking != blocking)
 		tell_all(listeners, STR("data: {\"kind\":\"operation\",\"id\":null}\n\n"));
 	listeners->was = is;
+	listeners->blocking = blocking;
 }
 
 static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)

@@ -340,7 +340,7 @@ static void write_failures(const struct gate *gate, struct buf *out)
 			       metrics_get(&gate->failures[i].put_off));
 }
 
-static void write_store(const struct store_stats *stats, struct buf *out)
+static void write_store(const struct gate *gate, const struct store_stats *stats, struct buf *out)
 {
 	write_histogram(out, "commit_seconds", "Store commit latency.", stats->commit_us,
 			STORE_BUCKETS, 10e-6, (double)stats->commit_us_sum * 1e-6, 0);
@@ -360,6 +360,10 @@ static void write_store(const struct store_stats *stats, struct buf *out)
 	for (int i = STATE_AWAITING_APPROVAL; i <= STATE_UNKNOWN; i++)
 		write_labelled(out, "operations_open", "state",
 			       operation_state_name((enum operation_state)i), stats->open[i]);
+	write_number(out, "operations_needing_operator", "gauge",
+		     "Unknown operations that still block a retry, hold a rule or are being "
+		     "reconciled.",
+		     survey_blocking(gate, stats));
 }
 
 static void write_capacity(const struct admin *admin, struct buf *out)
@@ -412,7 +416,7 @@ void admin_metrics(const struct admin *admin, struct buf *out)
 		      offsetof(struct metrics, upstream));
 	write_latency(gate, out, "request_seconds", "Total latency of protected requests.",
 		      offsetof(struct metrics, request));
-	write_store(&stats, out);
+	write_store(admin->gate, &stats, out);
 	write_capacity(admin, out);
 	write_audit(gate, &stats, out);
 	write_verification(admin->verification, out);

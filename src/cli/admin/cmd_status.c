@@ -7,31 +7,61 @@ static const struct command_option options[] = {ADMIN_OPTIONS};
 
 static const struct {
 	const char *state, *title;
-} pending[] = {{"unknown", "Unknown"},
-	       {"awaiting_approval", "To approve"},
-	       {"queued", "Queued"},
-	       {"running", "Running"}};
+} pending[] = {{"awaiting_approval", "To approve"}, {"queued", "Queued"}, {"running", "Running"}};
+
+static int ask_count(struct admin_client *client, const char *filter, long long *out_count)
+{
+	struct str target = arena_printf(&client->mem, "/api/operations/count?state=%s", filter);
+	int r = admin_ask(client, "GET", target, STR(""));
+
+	if (r == EXIT_DONE)
+		*out_count = op_member_number(client->json, "count");
+	return r;
+}
+
+/* An older gateway ignores needs_operator, and all its unknown operations need one. */
+static int write_unknown(struct admin_client *client, struct buf *text, struct json_writer *json)
+{
+	long long all = 0, blocking = 0, unblocked;
+	int r = ask_count(client, "unknown", &all);
+
+	if (r == EXIT_DONE && all)
+		r = ask_count(client, "unknown&needs_operator=true", &blocking);
+	if (r != EXIT_DONE)
+		return r;
+	json_name(json, "unknown");
+	json_integer(json, all);
+	unblocked = all - blocking;
+	if (unblocked <= 0) {
+		op_append_fact(text, "Unknown", arena_printf(&client->mem, "%lld", all));
+		return EXIT_DONE;
+	}
+	json_name(json, "unblocked");
+	json_integer(json, unblocked);
+	op_append_fact(text, "Unknown",
+		       arena_printf(&client->mem, "%lld to resolve (%lld more %s no action)",
+				    blocking, unblocked, unblocked == 1 ? "needs" : "need"));
+	return EXIT_DONE;
+}
 
 static int write_report(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
-	struct arena *mem = &client->mem;
+	int r;
 
 	op_append_fact(text, "Gateway", client->url);
 	json_open_object(json);
 	json_pair(json, "admin", client->url);
-	for (size_t i = 0; i < sizeof(pending) / sizeof(pending[0]); i++) {
-		struct str target =
-			arena_printf(mem, "/api/operations/count?state=%s", pending[i].state);
-		int r = admin_ask(client, "GET", target, STR(""));
+	r = write_unknown(client, text, json);
+	for (size_t i = 0; r == EXIT_DONE && i < sizeof(pending) / sizeof(pending[0]); i++) {
+		long long count = 0;
 
-		if (r != EXIT_DONE)
-			return r;
-		op_append_fact(text, pending[i].title, op_member_text(client->json, "count", mem));
+		r = ask_count(client, pending[i].state, &count);
+		op_append_fact(text, pending[i].title, arena_printf(&client->mem, "%lld", count));
 		json_name(json, pending[i].state);
-		json_integer(json, op_member_number(client->json, "count"));
+		json_integer(json, count);
 	}
 	json_close_object(json);
-	return EXIT_DONE;
+	return r;
 }
 
 static int run(const struct command_call *call)
@@ -66,7 +96,9 @@ const struct command command_status = {
 		"  1. ./counterfoil-data\n"
 		"  2. the system service's, from /etc/counterfoil/gate.yaml\n"
 		"  3. ~/.local/state/counterfoil/gate, which mcp and run use\n\n"
-		"If the service is stopped, 3 comes before 2.\n",
+		"If the service is stopped, 3 comes before 2.\n\n"
+		"An unknown write that blocks nothing needs no action. With --json, unknown\n"
+		"counts all unknown operations, and unblocked, if any, those that need none.\n",
 	.options = options,
 	.option_count = ADMIN_OPTION_COUNT,
 	.run = run,

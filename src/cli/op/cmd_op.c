@@ -49,6 +49,7 @@ enum {
 	LIST_UNTIL,
 	LIST_LIMIT,
 	LIST_CURSOR,
+	LIST_NEEDS_OPERATOR,
 	LIST_FILTERS
 };
 
@@ -67,6 +68,7 @@ static const struct command_option list_options[] = {
 	{"--until", "TIME", "only operations created before this time"},
 	{"--limit", "N", "page size, up to 200"},
 	{"--cursor", "CURSOR", "continue from an earlier page"},
+	{"--needs-operator", NULL, "only unknown operations that still block something"},
 	ADMIN_OPTIONS,
 };
 
@@ -142,6 +144,18 @@ static bool has_queued(const struct json_value *operations, struct arena *mem)
 	return false;
 }
 
+static void tell_unblocked(const struct json_value *operations, struct arena *mem)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < op_count(operations); i++)
+		count += op_member_text(operations->array.items[i], "unblocked_by", mem).len > 0;
+	if (count)
+		command_message(
+			"%zu unknown operation%s no action; --needs-operator lists the others",
+			count, count == 1 ? " needs" : "s need");
+}
+
 static void tell_next(struct admin_client *client)
 {
 	const struct json_value *next = json_member(client->json, STR("next"));
@@ -161,6 +175,7 @@ static void print_list(const struct command_call *call, struct admin_client *cli
 	admin_print_buf(&out);
 	if (has_queued(operations, &client->mem))
 		command_message("run op show OP to see why an operation is queued");
+	tell_unblocked(operations, &client->mem);
 	tell_next(client);
 }
 
@@ -190,8 +205,8 @@ static int ask_until_found(struct admin_client *client, const char *const *names
 static int run_list(const struct command_call *call)
 {
 	static const char *const names[LIST_FILTERS] = {
-		"state",	"token", "task", "action", "reference", "account",
-		"business_key", "run",	 "from", "to",	   "limit",	"cursor"};
+		"state", "token", "task", "action", "reference", "account",	  "business_key",
+		"run",	 "from",  "to",	  "limit",  "cursor",	 "needs_operator"};
 	char since[COMMAND_TIME_SIZE], until[COMMAND_TIME_SIZE];
 	const char *values[LIST_FILTERS];
 	struct admin_client client;
@@ -202,6 +217,8 @@ static int run_list(const struct command_call *call)
 	if (r != EXIT_DONE)
 		return r;
 	memcpy((void *)values, (const void *)call->options, sizeof(values));
+	if (values[LIST_NEEDS_OPERATOR])
+		values[LIST_NEEDS_OPERATOR] = "true";
 	if (!command_read_time(call, LIST_SINCE, since, &values[LIST_SINCE]) ||
 	    !command_read_time(call, LIST_UNTIL, until, &values[LIST_UNTIL]))
 		return EXIT_USAGE;

@@ -467,11 +467,35 @@ static void append_left_out(const struct json_value *operation, struct buf *out)
 			   (long long)(count - listed), (long long)count);
 }
 
+static const char *unblocked_text(struct str unblocked_by)
+{
+	if (str_equal(unblocked_by, STR("idempotent")))
+		return "this write is idempotent, so an identical request runs";
+	if (str_equal(unblocked_by, STR("repeated")))
+		return "an operator allowed a repeat, and it is now an operation of its own";
+	return "the repeat window has passed, so an identical request runs";
+}
+
 static void append_unknown_advice(const struct json_value *operation, struct arena *mem,
 				  struct buf *out)
 {
+	struct str unblocked_by = op_member_text(operation, "unblocked_by", mem);
+	struct str until = op_member_text(operation, "blocks_until", mem);
+
 	if (!str_equal(op_member_text(operation, "state", mem), STR("unknown")))
 		return;
+	if (unblocked_by.len) {
+		buf_printf(out,
+			   "\nNo action is needed: %s.\n"
+			   "If you learn the outcome, op resolve still records it.\n",
+			   unblocked_text(unblocked_by));
+		return;
+	}
+	if (until.len) {
+		buf_append_str(out, STR("\nIdentical requests are blocked until "));
+		terminal_append(out, until);
+		buf_append_str(out, STR(", and run after that."));
+	}
 	buf_printf(
 		out,
 		"\nCheck at the upstream whether this request took effect, at the times above.\n"

@@ -278,7 +278,8 @@ static const struct setting general_rows[] = {
 	 .default_value = "24h",
 	 .range = "100ms to forever",
 	 .help = "How long a finished operation is stored and replayed. Pending operations never "
-		 "expire."},
+		 "expire, except an unknown write without a key, this long after it has stopped "
+		 "blocking retries."},
 	{.name = "tokens.tombstones",
 	 .kind = KIND_DURATION,
 	 .at = IN(tokens.tombstones_ms),

@@ -12,4 +12,5 @@ sources += files(
   'reconciler_resend.c',
   'reconciler_wishes.c',
   'steps.c',
-  'stranded.c')
+  'stranded.c',
+  'survey.c')

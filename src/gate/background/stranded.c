@@ -63,6 +63,7 @@ static void list_state(struct listing *listing, enum operation_state state)
 		.done = listed,
 		.owner = listing,
 		.list.filter_state = state,
+		.list.filter_blocking = state == STATE_UNKNOWN,
 		.page.limit = STORE_LIST_MAX,
 	};
 	listing->background->commands++;

@@ -148,6 +148,20 @@ struct store_attempt request_attempt(const struct request *request)
 	};
 }
 
+/* What an unknown outcome of this write will block, by the table in repeat.c. */
+static struct store_blocking blocking_for(const struct request_input *input)
+{
+	if (input->repeat.match <= MATCH_KEY)
+		return (struct store_blocking){BLOCKING_ALWAYS, 0};
+	if (input->repeat_kind == REPEAT_IDEMPOTENT)
+		return (struct store_blocking){BLOCKING_IDEMPOTENT, 0};
+	if (input->observes_repeats)
+		return (struct store_blocking){BLOCKING_WINDOW, 0};
+	if (input->repeat_kind == REPEAT_FREE || input->repeat_kind == REPEAT_SETS_STATE)
+		return (struct store_blocking){BLOCKING_WINDOW, input->repeat.window_ms};
+	return (struct store_blocking){BLOCKING_GUARDED, 0};
+}
+
 /* Revoked while its body came in, or while it waited: it is told nothing of any record. */
 static enum step no_longer_let_in(struct request *request)
 {
@@ -169,6 +183,7 @@ enum step step_claim_start(struct request *request)
 		.kind = STORE_CLAIM,
 		.claim.may_pick_up = request->input.repeat.match <= MATCH_KEY,
 		.claim.repeat = request->input.repeat,
+		.claim.blocking = blocking_for(&request->input),
 		.claim.is_correction = request->correction.note.len > 0,
 		.claim.former_token = inbox_former_id(request),
 		.claim.retention_ms = request->policy.retention_ms,

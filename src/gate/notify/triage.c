@@ -42,7 +42,7 @@ static int64_t reconciling_ms(const struct settings *settings, const struct stor
 static int64_t unknown_ms(const struct settings *settings, const struct store_notice *notice,
 			  const struct action *action, int64_t now_ms)
 {
-	if (notice->state != STATE_UNKNOWN ||
+	if (notice->state != STATE_UNKNOWN || notice->blocks_nothing ||
 	    notice->number != STORE_NOTICE_UNKNOWN_BASE + notice->epoch)
 		return 0;
 	return action && action->is_natural ? after_grace(settings, notice, 0, now_ms) : now_ms;

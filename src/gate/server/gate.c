@@ -230,6 +230,7 @@ int gate_start(struct gate *gate, char *why, size_t why_size)
 	log_warnings(gate);
 	restore_hold_announce(gate);
 	janitor_start(gate);
+	survey_start(gate);
 	if (!gate->peers)
 		keys_start(gate);
 	take_signals(gate);
@@ -455,6 +456,7 @@ void gate_close(struct gate *gate)
 	peers_close(gate);
 	vault_close(gate->vault);
 	janitor_stop(gate);
+	survey_stop(gate);
 	keys_stop(gate);
 	background_close(gate);
 	if (gate->workers) {

@@ -137,6 +137,8 @@ static enum advice advice_for(const struct store_operation *operation, bool is_n
 	case STATE_UNKNOWN:
 		if (is_natural && !operation->job.accepted_ms)
 			return ADVICE_SAME_KEY;
+		if (operation->blocks_nothing && blocking_of(operation).kind == BLOCKING_IDEMPOTENT)
+			return ADVICE_SAME_KEY; /* the identical request, which had no key */
 		if (!is_seen_to(operation))
 			return ADVICE_HUMAN;
 		*out_after_s = 5;
@@ -220,6 +222,37 @@ static void write_state(struct json_writer *json, const struct store_operation *
 	json_put_text(json, "decided_by", operation->decided_by);
 	json_name(json, "attempt_count");
 	json_integer(json, operation->attempts);
+}
+
+static const char *unblocked_by(const struct store_operation *operation)
+{
+	if (!operation->blocks_nothing)
+		return NULL;
+	switch (blocking_of(operation).kind) {
+	case BLOCKING_IDEMPOTENT:
+		return "idempotent";
+	case BLOCKING_REPEATED:
+		return "repeated";
+	default:
+		return "repeat_window";
+	}
+}
+
+static void write_blocking(struct json_writer *json, const struct store_operation *operation)
+{
+	int64_t end_ms = blocking_end_ms(operation);
+
+	if (operation->state != STATE_UNKNOWN)
+		return;
+	json_name(json, "needs_operator");
+	json_boolean(json, !operation->blocks_nothing);
+	json_name(json, "blocks_until");
+	if (end_ms == INT64_MAX)
+		json_null(json);
+	else
+		json_time(json, end_ms);
+	json_name(json, "unblocked_by");
+	json_text(json, unblocked_by(operation));
 }
 
 static void write_lock(struct json_writer *json, const struct store_rule_view *view)
@@ -324,6 +357,7 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	json_open_object(json);
 	write_identity(json, operation, telling->is_for_caller);
 	write_state(json, operation);
+	write_blocking(json, operation);
 	if (!telling->is_for_caller) {
 		json_name(json, "forwarded");
 		json_integer(json, operation->forwarded);

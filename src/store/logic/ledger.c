@@ -30,6 +30,11 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 	case STORE_KEPT:
 		r = ledger->rows->list(ledger, command);
 		break;
+	case STORE_SURVEY:
+		command->survey = (struct store_survey){.after = command->survey.after,
+							.expired = command->survey.expired};
+		r = ledger->rows->list(ledger, command);
+		break;
 	case STORE_LAPSE:
 		r = ledger_has_lapsed(ledger, command);
 		changes = r > 0;
@@ -60,10 +65,14 @@ static int tell(struct ledger *ledger, const struct store_command *command)
 static int claim(struct ledger *ledger, struct store_command *command)
 {
 	bool changes;
-	int result = ledger_claim(ledger, command, false, &changes), r = 0;
+	int result, r = 0;
 
+	command->claim.permitted = 0;
+	result = ledger_claim(ledger, command, false, &changes);
 	if (result == 0 || (result == STORE_EXISTS && command->claim.repeat.match))
 		r = ledger_track(ledger, command, result == 0);
+	if (r == 0 && result == 0 && command->claim.permitted)
+		r = ledger_mark_repeated(ledger, command->claim.permitted);
 	return r < 0 ? r : ledger_check_preview(ledger, command, result);
 }
 

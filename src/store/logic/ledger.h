@@ -180,9 +180,24 @@ int ledger_has_lapsed(struct ledger *ledger, struct store_command *command);
 int ledger_begin_notices(struct ledger *ledger, const struct store_command *command);
 int ledger_add_notice(struct ledger *ledger, int64_t op, enum notice_event event, int64_t now_ms);
 int ledger_noticed(struct ledger *ledger, struct store_command *command);
-/* After a change of `record`; does nothing unless it is unknown. */
+/* After a change of `record`; does nothing unless it is unknown and blocks something. */
 int ledger_notify_unknown(struct ledger *ledger, const struct store_operation *record);
 int ledger_notify_hold(struct ledger *ledger);
+/* Sets blocks_nothing of a listed one. `row` has its operation's updated_ms and origin.flags. */
+void ledger_describe_notice(const struct ledger *ledger, struct store_notice *notice,
+			    struct store_operation *row);
+
+/* ledger_blocking.c */
+void blocking_start(struct store_operation *record, const struct store_claim *claim);
+/* When an unknown operation may be purged; INT64_MAX: never. Also reads created_ms, expires_ms. */
+int64_t blocking_expiry_ms(const struct store_operation *record);
+bool ledger_blocks_nothing(const struct ledger *ledger, const struct store_operation *record);
+/* A claim has used the STORE_PERMIT of `op`. */
+int ledger_mark_repeated(struct ledger *ledger, int64_t op);
+/* Counts the next unknown operation, of which the key and the fields above are set. False: the page
+ * is full. */
+bool ledger_survey_add(struct ledger *ledger, struct store_survey *survey,
+		       const struct store_operation *record);
 
 /* ledger_preview.c */
 /* Does nothing if `preview` is empty or `record` is not unknown. */

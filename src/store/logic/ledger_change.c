@@ -18,13 +18,18 @@ static int64_t taken_until(const struct ledger_rule *rule)
 	return rule->flags & RULE_IDENTITY ? rule->until_ms : 0;
 }
 
-/* The audit entry needs the whole row unless the command describes the request itself. */
-static int read_running(struct ledger *ledger, const struct store_operation *given,
+/*
+ * The audit entry needs the whole row unless the command describes the request itself. So does the
+ * notification of an unknown outcome.
+ */
+static int read_running(struct ledger *ledger, const struct store_command *command,
 			struct arena *mem, struct store_operation *record)
 {
+	const struct store_operation *given = &command->operation;
 	int r = 0;
 
-	if (!given->token.len || !ledger->rows->operation_recall(ledger, &given->id, record))
+	if (!given->token.len || command->move.event == EVENT_LOST_SIGHT ||
+	    !ledger->rows->operation_recall(ledger, &given->id, record))
 		r = ledger->rows->operation_get(ledger, id_op(&given->id), mem, record);
 	if (r != 0)
 		return r == FAIL_MEMORY ? fail(FAIL_UNPLANNED) : r;
@@ -87,7 +92,7 @@ int ledger_settle(struct ledger *ledger, struct store_command *command)
 	int r;
 
 	arena_init(&mem, INT32_MAX);
-	r = read_running(ledger, &command->operation, &mem, &record);
+	r = read_running(ledger, command, &mem, &record);
 	if (r == 0)
 		r = settle_row(ledger, command, &record);
 	arena_fini(&mem);

@@ -177,6 +177,7 @@ static void start(struct ledger *ledger, struct store_command *command,
 		record->state = STATE_QUEUED;
 	ledger->rows->new_id(ledger, claim_has_rule(command), &record->id);
 	record_start(record, now_ms, command->claim.retention_ms);
+	blocking_start(record, &command->claim);
 	ledger_own(ledger, record);
 	if (plan->must_wait)
 		record->due_ms = INT64_MAX;

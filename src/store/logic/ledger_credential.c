@@ -73,7 +73,7 @@ static int check_origin(struct ledger *ledger, const struct store_command *claim
 	int r;
 
 	*out_is_repeated = false;
-	if (!origin->flags)
+	if (!origin_is_set(origin))
 		return 0;
 	r = ledger->rows->find_hash(ledger, KIND_ORIGIN, &origin->request, &first);
 	*out_is_repeated = r == 0;

@@ -58,6 +58,8 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 	struct hash unused;
 	int r = ledger_read(ledger, op, command->mem, &record);
 
+	if (r == 0 && command->list.filter_blocking && record->blocks_nothing)
+		return 0;
 	if (r == 0)
 		r = compare_headers(command, record,
 				    command->list.filter_token.len ? HEADERS_FOR_KEY

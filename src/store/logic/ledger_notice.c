@@ -43,7 +43,7 @@ int ledger_notify_unknown(struct ledger *ledger, const struct store_operation *r
 {
 	int64_t op = id_op(&record->id);
 
-	if (record->state != STATE_UNKNOWN)
+	if (record->state != STATE_UNKNOWN || ledger_blocks_nothing(ledger, record))
 		return 0;
 	if (record->due_ms && record->due_ms != INT64_MAX)
 		return ledger->rows->notice_insert(ledger, op, NUMBER_RECONCILING,
@@ -58,4 +58,13 @@ int ledger_notify_hold(struct ledger *ledger)
 		return 0;
 	return ledger->rows->notice_insert(ledger, 0, (uint32_t)ledger->engine.restored_ms,
 					   NOTICE_RESTORE_HOLD, ledger->now_ms);
+}
+
+void ledger_describe_notice(const struct ledger *ledger, struct store_notice *notice,
+			    struct store_operation *row)
+{
+	row->state = notice->state;
+	row->due_ms = notice->operation_due_ms;
+	row->job.accepted_ms = notice->accepted_ms;
+	notice->blocks_nothing = ledger_blocks_nothing(ledger, row);
 }

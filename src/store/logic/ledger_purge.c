@@ -2,8 +2,9 @@
  * Forgetting what has expired.
  *
  * One command forgets at most STORE_PURGE_MAX records and PURGE_BYTES_MAX of answers, so
- * that nobody waits long behind it. An open operation is never forgotten: the index that
- * is walked has only terminal ones, and their state is checked once more.
+ * that nobody waits long behind it. The index that is walked has only terminal operations, and
+ * their state is checked once more. The only open operations that are deleted are unknown ones
+ * that block nothing (store/blocking.h). No index has those, so the command names them.
  *
  * A forgotten operation leaves a tombstone; its token's entry in the index stays and leads
  * to it. Without a tombstone, or when that has had its time, the entry goes. The entry of its
@@ -75,6 +76,45 @@ static int forget_expired(struct ledger *ledger, struct store_command *command, 
 	return r < 0 ? r : ledger->rows->operations_delete(ledger, hits, i);
 }
 
+/* Returns 1 if the operation is to be deleted, with the end of its tombstone in hit->value. */
+static int forget_unknown_one(struct ledger *ledger, const struct store_purge *purge,
+			      int64_t now_ms, struct row_hit *hit)
+{
+	struct store_operation record = {0};
+	int r = ledger->rows->operation_get(ledger, hit->key, NULL, &record);
+
+	if (r != 0 || blocking_expiry_ms(&record) > now_ms)
+		return r < 0 ? r : 0;
+	hit->value = time_add(blocking_expiry_ms(&record), purge->tombstone_ms);
+	if (hit->value <= now_ms)
+		hit->value = 0;
+	ledger->counts[STATE_UNKNOWN]--;
+	if (op_has_rule(hit->key))
+		r = ledger->rows->remove(ledger, ROW_REQUEST, hit->key);
+	if (r >= 0)
+		r = forget_rule(ledger, hit->key);
+	return r < 0 ? r : 1;
+}
+
+static int forget_unknown(struct ledger *ledger, struct store_purge *purge, int64_t now_ms)
+{
+	struct row_hit hits[STORE_PURGE_MAX];
+	int count = 0;
+
+	require(purge->unknown_count <= STORE_PURGE_MAX);
+	for (size_t i = 0; i < purge->unknown_count; i++) {
+		int r;
+
+		hits[count].key = purge->unknown[i];
+		r = forget_unknown_one(ledger, purge, now_ms, &hits[count]);
+		if (r < 0)
+			return r;
+		count += r;
+	}
+	purge->purged = (uint64_t)count;
+	return ledger->rows->operations_delete(ledger, hits, count);
+}
+
 static int drop_tombstones(struct ledger *ledger, struct store_command *command, int64_t now_ms)
 {
 	struct row_hit hits[STORE_PURGE_MAX + 1];
@@ -105,6 +145,8 @@ int ledger_purge(struct ledger *ledger, struct store_command *command)
 	int r;
 
 	command->purge.has_more = false;
+	if (command->purge.unknown_count)
+		return forget_unknown(ledger, &command->purge, now_ms);
 	r = forget_expired(ledger, command, now_ms);
 	if (r >= 0)
 		r = drop_tombstones(ledger, command, now_ms);

@@ -44,6 +44,7 @@ int ledger_read(struct ledger *ledger, int64_t op, struct arena *mem,
 	if (r != 0)
 		return r;
 	row.was_uncertain = row.was_uncertain || row.state == STATE_UNKNOWN;
+	row.blocks_nothing = ledger_blocks_nothing(ledger, &row);
 	row.sent_ms = row.created_ms; /* one without a rule begins with its sending */
 	r = ledger_read_rule(ledger, op, &rule);
 	if (r == 0) {

@@ -130,6 +130,8 @@ static int match_content(struct ledger *ledger, struct store_command *command,
 	if (!*out_record)
 		return r;
 	r = receipts_find_permit(ledger, &(*out_record)->id);
+	if (r == 0)
+		command->claim.permitted = alias.op;
 	if (r == STORE_ABSENT)
 		command->claim.earlier.found_by = found_by;
 	else

@@ -6,6 +6,7 @@ sources += files(
   'ledger_approval.c',
   'ledger_attempt.c',
   'ledger_audit.c',
+  'ledger_blocking.c',
   'ledger_budget.c',
   'ledger_change.c',
   'ledger_claim.c',

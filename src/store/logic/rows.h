@@ -163,6 +163,7 @@ struct row_ops {
 	int (*operation_put)(struct ledger *ledger, const struct store_operation *record);
 	int (*due_put)(struct ledger *ledger, int64_t op, enum operation_state state,
 		       int64_t due_ms);
+	int (*origin_flags_put)(struct ledger *ledger, int64_t op, uint64_t flags);
 	/* Optional: see store_command.leases_probe. operation_put() ends the lease. */
 	int (*probe_lease)(struct ledger *ledger, int64_t op);
 
@@ -260,7 +261,7 @@ struct row_ops {
 	/* Append ledger.audit_text to the audit log, in this transaction. */
 	int (*audit_append)(struct ledger *ledger, enum entry_type type);
 
-	/* Native queries: STORE_LIST, _LOCKS, _BUDGETS, _APPROVALS, _NOTICES and _KEPT. */
+	/* Native queries: STORE_LIST, _LOCKS, _BUDGETS, _APPROVALS, _NOTICES, _KEPT and _SURVEY. */
 	int (*list)(struct ledger *ledger, struct store_command *command);
 	/* The lists of a STORE_FIND: attempts, retries, alike and previous. */
 	int (*list_related)(struct ledger *ledger, struct store_command *command,

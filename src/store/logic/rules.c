@@ -69,7 +69,7 @@ bool claim_changes_credential(const struct store_command *claim,
 			      const struct store_operation *other, int64_t now_ms)
 {
 	const struct store_origin *origin = &claim->operation.origin;
-	unsigned shared = origin->flags & other->origin.flags;
+	uint64_t shared = origin->flags & other->origin.flags;
 	bool is_open = operation_is_open(other->state);
 
 	if (str_equal(claim->operation.account, other->account) || !may_take_effect(other) ||
@@ -274,6 +274,7 @@ int record_move(struct store_operation *record, const struct store_command *comm
 		record->was_uncertain = true;
 	move_job(&record->job, command, now_ms);
 	record->state = next;
+	record->blocks_nothing = false;
 	if (next == STATE_RUNNING && command->move.event != EVENT_ACCEPTED) {
 		record->epoch++;
 		record->tries++;

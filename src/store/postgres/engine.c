@@ -136,7 +136,8 @@ static void engine_prefetch(struct engine *engine, const struct store_command *f
 static bool is_poll(const struct store_command *command)
 {
 	return command->kind == STORE_TAKE || command->kind == STORE_DUE ||
-	       command->kind == STORE_LAPSE || command->kind == STORE_NOTICES;
+	       command->kind == STORE_LAPSE || command->kind == STORE_NOTICES ||
+	       command->kind == STORE_SURVEY;
 }
 
 static bool engine_look(struct engine *engine, struct store_command *command)

@@ -42,9 +42,10 @@ static const char decided_sql[] = PAGE("DESC",
 	" ORDER BY due_ms, op, n LIMIT $2"
 #define READ_NOTICES \
 	" SELECT op, o.random, n, event, at_ms, due_ms, tries, o.state, o.epoch, o.next_ms," \
-	" o.accepted_ms, o.action FROM due LEFT JOIN LATERAL" \
-	" (SELECT random, state, epoch, due_ms AS next_ms, accepted_ms, action" \
-	"  FROM counterfoil.operation WHERE op = due.op LIMIT 1) o ON true ORDER BY due_ms, op, n"
+	" o.accepted_ms, o.action, o.updated_ms, o.origin_flags FROM due LEFT JOIN LATERAL" \
+	" (SELECT random, state, epoch, due_ms AS next_ms, accepted_ms, action, updated_ms," \
+	"  origin_flags FROM counterfoil.operation WHERE op = due.op LIMIT 1) o ON true" \
+	" ORDER BY due_ms, op, n"
 
 static const char peek_notices_sql[] = "WITH due AS (" DUE_NOTICES ")" READ_NOTICES;
 static const char lease_notices_sql[] =
@@ -260,13 +261,16 @@ static int read_notices(struct pg_ledger *pg, struct store_command *command)
 		return FAIL_MEMORY;
 	for (int i = 0; r == 0 && i < count; i++) {
 		struct store_notice *notice = &notices->notices[notices->notice_count++];
+		struct store_operation row = {0};
 
 		r = pg_read(db->rows, i, command->mem,
 			    PG_VALUES(PG_ID(notice->id), PG(notice->number), PG(notice->event),
 				      PG(notice->at_ms), PG(notice->due_ms), PG(notice->tries),
 				      PG(notice->state), PG(notice->epoch),
 				      PG(notice->operation_due_ms), PG(notice->accepted_ms),
-				      PG(notice->action)));
+				      PG(notice->action), PG(row.updated_ms),
+				      PG(row.origin.flags)));
+		ledger_describe_notice(&pg->base, notice, &row);
 	}
 	return r;
 }
@@ -324,6 +328,28 @@ static int list_documents(struct pg_ledger *pg, struct store_command *command)
 	return r;
 }
 
+static int survey_unknown(struct pg_ledger *pg, struct store_survey *survey)
+{
+	struct pg_connection *db = &pg->writer.db;
+	struct store_operation row = {.state = STATE_UNKNOWN};
+	int r = 0,
+	    count = pg_query(db,
+			     "SELECT op, random, origin_flags, created_ms, updated_ms, expires_ms,"
+			     " due_ms, accepted_ms FROM counterfoil.operation"
+			     " WHERE state = 4 AND state < 5 AND op > $1 ORDER BY op LIMIT $2",
+			     PG_VALUES(PG(survey->after), PG_NUM(STORE_SURVEY_MAX)));
+
+	for (int i = 0; i < count; i++) {
+		r = pg_read(db->rows, i, NULL,
+			    PG_VALUES(PG_ID(row.id), PG(row.origin.flags), PG(row.created_ms),
+				      PG(row.updated_ms), PG(row.expires_ms), PG(row.due_ms),
+				      PG(row.job.accepted_ms)));
+		if (r < 0 || !ledger_survey_add(&pg->base, survey, &row))
+			break;
+	}
+	return count < 0 ? count : r;
+}
+
 static int list(struct ledger *ledger, struct store_command *command)
 {
 	struct pg_ledger *pg = pg_of(ledger);
@@ -333,6 +359,8 @@ static int list(struct ledger *ledger, struct store_command *command)
 		return list_documents(pg, command);
 	if (command->kind == STORE_NOTICES)
 		return list_notices(pg, command);
+	if (command->kind == STORE_SURVEY)
+		return survey_unknown(pg, &command->survey);
 	limit = command->page.limit;
 	require(limit >= 1 && limit <= STORE_LIST_MAX);
 	command->page.has_more = false;

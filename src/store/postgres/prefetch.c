@@ -54,7 +54,7 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 	if (command->caller.legacy_account.len && pg->base.legacy_op)
 		pg_want(pg, TABLE_NAME,
 			pg_token_name(pg, command->caller.legacy_account, operation->token), true);
-	if (operation->origin.flags)
+	if (origin_is_set(&operation->origin))
 		want_origin(pg, &operation->origin.request);
 	want_rules(pg, &command->claim.rules);
 	if (command->claim.legacy_rules)
@@ -108,6 +108,10 @@ void pg_want_command(struct pg_ledger *pg, const struct store_command *command)
 	case STORE_POSTPONE:
 	case STORE_PERMIT:
 		pg_want(pg, TABLE_OPERATION, pg_number(op), true);
+		break;
+	case STORE_PURGE:
+		for (size_t i = 0; i < command->purge.unknown_count; i++)
+			pg_want_change(pg, command->purge.unknown[i]);
 		break;
 	case STORE_DELIVERED:
 		want_receipt(pg, &command->receipt, op);

@@ -59,7 +59,7 @@ static int operation_insert(struct ledger *ledger, const struct store_operation 
 	struct pg_operation *row = pg_entry(pg, TABLE_OPERATION, pg_number(op));
 	int r = pg_name_put(pg, pg_token_name(pg, record->account, record->token), op);
 
-	if (r == 0 && record->origin.flags)
+	if (r == 0 && origin_is_set(&record->origin))
 		r = index_origin(pg, &record->origin, op);
 	if (r < 0 || !row)
 		return r < 0 ? r : FAIL_STORE;
@@ -145,6 +145,16 @@ static int due_put(struct ledger *ledger, int64_t op, enum operation_state state
 	return r;
 }
 
+static int origin_flags_put(struct ledger *ledger, int64_t op, uint64_t flags)
+{
+	int r;
+	struct pg_operation *row = pg_change(ledger, TABLE_OPERATION, op, &r);
+
+	if (row)
+		row->record.origin.flags = flags;
+	return r;
+}
+
 static int probe_lease(struct ledger *ledger, int64_t op)
 {
 	int r;
@@ -186,7 +196,7 @@ static int operation_delete(struct ledger *ledger, int64_t op, int64_t until_ms)
 			 PG_VALUES(PG(op)));
 	pg_collect(pg, DELETE_ALIASES, &op);
 	row->row.exists = false;
-	if (row->record.origin.flags)
+	if (origin_is_set(&row->record.origin))
 		pg_name_delete(pg, pg_hash_name(pg, KIND_ORIGIN, &row->record.origin.request), op);
 	name = pg_token_name(pg, row->record.account, row->record.token);
 	if (!until_ms) {
@@ -388,6 +398,7 @@ void pg_operation_rows(struct row_ops *rows)
 	rows->summary_get = summary_get;
 	rows->operation_put = operation_put;
 	rows->due_put = due_put;
+	rows->origin_flags_put = origin_flags_put;
 	rows->probe_lease = probe_lease;
 	rows->expired_get = expired_get;
 	rows->operations_delete = operations_delete;

@@ -4,7 +4,7 @@
 /*
  * $1, $2 key range; $3 candidates at most; $4 page size; $5 account; $6 idempotency key; $7 state;
  * $8 action; $9, $10 time range; $11 reference; $12 task; $13 run; $14 business key hashes;
- * $15 term.
+ * $15 term; $16 the time, if only operations that block are wanted.
  */
 /* clang-format off */
 #define NEWEST(table, filter) \
@@ -17,12 +17,18 @@
 #define HAS_ATTEMPT(column, value) \
 	" AND (" value " IN ('', " column ") OR (SELECT bool_or(" column " = " value ")" \
 	" FROM counterfoil.attempt a WHERE a.op = o.op))"
+/* ledger_blocks_nothing(), with the numbers of store/blocking.h. */
+#define BLOCKS_NOTHING \
+	"(origin_flags >> 32 & 7 >= 2 AND due_ms IN (0, 9223372036854775807)" \
+	" AND (accepted_ms = 0 OR origin_flags >> 32 & 7 = 4)" \
+	" AND (origin_flags >> 32 & 7 <> 2 OR origin_flags >> 35 = 0" \
+	"  OR updated_ms + (origin_flags >> 35) * 100 <= $16))"
 #define PAGE(candidates) \
 	"SELECT op, n FROM (SELECT op, row_number() OVER (ORDER BY op DESC ROWS CURRENT ROW) AS n" \
 	" FROM (" candidates ") c) c WHERE n > $3 OR (SELECT $5 IN ('', account)" \
 	" AND $6 IN ('', token) AND $7 IN (0, state) AND $8 IN ('', action)" \
 	" AND created_ms >= $9 AND ($10 = 0 OR created_ms < $10)" \
-	" AND $11 IN ('', reference, downstream)" \
+	" AND $11 IN ('', reference, downstream) AND ($16 = 0 OR NOT " BLOCKS_NOTHING ")" \
 	HAS_ATTEMPT("task", "$12") HAS_ATTEMPT("run", "$13") \
 	" AND (cardinality($14) = 0" \
 	"  OR (SELECT identity = ANY($14) FROM counterfoil.rule r WHERE r.op = o.op))" \
@@ -131,7 +137,8 @@ static int fill_page(struct pg_ledger *pg, struct store_command *command, struct
 			  PG(command->list.filter_action), PG(command->list.filter_from_ms),
 			  PG(command->list.filter_to_ms), PG(command->list.filter_reference),
 			  PG(command->list.filter_task), PG(command->list.filter_run),
-			  PG(search->hashes), PG(command->list.filter_term)),
+			  PG(search->hashes), PG(command->list.filter_term),
+			  PG_NUM(command->list.filter_blocking ? pg->base.now_ms : 0)),
 		hits, STORE_LIST_MAX + 1);
 	int r = pg_load_hits(pg, hits, count);
 

@@ -41,7 +41,7 @@ static const struct pg_column operation_columns[] = {
 	FIXED("retry_of", record.retry_of),
 	FIXED("created_ms", record.created_ms),
 	FIXED("tenant", record.tenant),
-	FIXED("origin_flags", record.origin.flags),
+	MUTABLE("origin_flags", record.origin.flags),
 	FIXED("origin", record.origin.request),
 	FIXED("principal", record.origin.principal),
 	FIXED("header_digests", record.header_digests),

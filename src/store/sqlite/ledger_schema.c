@@ -219,6 +219,11 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		" AND (o.state = 6 OR o.accepted_ms <> 0) AND (o.reference = '' OR ?2 = '')"
 		" AND r.identity = (SELECT identity FROM rule WHERE op = ?1) LIMIT 1",
 	[SQL_OPERATION_DUE_PUT] = "UPDATE operation SET due = ?2, scheduled = ?3 WHERE op = ?1",
+	[SQL_OPERATION_FLAGS_PUT] = "UPDATE operation SET origin_flags = ?2 WHERE op = ?1",
+	[SQL_OPERATION_SURVEY] =
+		"SELECT op, random, origin_flags, created_ms, updated_ms, expires_ms,"
+		" abs(due), accepted_ms FROM operation INDEXED BY operation_open"
+		" WHERE state = 4 AND state < 5 AND op > ?1 ORDER BY op",
 	[SQL_OPERATION_RETRIES] = "SELECT o.op, o.random FROM rule r INDEXED BY rule_retries"
 				  " CROSS JOIN operation o ON o.op = r.op"
 				  " WHERE r.retries = ?1 AND r.retries <> 0 ORDER BY r.op LIMIT ?2",
@@ -381,7 +386,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 			   " WHERE due_ms = 0 AND tries = 0",
 	[SQL_NOTICE_DUE] =
 		"SELECT n.op, o.random, n.n, n.event, n.at_ms, n.due_ms, n.tries,"
-		" o.state, o.epoch, abs(o.due), o.accepted_ms, o.action"
+		" o.state, o.epoch, abs(o.due), o.accepted_ms, o.action, o.updated_ms, "
+		"o.origin_flags"
 		" FROM notice n INDEXED BY notice_due LEFT JOIN operation o ON o.op = n.op"
 		" WHERE n.due_ms > 0 AND (n.due_ms <= ?1 OR n.scheduled > ?3)"
 		" ORDER BY n.due_ms, n.op, n.n LIMIT ?2",

@@ -270,6 +270,24 @@ static int ledger_kept(struct ledger *ledger, struct store_command *command)
 	return r;
 }
 
+static int survey_unknown(struct ledger *ledger, struct store_survey *survey)
+{
+	sqlite3_stmt *list = sql_bind(ledger, SQL_OPERATION_SURVEY, CELLS(COL(survey->after)));
+	struct store_operation row = {.state = STATE_UNKNOWN};
+	int r;
+
+	while ((r = ledger_step(ledger, list)) > 0) {
+		r = sql_read(list, NULL,
+			     CELLS(COL(row.id), COL(row.origin.flags), COL(row.created_ms),
+				   COL(row.updated_ms), COL(row.expires_ms), COL(row.due_ms),
+				   COL(row.job.accepted_ms)));
+		if (r < 0 || !ledger_survey_add(ledger, survey, &row))
+			break;
+	}
+	sqlite3_reset(list);
+	return r;
+}
+
 int sqlite_list(struct ledger *ledger, struct store_command *command)
 {
 	switch (command->kind) {
@@ -283,6 +301,8 @@ int sqlite_list(struct ledger *ledger, struct store_command *command)
 		return ledger_notices(ledger, command);
 	case STORE_KEPT:
 		return ledger_kept(ledger, command);
+	case STORE_SURVEY:
+		return survey_unknown(ledger, &command->survey);
 	default:
 		return ledger_list(ledger, command);
 	}

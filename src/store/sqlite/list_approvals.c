@@ -90,15 +90,19 @@ int ledger_approvals(struct ledger *ledger, struct store_command *command)
 	return fill_page(ledger, command, 0, &page);
 }
 
-static int add_notice(sqlite3_stmt *row, struct store_command *command)
+static int add_notice(struct ledger *ledger, sqlite3_stmt *row, struct store_command *command)
 {
 	struct store_notice *notice = &command->notices.notices[command->notices.notice_count++];
+	struct store_operation operation = {0};
+	int r = sql_read(
+		row, command->mem,
+		CELLS(COL(notice->id), COL(notice->number), COL(notice->event), COL(notice->at_ms),
+		      COL(notice->due_ms), COL(notice->tries), COL(notice->state),
+		      COL(notice->epoch), COL(notice->operation_due_ms), COL(notice->accepted_ms),
+		      COL(notice->action), COL(operation.updated_ms), COL(operation.origin.flags)));
 
-	return sql_read(row, command->mem,
-			CELLS(COL(notice->id), COL(notice->number), COL(notice->event),
-			      COL(notice->at_ms), COL(notice->due_ms), COL(notice->tries),
-			      COL(notice->state), COL(notice->epoch), COL(notice->operation_due_ms),
-			      COL(notice->accepted_ms), COL(notice->action)));
+	ledger_describe_notice(ledger, notice, &operation);
+	return r;
 }
 
 int ledger_notices(struct ledger *ledger, struct store_command *command)
@@ -115,7 +119,7 @@ int ledger_notices(struct ledger *ledger, struct store_command *command)
 	if (!notices->notices)
 		return FAIL_MEMORY;
 	while ((r = ledger_step(ledger, list)) > 0) {
-		r = add_notice(list, command);
+		r = add_notice(ledger, list, command);
 		if (r < 0)
 			break;
 	}

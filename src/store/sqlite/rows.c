@@ -111,13 +111,13 @@ static int operation_insert(struct ledger *ledger, const struct store_operation 
 
 	tokens_hash(sqlite_of(ledger)->key, record->account, record->token, &hash);
 	index_add(ledger, &hash, op);
-	if (origin->flags && !(origin->flags & ORIGIN_REPEATED))
+	if (origin_is_set(origin) && !(origin->flags & ORIGIN_REPEATED))
 		index_add_hash(ledger, KIND_ORIGIN, &origin->request, op);
 	remember(ledger, op, record);
 	sqlite_of(ledger)->unsearchable++;
 	return RUN(ledger, SQL_OPERATION_INSERT, REQUEST_COLUMNS(record), STATE_COLUMNS(record),
 		   DUE_COLUMNS(record->state, record->due_ms), BLOB(&hash, TOKEN_HASH),
-		   BLOB(&origin->request, origin->flags ? HASH_SIZE : 0), COL(summary),
+		   BLOB(&origin->request, origin_is_set(origin) ? HASH_SIZE : 0), COL(summary),
 		   BLOB(record->header_digests.at, record->header_digests.len));
 }
 
@@ -165,6 +165,11 @@ static int operation_put(struct ledger *ledger, const struct store_operation *re
 static int due_put(struct ledger *ledger, int64_t op, enum operation_state state, int64_t due_ms)
 {
 	return RUN(ledger, SQL_OPERATION_DUE_PUT, COL(op), DUE_COLUMNS(state, due_ms));
+}
+
+static int origin_flags_put(struct ledger *ledger, int64_t op, uint64_t flags)
+{
+	return RUN(ledger, SQL_OPERATION_FLAGS_PUT, COL(op), COL(flags));
 }
 
 static int tombstone_get(struct ledger *ledger, int64_t op, int64_t *out_until_ms)
@@ -514,6 +519,7 @@ const struct row_ops sqlite_rows = {
 	.operation_recall = operation_recall,
 	.operation_put = operation_put,
 	.due_put = due_put,
+	.origin_flags_put = origin_flags_put,
 	.expired_get = expired_get,
 	.operations_delete = purge_operations,
 	.tombstones_delete = purge_tombstones,

@@ -93,7 +93,7 @@ def test_alerts_use_exported_metrics(gate):
     [group] = yaml.safe_load(ALERTS.read_text())['groups']
     text = ' '.join(rule['expr'] for rule in group['rules']) + prose(DOCS / 'guide' / 'monitoring.md')
     names = set(re.findall(r'counterfoil_[a-z_]+(?:\{[^}]*\})?', text))
-    assert {'counterfoil_operations_open{state="unknown"}', 'counterfoil_store_failures_total'} <= names
+    assert {'counterfoil_operations_needing_operator', 'counterfoil_store_failures_total'} <= names
     metrics = gate.operator('/metrics').body.decode()
     assert [name for name in names if f'\n{name} ' not in metrics and f'\n{name}{{' not in metrics] == []
 

@@ -1,0 +1,37 @@
+/*
+ * How long an unknown operation blocks something, and so needs an operator.
+ *
+ * The claim fixes this, so every gateway and every later start agree. An unknown operation that no
+ * longer blocks keeps its state, and is purged once its retention has passed since then.
+ */
+#ifndef STORE_BLOCKING_H
+#define STORE_BLOCKING_H
+
+#include "store/record.h"
+
+/* The numbers are stored; they never change. */
+enum blocking_kind {
+	BLOCKING_ALWAYS = 0,  /* it has a client's key or a rule, or an earlier release stored it */
+	BLOCKING_GUARDED = 1, /* until an operator lets it be repeated */
+	BLOCKING_WINDOW = 2,
+	BLOCKING_IDEMPOTENT = 3,
+	BLOCKING_REPEATED = 4, /* the store's: the repeat that an operator allowed was claimed */
+};
+
+struct store_blocking {
+	enum blocking_kind kind;
+	int64_t for_ms; /* since it became unknown; from BLOCKING_WINDOW on */
+};
+
+/* Stored in origin.flags: the kind in three bits, and above it for_ms in units, rounded up. */
+enum { BLOCKING_KIND_SHIFT = 32, BLOCKING_TIME_SHIFT = 35, BLOCKING_UNIT_MS = 100 };
+
+struct store_blocking blocking_of(const struct store_operation *record);
+
+/*
+ * When it stops blocking; INT64_MAX if it is not unknown, or if only an operator or reconciliation
+ * can end that. Reads state, origin.flags, updated_ms, due_ms and job.accepted_ms.
+ */
+int64_t blocking_end_ms(const struct store_operation *record);
+
+#endif

@@ -1,0 +1,95 @@
+/*
+ * Which unknown operations still block something (see store/blocking.h).
+ *
+ * When in doubt, an operation blocks: it then keeps asking for an operator and is never purged.
+ * store/postgres/search.c has the condition of blocking_end_ms() in SQL.
+ */
+#include "store/logic/ledger.h"
+
+#include <sys/param.h>
+
+#define FOR_MS_MAX ((INT64_MAX >> BLOCKING_TIME_SHIFT) * BLOCKING_UNIT_MS) /* 310 days */
+
+int64_t blocking_end_ms(const struct store_operation *record)
+{
+	const struct store_blocking blocking = blocking_of(record);
+	bool is_reconciled = record->due_ms && record->due_ms != INT64_MAX;
+
+	/* A job's client was told that the upstream accepted it. */
+	if (record->state != STATE_UNKNOWN || blocking.kind < BLOCKING_WINDOW || is_reconciled ||
+	    (record->job.accepted_ms && blocking.kind != BLOCKING_REPEATED))
+		return INT64_MAX;
+	return time_add(record->updated_ms, blocking.for_ms);
+}
+
+/* Without a duration the clock does not matter, even if it was set back. */
+bool ledger_blocks_nothing(const struct ledger *ledger, const struct store_operation *record)
+{
+	const struct store_blocking blocking = blocking_of(record);
+	int64_t end_ms = blocking_end_ms(record);
+
+	return end_ms != INT64_MAX &&
+	       (blocking.kind != BLOCKING_WINDOW || !blocking.for_ms || end_ms <= ledger->now_ms);
+}
+
+struct store_blocking blocking_of(const struct store_operation *record)
+{
+	uint64_t flags = record->origin.flags;
+
+	return (struct store_blocking){(enum blocking_kind)(flags >> BLOCKING_KIND_SHIFT & 7),
+				       (int64_t)(flags >> BLOCKING_TIME_SHIFT) * BLOCKING_UNIT_MS};
+}
+
+static void set_blocking(struct store_operation *record, enum blocking_kind kind, int64_t for_ms)
+{
+	int64_t units = (MIN(MAX(for_ms, 0), FOR_MS_MAX) + BLOCKING_UNIT_MS - 1) / BLOCKING_UNIT_MS;
+
+	record->origin.flags = (uint32_t)record->origin.flags |
+			       (uint64_t)kind << BLOCKING_KIND_SHIFT |
+			       (uint64_t)units << BLOCKING_TIME_SHIFT;
+}
+
+void blocking_start(struct store_operation *record, const struct store_claim *claim)
+{
+	const struct rule_facts *rules = &claim->rules;
+	struct store_blocking blocking = claim->blocking;
+
+	if (rules->has_unique || rules->has_lock || rules->has_budget || rules->opens_budget)
+		blocking.kind = BLOCKING_ALWAYS;
+	/* The client of a queued or approved write may have been promised a result. */
+	if (blocking.kind && (record->is_dispatched || blocking.for_ms > FOR_MS_MAX))
+		blocking.kind = BLOCKING_GUARDED;
+	set_blocking(record, blocking.kind, blocking.kind == BLOCKING_WINDOW ? blocking.for_ms : 0);
+}
+
+int ledger_mark_repeated(struct ledger *ledger, int64_t op)
+{
+	struct store_operation record = {0};
+	int r = ledger->rows->operation_get(ledger, op, NULL, &record);
+
+	if (r != 0 || record.state != STATE_UNKNOWN || !blocking_of(&record).kind)
+		return r < 0 ? r : 0;
+	set_blocking(&record, BLOCKING_REPEATED, ledger->now_ms - record.updated_ms);
+	return ledger->rows->origin_flags_put(ledger, op, record.origin.flags);
+}
+
+/* Until an operation ends, expires_ms is its creation time plus its retention. */
+int64_t blocking_expiry_ms(const struct store_operation *record)
+{
+	int64_t end_ms = blocking_end_ms(record);
+
+	return end_ms == INT64_MAX ? end_ms
+				   : time_add(end_ms, record->expires_ms - record->created_ms);
+}
+
+bool ledger_survey_add(struct ledger *ledger, struct store_survey *survey,
+		       const struct store_operation *record)
+{
+	survey->after = id_op(&record->id);
+	survey->blocking += !ledger_blocks_nothing(ledger, record);
+	if (survey->expired && blocking_expiry_ms(record) <= lapse_now(&ledger->lapse, ledger->env))
+		survey->expired[survey->expired_count++] = survey->after;
+	survey->has_more =
+		++survey->seen == STORE_SURVEY_MAX || survey->expired_count == STORE_PURGE_MAX;
+	return !survey->has_more;
+}
