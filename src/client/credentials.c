@@ -10,38 +10,23 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "client/identity.h"
+#include "core/name.h"
+#include "core/name_table.h"
 #include "core/query.h"
-#include "core/secret_field.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Does `name` contain one of the space-separated `parts`? */
-static bool has_part(struct str name, const char *parts)
-{
-	struct str rest = str_from(parts), part;
-	char plain[STEP_URL_MAX];
-	size_t len = 0;
-
-	for (size_t i = 0; i < name.len && len < STEP_URL_MAX; i++)
-		if (name.at[i] != '_' && name.at[i] != '-' && name.at[i] != '$')
-			plain[len++] = ascii_lower(name.at[i]);
-	while (str_split(&rest, ' ', &part))
-		if (memmem(plain, len, part.at, part.len))
-			return true;
-	return false;
-}
-
 /* With is_secret(), this covers every parameter that the gateway derives an account from. */
 static bool may_be_credential(struct str name)
 {
-	return has_part(name, "% auth credential hmac jwt key passw secret session sig token");
+	return name_contains(name, name_table.marked_parts);
 }
 
 /* Narrower, because a redacted value such as that of issue_key would no longer tell steps apart. */
 static bool is_secret(struct str name)
 {
-	return str_equal_nocase(name, STR("key")) || field_holds_secret(name);
+	return str_equal_nocase(name, STR("key")) || name_is_secret(name);
 }
 
 static bool has_parameter(struct str url, struct str pair)
@@ -106,6 +91,19 @@ struct str credentials_to_mark(struct str query, struct str stored_url, struct a
 	result = marked.is_spoiled ? str_of(NULL, 0) : arena_str(mem, buf_str(&marked));
 	buf_fini_wiped(&marked);
 	return result;
+}
+
+bool credentials_differ_from_stored(struct str url, struct str stored_url)
+{
+	struct str query = str_from_index(stored_url, str_find(stored_url, '?') + 1);
+	struct query_pair pair;
+
+	while (query_pair_next(&query, &pair))
+		if (pair.value.len && !str_equal(pair.value, STR("REDACTED")) &&
+		    is_secret(pair.name) && !may_be_credential(pair.name) &&
+		    !has_parameter(url, pair.text))
+			return true;
+	return false;
 }
 
 static bool may_select_account(struct str name)

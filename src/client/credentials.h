@@ -24,6 +24,9 @@ int credentials_split_url(struct str url, struct arena *mem, struct url_credenti
  */
 struct str credentials_to_mark(struct str query, struct str stored_url, struct arena *mem);
 
+/* Does `url` have another value for such a secret? The mark cannot tell. */
+bool credentials_differ_from_stored(struct str url, struct str stored_url);
+
 /*
  * A short digest of everything that may select the account: "hhhh" for the header lines, then
  * "?qqqq" for the query's credentials. Each part is left out if there is nothing to digest.

@@ -9,6 +9,7 @@ sources += files(
   'graphql_mutation.c',
   'grpc_web.c',
   'name_read.c',
+  'name_secret.c',
   'name_table.c',
   'name_words.c',
   'nearest.c',
@@ -21,7 +22,6 @@ sources += files(
   'refusal.c',
   'request_pattern.c',
   'secret.c',
-  'secret_field.c',
   'text.c',
   'token.c')
 

@@ -5,7 +5,7 @@
  * `list_import`, so the words around them must not be able to act as the verb.
  */
 #include "core/name.h"
-#include "core/name_words.h"
+#include "core/name_table.h"
 
 #include <ctype.h>
 
@@ -14,40 +14,44 @@ enum {
 	DIGITS_MAX = 2,	      /* ListEc2InstancesV2 */
 };
 
-static bool is_plural(struct str word)
+bool word_is_plural(struct str word)
 {
 	return word.len > 2 && name_is_among(word, "*s") && !name_is_among(word, "*ss *us");
 }
 
 /* Also with a prefix, as in unpin, resend and deregister. */
-static bool is_verb_in(struct str word, enum word_list list)
+static bool is_verb_in(struct str word, const char *list)
 {
-	return word_is(word, list) || (word.len > 4 && name_is_among(word, "un* re* de*") &&
-				       word_is(str_from_index(word, 2), list));
+	return name_is_among(word, list) || (word.len > 4 && name_is_among(word, "un* re* de*") &&
+					     name_is_among(str_from_index(word, 2), list));
 }
 
-static bool has_write(const struct name_words *words)
+static bool has_write(const struct words *words)
 {
 	for (size_t i = 0; i < words->count; i++) {
 		struct str word = words->at[i];
 
-		if (is_verb_in(word, WORDS_WRITE) || word_is(word, WORDS_CONJUNCTION))
+		if (is_verb_in(word, name_table.writes) ||
+		    name_is_among(word, name_table.conjunctions))
 			return true;
 	}
 	return false;
 }
 
+bool word_may_act(struct str word)
+{
+	return is_verb_in(word, name_table.writes) ||
+	       is_verb_in(word, name_table.writes_or_nouns) ||
+	       name_is_among(word, name_table.particles) || name_is_among(word, "*ize *ify");
+}
+
 /* Could one of the first `count` words be the verb, or make the next word an object? */
-static bool has_verb_before(const struct name_words *words, size_t count)
+static bool has_verb_before(const struct words *words, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
-		struct str word = words->at[i];
-		bool is_compound = name_is_among(words->at[i + 1], "request requests");
-
-		if (word_is(word, WORDS_PARTICLE) ||
-		    (is_verb_in(word, WORDS_WRITE_OR_NOUN) &&
-		     !(is_compound && name_is_among(word, "merge"))) ||
-		    name_is_among(word, "*ize *ify"))
+		if (word_may_act(words->at[i]) &&
+		    !(name_is_among(words->at[i], "merge") &&
+		      name_is_among(words->at[i + 1], "request requests")))
 			return true;
 	}
 	return false;
@@ -68,20 +72,20 @@ static bool has_id(struct str name, struct str word)
 }
 
 /* Are the words after "list" or "search" its object? In `list_import` they are the verb. */
-static bool has_object(const struct name_words *words, size_t at)
+static bool has_object(const struct words *words, size_t at)
 {
 	bool has_plural = false, has_verb = false;
 
 	for (size_t i = at + 1; i < words->count; i++) {
 		struct str word = words->at[i];
-		bool is_verb = is_verb_in(word, WORDS_WRITE_OR_NOUN);
+		bool is_verb = is_verb_in(word, name_table.writes_or_nouns);
 
 		if (is_verb && i == at + 1 && name_is_among(words->at[at], "list") &&
 		    !(i + 1 < words->count &&
 		      name_is_among(words->at[i + 1], "requests comments jobs tasks")))
 			return false;
-		has_plural |= is_plural(word);
-		has_verb = is_verb || (has_verb && !is_plural(word)) ||
+		has_plural |= word_is_plural(word);
+		has_verb = is_verb || (has_verb && !word_is_plural(word)) ||
 			   (!has_plural && name_is_among(word, "on to"));
 	}
 	/* After a prefix, only a plural tells `slack_list_users` from `acme_list_entry`. */
@@ -89,19 +93,19 @@ static bool has_object(const struct name_words *words, size_t at)
 }
 
 /* In `contact.list` and `task/list`, the first word is a namespace. */
-static bool is_kind_of_list(const struct name_words *words, size_t at)
+static bool is_kind_of_list(const struct words *words, size_t at)
 {
-	return at > 0 && word_is(words->at[at - 1], WORDS_KIND_OF_LIST) &&
+	return at > 0 && name_is_among(words->at[at - 1], name_table.kinds_of_list) &&
 	       str_find(STR("./:"), words->at[at].at[-1]) == 3;
 }
 
-static bool reads_at(struct str name, const struct name_words *words, size_t at, bool is_tool)
+static bool reads_at(struct str name, const struct words *words, size_t at, bool is_tool)
 {
 	bool is_last = at + 1 == words->count;
 
-	if (!word_is(words->at[at], WORDS_READ) || (!is_last && at > PREFIX_WORDS_MAX))
+	if (!name_is_among(words->at[at], name_table.reads) || (!is_last && at > PREFIX_WORDS_MAX))
 		return false;
-	if (word_is(words->at[at], WORDS_READ_VERB))
+	if (name_is_among(words->at[at], name_table.never_nouns))
 		return is_last || !has_verb_before(words, at);
 	return !has_verb_before(words, at) && !has_id(name, words->at[at]) &&
 	       (is_tool || !is_kind_of_list(words, at)) && (is_last || has_object(words, at));
@@ -109,10 +113,8 @@ static bool reads_at(struct str name, const struct name_words *words, size_t at,
 
 static bool reads(struct str name, bool is_tool)
 {
-	struct name_words words;
+	const struct words words = words_of_operation(name);
 
-	if (!name_split(name, &words))
-		return false;
 	for (size_t at = 0; at < words.count; at++) {
 		if (reads_at(name, &words, at, is_tool))
 			return !has_write(&words);
@@ -127,16 +129,13 @@ bool name_is_read(struct str name)
 
 static bool reads_status(struct str name)
 {
-	struct name_words words;
-	size_t last;
+	const struct words words = words_of_operation(name);
+	size_t last = words.count - 1;
 
-	if (!name_split(name, &words) || !words.count)
+	if (!words_end_in("status", &words))
 		return false;
-	last = words.count - 1;
-	if (!name_is_among(words.at[last], "status"))
-		return false;
-	return !last || (word_is(words.at[last - 1], WORDS_HAS_STATUS) && !has_write(&words) &&
-			 !has_verb_before(&words, last - 1) &&
+	return !last || (name_is_among(words.at[last - 1], name_table.subjects) &&
+			 !has_write(&words) && !has_verb_before(&words, last - 1) &&
 			 (last == 1 || !name_is_among(words.at[0], "log record")));
 }
 
@@ -152,6 +151,5 @@ bool name_is_read_aws(struct str target)
 
 	while (str_split(&target, '.', &part))
 		operation = part;
-	return str_equal(operation, STR("Query")) || str_equal(operation, STR("Scan")) ||
-	       reads(operation, false);
+	return name_is_exactly_among(operation, "Query Scan") || reads(operation, false);
 }

@@ -39,21 +39,6 @@ bool name_next_word(struct str *rest, enum name_case mode, struct str *out_word)
 	return true;
 }
 
-bool name_split(struct str name, struct name_words *out)
-{
-	struct str word;
-
-	out->count = 0;
-	if (!text_is_ascii(name))
-		return false;
-	while (name_next_word(&name, NAME_CASE_SPLITS, &word)) {
-		if (out->count == NAME_WORDS_MAX)
-			return false;
-		out->at[out->count++] = word;
-	}
-	return true;
-}
-
 static bool matches(struct str name, struct str wanted)
 {
 	if (wanted.at[0] == '*')
@@ -65,15 +50,146 @@ static bool matches(struct str name, struct str wanted)
 	return text_names_header(name, wanted);
 }
 
-bool name_is_among(struct str name, const char *names)
+bool name_is_among(struct str name, const char *list)
 {
-	while (name.len && *names) {
-		const char *end = strchrnul(names, ' ');
+	while (name.len && *list) {
+		const char *end = strchrnul(list, ' ');
 
-		if ((*names == '*' || ascii_lower(*names) == ascii_lower(*name.at)) &&
-		    matches(name, str_of(names, (size_t)(end - names))))
+		if ((*list == '*' || ascii_lower(*list) == ascii_lower(*name.at)) &&
+		    matches(name, str_of(list, (size_t)(end - list))))
 			return true;
-		names = *end ? end + 1 : end;
+		list = *end ? end + 1 : end;
 	}
 	return false;
+}
+
+bool name_is_exactly_among(struct str name, const char *list)
+{
+	struct str rest = str_from(list), entry;
+
+	while (str_split(&rest, ' ', &entry)) {
+		if (str_equal(name, entry))
+			return true;
+	}
+	return false;
+}
+
+bool name_has_word(struct str name, const char *list)
+{
+	struct str word;
+
+	while (name_next_word(&name, NAME_CASE_IGNORED, &word)) {
+		if (word.len > 2 && name_is_among(word, "*id"))
+			word.len -= 2;
+		if (word.len > 1 && name_is_among(word, list))
+			return true;
+	}
+	return false;
+}
+
+/* Where `ending` starts in `name`; name.len if the name ends otherwise. */
+static size_t find_ending(struct str name, struct str ending)
+{
+	size_t at = name.len;
+
+	for (size_t i = ending.len; i > 0; i--) {
+		if (ending.at[i - 1] == '*')
+			return at;
+		while (at > 0 && !is_letter(name.at[at - 1]))
+			at--;
+		if (at == 0 || ascii_lower(name.at[--at]) != ending.at[i - 1])
+			return name.len;
+	}
+	return at > 0 && is_letter(name.at[at - 1]) ? name.len : at;
+}
+
+struct str name_without_ending(struct str name, const char *endings)
+{
+	struct str rest = str_from(endings), ending;
+	size_t at = name.len;
+
+	while (at == name.len && str_split(&rest, ' ', &ending))
+		at = find_ending(name, ending);
+	return str_of(name.at, at);
+}
+
+bool name_has_ending(struct str name, const char *endings)
+{
+	return name_without_ending(name, endings).len < name.len;
+}
+
+static bool starts_with_part(struct str text, struct str part)
+{
+	size_t matched = 0;
+
+	for (size_t i = 0; i < text.len && matched < part.len; i++) {
+		if (ascii_lower(text.at[i]) == part.at[matched])
+			matched++;
+		else if (!matched || str_find(STR("-_$"), text.at[i]) == 3)
+			return false;
+	}
+	return matched == part.len;
+}
+
+bool name_contains(struct str text, const char *parts)
+{
+	struct str rest = str_from(parts), part;
+
+	while (str_split(&rest, ' ', &part)) {
+		for (size_t i = 0; i < text.len; i++) {
+			if (starts_with_part(str_from_index(text, i), part))
+				return true;
+		}
+	}
+	return false;
+}
+
+static struct words split(struct str name)
+{
+	struct words words = {0};
+	struct str word;
+
+	while (name_next_word(&name, NAME_CASE_SPLITS, &word)) {
+		if (words.count == WORDS_MAX)
+			return (struct words){0};
+		words.at[words.count++] = word;
+	}
+	return words;
+}
+
+struct words words_of_operation(struct str name)
+{
+	return split(text_is_ascii(name) ? name : STR(""));
+}
+
+struct words words_of(struct str text)
+{
+	return split(text.len <= WORDS_NAME_MAX ? text : STR(""));
+}
+
+bool words_are(const char *list, const struct words *name)
+{
+	char whole[WORDS_NAME_MAX] = "";
+	size_t len = 0;
+
+	for (size_t i = 0; i < name->count; len += name->at[i++].len) {
+		if (name->at[i].len > sizeof(whole) - len)
+			return false;
+		memcpy(whole + len, name->at[i].at, name->at[i].len);
+	}
+	return name_is_among(str_of(whole, len), list);
+}
+
+bool words_include(const char *list, const struct words *name)
+{
+	for (size_t i = 0; i < name->count; i++) {
+		if (name_is_among(name->at[i], list))
+			return true;
+	}
+	return false;
+}
+
+bool words_end_in(const char *list, const struct words *name)
+{
+	return name->count && name_is_among(name->at[name->count - 1], list);
 }

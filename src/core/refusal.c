@@ -4,6 +4,7 @@
  */
 #include "core/refusal.h"
 
+#include "core/name_words.h"
 #include "core/text.h"
 #include "json/json.h"
 
@@ -14,28 +15,6 @@ enum {
 	JSON_MEMORY = 33 * SCANNED_MAX,
 	COMPLAINT_MAX = 80, /* bytes after a name that are searched for a complaint */
 };
-
-static bool is_among(struct str word, struct str words)
-{
-	struct str each;
-
-	while (str_split(&words, ' ', &each)) {
-		if (str_equal(word, each))
-			return true;
-	}
-	return false;
-}
-
-static bool contains_any(struct str text, struct str words)
-{
-	struct str each;
-
-	while (str_split(&words, ' ', &each)) {
-		if (text_contains_nocase(text, each))
-			return true;
-	}
-	return false;
-}
 
 static struct str before(struct str text, char delimiter)
 {
@@ -49,27 +28,13 @@ bool refusal_is_correctable(int status)
 
 bool refusal_asks_for_query(struct str body)
 {
-	return contains_any(str_cut(body, SCANNED_MAX),
-			    STR("PersistedQueryNotFound PersistedQueryNotSupported "
-				"PERSISTED_QUERY_NOT_FOUND PERSISTED_QUERY_NOT_SUPPORTED"));
+	return name_contains(str_cut(body, SCANNED_MAX),
+			     "persistedquerynotfound persistedquerynotsupported");
 }
 
 static bool is_name_byte(char c)
 {
 	return isalnum((unsigned char)c) || c == '-' || c == '_';
-}
-
-/* Frameworks report X-Api-Version as x_api_version. */
-static bool spells(struct str word, struct str name)
-{
-	if (word.len != name.len)
-		return false;
-	for (size_t i = 0; i < name.len; i++) {
-		if (ascii_lower(word.at[i]) != ascii_lower(name.at[i]) &&
-		    !(word.at[i] == '_' && name.at[i] == '-'))
-			return false;
-	}
-	return true;
 }
 
 /* `after` follows the name. A name with a value after it is an echo, unless that complains. */
@@ -80,7 +45,7 @@ static bool is_complaint(struct str after)
 	if (!str_starts_with(after, STR("\":")) && !str_starts_with(after, STR(":")) &&
 	    !str_starts_with(after, STR("=")))
 		return true;
-	return contains_any(value, STR("requir missing invalid must expired"));
+	return name_contains(value, "requir missing invalid must expired");
 }
 
 bool refusal_names_header(struct str text, struct str name, bool is_per_attempt)
@@ -96,7 +61,9 @@ bool refusal_names_header(struct str text, struct str name, bool is_per_attempt)
 		while (word.len < text.len && is_name_byte(text.at[word.len]))
 			word.len++;
 		text = str_from_index(text, word.len ? word.len : 1);
-		if (word.len && spells(word, name) && (!is_per_attempt || is_complaint(text)))
+		/* Frameworks report X-Api-Version as x_api_version. */
+		if (word.len && text_names_header(word, name) &&
+		    (!is_per_attempt || is_complaint(text)))
 			return true;
 	}
 	return false;
@@ -108,12 +75,13 @@ bool refusal_is_aws_throttling_code(struct str code)
 	code = before(before(before(code, ':'), ';'), ',');
 	if (str_find(code, '#') < code.len)
 		code = str_from_index(code, str_find(code, '#') + 1);
-	return is_among(str_trim(code),
-			STR("BandwidthLimitExceeded EC2ThrottledException LimitExceededException "
-			    "PriorRequestNotComplete ProvisionedThroughputExceededException "
-			    "RequestLimitExceeded RequestThrottled RequestThrottledException "
-			    "SlowDown ThrottledException Throttling ThrottlingException "
-			    "TooManyRequestsException"));
+	return name_is_exactly_among(
+		str_trim(code),
+		"BandwidthLimitExceeded EC2ThrottledException LimitExceededException "
+		"PriorRequestNotComplete ProvisionedThroughputExceededException "
+		"RequestLimitExceeded RequestThrottled RequestThrottledException "
+		"SlowDown ThrottledException Throttling ThrottlingException "
+		"TooManyRequestsException");
 }
 
 static struct str after_text(struct str text, struct str end)
@@ -162,7 +130,8 @@ static bool is_xml_throttling(struct str body)
 {
 	struct tag tag = {0};
 
-	if (!next_tag(&body, &tag) || !is_among(tag.name, STR("Error ErrorResponse Response")))
+	if (!next_tag(&body, &tag) ||
+	    !name_is_exactly_among(tag.name, "Error ErrorResponse Response"))
 		return false;
 	while (next_tag(&body, &tag)) {
 		if (str_equal(tag.name, STR("Code")))

@@ -4,6 +4,7 @@
  */
 #include "base/err.h"
 #include "core/fingerprint/intent.h"
+#include "core/name.h"
 #include "core/redirect.h"
 #include "core/refusal.h"
 
@@ -56,7 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 		!refusal_names_header(text, STR("X-Id"), true));
 	(void)refusal_is_aws_throttling(text);
 	(void)refusal_is_aws_throttling_code(text);
-	(void)intent_is_csrf_name(text);
+	(void)name_is_csrf_token(text);
 	(void)intent_may_be_adjustable(text);
 	check_location(text, &mem);
 	check_intent(STR("application/json"), text);

@@ -10,7 +10,7 @@
 #include "config/settings.h"
 #include "config/settings/values.h"
 #include "core/command/timestamp.h"
-#include "core/secret_field.h"
+#include "core/name.h"
 #include "json/json.h"
 
 #include <unistr.h>
@@ -379,7 +379,7 @@ static bool is_secret_field(struct import *import, const struct schema_view *vie
 {
 	return node_is(view_get(import, view, "writeOnly"), "true") ||
 	       node_is(view_get(import, view, "format"), "password") ||
-	       (field_holds_secret(name) && strcmp(type, "boolean") != 0 &&
+	       (name_is_secret(name) && strcmp(type, "boolean") != 0 &&
 		!view_get(import, view, "enum"));
 }
 

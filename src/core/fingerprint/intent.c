@@ -8,6 +8,7 @@
 #include "core/fingerprint/coding.h"
 #include "core/fingerprint/form.h"
 #include "core/fingerprint/multipart.h"
+#include "core/name.h"
 #include "core/query.h"
 #include "core/text.h"
 #include "json/json.h"
@@ -28,34 +29,7 @@ struct reading {
 	bool is_form_tree;
 };
 
-static bool ends_with(struct str text, struct str ending)
-{
-	return text.len >= ending.len &&
-	       str_equal(str_from_index(text, text.len - ending.len), ending);
-}
-
-bool intent_is_csrf_name(struct str name)
-{
-	struct str endings = STR("csrf xsrf csrftoken xsrftoken csrfmiddlewaretoken csrfkey "
-				 "csrfname csrfvalue csrfpreventiontoken csrftestname "
-				 "authenticitytoken requestverificationtoken antiforgery "
-				 "antiforgerytoken wpnonce jenkinscrumb xrequestdigest");
-	char room[NAME_MAX_LETTERS] = "";
-	struct str letters = str_of(room, 0), ending;
-
-	for (size_t i = 0; i < name.len && letters.len < sizeof(room); i++) {
-		if (isalnum((unsigned char)name.at[i]))
-			room[letters.len++] = ascii_lower(name.at[i]);
-	}
-	while (letters.len < sizeof(room) && str_split(&endings, ' ', &ending)) {
-		if (ends_with(letters, ending))
-			return true;
-	}
-	return str_equal(name, STR("_token")) || ends_with(name, STR("[_token]")) ||
-	       str_starts_with(name, STR(".AspNetCore.Antiforgery."));
-}
-
-/* Every name above has one of these words. `access_token` and `max_tokens` have none. */
+/* Every name of a CSRF token has one of these words. `access_token` and `max_tokens` have none. */
 bool intent_may_be_adjustable(struct str text)
 {
 	static const struct str words[256] = {
@@ -82,7 +56,7 @@ static bool is_csrf_parameter(struct str encoded_name)
 	struct str name;
 
 	return encoded_name.len <= sizeof(room) && text_decode(encoded_name, true, room, &name) &&
-	       intent_is_csrf_name(name);
+	       name_is_csrf_token(name);
 }
 
 static void add_token(struct reading *reading, struct str name, struct str value)
@@ -158,7 +132,7 @@ static int add_form(struct reading *reading, struct str body, struct buf *canoni
 
 static bool takes_part(void *reading, struct str name, struct str content)
 {
-	if (!intent_is_csrf_name(name))
+	if (!name_is_csrf_token(name))
 		return false;
 	add_token(reading, name, content);
 	return true;
@@ -221,7 +195,7 @@ static void take_tokens(struct reading *reading, struct json_value *object)
 
 		if (member.value->type == JSON_OBJECT && reading->is_form_tree)
 			take_tokens(reading, member.value);
-		if (member.value->type == JSON_STRING && intent_is_csrf_name(member.name))
+		if (member.value->type == JSON_STRING && name_is_csrf_token(member.name))
 			add_token(reading, member.name, member.value->string);
 		else
 			object->object.members[kept++] = member;

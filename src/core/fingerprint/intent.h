@@ -38,7 +38,4 @@ bool intent_may_be_adjustable(struct str text);
 /* The `target` digest alone. */
 void intent_of_target(struct str target, struct hash *out_hash);
 
-/* Is a header, cookie, parameter or field of this name a CSRF token? */
-bool intent_is_csrf_name(struct str name);
-
 #endif

@@ -5,7 +5,7 @@
 #include "core/rules/distinct.h"
 
 #include "core/command/money.h"
-#include "core/rules/words.h"
+#include "core/name_words.h"
 
 enum {
 	CURRENCY_LENGTH = 3,

@@ -7,6 +7,7 @@
  */
 #include "core/rules/evidence.h"
 
+#include "core/name_words.h"
 #include "core/rules/downstream_key.h"
 #include "core/rules/hit_age.h"
 #include "core/rules/marker.h"
@@ -14,7 +15,6 @@
 #include "core/rules/reshape.h"
 #include "core/rules/response.h"
 #include "core/rules/template.h"
-#include "core/rules/words.h"
 #include "core/text.h"
 
 enum {

@@ -51,15 +51,6 @@ bool harmless_container(const struct words *name)
 	return words_are(container_names, name) || words_include(container_words, name);
 }
 
-static size_t count_words(const struct words *text)
-{
-	size_t spaces = 0;
-
-	for (const char *at = text->split; *at; at++)
-		spaces += *at == ' ';
-	return spaces - 1;
-}
-
 bool harmless_message(struct str text)
 {
 	const struct words words = words_of(text);
@@ -67,12 +58,12 @@ bool harmless_message(struct str text)
 
 	if (words_are(success_texts, &words))
 		return true;
-	if (text.len > WORDS_NAME_MAX || count_words(&words) > MESSAGE_WORDS_MAX ||
+	if (text.len > WORDS_NAME_MAX || words.count > MESSAGE_WORDS_MAX ||
 	    first_sentence.len + 1 < text.len || str_find(text, ',') < text.len ||
 	    str_find(text, ';') < text.len || str_find(text, '(') < text.len)
 		return false;
 	if (str_starts_with(text, STR("0 ")) || str_starts_with_nocase(text, STR("found 0 ")))
-		return count_words(&words) <= 2;
+		return words.count <= 2;
 	return (str_starts_with_nocase(text, STR("no ")) ||
 		str_starts_with_nocase(text, STR("nothing "))) &&
 	       words_end_in(" found results matches ", &words);

@@ -9,8 +9,8 @@
 #include "core/rules/hit_age.h"
 
 #include "core/command/timestamp.h"
+#include "core/name_words.h"
 #include "core/rules/evidence.h"
-#include "core/rules/words.h"
 
 #include <stdio.h>
 #include <time.h>

@@ -2,7 +2,7 @@
 #ifndef CORE_MARKER_H
 #define CORE_MARKER_H
 
-#include "core/rules/words.h"
+#include "core/name_words.h"
 #include "json/json.h"
 
 /* The object or header block in which a name appears. */

@@ -10,11 +10,11 @@
 
 #include "core/command/alike.h"
 #include "core/command/timestamp.h"
+#include "core/name_words.h"
 #include "core/query.h"
 #include "core/rules/distinct.h"
 #include "core/rules/response.h"
 #include "core/rules/template.h"
-#include "core/rules/words.h"
 #include "core/text.h"
 
 enum {

@@ -21,5 +21,4 @@ sources += files(
   'scan_pager.c',
   'signed_request.c',
   'template.c',
-  'tool_call.c',
-  'words.c')
+  'tool_call.c')

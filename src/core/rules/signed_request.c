@@ -5,8 +5,8 @@
 #include "core/rules/signed_request.h"
 
 #include "base/base64.h"
+#include "core/name_words.h"
 #include "core/query.h"
-#include "core/rules/words.h"
 #include "core/text.h"
 
 static const char signature_words[] = " signature signatures sig sign signed hmac digest checksum ";

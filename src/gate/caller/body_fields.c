@@ -4,17 +4,13 @@
  */
 #include "gate/caller/body_fields.h"
 
-#include "gate/caller/carriers.h"
+#include "core/name.h"
 #include "gate/caller/name_cache.h"
-#include "gate/caller/names.h"
 
 enum {
 	NAME_SIZE = 128,
 	FIELDS_MAX = 20000, /* examined; a body with more counts as having a credential */
 };
-
-static const char secret_words[] = "pin otp totp assertion sid sig sign signature hmac";
-static const char secret_endings[] = "*accesscode *authcode codeverifier pw";
 
 struct scan {
 	struct str body;
@@ -69,24 +65,9 @@ static char skip_closers(struct scan *scan)
 	return c;
 }
 
-static bool is_secret(struct str name)
-{
-	return name_is_credential(name) || name_has_word(name, secret_words) ||
-	       name_has_ending(name, secret_endings);
-}
-
-/* Unlike header names, field names keep their case, so passwordHash has two words. */
 static uint8_t classify(struct str name)
 {
-	char words[2 * NAME_SIZE];
-	size_t len = 0;
-
-	for (size_t i = 0; i < name.len; i++) {
-		if (i > 0 && name.at[i] != ascii_lower(name.at[i]) && name.at[i - 1] >= 'a')
-			words[len++] = '_';
-		words[len++] = name.at[i];
-	}
-	return is_secret(str_of(words, len));
+	return name_is_credential(name);
 }
 
 bool body_has_credential(struct str body, struct str except)

@@ -5,12 +5,13 @@
  * everything that looks like a credential counts, because missing one would show a response to
  * another caller. Counting too much splits a caller's account, and with it business keys and locks;
  * a retry that lands in another account is rejected as credential-changed. Accounts are stored, so
- * changing the lists below needs an upgrade path.
+ * changing the lists below, or the frozen ones of core/name_table.c, needs an upgrade path.
  */
 #include "gate/caller/carriers.h"
 
 #include "auth/session.h"
 #include "base/err.h"
+#include "core/name_table.h"
 #include "core/query.h"
 #include "core/text.h"
 #include "gate/caller/account.h"
@@ -27,21 +28,6 @@
 
 enum { RENEWAL_MAX = 256 * 1024 };
 
-static const char auth_words[] = "*apikey *accesskey *authkey *jwt *auth *authorization "
-				 "*authentication authenticate *session";
-static const char key_words[] = "*key *credential *credentials";
-static const char other_words[] = "idempot* dedup* csrf* xsrf* fencing* counterfoil";
-static const char other_names[] = "Proxy-Authorization Proxy-Authenticate Sec-WebSocket-Key";
-/*
- * Keys and tokens that are data, unless the name is like api_page_token. Each is spelled out, since
- * a prefix such as page* would also match the vendor in X-PagerDuty-Token.
- */
-static const char data_endings[] =
-	"pagetoken nexttoken nextpagetoken *continuationtoken synctoken nextsynctoken pagekey "
-	"nextkey *partitionkey cachekey issuekey sortkey objectkey orderkey itemkey rowkey "
-	"nextrowkey lookupkey";
-static const char access_words[] = "api* access* auth authtoken";
-static const char signature_words[] = "sig sign signature hmac";
 /* Analytics, load balancers and bot filters change these between two tries of one request. */
 static const char other_cookies[] =
 	SESSION_COOKIE " _ga _ga_* _gid _gat _gat_* _gcl_* _fbp __cf_bm _cfuvid AWSALB AWSALBCORS "
@@ -58,22 +44,14 @@ struct found {
 	struct buf query;  /* the parameters that are no carriers */
 };
 
-bool name_is_credential(struct str name)
-{
-	return (name_is_secret(name) || name_has_word(name, auth_words) ||
-		name_has_word(name, key_words)) &&
-	       !name_has_word(name, other_words) && !name_is_among(name, other_names) &&
-	       (!name_has_ending(name, data_endings) || name_has_word(name, access_words));
-}
-
 enum { NAMES_CREDENTIAL = 1, NAMES_SIGNATURE = 2 };
 
 static uint8_t classify(struct str name)
 {
 	if (name_is_routine(name))
 		return 0;
-	return (name_is_credential(name) ? NAMES_CREDENTIAL : 0) |
-	       (name_has_word(name, signature_words) ? NAMES_SIGNATURE : 0);
+	return (name_is_account_credential(name) ? NAMES_CREDENTIAL : 0) |
+	       (name_has_word(name, name_table.signature_words) ? NAMES_SIGNATURE : 0);
 }
 
 static uint8_t header_traits(struct str name)
@@ -170,9 +148,9 @@ static int add_query(struct found *found, struct exchange *exchange)
 			return FAIL_MEMORY;
 		if (expects_key && str_equal(name, STR("token")))
 			expects_key = false;
-		else if (name_is_credential(name))
+		else if (name_is_account_credential(name))
 			add(found, 'q', STR(""), value);
-		else if (name_has_word(name, signature_words))
+		else if (name_has_word(name, name_table.signature_words))
 			add(found, 's', STR(""), value);
 		else
 			buf_printf(&found->query, "%s%.*s", found->query.len ? "&" : "",
@@ -283,7 +261,7 @@ bool carrier_is_renewable(const struct settings *settings, struct str name)
 	    name_is_among(name, signed_names))
 		return true;
 	return carrier_is_header(settings, name) && !tenant_may_select(settings, name) &&
-	       (name_is_secret(name) || name_has_word(name, auth_words) ||
+	       (name_is_account_secret(name) || name_has_word(name, name_table.auth_words) ||
 		name_has_word(name, "api access subscription"));
 }
 

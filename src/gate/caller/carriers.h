@@ -15,9 +15,6 @@
 int carriers_identify(const struct settings *settings, struct exchange *exchange,
 		      struct caller *caller);
 
-/* Is a header, cookie, parameter or field named like a credential? */
-bool name_is_credential(struct str name);
-
 /* Could this header carry a credential? */
 bool carrier_is_header(const struct settings *settings, struct str name);
 

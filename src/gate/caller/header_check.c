@@ -11,7 +11,6 @@
 
 #include "base/err.h"
 #include "core/query.h"
-#include "core/secret_field.h"
 #include "core/text.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/header_roles.h"
@@ -34,7 +33,7 @@ struct selection {
 
 static void select_value(struct selection *selection, struct header_name name, struct str value)
 {
-	enum header_role role = header_role_of(selection->settings, name);
+	enum header_role role = header_role_as_stored(selection->settings, name);
 
 	/* As for accounts, an empty credential is no credential. */
 	if (role == HEADER_IGNORED || (role >= HEADER_TENANT && !value.len))
@@ -97,14 +96,14 @@ static int select_parameters(const struct header_request *request, struct arena 
 	    request->caller->evidence.is_implicit)
 		return 0;
 	while (query_pair_next(&rest, &pair)) {
-		if (!field_holds_secret(pair.name))
+		if (!name_is_digested_secret(pair.name))
 			continue;
 		if (text_unescape_all(pair.name, mem, &name) != 0 ||
 		    text_unescape_all(pair.value, mem, &value) != 0)
 			return FAIL_MEMORY;
 		if (expects_key && str_equal(name, STR("token"))) {
 			expects_key = false;
-		} else if (name_is_credential(name)) {
+		} else if (name_is_account_credential(name)) {
 			name = arena_printf(mem, "?%.*s", STR_ARG(name));
 			if (!name.at)
 				return FAIL_MEMORY;
@@ -137,6 +136,19 @@ static int select_all(const struct header_request *request, struct arena *mem,
 static enum header_role role_in_force(const void *settings, struct header_name name)
 {
 	return header_is_ignored(settings, name) ? HEADER_IGNORED : header_role_of(settings, name);
+}
+
+static enum header_role role_as_stored(const void *settings, struct header_name name)
+{
+	return header_is_ignored(settings, name) ? HEADER_IGNORED
+						 : header_role_as_stored(settings, name);
+}
+
+struct header_check header_check_as_stored(struct header_check check)
+{
+	if (check.role_of == role_in_force)
+		check.role_of = role_as_stored;
+	return check;
 }
 
 int header_check_make(const struct header_request *request, struct arena *mem,

@@ -9,6 +9,7 @@
 #include "gate/caller/header_roles.h"
 
 #include "auth/session.h"
+#include "core/name_table.h"
 #include "core/text.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/name_cache.h"
@@ -68,7 +69,6 @@ static const char attempt_endings[] =
 	"*signature signaturev signaturesha signatureed sig sign hmac hmacsha contentsha *nonce "
 	"*useragent *clientip *userip telemetry sdkversion clientversion appversion libraryversion "
 	"*idempotencykey idempotencytoken idempotencyid";
-static const char csrf_words[] = "*csrf *csrftoken csrf* xsrf* antiforgery *verificationtoken";
 
 static const char option_names[] = "Content-* If-* Accept-* Depth Overwrite Slug Link";
 static const char option_endings[] = "version beta";
@@ -82,14 +82,12 @@ static const char operation_endings[] =
 	"testmode livemode sandbox whatif noop";
 static const char operation_preferences[] = "tx dry* validat* preview simulat*";
 
-/* These add to the lists of carriers.c and tenant.c, which stored accounts and digests rely on. */
-static const char credential_endings[] = "sid *ticket accesscode authcode pin otp clientcert";
+/* This adds to the lists of tenant.c, which stored accounts and digests rely on. */
 static const char tenant_endings[] =
 	"*consumerid *siteid *locationid *connectionid *clientid appid applicationid *partnerid "
 	"*subscriptionid *callerid callerobjectid principal principalid principalname scope role "
 	"email login database schema environment";
 
-static const char credential_cookie_words[] = "*sess sess* *sessid *sid login logged remember*";
 static const char routing_cookies[] = SESSION_COOKIE
 	" AWSALB* AWSELB* ARRAffinity* ApplicationGatewayAffinity* ASLBSA* GCLB GCILB GOOGAPPUID "
 	"BIGipServer* NSC_* SERVERID SERVERUSED SRVNAME SRV_ID srv route ROUTEID INGRESSCOOKIE "
@@ -110,10 +108,10 @@ static uint8_t classify_header(struct str name)
 {
 	if (name_is_among(name, framing_names) || name_is_among(name, browser_names) ||
 	    name_is_among(name, proxy_names) || name_is_among(name, tracing_names) ||
-	    name_is_among(name, target_names) || name_has_word(name, csrf_words) ||
+	    name_is_among(name, target_names) || name_has_word(name, name_table.csrf_words) ||
 	    (name_has_ending(name, attempt_endings) && !name_has_ending(name, business_dates)))
 		return HEADER_IGNORED | IS_FINAL;
-	if (name_has_ending(name, credential_endings) ||
+	if (name_has_ending(name, name_table.credential_header_endings) ||
 	    str_equal_nocase(name, STR("Counterfoil-Key")))
 		return HEADER_CREDENTIAL;
 	if (name_has_ending(name, tenant_endings))
@@ -131,9 +129,10 @@ static uint8_t classify_header(struct str name)
 static uint8_t classify_cookie(struct str name)
 {
 	if (name_is_among(name, routing_cookies) || name_is_among(name, analytics_cookies) ||
-	    name_has_word(name, csrf_words))
+	    name_has_word(name, name_table.csrf_words))
 		return HEADER_IGNORED;
-	return name_is_credential(name) || name_has_word(name, credential_cookie_words)
+	return name_is_account_credential(name) ||
+			       name_has_word(name, name_table.credential_cookie_words)
 		       ? HEADER_CREDENTIAL
 		       : HEADER_UNKNOWN;
 }
@@ -177,7 +176,7 @@ bool header_is_parameter(struct header_name name)
 	return name.kind == HEADER_PLAIN && str_starts_with(name.text, STR("?"));
 }
 
-enum header_role header_role_of(const struct settings *settings, struct header_name name)
+enum header_role header_role_as_stored(const struct settings *settings, struct header_name name)
 {
 	if (header_is_parameter(name))
 		return HEADER_CREDENTIAL;
@@ -190,6 +189,31 @@ enum header_role header_role_of(const struct settings *settings, struct header_n
 		return role_of_preference(name.text);
 	}
 	return HEADER_UNKNOWN;
+}
+
+enum { NAMES_CSRF_TOKEN = 1, NAMES_SECRET = 2 };
+
+/* `_token` is a CSRF token in a form, but a cookie or header of that name may be a login. */
+static uint8_t classify_name(struct str name)
+{
+	if (name_is_csrf_token(name) && !name_is_among(name, "_token *[_token]"))
+		return NAMES_CSRF_TOKEN;
+	return name_is_secret(name) ? NAMES_SECRET : 0;
+}
+
+enum header_role header_role_of(const struct settings *settings, struct header_name name)
+{
+	static _Thread_local struct name_cache cache;
+	enum header_role role = header_role_as_stored(settings, name);
+	uint8_t traits;
+
+	if ((role != HEADER_UNKNOWN && role != HEADER_CREDENTIAL) || header_is_parameter(name) ||
+	    name_is_listed(name.text, &settings->accounts.credential_headers))
+		return role;
+	traits = name_cache_get(&cache, name.text, classify_name);
+	if (traits == NAMES_CSRF_TOKEN)
+		return HEADER_IGNORED;
+	return traits == NAMES_SECRET ? HEADER_CREDENTIAL : role;
 }
 
 static bool has_match(const struct text_list *patterns, struct str name)

@@ -10,6 +10,9 @@
 /* The role of `name`, whether or not the operator ignores it. Any thread. */
 enum header_role header_role_of(const struct settings *settings, struct header_name name);
 
+/* Its role in release 0.3.0, which decides whether a digest of it is stored. */
+enum header_role header_role_as_stored(const struct settings *settings, struct header_name name);
+
 /* Is it listed in tokens.ignore_headers or tokens.ignore_cookies? */
 bool header_is_ignored(const struct settings *settings, struct header_name name);
 

@@ -55,7 +55,7 @@ static uint8_t classify(struct str name)
 {
 	uint8_t traits = 0;
 
-	if (name_is_among(name, secret_names) || name_is_secret(name) ||
+	if (name_is_among(name, secret_names) || name_is_account_secret(name) ||
 	    name_is_among(name, signed_sources))
 		traits |= NAMES_SECRET;
 	if (name_is_routine(name))

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "core/fingerprint/intent.h"
 #include "core/fingerprint/media_type.h"
+#include "core/name.h"
 #include "json/json.h"
 
 /* Adds the headers that the action selects, if `hasher` is given. True: one is a CSRF token. */
@@ -17,7 +18,7 @@ static bool add_selected(const struct request *request, struct hasher *hasher)
 	bool has_token = false;
 
 	for (size_t i = 0; action && i < action->header_count; i++) {
-		bool is_token = intent_is_csrf_name(action->headers[i]);
+		bool is_token = name_is_csrf_token(action->headers[i]);
 
 		has_token |= is_token;
 		for (size_t j = 0; hasher && !is_token && j < request->input.field_count; j++) {

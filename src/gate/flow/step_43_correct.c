@@ -62,7 +62,7 @@ static bool is_named(const struct request *request, const struct store_answer *r
 
 static bool is_asked_for(const struct comparison *comparison, struct header_name name)
 {
-	if (intent_is_csrf_name(name.text))
+	if (name_is_csrf_token(name.text))
 		return true;
 	for (size_t i = 0; i < comparison->count; i++) {
 		if (is_named(comparison->request, &comparison->refusals[i]->answer, name))

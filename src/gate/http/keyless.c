@@ -8,6 +8,7 @@
 #include "gate/http/keyless.h"
 
 #include "core/rules/template.h"
+#include "gate/caller/header_check.h"
 #include "gate/flow/lasting_digest.h"
 #include "gate/flow/request.h"
 #include "gate/headers.h"
@@ -310,6 +311,7 @@ static struct str client_address(const struct request *request)
 static struct hash request_digest(const struct request *request, const struct hash *upstream,
 				  const struct hash *content, bool is_exact)
 {
+	const struct header_check as_stored = header_check_as_stored(request->headers);
 	uint64_t tenant = htobe64((uint64_t)request->input.caller.tenant);
 	struct hasher hasher;
 	struct hash digest;
@@ -321,7 +323,7 @@ static struct hash request_digest(const struct request *request, const struct ha
 	hasher_add(&hasher, &is_exact, 1);
 	if (is_exact && request->input.caller.evidence.is_anonymous)
 		hasher_add_part(&hasher, client_address(request));
-	header_digests_hash(&request->headers, is_exact, &hasher);
+	header_digests_hash(&as_stored, is_exact, &hasher);
 	hasher_end(&hasher, &digest);
 	return digest;
 }

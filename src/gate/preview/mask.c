@@ -7,16 +7,14 @@
 #include "core/query.h"
 #include "core/rules/approval.h"
 #include "core/rules/template.h"
-#include "core/secret_field.h"
 #include "core/text.h"
-#include "gate/caller/carriers.h"
 #include "gate/caller/names.h"
 #include "gate/preview/token_shape.h"
 
 #include <stdlib.h>
 
 enum {
-	NAME_MAX_BYTES = 256, /* of a longer name, the end is looked at */
+	NAME_MAX_BYTES = 256, /* of an XML element */
 	WORD_MAX = 4096,      /* bytes that are judged at once */
 	PEM_LABEL_MAX = 48,
 	GAP_MAX = 16, /* quotes and blanks between a name and its separator */
@@ -90,18 +88,8 @@ static bool is_declared_secret(const struct action *action, struct str name)
 
 bool mask_hides_field(const struct action *action, struct str name)
 {
-	if (is_declared_secret(action, name))
-		return true;
-	if (name.len > NAME_MAX_BYTES)
-		name = str_from_index(name, name.len - NAME_MAX_BYTES);
-	if (!name.len || str_equal_nocase(name, STR("key")))
-		return false;
-	return field_holds_secret(name) || name_is_credential(name) || name_is_secret(name) ||
-	       text_contains_nocase(name, STR("password")) ||
-	       (text_contains_nocase(name, STR("secret")) &&
-		!text_contains_nocase(name, STR("secretar"))) ||
-	       name_has_word(name, "*cookie cookies *cvc *cvv otp totp pin pw ssn") ||
-	       name_has_ending(name, "cardnumber securitycode authorizationcode");
+	return is_declared_secret(action, name) ||
+	       (name_is_sensitive(name) && !str_equal_nocase(name, STR("key")));
 }
 
 bool mask_hides_parameter(const struct action *action, struct str name)

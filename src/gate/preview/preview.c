@@ -4,6 +4,7 @@
 #include "core/rules/approval.h"
 #include "core/rules/tool_call.h"
 #include "gate/caller/carriers.h"
+#include "gate/caller/header_roles.h"
 #include "gate/caller/names.h"
 #include "gate/preview/body.h"
 #include "http/http.h"
@@ -29,7 +30,8 @@ static bool hides_header(const struct preview *preview, struct str name)
 {
 	return carrier_is_header(preview->settings, name) ||
 	       mask_hides_parameter(preview->action, name) ||
-	       name_has_word(name, "sig signature hmac dpop");
+	       header_role_of(preview->settings, (struct header_name){HEADER_PLAIN, name}) ==
+		       HEADER_CREDENTIAL;
 }
 
 static void write_header(struct preview *preview, const struct http_field *field)

@@ -4,8 +4,8 @@
  */
 #include "gate/upstream/ask_scope.h"
 
+#include "core/name_words.h"
 #include "core/query.h"
-#include "core/rules/words.h"
 #include "core/text.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/tenant.h"

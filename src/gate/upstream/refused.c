@@ -28,7 +28,7 @@ static size_t select_cookies(struct str cookies, struct header_value *out)
 	while (str_split(&cookies, ';', &pair)) {
 		struct str name = str_trim(str_of(pair.at, str_find(pair, '=')));
 
-		if (!intent_is_csrf_name(name))
+		if (!name_is_csrf_token(name))
 			continue;
 		if (out)
 			out[count] = (struct header_value){{HEADER_COOKIE, name}, str_trim(pair)};
@@ -51,7 +51,7 @@ static size_t select_headers(const struct refused_request *request, struct heade
 			count += select_cookies(field.value, out ? out + count : NULL);
 		} else if (!name_is_among(field.name, own_names) &&
 			   (header_role_of(settings, name) < HEADER_TENANT ||
-			    intent_is_csrf_name(field.name))) {
+			    name_is_csrf_token(field.name))) {
 			if (out)
 				out[count] = (struct header_value){name, field.value};
 			count++;

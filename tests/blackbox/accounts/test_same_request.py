@@ -163,7 +163,8 @@ def test_a_random_key_may_be_in_the_body(gate, upstream, path):
     'X-Datadog-Parent-Id', 'X-Amz-Date', 'amz-sdk-request', 'X-Retry-Count', 'X-Attempt', 'X-Hub-Signature-256',
     'OK-ACCESS-TIMESTAMP', 'X-Auth-Nonce', 'DPoP', 'X-SDK-Version', 'Via', 'CF-Ray', 'Sec-Fetch-Site', 'Referer',
     'X-CSRF-Token', 'Content-MD5', 'Counterfoil-Step', 'X-Envoy-Attempt-Count', 'Stripe-Client-Telemetry',
-    'Postman-Token', 'X-Unique-ID', 'X-Fapi-Interaction-Id', 'X-Captcha-Token', 'X-Original-URI', 'X-Forwarded-Path'])
+    'Postman-Token', 'X-Unique-ID', 'X-Fapi-Interaction-Id', 'X-Captcha-Token', 'X-Original-URI', 'X-Forwarded-Path',
+    'Jenkins-Crumb', 'X-RequestDigest', 'X-Authenticity-Token'])
 def test_a_header_of_the_attempt_may_change(gate, upstream, path, token, name):
     retries = [{name: '1', 'Cookie': 'AWSALB=1; session=a'}, {name: '2', 'Cookie': 'session=a; _ga=2'},
                {'Prefer': 'wait=5', 'Cookie': 'session=a'}]
@@ -176,6 +177,16 @@ def test_a_header_of_the_attempt_may_change(gate, upstream, path, token, name):
 def test_a_name_that_resembles_one_of_the_attempt_is_compared(gate, upstream, path, token, name):
     gate.post(path, token, headers=SHARED)
     assert_refused(gate.post(path, token, headers={**SHARED, name: '1'}), name)
+    assert upstream.effects(path) == 1
+
+
+@pytest.mark.parametrize('base, name, value', [
+    ({}, 'X-Authenticity-Token', '{}'), (SHARED, 'Cookie', '_token={}'), (SHARED, 'X-Code-Verifier', '{}')])
+def test_a_csrf_token_or_secret_that_may_be_a_login_keeps_callers_apart(gate, upstream, path, base, name, value):
+    # Shows this under a random key, where an unknown header may differ.
+    key = str(uuid.uuid4())
+    first, other = (gate.post(path, key, headers={**base, name: value.format(who)}) for who in ('ann', 'bob'))
+    assert (first.outcome, other.slug, other.operation) == ('created', 'credential-changed', None)
     assert upstream.effects(path) == 1
 
 

@@ -61,6 +61,14 @@ def test_headers_query_and_json_are_shown_masked(gate, upstream, path, token):
     assert 'request_preview' not in gate.operation(id, 'Bearer hunter2')
 
 
+def test_a_name_is_masked_wherever_it_stands(gate, upstream, path, token):
+    values = dict.fromkeys(['access_code', 'code_verifier', 'assertion', 'otp', 'Jenkins-Crumb'], 'hunter2')
+    id = lose(gate, upstream, path + '?' + '&'.join(f'{name}=hunter2' for name in values), token, json=values,
+              headers={**values, 'X-Ticket': 'hunter2'})
+    shown = op(gate, 'show', id).stdout
+    assert shown.count('code_verifier') == 3 and 'hunter2' not in shown
+
+
 MULTIPART = (b'--b\r\nContent-Disposition: form-data; name="to"\r\n\r\nann\r\n'
              b'--b\r\nContent-Disposition: form-data; name="token"\r\n\r\nhunter2\r\n'
              b'--b\r\nContent-Disposition: form-data; name="f"; filename="a.txt"\r\n\r\nhunter2\r\n--b--\r\n')

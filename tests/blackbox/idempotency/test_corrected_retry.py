@@ -149,7 +149,7 @@ def test_a_corrected_retry_executes_once(gate, upstream, path, token, name, is_r
     assert (made.status, made.outcome) == (201, 'created')
     assert gate.post(path, key, account=account, **after).body == made.body
     late = gate.post(path, key, account=account, **before)
-    may_be_another_caller = name in ('crumb', 'unknown-header', 'named-in-a-header') and not is_random
+    may_be_another_caller = name in ('unknown-header', 'named-in-a-header') and not is_random
     assert (late.outcome, late.body) == ('replayed', refused.body if may_be_another_caller else made.body)
     assert (len(upstream.seen(path)), upstream.effects(path)) == (2, 1)
 

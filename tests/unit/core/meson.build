@@ -66,5 +66,5 @@ test('core command vectors',
 
 test('core name',
   executable('test_core_name', 'test_name.c', dependencies: unit_dep),
-  args: files('../../vectors/names.json'),
+  args: files('../../vectors/names.json', '../../vectors/secret-names.json'),
   suite: 'unit')

@@ -25,7 +25,7 @@ GUARDED_NAMES = """
     open_ticket list_add_item view_create status_post get_next_job set_reminder new_script frobnicate поиск
     swipe_card fill_prescription reload_gift_card type_message wait_list_signup docker_run kubectl_run api_execute
     notion_new_page set_up_account remove_funds browser_checkout list_item_for_sale status_notify""".split()
-EDITING_NAMES = 'edit_file move_file apply_patch str_replace write_file notebook_edit acme_update_row'.split()
+EDITING_NAMES = 'edit_file move_file apply_patch str_replace write_file notebook_edit acme_edit_row'.split()
 NOT_EDITING_NAMES = 'save_note record_change log_expense enqueue_build grant_access move_money frobnicate'.split()
 
 
