@@ -174,7 +174,9 @@ static int claim(struct delivery *delivery)
 bool delivery_url_changed(const struct delivery *delivery)
 {
 	return !delivery->request->same_account &&
-	       credentials_url_changed(delivery->entry.credential, str_from(delivery->mark));
+	       (credentials_url_changed(delivery->entry.credential, str_from(delivery->mark)) ||
+		credentials_differ_from_stored(delivery->request->step.url,
+					       delivery->entry.step.url));
 }
 
 /* The request has changed: that is told, and nothing is sent. */

@@ -14,7 +14,7 @@ import {dirname, resolve as absolute} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 
 import {expired, finding, isOfStep, isWithheld, ofKept, ofLook, ofSending} from './answers.js';
-import {FOREIGN_MARK, queryCredentials, requestMark, urlChanged} from './credentials.js';
+import {FOREIGN_MARK, differsFromStored, queryCredentials, requestMark, urlChanged} from './credentials.js';
 import {Refused, originOf} from './identity.js';
 import {payloadOf} from './payload.js';
 import {headerLines, told} from './result.js';
@@ -102,7 +102,8 @@ class Call {
 
 	/* A parameter such as ?token= may name a resource, so the entry may be a different request's. */
 	hasUrlChanged() {
-		return !this.request.sameAccount && urlChanged(this.entry.credential, this.mark);
+		return !this.request.sameAccount &&
+			(urlChanged(this.entry.credential, this.mark) || differsFromStored(this.request.step.url, this.entry.url));
 	}
 
 	mayBeOtherAccount() {

@@ -15,6 +15,12 @@ const MAY_BE_CREDENTIAL = /%|auth|credential|hmac|jwt|key|passw|secret|session|s
 const SECRET = new RegExp('(accesskey|apikey|appkey|auth|authentication|authkey|authorization|credential|credentials|hmac|' +
 	'jwt|passphrase|passwd|password|privatekey|secret|secretkey|session|sig|signature|subscriptionkey|token)(value|v)?$');
 const PASSWORD_WORD = /(passw(or)?d|pwd|passphrase|passcode|bearer|\bwsse)(id)?\b|\b(pat|pass)$/;
+// Matched against the words, which letter case also separates here.
+const endings = (list) => list.split(' ').map((ending) => [...ending].join(' ?')).join('|');
+const SECRET_ENDING = new RegExp(`(\\b(${endings('otp totp otpcode pin pincode pw ssn')})|` +
+	endings('cvc cvv cardnumber securitycode accesscode authcode authorizationcode codeverifier assertion accesstoken ' +
+		'authtoken refreshtoken apikey secret') + ')( ?value| ?v)?$');
+const WORD_START = /(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})/g;
 const NOT_SECRET = /clienttoken|continuation|idempot|(page|next|sync)token/;
 const PAGING_WORDS = ['page', 'next', 'sync'];
 const NEUTRAL_PREFIXES = ['accept', 'baggage', 'content-', 'date', 'prefer', 'sandbox-fault', 'traceparent',
@@ -52,6 +58,13 @@ export function urlChanged(before, now) {
 	return !['', queryOf(now ?? '')].includes(queryOf(before ?? ''));
 }
 
+/** Does `url` have another value for a secret that an older client left out of its mark? */
+export function differsFromStored(url, storedUrl) {
+	const pairs = queryOf(url).split('&');
+	return queryOf(storedUrl).split('&').some((pair) => isSecret(pair) && pair !== `${pair.split('=')[0]}=REDACTED` &&
+		!pairs.includes(pair) && !MAY_BE_CREDENTIAL.test(nameOf(pair)));
+}
+
 function queryOf(text) {
 	return text.includes('?') ? text.slice(text.indexOf('?') + 1) : '';
 }
@@ -68,6 +81,9 @@ function isSecret(pair) {
 	const words = decoded.toLowerCase().match(/[a-z]+/g) ?? [];
 	if (!hasValue || name.toLowerCase() === 'key' || PASSWORD_WORD.test(words.join(' ')))
 		return hasValue;
+	const spaced = (decoded.replace(WORD_START, ' ').toLowerCase().match(/[a-z]+/g) ?? []).join(' ');
+	if (PASSWORD_WORD.test(spaced) || SECRET_ENDING.test(spaced))
+		return true;
 	const isData = words.some((word) => PAGING_WORDS.includes(word)) || NOT_SECRET.test(nameOf(pair));
 	return !isData && SECRET.test(words.join(''));
 }

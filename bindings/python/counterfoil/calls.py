@@ -20,7 +20,7 @@ from typing import Any, Dict, NamedTuple, Optional
 from urllib.parse import quote
 
 from .answers import Finding, Stand, expired, is_of_step, is_withheld, of_kept, of_look, of_sending
-from .credentials import FOREIGN_MARK, query_credentials, request_mark, url_changed
+from .credentials import FOREIGN_MARK, differs_from_stored, query_credentials, request_mark, url_changed
 from .identity import Refused, Step
 from .journal import BODY_BYTES_MAX, Entry, Store
 from .payload import payload_of
@@ -121,7 +121,8 @@ class _Call:
 
     def has_url_changed(self) -> bool:
         """A parameter such as ?token= may name a resource, so the entry may be a different request's."""
-        return not self.request.same_account and url_changed(self.entry.credential, self.mark)
+        return not self.request.same_account and (
+            url_changed(self.entry.credential, self.mark) or differs_from_stored(self.request.step.url, self.entry.url))
 
     def _may_be_other_account(self) -> bool:
         return self.sent_mark != self.mark and not self.request.same_account

@@ -21,6 +21,14 @@ _SECRET = re.compile('(accesskey|apikey|appkey|auth|authentication|authkey|autho
                      'jwt|passphrase|passwd|password|privatekey|secret|secretkey|session|sig|signature|'
                      'subscriptionkey|token)(value|v)?$')
 _PASSWORD_WORD = re.compile(r'(passw(or)?d|pwd|passphrase|passcode|bearer|\bwsse)(id)?\b|\b(pat|pass)$')
+# Matched against the words, which letter case also separates here.
+_SECRET_ENDING = re.compile('(' + '|'.join(
+    [r'\b' + ' ?'.join(ending) for ending in 'otp totp otpcode pin pincode pw ssn'.split()] +
+    [' ?'.join(ending) for ending in (
+        'cvc cvv cardnumber securitycode accesscode authcode authorizationcode codeverifier assertion accesstoken '
+        'authtoken refreshtoken apikey secret').split()]
+) + ')( ?value| ?v)?$')
+_WORD_START = re.compile('(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})')
 _NOT_SECRET = re.compile('clienttoken|continuation|idempot|(page|next|sync)token')
 _PAGING_WORDS = {'page', 'next', 'sync'}
 _NEUTRAL_PREFIXES = ('accept', 'baggage', 'content-', 'date', 'prefer', 'sandbox-fault', 'traceparent', 'tracestate',
@@ -58,6 +66,13 @@ def url_changed(before: Optional[str], now: Optional[str]) -> bool:
     return (before or '').partition('?')[2] not in ('', (now or '').partition('?')[2])
 
 
+def differs_from_stored(url: str, stored_url: str) -> bool:
+    """Does `url` have another value for a secret that an older client left out of its mark?"""
+    pairs = url.partition('?')[2].split('&')
+    return any(_is_secret(pair) and pair.partition('=')[2] != 'REDACTED' and pair not in pairs
+               and not _MAY_BE_CREDENTIAL.search(_name(pair)) for pair in stored_url.partition('?')[2].split('&'))
+
+
 def _name(pair: str) -> str:
     """The parameter's name in lower case and without separators; empty if it has no value."""
     name, _, value = pair.partition('=')
@@ -66,9 +81,13 @@ def _name(pair: str) -> str:
 
 def _is_secret(pair: str) -> bool:
     name, _, value = pair.partition('=')
-    words = re.findall('[a-z]+', unquote(name, 'latin-1').lower())
+    decoded = unquote(name, 'latin-1')
+    words = re.findall('[a-z]+', decoded.lower())
+    spaced = ' '.join(re.findall('[a-z]+', _WORD_START.sub(' ', decoded).lower()))
     if not value or name.lower() == 'key' or _PASSWORD_WORD.search(' '.join(words)):
         return bool(value)
+    if _PASSWORD_WORD.search(spaced) or _SECRET_ENDING.search(spaced):
+        return True
     is_data = _PAGING_WORDS.intersection(words) or _NOT_SECRET.search(_name(pair))
     return bool(not is_data and _SECRET.search(''.join(words)))
 

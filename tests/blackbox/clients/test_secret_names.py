@@ -12,7 +12,7 @@ from harness.speakers import ALL
 from harness.upstream import drop
 
 NAMES = json.loads((pathlib.Path(__file__).resolve().parents[2] / 'vectors' / 'secret-names.json').read_text())
-SECRETS = NAMES['secret']
+SECRETS = NAMES['secret'] + NAMES['other_secret']
 OTHERS = NAMES['credential_like'] + NAMES['ordinary']
 
 
@@ -36,7 +36,7 @@ def test_gateway_derives_the_account_from_these_names(gate, path, token):
     for name in SECRETS + OTHERS:
         operation = gate.post(f'{path}?{name}=alice', f'{token}-{name}').operation
         statuses = [gate.get(f'/.counterfoil/operations/{operation}?{name}={who}').status for who in ('alice', 'bob')]
-        assert statuses == [200, 200 if name in NAMES['ordinary'] else 404], name
+        assert statuses == [200, 200 if name in NAMES['ordinary'] + NAMES['other_secret'] else 404], name
 
 
 def test_clients_redact_exactly_the_secrets(send, bare, journal):
@@ -71,3 +71,14 @@ def test_entry_of_an_older_client_is_found(send, upstream, bare, path, journal, 
         db.execute("UPDATE entry SET url = url || '&pwd=a'")
     again = send(f'{bare}?token=t&pwd={password}', honours_key=True, wait=20)
     assert (again['outcome'], again['token'], len(upstream.seen(path))) == (outcome, first['token'], requests)
+
+
+@pytest.mark.parametrize('pin, outcome', [('1', 'replayed'), ('2', 'conflict')])
+def test_finished_entry_with_a_pin_in_clear_answers_only_for_that_pin(send, upstream, bare, path, journal, pin,
+                                                                      outcome):
+    # Shows this for an entry as 0.3.0 wrote it, whose mark does not cover the query.
+    first = send(f'{bare}?a=b')
+    with contextlib.closing(sqlite3.connect(journal)) as db, db:
+        db.execute("UPDATE entry SET url = url || '&pin=1'")
+    again = send(f'{bare}?a=b&pin={pin}')
+    assert (again['outcome'], again['token'], upstream.effects(path)) == (outcome, first['token'], 1)
