@@ -31,4 +31,5 @@ subdir('rules')
 
 sources += files(
   'graphql_response.c',
+  'named_read.c',
   'webhook.c')

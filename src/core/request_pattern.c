@@ -1,6 +1,7 @@
 /* Reads and matches `METHOD /path` globs (see request_pattern.h). */
 #include "core/request_pattern.h"
 
+#include "core/name_words.h"
 #include "core/path.h"
 #include "core/text.h"
 
@@ -76,15 +77,14 @@ static struct spellings spell(struct str path, struct arena *mem)
 	return (struct spellings){room, loosen(room, room + normal.len + 1)};
 }
 
-static bool is_safe(struct str method)
+bool request_method_is_safe(struct str method)
 {
-	return str_equal_nocase(method, STR("GET")) || str_equal_nocase(method, STR("HEAD")) ||
-	       str_equal_nocase(method, STR("OPTIONS"));
+	return name_is_among(method, "get head options trace propfind report search query");
 }
 
 static bool method_matches(const char *named, struct str method)
 {
-	return strcmp(named, "*") == 0 ? !is_safe(method)
+	return strcmp(named, "*") == 0 ? !request_method_is_safe(method)
 				       : str_equal_nocase(str_from(named), method);
 }
 
@@ -129,8 +129,9 @@ static const char *check_method(enum pattern_kind kind, struct str method)
 	if (!text_is_token(method) || (method.len > 1 && str_find(method, '*') < method.len) ||
 	    str_find(method, '|') < method.len)
 		return "start it with one method, or with * for every method that writes";
-	if (kind != PATTERN_READ && is_safe(method) && !str_equal_nocase(method, STR("GET")))
-		return "HEAD and OPTIONS requests cannot be protected; name another method";
+	if (kind != PATTERN_READ && request_method_is_safe(method) &&
+	    !str_equal_nocase(method, STR("GET")))
+		return "of the methods that only read, just GET can be protected; name another one";
 	return NULL;
 }
 

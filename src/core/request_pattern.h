@@ -29,11 +29,14 @@ const char *request_patterns_add(struct request_patterns *patterns, enum pattern
 void request_patterns_copy(const struct request_patterns *from, struct request_patterns *out);
 
 /*
- * `path` is as the client sent it, without the query. GET, HEAD and OPTIONS match only a pattern
- * that names them. Without memory, or if the path has no canonical form, a pattern that adds
+ * `path` is as the client sent it, without the query. A safe method such as GET matches only a
+ * pattern that names it. Without memory, or if the path has no canonical form, a pattern that adds
  * protection matches by its method alone.
  */
 enum pattern_kind request_patterns_match(const struct request_patterns *patterns, struct str method,
 					 struct str path, struct arena *mem);
+
+/* By IANA's registry, so WebDAV's PROPFIND is safe too. */
+bool request_method_is_safe(struct str method);
 
 #endif

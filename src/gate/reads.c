@@ -140,6 +140,20 @@ static enum access classify_read(struct inspection *inspection)
 	return mentions_override(inspection->body) ? ACCESS_BY_METHOD : ACCESS_READ;
 }
 
+enum access reads_confirm(const struct settings *settings, const struct routed_request *routed)
+{
+	struct inspection inspection = {.settings = settings, .routed = routed};
+	enum access access;
+
+	arena_init(&inspection.mem, settings->limits.request_memory);
+	buf_init(&inspection.decoded, 0);
+	access = reads_has_override(routed->head, &inspection.mem) ? ACCESS_OVERRIDE
+								   : classify_read(&inspection);
+	buf_fini(&inspection.decoded);
+	arena_fini(&inspection.mem);
+	return access;
+}
+
 /* GraphQL */
 
 /* Other URL parameters, such as an API key, do not affect which document runs. */

@@ -66,6 +66,9 @@ bool reads_is_graphql(const struct settings_upstream *upstream, struct str path)
 /* Is this collected request a GraphQL query and nothing else, whatever its path? */
 bool reads_is_graphql_query(const struct settings *settings, struct exchange *exchange);
 
+/* What a request would be on a `reads` route: ACCESS_READ unless it may ask for another method. */
+enum access reads_confirm(const struct settings *settings, const struct routed_request *routed);
+
 /* GET, HEAD or OPTIONS. */
 bool reads_is_safe_method(struct str method);
 

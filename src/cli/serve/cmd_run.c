@@ -12,8 +12,18 @@
 #include <stdlib.h>
 #include <sys/prctl.h>
 
-enum { OPTION_HOST, OPTION_PROFILE, OPTION_OBSERVE, OPTION_CONFIG, OPTION_DATA };
+enum {
+	OPTION_HOST,
+	OPTION_PROFILE,
+	OPTION_GUARD,
+	OPTION_REPEATABLE,
+	OPTION_READ,
+	OPTION_OBSERVE,
+	OPTION_CONFIG,
+	OPTION_DATA,
+};
 enum { EXIT_CANNOT_EXECUTE = 126, EXIT_NOT_FOUND = 127, SUMMARY_MAX = 1024 };
+enum { PATTERN_SHOWN_MAX = 200 };
 
 static const struct command_option options[] = {
 	{"--host", "NAME", "intercept this host, on every port or as NAME:PORT", .is_list = true},
@@ -21,6 +31,15 @@ static const struct command_option options[] = {
 	 "intercept an API and apply its profile; give a\n"
 	 "self-hosted one as NAME=HOST",
 	 .is_list = true},
+	{"--guard", "PATTERN",
+	 "hold identical repeats of requests that match\n"
+	 "this glob, such as 'POST /repos/*/issues'",
+	 .is_list = true},
+	{"--repeatable", "PATTERN",
+	 "let requests that match this glob run again only\n"
+	 "once a response was delivered",
+	 .is_list = true},
+	{"--read", "PATTERN", "treat requests that match this glob as reads", .is_list = true},
 	{"--observe", NULL, "only report the repeats that would have been stopped"},
 	{"--config", "FILE", "configuration file; a running gateway reloads it"},
 	{"--data", "DIR",
@@ -49,6 +68,21 @@ static void report_gateway(const char *why)
 	command_message("requests to intercepted hosts fail: %s", why);
 }
 
+/* False after a message. */
+static bool read_patterns(const struct command_call *call, size_t option, enum pattern_kind kind,
+			  struct request_patterns *patterns)
+{
+	const char *text, *wrong = NULL;
+	size_t at = 0;
+
+	while (!wrong && (text = command_next_value(call, option, &at)))
+		wrong = request_patterns_add(patterns, kind, str_from(text));
+	if (wrong)
+		command_misused(call->command, "%s `%.*s`: %s", options[option].name,
+				STR_ARG(str_cut(str_from(text), PATTERN_SHOWN_MAX)), wrong);
+	return !wrong;
+}
+
 /* The arguments may hold secrets, so only the program's name is recorded. */
 static int describe(const struct command_call *call, struct run_shared *shared)
 {
@@ -65,6 +99,10 @@ static int describe(const struct command_call *call, struct run_shared *shared)
 	snprintf(shared->client, sizeof(shared->client), "%.*s",
 		 STR_ARG(str_cut(name, MCP_RUN_CLIENT_MAX)));
 	shared->observes = call->options[OPTION_OBSERVE] != NULL;
+	if (!read_patterns(call, OPTION_GUARD, PATTERN_GUARD, &shared->patterns) ||
+	    !read_patterns(call, OPTION_REPEATABLE, PATTERN_REPEATABLE, &shared->patterns) ||
+	    !read_patterns(call, OPTION_READ, PATTERN_READ, &shared->patterns))
+		return EXIT_USAGE;
 	return run_targets_read(call, OPTION_HOST, OPTION_PROFILE, shared);
 }
 
@@ -187,6 +225,7 @@ const struct command command_run_agent = {
 		"does\n"
 		"not run twice. All other traffic is tunnelled unchanged. A program that ignores\n"
 		"these variables or pins certificates is not protected.\n"
+		"A PATTERN is a method or *, a space, and a glob for the path without its query.\n"
 		"Runs and MCP servers with the same data directory share one gateway, which is\n"
 		"started in the background if needed. Prints one summary line to stderr, and "
 		"exits\n"

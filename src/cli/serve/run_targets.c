@@ -51,26 +51,27 @@ static struct run_target *add(const struct command_call *call, struct str text,
 }
 
 /* Whether the only --host may be meant for this profile, although the profile does not know it. */
-static bool takes_only_host(const struct command_call *call, const struct profile *profile,
-			    const struct run_shared *shared, size_t host_count)
+static bool takes_only_host(const struct profile *profile, const struct run_shared *shared,
+			    size_t host_count, size_t value_count)
 {
 	const struct run_target *only = &shared->targets[0];
 	bool is_self_hosted = !profile_host(profile).len;
 
 	return host_count == 1 && !only->profile[0] && !is_profile_of(only, STR("")) &&
 	       (is_self_hosted ||
-		(call->value_count == 2 && !strstr(profile->text.at, "downstream_key")));
+		(value_count == 2 && !strstr(profile->text.at, "downstream_key")));
 }
 
 static int apply_profile(const struct command_call *call, const struct profile *profile,
-			 struct str host, struct run_shared *shared, size_t host_count)
+			 struct str host, struct run_shared *shared, size_t host_count,
+			 size_t value_count)
 {
 	struct run_target *target;
 	bool has_host = false;
 
 	for (size_t i = 0; i < host_count && !host.len; i++) {
 		if (is_profile_of(&shared->targets[i], profile->name) ||
-		    takes_only_host(call, profile, shared, host_count)) {
+		    takes_only_host(profile, shared, host_count, value_count)) {
 			set_profile(&shared->targets[i], profile->name);
 			has_host = true;
 		}
@@ -92,9 +93,12 @@ static int apply_profile(const struct command_call *call, const struct profile *
 int run_targets_read(const struct command_call *call, size_t host_option, size_t profile_option,
 		     struct run_shared *shared)
 {
-	size_t at = 0, host_count;
+	size_t at = 0, host_count, value_count = 0;
 	const char *value;
 
+	for (size_t i = 0; i < call->value_count; i++)
+		value_count += call->values[i].option == host_option ||
+			       call->values[i].option == profile_option;
 	while ((value = command_next_value(call, host_option, &at))) {
 		if (!add(call, str_from(value), shared))
 			return EXIT_USAGE;
@@ -112,7 +116,7 @@ int run_targets_read(const struct command_call *call, size_t host_option, size_t
 					       STR_ARG(name), hint);
 		}
 		if (apply_profile(call, &profile, str_from_index(text, name.len + 1), shared,
-				  host_count) != EXIT_DONE)
+				  host_count, value_count) != EXIT_DONE)
 			return EXIT_USAGE;
 	}
 	return EXIT_DONE;

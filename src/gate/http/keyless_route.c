@@ -2,8 +2,11 @@
  * Decides which requests without an idempotency key get a generated one.
  *
  * A declared action always does, unless it is natural. Undeclared traffic must keep working, so
- * what is too large to store passes through, and so do reads that a protocol sends as POST. An
- * action with `if_invalid: forward` leaves a body that is too large undeclared.
+ * what is too large to store passes through, and so do reads that are sent as POST. An action with
+ * `if_invalid: forward` leaves a body that is too large undeclared.
+ *
+ * Actions and `undeclared: deny` were applied before, so neither a name nor a run's pattern can
+ * exempt a request from them.
  */
 #include "gate/http/keyless.h"
 
@@ -11,6 +14,8 @@
 #include "gate/headers.h"
 #include "gate/http/face.h"
 #include "gate/http/pass.h"
+#include "gate/http/request_kind.h"
+#include "gate/http/tunnel.h"
 
 enum handling {
 	HANDLE_PROTECT,
@@ -84,7 +89,7 @@ static enum handling handle_by_size(const struct policy *policy, struct exchange
 }
 
 static enum handling handle_undeclared(const struct policy *policy, struct exchange *exchange,
-				       enum access access)
+				       enum access access, enum pattern_kind pattern)
 {
 	const struct http_request *request = &exchange->request;
 	bool may_be_query = access == ACCESS_BY_METHOD && exchange_has_body(exchange) &&
@@ -100,15 +105,22 @@ static enum handling handle_undeclared(const struct policy *policy, struct excha
 		return handle_by_size(policy, exchange, HANDLE_PEEK);
 	if (may_be_query && reads_is_graphql_query(policy->settings, exchange))
 		return HANDLE_READ;
-	return handle_by_size(policy, exchange, HANDLE_PROTECT);
+	if (exchange->body_text.len > policy->max_body)
+		return HANDLE_OVERSIZED;
+	if (access == ACCESS_BY_METHOD)
+		access = request_kind_access(policy->settings, exchange, pattern);
+	if (access == ACCESS_READ)
+		return HANDLE_READ;
+	return handle_by_size(policy, exchange,
+			      access == ACCESS_NEEDS_BODY ? HANDLE_PEEK : HANDLE_PROTECT);
 }
 
 /* Forwarding must neither reach another upstream nor lift a lower size limit. */
 static enum handling handle_declared(const struct policy *policy, struct exchange *exchange,
-				     enum without_token mode)
+				     enum without_token mode, enum pattern_kind pattern)
 {
 	if (policy->action->is_natural)
-		return HANDLE_BYPASS;
+		return pattern == PATTERN_GUARD ? HANDLE_PROTECT : HANDLE_BYPASS;
 	if (!policy->action->forwards_invalid || !keyless_generates(mode) ||
 	    !keyless_generates(upstream_mode(policy, exchange->keyless)) ||
 	    policy->upstream != exchange->upstream ||
@@ -155,8 +167,22 @@ static bool is_protected(const struct policy *policy, const struct http_request 
 	return policy_protects(policy->settings, policy->action, request->method, has_key);
 }
 
+/* A WebSocket handshake cannot be stored. */
+static enum pattern_kind pattern_of(const struct policy *policy, struct exchange *exchange)
+{
+	if (!exchange->adoption || !keyless_generates(keyless_mode(policy, exchange->keyless)) ||
+	    tunnel_is_requested(&exchange->request))
+		return PATTERN_NONE;
+	return request_kind_pattern(exchange);
+}
+
+static bool says_write(enum pattern_kind pattern)
+{
+	return pattern == PATTERN_GUARD || pattern == PATTERN_REPEATABLE;
+}
+
 static enum handling choose(const struct policy *policy, struct exchange *exchange,
-			    enum access access)
+			    enum access access, enum pattern_kind pattern)
 {
 	const struct http_request *request = &exchange->request;
 	enum without_token mode = keyless_mode(policy, exchange->keyless);
@@ -164,11 +190,14 @@ static enum handling choose(const struct policy *policy, struct exchange *exchan
 	if (access == ACCESS_NEEDS_BODY)
 		return handle_undecided(policy, exchange, mode);
 	if (policy->action)
-		return handle_declared(policy, exchange, mode);
-	if (!is_protected(policy, request, access, true))
-		return HANDLE_BYPASS;
+		return handle_declared(policy, exchange, mode, pattern);
+	if (pattern == PATTERN_NONE && !is_protected(policy, request, access, true))
+		return request_method_is_safe(request->method) &&
+				       !reads_has_override(request, &exchange->mem)
+			       ? HANDLE_READ
+			       : HANDLE_BYPASS;
 	if (keyless_generates(mode))
-		return handle_undeclared(policy, exchange, access);
+		return handle_undeclared(policy, exchange, access, pattern);
 	if (mode == WITHOUT_TOKEN_REFUSE &&
 	    (access == ACCESS_WRITE || settings_protects(policy->settings, request->method)))
 		return HANDLE_PROTECT;
@@ -180,15 +209,16 @@ bool keyless_route(struct worker *worker, struct exchange *exchange, const struc
 {
 	const struct settings *settings = worker->generation->settings;
 	const struct policy policy = policy_of_exchange(settings, exchange, action);
+	enum pattern_kind pattern = pattern_of(&policy, exchange);
 	struct str method = exchange->request.method;
 
 	if (access == ACCESS_READ ||
 	    (access != ACCESS_WRITE && reads_is_safe_method(method) && !action &&
-	     !settings_protects(settings, method)) ||
+	     !settings_protects(settings, method) && !says_write(pattern)) ||
 	    (keyless_mode(&policy, exchange->keyless) == WITHOUT_TOKEN_AUTO &&
 	     !keyless_counts_writes(&policy, exchange)))
 		return false;
-	switch (choose(&policy, exchange, access)) {
+	switch (choose(&policy, exchange, access, pattern)) {
 	case HANDLE_PROTECT:
 		http_face_begin(worker, exchange, action);
 		break;
@@ -197,7 +227,7 @@ bool keyless_route(struct worker *worker, struct exchange *exchange, const struc
 		break;
 	case HANDLE_COLLECT:
 		return false;
-	case HANDLE_READ: /* a guess from the path must not widen what an API key may do */
+	case HANDLE_READ: /* a name or pattern must not widen what an API key may do */
 		pass_begin(worker, exchange, action, ACCESS_BY_METHOD);
 		break;
 	case HANDLE_OVERSIZED:

@@ -1,13 +1,16 @@
 /*
- * Decides the kind of a write without an idempotency key (see request_kind.h).
+ * Decides the kind of a request without an idempotency key (see request_kind.h).
  *
  * An idempotent write is sent again after an unknown outcome, so any doubt about its method makes
  * it an ordinary write.
  */
 #include "gate/http/request_kind.h"
 
-#include "core/fingerprint/media_type.h"
+#include "core/fingerprint/coding.h"
+#include "core/named_read.h"
 #include "gate/flow/request.h"
+#include "gate/headers.h"
+#include "gate/http/sigv4.h"
 #include "gate/interception.h"
 
 static bool is_idempotent(const struct request *request);
@@ -30,15 +33,23 @@ bool request_kind_is_pinned(const struct request *request)
 	return request_kind_pattern(request->owner) == PATTERN_GUARD;
 }
 
+/* With the upstream's base path. */
+static struct str sent_path(const struct exchange *exchange)
+{
+	struct str target = exchange->full_target;
+
+	return exchange->adoption ? str_of(target.at, str_find(target, '?'))
+				  : exchange->request.parts.path;
+}
+
 enum pattern_kind request_kind_pattern(struct exchange *exchange)
 {
 	const struct interception *interception = interception_of(exchange);
-	struct str target = exchange->full_target;
 
 	if (!interception)
 		return PATTERN_NONE;
 	return request_patterns_match(interception->patterns, exchange->request.method,
-				      str_of(target.at, str_find(target, '?')), &exchange->mem);
+				      sent_path(exchange), &exchange->mem);
 }
 
 /* These describe the wanted state. A JSON Patch (RFC 6902) lists steps, such as "append". */
@@ -73,4 +84,78 @@ static bool is_idempotent(const struct request *request)
 			reads_form_has_override(exchange->body_text, &mem));
 	arena_fini(&mem);
 	return !has_override;
+}
+
+/* Reads */
+
+static enum naming naming_of_head(const struct exchange *exchange)
+{
+	const struct http_request *http = &exchange->request;
+	enum naming naming = naming_of_path(http->method, sent_path(exchange));
+
+	/* In S3, the path is the name of an object. */
+	if (naming == NAMING_READ && str_equal(sigv4_service(http), STR("s3")))
+		return NAMING_WRITE;
+	if (!str_equal(http->method, STR("POST")))
+		return naming == NAMING_READ ? NAMING_READ : NAMING_WRITE;
+	for (size_t i = 0; i < http->field_count; i++) {
+		if (str_equal_nocase(http->fields[i].name, STR("X-Amz-Target")))
+			naming = naming_join(naming, naming_of_target(http->fields[i].value));
+	}
+	return naming_join(naming, naming_of_query(http->parts.query));
+}
+
+static enum naming inspect_body(const struct settings *settings, const struct exchange *exchange,
+				enum body_kind kind, enum naming head)
+{
+	struct str coding = headers_value(&exchange->request, STR("Content-Encoding")), body;
+	struct fingerprint_error unused;
+	enum naming naming = NAMING_WRITE;
+	struct buf decoded;
+	struct arena mem;
+
+	arena_init(&mem, settings->limits.request_memory);
+	buf_init(&decoded, 0);
+	if (coding_decode(coding, exchange->body_text, settings->limits.max_body, &decoded, &body,
+			  &unused) == 0)
+		naming = naming_of_body(kind, body, head, &mem);
+	buf_fini(&decoded);
+	arena_fini(&mem);
+	return naming;
+}
+
+/* A compressed body is decoded only to check a head that says "read". */
+static enum access access_by_name(const struct settings *settings, struct exchange *exchange)
+{
+	const struct http_request *http = &exchange->request;
+	enum naming naming = naming_of_head(exchange);
+	struct media_type type;
+	enum body_kind kind;
+
+	if (naming == NAMING_WRITE || !reads_media_type(http, &type))
+		return ACCESS_WRITE;
+	kind = type.type.len ? media_type_kind(&type) : BODY_FORM;
+	if (exchange_has_body(exchange) && (kind == BODY_JSON || kind == BODY_FORM) &&
+	    (naming == NAMING_READ || !headers_value(http, STR("Content-Encoding")).len)) {
+		if (!exchange_is_collected(exchange))
+			return ACCESS_NEEDS_BODY;
+		naming = naming_join(naming, inspect_body(settings, exchange, kind, naming));
+	}
+	return naming == NAMING_READ ? ACCESS_READ : ACCESS_WRITE;
+}
+
+enum access request_kind_access(const struct settings *settings, struct exchange *exchange,
+				enum pattern_kind pattern)
+{
+	const struct routed_request routed = {
+		.head = &exchange->request,
+		.body = exchange->body_text,
+		.has_body = exchange_has_body(exchange),
+		.is_collected = exchange_is_collected(exchange),
+	};
+	enum access access = pattern == PATTERN_READ ? ACCESS_READ : ACCESS_WRITE;
+
+	if (pattern == PATTERN_NONE)
+		access = access_by_name(settings, exchange);
+	return access == ACCESS_READ ? reads_confirm(settings, &routed) : access;
 }

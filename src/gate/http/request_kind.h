@@ -1,11 +1,11 @@
-/* The kind of an HTTP write without an idempotency key, for the table in gate/flow/repeat.c. */
+/* The kind of an HTTP request without an idempotency key: a read, or which kind of write. */
 #ifndef GATE_HTTP_REQUEST_KIND_H
 #define GATE_HTTP_REQUEST_KIND_H
 
 #include "core/request_pattern.h"
 #include "gate/flow/repeat.h"
+#include "gate/reads.h"
 
-struct exchange;
 struct request;
 
 /*
@@ -20,5 +20,12 @@ bool request_kind_is_pinned(const struct request *request);
 
 /* The kind of its run's pattern that matches. Always PATTERN_NONE outside `counterfoil run`. */
 enum pattern_kind request_kind_pattern(struct exchange *exchange);
+
+/*
+ * Is an undeclared request a read, by its pattern or else by name? ACCESS_READ, ACCESS_NEEDS_BODY,
+ * or another value if it is not.
+ */
+enum access request_kind_access(const struct settings *settings, struct exchange *exchange,
+				enum pattern_kind pattern);
 
 #endif
