@@ -2,7 +2,8 @@
  * The byte relay (see relay.h).
  *
  * A direction reads only when it has sent all it holds, so the slower side sets the pace. The end
- * of a direction is passed on as a half-close, and a broken server connection as a reset.
+ * of a direction is passed on as a half-close, and a broken server connection as a reset. A reset
+ * can destroy a response, so it is left out if the response's own framing would show a truncation.
  *
  * A client may send its next plain request, for any host and with the run's secret, on the same
  * connection. So a forwarded response closes the connection, and bytes after the body are dropped.
@@ -33,7 +34,8 @@ struct relay {
 	bool is_body_over;
 	struct http_body body;
 	bool awaits_head;
-	struct buf head; /* response bytes, until the final head is complete */
+	bool is_delimited; /* the response does not end by closing */
+	struct buf head;   /* response bytes, until the final head is complete */
 };
 
 /* How many of the client's bytes belong to the request. */
@@ -71,7 +73,10 @@ static bool read_client(struct relay *relay)
 	return true;
 }
 
-/* A server that stops reading may still have sent a response. */
+/*
+ * A server that stops reading may still have sent a response. The rest of a request is then read
+ * and dropped, because closing with unread input would reset the client's connection.
+ */
 static bool write_server(struct relay *relay)
 {
 	struct buf *bytes = &relay->up.bytes;
@@ -81,9 +86,18 @@ static bool write_server(struct relay *relay)
 	if (code == CURLE_AGAIN)
 		return false;
 	buf_consume(bytes, code == CURLE_OK ? n : bytes->len);
-	if (code != CURLE_OK)
+	if (code != CURLE_OK && relay->is_limited)
+		relay->is_body_over = true;
+	else if (code != CURLE_OK)
 		relay->up.has_ended = true;
 	return true;
+}
+
+static bool is_delimited(int status, struct str head)
+{
+	return status == 204 || status == 304 ||
+	       (status >= 200 && (http_line_value(head, STR("Content-Length")).len ||
+				  http_line_value(head, STR("Transfer-Encoding")).len));
 }
 
 static void release_heads(struct relay *relay)
@@ -93,6 +107,7 @@ static void release_heads(struct relay *relay)
 
 	while (relay->awaits_head &&
 	       (len = proxy_response_forward(buf_str(&relay->head), &status, &relay->down.bytes))) {
+		relay->is_delimited = is_delimited(status, str_of(relay->head.at, len));
 		buf_consume(&relay->head, len);
 		relay->awaits_head = status / 100 == 1 && status != 101;
 		relay->is_limited = status != 101;
@@ -112,7 +127,8 @@ static bool read_server(struct relay *relay)
 
 	if (code == CURLE_AGAIN)
 		return false;
-	relay->is_broken |= code != CURLE_OK;
+	/* Newer libcurl also reports a missing TLS closure alert as an error. */
+	relay->is_broken |= code != CURLE_OK && !relay->is_delimited;
 	relay->down.has_ended = n == 0;
 	if (n)
 		buf_commit(bytes, n);
