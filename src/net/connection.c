@@ -14,6 +14,8 @@
 
 enum { FULL_LOG_EVERY_MS = 1000 };
 
+static void on_close_delay(struct loop_timer *timer);
+
 static void enter_idle(struct connection *connection)
 {
 	connection->phase = PHASE_IDLE;
@@ -63,6 +65,7 @@ static struct connection *connection_new(struct server *server)
 	connection->loop = server->loop;
 	list_init(&connection->link);
 	loop_task_init(&connection->pump, connection_pump_now);
+	loop_timer_init(&connection->close_delay, on_close_delay);
 	buf_init(&connection->in, server->limits.head.head_bytes + CONNECTION_IN_MAX);
 	buf_init(&connection->out, SIZE_MAX / 2);
 	buf_init(&connection->flying, SIZE_MAX / 2);
@@ -144,6 +147,7 @@ static void end_connection(struct connection *connection, bool with_reset)
 	connection->exchange = NULL;
 	connection->server->counters.open--;
 	loop_task_cancel(&connection->pump);
+	loop_timer_cancel(&connection->close_delay);
 	if (!with_reset || uv_tcp_close_reset(&connection->tcp, (uv_close_cb)free_connection) != 0)
 		uv_close((uv_handle_t *)&connection->tcp, free_connection);
 	if (exchange)
@@ -167,7 +171,7 @@ static void on_shutdown(uv_shutdown_t *request, int status)
 	free(request);
 }
 
-static void linger(struct connection *connection)
+static void end_output(struct connection *connection)
 {
 	uv_shutdown_t *request;
 
@@ -184,6 +188,38 @@ static void linger(struct connection *connection)
 		connection_close(connection);
 		return;
 	}
+	connection_start_reading(connection);
+}
+
+void connection_end_close_delay(struct connection *connection)
+{
+	if (connection->phase != PHASE_LINGER || !connection->tls || !connection->watch)
+		return;
+	loop_timer_cancel(&connection->close_delay);
+	receipt_note_close(connection);
+	end_output(connection);
+}
+
+static void on_close_delay(struct loop_timer *timer)
+{
+	struct connection *connection = list_entry(timer, struct connection, close_delay);
+	int64_t delay_ms = receipt_close_delay_ms(connection);
+
+	if (delay_ms)
+		loop_timer_start(connection->loop, timer, delay_ms);
+	else
+		connection_end_close_delay(connection);
+}
+
+static void linger(struct connection *connection)
+{
+	if (!connection->tls || !connection->watch) {
+		end_output(connection);
+		return;
+	}
+	connection->phase = PHASE_LINGER;
+	connection->deadline_ms = 0;
+	loop_timer_start(connection->loop, &connection->close_delay, 1);
 	connection_start_reading(connection);
 }
 

@@ -60,7 +60,8 @@ struct connection {
 	uv_write_t write;
 	bool is_writing;   /* a flight is under way */
 	size_t queue_seen; /* bytes the client had not taken when that was last looked at */
-	struct receipt_watch *watch; /* of the last response; or NULL */
+	struct receipt_watch *watch;   /* of the last response; or NULL */
+	struct loop_timer close_delay; /* of the TLS closure alert, while there is a watch */
 };
 
 /* connection.c: its life. */
@@ -70,6 +71,9 @@ void connection_accept(struct server *server);
 
 /* The exchange's answer has been written whole: go on with the next message, or end. */
 void connection_answered(struct connection *connection);
+
+/* Sends the TLS closure alert now, if it is being delayed. May close the connection. */
+void connection_end_close_delay(struct connection *connection);
 
 /* Close now; the exchange at work, if any, loses its client. */
 void connection_close(struct connection *connection);

@@ -109,11 +109,31 @@ static bool try_now(struct connection *connection, struct str first, struct str 
 	return !connection->out.is_spoiled;
 }
 
+/*
+ * A head shares its TLS record with the start of the body. A client that reads only the head then
+ * leaves nothing of a short response in its socket, and closes without a reset.
+ */
+static bool encrypt_joined(struct connection *connection, struct str first, struct str second)
+{
+	char record[TLS_RECORD_MAX];
+
+	if (first.len && first.len < sizeof(record) && second.len) {
+		size_t room = sizeof(record) - first.len;
+		size_t joined = second.len < room ? second.len : room;
+
+		memcpy(record, first.at, first.len);
+		memcpy(record + first.len, second.at, joined);
+		first = str_of(record, first.len + joined);
+		second = str_from_index(second, joined);
+	}
+	return (!first.len || tls_send(connection->tls, first, &connection->out) == 0) &&
+	       (!second.len || tls_send(connection->tls, second, &connection->out) == 0);
+}
+
 static bool queue_or_send(struct connection *connection, struct str first, struct str second)
 {
 	if (connection->tls) {
-		if ((first.len && tls_send(connection->tls, first, &connection->out) != 0) ||
-		    (second.len && tls_send(connection->tls, second, &connection->out) != 0))
+		if (!encrypt_joined(connection, first, second))
 			return false;
 	} else if (!connection->is_writing && !connection->out.len) {
 		if (!try_now(connection, first, second))

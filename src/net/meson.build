@@ -14,6 +14,7 @@ sources += files(
   'connection_write.c',
   'exchange.c',
   'listener.c',
+  'local_peer.c',
   'loop.c',
   'receipt.c',
   'tls.c')

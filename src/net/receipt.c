@@ -2,12 +2,15 @@
 #include "net/receipt.h"
 
 #include "net/connection.h"
+#include "net/local_peer.h"
 
 #include <errno.h>
 #include <poll.h>
 
-/* Later, a reset is more likely a proxy that drops an idle connection. */
-enum { WATCH_MS = 3000 };
+enum {
+	WATCH_MS = 3000, /* later, a reset is more likely a proxy that drops an idle connection */
+	REMOTE_WAIT_MS = 250, /* a remote client that reads until the close waits this long */
+};
 
 /* Also sees what the loop has not read yet. */
 static enum receipt assess(struct connection *connection)
@@ -67,14 +70,27 @@ void receipt_note_sent(struct exchange *exchange)
 	exchange->watch = NULL;
 	receipt = assess_sent(exchange);
 	watch->on_sent(watch, receipt);
-	/* Many clients leave a close_notify unread, and so reset the connection. */
-	if (receipt != RECEIPT_READ || !connection ||
-	    (connection->tls && (connection->is_last || connection->server->is_draining))) {
+	if (receipt != RECEIPT_READ || !connection) {
 		watch->on_end(watch, RECEIPT_READ);
 		return;
 	}
 	watch->until_ms = connection->loop->now_ms + WATCH_MS;
 	connection->watch = watch;
+}
+
+int64_t receipt_close_delay_ms(struct connection *connection)
+{
+	int64_t waited_ms = connection->loop->now_ms - (connection->watch->until_ms - WATCH_MS);
+	enum peer_input input = PEER_INPUT_UNKNOWN;
+	int fd;
+
+	if (uv_fileno((uv_handle_t *)&connection->tcp, &fd) == 0)
+		input = local_peer_input(fd);
+	if (input == PEER_INPUT_READ || waited_ms >= WATCH_MS)
+		return 0;
+	if (input == PEER_INPUT_UNREAD)
+		return 1 + waited_ms / 4;
+	return waited_ms < REMOTE_WAIT_MS ? REMOTE_WAIT_MS - waited_ms : 0;
 }
 
 static void end_watch(struct connection *connection, enum receipt receipt)

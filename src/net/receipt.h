@@ -4,6 +4,9 @@
  * A successful write only shows that the kernel took the bytes. TCP tells more: a client that
  * closed before they arrived never acknowledges them, and one that closes without reading them
  * resets the connection. So a connection is watched until its next request, or for a short time.
+ *
+ * Most clients leave a TLS closure alert unread, which also causes a reset. So a watched connection
+ * delays that alert, and the watch ends when it is sent.
  */
 #ifndef NET_RECEIPT_H
 #define NET_RECEIPT_H
@@ -36,5 +39,8 @@ void receipt_note_left(struct exchange *exchange);
 void receipt_note_sent(struct exchange *exchange);
 void receipt_note_next_request(struct connection *connection);
 void receipt_note_close(struct connection *connection);
+
+/* Needs a watch. How long to delay the closure alert before asking again; 0: send it. */
+int64_t receipt_close_delay_ms(struct connection *connection);
 
 #endif

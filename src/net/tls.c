@@ -13,8 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { TLS_PIECE = 16 * 1024 };
-
 struct tls_context {
 	SSL_CTX *openssl;
 };
@@ -167,12 +165,12 @@ static int take_wire(struct tls *tls, struct buf *wire)
 static int read_plain(struct tls *tls, struct buf *plain)
 {
 	for (;;) {
-		char *room = buf_reserve(plain, TLS_PIECE);
+		char *room = buf_reserve(plain, TLS_RECORD_MAX);
 		int n;
 
 		if (!room)
 			return FAIL_LIMIT;
-		n = SSL_read(tls->ssl, room, TLS_PIECE);
+		n = SSL_read(tls->ssl, room, TLS_RECORD_MAX);
 		if (n > 0) {
 			buf_commit(plain, (size_t)n);
 			continue;
@@ -207,7 +205,7 @@ int tls_send(struct tls *tls, struct str plain, struct buf *wire)
 {
 	ERR_clear_error();
 	while (plain.len) {
-		size_t piece = plain.len < TLS_PIECE ? plain.len : TLS_PIECE;
+		size_t piece = plain.len < TLS_RECORD_MAX ? plain.len : TLS_RECORD_MAX;
 		int n = SSL_write(tls->ssl, plain.at, (int)piece);
 
 		if (n <= 0) {

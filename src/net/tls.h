@@ -8,6 +8,8 @@
 #include "base/buf.h"
 #include "net/server.h"
 
+enum { TLS_RECORD_MAX = 16 * 1024 }; /* of plain text */
+
 struct tls;
 
 /* NULL without memory. */
