@@ -58,9 +58,11 @@ enum { CALL_BODY_END = -1, CALL_BODY_BROKEN = -2 };
 
 /* The client's state of one request and its response. */
 struct call_transfer {
-	struct buf out;	   /* unsent: the head, or a piece of a streamed body */
-	struct str body;   /* unsent, after `out` */
-	int64_t to_stream; /* bytes still to ask the caller for; -1: until it says so */
+	struct buf out;	      /* unsent: the head, or a piece of a streamed body */
+	struct str body;      /* unsent, after `out` */
+	int64_t to_stream;    /* bytes still to ask the caller for; -1: until it says so */
+	struct str unchunked; /* the rest of a whole body that is sent in chunks */
+	bool asks_to_close;
 	bool is_prepared, has_send_failed;
 	bool authenticates_connection; /* with NTLM or Negotiate */
 
@@ -76,8 +78,10 @@ struct call {
 	uint64_t account;     /* fair_account(): whose share of the connections it uses */
 	struct permit permit; /* checked just before the first byte is written */
 	struct str method;
-	struct str target;	/* path[?query], exactly as it is to be sent */
-	struct str headers;	/* "Name: value\r\n" lines, without framing; Host is optional */
+	struct str target; /* path[?query], exactly as it is to be sent */
+	/* "Name: value\r\n" lines. Host is optional. No framing, except a Transfer-Encoding to have
+	 * a whole body sent in chunks. */
+	struct str headers;
 	struct str body;	/* whole body, borrowed until done */
 	bool has_body;		/* else none is sent, unless is_streamed */
 	bool is_streamed;	/* the body comes through events->body */

@@ -34,7 +34,8 @@ void call_drop_transfer(struct call *call)
 	struct call_transfer *transfer = &call->transfer;
 
 	pool_give_back(call, is_sent(transfer) && transfer->reader.stage == RESPONSE_COMPLETE &&
-				     transfer->reader.keeps_alive && !transfer->in.len);
+				     transfer->reader.keeps_alive && !transfer->in.len &&
+				     !transfer->asks_to_close);
 	buf_fini_wiped(&transfer->out);
 	buf_fini(&transfer->in);
 	cut_check_fini(&transfer->cut_check);
@@ -42,15 +43,23 @@ void call_drop_transfer(struct call *call)
 
 /* Sending. */
 
-static void write_fields(struct call *call)
+/* Returns whether they ask for a chunked body. */
+static bool write_fields(struct call *call)
 {
 	struct buf *out = &call->transfer.out;
 	struct str lines = call->headers;
 	struct http_field field;
+	bool asks_for_chunks = false;
 
 	if (!http_line_value(lines, STR("Host")).len)
 		http_write_field(out, STR("Host"), dialer_authority(call->client->dialer));
 	while (http_next_line(&lines, &field)) {
+		if (str_equal_nocase(field.name, STR("Transfer-Encoding"))) {
+			asks_for_chunks = true;
+			continue;
+		}
+		call->transfer.asks_to_close |= str_equal_nocase(field.name, STR("Connection")) &&
+						str_equal_nocase(field.value, STR("close"));
 		call->transfer.authenticates_connection |= connection_auth_is_used(&field);
 		buf_append_str(out, field.name);
 		buf_append_str(out, field.value.len ? STR(": ") : STR(":"));
@@ -61,6 +70,7 @@ static void write_fields(struct call *call)
 		http_write_field(out, STR("Connection"), STR("Upgrade"));
 		http_write_field(out, STR("Upgrade"), call->upgrade);
 	}
+	return asks_for_chunks;
 }
 
 static bool prepare_request(struct call *call)
@@ -81,9 +91,13 @@ static bool prepare_request(struct call *call)
 	buf_append_str(out, base.len || call->target.len ? base : STR("/"));
 	buf_append_str(out, call->target);
 	buf_append_str(out, STR(" HTTP/1.1\r\n"));
-	write_fields(call);
-	transfer->body = has_body && !call->is_streamed ? call->body : STR("");
-	transfer->to_stream = has_body && call->is_streamed ? call->body_length : 0;
+	if (write_fields(call) && has_body && !call->is_streamed) {
+		transfer->unchunked = call->body;
+		transfer->to_stream = -1;
+	} else {
+		transfer->body = has_body && !call->is_streamed ? call->body : STR("");
+		transfer->to_stream = has_body && call->is_streamed ? call->body_length : 0;
+	}
 	if (transfer->to_stream < 0)
 		http_write_field(out, STR("Transfer-Encoding"), STR("chunked"));
 	else if (has_body)
@@ -91,6 +105,17 @@ static bool prepare_request(struct call *call)
 				     transfer->body.len + (uint64_t)transfer->to_stream);
 	http_write_head_end(out);
 	return !out->is_spoiled;
+}
+
+static ssize_t take_unchunked(struct call_transfer *transfer, char *piece, size_t max)
+{
+	size_t len = transfer->unchunked.len < max ? transfer->unchunked.len : max;
+
+	if (!len)
+		return CALL_BODY_END;
+	memcpy(piece, transfer->unchunked.at, len);
+	transfer->unchunked = str_from_index(transfer->unchunked, len);
+	return (ssize_t)len;
 }
 
 /* Ask the caller for the next piece of a streamed body or a tunnel. False: it is broken. */
@@ -102,7 +127,8 @@ static bool pull_body(struct call *call)
 	size_t max = has_length && transfer->to_stream < CALL_PIECE_MAX
 			     ? (size_t)transfer->to_stream
 			     : CALL_PIECE_MAX;
-	ssize_t len = call->events->body(call, piece, max);
+	ssize_t len = call->is_streamed || is_tunnel(call) ? call->events->body(call, piece, max)
+							   : take_unchunked(transfer, piece, max);
 
 	if (!call->connection || len == CALL_BODY_BROKEN || (len == CALL_BODY_END && has_length))
 		return false;

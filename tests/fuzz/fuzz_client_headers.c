@@ -1,8 +1,9 @@
 /*
- * Fuzzes the parsers of User-Agent, Accept, SigV4 Authorization, Location and Link. The input is a
+ * Fuzzes the parsers of User-Agent, Accept, signatures, Location and Link. The input is a
  * block of header lines, used for both the request and the response.
  */
 #include "base/err.h"
+#include "gate/caller/signed_headers.h"
 #include "gate/http/links.h"
 #include "gate/http/problem_format.h"
 #include "gate/http/sigv4.h"
@@ -38,7 +39,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	       http_next_line(&rest, &fields[request->field_count]))
 		request->field_count++;
 	require(problem_format_for(request)->media_type != NULL);
-	require(sigv4_conflict(request, &policy, lines, true) == NULL); /* nothing was changed */
+	require(sigv4_conflict(&exchange, &policy, lines, true) == NULL); /* nothing was changed */
+	request->parts.query = lines;
+	require(!signed_headers_cover(request, STR("a;b"))); /* a separator is in no name */
 
 	upstream.url.base_path = STR("/v1");
 	buf_init(&out, 4 * size + 64);

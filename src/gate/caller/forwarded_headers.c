@@ -2,6 +2,7 @@
 #include "gate/caller/forwarded_headers.h"
 
 #include "gate/caller/caller_jwt.h"
+#include "gate/caller/signed_headers.h"
 #include "gate/credential/credential.h"
 
 /* Said anew here, or meant for this gate's connection only. */
@@ -20,6 +21,26 @@ static bool is_forwarding(struct str name)
 	       str_equal_nocase(name, STR("X-Forwarded-Host"));
 }
 
+/*
+ * A header that would be changed or dropped, but is signed and harmless as it is. Anyone can claim
+ * a signature, so this never includes X-Forwarded-*, or a Connection that names other headers.
+ */
+static bool is_kept_as_signed(const struct http_request *request,
+			      const struct settings_upstream *upstream,
+			      const struct http_field *field)
+{
+	bool is_harmless =
+		(is_rewritten(field->name, true) && !str_equal_nocase(field->name, STR("Host"))) ||
+		str_equal_nocase(field->name, STR("Transfer-Encoding")) ||
+		str_equal_nocase(field->name, STR("Keep-Alive")) ||
+		(str_equal_nocase(field->name, STR("Connection")) &&
+		 (str_equal_nocase(field->value, STR("keep-alive")) ||
+		  str_equal_nocase(field->value, STR("close"))));
+
+	return is_harmless && !upstream->credential.secret.len &&
+	       signed_headers_cover(request, field->name);
+}
+
 static void write_list(const struct http_request *request, struct str name, struct buf *out)
 {
 	for (size_t i = 0; i < request->field_count; i++) {
@@ -30,6 +51,15 @@ static void write_list(const struct http_request *request, struct str name, stru
 		buf_append_str(out, field->value);
 		buf_append_str(out, STR(", "));
 	}
+}
+
+static void write_via(const struct http_request *request, struct buf *out)
+{
+	buf_append_str(out, STR("Via: "));
+	write_list(request, STR("Via"), out);
+	buf_append_str(out, STR("1."));
+	buf_append_u64(out, (uint64_t)request->minor);
+	buf_append_str(out, STR(" counterfoil\r\n"));
 }
 
 static void forwarded_for(const struct exchange *exchange, bool is_trusted, struct buf *out)
@@ -69,17 +99,25 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 			 bool asks_identity, struct buf *out)
 {
 	const struct http_request *request = &exchange->request;
+	bool adds_via = true, adds_request_id = true;
 
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
+		bool is_changed =
+			is_rewritten(field->name, asks_identity) ||
+			http_is_hop_by_hop(request->fields, request->field_count, field->name);
 
-		if (is_rewritten(field->name, asks_identity) ||
+		if ((is_changed && !is_kept_as_signed(request, upstream, field)) ||
 		    (!exchange->adoption && is_forwarding(field->name)) ||
 		    caller_is_own_credential(settings, field) ||
 		    caller_is_false_header(settings, exchange, field->name) ||
-		    credential_replaces(upstream, field->name) ||
-		    http_is_hop_by_hop(request->fields, request->field_count, field->name))
+		    credential_replaces(upstream, field->name))
 			continue;
+		if (is_changed) {
+			asks_identity &= !str_equal_nocase(field->name, STR("Accept-Encoding"));
+			adds_via &= !str_equal_nocase(field->name, STR("Via"));
+			adds_request_id &= !str_equal_nocase(field->name, STR("X-Request-Id"));
+		}
 		if (str_equal_nocase(field->name, STR("Cookie")))
 			headers_write_cookies(field->value, out);
 		else
@@ -93,10 +131,8 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 		buf_append_str(out, STR("Accept-Encoding: identity\r\n"));
 	if (!exchange->adoption)
 		forwarded(exchange, settings, out);
-	buf_append_str(out, STR("Via: "));
-	write_list(request, STR("Via"), out);
-	buf_append_str(out, STR("1."));
-	buf_append_u64(out, (uint64_t)request->minor);
-	buf_append_str(out, STR(" counterfoil\r\n"));
-	http_write_field(out, STR("X-Request-Id"), request_id);
+	if (adds_via)
+		write_via(request, out);
+	if (adds_request_id)
+		http_write_field(out, STR("X-Request-Id"), request_id);
 }

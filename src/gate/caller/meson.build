@@ -15,4 +15,5 @@ sources += files(
   'names.c',
   'principal.c',
   'random_key.c',
+  'signed_headers.c',
   'tenant.c')

@@ -62,7 +62,8 @@ static bool check_signature(struct request *request, const struct http_request *
 
 	if (!sigv4_service(http).len)
 		return true;
-	conflict = sigv4_conflict(http, &request->policy, buf_str(request_lines(request)), true);
+	conflict = sigv4_conflict(request->owner, &request->policy, buf_str(request_lines(request)),
+				  true);
 	if (conflict)
 		request_problem(request, PROBLEM_SIGNATURE_CONFLICT, conflict);
 	return !conflict;

@@ -10,6 +10,7 @@
 #include "gate/http/sdk.h"
 #include "gate/http/stripe_error.h"
 #include "gate/trailers.h"
+#include "gate/upstream/stored_encoding.h"
 
 enum { ANSWER_HEAD_MAX = 256 * 1024 };
 
@@ -124,6 +125,8 @@ static void answer_whole(struct request *request)
 	struct str body = request->result.body;
 	struct buf headers, error;
 
+	stored_encoding_adapt(http_of(request), request->policy.max_response, request->mem,
+			      &request->result.headers, &body);
 	buf_init(&error, 2 * body.len + ANSWER_HEAD_MAX);
 	if (needs_error_field(request) && stripe_error_add(request->result.status, body, &error))
 		body = buf_str(&error);

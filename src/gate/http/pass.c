@@ -471,7 +471,7 @@ static void start_call(struct pass *pass)
 	headers_to_upstream(exchange, pass->generation->settings, policy_upstream(&pass->policy),
 			    pass->request_id, false, &pass->call_headers);
 	cors_prepare_preflight(pass->policy.settings, request, &pass->call_headers);
-	conflict = sigv4_conflict(request, &pass->policy, buf_str(&pass->call_headers), false);
+	conflict = sigv4_conflict(exchange, &pass->policy, buf_str(&pass->call_headers), false);
 	if (conflict) {
 		answer_problem(pass, PROBLEM_SIGNATURE_CONFLICT, conflict);
 		return;

@@ -73,9 +73,10 @@ static bool changes_signed_header(const struct http_request *request, struct str
 	return false;
 }
 
-const char *sigv4_conflict(const struct http_request *request, const struct policy *policy,
+const char *sigv4_conflict(const struct exchange *exchange, const struct policy *policy,
 			   struct str forwarded, bool is_protected)
 {
+	const struct http_request *request = &exchange->request;
 	const struct settings_upstream *upstream = policy_upstream(policy);
 	const struct rule_downstream_key *key = &policy->downstream_key;
 	struct str signed_names = parameter(request, STR("SignedHeaders="));
@@ -89,7 +90,7 @@ const char *sigv4_conflict(const struct http_request *request, const struct poli
 		return "The signature covers Host, which the gateway replaces. Sign and send the "
 		       "upstream's host name, or set preserve_host: true on the upstream.";
 	}
-	if (upstream->url.base_path.len)
+	if (upstream->url.base_path.len && !exchange->has_base_path)
 		return "The signature covers the path, and the gateway adds the path of the "
 		       "upstream URL to it. Remove the path from the upstream's url.";
 	if (is_protected && (key->field.len || is_signed(signed_names, key->header)))
@@ -97,6 +98,7 @@ const char *sigv4_conflict(const struct http_request *request, const struct poli
 		       "an unsigned header for downstream_key.";
 	if (changes_signed_header(request, signed_names, forwarded))
 		return "The signature covers a header that the gateway changes. Do not sign "
-		       "Accept-Encoding, Expect, Via, X-Forwarded-* or hop-by-hop headers.";
+		       "X-Forwarded-*, Proxy-*, TE, Trailer, Upgrade, or a Connection that names "
+		       "headers.";
 	return NULL;
 }

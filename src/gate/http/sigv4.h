@@ -5,6 +5,7 @@
 #define GATE_SIGV4_H
 
 #include "gate/policy.h"
+#include "net/server.h"
 
 /* The service in the credential scope ("s3"); empty if the request is not signed. */
 struct str sigv4_service(const struct http_request *request);
@@ -13,7 +14,7 @@ struct str sigv4_service(const struct http_request *request);
  * Explains why forwarding the request with the headers `forwarded` would invalidate its
  * signature. NULL if it would not, or if the upstream is not known to check signatures.
  */
-const char *sigv4_conflict(const struct http_request *request, const struct policy *policy,
+const char *sigv4_conflict(const struct exchange *exchange, const struct policy *policy,
 			   struct str forwarded, bool is_protected);
 
 #endif

@@ -14,6 +14,7 @@
 #include "gate/problem.h"
 #include "gate/query.h"
 #include "gate/trailers.h"
+#include "gate/upstream/stored_encoding.h"
 #include "gate/view/action_json.h"
 #include "gate/view/operation_json.h"
 
@@ -87,11 +88,12 @@ static void answer_operation(struct inquiry *inquiry)
 	answer(inquiry, JSON_HEADERS, &body);
 }
 
-/* The kept answer, verbatim. */
+/* The kept answer, verbatim if the client accepts its encoding. */
 static void answer_response(struct inquiry *inquiry)
 {
 	const struct store_operation *operation = &inquiry->command.operation;
 	const struct settings *settings = inquiry->generation->settings;
+	struct str lines = operation->answer.headers, body = operation->answer.body;
 	char id[OPERATION_ID_TEXT + 1];
 	struct buf headers;
 
@@ -115,18 +117,18 @@ static void answer_response(struct inquiry *inquiry)
 		answer_problem(inquiry, PROBLEM_RESPONSE_WITHHELD, NULL);
 		return;
 	}
+	stored_encoding_adapt(&exchange_of(inquiry)->request, settings->limits.max_response,
+			      inquiry->mem, &lines, &body);
 	operation_id_write(&operation->id, id);
 	buf_init(&headers, STATUS_HEAD_MAX);
 	links_rewrite(exchange_of(inquiry), settings,
-		      settings_upstream(settings, operation->upstream), operation->answer.headers,
-		      &headers);
+		      settings_upstream(settings, operation->upstream), lines, &headers);
 	http_write_field(&headers, STR("Operation-Id"), str_from(id));
 	http_write_field(&headers, STR("Operation-State"),
 			 str_from(operation_state_name(operation->state)));
 	buf_append_str(&headers, STR("Idempotent-Replayed: true\r\n"));
 	headers_expose(operation->answer.headers, &headers);
-	trailers_answer(exchange_of(inquiry), operation->answer.status, buf_str(&headers),
-			operation->answer.body);
+	trailers_answer(exchange_of(inquiry), operation->answer.status, buf_str(&headers), body);
 	buf_fini(&headers);
 }
 

@@ -11,5 +11,6 @@ sources += files(
   'marking.c',
   'refused.c',
   'rpc.c',
+  'stored_encoding.c',
   'transport.c',
   'transport_http.c')

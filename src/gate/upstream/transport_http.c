@@ -15,8 +15,11 @@
 #include "gate/headers.h"
 #include "gate/trailers.h"
 #include "gate/upstream/rpc.h"
+#include "gate/upstream/stored_encoding.h"
 
 enum { FORWARD_KEY_ROOM = 1024 }; /* what a spliced body may be longer */
+
+enum { ERROR_BODY_MAX = 64 * 1024 }; /* when decoded */
 
 static bool is_true(struct str lines, struct str name)
 {
@@ -43,13 +46,21 @@ static bool has_rules(const struct action *action)
 static bool is_aws_throttling(int status, struct str lines, struct str body)
 {
 	struct str code = http_line_value(lines, STR("X-Amzn-Query-Error"));
+	struct arena mem;
+	bool is_throttling;
 
 	if (status != 400 && status != 403)
 		return false;
 	if (refusal_is_aws_throttling_code(code))
 		return true;
 	code = http_line_value(lines, STR("X-Amzn-ErrorType"));
-	return code.len ? refusal_is_aws_throttling_code(code) : refusal_is_aws_throttling(body);
+	if (code.len)
+		return refusal_is_aws_throttling_code(code);
+	arena_init(&mem, (size_t)2 * ERROR_BODY_MAX);
+	(void)forward_decode(lines, body, ERROR_BODY_MAX, &mem, &body);
+	is_throttling = refusal_is_aws_throttling(body);
+	arena_fini(&mem);
+	return is_throttling;
 }
 
 static struct outcome_response read_response(int status, struct str lines, struct str body)
@@ -176,6 +187,7 @@ static void call_head(struct call *call)
 	forward->declared_length = call->answer.length;
 	forward->is_unframed_stream = is_unframed_stream(&call->answer);
 	headers_from_upstream(lines, &forward->answer_headers, &forward->first_headers);
+	stored_encoding_mark(forward->headers, &forward->answer_headers);
 	forward_head(forward);
 }
 

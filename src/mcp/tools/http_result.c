@@ -1,5 +1,6 @@
 /* Presents an upstream's HTTP response to an agent. APIs echo credentials, so those are masked. */
 #include "core/text.h"
+#include "gate/upstream/stored_encoding.h"
 #include "mcp/tools/tools.h"
 
 struct str mcp_json_or_text(struct editor *editor, struct str text)
@@ -73,6 +74,8 @@ struct str mcp_http_result(struct editor *editor, const struct generation *gener
 	struct json_writer json;
 	struct buf out;
 
+	stored_encoding_adapt(NULL, generation->settings->limits.max_response, &editor->mem,
+			      &shown.headers, &shown.body);
 	shown.headers = mcp_mask(editor, generation, upstream, shown.headers, MASK_ANYWHERE);
 	shown.body = mcp_mask(editor, generation, upstream, shown.body, MASK_ANYWHERE);
 	buf_init(&out, MCP_MESSAGE_MAX);

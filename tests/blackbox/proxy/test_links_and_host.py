@@ -78,6 +78,6 @@ def test_signed_headers_survive_or_the_request_is_rejected(start_gate, upstream,
                      f'SignedHeaders={";".join(signed).lower()}, Signature=00')
         return gate.request(method, path, token=token, account=signature, headers=signed)
 
-    assert_problem(send({**headers, 'Via': '1.1 proxy'}), 400, 'signature-conflict', operation=False)
+    assert_problem(send({**headers, 'X-Forwarded-For': '192.0.2.1'}), 400, 'signature-conflict', operation=False)
     assert (send(headers).status // 100, upstream.effects(path)) == (2, 1)
     assert {name: upstream.last(path).get(name) for name in headers} == headers

@@ -3,6 +3,7 @@
 #include "gate_test.h"
 
 #include "gate/caller/forwarded_headers.h"
+#include "gate/caller/signed_headers.h"
 #include "gate/http/sigv4.h"
 
 /* What goes to the upstream of a request with these lines. */
@@ -107,6 +108,41 @@ static void an_answer_that_is_kept_is_asked_for_without_a_coding(void **state)
 	sent_fini(&sent);
 }
 
+static bool forwards(const char *line, const char *signature)
+{
+	char lines[512];
+	struct sent sent;
+	bool is_forwarded;
+
+	snprintf(lines, sizeof(lines), "%s\r\n%s\r\n", line, signature);
+	send_on(&sent, no_proxies, lines, true);
+	is_forwarded = str_starts_with(buf_str(&sent.lines), str_from(line));
+	sent_fini(&sent);
+	return is_forwarded;
+}
+
+static void a_signed_header_is_forwarded_unless_it_could_mislead(void **state)
+{
+	static const char gzip[] = "Accept-Encoding: gzip";
+	static const char all[] = "Authorization: X SignedHeaders=connection;x-forwarded-for;te";
+	struct http_request presigned = {
+		.parts.query = STR("X-Amz-SignedHeaders=accept-encoding%3Bhost&a=via")};
+
+	assert_true(forwards(gzip, "Authorization: AWS4-X SignedHeaders=a;accept-encoding, S=0"));
+	assert_true(forwards(gzip, "Authorization: HMAC C=1&SignedHeaders=Accept-Encoding&S=0"));
+	assert_true(forwards(gzip, "Signature: keyId=\"k\",headers=\"date accept-encoding\""));
+	assert_true(forwards(gzip, "Signature-Input: s=(\"@path\" \"accept-encoding\");created=1"));
+	assert_false(forwards(gzip, "Authorization: AWS4-X SignedHeaders=x-accept-encoding"));
+	assert_false(forwards(gzip, "Authorization: AWS4-X SignedHeaders=a, accept-encoding"));
+	assert_false(forwards(gzip, "X-Other: SignedHeaders=accept-encoding"));
+	assert_true(forwards("Connection: close", all));
+	assert_false(forwards("Connection: X-Forwarded-For", all));
+	assert_false(forwards("X-Forwarded-For: 6.6.6.6", all));
+	assert_true(signed_headers_cover(&presigned, STR("Accept-Encoding")));
+	assert_true(signed_headers_cover(&presigned, STR("Host")));
+	assert_false(signed_headers_cover(&presigned, STR("Via")));
+}
+
 static void a_request_over_tls_says_so(void **state)
 {
 	struct sent sent;
@@ -149,7 +185,7 @@ static bool has_signature_conflict(const char *upstream)
 		"Authorization: AWS4-HMAC-SHA256 SignedHeaders=host;x-key\r\n",
 		true);
 	policy = policy_of(sent.settings, NULL);
-	has_conflict = sigv4_conflict(&sent.exchange.request, &policy, buf_str(&sent.lines), true);
+	has_conflict = sigv4_conflict(&sent.exchange, &policy, buf_str(&sent.lines), true);
 	sent_fini(&sent);
 	return has_conflict;
 }
@@ -290,6 +326,7 @@ int main(void)
 		cmocka_unit_test(nobody_but_a_trusted_proxy_says_where_a_request_came_from),
 		cmocka_unit_test(all_lines_of_where_it_came_from_are_kept),
 		cmocka_unit_test(an_answer_that_is_kept_is_asked_for_without_a_coding),
+		cmocka_unit_test(a_signed_header_is_forwarded_unless_it_could_mislead),
 		cmocka_unit_test(a_request_over_tls_says_so),
 		cmocka_unit_test(a_request_of_1_0_needs_no_host),
 		cmocka_unit_test(signatures_conflict_only_where_they_are_checked),

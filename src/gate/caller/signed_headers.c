@@ -1,0 +1,48 @@
+/* Finds a header's name in the lists of signed headers (see signed_headers.h). */
+#include "gate/caller/signed_headers.h"
+
+/* Schemes separate the names differently, and a URL escapes the separator. */
+static bool lists(struct str list, struct str name)
+{
+	while (list.len) {
+		size_t len = 0;
+
+		while (len < list.len && !strchr(" \"();&%", list.at[len]))
+			len++;
+		if (len && str_equal_nocase(str_of(list.at, len), name))
+			return true;
+		list = str_from_index(list, len);
+		list = str_from_index(list, str_starts_with(list, STR("%")) ? strlen("%3B") : 1);
+	}
+	return false;
+}
+
+/* What follows `label` in `text`, up to `end`. */
+static struct str after(struct str text, struct str label, char end)
+{
+	const char *at = text.len ? memmem(text.at, text.len, label.at, label.len) : NULL;
+
+	if (!at)
+		return STR("");
+	text = str_from_index(text, (size_t)(at - text.at) + label.len);
+	return str_of(text.at, str_find(text, end));
+}
+
+static bool field_covers(const struct http_field *field, struct str name)
+{
+	if (str_equal_nocase(field->name, STR("Signature-Input")))
+		return lists(field->value, name);
+	return (str_equal_nocase(field->name, STR("Authorization")) ||
+		str_equal_nocase(field->name, STR("Signature"))) &&
+	       (lists(after(field->value, STR("SignedHeaders="), ','), name) ||
+		lists(after(field->value, STR("headers=\""), '"'), name));
+}
+
+bool signed_headers_cover(const struct http_request *request, struct str name)
+{
+	for (size_t i = 0; i < request->field_count; i++) {
+		if (field_covers(&request->fields[i], name))
+			return true;
+	}
+	return lists(after(request->parts.query, STR("SignedHeaders="), '&'), name);
+}
