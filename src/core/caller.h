@@ -45,6 +45,7 @@ struct caller_evidence {
 	bool is_in_query;  /* `query` is the request's query without the credential */
 	struct str query;
 	struct hash principal;	   /* whom the credential claims to name */
+	uint64_t signer;	   /* in a run, a digest of the key that signed it; or 0 */
 	uint64_t tenant;	   /* digest of the tenant headers, less renewable secrets */
 	struct str legacy_account; /* the account by Authorization alone, if that is another one */
 };

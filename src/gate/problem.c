@@ -295,6 +295,11 @@ int problem_status(const struct problem_facts *facts)
 	return facts->status ? facts->status : problem_kind(facts->problem)->status;
 }
 
+enum advice problem_advice(const struct problem_facts *facts)
+{
+	return facts->has_advice ? facts->advice : problem_kind(facts->problem)->advice;
+}
+
 int problem_retry_after(const struct problem_facts *facts)
 {
 	return facts->after_s < 0 ? problem_kind(facts->problem)->after_s : facts->after_s;
@@ -413,7 +418,7 @@ static void write_retry(struct json_writer *json, const struct problem_facts *fa
 	json_name(json, "retry");
 	json_open_object(json);
 	json_name(json, "advice");
-	json_text(json, advice_name(problem_kind(facts->problem)->advice));
+	json_text(json, advice_name(problem_advice(facts)));
 	json_name(json, "after");
 	json_integer(json, problem_retry_after(facts));
 	json_close_object(json);

@@ -94,8 +94,10 @@ const struct problem_kind *problem_kind(enum problem problem);
 /* One occurrence. Zero what does not apply; after_s counts from 0, -1 is the kind's own. */
 struct problem_facts {
 	enum problem problem;
-	int status;			     /* 0: the kind's own */
-	int after_s;			     /* seconds; -1: the kind's own */
+	int status;	 /* 0: the kind's own */
+	int after_s;	 /* seconds; -1: the kind's own */
+	bool has_advice; /* otherwise the kind's own applies */
+	enum advice advice;
 	const char *detail;		     /* this occurrence's own sentence; NULL: none */
 	const struct operation_id *id;	     /* of the operation it is about; NULL: none */
 	enum operation_state state;	     /* of that operation */
@@ -114,6 +116,7 @@ struct problem_facts {
 };
 
 int problem_status(const struct problem_facts *facts);
+enum advice problem_advice(const struct problem_facts *facts);
 int problem_retry_after(const struct problem_facts *facts); /* seconds; 0: no Retry-After */
 
 /* Appends a description that stands alone, because SDKs often show nothing else. */

@@ -17,14 +17,24 @@ enum store_match {
 	MATCH_AGAIN, /* the same, but by key if that operation can be repeated by this claim */
 };
 
+enum { STORE_DIGESTS_MAX = 6 };
+
+struct store_digest {
+	struct hash hash;
+	bool is_variant; /* it leaves out what may make the request another write */
+	bool is_stored;	 /* otherwise it only finds operations that other claims stored under it */
+};
+
 /*
- * What a face computes if it tracks the client that waits for a result, as HTTP does. Each digest
- * covers the account. Without `exact`, a claim only counts as another write.
+ * What a face computes if it tracks the client that waits for a result, as HTTP does. Without a
+ * digest of the request, a claim only counts as another write.
  */
 struct store_digests {
-	struct hash exact;    /* of the request */
-	struct hash variant;  /* the same, without the headers whose meaning is unknown */
-	struct hash upstream; /* of any write to its upstream; zero: the face computes none */
+	struct hash upstream;	     /* of any write that comes between a request and its retry */
+	struct hash former_upstream; /* the same, as release 0.3.0 stored it */
+	bool is_one_user; /* a variant counts even if this very request was seen before */
+	size_t count;
+	struct store_digest of_request[STORE_DIGESTS_MAX];
 };
 
 /*
@@ -53,9 +63,10 @@ struct store_repeat {
 
 	struct operation_id passed[2]; /* not to be matched again: in the scope, and anywhere */
 
-	/* In place of scope, group, connection and similar. */
-	struct store_digests digests;
-	int64_t waiter; /* becomes the operation's if that has none; 0: the client has left */
+	/* In place of scope, group, connection and similar; or NULL. */
+	const struct store_digests *digests;
+	bool matches_new_key; /* with MATCH_UNTRACKED: a key that is not stored is matched too */
+	int64_t waiter;	      /* becomes the operation's if that has none; 0: the client has left */
 };
 
 /* STORE_DELIVERED. All zero: operation.id was delivered, and its claims had no `digests`. */
@@ -66,14 +77,14 @@ struct store_receipt {
 		STORE_RECEIPT_MISSED, /* it has not, and no longer waits */
 		STORE_RECEIPT_BYPASS, /* a write went to the upstream without a claim */
 	} kind;
-	struct store_digests digests;
+	const struct store_digests *digests; /* lives as long as the command */
 	int64_t waiter;
 };
 
 enum store_found_by {
 	FOUND_BY_KEY,	       /* or by call id or operation id: it is a retry */
 	FOUND_IN_SCOPE,	       /* the newest identical or similar one of the claim's scope */
-	FOUND_ANYWHERE,	       /* the newest identical one */
+	FOUND_ANYWHERE,	       /* the newest identical one; with `digests`, the newest variant */
 	FOUND_BY_CONFIRMATION, /* made by an earlier copy of this MATCH_AGAIN claim */
 };
 
@@ -82,6 +93,7 @@ struct store_earlier {
 	enum store_found_by found_by;
 	int64_t scope, connection; /* of its claim; 0 if stored before SQLite 10 or PostgreSQL 5 */
 	int64_t age_ms;		   /* since its last change */
+	int64_t delivered_ms;	   /* Unix time of the first delivery; or 0 */
 	bool is_delivered;	   /* or a newer identical operation exists */
 	bool is_followed;	   /* by another write; not set with FOUND_BY_KEY */
 	bool is_awaited;	   /* by another waiter */

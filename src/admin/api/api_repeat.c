@@ -7,6 +7,7 @@
 
 #include "admin/api/decision.h"
 #include "config/mcp.h"
+#include "gate/caller/random_key.h"
 #include "gate/http/keyless.h"
 
 enum { WHY_MAX = 2000 };
@@ -41,6 +42,7 @@ static const char *why_not(const struct store_command *found)
 	const struct store_operation *operation = &found->operation;
 
 	if (!str_starts_with(operation->token, STR(KEYLESS_KEY_PREFIX)) &&
+	    !key_is_automatic(operation->token) &&
 	    !str_starts_with(operation->upstream, STR(SETTINGS_MCP_PREFIX)))
 		return "The gateway did not generate this operation's idempotency key. To repeat "
 		       "the write, send it with a new key.";

@@ -126,7 +126,7 @@ bool header_digests_differ(struct str stored, const struct header_check *check,
 	return worst.role != HEADER_IGNORED;
 }
 
-void header_digests_hash(const struct header_check *check, bool with_unknown, struct hasher *hasher)
+void header_digests_hash(const struct header_check *check, unsigned left_out, struct hasher *hasher)
 {
 	struct str rest = str_from_index(check->digests, 1);
 
@@ -134,7 +134,7 @@ void header_digests_hash(const struct header_check *check, bool with_unknown, st
 		enum header_role role = check->role_of(check->context, entry.name);
 		uint8_t start[] = {(uint8_t)entry.name.kind, (uint8_t)entry.name.text.len};
 
-		if (role == HEADER_IGNORED || (role == HEADER_UNKNOWN && !with_unknown))
+		if (role == HEADER_IGNORED || left_out & 1u << role)
 			continue;
 		hasher_add(hasher, start, sizeof(start));
 		for (size_t i = 0; i < entry.name.text.len; i++)

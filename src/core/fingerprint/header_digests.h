@@ -85,8 +85,8 @@ struct str header_digests_with_flag(struct str digests, enum header_flag flag, s
 bool header_digests_differ(struct str stored, const struct header_check *check,
 			   enum header_purpose purpose, struct header_difference *out);
 
-/* Adds what HEADERS_FOR_REPEAT compares, with or without the headers of unknown role. */
-void header_digests_hash(const struct header_check *check, bool with_unknown,
+/* Adds what HEADERS_FOR_REPEAT compares, except each role R with bit 1 << R in `left_out`. */
+void header_digests_hash(const struct header_check *check, unsigned left_out,
 			 struct hasher *hasher);
 
 /* Is the operation's response only for a caller who repeats its request? */

@@ -27,6 +27,7 @@ struct reading {
 	struct hasher content, csrf;
 	struct intent *intent;
 	bool is_form_tree;
+	bool *was_trimmed; /* NULL: white space counts */
 };
 
 /* Every name of a CSRF token has one of these words. `access_token` and `max_tokens` have none. */
@@ -66,6 +67,56 @@ static void add_token(struct reading *reading, struct str name, struct str value
 	reading->intent->is_adjustable = true;
 }
 
+/* The length of the white space character that starts or ends `text`; or 0. */
+static size_t padding_of(struct str text, bool is_encoded, bool is_end)
+{
+	static const struct str spaces[] = {STR(" "),	STR("\t"),  STR("\r"),	STR("\n"), STR("+"),
+					    STR("%20"), STR("%09"), STR("%0D"), STR("%0A")};
+	enum { PLAIN = 4, ALL = sizeof(spaces) / sizeof(spaces[0]) };
+
+	for (size_t i = 0; i < (is_encoded ? ALL : PLAIN) && spaces[i].len <= text.len; i++) {
+		if (str_starts_with_nocase(
+			    str_from_index(text, is_end ? text.len - spaces[i].len : 0), spaces[i]))
+			return spaces[i].len;
+	}
+	return 0;
+}
+
+static struct str trimmed(const struct reading *reading, struct str text, bool is_encoded)
+{
+	size_t before = text.len, len;
+
+	if (!reading || !reading->was_trimmed)
+		return text;
+	while ((len = padding_of(text, is_encoded, false)))
+		text = str_from_index(text, len);
+	while ((len = padding_of(text, is_encoded, true)))
+		text.len -= len;
+	*reading->was_trimmed |= text.len < before;
+	return text;
+}
+
+/* Splits a parameter into what precedes its value, and that value. */
+static struct str split_value(const struct reading *reading, const struct query_pair *pair,
+			      struct str *out_value)
+{
+	bool has_value = pair->name.len < pair->text.len;
+
+	*out_value = trimmed(reading, has_value ? pair->value : pair->text, true);
+	return str_cut(pair->text, has_value ? pair->name.len + 1 : 0);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): bounded by the JSON reader's depth limit
+static void trim_strings(const struct reading *reading, struct json_value *value)
+{
+	if (value->type == JSON_STRING)
+		value->string = trimmed(reading, value->string, false);
+	for (size_t i = 0; value->type == JSON_ARRAY && i < value->array.count; i++)
+		trim_strings(reading, value->array.items[i]);
+	for (size_t i = 0; value->type == JSON_OBJECT && i < value->object.count; i++)
+		trim_strings(reading, value->object.members[i].value);
+}
+
 /* Clients escape the URL of a redirect in different ways. An escaped delimiter stays distinct. */
 static void add_unescaped(struct hasher *hasher, struct str text)
 {
@@ -83,7 +134,7 @@ static void add_unescaped(struct hasher *hasher, struct str text)
 static void digest_target(struct reading *reading, struct str target, struct hash *out_hash)
 {
 	size_t mark = str_find(target, '?');
-	struct str query = str_from_index(target, mark + 1);
+	struct str query = str_from_index(target, mark + 1), value;
 	struct query_pair pair;
 	struct hasher hasher;
 
@@ -92,7 +143,8 @@ static void digest_target(struct reading *reading, struct str target, struct has
 	hasher_add(&hasher, "?", 1);
 	while (query_pair_next(&query, &pair)) {
 		if (!is_csrf_parameter(pair.name)) {
-			add_unescaped(&hasher, pair.text);
+			add_unescaped(&hasher, split_value(reading, &pair, &value));
+			add_unescaped(&hasher, value);
 			hasher_add(&hasher, "&", 1);
 		} else if (reading) {
 			add_token(reading, pair.name, pair.value);
@@ -110,6 +162,7 @@ static int add_form(struct reading *reading, struct str body, struct buf *canoni
 {
 	struct fingerprint_error unused;
 	struct query_pair pair;
+	struct str value;
 	struct buf rest;
 	int r;
 
@@ -121,7 +174,8 @@ static int add_form(struct reading *reading, struct str body, struct buf *canoni
 		}
 		if (rest.len)
 			buf_append_byte(&rest, '&');
-		buf_append_str(&rest, pair.text);
+		buf_append_str(&rest, split_value(reading, &pair, &value));
+		buf_append_str(&rest, value);
 	}
 	r = rest.is_spoiled
 		    ? FAIL_MEMORY
@@ -222,6 +276,8 @@ static int add_json(struct reading *reading, struct str body, struct buf *canoni
 	take_members(reading, value);
 	for (size_t i = 0; value->type == JSON_ARRAY && i < value->array.count; i++)
 		take_members(reading, value->array.items[i]);
+	if (reading->was_trimmed)
+		trim_strings(reading, value);
 	return json_canonical(value, &reading->mem, canonical);
 }
 
@@ -247,7 +303,7 @@ static int add_parsed(struct reading *reading, struct str content_type, struct s
 	case BODY_OPAQUE:
 		break;
 	}
-	hasher_add_part(&reading->content, body);
+	hasher_add_part(&reading->content, trimmed(reading, body, false));
 	return 0;
 }
 
@@ -272,7 +328,8 @@ static int add_body(struct reading *reading, const struct intent_request *reques
 		hasher_add_part(&reading->content, request->content_type);
 		hasher_add_part(&reading->content, request->content_encoding);
 	}
-	hasher_add_part(&reading->content, r == 0 ? buf_str(&canonical) : request->body);
+	hasher_add_part(&reading->content,
+			r == 0 ? buf_str(&canonical) : trimmed(reading, request->body, false));
 	r = r < 0 || canonical.is_spoiled ? FAIL_MEMORY : 0;
 	buf_fini(&canonical);
 	buf_fini(&decoded);
@@ -282,7 +339,9 @@ static int add_body(struct reading *reading, const struct intent_request *reques
 int intent_of(const struct intent_request *request, struct intent *out_intent)
 {
 	struct intent intent = {0};
-	struct reading reading = {.intent = &intent, .is_form_tree = request->is_form_tree};
+	struct reading reading = {.intent = &intent,
+				  .is_form_tree = request->is_form_tree,
+				  .was_trimmed = request->out_was_trimmed};
 	struct hasher bytes;
 
 	hasher_init(&reading.csrf);

@@ -16,6 +16,12 @@ struct intent_request {
 	struct str body;
 	size_t max_body;   /* bytes, once decoded */
 	bool is_form_tree; /* the JSON stands for a form, where a token may be user[_token] */
+
+	/*
+	 * Unless NULL, white space around values and around an opaque body is left out, and this
+	 * is set to true if there was any.
+	 */
+	bool *out_was_trimmed;
 };
 
 /* Stored as it is, so it holds only bytes. */

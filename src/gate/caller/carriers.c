@@ -40,6 +40,7 @@ struct found {
 	struct hash *digests;
 	size_t count;
 	size_t signatures; /* of `count`: they count only beside a key */
+	uint64_t keys;	   /* sum of the digests that are no signatures */
 	struct str secret; /* the first carrier's value */
 	struct buf query;  /* the parameters that are no carriers */
 };
@@ -85,6 +86,7 @@ bool carrier_is_account(const struct settings *settings, const struct caller_evi
 static void add(struct found *found, char kind, struct str name, struct str value)
 {
 	struct hasher hasher;
+	uint64_t start;
 
 	if (!value.len)
 		return;
@@ -93,9 +95,13 @@ static void add(struct found *found, char kind, struct str name, struct str valu
 	hasher_add_part(&hasher, value);
 	name_hash(&hasher, name);
 	hasher_end(&hasher, &found->digests[found->count++]);
-	if (kind == 's')
+	if (kind == 's') {
 		found->signatures++;
-	else if (!found->secret.len)
+		return;
+	}
+	memcpy(&start, &found->digests[found->count - 1], sizeof(start));
+	found->keys += start;
+	if (!found->secret.len)
 		found->secret = value;
 }
 
@@ -248,6 +254,10 @@ int carriers_identify(const struct settings *settings, struct exchange *exchange
 		evidence->legacy_account = caller->account;
 		caller->account = account_from(&found, &exchange->mem);
 	}
+	if (exchange->adoption && found.signatures)
+		evidence->signer = found.keys;
+	else if (exchange->adoption && !is_named && !evidence->is_implicit)
+		evidence->signer = principal_signer(found.secret);
 	evidence->is_anonymous = !found.secret.len;
 	if (!caller->account.at)
 		return FAIL_MEMORY;

@@ -125,6 +125,24 @@ static void read_parameters(struct principal *principal, struct str scheme)
 		principal->name = secret;
 }
 
+uint64_t principal_signer(struct str credential)
+{
+	struct str scheme = str_cut(credential, find_any(credential, " \t"));
+	struct str text = str_trim(str_from_index(credential, scheme.len));
+	struct str id = key_id(scheme, text), scope = parameter(text, "Credential"), skipped;
+	struct hasher hasher;
+
+	if (!id.len)
+		return 0;
+	str_split(&scope, '/', &skipped); /* the key */
+	str_split(&scope, '/', &skipped); /* the date */
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, scheme);
+	hasher_add_part(&hasher, id);
+	hasher_add_part(&hasher, scope);
+	return (uint64_t)hasher_end_number(&hasher) | 1;
+}
+
 int principal_of(struct str credential, struct hash *out_principal, bool *out_is_password)
 {
 	struct str scheme = str_cut(credential, find_any(credential, " \t"));

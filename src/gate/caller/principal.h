@@ -13,4 +13,10 @@
  */
 int principal_of(struct str credential, struct hash *out_principal, bool *out_is_password);
 
+/*
+ * A digest of the key that signed this Authorization value, with its region and service if it names
+ * them. 0: the value is no signature.
+ */
+uint64_t principal_signer(struct str credential);
+
 #endif

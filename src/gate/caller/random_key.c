@@ -70,6 +70,13 @@ bool key_is_uuid(struct str key)
 	return uuid_of(key).len > 0;
 }
 
+bool key_is_automatic(struct str key)
+{
+	struct str uuid = uuid_of(key);
+
+	return uuid.len && uuid.len < key.len;
+}
+
 /* In either letter case, and with or without hyphens, which may be percent-encoded. */
 static bool begins_with_digits(struct str text, const char *digits)
 {

@@ -18,9 +18,12 @@ struct keyed_request {
 /* Is the key a random (version 4 or 7) UUID, alone or after a known SDK's prefix? */
 bool key_is_uuid(struct str key);
 
+/* Is it a random UUID after the prefix of an SDK, which draws one for each call? */
+bool key_is_automatic(struct str key);
+
 /*
- * Is it such a UUID, and found nowhere else in the request? One that also names an order or an
- * event may be shared by several senders.
+ * Does key_is_uuid() hold, and is the UUID found nowhere else in the request? One that also names
+ * an order or an event may be shared by several senders.
  */
 bool key_is_random(const struct keyed_request *request);
 

@@ -86,8 +86,8 @@ struct face {
 	void (*write_lines)(const struct request *request, struct buf *out);
 	/* Starts `check` with the caller's credential. Used only with auth.check. */
 	void (*check)(const struct request *request, struct credential_check *check);
-	/* Optional. May add to command.claim.repeat, just before the claim is submitted. */
-	void (*before_claim)(struct request *request);
+	/* Optional. May add to command.claim.repeat, just before the claim. 0, FAIL_MEMORY. */
+	int (*before_claim)(struct request *request);
 	/* Optional. The facts of enum repeat_fact that the face knows of command.operation. */
 	unsigned (*repeat_facts)(const struct request *request);
 	/* Optional. The request now waits for an open operation. */

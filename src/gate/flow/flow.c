@@ -155,8 +155,6 @@ static void store_answered(struct store_command *command)
 
 enum step request_ask(struct request *request)
 {
-	if (request->command.kind == STORE_CLAIM && request->face->before_claim)
-		request->face->before_claim(request);
 	request->command.mem = request->mem;
 	request->command.done = store_answered;
 	request->command.owner = request;

@@ -100,6 +100,15 @@ enum step step_finish_finish(struct request *request);
 /* Has the claim met an operation that the request may or may not be a retry of? */
 bool step_repeat_is_due(const struct request *request);
 
+/* Lets an HTTP request without a key wait for command.operation, if that is running. */
+void step_repeat_allow_wait(struct request *request);
+
+/*
+ * For a request without a key whose result is possible-repeat or outcome-unknown: the Unix time at
+ * which the repeat window ends. 0: the block lasts until the operation has ended or is resolved.
+ */
+int64_t step_repeat_until_ms(const struct request *request);
+
 /* Gives a MATCH_AGAIN request its idempotency key, and claims again. */
 enum step step_repeat_set_key(struct request *request);
 

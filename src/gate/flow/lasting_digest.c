@@ -11,8 +11,7 @@
 #include "core/name.h"
 #include "json/json.h"
 
-/* Adds the headers that the action selects, if `hasher` is given. True: one is a CSRF token. */
-static bool add_selected(const struct request *request, struct hasher *hasher)
+bool lasting_add_selected(const struct request *request, struct hasher *hasher)
 {
 	const struct action *action = request->policy.action;
 	bool has_token = false;
@@ -42,15 +41,21 @@ static bool is_form(struct str content_type)
 	       media_type_kind(&media_type) == BODY_FORM;
 }
 
-static int read_intent(const struct request *request, struct intent_request sent,
-		       struct intent *out_intent)
+bool lasting_has_command(const struct request *request)
 {
 	const struct action *action = request->policy.action;
+
+	return action && action->has_fields && !action->mutation.len && request->reading->command;
+}
+
+int lasting_intent_of(const struct request *request, struct intent_request sent,
+		      struct intent *out_intent)
+{
 	struct arena mem;
 	struct buf text;
 	int r;
 
-	if (!action || !action->has_fields || action->mutation.len || !request->reading->command)
+	if (!lasting_has_command(request))
 		return intent_of(&sent, out_intent);
 	arena_init(&mem, request->mem->ceiling);
 	buf_init(&text, UINT32_MAX);
@@ -68,7 +73,7 @@ static int read_intent(const struct request *request, struct intent_request sent
 
 int lasting_digest_of(const struct request *request, struct str query, struct hash *out_digest)
 {
-	bool selects_token = add_selected(request, NULL);
+	bool selects_token = lasting_add_selected(request, NULL);
 	struct intent_request sent = {
 		.method = request->input.method,
 		.content_type = request_header(request, STR("Content-Type")),
@@ -84,7 +89,7 @@ int lasting_digest_of(const struct request *request, struct str query, struct ha
 		return LASTING_DIGEST_NONE;
 	sent.target = arena_printf(request->mem, "%.*s?%.*s", STR_ARG(request->input.parts.path),
 				   STR_ARG(query));
-	if (!sent.target.at || read_intent(request, sent, &intent) != 0)
+	if (!sent.target.at || lasting_intent_of(request, sent, &intent) != 0)
 		return FAIL_MEMORY;
 	if (!intent.is_adjustable && !selects_token)
 		return LASTING_DIGEST_NONE;
@@ -92,7 +97,7 @@ int lasting_digest_of(const struct request *request, struct str query, struct ha
 	hasher_add_part(&hasher, policy_upstream(&request->policy)->name);
 	hasher_add(&hasher, &intent.target, HASH_SIZE);
 	hasher_add(&hasher, &intent.content, HASH_SIZE);
-	add_selected(request, &hasher);
+	lasting_add_selected(request, &hasher);
 	hasher_end(&hasher, out_digest);
 	return 0;
 }

@@ -2,6 +2,7 @@
 #ifndef GATE_LASTING_DIGEST_H
 #define GATE_LASTING_DIGEST_H
 
+#include "core/fingerprint/intent.h"
 #include "gate/flow/request.h"
 
 enum { LASTING_DIGEST_NONE = 1 };
@@ -13,5 +14,15 @@ enum { LASTING_DIGEST_NONE = 1 };
  *   FAIL_MEMORY
  */
 int lasting_digest_of(const struct request *request, struct str query, struct hash *out_digest);
+
+/* Does its action compare the request by its fields, and not by its body? */
+bool lasting_has_command(const struct request *request);
+
+/* intent_of(), with those fields in place of the body if so. */
+int lasting_intent_of(const struct request *request, struct intent_request sent,
+		      struct intent *out_intent);
+
+/* Adds the headers that the action selects, if `hasher` is given. True: one is a CSRF token. */
+bool lasting_add_selected(const struct request *request, struct hasher *hasher);
 
 #endif

@@ -8,6 +8,7 @@ sources += files(
   'preview.c',
   'relay.c',
   'repeat.c',
+  'repeat_facts.c',
   'step_10_receive.c',
   'step_20_identify.c',
   'step_30_recognise.c',

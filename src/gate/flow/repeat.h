@@ -7,61 +7,56 @@
 
 #include <stdbool.h>
 
+/* In a stored response: names a header that was not stored with it. */
+#define REPEAT_OMITTED_HEADER "Counterfoil-Omitted"
+
 enum repeat_kind {
 	REPEAT_GUARDED,
 	REPEAT_AFTER_WRITE, /* repeatable on the same connection, once another write has followed */
 	REPEAT_SETS_STATE,  /* repeatable only by its name, so it is held once after an error */
 	REPEAT_FREE,
 	REPEAT_IDEMPOTENT,
-
-	/* HTTP. Its face knows whether a client still waits. */
-	REPEAT_ROUTE_UNDECLARED,
-	REPEAT_ROUTE_REPEATABLE,
-	REPEAT_ROUTE_GUARDED,
 };
-
-static inline bool repeat_is_route(enum repeat_kind kind)
-{
-	return kind >= REPEAT_ROUTE_UNDECLARED;
-}
 
 /* "It" is the earlier operation. */
 enum repeat_fact {
-	/* from the store */
-	REPEAT_OPEN = 1 << 0,	   /* it has not ended */
-	REPEAT_UNKNOWN = 1 << 1,   /* it is open, and its outcome is unknown */
-	REPEAT_NO_EFFECT = 1 << 2, /* it certainly did not execute */
-	REPEAT_DELIVERED = 1 << 3, /* a client was sent its result */
-	REPEAT_STALE = 1 << 4,	   /* it ended longer ago than the repeat window */
-	REPEAT_FOLLOWED = 1 << 5,  /* another write came after it */
-	REPEAT_SIMILAR = 1 << 6,   /* it matches only without timeouts and empty values, or
- without unknown headers */
-	REPEAT_ELSEWHERE = 1 << 7, /* it belongs to another scope */
-	REPEAT_UNSCOPED = 1 << 8,  /* it was stored by a release that recorded no scope */
-	REPEAT_SAME_CONNECTION = 1 << 9,
+	/* its state */
+	REPEAT_OPEN = 1 << 0,	   /* it has no result yet */
+	REPEAT_PENDING = 1 << 1,   /* it is open, and awaits approval, dispatch or reconciliation */
+	REPEAT_UNKNOWN = 1 << 2,   /* it is open, and its outcome is unknown */
+	REPEAT_NO_EFFECT = 1 << 3, /* it certainly did not execute */
+	REPEAT_STALE = 1 << 4,	   /* it last changed longer ago than the repeat window */
+	REPEAT_ERRED = 1 << 5,	   /* its result was an error, and no repeat of it was held yet */
+	REPEAT_PARTIAL = 1 << 6,   /* a replay would give less than a complete success */
 
-	/* from the flow */
-	REPEAT_JOINED = 1 << 10, /* it was open when this request arrived */
+	/* its client */
+	REPEAT_DELIVERED = 1 << 7,  /* a client was sent its result */
+	REPEAT_UNREAD = 1 << 8,	    /* it is unclear whether a client got its result */
+	REPEAT_AWAITED = 1 << 9,    /* another request in progress gets its result */
+	REPEAT_CONNECTED = 1 << 10, /* the connection that made it is still open */
+	REPEAT_PROMISED = 1 << 11,  /* it was queued, and nobody has fetched its result */
+	REPEAT_RECOVERED = 1 << 12, /* it was unknown, and nobody has fetched its result */
 
-	/* from the face */
-	REPEAT_RETRY = 1 << 11,	    /* this request is known to belong to it */
-	REPEAT_CONNECTED = 1 << 12, /* the connection that made it is still open */
-	REPEAT_AWAITED = 1 << 13,   /* another request in progress gets its result */
-	REPEAT_UNREAD = 1 << 14,    /* its client may have given up before the result arrived */
+	/* how it relates to this request */
+	REPEAT_FOLLOWED = 1 << 13,  /* another write came after it */
+	REPEAT_SIMILAR = 1 << 14,   /* it differs in something that may make it another write */
+	REPEAT_RENEWED = 1 << 15,   /* it differs in its signature, or in a key that an SDK drew */
+	REPEAT_FOREIGN = 1 << 16,   /* another action, upstream, account or key made it */
+	REPEAT_ELSEWHERE = 1 << 17, /* it belongs to another scope */
+	REPEAT_UNSCOPED = 1 << 18,  /* it was stored by a release that recorded no scope */
+	REPEAT_SAME_CONNECTION = 1 << 19,
 
-	/* for routes only */
-	REPEAT_PARALLEL = 1 << 15, /* it was open and awaited when this request arrived */
-	REPEAT_PROMISED =
-		1 << 16, /* it was queued, and its client told to come back for the result */
-
-	/* from the face */
-	REPEAT_ERRED = 1 << 17, /* its result was an error, and no repeat of it was held yet */
+	/* this request */
+	REPEAT_RETRY = 1 << 20,	    /* it is known to belong to that operation */
+	REPEAT_JOINED = 1 << 21,    /* it arrived while that operation was open */
+	REPEAT_OVERDUE = 1 << 22,   /* it, or a retry before it, has waited in vain */
+	REPEAT_TOOL_CALL = 1 << 23, /* it is an MCP call */
 };
 
 enum repeat_verdict {
 	REPEAT_UNDECIDED,
 	REPEAT_RUN,    /* as a new operation */
-	REPEAT_JOIN,   /* like a retry with its key; decide again when it has ended */
+	REPEAT_JOIN,   /* like a retry with its key; decide again when its state changes */
 	REPEAT_REPLAY, /* return its result */
 	REPEAT_HOLD,   /* possible-repeat */
 	REPEAT_BLOCK,  /* outcome-unknown */
@@ -70,5 +65,11 @@ enum repeat_verdict {
 
 /* `facts` is a set of enum repeat_fact. Never returns REPEAT_UNDECIDED. */
 enum repeat_verdict repeat_decide(enum repeat_kind kind, unsigned facts);
+
+/* Does an unknown outcome block this kind until it is resolved, and not only for the window? */
+static inline bool repeat_is_guarded(enum repeat_kind kind)
+{
+	return kind == REPEAT_GUARDED || kind == REPEAT_AFTER_WRITE;
+}
 
 #endif

@@ -14,15 +14,26 @@
 #include "gate/upstream/forward.h"
 #include "http/stream.h"
 
+/* What a request gives up while it passes for a retry of an earlier operation. */
+struct request_identity {
+	struct str token; /* empty: it has given up nothing */
+	struct str account;
+	struct hash fingerprint;
+	int64_t tenant, wait_until_ms;
+	enum store_match match;
+};
+
 struct request_repeat {
 	enum repeat_verdict verdict;  /* the latest */
 	unsigned facts;		      /* that led to it: enum repeat_fact */
 	unsigned match_facts;	      /* those that stay as they were when it was matched */
+	unsigned progress;	      /* of the operation when it was last judged */
 	bool is_confirmed;	      /* an earlier copy of this confirmation made the operation */
 	bool has_key;		      /* step_repeat_set_key() has run */
 	struct operation_id earlier;  /* the latest match */
 	struct operation_id parallel; /* the latest that was open and awaited */
 	int64_t paused_ms;	      /* waiting for news of its client */
+	struct request_identity own;
 
 	/* With input.observes_repeats: the first verdict that was not carried out; or 0. */
 	enum repeat_verdict observed;

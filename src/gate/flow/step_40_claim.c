@@ -181,7 +181,8 @@ enum step step_claim_start(struct request *request)
 		return step_repeat_set_key(request);
 	request->command = (struct store_command){
 		.kind = STORE_CLAIM,
-		.claim.may_pick_up = request->input.repeat.match <= MATCH_KEY,
+		.claim.may_pick_up = request->input.repeat.match <= MATCH_KEY &&
+				     !(request->repeat.match_facts & REPEAT_FOREIGN),
 		.claim.repeat = request->input.repeat,
 		.claim.blocking = blocking_for(&request->input),
 		.claim.is_correction = request->correction.note.len > 0,
@@ -195,7 +196,8 @@ enum step step_claim_start(struct request *request)
 	};
 	request->command.attempt.note = request->correction.note;
 	if (add_rules(request, &request->command) != 0 ||
-	    claim_add_caller(request, &request->command) != 0)
+	    claim_add_caller(request, &request->command) != 0 ||
+	    (request->face->before_claim && request->face->before_claim(request) != 0))
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);
 	if (!request->command.operation.summary.len)
 		request->command.operation.summary = request->input.summary;

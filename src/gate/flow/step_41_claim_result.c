@@ -230,10 +230,12 @@ static enum step met_operation(struct request *request)
 	const struct store_operation *operation = &request->command.operation;
 	struct header_difference difference;
 
-	if (operation->tenant && operation->tenant != request->input.caller.tenant)
-		return other_tenant(request);
 	if (request->input.keyless && step_repeat_is_due(request))
 		return STEP_REPEAT; /* other headers may make it another write */
+	if (operation->tenant && operation->tenant != request->input.caller.tenant)
+		return other_tenant(request);
+	if (request->is_reuse)
+		step_repeat_allow_wait(request);
 	if (request->is_reuse || !headers_differ(request, HEADERS_FOR_RETRY, &difference)) {
 		if (step_repeat_is_due(request))
 			return STEP_REPEAT;
@@ -243,11 +245,8 @@ static enum step met_operation(struct request *request)
 	if (!hash_equal(&operation->fingerprint, &request->fingerprint))
 		return blocked(request, OUTCOME_CONFLICT, PROBLEM_KEY_REUSED);
 	blocked(request, OUTCOME_CONFLICT, header_check_problem(&difference));
-	request->result.problem.detail = header_check_explain(
-		&difference,
-		"That write may have executed, so this one was not sent. Retry with the original "
-		"headers, or ask an operator.",
-		request->mem);
+	request->result.problem.detail =
+		header_check_explain(&difference, HEADER_CHECK_NOT_SENT, request->mem);
 	return STEP_ANSWER;
 }
 

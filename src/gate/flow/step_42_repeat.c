@@ -1,39 +1,55 @@
 /*
  * Repeat: the claim has no idempotency key of its own, and the store has matched it to an earlier
- * operation. This step gathers the facts and carries out the verdict of repeat.c.
+ * operation. This step carries out the verdict of repeat.c.
  *
- * To join or replay that operation, the request claims again with its key.
- * To run the write, it claims again and names the operation that it has passed. The store then
- * reports any other match, so two requests that pass the same operation cannot both run.
+ * To join or replay that operation, the request claims again as that operation. A request that has
+ * joined comes back here whenever the operation's state changes.
+ * To run the write, it claims again as itself and names the operation that it has passed. The store
+ * then reports any other match, so two requests that pass the same operation cannot both run.
  *
  * News of an HTTP client can trail that client's next request, if another worker or gateway has it.
  * So while the operation is awaited, the request pauses briefly and claims again.
  */
-#include "gate/flow/request.h"
+#include "gate/flow/repeat_facts.h"
 
 #include "base/err.h"
-#include "store/logic/rules.h"
+#include "gate/caller/header_check.h"
 
 enum {
 	PAUSE_FIRST_MS = 4,
-	PAUSE_OPEN_MS = 250,   /* has the client just left? */
-	PAUSE_ENDED_MS = 1000, /* its response is on the way, unless its gateway has stopped */
+	PAUSE_OPEN_MS = 250,	  /* has the client just left? */
+	PAUSE_ENDED_MS = 1000,	  /* its response is on the way, unless its gateway has stopped */
+	PAUSE_IDEMPOTENT_MS = 60, /* running it does no harm */
+	/* The earlier attempt may hang. Few HTTP clients give up on their retry this soon. */
+	WAIT_IDEMPOTENT_MS = 8000,
 };
 
+static void decide(struct request *request);
 static enum step carry_out(struct request *request);
 static bool pause_for_news(struct request *request);
 static bool is_only_observed(const struct request *request);
-static unsigned match_facts(const struct request *request);
-static unsigned route_facts(const struct request *request);
-static unsigned state_facts(const struct request *request);
 static enum step run(struct request *request);
 static void adopt(struct request *request);
 static enum step retry(struct request *request);
 static enum step hold(struct request *request);
+static enum step hold_other_caller(struct request *request);
 
 static bool is_same_id(const struct operation_id *a, const struct operation_id *b)
 {
 	return memcmp(a, b, sizeof(*a)) == 0;
+}
+
+static bool is_overdue(const struct request *request)
+{
+	return request->input.repeat_kind == REPEAT_IDEMPOTENT && request->repeat.own.token.len &&
+	       !request->is_gone && !step_wait_is_wished(request);
+}
+
+/* Everything that can change the verdict on an operation that the request has joined. */
+static unsigned progress_of(const struct request *request)
+{
+	return (unsigned)request->command.operation.state << 2 |
+	       (unsigned)request->has_looked << 1 | (unsigned)is_overdue(request);
 }
 
 bool step_repeat_is_due(const struct request *request)
@@ -43,7 +59,7 @@ bool step_repeat_is_due(const struct request *request)
 	return command->result == STORE_EXISTS &&
 	       (command->claim.earlier.found_by ||
 		(request->repeat.verdict == REPEAT_JOIN &&
-		 operation_is_terminal(command->operation.state) &&
+		 request->repeat.progress != progress_of(request) &&
 		 is_same_id(&command->operation.id, &request->result.id)));
 }
 
@@ -53,21 +69,18 @@ enum step step_repeat_start(struct request *request)
 	enum store_found_by found_by = request->command.claim.earlier.found_by;
 
 	/* A write that arrives during the wait does not come between the two requests. */
-	repeat->match_facts = found_by ? match_facts(request) : repeat->match_facts | REPEAT_JOINED;
+	if (found_by)
+		repeat->match_facts = repeat_match_facts(request);
+	if (!found_by || is_same_id(&repeat->parallel, &request->command.operation.id))
+		repeat->match_facts |= REPEAT_JOINED;
 	repeat->is_confirmed |= found_by == FOUND_BY_CONFIRMATION;
 	repeat->earlier = request->command.operation.id;
-	repeat->facts = repeat->match_facts | state_facts(request);
-	if (repeat_is_route(request->input.repeat_kind)) {
-		if (pause_for_news(request))
-			return FLOW_WAITS;
-		repeat->facts = route_facts(request);
-	}
-	if (request->face->repeat_facts)
-		repeat->facts |= request->face->repeat_facts(request);
-	repeat->verdict = repeat_decide(
-		repeat->is_confirmed ? REPEAT_GUARDED : request->input.repeat_kind, repeat->facts);
-	if (is_only_observed(request)) {
-		if (!repeat->observed && !request->rules.has_unique) {
+	repeat->facts = repeat->match_facts | repeat_state_facts(request);
+	if (pause_for_news(request))
+		return FLOW_WAITS;
+	decide(request);
+	if (found_by && is_only_observed(request)) {
+		if (!repeat->observed) {
 			repeat->observed = repeat->verdict;
 			repeat->observed_facts = repeat->facts;
 			repeat->observed_id = repeat->earlier;
@@ -82,17 +95,46 @@ enum step step_repeat_finish(struct request *request)
 	return STEP_CLAIM;
 }
 
+static void decide(struct request *request)
+{
+	struct request_repeat *repeat = &request->repeat;
+	unsigned more = request->face->repeat_facts ? request->face->repeat_facts(request) : 0;
+
+	/* A face can only doubt a delivery that the store has recorded. */
+	if (!(repeat->facts & REPEAT_DELIVERED))
+		more &= ~(unsigned)REPEAT_UNREAD;
+	repeat->facts |= more | (is_overdue(request) ? REPEAT_OVERDUE : 0u);
+	if (repeat->is_confirmed)
+		repeat->facts &= ~(unsigned)REPEAT_NO_EFFECT;
+	repeat->progress = progress_of(request);
+	repeat->verdict = repeat_decide(
+		repeat->is_confirmed ? REPEAT_GUARDED : request->input.repeat_kind, repeat->facts);
+}
+
+static bool has_other_headers(const struct request *request, struct header_difference *out)
+{
+	return header_digests_differ(request->command.operation.header_digests, &request->headers,
+				     HEADERS_FOR_LIST, out);
+}
+
+/* Outside a run, a variant with the same account and headers comes from another address. */
+static bool is_other_caller(const struct request *request)
+{
+	const struct store_digests *digests = request->input.repeat.digests;
+
+	if (has_other_headers(request, NULL))
+		return true;
+	return digests && request->repeat.facts & REPEAT_SIMILAR &&
+	       (!digests->is_one_user ||
+		!str_equal(request->command.operation.account, request->account));
+}
+
 static enum step carry_out(struct request *request)
 {
 	struct request_repeat *repeat = &request->repeat;
 
-	/* Claiming by key refuses a caller with other headers, without disclosing the operation. */
-	if (repeat->verdict != REPEAT_RUN &&
-	    header_digests_differ(request->command.operation.header_digests, &request->headers,
-				  HEADERS_FOR_LIST, NULL)) {
-		repeat->verdict = REPEAT_BLOCK;
-		return retry(request);
-	}
+	if (repeat->verdict != REPEAT_RUN && is_other_caller(request))
+		return hold_other_caller(request);
 	switch (repeat->verdict) {
 	case REPEAT_RUN:
 		return run(request);
@@ -120,6 +162,13 @@ static void pause_over(struct loop_timer *timer)
 	flow_wake(list_entry(timer, struct request, pause));
 }
 
+static int64_t longest_pause_ms(const struct request *request, bool is_open)
+{
+	if (request->input.repeat_kind == REPEAT_IDEMPOTENT)
+		return PAUSE_IDEMPOTENT_MS;
+	return is_open ? PAUSE_OPEN_MS : PAUSE_ENDED_MS;
+}
+
 /* Notes what the request saw first, because the operation may end during the pause. */
 static bool pause_for_news(struct request *request)
 {
@@ -130,9 +179,9 @@ static bool pause_for_news(struct request *request)
 	if (!request->command.claim.earlier.is_awaited ||
 	    repeat->facts & (REPEAT_NO_EFFECT | REPEAT_UNKNOWN))
 		return false;
-	if (is_open && !request->command.operation.job.accepted_ms)
+	if (is_open)
 		repeat->parallel = repeat->earlier;
-	if (repeat->paused_ms >= (is_open ? PAUSE_OPEN_MS : PAUSE_ENDED_MS))
+	if (repeat->paused_ms >= longest_pause_ms(request, is_open))
 		return false;
 	repeat->paused_ms += pause_ms;
 	loop_timer_init(&request->pause, pause_over);
@@ -149,100 +198,25 @@ static bool is_only_observed(const struct request *request)
 	unsigned facts = request->repeat.facts;
 
 	return request->input.observes_repeats && request->repeat.verdict != REPEAT_RUN &&
-	       !(facts & (REPEAT_NO_EFFECT | REPEAT_JOINED | REPEAT_PROMISED)) &&
+	       !(facts & (REPEAT_NO_EFFECT | REPEAT_PENDING | REPEAT_PROMISED)) &&
 	       !(facts & REPEAT_OPEN && request->command.operation.was_uncertain &&
 		 policy_first_look_ms(&request->policy) > 0);
 }
 
-static unsigned route_facts(const struct request *request)
+/* Undoes retry(). */
+static void leave_operation(struct request *request)
 {
-	const struct store_operation *operation = &request->command.operation;
-	const struct store_earlier *earlier = &request->command.claim.earlier;
-	unsigned facts = request->repeat.facts;
+	struct request_identity *own = &request->repeat.own;
 
-	if (facts & REPEAT_JOINED)
-		facts &= ~(unsigned)REPEAT_STALE;
-	if (earlier->is_awaited)
-		facts |= facts & REPEAT_OPEN ? REPEAT_AWAITED : REPEAT_UNREAD;
-	if (earlier->is_unsure)
-		facts |= REPEAT_UNREAD;
-	if (is_same_id(&request->repeat.parallel, &operation->id))
-		facts |= REPEAT_PARALLEL;
-	if (operation->is_dispatched &&
-	    !(facts & (REPEAT_DELIVERED | REPEAT_AWAITED | REPEAT_NO_EFFECT)))
-		facts |= REPEAT_PROMISED;
-	return facts;
-}
-
-static unsigned match_facts(const struct request *request)
-{
-	const struct store_earlier *earlier = &request->command.claim.earlier;
-	const struct store_repeat *own = &request->input.repeat;
-	unsigned facts = 0;
-
-	if (repeat_is_route(request->input.repeat_kind))
-		return (earlier->found_by == FOUND_ANYWHERE ? REPEAT_SIMILAR : 0u) |
-		       (earlier->is_followed ? REPEAT_FOLLOWED : 0u);
-	if (!hash_equal(&request->command.operation.fingerprint, &request->fingerprint))
-		facts |= REPEAT_SIMILAR;
-	/* A business key identifies the write in every scope, whatever has happened since. */
-	if (request->rules.has_unique)
-		return facts;
-	if (earlier->is_followed)
-		facts |= REPEAT_FOLLOWED;
-	if (earlier->found_by != FOUND_BY_CONFIRMATION && earlier->scope != own->scope)
-		facts |= earlier->scope ? REPEAT_ELSEWHERE : REPEAT_UNSCOPED;
-	if (own->connection && earlier->connection == own->connection)
-		facts |= REPEAT_SAME_CONNECTION;
-	return facts;
-}
-
-/* A client that was told to come back first learns why its write was cancelled. */
-static bool route_had_no_effect(const struct request *request)
-{
-	const struct store_operation *operation = &request->command.operation;
-	const struct store_earlier *earlier = &request->command.claim.earlier;
-
-	if (operation->state == STATE_FAILED)
-		return operation->decided_by.len ||
-		       !outcome_is_inconclusive(operation->answer.status);
-	if (operation->state == STATE_CANCELLED)
-		return !operation->is_dispatched || earlier->is_delivered ||
-		       earlier->age_ms >= request->input.repeat.window_ms;
-	return operation->state == STATE_QUEUED && !operation->is_dispatched;
-}
-
-static bool had_no_effect(const struct request *request)
-{
-	const struct store_operation *operation = &request->command.operation;
-	int rejection = request->input.rejection_status;
-
-	if (repeat_is_route(request->input.repeat_kind))
-		return route_had_no_effect(request);
-	if (operation->state == STATE_FAILED)
-		return rejection && operation->answer.status == rejection;
-	if (operation->state == STATE_CANCELLED)
-		return !operation->action.len && !operation->is_asked;
-	return record_is_dormant(operation);
-}
-
-static unsigned state_facts(const struct request *request)
-{
-	const struct store_command *command = &request->command;
-	enum operation_state state = command->operation.state;
-	unsigned facts = 0;
-
-	if (operation_is_open(state))
-		facts |= REPEAT_OPEN;
-	if (state == STATE_UNKNOWN)
-		facts |= REPEAT_UNKNOWN;
-	if (had_no_effect(request) && !request->repeat.is_confirmed)
-		facts |= REPEAT_NO_EFFECT;
-	if (command->claim.earlier.is_delivered)
-		facts |= REPEAT_DELIVERED;
-	if (command->claim.earlier.age_ms >= request->input.repeat.window_ms)
-		facts |= REPEAT_STALE;
-	return facts;
+	request->token = own->token;
+	request->account = own->account;
+	request->fingerprint = own->fingerprint;
+	request->input.caller.tenant = own->tenant;
+	request->input.repeat.match = own->match;
+	request->wait_until_ms = own->wait_until_ms;
+	request->result = (struct request_result){0};
+	request->has_looked = request->has_waited = request->has_reported = false;
+	*own = (struct request_identity){0};
 }
 
 static enum step run(struct request *request)
@@ -251,7 +225,10 @@ static enum step run(struct request *request)
 
 	request->input.repeat.passed[command->claim.earlier.found_by == FOUND_ANYWHERE] =
 		command->operation.id;
-	return STEP_CLAIM;
+	request->repeat.match_facts = 0;
+	if (request->repeat.own.token.len)
+		leave_operation(request);
+	return request->has_waiter ? step_wait_leave(request) : STEP_CLAIM;
 }
 
 /* From here on, the request has the operation's idempotency key. */
@@ -267,19 +244,66 @@ static void adopt(struct request *request)
 	request->token = operation->token;
 }
 
+/* HTTP has no other way to ask for the result, so it waits in native mode too. */
+void step_repeat_allow_wait(struct request *request)
+{
+	if (request->input.keyless && !request->input.is_transparent && !request->wait_until_ms &&
+	    !request->has_waited && request->command.operation.state == STATE_RUNNING &&
+	    !request->command.operation.job.accepted_ms)
+		request->wait_until_ms =
+			request->loop->now_ms + request->generation->settings->tokens.max_wait_ms;
+}
+
+/* Its digests match, but other settings, a CSRF token or a signature change the rest. */
+static void pass_for_operation(struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+	int64_t limit_ms = request->loop->now_ms + WAIT_IDEMPOTENT_MS;
+
+	request->account = operation->account;
+	request->fingerprint = operation->fingerprint;
+	request->input.caller.tenant = operation->tenant;
+	step_repeat_allow_wait(request);
+	if (request->input.repeat_kind == REPEAT_IDEMPOTENT &&
+	    !(request->repeat.facts & REPEAT_PENDING) && request->wait_until_ms > limit_ms)
+		request->wait_until_ms = limit_ms;
+}
+
 /* Only a replay binds the call id to the operation: resending a held call must not replay it. */
 static enum step retry(struct request *request)
 {
+	if (!request->repeat.own.token.len)
+		request->repeat.own = (struct request_identity){
+			.token = request->token,
+			.account = request->account,
+			.fingerprint = request->fingerprint,
+			.tenant = request->input.caller.tenant,
+			.match = request->input.repeat.match,
+			.wait_until_ms = request->wait_until_ms,
+		};
 	adopt(request);
-	if (request->input.keyless) /* it may differ in a CSRF token or a persisted query's text */
-		request->fingerprint = request->command.operation.fingerprint;
-	/* HTTP has no other way to ask for the result, so it waits in native mode too. */
-	if (request->input.keyless && !request->input.is_transparent && !request->wait_until_ms &&
-	    request->result.state == STATE_RUNNING)
-		request->wait_until_ms =
-			request->loop->now_ms + request->generation->settings->tokens.max_wait_ms;
+	if (request->input.keyless)
+		pass_for_operation(request);
 	request->input.repeat.binds_call_id = request->repeat.verdict == REPEAT_REPLAY;
 	return STEP_CLAIM;
+}
+
+/* A write that has not executed yet may still fail, and then its retry is needed. */
+static enum step refuse_as_repeat(struct request *request)
+{
+	enum operation_state state = request->command.operation.state;
+	struct problem_facts *problem = &request->result.problem;
+
+	request->result.outcome = OUTCOME_REFUSED;
+	request_problem(request, PROBLEM_POSSIBLE_REPEAT, NULL);
+	problem->has_advice = state != STATE_COMPLETED;
+	if (operation_is_open(state) && state != STATE_UNKNOWN) {
+		problem->advice = ADVICE_WAIT;
+		problem->after_s = problem_kind(PROBLEM_OPERATION_RUNNING)->after_s;
+	} else {
+		problem->advice = request->result.has_operation ? ADVICE_QUERY : ADVICE_HUMAN;
+	}
+	return STEP_ANSWER;
 }
 
 static enum step hold(struct request *request)
@@ -292,17 +316,53 @@ static enum step hold(struct request *request)
 		repeat->match = MATCH_AGAIN;
 		return STEP_CLAIM;
 	}
-	request->result.outcome = OUTCOME_REFUSED;
-	if (request->input.keyless && request->repeat.facts & REPEAT_SIMILAR)
-		return request_problem(request, PROBLEM_POSSIBLE_REPEAT,
-				       NULL); /* maybe another's */
 	adopt(request);
 	if (!(request->repeat.facts & REPEAT_ELSEWHERE) && operation->answer.is_kept) {
 		request->result.status = operation->answer.status;
 		request->result.headers = operation->answer.headers;
 		request->result.body = operation->answer.body;
 	}
-	return request_problem(request, PROBLEM_POSSIBLE_REPEAT, NULL);
+	return refuse_as_repeat(request);
+}
+
+/* The response shows nothing of the operation. */
+static enum step hold_other_caller(struct request *request)
+{
+	struct header_difference difference;
+
+	if (!request->input.keyless) {
+		request->repeat.verdict = REPEAT_BLOCK;
+		return retry(request); /* claiming by key refuses a caller with other headers */
+	}
+	request->repeat.verdict = REPEAT_HOLD;
+	request->result.has_operation = false;
+	if (!has_other_headers(request, &difference) || difference.role == HEADER_CREDENTIAL ||
+	    !str_equal(request->command.operation.account, request->account))
+		return refuse_as_repeat(request);
+	request->result.outcome = OUTCOME_CONFLICT;
+	return request_problem(
+		request, PROBLEM_HEADERS_CHANGED,
+		header_check_explain(&difference, HEADER_CHECK_NOT_SENT, request->mem));
+}
+
+int64_t step_repeat_until_ms(const struct request *request)
+{
+	const struct store_command *command = &request->command;
+	int64_t since_ms = env_wall_ms(request->loop->env);
+
+	if (command->kind != STORE_CLAIM || command->operation.state == STATE_UNKNOWN) {
+		if (repeat_is_guarded(request->input.repeat_kind))
+			return 0;
+		if (command->kind == STORE_CLAIM)
+			since_ms = command->operation.updated_ms;
+	} else if (command->claim.earlier.delivered_ms) {
+		since_ms = command->claim.earlier.delivered_ms;
+	} else if (operation_is_open(command->operation.state)) {
+		return 0;
+	} else if (!(request->repeat.facts & REPEAT_STALE)) {
+		since_ms = command->operation.updated_ms;
+	}
+	return time_add(since_ms, request->input.repeat.window_ms);
 }
 
 /* Each confirmation has its own key, so it runs the write once, however often it is sent. */

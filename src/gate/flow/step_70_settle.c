@@ -78,6 +78,21 @@ static struct store_operation claimed(const struct request *request)
 	return operation;
 }
 
+/* Cookies are never stored. The table sends an idempotent write again if a replay would lack one.
+ */
+static void note_omitted_cookie(struct request *request, struct store_answer *answer)
+{
+	struct str lines;
+
+	if (request->input.repeat_kind != REPEAT_IDEMPOTENT || !answer->status ||
+	    !http_line_value(buf_str(&request->forward.first_headers), STR("Set-Cookie")).len)
+		return;
+	lines = arena_printf(request->mem, "%.*s" REPEAT_OMITTED_HEADER ": Set-Cookie\r\n",
+			     STR_ARG(answer->headers));
+	if (lines.at)
+		answer->headers = lines;
+}
+
 enum step step_settle_start(struct request *request)
 {
 	give_up_if_last(request);
@@ -98,6 +113,7 @@ enum step step_settle_start(struct request *request)
 		request->command.operation.reason = STR(ASK_THERE_ALREADY);
 	} else if (request->forward.done) { /* else nothing was sent */
 		forward_settlement(&request->forward, request->account, &request->command);
+		note_omitted_cookie(request, &request->command.move.answer);
 	}
 	if (request->has_given_up) {
 		request->command.move.event = EVENT_REFUSED;

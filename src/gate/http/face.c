@@ -186,6 +186,7 @@ static void release(struct request *request)
 static const struct face http_face = {
 	.before_step = before_step,
 	.before_claim = keyless_before_claim,
+	.repeat_facts = keyless_repeat_facts,
 	.collect = collect,
 	.write_lines = write_lines,
 	.check = start_check,

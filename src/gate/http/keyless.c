@@ -4,17 +4,21 @@
  * The store knows for each such write whether a client waits for it, has its response or has left,
  * so any worker or gateway can judge a retry. A receipt that is lost leaves the write as awaited,
  * which rejects an identical request: it never runs or replays one wrongly.
+ *
+ * In a run, a key that an SDK drew by itself is used like any other. Only its first request is
+ * matched by content, because the SDK draws a new key when its caller tries again.
  */
 #include "gate/http/keyless.h"
 
+#include "base/err.h"
 #include "core/rules/template.h"
-#include "gate/caller/header_check.h"
-#include "gate/flow/lasting_digest.h"
+#include "gate/caller/random_key.h"
 #include "gate/flow/request.h"
-#include "gate/headers.h"
+#include "gate/http/request_digests.h"
+#include "gate/http/request_kind.h"
+#include "gate/interception.h"
 #include "net/receipt.h"
 
-#include <endian.h>
 #include <stdlib.h>
 
 enum {
@@ -29,10 +33,11 @@ struct keyless {
 	struct receipt_watch watch;
 	struct worker *worker;
 	struct request *request; /* NULL once the response is sent */
-	struct str generated;	 /* in the request's memory */
+	struct str generated;	 /* in the request's memory; empty: an SDK drew the key */
 	struct str lines_token;	 /* the key in request->lines */
 
 	struct store_receipt receipt; /* waiter 0: nothing was claimed without a key */
+	struct store_digests digests; /* of the receipt */
 	struct operation_id id;	      /* of the operation whose result the response is; or zero */
 	int64_t claimed_ms, left_ms;  /* monotonic; 0: not yet */
 	bool is_stream;
@@ -40,6 +45,7 @@ struct keyless {
 
 struct pending_receipt {
 	struct store_command command;
+	struct store_digests digests;
 	struct generation *generation;
 	struct arena mem;
 };
@@ -72,6 +78,8 @@ static void store_receipt(struct worker *worker, const struct store_receipt *rec
 		.operation.id = *id,
 		.receipt = *receipt,
 	};
+	pending->digests = *receipt->digests;
+	pending->command.receipt.digests = &pending->digests;
 	gate_ask(&worker->station, &pending->command);
 }
 
@@ -176,16 +184,27 @@ static struct str generate_key(struct request *request)
 	return arena_printf(request->mem, KEYLESS_KEY_PREFIX "%s", text);
 }
 
+static bool has_automatic_key(const struct request *request)
+{
+	return interception_of(request->owner) && !policy_token_in_body(&request->policy) &&
+	       !request->input.token_problem && key_is_automatic(request->input.token);
+}
+
 void keyless_begin(struct request *request)
 {
 	struct exchange *exchange = request->owner;
 	struct request_input *input = &request->input;
 	enum without_token mode = keyless_mode(&request->policy, exchange->keyless);
 	struct keyless *keyless;
+	bool generates;
 
-	if (!keyless_generates(mode) || request->result.problem.problem || !needs_key(request))
+	if (!keyless_generates(mode) || request->result.problem.problem)
 		return;
-	input->token = generate_key(request);
+	generates = needs_key(request);
+	if (!generates && !has_automatic_key(request))
+		return;
+	if (generates)
+		input->token = generate_key(request);
 	keyless = input->token.at ? malloc(sizeof(*keyless)) : NULL;
 	if (!keyless) {
 		request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
@@ -195,13 +214,14 @@ void keyless_begin(struct request *request)
 		.watch = {.on_left = on_left, .on_sent = on_sent, .on_end = on_end},
 		.worker = request->worker,
 		.request = request,
-		.generated = input->token,
+		.generated = generates ? input->token : STR(""),
+		.receipt.digests = &keyless->digests,
 		.left_ms = receipt_has_left(exchange) ? request->loop->now_ms : 0,
 	};
 	exchange->watch = &keyless->watch;
 	input->keyless = keyless;
 	input->token_problem = PROBLEM_NONE;
-	input->has_fallback_token = true;
+	input->has_fallback_token = generates;
 	input->observes_repeats = mode == WITHOUT_TOKEN_OBSERVE;
 }
 
@@ -221,17 +241,6 @@ static void choose_transparent_mode(struct request *request)
 		request->loop->now_ms + request->policy.settings->tokens.max_wait_ms;
 }
 
-/* A business key answers a request that is let through, with `reused`. */
-static enum repeat_kind repeat_kind_of(const struct request *request)
-{
-	const struct action *action = request->policy.action;
-
-	if (!action)
-		return REPEAT_ROUTE_UNDECLARED;
-	return action->is_repeatable || request->rules.has_unique ? REPEAT_ROUTE_REPEATABLE
-								  : REPEAT_ROUTE_GUARDED;
-}
-
 static void start_detection(struct request *request)
 {
 	const struct policy *policy = &request->policy;
@@ -239,18 +248,30 @@ static void start_detection(struct request *request)
 	struct keyless *keyless = request->input.keyless;
 	int64_t longest_ms = policy->settings->tokens.max_wait_ms + 2 * policy_timeout_ms(policy) +
 			     (action ? action->probe.timeout_ms : 0) + WAITER_SPARE_MS;
+	struct store_repeat *repeat = &request->input.repeat;
 	uint32_t random;
 
 	env_random(request->loop->env, &random, sizeof(random));
 	keyless->receipt.waiter =
 		store_waiter_id(env_wall_ms(request->loop->env) + longest_ms, random);
 	keyless->claimed_ms = request->loop->now_ms;
-	request->input.repeat.match = MATCH_TWIN;
-	request->input.repeat.window_ms = action && action->has_repeat_window
-						  ? action->repeat_window_ms
-						  : policy->settings->repeat_window_ms;
-	request->input.repeat_kind = repeat_kind_of(request);
-	choose_transparent_mode(request);
+	repeat->window_ms = action && action->has_repeat_window
+				    ? action->repeat_window_ms
+				    : policy->settings->repeat_window_ms;
+	request->input.repeat_kind = request_kind_of(request);
+	if (keyless->generated.len) {
+		repeat->match = MATCH_TWIN;
+		choose_transparent_mode(request);
+	} else {
+		repeat->matches_new_key = true;
+		repeat->call_id = request->token; /* after a replay, this key has no operation */
+	}
+}
+
+static bool sends_generated_key(const struct request *request)
+{
+	return request->input.keyless && request->input.keyless->generated.len &&
+	       asks_by_key(request->policy.action);
 }
 
 void keyless_before_step(struct request *request)
@@ -259,10 +280,10 @@ void keyless_before_step(struct request *request)
 
 	if (!keyless || request->step != STEP_CLAIM)
 		return;
-	if (!keyless->receipt.waiter && str_equal(request->token, keyless->generated))
+	if (!keyless->receipt.waiter &&
+	    (!keyless->generated.len || str_equal(request->token, keyless->generated)))
 		start_detection(request);
-	if (asks_by_key(request->policy.action) &&
-	    !str_equal(request->token, keyless->lines_token)) {
+	if (sends_generated_key(request) && !str_equal(request->token, keyless->lines_token)) {
 		keyless->lines_token = request->token;
 		buf_fini(&request->lines);
 		request->lines = (struct buf){0};
@@ -271,90 +292,75 @@ void keyless_before_step(struct request *request)
 
 void keyless_write_lines(const struct request *request, struct buf *out)
 {
-	if (request->input.keyless && asks_by_key(request->policy.action))
+	if (sends_generated_key(request))
 		http_write_field(out, request->policy.settings->tokens.header, request->token);
 }
 
-static struct hash upstream_digest(const struct policy *policy, const struct exchange *exchange,
-				   struct str account)
+/* They are made once, before the request can pass for another operation. 0, FAIL_MEMORY. */
+static int make_digests(struct request *request)
 {
-	struct hasher hasher;
-	struct hash digest;
+	struct keyless *keyless = request->input.keyless;
+	struct store_digests *digests = arena_zalloc(request->mem, sizeof(*digests));
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("http"));
-	hasher_add_part(&hasher, account);
-	hasher_add_part(&hasher, policy_upstream(policy)->name);
-	hasher_add_part(&hasher, exchange->keyless ? exchange->keyless->host : STR(""));
-	hasher_end(&hasher, &digest);
-	return digest;
-}
-
-/* Behind a trusted proxy, the address that it added. */
-static struct str client_address(const struct request *request)
-{
-	const struct exchange *exchange = request->owner;
-	struct str address = str_from(exchange->peer), rest;
-
-	if (!headers_from_trusted_proxy(exchange, request->policy.settings))
-		return address;
-	for (size_t i = 0; i < request->input.field_count; i++) {
-		rest = request->input.fields[i].value;
-		if (str_equal_nocase(request->input.fields[i].name, STR("X-Forwarded-For")))
-			while (str_split(&rest, ',', &address))
-				continue;
+	if (!digests)
+		return FAIL_MEMORY;
+	request_digests_of_upstream(&request->policy, request->owner, request->account, digests);
+	if (keyless && keyless->receipt.waiter) {
+		if (request_digests_add(request, digests) != 0)
+			return FAIL_MEMORY;
+		keyless->digests = *digests;
 	}
-	return str_trim(address);
+	request->input.repeat.digests = digests;
+	return 0;
 }
 
-/* Anonymous clients share an account, and anyone can guess a request. Their addresses differ. */
-static struct hash request_digest(const struct request *request, const struct hash *upstream,
-				  const struct hash *content, bool is_exact)
-{
-	const struct header_check as_stored = header_check_as_stored(request->headers);
-	uint64_t tenant = htobe64((uint64_t)request->input.caller.tenant);
-	struct hasher hasher;
-	struct hash digest;
-
-	hasher_init(&hasher);
-	hasher_add(&hasher, upstream, HASH_SIZE);
-	hasher_add(&hasher, content, HASH_SIZE);
-	hasher_add(&hasher, &tenant, sizeof(tenant));
-	hasher_add(&hasher, &is_exact, 1);
-	if (is_exact && request->input.caller.evidence.is_anonymous)
-		hasher_add_part(&hasher, client_address(request));
-	header_digests_hash(&as_stored, is_exact, &hasher);
-	hasher_end(&hasher, &digest);
-	return digest;
-}
-
-void keyless_before_claim(struct request *request)
+int keyless_before_claim(struct request *request)
 {
 	struct store_repeat *repeat = &request->command.claim.repeat;
-	struct keyless *keyless = request->input.keyless;
-	struct store_digests *digests = &repeat->digests;
-	struct hash content;
+	const struct keyless *keyless = request->input.keyless;
 
 	if (!keyless_counts_writes(&request->policy, request->owner))
-		return;
-	digests->upstream = upstream_digest(&request->policy, request->owner, request->account);
-	if (!keyless || !keyless->receipt.waiter)
-		return;
-	if (lasting_digest_of(request, request->input.parts.query, &content) != 0)
-		content = request->fingerprint;
-	digests->exact = request_digest(request, &digests->upstream, &content, true);
-	digests->variant = request_digest(request, &digests->upstream, &content, false);
-	keyless->receipt.digests = *digests;
-	repeat->waiter = keyless->left_ms ? 0 : keyless->receipt.waiter;
+		return 0;
+	if (!request->input.repeat.digests && make_digests(request) != 0)
+		return FAIL_MEMORY;
+	repeat->digests = request->input.repeat.digests;
+	repeat->waiter = keyless && !keyless->left_ms ? keyless->receipt.waiter : 0;
+	return 0;
+}
+
+/* A --guard pattern asks for every identical request to be held, however it is signed. */
+static bool is_renewed(const struct request *request)
+{
+	const struct store_operation *earlier = &request->command.operation;
+	struct str account =
+		request->repeat.own.token.len ? request->repeat.own.account : request->account;
+
+	return (request->input.repeat.matches_new_key || key_is_automatic(earlier->token) ||
+		!str_equal(earlier->account, account)) &&
+	       !request_kind_is_pinned(request);
+}
+
+unsigned keyless_repeat_facts(const struct request *request)
+{
+	const struct store_operation *earlier = &request->command.operation;
+	unsigned facts = is_renewed(request) ? REPEAT_RENEWED : 0u;
+
+	if (earlier->state != STATE_COMPLETED || !earlier->answer.is_kept ||
+	    http_line_value(earlier->answer.headers, STR(REPEAT_OMITTED_HEADER)).len)
+		facts |= REPEAT_PARTIAL;
+	if (earlier->attempts > earlier->epoch) /* a retry was recorded that sent nothing */
+		facts |= REPEAT_OVERDUE;
+	return facts;
 }
 
 void keyless_count_write(struct worker *worker, const struct policy *policy,
 			 const struct exchange *exchange, struct str account)
 {
-	struct store_receipt receipt = {.kind = STORE_RECEIPT_BYPASS};
+	struct store_digests digests = {0};
+	const struct store_receipt receipt = {.kind = STORE_RECEIPT_BYPASS, .digests = &digests};
 
 	if (!keyless_counts_writes(policy, exchange))
 		return;
-	receipt.digests.upstream = upstream_digest(policy, exchange, account);
+	request_digests_of_upstream(policy, exchange, account, &digests);
 	store_receipt(worker, &receipt, &(struct operation_id){0});
 }

@@ -70,7 +70,8 @@ bool keyless_route(struct worker *worker, struct exchange *exchange, const struc
 /* After the key header was read. Generates a key if the request needs one. */
 void keyless_begin(struct request *request);
 void keyless_before_step(struct request *request);
-void keyless_before_claim(struct request *request);
+int keyless_before_claim(struct request *request);
+unsigned keyless_repeat_facts(const struct request *request);
 void keyless_write_lines(const struct request *request, struct buf *out);
 
 /* A write passes through without a claim. */

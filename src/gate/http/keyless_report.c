@@ -78,21 +78,65 @@ static bool is_operator(const struct request *request)
 	return interception && !interception->key.len;
 }
 
+/* `id` is NULL if the response must not name the operation. */
 static void advise_repeat(const struct request *request, const char *id, struct buf *out)
 {
+	enum operation_state state = id ? request->result.state : request->command.operation.state;
+
 	if (request->rules.has_unique)
 		return; /* neither way gets past a business key */
 	advise_key(request, out);
-	if (request->result.state == STATE_UNKNOWN || operation_is_terminal(request->result.state))
-		buf_printf(out, ", or %srun `counterfoil op repeat %s` and then send it again",
-			   is_operator(request) ? "" : "ask the gateway's operator to ", id);
+	if ((state == STATE_UNKNOWN || operation_is_terminal(state)) &&
+	    (id || is_operator(request)))
+		buf_printf(out, ", or %srun `counterfoil op repeat %s`%s and then send it again",
+			   is_operator(request) ? "" : "ask the gateway's operator to ",
+			   id ? id : "ID", id ? "" : " with the ID from `counterfoil op list`,");
 	buf_append_byte(out, '.');
+}
+
+static void explain_block(const struct request *request, struct buf *out)
+{
+	int64_t until_ms = step_repeat_until_ms(request);
+	char until[25];
+
+	time_format(until_ms, until);
+	if (!until_ms || request->repeat.facts & REPEAT_PENDING)
+		buf_printf(out, " A retry is blocked until that operation is resolved.");
+	else if (request->repeat.facts & REPEAT_STALE &&
+		 !(request->repeat.facts & REPEAT_DELIVERED))
+		buf_printf(
+			out,
+			request->result.has_operation
+				? " Nobody had fetched its result; a later request is a new write."
+				: " A retry is blocked until that operation expires.");
+	else
+		buf_printf(out, " A retry is blocked until %s; after that it is a new write.",
+			   until);
+}
+
+/* Only a write that has executed makes its retry unnecessary. */
+static void advise_held(const struct request *request, struct buf *out)
+{
+	switch (problem_advice(&request->result.problem)) {
+	case ADVICE_WAIT:
+		buf_printf(out, " It has not finished, and may still fail. Send this request again "
+				"later.");
+		return;
+	case ADVICE_STOP:
+		buf_printf(out, " If this is a retry, do not send it again.");
+		break;
+	default:
+		buf_printf(out, " It may or may not have taken effect, so check the upstream.");
+	}
+	explain_block(request, out);
 }
 
 static const char *hold_reason(unsigned facts)
 {
+	if (facts & REPEAT_SIMILAR)
+		return "It differs only in white space, and its response reached no client.";
 	if (facts & REPEAT_DELIVERED)
-		return facts & (REPEAT_PARALLEL | REPEAT_JOINED)
+		return facts & REPEAT_JOINED
 			       ? "It ran at the same time, and its own client got the response."
 			       : "Its response was delivered.";
 	if (facts & REPEAT_FOLLOWED)
@@ -105,23 +149,37 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 {
 	char when[25];
 
+	buf_printf(out, "This request was not sent. ");
 	if (!request->result.has_operation) {
-		buf_printf(
-			out,
-			"This request was not sent. An identical one without credentials came "
-			"from another address, and its response was lost. It may have executed.");
-		advise_key(request, out);
-		buf_append_byte(out, '.');
+		buf_printf(out, "The same one came %s, and its response reached no client.",
+			   interception_of(request->owner)
+				   ? "with another credential or session"
+				   : "without credentials from another address");
+		advise_held(request, out);
+		advise_repeat(request, NULL, out);
 		return;
 	}
 	time_format(request->command.operation.created_ms, when);
-	buf_printf(out,
-		   "This request was not sent. The earlier one was made at %s (operation %s, %s). "
-		   "%s If this is a retry, do not send it again.",
-		   when, id, operation_state_name(request->result.state),
-		   hold_reason(request->repeat.facts));
+	buf_printf(out, "The earlier one was made at %s (operation %s, %s). %s", when, id,
+		   operation_state_name(request->result.state), hold_reason(request->repeat.facts));
+	advise_held(request, out);
 	advise_repeat(request, id, out);
 	quote_earlier(request, out);
+}
+
+/* A guarded write is blocked while it is unknown, and its recovered result lasts until it expires.
+ */
+static void explain_retry(const struct request *request, struct buf *out)
+{
+	int64_t until_ms = step_repeat_until_ms(request);
+	bool is_over = until_ms && until_ms <= env_wall_ms(request->loop->env);
+	char until[25];
+
+	time_format(until_ms ? until_ms : request->result.expires_ms, until);
+	if (policy_first_look_ms(&request->policy) > 0 && !is_over)
+		buf_printf(out, " Sending the identical request again is safe until %s.", until);
+	else if (!request->input.observes_repeats || request->repeat.facts & REPEAT_PENDING)
+		explain_block(request, out);
 }
 
 static void explain_unknown(struct request *request, const char *id, struct buf *out)
@@ -133,11 +191,14 @@ static void explain_unknown(struct request *request, const char *id, struct buf 
 			   "This request was not sent. An identical one was sent earlier "
 			   "(operation %s)",
 			   id);
-	buf_printf(out, ", and may or may not have taken effect. Check the upstream for its result "
-			"before you do anything else.");
-	if (request->policy.action && !request->input.observes_repeats)
-		buf_printf(out, " Sending the identical request again is safe.");
-	advise_repeat(request, id, out);
+	buf_printf(out, ", and may or may not have taken effect.");
+	if (request->input.repeat_kind == REPEAT_IDEMPOTENT) {
+		buf_printf(out, " It is idempotent, so sending it again is safe at any time.");
+	} else {
+		buf_printf(out, " Check the upstream for its result before you do anything else.");
+		explain_retry(request, out);
+		advise_repeat(request, id, out);
+	}
 	if (request->result.problem.detail)
 		buf_printf(out, " Cause: %s", request->result.problem.detail);
 	quote_earlier(request, out);
@@ -152,7 +213,7 @@ static void explain_running(const struct request *request, const char *id, struc
 		return;
 	}
 	buf_printf(out, ", and its client is still waiting for the response. If this is a retry, "
-			"use that response and do not send it again.");
+			"use that response, and try again only if it is an error.");
 	advise_repeat(request, id, out);
 }
 
@@ -160,7 +221,7 @@ static void explain_running(const struct request *request, const char *id, struc
 static void explain(struct request *request, const char *id, struct buf *out)
 {
 	const struct problem_facts *problem = &request->result.problem;
-	enum advice advice = problem_kind(problem->problem)->advice;
+	enum advice advice = problem_advice(problem);
 
 	switch (problem->problem) {
 	case PROBLEM_POSSIBLE_REPEAT:
@@ -200,7 +261,8 @@ void keyless_explain(struct request *request)
 	char id[OPERATION_ID_TEXT + 1];
 	struct buf text;
 
-	if (!request->input.keyless || !request->input.repeat.match)
+	if (!request->input.keyless ||
+	    !(request->input.repeat.match || request->repeat.verdict == REPEAT_HOLD))
 		return;
 	/* The stored error alone would suggest that this request was sent too. */
 	if (result->outcome == OUTCOME_UNKNOWN && !result->problem.problem &&

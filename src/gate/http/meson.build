@@ -11,6 +11,7 @@ sources += files(
   'problem_format.c',
   'problem_help.c',
   'problem_response.c',
+  'request_digests.c',
   'request_kind.c',
   'request_line.c',
   'sdk.c',

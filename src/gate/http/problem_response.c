@@ -31,12 +31,12 @@ void problem_headers(struct buf *headers, const struct problem_facts *facts)
 }
 
 /* Without a hint, Stripe and Stainless SDKs retry every 409 and never a 423. */
-static void write_retry_hint(struct buf *headers, enum problem problem)
+static void write_retry_hint(struct buf *headers, const struct problem_facts *facts)
 {
-	enum advice advice = problem_kind(problem)->advice;
+	enum advice advice = problem_advice(facts);
 	/* An approval takes longer than an SDK's retries last. */
 	bool helps = (advice == ADVICE_WAIT || advice == ADVICE_SAME_KEY) &&
-		     problem != PROBLEM_APPROVAL_PENDING;
+		     facts->problem != PROBLEM_APPROVAL_PENDING;
 	const char *hint = helps ? "true" : "false";
 
 	if (advice != ADVICE_QUERY)
@@ -127,7 +127,7 @@ void problem_answer(struct exchange *exchange, const struct problem_facts *facts
 	if (sdk_is_transparent(interception_client_mode(exchange, facts->client_mode),
 			       &exchange->request)) {
 		format = problem_format_for(&exchange->request);
-		write_retry_hint(&headers, facts->problem);
+		write_retry_hint(&headers, facts);
 		if (problem_status(facts) < 400)
 			shown.status = 409;
 	}

@@ -33,7 +33,7 @@ static struct str metadata(struct mcp_call *call, const struct request_result *r
 		json_pair(&json, "problem", str_from(kind->slug));
 		json_name(&json, "retry");
 		json_open_object(&json);
-		json_pair(&json, "advice", str_from(advice_name(kind->advice)));
+		json_pair(&json, "advice", str_from(advice_name(problem_advice(&result->problem))));
 		json_name(&json, "after");
 		json_integer(&json, problem_retry_after(&result->problem));
 		json_close_object(&json);

@@ -14,7 +14,7 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 		return true;
 	switch (command->kind) {
 	case STORE_CLAIM:
-		if (command->claim.repeat.match)
+		if (claim_is_tracked(command))
 			return false; /* it must see the deliveries queued before it */
 		r = ledger_claim(ledger, command, true, &changes);
 		r = ledger_check_preview(ledger, command, r);
@@ -69,7 +69,7 @@ static int claim(struct ledger *ledger, struct store_command *command)
 
 	command->claim.permitted = 0;
 	result = ledger_claim(ledger, command, false, &changes);
-	if (result == 0 || (result == STORE_EXISTS && command->claim.repeat.match))
+	if (result == 0 || (result == STORE_EXISTS && claim_is_tracked(command)))
 		r = ledger_track(ledger, command, result == 0);
 	if (r == 0 && result == 0 && command->claim.permitted)
 		r = ledger_mark_repeated(ledger, command->claim.permitted);

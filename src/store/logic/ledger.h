@@ -218,6 +218,11 @@ enum alias_kind {
 	ALIAS_GROUP,	 /* any write of one group */
 	ALIAS_KINDS,
 };
+/* May it match an operation by content? */
+static inline bool claim_is_tracked(const struct store_command *command)
+{
+	return command->claim.repeat.match || command->claim.repeat.matches_new_key;
+}
 /* False: the claim has no alias of that kind. */
 bool claim_alias(const struct store_command *command, enum alias_kind kind, struct hash *out);
 /* The operation that command->repeat leads to, or NULL. 0, STORE_ABSENT or a failure. */

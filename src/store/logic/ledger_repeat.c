@@ -2,8 +2,8 @@
  * Matches a claim that has no key of its own to an earlier operation (see store/repeat.h). The
  * store finds it and reports the facts; the request flow decides what they mean.
  *
- * An alias is a hash that leads to the newest operation of its kind. Every alias covers the
- * account, directly or through the fingerprint, and is deleted with its operation.
+ * An alias is a hash that leads to the newest operation of its kind, and is deleted with it. The
+ * aliases made here cover the account. A claim with digests brings its own (see receipts.h).
  */
 #include "store/logic/ledger.h"
 
@@ -25,17 +25,6 @@ static bool is_set(const struct hash *hash)
 	return !hash_equal(hash, &(struct hash){0});
 }
 
-static bool given_alias(const struct store_digests *digests, enum alias_kind kind, struct hash *out)
-{
-	if (kind == ALIAS_CALL || kind == ALIAS_GROUP)
-		return false;
-	if (kind == ALIAS_SCOPE)
-		*out = digests->upstream;
-	else
-		*out = kind == ALIAS_SIMILAR ? digests->exact : digests->variant;
-	return is_set(out);
-}
-
 bool claim_alias(const struct store_command *command, enum alias_kind kind, struct hash *out)
 {
 	const struct store_operation *operation = &command->operation;
@@ -43,11 +32,17 @@ bool claim_alias(const struct store_command *command, enum alias_kind kind, stru
 	bool has_similar = is_set(&repeat->similar);
 	struct hasher hasher;
 
-	if (is_set(&repeat->digests.upstream))
-		return given_alias(&repeat->digests, kind, out);
-	if (!repeat->match || (kind == ALIAS_CALL && !repeat->call_id.len) ||
+	if (repeat->digests && kind == ALIAS_SCOPE)
+		*out = repeat->digests->upstream;
+	if (repeat->digests && kind != ALIAS_CALL)
+		return kind == ALIAS_SCOPE;
+	if (!claim_is_tracked(command) || (kind == ALIAS_CALL && !repeat->call_id.len) ||
 	    (kind == ALIAS_GROUP && !repeat->group))
 		return false;
+	if (repeat->digests) {
+		receipts_call_alias(repeat, out);
+		return true;
+	}
 	hasher_init(&hasher);
 	if (kind == ALIAS_IDENTICAL || kind == ALIAS_CALL) {
 		hasher_add(&hasher, &operation->fingerprint, HASH_SIZE);
@@ -85,8 +80,12 @@ static int read_alias(struct ledger *ledger, const struct store_command *command
 static int find_alias(struct ledger *ledger, const struct store_command *command,
 		      const struct store_operation *record, struct ledger_alias *out)
 {
-	int r = read_alias(ledger, command, ALIAS_SIMILAR, out);
+	int r;
 
+	if (command->claim.repeat.digests)
+		return receipts_find(ledger, command->claim.repeat.digests, id_op(&record->id),
+				     out);
+	r = read_alias(ledger, command, ALIAS_SIMILAR, out);
 	if (r == 0 && out->op != id_op(&record->id))
 		r = read_alias(ledger, command, ALIAS_IDENTICAL, out);
 	if (out->op != id_op(&record->id))
@@ -111,49 +110,100 @@ static int read_kept(struct ledger *ledger, const struct store_command *command,
 	return r < 0 ? r : 0;
 }
 
-static int match_content(struct ledger *ledger, struct store_command *command,
-			 enum store_found_by found_by, int64_t now_ms,
-			 struct store_operation **out_record)
+/* A business key decides alone, so an operation that has the claim's is no match. */
+static int defer_to_business_key(struct ledger *ledger, const struct store_command *command,
+				 struct store_operation **out_record)
+{
+	const struct store_operation *record = *out_record;
+	struct ledger_rule rule;
+	int r;
+
+	/* These have given up their business key, or can. */
+	if (!command->claim.rules.has_unique || claim_may_retry(record) ||
+	    record_is_dormant(record))
+		return 0;
+	r = ledger_read_rule(ledger, id_op(&record->id), &rule);
+	if (r == 0 && rule.flags & RULE_IDENTITY &&
+	    hash_equal(&rule.identity, &command->claim.rules.unique))
+		*out_record = NULL;
+	return r < 0 ? r : 0;
+}
+
+static int match_alias(struct ledger *ledger, struct store_command *command,
+		       const struct ledger_alias *alias, int64_t now_ms,
+		       struct store_operation **out_record)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
-	struct ledger_alias alias;
-	int r = read_alias(ledger, command,
-			   found_by == FOUND_IN_SCOPE ? ALIAS_SIMILAR : ALIAS_IDENTICAL, &alias);
+	int r;
 
-	if (r < 0 || !alias.op || alias.op == id_op(&repeat->passed[0]) ||
-	    alias.op == id_op(&repeat->passed[1]))
-		return r;
-	r = read_kept(ledger, command, alias.op, now_ms, out_record);
-	if (*out_record && operation_is_terminal((*out_record)->state) && alias.delivered_ms &&
-	    now_ms - alias.delivered_ms >= repeat->window_ms)
+	if (!alias->op || alias->op == id_op(&repeat->passed[0]) ||
+	    alias->op == id_op(&repeat->passed[1]))
+		return 0;
+	r = read_kept(ledger, command, alias->op, now_ms, out_record);
+	if (*out_record && operation_is_terminal((*out_record)->state) && alias->delivered_ms &&
+	    now_ms - alias->delivered_ms >= repeat->window_ms)
 		*out_record = NULL;
-	if (!*out_record)
+	if (*out_record)
+		r = defer_to_business_key(ledger, command, out_record);
+	if (r < 0 || !*out_record)
 		return r;
 	r = receipts_find_permit(ledger, &(*out_record)->id);
 	if (r == 0)
-		command->claim.permitted = alias.op;
-	if (r == STORE_ABSENT)
-		command->claim.earlier.found_by = found_by;
-	else
+		command->claim.permitted = alias->op;
+	if (r != STORE_ABSENT)
 		*out_record = NULL;
 	return r < 0 ? r : 0;
+}
+
+static int read_candidate(struct ledger *ledger, const struct store_command *command,
+			  enum store_found_by found_by, struct ledger_alias *out)
+{
+	const struct store_digests *digests = command->claim.repeat.digests;
+
+	if (digests)
+		return receipts_newest(ledger, digests, found_by == FOUND_ANYWHERE, out);
+	return read_alias(ledger, command,
+			  found_by == FOUND_IN_SCOPE ? ALIAS_SIMILAR : ALIAS_IDENTICAL, out);
 }
 
 static int match_twin(struct ledger *ledger, struct store_command *command, int64_t now_ms,
 		      struct store_operation **out_record)
 {
-	struct ledger_alias call, exact = {0};
+	const struct store_digests *digests = command->claim.repeat.digests;
+	enum store_found_by found_by = FOUND_IN_SCOPE;
+	struct ledger_alias call, near = {0}, far;
 	int r = read_alias(ledger, command, ALIAS_CALL, &call);
 
 	if (r == 0 && call.op && !is_elsewhere(command, &call))
 		return ledger_read(ledger, call.op, command->mem, out_record);
 	if (r == 0)
-		r = match_content(ledger, command, FOUND_IN_SCOPE, now_ms, out_record);
+		r = read_candidate(ledger, command, found_by, &near);
+	if (r == 0)
+		r = match_alias(ledger, command, &near, now_ms, out_record);
 	/* Headers that were seen before do not vary with each attempt. */
-	if (r == 0 && !*out_record && is_set(&command->claim.repeat.digests.exact))
-		r = read_alias(ledger, command, ALIAS_SIMILAR, &exact);
-	if (r == 0 && !*out_record && !exact.op)
-		r = match_content(ledger, command, FOUND_ANYWHERE, now_ms, out_record);
+	if (r == 0 && !*out_record && !(digests && !digests->is_one_user && near.op)) {
+		found_by = FOUND_ANYWHERE;
+		r = read_candidate(ledger, command, found_by, &far);
+		if (r == 0 && far.op != near.op)
+			r = match_alias(ledger, command, &far, now_ms, out_record);
+	}
+	if (*out_record)
+		command->claim.earlier.found_by = found_by;
+	return r;
+}
+
+static int match_new_key(struct ledger *ledger, struct store_command *command, int64_t now_ms,
+			 struct store_operation **out_record)
+{
+	int64_t op;
+	int r = ledger->rows->find_token(ledger, command->operation.account,
+					 command->operation.token, &op);
+
+	if (r != STORE_ABSENT)
+		return r;
+	r = match_twin(ledger, command, now_ms, out_record);
+	if (command->claim.earlier.found_by)
+		command->claim.may_pick_up = false; /* it would be sent under the other key */
 	return r;
 }
 
@@ -213,6 +263,10 @@ int ledger_match(struct ledger *ledger, struct store_command *command, int64_t n
 		return ledger_read_own(ledger, command, &command->claim.repeat.named, out_record);
 	case MATCH_AGAIN:
 		return match_again(ledger, command, now_ms, out_record);
+	case MATCH_UNTRACKED:
+		return command->claim.repeat.matches_new_key
+			       ? match_new_key(ledger, command, now_ms, out_record)
+			       : 0;
 	default:
 		return 0;
 	}
@@ -223,12 +277,14 @@ static int check_followed(struct ledger *ledger, struct store_command *command,
 			  enum alias_kind kind)
 {
 	const struct store_operation *record = command->record;
+	const struct store_digests *digests = command->claim.repeat.digests;
 	struct store_operation *newest;
 	struct ledger_alias alias;
-	int r = read_alias(ledger, command, kind, &alias);
+	int r = digests ? receipts_last_write(ledger, digests, &alias)
+			: read_alias(ledger, command, kind, &alias);
 
 	/* With digests, `scope` is the time of the last write that had no claim. */
-	if (is_set(&command->claim.repeat.digests.upstream) && alias.scope)
+	if (digests && alias.scope)
 		command->claim.earlier.is_followed =
 			!record->is_dispatched ||
 			(record->sent_ms && alias.scope > record->sent_ms);
@@ -260,17 +316,18 @@ static int describe_earlier(struct ledger *ledger, struct store_command *command
 
 	earlier->scope = alias.scope;
 	earlier->connection = alias.connection;
+	earlier->delivered_ms = alias.delivered_ms;
 	earlier->is_delivered = !alias.op || alias.delivered_ms;
 	earlier->age_ms = ledger->now_ms - record->updated_ms;
-	if (r == 0 && is_set(&command->claim.repeat.digests.exact))
+	if (r == 0 && command->claim.repeat.digests)
 		r = receipts_attend(ledger, command, &alias);
 	if (r < 0 || !earlier->found_by)
 		return r;
 	r = check_followed(ledger, command, ALIAS_SCOPE);
 	if (r == 0 && !earlier->is_followed && command->claim.repeat.group)
 		r = check_followed(ledger, command, ALIAS_GROUP);
-	if (r == 0 && !earlier->is_delivered &&
-	    !hash_equal(&record->fingerprint, &command->operation.fingerprint))
+	if (r == 0 && (command->claim.repeat.digests || !earlier->is_delivered) &&
+	    !claim_repeats(command, record))
 		r = ledger_read_answer(ledger, command->mem, record);
 	return r;
 }
@@ -284,7 +341,7 @@ static int put_alias(struct ledger *ledger, const struct store_command *command,
 		/* It is read only by content, so a delivery need not rewrite the other rows. */
 		.delivered_ms = kind != ALIAS_IDENTICAL && kind != ALIAS_SIMILAR,
 		.scope = repeat->scope,
-		.connection = repeat->waiter ? receipts_first_waiter(command) : repeat->connection,
+		.connection = repeat->connection,
 	};
 	struct hash hash;
 
@@ -294,14 +351,18 @@ static int put_alias(struct ledger *ledger, const struct store_command *command,
 
 int ledger_track(struct ledger *ledger, struct store_command *command, bool is_claimed)
 {
+	const struct store_repeat *repeat = &command->claim.repeat;
 	int r = 0;
 
-	for (enum alias_kind kind = 0; is_claimed && r == 0 && kind < ALIAS_KINDS; kind++)
+	if (!is_claimed) {
+		r = describe_earlier(ledger, command);
+		return r == 0 && repeat->binds_call_id ? put_alias(ledger, command, ALIAS_CALL) : r;
+	}
+	if (repeat->digests) {
+		r = put_alias(ledger, command, ALIAS_SCOPE);
+		return r == 0 ? receipts_begin(ledger, command) : r;
+	}
+	for (enum alias_kind kind = 0; r == 0 && kind < ALIAS_KINDS; kind++)
 		r = put_alias(ledger, command, kind);
-	if (is_claimed)
-		return r;
-	r = describe_earlier(ledger, command);
-	if (r == 0 && command->claim.repeat.binds_call_id)
-		r = put_alias(ledger, command, ALIAS_CALL);
 	return r;
 }

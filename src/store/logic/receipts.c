@@ -21,7 +21,7 @@ static bool is_waiter(const struct ledger_alias *alias, int64_t waiter)
 	return waiter && (alias->connection & ~(int64_t)WAITER_SENDS) == waiter;
 }
 
-int64_t receipts_first_waiter(const struct store_command *claim)
+static int64_t first_waiter(const struct store_command *claim)
 {
 	const struct store_operation *record = claim->record;
 	int64_t waiter = claim->claim.repeat.waiter;
@@ -29,6 +29,80 @@ int64_t receipts_first_waiter(const struct store_command *claim)
 		     !was_settled_by_others(record);
 
 	return waiter && sends ? waiter | WAITER_SENDS : waiter;
+}
+
+int receipts_begin(struct ledger *ledger, const struct store_command *claim)
+{
+	const struct store_digests *digests = claim->claim.repeat.digests;
+	const struct ledger_alias alias = {.op = id_op(&claim->record->id),
+					   .connection = first_waiter(claim)};
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < digests->count; i++) {
+		if (digests->of_request[i].is_stored)
+			r = ledger->rows->alias_put(ledger, &digests->of_request[i].hash, &alias);
+	}
+	return r;
+}
+
+static int read_alias(struct ledger *ledger, const struct hash *hash, struct ledger_alias *out)
+{
+	int r = ledger->rows->alias_get(ledger, hash, out);
+
+	if (r != 0)
+		*out = (struct ledger_alias){0};
+	return r < 0 ? r : 0;
+}
+
+int receipts_newest(struct ledger *ledger, const struct store_digests *digests, bool is_variant,
+		    struct ledger_alias *out)
+{
+	struct ledger_alias alias;
+	int r = 0;
+
+	*out = (struct ledger_alias){0};
+	for (size_t i = 0; r == 0 && i < digests->count; i++) {
+		if (digests->of_request[i].is_variant != is_variant)
+			continue;
+		r = read_alias(ledger, &digests->of_request[i].hash, &alias);
+		if (alias.op > out->op || (alias.op == out->op && alias.delivered_ms))
+			*out = alias;
+	}
+	return r;
+}
+
+int receipts_find(struct ledger *ledger, const struct store_digests *digests, int64_t op,
+		  struct ledger_alias *out)
+{
+	struct ledger_alias alias;
+	int r = 0;
+
+	*out = (struct ledger_alias){0};
+	for (size_t i = 0; r == 0 && i < digests->count && !out->delivered_ms; i++) {
+		r = read_alias(ledger, &digests->of_request[i].hash, &alias);
+		if (alias.op == op && (!out->op || alias.delivered_ms))
+			*out = alias;
+	}
+	return r;
+}
+
+/* Every claim since the upgrade has stored `upstream`, so that is the newer of the two. */
+int receipts_last_write(struct ledger *ledger, const struct store_digests *digests,
+			struct ledger_alias *out)
+{
+	int r = read_alias(ledger, &digests->upstream, out);
+
+	return r == 0 && !out->op ? read_alias(ledger, &digests->former_upstream, out) : r;
+}
+
+void receipts_call_alias(const struct store_repeat *repeat, struct hash *out)
+{
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, &repeat->digests->of_request[0].hash, HASH_SIZE);
+	hasher_add_part(&hasher, repeat->call_id);
+	hasher_end(&hasher, out);
 }
 
 static bool is_awaited(const struct ledger_alias *alias, const struct store_operation *record,
@@ -42,16 +116,24 @@ static bool is_awaited(const struct ledger_alias *alias, const struct store_oper
 	       alias->connection >> WAITER_TIME_SHIFT;
 }
 
-/* STORE_ABSENT: the alias leads elsewhere. */
-static int take_over(struct ledger *ledger, const struct hash *hash, int64_t op, int64_t waiter)
+/* A mere variant never gets the result, so it does not wait for it. The others come first. */
+static int take_over(struct ledger *ledger, const struct store_repeat *repeat, int64_t op)
 {
 	struct ledger_alias alias;
-	int r = ledger->rows->alias_get(ledger, hash, &alias);
+	bool is_identical = false;
+	int r = 0;
 
-	if (r != 0 || alias.op != op)
-		return r < 0 ? r : STORE_ABSENT;
-	alias.connection = waiter;
-	return ledger->rows->alias_put(ledger, hash, &alias);
+	for (size_t i = 0; r == 0 && i < repeat->digests->count; i++) {
+		const struct store_digest *digest = &repeat->digests->of_request[i];
+
+		r = read_alias(ledger, &digest->hash, &alias);
+		if (alias.op != op || (digest->is_variant && !is_identical))
+			continue;
+		is_identical = true;
+		alias.connection = repeat->waiter;
+		r = ledger->rows->alias_put(ledger, &digest->hash, &alias);
+	}
+	return r;
 }
 
 int receipts_attend(struct ledger *ledger, struct store_command *claim,
@@ -59,7 +141,6 @@ int receipts_attend(struct ledger *ledger, struct store_command *claim,
 {
 	const struct store_repeat *repeat = &claim->claim.repeat;
 	struct store_earlier *earlier = &claim->claim.earlier;
-	int r;
 
 	if (earlier->is_delivered || is_waiter(alias, repeat->waiter))
 		return 0;
@@ -67,10 +148,7 @@ int receipts_attend(struct ledger *ledger, struct store_command *claim,
 	earlier->is_awaited = is_awaited(alias, claim->record, ledger->now_ms);
 	if (earlier->is_unsure || earlier->is_awaited || !repeat->waiter)
 		return 0;
-	r = take_over(ledger, &repeat->digests.exact, alias->op, repeat->waiter);
-	if (r == 0)
-		r = take_over(ledger, &repeat->digests.variant, alias->op, repeat->waiter);
-	return r < 0 ? r : 0;
+	return take_over(ledger, repeat, alias->op);
 }
 
 /* False: the receipt does not concern this alias. */
@@ -113,14 +191,18 @@ static int update(struct ledger *ledger, const struct store_command *command,
 int receipts_store(struct ledger *ledger, const struct store_command *command)
 {
 	const struct store_receipt *receipt = &command->receipt;
-	int r;
+	const struct store_digests *digests = receipt->digests;
+	int r = 0;
 
-	if (receipt->kind == STORE_RECEIPT_BYPASS)
-		return update(ledger, command, &receipt->digests.upstream);
+	if (receipt->kind == STORE_RECEIPT_BYPASS) {
+		r = update(ledger, command, &digests->upstream);
+		return r == 0 ? update(ledger, command, &digests->former_upstream) : r;
+	}
 	if (!receipt->waiter)
 		return ledger->rows->alias_deliver(ledger, id_op(&command->operation.id));
-	r = update(ledger, command, &receipt->digests.exact);
-	return r == 0 ? update(ledger, command, &receipt->digests.variant) : r;
+	for (size_t i = 0; r == 0 && i < digests->count; i++)
+		r = update(ledger, command, &digests->of_request[i].hash);
+	return r;
 }
 
 static struct hash permit_alias(const struct operation_id *id)

@@ -1,14 +1,32 @@
 /*
- * Who waits for the result of a write without a key, and who received it. This is kept in the
- * aliases of its store_digests: `connection` holds the waiter.
+ * The aliases of a claim with store_digests. Each digest of a request leads to its newest
+ * operation, and records who waits for that result (`connection`) and when it was delivered.
+ *
+ * Every function that reads an alias sets out->op to 0 if there is none, and returns 0 or a
+ * failure.
  */
 #ifndef STORE_RECEIPTS_H
 #define STORE_RECEIPTS_H
 
 #include "store/logic/ledger.h"
 
-/* The `connection` of the aliases of a claim that has succeeded. */
-int64_t receipts_first_waiter(const struct store_command *claim);
+/* Stores the digests of a claim that has succeeded. */
+int receipts_begin(struct ledger *ledger, const struct store_command *claim);
+
+/* The newest operation under the variants, or under the other digests. */
+int receipts_newest(struct ledger *ledger, const struct store_digests *digests, bool is_variant,
+		    struct ledger_alias *out);
+
+/* An alias that still leads to `op`. One that records a delivery is preferred. */
+int receipts_find(struct ledger *ledger, const struct store_digests *digests, int64_t op,
+		  struct ledger_alias *out);
+
+/* The newest write that comes between a request and its retry. */
+int receipts_last_write(struct ledger *ledger, const struct store_digests *digests,
+			struct ledger_alias *out);
+
+/* The hash under which repeat->call_id is bound to an operation. */
+void receipts_call_alias(const struct store_repeat *repeat, struct hash *out);
 
 /* Reports who waits for command->record, which `alias` leads to. If nobody does, the claim does. */
 int receipts_attend(struct ledger *ledger, struct store_command *claim,

@@ -45,6 +45,12 @@ static void want_origin(struct pg_ledger *pg, const struct hash *origin)
 	pg_collect(pg, LOAD_REPEATS, origin);
 }
 
+static void want_digests(struct pg_ledger *pg, const struct store_digests *digests)
+{
+	for (size_t i = 0; digests && i < digests->count; i++)
+		pg_want(pg, TABLE_ALIAS, (union pg_key){digests->of_request[i].hash}, true);
+}
+
 static void want_claim(struct pg_ledger *pg, const struct store_command *command)
 {
 	const struct store_operation *operation = &command->operation;
@@ -65,15 +71,16 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 		if (claim_alias(command, kind, &alias.hash))
 			pg_want(pg, TABLE_ALIAS, alias, true);
 	}
+	want_digests(pg, command->claim.repeat.digests);
 }
 
 static void want_receipt(struct pg_ledger *pg, const struct store_receipt *receipt, int64_t op)
 {
 	if (receipt->kind == STORE_RECEIPT_BYPASS) {
-		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests.upstream}, true);
+		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests->upstream}, true);
+		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests->former_upstream}, true);
 	} else if (receipt->waiter) {
-		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests.exact}, true);
-		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests.variant}, true);
+		want_digests(pg, receipt->digests);
 	} else {
 		pg_want(pg, TABLE_OPERATION, pg_number(op), true);
 	}

@@ -9,14 +9,16 @@ from .upstream import Hold, held
 class Keyless:
     """One account's requests. The default is POST PATH with the body {"name": "a"}."""
 
-    def __init__(self, gate, upstream, account, path):
+    def __init__(self, gate, upstream, account, path, method='POST'):
+        self.method = method
         self.gate, self.upstream, self.account, self.path = gate, upstream, account, path
 
-    def send(self, path=None, method='POST', headers=(), body=None, name='a'):
+    def send(self, path=None, method=None, headers=(), body=None, name='a'):
         """Sends a request on a new connection, which it returns."""
         value = {'name': name} if body is None else None
         connection = self.gate.connect()
-        connection.send_request(method, path or self.path, head_lines(None, self.account, headers, value),
+        connection.send_request(method or self.method, path or self.path,
+                                head_lines(None, self.account, headers, value),
                                 body if value is None else json.dumps(value).encode())
         return connection
 

@@ -40,7 +40,7 @@ def on(gate, upstream, account, number):
     return lambda kind: Keyless(gate, upstream, account, f'/{kind}/{number}')
 
 
-@pytest.fixture(params=['undeclared', 'repeatable', 'guarded', 'unique'])
+@pytest.fixture(params=['undeclared', 'repeatable', 'guarded'])
 def client(request, on):
     """A client for each kind of route that the decision table tells apart."""
     return on(request.param)

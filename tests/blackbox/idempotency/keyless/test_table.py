@@ -37,16 +37,19 @@ def test_unknown_outcome_blocks_until_resolved(client):
     assert client.effects == 3
 
 
-def test_only_an_undeclared_block_ends_with_the_window(start_gate, upstream, account, number):
-    gate = start_gate(upstream, ruled(upstream, {'a': {'route': 'POST /declared/{n}', 'repeatable': True}},
-                                      without_token='generate', repeat_window='200ms'))
-    declared, undeclared = (Keyless(gate, upstream, account, f'/{kind}/{number}') for kind in ('declared', 'other'))
-    for client in declared, undeclared:
+def test_only_a_guarded_block_outlasts_the_window(start_gate, upstream, account, number):
+    # Each error says until when.
+    actions = {'a': {'route': 'POST /repeatable/{n}', 'repeatable': True}, 'b': {'route': 'POST /guarded/{n}'}}
+    gate = start_gate(upstream, ruled(upstream, actions, without_token='generate', repeat_window='200ms'))
+    guarded, *others = (Keyless(gate, upstream, account, f'/{kind}/{number}') for kind in ('guarded', 'repeatable', 'x'))
+    for client in guarded, *others:
         upstream.plan(client.path, drop())
-        assert client.write().status == 504
-    eventually(lambda: undeclared.write().status == 201)
-    assert_stopped(declared.write(), 'outcome-unknown')
-    assert (declared.effects, undeclared.effects) == (1, 2)
+        until = 'until that operation is resolved' if client is guarded else 'blocked until 20'
+        assert until in client.write().json()['message']
+    for client in others:
+        eventually(lambda: client.write().status == 201)
+    assert_stopped(guarded.write(), 'outcome-unknown')
+    assert [client.effects for client in (guarded, *others)] == [1, 2, 2]
 
 
 @pytest.mark.parametrize('has_executed', [True, False])
@@ -127,13 +130,58 @@ def test_lost_response_after_another_write_is_held(client):
     assert client.effects == 1
 
 
-def test_running_write_after_another_write_is_held(client):
-    connection, hold = client.start()
+@pytest.mark.parametrize('result', ['success', 'refusal', 'rate limit', 'lost'])
+def test_running_write_is_judged_by_its_result(client, result):
+    # Another write has followed, so a success cannot be replayed. But only a success says stop.
+    connection, hold = client.start(then={'success': answer(), 'refusal': answer(422, works=False),
+                                          'rate limit': answer(429, works=False), 'lost': drop()}[result])
     connection.close()
     assert_ran(client.write('/another'))
-    assert_stopped(client.write(), 'possible-repeat')
-    hold.release()
+    with client.send() as retry:
+        client.gate.wait_gauge('waiters', 1)
+        hold.release()
+        response = retry.read_response()
+    if result == 'success':
+        assert_stopped(response, 'possible-repeat')
+        assert response.json()['retry']['advice'] == 'stop' and 'blocked until 20' in response.json()['message']
+    elif result == 'lost':
+        assert_stopped(response, 'outcome-unknown')
+    else:
+        assert_ran(response)
+    client.gate.wait_gauge('waiters', 0)
     assert client.effects == 1
+
+
+@pytest.mark.parametrize('has_left', [False, True])
+def test_business_key_decides_alone(on, has_left):
+    # An identical request gets what a differing one with that key would.
+    client = on('unique')
+    connection, hold = client.start()
+    if has_left:
+        connection.close()
+        assert_ran(client.write('/another'))
+    with connection, client.send() as second:
+        client.gate.wait_gauge('waiters', 1)
+        hold.release()
+        responses = [second.read_response(), client.write()]
+    assert [(r.status, r.outcome) for r in responses] == [(201, 'reused')] * 2 and client.effects == 1
+
+
+def test_recovered_result_outlasts_the_window(start_gate, upstream, account, number):
+    # Nobody fetched it. A repeatable write may be meant again, so it is held instead of replayed.
+    probe = {'get': '/find/{n}?key={token}', 'found': {'status': 200, 'at': '/data/0'}, 'settle': '0s', 'every': '100ms'}
+    actions = {kind: {'route': f'POST /{kind}/{{n}}', 'probe': probe, 'repeatable': kind == 'repeatable'}
+               for kind in ('guarded', 'repeatable')}
+    gate = start_gate(upstream, ruled(upstream, actions, without_token='generate', repeat_window='0s'))
+    upstream.always(f'/find/{number}', said({'data': [{'id': 7, 'name': 'a'}]}, works=False))
+    for kind, outcome in ('guarded', 'replayed'), ('repeatable', 'refused'):
+        client = Keyless(gate, upstream, account, f'/{kind}/{number}')
+        upstream.plan(client.path, drop())
+        lost = client.write()
+        assert 'again is safe until 20' in lost.json()['message']
+        gate.wait_state(lost.operation, 'completed', account=account)
+        assert (client.write().outcome, client.effects) == (outcome, 1)
+        assert_ran(client.write())
 
 
 @pytest.mark.parametrize('other', ['keyed', 'delete', 'natural', 'large'])
@@ -191,6 +239,8 @@ class Model:
 
     def expect(self, request):
         state, _ = self.earlier.get(request, (None, None))
+        if request[0] == 'idempotent':
+            return 'replayed' if state == 'lost' and self.last == request else 'created'
         if state == 'unknown':
             return 'outcome-unknown'
         if state == 'lost':
@@ -201,7 +251,8 @@ class Model:
 @pytest.mark.parametrize('seed', sweep(range(20), quick=[0, 1]))
 def test_random_conversation_follows_the_table(on, upstream, seed):
     rng, model = random.Random(seed), Model()
-    clients = {kind: on(kind) for kind in ('undeclared', 'repeatable', 'guarded')}
+    clients = {kind: on(kind) for kind in ('undeclared', 'repeatable', 'guarded', 'idempotent')}
+    clients['idempotent'].method = 'PUT'
     effects, request = dict.fromkeys(clients, 0), ('guarded', 'a')
     for step in range(60):
         if rng.random() < 0.5:

@@ -1,0 +1,151 @@
+/* The facts that both protocols share (see repeat_facts.h). A face adds those that only it knows.
+ */
+#include "gate/flow/repeat_facts.h"
+
+#include "store/logic/rules.h"
+
+/* Sending an operation that other settings made would skip this request's rules. */
+static bool is_foreign(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+
+	return request->input.repeat.matches_new_key ||
+	       !str_equal(operation->account, request->account) ||
+	       !str_equal(operation->action, policy_action_name(&request->policy)) ||
+	       !str_equal(operation->upstream, policy_upstream(&request->policy)->name);
+}
+
+unsigned repeat_match_facts(const struct request *request)
+{
+	const struct store_earlier *earlier = &request->command.claim.earlier;
+	const struct store_repeat *own = &request->input.repeat;
+	unsigned facts = earlier->is_followed ? REPEAT_FOLLOWED : 0u;
+
+	if (request->input.keyless)
+		return facts | (earlier->found_by == FOUND_ANYWHERE ? REPEAT_SIMILAR : 0u) |
+		       (is_foreign(request) ? REPEAT_FOREIGN : 0u);
+	facts |= REPEAT_TOOL_CALL;
+	if (!hash_equal(&request->command.operation.fingerprint, &request->fingerprint))
+		facts |= REPEAT_SIMILAR;
+	/* A business key identifies the write in every scope, whatever has happened since. */
+	if (request->rules.has_unique)
+		return facts & ~(unsigned)REPEAT_FOLLOWED;
+	if (earlier->found_by != FOUND_BY_CONFIRMATION && earlier->scope != own->scope)
+		facts |= earlier->scope ? REPEAT_ELSEWHERE : REPEAT_UNSCOPED;
+	if (own->connection && earlier->connection == own->connection)
+		facts |= REPEAT_SAME_CONNECTION;
+	return facts;
+}
+
+/* A client that was told to come back first learns why its write was cancelled. */
+static bool route_had_no_effect(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+	const struct store_earlier *earlier = &request->command.claim.earlier;
+
+	if (operation->state == STATE_FAILED)
+		return operation->decided_by.len ||
+		       !outcome_is_inconclusive(operation->answer.status);
+	if (operation->state == STATE_CANCELLED)
+		return !operation->is_dispatched || earlier->is_delivered ||
+		       earlier->age_ms >= request->input.repeat.window_ms;
+	return operation->state == STATE_QUEUED && !operation->is_dispatched;
+}
+
+static bool had_no_effect(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+	int rejection = request->input.rejection_status;
+
+	/* Having waited for a queued write, a request gets its result, whatever that is. */
+	if (operation->is_dispatched && request->repeat.match_facts & REPEAT_JOINED)
+		return false;
+	if (request->input.keyless)
+		return route_had_no_effect(request);
+	if (operation->state == STATE_FAILED)
+		return rejection && operation->answer.status == rejection;
+	if (operation->state == STATE_CANCELLED)
+		return !operation->action.len && !operation->is_asked;
+	return record_is_dormant(operation);
+}
+
+/* A probe that finds nothing leaves the resend to the client, unless the write was queued. */
+static bool is_being_reconciled(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+	const struct policy *policy = &request->policy;
+	bool is_due = operation->due_ms && operation->due_ms != INT64_MAX;
+
+	if (request->repeat.match_facts & (REPEAT_FOREIGN | REPEAT_SIMILAR | REPEAT_ELSEWHERE))
+		return is_due;
+	if (!request->has_looked && policy_first_look_ms(policy) > 0)
+		return true;
+	return is_due && (operation->is_dispatched || policy_has_downstream_key(policy));
+}
+
+static bool is_pending(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+
+	switch (operation->state) {
+	case STATE_AWAITING_APPROVAL:
+		return true;
+	case STATE_QUEUED:
+		return operation->is_dispatched;
+	case STATE_RUNNING:
+		return operation->is_dispatched && !operation->job.accepted_ms;
+	case STATE_UNKNOWN:
+		return is_being_reconciled(request);
+	default:
+		return false;
+	}
+}
+
+/* The 202 of a running job is the result that its HTTP client asked for. */
+static bool is_accepted_job(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+
+	return request->input.keyless && operation->state == STATE_RUNNING &&
+	       operation->job.accepted_ms;
+}
+
+static unsigned client_facts(const struct request *request, bool is_open)
+{
+	const struct store_operation *operation = &request->command.operation;
+	const struct store_earlier *earlier = &request->command.claim.earlier;
+	unsigned facts = earlier->is_unsure ? REPEAT_UNREAD : 0u;
+
+	if (earlier->is_delivered)
+		return REPEAT_DELIVERED;
+	if (earlier->is_awaited)
+		facts |= is_open ? REPEAT_AWAITED : REPEAT_UNREAD;
+	/* A confirmation has its own key, so it can never become a new write. */
+	if (operation->is_dispatched || request->repeat.is_confirmed)
+		facts |= REPEAT_PROMISED;
+	if (!is_open && (operation->was_uncertain || operation->decided_by.len))
+		facts |= REPEAT_RECOVERED;
+	return facts;
+}
+
+unsigned repeat_state_facts(const struct request *request)
+{
+	const struct store_command *command = &request->command;
+	enum operation_state state = command->operation.state;
+	bool is_open = operation_is_open(state) && !is_accepted_job(request);
+	bool is_new = !is_open &&
+		      (is_accepted_job(request) || request->repeat.match_facts & REPEAT_JOINED);
+	unsigned facts = client_facts(request, is_open);
+
+	if (is_open)
+		facts |= REPEAT_OPEN;
+	if (is_pending(request))
+		facts |= REPEAT_PENDING;
+	if (state == STATE_UNKNOWN)
+		facts |= REPEAT_UNKNOWN;
+	if (had_no_effect(request))
+		facts |= REPEAT_NO_EFFECT;
+	if (!is_new && command->claim.earlier.age_ms >= request->input.repeat.window_ms)
+		facts |= REPEAT_STALE;
+	return facts;
+}

@@ -1,0 +1,284 @@
+/*
+ * A write is identified by what its client sent, so no name from the settings enters a digest.
+ *
+ * A request has up to three forms: as it was sent; as its action reads it, with defaults and
+ * without server_assigned fields; and as release 0.3.0 stored it, which is only looked up. Each
+ * form has an exact digest, which may get a replay, and a variant, which can only hold a request.
+ *
+ *              exact                                  variant
+ *   serve      account                                account, no unknown headers or address
+ *   run        account, or the key that signed it     no credential, unknown headers or white space
+ */
+#include "gate/http/request_digests.h"
+
+#include "base/err.h"
+#include "core/name.h"
+#include "core/query.h"
+#include "core/text.h"
+#include "gate/caller/header_check.h"
+#include "gate/caller/tenant.h"
+#include "gate/flow/lasting_digest.h"
+#include "gate/headers.h"
+#include "gate/http/keyless.h"
+#include "gate/interception.h"
+
+#include <endian.h>
+
+enum { EXACT, VARIANT, STRICTNESSES };
+
+struct form {
+	struct intent intents[STRICTNESSES];
+	bool is_declared, is_stored;
+};
+
+static int read_form(const struct request *request, struct form *form);
+static bool selects_other_headers(const struct request *request);
+static struct hash digest_of(const struct request *request, const struct hash *context,
+			     const struct form *form, int strictness);
+static struct hash context_of(const struct request *request, int strictness);
+static struct hash former_digest(const struct request *request, const struct hash *upstream,
+				 const struct hash *content, int strictness);
+
+int request_digests_add(const struct request *request, struct store_digests *digests)
+{
+	bool is_selective = selects_other_headers(request);
+	struct form forms[] = {{.is_stored = !is_selective},
+			       {.is_declared = true, .is_stored = true}};
+	size_t form_count = is_selective || lasting_has_command(request) ? 2 : 1;
+	struct hash former = request->fingerprint;
+
+	for (size_t i = 0; i < form_count; i++) {
+		if (read_form(request, &forms[i]) != 0)
+			return FAIL_MEMORY;
+	}
+	if (lasting_digest_of(request, request->input.parts.query, &former) < 0)
+		return FAIL_MEMORY;
+	for (int strictness = EXACT; strictness <= VARIANT; strictness++) {
+		const struct hash context = context_of(request, strictness);
+		struct store_digest *first = &digests->of_request[digests->count];
+
+		for (size_t i = 0; i < form_count; i++) {
+			const struct store_digest digest = {
+				digest_of(request, &context, &forms[i], strictness),
+				strictness == VARIANT, forms[i].is_stored};
+
+			if (i == 0 || !hash_equal(&digest.hash, &first->hash))
+				digests->of_request[digests->count++] = digest;
+		}
+		digests->of_request[digests->count++] = (struct store_digest){
+			former_digest(request, &digests->former_upstream, &former, strictness),
+			strictness == VARIANT, false};
+	}
+	return 0;
+}
+
+static void add_number(struct hasher *hasher, uint64_t number)
+{
+	uint64_t bytes = htobe64(number);
+
+	hasher_add(hasher, &bytes, sizeof(bytes));
+}
+
+void request_digests_of_upstream(const struct policy *policy, const struct exchange *exchange,
+				 struct str account, struct store_digests *digests)
+{
+	const struct settings_upstream *upstream = policy_upstream(policy);
+	const struct host host = host_of_url(&upstream->url);
+	struct hasher hasher;
+
+	digests->is_one_user = interception_of(exchange) != NULL;
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, STR("http host"));
+	hasher_add_part(&hasher, digests->is_one_user ? STR("") : account);
+	hasher_add_part(&hasher, str_from(host.name));
+	hasher_add_part(&hasher, digests->is_one_user ? STR("") : upstream->url.base_path);
+	add_number(&hasher, upstream->url.port);
+	hasher_end(&hasher, &digests->upstream);
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, STR("http"));
+	hasher_add_part(&hasher, account);
+	hasher_add_part(&hasher, upstream->name);
+	hasher_add_part(&hasher, exchange->keyless ? exchange->keyless->host : STR(""));
+	hasher_end(&hasher, &digests->former_upstream);
+}
+
+static enum header_role role_of(const struct request *request, struct str name)
+{
+	return request->headers.role_of(request->headers.context,
+					(struct header_name){HEADER_PLAIN, name});
+}
+
+/* Does its action tell requests apart by a header that the other forms could leave out? */
+static bool selects_other_headers(const struct request *request)
+{
+	const struct action *action = request->policy.action;
+
+	for (size_t i = 0; action && i < action->header_count; i++) {
+		enum header_role role = role_of(request, action->headers[i]);
+
+		if ((role == HEADER_IGNORED || role == HEADER_UNKNOWN) &&
+		    request_header(request, action->headers[i]).len)
+			return true;
+	}
+	return false;
+}
+
+/* A signature in the query comes with a time or a nonce. `at` is NULL without memory. */
+static struct str without_credentials(const struct request *request, struct str target)
+{
+	size_t mark = str_find(target, '?');
+	struct str query = str_from_index(target, mark + 1);
+	bool is_signed = text_contains_nocase(query, STR("sig"));
+	struct query_pair pair;
+	struct buf rest;
+
+	buf_init(&rest, target.len + 2);
+	buf_printf(&rest, "%.*s?", STR_ARG(str_of(target.at, mark)));
+	while (query_pair_next(&query, &pair)) {
+		if (!name_is_account_credential(pair.name) &&
+		    !(is_signed && role_of(request, pair.name) == HEADER_IGNORED))
+			buf_printf(&rest, "%.*s&", STR_ARG(pair.text));
+	}
+	target = rest.is_spoiled ? str_of(NULL, 0) : arena_str(request->mem, buf_str(&rest));
+	buf_fini(&rest);
+	return target;
+}
+
+static int read_intent(const struct request *request, const struct intent_request *sent,
+		       struct form *form, int strictness)
+{
+	return form->is_declared ? lasting_intent_of(request, *sent, &form->intents[strictness])
+				 : intent_of(sent, &form->intents[strictness]);
+}
+
+/* Most requests have nothing that a variant leaves out, and are parsed once. */
+static int read_form(const struct request *request, struct form *form)
+{
+	const struct exchange *exchange = request->owner;
+	bool is_in_run = interception_of(exchange) != NULL;
+	bool differs = is_in_run && request->input.caller.evidence.is_in_query;
+	struct str target = is_in_run ? exchange->full_target : request->input.target;
+	struct intent_request sent = {
+		.method = request->input.method,
+		.target = differs ? without_credentials(request, target) : target,
+		.content_type = request_header(request, STR("Content-Type")),
+		.content_encoding = request_header(request, STR("Content-Encoding")),
+		.body = request->input.body,
+		.max_body = request->policy.max_body,
+		.out_was_trimmed = is_in_run ? &differs : NULL,
+	};
+
+	if (!sent.target.at || read_intent(request, &sent, form, VARIANT) != 0)
+		return FAIL_MEMORY;
+	form->intents[EXACT] = form->intents[VARIANT];
+	sent.target = target;
+	sent.out_was_trimmed = NULL;
+	return differs ? read_intent(request, &sent, form, EXACT) : 0;
+}
+
+/* Behind a trusted proxy, the address that it added. */
+static struct str client_address(const struct request *request)
+{
+	const struct exchange *exchange = request->owner;
+	struct str address = str_from(exchange->peer), rest;
+
+	if (!headers_from_trusted_proxy(exchange, request->policy.settings))
+		return address;
+	for (size_t i = 0; i < request->input.field_count; i++) {
+		rest = request->input.fields[i].value;
+		if (str_equal_nocase(request->input.fields[i].name, STR("X-Forwarded-For")))
+			while (str_split(&rest, ',', &address))
+				continue;
+	}
+	return str_trim(address);
+}
+
+/* Anonymous clients share an account, and anyone can guess a request. Their addresses differ. */
+static void add_headers(const struct request *request, const struct header_check *headers,
+			int strictness, struct hasher *hasher)
+{
+	if (strictness == EXACT && request->input.caller.evidence.is_anonymous)
+		hasher_add_part(hasher, client_address(request));
+	header_digests_hash(headers, strictness == EXACT ? 0 : 1u << HEADER_UNKNOWN, hasher);
+}
+
+/* A host that the settings send to another server is another origin with each such server. */
+static void add_run_context(const struct request *request, int strictness, struct hasher *hasher)
+{
+	static const struct settings_upstream plain; /* preserve_host would enter the tenant */
+	const struct exchange *exchange = request->owner;
+	const struct destination *destination = &interception_of(exchange)->destination;
+	const struct settings_upstream *upstream = policy_upstream(&request->policy);
+	uint64_t signer = request->input.caller.evidence.signer;
+	struct caller caller = {0};
+
+	tenant_identify(request->policy.settings, &plain, &exchange->request, &caller);
+	add_number(hasher, (uint64_t)caller.tenant);
+	add_number(hasher, destination->host.port);
+	hasher_add_part(hasher, str_from(destination->host.name));
+	hasher_add_part(hasher,
+			destination_is_url(destination, upstream) ? STR("") : upstream->url.text);
+	if (strictness == VARIANT) {
+		header_digests_hash(&request->headers,
+				    1u << HEADER_UNKNOWN | 1u << HEADER_CREDENTIAL, hasher);
+		return;
+	}
+	add_number(hasher, signer);
+	hasher_add_part(hasher, signer ? STR("") : request->account);
+	header_digests_hash(&request->headers, 0, hasher);
+}
+
+/* Everything but the method, target and body. */
+static struct hash context_of(const struct request *request, int strictness)
+{
+	bool is_in_run = interception_of(request->owner) != NULL;
+	struct hasher hasher;
+	struct hash context;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, is_in_run ? STR("run") : STR("serve"));
+	add_number(&hasher, (uint64_t)strictness);
+	if (is_in_run) {
+		add_run_context(request, strictness, &hasher);
+	} else {
+		add_number(&hasher, (uint64_t)request->input.caller.tenant);
+		hasher_add_part(&hasher, request->account);
+		add_headers(request, &request->headers, strictness, &hasher);
+	}
+	hasher_end(&hasher, &context);
+	return context;
+}
+
+static struct hash digest_of(const struct request *request, const struct hash *context,
+			     const struct form *form, int strictness)
+{
+	struct hasher hasher;
+	struct hash digest;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, context, HASH_SIZE);
+	hasher_add(&hasher, &form->intents[strictness].target, HASH_SIZE);
+	hasher_add(&hasher, &form->intents[strictness].content, HASH_SIZE);
+	if (form->is_declared)
+		lasting_add_selected(request, &hasher);
+	hasher_end(&hasher, &digest);
+	return digest;
+}
+
+static struct hash former_digest(const struct request *request, const struct hash *upstream,
+				 const struct hash *content, int strictness)
+{
+	const struct header_check as_stored = header_check_as_stored(request->headers);
+	struct hasher hasher;
+	struct hash digest;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, upstream, HASH_SIZE);
+	hasher_add(&hasher, content, HASH_SIZE);
+	add_number(&hasher, (uint64_t)request->input.caller.tenant);
+	hasher_add(&hasher, &(bool){strictness == EXACT}, 1);
+	add_headers(request, &as_stored, strictness, &hasher);
+	hasher_end(&hasher, &digest);
+	return digest;
+}

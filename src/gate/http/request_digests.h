@@ -1,0 +1,14 @@
+/* What makes two HTTP writes without an idempotency key the same, and what comes between them. */
+#ifndef GATE_HTTP_REQUEST_DIGESTS_H
+#define GATE_HTTP_REQUEST_DIGESTS_H
+
+#include "gate/flow/request.h"
+
+/* Fills everything but the digests of the request. */
+void request_digests_of_upstream(const struct policy *policy, const struct exchange *exchange,
+				 struct str account, struct store_digests *digests);
+
+/* Then adds those, once the request's headers are digested. 0, FAIL_MEMORY. */
+int request_digests_add(const struct request *request, struct store_digests *digests);
+
+#endif
