@@ -114,10 +114,10 @@ int local_make_directory(const char *data)
 	return EXIT_NOT_SO;
 }
 
-int local_gateway_ask(struct mcp_attach *attach)
+int local_gateway_ask(struct attach_client *attach)
 {
 	snprintf(attach->hello.version, sizeof(attach->hello.version), "%s", COUNTERFOIL_VERSION);
-	if (mcp_attach(attach) == MCP_OK)
+	if (attach_connect(attach) == ATTACH_OK)
 		close(attach->fd);
 	else
 		command_message("%s", attach->reply.text);
@@ -126,7 +126,9 @@ int local_gateway_ask(struct mcp_attach *attach)
 
 int local_gateway_resume(const char *data)
 {
-	struct mcp_attach attach = {.data = data, .may_start = true, .hello.purpose = MCP_PING};
+	struct attach_client attach = {
+		.data = data, .may_start = true, .hello.purpose = ATTACH_PING};
 
-	return mcp_background_config(data, &attach.hello) ? local_gateway_ask(&attach) : EXIT_DONE;
+	return attach_background_config(data, &attach.hello) ? local_gateway_ask(&attach)
+							     : EXIT_DONE;
 }

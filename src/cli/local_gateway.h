@@ -2,7 +2,7 @@
 #ifndef CLI_LOCAL_GATEWAY_H
 #define CLI_LOCAL_GATEWAY_H
 
-#include "mcp/process/attach.h"
+#include "attach/client.h"
 
 #define LOCAL_DIRECTORY "./counterfoil-data"
 
@@ -25,7 +25,7 @@ const char *local_default_directory(const char **out_config);
 int local_make_directory(const char *data);
 
 /* Sends a hello that has no pipes. */
-int local_gateway_ask(struct mcp_attach *attach);
+int local_gateway_ask(struct attach_client *attach);
 
 /* Restarts the directory's background gateway, if it had one. */
 int local_gateway_resume(const char *data);

@@ -6,4 +6,4 @@ subdir('write')
 subdir('http')
 subdir('install')
 
-sources += files('admission.c', 'idle.c', 'listener.c')
+sources += files('service.c')

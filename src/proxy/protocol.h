@@ -2,16 +2,16 @@
  * What `counterfoil run` and its gateway exchange.
  *
  * The run's process owns the listener and the secret, and tunnels other hosts itself. It sends an
- * MCP_RUN hello with two memory files: a `struct run_shared`, and the roots that upstreams are
+ * ATTACH_RUN hello with two memory files: a `struct run_shared`, and the roots that upstreams are
  * verified with. Then it hands over each intercepted socket with a `struct run_handover`. The run
  * ends when the control connection closes. If the gateway stops, the same hello resumes the run.
  */
 #ifndef PROXY_PROTOCOL_H
 #define PROXY_PROTOCOL_H
 
+#include "attach/control.h"
+#include "attach/record.h"
 #include "gate/interception.h"
-#include "mcp/process/control.h"
-#include "mcp/session/run.h"
 #include "proxy/egress.h"
 
 enum {
@@ -38,8 +38,8 @@ struct run_identity {
 
 struct run_shared {
 	/* The run writes these before its first hello. */
-	char id[MCP_RUN_ID_SIZE];
-	char client[MCP_RUN_CLIENT_MAX + 1]; /* the command's name */
+	char id[RUN_ID_SIZE];
+	char client[RUN_CLIENT_MAX + 1]; /* the command's name */
 	int64_t started_ms;
 	uint16_t port; /* of its listener */
 	bool observes;
@@ -57,17 +57,17 @@ struct run_shared {
 	struct run_counters counters;
 };
 
-/* Comes with the client's socket, and gets a `struct mcp_reply`. */
+/* Comes with the client's socket, and gets a `struct attach_reply`. */
 struct run_handover {
 	struct run_target target; /* with its port */
 	bool is_https;		  /* the scheme of the URL that the client asked for */
 	bool is_tunnel;		  /* after CONNECT; otherwise a single request in absolute form */
 };
 
-/* MCP_FAILED without a text: the gateway is reloading, so send it again. */
-static inline bool run_must_resend(const struct mcp_reply *reply)
+/* ATTACH_FAILED without a text: the gateway is reloading, so send it again. */
+static inline bool run_must_resend(const struct attach_reply *reply)
 {
-	return reply->status == MCP_FAILED && !reply->text[0];
+	return reply->status == ATTACH_FAILED && !reply->text[0];
 }
 
 /* The target for a host, preferring one that names its port; NULL if there is none. */

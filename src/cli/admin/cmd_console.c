@@ -10,8 +10,8 @@ static const struct command_option options[] = {
 
 static int run(const struct command_call *call)
 {
-	struct mcp_attach attach = {.data = call->options[OPTION_DATA],
-				    .hello.purpose = MCP_CONSOLE_LINK};
+	struct attach_client attach = {.data = call->options[OPTION_DATA],
+				       .hello.purpose = ATTACH_CONSOLE_LINK};
 	const char *user = local_named_directory() ? NULL : local_user_directory(), *config;
 	int status = EXIT_DONE;
 
@@ -28,7 +28,7 @@ static int run(const struct command_call *call)
 		attach.data = LOCAL_DIRECTORY;
 	attach.may_start = attach.data == user;
 	/* Never open the directory of a stopped `serve`: its settings are unknown. */
-	attach.may_start |= mcp_background_config(attach.data, &attach.hello);
+	attach.may_start |= attach_background_config(attach.data, &attach.hello);
 	if (status == EXIT_DONE)
 		status = local_gateway_ask(&attach);
 	if (status == EXIT_DONE)

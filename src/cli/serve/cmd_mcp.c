@@ -80,7 +80,7 @@ static bool read_patterns(const struct command_call *call, size_t option,
 
 /* Returns what is wrong, or NULL. */
 static const char *read_options(const struct command_call *call, bool wraps,
-				struct mcp_hello *hello)
+				struct attach_hello *hello)
 {
 	const char *name = call->options[OPTION_NAME], *window = call->options[OPTION_WINDOW];
 	const char *upstream = call->options[OPTION_UPSTREAM], *data = call->options[OPTION_DATA];
@@ -113,14 +113,14 @@ static const char *read_options(const struct command_call *call, bool wraps,
 		snprintf(hello->name, sizeof(hello->name), "%s", name);
 	else if (wraps)
 		name_by_digest(call->program, hello->name);
-	hello->purpose = wraps ? MCP_WRAP : MCP_TOOLS;
+	hello->purpose = wraps ? ATTACH_WRAP : ATTACH_TOOLS;
 	snprintf(hello->upstream, sizeof(hello->upstream), "%s", upstream ? upstream : "");
 	return NULL;
 }
 
 static int run(const struct command_call *call)
 {
-	struct mcp_attach attach = {
+	struct attach_client attach = {
 		.data = call->options[OPTION_DATA],
 		.may_start = true,
 		.hello = {.repeat_window_ms = -1},
@@ -144,7 +144,7 @@ static int run(const struct command_call *call)
 static int run_tools(const struct command_call *call)
 {
 	const char *config = call->options[OPTION_CONFIG], *data = call->options[OPTION_DATA];
-	struct mcp_hello hello = {.repeat_window_ms = -1}, last = {0};
+	struct attach_hello hello = {.repeat_window_ms = -1}, last = {0};
 	const char *wrong = read_options(call, true, &hello);
 	struct settings *settings = NULL;
 	int status;
@@ -153,7 +153,7 @@ static int run_tools(const struct command_call *call)
 		return command_misused(call->command, "%s", wrong);
 	if (!data)
 		data = local_user_directory();
-	if (!config && data && mcp_background_config(data, &last) && last.config[0])
+	if (!config && data && attach_background_config(data, &last) && last.config[0])
 		config = last.config;
 	status = mcp_config_load(config, &hello, &settings);
 	if (status == EXIT_DONE)

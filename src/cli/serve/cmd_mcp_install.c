@@ -224,7 +224,7 @@ static int install(const struct command_call *call)
 {
 	const char *patterns[COMMAND_VALUES_MAX + 1], *config = call->options[OPTION_CONFIG];
 	char program[PATH_MAX], data[MCP_CONFIG_DATA_SIZE];
-	struct mcp_hello hello = {0};
+	struct attach_hello hello = {0};
 	size_t at = 0, count = 0;
 	bool is_utf8;
 	int status;

@@ -95,9 +95,9 @@ static int describe(const struct command_call *call, struct run_shared *shared)
 		return EXIT_USAGE;
 	}
 	shared->started_ms = env_wall_ms(&env_machine);
-	mcp_run_write_id(&env_machine, shared->started_ms, shared->id);
+	run_record_write_id(&env_machine, shared->started_ms, shared->id);
 	snprintf(shared->client, sizeof(shared->client), "%.*s",
-		 STR_ARG(str_cut(name, MCP_RUN_CLIENT_MAX)));
+		 STR_ARG(str_cut(name, RUN_CLIENT_MAX)));
 	shared->observes = call->options[OPTION_OBSERVE] != NULL;
 	if (!read_patterns(call, OPTION_GUARD, PATTERN_GUARD, &shared->patterns) ||
 	    !read_patterns(call, OPTION_REPEATABLE, PATTERN_REPEATABLE, &shared->patterns) ||
@@ -108,7 +108,7 @@ static int describe(const struct command_call *call, struct run_shared *shared)
 
 static int attach(const struct command_call *call, struct supervision *run)
 {
-	struct mcp_reply reply;
+	struct attach_reply reply;
 	int status;
 
 	run->link.attach.data = call->options[OPTION_DATA];
@@ -174,7 +174,7 @@ static void summarise(const struct supervision *run)
 	add_count(&line, stopped, "stopped as a repeat");
 	add_count(&line, failed > stopped ? failed - stopped : 0, "with a gateway error");
 	add_count(&line, writes - answered,
-		  mcp_await(run->link.attach.fd, 0) || run->link.attach_count > 1
+		  attach_await(run->link.attach.fd, 0) || run->link.attach_count > 1
 			  ? "unfinished after the gateway stopped"
 			  : "still in flight");
 	if (shared->observes)

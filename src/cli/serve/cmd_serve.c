@@ -2,11 +2,12 @@
  * counterfoil serve: the gate.
  */
 #include "admin/admin.h"
+#include "attach/listener.h"
 #include "base/err.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"
 #include "gate/gate.h"
-#include "mcp/listener.h"
+#include "mcp/service.h"
 #include "net/activation.h"
 #include "proxy/gateway/runs.h"
 
@@ -75,18 +76,21 @@ static void announce(const struct gate *gate, struct admin *admin)
 
 static int serve(struct gate *gate, struct admin *admin, char *why, size_t why_size)
 {
-	static struct mcp_listener listener;
+	static struct attach_listener listener;
+	static struct mcp_service mcp;
 	static struct proxy_runs runs;
 	int r;
 
-	mcp_listener_init(&listener, gate);
+	attach_listener_init(&listener, gate);
+	mcp_service_init(&mcp, &listener);
 	r = gate_start(gate, why, why_size);
 	if (r == 0)
 		r = admin_start(admin, gate, why, why_size);
 	if (r == 0)
-		r = mcp_listener_start(&listener, admin, COUNTERFOIL_VERSION, why, why_size);
+		r = attach_listener_start(&listener, admin, COUNTERFOIL_VERSION, why, why_size);
 	if (r != 0)
 		return r;
+	mcp_service_start(&mcp, &listener);
 	proxy_runs_start(&runs, &listener);
 	if (gate->overrides.is_background) {
 		dup2(STDERR_FILENO, STDOUT_FILENO); /* signals readiness */
@@ -95,7 +99,7 @@ static int serve(struct gate *gate, struct admin *admin, char *why, size_t why_s
 		(void)sd_notify(0, "READY=1");
 	}
 	gate_run(gate);
-	mcp_listener_stop(&listener);
+	attach_listener_stop(&listener);
 	return 0;
 }
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static int load(const struct mcp_hello *hello, struct settings **out_settings)
+static int load(const struct attach_hello *hello, struct settings **out_settings)
 {
 	const struct settings_override overrides = {
 		.is_background = true, .upstream = hello->upstream[0] ? hello->upstream : NULL};
@@ -26,7 +26,7 @@ static int load(const struct mcp_hello *hello, struct settings **out_settings)
 }
 
 /* Hosts start servers in arbitrary directories, so relative paths start at the file's directory. */
-int mcp_config_load(const char *file, struct mcp_hello *hello, struct settings **out_settings)
+int mcp_config_load(const char *file, struct attach_hello *hello, struct settings **out_settings)
 {
 	char path[PATH_MAX];
 	int here, status = -1;
@@ -49,7 +49,8 @@ int mcp_config_load(const char *file, struct mcp_hello *hello, struct settings *
 	return status;
 }
 
-int mcp_config_read(const char *file, struct mcp_hello *hello, char out_data[MCP_CONFIG_DATA_SIZE])
+int mcp_config_read(const char *file, struct attach_hello *hello,
+		    char out_data[MCP_CONFIG_DATA_SIZE])
 {
 	struct settings *settings = NULL;
 	int status = mcp_config_load(file, hello, &settings);
@@ -64,10 +65,10 @@ int mcp_config_read(const char *file, struct mcp_hello *hello, char out_data[MCP
 	return status;
 }
 
-int mcp_config_prepare(const struct command *command, const char *file, struct mcp_attach *attach,
-		       char configured[MCP_CONFIG_DATA_SIZE])
+int mcp_config_prepare(const struct command *command, const char *file,
+		       struct attach_client *attach, char configured[MCP_CONFIG_DATA_SIZE])
 {
-	struct mcp_hello *hello = &attach->hello;
+	struct attach_hello *hello = &attach->hello;
 	const char *key = getenv("COUNTERFOIL_KEY");
 
 	snprintf(hello->version, sizeof(hello->version), "%s", COUNTERFOIL_VERSION);

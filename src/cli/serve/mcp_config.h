@@ -2,9 +2,9 @@
 #ifndef CLI_SERVE_MCP_CONFIG_H
 #define CLI_SERVE_MCP_CONFIG_H
 
+#include "attach/client.h"
 #include "cli/command.h"
 #include "config/settings.h"
-#include "mcp/process/attach.h"
 
 enum { MCP_CONFIG_DATA_SIZE = PATH_MAX + SETTINGS_TEXT_MAX + 1 };
 
@@ -12,16 +12,17 @@ enum { MCP_CONFIG_DATA_SIZE = PATH_MAX + SETTINGS_TEXT_MAX + 1 };
  * Loads `file`, which may be NULL, with hello->upstream. Fills hello->config and the data directory
  * of the settings. EXIT_DONE, or EXIT_USAGE after a message.
  */
-int mcp_config_read(const char *file, struct mcp_hello *hello, char out_data[MCP_CONFIG_DATA_SIZE]);
+int mcp_config_read(const char *file, struct attach_hello *hello,
+		    char out_data[MCP_CONFIG_DATA_SIZE]);
 
 /* The same, but returns the settings, which the caller frees. */
-int mcp_config_load(const char *file, struct mcp_hello *hello, struct settings **out_settings);
+int mcp_config_load(const char *file, struct attach_hello *hello, struct settings **out_settings);
 
 /*
  * Completes the hello, and chooses and creates the data directory unless attach->data names one.
  * That may point to `configured` afterwards. Returns an exit status, after printing any error.
  */
-int mcp_config_prepare(const struct command *command, const char *file, struct mcp_attach *attach,
-		       char configured[MCP_CONFIG_DATA_SIZE]);
+int mcp_config_prepare(const struct command *command, const char *file,
+		       struct attach_client *attach, char configured[MCP_CONFIG_DATA_SIZE]);
 
 #endif

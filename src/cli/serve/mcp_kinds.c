@@ -16,7 +16,7 @@ static const char *const write_kinds[] = {
 	[REPEAT_IDEMPOTENT] = "repeatable", /* programs know this word; the reason names the hint */
 };
 
-static void write_table(const struct settings *settings, const struct mcp_hello *hello,
+static void write_table(const struct settings *settings, const struct attach_hello *hello,
 			struct str definitions, struct buf *out)
 {
 	struct str definition;
@@ -48,7 +48,7 @@ static void write_table(const struct settings *settings, const struct mcp_hello 
 	editor_fini(&editor);
 }
 
-int mcp_kinds_print(const struct settings *settings, const struct mcp_hello *hello,
+int mcp_kinds_print(const struct settings *settings, const struct attach_hello *hello,
 		    char *const *command)
 {
 	struct buf definitions, text;

@@ -1,10 +1,10 @@
 /* Collects replacements of byte ranges, then applies them in order (see rewrite.h). */
 #include "mcp/install/rewrite.h"
 
+#include "attach/control.h"
 #include "base/err.h"
 #include "base/hash.h"
 #include "config/mcp.h"
-#include "mcp/process/control.h"
 #include "json/json.h"
 
 #include <stdlib.h>

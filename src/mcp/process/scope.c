@@ -75,7 +75,7 @@ static int64_t digest_of(struct hasher hasher)
 	return (int64_t)((uint64_t)hasher_end_number(&hasher) >> 1 | 2);
 }
 
-void mcp_scope_identify(char *const *command, struct mcp_hello *hello)
+void mcp_scope_identify(char *const *command, struct attach_hello *hello)
 {
 	uint64_t environment = environment_digest();
 	struct stat status = {0};

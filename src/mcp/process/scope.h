@@ -5,7 +5,7 @@
 #ifndef MCP_PROCESS_SCOPE_H
 #define MCP_PROCESS_SCOPE_H
 
-#include "mcp/process/control.h"
+#include "attach/control.h"
 
 /* The scope of the gateway's own tools, and of the servers that it starts or connects to. */
 enum { MCP_SCOPE_GATEWAY = 1 };
@@ -14,7 +14,7 @@ enum { MCP_SCOPE_GATEWAY = 1 };
 #define MCP_SCOPE_HEADER "Counterfoil-Scope: "
 
 /* Sets hello->scope and hello->directory for a server that this process starts with `command`. */
-void mcp_scope_identify(char *const *command, struct mcp_hello *hello);
+void mcp_scope_identify(char *const *command, struct attach_hello *hello);
 
 /* The scope among the header lines of a stored request; 0 if an earlier release stored it. */
 int64_t mcp_scope_read(struct str lines);

@@ -61,7 +61,7 @@ static const char *request(struct client *client, const char *method, struct str
 		int64_t left_ms = client->until_ms - env_monotonic_ms(&env_machine);
 		ssize_t len;
 
-		if (left_ms <= 0 || !mcp_await(client->from_server, (int)left_ms))
+		if (left_ms <= 0 || !attach_await(client->from_server, (int)left_ms))
 			return "the server did not list its tools within 2 minutes";
 		len = read(client->from_server, bytes, sizeof(bytes));
 		if (len <= 0)

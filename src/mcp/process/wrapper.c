@@ -90,9 +90,9 @@ static void on_signal(int number)
 	_exit(0);
 }
 
-static bool make_pipes(int ours[MCP_PIPES], int theirs[MCP_PIPES])
+static bool make_pipes(int ours[ATTACH_PIPES], int theirs[ATTACH_PIPES])
 {
-	for (int i = 0; i < MCP_PIPES; i++) {
+	for (int i = 0; i < ATTACH_PIPES; i++) {
 		bool we_write = i == MCP_FROM_CLIENT || i == MCP_FROM_SERVER;
 		int ends[2];
 
@@ -104,16 +104,16 @@ static bool make_pipes(int ours[MCP_PIPES], int theirs[MCP_PIPES])
 	return true;
 }
 
-static enum mcp_status cannot_start(struct mcp_attach *attach, int error)
+static enum attach_status cannot_start(struct attach_client *attach, int error)
 {
-	return mcp_reply_set(&attach->reply, MCP_FAILED, "cannot start the server: %s",
-			     strerror(error));
+	return attach_reply_set(&attach->reply, ATTACH_FAILED, "cannot start the server: %s",
+				strerror(error));
 }
 
-enum mcp_status mcp_wrap(struct mcp_attach *attach, char *const *command)
+enum attach_status mcp_wrap(struct attach_client *attach, char *const *command)
 {
-	int ours[MCP_PIPES], theirs[MCP_PIPES], error;
-	enum mcp_status status;
+	int ours[ATTACH_PIPES], theirs[ATTACH_PIPES], error;
+	enum attach_status status;
 	pthread_t thread;
 
 	signal(SIGTERM, on_signal);
@@ -125,10 +125,10 @@ enum mcp_status mcp_wrap(struct mcp_attach *attach, char *const *command)
 	if (command)
 		mcp_scope_identify(command, &attach->hello);
 	attach->pipes = theirs;
-	status = mcp_attach(attach);
+	status = attach_connect(attach);
 	attach->pipes = NULL;
-	mcp_pipes_close(theirs);
-	if (status != MCP_OK)
+	attach_pipes_close(theirs);
+	if (status != ATTACH_OK)
 		return status;
 	if (command) {
 		pid_t pid = fork();
@@ -148,6 +148,6 @@ enum mcp_status mcp_wrap(struct mcp_attach *attach, char *const *command)
 		return cannot_start(attach, error);
 	pthread_detach(thread);
 	copy_output(ours[MCP_TO_CLIENT]);
-	return mcp_reply_set(&attach->reply, MCP_FAILED,
-			     "the MCP server or the gateway in %s has stopped", attach->data);
+	return attach_reply_set(&attach->reply, ATTACH_FAILED,
+				"the MCP server or the gateway in %s has stopped", attach->data);
 }

@@ -2,14 +2,14 @@
 #ifndef MCP_WRAPPER_H
 #define MCP_WRAPPER_H
 
-#include "mcp/process/attach.h"
+#include "attach/client.h"
 
 /*
  * Attaches, starts `command` unless it is NULL, and copies bytes between the host and the gateway.
  * Exits with 0 when the host is done. Returns only on failure, which attach->reply explains; the
  * caller then exits.
  */
-enum mcp_status mcp_wrap(struct mcp_attach *attach, char *const *command);
+enum attach_status mcp_wrap(struct attach_client *attach, char *const *command);
 
 /*
  * supervisor.c, in a forked process: runs `command` on the two pipes until it exits or the gateway

@@ -12,7 +12,7 @@
 
 enum { PADDED_NAME_SIZE = 1024, NAME_CUT = 60 /* an action's name has at most 64 bytes */ };
 
-bool mcp_approve_matches(const struct mcp_hello *hello, struct str tool)
+bool mcp_approve_matches(const struct attach_hello *hello, struct str tool)
 {
 	char trimmed[PADDED_NAME_SIZE];
 

@@ -5,7 +5,7 @@
 #include "mcp/session/session.h"
 
 /* Ignores case and surrounding spaces, as a server may. `tool` ends in a NUL. */
-bool mcp_approve_matches(const struct mcp_hello *hello, struct str tool);
+bool mcp_approve_matches(const struct attach_hello *hello, struct str tool);
 
 /*
  * The action of a call: the declared one, or else a built-in one if a pattern matches; or NULL.

@@ -56,7 +56,7 @@ unsigned mcp_tool_flags(struct str definition)
 	       (has_schema && is_open_schema(schema) ? 0u : TOOL_CLOSED_OUTPUT);
 }
 
-/* `options` are those of the command line, as in struct mcp_hello. */
+/* `options` are those of the command line, as in struct attach_hello. */
 static bool matches(struct str name, const char *options, struct text_list configured)
 {
 	for (size_t i = 0; i < configured.count; i++) {
@@ -112,7 +112,7 @@ static struct mcp_kind infer(enum mcp_name_meaning meaning, unsigned flags)
 	return write_kind(REPEAT_GUARDED, "nothing says that it is safe to repeat");
 }
 
-struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct mcp_hello *hello,
+struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct attach_hello *hello,
 			      struct str name, unsigned flags)
 {
 	static const struct settings_mcp_server unlisted;

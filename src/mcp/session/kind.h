@@ -2,9 +2,9 @@
 #ifndef MCP_WRITE_KIND_H
 #define MCP_WRITE_KIND_H
 
+#include "attach/control.h"
 #include "config/mcp.h"
 #include "gate/flow/repeat.h"
-#include "mcp/process/control.h"
 
 /* What a tool's definition says. Merging two definitions with | never makes a tool less guarded. */
 enum {
@@ -27,7 +27,7 @@ struct mcp_kind {
 unsigned mcp_tool_flags(struct str definition);
 
 /* `name` is NUL-terminated. */
-struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct mcp_hello *hello,
+struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct attach_hello *hello,
 			      struct str name, unsigned flags);
 
 /* tool_name.c */

@@ -143,7 +143,7 @@ void mcp_server_sweep(struct mcp_session *session)
 	session->recent_lines = 0;
 	if (session->server.in.is_open &&
 	    (atomic_load(&session->hub->has_given_up) ||
-	     (mcp_await(session->control_fd, 0) && !mcp_channel_has_input(&session->server))))
+	     (attach_await(session->control_fd, 0) && !mcp_channel_has_input(&session->server))))
 		mcp_channel_close(&session->server);
 }
 

@@ -434,7 +434,7 @@ static void close_session(struct mcp_session *session)
 	if (session->is_pooled)
 		session->hub->worker->mcp_sessions--;
 	else
-		atomic_fetch_sub(&session->hub->session_count, 1);
+		atomic_fetch_sub(&session->hub->attach->session_count, 1);
 	mcp_charge_set(&session->charge, 0, false);
 	buf_fini(&session->unsent);
 	buf_fini_wiped(&session->secrets);
@@ -520,7 +520,7 @@ static void start(struct loop_post *post)
 
 void mcp_session_start(struct mcp_session *session)
 {
-	atomic_fetch_add(&session->hub->session_count, 1);
+	atomic_fetch_add(&session->hub->attach->session_count, 1);
 	session->loop = &session->hub->worker->station.loop;
 	session->start.run = start;
 	loop_post(session->loop, &session->start);

@@ -5,8 +5,9 @@
 #ifndef MCP_SESSION_H
 #define MCP_SESSION_H
 
+#include "attach/control.h"
+#include "attach/hub.h"
 #include "gate/flow/request.h"
-#include "mcp/process/control.h"
 #include "mcp/process/scope.h"
 #include "mcp/session/buffers.h"
 #include "mcp/session/kind.h"
@@ -27,17 +28,13 @@ enum {
 /* What the sessions share. The control thread sets it up, then uses only the atomics. */
 struct mcp_hub {
 	struct worker *worker;
-	char data[PATH_MAX]; /* the canonical data directory */
+	struct attach_hub *attach;
 	struct list sessions;
 	struct list writes; /* calls in the flow, oldest first */
 	struct mcp_warnings warnings;
 	unsigned child_count; /* including those that are stopping */
 	unsigned remote_stream_count;
-	unsigned run_count;
-	unsigned run_updates; /* that wait for the store */
-	bool is_listing_runs;
 	_Atomic(const char *) console, version; /* its URL, and the release; NULL during start-up */
-	atomic_uint session_count;		/* of stdio clients */
 	atomic_bool has_given_up;		/* limits.drain_timeout has passed */
 };
 
@@ -58,8 +55,8 @@ struct mcp_session {
 	/* filled by the listener or the pool */
 	enum mcp_server_kind kind;
 	struct mcp_hub *hub;
-	struct mcp_hello hello;
-	int pipes[MCP_PIPES];
+	struct attach_hello hello;
+	int pipes[ATTACH_PIPES];
 	int control_fd; /* to the server's supervisor: closing it stops the server */
 	struct arena mem;
 	struct caller caller;
@@ -243,7 +240,6 @@ void mcp_write_cancel(struct mcp_call *call, struct editor *editor,
 void mcp_tools_begin(struct mcp_call *call);
 
 /* run.c. Observe fills the run and client name of every request. */
-void mcp_run_identify_gateway(struct gate *gate, const char *data);
 void mcp_run_observe(struct mcp_call *call);
 void mcp_run_end(struct mcp_session *session);
 

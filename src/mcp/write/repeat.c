@@ -36,7 +36,7 @@ static uint64_t loose_digest(const struct mcp_call *call)
 static int64_t window_ms(const struct mcp_call *call)
 {
 	const struct policy *policy = &call->request->policy;
-	const struct mcp_hello *hello = &call->session->hello;
+	const struct attach_hello *hello = &call->session->hello;
 	const struct settings_mcp_server *server =
 		settings_mcp_server(policy->settings, str_from(hello->name));
 

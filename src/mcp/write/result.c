@@ -95,7 +95,7 @@ static void write_last_error(struct buf *out, struct mcp_call *call)
 static void write_data_option(struct buf *out, const struct mcp_call *call)
 {
 	buf_printf(out, " --data '");
-	for (const char *c = call->session->hub->data; *c; c++)
+	for (const char *c = call->session->hub->attach->data; *c; c++)
 		buf_append_str(out, *c == '\'' ? STR("'\\''") : str_of(c, 1));
 	buf_append_byte(out, '\'');
 }

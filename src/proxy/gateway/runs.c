@@ -84,17 +84,18 @@ static bool has_origin(const struct run *run, const struct run_handover *origin)
 	return false;
 }
 
-static enum mcp_status cannot_reload(struct mcp_reply *reply)
+static enum attach_status cannot_reload(struct attach_reply *reply)
 {
-	return mcp_reply_set(reply, MCP_MISCONFIGURED,
-			     "the running gateway cannot reload its configuration (see its log); "
-			     "correct the file, stop the gateway (kill %ld) or use another --data "
-			     "directory",
-			     (long)getpid());
+	return attach_reply_set(
+		reply, ATTACH_MISCONFIGURED,
+		"the running gateway cannot reload its configuration (see its log); "
+		"correct the file, stop the gateway (kill %ld) or use another --data "
+		"directory",
+		(long)getpid());
 }
 
-static enum mcp_status ensure_upstream(struct run *run, const struct run_handover *origin,
-				       struct mcp_reply *reply)
+static enum attach_status ensure_upstream(struct run *run, const struct run_handover *origin,
+					  struct attach_reply *reply)
 {
 	const struct destination destination = {origin->target.host, origin->is_https,
 						str_from(origin->target.profile),
@@ -104,16 +105,16 @@ static enum mcp_status ensure_upstream(struct run *run, const struct run_handove
 	size_t before = run->origin_count;
 
 	if (!is_served && gate_is_reloading(gate))
-		return mcp_reply_set(reply, MCP_FAILED, "%s", "");
+		return attach_reply_set(reply, ATTACH_FAILED, "%s", "");
 	if (!has_origin(run, origin)) {
 		if (run->origin_count == RUN_ORIGINS_MAX)
-			return mcp_reply_set(reply, MCP_FAILED,
-					     "the run has used too many ports; name them with "
-					     "--host NAME:PORT");
+			return attach_reply_set(reply, ATTACH_FAILED,
+						"the run has used too many ports; name them with "
+						"--host NAME:PORT");
 		run->origins[run->origin_count++] = *origin;
 	}
 	if (is_served || runs_reload(run->runs))
-		return MCP_OK;
+		return ATTACH_OK;
 	run->origin_count = before;
 	return cannot_reload(reply);
 }
@@ -122,13 +123,13 @@ static enum mcp_status ensure_upstream(struct run *run, const struct run_handove
 static bool take_over(struct run *run, const struct run_handover *handover, int client)
 {
 	struct run_connection *connection = NULL;
-	struct mcp_reply reply = {0};
+	struct attach_reply reply = {0};
 	bool has_replied;
 
-	if (ensure_upstream(run, handover, &reply) == MCP_OK) {
+	if (ensure_upstream(run, handover, &reply) == ATTACH_OK) {
 		connection = run_connection_new(run->session, handover, run->egress_digest);
 		if (!connection)
-			mcp_reply_set(&reply, MCP_FAILED, "the gateway is out of memory");
+			attach_reply_set(&reply, ATTACH_FAILED, "the gateway is out of memory");
 	}
 	has_replied = send(run->fd, &reply, sizeof(reply), MSG_NOSIGNAL) > 0;
 	if (connection)
@@ -144,8 +145,8 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 	struct run_handover handover;
 	int client;
 
-	if (!mcp_message_receive(run->fd, &handover, sizeof(handover), &client, 1) || client < 0 ||
-	    !is_valid(&handover.target) || !handover.target.host.port ||
+	if (!attach_message_receive(run->fd, &handover, sizeof(handover), &client, 1) ||
+	    client < 0 || !is_valid(&handover.target) || !handover.target.host.port ||
 	    atomic_load(&run->runs->gate->is_draining)) {
 		if (client >= 0)
 			close(client);
@@ -223,8 +224,8 @@ static struct run *run_new(struct proxy_runs *runs, const struct run_shared *sha
 	return NULL;
 }
 
-static enum mcp_status configure(struct run *run, struct run_shared *shared,
-				 struct mcp_reply *reply)
+static enum attach_status configure(struct run *run, struct run_shared *shared,
+				    struct attach_reply *reply)
 {
 	struct gate *gate = run->runs->gate;
 
@@ -232,27 +233,27 @@ static enum mcp_status configure(struct run *run, struct run_shared *shared,
 	if (!runs_reload(run->runs))
 		return cannot_reload(reply);
 	if (run->conflict[0])
-		return mcp_reply_set(
-			reply, MCP_MISCONFIGURED,
+		return attach_reply_set(
+			reply, ATTACH_MISCONFIGURED,
 			"another run reaches the upstream %s with other proxy or CA "
 			"variables; set the upstream's proxy and ca_file, or use another "
 			"--data directory",
 			run->conflict);
 	if (!shared->has_attached && !runs_add_configured_hosts(gate_settings(gate), shared))
-		return mcp_reply_set(reply, MCP_MISCONFIGURED,
-				     "a run can intercept at most %d hosts and ports; shorten "
-				     "upstreams.NAME.hosts",
-				     RUN_TARGETS_MAX);
+		return attach_reply_set(reply, ATTACH_MISCONFIGURED,
+					"a run can intercept at most %d hosts and ports; shorten "
+					"upstreams.NAME.hosts",
+					RUN_TARGETS_MAX);
 	if (!shared->target_count)
-		return mcp_reply_set(
-			reply, MCP_MISCONFIGURED,
+		return attach_reply_set(
+			reply, ATTACH_MISCONFIGURED,
 			"there is no host to intercept; pass --host NAME, or list it in "
 			"upstreams.NAME.hosts");
 	if (!shared->has_attached)
 		shared->is_background = gate->overrides.is_background;
 	shared->upstream_egress = run->egress;
 	shared->has_attached = true;
-	return MCP_OK;
+	return ATTACH_OK;
 }
 
 static bool watch(struct run *run, int fd)
@@ -284,23 +285,24 @@ static struct run_shared *map_shared(int fd)
 	return shared == MAP_FAILED ? NULL : shared;
 }
 
-static void admit(void *owner, const struct mcp_session *greeted, int fd, struct mcp_reply *reply)
+static void admit(void *owner, const struct attach_guest *guest, struct attach_reply *reply)
 {
 	struct proxy_runs *runs = owner;
-	struct run_shared *shared = map_shared(greeted->pipes[RUN_FD_SHARED]);
-	struct run *run = shared ? run_new(runs, shared, greeted->pipes[RUN_FD_ROOTS]) : NULL;
+	struct run_shared *shared = map_shared(guest->pipes[RUN_FD_SHARED]);
+	struct run *run = shared ? run_new(runs, shared, guest->pipes[RUN_FD_ROOTS]) : NULL;
 
-	if (run && !watch(run, fd)) {
+	if (run && !watch(run, guest->fd)) {
 		run_free(run);
 		run = NULL;
 	}
-	if (run && configure(run, shared, reply) == MCP_OK)
+	if (run && configure(run, shared, reply) == ATTACH_OK)
 		run->session =
-			run_session_start(runs->hub, shared, &greeted->caller, greeted->hello.key);
+			run_session_start(runs->hub, shared, &guest->caller, guest->hello.key);
 	if (run && run->session)
 		return;
-	if (reply->status == MCP_OK)
-		mcp_reply_set(reply, MCP_FAILED, "the gateway lacks the memory or files for a run");
+	if (reply->status == ATTACH_OK)
+		attach_reply_set(reply, ATTACH_FAILED,
+				 "the gateway lacks the memory or files for a run");
 	if (shared)
 		munmap(shared, sizeof(*shared));
 	if (run) { /* the settings may already name its roots, so it leaves like any other */
@@ -324,7 +326,7 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 	}
 }
 
-void proxy_runs_start(struct proxy_runs *runs, struct mcp_listener *listener)
+void proxy_runs_start(struct proxy_runs *runs, struct attach_listener *listener)
 {
 	struct gate *gate = listener->admin->gate;
 

@@ -2,7 +2,7 @@
 #ifndef PROXY_RUNS_H
 #define PROXY_RUNS_H
 
-#include "mcp/listener.h"
+#include "attach/listener.h"
 #include "proxy/gateway/session.h"
 
 enum { RUN_ORIGINS_MAX = RUN_TARGETS_MAX + 64 };
@@ -29,14 +29,14 @@ struct run {
 
 struct proxy_runs {
 	struct gate *gate;
-	struct mcp_hub *hub;
+	struct attach_hub *hub;
 	struct list list; /* oldest first; some ended ones stay, for their pending operations */
 	struct loop_sweeper sweeper;
 	struct arena mem; /* of the gateway's overrides.run_upstreams */
 };
 
-/* After mcp_listener_start(). `runs` is in use until the process exits. */
-void proxy_runs_start(struct proxy_runs *runs, struct mcp_listener *listener);
+/* After attach_listener_start(). `runs` is in use until the process exits. */
+void proxy_runs_start(struct proxy_runs *runs, struct attach_listener *listener);
 
 /* upstreams.c */
 

@@ -11,18 +11,18 @@
 enum { SESSION_MEMORY = 64 * 1024, HOSTS_SHOWN = 8 };
 
 struct run_session {
-	struct mcp_hub *hub;
+	struct attach_hub *hub;
 	struct run_shared *shared;
 	struct arena mem;
 	struct caller caller;
-	struct mcp_run_facts facts;
-	char key[sizeof(((struct mcp_hello *)NULL)->key)];
+	struct run_facts facts;
+	char key[sizeof(((struct attach_hello *)NULL)->key)];
 	struct request_patterns patterns;
 	struct loop_post start, end;
 
 	/* the worker's */
 	unsigned holders; /* the run, and each connection */
-	struct mcp_run *record;
+	struct run_record *record;
 	struct tls_context *tls; /* NULL until a connection needs it */
 };
 
@@ -72,10 +72,10 @@ static void record_start(struct loop_post *post)
 {
 	struct run_session *session = list_entry(post, struct run_session, start);
 
-	session->record = mcp_run_open(session->hub, &session->facts);
+	session->record = run_record_open(session->hub, &session->facts);
 }
 
-struct run_session *run_session_start(struct mcp_hub *hub, struct run_shared *shared,
+struct run_session *run_session_start(struct attach_hub *hub, struct run_shared *shared,
 				      const struct caller *caller, const char *key)
 {
 	struct run_session *session = calloc(1, sizeof(*session));
@@ -90,9 +90,9 @@ struct run_session *run_session_start(struct mcp_hub *hub, struct run_shared *sh
 	request_patterns_copy(&shared->patterns, &session->patterns);
 	session->caller.account = arena_str(mem, caller->account);
 	session->caller.agent = arena_str(mem, caller->agent.len ? caller->agent : STR(""));
-	session->facts = (struct mcp_run_facts){
-		.id = arena_printf(mem, "%.*s", MCP_RUN_ID_SIZE - 1, shared->id),
-		.client = arena_printf(mem, "%.*s", MCP_RUN_CLIENT_MAX, shared->client),
+	session->facts = (struct run_facts){
+		.id = arena_printf(mem, "%.*s", RUN_ID_SIZE - 1, shared->id),
+		.client = arena_printf(mem, "%.*s", RUN_CLIENT_MAX, shared->client),
 		.server = list_hosts(shared, mem),
 		.caller = &session->caller,
 		.started_ms = shared->started_ms,
@@ -112,7 +112,7 @@ static void record_end(struct loop_post *post)
 	struct run_session *session = list_entry(post, struct run_session, end);
 
 	if (session->record)
-		mcp_run_close(session->record, env_wall_ms(session->hub->worker->gate->env));
+		run_record_close(session->record, env_wall_ms(session->hub->worker->gate->env));
 	session_drop(session);
 }
 

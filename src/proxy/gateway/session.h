@@ -5,13 +5,14 @@
 #ifndef PROXY_SESSION_H
 #define PROXY_SESSION_H
 
-#include "mcp/session/session.h"
+#include "attach/hub.h"
+#include "gate/flow/request.h"
 #include "proxy/protocol.h"
 
 struct run_session;
 
 /* Takes the mapping of `shared`, unless it returns NULL for lack of memory. */
-struct run_session *run_session_start(struct mcp_hub *hub, struct run_shared *shared,
+struct run_session *run_session_start(struct attach_hub *hub, struct run_shared *shared,
 				      const struct caller *caller, const char *key);
 
 struct run_connection;

@@ -29,9 +29,9 @@ bool link_init(struct link *link)
 		return false;
 	if (link->shared->egress.roots)
 		snprintf(link->roots_path, sizeof(link->roots_path), "/proc/self/fd/%d", roots);
-	for (size_t i = 0; i < MCP_PIPES; i++)
+	for (size_t i = 0; i < ATTACH_PIPES; i++)
 		link->files[i] = i == RUN_FD_SHARED ? shared : roots;
-	link->attach.hello.purpose = MCP_RUN;
+	link->attach.hello.purpose = ATTACH_RUN;
 	link->attach.pipes = link->files;
 	link->attach.may_start = true;
 	link->attach.fd = -1;
@@ -44,13 +44,13 @@ static void detach(struct link *link)
 	link->attach.fd = -1;
 }
 
-static bool ensure(struct link *link, struct mcp_reply *out_reply)
+static bool ensure(struct link *link, struct attach_reply *out_reply)
 {
-	if (link->attach.fd >= 0 && mcp_await(link->attach.fd, 0))
+	if (link->attach.fd >= 0 && attach_await(link->attach.fd, 0))
 		detach(link);
 	if (link->attach.fd >= 0)
 		return true;
-	if (mcp_attach(&link->attach) != MCP_OK) {
+	if (attach_connect(&link->attach) != ATTACH_OK) {
 		*out_reply = link->attach.reply;
 		return false;
 	}
@@ -60,7 +60,7 @@ static bool ensure(struct link *link, struct mcp_reply *out_reply)
 	return true;
 }
 
-bool link_ensure(struct link *link, struct mcp_reply *out_reply)
+bool link_ensure(struct link *link, struct attach_reply *out_reply)
 {
 	bool is_attached;
 
@@ -72,12 +72,13 @@ bool link_ensure(struct link *link, struct mcp_reply *out_reply)
 
 /* False: send it again. */
 static bool exchange(struct link *link, const struct run_handover *handover, int client,
-		     struct mcp_reply *reply)
+		     struct attach_reply *reply)
 {
 	int fd = link->attach.fd;
 
-	if (!mcp_message_send(fd, handover, sizeof(*handover), &client, 1) ||
-	    !mcp_await(fd, HANDOVER_MS) || recv(fd, reply, sizeof(*reply), 0) != sizeof(*reply)) {
+	if (!attach_message_send(fd, handover, sizeof(*handover), &client, 1) ||
+	    !attach_await(fd, HANDOVER_MS) ||
+	    recv(fd, reply, sizeof(*reply), 0) != sizeof(*reply)) {
 		detach(link);
 		return false;
 	}
@@ -86,19 +87,19 @@ static bool exchange(struct link *link, const struct run_handover *handover, int
 }
 
 bool link_hand_over(struct link *link, const struct run_handover *handover, int client,
-		    struct mcp_reply *out_reply)
+		    struct attach_reply *out_reply)
 {
 	int64_t until_ms = env_monotonic_ms(&env_machine) + HANDOVER_MS;
 
 	pthread_mutex_lock(&link->lock);
 	while (ensure(link, out_reply) && !exchange(link, handover, client, out_reply)) {
 		if (env_monotonic_ms(&env_machine) >= until_ms) {
-			mcp_reply_set(out_reply, MCP_FAILED, "the gateway in %s does not respond",
-				      link->attach.data);
+			attach_reply_set(out_reply, ATTACH_FAILED,
+					 "the gateway in %s does not respond", link->attach.data);
 			break;
 		}
 		usleep(RESEND_US);
 	}
 	pthread_mutex_unlock(&link->lock);
-	return out_reply->status == MCP_OK;
+	return out_reply->status == ATTACH_OK;
 }

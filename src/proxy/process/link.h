@@ -2,15 +2,15 @@
 #ifndef PROXY_LINK_H
 #define PROXY_LINK_H
 
-#include "mcp/process/attach.h"
+#include "attach/client.h"
 #include "proxy/protocol.h"
 
 #include <pthread.h>
 
 struct link {
-	struct mcp_attach attach; /* the caller fills data and hello */
+	struct attach_client attach; /* the caller fills data and hello */
 	struct run_shared *shared;
-	int files[MCP_PIPES];
+	int files[ATTACH_PIPES];
 	char roots_path[32]; /* for this process's own connections; empty: the system's roots */
 	pthread_mutex_t lock;
 	atomic_uint attach_count;
@@ -20,10 +20,10 @@ struct link {
 bool link_init(struct link *link);
 
 /* Any thread. Attaches unless it is attached. Otherwise returns false and fills `out_reply`. */
-bool link_ensure(struct link *link, struct mcp_reply *out_reply);
+bool link_ensure(struct link *link, struct attach_reply *out_reply);
 
 /* Any thread. Gives the gateway a copy of the client's socket. Returns as link_ensure() does. */
 bool link_hand_over(struct link *link, const struct run_handover *handover, int client,
-		    struct mcp_reply *out_reply);
+		    struct attach_reply *out_reply);
 
 #endif

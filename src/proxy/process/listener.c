@@ -55,7 +55,7 @@ static void refuse(struct client *client, int status, const char *detail)
 		status == 407 ? "Proxy-Authenticate: Basic realm=\"counterfoil run\"\r\n" : "",
 		strlen("counterfoil run: \n") + strlen(detail), detail);
 	shutdown(client->fd, SHUT_WR);
-	while (now_ms() < until_ms && mcp_await(client->fd, LINGER_MS) &&
+	while (now_ms() < until_ms && attach_await(client->fd, LINGER_MS) &&
 	       recv(client->fd, client->head, sizeof(client->head), MSG_DONTWAIT) > 0)
 		continue;
 }
@@ -68,7 +68,7 @@ static size_t peek(struct client *client, size_t seen, int64_t until_ms)
 	ssize_t len = 0;
 
 	setsockopt(client->fd, SOL_SOCKET, SO_RCVLOWAT, &wanted, sizeof(wanted));
-	if (left_ms > 0 && mcp_await(client->fd, (int)left_ms))
+	if (left_ms > 0 && attach_await(client->fd, (int)left_ms))
 		len = recv(client->fd, client->head, sizeof(client->head), MSG_PEEK | MSG_DONTWAIT);
 	setsockopt(client->fd, SOL_SOCKET, SO_RCVLOWAT, &one, sizeof(one));
 	return len > 0 ? (size_t)len : 0;
@@ -136,7 +136,7 @@ static void intercept(struct client *client, const struct run_target *target)
 	struct proxy_listener *listener = client->listener;
 	struct run_handover handover = {*target, client->request.is_https,
 					client->request.is_connect};
-	struct mcp_reply reply;
+	struct attach_reply reply;
 	bool is_done = link_ensure(listener->link, &reply);
 
 	handover.target.host = client->request.host;
@@ -217,7 +217,7 @@ static void *accept_all(void *argument)
 	struct proxy_listener *listener = argument;
 
 	for (;;) {
-		if (!mcp_await(listener->fd, -1))
+		if (!attach_await(listener->fd, -1))
 			continue;
 		if (atomic_fetch_add(&listener->connections, 1) < CONNECTIONS_MAX &&
 		    accept_one(listener))
@@ -269,7 +269,7 @@ void proxy_listener_settle(struct proxy_listener *listener)
 {
 	int64_t until_ms = now_ms() + SETTLE_MS;
 
-	while ((mcp_await(listener->fd, 0) || atomic_load(&listener->connections)) &&
+	while ((attach_await(listener->fd, 0) || atomic_load(&listener->connections)) &&
 	       now_ms() < until_ms)
 		usleep(PAUSE_US);
 }

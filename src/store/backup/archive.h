@@ -14,7 +14,7 @@
 #include <sys/types.h>
 
 #define ARCHIVE_DATABASE "counterfoil.db"
-/* Without this file (MCP_ATTACH_FILE), a background gateway would restart without its rules. */
+/* Without this file (ATTACH_FILE), a background gateway would restart without its rules. */
 #define ARCHIVE_ATTACH	 "attach"
 
 enum { ARCHIVE_VERSION = 1, ARCHIVE_CHUNK = 1 << 20, ARCHIVE_NAME_MAX = 255 };

@@ -1,11 +1,11 @@
 /* Stops a background gateway that nobody has used for mcp.idle. */
+#include "attach/listener.h"
 #include "auth/session.h"
 #include "gate/peers/peers.h"
-#include "mcp/listener.h"
 
 #include <signal.h>
 
-static bool is_in_use(struct mcp_listener *listener)
+static bool is_in_use(struct attach_listener *listener)
 {
 	struct admin *admin = listener->admin;
 	struct store_stats stats;
@@ -17,7 +17,7 @@ static bool is_in_use(struct mcp_listener *listener)
 	       !server_is_idle(&admin->server);
 }
 
-void mcp_idle_check(struct mcp_listener *listener, int64_t now_ms)
+void attach_idle_check(struct attach_listener *listener, int64_t now_ms)
 {
 	struct gate *gate = listener->admin->gate;
 

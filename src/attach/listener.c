@@ -1,13 +1,13 @@
 /*
- * Connects MCP to the gateway, and listens on the control socket.
+ * Listens on the control socket.
  *
  * The socket is opened only once a command asks for it, so the data directory of a gateway that
  * serves only HTTP holds nothing that a backup tool could trip over.
  */
-#include "mcp/listener.h"
+#include "attach/listener.h"
 
+#include "attach/record.h"
 #include "base/err.h"
-#include "mcp/session/http.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +17,7 @@
 
 static void on_connection(uv_poll_t *poll, int status, int events)
 {
-	struct mcp_listener *listener = list_entry(poll, struct mcp_listener, poll);
+	struct attach_listener *listener = list_entry(poll, struct attach_listener, poll);
 	struct gate *gate = listener->admin->gate;
 	int fd = accept4(listener->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
@@ -26,24 +26,24 @@ static void on_connection(uv_poll_t *poll, int status, int events)
 		return;
 	}
 	if (listener->is_stopping || atomic_load(&gate->is_draining) || gate_is_reloading(gate) ||
-	    !mcp_admit(listener, fd))
+	    !attach_admit(listener, fd))
 		close(fd);
 	listener->active_ms = env_monotonic_ms(gate->env);
 }
 
 /* Returns 0 or an errno value. The store's lock proves that an existing socket is stale. */
-static int open_socket(struct mcp_listener *listener)
+static int open_socket(struct attach_listener *listener)
 {
-	const struct sockaddr_un address = mcp_socket_address(listener->directory_fd);
+	const struct sockaddr_un address = attach_socket_address(listener->directory_fd);
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0), error;
 
 	listener->has_tried = true;
 	if (fd < 0)
 		return errno;
-	unlinkat(listener->directory_fd, MCP_SOCKET_FILE, 0);
+	unlinkat(listener->directory_fd, ATTACH_SOCKET_FILE, 0);
 	if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) != 0 ||
-	    fchmodat(listener->directory_fd, MCP_SOCKET_FILE, 0600, 0) != 0 ||
-	    listen(fd, MCP_SESSIONS_MAX) != 0)
+	    fchmodat(listener->directory_fd, ATTACH_SOCKET_FILE, 0600, 0) != 0 ||
+	    listen(fd, ATTACH_SESSIONS_MAX) != 0)
 		error = errno;
 	else
 		error = -uv_poll_init(&listener->admin->gate->control.loop.uv, &listener->poll, fd);
@@ -58,51 +58,46 @@ static int open_socket(struct mcp_listener *listener)
 
 static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 {
-	struct mcp_listener *listener = list_entry(sweeper, struct mcp_listener, sweeper);
+	struct attach_listener *listener = list_entry(sweeper, struct attach_listener, sweeper);
 	struct gate *gate = listener->admin->gate;
 	int error = 0;
 
 	if (listener->fd >= 0)
 		uv_poll_start(&listener->poll, UV_READABLE, on_connection);
 	else if (!listener->has_tried &&
-		 faccessat(listener->directory_fd, MCP_ATTACH_FILE, F_OK, 0) == 0)
+		 faccessat(listener->directory_fd, ATTACH_FILE, F_OK, 0) == 0)
 		error = open_socket(listener);
 	if (error)
 		log_note(gate->log, LOG_ERROR, "control-socket-failed", "what", strerror(error));
-	atomic_store(&listener->hub.has_given_up, gate->has_given_up);
-	mcp_idle_check(listener, now_ms);
+	attach_idle_check(listener, now_ms);
 }
 
 /* Operator commands must not reopen the directory of `serve` with other settings. */
 static void forget_background_config(int directory_fd)
 {
-	int fd = openat(directory_fd, MCP_ATTACH_FILE, O_WRONLY | O_TRUNC | O_NOFOLLOW | O_CLOEXEC);
+	int fd = openat(directory_fd, ATTACH_FILE, O_WRONLY | O_TRUNC | O_NOFOLLOW | O_CLOEXEC);
 
 	if (fd >= 0)
 		close(fd);
 }
 
-void mcp_listener_init(struct mcp_listener *listener, struct gate *gate)
+void attach_listener_init(struct attach_listener *listener, struct gate *gate)
 {
 	const char *data = gate_settings(gate)->data.at;
 
-	*listener = (struct mcp_listener){
+	*listener = (struct attach_listener){
+		.gate = gate,
 		.hub.worker = &gate->workers[0],
 		.fd = -1,
 		.sweeper.sweep = sweep,
 	};
-	list_init(&listener->hub.sessions);
-	list_init(&listener->hub.writes);
 	if (!realpath(data, listener->hub.data))
 		snprintf(listener->hub.data, sizeof(listener->hub.data), "%s", data);
-	mcp_run_identify_gateway(gate, listener->hub.data);
-	mcp_dispatch_init(&listener->dispatch, &listener->hub, gate);
-	gate->mcp = &listener->hub;
-	gate->serve_mcp = mcp_http_serve;
+	run_record_identify_gateway(gate, listener->hub.data);
 }
 
-int mcp_listener_start(struct mcp_listener *listener, struct admin *admin, const char *version,
-		       char *why, size_t why_size)
+int attach_listener_start(struct attach_listener *listener, struct admin *admin,
+			  const char *version, char *why, size_t why_size)
 {
 	struct gate *gate = admin->gate;
 	const char *data = gate_settings(gate)->data.at;
@@ -110,7 +105,6 @@ int mcp_listener_start(struct mcp_listener *listener, struct admin *admin, const
 
 	listener->admin = admin;
 	listener->version = version;
-	atomic_store(&listener->hub.version, version);
 	listener->active_ms = env_monotonic_ms(gate->env);
 	listener->directory_fd = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (listener->directory_fd < 0)
@@ -121,21 +115,19 @@ int mcp_listener_start(struct mcp_listener *listener, struct admin *admin, const
 		forget_background_config(listener->directory_fd);
 	if (error) {
 		snprintf(why, why_size, "cannot create a socket in %s: %s", data, strerror(error));
-		mcp_listener_stop(listener);
+		attach_listener_stop(listener);
 		return FAIL_IO;
 	}
-	atomic_store(&listener->hub.console, admin->near_url);
-	mcp_dispatch_start(&listener->dispatch);
 	loop_add_sweeper(&gate->control.loop, &listener->sweeper);
 	return 0;
 }
 
-void mcp_listener_stop(struct mcp_listener *listener)
+void attach_listener_stop(struct attach_listener *listener)
 {
 	if (listener->fd >= 0) {
 		uv_close((uv_handle_t *)&listener->poll, NULL);
 		close(listener->fd);
-		unlinkat(listener->directory_fd, MCP_SOCKET_FILE, 0);
+		unlinkat(listener->directory_fd, ATTACH_SOCKET_FILE, 0);
 	}
 	if (listener->directory_fd >= 0)
 		close(listener->directory_fd);

@@ -1,5 +1,5 @@
 /* The messages of the control socket (see control.h). */
-#include "mcp/process/control.h"
+#include "attach/control.h"
 
 #include "config/settings/values.h"
 
@@ -10,13 +10,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define PIPES_SIZE	(MCP_PIPES * sizeof(int))
+#define PIPES_SIZE	(ATTACH_PIPES * sizeof(int))
 #define TERMINATE(text) ((text)[sizeof(text) - 1] = '\0')
 
 enum { URL_MEMORY = 128 * 1024 };
 
-enum mcp_status mcp_reply_set(struct mcp_reply *reply, enum mcp_status status, const char *format,
-			      ...)
+enum attach_status attach_reply_set(struct attach_reply *reply, enum attach_status status,
+				    const char *format, ...)
 {
 	va_list arguments;
 
@@ -27,7 +27,7 @@ enum mcp_status mcp_reply_set(struct mcp_reply *reply, enum mcp_status status, c
 	return status;
 }
 
-bool mcp_is_same_url(struct str a, struct str b)
+bool attach_is_same_url(struct str a, struct str b)
 {
 	struct value_refusal unused;
 	struct settings_url first, second;
@@ -41,16 +41,16 @@ bool mcp_is_same_url(struct str a, struct str b)
 	return is_same;
 }
 
-struct sockaddr_un mcp_socket_address(int directory_fd)
+struct sockaddr_un attach_socket_address(int directory_fd)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 
-	snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/" MCP_SOCKET_FILE,
+	snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/" ATTACH_SOCKET_FILE,
 		 directory_fd);
 	return address;
 }
 
-bool mcp_message_send(int fd, const void *bytes, size_t size, const int *files, size_t count)
+bool attach_message_send(int fd, const void *bytes, size_t size, const int *files, size_t count)
 {
 	_Alignas(struct cmsghdr) char control[CMSG_SPACE(PIPES_SIZE)] = {0};
 	struct iovec data = {(void *)bytes, size};
@@ -69,7 +69,7 @@ bool mcp_message_send(int fd, const void *bytes, size_t size, const int *files, 
 	return sendmsg(fd, &message, MSG_NOSIGNAL) > 0;
 }
 
-bool mcp_message_receive(int fd, void *out, size_t size, int *out_files, size_t count)
+bool attach_message_receive(int fd, void *out, size_t size, int *out_files, size_t count)
 {
 	_Alignas(struct cmsghdr) char control[CMSG_SPACE(PIPES_SIZE)];
 	struct iovec data = {out, size};
@@ -91,14 +91,14 @@ bool mcp_message_receive(int fd, void *out, size_t size, int *out_files, size_t 
 	return len > 0;
 }
 
-bool mcp_hello_send(int fd, const struct mcp_hello *hello, const int *pipes)
+bool attach_hello_send(int fd, const struct attach_hello *hello, const int *pipes)
 {
-	return mcp_message_send(fd, hello, sizeof(*hello), pipes, pipes ? MCP_PIPES : 0);
+	return attach_message_send(fd, hello, sizeof(*hello), pipes, pipes ? ATTACH_PIPES : 0);
 }
 
-bool mcp_hello_receive(int fd, struct mcp_hello *out, int out_pipes[MCP_PIPES])
+bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH_PIPES])
 {
-	bool has_hello = mcp_message_receive(fd, out, sizeof(*out), out_pipes, MCP_PIPES);
+	bool has_hello = attach_message_receive(fd, out, sizeof(*out), out_pipes, ATTACH_PIPES);
 
 	TERMINATE(out->version);
 	TERMINATE(out->config);
@@ -112,15 +112,15 @@ bool mcp_hello_receive(int fd, struct mcp_hello *out, int out_pipes[MCP_PIPES])
 	return has_hello;
 }
 
-void mcp_pipes_close(const int pipes[MCP_PIPES])
+void attach_pipes_close(const int pipes[ATTACH_PIPES])
 {
-	for (size_t i = 0; i < MCP_PIPES; i++) {
+	for (size_t i = 0; i < ATTACH_PIPES; i++) {
 		if (pipes[i] >= 0)
 			close(pipes[i]);
 	}
 }
 
-bool mcp_await(int fd, int timeout_ms)
+bool attach_await(int fd, int timeout_ms)
 {
 	struct pollfd watched = {.fd = fd, .events = POLLIN};
 

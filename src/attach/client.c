@@ -1,11 +1,11 @@
 /*
  * Connects to a data directory's gateway, and starts one in the background if none runs.
  *
- * Commands take turns at starting it by locking MCP_ATTACH_FILE. That file also records the
+ * Commands take turns at starting it by locking ATTACH_FILE. That file also records the
  * configuration, so that commands without one restart the gateway with the same settings: the
  * file's path, the --upstream and the directory's path, each followed by a NUL.
  */
-#include "mcp/process/attach.h"
+#include "attach/client.h"
 
 #include "base/env.h"
 
@@ -26,27 +26,28 @@
 
 enum { ATTACH_MS = 40000, RETRY_US = 20000, STARTS_MAX = 3, LOG_ROTATE_BYTES = 8 * 1024 * 1024 };
 
-static enum mcp_status failed(struct mcp_attach *attach, const char *why)
+static enum attach_status failed(struct attach_client *attach, const char *why)
 {
-	return mcp_reply_set(&attach->reply, MCP_FAILED, "cannot attach to a gateway in %s: %s",
-			     attach->data, why);
+	return attach_reply_set(&attach->reply, ATTACH_FAILED,
+				"cannot attach to a gateway in %s: %s", attach->data, why);
 }
 
 /* True: attach->reply is final. */
-static bool exchange(struct mcp_attach *attach, int directory)
+static bool exchange(struct attach_client *attach, int directory)
 {
-	const struct sockaddr_un address = mcp_socket_address(directory);
+	const struct sockaddr_un address = attach_socket_address(directory);
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	struct mcp_reply *reply = &attach->reply;
+	struct attach_reply *reply = &attach->reply;
 	bool has_reply;
 
 	if (fd < 0)
 		return false;
 	has_reply = connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 &&
-		    mcp_hello_send(fd, &attach->hello, attach->pipes) && mcp_await(fd, ATTACH_MS) &&
+		    attach_hello_send(fd, &attach->hello, attach->pipes) &&
+		    attach_await(fd, ATTACH_MS) &&
 		    recv(fd, reply, sizeof(*reply), 0) == sizeof(*reply);
 	reply->text[sizeof(reply->text) - 1] = '\0';
-	if (has_reply && reply->status == MCP_OK)
+	if (has_reply && reply->status == ATTACH_OK)
 		attach->fd = fd;
 	else
 		close(fd);
@@ -73,7 +74,7 @@ static int open_log(int directory)
 }
 
 /* Returns only on failure. The second fork takes the gateway out of the host's process tree. */
-static void exec_gateway(const char *data, const struct mcp_hello *with, int directory)
+static void exec_gateway(const char *data, const struct attach_hello *with, int directory)
 {
 	char program[PATH_MAX], folder[PATH_MAX];
 	const char *config = with->config, *options[4] = {0}, **option = options;
@@ -105,35 +106,36 @@ static void exec_gateway(const char *data, const struct mcp_hello *with, int dir
 }
 
 /* Completes the hello with the directory's last settings. */
-static enum mcp_status choose_settings(struct mcp_attach *attach, struct mcp_hello *with)
+static enum attach_status choose_settings(struct attach_client *attach, struct attach_hello *with)
 {
-	const struct mcp_hello *hello = &attach->hello;
+	const struct attach_hello *hello = &attach->hello;
 
-	mcp_background_config(attach->data, with);
+	attach_background_config(attach->data, with);
 	/* Calls to the new API would be answered with the old one's stored results. */
 	if (with->upstream[0] && hello->upstream[0] &&
-	    !mcp_is_same_url(str_from(with->upstream), str_from(hello->upstream)))
-		return mcp_reply_set(&attach->reply, MCP_MISCONFIGURED,
-				     "%s was used with another --upstream; use another --data "
-				     "directory, or delete its file " MCP_ATTACH_FILE
-				     " if the same API has a new URL",
-				     attach->data);
+	    !attach_is_same_url(str_from(with->upstream), str_from(hello->upstream)))
+		return attach_reply_set(&attach->reply, ATTACH_MISCONFIGURED,
+					"%s was used with another --upstream; use another --data "
+					"directory, or delete its file " ATTACH_FILE
+					" if the same API has a new URL",
+					attach->data);
 	if (hello->config[0])
 		*with = *hello;
 	else if (hello->upstream[0])
 		memcpy(with->upstream, hello->upstream, sizeof(with->upstream));
 	if (with->config[0] && access(with->config, R_OK) != 0)
-		return mcp_reply_set(&attach->reply, MCP_FAILED,
-				     "cannot read the gateway's configuration %s (%s); restore it, "
-				     "or delete %s/" MCP_ATTACH_FILE " to use the defaults",
-				     with->config, strerror(errno), attach->data);
-	return MCP_OK;
+		return attach_reply_set(
+			&attach->reply, ATTACH_FAILED,
+			"cannot read the gateway's configuration %s (%s); restore it, "
+			"or delete %s/" ATTACH_FILE " to use the defaults",
+			with->config, strerror(errno), attach->data);
+	return ATTACH_OK;
 }
 
 /* The gateway closes its standard output when it is ready, or writes there why it is not. */
-static enum mcp_status start_gateway(struct mcp_attach *attach, int directory, int turn)
+static enum attach_status start_gateway(struct attach_client *attach, int directory, int turn)
 {
-	struct mcp_hello with = attach->hello;
+	struct attach_hello with = attach->hello;
 	char why[512] = "", data[PATH_MAX];
 	struct stat status;
 	int report[2];
@@ -141,7 +143,7 @@ static enum mcp_status start_gateway(struct mcp_attach *attach, int directory, i
 
 	if (fstat(directory, &status) != 0 || status.st_uid != geteuid())
 		return failed(attach, "none is running, and another user owns the directory");
-	if (choose_settings(attach, &with) != MCP_OK)
+	if (choose_settings(attach, &with) != ATTACH_OK)
 		return attach->reply.status;
 	if (!realpath(attach->data, data) || lseek(turn, 0, SEEK_SET) != 0 ||
 	    dprintf(turn, "%s%c%s%c%s%c", with.config, 0, with.upstream, 0, data, 0) < 0 ||
@@ -157,14 +159,14 @@ static enum mcp_status start_gateway(struct mcp_attach *attach, int directory, i
 	close(report[1]);
 	if (pid > 0)
 		waitpid(pid, NULL, 0);
-	if (pid < 0 || !mcp_await(report[0], ATTACH_MS) ||
+	if (pid < 0 || !attach_await(report[0], ATTACH_MS) ||
 	    read(report[0], why, sizeof(why) - 1) < 0)
 		snprintf(why, sizeof(why), "it did not start");
 	close(report[0]);
-	return why[0] ? failed(attach, why) : MCP_OK;
+	return why[0] ? failed(attach, why) : ATTACH_OK;
 }
 
-static enum mcp_status connect_or_start(struct mcp_attach *attach, int directory, int turn)
+static enum attach_status connect_or_start(struct attach_client *attach, int directory, int turn)
 {
 	int64_t until_ms = env_monotonic_ms(&env_machine) + ATTACH_MS;
 	unsigned starts = 0;
@@ -179,7 +181,7 @@ static enum mcp_status connect_or_start(struct mcp_attach *attach, int directory
 			if (++starts > STARTS_MAX)
 				return failed(attach, "it exits at start-up; see " LOG_FILE);
 			/* Another gateway may have won the directory; that one will do. */
-			if (start_gateway(attach, directory, turn) != MCP_OK &&
+			if (start_gateway(attach, directory, turn) != ATTACH_OK &&
 			    starts == STARTS_MAX)
 				return attach->reply.status;
 		}
@@ -189,14 +191,14 @@ static enum mcp_status connect_or_start(struct mcp_attach *attach, int directory
 	return attach->reply.status;
 }
 
-enum mcp_status mcp_attach(struct mcp_attach *attach)
+enum attach_status attach_connect(struct attach_client *attach)
 {
 	int directory = open(attach->data, O_PATH | O_DIRECTORY | O_CLOEXEC), turn;
-	enum mcp_status status;
+	enum attach_status status;
 
 	if (directory < 0)
 		return failed(attach, strerror(errno));
-	turn = openat(directory, MCP_ATTACH_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	turn = openat(directory, ATTACH_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (turn >= 0) {
 		status = connect_or_start(attach, directory, turn);
 		close(turn);
@@ -209,14 +211,14 @@ enum mcp_status mcp_attach(struct mcp_attach *attach)
 	return status;
 }
 
-bool mcp_background_config(const char *data, struct mcp_hello *out)
+bool attach_background_config(const char *data, struct attach_hello *out)
 {
 	char path[PATH_MAX], saved[3 * PATH_MAX + 3] = "";
 	const char *upstream, *used_in;
 	ssize_t len = 0;
 	int fd = -1;
 
-	if (snprintf(path, sizeof(path), "%s/" MCP_ATTACH_FILE, data) < (int)sizeof(path))
+	if (snprintf(path, sizeof(path), "%s/" ATTACH_FILE, data) < (int)sizeof(path))
 		fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	if (fd >= 0) {
 		len = read(fd, saved, sizeof(saved) - 3);

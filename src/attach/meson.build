@@ -1,0 +1,7 @@
+sources += files(
+  'admission.c',
+  'client.c',
+  'control.c',
+  'idle.c',
+  'listener.c',
+  'record.c')

@@ -1,0 +1,223 @@
+/*
+ * Records an agent run: a document that GET /api/runs lists, and an audit entry at each end. No
+ * request waits for these records or depends on them.
+ */
+#include "attach/record.h"
+
+#include "attach/hub.h"
+#include "gate/flow/request.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum {
+	RUNS_KEPT = 2000, /* older ones remain in the audit log */
+	PRUNE_EVERY = 100,
+	UPDATES_MAX = 1000, /* with this many waiting, a new run gets audit entries only */
+	RECORD_MEMORY = 1024 * 1024,
+};
+
+/* A store command that nobody waits for. It holds a generation, so shutdown does. */
+struct update {
+	struct store_command command;
+	struct arena mem;
+	bool has_failed; /* to copy a string */
+	struct attach_hub *hub;
+	struct generation *generation;
+};
+
+/* Empty without memory. */
+static struct str copy(struct arena *mem, struct str text)
+{
+	struct str copied = arena_str(mem, text);
+
+	return copied.at ? copied : STR("");
+}
+
+static struct str update_copy(struct update *update, struct str text)
+{
+	struct str copied = copy(&update->mem, text);
+
+	update->has_failed |= copied.len != text.len;
+	return copied;
+}
+
+static void update_free(struct store_command *command)
+{
+	struct update *update = list_entry(command, struct update, command);
+
+	update->hub->run_updates--;
+	arena_fini(&update->mem);
+	generation_drop(update->generation);
+	free(update);
+}
+
+static struct update *update_new(struct attach_hub *hub, enum store_kind kind, struct str id)
+{
+	struct update *update = hub->worker->is_drained ? NULL : calloc(1, sizeof(*update));
+
+	if (!update)
+		return NULL;
+	arena_init(&update->mem, RECORD_MEMORY);
+	hub->run_updates++;
+	update->hub = hub;
+	update->generation = hub->worker->generation;
+	generation_hold(update->generation);
+	update->command = (struct store_command){
+		.kind = kind,
+		.mem = &update->mem,
+		.done = update_free,
+		.keep.document = {.kind = DOCUMENT_RUN, .name = update_copy(update, id)},
+	};
+	return update;
+}
+
+static void submit(struct update *update)
+{
+	if (update && update->has_failed)
+		update_free(&update->command);
+	else if (update)
+		gate_ask(&update->hub->worker->station, &update->command);
+}
+
+/* Ids sort by time. */
+static void drop_oldest(struct store_command *command)
+{
+	struct attach_hub *hub = list_entry(command, struct update, command)->hub;
+
+	hub->is_listing_runs = false;
+	for (size_t i = 0; command->result == 0 && i + RUNS_KEPT < command->kept.document_count;
+	     i++)
+		submit(update_new(hub, STORE_DROP, command->kept.documents[i].name));
+	update_free(command);
+}
+
+/* Runs once a new run is saved. Any earlier, the listing would miss those still queued. */
+static void prune(struct store_command *saved)
+{
+	struct attach_hub *hub = list_entry(saved, struct update, command)->hub;
+	struct update *update = hub->is_listing_runs ? NULL : update_new(hub, STORE_KEPT, STR(""));
+
+	if (update) {
+		update->command.done = drop_oldest;
+		hub->is_listing_runs = !update->has_failed;
+	}
+	submit(update);
+	update_free(saved);
+}
+
+static void save_document(const struct run_record *run, const struct store_administration *entry,
+			  int64_t ended_ms)
+{
+	struct update *update = update_new(run->hub, STORE_KEEP, run->id);
+	struct json_writer json;
+	struct buf out;
+
+	if (!update)
+		return;
+	buf_init(&out, STORE_DOCUMENT_VALUE_MAX);
+	json_writer_init(&json, &out);
+	json_open_object(&json);
+	json_pair(&json, "client", run->client);
+	json_pair(&json, "client_version", run->version);
+	json_pair(&json, "server", run->server);
+	json_pair(&json, "account", run->account);
+	json_pair(&json, "agent", run->agent);
+	json_pair(&json, "gateway", str_from(run->hub->worker->gate->id));
+	json_put_time(&json, "started", run->started_ms);
+	if (ended_ms)
+		json_put_time(&json, "ended", ended_ms);
+	json_close_object(&json);
+	update->command.keep.document.value = update_copy(update, buf_str(&out));
+	update->has_failed |= out.is_spoiled;
+	buf_fini(&out);
+	update->command.keep.administration = (struct store_administration){
+		.event = entry->event,
+		.subject = update->command.keep.document.name,
+		.account = update_copy(update, entry->account),
+		.agent = update_copy(update, entry->agent),
+		.by = entry->by,
+		.why = update_copy(update, entry->why),
+	};
+	if (entry->event && !ended_ms && run->hub->run_count++ % PRUNE_EVERY == 0)
+		update->command.done = prune;
+	submit(update);
+}
+
+/* `event` NULL: no audit entry. `ended_ms` 0: it has not ended. */
+static void save(const struct run_record *run, const char *event, int64_t ended_ms)
+{
+	const struct store_administration entry = {
+		.event = event,
+		.subject = run->id,
+		.account = run->account,
+		.agent = run->agent,
+		.by = STR("caller"),
+		.why = run->client,
+	};
+
+	if (run->has_document)
+		save_document(run, &entry, ended_ms);
+	else if (event)
+		store_tell_administration(run->hub->worker->gate->store, &entry);
+}
+
+void run_record_write_id(const struct env *env, int64_t started_ms, char out[RUN_ID_SIZE])
+{
+	uint32_t random;
+
+	env_random(env, &random, sizeof(random));
+	snprintf(out, RUN_ID_SIZE, "run_%011" PRIx64 "%08" PRIx32, (uint64_t)started_ms, random);
+}
+
+struct run_record *run_record_open(struct attach_hub *hub, const struct run_facts *facts)
+{
+	struct run_record *run = calloc(1, sizeof(*run));
+
+	if (!run)
+		return NULL;
+	arena_init(&run->mem, RECORD_MEMORY);
+	run->hub = hub;
+	run->started_ms = facts->started_ms;
+	run->id = copy(&run->mem, facts->id);
+	run->client = copy(&run->mem, facts->client);
+	run->version = copy(&run->mem, facts->version);
+	run->server = copy(&run->mem, facts->server);
+	run->account = copy(&run->mem, facts->caller->account);
+	run->agent = copy(&run->mem, facts->caller->agent);
+	run->credential = copy(&run->mem, facts->caller->credential);
+	run->has_document = hub->run_updates < UPDATES_MAX;
+	save(run, "run_started", 0);
+	return run;
+}
+
+void run_record_name(struct run_record *run, struct str client)
+{
+	run->client = copy(&run->mem, client);
+	save(run, NULL, 0);
+}
+
+void run_record_close(struct run_record *run, int64_t ended_ms)
+{
+	save(run, "run_ended", ended_ms);
+	arena_fini(&run->mem);
+	free(run);
+}
+
+void run_record_identify_gateway(struct gate *gate, const char *data)
+{
+	char host[HOST_NAME_MAX + 1] = "";
+	struct hasher hasher;
+	struct hash place;
+
+	if (gate->peers) /* it has the id of its lease */
+		return;
+	gethostname(host, HOST_NAME_MAX);
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, str_from(host));
+	hasher_add_part(&hasher, str_from(data));
+	hasher_end(&hasher, &place);
+	hex_write(place.bytes, 8, gate->id);
+	snprintf(gate->id + 16, sizeof(gate->id) - 16, "-%" PRId64, env_wall_ms(gate->env));
+}

@@ -1,0 +1,45 @@
+/* The record of an agent run: an MCP connection, or a command under `counterfoil run`. */
+#ifndef ATTACH_RECORD_H
+#define ATTACH_RECORD_H
+
+#include "base/arena.h"
+#include "base/env.h"
+#include "core/caller.h"
+
+struct attach_hub;
+struct gate;
+
+enum { RUN_ID_SIZE = 32, RUN_CLIENT_MAX = 128 };
+
+struct run_facts {
+	struct str id, client, version;
+	struct str server; /* what the client talks to */
+	const struct caller *caller;
+	int64_t started_ms;
+};
+
+/* Only record.c changes it. */
+struct run_record {
+	struct attach_hub *hub;
+	struct arena mem;
+	struct str id, client, version, server, account, agent, credential;
+	int64_t started_ms;
+	bool has_document;
+};
+
+/* Ids sort by time. */
+void run_record_write_id(const struct env *env, int64_t started_ms, char out[RUN_ID_SIZE]);
+
+/* On the hub's worker. Copies the facts and records the start. NULL without memory. */
+struct run_record *run_record_open(struct attach_hub *hub, const struct run_facts *facts);
+
+/* Records the name of a client that had none. */
+void run_record_name(struct run_record *run, struct str client);
+
+/* Records the end, and frees it. */
+void run_record_close(struct run_record *run, int64_t ended_ms);
+
+/* Gives a gateway without a lease the id that its records name. */
+void run_record_identify_gateway(struct gate *gate, const char *data);
+
+#endif
