@@ -23,7 +23,8 @@ sources += files(
   'request_pattern.c',
   'secret.c',
   'text.c',
-  'token.c')
+  'token.c',
+  'token_shape.c')
 
 subdir('command')
 subdir('fingerprint')

@@ -8,6 +8,7 @@ sources += files(
   'inquiry.c',
   'json_edit.c',
   'marker.c',
+  'mask.c',
   'match.c',
   'partial.c',
   'pinned.c',

@@ -8,9 +8,9 @@
 #include "gate/notify/message.h"
 
 #include "core/rules/approval.h"
+#include "core/rules/mask.h"
 #include "core/rules/tool_call.h"
 #include "gate/notify/triage.h"
-#include "gate/preview/mask.h"
 #include "gate/view/approval_json.h"
 #include "http/http.h"
 

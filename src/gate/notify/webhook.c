@@ -4,9 +4,9 @@
  */
 #include "gate/notify/message.h"
 
+#include "core/rules/mask.h"
 #include "core/webhook.h"
 #include "gate/notify/triage.h"
-#include "gate/preview/mask.h"
 #include "gate/view/approval_json.h"
 #include "http/http.h"
 

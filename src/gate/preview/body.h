@@ -2,7 +2,7 @@
 #ifndef GATE_PREVIEW_BODY_H
 #define GATE_PREVIEW_BODY_H
 
-#include "gate/preview/mask.h"
+#include "core/rules/mask.h"
 
 struct body_preview {
 	/* in */

@@ -1,5 +1,3 @@
 sources += files(
   'body.c',
-  'mask.c',
-  'preview.c',
-  'token_shape.c')
+  'preview.c')

@@ -4,7 +4,7 @@
  */
 #include "gate/view/summary.h"
 #include "core/rules/approval.h"
-#include "gate/preview/mask.h"
+#include "core/rules/mask.h"
 #include "mcp/session/session.h"
 
 enum {

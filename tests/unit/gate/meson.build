@@ -7,7 +7,6 @@ foreach file : [
     'flow/test_face.c',
     'flow/test_repeat.c',
     'notify/test_triage.c',
-    'preview/test_mask.c',
     'test_waiting.c',
     'test_headers.c',
     'test_query.c',

@@ -1,5 +1,5 @@
 /* Masking hides credentials, and leaves the values by which an operator finds a write. */
-#include "gate/preview/mask.h"
+#include "core/rules/mask.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Value heuristics (see token_shape.h). A wrong guess should hide an ID, not show a secret. */
-#include "gate/preview/token_shape.h"
+#include "core/token_shape.h"
 
 enum {
 	RANDOM_MIN = 20,    /* characters */

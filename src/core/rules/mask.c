@@ -2,14 +2,15 @@
  * Masks text in one pass (see mask.h). Each rule looks at the start of the remaining text. If it
  * applies, it writes its replacement and consumes what it has read, so the time is linear.
  */
-#include "gate/preview/mask.h"
+#include "core/rules/mask.h"
 
+#include "core/name.h"
+#include "core/name_words.h"
 #include "core/query.h"
 #include "core/rules/approval.h"
 #include "core/rules/template.h"
 #include "core/text.h"
-#include "gate/caller/names.h"
-#include "gate/preview/token_shape.h"
+#include "core/token_shape.h"
 
 #include <stdlib.h>
 

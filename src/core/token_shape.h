@@ -1,6 +1,6 @@
 /* Recognises a credential by its value, whatever it is called. Pure. */
-#ifndef GATE_TOKEN_SHAPE_H
-#define GATE_TOKEN_SHAPE_H
+#ifndef CORE_TOKEN_SHAPE_H
+#define CORE_TOKEN_SHAPE_H
 
 #include "base/str.h"
 

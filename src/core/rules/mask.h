@@ -4,8 +4,8 @@
  * A value is hidden because of its name or its shape (token_shape.h). Text is masked before it is
  * cut, so a cut never exposes the start of a secret. Failures show in out->is_spoiled.
  */
-#ifndef GATE_MASK_H
-#define GATE_MASK_H
+#ifndef CORE_MASK_H
+#define CORE_MASK_H
 
 #include "base/buf.h"
 #include "core/command/action.h"
