@@ -17,6 +17,7 @@ sources += files(
   'operation_id.c',
   'outcome.c',
   'path.c',
+  'path_mask.c',
   'query.c',
   'redirect.c',
   'refusal.c',

@@ -10,6 +10,18 @@
  */
 bool token_shape_matches(struct str word);
 
+/*
+ * A narrower test, for text that operators search. It also passes over hexadecimal IDs such as
+ * commit hashes, ULIDs and prefixed IDs.
+ */
+bool token_shape_is_secret(struct str word);
+
+/* Does a vendor's token start anywhere in `text`? A name such as sk-learn-intro is none. */
+bool token_shape_has_vendor_token(struct str text);
+
+/* Is it a short type name and a random part, as in asst_…? */
+bool token_shape_is_prefixed_id(struct str word);
+
 /* The length of the payment card number that `text` starts with, separators included; or 0. */
 size_t token_shape_card(struct str text);
 

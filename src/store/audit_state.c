@@ -14,6 +14,7 @@
 
 #include "audit/search/audit_read.h"
 #include "base/err.h"
+#include "core/path_mask.h"
 #include "store/cluster/cluster.h"
 #include "store/sqlite/look.h"
 
@@ -226,10 +227,15 @@ static bool differ_effects(struct audit_difference *out, const struct comparison
 			   const struct told *told, const struct store_operation *operation)
 {
 	bool may_be_unread = all->has_unreadable;
+	struct masked_path room;
 
 	if (!(may_be_unread && !told->reference.len) &&
 	    differ_texts(out, "reference", &told->reference, operation->reference))
 		return true;
+	/* An entry has the resource masked, unless 0.3.0 or earlier wrote it. */
+	if (str_equal(str_of(told->resource.at, told->resource.len),
+		      path_mask_url(operation->resource, &room)))
+		return false;
 	return !(may_be_unread && !told->resource.len) &&
 	       differ_texts(out, "resource", &told->resource, operation->resource);
 }

@@ -1,6 +1,7 @@
 /* Runs an unknown operation's probe once and reports the verdict, without acting on it. */
 #include "admin/api/api.h"
 
+#include "core/path_mask.h"
 #include "gate/background/probe_check.h"
 
 static const char *verdict_name(const struct probe_report *report)
@@ -16,6 +17,7 @@ static void answer(void *owner, const struct probe_report *report)
 {
 	struct api_call *call = owner;
 	char id[OPERATION_ID_TEXT + 1];
+	struct masked_path room;
 	struct json_writer json;
 	struct buf body;
 
@@ -26,7 +28,7 @@ static void answer(void *owner, const struct probe_report *report)
 	json_pair(&json, "verdict", str_from(verdict_name(report)));
 	json_pair(&json, "reason", str_from(report->why));
 	json_put_text(&json, "field", report->field);
-	json_put_text(&json, "target", report->target);
+	json_put_text(&json, "target", path_mask(report->target, &room));
 	json_put_text(&json, "tool", report->tool);
 	json_name(&json, "status");
 	if (report->status && !report->tool.len)

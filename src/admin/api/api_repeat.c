@@ -7,6 +7,7 @@
 
 #include "admin/api/decision.h"
 #include "config/mcp.h"
+#include "core/path_mask.h"
 #include "gate/caller/random_key.h"
 #include "gate/http/keyless.h"
 
@@ -15,6 +16,7 @@ enum { WHY_MAX = 2000 };
 static void permitted(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
+	struct masked_path room;
 	struct json_writer json;
 	struct buf body;
 
@@ -30,7 +32,7 @@ static void permitted(struct store_command *command)
 	json_open_object(&json);
 	json_pair(&json, "id", command->administration.subject);
 	json_pair(&json, "method", command->operation.method);
-	json_pair(&json, "path", command->operation.path);
+	json_pair(&json, "path", path_mask(command->operation.path, &room));
 	json_pair(&json, "state", str_from(operation_state_name(command->operation.state)));
 	json_close_object(&json);
 	api_json_end(call, 200, &body);

@@ -7,6 +7,7 @@
 #include "gate/http/keyless.h"
 
 #include "core/fingerprint/coding.h"
+#include "core/path_mask.h"
 #include "gate/caller/account.h"
 #include "gate/flow/request.h"
 #include "gate/interception.h"
@@ -317,7 +318,7 @@ static void log_repeat(const struct request *request, const struct keyless_repea
 	log_begin(&line, request->worker->gate->log, LOG_INFO,
 		  repeat->is_observed ? "repeat-observed" : "repeat-stopped");
 	log_str(&line, "method", request->input.method);
-	log_str(&line, "path", request->input.parts.path);
+	path_mask_log(&line, request->input.parts.path);
 	log_text(&line, "result", keyless_result_name(repeat->result));
 	operation_id_write(&repeat->earlier, id);
 	log_text(&line, "earlier", id);

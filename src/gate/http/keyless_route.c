@@ -10,6 +10,7 @@
  */
 #include "gate/http/keyless.h"
 
+#include "core/path_mask.h"
 #include "core/text.h"
 #include "gate/headers.h"
 #include "gate/http/face.h"
@@ -152,7 +153,7 @@ static void log_oversized(const struct worker *worker, const struct exchange *ex
 
 	log_begin(&line, worker->gate->log, LOG_WARNING, "write-unprotected");
 	log_str(&line, "method", exchange->request.method);
-	log_str(&line, "path", exchange->request.parts.path);
+	path_mask_log(&line, exchange->request.parts.path);
 	log_text(&line, "what",
 		 "the body exceeds limits.max_body, so the write is forwarded unprotected");
 	log_end(&line);

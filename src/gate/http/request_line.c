@@ -4,6 +4,7 @@
  */
 #include "gate/http/request_line.h"
 
+#include "core/path_mask.h"
 #include "gate/http/trace.h"
 
 void request_line_begin(struct log_line *line, const struct gate *gate,
@@ -11,7 +12,7 @@ void request_line_begin(struct log_line *line, const struct gate *gate,
 {
 	log_begin(line, gate->log, LOG_INFO, "request");
 	log_str(line, "method", exchange->request.method);
-	log_str(line, "path", exchange->request.parts.path);
+	path_mask_log(line, exchange->request.parts.path);
 	log_int(line, "status", exchange->status);
 }
 

@@ -1,6 +1,7 @@
 /* Takes a request from counterfoil.enqueue() through the flow, so every rule applies to it. */
 #include "gate/peers/intake.h"
 
+#include "core/path_mask.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/request.h"
@@ -67,7 +68,7 @@ static void log_head(const struct request *request, struct log_line *line)
 	log_begin(line, request->loop->log, LOG_INFO, "request");
 	log_text(line, "source", "sql");
 	log_str(line, "method", request->input.method);
-	log_str(line, "path", request->input.parts.path);
+	path_mask_log(line, request->input.parts.path);
 }
 
 static void log_traffic(const struct request *request, struct log_line *line)

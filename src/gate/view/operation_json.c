@@ -9,6 +9,7 @@
 #include "gate/view/marker_json.h"
 
 #include "base/err.h"
+#include "core/path_mask.h"
 
 #include <stdio.h>
 
@@ -179,6 +180,7 @@ static void write_identity(struct json_writer *json, const struct store_operatio
 			   bool is_for_caller)
 {
 	char id[OPERATION_ID_TEXT + 1];
+	struct masked_path room;
 
 	operation_id_write(&operation->id, id);
 	json_name(json, "id");
@@ -188,7 +190,7 @@ static void write_identity(struct json_writer *json, const struct store_operatio
 	json_put_text(json, "token", operation->token);
 	json_put_text(json, "action", operation->action);
 	json_put_text(json, "method", operation->method);
-	json_put_text(json, "path", operation->path);
+	json_put_text(json, "path", path_mask(operation->path, &room));
 	json_put_text(json, "upstream", operation->upstream);
 	member_hash(json, "fingerprint", &operation->fingerprint);
 	json_put_text(json, "retry_of", operation->retry_of);
@@ -198,8 +200,11 @@ static void write_identity(struct json_writer *json, const struct store_operatio
 	}
 }
 
-static void write_state(struct json_writer *json, const struct store_operation *operation)
+static void write_state(struct json_writer *json, const struct store_operation *operation,
+			bool is_for_caller)
 {
+	struct masked_path room;
+
 	json_name(json, "state");
 	json_text(json, operation_state_name(operation->state));
 	json_name(json, "epoch");
@@ -217,7 +222,9 @@ static void write_state(struct json_writer *json, const struct store_operation *
 	else
 		json_null(json);
 	json_put_text(json, "reference", operation->reference);
-	json_put_text(json, "resource", operation->resource);
+	json_put_text(json, "resource",
+		      is_for_caller ? operation->resource
+				    : path_mask_url(operation->resource, &room));
 	json_put_text(json, "reason", operation->reason);
 	json_put_text(json, "decided_by", operation->decided_by);
 	json_name(json, "attempt_count");
@@ -356,7 +363,7 @@ static void tell(struct json_writer *json, const struct telling *telling)
 
 	json_open_object(json);
 	write_identity(json, operation, telling->is_for_caller);
-	write_state(json, operation);
+	write_state(json, operation, telling->is_for_caller);
 	write_blocking(json, operation);
 	if (!telling->is_for_caller) {
 		json_name(json, "forwarded");

@@ -5,6 +5,8 @@
  */
 #include "mcp/tools/tools.h"
 
+#include "core/path_mask.h"
+
 enum { FIXED_MEMORY = 256 * 1024 };
 
 static void report_delivery(struct loop_task *task)
@@ -188,7 +190,7 @@ static void log_call(const struct request *request, struct log_line *line)
 {
 	log_begin(line, request->loop->log, LOG_INFO, "request");
 	log_str(line, "method", request->input.method);
-	log_str(line, "path", request->input.target);
+	path_mask_log(line, request->input.target);
 }
 
 static void log_traffic(const struct request *request, struct log_line *line)

@@ -29,6 +29,7 @@
 
 #include "audit/format/summary_commitment.h"
 #include "base/err.h"
+#include "core/path_mask.h"
 #include "store/protection.h"
 #include "json/json.h"
 
@@ -128,6 +129,7 @@ static void tell_events(struct teller *teller, const struct ledger_said *said)
 static void tell_operation(struct teller *teller, const struct store_operation *operation)
 {
 	char id[OPERATION_ID_TEXT + 1];
+	struct masked_path room;
 
 	if (id_op(&operation->id)) {
 		operation_id_write(&operation->id, id);
@@ -138,7 +140,7 @@ static void tell_operation(struct teller *teller, const struct store_operation *
 	tell_hash(teller, "fingerprint", &operation->fingerprint);
 	tell_text(teller, "action", operation->action);
 	tell_text(teller, "method", operation->method);
-	tell(teller, "path", operation->path, CUT_PATH);
+	tell(teller, "path", path_mask(operation->path, &room), CUT_PATH);
 	tell_text(teller, "retry_of", operation->retry_of);
 }
 
@@ -189,8 +191,10 @@ static void tell_by(struct teller *teller, const struct ledger_said *said)
 
 static void tell_end(struct teller *teller, const struct store_operation *operation)
 {
+	struct masked_path room;
+
 	tell_text(teller, "reference", operation->reference);
-	tell_text(teller, "resource", operation->resource);
+	tell_text(teller, "resource", path_mask_url(operation->resource, &room));
 	tell_text(teller, "job_state", operation->job.state);
 	tell_text(teller, "reason", operation->reason);
 }

@@ -21,6 +21,7 @@ foreach file : [
     'test_named_read.c',
     'test_operation.c',
     'test_outcome.c',
+    'test_path_mask.c',
     'test_query.c',
     'test_redirect.c',
     'test_request_pattern.c',
