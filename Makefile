@@ -92,12 +92,14 @@ test-slow: build-tests ## the fault, crash and status sweeps that make test only
 	$(CHROMIUM) -m slow
 	tools/drill $(BUILD)/counterfoil $(BUILD)/drill
 
-test-interop: build ## real SDKs, MCP servers, Gitea, Varnish and nginx; needs micromamba
+test-interop: build ## real SDKs, CLIs, MCP servers, Gitea, Varnish and nginx; needs micromamba
 	@tools/setup interop
 	@tests/interop/setup
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/interop
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil tests/interop/conversations/isolate env \
 		$(PYTEST) tests/interop/conversations tests/interop/profiles
+	COUNTERFOIL_BINARY=$(BUILD)/counterfoil tests/interop/conversations/isolate env \
+		$(PYTEST) -n 4 --dist loadfile tests/interop/comparison
 
 # POSTGRES_TESTS=. runs every black-box test that does not depend on SQLite's files.
 POSTGRES_TESTS ?= accounts admin approvals audit idempotency mcp recovery rules
