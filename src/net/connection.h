@@ -46,8 +46,10 @@ struct connection {
 	bool is_last;		   /* the connection ends after the answer at work */
 
 	/* reading */
-	struct buf in;	       /* read, and not understood yet */
-	size_t scanned;	       /* of `in`, while a head is looked for */
+	struct buf in;	/* read, and not understood yet */
+	size_t scanned; /* of `in`, while a head is looked for */
+	struct str
+		after_head; /* only while the service begins an exchange: what follows its head */
 	struct loop_task pump; /* goes on with `in` */
 	bool is_reading;       /* the socket is watched */
 	bool is_pumping;       /* `in` is being understood: no need to ask for it */

@@ -118,8 +118,10 @@ static void pump_head(struct connection *connection, struct str *input)
 		return;
 	}
 	connection->scanned = 0;
+	connection->after_head = str_from_index(*input, len);
 	if (begin_exchange(connection, str_of(input->at, len)))
 		*input = str_from_index(*input, len);
+	connection->after_head = (struct str){0};
 }
 
 static void pump_body(struct connection *connection, struct str *input)

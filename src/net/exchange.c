@@ -100,6 +100,22 @@ bool exchange_is_collected(const struct exchange *exchange)
 	return exchange->is_collecting && exchange->body_mode == BODY_OVER;
 }
 
+bool exchange_view_body(const struct exchange *exchange, struct str *out_body)
+{
+	const struct connection *connection = exchange->connection;
+	const struct http_request *request = &exchange->request;
+
+	if (exchange_is_collected(exchange)) {
+		*out_body = exchange->body_text;
+		return true;
+	}
+	if (!connection || request->framing != HTTP_LENGTH ||
+	    connection->after_head.len < request->length)
+		return false;
+	*out_body = str_of(connection->after_head.at, (size_t)request->length);
+	return true;
+}
+
 void exchange_collect(struct exchange *exchange, size_t max)
 {
 	if (exchange_is_collected(exchange)) {

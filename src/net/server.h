@@ -227,6 +227,8 @@ void exchange_stream(struct exchange *exchange);
  * the whole body, answer or call exchange_stream() for the rest from there.
  */
 void exchange_peek(struct exchange *exchange, size_t max);
+/* The whole body, if it is collected or came with the head. Valid until the caller returns. */
+bool exchange_view_body(const struct exchange *exchange, struct str *out_body);
 void exchange_pause(struct exchange *exchange); /* stream: no more pieces until resumed */
 void exchange_resume(struct exchange *exchange);
 

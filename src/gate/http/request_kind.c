@@ -105,10 +105,10 @@ static enum naming naming_of_head(const struct exchange *exchange)
 	return naming_join(naming, naming_of_query(http->parts.query));
 }
 
-static enum naming inspect_body(const struct settings *settings, const struct exchange *exchange,
-				enum body_kind kind, enum naming head)
+static enum naming inspect_body(const struct settings *settings, const struct http_request *http,
+				enum body_kind kind, struct str encoded, enum naming head)
 {
-	struct str coding = headers_value(&exchange->request, STR("Content-Encoding")), body;
+	struct str coding = headers_value(http, STR("Content-Encoding")), body;
 	struct fingerprint_error unused;
 	enum naming naming = NAMING_WRITE;
 	struct buf decoded;
@@ -116,8 +116,8 @@ static enum naming inspect_body(const struct settings *settings, const struct ex
 
 	arena_init(&mem, settings->limits.request_memory);
 	buf_init(&decoded, 0);
-	if (coding_decode(coding, exchange->body_text, settings->limits.max_body, &decoded, &body,
-			  &unused) == 0)
+	if (coding_decode(coding, encoded, settings->limits.max_body, &decoded, &body, &unused) ==
+	    0)
 		naming = naming_of_body(kind, body, head, &mem);
 	buf_fini(&decoded);
 	arena_fini(&mem);
@@ -131,15 +131,16 @@ static enum access access_by_name(const struct settings *settings, struct exchan
 	enum naming naming = naming_of_head(exchange);
 	struct media_type type;
 	enum body_kind kind;
+	struct str body;
 
 	if (naming == NAMING_WRITE || !reads_media_type(http, &type))
 		return ACCESS_WRITE;
 	kind = type.type.len ? media_type_kind(&type) : BODY_FORM;
 	if (exchange_has_body(exchange) && (kind == BODY_JSON || kind == BODY_FORM) &&
 	    (naming == NAMING_READ || !headers_value(http, STR("Content-Encoding")).len)) {
-		if (!exchange_is_collected(exchange))
+		if (!exchange_view_body(exchange, &body))
 			return ACCESS_NEEDS_BODY;
-		naming = naming_join(naming, inspect_body(settings, exchange, kind, naming));
+		naming = naming_join(naming, inspect_body(settings, http, kind, body, naming));
 	}
 	return naming == NAMING_READ ? ACCESS_READ : ACCESS_WRITE;
 }
