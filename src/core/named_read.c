@@ -29,14 +29,14 @@ static bool contains(struct str text, struct str part)
 /* Vault's clients send PUT /v1/auth/MOUNT/login, and some add the user's name. */
 static bool is_vault_login(struct str path)
 {
-	struct str rest, mount, step, user;
+	struct str rest, mount, step, user, extra;
 
 	if (!str_starts_with(path, STR("/v1/auth/")))
 		return false;
 	rest = str_from_index(path, strlen("/v1/auth/"));
 	return str_split(&rest, '/', &mount) && str_split(&rest, '/', &step) &&
 	       str_equal(step, STR("login")) &&
-	       (!str_split(&rest, '/', &user) || !str_split(&rest, '/', &user));
+	       (!str_split(&rest, '/', &user) || !str_split(&rest, '/', &extra));
 }
 
 enum naming naming_of_path(struct str method, struct str path)
