@@ -60,6 +60,7 @@ struct store_repeat {
 	int64_t group;	     /* writes to other upstreams with this group count as following it */
 	int64_t connection;  /* of the client */
 	struct hash similar; /* of the request without what a retry may adjust; zero: as it is */
+	struct hash also_similar; /* another claim's `similar`, which is only looked up; or zero */
 
 	struct operation_id passed[2]; /* not to be matched again: in the scope, and anywhere */
 

@@ -49,7 +49,9 @@ static const struct {
 	                                                                     REPEAT_JOIN},
 	{ANY,         REPEAT_NO_EFFECT,                    0,                REPEAT_RUN},
 
-	/* The window has passed. */
+	/* The window has passed. A model may resume much later, and can easily confirm. */
+	{GUARDED,     REPEAT_STALE | REPEAT_TOOL_CALL,     OUTLASTS_WINDOW | NOT_THIS_WRITE,
+	                                                                     REPEAT_HOLD},
 	{ANY,         REPEAT_STALE,                        OUTLASTS_WINDOW,  REPEAT_RUN},
 	{REPEATABLE,  REPEAT_STALE | REPEAT_UNKNOWN,       REPEAT_PENDING | REPEAT_UNSCOPED,
 	                                                                     REPEAT_RUN},

@@ -15,6 +15,18 @@ static bool is_foreign(const struct request *request)
 	       !str_equal(operation->upstream, policy_upstream(&request->policy)->name);
 }
 
+static unsigned tool_identity_facts(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+
+	if (hash_equal(&operation->fingerprint, &request->fingerprint))
+		return 0;
+	if (!str_equal(operation->action, policy_action_name(&request->policy)) &&
+	    request_matches_without_rules(request, operation))
+		return REPEAT_FOREIGN;
+	return REPEAT_SIMILAR;
+}
+
 unsigned repeat_match_facts(const struct request *request)
 {
 	const struct store_earlier *earlier = &request->command.claim.earlier;
@@ -24,11 +36,9 @@ unsigned repeat_match_facts(const struct request *request)
 	if (request->input.keyless)
 		return facts | (earlier->found_by == FOUND_ANYWHERE ? REPEAT_SIMILAR : 0u) |
 		       (is_foreign(request) ? REPEAT_FOREIGN : 0u);
-	facts |= REPEAT_TOOL_CALL;
-	if (!hash_equal(&request->command.operation.fingerprint, &request->fingerprint))
-		facts |= REPEAT_SIMILAR;
+	facts |= REPEAT_TOOL_CALL | tool_identity_facts(request);
 	/* A business key identifies the write in every scope, whatever has happened since. */
-	if (request->rules.has_unique)
+	if (request->rules.has_unique && !(facts & REPEAT_FOREIGN))
 		return facts & ~(unsigned)REPEAT_FOLLOWED;
 	if (earlier->found_by != FOUND_BY_CONFIRMATION && earlier->scope != own->scope)
 		facts |= earlier->scope ? REPEAT_ELSEWHERE : REPEAT_UNSCOPED;
@@ -37,36 +47,31 @@ unsigned repeat_match_facts(const struct request *request)
 	return facts;
 }
 
-/* A client that was told to come back first learns why its write was cancelled. */
-static bool route_had_no_effect(const struct request *request)
+/* A tool's error may come after its effect. */
+static bool is_rejection(const struct request *request, int status)
 {
-	const struct store_operation *operation = &request->command.operation;
-	const struct store_earlier *earlier = &request->command.claim.earlier;
-
-	if (operation->state == STATE_FAILED)
-		return operation->decided_by.len ||
-		       !outcome_is_inconclusive(operation->answer.status);
-	if (operation->state == STATE_CANCELLED)
-		return !operation->is_dispatched || earlier->is_delivered ||
-		       earlier->age_ms >= request->input.repeat.window_ms;
-	return operation->state == STATE_QUEUED && !operation->is_dispatched;
+	if (request->input.keyless)
+		return !outcome_is_inconclusive(status);
+	return status && status == request->input.rejection_status;
 }
 
 static bool had_no_effect(const struct request *request)
 {
 	const struct store_operation *operation = &request->command.operation;
-	int rejection = request->input.rejection_status;
+	const struct store_earlier *earlier = &request->command.claim.earlier;
 
 	/* Having waited for a queued write, a request gets its result, whatever that is. */
 	if (operation->is_dispatched && request->repeat.match_facts & REPEAT_JOINED)
 		return false;
-	if (request->input.keyless)
-		return route_had_no_effect(request);
 	if (operation->state == STATE_FAILED)
-		return rejection && operation->answer.status == rejection;
+		return operation->decided_by.len || is_rejection(request, operation->answer.status);
+	/* A client that was told to come back first learns why its write was cancelled. */
 	if (operation->state == STATE_CANCELLED)
-		return !operation->action.len && !operation->is_asked;
-	return record_is_dormant(operation);
+		return !operation->is_dispatched || earlier->is_delivered ||
+		       earlier->age_ms >= request->input.repeat.window_ms;
+	if (!request->input.keyless)
+		return record_is_dormant(operation);
+	return operation->state == STATE_QUEUED && !operation->is_dispatched;
 }
 
 /* A probe that finds nothing leaves the resend to the client, unless the write was queued. */

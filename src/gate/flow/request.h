@@ -210,6 +210,13 @@ enum step request_problem(struct request *request, enum problem problem, const c
  */
 int request_unscoped_fingerprint(struct request *request, struct str query, struct hash *out);
 
+/*
+ * Whether a tool call has the operation's fingerprint under that operation's action name, or lack
+ * of one. Parses the body again. False too if that action's fields changed the arguments.
+ */
+bool request_matches_without_rules(const struct request *request,
+				   const struct store_operation *operation);
+
 /* Add headers, tenant, origin, legacy account and newest credential to a claim. 0, FAIL_MEMORY. */
 int claim_add_caller(struct request *request, struct store_command *command);
 

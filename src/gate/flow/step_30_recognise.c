@@ -160,6 +160,30 @@ int request_unscoped_fingerprint(struct request *request, struct str query, stru
 	return r;
 }
 
+bool request_matches_without_rules(const struct request *request,
+				   const struct store_operation *operation)
+{
+	const struct request_input *input = &request->input;
+	const struct fingerprint_request facts = {
+		.account = request->account,
+		.method = operation->action.len ? operation->action : input->method,
+		.path = input->parts.path,
+		.content_type = request_header(request, STR("Content-Type")),
+		.body = input->body,
+		.max_body = request->policy.max_body,
+	};
+	struct fingerprint_command reading = {0};
+	struct fingerprint_error unused;
+	struct hash fingerprint;
+	struct arena mem;
+	int r;
+
+	arena_init(&mem, request->mem->ceiling);
+	r = fingerprint_of(&facts, &mem, &fingerprint, &reading, &unused);
+	arena_fini(&mem);
+	return r == 0 && hash_equal(&fingerprint, &operation->fingerprint);
+}
+
 bool recognise_adopt_fingerprint(struct request *request)
 {
 	const struct hash *stored = &request->command.operation.fingerprint;

@@ -39,10 +39,11 @@ static bool is_same_id(const struct operation_id *a, const struct operation_id *
 	return memcmp(a, b, sizeof(*a)) == 0;
 }
 
+/* A tool call is told `running` instead, and can come back for the result. */
 static bool is_overdue(const struct request *request)
 {
-	return request->input.repeat_kind == REPEAT_IDEMPOTENT && request->repeat.own.token.len &&
-	       !request->is_gone && !step_wait_is_wished(request);
+	return request->input.keyless && request->input.repeat_kind == REPEAT_IDEMPOTENT &&
+	       request->repeat.own.token.len && !request->is_gone && !step_wait_is_wished(request);
 }
 
 /* Everything that can change the verdict on an operation that the request has joined. */
@@ -284,6 +285,8 @@ static enum step retry(struct request *request)
 	adopt(request);
 	if (request->input.keyless)
 		pass_for_operation(request);
+	else if (request->repeat.facts & REPEAT_FOREIGN)
+		request->fingerprint = request->command.operation.fingerprint;
 	request->input.repeat.binds_call_id = request->repeat.verdict == REPEAT_REPLAY;
 	return STEP_CLAIM;
 }

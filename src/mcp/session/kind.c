@@ -118,7 +118,6 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct mcp_
 	static const struct settings_mcp_server unlisted;
 	const struct settings_mcp_server *server =
 		settings_mcp_server(settings, str_from(hello->name));
-	enum mcp_name_meaning meaning;
 	bool has_window, is_repeatable;
 
 	if (!server)
@@ -138,12 +137,11 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct mcp_
 	has_window = hello->repeat_window_ms >= 0 || server->has_repeat_window ||
 		     settings->mcp.has_repeat_window;
 	is_repeatable = matches(name, hello->repeatable_patterns, server->repeatable);
-	meaning = mcp_name_meaning(name);
-	if (meaning == NAME_READS && !is_repeatable && !(flags & TOOL_CLAIMS_WRITE))
+	if (!is_repeatable && !(flags & TOOL_CLAIMS_WRITE) && mcp_name_meaning(name) == NAME_READS)
 		return read_by_name(has_window ? REPEAT_GUARDED : REPEAT_FREE);
 	if (has_window)
 		return write_kind(REPEAT_GUARDED, "a repeat window is set");
 	if (is_repeatable)
 		return write_kind(REPEAT_FREE, "it matches a repeatable pattern");
-	return infer(meaning, flags);
+	return infer(mcp_name_meaning_as_write(name), flags);
 }

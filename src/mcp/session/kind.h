@@ -43,5 +43,8 @@ enum mcp_name_meaning {
 	NAME_PUBLISHES_STATE, /* git push */
 };
 enum mcp_name_meaning mcp_name_meaning(struct str name);
+/* For a tool that is known to write, such as a `mailing_list` that creates one. Never NAME_READS.
+ */
+enum mcp_name_meaning mcp_name_meaning_as_write(struct str name);
 
 #endif

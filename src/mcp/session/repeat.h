@@ -93,6 +93,10 @@ void mcp_repeat_write_state(struct buf *out, const struct mcp_call *call,
 /* In that other case: that an error does not rule out an effect. */
 void mcp_repeat_write_doubt(struct buf *out, const struct mcp_call *call,
 			    const struct request_result *result);
+/* Until when an unknown outcome blocks the call. */
+void mcp_repeat_write_block(struct buf *out, const struct mcp_call *call);
+/* Until when resending the call is safe, counted from the end of `subject`; nothing if always. */
+void mcp_repeat_write_window(struct buf *out, const struct mcp_call *call, const char *subject);
 /* How to repeat the operation on purpose. */
 void mcp_repeat_write_advice(struct buf *out, struct mcp_call *call, const char *id);
 /* Puts the notice of a replay before the earlier result. */

@@ -160,6 +160,7 @@ struct mcp_call {
 	struct request *request;
 	struct arena request_mem;
 	unsigned tool_flags;
+	bool is_keyless;	   /* it is matched by its content, so the repeat window applies */
 	bool is_confirmed_by_tool; /* it arrived as a call of the confirmation tool */
 	char id[MCP_OWN_ID_SIZE];  /* the request id of its attempt */
 	struct str outgoing, response;

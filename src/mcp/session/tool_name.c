@@ -197,12 +197,15 @@ static size_t find_verb(const struct words *words)
 
 enum mcp_name_meaning mcp_name_meaning(struct str name)
 {
+	return name_is_read_tool(name) ? NAME_READS : mcp_name_meaning_as_write(name);
+}
+
+enum mcp_name_meaning mcp_name_meaning_as_write(struct str name)
+{
 	const struct words words = words_of_operation(name);
 	enum mcp_name_meaning meaning = NAME_UNCLEAR;
 	size_t verb = find_verb(&words);
 
-	if (name_is_read_tool(name))
-		return NAME_READS;
 	if (verb < words.count && !has_word(&words, 0, name_table.conjunctions))
 		meaning = read_verb(&words, verb);
 	return meaning == NAME_UNCLEAR ? read_words(&words, verb) : meaning;

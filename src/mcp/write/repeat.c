@@ -8,13 +8,13 @@ static bool is_same_id(const struct operation_id *a, const struct operation_id *
 	return memcmp(a, b, sizeof(*a)) == 0;
 }
 
-static struct hash similar_of(const struct request *request, uint64_t arguments)
+static struct hash similar_of(const struct request *request, struct str action, uint64_t arguments)
 {
 	struct hasher hasher;
 	struct hash similar;
 
 	hasher_init(&hasher);
-	hasher_add_part(&hasher, policy_action_name(&request->policy));
+	hasher_add_part(&hasher, action);
 	hasher_add_part(&hasher, request->input.target);
 	hasher_add(&hasher, &arguments, sizeof(arguments));
 	hasher_end(&hasher, &similar);
@@ -31,6 +31,26 @@ static uint64_t loose_digest(const struct mcp_call *call)
 				    mcp_catalog_schema(call->session, call->tool));
 	editor_fini(&scratch);
 	return digest;
+}
+
+/* The digest leaves out the action, so that new settings do not turn a retry into a new call. */
+static void read_similar(const struct mcp_call *call, struct store_repeat *out)
+{
+	const struct request *request = call->request;
+	const struct action *action = request->policy.action;
+	const struct hash similar = similar_of(request, STR(""), loose_digest(call));
+	struct hash released;
+
+	/* A business key recognises any rewording, but not a call that was made without one. */
+	if (action && action->unique.count) {
+		out->also_similar = similar;
+		return;
+	}
+	released = similar_of(request, policy_action_name(&request->policy),
+			      mcp_similar_digest_released(request->input.body));
+	out->similar = similar;
+	if (!hash_equal(&released, &similar))
+		out->also_similar = released;
 }
 
 static int64_t window_ms(const struct mcp_call *call)
@@ -67,8 +87,7 @@ void mcp_repeat_read(struct mcp_call *call)
 	request->input.repeat_kind = mcp_tool_kind(request->policy.settings, &session->hello,
 						   call->tool, call->tool_flags)
 					     .repeat;
-	if (!action || !action->unique.count) /* a business key recognises any rewording */
-		repeat->similar = similar_of(request, loose_digest(call));
+	read_similar(call, repeat);
 }
 
 static bool is_connected(const struct mcp_hub *hub, int64_t connection)

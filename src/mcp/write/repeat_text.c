@@ -53,6 +53,44 @@ void mcp_repeat_write_doubt(struct buf *out, const struct mcp_call *call,
 				"effect; check that first.");
 }
 
+static void write_hold_end(struct buf *out, const struct request *request)
+{
+	int64_t until_ms = step_repeat_until_ms(request);
+	char until[25];
+
+	time_format(until_ms, until);
+	if (mcp_repeat_is_warning(request))
+		buf_printf(out, " Sending this call again also runs it.");
+	else if (until_ms)
+		buf_printf(out, " Otherwise it is held until %s at least.", until);
+	else
+		buf_printf(out,
+			   " Otherwise it is held at least until the earlier call has ended or "
+			   "is resolved.");
+}
+
+void mcp_repeat_write_block(struct buf *out, const struct mcp_call *call)
+{
+	int64_t until_ms = call->is_keyless ? step_repeat_until_ms(call->request) : 0;
+	char until[25];
+
+	time_format(until_ms, until);
+	if (until_ms)
+		buf_printf(out,
+			   "The same call is blocked until %s, unless it is resolved sooner. "
+			   "After that it runs again. ",
+			   until);
+	else
+		buf_printf(out, "The same call is blocked until it is resolved. ");
+}
+
+void mcp_repeat_write_window(struct buf *out, const struct mcp_call *call, const char *subject)
+{
+	if (call->is_keyless && call->request->input.repeat_kind != REPEAT_IDEMPOTENT)
+		buf_printf(out, " That is safe until %lld seconds after %s has ended.",
+			   (long long)(call->request->input.repeat.window_ms / 1000), subject);
+}
+
 void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *id)
 {
 	const struct request *request = call->request;
@@ -62,8 +100,7 @@ void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *i
 	buf_printf(out, "This call was not run, because %s.", hold_reason(request->repeat.facts));
 	mcp_repeat_write_doubt(out, call, &request->result);
 	mcp_repeat_write_advice(out, call, id);
-	if (mcp_repeat_is_warning(request))
-		buf_printf(out, " Sending this call again also runs it.");
+	write_hold_end(out, request);
 	buf_printf(out, "\nThe earlier call was made at %s", when);
 	mcp_repeat_write_state(out, call, &request->result);
 	buf_printf(out, ".%s", hold_detail(request->repeat.facts));

@@ -175,12 +175,25 @@ static void describe_end(struct buf *out, struct mcp_call *call,
 		mcp_repeat_write_advice(out, call, id);
 }
 
+static bool may_simply_run_again(const struct mcp_call *call)
+{
+	return call->is_keyless && call->request->input.repeat_kind == REPEAT_IDEMPOTENT;
+}
+
+static void describe_idempotent_unknown(struct buf *out, struct mcp_call *call)
+{
+	buf_printf(out, "The write may or may not have happened. The tool is idempotent, so it is "
+			"safe to send the same call again at any time.");
+	write_last_error(out, call);
+}
+
 /* The command has no verdict, so that pasting it unchecked resolves nothing. */
 static void describe_unknown(struct buf *out, struct mcp_call *call, const char *id)
 {
 	buf_printf(
 		out,
 		"The write may or may not have happened. Do not retry it with other arguments. ");
+	mcp_repeat_write_block(out, call);
 	if (policy_first_look_ms(&call->request->policy))
 		buf_printf(out,
 			   "The gateway is checking; send the same call later to learn more. ");
@@ -219,6 +232,12 @@ static void describe_approval(struct buf *out, const struct mcp_call *call, cons
 	buf_printf(out, "\nOnce it is approved, the gateway sends it.");
 }
 
+static void write_resend(struct buf *out, const struct mcp_call *call)
+{
+	buf_printf(out, " To get its result, send the same call again.");
+	mcp_repeat_write_window(out, call, "the write");
+}
+
 static void describe_open(struct buf *out, struct mcp_call *call, enum outcome outcome,
 			  const char *id)
 {
@@ -233,7 +252,7 @@ static void describe_open(struct buf *out, struct mcp_call *call, enum outcome o
 		buf_printf(out, " It is an earlier call with the same business key. To get its "
 				"result, send this call again.");
 	else if (mcp_confirm_is_by_tool(call))
-		buf_printf(out, " To get its result, send the same call again.");
+		write_resend(out, call);
 	else
 		buf_printf(
 			out,
@@ -242,11 +261,22 @@ static void describe_open(struct buf *out, struct mcp_call *call, enum outcome o
 			id);
 }
 
+/* Other refusals come before the call is compared with earlier ones. */
+static void write_safe_retry(struct buf *out, const struct mcp_call *call, enum outcome outcome)
+{
+	if (outcome == OUTCOME_NOT_SENT || outcome == OUTCOME_LOCKED) {
+		buf_printf(out, "\nIt is safe to send the same call again at any time.");
+		return;
+	}
+	buf_printf(out, "\nSend the same call again later.");
+	mcp_repeat_write_window(out, call, "any earlier identical call");
+}
+
 static void describe_refusal(struct buf *out, struct mcp_call *call,
 			     const struct request_result *result)
 {
 	const struct problem_facts *problem = &result->problem;
-	enum advice advice = problem_kind(problem->problem)->advice;
+	enum advice advice = problem_advice(problem);
 	char holder[OPERATION_ID_TEXT + 1];
 
 	buf_printf(out, "This call was not run. ");
@@ -262,7 +292,7 @@ static void describe_refusal(struct buf *out, struct mcp_call *call,
 			   "\nDo not run that command yourself; tell the user. If you sent this "
 			   "call before, it may already have run, so do not retry it.");
 	else if (advice == ADVICE_SAME_KEY || result->outcome == OUTCOME_LOCKED)
-		buf_printf(out, "\nIt is safe to send the same call again later.");
+		write_safe_retry(out, call, result->outcome);
 	else if (advice == ADVICE_FIX)
 		buf_printf(out, "\nCorrect the call before you send it again.");
 	else
@@ -285,6 +315,8 @@ static struct str describe(struct mcp_call *call, const struct request_result *r
 		describe_repeat(&out, call, result, id);
 	else if (result->is_replay || outcome == OUTCOME_CREATED)
 		describe_end(&out, call, result, id);
+	else if (outcome == OUTCOME_UNKNOWN && may_simply_run_again(call))
+		describe_idempotent_unknown(&out, call);
 	else if (outcome == OUTCOME_UNKNOWN)
 		describe_unknown(&out, call, id);
 	else if (outcome == OUTCOME_RUNNING || outcome == OUTCOME_QUEUED ||

@@ -216,6 +216,8 @@ enum alias_kind {
 	ALIAS_SIMILAR,	 /* repeat.similar, in one scope */
 	ALIAS_SCOPE,	 /* any write to one upstream, in one scope */
 	ALIAS_GROUP,	 /* any write of one group */
+	ALIAS_STORED_KINDS,
+	ALIAS_ALSO_SIMILAR = ALIAS_STORED_KINDS, /* ALIAS_SIMILAR of repeat.also_similar */
 	ALIAS_KINDS,
 };
 /* May it match an operation by content? */

@@ -29,9 +29,16 @@ bool claim_alias(const struct store_command *command, enum alias_kind kind, stru
 {
 	const struct store_operation *operation = &command->operation;
 	const struct store_repeat *repeat = &command->claim.repeat;
-	bool has_similar = is_set(&repeat->similar);
+	const struct hash *similar =
+		is_set(&repeat->similar) ? &repeat->similar : &operation->fingerprint;
 	struct hasher hasher;
 
+	if (kind == ALIAS_ALSO_SIMILAR) {
+		if (!is_set(&repeat->also_similar))
+			return false;
+		similar = &repeat->also_similar;
+		kind = ALIAS_SIMILAR;
+	}
 	if (repeat->digests && kind == ALIAS_SCOPE)
 		*out = repeat->digests->upstream;
 	if (repeat->digests && kind != ALIAS_CALL)
@@ -55,8 +62,7 @@ bool claim_alias(const struct store_command *command, enum alias_kind kind, stru
 		hasher_add_part(&hasher, kind == ALIAS_GROUP ? STR("") : operation->upstream);
 	}
 	if (kind == ALIAS_SIMILAR) {
-		hasher_add(&hasher, has_similar ? &repeat->similar : &operation->fingerprint,
-			   HASH_SIZE);
+		hasher_add(&hasher, similar, HASH_SIZE);
 		add_number(&hasher, operation->tenant);
 	}
 	hasher_end(&hasher, out);
@@ -76,6 +82,19 @@ static int read_alias(struct ledger *ledger, const struct store_command *command
 	return r < 0 ? r : 0;
 }
 
+static int read_similar(struct ledger *ledger, const struct store_command *command,
+			struct ledger_alias *out)
+{
+	struct ledger_alias other = {0};
+	int r = read_alias(ledger, command, ALIAS_SIMILAR, out);
+
+	if (r == 0)
+		r = read_alias(ledger, command, ALIAS_ALSO_SIMILAR, &other);
+	if (other.op > out->op)
+		*out = other;
+	return r;
+}
+
 /* The alias by content that leads to `record`; out->op is 0 if newer operations have both. */
 static int find_alias(struct ledger *ledger, const struct store_command *command,
 		      const struct store_operation *record, struct ledger_alias *out)
@@ -85,7 +104,7 @@ static int find_alias(struct ledger *ledger, const struct store_command *command
 	if (command->claim.repeat.digests)
 		return receipts_find(ledger, command->claim.repeat.digests, id_op(&record->id),
 				     out);
-	r = read_alias(ledger, command, ALIAS_SIMILAR, out);
+	r = read_similar(ledger, command, out);
 	if (r == 0 && out->op != id_op(&record->id))
 		r = read_alias(ledger, command, ALIAS_IDENTICAL, out);
 	if (out->op != id_op(&record->id))
@@ -162,8 +181,8 @@ static int read_candidate(struct ledger *ledger, const struct store_command *com
 
 	if (digests)
 		return receipts_newest(ledger, digests, found_by == FOUND_ANYWHERE, out);
-	return read_alias(ledger, command,
-			  found_by == FOUND_IN_SCOPE ? ALIAS_SIMILAR : ALIAS_IDENTICAL, out);
+	return found_by == FOUND_IN_SCOPE ? read_similar(ledger, command, out)
+					  : read_alias(ledger, command, ALIAS_IDENTICAL, out);
 }
 
 static int match_twin(struct ledger *ledger, struct store_command *command, int64_t now_ms,
@@ -362,7 +381,7 @@ int ledger_track(struct ledger *ledger, struct store_command *command, bool is_c
 		r = put_alias(ledger, command, ALIAS_SCOPE);
 		return r == 0 ? receipts_begin(ledger, command) : r;
 	}
-	for (enum alias_kind kind = 0; r == 0 && kind < ALIAS_KINDS; kind++)
+	for (enum alias_kind kind = 0; r == 0 && kind < ALIAS_STORED_KINDS; kind++)
 		r = put_alias(ledger, command, kind);
 	return r;
 }

@@ -46,9 +46,11 @@ def test_read_is_not_another_write(host, client):
 def test_annotation_decides_unless_it_is_only_the_defaults(host):
     hints = {'get_a': GO_DEFAULTS, 'get_b': {'idempotentHint': True}, 'get_c': {'readOnlyHint': False},
              'get_d': {'destructiveHint': True}}
-    offer(host, *({'name': name, 'annotations': hint} for name, hint in hints.items()))
+    offer(host, *({'name': name, 'annotations': hint} for name, hint in hints.items()),
+          {'name': 'issue_list', 'annotations': {'readOnlyHint': False}})
     client = host.connect()
     assert [treatment(client, name) for name in hints] == ['relayed', 'relayed', 'created', 'created']
+    assert [treatment(client, 'issue_list') for _ in range(2)] == ['created', HELD]
 
 
 @pytest.mark.parametrize('options, settings, expected', [

@@ -1,6 +1,9 @@
-"""Each cell of the table in docs/guide/mcp-repeats.md, counted at the server."""
+"""The decision table's columns for repeatable and guarded tools, counted at the server."""
+import json
+import re
 import signal
 import time
+from datetime import datetime, timedelta
 
 import pytest
 
@@ -52,6 +55,50 @@ def test_call_that_was_interrupted_stays_unknown(host, client, tool):
     assert outcome(client.call('write')) == 'created'
     assert [outcome(client.call(tool, hold=1, **more)) for more in ({}, {'timeout': 9})] == ['unknown'] * 2
     assert runs(host, tool) == 1
+
+
+def test_unknown_outcome_blocks_for_the_window_or_until_resolved(host, client):
+    ids = [start(host, client, tool) for tool in BOTH]
+    host.stop_gateway(signal.SIGKILL)
+    host.release()
+    client = host.connect()
+    repeatable, guarded = (client.call(tool, hold=1) for tool in BOTH)
+    until_time = datetime.fromisoformat(re.search(r'blocked until (\S+),', text(repeatable))[1])
+    changed = datetime.fromisoformat(json.loads(host.run('op', 'show', ids[0], '--json').stdout)['updated'])
+    assert until_time - changed == timedelta(minutes=10) and 'blocked until it is resolved' in text(guarded)
+    assert outcome(host.connect('--repeat-window', '0s').call(GUARDED, hold=1)) == 'unknown'
+    assert host.run('op', 'resolve', ids[1], '--did-not', '--why', 'checked').returncode == 0
+    assert (outcome(client.call(GUARDED, hold=1)), host.effects()) == ('created', 3)
+
+
+def test_hold_says_when_it_ends_and_advises_stop_only_after_a_success(host, client):
+    start(host, client, GUARDED, title='a')
+    running = client.call(GUARDED, hold=1, title='a ')
+    assert 'safe until 600 seconds after' in text(client.call(GUARDED, meta=NO_WAIT, hold=1, title='a'))
+    done, erred = ([client.call(GUARDED, **more) for _ in range(2)][1] for more in ({}, {'reply': TOOL_ERROR}))
+    assert [operation(held)['retry']['advice'] for held in (running, erred, done)] == ['wait', 'query', 'stop']
+    assert 'until the earlier call has ended' in text(running) and re.search(r'held until \d{4}-', text(done))
+
+
+@pytest.mark.parametrize('before, after', [(None, {}), ({}, None), (None, {'unique': {'by': ['ref'], 'for': '1h'}})])
+def test_adding_or_removing_an_action_does_not_hide_a_retry(host, before, after):
+    def connect(rules):
+        action = {'tool': f's/{GUARDED}', 'fields': {'ref': {'type': 'string', 'required': True}}, **(rules or {})}
+        actions = {} if rules is None else {'issue.create': action}
+        return host.connect('--name', 's', *host.configure(mcp_servers={'s': {}}, actions=actions))
+
+    lose(host, connect(before), GUARDED, ref='a')
+    client = connect(after)
+    assert [outcome(client.call(GUARDED, hold=1, ref='a')) for _ in range(2)] == ['replayed', HELD]
+    assert host.effects() == 1
+
+
+@both
+def test_call_that_awaits_approval_is_joined_under_other_settings(host, client, tool):
+    asked = host.connect('--approve', tool).call(tool)
+    retry = client.call(tool)
+    assert (outcome(retry), operation(retry)['id']) == ('awaiting_approval', operation(asked)['id'])
+    assert host.effects() == 0
 
 
 @pytest.mark.parametrize('tool, third', [(REPEATABLE, 'created'), (GUARDED, HELD)])
@@ -176,6 +223,23 @@ def test_adjusted_retry_of_a_running_or_lost_call_is_held(host, client, tool, ad
     assert outcome(client.call(tool, hold=1, timeout_ms=5)) == 'replayed'
     assert (outcome(confirm(client, held)), host.effects()) == ('created', 2)
     assert ('timeout_ms' in host.received('tools/call')[1]) == ('timeout_ms' in adjusted)
+
+
+@both
+def test_retry_with_white_space_a_default_or_reordered_labels_is_held_until_delivery(host, tool):
+    offer(host, {'name': tool, 'inputSchema': {'type': 'object', 'properties': {'priority': {'default': 3}}}})
+    client = host.connect()
+    original = {'title': 'Bug', 'labels': ['a', 'b']}
+    changes = [{**original, **change} for change in ({'title': 'Bug\n'}, {'labels': ['b', 'a']}, {'priority': 3})]
+    lose(host, client, tool, **original)
+    assert [outcome(client.call(tool, hold=1, **changed)) for changed in changes] == [HELD] * 3
+    assert (outcome(client.call(tool, hold=1, priority=4, **original)), host.effects()) == ('created', 2)
+    assert [outcome(client.call(tool, **changed)) for changed in (original, *changes)] == ['created'] * 4
+
+
+def test_create_drop_create_stays_held(host, client):
+    calls = ['create_collection', 'drop_collection', 'create_collection']
+    assert [outcome(client.call(tool)) for tool in calls] == ['created', 'created', HELD]
 
 
 @both

@@ -30,7 +30,6 @@ static void both_protocols_follow_the_manual(void **state)
 		{UNKNOWN | REPEAT_STALE, RUN, RUN, JOIN},
 		{0, REPLAY, REPLAY, REPLAY},
 		{REPEAT_PARTIAL, RUN, REPLAY, REPLAY},
-		{REPEAT_STALE, RUN, RUN, RUN},
 		{REPEAT_STALE | REPEAT_RECOVERED, RUN, HOLD, REPLAY},
 		{REPEAT_STALE | REPEAT_PROMISED, RUN, HOLD, HOLD},
 		{REPEAT_FOLLOWED, RUN, HOLD, HOLD},
@@ -48,6 +47,12 @@ static void both_protocols_follow_the_manual(void **state)
 		assert_int_equal(repeat_decide(REPEAT_IDEMPOTENT, facts), rows[i / 2].idempotent);
 		assert_int_equal(repeat_decide(REPEAT_FREE, facts), rows[i / 2].repeatable);
 		assert_int_equal(repeat_decide(REPEAT_GUARDED, facts), rows[i / 2].guarded);
+	}
+	/* The one difference: the lost result of a guarded tool outlasts the window. */
+	for (enum repeat_kind kind = REPEAT_GUARDED; kind <= REPEAT_IDEMPOTENT; kind++) {
+		assert_int_equal(repeat_decide(kind, REPEAT_STALE), RUN);
+		assert_int_equal(repeat_decide(kind, REPEAT_STALE | REPEAT_TOOL_CALL),
+				 kind == REPEAT_GUARDED ? HOLD : RUN);
 	}
 }
 
