@@ -74,20 +74,21 @@ def test_released_database_upgrades_and_its_keys_replay(cluster, server, release
         upstream.stop()
 
 
-@pytest.mark.parametrize('release', ['a91b8186'])
-def test_releases_do_not_run_together(cluster, recording, upstream, background):
-    is_stopped = threading.Event()
+@pytest.mark.parametrize('release', SCHEMAS)
+def test_releases_do_not_run_together(cluster, release, recording, upstream, background):
+    is_stopped, as_released = threading.Event(), f"SET counterfoil.schema = '{SCHEMAS[release]}'"
 
     def run_old_gateway():
         with psycopg.connect(cluster.url, autocommit=True) as db:
+            db.execute(as_released)
             while db.execute(HEARTBEAT) and not is_stopped.wait(0.1):
                 pass
 
-    cluster.sql(HEARTBEAT)
+    cluster.sql(f'{as_released}; {HEARTBEAT}')
     running = background(run_old_gateway)
     try:
         assert 'gateways of an older release are running' in cluster.refusal()
-        assert cluster.sql('TABLE counterfoil.schema_version') == '4'
+        assert cluster.sql('TABLE counterfoil.schema_version') == SCHEMAS[release]
     finally:
         is_stopped.set()
     running.result()
@@ -96,6 +97,7 @@ def test_releases_do_not_run_together(cluster, recording, upstream, background):
     position = cluster.sql("SELECT concat_ws(', ', slot, fence, batch) FROM counterfoil.writer WHERE slot = 1")
     gateway = cluster.start()
     with psycopg.connect(cluster.url, autocommit=True) as db:
+        db.execute(as_released)
         with pytest.raises(psycopg.errors.SerializationFailure):
             db.execute(f"SELECT counterfoil.advance({position}, 0, '{{0, 0, 0, 0, 0, 0, 0, 0}}')")
         for statement in OLD_STATEMENTS:

@@ -5,6 +5,7 @@ migrations = files(
   'schema/003_services.sql',
   'schema/004_migration.sql',
   'schema/005_release_0_3.sql',
+  'schema/006_repeat_digests.sql',
 )
 
 sources += custom_target('postgres-schema',
