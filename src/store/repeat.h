@@ -17,7 +17,7 @@ enum store_match {
 	MATCH_AGAIN, /* the same, but by key if that operation can be repeated by this claim */
 };
 
-enum { STORE_DIGESTS_MAX = 6 };
+enum { STORE_DIGESTS_MAX = 7 };
 
 struct store_digest {
 	struct hash hash;

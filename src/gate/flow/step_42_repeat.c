@@ -354,7 +354,7 @@ int64_t step_repeat_until_ms(const struct request *request)
 	int64_t since_ms = env_wall_ms(request->loop->env);
 
 	if (command->kind != STORE_CLAIM || command->operation.state == STATE_UNKNOWN) {
-		if (repeat_is_guarded(request->input.repeat_kind))
+		if (repeat_is_guarded(request->input.repeat_kind) || request->rules.has_unique)
 			return 0;
 		if (command->kind == STORE_CLAIM)
 			since_ms = command->operation.updated_ms;

@@ -5,6 +5,7 @@ sources += files(
   'keyless.c',
   'keyless_report.c',
   'keyless_route.c',
+  'former_digests.c',
   'intercepted.c',
   'links.c',
   'pass.c',

@@ -2,7 +2,7 @@
  * A write is identified by what its client sent, so no name from the settings enters a digest.
  *
  * A request has up to three forms: as it was sent; as its action reads it, with defaults and
- * without server_assigned fields; and as release 0.3.0 stored it, which is only looked up. Each
+ * without server_assigned fields; and as release 0.3.0 stored it (former_digests.h). Each
  * form has an exact digest, which may get a replay, and a variant, which can only hold a request.
  *
  *              exact                                  variant
@@ -15,11 +15,10 @@
 #include "core/name.h"
 #include "core/query.h"
 #include "core/text.h"
-#include "gate/caller/header_check.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/lasting_digest.h"
 #include "gate/headers.h"
-#include "gate/http/keyless.h"
+#include "gate/http/former_digests.h"
 #include "gate/interception.h"
 
 #include <endian.h>
@@ -36,8 +35,18 @@ static bool selects_other_headers(const struct request *request);
 static struct hash digest_of(const struct request *request, const struct hash *context,
 			     const struct form *form, int strictness);
 static struct hash context_of(const struct request *request, int strictness);
-static struct hash former_digest(const struct request *request, const struct hash *upstream,
-				 const struct hash *content, int strictness);
+
+/* Exact digests must come first. */
+static void add(struct store_digests *digests, struct hash hash, int strictness, bool is_stored)
+{
+	for (size_t i = 0; i < digests->count; i++) {
+		if (hash_equal(&digests->of_request[i].hash, &hash))
+			return;
+	}
+	require(digests->count < STORE_DIGESTS_MAX);
+	digests->of_request[digests->count++] =
+		(struct store_digest){hash, strictness == VARIANT, is_stored};
+}
 
 int request_digests_add(const struct request *request, struct store_digests *digests)
 {
@@ -45,29 +54,23 @@ int request_digests_add(const struct request *request, struct store_digests *dig
 	struct form forms[] = {{.is_stored = !is_selective},
 			       {.is_declared = true, .is_stored = true}};
 	size_t form_count = is_selective || lasting_has_command(request) ? 2 : 1;
-	struct hash former = request->fingerprint;
+	struct former_digests former;
 
 	for (size_t i = 0; i < form_count; i++) {
 		if (read_form(request, &forms[i]) != 0)
 			return FAIL_MEMORY;
 	}
-	if (lasting_digest_of(request, request->input.parts.query, &former) < 0)
+	if (former_digests_of(request, &forms[0].intents[EXACT], &former) != 0)
 		return FAIL_MEMORY;
 	for (int strictness = EXACT; strictness <= VARIANT; strictness++) {
 		const struct hash context = context_of(request, strictness);
-		struct store_digest *first = &digests->of_request[digests->count];
 
-		for (size_t i = 0; i < form_count; i++) {
-			const struct store_digest digest = {
-				digest_of(request, &context, &forms[i], strictness),
-				strictness == VARIANT, forms[i].is_stored};
-
-			if (i == 0 || !hash_equal(&digest.hash, &first->hash))
-				digests->of_request[digests->count++] = digest;
-		}
-		digests->of_request[digests->count++] = (struct store_digest){
-			former_digest(request, &digests->former_upstream, &former, strictness),
-			strictness == VARIANT, false};
+		for (size_t i = 0; i < form_count; i++)
+			add(digests, digest_of(request, &context, &forms[i], strictness),
+			    strictness, forms[i].is_stored);
+		add(digests, strictness == EXACT ? former.exact : former.variant, strictness,
+		    false);
+		add(digests, former.undeclared, EXACT, false);
 	}
 	return 0;
 }
@@ -94,13 +97,7 @@ void request_digests_of_upstream(const struct policy *policy, const struct excha
 	hasher_add_part(&hasher, digests->is_one_user ? STR("") : upstream->url.base_path);
 	add_number(&hasher, upstream->url.port);
 	hasher_end(&hasher, &digests->upstream);
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("http"));
-	hasher_add_part(&hasher, account);
-	hasher_add_part(&hasher, upstream->name);
-	hasher_add_part(&hasher, exchange->keyless ? exchange->keyless->host : STR(""));
-	hasher_end(&hasher, &digests->former_upstream);
+	digests->former_upstream = former_upstream_digest(upstream->name, exchange, account);
 }
 
 static enum header_role role_of(const struct request *request, struct str name)
@@ -177,30 +174,16 @@ static int read_form(const struct request *request, struct form *form)
 	return differs ? read_intent(request, &sent, form, EXACT) : 0;
 }
 
-/* Behind a trusted proxy, the address that it added. */
-static struct str client_address(const struct request *request)
-{
-	const struct exchange *exchange = request->owner;
-	struct str address = str_from(exchange->peer), rest;
-
-	if (!headers_from_trusted_proxy(exchange, request->policy.settings))
-		return address;
-	for (size_t i = 0; i < request->input.field_count; i++) {
-		rest = request->input.fields[i].value;
-		if (str_equal_nocase(request->input.fields[i].name, STR("X-Forwarded-For")))
-			while (str_split(&rest, ',', &address))
-				continue;
-	}
-	return str_trim(address);
-}
-
 /* Anonymous clients share an account, and anyone can guess a request. Their addresses differ. */
-static void add_headers(const struct request *request, const struct header_check *headers,
-			int strictness, struct hasher *hasher)
+static void add_serve_context(const struct request *request, int strictness, struct hasher *hasher)
 {
+	add_number(hasher, (uint64_t)request->input.caller.tenant);
+	hasher_add_part(hasher, request->account);
 	if (strictness == EXACT && request->input.caller.evidence.is_anonymous)
-		hasher_add_part(hasher, client_address(request));
-	header_digests_hash(headers, strictness == EXACT ? 0 : 1u << HEADER_UNKNOWN, hasher);
+		hasher_add_part(hasher,
+				headers_client_address(request->owner, request->policy.settings));
+	header_digests_hash(&request->headers, strictness == EXACT ? 0 : 1u << HEADER_UNKNOWN,
+			    hasher);
 }
 
 /* A host that the settings send to another server is another origin with each such server. */
@@ -239,13 +222,10 @@ static struct hash context_of(const struct request *request, int strictness)
 	hasher_init(&hasher);
 	hasher_add_part(&hasher, is_in_run ? STR("run") : STR("serve"));
 	add_number(&hasher, (uint64_t)strictness);
-	if (is_in_run) {
+	if (is_in_run)
 		add_run_context(request, strictness, &hasher);
-	} else {
-		add_number(&hasher, (uint64_t)request->input.caller.tenant);
-		hasher_add_part(&hasher, request->account);
-		add_headers(request, &request->headers, strictness, &hasher);
-	}
+	else
+		add_serve_context(request, strictness, &hasher);
 	hasher_end(&hasher, &context);
 	return context;
 }
@@ -262,23 +242,6 @@ static struct hash digest_of(const struct request *request, const struct hash *c
 	hasher_add(&hasher, &form->intents[strictness].content, HASH_SIZE);
 	if (form->is_declared)
 		lasting_add_selected(request, &hasher);
-	hasher_end(&hasher, &digest);
-	return digest;
-}
-
-static struct hash former_digest(const struct request *request, const struct hash *upstream,
-				 const struct hash *content, int strictness)
-{
-	const struct header_check as_stored = header_check_as_stored(request->headers);
-	struct hasher hasher;
-	struct hash digest;
-
-	hasher_init(&hasher);
-	hasher_add(&hasher, upstream, HASH_SIZE);
-	hasher_add(&hasher, content, HASH_SIZE);
-	add_number(&hasher, (uint64_t)request->input.caller.tenant);
-	hasher_add(&hasher, &(bool){strictness == EXACT}, 1);
-	add_headers(request, &as_stored, strictness, &hasher);
 	hasher_end(&hasher, &digest);
 	return digest;
 }

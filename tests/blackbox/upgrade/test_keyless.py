@@ -82,6 +82,17 @@ def test_http_retries_match(mode, upstream, tmp_path):
                 until(lambda: effects(upstream, write) == 1)
 
 
+@pytest.mark.parametrize('mode', ['run-profile', 'run-config'])
+def test_profile_or_file_that_comes_with_the_upgrade_makes_no_new_write(mode, upstream, tmp_path):
+    ids, env = unpack('run', tmp_path)
+    with Gateway(mode, tmp_path, env) as gateway:
+        for write in writes('run'):
+            if write.fate != 'delivered':
+                with gateway.send(write) as connection:
+                    found = connection.read_response().operation
+                assert (write.name, found, effects(upstream, write)) == (write.name, ids[write.name], 0)
+
+
 @pytest.fixture
 def host(tmp_path):
     host = Host(tmp_path)

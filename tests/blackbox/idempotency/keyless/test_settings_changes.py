@@ -36,7 +36,7 @@ def start(start_gate, upstream, account, number):
     (None, {**ROUTE, 'headers': ['Accept']}), (None, APPROVED),
 ], ids=['added', 'removed', 'business key', 'selected header', 'approval'])
 def test_lost_and_unknown_writes_survive_an_action(start, before, after):
-    client, accept = start(before), {'Accept': 'text/plain'}
+    client, accept = start(before), {'Accept': 'application/problem+json'}
     client.upstream.plan(client.path, drop())
     assert client.write(name='unknown', headers=accept).status == 504
     client.lose(headers=accept)

@@ -178,7 +178,7 @@ def test_recovered_result_outlasts_the_window(start_gate, upstream, account, num
         client = Keyless(gate, upstream, account, f'/{kind}/{number}')
         upstream.plan(client.path, drop())
         lost = client.write()
-        assert 'again is safe until 20' in lost.json()['message']
+        assert ('again is safe until 20' if kind == 'guarded' else 'blocked until 20') in lost.json()['message']
         gate.wait_state(lost.operation, 'completed', account=account)
         assert (client.write().outcome, client.effects) == (outcome, 1)
         assert_ran(client.write())
