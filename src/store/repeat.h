@@ -17,7 +17,7 @@ enum store_match {
 	MATCH_AGAIN, /* the same, but by key if that operation can be repeated by this claim */
 };
 
-enum { STORE_DIGESTS_MAX = 6 };
+enum { STORE_DIGESTS_MAX = 7 };
 
 struct store_digest {
 	struct hash hash;
@@ -60,6 +60,7 @@ struct store_repeat {
 	int64_t group;	     /* writes to other upstreams with this group count as following it */
 	int64_t connection;  /* of the client */
 	struct hash similar; /* of the request without what a retry may adjust; zero: as it is */
+	struct hash also_similar; /* another claim's `similar`, which is only looked up; or zero */
 
 	struct operation_id passed[2]; /* not to be matched again: in the scope, and anywhere */
 

@@ -39,10 +39,11 @@ static bool is_same_id(const struct operation_id *a, const struct operation_id *
 	return memcmp(a, b, sizeof(*a)) == 0;
 }
 
+/* A tool call is told `running` instead, and can come back for the result. */
 static bool is_overdue(const struct request *request)
 {
-	return request->input.repeat_kind == REPEAT_IDEMPOTENT && request->repeat.own.token.len &&
-	       !request->is_gone && !step_wait_is_wished(request);
+	return request->input.keyless && request->input.repeat_kind == REPEAT_IDEMPOTENT &&
+	       request->repeat.own.token.len && !request->is_gone && !step_wait_is_wished(request);
 }
 
 /* Everything that can change the verdict on an operation that the request has joined. */
@@ -284,6 +285,8 @@ static enum step retry(struct request *request)
 	adopt(request);
 	if (request->input.keyless)
 		pass_for_operation(request);
+	else if (request->repeat.facts & REPEAT_FOREIGN)
+		request->fingerprint = request->command.operation.fingerprint;
 	request->input.repeat.binds_call_id = request->repeat.verdict == REPEAT_REPLAY;
 	return STEP_CLAIM;
 }
@@ -351,7 +354,7 @@ int64_t step_repeat_until_ms(const struct request *request)
 	int64_t since_ms = env_wall_ms(request->loop->env);
 
 	if (command->kind != STORE_CLAIM || command->operation.state == STATE_UNKNOWN) {
-		if (repeat_is_guarded(request->input.repeat_kind))
+		if (repeat_is_guarded(request->input.repeat_kind) || request->rules.has_unique)
 			return 0;
 		if (command->kind == STORE_CLAIM)
 			since_ms = command->operation.updated_ms;
