@@ -50,8 +50,8 @@ static const char *mismatch(const struct attach_listener *listener,
 	struct gate *gate = listener->admin->gate;
 	struct str server = server_to_add(gate_settings(gate), hello);
 
-	if (strcmp(hello->version, listener->version) != 0)
-		return "runs another version of counterfoil";
+	if (!hello->protocol)
+		return "is too new for this release of counterfoil";
 	if (!attach_is_session(hello) && hello->purpose != ATTACH_RUN)
 		return NULL;
 	if (hello->config[0] && !runs_with(gate, hello->config))
@@ -106,11 +106,12 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 
 	if (why) {
 		attach_reply_set(reply, ATTACH_MISCONFIGURED,
-				 "the running gateway %s; stop it (kill %ld) or use another --data "
-				 "directory",
-				 why, (long)getpid());
+				 "the running gateway %s; use another --data directory", why);
+		reply->needs_restart = true;
 		return false;
 	}
+	if (guest->hello.purpose == ATTACH_RETIRE && !attach_idle_stop(listener))
+		reply->status = ATTACH_FAILED;
 	if (guest->hello.purpose == ATTACH_CONSOLE_LINK)
 		admin_console_link(listener->admin, reply->text);
 	if (guest->hello.purpose == ATTACH_RUN)
@@ -140,9 +141,10 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 static bool greet(struct attach_listener *listener, int fd)
 {
 	struct attach_guest guest = {.fd = fd};
-	struct attach_reply reply = {0};
+	struct attach_reply reply = {.protocol = ATTACH_PROTOCOL};
 	bool is_admitted = false;
 
+	snprintf(reply.version, sizeof(reply.version), "%s", listener->version);
 	arena_init(&guest.mem, CALLER_MEMORY);
 	if (attach_hello_receive(fd, &guest.hello, guest.pipes)) {
 		is_admitted = admit(listener, &guest, &reply);

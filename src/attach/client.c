@@ -7,6 +7,7 @@
  */
 #include "attach/client.h"
 
+#include "attach/upgrade.h"
 #include "base/env.h"
 
 #include <errno.h>
@@ -23,35 +24,14 @@
 #include <unistd.h>
 
 #define LOG_FILE "gate.log"
+#define SELF	 "/proc/self/exe"
 
-enum { ATTACH_MS = 40000, RETRY_US = 20000, STARTS_MAX = 3, LOG_ROTATE_BYTES = 8 * 1024 * 1024 };
+enum { RETRY_US = 20000, STARTS_MAX = 3, LOG_ROTATE_BYTES = 8 * 1024 * 1024 };
 
 static enum attach_status failed(struct attach_client *attach, const char *why)
 {
 	return attach_reply_set(&attach->reply, ATTACH_FAILED,
 				"cannot attach to a gateway in %s: %s", attach->data, why);
-}
-
-/* True: attach->reply is final. */
-static bool exchange(struct attach_client *attach, int directory)
-{
-	const struct sockaddr_un address = attach_socket_address(directory);
-	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	struct attach_reply *reply = &attach->reply;
-	bool has_reply;
-
-	if (fd < 0)
-		return false;
-	has_reply = connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 &&
-		    attach_hello_send(fd, &attach->hello, attach->pipes) &&
-		    attach_await(fd, ATTACH_MS) &&
-		    recv(fd, reply, sizeof(*reply), 0) == sizeof(*reply);
-	reply->text[sizeof(reply->text) - 1] = '\0';
-	if (has_reply && reply->status == ATTACH_OK)
-		attach->fd = fd;
-	else
-		close(fd);
-	return has_reply;
 }
 
 static bool is_store_locked(int directory)
@@ -73,10 +53,28 @@ static int open_log(int directory)
 	return openat(directory, LOG_FILE, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, 0600);
 }
 
-/* Returns only on failure. The second fork takes the gateway out of the host's process tree. */
-static void exec_gateway(const char *data, const struct attach_hello *with, int directory)
+/*
+ * The program's path, which gives the gateway its process name. Once an upgrade has replaced the
+ * file, only the link leads to this program. The last try takes the new file, because a newer
+ * gateway may have migrated the store.
+ */
+static const char *find_program(bool is_last_try, char out[PATH_MAX])
 {
-	char program[PATH_MAX], folder[PATH_MAX];
+	ssize_t len = readlink(SELF, out, PATH_MAX - 1);
+	struct str path = str_of(out, len > 0 ? (size_t)len : 0), deleted = STR(" (deleted)");
+	bool is_replaced = path.len > deleted.len &&
+			   str_equal(str_from_index(path, path.len - deleted.len), deleted);
+
+	out[path.len - (is_replaced ? deleted.len : 0)] = '\0';
+	return (is_replaced && !is_last_try) || access(out, X_OK) != 0 ? SELF : out;
+}
+
+/* Returns only on failure. The second fork takes the gateway out of the host's process tree. */
+static void exec_gateway(const char *data, const struct attach_hello *with, int directory,
+			 bool is_last_try)
+{
+	char path[PATH_MAX], folder[PATH_MAX];
+	const char *program = find_program(is_last_try, path);
 	const char *config = with->config, *options[4] = {0}, **option = options;
 	pid_t pid = setsid() < 0 ? -1 : fork();
 	sigset_t none;
@@ -84,8 +82,7 @@ static void exec_gateway(const char *data, const struct attach_hello *with, int 
 	if (pid > 0)
 		_exit(0);
 	memcpy(folder, config, sizeof(folder));
-	if (pid < 0 || !realpath("/proc/self/exe", program) ||
-	    dup2(open("/dev/null", O_RDONLY), STDIN_FILENO) < 0 ||
+	if (pid < 0 || dup2(open("/dev/null", O_RDONLY), STDIN_FILENO) < 0 ||
 	    dup2(open_log(directory), STDERR_FILENO) < 0 ||
 	    chdir(config[0] ? dirname(folder) : data) != 0)
 		return;
@@ -101,7 +98,7 @@ static void exec_gateway(const char *data, const struct attach_hello *with, int 
 		*option++ = "--upstream";
 		*option = with->upstream;
 	}
-	execl(program, program, "serve", "--background", "--data", data, options[0], options[1],
+	execl(program, path, "serve", "--background", "--data", data, options[0], options[1],
 	      options[2], options[3], (char *)NULL);
 }
 
@@ -133,7 +130,8 @@ static enum attach_status choose_settings(struct attach_client *attach, struct a
 }
 
 /* The gateway closes its standard output when it is ready, or writes there why it is not. */
-static enum attach_status start_gateway(struct attach_client *attach, int directory, int turn)
+static enum attach_status start_gateway(struct attach_client *attach, int directory, int turn,
+					bool is_last_try)
 {
 	struct attach_hello with = attach->hello;
 	char why[512] = "", data[PATH_MAX];
@@ -152,7 +150,7 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 	pid = fork();
 	if (pid == 0) {
 		dup2(report[1], STDOUT_FILENO);
-		exec_gateway(data, &with, directory);
+		exec_gateway(data, &with, directory, is_last_try);
 		dprintf(STDOUT_FILENO, "it could not be started (%s)", strerror(errno));
 		_exit(1);
 	}
@@ -169,23 +167,28 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 static enum attach_status connect_or_start(struct attach_client *attach, int directory, int turn)
 {
 	int64_t until_ms = env_monotonic_ms(&env_machine) + ATTACH_MS;
+	struct upgrade upgrade = {.attach = attach, .directory = directory, .turn = turn};
 	unsigned starts = 0;
 
-	while (!exchange(attach, directory)) {
+	while (!upgrade_try_attach(&upgrade)) {
 		if (env_monotonic_ms(&env_machine) >= until_ms)
-			return failed(attach, "the process that holds the directory does not "
-					      "respond; stop it, or use another --data directory");
+			return failed(attach,
+				      "the process that holds the directory does not "
+				      "respond; try again, or use another --data directory");
 		if (flock(turn, LOCK_EX | LOCK_NB) == 0 && !is_store_locked(directory)) {
 			if (!attach->may_start)
 				return failed(attach, "none is running; start counterfoil serve");
 			if (++starts > STARTS_MAX)
 				return failed(attach, "it exits at start-up; see " LOG_FILE);
 			/* Another gateway may have won the directory; that one will do. */
-			if (start_gateway(attach, directory, turn) != ATTACH_OK &&
+			if (start_gateway(attach, directory, turn, starts == STARTS_MAX) !=
+				    ATTACH_OK &&
 			    starts == STARTS_MAX)
 				return attach->reply.status;
+			upgrade.has_started = true;
 		}
-		flock(turn, LOCK_UN);
+		if (!upgrade.has_retired || upgrade.has_started)
+			flock(turn, LOCK_UN);
 		usleep(RETRY_US);
 	}
 	return attach->reply.status;
@@ -203,9 +206,10 @@ enum attach_status attach_connect(struct attach_client *attach)
 		status = connect_or_start(attach, directory, turn);
 		close(turn);
 	} else {
+		struct upgrade upgrade = {.attach = attach, .directory = directory, .turn = -1};
 		const char *why = strerror(errno);
 
-		status = exchange(attach, directory) ? attach->reply.status : failed(attach, why);
+		status = upgrade_try_attach(&upgrade) ? attach->reply.status : failed(attach, why);
 	}
 	close(directory);
 	return status;

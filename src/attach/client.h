@@ -9,12 +9,26 @@ struct attach_client {
 	bool may_start;	  /* a background gateway, with hello.config or else its last one */
 	struct attach_hello hello;
 	const int *pipes; /* for a session */
+	/* Optional. Prepares `pipes` for a gateway of this protocol. False: see errno. */
+	bool (*adapt)(struct attach_client *attach, int protocol);
+	/* Optional. Gets a line for the user if an older gateway stays. */
+	void (*notify)(const char *text);
+	const char *options[ATTACH_PROTOCOL + 1]; /* by the protocol that they need; or NULL */
 
 	struct attach_reply reply;
 	int fd; /* after ATTACH_OK: the connection, which the caller closes */
 };
 
-/* Sends the hello to the directory's gateway, and returns reply.status. */
+/* Refuses gateways older than `protocol`, as unable to apply `option`, such as "--guard". */
+static inline void attach_require(struct attach_client *attach, int protocol, const char *option)
+{
+	attach->options[protocol] = option;
+}
+
+/*
+ * Sends the hello to the directory's gateway, and returns reply.status. With `may_start`, an idle
+ * background gateway is replaced if it is older than this program or has other settings.
+ */
 enum attach_status attach_connect(struct attach_client *attach);
 
 /*

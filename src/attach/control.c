@@ -41,12 +41,12 @@ bool attach_is_same_url(struct str a, struct str b)
 	return is_same;
 }
 
-struct sockaddr_un attach_socket_address(int directory_fd)
+struct sockaddr_un attach_socket_address(int directory_fd, const char *name)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 
-	snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/" ATTACH_SOCKET_FILE,
-		 directory_fd);
+	snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/%s", directory_fd,
+		 name);
 	return address;
 }
 
@@ -69,7 +69,7 @@ bool attach_message_send(int fd, const void *bytes, size_t size, const int *file
 	return sendmsg(fd, &message, MSG_NOSIGNAL) > 0;
 }
 
-bool attach_message_receive(int fd, void *out, size_t size, int *out_files, size_t count)
+size_t attach_message_receive(int fd, void *out, size_t size, int *out_files, size_t count)
 {
 	_Alignas(struct cmsghdr) char control[CMSG_SPACE(PIPES_SIZE)];
 	struct iovec data = {out, size};
@@ -86,21 +86,33 @@ bool attach_message_receive(int fd, void *out, size_t size, int *out_files, size
 	if (header && header->cmsg_type == SCM_RIGHTS &&
 	    header->cmsg_len <= CMSG_LEN(count * sizeof(int)))
 		memcpy(out_files, CMSG_DATA(header), header->cmsg_len - CMSG_LEN(0));
-	if (len != (ssize_t)size || message.msg_flags & MSG_TRUNC)
-		memset(out, 0, size);
-	return len > 0;
+	if (len < 0)
+		len = 0;
+	memset((char *)out + len, 0, size - (size_t)len);
+	return (size_t)len;
 }
 
-bool attach_hello_send(int fd, const struct attach_hello *hello, const int *pipes)
+/* In the gateway's protocol, or in this program's if that is older. */
+static bool hello_send(int fd, const struct attach_hello *hello, int protocol, const int *pipes)
 {
-	return attach_message_send(fd, hello, sizeof(*hello), pipes, pipes ? ATTACH_PIPES : 0);
+	struct attach_hello sent = *hello;
+	size_t size = sizeof(sent);
+
+	sent.protocol = ATTACH_PROTOCOL;
+	if (protocol == ATTACH_PROTOCOL_1) {
+		snprintf(sent.version, sizeof(sent.version), ATTACH_RELEASE_1);
+		size = ATTACH_HELLO_SIZE_1;
+	}
+	return attach_message_send(fd, &sent, size, pipes, pipes ? ATTACH_PIPES : 0);
 }
 
 bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH_PIPES])
 {
-	bool has_hello = attach_message_receive(fd, out, sizeof(*out), out_pipes, ATTACH_PIPES);
+	size_t len = attach_message_receive(fd, out, sizeof(*out), out_pipes, ATTACH_PIPES);
 
 	TERMINATE(out->version);
+	if (len == ATTACH_HELLO_SIZE_1 && strcmp(out->version, ATTACH_RELEASE_1) == 0)
+		out->protocol = ATTACH_PROTOCOL_1;
 	TERMINATE(out->config);
 	TERMINATE(out->upstream);
 	TERMINATE(out->key);
@@ -109,7 +121,34 @@ bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH
 	memset(out->repeatable_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->guard_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->approve_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
-	return has_hello;
+	return len > 0;
+}
+
+bool attach_reply_receive(int fd, int timeout_ms, struct attach_reply *out)
+{
+	int unused;
+
+	if (!attach_await(fd, timeout_ms) ||
+	    attach_message_receive(fd, out, sizeof(*out), &unused, 0) < ATTACH_REPLY_SIZE_1)
+		return false;
+	TERMINATE(out->text);
+	TERMINATE(out->version);
+	if (!out->protocol)
+		out->protocol = ATTACH_PROTOCOL_1;
+	return true;
+}
+
+int attach_call(const struct sockaddr_un *address, const struct attach_hello *hello, int protocol,
+		const int *pipes, struct attach_reply *out)
+{
+	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+	if (fd < 0 ||
+	    (connect(fd, (const struct sockaddr *)address, sizeof(*address)) == 0 &&
+	     hello_send(fd, hello, protocol, pipes) && attach_reply_receive(fd, ATTACH_MS, out)))
+		return fd;
+	close(fd);
+	return -1;
 }
 
 void attach_pipes_close(const int pipes[ATTACH_PIPES])

@@ -1,6 +1,15 @@
 /*
  * The control socket in a data directory. A command sends one hello and gets one reply. If the
  * gateway closes the connection instead, it is busy or stopping, and the command tries again.
+ *
+ * Programs and gateways of different releases meet here, so the messages, and the memory file of a
+ * run, only ever grow. To extend one:
+ *
+ *   1. Append the field. One that the peer does not know reads as zero.
+ *   2. Raise ATTACH_PROTOCOL, unless that has been done since the last release.
+ *   3. If a gateway must not ignore the field, have the command call attach_require().
+ *
+ * A gateway serves every older protocol; hello.protocol tells it which one a command speaks.
  */
 #ifndef ATTACH_CONTROL_H
 #define ATTACH_CONTROL_H
@@ -9,6 +18,7 @@
 
 #include <limits.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <sys/un.h>
 
@@ -16,16 +26,32 @@
 /* Commands create this file. A gateway has no socket until it exists. */
 #define ATTACH_FILE	   "attach"
 
+/* Protocol 1 is release 0.3.0, which takes only messages of its own size with that version. */
+enum { ATTACH_PROTOCOL_1 = 1, ATTACH_PROTOCOL_2, ATTACH_PROTOCOL = ATTACH_PROTOCOL_2 };
+#define ATTACH_RELEASE_1 "0.3.0"
+
+/* Fails to compile if a field was inserted, and not appended. The sizes are those of LP64. */
+#define ATTACH_ASSERT_SIZE_1(size, released)                                                       \
+	_Static_assert(sizeof(long) != 8 || (size) == (released),                                  \
+		       "append new fields at the end; see attach/control.h")
+
+enum { ATTACH_MS = 40000, ATTACH_VERSION_SIZE = 64 };
 enum { MCP_NAME_MAX = 64, MCP_PATTERNS_SIZE = 8192 };
 
-enum attach_purpose { ATTACH_PING, ATTACH_CONSOLE_LINK, ATTACH_WRAP, ATTACH_TOOLS, ATTACH_RUN };
+enum attach_purpose {
+	ATTACH_PING,
+	ATTACH_CONSOLE_LINK,
+	ATTACH_WRAP,
+	ATTACH_TOOLS,
+	ATTACH_RUN,
+	ATTACH_RETIRE, /* protocol 2: stop if nothing uses you; ATTACH_FAILED otherwise */
+};
 
 /* The pipes that come with a session. ATTACH_TOOLS leaves those of the server unused. */
 enum { MCP_FROM_CLIENT, MCP_TO_CLIENT, MCP_FROM_SERVER, MCP_TO_SERVER, ATTACH_PIPES };
 
-/* Both sides run the same version, so only `version` and the reply need a stable layout. */
 struct attach_hello {
-	char version[64];
+	char version[ATTACH_VERSION_SIZE]; /* the release */
 	enum attach_purpose purpose;
 	int64_t repeat_window_ms; /* -1: as configured */
 	char config[PATH_MAX];	  /* canonical path; or empty */
@@ -37,7 +63,13 @@ struct attach_hello {
 	char read_patterns[MCP_PATTERNS_SIZE];
 	char repeatable_patterns[MCP_PATTERNS_SIZE], guard_patterns[MCP_PATTERNS_SIZE];
 	char approve_patterns[MCP_PATTERNS_SIZE];
+
+	/* Protocol 2 */
+	int64_t protocol; /* filled in transit; 0: a release before 0.3.0 */
 };
+
+#define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)
+ATTACH_ASSERT_SIZE_1(ATTACH_HELLO_SIZE_1, 41384);
 
 static inline bool attach_is_session(const struct attach_hello *hello)
 {
@@ -53,7 +85,15 @@ enum attach_status {
 struct attach_reply {
 	enum attach_status status;
 	char text[1024]; /* the error, or the console link */
+
+	/* Protocol 2, in the reply to a hello */
+	int protocol; /* the gateway's */
+	char version[ATTACH_VERSION_SIZE];
+	bool needs_restart; /* a gateway that this command started would accept the hello */
 };
+
+#define ATTACH_REPLY_SIZE_1 offsetof(struct attach_reply, protocol)
+ATTACH_ASSERT_SIZE_1(ATTACH_REPLY_SIZE_1, 1028);
 
 /* Fills the reply and returns `status`. */
 enum attach_status attach_reply_set(struct attach_reply *reply, enum attach_status status,
@@ -63,17 +103,26 @@ enum attach_status attach_reply_set(struct attach_reply *reply, enum attach_stat
 bool attach_is_same_url(struct str a, struct str b);
 
 /* Goes through the descriptor, because the directory's path may not fit in a socket address. */
-struct sockaddr_un attach_socket_address(int directory_fd);
+struct sockaddr_un attach_socket_address(int directory_fd, const char *name);
 
 /* One message with `count` descriptors, at most ATTACH_PIPES. */
 bool attach_message_send(int fd, const void *bytes, size_t size, const int *files, size_t count);
-/* Missing descriptors are -1. A message of another size is zeroed. False: there is none. */
-bool attach_message_receive(int fd, void *out, size_t size, int *out_files, size_t count);
+/*
+ * Returns the length, or 0 if there is no message. A longer one is cut to `size`, and a shorter one
+ * is filled with zeros. Missing descriptors are -1.
+ */
+size_t attach_message_receive(int fd, void *out, size_t size, int *out_files, size_t count);
 
-/* `pipes` may be NULL. */
-bool attach_hello_send(int fd, const struct attach_hello *hello, const int *pipes);
-/* Missing pipes are -1. A hello of another size gets an empty version. */
+/*
+ * Sends the hello to a gateway that speaks `protocol`, and waits for the reply. `pipes` may be
+ * NULL. Returns the connection, which the caller closes, or -1 if there is no reply.
+ */
+int attach_call(const struct sockaddr_un *address, const struct attach_hello *hello, int protocol,
+		const int *pipes, struct attach_reply *out);
+/* Missing pipes are -1. */
 bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH_PIPES]);
+/* Waits for it. False: there is none. */
+bool attach_reply_receive(int fd, int timeout_ms, struct attach_reply *out);
 void attach_pipes_close(const int pipes[ATTACH_PIPES]);
 
 /* Waits until `fd` is readable or closed. */

@@ -1,4 +1,4 @@
-/* Stops a background gateway that nobody has used for mcp.idle. */
+/* Stops a background gateway that nobody has used for mcp.idle, or that a command replaces. */
 #include "attach/listener.h"
 #include "auth/session.h"
 #include "gate/peers/peers.h"
@@ -17,6 +17,15 @@ static bool is_in_use(struct attach_listener *listener)
 	       !server_is_idle(&admin->server);
 }
 
+bool attach_idle_stop(struct attach_listener *listener)
+{
+	if (!listener->gate->overrides.is_background || is_in_use(listener))
+		return false;
+	listener->is_stopping = true;
+	raise(SIGTERM);
+	return true;
+}
+
 void attach_idle_check(struct attach_listener *listener, int64_t now_ms)
 {
 	struct gate *gate = listener->admin->gate;
@@ -24,10 +33,8 @@ void attach_idle_check(struct attach_listener *listener, int64_t now_ms)
 	if (!gate->overrides.is_background || listener->is_stopping ||
 	    atomic_load(&gate->is_draining))
 		return;
-	if (is_in_use(listener)) {
+	if (is_in_use(listener))
 		listener->active_ms = now_ms;
-	} else if (now_ms - listener->active_ms >= gate_settings(gate)->mcp.idle_ms) {
-		listener->is_stopping = true;
-		raise(SIGTERM);
-	}
+	else if (now_ms - listener->active_ms >= gate_settings(gate)->mcp.idle_ms)
+		attach_idle_stop(listener);
 }

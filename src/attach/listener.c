@@ -34,7 +34,8 @@ static void on_connection(uv_poll_t *poll, int status, int events)
 /* Returns 0 or an errno value. The store's lock proves that an existing socket is stale. */
 static int open_socket(struct attach_listener *listener)
 {
-	const struct sockaddr_un address = attach_socket_address(listener->directory_fd);
+	const struct sockaddr_un address =
+		attach_socket_address(listener->directory_fd, ATTACH_SOCKET_FILE);
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0), error;
 
 	listener->has_tried = true;

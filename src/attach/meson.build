@@ -4,4 +4,6 @@ sources += files(
   'control.c',
   'idle.c',
   'listener.c',
-  'record.c')
+  'record.c',
+  'release_1.c',
+  'upgrade.c')

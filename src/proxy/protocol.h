@@ -5,6 +5,8 @@
  * ATTACH_RUN hello with two memory files: a `struct run_shared`, and the roots that upstreams are
  * verified with. Then it hands over each intercepted socket with a `struct run_handover`. The run
  * ends when the control connection closes. If the gateway stops, the same hello resumes the run.
+ *
+ * Other releases share these layouts. attach/control.h says how to extend them.
  */
 #ifndef PROXY_PROTOCOL_H
 #define PROXY_PROTOCOL_H
@@ -43,7 +45,6 @@ struct run_shared {
 	int64_t started_ms;
 	uint16_t port; /* of its listener */
 	bool observes;
-	struct request_patterns patterns;
 	struct egress egress;
 	struct run_target targets[RUN_TARGETS_MAX];
 	size_t target_count;
@@ -55,7 +56,13 @@ struct run_shared {
 
 	struct run_identity identity; /* the run writes it before its first handover */
 	struct run_counters counters;
+
+	/* Protocol 2. The run writes these before its first hello. */
+	struct request_patterns patterns;
 };
+
+#define RUN_SHARED_SIZE_1 (offsetof(struct run_shared, counters.observed) + sizeof(atomic_ullong))
+ATTACH_ASSERT_SIZE_1(RUN_SHARED_SIZE_1, 235560);
 
 /* Comes with the client's socket, and gets a `struct attach_reply`. */
 struct run_handover {
@@ -63,6 +70,9 @@ struct run_handover {
 	bool is_https;		  /* the scheme of the URL that the client asked for */
 	bool is_tunnel;		  /* after CONNECT; otherwise a single request in absolute form */
 };
+
+enum { RUN_HANDOVER_SIZE_1 = 324 };
+ATTACH_ASSERT_SIZE_1(offsetof(struct run_handover, is_tunnel) + 1, RUN_HANDOVER_SIZE_1);
 
 /* ATTACH_FAILED without a text: the gateway is reloading, so send it again. */
 static inline bool run_must_resend(const struct attach_reply *reply)

@@ -111,6 +111,10 @@ static int attach(const struct command_call *call, struct supervision *run)
 	struct attach_reply reply;
 	int status;
 
+	for (size_t option = OPTION_GUARD; option <= OPTION_READ; option++) {
+		if (call->options[option])
+			attach_require(&run->link.attach, ATTACH_PROTOCOL_2, options[option].name);
+	}
 	run->link.attach.data = call->options[OPTION_DATA];
 	status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG], &run->link.attach,
 				    run->data);

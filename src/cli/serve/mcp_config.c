@@ -65,12 +65,18 @@ int mcp_config_read(const char *file, struct attach_hello *hello,
 	return status;
 }
 
+static void notify(const char *text)
+{
+	command_message("%s", text);
+}
+
 int mcp_config_prepare(const struct command *command, const char *file,
 		       struct attach_client *attach, char configured[MCP_CONFIG_DATA_SIZE])
 {
 	struct attach_hello *hello = &attach->hello;
 	const char *key = getenv("COUNTERFOIL_KEY");
 
+	attach->notify = notify;
 	snprintf(hello->version, sizeof(hello->version), "%s", COUNTERFOIL_VERSION);
 	snprintf(hello->key, sizeof(hello->key), "%s", key ? key : "");
 	if ((file || hello->upstream[0]) && mcp_config_read(file, hello, configured) != EXIT_DONE)

@@ -50,10 +50,16 @@ static size_t read_some(int from, char bytes[COPY_SIZE])
 	return len > 0 ? (size_t)len : 0;
 }
 
-static void *copy_input(void *fd)
+struct input {
+	int to;
+	bool is_answered; /* after its end; a gateway of protocol 1 just closes the session */
+};
+
+static void *copy_input(void *argument)
 {
 	struct pollfd output = {.fd = STDOUT_FILENO};
-	int to = (int)(intptr_t)fd;
+	const struct input *input = argument;
+	int to = input->to;
 	char bytes[COPY_SIZE];
 	size_t len = read_some(STDIN_FILENO, bytes);
 
@@ -63,6 +69,8 @@ static void *copy_input(void *fd)
 		if (!write_all(to, bytes, len))
 			return NULL;
 	}
+	if (!input->is_answered)
+		_exit(0);
 	close(to);
 	while (poll(&output, 1, -1) < 0 && errno == EINTR)
 		continue;
@@ -114,6 +122,7 @@ enum attach_status mcp_wrap(struct attach_client *attach, char *const *command)
 {
 	int ours[ATTACH_PIPES], theirs[ATTACH_PIPES], error;
 	enum attach_status status;
+	static struct input input;
 	pthread_t thread;
 
 	signal(SIGTERM, on_signal);
@@ -143,7 +152,8 @@ enum attach_status mcp_wrap(struct attach_client *attach, char *const *command)
 		close(attach->fd);
 	}
 	signal(SIGPIPE, SIG_IGN);
-	error = pthread_create(&thread, NULL, copy_input, (void *)(intptr_t)ours[MCP_FROM_CLIENT]);
+	input = (struct input){ours[MCP_FROM_CLIENT], attach->reply.protocol > ATTACH_PROTOCOL_1};
+	error = pthread_create(&thread, NULL, copy_input, &input);
 	if (error)
 		return cannot_start(attach, error);
 	pthread_detach(thread);

@@ -86,12 +86,11 @@ static bool has_origin(const struct run *run, const struct run_handover *origin)
 
 static enum attach_status cannot_reload(struct attach_reply *reply)
 {
+	reply->needs_restart = true;
 	return attach_reply_set(
 		reply, ATTACH_MISCONFIGURED,
 		"the running gateway cannot reload its configuration (see its log); "
-		"correct the file, stop the gateway (kill %ld) or use another --data "
-		"directory",
-		(long)getpid());
+		"correct the file, or use another --data directory");
 }
 
 static enum attach_status ensure_upstream(struct run *run, const struct run_handover *origin,
@@ -271,18 +270,25 @@ static bool watch(struct run *run, int fd)
 	return true;
 }
 
-/* NULL unless the file is large enough, and cannot shrink under the mapping. */
+/* NULL if the file could shrink. What an older run's file lacks is zero, and private. */
 static struct run_shared *map_shared(int fd)
 {
-	int seals = fcntl(fd, F_GET_SEALS);
+	int seals = fcntl(fd, F_GET_SEALS), access = PROT_READ | PROT_WRITE;
+	size_t size = sizeof(struct run_shared), used;
 	struct stat status;
 	void *shared;
 
 	if (seals < 0 || !(seals & F_SEAL_SHRINK) || fstat(fd, &status) != 0 ||
-	    status.st_size != sizeof(struct run_shared))
+	    (size_t)status.st_size < RUN_SHARED_SIZE_1)
 		return NULL;
-	shared = mmap(NULL, sizeof(struct run_shared), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-	return shared == MAP_FAILED ? NULL : shared;
+	used = (size_t)status.st_size < size ? (size_t)status.st_size : size;
+	shared = mmap(NULL, size, access, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	if (shared == MAP_FAILED)
+		return NULL;
+	if (mmap(shared, used, access, MAP_SHARED | MAP_FIXED, fd, 0) != MAP_FAILED)
+		return shared;
+	munmap(shared, size);
+	return NULL;
 }
 
 static void admit(void *owner, const struct attach_guest *guest, struct attach_reply *reply)

@@ -15,14 +15,57 @@
 
 enum { HANDOVER_MS = 30000, RESEND_US = 2000 };
 
+/* -1 on failure. */
+static int make_shared_file(size_t size)
+{
+	int fd = memfd_create("counterfoil-run", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+
+	if (fd < 0 ||
+	    (ftruncate(fd, (off_t)size) == 0 && fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK) == 0))
+		return fd;
+	close(fd);
+	return -1;
+}
+
+/*
+ * A gateway of protocol 1 takes only a file of its own size. So the start of link->shared moves to
+ * such a file, and back for a later gateway. Its address and contents stay.
+ */
+static bool adapt(struct attach_client *attach, int protocol)
+{
+	struct link *link = list_entry(attach, struct link, attach);
+	size_t size = protocol == ATTACH_PROTOCOL_1 ? RUN_SHARED_SIZE_1 : sizeof(*link->shared);
+	size_t page = (size_t)sysconf(_SC_PAGESIZE), mapped = (size + page - 1) / page * page;
+	void *copy;
+	int fd;
+
+	if (size == link->shared_size)
+		return true;
+	fd = make_shared_file(size);
+	if (fd < 0)
+		return false;
+	copy = mmap(NULL, mapped, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	if (copy != MAP_FAILED)
+		memcpy(copy, link->shared, mapped);
+	if (copy == MAP_FAILED || mremap(copy, mapped, mapped, MREMAP_MAYMOVE | MREMAP_FIXED,
+					 link->shared) == MAP_FAILED) {
+		close(fd);
+		return false;
+	}
+	close(link->files[RUN_FD_SHARED]);
+	link->files[RUN_FD_SHARED] = fd;
+	link->shared_size = size;
+	return true;
+}
+
 bool link_init(struct link *link)
 {
-	int shared = memfd_create("counterfoil-run", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+	int shared = make_shared_file(sizeof(*link->shared));
 	int roots = memfd_create("counterfoil-roots", MFD_CLOEXEC);
 
-	if (shared < 0 || roots < 0 || ftruncate(shared, sizeof(*link->shared)) != 0 ||
-	    fcntl(shared, F_ADD_SEALS, F_SEAL_SHRINK) != 0)
+	if (shared < 0 || roots < 0)
 		return false;
+	link->shared_size = sizeof(*link->shared);
 	link->shared =
 		mmap(NULL, sizeof(*link->shared), PROT_READ | PROT_WRITE, MAP_SHARED, shared, 0);
 	if (link->shared == MAP_FAILED || !roots_write_all(roots, &link->shared->egress.roots))
@@ -33,6 +76,7 @@ bool link_init(struct link *link)
 		link->files[i] = i == RUN_FD_SHARED ? shared : roots;
 	link->attach.hello.purpose = ATTACH_RUN;
 	link->attach.pipes = link->files;
+	link->attach.adapt = adapt;
 	link->attach.may_start = true;
 	link->attach.fd = -1;
 	return pthread_mutex_init(&link->lock, NULL) == 0;
@@ -55,6 +99,7 @@ static bool ensure(struct link *link, struct attach_reply *out_reply)
 		return false;
 	}
 	link->attach_count++;
+	link->attach.notify = NULL;
 	/* A background gateway in the place of `serve` would lack its rules. */
 	link->attach.may_start &= link->shared->is_background;
 	return true;
@@ -74,15 +119,15 @@ bool link_ensure(struct link *link, struct attach_reply *out_reply)
 static bool exchange(struct link *link, const struct run_handover *handover, int client,
 		     struct attach_reply *reply)
 {
+	bool is_protocol_1 = link->attach.reply.protocol == ATTACH_PROTOCOL_1;
+	size_t size = is_protocol_1 ? RUN_HANDOVER_SIZE_1 : sizeof(*handover);
 	int fd = link->attach.fd;
 
-	if (!attach_message_send(fd, handover, sizeof(*handover), &client, 1) ||
-	    !attach_await(fd, HANDOVER_MS) ||
-	    recv(fd, reply, sizeof(*reply), 0) != sizeof(*reply)) {
+	if (!attach_message_send(fd, handover, size, &client, 1) ||
+	    !attach_reply_receive(fd, HANDOVER_MS, reply)) {
 		detach(link);
 		return false;
 	}
-	reply->text[sizeof(reply->text) - 1] = '\0';
 	return !run_must_resend(reply);
 }
 

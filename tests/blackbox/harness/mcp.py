@@ -116,6 +116,7 @@ class Client:
 class Host:
     def __init__(self, home):
         self.home = home
+        self.binary = BINARY  # of the wrappers and runs that start next
         self.data = home / '.local' / 'state' / 'counterfoil' / 'gate'
         self.env = {'HOME': str(home), 'COUNTERFOIL_KEY': ''}
         self.wrapper_log = home / 'wrappers.log'
@@ -136,7 +137,7 @@ class Host:
             options = ('--config', self.home / 'counterfoil.yaml', *options)
             if not options[1].exists():
                 self.configure()
-        argv = [*parent, BINARY, 'mcp', *options]
+        argv = [*parent, self.binary, 'mcp', *options]
         with open(self.wrapper_log, 'ab') as log:
             self.clients.append(Client(argv, cwd=self.home, env={**os.environ, **self.env}, stderr=log))
         return self.clients[-1]

@@ -10,7 +10,6 @@ import subprocess
 import threading
 import urllib.parse
 
-from harness.gate import BINARY
 from harness.mcp import Host, check_sanitizers
 from harness.postgres import ON_POSTGRES
 from harness.waiting import WAIT_SECONDS
@@ -32,7 +31,7 @@ class Shell(Host):
     def argv(self, options, command):
         if ON_POSTGRES and not {'--config', '--data'} & set(options):
             options = (*self.configure(), *options)
-        return [str(word) for word in (BINARY, 'run', *options, '--', *command)]
+        return [str(word) for word in (self.binary, 'run', *options, '--', *command)]
 
     def start(self, options, command, env=None, **more):
         variables = {**self.variables, **{name: str(value) for name, value in (env or {}).items()}}

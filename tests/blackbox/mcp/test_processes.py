@@ -144,7 +144,7 @@ def test_attaching_reloads_the_configuration(host):
     other = host.home / 'other.yaml'
     other.write_text('mcp: {wait: 1s}')
     refused = host.run('mcp', '--config', other, '--data', host.data, '--wrap', '--', 'true')
-    assert refused.returncode == 2 and f'kill {host.gateway_pid()}' in refused.stderr
+    assert refused.returncode == 2 and '--data' in refused.stderr and 'kill' not in refused.stderr
     assert host.effects() == 1
 
 
