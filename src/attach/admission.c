@@ -1,8 +1,8 @@
 /* Decides whether a command on the control socket gets a session, and tells it why not. */
 #include "attach/listener.h"
+#include "attach/settings.h"
 #include "config/mcp.h"
 #include "gate/caller/caller.h"
-#include "gate/reload.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -22,56 +22,14 @@ static bool is_trusted(int fd)
 	       (peer.uid == geteuid() || peer.uid == 0);
 }
 
-static bool runs_with(const struct gate *gate, const char *config)
+static const char *authenticate(struct attach_listener *listener, struct attach_guest *guest)
 {
-	char path[PATH_MAX];
-
-	return gate->config_file && realpath(gate->config_file, path) && strcmp(path, config) == 0;
-}
-
-static bool has_upstream(const struct settings *settings, const char *text)
-{
-	return settings->has_default_upstream &&
-	       attach_is_same_url(str_from(text), settings->upstreams[0].url.text);
-}
-
-/* Approved calls are sent only to servers in the settings. A reload may remove a listed one. */
-static struct str server_to_add(const struct settings *settings, const struct attach_hello *hello)
-{
-	struct str name = str_from(hello->name);
-	bool may_be_missing = hello->config[0] || !settings_mcp_server(settings, name);
-
-	return hello->approve_patterns[0] && may_be_missing ? name : STR("");
-}
-
-static const char *mismatch(const struct attach_listener *listener,
-			    const struct attach_hello *hello)
-{
-	struct gate *gate = listener->admin->gate;
-	struct str server = server_to_add(gate_settings(gate), hello);
-
-	if (!hello->protocol)
-		return "is too new for this release of counterfoil";
-	if (!attach_is_session(hello) && hello->purpose != ATTACH_RUN)
-		return NULL;
-	if (hello->config[0] && !runs_with(gate, hello->config))
-		return "was not started with this configuration file";
-	if (hello->purpose == ATTACH_RUN)
-		return NULL; /* it reloads once it has its hosts */
-	if ((hello->config[0] || server.len) && !gate_reload_with_server(gate, server))
-		return "cannot reload this configuration (see its log)";
-	if (hello->upstream[0] && !has_upstream(gate_settings(gate), hello->upstream))
-		return "was not started with this --upstream";
-	return NULL;
-}
-
-static const char *authenticate(struct gate *gate, struct attach_guest *guest)
-{
+	struct gate *gate = listener->gate;
 	int after_s;
 
 	if (!guest->hello.key[0]) {
 		guest->caller = (struct caller){.account = STR("local"), .role = ROLE_AGENT};
-		return gate_settings(gate)->accounts.from == SETTINGS_ACCOUNTS_KEY
+		return attach_settings_of(listener, guest)->accounts.from == SETTINGS_ACCOUNTS_KEY
 			       ? "this gateway requires an API key; set COUNTERFOIL_KEY"
 			       : NULL;
 	}
@@ -86,7 +44,7 @@ static const char *authenticate(struct gate *gate, struct attach_guest *guest)
 static void admit_run(struct attach_listener *listener, struct attach_guest *guest,
 		      struct attach_reply *reply)
 {
-	const char *why = authenticate(listener->admin->gate, guest);
+	const char *why = authenticate(listener, guest);
 
 	if (!guest->hello.key[0])
 		why = NULL;
@@ -102,12 +60,12 @@ static void admit_run(struct attach_listener *listener, struct attach_guest *gue
 static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 		  struct attach_reply *reply)
 {
-	const char *why = mismatch(listener, &guest->hello);
+	const char *why;
 
-	if (why) {
+	if (!guest->hello.protocol) {
 		attach_reply_set(reply, ATTACH_MISCONFIGURED,
-				 "the running gateway %s; use another --data directory", why);
-		reply->needs_restart = true;
+				 "the running gateway is too new for this release of counterfoil; "
+				 "use another --data directory");
 		return false;
 	}
 	if (guest->hello.purpose == ATTACH_RETIRE && !attach_idle_stop(listener))
@@ -116,10 +74,11 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 		admin_console_link(listener->admin, reply->text);
 	if (guest->hello.purpose == ATTACH_RUN)
 		admit_run(listener, guest, reply);
-	if (!attach_is_session(&guest->hello))
+	if (!attach_is_session(&guest->hello) ||
+	    !attach_settings_open(listener, guest, NULL, reply))
 		return false;
 	if (guest->hello.purpose == ATTACH_WRAP &&
-	    !settings_admits_server(gate_settings(listener->admin->gate),
+	    !settings_admits_server(attach_settings_of(listener, guest),
 				    str_from(guest->hello.name))) {
 		attach_reply_set(
 			reply, ATTACH_MISCONFIGURED,
@@ -131,7 +90,7 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 	    atomic_load(&listener->hub.session_count) >= ATTACH_SESSIONS_MAX)
 		why = "the gateway cannot take more servers; use another --data directory";
 	else
-		why = authenticate(listener->admin->gate, guest);
+		why = authenticate(listener, guest);
 	if (why)
 		attach_reply_set(reply, ATTACH_FAILED, "%s", why);
 	return !why;
@@ -148,11 +107,16 @@ static bool greet(struct attach_listener *listener, int fd)
 	arena_init(&guest.mem, CALLER_MEMORY);
 	if (attach_hello_receive(fd, &guest.hello, guest.pipes)) {
 		is_admitted = admit(listener, &guest, &reply);
+		if (reply.status == ATTACH_OK)
+			attach_settings_remember(listener, &guest.hello);
 		is_admitted &= send(fd, &reply, sizeof(reply), MSG_NOSIGNAL) > 0;
 	}
 	sodium_memzero(guest.hello.key, sizeof(guest.hello.key));
+	sodium_memzero(guest.hello.environment, sizeof(guest.hello.environment));
 	if (is_admitted && listener->start_session(listener->session_owner, &guest))
 		return true;
+	if (guest.project)
+		project_abandon(guest.project);
 	attach_pipes_close(guest.pipes);
 	arena_fini(&guest.mem);
 	return false;

@@ -108,15 +108,7 @@ static enum attach_status choose_settings(struct attach_client *attach, struct a
 	const struct attach_hello *hello = &attach->hello;
 
 	attach_background_config(attach->data, with);
-	/* Calls to the new API would be answered with the old one's stored results. */
-	if (with->upstream[0] && hello->upstream[0] &&
-	    !attach_is_same_url(str_from(with->upstream), str_from(hello->upstream)))
-		return attach_reply_set(&attach->reply, ATTACH_MISCONFIGURED,
-					"%s was used with another --upstream; use another --data "
-					"directory, or delete its file " ATTACH_FILE
-					" if the same API has a new URL",
-					attach->data);
-	if (hello->config[0])
+	if (hello->config[0] && !hello->is_remembered)
 		*with = *hello;
 	else if (hello->upstream[0])
 		memcpy(with->upstream, hello->upstream, sizeof(with->upstream));

@@ -36,7 +36,7 @@ enum { ATTACH_PROTOCOL_1 = 1, ATTACH_PROTOCOL_2, ATTACH_PROTOCOL = ATTACH_PROTOC
 		       "append new fields at the end; see attach/control.h")
 
 enum { ATTACH_MS = 40000, ATTACH_VERSION_SIZE = 64 };
-enum { MCP_NAME_MAX = 64, MCP_PATTERNS_SIZE = 8192 };
+enum { MCP_NAME_MAX = 64, MCP_PATTERNS_SIZE = 8192, ATTACH_ENVIRONMENT_SIZE = 32768 };
 
 enum attach_purpose {
 	ATTACH_PING,
@@ -65,7 +65,10 @@ struct attach_hello {
 	char approve_patterns[MCP_PATTERNS_SIZE];
 
 	/* Protocol 2 */
-	int64_t protocol; /* filled in transit; 0: a release before 0.3.0 */
+	int64_t protocol;   /* filled in transit; 0: a release before 0.3.0 */
+	bool is_remembered; /* `config` is the directory's last file, not an option */
+	uint32_t environment_len;
+	char environment[ATTACH_ENVIRONMENT_SIZE]; /* NAME=value, each with a NUL: never print it */
 };
 
 #define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)

@@ -26,6 +26,18 @@ bool attach_idle_stop(struct attach_listener *listener)
 	return true;
 }
 
+static int64_t longest_idle_ms(const struct gate *gate)
+{
+	const struct settings *settings = NULL;
+	int64_t ms = 0;
+
+	while ((settings = gate_next_settings(gate, settings))) {
+		if (settings->mcp.idle_ms > ms)
+			ms = settings->mcp.idle_ms;
+	}
+	return ms;
+}
+
 void attach_idle_check(struct attach_listener *listener, int64_t now_ms)
 {
 	struct gate *gate = listener->admin->gate;
@@ -35,6 +47,6 @@ void attach_idle_check(struct attach_listener *listener, int64_t now_ms)
 		return;
 	if (is_in_use(listener))
 		listener->active_ms = now_ms;
-	else if (now_ms - listener->active_ms >= gate_settings(gate)->mcp.idle_ms)
+	else if (now_ms - listener->active_ms >= longest_idle_ms(gate))
 		attach_idle_stop(listener);
 }

@@ -6,6 +6,7 @@
 #include "attach/control.h"
 #include "attach/hub.h"
 #include "core/caller.h"
+#include "gate/project.h"
 
 enum { ATTACH_SESSIONS_MAX = 256 };
 
@@ -14,7 +15,8 @@ struct attach_guest {
 	struct attach_hello hello;
 	int fd, pipes[ATTACH_PIPES];
 	struct arena mem;
-	struct caller caller; /* in `mem` */
+	struct caller caller;	 /* in `mem` */
+	struct project *project; /* see settings.h; set it to NULL to take it */
 };
 
 struct attach_listener {
@@ -34,8 +36,7 @@ struct attach_listener {
 	void *session_owner;
 
 	/* Answers an ATTACH_RUN hello. It copies what it keeps of `guest`. */
-	void (*admit_run)(void *run_owner, const struct attach_guest *guest,
-			  struct attach_reply *reply);
+	void (*admit_run)(void *run_owner, struct attach_guest *guest, struct attach_reply *reply);
 	void *run_owner;
 };
 

@@ -6,4 +6,5 @@ sources += files(
   'listener.c',
   'record.c',
   'release_1.c',
+  'settings.c',
   'upgrade.c')

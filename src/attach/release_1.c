@@ -303,7 +303,8 @@ bool release_1_can_honour(const struct attach_client *attach, int directory, cha
 		return true;
 	arena_init(&mem, MEMORY);
 	text = read_file(AT_FDCWD, file, &mem);
-	if (!text.at || (!hello->config[0] && may_weaken_protection(text)))
+	if (!text.at ||
+	    ((!hello->config[0] || hello->is_remembered) && may_weaken_protection(text)))
 		snprintf(why, size,
 			 "would apply all of %.512s, which may turn protection off (pass it with "
 			 "--config to accept that)",

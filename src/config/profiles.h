@@ -10,6 +10,7 @@
 #include "config/settings.h"
 
 struct node;
+struct surroundings;
 
 /* A built-in profile. Its strings are constants, and only `text` ends in a NUL. */
 struct profile {
@@ -39,7 +40,7 @@ void profile_suggest(struct str name, char *out, size_t size);
  *   SETTINGS_WRONG  a profile is unknown, unreadable or malformed: reported
  *   FAIL_MEMORY
  */
-int profiles_apply(struct node *root, bool may_read_files, struct arena *mem,
-		   struct settings_report *report);
+int profiles_apply(struct node *root, bool may_read_files, struct surroundings *surroundings,
+		   struct arena *mem, struct settings_report *report);
 
 #endif

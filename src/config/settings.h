@@ -153,11 +153,21 @@ struct settings_upstream {
 	/* counterfoil run; see config/hosts.h */
 	struct text_list hosts; /* whose requests are intercepted and sent to `url` */
 	bool is_implicit;	/* a run added it; no file declares it */
-	int64_t egress;		/* with is_implicit and no profile: which runs may use it */
 	struct str profile;	/* its name or file; empty: none */
 	int client_mode;	/* enum client_mode; already resolved against the top level */
 	struct route_list reads, graphql, websockets; /* in addition to the top-level ones */
+
+	/* see config/project.h */
+	int64_t route; /* digest of what a run or an option added; or 0 */
+	struct str qualified_name;
+	struct str realm; /* NAME#DIGEST if another server had this name first; or empty */
 };
+
+/* What its fingerprints, business keys, locks and budgets belong to; see realm_account(). */
+static inline struct str upstream_realm(const struct settings_upstream *upstream)
+{
+	return upstream->realm.len ? upstream->realm : upstream->name;
+}
 
 /* An address or a range of them. */
 struct settings_network {
@@ -378,6 +388,13 @@ struct settings {
 
 	struct network_list trusted_proxies; /* whose X-Forwarded-* are kept */
 
+	struct {
+		int64_t digest; /* of the file's path and the variables that it used */
+		struct str id;	/* empty until settings_qualify() */
+		bool stores_plain_names;
+		int roots_fd; /* a run's CA file, closed with the settings; or 0 */
+	} project;	      /* see config/project.h */
+
 	struct settings_warning *warnings; /* a linked list */
 
 	struct arena mem; /* every string and array above */
@@ -397,8 +414,11 @@ struct settings_override {
 	const char *data;     /* --data */
 	const char *store;    /* --store */
 	bool is_background;   /* --background: no data listener, so no upstream is needed */
+	bool has_projects;    /* commands have attached, so the store may hold their operations */
 	const struct settings_run_upstream *run_upstreams;
 	size_t run_upstream_count;
+	struct str environment;	    /* NAME=value, each with a NUL; `at` NULL: this process's */
+	struct buf *used_variables; /* optional: gets those that the file uses, in that form */
 };
 
 /* One thing that is wrong. All strings end in NUL and live as long as the report. */
@@ -462,7 +482,7 @@ void settings_free(struct settings *settings); /* NULL is fine */
 int settings_reloadable(const struct settings *old, const struct settings *new, const char *source,
 			struct settings_report *report);
 
-/* The upstream of that name, or the entry of a server for "mcp:NAME"; NULL when there is none. */
+/* The upstream or "mcp:NAME" entry with that plain or qualified name; NULL when there is none. */
 const struct settings_upstream *settings_upstream(const struct settings *settings, struct str name);
 
 /* The declared action of that name; NULL when there is none. */

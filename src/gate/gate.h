@@ -50,6 +50,7 @@ struct settings_hold {
 	struct tls_context *admin_tls;	/* of the admin listener; NULL: plain */
 	struct jwks *jwks;		/* accounts.jwt.jwks, as the file was then; NULL: no file */
 	struct jwks_stamp jwks_stamp;
+	uint64_t project;    /* its number (project.h); 0: they are the gateway's own */
 	atomic_uint holders; /* freed with the last one */
 };
 
@@ -204,9 +205,10 @@ struct gate {
 	void *reload_owner;
 	_Atomic(const char *) admin_url; /* as this machine reaches it; NULL until it listens */
 
-	/* Adds what `counterfoil run` needs to reloaded settings; or NULL. 0, FAIL_MEMORY. */
-	int (*extend_settings)(void *extension_owner, struct settings *settings);
-	void *extension_owner;
+	/* the control thread's, for attached commands; see project.h */
+	struct list projects; /* oldest first */
+	uint64_t project_count;
+	struct settings *no_settings; /* for an operation whose project is not attached */
 
 	/* the control thread's, draining */
 	struct loop_timer drain_timer;
@@ -229,6 +231,9 @@ void gate_close(struct gate *gate);
 /* On the control thread. False: rejected (see the log), or deferred behind a reload in progress. */
 bool gate_reload(struct gate *gate);
 bool gate_is_reloading(struct gate *gate);
+
+/* Prepares loaded settings for this gateway's store (config/project.h). 0, or a failure. */
+int gate_qualify(struct gate *gate, struct settings *settings, int64_t project, bool is_serves);
 
 /* The part of one worker; at least one. */
 static inline size_t gate_share(size_t whole, unsigned workers)
@@ -277,6 +282,8 @@ void worker_drain(struct worker *worker);
 void worker_give_up(struct worker *worker);
 void worker_stop(struct worker *worker);
 void worker_free(struct worker *worker);
+/* On its own thread: gives its server the largest limits among its generations. */
+void worker_apply_limits(struct worker *worker);
 
 /*
  * generation.c, all on the loop's own thread. New: takes `hold`, also on failure (NULL: no
@@ -285,6 +292,7 @@ void worker_free(struct worker *worker);
  */
 void generations_init(struct generations *home, struct loop *loop, unsigned workers);
 void generations_give_up(struct generations *home);
+void generations_free(struct generations *home); /* none has a request */
 struct generation *generation_new(struct generations *home, struct settings_hold *hold);
 void generation_free(struct generation *generation);
 void generation_retire(struct generation *generation);

@@ -5,6 +5,7 @@
 #include "config/hosts.h"
 #include "core/request_pattern.h"
 #include "gate/problem.h"
+#include "gate/project.h"
 
 #include <stdatomic.h>
 
@@ -23,13 +24,13 @@ struct destination {
 	struct host host;
 	bool is_https;
 	struct str profile; /* that the run gave this host; or empty */
-	int64_t egress;	    /* digest of the run's proxies and roots */
 };
 
 /* One connection's. Its strings live as long as it does. */
 struct interception {
 	struct adoption adoption;
 	struct destination destination;
+	struct project *project;
 	bool is_tunnel; /* otherwise the connection may name another host next, and so must close */
 	struct str run, client;
 	struct str key; /* the run's API key; or empty */
@@ -43,6 +44,14 @@ static inline const struct interception *interception_of(const struct exchange *
 {
 	return exchange->adoption ? list_entry(exchange->adoption, struct interception, adoption)
 				  : NULL;
+}
+
+/* What a new request is served with: its run's settings, or else the gateway's. */
+static inline struct generation *exchange_generation(const struct worker *worker,
+						     const struct exchange *exchange)
+{
+	return project_generation(worker,
+				  exchange->adoption ? interception_of(exchange)->project : NULL);
 }
 
 /* Once for each intercepted request, before it is routed. */

@@ -3,6 +3,7 @@
  * for thread stacks, the store's caches, connections and allocator fragmentation.
  */
 #include "gate/memory_limit.h"
+#include "gate/project.h"
 
 #include <sys/resource.h>
 
@@ -29,10 +30,16 @@ size_t memory_limit_budget(const struct settings *settings)
 
 void memory_limit_apply(struct gate *gate)
 {
-	size_t bytes = memory_limit_budget(gate_settings(gate));
+	const struct settings *largest = gate_settings(gate), *settings = NULL;
 	struct log_line line;
+	size_t bytes;
 
-	if (bytes < gate_settings(gate)->limits.memory) {
+	while ((settings = gate_next_settings(gate, settings))) {
+		if (settings->limits.memory > largest->limits.memory)
+			largest = settings;
+	}
+	bytes = memory_limit_budget(largest);
+	if (bytes < largest->limits.memory) {
 		log_begin(&line, gate->log, LOG_WARNING, "memory-budget-reduced");
 		log_int(&line, "bytes", (int64_t)bytes);
 		log_text(&line, "what",

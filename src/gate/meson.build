@@ -7,6 +7,7 @@ sources += files(
   'policy.c',
   'pool_limit.c',
   'problem.c',
+  'project.c',
   'query.c',
   'reads.c',
   'restore_hold.c',

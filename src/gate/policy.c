@@ -9,6 +9,7 @@
  */
 #include "gate/policy.h"
 
+#include "config/project.h"
 #include "core/fingerprint/fingerprint.h"
 #include "gate/headers.h"
 #include "gate/mutations.h"
@@ -363,6 +364,13 @@ enum client_mode policy_client_mode(const struct policy *policy)
 	return (enum client_mode)(policy->upstream < settings->upstream_count
 					  ? policy_upstream(policy)->client_mode
 					  : settings->client_mode);
+}
+
+struct str policy_stored_upstream(const struct policy *policy, struct arena *mem)
+{
+	return settings_stored_name(
+		policy->settings,
+		policy->transport ? policy->server : policy_upstream(policy)->name, mem);
 }
 
 struct str policy_service(const struct policy *policy)

@@ -87,6 +87,9 @@ static inline const struct settings_upstream *policy_upstream(const struct polic
 	return &policy->settings->upstreams[policy->upstream];
 }
 
+/* What its operation stores as the upstream (config/project.h). NULL without memory. */
+struct str policy_stored_upstream(const struct policy *policy, struct arena *mem);
+
 /* The client_mode of its action, or else of its upstream. */
 enum client_mode policy_client_mode(const struct policy *policy);
 

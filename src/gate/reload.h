@@ -1,4 +1,4 @@
-/* A reload on behalf of an MCP wrapper or a run. */
+/* A reload on behalf of an MCP wrapper. */
 #ifndef GATE_RELOAD_H
 #define GATE_RELOAD_H
 
@@ -9,8 +9,5 @@
  * With a server, it also works without a configuration file.
  */
 bool gate_reload_with_server(struct gate *gate, struct str server);
-
-/* Like gate_reload(), but it also works without a configuration file. */
-bool gate_reload_for_run(struct gate *gate);
 
 #endif

@@ -15,6 +15,7 @@ static bool start_session(void *owner, const struct attach_guest *guest)
 		session->kind = MCP_SERVER_OWN;
 	session->hub = owner;
 	session->hello = guest->hello;
+	session->project = guest->project;
 	memcpy(session->pipes, guest->pipes, sizeof(session->pipes));
 	session->control_fd = guest->fd;
 	session->mem = guest->mem;

@@ -252,7 +252,7 @@ struct store_notice {
 	enum operation_state state;
 	uint32_t epoch;
 	int64_t operation_due_ms, accepted_ms;
-	struct str action;
+	struct str action, upstream;
 	bool blocks_nothing;
 };
 

@@ -15,6 +15,7 @@
 #include "gate/caller/account.h"
 #include "gate/peers/peers.h"
 #include "gate/policy.h"
+#include "gate/project.h"
 #include "gate/query.h"
 #include "gate/view/approval_json.h"
 
@@ -65,7 +66,7 @@ static void listed(struct store_command *command)
 		return;
 	filter_by_time(command);
 	api_json_begin(&json, &body);
-	approval_list_json(&json, command, gate_settings(call->admin->gate));
+	approval_list_json(&json, command, call->admin->gate);
 	api_json_end(call, 200, &body);
 }
 
@@ -137,7 +138,8 @@ static void found(struct store_command *command)
 	if (api_operation_failed(call) || is_no_question(call))
 		return;
 	api_json_begin(&json, &body);
-	approval_found_json(&json, command, gate_settings(call->admin->gate));
+	approval_found_json(&json, command,
+			    gate_settings_of(call->admin->gate, &command->operation));
 	api_json_end(call, 200, &body);
 }
 
@@ -308,7 +310,7 @@ static bool shows_what_asked(const struct api_call *call, const struct store_app
 static void judge(struct api_call *call, const struct store_command *seen)
 {
 	struct answering *answering = call->state;
-	const struct settings *settings = gate_settings(call->admin->gate);
+	const struct settings *settings = gate_settings_of(call->admin->gate, &seen->operation);
 	struct store_approval question;
 	int judged;
 
@@ -341,8 +343,13 @@ static void judge(struct api_call *call, const struct store_command *seen)
 		break;
 	case QUESTION_GONE:
 		api_problem(call, PROBLEM_APPROVAL_OVER,
-			    "The action is no longer configured, so the request cannot be sent. "
-			    "Deny it, or restore the action.");
+			    settings == call->admin->gate->no_settings
+				    ? "The run or MCP server that made this request is not "
+				      "attached. Start it again with the same file and variables, "
+				      "or deny the request."
+				    : "The action is no longer configured, so the request cannot "
+				      "be sent. "
+				      "Deny it, or restore the action.");
 		break;
 	case QUESTION_UNREADABLE:
 		api_problem(call, PROBLEM_APPROVAL_OVER,
@@ -358,7 +365,6 @@ static void judge(struct api_call *call, const struct store_command *seen)
 static void considered(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
-	const struct settings *settings = gate_settings(call->admin->gate);
 	struct store_command seen;
 
 	if (api_operation_failed(call) || is_no_question(call))
@@ -366,7 +372,9 @@ static void considered(struct store_command *command)
 	seen = *command;
 	if (seen.operation.state != STATE_AWAITING_APPROVAL)
 		answer_over(call);
-	else if (!may_answer(call, settings_action(settings, seen.operation.action)))
+	else if (!may_answer(call,
+			     settings_action(gate_settings_of(call->admin->gate, &seen.operation),
+					     seen.operation.action)))
 		api_problem(call, PROBLEM_FORBIDDEN, "You are not one of this action's approvers.");
 	else
 		judge(call, &seen);

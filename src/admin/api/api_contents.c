@@ -5,12 +5,13 @@
 #include "admin/api/api.h"
 
 #include "gate/preview/preview.h"
+#include "gate/project.h"
 
 /* The dispatcher and a crash leave no preview, but the request may be stored for sending. */
 static struct str preview_stored_request(struct api_call *call)
 {
-	const struct settings *settings = gate_settings(call->admin->gate);
 	const struct store_command *found = &call->command;
+	const struct settings *settings = gate_settings_of(call->admin->gate, &found->operation);
 	const struct action *action = settings_action(settings, found->operation.action);
 	struct str preview = {0};
 	struct buf out;
@@ -32,8 +33,7 @@ void api_find_with_preview(struct api_call *call, const struct operation_id *id,
 	call->command = (struct store_command){
 		.kind = STORE_FIND,
 		.find.by_id = true,
-		.find.with_preview = role_may(call->caller.role, POWER_OPERATE) &&
-				     gate_settings(call->admin->gate)->preview.requests,
+		.find.with_preview = role_may(call->caller.role, POWER_OPERATE),
 		.operation = {.id = *id, .account = api_scope(call)},
 	};
 	api_ask(call, done);
@@ -43,7 +43,9 @@ void api_complete_preview(struct api_call *call)
 {
 	struct store_find *find = &call->command.find;
 
-	if (find->with_preview && !find->preview.len)
+	if (!gate_settings_of(call->admin->gate, &call->command.operation)->preview.requests)
+		find->preview = STR("");
+	else if (find->with_preview && !find->preview.len)
 		find->preview = preview_stored_request(call);
 }
 
@@ -67,7 +69,7 @@ static void audit_read(struct api_call *call)
 static void response_found(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
-	const struct settings *settings = gate_settings(call->admin->gate);
+	const struct settings *settings = gate_settings_of(call->admin->gate, &command->operation);
 	const struct store_answer *response = &command->operation.answer;
 	const struct action *action;
 	struct json_writer json;

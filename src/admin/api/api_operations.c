@@ -10,6 +10,7 @@
 #include "admin/api/decision.h"
 #include "core/query.h"
 #include "gate/background/background.h"
+#include "gate/project.h"
 #include "gate/query.h"
 #include "gate/view/operation_json.h"
 
@@ -63,7 +64,8 @@ static void found(struct store_command *command)
 		return;
 	api_complete_preview(call);
 	api_json_begin(&json, &body);
-	operation_found_json(&json, command, gate_settings(call->admin->gate), false);
+	operation_found_json(&json, command,
+			     gate_settings_of(call->admin->gate, &command->operation), false);
 	api_json_end(call, 200, &body);
 }
 
@@ -163,8 +165,8 @@ static void considered(struct store_command *command)
 	    decision->reference.len && seen.operation.state == STATE_COMPLETED &&
 	    !seen.operation.reference.len && !seen.operation.answer.status)
 		decision->kind = DECISION_REFERENCE;
-	decision_command(&deciding->decision, gate_settings(gate), &seen, env_wall_ms(gate->env),
-			 &call->exchange->mem, &call->command);
+	decision_command(&deciding->decision, gate_settings_of(gate, &seen.operation), &seen,
+			 env_wall_ms(gate->env), &call->exchange->mem, &call->command);
 	api_ask(call, decided);
 }
 

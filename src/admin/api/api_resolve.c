@@ -5,6 +5,7 @@
 #include "admin/api/api.h"
 
 #include "admin/api/decision.h"
+#include "gate/project.h"
 #include "gate/view/operation_json.h"
 
 enum { TARGETS_MAX = 1000, STEP_MEMORY = INT32_MAX };
@@ -94,7 +95,8 @@ static void found(struct store_command *command)
 
 	if (seen.result == 0 && seen.operation.state == STATE_UNKNOWN &&
 	    bulk->decision.has_happened)
-		bulk->warning = operation_reference_warning(&seen, gate_settings(gate));
+		bulk->warning =
+			operation_reference_warning(&seen, gate_settings_of(gate, &seen.operation));
 	if (seen.result != 0 || seen.operation.state != STATE_UNKNOWN ||
 	    (epoch >= 0 && epoch != seen.operation.epoch)) {
 		report_skipped(call);
@@ -103,7 +105,7 @@ static void found(struct store_command *command)
 	} else {
 		bulk->decision.has_epoch = true;
 		bulk->decision.epoch = seen.operation.epoch;
-		decision_command(&bulk->decision, gate_settings(gate), &seen,
+		decision_command(&bulk->decision, gate_settings_of(gate, &seen.operation), &seen,
 				 env_wall_ms(gate->env), &bulk->step, command);
 		api_ask_in(call, &bulk->step, moved);
 	}

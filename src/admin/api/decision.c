@@ -137,9 +137,14 @@ static void name_budget(const struct settings *settings, const struct store_comm
 			struct str reference, struct hash *out_opens)
 {
 	const struct store_operation *operation = &found->operation;
+	const struct settings_upstream *upstream =
+		settings_upstream(settings, upstream_plain_name(operation->upstream));
 
 	if (found->view.opens_budget && !has_opened_budget(settings, operation))
-		budget_hash(operation->account, operation->upstream, reference, out_opens);
+		budget_hash(operation->account,
+			    upstream ? upstream_realm(upstream)
+				     : upstream_plain_name(operation->upstream),
+			    reference, out_opens);
 }
 
 /* An identity stays taken for as long as its claim said, whatever the settings have become. */

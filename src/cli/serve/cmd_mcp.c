@@ -40,7 +40,7 @@ static const struct command_option options[] = {
 	 "how long an identical call is held back after its\n"
 	 "result was delivered (default: mcp.repeat_window);\n"
 	 "giving it makes every write tool guarded"},
-	{"--config", "FILE", "configuration file; a running gateway reloads it"},
+	{"--config", "FILE", "configuration file (default: the directory's last one)"},
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
 	 "else ~/.local/state/counterfoil/gate)"},

@@ -41,7 +41,7 @@ static const struct command_option options[] = {
 	 .is_list = true},
 	{"--read", "PATTERN", "treat requests that match this glob as reads", .is_list = true},
 	{"--observe", NULL, "only report the repeats that would have been stopped"},
-	{"--config", "FILE", "configuration file; a running gateway reloads it"},
+	{"--config", "FILE", "configuration file (default: the directory's last one)"},
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
 	 "else ~/.local/state/counterfoil/gate)"},

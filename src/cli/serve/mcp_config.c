@@ -9,20 +9,52 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static int load(const struct attach_hello *hello, struct settings **out_settings)
+static bool add_variables(struct attach_hello *hello, struct str entries)
 {
-	const struct settings_override overrides = {
-		.is_background = true, .upstream = hello->upstream[0] ? hello->upstream : NULL};
+	if (entries.len > sizeof(hello->environment) - hello->environment_len)
+		return false;
+	if (entries.len)
+		memcpy(hello->environment + hello->environment_len, entries.at, entries.len);
+	hello->environment_len += (uint32_t)entries.len;
+	return true;
+}
+
+/* The variables that the file uses, then as many others as fit, which an edit may come to use. */
+static int pass_environment(struct attach_hello *hello, const struct buf *used)
+{
+	hello->environment_len = 0;
+	if (used->is_spoiled || !add_variables(hello, buf_str(used))) {
+		command_message("the environment variables that %s uses exceed 32 KiB",
+				hello->config);
+		return EXIT_USAGE;
+	}
+	for (char **variable = environ; hello->config[0] && *variable; variable++) {
+		if (!str_starts_with(str_from(*variable), STR("COUNTERFOIL_KEY=")))
+			add_variables(hello, str_of(*variable, strlen(*variable) + 1));
+	}
+	return EXIT_DONE;
+}
+
+static int load(struct attach_hello *hello, struct settings **out_settings)
+{
+	struct buf used;
+	const struct settings_override overrides = {.used_variables = &used,
+						    .is_background = true,
+						    .upstream = hello->upstream[0] ? hello->upstream
+										   : NULL};
 	struct settings_report report;
 	int r;
 
+	buf_init(&used, sizeof(hello->environment));
 	settings_report_init(&report);
 	r = settings_load(hello->config[0] ? hello->config : NULL, &overrides, out_settings,
 			  &report);
 	if (r != 0)
 		settings_report_print(&report, stderr);
 	settings_report_fini(&report);
-	return r == 0 ? EXIT_DONE : EXIT_USAGE;
+	r = r == 0 ? pass_environment(hello, &used) : EXIT_USAGE;
+	buf_fini_wiped(&used);
+	return r;
 }
 
 /* Hosts start servers in arbitrary directories, so relative paths start at the file's directory. */
@@ -70,6 +102,49 @@ static void notify(const char *text)
 	command_message("%s", text);
 }
 
+/* Reads the directory's last file with this command's environment. */
+static int use_remembered(struct attach_client *attach, struct attach_hello *last)
+{
+	struct attach_hello *hello = &attach->hello;
+	char file[PATH_MAX], unused[MCP_CONFIG_DATA_SIZE];
+	int status = EXIT_NOT_SO;
+
+	memcpy(file, last->config, sizeof(file));
+	if (hello->upstream[0])
+		memcpy(last->upstream, hello->upstream, sizeof(last->upstream));
+	if (access(file, R_OK) == 0)
+		status = mcp_config_read(file, last, unused);
+	else
+		command_message("cannot read the gateway's configuration %s (%s)", file,
+				strerror(errno));
+	command_message("%s %s, the last --config of this data directory; to drop it, delete "
+			"%s/" ATTACH_FILE,
+			status == EXIT_DONE ? "using" : "cannot use", file, attach->data);
+	memcpy(hello->config, last->config, sizeof(hello->config));
+	hello->is_remembered = true;
+	hello->environment_len = 0;
+	add_variables(hello, str_of(last->environment, last->environment_len));
+	return status;
+}
+
+static int recall(struct attach_client *attach)
+{
+	const struct attach_hello *hello = &attach->hello;
+	struct attach_hello last = {0};
+
+	attach_background_config(attach->data, &last);
+	/* Calls to the new API would be answered with the old one's stored results. */
+	if (last.upstream[0] && hello->upstream[0] &&
+	    !attach_is_same_url(str_from(last.upstream), str_from(hello->upstream))) {
+		command_message("%s was used with another --upstream; use another --data "
+				"directory, or delete its file " ATTACH_FILE
+				" if the same API has a new URL",
+				attach->data);
+		return EXIT_USAGE;
+	}
+	return !hello->config[0] && last.config[0] ? use_remembered(attach, &last) : EXIT_DONE;
+}
+
 int mcp_config_prepare(const struct command *command, const char *file,
 		       struct attach_client *attach, char configured[MCP_CONFIG_DATA_SIZE])
 {
@@ -85,5 +160,5 @@ int mcp_config_prepare(const struct command *command, const char *file,
 		attach->data = file ? configured : local_user_directory();
 	if (!attach->data)
 		return command_misused(command, "there is no home directory; pass --data DIR");
-	return local_make_directory(attach->data) == EXIT_DONE ? EXIT_DONE : EXIT_NOT_SO;
+	return local_make_directory(attach->data) == EXIT_DONE ? recall(attach) : EXIT_NOT_SO;
 }

@@ -19,6 +19,7 @@ struct merge {
 	struct node *root;     /* the user's configuration */
 	struct node *upstream; /* the key of the upstream in it */
 	bool may_read_files;
+	struct surroundings *surroundings;
 	struct arena *mem;
 	struct settings_report *report;
 };
@@ -46,12 +47,15 @@ static int apply(const struct merge *merge)
 	return r == 0 ? take_actions(merge, node_at(profile, "actions"), &shared) : r;
 }
 
-int profiles_apply(struct node *root, bool may_read_files, struct arena *mem,
-		   struct settings_report *report)
+int profiles_apply(struct node *root, bool may_read_files, struct surroundings *surroundings,
+		   struct arena *mem, struct settings_report *report)
 {
 	const struct node *upstreams = node_at(root, "upstreams");
-	struct merge merge = {
-		.root = root, .may_read_files = may_read_files, .mem = mem, .report = report};
+	struct merge merge = {.root = root,
+			      .may_read_files = may_read_files,
+			      .surroundings = surroundings,
+			      .mem = mem,
+			      .report = report};
 	int result = 0;
 
 	if (!upstreams || upstreams->kind != NODE_MAP || upstreams->count > SETTINGS_UPSTREAMS_MAX)
@@ -89,7 +93,7 @@ static int read_built_in(const struct merge *merge, const struct node *name, str
 
 static int read_own_file(const struct merge *merge, const struct node *name, struct node **out_root)
 {
-	struct str file = arena_str(merge->mem, name->text);
+	struct str file = surroundings_path(merge->surroundings, name->text, merge->mem);
 	char shown[QUOTE_SIZE];
 	struct buf text;
 	int r = SETTINGS_WRONG;
@@ -187,7 +191,8 @@ static int check_shape(const struct merge *merge, const struct node *profile)
 
 static int load_profile(const struct merge *merge, const struct node *name, struct node **out_root)
 {
-	const struct expansion expansion = {.mem = merge->mem, .report = merge->report};
+	const struct expansion expansion = {
+		.surroundings = merge->surroundings, .mem = merge->mem, .report = merge->report};
 	struct node expanded = *name;
 	int r = variables_expand(&expansion, &expanded);
 

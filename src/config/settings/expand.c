@@ -1,6 +1,7 @@
 /*
  * Which settings expand environment variables, and the effect on the data directory.
  */
+#include "base/err.h"
 #include "config/settings/table.h"
 #include "config/yaml/variables.h"
 
@@ -46,9 +47,29 @@ static int trim_lines(struct reading *reading, const struct setting *setting, st
 	return r;
 }
 
+/* The data directory is settled before a gateway reads the file. */
+static int place_paths(struct reading *reading, const struct setting *setting, struct node *node)
+{
+	int r = 0;
+
+	if (!reading->surroundings || !reading->surroundings->directory.len ||
+	    (setting->kind != KIND_PATH && setting->kind != KIND_PATHS &&
+	     setting->kind != KIND_ANCHORS) ||
+	    strcmp(setting->name, "data") == 0)
+		return 0;
+	for (struct node *item = node->first; r == 0 && item && node->kind == NODE_LIST;
+	     item = item->next)
+		r = place_paths(reading, setting, item);
+	if (node->kind != NODE_SCALAR || node->is_refused || yaml_is_null(node))
+		return r;
+	node->text = surroundings_path(reading->surroundings, node->text, &reading->settings->mem);
+	return node->text.at ? 0 : fail(FAIL_MEMORY);
+}
+
 int expand_setting(struct reading *reading, const struct setting *setting, struct node *node)
 {
-	struct expansion expansion = {.mem = &reading->settings->mem,
+	struct expansion expansion = {.surroundings = reading->surroundings,
+				      .mem = &reading->settings->mem,
 				      .report = reading->report,
 				      .keeps_malformed = setting->kind == KIND_PATTERN};
 	bool holds_settings = setting->kind == KIND_FIELDS || setting->kind == KIND_ITEM ||
@@ -63,7 +84,8 @@ int expand_setting(struct reading *reading, const struct setting *setting, struc
 		expansion.is_placeholder = is_placeholder;
 		expansion.context = reading->drafts[reading->draft_count - 1].key->value;
 	}
-	return variables_expand(&expansion, node);
+	r = variables_expand(&expansion, node);
+	return r == 0 ? place_paths(reading, setting, node) : r;
 }
 
 /* Earlier versions took `data: ${X}` literally. Leaving that directory would forget its keys. */

@@ -15,9 +15,12 @@
 #include "config/settings/empty_sections.h"
 #include "config/settings/table.h"
 #include "core/nearest.h"
+#include "config/yaml/variables.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -216,8 +219,8 @@ static int put_options(struct arena *tree, struct node *root, const struct setti
 	return r;
 }
 
-static int make_tree(const struct source *source, struct arena *tree,
-		     struct settings_report *report, struct node **out_root)
+static int make_tree(const struct source *source, struct surroundings *surroundings,
+		     struct arena *tree, struct settings_report *report, struct node **out_root)
 {
 	bool has_profile = source->overrides && source->overrides->profile;
 	struct place nowhere = {.source = has_profile ? "--profile" : "--upstream"};
@@ -240,7 +243,7 @@ static int make_tree(const struct source *source, struct arena *tree,
 	empty_sections_resolve(root);
 	r = put_options(tree, root, source->overrides);
 	*out_root = root;
-	return r == 0 ? profiles_apply(root, source->may_look, tree, report) : r;
+	return r == 0 ? profiles_apply(root, source->may_look, surroundings, tree, report) : r;
 }
 
 static int fill(struct reading *reading)
@@ -266,12 +269,58 @@ static int fill(struct reading *reading)
 	return r;
 }
 
+/* A background gateway reads the files of many directories. */
+static void surround(const struct source *source, struct surroundings *out)
+{
+	const struct settings_override *given = source->overrides;
+
+	*out = (struct surroundings){0};
+	buf_init(&out->used, SETTINGS_FILE_MAX);
+	if (given)
+		out->given = given->environment;
+	if (given && given->is_background && source->name && source->name[0] == '/')
+		out->directory = str_of(source->name,
+					(size_t)(strrchr(source->name, '/') + 1 - source->name));
+}
+
+static int64_t digest_of(struct str text)
+{
+	struct hash digest;
+	uint64_t number;
+
+	hash_bytes(text.at, text.len, &digest);
+	memcpy(&number, digest.bytes, sizeof(number));
+	return (int64_t)le64toh(number);
+}
+
+/* A sum, because the order in which the file uses its variables means nothing. */
+static int identify(const struct source *source, const struct buf *used, struct settings *settings)
+{
+	const struct settings_override *given = source->overrides;
+	char path[PATH_MAX];
+	bool has_path = source->name && source->may_look && realpath(source->name, path);
+	uint64_t sum = (uint64_t)digest_of(has_path ? str_from(path) : STR(""));
+	struct str rest = buf_str(used), entry;
+
+	while (rest.len && str_split(&rest, '\0', &entry))
+		sum += (uint64_t)digest_of(entry);
+	settings->project.digest = (int64_t)sum;
+	if (given && given->is_background && given->upstream)
+		settings->upstreams[0].route = digest_of(settings->upstreams[0].url.text);
+	if (given && given->used_variables)
+		buf_append_str(given->used_variables, buf_str(used));
+	return used->is_spoiled ? fail(FAIL_MEMORY) : 0;
+}
+
 static int load_tree(const struct source *source, struct arena *tree,
 		     struct settings_report *report, struct settings **out_settings)
 {
 	struct settings *settings = calloc(1, sizeof(*settings));
-	struct reading reading = {
-		.settings = settings, .report = report, .may_look = source->may_look};
+	struct surroundings surroundings;
+	struct reading reading = {.settings = settings,
+				  .surroundings = &surroundings,
+				  .report = report,
+				  .may_look = source->may_look};
 	size_t before = report->count;
 	int r;
 
@@ -279,7 +328,8 @@ static int load_tree(const struct source *source, struct arena *tree,
 		return fail(FAIL_MEMORY);
 	arena_init(&settings->mem, SETTINGS_MEMORY_MAX);
 	reading.warnings_tail = &settings->warnings;
-	r = make_tree(source, tree, report, &reading.root);
+	surround(source, &surroundings);
+	r = make_tree(source, &surroundings, tree, report, &reading.root);
 	if (r == 0)
 		r = fill(&reading);
 	if (r == 0 && reading_errors(&reading) == before)
@@ -288,6 +338,9 @@ static int load_tree(const struct source *source, struct arena *tree,
 	report_sort(report);
 	if (r == 0 && report->count > before)
 		r = SETTINGS_WRONG;
+	if (r == 0)
+		r = identify(source, &surroundings.used, settings);
+	buf_fini_wiped(&surroundings.used);
 	if (r == 0)
 		*out_settings = settings;
 	else

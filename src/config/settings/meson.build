@@ -11,6 +11,7 @@ sources += files(
   'mcp.c',
   'mcp_approve.c',
   'pattern.c',
+  'project.c',
   'quantity.c',
   'read.c',
   'routes.c',

@@ -5,9 +5,11 @@
 
 #include "base/err.h"
 #include "config/mcp_approve.h"
+#include "config/project.h"
 #include "config/settings/table.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 bool settings_row_at(size_t index, struct settings_row *out_row)
 {
@@ -33,6 +35,8 @@ void settings_free(struct settings *settings)
 	for (struct settings_pattern *pattern = settings->patterns; pattern;
 	     pattern = pattern->next)
 		matcher_fini(&pattern->matcher);
+	if (settings->project.roots_fd > 0)
+		close(settings->project.roots_fd);
 	arena_fini(&settings->mem);
 	free(settings);
 }
@@ -40,7 +44,8 @@ void settings_free(struct settings *settings)
 const struct settings_upstream *settings_upstream(const struct settings *settings, struct str name)
 {
 	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++) {
-		if (str_equal(settings->upstreams[i].name, name))
+		if (str_equal(settings->upstreams[i].name, name) ||
+		    (name.len && str_equal(settings->upstreams[i].qualified_name, name)))
 			return &settings->upstreams[i];
 	}
 	return NULL;
@@ -130,4 +135,32 @@ int settings_reloadable(const struct settings *old, const struct settings *new, 
 	if ((old->admin_tls.key.len > 0) != (new->admin_tls.key.len > 0))
 		needs_restart(report, source, "whether admin_tls is enabled");
 	return report->count == before ? 0 : SETTINGS_WRONG;
+}
+
+/* A background gateway has one worker, no data listener and an admin port of its own choice. */
+static bool is_unused_in_background(const struct setting *setting)
+{
+	return setting->kind == KIND_ADDRESS || setting->kind == KIND_THREADS ||
+	       strcmp(setting->name, "data") == 0;
+}
+
+const char *settings_conflict(const struct settings *running, const struct settings *wanted)
+{
+	const struct setting *setting;
+
+	if (running->store != wanted->store)
+		return "store";
+	for (size_t i = 0; (setting = setting_at(i)); i++) {
+		bool is_shared = setting->needs_restart ||
+				 str_starts_with(str_from(setting->name), STR("master_key."));
+
+		if (is_shared && !is_unused_in_background(setting) &&
+		    !is_same(setting, running, wanted))
+			return setting->name;
+	}
+	if (wanted->accounts.from == SETTINGS_ACCOUNTS_JWT &&
+	    (running->accounts.from != SETTINGS_ACCOUNTS_JWT ||
+	     !str_equal(running->accounts.jwt.jwks, wanted->accounts.jwt.jwks)))
+		return "accounts.jwt.jwks";
+	return NULL;
 }

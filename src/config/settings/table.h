@@ -244,12 +244,15 @@ struct condition_draft {
 	struct value_list in;
 };
 
+struct surroundings;
+
 /* What happens while settings are being read. */
 struct reading {
 	struct settings *settings;
 	struct settings_report *report;
-	struct node *root; /* the file with the options put over it */
-	bool may_look;	   /* files it names may be looked at */
+	struct node *root;		   /* the file with the options put over it */
+	bool may_look;			   /* files it names may be looked at */
+	struct surroundings *surroundings; /* NULL: those of this process */
 
 	struct action_draft *drafts; /* of the actions, in the order of the file */
 	size_t draft_count;

@@ -51,6 +51,32 @@ static bool parse(struct str text, struct reference *out)
 	return !contains_reference(out->fallback);
 }
 
+/* `at` is NULL if the list lacks it. */
+static struct str find_value(struct str entries, struct str name)
+{
+	struct str entry;
+
+	while (entries.len && str_split(&entries, '\0', &entry)) {
+		if (entry.len > name.len && entry.at[name.len] == '=' &&
+		    str_starts_with(entry, name))
+			return str_from_index(entry, name.len + 1);
+	}
+	return str_of(NULL, 0);
+}
+
+static struct str read_variable(struct surroundings *variables, const char *name)
+{
+	struct str value = variables && variables->given.at
+				   ? find_value(variables->given, str_from(name))
+				   : str_from(getenv(name));
+
+	if (variables && value.at && !find_value(buf_str(&variables->used), str_from(name)).at) {
+		buf_printf(&variables->used, "%s=%.*s", name, STR_ARG(value));
+		buf_append_byte(&variables->used, '\0');
+	}
+	return value;
+}
+
 static void substitute(const struct expansion *expansion, struct node *node,
 		       const struct reference *reference, struct buf *out)
 {
@@ -58,7 +84,7 @@ static void substitute(const struct expansion *expansion, struct node *node,
 	struct str value;
 
 	snprintf(name, sizeof(name), "%.*s", STR_ARG(reference->name));
-	value = str_from(getenv(name));
+	value = read_variable(expansion->surroundings, name);
 	/* A CRLF environment file or a mounted secret leaves a line ending in the value. */
 	while (value.len > 0 && strchr("\r\n", value.at[value.len - 1]))
 		value.len--;
@@ -139,4 +165,12 @@ int variables_expand(const struct expansion *expansion, struct node *node)
 		node->is_refused = node->is_refused || value->is_refused;
 	}
 	return r;
+}
+
+struct str surroundings_path(const struct surroundings *surroundings, struct str path,
+			     struct arena *mem)
+{
+	if (!surroundings || !path.len || path.at[0] == '/' || memmem(path.at, path.len, "://", 3))
+		return arena_str(mem, path);
+	return arena_printf(mem, "%.*s%.*s", STR_ARG(surroundings->directory), STR_ARG(path));
 }

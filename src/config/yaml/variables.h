@@ -9,7 +9,15 @@
 
 #include "config/yaml/yaml.h"
 
+/* What a file is read with. Variables are entries NAME=value, each followed by a NUL. */
+struct surroundings {
+	struct str given;     /* `at` NULL: this process's environment */
+	struct buf used;      /* each variable that was read, once */
+	struct str directory; /* of relative paths, with a final slash; empty: the working one */
+};
+
 struct expansion {
+	struct surroundings *surroundings; /* NULL: those of this process */
 	struct arena *mem;
 	struct settings_report *report;
 	bool keeps_malformed; /* a ${ that starts no variable is text, not an error */
@@ -23,6 +31,10 @@ struct expansion {
  * Defaults and command-line options are left alone. 0 or FAIL_MEMORY.
  */
 int variables_expand(const struct expansion *expansion, struct node *node);
+
+/* A relative path, moved to the surroundings' directory. `at` is NULL without memory. */
+struct str surroundings_path(const struct surroundings *surroundings, struct str path,
+			     struct arena *mem);
 
 /* In free text, such a name belongs to a template, as in `Pay ${amount}`. */
 bool variable_has_lower_case(struct str name);

@@ -87,4 +87,10 @@ int business_key_hashes(const struct business_key *key, struct str account, stru
  */
 void budget_hash(struct str account, struct str upstream, struct str id, struct hash *out_hash);
 
+/*
+ * The account as digests take it. An upstream's realm is its name, or NAME#DIGEST for a second
+ * server of that name, which shares no key with the first. `at` is NULL without memory.
+ */
+struct str realm_account(struct str account, struct str realm, struct arena *mem);
+
 #endif

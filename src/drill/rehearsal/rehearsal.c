@@ -101,7 +101,7 @@ static int read_tree(const char *file, struct arena *mem, struct settings_report
 	r = yaml_read(str_of(text, len), file, mem, wrong, out_root);
 	if (r == 0) {
 		empty_sections_resolve(*out_root);
-		r = profiles_apply(*out_root, true, mem, wrong);
+		r = profiles_apply(*out_root, true, NULL, mem, wrong);
 	}
 	return r == SETTINGS_WRONG ? REHEARSAL_WRONG : r;
 }

@@ -270,7 +270,8 @@ int question_judge(const struct settings *settings, struct callers *callers,
 	if (r != 0)
 		return r;
 	*out_again = (struct store_approval){.alike = approval->alike};
-	r = fill(settings, action, settings_upstream(settings, operation->upstream), &reading,
+	r = fill(settings, action,
+		 settings_upstream(settings, upstream_plain_name(operation->upstream)), &reading,
 		 &sent, mem, out_again);
 	if (r == 0 && !hash_equal(&out_again->policy, &approval->policy))
 		return QUESTION_CHANGED;

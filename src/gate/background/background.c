@@ -10,6 +10,7 @@
 #include "gate/background/background_internal.h"
 
 #include "base/err.h"
+#include "config/project.h"
 #include "gate/caller/account.h"
 #include "gate/upstream/transport.h"
 
@@ -33,11 +34,11 @@ struct lane *lane_find(struct background *background, struct str name)
 size_t lane_connections(const struct lane *lane)
 {
 	const struct background *background = lane->background;
-	const struct settings *settings = background->generation->settings;
+	const struct settings *settings = lane->generation->settings;
 
 	require(lane->is_declared);
 	if (lane->index < settings->upstream_count) /* the others are MCP servers */
-		return client_max_connections(background->generation->clients[lane->index]);
+		return client_max_connections(lane->generation->clients[lane->index]);
 	return gate_share(settings->upstreams[lane->index].max_connections,
 			  gate_sharers(settings, background->generations.workers));
 }
@@ -53,7 +54,7 @@ size_t lane_asks_max(const struct lane *lane)
 
 bool lane_is_ready(const struct lane *lane)
 {
-	return lane->is_declared && transport_is_ready(lane->background->generation, lane->index);
+	return lane->is_declared && transport_is_ready(lane->generation, lane->index);
 }
 
 /* Look for what is due, if there is room for it. */
@@ -78,6 +79,7 @@ static struct lane *lane_new(struct background *background, struct str name)
 	memcpy(lane + 1, name.at, name.len);
 	lane->name = str_of((const char *)(lane + 1), name.len);
 	lane->background = background;
+	lane->generation = background->generation;
 	list_init(&lane->wishes);
 	list_init(&lane->dispatches);
 	loop_timer_init(&lane->timer, time_to_look);
@@ -127,26 +129,62 @@ static void free_idle_lanes(struct background *background)
 	}
 }
 
-/* One for each upstream of the newest generation. False: no memory; those there are go on. */
-static bool declare_lanes(struct background *background, struct generation *generation)
+struct generation *background_generation_of(struct background *background, struct str upstream)
 {
-	const struct settings *settings = generation->settings;
+	enum project_fit best_fit = PROJECT_SAME;
+	struct generation *best = NULL;
 	struct list *link, *after;
 
-	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++) {
-		struct str name = settings->upstreams[i].name;
+	list_for_each (link, after, &background->generations.list) {
+		struct generation *generation = list_entry(link, struct generation, link);
+		enum project_fit fit =
+			settings_fit(generation->settings, !generation->hold->project, upstream);
 
-		if (!lane_find(background, name) && !lane_new(background, name))
+		if (!generation->is_retired && fit >= best_fit) {
+			best = generation;
+			best_fit = fit;
+		}
+	}
+	return best;
+}
+
+static bool ensure_lane(struct background *background, struct str name)
+{
+	return lane_find(background, name) || lane_new(background, name);
+}
+
+/* One for each name that its operations may have. False: no memory; those there are go on. */
+static bool add_lanes(struct background *background, const struct settings *settings)
+{
+	bool has_projects = background->gate->overrides.has_projects;
+
+	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++) {
+		const struct settings_upstream *upstream = &settings->upstreams[i];
+		bool is_qualified = !settings->project.stores_plain_names || upstream->route;
+
+		if (!ensure_lane(background, upstream->name) ||
+		    (upstream->qualified_name.len && (is_qualified || has_projects) &&
+		     !ensure_lane(background, upstream->qualified_name)))
 			return false;
 	}
+	return true;
+}
+
+/* After every change to the generations, since a retired one may be gone. */
+static void assign_lanes(struct background *background)
+{
+	struct list *link, *after;
+
 	list_for_each (link, after, &background->lanes) {
 		struct lane *lane = list_entry(link, struct lane, link);
-		const struct settings_upstream *upstream = settings_upstream(settings, lane->name);
+		struct generation *owner = background_generation_of(background, lane->name);
+		const struct settings_upstream *upstream =
+			owner ? settings_upstream(owner->settings, lane->name) : NULL;
 
 		lane->is_declared = upstream != NULL;
-		lane->index = upstream ? (size_t)(upstream - settings->upstreams) : 0;
+		lane->generation = upstream ? owner : background->generation;
+		lane->index = upstream ? (size_t)(upstream - owner->settings->upstreams) : 0;
 	}
-	return true;
 }
 
 void lane_rest(struct lane *lane)
@@ -322,7 +360,7 @@ void background_warn(struct background *background, const struct store_operation
 	log_text(&line, "operation", id);
 	if (operation->action.len)
 		log_str(&line, "action", operation->action);
-	log_str(&line, "upstream", operation->upstream);
+	log_str(&line, "upstream", upstream_plain_name(operation->upstream));
 	log_text(&line, "what", what);
 	log_end(&line);
 }
@@ -355,8 +393,9 @@ static int prepare(struct background *background, struct settings_hold *hold)
 			 background->gate->worker_count);
 	atomic_fetch_add(&hold->holders, 1);
 	background->generation = generation_new(&background->generations, hold);
-	if (!background->generation || !declare_lanes(background, background->generation))
+	if (!background->generation || !add_lanes(background, hold->settings))
 		return fail(FAIL_MEMORY);
+	assign_lanes(background);
 	background->sweeper.sweep = sweep;
 	loop_add_sweeper(&background->station.loop, &background->sweeper);
 	return 0;
@@ -408,10 +447,11 @@ static void run_reload(struct loop_post *post)
 	struct generation *old = background->generation;
 	struct generation *next = generation_new(&background->generations, background->next_hold);
 
-	if (next && declare_lanes(background, next)) {
+	if (next && add_lanes(background, next->settings)) {
 		background->generation = next;
 		background->warnings = 0;
 		generation_retire(old);
+		assign_lanes(background);
 		stranded_look(background);
 		background_look(background);
 	} else if (next) {
@@ -430,6 +470,49 @@ bool background_reload(struct gate *gate, struct settings_hold *hold)
 	background->next_hold = hold;
 	background->reload.run = run_reload;
 	loop_post(&background->station.loop, &background->reload);
+	return true;
+}
+
+struct project_change {
+	struct loop_post post;
+	struct background *background;
+	uint64_t project;
+	struct settings_hold *hold;
+};
+
+/* Without memory for its generation, the project's operations wait. */
+static void run_change(struct loop_post *post)
+{
+	struct project_change *change = list_entry(post, struct project_change, post);
+	struct background *background = change->background;
+	struct generation *next = NULL;
+	struct list *link, *after;
+
+	list_for_each (link, after, &background->generations.list) {
+		struct generation *generation = list_entry(link, struct generation, link);
+
+		if (generation->hold->project == change->project && !generation->is_retired)
+			generation_retire(generation);
+	}
+	if (change->hold)
+		next = generation_new(&background->generations, change->hold);
+	if (next && !add_lanes(background, next->settings))
+		generation_free(next);
+	free(change);
+	assign_lanes(background);
+	background_poke(background->gate);
+}
+
+bool background_set_project(struct gate *gate, uint64_t project, struct settings_hold *hold)
+{
+	struct project_change *change = malloc(sizeof(*change));
+
+	if (!change)
+		return false;
+	if (hold)
+		atomic_fetch_add(&hold->holders, 1);
+	*change = (struct project_change){{.run = run_change}, gate->background, project, hold};
+	loop_post(&gate->background->station.loop, &change->post);
 	return true;
 }
 
@@ -534,7 +617,7 @@ void background_close(struct gate *gate)
 	free_wishes(background);
 	free_lanes(background);
 	if (background->generation)
-		generation_free(background->generation);
+		generations_free(&background->generations);
 	if (background->has_loop)
 		loop_fini(&background->station.loop);
 	pthread_mutex_destroy(&background->lock);

@@ -45,6 +45,9 @@ void background_give_up(struct gate *gate);
 void background_stop(struct gate *gate);
 void background_close(struct gate *gate);
 
+/* Control thread: adds, replaces or, with NULL, removes a project's settings. False: no memory. */
+bool background_set_project(struct gate *gate, uint64_t project, struct settings_hold *hold);
+
 /* What it counts; NULL: there is none. Any thread. */
 const struct metrics *background_metrics(const struct gate *gate);
 

@@ -31,11 +31,12 @@ enum {
 struct lane {
 	struct list link; /* among the background's */
 	struct background *background;
-	struct str name; /* of the upstream */
+	struct str name; /* of the upstream, as operations store it */
 	bool is_declared;
-	size_t index;		 /* in the newest generation's settings */
-	struct loop_timer timer; /* the next look */
-	int64_t quiet_until_ms;	 /* monotonic: the store failed */
+	struct generation *generation; /* the newest that declares it, or else the gateway's */
+	size_t index;		       /* in that generation's settings */
+	struct loop_timer timer;       /* the next look */
+	int64_t quiet_until_ms;	       /* monotonic: the store failed */
 
 	/* the dispatcher's */
 	unsigned sending;	/* errands */
@@ -88,7 +89,7 @@ struct wish {
 struct background {
 	struct gate *gate;
 	struct station station;
-	struct generation *generation; /* the newest */
+	struct generation *generation; /* the newest of the gateway's own settings */
 	struct generations generations;
 	struct metrics metrics;
 	struct list lanes;
@@ -124,6 +125,9 @@ struct background {
 
 /* The lane of an upstream; NULL: nothing is known of one called so. */
 struct lane *lane_find(struct background *background, struct str name);
+
+/* The newest generation of the project that made an operation; NULL while there is none. */
+struct generation *background_generation_of(struct background *background, struct str upstream);
 
 /* Look again when the next one is due. */
 void lane_wait(struct lane *lane);

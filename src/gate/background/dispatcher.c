@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/fair.h"
 #include "config/mcp.h"
+#include "core/rules/downstream_key.h"
 #include "gate/approval/question.h"
 #include "gate/background/background_internal.h"
 #include "gate/background/errand.h"
@@ -98,7 +99,7 @@ static void ask_for(struct lane *lane, struct haul *haul, size_t limit)
 /* Not more than there are connections for: a call waits for one on its own time. */
 static size_t most_of(const struct lane *lane)
 {
-	const struct settings *settings = lane->background->generation->settings;
+	const struct settings *settings = lane->generation->settings;
 	size_t share = lane_connections(lane) - lane_asks_max(lane);
 
 	if (!share)
@@ -112,7 +113,7 @@ static size_t most_of(const struct lane *lane)
  */
 static size_t affordable(const struct lane *lane)
 {
-	const struct settings *settings = lane->background->generation->settings;
+	const struct settings *settings = lane->generation->settings;
 	const struct memory_stats memory = memory_read(&lane->background->gate->memory);
 	size_t largest = settings->limits.largest_body, count;
 
@@ -305,6 +306,17 @@ static void send_agreed(struct dispatch *dispatch, const struct store_approval *
 	}
 }
 
+/* A plain name does not say which project stored it, so the server must be the same. */
+static bool is_for_another_server(const struct errand *errand)
+{
+	struct str name = errand->operation->upstream;
+
+	return !errand->generation->settings->project.stores_plain_names &&
+	       errand->generation->settings->project.id.len &&
+	       upstream_plain_name(name).len == name.len &&
+	       !downstream_key_is_for(errand->request->key_place, policy_service(&errand->policy));
+}
+
 /* It is not to be sent, for reasons that are not its own. False: it is. */
 static bool send_back(struct dispatch *dispatch, const struct action *action)
 {
@@ -319,6 +331,8 @@ static bool send_back(struct dispatch *dispatch, const struct action *action)
 		missing = "its action is no longer declared";
 	else if (!errand->request->method.len)
 		missing = "its request was not stored";
+	else if (is_for_another_server(errand))
+		missing = "its upstream now names another server";
 	if (missing) {
 		background_warn(background, errand->operation, missing);
 		errand_put_back(errand, now_ms + stranded_ms(background), missing);
@@ -334,7 +348,7 @@ static void dispatch_begin(struct haul *haul, struct dispatch *dispatch,
 {
 	struct lane *lane = haul->lane;
 	struct background *background = lane->background;
-	struct generation *generation = background->generation;
+	struct generation *generation = lane->generation;
 	const struct action *action =
 		settings_action(generation->settings, taken->operation.action);
 	struct errand *errand = &dispatch->errand;

@@ -6,6 +6,7 @@
  */
 #include "gate/gate.h"
 #include "gate/peers_status.h"
+#include "gate/project.h"
 
 #include <sys/param.h>
 
@@ -65,7 +66,7 @@ static void time_to_purge(struct loop_timer *timer)
 			.mem = &janitor->mem,
 			.done = purged,
 			.owner = janitor,
-			.purge.tombstone_ms = gate_settings(janitor->gate)->tokens.tombstones_ms,
+			.purge.tombstone_ms = gate_tombstones_ms(janitor->gate),
 		};
 		gate_ask(&janitor->gate->control, &janitor->commands[i]);
 	}

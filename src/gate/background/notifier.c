@@ -75,16 +75,42 @@ static bool is_held(const struct notifier *notifier)
 	return stats.is_held;
 }
 
+/* The newest generation that has a receiver, preferring a chat; NULL if there is none. */
+static struct generation *find_receiver(const struct notifier *notifier)
+{
+	struct generation *found = NULL;
+	struct list *link, *after;
+
+	list_for_each (link, after, &notifier->background->generations.list) {
+		struct generation *generation = list_entry(link, struct generation, link);
+
+		if (!generation->is_retired && generation->settings->notify.url.text.len &&
+		    (!found || is_chat(generation) || !is_chat(found)))
+			found = generation;
+	}
+	return found;
+}
+
+/* The settings that say where it goes; NULL while its project is not attached. */
+static struct generation *generation_of(const struct notifier *notifier,
+					const struct store_notice *notice)
+{
+	return notice->upstream.len
+		       ? background_generation_of(notifier->background, notice->upstream)
+		       : find_receiver(notifier);
+}
+
 static void look(struct notifier *notifier)
 {
 	struct background *background = notifier->background;
-	const struct settings *settings = background->generation->settings;
+	const struct generation *receiver = find_receiver(notifier);
+	const struct settings *settings = receiver ? receiver->settings : NULL;
 	struct store_command *command = &notifier->command;
 
 	loop_timer_cancel(&notifier->timer);
 	if (background->is_draining)
 		return;
-	if (!settings->notify.url.text.len) {
+	if (!receiver) {
 		metrics_set(&background->metrics.notices_waiting, 0); /* for nobody */
 		notifier->pace = (struct notify_pace){0};
 		return;
@@ -99,7 +125,7 @@ static void look(struct notifier *notifier)
 		.done = looked,
 		.owner = notifier,
 		.notices.limit = notifier->is_backlogged ? STORE_NOTICES_MAX : NOTIFIER_MAX,
-		.notices.is_exclusive = is_chat(background->generation),
+		.notices.is_exclusive = is_chat(receiver),
 	};
 	if (!is_held(notifier))
 		notifier->has_stored_hold = false;
@@ -340,8 +366,8 @@ static void found(struct store_command *command)
 }
 
 /* NULL: no memory, and the notifications stay due. */
-static struct envelope *begin(struct notifier *notifier, const struct store_notice *notices,
-			      size_t count)
+static struct envelope *begin(struct notifier *notifier, struct generation *generation,
+			      const struct store_notice *notices, size_t count)
 {
 	struct envelope *envelope = calloc(1, sizeof(*envelope));
 
@@ -356,19 +382,19 @@ static struct envelope *begin(struct notifier *notifier, const struct store_noti
 	}
 	for (; envelope->count < count; envelope->count++) {
 		envelope->notices[envelope->count] = notices[envelope->count];
-		envelope->notices[envelope->count].action = STR(""); /* it lives in the list */
+		envelope->notices[envelope->count].action = STR(""); /* these live in the list */
+		envelope->notices[envelope->count].upstream = STR("");
 	}
 	envelope->notifier = notifier;
-	envelope->generation = notifier->background->generation;
+	envelope->generation = generation;
 	generation_hold(envelope->generation);
 	list_append(&notifier->envelopes, &envelope->link);
 	notifier->under_way++;
 	return envelope;
 }
 
-static bool has_client(struct notifier *notifier)
+static bool has_client(struct notifier *notifier, struct generation *generation)
 {
-	struct generation *generation = notifier->background->generation;
 	const struct settings *settings = generation->settings;
 	const struct client_settings wanted = {
 		.url = settings->notify.url.text.at,
@@ -387,7 +413,10 @@ static bool has_client(struct notifier *notifier)
 
 static void deliver(struct notifier *notifier, const struct store_notice *notices, size_t count)
 {
-	struct envelope *envelope = has_client(notifier) ? begin(notifier, notices, count) : NULL;
+	struct generation *generation = generation_of(notifier, notices);
+	struct envelope *envelope = has_client(notifier, generation)
+					    ? begin(notifier, generation, notices, count)
+					    : NULL;
 
 	if (!envelope)
 		return;
@@ -415,23 +444,37 @@ static void move_up(struct store_notice *notices, size_t from, size_t to)
 	notices[to] = moved;
 }
 
+/* 0: never. */
+static int64_t send_ms(const struct notifier *notifier, const struct store_notice *notice,
+		       bool has_hold, int64_t now_ms)
+{
+	const struct generation *generation = generation_of(notifier, notice);
+
+	if (!generation)
+		return now_ms - notice->at_ms > NOTICE_AGE_MAX_MS ? 0 : now_ms + BACKGROUND_LOOK_MS;
+	return generation->settings->notify.url.text.len
+		       ? notify_send_ms(generation->settings, notice, has_hold, now_ms)
+		       : 0;
+}
+
 /* Reschedules or drops what is not to be sent now. Returns how many are; they come first. */
 static size_t triage(struct notifier *notifier, struct store_notice *notices, size_t count)
 {
-	const struct settings *settings = notifier->background->generation->settings;
 	bool has_hold = is_held(notifier);
 	int64_t now_ms = wall_ms(notifier);
 	struct envelope *unsent;
 	size_t ready = 0;
 
 	for (size_t i = 0; i < count; i++) {
-		notices[i].due_ms = notify_send_ms(settings, &notices[i], has_hold, now_ms);
+		notices[i].due_ms = send_ms(notifier, &notices[i], has_hold, now_ms);
 		if (notices[i].due_ms != now_ms)
 			continue;
 		notices[i].due_ms = 0; /* unless its delivery fails */
 		move_up(notices, i, ready++);
 	}
-	unsent = ready < count ? begin(notifier, notices + ready, count - ready) : NULL;
+	unsent = ready < count ? begin(notifier, notifier->background->generation, notices + ready,
+				       count - ready)
+			       : NULL;
 	if (unsent)
 		record(unsent, true);
 	return ready;
@@ -445,7 +488,8 @@ static void deliver_chat(struct notifier *notifier, struct store_notice *notices
 	if (!notify_pace_allows(&notifier->pace, count, notifier->background->station.loop.now_ms))
 		return;
 	for (size_t i = 0; i < count; i++) {
-		if (notify_group(notices[i].event) == notify_group(notices->event))
+		if (notify_group(notices[i].event) == notify_group(notices->event) &&
+		    generation_of(notifier, &notices[i]) == generation_of(notifier, notices))
 			move_up(notices, i, alike++);
 	}
 	deliver(notifier, notices, alike > SEPARATE_MAX ? alike : 1);
@@ -453,25 +497,29 @@ static void deliver_chat(struct notifier *notifier, struct store_notice *notices
 
 static void dispatch(struct notifier *notifier, struct store_notices *due)
 {
-	bool to_chat = is_chat(notifier->background->generation);
-	size_t ready = triage(notifier, due->notices, due->notice_count);
+	bool has_chat = is_chat(find_receiver(notifier));
+	size_t ready = triage(notifier, due->notices, due->notice_count), to_chat = 0;
 
 	metrics_set(&notifier->background->metrics.notices_waiting, due->notices_waiting);
-	notifier->is_backlogged = to_chat && due->notice_count;
-	if (to_chat) {
-		deliver_chat(notifier, due->notices, ready);
-		return;
+	notifier->is_backlogged = has_chat && due->notice_count;
+	for (size_t i = 0; i < ready; i++) {
+		if (is_chat(generation_of(notifier, &due->notices[i])))
+			move_up(due->notices, i, to_chat++);
 	}
-	notifier->pace = (struct notify_pace){0};
-	for (size_t i = 0; i < ready && i < NOTIFIER_MAX; i++)
+	if (has_chat)
+		deliver_chat(notifier, due->notices, to_chat);
+	else
+		notifier->pace = (struct notify_pace){0};
+	for (size_t i = to_chat; i < ready && i < to_chat + NOTIFIER_MAX; i++)
 		deliver(notifier, &due->notices[i], 1);
 }
 
 static void wait_for_next(struct notifier *notifier, int64_t due_ms)
 {
-	const struct generation *generation = notifier->background->generation;
-	bool polls = is_chat(generation) ||
-		     generation->settings->notify.events != SETTINGS_NOTIFY_APPROVALS;
+	const struct generation *generation = find_receiver(notifier);
+	bool polls =
+		generation && (is_chat(generation) || generation->hold->project ||
+			       generation->settings->notify.events != SETTINGS_NOTIFY_APPROVALS);
 	int64_t longest_ms = polls ? POLL_MS : BACKGROUND_LOOK_MS;
 	int64_t ms = due_ms ? due_ms - wall_ms(notifier) : longest_ms;
 
@@ -492,8 +540,7 @@ static void looked(struct store_command *command)
 	notifier->has_failed = command->result != 0;
 	if (command->result == 0 && command->kind == STORE_NOTIFY_HOLD)
 		notifier->has_stored_hold = notifier->looks_again = true;
-	if (has_list && !background->is_draining &&
-	    background->generation->settings->notify.url.text.len)
+	if (has_list && !background->is_draining && find_receiver(notifier))
 		dispatch(notifier, &command->notices);
 	notifier->is_looking = false;
 	arena_fini(&notifier->mem);

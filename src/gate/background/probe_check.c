@@ -123,11 +123,28 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 	return NULL;
 }
 
+/* False while the project that made the operation is not attached. */
+static bool use_its_settings(struct probe_check *check)
+{
+	struct generation *own =
+		background_generation_of(check->background, check->found.operation.upstream);
+
+	if (!own)
+		return false;
+	generation_hold(own);
+	generation_drop(check->generation);
+	check->generation = own;
+	return true;
+}
+
 static void found(struct store_command *command)
 {
 	struct probe_check *check = command->owner;
 	struct str target = STR("");
-	const char *obstacle = prepare(check, &target);
+	const char *obstacle = command->result != 0 || use_its_settings(check)
+				       ? prepare(check, &target)
+				       : "The run or MCP server that made this operation is not "
+					 "attached. Start it again.";
 
 	if (obstacle) {
 		finish(check, obstacle);

@@ -149,11 +149,14 @@ static struct plan_facts facts_of(const struct trial *trial)
 static void begin(struct trial *trial)
 {
 	const struct store_operation *operation = &trial->found.operation;
-	const struct settings *settings = trial->generation->settings;
+	const struct settings *settings = trial->lane->generation->settings;
 	const struct action *action = settings_action(settings, operation->action);
 	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
 	struct plan_facts facts;
 
+	generation_hold(trial->lane->generation);
+	generation_drop(trial->generation);
+	trial->generation = trial->lane->generation;
 	if (!upstream || (operation->action.len && !action && !operation->job.accepted_ms)) {
 		background_warn(trial->background, operation, "its action is no longer declared");
 		trial_postpone(trial, background_wall_ms(trial->background) + PLAN_STRANDED_MS);

@@ -26,9 +26,9 @@ static bool is_the_gates(const struct store_operation *operation)
 
 static void warn_of(struct background *background, const struct store_operation *operation)
 {
-	const struct settings *settings = background->generation->settings;
+	const struct lane *lane = lane_find(background, operation->upstream);
 
-	if (is_the_gates(operation) && !settings_upstream(settings, operation->upstream))
+	if (is_the_gates(operation) && !(lane && lane->is_declared))
 		background_warn(background, operation, "its upstream is no longer declared");
 }
 

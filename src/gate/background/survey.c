@@ -7,6 +7,7 @@
  */
 #include "gate/gate.h"
 #include "gate/peers_status.h"
+#include "gate/project.h"
 
 #include <sys/param.h>
 
@@ -85,7 +86,7 @@ static void on_counted(struct store_command *command)
 	}
 	survey->command = (struct store_command){
 		.kind = STORE_PURGE,
-		.purge = {.tombstone_ms = gate_settings(survey->gate)->tokens.tombstones_ms,
+		.purge = {.tombstone_ms = gate_tombstones_ms(survey->gate),
 			  .unknown = survey->expired,
 			  .unknown_count = expired},
 	};

@@ -135,13 +135,12 @@ static enum problem by_key(struct worker *worker, struct exchange *exchange,
 	return PROBLEM_NONE;
 }
 
-int caller_key_id(struct worker *worker, struct str authorization, struct arena *mem,
-		  struct str *out_id)
+int caller_key_id(struct worker *worker, const struct settings *settings, struct str authorization,
+		  struct arena *mem, struct str *out_id)
 {
 	const struct gate *gate = worker->gate;
 	struct str text = bearer_of(authorization);
-	bool is_digest =
-		worker->generation->settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL;
+	bool is_digest = settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL;
 	struct caller caller;
 	int r = CALLERS_UNKNOWN;
 
@@ -155,10 +154,11 @@ int caller_key_id(struct worker *worker, struct str authorization, struct arena 
 enum problem caller_identify(struct worker *worker, struct exchange *exchange,
 			     struct caller *out_caller, struct problem_facts *out_refusal)
 {
-	switch (worker->generation->settings->accounts.from) {
+	const struct settings *settings = exchange_generation(worker, exchange)->settings;
+
+	switch (settings->accounts.from) {
 	case SETTINGS_ACCOUNTS_CREDENTIAL:
-		return by_credential(worker->generation->settings, exchange, out_caller,
-				     out_refusal);
+		return by_credential(settings, exchange, out_caller, out_refusal);
 	case SETTINGS_ACCOUNTS_KEY:
 		return by_key(worker, exchange, out_caller, out_refusal);
 	case SETTINGS_ACCOUNTS_JWT:

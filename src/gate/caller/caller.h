@@ -28,8 +28,8 @@ enum problem caller_permit(const struct caller *caller, struct str action,
  * Where accounts are digests (accounts.from: credential), and the bearer token is a key of ours all
  * the same: *out_id is its id, however the header is spelled; else it is left. 0, FAIL_MEMORY.
  */
-int caller_key_id(struct worker *worker, struct str authorization, struct arena *mem,
-		  struct str *out_id);
+int caller_key_id(struct worker *worker, const struct settings *settings, struct str authorization,
+		  struct arena *mem, struct str *out_id);
 
 /* Is it in force still? Any thread. */
 bool caller_holds(const struct gate *gate, const struct caller *caller);

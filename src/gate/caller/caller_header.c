@@ -9,6 +9,7 @@
 #include "core/text.h"
 #include "gate/caller/account.h"
 #include "gate/headers.h"
+#include "gate/interception.h"
 
 static enum problem refuse(struct problem_facts *facts, enum problem problem, const char *detail)
 {
@@ -68,7 +69,7 @@ static struct str credential_of(struct str account, struct str agent, struct are
 enum problem caller_by_headers(struct worker *worker, struct exchange *exchange,
 			       struct caller *out_caller, struct problem_facts *out_refusal)
 {
-	const struct settings *settings = worker->generation->settings;
+	const struct settings *settings = exchange_generation(worker, exchange)->settings;
 	const struct settings_caller_headers *headers = &settings->accounts.header;
 	struct caller caller = {.role = ROLE_AGENT, .agent = STR("")};
 

@@ -12,6 +12,7 @@
 #include "gate/headers.h"
 
 #include "base/err.h"
+#include "gate/interception.h"
 
 #include <stdio.h>
 
@@ -111,7 +112,8 @@ static enum problem judge(struct worker *worker, struct exchange *exchange, cons
 			  bool is_stale, struct arena *mem, struct caller *out_caller,
 			  struct problem_facts *out_refusal)
 {
-	const struct settings_jwt *settings = &worker->generation->settings->accounts.jwt;
+	const struct settings_jwt *settings =
+		&exchange_generation(worker, exchange)->settings->accounts.jwt;
 	struct jwt_rules rules = rules_of(settings);
 	int64_t now_ms = env_wall_ms(worker->gate->env);
 	struct jwt_claims claims;
@@ -204,7 +206,8 @@ bool caller_waits_for_keys(struct worker *worker, struct exchange *exchange,
 	struct str token = token_of(exchange);
 	struct wait *wait;
 
-	if (worker->generation->settings->accounts.from != SETTINGS_ACCOUNTS_JWT ||
+	if (exchange_generation(worker, exchange)->settings->accounts.from !=
+		    SETTINGS_ACCOUNTS_JWT ||
 	    !jwt_is_like(token) || knows_key(worker, token))
 		return false;
 	wait = arena_zalloc(&exchange->mem, sizeof(*wait));

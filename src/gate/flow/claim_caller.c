@@ -164,8 +164,9 @@ static int add_legacy_rules(struct request *request, struct store_command *comma
 		return FAIL_MEMORY;
 	command->claim.legacy_rules = rules;
 	return rule_facts_of(request->policy.action, command->caller.legacy_account,
-			     policy_upstream(&request->policy)->name, request->reading->path,
-			     request->reading->command, request->mem, rules);
+			     upstream_realm(policy_upstream(&request->policy)),
+			     request->reading->path, request->reading->command, request->mem,
+			     rules);
 }
 
 int claim_add_caller(struct request *request, struct store_command *command)

@@ -104,8 +104,9 @@ struct face {
 };
 
 /* A request in `mem`, which must then be begun; NULL without memory. `action` may be NULL. */
-struct request *flow_new(struct worker *worker, const struct action *action,
-			 const struct face *face, void *owner, struct arena *mem);
+struct request *flow_new(struct worker *worker, struct generation *generation,
+			 const struct action *action, const struct face *face, void *owner,
+			 struct arena *mem);
 void flow_begin(struct request *request);
 
 /* The client has gone. That ends its waiting, never its write. */

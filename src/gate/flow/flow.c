@@ -107,8 +107,9 @@ static void wake_task(struct loop_task *task)
 	flow_wake(list_entry(task, struct request, soon));
 }
 
-struct request *flow_new(struct worker *worker, const struct action *action,
-			 const struct face *face, void *owner, struct arena *mem)
+struct request *flow_new(struct worker *worker, struct generation *generation,
+			 const struct action *action, const struct face *face, void *owner,
+			 struct arena *mem)
 {
 	struct request *request = arena_zalloc(mem, sizeof(*request));
 
@@ -119,7 +120,7 @@ struct request *flow_new(struct worker *worker, const struct action *action,
 	request->mem = mem;
 	request->face = face;
 	request->owner = owner;
-	request->generation = worker->generation;
+	request->generation = generation;
 	generation_hold(request->generation);
 	request->policy = policy_of(request->generation->settings, action);
 	loop_task_init(&request->soon, wake_task);

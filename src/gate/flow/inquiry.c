@@ -132,9 +132,9 @@ static bool is_of_upstream(const struct inquiry *inquiry, size_t upstream)
 	struct str name = inquiry->generation->settings->upstreams[upstream].name;
 
 	if (command->kind != STORE_LIST)
-		return str_equal(command->operation.upstream, name);
+		return str_equal(upstream_plain_name(command->operation.upstream), name);
 	for (size_t i = 0; i < command->list.found_count; i++) {
-		if (str_equal(command->list.found[i].upstream, name))
+		if (str_equal(upstream_plain_name(command->list.found[i].upstream), name))
 			return true;
 	}
 	return false;

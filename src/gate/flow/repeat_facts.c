@@ -12,7 +12,8 @@ static bool is_foreign(const struct request *request)
 	return request->input.repeat.matches_new_key ||
 	       !str_equal(operation->account, request->account) ||
 	       !str_equal(operation->action, policy_action_name(&request->policy)) ||
-	       !str_equal(operation->upstream, policy_upstream(&request->policy)->name);
+	       settings_upstream(request->policy.settings, operation->upstream) !=
+		       policy_upstream(&request->policy);
 }
 
 static unsigned tool_identity_facts(const struct request *request)

@@ -121,7 +121,11 @@ static int describe(struct request *request, struct fingerprint_request *out_fac
 	const struct request_input *input = &request->input;
 	const struct action *action = request->policy.action;
 	struct fingerprint_request facts = {
-		.account = request->account,
+		.account = request->policy.transport
+				   ? request->account
+				   : realm_account(request->account,
+						   policy_upstream(&request->policy)->realm,
+						   request->mem),
 		.method = subject_of(request),
 		.path = input->parts.path,
 		.query = input->parts.query,
@@ -135,7 +139,8 @@ static int describe(struct request *request, struct fingerprint_request *out_fac
 	};
 
 	facts.headers = selected_headers(request, &facts.header_count);
-	if (!facts.method.at || (action && action->header_count && !facts.headers))
+	if (!facts.account.at || !facts.method.at ||
+	    (action && action->header_count && !facts.headers))
 		return FAIL_MEMORY;
 	*out_facts = facts;
 	return 0;
@@ -332,7 +337,7 @@ static enum step read_rules(struct request *request)
 	if (!request->policy.action)
 		return STEP_CLAIM;
 	r = rule_facts_of(request->policy.action, request->account,
-			  settings->upstreams[request->policy.upstream].name,
+			  upstream_realm(&settings->upstreams[request->policy.upstream]),
 			  request->reading->path, request->reading->command, request->mem,
 			  &request->rules);
 	return r == 0 ? STEP_CLAIM : request_problem(request, PROBLEM_OVERLOADED, NULL);

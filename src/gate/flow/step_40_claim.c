@@ -126,8 +126,7 @@ static struct store_operation operation_of(const struct request *request)
 {
 	struct store_operation operation = request_subject(request);
 
-	operation.upstream = request->policy.transport ? request->policy.server
-						       : policy_upstream(&request->policy)->name;
+	operation.upstream = policy_stored_upstream(&request->policy, request->mem);
 	operation.retry_of = request->input.retry_of;
 	return operation;
 }
@@ -195,7 +194,7 @@ enum step step_claim_start(struct request *request)
 		.attempt = request_attempt(request),
 	};
 	request->command.attempt.note = request->correction.note;
-	if (add_rules(request, &request->command) != 0 ||
+	if (!request->command.operation.upstream.at || add_rules(request, &request->command) != 0 ||
 	    claim_add_caller(request, &request->command) != 0 ||
 	    (request->face->before_claim && request->face->before_claim(request) != 0))
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);

@@ -27,8 +27,9 @@ int step_approve_ask(struct request *request, struct store_command *command)
 	sent.lines = buf_str(request_lines(request));
 	if (request->lines.is_spoiled)
 		return FAIL_MEMORY;
-	r = caller_key_id(request->worker, request_header(request, STR("Authorization")),
-			  request->mem, &asker.credential);
+	r = caller_key_id(request->worker, request->generation->settings,
+			  request_header(request, STR("Authorization")), request->mem,
+			  &asker.credential);
 	if (r < 0)
 		return r;
 	r = question_of(&request->policy, &asker, request->reading, &sent, &request->fingerprint,

@@ -234,7 +234,8 @@ static const struct exchange_events exchange_events = {
 
 void http_face_begin(struct worker *worker, struct exchange *exchange, const struct action *action)
 {
-	struct request *request = flow_new(worker, action, &http_face, exchange, &exchange->mem);
+	struct request *request = flow_new(worker, exchange_generation(worker, exchange), action,
+					   &http_face, exchange, &exchange->mem);
 
 	if (!request) {
 		exchange_abort(exchange);

@@ -17,6 +17,7 @@
 #include "gate/http/pass.h"
 #include "gate/http/request_kind.h"
 #include "gate/http/tunnel.h"
+#include "gate/interception.h"
 
 enum handling {
 	HANDLE_PROTECT,
@@ -208,7 +209,7 @@ static enum handling choose(const struct policy *policy, struct exchange *exchan
 bool keyless_route(struct worker *worker, struct exchange *exchange, const struct action *action,
 		   enum access access, void (*route)(struct worker *, struct exchange *))
 {
-	const struct settings *settings = worker->generation->settings;
+	const struct settings *settings = exchange_generation(worker, exchange)->settings;
 	const struct policy policy = policy_of_exchange(settings, exchange, action);
 	enum pattern_kind pattern = pattern_of(&policy, exchange);
 	struct str method = exchange->request.method;

@@ -21,6 +21,7 @@
 #include "gate/http/request_line.h"
 #include "gate/http/sigv4.h"
 #include "gate/http/tunnel.h"
+#include "gate/interception.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
 #include "gate/trailers.h"
@@ -196,7 +197,8 @@ static const struct exchange_events exchange_events = {
 /* A reload or a revoked credential must also reach a tunnel that is already open. */
 static bool may_keep_tunnel(const struct pass *pass)
 {
-	const struct settings *settings = pass->worker->generation->settings;
+	const struct settings *settings =
+		exchange_generation(pass->worker, pass->exchange)->settings;
 	const struct settings_upstream *opened = policy_upstream(&pass->policy);
 	const struct settings_upstream *upstream = settings_upstream(settings, opened->name);
 
@@ -423,7 +425,7 @@ static bool admits_tunnel(struct pass *pass)
 	refusal = tunnel_refusal(pass->policy.settings, upstream, &pass->caller, pass->path);
 	if (refusal)
 		answer_problem(pass, PROBLEM_UPGRADE_UNSUPPORTED, refusal);
-	else if (!tunnel_has_room(pass->worker, upstream))
+	else if (!tunnel_has_room(pass->worker, pass->generation, upstream))
 		answer_problem(pass, PROBLEM_OVERLOADED,
 			       "WebSockets may use only half of the upstream's max_connections.");
 	else
@@ -513,7 +515,7 @@ static struct pass *admit(struct worker *worker, struct exchange *exchange,
 	}
 	pass->access = access;
 	pass->worker = worker;
-	pass->generation = worker->generation;
+	pass->generation = exchange_generation(worker, exchange);
 	generation_hold(pass->generation);
 	pass->policy = policy_of_exchange(pass->generation->settings, exchange, action);
 	pass->exchange = exchange;

@@ -19,6 +19,7 @@
 #include "gate/view/operation_json.h"
 
 #include "core/fingerprint/fingerprint.h"
+#include "gate/interception.h"
 
 enum {
 	STATUS_HEAD_MAX = 256 * 1024,
@@ -122,7 +123,8 @@ static void answer_response(struct inquiry *inquiry)
 	operation_id_write(&operation->id, id);
 	buf_init(&headers, STATUS_HEAD_MAX);
 	links_rewrite(exchange_of(inquiry), settings,
-		      settings_upstream(settings, operation->upstream), lines, &headers);
+		      settings_upstream(settings, upstream_plain_name(operation->upstream)), lines,
+		      &headers);
 	http_write_field(&headers, STR("Operation-Id"), str_from(id));
 	http_write_field(&headers, STR("Operation-State"),
 			 str_from(operation_state_name(operation->state)));
@@ -362,7 +364,7 @@ static struct inquiry *inquiry_new(struct worker *worker, struct exchange *excha
 		return NULL;
 	}
 	inquiry->worker = worker;
-	inquiry->generation = worker->generation;
+	inquiry->generation = exchange_generation(worker, exchange);
 	inquiry->mem = &exchange->mem;
 	inquiry->fields = exchange->request.fields;
 	inquiry->field_count = exchange->request.field_count;

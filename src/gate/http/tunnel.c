@@ -63,9 +63,9 @@ const char *tunnel_refusal(const struct settings *settings,
 					       : NULL;
 }
 
-bool tunnel_has_room(const struct worker *worker, const struct settings_upstream *upstream)
+bool tunnel_has_room(const struct worker *worker, const struct generation *generation,
+		     const struct settings_upstream *upstream)
 {
-	const struct generation *generation = worker->generation;
 	const struct client *client =
 		generation->clients[upstream - generation->settings->upstreams];
 

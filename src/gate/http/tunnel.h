@@ -21,6 +21,7 @@ const char *tunnel_refusal(const struct settings *settings,
 			   struct str path);
 
 /* Whether one more tunnel leaves half of the pool for requests. In the worker's newest settings. */
-bool tunnel_has_room(const struct worker *worker, const struct settings_upstream *upstream);
+bool tunnel_has_room(const struct worker *worker, const struct generation *generation,
+		     const struct settings_upstream *upstream);
 
 #endif

@@ -88,7 +88,7 @@ static void write_unknown(struct json_writer *json, const struct notify_message 
 		    PATH_SHOWN, &path);
 	json_pair(json, "method", operation->method);
 	json_pair(json, "path", buf_str(&path));
-	json_pair(json, "upstream", operation->upstream);
+	json_pair(json, "upstream", upstream_plain_name(operation->upstream));
 	json_name(json, "reconciling");
 	json_boolean(json, message->notice->event == NOTICE_RECONCILING);
 	json->out->is_spoiled |= path.is_spoiled;

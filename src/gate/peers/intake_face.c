@@ -164,7 +164,9 @@ void intake_begin(struct worker *worker, struct intake_request *item)
 	arena_init(&item->mem, settings->limits.request_memory + policy_largest_response(settings) +
 				       FIXED_MEMORY);
 	problem = route(settings, item, &action, &detail);
-	request = worker->is_draining ? NULL : flow_new(worker, action, &face, item, &item->mem);
+	request = worker->is_draining
+			  ? NULL
+			  : flow_new(worker, worker->generation, action, &face, item, &item->mem);
 	if (!request) {
 		finish(item);
 		return;

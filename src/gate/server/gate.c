@@ -13,13 +13,16 @@
 
 #include "base/err.h"
 #include "config/mcp_approve.h"
+#include "config/project.h"
 #include "gate/credential/credential.h"
 #include "gate/http/cors.h"
 #include "gate/memory_limit.h"
 #include "gate/peers/peers.h"
 #include "gate/pool_limit.h"
+#include "gate/project.h"
 #include "gate/reload.h"
 #include "gate/restore_hold.h"
+#include "gate/server/realms.h"
 #include "store/postgres/postgres.h"
 
 #include <signal.h>
@@ -131,6 +134,31 @@ static void raise_file_limit(struct gate *gate)
 	log_end(&line);
 }
 
+int gate_qualify(struct gate *gate, struct settings *settings, int64_t project, bool is_serves)
+{
+	int r = is_serves ? 0 : realms_assign(gate, settings, project);
+
+	return r == 0 ? settings_qualify(settings, project, is_serves) : r;
+}
+
+static int load_no_settings(struct gate *gate)
+{
+	const struct settings_override overrides = {.is_background = true};
+	struct settings_report report;
+	int r;
+
+	settings_report_init(&report);
+	r = settings_load(NULL, &overrides, &gate->no_settings, &report);
+	settings_report_fini(&report);
+	return r == 0 ? 0 : fail(FAIL_MEMORY);
+}
+
+static int qualify_own(struct gate *gate, struct settings *settings)
+{
+	return gate_qualify(gate, settings, settings->project.digest,
+			    !gate->overrides.is_background);
+}
+
 int gate_open(struct gate *gate, const char *config_file, const struct settings_override *overrides,
 	      struct settings *settings, char *why, size_t why_size)
 {
@@ -143,6 +171,7 @@ int gate_open(struct gate *gate, const char *config_file, const struct settings_
 		.overrides = *overrides,
 		.worker_count = overrides->is_background ? 1 : settings->threads,
 	};
+	list_init(&gate->projects);
 	waiting_room_init(&gate->waiting);
 	memory_init(&gate->memory);
 	limiter_init(&gate->limiter);
@@ -174,7 +203,8 @@ int gate_open(struct gate *gate, const char *config_file, const struct settings_
 		return explain(why, why_size, FAIL_IO, "the secrets in the store cannot be read");
 	if (r == 0)
 		r = keys_load(gate, why, why_size);
-	if (r == 0 && background_open(gate) != 0)
+	if (r == 0 && (load_no_settings(gate) != 0 || qualify_own(gate, settings) != 0 ||
+		       background_open(gate) != 0))
 		return explain(why, why_size, FAIL_MEMORY, "out of memory");
 	return r == 0 ? peers_start(gate, why, why_size) : r;
 }
@@ -263,6 +293,8 @@ static void put_in_force(struct gate *gate, struct settings_hold *hold)
 	for (unsigned i = 0; i < gate->worker_count; i++)
 		require(worker_reload(&gate->workers[i], hold));
 	require(background_reload(gate, hold));
+	if (!gate->overrides.is_background)
+		projects_reload(gate, NULL);
 	issuer_reload(gate->issuer);
 	peers_reload(gate);
 	if (gate->on_reload)
@@ -285,9 +317,7 @@ static int add_implicit(struct gate *gate, struct settings *settings, struct str
 {
 	int r = settings_add_implicit_servers(settings, gate_settings(gate), server);
 
-	return r == 0 && gate->extend_settings
-		       ? gate->extend_settings(gate->extension_owner, settings)
-		       : r;
+	return r == 0 ? qualify_own(gate, settings) : r;
 }
 
 static bool reload(struct gate *gate, struct str server, bool needs_file)
@@ -343,11 +373,6 @@ bool gate_reload(struct gate *gate)
 bool gate_reload_with_server(struct gate *gate, struct str server)
 {
 	return reload(gate, server, !server.len);
-}
-
-bool gate_reload_for_run(struct gate *gate)
-{
-	return reload(gate, STR(""), false);
 }
 
 static void reload_again(struct loop_timer *timer)
@@ -422,10 +447,13 @@ static void on_signal(uv_signal_t *handle, int signal)
 {
 	struct gate *gate = handle->data;
 
-	if (signal == SIGHUP)
-		gate_reload(gate);
-	else
+	if (signal != SIGHUP) {
 		drain(gate);
+		return;
+	}
+	if (gate->overrides.is_background && !atomic_load(&gate->is_draining))
+		projects_reload(gate, NULL);
+	gate_reload(gate);
 }
 
 static void take_signals(struct gate *gate)
@@ -465,6 +493,8 @@ void gate_close(struct gate *gate)
 	}
 	issuer_close(gate->issuer);
 	loop_fini(&gate->control.loop);
+	projects_close(gate);
+	settings_free(gate->no_settings);
 	settings_hold_drop(gate->hold);
 	secrets_free(gate->secrets);
 	waiting_room_fini(&gate->waiting);

@@ -149,6 +149,14 @@ void generation_free(struct generation *generation)
 	free(generation);
 }
 
+void generations_free(struct generations *home)
+{
+	struct list *link, *after;
+
+	list_for_each (link, after, &home->list)
+		generation_free(list_entry(link, struct generation, link));
+}
+
 /* Has the gate ever something to send, or to ask, by itself? */
 static bool has_background(const struct settings *settings)
 {

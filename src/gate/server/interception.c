@@ -40,8 +40,7 @@ static size_t fit(const struct settings_upstream *upstream, const struct destina
 		return 0;
 	if (!upstream->is_implicit)
 		return 2 + 2 * upstream->url.base_path.len + is_listed;
-	return str_equal(upstream->profile, destination->profile) &&
-	       (upstream->profile.len || upstream->egress == destination->egress);
+	return str_equal(upstream->profile, destination->profile);
 }
 
 /* NULL if there is none. */

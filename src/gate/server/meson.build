@@ -2,5 +2,7 @@ sources += files(
   'gate.c',
   'generation.c',
   'interception.c',
+  'projects.c',
+  'realms.c',
   'routing.c',
   'worker.c')

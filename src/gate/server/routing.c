@@ -38,7 +38,7 @@ static bool has_upstream(const struct settings *settings, const struct exchange 
 /* Only a request with an idempotency key can be tied to the redirect that it follows. */
 static bool serve_redirected(struct worker *worker, struct exchange *exchange, enum problem problem)
 {
-	const struct settings *settings = worker->generation->settings;
+	const struct settings *settings = exchange_generation(worker, exchange)->settings;
 	const struct action *action;
 
 	if ((problem != PROBLEM_REQUEST_MALFORMED && problem != PROBLEM_UNDECLARED) ||
@@ -53,7 +53,7 @@ static bool serve_redirected(struct worker *worker, struct exchange *exchange, e
 
 static void serve(struct worker *worker, struct exchange *exchange)
 {
-	const struct settings *settings = worker->generation->settings;
+	const struct settings *settings = exchange_generation(worker, exchange)->settings;
 	const struct http_request *request = &exchange->request;
 	const struct action *action;
 	struct problem_facts refusal;

@@ -11,6 +11,7 @@
 #include "store/replay_cache.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
 	EXCHANGE_FIXED_MEMORY = 256 * 1024,
@@ -45,6 +46,28 @@ static struct server_limits limits_of(const struct settings *settings, unsigned 
 
 	limits.head.head_bytes = settings->limits.max_head;
 	return limits;
+}
+
+void worker_apply_limits(struct worker *worker)
+{
+	unsigned workers = worker->gate->worker_count;
+	struct server_limits limits = limits_of(worker->generation->settings, workers);
+	struct list *link, *after;
+
+	list_for_each (link, after, &worker->generations.list) {
+		const struct generation *generation = list_entry(link, struct generation, link);
+		const struct server_limits own = limits_of(generation->settings, workers);
+
+		if (generation->is_retired)
+			continue;
+		limits.head.head_bytes = MAX(limits.head.head_bytes, own.head.head_bytes);
+		limits.connections = MAX(limits.connections, own.connections);
+		limits.exchange_memory = MAX(limits.exchange_memory, own.exchange_memory);
+		limits.head_timeout_ms = MAX(limits.head_timeout_ms, own.head_timeout_ms);
+		limits.idle_timeout_ms = MAX(limits.idle_timeout_ms, own.idle_timeout_ms);
+		limits.body_timeout_ms = MAX(limits.body_timeout_ms, own.body_timeout_ms);
+	}
+	worker->server.limits = limits;
 }
 
 static void copy_counters(struct loop_sweeper *sweeper, int64_t now_ms)
@@ -113,8 +136,8 @@ static void run_reload(struct loop_post *post)
 	if (next) {
 		worker->generation = next;
 		worker->server.tls = next->hold->tls;
-		worker->server.limits = limits_of(next->settings, worker->gate->worker_count);
 		generation_retire(old);
+		worker_apply_limits(worker);
 	}
 	atomic_store(is_reloading, false);
 }
@@ -183,7 +206,7 @@ void worker_free(struct worker *worker)
 	if (worker->server.loop)
 		server_close(&worker->server);
 	if (worker->generation && worker->generations.requests == 0)
-		generation_free(worker->generation);
+		generations_free(&worker->generations);
 	if (worker->generations.requests == 0)
 		loop_fini(&worker->station.loop);
 }

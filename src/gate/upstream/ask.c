@@ -306,8 +306,8 @@ void ask_settlement(const struct ask *ask, struct str account, struct store_comm
 	command->operation.reference = facts->reference;
 	command->operation.resource = facts->resource;
 	if (!response_shows_failure(facts) && facts->budget_id.len)
-		budget_hash(account, policy->settings->upstreams[policy->upstream].name,
-			    facts->budget_id, &command->move.opens);
+		budget_hash(account, upstream_realm(policy_upstream(policy)), facts->budget_id,
+			    &command->move.opens);
 }
 
 void ask_fini(struct ask *ask)

@@ -358,7 +358,7 @@ void forward_settlement(struct forward *forward, struct str account, struct stor
 	if (forward->event != EVENT_NOT_SENT) /* that is no end; its try says why */
 		command->operation.reason = str_from(forward->reason);
 	if (forward->event == EVENT_SUCCEEDED && forward->facts.budget_id.len)
-		budget_hash(account, policy->settings->upstreams[policy->upstream].name,
+		budget_hash(account, upstream_realm(policy_upstream(policy)),
 			    forward->facts.budget_id, &command->move.opens);
 }
 

@@ -8,6 +8,7 @@
 #include "gate/view/approval_json.h"
 
 #include "core/rules/approval.h"
+#include "gate/project.h"
 #include "gate/view/difference.h"
 #include "gate/view/marker_json.h"
 #include "gate/view/operation_json.h"
@@ -194,7 +195,7 @@ static void write_destination(struct json_writer *json, const struct telling *te
 {
 	const struct store_operation *operation = telling->operation;
 	const struct settings_upstream *upstream =
-		settings_upstream(telling->settings, operation->upstream);
+		settings_upstream(telling->settings, upstream_plain_name(operation->upstream));
 	struct str target = operation->path, url = STR("");
 
 	if (telling->find && store_found(telling->find)->request.target.len)
@@ -204,7 +205,7 @@ static void write_destination(struct json_writer *json, const struct telling *te
 				   STR_ARG(target));
 	json_name(json, "destination");
 	json_open_object(json);
-	json_put_text(json, "upstream", operation->upstream);
+	json_put_text(json, "upstream", upstream_plain_name(operation->upstream));
 	json_put_text(json, "method", operation->method);
 	json_put_text(json, "url", url);
 	json_close_object(json);
@@ -439,13 +440,13 @@ static void write_item(struct json_writer *json, const struct store_command *lis
 const char *const approval_cursor_prefixes[APPROVAL_CURSOR_PARTS] = {"", "past-"};
 
 void approval_list_json(struct json_writer *json, const struct store_command *list,
-			const struct settings *settings)
+			const struct gate *gate)
 {
 	json_open_object(json);
 	json_name(json, "approvals");
 	json_open_array(json);
 	for (size_t i = 0; i < list->list.found_count; i++)
-		write_item(json, list, i, settings);
+		write_item(json, list, i, gate_settings_of(gate, &list->list.found[i]));
 	json_close_array(json);
 	list_next_json(json, list->page.has_more ? &list->page.next_before : NULL,
 		       approval_cursor_prefixes[list->list.is_past]);

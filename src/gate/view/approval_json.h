@@ -8,6 +8,8 @@
 #include "store/store.h"
 #include "json/json.h"
 
+struct gate;
+
 /* How a question stands: "waiting", "given", "denied", "expired", "withdrawn". */
 const char *approval_stand_name(enum approval_stand stand);
 
@@ -43,6 +45,6 @@ extern const char *const approval_cursor_prefixes[APPROVAL_CURSOR_PARTS];
  * wait, those on the same page are told (alike, alike_ids); what was last time is not.
  */
 void approval_list_json(struct json_writer *json, const struct store_command *list,
-			const struct settings *settings);
+			const struct gate *gate);
 
 #endif

@@ -191,7 +191,7 @@ static void write_identity(struct json_writer *json, const struct store_operatio
 	json_put_text(json, "action", operation->action);
 	json_put_text(json, "method", operation->method);
 	json_put_text(json, "path", path_mask(operation->path, &room));
-	json_put_text(json, "upstream", operation->upstream);
+	json_put_text(json, "upstream", upstream_plain_name(operation->upstream));
 	member_hash(json, "fingerprint", &operation->fingerprint);
 	json_put_text(json, "retry_of", operation->retry_of);
 	if (!is_for_caller) {
@@ -423,7 +423,7 @@ static bool has_downstream_key(const struct store_operation *operation,
 static bool is_natural(const struct store_command *find, const struct settings *settings)
 {
 	const struct settings_upstream *upstream =
-		settings_upstream(settings, find->operation.upstream);
+		settings_upstream(settings, upstream_plain_name(find->operation.upstream));
 	const struct action *action = settings_action(settings, find->operation.action);
 
 	return upstream && action && action->is_natural &&
@@ -434,7 +434,8 @@ const char *operation_reference_warning(const struct store_command *find,
 					const struct settings *settings)
 {
 	const struct store_operation *operation = &find->operation;
-	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
+	const struct settings_upstream *upstream =
+		settings_upstream(settings, upstream_plain_name(operation->upstream));
 	const char *warning = NULL;
 
 	if (!find->view.opens_budget || operation->reference.len ||

@@ -53,7 +53,7 @@ static void end(struct mcp_session *session, struct mcp_run **link)
 static struct mcp_run *take(struct mcp_call *call, struct str client, int64_t now_ms)
 {
 	struct mcp_session *session = call->session;
-	int64_t idle_ms = session->hub->worker->generation->settings->mcp.session_idle_ms;
+	int64_t idle_ms = mcp_settings(session)->mcp.session_idle_ms;
 	struct mcp_run **link = &session->runs, *found = NULL;
 
 	for (size_t count = 0; *link; count++) {

@@ -435,6 +435,8 @@ static void close_session(struct mcp_session *session)
 		session->hub->worker->mcp_sessions--;
 	else
 		atomic_fetch_sub(&session->hub->attach->session_count, 1);
+	if (session->project)
+		project_leave(session->project);
 	mcp_charge_set(&session->charge, 0, false);
 	buf_fini(&session->unsent);
 	buf_fini_wiped(&session->secrets);
@@ -513,9 +515,21 @@ void mcp_session_open(struct mcp_session *session)
 	loop_soon(session->loop, &session->review);
 }
 
+/* Without memory for its settings, the wrapper sees its gateway go. */
 static void start(struct loop_post *post)
 {
-	mcp_session_open(list_entry(post, struct mcp_session, start));
+	struct mcp_session *session = list_entry(post, struct mcp_session, start);
+
+	if (mcp_generation(session)) {
+		mcp_session_open(session);
+		return;
+	}
+	project_leave(session->project);
+	atomic_fetch_sub(&session->hub->attach->session_count, 1);
+	attach_pipes_close(session->pipes);
+	close(session->control_fd);
+	arena_fini(&session->mem);
+	free(session);
 }
 
 void mcp_session_start(struct mcp_session *session)

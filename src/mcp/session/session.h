@@ -8,6 +8,7 @@
 #include "attach/control.h"
 #include "attach/hub.h"
 #include "gate/flow/request.h"
+#include "gate/project.h"
 #include "mcp/process/scope.h"
 #include "mcp/session/buffers.h"
 #include "mcp/session/kind.h"
@@ -60,6 +61,7 @@ struct mcp_session {
 	int control_fd; /* to the server's supervisor: closing it stops the server */
 	struct arena mem;
 	struct caller caller;
+	struct project *project; /* NULL: it has the gateway's settings */
 
 	/* filled by the pool */
 	bool is_pooled;		  /* it has no stdio client */
@@ -297,9 +299,14 @@ void mcp_transport_expire(struct mcp_call *write);
 
 #define MCP_VERSIONS "[\"" MCP_MODERN "\",\"" MCP_LEGACY "\",\"2025-06-18\"]"
 
+static inline struct generation *mcp_generation(const struct mcp_session *session)
+{
+	return project_generation(session->hub->worker, session->project);
+}
+
 static inline const struct settings *mcp_settings(const struct mcp_session *session)
 {
-	return session->hub->worker->generation->settings;
+	return mcp_generation(session)->settings;
 }
 
 static inline bool mcp_is_given(struct str value)

@@ -91,7 +91,7 @@ void mcp_read_begin(struct mcp_call *call)
 		return;
 	}
 	reader->call = call;
-	reader->generation = call->session->hub->worker->generation;
+	reader->generation = mcp_generation(call->session);
 	generation_hold(reader->generation);
 	reader->policy = request->policy;
 	reader->policy.action = NULL;

@@ -31,7 +31,8 @@ static struct str stored_result(struct inquiry *inquiry, struct editor *editor)
 {
 	const struct store_operation *operation = &inquiry->command.operation;
 	const struct settings *settings = inquiry->generation->settings;
-	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
+	const struct settings_upstream *upstream =
+		settings_upstream(settings, upstream_plain_name(operation->upstream));
 
 	if (!operation->answer.status || !operation_is_terminal(operation->state))
 		return STR("");
@@ -172,7 +173,7 @@ static struct status *begin(struct mcp_call *call, const char *const *names)
 	}
 	status->inquiry = (struct inquiry){
 		.worker = worker,
-		.generation = worker->generation,
+		.generation = mcp_generation(call->session),
 		.mem = &call->request_mem,
 		.caller = call->caller,
 		.owner = call,
@@ -184,7 +185,7 @@ static struct status *begin(struct mcp_call *call, const char *const *names)
 		mcp_tools_refuse(call, PROBLEM_OVERLOADED, NULL);
 		return NULL;
 	}
-	generation_hold(worker->generation);
+	generation_hold(mcp_generation(call->session));
 	call->tool_state = &status->inquiry;
 	call->on_gone = on_gone;
 	return status;

@@ -236,7 +236,7 @@ static void summarise(struct mcp_call *call)
 void mcp_write_begin(struct mcp_call *call)
 {
 	struct mcp_hub *hub = call->session->hub;
-	const struct settings *settings = hub->worker->generation->settings;
+	const struct settings *settings = mcp_settings(call->session);
 	struct str params = call->message.params;
 
 	if (mcp_is_given(SPAN_AT(params, "task"))) {
@@ -245,7 +245,8 @@ void mcp_write_begin(struct mcp_call *call)
 	}
 	arena_init(&call->request_mem, settings->limits.request_memory +
 					       policy_largest_response(settings) + FIXED_MEMORY);
-	call->request = flow_new(hub->worker, NULL, &face, call, &call->request_mem);
+	call->request = flow_new(hub->worker, mcp_generation(call->session), NULL, &face, call,
+				 &call->request_mem);
 	if (!call->request) {
 		mcp_call_reject(call, RPC_INTERNAL_ERROR, "The gateway is out of memory.");
 		return;

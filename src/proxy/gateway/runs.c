@@ -2,12 +2,13 @@
  * Admits runs, and takes over their connections (see runs.h).
  *
  * A host without a port is intercepted on every port, and the scheme shows only in the client's
- * first bytes. So a connection may need a new upstream, which takes a reload. Workers run their
- * posts in order, and so have the new settings before they get the connection.
+ * first bytes. So a connection may need a new upstream, which reloads the run's settings.
+ * The worker runs its posts in order, and so has the new settings before it gets the connection.
  */
 #include "proxy/gateway/runs.h"
 
-#include "gate/caller/names.h"
+#include "attach/settings.h"
+#include "proxy/gateway/upstreams.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -17,38 +18,20 @@
 
 #define TERMINATE(text) ((text)[sizeof(text) - 1] = '\0')
 
-enum { ENDED_RUNS_KEPT = 16 };
-
-static void run_free(struct run *run)
-{
-	list_remove(&run->link);
-	if (run->roots_fd >= 0)
-		close(run->roots_fd);
-	free(run->targets);
-	free(run->origins);
-	free(run);
-}
-
-static void drop_oldest(struct proxy_runs *runs)
-{
-	struct list *link, *after;
-	size_t ended = 0;
-
-	list_for_each (link, after, &runs->list)
-		ended += list_entry(link, struct run, link)->has_ended;
-	list_for_each (link, after, &runs->list) {
-		struct run *run = list_entry(link, struct run, link);
-
-		if (ended > ENDED_RUNS_KEPT && run->has_ended && !run->is_polled) {
-			run_free(run);
-			ended--;
-		}
-	}
-}
+struct run {
+	struct list link;
+	struct proxy_runs *runs;
+	struct run_session *session; /* NULL before it is admitted */
+	int fd;
+	uv_poll_t poll;
+	uint16_t port;
+	struct project *project;
+	struct run_upstreams *upstreams; /* the project's */
+};
 
 static void on_closed(uv_handle_t *poll)
 {
-	list_entry(poll, struct run, poll)->is_polled = false;
+	free(list_entry(poll, struct run, poll));
 }
 
 static void end(struct run *run)
@@ -57,10 +40,9 @@ static void end(struct run *run)
 	close(run->fd);
 	if (run->session)
 		run_session_end(run->session);
-	run->session = NULL;
-	run->has_ended = true;
+	else if (run->project)
+		project_abandon(run->project);
 	list_remove(&run->link);
-	list_append(&run->runs->list, &run->link);
 	atomic_fetch_sub(&run->runs->hub->session_count, 1);
 }
 
@@ -74,48 +56,25 @@ static bool is_valid(struct run_target *target)
 	       strcmp(canonical.name, target->host.name) == 0;
 }
 
-static bool has_origin(const struct run *run, const struct run_handover *origin)
-{
-	for (size_t i = 0; i < run->origin_count; i++) {
-		if (run->origins[i].is_https == origin->is_https &&
-		    host_equal(&run->origins[i].target.host, &origin->target.host))
-			return true;
-	}
-	return false;
-}
-
-static enum attach_status cannot_reload(struct attach_reply *reply)
-{
-	reply->needs_restart = true;
-	return attach_reply_set(
-		reply, ATTACH_MISCONFIGURED,
-		"the running gateway cannot reload its configuration (see its log); "
-		"correct the file, or use another --data directory");
-}
-
 static enum attach_status ensure_upstream(struct run *run, const struct run_handover *origin,
 					  struct attach_reply *reply)
 {
 	const struct destination destination = {origin->target.host, origin->is_https,
-						str_from(origin->target.profile),
-						run->egress_digest};
-	struct gate *gate = run->runs->gate;
-	bool is_served = destination_is_served(gate_settings(gate), &destination);
-	size_t before = run->origin_count;
+						str_from(origin->target.profile)};
+	size_t before = run->upstreams->origin_count;
+	char why[PROJECT_WHY_SIZE];
 
-	if (!is_served && gate_is_reloading(gate))
-		return attach_reply_set(reply, ATTACH_FAILED, "%s", "");
-	if (!has_origin(run, origin)) {
-		if (run->origin_count == RUN_ORIGINS_MAX)
-			return attach_reply_set(reply, ATTACH_FAILED,
-						"the run has used too many ports; name them with "
-						"--host NAME:PORT");
-		run->origins[run->origin_count++] = *origin;
-	}
-	if (is_served || runs_reload(run->runs))
+	if (!run_upstreams_add(run->upstreams, origin))
+		return attach_reply_set(reply, ATTACH_FAILED,
+					"the run has used too many ports; name them with "
+					"--host NAME:PORT");
+	if (destination_is_served(run->project->hold->settings, &destination) ||
+	    project_reload(run->project, why) == 0)
 		return ATTACH_OK;
-	run->origin_count = before;
-	return cannot_reload(reply);
+	run_upstreams_truncate(run->upstreams, before);
+	return attach_reply_set(reply, ATTACH_MISCONFIGURED,
+				"the run's configuration cannot be reloaded (%s); correct the file",
+				why);
 }
 
 /* The worker gets the socket only after the reply has left; see proxy/process/link.c. */
@@ -126,7 +85,7 @@ static bool take_over(struct run *run, const struct run_handover *handover, int 
 	bool has_replied;
 
 	if (ensure_upstream(run, handover, &reply) == ATTACH_OK) {
-		connection = run_connection_new(run->session, handover, run->egress_digest);
+		connection = run_connection_new(run->session, handover);
 		if (!connection)
 			attach_reply_set(&reply, ATTACH_FAILED, "the gateway is out of memory");
 	}
@@ -156,71 +115,57 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 }
 
 /* A nested run's proxy is the outer run, which would hand the gateway's own requests back to it. */
-static void take_egress(struct run *run, const struct run_shared *shared, int roots_fd)
+static struct run_upstreams *take_egress(struct proxy_runs *runs, const struct run_shared *shared,
+					 int roots_fd)
 {
+	struct egress egress = shared->has_attached ? shared->upstream_egress : shared->egress;
 	struct list *link, *after;
-	struct hasher hasher;
 
-	run->egress = shared->has_attached ? shared->upstream_egress : shared->egress;
-	TERMINATE(run->egress.https_proxy);
-	TERMINATE(run->egress.http_proxy);
-	TERMINATE(run->egress.no_proxy);
-	list_for_each (link, after, &run->runs->list) {
+	TERMINATE(egress.https_proxy);
+	TERMINATE(egress.http_proxy);
+	TERMINATE(egress.no_proxy);
+	list_for_each (link, after, &runs->list) {
 		const struct run *outer = list_entry(link, struct run, link);
 
-		if (outer->session && egress_is_run(&run->egress, outer->port)) {
-			run->egress = outer->egress;
-			roots_fd = outer->roots_fd;
+		if (egress_is_run(&egress, outer->port)) {
+			egress = outer->upstreams->egress;
+			roots_fd = outer->upstreams->roots_fd;
 			break;
 		}
 	}
-	run->roots_fd = fcntl(roots_fd, F_DUPFD_CLOEXEC, 0);
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, str_from(run->egress.https_proxy));
-	hasher_add_part(&hasher, str_from(run->egress.http_proxy));
-	hasher_add_part(&hasher, str_from(run->egress.no_proxy));
-	hasher_add(&hasher, &run->egress.roots, sizeof(run->egress.roots));
-	run->egress_digest = hasher_end_number(&hasher);
+	return run_upstreams_new(&egress, roots_fd, runs->gate->overrides.is_background);
 }
 
 /* Most requests will use HTTPS, so that upstream is added at once. */
-static bool take_targets(struct run *run, const struct run_shared *shared)
+static bool take_targets(struct run_upstreams *upstreams, const struct run_shared *shared)
 {
 	size_t count = shared->target_count;
 
-	run->targets = calloc(RUN_TARGETS_MAX, sizeof(*run->targets));
-	run->origins = calloc(RUN_ORIGINS_MAX, sizeof(*run->origins));
-	if (!run->targets || !run->origins || count > RUN_TARGETS_MAX)
-		return false;
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0; i < count && count <= RUN_TARGETS_MAX; i++) {
 		struct run_handover origin = {.target = shared->targets[i], .is_https = true};
 
-		if (!is_valid(&origin.target))
-			return false;
-		run->targets[run->target_count++] = origin.target;
 		if (!origin.target.host.port)
 			origin.target.host.port = 443;
-		if (!has_origin(run, &origin))
-			run->origins[run->origin_count++] = origin;
+		if (!is_valid(&origin.target) || !run_upstreams_add(upstreams, &origin))
+			return false;
 	}
-	return true;
+	return count <= RUN_TARGETS_MAX;
 }
 
-/* Adds a run that is not admitted yet; NULL on failure. */
-static struct run *run_new(struct proxy_runs *runs, const struct run_shared *shared, int roots_fd)
+/* Sets guest->project. NULL on failure, with or without a reply. */
+static struct run_upstreams *open_settings(struct proxy_runs *runs, const struct run_shared *shared,
+					   struct attach_guest *guest, struct attach_reply *reply)
 {
-	struct run *run = calloc(1, sizeof(*run));
+	struct run_upstreams *upstreams = take_egress(runs, shared, guest->pipes[RUN_FD_ROOTS]);
 
-	if (!run)
+	if (!upstreams)
 		return NULL;
-	run->runs = runs;
-	run->port = shared->port;
-	take_egress(run, shared, roots_fd);
-	list_append(&runs->list, &run->link);
-	if (run->roots_fd >= 0 && take_targets(run, shared))
-		return run;
-	run_free(run);
-	return NULL;
+	if (!take_targets(upstreams, shared)) {
+		upstreams->extension.release(&upstreams->extension);
+		return NULL;
+	}
+	return attach_settings_open(runs->listener, guest, &upstreams->extension, reply) ? upstreams
+											 : NULL;
 }
 
 static enum attach_status configure(struct run *run, struct run_shared *shared,
@@ -228,17 +173,8 @@ static enum attach_status configure(struct run *run, struct run_shared *shared,
 {
 	struct gate *gate = run->runs->gate;
 
-	drop_oldest(run->runs);
-	if (!runs_reload(run->runs))
-		return cannot_reload(reply);
-	if (run->conflict[0])
-		return attach_reply_set(
-			reply, ATTACH_MISCONFIGURED,
-			"another run reaches the upstream %s with other proxy or CA "
-			"variables; set the upstream's proxy and ca_file, or use another "
-			"--data directory",
-			run->conflict);
-	if (!shared->has_attached && !runs_add_configured_hosts(gate_settings(gate), shared))
+	if (!shared->has_attached &&
+	    !runs_add_configured_hosts(run->project->hold->settings, shared))
 		return attach_reply_set(reply, ATTACH_MISCONFIGURED,
 					"a run can intercept at most %d hosts and ports; shorten "
 					"upstreams.NAME.hosts",
@@ -250,7 +186,7 @@ static enum attach_status configure(struct run *run, struct run_shared *shared,
 			"upstreams.NAME.hosts");
 	if (!shared->has_attached)
 		shared->is_background = gate->overrides.is_background;
-	shared->upstream_egress = run->egress;
+	shared->upstream_egress = run->upstreams->egress;
 	shared->has_attached = true;
 	return ATTACH_OK;
 }
@@ -264,7 +200,7 @@ static bool watch(struct run *run, int fd)
 		close(run->fd);
 		return false;
 	}
-	run->is_polled = true;
+	list_append(&run->runs->list, &run->link);
 	atomic_fetch_add(&run->runs->hub->session_count, 1);
 	uv_poll_start(&run->poll, UV_READABLE, on_readable);
 	return true;
@@ -291,19 +227,35 @@ static struct run_shared *map_shared(int fd)
 	return NULL;
 }
 
-static void admit(void *owner, const struct attach_guest *guest, struct attach_reply *reply)
+/* NULL on failure. */
+static struct run *run_new(struct proxy_runs *runs, const struct run_shared *shared,
+			   struct attach_guest *guest, struct attach_reply *reply)
+{
+	struct run_upstreams *upstreams = open_settings(runs, shared, guest, reply);
+	struct run *run = upstreams ? malloc(sizeof(*run)) : NULL;
+
+	if (run)
+		*run = (struct run){.runs = runs,
+				    .port = shared->port,
+				    .project = guest->project,
+				    .upstreams = upstreams};
+	if (run && watch(run, guest->fd)) {
+		guest->project = NULL;
+		return run;
+	}
+	free(run);
+	return NULL;
+}
+
+static void admit(void *owner, struct attach_guest *guest, struct attach_reply *reply)
 {
 	struct proxy_runs *runs = owner;
 	struct run_shared *shared = map_shared(guest->pipes[RUN_FD_SHARED]);
-	struct run *run = shared ? run_new(runs, shared, guest->pipes[RUN_FD_ROOTS]) : NULL;
+	struct run *run = shared ? run_new(runs, shared, guest, reply) : NULL;
 
-	if (run && !watch(run, guest->fd)) {
-		run_free(run);
-		run = NULL;
-	}
 	if (run && configure(run, shared, reply) == ATTACH_OK)
-		run->session =
-			run_session_start(runs->hub, shared, &guest->caller, guest->hello.key);
+		run->session = run_session_start(runs->hub, shared, run->project, &guest->caller,
+						 guest->hello.key);
 	if (run && run->session)
 		return;
 	if (reply->status == ATTACH_OK)
@@ -311,10 +263,8 @@ static void admit(void *owner, const struct attach_guest *guest, struct attach_r
 				 "the gateway lacks the memory or files for a run");
 	if (shared)
 		munmap(shared, sizeof(*shared));
-	if (run) { /* the settings may already name its roots, so it leaves like any other */
-		run->origin_count = run->target_count = 0;
+	if (run)
 		end(run);
-	}
 }
 
 static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
@@ -324,23 +274,18 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 
 	if (!atomic_load(&runs->gate->is_draining))
 		return;
-	list_for_each (link, after, &runs->list) {
-		struct run *run = list_entry(link, struct run, link);
-
-		if (!run->has_ended)
-			end(run);
-	}
+	list_for_each (link, after, &runs->list)
+		end(list_entry(link, struct run, link));
 }
 
 void proxy_runs_start(struct proxy_runs *runs, struct attach_listener *listener)
 {
 	struct gate *gate = listener->admin->gate;
 
-	*runs = (struct proxy_runs){.gate = gate, .hub = &listener->hub, .sweeper.sweep = sweep};
+	*runs = (struct proxy_runs){
+		.gate = gate, .listener = listener, .hub = &listener->hub, .sweeper.sweep = sweep};
 	list_init(&runs->list);
 	loop_add_sweeper(&gate->control.loop, &runs->sweeper);
-	gate->extend_settings = runs_extend_settings;
-	gate->extension_owner = runs;
 	listener->admit_run = admit;
 	listener->run_owner = runs;
 }

@@ -13,6 +13,7 @@ enum { SESSION_MEMORY = 64 * 1024, HOSTS_SHOWN = 8 };
 struct run_session {
 	struct attach_hub *hub;
 	struct run_shared *shared;
+	struct project *project;
 	struct arena mem;
 	struct caller caller;
 	struct run_facts facts;
@@ -47,6 +48,7 @@ static void session_drop(struct run_session *session)
 {
 	if (--session->holders)
 		return;
+	project_leave(session->project);
 	munmap(session->shared, sizeof(*session->shared));
 	session_free(session);
 }
@@ -76,14 +78,16 @@ static void record_start(struct loop_post *post)
 }
 
 struct run_session *run_session_start(struct attach_hub *hub, struct run_shared *shared,
-				      const struct caller *caller, const char *key)
+				      struct project *project, const struct caller *caller,
+				      const char *key)
 {
 	struct run_session *session = calloc(1, sizeof(*session));
 	struct arena *mem;
 
 	if (!session)
 		return NULL;
-	*session = (struct run_session){.hub = hub, .shared = shared, .holders = 1};
+	*session = (struct run_session){
+		.hub = hub, .shared = shared, .project = project, .holders = 1};
 	mem = &session->mem;
 	arena_init(mem, SESSION_MEMORY);
 	snprintf(session->key, sizeof(session->key), "%s", key);
@@ -132,7 +136,7 @@ static void connection_free(struct adoption *adoption)
 }
 
 struct run_connection *run_connection_new(struct run_session *session,
-					  const struct run_handover *handover, int64_t egress)
+					  const struct run_handover *handover)
 {
 	struct run_connection *connection = calloc(1, sizeof(*connection));
 	const struct run_target *target = &handover->target;
@@ -147,8 +151,8 @@ struct run_connection *run_connection_new(struct run_session *session,
 	};
 	connection->interception = (struct interception){
 		.adoption = {.holders = 1, .release = connection_free},
-		.destination = {target->host, handover->is_https, str_from(connection->profile),
-				egress},
+		.destination = {target->host, handover->is_https, str_from(connection->profile)},
+		.project = session->project,
 		.is_tunnel = handover->is_tunnel,
 		.run = session->facts.id,
 		.client = session->facts.client,
@@ -181,7 +185,8 @@ static void adopt(struct loop_post *post)
 	bool has_tls = interception->is_tunnel && interception->destination.is_https;
 
 	session->holders++;
-	if (worker->is_drained || (has_tls && !load_identity(session)))
+	if (worker->is_drained || !session->project->generation ||
+	    (has_tls && !load_identity(session)))
 		close(connection->fd);
 	else
 		server_adopt(&worker->server, connection->fd, has_tls ? session->tls : NULL,

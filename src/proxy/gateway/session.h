@@ -13,13 +13,14 @@ struct run_session;
 
 /* Takes the mapping of `shared`, unless it returns NULL for lack of memory. */
 struct run_session *run_session_start(struct attach_hub *hub, struct run_shared *shared,
-				      const struct caller *caller, const char *key);
+				      struct project *project, const struct caller *caller,
+				      const char *key);
 
 struct run_connection;
 
 /* NULL without memory. */
 struct run_connection *run_connection_new(struct run_session *session,
-					  const struct run_handover *handover, int64_t egress);
+					  const struct run_handover *handover);
 
 /* Takes the connection and the client's socket. With -1, it only frees the connection. */
 void run_connection_serve(struct run_connection *connection, int fd);

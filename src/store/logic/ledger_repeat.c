@@ -59,7 +59,9 @@ bool claim_alias(const struct store_command *command, enum alias_kind kind, stru
 		add_number(&hasher, kind);
 		hasher_add_part(&hasher, operation->account);
 		add_number(&hasher, kind == ALIAS_GROUP ? repeat->group : repeat->scope);
-		hasher_add_part(&hasher, kind == ALIAS_GROUP ? STR("") : operation->upstream);
+		hasher_add_part(&hasher, kind == ALIAS_GROUP
+						 ? STR("")
+						 : upstream_plain_name(operation->upstream));
 	}
 	if (kind == ALIAS_SIMILAR) {
 		hasher_add(&hasher, similar, HASH_SIZE);
@@ -318,7 +320,8 @@ static int check_followed(struct ledger *ledger, struct store_command *command,
 		return r < 0 ? r : 0;
 	}
 	/* The same upstream in another scope is another resource. */
-	if (kind == ALIAS_GROUP && str_equal(newest->upstream, record->upstream))
+	if (kind == ALIAS_GROUP &&
+	    str_equal(upstream_plain_name(newest->upstream), upstream_plain_name(record->upstream)))
 		return 0;
 	/* A queued or approved write takes effect when it is sent, not when it is claimed. */
 	command->claim.earlier.is_followed =

@@ -42,10 +42,11 @@ static const char decided_sql[] = PAGE("DESC",
 	" ORDER BY due_ms, op, n LIMIT $2"
 #define READ_NOTICES \
 	" SELECT op, o.random, n, event, at_ms, due_ms, tries, o.state, o.epoch, o.next_ms," \
-	" o.accepted_ms, o.action, o.updated_ms, o.origin_flags FROM due LEFT JOIN LATERAL" \
-	" (SELECT random, state, epoch, due_ms AS next_ms, accepted_ms, action, updated_ms," \
-	"  origin_flags FROM counterfoil.operation WHERE op = due.op LIMIT 1) o ON true" \
-	" ORDER BY due_ms, op, n"
+	" o.accepted_ms, o.action, o.upstream, o.updated_ms, o.origin_flags FROM due" \
+	" LEFT JOIN LATERAL" \
+	" (SELECT random, state, epoch, due_ms AS next_ms, accepted_ms, action, upstream," \
+	"  updated_ms, origin_flags FROM counterfoil.operation WHERE op = due.op LIMIT 1)" \
+	" o ON true ORDER BY due_ms, op, n"
 
 static const char peek_notices_sql[] = "WITH due AS (" DUE_NOTICES ")" READ_NOTICES;
 static const char lease_notices_sql[] =
@@ -268,7 +269,7 @@ static int read_notices(struct pg_ledger *pg, struct store_command *command)
 				      PG(notice->at_ms), PG(notice->due_ms), PG(notice->tries),
 				      PG(notice->state), PG(notice->epoch),
 				      PG(notice->operation_due_ms), PG(notice->accepted_ms),
-				      PG(notice->action), PG(row.updated_ms),
+				      PG(notice->action), PG(notice->upstream), PG(row.updated_ms),
 				      PG(row.origin.flags)));
 		ledger_describe_notice(&pg->base, notice, &row);
 	}

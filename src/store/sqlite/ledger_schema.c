@@ -386,7 +386,7 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 			   " WHERE due_ms = 0 AND tries = 0",
 	[SQL_NOTICE_DUE] =
 		"SELECT n.op, o.random, n.n, n.event, n.at_ms, n.due_ms, n.tries,"
-		" o.state, o.epoch, abs(o.due), o.accepted_ms, o.action, o.updated_ms, "
+		" o.state, o.epoch, abs(o.due), o.accepted_ms, o.action, o.upstream, o.updated_ms, "
 		"o.origin_flags"
 		" FROM notice n INDEXED BY notice_due LEFT JOIN operation o ON o.op = n.op"
 		" WHERE n.due_ms > 0 AND (n.due_ms <= ?1 OR n.scheduled > ?3)"

@@ -94,12 +94,13 @@ static int add_notice(struct ledger *ledger, sqlite3_stmt *row, struct store_com
 {
 	struct store_notice *notice = &command->notices.notices[command->notices.notice_count++];
 	struct store_operation operation = {0};
-	int r = sql_read(
-		row, command->mem,
-		CELLS(COL(notice->id), COL(notice->number), COL(notice->event), COL(notice->at_ms),
-		      COL(notice->due_ms), COL(notice->tries), COL(notice->state),
-		      COL(notice->epoch), COL(notice->operation_due_ms), COL(notice->accepted_ms),
-		      COL(notice->action), COL(operation.updated_ms), COL(operation.origin.flags)));
+	int r = sql_read(row, command->mem,
+			 CELLS(COL(notice->id), COL(notice->number), COL(notice->event),
+			       COL(notice->at_ms), COL(notice->due_ms), COL(notice->tries),
+			       COL(notice->state), COL(notice->epoch),
+			       COL(notice->operation_due_ms), COL(notice->accepted_ms),
+			       COL(notice->action), COL(notice->upstream),
+			       COL(operation.updated_ms), COL(operation.origin.flags)));
 
 	ledger_describe_notice(ledger, notice, &operation);
 	return r;

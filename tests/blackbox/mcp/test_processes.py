@@ -9,6 +9,7 @@ import pytest
 
 from harness.gate import BINARY, config
 from harness.mcp import Client, is_alive, outcome, until
+from harness.postgres import with_store
 
 # A host process that owns both of the wrapper's pipes.
 PARENT = (sys.executable, '-c', '''import shutil, subprocess, sys, threading
@@ -142,10 +143,9 @@ def test_attaching_reloads_the_configuration(host):
     assert outcome(host.connect(*host.configure(undeclared='deny')).call(n=1)) == 'undeclared'
     assert host.connect(*host.configure(accounts={'from': 'key'})).wait_exit() == 1
     other = host.home / 'other.yaml'
-    other.write_text('mcp: {wait: 1s}')
-    refused = host.run('mcp', '--config', other, '--data', host.data, '--wrap', '--', 'true')
-    assert refused.returncode == 2 and '--data' in refused.stderr and 'kill' not in refused.stderr
-    assert host.effects() == 1
+    other.write_text(with_store('{"mcp": {"wait": "1s"}}', host.data))
+    assert outcome(host.connect('--config', other, '--data', host.data).call(n=2)) == 'created'
+    assert host.effects() == 2
 
 
 def test_relative_data_starts_at_the_configuration(host):

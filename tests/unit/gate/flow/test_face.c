@@ -127,7 +127,8 @@ static struct client_call *begin(const char *key, const char *body)
 	struct client_call *call = arena_zalloc(&world.mem, sizeof(*call));
 
 	arena_init(&call->mem, MEMORY);
-	call->request = flow_new(&world.worker, NULL, &memory_face, call, &call->mem);
+	call->request = flow_new(&world.worker, world.worker.generation, NULL, &memory_face, call,
+				 &call->mem);
 	call->request->input = (struct request_input){
 		.caller = {.account = STR("alice"), .role = ROLE_AGENT},
 		.token = str_from(key),

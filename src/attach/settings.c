@@ -1,0 +1,177 @@
+/*
+ * Gives each command its own settings (see settings.h).
+ *
+ * A background gateway has no rules of its own to enforce. `serve` does, so its commands must use
+ * its file, and those that name none also get its environment.
+ */
+#include "attach/settings.h"
+
+#include "attach/client.h"
+#include "config/mcp.h"
+#include "gate/reload.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+static bool runs_with(const struct gate *gate, const char *config)
+{
+	char path[PATH_MAX];
+
+	return gate->config_file && realpath(gate->config_file, path) && strcmp(path, config) == 0;
+}
+
+static bool has_upstream(const struct settings *settings, const char *text)
+{
+	return settings->has_default_upstream &&
+	       attach_is_same_url(str_from(text), settings->upstreams[0].url.text);
+}
+
+static bool names_file(const struct attach_hello *hello)
+{
+	return hello->config[0] && !hello->is_remembered;
+}
+
+/* Approved calls are sent only to servers in the settings. */
+static struct str server_to_add(const struct attach_hello *hello)
+{
+	return hello->approve_patterns[0] ? str_from(hello->name) : STR("");
+}
+
+/* Reloads `serve` if the command needs that. NULL, or why it cannot take the command. */
+static const char *prepare_serve(struct gate *gate, const struct attach_hello *hello)
+{
+	struct str server = server_to_add(hello);
+	bool wants_reload =
+		names_file(hello) || (hello->purpose == ATTACH_RUN && gate->config_file);
+
+	if (names_file(hello) && !runs_with(gate, hello->config))
+		return "was not started with this configuration file; omit --config to use its own";
+	if (server.len && !settings_mcp_server(gate_settings(gate), server))
+		wants_reload = true;
+	if (wants_reload && !gate_reload_with_server(gate, server))
+		return "cannot reload its configuration (see its log); correct the file";
+	if (hello->upstream[0] && !has_upstream(gate_settings(gate), hello->upstream))
+		return "was not started with this --upstream; give its URL";
+	return NULL;
+}
+
+/* Each start applies the edits of its file to the other commands that use it. */
+static void prepare_background(struct gate *gate, const struct attach_hello *hello)
+{
+	if (!hello->config[0])
+		return;
+	projects_reload(gate, hello->config);
+	if (runs_with(gate, hello->config))
+		gate_reload(gate);
+}
+
+/* An idle background gateway makes way, and the command starts one with its own settings. */
+static bool refuse_conflict(struct attach_listener *listener, const char *setting,
+			    struct attach_reply *reply)
+{
+	attach_reply_set(reply, ATTACH_MISCONFIGURED,
+			 "the gateway in %s is in use with another value of %s, which "
+			 "applies to the whole data directory; use the same value, or "
+			 "another --data directory",
+			 listener->hub.data, setting);
+	reply->needs_restart = true;
+	return false;
+}
+
+static bool open_project(struct attach_listener *listener, struct attach_guest *guest,
+			 const struct project_source *source, struct attach_reply *reply)
+{
+	char why[PROJECT_WHY_SIZE] = "";
+	int r = project_open(listener->gate, source, &guest->project, why);
+
+	if (r == PROJECT_CONFLICT)
+		return refuse_conflict(listener, why, reply);
+	if (r != 0)
+		attach_reply_set(reply, r == SETTINGS_WRONG ? ATTACH_MISCONFIGURED : ATTACH_FAILED,
+				 "%s", why);
+	return r == 0;
+}
+
+static bool open_in_serve(struct attach_listener *listener, struct attach_guest *guest,
+			  struct project_source *source, struct attach_reply *reply)
+{
+	const char *why = prepare_serve(listener->gate, &guest->hello);
+
+	if (why) {
+		if (source->extension)
+			source->extension->release(source->extension);
+		attach_reply_set(reply, ATTACH_MISCONFIGURED,
+				 "the running gateway %s, or use another --data directory", why);
+		return false;
+	}
+	source->file = listener->gate->config_file;
+	source->is_remembered = false;
+	if (names_file(&guest->hello))
+		return open_project(listener, guest, source, reply);
+	source->environment = str_of(NULL, 0);
+	return !source->extension || open_project(listener, guest, source, reply);
+}
+
+/* Release 0.3.0 sends no environment, and leaves the remembered file to the gateway. */
+static void take_for_release_1(const struct attach_listener *listener,
+			       struct project_source *source, struct attach_hello *last)
+{
+	if (!source->file) {
+		attach_background_config(listener->hub.data, last);
+		source->is_remembered = last->config[0];
+		source->file = source->is_remembered ? last->config : NULL;
+	}
+	if (source->file && runs_with(listener->gate, source->file))
+		source->environment = str_of(NULL, 0);
+}
+
+bool attach_settings_open(struct attach_listener *listener, struct attach_guest *guest,
+			  struct project_extension *extension, struct attach_reply *reply)
+{
+	const struct attach_hello *hello = &guest->hello;
+	struct attach_hello last = {0};
+	struct project_source source = {
+		.file = hello->config[0] ? hello->config : NULL,
+		.upstream = hello->upstream[0] ? hello->upstream : NULL,
+		.environment = str_of(hello->environment,
+				      MIN(hello->environment_len, sizeof(hello->environment))),
+		.server = server_to_add(hello),
+		.is_remembered = hello->is_remembered,
+		.extension = extension,
+	};
+
+	if (hello->protocol == ATTACH_PROTOCOL_1)
+		take_for_release_1(listener, &source, &last);
+	if (!listener->gate->overrides.is_background)
+		return open_in_serve(listener, guest, &source, reply);
+	if (source.is_remembered && !source.upstream) {
+		attach_background_config(listener->hub.data, &last);
+		source.upstream = last.upstream[0] ? last.upstream : NULL;
+	}
+	prepare_background(listener->gate, hello);
+	return open_project(listener, guest, &source, reply);
+}
+
+/* One write, and no truncation, so that a command that starts meanwhile reads a whole record. */
+void attach_settings_remember(const struct attach_listener *listener,
+			      const struct attach_hello *hello)
+{
+	char record[3 * PATH_MAX + 3];
+	int fd, len;
+
+	if (!listener->gate->overrides.is_background ||
+	    !(attach_is_session(hello) || hello->purpose == ATTACH_RUN) ||
+	    !(names_file(hello) || hello->upstream[0]))
+		return;
+	len = snprintf(record, sizeof(record), "%s%c%s%c%s%c", hello->config, 0, hello->upstream, 0,
+		       listener->hub.data, 0);
+	fd = openat(listener->directory_fd, ATTACH_FILE,
+		    O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd < 0 || write(fd, record, (size_t)len) != len)
+		log_note(listener->gate->log, LOG_WARNING, "control-socket-failed", "what",
+			 "cannot record the configuration file in the data directory");
+	if (fd >= 0)
+		close(fd);
+}

@@ -1,0 +1,33 @@
+/*
+ * A project is a configuration file together with the values of the variables that it uses.
+ *
+ * Projects that share a store may use the same names for different servers and rules. So an
+ * operation stores its upstream as NAME@PROJECT or NAME@PROJECT.ROUTE, where ROUTE is a digest of
+ * what the run's options and environment added to that upstream. Only settings with the same text
+ * may send anything for it. `serve` stores plain names, as earlier releases did.
+ */
+#ifndef CONFIG_PROJECT_H
+#define CONFIG_PROJECT_H
+
+#include "config/settings.h"
+
+/* How well settings fit a stored upstream. Sending needs settings_upstream() to find it. */
+enum project_fit { PROJECT_FOREIGN, PROJECT_SAME, PROJECT_DECLARES, PROJECT_OWNS };
+
+/* `is_gateways`: they are those that the gateway was started with. */
+enum project_fit settings_fit(const struct settings *settings, bool is_gateways, struct str stored);
+
+/* Sets each upstream's qualified_name, once all are added. 0, FAIL_MEMORY. */
+int settings_qualify(struct settings *settings, int64_t project, bool stores_plain_names);
+
+/* What an operation stores for the upstream or MCP server of this name. NULL without memory. */
+struct str settings_stored_name(const struct settings *settings, struct str name,
+				struct arena *mem);
+
+/* Undoes what turns protection off, in a file that the user did not name. 0, FAIL_MEMORY. */
+int settings_keep_protection(struct settings *settings);
+
+/* A process-wide setting in which `wanted` differs from a background gateway's; or NULL. */
+const char *settings_conflict(const struct settings *running, const struct settings *wanted);
+
+#endif

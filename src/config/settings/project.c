@@ -1,0 +1,109 @@
+/* Ties stored operations to the settings that made them (see config/project.h). */
+#include "config/project.h"
+
+#include "base/err.h"
+#include "config/settings/table.h"
+#include "config/settings/values.h"
+#include "core/operation.h"
+
+#include <inttypes.h>
+
+static struct str project_of(struct str stored)
+{
+	struct str suffix = str_from_index(stored, str_find(stored, '@') + 1);
+
+	return str_of(suffix.at, str_find(suffix, '.'));
+}
+
+enum project_fit settings_fit(const struct settings *settings, bool is_gateways, struct str stored)
+{
+	bool is_plain = upstream_plain_name(stored).len == stored.len;
+
+	if (settings_upstream(settings, stored))
+		return is_plain == is_gateways ? PROJECT_OWNS : PROJECT_DECLARES;
+	if (is_plain ? is_gateways : str_equal(project_of(stored), settings->project.id))
+		return PROJECT_SAME;
+	return PROJECT_FOREIGN;
+}
+
+static struct str qualify(const struct settings *settings, struct str name, int64_t route,
+			  struct arena *mem)
+{
+	if (!route)
+		return arena_printf(mem, "%.*s@%s", STR_ARG(name), settings->project.id.at);
+	return arena_printf(mem, "%.*s@%s.%" PRIx64, STR_ARG(name), settings->project.id.at,
+			    (uint64_t)route);
+}
+
+int settings_qualify(struct settings *settings, int64_t project, bool stores_plain_names)
+{
+	settings->project.stores_plain_names = stores_plain_names;
+	settings->project.id = arena_printf(&settings->mem, "%" PRIx64, (uint64_t)project);
+	if (!settings->project.id.at)
+		return fail(FAIL_MEMORY);
+	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++) {
+		struct settings_upstream *upstream = &settings->upstreams[i];
+
+		upstream->qualified_name =
+			qualify(settings, upstream->name, upstream->route, &settings->mem);
+		if (!upstream->qualified_name.at)
+			return fail(FAIL_MEMORY);
+	}
+	return 0;
+}
+
+struct str settings_stored_name(const struct settings *settings, struct str name, struct arena *mem)
+{
+	const struct settings_upstream *upstream = settings_upstream(settings, name);
+
+	if (!settings->project.id.len ||
+	    (settings->project.stores_plain_names && !(upstream && upstream->route)))
+		return name;
+	return upstream ? upstream->qualified_name : qualify(settings, name, 0, mem);
+}
+
+static void stop_observing(int *mode)
+{
+	if (*mode == WITHOUT_TOKEN_OBSERVE)
+		*mode = WITHOUT_TOKEN_GENERATE;
+}
+
+static int protect(struct settings *settings, struct str method)
+{
+	size_t count = settings->protect.count;
+	struct str *methods;
+
+	if (settings_protects(settings, method))
+		return 0;
+	methods = arena_alloc(&settings->mem, (count + 1) * sizeof(*methods));
+	if (!methods)
+		return fail(FAIL_MEMORY);
+	for (size_t i = 0; i < count; i++)
+		methods[i] = settings->protect.methods[i];
+	methods[settings->protect.count++] = method;
+	settings->protect.methods = methods;
+	return 0;
+}
+
+static void open_window(int64_t *window_ms, const char *name)
+{
+	if (!*window_ms)
+		require(value_duration(str_from(setting_find(str_from(name))->default_value),
+				       window_ms));
+}
+
+int settings_keep_protection(struct settings *settings)
+{
+	stop_observing(&settings->without_token);
+	for (size_t i = 0; i < settings->upstream_count; i++)
+		stop_observing(&settings->upstreams[i].without_token);
+	for (size_t i = 0; i < settings->action_count; i++)
+		stop_observing(&settings->actions[i].without_token);
+	if (settings->undeclared == SETTINGS_UNDECLARED_PASS)
+		settings->undeclared = SETTINGS_UNDECLARED_PROTECT;
+	open_window(&settings->repeat_window_ms, "repeat_window");
+	open_window(&settings->mcp.repeat_window_ms, "mcp.repeat_window");
+	settings->reads.count =
+		0; /* the file's upstreams have them already; other hosts get none */
+	return protect(settings, STR("POST")) == 0 ? protect(settings, STR("PATCH")) : FAIL_MEMORY;
+}

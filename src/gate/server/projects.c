@@ -1,0 +1,295 @@
+/*
+ * Loads, reloads and retires the settings of attached commands (see gate/project.h).
+ *
+ * The control thread frees a project, and only after the first worker has left it and run all its
+ * posts. The background thread knows it only by number.
+ */
+#include "gate/project.h"
+
+#include "base/err.h"
+#include "config/mcp_approve.h"
+#include "config/project.h"
+#include "gate/background/background.h"
+#include "gate/credential/credential.h"
+#include "gate/memory_limit.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+
+enum { ENDED_KEPT = 64, SOURCE_MEMORY = 1024 * 1024 };
+
+struct update {
+	struct loop_post post;
+	struct project *project;
+	struct settings_hold *hold;
+};
+
+static void project_free(struct project *project)
+{
+	struct project_source *source = &project->source;
+
+	list_remove(&project->link);
+	settings_hold_drop(project->hold);
+	if (source->extension)
+		source->extension->release(source->extension);
+	if (source->environment.len)
+		sodium_memzero((char *)source->environment.at, source->environment.len);
+	arena_fini(&project->mem);
+	free(project);
+}
+
+static int out_of_memory(char why[PROJECT_WHY_SIZE])
+{
+	snprintf(why, PROJECT_WHY_SIZE, "the gateway is out of memory");
+	return fail(FAIL_MEMORY);
+}
+
+static int read_file(const struct project *project, struct settings **out_settings,
+		     char why[PROJECT_WHY_SIZE])
+{
+	const struct project_source *source = &project->source;
+	struct settings_override overrides = project->gate->overrides;
+	struct settings_report report;
+	int r;
+
+	if (overrides.is_background)
+		overrides.upstream = source->upstream;
+	overrides.environment = source->environment;
+	if (source->extension) {
+		overrides.run_upstreams = source->extension->upstreams;
+		overrides.run_upstream_count = source->extension->upstream_count;
+	}
+	settings_report_init(&report);
+	r = settings_load(source->file, &overrides, out_settings, &report);
+	if (r == SETTINGS_WRONG && report.count)
+		snprintf(why, PROJECT_WHY_SIZE, "%s:%zu: %s; %s", report.errors->source,
+			 report.errors->line, report.errors->what, report.errors->mend);
+	settings_report_fini(&report);
+	return r < 0 ? out_of_memory(why) : r;
+}
+
+static int complete(struct project *project, struct settings *settings, char why[PROJECT_WHY_SIZE])
+{
+	const struct project_source *source = &project->source;
+	const struct settings *running = gate_settings(project->gate);
+	const char *conflict = source->file ? settings_conflict(running, settings) : NULL;
+	bool is_serves =
+		!project->gate->overrides.is_background &&
+		(!source->environment.at || settings->project.digest == running->project.digest);
+	int r = 0;
+
+	if (conflict) {
+		snprintf(why, PROJECT_WHY_SIZE, "%s", conflict);
+		return PROJECT_CONFLICT;
+	}
+	if (!project->hold)
+		project->digest = settings->project.digest;
+	if (source->is_remembered)
+		r = settings_keep_protection(settings);
+	if (r == 0)
+		r = settings_add_implicit_servers(settings, settings, source->server);
+	if (r == 0 && source->extension)
+		r = source->extension->extend(source->extension, settings);
+	if (r == 0)
+		r = gate_qualify(project->gate, settings, project->digest, is_serves);
+	if (r != 0)
+		snprintf(why, PROJECT_WHY_SIZE, "the gateway cannot prepare the settings: %s",
+			 fail_text(r));
+	return r;
+}
+
+/* Without memory for its generation, the project keeps the old one. */
+static void run_update(struct loop_post *post)
+{
+	struct update *update = list_entry(post, struct update, post);
+	struct project *project = update->project;
+	struct worker *worker = &project->gate->workers[0];
+	struct generation *next = NULL;
+
+	if (atomic_load(&project->has_left))
+		settings_hold_drop(update->hold);
+	else
+		next = generation_new(&worker->generations, update->hold);
+	if (next && project->generation)
+		generation_retire(project->generation);
+	if (next) {
+		project->generation = next;
+		worker_apply_limits(worker);
+	}
+	free(update);
+	atomic_fetch_sub(&project->posts, 1);
+}
+
+static int publish(struct project *project, struct settings_hold *hold)
+{
+	struct gate *gate = project->gate;
+	struct update *update = malloc(sizeof(*update));
+
+	hold->project = project->number;
+	if (!update || !background_set_project(gate, project->number, hold)) {
+		free(update);
+		settings_hold_drop(hold);
+		return FAIL_MEMORY;
+	}
+	settings_hold_drop(project->hold);
+	project->hold = hold;
+	atomic_fetch_add(&hold->holders, 1);
+	atomic_fetch_add(&project->posts, 1);
+	*update = (struct update){.post.run = run_update, .project = project, .hold = hold};
+	loop_post(&gate->workers[0].station.loop, &update->post);
+	return 0;
+}
+
+int project_reload(struct project *project, char why[PROJECT_WHY_SIZE])
+{
+	struct settings *settings = NULL;
+	struct settings_hold *hold;
+	int r = read_file(project, &settings, why);
+
+	if (r == 0)
+		r = complete(project, settings, why);
+	if (r != 0) {
+		settings_free(settings);
+		return r;
+	}
+	r = settings_hold_new(settings, project->gate->secrets, &hold, why, PROJECT_WHY_SIZE);
+	if (r == 0)
+		r = publish(project, hold);
+	return r == FAIL_MEMORY ? out_of_memory(why) : r;
+}
+
+/* Can `newer` do all the background work of `older`? Plain hosts of a run have none. */
+static bool stands_in(const struct settings *newer, const struct settings *older)
+{
+	for (size_t i = 0; i < older->upstream_count + older->mcp.server_count; i++) {
+		const struct settings_upstream *upstream = &older->upstreams[i];
+
+		if ((!upstream->is_implicit || upstream->profile.len) &&
+		    !settings_upstream(newer, upstream->qualified_name))
+			return false;
+	}
+	return str_equal(newer->project.id, older->project.id);
+}
+
+static bool is_superseded(const struct project *project)
+{
+	for (const struct list *link = project->link.next; link != &project->gate->projects;
+	     link = link->next) {
+		if (stands_in(list_entry(link, struct project, link)->hold->settings,
+			      project->hold->settings))
+			return true;
+	}
+	return false;
+}
+
+static bool has_ended(struct project *project)
+{
+	return atomic_load(&project->has_left) && !atomic_load(&project->posts);
+}
+
+/* Newest first. The operations of a dropped project wait until it attaches again. */
+static void prune(struct gate *gate)
+{
+	size_t kept = 0;
+
+	for (struct list *link = gate->projects.previous, *older; link != &gate->projects;
+	     link = older) {
+		struct project *project = list_entry(link, struct project, link);
+
+		older = link->previous;
+		if (has_ended(project) && (is_superseded(project) || ++kept > ENDED_KEPT) &&
+		    background_set_project(gate, project->number, NULL))
+			project_free(project);
+	}
+}
+
+void projects_reload(struct gate *gate, const char *file)
+{
+	struct list *link, *after;
+	char why[PROJECT_WHY_SIZE];
+
+	prune(gate);
+	list_for_each (link, after, &gate->projects) {
+		struct project *project = list_entry(link, struct project, link);
+		const char *own = project->source.file;
+
+		if (own && (!file || strcmp(own, file) == 0) && project_reload(project, why) != 0)
+			log_note(gate->log, LOG_ERROR, "reload-refused", "file", own);
+	}
+}
+
+static bool copy(struct arena *mem, const char **text)
+{
+	return !*text || (*text = arena_str(mem, str_from(*text)).at) != NULL;
+}
+
+static bool take_source(struct project *project, const struct project_source *given)
+{
+	struct project_source *source = &project->source;
+
+	*source = *given;
+	source->environment = str_of(NULL, 0);
+	if (given->environment.at) {
+		source->environment = arena_str(&project->mem, given->environment);
+		if (!source->environment.at)
+			return false;
+	}
+	source->server = given->server.len ? arena_str(&project->mem, given->server) : STR("");
+	return source->server.at && copy(&project->mem, &source->file) &&
+	       copy(&project->mem, &source->upstream);
+}
+
+int project_open(struct gate *gate, const struct project_source *source,
+		 struct project **out_project, char why[PROJECT_WHY_SIZE])
+{
+	struct project *project = calloc(1, sizeof(*project));
+	int r;
+
+	if (!project) {
+		if (source->extension)
+			source->extension->release(source->extension);
+		return out_of_memory(why);
+	}
+	project->gate = gate;
+	project->number = ++gate->project_count;
+	list_init(&project->link);
+	arena_init(&project->mem, SOURCE_MEMORY);
+	r = take_source(project, source) ? project_reload(project, why) : out_of_memory(why);
+	if (r != 0) {
+		project_free(project);
+		return r;
+	}
+	list_append(&gate->projects, &project->link);
+	prune(gate);
+	memory_limit_apply(gate);
+	credentials_warn(project->hold->settings, gate->secrets, gate->log);
+	*out_project = project;
+	return 0;
+}
+
+void project_leave(struct project *project)
+{
+	if (project->generation)
+		generation_retire(project->generation);
+	project->generation = NULL;
+	atomic_store(&project->has_left, true);
+}
+
+static void run_leave(struct loop_post *post)
+{
+	project_leave(list_entry(post, struct project, leave));
+}
+
+void project_abandon(struct project *project)
+{
+	project->leave.run = run_leave;
+	loop_post(&project->gate->workers[0].station.loop, &project->leave);
+}
+
+void projects_close(struct gate *gate)
+{
+	struct list *link, *after;
+
+	list_for_each (link, after, &gate->projects)
+		project_free(list_entry(link, struct project, link));
+}

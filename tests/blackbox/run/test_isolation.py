@@ -1,0 +1,185 @@
+"""Projects that share a data directory are each governed by their own file, options and environment."""
+import json
+import signal
+
+import pytest
+
+from harness.mcp import until
+from harness.postgres import ON_POSTGRES, with_store
+from harness.run import UserProxy
+from harness.upstream import Upstream, answer, drop
+
+WRITE = ('-H', 'Authorization: Bearer one', '--json', '{"title": "a"}')
+URL = 'http://api.test/x'
+FIELDS = {'title': {'type': 'string'}}
+APPROVED = {'route': 'POST /x', 'fields': FIELDS, 'approval': {'when': 'always'}}
+PROBED = {'route': 'POST /x', 'fields': FIELDS,
+          'probe': {'get': '/x/{title}', 'every': '1s', 'found': {'status': 200}, 'absent': {'status': 404}}}
+
+
+@pytest.fixture
+def other():
+    server = Upstream()
+    yield server
+    server.stop()
+
+
+@pytest.fixture
+def other_proxy():
+    proxy = UserProxy()
+    yield proxy
+    proxy.stop()
+
+
+def project(shell, name, url=None, action=None, upstream=None, **more):
+    """Writes NAME/counterfoil.yaml. Every project calls its upstream and its action the same."""
+    settings = {'data': str(shell.data), 'tokens': {'max_wait': '1s'}, 'mcp': {}, **more}
+    if url:
+        settings['upstreams'] = {'default': {'url': url, 'hosts': ['api.test'], **(upstream or {})}}
+    if action:
+        settings['actions'] = {'create': action}
+    file = shell.home / name / 'counterfoil.yaml'
+    file.parent.mkdir(exist_ok=True)
+    file.write_text(with_store(json.dumps(settings), shell.data))
+    return '--config', file
+
+
+def operations(shell):
+    """Oldest first."""
+    return shell.ask('op', 'list', '--data', shell.data)['operations'][::-1]
+
+
+def states(shell):
+    return [each['state'] for each in operations(shell)]
+
+
+def approve(shell, operation):
+    return shell.run('approve', operation['id'], '--yes', '--fingerprint', operation['fingerprint'], '--data', shell.data)
+
+
+@pytest.mark.parametrize('at_once', [False, True])
+def test_variables_are_the_runs_own(shell, plain, other, at_once):
+    """The same write, with the same business key, reaches each server once."""
+    file = project(shell, 'a', '${API_URL}', {'route': 'POST /x', 'fields': FIELDS, 'unique': {'by': ['title']}})
+    for is_retry in (False, True):
+        if is_retry:
+            shell.stop_gateway()
+        for server in (plain, other):
+            run = shell.open(*file, env={'API_URL': server.url, 'UNUSED': 'planted-secret'})
+            assert run.curl(*WRITE, URL)[0] == 201 and server.effects('/x') == 1
+            if not at_once:
+                run.end()
+    assert [each['upstream'] for each in operations(shell)] == ['default'] * 2
+    assert not any(b'planted-secret' in each.read_bytes() for each in shell.data.iterdir() if each.is_file())
+
+
+@pytest.mark.parametrize('order', [1, -1])
+def test_files_have_their_own_rules_paths_and_receivers(shell, api, plain, other, certs, order):
+    strict = project(shell, 'strict', api.url, APPROVED, {'ca_file': 'ca.pem'},
+                     notify={'url': other.url + '/strict', 'format': 'slack'})
+    (shell.home / 'strict' / 'ca.pem').write_bytes(certs.ca.read_bytes())
+    lax = project(shell, 'lax', plain.url, {'route': 'POST /x', 'fields': FIELDS},
+                  notify={'url': other.url + '/lax', 'format': 'slack'})
+    del shell.variables['SSL_CERT_FILE']
+    held, free = [shell.open(*file) for file in (strict, lax)[::order]][::order]
+    assert held.curl(*WRITE, URL)[0] == 409 and free.curl(*WRITE, URL)[0] == 201
+    other.wait_seen('/strict')
+    held.end()
+    shell.open(*lax)
+    assert approve(shell, operations(shell)[0]).returncode == 0
+    until(lambda: states(shell) == ['completed'] * 2)
+    assert (api.effects('/x'), plain.effects('/x'), other.seen('/lax')) == (1, 1, [])
+
+
+@pytest.mark.parametrize('order', [1, -1])
+def test_profile_uses_each_runs_proxy(shell, plain, user_proxy, order):
+    options = ('--profile', f'gitea=localhost:{plain.port}')
+    proxied, direct = [shell.open(*options, env=env) for env in ({'http_proxy': user_proxy.url}, {})[::order]][::order]
+    assert direct.curl(*WRITE, f'http://localhost:{plain.port}/direct')[0] == 201 and not user_proxy.heads
+    assert proxied.curl(*WRITE, f'http://localhost:{plain.port}/proxied')[0] == 201 and len(user_proxy.heads) == 1
+    assert plain.effects('/direct') == plain.effects('/proxied') == 1
+
+
+def test_approved_write_waits_for_its_own_proxy_after_a_restart(shell, plain, user_proxy, other_proxy):
+    file = project(shell, 'a', plain.url, APPROVED)
+    first = shell.open(*file, env={'http_proxy': user_proxy.url})
+    assert first.curl(*WRITE, URL)[0] == 409
+    first.end()
+    shell.stop_gateway(signal.SIGKILL)
+    second = shell.open(*file, env={'http_proxy': other_proxy.url})
+    assert second.curl('--json', '{"title": "b"}', URL)[0] == 409
+    assert [approve(shell, each).returncode for each in operations(shell)] == [0, 0]
+    until(lambda: states(shell) == ['queued', 'completed'])
+    assert json.loads(plain.last('/x').body) == {'title': 'b'} and not user_proxy.heads
+    shell.under(file, ('true',), env={'http_proxy': user_proxy.url})
+    until(lambda: states(shell) == ['completed'] * 2)
+    assert (plain.effects('/x'), len(user_proxy.heads), len(other_proxy.heads)) == (2, 1, 1)
+
+
+def test_approval_needs_the_rules_of_its_own_project(shell, plain, other):
+    own = project(shell, 'a', plain.url, APPROVED)
+    run = shell.open(*own)
+    assert run.curl(*WRITE, URL)[0] == 409
+    run.end()
+    shell.stop_gateway()
+    shell.open(*project(shell, 'b', other.url, APPROVED))
+    [pending] = operations(shell)
+    assert 'Start it again' in approve(shell, pending).stderr
+    shell.under(own, ('true',))
+    assert approve(shell, pending).returncode == 0
+    until(lambda: states(shell) == ['completed'])
+    assert (plain.effects('/x'), other.seen()) == (1, [])
+
+
+def test_probe_goes_to_its_own_server(shell, plain, other):
+    file = project(shell, 'a', '${API_URL}', PROBED)
+    first, _ = [shell.open(*file, env={'API_URL': server.url}) for server in (plain, other)]
+    plain.plan('/x', drop())
+    plain.always('/x/a', answer(503, works=False))
+    assert first.curl(*WRITE, URL)[0] == 504
+    first.end()
+    shell.stop_gateway()
+    shell.open(*file, env={'API_URL': other.url})
+    plain.always('/x/a', answer(200, [('Content-Type', 'application/json')], b'{"title": "a"}', works=False))
+    assert states(shell) == ['unknown']
+    assert shell.open(*file, env={'API_URL': plain.url}).curl(*WRITE, URL)[0] == 200
+    assert (plain.effects('/x'), other.seen()) == (1, [])
+
+
+@pytest.mark.parametrize('off', [{'without_token': 'observe'}, {'undeclared': 'pass'}, {'protect': ['PATCH']},
+                                 {'reads': ['POST /x']}])
+def test_remembered_file_never_turns_protection_off(shell, plain, off):
+    file = project(shell, 'a', **off)
+    host = ('--host', '127.0.0.1')
+    shell.under((*file, *host), ('true',))
+    run = shell.open('--data', shell.data, *host)
+    plain.plan('/x', drop())
+    assert [run.curl(*WRITE, plain.url + '/x')[0] for _ in range(2)] == [504, 409] and plain.effects('/x') == 1
+
+
+def test_remembered_file_is_named_and_read_with_this_environment(shell, plain, other):
+    file = project(shell, 'a', '${API_URL}', APPROVED)
+    options = ('--data', shell.data, '--host', 'api.test')
+    shell.open(*file, env={'API_URL': plain.url})
+    run = shell.open(*options, env={'API_URL': other.url})
+    assert run.curl(*WRITE, URL)[0] == 409 and approve(shell, operations(shell)[0]).returncode == 0
+    other.wait_seen('/x')
+    notice = shell.finish(run.process, '\n').stderr.splitlines()[0]
+    assert f'using {file[1]}' in notice and f'delete {shell.data}/attach' in notice and not plain.seen()
+    unset = shell.under(options, ('true',))
+    assert unset.returncode == 2 and 'API_URL is not set' in unset.stderr and f'{shell.data}/attach' in unset.stderr
+    (shell.data / 'attach').unlink()
+    dropped = shell.under(options, ('true',))
+    assert dropped.returncode == 0 and str(file[1]) not in dropped.stderr
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason='a run without a file uses SQLite')
+def test_only_a_process_wide_setting_refuses_and_only_while_in_use(shell, plain):
+    first = shell.open('--host', '127.0.0.1')
+    assert shell.under(project(shell, 'a', plain.url), ('true',)).returncode == 0
+    file = project(shell, 'b', plain.url, audit={'checkpoint_entries': 77})
+    refused = shell.under(file, ('true',))
+    assert refused.returncode == 2 and 'audit.checkpoint_entries' in refused.stderr and '--data' in refused.stderr
+    assert 'kill' not in refused.stderr and first.curl(*WRITE, plain.url + '/y')[0] == 201
+    first.end()
+    until(lambda: shell.under(file, ('true',)).returncode == 0)
