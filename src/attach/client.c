@@ -121,6 +121,15 @@ static enum attach_status choose_settings(struct attach_client *attach, struct a
 	return ATTACH_OK;
 }
 
+/* Another project may have given its file since this run began, and needs its own environment. */
+static void keep_own_file(const struct attach_hello *hello, struct attach_hello *with)
+{
+	if (hello->purpose != ATTACH_RUN || strcmp(hello->config, with->config) == 0)
+		return;
+	memcpy(with->config, hello->config, sizeof(with->config));
+	with->upstream[0] = '\0';
+}
+
 /* The gateway closes its standard output when it is ready, or writes there why it is not. */
 static enum attach_status start_gateway(struct attach_client *attach, int directory, int turn,
 					bool is_last_try)
@@ -139,6 +148,7 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 	    dprintf(turn, "%s%c%s%c%s%c", with.config, 0, with.upstream, 0, data, 0) < 0 ||
 	    pipe2(report, O_CLOEXEC) != 0)
 		return failed(attach, strerror(errno));
+	keep_own_file(&attach->hello, &with);
 	pid = fork();
 	if (pid == 0) {
 		dup2(report[1], STDOUT_FILENO);

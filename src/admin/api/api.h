@@ -119,7 +119,7 @@ void api_ask_in(struct api_call *call, struct arena *mem, store_done done);
 bool api_read_filter(struct api_call *call, struct str query);
 
 /* One business key for each action that `text` fits. NULL without memory. */
-const struct business_key *api_business_keys(const struct settings *settings, struct str text,
+const struct business_key *api_business_keys(const struct gate *gate, struct str text,
 					     struct arena *mem);
 
 /*

@@ -8,6 +8,7 @@
 
 #include "config/settings.h"
 #include "core/command/money.h"
+#include "gate/project.h"
 #include "gate/query.h"
 #include "gate/view/operation_json.h"
 
@@ -41,6 +42,19 @@ static void write_text(struct json_writer *json, const char *name, int64_t amoun
 	money_format(amount, digits, text);
 	json_name(json, name);
 	json_text(json, text);
+}
+
+/* The first settings that declare its opener, or else the gateway's. */
+static const struct settings *settings_for(const struct gate *gate,
+					   const struct store_budget *budget)
+{
+	const struct settings *settings = NULL;
+
+	while ((settings = gate_next_settings(gate, settings))) {
+		if (settings_action(settings, budget->action))
+			return settings;
+	}
+	return gate_settings(gate);
 }
 
 /* A budget can outlive its opener. Its upstream is then known only if no other opens budgets. */
@@ -119,7 +133,8 @@ static void listed(struct store_command *command)
 	json_name(&json, "budgets");
 	json_open_array(&json);
 	for (size_t i = 0; i < command->budgets.budget_count; i++)
-		write_budget(&json, gate_settings(call->admin->gate), &command->budgets.budgets[i]);
+		write_budget(&json, settings_for(call->admin->gate, &command->budgets.budgets[i]),
+			     &command->budgets.budgets[i]);
 	json_close_array(&json);
 	list_next_json(&json, command->page.has_more ? &command->page.next_before : NULL, "");
 	json_close_object(&json);

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "core/secret.h"
 #include "gate/credential/credential.h"
+#include "gate/project.h"
 
 struct secret_change {
 	struct str name, value; /* an empty value: it goes */
@@ -20,12 +21,42 @@ struct secret_change {
 
 /* -- the list ---------------------------------------------------------------------- */
 
-static bool wants(const struct settings *settings, size_t index, struct str name)
+/* The first upstream among all projects that uses the secret and, unless empty, has this name. */
+static const struct settings_upstream *first_user(const struct gate *gate, struct str secret,
+						  struct str name)
 {
-	return str_equal(settings->upstreams[index].credential.secret, name);
+	const struct settings *settings = NULL;
+
+	while ((settings = gate_next_settings(gate, settings))) {
+		for (size_t i = 0; i < settings->upstream_count; i++) {
+			const struct settings_upstream *upstream = &settings->upstreams[i];
+
+			if (str_equal(upstream->credential.secret, secret) &&
+			    (!name.len || str_equal(upstream->name, name)))
+				return upstream;
+		}
+	}
+	return NULL;
 }
 
-static void secret_json(struct json_writer *json, const struct settings *settings, struct str name,
+static void users_json(struct json_writer *json, const struct gate *gate, struct str secret)
+{
+	const struct settings *settings = NULL;
+
+	json_open_array(json);
+	while ((settings = gate_next_settings(gate, settings))) {
+		for (size_t i = 0; i < settings->upstream_count; i++) {
+			const struct settings_upstream *upstream = &settings->upstreams[i];
+
+			if (str_equal(upstream->credential.secret, secret) &&
+			    first_user(gate, secret, upstream->name) == upstream)
+				json_string(json, upstream->name);
+		}
+	}
+	json_close_array(json);
+}
+
+static void secret_json(struct json_writer *json, const struct gate *gate, struct str name,
 			const struct secret_note *note)
 {
 	json_open_object(json);
@@ -39,36 +70,30 @@ static void secret_json(struct json_writer *json, const struct settings *setting
 	else
 		json_null(json);
 	json_name(json, "upstreams");
-	json_open_array(json);
-	for (size_t i = 0; i < settings->upstream_count; i++) {
-		if (wants(settings, i, name))
-			json_string(json, settings->upstreams[i].name);
-	}
-	json_close_array(json);
+	users_json(json, gate, name);
 	json_close_object(json);
 }
 
 /* Those that an upstream wants and nobody has set, each once. */
-static void missing_json(struct json_writer *json, const struct settings *settings,
-			 struct secrets *secrets)
+static void missing_json(struct json_writer *json, const struct gate *gate)
 {
-	for (size_t i = 0; i < settings->upstream_count; i++) {
-		struct str name = settings->upstreams[i].credential.secret;
-		size_t first = 0;
+	const struct settings *settings = NULL;
 
-		if (!name.len || secrets_version(secrets, name) != 0)
-			continue;
-		while (!wants(settings, first, name))
-			first++;
-		if (first == i)
-			secret_json(json, settings, name, NULL);
+	while ((settings = gate_next_settings(gate, settings))) {
+		for (size_t i = 0; i < settings->upstream_count; i++) {
+			struct str name = settings->upstreams[i].credential.secret;
+
+			if (name.len && secrets_version(gate->secrets, name) == 0 &&
+			    first_user(gate, name, STR("")) == &settings->upstreams[i])
+				secret_json(json, gate, name, NULL);
+		}
 	}
 }
 
 void api_list_secrets(struct api_call *call)
 {
-	const struct settings *settings = gate_settings(call->admin->gate);
-	struct secrets *secrets = call->admin->gate->secrets;
+	const struct gate *gate = call->admin->gate;
+	struct secrets *secrets = gate->secrets;
 	struct secret_note *notes;
 	struct json_writer json;
 	struct buf body;
@@ -83,8 +108,8 @@ void api_list_secrets(struct api_call *call)
 	json_name(&json, "secrets");
 	json_open_array(&json);
 	for (size_t i = 0; i < count; i++)
-		secret_json(&json, settings, notes[i].name, &notes[i]);
-	missing_json(&json, settings, secrets);
+		secret_json(&json, gate, notes[i].name, &notes[i]);
+	missing_json(&json, gate);
 	json_close_array(&json);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);

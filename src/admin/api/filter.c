@@ -2,6 +2,7 @@
 #include "admin/api/api.h"
 
 #include "core/query.h"
+#include "gate/project.h"
 #include "gate/query.h"
 
 /* Of several parts: their values in declared order, separated by commas or as a JSON array. */
@@ -21,20 +22,27 @@ static bool split_parts(struct str text, const struct json_value *array, struct 
 	return array || !text.at;
 }
 
-const struct business_key *api_business_keys(const struct settings *settings, struct str text,
-					     struct arena *mem)
+/* Each command of a project has its own copy of the settings. */
+static bool is_listed(const struct business_key *keys, const struct business_key *key,
+		      struct str action)
 {
-	static const struct business_key matches_nothing = {.action = {"", 0}};
-	const struct business_key *keys = NULL;
-	struct json_error error;
-	struct json_value *array;
+	for (; keys; keys = keys->next) {
+		if (str_equal(keys->action, action) && keys->count == key->count &&
+		    keys->is_global == key->is_global &&
+		    memcmp(keys->ignores_case, key->ignores_case, sizeof(key->ignores_case)) == 0)
+			return true;
+	}
+	return false;
+}
 
-	if (json_read(text, &json_limits_default, mem, &array, &error) != 0 ||
-	    array->type != JSON_ARRAY)
-		array = NULL;
+/* False without memory. */
+static bool add_keys(const struct settings *settings, struct str text,
+		     const struct json_value *array, struct arena *mem,
+		     const struct business_key **keys)
+{
 	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct rule_unique *unique = &settings->actions[i].unique;
-		struct business_key key = {.next = keys,
+		struct business_key key = {.next = *keys,
 					   .is_global = unique->is_global,
 					   .count = unique->count},
 				    *copy;
@@ -43,12 +51,33 @@ const struct business_key *api_business_keys(const struct settings *settings, st
 			continue;
 		for (size_t part = 0; part < key.count; part++)
 			key.ignores_case[part] = unique->by[part].ignores_case;
+		if (is_listed(*keys, &key, settings->actions[i].name))
+			continue;
 		key.action = arena_str(mem, settings->actions[i].name);
 		copy = arena_alloc(mem, sizeof(*copy));
 		if (!copy || !key.action.at)
-			return NULL;
+			return false;
 		*copy = key;
-		keys = copy;
+		*keys = copy;
+	}
+	return true;
+}
+
+const struct business_key *api_business_keys(const struct gate *gate, struct str text,
+					     struct arena *mem)
+{
+	static const struct business_key matches_nothing = {.action = {"", 0}};
+	const struct business_key *keys = NULL;
+	const struct settings *settings = NULL;
+	struct json_error error;
+	struct json_value *array;
+
+	if (json_read(text, &json_limits_default, mem, &array, &error) != 0 ||
+	    array->type != JSON_ARRAY)
+		array = NULL;
+	while ((settings = gate_next_settings(gate, settings))) {
+		if (!add_keys(settings, text, array, mem, &keys))
+			return NULL;
 	}
 	return keys ? keys : &matches_nothing;
 }
@@ -78,7 +107,7 @@ bool api_read_filter(struct api_call *call, struct str query)
 	if (!wrong && query_find(query, STR("business_key"), &text)) {
 		if (query_unescape(text, true, mem, &text) && text.len)
 			list->list.filter_business =
-				api_business_keys(gate_settings(call->admin->gate), text, mem);
+				api_business_keys(call->admin->gate, text, mem);
 		if (!list->list.filter_business)
 			wrong = "business_key must be the percent-encoded value of a business key.";
 	}

@@ -98,7 +98,7 @@ static bool choose(struct api_call *call, enum source source, struct str text)
 	}
 	if (list->filter_business)
 		return false;
-	list->filter_business = api_business_keys(gate_settings(gate), text, &call->exchange->mem);
+	list->filter_business = api_business_keys(gate, text, &call->exchange->mem);
 	return list->filter_business && list->filter_business->count;
 }
 

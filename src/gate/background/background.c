@@ -160,7 +160,7 @@ static bool add_lanes(struct background *background, const struct settings *sett
 
 	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
-		bool is_qualified = !settings->project.stores_plain_names || upstream->route;
+		bool is_qualified = settings_stores_qualified(settings, upstream);
 
 		if (!ensure_lane(background, upstream->name) ||
 		    (upstream->qualified_name.len && (is_qualified || has_projects) &&

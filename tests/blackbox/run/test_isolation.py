@@ -4,6 +4,7 @@ import signal
 
 import pytest
 
+from harness.gate import command, config
 from harness.mcp import until
 from harness.postgres import ON_POSTGRES, with_store
 from harness.run import UserProxy
@@ -183,3 +184,35 @@ def test_only_a_process_wide_setting_refuses_and_only_while_in_use(shell, plain)
     assert 'kill' not in refused.stderr and first.curl(*WRITE, plain.url + '/y')[0] == 201
     first.end()
     until(lambda: shell.under(file, ('true',)).returncode == 0)
+
+
+def test_each_project_sends_its_own_credential(shell, plain, other):
+    runs = [shell.open(*project(shell, name, server.url, upstream={
+        'credential': {'secret': name, 'allow_unauthenticated': True}})) for name, server in (('a', plain), ('b', other))]
+    listed = shell.ask('secret', 'list', '--data', shell.data)['secrets']
+    assert [(each['name'], each['upstreams']) for each in listed] == [('a', ['default']), ('b', ['default'])]
+    for name in 'ab':
+        assert command('secret', 'set', name, '--data', shell.data, stdin=f'token-{name}').returncode == 0
+    assert [run.curl(*WRITE, URL)[0] for run in runs] == [201, 201]
+    assert [server.last('/x').get('Authorization') for server in (plain, other)] == ['Bearer token-a', 'Bearer token-b']
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason='a run without a file uses SQLite')
+def test_run_restarts_its_gateway_without_a_later_projects_file(shell, plain, other):
+    run = shell.open('--host', '127.0.0.1')
+    shell.under(project(shell, 'a', '${API_URL}'), ('true',), env={'API_URL': other.url})
+    shell.stop_gateway()
+    assert run.curl(*WRITE, plain.url + '/x')[0] == 201
+    assert 'API_URL is not set' in shell.under(('--host', '127.0.0.1'), ('true',)).stderr
+
+
+def test_probe_under_serve_uses_its_own_runs_route(shell, start_gate, plain, other, user_proxy):
+    gate = start_gate(config=config(other))
+    options = ('--data', gate.data, '--profile', f'gitea=localhost:{plain.port}')
+    direct, proxied = shell.open(*options), shell.open(*options, env={'http_proxy': user_proxy.url})
+    issues = '/api/v1/repos/o/r/issues'
+    plain.plan(issues, drop())
+    assert direct.curl(f'http://localhost:{plain.port}/a')[0] < 400 > proxied.curl(f'http://localhost:{plain.port}/b')[0]
+    assert direct.curl(*WRITE, f'http://localhost:{plain.port}{issues}')[0] == 504
+    until(lambda: any(each.method == 'GET' and each.target.startswith(issues) for each in plain.seen()))
+    assert len(user_proxy.heads) == 1
