@@ -1,6 +1,7 @@
 /* Shows what a question says to whoever answers, and how much less to whoever asked. */
 #include "gate_test.h"
 
+#include "gate/gate.h"
 #include "gate/view/approval_json.h"
 
 #define ID    "op_01KGAC9FDTZZZZZZZZZZZZZZZZ"
@@ -208,6 +209,7 @@ static void nobody_asked_is_null(void **state)
 
 static void equal_ones_of_a_page_name_each_other(void **state)
 {
+	static struct gate gate;
 	struct store_operation found[3] = {an_operation(ID), an_operation(OTHER),
 					   an_operation("op_01KGAC9FDT1111111111111111")};
 	struct store_approval approvals[3] = {an_approval(), an_approval(), an_approval()};
@@ -224,7 +226,9 @@ static void equal_ones_of_a_page_name_each_other(void **state)
 	begin(&written, &json);
 	list.mem = &written.mem;
 	list.page.next_before = found[2].id;
-	approval_list_json(&json, &list, written.settings);
+	gate.hold = &(struct settings_hold){.settings = written.settings};
+	list_init(&gate.projects);
+	approval_list_json(&json, &list, &gate);
 	finish(&written);
 	assert_number(written.json, "/approvals/0/alike", 1);
 	assert_member(written.json, "/approvals/0/alike_ids/0", OTHER);
