@@ -11,6 +11,8 @@ struct attach_client {
 	const int *pipes; /* for a session */
 	/* Optional. Prepares `pipes` for a gateway of this protocol. False: see errno. */
 	bool (*adapt)(struct attach_client *attach, int protocol);
+	/* Optional. Whether protocol 1 might give it the proxy of an open run with these hosts. */
+	bool (*may_share_proxy)(const struct attach_client *attach, struct str hosts);
 	/* Optional. Gets a line for the user if an older gateway stays. */
 	void (*notify)(const char *text);
 	const char *options[ATTACH_PROTOCOL + 1]; /* by the protocol that they need; or NULL */

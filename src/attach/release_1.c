@@ -284,6 +284,29 @@ static bool may_weaken_protection(struct str text)
 	return false;
 }
 
+static bool may_share_proxy(const struct attach_client *attach, int directory)
+{
+	const struct json_value *runs = NULL;
+	bool may_share = false;
+	struct arena mem;
+
+	arena_init(&mem, MEMORY);
+	if (attach->may_share_proxy)
+		runs = member(admin_get(directory, "/api/runs", &mem), "runs", JSON_ARRAY, &mem);
+	for (size_t i = 0; runs && i < runs->array.count && !may_share; i++) {
+		const struct json_value *run = runs->array.items[i];
+		const struct json_value *state = json_member(run, STR("state"));
+		const struct json_value *hosts = json_member(run, STR("server"));
+
+		may_share = state && state->type == JSON_STRING &&
+			    str_equal(state->string, STR("open")) && hosts &&
+			    hosts->type == JSON_STRING &&
+			    attach->may_share_proxy(attach, hosts->string);
+	}
+	arena_fini(&mem);
+	return may_share;
+}
+
 bool release_1_can_honour(const struct attach_client *attach, int directory, char *why, size_t size)
 {
 	const struct attach_hello *hello = &attach->hello;
@@ -295,6 +318,11 @@ bool release_1_can_honour(const struct attach_client *attach, int directory, cha
 
 	if (!attach_is_session(hello) && hello->purpose != ATTACH_RUN)
 		return true;
+	if (may_share_proxy(attach, directory)) {
+		snprintf(why, size,
+			 "could send this --profile's requests through another run's proxy");
+		return false;
+	}
 	if (!file[0] && release_1_is_background(directory)) {
 		attach_background_config(attach->data, &started);
 		file = started.config;

@@ -1,4 +1,4 @@
-/* Lists agent runs, newest first. mcp/session/run.c writes the documents. */
+/* Lists agent runs, newest first. attach/record.c writes the documents. */
 #include "admin/api/api.h"
 
 #include "gate/peers/peers.h"

@@ -6,6 +6,7 @@
  */
 #include "proxy/process/link.h"
 
+#include "config/profiles.h"
 #include "proxy/process/roots.h"
 
 #include <fcntl.h>
@@ -58,6 +59,25 @@ static bool adapt(struct attach_client *attach, int protocol)
 	return true;
 }
 
+/*
+ * Such a gateway has one upstream for each origin with a profile. It compares the proxies of two
+ * runs only for HTTPS on the port that they name, which is all that a public API uses.
+ */
+static bool may_share_proxy(const struct attach_client *attach, struct str hosts)
+{
+	const struct run_shared *shared = list_entry(attach, struct link, attach)->shared;
+	struct profile unused;
+
+	for (size_t i = 0; i < shared->target_count; i++) {
+		struct str name = str_from(shared->targets[i].host.name);
+
+		if (shared->targets[i].profile[0] && !profile_for_host(name, &unused) &&
+		    memmem(hosts.at, hosts.len, name.at, name.len))
+			return true;
+	}
+	return false;
+}
+
 bool link_init(struct link *link)
 {
 	int shared = make_shared_file(sizeof(*link->shared));
@@ -77,6 +97,7 @@ bool link_init(struct link *link)
 	link->attach.hello.purpose = ATTACH_RUN;
 	link->attach.pipes = link->files;
 	link->attach.adapt = adapt;
+	link->attach.may_share_proxy = may_share_proxy;
 	link->attach.may_start = true;
 	link->attach.fd = -1;
 	return pthread_mutex_init(&link->lock, NULL) == 0;

@@ -29,7 +29,8 @@ def released():
                 pytest.skip(f'needs commit {RELEASE_0_3_0}; run git fetch --unshallow')
             subprocess.run(['tar', '-x'], input=archive.stdout, cwd=source, check=True)
             plain = {name: value for name, value in os.environ.items() if name not in ('LD_PRELOAD', 'MAKEFLAGS')}
-            subprocess.run(['meson', 'setup', 'build', '--buildtype=plain'], cwd=source, env=plain, check=True)
+            subprocess.run(['meson', 'setup', 'build', '--buildtype=plain', '-Doptimization=0'], cwd=source, env=plain,
+                           check=True)
             subprocess.run(['ninja', '-C', 'build', 'counterfoil'], cwd=source, env=plain, check=True)
             (source / 'built').touch()
     return program

@@ -1,0 +1,201 @@
+"""A new program beside the running gateway of an older one."""
+import json
+import os
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+from harness.gate import BINARY, command
+from harness.mcp import is_alive, operation, outcome, until
+from harness.upstream import Hold, held
+
+HOST = ('--host', '127.0.0.1')
+WRITE = ('--json', '{"title": "a"}')
+KEYED = ('-H', 'Idempotency-Key: one', *WRITE)
+NOTICE = 'from an older release and in use'
+slow = pytest.mark.slow  # builds release 0.3.0
+
+
+@pytest.fixture(scope='session')
+def next_release(tmp_path_factory):
+    """A copy of the program with a higher release number."""
+    version = command('--version').stdout.split()[1].encode()
+    program = tmp_path_factory.mktemp('next') / 'counterfoil'
+    program.write_bytes(BINARY.read_bytes().replace(version + b'\0', b'9' + version[1:] + b'\0'))
+    program.chmod(0o755)
+    return program
+
+
+@pytest.fixture(params=['same protocol', pytest.param('0.3.0', marks=slow)])
+def programs(request, shell):
+    """The old program, which the shell starts with, and the new one."""
+    pair = ((request.getfixturevalue('released'), BINARY) if request.param == '0.3.0'
+            else (BINARY, request.getfixturevalue('next_release')))
+    shell.binary = pair[0]
+    return pair
+
+
+def gateway_program(shell):
+    with open(f'/proc/{shell.gateway_pid()}/cmdline') as arguments:
+        return arguments.read().partition('\0')[0]
+
+
+def runs(program, shell):
+    return gateway_program(shell) == os.path.realpath(program)
+
+
+def assert_refused(ran, cause):
+    assert ran.returncode == 2 and cause in ran.stderr and '--data' in ran.stderr and 'kill' not in ran.stderr
+
+
+def test_idle_gateway_is_replaced_and_its_results_replay(shell, api, programs):
+    old = shell.open(*HOST)
+    first = old.curl(*KEYED, api.url + '/x')
+    old.end()
+    pid, shell.binary = shell.gateway_pid(), programs[1]
+    new = shell.open(*HOST)
+    assert runs(programs[1], shell) and not is_alive(pid)
+    assert new.curl(*KEYED, api.url + '/x') == first and api.effects('/x') == 1
+
+
+def test_wrappers_that_start_together_replace_it_once(shell, programs):
+    old = shell.connect()
+    old.call()
+    old.close()
+    until(lambda: all(run['ended'] for run in admin(shell, '/api/runs')['runs']))
+    shell.binary = programs[1]
+    clients = [shell.connect() for _ in range(5)]
+    assert [outcome(client.call(n=n)) for n, client in enumerate(clients)] == ['created'] * 5
+    assert runs(programs[1], shell) and (shell.data / 'gate.log').read_text().count('"draining"') == 1
+
+
+def admin(shell, path):
+    url = json.loads((shell.data / 'gate.json').read_text())['admin']
+    token = (shell.data / 'admin-token').read_text().strip()
+    return json.loads(subprocess.check_output(['curl', '-sS', '--noproxy', '*', '--oauth2-bearer', token, url + path]))
+
+
+def test_busy_gateway_serves_both_programs(shell, api, programs):
+    """The old host has sent nothing yet, so only its connection shows that it is there."""
+    old = shell.connect()
+    until(lambda: (shell.home / 'received').exists())
+    pid, shell.binary = shell.gateway_pid(), programs[1]
+    new, run = shell.connect(), shell.open(*HOST)
+    assert outcome(new.call(n=1)) == 'created' and new.close() == 0
+    assert run.curl(*KEYED, api.url + '/x') == run.curl(*KEYED, api.url + '/x') and api.effects('/x') == 1
+    printed = shell.finish(run.process, '\n').stderr
+    assert NOTICE in printed and ': 2 writes, 1 replayed' in printed
+    assert outcome(old.call(n=2)) == 'created' and shell.gateway_pid() == pid
+    assert shell.run('op', 'list').returncode == 0
+
+
+def test_write_in_flight_keeps_the_gateway(shell, api, programs):
+    hold, old = Hold(), shell.open(*HOST)
+    api.plan('/x', held(hold))
+    client = old.curl(*KEYED, api.url + '/x', wait=False)
+    hold.wait_entered()
+    client.kill()
+    old.end()
+    pid, shell.binary = shell.gateway_pid(), programs[1]
+    new = shell.open(*HOST)
+    hold.release()
+    assert new.curl(*KEYED, api.url + '/x')[0] == 201
+    assert (api.effects('/x'), shell.gateway_pid()) == (1, pid)
+
+
+def test_pending_approval_keeps_the_gateway(shell, programs):
+    options = ('--name', 'files', '--approve', 'write')
+    old = shell.connect(*options)
+    id = operation(old.call())['id']
+    old.close()
+    pid, shell.binary = shell.gateway_pid(), programs[1]
+    result = shell.connect(*options).call()
+    assert (outcome(result), operation(result)['id'], shell.gateway_pid()) == ('awaiting_approval', id, pid)
+
+
+def test_older_program_uses_a_newer_gateway(shell, api, programs):
+    shell.binary = programs[1]
+    shell.open(*HOST).end()
+    pid, shell.binary = shell.gateway_pid(), programs[0]
+    run = shell.open(*HOST)
+    assert run.curl(*KEYED, api.url + '/x') == run.curl(*KEYED, api.url + '/x') and api.effects('/x') == 1
+    assert ': 2 writes, 1 replayed' in shell.finish(run.process, '\n').stderr
+    assert outcome(shell.connect().call()) == 'created' and shell.gateway_pid() == pid
+
+
+def test_serve_is_never_replaced(shell, api, programs):
+    serve = subprocess.Popen([programs[0], 'serve', '--upstream', api.url, '--data', shell.home / 'data', '--listen',
+                              '127.0.0.1:0', '--admin', '127.0.0.1:0'], stdout=subprocess.PIPE)
+    shell.processes.append(serve)
+    assert serve.stdout.readline()
+    shell.binary = programs[1]
+    assert outcome(shell.connect('--data', shell.home / 'data').call()) == 'created' and serve.poll() is None
+
+
+def test_idle_gateway_with_other_process_settings_is_replaced(shell):
+    assert shell.under((*shell.configure(threads=1), *HOST), ['true']).returncode == 0
+    pid = shell.gateway_pid()
+    assert shell.under((*shell.configure(threads=2), *HOST), ['true']).returncode == 0
+    assert not is_alive(pid)
+
+
+@pytest.mark.parametrize('change', ['replaced', 'deleted'])
+def test_run_restarts_its_gateway_after_its_file_has_gone(shell, api, next_release, change):
+    shell.binary = shutil.copy(BINARY, shell.home / 'counterfoil')
+    run = shell.open(*HOST)
+    first = run.curl(*KEYED, api.url + '/x')
+    os.unlink(shell.binary)
+    if change == 'replaced':
+        os.link(next_release, shell.binary)
+    shell.stop_gateway()
+    assert run.curl(*KEYED, api.url + '/x') == first and api.effects('/x') == 1
+
+
+@slow
+def test_run_moves_on_when_the_old_gateway_stops(shell, api, released):
+    shell.binary = released
+    shell.open(*HOST)
+    shell.binary = BINARY
+    run = shell.open(*HOST)
+    first = run.curl(*KEYED, api.url + '/x')
+    shell.stop_gateway(signal.SIGKILL)
+    assert run.curl(*KEYED, api.url + '/x') == first and runs(BINARY, shell)
+    assert ': 2 writes, 1 replayed' in shell.finish(run.process, '\n').stderr
+
+
+@slow
+@pytest.mark.parametrize('case', ['option', 'profile', 'variable', 'file', 'remembered observe'])
+def test_busy_old_gateway_is_refused_if_it_cannot_honour_the_settings(shell, api, released, case):
+    """Once it is idle, the same command starts."""
+    settings = {'variable': {'upstreams': {'api': {'url': '${API}', 'hosts': ['api.example.com']}}},
+                'remembered observe': {'without_token': 'observe'}}.get(case, {})
+    named, other = shell.configure(**settings), shell.home / 'other.yaml'
+    shutil.copy(named[1], other)
+    shell.binary = released
+    old = shell.open(*named, *HOST, env={'API': api.url + '/production'})
+    shell.binary = BINARY
+    options, cause = {'option': (('--guard', 'POST /x'), 'does not support --guard'),
+                      'profile': (('--profile', 'gitea'), "another run's proxy"),
+                      'variable': (named, 'its own value of API'),
+                      'file': (('--config', other), 'not started with this configuration file'),
+                      'remembered observe': ((), 'may turn protection off')}[case]
+
+    def start():
+        return shell.under((*options, *HOST), ['true'], env={'API': api.url + '/staging'})
+
+    assert_refused(start(), cause)
+    assert old.curl(*WRITE, api.url + '/x')[0] == 201
+    old.end()
+    assert start().returncode == 0 and runs(BINARY, shell)
+
+
+@slow
+def test_socket_that_a_killed_command_left_hidden_is_restored(shell, released):
+    shell.binary = released
+    old = shell.connect()
+    old.call()
+    (shell.data / 'gate.sock').rename(shell.data / 'gate.sock.old')
+    shell.binary = BINARY
+    assert outcome(shell.connect().call(n=1)) == outcome(old.call(n=2)) == 'created'
