@@ -247,6 +247,14 @@ static bool may_differ(struct str name, struct str theirs)
 	return strcmp(ours ? ours : "", value ? value : "") != 0;
 }
 
+static bool is_in_comment_line(const char *text, const char *at)
+{
+	const char *line = memrchr(text, '\n', (size_t)(at - text));
+
+	line = line ? line + 1 : text;
+	return line[strspn(line, " \t")] == '#';
+}
+
 static bool has_same_variables(struct str text, int directory, char *why, size_t size,
 			       struct arena *mem)
 {
@@ -262,26 +270,13 @@ static bool has_same_variables(struct str text, int directory, char *why, size_t
 		while (isalnum((unsigned char)at[2 + len]) || at[2 + len] == '_')
 			len++;
 		snprintf(name, sizeof(name), "%.*s", len, at + 2);
-		if (len && may_differ(str_from(name), theirs)) {
+		if (len && !is_in_comment_line(text.at, at) && may_differ(str_from(name), theirs)) {
 			snprintf(why, size, "would read the configuration with its own value of %s",
 				 name);
 			return false;
 		}
 	}
 	return true;
-}
-
-/* The settings of a remembered file that settings_keep_protection() would undo. */
-static bool may_weaken_protection(struct str text)
-{
-	static const char *const words[] = {"observe", "undeclared", "repeat_window", "protect",
-					    "reads"};
-
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		if (strstr(text.at, words[i]))
-			return true;
-	}
-	return false;
 }
 
 static bool may_share_proxy(const struct attach_client *attach, int directory)
@@ -310,8 +305,6 @@ static bool may_share_proxy(const struct attach_client *attach, int directory)
 bool release_1_can_honour(const struct attach_client *attach, int directory, char *why, size_t size)
 {
 	const struct attach_hello *hello = &attach->hello;
-	struct attach_hello started = {0};
-	const char *file = hello->config;
 	struct arena mem;
 	struct str text;
 	bool is_able = false;
@@ -323,22 +316,21 @@ bool release_1_can_honour(const struct attach_client *attach, int directory, cha
 			 "could send this --profile's requests through another run's proxy");
 		return false;
 	}
-	if (!file[0] && release_1_is_background(directory)) {
-		attach_background_config(attach->data, &started);
-		file = started.config;
+	if (attach->remembers_lax_file) {
+		snprintf(why, size,
+			 "would let %.512s turn protection off (pass it with --config to accept "
+			 "that)",
+			 hello->config);
+		return false;
 	}
-	if (!file[0])
+	if (!hello->config[0])
 		return true;
 	arena_init(&mem, MEMORY);
-	text = read_file(AT_FDCWD, file, &mem);
-	if (!text.at ||
-	    ((!hello->config[0] || hello->is_remembered) && may_weaken_protection(text)))
-		snprintf(why, size,
-			 "would apply all of %.512s, which may turn protection off (pass it with "
-			 "--config to accept that)",
-			 file);
-	else
+	text = read_file(AT_FDCWD, hello->config, &mem);
+	if (text.at)
 		is_able = has_same_variables(text, directory, why, size, &mem);
+	else
+		snprintf(why, size, "may read %.512s differently", hello->config);
 	arena_fini(&mem);
 	return is_able;
 }

@@ -30,6 +30,8 @@ struct str settings_stored_name(const struct settings *settings, struct str name
 
 /* Undoes what turns protection off, in a file that the user did not name. 0, FAIL_MEMORY. */
 int settings_keep_protection(struct settings *settings);
+/* Whether there is anything to undo. */
+bool settings_relax_protection(const struct settings *settings);
 
 /* A process-wide setting in which `wanted` differs from a background gateway's; or NULL. */
 const char *settings_conflict(const struct settings *running, const struct settings *wanted);

@@ -2,6 +2,7 @@
 #include "cli/serve/mcp_config.h"
 
 #include "cli/local_gateway.h"
+#include "config/project.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -106,14 +107,15 @@ static void notify(const char *text)
 static int use_remembered(struct attach_client *attach, struct attach_hello *last)
 {
 	struct attach_hello *hello = &attach->hello;
-	char file[PATH_MAX], unused[MCP_CONFIG_DATA_SIZE];
+	struct settings *settings = NULL;
+	char file[PATH_MAX];
 	int status = EXIT_NOT_SO;
 
 	memcpy(file, last->config, sizeof(file));
 	if (hello->upstream[0])
 		memcpy(last->upstream, hello->upstream, sizeof(last->upstream));
 	if (access(file, R_OK) == 0)
-		status = mcp_config_read(file, last, unused);
+		status = mcp_config_load(file, last, &settings);
 	else
 		command_message("cannot read the gateway's configuration %s (%s)", file,
 				strerror(errno));
@@ -122,6 +124,8 @@ static int use_remembered(struct attach_client *attach, struct attach_hello *las
 			status == EXIT_DONE ? "using" : "cannot use", file, attach->data);
 	memcpy(hello->config, last->config, sizeof(hello->config));
 	hello->is_remembered = true;
+	attach->remembers_lax_file = status == EXIT_DONE && settings_relax_protection(settings);
+	settings_free(settings);
 	hello->environment_len = 0;
 	add_variables(hello, str_of(last->environment, last->environment_len));
 	return status;

@@ -99,6 +99,20 @@ static void open_window(int64_t *window_ms, const char *name)
 				       window_ms));
 }
 
+bool settings_relax_protection(const struct settings *settings)
+{
+	bool observes = settings->without_token == WITHOUT_TOKEN_OBSERVE;
+
+	for (size_t i = 0; i < settings->upstream_count; i++)
+		observes |= settings->upstreams[i].without_token == WITHOUT_TOKEN_OBSERVE;
+	for (size_t i = 0; i < settings->action_count; i++)
+		observes |= settings->actions[i].without_token == WITHOUT_TOKEN_OBSERVE;
+	return observes || settings->undeclared == SETTINGS_UNDECLARED_PASS ||
+	       !settings->repeat_window_ms || !settings->mcp.repeat_window_ms ||
+	       settings->reads.count || !settings_protects(settings, STR("POST")) ||
+	       !settings_protects(settings, STR("PATCH"));
+}
+
 int settings_keep_protection(struct settings *settings)
 {
 	stop_observing(&settings->without_token);

@@ -134,13 +134,6 @@ def test_serve_is_never_replaced(shell, api, programs):
     assert outcome(shell.connect('--data', shell.home / 'data').call()) == 'created' and serve.poll() is None
 
 
-def test_idle_gateway_with_other_process_settings_is_replaced(shell):
-    assert shell.under((*shell.configure(threads=1), *HOST), ['true']).returncode == 0
-    pid = shell.gateway_pid()
-    assert shell.under((*shell.configure(threads=2), *HOST), ['true']).returncode == 0
-    assert not is_alive(pid)
-
-
 @pytest.mark.parametrize('change', ['replaced', 'deleted'])
 def test_run_restarts_its_gateway_after_its_file_has_gone(shell, api, next_release, change):
     shell.binary = shutil.copy(BINARY, shell.home / 'counterfoil')
@@ -180,7 +173,7 @@ def test_busy_old_gateway_is_refused_if_it_cannot_honour_the_settings(shell, api
                       'profile': (('--profile', 'gitea'), "another run's proxy"),
                       'variable': (named, 'its own value of API'),
                       'file': (('--config', other), 'not started with this configuration file'),
-                      'remembered observe': ((), 'may turn protection off')}[case]
+                      'remembered observe': ((), 'turn protection off')}[case]
 
     def start():
         return shell.under((*options, *HOST), ['true'], env={'API': api.url + '/staging'})
@@ -189,6 +182,15 @@ def test_busy_old_gateway_is_refused_if_it_cannot_honour_the_settings(shell, api
     assert old.curl(*WRITE, api.url + '/x')[0] == 201
     old.end()
     assert start().returncode == 0 and runs(BINARY, shell)
+
+
+@slow
+def test_busy_old_gateway_applies_a_remembered_file(shell, released):
+    shell.binary = released
+    named = shell.configure(repeat_window='1h', mcp={'without_token': 'refuse'})
+    assert outcome(shell.connect(*named).call()) == 'key-missing'
+    shell.binary = BINARY
+    assert outcome(shell.connect().call()) == outcome(shell.connect(*named).call()) == 'key-missing'
 
 
 @slow
