@@ -149,7 +149,8 @@ function runRow(run) {
 	return h('tr', null, h('td', null, h('a', {class: 'id', href: query('#/operations', {run: run.id})}, run.id)),
 		h('td', null, said(run.client), ' ', said(run.client_version, 'quiet')),
 		h('td', null, run.server ? said(run.server) : h('span', {class: 'quiet'}, 'own tools')), h('td', null, who(run.account)),
-		h('td', null, when(run.started)), h('td', null, run.ended ? when(run.ended) : run.state));
+		h('td', null, when(run.started)), h('td', null, run.ended ? when(run.ended) : run.state),
+		h('td', null, run.attention ? badge('needs attention', 'warn') : null));
 }
 
 export const runs = {
@@ -160,7 +161,7 @@ export const runs = {
 		const refresh = refresher(alert, async () => {
 			const {items, next} = await fetchPage('/api/runs', 'runs', values, 50);
 
-			replace(list, items.length ? table('Agent runs', ['Run', 'Client', 'Server or hosts', 'Account', 'Started', 'Ended'], items.map(runRow)) :
+			replace(list, items.length ? table('Agent runs', ['Run', 'Client', 'Server or hosts', 'Account', 'Started', 'Ended', 'Report'], items.map(runRow)) :
 				emptyPlace('No agent runs', 'Each MCP connection and each counterfoil run appears here.'));
 			pages.show(next);
 		});

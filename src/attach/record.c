@@ -128,6 +128,10 @@ static void save_document(const struct run_record *run, const struct store_admin
 	json_put_time(&json, "started", run->started_ms);
 	if (ended_ms)
 		json_put_time(&json, "ended", ended_ms);
+	if (run->report.len) {
+		json_name(&json, "attention");
+		json_raw(&json, buf_str(&run->report));
+	}
 	json_close_object(&json);
 	update->command.keep.document.value = update_copy(update, buf_str(&out));
 	update->has_failed |= out.is_spoiled;
@@ -178,6 +182,7 @@ struct run_record *run_record_open(struct attach_hub *hub, const struct run_fact
 	if (!run)
 		return NULL;
 	arena_init(&run->mem, RECORD_MEMORY);
+	buf_init(&run->report, STORE_DOCUMENT_VALUE_MAX);
 	run->hub = hub;
 	run->started_ms = facts->started_ms;
 	run->id = copy(&run->mem, facts->id);
@@ -198,11 +203,34 @@ void run_record_name(struct run_record *run, struct str client)
 	save(run, NULL, 0);
 }
 
-void run_record_close(struct run_record *run, int64_t ended_ms)
+void run_record_report(struct run_record *run, struct str json)
 {
+	if (str_equal(json, buf_str(&run->report)))
+		return;
+	buf_clear(&run->report);
+	if (buf_append_str(&run->report, json) == 0)
+		save(run, NULL, run->ended_ms);
+}
+
+void run_record_end(struct run_record *run, int64_t ended_ms)
+{
+	run->ended_ms = ended_ms;
 	save(run, "run_ended", ended_ms);
+}
+
+void run_record_free(struct run_record *run)
+{
+	if (!run)
+		return;
+	buf_fini(&run->report);
 	arena_fini(&run->mem);
 	free(run);
+}
+
+void run_record_close(struct run_record *run, int64_t ended_ms)
+{
+	run_record_end(run, ended_ms);
+	run_record_free(run);
 }
 
 void run_record_identify_gateway(struct gate *gate, const char *data)

@@ -3,6 +3,7 @@
 #define ATTACH_RECORD_H
 
 #include "base/arena.h"
+#include "base/buf.h"
 #include "base/env.h"
 #include "core/caller.h"
 
@@ -23,7 +24,8 @@ struct run_record {
 	struct attach_hub *hub;
 	struct arena mem;
 	struct str id, client, version, server, account, agent, credential;
-	int64_t started_ms;
+	struct buf report; /* JSON; or empty */
+	int64_t started_ms, ended_ms;
 	bool has_document;
 };
 
@@ -35,6 +37,12 @@ struct run_record *run_record_open(struct attach_hub *hub, const struct run_fact
 
 /* Records the name of a client that had none. */
 void run_record_name(struct run_record *run, struct str client);
+
+/* Records what needs attention, if that has changed; also after the end. */
+void run_record_report(struct run_record *run, struct str json);
+
+void run_record_end(struct run_record *run, int64_t ended_ms);
+void run_record_free(struct run_record *run);
 
 /* Records the end, and frees it. */
 void run_record_close(struct run_record *run, int64_t ended_ms);

@@ -6,8 +6,11 @@
 #include "core/request_pattern.h"
 #include "gate/problem.h"
 #include "gate/project.h"
+#include "gate/run_report.h"
 
 #include <stdatomic.h>
+
+struct recent_writes;
 
 /* For the run's summary. Only the worker that serves the run writes them. */
 struct run_counters {
@@ -37,6 +40,9 @@ struct interception {
 	const struct keyless_options *keyless;
 	const struct request_patterns *patterns;
 	struct run_counters *counters;
+	struct run_report *report;
+	struct recent_writes *recent;
+	bool has_request; /* until then it counts in report->connecting */
 };
 
 /* NULL unless the exchange was intercepted. */
@@ -52,6 +58,14 @@ static inline struct generation *exchange_generation(const struct worker *worker
 {
 	return project_generation(worker,
 				  exchange->adoption ? interception_of(exchange)->project : NULL);
+}
+
+static inline void interception_write_host(const struct interception *interception,
+					   struct report_place *out)
+{
+	const struct destination *destination = &interception->destination;
+
+	host_write(&destination->host, destination->is_https ? 443 : 80, out->host);
 }
 
 /* Once for each intercepted request, before it is routed. */

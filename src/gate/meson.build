@@ -10,7 +10,9 @@ sources += files(
   'project.c',
   'query.c',
   'reads.c',
+  'report_text.c',
   'restore_hold.c',
+  'run_report.c',
   'station.c',
   'trailers.c',
   'waiting.c')

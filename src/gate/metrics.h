@@ -38,6 +38,7 @@ struct metrics {
 	_Atomic uint64_t notices_not_taken;	     /* tries that ended otherwise */
 	_Atomic uint64_t notices_given_up;	     /* too old to be told any more */
 	_Atomic uint64_t repeats[2 * METRICS_REPEAT_RESULTS]; /* by result: stopped, observed */
+	_Atomic uint64_t repeats_sent;			      /* that were allowed to run again */
 	struct histogram upstream;			      /* protected calls */
 	struct histogram request;			      /* protected requests as a whole */
 

@@ -40,12 +40,18 @@ int64_t call_time_left_ms(const struct call *call)
 	return ms < 1 ? 1 : ms;
 }
 
+bool call_lacks_certificate(const struct call *call)
+{
+	return call->client && dialer_lacks_certificate(call->client->dialer);
+}
+
 static void end_call(struct call *call, enum sending sending, const char *reason)
 {
 	struct client *client = call->client;
 
 	list_remove(&call->link);
 	call->reason = reason;
+	call->lacked_certificate = call_lacks_certificate(call);
 	call->duration_us = env_monotonic_us(client->loop->env) - call->began_us;
 	loop_timer_cancel(&call->patience);
 	loop_task_cancel(&call->resume);

@@ -105,8 +105,9 @@ struct call {
 	const char *reason; /* once it is over: why, one text for one kind of fault; NULL: as it
 			       should */
 	bool is_timed_out;
-	bool had_no_turn;    /* all connections were in use all its time: it was not tried */
-	int64_t duration_us; /* once it is over */
+	bool lacked_certificate; /* once it is over: see call_lacks_certificate() */
+	bool had_no_turn;	 /* all connections were in use all its time: it was not tried */
+	int64_t duration_us;	 /* once it is over */
 
 	/* the client's: its life */
 	struct client *client;	    /* NULL: never started */
@@ -140,6 +141,9 @@ void client_give_up(struct client *client);
 
 /* No more calls; freed once the last has ended. */
 void client_release(struct client *client);
+
+/* Until `done` returns: has the server asked for a client certificate, and is there none? */
+bool call_lacks_certificate(const struct call *call);
 
 /* Start. `done` comes exactly once, never inside this call. */
 void call_start(struct client *client, struct call *call);

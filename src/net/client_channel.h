@@ -76,6 +76,12 @@ void channel_end_output(struct channel *channel);
 bool channel_is_quiet(struct channel *channel);
 /* A counter that grows whenever a byte may have reached the network. */
 uint64_t channel_progress(const struct channel *channel);
+/*
+ * Whether the server has ever asked for a client certificate while there was none. It does not ask
+ * again when a session is resumed.
+ */
+bool dialer_lacks_certificate(const struct dialer *dialer);
+
 /* Whether the server aborted the TLS handshake, and so cannot have decrypted anything. */
 bool channel_is_certificate_rejected(const struct channel *channel);
 /* The cause of the last failure in the library's or system's words, or "". */

@@ -28,6 +28,7 @@ struct dialer {
 	int64_t context_made_ms;
 	struct ssl_session_st *session; /* the newest one, or NULL */
 	struct bio_method_st *socket_method;
+	bool lacks_certificate;
 };
 
 struct channel {

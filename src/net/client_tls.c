@@ -175,6 +175,18 @@ static int refuse_passphrase(char *out, int size, int is_for_writing, void *owne
 	return -1;
 }
 
+/* OpenSSL calls it only if no certificate is set. */
+static int note_certificate_request(SSL *ssl, X509 **certificate, EVP_PKEY **key)
+{
+	((struct channel *)SSL_get_app_data(ssl))->dialer->lacks_certificate = true;
+	return 0;
+}
+
+bool dialer_lacks_certificate(const struct dialer *dialer)
+{
+	return dialer->lacks_certificate;
+}
+
 static SSL_CTX *context_new(struct dialer *dialer)
 {
 	static const unsigned char protocols[] = "\x08http/1.1";
@@ -189,6 +201,7 @@ static SSL_CTX *context_new(struct dialer *dialer)
 	SSL_CTX_set_mode(context, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS);
 	SSL_CTX_set_read_ahead(context, 1);
 	SSL_CTX_set_post_handshake_auth(context, 1);
+	SSL_CTX_set_client_cert_cb(context, note_certificate_request);
 	SSL_CTX_set_default_passwd_cb(context, refuse_passphrase);
 	SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
 	SSL_CTX_sess_set_new_cb(context, keep_session);

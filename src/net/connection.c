@@ -30,6 +30,8 @@ static void free_connection(uv_handle_t *handle)
 	struct connection *connection = handle->data;
 
 	list_remove(&connection->link);
+	if (connection->adoption && connection->tls)
+		connection->adoption->has_failed_handshake = !tls_is_established(connection->tls);
 	tls_free(connection->tls);
 	adoption_drop(connection->adoption);
 	buf_fini(&connection->in);

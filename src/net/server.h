@@ -37,6 +37,7 @@ struct tls_context;
 struct adoption {
 	unsigned holders; /* the connection and each of its exchanges count */
 	void (*release)(struct adoption *adoption);
+	bool has_failed_handshake; /* the connection closed in the middle of its TLS handshake */
 };
 
 static inline struct adoption *adoption_hold(struct adoption *adoption)

@@ -219,6 +219,13 @@ int tls_send(struct tls *tls, struct str plain, struct buf *wire)
 	return 0;
 }
 
+bool tls_is_established(const struct tls *tls)
+{
+	unsigned char unused;
+
+	return SSL_get_peer_finished(tls->ssl, &unused, 1) > 0;
+}
+
 void tls_close(struct tls *tls, struct buf *wire)
 {
 	ERR_clear_error();

@@ -28,6 +28,9 @@ int tls_received(struct tls *tls, struct str bytes, struct buf *plain, struct bu
  * proves. */
 int tls_send(struct tls *tls, struct str plain, struct buf *wire);
 
+/* Was the handshake completed? */
+bool tls_is_established(const struct tls *tls);
+
 /* Say goodbye: a close_notify to `wire`. */
 void tls_close(struct tls *tls, struct buf *wire);
 

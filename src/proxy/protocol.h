@@ -59,6 +59,8 @@ struct run_shared {
 
 	/* Protocol 2. The run writes these before its first hello. */
 	struct request_patterns patterns;
+
+	struct run_report report; /* protocol 2; the gateway writes it */
 };
 
 #define RUN_SHARED_SIZE_1 (offsetof(struct run_shared, counters.observed) + sizeof(atomic_ullong))

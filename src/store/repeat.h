@@ -89,7 +89,10 @@ enum store_found_by {
 	FOUND_BY_CONFIRMATION, /* made by an earlier copy of this MATCH_AGAIN claim */
 };
 
-/* About the operation that a tracked claim met (STORE_EXISTS). */
+/*
+ * About the operation that a tracked claim met (STORE_EXISTS). A claim that made its own has only
+ * delivered_ms, if a completed one would have matched but for window_ms.
+ */
 struct store_earlier {
 	enum store_found_by found_by;
 	int64_t scope, connection; /* of its claim; 0 if stored before SQLite 10 or PostgreSQL 5 */

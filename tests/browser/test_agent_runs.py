@@ -3,6 +3,7 @@ import pytest
 
 from harness.mcp import Host, outcome
 from harness.run import Shell
+from harness.upstream import drop
 
 
 @pytest.mark.slow
@@ -35,3 +36,22 @@ def test_command_under_run_is_listed_with_its_writes(page, gate, upstream, tmp_p
     page.shot('runs')
     page.driver.execute_script("document.querySelector('main tbody a').click()")
     page.wait_text('/notes')
+
+
+@pytest.mark.slow
+def test_page_of_a_run_shows_its_report(page, gate, upstream, tmp_path):
+    """The same lines as in the terminal, with a link to each operation."""
+    upstream.plan('/charges', drop())
+    urls = [upstream.url + path for path in ('/charges', '/<b>notes', '/<b>notes')]
+    ran = Shell(tmp_path).under(('--data', gate.data, '--host', '127.0.0.1'), ('curl', '-sd', 'a', *urls))
+    page.use_link()
+    page.open('runs')
+    page.wait_text('needs attention')
+    page.driver.execute_script("document.querySelector('main tbody a').click()")
+    page.wait_text('Needs attention in this run')
+    shown = page.text_of('.run-report')
+    assert "--guard 'POST /%3Cb%3Enotes'" in shown and "--guard 'POST /%3Cb%3Enotes'" in ran.stderr
+    assert f'POST 127.0.0.1:{upstream.port}/charges' in shown and 'may have happened' in shown
+    page.shot('run-report')
+    page.driver.execute_script("document.querySelector('.run-report tbody a').click()")
+    page.wait_text('The outcome of this write is unknown')

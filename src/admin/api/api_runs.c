@@ -9,7 +9,7 @@
 
 struct listing {
 	size_t limit;
-	struct str cursor;
+	struct str cursor, id;
 	struct live_gateways live; /* empty with SQLite, where no other gateway can be running */
 };
 
@@ -37,7 +37,20 @@ static const char *state_of(const struct api_call *call, const struct json_value
 	return str_equal(gateway, str_from(call->admin->gate->id)) ? "open" : "interrupted";
 }
 
-static void write_run(struct json_writer *json, const struct api_call *call, struct str id,
+static void write_attention(struct json_writer *json, const struct json_value *run,
+			    struct arena *mem)
+{
+	const struct json_value *attention = json_member(run, STR("attention"));
+	struct str text;
+
+	json_name(json, "attention");
+	if (attention && json_canonical_str(attention, mem, &text) == 0)
+		json_raw(json, text);
+	else
+		json_null(json);
+}
+
+static void write_run(struct json_writer *json, struct api_call *call, struct str id,
 		      const struct json_value *run)
 {
 	static const char *const names[] = {"client", "client_version", "server", "account",
@@ -48,6 +61,7 @@ static void write_run(struct json_writer *json, const struct api_call *call, str
 	json_pair(json, "state", str_from(state_of(call, run)));
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		json_put_text(json, names[i], text_of(run, names[i]));
+	write_attention(json, run, call->command.mem);
 	json_close_object(json);
 }
 
@@ -55,6 +69,7 @@ static void answer(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
 	const struct str *cursor = &((struct listing *)call->state)->cursor;
+	const struct str *id = &((struct listing *)call->state)->id;
 	struct str last = STR(""), next = STR("");
 	struct json_writer json;
 	size_t count = 0;
@@ -72,6 +87,7 @@ static void answer(struct store_command *command)
 		struct json_value *run;
 
 		if ((cursor->len && str_compare(document->name, *cursor) >= 0) ||
+		    (id->len && !str_equal(document->name, *id)) ||
 		    json_read(document->value, &json_limits_default, command->mem, &run, &unused) !=
 			    0 ||
 		    !caller_may_see(&call->caller, text_of(run, "account")))
@@ -107,8 +123,12 @@ static const char *read_parameter(void *state, struct str name, struct str value
 
 	if (str_equal(name, STR("limit")))
 		return query_limit(value, &((struct listing *)call->state)->limit);
+	if (str_equal(name, STR("id"))) {
+		((struct listing *)call->state)->id = value;
+		return value.len ? NULL : "id must be the ID of a run.";
+	}
 	if (!str_equal(name, STR("cursor")))
-		return "This list accepts only limit and cursor.";
+		return "This list accepts only id, limit and cursor.";
 	((struct listing *)call->state)->cursor = value;
 	return str_starts_with(value, STR("run_"))
 		       ? NULL

@@ -106,6 +106,11 @@ static void write_repeats(const struct gate *gate, struct buf *out)
 				       keyless_result_name((enum keyless_result)result),
 				       SUM_OF(gate, repeats, i * METRICS_REPEAT_RESULTS + result));
 	}
+	write_number(
+		out, "repeats_sent_total", "counter",
+		"HTTP writes without a key that matched an earlier one and were allowed to run "
+		"again. Idempotent writes do not count.",
+		SUM(gate, repeats_sent));
 }
 
 static void write_passed(const struct gate *gate, struct buf *out)

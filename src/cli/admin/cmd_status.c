@@ -1,7 +1,7 @@
 /* counterfoil status: names the gateway that other commands reach, and counts its pending work. */
 #include "cli/admin/admin_call.h"
 
-enum { REPORT_MAX = 64 * 1024 };
+enum { REPORT_MAX = 64 * 1024, QUEUED_PAGES_MAX = 10 };
 
 static const struct command_option options[] = {ADMIN_OPTIONS};
 
@@ -44,6 +44,41 @@ static int write_unknown(struct admin_client *client, struct buf *text, struct j
 	return EXIT_DONE;
 }
 
+/* Looks at the newest queued operations only. */
+static int count_unsent(struct admin_client *client, long long *out_count)
+{
+	struct str next = STR("");
+	int r = EXIT_DONE;
+
+	for (int page = 0; r == EXIT_DONE && page < QUEUED_PAGES_MAX && (!page || next.len);
+	     page++) {
+		const struct json_value *operations;
+
+		r = admin_ask(client, "GET",
+			      arena_printf(&client->mem,
+					   "/api/operations?state=queued&limit=200%s%.*s",
+					   page ? "&cursor=" : "", STR_ARG(next)),
+			      STR(""));
+		operations = r == EXIT_DONE ? op_member(client->json, "operations") : NULL;
+		for (size_t i = 0; i < op_count(operations); i++)
+			*out_count += op_is_unsent(operations->array.items[i], &client->mem);
+		next = operations ? op_member_text(client->json, "next", &client->mem) : STR("");
+	}
+	return r;
+}
+
+static void write_unsent(long long count, struct arena *mem, struct buf *text,
+			 struct json_writer *json)
+{
+	if (!count)
+		return;
+	op_append_fact(text, "Not sent",
+		       arena_printf(mem, "%lld (only a client's retry sends %s)", count,
+				    count == 1 ? "it" : "them"));
+	json_name(json, "not_sent");
+	json_integer(json, count);
+}
+
 static int write_report(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
 	int r;
@@ -53,12 +88,17 @@ static int write_report(struct admin_client *client, struct buf *text, struct js
 	json_pair(json, "admin", client->url);
 	r = write_unknown(client, text, json);
 	for (size_t i = 0; r == EXIT_DONE && i < sizeof(pending) / sizeof(pending[0]); i++) {
-		long long count = 0;
+		long long count = 0, unsent = 0;
 
 		r = ask_count(client, pending[i].state, &count);
-		op_append_fact(text, pending[i].title, arena_printf(&client->mem, "%lld", count));
+		if (r == EXIT_DONE && count && strcmp(pending[i].state, "queued") == 0)
+			r = count_unsent(client, &unsent);
+		op_append_fact(
+			text, pending[i].title,
+			arena_printf(&client->mem, "%lld", count > unsent ? count - unsent : 0));
 		json_name(json, pending[i].state);
 		json_integer(json, count);
+		write_unsent(unsent, &client->mem, text, json);
 	}
 	json_close_object(json);
 	return r;
@@ -98,7 +138,8 @@ const struct command command_status = {
 		"  3. ~/.local/state/counterfoil/gate, which mcp and run use\n\n"
 		"If the service is stopped, 3 comes before 2.\n\n"
 		"An unknown write that blocks nothing needs no action. With --json, unknown\n"
-		"counts all unknown operations, and unblocked, if any, those that need none.\n",
+		"counts all unknown operations, and unblocked, if any, those that need none.\n"
+		"Likewise, queued includes not_sent: writes that only a client's retry sends.\n",
 	.options = options,
 	.option_count = ADMIN_OPTION_COUNT,
 	.run = run,

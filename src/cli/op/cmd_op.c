@@ -138,7 +138,8 @@ static bool has_queued(const struct json_value *operations, struct arena *mem)
 
 	for (size_t i = 0; i < count; i++) {
 		if (str_equal(op_member_text(operations->array.items[i], "state", mem),
-			      STR("queued")))
+			      STR("queued")) &&
+		    !op_is_unsent(operations->array.items[i], mem))
 			return true;
 	}
 	return false;

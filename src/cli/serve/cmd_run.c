@@ -1,11 +1,13 @@
 /* counterfoil run: starts a command behind an intercepting proxy that protects its writes. */
 #include "cli/command.h"
 #include "cli/serve/mcp_config.h"
+#include "cli/serve/run_summary.h"
 #include "cli/serve/run_targets.h"
 #include "proxy/process/certificate.h"
 #include "proxy/process/child.h"
 #include "proxy/process/environment.h"
 #include "proxy/process/listener.h"
+#include "proxy/process/npm.h"
 #include "proxy/process/roots.h"
 
 #include <errno.h>
@@ -22,7 +24,7 @@ enum {
 	OPTION_CONFIG,
 	OPTION_DATA,
 };
-enum { EXIT_CANNOT_EXECUTE = 126, EXIT_NOT_FOUND = 127, SUMMARY_MAX = 1024 };
+enum { EXIT_CANNOT_EXECUTE = 126, EXIT_NOT_FOUND = 127 };
 enum { PATTERN_SHOWN_MAX = 200 };
 
 static const struct command_option options[] = {
@@ -126,6 +128,9 @@ static int attach(const struct command_call *call, struct supervision *run)
 		return cannot("listen on 127.0.0.1", errno);
 	if (link_ensure(&run->link, &reply))
 		return EXIT_DONE;
+	/* The gateway of release 0.3.0 rejects a run without hosts, which needs none. */
+	if (str_starts_with(str_from(reply.text), STR("there is no host to intercept")))
+		return EXIT_DONE;
 	command_message("%s", reply.text);
 	return (int)reply.status;
 }
@@ -137,7 +142,7 @@ static int start(const struct command_call *call, struct supervision *run)
 	int error = 0;
 
 	buf_init(&ca, ROOTS_MAX);
-	if (!certificate_issue(run->link.shared, &ca))
+	if (run->link.shared->target_count && !certificate_issue(run->link.shared, &ca))
 		error = ENOMEM;
 	else if (!realpath(run->link.attach.data, data) ||
 		 !environment_build(&run->environment, run->link.shared, run->listener.url,
@@ -155,41 +160,6 @@ static int start(const struct command_call *call, struct supervision *run)
 	return error ? cannot("start the proxy", error) : EXIT_DONE;
 }
 
-static void add_count(struct buf *line, unsigned long long count, const char *what)
-{
-	if (count)
-		buf_printf(line, ", %llu %s", count, what);
-}
-
-static void summarise(const struct supervision *run)
-{
-	struct run_shared *shared = run->link.shared;
-	struct run_counters *counters = &shared->counters;
-	/* Read in this order, no difference is negative while writes finish. */
-	unsigned long long stopped = counters->stopped, failed = counters->failed;
-	unsigned long long answered = counters->answered, writes = counters->writes;
-	char hint[SUMMARY_MAX / 2];
-	struct buf line;
-
-	buf_init(&line, SUMMARY_MAX);
-	buf_printf(&line, "%llu write%s", writes, writes == 1 ? "" : "s");
-	add_count(&line, counters->replayed, "replayed");
-	add_count(&line, counters->unapproved, "awaiting approval");
-	add_count(&line, stopped, "stopped as a repeat");
-	add_count(&line, failed > stopped ? failed - stopped : 0, "with a gateway error");
-	add_count(&line, writes - answered,
-		  attach_await(run->link.attach.fd, 0) || run->link.attach_count > 1
-			  ? "unfinished after the gateway stopped"
-			  : "still in flight");
-	if (shared->observes)
-		buf_printf(&line, ", %llu would have been stopped", counters->observed + 0);
-	if (!counters->requests)
-		buf_append_str(&line, STR("; no request was intercepted"));
-	run_targets_suggest(shared, run->suggested_count, hint, sizeof(hint));
-	command_message("%s: %.*s%s", shared->id, STR_ARG(buf_str(&line)), hint);
-	buf_fini(&line);
-}
-
 static int run(const struct command_call *call)
 {
 	static struct supervision run;
@@ -197,6 +167,7 @@ static int run(const struct command_call *call)
 
 	if (!call->program || !call->program[0])
 		return command_misused(call->command, "give the command to run after --");
+	npm_export_cafile();
 	if (!link_init(&run.link))
 		return cannot("prepare the run", errno);
 	status = describe(call, run.link.shared);
@@ -215,7 +186,10 @@ static int run(const struct command_call *call)
 	status = child_wait(&run.child);
 	proxy_listener_settle(&run.listener);
 	environment_fini(&run.environment);
-	summarise(&run);
+	run_summary_print(&run.listener, run.suggested_count,
+			  call->options[OPTION_DATA] || call->options[OPTION_CONFIG]
+				  ? run.link.attach.data
+				  : NULL);
 	child_exit_like(status);
 }
 
@@ -228,12 +202,13 @@ const struct command command_run_agent = {
 		"to those in upstreams.NAME.hosts, go through the gateway, so a retried write "
 		"does\n"
 		"not run twice. All other traffic is tunnelled unchanged. A program that ignores\n"
-		"these variables or pins certificates is not protected.\n"
+		"these variables or pins certificates is not protected. Without a host, nothing\n"
+		"is decrypted, and the run lists the hosts that the command contacted.\n"
 		"A PATTERN is a method or *, a space, and a glob for the path without its query.\n"
 		"Runs and MCP servers with the same data directory share one gateway, which is\n"
-		"started in the background if needed. Prints one summary line to stderr, and "
-		"exits\n"
-		"as the command does: 126 if it cannot be executed, and 127 if it is not found.\n",
+		"started in the background if needed. Prints a summary line to stderr, and below\n"
+		"it the writes that need attention. Exits as the command does: 126 if it cannot\n"
+		"be executed, and 127 if it is not found.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.takes_program = true,

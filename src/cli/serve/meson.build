@@ -8,4 +8,5 @@ cli_sources += files(
   'cmd_serve.c',
   'mcp_config.c',
   'mcp_kinds.c',
+  'run_summary.c',
   'run_targets.c')

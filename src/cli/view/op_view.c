@@ -13,7 +13,7 @@
 #include <stdlib.h>
 
 enum {
-	COLUMNS = 7,	 /* of the table */
+	COLUMNS = 8,	 /* of the table */
 	FACT_WIDTH = 13, /* of the names on a page */
 };
 
@@ -22,7 +22,7 @@ enum {
 
 static const struct table_column columns[COLUMNS] = {
 	{"OPERATION", 29}, {"STATE", 17}, {"CREATED", 24}, {"FORWARDED", 9},
-	{"REQUEST", 44},   {"KEY", 36},	  {"ACCOUNT", 24},
+	{"REQUEST", 44},   {"KEY", 36},	  {"ACCOUNT", 24}, {"HOST", 48},
 };
 
 const struct json_value *op_member(const struct json_value *object, const char *name)
@@ -87,17 +87,40 @@ static bool is_anonymous(const struct json_value *operation, struct arena *mem)
 	return str_equal(op_member_text(operation, "account", mem), STR(ACCOUNT_ANONYMOUS));
 }
 
+bool op_is_unsent(const struct json_value *operation, struct arena *mem)
+{
+	const struct json_value *dispatched = op_member(operation, "dispatched");
+
+	return dispatched && dispatched->type == JSON_FALSE &&
+	       str_equal(op_member_text(operation, "state", mem), STR("queued"));
+}
+
+/* An upstream that is not declared is named by its origin. */
+static struct str host_text(const struct json_value *operation, struct arena *mem)
+{
+	struct str host = op_member_text(operation, "host", mem);
+	struct str upstream = op_member_text(operation, "upstream", mem);
+
+	if (host.len)
+		return host;
+	if (str_starts_with(upstream, STR("https://")) || str_starts_with(upstream, STR("http://")))
+		return str_from_index(upstream, str_find(upstream, '/') + 2);
+	return upstream;
+}
+
 static void add_row(const struct json_value *operation, struct arena *mem, struct table *table)
 {
 	const struct str texts[COLUMNS] = {
 		op_member_text(operation, "id", mem),
-		op_member_text(operation, "state", mem),
+		op_is_unsent(operation, mem) ? STR("not_sent")
+					     : op_member_text(operation, "state", mem),
 		op_member_text(operation, "created", mem),
 		op_member_text(operation, "forwarded", mem),
 		request_text(operation, mem),
 		op_member_text(operation, "token", mem),
 		is_anonymous(operation, mem) ? STR("(anonymous)")
 					     : op_member_text(operation, "account", mem),
+		host_text(operation, mem),
 	};
 
 	table_add(table, texts);

@@ -49,4 +49,7 @@ struct str op_member_text(const struct json_value *object, const char *name, str
 /* The lines of an operation's `summary`, which may be NULL. */
 void op_view_summary(const struct json_value *summary, struct arena *mem, struct buf *out);
 
+/* Its state is queued, but the gateway will not send it: only a client's retry does. */
+bool op_is_unsent(const struct json_value *operation, struct arena *mem);
+
 #endif

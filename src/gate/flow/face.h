@@ -13,6 +13,7 @@
 #include "gate/flow/repeat.h"
 #include "gate/problem.h"
 
+struct intercepted;
 struct keyless;
 struct request;
 
@@ -42,7 +43,8 @@ struct request_input {
 	bool observes_repeats;	 /* run the write even if it would be replayed or held */
 	bool has_fallback_token; /* `token` applies if the body should carry a key and has none */
 	struct keyless *keyless; /* the HTTP face's; NULL if the gateway generates no key */
-	int64_t intake;		 /* see store_command */
+	struct intercepted *intercepted; /* the HTTP face's; NULL outside a run */
+	int64_t intake;			 /* see store_command */
 
 	/* the write, as it is fingerprinted and sent upstream */
 	struct str method, target;

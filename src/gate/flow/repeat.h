@@ -63,6 +63,15 @@ enum repeat_verdict {
 	REPEAT_BUSY,   /* operation-running */
 };
 
+/* How a write that runs relates to an earlier one that may have taken effect. */
+enum repeat_again {
+	AGAIN_NONE,
+	AGAIN_VARIANT, /* see REPEAT_SIMILAR */
+	AGAIN_LATE,    /* the repeat window had passed */
+	AGAIN_CONFIRMED,
+	AGAIN_IDENTICAL,
+};
+
 /* `facts` is a set of enum repeat_fact. Never returns REPEAT_UNDECIDED. */
 enum repeat_verdict repeat_decide(enum repeat_kind kind, unsigned facts);
 

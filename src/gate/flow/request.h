@@ -34,6 +34,8 @@ struct request_repeat {
 	struct operation_id parallel; /* the latest that was open and awaited */
 	int64_t paused_ms;	      /* waiting for news of its client */
 	struct request_identity own;
+	enum repeat_again again;      /* the closest match that it has passed */
+	struct operation_id again_of; /* that operation; zero if the store passed it */
 
 	/* With input.observes_repeats: the first verdict that was not carried out; or 0. */
 	enum repeat_verdict observed;

@@ -265,6 +265,10 @@ static enum step uncertain(struct request *request)
 static enum step claimed(struct request *request)
 {
 	take_operation(request);
+	if (request->command.claim.permitted)
+		request->repeat.again = AGAIN_CONFIRMED;
+	else if (request->command.claim.earlier.delivered_ms && !request->repeat.again)
+		request->repeat.again = AGAIN_LATE;
 	request->attempt_number = request->command.attempt_number;
 	request->did_pick_up = request->command.claim.did_pick_up;
 	request->is_dispatched = request->command.operation.is_dispatched; /* as it was made */

@@ -220,10 +220,25 @@ static void leave_operation(struct request *request)
 	*own = (struct request_identity){0};
 }
 
+static void note_again(struct request_repeat *repeat)
+{
+	enum repeat_again again = AGAIN_IDENTICAL;
+
+	if (repeat->facts & REPEAT_SIMILAR)
+		again = AGAIN_VARIANT;
+	else if (repeat->facts & REPEAT_STALE && !(repeat->facts & REPEAT_DELIVERED))
+		again = AGAIN_LATE;
+	if (repeat->facts & REPEAT_NO_EFFECT || again <= repeat->again)
+		return;
+	repeat->again = again;
+	repeat->again_of = repeat->earlier;
+}
+
 static enum step run(struct request *request)
 {
 	const struct store_command *command = &request->command;
 
+	note_again(&request->repeat);
 	request->input.repeat.passed[command->claim.earlier.found_by == FOUND_ANYWHERE] =
 		command->operation.id;
 	request->repeat.match_facts = 0;

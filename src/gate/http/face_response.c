@@ -5,6 +5,7 @@
 #include "gate/headers.h"
 #include "gate/http/cors.h"
 #include "gate/http/face.h"
+#include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
 #include "gate/http/links.h"
 #include "gate/http/sdk.h"
@@ -166,6 +167,7 @@ void http_face_answer(struct request *request)
 {
 	replace_failed_redirect(request);
 	keyless_explain(request);
+	intercepted_answer(request);
 	if (request->result.problem.problem)
 		answer_problem(request);
 	else

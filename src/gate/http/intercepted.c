@@ -1,19 +1,52 @@
-/* Ties a protected request to its run and its host (see intercepted.h). */
+/* Ties a request to its run and its host, and keeps the run's report (see intercepted.h). */
 #include "gate/http/intercepted.h"
 
+#include "core/path.h"
+#include "core/path_mask.h"
+#include "core/rules/mask.h"
 #include "gate/caller/names.h"
 #include "gate/flow/request.h"
 #include "gate/http/keyless.h"
+#include "gate/http/recent_writes.h"
+#include "gate/http/request_kind.h"
 #include "gate/interception.h"
+#include "net/receipt.h"
+
+/* In the request's memory. */
+struct intercepted {
+	struct list link; /* in recent->sending, from its claim to its result */
+	const struct exchange *exchange;
+	const struct interception *interception;
+
+	/* see describe() */
+	struct report_item item;
+	struct recent_write write; /* its digest is that of method, host and path */
+	bool is_idempotent;
+
+	enum report_kind duplicate; /* what it is if it takes effect */
+	bool has_begun, has_result;
+	bool awaits_delivery; /* its write happened, and no earlier client has the result */
+	bool has_receipt, is_missed;
+};
 
 void intercepted_begin(struct request *request)
 {
 	const struct interception *interception = interception_of(request->owner);
+	struct intercepted *own;
 
 	if (!interception)
 		return;
 	request->input.run = interception->run;
 	request->input.client = interception->client;
+	own = arena_zalloc(request->mem, sizeof(*own));
+	if (!own) {
+		request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
+		return;
+	}
+	list_init(&own->link);
+	own->exchange = request->owner;
+	own->interception = interception;
+	request->input.intercepted = own;
 	atomic_fetch_add(&interception->counters->writes, 1);
 }
 
@@ -35,30 +68,327 @@ void intercepted_identify(struct request *request)
 	caller->tenant = (int64_t)(((uint64_t)caller->tenant ^ digest >> 1) | 1);
 }
 
-static void count_repeat(const struct request *request, struct run_counters *counters)
+/* Describing a request */
+
+static bool has_secret_parameter(const struct action *action)
+{
+	for (size_t i = 0; action && i < action->route.parameter_count; i++) {
+		if (mask_hides_field(action, action->route.parameters[i]))
+			return true;
+	}
+	return false;
+}
+
+/* An action's route is relative to the upstream's base path. */
+static void describe_place(struct exchange *exchange, const struct action *action,
+			   struct report_place *out)
+{
+	const struct http_request *http = &exchange->request;
+	struct str path = str_of(exchange->full_target.at, str_find(exchange->full_target, '?'));
+	struct fingerprint_error unused;
+	struct masked_path room;
+	struct buf routed;
+
+	buf_init(&routed, sizeof(room));
+	if (has_secret_parameter(action) && path.len >= http->parts.path.len) {
+		buf_append_str(&routed, str_cut(path, path.len - http->parts.path.len));
+		mask_target(action, http->parts.path, REPORT_PATH_SIZE, &routed);
+		path = routed.is_spoiled ? STR(MASK_CUT) : buf_str(&routed);
+	} else {
+		(void)path_normalise_unrouted(path, &exchange->mem, &path, &unused);
+	}
+	report_place_set_path(out, path_mask(path, &room));
+	buf_fini(&routed);
+	snprintf(out->method, sizeof(out->method), "%.*s", STR_ARG(http->method));
+	interception_write_host(interception_of(exchange), out);
+}
+
+/* Runs with different API keys may belong to different accounts. */
+static int64_t route_digest(const struct intercepted *own)
+{
+	struct str target = own->exchange->full_target;
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, own->interception->key);
+	hasher_add_part(&hasher, own->interception->keyless->host);
+	hasher_add_part(&hasher, own->exchange->request.method);
+	hasher_add_part(&hasher, str_of(target.at, str_find(target, '?')));
+	return hasher_end_number(&hasher) | 1;
+}
+
+/* Without a key, it stays the same under a new signature. */
+static int64_t content_digest(const struct request *request)
+{
+	const struct store_digests *digests = request->input.repeat.digests;
+	const struct hash *hash =
+		digests && digests->count ? &digests->of_request[0].hash : &request->fingerprint;
+	int64_t digest;
+
+	memcpy(&digest, hash->bytes, sizeof(digest));
+	return digest | 1;
+}
+
+static void describe(struct request *request)
+{
+	struct intercepted *own = request->input.intercepted;
+	const struct action *action = request->policy.action;
+	struct hasher run;
+
+	own->item.id = own->write.id = request->result.id;
+	if (own->write.digest)
+		return;
+	describe_place(request->owner, action, &own->item.place);
+	own->item.content = content_digest(request);
+	hasher_init(&run);
+	hasher_add_part(&run, own->interception->run);
+	own->write.run = hasher_end_number(&run);
+	own->write.digest = route_digest(own);
+	own->is_idempotent = request_kind_of(request) == REPEAT_IDEMPOTENT ||
+			     (action && action->is_natural && !request_kind_is_pinned(request));
+}
+
+static void add(struct intercepted *own, enum report_kind kind)
+{
+	own->item.kind = kind;
+	run_report_add(own->interception->report, &own->item);
+}
+
+static void remember(const struct request *request, struct recent_ring *ring,
+		     struct recent_write write)
+{
+	write.until_ms =
+		time_add(request->loop->now_ms, request->policy.settings->repeat_window_ms);
+	recent_add(ring, &write);
+}
+
+/* Duplicates */
+
+/* The store matches only the newest identical write, which may have been a repeat that failed. */
+static void recall_failed_repeat(struct request *request)
+{
+	const struct intercepted *own = request->input.intercepted;
+	const struct recent_write like = {.digest = own->item.content, .run = own->write.run};
+	const struct recent_write *failed =
+		recent_find(&own->interception->recent->failed, &like, request->loop->now_ms);
+
+	if (failed && !request->repeat.again)
+		request->repeat.again = (enum repeat_again)failed->note;
+}
+
+static bool follows_lost_write(const struct intercepted *own, int64_t now_ms)
+{
+	struct recent_writes *recent = own->interception->recent;
+	struct list *link, *after;
+
+	list_for_each (link, after, &recent->sending) {
+		const struct intercepted *other = list_entry(link, struct intercepted, link);
+
+		if (other->write.digest == own->write.digest && receipt_has_left(other->exchange))
+			return true;
+	}
+	return recent_find(&recent->lost, &own->write, now_ms) != NULL;
+}
+
+static enum report_kind duplicate_kind(const struct request *request)
+{
+	static const enum report_kind kinds[] = {[AGAIN_VARIANT] = REPORT_VARIANT,
+						 [AGAIN_LATE] = REPORT_LATE,
+						 [AGAIN_CONFIRMED] = REPORT_CONFIRMED,
+						 [AGAIN_IDENTICAL] = REPORT_REPEATED};
+	const struct intercepted *own = request->input.intercepted;
+
+	if (own->is_idempotent)
+		return REPORT_NONE;
+	if (request->repeat.again)
+		return request->repeat.observed ? REPORT_OBSERVED : kinds[request->repeat.again];
+	return follows_lost_write(own, request->loop->now_ms) ? REPORT_SIMILAR : REPORT_NONE;
+}
+
+static void begin_write(struct request *request)
+{
+	struct intercepted *own = request->input.intercepted;
+
+	describe(request);
+	own->has_begun = true;
+	recall_failed_repeat(request);
+	own->duplicate = duplicate_kind(request);
+	if (!request->is_claimed)
+		return;
+	list_append(&own->interception->recent->sending, &own->link);
+	add(own, REPORT_IN_FLIGHT);
+}
+
+static void report_duplicate(const struct request *request)
+{
+	struct intercepted *own = request->input.intercepted;
+
+	if (keyless_may_take_effect(request)) {
+		add(own, own->duplicate);
+		if (own->duplicate != REPORT_OBSERVED && own->duplicate != REPORT_SIMILAR)
+			atomic_fetch_add(&own->interception->report->repeats, 1);
+	} else if (own->duplicate != REPORT_SIMILAR) {
+		struct recent_write failed = own->write;
+
+		failed.digest = own->item.content;
+		failed.note = (int)request->repeat.again;
+		remember(request, &own->interception->recent->failed, failed);
+	}
+}
+
+/* Results */
+
+static void lose(const struct request *request, enum report_kind kind)
+{
+	struct intercepted *own = request->input.intercepted;
+
+	add(own, kind);
+	if (!own->is_idempotent)
+		remember(request, &own->interception->recent->lost, own->write);
+}
+
+static enum report_kind settle(const struct intercepted *own)
+{
+	recent_remove(&own->interception->recent->lost, &own->item.id);
+	return run_report_settle(own->interception->report, &own->item.id);
+}
+
+/* A client may stop reading a stream wherever it likes. */
+static void report_delivery(const struct request *request, bool is_missed)
+{
+	struct intercepted *own = request->input.intercepted;
+
+	if (is_missed && !request->is_stream) {
+		lose(request, REPORT_UNSEEN);
+		return;
+	}
+	settle(own);
+	if (own->is_idempotent)
+		run_report_supersede(own->interception->report, own->item.content);
+}
+
+/* A request that only met the operation changes its item if it learned the outcome. */
+static void report_outcome(struct request *request)
+{
+	struct intercepted *own = request->input.intercepted;
+	const struct request_result *result = &request->result;
+	bool is_presented = !result->problem.problem || result->is_replay || own->has_begun;
+	bool has_happened = result->state == STATE_COMPLETED ||
+			    (result->state == STATE_RUNNING && result->outcome == OUTCOME_CREATED);
+
+	if (result->outcome == OUTCOME_UNKNOWN || result->state == STATE_UNKNOWN) {
+		lose(request, REPORT_UNKNOWN);
+	} else if (!has_happened) {
+		if (own->has_begun || operation_is_terminal(result->state))
+			settle(own);
+	} else if (settle(own) || own->has_begun) {
+		own->awaits_delivery = is_presented;
+		report_delivery(request, !is_presented || receipt_has_left(own->exchange));
+	}
+}
+
+static void count(const struct request *request, struct run_counters *counters)
 {
 	struct keyless_repeat repeat;
 
-	if (!keyless_find_repeat(request, &repeat))
+	if (request->result.has_operation && request->result.state == STATE_AWAITING_APPROVAL)
+		atomic_fetch_add(&counters->unapproved, 1);
+	else if (request->result.problem.problem)
+		atomic_fetch_add(&counters->failed, 1);
+	else if (request->result.is_replay)
+		atomic_fetch_add(&counters->replayed, 1);
+	if (keyless_find_repeat(request, &repeat)) {
+		if (repeat.is_observed)
+			atomic_fetch_add(&counters->observed, 1);
+		else if (repeat.result != KEYLESS_REPLAYED)
+			atomic_fetch_add(&counters->stopped, 1);
+	}
+	atomic_fetch_add(&counters->answered, 1);
+}
+
+static void report_missing_certificate(const struct interception *interception)
+{
+	struct report_item item = {.kind = REPORT_CLIENT_CERTIFICATE};
+
+	interception_write_host(interception, &item.place);
+	run_report_add(interception->report, &item);
+}
+
+void intercepted_answer(struct request *request)
+{
+	struct intercepted *own = request->input.intercepted;
+
+	if (!own || own->has_result)
 		return;
-	if (repeat.is_observed)
-		atomic_fetch_add(&counters->observed, 1);
-	else if (repeat.result != KEYLESS_REPLAYED)
-		atomic_fetch_add(&counters->stopped, 1);
+	own->has_result = true;
+	list_remove(&own->link);
+	if (request->result.has_operation) {
+		describe(request);
+		report_outcome(request);
+	}
+	if (own->duplicate)
+		report_duplicate(request);
+	if (request->forward.call.lacked_certificate)
+		report_missing_certificate(own->interception);
+	count(request, own->interception->counters);
+}
+
+void intercepted_receipt(struct request *request, bool is_missed)
+{
+	struct intercepted *own = request->input.intercepted;
+
+	if (!own)
+		return;
+	own->has_receipt = true;
+	own->is_missed = is_missed;
+}
+
+static void finish(struct request *request)
+{
+	struct intercepted *own = request->input.intercepted;
+
+	intercepted_answer(request);
+	if (own->awaits_delivery && own->has_receipt && !request->is_piped)
+		report_delivery(request, own->is_missed);
+	else if (own->awaits_delivery && request->delivery != DELIVERY_NOT_KNOWN)
+		report_delivery(request, request->delivery == DELIVERY_FAILED);
 }
 
 void intercepted_before_step(struct request *request)
 {
-	const struct interception *interception = interception_of(request->owner);
+	const struct intercepted *own = request->input.intercepted;
 
-	if (!interception || request->step != STEP_ANSWER)
+	if (!own)
 		return;
-	if (request->result.has_operation && request->result.state == STATE_AWAITING_APPROVAL)
-		atomic_fetch_add(&interception->counters->unapproved, 1);
-	else if (request->result.problem.problem)
-		atomic_fetch_add(&interception->counters->failed, 1);
-	else if (request->result.is_replay)
-		atomic_fetch_add(&interception->counters->replayed, 1);
-	count_repeat(request, interception->counters);
-	atomic_fetch_add(&interception->counters->answered, 1);
+	if (!own->has_begun && (request->is_claimed || request->is_maker))
+		begin_write(request);
+	if (request->step == STEP_ANSWER && (request->is_piped || request->is_answered))
+		intercepted_answer(request);
+	else if (request->step == STEP_FINISH)
+		finish(request);
+}
+
+/* Requests that pass through */
+
+void intercepted_pass_write(struct exchange *exchange, const struct policy *policy)
+{
+	const struct interception *interception = interception_of(exchange);
+	const struct http_request *http = &exchange->request;
+	struct report_item item;
+
+	if (!interception || (policy->action && policy->action->is_natural) ||
+	    keyless_is_git_push(http))
+		return;
+	item = (struct report_item){.kind = REPORT_BYPASSED};
+	if ((http->framing == HTTP_LENGTH && http->length > policy->max_body) ||
+	    exchange->body_text.len > policy->max_body)
+		item.kind = REPORT_OVERSIZED;
+	describe_place(exchange, policy->action, &item.place);
+	run_report_add(interception->report, &item);
+}
+
+void intercepted_pass_response(const struct exchange *exchange, const struct call *call)
+{
+	if (exchange->adoption && call_lacks_certificate(call))
+		report_missing_certificate(interception_of(exchange));
 }

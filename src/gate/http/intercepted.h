@@ -1,8 +1,20 @@
-/* What the HTTP face adds for a write that `counterfoil run` intercepted. Others are unaffected. */
+/*
+ * What the gateway adds for a request that `counterfoil run` intercepted. Others are unaffected.
+ *
+ * The run prints its report as soon as its command exits. So a result is counted and reported
+ * before the client can see it, and corrected if the client then turns out to have missed it.
+ */
 #ifndef GATE_HTTP_INTERCEPTED_H
 #define GATE_HTTP_INTERCEPTED_H
 
+#include <stdbool.h>
+
+struct call;
+struct exchange;
+struct policy;
 struct request;
+
+/* A protected write */
 
 /* Names its run, and counts it. */
 void intercepted_begin(struct request *request);
@@ -10,7 +22,20 @@ void intercepted_begin(struct request *request);
 /* After tenant_identify(): makes the host part of the request's identity. */
 void intercepted_identify(struct request *request);
 
-/* Counts its result before the client can see it, so that the run's summary is complete. */
 void intercepted_before_step(struct request *request);
+
+/* Its result is final, and is about to be sent whole. */
+void intercepted_answer(struct request *request);
+
+/* Optional, before it finishes: what the connection shows, which overrides its delivery. */
+void intercepted_receipt(struct request *request, bool is_missed);
+
+/* A request that passes through */
+
+/* It is a write, and is about to be sent. */
+void intercepted_pass_write(struct exchange *exchange, const struct policy *policy);
+
+/* From an event of its call. */
+void intercepted_pass_response(const struct exchange *exchange, const struct call *call);
 
 #endif

@@ -14,6 +14,7 @@
 #include "core/rules/template.h"
 #include "gate/caller/random_key.h"
 #include "gate/flow/request.h"
+#include "gate/http/intercepted.h"
 #include "gate/http/request_digests.h"
 #include "gate/http/request_kind.h"
 #include "gate/interception.h"
@@ -143,6 +144,7 @@ static void on_sent(struct receipt_watch *watch, enum receipt receipt)
 	if (has_result)
 		keyless->id = request->result.id;
 	mark(keyless, has_result ? kind_of(keyless, receipt) : STORE_RECEIPT_MISSED);
+	intercepted_receipt(request, keyless->receipt.kind == STORE_RECEIPT_MISSED);
 	keyless_report(request);
 }
 

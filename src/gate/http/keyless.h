@@ -65,6 +65,9 @@ bool keyless_counts_writes(const struct policy *policy, const struct exchange *e
 bool keyless_route(struct worker *worker, struct exchange *exchange, const struct action *action,
 		   enum access access, void (*route)(struct worker *, struct exchange *));
 
+/* A push names the commit that each ref must be at, so it cannot take effect twice. */
+bool keyless_is_git_push(const struct http_request *request);
+
 /* keyless.c: the hooks of the HTTP face. */
 
 /* After the key header was read. Generates a key if the request needs one. */
@@ -83,10 +86,13 @@ void keyless_count_write(struct worker *worker, const struct policy *policy,
 /* Before a keyless request is answered: explains its problem to a client that has no key. */
 void keyless_explain(struct request *request);
 
-/* Once it is answered: logs and counts it, if it was or would have been stopped. */
+/* Once it is answered: logs and counts it, if it matched an earlier write. */
 void keyless_report(const struct request *request);
 
 /* Once the request has its result. False: it was not stopped, and would not have been. */
 bool keyless_find_repeat(const struct request *request, struct keyless_repeat *out);
+
+/* Once the request has its result: did it start a write that takes effect, or may? */
+bool keyless_may_take_effect(const struct request *request);
 
 #endif

@@ -310,33 +310,83 @@ bool keyless_find_repeat(const struct request *request, struct keyless_repeat *o
 	return true;
 }
 
+static void begin_line(const struct request *request, const char *event, struct log_line *line)
+{
+	log_begin(line, request->worker->gate->log, LOG_INFO, event);
+	log_str(line, "method", request->input.method);
+	path_mask_log(line, request->input.parts.path);
+}
+
+static void log_id(struct log_line *line, const char *name, const struct operation_id *id)
+{
+	char text[OPERATION_ID_TEXT + 1];
+
+	operation_id_write(id, text);
+	log_text(line, name, text);
+}
+
+static void end_line(const struct request *request, struct log_line *line)
+{
+	log_str(line, "account", account_shown(request->account));
+	log_str(line, "request_id", request->input.request_id);
+	log_end(line);
+}
+
 static void log_repeat(const struct request *request, const struct keyless_repeat *repeat)
 {
-	char id[OPERATION_ID_TEXT + 1];
 	struct log_line line;
 
-	log_begin(&line, request->worker->gate->log, LOG_INFO,
-		  repeat->is_observed ? "repeat-observed" : "repeat-stopped");
-	log_str(&line, "method", request->input.method);
-	path_mask_log(&line, request->input.parts.path);
+	begin_line(request, repeat->is_observed ? "repeat-observed" : "repeat-stopped", &line);
 	log_text(&line, "result", keyless_result_name(repeat->result));
-	operation_id_write(&repeat->earlier, id);
-	log_text(&line, "earlier", id);
-	if (repeat->is_observed && request->result.has_operation) {
-		operation_id_write(&request->result.id, id);
-		log_text(&line, "operation", id);
-	}
-	log_str(&line, "account", account_shown(request->account));
-	log_str(&line, "request_id", request->input.request_id);
-	log_end(&line);
+	log_id(&line, "earlier", &repeat->earlier);
+	if (repeat->is_observed && request->result.has_operation)
+		log_id(&line, "operation", &request->result.id);
+	end_line(request, &line);
+}
+
+bool keyless_may_take_effect(const struct request *request)
+{
+	const struct request_result *result = &request->result;
+
+	return (request->is_claimed || request->is_maker) && !request->is_found &&
+	       result->outcome != OUTCOME_NOT_SENT && result->state != STATE_FAILED &&
+	       result->state != STATE_CANCELLED;
+}
+
+/* Outside a run, a variant is usually another client's request. */
+static void report_sent_again(const struct request *request)
+{
+	static const char *const matches[] = {[AGAIN_VARIANT] = "variant",
+					      [AGAIN_LATE] = "late",
+					      [AGAIN_CONFIRMED] = "confirmed",
+					      [AGAIN_IDENTICAL] = "identical"};
+	const struct request_repeat *repeat = &request->repeat;
+	bool is_in_run = interception_of(request->owner) != NULL;
+	struct log_line line;
+
+	if (!repeat->again || (repeat->again == AGAIN_VARIANT && !is_in_run) ||
+	    request->input.repeat_kind == REPEAT_IDEMPOTENT || !keyless_may_take_effect(request))
+		return;
+	metrics_add(&request->worker->metrics.repeats_sent, 1);
+	if (!is_in_run && !request->input.observes_repeats &&
+	    !request->policy.settings->log.requests)
+		return;
+	begin_line(request, "repeat-sent", &line);
+	log_text(&line, "match", matches[repeat->again]);
+	if (memcmp(&repeat->again_of, &(struct operation_id){0}, sizeof(repeat->again_of)) != 0)
+		log_id(&line, "earlier", &repeat->again_of);
+	log_id(&line, "operation", &request->result.id);
+	end_line(request, &line);
 }
 
 void keyless_report(const struct request *request)
 {
 	struct keyless_repeat repeat;
 
-	if (!keyless_find_repeat(request, &repeat))
+	if (!keyless_find_repeat(request, &repeat)) {
+		report_sent_again(request);
 		return;
+	}
 	metrics_add(&request->worker->metrics
 			     .repeats[repeat.result +
 				      (repeat.is_observed ? METRICS_REPEAT_RESULTS : 0u)],

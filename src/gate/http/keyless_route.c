@@ -77,6 +77,11 @@ static bool is_git(const struct http_request *request, const char *media_type, c
 	       path.len >= len && str_equal(str_from_index(path, path.len - len), str_from(ending));
 }
 
+bool keyless_is_git_push(const struct http_request *request)
+{
+	return is_git(request, "application/x-git-receive-pack-request", "/git-receive-pack");
+}
+
 /* `fitting` is the handling of a body that is known to fit. */
 static enum handling handle_by_size(const struct policy *policy, struct exchange *exchange,
 				    enum handling fitting)
@@ -100,8 +105,7 @@ static enum handling handle_undeclared(const struct policy *policy, struct excha
 	if (is_git(request, "application/x-git-upload-pack-request", "/git-upload-pack") ||
 	    is_git(request, "application/vnd.git-lfs+json", "/objects/batch"))
 		return HANDLE_READ;
-	/* A push names the commit that each ref must be at, so it cannot take effect twice. */
-	if (is_git(request, "application/x-git-receive-pack-request", "/git-receive-pack"))
+	if (keyless_is_git_push(request))
 		return HANDLE_BYPASS;
 	if (may_be_query && !exchange_is_collected(exchange))
 		return handle_by_size(policy, exchange, HANDLE_PEEK);

@@ -12,6 +12,7 @@ sources += files(
   'problem_format.c',
   'problem_help.c',
   'problem_response.c',
+  'recent_writes.c',
   'request_digests.c',
   'request_kind.c',
   'request_line.c',

@@ -16,6 +16,7 @@
 #include "gate/caller/forwarded_headers.h"
 #include "gate/credential/credential.h"
 #include "gate/http/cors.h"
+#include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
 #include "gate/http/links.h"
 #include "gate/http/request_line.h"
@@ -243,6 +244,7 @@ static void call_head(struct call *call)
 
 	if (pass->exchange->is_ended)
 		return;
+	intercepted_pass_response(pass->exchange, call);
 	pass->due_ms =
 		pass->exchange->loop->now_ms + pass->policy.settings->limits.stream_timeout_ms;
 	loop_add_sweeper(pass->exchange->loop, &pass->sweeper);
@@ -331,6 +333,7 @@ static void call_done(struct call *call, enum sending sending)
 	struct pass *pass = call->owner;
 	struct exchange *exchange = pass->exchange;
 
+	intercepted_pass_response(exchange, call);
 	credential_end(&pass->credential);
 	pass->is_call_open = false;
 	list_remove(&pass->sweeper.link);
@@ -496,6 +499,8 @@ static void start_call(struct pass *pass)
 		pass->peeked = exchange->body_text;
 		pass->call.body = STR("");
 	}
+	if (pass->access == ACCESS_WRITE)
+		intercepted_pass_write(exchange, &pass->policy);
 	pass->is_call_open = true;
 	credential_start(&pass->credential, pass->generation, pass->policy.upstream, &pass->call,
 			 &pass->call_headers);

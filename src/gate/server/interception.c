@@ -127,9 +127,13 @@ static bool refuse(struct problem_facts *out, enum problem problem, int status, 
 
 void interception_begin(struct exchange *exchange)
 {
-	const struct interception *interception = interception_of(exchange);
+	struct interception *interception =
+		list_entry(exchange->adoption, struct interception, adoption);
 
 	atomic_fetch_add(&interception->counters->requests, 1);
+	if (!interception->has_request)
+		atomic_fetch_sub(&interception->report->connecting, 1);
+	interception->has_request = true;
 	exchange->keyless = interception->keyless;
 	exchange->request.is_persistent &= interception->is_tunnel;
 	exchange->full_target = exchange->request.target;

@@ -1,1 +1,1 @@
-sources += files('runs.c', 'session.c', 'upstreams.c')
+sources += files('report_json.c', 'runs.c', 'session.c', 'upstreams.c')

@@ -179,11 +179,6 @@ static enum attach_status configure(struct run *run, struct run_shared *shared,
 					"a run can intercept at most %d hosts and ports; shorten "
 					"upstreams.NAME.hosts",
 					RUN_TARGETS_MAX);
-	if (!shared->target_count)
-		return attach_reply_set(
-			reply, ATTACH_MISCONFIGURED,
-			"there is no host to intercept; pass --host NAME, or list it in "
-			"upstreams.NAME.hosts");
 	if (!shared->has_attached)
 		shared->is_background = gate->overrides.is_background;
 	shared->upstream_egress = run->upstreams->egress;
@@ -254,8 +249,8 @@ static void admit(void *owner, struct attach_guest *guest, struct attach_reply *
 	struct run *run = shared ? run_new(runs, shared, guest, reply) : NULL;
 
 	if (run && configure(run, shared, reply) == ATTACH_OK)
-		run->session = run_session_start(runs->hub, shared, run->project, &guest->caller,
-						 guest->hello.key);
+		run->session = run_session_start(runs->hub, &runs->recent, shared, run->project,
+						 &guest->caller, guest->hello.key);
 	if (run && run->session)
 		return;
 	if (reply->status == ATTACH_OK)
@@ -285,6 +280,7 @@ void proxy_runs_start(struct proxy_runs *runs, struct attach_listener *listener)
 	*runs = (struct proxy_runs){
 		.gate = gate, .listener = listener, .hub = &listener->hub, .sweeper.sweep = sweep};
 	list_init(&runs->list);
+	list_init(&runs->recent.sending);
 	loop_add_sweeper(&gate->control.loop, &runs->sweeper);
 	listener->admit_run = admit;
 	listener->run_owner = runs;

@@ -10,6 +10,7 @@ struct proxy_runs {
 	struct attach_listener *listener;
 	struct attach_hub *hub;
 	struct list list;
+	struct recent_writes recent; /* the first worker's */
 	struct loop_sweeper sweeper;
 };
 

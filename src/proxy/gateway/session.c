@@ -2,18 +2,20 @@
 #include "proxy/gateway/session.h"
 
 #include "gate/http/keyless.h"
+#include "proxy/gateway/report_json.h"
 
 #include <sodium.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-enum { SESSION_MEMORY = 64 * 1024, HOSTS_SHOWN = 8 };
+enum { SESSION_MEMORY = 64 * 1024, HOSTS_SHOWN = 8, SAVE_EVERY_MS = 1000 };
 
 struct run_session {
 	struct attach_hub *hub;
 	struct run_shared *shared;
 	struct project *project;
+	struct recent_writes *recent;
 	struct arena mem;
 	struct caller caller;
 	struct run_facts facts;
@@ -24,6 +26,8 @@ struct run_session {
 	/* the worker's */
 	unsigned holders; /* the run, and each connection */
 	struct run_record *record;
+	struct loop_timer saving; /* of the report, for the console */
+	bool has_ended;
 	struct tls_context *tls; /* NULL until a connection needs it */
 };
 
@@ -33,8 +37,29 @@ struct run_connection {
 	struct run_session *session;
 	struct loop_post post;
 	int fd;
+	bool has_tls;			    /* and the worker has adopted it */
+	unsigned long long requests_before; /* of the run, when it was opened */
 	char host[HOST_TEXT_SIZE], profile[RUN_PROFILE_SIZE];
 };
+
+static void save_report(struct run_session *session)
+{
+	struct buf json;
+
+	buf_init(&json, STORE_DOCUMENT_VALUE_MAX);
+	report_json(&session->shared->report, session->facts.id, session->has_ended, &json);
+	if (session->record && !json.is_spoiled)
+		run_record_report(session->record, buf_str(&json));
+	buf_fini(&json);
+}
+
+static void save_again(struct loop_timer *timer)
+{
+	struct run_session *session = list_entry(timer, struct run_session, saving);
+
+	save_report(session);
+	loop_timer_start(&session->hub->worker->station.loop, timer, SAVE_EVERY_MS);
+}
 
 static void session_free(struct run_session *session)
 {
@@ -48,6 +73,9 @@ static void session_drop(struct run_session *session)
 {
 	if (--session->holders)
 		return;
+	loop_timer_cancel(&session->saving);
+	save_report(session);
+	run_record_free(session->record);
 	project_leave(session->project);
 	munmap(session->shared, sizeof(*session->shared));
 	session_free(session);
@@ -75,11 +103,13 @@ static void record_start(struct loop_post *post)
 	struct run_session *session = list_entry(post, struct run_session, start);
 
 	session->record = run_record_open(session->hub, &session->facts);
+	loop_timer_init(&session->saving, save_again);
+	save_again(&session->saving);
 }
 
-struct run_session *run_session_start(struct attach_hub *hub, struct run_shared *shared,
-				      struct project *project, const struct caller *caller,
-				      const char *key)
+struct run_session *run_session_start(struct attach_hub *hub, struct recent_writes *recent,
+				      struct run_shared *shared, struct project *project,
+				      const struct caller *caller, const char *key)
 {
 	struct run_session *session = calloc(1, sizeof(*session));
 	struct arena *mem;
@@ -87,7 +117,8 @@ struct run_session *run_session_start(struct attach_hub *hub, struct run_shared 
 	if (!session)
 		return NULL;
 	*session = (struct run_session){
-		.hub = hub, .shared = shared, .project = project, .holders = 1};
+		.hub = hub, .shared = shared, .project = project, .recent = recent, .holders = 1};
+	run_report_resume(&shared->report);
 	mem = &session->mem;
 	arena_init(mem, SESSION_MEMORY);
 	snprintf(session->key, sizeof(session->key), "%s", key);
@@ -115,8 +146,10 @@ static void record_end(struct loop_post *post)
 {
 	struct run_session *session = list_entry(post, struct run_session, end);
 
+	session->has_ended = true;
+	save_report(session);
 	if (session->record)
-		run_record_close(session->record, env_wall_ms(session->hub->worker->gate->env));
+		run_record_end(session->record, env_wall_ms(session->hub->worker->gate->env));
 	session_drop(session);
 }
 
@@ -126,11 +159,33 @@ void run_session_end(struct run_session *session)
 	loop_post(&session->hub->worker->station.loop, &session->end);
 }
 
+/*
+ * Some clients check the certificate only after the handshake, and then close without a word. So
+ * does one that opened a spare connection, but another of its connections carries a request.
+ */
+static void report_connection(const struct run_connection *connection)
+{
+	const struct interception *interception = &connection->interception;
+	struct report_item item = {.kind = REPORT_NO_REQUEST};
+
+	if (interception->has_request)
+		return;
+	if (interception->adoption.has_failed_handshake)
+		item.kind = REPORT_CA_REJECTED;
+	interception_write_host(interception, &item.place);
+	if (connection->has_tls && !connection->session->hub->worker->is_draining &&
+	    (item.kind == REPORT_CA_REJECTED ||
+	     interception->counters->requests == connection->requests_before))
+		run_report_add(interception->report, &item);
+	atomic_fetch_sub(&interception->report->connecting, 1);
+}
+
 static void connection_free(struct adoption *adoption)
 {
 	struct run_connection *connection =
 		list_entry(adoption, struct run_connection, interception.adoption);
 
+	report_connection(connection);
 	session_drop(connection->session);
 	free(connection);
 }
@@ -160,7 +215,11 @@ struct run_connection *run_connection_new(struct run_session *session,
 		.keyless = &connection->keyless,
 		.patterns = &session->patterns,
 		.counters = &session->shared->counters,
+		.report = &session->shared->report,
+		.recent = session->recent,
 	};
+	connection->requests_before = session->shared->counters.requests;
+	atomic_fetch_add(&session->shared->report.connecting, 1);
 	return connection;
 }
 
@@ -186,17 +245,20 @@ static void adopt(struct loop_post *post)
 
 	session->holders++;
 	if (worker->is_drained || !session->project->generation ||
-	    (has_tls && !load_identity(session)))
+	    (has_tls && !load_identity(session))) {
 		close(connection->fd);
-	else
+	} else {
+		connection->has_tls = has_tls;
 		server_adopt(&worker->server, connection->fd, has_tls ? session->tls : NULL,
 			     &interception->adoption);
+	}
 	adoption_drop(&interception->adoption);
 }
 
 void run_connection_serve(struct run_connection *connection, int fd)
 {
 	if (fd < 0) {
+		atomic_fetch_sub(&connection->session->shared->report.connecting, 1);
 		free(connection);
 		return;
 	}

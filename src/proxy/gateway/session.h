@@ -7,14 +7,15 @@
 
 #include "attach/hub.h"
 #include "gate/flow/request.h"
+#include "gate/http/recent_writes.h"
 #include "proxy/protocol.h"
 
 struct run_session;
 
 /* Takes the mapping of `shared`, unless it returns NULL for lack of memory. */
-struct run_session *run_session_start(struct attach_hub *hub, struct run_shared *shared,
-				      struct project *project, const struct caller *caller,
-				      const char *key);
+struct run_session *run_session_start(struct attach_hub *hub, struct recent_writes *recent,
+				      struct run_shared *shared, struct project *project,
+				      const struct caller *caller, const char *key);
 
 struct run_connection;
 

@@ -105,8 +105,11 @@ static bool put_wget(struct environment *environment)
 	return close(fd) == 0 && is_done && put(environment, "SYSTEM_WGETRC", path);
 }
 
+/* A run without hosts is meant to list them, so it has to see every connection. */
 static bool exempts_target(struct str entry, const struct run_shared *shared)
 {
+	if (!shared->target_count)
+		return true;
 	for (size_t i = 0; i < shared->target_count; i++) {
 		if (no_proxy_may_match(entry, &shared->targets[i].host))
 			return true;

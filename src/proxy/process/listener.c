@@ -27,6 +27,7 @@ enum {
 	FIRST_BYTE_MS = 60000, /* after CONNECT; clients open tunnels ahead of use */
 	LINGER_MS = 1000,
 	SETTLE_MS = 500,
+	GATEWAY_SETTLE_MS = 2000,
 	PAUSE_US = 1000,
 	TLS_HANDSHAKE = 0x16, /* the type of a ClientHello's record */
 };
@@ -44,20 +45,25 @@ static int64_t now_ms(void)
 }
 
 /* Closing with unread input would reset the connection and could discard the response. */
-static void refuse(struct client *client, int status, const char *detail)
+static void hang_up(struct client *client)
 {
 	int64_t until_ms = now_ms() + LINGER_MS;
 
+	shutdown(client->fd, SHUT_WR);
+	while (now_ms() < until_ms && attach_await(client->fd, LINGER_MS) &&
+	       recv(client->fd, client->head, sizeof(client->head), MSG_DONTWAIT) > 0)
+		continue;
+}
+
+static void refuse(struct client *client, int status, const char *detail)
+{
 	dprintf(client->fd,
 		"HTTP/1.1 %d %s\r\n%sContent-Type: text/plain\r\nContent-Length: %zu\r\n"
 		"Connection: close\r\n\r\ncounterfoil run: %s\n",
 		status, http_reason(status),
 		status == 407 ? "Proxy-Authenticate: Basic realm=\"counterfoil run\"\r\n" : "",
 		strlen("counterfoil run: \n") + strlen(detail), detail);
-	shutdown(client->fd, SHUT_WR);
-	while (now_ms() < until_ms && attach_await(client->fd, LINGER_MS) &&
-	       recv(client->fd, client->head, sizeof(client->head), MSG_DONTWAIT) > 0)
-		continue;
+	hang_up(client);
 }
 
 /* Waits for more than `seen` unread bytes and copies them. Returns how many there are. */
@@ -116,10 +122,14 @@ static void relay(struct client *client)
 	const struct link *link = client->listener->link;
 	char detail[HOST_TEXT_SIZE + 256], host[HOST_TEXT_SIZE];
 	struct tunnel tunnel;
-	const char *why =
-		tunnel_open(&tunnel, &client->request, &link->shared->egress, link->roots_path);
+	const char *why;
 
-	if (why) {
+	contacts_add(&client->listener->contacts, &client->request.host);
+	why = tunnel_open(&tunnel, &client->request, &link->shared->egress, link->roots_path);
+	/* A client would take a response to a plain request for the host's own. */
+	if (why && !client->request.is_connect) {
+		hang_up(client);
+	} else if (why) {
 		snprintf(detail, sizeof(detail), "Cannot connect to %s: %s.",
 			 host_write(&client->request.host, 0, host), why);
 		refuse(client, 502, detail);
@@ -236,6 +246,7 @@ bool proxy_listener_open(struct proxy_listener *listener)
 	uint8_t secret[PROXY_SECRET_BYTES];
 	socklen_t size = sizeof(address);
 
+	pthread_mutex_init(&listener->contacts.lock, NULL);
 	listener->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (listener->fd < 0 || bind(listener->fd, (struct sockaddr *)&address, size) != 0 ||
 	    listen(listener->fd, SOMAXCONN) != 0 ||
@@ -271,5 +282,8 @@ void proxy_listener_settle(struct proxy_listener *listener)
 
 	while ((attach_await(listener->fd, 0) || atomic_load(&listener->connections)) &&
 	       now_ms() < until_ms)
+		usleep(PAUSE_US);
+	until_ms = now_ms() + GATEWAY_SETTLE_MS;
+	while (listener->link->shared->report.connecting > 0 && now_ms() < until_ms)
 		usleep(PAUSE_US);
 }

@@ -2,6 +2,7 @@
 #ifndef PROXY_LISTENER_H
 #define PROXY_LISTENER_H
 
+#include "proxy/process/contacts.h"
 #include "proxy/process/link.h"
 
 enum { PROXY_SECRET_BYTES = 24 };
@@ -14,6 +15,7 @@ struct proxy_listener {
 	char credentials[128]; /* the same secret, as Basic authentication encodes it */
 	atomic_uint connections;
 	atomic_bool has_reported;
+	struct contacts contacts;
 };
 
 /* Listens, and sets the run's port. Set `link` and `report` first. False: see errno. */
@@ -22,7 +24,7 @@ bool proxy_listener_open(struct proxy_listener *listener);
 /* Serves in the background until the process exits. 0, or an errno value. */
 int proxy_listener_start(struct proxy_listener *listener);
 
-/* Waits briefly for requests that the command sent just before it exited. */
+/* Waits briefly for the connections that the command opened just before it exited. */
 void proxy_listener_settle(struct proxy_listener *listener);
 
 #endif

@@ -23,7 +23,8 @@ enum { DIRECTORY_FILES_MAX = 4096 };
 const char *const roots_variables[ROOTS_VARIABLES] = {
 	"SSL_CERT_FILE",     "CURL_CA_BUNDLE",	  "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS",
 	"GIT_SSL_CAINFO",    "AWS_CA_BUNDLE",	  "PIP_CERT",		"DENO_CERT",
-	"CARGO_HTTP_CAINFO", "HTTPLIB2_CA_CERTS", "NIX_SSL_CERT_FILE",
+	"CARGO_HTTP_CAINFO", "HTTPLIB2_CA_CERTS", "NIX_SSL_CERT_FILE",	"npm_config_cafile",
+	"NPM_CONFIG_CAFILE",
 };
 
 static const char *find(struct str text, struct str wanted)

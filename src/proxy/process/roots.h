@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-enum { ROOTS_MAX = 16 * 1024 * 1024, ROOTS_VARIABLES = 11 };
+enum { ROOTS_MAX = 16 * 1024 * 1024, ROOTS_VARIABLES = 13 };
 
 /* Each names a file of trusted certificates for some client. */
 extern const char *const roots_variables[ROOTS_VARIABLES];

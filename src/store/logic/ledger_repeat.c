@@ -162,8 +162,11 @@ static int match_alias(struct ledger *ledger, struct store_command *command,
 		return 0;
 	r = read_kept(ledger, command, alias->op, now_ms, out_record);
 	if (*out_record && operation_is_terminal((*out_record)->state) && alias->delivered_ms &&
-	    now_ms - alias->delivered_ms >= repeat->window_ms)
+	    now_ms - alias->delivered_ms >= repeat->window_ms) {
+		if ((*out_record)->state == STATE_COMPLETED)
+			command->claim.earlier.delivered_ms = alias->delivered_ms;
 		*out_record = NULL;
+	}
 	if (*out_record)
 		r = defer_to_business_key(ledger, command, out_record);
 	if (r < 0 || !*out_record)

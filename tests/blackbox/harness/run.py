@@ -78,8 +78,9 @@ class Run:
         self.authorization = 'Basic ' + base64.b64encode(f'{proxy.username}:{self.secret}'.encode()).decode()
 
     def end(self):
-        """Returns the summary line."""
-        return self.shell.finish(self.process, '\n').stderr.splitlines()[-1]
+        """Returns the summary line, and keeps the lines below it in `report`."""
+        summary, self.report = read_summary(self.shell.finish(self.process, '\n').stderr)
+        return summary
 
     def curl(self, *arguments, wait=True):
         """Returns the status and body; or, without `wait`, the process."""
@@ -106,6 +107,12 @@ class Run:
         context = ssl.create_default_context(cafile=self.env['SSL_CERT_FILE'])
         context.verify_flags |= ssl.VERIFY_X509_STRICT  # the default from Python 3.13 on
         return context
+
+
+def read_summary(stderr):
+    """The last summary line, and the lines below it without their indentation."""
+    summary, *report = stderr[stderr.rindex('counterfoil: run_'):].splitlines()
+    return summary, [line.strip() for line in report]
 
 
 def read_head(sock):

@@ -107,7 +107,6 @@ def test_terminal_and_job_control(shell):
 
 
 @pytest.mark.parametrize('options, complaint', [
-    ((), 'there is no host to intercept'),
     (('--host', '*.example.test'), 'is not a host'),
     (('--host', 'example.test:0'), 'is not a host'),
     (('--host', 'https://example.test/api'), 'is not a host'),

@@ -1,0 +1,182 @@
+/*
+ * Prints the end of a run (see run_summary.h).
+ *
+ * Scripts read the summary line, so it stays first and keeps its form. The lines below it are
+ * indented. They hold text from the command's requests, and so are escaped for the terminal.
+ */
+#include "cli/serve/run_summary.h"
+
+#include "base/terminal.h"
+#include "cli/command.h"
+#include "cli/serve/run_targets.h"
+#include "config/profiles.h"
+
+enum { SUMMARY_MAX = 1024, OPTIONS_MAX = 4 * PATH_MAX + 16, LINE_MAX_BYTES = OPTIONS_MAX + 2048 };
+enum { HOSTS_SHOWN = 40 };
+
+static void print_counts(const struct link *link, size_t suggested_count);
+static void print_report(const struct link *link, const char *data);
+static void print_hosts(struct contacts *contacts, bool has_targets);
+
+void run_summary_print(struct proxy_listener *listener, size_t suggested_count, const char *data)
+{
+	const struct link *link = listener->link;
+
+	print_counts(link, suggested_count);
+	print_report(link, data);
+	if (!link->shared->counters.requests)
+		print_hosts(&listener->contacts, link->shared->target_count != 0);
+}
+
+static void add_count(struct buf *line, unsigned long long count, const char *what)
+{
+	if (count)
+		buf_printf(line, ", %llu %s", count, what);
+}
+
+static void print_counts(const struct link *link, size_t suggested_count)
+{
+	struct run_shared *shared = link->shared;
+	struct run_counters *counters = &shared->counters;
+	/* Read in this order, no difference is negative while writes finish. */
+	unsigned long long stopped = counters->stopped, failed = counters->failed;
+	unsigned long long answered = counters->answered, writes = counters->writes;
+	char hint[SUMMARY_MAX / 2];
+	struct buf line;
+
+	buf_init(&line, SUMMARY_MAX);
+	buf_printf(&line, "%llu write%s", writes, writes == 1 ? "" : "s");
+	add_count(&line, counters->replayed, "replayed");
+	add_count(&line, counters->unapproved, "awaiting approval");
+	add_count(&line, stopped, "stopped as a repeat");
+	add_count(&line, failed > stopped ? failed - stopped : 0, "with a gateway error");
+	add_count(&line, writes - answered,
+		  attach_await(link->attach.fd, 0) || link->attach_count > 1
+			  ? "unfinished after the gateway stopped"
+			  : "still in flight");
+	if (shared->observes) {
+		add_count(&line, link->shared->report.repeats, "repeated an earlier one");
+		buf_printf(&line, ", %llu would have been stopped", counters->observed + 0);
+	}
+	if (!counters->requests)
+		buf_append_str(&line, STR("; no request was intercepted"));
+	run_targets_suggest(shared, suggested_count, hint, sizeof(hint));
+	command_message("%s: %.*s%s", shared->id, STR_ARG(buf_str(&line)), hint);
+	buf_fini(&line);
+}
+
+/* Prints and clears it. */
+static void print_line(struct buf *line)
+{
+	struct buf safe;
+
+	buf_init(&safe, (size_t)4 * LINE_MAX_BYTES);
+	terminal_append(&safe, buf_str(line));
+	fprintf(stderr, "  %.*s\n", STR_ARG(buf_str(&safe)));
+	buf_fini(&safe);
+	buf_clear(line);
+}
+
+static void append_shell_word(struct buf *out, const char *word)
+{
+	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				    "0123456789/-._:=";
+
+	if (!word[strspn(word, plain)]) {
+		buf_append_str(out, str_from(word));
+		return;
+	}
+	buf_append_byte(out, '\'');
+	for (const char *at = word; *at; at++)
+		buf_append_str(out, *at == '\'' ? STR("'\\''") : str_of(at, 1));
+	buf_append_byte(out, '\'');
+}
+
+static void print_report(const struct link *link, const char *data)
+{
+	struct report_lines shown;
+	struct buf line, options;
+
+	buf_init(&line, LINE_MAX_BYTES);
+	buf_init(&options, OPTIONS_MAX);
+	if (data) {
+		buf_append_str(&options, STR(" --data "));
+		append_shell_word(&options, data);
+	}
+	run_report_read(&link->shared->report, true, &shown);
+	for (size_t i = 0; i < shown.count; i++) {
+		const struct report_place *place = &shown.lines[i].place;
+
+		buf_printf(&line, "%s%s%s%s: ", place->method, place->method[0] ? " " : "",
+			   place->host, place->path);
+		report_write_event(&shown.lines[i], &line);
+		buf_append_str(&line, STR(". "));
+		report_write_next(&shown.lines[i], str_from(link->shared->id), buf_str(&options),
+				  &line);
+		print_line(&line);
+	}
+	if (shown.omitted)
+		buf_printf(&line, "and %llu more. ", (unsigned long long)shown.omitted);
+	else if (!link->shared->report.is_kept && link->shared->counters.writes)
+		buf_append_str(&line, STR("The running gateway is an older release, and does not "
+					  "report lost or repeated writes. "));
+	if (line.len) {
+		buf_printf(&line, "See `counterfoil op list --run %s%.*s`", link->shared->id,
+			   STR_ARG(buf_str(&options)));
+		print_line(&line);
+	}
+	buf_fini(&options);
+	buf_fini(&line);
+}
+
+static void append_flag(const struct host *host, struct buf *out)
+{
+	char text[HOST_TEXT_SIZE], word[RUN_PROFILE_SIZE + HOST_TEXT_SIZE];
+	struct profile profile;
+
+	host_write(host, 0, text);
+	if (!profile_for_host(str_from(host->name), &profile)) {
+		buf_append_str(out, STR("--host "));
+		append_shell_word(out, text);
+	} else if (str_equal(profile_host(&profile), str_from(text))) {
+		buf_printf(out, "--profile %.*s", STR_ARG(profile.name));
+	} else {
+		snprintf(word, sizeof(word), "%.*s=%s", STR_ARG(profile.name), text);
+		buf_append_str(out, STR("--profile "));
+		append_shell_word(out, word);
+	}
+}
+
+static void print_hosts(struct contacts *contacts, bool has_targets)
+{
+	char text[HOST_TEXT_SIZE];
+	size_t count, width = 0;
+	struct buf line;
+
+	pthread_mutex_lock(&contacts->lock);
+	count = contacts->count < HOSTS_SHOWN ? contacts->count : HOSTS_SHOWN;
+	if (count)
+		fputs("  The command contacted these hosts. To protect the writes to one, add its "
+		      "option:\n",
+		      stderr);
+	else if (!has_targets)
+		fputs("  The command contacted no host, or it ignores HTTPS_PROXY and cannot be "
+		      "protected.\n",
+		      stderr);
+	for (size_t i = 0; i < count; i++) {
+		size_t len = strlen(host_write(&contacts->hosts[i], 0, text));
+
+		width = len > width ? len : width;
+	}
+	buf_init(&line, LINE_MAX_BYTES);
+	for (size_t i = 0; i < count; i++) {
+		buf_printf(&line, "  %-*s  ", (int)width, host_write(&contacts->hosts[i], 0, text));
+		append_flag(&contacts->hosts[i], &line);
+		print_line(&line);
+	}
+	if (count < contacts->count)
+		fprintf(stderr, "    and %s%zu more\n", contacts->has_more ? "over " : "",
+			contacts->count - count);
+	pthread_mutex_unlock(&contacts->lock);
+	buf_fini(&line);
+}

@@ -1,0 +1,37 @@
+/* Rings of recent writes (see recent_writes.h). */
+#include "gate/http/recent_writes.h"
+
+#include <string.h>
+
+static bool has_id(const struct recent_write *write, const struct operation_id *id)
+{
+	return memcmp(&write->id, id, sizeof(*id)) == 0;
+}
+
+void recent_add(struct recent_ring *ring, const struct recent_write *write)
+{
+	recent_remove(ring, &write->id);
+	ring->writes[ring->next] = *write;
+	ring->next = (ring->next + 1) % RECENT_WRITES_MAX;
+}
+
+void recent_remove(struct recent_ring *ring, const struct operation_id *id)
+{
+	for (size_t i = 0; i < RECENT_WRITES_MAX; i++) {
+		if (ring->writes[i].digest && has_id(&ring->writes[i], id))
+			ring->writes[i].digest = 0;
+	}
+}
+
+const struct recent_write *recent_find(const struct recent_ring *ring,
+				       const struct recent_write *like, int64_t now_ms)
+{
+	for (size_t i = 0; i < RECENT_WRITES_MAX; i++) {
+		const struct recent_write *write = &ring->writes[i];
+
+		if (write->digest == like->digest && !has_id(write, &like->id) &&
+		    (write->run == like->run || now_ms < write->until_ms))
+			return write;
+	}
+	return NULL;
+}

@@ -1,0 +1,43 @@
+/*
+ * What a gateway remembers of its runs' writes beyond the store's matching, which finds only the
+ * newest identical request. It serves their reports and decides nothing. One worker uses it.
+ */
+#ifndef GATE_HTTP_RECENT_WRITES_H
+#define GATE_HTTP_RECENT_WRITES_H
+
+#include "base/list.h"
+#include "core/operation.h"
+
+enum { RECENT_WRITES_MAX = 256 };
+
+struct recent_write {
+	int64_t digest; /* 0: the slot is free */
+	struct operation_id id;
+	int64_t run;	  /* digest of its run's id */
+	int64_t until_ms; /* monotonic; from then on it counts only in its own run */
+	int note;	  /* the caller's */
+};
+
+/* The oldest one makes room. */
+struct recent_ring {
+	struct recent_write writes[RECENT_WRITES_MAX];
+	size_t next;
+};
+
+/* Zero it, and initialise the list. */
+struct recent_writes {
+	struct list sending;	   /* see intercepted.c */
+	struct recent_ring lost;   /* by method, host and path: no client has their results */
+	struct recent_ring failed; /* by content: repeats that had no effect */
+};
+
+/* Replaces the write of the same operation. */
+void recent_add(struct recent_ring *ring, const struct recent_write *write);
+
+void recent_remove(struct recent_ring *ring, const struct operation_id *id);
+
+/* A write with the digest of `like`, and another id, that still counts for its run; or NULL. */
+const struct recent_write *recent_find(const struct recent_ring *ring,
+				       const struct recent_write *like, int64_t now_ms);
+
+#endif

@@ -1,0 +1,142 @@
+/* The wording of a run's report, for the terminal and the console (see run_report.h). */
+#include "gate/run_report.h"
+
+#include "core/path_mask.h"
+#include "core/rules/mask.h"
+#include "core/text.h"
+
+enum next_step {
+	NEXT_SHOW,
+	NEXT_RESPONSE,
+	NEXT_GUARD,
+	NEXT_TEXT,
+};
+
+static const struct {
+	const char *name, *event;
+	enum next_step step;
+	const char *advice;
+} kinds[REPORT_KINDS] = {
+	[REPORT_UNKNOWN] = {"unknown", "may have happened, and its outcome is unknown", NEXT_SHOW,
+			    "Check the upstream, and see"},
+	[REPORT_IN_FLIGHT] = {"in_flight", "may have happened, and had not finished", NEXT_SHOW,
+			      "For the outcome, see"},
+	[REPORT_UNSEEN] = {"unseen", "happened, but its client never saw the result", NEXT_RESPONSE,
+			   "See"},
+	[REPORT_REPEATED] = {"repeated", "possible duplicate: sent again unchanged", NEXT_GUARD,
+			     "To stop it, add"},
+	[REPORT_OBSERVED] = {"observed", "possible duplicate: sent again unchanged", NEXT_TEXT,
+			     "To stop it, run without --observe"},
+	[REPORT_LATE] = {"late", "possible duplicate: sent again unchanged, after repeat_window",
+			 NEXT_GUARD, "To stop it, raise repeat_window and add"},
+	[REPORT_CONFIRMED] = {"confirmed",
+			      "possible duplicate: sent again unchanged, as op repeat allowed",
+			      NEXT_SHOW, "See"},
+	[REPORT_VARIANT] = {"variant",
+			    "possible duplicate: sent again with other credentials, headers or "
+			    "white space",
+			    NEXT_GUARD, "To stop an identical one, add"},
+	[REPORT_SIMILAR] = {"similar", "possible duplicate: a similar write followed a lost one",
+			    NEXT_GUARD, "To stop an identical one, add"},
+	[REPORT_OVERSIZED] = {"oversized", "passed unprotected, because its body is too large",
+			      NEXT_TEXT, "To protect it, raise limits.max_body in a --config file"},
+	[REPORT_BYPASSED] = {"bypassed", "passed unprotected", NEXT_TEXT,
+			     "To protect it, check protect and without_token in a --config file"},
+	[REPORT_CA_REJECTED] = {"certificate_rejected", "the client rejected the run's certificate",
+				NEXT_TEXT,
+				"Make it trust the file in $SSL_CERT_FILE, or do not intercept "
+				"this host"},
+	[REPORT_NO_REQUEST] = {"no_request",
+			       "the client sent no request, and may have rejected the run's "
+			       "certificate",
+			       NEXT_TEXT,
+			       "Make it trust the file in $SSL_CERT_FILE, or do not intercept this "
+			       "host"},
+	[REPORT_CLIENT_CERTIFICATE] =
+		{"client_certificate", "the upstream asked for a client certificate, and got none",
+		 NEXT_TEXT,
+		 "If it needs one, set the upstream's client_certificate in a "
+		 "--config file"},
+};
+
+const char *report_kind_name(enum report_kind kind)
+{
+	return kinds[kind].name;
+}
+
+void report_write_event(const struct report_item *line, struct buf *out)
+{
+	buf_append_str(out, str_from(kinds[line->kind].event));
+	if (line->count > 1 && line->kind < REPORT_CA_REJECTED)
+		buf_printf(out, " (%llu times)", (unsigned long long)line->count);
+}
+
+/* The length of the marker for a hidden or cut part that `text` starts with; or 0. */
+static size_t marker_at(struct str text)
+{
+	if (str_starts_with(text, STR(PATH_MASK)))
+		return strlen(PATH_MASK);
+	return str_starts_with(text, STR(MASK_CUT)) ? strlen(MASK_CUT) : 0;
+}
+
+static bool is_plain(char c, const char *punctuation)
+{
+	char lower = ascii_lower(c);
+
+	return (lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9') ||
+	       (c && strchr(punctuation, c));
+}
+
+void report_place_set_path(struct report_place *place, struct str masked)
+{
+	const size_t limit = sizeof(place->path) - sizeof(PATH_MASK) - sizeof(MASK_CUT) - 3;
+	size_t len = 0;
+
+	while (masked.len && len < limit) {
+		size_t taken = is_plain(masked.at[0], "/-._~:@!$&()+,;=%") ? 1 : marker_at(masked);
+
+		if (taken)
+			memcpy(place->path + len, masked.at, taken);
+		else
+			text_escape((unsigned char)masked.at[0], place->path + len);
+		len += taken ? taken : 3;
+		masked = str_from_index(masked, taken ? taken : 1);
+	}
+	snprintf(place->path + len, sizeof(place->path) - len, "%s", masked.len ? MASK_CUT : "");
+}
+
+/* An encoded path has no quote. An unusual method may, so the wildcard stands for it. */
+static void write_guard(const struct report_place *place, struct buf *out)
+{
+	struct str path = str_from(place->path);
+	bool is_usual = true;
+
+	for (const char *at = place->method; *at; at++)
+		is_usual &= is_plain(*at, "-_");
+	buf_printf(out, " --guard '%s ", is_usual ? place->method : "*");
+	while (path.len) {
+		size_t marker = marker_at(path);
+
+		buf_append_str(out, marker ? STR("*") : str_cut(path, 1));
+		path = str_from_index(path, marker ? marker : 1);
+	}
+	buf_append_byte(out, '\'');
+}
+
+void report_write_next(const struct report_item *line, struct str run, struct str options,
+		       struct buf *out)
+{
+	enum next_step step = kinds[line->kind].step;
+	char id[OPERATION_ID_TEXT + 1];
+
+	operation_id_write(&line->id, id);
+	buf_append_str(out, str_from(kinds[line->kind].advice));
+	if (step == NEXT_GUARD)
+		write_guard(&line->place, out);
+	else if (step != NEXT_TEXT && line->count > 1)
+		buf_printf(out, " `counterfoil op list --run %.*s%.*s`", STR_ARG(run),
+			   STR_ARG(options));
+	else if (step != NEXT_TEXT)
+		buf_printf(out, " `counterfoil op show %s%s%.*s`", id,
+			   step == NEXT_RESPONSE ? " --response" : "", STR_ARG(options));
+}

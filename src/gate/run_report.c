@@ -1,0 +1,194 @@
+/*
+ * Keeps and groups the items of a run's report (see run_report.h).
+ *
+ * Another process can write the memory, so every index, kind and string that is read is bounded.
+ */
+#include "gate/run_report.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#define TERMINATE(text) ((text)[sizeof(text) - 1] = '\0')
+
+enum {
+	PLACES_PER_KIND = 48, /* leaves about half of the items for operations */
+	READ_TRIES = 20,
+	READ_PAUSE_US = 1000,
+};
+
+static size_t used_of(const struct run_report *report)
+{
+	size_t used = report->used;
+
+	return used < REPORT_ITEMS_MAX ? used : REPORT_ITEMS_MAX;
+}
+
+static bool is_of_operation(enum report_kind kind)
+{
+	return kind >= REPORT_UNKNOWN && kind <= REPORT_UNSEEN;
+}
+
+static bool has_operation(const struct report_item *item, const struct operation_id *id)
+{
+	return is_of_operation(item->kind) && memcmp(&item->id, id, sizeof(*id)) == 0;
+}
+
+static bool is_alike(const struct report_item *a, const struct report_item *b)
+{
+	return a->kind == b->kind && strncmp(a->place.path, b->place.path, REPORT_PATH_SIZE) == 0 &&
+	       strncmp(a->place.host, b->place.host, HOST_TEXT_SIZE) == 0 &&
+	       strncmp(a->place.method, b->place.method, REPORT_METHOD_SIZE) == 0;
+}
+
+/* The index of the item to update, else of a free one; REPORT_ITEMS_MAX if there is no room. */
+static size_t find_slot(const struct run_report *report, const struct report_item *item)
+{
+	size_t used = used_of(report), slot = used, of_kind = 0;
+	bool is_single = is_of_operation(item->kind);
+
+	for (size_t i = 0; i < used; i++) {
+		const struct report_item *other = &report->items[i];
+
+		if (is_single ? has_operation(other, &item->id) : is_alike(other, item))
+			return i;
+		if (!other->kind && slot == used)
+			slot = i;
+		of_kind += other->kind == item->kind;
+	}
+	return is_single || of_kind < PLACES_PER_KIND ? slot : REPORT_ITEMS_MAX;
+}
+
+void run_report_add(struct run_report *report, const struct report_item *item)
+{
+	size_t slot = find_slot(report, item);
+	uint64_t count = 1;
+
+	if (slot == REPORT_ITEMS_MAX) {
+		report->dropped +=
+			item->kind != REPORT_IN_FLIGHT && item->kind < REPORT_CA_REJECTED;
+		return;
+	}
+	if (!is_of_operation(item->kind) && report->items[slot].kind)
+		count += report->items[slot].count;
+	report->version++;
+	report->items[slot] = *item;
+	report->items[slot].count = count;
+	if (slot >= used_of(report))
+		report->used = slot + 1;
+	report->version++;
+}
+
+enum report_kind run_report_settle(struct run_report *report, const struct operation_id *id)
+{
+	for (size_t i = 0; i < used_of(report); i++) {
+		enum report_kind kind = report->items[i].kind;
+
+		if (has_operation(&report->items[i], id)) {
+			report->items[i].kind = REPORT_NONE;
+			return kind;
+		}
+	}
+	return REPORT_NONE;
+}
+
+void run_report_supersede(struct run_report *report, int64_t content)
+{
+	for (size_t i = 0; i < used_of(report); i++) {
+		struct report_item *item = &report->items[i];
+
+		if ((item->kind == REPORT_UNKNOWN || item->kind == REPORT_UNSEEN) &&
+		    item->content == content)
+			item->kind = REPORT_NONE;
+	}
+}
+
+void run_report_resume(struct run_report *report)
+{
+	report->is_kept = true;
+	report->connecting = 0;
+	report->version += report->version & 1;
+	for (size_t i = 0; i < used_of(report); i++) {
+		if (report->items[i].kind == REPORT_IN_FLIGHT)
+			report->items[i].kind = REPORT_UNKNOWN;
+	}
+}
+
+/* A gateway that died during a change never completes it, so the last try counts. */
+static size_t copy_items(const struct run_report *report, struct report_item *out)
+{
+	size_t used = 0;
+
+	for (int i = 0; i < READ_TRIES; i++) {
+		unsigned version = report->version;
+
+		used = used_of(report);
+		memcpy(out, report->items, used * sizeof(*out));
+		if (!(version & 1) && version == report->version)
+			break;
+		usleep(READ_PAUSE_US);
+	}
+	return used;
+}
+
+/* Merges equal items into the first of them, and counts those that remain by kind. */
+static void group(struct report_item *items, size_t count, bool has_ended,
+		  size_t of_kind[REPORT_KINDS])
+{
+	for (size_t i = 0; i < count; i++) {
+		struct report_item *item = &items[i];
+
+		if ((unsigned)item->kind >= REPORT_KINDS ||
+		    (item->kind == REPORT_IN_FLIGHT && !has_ended))
+			item->kind = REPORT_NONE;
+		for (size_t later = i + 1; is_of_operation(item->kind) && later < count; later++) {
+			if (is_alike(item, &items[later])) {
+				item->count += items[later].count;
+				items[later].kind = REPORT_NONE;
+			}
+		}
+		TERMINATE(item->place.method);
+		TERMINATE(item->place.host);
+		TERMINATE(item->place.path);
+		of_kind[item->kind]++;
+	}
+}
+
+/* Hands out the lines in turns, so that one kind cannot hide another. */
+static void share_lines(const size_t of_kind[REPORT_KINDS], size_t shares[REPORT_KINDS])
+{
+	size_t left = REPORT_LINES_MAX;
+
+	for (size_t turn = 0; turn < REPORT_LINES_MAX; turn++) {
+		for (int kind = REPORT_NONE + 1; kind < REPORT_KINDS && left; kind++) {
+			if (shares[kind] < of_kind[kind]) {
+				shares[kind]++;
+				left--;
+			}
+		}
+	}
+}
+
+void run_report_read(const struct run_report *report, bool has_ended, struct report_lines *out)
+{
+	struct report_item *items = malloc(sizeof(report->items));
+	size_t count = items ? copy_items(report, items) : 0;
+	size_t of_kind[REPORT_KINDS] = {0}, shares[REPORT_KINDS] = {0};
+
+	out->count = 0;
+	out->omitted = report->dropped + (items ? 0 : used_of(report));
+	group(items, count, has_ended, of_kind);
+	share_lines(of_kind, shares);
+	for (enum report_kind kind = REPORT_NONE + 1; kind < REPORT_KINDS; kind++) {
+		for (size_t i = 0; i < count; i++) {
+			if (items[i].kind != kind)
+				continue;
+			if (shares[kind]) {
+				out->lines[out->count++] = items[i];
+				shares[kind]--;
+			} else {
+				out->omitted += items[i].count;
+			}
+		}
+	}
+	free(items);
+}

@@ -1,0 +1,107 @@
+/*
+ * What needs attention in a `counterfoil run`.
+ *
+ * The report is in memory that the run shares with its gateway, so it outlives a gateway that
+ * stops. One worker writes it. Its layout is part of the attach protocol.
+ */
+#ifndef GATE_RUN_REPORT_H
+#define GATE_RUN_REPORT_H
+
+#include "config/hosts.h"
+#include "core/operation.h"
+
+#include <stdatomic.h>
+
+enum {
+	REPORT_ITEMS_MAX = 1024,
+	REPORT_LINES_MAX = 20,
+	REPORT_METHOD_SIZE = 24,
+	REPORT_PATH_SIZE = 256,
+};
+
+/* In the order of the report. */
+enum report_kind {
+	REPORT_NONE,
+
+	/* One item for each operation, until a client gets its result. */
+	REPORT_UNKNOWN,
+	REPORT_IN_FLIGHT,
+	REPORT_UNSEEN,
+
+	/* One item for each method, host and path. */
+	REPORT_REPEATED,
+	REPORT_OBSERVED,
+	REPORT_LATE,
+	REPORT_CONFIRMED,
+	REPORT_VARIANT,
+	REPORT_SIMILAR,
+	REPORT_OVERSIZED,
+	REPORT_BYPASSED,
+
+	/* One item for each host. */
+	REPORT_CA_REJECTED,
+	REPORT_NO_REQUEST,
+	REPORT_CLIENT_CERTIFICATE,
+	REPORT_KINDS,
+};
+
+/* Method and path are empty for a whole host. See report_place_set_path(). */
+struct report_place {
+	char method[REPORT_METHOD_SIZE], host[HOST_TEXT_SIZE], path[REPORT_PATH_SIZE];
+};
+
+struct report_item {
+	enum report_kind kind;
+	uint64_t count;
+	struct operation_id id; /* the newest; zero for a kind without operations */
+	int64_t content;	/* digest of the request */
+	struct report_place place;
+};
+
+struct run_report {
+	atomic_bool is_kept;   /* a gateway has taken it */
+	atomic_uint version;   /* odd during a change */
+	atomic_int connecting; /* open connections that have carried no request yet */
+	atomic_ullong dropped; /* events that did not fit */
+	atomic_ullong repeats; /* writes that were sent again, and would not have been stopped */
+	size_t used;	       /* items from here on are free */
+	struct report_item items[REPORT_ITEMS_MAX];
+};
+
+/* Takes a masked path. Encodes what a terminal, a shell or a glob would interpret. */
+void report_place_set_path(struct report_place *place, struct str masked);
+
+/* Replaces the item of the same operation, or counts one more of the same kind and place. */
+void run_report_add(struct run_report *report, const struct report_item *item);
+
+/* Removes the item of an operation, and returns its kind; REPORT_NONE if it had none. */
+enum report_kind run_report_settle(struct run_report *report, const struct operation_id *id);
+
+/* Removes the items of finished operations with this content. */
+void run_report_supersede(struct run_report *report, int64_t content);
+
+/* Before a gateway uses it. What an earlier one had in flight is unknown. */
+void run_report_resume(struct run_report *report);
+
+/* The report as it is shown: equal items are one line, and every kind gets its share of them. */
+struct report_lines {
+	struct report_item lines[REPORT_LINES_MAX];
+	size_t count;
+	uint64_t omitted; /* events that no line counts */
+};
+
+/* Any thread or process. Leaves out writes in flight unless `has_ended`. */
+void run_report_read(const struct run_report *report, bool has_ended, struct report_lines *out);
+
+/* report_text.c: these write plain text. */
+
+const char *report_kind_name(enum report_kind kind);
+
+/* What happened, as a phrase that follows the request. */
+void report_write_event(const struct report_item *line, struct buf *out);
+
+/* What to do. `options` is appended to each counterfoil command. */
+void report_write_next(const struct report_item *line, struct str run, struct str options,
+		       struct buf *out);
+
+#endif

@@ -1,0 +1,10 @@
+/* A run's report as GET /api/runs shows it. */
+#ifndef PROXY_REPORT_JSON_H
+#define PROXY_REPORT_JSON_H
+
+#include "gate/run_report.h"
+
+/* Appends nothing if there is nothing to report. Failures show in out->is_spoiled. */
+void report_json(const struct run_report *report, struct str run, bool has_ended, struct buf *out);
+
+#endif

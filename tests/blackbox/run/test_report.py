@@ -1,0 +1,299 @@
+"""The lines below a run's summary: what needs attention, and nothing else."""
+import re
+import shlex
+import signal
+import ssl
+import subprocess
+import sys
+import uuid
+
+import pytest
+
+from harness.mcp import until
+from harness.run import read_summary
+from harness.upstream import Hold, Upstream, answer, drop, held
+
+from .test_writes import HOST, WRITE, abandon, states
+
+REWORDED = ('-H', 'Authorization: Bearer one', '--json', '{"title": "a, again"}')
+PYTHON_POST = 'import sys, urllib.request; urllib.request.urlopen(sys.argv[1], b"a=1")'
+
+
+def report_of(run):
+    run.end()
+    return run.report
+
+
+def follow(shell, line):
+    """Runs the command that a line names."""
+    ran = shell.run(*shlex.split(re.search('`counterfoil (.*)`', line)[1]))
+    assert ran.returncode == 0, ran.stderr
+    return ran.stdout
+
+
+def guard_of(line):
+    return shlex.split(line[line.index('--guard'):])
+
+
+def settled(shell):
+    until(lambda: 'running' not in states(shell))
+
+
+def test_ordinary_traffic_adds_nothing(shell, api):
+    """Reads, polls by name, idempotent repeats, replays and repeats that the upstream rejects."""
+    run = shell.open(*HOST)
+    api.plan('/once', answer(201), answer(422, works=False))
+    for _ in range(2):
+        for arguments in (('/x',), ('/search', *WRITE), ('/file', '-X', 'PUT', *WRITE), ('/once', *WRITE),
+                          ('/keyed', '-H', 'Idempotency-Key: k', *WRITE)):
+            run.curl(api.url + arguments[0], *arguments[1:])
+    run.curl(*REWORDED, api.url + '/once')
+    assert run.end().endswith(': 7 writes, 1 replayed') and run.report == []
+
+
+def test_unknown_write_names_the_next_command(shell, api):
+    """The command works as printed, also with another data directory. The blocked retry is no second line."""
+    run = shell.open('--data', shell.home / "it's here", *HOST)
+    shell.data = shell.home / "it's here"
+    api.plan('/x', drop())
+    for _ in range(2):
+        run.curl(*WRITE, api.url + '/x?token=hush')
+    [line] = report_of(run)
+    assert line.startswith(f'POST localhost:{api.port}/x: may have happened') and 'hush' not in line
+    assert 'unknown' in follow(shell, line)
+
+
+@pytest.mark.parametrize('key', [(), ('-H', 'Idempotency-Key: k')])
+def test_result_that_no_client_saw(shell, api, key):
+    """It is reported until a retry fetches it."""
+    run = shell.open(*HOST)
+    for path in ('/lost', '/fetched'):
+        hold = Hold()
+        api.plan(path, held(hold))
+        client = run.curl(*key[:1], *(each + path for each in key[1:]), *WRITE, api.url + path, wait=False)
+        hold.wait_entered()
+        client.kill()
+        client.wait()
+        hold.release()
+        settled(shell)
+    assert run.curl(*key[:1], *(each + path for each in key[1:]), *WRITE, api.url + path)[0] == 201
+    [line] = report_of(run)
+    assert '/lost: happened, but its client never saw the result' in line and 'obj_1' in follow(shell, line)
+    assert api.effects() == 2
+
+
+def test_unfinished_write_is_reported_without_its_gateway(shell, api):
+    """The report is in the run's own memory."""
+    run = shell.open(*HOST)
+    hold = abandon(run, api, api.url)
+    shell.stop_gateway(signal.SIGKILL)
+    hold.release()
+    [line] = report_of(run)
+    assert '/x: may have happened' in line and 'op show op_' in line
+
+
+def test_recovered_writes_need_no_attention(shell, api):
+    """A probe finds the POST, whose retry fetches it. The PUT succeeds at its third attempt."""
+    file = shell.configure(upstreams={'default': {'url': api.url}}, actions={'create': {
+        'route': 'POST /x', 'fields': {'title': {'type': 'string'}},
+        'probe': {'get': '/x/{title}', 'settle': '1s', 'found': {'status': 200}, 'absent': {'status': 404}}}})
+    run = shell.open(*file, *HOST)
+    api.plan('/x', drop())
+    api.always('/x/a', answer(200, [('Content-Type', 'application/json')], b'{"title": "a"}', works=False))
+    run.curl(*WRITE, api.url + '/x')
+    until(lambda: states(shell) == ['completed'])
+    assert run.curl(*WRITE, api.url + '/x')[0] == 200 and api.effects('/x') == 1
+    api.plan('/file', drop(), answer(503))
+    assert [run.curl('-X', 'PUT', *WRITE, api.url + '/file')[0] for _ in range(3)][1:] == [503, 201]
+    assert report_of(run) == []
+
+
+def test_repeats_are_grouped_logged_and_counted(shell, start_gate, plain):
+    """One that was rate-limited first still counts once it is sent. The upstream's 429 is no gateway error."""
+    gate = start_gate(plain)
+    run = shell.open('--data', gate.data, '--host', '127.0.0.1')
+    plain.plan('/x', answer(201), answer(201), answer(429, works=False))
+    assert [run.curl(*WRITE, plain.url + '/x')[0] for _ in range(4)] == [201, 201, 429, 201]
+    assert run.end().endswith(': 4 writes')
+    assert run.report == [f"POST 127.0.0.1:{plain.port}/x: possible duplicate: sent again unchanged (2 times). "
+                          "To stop it, add --guard 'POST /x'"]
+    until(lambda: b'repeats_sent_total 2\n' in gate.operator('/metrics').body)
+    gate.wait_log('repeat-sent')
+
+
+@pytest.mark.parametrize('path, shown', [
+    ("/it's/%2A/a%20b/%1b%5B31m/$(id)/{x}", '/it%27s/%2A/a%20b/%1B%5B31m/$(id)/%7Bx%7D'),
+    ('/bot123456789:AAHdqTcvCH1vGWJxfSeofSAs0K5PALDsaw1/sendMessage', '••••/sendMessage'),
+    ('/' + 'long/' * 100, '…'),
+], ids=['odd', 'secret', 'long'])
+def test_suggested_guard_stops_the_repeat_of_a_later_run(shell, api, path, shown):
+    """The path is escaped, masked and cut, and the option still matches it."""
+    command = ('curl', '-gsS', *WRITE, api.url + path)
+    assert read_summary(shell.under(HOST, command).stderr)[1] == []
+    stderr = shell.under(HOST, command).stderr
+    [line] = read_summary(stderr)[1]
+    assert shown + ': possible duplicate' in line and 'AAHdq' not in stderr and '\x1b' not in stderr
+    assert '1 stopped as a repeat' in shell.under((*HOST, *guard_of(line)), command).stderr and api.effects() == 2
+
+
+def test_repeat_under_a_new_sdk_key_or_credential(shell, api):
+    """The suggested guard stops the first kind."""
+    def send(run):
+        return run.curl('-H', f'Idempotency-Key: stripe-node-retry-{uuid.uuid4()}', *WRITE, api.url + '/sdk')[0]
+
+    run = shell.open(*HOST)
+    for token in 'ab':
+        assert send(run) == 201 == run.curl('-H', f'Authorization: Bearer {token}', '-d', 'a', api.url + '/y')[0]
+    renewed, variant = report_of(run)
+    assert '/sdk: possible duplicate: sent again unchanged' in renewed and 'with other credentials' in variant
+    assert send(shell.open(*HOST, *guard_of(renewed))) == 409 and api.effects('/sdk') == 2
+
+
+def test_repeat_after_the_window_or_a_confirmation(shell, api):
+    """Neither is matched for a decision, and both are reported."""
+    run = shell.open(*shell.configure(repeat_window='1s'), *HOST, '--guard', 'POST /x')
+    until(lambda: run.curl(*WRITE, api.url + '/x') and api.effects('/x') == 2)
+    api.plan('/x', drop())
+    run.curl(*REWORDED, api.url + '/x')
+    assert shell.run('op', 'repeat', shell.ask('op', 'list')['operations'][0]['id']).returncode == 0
+    assert run.curl(*REWORDED, api.url + '/x')[0] == 201
+    _, late, confirmed = report_of(run)
+    assert 'after repeat_window' in late and 'as op repeat allowed' in confirmed
+
+
+def test_observe_counts_delivered_repeats(shell, api):
+    """Five equal messages from a Python client."""
+    script = 'for _ in 1 2 3 4 5; do "$@"; done'
+    ran = shell.under(('--observe', *HOST), ('sh', '-c', script, 'sh', sys.executable, '-c', PYTHON_POST, api.url + '/x'))
+    summary, [line] = read_summary(ran.stderr)
+    assert summary.endswith(': 5 writes, 4 repeated an earlier one, 0 would have been stopped')
+    assert '(4 times)' in line and api.effects('/x') == 5
+
+
+@pytest.mark.parametrize('when', ['running', 'finished', 'later run'])
+def test_similar_write_after_a_lost_one(shell, api, when):
+    """Only the same method and path count."""
+    run = shell.open(*HOST)
+    hold = abandon(run, api, api.url)
+    if when != 'running':
+        hold.release()
+        settled(shell)
+    if when == 'later run':
+        run.end()
+        run = shell.open(*HOST)
+    assert run.curl(*REWORDED, api.url + '/other')[0] == 201 == run.curl(*REWORDED, api.url + '/x')[0]
+    hold.release()
+    settled(shell)
+    *lost, similar = report_of(run)
+    assert len(lost) == (when != 'later run') and api.effects('/x') == 2
+    assert '/x: possible duplicate: a similar write followed a lost one' in similar
+    assert guard_of(similar) == ['--guard', 'POST /x']
+
+
+def test_list_is_bounded_and_shows_every_kind(shell, api):
+    """Unknown writes to one path are one line, and many repeats do not hide the unprotected upload."""
+    run = shell.open(*shell.configure(limits={'max_body': '1KiB'}), *HOST)
+    api.plan('/lost', drop(), drop())
+    run.curl(*WRITE, api.url + '/lost')
+    run.curl(*REWORDED, api.url + '/lost')
+    for _ in range(2):
+        run.curl(*WRITE, api.url + '/n/[1-60]')
+        assert run.curl('-d', 'a' * 2000, api.url + '/upload')[0] == 201
+    report = report_of(run)
+    assert len(report) == 21 and report[-1].startswith('and 43 more. ')
+    assert '(2 times)' in report[0] and follow(shell, report[0]).count(f'localhost:{api.port}') > 2
+    assert '/upload: passed unprotected, because its body is too large (2 times)' in report[-2]
+
+
+@pytest.mark.parametrize('client', ['curl', 'python', 'pinned'])
+def test_client_that_rejects_the_certificate(shell, api, certs, client):
+    """It trusts only the upstream's own CA, or pins a key."""
+    command = {
+        'curl': ('curl', '-s', '--cacert', certs.ca, *WRITE),
+        'pinned': ('curl', '-s', '--pinnedpubkey', 'sha256//' + 'A' * 43 + '=', *WRITE),
+        'python': ('env', f'SSL_CERT_FILE={certs.ca}', sys.executable, '-c', PYTHON_POST),
+    }[client]
+    [line] = read_summary(shell.under(HOST, (*command, api.url + '/x')).stderr)[1]
+    assert line.startswith(f'localhost:{api.port}: the client ') and "rejected the run's certificate" in line
+    assert not api.seen()
+
+
+@pytest.mark.parametrize('mode', [ssl.CERT_OPTIONAL, ssl.CERT_REQUIRED], ids=['optional', 'required'])
+def test_upstream_that_asks_for_a_client_certificate(shell, certs, mode):
+    """A read and a later run's write both report it, although they may share a connection."""
+    context = certs.server()
+    context.load_verify_locations(certs.ca)
+    context.verify_mode = mode
+    server = Upstream(tls=context)
+    try:
+        for arguments in ((), WRITE):
+            [line] = read_summary(shell.under(HOST, ('curl', '-s', *arguments, server.url + '/x')).stderr)[1]
+            assert line.startswith(f'localhost:{server.port}: the upstream asked for a client certificate')
+    finally:
+        server.stop()
+
+
+def test_run_without_a_host_lists_the_hosts(shell, api, plain, user_proxy):
+    """Nothing is decrypted, and the printed option works. The user's proxy sends every host to this machine."""
+    urls = (api.url + '/x', api.url + '/y', f'http://api.github.com:{plain.port}/x')
+    ran = shell.under((), ('curl', '-sSf', '-d', 'a', *urls),
+                      env={'http_proxy': user_proxy.url, 'HTTPS_PROXY': user_proxy.url, 'NO_PROXY': 'localhost'})
+    summary, (_, *hosts) = read_summary(ran.stderr)
+    assert ran.returncode == 0 and summary.endswith('no request was intercepted') and not api.last('/x').get('Via')
+    assert [line.split()[1:] for line in hosts] == [['--host', f'localhost:{api.port}'],
+                                                    ['--profile', f'github=api.github.com:{plain.port}']]
+    assert shell.under(hosts[0].split()[1:], ('curl', '-sd', 'a', urls[0])).stderr.endswith(': 1 write\n')
+    assert 'contacted no host' in shell.under((), ('true',)).stderr
+
+
+def test_run_that_intercepted_nothing_lists_the_hosts(shell, user_proxy):
+    """The user's proxy refuses them, so no connection leaves this machine."""
+    refusing = user_proxy.url.replace('ann', 'bob')
+    ran = shell.under(('--host', 'example.test'), ('curl', '-s', 'https://api.example.test', 'https://api.github.com'),
+                      env={'HTTPS_PROXY': refusing})
+    assert read_summary(ran.stderr)[1][1:] == ['api.example.test  --host api.example.test',
+                                               'api.github.com    --profile github']
+
+
+def test_closed_port(shell):
+    """Waiting for a server that was not named keeps failing. A write to a named one is not shown as queued."""
+    closed = Upstream(listening=False)
+    run = shell.open(*HOST)
+    for scheme in ('http', 'https'):
+        ran = subprocess.run(['curl', '-s', f'{scheme}://127.0.0.1:{closed.port}/'], env=run.env, capture_output=True)
+        assert ran.returncode != 0 and not ran.stdout
+    run.curl(*WRITE, f'http://localhost:{closed.port}/x')
+    closed.stop()
+    assert run.end().endswith(': 1 write, 1 with a gateway error') and run.report == []
+    listed = shell.run('op', 'list')
+    assert 'not_sent' in listed.stdout and 'queued' not in listed.stdout + listed.stderr
+    assert f'localhost:{closed.port}' in listed.stdout
+    assert re.search(r'Queued +0\n', shell.run('status').stdout) and shell.ask('status')['not_sent'] == 1
+
+
+def test_api_has_the_report_and_its_later_changes(shell, api):
+    """An open run shows its repeat. The write that outlives the run is updated when it finishes."""
+    run = shell.open(*HOST)
+    get = shell.console()
+
+    def kinds():
+        [listed] = get(f'/api/runs?id={run.id}')['runs']
+        return listed['attention'] and [item['kind'] for item in listed['attention']['items']]
+
+    for _ in range(2):
+        run.curl(*WRITE, api.url + '/y')
+    hold = abandon(run, api, api.url)
+    until(lambda: kinds() == ['repeated'])
+    run.end()
+    until(lambda: kinds() == ['in_flight', 'repeated'])
+    hold.release()
+    until(lambda: kinds() == ['unseen', 'repeated'])
+
+
+def test_npm_keeps_the_roots_of_its_own_file(shell, api, certs):
+    """`cafile` in .npmrc would hide the run's CA. The gateway needs its roots too."""
+    del shell.variables['SSL_CERT_FILE']
+    (shell.home / '.npmrc').write_text(f'; cafile=/old\nfund=false\r\ncafile = "{certs.ca}"\r\n')
+    run = shell.open(*HOST)
+    for url in (api.url, f'https://127.0.0.1:{api.port}'):
+        assert run.curl('--cacert', run.env['npm_config_cafile'], *WRITE, url + '/x')[0] == 201
