@@ -61,6 +61,9 @@ bool route_values(const struct route *route, struct str path, struct str *values
  */
 bool route_is_mistakable(const struct route *route, const struct route *found, struct str path);
 
+/* Might such a service take it for `base`, or for a path below `base`? */
+bool route_may_be_below(struct str path, struct str base);
+
 /* The segments that such a router finds. Only a route with as many can be mistakable. */
 size_t route_count_loosely(struct str path);
 

@@ -144,6 +144,24 @@ size_t route_count_loosely(struct str path)
 	return count;
 }
 
+bool route_may_be_below(struct str path, struct str base)
+{
+	struct str wanted, text;
+
+	while (next_segment(&base, &wanted)) {
+		struct str stem;
+
+		if (!next_segment(&path, &text))
+			return false;
+		stem = without_format(text);
+		if (!take_literal(&text, wanted, true) &&
+		    (route_count_loosely(base) || route_count_loosely(path) ||
+		     !take_literal(&stem, wanted, true)))
+			return false;
+	}
+	return true;
+}
+
 bool route_is_mistakable(const struct route *route, const struct route *found, struct str path)
 {
 	if (route == found || !resembles(route, path) || route_matches(route, path, NULL))

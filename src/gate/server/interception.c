@@ -6,6 +6,7 @@
 #include "gate/interception.h"
 
 #include "core/path.h"
+#include "core/query.h"
 #include "gate/reads.h"
 
 enum { STATUS_MISDIRECTED = 421 };
@@ -84,13 +85,21 @@ static bool evades_base_path(const struct settings *settings, struct exchange *e
 		if (path_normalise(exchange->request.parts.path, &exchange->mem, &path, &unused) !=
 		    0)
 			return true;
-		while (str_starts_with(path, STR("//")))
-			path = str_from_index(path, 1);
-		if (str_starts_with_nocase(path, base) &&
-		    (path.len == base.len || strchr("/;%", path.at[base.len])))
+		if (route_may_be_below(path, base))
 			return true;
 	}
 	return false;
+}
+
+/* A GET can write too, through a method override or as a GraphQL mutation. */
+static bool may_write(struct exchange *exchange)
+{
+	const struct http_request *request = &exchange->request;
+	struct str unused;
+
+	return !reads_is_safe_method(request->method) ||
+	       reads_has_override(request, &exchange->mem) ||
+	       query_find(request->parts.query, STR("query"), &unused);
 }
 
 /* Without a port, it names the same server. HTTP/1.0 may have no Host at all. */
@@ -160,11 +169,11 @@ bool interception_route(const struct settings *settings, struct exchange *exchan
 			      "The gateway no longer has an upstream for this connection. Nothing "
 			      "was sent; retry on a new connection.");
 	}
-	if (!reads_is_safe_method(request->method) && destination_is_url(destination, upstream) &&
-	    evades_base_path(settings, exchange, upstream))
+	if (destination_is_url(destination, upstream) &&
+	    evades_base_path(settings, exchange, upstream) && may_write(exchange))
 		return refuse(out_refusal, PROBLEM_REQUEST_MALFORMED, 0,
-			      "The path must spell the upstream's base path exactly, without dot "
-			      "segments. Nothing was sent.");
+			      "The path must spell the upstream's base path exactly, without "
+			      "doubled slashes or dot segments. Nothing was sent.");
 	exchange->upstream = (size_t)(upstream - settings->upstreams);
 	return cut_base_path(exchange, upstream->url.base_path) ||
 	       refuse(out_refusal, PROBLEM_OVERLOADED, 0, NULL);

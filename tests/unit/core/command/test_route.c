@@ -102,6 +102,20 @@ static void test_mistakable(void **state)
 	}
 }
 
+static void test_may_be_below(void **state)
+{
+	static const char *const below[] = {
+		"/api/v1",     "/api//v1/a",	"//api/v1/a",  "/API/V1/a",	"/api%2Fv1/a",
+		"/api%5Cv1/a", "/api;x=1/v1/a", "/api/;/v1/a", "/api./v1%20/a", "/api/v1.json",
+	};
+	static const char *const beside[] = {"/", "/api", "/api/v10/a", "/api/v1.1/a", "/x/api/v1"};
+
+	for (size_t i = 0; i < sizeof(below) / sizeof(below[0]); i++)
+		assert_true(route_may_be_below(str_from(below[i]), STR("/api/v1")));
+	for (size_t i = 0; i < sizeof(beside) / sizeof(beside[0]); i++)
+		assert_false(route_may_be_below(str_from(beside[i]), STR("/api/v1")));
+}
+
 static void test_values(void **state)
 {
 	struct str values[ROUTE_SEGMENTS_MAX];
@@ -230,10 +244,10 @@ static int close_memory(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_matching),   cmocka_unit_test(test_mistakable),
-		cmocka_unit_test(test_values),	   cmocka_unit_test(test_refused),
-		cmocka_unit_test(test_longest),	   cmocka_unit_test(test_precedence),
-		cmocka_unit_test(test_parameters),
+		cmocka_unit_test(test_matching),     cmocka_unit_test(test_mistakable),
+		cmocka_unit_test(test_may_be_below), cmocka_unit_test(test_values),
+		cmocka_unit_test(test_refused),	     cmocka_unit_test(test_longest),
+		cmocka_unit_test(test_precedence),   cmocka_unit_test(test_parameters),
 	};
 
 	return cmocka_run_group_tests(tests, open_memory, close_memory);
