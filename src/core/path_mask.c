@@ -61,6 +61,14 @@ struct str path_mask_url(struct str text, struct masked_path *room)
 	return str_find(text, '/') < text.len ? path_mask(text, room) : text;
 }
 
+bool path_hides(struct str path, struct str part)
+{
+	struct masked_path room;
+	struct str shown = path_mask(path, &room);
+
+	return part.len && shown.at != path.at && !memmem(shown.at, shown.len, part.at, part.len);
+}
+
 void path_mask_log(struct log_line *line, struct str path)
 {
 	struct masked_path room;

@@ -26,6 +26,9 @@ struct str path_mask(struct str path, struct masked_path *room);
 /* The same for text that may also be a bare ID, which is returned as it is. */
 struct str path_mask_url(struct str text, struct masked_path *room);
 
+/* Is `part`, a piece of `path`, missing from the masked path? */
+bool path_hides(struct str path, struct str part);
+
 /* Adds the masked path to a log line, as "path". */
 void path_mask_log(struct log_line *line, struct str path);
 

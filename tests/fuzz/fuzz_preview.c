@@ -1,6 +1,8 @@
 /* Fuzzes request previews: any request gives a bounded JSON object. Input: target, headers, body.
  */
 #include "base/err.h"
+#include "core/path_mask.h"
+#include "core/rules/mask.h"
 #include "gate/preview/preview.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
@@ -22,6 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	struct json_value *value;
 	struct json_error error;
 	struct arena mem;
+	struct masked_path room;
 	struct buf out;
 
 	request.target = take_until(&request.body, STR("\n"));
@@ -32,6 +35,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	require(!out.is_spoiled);
 	require(json_read(buf_str(&out), &json_limits_default, &mem, &value, &error) == 0);
 	require(json_member(value, STR("truncated")));
+	require(path_mask(request.target, &room).len <= request.target.len + sizeof(room));
+	buf_clear(&out);
+	mask_summary(request.body, false, &out);
 	arena_fini(&mem);
 	buf_fini(&out);
 	return 0;

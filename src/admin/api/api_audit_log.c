@@ -16,6 +16,7 @@
 #include "core/command/timestamp.h"
 #include "gate/peers/peers.h"
 #include "gate/query.h"
+#include "gate/view/summary.h"
 
 enum { PAGE_DEFAULT = 50, PAGE_MAX = 200, TIME_TEXT = 25 };
 
@@ -246,6 +247,16 @@ static void answer_page(struct api_call *call, struct looking *looking)
 	api_problem(call, PROBLEM_STORE_UNAVAILABLE, "The audit log's files cannot be read.");
 }
 
+/* A proof can only carry the very bytes that were stored, so it goes without those of a secret. */
+static bool shows_no_secret(struct str summary)
+{
+	struct buf masked;
+	bool is_same = summary_mask(summary, &masked) && str_equal(buf_str(&masked), summary);
+
+	buf_fini(&masked);
+	return is_same;
+}
+
 /* A purged operation has no summary any more. */
 static void found_summary(struct store_command *command)
 {
@@ -254,7 +265,7 @@ static void found_summary(struct store_command *command)
 
 	if (command->result != STORE_ABSENT && api_operation_failed(call))
 		return;
-	if (command->result == 0) {
+	if (command->result == 0 && shows_no_secret(command->operation.summary)) {
 		looking->summary = command->operation.summary;
 		summary_salt(call->admin->gate->vault, &command->operation.id, &looking->salt);
 	}

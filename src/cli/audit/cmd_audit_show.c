@@ -12,6 +12,7 @@
 #include "cli/command.h"
 #include "cli/data_place.h"
 #include "core/command/timestamp.h"
+#include "core/path_mask.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -269,7 +270,8 @@ static void append_text(struct show *show, const struct audit_record *record, co
 	buf_append_str(&show->line, STR("  "));
 	terminal_append(&show->line, audit_member(value, "method"));
 	buf_append_byte(&show->line, ' ');
-	terminal_append(&show->line, audit_member(value, "path"));
+	terminal_append(&show->line,
+			path_mask(audit_member(value, "path"), &(struct masked_path){0}));
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		append_member(show, value, names[i][0], names[i][1]);
 }

@@ -10,6 +10,9 @@
 #include "base/err.h"
 #include "core/command/alike.h"
 #include "core/command/money.h"
+#include "core/name.h"
+#include "core/path_mask.h"
+#include "core/rules/mask.h"
 #include "core/rules/template.h"
 #include "core/text.h"
 
@@ -23,8 +26,10 @@ enum { SHOWN_MAX = 64 * 1024 * 1024, CODE_MAX = 16 };
 struct looking {
 	const struct action *action;
 	const struct json_value *command;
+	struct str path;
 	struct str values[ROUTE_SEGMENTS_MAX]; /* of the route's parameters */
 	bool has_values;
+	bool masks; /* undeclared secrets are hidden too */
 	struct arena *mem;
 	size_t cost; /* of matching, so far */
 };
@@ -32,7 +37,7 @@ struct looking {
 static struct looking look(const struct action *action, struct str path,
 			   const struct json_value *command, struct arena *mem)
 {
-	struct looking looking = {.action = action, .command = command, .mem = mem};
+	struct looking looking = {.action = action, .command = command, .path = path, .mem = mem};
 
 	looking.has_values = route_values(&action->route, path, looking.values);
 	return looking;
@@ -356,6 +361,22 @@ static void add_quoted(struct buf *out, struct str text)
 	(void)buf_append_str(out, is_cut ? STR("…”") : STR("”"));
 }
 
+/* Masks before it cuts, so that a cut cannot expose the start of a secret. */
+static void add_string(const struct looking *looking, struct str text, struct buf *out)
+{
+	struct buf masked;
+
+	if (!looking->masks) {
+		add_quoted(out, text);
+		return;
+	}
+	buf_init(&masked, SHOWN_MAX);
+	mask_value(text, (size_t)2 * APPROVAL_VALUE_MAX, &masked);
+	add_quoted(out, buf_str(&masked));
+	out->is_spoiled |= masked.is_spoiled;
+	buf_fini(&masked);
+}
+
 void approval_money(struct buf *out, const struct action_field *field,
 		    const struct json_value *value)
 {
@@ -383,12 +404,12 @@ static int add_field(const struct looking *looking, const struct action_field *f
 
 	if (!value || value->type == JSON_NULL)
 		return buf_append_str(out, STR("(none)")) < 0 ? FAIL_MEMORY : 0;
-	if (field->is_secret)
+	if (field->is_secret || (looking->masks && name_is_secret(name)))
 		(void)buf_append_str(out, STR(APPROVAL_MASK));
 	else if (field->type == FIELD_MONEY && value->type == JSON_OBJECT)
 		approval_money(out, field, value);
 	else if (value->type == JSON_STRING)
-		add_quoted(out, value->string);
+		add_string(looking, value->string, out);
 	else if (value->type == JSON_OBJECT || value->type == JSON_ARRAY)
 		(void)buf_append_str(out, STR("(see the command)"));
 	else if (json_canonical_str(value, looking->mem, &text) != 0)
@@ -411,6 +432,9 @@ static int add_name(const struct looking *looking, struct str name, struct buf *
 	if (!route_parameter(&action->route, name, &parameter))
 		return buf_printf(out, "{%.*s}", STR_ARG(name)) < 0 ? FAIL_MEMORY : 0;
 	r = parameter_text(looking, parameter, &text);
+	if (r == 0 && looking->masks &&
+	    (name_is_secret(name) || path_hides(looking->path, looking->values[parameter])))
+		text = STR(APPROVAL_MASK);
 	if (r == 0)
 		add_quoted(out, text);
 	return r;
@@ -446,8 +470,9 @@ static int write_summary(const struct looking *looking, struct str *out_summary)
 int approval_sentence(const struct action *action, struct str path,
 		      const struct json_value *command, struct arena *mem, struct str *out_text)
 {
-	const struct looking looking = look(action, path, command, mem);
+	struct looking looking = look(action, path, command, mem);
 
+	looking.masks = true;
 	return write_summary(&looking, out_text);
 }
 

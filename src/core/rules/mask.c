@@ -6,6 +6,7 @@
 
 #include "core/name.h"
 #include "core/name_words.h"
+#include "core/path_mask.h"
 #include "core/query.h"
 #include "core/rules/approval.h"
 #include "core/rules/template.h"
@@ -28,6 +29,7 @@ struct scan {
 	struct buf *out;
 	size_t limit; /* of out->len */
 	bool is_cut;
+	bool keeps_ids;
 };
 
 static bool is_secret(const struct action_field *field)
@@ -315,6 +317,21 @@ static void take_word(struct scan *scan, struct str word)
 	}
 }
 
+/* The same for a scan that keeps IDs. */
+static void take_word_or_id(struct scan *scan, struct str word)
+{
+	size_t slash = str_find(word, '/');
+	bool is_path = slash < word.len && (slash == 0 || str_find(word, '.') < slash);
+	struct masked_path room;
+
+	if (!is_path && token_shape_is_secret(word)) {
+		hide(scan, word_length(scan->rest));
+		return;
+	}
+	append(scan, slash < word.len ? path_mask(word, &room) : word);
+	scan->rest = str_from_index(scan->rest, word.len);
+}
+
 static size_t character_length(struct str text)
 {
 	size_t n = 1;
@@ -338,7 +355,7 @@ static void scan_text(struct scan *scan, struct str text)
 		if (!word.len)
 			keep(scan, character_length(scan->rest));
 		else if (!take_assignment(scan, word) && !take_argument(scan, word))
-			take_word(scan, word);
+			(scan->keeps_ids ? take_word_or_id : take_word)(scan, word);
 	}
 }
 
@@ -348,6 +365,31 @@ bool mask_text(const struct action *action, struct str text, size_t max, struct 
 
 	scan_text(&scan, text);
 	return scan.is_cut;
+}
+
+bool mask_value(struct str text, size_t max, struct buf *out)
+{
+	struct scan scan = {.out = out, .limit = out->len + max, .keeps_ids = true};
+
+	scan_text(&scan, text);
+	return scan.is_cut;
+}
+
+/* A rule that hides the rest of a line must not reach the next value, which may be the amount. */
+void mask_summary(struct str summary, bool hides_all, struct buf *out)
+{
+	while (summary.len) {
+		struct str literal = str_cut(summary, find(summary, STR("“")) + strlen("“")), value;
+
+		buf_append_str(out, literal);
+		summary = str_from_index(summary, literal.len);
+		value = str_of(summary.at, find(summary, STR("”")));
+		if (hides_all && value.len)
+			buf_append_str(out, STR(APPROVAL_MASK));
+		else
+			mask_value(value, APPROVAL_SUMMARY_MAX, out);
+		summary = str_from_index(summary, value.len);
+	}
 }
 
 static void scan_query(struct scan *scan, struct str query, char *room)
@@ -406,13 +448,14 @@ static bool mask_address(const struct action *action, const struct route *route,
 {
 	struct scan scan = {.action = action, .out = out, .limit = out->len + max};
 	struct str path = str_of(target.at, str_find(target, '?'));
-	char *room = malloc(target.len + 1);
+	char *room = malloc(target.len + sizeof(struct masked_path));
+	struct masked_path masked;
 
 	if (!room) {
 		out->is_spoiled = true;
 		return false;
 	}
-	scan_path(&scan, route, path, room);
+	scan_path(&scan, route, path_mask(path, &masked), room);
 	scan_query(&scan, str_from_index(target, path.len + 1), room);
 	free(room);
 	return scan.is_cut;

@@ -30,7 +30,13 @@ bool mask_hides_summary(const struct action *action, struct str summary);
 /* Appends about `max` bytes of `text`, masked. True: it was cut, and ends in MASK_CUT. */
 bool mask_text(const struct action *action, struct str text, size_t max, struct buf *out);
 
-/* The same for a URL, whose path and query are percent-decoded. */
+/* The same for a value in a summary, where ordinary IDs such as commit hashes stay readable. */
+bool mask_value(struct str text, size_t max, struct buf *out);
+
+/* Appends a summary with its quoted values masked: each by itself, or all if `hides_all`. */
+void mask_summary(struct str summary, bool hides_all, struct buf *out);
+
+/* As mask_text(), for a URL, whose path and query are percent-decoded. */
 bool mask_url(const struct action *action, struct str url, size_t max, struct buf *out);
 
 /* The same for the target of a request to `action`, whose route names parts of the path. */

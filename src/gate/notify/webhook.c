@@ -4,6 +4,7 @@
  */
 #include "gate/notify/message.h"
 
+#include "core/rules/approval.h"
 #include "core/rules/mask.h"
 #include "core/webhook.h"
 #include "gate/notify/triage.h"
@@ -55,6 +56,20 @@ struct str notify_link(const struct notify_message *message)
 	return arena_printf(message->mem, "%.*s/#/%s%s", STR_ARG(message->console), page, id);
 }
 
+static void write_summary(struct json_writer *json, const struct notify_message *message,
+			  struct str summary)
+{
+	const struct action *action =
+		settings_action(message->settings, message->found->operation.action);
+	struct buf masked;
+
+	buf_init(&masked, (size_t)16 * APPROVAL_SUMMARY_MAX);
+	mask_summary(summary, action && mask_hides_summary(action, summary), &masked);
+	json_string(json, buf_str(&masked));
+	json->out->is_spoiled |= masked.is_spoiled;
+	buf_fini(&masked);
+}
+
 static void write_approval(struct json_writer *json, const struct notify_message *message)
 {
 	static const char *const names[] = {"class", "summary", "consequence", "reversible"};
@@ -68,7 +83,9 @@ static void write_approval(struct json_writer *json, const struct notify_message
 		struct str text;
 
 		json_name(json, names[i]);
-		if (value && json_canonical_str(value, message->mem, &text) == 0)
+		if (value && value->type == JSON_STRING && strcmp(names[i], "summary") == 0)
+			write_summary(json, message, value->string);
+		else if (value && json_canonical_str(value, message->mem, &text) == 0)
 			json_raw(json, text);
 		else
 			json_null(json);

@@ -7,7 +7,10 @@
  */
 #include "gate/view/approval_json.h"
 
+#include "base/err.h"
+#include "core/path_mask.h"
 #include "core/rules/approval.h"
+#include "core/rules/mask.h"
 #include "gate/project.h"
 #include "gate/view/difference.h"
 #include "gate/view/marker_json.h"
@@ -75,6 +78,35 @@ const struct json_value *approval_part(const struct json_value *of, const char *
 	return of ? json_member(of, str_from(name)) : NULL;
 }
 
+static bool replace_string(struct json_value *value, struct str text, struct arena *mem)
+{
+	if (!str_equal(text, value->string))
+		value->string = arena_str(mem, text);
+	return !text.len || value->string.at;
+}
+
+/* The stored text is what approvers agreed to, so only this copy is masked. False: no memory. */
+static bool mask_shown(const struct json_value *shown, struct arena *mem)
+{
+	struct json_value *summary = (struct json_value *)approval_part(shown, "summary");
+	struct json_value *target =
+		(struct json_value *)approval_part(approval_part(shown, "sent"), "target");
+	struct masked_path room;
+	struct buf masked;
+	bool is_whole;
+
+	if (target && target->type == JSON_STRING &&
+	    !replace_string(target, path_mask(target->string, &room), mem))
+		return false;
+	if (!summary || summary->type != JSON_STRING)
+		return true;
+	buf_init(&masked, (size_t)16 * APPROVAL_SUMMARY_MAX);
+	mask_summary(summary->string, false, &masked);
+	is_whole = !masked.is_spoiled && replace_string(summary, buf_str(&masked), mem);
+	buf_fini(&masked);
+	return is_whole;
+}
+
 /*
  * NULL: it is no JSON; or there is no memory, and then nothing is told at all, rather than a
  * question with parts of it left out.
@@ -85,6 +117,8 @@ static const struct json_value *read_kept(struct json_writer *json, struct str t
 	struct json_value *value;
 	int r = approval_kept(text, mem, &value);
 
+	if (r == 0 && !mask_shown(value, mem))
+		r = FAIL_MEMORY;
 	json->out->is_spoiled |= r < 0;
 	return r == 0 ? value : NULL;
 }
@@ -197,6 +231,7 @@ static void write_destination(struct json_writer *json, const struct telling *te
 	const struct settings_upstream *upstream =
 		settings_upstream(telling->settings, upstream_plain_name(operation->upstream));
 	struct str target = operation->path, url = STR("");
+	struct masked_path room;
 
 	if (telling->find && store_found(telling->find)->request.target.len)
 		target = store_found(telling->find)->request.target;
@@ -207,7 +242,7 @@ static void write_destination(struct json_writer *json, const struct telling *te
 	json_open_object(json);
 	json_put_text(json, "upstream", upstream_plain_name(operation->upstream));
 	json_put_text(json, "method", operation->method);
-	json_put_text(json, "url", url);
+	json_put_text(json, "url", path_mask(url, &room));
 	json_close_object(json);
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "core/path_mask.h"
+#include "gate/view/summary.h"
 
 #include <stdio.h>
 
@@ -195,8 +196,12 @@ static void write_identity(struct json_writer *json, const struct store_operatio
 	member_hash(json, "fingerprint", &operation->fingerprint);
 	json_put_text(json, "retry_of", operation->retry_of);
 	if (!is_for_caller) {
+		struct buf summary;
+
 		json_name(json, "summary");
-		json_raw(json, operation->summary.len ? operation->summary : STR("null"));
+		json_raw(json, summary_mask(operation->summary, &summary) ? buf_str(&summary)
+									  : STR("null"));
+		buf_fini(&summary);
 	}
 }
 

@@ -2,7 +2,10 @@
 #include "gate/view/summary.h"
 
 #include "base/err.h"
+#include "core/name.h"
+#include "core/path_mask.h"
 #include "core/rules/approval.h"
+#include "core/rules/mask.h"
 #include "core/rules/rule_facts.h"
 
 enum { SUMMARY_MAX = 64 * 1024 };
@@ -26,14 +29,12 @@ static void add_value(struct summary *summary, struct str name, const struct jso
 		if (str_equal(summary->names[i], name))
 			return;
 	buf_clear(out);
-	if (is_secret) {
+	if (is_secret || name_is_secret(name)) {
 		buf_append_str(out, STR(APPROVAL_MASK));
 	} else if (money) {
 		approval_money(out, money, value);
 	} else if (value->type == JSON_STRING) {
-		buf_append_str(out, str_cut(value->string, SUMMARY_VALUE_MAX));
-		if (value->string.len > SUMMARY_VALUE_MAX)
-			buf_append_str(out, STR("…"));
+		mask_value(value->string, SUMMARY_VALUE_MAX, out);
 	} else if (value->type == JSON_OBJECT || value->type == JSON_ARRAY ||
 		   json_canonical(value, summary->mem, out) != 0) {
 		return;
@@ -67,20 +68,24 @@ static void add_business_key(struct summary *summary, const struct action *actio
 	}
 }
 
+static bool is_hidden_in(struct str path, struct str part)
+{
+	return part.len && memmem(path.at, path.len, part.at, part.len) && path_hides(path, part);
+}
+
 static void write_business_key(struct summary *summary, const struct action *action,
-			       const struct business_key *key)
+			       struct str path, const struct business_key *key)
 {
 	json_name(&summary->json, "business_key");
 	json_open_array(&summary->json);
 	for (size_t i = 0; i < key->count; i++) {
 		struct str pointer = action->unique.by[i].pointer, part = key->parts[i];
 
-		if (pointer.len && rule_is_secret(action, pointer))
+		if (pointer.len ? rule_is_secret(action, pointer) || name_is_secret(pointer)
+				: is_hidden_in(path, part))
 			part = STR(APPROVAL_MASK);
 		buf_clear(&summary->value);
-		buf_append_str(&summary->value, str_cut(part, SUMMARY_KEY_PART_MAX));
-		if (part.len > SUMMARY_KEY_PART_MAX)
-			buf_append_str(&summary->value, STR("…"));
+		mask_value(part, SUMMARY_KEY_PART_MAX, &summary->value);
 		json_string(&summary->json, buf_str(&summary->value));
 	}
 	json_close_array(&summary->json);
@@ -114,11 +119,67 @@ int summary_of(const struct action *action, struct str path, const struct json_v
 	}
 	json_close_object(&summary.json);
 	if (key.count)
-		write_business_key(&summary, action, &key);
+		write_business_key(&summary, action, path, &key);
 	json_close_object(&summary.json);
 	if (!out.is_spoiled && (text.len || summary.count || key.count))
 		*out_json = arena_str(mem, buf_str(&out));
 	buf_fini(&summary.value);
 	buf_fini(&out);
 	return out_json->at ? 0 : FAIL_MEMORY;
+}
+
+static void write_masked(struct summary *summary, struct str name, const struct json_value *value,
+			 int depth)
+{
+	struct json_writer *json = &summary->json;
+
+	if (value->type == JSON_OBJECT) {
+		json_open_object(json);
+		for (size_t i = 0; i < value->object.count; i++) {
+			const struct json_member *member = &value->object.members[i];
+
+			json_name_str(json, member->name);
+			write_masked(summary, member->name, member->value, depth + 1);
+		}
+		json_close_object(json);
+	} else if (value->type == JSON_ARRAY) {
+		json_open_array(json);
+		for (size_t i = 0; i < value->array.count; i++)
+			write_masked(summary, STR(""), value->array.items[i], depth + 1);
+		json_close_array(json);
+	} else if (value->type == JSON_STRING) {
+		buf_clear(&summary->value);
+		if (depth == 1)
+			mask_summary(value->string, false, &summary->value);
+		else if (name_is_secret(name))
+			buf_append_str(&summary->value, STR(APPROVAL_MASK));
+		else
+			mask_value(value->string, SUMMARY_MAX, &summary->value);
+		json->out->is_spoiled |= summary->value.is_spoiled;
+		json_string(json, buf_str(&summary->value));
+	} else {
+		json_null(json);
+	}
+}
+
+bool summary_mask(struct str stored, struct buf *out)
+{
+	struct summary summary = {0};
+	struct json_value *value;
+	struct json_error unused;
+	struct arena mem;
+	int r;
+
+	buf_init(out, (size_t)2 * SUMMARY_MAX);
+	if (!stored.len)
+		return false;
+	arena_init(&mem, (size_t)16 * SUMMARY_MAX);
+	buf_init(&summary.value, SUMMARY_MAX);
+	json_writer_init(&summary.json, out);
+	r = json_read(stored, &json_limits_default, &mem, &value, &unused);
+	if (r == 0)
+		write_masked(&summary, STR(""), value, 0);
+	buf_fini(&summary.value);
+	arena_fini(&mem);
+	return r == 0 && !out->is_spoiled;
 }

@@ -66,6 +66,29 @@ static void ordinary_values_stay(void **state)
 		assert_string_equal(masked(cases[i], TEXT_MAX), cases[i]);
 }
 
+static void summaries_keep_ids_and_hide_secrets(void **state)
+{
+	static const char *const cases[][2] = {
+		{"Deploy “0123456789abcdef0123456789abcdef01234567” as “cus_NffrFeUfNV2Hib”", NULL},
+		{"Merge “feature/PROJ-1234-fix-login” of “ann/sk-learn-tutorial”", NULL},
+		{"File “use ghp_0123456789abcdef.” now", "File “use ••••” now"},
+		{"Pay “password=x” 5000 EUR to “Ann”", "Pay “password=••••” 5000 EUR to “Ann”"},
+		{"Call “https://hooks.test/services/T1/B1/abc”",
+		 "Call “https://hooks.test/services/T1/B1/••••”"},
+		{"Use “wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", "Use “••••"},
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct buf out;
+
+		buf_init(&out, TEXT_MAX);
+		mask_summary(str_from(cases[i][0]), false, &out);
+		buf_append_byte(&out, '\0');
+		assert_string_equal(out.at, cases[i][1] ? cases[i][1] : cases[i][0]);
+		buf_fini(&out);
+	}
+}
+
 static void a_cut_never_shows_the_start_of_a_secret(void **state)
 {
 	for (size_t max = 0; max < 40; max++)
@@ -97,6 +120,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(credentials_are_hidden),
 		cmocka_unit_test(ordinary_values_stay),
+		cmocka_unit_test(summaries_keep_ids_and_hide_secrets),
 		cmocka_unit_test(a_cut_never_shows_the_start_of_a_secret),
 		cmocka_unit_test(nearly_all_random_tokens_are_hidden),
 	};

@@ -1,0 +1,71 @@
+"""A secret in a path or summary reaches the upstream, and no log or view."""
+import json
+
+import pytest
+
+from audit.test_audit import vkey
+from harness.gate import command, config
+from harness.rules import eventually
+from harness.upstream import answer, drop
+
+SECRET = 'a1B2c3D4e5F6g7H8i9J0k1L2'
+TOKEN = 'ghp_0123456789abcdefghij'
+COMMIT = '0123456789abcdef0123456789abcdef01234567'
+HOOK = f'/services/T0001/B0001/{SECRET}'
+SHOWN = '/services/T0001/B0001/••••'
+FIELDS = {name: {'type': 'string'} for name in ('body', 'commit', 'password')}
+BODY = {'body': f'use {TOKEN} here', 'commit': COMMIT, 'password': 'hunter-two'}
+
+
+@pytest.fixture
+def gateway(start_gate, upstream):
+    action = {'summary': 'Post {body} at {commit} to {hook}', 'fields': FIELDS}
+    return start_gate(config=config(upstream, audit={'checkpoint_interval': '100ms'}, actions={
+        'post': {'route': 'POST /services/{team}/{bot}/{hook}', **action},
+        'ask': {'route': 'PUT /services/{team}/{bot}/{hook}', **action, 'approval': {'when': 'always'}}}))
+
+
+def ask(gateway, *arguments):
+    ran = command(*arguments, '--data', gateway.data)
+    assert ran.returncode == 0, ran.stderr
+    return ran.stdout
+
+
+def test_every_copy_is_masked_and_the_original_is_matched(gateway, upstream):
+    upstream.plan(HOOK, answer(201, headers=[('Location', HOOK + '/1')], body=b'{}'))
+    first, again = (gateway.post(HOOK, 'k', json=BODY) for _ in range(2))
+    assert (first.status, again.outcome, upstream.effects(HOOK)) == (201, 'replayed', 1)
+    assert gateway.post(HOOK[:-1] + '3', 'k', json=BODY).status == 422
+    upstream.plan('/hooks/' + SECRET, drop())
+    lost = gateway.post('/hooks/' + SECRET, 'lost', json={})
+    gateway.get(HOOK)
+    gateway.get('/commits/' + COMMIT)
+    gateway.wait_log('/commits/' + COMMIT)
+
+    def proof():
+        return gateway.operator(f'/api/audit?operation={first.operation}&evidence=true').body.decode()
+
+    eventually(lambda: '"salt"' in proof())
+    copies = ['\n'.join(gateway.log), proof(), ask(gateway, 'op', 'list'), ask(gateway, 'op', 'list', '--json'),
+              gateway.operator('/api/audit').body.decode(),
+              *(ask(gateway, 'op', verb, each.operation) for verb in ('show', 'explain') for each in (first, lost))]
+    for copy in copies:
+        assert not [secret for secret in (SECRET[:-1], TOKEN, 'hunter-two') if secret in copy], copy
+    shown = json.loads(ask(gateway, 'op', 'show', first.operation, '--json'))
+    assert shown['path'] == SHOWN and shown['summary'] == {
+        'text': f'Post “use •••• here” at “{COMMIT}” to “••••”',
+        'fields': {'body': 'use •••• here', 'commit': COMMIT, 'password': '••••'}}
+    verified = command('audit', 'verify', '--vkey', vkey(gateway), '--state', gateway.data)
+    assert verified.returncode == 0, verified
+    assert SHOWN in copies[0] and SHOWN in copies[1] and COMMIT in copies[1]
+
+
+def test_an_approval_masks_the_path_and_sends_the_original(gateway, upstream):
+    since = upstream.mark()
+    held = gateway.request('PUT', HOOK, token='k', json={**BODY, 'body': 'hello'})
+    view = gateway.operator(f'/api/approvals/{held.operation}').json()
+    assert view['sent']['target'] == SHOWN and view['destination']['url'].endswith(SHOWN)
+    assert SECRET not in json.dumps(view)
+    ask(gateway, 'approve', held.operation, '--yes', '--fingerprint', view['fingerprint'])
+    gateway.wait_state(held.operation, 'completed')
+    assert upstream.effects(HOOK, since) == 1
