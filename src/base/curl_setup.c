@@ -6,6 +6,10 @@
  */
 #include "base/curl_setup.h"
 
+#include "base/ca_roots.h"
+
+#include <strings.h>
+
 #define SET(easy, option, value) (curl_easy_setopt((easy), (option), (value)) == CURLE_OK)
 
 static bool is_set(const char *text)
@@ -13,13 +17,33 @@ static bool is_set(const char *text)
 	return text && *text;
 }
 
-static bool set_roots(CURL *easy, const char *ca_file)
+static bool set_path(CURL *easy, CURLoption option, const char *path)
 {
-	/* libcurl would also trust its built-in directory of system roots. */
-	CURLcode code = curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
+	CURLcode code = curl_easy_setopt(easy, option, path);
 
-	return (code == CURLE_OK || code == CURLE_NOT_BUILT_IN) &&
-	       SET(easy, CURLOPT_CAINFO, ca_file);
+	return code == CURLE_OK || code == CURLE_NOT_BUILT_IN;
+}
+
+/* Without any roots, libcurl keeps its built-in file, and its error names that file. */
+static bool set_system_roots(CURL *easy, CURLoption file, CURLoption directory)
+{
+	struct ca_roots roots = ca_roots_find();
+
+	return (!roots.file && !roots.directory) ||
+	       (set_path(easy, file, roots.file) && set_path(easy, directory, roots.directory));
+}
+
+static bool set_roots(CURL *easy, const struct curl_setup *setup)
+{
+	if ((is_set(setup->proxy) || setup->uses_proxy_environment) &&
+	    !set_system_roots(easy, CURLOPT_PROXY_CAINFO, CURLOPT_PROXY_CAPATH))
+		return false;
+	/* libcurl would also trust its built-in directory of system roots. */
+	if (is_set(setup->ca_file))
+		return set_path(easy, CURLOPT_CAPATH, NULL) &&
+		       SET(easy, CURLOPT_CAINFO, setup->ca_file);
+	return (setup->url && strncasecmp(setup->url, "http:", 5) == 0) ||
+	       set_system_roots(easy, CURLOPT_CAINFO, CURLOPT_CAPATH);
 }
 
 static bool set_tls(CURL *easy, const struct curl_setup *setup)
@@ -27,7 +51,7 @@ static bool set_tls(CURL *easy, const struct curl_setup *setup)
 	return SET(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) &&
 	       SET(easy, CURLOPT_SSL_VERIFYPEER, setup->is_insecure ? 0L : 1L) &&
 	       SET(easy, CURLOPT_SSL_VERIFYHOST, setup->is_insecure ? 0L : 2L) &&
-	       (!is_set(setup->ca_file) || set_roots(easy, setup->ca_file)) &&
+	       set_roots(easy, setup) &&
 	       (!is_set(setup->certificate) || SET(easy, CURLOPT_SSLCERT, setup->certificate)) &&
 	       (!is_set(setup->key) || SET(easy, CURLOPT_SSLKEY, setup->key));
 }

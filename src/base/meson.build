@@ -4,6 +4,7 @@ sources += files(
   'base64.c',
   'block.c',
   'buf.c',
+  'ca_roots.c',
   'curl_exchange.c',
   'curl_setup.c',
   'env.c',

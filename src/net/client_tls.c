@@ -2,7 +2,7 @@
  * The client side of TLS, on a channel's socket.
  *
  * The rules are libcurl's, so that the gateway and `counterfoil call` accept the same servers: TLS
- * 1.2 or later, libcurl's system roots unless ca_file replaces them, any configured certificate as
+ * 1.2 or later, the system's roots unless ca_file replaces them, any configured certificate as
  * a trust anchor, and the common name only when there is no alternative name.
  *
  * Parsing the system's roots blocks the loop for tens of milliseconds, so they are kept for a
@@ -10,6 +10,8 @@
  * session that was made with the old one is dropped with the roots.
  */
 #include "net/client_channel_internal.h"
+
+#include "base/ca_roots.h"
 
 #include <arpa/inet.h>
 #include <openssl/err.h>
@@ -128,12 +130,11 @@ static int verify_server(X509_STORE_CTX *chain, void *host)
 
 static bool load_system_roots(SSL_CTX *context)
 {
-	const curl_version_info_data *libcurl = curl_version_info(CURLVERSION_NOW);
+	struct ca_roots roots = ca_roots_find();
 
-	if (!libcurl->cainfo && !libcurl->capath)
-		return SSL_CTX_set_default_verify_paths(context);
-	return (!libcurl->cainfo || SSL_CTX_load_verify_file(context, libcurl->cainfo)) &&
-	       (!libcurl->capath || SSL_CTX_load_verify_dir(context, libcurl->capath));
+	return (roots.file || roots.directory) &&
+	       (!roots.file || SSL_CTX_load_verify_file(context, roots.file)) &&
+	       (!roots.directory || SSL_CTX_load_verify_dir(context, roots.directory));
 }
 
 static bool require_verification(SSL_CTX *context, struct dialer *dialer)
@@ -264,16 +265,26 @@ static bool load_certificate(SSL *ssl, const struct dialer_settings *settings)
 	       SSL_check_private_key(ssl) == 1;
 }
 
+static const char *why_no_context(struct channel *channel)
+{
+	struct ca_roots roots = ca_roots_find();
+
+	if (!channel->dialer->settings.ca_file && !roots.file && !roots.directory) {
+		channel_set_error(channel, "CA certificates", "none found");
+		return CA_ROOTS_MISSING ", or set the upstream's ca_file";
+	}
+	note_error(channel, "CA certificates");
+	return "could not load the CA certificates (see ca_file)";
+}
+
 const char *client_tls_start(struct channel *channel)
 {
 	struct dialer *dialer = channel->dialer;
 	BIO *socket;
 
 	ERR_clear_error();
-	if (!refresh_context(dialer)) {
-		note_error(channel, "CA certificates");
-		return "could not load the CA certificates (see ca_file)";
-	}
+	if (!refresh_context(dialer))
+		return why_no_context(channel);
 	channel->ssl = SSL_new(dialer->context);
 	socket = channel->ssl ? socket_new(channel) : NULL;
 	if (!socket)

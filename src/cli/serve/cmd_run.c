@@ -1,4 +1,5 @@
 /* counterfoil run: starts a command behind an intercepting proxy that protects its writes. */
+#include "base/ca_roots.h"
 #include "cli/command.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_summary.h"
@@ -141,6 +142,10 @@ static int start(const struct command_call *call, struct supervision *run)
 	struct buf ca;
 	int error = 0;
 
+	if (roots_are_missing())
+		command_message(CA_ROOTS_MISSING
+				", or set SSL_CERT_FILE. Until then, HTTPS servers "
+				"cannot be verified");
 	buf_init(&ca, ROOTS_MAX);
 	if (run->link.shared->target_count && !certificate_issue(run->link.shared, &ca))
 		error = ENOMEM;

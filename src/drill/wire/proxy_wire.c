@@ -6,6 +6,8 @@
  */
 #include "drill/wire/proxy_wire.h"
 
+#include "base/ca_roots.h"
+
 #include <errno.h>
 #include <netdb.h>
 #include <openssl/err.h>
@@ -75,6 +77,16 @@ static void say_tls(char why[PROXY_WHY_MAX], const char *what)
 	ERR_clear_error();
 }
 
+/* OpenSSL's defaults add those of SSL_CERT_FILE and SSL_CERT_DIR. */
+static bool load_usual_roots(SSL_CTX *context)
+{
+	struct ca_roots roots = ca_roots_find();
+
+	return SSL_CTX_set_default_verify_paths(context) == 1 &&
+	       ((!roots.file && !roots.directory) ||
+		SSL_CTX_load_verify_locations(context, roots.file, roots.directory) == 1);
+}
+
 SSL_CTX *proxy_wire_context(const struct proxy_settings *settings, char why[PROXY_WHY_MAX])
 {
 	SSL_CTX *context = SSL_CTX_new(TLS_client_method());
@@ -83,7 +95,7 @@ SSL_CTX *proxy_wire_context(const struct proxy_settings *settings, char why[PROX
 	if (is_fine && settings->ca_file)
 		is_fine = SSL_CTX_load_verify_locations(context, settings->ca_file, NULL) == 1;
 	else if (is_fine)
-		is_fine = SSL_CTX_set_default_verify_paths(context) == 1;
+		is_fine = load_usual_roots(context);
 	if (is_fine) {
 		SSL_CTX_set_verify(context, settings->verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE,
 				   NULL);

@@ -6,14 +6,14 @@
  */
 #include "proxy/process/roots.h"
 
+#include "base/ca_roots.h"
 #include "gate/caller/names.h"
 
-#include <curl/curl.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <openssl/x509.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -105,12 +105,27 @@ static void add_directories(struct buf *out)
 
 void roots_add_usual(struct buf *out)
 {
-	const char *system = curl_version_info(CURLVERSION_NOW)->cainfo;
+	struct ca_roots system = ca_roots_find();
 
-	add_path(system ? system : X509_get_default_cert_file(), out);
+	add_path(system.file ? system.file : system.directory, out);
 	add_path(getenv("SSL_CERT_FILE"), out);
 	add_path(getenv("CURL_CA_BUNDLE"), out);
 	add_directories(out);
+}
+
+bool roots_are_missing(void)
+{
+	struct ca_roots system = ca_roots_find();
+	struct buf usual;
+	bool are_missing;
+
+	if (system.file || system.directory)
+		return false;
+	buf_init(&usual, ROOTS_MAX);
+	roots_add_usual(&usual);
+	are_missing = usual.len == 0;
+	buf_fini(&usual);
+	return are_missing;
 }
 
 void roots_add_variable(const char *variable, struct buf *out)

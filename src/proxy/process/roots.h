@@ -14,6 +14,9 @@ extern const char *const roots_variables[ROOTS_VARIABLES];
 /* Appends the roots of a client whose own variable is not set. */
 void roots_add_usual(struct buf *out);
 
+/* Would roots_add_usual() append nothing? */
+bool roots_are_missing(void);
+
 /* Appends the roots of a client whose variable is set. */
 void roots_add_variable(const char *variable, struct buf *out);
 

@@ -1,0 +1,40 @@
+"""The system's CA certificates are found at run time. Each test hides the real ones in a mount namespace."""
+import subprocess
+
+import pytest
+
+from harness.gate import BINARY
+
+HIDE = 'mount -t tmpfs tmpfs /etc/ssl && mkdir /etc/ssl/certs'
+
+
+@pytest.fixture
+def hidden(shell):
+    if subprocess.run(['unshare', '-Urm', 'sh', '-c', HIDE], capture_output=True).returncode:
+        pytest.skip('needs user namespaces')
+    del shell.variables['SSL_CERT_FILE']
+
+    def run(prepare, argv):
+        return subprocess.run(['unshare', '-Urm', 'sh', '-c', f'{HIDE} && {prepare} && exec "$@"', 'sh', *argv],
+                              env=shell.variables, cwd=shell.home, capture_output=True, text=True, timeout=60)
+    return run
+
+
+def post(shell, api):
+    script = f'grep -c BEGIN "$REQUESTS_CA_BUNDLE"; curl -sS -d a=1 {api.url}/x'
+    return shell.argv(('--host', f'localhost:{api.port}'), ('sh', '-c', script))
+
+
+@pytest.mark.parametrize('place', ['/etc/ssl/cert.pem', '/etc/ssl/certs/$(openssl x509 -hash -noout -in {ca}).0'])
+def test_another_distributions_place_serves_the_gateway_the_command_and_libcurl(shell, hidden, api, certs, place):
+    prepare = f'cp {certs.ca} {place.format(ca=certs.ca)}'
+    ran = hidden(prepare, post(shell, api))
+    assert ran.stdout.startswith('2\n') and api.effects('/x') == 1 and 'no system CA' not in ran.stderr, ran
+    ran = hidden(prepare, [str(BINARY), 'call', 'POST', api.url + '/y', '--key', 'k'])
+    assert api.effects('/y') == 1, ran
+
+
+def test_missing_roots_are_reported(shell, hidden, api):
+    ran = hidden('true', post(shell, api))
+    assert 'no system CA certificates' in ran.stderr and 'no system CA certificates' in ran.stdout, ran
+    assert not api.seen()
