@@ -10,6 +10,7 @@
 #ifndef STORE_COMMITTER_H
 #define STORE_COMMITTER_H
 
+#include "store/fault.h"
 #include "store/store.h"
 
 #include <stdatomic.h>
@@ -61,6 +62,9 @@ struct engine_kind {
 
 	/* Operations by state, as of the last commit. */
 	void (*count)(struct engine *engine, uint64_t out_counts[STATE_COUNT]);
+
+	/* Optional. Any thread. */
+	enum store_fault (*find_fault)(struct engine *engine, bool is_healthy);
 
 	void (*close)(struct engine *engine);
 };

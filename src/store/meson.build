@@ -4,6 +4,7 @@ sources += files(
   'committer.c',
   'deferred.c',
   'directory.c',
+  'fault.c',
   'note_backlog.c',
   'notes.c',
   'protection.c')

@@ -1,6 +1,7 @@
 /* What machines ask of the gate itself: is it there, would it take work, how is it doing. */
 #include "admin/api/api.h"
 #include "gate/peers/peers.h"
+#include "store/fault.h"
 
 void api_health(struct api_call *call)
 {
@@ -10,9 +11,14 @@ void api_health(struct api_call *call)
 void api_ready(struct api_call *call)
 {
 	const struct gate *gate = call->admin->gate;
+	const char *cause = store_fault_text(store_find_fault(gate->store));
 
 	if (atomic_load(&gate->is_draining))
 		admin_answer_text(call->exchange, 503, STR("draining\n"));
+	else if (cause)
+		admin_answer_text(
+			call->exchange, 503,
+			arena_printf(&call->exchange->mem, "the store cannot commit\n%s\n", cause));
 	else if (!store_is_healthy(gate->store) || !peers_cache_is_valid(gate))
 		admin_answer_text(call->exchange, 503, STR("the store cannot commit\n"));
 	else if (peers_status(gate).cluster.is_backlogged)

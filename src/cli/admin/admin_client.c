@@ -22,6 +22,8 @@ enum { OPTION_DATA, OPTION_CONFIG, OPTION_ADMIN, OPTION_KEY_FILE, OPTION_JSON };
 
 enum { DEPTH_MORE = 8 }; /* answers stand around a command that is as deep as one may be */
 
+enum { STATUS_UNAVAILABLE = 503 };
+
 #define KEY_VARIABLE "COUNTERFOIL_KEY"
 
 static const char *option(const struct command_call *call, size_t which)
@@ -38,9 +40,14 @@ int admin_wants_json(const struct command_call *call)
 
 static int no_gate_here(const char *data)
 {
+	bool is_missing = access(data, F_OK) != 0 && errno == ENOENT;
+
 	command_message("no gateway is running on %s; specify its data directory with --data DIR, "
 			"COUNTERFOIL_DATA or --config FILE, or its admin listener with --admin URL",
 			data);
+	if (is_missing)
+		command_message("that directory does not exist. A gateway whose data directory was "
+				"deleted refuses writes until it is restarted");
 	return EXIT_NOT_SO;
 }
 
@@ -372,6 +379,24 @@ int admin_ask(struct admin_client *client, const char *method, struct str target
 		command_message("the server at %s is not a Counterfoil admin listener",
 				client->url.at);
 		return EXIT_NOT_SO;
+	}
+	return EXIT_DONE;
+}
+
+int admin_ask_readiness(struct admin_client *client, struct str *out_problem)
+{
+	struct str line, rest;
+	CURLcode code;
+
+	buf_clear(&client->text);
+	code = exchange(client, "GET", STR("/readyz"), STR(""));
+	if (code != CURLE_OK)
+		return not_reached(client, code);
+	*out_problem = STR("");
+	rest = buf_str(&client->text);
+	while (client->status == STATUS_UNAVAILABLE && str_split(&rest, '\n', &line)) {
+		if (line.len)
+			*out_problem = arena_str(&client->mem, line);
 	}
 	return EXIT_DONE;
 }

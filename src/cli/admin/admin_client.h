@@ -76,6 +76,9 @@ int admin_wants_json(const struct command_call *call);
  */
 int admin_ask(struct admin_client *client, const char *method, struct str target, struct str body);
 
+/* Why the gateway cannot take writes; empty if it can. Returns as admin_ask() does. */
+int admin_ask_readiness(struct admin_client *client, struct str *out_problem);
+
 /* The last answer's JSON on stdout, as it came but for controls a terminal would obey. */
 void admin_print_json(const struct admin_client *client);
 

@@ -79,13 +79,18 @@ static void write_unsent(long long count, struct arena *mem, struct buf *text,
 	json_integer(json, count);
 }
 
-static int write_report(struct admin_client *client, struct buf *text, struct json_writer *json)
+static int write_report(struct admin_client *client, struct str problem, struct buf *text,
+			struct json_writer *json)
 {
 	int r;
 
 	op_append_fact(text, "Gateway", client->url);
 	json_open_object(json);
 	json_pair(json, "admin", client->url);
+	if (problem.len) {
+		op_append_fact(text, "Problem", problem);
+		json_pair(json, "problem", problem);
+	}
 	r = write_unknown(client, text, json);
 	for (size_t i = 0; r == EXIT_DONE && i < sizeof(pending) / sizeof(pending[0]); i++) {
 		long long count = 0, unsent = 0;
@@ -109,13 +114,18 @@ static int run(const struct command_call *call)
 	struct admin_client client;
 	struct buf text, document;
 	struct json_writer json;
+	struct str problem = STR("");
 	int r = admin_client_open(&client, call);
 
 	buf_init(&text, REPORT_MAX);
 	buf_init(&document, REPORT_MAX);
 	json_writer_init(&json, &document);
 	if (r == EXIT_DONE)
-		r = write_report(&client, &text, &json);
+		r = admin_ask_readiness(&client, &problem);
+	if (r == EXIT_DONE)
+		r = write_report(&client, problem, &text, &json);
+	if (r != EXIT_DONE && problem.len)
+		command_message("%.*s", STR_ARG(problem));
 	if (r == EXIT_DONE && admin_wants_json(call))
 		r = admin_print_document(&document);
 	else if (r == EXIT_DONE)
@@ -123,7 +133,7 @@ static int run(const struct command_call *call)
 	buf_fini(&document);
 	buf_fini(&text);
 	admin_client_close(&client);
-	return r;
+	return problem.len ? EXIT_NOT_SO : r;
 }
 
 const struct command command_status = {
@@ -139,7 +149,9 @@ const struct command command_status = {
 		"If the service is stopped, 3 comes before 2.\n\n"
 		"An unknown write that blocks nothing needs no action. With --json, unknown\n"
 		"counts all unknown operations, and unblocked, if any, those that need none.\n"
-		"Likewise, queued includes not_sent: writes that only a client's retry sends.\n",
+		"Likewise, queued includes not_sent: writes that only a client's retry sends.\n\n"
+		"Exits 1 and names the problem if the gateway cannot take writes, as when its\n"
+		"disk is full.\n",
 	.options = options,
 	.option_count = ADMIN_OPTION_COUNT,
 	.run = run,

@@ -18,6 +18,7 @@
 #include "gate/flow/preview.h"
 #include "gate/flow/recognise.h"
 #include "gate/restore_hold.h"
+#include "store/fault.h"
 #include "store/logic/rules.h"
 
 #include <inttypes.h>
@@ -250,6 +251,16 @@ static enum step met_operation(struct request *request)
 	return STEP_ANSWER;
 }
 
+static enum step store_unavailable(struct request *request)
+{
+	const char *cause = store_fault_text(store_find_fault(request->worker->gate->store));
+
+	return request_problem(
+		request, PROBLEM_STORE_UNAVAILABLE,
+		cause ? arena_printf(request->mem, "This request was not sent. %s", cause).at
+		      : NULL);
+}
+
 static enum step uncertain(struct request *request)
 {
 	request->result.id = request->command.operation.id;
@@ -258,7 +269,7 @@ static enum step uncertain(struct request *request)
 	request->must_settle = request->epoch > 0;
 	request->is_untried = true;
 	request->event = EVENT_NOT_SENT;
-	return request_problem(request, PROBLEM_STORE_UNAVAILABLE, NULL);
+	return store_unavailable(request);
 }
 
 /* It is ours: to send now, or made for the dispatcher to send, or for people to agree to first. */
@@ -401,7 +412,7 @@ static enum step not_claimed(struct request *request)
 			request, PROBLEM_OVERLOADED,
 			"The queue of operations waiting to be sent is full (outbox.max_waiting).");
 	default:
-		return request_problem(request, PROBLEM_STORE_UNAVAILABLE, NULL);
+		return store_unavailable(request);
 	}
 }
 

@@ -15,6 +15,7 @@ PATTERNS = {
         'durability/test_data_directory.py::test_the_data_can_be_opened_by_other_tools',
         'durability/test_data_directory.py::test_garbage_in_place_of_the_store',
         'durability/test_faults.py::test_a_data_directory_that_is_*',
+        'run/test_store_faults.py::*',
         '*backup*',
         'mcp/test_processes.py::test_server_never_runs_without_protection',
         'upgrade/*',

@@ -1,0 +1,44 @@
+"""A store that cannot record writes names its cause to the client, in the run's report and in `status`."""
+import json
+import shutil
+
+import pytest
+
+from harness.disk import SmallDisk, can_mount
+
+
+def test_deleted_data_directory(shell, plain):
+    run = shell.open('--host', f'127.0.0.1:{plain.port}')
+    assert run.curl('-d', 'a=1', plain.url + '/x')[0] == 201
+    pid = shell.gateway_pid()
+    moved = shell.data.rename(shell.home / 'moved')
+    try:
+        status, body = run.curl('-d', 'a=2', plain.url + '/x')
+        assert status == 503 and 'data directory was deleted' in body and plain.effects('/x') == 1
+        for data, cause in ((shell.data, 'was deleted'), (moved, 'data directory was deleted or moved')):
+            ran = shell.run('status', '--data', data)
+            assert ran.returncode == 1 and cause in ran.stdout + ran.stderr
+        run.end()
+    finally:
+        shutil.rmtree(shell.data, ignore_errors=True)
+        moved.rename(shell.data)
+    assert shell.gateway_pid() == pid and shell.run('status').returncode == 0
+
+
+def test_full_disk(shell, plain, tmp_path):
+    if not can_mount(tmp_path / 'probe'):
+        pytest.skip('cannot mount a small disk')
+    disk = SmallDisk(shell.data.parent, 12 << 20)
+    try:
+        run = shell.open('--host', f'127.0.0.1:{plain.port}')
+        filler = disk.fill()
+        responses = (run.curl('-d', f'a={n}', plain.url + '/x') for n in range(400))
+        assert 'is full' in next(body for status, body in responses if status == 503)
+        ran = shell.run('status', '--json')
+        assert ran.returncode == 1 and 'is full' in json.loads(ran.stdout)['problem']
+        filler.unlink()
+        assert run.curl('-d', 'a=1', plain.url + '/y')[0] == 201 and shell.run('status').returncode == 0
+        run.end()
+    finally:
+        shell.stop()
+        disk.release()
