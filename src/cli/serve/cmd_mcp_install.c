@@ -31,7 +31,9 @@ static const struct command_option options[] = {
 struct installer {
 	struct rewrite rewrite;
 	bool is_preview, is_quiet;
-	struct buf listing; /* of the current file's servers */
+	struct buf listing;			 /* of the current file's servers */
+	unsigned file_servers[REWRITE_STATUSES]; /* of the current file */
+	unsigned servers[REWRITE_STATUSES];
 	unsigned files, changed_files, failures;
 };
 
@@ -45,6 +47,7 @@ static void report(void *owner, const struct rewrite_entry *entry)
 	struct installer *installer = owner;
 	struct buf *out = &installer->listing;
 
+	installer->file_servers[entry->status]++;
 	buf_printf(out, "  ");
 	terminal_append(out, entry->name);
 	buf_append_str(out, entry->project.len ? STR(" in ") : STR(""));
@@ -118,12 +121,23 @@ static void print_listing(const struct installer *installer, const char *host, c
 	printf("\n%.*s", STR_ARG(listing.len ? listing : STR("  no MCP servers\n")));
 }
 
+/* A file that could not be saved has no protected server that this run can vouch for. */
+static void count_servers(struct installer *installer, bool is_saved)
+{
+	for (size_t i = 0; i < REWRITE_STATUSES; i++) {
+		installer->servers[is_saved ? i : REWRITE_UNPROTECTED] +=
+			installer->file_servers[i];
+		installer->file_servers[i] = 0;
+	}
+}
+
 static void handle_file(void *owner, const char *host, const char *path)
 {
 	struct installer *installer = owner;
 	struct host_file file;
 	const char *error = host_file_read(path, &file);
 	struct buf text;
+	bool is_saved;
 
 	buf_init(&text, 2 * (size_t)HOST_FILE_MAX);
 	buf_init(&installer->listing, HOST_FILE_MAX);
@@ -131,8 +145,10 @@ static void handle_file(void *owner, const char *host, const char *path)
 	fflush(stdout);
 	if (error)
 		command_message("cannot read %s: %s", path, error);
-	if (error || !rewrite_text(installer, path, buf_str(&file.content), &text) ||
-	    !save(installer, path, &file, buf_str(&text)))
+	is_saved = !error && rewrite_text(installer, path, buf_str(&file.content), &text) &&
+		   save(installer, path, &file, buf_str(&text));
+	count_servers(installer, is_saved);
+	if (!is_saved)
 		installer->failures++;
 	else if (!installer->is_quiet)
 		print_listing(installer, host, path);
@@ -178,7 +194,28 @@ static bool is_file(const char *path)
 	return access(path, F_OK) == 0;
 }
 
-static int handle_files(const struct command_call *call, struct rewrite rewrite)
+static void print_coverage(const struct installer *installer, bool is_dry_run)
+{
+	unsigned protected = installer->servers[REWRITE_PROTECTED];
+	unsigned remote = installer->servers[REWRITE_REMOTE];
+	unsigned other = installer->servers[REWRITE_UNPROTECTED], all = protected + remote + other;
+
+	if (installer->changed_files)
+		puts("If the host allows only listed server commands, add the new command lines.");
+	printf("%u of %u servers %sprotected.\n", protected, all, is_dry_run ? "would be " : "");
+	if (remote)
+		printf("  %u remote: replace each entry with this one, and run this command "
+		       "again:\n"
+		       "    {\"command\": \"npx\", \"args\": [\"-y\", \"mcp-remote\", \"URL\"]}\n",
+		       remote);
+	if (other)
+		printf("  %u not wrapped: remove the cause that is given above, and run this "
+		       "again\n",
+		       other);
+}
+
+/* `data`: the directory that operator commands must be given; or NULL. */
+static int handle_files(const struct command_call *call, struct rewrite rewrite, const char *data)
 {
 	bool is_dry_run = call->options[OPTION_DRY_RUN] != NULL;
 	struct installer installer = {.rewrite = rewrite, .is_preview = is_dry_run};
@@ -196,6 +233,13 @@ static int handle_files(const struct command_call *call, struct rewrite rewrite)
 	else
 		printf("Changed %u file%s. Restart the host to apply the change.\n",
 		       installer.changed_files, installer.changed_files == 1 ? "" : "s");
+	if (data && !installer.failures) {
+		printf("For console, op list and approve, pass --data ");
+		terminal_print(stdout, str_from(data));
+		putchar('\n');
+	}
+	if (rewrite.program)
+		print_coverage(&installer, is_dry_run);
 	return installer.failures ? EXIT_NOT_SO : EXIT_DONE;
 }
 
@@ -227,7 +271,6 @@ static int install(const struct command_call *call)
 	struct attach_hello hello = {0};
 	size_t at = 0, count = 0;
 	bool is_utf8;
-	int status;
 
 	if (config && mcp_config_read(config, &hello, data) != EXIT_DONE)
 		return EXIT_USAGE;
@@ -240,20 +283,16 @@ static int install(const struct command_call *call)
 		is_utf8 &= json_is_utf8(str_from(patterns[count++]));
 	if (!is_utf8)
 		return command_misused(call->command, "hosts need paths and patterns in UTF-8");
-	status = handle_files(call, (struct rewrite){.program = program,
-						     .config = config ? hello.config : NULL,
-						     .approve = patterns});
-	if (config && status == EXIT_DONE) {
-		printf("For console, op list and approve, pass --data ");
-		terminal_print(stdout, str_from(data));
-		putchar('\n');
-	}
-	return status;
+	return handle_files(call,
+			    (struct rewrite){.program = program,
+					     .config = config ? hello.config : NULL,
+					     .approve = patterns},
+			    config ? data : NULL);
 }
 
 static int uninstall(const struct command_call *call)
 {
-	return handle_files(call, (struct rewrite){0});
+	return handle_files(call, (struct rewrite){0}, NULL);
 }
 
 const struct command command_mcp_install = {

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "config/mcp.h"
+#include "mcp/protocol/confirm_name.h"
 #include "json/json.h"
 
 #include <stdlib.h>
@@ -13,6 +14,11 @@
 #define ADDED_ARGS_OPEN "[ \""
 
 enum { NAME_DIGEST_BYTES = 4, INDENT_MAX = 256 };
+
+#define RUNS_COUNTERFOIL "it already runs counterfoil"
+
+/* Lists of the only tools that a host offers: Gemini CLI's, Codex's and Copilot CLI's. */
+static const char *const filter_names[] = {"includeTools", "enabled_tools", "tools"};
 
 struct edit {
 	size_t begin, end;
@@ -146,12 +152,57 @@ static void add_args_key(struct editing *editing, const struct document_node *co
 						: STR("\"args\": [ "));
 }
 
+/* NULL unless it lists tools by name. An empty filter allows no tool that could be held. */
+static const struct document_node *tool_filter(const struct server *server, const char *key)
+{
+	const struct document_node *filter = document_member(server->table, str_from(key));
+
+	if (!filter || filter->kind != DOCUMENT_ARRAY || !filter->first)
+		return NULL;
+	for (const struct document_node *item = filter->first; item; item = item->next) {
+		if (item->kind != DOCUMENT_STRING || is_string(item, "*"))
+			return NULL;
+	}
+	return filter;
+}
+
+/* The item before the last one that is `tool`; the filter itself if that is its first; or NULL. */
+static const struct document_node *find_before(const struct document_node *filter, const char *tool)
+{
+	const struct document_node *before = filter, *found = NULL;
+
+	for (const struct document_node *item = filter->first; item; item = item->next) {
+		if (is_string(item, tool))
+			found = before;
+		before = item;
+	}
+	return found;
+}
+
+/* Wrapping adds the tool even to a filter that has it, because unwrapping always removes one. */
+static void extend_filters(struct editing *editing, const struct server *server, struct str name)
+{
+	char tool[CONFIRM_NAME_SIZE] = "";
+
+	confirm_name_derive(tool, name);
+	for (size_t i = 0; i < sizeof(filter_names) / sizeof(filter_names[0]); i++) {
+		const struct document_node *filter = tool_filter(server, filter_names[i]);
+
+		if (!filter || (server->mark && find_before(filter, tool)))
+			continue;
+		buf_append_str(&editing->texts, STR(", "));
+		add_string(editing, tool, "");
+		replace(editing, filter->last->end, filter->last->end);
+	}
+}
+
 static void wrap(struct editing *editing, const struct server *server)
 {
 	const struct document_node *command = server->command, *args = server->args;
 	char name[MCP_NAME_MAX + 1];
 
 	derive_name(server->table->name, name);
+	extend_filters(editing, server, str_from(name));
 	add_string(editing, editing->rewrite->program, "");
 	if (args)
 		replace(editing, command->begin, command->end);
@@ -186,8 +237,11 @@ static void set_string(struct editing *editing, const struct document_node *node
 /* Options that the user added by hand stay. Returns whether anything changes. */
 static bool update(struct editing *editing, const struct server *server)
 {
+	const struct document_node *name = find_option(server, "--name", NULL);
 	size_t before = editing->edits.len;
 
+	if (name)
+		extend_filters(editing, server, name->text);
 	set_string(editing, server->command, editing->rewrite->program);
 	set_string(editing, find_option(server, "--config", NULL), editing->rewrite->config);
 	add_missing_options(editing, server);
@@ -225,10 +279,37 @@ static void remove_item(struct editing *editing, const struct document_node *ite
 		replace(editing, item->comma, item->comma + 1);
 }
 
+static void restore_filters(struct editing *editing, const struct server *server, struct str name)
+{
+	char tool[CONFIRM_NAME_SIZE] = "";
+
+	confirm_name_derive(tool, name);
+	for (size_t i = 0; i < sizeof(filter_names) / sizeof(filter_names[0]); i++) {
+		const struct document_node *filter = tool_filter(server, filter_names[i]);
+		const struct document_node *before = filter ? find_before(filter, tool) : NULL;
+
+		if (!before || filter->first == filter->last)
+			continue;
+		if (before == filter)
+			remove_item(editing, filter->first);
+		else if (is_separator(slice(editing, before->end, before->next->begin)))
+			replace(editing, before->end, before->next->end);
+		else if (before->next->comma)
+			remove_item(editing, before->next);
+		else {
+			replace(editing, before->comma, before->comma + 1);
+			replace(editing, before->next->begin, before->next->end);
+		}
+	}
+}
+
 static void unwrap(struct editing *editing, const struct server *server)
 {
 	const struct document_node *original = server->dashes->next;
+	const struct document_node *name = find_option(server, "--name", NULL);
 
+	if (name)
+		restore_filters(editing, server, name->text);
 	buf_append_str(&editing->texts, slice(editing, original->begin, original->end));
 	if (has_added_args(editing, server)) {
 		replace(editing, server->command->begin, server->args->end);
@@ -319,7 +400,9 @@ static const char *obstacle(const struct editing *editing, const struct server *
 	if (!type && (document_member(table, STR("url")) || document_member(table, STR("httpUrl"))))
 		return "not a stdio server";
 	if (runs_counterfoil(editing, server))
-		return "it already runs counterfoil";
+		return RUNS_COUNTERFOIL;
+	if (document_member(document_member(table, STR("dev")), STR("debug")))
+		return "the host debugs it, which needs its own command; remove dev.debug";
 	if (sandbox && str_equal(sandbox->text, STR("true")))
 		return "it runs in the host's sandbox, which cannot reach the gateway";
 	if (place && !is_string(place, "local"))
@@ -329,6 +412,17 @@ static const char *obstacle(const struct editing *editing, const struct server *
 	    !editing->rewrite->is_file(server->command->text.at))
 		return "its command contains spaces; move the arguments to args";
 	return NULL;
+}
+
+static enum rewrite_status status_of(const struct server *server, const char *reason)
+{
+	if (server->mark || !reason || strcmp(reason, RUNS_COUNTERFOIL) == 0)
+		return REWRITE_PROTECTED;
+	if (document_member(server->table, STR("url")) ||
+	    document_member(server->table, STR("httpUrl")) ||
+	    document_member(server->table, STR("serverUrl")))
+		return REWRITE_REMOTE;
+	return REWRITE_UNPROTECTED;
 }
 
 static void visit_server(struct editing *editing, const struct document_node *table,
@@ -351,6 +445,7 @@ static void visit_server(struct editing *editing, const struct document_node *ta
 		wrap(editing, &server);
 		entry.change = REWRITE_WRAPPED;
 	}
+	entry.status = status_of(&server, entry.reason);
 	rewrite->report(rewrite->owner, &entry);
 }
 

@@ -15,11 +15,15 @@
 
 enum rewrite_change { REWRITE_KEPT, REWRITE_WRAPPED, REWRITE_UPDATED, REWRITE_UNWRAPPED };
 
+/* What installing leaves of a server. */
+enum rewrite_status { REWRITE_PROTECTED, REWRITE_REMOTE, REWRITE_UNPROTECTED, REWRITE_STATUSES };
+
 struct rewrite_entry {
 	struct str name;
 	struct str project; /* the directory, for one of Claude Code's local servers; or empty */
 	enum rewrite_change change;
 	const char *reason; /* with REWRITE_KEPT */
+	enum rewrite_status status;
 };
 
 struct rewrite {

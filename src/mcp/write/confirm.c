@@ -7,13 +7,12 @@
  */
 #include "mcp/tools/tools.h"
 
+#include "mcp/protocol/confirm_name.h"
 #include "mcp/protocol/headers.h"
 
 #include <stdio.h>
 
-#define NAME_PREFIX "counterfoil_confirm_"
-
-enum { NAME_DIGEST_BYTES = 4, HELD_BYTES_MAX = 16 * 1024 };
+enum { HELD_BYTES_MAX = 16 * 1024 };
 
 /* Valid in OpenAI's strict mode and in Gemini's subset of JSON Schema. */
 static const char definition[] =
@@ -23,25 +22,11 @@ static const char definition[] =
 	"operation id in the held call's response.\"}},\"required\":[\"operation\"],"
 	"\"additionalProperties\":false}}";
 
-static void name_after(struct mcp_session *session, struct str text)
-{
-	char digest[2 * NAME_DIGEST_BYTES + 1] = "";
-	struct hasher hasher;
-	struct hash hash;
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, str_from(session->repeats.confirm_name));
-	hasher_add_part(&hasher, text);
-	hasher_end(&hasher, &hash);
-	hex_write(hash.bytes, NAME_DIGEST_BYTES, digest);
-	snprintf(session->repeats.confirm_name, MCP_CONFIRM_NAME_SIZE, NAME_PREFIX "%s", digest);
-}
-
 /* Hosts may put the tools of all servers in one namespace, so each server has its own name. */
 const char *mcp_confirm_name(struct mcp_session *session)
 {
 	if (!session->repeats.confirm_name[0])
-		name_after(session, str_from(session->hello.name));
+		confirm_name_derive(session->repeats.confirm_name, str_from(session->hello.name));
 	return session->repeats.confirm_name;
 }
 
@@ -52,7 +37,7 @@ void mcp_confirm_avoid(struct mcp_session *session, struct str tools)
 
 	while (span_next(&tool)) {
 		if (span_is(SPAN_AT(tool.value, "name"), mcp_confirm_name(session)))
-			name_after(session, tools);
+			confirm_name_derive(session->repeats.confirm_name, tools);
 	}
 }
 

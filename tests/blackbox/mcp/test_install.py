@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import re
 import stat
 import tomllib
 
@@ -233,3 +234,41 @@ def test_the_hosts_variables_move_their_files(mcp, home):
         '.claude.json', 'config.toml', 'mcp-config.json', '.gemini/settings.json', 'Code/User/mcp.json')]
     mcp('install', '--yes', **dict.fromkeys(OVERRIDES, str(home / 'moved')))
     assert all(map(is_wrapped, files)) and not is_wrapped(usual)
+
+
+def test_install_ends_with_what_is_protected_and_what_to_do(mcp, home):
+    debugged = {'command': 'node', 'dev': {'debug': {'type': 'node'}}}
+    file = write_servers(home, a={'command': 'x', 'dev': {'watch': '*.js'}}, b=debugged, c={'url': 'http://127.0.0.1:1'},
+                         d={'command': 'counterfoil', 'args': ['mcp', '--wrap', '--', 'x']})
+    assert '2 of 4 servers would be protected' in mcp('install', '--dry-run', file).stdout
+    listing, _, advice = mcp('install', file).stdout.partition('2 of 4 servers protected.')
+    assert 'allows only listed server commands' in listing and 'remove dev.debug' in listing
+    assert '1 remote' in advice and 'mcp-remote' in advice and '1 not wrapped' in advice
+    assert servers(file)['b'] == debugged and '2 of 4 servers protected' in mcp('install', file).stdout
+    assert 'protected' not in mcp('uninstall', file).stdout
+
+
+@pytest.mark.parametrize('name, text', [
+    ('a.json', '{"mcpServers": {"a": {"includeTools": ["read"], "command": "x"}}}'),
+    ('a.json', '{"mcpServers": {"a": {"command": "x", "tools": [\n  "read", // one\n  "write" /* two */ ,\n]}}}'),
+    ('a.toml', '[mcp_servers.a]\ncommand = "x"\nenabled_tools = [\n  "read" # one\n]\n')])
+def test_a_tool_filter_gains_the_confirmation_tool(mcp, home, name, text):
+    file = write(home / name, text)
+    for _ in range(2):
+        mcp('install', file)
+        [tool] = re.findall('"counterfoil_confirm_[0-9a-f]{8}"', file.read_text())
+    mcp('uninstall', file)
+    assert file.read_text() == text
+    for other in (text.replace('"read"', f'"read", {tool}'), text.replace('"read"', '"*"')):
+        mcp('install', write(file, other))
+        assert ('"*"' in other) != (tool in file.read_text())
+        mcp('uninstall', file)
+        assert file.read_text() == other
+
+
+def test_the_filter_names_the_tool_that_the_server_offers(mcp, home, host):
+    file = write_servers(home, mail={'command': 'x', 'includeTools': ['read']})
+    mcp('install', file)
+    client = host.connect('--name', 'mail')
+    offered = client.request('tools/list')['tools'] + client.request('tools/list', cursor='1')['tools']
+    assert servers(file)['mail']['includeTools'] == ['read', offered[-1]['name']]
