@@ -14,7 +14,6 @@ enum {
 	MEMBERS_MAX = 256,  /* of one inline object */
 	REFERENCES_MAX = 256,
 	REPEATED_TEXT_MAX = 1024,
-	DEPTH_MAX = 32,
 };
 
 struct reader {
@@ -229,7 +228,7 @@ static int read_scalar(struct reader *reader, struct json_value **out_value)
 
 static int read_value(struct reader *reader, size_t depth, struct json_value **out_value)
 {
-	if (depth > DEPTH_MAX || ++reader->values > VALUES_MAX)
+	if (depth > GRAPHQL_ARGUMENT_DEPTH_MAX || ++reader->values > VALUES_MAX)
 		return GRAPHQL_UNREADABLE;
 	if (graphql_take(&reader->lexer, "$"))
 		return read_variable(reader, out_value);

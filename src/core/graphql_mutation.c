@@ -12,8 +12,6 @@
 enum {
 	DEFINITIONS_MAX = 1024, /* operations and fragments in a document */
 	SELECTIONS_MAX = 1024,	/* root fields and fragments, counted each time they are reached */
-	FRAGMENT_DEPTH_MAX = 16,
-	NESTING_MAX = 256,
 };
 
 struct definition {
@@ -35,7 +33,7 @@ struct document {
 static bool skip_group(struct graphql_lexer *lexer)
 {
 	static const char openers[] = "{([", closers[] = "})]";
-	char expected[NESTING_MAX];
+	char expected[GRAPHQL_NESTING_MAX];
 	size_t depth = 0;
 
 	do {
@@ -43,7 +41,7 @@ static bool skip_group(struct graphql_lexer *lexer)
 		const char *opener = is_punctuator ? strchr(openers, lexer->text.at[0]) : NULL;
 
 		if (lexer->token == GRAPHQL_END || lexer->token == GRAPHQL_INVALID ||
-		    (opener && depth == NESTING_MAX))
+		    (opener && depth == GRAPHQL_NESTING_MAX))
 			return false;
 		if (opener)
 			expected[depth++] = closers[opener - openers];
@@ -169,7 +167,7 @@ static int collect(struct document *document, struct graphql_lexer *lexer, size_
 {
 	int r = 0;
 
-	if (depth > FRAGMENT_DEPTH_MAX || !graphql_take(lexer, "{"))
+	if (depth > GRAPHQL_FRAGMENT_DEPTH_MAX || !graphql_take(lexer, "{"))
 		return GRAPHQL_UNREADABLE;
 	while (r == 0 && !graphql_take(lexer, "}")) {
 		if (++document->selections > SELECTIONS_MAX)

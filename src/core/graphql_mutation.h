@@ -12,6 +12,11 @@
 #include "json/json.h"
 
 enum { GRAPHQL_UNREADABLE = 1 };
+enum {
+	GRAPHQL_ARGUMENT_DEPTH_MAX = 32,
+	GRAPHQL_FRAGMENT_DEPTH_MAX = 16,
+	GRAPHQL_NESTING_MAX = 256
+};
 
 struct graphql_mutation {
 	struct str name;

@@ -135,3 +135,35 @@ enum problem mutations_route(const struct settings *settings, const struct route
 	arena_fini(&mem);
 	return problem;
 }
+
+/* Of the JSON and of the document in it alike, since either may be the cause. */
+static size_t deepest_nesting(struct str body)
+{
+	size_t depth = 0, deepest = 0;
+
+	for (size_t i = 0; i < body.len; i++) {
+		if (body.at[i] == '{' || body.at[i] == '[')
+			depth++;
+		else if (depth && (body.at[i] == '}' || body.at[i] == ']'))
+			depth--;
+		deepest = depth > deepest ? depth : deepest;
+	}
+	return deepest;
+}
+
+const char *mutations_explain(struct str body, struct arena *mem)
+{
+	size_t depth = deepest_nesting(body);
+
+	if (depth <= GRAPHQL_FRAGMENT_DEPTH_MAX)
+		return NULL;
+	return arena_printf(
+		       mem,
+		       "The request is nested %zu levels deep. The limits are %d levels in an "
+		       "argument, %d in the fragments around a mutation, %d in the document and "
+		       "%zu in its JSON. %s",
+		       depth, GRAPHQL_ARGUMENT_DEPTH_MAX, GRAPHQL_FRAGMENT_DEPTH_MAX,
+		       GRAPHQL_NESTING_MAX, (size_t)json_limits_default.depth,
+		       problem_kind(PROBLEM_MUTATION_AMBIGUOUS)->help)
+		.at;
+}

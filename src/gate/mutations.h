@@ -16,4 +16,7 @@
 enum problem mutations_route(const struct settings *settings, const struct routed_request *routed,
 			     struct str path, const struct action **action, enum access *access);
 
+/* The detail for PROBLEM_MUTATION_AMBIGUOUS if the request is deeply nested; otherwise NULL. */
+const char *mutations_explain(struct str body, struct arena *mem);
+
 #endif

@@ -90,8 +90,8 @@ static enum response_step read_line(struct response_reader *reader, struct http_
 {
 	struct str line = str_of(input->at, str_find(*input, '\n'));
 
-	if (reader->overhead + line.len >= OVERHEAD_MAX ||
-	    (!head->status && !may_be_status_line(*input)))
+	reader->is_over_limit = reader->overhead + line.len >= OVERHEAD_MAX;
+	if (reader->is_over_limit || (!head->status && !may_be_status_line(*input)))
 		return RESPONSE_STEP_INVALID;
 	if (line.len == input->len)
 		return RESPONSE_STEP_NONE;
@@ -114,6 +114,14 @@ static enum response_step read_line(struct response_reader *reader, struct http_
 		reader->stage = line.len ? RESPONSE_TRAILERS : RESPONSE_COMPLETE;
 		return RESPONSE_STEP_LINE;
 	}
+}
+
+bool response_head_is_too_large(const struct response_reader *reader,
+				const struct http_answer *head)
+{
+	return reader->stage == RESPONSE_IN_HEAD &&
+	       (reader->is_over_limit || head->fields.is_spoiled ||
+		head->field_count > HTTP_ANSWER_FIELDS_MAX);
 }
 
 enum response_step response_reader_step(struct response_reader *reader, struct http_answer *head,

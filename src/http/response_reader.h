@@ -9,6 +9,9 @@
 
 #include "http/answer.h"
 
+#define RESPONSE_HEAD_TOO_LARGE                                                                    \
+	"the upstream's response headers are too large (over 64 KiB or 256 headers)"
+
 enum response_stage {
 	RESPONSE_IN_HEAD,
 	RESPONSE_IN_BODY,
@@ -24,9 +27,10 @@ enum response_stage {
 struct response_reader {
 	bool is_to_head; /* the request's method was HEAD */
 	enum response_stage stage;
-	bool keeps_alive; /* valid after the head */
-	uint64_t left;	  /* bytes of the body or the chunk */
-	size_t overhead;  /* bytes of lines since the last body data */
+	bool keeps_alive;   /* valid after the head */
+	uint64_t left;	    /* bytes of the body or the chunk */
+	size_t overhead;    /* bytes of lines since the last body data */
+	bool is_over_limit; /* of those bytes */
 };
 
 enum response_step {
@@ -41,5 +45,9 @@ enum response_step {
 /* Consume one line, or at most `max` bytes of body data, from the front of *input. */
 enum response_step response_reader_step(struct response_reader *reader, struct http_answer *head,
 					struct str *input, size_t max, struct str *out_data);
+
+/* After RESPONSE_STEP_INVALID: was the size or the number of the headers the reason? */
+bool response_head_is_too_large(const struct response_reader *reader,
+				const struct http_answer *head);
 
 #endif

@@ -108,6 +108,8 @@ static const char *why_ended(const struct call *call, enum call_result result)
 		return why_too_late(call);
 	case CALL_INVALID:
 		return "the upstream's response is not valid HTTP";
+	case CALL_HEAD_TOO_LARGE:
+		return RESPONSE_HEAD_TOO_LARGE;
 	case CALL_BODY_FAILED:
 		return "the request body was incomplete";
 	case CALL_NOT_PERMITTED:

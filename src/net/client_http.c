@@ -227,7 +227,9 @@ static enum call_result deliver(struct call *call, struct str *input)
 		if (step == RESPONSE_STEP_NONE)
 			break;
 		if (step == RESPONSE_STEP_INVALID)
-			return CALL_INVALID;
+			return response_head_is_too_large(reader, &call->answer)
+				       ? CALL_HEAD_TOO_LARGE
+				       : CALL_INVALID;
 		if (step == RESPONSE_STEP_HEAD)
 			begin_response(call);
 		if (step != RESPONSE_STEP_DATA)

@@ -59,7 +59,8 @@ enum call_result {
 	CALL_BROKEN, /* an error of the socket or of TLS */
 	CALL_CUT,    /* the response ended with the connection, and may be incomplete */
 	CALL_TIMED_OUT,
-	CALL_INVALID,	  /* the response is not HTTP */
+	CALL_INVALID, /* the response is not HTTP */
+	CALL_HEAD_TOO_LARGE,
 	CALL_BODY_FAILED, /* the streamed request body broke off */
 	CALL_NOT_PERMITTED,
 	CALL_NO_MEMORY,

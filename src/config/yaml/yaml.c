@@ -13,11 +13,14 @@
 
 #include "base/err.h"
 #include "base/text_file.h"
+#include "config/yaml/odd_space.h"
 #include "config/yaml/yaml_alias.h"
 
 #include <yaml.h>
 
 enum { DEPTH_MAX = YAML_FOREIGN_DEPTH_MAX };
+
+#define MEND_ODD_SPACE "use ordinary spaces, not no-break spaces, or quote the text"
 
 /* What a document takes. */
 struct rules {
@@ -143,6 +146,23 @@ static bool stands_at_tab(const struct builder *builder, yaml_mark_t mark)
 	return mark.index < builder->text.len && builder->text.at[mark.index] == '\t';
 }
 
+/* YAML notices the damage on the same line or the next. */
+static bool reports_odd_space(struct builder *builder, yaml_mark_t mark, const char *problem)
+{
+	struct str rest = builder->text, line;
+
+	for (size_t i = 0; i <= mark.line && str_split(&rest, '\n', &line); i++) {
+		const char *space = i + 1 >= mark.line ? odd_space_within(line) : NULL;
+
+		if (!space)
+			continue;
+		report_add(builder->report, place_of(builder, mark), MEND_ODD_SPACE,
+			   "invalid YAML: %s; line %zu contains %s", problem, i + 1, space);
+		return true;
+	}
+	return false;
+}
+
 static int syntax_error(struct builder *builder, const yaml_parser_t *parser)
 {
 	const char *problem = parser->problem ? parser->problem : "unknown parser error";
@@ -155,6 +175,8 @@ static int syntax_error(struct builder *builder, const yaml_parser_t *parser)
 			   "save the file as UTF-8 text", "invalid text encoding: %s", problem);
 		return SETTINGS_WRONG;
 	}
+	if (reports_odd_space(builder, parser->problem_mark, problem))
+		return SETTINGS_WRONG;
 	if (memmem(builder->text.at, builder->text.len, "\u00a0", strlen("\u00a0")))
 		mend = "replace the file's no-break spaces (U+00A0) with ordinary ones, and check "
 		       "the indentation and quotes";
@@ -247,11 +269,28 @@ static bool is_open(const struct builder *builder, const struct node *node)
 	return false;
 }
 
+/* In unquoted text. Prose for people may hold any space. */
+static const char *misplaced_space(const struct builder *builder, const struct node *node)
+{
+	const struct node *key = builder->depth ? builder->key[builder->depth - 1] : NULL;
+	bool is_beside_key = key && key->place.line == node->place.line;
+
+	if (!node->is_plain || builder->rules->is_foreign)
+		return NULL;
+	if (!is_beside_key && odd_space_after_key(node->text))
+		return odd_space_after_key(node->text);
+	if (key &&
+	    (str_equal(key->text, STR("summary")) || str_equal(key->text, STR("consequence"))))
+		return NULL;
+	return odd_space_at_edge(node->text);
+}
+
 static int take_scalar(struct builder *builder, const yaml_event_t *event)
 {
 	struct place place = place_of(builder, event->start_mark);
 	struct str text = arena_str(builder->mem, str_of((const char *)event->data.scalar.value,
 							 event->data.scalar.length));
+	const char *space;
 	struct node *node;
 	int r;
 
@@ -261,6 +300,12 @@ static int take_scalar(struct builder *builder, const yaml_event_t *event)
 		node->is_plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
 		node->is_block = event->data.scalar.style == YAML_LITERAL_SCALAR_STYLE ||
 				 event->data.scalar.style == YAML_FOLDED_SCALAR_STYLE;
+	}
+	space = node ? misplaced_space(builder, node) : NULL;
+	if (space) {
+		report_add(builder->report, place, MEND_ODD_SPACE,
+			   "YAML takes %s here for part of the text", space);
+		return SETTINGS_WRONG;
 	}
 	r = hang(builder, node);
 	return r == 0 ? aliases_define(&builder->aliases, (const char *)event->data.scalar.anchor,

@@ -13,6 +13,7 @@
 #include "gate/background/background.h"
 #include "gate/background/plan.h"
 #include "gate/flow/preview.h"
+#include "http/response_reader.h"
 
 static enum outcome outcome_of(const struct request *request)
 {
@@ -156,6 +157,15 @@ static enum step tell_given_up(struct request *request)
 	return request_problem(request, PROBLEM_OPERATION_FAILED, request->given_up.at);
 }
 
+/* NULL unless the upstream did respond. */
+static const char *why_unusable(const struct forward *forward)
+{
+	bool has_responded = forward->sending == SENDING_ANSWERED ||
+			     str_equal(str_from(forward->failure), STR(RESPONSE_HEAD_TOO_LARGE));
+
+	return has_responded ? forward->failure : NULL;
+}
+
 static enum step tell(struct request *request)
 {
 	if (request->is_found)
@@ -177,9 +187,7 @@ static enum step tell(struct request *request)
 	default:
 		request->result.outcome = OUTCOME_UNKNOWN;
 		return request_problem(request, PROBLEM_OUTCOME_UNKNOWN_NOW,
-				       request->forward.sending == SENDING_ANSWERED
-					       ? request->forward.failure
-					       : NULL);
+				       why_unusable(&request->forward));
 	}
 }
 

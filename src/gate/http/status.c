@@ -20,6 +20,7 @@
 
 #include "core/fingerprint/fingerprint.h"
 #include "gate/interception.h"
+#include "gate/mutations.h"
 
 enum {
 	STATUS_HEAD_MAX = 256 * 1024,
@@ -413,8 +414,10 @@ void status_refuse_with(struct worker *worker, struct exchange *exchange,
 void status_refuse(struct worker *worker, struct exchange *exchange, enum problem problem)
 {
 	struct inquiry *inquiry = inquiry_new(worker, exchange);
+	const char *detail = problem == PROBLEM_REQUEST_MALFORMED ? POLICY_PATH_DETAIL : NULL;
 
+	if (problem == PROBLEM_MUTATION_AMBIGUOUS)
+		detail = mutations_explain(exchange->body_text, &exchange->mem);
 	if (inquiry && identify(inquiry))
-		answer_problem(inquiry, problem,
-			       problem == PROBLEM_REQUEST_MALFORMED ? POLICY_PATH_DETAIL : NULL);
+		answer_problem(inquiry, problem, detail);
 }

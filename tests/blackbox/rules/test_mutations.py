@@ -167,3 +167,9 @@ def test_an_action_guards_its_api_under_any_upstream_name(start_gate, upstream, 
         'actions': {'pay': {**ACTIONS['pay'], 'upstream': 'second'}}}))
     assert gate.post('/graphql', token, json={'query': PAY}).state == state
     assert gate.get('/graphql?query=' + quote(PAY), token=token + '2').status == 400
+
+
+@pytest.mark.parametrize('depth', [40, 300])
+def test_a_deeply_nested_mutation_is_told_the_limits(gate, sent, token, depth):
+    response = gate.post('/graphql', token, json={'query': PAY.replace('500', '[' * depth + '500' + ']' * depth)})
+    assert response.status == 400 and 'levels deep' in response.json()['detail'] and sent() == []

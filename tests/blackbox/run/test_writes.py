@@ -255,3 +255,26 @@ def test_summary_suggests_a_profile(shell, plain):
     """The host's traffic is pointed at a local server, and there is none."""
     ran = shell.under(('--host', 'api.github.com'), ('true',), env={'HTTPS_PROXY': plain.url})
     assert '--profile github can recover' in ran.stderr and not plain.connections
+
+
+def test_a_misspelled_base_path_does_not_skip_its_rules(shell, plain):
+    """Servers merge slashes, decode %2F and drop parameters, in the base path as in the route."""
+    host = f'127.0.0.1:{plain.port}'
+    run = shell.open(*shell.configure(
+        upstreams={'git': {'url': plain.url + '/api/v1', 'hosts': [host]}},
+        actions={'drop': {'upstream': 'git', 'route': 'DELETE /repos/{repo}', 'approval': {'when': 'always'}}}))
+    for base in ('/api//v1', '/api%2fv1', '/api;a=1/v1', '/api./v1', '/API/;/%761'):
+        for method in (('-X', 'DELETE'), ('-H', 'X-HTTP-Method-Override: DELETE')):
+            assert run.curl('--path-as-is', *method, f'{plain.url}{base}/repos/r')[0] == 400
+    assert not plain.seen()
+    assert run.curl('-X', 'DELETE', plain.url + '/api/v10/repos/r')[0] < 300
+    assert run.curl('--path-as-is', plain.url + '/api//v1/repos/r')[0] < 300
+
+
+@pytest.mark.parametrize('headers', [[('X-A', 'a' * 70000)], [('X-A', 'a' * 300000)], [('X-A', 'a')] * 300])
+def test_oversized_response_headers_are_named(shell, plain, headers):
+    run = shell.open('--host', f'127.0.0.1:{plain.port}')
+    plain.always('/x', answer(200, headers=headers))
+    for method in ('GET', 'POST'):
+        status, body = run.curl('-X', method, plain.url + '/x')
+        assert status >= 500 and 'response headers are too large' in body, body
