@@ -57,6 +57,14 @@ static const struct {
 		 NEXT_TEXT,
 		 "If it needs one, set the upstream's client_certificate in a "
 		 "--config file"},
+	[REPORT_DATA_DELETED] =
+		{"data_deleted",
+		 "writes were refused, because the gateway's data directory was deleted or moved",
+		 NEXT_TEXT, "Put it back, or start the next run with another --data"},
+	[REPORT_DISK_FULL] =
+		{"disk_full",
+		 "writes were refused, because the disk of the gateway's data directory was full",
+		 NEXT_TEXT, "Free some space, and send them again"},
 };
 
 const char *report_kind_name(enum report_kind kind)

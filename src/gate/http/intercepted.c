@@ -11,6 +11,7 @@
 #include "gate/http/request_kind.h"
 #include "gate/interception.h"
 #include "net/receipt.h"
+#include "store/fault.h"
 
 /* In the request's memory. */
 struct intercepted {
@@ -314,6 +315,19 @@ static void report_missing_certificate(const struct interception *interception)
 	run_report_add(interception->report, &item);
 }
 
+static void report_store_fault(const struct request *request,
+			       const struct interception *interception)
+{
+	enum store_fault fault = store_find_fault(request->worker->gate->store);
+	struct report_item item = {.kind = fault == STORE_FAULT_DELETED ? REPORT_DATA_DELETED
+									: REPORT_DISK_FULL};
+
+	if (fault == STORE_FAULT_NONE)
+		return;
+	interception_write_host(interception, &item.place);
+	run_report_add(interception->report, &item);
+}
+
 void intercepted_answer(struct request *request)
 {
 	struct intercepted *own = request->input.intercepted;
@@ -330,6 +344,8 @@ void intercepted_answer(struct request *request)
 		report_duplicate(request);
 	if (request->forward.call.lacked_certificate)
 		report_missing_certificate(own->interception);
+	if (request->result.problem.problem == PROBLEM_STORE_UNAVAILABLE)
+		report_store_fault(request, own->interception);
 	count(request, own->interception->counters);
 }
 

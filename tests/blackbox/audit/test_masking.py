@@ -55,6 +55,8 @@ def test_every_copy_is_masked_and_the_original_is_matched(gateway, upstream):
     assert shown['path'] == SHOWN and shown['summary'] == {
         'text': f'Post “use •••• here” at “{COMMIT}” to “••••”',
         'fields': {'body': 'use •••• here', 'commit': COMMIT, 'password': '••••'}}
+    gateway.terminate()
+    assert gateway.wait_exit() == 0
     verified = command('audit', 'verify', '--vkey', vkey(gateway), '--state', gateway.data)
     assert verified.returncode == 0, verified
     assert SHOWN in copies[0] and SHOWN in copies[1] and COMMIT in copies[1]

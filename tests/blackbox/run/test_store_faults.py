@@ -10,7 +10,6 @@ from harness.disk import SmallDisk, can_mount
 def test_deleted_data_directory(shell, plain):
     run = shell.open('--host', f'127.0.0.1:{plain.port}')
     assert run.curl('-d', 'a=1', plain.url + '/x')[0] == 201
-    pid = shell.gateway_pid()
     moved = shell.data.rename(shell.home / 'moved')
     try:
         status, body = run.curl('-d', 'a=2', plain.url + '/x')
@@ -18,11 +17,11 @@ def test_deleted_data_directory(shell, plain):
         for data, cause in ((shell.data, 'was deleted'), (moved, 'data directory was deleted or moved')):
             ran = shell.run('status', '--data', data)
             assert ran.returncode == 1 and cause in ran.stdout + ran.stderr
-        run.end()
     finally:
         shutil.rmtree(shell.data, ignore_errors=True)
         moved.rename(shell.data)
-    assert shell.gateway_pid() == pid and shell.run('status').returncode == 0
+    assert run.curl('-d', 'a=2', plain.url + '/x')[0] == 201 and shell.run('status').returncode == 0
+    assert 'data directory was deleted' in shell.finish(run.process, '\n').stderr
 
 
 def test_full_disk(shell, plain, tmp_path):
@@ -38,7 +37,7 @@ def test_full_disk(shell, plain, tmp_path):
         assert ran.returncode == 1 and 'is full' in json.loads(ran.stdout)['problem']
         filler.unlink()
         assert run.curl('-d', 'a=1', plain.url + '/y')[0] == 201 and shell.run('status').returncode == 0
-        run.end()
+        assert 'data directory was full' in shell.finish(run.process, '\n').stderr
     finally:
         shell.stop()
         disk.release()
