@@ -31,7 +31,7 @@ static const char before_id[] = "files folders drives documents spreadsheets pre
 				"messages threads playlists users _doc";
 
 struct masking {
-	struct str path;
+	struct str path, mark;
 	size_t copied; /* bytes of the path that are accounted for in `room` */
 	struct masked_path *room;
 	size_t len; /* of room->text */
@@ -42,9 +42,9 @@ static void mask_segments(struct masking *masking, struct str path);
 static void mask_query(struct masking *masking, struct str query);
 static void append(struct masking *masking, struct str text);
 
-struct str path_mask(struct str path, struct masked_path *room)
+static struct str mask_with(struct str path, struct str replacement, struct masked_path *room)
 {
-	struct masking masking = {.path = path, .room = room};
+	struct masking masking = {.path = path, .mark = replacement, .room = room};
 	size_t mark = str_find(path, '?');
 
 	mask_segments(&masking, str_of(path.at, mark));
@@ -54,6 +54,11 @@ struct str path_mask(struct str path, struct masked_path *room)
 		return path;
 	append(&masking, str_from_index(path, masking.copied));
 	return str_of(room->text, masking.len);
+}
+
+struct str path_mask(struct str path, struct masked_path *room)
+{
+	return mask_with(path, STR(PATH_MASK), room);
 }
 
 struct str path_mask_url(struct str text, struct masked_path *room)
@@ -74,7 +79,7 @@ void path_mask_log(struct log_line *line, struct str path)
 	struct masked_path room;
 
 	if (line->log)
-		log_str(line, "path", path_mask(path, &room));
+		log_str(line, "path", mask_with(path, STR("****"), &room));
 }
 
 static void append(struct masking *masking, struct str text)
@@ -99,7 +104,7 @@ static void hide(struct masking *masking, struct str part)
 	size_t start = (size_t)(part.at - masking->path.at);
 
 	append(masking, str_of(masking->path.at + masking->copied, start - masking->copied));
-	append(masking, STR(PATH_MASK));
+	append(masking, masking->mark);
 	masking->copied = start + part.len;
 }
 

@@ -29,7 +29,7 @@ struct str path_mask_url(struct str text, struct masked_path *room);
 /* Is `part`, a piece of `path`, missing from the masked path? */
 bool path_hides(struct str path, struct str part);
 
-/* Adds the masked path to a log line, as "path". */
+/* Adds the masked path to a log line, as "path". The log is ASCII, so its mask is "****". */
 void path_mask_log(struct log_line *line, struct str path);
 
 #endif

@@ -59,7 +59,7 @@ def test_every_copy_is_masked_and_the_original_is_matched(gateway, upstream):
     assert gateway.wait_exit() == 0
     verified = command('audit', 'verify', '--vkey', vkey(gateway), '--state', gateway.data)
     assert verified.returncode == 0, verified
-    assert SHOWN in copies[0] and SHOWN in copies[1] and COMMIT in copies[1]
+    assert SHOWN.replace('•', '*') in copies[0] and SHOWN in copies[1] and COMMIT in copies[1]
 
 
 def test_an_approval_masks_the_path_and_sends_the_original(gateway, upstream):
