@@ -10,7 +10,7 @@
 #ifndef STORE_COMMITTER_H
 #define STORE_COMMITTER_H
 
-#include "store/fault.h"
+#include "store/outage.h"
 #include "store/store.h"
 
 #include <stdatomic.h>
@@ -64,7 +64,7 @@ struct engine_kind {
 	void (*count)(struct engine *engine, uint64_t out_counts[STATE_COUNT]);
 
 	/* Optional. Any thread. */
-	enum store_fault (*find_fault)(struct engine *engine, bool is_healthy);
+	enum store_outage (*find_outage)(struct engine *engine, bool is_healthy);
 
 	void (*close)(struct engine *engine);
 };

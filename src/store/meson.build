@@ -4,9 +4,9 @@ sources += files(
   'committer.c',
   'deferred.c',
   'directory.c',
-  'fault.c',
   'note_backlog.c',
   'notes.c',
+  'outage.c',
   'protection.c')
 
 subdir('publish')

@@ -1,7 +1,7 @@
 /* What machines ask of the gate itself: is it there, would it take work, how is it doing. */
 #include "admin/api/api.h"
 #include "gate/peers/peers.h"
-#include "store/fault.h"
+#include "store/outage.h"
 
 void api_health(struct api_call *call)
 {
@@ -11,7 +11,7 @@ void api_health(struct api_call *call)
 void api_ready(struct api_call *call)
 {
 	const struct gate *gate = call->admin->gate;
-	const char *cause = store_fault_text(store_find_fault(gate->store));
+	const char *cause = store_outage_text(store_find_outage(gate->store));
 
 	if (atomic_load(&gate->is_draining))
 		admin_answer_text(call->exchange, 503, STR("draining\n"));

@@ -18,8 +18,8 @@
 #include "gate/flow/preview.h"
 #include "gate/flow/recognise.h"
 #include "gate/restore_hold.h"
-#include "store/fault.h"
 #include "store/logic/rules.h"
+#include "store/outage.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -253,7 +253,7 @@ static enum step met_operation(struct request *request)
 
 static enum step store_unavailable(struct request *request)
 {
-	const char *cause = store_fault_text(store_find_fault(request->worker->gate->store));
+	const char *cause = store_outage_text(store_find_outage(request->worker->gate->store));
 
 	return request_problem(
 		request, PROBLEM_STORE_UNAVAILABLE,

@@ -11,7 +11,7 @@
 #include "gate/http/request_kind.h"
 #include "gate/interception.h"
 #include "net/receipt.h"
-#include "store/fault.h"
+#include "store/outage.h"
 
 /* In the request's memory. */
 struct intercepted {
@@ -315,14 +315,14 @@ static void report_missing_certificate(const struct interception *interception)
 	run_report_add(interception->report, &item);
 }
 
-static void report_store_fault(const struct request *request,
-			       const struct interception *interception)
+static void report_store_outage(const struct request *request,
+				const struct interception *interception)
 {
-	enum store_fault fault = store_find_fault(request->worker->gate->store);
-	struct report_item item = {.kind = fault == STORE_FAULT_DELETED ? REPORT_DATA_DELETED
-									: REPORT_DISK_FULL};
+	enum store_outage fault = store_find_outage(request->worker->gate->store);
+	struct report_item item = {.kind = fault == STORE_OUTAGE_DELETED ? REPORT_DATA_DELETED
+									 : REPORT_DISK_FULL};
 
-	if (fault == STORE_FAULT_NONE)
+	if (fault == STORE_OUTAGE_NONE)
 		return;
 	interception_write_host(interception, &item.place);
 	run_report_add(interception->report, &item);
@@ -345,7 +345,7 @@ void intercepted_answer(struct request *request)
 	if (request->forward.call.lacked_certificate)
 		report_missing_certificate(own->interception);
 	if (request->result.problem.problem == PROBLEM_STORE_UNAVAILABLE)
-		report_store_fault(request, own->interception);
+		report_store_outage(request, own->interception);
 	count(request, own->interception->counters);
 }
 

@@ -41,7 +41,7 @@ static void engine_rollback(struct engine *engine);
 static void engine_tidy(struct engine *engine);
 static int64_t engine_tidy_due_ms(struct engine *engine);
 static void engine_count(struct engine *engine, uint64_t out_counts[STATE_COUNT]);
-static enum store_fault engine_find_fault(struct engine *engine, bool is_healthy);
+static enum store_outage engine_find_outage(struct engine *engine, bool is_healthy);
 static void engine_close(struct engine *engine);
 
 static const struct engine_kind sqlite_kind = {
@@ -53,7 +53,7 @@ static const struct engine_kind sqlite_kind = {
 	.tidy = engine_tidy,
 	.tidy_due_ms = engine_tidy_due_ms,
 	.count = engine_count,
-	.find_fault = engine_find_fault,
+	.find_outage = engine_find_outage,
 	.close = engine_close,
 };
 
@@ -411,18 +411,18 @@ static void engine_count(struct engine *engine, uint64_t out_counts[STATE_COUNT]
 }
 
 /* A commit that failed for lack of space may leave some, which was too little for it. */
-static enum store_fault engine_find_fault(struct engine *engine, bool is_healthy)
+static enum store_outage engine_find_outage(struct engine *engine, bool is_healthy)
 {
 	const struct sqlite_ledger *ledger = ledger_of(engine);
 	uint64_t needed = is_healthy ? 1 : FAILED_COMMIT_BYTES;
 	struct statvfs disk;
 
 	if (!ledger_is_in_place(ledger))
-		return STORE_FAULT_DELETED;
+		return STORE_OUTAGE_DELETED;
 	if (statvfs(ledger->path, &disk) == 0 && disk.f_blocks &&
 	    (uint64_t)(geteuid() == 0 ? disk.f_bfree : disk.f_bavail) * disk.f_frsize < needed)
-		return STORE_FAULT_DISK_FULL;
-	return STORE_FAULT_NONE;
+		return STORE_OUTAGE_DISK_FULL;
+	return STORE_OUTAGE_NONE;
 }
 
 static void engine_close(struct engine *engine)

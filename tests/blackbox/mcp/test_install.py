@@ -238,7 +238,8 @@ def test_the_hosts_variables_move_their_files(mcp, home):
 
 def test_install_ends_with_what_is_protected_and_what_to_do(mcp, home):
     debugged = {'command': 'node', 'dev': {'debug': {'type': 'node'}}}
-    file = write_servers(home, a={'command': 'x', 'dev': {'watch': '*.js'}}, b=debugged, c={'url': 'http://127.0.0.1:1'},
+    file = write_servers(home, a={'command': 'x', 'dev': {'watch': '*.js'}}, b=debugged,
+                         c={'url': 'http://127.0.0.1:1'},
                          d={'command': 'counterfoil', 'args': ['mcp', '--wrap', '--', 'x']})
     assert '2 of 4 servers would be protected' in mcp('install', '--dry-run', file).stdout
     listing, _, advice = mcp('install', file).stdout.partition('2 of 4 servers protected.')

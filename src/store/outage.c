@@ -1,27 +1,28 @@
-/* Asks the engine why it fails (see fault.h). */
-#include "store/fault.h"
+/* Asks the engine why it fails (see outage.h). */
+#include "store/outage.h"
 
 #include "store/committer_internal.h"
 
-enum store_fault store_find_fault(struct store *store)
+enum store_outage store_find_outage(struct store *store)
 {
 	struct engine *engine = store->engine;
 
-	return engine->kind->find_fault ? engine->kind->find_fault(engine, store_is_healthy(store))
-					: STORE_FAULT_NONE;
+	return engine->kind->find_outage
+		       ? engine->kind->find_outage(engine, store_is_healthy(store))
+		       : STORE_OUTAGE_NONE;
 }
 
-const char *store_fault_text(enum store_fault fault)
+const char *store_outage_text(enum store_outage outage)
 {
 	static const char *const texts[] = {
-		[STORE_FAULT_DELETED] =
+		[STORE_OUTAGE_DELETED] =
 			"The gateway's data directory was deleted or moved, or its database was "
 			"replaced. Writes are refused until it is put back or the gateway is "
 			"restarted.",
-		[STORE_FAULT_DISK_FULL] =
+		[STORE_OUTAGE_DISK_FULL] =
 			"The disk of the gateway's data directory is full. Writes "
 			"are refused until space is freed.",
 	};
 
-	return texts[fault];
+	return texts[outage];
 }
