@@ -29,10 +29,15 @@ export function summaryFields(operation) {
 	return fields.length ? h('dl', {class: 'fields'}, fields.map(([name, value]) => h('div', null, h('dt', null, said(name)), h('dd', null, said(value))))) : null;
 }
 
+/* The gateway does not send such an operation by itself. Only its client's retry does. */
+function stateOf(operation) {
+	return operation.state === 'queued' && operation.dispatched === false ? badge('Not sent', 'still') : state(operation.state);
+}
+
 export function operationRows(list) {
 	return list.map((operation) => h('tr', null,
 		h('td', null, operation.purged ? h('a', {class: 'id', href: query('#/audit', {operation: operation.id})}, operation.id) : operationLink(operation.id)),
-		h('td', null, operation.state ? state(operation.state) : null, operation.purged ? [' ', badge('purged', 'still')] : null),
+		h('td', null, operation.state ? stateOf(operation) : null, operation.purged ? [' ', badge('purged', 'still')] : null),
 		h('td', {class: 'what'}, title(operation)),
 		h('td', {class: 'wide'}, [operation.token, ...operation.otherKeys ?? []].map((key) => h('div', null, h('code', {class: 'cut'}, said(key))))),
 		h('td', null, operation.forwarded ?? '–'),
@@ -203,7 +208,7 @@ export const operation = {
 			const events = found.attempts ?? [];
 			const hidden = Number(found.attempt_count) - events.length;
 
-			replace(body, h('div', {class: 'title-line'}, h('h1', {class: 'id-title'}, found.id), state(found.state)),
+			replace(body, h('div', {class: 'title-line'}, h('h1', {class: 'id-title'}, found.id), stateOf(found)),
 				found.summary?.text ? h('p', {class: 'summary'}, title(found)) : null, summaryFields(found), sentence(found),
 				found.state === 'unknown' ? h('p', {class: 'notice'}, 'The outcome of this write is unknown. ', blocking(found), context.may('operate') ? h('a', {href: '#/unknown/' + found.id}, 'Record the outcome') : null) : null,
 				found.state === 'awaiting_approval' ? h('p', {class: 'notice'}, 'This operation needs approval. ', h('a', {href: '#/approvals/' + found.id}, 'Review the request')) : null,

@@ -34,7 +34,7 @@ static void listed(struct store_command *command)
 		return;
 	api_json_begin(&json, &body);
 	json_open_object(&json);
-	operation_list_json(&json, command, false);
+	operation_list_with_hosts_json(&json, command, call->admin->gate);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }

@@ -1,9 +1,11 @@
 /* An operation as JSON. */
 #include "gate/view/operation_json.h"
 
+#include "config/hosts.h"
 #include "core/rules/downstream_key.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
+#include "gate/project.h"
 #include "gate/view/approval_json.h"
 #include "gate/view/handling.h"
 #include "gate/view/marker_json.h"
@@ -22,6 +24,7 @@ struct telling {
 	const struct store_command *find; /* with the rules and who retried it; NULL: left out */
 	const struct action *action;	  /* or NULL */
 	const char *reference_warning;	  /* or NULL */
+	const char *host;		  /* of its upstream; NULL: left out */
 	bool has_downstream_key;
 	bool is_natural;
 	bool is_for_caller;
@@ -392,6 +395,8 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	}
 	if (telling->attempts)
 		write_attempts(json, telling);
+	if (telling->host)
+		json_pair(json, "host", str_from(telling->host));
 	if (telling->is_for_caller)
 		write_retry(json, telling);
 	json_close_object(json);
@@ -483,19 +488,56 @@ void operation_found_json(struct json_writer *json, const struct store_command *
 	tell(json, &telling);
 }
 
-void operation_list_json(struct json_writer *json, const struct store_command *list,
-			 bool is_for_caller)
+/* NULL if the upstream is gone, or has no URL. */
+static const char *host_of(const struct gate *gate, const struct store_operation *operation,
+			   char out[HOST_TEXT_SIZE])
 {
+	const struct settings_upstream *upstream =
+		settings_upstream(gate_settings_of(gate, operation), operation->upstream);
+	struct host host;
+
+	if (!upstream || !upstream->url.text.len)
+		return NULL;
+	host = host_of_url(&upstream->url);
+	return host_write(&host, str_starts_with(upstream->url.text, STR("https:")) ? 443 : 80,
+			  out);
+}
+
+/* `gate` is NULL for a caller, who is not shown the upstream's address. */
+static void write_list(struct json_writer *json, const struct store_command *list,
+		       const struct gate *gate, bool is_for_caller)
+{
+	char host[HOST_TEXT_SIZE];
+
 	json_name(json, "operations");
 	json_open_array(json);
-	for (size_t i = 0; i < list->list.found_count; i++)
-		operation_json(json, &list->list.found[i], NULL, 0, is_for_caller);
+	for (size_t i = 0; i < list->list.found_count; i++) {
+		const struct telling telling = {
+			.operation = &list->list.found[i],
+			.host = gate ? host_of(gate, &list->list.found[i], host) : NULL,
+			.is_for_caller = is_for_caller,
+		};
+
+		tell(json, &telling);
+	}
 	json_close_array(json);
 	if (list->list.withheld_count) {
 		json_name(json, "withheld");
 		json_integer(json, (int64_t)list->list.withheld_count);
 	}
 	list_next_json(json, list->page.has_more ? &list->page.next_before : NULL, "");
+}
+
+void operation_list_json(struct json_writer *json, const struct store_command *list,
+			 bool is_for_caller)
+{
+	write_list(json, list, NULL, is_for_caller);
+}
+
+void operation_list_with_hosts_json(struct json_writer *json, const struct store_command *list,
+				    const struct gate *gate)
+{
+	write_list(json, list, gate, false);
 }
 
 void list_next_json(struct json_writer *json, const struct operation_id *next, const char *prefix)

@@ -26,6 +26,12 @@ void operation_found_json(struct json_writer *json, const struct store_command *
 void operation_list_json(struct json_writer *json, const struct store_command *list,
 			 bool is_for_caller);
 
+struct gate;
+
+/* Control thread: the same for an operator, with the `host` of each operation's upstream. */
+void operation_list_with_hosts_json(struct json_writer *json, const struct store_command *list,
+				    const struct gate *gate);
+
 /*
  * The member "next" of a page: where the one after it begins (NULL: there is none, null), behind
  * `prefix`, of LIST_PREFIX_MAX bytes at most: for query_cursor().

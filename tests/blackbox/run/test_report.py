@@ -106,6 +106,7 @@ def test_recovered_writes_need_no_attention(shell, api):
     api.plan('/file', drop(), answer(503))
     assert [run.curl('-X', 'PUT', *WRITE, api.url + '/file')[0] for _ in range(3)][1:] == [503, 201]
     assert report_of(run) == []
+    assert shell.run('op', 'list').stdout.count(f'localhost:{api.port}') == 4
 
 
 def test_repeats_are_grouped_logged_and_counted(shell, start_gate, plain):
