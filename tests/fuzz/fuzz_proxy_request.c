@@ -1,6 +1,7 @@
-/* Fuzzes what the listener of `counterfoil run` parses: requests, response heads and NO_PROXY. */
+/* Fuzzes what `counterfoil run` parses: requests, response heads, NO_PROXY and .npmrc. */
 #include "base/err.h"
 #include "proxy/egress.h"
+#include "proxy/process/npm.h"
 #include "proxy/process/request.h"
 
 enum { OUT_MAX = 16 * 1024 * 1024 };
@@ -34,6 +35,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	int r = proxy_request_read(input, &request, &refusal), status;
 
 	buf_init(&out, OUT_MAX);
+	entry = npm_find_cafile(input);
+	require(str_find(entry, '\n') == entry.len);
 	require(r != HTTP_MORE || size < PROXY_HEAD_MAX);
 	require(r != HTTP_REFUSED || (refusal.status >= 400 && refusal.detail));
 	require(r != 0 || request.head_len <= size);

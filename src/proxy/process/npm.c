@@ -1,8 +1,6 @@
 /* Finds `cafile` where npm does: in the environment, the project's .npmrc, then the user's. */
 #include "proxy/process/npm.h"
 
-#include "base/str.h"
-
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -19,8 +17,7 @@ static const char *variable(const char *lower, const char *upper)
 	return value && value[0] ? value : NULL;
 }
 
-/* The last `cafile = VALUE` line counts. Empty: there is none. */
-static struct str find_cafile(struct str text)
+struct str npm_find_cafile(struct str text)
 {
 	struct str line, value = STR("");
 
@@ -40,7 +37,7 @@ static bool read_npmrc(const char *path, const char *home, char out[PATH_MAX])
 	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	char text[NPMRC_MAX];
 	ssize_t len = fd < 0 ? 0 : read(fd, text, sizeof(text));
-	struct str value = find_cafile(str_of(text, len > 0 ? (size_t)len : 0));
+	struct str value = npm_find_cafile(str_of(text, len > 0 ? (size_t)len : 0));
 	bool is_in_home = str_starts_with(value, STR("~/"));
 
 	if (fd >= 0)
