@@ -164,8 +164,8 @@ def test_repeat_after_the_window_or_a_confirmation(shell, api):
 
 def test_observe_counts_delivered_repeats(shell, api):
     """Five equal messages from a Python client."""
-    script = 'for _ in 1 2 3 4 5; do "$@"; done'
-    ran = shell.under(('--observe', *HOST), ('sh', '-c', script, 'sh', sys.executable, '-c', PYTHON_POST, api.url + '/x'))
+    five_times = ('sh', '-c', 'for _ in 1 2 3 4 5; do "$@"; done', 'sh')
+    ran = shell.under(('--observe', *HOST), (*five_times, sys.executable, '-c', PYTHON_POST, api.url + '/x'))
     summary, [line] = read_summary(ran.stderr)
     assert summary.endswith(': 5 writes, 4 repeated an earlier one, 0 would have been stopped')
     assert '(4 times)' in line and api.effects('/x') == 5
