@@ -163,7 +163,7 @@ struct settings_upstream {
 	struct str realm; /* NAME#DIGEST if another server had this name first; or empty */
 };
 
-/* What its fingerprints, business keys, locks and budgets belong to; see realm_account(). */
+/* What its budgets belong to. */
 static inline struct str upstream_realm(const struct settings_upstream *upstream)
 {
 	return upstream->realm.len ? upstream->realm : upstream->name;

@@ -148,6 +148,8 @@ struct action {
 	int errors;		   /* enum tool_errors */
 	bool has_repeat_window;
 	int64_t repeat_window_ms;
+
+	struct str realm, lock_realm; /* see realm_account() */
 };
 
 /* The field of that name; NULL: none is declared. */

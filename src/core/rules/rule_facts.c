@@ -36,7 +36,7 @@ static const struct str cut = {"…", sizeof("…") - 1};
 struct looking {
 	const struct action *action;
 	const struct json_value *command;
-	struct str account, realm_account;
+	struct str account, key_account, lock_account;
 	struct str upstream;
 	struct str values[ROUTE_SEGMENTS_MAX]; /* of the route's parameters */
 	size_t value_count;
@@ -67,8 +67,9 @@ int rule_facts_of(const struct action *action, struct str account, struct str up
 	looking.command = command;
 	looking.account = account;
 	looking.upstream = upstream;
-	looking.realm_account = realm_account(account, upstream, mem);
-	if (account.at && !looking.realm_account.at)
+	looking.key_account = realm_account(account, action->realm, mem);
+	looking.lock_account = realm_account(account, action->lock_realm, mem);
+	if (account.at && (!looking.key_account.at || !looking.lock_account.at))
 		return fail(FAIL_MEMORY);
 	looking.mem = mem;
 	find_parameters(&looking, path);
@@ -251,7 +252,7 @@ static int find_unique(struct looking *looking, struct rule_facts *facts)
 
 	if (r != 0)
 		return r < 0 ? r : 0;
-	r = business_key_hashes(&key, looking->realm_account, hashes);
+	r = business_key_hashes(&key, looking->key_account, hashes);
 	facts->unique = hashes[0];
 	facts->plain_unique = hashes[1];
 	facts->has_unique = true;
@@ -419,7 +420,7 @@ static int hash_lock(struct looking *looking, const struct part_text *parts, boo
 	if (is_global)
 		begin(&hasher, STR("counterfoil/global-lock/1"), STR(""));
 	else
-		begin(&hasher, STR("counterfoil/lock/1"), looking->realm_account);
+		begin(&hasher, STR("counterfoil/lock/1"), looking->lock_account);
 	r = add_kind(&hasher, lock);
 	for (size_t i = 0; i < lock->count && r == 0; i++)
 		r = add_folded(&hasher, parts[i].text);
@@ -462,7 +463,7 @@ static int find_lock(struct looking *looking, struct rule_facts *facts)
 
 struct str realm_account(struct str account, struct str realm, struct arena *mem)
 {
-	if (str_find(realm, '#') == realm.len)
+	if (!realm.len)
 		return account;
 	return arena_printf(mem, "%.*s\n%.*s", STR_ARG(account), STR_ARG(realm));
 }

@@ -88,8 +88,8 @@ int business_key_hashes(const struct business_key *key, struct str account, stru
 void budget_hash(struct str account, struct str upstream, struct str id, struct hash *out_hash);
 
 /*
- * The account as digests take it. An upstream's realm is its name, or NAME#DIGEST for a second
- * server of that name, which shares no key with the first. `at` is NULL without memory.
+ * The account as digests take it. A realm is empty, except for a server whose upstream or action
+ * has a name that another server had first. `at` is NULL without memory.
  */
 struct str realm_account(struct str account, struct str realm, struct arena *mem);
 

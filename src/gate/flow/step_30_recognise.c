@@ -116,16 +116,20 @@ static bool may_be_opaque(const struct request *request)
 	       !reads_lists(upstream, request->input.method, path);
 }
 
+static struct str realm_of(const struct policy *policy)
+{
+	if (policy->transport)
+		return STR("");
+	return policy->action ? policy->action->realm : policy_upstream(policy)->realm;
+}
+
 static int describe(struct request *request, struct fingerprint_request *out_facts)
 {
 	const struct request_input *input = &request->input;
 	const struct action *action = request->policy.action;
 	struct fingerprint_request facts = {
-		.account = request->policy.transport
-				   ? request->account
-				   : realm_account(request->account,
-						   policy_upstream(&request->policy)->realm,
-						   request->mem),
+		.account =
+			realm_account(request->account, realm_of(&request->policy), request->mem),
 		.method = subject_of(request),
 		.path = input->parts.path,
 		.query = input->parts.query,

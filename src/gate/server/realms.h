@@ -1,10 +1,10 @@
-/* Keeps the keys of different servers apart when projects give their upstreams one name. */
+/* Keeps the keys of different servers apart when projects use the same names. */
 #ifndef GATE_REALMS_H
 #define GATE_REALMS_H
 
 #include "gate/gate.h"
 
-/* Control thread; waits for the store. Sets the realm of each declared upstream. 0, or a failure.
+/* Control thread; waits for the store. Sets the realms of upstreams and actions. 0, or a failure.
  */
 int realms_assign(struct gate *gate, struct settings *settings, int64_t project);
 

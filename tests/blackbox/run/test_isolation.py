@@ -74,6 +74,17 @@ def test_variables_are_the_runs_own(shell, plain, other, at_once):
     assert not any(b'planted-secret' in each.read_bytes() for each in shell.data.iterdir() if each.is_file())
 
 
+@pytest.mark.parametrize('second_name', ['live', 'staging'])
+def test_no_project_gets_anothers_stored_response(shell, plain, other, second_name):
+    action = {'route': 'POST /x', 'fields': FIELDS, 'unique': {'by': ['title']}}
+    runs = [shell.open(*project(shell, file, upstreams={name: {'url': server.url, 'hosts': ['api.test']}},
+                                action={**action, 'upstream': name}))
+            for file, name, server in (('a', 'live', plain), ('b', second_name, other))]
+    assert [run.curl(*WRITE, '-H', 'Idempotency-Key: same', URL)[0] for run in runs] == [201, 422]
+    assert [run.curl(*WRITE, URL)[0] for run in runs * 2] == [201] * 4
+    assert plain.effects('/x') == other.effects('/x') == 1
+
+
 @pytest.mark.parametrize('order', [1, -1])
 def test_files_have_their_own_rules_paths_and_receivers(shell, api, plain, other, certs, order):
     strict = project(shell, 'strict', api.url, APPROVED, {'ca_file': 'ca.pem'},
