@@ -96,7 +96,8 @@ static bool presents_result(const struct request *request)
 
 	if (!result->has_operation || request->is_reuse)
 		return false;
-	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT)
+	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT ||
+	    (result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED && result->is_replay))
 		return request->repeat.facts & REPEAT_STALE; /* or it would be held for ever */
 	if (operation_is_terminal(result->state))
 		return !result->problem.problem || result->is_replay ||
@@ -190,6 +191,13 @@ static bool has_automatic_key(const struct request *request)
 	       !request->input.token_problem && key_is_automatic(request->input.token);
 }
 
+/* An SDK retries under the same key, which would block an idempotent write after a 5xx. */
+static bool ignores_key(const struct request *request)
+{
+	return has_automatic_key(request) && !policy_has_downstream_key(&request->policy) &&
+	       request_kind_of(request) == REPEAT_IDEMPOTENT;
+}
+
 void keyless_begin(struct request *request)
 {
 	struct exchange *exchange = request->owner;
@@ -200,7 +208,7 @@ void keyless_begin(struct request *request)
 
 	if (!keyless_generates(mode) || request->result.problem.problem)
 		return;
-	generates = needs_key(request);
+	generates = needs_key(request) || ignores_key(request);
 	if (!generates && !has_automatic_key(request))
 		return;
 	if (generates)

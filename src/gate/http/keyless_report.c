@@ -234,6 +234,16 @@ static void explain(struct request *request, const char *id, struct buf *out)
 	case PROBLEM_OPERATION_RUNNING:
 		explain_running(request, id, out);
 		break;
+	case PROBLEM_RESPONSE_NOT_RETAINED:
+		if (!request->result.is_replay || request->is_reuse)
+			break;
+		buf_printf(out,
+			   "This request was not sent. An identical one has finished (operation "
+			   "%s), so check the upstream for its result.",
+			   id);
+		explain_block(request, out);
+		advise_repeat(request, id, out);
+		break;
 	case PROBLEM_APPROVAL_PENDING:
 	case PROBLEM_OPERATION_QUEUED:
 		buf_printf(

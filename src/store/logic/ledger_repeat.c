@@ -185,6 +185,23 @@ static int read_candidate(struct ledger *ledger, const struct store_command *com
 					  : read_alias(ledger, command, ALIAS_IDENTICAL, out);
 }
 
+/* Sending `*out_record` at last would repeat a variant that was made since. */
+static int prefer_newer_variant(struct ledger *ledger, struct store_command *command,
+				int64_t now_ms, struct store_operation **out_record)
+{
+	struct store_operation *variant = NULL;
+	struct ledger_alias alias;
+	int r = read_candidate(ledger, command, FOUND_ANYWHERE, &alias);
+
+	if (r == 0 && alias.op != id_op(&(*out_record)->id))
+		r = match_alias(ledger, command, &alias, now_ms, &variant);
+	if (variant) {
+		*out_record = variant;
+		command->claim.earlier.found_by = FOUND_ANYWHERE;
+	}
+	return r;
+}
+
 static int match_twin(struct ledger *ledger, struct store_command *command, int64_t now_ms,
 		      struct store_operation **out_record)
 {
@@ -208,6 +225,9 @@ static int match_twin(struct ledger *ledger, struct store_command *command, int6
 	}
 	if (*out_record)
 		command->claim.earlier.found_by = found_by;
+	if (r == 0 && *out_record && found_by == FOUND_IN_SCOPE && digests &&
+	    digests->is_one_user && record_is_dormant(*out_record))
+		r = prefer_newer_variant(ledger, command, now_ms, out_record);
 	return r;
 }
 

@@ -175,3 +175,19 @@ def test_later_run_with_other_settings_recognises_the_retry(shell, plain, change
     second = Client(shell, plain, *options)
     assert second.write(*bearer(), path=path)[0] == 409
     assert (second.write(*bearer(), '--json', '{"title": "b"}', path=path)[0], plain.effects(path)) == (201, 2)
+
+
+@pytest.mark.parametrize('status', [401, 429])
+def test_rejected_write_is_held_once_its_variant_is_unknown(client, status):
+    """With Digest authentication, each attempt is an anonymous request and then one with a new credential."""
+    client.server.plan('/x', answer(status, works=False), drop())
+    assert [client.write(*credential)[0] for credential in ((), bearer())] == [status, 504]
+    assert [client.write(*credential)[0] for credential in ((), bearer('two'))] == [409, 409]
+    assert client.effects == 1
+
+
+def test_idempotent_write_with_an_sdk_key_runs_again(client):
+    put = (*sdk_key(), '-X', 'PUT')
+    client.server.plan('/x', answer(503, works=False))
+    assert [client.write(*put)[0] for _ in range(2)] == [503, 201] and client.effects == 1
+    assert {f'Idempotency-Key: {seen.get("Idempotency-Key")}' for seen in client.server.seen('/x')} == {put[3]}
