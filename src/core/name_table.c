@@ -16,10 +16,10 @@ const struct name_table name_table = {
 		  "give incr increment init initiate insert install invalidate invoke join kick "
 		  "kill leave lock make mark migrate mint modify move mute new next notify optin "
 		  "optout overwrite pay persist place pop populate prepend promote prune publish "
-		  "purge put reject remove rename renew replace reserve reset resolve restore "
-		  "resume revert revoke rm rotate sale save sell send shuffle signup spawn start "
-		  "stop submit subscribe suspend take terminate toggle trim truncate update upsert "
-		  "wipe withdraw write",
+		  "purge put reindex reject remove rename renew replace reserve reset resolve "
+		  "restore resume revert revoke rm rotate sale save sell send shuffle signup spawn "
+		  "start stop submit subscribe suspend take terminate toggle trim truncate update "
+		  "upsert wipe withdraw write",
 	/* These write too, unless they are the object, as in `get_post`. */
 	.writes_or_nouns = "allow archive auction ban block broadcast capture change charge clean "
 			   "complete deny deploy do end export fill finish flag fork grant import "
