@@ -136,6 +136,7 @@ void call_finish(struct call *call, enum call_result result)
 			"the upstream requires a valid client certificate (see client_certificate)";
 	}
 	call->is_timed_out = result == CALL_TIMED_OUT;
+	call->is_dropped = (result == CALL_CLOSED || result == CALL_BROKEN) && !call->answer.status;
 	keep_error(call, result, reason);
 	pool_give_back(call, false);
 	end_call(call, sending, reason);

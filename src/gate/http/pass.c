@@ -12,6 +12,7 @@
 #include "gate/http/pass.h"
 
 #include "core/path.h"
+#include "core/request_pattern.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/credential/credential.h"
@@ -324,6 +325,13 @@ static void end_response(struct pass *pass)
 	buf_fini(&trailers);
 }
 
+/* Many clients repeat a read after a closed connection, but not after a 502. */
+static bool relays_close(const struct pass *pass, enum sending sending)
+{
+	return pass->exchange->adoption && request_method_is_safe(pass->exchange->request.method) &&
+	       sending != SENDING_NEVER_LEFT && pass->call.is_dropped && !pass->failure;
+}
+
 static void call_done(struct call *call, enum sending sending)
 {
 	struct pass *pass = call->owner;
@@ -336,7 +344,7 @@ static void call_done(struct call *call, enum sending sending)
 		end_if_over(pass);
 	else if (sending == SENDING_ANSWERED && exchange->is_started)
 		end_response(pass);
-	else if (exchange->is_started || exchange->is_gone)
+	else if (exchange->is_started || exchange->is_gone || relays_close(pass, sending))
 		exchange_abort(exchange);
 	else if (pass->is_upload_broken)
 		answer_problem(pass, PROBLEM_REQUEST_MALFORMED, exchange->body_refusal.detail);

@@ -96,3 +96,9 @@ def test_guard_applies_to_a_profile(shell, api):
 def test_bad_pattern_is_refused(shell, option, pattern, fix):
     ran = shell.under((*HOST, option, pattern), ('echo', 'started'))
     assert (ran.returncode, ran.stdout) == (2, '') and f'{option} `{pattern[:20]}' in ran.stderr and fix in ran.stderr
+
+
+def test_read_that_the_upstream_drops_ends_with_a_closed_connection(shell, api):
+    """wget retries that by itself, but not a 502. For curl, it is an error."""
+    api.plan('/dropped', drop())
+    assert twice(shell.open(*HOST), api, 'GET', '/dropped') == ([0, 200], 2)
