@@ -162,8 +162,23 @@ static void replace_failed_redirect(struct request *request)
 					.at);
 }
 
+/* Many clients repeat an idempotent write after a closed connection, but not after a 504. */
+static bool relays_close(const struct request *request)
+{
+	const struct exchange *exchange = request->owner;
+
+	return exchange->adoption && request->input.repeat_kind == REPEAT_IDEMPOTENT &&
+	       request->input.repeat.match &&
+	       request->result.problem.problem == PROBLEM_OUTCOME_UNKNOWN_NOW &&
+	       request->forward.call.is_dropped;
+}
+
 void http_face_answer(struct request *request)
 {
+	if (relays_close(request)) {
+		exchange_abort(request->owner);
+		return;
+	}
 	replace_failed_redirect(request);
 	keyless_explain(request);
 	if (request->result.problem.problem)

@@ -12,7 +12,6 @@
 #include "gate/http/pass.h"
 
 #include "core/path.h"
-#include "core/request_pattern.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/credential/credential.h"
@@ -325,11 +324,11 @@ static void end_response(struct pass *pass)
 	buf_fini(&trailers);
 }
 
-/* Many clients repeat a read after a closed connection, but not after a 502. */
+/* Many clients repeat a request after a closed connection, but not after a 502. */
 static bool relays_close(const struct pass *pass, enum sending sending)
 {
-	return pass->exchange->adoption && request_method_is_safe(pass->exchange->request.method) &&
-	       sending != SENDING_NEVER_LEFT && pass->call.is_dropped && !pass->failure;
+	return pass->exchange->adoption && sending != SENDING_NEVER_LEFT && pass->call.is_dropped &&
+	       !pass->failure;
 }
 
 static void call_done(struct call *call, enum sending sending)

@@ -50,7 +50,7 @@ def test_repeatable_blocks_the_retry_of_an_unknown_write(shell, api):
 def test_read_is_always_sent_and_never_recorded(shell, api):
     run = shell.open(*HOST, '--read', 'POST /query*')
     api.plan('/query', drop())
-    assert twice(run, api, 'POST', '/query?page=2') == ([502, 201], 2)
+    assert twice(run, api, 'POST', '/query?page=2') == ([0, 201], 2)
     assert shell.ask('op', 'list')['operations'] == []
     for target in ('/query;/a', '/query?_method=DELETE'):
         api.plan(target.partition('?')[0], drop())
