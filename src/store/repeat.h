@@ -80,6 +80,8 @@ struct store_receipt {
 	} kind;
 	const struct store_digests *digests; /* lives as long as the command */
 	int64_t waiter;
+	struct operation_id
+		sent; /* what the waiter sent itself, if it may have executed; or zero */
 };
 
 enum store_found_by {
@@ -97,6 +99,7 @@ struct store_earlier {
 	int64_t delivered_ms;	   /* Unix time of the first delivery; or 0 */
 	bool is_delivered;	   /* or a newer identical operation exists */
 	bool is_followed;	   /* by another write; not set with FOUND_BY_KEY */
+	bool is_overlapped;	   /* a write that was claimed before it ended after that claim */
 	bool is_awaited;	   /* by another waiter */
 	bool is_unsure;		   /* see STORE_RECEIPT_UNSURE */
 };

@@ -33,6 +33,9 @@ unsigned repeat_match_facts(const struct request *request)
 	const struct store_repeat *own = &request->input.repeat;
 	unsigned facts = earlier->is_followed ? REPEAT_FOLLOWED : 0u;
 
+	/* That write may have overwritten it, which only matters for a write that sets state. */
+	if (earlier->is_overlapped && request->input.repeat_kind == REPEAT_IDEMPOTENT)
+		facts |= REPEAT_FOLLOWED;
 	if (request->input.keyless)
 		return facts | (earlier->found_by == FOUND_ANYWHERE ? REPEAT_SIMILAR : 0u) |
 		       (is_foreign(request) ? REPEAT_FOREIGN : 0u);

@@ -119,6 +119,16 @@ static enum store_receipt_kind kind_of(const struct keyless *keyless, enum recei
 		       : STORE_RECEIPT_MISSED;
 }
 
+/* An observed write has been run again already, and its retry has taken its place. */
+static void note_sent(struct keyless *keyless, const struct request *request)
+{
+	enum operation_state state = request->result.state;
+	bool may_have_executed = request->is_claimed && state != STATE_QUEUED &&
+				 state != STATE_FAILED && !request->input.observes_repeats;
+
+	keyless->receipt.sent = may_have_executed ? request->result.id : (struct operation_id){0};
+}
+
 static void on_left(struct receipt_watch *watch)
 {
 	struct keyless *keyless = list_entry(watch, struct keyless, watch);
@@ -126,6 +136,8 @@ static void on_left(struct receipt_watch *watch)
 	if (keyless->left_ms)
 		return;
 	keyless->left_ms = keyless->worker->station.loop.now_ms;
+	if (keyless->request)
+		note_sent(keyless, keyless->request);
 	if (keyless->receipt.waiter)
 		mark(keyless, STORE_RECEIPT_MISSED);
 }
@@ -140,6 +152,7 @@ static void on_sent(struct receipt_watch *watch, enum receipt receipt)
 	request->input.keyless = NULL;
 	if (!keyless->receipt.waiter)
 		return;
+	note_sent(keyless, request);
 	keyless->is_stream = request->is_stream;
 	if (has_result)
 		keyless->id = request->result.id;

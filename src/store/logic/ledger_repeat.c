@@ -322,7 +322,7 @@ static int check_followed(struct ledger *ledger, struct store_command *command,
 	int r = digests ? receipts_last_write(ledger, digests, &alias)
 			: read_alias(ledger, command, kind, &alias);
 
-	/* With digests, `scope` is the time of the last write that had no claim. */
+	command->claim.earlier.is_overlapped = digests && alias.connection;
 	if (digests && alias.scope)
 		command->claim.earlier.is_followed =
 			!record->is_dispatched ||

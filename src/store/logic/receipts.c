@@ -173,17 +173,46 @@ static bool apply(const struct store_command *command, int64_t now_ms, struct le
 	return true;
 }
 
+/*
+ * Identical writes can run in parallel if they are signed differently. Their digests then lead to
+ * the newest, but a retry belongs to the one whose client has no result.
+ */
+static bool reclaim(const struct store_receipt *receipt, struct ledger_alias *alias)
+{
+	int64_t sent = id_op(&receipt->sent);
+
+	if (receipt->kind != STORE_RECEIPT_MISSED || !sent || alias->op == sent)
+		return false;
+	*alias = (struct ledger_alias){.op = sent};
+	return true;
+}
+
 static int update(struct ledger *ledger, const struct store_command *command,
-		  const struct hash *hash)
+		  const struct store_digest *digest)
 {
 	struct ledger_alias alias;
-	int r = ledger->rows->alias_get(ledger, hash, &alias);
+	int r = read_alias(ledger, &digest->hash, &alias);
 
-	if (r != 0)
-		return r < 0 ? r : 0;
-	if (command->receipt.kind == STORE_RECEIPT_BYPASS)
+	if (!alias.op || !((digest->is_stored && reclaim(&command->receipt, &alias)) ||
+			   apply(command, ledger->now_ms, &alias)))
+		return r;
+	return ledger->rows->alias_put(ledger, &digest->hash, &alias);
+}
+
+/* Tells the upstream's newest operation of a write without a claim, or of an older one. */
+static int note_other_write(struct ledger *ledger, const struct store_receipt *receipt,
+			    const struct hash *hash)
+{
+	struct ledger_alias alias;
+	int r = read_alias(ledger, hash, &alias);
+
+	if (!alias.op)
+		return r;
+	if (receipt->kind == STORE_RECEIPT_BYPASS)
 		alias.scope = ledger->now_ms; /* see check_followed() */
-	else if (!apply(command, ledger->now_ms, &alias))
+	else if (alias.op > id_op(&receipt->sent) && !alias.connection)
+		alias.connection = 1;
+	else
 		return 0;
 	return ledger->rows->alias_put(ledger, hash, &alias);
 }
@@ -195,13 +224,15 @@ int receipts_store(struct ledger *ledger, const struct store_command *command)
 	int r = 0;
 
 	if (receipt->kind == STORE_RECEIPT_BYPASS) {
-		r = update(ledger, command, &digests->upstream);
-		return r == 0 ? update(ledger, command, &digests->former_upstream) : r;
+		r = note_other_write(ledger, receipt, &digests->upstream);
+		return r == 0 ? note_other_write(ledger, receipt, &digests->former_upstream) : r;
 	}
 	if (!receipt->waiter)
 		return ledger->rows->alias_deliver(ledger, id_op(&command->operation.id));
+	if (id_op(&receipt->sent))
+		r = note_other_write(ledger, receipt, &digests->upstream);
 	for (size_t i = 0; r == 0 && i < digests->count; i++)
-		r = update(ledger, command, &digests->of_request[i].hash);
+		r = update(ledger, command, &digests->of_request[i]);
 	return r;
 }
 

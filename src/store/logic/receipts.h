@@ -21,7 +21,10 @@ int receipts_newest(struct ledger *ledger, const struct store_digests *digests, 
 int receipts_find(struct ledger *ledger, const struct store_digests *digests, int64_t op,
 		  struct ledger_alias *out);
 
-/* The newest write that comes between a request and its retry. */
+/*
+ * The newest write that comes between a request and its retry. `scope` is the time of a later one
+ * that had no claim, and `connection` is not 0 if an older one ended after its claim.
+ */
 int receipts_last_write(struct ledger *ledger, const struct store_digests *digests,
 			struct ledger_alias *out);
 

@@ -81,6 +81,8 @@ static void want_receipt(struct pg_ledger *pg, const struct store_receipt *recei
 		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests->former_upstream}, true);
 	} else if (receipt->waiter) {
 		want_digests(pg, receipt->digests);
+		if (id_op(&receipt->sent))
+			pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests->upstream}, true);
 	} else {
 		pg_want(pg, TABLE_OPERATION, pg_number(op), true);
 	}

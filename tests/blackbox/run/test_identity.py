@@ -191,3 +191,26 @@ def test_idempotent_write_with_an_sdk_key_runs_again(client):
     client.server.plan('/x', answer(503, works=False))
     assert [client.write(*put)[0] for _ in range(2)] == [503, 201] and client.effects == 1
     assert {f'Idempotency-Key: {seen.get("Idempotency-Key")}' for seen in client.server.seen('/x')} == {put[3]}
+
+
+@pytest.mark.parametrize('fate', ['left', 'unknown'])
+def test_retry_of_the_older_of_two_parallel_writes_is_stopped(client, fate):
+    hold = Hold()
+    client.server.plan('/x', held(hold, drop()) if fate == 'unknown' else held(hold))
+    older = client.write(*sigv4(), wait=False)
+    hold.wait_entered()
+    assert client.write(*sigv4())[0] == 201
+    if fate == 'left':
+        older.kill()
+        older.wait()
+    hold.release()
+    older.wait()
+    until(lambda: 'running' not in [each['state'] for each in client.shell.ask('op', 'list')['operations']])
+    assert (client.write(*sigv4())[0], client.effects) == (409, 2)
+
+
+def test_dropped_idempotent_write_closes_the_connection(client):
+    """Clients such as Ruby's and Perl's then send it again by themselves."""
+    client.server.plan('/x', drop())
+    assert client.write(*bearer(), '-X', 'PUT')[0] == 0
+    assert (client.write(*bearer(), '-X', 'PUT')[0], client.effects) == (201, 2)

@@ -40,6 +40,17 @@ def test_incomplete_result_is_not_replayed(put, lost):
     assert put.effects == 2
 
 
+def test_result_is_not_replayed_if_an_older_write_ended_later(put):
+    connection, hold = put.start(name='off')
+    with connection:
+        put.lose(name='on')
+        hold.release()
+        assert_ran(connection.read_response())
+        connection.send_request('GET', put.path)   # its response follows the record of the delivery
+        connection.read_response()
+    assert_ran(put.write(name='on'))
+
+
 def test_parallel_write_runs(put):
     connection, hold = put.start()
     with connection:
