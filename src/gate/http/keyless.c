@@ -97,7 +97,8 @@ static bool presents_result(const struct request *request)
 
 	if (!result->has_operation || request->is_reuse)
 		return false;
-	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT)
+	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT ||
+	    (result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED && result->is_replay))
 		return request->repeat.facts & REPEAT_STALE; /* or it would be held for ever */
 	if (operation_is_terminal(result->state))
 		return !result->problem.problem || result->is_replay ||
@@ -119,6 +120,16 @@ static enum store_receipt_kind kind_of(const struct keyless *keyless, enum recei
 		       : STORE_RECEIPT_MISSED;
 }
 
+/* An observed write has been run again already, and its retry has taken its place. */
+static void note_sent(struct keyless *keyless, const struct request *request)
+{
+	enum operation_state state = request->result.state;
+	bool may_have_executed = request->is_claimed && state != STATE_QUEUED &&
+				 state != STATE_FAILED && !request->input.observes_repeats;
+
+	keyless->receipt.sent = may_have_executed ? request->result.id : (struct operation_id){0};
+}
+
 static void on_left(struct receipt_watch *watch)
 {
 	struct keyless *keyless = list_entry(watch, struct keyless, watch);
@@ -126,6 +137,8 @@ static void on_left(struct receipt_watch *watch)
 	if (keyless->left_ms)
 		return;
 	keyless->left_ms = keyless->worker->station.loop.now_ms;
+	if (keyless->request)
+		note_sent(keyless, keyless->request);
 	if (keyless->receipt.waiter)
 		mark(keyless, STORE_RECEIPT_MISSED);
 }
@@ -140,6 +153,7 @@ static void on_sent(struct receipt_watch *watch, enum receipt receipt)
 	request->input.keyless = NULL;
 	if (!keyless->receipt.waiter)
 		return;
+	note_sent(keyless, request);
 	keyless->is_stream = request->is_stream;
 	if (has_result)
 		keyless->id = request->result.id;
@@ -192,6 +206,13 @@ static bool has_automatic_key(const struct request *request)
 	       !request->input.token_problem && key_is_automatic(request->input.token);
 }
 
+/* An SDK retries under the same key, which would block an idempotent write after a 5xx. */
+static bool ignores_key(const struct request *request)
+{
+	return has_automatic_key(request) && !policy_has_downstream_key(&request->policy) &&
+	       request_kind_of(request) == REPEAT_IDEMPOTENT;
+}
+
 void keyless_begin(struct request *request)
 {
 	struct exchange *exchange = request->owner;
@@ -202,7 +223,7 @@ void keyless_begin(struct request *request)
 
 	if (!keyless_generates(mode) || request->result.problem.problem)
 		return;
-	generates = needs_key(request);
+	generates = needs_key(request) || ignores_key(request);
 	if (!generates && !has_automatic_key(request))
 		return;
 	if (generates)

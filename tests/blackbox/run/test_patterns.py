@@ -50,7 +50,7 @@ def test_repeatable_blocks_the_retry_of_an_unknown_write(shell, api):
 def test_read_is_always_sent_and_never_recorded(shell, api):
     run = shell.open(*HOST, '--read', 'POST /query*')
     api.plan('/query', drop())
-    assert twice(run, api, 'POST', '/query?page=2') == ([502, 201], 2)
+    assert twice(run, api, 'POST', '/query?page=2') == ([0, 201], 2)
     assert shell.ask('op', 'list')['operations'] == []
     for target in ('/query;/a', '/query?_method=DELETE'):
         api.plan(target.partition('?')[0], drop())
@@ -96,3 +96,9 @@ def test_guard_applies_to_a_profile(shell, api):
 def test_bad_pattern_is_refused(shell, option, pattern, fix):
     ran = shell.under((*HOST, option, pattern), ('echo', 'started'))
     assert (ran.returncode, ran.stdout) == (2, '') and f'{option} `{pattern[:20]}' in ran.stderr and fix in ran.stderr
+
+
+def test_read_that_the_upstream_drops_ends_with_a_closed_connection(shell, api):
+    """wget retries that by itself, but not a 502. For curl, it is an error."""
+    api.plan('/dropped', drop())
+    assert twice(shell.open(*HOST), api, 'GET', '/dropped') == ([0, 200], 2)
