@@ -260,10 +260,10 @@ int project_open(struct gate *gate, const struct project_source *source,
 		return r;
 	}
 	list_append(&gate->projects, &project->link);
-	prune(gate);
-	memory_limit_apply(gate);
 	credentials_warn(project->hold->settings, gate->secrets, gate->log);
 	*out_project = project;
+	prune(gate);
+	memory_limit_apply(gate);
 	return 0;
 }
 

@@ -27,7 +27,8 @@ def test_each_wrapper_has_its_own_rules(host, order):
     pending = operation(held.call(n=1))
     assert pending['state'] == 'awaiting_approval' and outcome(free.call(n=2)) == 'created' and host.effects() == 1
     fingerprint = json.loads(host.run('op', 'show', pending['id'], '--json', '--data', host.data).stdout)['fingerprint']
-    assert host.run('approve', pending['id'], '--yes', '--fingerprint', fingerprint, '--data', host.data).returncode == 0
+    approved = host.run('approve', pending['id'], '--yes', '--fingerprint', fingerprint, '--data', host.data)
+    assert approved.returncode == 0
     until(lambda: host.effects() == 2)
 
 

@@ -55,7 +55,8 @@ def states(shell):
 
 
 def approve(shell, operation):
-    return shell.run('approve', operation['id'], '--yes', '--fingerprint', operation['fingerprint'], '--data', shell.data)
+    return shell.run('approve', operation['id'], '--yes', '--fingerprint', operation['fingerprint'],
+                     '--data', shell.data)
 
 
 @pytest.mark.parametrize('at_once', [False, True])
@@ -199,7 +200,8 @@ def test_only_a_process_wide_setting_refuses_and_only_while_in_use(shell, plain)
 
 def test_each_project_sends_its_own_credential(shell, plain, other):
     runs = [shell.open(*project(shell, name, server.url, upstream={
-        'credential': {'secret': name, 'allow_unauthenticated': True}})) for name, server in (('a', plain), ('b', other))]
+        'credential': {'secret': name, 'allow_unauthenticated': True}}))
+        for name, server in (('a', plain), ('b', other))]
     listed = shell.ask('secret', 'list', '--data', shell.data)['secrets']
     assert [(each['name'], each['upstreams']) for each in listed] == [('a', ['default']), ('b', ['default'])]
     for name in 'ab':
@@ -223,7 +225,7 @@ def test_probe_under_serve_uses_its_own_runs_route(shell, start_gate, plain, oth
     direct, proxied = shell.open(*options), shell.open(*options, env={'http_proxy': user_proxy.url})
     issues = '/api/v1/repos/o/r/issues'
     plain.plan(issues, drop())
-    assert direct.curl(f'http://localhost:{plain.port}/a')[0] < 400 > proxied.curl(f'http://localhost:{plain.port}/b')[0]
+    assert all(run.curl(f'http://localhost:{plain.port}/a')[0] < 400 for run in (direct, proxied))
     assert direct.curl(*WRITE, f'http://localhost:{plain.port}{issues}')[0] == 504
     until(lambda: any(each.method == 'GET' and each.target.startswith(issues) for each in plain.seen()))
     assert len(user_proxy.heads) == 1
