@@ -12,6 +12,7 @@
 #include "json/json.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
@@ -221,8 +222,9 @@ bool release_1_stop_if_idle(int directory)
 void release_1_restore_socket(int directory)
 {
 	/* The link fails if a later gateway has made its own socket. */
-	linkat(directory, HIDDEN_SOCKET, directory, ATTACH_SOCKET_FILE, 0);
-	unlinkat(directory, HIDDEN_SOCKET, 0);
+	if (linkat(directory, HIDDEN_SOCKET, directory, ATTACH_SOCKET_FILE, 0) == 0 ||
+	    errno == EEXIST)
+		unlinkat(directory, HIDDEN_SOCKET, 0);
 }
 
 /* `variables` are NAME=value, each followed by a NUL. NULL if it is not set. */

@@ -42,9 +42,10 @@ static bool read_npmrc(const char *path, const char *home, char out[PATH_MAX])
 
 	if (fd >= 0)
 		close(fd);
-	snprintf(out, PATH_MAX, "%s%.*s", is_in_home ? home : "",
-		 STR_ARG(str_from_index(value, is_in_home)));
-	return value.len && access(out, R_OK) == 0;
+	return value.len &&
+	       snprintf(out, PATH_MAX, "%s%.*s", is_in_home ? home : "",
+			STR_ARG(str_from_index(value, is_in_home))) < PATH_MAX &&
+	       access(out, R_OK) == 0;
 }
 
 void npm_export_cafile(void)
