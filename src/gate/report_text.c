@@ -38,6 +38,10 @@ static const struct {
 			    NEXT_GUARD, "To stop an identical one, add"},
 	[REPORT_SIMILAR] = {"similar", "possible duplicate: a similar write followed a lost one",
 			    NEXT_GUARD, "To stop an identical one, add"},
+	[REPORT_NEW_KEY] = {"new_key",
+			    "possible duplicate: a similar write with a new idempotency key "
+			    "followed a lost one",
+			    NEXT_TEXT, "To stop it, make the client retry with the same key"},
 	[REPORT_OVERSIZED] = {"oversized", "passed unprotected, because its body is too large",
 			      NEXT_TEXT, "To protect it, raise limits.max_body in a --config file"},
 	[REPORT_BYPASSED] = {"bypassed", "passed unprotected", NEXT_TEXT,

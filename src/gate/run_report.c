@@ -91,6 +91,30 @@ enum report_kind run_report_settle(struct run_report *report, const struct opera
 	return REPORT_NONE;
 }
 
+bool run_report_next_unknown(const struct run_report *report, size_t *position,
+			     struct operation_id *out)
+{
+	for (size_t used = used_of(report); *position < used; ++*position) {
+		if (report->items[*position].kind == REPORT_UNKNOWN) {
+			*out = report->items[(*position)++].id;
+			return true;
+		}
+	}
+	*position = 0;
+	return false;
+}
+
+void run_report_resolve(struct run_report *report, const struct operation_id *id,
+			enum report_kind kind)
+{
+	for (size_t i = 0; i < used_of(report); i++) {
+		struct report_item *item = &report->items[i];
+
+		if (item->kind == REPORT_UNKNOWN && has_operation(item, id))
+			item->kind = kind;
+	}
+}
+
 void run_report_supersede(struct run_report *report, int64_t content)
 {
 	for (size_t i = 0; i < used_of(report); i++) {

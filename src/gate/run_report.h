@@ -35,6 +35,7 @@ enum report_kind {
 	REPORT_CONFIRMED,
 	REPORT_VARIANT,
 	REPORT_SIMILAR,
+	REPORT_NEW_KEY,
 	REPORT_OVERSIZED,
 	REPORT_BYPASSED,
 
@@ -78,6 +79,14 @@ void run_report_add(struct run_report *report, const struct report_item *item);
 
 /* Removes the item of an operation, and returns its kind; REPORT_NONE if it had none. */
 enum report_kind run_report_settle(struct run_report *report, const struct operation_id *id);
+
+/* The next operation that is listed as unknown. False at the end, which resets `*position`. */
+bool run_report_next_unknown(const struct run_report *report, size_t *position,
+			     struct operation_id *out);
+
+/* Gives an operation that is still listed as unknown another kind. REPORT_NONE removes it. */
+void run_report_resolve(struct run_report *report, const struct operation_id *id,
+			enum report_kind kind);
 
 /* Removes the items of finished operations with this content. */
 void run_report_supersede(struct run_report *report, int64_t content);

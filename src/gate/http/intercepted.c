@@ -104,15 +104,19 @@ static void describe_place(struct exchange *exchange, const struct action *actio
 	interception_write_host(interception_of(exchange), out);
 }
 
-/* Runs with different API keys may belong to different accounts. */
-static int64_t route_digest(const struct intercepted *own)
+/* Another API key may be another account, and another project may send the host elsewhere. */
+static int64_t route_digest(const struct request *request)
 {
+	const struct intercepted *own = request->input.intercepted;
+	const struct host server = host_of_url(&policy_upstream(&request->policy)->url);
 	struct str target = own->exchange->full_target;
+	char text[HOST_TEXT_SIZE];
 	struct hasher hasher;
 
 	hasher_init(&hasher);
 	hasher_add_part(&hasher, own->interception->key);
 	hasher_add_part(&hasher, own->interception->keyless->host);
+	hasher_add_part(&hasher, str_from(host_write(&server, 0, text)));
 	hasher_add_part(&hasher, own->exchange->request.method);
 	hasher_add_part(&hasher, str_of(target.at, str_find(target, '?')));
 	return hasher_end_number(&hasher) | 1;
@@ -144,7 +148,7 @@ static void describe(struct request *request)
 	hasher_init(&run);
 	hasher_add_part(&run, own->interception->run);
 	own->write.run = hasher_end_number(&run);
-	own->write.digest = route_digest(own);
+	own->write.digest = route_digest(request);
 	own->is_idempotent = request_kind_of(request) == REPEAT_IDEMPOTENT ||
 			     (action && action->is_natural && !request_kind_is_pinned(request));
 }
@@ -158,8 +162,8 @@ static void add(struct intercepted *own, enum report_kind kind)
 static void remember(const struct request *request, struct recent_ring *ring,
 		     struct recent_write write)
 {
-	write.until_ms =
-		time_add(request->loop->now_ms, request->policy.settings->repeat_window_ms);
+	write.until_ms = time_add(env_wall_ms(request->loop->env),
+				  request->policy.settings->repeat_window_ms);
 	recent_add(ring, &write);
 }
 
@@ -170,8 +174,8 @@ static void recall_failed_repeat(struct request *request)
 {
 	const struct intercepted *own = request->input.intercepted;
 	const struct recent_write like = {.digest = own->item.content, .run = own->write.run};
-	const struct recent_write *failed =
-		recent_find(&own->interception->recent->failed, &like, request->loop->now_ms);
+	const struct recent_write *failed = recent_find(&own->interception->recent->failed, &like,
+							env_wall_ms(request->loop->env));
 
 	if (failed && !request->repeat.again)
 		request->repeat.again = (enum repeat_again)failed->note;
@@ -191,6 +195,13 @@ static bool follows_lost_write(const struct intercepted *own, int64_t now_ms)
 	return recent_find(&recent->lost, &own->write, now_ms) != NULL;
 }
 
+/* No --guard stops such a request. */
+static bool has_own_key(const struct request *request)
+{
+	return !request->input.keyless &&
+	       request_header(request, request->policy.settings->tokens.header).len;
+}
+
 static enum report_kind duplicate_kind(const struct request *request)
 {
 	static const enum report_kind kinds[] = {[AGAIN_VARIANT] = REPORT_VARIANT,
@@ -203,7 +214,9 @@ static enum report_kind duplicate_kind(const struct request *request)
 		return REPORT_NONE;
 	if (request->repeat.again)
 		return request->repeat.observed ? REPORT_OBSERVED : kinds[request->repeat.again];
-	return follows_lost_write(own, request->loop->now_ms) ? REPORT_SIMILAR : REPORT_NONE;
+	if (!follows_lost_write(own, env_wall_ms(request->loop->env)))
+		return REPORT_NONE;
+	return has_own_key(request) ? REPORT_NEW_KEY : REPORT_SIMILAR;
 }
 
 static void begin_write(struct request *request)
@@ -223,12 +236,13 @@ static void begin_write(struct request *request)
 static void report_duplicate(const struct request *request)
 {
 	struct intercepted *own = request->input.intercepted;
+	bool is_matched = own->duplicate != REPORT_SIMILAR && own->duplicate != REPORT_NEW_KEY;
 
 	if (keyless_may_take_effect(request)) {
 		add(own, own->duplicate);
-		if (own->duplicate != REPORT_OBSERVED && own->duplicate != REPORT_SIMILAR)
+		if (own->duplicate != REPORT_OBSERVED && is_matched)
 			atomic_fetch_add(&own->interception->report->repeats, 1);
-	} else if (own->duplicate != REPORT_SIMILAR) {
+	} else if (is_matched) {
 		struct recent_write failed = own->write;
 
 		failed.digest = own->item.content;

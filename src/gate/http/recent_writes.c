@@ -13,13 +13,16 @@ void recent_add(struct recent_ring *ring, const struct recent_write *write)
 	recent_remove(ring, &write->id);
 	ring->writes[ring->next] = *write;
 	ring->next = (ring->next + 1) % RECENT_WRITES_MAX;
+	ring->has_changed = true;
 }
 
 void recent_remove(struct recent_ring *ring, const struct operation_id *id)
 {
 	for (size_t i = 0; i < RECENT_WRITES_MAX; i++) {
-		if (ring->writes[i].digest && has_id(&ring->writes[i], id))
+		if (ring->writes[i].digest && has_id(&ring->writes[i], id)) {
 			ring->writes[i].digest = 0;
+			ring->has_changed = true;
+		}
 	}
 }
 

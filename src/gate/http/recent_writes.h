@@ -14,7 +14,7 @@ struct recent_write {
 	int64_t digest; /* 0: the slot is free */
 	struct operation_id id;
 	int64_t run;	  /* digest of its run's id */
-	int64_t until_ms; /* monotonic; from then on it counts only in its own run */
+	int64_t until_ms; /* Unix time; from then on it counts only in its own run */
 	int note;	  /* the caller's */
 };
 
@@ -22,6 +22,7 @@ struct recent_write {
 struct recent_ring {
 	struct recent_write writes[RECENT_WRITES_MAX];
 	size_t next;
+	bool has_changed; /* since its user cleared this */
 };
 
 /* Zero it, and initialise the list. */

@@ -8,6 +8,7 @@
 #include "proxy/gateway/runs.h"
 
 #include "attach/settings.h"
+#include "proxy/gateway/lost_writes.h"
 #include "proxy/gateway/upstreams.h"
 
 #include <fcntl.h>
@@ -248,6 +249,10 @@ static void admit(void *owner, struct attach_guest *guest, struct attach_reply *
 	struct run_shared *shared = map_shared(guest->pipes[RUN_FD_SHARED]);
 	struct run *run = shared ? run_new(runs, shared, guest, reply) : NULL;
 
+	if (run && !runs->has_loaded) {
+		lost_writes_load(runs->gate, &runs->recent.lost);
+		runs->has_loaded = true;
+	}
 	if (run && configure(run, shared, reply) == ATTACH_OK)
 		run->session = run_session_start(runs->hub, &runs->recent, shared, run->project,
 						 &guest->caller, guest->hello.key);

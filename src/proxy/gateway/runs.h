@@ -11,6 +11,7 @@ struct proxy_runs {
 	struct attach_hub *hub;
 	struct list list;
 	struct recent_writes recent; /* the first worker's */
+	bool has_loaded;	     /* its lost writes */
 	struct loop_sweeper sweeper;
 };
 

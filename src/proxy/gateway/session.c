@@ -2,6 +2,7 @@
 #include "proxy/gateway/session.h"
 
 #include "gate/http/keyless.h"
+#include "proxy/gateway/lost_writes.h"
 #include "proxy/gateway/report_json.h"
 
 #include <sodium.h>
@@ -10,6 +11,7 @@
 #include <unistd.h>
 
 enum { SESSION_MEMORY = 64 * 1024, HOSTS_SHOWN = 8, SAVE_EVERY_MS = 1000 };
+enum { LOOKUPS_AT_ONCE = 8, LOOKUP_MEMORY = 64 * 1024 * 1024 };
 
 struct run_session {
 	struct attach_hub *hub;
@@ -24,7 +26,9 @@ struct run_session {
 	struct loop_post start, end;
 
 	/* the worker's */
-	unsigned holders; /* the run, and each connection */
+	unsigned holders; /* the run, and each connection and lookup */
+	unsigned lookups;
+	size_t lookup_position; /* in the report */
 	struct run_record *record;
 	struct loop_timer saving; /* of the report, for the console */
 	bool has_ended;
@@ -42,6 +46,17 @@ struct run_connection {
 	char host[HOST_TEXT_SIZE], profile[RUN_PROFILE_SIZE];
 };
 
+/* Asks whether a probe or an operator has resolved an operation that the report calls unknown. */
+struct lookup {
+	struct store_command command;
+	struct arena mem;
+	struct operation_id id;
+	struct run_session *session;
+	struct generation *generation; /* held, so that shutdown waits */
+};
+
+static void session_drop(struct run_session *session);
+
 static void save_report(struct run_session *session)
 {
 	struct buf json;
@@ -51,6 +66,68 @@ static void save_report(struct run_session *session)
 	if (session->record && !json.is_spoiled)
 		run_record_report(session->record, buf_str(&json));
 	buf_fini(&json);
+	lost_writes_save(session->hub, &session->recent->lost);
+}
+
+/* A write that a probe did not find is queued, and waits for its client's retry. */
+static bool had_no_effect(const struct store_operation *operation)
+{
+	return operation->state == STATE_FAILED ||
+	       (operation->state == STATE_QUEUED && !operation->is_dispatched);
+}
+
+static void on_found(struct store_command *command)
+{
+	struct lookup *lookup = command->owner;
+	struct run_session *session = lookup->session;
+	struct generation *generation = lookup->generation;
+
+	if (command->result == 0 && command->operation.state == STATE_COMPLETED) {
+		run_report_resolve(&session->shared->report, &lookup->id, REPORT_UNSEEN);
+	} else if (command->result == 0 && had_no_effect(&command->operation)) {
+		run_report_resolve(&session->shared->report, &lookup->id, REPORT_NONE);
+		recent_remove(&session->recent->lost, &lookup->id);
+	}
+	arena_fini(&lookup->mem);
+	free(lookup);
+	session->lookups--;
+	session_drop(session);
+	generation_drop(generation);
+}
+
+static void look_up(struct run_session *session, const struct operation_id *id)
+{
+	struct worker *worker = session->hub->worker;
+	struct lookup *lookup = worker->is_draining ? NULL : malloc(sizeof(*lookup));
+
+	if (!lookup)
+		return;
+	*lookup = (struct lookup){.id = *id, .session = session, .generation = worker->generation};
+	arena_init(&lookup->mem, LOOKUP_MEMORY);
+	lookup->command = (struct store_command){
+		.kind = STORE_FIND,
+		.mem = &lookup->mem,
+		.done = on_found,
+		.owner = lookup,
+		.find.by_id = true,
+		.operation.id = *id,
+	};
+	generation_hold(lookup->generation);
+	session->holders++;
+	session->lookups++;
+	gate_ask(&worker->station, &lookup->command);
+}
+
+static void look_up_unknown(struct run_session *session)
+{
+	struct operation_id id;
+
+	for (unsigned i = session->lookups; i < LOOKUPS_AT_ONCE; i++) {
+		if (!run_report_next_unknown(&session->shared->report, &session->lookup_position,
+					     &id))
+			return;
+		look_up(session, &id);
+	}
 }
 
 static void save_again(struct loop_timer *timer)
@@ -58,6 +135,7 @@ static void save_again(struct loop_timer *timer)
 	struct run_session *session = list_entry(timer, struct run_session, saving);
 
 	save_report(session);
+	look_up_unknown(session);
 	loop_timer_start(&session->hub->worker->station.loop, timer, SAVE_EVERY_MS);
 }
 

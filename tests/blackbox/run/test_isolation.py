@@ -113,6 +113,15 @@ def test_profile_uses_each_runs_proxy(shell, plain, user_proxy, order):
     assert plain.effects('/direct') == plain.effects('/proxied') == 1
 
 
+def test_lost_write_is_not_in_another_projects_report(shell, plain, other):
+    file = project(shell, 'a', '${API_URL}')
+    first, second = [shell.open(*file, env={'API_URL': server.url}) for server in (plain, other)]
+    plain.plan('/x', drop())
+    assert [run.curl(*WRITE, URL)[0] for run in (first, second)] == [504, 201]
+    second.end()
+    assert second.report == []
+
+
 def test_approved_write_waits_for_its_own_proxy_after_a_restart(shell, plain, user_proxy, other_proxy):
     file = project(shell, 'a', plain.url, APPROVED)
     first = shell.open(*file, env={'http_proxy': user_proxy.url})

@@ -171,7 +171,7 @@ def test_observe_counts_delivered_repeats(shell, api):
     assert '(4 times)' in line and api.effects('/x') == 5
 
 
-@pytest.mark.parametrize('when', ['running', 'finished', 'later run'])
+@pytest.mark.parametrize('when', ['running', 'finished', 'later run', 'later gateway'])
 def test_similar_write_after_a_lost_one(shell, api, when):
     """Only the same method and path count."""
     run = shell.open(*HOST)
@@ -179,16 +179,47 @@ def test_similar_write_after_a_lost_one(shell, api, when):
     if when != 'running':
         hold.release()
         settled(shell)
-    if when == 'later run':
+    if when.startswith('later'):
         run.end()
+        if when == 'later gateway':
+            shell.stop_gateway()
         run = shell.open(*HOST)
     assert run.curl(*REWORDED, api.url + '/other')[0] == 201 == run.curl(*REWORDED, api.url + '/x')[0]
     hold.release()
     settled(shell)
     *lost, similar = report_of(run)
-    assert len(lost) == (when != 'later run') and api.effects('/x') == 2
+    assert len(lost) == (not when.startswith('later')) and api.effects('/x') == 2
     assert '/x: possible duplicate: a similar write followed a lost one' in similar
     assert guard_of(similar) == ['--guard', 'POST /x']
+
+
+def test_new_key_after_an_unknown_write(shell, api):
+    """Stripe's Python SDK draws a bare UUID for each call. No --guard stops that, so none is suggested."""
+    api.plan('/x', drop())
+    for _ in range(2):
+        run = shell.open(*HOST)
+        run.curl('-H', f'Idempotency-Key: {uuid.uuid4()}', *WRITE, api.url + '/x')
+        [line] = report_of(run)
+        shell.stop_gateway()
+    assert 'possible duplicate' in line and 'same key' in line and '--guard' not in line and api.effects('/x') == 2
+
+
+@pytest.mark.parametrize('verdict, kinds', [('--happened', ['unseen']), ('--did-not', None)])
+def test_resolved_write_is_no_longer_unknown(shell, api, verdict, kinds):
+    run = shell.open(*HOST)
+    get = shell.console()
+
+    def listed():
+        attention = get(f'/api/runs?id={run.id}')['runs'][0]['attention']
+        return attention and [item['kind'] for item in attention['items']]
+
+    api.plan('/x', drop())
+    run.curl(*WRITE, api.url + '/x')
+    until(lambda: listed() == ['unknown'])
+    [operation] = shell.ask('op', 'list')['operations']
+    assert shell.run('op', 'resolve', operation['id'], verdict, '--why', 'checked').returncode == 0
+    until(lambda: listed() == kinds)
+    assert not any('may have happened' in line for line in report_of(run))
 
 
 def test_list_is_bounded_and_shows_every_kind(shell, api):

@@ -1,0 +1,18 @@
+/*
+ * Keeps the lost writes of gate/http/recent_writes.h in the store, because a background gateway
+ * exits long before `repeat_window` ends. They serve only reports, so failures are ignored.
+ */
+#ifndef PROXY_LOST_WRITES_H
+#define PROXY_LOST_WRITES_H
+
+#include "attach/hub.h"
+#include "gate/gate.h"
+#include "gate/http/recent_writes.h"
+
+/* Waits for the store. Call it before the worker uses the ring. */
+void lost_writes_load(struct gate *gate, struct recent_ring *ring);
+
+/* On the hub's worker. Does nothing unless the ring has changed. */
+void lost_writes_save(struct attach_hub *hub, struct recent_ring *ring);
+
+#endif
