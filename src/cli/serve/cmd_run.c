@@ -173,6 +173,7 @@ static int run(const struct command_call *call)
 	if (!call->program || !call->program[0])
 		return command_misused(call->command, "give the command to run after --");
 	npm_export_cafile();
+	roots_export_perl();
 	if (!link_init(&run.link))
 		return cannot("prepare the run", errno);
 	status = describe(call, run.link.shared);

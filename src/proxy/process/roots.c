@@ -21,11 +21,19 @@
 enum { DIRECTORY_FILES_MAX = 4096 };
 
 const char *const roots_variables[ROOTS_VARIABLES] = {
-	"SSL_CERT_FILE",     "CURL_CA_BUNDLE",	  "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS",
-	"GIT_SSL_CAINFO",    "AWS_CA_BUNDLE",	  "PIP_CERT",		"DENO_CERT",
-	"CARGO_HTTP_CAINFO", "HTTPLIB2_CA_CERTS", "NIX_SSL_CERT_FILE",	"npm_config_cafile",
-	"NPM_CONFIG_CAFILE",
+	"SSL_CERT_FILE",     "CURL_CA_BUNDLE",	     "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS",
+	"GIT_SSL_CAINFO",    "AWS_CA_BUNDLE",	     "PIP_CERT",	   "DENO_CERT",
+	"CARGO_HTTP_CAINFO", "HTTPLIB2_CA_CERTS",    "NIX_SSL_CERT_FILE",  "npm_config_cafile",
+	"NPM_CONFIG_CAFILE", "PERL_LWP_SSL_CA_FILE",
 };
+
+void roots_export_perl(void)
+{
+	const char *file = getenv("HTTPS_CA_FILE");
+
+	if (file && file[0])
+		setenv("PERL_LWP_SSL_CA_FILE", file, 0);
+}
 
 static const char *find(struct str text, struct str wanted)
 {

@@ -6,10 +6,16 @@
 
 #include <stdint.h>
 
-enum { ROOTS_MAX = 16 * 1024 * 1024, ROOTS_VARIABLES = 13 };
+enum { ROOTS_MAX = 16 * 1024 * 1024, ROOTS_VARIABLES = 14 };
 
 /* Each names a file of trusted certificates for some client. */
 extern const char *const roots_variables[ROOTS_VARIABLES];
+
+/*
+ * The run sets PERL_LWP_SSL_CA_FILE, which hides HTTPS_CA_FILE. So this first copies the one into
+ * the other, in this process. Call it before any thread starts.
+ */
+void roots_export_perl(void);
 
 /* Appends the roots of a client whose own variable is not set. */
 void roots_add_usual(struct buf *out);

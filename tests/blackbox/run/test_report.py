@@ -329,3 +329,12 @@ def test_npm_keeps_the_roots_of_its_own_file(shell, api, certs):
     run = shell.open(*HOST)
     for url in (api.url, f'https://127.0.0.1:{api.port}'):
         assert run.curl('--cacert', run.env['npm_config_cafile'], *WRITE, url + '/x')[0] == 201
+
+
+@pytest.mark.parametrize('variable', ['PERL_LWP_SSL_CA_FILE', 'HTTPS_CA_FILE'])
+def test_perl_gets_the_runs_ca_and_keeps_its_own_roots(shell, api, certs, variable):
+    """LWP ignores SSL_CERT_FILE."""
+    del shell.variables['SSL_CERT_FILE']
+    run = shell.open(*HOST, env={variable: str(certs.ca)})
+    for url in (api.url, f'https://127.0.0.1:{api.port}'):
+        assert run.curl('--cacert', run.env['PERL_LWP_SSL_CA_FILE'], *WRITE, url + '/x')[0] == 201
