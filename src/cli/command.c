@@ -470,3 +470,5 @@ bool command_read_time(const struct command_call *call, size_t option, char room
 			text);
 	return false;
 }
+
+const char command_version[] = COUNTERFOIL_VERSION;

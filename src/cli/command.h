@@ -150,4 +150,7 @@ extern const struct command command_audit_rotate;
 extern const struct command command_audit_erase;
 extern const struct command command_audit_prove;
 
+/* The release number that a command and its gateway compare. */
+extern const char command_version[];
+
 #endif

@@ -116,7 +116,7 @@ int local_make_directory(const char *data)
 
 int local_gateway_ask(struct attach_client *attach)
 {
-	snprintf(attach->hello.version, sizeof(attach->hello.version), "%s", COUNTERFOIL_VERSION);
+	snprintf(attach->hello.version, sizeof(attach->hello.version), "%s", command_version);
 	if (attach_connect(attach) == ATTACH_OK)
 		close(attach->fd);
 	else

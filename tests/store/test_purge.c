@@ -100,6 +100,7 @@ static void assert_janitor_keeps_pace(size_t body_size, int per_purge)
 
 	open_world();
 	gate = (struct gate){.hold = &hold, .store = world.store};
+	list_init(&gate.projects);
 	gate.control.gate = &gate;
 	gate.control.inbox.wake = ignore_wake;
 	memory_init(&gate.memory);

@@ -138,8 +138,7 @@ static bool has_queued(const struct json_value *operations, struct arena *mem)
 
 	for (size_t i = 0; i < count; i++) {
 		if (str_equal(op_member_text(operations->array.items[i], "state", mem),
-			      STR("queued")) &&
-		    !op_is_unsent(operations->array.items[i], mem))
+			      STR("queued")))
 			return true;
 	}
 	return false;
@@ -175,7 +174,7 @@ static void print_list(const struct command_call *call, struct admin_client *cli
 		command_message("no operations found");
 	admin_print_buf(&out);
 	if (has_queued(operations, &client->mem))
-		command_message("run op show OP to see why an operation is queued");
+		command_message("run op show OP to see why an operation has not been sent");
 	tell_unblocked(operations, &client->mem);
 	tell_next(client);
 }

@@ -87,7 +87,7 @@ static int serve(struct gate *gate, struct admin *admin, char *why, size_t why_s
 	if (r == 0)
 		r = admin_start(admin, gate, why, why_size);
 	if (r == 0)
-		r = attach_listener_start(&listener, admin, COUNTERFOIL_VERSION, why, why_size);
+		r = attach_listener_start(&listener, admin, command_version, why, why_size);
 	if (r != 0)
 		return r;
 	mcp_service_start(&mcp, &listener);

@@ -156,7 +156,7 @@ int mcp_config_prepare(const struct command *command, const char *file,
 	const char *key = getenv("COUNTERFOIL_KEY");
 
 	attach->notify = notify;
-	snprintf(hello->version, sizeof(hello->version), "%s", COUNTERFOIL_VERSION);
+	snprintf(hello->version, sizeof(hello->version), "%s", command_version);
 	snprintf(hello->key, sizeof(hello->key), "%s", key ? key : "");
 	if ((file || hello->upstream[0]) && mcp_config_read(file, hello, configured) != EXIT_DONE)
 		return EXIT_USAGE;

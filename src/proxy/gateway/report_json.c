@@ -30,7 +30,8 @@ static void write_line(struct json_writer *json, const struct report_item *line,
 	json_close_object(json);
 }
 
-void report_json(const struct run_report *report, struct str run, bool has_ended, struct buf *out)
+void run_report_json(const struct run_report *report, struct str run, bool has_ended,
+		     struct buf *out)
 {
 	struct report_lines shown;
 	struct json_writer json;

@@ -5,6 +5,7 @@
 #include "gate/run_report.h"
 
 /* Appends nothing if there is nothing to report. Failures show in out->is_spoiled. */
-void report_json(const struct run_report *report, struct str run, bool has_ended, struct buf *out);
+void run_report_json(const struct run_report *report, struct str run, bool has_ended,
+		     struct buf *out);
 
 #endif

@@ -62,7 +62,7 @@ static void save_report(struct run_session *session)
 	struct buf json;
 
 	buf_init(&json, STORE_DOCUMENT_VALUE_MAX);
-	report_json(&session->shared->report, session->facts.id, session->has_ended, &json);
+	run_report_json(&session->shared->report, session->facts.id, session->has_ended, &json);
 	if (session->record && !json.is_spoiled)
 		run_record_report(session->record, buf_str(&json));
 	buf_fini(&json);
