@@ -14,8 +14,8 @@
 #include "config/profiles.h"
 #include "config/settings/empty_sections.h"
 #include "config/settings/table.h"
-#include "core/nearest.h"
 #include "config/yaml/variables.h"
+#include "core/nearest.h"
 
 #include <endian.h>
 #include <errno.h>
