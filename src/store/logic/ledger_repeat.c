@@ -316,6 +316,18 @@ int ledger_match(struct ledger *ledger, struct store_command *command, int64_t n
 	}
 }
 
+/* A receipt can trail the next claim, so only the operation shows whether it ended after that. */
+static int check_overlapped(struct ledger *ledger, struct store_command *command, int64_t op)
+{
+	struct store_operation *older;
+	int r = ledger_read(ledger, op, command->mem, &older);
+
+	command->claim.earlier.is_overlapped =
+		r == 0 &&
+		(older->state == STATE_RUNNING || older->updated_ms > command->record->created_ms);
+	return r < 0 ? r : 0;
+}
+
 /* Sets is_followed if the newest write of the scope or group came after command->record. */
 static int check_followed(struct ledger *ledger, struct store_command *command,
 			  enum alias_kind kind)
@@ -327,7 +339,8 @@ static int check_followed(struct ledger *ledger, struct store_command *command,
 	int r = digests ? receipts_last_write(ledger, digests, &alias)
 			: read_alias(ledger, command, kind, &alias);
 
-	command->claim.earlier.is_overlapped = digests && alias.connection;
+	if (r == 0 && digests && alias.connection && alias.op == id_op(&record->id))
+		r = check_overlapped(ledger, command, alias.connection);
 	if (digests && alias.scope)
 		command->claim.earlier.is_followed =
 			!record->is_dispatched ||

@@ -210,8 +210,8 @@ static int note_other_write(struct ledger *ledger, const struct store_receipt *r
 		return r;
 	if (receipt->kind == STORE_RECEIPT_BYPASS)
 		alias.scope = ledger->now_ms; /* see check_followed() */
-	else if (alias.op > id_op(&receipt->sent) && !alias.connection)
-		alias.connection = 1;
+	else if (alias.op > id_op(&receipt->sent))
+		alias.connection = id_op(&receipt->sent);
 	else
 		return 0;
 	return ledger->rows->alias_put(ledger, hash, &alias);

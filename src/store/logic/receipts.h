@@ -23,7 +23,7 @@ int receipts_find(struct ledger *ledger, const struct store_digests *digests, in
 
 /*
  * The newest write that comes between a request and its retry. `scope` is the time of a later one
- * that had no claim, and `connection` is not 0 if an older one ended after its claim.
+ * that had no claim, and `connection` the older operation whose receipt came last since then.
  */
 int receipts_last_write(struct ledger *ledger, const struct store_digests *digests,
 			struct ledger_alias *out);
