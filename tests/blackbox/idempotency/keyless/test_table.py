@@ -41,7 +41,8 @@ def test_only_a_guarded_block_outlasts_the_window(start_gate, upstream, account,
     # Each error says until when.
     actions = {'a': {'route': 'POST /repeatable/{n}', 'repeatable': True}, 'b': {'route': 'POST /guarded/{n}'}}
     gate = start_gate(upstream, ruled(upstream, actions, without_token='generate', repeat_window='200ms'))
-    guarded, *others = (Keyless(gate, upstream, account, f'/{kind}/{number}') for kind in ('guarded', 'repeatable', 'x'))
+    guarded, *others = (Keyless(gate, upstream, account, f'/{kind}/{number}')
+                        for kind in ('guarded', 'repeatable', 'x'))
     for client in guarded, *others:
         upstream.plan(client.path, drop())
         until = 'until that operation is resolved' if client is guarded else 'blocked until 20'
@@ -169,7 +170,8 @@ def test_business_key_decides_alone(on, has_left):
 
 def test_recovered_result_outlasts_the_window(start_gate, upstream, account, number):
     # Nobody fetched it. A repeatable write may be meant again, so it is held instead of replayed.
-    probe = {'get': '/find/{n}?key={token}', 'found': {'status': 200, 'at': '/data/0'}, 'settle': '0s', 'every': '100ms'}
+    probe = {'get': '/find/{n}?key={token}', 'found': {'status': 200, 'at': '/data/0'}, 'settle': '0s',
+             'every': '100ms'}
     actions = {kind: {'route': f'POST /{kind}/{{n}}', 'probe': probe, 'repeatable': kind == 'repeatable'}
                for kind in ('guarded', 'repeatable')}
     gate = start_gate(upstream, ruled(upstream, actions, without_token='generate', repeat_window='0s'))
