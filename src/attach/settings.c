@@ -158,12 +158,17 @@ bool attach_settings_open(struct attach_listener *listener, struct attach_guest 
 void attach_settings_remember(const struct attach_listener *listener,
 			      const struct attach_hello *hello)
 {
+	struct attach_hello last = {0};
 	char record[3 * PATH_MAX + 3];
 	int fd, len;
 
 	if (!listener->gate->overrides.is_background ||
 	    !(attach_is_session(hello) || hello->purpose == ATTACH_RUN) ||
 	    !(names_file(hello) || hello->upstream[0]))
+		return;
+	/* The remembered --upstream keeps another API from getting this one's stored results. */
+	attach_background_config(listener->hub.data, &last);
+	if (last.upstream[0] && !hello->upstream[0] && strcmp(last.config, hello->config) == 0)
 		return;
 	len = snprintf(record, sizeof(record), "%s%c%s%c%s%c", hello->config, 0, hello->upstream, 0,
 		       listener->hub.data, 0);
