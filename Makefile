@@ -42,6 +42,8 @@ UNREAD = arena_malloc.c
 # A finding ends the program; the first leak too.
 SANITIZER_OPTIONS = ASAN_OPTIONS=detect_stack_use_after_return=1 \
 	UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 TSAN_OPTIONS=halt_on_error=1
+# Line tables are all that a sanitizer's report needs.
+QUICK_CLANG = CC=clang CC_LD=mold CFLAGS=-gline-tables-only
 SANITIZED = -Dbuildtype=debugoptimized -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
@@ -163,8 +165,8 @@ check-clang-tidy: ## run clang-tidy on src/
 
 build-sanitized:
 	@tools/setup build test check
-	$(call build,build-asan,CC=clang,-Db_sanitize=address$(comma)undefined \
-		-Darena_malloc=true $(SANITIZED))
+	$(call build,build-asan,$(QUICK_CLANG),-Db_sanitize=address$(comma)undefined \
+		-Darena_malloc=true -Dbuildtype=plain -Doptimization=1 -Db_lundef=false -Dwerror=true)
 
 check-asan: build-sanitized ## tests under AddressSanitizer and UndefinedBehaviorSanitizer
 	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-asan --no-suite tools --num-processes 4
@@ -220,7 +222,7 @@ bench-postgres: build ## measure the PostgreSQL store beside SQLite
 
 build-fuzzers:
 	@tools/setup build test check
-	$(call build,build-fuzz,CC=clang,-Dfuzz=true -Dbuildtype=debugoptimized -Doptimization=1 \
+	$(call build,build-fuzz,$(QUICK_CLANG),-Dfuzz=true -Dbuildtype=plain -Doptimization=1 \
 		-Db_lundef=false,fuzzers)
 
 check-fuzz: build-fuzzers ## each parser under libFuzzer for a few seconds, with a fixed seed

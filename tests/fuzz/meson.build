@@ -66,7 +66,7 @@ foreach target : fuzz_targets
 endforeach
 
 if is_fuzzing
-  fuzz_watch = ['-fsanitize=fuzzer-no-link,address,undefined', '-fno-sanitize-recover=all', '-g']
+  fuzz_watch = ['-fsanitize=fuzzer-no-link,address,undefined', '-fno-sanitize-recover=all']
   fuzz_library = static_library('counterfoil-fuzz', sources, commit_h,
     include_directories: include,
     dependencies: deps,
