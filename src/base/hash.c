@@ -33,6 +33,15 @@ void hasher_add_part(struct hasher *hasher, struct str part)
 	hasher_add(hasher, part.at, part.len);
 }
 
+void hasher_add_number(struct hasher *hasher, uint64_t number)
+{
+	uint8_t bytes[8];
+
+	for (int i = 7; i >= 0; i--, number >>= 8)
+		bytes[i] = (uint8_t)number;
+	hasher_add(hasher, bytes, sizeof(bytes));
+}
+
 void hash_bytes(const void *bytes, size_t len, struct hash *out_hash)
 {
 	struct hasher hasher;

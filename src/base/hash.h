@@ -29,6 +29,9 @@ void hasher_end(struct hasher *hasher, struct hash *out_hash);
 /* A 32-bit big-endian length, then the bytes: so that two parts never run into one. */
 void hasher_add_part(struct hasher *hasher, struct str part);
 
+/* Eight bytes, big-endian. */
+void hasher_add_number(struct hasher *hasher, uint64_t number);
+
 /* All at once. */
 void hash_bytes(const void *bytes, size_t len, struct hash *out_hash);
 

@@ -83,6 +83,11 @@ void operation_id_write(const struct operation_id *id, char out[OPERATION_ID_TEX
 /* Either case; false if it is not exactly one id (I, L, O and U are no digits). */
 bool operation_id_read(struct str text, struct operation_id *out_id);
 
+static inline bool operation_id_equal(const struct operation_id *a, const struct operation_id *b)
+{
+	return memcmp(a->bytes, b->bytes, sizeof(a->bytes)) == 0;
+}
+
 /* An operation's upstream without the project that may follow it (config/project.h). */
 static inline struct str upstream_plain_name(struct str stored)
 {

@@ -30,7 +30,7 @@ static bool is_of_operation(enum report_kind kind)
 
 static bool has_operation(const struct report_item *item, const struct operation_id *id)
 {
-	return is_of_operation(item->kind) && memcmp(&item->id, id, sizeof(*id)) == 0;
+	return is_of_operation(item->kind) && operation_id_equal(&item->id, id);
 }
 
 static bool is_alike(const struct report_item *a, const struct report_item *b)

@@ -60,7 +60,7 @@ static struct told *place_of(struct told *table, size_t room, const struct opera
 
 	memcpy(&start, id->bytes + OPERATION_ID_SIZE - sizeof(start), sizeof(start));
 	for (at = (size_t)start & (room - 1); table[at].is_there; at = (at + 1) & (room - 1))
-		if (memcmp(&table[at].id, id, sizeof(*id)) == 0)
+		if (operation_id_equal(&table[at].id, id))
 			break;
 	return &table[at];
 }

@@ -241,7 +241,7 @@ static bool read_targets(const struct json_value *list, struct bulk *bulk)
 
 		if (!read_target(list->array.items[i], target))
 			return false;
-		while (memcmp(&bulk->targets[first].id, &target->id, sizeof(target->id)) != 0)
+		while (!operation_id_equal(&bulk->targets[first].id, &target->id))
 			first++;
 		bulk->count += first == bulk->count;
 	}

@@ -564,15 +564,6 @@ static void begin(struct hasher *hasher, struct str tag)
 	hasher_add(hasher, tag.at, tag.len + 1);
 }
 
-static void add_number(struct hasher *hasher, uint64_t number)
-{
-	uint8_t bytes[8];
-
-	for (int i = 7; i >= 0; i--, number >>= 8)
-		bytes[i] = (uint8_t)number;
-	hasher_add(hasher, bytes, sizeof(bytes));
-}
-
 static int add_condition(struct hasher *hasher, const struct rule_approval_condition *condition,
 			 struct arena *mem)
 {
@@ -580,14 +571,14 @@ static int add_condition(struct hasher *hasher, const struct rule_approval_condi
 	struct str text;
 
 	hasher_add_part(hasher, condition->part.name);
-	add_number(hasher, condition->is_first_use);
-	add_number(hasher, condition->choice_count);
+	hasher_add_number(hasher, condition->is_first_use);
+	hasher_add_number(hasher, condition->choice_count);
 	for (size_t i = 0; i < condition->choice_count; i++) {
 		if (json_canonical_str(condition->choices[i], mem, &text) != 0)
 			return FAIL_MEMORY;
 		hasher_add_part(hasher, text);
 	}
-	add_number(hasher, condition->over != NULL);
+	hasher_add_number(hasher, condition->over != NULL);
 	if (condition->over) {
 		over.number = *condition->over;
 		if (json_canonical_str(&over, mem, &text) != 0)
@@ -606,23 +597,23 @@ int approval_policy(const struct action *action, struct arena *mem, struct hash 
 
 	begin(&hasher, STR("counterfoil/approval-policy/1"));
 	hasher_add_part(&hasher, action->name);
-	add_number(&hasher, rule->is_always);
-	add_number(&hasher, rule->when_count);
+	hasher_add_number(&hasher, rule->is_always);
+	hasher_add_number(&hasher, rule->when_count);
 	for (size_t i = 0; i < rule->when_count; i++)
 		if (add_condition(&hasher, &rule->when[i], mem) < 0)
 			return FAIL_MEMORY;
-	add_number(&hasher, rule->approvers);
+	hasher_add_number(&hasher, rule->approvers);
 	for (int i = 0; i < ROLE_COUNT; i++)
-		add_number(&hasher, rule->by_role[i]);
-	add_number(&hasher, rule->by_account_count);
+		hasher_add_number(&hasher, rule->by_role[i]);
+	hasher_add_number(&hasher, rule->by_account_count);
 	for (size_t i = 0; i < rule->by_account_count; i++)
 		hasher_add_part(&hasher, rule->by_accounts[i]);
-	add_number(&hasher, (uint64_t)rule->expires_ms);
+	hasher_add_number(&hasher, (uint64_t)rule->expires_ms);
 	hasher_add_part(&hasher, rule->summary.len ? rule->summary : action->summary);
 	hasher_add_part(&hasher, rule->consequence);
 	hasher_add_part(&hasher, rule->class_name);
-	add_number(&hasher, rule->says_reversible);
-	add_number(&hasher, rule->is_reversible);
+	hasher_add_number(&hasher, rule->says_reversible);
+	hasher_add_number(&hasher, rule->is_reversible);
 	hasher_end(&hasher, out_policy);
 	return 0;
 }

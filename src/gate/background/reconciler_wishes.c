@@ -17,7 +17,7 @@ static bool is_tried(const struct background *background, const struct operation
 	list_for_each (link, after, &background->tries) {
 		const struct trial *trial = list_entry(link, struct trial, link);
 
-		if (memcmp(&trial->id, id, sizeof(*id)) == 0)
+		if (operation_id_equal(&trial->id, id))
 			return true;
 	}
 	return false;

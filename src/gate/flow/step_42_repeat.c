@@ -34,11 +34,6 @@ static enum step retry(struct request *request);
 static enum step hold(struct request *request);
 static enum step hold_other_caller(struct request *request);
 
-static bool is_same_id(const struct operation_id *a, const struct operation_id *b)
-{
-	return memcmp(a, b, sizeof(*a)) == 0;
-}
-
 /* A tool call is told `running` instead, and can come back for the result. */
 static bool is_overdue(const struct request *request)
 {
@@ -61,7 +56,7 @@ bool step_repeat_is_due(const struct request *request)
 	       (command->claim.earlier.found_by ||
 		(request->repeat.verdict == REPEAT_JOIN &&
 		 request->repeat.progress != progress_of(request) &&
-		 is_same_id(&command->operation.id, &request->result.id)));
+		 operation_id_equal(&command->operation.id, &request->result.id)));
 }
 
 enum step step_repeat_start(struct request *request)
@@ -72,7 +67,7 @@ enum step step_repeat_start(struct request *request)
 	/* A write that arrives during the wait does not come between the two requests. */
 	if (found_by)
 		repeat->match_facts = repeat_match_facts(request);
-	if (!found_by || is_same_id(&repeat->parallel, &request->command.operation.id))
+	if (!found_by || operation_id_equal(&repeat->parallel, &request->command.operation.id))
 		repeat->match_facts |= REPEAT_JOINED;
 	repeat->is_confirmed |= found_by == FOUND_BY_CONFIRMATION;
 	repeat->earlier = request->command.operation.id;
@@ -329,7 +324,7 @@ static enum step hold(struct request *request)
 	const struct store_operation *operation = &request->command.operation;
 	struct store_repeat *repeat = &request->input.repeat;
 
-	if (repeat->match == MATCH_TWIN && is_same_id(&repeat->named, &operation->id)) {
+	if (repeat->match == MATCH_TWIN && operation_id_equal(&repeat->named, &operation->id)) {
 		request->repeat = (struct request_repeat){0};
 		repeat->match = MATCH_AGAIN;
 		return STEP_CLAIM;

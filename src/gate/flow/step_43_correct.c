@@ -191,7 +191,7 @@ static const char *correction_of(struct request *request, const struct refused *
 
 	if (!refused_read(newest, &refused) || request->is_maker ||
 	    request->command.claim.predecessor_count >= STORE_CORRECTIONS_MAX ||
-	    memcmp(newest->id.bytes, request->correction.of.bytes, OPERATION_ID_SIZE) == 0)
+	    operation_id_equal(&newest->id, &request->correction.of))
 		return NULL;
 	if (!(refused.digests.flags & REFUSED_LOCATION))
 		return is_same_write(&comparison, newest, &refused) &&

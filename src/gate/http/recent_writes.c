@@ -5,7 +5,7 @@
 
 static bool has_id(const struct recent_write *write, const struct operation_id *id)
 {
-	return memcmp(&write->id, id, sizeof(*id)) == 0;
+	return operation_id_equal(&write->id, id);
 }
 
 void recent_add(struct recent_ring *ring, const struct recent_write *write)

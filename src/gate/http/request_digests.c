@@ -21,8 +21,6 @@
 #include "gate/http/former_digests.h"
 #include "gate/interception.h"
 
-#include <endian.h>
-
 enum { EXACT, VARIANT, STRICTNESSES };
 
 struct form {
@@ -75,13 +73,6 @@ int request_digests_add(const struct request *request, struct store_digests *dig
 	return 0;
 }
 
-static void add_number(struct hasher *hasher, uint64_t number)
-{
-	uint64_t bytes = htobe64(number);
-
-	hasher_add(hasher, &bytes, sizeof(bytes));
-}
-
 void request_digests_of_upstream(const struct policy *policy, const struct exchange *exchange,
 				 struct str account, struct store_digests *digests)
 {
@@ -95,7 +86,7 @@ void request_digests_of_upstream(const struct policy *policy, const struct excha
 	hasher_add_part(&hasher, digests->is_one_user ? STR("") : account);
 	hasher_add_part(&hasher, str_from(host.name));
 	hasher_add_part(&hasher, digests->is_one_user ? STR("") : upstream->url.base_path);
-	add_number(&hasher, upstream->url.port);
+	hasher_add_number(&hasher, upstream->url.port);
 	hasher_end(&hasher, &digests->upstream);
 	digests->former_upstream = former_upstream_digest(upstream->name, exchange, account);
 }
@@ -177,7 +168,7 @@ static int read_form(const struct request *request, struct form *form)
 /* Anonymous clients share an account, and anyone can guess a request. Their addresses differ. */
 static void add_serve_context(const struct request *request, int strictness, struct hasher *hasher)
 {
-	add_number(hasher, (uint64_t)request->input.caller.tenant);
+	hasher_add_number(hasher, (uint64_t)request->input.caller.tenant);
 	hasher_add_part(hasher, request->account);
 	if (strictness == EXACT && request->input.caller.evidence.is_anonymous)
 		hasher_add_part(hasher,
@@ -197,8 +188,8 @@ static void add_run_context(const struct request *request, int strictness, struc
 	struct caller caller = {0};
 
 	tenant_identify(request->policy.settings, &plain, &exchange->request, &caller);
-	add_number(hasher, (uint64_t)caller.tenant);
-	add_number(hasher, destination->host.port);
+	hasher_add_number(hasher, (uint64_t)caller.tenant);
+	hasher_add_number(hasher, destination->host.port);
 	hasher_add_part(hasher, str_from(destination->host.name));
 	hasher_add_part(hasher,
 			destination_is_url(destination, upstream) ? STR("") : upstream->url.text);
@@ -207,7 +198,7 @@ static void add_run_context(const struct request *request, int strictness, struc
 				    1u << HEADER_UNKNOWN | 1u << HEADER_CREDENTIAL, hasher);
 		return;
 	}
-	add_number(hasher, signer);
+	hasher_add_number(hasher, signer);
 	hasher_add_part(hasher, signer ? STR("") : request->account);
 	header_digests_hash(&request->headers, 0, hasher);
 }
@@ -221,7 +212,7 @@ static struct hash context_of(const struct request *request, int strictness)
 
 	hasher_init(&hasher);
 	hasher_add_part(&hasher, is_in_run ? STR("run") : STR("serve"));
-	add_number(&hasher, (uint64_t)strictness);
+	hasher_add_number(&hasher, (uint64_t)strictness);
 	if (is_in_run)
 		add_run_context(request, strictness, &hasher);
 	else

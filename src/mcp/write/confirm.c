@@ -71,7 +71,7 @@ const struct mcp_held *mcp_confirm_find(const struct mcp_session *session,
 		const struct mcp_held *held =
 			&repeats->held[(repeats->held_count - back) % MCP_HELD_MAX];
 
-		if (memcmp(&held->id, id, sizeof(*id)) == 0)
+		if (operation_id_equal(&held->id, id))
 			return held;
 	}
 	return NULL;
@@ -81,7 +81,7 @@ const struct mcp_held *mcp_confirm_find(const struct mcp_session *session,
 static void lift_holds(struct mcp_repeats *repeats, const struct operation_id *id)
 {
 	for (size_t i = 0; i < MCP_HELD_MAX; i++)
-		repeats->held[i].stays_held &= memcmp(&repeats->held[i].id, id, sizeof(*id)) != 0;
+		repeats->held[i].stays_held &= !operation_id_equal(&repeats->held[i].id, id);
 }
 
 void mcp_confirm_remember(struct mcp_call *call)

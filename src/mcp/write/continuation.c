@@ -93,7 +93,7 @@ static bool is_same_operation(const struct mcp_call *a, const struct mcp_call *b
 {
 	const struct request_result *left = &a->request->result, *right = &b->request->result;
 
-	return left->has_operation && memcmp(&left->id, &right->id, sizeof(left->id)) == 0;
+	return left->has_operation && operation_id_equal(&left->id, &right->id);
 }
 
 static void send_question(const struct mcp_call *write, struct mcp_call *client)

@@ -3,11 +3,6 @@
 
 #include "mcp/protocol/similar.h"
 
-static bool is_same_id(const struct operation_id *a, const struct operation_id *b)
-{
-	return memcmp(a, b, sizeof(*a)) == 0;
-}
-
 static struct hash similar_of(const struct request *request, struct str action, uint64_t arguments)
 {
 	struct hasher hasher;
@@ -104,14 +99,14 @@ static bool is_connected(const struct mcp_hub *hub, int64_t connection)
 
 static bool is_awaited(const struct mcp_call *call, const struct operation_id *id)
 {
-	if (is_same_id(&call->delivered_elsewhere, id))
+	if (operation_id_equal(&call->delivered_elsewhere, id))
 		return true;
 	for (const struct list *link = call->session->hub->writes.next; link != &call->write_link;
 	     link = link->next) {
 		const struct mcp_call *earlier = list_entry(link, struct mcp_call, write_link);
 
 		if (!earlier->is_closed && !earlier->may_be_abandoned &&
-		    is_same_id(&earlier->request->result.id, id))
+		    operation_id_equal(&earlier->request->result.id, id))
 			return true;
 	}
 	return false;
@@ -124,7 +119,7 @@ static bool may_be_unread(const struct mcp_session *session, const struct store_
 
 	for (size_t i = 0; i < MCP_ANSWERED_MAX; i++) {
 		if (repeats->answered[i].is_cancelled &&
-		    is_same_id(&repeats->answered[i].id, &earlier->id))
+		    operation_id_equal(&repeats->answered[i].id, &earlier->id))
 			return true;
 	}
 	return held && held->stays_held; /* resending a held call does not confirm it */
@@ -140,7 +135,7 @@ static bool was_declined(const struct mcp_call *call)
 	    request->repeat.facts & REPEAT_JOINED)
 		return false;
 	for (size_t i = 0; i < MCP_DECLINED_MAX; i++) {
-		if (is_same_id(&repeats->declined[i], &request->command.operation.id))
+		if (operation_id_equal(&repeats->declined[i], &request->command.operation.id))
 			return true;
 	}
 	return false;
@@ -155,7 +150,7 @@ static bool has_unseen_error(const struct mcp_call *call)
 	if (earlier->state != STATE_FAILED || earlier->decided_by.len)
 		return false;
 	for (size_t i = 0; i < MCP_WARNINGS_MAX; i++) {
-		if (is_same_id(&warnings->ring[i].id, &earlier->id) &&
+		if (operation_id_equal(&warnings->ring[i].id, &earlier->id) &&
 		    warnings->ring[i].sent_us <= call->began_us)
 			return false;
 	}

@@ -18,7 +18,7 @@ bool mcp_call_awaits(const struct mcp_call *call, const struct mcp_rpc *rpc)
 bool mcp_call_is_for(const struct mcp_call *call, const struct mcp_rpc *rpc)
 {
 	return rpc->is_write && call->request && call->request->result.has_operation &&
-	       memcmp(&call->request->result.id, &rpc->operation, sizeof(rpc->operation)) == 0;
+	       operation_id_equal(&call->request->result.id, &rpc->operation);
 }
 
 /* A call in the flow's waiter list wakes at its old deadline, sees the new one and waits again. */

@@ -15,7 +15,7 @@ bool claim_corrects(const struct store_command *claim, const struct store_operat
 
 	return claim->claim.is_correction && record->state == STATE_FAILED && record->refusal.len &&
 	       operation_id_read(claim->operation.retry_of, &id) &&
-	       memcmp(id.bytes, record->id.bytes, OPERATION_ID_SIZE) == 0;
+	       operation_id_equal(&id, &record->id);
 }
 
 /* The operation whose key `record` took over. 0; STORE_ABSENT. */

@@ -10,15 +10,7 @@
 #include "store/logic/receipts.h"
 #include "store/logic/rules.h"
 
-#include <endian.h>
 #include <stdio.h>
-
-static void add_number(struct hasher *hasher, int64_t number)
-{
-	uint64_t bytes = htobe64((uint64_t)number);
-
-	hasher_add(hasher, &bytes, sizeof(bytes));
-}
 
 static bool is_set(const struct hash *hash)
 {
@@ -53,19 +45,20 @@ bool claim_alias(const struct store_command *command, enum alias_kind kind, stru
 	hasher_init(&hasher);
 	if (kind == ALIAS_IDENTICAL || kind == ALIAS_CALL) {
 		hasher_add(&hasher, &operation->fingerprint, HASH_SIZE);
-		add_number(&hasher, operation->tenant);
+		hasher_add_number(&hasher, (uint64_t)operation->tenant);
 		hasher_add_part(&hasher, kind == ALIAS_CALL ? repeat->call_id : STR(""));
 	} else {
-		add_number(&hasher, kind);
+		hasher_add_number(&hasher, kind);
 		hasher_add_part(&hasher, operation->account);
-		add_number(&hasher, kind == ALIAS_GROUP ? repeat->group : repeat->scope);
+		hasher_add_number(&hasher,
+				  (uint64_t)(kind == ALIAS_GROUP ? repeat->group : repeat->scope));
 		hasher_add_part(&hasher, kind == ALIAS_GROUP
 						 ? STR("")
 						 : upstream_plain_name(operation->upstream));
 	}
 	if (kind == ALIAS_SIMILAR) {
 		hasher_add(&hasher, similar, HASH_SIZE);
-		add_number(&hasher, operation->tenant);
+		hasher_add_number(&hasher, (uint64_t)operation->tenant);
 	}
 	hasher_end(&hasher, out);
 	return true;
