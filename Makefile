@@ -222,8 +222,8 @@ bench-postgres: build ## measure the PostgreSQL store beside SQLite
 
 build-fuzzers:
 	@tools/setup build test check
-	$(call build,build-fuzz,$(QUICK_CLANG),-Dfuzz=true -Dbuildtype=plain -Doptimization=1 \
-		-Db_lundef=false,fuzzers)
+	$(call build,build-fuzz,$(QUICK_CLANG),-Dfuzz=true -Dbuildtype=plain \
+		-Doptimization=1 -Db_lundef=false,fuzzers)
 
 check-fuzz: build-fuzzers ## each parser under libFuzzer for a few seconds, with a fixed seed
 	tools/fuzz build-fuzz quick $(TARGETS)
