@@ -32,6 +32,7 @@ struct keyless_options;
 struct receipt_watch;
 struct server;
 struct tls_context;
+struct unmarking;
 
 /* What the service knows about a connection from server_adopt(). Only its loop may use it. */
 struct adoption {
@@ -109,6 +110,7 @@ struct exchange {
 	void *owner;
 	struct receipt_watch *watch;	       /* see receipt.h; or NULL */
 	const struct keyless_options *keyless; /* see gate/http/keyless.h; or NULL */
+	struct unmarking *unmarking;	       /* see gate/upstream/unmarking.h; or NULL */
 	size_t upstream; /* that its host leads to; 0, the default, unless it was intercepted */
 	struct str full_target; /* if it was intercepted: the target as it was sent */
 	bool has_base_path;	/* which began with that upstream's base path */

@@ -111,6 +111,9 @@ struct rule_marker {
 	uint32_t max_length; /* of the text or list that receives it; 0: unlimited */
 	bool creates;	     /* a missing text, list or parent */
 	bool adopts;	     /* a value that the client set */
+	/* Not stored with the operation. */
+	bool hides;	    /* clients must not notice it */
+	bool null_if_empty; /* the upstream returns null for a missing text */
 };
 
 enum scan_order { SCAN_ANY_ORDER, SCAN_NEWEST_FIRST, SCAN_OLDEST_FIRST };
@@ -154,6 +157,7 @@ struct rule_inquiry {
 
 	const struct json_value *found_body; /* template of the recovered response; or NULL */
 	struct rule_scan scan;		     /* probe only */
+	struct str preferred; /* scan only: replaces `get` for a request that has its values */
 
 	/* For an MCP tool or a POST; `get` is then derived from these. */
 	struct str call, post;
