@@ -150,12 +150,16 @@ static int start(const struct command_call *call, struct supervision *run)
 	if (run->link.shared->target_count && !certificate_issue(run->link.shared, &ca))
 		error = ENOMEM;
 	else if (!realpath(run->link.attach.data, data) ||
-		 !environment_build(&run->environment, run->link.shared, run->listener.url,
-				    buf_str(&ca), data))
+		 !environment_build(&run->environment, &run->listener, buf_str(&ca), data))
 		error = errno;
 	buf_fini(&ca);
 	if (error)
 		return cannot("write the run's CA files to TMPDIR", error);
+	if (run->environment.hooks_error)
+		command_message(
+			"cannot write the start-up hooks to /var/tmp, /tmp or /dev/shm: %s. "
+			"Node.js and Python clients that ignore HTTPS_PROXY are not protected",
+			strerror(run->environment.hooks_error));
 	error = child_start(&run->child, call->program, run->environment.variables);
 	if (error) {
 		command_message("cannot run %s: %s", call->program[0], strerror(error));
@@ -191,6 +195,7 @@ static int run(const struct command_call *call)
 	}
 	status = child_wait(&run.child);
 	proxy_listener_settle(&run.listener);
+	hooks_read_contacts(&run.environment.hooks, run.listener.secret, &run.listener.contacts);
 	environment_fini(&run.environment);
 	run_summary_print(&run.listener, run.suggested_count,
 			  call->options[OPTION_DATA] || call->options[OPTION_CONFIG]

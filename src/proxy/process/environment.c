@@ -19,7 +19,7 @@
 #define USUAL_FILE "ca"
 #define PROGRAM	   "counterfoil"
 
-enum { ENVIRONMENT_MEMORY = 8 * 1024 * 1024, ADDED_MAX = ROOTS_VARIABLES + 16 };
+enum { ENVIRONMENT_MEMORY = 8 * 1024 * 1024, ADDED_MAX = 2 * ROOTS_VARIABLES + 32 };
 
 static bool put(struct environment *environment, const char *name, struct str value)
 {
@@ -38,15 +38,53 @@ static bool put(struct environment *environment, const char *name, struct str va
 	return true;
 }
 
+/* Sets a variable, and keeps the user's value for the hooks. An outer run may have kept it. */
+static bool replace(struct environment *environment, const char *name, struct str value)
+{
+	struct str saved = arena_printf(&environment->mem, "COUNTERFOIL_SAVED_%s", name);
+	const char *old = getenv(name);
+	bool is_users = old && old[0] && !strstr(old, "/" HOOKS_RUN_PREFIX) &&
+			!str_starts_with(str_from(old), STR("http://counterfoil:"));
+
+	if (!saved.at)
+		return false;
+	if (strcasecmp(name, "NO_PROXY") == 0 && getenv(saved.at))
+		is_users = false;
+	return (!is_users || put(environment, saved.at, str_from(old))) &&
+	       put(environment, name, value);
+}
+
+static bool prepend(struct environment *environment, const char *name, struct str first,
+		    char separator)
+{
+	const char *old = getenv(name);
+	struct str joined;
+
+	if (!first.at)
+		return false;
+	if (!old || !old[0])
+		return put(environment, name, first);
+	if (strstr(old, first.at))
+		return true;
+	joined = arena_printf(&environment->mem, "%s%c%s", first.at, separator, old);
+	return joined.at && put(environment, name, joined);
+}
+
+static bool outlives_run(const struct environment *environment, const char *variable)
+{
+	return environment->hooks.fd >= 0 && strcmp(variable, "NODE_EXTRA_CA_CERTS") == 0;
+}
+
 static struct str file_path(struct environment *environment, const char *name)
 {
+	if (outlives_run(environment, name))
+		return str_from(environment->hooks.node_roots);
 	return arena_printf(&environment->mem, "%s/%s.pem", environment->directory, name);
 }
 
-/* `variable` NULL: the file with the usual roots. The command may switch to another user. */
-static bool write_file(struct environment *environment, const char *variable, struct str ca_pem)
+/* `variable` NULL: with the usual roots. The command may switch to another user. */
+static bool write_file(struct str path, const char *variable, struct str ca_pem)
 {
-	struct str path = file_path(environment, variable ? variable : USUAL_FILE);
 	int fd = path.at ? open(path.at, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644) : -1;
 	struct buf roots;
 	bool is_done;
@@ -66,15 +104,17 @@ static bool write_file(struct environment *environment, const char *variable, st
 
 static bool put_roots(struct environment *environment, struct str ca_pem)
 {
-	bool is_done = write_file(environment, NULL, ca_pem);
+	bool is_done = write_file(file_path(environment, USUAL_FILE), NULL, ca_pem);
 
 	for (size_t i = 0; is_done && i < ROOTS_VARIABLES; i++) {
 		const char *variable = roots_variables[i], *value = getenv(variable);
 		bool is_set = value && value[0];
-		struct str path = file_path(environment, is_set ? variable : USUAL_FILE);
+		bool has_file = is_set || outlives_run(environment, variable);
+		struct str path = file_path(environment, has_file ? variable : USUAL_FILE);
 
-		is_done = path.at && (!is_set || write_file(environment, variable, ca_pem)) &&
-			  put(environment, variable, path);
+		is_done = path.at &&
+			  (!has_file || write_file(path, is_set ? variable : NULL, ca_pem)) &&
+			  replace(environment, variable, path);
 	}
 	return is_done;
 }
@@ -136,8 +176,8 @@ static bool filter_no_proxy(struct environment *environment, const char *variabl
 			buf_append_byte(&kept, ',');
 		buf_append_str(&kept, entry);
 	}
-	is_done =
-		!kept.is_spoiled && put(environment, variable, kept.len ? buf_str(&kept) : STR(""));
+	is_done = !kept.is_spoiled &&
+		  replace(environment, variable, kept.len ? buf_str(&kept) : STR(""));
 	buf_fini(&kept);
 	return is_done;
 }
@@ -149,12 +189,37 @@ static bool put_proxy(struct environment *environment, const struct run_shared *
 					    "http_proxy"};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		if (!put(environment, names[i], str_from(url)))
+		if (!replace(environment, names[i], str_from(url)))
 			return false;
 	}
 	return filter_no_proxy(environment, "NO_PROXY", shared) &&
 	       filter_no_proxy(environment, "no_proxy", shared) &&
 	       put(environment, "NODE_USE_ENV_PROXY", STR("1"));
+}
+
+/* Without hooks, the command still has the proxy variables. */
+static bool put_hooks(struct environment *environment, const struct proxy_listener *listener,
+		      struct str ca_pem)
+{
+	struct hooks *hooks = &environment->hooks;
+	struct buf entry;
+	bool is_done;
+
+	if (!hooks_install(hooks, listener->link->shared->id)) {
+		environment->hooks_error = errno;
+		return true;
+	}
+	buf_init(&entry, ENVIRONMENT_MEMORY);
+	hooks_describe(hooks, listener->link->shared, listener->secret, ca_pem, &entry);
+	buf_append_byte(&entry, '\0');
+	errno = ENOMEM;
+	is_done = !entry.is_spoiled &&
+		  prepend(environment, "COUNTERFOIL_HOOK", str_from(entry.at), ';') &&
+		  prepend(environment, "PYTHONPATH", str_from(hooks->python), ':') &&
+		  prepend(environment, "NODE_OPTIONS",
+			  arena_printf(&environment->mem, "--require %s", hooks->node), ' ');
+	buf_fini_wiped(&entry);
+	return is_done;
 }
 
 static bool is_on_path(const char *list)
@@ -192,7 +257,7 @@ static bool make_directory(struct environment *environment)
 	const char *parent = getenv("TMPDIR");
 	char path[PATH_MAX];
 
-	snprintf(path, sizeof(path), "%s/counterfoil-run-XXXXXX",
+	snprintf(path, sizeof(path), "%s/" HOOKS_RUN_PREFIX "XXXXXX",
 		 parent && parent[0] == '/' ? parent : "/tmp");
 	if (!mkdtemp(path))
 		return false;
@@ -200,14 +265,15 @@ static bool make_directory(struct environment *environment)
 	return chmod(path, 0755) == 0;
 }
 
-bool environment_build(struct environment *environment, const struct run_shared *shared,
-		       const char *proxy_url, struct str ca_pem, const char *data)
+bool environment_build(struct environment *environment, const struct proxy_listener *listener,
+		       struct str ca_pem, const char *data)
 {
+	const struct run_shared *shared = listener->link->shared;
 	size_t count = 0;
 
 	while (environ[count])
 		count++;
-	*environment = (struct environment){.count = count};
+	*environment = (struct environment){.count = count, .hooks.fd = -1};
 	arena_init(&environment->mem, ENVIRONMENT_MEMORY);
 	errno = ENOMEM;
 	environment->variables =
@@ -215,11 +281,11 @@ bool environment_build(struct environment *environment, const struct run_shared 
 	if (!environment->variables)
 		return false;
 	memcpy(environment->variables, environ, count * sizeof(char *));
-	return put_proxy(environment, shared, proxy_url) &&
+	return put_proxy(environment, shared, listener->url) &&
 	       put(environment, "COUNTERFOIL_RUN", str_from(shared->id)) &&
 	       put(environment, "COUNTERFOIL_DATA", str_from(data)) && put_path(environment) &&
-	       make_directory(environment) && put_roots(environment, ca_pem) &&
-	       put_wget(environment);
+	       make_directory(environment) && put_hooks(environment, listener, ca_pem) &&
+	       put_roots(environment, ca_pem) && put_wget(environment);
 }
 
 void environment_fini(struct environment *environment)
@@ -228,6 +294,7 @@ void environment_fini(struct environment *environment)
 	const struct dirent *entry;
 
 	if (directory) {
+		hooks_end(&environment->hooks);
 		while ((entry = readdir(directory)))
 			unlinkat(dirfd(directory), entry->d_name, 0);
 		closedir(directory);

@@ -1,13 +1,17 @@
-/* The command's environment: proxy variables, and CA files in a temporary directory. */
+/* The command's environment: proxy variables, start-up hooks, and CA files in a temporary
+ * directory. */
 #ifndef PROXY_ENVIRONMENT_H
 #define PROXY_ENVIRONMENT_H
 
-#include "proxy/protocol.h"
+#include "proxy/process/hooks.h"
+#include "proxy/process/listener.h"
 
 struct environment {
 	char **variables; /* for execve() */
 	size_t count;
 	char directory[PATH_MAX]; /* empty until it exists */
+	struct hooks hooks;
+	int hooks_error; /* why they are not installed; or 0 */
 	struct arena mem;
 };
 
@@ -15,8 +19,8 @@ struct environment {
  * Builds it from this process's environment, which stays as it is: a gateway that is started later
  * must not inherit the secret. `data` is the gateway's directory. False: see errno.
  */
-bool environment_build(struct environment *environment, const struct run_shared *shared,
-		       const char *proxy_url, struct str ca_pem, const char *data);
+bool environment_build(struct environment *environment, const struct proxy_listener *listener,
+		       struct str ca_pem, const char *data);
 
 /* Deletes the files. Call it after a failed build too. */
 void environment_fini(struct environment *environment);

@@ -242,7 +242,7 @@ bool proxy_listener_open(struct proxy_listener *listener)
 {
 	struct sockaddr_in address = {.sin_family = AF_INET,
 				      .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-	char pair[sizeof(USER ":") + 2 * (size_t)PROXY_SECRET_BYTES] = USER ":";
+	char pair[sizeof(USER ":") + 2 * (size_t)PROXY_SECRET_BYTES];
 	uint8_t secret[PROXY_SECRET_BYTES];
 	socklen_t size = sizeof(address);
 
@@ -254,7 +254,8 @@ bool proxy_listener_open(struct proxy_listener *listener)
 		return false;
 	listener->link->shared->port = ntohs(address.sin_port);
 	env_random(&env_machine, secret, sizeof(secret));
-	hex_write(secret, sizeof(secret), pair + strlen(pair));
+	hex_write(secret, sizeof(secret), listener->secret);
+	snprintf(pair, sizeof(pair), USER ":%s", listener->secret);
 	snprintf(listener->url, sizeof(listener->url), "http://%s@127.0.0.1:%u", pair,
 		 (unsigned)ntohs(address.sin_port));
 	sodium_bin2base64(listener->credentials, sizeof(listener->credentials),

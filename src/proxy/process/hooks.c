@@ -1,0 +1,216 @@
+/*
+ * Installs the start-up hooks (see hooks.h).
+ *
+ * Node.js does not start if a required file is missing, and a process may outlive its run or change
+ * its user. So the hooks are not in TMPDIR, the home or the data directory. They stay in a
+ * directory that everyone can read and only this user can write, under the hash of their text. A
+ * file's sticky bit keeps systemd-tmpfiles from deleting it, which would free its path for other
+ * users.
+ */
+#include "proxy/process/hooks.h"
+
+#include "gate/caller/names.h"
+#include "proxy/process/roots.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PLAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
+
+enum { TEXT_NODE, TEXT_PYTHON };
+enum { CONTACTS_BYTES_MAX = 64 * 1024, LINK_KEPT_MS = 7 * 24 * 60 * 60 * 1000 };
+
+static const char *const texts[] = {
+#include "proxy/process/hook_texts.h"
+};
+
+static bool make_own_directory(const char *path)
+{
+	struct stat status;
+
+	if (mkdir(path, 0755) != 0 && errno != EEXIST)
+		return false;
+	if (lstat(path, &status) != 0)
+		return false;
+	errno = EPERM;
+	return S_ISDIR(status.st_mode) && status.st_uid == geteuid() &&
+	       !(status.st_mode & (S_IWGRP | S_IWOTH)) &&
+	       ((status.st_mode & 0755) == 0755 || chmod(path, 0755) == 0);
+}
+
+static bool holds(const char *path, struct str text)
+{
+	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	char *bytes = fd >= 0 ? malloc(text.len + 1) : NULL;
+	bool is_same = bytes && read(fd, bytes, text.len + 1) == (ssize_t)text.len &&
+		       memcmp(bytes, text.at, text.len) == 0;
+
+	free(bytes);
+	if (fd >= 0)
+		close(fd);
+	return is_same;
+}
+
+/* Atomically, because other runs may be using the file. */
+static bool write_hook(const char *path, struct str text)
+{
+	char draft[PATH_MAX];
+	bool is_done;
+	int fd;
+
+	if (holds(path, text))
+		return true;
+	snprintf(draft, sizeof(draft), "%s.XXXXXX", path);
+	fd = mkostemp(draft, O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	is_done = roots_write(fd, text) && fchmod(fd, S_ISVTX | 0644) == 0;
+	is_done = close(fd) == 0 && is_done && rename(draft, path) == 0;
+	if (!is_done)
+		unlink(draft);
+	return is_done;
+}
+
+/* Python would create __pycache__ with the command's umask, which may let others write to it. */
+static bool write_hooks(struct hooks *hooks)
+{
+	char script[HOOKS_PATH_SIZE + 32], cache[HOOKS_PATH_SIZE + 32];
+	struct hasher hasher;
+	uint64_t version;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, str_from(texts[TEXT_NODE]));
+	hasher_add_part(&hasher, str_from(texts[TEXT_PYTHON]));
+	version = (uint64_t)hasher_end_number(&hasher);
+	snprintf(hooks->python, sizeof(hooks->python), "%s/%016" PRIx64, hooks->directory, version);
+	snprintf(hooks->node, sizeof(hooks->node), "%s/%016" PRIx64 "/hook.cjs", hooks->directory,
+		 version);
+	snprintf(script, sizeof(script), "%s/sitecustomize.py", hooks->python);
+	snprintf(cache, sizeof(cache), "%s/__pycache__", hooks->python);
+	return make_own_directory(hooks->python) && make_own_directory(cache) &&
+	       write_hook(hooks->node, str_from(texts[TEXT_NODE])) &&
+	       write_hook(script, str_from(texts[TEXT_PYTHON]));
+}
+
+static bool open_pipe(struct hooks *hooks, const char *run_id)
+{
+	snprintf(hooks->node_roots, sizeof(hooks->node_roots), "%s/" HOOKS_RUN_PREFIX "%.40s.pem",
+		 hooks->directory, run_id);
+	snprintf(hooks->pipe, sizeof(hooks->pipe), "%s/%.40s", hooks->directory, run_id);
+	if (mkfifo(hooks->pipe, 0600) != 0)
+		return false;
+	if (chmod(hooks->pipe, 0622) == 0)
+		hooks->fd = open(hooks->pipe, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	if (hooks->fd < 0)
+		unlink(hooks->pipe);
+	return hooks->fd >= 0;
+}
+
+/* Others must not be able to rename a directory in it. */
+static bool is_usable_parent(const char *path)
+{
+	struct stat status;
+
+	return path && path[0] == '/' && strlen(path) < HOOKS_DIRECTORY_SIZE / 2 &&
+	       !path[strspn(path, PLAIN_CHARACTERS)] && stat(path, &status) == 0 &&
+	       ((status.st_mode & S_ISVTX) || !(status.st_mode & (S_IWGRP | S_IWOTH)));
+}
+
+/* If another user has taken the usual name, a random one serves this run. */
+static bool choose_directory(struct hooks *hooks, const char *parent)
+{
+	int len = snprintf(hooks->directory, sizeof(hooks->directory), "%s/counterfoil-hooks-%u",
+			   parent, (unsigned)geteuid());
+
+	if (make_own_directory(hooks->directory))
+		return true;
+	snprintf(hooks->directory + len, sizeof(hooks->directory) - (size_t)len, "-XXXXXX");
+	return mkdtemp(hooks->directory) && make_own_directory(hooks->directory);
+}
+
+bool hooks_install(struct hooks *hooks, const char *run_id)
+{
+	const char *const parents[] = {"/var/tmp", "/tmp", "/dev/shm", getenv("TMPDIR")};
+
+	hooks->fd = -1;
+	errno = EACCES;
+	for (size_t i = 0; i < sizeof(parents) / sizeof(parents[0]); i++) {
+		if (is_usable_parent(parents[i]) && choose_directory(hooks, parents[i]) &&
+		    write_hooks(hooks) && open_pipe(hooks, run_id))
+			return true;
+	}
+	return false;
+}
+
+void hooks_describe(const struct hooks *hooks, const struct run_shared *shared, const char *secret,
+		    struct str ca_pem, struct buf *out)
+{
+	struct str line;
+
+	buf_printf(out, "%u %s %d %s ", (unsigned)shared->port, secret, (int)getpid(), hooks->pipe);
+	for (size_t i = 0; i < shared->target_count; i++)
+		buf_printf(out, "%s%s:%u", i ? "," : "", shared->targets[i].host.name,
+			   (unsigned)shared->targets[i].host.port);
+	buf_append_byte(out, ' ');
+	while (ca_pem.len && str_split(&ca_pem, '\n', &line)) {
+		if (!str_starts_with(line, STR("-")))
+			buf_append_str(out, line);
+	}
+}
+
+/* Any local user can write to the pipe, so a line counts only with the secret. */
+void hooks_read_contacts(const struct hooks *hooks, const char *secret, struct contacts *contacts)
+{
+	char *bytes = hooks->fd >= 0 ? malloc(CONTACTS_BYTES_MAX) : NULL;
+	ssize_t len = bytes ? read(hooks->fd, bytes, CONTACTS_BYTES_MAX) : 0;
+	struct str rest = len > 0 ? str_of(bytes, (size_t)len) : STR(""), line, given;
+	struct host host;
+
+	while (rest.len && str_split(&rest, '\n', &line)) {
+		if (str_split(&line, ' ', &given) && str_equal(given, str_from(secret)) &&
+		    host_read(line, &host))
+			contacts_add(contacts, &host);
+	}
+	free(bytes);
+}
+
+static void delete_old_links(const char *path)
+{
+	int64_t before_s = (env_wall_ms(&env_machine) - LINK_KEPT_MS) / 1000;
+	DIR *directory = opendir(path);
+	const struct dirent *entry;
+	struct stat status;
+
+	if (!directory)
+		return;
+	while ((entry = readdir(directory))) {
+		if (fstatat(dirfd(directory), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+		    S_ISLNK(status.st_mode) && status.st_mtime < before_s)
+			unlinkat(dirfd(directory), entry->d_name, 0);
+	}
+	closedir(directory);
+}
+
+/*
+ * Node.js reads NODE_EXTRA_CA_CERTS before any hook runs, and warns if the file is missing. So a
+ * link to the user's own file replaces the run's.
+ */
+void hooks_end(struct hooks *hooks)
+{
+	const char *named = getenv("NODE_EXTRA_CA_CERTS");
+	char own[PATH_MAX];
+
+	if (hooks->fd < 0)
+		return;
+	close(hooks->fd);
+	hooks->fd = -1;
+	unlink(hooks->pipe);
+	unlink(hooks->node_roots);
+	if (symlink(named && realpath(named, own) ? own : "/dev/null", hooks->node_roots) == 0)
+		delete_old_links(hooks->directory);
+}

@@ -1,0 +1,67 @@
+/*
+ * Start-up hooks for Node.js and Python (hooks/), whose clients often ignore proxy variables.
+ *
+ * This is the contract between a run and the hooks. NODE_OPTIONS and PYTHONPATH load them, ahead of
+ * the user's own values. They read these variables:
+ *
+ * COUNTERFOIL_HOOK lists the enclosing runs, innermost first, separated by `;`. Each has these
+ * fields, separated by one space. A hook ignores further fields.
+ *
+ *   PORT    of the listener, on 127.0.0.1
+ *   SECRET  its password, for the user `counterfoil`
+ *   PID     of the run, for a hook that is denied the file system
+ *   PIPE    the path of a FIFO
+ *   HOSTS   NAME:PORT entries, separated by commas; empty without hosts
+ *   CA      the run's CA certificate, DER in base64 on one line; empty without hosts
+ *
+ * Hosts. The port follows the last colon, and 0 stands for every port. NAME is in lower case,
+ * without brackets or a final dot, and an address is as inet_ntop() writes it. A hook compares the
+ * name that the client gave, in that form. There are no wildcards and no name is resolved. The
+ * first live run that lists the host gets the connection, as `CONNECT host:port` with Basic
+ * Proxy-Authorization. The tunnel may carry TLS or plain HTTP/1.1.
+ *
+ * Liveness. A run is live while PIPE opens with O_WRONLY | O_NONBLOCK, because only the run reads
+ * it. It holds its port for longer, so a hook checks both before it connects and before it sends
+ * the secret. Without a live run, it connects directly.
+ *
+ * Contacts. A hook may write "SECRET NAME:PORT\n" to PIPE, once for each other host, with an IPv6
+ * address in brackets. The run lists these hosts if it intercepted nothing.
+ *
+ * COUNTERFOIL_SAVED_<NAME> is the user's value of a proxy, NO_PROXY or CA variable that a run has
+ * replaced. It is absent if the variable was unset or empty. A value is a run's if it starts with
+ * `http://counterfoil:` or contains `/counterfoil-run-`.
+ */
+#ifndef PROXY_HOOKS_H
+#define PROXY_HOOKS_H
+
+#include "proxy/process/contacts.h"
+#include "proxy/protocol.h"
+
+#define HOOKS_RUN_PREFIX "counterfoil-run-"
+
+enum { HOOKS_DIRECTORY_SIZE = 512, HOOKS_PATH_SIZE = HOOKS_DIRECTORY_SIZE + 128 };
+
+/* The paths need no quoting. */
+struct hooks {
+	char directory[HOOKS_DIRECTORY_SIZE]; /* the user's, for all runs */
+	char node[HOOKS_PATH_SIZE];	      /* the file to require */
+	char python[HOOKS_PATH_SIZE];	      /* the directory of sitecustomize.py */
+	char node_roots[HOOKS_PATH_SIZE];     /* for the caller to write NODE_EXTRA_CA_CERTS to */
+	char pipe[HOOKS_PATH_SIZE];
+	int fd; /* reads the pipe; -1 unless the hooks are installed */
+};
+
+/* Writes the hooks unless they are there, and makes the run live. False: see errno. */
+bool hooks_install(struct hooks *hooks, const char *run_id);
+
+/* Appends this run's entry of COUNTERFOIL_HOOK. */
+void hooks_describe(const struct hooks *hooks, const struct run_shared *shared, const char *secret,
+		    struct str ca_pem, struct buf *out);
+
+/* Adds the hosts that the hooks have reported. */
+void hooks_read_contacts(const struct hooks *hooks, const char *secret, struct contacts *contacts);
+
+/* Ends the run for the hooks. The hooks' files stay. */
+void hooks_end(struct hooks *hooks);
+
+#endif
