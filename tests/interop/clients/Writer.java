@@ -1,0 +1,78 @@
+// Writes with HttpURLConnection or with HttpClient. See line_client.py.
+import java.io.*;
+import java.net.*;
+import java.net.http.*;
+import java.security.KeyStore;
+import java.security.cert.CertificateFactory;
+import java.time.Duration;
+import java.util.*;
+import javax.net.ssl.*;
+
+class Writer {
+    static final String BODY = "{\"amount\":1}";
+    static URI proxy;
+
+    static void useProxy() throws Exception {
+        proxy = URI.create(System.getenv("HTTPS_PROXY"));
+        System.setProperty("https.proxyHost", proxy.getHost());
+        System.setProperty("https.proxyPort", "" + proxy.getPort());
+        System.setProperty("jdk.http.auth.tunneling.disabledSchemes", "");
+        Authenticator.setDefault(new Authenticator() {
+            protected PasswordAuthentication getPasswordAuthentication() {
+                var pair = proxy.getUserInfo().split(":");
+                return getRequestorType() == RequestorType.PROXY
+                    ? new PasswordAuthentication(pair[0], pair[1].toCharArray()) : null;
+            }
+        });
+    }
+
+    static void useRoots() throws Exception {
+        var roots = KeyStore.getInstance("JKS");
+        roots.load(null, null);
+        for (var root : CertificateFactory.getInstance("X.509")
+                .generateCertificates(new FileInputStream(System.getenv("SSL_CERT_FILE"))))
+            roots.setCertificateEntry("root" + roots.size(), root);
+        var trust = TrustManagerFactory.getInstance("PKIX");
+        trust.init(roots);
+        var tls = SSLContext.getInstance("TLS");
+        tls.init(null, trust.getTrustManagers(), null);
+        SSLContext.setDefault(tls);
+    }
+
+    static String withConnection(URI url, int millis) throws Exception {
+        var connection = (HttpURLConnection) url.toURL().openConnection();
+        connection.setRequestProperty("Authorization", "Bearer test");
+        connection.setRequestProperty("Content-Type", "application/json");
+        connection.setReadTimeout(millis);
+        connection.setDoOutput(true);
+        connection.getOutputStream().write(BODY.getBytes());
+        return new String(connection.getInputStream().readAllBytes());
+    }
+
+    // An HttpClient that has an authenticator drops the request's own Authorization header.
+    static String withClient(URI url, int millis) throws Exception {
+        var request = HttpRequest.newBuilder(url).timeout(Duration.ofMillis(millis))
+            .headers("Authorization", "Bearer test", "Content-Type", "application/json")
+            .POST(HttpRequest.BodyPublishers.ofString(BODY));
+        if (proxy != null)
+            request.header("Proxy-Authorization",
+                           "Basic " + Base64.getEncoder().encodeToString(proxy.getUserInfo().getBytes()));
+        return HttpClient.newHttpClient().send(request.build(), HttpResponse.BodyHandlers.ofString()).body();
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        if (System.getenv("HTTPS_PROXY") != null)
+            useProxy();
+        useRoots();
+        for (var input = new Scanner(System.in); input.hasNext();) {
+            var name = input.next();
+            var url = URI.create(input.next());
+            var millis = (int) (1000 * Double.parseDouble(input.next()));
+            try {
+                System.out.println(name.equals("HttpClient") ? withClient(url, millis) : withConnection(url, millis));
+            } catch (IOException error) {
+                System.out.println("failed: " + error);
+            }
+        }
+    }
+}

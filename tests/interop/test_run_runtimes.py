@@ -1,0 +1,51 @@
+"""Java, PHP and Go have no start-up hook. Their clients use the proxy with the lines that the guide gives."""
+import os
+import subprocess
+
+import pytest
+
+from harness.certs import Certificates
+from harness.run import Shell
+from harness.upstream import Upstream
+from line_client import CLIENTS, SECONDS, LineClient, in_parallel
+from servers import installed
+
+NAME = 'api.localhost'  # Go and Java never send localhost itself to a proxy
+
+
+def go(home):
+    subprocess.run([installed('go'), 'build', '-o', home / 'writer', CLIENTS / 'writer.go'], check=True,
+                   timeout=5 * SECONDS, env={'PATH': os.environ['PATH'], 'HOME': str(home), 'GOPROXY': 'off',
+                                             'GOTOOLCHAIN': 'local'})
+    return [home / 'writer']
+
+
+def java(home):
+    return [installed('java'), '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', CLIENTS / 'Writer.java']
+
+
+def php(home):
+    return ['sh', '-c', 'exec "$0" -d openssl.cafile="$SSL_CERT_FILE" "$1"', installed('php'), CLIENTS / 'writer.php']
+
+
+@pytest.mark.parametrize('runtime, libraries', [
+    (go, ['Transport']), (java, ['HttpURLConnection', 'HttpClient']), (php, ['curl', 'streams']),
+], ids=['go', 'java', 'php'])
+def test_retry_makes_one_effect(request, tmp_path, runtime, libraries):
+    """A direct run makes two. The client's credentials arrive, and the run's secret reaches no host."""
+    certs = Certificates(tmp_path / 'certs', NAME)
+    api, shell = Upstream(tls=certs.server()), Shell(tmp_path)
+    request.addfinalizer(api.stop)
+    request.addfinalizer(shell.stop)
+    shell.variables['SSL_CERT_FILE'] = str(certs.ca)
+    command = runtime(tmp_path)
+    direct, protected = LineClient(shell, command), LineClient(shell, command, ('--host', NAME))
+    for library in libraries:
+        without, under_run = in_parallel(
+            lambda: direct.time_out_and_retry(library, api, f'https://127.0.0.1:{api.port}', f'/direct/{library}'),
+            lambda: protected.time_out_and_retry(library, api, f'https://{NAME}:{api.port}', f'/run/{library}'))
+        assert without >= 2 and under_run == 1, library
+        assert 'obj_' in protected.write(library, f'https://127.0.0.1:{api.port}/unnamed')
+    assert {(seen.get('Authorization'), seen.get('Proxy-Authorization')) for seen in api.seen()} == {
+        ('Bearer test', None)}
+    assert f'{len(libraries)} replayed' in protected.end()
