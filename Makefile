@@ -166,7 +166,8 @@ check-clang-tidy: ## run clang-tidy on src/
 build-sanitized:
 	@tools/setup build test check
 	$(call build,build-asan,$(QUICK_CLANG),-Db_sanitize=address$(comma)undefined \
-		-Darena_malloc=true -Dbuildtype=plain -Doptimization=1 -Db_lundef=false -Dwerror=true)
+		-Darena_malloc=true -Dbuildtype=plain -Doptimization=1 -Db_lundef=false \
+		-Dwerror=true)
 
 check-asan: build-sanitized ## tests under AddressSanitizer and UndefinedBehaviorSanitizer
 	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-asan --no-suite tools --num-processes 4
