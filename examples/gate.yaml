@@ -123,6 +123,23 @@ upstreams:
     # graphql: [/graphql]
     # Adds to the top-level websockets, for this upstream only.
     # websockets: [/events]
+    # Undeclared writes that only set values, as routes or as `mutation NAME`. A client's
+    # retry runs, with or without an idempotency key, but the gateway never resends one
+    # itself. `unless` names fields, at any depth, with which the request creates something.
+    # edits: ["PATCH /issues/{id} unless comment", mutation updateIssue]
+    # Undeclared writes that are not idempotent, although their method, such as PUT, or an
+    # entry in edits says so.
+    # creates: [PUT /tickets/update_many]
+    # Paths below which the upstream also serves its API. Its actions, reads, edits and
+    # creates match there too, and a probe uses the base path of its write.
+    # base_paths: ["/tenants/{tenant}"]
+    # Like an action's failed_when, for every write to this upstream. A GraphQL response
+    # counts only if each of its errors matches and no mutation can have executed.
+    # failed_when: [{at: /ok, is: false}]
+    # Like an action's unknown_when, for every write to this upstream.
+    # unknown_when: [{at: /error, is: internal_error}]
+    # Like an action's not_sent_when, for every write to this upstream.
+    # not_sent_when: [{status: 403, header: X-RateLimit-Remaining, is: 0}]
     # Overrides auth.check.get for this upstream. `none` disables the check.
     # auth_check: /v1/me
     # credential:
@@ -1069,6 +1086,18 @@ mcp:
       # - at: /errors/0/message
         # Match if the response has a string that contains this text, in any letter case.
         # contains: already exists
+    # Conditions like those of failed_when, under which the write did not execute and may be
+    # retried, as after a 429. The client gets the upstream's response, and its retry is
+    # sent. They override failed_when.
+    # not_sent_when:
+      # Only in not_sent_when: the response must also have one of these statuses. Defaults
+      # to any below 500. Range: 200 to 599.
+      # - status: 403
+        # Only in not_sent_when: a response header to test instead of `at`. Requires status.
+        # header: Retry-After
+    # Declares that the upstream rejects a second write with the same marker, such as an ID.
+    # The gateway then resends a write that its probe does not find.
+    # marker_is_key: false
   # mail.send:
     # The MCP tool that the action matches, as SERVER/TOOL, in place of route. Its arguments
     # are the fields, unknown_fields defaults to keep, and pointers address its result.

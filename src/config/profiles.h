@@ -27,6 +27,15 @@ bool profile_find(struct str name, struct profile *out_profile);
 /* The built-in profile that describes the API at this host name, which has no port. */
 bool profile_for_host(struct str host, struct profile *out_profile);
 
+/* Its hosts, separated by commas. One that starts with `*` is a pattern. */
+struct str profile_hosts(const struct profile *profile);
+
+/*
+ * Whether a built-in profile had this action, route or host in release 0.3.0. Anything else could
+ * collide with an existing configuration, or extend what `undeclared: deny` allows.
+ */
+bool profile_baseline_has(struct str profile, struct str entry);
+
 /* The host of its default URL; empty if the user has to give a URL. */
 struct str profile_host(const struct profile *profile);
 

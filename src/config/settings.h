@@ -119,6 +119,11 @@ struct settings_credential {
 struct settings_route {
 	struct str method;
 	struct route route;
+	bool is_new; /* a profile's, and not in its baseline (config/profiles.h) */
+
+	/* only in `edits` */
+	struct str mutation;	 /* instead of the method and route; or empty */
+	struct text_list unless; /* with one of these fields, the request creates something */
 };
 
 struct route_list {
@@ -156,6 +161,9 @@ struct settings_upstream {
 	struct str profile;	/* its name or file; empty: none */
 	int client_mode;	/* enum client_mode; already resolved against the top level */
 	struct route_list reads, graphql, websockets; /* in addition to the top-level ones */
+	struct route_list edits, creates;	      /* see gate/edits.h */
+	struct route_list base_paths;		      /* their methods are empty */
+	struct rule_response errors;		      /* only its conditions; for all its writes */
 
 	/* see config/project.h */
 	int64_t route; /* digest of what a run or an option added; or 0 */

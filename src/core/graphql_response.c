@@ -106,6 +106,44 @@ enum rpc_result graphql_response_result(const struct json_value *response)
 	return result;
 }
 
+static bool has_error_at(const struct json_value *errors, struct str field)
+{
+	for (size_t i = 0; i < errors->array.count; i++) {
+		if (str_equal(text_at(errors->array.items[i], STR("/path/0")), field))
+			return true;
+	}
+	return false;
+}
+
+/* The null of a non-null field spreads to its parent, and so can erase any other result. */
+bool graphql_may_have_result(const struct json_value *response, size_t mutations)
+{
+	const struct json_value *errors = json_member(response, STR("errors"));
+	const struct json_value *data = json_member(response, STR("data"));
+	bool has_begun = data != NULL;
+
+	if (errors->type != JSON_ARRAY || json_is_uncertain_at(response, STR("/data")) ||
+	    (data && has_result(data)))
+		return true;
+	for (size_t i = 0; i < errors->array.count; i++) {
+		if (!has_field_path(errors->array.items[i]))
+			continue;
+		if (json_at(errors->array.items[i], STR("/path/1")))
+			return true;
+		has_begun = true;
+	}
+	if (mutations == 1 || !has_begun)
+		return false;
+	if (!data || data->type != JSON_OBJECT || data->object.count != mutations ||
+	    errors->array.count != mutations)
+		return true;
+	for (size_t i = 0; i < mutations; i++) {
+		if (!has_error_at(errors, data->object.members[i].name))
+			return true;
+	}
+	return false;
+}
+
 bool graphql_is_request(const struct json_value *body)
 {
 	const struct json_value *request =

@@ -72,6 +72,8 @@ bool outcome_invites_retry(const struct status_classes *classes,
 {
 	int status = response->status;
 
+	if (response->rpc == RPC_NOT_SENT || response->rpc == RPC_UNKNOWN)
+		return response->rpc == RPC_NOT_SENT;
 	if (status / 100 != 4 || response->is_replay ||
 	    status_class_has(classes->unknown, status) ||
 	    status_class_has(classes->failed, status) ||
@@ -95,7 +97,8 @@ static bool is_final_failure(const struct status_classes *classes,
 	if (!response->was_uncertain || response->is_replay ||
 	    status_class_has(classes->failed, status))
 		return true;
-	if (status < 300 && !response->has_failed) /* an RPC error is about this attempt only */
+	/* An RPC error is about this attempt only. */
+	if (status < 300 && !response->has_failed && response->rpc != RPC_FAILED)
 		return false;
 	if (status < 300)
 		return response->names_failure || response->has_key;
@@ -108,6 +111,9 @@ const char *outcome_doubt(const struct status_classes *classes,
 {
 	int status = response->status;
 
+	if (response->rpc == RPC_UNKNOWN)
+		return "the response does not rule out that the write, or part of it, executed "
+		       "(the upstream's error classes)";
 	if ((response->has_failed && status < 400) || status_class_has(classes->not_sent, status) ||
 	    status_class_has(classes->failed, status) ||
 	    status_class_has(classes->completed, status))
@@ -139,7 +145,8 @@ enum operation_event outcome_of_response(const struct status_classes *classes,
 	if (outcome_doubt(classes, response))
 		return EVENT_LOST_SIGHT;
 	if (event == EVENT_REFUSED ||
-	    (is_success && (response->has_failed || response->rpc == RPC_REJECTED)))
+	    (is_success && (response->has_failed || response->rpc == RPC_REJECTED ||
+			    response->rpc == RPC_FAILED)))
 		return is_final_failure(classes, response) ? EVENT_REFUSED : EVENT_LOST_SIGHT;
 	return event;
 }

@@ -86,12 +86,19 @@ bool outcome_is_elsewhere(int status);
  */
 bool outcome_is_inconclusive(int status);
 
-/* What GraphQL or gRPC-Web reports under an HTTP success status, in order of caution. */
+/*
+ * What a response reports beyond its status. The first four come from GraphQL or gRPC-Web under an
+ * HTTP success status, in order of caution. The others come from the upstream's error classes.
+ */
 enum rpc_result {
 	RPC_NO_ERROR,
 	RPC_THROTTLED,	  /* not executed, and worth retrying */
 	RPC_REJECTED,	  /* not executed */
 	RPC_INCONCLUSIVE, /* an error that can follow execution */
+
+	RPC_NOT_SENT, /* not_sent_when */
+	RPC_FAILED,   /* failed_when, under a success status */
+	RPC_UNKNOWN,  /* unknown_when, or an error beside a part that may have executed */
 };
 
 /* A complete upstream response, and what is known about the operation it belongs to. */

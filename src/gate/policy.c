@@ -23,11 +23,16 @@ static bool is_write(struct str method)
 	       !str_equal_nocase(method, STR("OPTIONS")) && !str_equal_nocase(method, STR("TRACE"));
 }
 
-/* Between equal routes, the upstream that the request is addressed to wins. */
+/*
+ * A route that spells a base path out wins. Between equal routes, the upstream that the request is
+ * addressed to does.
+ */
 static bool is_better(const struct action *action, const struct action *best, size_t upstream)
 {
 	int order = best ? route_compare(&action->route, &best->route) : -1;
 
+	if (best && action->route.count != best->route.count)
+		return action->route.count > best->route.count;
 	return order < 0 ||
 	       (order == 0 && action->upstream == upstream && best->upstream != upstream);
 }
@@ -117,7 +122,7 @@ static bool is_mistakable(const struct settings *settings, const struct routed_r
 		/* Neither has a rule to evade, and both need an idempotency key. */
 		if (action && action->is_lenient && !action->is_natural && other->is_lenient)
 			continue;
-		if (other->route.count == segments &&
+		if ((other->route.count == segments || other->route.base_count) &&
 		    reads_action_applies(settings, routed, other) &&
 		    str_equal_nocase(other->method, method) &&
 		    route_is_mistakable(&other->route, found, path))

@@ -20,6 +20,8 @@ struct policy {
 	int64_t plain_retention_ms; /* of one that failed or was cancelled, and so took none */
 	const struct status_classes *statuses;
 	struct rule_downstream_key downstream_key; /* the action's, or the upstream's */
+	bool may_be_edit; /* an undeclared write with a key, which its upstream's `edits` may list
+			   */
 
 	/* For a tool call, these two replace `upstream`. */
 	const struct transport *transport;

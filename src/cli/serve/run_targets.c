@@ -90,6 +90,25 @@ static int apply_profile(const struct command_call *call, const struct profile *
 	return target ? EXIT_DONE : EXIT_USAGE;
 }
 
+/* A profile on one of its vendor's hosts covers the others. Each remains its own upstream. */
+static void add_other_hosts(struct run_shared *shared, struct str name)
+{
+	struct str hosts, text;
+	struct profile profile;
+	struct host host;
+
+	if (!profile_find(name, &profile))
+		return;
+	hosts = profile_hosts(&profile);
+	while (str_split(&hosts, ',', &text) && shared->target_count < RUN_TARGETS_MAX) {
+		if (!host_read(str_trim(text), &host) ||
+		    run_target_find(shared->targets, shared->target_count, &host))
+			continue;
+		shared->targets[shared->target_count] = (struct run_target){.host = host};
+		set_profile(&shared->targets[shared->target_count++], name);
+	}
+}
+
 int run_targets_read(const struct command_call *call, size_t host_option, size_t profile_option,
 		     struct run_shared *shared)
 {
@@ -118,6 +137,12 @@ int run_targets_read(const struct command_call *call, size_t host_option, size_t
 		if (apply_profile(call, &profile, str_from_index(text, name.len + 1), shared,
 				  host_count, value_count) != EXIT_DONE)
 			return EXIT_USAGE;
+	}
+	for (size_t i = 0, named = shared->target_count; i < named; i++) {
+		struct str name = str_from(shared->targets[i].profile);
+
+		if (name.len && is_profile_of(&shared->targets[i], name))
+			add_other_hosts(shared, name);
 	}
 	return EXIT_DONE;
 }

@@ -17,6 +17,12 @@ static const char *const texts[] = {
 #include "config/profiles/profile_texts.h"
 };
 
+static const char *const baseline[] = {
+#include "config/profiles/baseline_text.h"
+};
+
+enum { BASELINE_LINE_MAX = 256 };
+
 /* The rest of the line after the first `prefix`; empty if there is none. */
 static struct str line_after(const char *text, const char *prefix)
 {
@@ -75,7 +81,7 @@ bool profile_for_host(struct str host, struct profile *out_profile)
 	struct profile profile;
 
 	for (size_t i = 0; host.len && profile_at(i, &profile); i++) {
-		struct str patterns = line_after(profile.text.at, "\n# Hosts: "), pattern;
+		struct str patterns = profile_hosts(&profile), pattern;
 
 		while (str_split(&patterns, ',', &pattern)) {
 			if (host_matches(str_trim(pattern), host)) {
@@ -85,6 +91,20 @@ bool profile_for_host(struct str host, struct profile *out_profile)
 		}
 	}
 	return false;
+}
+
+struct str profile_hosts(const struct profile *profile)
+{
+	return line_after(profile->text.at, "\n# Hosts: ");
+}
+
+bool profile_baseline_has(struct str profile, struct str entry)
+{
+	char line[BASELINE_LINE_MAX];
+
+	return snprintf(line, sizeof(line), "\n%.*s %.*s\n", STR_ARG(profile), STR_ARG(entry)) <
+		       (int)sizeof(line) &&
+	       strstr(baseline[0], line);
 }
 
 struct str profile_host(const struct profile *profile)

@@ -16,21 +16,23 @@ enum { FIX_MAX = 256, SETTING_NAME_MAX = 128, DIGEST_BYTES = 8 };
 
 /* The merge for one upstream. */
 struct merge {
-	struct node *root;     /* the user's configuration */
-	struct node *upstream; /* the key of the upstream in it */
+	struct node *root;	 /* the user's configuration */
+	struct node *upstream;	 /* the key of the upstream in it */
+	struct profile built_in; /* its name is empty for a file */
 	bool may_read_files;
 	struct surroundings *surroundings;
 	struct arena *mem;
 	struct settings_report *report;
 };
 
-static int load_profile(const struct merge *merge, const struct node *name, struct node **out_root);
+static int load_profile(struct merge *merge, const struct node *name, struct node **out_root);
 static int take_upstream(const struct merge *merge, struct node *profile);
 static int take_actions(const struct merge *merge, struct node *actions,
 			const struct hasher *shared);
 static struct hasher hash_upstream(const struct node *profile);
+static void mark_additions(const struct merge *merge, const struct node *profile);
 
-static int apply(const struct merge *merge)
+static int apply(struct merge *merge)
 {
 	const struct node *name = node_at(merge->upstream->value, "profile");
 	struct node *profile;
@@ -42,6 +44,7 @@ static int apply(const struct merge *merge)
 	r = load_profile(merge, name, &profile);
 	if (r != 0)
 		return r;
+	mark_additions(merge, profile);
 	shared = hash_upstream(profile);
 	r = take_upstream(merge, profile);
 	return r == 0 ? take_actions(merge, node_at(profile, "actions"), &shared) : r;
@@ -64,6 +67,7 @@ int profiles_apply(struct node *root, bool may_read_files, struct surroundings *
 		int r;
 
 		merge.upstream = key;
+		merge.built_in = (struct profile){0};
 		r = apply(&merge);
 		result = r != 0 ? r : result;
 	}
@@ -72,7 +76,7 @@ int profiles_apply(struct node *root, bool may_read_files, struct surroundings *
 
 /* Loading */
 
-static int read_built_in(const struct merge *merge, const struct node *name, struct node **out_root)
+static int read_built_in(struct merge *merge, const struct node *name, struct node **out_root)
 {
 	char shown[QUOTE_SIZE], fix[FIX_MAX];
 	struct profile profile;
@@ -85,6 +89,7 @@ static int read_built_in(const struct merge *merge, const struct node *name, str
 			   quote(shown, name->text));
 		return SETTINGS_WRONG;
 	}
+	merge->built_in = profile;
 	source = arena_printf(merge->mem, "profile %.*s", STR_ARG(profile.name));
 	if (!source.at)
 		return fail(FAIL_MEMORY);
@@ -189,7 +194,7 @@ static int check_shape(const struct merge *merge, const struct node *profile)
 	return merge->report->count + merge->report->left_out > before ? SETTINGS_WRONG : 0;
 }
 
-static int load_profile(const struct merge *merge, const struct node *name, struct node **out_root)
+static int load_profile(struct merge *merge, const struct node *name, struct node **out_root)
 {
 	const struct expansion expansion = {
 		.surroundings = merge->surroundings, .mem = merge->mem, .report = merge->report};
@@ -207,6 +212,44 @@ static int load_profile(const struct merge *merge, const struct node *name, stru
 		return r;
 	empty_sections_resolve(*out_root);
 	return check_shape(merge, *out_root);
+}
+
+/* Whether a run added the upstream, for a host that the profile's baseline lacks. */
+static bool is_for_new_host(const struct merge *merge)
+{
+	const struct node *url = node_at(merge->upstream->value, "url");
+	struct str hosts = profile_hosts(&merge->built_in), host, own;
+
+	if (!merge->upstream->place.source ||
+	    strcmp(merge->upstream->place.source, "--host") != 0 || !url)
+		return false;
+	own = str_from_index(url->text, str_find(url->text, '/') + 2);
+	own.len = str_find(own, ':');
+	while (str_split(&hosts, ',', &host)) {
+		if (str_equal(str_trim(host), own))
+			return !profile_baseline_has(merge->built_in.name, own);
+	}
+	return false;
+}
+
+/* precedence.c acts on these marks, once the settings are read. */
+static void mark_additions(const struct merge *merge, const struct node *profile)
+{
+	static const char *const paths[] = {"actions",
+					    "reads",
+					    "graphql",
+					    "upstreams.default.reads",
+					    "upstreams.default.graphql",
+					    "upstreams.default.base_paths"};
+	bool is_new_host = merge->built_in.name.len && is_for_new_host(merge);
+
+	for (size_t i = 0; merge->built_in.name.len && i < sizeof(paths) / sizeof(paths[0]); i++) {
+		const struct node *list = node_at(profile, paths[i]);
+
+		for (struct node *item = list ? list->first : NULL; item; item = item->next)
+			item->is_new = is_new_host ||
+				       !profile_baseline_has(merge->built_in.name, item->text);
+	}
 }
 
 /* Merging */
@@ -230,6 +273,27 @@ static void remove_key(struct node *map, const struct node *key)
 	for (struct node *other = map->first; other != key; other = other->next)
 		previous = other;
 	node_remove(map, previous);
+}
+
+/* A later version of a profile may lack a setting that the user's file removes. */
+static void drop_idle_removals(struct node *own, const struct node *base, const char *prefix)
+{
+	for (struct node *key = own->kind == NODE_MAP ? own->first : NULL, *next; key; key = next) {
+		struct node absent = {.kind = NODE_SCALAR};
+		char path[SETTING_NAME_MAX];
+		bool is_setting;
+
+		next = key->next;
+		if (!key->value->is_plain || node_key(base, key->text))
+			continue;
+		snprintf(path, sizeof(path), "%s%.*s", prefix, STR_ARG(key->text));
+		is_setting = setting_find(str_from(path));
+		if (!is_setting || setting_is_section(str_from(path)))
+			absent.kind = NODE_MAP;
+		if (is_removal(key->value, &absent) &&
+		    (is_setting || setting_is_section(str_from(path))))
+			remove_key(own, key);
+	}
 }
 
 static void merge_map(struct node *map, struct node *base);
@@ -313,9 +377,11 @@ static int take_upstream(const struct merge *merge, struct node *profile)
 		if (is_upstream_setting(name) && !is_set_at_top_level(merge, name))
 			r = add_missing(merge, base, name, str_from(defaults[i][1]));
 	}
-	if (r == 0)
-		merge_map(merge->upstream->value, base);
-	return r;
+	if (r != 0)
+		return r;
+	drop_idle_removals(merge->upstream->value, base, UPSTREAM_PREFIX);
+	merge_map(merge->upstream->value, base);
+	return 0;
 }
 
 /* The user's `actions`, created if it is missing. NULL without memory. */
@@ -382,13 +448,20 @@ static struct hasher hash_upstream(const struct node *profile)
 	return hasher;
 }
 
-/* Pending operations keep this digest, and are not recovered by a profile that says otherwise. */
-static struct str digest_of(const struct merge *merge, const struct node *action,
-			    struct hasher hasher)
+/*
+ * Pending operations keep this digest, and are not recovered by a profile that says otherwise. A
+ * built-in action that can still recover those of an earlier version has its digest as `recovers`.
+ */
+static struct str digest_of(const struct merge *merge, struct node *action, struct hasher hasher)
 {
+	const struct node *earlier = node_key(action, STR("recovers"));
 	char text[2 * DIGEST_BYTES];
 	struct hash hash;
 
+	if (earlier)
+		remove_key(action, earlier);
+	if (earlier && merge->built_in.name.len)
+		return earlier->value->text;
 	for (const struct node *key = action->first; key; key = key->next) {
 		if (!str_equal(key->text, STR("summary")))
 			hash_node(&hasher, key);
@@ -396,6 +469,12 @@ static struct str digest_of(const struct merge *merge, const struct node *action
 	hasher_end(&hasher, &hash);
 	hex_write(hash.bytes, DIGEST_BYTES, text);
 	return arena_str(merge->mem, str_of(text, sizeof(text)));
+}
+
+/* An action with its own route or tool may be older than the profile's action of that name. */
+static bool is_namesake(const struct node *own, const struct node *inherited)
+{
+	return inherited->is_new && (node_at(own->value, "route") || node_at(own->value, "tool"));
 }
 
 static int take_actions(const struct merge *merge, struct node *actions,
@@ -410,7 +489,7 @@ static int take_actions(const struct merge *merge, struct node *actions,
 		return FAIL_MEMORY;
 	if (own->kind != NODE_MAP || own->count > SETTINGS_ACTIONS_MAX)
 		return 0; /* reading the section reports it */
-	for (struct node *key = actions->first; key; key = key->next) {
+	for (struct node *key = actions->first, *next; key; key = next) {
 		struct str digest = digest_of(merge, key->value, *shared);
 		struct node *override;
 		int r = digest.at ? adopt_action(merge, key) : fail(FAIL_MEMORY);
@@ -418,9 +497,17 @@ static int take_actions(const struct merge *merge, struct node *actions,
 		if (r != 0)
 			return r;
 		override = node_key(own, key->text);
+		next = key->next;
+		if (override && is_namesake(override, key)) {
+			remove_key(actions, key);
+			continue;
+		}
 		(override ? override : key)->profile_digest = digest;
-		if (override)
-			keep_validation(override->value, key->value);
+		if (!override)
+			continue;
+		override->is_new = key->is_new;
+		drop_idle_removals(override->value, key->value, ACTION_PREFIX);
+		keep_validation(override->value, key->value);
 	}
 	merge_map(own, actions);
 	return 0;

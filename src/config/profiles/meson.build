@@ -13,6 +13,12 @@ sources += custom_target('profiles',
   command: [files('../../../tools/embed-text'), '@INPUT@'],
   capture: true)
 
+sources += custom_target('profile-baseline',
+  input: 'baseline.txt',
+  output: 'baseline_text.h',
+  command: [files('../../../tools/embed-text'), '@INPUT@'],
+  capture: true)
+
 sources += files(
   'catalog.c',
   'merge.c',

@@ -3,7 +3,8 @@
  *
  * A profile must not take requests away from an action of the user's, which may have rules, and a
  * new version of it must not extend an allow-list. Only actions that the user's file does not name
- * are dropped.
+ * are dropped. What is not in a profile's baseline yields to more, because the user's file may have
+ * been written without it.
  */
 #include "config/settings/table.h"
 
@@ -47,8 +48,56 @@ static bool must_yield(struct reading *reading, const struct action_draft *draft
 	return false;
 }
 
+static bool is_listed_as_read(const struct settings *settings, const struct action_draft *draft)
+{
+	const struct settings_upstream *upstream = settings_upstream(settings, upstream_of(draft));
+
+	for (size_t i = 0; upstream && i < upstream->reads.count; i++) {
+		const struct settings_route *read = &upstream->reads.routes[i];
+
+		if (str_equal(read->method, draft->action.method) &&
+		    route_intersects(&read->route, &draft->action.route))
+			return true;
+	}
+	return false;
+}
+
+/* An action on any upstream gets the requests that name no host. A run's upstream gets none. */
+static bool addition_must_yield(const struct reading *reading, const struct action_draft *draft,
+				size_t own_count)
+{
+	const struct node *key = node_key(node_at(reading->root, "upstreams"), upstream_of(draft));
+	bool is_of_run = key && strcmp(key->place.source, "--host") == 0;
+
+	if (reading->settings->undeclared == SETTINGS_UNDECLARED_DENY ||
+	    is_listed_as_read(reading->settings, draft))
+		return true;
+	for (size_t i = 0; !is_of_run && i < own_count; i++) {
+		const struct action_draft *own = &reading->drafts[i];
+
+		if (!own->tool.len && !own->key->is_new &&
+		    would_shadow(&draft->action, &own->action) &&
+		    (!own->key->profile_digest.len ||
+		     str_equal(upstream_of(own), upstream_of(draft))))
+			return true;
+	}
+	return false;
+}
+
+static void drop_additions(struct route_list *list)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < list->count; i++) {
+		if (!list->routes[i].is_new)
+			list->routes[kept++] = list->routes[i];
+	}
+	list->count = kept;
+}
+
 void profiles_yield(struct reading *reading)
 {
+	struct settings *settings = reading->settings;
 	size_t own_count = 0, kept;
 
 	/* The merge appends, so the user's actions come first. */
@@ -56,8 +105,18 @@ void profiles_yield(struct reading *reading)
 		own_count++;
 	kept = own_count;
 	for (size_t i = own_count; i < reading->draft_count; i++) {
-		if (!must_yield(reading, &reading->drafts[i], own_count))
-			reading->drafts[kept++] = reading->drafts[i];
+		const struct action_draft *draft = &reading->drafts[i];
+
+		if (!must_yield(reading, draft, own_count) &&
+		    !(draft->key->is_new && addition_must_yield(reading, draft, own_count)))
+			reading->drafts[kept++] = *draft;
 	}
 	reading->draft_count = kept;
+	if (settings->undeclared != SETTINGS_UNDECLARED_DENY)
+		return;
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		drop_additions(&settings->upstreams[i].reads);
+		drop_additions(&settings->upstreams[i].graphql);
+		drop_additions(&settings->upstreams[i].base_paths);
+	}
 }

@@ -266,7 +266,7 @@ static int fill(struct reading *reading)
 		profiles_yield(reading);
 	if (r == 0 && reading->root->kind == NODE_MAP)
 		r = check_settings(reading);
-	return r;
+	return r == 0 ? upstreams_add_bases(reading->settings) : r;
 }
 
 /* A background gateway reads the files of many directories. */

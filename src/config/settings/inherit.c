@@ -50,3 +50,43 @@ int upstreams_inherit_from(struct reading *reading, size_t first)
 	}
 	return r;
 }
+
+static void set_bases(struct route *route, const struct route *bases, size_t count)
+{
+	route->bases = bases;
+	route->base_count = count;
+}
+
+static int add_bases(struct settings *settings, size_t index)
+{
+	struct settings_upstream *upstream = &settings->upstreams[index];
+	struct route_list *lists[] = {&upstream->reads, &upstream->graphql, &upstream->edits,
+				      &upstream->creates};
+	size_t count = upstream->base_paths.count;
+	struct route *bases = arena_alloc(&settings->mem, count * sizeof(*bases));
+
+	if (!bases)
+		return fail(FAIL_MEMORY);
+	for (size_t i = 0; i < count; i++)
+		bases[i] = upstream->base_paths.routes[i].route;
+	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+		for (size_t j = 0; j < lists[i]->count; j++)
+			set_bases(&lists[i]->routes[j].route, bases, count);
+	}
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (settings->actions[i].upstream == index && !settings->actions[i].tool.len)
+			set_bases(&settings->actions[i].route, bases, count);
+	}
+	return 0;
+}
+
+int upstreams_add_bases(struct settings *settings)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < settings->upstream_count; i++) {
+		if (settings->upstreams[i].base_paths.count)
+			r = add_bases(settings, i);
+	}
+	return r;
+}

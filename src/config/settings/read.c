@@ -31,6 +31,7 @@ static enum node_kind shape_of(const struct setting *setting, const struct node 
 	case KIND_STATUS:
 		return node->kind == NODE_LIST ? NODE_LIST : NODE_SCALAR;
 	case KIND_HEADER_NAMES:
+	case KIND_EDITS:
 	case KIND_ROUTES:
 	case KIND_ROUTE_PATHS:
 	case KIND_METHODS:
@@ -538,6 +539,7 @@ static int read_list(struct reading *reading, const struct setting *setting, voi
 	case KIND_HEADERS:
 	case KIND_VALUES:
 		return value_read_of_action(reading, setting, member, node);
+	case KIND_EDITS:
 	case KIND_ROUTES:
 	case KIND_ROUTE_PATHS:
 		return read_routes(reading, setting, member, node);

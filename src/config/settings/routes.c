@@ -1,10 +1,11 @@
 /*
- * Reading routes: an action's `route`, and the lists `reads` and `graphql`.
+ * Reading routes: an action's `route`, and lists such as `reads`, `graphql` and `edits`.
  */
 #include "config/settings/table.h"
 
 #include "base/err.h"
 #include "config/settings/values.h"
+#include "core/graphql_lexer.h"
 
 enum { MEND_MAX = 256 };
 
@@ -75,6 +76,65 @@ int read_route(struct reading *reading, const struct setting *setting, const str
 	return out_method->at ? 0 : fail(FAIL_MEMORY);
 }
 
+static struct str take_word(struct str *rest)
+{
+	struct str word = str_cut(*rest, str_find(*rest, ' '));
+
+	*rest = str_trim(str_from_index(*rest, word.len));
+	return word;
+}
+
+static bool is_name(struct str text)
+{
+	struct graphql_lexer lexer;
+
+	graphql_lexer_init(&lexer, text);
+	return text.len && graphql_take_name(&lexer).len == text.len;
+}
+
+/* False unless it is empty, or `unless` and names. `out` has room for all its words. */
+static bool read_unless(struct str rest, struct text_list *out)
+{
+	if (!rest.len)
+		return true;
+	if (!str_equal(take_word(&rest), STR("unless")))
+		return false;
+	do {
+		out->texts[out->count] = take_word(&rest);
+	} while (is_name(out->texts[out->count++]) && rest.len);
+	return is_name(out->texts[out->count - 1]);
+}
+
+/* "PATCH /issues/{id} unless comment worklog", "mutation updateIssue" */
+static int read_edit(struct reading *reading, const struct setting *setting,
+		     const struct node *item, struct settings_route *out)
+{
+	struct arena *mem = &reading->settings->mem;
+	struct str text = arena_str(mem, item->text), rest = text;
+	bool is_mutation = str_equal(take_word(&rest), STR("mutation"));
+	struct str subject = take_word(&rest);
+	struct node route = *item;
+	char shown[QUOTE_SIZE];
+
+	out->unless.texts = arena_alloc(mem, (rest.len / 2 + 1) * sizeof(struct str));
+	if (!text.at || !out->unless.texts)
+		return fail(FAIL_MEMORY);
+	if (!read_unless(rest, &out->unless) || (is_mutation && !is_name(subject))) {
+		value_report(
+			reading, setting, item->place,
+			"write METHOD PATH or `mutation NAME`, optionally followed by `unless` "
+			"and field names, as in PUT /tickets/{id} unless comment",
+			"has `%s`, which is not an edit", quote(shown, item->text));
+		return 0;
+	}
+	if (is_mutation) {
+		out->mutation = subject;
+		return 0;
+	}
+	route.text = str_trim(str_cut(item->text, text.len - rest.len));
+	return read_route(reading, setting, &route, &out->method, &out->route);
+}
+
 int read_routes(struct reading *reading, const struct setting *setting, struct route_list *member,
 		const struct node *list)
 {
@@ -90,10 +150,14 @@ int read_routes(struct reading *reading, const struct setting *setting, struct r
 
 		if (!read_is_item(reading, setting, item))
 			continue;
-		r = setting->kind == KIND_ROUTES
-			    ? read_route(reading, setting, item, &entry->method, &entry->route)
-			    : read_path(reading, setting, item, item->text, &entry->route);
-		member->count += entry->route.pattern.len > 0;
+		*entry = (struct settings_route){.is_new = item->is_new};
+		if (setting->kind == KIND_EDITS)
+			r = read_edit(reading, setting, item, entry);
+		else if (setting->kind == KIND_ROUTES)
+			r = read_route(reading, setting, item, &entry->method, &entry->route);
+		else
+			r = read_path(reading, setting, item, item->text, &entry->route);
+		member->count += entry->route.pattern.len || entry->mutation.len;
 	}
 	return r;
 }

@@ -202,6 +202,38 @@ static int put_choices(struct reading *reading, const struct node *map,
 	return 0;
 }
 
+/* Only not_sent_when is evaluated with the status and headers at hand. 0 or FAIL_MEMORY. */
+static int put_head(struct reading *reading, const struct node *map,
+		    const struct condition_draft *draft, struct rule_condition *condition)
+{
+	const struct node *status = node_key(map, STR("status"));
+	const struct node *header = node_key(map, STR("header"));
+	const struct node *either = status ? status : header;
+	uint64_t *statuses;
+
+	if (either && strcmp(reading->conditions, "not_sent_when") != 0)
+		report_add(reading->report, either->place, "use `at`, or the statuses setting",
+			   "`%s` is only allowed in not_sent_when", either->text.at);
+	else if (header && node_key(map, STR("at")))
+		report_add(reading->report, header->place, "write two conditions",
+			   "the condition has both `at` and `header`");
+	else if (header && !status)
+		report_add(reading->report, header->place, "add one, such as status: 403",
+			   "a condition on a header needs a status, because a success may have "
+			   "the header too");
+	else if (!header && !node_key(map, STR("at")))
+		report_add(reading->report, map->place, "add a JSON pointer, such as at: /status",
+			   "the condition has no `at`");
+	condition->header = draft->header;
+	if (!status)
+		return 0;
+	statuses = arena_alloc(&reading->settings->mem, sizeof(draft->statuses));
+	if (!statuses)
+		return fail(FAIL_MEMORY);
+	condition->statuses = memcpy(statuses, draft->statuses, sizeof(draft->statuses));
+	return 0;
+}
+
 static int read_condition(struct reading *reading, struct node *map,
 			  struct rule_condition *condition)
 {
@@ -213,9 +245,8 @@ static int read_condition(struct reading *reading, struct node *map,
 
 	snprintf(shortened, sizeof(shortened), "%.*s", (int)(sizeof(section) - 2), section);
 	r = read_map(reading, shortened, &draft, map);
-	if (r == 0 && !node_key(map, STR("at")))
-		report_add(reading->report, map->place, "add a JSON pointer, such as at: /status",
-			   "the condition has no `at`");
+	if (r == 0)
+		r = put_head(reading, map, &draft, condition);
 	return r == 0 ? put_choices(reading, map, &draft, condition) : r;
 }
 

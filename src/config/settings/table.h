@@ -58,6 +58,7 @@ enum setting_kind {
 	KIND_SELECTION,		/* struct selection */
 	KIND_STRINGS,		/* struct text_list; may be empty or repeat an item */
 	KIND_ENVIRONMENT,	/* struct settings_environment */
+	KIND_EDITS,		/* struct route_list, with mutations and exceptions */
 	KIND_COUNT_OF,
 };
 
@@ -237,9 +238,10 @@ struct field_draft {
 };
 enum draft_unit { DRAFT_MINOR, DRAFT_MAJOR };
 
-/* One condition of failed_when, unknown_when or exists_when. */
+/* One condition of failed_when, or of another list like it. */
 struct condition_draft {
-	struct str at, contains;
+	struct str at, header, contains;
+	uint64_t statuses[STATUS_WORDS];
 	const struct json_value *is;
 	struct value_list in;
 };
@@ -298,8 +300,11 @@ int read_actions(struct reading *reading, struct node *map);
 /* Give each upstream what it inherits from the top level. 0 or FAIL_MEMORY. */
 int upstreams_inherit(struct reading *reading);
 
-/* Remove the drafts of profiles that must give way to the user's own actions. */
+/* Remove the drafts and routes of profiles that must give way to the user's own settings. */
 void profiles_yield(struct reading *reading);
+
+/* Let the routes of each upstream also match below its base_paths. 0 or FAIL_MEMORY. */
+int upstreams_add_bases(struct settings *settings);
 
 /* Readers of single kinds. Invalid input is reported. 0 or FAIL_MEMORY. */
 int read_route(struct reading *reading, const struct setting *setting, const struct node *node,

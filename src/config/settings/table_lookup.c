@@ -47,6 +47,7 @@ static const char *const type_names[KIND_COUNT_OF] = {
 	[KIND_PROXY] = "a URL",
 	[KIND_HEADER_NAMES] = "a list of headers",
 	[KIND_ROUTES] = "a list of routes",
+	[KIND_EDITS] = "a list of routes and mutations",
 	[KIND_ROUTE_PATHS] = "a list of paths",
 	[KIND_DIGITS] = "a mapping of currency codes",
 	[KIND_POINTERS] = "a JSON pointer or a list of them",

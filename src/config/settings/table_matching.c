@@ -50,6 +50,32 @@ const struct setting setting_matching_rows[] = {
 	 .help = "Conditions like those of failed_when, under which the resource already exists. "
 		 "If the operation itself may have created it, the operation never fails and its "
 		 "probe fetches the result. Otherwise it fails."},
+	{.name = ACTION_PREFIX "not_sent_when",
+	 .kind = KIND_CONDITIONS,
+	 .at = IN_ACTION(action.response.not_sent_when),
+	 .example = "[{at: /error, is: rate_limited}]",
+	 .help = "Conditions like those of failed_when, under which the write did not execute and "
+		 "may be retried, as after a 429. The client gets the upstream's response, and "
+		 "its retry is sent. They override failed_when."},
+	{.name = ACTION_PREFIX "marker_is_key",
+	 .kind = KIND_BOOL,
+	 .at = IN_ACTION(action.is_marker_key),
+	 .example = "false",
+	 .help = "Declares that the upstream rejects a second write with the same marker, such as "
+		 "an ID. The gateway then resends a write that its probe does not find."},
+	{.name = CONDITION_PREFIX "status",
+	 .kind = KIND_STATUS,
+	 .at = IN_CONDITION(statuses),
+	 .range = "200 to 599",
+	 .example = "403",
+	 .help = "Only in not_sent_when: the response must also have one of these statuses. "
+		 "Defaults to any below 500."},
+	{.name = CONDITION_PREFIX "header",
+	 .kind = KIND_TEXT,
+	 .at = IN_CONDITION(header),
+	 .example = "X-RateLimit-Remaining",
+	 .help = "Only in not_sent_when: a response header to test instead of `at`. Requires "
+		 "status."},
 	{.name = CONDITION_PREFIX "contains",
 	 .kind = KIND_TEXT,
 	 .at = IN_CONDITION(contains),

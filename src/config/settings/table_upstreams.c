@@ -139,6 +139,43 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(websockets),
 	 .example = "[/events]",
 	 .help = "Adds to the top-level websockets, for this upstream only."},
+	{.name = UPSTREAM_PREFIX "edits",
+	 .kind = KIND_EDITS,
+	 .at = IN_UPSTREAM(edits),
+	 .example = "[\"PATCH /issues/{id} unless comment\", mutation updateIssue]",
+	 .help = "Undeclared writes that only set values, as routes or as `mutation NAME`. A "
+		 "client's retry runs, with or without an idempotency key, but the gateway never "
+		 "resends one itself. `unless` names fields, at any depth, with which the request "
+		 "creates something."},
+	{.name = UPSTREAM_PREFIX "creates",
+	 .kind = KIND_ROUTES,
+	 .at = IN_UPSTREAM(creates),
+	 .example = "[PUT /tickets/update_many]",
+	 .help = "Undeclared writes that are not idempotent, although their method, such as PUT, "
+		 "or an entry in edits says so."},
+	{.name = UPSTREAM_PREFIX "base_paths",
+	 .kind = KIND_ROUTE_PATHS,
+	 .at = IN_UPSTREAM(base_paths),
+	 .example = "[\"/tenants/{tenant}\"]",
+	 .help = "Paths below which the upstream also serves its API. Its actions, reads, edits "
+		 "and creates match there too, and a probe uses the base path of its write."},
+	{.name = UPSTREAM_PREFIX "failed_when",
+	 .kind = KIND_CONDITIONS,
+	 .at = IN_UPSTREAM(errors.failed_when),
+	 .example = "[{at: /ok, is: false}]",
+	 .help = "Like an action's failed_when, for every write to this upstream. A GraphQL "
+		 "response counts only if each of its errors matches and no mutation can have "
+		 "executed."},
+	{.name = UPSTREAM_PREFIX "unknown_when",
+	 .kind = KIND_CONDITIONS,
+	 .at = IN_UPSTREAM(errors.unknown_when),
+	 .example = "[{at: /error, is: internal_error}]",
+	 .help = "Like an action's unknown_when, for every write to this upstream."},
+	{.name = UPSTREAM_PREFIX "not_sent_when",
+	 .kind = KIND_CONDITIONS,
+	 .at = IN_UPSTREAM(errors.not_sent_when),
+	 .example = "[{status: 403, header: X-RateLimit-Remaining, is: 0}]",
+	 .help = "Like an action's not_sent_when, for every write to this upstream."},
 	{.name = UPSTREAM_PREFIX "auth_check",
 	 .kind = KIND_TEXT,
 	 .at = IN_UPSTREAM(auth_check),

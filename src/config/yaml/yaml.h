@@ -29,6 +29,7 @@ struct node {
 	bool is_plain;	       /* a scalar without quotes */
 	bool has_anchor;
 	bool is_inherited;	   /* a key that comes from a profile, with all below it */
+	bool is_new;		   /* a profile's action or route that is not in its baseline */
 	struct str profile_digest; /* of an action's key: see action.profile_digest */
 	bool is_refused;	   /* it has been reported: look no further at it */
 	size_t count;		   /* children */

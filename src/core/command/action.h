@@ -133,6 +133,7 @@ struct action {
 	struct rule_response response;
 	struct rule_downstream_key downstream_key; /* its own, or its upstream's */
 	struct rule_marker marker;
+	bool is_marker_key;	   /* the upstream rejects a second write with the same marker */
 	struct str profile_digest; /* of what a profile says about its recovery; or empty */
 	struct rule_inquiry probe;
 	struct rule_inquiry lookup;

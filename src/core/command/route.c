@@ -283,7 +283,7 @@ bool route_matches(const struct route *route, struct str path, struct str *value
 	return has_slash == route->has_slash && route_values(route, path, values);
 }
 
-bool route_values(const struct route *route, struct str path, struct str *values)
+static bool match_segments(const struct route *route, struct str path, struct str *values)
 {
 	size_t matched = 0, parameters = 0;
 	struct str rest, text;
@@ -304,6 +304,27 @@ bool route_values(const struct route *route, struct str path, struct str *values
 		parameters += segment->parameter_count;
 	}
 	return matched == route->count;
+}
+
+struct str route_base(const struct route *route, struct str path)
+{
+	if (!route->base_count || match_segments(route, path, NULL))
+		return STR("");
+	for (size_t i = 0; i < route->base_count; i++) {
+		size_t len = 0;
+
+		for (size_t n = 0; n < route->bases[i].count && len < path.len; n++)
+			len += 1 + str_find(str_from_index(path, len + 1), '/');
+		if (len < path.len && match_segments(&route->bases[i], str_cut(path, len), NULL) &&
+		    match_segments(route, str_from_index(path, len), NULL))
+			return str_cut(path, len);
+	}
+	return STR("");
+}
+
+bool route_values(const struct route *route, struct str path, struct str *values)
+{
+	return match_segments(route, str_from_index(path, route_base(route, path).len), values);
 }
 
 bool route_parameter(const struct route *route, struct str name, size_t *out_parameter)

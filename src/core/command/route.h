@@ -33,6 +33,9 @@ struct route {
 	struct str *parameters; /* names, at most ROUTE_SEGMENTS_MAX */
 	size_t parameter_count;
 	bool has_slash; /* it ends in one, and so must the path */
+
+	const struct route *bases; /* it also matches below each of these (base_paths) */
+	size_t base_count;
 };
 
 /*
@@ -55,6 +58,9 @@ bool route_matches(const struct route *route, struct str path, struct str *value
 /* The same for an operation's path, whose final slash may differ after a redirect. */
 bool route_values(const struct route *route, struct str path, struct str *values);
 
+/* The start of the path, if the route matches only below one of its bases; else empty. */
+struct str route_base(const struct route *route, struct str path);
+
 /*
  * Might a service that reads paths freely take the normalised `path` for `route`'s, though it is
  * spelled as `found`'s (which matches it; NULL: as that of none)?
@@ -64,7 +70,8 @@ bool route_is_mistakable(const struct route *route, const struct route *found, s
 /* Might such a service take it for `base`, or for a path below `base`? */
 bool route_may_be_below(struct str path, struct str base);
 
-/* The segments that such a router finds. Only a route with as many can be mistakable. */
+/* The segments that such a router finds. Only a route with as many, or with bases, can be
+ * mistakable. */
 size_t route_count_loosely(struct str path);
 
 /* Which parameter, counted along the route, has that name; false: none has. */

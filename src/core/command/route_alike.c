@@ -105,7 +105,7 @@ static bool resembles_segment(const struct route_segment *segment, struct str te
 	return true;
 }
 
-static bool resembles(const struct route *route, struct str path)
+static bool resembles_plainly(const struct route *route, struct str path)
 {
 	struct str rest = path, text;
 	size_t matched = 0;
@@ -122,9 +122,25 @@ static bool resembles(const struct route *route, struct str path)
 	return matched == route->count;
 }
 
-/* Of two of as many segments: is a more specific than b, from the left? */
+static bool resembles(const struct route *route, struct str path)
+{
+	for (size_t i = 0; i < route->base_count; i++) {
+		struct str rest = path, unused;
+
+		for (size_t n = 0; n < route->bases[i].count; n++)
+			(void)next_segment(&rest, &unused);
+		if (resembles_plainly(&route->bases[i], str_cut(path, path.len - rest.len)) &&
+		    resembles_plainly(route, rest))
+			return true;
+	}
+	return resembles_plainly(route, path);
+}
+
+/* Is a more specific than b, from the left? One that spells its base path out is. */
 static bool is_narrower(const struct route *a, const struct route *b)
 {
+	if (a->count != b->count)
+		return a->count > b->count;
 	for (size_t i = 0; i < a->count; i++) {
 		int order = route_segment_compare(&a->segments[i], &b->segments[i]);
 

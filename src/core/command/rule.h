@@ -34,6 +34,10 @@ struct rule_condition {
 	const struct json_value **choices; /* true where the value is one of these; */
 	size_t choice_count;		   /* 0: true where there is a value that is not null */
 	struct str contains; /* instead: true where a string contains this; or empty */
+
+	/* only in not_sent_when */
+	struct str header;	  /* look at this response header instead of the body; or empty */
+	const uint64_t *statuses; /* the response must have one of these; NULL: any below 500 */
 };
 
 /* Any one of them is enough. */
@@ -85,6 +89,7 @@ struct rule_response {
 	struct rule_conditions unknown_when; /* it may have executed; overrides the other two */
 	struct rule_conditions
 		exists_when; /* the resource was there already; overrides a failure */
+	struct rule_conditions not_sent_when; /* not executed, and may be retried */
 };
 
 /* A key that the service honours: the same one, the same effect. At most one of the two. */

@@ -196,7 +196,8 @@ static bool zero_means_success(struct str pointer)
 	return true;
 }
 
-static bool is_undecidable(const struct rule_condition *condition, const struct json_value *value)
+bool condition_is_undecidable(const struct rule_condition *condition,
+			      const struct json_value *value)
 {
 	const struct json_value *found = json_at(value, condition->pointer);
 
@@ -218,13 +219,13 @@ static void read_doubts(const struct rule_response *response, const struct json_
 	for (size_t i = 0; i < response->unknown_when.count; i++) {
 		const struct rule_condition *condition = &response->unknown_when.items[i];
 
-		facts->is_unknown |=
-			is_undecidable(condition, value) || condition_holds(condition, value);
+		facts->is_unknown |= condition_is_undecidable(condition, value) ||
+				     condition_holds(condition, value);
 	}
 	for (size_t i = 0; i < response->exists_when.count; i++) {
 		const struct rule_condition *condition = &response->exists_when.items[i];
 
-		facts->is_unknown |= is_undecidable(condition, value);
+		facts->is_unknown |= condition_is_undecidable(condition, value);
 		facts->exists |= condition_holds(condition, value);
 	}
 	if (!facts->is_unknown && !facts->exists)
@@ -250,7 +251,7 @@ void response_read_value(const struct action *action, const struct json_value *v
 		const struct rule_condition *condition = &response->failed_when.items[i];
 		enum json_type type;
 
-		if (is_undecidable(condition, value)) {
+		if (condition_is_undecidable(condition, value)) {
 			facts.is_unclear = true;
 			continue;
 		}

@@ -63,4 +63,8 @@ bool response_is_set(const struct json_value *value);
  */
 bool condition_holds(const struct rule_condition *condition, const struct json_value *value);
 
+/* Could another reader of `value` come to another result? */
+bool condition_is_undecidable(const struct rule_condition *condition,
+			      const struct json_value *value);
+
 #endif

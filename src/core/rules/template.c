@@ -135,6 +135,7 @@ int template_fill_from(struct str text, const struct action *action,
 		return FAIL_MEMORY;
 	filling.out = &out;
 	filling.has_values = route_values(&action->route, values->path, filling.values);
+	buf_append_str(&out, route_base(&action->route, values->path));
 	r = fill(&filling, text);
 	if (r == 0)
 		r = out.is_spoiled ? TEMPLATE_ABSENT : keep(&out, mem, &filled);

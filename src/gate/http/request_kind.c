@@ -8,6 +8,7 @@
 
 #include "core/fingerprint/coding.h"
 #include "core/named_read.h"
+#include "gate/edits.h"
 #include "gate/flow/request.h"
 #include "gate/headers.h"
 #include "gate/http/sigv4.h"
@@ -63,20 +64,32 @@ static bool is_state_patch(const struct media_type *type)
 		str_equal_nocase(name, STR("apply-patch")));
 }
 
+/* `type` is NULL if it cannot be read. */
+static bool is_idempotent_method(struct str method, const struct media_type *type)
+{
+	if (str_equal(method, STR("PATCH")))
+		return type && is_state_patch(type);
+	return str_equal(method, STR("PUT")) || str_equal(method, STR("DELETE"));
+}
+
 static bool is_idempotent(const struct request *request)
 {
 	const struct exchange *exchange = request->owner;
 	const struct http_request *http = &exchange->request;
-	bool is_patch = str_equal(http->method, STR("PATCH"));
+	const struct edit_request edit = {
+		.method = http->method,
+		.target = http->target,
+		.content_type = headers_value(http, STR("Content-Type")),
+		.content_encoding = headers_value(http, STR("Content-Encoding")),
+		.body = exchange->body_text,
+	};
+	enum edit_kind kind = edits_classify(&request->policy, &edit);
 	struct media_type type = {0};
+	bool has_type = reads_media_type(http, &type), has_override;
 	struct arena mem;
-	bool has_type, has_override;
 
-	if (!is_patch && !str_equal(http->method, STR("PUT")) &&
-	    !str_equal(http->method, STR("DELETE")))
-		return false;
-	has_type = reads_media_type(http, &type);
-	if (is_patch && (!has_type || !is_state_patch(&type)))
+	if (kind == EDIT_CREATES || (kind == EDIT_PLAIN && !has_type) ||
+	    (kind == EDIT_UNLISTED && !is_idempotent_method(http->method, has_type ? &type : NULL)))
 		return false;
 	arena_init(&mem, request->policy.settings->limits.request_memory);
 	has_override = reads_has_override(http, &mem) ||

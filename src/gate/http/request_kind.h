@@ -10,8 +10,8 @@ struct request;
 
 /*
  * REPEAT_GUARDED, REPEAT_FREE or REPEAT_IDEMPOTENT. The first of these decides: a --guard pattern,
- * the action, a --repeatable pattern, the method. Business keys are ignored. Call it once the body
- * is collected.
+ * the action, a --repeatable pattern, `creates` and `edits`, the method. Business keys are ignored.
+ * Call it once the body is collected.
  */
 enum repeat_kind request_kind_of(const struct request *request);
 

@@ -5,6 +5,7 @@ sources += files(
   'ask_page.c',
   'ask_scope.c',
   'backpressure.c',
+  'error_classes.c',
   'forward.c',
   'freshness.c',
   'job.c',

@@ -5,12 +5,15 @@
 #include "gate/upstream/rpc.h"
 
 #include "core/fingerprint/fingerprint.h"
+#include "core/graphql_mutation.h"
 #include "core/graphql_response.h"
 #include "core/refusal.h"
 #include "core/text.h"
 #include "gate/trailers.h"
+#include "gate/upstream/error_classes.h"
 
 enum { FIXED_MEMORY = 64 * 1024, JSON_FACTOR = 32 }; /* what json/ takes at most, per byte */
+enum { PARSES_MAX = 3 };			     /* of one body */
 
 static bool has_graphql_type(struct str lines)
 {
@@ -102,27 +105,82 @@ static enum rpc_result rescan_grpc(const struct forward *forward, struct str bod
 	return finish_grpc(forward, scanner);
 }
 
-enum rpc_result rpc_result_of(const struct forward *forward)
+/* 0 if that is not known. */
+static size_t count_mutations(const struct forward *forward, struct arena *mem)
 {
-	const struct policy *policy = forward->policy;
-	struct str headers = buf_str(&forward->answer_headers);
-	struct str encoded = buf_str(&forward->answer_body), body;
-	enum rpc_result result = finish_grpc(forward, forward->grpc);
-	struct arena mem;
+	struct graphql_mutation *mutation;
+	const struct json_value *request;
+	struct str body;
+	size_t count = 0;
 
-	if (forward->status / 100 != 2 || policy_is_inbox(policy))
+	(void)forward_decode(forward->headers, forward->body, forward->policy->max_body, mem,
+			     &body);
+	request = response_json(STR(""), body, mem, NULL);
+	if (!request || graphql_list_mutations(request, mem, &mutation) != 0)
+		return 0;
+	for (; mutation; mutation = mutation->next)
+		count++;
+	return count;
+}
+
+static enum rpc_result read_classes(const struct forward *forward, struct str body,
+				    struct arena *mem)
+{
+	struct classified_response response = {
+		.status = forward->status,
+		.lines = buf_str(&forward->call.answer.fields),
+	};
+	bool is_declared, may_be_graphql = false;
+
+	response.body = response_json(http_line_value(response.lines, STR("Content-Type")), body,
+				      mem, &is_declared);
+	response.is_unreadable = is_declared && !response.body && str_trim(body).len;
+	if (response.body && response_is_set(json_member(response.body, STR("errors"))))
+		response.has_graphql_errors =
+			is_graphql(forward, mem, &may_be_graphql) || may_be_graphql;
+	if (response.has_graphql_errors)
+		response.may_have_result =
+			graphql_may_have_result(response.body, count_mutations(forward, mem));
+	return error_classes_apply(forward->policy, &response);
+}
+
+static enum rpc_result read_protocol(const struct forward *forward, struct str body,
+				     struct arena *mem)
+{
+	enum rpc_result result = finish_grpc(forward, forward->grpc);
+
+	if (forward->status / 100 != 2)
 		return RPC_NO_ERROR;
 	if (forward->is_over)
 		return result;
-	arena_init(&mem,
-		   FIXED_MEMORY + (JSON_FACTOR + 1) * (policy->max_response + policy->max_body));
-	(void)forward_decode(headers, encoded, policy->max_response, &mem, &body);
-	if (forward->grpc.is_active && body.at != encoded.at)
-		result = rescan_grpc(forward, body);
-	else if (is_soap_fault(forward, body))
-		result = RPC_INCONCLUSIVE;
-	else if (!forward->grpc.is_active && result == RPC_NO_ERROR)
-		result = read_graphql(forward, body, &mem);
+	if (forward->grpc.is_active && body.at != buf_str(&forward->answer_body).at)
+		return rescan_grpc(forward, body);
+	if (is_soap_fault(forward, body))
+		return RPC_INCONCLUSIVE;
+	return !forward->grpc.is_active && result == RPC_NO_ERROR ? read_graphql(forward, body, mem)
+								  : result;
+}
+
+enum rpc_result rpc_result_of(const struct forward *forward)
+{
+	const struct policy *policy = forward->policy;
+	bool has_classes = error_classes_exist(policy);
+	enum rpc_result result = RPC_NO_ERROR;
+	struct str body = STR("");
+	struct arena mem;
+
+	if ((forward->status / 100 != 2 && !has_classes) || policy_is_inbox(policy))
+		return RPC_NO_ERROR;
+	arena_init(&mem, FIXED_MEMORY + PARSES_MAX * (JSON_FACTOR + 1) *
+						(policy->max_response + policy->max_body));
+	if (!forward->is_over)
+		(void)forward_decode(buf_str(&forward->answer_headers),
+				     buf_str(&forward->answer_body), policy->max_response, &mem,
+				     &body);
+	if (has_classes)
+		result = read_classes(forward, body, &mem);
+	if (result == RPC_NO_ERROR)
+		result = read_protocol(forward, body, &mem);
 	arena_fini(&mem);
 	return result;
 }

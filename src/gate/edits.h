@@ -1,0 +1,27 @@
+/* The `edits` and `creates` settings: which undeclared writes are idempotent. Pure. */
+#ifndef GATE_EDITS_H
+#define GATE_EDITS_H
+
+#include "gate/policy.h"
+
+enum edit_kind {
+	EDIT_UNLISTED, /* its method decides */
+	EDIT_PLAIN,    /* it only sets values */
+	EDIT_CREATES,  /* it may create something, whatever its method */
+};
+
+/* A request from a client or from the store. Method overrides in its headers are not covered. */
+struct edit_request {
+	struct str method, target;
+	struct str content_type, content_encoding;
+	struct str body;
+};
+
+/* For the policy's upstream. Running out of memory never gives EDIT_PLAIN. */
+enum edit_kind edits_classify(const struct policy *policy, const struct edit_request *request);
+
+/* Can a request with this method and path be EDIT_PLAIN? */
+bool edits_may_list(const struct settings_upstream *upstream, struct str method, struct str path,
+		    struct arena *mem);
+
+#endif
