@@ -723,8 +723,9 @@ mcp:
         # if one of them is set; false, zero and empty values are harmless.
         # incomplete: [/meta/more]
         # What does not make an empty result inconclusive: JSON pointers into the response,
-        # in which * matches any one step; header names; and query parameters of the write,
-        # as ?name, which the probe then leaves out.
+        # in which * matches any one step; header names; query parameters of the write, as
+        # ?name, which the probe then leaves out; and dates in the write that cannot hide it
+        # from a scan, as request/pointer.
         # ignore: [/unread]
       # How long after an attempt an absent result starts to count. Allow for the upstream's
       # longest processing time and search index lag. Range: 0s to 24h. Default: 2m.

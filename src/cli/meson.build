@@ -8,9 +8,9 @@ cli_sources = files(
 subdir('view')
 subdir('admin')
 subdir('audit')
+subdir('call')
 subdir('op')
 subdir('data')
-subdir('call')
 subdir('serve')
 subdir('drill')
 

@@ -325,7 +325,8 @@ static void collected(struct exchange *exchange, const struct http_refusal *refu
 		api_problem(call, problem_of_status(refusal->status), refusal->detail);
 	else if (!identify(call) || !has_power(call))
 		return;
-	else if (call->endpoint->body == API_BODY_OBJECT)
+	else if (call->endpoint->body == API_BODY_OBJECT ||
+		 (call->endpoint->body == API_BODY_OPTIONAL && exchange->body_text.len))
 		read_body(call);
 	else
 		call->endpoint->handler(call);

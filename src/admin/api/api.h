@@ -31,8 +31,9 @@ struct decision;
 
 /* What an endpoint reads of the request's body. */
 enum api_body {
-	API_BODY_NONE,	 /* nothing; what is sent is dropped */
-	API_BODY_OBJECT, /* a JSON object; without one: 400 */
+	API_BODY_NONE,	   /* nothing; what is sent is dropped */
+	API_BODY_OBJECT,   /* a JSON object; without one: 400 */
+	API_BODY_OPTIONAL, /* the same, or nothing; api_call.body is then NULL */
 };
 
 /* A member of a body. One that is not known might have been meant to limit what is done. */

@@ -1,4 +1,4 @@
-/* Runs an unknown operation's probe once and reports the verdict, without acting on it. */
+/* Runs an operation's probe once and reports the verdict, without acting on it. */
 #include "admin/api/api.h"
 
 #include "core/path_mask.h"
@@ -25,6 +25,8 @@ static void answer(void *owner, const struct probe_report *report)
 	api_json_begin(&json, &body);
 	json_open_object(&json);
 	json_pair(&json, "operation", str_from(id));
+	json_name(&json, "completed");
+	json_boolean(&json, report->is_completed);
 	json_pair(&json, "verdict", str_from(verdict_name(report)));
 	json_pair(&json, "reason", str_from(report->why));
 	json_put_text(&json, "field", report->field);
@@ -51,16 +53,55 @@ static void answer(void *owner, const struct probe_report *report)
 static void found(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
+	const struct str *headers = call->state;
 
 	if (!api_operation_failed(call) &&
-	    !probe_check_start(call->admin->gate, &command->operation.id, answer, call))
+	    !probe_check_start(call->admin->gate, &command->operation.id, *headers, answer, call))
 		api_problem(call, PROBLEM_OVERLOADED, NULL);
+}
+
+/* False if it is not "Name: value", or concerns the connection. */
+static bool add_header(struct str line, struct buf *out)
+{
+	struct str name = str_cut(line, str_find(line, ':'));
+	struct str value = str_trim(str_from_index(line, name.len + 1));
+
+	if (name.len == line.len || !http_is_token(name) || !http_is_field_value(value) ||
+	    http_is_hop_by_hop(NULL, 0, name) || str_equal_nocase(name, STR("Host")))
+		return false;
+	http_write_field(out, name, value);
+	return true;
+}
+
+/* False: they are not valid, or too long. */
+static bool read_headers(struct api_call *call, struct str *out_lines)
+{
+	struct str rest = api_text(call, "headers"), line;
+	bool is_valid = true;
+	struct buf lines;
+
+	buf_init(&lines, API_BODY_MAX);
+	while (is_valid && str_split(&rest, '\n', &line)) {
+		line.len -= line.len && line.at[line.len - 1] == '\r';
+		is_valid = !line.len || add_header(line, &lines);
+	}
+	*out_lines = arena_str(&call->exchange->mem, buf_str(&lines));
+	is_valid = is_valid && !lines.is_spoiled && out_lines->at;
+	buf_fini_wiped(&lines);
+	return is_valid;
 }
 
 void api_probe(struct api_call *call)
 {
+	struct str *headers = api_state_new(call, sizeof(*headers));
 	struct operation_id id;
 
-	if (api_operation_id(call, &id))
+	if (!headers || !api_operation_id(call, &id))
+		return;
+	if (read_headers(call, headers))
 		api_find_operation(call, &id, found);
+	else
+		api_problem(call, PROBLEM_BODY_MALFORMED,
+			    "\"headers\" must be \"Name: value\" lines, without Host or a "
+			    "hop-by-hop header.");
 }

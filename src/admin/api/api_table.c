@@ -16,6 +16,7 @@ static const struct api_member sign_in[] = {{"key", true}, {"link", true}, {0}};
 static const struct api_member resolve[] = {{"happened", false}, {"why", true},	   {"retry", false},
 					    {"reference", true}, {"epoch", false}, {0}};
 static const struct api_member reference[] = {{"reference", true}, {"why", true}, {0}};
+static const struct api_member probe[] = {{"headers", true}, {0}};
 static const struct api_member resolve_many[] = {
 	{"operations", false}, {"filter", false},  {"happened", false}, {"why", true},
 	{"retry", false},      {"dry_run", false}, {"confirm", false},	{0}};
@@ -193,8 +194,10 @@ static const struct api_endpoint endpoints[] = {
 		.method = "POST",
 		.path = OPERATION "/probe",
 		.power = POWER_OPERATE,
+		.body = API_BODY_OPTIONAL,
+		.members = probe,
 		.handler = api_probe,
-		.summary = "run an unknown operation's probe once, without acting on the result",
+		.summary = "run an unknown or completed operation's probe once, and change nothing",
 	},
 	{
 		.method = "POST",

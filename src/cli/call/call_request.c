@@ -214,8 +214,8 @@ static int add_header(const struct command_call *call, struct str line, struct b
 	return EXIT_DONE;
 }
 
-static int add_headers(const struct command_call *call, const char *value, struct arena *mem,
-		       struct buf *out)
+int call_request_add_headers(const struct command_call *call, const char *value, struct arena *mem,
+			     struct buf *out)
 {
 	struct str text, line;
 	int r = EXIT_DONE;
@@ -285,7 +285,7 @@ static int read_headers(const struct command_call *call, struct arena *mem, stru
 	int r = EXIT_DONE;
 
 	while (r == EXIT_DONE && (value = command_next_value(call, CALL_HEADER, &at))) {
-		r = add_headers(call, value, mem, out);
+		r = call_request_add_headers(call, value, mem, out);
 		if (r == EXIT_DONE && *value != '@' &&
 		    str_starts_with_nocase(str_from(value), STR("Authorization:")))
 			command_message("a credential on the command line can be read by others: "

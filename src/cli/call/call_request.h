@@ -46,4 +46,8 @@ enum {
 int call_request_read(const struct command_call *call, struct arena *mem,
 		      struct delivery_request *out_request);
 
+/* Append the lines of one --header value: "Name: value" or @FILE. Returns as above. */
+int call_request_add_headers(const struct command_call *call, const char *value, struct arena *mem,
+			     struct buf *out);
+
 #endif

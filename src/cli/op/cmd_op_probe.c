@@ -1,29 +1,55 @@
-/* counterfoil op probe: run an unknown operation's probe once and explain the verdict. */
+/* counterfoil op probe: run an operation's probe once and explain the verdict. */
 #include "cli/admin/admin_call.h"
+#include "cli/call/call_request.h"
 #include "cli/command.h"
 
 #include <stdio.h>
 
+enum { OPTION_HEADER };
 enum { OUTPUT_MAX = 1024 * 1024, TARGET_MAX = 128 };
 
-static const struct command_option options[] = {ADMIN_OPTIONS};
+static const struct command_option options[] = {
+	{"--header", "LINE",
+	 "for a completed operation, a header such as the client's credential:\n"
+	 "\"Name: value\"; @FILE reads one per line, @- from standard input",
+	 .is_list = true, .letter = 'H'},
+	ADMIN_OPTIONS};
 
 static bool has_verdict(struct admin_client *client, const char *verdict)
 {
 	return str_equal(op_member_text(client->json, "verdict", &client->mem), str_from(verdict));
 }
 
+static bool is_true(struct admin_client *client, const char *name)
+{
+	const struct json_value *value = op_member(client->json, name);
+
+	return value && value->type == JSON_TRUE;
+}
+
+/* What the verdict on a completed operation says about its probe. */
+static struct str lesson(struct admin_client *client)
+{
+	if (has_verdict(client, "found"))
+		return STR("none: the probe finds this completed write");
+	if (has_verdict(client, "skipped"))
+		return STR("none");
+	return STR("none: the probe does not find this completed write, so it would not recover a "
+		   "lost response");
+}
+
 /* What the gateway will do if its own next probe gets the same response. */
 static struct str next_step(struct admin_client *client)
 {
 	struct str from = op_member_text(client->json, "counts_from", &client->mem);
-	const struct json_value *failed = op_member(client->json, "failed");
 
+	if (is_true(client, "completed"))
+		return lesson(client);
 	if (has_verdict(client, "found"))
 		return arena_printf(&client->mem,
 				    "the next automatic probe or retry marks the operation %s, "
 				    "unless the result belongs to another one",
-				    failed && failed->type == JSON_TRUE ? "failed" : "executed");
+				    is_true(client, "failed") ? "failed" : "executed");
 	if (from.len)
 		return arena_printf(&client->mem,
 				    "none yet: absence counts from %.*s (probe.settle)",
@@ -49,37 +75,81 @@ static void print_report(struct admin_client *client)
 	admin_print_buf(&out);
 }
 
-static int run(const struct command_call *call)
+/* The request's body, with the headers of the command line. EXIT_DONE, or the exit status. */
+static int write_body(const struct command_call *call, struct buf *out)
 {
-	char id[OPERATION_ID_TEXT + 1], target[TARGET_MAX];
-	struct admin_client client;
-	int r;
+	struct json_writer json;
+	struct arena mem;
+	struct buf lines;
+	size_t at = 0;
+	int r = EXIT_DONE;
 
-	if (!command_read_operation(call->command, call->operands[0], id))
-		return EXIT_USAGE;
+	arena_init(&mem, OUTPUT_MAX);
+	buf_init(&lines, CALL_HEADER_FILE_MAX);
+	for (const char *value;
+	     r == EXIT_DONE && (value = command_next_value(call, OPTION_HEADER, &at));)
+		r = call_request_add_headers(call, value, &mem, &lines);
+	json_writer_init(&json, out);
+	json_open_object(&json);
+	json_pair(&json, "headers", buf_str(&lines));
+	json_close_object(&json);
+	if (r == EXIT_DONE && (lines.is_spoiled || out->is_spoiled))
+		r = command_misused(call->command, "the headers are too long");
+	buf_fini_wiped(&lines);
+	arena_fini(&mem);
+	return r;
+}
+
+static int ask(const struct command_call *call, const char *id, struct str body)
+{
+	char target[TARGET_MAX];
+	struct admin_client client;
+	int r = admin_client_open(&client, call);
+
 	snprintf(target, sizeof(target), "/api/operations/%s/probe", id);
-	r = admin_client_open(&client, call);
 	if (r == EXIT_DONE)
-		r = admin_ask(&client, "POST", str_from(target), STR("{}"));
+		r = admin_ask(&client, "POST", str_from(target), body);
 	if (r == EXIT_DONE && admin_wants_json(call))
 		admin_print_json(&client);
 	else if (r == EXIT_DONE)
 		print_report(&client);
-	if (r == EXIT_DONE && has_verdict(&client, "skipped"))
+	if (r == EXIT_DONE && (is_true(&client, "completed") ? !has_verdict(&client, "found")
+							     : has_verdict(&client, "skipped")))
 		r = EXIT_NOT_SO;
 	admin_client_close(&client);
 	return r;
 }
 
+static int run(const struct command_call *call)
+{
+	char id[OPERATION_ID_TEXT + 1];
+	struct buf body;
+	int r;
+
+	if (!command_read_operation(call->command, call->operands[0], id))
+		return EXIT_USAGE;
+	buf_init(&body, OUTPUT_MAX);
+	r = write_body(call, &body);
+	if (r == EXIT_DONE)
+		r = ask(call, id, buf_str(&body));
+	buf_fini_wiped(&body);
+	return r;
+}
+
 const struct command command_op_probe = {
 	.name = "op probe",
-	.summary = "runs an unknown operation's probe once and explains the verdict",
-	.usage = "OP [--json]",
+	.summary = "runs an operation's probe once and explains the verdict",
+	.usage = "OP [--header LINE]... [--json]",
 	.text = "The verdict is found, absent or inconclusive, with the reason and the field that\n"
 		"caused it. The operation does not change and the write is not sent. If the probe\n"
-		"cannot run, the verdict is skipped and the exit status is 1.\n",
+		"cannot run, the verdict is skipped and the exit status is 1.\n"
+		"\n"
+		"OP is unknown or completed. A completed one tests the probe against the real "
+		"API:\n"
+		"the exit status is 0 only if it is found. Its request is no longer stored, so\n"
+		"pass the client's credential with --header, unless the gateway holds one.\n",
 	.options = options,
-	.option_count = ADMIN_OPTION_COUNT,
+	.option_count = sizeof(options) / sizeof(options[0]),
 	.operands_min = 1,
 	.operands_max = 1,
 	.run = run,

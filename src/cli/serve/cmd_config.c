@@ -7,6 +7,8 @@
 #include "config/settings.h"
 #include "net/server.h"
 
+#include <limits.h>
+
 enum { CHECK_JSON };
 enum { IMPORT_TAG, IMPORT_PATH };
 enum { REPORT_JSON_MAX = 4 * 1024 * 1024 };
@@ -62,15 +64,65 @@ static int load(const char *file, struct settings **out_settings, struct setting
 	return r;
 }
 
+static bool lacks_url(const struct settings_report *report)
+{
+	for (size_t i = 0; i < report->count; i++) {
+		if (strstr(report->errors[i].what, "default has no url") ||
+		    strstr(report->errors[i].what, "default is missing"))
+			return true;
+	}
+	return false;
+}
+
+static bool describes_an_api(const struct settings *settings)
+{
+	return settings->action_count || settings->upstreams[0].downstream_key.len;
+}
+
+/*
+ * A profile may leave the URL to its user. True if the file is a profile, or has fewer errors as
+ * one: the report and the settings are then those of the profile.
+ */
+static bool reload_as_profile(const char *file, struct settings **settings,
+			      struct settings_report *report)
+{
+	char path[PATH_MAX];
+	const struct settings_override overrides = {.upstream = "https://api.invalid",
+						    .profile = path};
+	struct settings_report other;
+	struct settings *loaded = NULL;
+	int r;
+
+	snprintf(path, sizeof(path), "%s%s", strpbrk(file, "./") ? "" : "./", file);
+	settings_report_init(&other);
+	r = settings_load(NULL, &overrides, &loaded, &other);
+	if (r == 0 ? !describes_an_api(loaded) : r < 0 || other.count >= report->count) {
+		settings_free(loaded);
+		settings_report_fini(&other);
+		return false;
+	}
+	settings_report_fini(report);
+	*report = other;
+	report->warnings = loaded ? loaded->warnings : NULL;
+	settings_free(*settings);
+	*settings = loaded;
+	return true;
+}
+
 static int run_check(const struct command_call *call)
 {
 	const char *file = call->operands[0];
 	struct settings *settings;
 	struct settings_report report;
+	bool is_profile;
 	int r;
 
 	settings_report_init(&report);
 	r = load(file, &settings, &report);
+	is_profile = r == SETTINGS_WRONG && lacks_url(&report) &&
+		     reload_as_profile(file, &settings, &report);
+	if (is_profile && settings)
+		r = 0;
 	if (r == 0 || r == SETTINGS_WRONG) {
 		if (call->options[CHECK_JSON])
 			print_report_json(&report);
@@ -78,7 +130,9 @@ static int run_check(const struct command_call *call)
 			settings_report_print(&report, stderr);
 	}
 	if (r == 0 && !call->options[CHECK_JSON])
-		printf("%s is %s\n", file, report.warnings ? "valid, but has WARNINGS" : "valid");
+		printf("%s is valid%s%s\n", file,
+		       is_profile ? " as a profile, whose user supplies the url" : "",
+		       report.warnings ? ", but has WARNINGS" : "");
 	settings_report_fini(&report);
 	settings_free(settings);
 	return r == 0 ? EXIT_DONE : EXIT_USAGE;
@@ -91,7 +145,8 @@ static const struct command command_check = {
 	.text = "Reports every error in FILE with its line, column and fix, and exits with status "
 		"2\n"
 		"if there are any. Also loads the certificates and keys that FILE names. Warnings\n"
-		"about risky settings do not change the exit status.\n",
+		"about risky settings do not change the exit status. A file without a url for\n"
+		"the upstream `default` is checked as a profile.\n",
 	.options = check_options,
 	.option_count = sizeof(check_options) / sizeof(check_options[0]),
 	.operands_min = 1,

@@ -360,9 +360,9 @@ static void check_found_as(const struct asking *asking)
 {
 	int status = asking->inquiry->found_as;
 
-	if (status == 204 || status == 205 || status == 206)
+	if (status == 205 || status == 206)
 		complain(asking, "found.as",
-			 "use the status of a normal response, such as 200 or 201",
+			 "use the status of a normal response, such as 200, 201 or 204",
 			 "is %d, which cannot carry a complete response body", status);
 }
 

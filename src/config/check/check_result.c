@@ -13,6 +13,8 @@ static bool is_ignorable(struct str entry, bool is_tool)
 {
 	if (str_starts_with(entry, STR("/")))
 		return value_is_pointer(entry);
+	if (str_starts_with(entry, STR("request/")))
+		return value_is_pointer(str_from_index(entry, strlen("request")));
 	if (is_tool)
 		return false;
 	return str_starts_with(entry, STR("?")) ? entry.len > 1 : text_is_token(entry);

@@ -515,8 +515,9 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(rules.probe_ignore),
 	 .example = "[/unread]",
 	 .help = "What does not make an empty result inconclusive: JSON pointers into the "
-		 "response, in which * matches any one step; header names; and query parameters "
-		 "of the write, as ?name, which the probe then leaves out."},
+		 "response, in which * matches any one step; header names; query parameters "
+		 "of the write, as ?name, which the probe then leaves out; and dates in the write "
+		 "that cannot hide it from a scan, as request/pointer."},
 	{.name = ACTION_PREFIX "probe.settle",
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.probe.settle_ms),

@@ -94,15 +94,6 @@ bool evidence_contains(const struct json_value *document, const struct json_valu
 	return document && find(&(struct needle){.value = value, .mem = mem}, STR(""), document);
 }
 
-static struct str last_step(struct str pointer)
-{
-	size_t start = pointer.len;
-
-	while (start > 0 && pointer.at[start - 1] != '/')
-		start--;
-	return str_from_index(pointer, start);
-}
-
 /* A small number equals some other field too often, so it counts only under its own name. */
 static bool shows(const struct weighing *weighing, struct str name, const struct json_value *value)
 {
@@ -112,7 +103,7 @@ static bool shows(const struct weighing *weighing, struct str name, const struct
 	if (value->type == JSON_NUMBER ? value->number.digits.len < NUMBER_DIGITS_MIN
 				       : value->string.len < NUMBER_DIGITS_MIN &&
 						 str_to_u64(value->string, UINT64_MAX, &unused))
-		needle.name = last_step(name);
+		needle.name = inquiry_last_step(name);
 	return find(&needle, STR(""), weighing->hit);
 }
 
@@ -160,13 +151,16 @@ static void read_facts(const struct weighing *weighing, struct response_facts *o
 		response_read_value(weighing->action, shaped, weighing->mem, out);
 }
 
-/* The upstream named the job when it accepted it. */
+/* The upstream named the result when it accepted the job or completed the write. */
 static bool has_known_reference(const struct weighing *weighing)
 {
+	const struct json_value *id = json_member(weighing->hit, STR("id"));
 	struct response_facts facts;
 
 	if (!weighing->input->reference.len)
-		return false;
+		return is_scalar(id) && weighing->input->response &&
+		       find(&(struct needle){.value = id, .name = STR("id"), .mem = weighing->mem},
+			    STR(""), weighing->input->response);
 	read_facts(weighing, &facts);
 	return str_equal(facts.reference, weighing->input->reference);
 }

@@ -130,11 +130,17 @@ static bool read_instant(const struct words *name, const struct json_value *valu
 	       !words_end_in(number_words, name) && read_unix(value, mem, out);
 }
 
+bool hit_field_time(struct str name, const struct json_value *value, struct arena *mem,
+		    struct instant *out_time)
+{
+	const struct words words = words_of(name);
+
+	return read_instant(&words, value, mem, out_time);
+}
+
 bool hit_time(const struct json_value *value, struct arena *mem, struct instant *out_time)
 {
-	const struct words unnamed = words_of(STR(""));
-
-	return read_instant(&unnamed, value, mem, out_time);
+	return hit_field_time(STR(""), value, mem, out_time);
 }
 
 static void note_field(struct dating *dating, struct str parent, const struct json_member *member)

@@ -12,6 +12,10 @@ struct instant {
 /* Read a date and time in one of the usual formats, or a Unix time. */
 bool hit_time(const struct json_value *value, struct arena *mem, struct instant *out_time);
 
+/* The same, except that a number under a name such as `id` or `amount` is no time. */
+bool hit_field_time(struct str name, const struct json_value *value, struct arena *mem,
+		    struct instant *out_time);
+
 /* True if `hit` is clearly older than input->sent_ms; *out_field then points to the time. */
 bool hit_is_older(const struct inquiry_input *input, const struct json_value *hit,
 		  struct arena *mem, struct str *out_field);

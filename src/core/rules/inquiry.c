@@ -98,6 +98,15 @@ const struct json_value *inquiry_hit_list(const struct rule_inquiry *inquiry,
 	return list && list->type == JSON_ARRAY ? list : NULL;
 }
 
+struct str inquiry_last_step(struct str pointer)
+{
+	size_t start = pointer.len;
+
+	while (start > 0 && pointer.at[start - 1] != '/')
+		start--;
+	return str_from_index(pointer, start);
+}
+
 /* A step `*` matches any one name or index. */
 static bool pointer_matches(struct str pattern, struct str pointer)
 {
@@ -116,7 +125,7 @@ bool inquiry_ignores(const struct rule_inquiry *inquiry, struct str field)
 	for (size_t i = 0; i < inquiry->absent_ignore_count; i++) {
 		struct str entry = inquiry->absent_ignore[i];
 
-		if (str_starts_with(field, STR("/")) ? pointer_matches(entry, field)
+		if (str_find(field, '/') < field.len ? pointer_matches(entry, field)
 						     : str_equal_nocase(entry, field))
 			return true;
 	}
@@ -207,9 +216,11 @@ static enum sight several(struct judging *judging)
 static struct evidence evidence_of_marker(struct judging *judging, const struct json_value *hit)
 {
 	const struct inquiry_input *input = judging->input;
+	enum marker_match match =
+		request_marker_match(hit, input->marker->value, input->marked_text);
 	struct str field = STR("");
 
-	if (request_marker_match(hit, input->marker->value, input->marked_text) != MARKER_EXACT)
+	if (match < (input->is_completed ? MARKER_QUOTED : MARKER_EXACT))
 		return (struct evidence){EVIDENCE_UNMARKED, input->marker->rule.at};
 	if (!input->marker->is_adopted)
 		return (struct evidence){EVIDENCE_OPERATION, field};

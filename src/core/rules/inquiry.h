@@ -35,6 +35,10 @@ struct inquiry_input {
 	const struct request_marker *marker; /* of a probe's operation; or NULL */
 	struct str marked_text;		     /* the string that carried it */
 	int64_t landed_ms;		     /* when the last attempt is taken to have ended */
+	int64_t earliest_ms; /* that the first attempt can have been if our clock was wrong; or 0 */
+	struct str query;    /* the write's, without "?" */
+	bool is_completed;   /* so `request`, `query` and `marked_text` are no longer known */
+	const struct json_value *response; /* of a completed write; or NULL */
 };
 
 /* Everything in it is constant or lives in the `mem` of inquiry_judge(). */
@@ -61,7 +65,10 @@ struct inquiry_result inquiry_judge(const struct rule_inquiry *inquiry,
 const struct json_value *inquiry_hit_list(const struct rule_inquiry *inquiry,
 					  const struct json_value *body, struct str *out_pointer);
 
-/* Whether absent.ignore covers a JSON pointer, a header name or a "?parameter". */
+/* The name at the end of a JSON pointer. */
+struct str inquiry_last_step(struct str pointer);
+
+/* Whether absent.ignore covers a JSON pointer, "request/pointer", a header or a "?parameter". */
 bool inquiry_ignores(const struct rule_inquiry *inquiry, struct str field);
 
 /* An upstream's or client's name, short and printable enough for a message. In `mem`, or empty. */

@@ -5,9 +5,9 @@ struct str pinned_write(const struct pinned *pinned, struct arena *mem)
 {
 	if (!pinned->marker.len && !pinned->unmarked.len && !pinned->profile.len)
 		return pinned->question.len ? pinned->question : STR("");
-	return arena_printf(mem, "%.*s\n%.*s\n%.*s\n%.*s", STR_ARG(pinned->question),
+	return arena_printf(mem, "%.*s\n%.*s\n%.*s\n%.*s\n%.*s", STR_ARG(pinned->question),
 			    STR_ARG(pinned->marker), STR_ARG(pinned->unmarked),
-			    STR_ARG(pinned->profile));
+			    STR_ARG(pinned->profile), STR_ARG(pinned->gateway));
 }
 
 static struct str take_line(struct str *text)
@@ -26,5 +26,6 @@ struct pinned pinned_read(struct str stored)
 	pinned.marker = take_line(&stored);
 	pinned.unmarked = take_line(&stored);
 	pinned.profile = take_line(&stored);
+	pinned.gateway = take_line(&stored);
 	return pinned;
 }

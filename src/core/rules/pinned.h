@@ -13,6 +13,7 @@ struct pinned {
 	struct str marker;   /* request_marker_write() */
 	struct str unmarked; /* why the request could not be marked */
 	struct str profile;  /* action.profile_digest */
+	struct str gateway;  /* with a scan: the ID of the process whose clock dated the claim */
 };
 
 /* The text to store, in `mem`; empty if every part is. `at` is NULL without memory. */

@@ -3,12 +3,15 @@
  *
  * An item's times come from the upstream's clock and the first attempt's from ours. Absence allows
  * the whole of scan.margin for the difference, plus whatever the Date header shows the upstream to
- * be behind. Decisions that cannot lead to a second write use a tighter margin.
+ * be behind. Decisions that cannot lead to a second write use a tighter margin. Our own clock may
+ * have been fast when another process dated the attempt, so a miss is then checked by a wider scan.
  */
 #include "core/rules/scan.h"
 
 #include "core/rules/hit_age.h"
 #include "core/rules/partial.h"
+#include "core/rules/request_date.h"
+#include "core/rules/resemblance.h"
 #include "core/rules/reshape.h"
 #include "core/rules/response.h"
 
@@ -17,7 +20,6 @@ enum {
 	PRECISION_MS = 1000,		/* of Date and of most timestamps */
 	CREATION_MS = 3000, /* an upstream may update an item while it creates it, as for labels */
 	PAGING_FIELDS = 2,
-	CUT_MIN = 64, /* bytes: a shorter common start is a coincidence */
 };
 
 /* One response being judged. */
@@ -77,73 +79,68 @@ static bool is_created_before(const struct page *page, const struct json_value *
 	return time_at(page, item, page->rule->created, &created) && created.latest_ms < ms;
 }
 
-/* Whether the upstream may have shortened `sent` to `shown`, perhaps with an ellipsis. */
-static bool is_cut_from(struct str shown, struct str sent)
+static bool is_base32_of_length(const struct json_value *value, size_t len)
 {
-	const size_t ellipsis = strlen("...");
+	if (!value || value->type != JSON_STRING || value->string.len != len)
+		return false;
+	for (size_t i = 0; i < len; i++) {
+		char c = value->string.at[i];
 
-	return shown.len >= CUT_MIN && shown.len < sent.len + ellipsis &&
-	       str_starts_with(sent, str_cut(shown, shown.len - ellipsis)) &&
-	       (str_starts_with(sent, shown) ||
-		str_equal(str_from_index(shown, shown.len - ellipsis), STR("...")) ||
-		str_equal(str_from_index(shown, shown.len - ellipsis), STR("…")));
-}
-
-static bool is_same_value(const struct json_value *sent, const struct json_value *shown)
-{
-	if (sent->type != JSON_STRING || shown->type != JSON_STRING)
-		return json_is_same_scalar(sent, shown);
-	return request_marker_is_same_text(sent->string, shown->string) ||
-	       is_cut_from(shown->string, sent->string);
-}
-
-/* Whether the item agrees with the request in each field of scan.same that the request has. */
-static bool has_same_fields(const struct page *page, const struct json_value *item)
-{
-	const struct json_value *same = page->rule->same;
-
-	for (size_t i = 0; same && page->input->request && i < same->array.count; i++) {
-		struct str pointer = same->array.items[i]->string;
-		const struct json_value *sent = json_at(page->input->request, pointer);
-		const struct json_value *shown = json_at(item, pointer);
-
-		if (!response_is_set(sent) || sent->type > JSON_STRING)
-			continue;
-		if (!shown || !is_same_value(sent, shown))
+		if ((c < 'a' || c > 'z') && (c < '2' || c > '7'))
 			return false;
 	}
 	return true;
 }
 
-/* Whether the field has the text that precedes every marker of this rule. */
+/*
+ * Whether the field has the text that precedes every marker of this rule, or a bare marker that no
+ * upstream would generate. A marker that the client copied into this request does not count.
+ */
 static bool has_other_marker(const struct page *page, const struct json_value *field)
 {
+	const struct request_marker *marker = page->input->marker;
 	const struct str name = STR(MARKER_PLACEHOLDER);
 	const struct json_value *leaf =
-		request_marker_find(request_marker_template(&page->input->marker->rule), name);
+		request_marker_find(request_marker_template(&marker->rule), name);
 	const char *at = leaf ? memmem(leaf->string.at, leaf->string.len, name.at, name.len) : NULL;
 	struct str prefix = at ? str_of(leaf->string.at, (size_t)(at - leaf->string.at)) : STR("");
 
 	while (prefix.len && (unsigned char)prefix.at[0] <= ' ')
 		prefix = str_from_index(prefix, 1);
-	return prefix.len && request_marker_find(field, prefix);
+	if (prefix.len)
+		field = request_marker_find(field, prefix);
+	else if (marker->rule.format != MARKER_BASE32 ||
+		 !is_base32_of_length(field, marker->value.len))
+		return false;
+	return field && !str_starts_with(page->input->marked_text, field->string) &&
+	       request_marker_match(page->input->request, prefix, field->string) != MARKER_EXACT;
 }
 
-/* An item from the time of the attempts that was edited since may have lost the marker. */
-static bool may_have_lost_marker(const struct page *page, const struct json_value *item,
-				 const struct json_value *field)
+/* Whether the item may have been created by one of the attempts. One without a date may. */
+static bool is_from_attempts(const struct page *page, const struct json_value *item)
 {
 	const struct inquiry_input *input = page->input;
-	int64_t from_ms = input->has_clock_offset ? page->sent_ms - PRECISION_MS : page->wide_ms;
+	int64_t from_ms = input->has_clock_offset ? page->sent_ms - PRECISION_MS
+						  : page->sent_ms - page->rule->margin_ms;
 	int64_t until_ms = input->landed_ms + page->rule->margin_ms +
 			   (input->clock_offset_ms > 0 ? input->clock_offset_ms : 0);
+	struct instant created;
+	struct str unused;
+
+	if (!time_at(page, item, page->rule->created, &created))
+		return !hit_is_older(input, item, page->scratch, &unused);
+	return created.latest_ms >= from_ms && created.earliest_ms <= until_ms;
+}
+
+/* How long after its creation the item was last changed; -1 if that is not known. */
+static int64_t edited_after_ms(const struct page *page, const struct json_value *item)
+{
 	struct instant created, updated;
 
-	return time_at(page, item, page->rule->updated, &updated) &&
-	       time_at(page, item, page->rule->created, &created) &&
-	       updated.earliest_ms > created.earliest_ms + CREATION_MS &&
-	       created.latest_ms >= from_ms && created.earliest_ms <= until_ms &&
-	       has_same_fields(page, item) && !has_other_marker(page, field);
+	if (!time_at(page, item, page->rule->updated, &updated) ||
+	    !time_at(page, item, page->rule->created, &created))
+		return -1;
+	return updated.earliest_ms - created.earliest_ms;
 }
 
 /* An upstream that shortens a long text drops the marker at its end. The client's whole text alone
@@ -154,12 +151,12 @@ static bool may_have_cut_marker(const struct page *page, const struct json_value
 	const struct request_marker *marker = page->input->marker;
 	struct str sent = page->input->marked_text, suffix;
 
-	if (!marker->rule.append || sent.len < CUT_MIN ||
+	if (!marker->rule.append || sent.len < RESEMBLANCE_CUT_MIN ||
 	    is_created_before(page, item, page->narrow_ms))
 		return false;
-	field = request_marker_find(field, str_cut(sent, CUT_MIN / 2));
+	field = request_marker_find(field, str_cut(sent, RESEMBLANCE_CUT_MIN / 2));
 	suffix = request_marker_fill(marker->rule.append->string, marker->value, page->scratch);
-	return field && is_cut_from(field->string, sent) &&
+	return field && resemblance_is_cut(field->string, sent) &&
 	       !request_marker_is_same_text(
 		       field->string,
 		       str_of(sent.at, sent.len > suffix.len ? sent.len - suffix.len : 0));
@@ -197,6 +194,58 @@ static void keep_candidate(struct scan *scan, struct scan_candidate next)
 		first->is_tied = true;
 }
 
+/* An item without the marker is the write if the upstream or an edit dropped the marker. */
+static void read_unmarked_item(const struct page *page, const struct json_value *item,
+			       const struct json_value *field)
+{
+	const struct inquiry_input *input = page->input;
+	const struct rule_scan *rule = page->rule;
+	int64_t edited_ms = edited_after_ms(page, item);
+	/* An item of unknown age must show something of the request. */
+	enum resemblance needed = time_at(page, item, rule->created, &(struct instant){0})
+					  ? RESEMBLANCE_UNKNOWN
+					  : RESEMBLANCE_CLOSE;
+	struct scan *scan = page->scan;
+
+	/* The pointer may be wrong, or the list may leave the field out. */
+	if (rule->marker.len && !input->marker->is_adopted &&
+	    request_marker_find(item, input->marker->value))
+		rule_out_absence(scan, "An item has the marker, but not in", rule->marker,
+				 " (scan.marker).");
+	else if (may_have_cut_marker(page, item, field))
+		rule_out_absence(scan, "An item has a shortened copy of the text in",
+				 input->marker->rule.at,
+				 ". Set marker.max_length to the API's limit.");
+	if (scan->no_absence || input->is_completed || !is_from_attempts(page, item) ||
+	    has_other_marker(page, field))
+		return;
+	if (edited_ms > CREATION_MS &&
+	    resemblance_of_fields(rule, input->request, item) != SAME_DIFFERENT)
+		rule_out_absence(scan,
+				 "An item from the time of the write was edited, according to",
+				 rule->updated, ", and may have lost the marker.");
+	else if (resemblance_of(rule, input, item, edited_ms == 0, page->scratch) >= needed)
+		rule_out_absence(
+			scan,
+			"An item resembles the request and is not older, but lacks the "
+			"marker that was sent in",
+			input->marker->rule.at,
+			". The upstream may ignore that field, or an edit removed the marker.");
+}
+
+/* An upstream may add to the text, as with generated release notes, if scan.same vouches for it. */
+static bool shows_request(const struct page *page, const struct json_value *item,
+			  const struct json_value *field, enum marker_match match)
+{
+	const struct inquiry_input *input = page->input;
+	enum same_fields same = resemblance_of_fields(page->rule, input->request, item);
+
+	if (input->is_completed || match == MARKER_EXACT)
+		return same != SAME_DIFFERENT;
+	return same == SAME_EQUAL && field->type == JSON_STRING &&
+	       str_starts_with(field->string, input->marked_text);
+}
+
 static void read_item(const struct page *page, const struct json_value *item)
 {
 	const struct request_marker *marker = page->input->marker;
@@ -204,29 +253,17 @@ static void read_item(const struct page *page, const struct json_value *item)
 	const struct json_value *id = json_at(item, page->rule->id);
 	enum marker_match match =
 		request_marker_match(field, marker->value, page->input->marked_text);
-	struct scan_candidate next = {.is_exact = match == MARKER_EXACT};
+	struct scan_candidate next = {0};
 	struct instant created = {0};
 	struct scan *scan = page->scan;
 
 	if (match == MARKER_MISSING) {
-		/* The pointer may be wrong, or the list may leave the field out. */
-		if (page->rule->marker.len && !marker->is_adopted &&
-		    request_marker_find(item, marker->value))
-			rule_out_absence(scan, "An item has the marker, but not in",
-					 page->rule->marker, " (scan.marker).");
-		else if (may_have_cut_marker(page, item, field))
-			rule_out_absence(scan, "An item has a shortened copy of the text in",
-					 marker->rule.at,
-					 ". Set marker.max_length to the API's limit.");
-		else if (may_have_lost_marker(page, item, field))
-			rule_out_absence(
-				scan, "An item from the time of the write was edited, according to",
-				page->rule->updated, ", and may have lost the marker.");
+		read_unmarked_item(page, item, field);
 		return;
 	}
 	rule_out_absence(scan, "The marker is only in items older than the write, according to",
 			 page->rule->created, ".");
-	next.is_exact &= has_same_fields(page, item);
+	next.is_exact = shows_request(page, item, field, match);
 	if (is_created_before(page, item,
 			      next.is_exact && !marker->is_adopted ? page->wide_ms
 								   : page->narrow_ms))
@@ -319,6 +356,21 @@ static struct inquiry_result found(const struct page *page)
 	return result;
 }
 
+static bool is_sent_in_future(const struct page *page)
+{
+	return page->input->sent_ms > page->input->now_ms + PRECISION_MS;
+}
+
+static void check_request_date(const struct page *page)
+{
+	struct str field = request_date_field(page->scan->inquiry, page->input, page->scratch);
+
+	if (field.len)
+		rule_out_absence(page->scan, "The request may set its own date in", field,
+				 ", which can hide its item from the scan. If it does not, list it "
+				 "in absent.ignore.");
+}
+
 static struct inquiry_result conclude(const struct page *page)
 {
 	const struct scan *scan = page->scan;
@@ -332,9 +384,13 @@ static struct inquiry_result conclude(const struct page *page)
 	if (scan->candidate.body.len)
 		return inconclusive("The oldest item with the marker differs from the request. It "
 				    "was edited, or it quotes the original.");
-	if (!page->rule->is_consistent)
+	if (is_sent_in_future(page))
+		return inconclusive("No item has the marker, but the first attempt lies in the "
+				    "future. The gateway's clock was set back since then.");
+	if (!page->rule->is_consistent && !(page->input->is_completed && scan->no_absence))
 		return inconclusive("No item has the marker, but the list is not declared "
 				    "consistent, so it may still appear.");
+	check_request_date(page);
 	if (scan->no_absence)
 		return (struct inquiry_result){
 			.verdict = INQUIRY_DOUBT, .why = scan->no_absence, .field = scan->field};
@@ -384,6 +440,8 @@ static void set_cutoffs(struct page *page)
 	page->narrow_ms = page->wide_ms;
 	if (input->has_clock_offset && margin_ms > MEASURED_MARGIN_MS)
 		page->narrow_ms = page->sent_ms - MEASURED_MARGIN_MS;
+	if (page->scan->is_widened)
+		page->wide_ms -= input->sent_ms - input->earliest_ms;
 }
 
 /* True if it starts again because the upstream's clock is too far behind for {since}. */
@@ -393,13 +451,28 @@ static bool restart_if_late(const struct page *page)
 
 	if (scan->since_ms <= page->sent_ms - page->rule->margin_ms / 2)
 		return false;
-	if (scan->has_restarted) {
+	if (scan->has_restarted || scan->is_widened) {
 		rule_out_absence(scan, "The upstream's clock is unsteady, according to",
 				 STR("Date"), ".");
 		return false;
 	}
 	scan_start(scan, scan->inquiry, page->sent_ms, scan->mem);
 	scan->has_restarted = true;
+	return true;
+}
+
+/* True if it starts again because the recorded time of the first attempt may hide the item. */
+static bool widen(const struct page *page)
+{
+	const struct inquiry_input *input = page->input;
+	struct scan *scan = page->scan;
+
+	if (!input->earliest_ms || scan->is_widened || scan->candidate.body.len ||
+	    !(page->rule->is_consistent || is_sent_in_future(page)))
+		return false;
+	scan_start(scan, scan->inquiry, page->sent_ms - (input->sent_ms - input->earliest_ms),
+		   scan->mem);
+	scan->is_widened = true;
 	return true;
 }
 
@@ -411,6 +484,7 @@ bool scan_page(struct scan *scan, const struct inquiry_input *input, struct aren
 	const char *why = read_response(&page);
 	enum scan_progress progress;
 	size_t count, seen;
+	bool has_ended;
 
 	*out_result = inconclusive(why);
 	if (why)
@@ -425,7 +499,10 @@ bool scan_page(struct scan *scan, const struct inquiry_input *input, struct aren
 		read_item(&page, page.response.items->array.items[i]);
 	progress = scan_pager_advance(&scan->pager, &page.response, scan->mem);
 	check_envelope(&page, seen, progress == SCAN_END);
-	if (progress == SCAN_END || (progress != SCAN_DETACHED && has_seen_enough(&page)))
+	has_ended = progress == SCAN_END || (progress != SCAN_DETACHED && has_seen_enough(&page));
+	if (has_ended && widen(&page))
+		return false;
+	if (has_ended)
 		*out_result = conclude(&page);
 	else if (progress == SCAN_STUCK)
 		*out_result = inconclusive("The list has more pages, and scan.paging cannot "

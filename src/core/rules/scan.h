@@ -4,7 +4,7 @@
  *
  * Found needs the oldest item that carries the marker, because other writers can copy it. Absent
  * needs a list that is declared consistent and was read, without a gap, to its end or back to the
- * first attempt. Everything else is inconclusive.
+ * first attempt, and no unmarked item that may be the write. Everything else is inconclusive.
  */
 #ifndef CORE_SCAN_H
 #define CORE_SCAN_H
@@ -30,7 +30,8 @@ struct scan {
 	const char *no_absence; /* the first reason why a miss would prove nothing; or NULL */
 	struct str field;	/* that this reason names; or empty */
 	bool is_disordered;	/* the creation times contradict scan.order */
-	bool has_restarted;
+	bool has_restarted;	/* because the upstream's clock is behind */
+	bool is_widened;	/* it reaches back to inquiry_input.earliest_ms */
 };
 
 /* `sent_ms` is the time of the first attempt. */

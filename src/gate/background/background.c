@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "config/project.h"
+#include "core/rules/pinned.h"
 #include "gate/caller/account.h"
 #include "gate/upstream/transport.h"
 
@@ -205,6 +206,8 @@ void background_see_clock(struct background *background)
 	const struct env *env = background->gate->env;
 
 	steps_see(&background->steps, env_wall_ms(env), env_monotonic_ms(env));
+	if (!background->started_ms)
+		background->started_ms = background->steps.wall_ms;
 }
 
 /* By the wall clock, which may step; so never for long. */
@@ -521,8 +524,30 @@ bool background_is_reloading(struct gate *gate)
 	return atomic_load(&gate->background->is_reloading);
 }
 
+/*
+ * A step of the clock is seen only by the process that runs through it. So the time that another
+ * process recorded may be too late, also once our clock has caught up with it. Without peers, that
+ * process had at least ended before this one began.
+ */
+static int64_t earliest_attempt_ms(const struct background *background, const struct ask *ask)
+{
+	const int64_t error_max_ms = 24 * 60 * 60 * 1000; /* more than a wrong time zone makes */
+	struct str gateway = pinned_read(ask->operation->probe).gateway;
+	int64_t sent_ms = ask->operation->sent_ms - ask->clock_lost_ms;
+	int64_t started_ms = background->started_ms;
+
+	if (gateway.len && str_equal(gateway, str_from(background->gate->id)))
+		return 0;
+	if (!background->gate->peers && started_ms < sent_ms)
+		sent_ms = started_ms;
+	return sent_ms - error_max_ms;
+}
+
 void background_ask(struct background *background, struct generation *generation, struct ask *ask)
 {
+	background_see_clock(background);
+	if (ask->operation && ask->inquiry->scan.is_declared)
+		ask->earliest_ms = earliest_attempt_ms(background, ask);
 	list_append(&background->questions, &ask->link);
 	ask_start(generation, ask);
 }

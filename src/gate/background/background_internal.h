@@ -99,6 +99,7 @@ struct background {
 	unsigned commands;     /* looks into the store, under way */
 	unsigned warnings;     /* that were written since the last reload */
 	struct steps steps;    /* of the wall clock */
+	int64_t started_ms;    /* Unix time at which that was first seen */
 	struct lapser lapser;
 	struct notifier notifier;
 	bool is_listing; /* those that nobody would see to: stranded.c */

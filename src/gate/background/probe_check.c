@@ -12,11 +12,16 @@
 
 #include <stdlib.h>
 
+static const char not_attached[] =
+	"The run or MCP server that made this operation is not attached. Start it again with the "
+	"same options. A run attaches a plain HTTP server at its first request.";
+
 struct probe_check {
 	struct loop_post post;
 	struct background *background;
 	probe_check_done *done;
 	void *owner;
+	struct str headers; /* the operator's */
 	struct generation *generation;
 	struct store_command found;
 	struct policy policy;
@@ -35,11 +40,17 @@ static void deliver(struct loop_post *post)
 	free(check);
 }
 
+static bool is_completed(const struct probe_check *check)
+{
+	return check->found.result == 0 && check->found.operation.state == STATE_COMPLETED;
+}
+
 static void finish(struct probe_check *check, const char *why)
 {
 	struct generation *generation = check->generation;
 
 	check->report.why = why;
+	check->report.is_completed = is_completed(check);
 	ask_fini(&check->ask);
 	check->post.run = deliver;
 	loop_post(&check->background->gate->control.loop, &check->post);
@@ -65,13 +76,39 @@ static int64_t weigh_absence(struct probe_check *check)
 	return 0;
 }
 
+/* A completed operation knows its result. Its probe may fail for the lack of a credential. */
+static void weigh_completed(struct probe_check *check)
+{
+	struct ask *ask = &check->ask;
+	struct str reference = check->found.operation.reference, why;
+
+	if (ask->verdict == INQUIRY_FOUND && reference.len && ask->facts.reference.len &&
+	    !str_equal(reference, ask->facts.reference)) {
+		ask_doubt(ask, "The probe finds another result than the operation's reference,",
+			  reference, ".");
+	} else if (ask->verdict != INQUIRY_FOUND && !check->headers.len &&
+		   !ask->inquiry->call.len &&
+		   !policy_upstream(&check->policy)->credential.secret.len) {
+		why = arena_printf(
+			&check->mem,
+			"%s The probe had no credential, because the client's headers are "
+			"deleted when an operation completes. If the API needs one, pass "
+			"it with --header, or as `headers` in the admin API.",
+			ask->why);
+		ask->why = why.at ? why.at : ask->why;
+	}
+}
+
 static void asked(struct ask *ask)
 {
 	struct probe_check *check = ask->owner;
-	int64_t counts_from_ms;
+	int64_t counts_from_ms = 0;
 
 	background_asked(check->background, ask);
-	counts_from_ms = ask->verdict == INQUIRY_ABSENT ? weigh_absence(check) : 0;
+	if (is_completed(check))
+		weigh_completed(check);
+	else if (ask->verdict == INQUIRY_ABSENT)
+		counts_from_ms = weigh_absence(check);
 	check->report = (struct probe_report){
 		.has_run = true,
 		.verdict = ask->verdict,
@@ -101,8 +138,10 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 		return "The operation could not be read.";
 	if (check->background->is_draining)
 		return "The gateway is shutting down.";
-	if (operation->state != STATE_UNKNOWN)
-		return "Only an unknown operation can be probed.";
+	if (operation->state != STATE_UNKNOWN && !is_completed(check))
+		return "Only an unknown or completed operation can be probed.";
+	if (!upstream && upstream_plain_name(operation->upstream).len < operation->upstream.len)
+		return not_attached;
 	if (!action || !upstream || !action->probe.get.len)
 		return "The configuration declares no probe for this operation.";
 	if (!pinned.question.len && pinned.unmarked.len)
@@ -137,14 +176,27 @@ static bool use_its_settings(struct probe_check *check)
 	return true;
 }
 
+/* What is left of a completed operation's request. Some APIs reject one without a User-Agent. */
+static struct store_request remains_of_request(struct probe_check *check)
+{
+	const struct store_operation *operation = &check->found.operation;
+	struct store_request request = {
+		.method = operation->method, .target = operation->path, .headers = check->headers};
+	struct str named = arena_printf(&check->mem, "%.*sUser-Agent: counterfoil\r\n",
+					STR_ARG(check->headers));
+
+	if (named.at && !http_line_value(check->headers, STR("User-Agent")).len)
+		request.headers = named;
+	return request;
+}
+
 static void found(struct store_command *command)
 {
 	struct probe_check *check = command->owner;
 	struct str target = STR("");
 	const char *obstacle = command->result != 0 || use_its_settings(check)
 				       ? prepare(check, &target)
-				       : "The run or MCP server that made this operation is not "
-					 "attached. Start it again.";
+				       : not_attached;
 
 	if (obstacle) {
 		finish(check, obstacle);
@@ -155,7 +207,7 @@ static void found(struct store_command *command)
 		.inquiry = &check->policy.action->probe,
 		.policy = &check->policy,
 		.target = target,
-		.request = command->find.request,
+		.request = is_completed(check) ? remains_of_request(check) : command->find.request,
 		.token = command->operation.token,
 		.operation = &command->operation,
 		.clock_lost_ms =
@@ -176,8 +228,8 @@ static void begin(struct loop_post *post)
 	gate_ask(&check->background->station, &check->found);
 }
 
-bool probe_check_start(struct gate *gate, const struct operation_id *id, probe_check_done *done,
-		       void *owner)
+bool probe_check_start(struct gate *gate, const struct operation_id *id, struct str headers,
+		       probe_check_done *done, void *owner)
 {
 	struct probe_check *check;
 
@@ -190,6 +242,7 @@ bool probe_check_start(struct gate *gate, const struct operation_id *id, probe_c
 	check->background = gate->background;
 	check->done = done;
 	check->owner = owner;
+	check->headers = headers;
 	check->found = (struct store_command){.kind = STORE_FIND,
 					      .mem = &check->mem,
 					      .done = found,

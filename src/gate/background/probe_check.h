@@ -1,4 +1,4 @@
-/* Runs an operation's probe once for an operator. It changes nothing. */
+/* Runs an unknown or completed operation's probe once for an operator. It changes nothing. */
 #ifndef GATE_PROBE_CHECK_H
 #define GATE_PROBE_CHECK_H
 
@@ -7,7 +7,8 @@
 
 /* Valid only during the callback. */
 struct probe_report {
-	bool has_run; /* else only `why` is set */
+	bool has_run;	   /* else only `why` is set */
+	bool is_completed; /* the operation; the probe should then find it */
 	enum inquiry_verdict verdict;
 	const char *why;
 	struct str field;	/* that made it inconclusive; or empty */
@@ -23,9 +24,10 @@ typedef void probe_check_done(void *owner, const struct probe_report *report);
 
 /*
  * From the control thread, on which `done` is called later. False: the gateway is shutting down or
- * out of memory, and `done` is not called.
+ * out of memory, and `done` is not called. `headers` are "Name: value\r\n" lines that stand in for
+ * the client's, which are deleted when an operation completes. They are borrowed until `done`.
  */
-bool probe_check_start(struct gate *gate, const struct operation_id *id, probe_check_done *done,
-		       void *owner);
+bool probe_check_start(struct gate *gate, const struct operation_id *id, struct str headers,
+		       probe_check_done *done, void *owner);
 
 #endif

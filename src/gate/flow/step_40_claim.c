@@ -89,6 +89,8 @@ static int pin_recovery(struct request *request, struct str *out_stored)
 		return r;
 	if (policy_keeps_request(&request->policy))
 		pinned.profile = action->profile_digest;
+	if (action->probe.scan.is_declared)
+		pinned.gateway = str_from(request->worker->gate->id);
 	*out_stored = pinned_write(&pinned, request->mem);
 	return out_stored->at ? 0 : FAIL_MEMORY;
 }

@@ -39,9 +39,14 @@ void ask_doubt_age(struct ask *ask)
 		  ". To rely on it anyway, list that header in absent.ignore.");
 }
 
+static bool has_content(const struct ask *ask)
+{
+	return ask->inquiry->found_as != 204;
+}
+
 static struct store_answer answer_of(const struct ask *ask, struct str lines)
 {
-	struct str body = ask->found_body;
+	struct str body = has_content(ask) ? ask->found_body : STR("");
 	struct store_answer answer = {
 		.status = ask->inquiry->found_as,
 		.is_kept = body.len <= ask->policy->max_response,
@@ -70,7 +75,7 @@ static enum inquiry_verdict keep(struct ask *ask, const struct inquiry_result *r
 				 struct str alias)
 {
 	const struct action *action = ask->policy->action;
-	struct str lines = STR("Content-Type: application/json\r\n");
+	struct str lines = has_content(ask) ? STR("Content-Type: application/json\r\n") : STR("");
 	const struct json_value *aliased =
 		alias.len ? reshape_alias(result->found, action->mutation, alias, ask->mem) : NULL;
 
@@ -120,6 +125,23 @@ static int64_t sent_ms_of(const struct ask *ask)
 		       : 0;
 }
 
+/* The request of a completed operation is no longer stored. */
+static bool is_completed(const struct ask *ask)
+{
+	return ask->operation && ask->operation->state == STATE_COMPLETED;
+}
+
+static const struct json_value *stored_response(const struct ask *ask, struct arena *mem)
+{
+	const struct store_answer *answer = &ask->operation->answer;
+	struct str body;
+
+	if (!forward_decode(answer->headers, answer->body, ASK_PAGE_MAX, mem, &body))
+		return NULL;
+	return response_json(http_line_value(answer->headers, STR("Content-Type")), body, mem,
+			     NULL);
+}
+
 static struct inquiry_input input_of(const struct ask *ask, struct str headers, int64_t now_ms)
 {
 	const struct store_operation *operation = ask->operation;
@@ -135,6 +157,10 @@ static struct inquiry_input input_of(const struct ask *ask, struct str headers, 
 		.reference = operation ? operation->reference : STR(""),
 		.sent_ms = sent_ms_of(ask),
 		.landed_ms = operation ? operation->updated_ms + ask->inquiry->settle_ms : 0,
+		.earliest_ms = ask->earliest_ms,
+		.query =
+			str_from_index(ask->request.target, str_find(ask->request.target, '?') + 1),
+		.is_completed = is_completed(ask),
 		.marker = ask->marker.value.len ? &ask->marker : NULL,
 		.marked_text = ask->marked_text,
 		.now_ms = now_ms,
@@ -165,7 +191,9 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 	    ask_read_request(ask->policy, &ask->request, scratch, &reading) != 0)
 		return doubt(ask,
 			     "the stored request cannot be parsed to compare it with the result");
-	if (ask->policy->action->mutation.len &&
+	if (input.is_completed && !is_scan)
+		input.response = stored_response(ask, scratch);
+	if (ask->policy->action->mutation.len && !input.is_completed &&
 	    (!reading.body || graphql_find_mutation(reading.body, scratch, &mutation) != 0))
 		return doubt(ask, "the stored request is not the action's mutation");
 	input.request = mutation.arguments ? mutation.arguments : reading.body;

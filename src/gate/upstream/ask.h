@@ -35,6 +35,7 @@ struct ask {
 	struct str token;	      /* that request's idempotency key; or empty */
 	const struct store_operation *operation; /* of a probe; else NULL */
 	int64_t clock_lost_ms; /* by which our clock was set back since its first attempt */
+	int64_t earliest_ms;   /* see struct inquiry_input */
 	struct arena *mem;     /* for what is found */
 	uint64_t account;      /* see struct call */
 	void *owner;

@@ -64,6 +64,14 @@ def test_a_profile_and_its_printed_copy_load_without_warnings(tmp_path, name):
     assert (result['errors'], result.get('warnings')) == ([], None)
 
 
+def test_config_check_accepts_a_profile_without_a_url(tmp_path):
+    printed = command('config', 'profiles', 'gitea').stdout
+    assert check(tmp_path, printed)['errors'] == []
+    [error] = check(tmp_path, printed + '  wrong: {route: 5}\n')['errors']
+    assert 'route' in error['what']
+    assert 'no url' in check(tmp_path, 'upstreams: {default: {timeout: 5s}}\n')['errors'][0]['what']
+
+
 def test_serve_needs_no_file(start_gate, upstream):
     gate = start_gate(upstream, options=['--profile', 'resend'])
     upstream.plan('/emails', drop())

@@ -5,6 +5,7 @@ import pytest
 
 from harness.mcp import operation, outcome, text, until
 from harness.people import Person
+from harness.rules import op_json
 
 from . import test_rules
 from .test_rules import ALWAYS, ERROR, NO_WAIT, calls, connect, stored
@@ -47,6 +48,11 @@ def test_a_scan_finds_a_call_after_a_crash(host, mail):
     client = connect(host)
     until(lambda: stored(host, first)['state'] == 'completed')
     assert 'mine' in text(client.call(ref='a', note='Hello', hold=1)) and len(calls(host)) == 1
+
+
+def test_op_probe_finds_a_completed_call(host, mail):
+    first = mail(marker=MARKER, probe=listing({'id': 'mine', 'note': 'Hello [{marker}]'})).call(ref='a', note='Hello')
+    assert op_json(host.gate, 'probe', operation(first)['id'])['verdict'] == 'found'
 
 
 @pytest.mark.parametrize('cursor, state', [(None, 'queued'), ('more', 'unknown')])

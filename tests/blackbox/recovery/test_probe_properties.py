@@ -295,7 +295,7 @@ def test_ignoring_frees_a_stuck_operation(start_gate, endpoint, upstream):
     assert verdict(api, first)['verdict'] == 'absent'
     assert (retry_with_query(api, 'q=1').status, api.effects) == (201, 1)
     ended = op(gate, 'probe', first.operation, '--json')
-    assert (ended.returncode, json.loads(ended.stdout)['verdict']) == (1, 'skipped')
+    assert (ended.returncode, json.loads(ended.stdout)['completed']) == (1, True)  # the search still finds nothing
 
 
 @pytest.mark.parametrize('was_declared', [True, False])

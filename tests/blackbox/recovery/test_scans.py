@@ -1,11 +1,13 @@
 """Scans find an operation's marker in a paged list, and conclude absence only without a gap."""
 import json
 import random
+import time
 from datetime import datetime
 
 import pytest
 
-from harness.rules import eventually, op_json, ruled
+from harness.fault import Machine, needs_machine
+from harness.rules import eventually, op, op_json, ruled
 from harness.upstream import Upstream
 
 from .tracker import APPEND, Tracker, stamp
@@ -22,7 +24,8 @@ def action(name, scan, **request):
     return {f'{name}.create': {
         'route': f'POST /{name}/{{n}}', 'marker': APPEND,
         'fields': {'title': {'type': 'any'}}, 'unknown_fields': 'keep',
-        'probe': {**(request or {'get': '/list/{n}'}), 'found': {'status': 200, 'as': 201}, 'scan': {**SCAN, **scan},
+        'probe': {'found': {'status': 200, 'as': 201}, **(request or {'get': '/list/{n}'}),
+                  'scan': {key: value for key, value in {**SCAN, **scan}.items() if value is not None},
                   'settle': '0s', 'every': '1h'}}}
 
 
@@ -37,7 +40,10 @@ def config_of_file(upstream):
                              'more': '/data/has_more'}, post='/list/{n}', query='query($after: ID) { items { id } }'),
         **action('since', PAGE, get='/list/{n}?since={since}'), **action('single', {}),
         **action('confirm', {**PAGE, 'consistent': False}), **action('short', {**PAGE, 'max_pages': 2}),
-        **action('unordered', {**PAGE, 'order': 'any'})})
+        **action('unordered', {**PAGE, 'order': 'any'}),
+        **action('bare', {'same': None, 'updated': None}),
+        **action('empty', {}, get='/list/{n}', found={'status': 200, 'as': 204}),
+        **action('dated', {}, get='/list/{n}', absent={'ignore': ['request/seen/*/on']})})
 
 
 class Client:
@@ -83,7 +89,7 @@ def api(gate, upstream, number, token):
 def test_a_lost_response_is_found_on_a_later_page_among_equal_items(api, style):
     tracker, client = api(style)
     tracker.add(4)
-    client.lose('response', lambda item: tracker.add(33))
+    client.lose('response', lambda item: tracker.add(33, **client.issue))
     assert client.recovered() == tracker.items[33]
     assert tracker.items[33]['body'].startswith('Seen at 09:00.\n\n<!-- counterfoil:')
 
@@ -194,7 +200,7 @@ def test_a_link_to_another_server_is_not_followed(api):
 def test_quotes_and_copies_are_not_taken_for_the_original(api):
     def copy(item):
         tracker.add(12)
-        tracker.add(body=item['body'])
+        tracker.add(body=item['body'], title=item['title'])
         tracker.add(body='> ' + item['body'].replace('\n', '\n> ') + '\n\nSame here.')
         tracker.add(body=item['body'], title='Valve leaks')
     tracker, client = api('page')
@@ -206,7 +212,7 @@ def test_quotes_and_copies_are_not_taken_for_the_original(api):
 def test_a_copy_of_a_deleted_original_is_neither_found_nor_absent(api, change):
     def replace(item):
         tracker.items.clear()
-        tracker.add(**{'body': item['body'], **{name: text.format(item['body']) for name, text in change.items()}})
+        tracker.add(**{**item, 'id': 2, **{name: text.format(item['body']) for name, text in change.items()}})
     tracker, client = api('page')
     client.lose('response', replace)
     assert 'differs from the request' in client.reason()
@@ -214,7 +220,7 @@ def test_a_copy_of_a_deleted_original_is_neither_found_nor_absent(api, change):
 
 def test_an_exact_copy_of_the_same_age_is_inconclusive_without_an_order(api):
     tracker, client = api('unordered')
-    client.lose('response', lambda item: tracker.add(body=item['body'], created_at=item['created_at']))
+    client.lose('response', lambda item: tracker.add(**{**item, 'id': 2}))
     assert 'Several items' in client.reason()
 
 
@@ -226,12 +232,12 @@ def test_an_edit_that_removes_the_marker_does_not_cause_a_second_write(api):
 
 def test_edits_of_other_items_do_not_block_absence(api):
     def edit(item):
-        labelled = tracker.add()
+        labelled = tracker.add(title='Valve leaks')
         labelled['updated_at'] = stamp(datetime.fromisoformat(labelled['created_at']).timestamp() + 1)
         tracker.add(title='Valve leaks', updated_at=stamp(4_000_000_000))
-        tracker.add(body='Seen.\n\n<!-- counterfoil:another -->', updated_at=stamp(4_000_000_000))
+        tracker.add(title='Pump leaks', body='Seen.\n\n<!-- counterfoil:another -->', updated_at=stamp(4_000_000_000))
     tracker, client = api('page')
-    tracker.add(age=100, updated_at=stamp(4_000_000_000))
+    tracker.add(age=100, title='Pump leaks', updated_at=stamp(4_000_000_000))
     client.lose('request', edit)
     client.recovered()
 
@@ -243,16 +249,132 @@ def test_a_shortened_title_still_matches(api):
     assert client.recovered()['id'] == 1
 
 
-def test_a_shortened_text_is_not_absence_but_an_equal_one_is(api):
+def test_a_shortened_text_is_not_absence(api):
     tracker, client = api('page')
     client.issue['body'] = 'Seen at 09:00. ' * 30
     client.lose('request', lambda item: tracker.add(body=client.issue['body'][:255]))
     assert 'shortened' in client.reason()
-    tracker.items[0]['body'] = client.issue['body']
-    client.recovered()
 
 
 def test_pages_that_are_too_large_are_split(api):
     tracker, client = api('page')
     client.lose('response', lambda item: tracker.add(10, body='x' * 450_000))
     assert client.recovered()['id'] == 1
+
+
+def without_marker(fields):
+    return {**fields, 'body': fields['body'].split('\n\n<!--')[0]}
+
+
+@pytest.mark.parametrize('style, stored', [
+    ('bare', without_marker),
+    ('bare', lambda fields: {'title': fields['title'], 'body': None}),
+    ('bare', lambda fields: {'title': 'Renamed', 'body': '<p>Seen at 09:00.</p>'}),
+    ('bare', lambda fields: {'title': None, 'body': None, 'issue': {'subject': 'PUMP LEAKS'}}),
+    ('bare', lambda fields: {'title': None, 'body': None}),
+    ('page', lambda fields: {**fields, 'body': 'Rewritten at once.'}),
+    ('page', lambda fields: {**without_marker(fields), 'title': 'Renamed', 'updated_at': stamp(4_000_000_000)})])
+def test_an_unmarked_item_that_resembles_the_request_is_not_absence(api, gate, style, stored):
+    tracker, client = api(style)
+    tracker.stored = stored
+    client.lose('response')
+    assert 'resembles the request' in client.reason()
+    assert 'resembles the request' in json.dumps(op_json(gate, 'show', client.operation))
+
+
+@pytest.mark.parametrize('style', ['bare', 'page'])
+def test_older_marked_and_different_items_do_not_block_absence(api, style):
+    def others(item):
+        tracker.add(**{**client.issue, 'body': client.issue['body'] + '\n\n<!-- counterfoil:another -->'})
+        tracker.add(project='ops')
+    tracker, client = api(style)
+    client.issue['project'] = 'ops'
+    tracker.add(**client.issue, created_at=stamp(time.time() - 5).replace(':00+', ':01+'))  # :00 may be rounded
+    client.lose('request', others)
+    client.recovered()
+
+
+@pytest.mark.parametrize('name, value', [
+    ('updated_at', '2020-03-02T10:00:00Z'), ('created_at', 'last week'), ('filed', '2020-03-02'), ('wann', 1583143200),
+    ('log', {'day': '02/03/2020'}), ('posted', 'March 2, 2020')])
+def test_a_request_that_sets_its_own_date_is_not_absent(api, name, value):
+    tracker, client = api('since')
+    client.issue[name] = value
+    tracker.stored = lambda fields: {**fields, 'created_at': stamp(1583143200), 'updated_at': stamp(1583143200)}
+    client.lose('response')
+    assert f'its own date in `request/{name}' in client.reason()
+
+
+def test_a_date_in_the_query_is_not_absence(api):
+    tracker, client = api('page')
+    tracker.path += '?at=2020-03-02T10%3A00%3A00Z'
+    client.lose('request')
+    assert 'its own date in `?at`' in client.reason()
+
+
+def test_dates_that_cannot_hide_the_item_do_not_block_absence(api):
+    tracker, client = api('dated')
+    client.issue.update(title='2020-03-02', due_date='2020-03-02T10:00:00Z', remind='2090-03-02', user_id=1583143200,
+                        seen=[{'on': '2020-03-02'}])
+    client.lose('request')
+    client.recovered()
+
+
+@needs_machine
+@pytest.mark.parametrize('fault', ['request', 'response'])
+@pytest.mark.parametrize('has_caught_up', [False, True])
+def test_a_clock_that_was_corrected_across_a_restart_hides_nothing(start_gate, config_of_file, upstream, tmp_path, number,
+                                                                   token, fault, has_caught_up):
+    machine, tracker = Machine(tmp_path, tmp_path / 'data'), Tracker(upstream, 'since', number)
+    machine.clock_ms, tracker.credential = 300_000, 'withheld'
+    gate = start_gate(config=config_of_file, data=tmp_path / 'data', env=machine.env)
+    client = Client(gate, tracker, token)
+    client.lose(fault)
+    gate.stop()
+    machine.clock_ms, tracker.credential = (310_000 if has_caught_up else 0), None
+    tracker.skew = machine.clock_ms / 1000
+    gate.restart()
+    if fault == 'request' and not has_caught_up:
+        assert 'lies in the future' in client.reason()
+    else:
+        client.recovered()
+
+
+def test_a_recovered_response_can_be_204(api):
+    tracker, client = api('empty')
+    client.lose('response')
+    response = eventually(lambda: (response := client.post()).status == 204 and response)
+    assert (response.body, response.get('Content-Type'), tracker.writes) == (b'', None, 1)
+
+
+def test_text_that_the_upstream_adds_after_the_marker_is_accepted(api):
+    tracker, client = api('page')
+    tracker.stored = lambda fields: {**fields, 'body': fields['body'] + '\n\nGenerated notes.'}
+    client.lose('response')
+    assert client.recovered()['id'] == 1
+
+
+def probe(gate, operation, *arguments):
+    ended = op(gate, 'probe', operation, '--json', *arguments)
+    return ended.returncode, json.loads(ended.stdout)
+
+
+@pytest.mark.parametrize('style', ['page', 'graphql', 'confirm'])
+def test_op_probe_tests_the_probe_on_a_completed_operation(api, gate, style, tmp_path):
+    tracker, client = api(style)
+    assert client.post().status == 201
+    status, report = probe(gate, client.operation)
+    assert (status, report['verdict'], report['completed']) == (0, 'found', True)
+
+    tracker.credential = 'token secret'
+    status, report = probe(gate, client.operation)
+    assert (status, report['status']) == (1, 401) and '--header' in report['reason']
+    (tmp_path / 'headers').write_text('Authorization: token secret\n')
+    assert probe(gate, client.operation, '-H', f'@{tmp_path}/headers')[0] == 0
+    assert 'hop-by-hop' in op(gate, 'probe', client.operation, '-H', 'Host: elsewhere').stderr
+
+    tracker.items[0] = without_marker(tracker.items[0])
+    ended = op(gate, 'probe', client.operation, '-H', 'Authorization: token secret')
+    assert ended.returncode == 1 and 'does not find this completed write' in ended.stdout
+    after = op_json(gate, 'show', client.operation)
+    assert (after['state'], len(after['attempts']), tracker.writes) == ('completed', 1, 1)

@@ -24,7 +24,8 @@ class Tracker:
         self.upstream, self.path = upstream, f'/{name}/{number}'
         self.items, self.ids, self.lock = [], itertools.count(1), threading.RLock()
         self.style, self.cap, self.skew, self.link_base, self.extra = name, 10, 0, upstream.url, {}
-        self.faults, self.reads, self.writes = [], [], 0
+        self.faults, self.reads, self.writes, self.credential = [], [], 0, None
+        self.stored = lambda fields: fields
         self.after_write = lambda item: None
         self.after_page = lambda: None
         upstream.always(self.path, behaviour(lambda exchange: self._write(exchange)))
@@ -34,7 +35,7 @@ class Tracker:
         with self.lock:
             for _ in range(count):
                 now = stamp(time.time() + self.skew - age)
-                self.items.insert(0, {'id': next(self.ids), 'title': 'Pump leaks', 'body': 'Seen at 09:00.',
+                self.items.insert(0, {'id': next(self.ids), 'title': 'Belt slips', 'body': 'Heard at noon.',
                                       'created_at': now, 'updated_at': now, **fields})
             return self.items[0]
 
@@ -49,7 +50,7 @@ class Tracker:
         with self.lock:
             fault, item = self.faults.pop(0) if self.faults else None, None
             if fault != 'request':
-                item = self.add(**exchange.request.json())
+                item = self.add(**self.stored(exchange.request.json()))
                 self.writes += 1
             self.after_write(item)
         if fault:
@@ -62,6 +63,8 @@ class Tracker:
         query = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(request.target).query))
         if request.method == 'POST':
             query.update(request.json().get('variables', request.json()))
+        if self.credential not in (None, request.get('Authorization')):
+            return self._reply(exchange, 401, {})
         with self.lock:
             self.reads.append(query)
             since = datetime.datetime.fromisoformat(query.get('since', '1970-01-01T00:00:00Z')).timestamp()
