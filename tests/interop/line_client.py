@@ -3,11 +3,10 @@
 It reads `NAME URL SECONDS`, where NAME selects one of its libraries. It prints the response body, or `failed: WHY`.
 """
 import concurrent.futures
-import json
+import re
 import subprocess
 
 from harness.gate import ROOT
-from harness.run import read_summary
 from harness.upstream import Hold, held
 
 CLIENTS = ROOT / 'tests' / 'interop' / 'clients'
@@ -33,24 +32,24 @@ class LineClient:
 
     def time_out_and_retry(self, name, upstream, origin, path, suffix=''):
         """Returns the number of effects. `suffix` is what the library appends to the URL."""
-        hold = Hold()
-        upstream.always(path + suffix, held(hold))
-        for seconds in (0.3, 1, 4, 16):  # a busy machine may need more time to send it
-            outcome = self.write(name, origin + path, seconds)
+        # On a busy machine, the client may leave before the request arrives, or so soon after that its retry is held.
+        for seconds in (0.5, 1, 2, 4, 16):
+            hold, url = Hold(), f'{origin}{path}/{seconds}s'
+            upstream.always(f'{path}/{seconds}s{suffix}', held(hold))
+            outcome = self.write(name, url, seconds)
             assert outcome.startswith('failed: '), outcome
-            if hold.entered.wait(seconds):
-                break
-        assert hold.entered.is_set(), outcome
-        hold.release()
-        outcome = self.write(name, origin + path)
-        assert not outcome.startswith('failed: ') and json.loads(outcome)['id'].startswith('obj_'), outcome
-        return upstream.effects(path + suffix)
+            has_arrived = hold.entered.is_set()
+            hold.release()
+            outcome = self.write(name, url)
+            if has_arrived and not outcome.startswith('failed: ') and '"obj_' in outcome:
+                return upstream.effects(f'{path}/{seconds}s{suffix}')
+        raise AssertionError(outcome)
 
     def end(self):
-        """Returns the run's summary. The program itself printed nothing on stderr."""
+        """Returns the number of replayed writes. The program itself printed nothing on stderr."""
         ran = self.shell.finish(self.process, '', SECONDS)
         assert ran.returncode == 0 and ran.stderr.startswith('counterfoil: run_'), ran.stderr
-        return read_summary(ran.stderr)[0]
+        return int(re.search(r'(\d+) replayed', ran.stderr)[1])
 
 
 def in_parallel(*functions):

@@ -44,8 +44,8 @@ def test_retry_makes_one_effect(request, tmp_path, runtime, libraries):
         without, under_run = in_parallel(
             lambda: direct.time_out_and_retry(library, api, f'https://127.0.0.1:{api.port}', f'/direct/{library}'),
             lambda: protected.time_out_and_retry(library, api, f'https://{NAME}:{api.port}', f'/run/{library}'))
-        assert without >= 2 and under_run == 1, library
+        assert (without, under_run) == (2, 1), library
         assert 'obj_' in protected.write(library, f'https://127.0.0.1:{api.port}/unnamed')
     assert {(seen.get('Authorization'), seen.get('Proxy-Authorization')) for seen in api.seen()} == {
         ('Bearer test', None)}
-    assert f'{len(libraries)} replayed' in protected.end()
+    assert protected.end() >= len(libraries)
