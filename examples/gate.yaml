@@ -936,8 +936,18 @@ mcp:
       # The API's limit for the text (in bytes) or list (in items) that receives the marker.
       # A request that would exceed it is forwarded unmarked. Range: 1 to 100000000.
       # max_length: 65536
+      # Remove the marker from the responses that clients get, and leave a request unmarked
+      # if the marker would show. IDs, references and labels always stay visible. Default:
+      # true.
+      # hide: true
+      # Declares that the API returns null for a missing text. A text that holds only the
+      # marker then reads back as null instead of an empty string. Default: false.
+      # null_if_empty: false
     # probe:
       # get: "/v1/issues?since={since}"
+      # Another list to scan, in place of probe.get, if the request has a value for each of
+      # its placeholders.
+      # prefer: "/v1/projects/{/project}/issues?since={since}"
       # found: {status: 200, as: 201}
       # scan:
         # Search a list for the action's marker. This is the JSON pointer to the list, or

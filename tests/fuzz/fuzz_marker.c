@@ -16,7 +16,7 @@ static const char *const rules[] = {
 	"{\"at\":\"/body\",\"append\":\"\\n<!-- {marker} -->\",\"create\":1,\"max_length\":200}",
 	"{\"at\":\"/a/0/id\",\"set\":{\"id\":\"{marker}\"},\"nested\":1}",
 	"{\"at\":\"/labels\",\"add\":\"x-{marker}\",\"create\":1}",
-	"{\"at\":\"/a/b/id\",\"nested\":1,\"create\":1,\"defaults\":{\"/a/type\":\"write\"}}",
+	"{\"at\":\"/a/b/id\",\"nested\":1,\"create\":1,\"defaults\":{\"/a/type\":\"counterfoil\"}}",
 	"{\"at\":\"/a/id\",\"in\":1}",
 	"{\"at\":\"/id\"}",
 };
@@ -39,6 +39,7 @@ static void check(const char *rule, const struct marker_request *request, bool i
 				    &(struct operation_id){0}, &mem, &marker));
 	marker.value = STR(VALUE);
 	marker.rule.adopts = str_equal(marker.rule.at, STR("/id"));
+	marker.rule.hides = true;
 	result = request_marker_insert(&marker, request, &mem);
 	if (result.obstacle || result.adopted.len) {
 		require(str_equal(result.body, request->body));

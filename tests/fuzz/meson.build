@@ -27,6 +27,7 @@ fuzz_targets = [
   'json',
   'jwt',
   'marker',
+  'marker_filter',
   'mcp',
   'mcp_http',
   'money',

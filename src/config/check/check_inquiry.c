@@ -26,6 +26,7 @@ struct asking {
 	bool is_probe;	  /* asked after the request was sent; also true for a job */
 	bool is_job;	  /* undeclared names refer to the 202 response */
 	struct rule_inquiry *inquiry;
+	const char *target_key; /* checked in place of "get"; or NULL */
 };
 
 static void complain(const struct asking *asking, const char *key, const char *mend,
@@ -41,7 +42,9 @@ static void complain(const struct asking *asking, const char *key, const char *m
 	va_start(arguments, format);
 	vsnprintf(what, sizeof(what), format, arguments);
 	va_end(arguments);
-	if (asking->draft->tool.len && strcmp(key, "get") == 0)
+	if (asking->target_key)
+		key = asking->target_key;
+	else if (asking->draft->tool.len && strcmp(key, "get") == 0)
 		key = "with";
 	else if (asking->inquiry && asking->inquiry->post.len && strcmp(key, "get") == 0)
 		key = "post";
@@ -62,6 +65,8 @@ static const struct node *target_node(const struct asking *asking)
 {
 	const struct node *post = node_of(asking, "post");
 
+	if (asking->target_key)
+		return node_of(asking, asking->target_key);
 	return post ? post : node_of(asking, "get");
 }
 
@@ -307,6 +312,19 @@ static void check_get(const struct asking *asking, struct str rest)
 			 "has no placeholder, so it is the same for every operation");
 }
 
+static void check_preferred(struct asking asking)
+{
+	const struct rule_inquiry *inquiry = asking.inquiry;
+
+	if (!inquiry->preferred.len || asking.draft->tool.len)
+		return;
+	asking.target_key = "prefer";
+	if (!inquiry->scan.is_declared || inquiry->post.len)
+		complain(&asking, "prefer", "remove it", "applies only to a scan with probe.get");
+	else
+		check_get(&asking, inquiry->preferred);
+}
+
 /* Answers that say nothing of what is there: refused, too many, a question that was wrong. */
 static bool is_silent(int status)
 {
@@ -401,6 +419,7 @@ void check_inquiry(struct reading *reading, struct action_draft *draft, const ch
 	if (is_probe)
 		check_scan(reading, draft);
 	check_get(&asking, asking.inquiry->get);
+	check_preferred(asking);
 	if (has(&asking, "absent.status"))
 		check_absent(&asking);
 	if (has(&asking, "found.status") && has(&asking, "absent.status"))

@@ -80,7 +80,28 @@ const struct setting setting_marker_rows[] = {
 	 .default_value = "false",
 	 .help = "If the client already set the field, such as an ID, probe for its value. By "
 		 "default such a request is unmarked."},
+	{.name = ACTION_PREFIX "marker.hide",
+	 .kind = KIND_BOOL,
+	 .at = IN_ACTION(marker.hides),
+	 .default_value = "true",
+	 .help = "Remove the marker from the responses that clients get, and leave a request "
+		 "unmarked if the marker would show. IDs, references and labels always stay "
+		 "visible."},
+	{.name = ACTION_PREFIX "marker.null_if_empty",
+	 .kind = KIND_BOOL,
+	 .at = IN_ACTION(marker.null_if_empty),
+	 .default_value = "false",
+	 .help = "Declares that the API returns null for a missing text. A text that holds only "
+		 "the "
+		 "marker then reads back as null instead of an empty string."},
 
+	{.name = ACTION_PREFIX "probe.prefer",
+	 .kind = KIND_QUESTION,
+	 .at = IN_ACTION(probe.preferred),
+	 .example = "\"/v1/threads/{/thread}/messages\"",
+	 .is_for_routes = true,
+	 .help = "Another list to scan, in place of probe.get, if the request has a value for each "
+		 "of its placeholders."},
 	{.name = ACTION_PREFIX "probe.post",
 	 .kind = KIND_QUESTION,
 	 .at = IN_ACTION(probe.post),

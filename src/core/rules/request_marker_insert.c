@@ -11,6 +11,7 @@
 #include "core/fingerprint/form.h"
 #include "core/fingerprint/media_type.h"
 #include "core/query.h"
+#include "core/rules/hidden_marker.h"
 #include "core/rules/json_edit.h"
 #include "core/rules/signed_request.h"
 #include "core/text.h"
@@ -96,6 +97,7 @@ static struct str filled_template(struct edit *edit)
 static struct str append_text(struct edit *edit, const struct json_slot *slot)
 {
 	struct str old = json_slot_is_free(slot) ? STR("") : slot->value->string, suffix, quoted;
+	const char *obstacle;
 	bool is_blank;
 
 	if (!json_slot_is_free(slot) && slot->value->type != JSON_STRING)
@@ -103,6 +105,9 @@ static struct str append_text(struct edit *edit, const struct json_slot *slot)
 	is_blank = !without_leading_space(old).len;
 	if (is_blank && !edit->rule->creates)
 		return give_up(edit, no_place);
+	obstacle = request_marker_text_obstacle(edit->rule, old);
+	if (obstacle)
+		return give_up(edit, obstacle);
 	suffix = request_marker_fill(edit->rule->append->string, edit->value, edit->mem);
 	if (!old.len)
 		suffix = without_leading_space(suffix);
@@ -174,6 +179,17 @@ static struct str put_nested(struct edit *edit, const struct json_slot *slot)
 	return inner.at ? json_slot_fill(&whole, json_quote(inner, edit->mem), edit->mem) : inner;
 }
 
+/* Whether the request already has the object that `defaults` would label as the gateway's own. */
+static bool enters_clients_object(const struct edit *edit, const struct json_slot *slot)
+{
+	struct str object = hidden_marker_own_object(edit->rule);
+	size_t inside = edit->rule->at.len - object.len; /* the steps below that object */
+
+	if (!object.len || edit->constant.len || !slot->rest.len)
+		return false;
+	return slot->value ? slot->rest.len < inside : slot->rest.len <= inside;
+}
+
 static struct str put_json(struct edit *edit, struct str text, struct str pointer)
 {
 	struct json_slot slot;
@@ -182,6 +198,8 @@ static struct str put_json(struct edit *edit, struct str text, struct str pointe
 		return give_up(edit, no_place);
 	if (slot.rest.len && !json_slot_is_free(&slot))
 		return checked(edit, put_nested(edit, &slot));
+	if (enters_clients_object(edit, &slot))
+		return give_up(edit, "the client sent its own metadata");
 	if (json_slot_lacks_parent(&slot) && !edit->rule->creates)
 		return give_up(edit, no_place);
 	if (edit->constant.len && !json_slot_is_free(&slot))

@@ -75,8 +75,11 @@ int template_fill(struct str text, const struct action *action, struct str path,
 		  const struct json_value *command, struct arena *mem, struct str *out_text)
 {
 	const struct template_values values = {.path = path, .token = token, .command = command};
+	int r = TEMPLATE_ABSENT;
 
-	return template_fill_from(text, action, &values, mem, out_text);
+	if (action->probe.preferred.len && text.at == action->probe.get.at)
+		r = template_fill_from(action->probe.preferred, action, &values, mem, out_text);
+	return r == TEMPLATE_ABSENT ? template_fill_from(text, action, &values, mem, out_text) : r;
 }
 
 bool template_has(struct str text, struct str name)

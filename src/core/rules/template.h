@@ -34,7 +34,7 @@ bool template_needs_marker(const struct action *action);
  * each stays one value. The names of what only the operation knows stay in their braces. 0 and
  * *out_text in `mem`; FAIL_MEMORY; TEMPLATE_ABSENT: it cannot be asked with this command: a field
  * it names is not there, null or empty, is an object or array, makes dot segments of the path, or
- * is too long.
+ * is too long. For the action's own probe.get, probe.prefer is tried first.
  */
 enum { TEMPLATE_ABSENT = 1 };
 enum { TEMPLATE_FILLED_MAX = 8192 };

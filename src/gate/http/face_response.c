@@ -12,6 +12,7 @@
 #include "gate/http/stripe_error.h"
 #include "gate/trailers.h"
 #include "gate/upstream/stored_encoding.h"
+#include "gate/upstream/unmarking.h"
 
 enum { ANSWER_HEAD_MAX = 256 * 1024 };
 
@@ -123,11 +124,14 @@ static void report_lines(const struct request *request, struct buf *out)
 
 static void answer_whole(struct request *request)
 {
+	const struct unmarking_request origin =
+		unmarking_request_of(&request->policy, request->owner);
 	struct str body = request->result.body;
 	struct buf headers, error;
 
 	stored_encoding_adapt(http_of(request), request->policy.max_response, request->mem,
 			      &request->result.headers, &body);
+	unmarking_whole(&origin, request->mem, &request->result.headers, &body);
 	buf_init(&error, 2 * body.len + ANSWER_HEAD_MAX);
 	if (needs_error_field(request) && stripe_error_add(request->result.status, body, &error))
 		body = buf_str(&error);
@@ -191,6 +195,8 @@ void http_face_answer(struct request *request)
 
 static void stream_open(struct request *request, int64_t length)
 {
+	const struct unmarking_request origin =
+		unmarking_request_of(&request->policy, request->owner);
 	struct buf headers;
 
 	buf_init(&headers, ANSWER_HEAD_MAX);
@@ -201,7 +207,7 @@ static void stream_open(struct request *request, int64_t length)
 	if (headers.is_spoiled)
 		exchange_abort(request->owner);
 	else
-		exchange_start(request->owner, request->result.status, buf_str(&headers), length);
+		unmarking_start(&origin, request->owner, request->result.status, &headers, length);
 	buf_fini(&headers);
 }
 
@@ -209,7 +215,7 @@ static bool stream_write(struct request *request, struct str piece)
 {
 	struct exchange *exchange = request->owner;
 
-	return exchange->is_ended || exchange_write(exchange, piece);
+	return exchange->is_ended || unmarking_write(exchange, piece);
 }
 
 static void stream_end(struct request *request, bool is_complete)
@@ -226,7 +232,7 @@ static void stream_end(struct request *request, bool is_complete)
 	if (trailers.len && !exchange->is_chunked && request->forward.rpc != RPC_NO_ERROR)
 		is_complete = false;
 	if (is_complete && !trailers.is_spoiled)
-		exchange_end_with(exchange, buf_str(&trailers));
+		unmarking_end(exchange, &trailers);
 	else
 		exchange_abort(exchange);
 	buf_fini(&trailers);

@@ -26,6 +26,7 @@
 #include "gate/policy.h"
 #include "gate/problem.h"
 #include "gate/trailers.h"
+#include "gate/upstream/unmarking.h"
 
 enum {
 	PASS_UPLOAD_MAX = 256 * 1024,  /* bytes from the client that wait for the service */
@@ -240,6 +241,7 @@ static void open_tunnel(struct pass *pass, struct buf *lines)
 static void call_head(struct call *call)
 {
 	struct pass *pass = call->owner;
+	const struct unmarking_request origin = unmarking_request_of(&pass->policy, pass->exchange);
 	struct buf received, lines;
 
 	if (pass->exchange->is_ended)
@@ -267,8 +269,8 @@ static void call_head(struct call *call)
 	else if (call->answer.status == 101)
 		open_tunnel(pass, &lines);
 	else
-		exchange_start(pass->exchange, call->answer.status, buf_str(&lines),
-			       call->answer.length);
+		unmarking_start(&origin, pass->exchange, call->answer.status, &lines,
+				call->answer.length);
 	buf_fini(&lines);
 }
 
@@ -279,7 +281,7 @@ static bool call_data(struct call *call, struct str piece)
 	if (pass->is_full)
 		return false;
 	if (!pass->exchange->is_ended)
-		pass->is_full = !exchange_write(pass->exchange, piece);
+		pass->is_full = !unmarking_write(pass->exchange, piece);
 	return true;
 }
 
@@ -324,7 +326,7 @@ static void end_response(struct pass *pass)
 	    (!exchange->is_chunked && trailers_report_error(buf_str(&trailers))))
 		exchange_abort(exchange);
 	else
-		exchange_end_with(exchange, buf_str(&trailers));
+		unmarking_end(exchange, &trailers);
 	buf_fini(&trailers);
 }
 
@@ -339,6 +341,7 @@ static void call_done(struct call *call, enum sending sending)
 {
 	struct pass *pass = call->owner;
 	struct exchange *exchange = pass->exchange;
+	bool has_head = exchange->is_started || exchange->unmarking;
 
 	intercepted_pass_response(exchange, call);
 	credential_end(&pass->credential);
@@ -346,9 +349,9 @@ static void call_done(struct call *call, enum sending sending)
 	list_remove(&pass->sweeper.link);
 	if (exchange->is_ended)
 		end_if_over(pass);
-	else if (sending == SENDING_ANSWERED && exchange->is_started)
+	else if (sending == SENDING_ANSWERED && has_head)
 		end_response(pass);
-	else if (exchange->is_started || exchange->is_gone || relays_close(pass, sending))
+	else if (has_head || exchange->is_gone || relays_close(pass, sending))
 		exchange_abort(exchange);
 	else if (pass->is_upload_broken)
 		answer_problem(pass, PROBLEM_REQUEST_MALFORMED, exchange->body_refusal.detail);
@@ -478,10 +481,12 @@ static void start_call(struct pass *pass)
 {
 	struct exchange *exchange = pass->exchange;
 	const struct http_request *request = &exchange->request;
+	const struct unmarking_request origin = unmarking_request_of(&pass->policy, exchange);
 	const char *conflict;
 
 	headers_to_upstream(exchange, pass->generation->settings, policy_upstream(&pass->policy),
 			    pass->request_id, false, &pass->call_headers);
+	unmarking_prepare(&origin, request, &pass->call_headers);
 	cors_prepare_preflight(pass->policy.settings, request, &pass->call_headers);
 	conflict = sigv4_conflict(exchange, &pass->policy, buf_str(&pass->call_headers), false);
 	if (conflict) {

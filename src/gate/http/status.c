@@ -15,6 +15,7 @@
 #include "gate/query.h"
 #include "gate/trailers.h"
 #include "gate/upstream/stored_encoding.h"
+#include "gate/upstream/unmarking.h"
 #include "gate/view/action_json.h"
 #include "gate/view/operation_json.h"
 
@@ -95,6 +96,11 @@ static void answer_response(struct inquiry *inquiry)
 {
 	const struct store_operation *operation = &inquiry->command.operation;
 	const struct settings *settings = inquiry->generation->settings;
+	const struct settings_upstream *upstream =
+		settings_upstream(settings, upstream_plain_name(operation->upstream));
+	const struct unmarking_request origin = {
+		.settings = settings,
+		.upstream = upstream ? (size_t)(upstream - settings->upstreams) : SIZE_MAX};
 	struct str lines = operation->answer.headers, body = operation->answer.body;
 	char id[OPERATION_ID_TEXT + 1];
 	struct buf headers;
@@ -121,11 +127,10 @@ static void answer_response(struct inquiry *inquiry)
 	}
 	stored_encoding_adapt(&exchange_of(inquiry)->request, settings->limits.max_response,
 			      inquiry->mem, &lines, &body);
+	unmarking_whole(&origin, inquiry->mem, &lines, &body);
 	operation_id_write(&operation->id, id);
 	buf_init(&headers, STATUS_HEAD_MAX);
-	links_rewrite(exchange_of(inquiry), settings,
-		      settings_upstream(settings, upstream_plain_name(operation->upstream)), lines,
-		      &headers);
+	links_rewrite(exchange_of(inquiry), settings, upstream, lines, &headers);
 	http_write_field(&headers, STR("Operation-Id"), str_from(id));
 	http_write_field(&headers, STR("Operation-State"),
 			 str_from(operation_state_name(operation->state)));

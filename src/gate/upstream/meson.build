@@ -6,6 +6,7 @@ sources += files(
   'ask_scope.c',
   'backpressure.c',
   'error_classes.c',
+  'filtered_body.c',
   'forward.c',
   'freshness.c',
   'job.c',
@@ -14,4 +15,5 @@ sources += files(
   'rpc.c',
   'stored_encoding.c',
   'transport.c',
-  'transport_http.c')
+  'transport_http.c',
+  'unmarking.c')

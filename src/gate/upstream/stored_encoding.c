@@ -24,10 +24,9 @@ void stored_encoding_mark(struct str request_lines, struct buf *headers)
 		http_write_field(headers, STR("Vary"), STR("Accept-Encoding"));
 }
 
-static bool describes_encoded_bytes(struct str name)
+bool stored_encoding_is_digest(struct str name)
 {
-	return str_equal_nocase(name, STR("Content-Encoding")) ||
-	       str_equal_nocase(name, STR("Content-MD5")) ||
+	return str_equal_nocase(name, STR("Content-MD5")) ||
 	       str_equal_nocase(name, STR("Content-Digest")) ||
 	       str_equal_nocase(name, STR("Repr-Digest")) ||
 	       str_equal_nocase(name, STR("Digest")) || str_equal_nocase(name, STR("X-Amz-Crc32"));
@@ -41,7 +40,8 @@ static struct str decoded_headers(struct str headers, struct arena *mem)
 
 	buf_init(&out, 2 * headers.len);
 	while (http_next_line(&headers, &field)) {
-		if (!describes_encoded_bytes(field.name))
+		if (!str_equal_nocase(field.name, STR("Content-Encoding")) &&
+		    !stored_encoding_is_digest(field.name))
 			http_write_field(&out, field.name, field.value);
 	}
 	if (!out.is_spoiled)

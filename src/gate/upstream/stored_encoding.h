@@ -22,4 +22,7 @@ void stored_encoding_mark(struct str request_lines, struct buf *headers);
 void stored_encoding_adapt(const struct http_request *request, size_t max, struct arena *mem,
 			   struct str *headers, struct str *body);
 
+/* Whether this header is a checksum of the body as it is encoded. */
+bool stored_encoding_is_digest(struct str name);
+
 #endif

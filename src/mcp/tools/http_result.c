@@ -68,7 +68,8 @@ static void write_body(struct editor *editor, struct json_writer *json,
 }
 
 struct str mcp_http_result(struct editor *editor, const struct generation *generation,
-			   size_t upstream, const struct store_answer *answer)
+			   const struct unmarking_request *origin,
+			   const struct store_answer *answer)
 {
 	struct store_answer shown = *answer;
 	struct json_writer json;
@@ -76,8 +77,10 @@ struct str mcp_http_result(struct editor *editor, const struct generation *gener
 
 	stored_encoding_adapt(NULL, generation->settings->limits.max_response, &editor->mem,
 			      &shown.headers, &shown.body);
-	shown.headers = mcp_mask(editor, generation, upstream, shown.headers, MASK_ANYWHERE);
-	shown.body = mcp_mask(editor, generation, upstream, shown.body, MASK_ANYWHERE);
+	unmarking_whole(origin, &editor->mem, &shown.headers, &shown.body);
+	shown.headers =
+		mcp_mask(editor, generation, origin->upstream, shown.headers, MASK_ANYWHERE);
+	shown.body = mcp_mask(editor, generation, origin->upstream, shown.body, MASK_ANYWHERE);
 	buf_init(&out, MCP_MESSAGE_MAX);
 	json_writer_init(&json, &out);
 	json_open_object(&json);

@@ -2,6 +2,7 @@
 #ifndef MCP_TOOLS_H
 #define MCP_TOOLS_H
 
+#include "gate/upstream/unmarking.h"
 #include "mcp/session/session.h"
 
 #define MCP_TOOL_REQUEST "counterfoil_request"
@@ -50,7 +51,8 @@ void mcp_cancel_begin(struct mcp_call *call);
 
 /* http_result.c: {status, headers, body}, without the gateway's credential for that upstream. */
 struct str mcp_http_result(struct editor *editor, const struct generation *generation,
-			   size_t upstream, const struct store_answer *answer);
+			   const struct unmarking_request *origin,
+			   const struct store_answer *answer);
 /* JSON on one line and otherwise unchanged; any other text as a string. */
 struct str mcp_json_or_text(struct editor *editor, struct str text);
 

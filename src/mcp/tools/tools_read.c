@@ -22,6 +22,9 @@ static struct str result_of(struct reader *reader)
 		.headers = buf_str(&forward->answer_headers),
 		.body = buf_str(&forward->answer_body),
 	};
+	const struct unmarking_request origin = {
+		reader->policy.settings, reader->policy.upstream,
+		str_of(forward->target.at, str_find(forward->target, '?')), forward->body};
 	struct str result = STR("{\"isError\":true}");
 
 	if (forward->sending != SENDING_ANSWERED && !forward->is_over) {
@@ -31,10 +34,9 @@ static struct str result_of(struct reader *reader)
 			       ? mcp_result_add_text(editor, result, str_from(forward->failure))
 			       : result;
 	}
-	result = mcp_result_of(
-		editor,
-		mcp_http_result(editor, reader->generation, reader->policy.upstream, &answer),
-		forward->status >= 400 || forward->is_over);
+	result =
+		mcp_result_of(editor, mcp_http_result(editor, reader->generation, &origin, &answer),
+			      forward->status >= 400 || forward->is_over);
 	if (forward->is_over)
 		result = mcp_result_add_text(editor, result,
 					     STR("Counterfoil: the body exceeds "

@@ -33,6 +33,9 @@ static struct str stored_result(struct inquiry *inquiry, struct editor *editor)
 	const struct settings *settings = inquiry->generation->settings;
 	const struct settings_upstream *upstream =
 		settings_upstream(settings, upstream_plain_name(operation->upstream));
+	const struct unmarking_request origin = {
+		.settings = settings,
+		.upstream = upstream ? (size_t)(upstream - settings->upstreams) : SIZE_MAX};
 
 	if (!operation->answer.status || !operation_is_terminal(operation->state))
 		return STR("");
@@ -41,9 +44,7 @@ static struct str stored_result(struct inquiry *inquiry, struct editor *editor)
 	if (str_equal(operation->method, STR(TOOL_CALL_METHOD)))
 		return operation->answer.is_kept ? mcp_json_or_text(editor, operation->answer.body)
 						 : STR("");
-	return mcp_http_result(editor, inquiry->generation,
-			       upstream ? (size_t)(upstream - settings->upstreams) : SIZE_MAX,
-			       &operation->answer);
+	return mcp_http_result(editor, inquiry->generation, &origin, &operation->answer);
 }
 
 static struct str describe(struct inquiry *inquiry, struct editor *editor)

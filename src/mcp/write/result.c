@@ -51,10 +51,13 @@ static void write_detail(struct buf *out, const char *label, struct str text)
 /* The upstream's response in the form in which the agent sees it. */
 static struct str shown(struct mcp_call *call, const struct store_answer *answer)
 {
+	struct unmarking_request origin = {0};
+
 	if (!call->own || !answer->status)
 		return answer->body;
-	return mcp_http_result(&call->editor, call->request->generation,
-			       call->request->policy.upstream, answer);
+	origin.settings = call->request->policy.settings;
+	origin.upstream = call->request->policy.upstream;
+	return mcp_http_result(&call->editor, call->request->generation, &origin, answer);
 }
 
 static struct str response_of(struct mcp_call *call, const struct request_result *result)

@@ -268,7 +268,7 @@ def test_a_changed_profile_does_not_recover_a_pending_operation(start_gate, upst
     write_profile()
     tracker.items = hidden
     gate.restart()
-    assert post().json() == hidden[0] and tracker.writes == 1
+    assert post().json() == {**hidden[0], 'body': ''} and tracker.writes == 1
 
 
 @pytest.mark.parametrize('rules, message', [

@@ -13,6 +13,7 @@ foreach file : [
     'fingerprint/test_path.c',
     'rules/test_alike.c',
     'rules/test_downstream_key.c',
+    'rules/test_marker_filter.c',
     'rules/test_mask.c',
     'rules/test_scan_pager.c',
     'test_access_token.c',

@@ -1,0 +1,105 @@
+/* Texts to which a marker cannot be appended unnoticed (see request_marker.h). */
+#include "core/rules/request_marker.h"
+
+#include "core/text.h"
+
+enum { FENCE_MIN = 3, INDENT_MAX = 3 }; /* CommonMark § 4.5 */
+
+static size_t span(struct str text, const char *set)
+{
+	size_t len = 0;
+
+	while (len < text.len && text.at[len] && strchr(set, text.at[len]))
+		len++;
+	return len;
+}
+
+static bool is_blank(struct str line)
+{
+	return span(line, " \t\r") == line.len;
+}
+
+/* "/close" or "/label ~bug", but not "/etc/hosts". */
+static bool is_command(struct str line)
+{
+	size_t len = 1;
+
+	line = str_from_index(line, span(line, " \t"));
+	if (!str_starts_with(line, STR("/")))
+		return false;
+	while (len < line.len && text_is_unreserved(line.at[len]))
+		len++;
+	return len > 1 && (len == line.len || span(str_from_index(line, len), " \t\r"));
+}
+
+static bool has_only_commands(struct str text)
+{
+	bool has_command = false;
+	struct str line;
+
+	while (str_split(&text, '\n', &line)) {
+		if (!is_blank(line) && !is_command(line))
+			return false;
+		has_command |= !is_blank(line);
+	}
+	return has_command;
+}
+
+/* The width of "- " or "12. " with the spaces around it; 0 if the line starts no list item. */
+static size_t list_indent(struct str line)
+{
+	size_t start = span(line, " "), digits = span(str_from_index(line, start), "0123456789");
+	struct str rest = str_from_index(line, start + digits);
+	size_t spaces = span(str_from_index(rest, 1), " ");
+
+	return span(rest, digits ? ".)" : "-+*") == 1 && spaces ? start + digits + 1 + spaces : 0;
+}
+
+/* The backticks or tildes with which a line starts, if there are enough for a fence. */
+static struct str fence_of(struct str line)
+{
+	struct str run = str_from_index(line, span(line, " "));
+
+	run.len = span(run, run.len && run.at[0] == '~' ? "~" : "`");
+	return span(line, " ") <= INDENT_MAX && run.len >= FENCE_MIN ? run : STR("");
+}
+
+/* A fence in a list item or a quotation ends with it, and so before the marker. */
+static bool ends_in_code(struct str text)
+{
+	struct str open = STR(""), line;
+	size_t indent = 0; /* of the list item */
+
+	while (str_split(&text, '\n', &line)) {
+		struct str fence, rest;
+
+		if (is_blank(line))
+			continue;
+		if (span(line, " ") < indent) {
+			indent = 0;
+			open = STR("");
+		}
+		if (!open.len && list_indent(line))
+			indent = list_indent(line);
+		fence = fence_of(str_from_index(line, indent));
+		if (!fence.len)
+			continue;
+		rest = str_from_index(line, (size_t)(fence.at - line.at) + fence.len);
+		if (!open.len && (fence.at[0] == '~' || str_find(rest, '`') == rest.len))
+			open = fence;
+		else if (str_starts_with(fence, open) && is_blank(rest))
+			open = STR("");
+	}
+	return open.len && !indent;
+}
+
+const char *request_marker_text_obstacle(const struct rule_marker *rule, struct str text)
+{
+	if (!rule->hides)
+		return NULL;
+	if (has_only_commands(text))
+		return "the text holds only commands";
+	if (text_contains_nocase(rule->append->string, STR("<!--")) && ends_in_code(text))
+		return "the text ends inside a code block, which would show the marker";
+	return NULL;
+}
