@@ -1,15 +1,43 @@
-# gitlab: GitLab issues and comments: confirms by a hidden marker, never resends
+# gitlab: GitLab issues, merge requests and comments: confirms by a hidden marker, never resends
 # Hosts: gitlab.com
 #
 # For a self-managed instance, set its URL. GitLab does not promise that a list shows a write at
 # once, so a missing marker proves nothing.
 #
-# Sources: issues.md, notes.md and oauth2.md in doc/api of GitLab's repository
-# (https://docs.gitlab.com/api/), and npm package @gitbeaker/core for the rendering and lint routes
+# Sources:
+#   [1] issues.md, merge_requests.md, notes.md and oauth2.md in doc/api of GitLab's repository
+#       (https://docs.gitlab.com/api/)
+#   [2] npm package @gitbeaker/core: the routes of edits, rendering and lint
+#   [3] app/services/issuable_base_service.rb and lib/gitlab/quick_actions/extractor.rb in that
+#       repository: quick actions
 
 upstreams:
   default:
     url: https://gitlab.com
+    edits:
+      # A text can hold quick actions, which run again on each edit, and /spend adds up [3].
+      - PUT /api/v4/projects/{project}/issues/{issue} unless description
+      - PUT /api/v4/projects/{project}/merge_requests/{request} unless description
+      - PUT /api/v4/projects/{project}/{kind}/{id}/notes/{note} unless body
+      - PUT /api/v4/projects/{project}/{kind}/{id}/discussions/{discussion}/notes/{note} unless body
+      - PUT /api/v4/groups/{group}/epics/{epic} unless description
+      - PUT /api/v4/groups/{group}/epics/{epic}/notes/{note} unless body
+      - mutation updateIssue unless description
+      - mutation mergeRequestUpdate unless description
+      - mutation updateNote unless body
+      - POST /api/v4/projects/{project}/{kind}/{id}/subscribe
+      - POST /api/v4/projects/{project}/{kind}/{id}/unsubscribe
+      - POST /api/v4/projects/{project}/{kind}/{id}/time_estimate
+      - POST /api/v4/projects/{project}/{kind}/{id}/reset_time_estimate
+      - POST /api/v4/projects/{project}/merge_requests/{request}/approve
+      - POST /api/v4/projects/{project}/merge_requests/{request}/unapprove
+      - POST /api/v4/projects/{project}/pipelines/{pipeline}/cancel
+      - POST /api/v4/projects/{project}/jobs/{job}/cancel
+    # Each of these adds a commit or a package file. A repeated merge is refused, so it needs no entry.
+    creates:
+      - PUT /api/v4/projects/{project}/repository/files/{path}
+      - PUT /api/v4/projects/{project}/repository/submodules/{path}
+      - PUT /api/v4/projects/{project}/packages/generic/{package}/{version}/{file}
 
 graphql: [/api/graphql]
 
@@ -22,6 +50,17 @@ reads:
 
 # A comment in Markdown is not rendered. Near the length limit, the text is left alone.
 x-marker: &marker {append: "\n\n<!-- counterfoil:{marker} -->", max_length: 1000000}
+
+# No `create`: a missing description may come from a template or from the discussions to resolve [1].
+# Such a write has no marker, so its lost response is not recovered.
+x-described: &described
+  if_invalid: forward
+  max_body: 8MiB
+  unknown_fields: keep
+  fields:
+    title: {type: any}
+  response: {reference: /id, resource: /web_url}
+  marker: {<<: *marker, at: /description, null_if_empty: true}
 
 x-probe: &probe
   found: {status: 200, as: 201}
@@ -38,18 +77,24 @@ x-note: &note
 
 actions:
   issues.create:
+    <<: *described
+    recovers: "4e3f978f2445e2d9"
     route: POST /api/v4/projects/{project}/issues
     summary: "Open issue {title} in project {project}"
-    if_invalid: forward
-    max_body: 8MiB
-    unknown_fields: keep
-    fields:
-      title: {type: any}
-    response: {reference: /id, resource: /web_url}
-    marker: {<<: *marker, at: /description, create: true}
     probe:
       <<: *probe
       get: "/api/v4/projects/{project}/issues?scope=all&order_by=created_at&sort=desc&per_page=100&created_after={since}"
+      scan: {<<: *scan, marker: /description}
+
+  merge_requests.create:
+    <<: *described
+    route: POST /api/v4/projects/{project}/merge_requests
+    summary: "Open merge request {title} in project {project}"
+    # One from a fork is listed in its target project. The list omits some fields, such as diff_refs.
+    probe:
+      <<: *probe
+      prefer: "/api/v4/projects/{/target_project_id}/merge_requests?state=all&scope=all&order_by=created_at&sort=desc&per_page=100&created_after={since}"
+      get: "/api/v4/projects/{project}/merge_requests?state=all&scope=all&order_by=created_at&sort=desc&per_page=100&created_after={since}"
       scan: {<<: *scan, marker: /description}
 
   issue_notes.create:

@@ -1,5 +1,5 @@
 # slack: Slack messages: confirms a message by its metadata, never resends
-# Hosts: slack.com
+# Hosts: slack.com, www.slack.com
 #
 # Sources:
 #   [1] npm packages @slack/web-api 8.8.0 and @slack/types: methods, metadata, include_all_metadata
@@ -8,6 +8,43 @@
 upstreams:
   default:
     url: https://slack.com
+    # Errors come with status 200. After these three, part of the operation may have succeeded [2].
+    failed_when: [{at: /ok, is: false}]
+    unknown_when: [{at: /error, in: [fatal_error, internal_error, service_unavailable]}]
+    # The same write can succeed later, or with another token.
+    not_sent_when:
+      - {at: /error, in: [ratelimited, rate_limited, token_expired, token_revoked, invalid_auth, not_authed]}
+    # A repeat sets the same value, or gets an error such as already_reacted. Setting a topic or a
+    # purpose is not listed, because it also posts a message.
+    edits:
+      - POST /api/chat.update unless file_ids
+      - POST /api/chat.delete
+      - POST /api/chat.deleteScheduledMessage
+      - POST /api/assistant.threads.setStatus
+      - POST /api/assistant.threads.setTitle
+      - POST /api/bookmarks.edit
+      - POST /api/bookmarks.remove
+      - POST /api/conversations.archive
+      - POST /api/conversations.close
+      - POST /api/conversations.invite
+      - POST /api/conversations.join
+      - POST /api/conversations.kick
+      - POST /api/conversations.leave
+      - POST /api/conversations.mark
+      - POST /api/conversations.open
+      - POST /api/conversations.rename
+      - POST /api/conversations.unarchive
+      - POST /api/files.delete
+      - POST /api/pins.add
+      - POST /api/pins.remove
+      - POST /api/reactions.add
+      - POST /api/reactions.remove
+      - POST /api/usergroups.update
+      - POST /api/usergroups.users.update
+      - POST /api/users.profile.set
+      - POST /api/users.setPresence
+      - POST /api/views.publish
+      - POST /api/views.update
 
 # The SDK sends every method as a POST [1].
 reads:
@@ -57,24 +94,25 @@ x-message: &message
   unknown_fields: keep
   fields:
     channel: {type: any}
-  # Errors come with status 200. After the first two, part of the operation may have succeeded [2].
-  failed_when: [{at: /ok, is: false}]
-  unknown_when: [{at: /error, in: [fatal_error, internal_error, service_unavailable]}]
 
 actions:
   chat.postMessage:
     <<: *message
+    recovers: "4678abf497e8b9c2"
     route: POST /api/chat.postMessage
     summary: "Post a message to {channel}"
     response: {reference: /ts}
-    # Metadata is not shown in the message. The client's own metadata is kept.
+    # Metadata is not shown in the message. A message with the client's own metadata gets no marker,
+    # so its lost response is not recovered.
     marker:
       at: /metadata/event_payload/counterfoil_id
       nested: json
       create: true
       defaults: {/metadata/event_type: counterfoil_write}
     # Needs the channel's ID and a history scope. The history has no replies in threads.
+    # Those are listed oldest first, which the scan notices, so it reads them all.
     probe:
+      prefer: "/api/conversations.replies?channel={channel}&ts={/thread_ts}&oldest={since_unix}&include_all_metadata=true&limit=100"
       get: "/api/conversations.history?channel={channel}&oldest={since_unix}&include_all_metadata=true&limit=100"
       found:
         status: 200
