@@ -50,6 +50,18 @@ def test_every_response_to_a_write_has_the_clients_text(gate, upstream, number, 
     assert tracker.writes == 1 and tracker.items[0]['body'].count('counterfoil:') == 1 + text.count('counterfoil:')
 
 
+@pytest.mark.parametrize('addition', ['', ' Fixed since.'])
+def test_an_edit_that_drops_the_marker_causes_no_second_write(gate, upstream, number, token, addition):
+    def edit(item):
+        item['body'] = gate.get(f'/item/{number}').json()['body'] + addition
+    tracker = Tracker(upstream, 'notes', number)
+    upstream.always(f'/item/{number}', behaviour(lambda exchange: said(tracker.items[0])(exchange), works=False))
+    tracker.faults, tracker.after_write = ['response'], edit
+    states = [gate.post(tracker.path, token, json={'body': 'Seen at 09:00.'}).state for _ in range(3)]
+    assert (states, tracker.writes, tracker.items[0]['body']) == (['unknown'] * 3, 1, 'Seen at 09:00.' + addition)
+    assert tracker.reads
+
+
 @pytest.mark.parametrize('size', [2_000, 300_000])
 def test_a_response_too_large_to_store(gate, upstream, number, token, size):
     upstream.plan(f'/large/{number}', echo())

@@ -22,7 +22,7 @@ STYLES = ['page', 'offset', 'keyset_link', 'cursor', 'post', 'graphql']
 
 def action(name, scan, **request):
     return {f'{name}.create': {
-        'route': f'POST /{name}/{{n}}', 'marker': APPEND,
+        'route': f'POST /{name}/{{n}}', 'marker': {**APPEND, 'hide': False},
         'fields': {'title': {'type': 'any'}}, 'unknown_fields': 'keep',
         'probe': {'found': {'status': 200, 'as': 201}, **(request or {'get': '/list/{n}'}),
                   'scan': {key: value for key, value in {**SCAN, **scan}.items() if value is not None},
