@@ -11,6 +11,7 @@
 #include "core/graphql_mutation.h"
 #include "core/query.h"
 #include "core/text.h"
+#include "gate/headers.h"
 
 struct inspection {
 	const struct settings_upstream *upstream;
@@ -48,22 +49,27 @@ enum edit_kind edits_classify(const struct policy *policy, const struct edit_req
 	return kind;
 }
 
-bool edits_may_list(const struct settings_upstream *upstream, struct str method, struct str path,
-		    struct arena *mem)
+enum edit_kind edits_classify_exchange(const struct policy *policy, const struct exchange *exchange)
 {
-	struct fingerprint_error unused;
-	bool has_mutations = false;
+	const struct http_request *http = &exchange->request;
+	const struct edit_request request = {
+		.method = http->method,
+		.target = http->target,
+		.content_type = headers_value(http, STR("Content-Type")),
+		.content_encoding = headers_value(http, STR("Content-Encoding")),
+		.body = exchange->body_text,
+	};
+	enum edit_kind kind = edits_classify(policy, &request);
+	struct media_type unused;
+	struct arena mem;
 
-	if (!upstream->edits.count || path_normalise(path, mem, &path, &unused) != 0)
-		return false;
-	for (size_t i = 0; i < upstream->edits.count; i++) {
-		const struct settings_route *edit = &upstream->edits.routes[i];
-
-		has_mutations |= edit->mutation.len > 0;
-		if (str_equal(edit->method, method) && route_matches(&edit->route, path, NULL))
-			return true;
-	}
-	return has_mutations && str_equal(method, STR("POST")) && reads_is_graphql(upstream, path);
+	if (kind != EDIT_PLAIN)
+		return kind;
+	arena_init(&mem, policy->settings->limits.request_memory);
+	if (!reads_media_type(http, &unused) || reads_has_override(http, &mem))
+		kind = EDIT_CREATES;
+	arena_fini(&mem);
+	return kind;
 }
 
 /* False if its path is malformed. */

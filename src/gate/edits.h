@@ -20,8 +20,8 @@ struct edit_request {
 /* For the policy's upstream. Running out of memory never gives EDIT_PLAIN. */
 enum edit_kind edits_classify(const struct policy *policy, const struct edit_request *request);
 
-/* Can a request with this method and path be EDIT_PLAIN? */
-bool edits_may_list(const struct settings_upstream *upstream, struct str method, struct str path,
-		    struct arena *mem);
+/* The same for a client's request, with as much of its body as is collected. */
+enum edit_kind edits_classify_exchange(const struct policy *policy,
+				       const struct exchange *exchange);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include "config/project.h"
 #include "core/fingerprint/fingerprint.h"
+#include "gate/edits.h"
 #include "gate/headers.h"
 #include "gate/mutations.h"
 #include "gate/query.h"
@@ -332,6 +333,9 @@ struct policy policy_of_exchange(const struct settings *settings, const struct e
 
 	if (!action && exchange->upstream)
 		policy_use_upstream(&policy, exchange->upstream);
+	policy.may_be_edit = !action && reads_upstream(settings, policy.upstream)->edits.count &&
+			     headers_value(&exchange->request, settings->tokens.header).len &&
+			     edits_classify_exchange(&policy, exchange) == EDIT_PLAIN;
 	return policy;
 }
 
@@ -398,17 +402,22 @@ bool policy_has_downstream_key(const struct policy *policy)
 	return policy->downstream_key.header.len || policy->downstream_key.field.len;
 }
 
-/* Of a write that is not declared nothing is known but its upstream's key. */
+/* An undeclared write is resent under its upstream's key, or as an edit when its client retries. */
+static bool may_resend_undeclared(const struct policy *policy)
+{
+	return policy_has_downstream_key(policy) || policy->may_be_edit;
+}
+
 bool policy_keeps_request(const struct policy *policy)
 {
 	return policy->action ? action_keeps_request(policy->action)
-			      : policy_has_downstream_key(policy);
+			      : may_resend_undeclared(policy);
 }
 
 int64_t policy_first_look_ms(const struct policy *policy)
 {
 	const struct action *action = policy->action;
-	bool may_resend = action ? action_may_resend(action) : policy_has_downstream_key(policy);
+	bool may_resend = action ? action_may_resend(action) : may_resend_undeclared(policy);
 
 	/* A marker proves the write as soon as it shows, and before anyone can edit it away. */
 	if (action && action->probe.get.len && action->marker.at.len &&

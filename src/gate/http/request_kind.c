@@ -76,20 +76,14 @@ static bool is_idempotent(const struct request *request)
 {
 	const struct exchange *exchange = request->owner;
 	const struct http_request *http = &exchange->request;
-	const struct edit_request edit = {
-		.method = http->method,
-		.target = http->target,
-		.content_type = headers_value(http, STR("Content-Type")),
-		.content_encoding = headers_value(http, STR("Content-Encoding")),
-		.body = exchange->body_text,
-	};
-	enum edit_kind kind = edits_classify(&request->policy, &edit);
+	enum edit_kind kind = edits_classify_exchange(&request->policy, exchange);
 	struct media_type type = {0};
 	bool has_type = reads_media_type(http, &type), has_override;
 	struct arena mem;
 
-	if (kind == EDIT_CREATES || (kind == EDIT_PLAIN && !has_type) ||
-	    (kind == EDIT_UNLISTED && !is_idempotent_method(http->method, has_type ? &type : NULL)))
+	if (kind != EDIT_UNLISTED)
+		return kind == EDIT_PLAIN;
+	if (!is_idempotent_method(http->method, has_type ? &type : NULL))
 		return false;
 	arena_init(&mem, request->policy.settings->limits.request_memory);
 	has_override = reads_has_override(http, &mem) ||
