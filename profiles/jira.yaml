@@ -1,12 +1,42 @@
-# jira: Jira Cloud issues: confirms by an issue property, never resends (needs a URL)
-# Hosts: *.atlassian.net
+# jira: Jira Cloud issues and comments: confirms by a property, never resends (needs a URL)
+# Hosts: *.atlassian.net, api.atlassian.com
 #
-# The URL is https://SITE.atlassian.net. Search results can lag, so a missing marker proves nothing.
+# The URL is https://SITE.atlassian.net, or https://api.atlassian.com for OAuth. Search results can
+# lag, so a missing marker proves nothing. Rate limits have status 429, which needs no setting.
 #
 # Sources:
 #   [1] The Jira Cloud REST API reference, as reproduced in the types of npm package jira.js 6.2.0
 #   [2] https://support.atlassian.com/jira-software-cloud/docs/jql-functions/: currentUser() applies
 #       to the field creator (checked against quotations of that page)
+#   [3] https://jira.atlassian.com/browse/JSD-1261, as cited by clients that list comments with
+#       expand=properties. [1] documents that option only for comments that are fetched by ID.
+
+upstreams:
+  default:
+    base_paths: ["/ex/jira/{cloud}"]
+    # An edit, a transition or a link can also add a comment or a worklog [1].
+    edits:
+      - PUT /rest/api/{version}/issue/{issue} unless comment worklog
+      - POST /rest/api/{version}/issue/{issue}/transitions unless comment worklog
+      - POST /rest/api/{version}/issueLink unless comment # a duplicate link is ignored [1]
+      - PUT /rest/api/{version}/issue/{issue}/assignee
+      - PUT /rest/api/{version}/issue/{issue}/comment/{id}
+      - PUT /rest/api/{version}/issue/{issue}/properties/{name}
+      - PUT /rest/api/{version}/issue/{issue}/remotelink/{id}
+      - POST /rest/api/{version}/issue/{issue}/votes
+      - POST /rest/api/{version}/issue/{issue}/watchers
+      - PUT /rest/api/{version}/component/{id}
+      - PUT /rest/api/{version}/version/{id}
+      - POST /rest/agile/1.0/backlog/issue
+      - POST /rest/agile/1.0/backlog/{board}/issue
+      - POST /rest/agile/1.0/board/{board}/issue
+      - POST /rest/agile/1.0/epic/{epic}
+      - POST /rest/agile/1.0/epic/{epic}/issue
+      - PUT /rest/agile/1.0/issue/rank
+      - PUT /rest/agile/1.0/issue/{issue}/estimation
+      - POST /rest/agile/1.0/sprint/{sprint}
+      - PUT /rest/agile/1.0/sprint/{sprint}
+      - POST /rest/agile/1.0/sprint/{sprint}/issue
 
 reads:
   - POST /rest/api/{version}/search/jql
@@ -18,6 +48,9 @@ reads:
   - POST /rest/api/{version}/jql/match
   - POST /rest/api/{version}/jql/parse
   - POST /rest/api/{version}/permissions/check
+  - POST /rest/api/{version}/search
+  - POST /rest/api/{version}/issue/{issue}/changelog/list
+  - POST /rest/api/{version}/issue/watching
 
 actions:
   issues.create:
@@ -29,7 +62,7 @@ actions:
       fields: {type: any}
     response: {reference: /key, resource: /self}
     # Unlike a label, a property is invisible and needs no field on the create screen.
-    marker: {at: /properties, add: {key: counterfoil, value: {id: "{marker}"}}, create: true}
+    marker: &marker {at: /properties, add: {key: counterfoil, value: {id: "{marker}"}}, create: true}
     probe:
       post: /rest/api/3/search/jql
       with:
@@ -51,10 +84,24 @@ actions:
         parameter: /nextPageToken
         cursor: /nextPageToken
 
-  # The documented list of comments has no properties, so a lost response is not recovered.
   comments.create:
     route: POST /rest/api/{version}/issue/{issue}/comment
     summary: "Comment on {issue}"
     if_invalid: forward
     repeatable: true
     response: {reference: /id, resource: /self}
+    marker: *marker
+    # The write's version decides whether the body is a text (2) or a document (3).
+    probe:
+      get: "/rest/api/{version}/issue/{issue}/comment?orderBy=-created&expand=properties" # [3]
+      found: {status: 200, as: 201}
+      settle: 2s
+      scan:
+        items: /comments
+        marker: /properties
+        created: /created
+        order: newest_first
+        paging: offset
+        parameter: startAt
+        size_parameter: maxResults
+        size: 100

@@ -1,16 +1,70 @@
-# linear: Linear issues and comments: confirms by an ID that the gateway chooses, never resends
+# linear: Linear issues and comments: confirms and resends by an ID that the gateway chooses
 # Hosts: api.linear.app
 #
 # Both mutations accept a UUID v4 in input.id. Linear does not promise that a query shows a write at
-# once, so a missing ID proves nothing. A recovered response has the fields that the probe selects.
+# once, so a missing ID proves nothing. It rejects a repeated ID [4], so a resend cannot execute twice.
+# A recovered response has the fields that the probe selects.
 #
 # Sources:
 #   [1] npm package @linear/sdk 104.2.0: the schema and the error types
 #   [2] https://linear.app/developers/oauth-2-0-authentication
+#   [3] https://linear.app/developers/rate-limiting
+#   [4] Responses that Linear's users have recorded in public repositories
 
 upstreams:
   default:
     url: https://api.linear.app
+    # Errors come with status 200 or 400 [1]. These say nothing about an earlier attempt, so they are
+    # not on the actions, where they would fail a write whose resend is refused.
+    failed_when:
+      - at: /errors/0/extensions/type
+        in: [invalid input, user error, forbidden, authentication error, feature not accessible, usage limit exceeded]
+      - {at: /errors/0/extensions/code, in: [INPUT_ERROR, INVALID_INPUT, FORBIDDEN, AUTHENTICATION_ERROR]}
+    unknown_when:
+      - {at: /errors/0/extensions/type, in: [internal error, lock timeout, network error]}
+      # An error below the mutation's own field comes after the write.
+      - {at: /errors/0/path/1}
+    not_sent_when: # [3]
+      - {at: /errors/0/extensions/code, is: RATELIMITED}
+      - {at: /errors/0/extensions/type, is: ratelimited}
+    # projectUpdate and initiativeUpdate edit the project or initiative. They post no status update [1].
+    # A template may create sub-issues.
+    edits:
+      - mutation issueUpdate unless lastAppliedTemplateId
+      - mutation issueBatchUpdate unless lastAppliedTemplateId
+      - mutation issueAddLabel
+      - mutation issueRemoveLabel
+      - mutation issueSubscribe
+      - mutation issueUnsubscribe
+      - mutation issueArchive
+      - mutation issueUnarchive
+      - mutation issueLabelUpdate
+      - mutation issueRelationUpdate
+      - mutation commentUpdate
+      - mutation commentResolve
+      - mutation commentUnresolve
+      - mutation attachmentUpdate
+      - mutation documentUpdate
+      - mutation cycleUpdate
+      - mutation projectUpdate unless lastAppliedTemplateId
+      - mutation projectAddLabel
+      - mutation projectRemoveLabel
+      - mutation projectArchive
+      - mutation projectUnarchive
+      - mutation projectLabelUpdate
+      - mutation projectMilestoneUpdate
+      - mutation projectUpdateUpdate
+      - mutation initiativeUpdate
+      - mutation initiativeAddLabel
+      - mutation initiativeRemoveLabel
+      - mutation initiativeArchive
+      - mutation initiativeUnarchive
+      - mutation initiativeUpdateUpdate
+      - mutation customerUpdate
+      - mutation customerNeedUpdate
+      - mutation releaseUpdate
+      - mutation notificationUpdate
+      - mutation workflowStateUpdate
 
 graphql: [/graphql]
 
@@ -25,19 +79,15 @@ x-create: &create
   fields:
     input: {type: any}
   marker: {at: /input/id, format: uuid, adopt: true}
-  failed_when:
-    - at: /errors/0/extensions/type
-      in: [invalid input, user error, forbidden, authentication error, feature not accessible, usage limit exceeded]
-  # An error below the mutation's own field comes after the write.
-  unknown_when: [{at: /errors/0/path/1}]
-  # Recorded responses show this message for an ID that is taken, also as "invalid input". It is not
-  # in the sources, and only stops an existing issue from being recorded as failed.
+  marker_is_key: true
+  # An ID that is taken is also "invalid input" [4]. After a resend, the probe fetches the result.
   exists_when: [{at: /errors/0/message, contains: conflict on insert}]
 
 actions:
   issues.create:
     <<: *create
     mutation: issueCreate
+    recovers: "5b5e52257060c6ab"
     summary: "Open issue {/input/title}"
     response: {reference: /data/issueCreate/issue/id}
     probe:
@@ -53,6 +103,7 @@ actions:
   comments.create:
     <<: *create
     mutation: commentCreate
+    recovers: "e8dcb2aed38dba93"
     summary: "Comment on {/input/issueId}"
     repeatable: true
     response: {reference: /data/commentCreate/comment/id}

@@ -1,0 +1,124 @@
+"""The jira and linear profiles, and what a profile's additions may do to an existing configuration."""
+import json
+
+import pytest
+
+from harness.gate import ROOT, Gate, command
+from harness.rules import eventually, ruled, said
+from harness.upstream import drop
+
+from .trackers import LOST_REQUEST, LOST_RESPONSE, JiraComments, LinearIssues, linear_error
+
+CREATE = 'mutation($input: IssueCreateInput!) { issueCreate(input: $input) { success issue { id } } }'
+REVIEW = '/repos/o/r/pulls/1/reviews'
+
+
+def serve_profile(name):
+    @pytest.fixture(scope='module')
+    def serve(tmp_path_factory, upstream):
+        gate = Gate(tmp_path_factory.mktemp(name), upstream, options=['--profile', name]).start()
+        yield gate
+        gate.stop()
+    return serve
+
+
+jira, linear = serve_profile('jira'), serve_profile('linear')
+
+
+@pytest.mark.parametrize('base, body', [('/rest/api/2', 'text'), ('/ex/jira/c-1/rest/api/3', {'type': 'doc'})])
+def test_a_jira_comment_is_found_among_later_ones(jira, upstream, number, base, body):
+    """The client's text and its own property reach Jira unchanged."""
+    path, own = f'{base}/issue/OPS-{number}/comment', {'key': 'sd.public.comment', 'value': {'internal': True}}
+    api = JiraComments(upstream, path, LOST_RESPONSE)
+    assert jira.post(path, json={'body': body, 'properties': [own]}).status == 504
+    for _ in range(120):
+        api.add(body=body)
+    retry = jira.post(path, json={'body': body, 'properties': [own]})
+    assert (retry.status, retry.json()['id'], len(api.items)) == (201, '1', 121)
+    assert (api.items[0]['body'], api.items[0]['properties'][0]) == (body, own)
+
+
+@pytest.mark.parametrize('update, attempts', [({'labels': [{'add': 'x'}]}, 2), ({'comment': [{'add': {}}]}, 1)])
+@pytest.mark.parametrize('method, suffix', [('PUT', ''), ('POST', '/transitions')])
+def test_a_jira_edit_runs_again_unless_it_adds_a_comment(jira, upstream, number, method, suffix, update, attempts):
+    path = f'/rest/api/3/issue/OPS-{number}{suffix}'
+    upstream.plan(path, drop())
+    for _ in range(2):
+        jira.request(method, path, json={'update': update})
+    assert upstream.effects(path) == attempts
+
+
+def create_issue(gate, title, token=None):
+    return gate.post('/graphql', token, account=f'Bearer {title}',
+                     json={'query': CREATE, 'variables': {'input': {'title': str(title)}}})
+
+
+@pytest.mark.parametrize('faults, shows_items', [
+    ([LOST_REQUEST], True),
+    ([LOST_RESPONSE], False),
+    ([LOST_RESPONSE, (400, linear_error('Sign in', 'authentication error', 'AUTHENTICATION_ERROR'))], False),
+    ([LOST_REQUEST, (400, linear_error('Slow down', 'ratelimited', 'RATELIMITED'))], True),
+])
+def test_a_linear_issue_is_resent_and_ends_as_its_real_result(linear, upstream, number, faults, shows_items):
+    """Neither the conflict of a resend nor its refusal fails the write."""
+    api, states = LinearIssues(upstream, '/graphql', *faults), []
+    api.shows_items = shows_items
+
+    def attempt():
+        response = create_issue(linear, number)
+        states.append(response.state)
+        return response.state == 'completed' and response.json()
+    result = eventually(attempt)
+    assert [item['id'] for item in api.items] == [result['data']['issueCreate']['issue']['id']]
+    assert set(states) == {'unknown', 'completed'}
+
+
+def test_a_linear_issue_is_resent_without_its_client(linear, upstream, number):
+    api = LinearIssues(upstream, '/graphql', LOST_REQUEST)
+    linear.wait_state(create_issue(linear, number).operation, 'completed', account=f'Bearer {number}')
+    assert len(api.items) == 1
+
+
+@pytest.mark.parametrize('status, refusal, state', [
+    (400, linear_error('Slow down', 'ratelimited', 'RATELIMITED'), 'queued'),
+    (200, linear_error('No', 'forbidden', 'FORBIDDEN'), 'failed'),
+    (400, linear_error('Oops', 'internal error', 'INTERNAL_SERVER_ERROR'), 'unknown'),
+])
+def test_linear_errors_on_an_undeclared_mutation(linear, upstream, token, status, refusal, state):
+    upstream.plan('/graphql', said(refusal, status))
+    response = linear.post('/graphql', token, json={'query': 'mutation { projectCreate(input: {}) { success } }'})
+    assert (response.status, response.json(), response.state) == (status, refusal, state)
+
+
+@pytest.fixture
+def configure(start_gate, upstream):
+    return lambda profile, actions={}, **more: start_gate(
+        config=ruled({'url': upstream.url, 'profile': profile}, actions, **more))
+
+
+def test_additions_do_not_extend_an_allow_list(configure, upstream):
+    """Base paths, reads and edits that 0.3.0 lacked stay denied, even if the file names no action."""
+    gate, mark = configure('jira', undeclared='deny'), upstream.mark()
+    routes = ['POST /rest/api/3/issue', 'POST /rest/api/3/search/jql', 'POST /ex/jira/c/rest/api/3/issue',
+              'POST /rest/api/3/issue/watching', 'PUT /rest/api/3/issue/OPS-1']
+    assert [gate.request(*route.split(), json={}).status for route in routes] == [201, 201, 403, 403, 403]
+    assert upstream.effects(since=mark) == 2
+
+
+def test_an_action_on_the_full_path_wins_over_a_base_path(configure, token):
+    gate = configure('jira', {'mine': {'route': 'POST /{a}/{b}/{c}/rest/api/3/issue'}})
+    assert gate.operation(gate.post('/ex/jira/c/rest/api/3/issue', token).operation)['action'] == 'mine'
+
+
+def test_null_may_remove_a_setting_that_the_profile_has_lost(tmp_path):
+    def is_valid(**override):
+        (tmp_path / 'gate.yaml').write_text(ruled({'profile': 'linear'}, {'issues.create': override}))
+        return json.loads(command('config', 'check', 'gate.yaml', '--json', cwd=tmp_path).stdout)['ok']
+    assert is_valid(failed_when=None, marker=None, probe=None) and not is_valid(failed_whem=None)
+
+
+def test_every_profile_keeps_its_baseline():
+    """An entry that is renamed would be denied where it was allowed."""
+    lines = (ROOT / 'src/config/profiles/baseline.txt').read_text().splitlines()
+    entries = [line.split(' ', 1) for line in lines if not line.startswith('#')]
+    assert [entry for name, entry in entries if entry not in (ROOT / 'profiles' / f'{name}.yaml').read_text()] == []
