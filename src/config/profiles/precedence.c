@@ -8,6 +8,8 @@
  */
 #include "config/settings/table.h"
 
+#include "base/err.h"
+
 static struct str upstream_of(const struct action_draft *draft)
 {
 	return draft->upstream.len ? draft->upstream : STR("default");
@@ -119,4 +121,25 @@ void profiles_yield(struct reading *reading)
 		drop_additions(&settings->upstreams[i].graphql);
 		drop_additions(&settings->upstreams[i].base_paths);
 	}
+}
+
+int profiles_adopt_undeclared(struct settings *settings)
+{
+	for (size_t i = 0; i < settings->action_count; i++) {
+		struct action *action = &settings->actions[i];
+		struct str upstream;
+
+		if (!action->profile_digest.len || !action->forwards_invalid ||
+		    action->upstream >= settings->upstream_count)
+			continue;
+		upstream = settings->upstreams[action->upstream].name;
+		action->undeclared_as =
+			str_equal(upstream, STR("default"))
+				? action->method
+				: arena_printf(&settings->mem, "%.*s %.*s", STR_ARG(action->method),
+					       STR_ARG(upstream));
+		if (action->method.len && !action->undeclared_as.at)
+			return fail(FAIL_MEMORY);
+	}
+	return 0;
 }

@@ -266,6 +266,8 @@ static int fill(struct reading *reading)
 		profiles_yield(reading);
 	if (r == 0 && reading->root->kind == NODE_MAP)
 		r = check_settings(reading);
+	if (r == 0)
+		r = profiles_adopt_undeclared(reading->settings);
 	return r == 0 ? upstreams_add_bases(reading->settings) : r;
 }
 

@@ -303,6 +303,9 @@ int upstreams_inherit(struct reading *reading);
 /* Remove the drafts and routes of profiles that must give way to the user's own settings. */
 void profiles_yield(struct reading *reading);
 
+/* Once the actions are checked: set their `undeclared_as`. 0 or FAIL_MEMORY. */
+int profiles_adopt_undeclared(struct settings *settings);
+
 /* Let the routes of each upstream also match below its base_paths. 0 or FAIL_MEMORY. */
 int upstreams_add_bases(struct settings *settings);
 

@@ -135,6 +135,7 @@ struct action {
 	struct rule_marker marker;
 	bool is_marker_key;	   /* the upstream rejects a second write with the same marker */
 	struct str profile_digest; /* of what a profile says about its recovery; or empty */
+	struct str undeclared_as;  /* see core/fingerprint/earlier.h; or empty */
 	struct rule_inquiry probe;
 	struct rule_inquiry lookup;
 	struct rule_job job;

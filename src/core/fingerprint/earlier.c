@@ -78,6 +78,26 @@ static bool matches(struct fingerprint_request request, const struct hash *store
 	return is_match;
 }
 
+static bool matches_undeclared(struct fingerprint_request request, const struct hash *stored,
+			       size_t memory_max)
+{
+	struct fingerprint_error unused;
+	struct hash fingerprint;
+	struct arena mem;
+	bool is_opaque, is_match;
+
+	request.method = request.action->undeclared_as;
+	request.action = NULL;
+	request.out_unscoped = NULL;
+	if (request.out_is_opaque)
+		request.out_is_opaque = &is_opaque;
+	arena_init(&mem, memory_max);
+	is_match = fingerprint_of(&request, &mem, &fingerprint, NULL, &unused) == 0 &&
+		   hash_equal(&fingerprint, stored);
+	arena_fini(&mem);
+	return is_match;
+}
+
 bool fingerprint_matches_earlier(const struct fingerprint_request *request,
 				 const struct hash *stored, size_t memory_max)
 {
@@ -86,6 +106,8 @@ bool fingerprint_matches_earlier(const struct fingerprint_request *request,
 	size_t size = request->content_encoding.len ? request->max_body : request->body.len;
 	size_t tries = 0;
 
+	if (action && action->undeclared_as.len && matches_undeclared(*request, stored, memory_max))
+		return true;
 	if (count > FIELDS_MAX)
 		count = FIELDS_MAX;
 	for (unsigned changes = 1; changes <= count; changes++) {
