@@ -13,7 +13,8 @@ METADATA = {'event_type': 'task', 'event_payload': {'id': 1}}
 
 
 @pytest.mark.parametrize('profile, path, body', [
-    ('gitlab', ISSUES, {'title': 'a', 'description': None}), ('slack', MESSAGE, {'channel': 'C1', 'metadata': METADATA})])
+    ('gitlab', ISSUES, {'title': 'a', 'description': None}),
+    ('slack', MESSAGE, {'channel': 'C1', 'metadata': METADATA})])
 def test_a_pending_operation_keeps_its_marker(released, monkeypatch, tmp_path, api, profile, path, body):
     gate = harness.gate.Gate(tmp_path, api, options=['--profile', profile])
     api.plan(path, drop())

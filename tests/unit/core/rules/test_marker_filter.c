@@ -20,8 +20,8 @@ static const char *const rules[] = {
 	"\"at\":\"/note\",\"append\":\" \xf0\x9f\x94\x96 ref/{marker}\\n\"",
 	"\"at\":\"/title\",\"append\":\" {marker}\",\"format\":1",
 	"\"at\":\"/labels\",\"add\":\"counterfoil-{marker}\"",
-	"\"at\":\"/metadata/event_payload/counterfoil_id\",\"nested\":1,\"create\":1,"
-	"\"defaults\":{\"/metadata/event_type\":\"counterfoil_write\"}",
+	("\"at\":\"/metadata/event_payload/counterfoil_id\",\"nested\":1,\"create\":1,"
+	 "\"defaults\":{\"/metadata/event_type\":\"counterfoil_write\"}"),
 	"\"at\":\"/properties\",\"add\":{\"key\":\"counterfoil\",\"value\":{\"id\":\"{marker}\"}}",
 };
 enum { RULE_BODY = 0, RULE_DESCRIPTION = 1, RULE_METADATA = 5 };
@@ -160,8 +160,8 @@ static void other_bytes_stay(void **state)
 
 static void add_item(uint64_t *seed, struct buf *marked, struct buf *plain)
 {
-	static const char *const words[] = {"word ", "\\n", "\\\\", "\\\"",	      "\\u003c",
-					    MARKER,  "},{", "\\r",  "\\ud83d\\ude00", "\xc3\xa9"};
+	static const char *const words[] = {"word ",  "\\n", "\\\\", "\\\"",	       "\\u003c",
+					    (MARKER), "},{", "\\r",  "\\ud83d\\ude00", "\xc3\xa9"};
 	static const char *const markers[] = {MARKER,
 					      "\\n\\n\\u003c!-- counterfoil:" VALUE " --\\u003e"};
 	size_t start = plain->len, count = draw(seed, 40) ? draw(seed, 30) : draw(seed, 20000);
