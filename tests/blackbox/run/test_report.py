@@ -243,7 +243,7 @@ def test_client_that_rejects_the_certificate(shell, api, certs, client):
     command = {
         'curl': ('curl', '-s', '--cacert', certs.ca, *WRITE),
         'pinned': ('curl', '-s', '--pinnedpubkey', 'sha256//' + 'A' * 43 + '=', *WRITE),
-        'python': ('env', f'SSL_CERT_FILE={certs.ca}', sys.executable, '-c', PYTHON_POST),
+        'python': ('env', f'SSL_CERT_FILE={certs.ca}', sys.executable, '-I', '-c', PYTHON_POST),  # without the hook
     }[client]
     [line] = read_summary(shell.under(HOST, (*command, api.url + '/x')).stderr)[1]
     assert line.startswith(f'localhost:{api.port}: the client ') and "rejected the run's certificate" in line
