@@ -99,7 +99,9 @@ test-interop: build ## real SDKs, CLIs, MCP servers, Gitea, Varnish and nginx; n
 	@tests/interop/setup
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/interop
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil tests/interop/conversations/isolate env \
-		$(PYTEST) tests/interop/conversations tests/interop/profiles
+		$(PYTEST) tests/interop/conversations
+	COUNTERFOIL_BINARY=$(BUILD)/counterfoil tests/interop/conversations/isolate env \
+		$(PYTEST) -n 4 --dist loadgroup tests/interop/profiles
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil tests/interop/conversations/isolate env \
 		$(PYTEST) -n 4 --dist loadfile tests/interop/comparison
 

@@ -4,7 +4,8 @@ import pathlib
 import pytest
 
 from comparison.trial import Scenario, cases, compare
-from profiles import mocks
+from profiles.apis import stripe as api
+from profiles.relay import send
 
 SCENARIOS = {
     'pay': Scenario('retry node "$PAY"', {'payments': 1}, 'POST ', is_idempotent=False),
@@ -12,18 +13,17 @@ SCENARIOS = {
 }
 
 
-class Stripe(mocks.Mock):
+class Stripe(api.Stripe):
     tls = None
 
-    def respond(self, request):
-        key = request.get('Idempotency-Key')
-        return self.create(key, form=request.body.decode()), 200
+    def __call__(self, exchange):
+        send(exchange, self.respond(exchange.request))
 
     def prepare(self, name, home, url):
         return {'STRIPE_URL': url, 'PAY': str(pathlib.Path(__file__).with_name('pay.mjs'))}
 
     def state(self, name):
-        return {'payments': sum(name in payment['form'] for payment in self.made)}
+        return {'payments': sum(payment['description'] == name for payment in self.lists['payments'])}
 
 
 @pytest.fixture
