@@ -160,7 +160,9 @@ static int start(const struct command_call *call, struct supervision *run)
 			"cannot write the start-up hooks to /var/tmp, /tmp or /dev/shm: %s. "
 			"Node.js and Python clients that ignore HTTPS_PROXY are not protected",
 			strerror(run->environment.hooks_error));
-	error = child_start(&run->child, call->program, run->environment.variables);
+	error = child_start(&run->child,
+			    environment_adapt_command(&run->environment, call->program),
+			    run->environment.variables);
 	if (error) {
 		command_message("cannot run %s: %s", call->program[0], strerror(error));
 		return error == ENOENT ? EXIT_NOT_FOUND : EXIT_CANNOT_EXECUTE;
@@ -208,13 +210,12 @@ const struct command command_run_agent = {
 	.name = "run",
 	.summary = "runs a command and protects its HTTP writes through a proxy",
 	.usage = "[--host NAME]... [OPTIONS] -- COMMAND [ARGUMENTS]",
-	.text = "Sets the proxy and CA variables for the command. Requests to the given hosts, "
-		"and\n"
-		"to those in upstreams.NAME.hosts, go through the gateway, so a retried write "
-		"does\n"
-		"not run twice. All other traffic is tunnelled unchanged. A program that ignores\n"
-		"these variables or pins certificates is not protected. Without a host, nothing\n"
-		"is decrypted, and the run lists the hosts that the command contacted.\n"
+	.text = "Sets the proxy and CA variables for the command, and start-up hooks for Node.js\n"
+		"and Python. Requests to the given hosts, and to those in upstreams.NAME.hosts,\n"
+		"go through the gateway, so a retried write does not run twice. All other traffic\n"
+		"passes unchanged. A program that pins certificates, or that has no hook and\n"
+		"ignores these variables, is not protected. Without a host, nothing is decrypted,\n"
+		"and the run lists the hosts that the command contacted.\n"
 		"A PATTERN is a method or *, a space, and a glob for the path without its query.\n"
 		"Runs and MCP servers with the same data directory share one gateway, which is\n"
 		"started in the background if needed. Prints a summary line to stderr, and below\n"

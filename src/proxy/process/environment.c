@@ -192,9 +192,64 @@ static bool put_proxy(struct environment *environment, const struct run_shared *
 		if (!replace(environment, names[i], str_from(url)))
 			return false;
 	}
+	/* Deno and Bun need it for node:https. Node.js takes only "1", and has its hook instead. */
+	if (!getenv("NODE_USE_ENV_PROXY") && !put(environment, "NODE_USE_ENV_PROXY", STR("true")))
+		return false;
 	return filter_no_proxy(environment, "NO_PROXY", shared) &&
-	       filter_no_proxy(environment, "no_proxy", shared) &&
-	       put(environment, "NODE_USE_ENV_PROXY", STR("1"));
+	       filter_no_proxy(environment, "no_proxy", shared);
+}
+
+static bool is_permission_flag(struct str word)
+{
+	return str_equal(word, STR("--permission")) ||
+	       str_equal(word, STR("--experimental-permission"));
+}
+
+/* Under its permission model, Node.js does not start unless it may read the hook. */
+static struct str allow_hook(struct environment *environment)
+{
+	return arena_printf(&environment->mem, "--allow-fs-read=%s", environment->hooks.node);
+}
+
+static bool put_node_options(struct environment *environment)
+{
+	const char *own = getenv("NODE_OPTIONS");
+	struct str rest = str_from(own ? own : ""), word, allow = STR("");
+
+	while (rest.len && str_split(&rest, ' ', &word)) {
+		if (is_permission_flag(word))
+			allow = allow_hook(environment);
+	}
+	return allow.at && prepend(environment, "NODE_OPTIONS",
+				   arena_printf(&environment->mem, "%s%s--require %s", allow.at,
+						allow.len ? " " : "", environment->hooks.node),
+				   ' ');
+}
+
+char *const *environment_adapt_command(struct environment *environment, char *const *command)
+{
+	const char *slash = strrchr(command[0], '/'), *name = slash ? slash + 1 : command[0];
+	size_t flag = 1, count = 0;
+	struct str allow;
+	char **longer;
+
+	if (environment->hooks.fd < 0 || (strcmp(name, "node") != 0 && strcmp(name, "nodejs") != 0))
+		return command;
+	while (command[flag] && command[flag][0] == '-' &&
+	       !is_permission_flag(str_from(command[flag])))
+		flag++;
+	if (!command[flag] || command[flag][0] != '-')
+		return command;
+	while (command[count])
+		count++;
+	longer = arena_alloc(&environment->mem, (count + 2) * sizeof(char *));
+	allow = allow_hook(environment);
+	if (!longer || !allow.at)
+		return command;
+	memcpy(longer, command, flag * sizeof(char *));
+	longer[flag] = (char *)(uintptr_t)allow.at;
+	memcpy(longer + flag + 1, command + flag, (count - flag + 1) * sizeof(char *));
+	return longer;
 }
 
 /* Without hooks, the command still has the proxy variables. */
@@ -216,8 +271,7 @@ static bool put_hooks(struct environment *environment, const struct proxy_listen
 	is_done = !entry.is_spoiled &&
 		  prepend(environment, "COUNTERFOIL_HOOK", str_from(entry.at), ';') &&
 		  prepend(environment, "PYTHONPATH", str_from(hooks->python), ':') &&
-		  prepend(environment, "NODE_OPTIONS",
-			  arena_printf(&environment->mem, "--require %s", hooks->node), ' ');
+		  put_node_options(environment);
 	buf_fini_wiped(&entry);
 	return is_done;
 }

@@ -22,6 +22,9 @@ struct environment {
 bool environment_build(struct environment *environment, const struct proxy_listener *listener,
 		       struct str ca_pem, const char *data);
 
+/* The command to execute. `node --permission` also gets the permission to read its hook. */
+char *const *environment_adapt_command(struct environment *environment, char *const *command);
+
 /* Deletes the files. Call it after a failed build too. */
 void environment_fini(struct environment *environment);
 

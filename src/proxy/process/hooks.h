@@ -18,7 +18,8 @@
  * without brackets or a final dot, and an address is as inet_ntop() writes it. A hook compares the
  * name that the client gave, in that form. There are no wildcards and no name is resolved. The
  * first live run that lists the host gets the connection, as `CONNECT host:port` with Basic
- * Proxy-Authorization. The tunnel may carry TLS or plain HTTP/1.1.
+ * Proxy-Authorization. The tunnel may carry TLS or plain HTTP/1.1. With the header
+ * `Counterfoil-Tunnel: silent`, the listener sends no response of its own, and closes on failure.
  *
  * Liveness. A run is live while PIPE opens with O_WRONLY | O_NONBLOCK, because only the run reads
  * it. It holds its port for longer, so a hook checks both before it connects and before it sends

@@ -57,12 +57,14 @@ static void hang_up(struct client *client)
 
 static void refuse(struct client *client, int status, const char *detail)
 {
-	dprintf(client->fd,
-		"HTTP/1.1 %d %s\r\n%sContent-Type: text/plain\r\nContent-Length: %zu\r\n"
-		"Connection: close\r\n\r\ncounterfoil run: %s\n",
-		status, http_reason(status),
-		status == 407 ? "Proxy-Authenticate: Basic realm=\"counterfoil run\"\r\n" : "",
-		strlen("counterfoil run: \n") + strlen(detail), detail);
+	if (!client->request.is_silent)
+		dprintf(client->fd,
+			"HTTP/1.1 %d %s\r\n%sContent-Type: text/plain\r\nContent-Length: %zu\r\n"
+			"Connection: close\r\n\r\ncounterfoil run: %s\n",
+			status, http_reason(status),
+			status == 407 ? "Proxy-Authenticate: Basic realm=\"counterfoil run\"\r\n"
+				      : "",
+			strlen("counterfoil run: \n") + strlen(detail), detail);
 	hang_up(client);
 }
 
@@ -113,7 +115,7 @@ static bool take_head(struct client *client)
 	size_t len = client->request.head_len;
 
 	return recv(client->fd, client->head, len, MSG_WAITALL) == (ssize_t)len &&
-	       (!client->request.is_connect ||
+	       (!client->request.is_connect || client->request.is_silent ||
 		send(client->fd, established.at, established.len, MSG_NOSIGNAL) > 0);
 }
 
@@ -213,6 +215,7 @@ static bool accept_one(struct proxy_listener *listener)
 		setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
 		client->listener = listener;
 		client->fd = fd;
+		client->request.is_silent = false;
 		if (start_thread(serve, client) == 0)
 			return true;
 		close(fd);

@@ -84,6 +84,9 @@ int proxy_request_read(struct str bytes, struct proxy_request *out, struct http_
 	request.fields = str_from_index(head, line_len + 2);
 	request.authorization = http_line_value(request.fields, STR("Proxy-Authorization"));
 	r = read_line(str_of(head.at, line_len), &request, refusal);
+	request.is_silent = request.is_connect &&
+			    str_equal(http_line_value(request.fields, STR("Counterfoil-Tunnel")),
+				      STR("silent"));
 	if (r == 0 && !request.is_connect)
 		r = read_framing(&request, refusal);
 	if (r == 0)

@@ -11,6 +11,7 @@ struct proxy_request {
 	bool is_connect;
 	struct host host;	  /* with a port */
 	struct str authorization; /* Proxy-Authorization; or empty */
+	bool is_silent;		  /* a hook's CONNECT, which gets no response (see hooks.h) */
 
 	/* without is_connect */
 	bool is_https;

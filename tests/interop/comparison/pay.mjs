@@ -4,6 +4,5 @@ import Stripe from 'stripe';
 const { hostname, port } = new URL(process.env.STRIPE_URL);
 const stripe = new Stripe('sk_test_fake', {
   host: hostname, port, telemetry: false,
-  httpClient: Stripe.createFetchHttpClient(), // the default client ignores the proxy variables
 });
 await stripe.paymentIntents.create({ amount: 5, currency: 'usd', description: process.env.NAME });

@@ -1,0 +1,127 @@
+"""Unchanged Node.js clients under `counterfoil run`, compared with a direct run. One process runs all clients."""
+import contextlib
+import json
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+
+from harness.certs import Certificates
+from harness.ports import reserve
+from harness.run import Shell
+from harness.upstream import Hold, Upstream, answer, behaviour, held
+from servers import installed
+
+HERE = pathlib.Path(__file__).parent
+CLIENTS = ('fetch', 'https', 'undici', 'got', 'axios-1.7', 'axios', 'stripe', 'adyen', 'slack', 'octokit')
+WITH_OWN_ROOTS = ('https', 'undici', 'got', 'axios-1.7', 'axios', 'adyen')
+SCRIPT = json.dumps(str(HERE / 'run_clients.cjs'))
+LOADERS = {
+    'commonjs': ['-e', f'require({SCRIPT}).viaRequire()'],
+    'module': ['--input-type=module', '-e', f'import clients from {SCRIPT}; clients.viaImport()'],
+}
+OK = answer(200, [('Content-Type', 'application/json')], b'{"ok": true, "id": "a"}')
+SECONDS = 120
+
+
+class Servers:
+    """Each client writes to a server of its own at 127.0.0.1, which holds the first request until it has timed out."""
+
+    def __init__(self, stack, certs, private):
+        def start(tls=None):
+            server = Upstream(tls=tls)
+            server.default = OK
+            stack.callback(server.stop)
+            return server
+
+        self.named = {name: start(certs.server()) for name in CLIENTS}
+        self.holds = {server.port: Hold() for server in self.named.values()}
+        for server in self.named.values():
+            server.default = held(self.holds[server.port], OK)
+        self.others = [start(certs.server()), start(private.server()), start()]
+        control = start()
+        control.default = behaviour(lambda exchange: self.release(exchange))
+        secure, own, plain = (server.port for server in self.others)
+        self.plan = json.dumps({
+            'named': {name: f'https://127.0.0.1:{server.port}' for name, server in self.named.items()},
+            'others': [f'https://localhost:{secure}', f'https://localhost:{own}', f'http://localhost:{plain}',
+                       f'http://localhost:{reserve()}'],
+            'control': f'http://localhost:{control.port}', 'ca': certs.ca.read_text(),
+            'otherCa': certs.ca.read_text() + private.ca.read_text()})
+
+    def release(self, exchange):
+        hold = self.holds[int(exchange.request.target.partition('?')[2])]
+        if hold.entered.is_set():
+            hold.release()
+        exchange.answer(200 if hold.released.is_set() else 404)
+
+    def effects(self):
+        return {name: server.effects() for name, server in self.named.items()}
+
+    def requests_to_others(self):
+        return [sorted((seen.path, seen.get('Connection', ''), seen.get('Via', '')) for seen in server.seen())
+                for server in self.others]
+
+
+@pytest.fixture(scope='module')
+def authorities(tmp_path_factory):
+    """The first is trusted everywhere. The second is known only to the clients that take their own roots."""
+    return [Certificates(tmp_path_factory.mktemp('certs')) for _ in range(2)]
+
+
+@pytest.fixture
+def shell(tmp_path, authorities):
+    shell = Shell(tmp_path)
+    shell.variables['NODE_EXTRA_CA_CERTS'] = str(authorities[0].ca)
+    yield shell
+    shell.stop()
+
+
+def node(version):
+    program = installed('node') if version == 22 else shutil.which('node')
+    found = subprocess.check_output([program, '--version'], text=True)
+    if not found.startswith(f'v{version}.'):
+        pytest.skip(f'this needs Node.js {version} on PATH, not {found}')
+    return program
+
+
+@pytest.mark.parametrize('loader', LOADERS)
+@pytest.mark.parametrize('version', [20, 22])
+def test_retry_makes_one_effect_and_other_hosts_are_untouched(shell, authorities, version, loader):
+    command = [node(version), *LOADERS[loader]]
+    with contextlib.ExitStack() as stack:
+        alone, servers = Servers(stack, *authorities), Servers(stack, *authorities)
+        direct = subprocess.Popen(command, env={**shell.variables, 'PLAN': alone.plan}, text=True,
+                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        shell.processes.append(direct)
+        ran = shell.under(['--host', '127.0.0.1'], command, {'PLAN': servers.plan}, seconds=SECONDS)
+        direct = shell.finish(direct, seconds=SECONDS)
+    assert direct.returncode == ran.returncode == 0, direct.stderr + ran.stderr
+    results = json.loads(ran.stdout)
+    assert {name: result[:2] for name, result in results.items()} == dict.fromkeys(CLIENTS, ['ok', 'ok'])
+    assert all(results[name][2] == 'ok' for name in WITH_OWN_ROOTS)
+    assert servers.effects() == dict.fromkeys(CLIENTS, 1) and min(alone.effects().values()) >= 2
+    assert {name: result[1:4] for name, result in results.items()} == {
+        name: result[1:4] for name, result in json.loads(direct.stdout).items()}
+    assert all(results[name][4] == 'ECONNREFUSED' for name in ('fetch', 'https', 'undici', 'got', 'axios-1.7', 'axios'))
+    assert servers.requests_to_others() == alone.requests_to_others()
+    assert ran.stderr.partition('counterfoil: run_')[0].count('\n') == direct.stderr.count('\n')
+
+
+def test_node_s_own_proxy_support_still_works(shell, authorities, upstream):
+    """The user has set NODE_USE_ENV_PROXY but no proxy, so Node.js 22 has no warning to give."""
+    script = """
+        const axios = require(process.argv[2]);
+        (async () => {
+          for (const host of ['127.0.0.1', 'localhost']) {
+            const url = `http://${host}:${process.argv[1]}/${host}`;
+            await (await fetch(url, {method: 'POST', body: 'a'})).text();
+            await axios.post(url, 'b');
+          }
+        })();
+    """
+    ran = shell.under(['--host', '127.0.0.1'], [node(22), '-e', script, upstream.port, HERE / 'node_modules/axios-1.7'],
+                      {'NODE_USE_ENV_PROXY': 1})
+    assert ran.returncode == 0 and ran.stderr.startswith('counterfoil: run_') and ran.stderr.endswith(': 2 writes\n')
+    assert [seen.get('Connection') for seen in upstream.seen('/localhost')] == ['keep-alive'] * 2
