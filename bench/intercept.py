@@ -1,4 +1,4 @@
-"""Measures `counterfoil run`: start-up, a keep-alive write, a tunnel and memory. Run it with `make bench-run`.
+"""Measures `counterfoil run`: start-up, its hooks, a keep-alive write, a tunnel and memory. Use `make bench-run`.
 
 The upstream is nginx over HTTPS. Writes are compared with a direct connection and with nginx as a TLS proxy, which
 records nothing, in alternating rounds. The gateway has its default settings, and the upstream's log counts the effects.
@@ -23,6 +23,12 @@ from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 ROUNDS, WRITES, STARTS, DOWNLOAD_BYTES, WAIT_S = 5, 400, 7, 512 * 2**20, 60
+HOOK_STARTS = 25
+# For each runtime: the variable that loads its hook, a program that does nothing, and one that loads what is patched.
+HOOKS = {
+    'node': ('NODE_OPTIONS', '-e', '0', 'require("https"); require("child_process"); require("worker_threads")'),
+    'python3': ('PYTHONPATH', '-c', 'pass', 'import ssl, urllib.request'),
+}
 NUMBERS = itertools.count()
 NGINX = """
 daemon off;
@@ -62,6 +68,12 @@ def memory_mib(pid: int) -> float:
     return int(pathlib.Path(f'/proc/{pid}/status').read_text().split('VmHWM:')[1].split()[0]) / 1024
 
 
+def process_ms(argv: list[str], env: dict[str, str]) -> float:
+    began = time.perf_counter()
+    subprocess.run(argv, env=env, check=True, capture_output=True)
+    return (time.perf_counter() - began) * 1000
+
+
 class Bench:
     def __init__(self, binary: pathlib.Path, folder: pathlib.Path) -> None:
         self.binary, self.folder, self.api, self.peer = binary, folder, free_port(), free_port()
@@ -98,20 +110,26 @@ class Bench:
         os.kill(self.gateway(data), signal.SIGTERM)
         subprocess.run(['flock', '--timeout', str(WAIT_S), self.folder / data / 'lock', 'true'], check=True)
 
-    def start_ms(self, data: str) -> float:
-        began = time.perf_counter()
-        subprocess.run(self.argv(data, 'true'), env=self.env, check=True, capture_output=True)
-        return (time.perf_counter() - began) * 1000
-
     def report_start(self) -> None:
         samples: dict[str, list[float]] = {'new data directory': [], 'gateway running': [], 'gateway stopped': []}
         for data in (f'start{number}' for number in range(STARTS)):
             for kind, times in samples.items():
-                times.append(self.start_ms(data))
+                times.append(process_ms(self.argv(data, 'true'), self.env))
                 if kind != 'new data directory':
                     self.stop_gateway(data)
         for kind, times in samples.items():
             print(f'`run -- true`, {kind}: median {statistics.median(times):.0f} ms, slowest {max(times):.0f} ms')
+
+    def report_hooks(self, env: dict[str, str]) -> None:
+        """Node.js 20 also reads NODE_EXTRA_CA_CERTS at its start, so the run's other variables are shown apart."""
+        for runtime, (variable, flag, *programs) in HOOKS.items():
+            unhooked = {name: value for name, value in env.items() if name != variable}
+            for kind, program in zip(('empty program', 'with its HTTPS modules'), programs):
+                rounds = [[process_ms([runtime, flag, program], each) for each in (self.env, unhooked, env)]
+                          for _ in range(HOOK_STARTS)]
+                direct, without, hooked = (statistics.median(times) for times in zip(*rounds))
+                print(f'{runtime}, {kind}: starts in {direct:.0f} ms; the hook adds {hooked - without:.1f} ms, '
+                      f'the other variables {without - direct:.1f} ms')
 
     def connect(self, port: int, env: dict[str, str]) -> http.client.HTTPSConnection:
         context = ssl.create_default_context(cafile=env['SSL_CERT_FILE'])
@@ -167,6 +185,7 @@ class Bench:
             assert run.stdout
             env = dict(line.rstrip('\n').split('=', 1) for line in itertools.takewhile(str.strip, run.stdout))
             try:
+                self.report_hooks(env)
                 self.report_writes(env)
                 self.report_tunnel(env)
                 print(f'peak memory: gateway {memory_mib(self.gateway("data")):.0f} MiB, '
