@@ -14,13 +14,17 @@ struct endpoint {
 	const struct settings *settings;
 	const struct routed_request *routed;
 	struct str path;
-	bool is_own; /* the addressed upstream has this endpoint, so other APIs do not count */
+	bool is_own;	 /* the addressed upstream has this endpoint, so other APIs do not count */
+	size_t segments; /* of the route that the request has matched without a mutation; or 0 */
 };
 
 static bool belongs(const struct endpoint *endpoint, const struct action *action)
 {
 	const struct settings *settings = endpoint->settings;
 
+	/* That route spells a base path out, and its rules must not be skipped. */
+	if (action->route.count < endpoint->segments)
+		return false;
 	if (!action->mutation.len || !reads_action_applies(settings, endpoint->routed, action) ||
 	    !route_matches(&action->route, endpoint->path, NULL))
 		return false;
@@ -123,6 +127,7 @@ enum problem mutations_route(const struct settings *settings, const struct route
 	if (!str_equal(routed->head->method, STR("POST")) || !path.len ||
 	    (*access != ACCESS_BY_METHOD && *access != ACCESS_WRITE))
 		return PROBLEM_NONE;
+	endpoint.segments = *action ? (*action)->route.count : 0;
 	endpoint.is_own = reads_is_graphql(reads_upstream(settings, routed->upstream), path);
 	if (!find(&endpoint, STR("")))
 		return PROBLEM_NONE;

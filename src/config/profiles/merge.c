@@ -477,6 +477,27 @@ static bool is_namesake(const struct node *own, const struct node *inherited)
 	return inherited->is_new && (node_at(own->value, "route") || node_at(own->value, "tool"));
 }
 
+/* A user's own recovery may be older than the profile's, and must not be mixed with it. */
+static void keep_own_recovery(const struct merge *merge, struct str name, const struct node *own,
+			      struct node *inherited)
+{
+	static const char *const sections[] = {"marker", "probe"};
+	char entry[SETTING_NAME_MAX];
+
+	snprintf(entry, sizeof(entry), "%.*s probe", STR_ARG(name));
+	if (!merge->built_in.name.len ||
+	    profile_baseline_has(merge->built_in.name, str_from(entry)) ||
+	    !(node_at(own, "probe.get") || node_at(own, "probe.post") ||
+	      node_at(own, "marker.at") || node_at(own, "natural")))
+		return;
+	for (size_t i = 0; i < sizeof(sections) / sizeof(sections[0]); i++) {
+		const struct node *key = node_key(inherited, str_from(sections[i]));
+
+		if (key)
+			remove_key(inherited, key);
+	}
+}
+
 static int take_actions(const struct merge *merge, struct node *actions,
 			const struct hasher *shared)
 {
@@ -490,7 +511,7 @@ static int take_actions(const struct merge *merge, struct node *actions,
 	if (own->kind != NODE_MAP || own->count > SETTINGS_ACTIONS_MAX)
 		return 0; /* reading the section reports it */
 	for (struct node *key = actions->first, *next; key; key = next) {
-		struct str digest = digest_of(merge, key->value, *shared);
+		struct str name = key->text, digest = digest_of(merge, key->value, *shared);
 		struct node *override;
 		int r = digest.at ? adopt_action(merge, key) : fail(FAIL_MEMORY);
 
@@ -506,6 +527,8 @@ static int take_actions(const struct merge *merge, struct node *actions,
 		if (!override)
 			continue;
 		override->is_new = key->is_new;
+		if (!key->is_new)
+			keep_own_recovery(merge, name, override->value, key->value);
 		drop_idle_removals(override->value, key->value, ACTION_PREFIX);
 		keep_validation(override->value, key->value);
 	}

@@ -10,7 +10,7 @@ from harness.upstream import drop
 from .trackers import LOST_REQUEST, LOST_RESPONSE, JiraComments, LinearIssues, linear_error
 
 CREATE = 'mutation($input: IssueCreateInput!) { issueCreate(input: $input) { success issue { id } } }'
-REVIEW = '/repos/o/r/pulls/1/reviews'
+MERGE_REQUESTS = '/api/v4/projects/1/merge_requests'  # its action is not in the baseline
 
 
 def serve_profile(name):
@@ -105,6 +105,39 @@ def test_additions_do_not_extend_an_allow_list(configure, upstream):
     assert upstream.effects(since=mark) == 2
 
 
+@pytest.mark.parametrize('actions, status', [({}, 403), ({'merge_requests.create': {}}, 201)])
+def test_a_new_action_is_denied_until_it_is_named(configure, actions, status):
+    assert configure('gitlab', actions, undeclared='deny').post(MERGE_REQUESTS, json={'title': 'x'}).status == status
+
+
+@pytest.mark.parametrize('actions, more, name', [
+    ({}, {}, 'merge_requests.create'),
+    ({'mine': {'route': 'POST /api/v4/projects/{id}/{kind}'}}, {}, 'mine'),
+    ({'merge_requests.create': {'route': 'POST /api/v4/projects/{id}/merge_requests'}}, {}, 'merge_requests.create'),
+    ({}, {'reads': ['POST /api/v4/projects/{project}/merge_requests']}, None),
+])
+def test_a_new_action_yields_to_the_users_file(configure, upstream, token, actions, more, name):
+    """An action that only shares its name gets nothing from the profile."""
+    gate = configure('gitlab', actions, **more)
+    response = gate.post(MERGE_REQUESTS, token, json={'title': 'x', 'description': 'y'})
+    assert (response.operation and gate.operation(response.operation)['action']) == name
+    assert (b'counterfoil' in upstream.last(MERGE_REQUESTS).body) == (not actions and not more)
+
+
+def test_a_users_probe_is_not_mixed_with_a_later_one(configure, upstream, token):
+    path = '/rest/api/3/issue/OWN-1/comment'
+    gate = configure('jira', {'comments.create': {'probe': {'get': '/mine/{token}', 'found': {'status': 200}}}})
+    assert gate.post(path, token, json={'body': 'x'}).status == 201 and upstream.last(path).json() == {'body': 'x'}
+
+
+def test_a_rule_on_the_full_graphql_path_wins_over_a_base_path(start_gate, upstream, token):
+    actions = {'all': {'route': 'POST /api/graphql', 'approval': {'when': 'always'}}}
+    gate = start_gate(config=ruled({'url': upstream.url, 'profile': 'linear', 'base_paths': ['/api']}, actions))
+    response = gate.post('/api/graphql', token, headers={'Prefer': 'wait=0'},
+                         json={'query': CREATE, 'variables': {'input': {}}})
+    assert (response.state, upstream.effects('/api/graphql')) == ('awaiting_approval', 0)
+
+
 def test_an_action_on_the_full_path_wins_over_a_base_path(configure, token):
     gate = configure('jira', {'mine': {'route': 'POST /{a}/{b}/{c}/rest/api/3/issue'}})
     assert gate.operation(gate.post('/ex/jira/c/rest/api/3/issue', token).operation)['action'] == 'mine'
@@ -120,5 +153,5 @@ def test_null_may_remove_a_setting_that_the_profile_has_lost(tmp_path):
 def test_every_profile_keeps_its_baseline():
     """An entry that is renamed would be denied where it was allowed."""
     lines = (ROOT / 'src/config/profiles/baseline.txt').read_text().splitlines()
-    entries = [line.split(' ', 1) for line in lines if not line.startswith('#')]
+    entries = [line.removesuffix(' probe').split(' ', 1) for line in lines if not line.startswith('#')]
     assert [entry for name, entry in entries if entry not in (ROOT / 'profiles' / f'{name}.yaml').read_text()] == []
