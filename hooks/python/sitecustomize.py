@@ -15,6 +15,8 @@ if MYPY:
     from socket import socket as Socket  # noqa: F401
     from typing import Any, Callable, Optional  # noqa: F401
 
+DIRECTORY = os.path.dirname(os.path.abspath(__file__))
+DESCRIPTION = os.environ.get('COUNTERFOIL_HOOK', '')
 LOOPBACK = '127.0.0.1'
 NOWHERE = '255.255.255.255'  # for a named host that does not resolve here; a direct connection fails at once
 WEB_PORTS = (80, 443)
@@ -446,6 +448,38 @@ def patch_httpx(utils):  # type: (Any) -> None
     put(utils, 'get_environment_proxies', get_environment_proxies)
 
 
+# Child processes
+
+
+def with_hooks(given, command):  # type: (Any, str) -> dict[str, str]
+    """An MCP server, for example, is started with only a few variables."""
+    env = {os.fsdecode(name): os.fsdecode(value) for name, value in given.items()}
+    env.setdefault('COUNTERFOIL_HOOK', DESCRIPTION)
+    others = [entry for entry in env['PYTHONPATH'].split(':') if entry != DIRECTORY] if env.get('PYTHONPATH') else []
+    env['PYTHONPATH'] = ':'.join([DIRECTORY] + others)
+    require, options = '--require %s/hook.cjs' % DIRECTORY, env.get('NODE_OPTIONS', '')
+    # Under its permission model, Node.js does not start unless it may read the hook.
+    words = (options + ' ' + command).replace("'", ' ').split()
+    if require not in options and '--permission' not in words and '--experimental-permission' not in words:
+        env['NODE_OPTIONS'] = (require + ' ' + options).strip()
+    return env
+
+
+def patch_subprocess(subprocess):  # type: (Any) -> None
+    original = subprocess.Popen._execute_child
+
+    def execute_child(*given):  # type: (*Any) -> Any
+        restore_variables()
+        command, env = given[1], given[7]
+        is_inherited = env is None and os.environ.get('PYTHONPATH', '').split(':')[0] == DIRECTORY
+        if not is_inherited and any(run.is_live() for run in runs):
+            given = given[:7] + (with_hooks(os.environ if env is None else env, str(command)),) + given[8:]
+        return original(*given)
+
+    if original.__code__.co_varnames[7] == 'env':
+        put(subprocess.Popen, '_execute_child', execute_child)
+
+
 # After the run
 
 
@@ -526,8 +560,9 @@ def copy(source, destination):  # type: (Socket, Socket) -> None
 
 # Start-up
 
-PATCHES = {'socket': patch_socket, 'ssl': patch_ssl, 'urllib.request': patch_urllib, 'OpenSSL.SSL': patch_pyopenssl,
-           'aiohttp.resolver': patch_aiodns, 'uvloop': patch_uvloop, 'httpx._utils': patch_httpx}
+PATCHES = {'socket': patch_socket, 'ssl': patch_ssl, 'subprocess': patch_subprocess, 'urllib.request': patch_urllib,
+           'OpenSSL.SSL': patch_pyopenssl, 'aiohttp.resolver': patch_aiodns, 'uvloop': patch_uvloop,
+           'httpx._utils': patch_httpx}
 
 
 def patch(name, module):  # type: (str, Any) -> None
@@ -563,7 +598,7 @@ class Loader(object):
 
 
 def install():  # type: () -> None
-    runs.extend(Run(entry) for entry in os.environ['COUNTERFOIL_HOOK'].split(';'))
+    runs.extend(Run(entry) for entry in DESCRIPTION.split(';'))
     restore_variables()
     if any(run.is_live() for run in runs):
         sys.meta_path.insert(0, Finder())
@@ -579,7 +614,6 @@ except Exception:
     pass
 
 # The user's sitecustomize takes this one's place. If there is none, `site` ignores the ImportError.
-DIRECTORY = os.path.dirname(os.path.abspath(__file__))
 if DIRECTORY in sys.path:
     sys.path[:] = [entry for entry in sys.path if entry != DIRECTORY]
     THIS = sys.modules.pop('sitecustomize', None)  # Python 2 clears a module that has no reference

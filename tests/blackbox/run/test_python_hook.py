@@ -191,13 +191,26 @@ assert fails(ssl.SSLCertVerificationError, context.wrap_socket, sock, server_hos
     assert (world.paths(True), world.paths(False)) == ({'/strict'}, set())
 
 
-def test_nested_runs_and_child_processes(world):
+def test_nested_runs(world):
     """Each run gets the host that it names."""
     command = world.python("get('/outer'); get('/inner', '127.0.0.1')")
     parent = [sys.executable, '-c', 'import subprocess, sys; sys.exit(subprocess.call(sys.argv[1:]))', *command]
     ran = world.shell.under(('--host', 'localhost'), world.shell.argv(('--host', '127.0.0.1'), parent))
     assert ran.returncode == 0 and 'no request was intercepted' not in ran.stderr, ran.stderr
     assert world.paths(True) == {'/outer', '/inner'}
+
+
+def test_child_with_its_own_environment(world, tmp_path):
+    """It gets the hooks, and keeps its PYTHONPATH and sitecustomize."""
+    (tmp_path / 'sitecustomize.py').write_text('path = "/child"')
+    child = world.python('import sitecustomize; get(sitecustomize.path)')
+    node = ['node', '-e', f"require('http').get('http://localhost:{world.plain.port}/node', (r) => r.resume())"]
+    world.run(('--host', 'localhost'), f"""
+import subprocess
+subprocess.run({child!r}, env=dict(PYTHONPATH='{tmp_path}'), check=True)
+subprocess.run({node!r}, env={{b'PATH': os.environb[b'PATH']}}, check=True)
+""")
+    assert (world.paths(True), world.paths(False)) == ({'/child', '/node'}, set())
 
 
 def test_run_without_hosts_lists_direct_connections(world):
