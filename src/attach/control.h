@@ -69,6 +69,7 @@ struct attach_hello {
 	bool is_remembered; /* `config` is the directory's last file, not an option */
 	uint32_t environment_len;
 	char environment[ATTACH_ENVIRONMENT_SIZE]; /* NAME=value, each with a NUL: never print it */
+	int64_t server;				   /* digest; see mcp/process/scope.h */
 };
 
 #define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)

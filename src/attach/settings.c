@@ -138,6 +138,8 @@ bool attach_settings_open(struct attach_listener *listener, struct attach_guest 
 		.environment = str_of(hello->environment,
 				      MIN(hello->environment_len, sizeof(hello->environment))),
 		.server = server_to_add(hello),
+		.wrapped = str_from(hello->name),
+		.wrapped_digest = hello->server,
 		.is_remembered = hello->is_remembered,
 		.extension = extension,
 	};

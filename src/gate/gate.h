@@ -232,9 +232,6 @@ void gate_close(struct gate *gate);
 bool gate_reload(struct gate *gate);
 bool gate_is_reloading(struct gate *gate);
 
-/* Prepares loaded settings for this gateway's store (config/project.h). 0, or a failure. */
-int gate_qualify(struct gate *gate, struct settings *settings, int64_t project, bool is_serves);
-
 /* The part of one worker; at least one. */
 static inline size_t gate_share(size_t whole, unsigned workers)
 {

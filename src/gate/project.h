@@ -23,6 +23,8 @@ struct project_source {
 	const char *upstream;		     /* --upstream; or NULL */
 	struct str environment;		     /* `at` NULL: the gateway's */
 	struct str server;		     /* an MCP server that needs an entry; or empty */
+	struct str wrapped;		     /* the MCP server of a wrapper; or empty */
+	int64_t wrapped_digest;		     /* of that server; 0: unknown */
 	bool is_remembered;		     /* the command did not name the file */
 	struct project_extension *extension; /* or NULL */
 };

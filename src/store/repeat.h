@@ -54,8 +54,10 @@ struct store_repeat {
 	struct str call_id;	   /* or empty */
 	bool binds_call_id;	   /* also to an operation that this claim did not make */
 	struct operation_id named; /* with MATCH_TWIN: confirmed in advance; or zero */
+	bool is_key_scoped;	   /* its idempotency key gets no result from another scope */
 
 	/* Digests; 0: none. */
+	int64_t server;	     /* of a run's or wrapper's claim; a server may have many scopes */
 	int64_t scope;	     /* where the write runs, such as a directory and an environment */
 	int64_t group;	     /* writes to other upstreams with this group count as following it */
 	int64_t connection;  /* of the client */
@@ -98,6 +100,7 @@ enum store_found_by {
 struct store_earlier {
 	enum store_found_by found_by;
 	int64_t scope, connection; /* of its claim; 0 if stored before SQLite 10 or PostgreSQL 5 */
+	int64_t server;		   /* of its claim; or 0 */
 	int64_t age_ms;		   /* since its last change */
 	int64_t delivered_ms;	   /* Unix time of the first delivery; or 0 */
 	bool is_delivered;	   /* or a newer identical operation exists */

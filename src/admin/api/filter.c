@@ -24,10 +24,11 @@ static bool split_parts(struct str text, const struct json_value *array, struct 
 
 /* Each command of a project has its own copy of the settings. */
 static bool is_listed(const struct business_key *keys, const struct business_key *key,
-		      struct str action)
+		      const struct action *action)
 {
 	for (; keys; keys = keys->next) {
-		if (str_equal(keys->action, action) && keys->count == key->count &&
+		if (str_equal(keys->action, action->name) &&
+		    str_equal(keys->realm, action->realm) && keys->count == key->count &&
 		    keys->is_global == key->is_global &&
 		    memcmp(keys->ignores_case, key->ignores_case, sizeof(key->ignores_case)) == 0)
 			return true;
@@ -51,11 +52,12 @@ static bool add_keys(const struct settings *settings, struct str text,
 			continue;
 		for (size_t part = 0; part < key.count; part++)
 			key.ignores_case[part] = unique->by[part].ignores_case;
-		if (is_listed(*keys, &key, settings->actions[i].name))
+		if (is_listed(*keys, &key, &settings->actions[i]))
 			continue;
 		key.action = arena_str(mem, settings->actions[i].name);
+		key.realm = arena_str(mem, settings->actions[i].realm);
 		copy = arena_alloc(mem, sizeof(*copy));
-		if (!copy || !key.action.at)
+		if (!copy || !key.action.at || !key.realm.at)
 			return false;
 		*copy = key;
 		*keys = copy;

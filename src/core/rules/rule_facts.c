@@ -36,7 +36,7 @@ static const struct str cut = {"…", sizeof("…") - 1};
 struct looking {
 	const struct action *action;
 	const struct json_value *command;
-	struct str account, key_account, lock_account;
+	struct str account, lock_account;
 	struct str upstream;
 	struct str values[ROUTE_SEGMENTS_MAX]; /* of the route's parameters */
 	size_t value_count;
@@ -67,9 +67,8 @@ int rule_facts_of(const struct action *action, struct str account, struct str up
 	looking.command = command;
 	looking.account = account;
 	looking.upstream = upstream;
-	looking.key_account = realm_account(account, action->realm, mem);
 	looking.lock_account = realm_account(account, action->lock_realm, mem);
-	if (account.at && (!looking.key_account.at || !looking.lock_account.at))
+	if (account.at && !looking.lock_account.at)
 		return fail(FAIL_MEMORY);
 	looking.mem = mem;
 	find_parameters(&looking, path);
@@ -180,6 +179,8 @@ static int hash_unique(const struct business_key *key, struct str account, bool 
 		begin(&hasher, STR("counterfoil/global-unique/1"), STR(""));
 	else
 		begin(&hasher, STR("counterfoil/unique/1"), account);
+	if (key->realm.len)
+		hasher_add_part(&hasher, key->realm);
 	hasher_add_part(&hasher, key->action);
 	for (size_t i = 0; i < key->count && r == 0; i++) {
 		if (key->ignores_case[i] && !is_plain)
@@ -210,6 +211,7 @@ static int read_unique(struct looking *looking, struct part_text parts[RULE_PART
 
 	require(unique->count <= RULE_PARTS_MAX);
 	*out_key = (struct business_key){.action = looking->action->name,
+					 .realm = looking->action->realm,
 					 .is_global = unique->is_global,
 					 .count = unique->count};
 	for (size_t i = 0; i < unique->count; i++) {
@@ -252,7 +254,7 @@ static int find_unique(struct looking *looking, struct rule_facts *facts)
 
 	if (r != 0)
 		return r < 0 ? r : 0;
-	r = business_key_hashes(&key, looking->key_account, hashes);
+	r = business_key_hashes(&key, looking->account, hashes);
 	facts->unique = hashes[0];
 	facts->plain_unique = hashes[1];
 	facts->has_unique = true;
@@ -418,7 +420,7 @@ static int hash_lock(struct looking *looking, const struct part_text *parts, boo
 	int r;
 
 	if (is_global)
-		begin(&hasher, STR("counterfoil/global-lock/1"), STR(""));
+		begin(&hasher, STR("counterfoil/global-lock/1"), looking->action->lock_realm);
 	else
 		begin(&hasher, STR("counterfoil/lock/1"), looking->lock_account);
 	r = add_kind(&hasher, lock);

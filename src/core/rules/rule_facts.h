@@ -6,7 +6,7 @@
  * in the transaction of the claim.
  *
  * Every hash is SHA-256 over a tag, NUL, then parts as a 32-bit big-endian length and bytes,
- * and includes the account. A rule with global scope uses its own tag and no account instead.
+ * and includes the account. A rule with global scope uses its own tag and only the realm instead.
  */
 #ifndef CORE_RULE_FACTS_H
 #define CORE_RULE_FACTS_H
@@ -66,7 +66,7 @@ bool rule_is_secret(const struct action *action, struct str pointer);
 /* A business key to search for. It does not point into the settings, which may be reloaded. */
 struct business_key {
 	const struct business_key *next;
-	struct str action;
+	struct str action, realm;
 	bool is_global;
 	size_t count;
 	struct str parts[RULE_PARTS_MAX];

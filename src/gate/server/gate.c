@@ -134,13 +134,6 @@ static void raise_file_limit(struct gate *gate)
 	log_end(&line);
 }
 
-int gate_qualify(struct gate *gate, struct settings *settings, int64_t project, bool is_serves)
-{
-	int r = is_serves ? 0 : realms_assign(gate, settings, project);
-
-	return r == 0 ? settings_qualify(settings, project, is_serves) : r;
-}
-
 static int load_no_settings(struct gate *gate)
 {
 	const struct settings_override overrides = {.is_background = true};
@@ -155,8 +148,11 @@ static int load_no_settings(struct gate *gate)
 
 static int qualify_own(struct gate *gate, struct settings *settings)
 {
-	return gate_qualify(gate, settings, settings->project.digest,
-			    !gate->overrides.is_background);
+	int64_t project = settings->project.digest;
+	bool is_serves = !gate->overrides.is_background;
+	int r = is_serves ? 0 : realms_assign(gate, settings, project, &(struct project_source){0});
+
+	return r == 0 ? settings_qualify(settings, project, is_serves) : r;
 }
 
 int gate_open(struct gate *gate, const char *config_file, const struct settings_override *overrides,

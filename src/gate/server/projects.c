@@ -12,6 +12,7 @@
 #include "gate/background/background.h"
 #include "gate/credential/credential.h"
 #include "gate/memory_limit.h"
+#include "gate/server/realms.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -90,8 +91,10 @@ static int complete(struct project *project, struct settings *settings, char why
 		r = settings_add_implicit_servers(settings, settings, source->server);
 	if (r == 0 && source->extension)
 		r = source->extension->extend(source->extension, settings);
+	if (r == 0 && !is_serves)
+		r = realms_assign(project->gate, settings, project->digest, source);
 	if (r == 0)
-		r = gate_qualify(project->gate, settings, project->digest, is_serves);
+		r = settings_qualify(settings, project->digest, is_serves);
 	if (r != 0)
 		snprintf(why, PROJECT_WHY_SIZE, "the gateway cannot prepare the settings: %s",
 			 fail_text(r));
@@ -235,7 +238,8 @@ static bool take_source(struct project *project, const struct project_source *gi
 			return false;
 	}
 	source->server = given->server.len ? arena_str(&project->mem, given->server) : STR("");
-	return source->server.at && copy(&project->mem, &source->file) &&
+	source->wrapped = given->wrapped.len ? arena_str(&project->mem, given->wrapped) : STR("");
+	return source->server.at && source->wrapped.at && copy(&project->mem, &source->file) &&
 	       copy(&project->mem, &source->upstream);
 }
 

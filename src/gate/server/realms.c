@@ -3,13 +3,15 @@
  * a change of address. But staging and production may both call an upstream `default`, or an action
  * `refund`.
  *
- * The store therefore records the first project and URL that used each name. They keep the plain
- * name, and with it the keys of earlier releases. Another project with another URL gets a realm
- * named after that URL. Under `serve`, its own settings take the place of that record.
+ * The store therefore records the projects and servers that used each name. The first keeps the
+ * plain name, and with it the keys of earlier releases. Another project with another server gets a
+ * realm named after that server. A realm stays the same while either of the two does. Under
+ * `serve`, its own settings take the place of that record.
  */
 #include "gate/server/realms.h"
 
 #include "base/err.h"
+#include "config/mcp.h"
 #include "gate/caller/names.h"
 
 #include <endian.h>
@@ -22,12 +24,15 @@ enum name_kind { NAME_OF_UPSTREAM, NAME_OF_ACTION }; /* the numbers are stored *
 
 /* The document is an array of these. All are digests, little-endian. */
 struct use {
-	uint64_t name, url, project;
+	uint64_t name, server, project;
+	uint64_t realm; /* 0: the plain name */
 };
 
 struct assignment {
 	struct settings *settings;
 	int64_t project;
+	struct str wrapped; /* see project_source */
+	int64_t wrapped_digest;
 	struct buf uses;
 };
 
@@ -40,33 +45,62 @@ static uint64_t digest_of(struct str text)
 	return (uint64_t)hasher_end_number(&hasher);
 }
 
-static struct use use_of(enum name_kind kind, struct str name,
-			 const struct settings_upstream *upstream, int64_t project)
+/* Only its wrapper knows an MCP server. */
+static uint64_t server_of(const struct assignment *assignment, size_t upstream)
 {
-	return (struct use){htole64(digest_of(name) + kind), htole64(digest_of(upstream->url.text)),
-			    htole64((uint64_t)project)};
+	const struct settings *settings = assignment->settings;
+
+	if (upstream < settings->upstream_count)
+		return digest_of(settings->upstreams[upstream].url.text);
+	if (str_equal(settings->mcp.servers[upstream - settings->upstream_count].name,
+		      assignment->wrapped))
+		return (uint64_t)assignment->wrapped_digest;
+	return 0;
 }
 
-/* Records it if the name is new and there is room. True: another server had the name first. */
-static bool is_second(struct buf *uses, struct use own)
+/* Records the use if it is new. Those that add no realm leave half of the room to the others. */
+static uint64_t find_realm(struct buf *uses, struct use own)
 {
-	struct use first;
+	bool has_name = false, has_server = false, has_project = false;
+	size_t room = STORE_DOCUMENT_VALUE_MAX;
+	struct use use;
 
-	for (size_t at = 0; at + sizeof(first) <= uses->len; at += sizeof(first)) {
-		memcpy(&first, uses->at + at, sizeof(first));
-		if (first.name == own.name)
-			return first.url != own.url && first.project != own.project;
+	for (size_t at = 0; at + sizeof(use) <= uses->len; at += sizeof(use)) {
+		memcpy(&use, uses->at + at, sizeof(use));
+		if (use.name != own.name)
+			continue;
+		if (!has_server &&
+		    (use.server == own.server || (!has_project && use.project == own.project)))
+			own.realm = use.realm;
+		has_name = true;
+		has_server |= use.server == own.server;
+		has_project |= use.project == own.project;
 	}
-	if (uses->len + sizeof(own) <= STORE_DOCUMENT_VALUE_MAX)
+	if (has_server || has_project)
+		room /= 2;
+	else if (has_name)
+		own.realm = own.server;
+	if (own.server && !(has_server && has_project) && uses->len + sizeof(own) <= room)
 		buf_append(uses, &own, sizeof(own));
-	return false;
+	return le64toh(own.realm);
 }
 
-/* `at` is NULL without memory. */
-static struct str realm_of(struct settings *settings, const struct settings_upstream *upstream)
+static uint64_t use_name(struct assignment *assignment, enum name_kind kind, struct str name,
+			 size_t upstream)
 {
-	return arena_printf(&settings->mem, "%s#%" PRIx64, upstream->name.at,
-			    digest_of(upstream->url.text));
+	return find_realm(&assignment->uses,
+			  (struct use){.name = htole64(digest_of(name) + kind),
+				       .server = htole64(server_of(assignment, upstream)),
+				       .project = htole64((uint64_t)assignment->project)});
+}
+
+/* Leaves *out alone for the plain name. False without memory. */
+static bool name_realm(struct settings *settings, size_t upstream, uint64_t realm, struct str *out)
+{
+	if (realm)
+		*out = arena_printf(&settings->mem, "%s#%" PRIx64,
+				    settings->upstreams[upstream].name.at, realm);
+	return !realm || out->at;
 }
 
 /* A profile's actions are named after their upstream, so they need no record. */
@@ -76,36 +110,44 @@ static bool assign_action(struct assignment *assignment, struct action *action)
 	const struct settings_upstream *upstream = &settings->upstreams[action->upstream];
 
 	action->realm = upstream->realm;
-	if (action->profile_digest.len || upstream->is_implicit ||
-	    !is_second(&assignment->uses,
-		       use_of(NAME_OF_ACTION, action->name, upstream, assignment->project)))
-		return true;
-	action->realm = realm_of(settings, upstream);
-	return action->realm.at != NULL;
+	return action->profile_digest.len || upstream->is_implicit ||
+	       name_realm(settings, action->upstream,
+			  use_name(assignment, NAME_OF_ACTION, action->name, action->upstream),
+			  &action->realm);
+}
+
+/* The name of an MCP server without actions is in no key. */
+static bool has_keys(const struct settings *settings, size_t upstream)
+{
+	if (upstream < settings->upstream_count)
+		return !settings->upstreams[upstream].is_implicit;
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (settings->actions[i].upstream == upstream)
+			return true;
+	}
+	return false;
 }
 
 /* A lock may span upstreams, so all actions of a project take it in one realm. */
 static int assign(struct assignment *assignment)
 {
 	struct settings *settings = assignment->settings;
+	size_t count = settings->upstream_count + settings->mcp.server_count;
 	struct str lock_realm = STR("");
 
-	for (size_t i = 0; i < settings->upstream_count; i++) {
+	for (size_t i = 0; i < count; i++) {
 		struct settings_upstream *upstream = &settings->upstreams[i];
 
-		if (upstream->is_implicit ||
-		    !is_second(&assignment->uses, use_of(NAME_OF_UPSTREAM, upstream->name, upstream,
-							 assignment->project)))
-			continue;
-		upstream->realm = realm_of(settings, upstream);
-		if (!upstream->realm.at)
+		if (has_keys(settings, i) &&
+		    !name_realm(settings, i,
+				use_name(assignment, NAME_OF_UPSTREAM, upstream->name, i),
+				&upstream->realm))
 			return fail(FAIL_MEMORY);
 	}
 	for (size_t i = 0; i < settings->action_count; i++) {
 		struct action *action = &settings->actions[i];
 
-		if (action->upstream < settings->upstream_count &&
-		    !assign_action(assignment, action))
+		if (action->upstream < count && !assign_action(assignment, action))
 			return fail(FAIL_MEMORY);
 		if (!lock_realm.len)
 			lock_realm = action->realm;
@@ -115,19 +157,20 @@ static int assign(struct assignment *assignment)
 	return assignment->uses.is_spoiled ? fail(FAIL_MEMORY) : 0;
 }
 
+/* Its MCP servers are not listed, so all wrappers share their names. */
 static void read_served(const struct settings *served, struct buf *uses)
 {
-	int64_t project = served->project.digest;
+	struct use own = {.project = htole64((uint64_t)served->project.digest)};
 
-	for (size_t i = 0; i < served->upstream_count; i++)
-		is_second(uses, use_of(NAME_OF_UPSTREAM, served->upstreams[i].name,
-				       &served->upstreams[i], project));
-	for (size_t i = 0; i < served->action_count; i++) {
-		const struct action *action = &served->actions[i];
-
-		if (action->upstream < served->upstream_count)
-			is_second(uses, use_of(NAME_OF_ACTION, action->name,
-					       &served->upstreams[action->upstream], project));
+	for (size_t i = 0; i < served->upstream_count; i++) {
+		own.name = htole64(digest_of(served->upstreams[i].name) + NAME_OF_UPSTREAM);
+		own.server = htole64(digest_of(served->upstreams[i].url.text));
+		find_realm(uses, own);
+		for (size_t n = 0; n < served->action_count; n++) {
+			own.name = htole64(digest_of(served->actions[n].name) + NAME_OF_ACTION);
+			if (served->actions[n].upstream == i)
+				find_realm(uses, own);
+		}
 	}
 }
 
@@ -155,23 +198,27 @@ static void store_uses(struct gate *gate, struct arena *mem, const struct buf *u
 	gate_ask_now(gate->store, &keep);
 }
 
-static bool declares_upstream(const struct settings *settings)
+static bool declares_names(const struct settings *settings)
 {
-	for (size_t i = 0; i < settings->upstream_count; i++) {
-		if (!settings->upstreams[i].is_implicit)
+	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++) {
+		if (has_keys(settings, i))
 			return true;
 	}
 	return false;
 }
 
-int realms_assign(struct gate *gate, struct settings *settings, int64_t project)
+int realms_assign(struct gate *gate, struct settings *settings, int64_t project,
+		  const struct project_source *source)
 {
-	struct assignment assignment = {.settings = settings, .project = project};
+	struct assignment assignment = {.settings = settings,
+					.project = project,
+					.wrapped = source->wrapped,
+					.wrapped_digest = source->wrapped_digest};
 	struct arena mem;
 	size_t known;
 	int r = 0;
 
-	if (!declares_upstream(settings))
+	if (!declares_names(settings))
 		return 0;
 	arena_init(&mem, DOCUMENTS_MEMORY);
 	buf_init(&assignment.uses, 2 * STORE_DOCUMENT_VALUE_MAX);

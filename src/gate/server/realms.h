@@ -2,10 +2,10 @@
 #ifndef GATE_REALMS_H
 #define GATE_REALMS_H
 
-#include "gate/gate.h"
+#include "gate/project.h"
 
-/* Control thread; waits for the store. Sets the realms of upstreams and actions. 0, or a failure.
- */
-int realms_assign(struct gate *gate, struct settings *settings, int64_t project);
+/* Control thread; waits for the store. Sets the realms of upstreams and actions. 0, a failure. */
+int realms_assign(struct gate *gate, struct settings *settings, int64_t project,
+		  const struct project_source *source);
 
 #endif

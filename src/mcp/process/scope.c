@@ -2,9 +2,13 @@
  * A scope is a digest of the working directory, command line and environment. They may hold
  * secrets, so only the digest leaves the wrapper. A variable that is missing from the list below
  * makes a new scope, where a retry is held instead of replayed.
+ *
+ * The server's digest has no secrets, and only the variables that name a destination. One that is
+ * missing from that list costs a held call.
  */
 #include "mcp/process/scope.h"
 
+#include "core/rules/mask.h"
 #include "gate/caller/names.h"
 
 #include <fnmatch.h>
@@ -13,7 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { VARIABLE_NAME_MAX = 128 };
+enum { VARIABLE_NAME_MAX = 128, MASKED_MAX = 64 * 1024 };
 
 /* These describe the terminal or login session, and differ between two starts of one project. */
 static const char session_variables[] =
@@ -29,6 +33,11 @@ static const char session_variables[] =
 	"INVOCATION_ID JOURNAL_STREAM SYSTEMD_EXEC_PID MANAGERPID VSCODE_* CURSOR_TRACE_ID "
 	"CLAUDE_SESSION_ID CLAUDE_CODE_SESSION_ID CLAUDE_CODE_SSE_PORT CODEX_THREAD_ID "
 	"PYTEST_CURRENT_TEST COUNTERFOIL_KEY COUNTERFOIL_RUN";
+
+/* The last word of a variable that says where a server writes. */
+static const char destinations[] =
+	"url uri dsn host endpoint server db database env environment stage target profile region "
+	"project context cluster namespace account workspace team tenant org";
 
 static bool is_session_variable(struct str variable)
 {
@@ -52,21 +61,64 @@ static bool is_run_variable(const char *variable)
 		(strstr(variable, "/counterfoil-run-") && !strchr(variable, ':')));
 }
 
-/* A sum, because the order of the variables means nothing. */
-static uint64_t environment_digest(void)
+/* As in VIRTUAL_ENV and GITHUB_ENV, an environment that is a path is no destination. */
+static bool is_destination(struct str variable)
 {
-	uint64_t sum = 0;
+	struct str name = str_cut(variable, str_find(variable, '='));
 
+	if (name_has_ending(name, "env") &&
+	    str_starts_with(str_from_index(variable, name.len), STR("=/")))
+		return false;
+	return name_has_ending(name, destinations);
+}
+
+static uint64_t text_digest(struct str text)
+{
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, text);
+	return (uint64_t)hasher_end_number(&hasher);
+}
+
+static uint64_t masked_digest(struct str text)
+{
+	struct buf masked;
+	uint64_t digest;
+
+	buf_init(&masked, (size_t)2 * MASKED_MAX);
+	mask_value(text, MASKED_MAX, &masked);
+	digest = text_digest(buf_str(&masked));
+	buf_fini(&masked);
+	return digest;
+}
+
+/* Sums, because the order of the variables means nothing. */
+static void add_environment(uint64_t *scope, uint64_t *server)
+{
 	for (char **variable = environ; *variable; variable++) {
-		struct hasher hasher;
+		struct str text = str_from(*variable);
 
-		if (is_session_variable(str_from(*variable)) || is_run_variable(*variable))
+		if (is_session_variable(text) || is_run_variable(*variable))
 			continue;
-		hasher_init(&hasher);
-		hasher_add_part(&hasher, str_from(*variable));
-		sum += (uint64_t)hasher_end_number(&hasher);
+		*scope += text_digest(text);
+		if (is_destination(text))
+			*server += masked_digest(text);
 	}
-	return sum;
+}
+
+/* As one line, so that an option gives away the secret that follows it. */
+static uint64_t command_digest(char *const *command)
+{
+	struct buf line;
+	uint64_t digest;
+
+	buf_init(&line, MASKED_MAX);
+	for (; *command; command++)
+		buf_printf(&line, "%s ", *command);
+	digest = masked_digest(buf_str(&line));
+	buf_fini(&line);
+	return digest;
 }
 
 /* Positive, and never MCP_SCOPE_GATEWAY. */
@@ -77,11 +129,12 @@ static int64_t digest_of(struct hasher hasher)
 
 void mcp_scope_identify(char *const *command, struct attach_hello *hello)
 {
-	uint64_t environment = environment_digest();
+	uint64_t environment = 0, server = command_digest(command);
 	struct stat status = {0};
 	char directory[PATH_MAX];
-	struct hasher hasher;
+	struct hasher hasher, of_server;
 
+	add_environment(&environment, &server);
 	if (!getcwd(directory, sizeof(directory))) { /* deleted, or too deep */
 		stat(".", &status);
 		snprintf(directory, sizeof(directory), "%ju:%ju", (uintmax_t)status.st_dev,
@@ -90,6 +143,9 @@ void mcp_scope_identify(char *const *command, struct attach_hello *hello)
 	hasher_init(&hasher);
 	hasher_add_part(&hasher, str_from(directory));
 	hello->directory = digest_of(hasher);
+	of_server = hasher;
+	hasher_add(&of_server, &server, sizeof(server));
+	hello->server = digest_of(of_server);
 	hasher_add(&hasher, &environment, sizeof(environment));
 	for (; *command; command++)
 		hasher_add_part(&hasher, str_from(*command));

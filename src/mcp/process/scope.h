@@ -1,6 +1,7 @@
 /*
  * Identifies where a wrapped server runs. Calls without a key are replayed only within one scope,
- * and the gateway sends a stored call only to a server of the scope that it came from.
+ * and the gateway sends a stored call only to a server of the scope that it came from. Scopes that
+ * differ only in credentials, or in variables that name no destination, may be one server.
  */
 #ifndef MCP_PROCESS_SCOPE_H
 #define MCP_PROCESS_SCOPE_H
@@ -13,7 +14,7 @@ enum { MCP_SCOPE_GATEWAY = 1 };
 /* Stored with a request, followed by the scope in decimal. No server receives it. */
 #define MCP_SCOPE_HEADER "Counterfoil-Scope: "
 
-/* Sets hello->scope and hello->directory for a server that this process starts with `command`. */
+/* Sets the digests in `hello` for a server that this process starts with `command`. */
 void mcp_scope_identify(char *const *command, struct attach_hello *hello);
 
 /* The scope among the header lines of a stored request; 0 if an earlier release stored it. */

@@ -78,6 +78,7 @@ void mcp_repeat_read(struct mcp_call *call)
 	repeat->connection = session->repeats.connection;
 	if (call->own)
 		return;
+	repeat->server = session->hello.server;
 	request->input.rejection_status = action ? 0 : MCP_STORED_REJECTION;
 	request->input.repeat_kind = mcp_tool_kind(request->policy.settings, &session->hello,
 						   call->tool, call->tool_flags)
@@ -166,6 +167,23 @@ static bool is_retry(const struct mcp_call *call)
 				       !(repeat->facts & REPEAT_FOLLOWED));
 }
 
+/*
+ * A call to another server had no effect on this one. But a host may restart with other settings,
+ * so the call still counts if its result was lost together with its connection.
+ */
+static unsigned elsewhere_facts(const struct request *request, bool is_still_connected)
+{
+	const struct store_earlier *earlier = &request->command.claim.earlier;
+	const struct store_repeat *own = &request->input.repeat;
+
+	if (!earlier->server || earlier->scope == own->scope ||
+	    (earlier->found_by != FOUND_IN_SCOPE && earlier->found_by != FOUND_ANYWHERE))
+		return 0;
+	if (earlier->server != own->server && (earlier->is_delivered || is_still_connected))
+		return REPEAT_ELSEWHERE | REPEAT_NO_EFFECT;
+	return REPEAT_ELSEWHERE;
+}
+
 unsigned mcp_repeat_facts(const struct request *request)
 {
 	const struct store_command *command = &request->command;
@@ -178,6 +196,7 @@ unsigned mcp_repeat_facts(const struct request *request)
 		facts |= REPEAT_NO_EFFECT;
 	if (is_connected(call->session->hub, command->claim.earlier.connection))
 		facts |= REPEAT_CONNECTED;
+	facts |= elsewhere_facts(request, facts & REPEAT_CONNECTED);
 	return facts | (has_unseen_error(call) ? REPEAT_ERRED : 0u);
 }
 

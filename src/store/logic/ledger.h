@@ -216,6 +216,7 @@ enum alias_kind {
 	ALIAS_SIMILAR,	 /* repeat.similar, in one scope */
 	ALIAS_SCOPE,	 /* any write to one upstream, in one scope */
 	ALIAS_GROUP,	 /* any write of one group */
+	ALIAS_SERVER,	 /* the fingerprint, at one server */
 	ALIAS_STORED_KINDS,
 	ALIAS_ALSO_SIMILAR = ALIAS_STORED_KINDS, /* ALIAS_SIMILAR of repeat.also_similar */
 	ALIAS_KINDS,
@@ -232,6 +233,19 @@ int ledger_match(struct ledger *ledger, struct store_command *command, int64_t n
 		 struct store_operation **out_record);
 /* After a claim: stores the aliases of command->record, or fills command->earlier. */
 int ledger_track(struct ledger *ledger, struct store_command *command, bool is_claimed);
+
+/* ledger_server.c. All return 0 or a failure, and do nothing for a claim without a server. */
+struct store_place {
+	int64_t server, scope, run; /* digests, as in store_repeat; 0: not recorded */
+};
+int ledger_put_server(struct ledger *ledger, const struct store_command *command);
+int ledger_read_server(struct ledger *ledger, const struct store_command *command, int64_t op,
+		       struct store_place *out);
+/* As rows->find_token(). Prefixes the claim's key with its server if another server has the key. */
+int ledger_find_key(struct ledger *ledger, struct store_command *command, int64_t *out_op);
+/* STORE_FOREIGN if `record` was made in another scope. */
+int ledger_check_scope(struct ledger *ledger, struct store_command *command,
+		       struct store_operation *record);
 
 /* ledger_claim.c */
 int ledger_claim(struct ledger *ledger, struct store_command *command, bool only_look,

@@ -35,6 +35,8 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	int r;
 
 	r = find_way(ledger, command, lapse_now(&ledger->lapse, ledger->env), &way, &record);
+	if (r == 0 && way == CLAIM_IS_TAKEN && command->claim.repeat.is_key_scoped)
+		r = ledger_check_scope(ledger, command, record);
 	if (r != 0)
 		return r;
 	if (way == CLAIM_IS_NEW && command->claim.needs_key && !command->claim.is_correction)
@@ -109,8 +111,7 @@ static int find_way(struct ledger *ledger, struct store_command *command, int64_
 		*out_way = claim_way(command, *out_record, now_ms);
 		return *out_way == CLAIM_IS_NEW ? STORE_EXPIRED : 0;
 	}
-	r = ledger->rows->find_token(ledger, command->operation.account, command->operation.token,
-				     &op);
+	r = ledger_find_key(ledger, command, &op);
 	if (r == STORE_ABSENT && command->claim.former_token.len)
 		r = ledger->rows->find_token(ledger, command->operation.account,
 					     command->claim.former_token, &op);

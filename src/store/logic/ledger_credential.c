@@ -31,9 +31,12 @@ static int read_status(struct ledger *ledger, int64_t op, struct store_operation
 static int check_other(struct ledger *ledger, const struct store_command *claim, int64_t op)
 {
 	struct store_operation *other;
+	struct store_place place;
 	struct arena mem;
-	int r;
+	int r = ledger_read_server(ledger, claim, op, &place);
 
+	if (r != 0 || (place.server && place.server != claim->claim.repeat.server))
+		return r;
 	arena_init(&mem, RECORD_MEMORY);
 	r = ledger_read(ledger, op, &mem, &other);
 	if (r == 0 && other->refusal.len && !str_equal(other->account, claim->operation.account))

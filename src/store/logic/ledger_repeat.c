@@ -36,14 +36,16 @@ bool claim_alias(const struct store_command *command, enum alias_kind kind, stru
 	if (repeat->digests && kind != ALIAS_CALL)
 		return kind == ALIAS_SCOPE;
 	if (!claim_is_tracked(command) || (kind == ALIAS_CALL && !repeat->call_id.len) ||
-	    (kind == ALIAS_GROUP && !repeat->group))
+	    (kind == ALIAS_GROUP && !repeat->group) || (kind == ALIAS_SERVER && !repeat->server))
 		return false;
 	if (repeat->digests) {
 		receipts_call_alias(repeat, out);
 		return true;
 	}
 	hasher_init(&hasher);
-	if (kind == ALIAS_IDENTICAL || kind == ALIAS_CALL) {
+	if (kind == ALIAS_SERVER)
+		hasher_add_number(&hasher, (uint64_t)repeat->server);
+	if (kind == ALIAS_IDENTICAL || kind == ALIAS_CALL || kind == ALIAS_SERVER) {
 		hasher_add(&hasher, &operation->fingerprint, HASH_SIZE);
 		hasher_add_number(&hasher, (uint64_t)operation->tenant);
 		hasher_add_part(&hasher, kind == ALIAS_CALL ? repeat->call_id : STR(""));
@@ -90,7 +92,21 @@ static int read_similar(struct ledger *ledger, const struct store_command *comma
 	return r;
 }
 
-/* The alias by content that leads to `record`; out->op is 0 if newer operations have both. */
+/* The newest identical operation, unless the claim's own server has one that matters more. */
+static int read_identical(struct ledger *ledger, const struct store_command *command,
+			  struct ledger_alias *out)
+{
+	struct ledger_alias own = {0};
+	int r = read_alias(ledger, command, ALIAS_IDENTICAL, out);
+
+	if (r == 0)
+		r = read_alias(ledger, command, ALIAS_SERVER, &own);
+	if (own.op && (!own.delivered_ms || out->delivered_ms))
+		*out = own;
+	return r;
+}
+
+/* The alias by content that leads to `record`; out->op is 0 if newer operations have them all. */
 static int find_alias(struct ledger *ledger, const struct store_command *command,
 		      const struct store_operation *record, struct ledger_alias *out)
 {
@@ -102,6 +118,8 @@ static int find_alias(struct ledger *ledger, const struct store_command *command
 	r = read_similar(ledger, command, out);
 	if (r == 0 && out->op != id_op(&record->id))
 		r = read_alias(ledger, command, ALIAS_IDENTICAL, out);
+	if (r == 0 && out->op != id_op(&record->id))
+		r = read_alias(ledger, command, ALIAS_SERVER, out);
 	if (out->op != id_op(&record->id))
 		*out = (struct ledger_alias){0};
 	return r;
@@ -180,7 +198,7 @@ static int read_candidate(struct ledger *ledger, const struct store_command *com
 	if (digests)
 		return receipts_newest(ledger, digests, found_by == FOUND_ANYWHERE, out);
 	return found_by == FOUND_IN_SCOPE ? read_similar(ledger, command, out)
-					  : read_alias(ledger, command, ALIAS_IDENTICAL, out);
+					  : read_identical(ledger, command, out);
 }
 
 /* Sending `*out_record` at last would repeat a variant that was made since. */
@@ -233,8 +251,7 @@ static int match_new_key(struct ledger *ledger, struct store_command *command, i
 			 struct store_operation **out_record)
 {
 	int64_t op;
-	int r = ledger->rows->find_token(ledger, command->operation.account,
-					 command->operation.token, &op);
+	int r = ledger_find_key(ledger, command, &op);
 
 	if (r != STORE_ABSENT)
 		return r;
@@ -362,9 +379,13 @@ static int describe_earlier(struct ledger *ledger, struct store_command *command
 {
 	struct store_earlier *earlier = &command->claim.earlier;
 	struct store_operation *record = command->record;
+	struct store_place place = {0};
 	struct ledger_alias alias;
 	int r = find_alias(ledger, command, record, &alias);
 
+	if (r == 0)
+		r = ledger_read_server(ledger, command, id_op(&record->id), &place);
+	earlier->server = place.server;
 	earlier->scope = alias.scope;
 	earlier->connection = alias.connection;
 	earlier->delivered_ms = alias.delivered_ms;
@@ -390,7 +411,8 @@ static int put_alias(struct ledger *ledger, const struct store_command *command,
 	const struct ledger_alias alias = {
 		.op = id_op(&command->record->id),
 		/* It is read only by content, so a delivery need not rewrite the other rows. */
-		.delivered_ms = kind != ALIAS_IDENTICAL && kind != ALIAS_SIMILAR,
+		.delivered_ms =
+			kind != ALIAS_IDENTICAL && kind != ALIAS_SIMILAR && kind != ALIAS_SERVER,
 		.scope = repeat->scope,
 		.connection = repeat->connection,
 	};
@@ -409,7 +431,8 @@ int ledger_track(struct ledger *ledger, struct store_command *command, bool is_c
 		r = describe_earlier(ledger, command);
 		return r == 0 && repeat->binds_call_id ? put_alias(ledger, command, ALIAS_CALL) : r;
 	}
-	if (repeat->digests) {
+	r = ledger_put_server(ledger, command);
+	if (r == 0 && repeat->digests) {
 		r = put_alias(ledger, command, ALIAS_SCOPE);
 		return r == 0 ? receipts_begin(ledger, command) : r;
 	}

@@ -23,6 +23,7 @@ sources += files(
   'ledger_repeat.c',
   'ledger_rules.c',
   'ledger_seal.c',
+  'ledger_server.c',
   'ledger_sweep.c',
   'receipts.c',
   'rules.c',

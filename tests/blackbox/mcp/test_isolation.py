@@ -39,3 +39,24 @@ def test_own_tools_use_each_wrappers_variables(host, upstream, path):
         host.env['API_URL'] = upstream.url + prefix
         assert outcome(host.attach(*file).call('create', title='a')) == 'created'
     assert [len(upstream.seen(prefix + path)) for prefix in ('/live', '/staging')] == [1, 1]
+
+
+@pytest.mark.parametrize('scope', ['account', 'global'])
+def test_projects_with_one_server_name_have_their_own_keys(host, scope):
+    """They keep them when a server's command changes, and when a file moves."""
+    def connect(file, database, *server):
+        options = project(host, file, mcp_servers={'db': {}}, actions={'save': {
+            'tool': 'db/write', 'fields': {'ref': {'type': 'string'}}, 'unique': {'by': ['ref'], 'scope': scope}}})
+        return host.connect('--name', 'db', *options, server=server, parent=('env', f'DSN={database}'))
+
+    def calls(client):
+        return [client.call(ref='r'), client.call('create_issue', {'io.counterfoil/token': 'k'})]
+
+    clients = [connect(name, name) for name in ('live', 'staging')]
+    first = [calls(client) for client in clients]
+    assert [outcome(result) for results in first for result in results] == ['created'] * 4
+    for client, results in zip([clients[0], connect('moved', 'staging')], first):
+        assert [operation(each)['id'] for each in calls(client)] == [operation(each)['id'] for each in results]
+    assert outcome(connect('staging', 'staging', 'v2').call(ref='r', n=1)) == 'business-key-taken'
+    found = json.loads(host.run('op', 'list', '--business-key', 'r', '--json', '--data', host.data).stdout)
+    assert (len(found['operations']), host.effects()) == (2, 4)

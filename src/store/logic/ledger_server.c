@@ -1,0 +1,137 @@
+/*
+ * Keeps the keys of different servers apart, where runs and wrappers share one store.
+ *
+ * An alias of each such operation records its server and scope. An operation without one, such as
+ * those of earlier releases, counts as the claim's own, so its keys go on as they did.
+ */
+#include "store/logic/ledger.h"
+
+#include "base/err.h"
+#include "core/token.h"
+#include "store/logic/rules.h"
+
+#include <endian.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+/* Never 0, so that no delivery rewrites the alias. */
+static int64_t run_of(const struct store_command *command)
+{
+	struct hash hash;
+	uint64_t run;
+
+	hash_bytes(command->attempt.run.at, command->attempt.run.len, &hash);
+	memcpy(&run, hash.bytes, sizeof(run));
+	return (int64_t)(be64toh(run) >> 1 | 1);
+}
+
+/* Its `connection` holds the server, and its `delivered_ms` the run. */
+static struct hash alias_of(int64_t op)
+{
+	struct hasher hasher;
+	struct hash hash;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, STR("server"));
+	hasher_add_number(&hasher, (uint64_t)op);
+	hasher_end(&hasher, &hash);
+	return hash;
+}
+
+int ledger_put_server(struct ledger *ledger, const struct store_command *command)
+{
+	const struct store_repeat *repeat = &command->claim.repeat;
+	struct ledger_alias alias = {.op = id_op(&command->record->id),
+				     .scope = repeat->scope,
+				     .connection = repeat->server};
+	struct hash hash;
+
+	if (!repeat->server)
+		return 0;
+	alias.delivered_ms = run_of(command);
+	hash = alias_of(alias.op);
+	return ledger->rows->alias_put(ledger, &hash, &alias);
+}
+
+int ledger_read_server(struct ledger *ledger, const struct store_command *command, int64_t op,
+		       struct store_place *out)
+{
+	const struct hash hash = alias_of(op);
+	struct ledger_alias alias = {0};
+	int r = command->claim.repeat.server ? ledger->rows->alias_get(ledger, &hash, &alias) : 0;
+
+	*out = (struct store_place){
+		.server = alias.connection, .scope = alias.scope, .run = alias.delivered_ms};
+	return r < 0 ? r : 0;
+}
+
+static struct str server_token(const struct store_command *command)
+{
+	char prefix[sizeof("server-") + 2 * sizeof(int64_t)];
+
+	snprintf(prefix, sizeof(prefix), "server-%" PRIx64, (uint64_t)command->claim.repeat.server);
+	return token_scoped(str_from(prefix), command->operation.token, command->mem);
+}
+
+/*
+ * A server's address may change between a write and its retry. So the same request stays a retry,
+ * unless it comes from another project's wrapper. Within one run, the other host may be a fallback
+ * for the same API, so its key stays one key.
+ */
+static int is_for_other_server(struct ledger *ledger, const struct store_command *command,
+			       int64_t op, bool *out)
+{
+	struct store_operation *record;
+	struct store_place place;
+	int r = ledger_read_server(ledger, command, op, &place);
+
+	*out = false;
+	if (r != 0 || !place.server || place.server == command->claim.repeat.server ||
+	    place.run == run_of(command))
+		return r;
+	r = ledger_read(ledger, op, command->mem, &record);
+	if (r == 0)
+		*out = !claim_repeats(command, record) ||
+		       (place.scope && !str_equal(record->upstream, command->operation.upstream));
+	return r < 0 ? r : 0;
+}
+
+/* The key of a second server is looked up first, because it may outlive that of the first. */
+int ledger_find_key(struct ledger *ledger, struct store_command *command, int64_t *out_op)
+{
+	struct store_operation *operation = &command->operation;
+	struct str own;
+	bool is_other;
+	int r;
+
+	if (!command->claim.repeat.server || command->claim.repeat.match > MATCH_KEY)
+		return ledger->rows->find_token(ledger, operation->account, operation->token,
+						out_op);
+	own = server_token(command);
+	if (!own.at)
+		return FAIL_MEMORY;
+	r = ledger->rows->find_token(ledger, operation->account, own, out_op);
+	if (r == STORE_ABSENT) {
+		r = ledger->rows->find_token(ledger, operation->account, operation->token, out_op);
+		if (r == 0)
+			r = is_for_other_server(ledger, command, *out_op, &is_other);
+		if (r != 0 || !is_other)
+			return r;
+		r = STORE_ABSENT;
+	}
+	operation->token = own;
+	return r;
+}
+
+int ledger_check_scope(struct ledger *ledger, struct store_command *command,
+		       struct store_operation *record)
+{
+	struct store_place place;
+	int r = ledger_read_server(ledger, command, id_op(&record->id), &place);
+
+	if (r != 0 || !place.scope || place.scope == command->claim.repeat.scope)
+		return r;
+	command->claim.earlier.scope = place.scope;
+	command->record = record;
+	return STORE_FOREIGN;
+}
