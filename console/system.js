@@ -9,11 +9,23 @@ import {TO_RESOLVE, countOf, fetchPage, filterForm, formatted, pager, refresher,
 import {verificationPanel} from './verification.js';
 
 const COLUMNS = 48;
+const QUEUED_PAGES = 10;
 
 /* -- overview ------------------------------------------------------------------------- */
 
 function figure(n, label, href, tone) {
 	return h('a', {class: 'figure ' + tone, href}, h('b', null, formatted(n)), h('span', null, label));
+}
+
+/* The queued writes that only a client's retry sends, among the newest ones. */
+async function countUnsent() {
+	let unsent = 0, cursor;
+	for (let page = 0; page < QUEUED_PAGES && (!page || cursor); page++) {
+		const list = await get(query('/api/operations', {state: 'queued', limit: 200, cursor}), true);
+		unsent += list.operations.filter(operation => operation.dispatched === false).length;
+		cursor = list.next;
+	}
+	return unsent;
 }
 
 export const overview = {
@@ -37,11 +49,12 @@ export const overview = {
 			try {
 				const [waiting, doubtful, queued, newest, restore] = await Promise.all([countOf('awaiting_approval'), countOf('unknown', TO_RESOLVE), countOf('queued'),
 					get('/api/operations?limit=10', true), get('/api/restore', true)]);
+				const unsent = queued && await countUnsent();
 				replace(hold, restore.held ? h('p', {class: 'notice'}, 'New writes are on hold after a restore, because writes made since the backup would execute again. ',
 					'An operator must reconcile them, then run ', h('code', null, 'counterfoil restore --acknowledge'), '.') : null);
 				replace(figures, figure(waiting, waiting === 1 ? 'pending approval' : 'pending approvals', '#/approvals', waiting ? 'ask' : 'still'),
 					figure(doubtful, 'unknown', '#/unknown', doubtful ? 'warn' : 'still'),
-					figure(queued, 'queued', '#/operations?state=queued', 'still'));
+					figure(Math.max(queued - unsent, 0), unsent ? `queued (${formatted(unsent)} more not sent)` : 'queued', '#/operations?state=queued', 'still'));
 				await drawChart();
 				replace(recent, h('h2', null, 'Recent operations'), newest.operations.length ? operationTable(newest.operations, 'Recent operations') :
 					emptyPlace('No operations yet', ['Send a write through the gateway with an ', h('code', null, 'Idempotency-Key'), ' header to see it here.']));

@@ -6,6 +6,8 @@
 #include "store/store.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -97,6 +99,71 @@ const char *local_default_directory(const char **out_config)
 		return announce(service);
 	}
 	return user ? announce(user) : NULL;
+}
+
+/* The canonical form of a path whose last parts may be missing. */
+static void resolve(const char *path, char out[2 * PATH_MAX])
+{
+	char known[PATH_MAX], found[PATH_MAX] = "";
+	size_t len = (size_t)snprintf(known, sizeof(known), "%.*s", PATH_MAX - 1, path);
+
+	while (!realpath(len ? known : ".", found) && len) {
+		const char *slash = strrchr(known, '/');
+
+		len = slash ? (size_t)(slash - known) : 0;
+		known[len] = '\0';
+	}
+	snprintf(out, (size_t)2 * PATH_MAX, "%s%s%.*s", path[0] == '/' && !len ? "" : found,
+		 path[0] == '/' || len ? "" : "/", PATH_MAX - 2, path + len);
+}
+
+/* A background gateway has the directory among its arguments, and any gateway has its lock open. */
+static bool is_gateway_of(const char *process, const char *data)
+{
+	char path[64], text[3 * PATH_MAX];
+	bool is_found = false;
+	glob_t files;
+	ssize_t len;
+	int fd;
+
+	snprintf(path, sizeof(path), "%s/cmdline", process);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	len = read(fd, text, sizeof(text));
+	close(fd);
+	if (len <= 0 || !memmem(text, (size_t)len, "\0serve", sizeof("\0serve")))
+		return false;
+	for (size_t at = 0; at < (size_t)len; at += strnlen(text + at, (size_t)len - at) + 1)
+		is_found |= strncmp(text + at, data, (size_t)len - at) == 0;
+	snprintf(path, sizeof(path), "%s/fd/*", process);
+	if (is_found || glob(path, GLOB_NOSORT, NULL, &files) != 0)
+		return is_found;
+	for (size_t i = 0; i < files.gl_pathc && !is_found; i++) {
+		struct str file = str_of(text, 0);
+
+		len = readlink(files.gl_pathv[i], text, sizeof(text));
+		file.len = len > 0 ? (size_t)len : 0;
+		is_found = str_starts_with(file, str_from(data)) &&
+			   str_equal(str_from_index(file, strlen(data)), STR("/lock (deleted)"));
+	}
+	globfree(&files);
+	return is_found;
+}
+
+bool local_is_deleted(const char *data)
+{
+	char path[2 * PATH_MAX];
+	bool is_found = false;
+	glob_t processes;
+
+	if (!is_absent(data, ".") || glob("/proc/[0-9]*", GLOB_NOSORT, NULL, &processes) != 0)
+		return false;
+	resolve(data, path);
+	for (size_t i = 0; i < processes.gl_pathc && !is_found; i++)
+		is_found = is_gateway_of(processes.gl_pathv[i], path);
+	globfree(&processes);
+	return is_found;
 }
 
 int local_make_directory(const char *data)

@@ -30,4 +30,7 @@ int local_gateway_ask(struct attach_client *attach);
 /* Restarts the directory's background gateway, if it had one. */
 int local_gateway_resume(const char *data);
 
+/* Is the directory gone, while a gateway that was started on it still runs? */
+bool local_is_deleted(const char *data);
+
 #endif

@@ -38,16 +38,21 @@ int admin_wants_json(const struct command_call *call)
 
 /* -- finding the gate -------------------------------------------------------------- */
 
-static int no_gate_here(const char *data)
+static int no_gate_here(const char *data, bool is_named)
 {
-	bool is_missing = access(data, F_OK) != 0 && errno == ENOENT;
+	const char *user = is_named ? NULL : local_user_directory();
 
-	command_message("no gateway is running on %s; specify its data directory with --data DIR, "
-			"COUNTERFOIL_DATA or --config FILE, or its admin listener with --admin URL",
-			data);
-	if (is_missing)
-		command_message("that directory does not exist. A gateway whose data directory was "
-				"deleted refuses writes until it is restarted");
+	if (user && local_is_deleted(user))
+		data = user;
+	if (local_is_deleted(data))
+		command_message("the data directory %s was deleted or moved, and its gateway "
+				"refuses writes until it is put back or the gateway is restarted",
+				data);
+	else
+		command_message("no gateway is running on %s%s%s; specify its data directory with "
+				"--data DIR, COUNTERFOIL_DATA or --config FILE, or its admin "
+				"listener with --admin URL",
+				data, user ? " or " : "", user ? user : "");
 	return EXIT_NOT_SO;
 }
 
@@ -183,7 +188,7 @@ static int read_token(struct admin_client *client, const char *key_file, const c
 }
 
 /* Where the gate's own file says that its admin listener is. */
-static int read_place(struct admin_client *client, const char *data)
+static int read_place(struct admin_client *client, const char *data, bool is_named)
 {
 	struct str file = arena_printf(&client->mem, "%s/gate.json", data);
 	struct str text = {0};
@@ -195,7 +200,7 @@ static int read_place(struct admin_client *client, const char *data)
 		return EXIT_NOT_SO;
 	r = read_private(file.at, &client->mem, &text);
 	if (r == ENOENT)
-		return no_gate_here(data);
+		return no_gate_here(data, is_named);
 	if (r != EXIT_DONE)
 		return r;
 	r = json_read(text, &json_limits_default, &client->mem, &json, &error);
@@ -250,6 +255,7 @@ int admin_client_open(struct admin_client *client, const struct command_call *ca
 {
 	struct str data = str_from(option(call, OPTION_DATA));
 	const char *config = option(call, OPTION_CONFIG);
+	bool is_named;
 	int r = EXIT_DONE;
 
 	*client = (struct admin_client){.url = str_from(option(call, OPTION_ADMIN))};
@@ -264,12 +270,13 @@ int admin_client_open(struct admin_client *client, const struct command_call *ca
 					       : local_default_directory(&config));
 	if (config)
 		r = read_settings(client, config, &data);
-	if (!data.at)
+	is_named = data.at != NULL;
+	if (!is_named)
 		data = STR(LOCAL_DIRECTORY);
 	if (r == EXIT_DONE && !client->url.at)
 		r = local_gateway_resume(data.at);
 	if (r == EXIT_DONE && !client->url.at)
-		r = read_place(client, data.at);
+		r = read_place(client, data.at, is_named);
 	if (r == EXIT_DONE)
 		r = check_url(client, call->command);
 	if (r == EXIT_DONE)

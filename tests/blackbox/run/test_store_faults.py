@@ -1,10 +1,13 @@
 """A store that cannot record writes names its cause to the client, in the run's report and in `status`."""
 import json
+import os
 import shutil
+import signal
 
 import pytest
 
 from harness.disk import SmallDisk, can_mount
+from harness.postgres import ON_POSTGRES
 
 
 def test_deleted_data_directory(shell, plain):
@@ -22,6 +25,22 @@ def test_deleted_data_directory(shell, plain):
         moved.rename(shell.data)
     assert run.curl('-d', 'a=2', plain.url + '/x')[0] == 201 and shell.run('status').returncode == 0
     assert 'data directory was deleted' in shell.finish(run.process, '\n').stderr
+
+
+def test_status_tells_a_deleted_directory_from_one_that_never_existed(shell, start_gate, plain):
+    for options in ((), ('--data', 'missing')):
+        ran = shell.run('status', *options)
+        assert ran.returncode == 1 and 'no gateway is running' in ran.stderr and 'was deleted' not in ran.stderr
+    if ON_POSTGRES:
+        return
+    shell.open('--host', 'localhost')
+    pid, gate = shell.gateway_pid(), start_gate(plain)
+    try:
+        for data, options in ((shell.data, ()), (gate.data, ('--data', os.path.relpath(gate.data, shell.home)))):
+            shutil.rmtree(data)
+            assert f'{data.name} was deleted' in shell.run('status', *options).stderr
+    finally:
+        os.kill(pid, signal.SIGTERM)
 
 
 def test_full_disk(shell, plain, tmp_path):
