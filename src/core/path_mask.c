@@ -79,7 +79,7 @@ void path_mask_log(struct log_line *line, struct str path)
 	struct masked_path room;
 
 	if (line->log)
-		log_str(line, "path", mask_with(path, STR("****"), &room));
+		log_str(line, "path", mask_with(path, STR(PATH_MASK_LOG), &room));
 }
 
 static void append(struct masking *masking, struct str text)

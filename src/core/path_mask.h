@@ -10,7 +10,8 @@
 #include "base/log.h"
 #include "base/str.h"
 
-#define PATH_MASK "••••"
+#define PATH_MASK     "••••"
+#define PATH_MASK_LOG "****" /* the log is ASCII */
 
 /* A longer result is cut, and ends in "…". */
 struct masked_path {
@@ -29,7 +30,7 @@ struct str path_mask_url(struct str text, struct masked_path *room);
 /* Is `part`, a piece of `path`, missing from the masked path? */
 bool path_hides(struct str path, struct str part);
 
-/* Adds the masked path to a log line, as "path". The log is ASCII, so its mask is "****". */
+/* Adds the masked path to a log line, as "path". */
 void path_mask_log(struct log_line *line, struct str path);
 
 #endif

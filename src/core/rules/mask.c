@@ -6,7 +6,6 @@
 
 #include "core/name.h"
 #include "core/name_words.h"
-#include "core/path_mask.h"
 #include "core/query.h"
 #include "core/rules/approval.h"
 #include "core/rules/template.h"
@@ -416,46 +415,50 @@ static void scan_query(struct scan *scan, struct str query, char *room)
 	}
 }
 
-static void scan_encoded(struct scan *scan, struct str text, char *room)
+static size_t put(struct masked_path *room, size_t len, struct str text)
 {
-	text_decode(text, false, room, &text);
-	scan_text(scan, text);
+	text = str_cut(text, sizeof(room->text) - len);
+	memcpy(room->text + len, text.at, text.len);
+	return len + text.len;
 }
 
 /* A path that is spelled differently from its route has the parameters in the same segments. */
-static void scan_path(struct scan *scan, const struct route *route, struct str path, char *room)
+struct str mask_route(const struct action *action, struct str path, struct str mark,
+		      struct masked_path *room)
 {
-	size_t parameter = 0, at = 0, from = 0;
+	size_t parameter = 0, at = 0, from = 0, len = 0;
 
-	for (size_t i = 0; route && i < route->count && at < path.len; i++) {
+	for (size_t i = 0; action && i < action->route.count && at < path.len; i++) {
 		size_t start = at + span_of(str_from_index(path, at), "/");
 		bool is_hidden = false;
 
 		at = start + str_find(str_from_index(path, start), '/');
-		for (size_t n = 0; n < route->segments[i].parameter_count; n++)
-			is_hidden |= mask_hides_field(scan->action, route->parameters[parameter++]);
+		for (size_t n = 0; n < action->route.segments[i].parameter_count; n++)
+			is_hidden |=
+				mask_hides_field(action, action->route.parameters[parameter++]);
 		if (!is_hidden)
 			continue;
-		scan_encoded(scan, str_of(path.at + from, start - from), room);
-		append(scan, STR(APPROVAL_MASK));
+		len = put(room, put(room, len, str_of(path.at + from, start - from)), mark);
 		from = at;
 	}
-	scan_encoded(scan, str_from_index(path, from), room);
+	return len ? str_of(room->text, put(room, len, str_from_index(path, from))) : path;
 }
 
-static bool mask_address(const struct action *action, const struct route *route, struct str target,
-			 size_t max, struct buf *out)
+static bool mask_address(const struct action *action, bool has_route, struct str target, size_t max,
+			 struct buf *out)
 {
 	struct scan scan = {.action = action, .out = out, .limit = out->len + max};
-	struct str path = str_of(target.at, str_find(target, '?'));
+	struct str path = str_of(target.at, str_find(target, '?')), text;
 	char *room = malloc(target.len + sizeof(struct masked_path));
-	struct masked_path masked;
+	struct masked_path routed, masked;
 
 	if (!room) {
 		out->is_spoiled = true;
 		return false;
 	}
-	scan_path(&scan, route, path_mask(path, &masked), room);
+	text = mask_route(has_route ? action : NULL, path, STR(APPROVAL_MASK), &routed);
+	text_decode(path_mask(text, &masked), false, room, &text);
+	scan_text(&scan, text);
 	scan_query(&scan, str_from_index(target, path.len + 1), room);
 	free(room);
 	return scan.is_cut;
@@ -463,10 +466,10 @@ static bool mask_address(const struct action *action, const struct route *route,
 
 bool mask_url(const struct action *action, struct str url, size_t max, struct buf *out)
 {
-	return mask_address(action, NULL, url, max, out);
+	return mask_address(action, false, url, max, out);
 }
 
 bool mask_target(const struct action *action, struct str target, size_t max, struct buf *out)
 {
-	return mask_address(action, action ? &action->route : NULL, target, max, out);
+	return mask_address(action, true, target, max, out);
 }

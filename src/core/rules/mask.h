@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "core/command/action.h"
+#include "core/path_mask.h"
 
 #define MASK_CUT "…"
 
@@ -35,6 +36,13 @@ bool mask_value(struct str text, size_t max, struct buf *out);
 
 /* Appends a summary with its quoted values masked: each by itself, or all if `hides_all`. */
 void mask_summary(struct str summary, bool hides_all, struct buf *out);
+
+/*
+ * `path` itself, or a copy in `room` with `mark` in place of each segment that holds a secret
+ * parameter of the action's route. `action` may be NULL.
+ */
+struct str mask_route(const struct action *action, struct str path, struct str mark,
+		      struct masked_path *room);
 
 /* As mask_text(), for a URL, whose path and query are percent-decoded. */
 bool mask_url(const struct action *action, struct str url, size_t max, struct buf *out);

@@ -200,7 +200,7 @@ static int read_again(const struct settings *settings, const struct action *acti
 	const struct fingerprint_request facts = {
 		.account = operation->account,
 		.method = action->name,
-		.path = operation->path,
+		.path = str_cut(request->target, str_find(request->target, '?')),
 		.content_type = http_line_value(request->headers, STR("Content-Type")),
 		.content_encoding = http_line_value(request->headers, STR("Content-Encoding")),
 		.body = request->body,

@@ -13,6 +13,7 @@
 #include "gate/http/keyless.h"
 #include "gate/http/request_line.h"
 #include "gate/http/sdk.h"
+#include "gate/http/secret_path.h"
 #include "gate/http/sigv4.h"
 #include "gate/http/trace.h"
 #include "gate/interception.h"
@@ -146,6 +147,14 @@ static void before_step(struct request *request)
 {
 	keyless_before_step(request);
 	intercepted_before_step(request);
+	secret_path_before_step(request);
+}
+
+static int before_claim(struct request *request)
+{
+	int r = secret_path_before_claim(request);
+
+	return r == 0 ? keyless_before_claim(request) : r;
 }
 
 static void collect(struct request *request)
@@ -169,7 +178,7 @@ static void start_check(const struct request *request, struct credential_check *
 
 static void log_head(const struct request *request, struct log_line *line)
 {
-	request_line_begin(line, request->worker->gate, request->owner);
+	request_line_begin(line, request->worker->gate, &request->policy, request->owner);
 }
 
 static void log_traffic(const struct request *request, struct log_line *line)
@@ -185,7 +194,7 @@ static void release(struct request *request)
 
 static const struct face http_face = {
 	.before_step = before_step,
-	.before_claim = keyless_before_claim,
+	.before_claim = before_claim,
 	.repeat_facts = keyless_repeat_facts,
 	.collect = collect,
 	.write_lines = write_lines,

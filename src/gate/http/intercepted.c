@@ -69,16 +69,25 @@ void intercepted_identify(struct request *request)
 	caller->tenant = (int64_t)(((uint64_t)caller->tenant ^ digest >> 1) | 1);
 }
 
-/* Describing a request */
-
-static bool has_secret_parameter(const struct action *action)
+/* An upstream may be declared between a write and its retry, so its name must not count. */
+void intercepted_before_claim(struct request *request)
 {
-	for (size_t i = 0; action && i < action->route.parameter_count; i++) {
-		if (mask_hides_field(action, action->route.parameters[i]))
-			return true;
-	}
-	return false;
+	const struct interception *interception = interception_of(request->owner);
+	const struct settings_upstream *upstream = policy_upstream(&request->policy);
+	const struct host server = host_of_url(&upstream->url);
+	char text[HOST_TEXT_SIZE];
+	struct hasher hasher;
+
+	if (!interception || str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX)))
+		return;
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, str_from(host_write(&server, 0, text)));
+	if (!destination_is_url(&interception->destination, upstream))
+		hasher_add_part(&hasher, upstream->url.base_path);
+	request->command.claim.repeat.server = hasher_end_number(&hasher) | 1;
 }
+
+/* Describing a request */
 
 /* An action's route is relative to the upstream's base path. */
 static void describe_place(struct exchange *exchange, const struct action *action,
@@ -86,20 +95,17 @@ static void describe_place(struct exchange *exchange, const struct action *actio
 {
 	const struct http_request *http = &exchange->request;
 	struct str path = str_of(exchange->full_target.at, str_find(exchange->full_target, '?'));
-	struct fingerprint_error unused;
 	struct masked_path room;
-	struct buf routed;
+	struct str routed = mask_route(action, http->parts.path, STR(PATH_MASK), &room);
+	struct fingerprint_error unused;
 
-	buf_init(&routed, sizeof(room));
-	if (has_secret_parameter(action) && path.len >= http->parts.path.len) {
-		buf_append_str(&routed, str_cut(path, path.len - http->parts.path.len));
-		mask_target(action, http->parts.path, REPORT_PATH_SIZE, &routed);
-		path = routed.is_spoiled ? STR(MASK_CUT) : buf_str(&routed);
-	} else {
+	if (routed.at != http->parts.path.at && path.len >= http->parts.path.len)
+		path = arena_printf(&exchange->mem, "%.*s%.*s",
+				    STR_ARG(str_cut(path, path.len - http->parts.path.len)),
+				    STR_ARG(routed));
+	else
 		(void)path_normalise_unrouted(path, &exchange->mem, &path, &unused);
-	}
-	report_place_set_path(out, path_mask(path, &room));
-	buf_fini(&routed);
+	report_place_set_path(out, path_mask(path.at ? path : STR(MASK_CUT), &room));
 	snprintf(out->method, sizeof(out->method), "%.*s", STR_ARG(http->method));
 	interception_write_host(interception_of(exchange), out);
 }

@@ -7,9 +7,9 @@
 #include "gate/http/keyless.h"
 
 #include "core/fingerprint/coding.h"
-#include "core/path_mask.h"
 #include "gate/caller/account.h"
 #include "gate/flow/request.h"
+#include "gate/http/secret_path.h"
 #include "gate/interception.h"
 
 enum { QUOTE_MAX = 400, EARLIER_BODY_MAX = 16 * 1024, TEXT_MAX = 2048 };
@@ -324,7 +324,7 @@ static void begin_line(const struct request *request, const char *event, struct 
 {
 	log_begin(line, request->worker->gate->log, LOG_INFO, event);
 	log_str(line, "method", request->input.method);
-	path_mask_log(line, request->input.parts.path);
+	secret_path_log(line, &request->policy, request->input.target);
 }
 
 static void log_id(struct log_line *line, const char *name, const struct operation_id *id)

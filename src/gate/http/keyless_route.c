@@ -10,12 +10,12 @@
  */
 #include "gate/http/keyless.h"
 
-#include "core/path_mask.h"
 #include "core/text.h"
 #include "gate/headers.h"
 #include "gate/http/face.h"
 #include "gate/http/pass.h"
 #include "gate/http/request_kind.h"
+#include "gate/http/secret_path.h"
 #include "gate/http/tunnel.h"
 #include "gate/interception.h"
 
@@ -152,13 +152,14 @@ static enum handling handle_undecided(const struct policy *policy, struct exchan
 	return handle_by_size(policy, exchange, HANDLE_COLLECT);
 }
 
-static void log_oversized(const struct worker *worker, const struct exchange *exchange)
+static void log_oversized(const struct worker *worker, const struct policy *policy,
+			  const struct exchange *exchange)
 {
 	struct log_line line;
 
 	log_begin(&line, worker->gate->log, LOG_WARNING, "write-unprotected");
 	log_str(&line, "method", exchange->request.method);
-	path_mask_log(&line, exchange->request.parts.path);
+	secret_path_log(&line, policy, exchange->request.parts.path);
 	log_text(&line, "what",
 		 "the body exceeds limits.max_body, so the write is forwarded unprotected");
 	log_end(&line);
@@ -237,7 +238,7 @@ bool keyless_route(struct worker *worker, struct exchange *exchange, const struc
 		pass_begin(worker, exchange, action, ACCESS_BY_METHOD);
 		break;
 	case HANDLE_OVERSIZED:
-		log_oversized(worker, exchange);
+		log_oversized(worker, &policy, exchange);
 		pass_begin(worker, exchange, NULL, ACCESS_WRITE);
 		break;
 	case HANDLE_BYPASS:

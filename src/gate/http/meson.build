@@ -17,6 +17,7 @@ sources += files(
   'request_kind.c',
   'request_line.c',
   'sdk.c',
+  'secret_path.c',
   'sigv4.c',
   'status.c',
   'stripe_error.c',

@@ -67,7 +67,7 @@ static void log_pass(const struct pass *pass)
 
 	if (!pass->generation->settings->log.requests)
 		return;
-	request_line_begin(&line, gate, pass->exchange);
+	request_line_begin(&line, gate, &pass->policy, pass->exchange);
 	log_bool(&line, "protected", false);
 	request_line_traffic(&line, gate, pass->exchange, pass->request_id);
 	log_bool(&line, "delivered", pass->delivery == DELIVERY_DONE);

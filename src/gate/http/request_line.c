@@ -4,15 +4,15 @@
  */
 #include "gate/http/request_line.h"
 
-#include "core/path_mask.h"
+#include "gate/http/secret_path.h"
 #include "gate/http/trace.h"
 
-void request_line_begin(struct log_line *line, const struct gate *gate,
+void request_line_begin(struct log_line *line, const struct gate *gate, const struct policy *policy,
 			const struct exchange *exchange)
 {
 	log_begin(line, gate->log, LOG_INFO, "request");
 	log_str(line, "method", exchange->request.method);
-	path_mask_log(line, exchange->request.parts.path);
+	secret_path_log(line, policy, exchange->request.parts.path);
 	log_int(line, "status", exchange->status);
 }
 

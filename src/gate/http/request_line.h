@@ -6,9 +6,10 @@
 #define GATE_REQUEST_LINE_H
 
 #include "gate/gate.h"
+#include "gate/policy.h"
 
 /* Begin the line: what was asked, and the status of the answer. */
-void request_line_begin(struct log_line *line, const struct gate *gate,
+void request_line_begin(struct log_line *line, const struct gate *gate, const struct policy *policy,
 			const struct exchange *exchange);
 
 /* Who asked under which id, how many bytes went either way, how long it took. */

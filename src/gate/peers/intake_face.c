@@ -1,10 +1,10 @@
 /* Takes a request from counterfoil.enqueue() through the flow, so every rule applies to it. */
 #include "gate/peers/intake.h"
 
-#include "core/path_mask.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/request.h"
+#include "gate/http/secret_path.h"
 #include "gate/http/trace.h"
 #include "gate/peers/peers.h"
 
@@ -68,7 +68,7 @@ static void log_head(const struct request *request, struct log_line *line)
 	log_begin(line, request->loop->log, LOG_INFO, "request");
 	log_text(line, "source", "sql");
 	log_str(line, "method", request->input.method);
-	path_mask_log(line, request->input.parts.path);
+	secret_path_log(line, &request->policy, request->input.target);
 }
 
 static void log_traffic(const struct request *request, struct log_line *line)
@@ -88,6 +88,8 @@ static void release(struct request *request)
 }
 
 static const struct face face = {
+	.before_step = secret_path_before_step,
+	.before_claim = secret_path_before_claim,
 	.collect = flow_wake_soon,
 	.write_lines = write_lines,
 	.answer = answer,

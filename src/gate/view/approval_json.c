@@ -85,8 +85,18 @@ static bool replace_string(struct json_value *value, struct str text, struct are
 	return !text.len || value->string.at;
 }
 
+/* `path` is the operation's, which lacks the secret parameters of its route. */
+static struct str shown_target(struct str path, struct str target, struct arena *mem)
+{
+	if (!path.len || !memmem(path.at, path.len, PATH_MASK, strlen(PATH_MASK)))
+		return target;
+	target = arena_printf(mem, "%.*s%.*s", STR_ARG(path),
+			      STR_ARG(str_from_index(target, str_find(target, '?'))));
+	return target.at ? target : path;
+}
+
 /* The stored text is what approvers agreed to, so only this copy is masked. False: no memory. */
-static bool mask_shown(const struct json_value *shown, struct arena *mem)
+static bool mask_shown(struct str path, const struct json_value *shown, struct arena *mem)
 {
 	struct json_value *summary = (struct json_value *)approval_part(shown, "summary");
 	struct json_value *target =
@@ -96,7 +106,7 @@ static bool mask_shown(const struct json_value *shown, struct arena *mem)
 	bool is_whole;
 
 	if (target && target->type == JSON_STRING &&
-	    !replace_string(target, path_mask(target->string, &room), mem))
+	    !replace_string(target, path_mask(shown_target(path, target->string, mem), &room), mem))
 		return false;
 	if (!summary || summary->type != JSON_STRING)
 		return true;
@@ -111,13 +121,13 @@ static bool mask_shown(const struct json_value *shown, struct arena *mem)
  * NULL: it is no JSON; or there is no memory, and then nothing is told at all, rather than a
  * question with parts of it left out.
  */
-static const struct json_value *read_kept(struct json_writer *json, struct str text,
-					  struct arena *mem)
+static const struct json_value *read_kept(struct json_writer *json, struct str path,
+					  struct str text, struct arena *mem)
 {
 	struct json_value *value;
 	int r = approval_kept(text, mem, &value);
 
-	if (r == 0 && !mask_shown(value, mem))
+	if (r == 0 && !mask_shown(path, value, mem))
 		r = FAIL_MEMORY;
 	json->out->is_spoiled |= r < 0;
 	return r == 0 ? value : NULL;
@@ -171,7 +181,7 @@ static bool is_consent(const struct json_value *answer)
 static void write_answers(struct json_writer *json, const struct store_approval *approval,
 			  struct arena *mem)
 {
-	const struct json_value *answers = read_kept(json, approval->answers, mem);
+	const struct json_value *answers = read_kept(json, STR(""), approval->answers, mem);
 	size_t count = answers && answers->type == JSON_ARRAY ? answers->array.count : 0;
 
 	json_name(json, "approved_by");
@@ -201,7 +211,7 @@ static void write_standing(struct json_writer *json, const struct store_approval
 void approval_member_json(struct json_writer *json, const struct store_approval *approval,
 			  bool is_for_caller, struct arena *mem)
 {
-	const struct json_value *shown = read_kept(json, approval->shown, mem);
+	const struct json_value *shown = read_kept(json, STR(""), approval->shown, mem);
 
 	json_name(json, "approval");
 	if (!approval->needed) {
@@ -235,6 +245,7 @@ static void write_destination(struct json_writer *json, const struct telling *te
 
 	if (telling->find && store_found(telling->find)->request.target.len)
 		target = store_found(telling->find)->request.target;
+	target = shown_target(operation->path, target, telling->mem);
 	if (upstream)
 		url = arena_printf(telling->mem, "%.*s%.*s", STR_ARG(upstream->url.text),
 				   STR_ARG(target));
@@ -351,7 +362,7 @@ static void write_body(struct json_writer *json, struct telling *telling)
 {
 	const struct store_approval *approval = telling->approval;
 
-	telling->shown = read_kept(json, approval->shown, telling->mem);
+	telling->shown = read_kept(json, telling->operation->path, approval->shown, telling->mem);
 	json_put_text(json, "action", telling->operation->action);
 	json_name(json, "state");
 	json_text(json, approval_stand_name(approval->stand));
@@ -372,8 +383,8 @@ static void write_body(struct json_writer *json, struct telling *telling)
 static void write_previous(struct json_writer *json, const struct telling *telling)
 {
 	const struct store_command *find = telling->find;
-	const struct json_value *then =
-		read_kept(json, store_found(find)->previous_shown, telling->mem);
+	const struct json_value *then = read_kept(json, telling->operation->path,
+						  store_found(find)->previous_shown, telling->mem);
 
 	json_name(json, "previous");
 	if (!then) {

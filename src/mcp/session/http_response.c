@@ -270,7 +270,9 @@ static void on_finished(struct exchange *exchange, enum delivery delivery)
 	struct log_line line;
 
 	if (exchange->status >= 400 && http->generation->settings->log.requests) {
-		request_line_begin(&line, http->worker->gate, exchange);
+		request_line_begin(&line, http->worker->gate,
+				   &(struct policy){.settings = http->generation->settings},
+				   exchange);
 		log_text(&line, "client", exchange->peer);
 		log_end(&line);
 	}

@@ -22,7 +22,9 @@ def gateway(start_gate, upstream):
     action = {'summary': 'Post {body} at {commit} to {hook}', 'fields': FIELDS}
     return start_gate(config=config(upstream, audit={'checkpoint_interval': '100ms'}, actions={
         'post': {'route': 'POST /services/{team}/{bot}/{hook}', **action},
-        'ask': {'route': 'PUT /services/{team}/{bot}/{hook}', **action, 'approval': {'when': 'always'}}}))
+        'ask': {'route': 'PUT /services/{team}/{bot}/{hook}', **action, 'approval': {'when': 'always'}},
+        'redeem': {'route': 'POST /gifts/{token}/use', 'fields': FIELDS},
+        'cancel': {'route': 'PUT /gifts/{token}/use', 'fields': FIELDS, 'approval': {'when': 'always'}}}))
 
 
 def ask(gateway, *arguments):
@@ -71,3 +73,28 @@ def test_an_approval_masks_the_path_and_sends_the_original(gateway, upstream):
     ask(gateway, 'approve', held.operation, '--yes', '--fingerprint', view['fingerprint'])
     gateway.wait_state(held.operation, 'completed')
     assert upstream.effects(HOOK, since) == 1
+
+
+def test_a_secret_that_only_its_route_identifies(gateway, upstream):
+    """Also in a refusal, a read and an approval."""
+    path, since = '/gifts/open-sesame/use', upstream.mark()
+    first, again, other = (gateway.post(each, 'k', json={}) for each in (path, path, '/gifts/open-sesame2/use'))
+    assert (first.status, again.outcome, other.status) == (201, 'replayed', 422)
+    assert gateway.post(path, 'invalid', json={'body': 1}).status == 422
+    held = gateway.request('PUT', path + '?', token='asked', json={})
+    view = gateway.operator(f'/api/approvals/{held.operation}').json()
+    ask(gateway, 'approve', held.operation, '--yes', '--fingerprint', view['fingerprint'])
+    gateway.wait_state(held.operation, 'completed')
+    assert [seen.method for seen in upstream.seen(since=since) if seen.path == path] == ['POST', 'PUT']
+    gateway.get(path)
+    gateway.get('/last')
+    gateway.wait_log('/last')
+    copies = ['\n'.join(gateway.log), json.dumps(view), ask(gateway, 'op', 'list', '--json'),
+              ask(gateway, 'op', 'show', first.operation)]
+    key = vkey(gateway)
+    gateway.terminate()
+    assert gateway.wait_exit() == 0
+    copies.append(ask(gateway, 'audit', 'show', '--json'))
+    assert '/gifts/****/use' in copies[0] and '/gifts/••••/use' in copies[-1]
+    assert not [copy for copy in copies if 'sesame' in copy]
+    assert command('audit', 'verify', '--vkey', key, '--state', gateway.data).returncode == 0

@@ -1,0 +1,20 @@
+/*
+ * Keeps a secret that only a route identifies, such as its {token}, out of the store and the logs.
+ * The stored request, the fingerprint and the upstream still get the original path.
+ */
+#ifndef GATE_HTTP_SECRET_PATH_H
+#define GATE_HTTP_SECRET_PATH_H
+
+#include "base/log.h"
+#include "gate/policy.h"
+
+struct request;
+
+/* Hooks of a face. The second returns 0 or FAIL_MEMORY. */
+void secret_path_before_step(struct request *request);
+int secret_path_before_claim(struct request *request);
+
+/* As path_mask_log(), for a target. Without an action, any route that has its path counts. */
+void secret_path_log(struct log_line *line, const struct policy *policy, struct str target);
+
+#endif
