@@ -4,7 +4,8 @@
  * Projects that share a store may use the same names for different servers and rules. So an
  * operation stores its upstream as NAME@PROJECT or NAME@PROJECT.ROUTE, where ROUTE is a digest of
  * what the run's options and environment added to that upstream. Only settings with the same text
- * may send anything for it. `serve` stores plain names, as earlier releases did.
+ * may send anything for it. `serve` stores plain names, as earlier releases did. An upstream
+ * of `run --profile` is named by a digest, so its text ends in ./HOST.
  */
 #ifndef CONFIG_PROJECT_H
 #define CONFIG_PROJECT_H
@@ -12,10 +13,19 @@
 #include "config/settings.h"
 
 /* How well settings fit a stored upstream. Sending needs settings_upstream() to find it. */
-enum project_fit { PROJECT_FOREIGN, PROJECT_SAME, PROJECT_DECLARES, PROJECT_OWNS };
+enum project_fit {
+	PROJECT_FOREIGN,
+	PROJECT_SAME,
+	PROJECT_REROUTES, /* a plain name, which these settings reach by a run's proxy or roots */
+	PROJECT_DECLARES,
+	PROJECT_OWNS,
+};
 
 /* `is_gateways`: they are those that the gateway was started with. */
 enum project_fit settings_fit(const struct settings *settings, bool is_gateways, struct str stored);
+
+/* The host at the end of a stored upstream; or empty. */
+struct str settings_stored_host(struct str stored);
 
 /* Sets each upstream's qualified_name, once all are added. 0, FAIL_MEMORY. */
 int settings_qualify(struct settings *settings, int64_t project, bool stores_plain_names);

@@ -51,7 +51,7 @@ static void print_counts(const struct link *link, size_t suggested_count)
 	add_count(&line, stopped, "stopped as a repeat");
 	add_count(&line, failed > stopped ? failed - stopped : 0, "with a gateway error");
 	add_count(&line, writes - answered,
-		  attach_await(link->attach.fd, 0) || link->attach_count > 1
+		  link->attach.fd < 0 || attach_await(link->attach.fd, 0) || link->attach_count > 1
 			  ? "unfinished after the gateway stopped"
 			  : "still in flight");
 	if (shared->observes) {

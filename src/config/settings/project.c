@@ -15,11 +15,21 @@ static struct str project_of(struct str stored)
 	return str_of(suffix.at, str_find(suffix, '.'));
 }
 
+struct str settings_stored_host(struct str stored)
+{
+	struct str suffix = str_from_index(stored, str_find(stored, '@'));
+
+	return str_from_index(suffix, str_find(suffix, '/') + 1);
+}
+
 enum project_fit settings_fit(const struct settings *settings, bool is_gateways, struct str stored)
 {
 	bool is_plain = upstream_plain_name(stored).len == stored.len;
+	const struct settings_upstream *upstream = settings_upstream(settings, stored);
 
-	if (settings_upstream(settings, stored))
+	if (upstream && is_plain && !is_gateways && upstream->route)
+		return PROJECT_REROUTES;
+	if (upstream)
 		return is_plain == is_gateways ? PROJECT_OWNS : PROJECT_DECLARES;
 	if (is_plain ? is_gateways : str_equal(project_of(stored), settings->project.id))
 		return PROJECT_SAME;
@@ -46,6 +56,10 @@ int settings_qualify(struct settings *settings, int64_t project, bool stores_pla
 
 		upstream->qualified_name =
 			qualify(settings, upstream->name, upstream->route, &settings->mem);
+		if (upstream->qualified_name.at && upstream->is_implicit && upstream->profile.len)
+			upstream->qualified_name = arena_printf(&settings->mem, "%s./%.*s",
+								upstream->qualified_name.at,
+								STR_ARG(upstream->url.authority));
 		if (!upstream->qualified_name.at)
 			return fail(FAIL_MEMORY);
 	}

@@ -2,6 +2,7 @@
 #include "gate/view/operation_json.h"
 
 #include "config/hosts.h"
+#include "config/project.h"
 #include "core/rules/downstream_key.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
@@ -488,16 +489,19 @@ void operation_found_json(struct json_writer *json, const struct store_command *
 	tell(json, &telling);
 }
 
-/* NULL if the upstream is gone, or has no URL. */
+/* NULL if it is not known, or the upstream has no URL. */
 static const char *host_of(const struct gate *gate, const struct store_operation *operation,
 			   char out[HOST_TEXT_SIZE])
 {
 	const struct settings_upstream *upstream =
 		settings_upstream(gate_settings_of(gate, operation), operation->upstream);
+	struct str stored = settings_stored_host(operation->upstream);
 	struct host host;
 
-	if (!upstream || !upstream->url.text.len)
-		return NULL;
+	if (!upstream || !upstream->url.text.len) {
+		snprintf(out, HOST_TEXT_SIZE, "%.*s", STR_ARG(stored));
+		return stored.len ? out : NULL;
+	}
 	host = host_of_url(&upstream->url);
 	return host_write(&host, str_starts_with(upstream->url.text, STR("https:")) ? 443 : 80,
 			  out);

@@ -10,11 +10,13 @@
 #include "proxy/process/roots.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 enum { HANDOVER_MS = 30000, RESEND_US = 2000 };
+enum { WATCH_ATTACHED_MS = 5000, WATCH_DETACHED_MS = 50, WATCH_FAILED_MS = 2000 };
 
 /* -1 on failure. */
 static int make_shared_file(size_t size)
@@ -134,6 +136,52 @@ bool link_ensure(struct link *link, struct attach_reply *out_reply)
 	is_attached = ensure(link, out_reply);
 	pthread_mutex_unlock(&link->lock);
 	return is_attached;
+}
+
+/* Only a gateway that was killed leaves its socket behind. */
+static bool has_socket(const struct link *link)
+{
+	char path[PATH_MAX + sizeof(ATTACH_SOCKET_FILE)];
+
+	snprintf(path, sizeof(path), "%s/" ATTACH_SOCKET_FILE, link->attach.data);
+	return access(path, F_OK) == 0;
+}
+
+/* Returns how long to wait before the next check. */
+static int restore(struct link *link)
+{
+	bool may_start = link->attach.may_start, is_attached;
+	struct attach_reply unused;
+
+	if (link->attach.fd >= 0 && !attach_await(link->attach.fd, 0))
+		return WATCH_ATTACHED_MS;
+	if (link->attach.fd >= 0)
+		detach(link);
+	if (!has_socket(link))
+		return WATCH_DETACHED_MS;
+	link->attach.may_start = false;
+	is_attached = ensure(link, &unused);
+	link->attach.may_start = may_start && link->shared->is_background;
+	if (is_attached || !has_socket(link) || ensure(link, &unused))
+		return WATCH_DETACHED_MS;
+	return WATCH_FAILED_MS;
+}
+
+void *link_watch(void *argument)
+{
+	struct link *link = argument;
+
+	for (;;) {
+		struct pollfd watched = {.events = POLLRDHUP};
+		int wait_ms;
+
+		pthread_mutex_lock(&link->lock);
+		wait_ms = restore(link);
+		watched.fd = link->attach.fd;
+		pthread_mutex_unlock(&link->lock);
+		poll(&watched, 1, wait_ms);
+	}
+	return NULL;
 }
 
 /* False: send it again. */

@@ -1,4 +1,4 @@
-/* The run's connection to its gateway. It is restored when a request next needs it. */
+/* The run's connection to its gateway. It is restored after the gateway has stopped. */
 #ifndef PROXY_LINK_H
 #define PROXY_LINK_H
 
@@ -22,6 +22,12 @@ bool link_init(struct link *link);
 
 /* Any thread. Attaches unless it is attached. Otherwise returns false and fills `out_reply`. */
 bool link_ensure(struct link *link, struct attach_reply *out_reply);
+
+/*
+ * A thread's function, for a link. It attaches to each new gateway, so that the run's probes and
+ * approvals go on. It starts one after a crash, but leaves a stopped one to the next request.
+ */
+void *link_watch(void *argument);
 
 /* Any thread. Gives the gateway a copy of the client's socket. Returns as link_ensure() does. */
 bool link_hand_over(struct link *link, const struct run_handover *handover, int client,

@@ -270,6 +270,7 @@ bool proxy_listener_open(struct proxy_listener *listener)
 int proxy_listener_start(struct proxy_listener *listener)
 {
 	struct rlimit files;
+	int error;
 
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
 		files.rlim_cur = files.rlim_max;
@@ -277,7 +278,8 @@ int proxy_listener_start(struct proxy_listener *listener)
 	}
 	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
 		return ENOMEM;
-	return start_thread(accept_all, listener);
+	error = listener->link->shared->target_count ? start_thread(link_watch, listener->link) : 0;
+	return error ? error : start_thread(accept_all, listener);
 }
 
 void proxy_listener_settle(struct proxy_listener *listener)

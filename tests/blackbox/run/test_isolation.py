@@ -153,6 +153,30 @@ def test_approval_needs_the_rules_of_its_own_project(shell, plain, other):
     assert (plain.effects('/x'), other.seen()) == (1, [])
 
 
+@pytest.mark.parametrize('number', [signal.SIGKILL, signal.SIGTERM])
+def test_open_run_attaches_again_without_a_request(shell, plain, other, number):
+    """It restarts a gateway that was killed, but not one that was asked to stop."""
+    run = shell.open(*project(shell, 'a', '${API_URL}', APPROVED), env={'API_URL': plain.url})
+    assert run.curl(*WRITE, URL)[0] == 409
+    [pending] = operations(shell)
+    shell.under(project(shell, 'b', other.url), ('true',))
+    stopped = shell.gateway_pid()
+    shell.stop_gateway(number)
+    if number == signal.SIGKILL:
+        until(lambda: (shell.data / 'lock').read_text().strip() not in ('', str(stopped)))
+    else:
+        assert not (shell.data / 'gate.sock').exists()
+    until(lambda: approve(shell, pending).returncode == 0)
+    until(lambda: plain.effects('/x') == 1)
+
+
+def test_operation_of_a_profile_keeps_its_host(shell, plain):
+    host = f'127.0.0.1:{plain.port}'
+    shell.under(('--profile', f'gitea={host}'), ('curl', '-s', *WRITE, plain.url + '/api/v1/repos/o/r/issues'))
+    shell.stop_gateway()
+    assert [each['host'] for each in operations(shell)] == [host]
+
+
 def test_probe_goes_to_its_own_server(shell, plain, other):
     file = project(shell, 'a', '${API_URL}', PROBED)
     first, _ = [shell.open(*file, env={'API_URL': server.url}) for server in (plain, other)]
