@@ -42,6 +42,9 @@ static const struct {
 			    "possible duplicate: a similar write with a new idempotency key "
 			    "followed a lost one",
 			    NEXT_TEXT, "To stop it, make the client retry with the same key"},
+	[REPORT_REKEYED] = {"rekeyed",
+			    "possible duplicate: sent again unchanged, with a new idempotency key",
+			    NEXT_TEXT, "To stop it, make the client send the same key"},
 	[REPORT_OVERSIZED] = {"oversized", "passed unprotected, because its body is too large",
 			      NEXT_TEXT, "To protect it, raise limits.max_body in a --config file"},
 	[REPORT_BYPASSED] = {"bypassed", "passed unprotected", NEXT_TEXT,

@@ -128,8 +128,6 @@ void run_report_supersede(struct run_report *report, int64_t content)
 
 void run_report_resume(struct run_report *report)
 {
-	report->is_kept = true;
-	report->connecting = 0;
 	report->version += report->version & 1;
 	for (size_t i = 0; i < used_of(report); i++) {
 		if (report->items[i].kind == REPORT_IN_FLIGHT)

@@ -36,6 +36,7 @@ enum report_kind {
 	REPORT_VARIANT,
 	REPORT_SIMILAR,
 	REPORT_NEW_KEY,
+	REPORT_REKEYED,
 	REPORT_OVERSIZED,
 	REPORT_BYPASSED,
 
@@ -58,6 +59,7 @@ struct report_item {
 	uint64_t count;
 	struct operation_id id; /* the newest; zero for a kind without operations */
 	int64_t content;	/* digest of the request */
+	int64_t route;		/* of a write that is not idempotent; see recent_writes.lost */
 	struct report_place place;
 };
 
@@ -91,7 +93,7 @@ void run_report_resolve(struct run_report *report, const struct operation_id *id
 /* Removes the items of finished operations with this content. */
 void run_report_supersede(struct run_report *report, int64_t content);
 
-/* Before a gateway uses it. What an earlier one had in flight is unknown. */
+/* Before a gateway adds to it. What an earlier one had in flight is unknown. */
 void run_report_resume(struct run_report *report);
 
 /* The report as it is shown: equal items are one line, and every kind gets its share of them. */

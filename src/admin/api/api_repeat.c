@@ -38,13 +38,23 @@ static void permitted(struct store_command *command)
 	api_json_end(call, 200, &body);
 }
 
+/* See keyless_has_doubtful_key(). */
+static bool may_have_sdk_key(const struct store_command *found)
+{
+	const struct store_attempt *attempts = store_found(found)->attempts;
+
+	return key_is_automatic(found->operation.token) ||
+	       (key_has_uuid_form(found->operation.token) && store_found(found)->attempt_count &&
+		attempts[0].run.len);
+}
+
 /* NULL if a permission would have an effect. */
 static const char *why_not(const struct store_command *found)
 {
 	const struct store_operation *operation = &found->operation;
 
 	if (!str_starts_with(operation->token, STR(KEYLESS_KEY_PREFIX)) &&
-	    !key_is_automatic(operation->token) &&
+	    !may_have_sdk_key(found) &&
 	    !str_starts_with(operation->upstream, STR(SETTINGS_MCP_PREFIX)))
 		return "The gateway did not generate this operation's idempotency key. To repeat "
 		       "the write, send it with a new key.";

@@ -70,6 +70,13 @@ bool key_is_uuid(struct str key)
 	return uuid_of(key).len > 0;
 }
 
+bool key_has_uuid_form(struct str key)
+{
+	const struct str form = STR("xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx");
+
+	return key.len == form.len && begins_with_shape(key, form);
+}
+
 bool key_is_automatic(struct str key)
 {
 	struct str uuid = uuid_of(key);

@@ -154,6 +154,7 @@ static int before_claim(struct request *request)
 {
 	int r = secret_path_before_claim(request);
 
+	intercepted_before_claim(request);
 	return r == 0 ? keyless_before_claim(request) : r;
 }
 

@@ -144,19 +144,17 @@ static void describe(struct request *request)
 {
 	struct intercepted *own = request->input.intercepted;
 	const struct action *action = request->policy.action;
-	struct hasher run;
 
 	own->item.id = own->write.id = request->result.id;
 	if (own->write.digest)
 		return;
 	describe_place(request->owner, action, &own->item.place);
 	own->item.content = content_digest(request);
-	hasher_init(&run);
-	hasher_add_part(&run, own->interception->run);
-	own->write.run = hasher_end_number(&run);
+	own->write.run = recent_run_digest(own->interception->run);
 	own->write.digest = route_digest(request);
 	own->is_idempotent = request_kind_of(request) == REPEAT_IDEMPOTENT ||
 			     (action && action->is_natural && !request_kind_is_pinned(request));
+	own->item.route = own->is_idempotent ? 0 : own->write.digest;
 }
 
 static void add(struct intercepted *own, enum report_kind kind)
@@ -201,11 +199,20 @@ static bool follows_lost_write(const struct intercepted *own, int64_t now_ms)
 	return recent_find(&recent->lost, &own->write, now_ms) != NULL;
 }
 
-/* No --guard stops such a request. */
+/* No --guard stops such a request, and the store does not match it by content. */
 static bool has_own_key(const struct request *request)
 {
-	return !request->input.keyless &&
-	       request_header(request, request->policy.settings->tokens.header).len;
+	return !request->input.keyless || (request->input.repeat.match == MATCH_UNTRACKED &&
+					   !request->input.repeat.matches_new_key);
+}
+
+static struct recent_write keyed_write(const struct request *request)
+{
+	const struct intercepted *own = request->input.intercepted;
+	struct recent_write write = own->write;
+
+	write.digest = (write.digest ^ own->item.content ^ request->input.caller.tenant) | 1;
+	return write;
 }
 
 static enum report_kind duplicate_kind(const struct request *request)
@@ -215,14 +222,19 @@ static enum report_kind duplicate_kind(const struct request *request)
 						 [AGAIN_CONFIRMED] = REPORT_CONFIRMED,
 						 [AGAIN_IDENTICAL] = REPORT_REPEATED};
 	const struct intercepted *own = request->input.intercepted;
+	const struct recent_write keyed = keyed_write(request);
+	int64_t now_ms = env_wall_ms(request->loop->env);
 
 	if (own->is_idempotent)
 		return REPORT_NONE;
 	if (request->repeat.again)
 		return request->repeat.observed ? REPORT_OBSERVED : kinds[request->repeat.again];
-	if (!follows_lost_write(own, env_wall_ms(request->loop->env)))
-		return REPORT_NONE;
-	return has_own_key(request) ? REPORT_NEW_KEY : REPORT_SIMILAR;
+	if (follows_lost_write(own, now_ms))
+		return has_own_key(request) ? REPORT_NEW_KEY : REPORT_SIMILAR;
+	return has_own_key(request) &&
+			       recent_find(&own->interception->recent->keyed, &keyed, now_ms)
+		       ? REPORT_REKEYED
+		       : REPORT_NONE;
 }
 
 static void begin_write(struct request *request)
@@ -233,8 +245,12 @@ static void begin_write(struct request *request)
 	own->has_begun = true;
 	recall_failed_repeat(request);
 	own->duplicate = duplicate_kind(request);
+	if (has_own_key(request))
+		remember(request, &own->interception->recent->keyed, keyed_write(request));
 	if (!request->is_claimed)
 		return;
+	/* The store has prefixed the key, so the outcome must be recorded as the store has it. */
+	request->did_pick_up |= !str_equal(request->command.operation.token, request->token);
 	list_append(&own->interception->recent->sending, &own->link);
 	add(own, REPORT_IN_FLIGHT);
 }
@@ -248,7 +264,7 @@ static void report_duplicate(const struct request *request)
 		add(own, own->duplicate);
 		if (own->duplicate != REPORT_OBSERVED && is_matched)
 			atomic_fetch_add(&own->interception->report->repeats, 1);
-	} else if (is_matched) {
+	} else if (is_matched && request->repeat.again) {
 		struct recent_write failed = own->write;
 
 		failed.digest = own->item.content;
@@ -360,6 +376,8 @@ void intercepted_answer(struct request *request)
 		describe(request);
 		report_outcome(request);
 	}
+	if (own->has_begun && !keyless_may_take_effect(request))
+		recent_remove(&own->interception->recent->keyed, &own->item.id);
 	if (own->duplicate)
 		report_duplicate(request);
 	if (request->forward.call.lacked_certificate)

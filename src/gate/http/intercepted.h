@@ -24,6 +24,9 @@ void intercepted_identify(struct request *request);
 
 void intercepted_before_step(struct request *request);
 
+/* Names its server, so that another server can have the same idempotency key. */
+void intercepted_before_claim(struct request *request);
+
 /* Its result is final, and is about to be sent whole. */
 void intercepted_answer(struct request *request);
 

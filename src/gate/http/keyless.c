@@ -6,7 +6,8 @@
  * which rejects an identical request: it never runs or replays one wrongly.
  *
  * In a run, a key that an SDK drew by itself is used like any other. Only its first request is
- * matched by content, because the SDK draws a new key when its caller tries again.
+ * matched by content, because the SDK draws a new key when its caller tries again. A key that
+ * may as well be the caller's can get its request held, but never replayed.
  */
 #include "gate/http/keyless.h"
 
@@ -17,6 +18,7 @@
 #include "gate/http/intercepted.h"
 #include "gate/http/request_digests.h"
 #include "gate/http/request_kind.h"
+#include "gate/http/sdk.h"
 #include "gate/interception.h"
 #include "net/receipt.h"
 
@@ -200,10 +202,24 @@ static struct str generate_key(struct request *request)
 	return arena_printf(request->mem, KEYLESS_KEY_PREFIX "%s", text);
 }
 
-static bool has_automatic_key(const struct request *request)
+static bool has_key_in_run(const struct request *request)
 {
 	return interception_of(request->owner) && !policy_token_in_body(&request->policy) &&
-	       !request->input.token_problem && key_is_automatic(request->input.token);
+	       !request->input.token_problem;
+}
+
+static bool has_automatic_key(const struct request *request)
+{
+	return has_key_in_run(request) && key_is_automatic(request->input.token);
+}
+
+/* Stripe's other SDKs draw a bare UUID, which looks the same as one that their caller passes. */
+bool keyless_has_doubtful_key(const struct request *request)
+{
+	const struct exchange *exchange = request->owner;
+
+	return has_key_in_run(request) && key_has_uuid_form(request->input.token) &&
+	       sdk_detect(&exchange->request) == SDK_STRIPE;
 }
 
 /* An SDK retries under the same key, which would block an idempotent write after a 5xx. */
@@ -224,7 +240,7 @@ void keyless_begin(struct request *request)
 	if (!keyless_generates(mode) || request->result.problem.problem)
 		return;
 	generates = needs_key(request) || ignores_key(request);
-	if (!generates && !has_automatic_key(request))
+	if (!generates && !has_automatic_key(request) && !keyless_has_doubtful_key(request))
 		return;
 	if (generates)
 		input->token = generate_key(request);
@@ -368,6 +384,8 @@ unsigned keyless_repeat_facts(const struct request *request)
 	const struct store_operation *earlier = &request->command.operation;
 	unsigned facts = is_renewed(request) ? REPEAT_RENEWED : 0u;
 
+	if (keyless_has_doubtful_key(request) && !request->command.claim.earlier.is_delivered)
+		facts |= REPEAT_SIMILAR;
 	if (earlier->state != STATE_COMPLETED || !earlier->answer.is_kept ||
 	    http_line_value(earlier->answer.headers, STR(REPEAT_OMITTED_HEADER)).len)
 		facts |= REPEAT_PARTIAL;

@@ -77,6 +77,9 @@ int keyless_before_claim(struct request *request);
 unsigned keyless_repeat_facts(const struct request *request);
 void keyless_write_lines(const struct request *request, struct buf *out);
 
+/* In a run: may its SDK have drawn the key, or just as well its caller? */
+bool keyless_has_doubtful_key(const struct request *request);
+
 /* A write passes through without a claim. */
 void keyless_count_write(struct worker *worker, const struct policy *policy,
 			 const struct exchange *exchange, struct str account);

@@ -69,6 +69,8 @@ static void advise_key(const struct request *request, struct buf *out)
 	else
 		buf_printf(out, "a new, unique %.*s header",
 			   STR_ARG(policy->settings->tokens.header));
+	if (keyless_has_doubtful_key(request))
+		buf_printf(out, " that is not a bare UUID");
 }
 
 /* The command of a run uses the admin token, unless it was given an agent's API key. */
@@ -132,8 +134,13 @@ static void advise_held(const struct request *request, struct buf *out)
 	explain_block(request, out);
 }
 
-static const char *hold_reason(unsigned facts)
+static const char *hold_reason(const struct request *request)
 {
+	unsigned facts = request->repeat.facts;
+
+	if (facts & REPEAT_SIMILAR && keyless_has_doubtful_key(request))
+		return "It had another idempotency key, but the SDK draws one for each call, and "
+		       "its response reached no client.";
 	if (facts & REPEAT_SIMILAR)
 		return "It differs only in white space, and its response reached no client.";
 	if (facts & REPEAT_DELIVERED)
@@ -162,7 +169,7 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 	}
 	time_format(request->command.operation.created_ms, when);
 	buf_printf(out, "The earlier one was made at %s (operation %s, %s). %s", when, id,
-		   operation_state_name(request->result.state), hold_reason(request->repeat.facts));
+		   operation_state_name(request->result.state), hold_reason(request));
 	advise_held(request, out);
 	advise_repeat(request, id, out);
 	quote_earlier(request, out);

@@ -30,7 +30,10 @@ struct recent_writes {
 	struct list sending;	   /* see intercepted.c */
 	struct recent_ring lost;   /* by method, host and path: no client has their results */
 	struct recent_ring failed; /* by content: repeats that had no effect */
+	struct recent_ring keyed;  /* by content: writes whose client chose the key */
 };
+
+int64_t recent_run_digest(struct str id);
 
 /* Replaces the write of the same operation. */
 void recent_add(struct recent_ring *ring, const struct recent_write *write);

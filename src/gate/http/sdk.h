@@ -1,6 +1,7 @@
 /*
  * Vendor SDK detection, which decides what `client_mode: auto` means for a request.
- * The result affects only how a response is presented, never access or execution.
+ * The result affects how a response is presented, and may hold a possible repeat. It never grants
+ * access or lets a write run.
  */
 #ifndef GATE_SDK_H
 #define GATE_SDK_H
@@ -9,7 +10,7 @@
 #include "http/http.h"
 
 /* SDKs that need special treatment have their own value. */
-enum sdk { SDK_NONE, SDK_OTHER, SDK_AWS, SDK_STRIPE_NODE, SDK_SOAP_11, SDK_SOAP_12 };
+enum sdk { SDK_NONE, SDK_OTHER, SDK_AWS, SDK_STRIPE, SDK_STRIPE_NODE, SDK_SOAP_11, SDK_SOAP_12 };
 
 enum sdk sdk_detect(const struct http_request *request);
 

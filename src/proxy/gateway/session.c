@@ -69,6 +69,25 @@ static void save_report(struct run_session *session)
 	lost_writes_save(session->hub, &session->recent->lost);
 }
 
+/* No client will get the results of the writes that a run or its last gateway left unfinished. */
+static void remember_unfinished(struct run_session *session)
+{
+	const struct run_report *report = &session->shared->report;
+	const struct generation *generation = session->project->generation;
+	struct recent_write write = {.run = recent_run_digest(session->facts.id)};
+
+	if (!generation)
+		return;
+	write.until_ms = time_add(env_wall_ms(session->hub->worker->gate->env),
+				  generation->settings->repeat_window_ms);
+	for (size_t i = 0; i < REPORT_ITEMS_MAX && i < report->used; i++) {
+		write.digest = report->items[i].route;
+		write.id = report->items[i].id;
+		if (write.digest && report->items[i].kind == REPORT_IN_FLIGHT)
+			recent_add(&session->recent->lost, &write);
+	}
+}
+
 /* A write that a probe did not find is queued, and waits for its client's retry. */
 static bool had_no_effect(const struct store_operation *operation)
 {
@@ -180,6 +199,8 @@ static void record_start(struct loop_post *post)
 {
 	struct run_session *session = list_entry(post, struct run_session, start);
 
+	remember_unfinished(session);
+	run_report_resume(&session->shared->report);
 	session->record = run_record_open(session->hub, &session->facts);
 	loop_timer_init(&session->saving, save_again);
 	save_again(&session->saving);
@@ -196,7 +217,8 @@ struct run_session *run_session_start(struct attach_hub *hub, struct recent_writ
 		return NULL;
 	*session = (struct run_session){
 		.hub = hub, .shared = shared, .project = project, .recent = recent, .holders = 1};
-	run_report_resume(&shared->report);
+	shared->report.is_kept = true;
+	shared->report.connecting = 0;
 	mem = &session->mem;
 	arena_init(mem, SESSION_MEMORY);
 	snprintf(session->key, sizeof(session->key), "%s", key);
@@ -225,6 +247,7 @@ static void record_end(struct loop_post *post)
 	struct run_session *session = list_entry(post, struct run_session, end);
 
 	session->has_ended = true;
+	remember_unfinished(session);
 	save_report(session);
 	if (session->record)
 		run_record_end(session->record, env_wall_ms(session->hub->worker->gate->env));

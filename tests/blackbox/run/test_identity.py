@@ -1,6 +1,7 @@
 """What makes two writes of a run the same: all of them come from one user."""
 import itertools
 import json
+import os
 import subprocess
 import uuid
 
@@ -98,6 +99,23 @@ def test_sdk_key_after_a_rate_limit_gets_its_own_operation(client):
     assert client.write(*sdk_key())[0] == 429
     key = sdk_key()
     assert [client.write(*key)[0] for _ in range(2)] == [201] * 2 and client.effects == 1
+
+
+def test_bare_uuid_of_a_stripe_sdk_is_held_after_a_lost_or_unknown_write(client):
+    """Its caller may have chosen it, so it gets no replay. Newer SDKs draw UUIDs without a version."""
+    def call(key=None):
+        key = key or uuid.UUID(bytes=os.urandom(16))
+        return *bearer(), '-A', 'Stripe/v1 PythonBindings/15.6.1', '-H', f'Idempotency-Key: {key}'
+
+    first = call()
+    client.lose(*first)
+    status, body = client.write(*call())
+    assert (status, client.effects) == (409, 1) and 'not a bare UUID' in body and 'obj_1' in body
+    assert [client.write(*each)[0] for each in (first, call(), call('order-2'))] == [201] * 3 and client.effects == 3
+    client.server.plan('/x', drop())
+    assert [client.write(*call())[0] for _ in range(2)] == [504, 409] and client.effects == 4
+    subprocess.run(['counterfoil', 'op', 'repeat', client.newest()['id']], env=client.run.env, check=True)
+    assert (client.write(*call())[0], client.effects) == (201, 5)
 
 
 def test_any_other_key_is_a_new_write(client):

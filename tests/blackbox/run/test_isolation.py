@@ -1,6 +1,7 @@
 """Projects that share a data directory are each governed by their own file, options and environment."""
 import json
 import signal
+import uuid
 
 import pytest
 
@@ -81,9 +82,26 @@ def test_no_project_gets_anothers_stored_response(shell, plain, other, second_na
     runs = [shell.open(*project(shell, file, upstreams={name: {'url': server.url, 'hosts': ['api.test']}},
                                 action={**action, 'upstream': name}))
             for file, name, server in (('a', 'live', plain), ('b', second_name, other))]
-    assert [run.curl(*WRITE, '-H', 'Idempotency-Key: same', URL)[0] for run in runs] == [201, 422]
+    assert [run.curl(*WRITE, '-H', 'Idempotency-Key: same', URL)[0] for run in runs] == [201, 201]
     assert [run.curl(*WRITE, URL)[0] for run in runs * 2] == [201] * 4
     assert plain.effects('/x') == other.effects('/x') == 1
+    assert len(shell.ask('op', 'list', '--business-key', 'a', '--data', shell.data)['operations']) == 2
+
+
+def test_one_key_serves_each_server(shell, plain, other):
+    """It is still one key for each server, and the audit log agrees with the store."""
+    key = ('-H', f'Idempotency-Key: {uuid.uuid4()}')
+    for _ in range(2):
+        for server in (plain, other):
+            server.always('/x', answer(201, body=server.url.encode()))
+            run = shell.open('--host', f'127.0.0.1:{server.port}')
+            assert run.curl(*WRITE, *key, server.url + '/x') == (201, server.url)
+            assert run.curl(*WRITE, *key, server.url + '/y')[0] == 422 and server.effects() == 1
+            run.end()
+        shell.stop_gateway()
+    if not ON_POSTGRES:
+        vkey = (shell.data / 'keys' / 'audit.vkey').read_text().strip()
+        assert shell.run('audit', 'verify', '--vkey', vkey, '--state', shell.data).returncode == 0
 
 
 @pytest.mark.parametrize('order', [1, -1])

@@ -193,8 +193,38 @@ def test_similar_write_after_a_lost_one(shell, api, when):
     assert guard_of(similar) == ['--guard', 'POST /x']
 
 
+def test_delivered_write_repeated_under_a_new_key(shell, api):
+    """Not after a rejection, for another tenant or with another body."""
+    def send(path, *arguments):
+        return run.curl('-H', f'Idempotency-Key: {uuid.uuid4()}', *arguments, api.url + path)[0]
+
+    run = shell.open(*HOST)
+    api.plan('/y', answer(400, works=False))
+    for path, *arguments in (('/x', *WRITE), ('/x', *WRITE), ('/y', *WRITE), ('/y', *WRITE), ('/y', *REWORDED),
+                             ('/y', *WRITE, '-H', 'Stripe-Account: b')):
+        send(path, *arguments)
+    [line] = report_of(run)
+    assert '/x: possible duplicate: sent again unchanged, with a new idempotency key. ' in line
+
+
+@pytest.mark.parametrize('has_ended', [False, True])
+def test_write_in_flight_at_a_crash_counts_as_lost_in_later_runs(shell, api, has_ended):
+    first = shell.open(*HOST)
+    hold = abandon(first, api, api.url)
+    if has_ended:
+        first.end()
+    until(lambda: shell.ask('op', 'runs')['runs'][0]['ended'] or not has_ended)
+    shell.stop_gateway(signal.SIGKILL)
+    hold.release()
+    until(lambda: has_ended or shell.ask('op', 'runs')['runs'][0].get('attention'))
+    second = shell.open(*HOST)
+    assert second.curl(*REWORDED, api.url + '/x')[0] == 201
+    [line] = report_of(second)
+    assert 'a similar write followed a lost one' in line
+
+
 def test_new_key_after_an_unknown_write(shell, api):
-    """Stripe's Python SDK draws a bare UUID for each call. No --guard stops that, so none is suggested."""
+    """No --guard stops a key that the client chose, so none is suggested."""
     api.plan('/x', drop())
     for _ in range(2):
         run = shell.open(*HOST)
