@@ -121,7 +121,8 @@ def test_node_s_own_proxy_support_still_works(shell, authorities, upstream):
           }
         })();
     """
-    ran = shell.under(['--host', '127.0.0.1'], [node(22), '-e', script, upstream.port, HERE / 'node_modules/axios-1.7'],
+    axios = HERE / 'node_modules/axios-1.7/dist/node/axios.cjs'
+    ran = shell.under(['--host', '127.0.0.1'], [node(22), '-e', script, upstream.port, axios],
                       {'NODE_USE_ENV_PROXY': 1})
     assert ran.returncode == 0 and ran.stderr.startswith('counterfoil: run_') and ran.stderr.endswith(': 2 writes\n')
     assert [seen.get('Connection') for seen in upstream.seen('/localhost')] == ['keep-alive'] * 2

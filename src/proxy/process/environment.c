@@ -70,6 +70,13 @@ static bool prepend(struct environment *environment, const char *name, struct st
 	return joined.at && put(environment, name, joined);
 }
 
+static bool is_set(const char *variable)
+{
+	const char *value = getenv(variable);
+
+	return value && value[0];
+}
+
 static bool outlives_run(const struct environment *environment, const char *variable)
 {
 	return environment->hooks.fd >= 0 && strcmp(variable, "NODE_EXTRA_CA_CERTS") == 0;
@@ -82,7 +89,10 @@ static struct str file_path(struct environment *environment, const char *name)
 	return arena_printf(&environment->mem, "%s/%s.pem", environment->directory, name);
 }
 
-/* `variable` NULL: with the usual roots. The command may switch to another user. */
+/*
+ * `variable` NULL: with the usual roots. An unset one is Node.js's, which adds to its own roots and
+ * would parse the system's at every start. The command may switch to another user.
+ */
 static bool write_file(struct str path, const char *variable, struct str ca_pem)
 {
 	int fd = path.at ? open(path.at, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644) : -1;
@@ -92,10 +102,12 @@ static bool write_file(struct str path, const char *variable, struct str ca_pem)
 	if (fd < 0)
 		return false;
 	buf_init(&roots, ROOTS_MAX);
-	if (variable)
+	if (!variable)
+		roots_add_usual(&roots);
+	else if (is_set(variable))
 		roots_add_variable(variable, &roots);
 	else
-		roots_add_usual(&roots);
+		roots_add_users(&roots);
 	is_done = fchmod(fd, 0644) == 0 && roots_write(fd, buf_str(&roots)) &&
 		  roots_write(fd, ca_pem);
 	buf_fini(&roots);
@@ -107,13 +119,11 @@ static bool put_roots(struct environment *environment, struct str ca_pem)
 	bool is_done = write_file(file_path(environment, USUAL_FILE), NULL, ca_pem);
 
 	for (size_t i = 0; is_done && i < ROOTS_VARIABLES; i++) {
-		const char *variable = roots_variables[i], *value = getenv(variable);
-		bool is_set = value && value[0];
-		bool has_file = is_set || outlives_run(environment, variable);
+		const char *variable = roots_variables[i];
+		bool has_file = is_set(variable) || outlives_run(environment, variable);
 		struct str path = file_path(environment, has_file ? variable : USUAL_FILE);
 
-		is_done = path.at &&
-			  (!has_file || write_file(path, is_set ? variable : NULL, ca_pem)) &&
+		is_done = path.at && (!has_file || write_file(path, variable, ca_pem)) &&
 			  replace(environment, variable, path);
 	}
 	return is_done;

@@ -116,6 +116,11 @@ void roots_add_usual(struct buf *out)
 	struct ca_roots system = ca_roots_find();
 
 	add_path(system.file ? system.file : system.directory, out);
+	roots_add_users(out);
+}
+
+void roots_add_users(struct buf *out)
+{
 	add_path(getenv("SSL_CERT_FILE"), out);
 	add_path(getenv("CURL_CA_BUNDLE"), out);
 	add_directories(out);

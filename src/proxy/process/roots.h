@@ -20,6 +20,9 @@ void roots_export_perl(void);
 /* Appends the roots of a client whose own variable is not set. */
 void roots_add_usual(struct buf *out);
 
+/* Appends the same without the system's roots. */
+void roots_add_users(struct buf *out);
+
 /* Would roots_add_usual() append nothing? */
 bool roots_are_missing(void);
 
