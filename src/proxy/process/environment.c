@@ -276,6 +276,8 @@ static bool put_hooks(struct environment *environment, const struct proxy_listen
 	}
 	buf_init(&entry, ENVIRONMENT_MEMORY);
 	hooks_describe(hooks, listener->link->shared, listener->secret, ca_pem, &entry);
+	/* By this field, `counterfoil mcp` of any release knows that each run has a new value. */
+	buf_printf(&entry, " proxy=%s", listener->url);
 	buf_append_byte(&entry, '\0');
 	errno = ENOMEM;
 	is_done = !entry.is_spoiled &&
