@@ -22,12 +22,30 @@
 
 #define PLAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
 
-enum { TEXT_NODE, TEXT_PYTHON };
 enum { CONTACTS_BYTES_MAX = 64 * 1024, LINK_KEPT_MS = 7 * 24 * 60 * 60 * 1000 };
 
 static const char *const texts[] = {
 #include "proxy/process/hook_texts.h"
 };
+
+static const char *const hook_files[] = {
+	"hook.cjs",
+	"sitecustomize.py",
+	"_counterfoil/__init__.py",
+	"_counterfoil/children.py",
+	"_counterfoil/connections.py",
+	"_counterfoil/event_loops.py",
+	"_counterfoil/hosts.py",
+	"_counterfoil/leftover.py",
+	"_counterfoil/patching.py",
+	"_counterfoil/proxies.py",
+	"_counterfoil/sockets.py",
+	"_counterfoil/trust.py",
+	"_counterfoil/variables.py",
+};
+
+enum { HOOK_FILES = sizeof(hook_files) / sizeof(hook_files[0]) };
+_Static_assert(sizeof(texts) == sizeof(hook_files), "meson.build lists the same files");
 
 static bool make_own_directory(const char *path)
 {
@@ -79,22 +97,30 @@ static bool write_hook(const char *path, struct str text)
 /* Python would create __pycache__ with the command's umask, which may let others write to it. */
 static bool write_hooks(struct hooks *hooks)
 {
-	char script[HOOKS_PATH_SIZE + 32], cache[HOOKS_PATH_SIZE + 32];
+	static const char *const directories[] = {"", "/__pycache__", "/_counterfoil",
+						  "/_counterfoil/__pycache__"};
+	char path[HOOKS_PATH_SIZE + 64];
 	struct hasher hasher;
 	uint64_t version;
 
 	hasher_init(&hasher);
-	hasher_add_part(&hasher, str_from(texts[TEXT_NODE]));
-	hasher_add_part(&hasher, str_from(texts[TEXT_PYTHON]));
+	for (size_t i = 0; i < HOOK_FILES; i++)
+		hasher_add_part(&hasher, str_from(texts[i]));
 	version = (uint64_t)hasher_end_number(&hasher);
 	snprintf(hooks->python, sizeof(hooks->python), "%s/%016" PRIx64, hooks->directory, version);
 	snprintf(hooks->node, sizeof(hooks->node), "%s/%016" PRIx64 "/hook.cjs", hooks->directory,
 		 version);
-	snprintf(script, sizeof(script), "%s/sitecustomize.py", hooks->python);
-	snprintf(cache, sizeof(cache), "%s/__pycache__", hooks->python);
-	return make_own_directory(hooks->python) && make_own_directory(cache) &&
-	       write_hook(hooks->node, str_from(texts[TEXT_NODE])) &&
-	       write_hook(script, str_from(texts[TEXT_PYTHON]));
+	for (size_t i = 0; i < sizeof(directories) / sizeof(directories[0]); i++) {
+		snprintf(path, sizeof(path), "%s%s", hooks->python, directories[i]);
+		if (!make_own_directory(path))
+			return false;
+	}
+	for (size_t i = 0; i < HOOK_FILES; i++) {
+		snprintf(path, sizeof(path), "%s/%s", hooks->python, hook_files[i]);
+		if (!write_hook(path, str_from(texts[i])))
+			return false;
+	}
+	return true;
 }
 
 static bool open_pipe(struct hooks *hooks, const char *run_id)

@@ -133,7 +133,7 @@ datagrams = socket.socket(type=socket.SOCK_DGRAM)
 datagrams.connect(('localhost', 443))
 assert datagrams.getpeername() == ('127.0.0.1', 443)
 found = socket.getaddrinfo('localhost', 443)
-assert found == socket._socket.getaddrinfo('localhost', 443) and b'sitecustomize' not in pickle.dumps(found)
+assert found == socket._socket.getaddrinfo('localhost', 443) and b'counterfoil' not in pickle.dumps(found)
 assert pickle.loads(pickle.dumps(socket.gethostbyname)) is socket.gethostbyname
 """)
 

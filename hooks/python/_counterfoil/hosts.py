@@ -1,0 +1,84 @@
+"""The enclosing runs, and the hosts that they name."""
+from __future__ import annotations
+
+import os
+import posix  # test tools replace the functions of `os`
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any
+
+DESCRIPTION = os.environ.get('COUNTERFOIL_HOOK', '')
+LOOPBACK = '127.0.0.1'
+# Protocols that start with TLS and are not HTTP: mail, LDAP, DNS, FTP, AMQP, Redis, syslog, IRC, MQTT, Kafka, MongoDB.
+OTHER_TLS_PORTS = (465, 993, 995, 636, 853, 990, 5671, 6379, 6380, 6514, 6697, 8883, 9093, 27017)
+CONTACTS_MAX = 256
+runs: list[Run] = []
+contacts: set[str] = set()
+
+
+class Run:
+    def __init__(self, entry: str) -> None:
+        port, self.secret, pid, self.pipe, hosts, self.ca = entry.split(' ')[:6]
+        self.port, self.pid = int(port), int(pid)
+        self.hosts = {(each.rpartition(':')[0], int(each.rpartition(':')[2])) for each in hosts.split(',') if each}
+        self.names = {name for name, _ in self.hosts}
+        self.url = 'http://counterfoil:%s@%s:%s' % (self.secret, LOOPBACK, port)
+
+    def is_live(self, contact: str = '') -> bool:
+        try:
+            pipe = posix.open(self.pipe, os.O_WRONLY | os.O_NONBLOCK)
+            try:
+                if contact:
+                    posix.write(pipe, (self.secret + ' ' + contact + '\n').encode())
+            finally:
+                posix.close(pipe)
+        except OSError as error:
+            import errno
+            # Other errors, such as a lack of descriptors, say nothing about the run.
+            return error.errno not in (errno.ENOENT, errno.ENXIO) and os.path.exists('/proc/%d' % self.pid)
+        return True
+
+
+class Address(str):
+    """A resolved address that remembers its name. Other names may share the address."""
+    name = ''
+
+    def __reduce__(self) -> Any:
+        return str, (str(self),)
+
+
+def name_of(host: Any) -> str:
+    """The name that the client gave, as a run lists it; or ''."""
+    import _socket
+    if isinstance(host, Address):
+        return host.name
+    try:
+        name = host.decode() if isinstance(host, bytes) else str.__str__(host)
+        if ':' in name:
+            return _socket.inet_ntop(_socket.AF_INET6, _socket.inet_pton(_socket.AF_INET6, name))
+        return (name if name.isascii() else name.encode('idna').decode()).lower().rstrip('.')
+    except (OSError, TypeError, ValueError):
+        return ''
+
+
+def is_named(name: str) -> bool:
+    return any(name in run.names for run in runs)
+
+
+def find_run(name: str, port: int) -> Run | None:
+    for run in runs:
+        if ((name, port) in run.hosts or (name, 0) in run.hosts and port not in OTHER_TLS_PORTS) and run.is_live():
+            return run
+    return None
+
+
+def authority(name: str, port: int) -> str:
+    return ('[%s]:%d' if ':' in name else '%s:%d') % (name, port)
+
+
+def report_contact(name: str, port: int) -> None:
+    contact = authority(name, port)
+    if contact not in contacts and len(contacts) < CONTACTS_MAX and all(port != run.port for run in runs):
+        contacts.add(contact)
+        runs[0].is_live(contact)
