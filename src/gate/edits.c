@@ -10,6 +10,7 @@
 #include "core/fingerprint/fingerprint.h"
 #include "core/graphql_mutation.h"
 #include "core/query.h"
+#include "core/rules/request_marker.h"
 #include "core/text.h"
 #include "gate/headers.h"
 
@@ -100,6 +101,24 @@ static bool read_request(const struct policy *policy, const struct edit_request 
 
 /* Exceptions */
 
+/* An exception "/name" is about a text in that field that has a command. */
+static bool is_about_commands(struct str exception)
+{
+	return str_starts_with(exception, STR("/"));
+}
+
+static struct str field_of(struct str exception)
+{
+	return str_from_index(exception, is_about_commands(exception));
+}
+
+static bool is_excepted(const struct json_value *value, struct str exception)
+{
+	if (is_about_commands(exception) && value->type == JSON_STRING)
+		return request_marker_text_has_command(value->string);
+	return value->type != JSON_NULL;
+}
+
 /* Recursion is bounded by the depth of the JSON. */
 static bool json_has_field(const struct json_value *value, struct str name)
 {
@@ -110,7 +129,8 @@ static bool json_has_field(const struct json_value *value, struct str name)
 	for (size_t i = 0; value->type == JSON_OBJECT && i < value->object.count; i++) {
 		const struct json_member *member = &value->object.members[i];
 
-		if ((str_equal_nocase(member->name, name) && member->value->type != JSON_NULL) ||
+		if ((str_equal_nocase(member->name, field_of(name)) &&
+		     is_excepted(member->value, name)) ||
 		    json_has_field(member->value, name))
 			return true;
 	}
@@ -123,7 +143,11 @@ static bool form_has_field(struct str form, struct str name, struct arena *mem)
 	struct query_pair pair;
 
 	while (query_pair_next_loose(&form, &pair)) {
-		if (!query_decode(&pair.name, true, mem) || text_contains_nocase(pair.name, name))
+		if (!query_decode(&pair.name, true, mem))
+			return true;
+		if (text_contains_nocase(pair.name, field_of(name)) &&
+		    (!is_about_commands(name) || !query_decode(&pair.value, true, mem) ||
+		     request_marker_text_has_command(pair.value)))
 			return true;
 	}
 	return false;
@@ -195,7 +219,7 @@ static bool is_plain_mutation(struct inspection *inspection, struct str name, st
 		if (has_exception(inspection, edit))
 			return false;
 		for (size_t j = 0; j < edit->unless.count; j++) {
-			if (text_contains_nocase(document, edit->unless.texts[j]))
+			if (text_contains_nocase(document, field_of(edit->unless.texts[j])))
 				return false;
 		}
 		is_listed = true;

@@ -92,6 +92,11 @@ static bool is_name(struct str text)
 	return text.len && graphql_take_name(&lexer).len == text.len;
 }
 
+static bool is_exception(struct str text)
+{
+	return is_name(str_from_index(text, str_starts_with(text, STR("/"))));
+}
+
 /* False unless it is empty, or `unless` and names. `out` has room for all its words. */
 static bool read_unless(struct str rest, struct text_list *out)
 {
@@ -101,8 +106,8 @@ static bool read_unless(struct str rest, struct text_list *out)
 		return false;
 	do {
 		out->texts[out->count] = take_word(&rest);
-	} while (is_name(out->texts[out->count++]) && rest.len);
-	return is_name(out->texts[out->count - 1]);
+	} while (is_exception(out->texts[out->count++]) && rest.len);
+	return is_exception(out->texts[out->count - 1]);
 }
 
 /* "PATCH /issues/{id} unless comment worklog", "mutation updateIssue" */

@@ -46,6 +46,9 @@ struct marker_result request_marker_insert(const struct request_marker *marker,
 /* Why a client would notice the rule's `append` after `text`, as a clause; else NULL. */
 const char *request_marker_text_obstacle(const struct rule_marker *rule, struct str text);
 
+/* Whether a line of `text` starts with a command such as /close. */
+bool request_marker_text_has_command(struct str text);
+
 /* The value for an operation, in `mem`. `at` is NULL without memory. */
 struct str request_marker_value(const struct rule_marker *rule, const struct operation_id *id,
 				struct arena *mem);

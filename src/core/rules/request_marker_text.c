@@ -32,6 +32,17 @@ static bool is_command(struct str line)
 	return len > 1 && (len == line.len || span(str_from_index(line, len), " \t\r"));
 }
 
+bool request_marker_text_has_command(struct str text)
+{
+	struct str line;
+
+	while (str_split(&text, '\n', &line)) {
+		if (is_command(line))
+			return true;
+	}
+	return false;
+}
+
 static bool has_only_commands(struct str text)
 {
 	bool has_command = false;

@@ -62,12 +62,15 @@ def test_defaults_and_quick_actions_get_no_marker(gitlab, number, path, body):
     ('PUT', 'issues/1', {'state_event': 'close'}, True), ('POST', 'merge_requests/1/approve', {}, True),
     ('PUT', 'merge_requests/1/merge', {}, True), ('PUT', 'issues/1', {'description': 'a\n/spend 1h'}, False),
     ('PUT', 'merge_requests/1/notes/2', {'body': '/spend 1h'}, False),
+    ('PUT', 'issues/1', {'description': 'See /etc/hosts'}, True),
+    ('PUT', 'issues/1?description=a%0A/spend+1h', {}, False), ('PUT', 'issues/1?description=a', {}, True),
     ('PUT', 'repository/files/a%2Fb', {'content': 'a'}, False)])
 def test_only_a_plain_gitlab_edit_runs_again(gitlab, number, method, path, body, runs_again):
     gate, api = gitlab
     path = f'/api/v4/projects/{number}/{path}'
+    target, path = path, path.partition('?')[0]
     api.plan(path, drop())
-    statuses = [gate.request(method, path, json=body).status for _ in range(2)]
+    statuses = [gate.request(method, target, json=body).status for _ in range(2)]
     assert (statuses, api.effects(path)) == (([504, 201], 2) if runs_again else ([504, 409], 1))
 
 
