@@ -47,7 +47,7 @@ def test_the_overview_counts_failures_and_fits_a_phone(page, gate, upstream):
 
 def test_the_overview_does_not_count_unsent_writes_as_queued(page, gate, upstream):
     upstream.plan('/v1/notes', answer(429, works=False))
-    assert gate.post('/v1/notes', 'a').status == 429
+    assert gate.post('/v1/notes', 'a').status == 503
     page.use_link()
     page.open('overview')
     page.wait(lambda: '0 queued (1 more not sent)' in ' '.join(page.text.split()), 'the count')

@@ -88,15 +88,17 @@ def test_no_project_gets_anothers_stored_response(shell, plain, other, second_na
     assert len(shell.ask('op', 'list', '--business-key', 'a', '--data', shell.data)['operations']) == 2
 
 
-def test_one_key_serves_each_server(shell, plain, other):
+@pytest.mark.parametrize('tokens', ['aa', 'ab'])
+def test_one_key_serves_each_server(shell, plain, other, tokens):
     """It is still one key for each server, and the audit log agrees with the store."""
     key = ('-H', f'Idempotency-Key: {uuid.uuid4()}')
     for _ in range(2):
-        for server in (plain, other):
+        for server, token in zip((plain, other), tokens):
+            write = ('-H', f'Authorization: Bearer {token}', *key, '-d', 'a')
             server.always('/x', answer(201, body=server.url.encode()))
             run = shell.open('--host', f'127.0.0.1:{server.port}')
-            assert run.curl(*WRITE, *key, server.url + '/x') == (201, server.url)
-            assert run.curl(*WRITE, *key, server.url + '/y')[0] == 422 and server.effects() == 1
+            assert run.curl(*write, server.url + '/x') == (201, server.url)
+            assert run.curl(*write, server.url + '/y')[0] == 422 and server.effects() == 1
             run.end()
         shell.stop_gateway()
     if not ON_POSTGRES:
