@@ -498,6 +498,36 @@ static void keep_own_recovery(const struct merge *merge, struct str name, const 
 	}
 }
 
+/* The profile's second list needs its own probe, and may use a field that the user rejects. */
+static void drop_unfit_list(const struct node *own, const struct node *inherited)
+{
+	const struct node *unknown = node_at(own, "unknown_fields");
+	struct node *probe = node_at(inherited, "probe");
+	const struct node *key = node_key(probe, STR("prefer"));
+
+	if (key && (node_at(own, "probe.get") || node_at(own, "probe.post") ||
+		    (unknown && !str_equal(unknown->text, STR("keep")))))
+		remove_key(probe, key);
+}
+
+/* Reconciles the profile's action `name` with the user's settings for it, before they are merged.
+ */
+static void prepare_override(const struct merge *merge, struct str name, struct node *own,
+			     const struct node *key)
+{
+	struct node *marker;
+
+	own->is_new = key->is_new;
+	if (!key->is_new)
+		keep_own_recovery(merge, name, own->value, key->value);
+	drop_unfit_list(own->value, key->value);
+	drop_idle_removals(own->value, key->value, ACTION_PREFIX);
+	marker = node_at(own->value, "marker");
+	if (marker && node_at(key->value, "marker"))
+		drop_idle_removals(marker, node_at(key->value, "marker"), ACTION_PREFIX "marker.");
+	keep_validation(own->value, key->value);
+}
+
 static int take_actions(const struct merge *merge, struct node *actions,
 			const struct hasher *shared)
 {
@@ -524,13 +554,8 @@ static int take_actions(const struct merge *merge, struct node *actions,
 			continue;
 		}
 		(override ? override : key)->profile_digest = digest;
-		if (!override)
-			continue;
-		override->is_new = key->is_new;
-		if (!key->is_new)
-			keep_own_recovery(merge, name, override->value, key->value);
-		drop_idle_removals(override->value, key->value, ACTION_PREFIX);
-		keep_validation(override->value, key->value);
+		if (override)
+			prepare_override(merge, name, override, key);
 	}
 	merge_map(own, actions);
 	return 0;

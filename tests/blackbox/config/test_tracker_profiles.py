@@ -143,11 +143,15 @@ def test_an_action_on_the_full_path_wins_over_a_base_path(configure, token):
     assert gate.operation(gate.post('/ex/jira/c/rest/api/3/issue', token).operation)['action'] == 'mine'
 
 
-def test_null_may_remove_a_setting_that_the_profile_has_lost(tmp_path):
-    def is_valid(**override):
-        (tmp_path / 'gate.yaml').write_text(ruled({'profile': 'linear'}, {'issues.create': override}))
-        return json.loads(command('config', 'check', 'gate.yaml', '--json', cwd=tmp_path).stdout)['ok']
-    assert is_valid(failed_when=None, marker=None, probe=None) and not is_valid(failed_whem=None)
+@pytest.mark.parametrize('profile, actions, is_valid', [
+    ('linear', {'issues.create': {'failed_when': None, 'marker': None, 'probe': None}}, True),
+    ('gitlab', {'issues.create': {'marker': {'create': None}}}, True),
+    ('slack', {'chat.postMessage': {'unknown_fields': 'refuse'}}, True),
+    ('linear', {'issues.create': {'failed_whem': None}}, False),
+])
+def test_an_override_of_an_earlier_version_still_loads(tmp_path, profile, actions, is_valid):
+    (tmp_path / 'gate.yaml').write_text(ruled({'profile': profile}, actions))
+    assert json.loads(command('config', 'check', 'gate.yaml', '--json', cwd=tmp_path).stdout)['ok'] == is_valid
 
 
 def test_every_profile_keeps_its_baseline():
