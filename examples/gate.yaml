@@ -109,7 +109,8 @@ upstreams:
     # 1 to 65536.
     # max_connections: 256
     # Header in which this upstream accepts an idempotency key for every write. If only some
-    # endpoints deduplicate by key, set it on those actions instead.
+    # endpoints deduplicate by key, set it on those actions instead. In a profile it covers
+    # only POST, and the client's own key is forwarded.
     # downstream_key: Idempotency-Key
     # How long the upstream remembers an idempotency key, counted from the first attempt.
     # Take it from the upstream's documentation. Range: 1s to forever.
@@ -686,12 +687,14 @@ mcp:
     # Shorthand for downstream_key.header.
     # downstream_key:
       # Header in which the upstream accepts an idempotency key, which makes resending safe.
-      # The gateway derives the key from the operation. Defaults to the upstream's
-      # downstream_key.
+      # The gateway derives the key from the operation, but where a profile sets this, it
+      # forwards the client's own key. Defaults to the upstream's downstream_key.
       # header: Idempotency-Key
       # How long the upstream remembers the key, counted from the first attempt. After that
       # the gateway no longer relies on it to resend. Range: 1s to forever. Default: 24h.
       # for: 24h
+      # Resends a write only when its client retries, never in the background.
+      # only_on_retry: false
     # probe:
       # Path and query of a GET request that reconciles an unknown outcome. Placeholders are
       # {name} for a field or route parameter, {/json/pointer}, {token} for the idempotency

@@ -1,8 +1,8 @@
-# adyen: Adyen Checkout: resends any write with the same idempotency key (needs a URL)
+# adyen: Adyen Checkout: resends any POST with the same idempotency key (needs a URL)
 # Hosts: checkout-test.adyen.com, *-checkout-live.adyenpayments.com
 #
 # The URL is https://checkout-test.adyen.com, or for live traffic
-# https://PREFIX-checkout-live.adyenpayments.com/checkout [2].
+# https://PREFIX-checkout-live.adyenpayments.com, where the API is below /checkout [2].
 #
 # Sources:
 #   [1] https://docs.adyen.com/development-resources/api-idempotency
@@ -10,10 +10,18 @@
 
 upstreams:
   default:
-    # Keys are valid for at least 7 days, within one region [1]. This also covers writes without an
-    # action. A resend that meets the first attempt gets 409 or 422, and is tried again later.
+    # Keys are valid for at least 7 days, within one region [1]. This covers every POST, also one
+    # without an action.
     downstream_key: Idempotency-Key
     downstream_key_for: 6d23h
+    base_paths: [/checkout]
+    # These final results come with status 200 [2].
+    failed_when: [{at: /resultCode, in: [Refused, Cancelled, Error]}]
+    # Another request with this key is still running, or has been processed [1].
+    unknown_when: [{at: /errorCode, is: "704"}]
+    edits:
+      - PATCH /{version}/paymentLinks/{link}
+      - PATCH /{version}/sessions/{session}
 
 reads:
   - POST /{version}/paymentMethods
@@ -32,8 +40,6 @@ actions:
     <<: *write
     route: POST /{version}/payments
     summary: "Pay {/amount/value} minor units of {/amount/currency}"
-    # A refusal comes with status 200 [2].
-    failed_when: [{at: /resultCode, in: [Refused, Cancelled]}]
 
   captures.create:
     <<: *write

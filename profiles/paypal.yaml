@@ -1,10 +1,10 @@
-# paypal: PayPal orders, payments, subscriptions and vault: resends with the same request ID
-# Hosts: api-m.paypal.com, api-m.sandbox.paypal.com
+# paypal: PayPal orders, payments, payouts, billing and vault: resends with the same request ID
+# Hosts: api-m.paypal.com, api-m.sandbox.paypal.com, api.paypal.com, api.sandbox.paypal.com
 #
 # For the sandbox, set the URL to https://api-m.sandbox.paypal.com.
 #
-# PayPal-Request-Id is stored for a different time by each API. Only endpoints for which both
-# sources give a time are resent.
+# PayPal-Request-Id is stored for a different time by each API. Only endpoints for which the
+# specification gives a time are resent.
 #
 # Sources:
 #   [1] https://github.com/paypal/paypal-rest-api-specifications, openapi/*.json
@@ -13,11 +13,33 @@
 upstreams:
   default:
     url: https://api-m.paypal.com
+    # A declined payment comes with a success status, alone or inside its order [1].
+    failed_when:
+      - {at: /status, in: [DECLINED, DENIED, FAILED]}
+      - {at: /purchase_units/0/payments/captures/0/status, in: [DECLINED, FAILED]}
+      - {at: /purchase_units/0/payments/authorizations/0/status, is: DENIED}
+      - {at: /batch_header/batch_status, is: DENIED}
+      - {at: /state, is: failed}
+    unknown_when: [{at: /details/0/issue, is: PREVIOUS_REQUEST_IN_PROGRESS}]
+    edits:
+      - PATCH /v2/checkout/orders/{order}
+      - PATCH /v2/checkout/orders/{order}/trackers/{tracker}
+      - POST /v2/payments/authorizations/{id}/void
+      - PATCH /v1/catalogs/products/{product}
+      - PATCH /v1/billing/plans/{plan}
+      - POST /v1/billing/plans/{plan}/activate
+      - POST /v1/billing/plans/{plan}/deactivate
+      - PATCH /v1/billing/subscriptions/{subscription}
+      - POST /v1/billing/subscriptions/{subscription}/activate
+      - POST /v1/billing/subscriptions/{subscription}/suspend
+      - POST /v1/billing/subscriptions/{subscription}/cancel
+      - PATCH /v1/notifications/webhooks/{webhook}
 
 reads:
   # An access token must never be stored or replayed.
   - POST /v1/oauth2/token
   - POST /v2/invoicing/search-invoices
+  - POST /v1/notifications/verify-webhook-signature
 
 x-write: &write
   if_invalid: forward
@@ -32,6 +54,10 @@ x-orders: &orders # 6 hours
 x-payments: &payments # 45 days
   <<: *write
   downstream_key: {header: PayPal-Request-Id, for: 44d}
+
+x-payments-v1: &payments-v1 # 30 days
+  <<: *write
+  downstream_key: {header: PayPal-Request-Id, for: 29d}
 
 x-billing: &billing # 72 hours
   <<: *write
@@ -71,6 +97,32 @@ actions:
     <<: *payments
     route: POST /v2/payments/captures/{capture}/refund
     summary: "Refund capture {capture}"
+
+  payouts.create:
+    <<: *payments-v1
+    route: POST /v1/payments/payouts
+    summary: "Send a batch of payouts"
+    response: {reference: /batch_header/payout_batch_id}
+
+  payments.execute_v1:
+    <<: *payments-v1
+    route: POST /v1/payments/payment/{payment}/execute
+    summary: "Execute payment {payment}"
+
+  sales.refund_v1:
+    <<: *payments-v1
+    route: POST /v1/payments/sale/{sale}/refund
+    summary: "Refund sale {sale}"
+
+  captures.refund_v1:
+    <<: *payments-v1
+    route: POST /v1/payments/capture/{capture}/refund
+    summary: "Refund capture {capture}"
+
+  products.create:
+    <<: *billing
+    route: POST /v1/catalogs/products
+    summary: "Create a product"
 
   plans.create:
     <<: *billing

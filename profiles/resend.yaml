@@ -3,11 +3,26 @@
 #
 # Sources:
 #   [1] https://resend.com/docs/dashboard/emails/idempotency-keys
-#   [2] npm package resend 6.45.0: the size limit
+#   [2] npm package resend 6.45.0: routes, error names and the size limit
 
 upstreams:
   default:
     url: https://api.resend.com
+    # Another request with this key is still running [1].
+    unknown_when: [{at: /name, is: concurrent_idempotent_requests}]
+    edits:
+      - PATCH /emails/{email}
+      - POST /emails/{email}/cancel
+      - PATCH /audiences/{audience}/contacts/{contact}
+      - PATCH /broadcasts/{broadcast}
+      - PATCH /contact-properties/{property}
+      - PATCH /contacts/{contact}
+      - PATCH /contacts/{contact}/topics
+      - PATCH /domains/{domain}
+      - PATCH /segments/{segment}
+      - PATCH /templates/{template}
+      - PATCH /topics/{topic}
+      - PATCH /webhooks/{webhook}
 
 x-email: &email
   if_invalid: forward

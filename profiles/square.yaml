@@ -1,17 +1,30 @@
-# square: Square payments, refunds and orders: confirms a payment, never resends
+# square: Square payments, orders, invoices and more: passes on a prompt retry
 # Hosts: connect.squareup.com, connect.squareupsandbox.com
 #
 # For the sandbox, set the URL to https://connect.squareupsandbox.com.
 #
-# Square takes an idempotency key in the body, but the source does not say how long it keeps one. So
-# the key identifies a client's retries and is forwarded unchanged, and nothing is resent. If Square
-# has given you a lifetime, add `downstream_key: {field: idempotency_key, for: ...}` to an action.
+# Square takes an idempotency key in the body [1], but does not say how long it keeps one. So only a
+# prompt retry is passed on. If Square has given you a lifetime, add `downstream_key: {for: ...}` to
+# an action.
 #
-# Source: npm package square 46.0.0
+# Nothing is resent in the background: a client may cancel a lost payment by its key and pay again.
+#
+# Sources:
+#   [1] https://developer.squareup.com/docs/working-with-apis/idempotency
+#   [2] npm package square 46.0.0: the routes that take a key
 
 upstreams:
   default:
     url: https://connect.squareup.com
+    failed_when: [{at: /refund/status, in: [FAILED, REJECTED]}]
+    edits:
+      - POST /v2/payments/cancel
+      - POST /v2/payments/{payment}/cancel
+      - POST /v2/payments/{payment}/complete
+      - POST /v2/cards/{card}/disable
+      - POST /v2/invoices/{invoice}/cancel
+      - POST /v2/subscriptions/{subscription}/cancel
+      - POST /v2/terminals/checkouts/{checkout}/cancel
 
 reads:
   # An access token must never be stored or replayed.
@@ -39,21 +52,27 @@ reads:
   - POST /v2/vendors/bulk-retrieve
   - POST /v2/vendors/search
 
-x-write: &write
+x-keyed: &keyed
   if_invalid: forward
-  unknown_fields: keep
   # A key only has to be unique among the requests to one endpoint.
   token: {from: body, pointer: /idempotency_key, scope: action}
+  downstream_key: {field: idempotency_key, for: 15m, only_on_retry: true}
+
+x-write: &write
+  <<: *keyed
+  unknown_fields: keep
 
 actions:
   payments.create:
     <<: *write
     route: POST /v2/payments
+    recovers: "a1dea3e23ce3ea89"
     summary: "Take {/amount_money/amount} minor units of {/amount_money/currency}"
     fields:
       amount_money: {type: any}
     response: {reference: /payment/id}
-    # Only if the client sets no reference_id of its own.
+    # No marker is sent beside the key above. The marker and the probe serve payments that an earlier
+    # release left pending, and a configuration that replaces or removes downstream_key.
     marker: {at: /reference_id}
     # The list is eventually consistent and covers the seller's main location, so it only confirms.
     probe:
@@ -86,3 +105,80 @@ actions:
     fields:
       order: {type: any}
     response: {reference: /order/id}
+
+  orders.pay:
+    <<: *keyed
+    route: POST /v2/orders/{order}/pay
+    summary: "Pay order {order}"
+    response: {reference: /order/id}
+
+  customers.create:
+    <<: *keyed
+    route: POST /v2/customers
+    summary: "Create a customer"
+    response: {reference: /customer/id}
+
+  cards.create:
+    <<: *keyed
+    route: POST /v2/cards
+    summary: "Save a card"
+    response: {reference: /card/id}
+
+  invoices.create:
+    <<: *keyed
+    route: POST /v2/invoices
+    summary: "Create an invoice"
+    response: {reference: /invoice/id}
+
+  invoices.publish:
+    <<: *keyed
+    route: POST /v2/invoices/{invoice}/publish
+    summary: "Publish invoice {invoice}"
+    response: {reference: /invoice/id}
+
+  subscriptions.create:
+    <<: *keyed
+    route: POST /v2/subscriptions
+    summary: "Create a subscription"
+    response: {reference: /subscription/id}
+
+  payment_links.create:
+    <<: *keyed
+    route: POST /v2/online-checkout/payment-links
+    summary: "Create a payment link"
+    response: {reference: /payment_link/id}
+
+  terminal_checkouts.create:
+    <<: *keyed
+    route: POST /v2/terminals/checkouts
+    summary: "Start a checkout on a terminal"
+    response: {reference: /checkout/id}
+
+  terminal_refunds.create:
+    <<: *keyed
+    route: POST /v2/terminals/refunds
+    summary: "Start a refund on a terminal"
+    response: {reference: /refund/id}
+
+  gift_card_activities.create:
+    <<: *keyed
+    route: POST /v2/gift-cards/activities
+    summary: "Change a gift card"
+    response: {reference: /gift_card_activity/id}
+
+  bookings.create:
+    <<: *keyed
+    route: POST /v2/bookings
+    summary: "Create a booking"
+    response: {reference: /booking/id}
+
+  catalog.upsert:
+    <<: *keyed
+    route: POST /v2/catalog/object
+    summary: "Create or change a catalog object"
+    response: {reference: /catalog_object/id}
+
+  inventory.change:
+    <<: *keyed
+    route: POST /v2/inventory/changes/batch-create
+    summary: "Change the inventory"

@@ -142,6 +142,7 @@ struct settings_upstream {
 	uint32_t max_connections;   /* connections open to it at once, over all threads */
 	struct str downstream_key;  /* the header in which it honours one; or empty */
 	int64_t downstream_key_ms;  /* how long it remembers one */
+	bool has_profile_key;	    /* downstream_key comes from its profile */
 	struct settings_credential credential;
 	struct str service; /* who is there: the URL, and the name of the credential it is shown; no
 			       blanks. Two that differ do not know each other's effects */

@@ -8,6 +8,7 @@ sources += files(
   'policy.c',
   'pool_limit.c',
   'problem.c',
+  'profile_key.c',
   'project.c',
   'query.c',
   'reads.c',

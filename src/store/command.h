@@ -122,6 +122,20 @@ struct store_schedule {
 };
 
 /*
+ * Lets a claim through whose request another account has sent with the same idempotency key, if the
+ * upstream will deduplicate the two. See logic/ledger_shared_key.c.
+ */
+struct store_key_sharing {
+	int64_t for_ms; /* since the other's first attempt; 0: never */
+	bool may_adopt; /* it may be sent with the key that was derived for the other */
+	bool is_header; /* the upstream takes the key in a header */
+
+	/* the store's */
+	int64_t sent_ms;  /* the earliest first attempt with that key; 0: there is none */
+	char derived[33]; /* the derived key that it is to be sent with; or empty */
+};
+
+/*
  * STORE_CLAIM. In: operation (account, token, fingerprint, method, path, action, upstream,
  * retry_of, is_dispatched, and `state` unless it is to be running) and the attempt that begins.
  *
@@ -152,7 +166,9 @@ struct store_claim {
 	bool may_pick_up; /* a queued operation with this fingerprint becomes running */
 	const int64_t *terms; /* digests of its searchable values */
 	size_t term_count;
-	bool is_correction;   /* it takes the key from the refused operation.retry_of */
+	bool is_correction;	      /* it takes the key from the refused operation.retry_of */
+	struct operation_id replaces; /* or from this failed or cancelled one; zero: none */
+	struct store_key_sharing key_sharing;
 	int64_t intake;	      /* the row of counterfoil.intake that it consumes; or 0 */
 	size_t waiting_max;   /* for queued and for unapproved operations, each; 0: no limit */
 	int64_t retention_ms; /* once terminal; at least rules.unique_ms with a business key */

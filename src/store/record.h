@@ -76,7 +76,7 @@ struct store_operation {
 	bool is_dispatched;    /* while queued it is the dispatcher's to send, not an attempt's */
 	bool is_asked;	       /* a person was asked: it has an approval */
 	uint32_t tries;	       /* sendings, and questions once it was unknown, in a row */
-	int64_t sent_ms;       /* when it was first picked up for sending; 0: never */
+	int64_t sent_ms;       /* when it, or one with its upstream key, was first sent; 0: never */
 	int64_t due_ms;	       /* when the gate sees to it by itself; 0: it does not, INT64_MAX: it
 				  waits for a lock, or has given up */
 	struct str probe;      /* the question of its probe, inquiry_mark()ed; or empty */

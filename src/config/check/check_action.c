@@ -360,6 +360,7 @@ int check_actions(struct reading *reading)
 					 (reading->draft_count + 1) * sizeof(*settings->actions));
 	if (!settings->actions)
 		return fail(FAIL_MEMORY);
+	check_upstream_keys(reading);
 	for (size_t i = 0; i < reading->draft_count; i++) {
 		int r = check_action(reading, &reading->drafts[i]);
 

@@ -289,24 +289,87 @@ static void check_key_field(struct reading *reading, const struct action_draft *
 		   "downstream_key.field %s", what);
 }
 
-/* Its own, or its upstream's. A natural action needs none. */
+/* Does the setting at `path` below `key` come from a profile? */
+static bool is_from_profile(const struct node *key, struct str path)
+{
+	struct str name;
+
+	while (key && !key->is_inherited && str_split(&path, '.', &name))
+		key = node_key(key->value, name);
+	return key && key->is_inherited;
+}
+
+void check_upstream_keys(struct reading *reading)
+{
+	const struct node *upstreams = node_at(reading->root, "upstreams");
+
+	for (size_t i = 0; i < reading->settings->upstream_count; i++) {
+		struct settings_upstream *upstream = &reading->settings->upstreams[i];
+
+		upstream->has_profile_key =
+			is_from_profile(node_key(upstreams, upstream->name), STR("downstream_key"));
+	}
+}
+
+/* A natural action needs no key. */
+static void take_upstream_key(const struct settings *settings, struct action *action)
+{
+	const struct settings_upstream *upstream;
+
+	action->downstream_key = (struct rule_downstream_key){0};
+	if (action->upstream >= settings->upstream_count || action->is_natural)
+		return;
+	upstream = &settings->upstreams[action->upstream];
+	if (upstream->downstream_key.len &&
+	    (!upstream->has_profile_key || str_equal(action->method, STR("POST"))))
+		action->downstream_key = (struct rule_downstream_key){
+			.header = upstream->downstream_key,
+			.for_ms = upstream->downstream_key_ms,
+			.is_profiles = upstream->has_profile_key,
+		};
+}
+
+/* The key is the user's if the user names its header or field, but not for a lifetime alone. */
+static void note_key_source(struct action_draft *draft)
+{
+	struct rule_downstream_key *key = &draft->action.downstream_key;
+
+	key->is_profiles =
+		is_from_profile(draft->key, key->field.len ? STR("downstream_key.field")
+							   : STR("downstream_key.header"));
+	if (key->is_profiles && !str_equal(draft->action.method, STR("POST")))
+		key->is_retry_only = true;
+	if (!key->is_profiles && is_from_profile(draft->key, STR("downstream_key.only_on_retry")))
+		key->is_retry_only = false;
+}
+
+/* By default a result is stored for as long as the API itself would return it to a retry. */
+static void apply_profile_key(const struct reading *reading, struct action_draft *draft)
+{
+	struct action *action = &draft->action;
+
+	if (!action->downstream_key.is_profiles)
+		return;
+	action->downstream_key.omits_marker = is_from_profile(draft->key, STR("marker"));
+	if (!action->retention_ms && !node_at(reading->root, "tokens.retention") &&
+	    action->downstream_key.for_ms > reading->settings->tokens.retention_ms)
+		action->retention_ms = action->downstream_key.for_ms;
+}
+
+/* Its own, or its upstream's. */
 static void check_downstream_key(struct reading *reading, struct action_draft *draft)
 {
 	struct rule_downstream_key *key = &draft->action.downstream_key;
-	const struct settings *settings = reading->settings;
 	const struct node *node = node_at(draft->key->value, "downstream_key");
-	size_t upstream = draft->action.upstream;
 
 	if (!node) {
-		*key = (struct rule_downstream_key){0};
-		if (upstream < settings->upstream_count && !draft->action.is_natural &&
-		    settings->upstreams[upstream].downstream_key.len > 0) {
-			key->header = settings->upstreams[upstream].downstream_key;
-			key->for_ms = settings->upstreams[upstream].downstream_key_ms;
-		}
+		take_upstream_key(reading->settings, &draft->action);
 		return;
 	}
-	if (node->kind == NODE_MAP && node->count == (node_key(node, STR("for")) != NULL))
+	note_key_source(draft);
+	if (node->kind == NODE_MAP &&
+	    node->count == (size_t)(node_key(node, STR("for")) != NULL) +
+				   (node_key(node, STR("only_on_retry")) != NULL))
 		report_add(reading->report, node->place,
 			   "add header: Idempotency-Key, or field: NAME",
 			   "downstream_key has neither header nor field");
@@ -463,6 +526,7 @@ int check_rules(struct reading *reading, struct action_draft *draft)
 	if (is_at_odds(reading, draft))
 		return 0;
 	check_downstream_key(reading, draft);
+	apply_profile_key(reading, draft);
 	check_key_header(reading, draft);
 	check_answers(reading, draft);
 	r = check_parts(reading, draft);

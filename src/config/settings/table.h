@@ -361,6 +361,9 @@ int check_field(struct reading *reading, struct field_draft *draft,
  */
 int check_rules(struct reading *reading, struct action_draft *draft);
 
+/* Sets has_profile_key of each upstream. Before check_rules(). */
+void check_upstream_keys(struct reading *reading);
+
 /* Its `mutation`, once its upstream is known. 0 or FAIL_MEMORY. */
 int check_mutation(struct reading *reading, struct action_draft *draft);
 

@@ -428,8 +428,9 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(action.downstream_key.header),
 	 .example = "Idempotency-Key",
 	 .help = "Header in which the upstream accepts an idempotency key, which makes resending "
-		 "safe. The gateway derives the key from the operation. Defaults to the "
-		 "upstream's downstream_key."},
+		 "safe. The gateway derives the key from the operation, but where a profile "
+		 "sets this, it forwards the client's own key. Defaults to the upstream's "
+		 "downstream_key."},
 	{.name = ACTION_PREFIX "downstream_key.field",
 	 .kind = KIND_MEMBER,
 	 .at = IN_ACTION(action.downstream_key.field),

@@ -57,6 +57,11 @@ const struct setting setting_matching_rows[] = {
 	 .help = "Conditions like those of failed_when, under which the write did not execute and "
 		 "may be retried, as after a 429. The client gets the upstream's response, and "
 		 "its retry is sent. They override failed_when."},
+	{.name = ACTION_PREFIX "downstream_key.only_on_retry",
+	 .kind = KIND_BOOL,
+	 .at = IN_ACTION(action.downstream_key.is_retry_only),
+	 .example = "false",
+	 .help = "Resends a write only when its client retries, never in the background."},
 	{.name = ACTION_PREFIX "marker_is_key",
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(action.is_marker_key),

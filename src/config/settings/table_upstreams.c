@@ -109,7 +109,8 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(downstream_key),
 	 .example = "Idempotency-Key",
 	 .help = "Header in which this upstream accepts an idempotency key for every write. If "
-		 "only some endpoints deduplicate by key, set it on those actions instead."},
+		 "only some endpoints deduplicate by key, set it on those actions instead. In a "
+		 "profile it covers only POST, and the client's own key is forwarded."},
 	{.name = UPSTREAM_PREFIX "downstream_key_for",
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(downstream_key_ms),

@@ -94,9 +94,12 @@ struct rule_response {
 
 /* A key that the service honours: the same one, the same effect. At most one of the two. */
 struct rule_downstream_key {
-	struct str header; /* it goes in this header; or */
-	struct str field;  /* in this member of the JSON body; both empty: there is none */
-	int64_t for_ms;	   /* how long after the first sending the service still knows it */
+	struct str header;  /* it goes in this header; or */
+	struct str field;   /* in this member of the JSON body; both empty: there is none */
+	int64_t for_ms;	    /* how long after the first sending the service still knows it */
+	bool is_retry_only; /* the write is resent only when its client retries */
+	bool is_profiles;   /* a profile declares it: see gate/profile_key.h */
+	bool omits_marker;  /* and the action's marker too, which is then not sent */
 };
 
 /* The numbers of these three are stored with operations; they never change. */

@@ -13,6 +13,7 @@
 #include "core/fingerprint/form.h"
 #include "core/fingerprint/media_type.h"
 #include "core/query.h"
+#include "core/rules/pinned.h"
 #include "json/json.h"
 
 enum { DOWNSTREAM_KEY_BYTES = DOWNSTREAM_KEY_TEXT / 8 * 5 };
@@ -28,6 +29,17 @@ void downstream_key_write(const struct operation_id *id, char out[DOWNSTREAM_KEY
 	hasher_add(&hasher, id->bytes, sizeof(id->bytes));
 	hasher_end(&hasher, &hash);
 	base32_write(hash.bytes, DOWNSTREAM_KEY_BYTES, out);
+}
+
+struct str downstream_key_of(const struct operation_id *id, struct str pinned,
+			     char room[DOWNSTREAM_KEY_TEXT + 1])
+{
+	struct str key = pinned_read(pinned).key;
+
+	if (key.len)
+		return key;
+	downstream_key_write(id, room);
+	return str_of(room, DOWNSTREAM_KEY_TEXT);
 }
 
 static const struct str in_header = {"header ", 7}, in_field = {"field ", 6};
@@ -136,6 +148,14 @@ static int look(struct str body, struct str field, bool *out_is_empty, struct st
 		*out_old = source_of(body, member);
 	arena_fini(&mem);
 	return r;
+}
+
+bool downstream_key_is_in_body(struct str body, struct str field)
+{
+	struct str key = {0};
+	bool unused;
+
+	return look(body, field, &unused, &key) == 0 && key.len;
 }
 
 int downstream_key_splice(struct str body, struct str field, const char *key, struct buf *out)

@@ -2,7 +2,8 @@
  * The downstream key: the name by which a service that honours one knows the operation.
  *
  * Derived from the operation, never from the attempt or from the client's token: every sending of
- * one operation carries the same, and two operations never share one.
+ * one operation carries the same. Under a profile an operation may pin another key instead; see
+ * gate/profile_key.h.
  */
 #ifndef CORE_DOWNSTREAM_KEY_H
 #define CORE_DOWNSTREAM_KEY_H
@@ -16,6 +17,13 @@ enum { DOWNSTREAM_KEY_NO_PLACE = 1 };
 
 /* 32 characters [a-z2-7] (RFC 4648 base32, 160 bits of SHA-256 over a tag and the id), a NUL. */
 void downstream_key_write(const struct operation_id *id, char out[DOWNSTREAM_KEY_TEXT + 1]);
+
+/* The key of an operation: the one in `pinned` (store_operation.probe), or else derived. */
+struct str downstream_key_of(const struct operation_id *id, struct str pinned,
+			     char room[DOWNSTREAM_KEY_TEXT + 1]);
+
+/* Is `body` a JSON object with a string in `field` that is not empty? False without memory. */
+bool downstream_key_is_in_body(struct str body, struct str field);
 
 /*
  * Append `body`, a JSON object, with "field":"key" as its first member and every other byte as

@@ -7,13 +7,22 @@
 
 #include "base/arena.h"
 
-/* No part contains a line break. Each may be empty. */
+/* The digits are stored; they never change. */
+enum pinned_key {
+	PINNED_KEY_NONE,    /* no profile declared a key, or an earlier release stored this */
+	PINNED_KEY_CLIENTS, /* `key` is the client's own */
+	PINNED_KEY_DERIVED, /* from this operation; or `key`, from an earlier one that it retries */
+};
+
+/* No part but `key` contains a line break. Each may be empty. */
 struct pinned {
 	struct str question; /* of its probe, inquiry_mark()ed */
 	struct str marker;   /* request_marker_write() */
 	struct str unmarked; /* why the request could not be marked */
 	struct str profile;  /* action.profile_digest */
 	struct str gateway;  /* with a scan: the ID of the process whose clock dated the claim */
+	enum pinned_key key_source;
+	struct str key; /* the upstream idempotency key, unless it is derived from this operation */
 };
 
 /* The text to store, in `mem`; empty if every part is. `at` is NULL without memory. */

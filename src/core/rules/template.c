@@ -330,6 +330,27 @@ static int fill(struct filling *filling, struct str text)
 	return r == FAIL_LIMIT ? TEMPLATE_ABSENT : r;
 }
 
+int template_set_key(struct str key, struct arena *mem, struct str *text)
+{
+	struct str rest = *text, literal, name;
+	struct buf out;
+	int r;
+
+	if (!key.len || !template_has(rest, STR(TEMPLATE_DOWNSTREAM_KEY)))
+		return 0;
+	buf_init(&out, FINISHED_MAX);
+	while (template_next(&rest, &literal, &name)) {
+		(void)buf_append_str(&out, literal);
+		if (str_equal(name, STR(TEMPLATE_DOWNSTREAM_KEY)))
+			add_encoded(&out, key);
+		else if (name.len)
+			(void)buf_printf(&out, "{%.*s}", STR_ARG(name));
+	}
+	r = keep(&out, mem, text);
+	buf_fini(&out);
+	return r;
+}
+
 static void finish_name(struct buf *out, struct str name, const struct operation_id *id)
 {
 	char operation[OPERATION_ID_TEXT + 1], key[DOWNSTREAM_KEY_TEXT + 1];

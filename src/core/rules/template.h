@@ -61,6 +61,9 @@ bool template_has(struct str text, struct str name);
 /* Whether the template contains a value that only one operation has. */
 bool template_names_operation(struct str text);
 
+/* Puts `key`, unless it is empty, in place of {downstream_key} in a filled text. 0, FAIL_MEMORY. */
+int template_set_key(struct str key, struct arena *mem, struct str *text);
+
 /* The rest: a target to send. 0, FAIL_MEMORY. */
 int template_finish(struct str text, const struct operation_id *id, struct arena *mem,
 		    struct str *out_target);

@@ -12,7 +12,9 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/template.h"
+#include "gate/profile_key.h"
 
+static void conclude(struct errand *errand, enum operation_event event, const char *reason);
 static void send_it(struct errand *errand);
 static void look_up(struct errand *errand);
 static bool has_lookup(const struct errand *errand);
@@ -41,7 +43,13 @@ void errand_start(struct errand *errand)
 	begin(errand);
 	/* As it was claimed: its body was checked for that, and it is sent again by that alone. */
 	downstream_key_put_at(&errand->policy.downstream_key, errand->request->key_place);
-	if (!errand->is_resend && has_lookup(errand))
+	if (!errand->is_resend &&
+	    plan_shared_key_has_expired(&errand->policy, errand->operation, now_ms(errand)))
+		conclude(errand,
+			 errand->operation->was_uncertain ? EVENT_LOST_SIGHT : EVENT_REFUSED,
+			 "not sent: another credential sent this request earlier, and the upstream "
+			 "may have forgotten its idempotency key");
+	else if (!errand->is_resend && has_lookup(errand))
 		look_up(errand);
 	else
 		send_it(errand);
@@ -175,6 +183,20 @@ static void look_up(struct errand *errand)
 
 /* The sending. */
 
+/*
+ * The client is given this refusal and may act on it, so no later resend may execute the write. A
+ * 409 or a match of unknown_when can mean that the earlier attempt is still running.
+ */
+static bool refuses_retry(const struct errand *errand)
+{
+	const struct forward *forward = &errand->forward;
+
+	return errand->is_wished && profile_key_applies(&errand->policy) &&
+	       forward->status / 100 == 4 && forward->status != 409 && !forward->failure &&
+	       forward->event != EVENT_NOT_SENT && !outcome_is_inconclusive(forward->status) &&
+	       !status_class_has(errand->policy.statuses->unknown, forward->status);
+}
+
 static void lost_sight(struct errand *errand, const char *why)
 {
 	const struct plan_facts facts = {
@@ -184,7 +206,9 @@ static void lost_sight(struct errand *errand, const char *why)
 		.now_ms = now_ms(errand),
 	};
 
-	if (errand->is_resend)
+	if (refuses_retry(errand))
+		errand->next_ms = INT64_MAX;
+	else if (errand->is_resend)
 		errand->next_ms = plan_next_ms(&facts, background_random(background_of(errand)));
 	else
 		errand->next_ms = plan_first_look_ms(&errand->policy, facts.now_ms);

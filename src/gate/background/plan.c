@@ -12,6 +12,7 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/pinned.h"
+#include "gate/profile_key.h"
 
 static bool has_probe(const struct plan_facts *facts)
 {
@@ -55,19 +56,47 @@ static int64_t known_until_ms(const struct plan_facts *facts)
 	return time_add(facts->operation->sent_ms, policy->downstream_key.for_ms);
 }
 
-bool plan_may_resend(const struct plan_facts *facts)
+/*
+ * Was the request sent with a key where the upstream is now declared to take one? Before a profile
+ * declared a key in the body, the client's own was sent there.
+ */
+static bool carries_key(const struct plan_facts *facts)
 {
 	const struct policy *policy = facts->policy;
+	const struct store_request *request = facts->request;
 
-	if (!facts->request->method.len || plan_has_other_profile(policy, facts->operation))
+	if (downstream_key_is_at(&policy->downstream_key, policy_service(policy),
+				 request->key_place))
+		return true;
+	return profile_key_applies(policy) && policy->downstream_key.field.len &&
+	       downstream_key_is_at(&(struct rule_downstream_key){0}, policy_service(policy),
+				    request->key_place) &&
+	       downstream_key_is_in_body(request->body, policy->downstream_key.field);
+}
+
+bool plan_may_resend(const struct plan_facts *facts)
+{
+	struct policy limited = *facts->policy;
+	const struct policy *policy = &limited;
+
+	if (!facts->request->method.len)
 		return false;
 	if (policy->action && policy->action->is_natural)
-		return facts->is_wished &&
+		return facts->is_wished && !plan_has_other_profile(policy, facts->operation) &&
 		       downstream_key_is_for(facts->request->key_place, policy_service(policy));
-	return downstream_key_is_at(&policy->downstream_key, policy_service(policy),
-				    facts->request->key_place) &&
+	profile_key_limit(&limited, facts->request->method);
+	return policy_has_downstream_key(policy) &&
+	       (facts->is_wished || !policy->downstream_key.is_retry_only) && carries_key(facts) &&
 	       time_add(time_add(facts->now_ms, facts->lost_ms), policy_timeout_ms(policy)) <
 		       known_until_ms(facts);
+}
+
+bool plan_shared_key_has_expired(const struct policy *policy,
+				 const struct store_operation *operation, int64_t now_ms)
+{
+	return pinned_read(operation->probe).key_source &&
+	       operation->sent_ms < operation->created_ms &&
+	       time_add(operation->sent_ms, profile_key_usable_ms(policy)) <= now_ms;
 }
 
 bool plan_absence_counts(const struct plan_facts *facts, int64_t asked_ms, int64_t *out_from_ms)

@@ -53,6 +53,13 @@ enum plan_step plan_first(const struct plan_facts *facts);
 bool plan_may_resend(const struct plan_facts *facts);
 
 /*
+ * For an operation that is being dispatched: does it retry another account's, whose key the
+ * upstream may have forgotten by now?
+ */
+bool plan_shared_key_has_expired(const struct policy *policy,
+				 const struct store_operation *operation, int64_t now_ms);
+
+/*
  * Does an absence count that was seen by a question begun at `asked_ms`? Only so long after the
  * operation has become unknown as its probe's `settle` says; *out_from_ms is when that is.
  */

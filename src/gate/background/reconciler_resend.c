@@ -39,6 +39,7 @@ static void prepare_errand(struct trial *trial, uint32_t epoch, uint64_t fence)
 		.attempt_number = 0,
 		.fence = fence ? fence : trial->found.view.fence,
 		.is_resend = true,
+		.is_wished = trial->is_wished,
 		.owner = trial,
 		.ended = resent,
 	};

@@ -18,15 +18,37 @@
 
 #include <endian.h>
 
+/* The header that carried the idempotency key; empty: the body did. */
+static struct str key_header(const struct request *request)
+{
+	const struct action *action = request->policy.action;
+	struct str header = request->generation->settings->tokens.header;
+
+	if (policy_token_in_body(&request->policy))
+		return STR("");
+	return action && action->token_header.len && !request_header(request, header).len
+		       ? action->token_header
+		       : header;
+}
+
+/* A key from the API's own header may be stored behind the action's name. */
+static struct str key_as_sent(const struct request *request)
+{
+	const struct action *action = request->policy.action;
+
+	return action && action->token_header.len &&
+			       str_equal(key_header(request), action->token_header)
+		       ? request_header(request, action->token_header)
+		       : request->token;
+}
+
 static bool has_random_key(const struct request *request, struct str body)
 {
 	const struct request_input *input = &request->input;
 
 	return key_is_random(&(struct keyed_request){
-		.key = request->token,
-		.key_header = policy_token_in_body(&request->policy)
-				      ? STR("")
-				      : request->generation->settings->tokens.header,
+		.key = key_as_sent(request),
+		.key_header = key_header(request),
 		.target = input->target,
 		.fields = input->fields,
 		.field_count = input->field_count,
@@ -50,7 +72,7 @@ static int read_body_flags(const struct request *request, unsigned *flags)
 {
 	const struct request_input *input = &request->input;
 	bool is_anonymous = input->caller.evidence.is_anonymous;
-	bool is_uuid = input->repeat.match <= MATCH_KEY && key_is_uuid(request->token);
+	bool is_uuid = input->repeat.match <= MATCH_KEY && key_is_uuid(key_as_sent(request));
 	struct fingerprint_error unused;
 	struct buf room = {0};
 	struct str body;

@@ -1,5 +1,6 @@
 sources += files(
   'claim_caller.c',
+  'client_key.c',
   'flow.c',
   'inbox.c',
   'inquiry.c',

@@ -5,6 +5,7 @@
 #include "gate/flow/request.h"
 
 #include "core/refusal.h"
+#include "gate/flow/client_key.h"
 
 static bool is_own_attempt(const struct request *request)
 {
@@ -71,10 +72,11 @@ static bool is_relayed(const struct request *request, int status)
 	case PROBLEM_OUTCOME_UNKNOWN_NOW:
 		if (relay_is_rpc_error(request))
 			return true;
-		/* Any other 4xx answered a resend, and would read as "the write did not happen". */
+		/* Any other 4xx answered a resend, and would read as "the write did not happen".
+		 * A retry that is passed on gets what it would have got from the API. */
 		return request->input.is_transparent &&
-		       (status >= 500 || outcome_is_inconclusive(status) ||
-			invites_retry(request) ||
+		       (status >= 500 || client_key_was_passed_on(request) ||
+			outcome_is_inconclusive(status) || invites_retry(request) ||
 			status_class_has(request->policy.statuses->unknown, status));
 	default:
 		return false;

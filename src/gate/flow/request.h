@@ -95,8 +95,9 @@ struct request {
 	bool is_maker;	    /* we made it, and the dispatcher sends it */
 	bool is_reuse;	    /* it is another's, which has our business identity */
 	uint32_t epoch;
-	uint32_t attempt_number; /* of ours, which its settlement ends; 0: none */
-	bool did_pick_up;	 /* the claim: an earlier request made it */
+	uint32_t attempt_number;      /* of ours, which its settlement ends; 0: none */
+	bool did_pick_up;	      /* the claim: an earlier request made it */
+	struct operation_id replaces; /* see client_key_starts_anew(); zero: none */
 
 	/* step_42_repeat */
 	struct request_repeat repeat;
@@ -112,6 +113,8 @@ struct request {
 
 	/* step_47_find_out */
 	bool has_looked; /* once is enough for one attempt */
+	bool has_looked_twice;
+	uint32_t looked_epoch; /* of the operation before the look */
 
 	/* step_48_queued, step_50_approve */
 	struct store_operation made; /* as our claim made it; state 0: it did not */

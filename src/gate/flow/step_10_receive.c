@@ -3,6 +3,8 @@
  */
 #include "gate/flow/request.h"
 
+#include "gate/profile_key.h"
+
 enum { WORKFLOW_ID_MAX = 255 };
 
 /* A queue can stall for hours. SDKs should get the reason before their own timeout. */
@@ -32,6 +34,7 @@ enum step step_receive(struct request *request)
 {
 	request->input.task = workflow_id(request->input.task);
 	request->input.task_step = workflow_id(request->input.task_step);
+	profile_key_limit(&request->policy, request->input.method);
 	set_wait(request);
 	request->delivery = DELIVERY_NOT_KNOWN;
 	return request->result.problem.problem ? STEP_ANSWER : STEP_IDENTIFY;

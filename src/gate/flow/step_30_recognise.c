@@ -4,6 +4,7 @@
 #include "core/fingerprint/earlier.h"
 #include "gate/caller/account.h"
 #include "gate/caller/caller.h"
+#include "gate/flow/client_key.h"
 #include "gate/flow/parse.h"
 #include "gate/flow/recognise.h"
 #include "gate/flow/request.h"
@@ -11,6 +12,7 @@
 #include "base/err.h"
 #include "core/token.h"
 #include "gate/flow/inbox.h"
+#include "gate/profile_key.h"
 
 #include <stdio.h>
 
@@ -315,7 +317,9 @@ static const char *lacks_place(const struct request *request)
 	const struct json_value *body = request->reading ? request->reading->body : NULL;
 	struct str coding = request_header(request, STR("Content-Encoding"));
 
-	if (!field.len)
+	if (!field.len ||
+	    (client_key_of(request).len &&
+	     json_member(body, field) == json_at(body, request->policy.action->token_pointer)))
 		return NULL;
 	if (coding.len && !str_equal_nocase(coding, STR("identity")))
 		return "The gateway adds the upstream idempotency key to this body; send it "
@@ -390,6 +394,7 @@ static bool drop_action(struct request *request)
 	request->policy.statuses = &request->policy.settings->statuses;
 	request->policy.downstream_key = (struct rule_downstream_key){0};
 	policy_use_upstream(&request->policy, action->upstream);
+	profile_key_limit(&request->policy, request->input.method);
 	request->reading = NULL;
 	return true;
 }

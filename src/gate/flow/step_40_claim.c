@@ -12,6 +12,7 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/template.h"
+#include "gate/flow/client_key.h"
 #include "gate/flow/inbox.h"
 #include "gate/upstream/marking.h"
 #include "gate/view/search_terms.h"
@@ -72,37 +73,50 @@ static int plan_marker(struct request *request, struct pinned *pinned)
 						request->reading->body, request->mem, pinned);
 }
 
-/* The marker and the probe that the operation keeps, whatever the configuration becomes. */
-static int pin_recovery(struct request *request, struct str *out_stored)
+static int pin_probe(struct request *request, struct pinned *pinned)
 {
 	const struct action *action = request->policy.action;
-	struct pinned pinned = {0};
 	struct str probe = STR("");
-	int r = action->marker.at.len ? plan_marker(request, &pinned) : 0;
+	int r = 0;
 
-	if (r == 0 && (pinned.marker.len || !template_needs_marker(action)))
+	if (action->marker.at.len && !action->downstream_key.omits_marker)
+		r = plan_marker(request, pinned);
+	if (r == 0 && (pinned->marker.len || !template_needs_marker(action)))
 		r = fill_question(request, action->probe.get, &probe);
 	if (r == 0)
+		r = template_set_key(pinned->key, request->mem, &probe);
+	if (r == 0)
 		r = inquiry_mark(&action->probe, policy_service(&request->policy), probe,
-				 request->mem, &pinned.question);
+				 request->mem, &pinned->question);
+	if (policy_keeps_request(&request->policy))
+		pinned->profile = action->profile_digest;
+	if (action->probe.scan.is_declared)
+		pinned->gateway = str_from(request->worker->gate->id);
+	return r;
+}
+
+/* The key, marker and probe that the operation keeps, whatever the configuration becomes. */
+static int pin_recovery(struct request *request, struct store_command *command)
+{
+	struct pinned pinned = {0};
+	int r;
+
+	client_key_pin(request, &pinned, &command->claim);
+	r = request->policy.action ? pin_probe(request, &pinned) : 0;
 	if (r != 0)
 		return r;
-	if (policy_keeps_request(&request->policy))
-		pinned.profile = action->profile_digest;
-	if (action->probe.scan.is_declared)
-		pinned.gateway = str_from(request->worker->gate->id);
-	*out_stored = pinned_write(&pinned, request->mem);
-	return out_stored->at ? 0 : FAIL_MEMORY;
+	command->operation.probe = pinned_write(&pinned, request->mem);
+	return command->operation.probe.at ? 0 : FAIL_MEMORY;
 }
 
 /* What its action has to do with the claim. */
 static int add_rules(struct request *request, struct store_command *command)
 {
 	const struct action *action = request->policy.action;
-	int r;
+	int r = pin_recovery(request, command);
 
-	if (!action)
-		return keep_request(request, command);
+	if (r != 0 || !action)
+		return r != 0 ? r : keep_request(request, command);
 	command->claim.rules = request->rules;
 	command->claim.needs_key = policy_is_redirected(&request->policy, request->reading->path);
 	request->is_dispatched =
@@ -110,9 +124,7 @@ static int add_rules(struct request *request, struct store_command *command)
 	command->operation.is_dispatched = request->is_dispatched;
 	if (action->is_outbox)
 		command->operation.state = STATE_QUEUED;
-	r = pin_recovery(request, &command->operation.probe);
-	if (r == 0)
-		r = fill_question(request, action->lookup.get, &request->lookup);
+	r = fill_question(request, action->lookup.get, &request->lookup);
 	if (r == 0)
 		r = summary_of(action, request->reading->path, request->reading->command,
 			       request->mem, &command->operation.summary);
@@ -187,6 +199,7 @@ enum step step_claim_start(struct request *request)
 		.claim.repeat = request->input.repeat,
 		.claim.blocking = blocking_for(&request->input),
 		.claim.is_correction = request->correction.note.len > 0,
+		.claim.replaces = request->replaces,
 		.claim.former_token = inbox_former_id(request),
 		.claim.retention_ms = request->policy.retention_ms,
 		.claim.plain_retention_ms = request->policy.plain_retention_ms,

@@ -13,10 +13,13 @@
 #include "gate/flow/request.h"
 
 #include "base/err.h"
+#include "core/rules/downstream_key.h"
 #include "gate/caller/header_check.h"
+#include "gate/flow/client_key.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/recognise.h"
+#include "gate/profile_key.h"
 #include "gate/restore_hold.h"
 #include "store/logic/rules.h"
 #include "store/outage.h"
@@ -139,10 +142,20 @@ static enum step running(struct request *request)
 /* Nobody knows what became of it: find out, where that is possible and not done already. */
 static enum step unknown(struct request *request)
 {
+	/* It may have joined a background look, which does not resend such a write. */
+	if (request->has_looked && !request->has_looked_twice &&
+	    request->epoch == request->looked_epoch &&
+	    request->policy.downstream_key.is_retry_only) {
+		request->has_looked = false;
+		request->has_looked_twice = true;
+	}
 	if (!request->has_looked && (policy_first_look_ms(&request->policy) > 0 ||
 				     request->command.operation.job.accepted_ms))
 		return STEP_FIND_OUT;
-	return open_problem(request, OUTCOME_UNKNOWN, PROBLEM_OUTCOME_UNKNOWN);
+	return open_problem(request, OUTCOME_UNKNOWN,
+			    request->input.is_transparent && client_key_was_passed_on(request)
+				    ? PROBLEM_OUTCOME_UNKNOWN_NOW
+				    : PROBLEM_OUTCOME_UNKNOWN);
 }
 
 /*
@@ -251,6 +264,13 @@ static enum step met_operation(struct request *request)
 	return STEP_ANSWER;
 }
 
+/* The store grants the key only while that operation is its newest, which decides races. */
+static enum step start_anew(struct request *request)
+{
+	request->replaces = request->command.operation.id;
+	return request->command.operation.state == STATE_QUEUED ? STEP_REPLACE : STEP_CLAIM;
+}
+
 static enum step store_unavailable(struct request *request)
 {
 	const char *cause = store_outage_text(store_find_outage(request->worker->gate->store));
@@ -282,6 +302,9 @@ static enum step claimed(struct request *request)
 		request->repeat.again = AGAIN_LATE;
 	request->attempt_number = request->command.attempt_number;
 	request->did_pick_up = request->command.claim.did_pick_up;
+	if (request->did_pick_up && profile_key_applies(&request->policy))
+		downstream_key_put_at(&request->policy.downstream_key,
+				      request->command.claim.request.key_place);
 	request->is_dispatched = request->command.operation.is_dispatched; /* as it was made */
 	if (request->command.makes_due || request->result.state == STATE_QUEUED ||
 	    request->result.state == STATE_AWAITING_APPROVAL)
@@ -435,6 +458,8 @@ enum step step_claim_finish(struct request *request)
 			return STEP_CLAIM;
 		if (step_check_is_due(request))
 			return STEP_CHECK;
+		if (client_key_starts_anew(request))
+			return start_anew(request);
 		request_preview_retry(request);
 		return step_correct_review(request) ? STEP_CORRECT : met_operation(request);
 	case STORE_EXPIRED:

@@ -15,6 +15,17 @@
 #include "base/err.h"
 #include "gate/restore_hold.h"
 
+static struct str reason_of(const struct request *request)
+{
+	if (request->is_reuse)
+		return STR("replaced by another request with the same business key before it was "
+			   "sent");
+	if (operation_id_equal(&request->replaces, &request->command.operation.id))
+		return STR("replaced by another request with the same idempotency key before it "
+			   "was sent");
+	return STR("an approval rule was added before it was sent");
+}
+
 static enum step cancel(struct request *request)
 {
 	const struct store_operation there = request->command.operation;
@@ -29,11 +40,7 @@ static enum step cancel(struct request *request)
 				.id = there.id,
 				.epoch = there.epoch,
 				.account = there.account,
-				.reason = request->is_reuse
-						  ? STR("replaced by another request with the same "
-							"business key before it was sent")
-						  : STR("an approval rule was added before it was "
-							"sent"),
+				.reason = reason_of(request),
 				.decided_by = STR("gate"),
 			},
 	};

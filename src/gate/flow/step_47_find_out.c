@@ -26,6 +26,7 @@ static enum step ask_and_sit(struct request *request)
 	int64_t longest = longest_ms(request);
 
 	request->has_looked = true;
+	request->looked_epoch = request->epoch;
 	if (!step_wait_enter(request))
 		return STEP_CLAIM;
 	if (!background_find_out(request->worker->gate, &request->result.id))

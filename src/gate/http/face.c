@@ -17,6 +17,7 @@
 #include "gate/http/sigv4.h"
 #include "gate/http/trace.h"
 #include "gate/interception.h"
+#include "gate/profile_key.h"
 
 #include <stdio.h>
 
@@ -252,6 +253,7 @@ void http_face_begin(struct worker *worker, struct exchange *exchange, const str
 		return;
 	}
 	request->policy = policy_of_exchange(request->generation->settings, exchange, action);
+	profile_key_limit(&request->policy, exchange->request.method);
 	exchange->owner = request;
 	exchange->events = &exchange_events;
 	if (exchange->is_gone)

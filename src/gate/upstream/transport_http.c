@@ -2,20 +2,23 @@
  * The HTTP transport: builds the call and classifies its response.
  *
  * What each sending adds is added here and nowhere else: the downstream key, derived from the
- * operation, the fencing number of its lock, and the gate's own credential. The caller's own lines
- * of those names are taken out, so that the service never sees two.
+ * operation or pinned by it, the fencing number of its lock, and the gate's own credential. The
+ * caller's own lines of those names are taken out, so that the service never sees two.
  */
 #include "gate/upstream/transport.h"
 
 #include "core/redirect.h"
 #include "core/refusal.h"
 #include "core/rules/downstream_key.h"
+#include "core/rules/pinned.h"
 #include "core/text.h"
 #include "gate/caller/random_key.h"
 #include "gate/headers.h"
 #include "gate/trailers.h"
 #include "gate/upstream/rpc.h"
 #include "gate/upstream/stored_encoding.h"
+
+#include <stdio.h>
 
 enum { FORWARD_KEY_ROOM = 1024 }; /* what a spliced body may be longer */
 
@@ -264,13 +267,20 @@ static bool is_shared_key(const struct policy *policy, const struct http_field *
 			    uses_token(action->job.get));
 }
 
+static bool changes_body(const struct forward *forward)
+{
+	return forward->policy->downstream_key.field.len &&
+	       pinned_read(forward->pinned).key_source != PINNED_KEY_CLIENTS;
+}
+
 static void write_lines(struct forward *forward, const char *key)
 {
 	const struct action *action = forward->policy->action;
 	const struct rule_downstream_key *rule = &forward->policy->downstream_key;
 	struct str fencing = action && forward->fence ? action->lock.fencing : STR("");
 	struct buf *out = &forward->call_headers;
-	struct str lines = forward->headers;
+	struct str lines = forward->headers, pinned = pinned_read(forward->pinned).key;
+	bool lacks_key = rule->header.len > 0;
 	struct http_field field;
 
 	if (!key[0] && !fencing.len) { /* nothing to replace: see start() */
@@ -278,17 +288,21 @@ static void write_lines(struct forward *forward, const char *key)
 		return;
 	}
 	while (http_next_line(&lines, &field)) {
+		if (lacks_key && pinned.len && str_equal_nocase(field.name, rule->header)) {
+			http_write_field(out, field.name, pinned);
+			lacks_key = false;
+		}
 		if ((rule->header.len && text_names_header(field.name, rule->header)) ||
 		    (fencing.len && text_names_header(field.name, fencing)) ||
 		    credential_replaces(policy_upstream(forward->policy), field.name) ||
-		    (rule->field.len && is_digest(field.name)))
+		    (changes_body(forward) && is_digest(field.name)))
 			continue;
 		http_write_field(out, field.name,
 				 is_shared_key(forward->policy, &field) ? str_from(key)
 									: field.value);
 	}
-	if (rule->header.len)
-		http_write_field(out, rule->header, str_from(key));
+	if (lacks_key)
+		http_write_field(out, rule->header, pinned.len ? pinned : str_from(key));
 	if (fencing.len)
 		http_write_field_u64(out, fencing, forward->fence);
 }
@@ -297,12 +311,16 @@ static void write_lines(struct forward *forward, const char *key)
 static bool write_body(struct forward *forward, const char *key, struct str *out_body)
 {
 	struct str field = forward->policy->downstream_key.field;
+	struct str pinned = pinned_read(forward->pinned).key;
+	char adopted[DOWNSTREAM_KEY_TEXT + 1];
 
 	*out_body = forward->body;
-	if (!field.len)
+	if (!changes_body(forward))
 		return true;
+	snprintf(adopted, sizeof(adopted), "%.*s", STR_ARG(pinned));
 	if (downstream_key_insert(http_line_value(forward->headers, STR("Content-Type")),
-				  forward->body, field, key, &forward->call_body) != 0)
+				  forward->body, field, pinned.len ? adopted : key,
+				  &forward->call_body) != 0)
 		return false;
 	*out_body = buf_str(&forward->call_body);
 	return true;

@@ -4,8 +4,10 @@
 #include "config/hosts.h"
 #include "config/project.h"
 #include "core/rules/downstream_key.h"
+#include "core/rules/pinned.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
+#include "gate/profile_key.h"
 #include "gate/project.h"
 #include "gate/view/approval_json.h"
 #include "gate/view/handling.h"
@@ -359,11 +361,13 @@ static void write_attempts(struct json_writer *json, const struct telling *telli
 
 static void write_downstream_key(struct json_writer *json, const struct telling *telling)
 {
-	char key[DOWNSTREAM_KEY_TEXT + 1];
+	const struct store_operation *operation = telling->operation;
+	char room[DOWNSTREAM_KEY_TEXT + 1];
 
-	json_name(json, "downstream_key");
-	downstream_key_write(&telling->operation->id, key);
-	json_text(json, telling->has_downstream_key ? key : NULL);
+	json_put_text(json, "downstream_key",
+		      telling->has_downstream_key
+			      ? downstream_key_of(&operation->id, operation->probe, room)
+			      : STR(""));
 }
 
 static void tell(struct json_writer *json, const struct telling *telling)
@@ -416,18 +420,27 @@ void operation_json(struct json_writer *json, const struct store_operation *oper
 	tell(json, &telling);
 }
 
-/* A configuration that no longer has its action honours no key for it either. */
+/* Unless the operation pinned its key, the present configuration has to tell. */
 static bool has_downstream_key(const struct store_operation *operation,
 			       const struct settings *settings)
 {
 	const struct action *action = settings_action(settings, operation->action);
+	const struct settings_upstream *upstream =
+		settings_upstream(settings, upstream_plain_name(operation->upstream));
 	struct policy policy;
 
+	if (pinned_read(operation->probe).key_source)
+		return true;
 	if ((operation->action.len && !action) ||
 	    str_equal(operation->method, STR(TOOL_CALL_METHOD)))
 		return false;
 	policy = policy_of(settings, action);
-	return policy_has_downstream_key(&policy);
+	if (!action && upstream)
+		policy_use_upstream(&policy, (size_t)(upstream - settings->upstreams));
+	profile_key_limit(&policy, operation->method);
+	/* Release 0.3.0 left a client's key in the body alone. */
+	return profile_key_applies(&policy) ? policy.downstream_key.header.len > 0
+					    : policy_has_downstream_key(&policy);
 }
 
 /* Naturally idempotent, where it was sent. */

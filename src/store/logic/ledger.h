@@ -265,6 +265,15 @@ int ledger_read_is_corrected(struct ledger *ledger, struct store_operation *reco
 int ledger_read_successor(struct ledger *ledger, struct arena *mem,
 			  struct store_operation **record);
 
+/* ledger_shared_key.c */
+/* Before ledger_check_origin(). `own` is the operation that the claim picks up; or NULL. */
+void key_sharing_begin(struct store_command *claim, const struct store_operation *own);
+/* 1: the upstream will deduplicate the claim and `other`, which has its origin; 0: it may not. */
+int ledger_share_key(struct ledger *ledger, struct store_command *claim,
+		     const struct store_operation *other);
+/* Gives a new operation the key and the time that its claim shares. 0, FAIL_MEMORY. */
+int key_sharing_apply(const struct store_command *claim, struct store_operation *record);
+
 /* ledger_credential.c */
 /* 0; STORE_CREDENTIAL_CHANGED. *out_is_repeated: an older operation has this origin. */
 int ledger_check_origin(struct ledger *ledger, struct store_command *claim, bool *out_is_repeated);

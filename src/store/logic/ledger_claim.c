@@ -11,6 +11,7 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
+#include "core/rules/pinned.h"
 #include "store/logic/rules.h"
 
 static int claim_new(struct ledger *ledger, struct store_command *command, int64_t now_ms);
@@ -194,6 +195,7 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 	bool is_repeated;
 	int r;
 
+	key_sharing_begin(command, NULL);
 	r = ledger_check_origin(ledger, command, &is_repeated);
 	if (r == 0)
 		r = ledger_check_corrected_origins(ledger, command);
@@ -209,7 +211,8 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 	start(ledger, command, &plan, now_ms);
 	if (is_repeated)
 		record->origin.flags |= ORIGIN_REPEATED;
-	if (record->summary.len)
+	r = key_sharing_apply(command, record);
+	if (r == 0 && record->summary.len)
 		r = ledger_seal_text(ledger, summary_place(id_op(&record->id)), record->summary,
 				     &summary);
 	if (r == 0)
@@ -260,6 +263,28 @@ static int judge_pick_up(struct ledger *ledger, struct store_command *command,
 	return r < 0 ? r : STORE_VERSION;
 }
 
+/* An operation from before its profile declared a key is sent as it was then, perhaps without one.
+ */
+static int keep_key_place(struct ledger *ledger, struct store_command *command,
+			  const struct store_operation *record)
+{
+	struct store_request stored = {.key_place = STR("")};
+	struct arena mem;
+	int r;
+
+	if (pinned_read(record->probe).key_source ||
+	    !pinned_read(command->operation.probe).key_source)
+		return 0;
+	arena_init(&mem, INT32_MAX); /* the stored body was bounded when it was claimed */
+	r = ledger_read_request(ledger, id_op(&record->id), &mem, &stored);
+	if (r >= 0) {
+		command->claim.request.key_place = arena_str(command->mem, stored.key_place);
+		r = command->claim.request.key_place.at ? 0 : FAIL_MEMORY;
+	}
+	arena_fini(&mem);
+	return r;
+}
+
 static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 			 struct store_operation *record, int64_t now_ms)
 {
@@ -272,6 +297,7 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 
 	if (operation_move(before, EVENT_PICKED_UP, &next) != 0)
 		return claim_taken(ledger, command, record);
+	key_sharing_begin(command, record);
 	r = ledger_read_rule(ledger, op, &rule);
 	if (r >= 0)
 		r = ledger_count_attempts(ledger, record);
@@ -288,6 +314,8 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 		r = ledger_take_lock(ledger, &lock, op, now_ms, &command->fence);
 	if (r == 0)
 		r = ledger_put_sending(ledger, op, command->fence, record->sent_ms);
+	if (r == 0)
+		r = keep_key_place(ledger, command, record);
 	if (r == 0 && rule.flags & RULE_REQUEST) /* what is sent now, maybe in other bytes */
 		r = ledger_put_request(ledger, op, &command->claim.request);
 	if (r == 0)
@@ -308,7 +336,10 @@ static int claim_taken(struct ledger *ledger, struct store_command *command,
 {
 	int r = ledger_count_attempts(ledger, record);
 
-	if (r == 0 && claim_repeats(command, record))
+	/* The status of a failure decides whether another request may take over a client's key. */
+	if (r == 0 && (claim_repeats(command, record) ||
+		       (record->state == STATE_FAILED &&
+			pinned_read(record->probe).key_source == PINNED_KEY_CLIENTS)))
 		r = ledger_read_answer(ledger, command->mem, record);
 	if (r == 0)
 		r = ledger_read_corrected(ledger, command, record);

@@ -28,7 +28,19 @@ static int read_status(struct ledger *ledger, int64_t op, struct store_operation
 	return r < 0 ? r : 0;
 }
 
-static int check_other(struct ledger *ledger, const struct store_command *claim, int64_t op)
+static int judge_other(struct ledger *ledger, struct store_command *claim,
+		       const struct store_operation *other)
+{
+	int r = ledger_share_key(ledger, claim, other);
+
+	if (r != 0)
+		return r < 0 ? r : 0;
+	return claim_changes_credential(claim, other, lapse_now(&ledger->lapse, ledger->env))
+		       ? STORE_CREDENTIAL_CHANGED
+		       : 0;
+}
+
+static int check_other(struct ledger *ledger, struct store_command *claim, int64_t op)
 {
 	struct store_operation *other;
 	struct store_place place;
@@ -43,14 +55,13 @@ static int check_other(struct ledger *ledger, const struct store_command *claim,
 		r = ledger_read_successor(ledger, &mem, &other);
 	if (r == 0 && other->state == STATE_FAILED)
 		r = read_status(ledger, id_op(&other->id), other);
-	if (r == 0 &&
-	    claim_changes_credential(claim, other, lapse_now(&ledger->lapse, ledger->env)))
-		r = STORE_CREDENTIAL_CHANGED;
+	if (r == 0)
+		r = judge_other(ledger, claim, other);
 	arena_fini(&mem);
 	return r == STORE_ABSENT ? 0 : r;
 }
 
-static int check_repeats(struct ledger *ledger, const struct store_command *claim)
+static int check_repeats(struct ledger *ledger, struct store_command *claim)
 {
 	const struct store_origin *origin = &claim->operation.origin;
 	bool any_principal = origin->flags & (ORIGIN_IMPLICIT | ORIGIN_RANDOM_KEY);
@@ -68,8 +79,7 @@ static int check_repeats(struct ledger *ledger, const struct store_command *clai
 	return count < 0 ? count : r;
 }
 
-static int check_origin(struct ledger *ledger, const struct store_command *claim,
-			bool *out_is_repeated)
+static int check_origin(struct ledger *ledger, struct store_command *claim, bool *out_is_repeated)
 {
 	const struct store_origin *origin = &claim->operation.origin;
 	int64_t first;

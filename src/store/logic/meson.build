@@ -24,6 +24,7 @@ sources += files(
   'ledger_rules.c',
   'ledger_seal.c',
   'ledger_server.c',
+  'ledger_shared_key.c',
   'ledger_sweep.c',
   'receipts.c',
   'rules.c',

@@ -17,6 +17,8 @@ enum claim_way claim_way(const struct store_command *claim, const struct store_o
 	if (operation_is_terminal(record->state) && record->expires_ms <= now_ms)
 		return claim_way_tombstone(
 			claim, time_add(record->expires_ms, claim->claim.tombstone_ms), now_ms);
+	if (claim_may_retry(record) && operation_id_equal(&record->id, &claim->claim.replaces))
+		return CLAIM_IS_NEW;
 	if (claim->claim.may_pick_up && !must_be_asked(claim) && record->state == STATE_QUEUED &&
 	    !record->is_dispatched && claim_repeats(claim, record))
 		return CLAIM_PICKS_UP;

@@ -91,17 +91,15 @@ def test_a_paypal_request_id_identifies_retries_of_one_kind_of_call(serve, upstr
     eventually(lambda: post('', 'order 1').state == 'completed')
     assert [post(*call).outcome for call in (('', 'order 1'), ('/1/capture', 'order 1'), ('', 'order-2'))] == [
         'replayed', 'created', 'created']
-    assert len({request.get('PayPal-Request-Id') for request in upstream.seen()}) == 3
+    assert [request.get('PayPal-Request-Id') for request in upstream.seen()] == ['order 1'] * 3 + ['order-2']
 
 
-def test_a_square_key_is_forwarded_and_never_resent(serve, upstream):
+def test_a_square_key_identifies_retries_of_one_kind_of_call(serve, upstream):
     gate = serve('square')
-    body = {'idempotency_key': 'sale-1', 'reference_id': 'mine'}
+    body = {'idempotency_key': 'sale-1'}
     assert [gate.post(path, json=body).outcome for path in ('/v2/orders', '/v2/payments', '/v2/payments')] == [
         'created', 'created', 'replayed']
-    upstream.plan('/v2/refunds', drop())
-    assert [gate.post('/v2/refunds', json=body).state for _ in range(2)] == ['unknown'] * 2
-    assert [request.json() for request in upstream.seen()] == [body] * 3
+    assert [request.json() for request in upstream.seen()] == [body] * 2
 
 
 def test_a_key_in_the_header_serves_where_the_body_has_none(serve, upstream, token):

@@ -1,0 +1,95 @@
+/*
+ * What a retry with the client's own key gets, by the state of the key's operation:
+ *
+ *   completed, or failed under a success status   the stored response, which the API also returns
+ *   refused with a 4xx                            a new operation, also with another body
+ *   not sent                                      that operation; with another body, a new one
+ *   unknown                                       the API's response to a resend
+ *   another account's                             a new operation (store/logic/ledger_shared_key.c)
+ *
+ * Under a stored credential all accounts are one to the API, which would return one account's
+ * response for another's equal key. Only the anonymous account's key is forwarded there.
+ */
+#include "gate/flow/client_key.h"
+
+#include "core/rules/template.h"
+#include "gate/caller/account.h"
+#include "gate/profile_key.h"
+#include "store/logic/rules.h"
+
+static bool has_stored_credential(const struct request *request)
+{
+	return policy_upstream(&request->policy)->credential.secret.len > 0;
+}
+
+struct str client_key_of(const struct request *request)
+{
+	const struct rule_downstream_key *rule = &request->policy.downstream_key;
+	const struct json_value *body = request->reading ? request->reading->body : NULL, *member;
+
+	if (!profile_key_applies(&request->policy) || policy_is_inbox(&request->policy) ||
+	    (has_stored_credential(request) &&
+	     !str_equal(request->account, STR(ACCOUNT_ANONYMOUS))))
+		return STR("");
+	if (rule->header.len)
+		return request_header(request, rule->header);
+	member = body && body->type == JSON_OBJECT ? json_member(body, rule->field) : NULL;
+	return member && member->type == JSON_STRING ? member->string : STR("");
+}
+
+void client_key_pin(const struct request *request, struct pinned *pinned, struct store_claim *claim)
+{
+	const struct policy *policy = &request->policy;
+
+	if (!profile_key_applies(policy))
+		return;
+	pinned->key = client_key_of(request);
+	pinned->key_source = pinned->key.len ? PINNED_KEY_CLIENTS : PINNED_KEY_DERIVED;
+	/* A second budget for one payment would double what may be refunded. */
+	if (has_stored_credential(request) || request->rules.opens_budget)
+		return;
+	claim->key_sharing = (struct store_key_sharing){
+		.for_ms = profile_key_usable_ms(policy),
+		/* The probe is pinned with the client's key in it. */
+		.may_adopt = !pinned->key.len || !policy->action ||
+			     !template_has(policy->action->probe.get, STR(TEMPLATE_DOWNSTREAM_KEY)),
+		.is_header = policy->downstream_key.header.len > 0,
+	};
+}
+
+/* The client of an approved or queued write retries to fetch its result, and must get it. */
+static bool is_refused(const struct request *request, bool is_altered)
+{
+	const struct store_operation *operation = &request->command.operation;
+	int status = operation->answer.status;
+
+	return operation->state == STATE_FAILED && status / 100 == 4 &&
+	       !outcome_is_inconclusive(status) && !operation->decided_by.len &&
+	       (is_altered || !operation->is_dispatched);
+}
+
+bool client_key_starts_anew(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+	const struct pinned pinned = pinned_read(operation->probe);
+	bool is_altered = !hash_equal(&operation->fingerprint, &request->fingerprint);
+
+	/* A request that has waited for this operation gets its result. */
+	if (pinned.key_source != PINNED_KEY_CLIENTS || request->is_reuse ||
+	    request->result.has_operation ||
+	    !operation_id_equal(&request->replaces, &(struct operation_id){0}) ||
+	    request->input.repeat.match || request->command.claim.earlier.found_by ||
+	    !str_equal(pinned.key, client_key_of(request)) ||
+	    time_add(operation->sent_ms, profile_key_usable_ms(&request->policy)) <=
+		    env_wall_ms(request->loop->env))
+		return false;
+	return is_refused(request, is_altered) || (is_altered && record_is_dormant(operation));
+}
+
+bool client_key_was_passed_on(const struct request *request)
+{
+	return profile_key_applies(&request->policy) && !request->input.repeat.match &&
+	       !request->is_reuse &&
+	       (request->is_claimed ||
+		(request->has_looked && request->epoch != request->looked_epoch));
+}

@@ -1,0 +1,26 @@
+/*
+ * The client's own key for an API that deduplicates by it (see gate/profile_key.h).
+ */
+#ifndef GATE_FLOW_CLIENT_KEY_H
+#define GATE_FLOW_CLIENT_KEY_H
+
+#include "core/rules/pinned.h"
+#include "gate/flow/request.h"
+
+/* The key to forward, once the body is read. Empty: the gateway derives one, or none applies. */
+struct str client_key_of(const struct request *request);
+
+/* Sets the key in `pinned`, and says in the claim which other accounts' operations may share it. */
+void client_key_pin(const struct request *request, struct pinned *pinned,
+		    struct store_claim *claim);
+
+/*
+ * Has the request met an operation of its key that did not execute, so that the API would judge the
+ * request anew? It then becomes a new operation, which passes its own rules and approval.
+ */
+bool client_key_starts_anew(const struct request *request);
+
+/* Did the request, or the resend that it asked for, go to an API that deduplicates it? */
+bool client_key_was_passed_on(const struct request *request);
+
+#endif

@@ -1,0 +1,22 @@
+/*
+ * An upstream idempotency key that a profile declares.
+ *
+ * The API deduplicates by this key whatever the gateway knows, so the client's own key is forwarded
+ * and its retries are passed on. The claim pins the key (core/rules/pinned.h), and every attempt
+ * sends that. A downstream_key that the user declares is always derived, and none of this applies.
+ */
+#ifndef GATE_PROFILE_KEY_H
+#define GATE_PROFILE_KEY_H
+
+#include "gate/policy.h"
+
+/* Does the policy have a downstream key, and does a profile declare it? */
+bool profile_key_applies(const struct policy *policy);
+
+/* Removes a profile's upstream-wide key from the policy of an undeclared write that is no POST. */
+void profile_key_limit(struct policy *policy, struct str method);
+
+/* For how long after the key's first attempt another one ends in time; 0: never. */
+int64_t profile_key_usable_ms(const struct policy *policy);
+
+#endif
