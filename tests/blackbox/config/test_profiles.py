@@ -62,11 +62,11 @@ def test_a_profile_and_its_printed_copy_load_without_warnings(tmp_path, name):
     result = check(tmp_path, f'upstreams:\n  default: {{url: "http://127.0.0.1:9", profile: {name}}}\n'
                              '  copy: {url: "http://127.0.0.1:10", profile: copy.yaml, hosts: [copy.test]}\n')
     assert (result['errors'], result.get('warnings')) == ([], None)
+    assert check(tmp_path, printed)['errors'] == []
 
 
 def test_config_check_accepts_a_profile_without_a_url(tmp_path):
     printed = command('config', 'profiles', 'gitea').stdout
-    assert check(tmp_path, printed)['errors'] == []
     [error] = check(tmp_path, printed + '  wrong: {route: 5}\n')['errors']
     assert 'route' in error['what']
     assert 'no url' in check(tmp_path, 'upstreams: {default: {timeout: 5s}}\n')['errors'][0]['what']
