@@ -1020,6 +1020,9 @@ mcp:
         # Template of the recovered response. A string that is {result}, {result/pointer} or
         # {request/pointer} is replaced by that value.
         # body: {ok: true, message: "{result}"}
+        # For a GraphQL mutation, leave out of the recovered response the fields that the
+        # client did not select. Some clients reject them. Default: false.
+        # selected: false
       # scan:
         # items: /messages
         # paging: cursor

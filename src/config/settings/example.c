@@ -342,6 +342,7 @@ static const struct example_line action_lines[] = {
 	{3, "found:", NULL},
 	{4, "status: 200", NULL},
 	{4, "body: {ok: true, message: \"{result}\"}", "probe.found.body"},
+	{4, "selected: false", "probe.found.selected"},
 	{3, "scan:", NULL},
 	{4, "items: /messages", NULL},
 	{4, "paging: cursor", NULL},

@@ -164,8 +164,9 @@ struct rule_inquiry {
 	int64_t timeout_ms; /* of one question */
 
 	const struct json_value *found_body; /* template of the recovered response; or NULL */
-	struct rule_scan scan;		     /* probe only */
-	struct str preferred; /* scan only: replaces `get` for a request that has its values */
+	bool keeps_selected;   /* leave out of it what the client's mutation does not select */
+	struct rule_scan scan; /* probe only */
+	struct str preferred;  /* scan only: replaces `get` for a request that has its values */
 
 	/* For an MCP tool or a POST; `get` is then derived from these. */
 	struct str call, post;

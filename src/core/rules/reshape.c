@@ -1,6 +1,7 @@
 /* Applies found.rename, wrap and body. The result never has two members of one name. */
 #include "core/rules/reshape.h"
 
+#include "core/graphql_lexer.h"
 #include "core/text.h"
 
 /* What a key of found.rename selects: a top-level field by name, or any field by pointer. */
@@ -88,6 +89,59 @@ const struct json_value *reshape_alias(const struct json_value *response, struct
 			       add_copy(root, STR("data"), data, mem)
 		       ? root
 		       : NULL;
+}
+
+/* Whether the name occurs outside of arguments and variable definitions. */
+static bool is_selected(struct str document, struct str name)
+{
+	struct graphql_lexer lexer;
+	int depth = 0;
+
+	for (graphql_lexer_init(&lexer, document); lexer.token > GRAPHQL_INVALID;
+	     graphql_lexer_next(&lexer)) {
+		depth += graphql_is_at(&lexer, "(") - graphql_is_at(&lexer, ")");
+		if (!depth && lexer.token == GRAPHQL_NAME && str_equal(lexer.text, name))
+			return true;
+	}
+	return false;
+}
+
+/* Members of the first `kept` levels stay. The JSON reader's depth limit bounds the recursion. */
+static struct json_value *select_fields(const struct json_value *value, struct str document,
+					int kept, struct arena *mem)
+{
+	bool is_object = value->type == JSON_OBJECT;
+	struct json_value *copy = is_object ? object_new(value->object.count + 1, mem)
+					    : arena_alloc(mem, sizeof(*copy));
+
+	for (size_t i = 0; copy && is_object && i < value->object.count; i++) {
+		struct json_member member = value->object.members[i];
+
+		if (kept <= 0 && !is_selected(document, member.name))
+			continue;
+		member.value = select_fields(member.value, document, kept - 1, mem);
+		if (!member.value)
+			return NULL;
+		copy->object.members[copy->object.count++] = member;
+	}
+	if (!copy || is_object)
+		return copy;
+	*copy = *value;
+	if (value->type != JSON_ARRAY)
+		return copy;
+	copy->array.items = arena_alloc(mem, (value->array.count + 1) * sizeof(void *));
+	for (size_t i = 0; copy->array.items && i < value->array.count; i++) {
+		copy->array.items[i] = select_fields(value->array.items[i], document, kept, mem);
+		if (!copy->array.items[i])
+			return NULL;
+	}
+	return copy->array.items ? copy : NULL;
+}
+
+const struct json_value *reshape_select(const struct json_value *response, struct str document,
+					struct arena *mem)
+{
+	return select_fields(response, document, 2, mem); /* `data` and the mutation */
 }
 
 bool reshape_placeholder(struct str text, bool *out_is_request, struct str *out_pointer)

@@ -20,4 +20,11 @@ const struct json_value *reshape_alias(const struct json_value *response, struct
 /* Whether a string of found.body is {result/pointer} or {request/pointer}, and its pointer. */
 bool reshape_placeholder(struct str text, bool *out_is_request, struct str *out_pointer);
 
+/*
+ * A GraphQL response without the fields below its mutation that `document` selects nowhere. NULL
+ * without memory.
+ */
+const struct json_value *reshape_select(const struct json_value *response, struct str document,
+					struct arena *mem);
+
 #endif

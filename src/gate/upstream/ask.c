@@ -70,17 +70,29 @@ static bool is_location(struct str resource)
 	       str_starts_with(resource, STR("https://"));
 }
 
-/* Prepare the response that replays will return. `alias` is the client's for its mutation. */
+/* The body as the client's mutation asked for it: with its alias, and perhaps only its fields. */
+static bool fit_to_mutation(struct ask *ask, const struct json_value *found, struct str alias,
+			    const struct json_value *document)
+{
+	bool selects = ask->inquiry->keeps_selected && document;
+
+	if (alias.len)
+		found = reshape_alias(found, ask->policy->action->mutation, alias, ask->mem);
+	if (found && selects)
+		found = reshape_select(found, document->string, ask->mem);
+	return (!alias.len && !selects) ||
+	       (found && json_canonical_str(found, ask->mem, &ask->found_body) == 0);
+}
+
+/* Prepare the response that replays will return. `document` is the client's mutation, or NULL. */
 static enum inquiry_verdict keep(struct ask *ask, const struct inquiry_result *result,
-				 struct str alias)
+				 struct str alias, const struct json_value *document)
 {
 	const struct action *action = ask->policy->action;
 	struct str lines = has_content(ask) ? STR("Content-Type: application/json\r\n") : STR("");
-	const struct json_value *aliased =
-		alias.len ? reshape_alias(result->found, action->mutation, alias, ask->mem) : NULL;
 
 	ask->found_body = result->body;
-	if (alias.len && (!aliased || json_canonical_str(aliased, ask->mem, &ask->found_body) != 0))
+	if (!fit_to_mutation(ask, result->found, alias, document))
 		return doubt(ask, "the result is too large to store");
 	ask->is_own = result->is_own;
 	response_read_value(action, result->found, ask->mem, &ask->facts);
@@ -205,8 +217,10 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 		result = inquiry_judge(ask->inquiry, &input, scratch);
 	ask->why = result.why;
 	ask->field = result.field;
-	return result.verdict == INQUIRY_FOUND ? keep(ask, &result, mutation.alias)
-					       : result.verdict;
+	if (result.verdict != INQUIRY_FOUND)
+		return result.verdict;
+	return keep(ask, &result, mutation.alias,
+		    mutation.name.len ? json_member(reading.body, STR("query")) : NULL);
 }
 
 static bool prepare(struct ask *ask)
