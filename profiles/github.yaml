@@ -1,5 +1,5 @@
-# github: GitHub issues, comments and pull requests: confirms by a hidden marker, never resends
-# Hosts: api.github.com
+# github: GitHub issues, pull requests, reviews and releases: confirms by a marker, never resends
+# Hosts: api.github.com, uploads.github.com, *.ghe.com
 #
 # GitHub has no idempotency keys and does not promise that a list shows a write at once, so a
 # missing marker proves nothing.
@@ -8,10 +8,77 @@
 #   [1] GitHub's REST API description, in npm package @octokit/openapi-types 29.0.1
 #   [2] GitHub's GraphQL schema, https://github.com/octokit/graphql-schema
 #   [3] https://github.com/cli/cli, api/queries_*.go: the mutations that gh sends
+#   [4] https://github.com/github/github-mcp-server, pkg/github: those of GitHub's MCP server
+#   [5] https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api
+#   [6] https://github.com/cli/cli/issues/4801
 
 upstreams:
   default:
     url: https://api.github.com
+    base_paths: [/api/v3, /api] # REST and GraphQL on GitHub Enterprise Server
+    # GraphQL refuses a mutation with status 200 and a typed error. A timeout has no type.
+    failed_when:
+      - {at: /errors/0/type, in: [FORBIDDEN, INSUFFICIENT_SCOPES, NOT_FOUND, UNPROCESSABLE]}
+    not_sent_when: # rate limits [5] [6]
+      - {status: 403, header: X-RateLimit-Remaining, is: 0}
+      - {status: 403, header: Retry-After}
+      - {status: 403, at: /message, contains: rate limit}
+      - {at: /errors/0/type, in: [RATE_LIMITED, RATE_LIMIT]}
+      - {at: /errors/0/message, contains: was submitted too quickly}
+    # PUT and DELETE need no entry.
+    edits:
+      - PATCH /repos/{owner}/{repo}
+      - PATCH /repos/{owner}/{repo}/issues/{number}
+      - PATCH /repos/{owner}/{repo}/issues/comments/{id}
+      - POST /repos/{owner}/{repo}/issues/{number}/assignees
+      - POST /repos/{owner}/{repo}/issues/{number}/labels
+      - PATCH /repos/{owner}/{repo}/pulls/{number}
+      - PATCH /repos/{owner}/{repo}/pulls/comments/{id}
+      - POST /repos/{owner}/{repo}/pulls/{number}/requested_reviewers
+      - PATCH /repos/{owner}/{repo}/comments/{id}
+      - PATCH /repos/{owner}/{repo}/labels/{name}
+      - PATCH /repos/{owner}/{repo}/milestones/{number}
+      - PATCH /repos/{owner}/{repo}/releases/{id}
+      - PATCH /repos/{owner}/{repo}/releases/assets/{id}
+      - PATCH /repos/{owner}/{repo}/actions/variables/{name}
+      - PATCH /gists/{id}
+      - PATCH /gists/{id}/comments/{comment}
+      - PATCH /notifications/threads/{id}
+      - mutation updateIssue
+      - mutation closeIssue
+      - mutation reopenIssue
+      - mutation pinIssue
+      - mutation unpinIssue
+      - mutation updateIssueComment
+      - mutation updatePullRequest
+      - mutation closePullRequest
+      - mutation reopenPullRequest
+      - mutation markPullRequestReadyForReview
+      - mutation convertPullRequestToDraft
+      - mutation enablePullRequestAutoMerge
+      - mutation disablePullRequestAutoMerge
+      - mutation requestReviews
+      - mutation requestReviewsByLogin
+      - mutation updatePullRequestReview
+      - mutation updatePullRequestReviewComment
+      - mutation resolveReviewThread
+      - mutation unresolveReviewThread
+      - mutation addLabelsToLabelable
+      - mutation removeLabelsFromLabelable
+      - mutation addAssigneesToAssignable
+      - mutation removeAssigneesFromAssignable
+      - mutation replaceActorsForAssignable
+      - mutation lockLockable
+      - mutation unlockLockable
+      - mutation updateLabel
+      - mutation updateRepository
+      - mutation updateDiscussion
+      - mutation updateDiscussionComment
+      - mutation updateProjectV2ItemFieldValue
+      - mutation clearProjectV2ItemFieldValue
+      # GitHub refuses a second merge, and a second asset of the same name [1].
+      - mutation mergePullRequest
+      - POST /repos/{owner}/{repo}/releases/{id}/assets
 
 graphql: [/graphql]
 
@@ -44,6 +111,11 @@ x-mutation: &mutation
     input: {type: any}
   marker: {<<: *marker, at: /input/body, create: true}
 
+x-review-mutation: &review_mutation
+  <<: *mutation
+  repeatable: true
+  marker: {<<: *marker, at: /input/body}
+
 x-nodes: &nodes
   items: /data/node/list/nodes
   marker: /body
@@ -54,12 +126,22 @@ x-nodes: &nodes
   cursor: /data/node/list/pageInfo/endCursor
   more: /data/node/list/pageInfo/hasNextPage
 
+# A list of the pull request that a pending review belongs to.
+x-sibling-nodes: &sibling_nodes
+  items: /data/node/pullRequest/list/nodes
+  order: oldest_first
+  paging: cursor
+  parameter: /after
+  cursor: /data/node/pullRequest/list/pageInfo/endCursor
+  more: /data/node/pullRequest/list/pageInfo/hasNextPage
+
 actions:
   issues.create:
     <<: *titled
     route: POST /repos/{owner}/{repo}/issues
     summary: "Open issue {title} in {owner}/{repo}"
-    marker: {<<: *marker, create: true}
+    marker: {<<: *marker, create: true, null_if_empty: true}
+    recovers: "f883a3e252cfee10"
     probe:
       get: "/repos/{owner}/{repo}/issues?state=all&sort=created&direction=desc&per_page=100&since={since}"
       found: {status: 200, as: 201}
@@ -91,7 +173,60 @@ actions:
       settle: 2s
       scan: {<<: *scan, order: newest_first}
 
-  # The same writes through GraphQL [2], as gh makes them [3].
+  # No `create` from here on. GitHub rejects most reviews without a body, and a release without one
+  # shows generated notes or its commit's message. Nothing else ties such a write to its result: a
+  # release for the tag, or an approval, may be someone else's or an earlier one.
+  reviews.create: &review
+    <<: *write
+    route: POST /repos/{owner}/{repo}/pulls/{number}/reviews
+    summary: "Review {owner}/{repo}#{number}"
+    repeatable: true
+    marker: *marker
+    probe:
+      get: "/repos/{owner}/{repo}/pulls/{number}/reviews?per_page=100"
+      found: {status: 200, as: 200}
+      settle: 2s
+      scan: &undated {items: response, marker: /body, order: oldest_first, paging: link}
+
+  reviews.submit:
+    <<: *review
+    route: POST /repos/{owner}/{repo}/pulls/{number}/reviews/{id}/events
+    summary: "Submit a review of {owner}/{repo}#{number}"
+
+  review_comments.create: &review_comment
+    <<: *write
+    route: POST /repos/{owner}/{repo}/pulls/{number}/comments
+    summary: "Comment on the changes of {owner}/{repo}#{number}"
+    repeatable: true
+    marker: *marker
+    probe:
+      get: "/repos/{owner}/{repo}/pulls/{number}/comments?sort=created&direction=asc&per_page=100&since={since}"
+      found: {status: 200, as: 201}
+      settle: 2s
+      scan: {<<: *scan, order: oldest_first}
+
+  review_comments.reply:
+    <<: *review_comment
+    route: POST /repos/{owner}/{repo}/pulls/{number}/comments/{id}/replies
+    summary: "Reply to a review comment on {owner}/{repo}#{number}"
+
+  releases.create:
+    <<: *write
+    route: POST /repos/{owner}/{repo}/releases
+    summary: "Release {tag_name} of {owner}/{repo}"
+    unknown_fields: keep
+    fields:
+      tag_name: {type: any}
+    marker: {<<: *marker, max_length: 125000}
+    # Only the list has drafts, and its created_at is the commit's date [1]. With `oldest_first`, the
+    # first release that has the marker and the tag ends the scan.
+    probe:
+      get: "/repos/{owner}/{repo}/releases?per_page=30"
+      found: {status: 200, as: 201}
+      settle: 2s
+      scan: {<<: *undated, same: [/tag_name]}
+
+  # The same writes through GraphQL [2], as gh [3] and the MCP server [4] make them.
   issues.create_graphql:
     <<: *mutation
     mutation: createIssue
@@ -138,3 +273,73 @@ actions:
       found: {status: 200, body: {data: {createPullRequest: {pullRequest: "{result}"}}}}
       settle: 2s
       scan: *nodes
+
+  reviews.create_graphql:
+    <<: *review_mutation
+    mutation: addPullRequestReview
+    summary: "Review {/input/pullRequestId}"
+    response:
+      reference: /data/addPullRequestReview/pullRequestReview/id
+      resource: /data/addPullRequestReview/pullRequestReview/url
+    probe:
+      post: /graphql
+      query: "query($id: ID!, $after: String) { node(id: $id) { ... on PullRequest { list: reviews(first: 100, after: $after) { nodes { id fullDatabaseId body state url createdAt submittedAt } pageInfo { hasNextPage endCursor } } } } }"
+      with: {id: "{/input/pullRequestId}"}
+      found:
+        status: 200
+        selected: true
+        body: {data: {addPullRequestReview: {pullRequestReview: "{result}", clientMutationId: "{request/input/clientMutationId}"}}}
+      settle: 2s
+      scan: {<<: *nodes, order: oldest_first}
+
+  reviews.submit_graphql:
+    <<: *review_mutation
+    mutation: submitPullRequestReview
+    summary: "Submit review {/input/pullRequestReviewId}"
+    response:
+      reference: /data/submitPullRequestReview/pullRequestReview/id
+      resource: /data/submitPullRequestReview/pullRequestReview/url
+    probe:
+      post: /graphql
+      query: "query($id: ID!, $after: String) { node(id: $id) { ... on PullRequestReview { pullRequest { list: reviews(first: 100, after: $after) { nodes { id fullDatabaseId body state url createdAt submittedAt } pageInfo { hasNextPage endCursor } } } } } }"
+      with: {id: "{/input/pullRequestReviewId}"}
+      found:
+        status: 200
+        selected: true
+        body: {data: {submitPullRequestReview: {pullRequestReview: "{result}", clientMutationId: "{request/input/clientMutationId}"}}}
+      settle: 2s
+      scan: {<<: *sibling_nodes, marker: /body}
+
+  review_comments.create_graphql:
+    <<: *review_mutation
+    mutation: addPullRequestReviewThread
+    summary: "Comment in review {/input/pullRequestReviewId}"
+    response: {reference: /data/addPullRequestReviewThread/thread/id}
+    probe:
+      post: /graphql
+      query: "query($id: ID!, $after: String) { node(id: $id) { ... on PullRequestReview { pullRequest { list: reviewThreads(first: 100, after: $after) { nodes { id path line isResolved comments(first: 1) { nodes { id fullDatabaseId body path url createdAt } } } pageInfo { hasNextPage endCursor } } } } } }"
+      with: {id: "{/input/pullRequestReviewId}"}
+      found:
+        status: 200
+        selected: true
+        body: {data: {addPullRequestReviewThread: {thread: "{result}", clientMutationId: "{request/input/clientMutationId}"}}}
+      settle: 2s
+      scan: {<<: *sibling_nodes, marker: /comments/nodes/0/body, created: /comments/nodes/0/createdAt}
+
+  review_comments.reply_graphql:
+    <<: *review_mutation
+    mutation: addPullRequestReviewThreadReply
+    summary: "Reply in thread {/input/pullRequestReviewThreadId}"
+    response:
+      reference: /data/addPullRequestReviewThreadReply/comment/id
+      resource: /data/addPullRequestReviewThreadReply/comment/url
+    probe:
+      post: /graphql
+      query: "query($id: ID!, $after: String) { node(id: $id) { ... on PullRequestReviewThread { list: comments(first: 100, after: $after) { nodes { id fullDatabaseId body path url createdAt } pageInfo { hasNextPage endCursor } } } } }"
+      with: {id: "{/input/pullRequestReviewThreadId}"}
+      found:
+        status: 200
+        selected: true
+        body: {data: {addPullRequestReviewThreadReply: {comment: "{result}", clientMutationId: "{request/input/clientMutationId}"}}}
+      settle: 2s
+      scan: {<<: *nodes, order: oldest_first}

@@ -1,10 +1,12 @@
-"""`profile: gitea` and nothing else recovers issues and comments in real Gitea. Effects are counted in Gitea.
+"""`profile: gitea` and nothing else recovers writes in real Gitea. Effects are counted in Gitea.
 
 A relay between the gateway and Gitea loses requests and responses, delivers some requests late, and has the
 gateway killed during others. The profile's `settle` is a minute, so the test mostly waits.
 """
 import collections
 import concurrent.futures
+import datetime
+import itertools
 import json
 import queue
 import random
@@ -13,7 +15,9 @@ import threading
 import time
 import urllib.parse
 
-from harness.rules import told
+import pytest
+
+from harness.rules import eventually, op, op_json, told
 from harness.upstream import Upstream, behaviour
 from servers import Gitea
 
@@ -61,7 +65,7 @@ class Relay:
 
 
 class OtherWriter:
-    """Bypasses the gateway: opens equal issues, deletes them, and quotes and copies what was lost."""
+    """Bypasses the gateway: opens other issues, deletes them, and quotes and copies what was lost."""
 
     def __init__(self, gitea, relay):
         self.gitea, self.relay, self.own, self.deletable = gitea, relay, set(), []
@@ -82,7 +86,7 @@ class OtherWriter:
                                          {'Authorization': f'token {self.gitea.token}'})
             assert deleted.status == 204
         else:
-            self.deletable.append(self.create(ISSUES, ISSUE)['number'])
+            self.deletable.append(self.create(ISSUES, {'title': 'Belt slips', 'body': 'Heard at noon.'})['number'])
 
 
 def write(gateway, gitea, key, path, value):
@@ -114,47 +118,167 @@ def everything(gitea, threads):
     raise AssertionError('the list never ends')
 
 
-def test_200_writes_are_recovered_without_an_operator(start_gateway, request):
+@pytest.fixture(scope='module')
+def servers():
     upstream = Upstream()
-    request.addfinalizer(upstream.stop)
-    with Gitea(upstream.url) as gitea:
-        gitea.api('POST', '/user/repos', {'name': 'pumps'})
-        threads = [gitea.api('POST', ISSUES, {'title': f'Hall {hall}'})['number'] for hall in range(2)]
-        writes = {f'write-{n}': (f'{ISSUES}/{threads[n % 2]}/comments', COMMENT) if n % 5 < 2 else (ISSUES, ISSUE)
-                  for n in range(200)}
-        faults = [fault for fault, count in FAULTS.items() for _ in range(count)]
-        random.Random(1).shuffle(faults)
-        relay = Relay(gitea, dict(zip(writes, faults, strict=True)))
-        upstream.default = behaviour(relay)
-        other = OtherWriter(gitea, relay)
-        gateway = start_gateway(json.dumps({'upstreams': {'default': {'url': upstream.url, 'profile': 'gitea'}}}))
+    try:
+        with Gitea(upstream.url) as gitea:
+            yield upstream, gitea
+    finally:
+        upstream.stop()
 
-        with concurrent.futures.ThreadPoolExecutor(len(writes)) as pool:
-            calls, waiting, next_step = {}, list(writes), 0
-            while waiting or not all(call.done() for call in calls.values()):
-                if not relay.kills.empty():
-                    killed = relay.kills.get()
-                    gateway.kill9()
-                    killed.set()
-                    gateway.restart()
-                if waiting and sum(key in relay.faults for key in calls) < 3:
-                    key = waiting.pop(0)
-                    calls[key] = pool.submit(write, gateway, gitea, key, *writes[key])
-                if time.monotonic() > next_step:
-                    other.step()
-                    next_step = time.monotonic() + (0.2 if waiting else 0.7)
-                assert not any(call.done() and call.exception() and call.result() for call in calls.values())
-                time.sleep(0.03)
-        results = {key: call.result() for key, call in calls.items()}
 
-        created = collections.defaultdict(list)
-        for item in everything(gitea, threads):
-            if item['html_url'] not in other.own and item.get('number') not in threads:
-                created[MARKER.search(item['body'])[1]].append(item)
-        assert len(created) == 200 and {len(items) for items in created.values()} == {1}
-        for key, result in results.items():
-            [marker] = relay.markers[key]
-            [item] = created[marker]
-            assert (result['html_url'], result['body']) == (item['html_url'], item['body'])
-            assert result.keys() == item.keys() and item['body'].startswith(writes[key][1]['body'] + '\n\n<!--')
-        assert not relay.faults and relay.pages['3'] > 0, 'every fault happened, and scans read several pages'
+def test_200_writes_are_recovered_without_an_operator(start_gateway, servers):
+    upstream, gitea = servers
+    gitea.api('POST', '/user/repos', {'name': 'pumps'})
+    threads = [gitea.api('POST', ISSUES, {'title': f'Hall {hall}'})['number'] for hall in range(2)]
+    writes = {f'write-{n}': (f'{ISSUES}/{threads[n % 2]}/comments', COMMENT) if n % 5 < 2 else (ISSUES, ISSUE)
+              for n in range(200)}
+    faults = [fault for fault, count in FAULTS.items() for _ in range(count)]
+    random.Random(1).shuffle(faults)
+    relay = Relay(gitea, dict(zip(writes, faults, strict=True)))
+    upstream.default = behaviour(relay)
+    other = OtherWriter(gitea, relay)
+    gateway = start_gateway(json.dumps({'upstreams': {'default': {'url': upstream.url, 'profile': 'gitea'}}}))
+
+    with concurrent.futures.ThreadPoolExecutor(len(writes)) as pool:
+        calls, waiting, next_step = {}, list(writes), 0
+        while waiting or not all(call.done() for call in calls.values()):
+            if not relay.kills.empty():
+                killed = relay.kills.get()
+                gateway.kill9()
+                killed.set()
+                gateway.restart()
+            if waiting and sum(key in relay.faults for key in calls) < 3:
+                key = waiting.pop(0)
+                calls[key] = pool.submit(write, gateway, gitea, key, *writes[key])
+            if time.monotonic() > next_step:
+                other.step()
+                next_step = time.monotonic() + (0.2 if waiting else 0.7)
+            assert not any(call.done() and call.exception() and call.result() for call in calls.values())
+            time.sleep(0.03)
+    results = {key: call.result() for key, call in calls.items()}
+
+    created = collections.defaultdict(list)
+    for item in everything(gitea, threads):
+        if item['html_url'] not in other.own and item.get('number') not in threads:
+            created[MARKER.search(item['body'])[1]].append(item)
+    assert len(created) == 200 and {len(items) for items in created.values()} == {1}
+    for key, result in results.items():
+        [marker] = relay.markers[key]
+        [item] = created[marker]
+        assert (result['html_url'], result['body']) == (item['html_url'], writes[key][1]['body'])
+        assert result.keys() == item.keys() and item['body'].startswith(writes[key][1]['body'] + '\n\n<!--')
+    assert not relay.faults and relay.pages['3'] > 0, 'every fault happened, and scans read several pages'
+
+
+class Repository:
+    """A repository behind a gateway that settles at once. Each write's first attempt meets one fault."""
+
+    def __init__(self, start_gateway, upstream, gitea, name):
+        self.gitea, self.path, self.account = gitea, f'/repos/alice/{name}', f'token {gitea.token}'
+        self.fault, self.keys, self.after_write = None, itertools.count(), lambda item: None
+        gitea.api('POST', '/user/repos', {'name': name, 'auto_init': True, 'default_branch': 'main'})
+        upstream.default = behaviour(lambda exchange: self.relay(exchange))
+        self.gateway = start_gateway(json.dumps({
+            'upstreams': {'default': {'url': upstream.url, 'profile': 'gitea'}},
+            'actions': {f'{kind}.create': {'probe': {'settle': '0s', 'every': '1h'}}
+                        for kind in ('issues', 'comments', 'pulls', 'releases')}}))
+
+    def relay(self, exchange):
+        request, fault = exchange.request, None
+        if request.method != 'GET':
+            fault, self.fault = self.fault, None
+        if fault != 'request':
+            response = self.gitea.request(request.method, request.target, request.headers, request.body)
+        if fault == 'response':
+            self.after_write(response)
+        if fault:
+            exchange.close()
+        else:
+            headers = [(name, value) for name, value in response.headers if name.lower() not in SET_BY_RELAY]
+            exchange.answer(response.status, headers, response.body)
+
+    def api(self, method, path, value=None):
+        return self.gitea.api(method, self.path + path, value)
+
+    def branch(self, name):
+        self.api('POST', f'/contents/{name}.txt', {'content': 'YQo=', 'new_branch': name})
+        return {'title': f'Fix {name}', 'head': name, 'base': 'main'}
+
+    def lose(self, fault, path, value, method='POST'):
+        """Returns the retry."""
+        self.fault, key = fault, f'key-{next(self.keys)}'
+
+        def send():
+            return self.gateway.request(method, f'/api/v1{self.path}{path}', token=key, account=self.account,
+                                        json=value)
+        self.operation = send().operation
+        assert not self.fault
+        return send
+
+    def recover(self, fault, path, value, status=201):
+        """Returns the result, after checking that it is the only new item and that `op probe` finds it."""
+        listed = re.sub(r'(?<=reviews)/\d+', '', path)
+        before = {item['id'] for item in self.api('GET', listed) if item.get('state') != 'PENDING'}
+        retry = self.lose(fault, path, value)
+        result = eventually(lambda: (response := retry()).status == status and response).json()
+        assert [item['id'] for item in self.api('GET', listed) if item['id'] not in before] == [result['id']]
+        assert result['body'] == value.get('body', '')
+        assert op(self.gateway, 'probe', self.operation, '-H', f'Authorization: {self.account}').returncode == 0
+        return result
+
+    def reason(self, retry):
+        assert retry().state == 'unknown'
+        return op_json(self.gateway, 'probe', self.operation)['reason']
+
+
+@pytest.fixture
+def repository(start_gateway, servers, request):
+    return Repository(start_gateway, *servers, request.node.name[:40])
+
+
+def test_pull_requests_and_reviews_are_recovered(repository):
+    repository.recover('request', '/pulls', {**repository.branch('valve'), 'body': 'Tightens the valve.'})
+    number = repository.recover('response', '/pulls', repository.branch('pump'))['number']
+    reviews, comments = f'/pulls/{number}/reviews', [{'path': 'pump.txt', 'new_position': 1, 'body': 'Why?'}]
+    for _ in range(2):
+        review = repository.recover('response', reviews, {'event': 'COMMENT', 'body': 'Hm.', 'comments': comments}, 200)
+        assert len(repository.api('GET', f'{reviews}/{review["id"]}/comments')) == 1
+    pending = repository.api('POST', reviews, {'body': 'Draft.', 'comments': comments})
+    repository.recover('response', f'{reviews}/{pending["id"]}', {'event': 'COMMENT', 'body': 'Done.'}, 200)
+    assert 'not declared consistent' in repository.reason(
+        repository.lose('request', reviews, {'event': 'COMMENT', 'body': 'Hm.'}))
+    assert repository.lose(None, reviews, {'event': 'COMMENT'})().status == 422, 'as without the gateway'
+
+
+def test_releases_are_recovered(repository):
+    repository.api('POST', '/tags', {'tag_name': 'old'})
+    repository.recover('response', '/releases', {'tag_name': 'old', 'body': 'Notes.'})
+    repository.recover('response', '/releases', {'tag_name': 'v/1', 'target_commitish': 'main', 'draft': True})
+    repository.recover('request', '/releases', {'tag_name': 'v2', 'target_commitish': 'main', 'body': 'Notes.'})
+    theirs = {'tag_name': 'v3', 'target_commitish': 'main', 'body': 'Notes.'}
+    repository.api('POST', '/releases', theirs)
+    assert 'resembles' in repository.reason(repository.lose('response', '/releases', theirs))
+
+
+def test_only_a_truly_lost_issue_is_sent_again(repository):
+    older = datetime.datetime.fromisoformat(repository.api('POST', '/issues', ISSUE)['created_at'])
+    number = repository.recover('response', '/issues', ISSUE)['number']
+    if older.second:  # a full minute may be rounded, and then counts as recent for a minute
+        eventually(lambda: time.time() > older.timestamp() + 3)
+        repository.recover('request', '/issues', {**ISSUE, 'due_date': '2020-03-02T00:00:00Z'})
+
+    repository.after_write = lambda made: repository.api('PATCH', f'/issues/comments/{made.json()["id"]}', COMMENT)
+    retry = repository.lose('response', f'/issues/{number}/comments', COMMENT)
+    assert 'marker' in repository.reason(retry) and len(repository.api('GET', f'/issues/{number}/comments')) == 1
+
+
+def test_the_retry_of_an_edit_runs(repository):
+    number = repository.api('POST', '/pulls', repository.branch('pump'))['number']
+    label = repository.api('POST', '/labels', {'name': 'leak', 'color': '#ff0000'})['id']
+    for fault, state in (('response', 'closed'), ('request', 'open')):
+        assert repository.lose(fault, f'/issues/{number}', {'state': state}, 'PATCH')().json()['state'] == state
+    assert repository.lose('response', f'/issues/{number}/labels', {'labels': [label]})().status == 200
+    events = [event['type'] for event in repository.api('GET', f'/issues/{number}/timeline')]
+    assert [events.count(kind) for kind in ('close', 'reopen', 'label')] == [1, 1, 1]

@@ -323,8 +323,8 @@ def test_dates_that_cannot_hide_the_item_do_not_block_absence(api):
 @needs_machine
 @pytest.mark.parametrize('fault', ['request', 'response'])
 @pytest.mark.parametrize('has_caught_up', [False, True])
-def test_a_clock_that_was_corrected_across_a_restart_hides_nothing(start_gate, config_of_file, upstream, tmp_path, number,
-                                                                   token, fault, has_caught_up):
+def test_a_clock_that_was_corrected_across_a_restart_hides_nothing(start_gate, config_of_file, upstream, tmp_path,
+                                                                   number, token, fault, has_caught_up):
     machine, tracker = Machine(tmp_path, tmp_path / 'data'), Tracker(upstream, 'since', number)
     machine.clock_ms, tracker.credential = 300_000, 'withheld'
     gate = start_gate(config=config_of_file, data=tmp_path / 'data', env=machine.env)
