@@ -336,6 +336,8 @@ struct policy policy_of_exchange(const struct settings *settings, const struct e
 	policy.may_be_edit = !action && reads_upstream(settings, policy.upstream)->edits.count &&
 			     headers_value(&exchange->request, settings->tokens.header).len &&
 			     edits_classify_exchange(&policy, exchange) == EDIT_PLAIN;
+	if (policy.may_be_edit && !policy_has_downstream_key(&policy))
+		policy.downstream_key.is_retry_only = true;
 	return policy;
 }
 
