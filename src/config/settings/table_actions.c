@@ -481,12 +481,6 @@ const struct setting setting_action_rows[] = {
 	 .example = "payment",
 	 .help = "Wrap the resource in an object under this name, to restore the envelope of the "
 		 "upstream's normal response."},
-	{.name = ACTION_PREFIX "probe.found.selected",
-	 .kind = KIND_BOOL,
-	 .at = IN_ACTION(action.probe.keeps_selected),
-	 .default_value = "false",
-	 .help = "For a GraphQL mutation, leave out of the recovered response the fields that the "
-		 "client did not select. Some clients reject them."},
 	{.name = ACTION_PREFIX "probe.found.as",
 	 .kind = KIND_COUNT,
 	 .at = IN_ACTION(rules.probe_as),

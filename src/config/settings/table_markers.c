@@ -120,6 +120,12 @@ const struct setting setting_marker_rows[] = {
 	 .example = "{ok: true, item: \"{result}\"}",
 	 .help = "Template of the recovered response. A string that is {result}, {result/pointer} "
 		 "or {request/pointer} is replaced by that value."},
+	{.name = ACTION_PREFIX "probe.found.selected",
+	 .kind = KIND_BOOL,
+	 .at = IN_ACTION(probe.keeps_selected),
+	 .default_value = "false",
+	 .help = "For a GraphQL mutation, leave out of the recovered response the fields that the "
+		 "client did not select. Some clients reject them."},
 
 	{.name = ACTION_PREFIX "lookup.post",
 	 .kind = KIND_QUESTION,
