@@ -54,7 +54,6 @@ struct store_repeat {
 	struct str call_id;	   /* or empty */
 	bool binds_call_id;	   /* also to an operation that this claim did not make */
 	struct operation_id named; /* with MATCH_TWIN: confirmed in advance; or zero */
-	bool is_key_scoped;	   /* its idempotency key gets no result from another scope */
 
 	/* Digests; 0: none. */
 	int64_t server;	     /* of a run's or wrapper's claim; a server may have many scopes */

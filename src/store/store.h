@@ -99,9 +99,9 @@ enum {
 
 	/* claim: another account is involved. Nothing was recorded. */
 	STORE_CREDENTIAL_CHANGED = 18, /* the request may have executed under another credential */
-	STORE_FOREIGN = 19, /* another account or tenant holds the business key; with earlier.scope,
-			       another scope holds either key. `operation` has no response */
-	STORE_LEGACY = 20,	       /* the idempotency key is stored under legacy_account */
+	STORE_FOREIGN = 19, /* another account or tenant holds the business key. `operation` is the
+			       holder, without its response, and must not be shown */
+	STORE_LEGACY = 20,  /* the idempotency key is stored under legacy_account */
 
 	STORE_HELD = 21, /* claim, move: refused until a restore is acknowledged */
 

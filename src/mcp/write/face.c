@@ -102,41 +102,12 @@ static enum problem problem_of(enum outcome outcome)
 	}
 }
 
-/* It may be the same server after a restart, or staging in place of production. */
-static void explain_other_scope(struct request *request)
-{
-	const struct store_operation *holder = &request->command.operation;
-	struct problem_facts *problem = &request->result.problem;
-	bool is_by_key =
-		request->input.repeat.is_key_scoped && str_equal(holder->token, request->token);
-	char id[OPERATION_ID_TEXT + 1];
-
-	operation_id_write(&holder->id, id);
-	if (is_by_key) {
-		request->result.outcome = OUTCOME_CONFLICT;
-		problem->problem = PROBLEM_KEY_REUSED;
-	}
-	problem->detail =
-		arena_printf(
-			request->mem,
-			"Its %s key was used in another directory or environment (operation "
-			"%s, %s). If that is the same server, the write was already made, and "
-			"`counterfoil op show` has its result. If not, give this server another "
-			"--data directory.",
-			is_by_key ? "idempotency" : "business", id,
-			operation_state_name(holder->state))
-			.at;
-}
-
 static void answer(struct request *request)
 {
 	struct mcp_call *call = request->owner;
 	struct request_result *result = &request->result;
 	bool is_sent;
 
-	if (result->problem.problem == PROBLEM_BUSINESS_KEY_TAKEN &&
-	    request->command.claim.earlier.scope)
-		explain_other_scope(request);
 	if (!result->problem.problem)
 		result->problem.problem = problem_of(result->outcome);
 	if (result->outcome == OUTCOME_CREATED && request->is_claimed && !call->own) {

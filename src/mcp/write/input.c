@@ -1,6 +1,5 @@
 /* Reads a tool call that writes into the input of the request flow. */
 #include "core/token.h"
-#include "gate/caller/random_key.h"
 #include "gate/caller/tenant.h"
 #include "gate/http/trace.h"
 #include "mcp/session/approve.h"
@@ -106,10 +105,8 @@ static void read_identity(struct mcp_call *call, struct str meta, struct str arg
 	char random[MCP_OWN_ID_SIZE];
 
 	input->repeat.match = MATCH_KEY;
-	if (read_key(call, meta)) {
-		input->repeat.is_key_scoped = !key_is_uuid(input->token);
+	if (read_key(call, meta))
 		return;
-	}
 	mcp_session_new_id(call->session, random);
 	input->token = span_text(&call->editor, str_from(random));
 	if (read_retry(call, arguments))

@@ -1,6 +1,7 @@
 /* Supplies the facts of repeat detection that only the MCP face knows. The flow decides. */
 #include "mcp/tools/tools.h"
 
+#include "config/project.h"
 #include "mcp/protocol/similar.h"
 
 static struct hash similar_of(const struct request *request, struct str action, uint64_t arguments)
@@ -168,18 +169,20 @@ static bool is_retry(const struct mcp_call *call)
 }
 
 /*
- * A call to another server had no effect on this one. But a host may restart with other settings,
- * so the call still counts if its result was lost together with its connection.
+ * A call to another project's server had no effect on this one. But a host may restart with other
+ * settings, so the call still counts if its result was lost together with its connection.
  */
 static unsigned elsewhere_facts(const struct request *request, bool is_still_connected)
 {
 	const struct store_earlier *earlier = &request->command.claim.earlier;
 	const struct store_repeat *own = &request->input.repeat;
+	struct str upstream = request->command.operation.upstream;
 
 	if (!earlier->server || earlier->scope == own->scope ||
 	    (earlier->found_by != FOUND_IN_SCOPE && earlier->found_by != FOUND_ANYWHERE))
 		return 0;
-	if (earlier->server != own->server && (earlier->is_delivered || is_still_connected))
+	if (earlier->server != own->server && (earlier->is_delivered || is_still_connected) &&
+	    settings_fit(request->policy.settings, true, upstream) == PROJECT_FOREIGN)
 		return REPEAT_ELSEWHERE | REPEAT_NO_EFFECT;
 	return REPEAT_ELSEWHERE;
 }

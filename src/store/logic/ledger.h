@@ -243,9 +243,6 @@ int ledger_read_server(struct ledger *ledger, const struct store_command *comman
 		       struct store_place *out);
 /* As rows->find_token(). Prefixes the claim's key with its server if another server has the key. */
 int ledger_find_key(struct ledger *ledger, struct store_command *command, int64_t *out_op);
-/* STORE_FOREIGN if `record` was made in another scope. */
-int ledger_check_scope(struct ledger *ledger, struct store_command *command,
-		       struct store_operation *record);
 
 /* ledger_claim.c */
 int ledger_claim(struct ledger *ledger, struct store_command *command, bool only_look,

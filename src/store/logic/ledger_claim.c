@@ -36,9 +36,6 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	int r;
 
 	r = find_way(ledger, command, lapse_now(&ledger->lapse, ledger->env), &way, &record);
-	if (r == 0 && way == CLAIM_IS_TAKEN && command->claim.repeat.is_key_scoped &&
-	    !record_is_dormant(record))
-		r = ledger_check_scope(ledger, command, record);
 	if (r != 0)
 		return r;
 	if (way == CLAIM_IS_NEW && command->claim.needs_key && !command->claim.is_correction)

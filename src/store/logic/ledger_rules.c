@@ -114,10 +114,6 @@ int ledger_judge_identity(struct ledger *ledger, struct store_command *command,
 		return STORE_FOREIGN;
 	}
 	if (r == 0)
-		r = ledger_check_scope(ledger, command, record);
-	if (r == STORE_FOREIGN)
-		return r;
-	if (r == 0)
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0)
 		r = ledger_read_answer(ledger, command->mem, record);

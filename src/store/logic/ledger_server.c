@@ -122,16 +122,3 @@ int ledger_find_key(struct ledger *ledger, struct store_command *command, int64_
 	operation->token = own;
 	return r;
 }
-
-int ledger_check_scope(struct ledger *ledger, struct store_command *command,
-		       struct store_operation *record)
-{
-	struct store_place place;
-	int r = ledger_read_server(ledger, command, id_op(&record->id), &place);
-
-	if (r != 0 || !place.scope || place.scope == command->claim.repeat.scope)
-		return r;
-	command->claim.earlier.scope = place.scope;
-	command->record = record;
-	return STORE_FOREIGN;
-}

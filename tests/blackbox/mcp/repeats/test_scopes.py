@@ -1,6 +1,5 @@
 """Servers of one name in several directories or environments."""
 import json
-import uuid
 
 import pytest
 
@@ -10,12 +9,7 @@ from harness.mcp import operation, outcome, text, until
 from .steps import BOTH, GUARDED, HELD, NO_WAIT, REPEATABLE, confirm, lose, start, wait_end
 
 REF = {'ref': {'type': 'string', 'required': True}}
-OTHER_SERVERS = {'directory': ('env', '-C', '/'), 'destination': ('env', 'DSN=other')}
-SAME_SERVER = {'variable': ('env', 'BUILD=7'), 'token': ('env', 'API_TOKEN=renewed')}
-
-
-def places(**parents):
-    return pytest.mark.parametrize('parent', parents.values(), ids=parents)
+elsewhere = pytest.mark.parametrize('parent', [('env', '-C', '/'), ('env', 'DSN=other')], ids=['directory', 'variable'])
 
 
 def project(host, name, **rules):
@@ -39,7 +33,7 @@ def touched(host):
     return sorted(str(path.relative_to(host.home)) for path in host.home.glob('*/*.touched'))
 
 
-@places(**SAME_SERVER)
+@elsewhere
 def test_repeatable_tool_runs_and_guarded_tool_is_held(host, client, parent):
     other = host.connect(parent=parent)
     first = [client.call(tool) for tool in BOTH]
@@ -50,38 +44,8 @@ def test_repeatable_tool_runs_and_guarded_tool_is_held(host, client, parent):
     assert (outcome(confirm(client, client.call(GUARDED))), host.effects()) == ('created', 5)
 
 
-@places(**OTHER_SERVERS)
-def test_guarded_tool_of_another_server_runs_as_it_does_alone(host, client, parent):
-    other = host.connect(parent=parent)
-    first, second = [each.call(GUARDED) for each in (client, other)]
-    assert (outcome(first), outcome(second), host.effects()) == ('created', 'created', 2)
-    for each, own in ((client, first), (other, second)):
-        held = each.call(GUARDED)
-        assert (outcome(held), operation(held)['id']) == (HELD, operation(own)['id'])
-    client.close()
-    assert outcome(host.connect(parent=('env', 'DSN=third')).call(GUARDED)) == 'created'
-
-
-def test_secrets_in_a_command_or_url_make_no_other_server(host):
-    def call(secret):
-        client = host.connect('--name', 's', server=['--password', secret],
-                              parent=('env', f'DATABASE_URL=postgres://ann:{secret}@db/live'))
-        return outcome(client.call(GUARDED))
-
-    assert [call('old-one'), call('new-one')] == ['created', HELD]
-
-
-def test_another_servers_call_does_not_hide_a_lost_one(host, client):
-    id = lose(host, client, GUARDED)
-    assert outcome(host.connect(parent=('env', 'DSN=other')).call(GUARDED, hold=1)) == 'created'
-    client.close()
-    held = host.connect(parent=SAME_SERVER['token']).call(GUARDED, hold=1)
-    assert (outcome(held), operation(held)['id'], host.effects()) == (HELD, id, 2)
-
-
-@pytest.mark.parametrize('parent, tool, expected, effects', [
-    (OTHER_SERVERS['directory'], GUARDED, 'created', 2), (SAME_SERVER['token'], REPEATABLE, 'created', 2),
-    (SAME_SERVER['token'], GUARDED, HELD, 1)])
+@elsewhere
+@pytest.mark.parametrize('tool, expected, effects', [(REPEATABLE, 'created', 2), (GUARDED, HELD, 1)])
 def test_lost_result_is_replayed_only_where_it_ran(host, client, parent, tool, expected, effects):
     id = lose(host, client, tool)
     assert outcome(host.connect(parent=parent).call(tool, hold=1)) == expected
@@ -92,7 +56,7 @@ def test_lost_result_is_replayed_only_where_it_ran(host, client, parent, tool, e
 @pytest.mark.parametrize('tool, expected', [(REPEATABLE, 'running'), (GUARDED, HELD)])
 def test_running_call_is_not_awaited_from_elsewhere(host, client, tool, expected):
     id = start(host, client, tool)
-    other = host.connect(parent=SAME_SERVER['variable'])
+    other = host.connect(parent=('env', 'DSN=other'))
     result = other.call(tool, meta=NO_WAIT, hold=1)
     assert outcome(result) == expected
     host.release()
@@ -101,14 +65,14 @@ def test_running_call_is_not_awaited_from_elsewhere(host, client, tool, expected
     assert operation(result)['id'] != id and until(lambda: host.effects() == 2)
 
 
-@pytest.mark.parametrize('tool', BOTH)
-def test_any_server_is_held_if_the_connection_that_lost_the_result_is_gone(host, client, tool):
-    id = start(host, client, tool)
+@elsewhere
+def test_repeatable_tool_is_held_if_the_connection_that_lost_it_is_gone(host, client, parent):
+    id = start(host, client, REPEATABLE)
     client.shut_down()
     host.release()
     wait_end(host, id)
-    other = host.connect(parent=OTHER_SERVERS['directory'])
-    results = [other.call(tool, hold=1) for _ in range(2)]
+    other = host.connect(parent=parent)
+    results = [other.call(REPEATABLE, hold=1) for _ in range(2)]
     assert ([outcome(result) for result in results], host.effects()) == ([HELD] * 2, 1)
     assert outcome(confirm(other, results[0])) == 'created'
 
@@ -129,23 +93,18 @@ def test_variables_of_counterfoil_run_do_not_count(host):
     assert outcome(in_new_run().call(GUARDED, hold=1)) == 'replayed' and host.effects() == 1
 
 
-def test_other_command_line_under_the_same_name_is_another_server(host):
+def test_other_command_line_under_the_same_name_is_another_scope(host):
     lose(host, host.connect('--name', 's', server=['first.db']), GUARDED)
-    assert outcome(host.connect('--name', 's', server=['second.db']).call(GUARDED, hold=1)) == 'created'
+    assert outcome(host.connect('--name', 's', server=['second.db']).call(GUARDED, hold=1)) == HELD
 
 
-def test_keys_of_one_file_hold_everywhere_and_show_no_other_result(host):
-    """Only a random idempotency key proves that both calls are from one client."""
+def test_explicit_and_business_keys_work_everywhere(host):
     a, b = [project(host, name, unique={'by': ['ref']}) for name in 'ab']
-    for key, expected in ((str(uuid.uuid4()), 'replayed'), ('order-1', 'conflict')):
-        results = [client.call(REPEATABLE, {'io.counterfoil/token': key}) for client in (a, b, a)]
-        assert [outcome(result) for result in results] == ['created', expected, 'replayed']
-    id = lose(host, a, 'write', ref='r')
-    for more in ({'hold': 1}, {'n': 2}):
-        refused = b.call(ref='r', **more)
-        assert outcome(refused) == 'business-key-taken' and refused['isError'] and len(refused['content']) == 1
-        assert id in text(refused) and '--data' in text(refused)
-    assert outcome(a.call(ref='r', n=2)) == 'reused' and host.effects() == 3
+    key = {'io.counterfoil/token': 'k'}
+    assert [outcome(client.call(REPEATABLE, key)) for client in (a, b)] == ['created', 'replayed']
+    lose(host, a, 'write', ref='r')
+    assert [outcome(b.call(ref='r', **more)) for more in ({'hold': 1}, {'n': 2})] == ['reused', 'reused']
+    assert host.effects() == 2
 
 
 @pytest.mark.parametrize('order', ['ab', 'ba'])
@@ -155,7 +114,7 @@ def test_approved_write_runs_where_it_was_asked(host, order):
     approve(host, id)
     wait_end(host, id)
     assert touched(host) == ['a/x.touched']
-    assert [outcome(clients[name].call(ref='r', touch='x')) for name in 'ba'] == ['awaiting_approval', 'replayed']
+    assert [outcome(clients[name].call(ref='r', touch='x')) for name in 'ba'] == [HELD, 'replayed']
 
 
 def test_approved_write_waits_for_its_directory_across_a_restart(host):
