@@ -1,4 +1,4 @@
-# stripe: Stripe: resends any POST with the same idempotency key
+# stripe: Stripe: resends a POST with the same idempotency key
 # Hosts: api.stripe.com, files.stripe.com, connect.stripe.com, meter-events.stripe.com
 #
 # Sources:
@@ -21,6 +21,30 @@ upstreams:
     unknown_when: [{at: /error/code, is: idempotency_key_in_use}]
     # Older API versions report a rate limit with status 400 [3].
     not_sent_when: [{status: 400, at: /error/code, is: rate_limit}]
+    # An update is a POST too. It is resent only for its client, or it could undo a later one.
+    edits:
+      - POST /v1/customers/{id} unless source
+      - POST /v1/subscriptions/{id} unless items add_invoice_items billing_cycle_anchor
+      - POST /v1/accounts/{id} unless external_account
+      - POST /v1/charges/{id}
+      - POST /v1/checkout/sessions/{id} unless line_items
+      - POST /v1/coupons/{id}
+      - POST /v1/invoiceitems/{id}
+      - POST /v1/invoices/{id}
+      - POST /v1/payment_intents/{id}
+      - POST /v1/payment_links/{id}
+      - POST /v1/payment_methods/{id}
+      - POST /v1/payouts/{id}
+      - POST /v1/plans/{id}
+      - POST /v1/prices/{id}
+      - POST /v1/products/{id}
+      - POST /v1/promotion_codes/{id}
+      - POST /v1/refunds/{id}
+      - POST /v1/setup_intents/{id}
+      - POST /v1/subscription_items/{id}
+      - POST /v1/tax_rates/{id}
+      - POST /v1/transfers/{id}
+      - POST /v1/webhook_endpoints/{id}
 
 reads:
   - POST /v1/invoices/create_preview

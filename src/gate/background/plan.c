@@ -12,6 +12,7 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/pinned.h"
+#include "gate/edits.h"
 #include "gate/profile_key.h"
 
 static bool has_probe(const struct plan_facts *facts)
@@ -74,6 +75,23 @@ static bool carries_key(const struct plan_facts *facts)
 	       downstream_key_is_in_body(request->body, policy->downstream_key.field);
 }
 
+/* A key does not stop the resend of an edit that never arrived from undoing a later one. */
+static bool needs_retry(const struct plan_facts *facts)
+{
+	const struct store_request *stored = facts->request;
+	const struct edit_request request = {
+		.method = stored->method,
+		.target = stored->target,
+		.content_type = http_line_value(stored->headers, STR("Content-Type")),
+		.content_encoding = http_line_value(stored->headers, STR("Content-Encoding")),
+		.body = stored->body,
+	};
+
+	return facts->policy->downstream_key.is_retry_only ||
+	       (!facts->policy->action && profile_key_applies(facts->policy) &&
+		edits_classify(facts->policy, &request) == EDIT_PLAIN);
+}
+
 bool plan_may_resend(const struct plan_facts *facts)
 {
 	struct policy limited = *facts->policy;
@@ -85,8 +103,8 @@ bool plan_may_resend(const struct plan_facts *facts)
 		return facts->is_wished && !plan_has_other_profile(policy, facts->operation) &&
 		       downstream_key_is_for(facts->request->key_place, policy_service(policy));
 	profile_key_limit(&limited, facts->request->method);
-	return policy_has_downstream_key(policy) &&
-	       (facts->is_wished || !policy->downstream_key.is_retry_only) && carries_key(facts) &&
+	return policy_has_downstream_key(policy) && (facts->is_wished || !needs_retry(facts)) &&
+	       carries_key(facts) &&
 	       time_add(time_add(facts->now_ms, facts->lost_ms), policy_timeout_ms(policy)) <
 		       known_until_ms(facts);
 }

@@ -145,7 +145,7 @@ static enum step unknown(struct request *request)
 	/* It may have joined a background look, which does not resend such a write. */
 	if (request->has_looked && !request->has_looked_twice &&
 	    request->epoch == request->looked_epoch &&
-	    request->policy.downstream_key.is_retry_only) {
+	    (request->policy.downstream_key.is_retry_only || request->policy.may_be_edit)) {
 		request->has_looked = false;
 		request->has_looked_twice = true;
 	}

@@ -137,7 +137,8 @@ def test_only_a_post_has_the_upstreams_key(shared, api, key):
 
 
 @pytest.mark.parametrize('profile, method, path, body', [
-    ('square', 'POST', '/v2/refunds', True), ('stripe', 'DELETE', '/v2/core/event_destinations/1', False)])
+    ('square', 'POST', '/v2/refunds', True), ('stripe', 'DELETE', '/v2/core/event_destinations/1', False),
+    ('stripe', 'POST', '/v1/customers/cus_1', False)])
 def test_some_writes_are_resent_only_for_their_client(shared, api, key, profile, method, path, body):
     gate = shared(profile)
     request = {'json': {'idempotency_key': key}} if body else {'token': key}
