@@ -3,6 +3,7 @@
 The cases of a profile run together when the first is tested, so use `--dist loadgroup` with `-n`.
 """
 import functools
+import traceback
 
 import pytest
 
@@ -20,8 +21,8 @@ def trials_of(request, driver, tmp_path_factory):
         cases = {name: CASES[name] for name in selected if CASES[name][0].profile == profile}
         try:
             return run_cases(profile, cases, driver, tmp_path_factory.mktemp(profile))
-        except Exception as error:  # cached too, or each case would start them all again
-            return error
+        except Exception:  # cached too, or each case would start them all again
+            return traceback.format_exc()
     return trials_of
 
 
@@ -30,8 +31,8 @@ def trials_of(request, driver, tmp_path_factory):
 def test_never_worse(name, trials_of, record_property):
     write, script = CASES[name]
     trials = trials_of(write.profile)
-    if isinstance(trials, Exception):
-        raise trials
+    if isinstance(trials, str):
+        pytest.fail(trials, pytrace=False)
     direct, gateway = (future.result() for future in trials[name])
     assert not direct.account.crashes + gateway.account.crashes
     verdict, reason = judge(write, script, direct, gateway)
