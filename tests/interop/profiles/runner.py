@@ -27,7 +27,7 @@ def run_cases(profile, cases, driver, directory):
         servers = []
         if profile == 'gitea':
             servers.append(cleanup.enter_context(Gitea('http://gitea.test')))
-            gitea.create_repository(*servers)
+            gitea.create_repositories(*servers)
 
         def run(write, script, gateway):
             trial = Trial(write, write.api(*servers), relay, gateway, driver)

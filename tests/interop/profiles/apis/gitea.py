@@ -1,6 +1,6 @@
 """The real Gitea, with the interface of a mock. An effect is a write that Gitea reports as executed.
 
-A repository is slow to create, so all accounts share one and write different texts. Their tokens stand for alice's.
+A repository is slow to create, so accounts share them and write different texts. Their tokens stand for alice's.
 """
 import base64
 import json
@@ -12,8 +12,9 @@ REPOSITORY = '/repos/alice/shop'
 HOP_BY_HOP = ('connection', 'content-length', 'date', 'transfer-encoding')
 
 
-def create_repository(server):
-    """With the branch fix, and pull request 1 from it."""
+def create_repositories(server):
+    """shop has the branch fix, and pull request 1 from it. New issues go to desk, whose list stays short."""
+    server.api('POST', '/user/repos', {'name': 'desk'})
     server.api('POST', '/user/repos', {'name': 'shop', 'auto_init': True, 'default_branch': 'main'})
     content = base64.b64encode(b'Seal\n').decode()
     server.api('POST', f'{REPOSITORY}/contents/seal.txt', {'new_branch': 'fix', 'content': content})
@@ -39,7 +40,7 @@ class Gitea(Api):
         return arguments if write.function == 'edit' else {**arguments, 'text': f'{write.texts[0]} {account}'}
 
     def reject(self, request, form):
-        return form or self.forward(request, request.target.replace('/shop/', '/missing/'))
+        return form or self.forward(request, request.target.replace('/alice/', '/nobody/'))
 
     def respond(self, request):
         if not self.is_write(request):

@@ -4,6 +4,7 @@ import { cached } from './common.mjs';
 export const connect = cached((url, token) => giteaApi(url, { token }).repos);
 
 const shop = ['alice', 'shop'];
+const desk = ['alice', 'desk'];
 
 // The SDK throws the response.
 async function data(call) {
@@ -19,7 +20,7 @@ async function created(call) {
   return { id, text: body };
 }
 
-export const issue = (repos, { text, name }) => created(repos.issueCreateIssue(...shop, { title: name, body: text }));
+export const issue = (repos, { text, name }) => created(repos.issueCreateIssue(...desk, { title: name, body: text }));
 export const comment = (repos, { text, number }) => created(repos.issueCreateComment(...shop, number, { body: text }));
 
 export const review = (repos, { text }) =>
