@@ -79,6 +79,15 @@ WITH_KEY = {'variant': 'with-key', 'key': UUID}  # a key that only the gateway u
 LOSSES = (scripts.lost(LOST_REQUEST), scripts.lost(LOST_RESPONSE))
 
 WRITES = [
+    *of('gitea', gitea.Gitea,  # the slowest, so it starts first
+        creation('issue', RESEND, is_guarded=True),
+        creation('comment', RESEND, more=(scripts.write_unless_listed,)),
+        # Each of these runs git on the server, which is slow.
+        creation('pull', RESEND, Kind.REJECTS, only=LOSSES),
+        creation('review', only=LOSSES),
+        creation('reviewComment', only=LOSSES),
+        creation('release', RESEND, Kind.REJECTS, only=LOSSES),
+        edit()),
     *of('stripe', stripe.Stripe,
         keyed('payment', refusals=('declined', 'invalid'),
               more=(scripts.refusal_with_one_key('invalid', is_corrected=True),
@@ -123,15 +132,6 @@ WRITES = [
         creation('graphqlReview'),
         creation('graphqlMerge', (), Kind.REJECTS, only=(scripts.refusal('modified'),)),
         edit('graphqlEdit')),
-    *of('gitea', gitea.Gitea,
-        creation('issue', RESEND, is_guarded=True),
-        creation('comment', RESEND, more=(scripts.write_unless_listed,)),
-        # Each of these runs git on the server, which is slow.
-        creation('pull', RESEND, Kind.REJECTS, only=LOSSES),
-        creation('review', only=LOSSES),
-        creation('reviewComment', only=LOSSES),
-        creation('release', RESEND, Kind.REJECTS, only=LOSSES),
-        edit()),
     *of('gitlab', gitlab.GitLab,
         creation('issue', is_guarded=True, more=LISTED),
         creation('issueNote', more=LISTED),
