@@ -127,7 +127,7 @@ upstreams:
     # Undeclared writes that only set values, as routes or as `mutation NAME`. A client's
     # retry runs, with or without an idempotency key, but the gateway never resends one
     # itself. `unless` names fields, at any depth, with which the request creates something.
-    # /NAME counts only a text with a command such as /close.
+    # commands:NAME counts only a text with a command such as /close.
     # edits: ["PATCH /issues/{id} unless comment", mutation updateIssue]
     # Undeclared writes that are not idempotent, although their method, such as PUT, or an
     # entry in edits says so.

@@ -16,15 +16,15 @@ upstreams:
     url: https://gitlab.com
     edits:
       # A text can hold quick actions, which run again on each edit, and /spend adds up [3].
-      - PUT /api/v4/projects/{project}/issues/{issue} unless /description
-      - PUT /api/v4/projects/{project}/merge_requests/{request} unless /description
-      - PUT /api/v4/projects/{project}/{kind}/{id}/notes/{note} unless /body
-      - PUT /api/v4/projects/{project}/{kind}/{id}/discussions/{discussion}/notes/{note} unless /body
-      - PUT /api/v4/groups/{group}/epics/{epic} unless /description
-      - PUT /api/v4/groups/{group}/epics/{epic}/notes/{note} unless /body
-      - mutation updateIssue unless /description
-      - mutation mergeRequestUpdate unless /description
-      - mutation updateNote unless /body
+      - PUT /api/v4/projects/{project}/issues/{issue} unless commands:description
+      - PUT /api/v4/projects/{project}/merge_requests/{request} unless commands:description
+      - PUT /api/v4/projects/{project}/{kind}/{id}/notes/{note} unless commands:body
+      - PUT /api/v4/projects/{project}/{kind}/{id}/discussions/{discussion}/notes/{note} unless commands:body
+      - PUT /api/v4/groups/{group}/epics/{epic} unless commands:description
+      - PUT /api/v4/groups/{group}/epics/{epic}/notes/{note} unless commands:body
+      - mutation updateIssue unless commands:description
+      - mutation mergeRequestUpdate unless commands:description
+      - mutation updateNote unless commands:body
       - POST /api/v4/projects/{project}/{kind}/{id}/subscribe
       - POST /api/v4/projects/{project}/{kind}/{id}/unsubscribe
       - POST /api/v4/projects/{project}/{kind}/{id}/time_estimate

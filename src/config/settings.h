@@ -116,6 +116,8 @@ struct settings_credential {
 	} oauth2;
 };
 
+#define SETTINGS_UNLESS_COMMANDS "commands:" /* before a name in `unless` */
+
 struct settings_route {
 	struct str method;
 	struct route route;

@@ -101,15 +101,16 @@ static bool read_request(const struct policy *policy, const struct edit_request 
 
 /* Exceptions */
 
-/* An exception "/name" is about a text in that field that has a command. */
+/* An exception "commands:NAME" is about a text in that field that has a command. */
 static bool is_about_commands(struct str exception)
 {
-	return str_starts_with(exception, STR("/"));
+	return str_starts_with(exception, STR(SETTINGS_UNLESS_COMMANDS));
 }
 
 static struct str field_of(struct str exception)
 {
-	return str_from_index(exception, is_about_commands(exception));
+	return str_from_index(exception,
+			      is_about_commands(exception) ? strlen(SETTINGS_UNLESS_COMMANDS) : 0);
 }
 
 static bool is_excepted(const struct json_value *value, struct str exception)

@@ -94,7 +94,9 @@ static bool is_name(struct str text)
 
 static bool is_exception(struct str text)
 {
-	return is_name(str_from_index(text, str_starts_with(text, STR("/"))));
+	const struct str prefix = STR(SETTINGS_UNLESS_COMMANDS);
+
+	return is_name(str_from_index(text, str_starts_with(text, prefix) ? prefix.len : 0));
 }
 
 /* False unless it is empty, or `unless` and names. `out` has room for all its words. */

@@ -147,7 +147,8 @@ const struct setting setting_upstream_rows[] = {
 	 .help = "Undeclared writes that only set values, as routes or as `mutation NAME`. A "
 		 "client's retry runs, with or without an idempotency key, but the gateway never "
 		 "resends one itself. `unless` names fields, at any depth, with which the request "
-		 "creates something. /NAME counts only a text with a command such as /close."},
+		 "creates something. commands:NAME counts only a text with a command such as "
+		 "/close."},
 	{.name = UPSTREAM_PREFIX "creates",
 	 .kind = KIND_ROUTES,
 	 .at = IN_UPSTREAM(creates),

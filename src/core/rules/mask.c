@@ -426,7 +426,8 @@ static size_t put(struct masked_path *room, size_t len, struct str text)
 struct str mask_route(const struct action *action, struct str path, struct str mark,
 		      struct masked_path *room)
 {
-	size_t parameter = 0, at = 0, from = 0, len = 0;
+	size_t parameter = 0, from = 0, len = 0;
+	size_t at = action ? route_base(&action->route, path).len : 0;
 
 	for (size_t i = 0; action && i < action->route.count && at < path.len; i++) {
 		size_t start = at + span_of(str_from_index(path, at), "/");

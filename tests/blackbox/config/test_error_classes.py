@@ -96,7 +96,7 @@ def test_mistakes_are_named(tmp_path):
     (tmp_path / 'gate.yaml').write_text(ruled({
         'url': 'http://127.0.0.1:9', 'failed_when': [{'status': 403, 'at': '/a'}],
         'not_sent_when': [{'header': 'Retry-After'}, {'status': 403, 'header': 'A', 'at': '/a'}, {'status': 403}],
-        'edits': ['PATCH /a if b', 'PATCH /a unless', 'PATCH /a unless /b/c', 'mutation a.b', 'updateIssue']}, {}))
+        'edits': ['PATCH /a if b', 'PATCH /a unless', 'PATCH /a unless /b', 'mutation a.b', 'updateIssue']}, {}))
     errors = json.loads(command('config', 'check', 'gate.yaml', '--json', cwd=tmp_path).stdout)['errors']
     expected = ['only allowed in not_sent_when', 'needs a status', 'both `at` and `header`', 'has no `at`',
                 *['is not an edit'] * 4, 'not a method followed by a path']
