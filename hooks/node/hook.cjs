@@ -40,6 +40,7 @@ function install() {
   else restoreVariables(process.env);
   quietly(renewEnvironmentAgents);
   if (!runs.some(isLive)) return;
+  hideNpmRoots();
   whenLoaded({ net: patchNet, tls: patchTls, child_process: patchChildProcess, worker_threads: patchWorker });
   patchProcess();
 }
@@ -277,6 +278,13 @@ function hideProxyVariables() {
     restoreVariables(process.env);
     quietly(renewEnvironmentAgents);
   }, WATCH_MS).unref();
+}
+
+// These would replace the roots of npm's configuration files and of NODE_EXTRA_CA_CERTS, for every host.
+function hideNpmRoots() {
+  for (const name of ['npm_config_cafile', 'NPM_CONFIG_CAFILE']) {
+    if (isRunsFile(process.env[name]) && !process.env[SAVED + name]) delete process.env[name];
+  }
 }
 
 function restoreVariables(env) {

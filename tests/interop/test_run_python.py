@@ -80,3 +80,20 @@ def test_retry_makes_one_effect(setups, setup, client):
 def test_every_retry_was_replayed(setups, setup):
     """The program also exits normally and prints nothing."""
     assert setups[setup].replayed.result(2 * SECONDS) >= len(SETUPS[setup][3])
+
+
+def test_ca_variables_do_not_override_a_clients_own_roots(tmp_path):
+    """requests, pip and boto3 prefer their variables to `Session.verify`, pip.conf and the AWS configuration file."""
+    own, usual = Certificates(tmp_path / 'own'), Certificates(tmp_path / 'usual')
+    (tmp_path / 'pip.conf').write_text(f'[global]\ncert = {own.ca}\n')
+    (tmp_path / 'aws.conf').write_text(f'[default]\nca_bundle = {own.ca}\n')
+    env = {'PIP_CONFIG_FILE': tmp_path / 'pip.conf', 'AWS_CONFIG_FILE': tmp_path / 'aws.conf',
+           'SSL_CERT_FILE': usual.ca, 'AWS_EC2_METADATA_DISABLED': 'true'}
+    with contextlib.ExitStack() as cleanup:
+        shell, api, other = Shell(tmp_path), Upstream(tls=own.server()), Upstream(tls=usual.server())
+        for each in (shell, api, other):
+            cleanup.callback(each.stop)
+        ran = shell.under(('--host', 'api.invalid'), (OLDEST, CLIENTS / 'own_roots.py', own.ca, api.url, other.url),
+                          env, seconds=SECONDS)
+        assert ran.stdout.split() == ['trusted'] * 4 + ['rejected'] * 2, ran.stderr
+        assert (len(api.seen()), len(other.seen())) == (4, 0)

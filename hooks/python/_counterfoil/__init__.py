@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sys
 
+from .bundles import patch_botocore, patch_pip, patch_requests
 from .children import patch_subprocess
 from .connections import patch_socket
 from .event_loops import patch_aiodns, patch_uvloop
@@ -22,7 +23,9 @@ if TYPE_CHECKING:
 
 PATCHES = {'socket': patch_socket, 'ssl': patch_ssl, 'subprocess': patch_subprocess, 'urllib.request': patch_urllib,
            'OpenSSL.SSL': patch_pyopenssl, 'aiohttp.resolver': patch_aiodns, 'uvloop': patch_uvloop,
-           'httpx._utils': patch_httpx}
+           'httpx._utils': patch_httpx, 'requests.sessions': patch_requests,
+           'pip._vendor.requests.sessions': patch_requests, 'pip._internal.configuration': patch_pip,
+           'botocore.configprovider': patch_botocore}
 
 
 def patch(name: str, module: Any) -> None:

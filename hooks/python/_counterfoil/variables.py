@@ -8,8 +8,12 @@ from .hosts import runs
 PROXIES = ('HTTPS_PROXY', 'https_proxy', 'HTTP_PROXY', 'http_proxy')
 
 
+def is_runs_file(path: str) -> bool:
+    return '/counterfoil-run-' in path and path.endswith(('.pem', '/wgetrc'))
+
+
 def is_deleted_file(path: str) -> bool:
-    return '/counterfoil-run-' in path and path.endswith(('.pem', '/wgetrc')) and not os.path.exists(path)
+    return is_runs_file(path) and not os.path.exists(path)
 
 
 def restore_variables() -> None:

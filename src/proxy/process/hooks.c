@@ -32,6 +32,7 @@ static const char *const hook_files[] = {
 	"hook.cjs",
 	"sitecustomize.py",
 	"_counterfoil/__init__.py",
+	"_counterfoil/bundles.py",
 	"_counterfoil/children.py",
 	"_counterfoil/connections.py",
 	"_counterfoil/event_loops.py",

@@ -151,6 +151,13 @@ def test_trust_is_added_and_never_weakened(shell, api, certs):
     assert carried(api) == {'/own': True, '/own-unnamed': False, '/shared': True, '/shared-unnamed': False}
 
 
+def test_npm_sees_only_a_ca_file_of_the_users(shell, certs):
+    """The run's would replace the roots that npm otherwise uses for other hosts."""
+    code = "return Object.keys(process.env).filter((name) => /^npm_config_cafile$/i.test(name)).length"
+    assert Agent(shell, shell.open('--host', 'localhost').env)(code) == 0
+    assert Agent(shell, shell.open('--host', 'localhost', env={'npm_config_cafile': certs.ca}).env)(code) == 2
+
+
 def test_children_and_workers_are_covered(shell, api):
     """Also with an environment of their own. Other programs get the proxy variables that Node.js does not see."""
     node = Agent(shell, shell.open('--host', 'localhost').env)
