@@ -1113,9 +1113,11 @@ mcp:
       # - status: 403
         # Only in not_sent_when: a response header to test instead of `at`. Requires status.
         # header: Retry-After
-    # Declares that the upstream rejects a second write with the same marker, such as an ID.
-    # The gateway then resends a write that its probe does not find.
-    # marker_is_key: false
+    # Declares that the upstream rejects a second write with the same marker, such as an ID,
+    # or the same request again. A write that its probe does not find is then resent. With
+    # same_request, only its client's retry does that. One of: never | same_marker |
+    # same_request.
+    # rejects_repeat: never
   # mail.send:
     # The MCP tool that the action matches, as SERVER/TOOL, in place of route. Its arguments
     # are the fields, unknown_fields defaults to keep, and pointers address its result.

@@ -1,4 +1,4 @@
-# github: GitHub issues, pull requests, reviews and releases: confirms by a marker, never resends
+# github: GitHub issues, pull requests, reviews and releases: confirms by a marker
 # Hosts: api.github.com, uploads.github.com, *.ghe.com
 #
 # GitHub has no idempotency keys and does not promise that a list shows a write at once, so a
@@ -164,6 +164,8 @@ actions:
     <<: *titled
     route: POST /repos/{owner}/{repo}/pulls
     summary: "Open pull request {title} in {owner}/{repo}"
+    recovers: "eaea9d93009f9398"
+    rejects_repeat: same_request # a pair of branches has only one open pull request
     # No `create`: a pull request made from an issue takes the issue's body.
     marker: *marker
     # The list omits some fields of the usual response, such as mergeable.
@@ -263,9 +265,8 @@ actions:
     response:
       reference: /data/createPullRequest/pullRequest/id
       resource: /data/createPullRequest/pullRequest/url
-    # As for "No commits between", in recorded responses. A retry is harmless, because GitHub allows
-    # only one open pull request for a pair of branches.
-    failed_when: [{at: /errors/0/type, is: UNPROCESSABLE}]
+    recovers: "2ac5309e34211896"
+    rejects_repeat: same_request
     probe:
       post: /graphql
       query: "query($id: ID!, $after: String) { node(id: $id) { ... on Repository { list: pullRequests(first: 50, after: $after, orderBy: {field: CREATED_AT, direction: DESC}) { nodes { id number title body url createdAt } pageInfo { hasNextPage endCursor } } } } }"

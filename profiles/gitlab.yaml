@@ -1,4 +1,4 @@
-# gitlab: GitLab issues, merge requests and comments: confirms by a hidden marker, never resends
+# gitlab: GitLab issues, merge requests and comments: confirms by a hidden marker
 # Hosts: gitlab.com
 #
 # For a self-managed instance, set its URL. GitLab does not promise that a list shows a write at
@@ -90,6 +90,7 @@ actions:
     <<: *described
     route: POST /api/v4/projects/{project}/merge_requests
     summary: "Open merge request {title} in project {project}"
+    rejects_repeat: same_request # a pair of branches has only one open merge request
     # One from a fork is listed in its target project. The list omits some fields, such as diff_refs.
     probe:
       <<: *probe

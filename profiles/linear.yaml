@@ -79,7 +79,7 @@ x-create: &create
   fields:
     input: {type: any}
   marker: {at: /input/id, format: uuid, adopt: true}
-  marker_is_key: true
+  rejects_repeat: same_marker
   # An ID that is taken is also "invalid input" [4]. After a resend, the probe fetches the result.
   exists_when: [{at: /errors/0/message, contains: conflict on insert}]
 

@@ -10,6 +10,9 @@
 #include "base/arena.h"
 #include "base/str.h"
 
+/* Starts each idempotency key that the gateway generates. */
+#define KEYLESS_KEY_PREFIX "generated-"
+
 enum { TOKEN_MAX = 255 };
 enum { TOKEN_MALFORMED = 1 };
 

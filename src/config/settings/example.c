@@ -394,7 +394,7 @@ static const struct example_line action_lines[] = {
 	{2, "not_sent_when:", "not_sent_when"},
 	{3, "- status: 403", "failed_when.*.status"},
 	{4, "header: Retry-After", "failed_when.*.header"},
-	{2, "marker_is_key: false", "marker_is_key"},
+	{2, "rejects_repeat: never", "rejects_repeat"},
 	{1, "mail.send:", NULL},
 	{2, "tool: mail/send", "tool"},
 	{2, "fields: {ref: {type: string, required: true}}", NULL},

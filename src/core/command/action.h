@@ -88,6 +88,9 @@ struct action_field {
 	bool keeps_unknown; /* members that are not declared are kept, else refused */
 };
 
+/* Which second write the upstream rejects by itself. */
+enum rejected_repeat { REJECTS_NO_REPEAT, REJECTS_SAME_MARKER, REJECTS_SAME_REQUEST };
+
 /* What a tool result with isError means. */
 enum tool_errors { TOOL_ERRORS_FINAL, TOOL_ERRORS_UNKNOWN };
 
@@ -133,7 +136,7 @@ struct action {
 	struct rule_response response;
 	struct rule_downstream_key downstream_key; /* its own, or its upstream's */
 	struct rule_marker marker;
-	bool is_marker_key;	   /* the upstream rejects a second write with the same marker */
+	int rejects_repeat;	   /* enum rejected_repeat */
 	struct str profile_digest; /* of what a profile says about its recovery; or empty */
 	struct str undeclared_as;  /* see core/fingerprint/earlier.h; or empty */
 	struct rule_inquiry probe;

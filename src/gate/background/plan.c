@@ -12,8 +12,28 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/pinned.h"
+#include "core/token.h"
 #include "gate/edits.h"
 #include "gate/profile_key.h"
+
+/* Background resends under a marker. A deleted resource frees its marker, so they end soon. */
+enum { MARKER_ATTEMPTS_MAX = 6, MARKER_RESENDS_FOR_MS = 60 * 60 * 1000 };
+
+/* Only its client's retry resends an edit: one of the gateway's own could undo a later edit. */
+static bool is_edit(const struct plan_facts *facts)
+{
+	const struct store_request *stored = facts->request;
+	const struct edit_request request = {
+		.method = stored->method,
+		.target = stored->target,
+		.content_type = http_line_value(stored->headers, STR("Content-Type")),
+		.content_encoding = http_line_value(stored->headers, STR("Content-Encoding")),
+		.body = stored->body,
+	};
+
+	return !facts->policy->action && stored->method.len &&
+	       edits_classify(facts->policy, &request) == EDIT_PLAIN;
+}
 
 static bool has_probe(const struct plan_facts *facts)
 {
@@ -42,6 +62,9 @@ const char *plan_question(const struct policy *policy, const struct store_operat
 
 enum plan_step plan_first(const struct plan_facts *facts)
 {
+	if (facts->is_wished && is_edit(facts) &&
+	    downstream_key_is_for(facts->request->key_place, policy_service(facts->policy)))
+		return PLAN_RESEND;
 	if (has_probe(facts))
 		return PLAN_ASK;
 	return plan_may_resend(facts) ? PLAN_RESEND : PLAN_NOTHING;
@@ -75,21 +98,24 @@ static bool carries_key(const struct plan_facts *facts)
 	       downstream_key_is_in_body(request->body, policy->downstream_key.field);
 }
 
-/* A key does not stop the resend of an edit that never arrived from undoing a later one. */
+/*
+ * Would a resend use a key or marker that its client's retry could lack? A client without a key may
+ * retry directly, or as another account with a new access token. A run recognises such a retry.
+ */
+static bool may_race_with_retry(const struct plan_facts *facts)
+{
+	const struct store_operation *operation = facts->operation;
+
+	return str_starts_with(operation->token, STR(KEYLESS_KEY_PREFIX)) &&
+	       pinned_read(operation->probe).key_source != PINNED_KEY_CLIENTS &&
+	       !operation->is_dispatched && !policy_upstream(facts->policy)->is_implicit;
+}
+
 static bool needs_retry(const struct plan_facts *facts)
 {
-	const struct store_request *stored = facts->request;
-	const struct edit_request request = {
-		.method = stored->method,
-		.target = stored->target,
-		.content_type = http_line_value(stored->headers, STR("Content-Type")),
-		.content_encoding = http_line_value(stored->headers, STR("Content-Encoding")),
-		.body = stored->body,
-	};
-
 	return facts->policy->downstream_key.is_retry_only ||
-	       (!facts->policy->action && profile_key_applies(facts->policy) &&
-		edits_classify(facts->policy, &request) == EDIT_PLAIN);
+	       (profile_key_applies(facts->policy) &&
+		(may_race_with_retry(facts) || is_edit(facts)));
 }
 
 bool plan_may_resend(const struct plan_facts *facts)
@@ -107,6 +133,23 @@ bool plan_may_resend(const struct plan_facts *facts)
 	       carries_key(facts) &&
 	       time_add(time_add(facts->now_ms, facts->lost_ms), policy_timeout_ms(policy)) <
 		       known_until_ms(facts);
+}
+
+/* The operation's probe must still apply, because it fetches the result after a rejection. */
+bool plan_may_resend_after_probe(const struct plan_facts *facts)
+{
+	const struct store_operation *operation = facts->operation;
+	const struct action *action = facts->policy->action;
+	int64_t age_ms = time_add(facts->now_ms, facts->lost_ms) - operation->sent_ms;
+	struct str unused;
+
+	if (!action || action->rejects_repeat == REJECTS_NO_REPEAT || !facts->request->method.len ||
+	    !pinned_read(operation->probe).marker.len ||
+	    plan_question(facts->policy, operation, &unused))
+		return false;
+	return facts->is_wished ||
+	       (action->rejects_repeat == REJECTS_SAME_MARKER && !may_race_with_retry(facts) &&
+		operation->epoch < MARKER_ATTEMPTS_MAX && age_ms < MARKER_RESENDS_FOR_MS);
 }
 
 bool plan_shared_key_has_expired(const struct policy *policy,

@@ -52,6 +52,9 @@ enum plan_step plan_first(const struct plan_facts *facts);
  */
 bool plan_may_resend(const struct plan_facts *facts);
 
+/* The same after an inconclusive probe, for an action with rejects_repeat. */
+bool plan_may_resend_after_probe(const struct plan_facts *facts);
+
 /*
  * For an operation that is being dispatched: does it retry another account's, whose key the
  * upstream may have forgotten by now?

@@ -17,19 +17,13 @@
 #include "gate/background/reconciler_internal.h"
 
 #include "base/err.h"
-#include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
-#include "core/rules/pinned.h"
 #include "core/rules/template.h"
-#include "gate/edits.h"
 
 #include <stdlib.h>
 
 /* Waiting for the probe of another gateway. */
 enum { LEASE_RETRY_MS = 200, LEASE_TRIES = 50 };
-
-/* Background resends under a marker. A deleted resource frees its marker, so they end soon. */
-enum { MARKER_ATTEMPTS_MAX = 6, MARKER_RESENDS_FOR_MS = 60 * 60 * 1000 };
 
 static void found(struct store_command *command);
 static void begin(struct trial *trial);
@@ -152,23 +146,6 @@ static struct plan_facts facts_of(const struct trial *trial)
 	};
 }
 
-/* Only for its client's retry: a resend of the gateway's own could undo a later edit. */
-static bool is_retried_edit(const struct trial *trial)
-{
-	const struct store_request *stored = &trial->found.find.request;
-	const struct edit_request request = {
-		.method = stored->method,
-		.target = stored->target,
-		.content_type = http_line_value(stored->headers, STR("Content-Type")),
-		.content_encoding = http_line_value(stored->headers, STR("Content-Encoding")),
-		.body = stored->body,
-	};
-
-	return trial->is_wished && !trial->policy.action && stored->method.len &&
-	       downstream_key_is_for(stored->key_place, policy_service(&trial->policy)) &&
-	       edits_classify(&trial->policy, &request) == EDIT_PLAIN;
-}
-
 static void begin(struct trial *trial)
 {
 	const struct store_operation *operation = &trial->found.operation;
@@ -193,7 +170,7 @@ static void begin(struct trial *trial)
 		return;
 	}
 	facts = facts_of(trial);
-	switch (is_retried_edit(trial) ? PLAN_RESEND : plan_first(&facts)) {
+	switch (plan_first(&facts)) {
 	case PLAN_ASK:
 		trial_probe(trial);
 		return;
@@ -371,21 +348,6 @@ static void move_absent(struct trial *trial)
 	trial_submit(trial);
 }
 
-/* marker_is_key. The operation's probe must still apply, because it fetches a conflict's result. */
-static bool may_resend_by_marker(const struct plan_facts *facts)
-{
-	const struct store_operation *operation = facts->operation;
-	const struct action *action = facts->policy->action;
-	int64_t age_ms = time_add(facts->now_ms, facts->lost_ms) - operation->sent_ms;
-	struct str unused;
-
-	return action && action->is_marker_key && facts->request->method.len &&
-	       pinned_read(operation->probe).marker.len &&
-	       !plan_question(facts->policy, operation, &unused) &&
-	       (facts->is_wished ||
-		(operation->epoch < MARKER_ATTEMPTS_MAX && age_ms < MARKER_RESENDS_FOR_MS));
-}
-
 /* Asking told nothing. */
 static void doubt(struct trial *trial)
 {
@@ -393,7 +355,7 @@ static void doubt(struct trial *trial)
 
 	trial->is_hit_ambiguous = false;
 	if (!facts.operation->job.accepted_ms &&
-	    (plan_may_resend(&facts) || may_resend_by_marker(&facts)) &&
+	    (plan_may_resend(&facts) || plan_may_resend_after_probe(&facts)) &&
 	    !trial->background->is_draining)
 		trial_resend(trial);
 	else

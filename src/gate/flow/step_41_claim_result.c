@@ -139,13 +139,20 @@ static enum step running(struct request *request)
 	return open_problem(request, OUTCOME_RUNNING, PROBLEM_OPERATION_RUNNING);
 }
 
+static bool may_be_resent_only_on_retry(const struct request *request)
+{
+	const struct policy *policy = &request->policy;
+
+	return policy->downstream_key.is_retry_only || policy->may_be_edit ||
+	       profile_key_applies(policy) || (policy->action && policy->action->rejects_repeat);
+}
+
 /* Nobody knows what became of it: find out, where that is possible and not done already. */
 static enum step unknown(struct request *request)
 {
 	/* It may have joined a background look, which does not resend such a write. */
 	if (request->has_looked && !request->has_looked_twice &&
-	    request->epoch == request->looked_epoch &&
-	    (request->policy.downstream_key.is_retry_only || request->policy.may_be_edit)) {
+	    request->epoch == request->looked_epoch && may_be_resent_only_on_retry(request)) {
 		request->has_looked = false;
 		request->has_looked_twice = true;
 	}

@@ -5,11 +5,10 @@
 #ifndef GATE_HTTP_KEYLESS_H
 #define GATE_HTTP_KEYLESS_H
 
+#include "core/token.h"
 #include "gate/flow/face.h"
 #include "gate/gate.h"
 #include "gate/policy.h"
-
-#define KEYLESS_KEY_PREFIX "generated-"
 
 /* How repeat detection stopped a request. */
 enum keyless_result {

@@ -75,7 +75,7 @@ def test_a_linear_issue_is_resent_and_ends_as_its_real_result(linear, upstream, 
 
 def test_a_linear_issue_is_resent_without_its_client(linear, upstream, number):
     api = LinearIssues(upstream, '/graphql', LOST_REQUEST)
-    linear.wait_state(create_issue(linear, number).operation, 'completed', account=f'Bearer {number}')
+    linear.wait_state(create_issue(linear, number, f'key-{number}').operation, 'completed', account=f'Bearer {number}')
     assert len(api.items) == 1
 
 

@@ -31,6 +31,7 @@ class Write:
     key: str | None = None  # the format of the key that the client passes to the SDK
     recovers: tuple = ()  # the losses after which the profile promises the real result
     is_guarded: bool = False  # the profile holds an identical write without a key, even if it is intended
+    may_duplicate: bool = False  # the API rejects this request twice, but not all on its route, such as draft releases
     texts: tuple = TEXTS
     rate_limits: tuple = ()  # names in api.RATE_LIMITS; by default, the first
     refusals: tuple = ()  # likewise
@@ -42,7 +43,9 @@ class Write:
             return self.only
         found = [scripts.no_fault, scripts.intended_repeat, scripts.rollout]
         for loss in LOST_REQUEST, LOST_RESPONSE:
-            found += [scripts.lost(loss), scripts.restart(loss), scripts.rollback(loss)]
+            found += [scripts.lost(loss), scripts.restart(loss)]
+            if self.variant != WITH_KEY['variant']:  # that client depends on the gateway
+                found.append(scripts.rollback(loss))
         found += map(scripts.rate_limit, self.rate_limits or list(self.api.RATE_LIMITS)[:1])
         found += map(scripts.refusal, self.refusals or list(self.api.REFUSALS)[:1])
         if self.kind is Kind.REPLAYS and self.key:
@@ -118,17 +121,17 @@ WRITES = [
         creation('issue', is_guarded=True, refusals=('forbidden', 'invalid'), more=LISTED),
         creation('issue', rate_limits=('primary', 'secondary'), **WITH_KEY),
         creation('comment', more=LISTED),
-        creation('pull', kind=Kind.REJECTS, more=LISTED),
+        creation('pull', RESEND, Kind.REJECTS, more=LISTED),
         creation('review', more=LISTED),
         creation('reviewComment', more=LISTED),
-        creation('release', kind=Kind.REJECTS, more=LISTED),
+        creation('release', kind=Kind.REJECTS, may_duplicate=True, more=LISTED),
         edit()),
     *of('github', github_graphql.GitHubGraphQL,
         creation('graphqlIssue', is_guarded=True, rate_limits=('primary', 'too-quickly'),
                  refusals=('FORBIDDEN', 'NOT_FOUND'), more=(scripts.lost_response_in_a_busy_list,)),
         creation('graphqlIssue', only=(scripts.rate_limit('primary'), scripts.rate_limit('too-quickly')), **WITH_KEY),
         creation('graphqlComment', rate_limits=('too-quickly',), more=LISTED),
-        creation('graphqlPull', kind=Kind.REJECTS),
+        creation('graphqlPull', RESEND, Kind.REJECTS),
         creation('graphqlReview'),
         creation('graphqlMerge', (), Kind.REJECTS, only=(scripts.refusal('modified'),)),
         edit('graphqlEdit')),
@@ -136,7 +139,7 @@ WRITES = [
         creation('issue', is_guarded=True, more=LISTED),
         creation('issueNote', more=LISTED),
         creation('mergeRequestNote'),
-        creation('mergeRequest', kind=Kind.REJECTS, more=LISTED),
+        creation('mergeRequest', RESEND, Kind.REJECTS, more=LISTED),
         creation('issueWithoutText', only=(scripts.stored('issueList'),)),
         creation('quickAction', only=(scripts.stored('issueNoteList'),)),
         edit()),

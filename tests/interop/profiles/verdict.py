@@ -77,4 +77,5 @@ def waits_for_scan(write, script):
 
 
 def may_refuse(write, script):
-    return write.kind is Kind.DUPLICATES and (script.loss == LOST_REQUEST or (script.is_repeat and write.is_guarded))
+    can_duplicate = write.kind is Kind.DUPLICATES or write.may_duplicate
+    return can_duplicate and (script.loss == LOST_REQUEST or (script.is_repeat and write.is_guarded))
