@@ -22,6 +22,7 @@ upstreams:
     edits:
       - PATCH /{version}/paymentLinks/{link}
       - PATCH /{version}/sessions/{session}
+      - DELETE /{version}/storedPaymentMethods/{method}
 
 reads:
   - POST /{version}/paymentMethods

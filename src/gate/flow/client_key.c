@@ -88,8 +88,8 @@ bool client_key_starts_anew(const struct request *request)
 
 bool client_key_was_passed_on(const struct request *request)
 {
-	return profile_key_applies(&request->policy) && !request->input.repeat.match &&
-	       !request->is_reuse &&
+	return (profile_key_applies(&request->policy) || request->policy.may_be_edit) &&
+	       !request->input.repeat.match && !request->is_reuse &&
 	       (request->is_claimed ||
 		(request->has_looked && request->epoch != request->looked_epoch));
 }

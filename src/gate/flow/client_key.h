@@ -20,7 +20,7 @@ void client_key_pin(const struct request *request, struct pinned *pinned,
  */
 bool client_key_starts_anew(const struct request *request);
 
-/* Did the request, or the resend that it asked for, go to an API that deduplicates it? */
+/* Was the request, or the resend that it asked for, sent under a profile's key or as an edit? */
 bool client_key_was_passed_on(const struct request *request);
 
 #endif

@@ -136,9 +136,17 @@ def test_only_a_post_has_the_upstreams_key(shared, api, key):
     assert (shown['downstream_key'], shown['due'], len(api.seen(key))) == (None, None, 1)
 
 
+@pytest.mark.parametrize('profile, path', [('stripe', '/v1/customers/cus_2'), ('adyen', '/v71/storedPaymentMethods/1')])
+def test_the_retry_of_a_delete_gets_the_apis_response(shared, api, key, profile, path):
+    api.fail(key, LOSE_RESPONSE, 404)
+    responses = [shared(profile).request('DELETE', path, token=key) for _ in range(2)]
+    assert [response.status for response in responses] == [504, 404]
+    assert (responses[1].json(), responses[1].state) == ({'error': 404}, 'unknown')
+
+
 @pytest.mark.parametrize('profile, method, path, body', [
     ('square', 'POST', '/v2/refunds', True), ('stripe', 'DELETE', '/v2/core/event_destinations/1', False),
-    ('stripe', 'POST', '/v1/customers/cus_1', False)])
+    ('stripe', 'POST', '/v1/customers/cus_1', False), ('stripe', 'DELETE', '/v1/subscriptions/sub_1', False)])
 def test_some_writes_are_resent_only_for_their_client(shared, api, key, profile, method, path, body):
     gate = shared(profile)
     request = {'json': {'idempotency_key': key}} if body else {'token': key}
