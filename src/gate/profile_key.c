@@ -1,6 +1,8 @@
 /* See profile_key.h. Pure. */
 #include "gate/profile_key.h"
 
+#include "core/rules/pinned.h"
+
 bool profile_key_applies(const struct policy *policy)
 {
 	if (!policy_has_downstream_key(policy))
@@ -23,4 +25,10 @@ int64_t profile_key_usable_ms(const struct policy *policy)
 		return 0;
 	usable_ms = policy->downstream_key.for_ms - policy_timeout_ms(policy);
 	return usable_ms > 0 ? usable_ms : 0;
+}
+
+bool profile_key_is_shared(const struct store_operation *operation)
+{
+	return pinned_read(operation->probe).key_source && operation->sent_ms &&
+	       operation->sent_ms < operation->created_ms;
 }

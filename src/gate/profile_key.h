@@ -9,6 +9,7 @@
 #define GATE_PROFILE_KEY_H
 
 #include "gate/policy.h"
+#include "store/record.h"
 
 /* Does the policy have a downstream key, and does a profile declare it? */
 bool profile_key_applies(const struct policy *policy);
@@ -18,5 +19,8 @@ void profile_key_limit(struct policy *policy, struct str method);
 
 /* For how long after the key's first attempt another one ends in time; 0: never. */
 int64_t profile_key_usable_ms(const struct policy *policy);
+
+/* Does the operation retry another account's, under the same key? See ledger_shared_key.c. */
+bool profile_key_is_shared(const struct store_operation *operation);
 
 #endif

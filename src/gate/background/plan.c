@@ -155,8 +155,7 @@ bool plan_may_resend_after_probe(const struct plan_facts *facts)
 bool plan_shared_key_has_expired(const struct policy *policy,
 				 const struct store_operation *operation, int64_t now_ms)
 {
-	return pinned_read(operation->probe).key_source &&
-	       operation->sent_ms < operation->created_ms &&
+	return profile_key_is_shared(operation) &&
 	       time_add(operation->sent_ms, profile_key_usable_ms(policy)) <= now_ms;
 }
 

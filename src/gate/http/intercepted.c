@@ -10,6 +10,7 @@
 #include "gate/http/recent_writes.h"
 #include "gate/http/request_kind.h"
 #include "gate/interception.h"
+#include "gate/profile_key.h"
 #include "net/receipt.h"
 #include "store/outage.h"
 
@@ -225,7 +226,7 @@ static enum report_kind duplicate_kind(const struct request *request)
 	const struct recent_write keyed = keyed_write(request);
 	int64_t now_ms = env_wall_ms(request->loop->env);
 
-	if (own->is_idempotent)
+	if (own->is_idempotent || profile_key_is_shared(&request->command.operation))
 		return REPORT_NONE;
 	if (request->repeat.again)
 		return request->repeat.observed ? REPORT_OBSERVED : kinds[request->repeat.again];

@@ -268,6 +268,9 @@ void key_sharing_begin(struct store_command *claim, const struct store_operation
 /* 1: the upstream will deduplicate the claim and `other`, which has its origin; 0: it may not. */
 int ledger_share_key(struct ledger *ledger, struct store_command *claim,
 		     const struct store_operation *other);
+/* Did another account send `other` with the claim's own key, which the upstream still knows? */
+bool ledger_has_same_client_key(const struct ledger *ledger, const struct store_command *claim,
+				const struct store_operation *other);
 /* Gives a new operation the key and the time that its claim shares. 0, FAIL_MEMORY. */
 int key_sharing_apply(const struct store_command *claim, struct store_operation *record);
 

@@ -256,6 +256,10 @@ static int match_new_key(struct ledger *ledger, struct store_command *command, i
 	if (r != STORE_ABSENT)
 		return r;
 	r = match_twin(ledger, command, now_ms, out_record);
+	if (*out_record && ledger_has_same_client_key(ledger, command, *out_record)) {
+		command->claim.earlier = (struct store_earlier){0};
+		*out_record = NULL;
+	}
 	if (command->claim.earlier.found_by)
 		command->claim.may_pick_up = false; /* it would be sent under the other key */
 	return r;

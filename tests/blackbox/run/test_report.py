@@ -234,6 +234,19 @@ def test_new_key_after_an_unknown_write(shell, api):
     assert 'possible duplicate' in line and 'same key' in line and '--guard' not in line and api.effects('/x') == 2
 
 
+@pytest.mark.parametrize('prefix', ['', 'order-'])
+def test_same_key_with_a_new_token_is_passed_on_under_a_profile(shell, plain, prefix):
+    """A bare UUID may be the SDK's own, but here it is the same one, so Stripe deduplicates the retry."""
+    key, path = f'{prefix}{uuid.uuid4()}', '/v1/refunds'
+    plain.plan(path, drop())
+    for credential, status in (('old', 504), ('new', 201)):
+        run = shell.open('--profile', f'stripe=127.0.0.1:{plain.port}')
+        assert run.curl('-A', 'Stripe/v1 PythonBindings/14.4.1', '-H', f'Idempotency-Key: {key}', '-d', 'a=1',
+                        '-H', f'Authorization: Bearer {credential}', plain.url + path)[0] == status
+    assert {seen.get('Idempotency-Key') for seen in plain.seen(path)} == {key}
+    assert report_of(run) == []
+
+
 @pytest.mark.parametrize('verdict, kinds', [('--happened', ['unseen']), ('--did-not', None)])
 def test_resolved_write_is_no_longer_unknown(shell, api, verdict, kinds):
     run = shell.open(*HOST)
