@@ -2,6 +2,7 @@
 import json
 import pathlib
 import re
+import textwrap
 
 from harness.gate import ROOT
 
@@ -19,3 +20,8 @@ def test_the_versions_are_the_pinned_ones():
     guides = GUIDE + (ROOT / 'CONTRIBUTING.md').read_text() + (ROOT / 'docs/guide/profiles.md').read_text()
     for name, version in json.loads((HERE / 'package.json').read_text())['dependencies'].items():
         assert f'`{name}` {version.split("@")[-1]}' in guides
+
+
+def test_the_java_methods_are_the_tested_ones():
+    methods = re.search(r'^```java\n(.*?)^```', (ROOT / 'docs/guide/run.md').read_text(), re.DOTALL | re.MULTILINE)[1]
+    assert textwrap.indent(methods, '    ') in (HERE / 'clients/Writer.java').read_text()
