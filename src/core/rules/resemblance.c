@@ -28,7 +28,7 @@ struct comparison {
 static void compare(struct comparison *comparison, struct str name, const struct json_value *sent);
 
 enum resemblance resemblance_of(const struct rule_scan *rule, const struct inquiry_input *input,
-				const struct json_value *item, bool is_unedited, struct arena *mem)
+				const struct json_value *item, struct arena *mem)
 {
 	enum same_fields same = resemblance_of_fields(rule, input->request, item);
 	struct comparison comparison = {.rule = rule,
@@ -41,8 +41,7 @@ enum resemblance resemblance_of(const struct rule_scan *rule, const struct inqui
 	if (input->request)
 		compare(&comparison, STR(""), input->request);
 	if (same == SAME_DIFFERENT)
-		return comparison.shows_marked_text && !is_unedited ? RESEMBLANCE_CLOSE
-								    : RESEMBLANCE_NONE;
+		return comparison.shows_marked_text ? RESEMBLANCE_CLOSE : RESEMBLANCE_NONE;
 	if (comparison.shows_phrase || comparison.values > VALUES_MAX)
 		return RESEMBLANCE_CLOSE;
 	if (comparison.contradictions > comparison.agreements)

@@ -22,9 +22,9 @@ enum resemblance {
 	RESEMBLANCE_CLOSE,
 };
 
-/* `is_unedited`: the item is known to be as it was created. input->marker is not NULL. */
+/* input->marker is not NULL. */
 enum resemblance resemblance_of(const struct rule_scan *rule, const struct inquiry_input *input,
-				const struct json_value *item, bool is_unedited, struct arena *mem);
+				const struct json_value *item, struct arena *mem);
 
 /* Whether the upstream may have shortened `sent` to `shown`, perhaps with an ellipsis. */
 bool resemblance_is_cut(struct str shown, struct str sent);

@@ -18,7 +18,6 @@
 enum {
 	MEASURED_MARGIN_MS = 10 * 1000, /* after correcting by Date */
 	PRECISION_MS = 1000,		/* of Date and of most timestamps */
-	CREATION_MS = 3000, /* an upstream may update an item while it creates it, as for labels */
 	PAGING_FIELDS = 2,
 };
 
@@ -132,15 +131,14 @@ static bool is_from_attempts(const struct page *page, const struct json_value *i
 	return created.latest_ms >= from_ms && created.earliest_ms <= until_ms;
 }
 
-/* How long after its creation the item was last changed; -1 if that is not known. */
-static int64_t edited_after_ms(const struct page *page, const struct json_value *item)
+/* False proves nothing: an edit in the second of the creation does not show. */
+static bool shows_edit(const struct page *page, const struct json_value *item)
 {
 	struct instant created, updated;
 
-	if (!time_at(page, item, page->rule->updated, &updated) ||
-	    !time_at(page, item, page->rule->created, &created))
-		return -1;
-	return updated.earliest_ms - created.earliest_ms;
+	return time_at(page, item, page->rule->updated, &updated) &&
+	       time_at(page, item, page->rule->created, &created) &&
+	       updated.earliest_ms - created.earliest_ms >= PRECISION_MS;
 }
 
 /* An upstream that shortens a long text drops the marker at its end. The client's whole text alone
@@ -200,7 +198,6 @@ static void read_unmarked_item(const struct page *page, const struct json_value 
 {
 	const struct inquiry_input *input = page->input;
 	const struct rule_scan *rule = page->rule;
-	int64_t edited_ms = edited_after_ms(page, item);
 	/* An item of unknown age must show something of the request. */
 	enum resemblance needed = time_at(page, item, rule->created, &(struct instant){0})
 					  ? RESEMBLANCE_UNKNOWN
@@ -219,12 +216,12 @@ static void read_unmarked_item(const struct page *page, const struct json_value 
 	if (scan->no_absence || input->is_completed || !is_from_attempts(page, item) ||
 	    has_other_marker(page, field))
 		return;
-	if (edited_ms > CREATION_MS &&
+	if (shows_edit(page, item) &&
 	    resemblance_of_fields(rule, input->request, item) != SAME_DIFFERENT)
 		rule_out_absence(scan,
 				 "An item from the time of the write was edited, according to",
 				 rule->updated, ", and may have lost the marker.");
-	else if (resemblance_of(rule, input, item, edited_ms == 0, page->scratch) >= needed)
+	else if (resemblance_of(rule, input, item, page->scratch) >= needed)
 		rule_out_absence(
 			scan,
 			"An item resembles the request and is not older, but lacks the "

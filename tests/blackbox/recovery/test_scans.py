@@ -230,6 +230,15 @@ def test_an_edit_that_removes_the_marker_does_not_cause_a_second_write(api):
     assert 'may have lost the marker' in client.reason()
 
 
+def test_a_comment_that_is_rewritten_a_second_later_is_not_absence(api):
+    def rewrite(item):
+        item.update(body='Done.', updated_at=stamp(datetime.fromisoformat(item['created_at']).timestamp() + 1))
+    tracker, client = api('page')
+    client.issue = {'body': 'Working on it.'}
+    client.lose('response', rewrite)
+    assert 'may have lost the marker' in client.reason()
+
+
 def test_edits_of_other_items_do_not_block_absence(api):
     def edit(item):
         labelled = tracker.add(title='Valve leaks')
@@ -273,7 +282,7 @@ def without_marker(fields):
     ('bare', lambda fields: {'title': None, 'body': None, 'issue': {'subject': 'PUMP LEAKS'}}),
     ('bare', lambda fields: {'title': None, 'body': None}),
     ('page', lambda fields: {**fields, 'body': 'Rewritten at once.'}),
-    ('page', lambda fields: {**without_marker(fields), 'title': 'Renamed', 'updated_at': stamp(4_000_000_000)})])
+    ('page', lambda fields: {**without_marker(fields), 'title': 'Renamed at once'})])
 def test_an_unmarked_item_that_resembles_the_request_is_not_absence(api, gate, style, stored):
     tracker, client = api(style)
     tracker.stored = stored
