@@ -113,6 +113,7 @@ actions:
     probe:
       get: "/api/v1/repos/{owner}/{repo}/pulls?state=all"
       found: {status: 200, as: 201}
+      absent: {ignore: [request/head, request/base]} # a date in a name does not date the item
       scan:
         <<: &pages
           items: response
@@ -169,6 +170,7 @@ actions:
     probe:
       get: "/api/v1/repos/{owner}/{repo}/releases"
       found: {status: 200, as: 201}
+      absent: {ignore: [request/name, request/tag_message, request/target_commitish]}
       scan: {<<: *pages, same: [/tag_name], order: oldest_first, consistent: true}
       every: 1s
       settle: 1m

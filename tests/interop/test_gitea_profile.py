@@ -239,7 +239,7 @@ def repository(start_gateway, servers, request):
 
 
 def test_pull_requests_and_reviews_are_recovered(repository):
-    repository.recover('request', '/pulls', {**repository.branch('valve'), 'body': 'Tightens the valve.'})
+    repository.recover('request', '/pulls', {**repository.branch('2020-03-02-valve'), 'body': 'Tightens the valve.'})
     number = repository.recover('response', '/pulls', repository.branch('pump'))['number']
     reviews, comments = f'/pulls/{number}/reviews', [{'path': 'pump.txt', 'new_position': 1, 'body': 'Why?'}]
     for _ in range(2):
@@ -256,7 +256,7 @@ def test_releases_are_recovered(repository):
     repository.api('POST', '/tags', {'tag_name': 'old'})
     repository.recover('response', '/releases', {'tag_name': 'old', 'body': 'Notes.'})
     repository.recover('response', '/releases', {'tag_name': 'v/1', 'target_commitish': 'main', 'draft': True})
-    repository.recover('request', '/releases', {'tag_name': 'v2', 'target_commitish': 'main', 'body': 'Notes.'})
+    repository.recover('request', '/releases', {'tag_name': 'v2', 'target_commitish': 'main', 'name': '2020-03-02'})
     theirs = {'tag_name': 'v3', 'target_commitish': 'main', 'body': 'Notes.'}
     repository.api('POST', '/releases', theirs)
     assert 'resembles' in repository.reason(repository.lose('response', '/releases', theirs))
