@@ -141,7 +141,6 @@ actions:
     route: POST /repos/{owner}/{repo}/issues
     summary: "Open issue {title} in {owner}/{repo}"
     marker: {<<: *marker, create: true, null_if_empty: true}
-    recovers: "f883a3e252cfee10"
     probe:
       get: "/repos/{owner}/{repo}/issues?state=all&sort=created&direction=desc&per_page=100&since={since}"
       found: {status: 200, as: 201}
@@ -164,7 +163,6 @@ actions:
     <<: *titled
     route: POST /repos/{owner}/{repo}/pulls
     summary: "Open pull request {title} in {owner}/{repo}"
-    recovers: "eaea9d93009f9398"
     rejects_repeat: same_request # a pair of branches has only one open pull request
     # No `create`: a pull request made from an issue takes the issue's body.
     marker: *marker
@@ -265,7 +263,6 @@ actions:
     response:
       reference: /data/createPullRequest/pullRequest/id
       resource: /data/createPullRequest/pullRequest/url
-    recovers: "2ac5309e34211896"
     rejects_repeat: same_request
     probe:
       post: /graphql

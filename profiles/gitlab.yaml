@@ -78,7 +78,6 @@ x-note: &note
 actions:
   issues.create:
     <<: *described
-    recovers: "4e3f978f2445e2d9"
     route: POST /api/v4/projects/{project}/issues
     summary: "Open issue {title} in project {project}"
     probe:

@@ -87,7 +87,6 @@ actions:
   issues.create:
     <<: *create
     mutation: issueCreate
-    recovers: "5b5e52257060c6ab"
     summary: "Open issue {/input/title}"
     response: {reference: /data/issueCreate/issue/id}
     probe:
@@ -103,7 +102,6 @@ actions:
   comments.create:
     <<: *create
     mutation: commentCreate
-    recovers: "e8dcb2aed38dba93"
     summary: "Comment on {/input/issueId}"
     repeatable: true
     response: {reference: /data/commentCreate/comment/id}

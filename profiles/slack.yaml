@@ -98,7 +98,6 @@ x-message: &message
 actions:
   chat.postMessage:
     <<: *message
-    recovers: "4678abf497e8b9c2"
     route: POST /api/chat.postMessage
     summary: "Post a message to {channel}"
     response: {reference: /ts}

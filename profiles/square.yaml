@@ -66,7 +66,6 @@ actions:
   payments.create:
     <<: *write
     route: POST /v2/payments
-    recovers: "a1dea3e23ce3ea89"
     summary: "Take {/amount_money/amount} minor units of {/amount_money/currency}"
     fields:
       amount_money: {type: any}

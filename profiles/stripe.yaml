@@ -46,26 +46,10 @@ upstreams:
       - POST /v1/tax_rates/{id}
       - POST /v1/transfers/{id}
       - POST /v1/webhook_endpoints/{id}
-      # Some SDKs send a key with a DELETE [5], and its retry must run. Coupons, plans, products and
-      # discounts are left out: they can be created again under the same path.
-      - DELETE /v1/accounts/{id}
-      - DELETE /v1/accounts/{account}/external_accounts/{id}
-      - DELETE /v1/accounts/{account}/persons/{id}
-      - DELETE /v1/apple_pay/domains/{id}
-      - DELETE /v1/customers/{id}
-      - DELETE /v1/customers/{customer}/sources/{id}
-      - DELETE /v1/customers/{customer}/tax_ids/{id}
-      - DELETE /v1/ephemeral_keys/{id}
-      - DELETE /v1/invoiceitems/{id}
-      - DELETE /v1/invoices/{id}
-      - DELETE /v1/products/{product}/features/{id}
-      - DELETE /v1/radar/{kind}/{id}
-      - DELETE /v1/subscription_items/{id}
-      - DELETE /v1/subscriptions/{id}
-      - DELETE /v1/tax_ids/{id}
-      - DELETE /v1/terminal/{kind}/{id}
-      - DELETE /v1/test_helpers/test_clocks/{id}
-      - DELETE /v1/webhook_endpoints/{id}
+      # Some SDKs send a key with a DELETE [5], and its retry must run.
+      - DELETE /v1/{kind}/{id}
+      - DELETE /v1/{group}/{kind}/{id}
+      - DELETE /v1/{parent}/{parent_id}/{kind}/{id}
 
 reads:
   - POST /v1/invoices/create_preview

@@ -36,6 +36,9 @@ struct str profile_hosts(const struct profile *profile);
  */
 bool profile_baseline_has(struct str profile, struct str entry);
 
+/* The digest that the action keeps from release 0.3.0, although it has changed; or empty. */
+struct str profile_baseline_digest(struct str profile, struct str action);
+
 /* The host of its default URL; empty if the user has to give a URL. */
 struct str profile_host(const struct profile *profile);
 

@@ -64,18 +64,14 @@ static int load(const char *file, struct settings **out_settings, struct setting
 	return r;
 }
 
-static bool has_error(const struct settings_report *report, const char *words)
+static bool lacks_url(const struct settings_report *report)
 {
 	for (size_t i = 0; i < report->count; i++) {
-		if (strstr(report->errors[i].what, words))
+		if (strstr(report->errors[i].what, "default has no url") ||
+		    strstr(report->errors[i].what, "default is missing"))
 			return true;
 	}
 	return false;
-}
-
-static bool lacks_url(const struct settings_report *report)
-{
-	return has_error(report, "default has no url") || has_error(report, "default is missing");
 }
 
 static bool describes_an_api(const struct settings *settings)
@@ -84,15 +80,15 @@ static bool describes_an_api(const struct settings *settings)
 }
 
 /*
- * A profile may leave the URL to its user, and may have `recovers`. True if the file is a profile,
- * or has fewer errors as one: the report and the settings are then those of the profile.
+ * A profile may leave the URL to its user. True if the file is a profile, or has fewer errors as
+ * one: the report and the settings are then those of the profile.
  */
 static bool reload_as_profile(const char *file, struct settings **settings,
 			      struct settings_report *report)
 {
 	char path[PATH_MAX];
-	const struct settings_override overrides = {
-		.upstream = lacks_url(report) ? "https://api.invalid" : NULL, .profile = path};
+	const struct settings_override overrides = {.upstream = "https://api.invalid",
+						    .profile = path};
 	struct settings_report other;
 	struct settings *loaded = NULL;
 	int r;
@@ -123,8 +119,7 @@ static int run_check(const struct command_call *call)
 
 	settings_report_init(&report);
 	r = load(file, &settings, &report);
-	is_profile = r == SETTINGS_WRONG &&
-		     (lacks_url(&report) || has_error(&report, "`recovers`")) &&
+	is_profile = r == SETTINGS_WRONG && lacks_url(&report) &&
 		     reload_as_profile(file, &settings, &report);
 	if (is_profile && settings)
 		r = 0;
@@ -135,7 +130,8 @@ static int run_check(const struct command_call *call)
 			settings_report_print(&report, stderr);
 	}
 	if (r == 0 && !call->options[CHECK_JSON])
-		printf("%s is valid%s%s\n", file, is_profile ? " as a profile" : "",
+		printf("%s is valid%s%s\n", file,
+		       is_profile ? " as a profile, whose user supplies the url" : "",
 		       report.warnings ? ", but has WARNINGS" : "");
 	settings_report_fini(&report);
 	settings_free(settings);

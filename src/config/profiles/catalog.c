@@ -107,6 +107,14 @@ bool profile_baseline_has(struct str profile, struct str entry)
 	       strstr(baseline[0], line);
 }
 
+struct str profile_baseline_digest(struct str profile, struct str action)
+{
+	char prefix[BASELINE_LINE_MAX];
+
+	snprintf(prefix, sizeof(prefix), "\n%.*s %.*s digest ", STR_ARG(profile), STR_ARG(action));
+	return line_after(baseline[0], prefix);
+}
+
 struct str profile_host(const struct profile *profile)
 {
 	struct str url = line_after(profile->text.at, "\n    url: https://");

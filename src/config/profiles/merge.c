@@ -448,21 +448,17 @@ static struct hasher hash_upstream(const struct node *profile)
 	return hasher;
 }
 
-/*
- * Pending operations keep this digest, and are not recovered by a profile that says otherwise. A
- * built-in action that can still recover those of an earlier version has its digest as `recovers`.
- */
-static struct str digest_of(const struct merge *merge, struct node *action, struct hasher hasher)
+/* Pending operations keep this digest, and are not recovered by a profile that says otherwise. */
+static struct str digest_of(const struct merge *merge, const struct node *action,
+			    struct hasher hasher)
 {
-	const struct node *earlier = node_key(action, STR("recovers"));
+	struct str released = profile_baseline_digest(merge->built_in.name, action->text);
 	char text[2 * DIGEST_BYTES];
 	struct hash hash;
 
-	if (earlier)
-		remove_key(action, earlier);
-	if (earlier && merge->built_in.name.len)
-		return earlier->value->text;
-	for (const struct node *key = action->first; key; key = key->next) {
+	if (released.len)
+		return released;
+	for (const struct node *key = action->value->first; key; key = key->next) {
 		if (!str_equal(key->text, STR("summary")))
 			hash_node(&hasher, key);
 	}
@@ -541,7 +537,7 @@ static int take_actions(const struct merge *merge, struct node *actions,
 	if (own->kind != NODE_MAP || own->count > SETTINGS_ACTIONS_MAX)
 		return 0; /* reading the section reports it */
 	for (struct node *key = actions->first, *next; key; key = next) {
-		struct str name = key->text, digest = digest_of(merge, key->value, *shared);
+		struct str name = key->text, digest = digest_of(merge, key, *shared);
 		struct node *override;
 		int r = digest.at ? adopt_action(merge, key) : fail(FAIL_MEMORY);
 

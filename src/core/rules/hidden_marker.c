@@ -1,6 +1,7 @@
 /* The forms of markers in responses, and where a text contains one (see hidden_marker.h). */
 #include "core/rules/hidden_marker.h"
 
+#include "core/rules/inquiry.h"
 #include "core/rules/request_marker.h"
 #include "core/text.h"
 
@@ -21,13 +22,6 @@ static bool names_gateway(const struct json_value *value)
 	return value->type == JSON_STRING &&
 	       text_contains_nocase(value->string, STR("counterfoil")) &&
 	       !text_contains_nocase(value->string, STR(MARKER_PLACEHOLDER));
-}
-
-static struct str last_step(struct str pointer)
-{
-	while (str_find(pointer, '/') < pointer.len)
-		pointer = str_from_index(pointer, str_find(pointer, '/') + 1);
-	return pointer;
 }
 
 static void add(struct hidden_markers *markers, struct hidden_marker form)
@@ -73,7 +67,7 @@ struct str hidden_marker_own_object(const struct rule_marker *rule)
 
 	if (!label || !rule->hides)
 		return STR("");
-	parent = str_of(label->name.at, label->name.len - last_step(label->name).len);
+	parent = str_of(label->name.at, label->name.len - inquiry_last_step(label->name).len);
 	return str_starts_with(rule->at, parent) ? str_of(parent.at, parent.len - 1) : STR("");
 }
 
@@ -81,7 +75,7 @@ static void add_object(struct hidden_markers *markers, const struct json_member 
 		       size_t field_count)
 {
 	add(markers, (struct hidden_marker){.kind = HIDDEN_OBJECT,
-					    .name = last_step(label->name),
+					    .name = inquiry_last_step(label->name),
 					    .text = label->value->string,
 					    .field_count = field_count});
 }
@@ -91,7 +85,7 @@ void hidden_markers_add(struct hidden_markers *markers, const struct rule_marker
 {
 	const struct json_member *label = label_of(rule->add);
 	struct hidden_marker form = {.kind = HIDDEN_FIELD,
-				     .name = last_step(rule->at),
+				     .name = inquiry_last_step(rule->at),
 				     .format = rule->format,
 				     .length = rule->length};
 
@@ -105,7 +99,7 @@ void hidden_markers_add(struct hidden_markers *markers, const struct rule_marker
 		form.is_null = rule->null_if_empty;
 		form.is_text_in_graphql = is_mutation && !rule->null_if_empty;
 		add(markers, form);
-		form.name = last_step(scan->marker);
+		form.name = inquiry_last_step(scan->marker);
 		add(markers, form);
 	} else if (label) {
 		/* A list of keys and values may be returned as an object. */

@@ -13,6 +13,7 @@
 #include "core/rules/inquiry.h"
 #include "core/rules/pinned.h"
 #include "core/token.h"
+#include "gate/caller/random_key.h"
 #include "gate/edits.h"
 #include "gate/profile_key.h"
 
@@ -98,17 +99,26 @@ static bool carries_key(const struct plan_facts *facts)
 	       downstream_key_is_in_body(request->body, policy->downstream_key.field);
 }
 
+/* Was its key drawn for one call, by the gateway or an SDK? */
+static bool has_drawn_key(const struct plan_facts *facts)
+{
+	struct str key = facts->operation->token;
+
+	if (str_starts_with(key, STR(KEYLESS_KEY_PREFIX)))
+		return pinned_read(facts->operation->probe).key_source != PINNED_KEY_CLIENTS;
+	return key_is_automatic(key) ||
+	       key_may_be_automatic(key,
+				    http_line_value(facts->request->headers, STR("User-Agent")));
+}
+
 /*
- * Would a resend use a key or marker that its client's retry could lack? A client without a key may
- * retry directly, or as another account with a new access token. A run recognises such a retry.
+ * Could its client's retry have another key or marker than a resend, so that both execute? It may
+ * call again, perhaps directly or with a new access token. A run recognises such a retry.
  */
 static bool may_race_with_retry(const struct plan_facts *facts)
 {
-	const struct store_operation *operation = facts->operation;
-
-	return str_starts_with(operation->token, STR(KEYLESS_KEY_PREFIX)) &&
-	       pinned_read(operation->probe).key_source != PINNED_KEY_CLIENTS &&
-	       !operation->is_dispatched && !policy_upstream(facts->policy)->is_implicit;
+	return has_drawn_key(facts) && !facts->operation->is_dispatched &&
+	       !policy_upstream(facts->policy)->is_implicit;
 }
 
 static bool needs_retry(const struct plan_facts *facts)

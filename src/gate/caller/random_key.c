@@ -4,6 +4,7 @@
  */
 #include "gate/caller/random_key.h"
 
+#include "core/text.h"
 #include "gate/caller/names.h"
 
 #define HYPHENATED "xxxxxxxx-xxxx-Vxxx-Nxxx-xxxxxxxxxxxx"
@@ -75,6 +76,12 @@ bool key_has_uuid_form(struct str key)
 	const struct str form = STR("xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx");
 
 	return key.len == form.len && begins_with_shape(key, form);
+}
+
+bool key_may_be_automatic(struct str key, struct str user_agent)
+{
+	return key_has_uuid_form(key) && str_starts_with(user_agent, STR("Stripe/v")) &&
+	       !text_contains_nocase(user_agent, STR("NodeBindings/"));
 }
 
 bool key_is_automatic(struct str key)

@@ -18,7 +18,6 @@
 #include "gate/http/intercepted.h"
 #include "gate/http/request_digests.h"
 #include "gate/http/request_kind.h"
-#include "gate/http/sdk.h"
 #include "gate/interception.h"
 #include "net/receipt.h"
 
@@ -213,13 +212,11 @@ static bool has_automatic_key(const struct request *request)
 	return has_key_in_run(request) && key_is_automatic(request->input.token);
 }
 
-/* Stripe's other SDKs draw a bare UUID, which looks the same as one that their caller passes. */
 bool keyless_has_doubtful_key(const struct request *request)
 {
-	const struct exchange *exchange = request->owner;
-
-	return has_key_in_run(request) && key_has_uuid_form(request->input.token) &&
-	       sdk_detect(&exchange->request) == SDK_STRIPE;
+	return has_key_in_run(request) &&
+	       key_may_be_automatic(request->input.token,
+				    request_header(request, STR("User-Agent")));
 }
 
 /* An SDK retries under the same key, which would block an idempotent write after a 5xx. */

@@ -26,7 +26,7 @@ static const struct marker products[] = {
 	{"aws-cli/", SDK_AWS},
 	{"Boto3/", SDK_AWS},
 	{"Botocore/", SDK_AWS},
-	{"Stripe/v", SDK_STRIPE},
+	{"Stripe/v", SDK_OTHER},
 	{"OpenAI/", SDK_OTHER},
 	{"AsyncOpenAI/", SDK_OTHER},
 	{"AzureOpenAI/", SDK_OTHER},

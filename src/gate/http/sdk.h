@@ -1,7 +1,6 @@
 /*
  * Vendor SDK detection, which decides what `client_mode: auto` means for a request.
- * The result affects how a response is presented, and may hold a possible repeat. It never grants
- * access or lets a write run.
+ * The result affects only how a response is presented, never access or execution.
  */
 #ifndef GATE_SDK_H
 #define GATE_SDK_H
@@ -10,7 +9,7 @@
 #include "http/http.h"
 
 /* SDKs that need special treatment have their own value. */
-enum sdk { SDK_NONE, SDK_OTHER, SDK_AWS, SDK_STRIPE, SDK_STRIPE_NODE, SDK_SOAP_11, SDK_SOAP_12 };
+enum sdk { SDK_NONE, SDK_OTHER, SDK_AWS, SDK_STRIPE_NODE, SDK_SOAP_11, SDK_SOAP_12 };
 
 enum sdk sdk_detect(const struct http_request *request);
 
