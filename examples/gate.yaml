@@ -919,6 +919,7 @@ mcp:
       # tolerance: 5m
   # issues.create:
     # route: POST /v1/issues
+    # fields: {project: {type: string}, body: {type: string}}
     # marker:
       # JSON pointer to the place where the gateway writes a value unique to the operation,
       # so that a probe can recognise the result. A request that has no room for it, or is
@@ -951,7 +952,7 @@ mcp:
       # get: "/v1/issues?since={since}"
       # Another list to scan, in place of probe.get, if the request has a value for each of
       # its placeholders.
-      # prefer: "/v1/projects/{/project}/issues?since={since}"
+      # prefer: "/v1/projects/{project}/issues?since={since}"
       # found: {status: 200, as: 201}
       # scan:
         # Search a list for the action's marker. This is the JSON pointer to the list, or

@@ -130,10 +130,11 @@ def test_a_key_is_derived_for_a_client_without_one(shared, api):
 def test_only_a_post_has_the_upstreams_key(shared, api, key):
     gate = shared('stripe')
     api.fail(key, LOSE_RESPONSE)
-    responses = [gate.request('DELETE', '/v1/coupons/SUMMER', token=key) for _ in range(2)]
-    assert [response.status for response in responses] == [504, 409]
-    shown = op_json(gate, 'show', responses[0].operation)
-    assert (shown['downstream_key'], shown['due'], len(api.seen(key))) == (None, None, 1)
+    lost = gate.request('DELETE', '/v1/coupons/SUMMER', token=key)
+    shown = op_json(gate, 'show', lost.operation)
+    assert (lost.status, shown['downstream_key']) == (504, None)
+    eventually(lambda: op_json(gate, 'show', lost.operation)['due'] is None)
+    assert len(api.seen(key)) == 1
 
 
 @pytest.mark.parametrize('profile, path', [('stripe', '/v1/customers/cus_2'), ('adyen', '/v71/storedPaymentMethods/1')])

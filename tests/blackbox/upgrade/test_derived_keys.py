@@ -10,7 +10,7 @@ import pytest
 
 import harness.gate
 from harness.keyed_api import LOSE_RESPONSE, KeyedApi, key_of
-from harness.rules import said
+from harness.rules import eventually, op_json, said
 
 OLD, NEW = 'Bearer old', 'Bearer new'
 slow = pytest.mark.slow  # builds release 0.3.0
@@ -91,15 +91,20 @@ def test_a_square_write_that_was_not_sent_keeps_the_clients_key(upgrade, api, pa
 
 
 @slow
-def test_a_pending_delete_is_not_resent(upgrade, api):
+def test_a_pending_delete_is_resent_only_for_its_client(upgrade, api):
+    lost = []
+
     def delete(gate):
         return gate.request('DELETE', '/v1/coupons/SUMMER', token='remove-1')
 
     def before(gate):
         api.is_down = True
-        assert delete(gate).status == 504
+        lost.append(delete(gate).operation)
 
-    assert (delete(upgrade('stripe', before)).status, api.effects) == (409, [])
+    gate = upgrade('stripe', before)
+    eventually(lambda: op_json(gate, 'show', lost[0])['due'] is None)
+    assert api.effects == []
+    assert (delete(gate).status, len(api.effects)) == (200, 1)
 
 
 @slow

@@ -97,7 +97,7 @@ WRITES = [
                     scripts.refusal_with_one_key('forbidden'))),
         keyed('payment', 'pay-INV-{number}', variant='business-key'),
         keyed('payment', None, variant='sdk-key',
-              only=(scripts.intended_repeat, scripts.restart(LOST_REQUEST), *LOSSES)),
+              only=(scripts.intended_repeat, scripts.restart_after_an_outage, *LOSSES)),
         creation('deleteCoupon', (), Kind.REJECTS, refusals=('forbidden',), more=(scripts.recreate_after_lost_delete,)),
         edit(refusals=('invalid',))),
     *of('adyen', adyen.Adyen,

@@ -63,6 +63,15 @@ def restart(loss):
 
 
 @script()
+def restart_after_an_outage(trial):
+    """The SDK's own retries are lost too, and the next call has a new key."""
+    with trial.account.failing(LOST_REQUEST, is_lasting=True):
+        trial.once()
+    trial.restart()
+    trial.retry()
+
+
+@script()
 def rollout(trial):
     """The first attempt is direct, and the retry goes through the gateway."""
     with trial.account.failing(LOST_RESPONSE):
