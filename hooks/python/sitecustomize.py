@@ -8,11 +8,14 @@ import sys
 
 DIRECTORY = os.path.dirname(os.path.abspath(__file__))
 
+# The bytecode goes to the hook's own directory, and saves each later process from compiling it.
+USERS_CHOICE, sys.dont_write_bytecode = sys.dont_write_bytecode, False
 try:
     if sys.version_info >= (3, 9):
         __import__('_counterfoil')
 except Exception:
     pass
+sys.dont_write_bytecode = USERS_CHOICE
 
 # The user's sitecustomize takes this one's place. If there is none, `site` ignores the ImportError.
 if DIRECTORY in sys.path:

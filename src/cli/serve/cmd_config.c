@@ -64,14 +64,18 @@ static int load(const char *file, struct settings **out_settings, struct setting
 	return r;
 }
 
-static bool lacks_url(const struct settings_report *report)
+static bool has_error(const struct settings_report *report, const char *words)
 {
 	for (size_t i = 0; i < report->count; i++) {
-		if (strstr(report->errors[i].what, "default has no url") ||
-		    strstr(report->errors[i].what, "default is missing"))
+		if (strstr(report->errors[i].what, words))
 			return true;
 	}
 	return false;
+}
+
+static bool lacks_url(const struct settings_report *report)
+{
+	return has_error(report, "default has no url") || has_error(report, "default is missing");
 }
 
 static bool describes_an_api(const struct settings *settings)
@@ -96,7 +100,9 @@ static bool reload_as_profile(const char *file, struct settings **settings,
 	snprintf(path, sizeof(path), "%s%s", strpbrk(file, "./") ? "" : "./", file);
 	settings_report_init(&other);
 	r = settings_load(NULL, &overrides, &loaded, &other);
-	if (r == 0 ? !describes_an_api(loaded) : r < 0 || other.count >= report->count) {
+	if (r == 0 ? !describes_an_api(loaded)
+		   : r < 0 || other.count >= report->count ||
+			     has_error(&other, "a profile cannot")) {
 		settings_free(loaded);
 		settings_report_fini(&other);
 		return false;
