@@ -157,5 +157,6 @@ def test_an_override_of_an_earlier_version_still_loads(tmp_path, profile, action
 def test_every_profile_keeps_its_baseline():
     """An entry that is renamed would be denied where it was allowed."""
     lines = (ROOT / 'src/config/profiles/baseline.txt').read_text().splitlines()
-    entries = [line.removesuffix(' probe').split(' ', 1) for line in lines if not line.startswith('#')]
+    entries = [line.removesuffix(' probe').partition(' digest ')[0].split(' ', 1)
+               for line in lines if not line.startswith('#')]
     assert [entry for name, entry in entries if entry not in (ROOT / 'profiles' / f'{name}.yaml').read_text()] == []
