@@ -90,11 +90,20 @@ async function outcome(promise) {
   return promise.then(() => 'ok', (error) => error.cause?.code ?? error.code ?? error.message);
 }
 
+// False if the request that timed out does not reach its server.
+async function release(plan, url) {
+  for (let tries = 0; tries < 50; tries++) {
+    if ((await fetch(`${plan.control}/release?${new URL(url).port}`)).ok) return true;
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
+  return false;
+}
+
 // The first attempt times out. On a busy machine that may happen before it is sent, so it then gets longer.
 async function retry(client, load, plan, url) {
   for (let timeout = SHORT_MS; timeout < LONG_MS; timeout *= 2) {
     if (await outcome(client(load, url, timeout, plan.ca)) === 'ok') return 'did not time out';
-    if ((await fetch(`${plan.control}/release?${new URL(url).port}`)).ok) break;
+    if (await release(plan, url)) break;
   }
   return outcome(client(load, url, LONG_MS, plan.ca));
 }

@@ -376,6 +376,17 @@ static bool is_renewed(const struct request *request)
 	       !request_kind_is_pinned(request);
 }
 
+/* A slow store or upload can delay a retry's claim until a later retry has fetched the result. */
+static bool is_abandoned_retry(const struct request *request)
+{
+	const struct exchange *exchange = request->owner;
+	const struct env *env = request->loop->env;
+	int64_t age_ms = (env_monotonic_us(env) - exchange->began_us) / 1000;
+
+	return receipt_has_left(exchange) &&
+	       env_wall_ms(env) - age_ms < request->command.operation.updated_ms;
+}
+
 unsigned keyless_repeat_facts(const struct request *request)
 {
 	const struct store_operation *earlier = &request->command.operation;
@@ -388,7 +399,7 @@ unsigned keyless_repeat_facts(const struct request *request)
 		facts |= REPEAT_PARTIAL;
 	if (earlier->attempts > earlier->epoch) /* a retry was recorded that sent nothing */
 		facts |= REPEAT_OVERDUE;
-	return facts;
+	return facts | (is_abandoned_retry(request) ? REPEAT_JOINED : 0u);
 }
 
 void keyless_count_write(struct worker *worker, const struct policy *policy,

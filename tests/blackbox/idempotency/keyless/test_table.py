@@ -1,8 +1,13 @@
 """Each row of the decision table for writes without a key, in the table's order."""
+import json
 import random
+import socket
+import time
 
 import pytest
 
+from harness.client import build
+from harness.gate import WAIT_SECONDS, head_lines
 from harness.keyless import Keyless, assert_ran, assert_replayed, assert_stopped
 from harness.rules import at_once, eventually, op, resolve, ruled, said
 from harness.sweep import sweep
@@ -117,6 +122,27 @@ def test_retry_that_leaves_too_is_no_answer(client):
     client.settled()
     assert_replayed(client.write())
     assert client.effects == 1
+
+
+def test_abandoned_retry_is_no_repeat_of_a_later_delivery(on):
+    # It arrives while the write runs, but is judged only after another retry has fetched the result.
+    client = on('undeclared')
+    connection, hold = client.start()
+    connection.close()
+    body = json.dumps({'name': 'a'}).encode()
+    lines = head_lines(None, client.account, [('Expect', '100-continue')], {})
+    with client.gate.connect() as late:
+        late.send(build('POST', client.path, lines, body, host=f'{late.host}:{late.port}').removesuffix(body))
+        assert late.has_bytes_within(WAIT_SECONDS)
+        time.sleep(0.01)  # times are stored in milliseconds
+        hold.release()
+        client.settled()
+        assert_replayed(client.write())
+        late.sock.send(body, socket.MSG_MORE)  # so that the close arrives with it
+        late.half_close()
+        assert_stopped(late.read_response(), 'possible-repeat')
+    assert client.effects == 1
+    assert_ran(client.write())
 
 
 def test_lost_response_after_another_write_is_held(client):
