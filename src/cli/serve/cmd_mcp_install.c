@@ -9,6 +9,7 @@
 #include "base/text_file.h"
 #include "cli/command.h"
 #include "cli/serve/mcp_config.h"
+#include "cli/serve/stable_program.h"
 #include "mcp/install/host_file.h"
 #include "mcp/install/rewrite.h"
 #include "json/json.h"
@@ -104,6 +105,9 @@ static bool save(struct installer *installer, const char *path, const struct hos
 
 	if (str_equal(text, buf_str(&file->content)))
 		return true;
+	if (!installer->is_preview && installer->rewrite.program &&
+	    stable_program_update(installer->rewrite.program, false) == STABLE_FAILED)
+		return false;
 	error = installer->is_preview ? NULL : host_file_replace(file, text);
 	if (error)
 		command_message("cannot change %s: %s", path, error);
@@ -219,6 +223,7 @@ static int handle_files(const struct command_call *call, struct rewrite rewrite,
 {
 	bool is_dry_run = call->options[OPTION_DRY_RUN] != NULL;
 	struct installer installer = {.rewrite = rewrite, .is_preview = is_dry_run};
+	enum stable_update update = STABLE_UNCHANGED;
 
 	installer.rewrite.is_file = is_file;
 	installer.rewrite.report = report;
@@ -228,7 +233,12 @@ static int handle_files(const struct command_call *call, struct rewrite rewrite,
 	if (!call->operand_count &&
 	    !handle_found_files(&installer, !is_dry_run && !call->options[OPTION_YES]))
 		return EXIT_NOT_SO;
-	if (is_dry_run || !installer.changed_files)
+	if (rewrite.program && installer.servers[REWRITE_PROTECTED])
+		update = stable_program_update(rewrite.program, is_dry_run);
+	installer.failures += update == STABLE_FAILED;
+	if (update == STABLE_COPIED && !is_dry_run && !installer.changed_files)
+		puts("Restart the host to apply the change.");
+	else if (is_dry_run || !installer.changed_files)
 		puts(is_dry_run ? "Dry run: nothing was changed." : "Nothing was changed.");
 	else
 		printf("Changed %u file%s. Restart the host to apply the change.\n",
@@ -243,27 +253,6 @@ static int handle_files(const struct command_call *call, struct rewrite rewrite,
 	return installer.failures ? EXIT_NOT_SO : EXIT_DONE;
 }
 
-/*
- * Desktop hosts have a short PATH, so the path is absolute. A link on PATH is preferred to its
- * target, because it survives upgrades.
- */
-static bool find_program(char out[PATH_MAX])
-{
-	struct str rest = str_from(getenv("PATH")), directory;
-	char self[PATH_MAX], target[PATH_MAX];
-
-	if (!realpath("/proc/self/exe", self))
-		return false;
-	while (str_split(&rest, ':', &directory)) {
-		snprintf(out, PATH_MAX, "%.*s/counterfoil", STR_ARG(directory));
-		if (str_starts_with(directory, STR("/")) && realpath(out, target) &&
-		    strcmp(target, self) == 0)
-			return true;
-	}
-	memcpy(out, self, PATH_MAX);
-	return true;
-}
-
 static int install(const struct command_call *call)
 {
 	const char *patterns[COMMAND_VALUES_MAX + 1], *config = call->options[OPTION_CONFIG];
@@ -274,10 +263,8 @@ static int install(const struct command_call *call)
 
 	if (config && mcp_config_read(config, &hello, data) != EXIT_DONE)
 		return EXIT_USAGE;
-	if (!find_program(program)) {
-		command_message("cannot find the path of this program; mount /proc");
+	if (!stable_program_find(program))
 		return EXIT_NOT_SO;
-	}
 	is_utf8 = json_is_utf8(str_from(program)) && json_is_utf8(str_from(hello.config));
 	while ((patterns[count] = command_next_value(call, OPTION_APPROVE, &at)))
 		is_utf8 &= json_is_utf8(str_from(patterns[count++]));

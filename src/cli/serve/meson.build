@@ -9,4 +9,5 @@ cli_sources += files(
   'mcp_config.c',
   'mcp_kinds.c',
   'run_summary.c',
-  'run_targets.c')
+  'run_targets.c',
+  'stable_program.c')

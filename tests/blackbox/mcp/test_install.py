@@ -23,9 +23,11 @@ PROJECT_FILES = ['.mcp.json', '.cursor/mcp.json', '.vscode/mcp.json', '.gemini/s
 
 
 @pytest.fixture
-def home(tmp_path):
+def home(tmp_path, monkeypatch):
     home = tmp_path / 'a [home]'
     (home / 'project').mkdir(parents=True)
+    if not BINARY.resolve().with_name('build.ninja').exists():  # see test_install_path.py
+        monkeypatch.setitem(globals(), 'PROGRAM', str(home / '.local/share/counterfoil/bin/counterfoil'))
     return home
 
 
@@ -160,10 +162,10 @@ def test_a_second_run_adds_options_and_follows_the_program(mcp, home):
     file = write_servers(home, a={'command': 'x'})
     mcp('install', '--approve', 'send_*', file)
     assert servers(file)['a'] == wrapped({'command': 'x'}, 'a', '--approve', 'send_*')
-    (home / 'counterfoil').symlink_to(PROGRAM)
+    write(file, file.read_text().replace(PROGRAM, '/old/counterfoil'))
     config = write(home / 'project' / 'gate.yaml', 'mcp: {wait: 1s}')
-    ran = mcp('install', '--approve', 'send_*', '--approve', 'pay', '--config', 'gate.yaml', file, PATH=str(home))
-    assert f'--data {config.parent}/' in ran.stdout and servers(file)['a']['command'] == str(home / 'counterfoil')
+    ran = mcp('install', '--approve', 'send_*', '--approve', 'pay', '--config', 'gate.yaml', file)
+    assert f'--data {config.parent}/' in ran.stdout and servers(file)['a']['command'] == PROGRAM
     assert servers(file)['a']['args'][:9] == [
         'mcp', '--config', str(config), '--approve', 'pay', '--name', 'a', '--approve', 'send_*']
     mcp('install', '--config', write(home / 'bad.yaml', 'mpc: {}'), file, status=2)
