@@ -49,8 +49,6 @@ deps = [
   dependency('libpq', version: '>=14'),
   dependency('yaml-0.1', version: '>=0.2.5'),
   dependency('libpcre2-32', version: '>=10.42'),
-  dependency('cjose', version: '>=0.6.2'),
-  dependency('libsystemd'),
   dependency('zlib', version: '>=1.2.13'),
   cc.find_library('unistring', has_headers: ['unicase.h', 'uninorm.h']), # it has no .pc file
 ]

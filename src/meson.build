@@ -21,7 +21,7 @@ subdir('drill')
 libcounterfoil = static_library('counterfoil-core', sources, commit_h,
   include_directories: include,
   dependencies: deps,
-  gnu_symbol_visibility: 'hidden') # cjose would find our json_string() in the place of jansson's
+  gnu_symbol_visibility: 'hidden')
 
 counterfoil_dep = declare_dependency(
   link_with: libcounterfoil,

@@ -2,26 +2,25 @@
  * Reading a key set.
  *
  * Our own JSON reader takes the text apart, so that a repeated name is refused and every length is
- * known before a library sees a byte; cjose gets the numbers of RSA and EC keys and says whether
- * they are a key (a point on its curve). It knows no Ed25519; those 32 bytes are libsodium's.
+ * known before a library sees a byte; OpenSSL gets the numbers of RSA and EC keys and says whether
+ * they are a key (a point on its curve). The 32 bytes of an Ed25519 key are libsodium's.
  *
  * Always true: a key of a set has its type's exact sizes; `kid` lives in the set's own memory.
  */
 #include "auth/jwks.h"
 
+#include "auth/signature.h"
 #include "base/base64.h"
 #include "base/err.h"
 #include "json/json.h"
 
-#include <cjose/jwk.h>
-#include <openssl/err.h>
+#include <openssl/evp.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 enum {
 	EXPONENT_MAX = 8,	   /* bytes of an RSA exponent */
-	COORDINATE_MAX = 66,	   /* of P-521 */
 	KIDS_MAX = 32 * 1024,	   /* memory of all names */
 	READING_MAX = 8 * 1048576, /* memory while a set is read: 32 bytes for each of its own */
 	DEPTH_MAX = 16,
@@ -39,10 +38,12 @@ static _Atomic uint64_t keys_read;
 
 /* The first of a type has its family's name in `alg`-less sets; order does not matter. */
 static const struct jwks_algorithm algorithms[] = {
-	{"RS256", JWKS_RSA},	 {"RS384", JWKS_RSA},	    {"RS512", JWKS_RSA},
-	{"PS256", JWKS_RSA},	 {"PS384", JWKS_RSA},	    {"PS512", JWKS_RSA},
-	{"ES256", JWKS_P256},	 {"ES384", JWKS_P384},	    {"ES512", JWKS_P521},
-	{"EdDSA", JWKS_ED25519}, {"Ed25519", JWKS_ED25519},
+	{"RS256", JWKS_RSA, "SHA256"},	     {"RS384", JWKS_RSA, "SHA384"},
+	{"RS512", JWKS_RSA, "SHA512"},	     {"PS256", JWKS_RSA, "SHA256", true},
+	{"PS384", JWKS_RSA, "SHA384", true}, {"PS512", JWKS_RSA, "SHA512", true},
+	{"ES256", JWKS_P256, "SHA256"},	     {"ES384", JWKS_P384, "SHA384"},
+	{"ES512", JWKS_P521, "SHA512"},	     {"EdDSA", JWKS_ED25519},
+	{"Ed25519", JWKS_ED25519},
 };
 enum { ALGORITHM_COUNT = sizeof(algorithms) / sizeof(algorithms[0]) };
 
@@ -50,12 +51,11 @@ enum { ALGORITHM_COUNT = sizeof(algorithms) / sizeof(algorithms[0]) };
 static const struct curve {
 	const char *name;
 	enum jwks_type type;
-	cjose_jwk_ec_curve curve;
 	size_t size; /* bytes of a coordinate */
 } curves[] = {
-	{"P-256", JWKS_P256, CJOSE_JWK_EC_P_256, 32},
-	{"P-384", JWKS_P384, CJOSE_JWK_EC_P_384, 48},
-	{"P-521", JWKS_P521, CJOSE_JWK_EC_P_521, COORDINATE_MAX},
+	{"P-256", JWKS_P256, 32},
+	{"P-384", JWKS_P384, 48},
+	{"P-521", JWKS_P521, SIGNATURE_COORDINATE_MAX},
 };
 enum { CURVE_COUNT = sizeof(curves) / sizeof(curves[0]) };
 
@@ -91,7 +91,6 @@ int jwks_read(struct str text, struct jwks **out_set, char why[JWKS_WHY_MAX])
 		r = read_keys(set, json_member(value, STR("keys")), &mem, why);
 	}
 	arena_fini(&mem);
-	ERR_clear_error(); /* what is left there, the next TLS call of this thread would take */
 	if (r == 0)
 		*out_set = set;
 	else
@@ -147,10 +146,8 @@ void jwks_drop(struct jwks *set)
 {
 	if (!set || atomic_fetch_sub(&set->holds, 1) != 1)
 		return;
-	for (size_t i = 0; i < set->count; i++) {
-		if (set->keys[i].cjose)
-			cjose_jwk_release(set->keys[i].cjose);
-	}
+	for (size_t i = 0; i < set->count; i++)
+		EVP_PKEY_free(set->keys[i].public_key);
 	arena_fini(&set->mem);
 	free(set);
 }
@@ -260,7 +257,6 @@ static bool integer_of(const struct json_value *object, struct str name, size_t 
 
 static int read_rsa(const struct json_value *value, struct arena *mem, struct jwks_key *out)
 {
-	cjose_jwk_rsa_keyspec spec = {0};
 	struct str n, e;
 
 	if (!integer_of(value, STR("n"), JWKS_RSA_BYTES_MIN, JWKS_RSA_BYTES_MAX, mem, &n) ||
@@ -271,20 +267,15 @@ static int read_rsa(const struct json_value *value, struct arena *mem, struct jw
 	if (!(n.at[0] & 0x80) || !(n.at[n.len - 1] & 1) || !(e.at[e.len - 1] & 1) ||
 	    (e.len == 1 && e.at[0] == 1))
 		return JWKS_REFUSED;
-	spec.n = (uint8_t *)(uintptr_t)n.at;
-	spec.nlen = n.len;
-	spec.e = (uint8_t *)(uintptr_t)e.at;
-	spec.elen = e.len;
-	out->cjose = cjose_jwk_create_RSA_spec(&spec, NULL);
+	out->public_key = signature_rsa_key(n, e);
 	out->type = JWKS_RSA;
 	out->signature_size = n.len;
-	return out->cjose ? 0 : JWKS_REFUSED;
+	return out->public_key ? 0 : JWKS_REFUSED;
 }
 
 static int read_ec(const struct json_value *value, struct arena *mem, struct jwks_key *out)
 {
 	const struct curve *curve = NULL;
-	cjose_jwk_ec_keyspec spec = {0};
 	struct str name, x, y;
 
 	if (!text_of(value, STR("crv"), &name))
@@ -296,15 +287,10 @@ static int read_ec(const struct json_value *value, struct arena *mem, struct jwk
 	if (!curve || !bytes_of(value, STR("x"), curve->size, curve->size, mem, &x) ||
 	    !bytes_of(value, STR("y"), curve->size, curve->size, mem, &y))
 		return JWKS_REFUSED;
-	spec.crv = curve->curve;
-	spec.x = (uint8_t *)(uintptr_t)x.at;
-	spec.xlen = x.len;
-	spec.y = (uint8_t *)(uintptr_t)y.at;
-	spec.ylen = y.len;
-	out->cjose = cjose_jwk_create_EC_spec(&spec, NULL);
+	out->public_key = signature_ec_key(curve->name, x, y);
 	out->type = curve->type;
 	out->signature_size = 2 * curve->size;
-	return out->cjose ? 0 : JWKS_REFUSED;
+	return out->public_key ? 0 : JWKS_REFUSED;
 }
 
 static int read_okp(const struct json_value *value, struct arena *mem, struct jwks_key *out)
@@ -351,8 +337,7 @@ static int read_key(const struct json_value *value, struct arena *mem, struct jw
 	}
 	r = read_material(value, mem, out);
 	if (r == 0 && out->only && out->only->type != out->type) {
-		if (out->cjose)
-			cjose_jwk_release(out->cjose);
+		EVP_PKEY_free(out->public_key);
 		return JWKS_REFUSED;
 	}
 	return r;

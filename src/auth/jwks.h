@@ -35,6 +35,8 @@ enum jwks_type { JWKS_RSA, JWKS_P256, JWKS_P384, JWKS_P521, JWKS_ED25519 };
 struct jwks_algorithm {
 	const char *name;
 	enum jwks_type type; /* of the keys that it is for */
+	const char *hash;    /* OpenSSL's name; NULL for Ed25519 */
+	bool is_pss;
 };
 
 struct jwks_key {
@@ -42,7 +44,7 @@ struct jwks_key {
 	enum jwks_type type;
 	const struct jwks_algorithm *only; /* the one it says it is for; NULL: its type's */
 	size_t signature_size;		   /* bytes of each of its signatures */
-	struct _cjose_jwk_int *cjose;	   /* RSA and EC */
+	struct evp_pkey_st *public_key;	   /* RSA and EC */
 	uint8_t ed25519[JWKS_ED25519_SIZE];
 	uint64_t serial; /* unique among all keys that this process has read */
 };

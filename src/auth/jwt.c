@@ -4,22 +4,19 @@
  *   parts ─► header ─► key ─► signature ─► claims
  *
  * Header and claims are read by our own strict reader, which refuses a repeated name: two readers
- * could see two accounts. The signature is cjose's to judge (RSA, EC) or libsodium's (Ed25519).
- * cjose is asked only what it answers well: its import forgets to free a header without `alg`, and
- * its ECDSA takes a signature of any length in halves, so both are looked at here first.
+ * could see two accounts. The signature is OpenSSL's to judge (RSA, EC) or libsodium's (Ed25519).
  *
  * Claims are read after the signature is known to be good, never before.
  */
 #include "auth/jwt.h"
 
+#include "auth/signature.h"
 #include "base/base64.h"
 #include "base/env.h"
 #include "base/err.h"
 #include "base/hash.h"
 #include "json/json.h"
 
-#include <cjose/jws.h>
-#include <openssl/err.h>
 #include <sodium.h>
 
 enum {
@@ -139,18 +136,7 @@ bool jwt_key_is_known(const struct jwks *set, struct str token, struct arena *me
 	       find_key(set, header, &key, &algorithm, &why) != JWT_UNKNOWN_KEY;
 }
 
-static bool cjose_agrees(const struct jwks_key *key, struct str token)
-{
-	cjose_jws_t *jws = cjose_jws_import(token.at, token.len, NULL);
-	bool is_good = jws && cjose_jws_verify(jws, key->cjose, NULL);
-
-	if (jws)
-		cjose_jws_release(jws);
-	ERR_clear_error(); /* what is left there, the next TLS call of this thread would take */
-	return is_good;
-}
-
-static bool signature_is_good(const struct jwks_key *key, struct str token,
+static bool signature_is_good(const struct jwks_key *key, const struct jwks_algorithm *algorithm,
 			      const struct parts *parts, struct arena *mem)
 {
 	struct str signature = base64_decode(parts->signature, BASE64_URL, mem);
@@ -158,7 +144,7 @@ static bool signature_is_good(const struct jwks_key *key, struct str token,
 	if (!signature.at || signature.len != key->signature_size)
 		return false;
 	if (key->type != JWKS_ED25519)
-		return cjose_agrees(key, token);
+		return signature_verify(key->public_key, algorithm, parts->input, signature);
 	return crypto_sign_verify_detached((const uint8_t *)signature.at,
 					   (const uint8_t *)parts->input.at, parts->input.len,
 					   key->ed25519) == 0;
@@ -168,8 +154,8 @@ static bool signature_is_good(const struct jwks_key *key, struct str token,
  * A client sends one token many times, and verifying it can cost more than the rest of a request.
  * Only the signature's verdict is remembered, for this exact token and key. Claims are not.
  */
-static bool verify_signature(const struct jwks_key *key, struct str token,
-			     const struct parts *parts, struct arena *mem)
+static bool verify_signature(const struct jwks_key *key, const struct jwks_algorithm *algorithm,
+			     struct str token, const struct parts *parts, struct arena *mem)
 {
 	static _Thread_local struct hash verified[VERIFIED_MAX];
 	struct hasher hasher;
@@ -180,7 +166,7 @@ static bool verify_signature(const struct jwks_key *key, struct str token,
 	hasher_add(&hasher, token.at, token.len);
 	hasher_end(&hasher, &digest);
 	slot = &verified[(digest.bytes[0] << 8 | digest.bytes[1]) % VERIFIED_MAX];
-	if (!hash_equal(slot, &digest) && !signature_is_good(key, token, parts, mem))
+	if (!hash_equal(slot, &digest) && !signature_is_good(key, algorithm, parts, mem))
 		return false;
 	*slot = digest;
 	return true;
@@ -320,7 +306,7 @@ int jwt_verify(const struct jwks *set, const struct jwt_rules *rules, struct str
 	r = find_key(set, header, &key, &algorithm, out_why);
 	if (r != 0)
 		return r;
-	if (!verify_signature(key, token, &parts, mem))
+	if (!verify_signature(key, algorithm, token, &parts, mem))
 		return refuse(out_why, "its signature is invalid");
 	r = read_object(parts.claims, mem, &claims);
 	if (r != 0)

@@ -6,4 +6,5 @@ sources += files(
   'jwt.c',
   'key.c',
   'limiter.c',
-  'session.c')
+  'session.c',
+  'signature.c')

@@ -8,7 +8,6 @@
 #include "commit.h"
 #include "mcp/process/supervisor.h"
 
-#include <cjose/version.h>
 #include <curl/curl.h>
 #include <fcntl.h>
 #include <libpq-fe.h>
@@ -74,7 +73,6 @@ static int print_version(void)
 	printf("SQLite %s\n", sqlite3_libversion());
 	printf("libpq %d.%d\n", PQlibVersion() / 10000, PQlibVersion() % 10000);
 	printf("libsodium %s\n", sodium_version_string());
-	printf("cjose %s\n", cjose_version());
 	printf("zlib %s\n", zlibVersion());
 	printf("libyaml %s\n", yaml_get_version_string());
 	return EXIT_DONE;

@@ -11,7 +11,6 @@
 #include "net/activation.h"
 #include "proxy/gateway/runs.h"
 
-#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 enum {
@@ -96,7 +95,7 @@ static int serve(struct gate *gate, struct admin *admin, char *why, size_t why_s
 		dup2(STDERR_FILENO, STDOUT_FILENO); /* signals readiness */
 	} else {
 		announce(gate, admin);
-		(void)sd_notify(0, "READY=1");
+		activation_notify_ready();
 	}
 	gate_run(gate);
 	attach_listener_stop(&listener);

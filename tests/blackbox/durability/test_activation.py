@@ -76,11 +76,13 @@ def test_sockets_are_assigned_by_name_or_order(activated, env, order):
     assert gate.operator('/api/operations').status == 200
 
 
-def test_readiness_is_notified(activated, token):
+@pytest.mark.parametrize('is_abstract', [True, False])
+def test_readiness_is_notified(activated, token, tmp_path_factory, is_abstract):
+    address = '@' + token if is_abstract else str(tmp_path_factory.mktemp('n') / 's')
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
-        manager.bind('\0' + token)
+        manager.bind(address.replace('@', '\0', is_abstract))
         manager.settimeout(WAIT_SECONDS)
-        gate = activated(listening(), NOTIFY_SOCKET='@' + token).start()
+        gate = activated(listening(), NOTIFY_SOCKET=address).start()
         assert manager.recv(100) == b'READY=1'
         assert gate.admin('/readyz').status == 200
 
@@ -89,8 +91,22 @@ def test_readiness_is_notified(activated, token):
     (socket.socket, 'data:admin', 'not a listening TCP socket'),
     (listening, 'data:data', 'FileDescriptorName=admin'),
     (listening, 'data', 'LISTEN_FDNAMES'),
+    (listening, 'data:admin:', 'LISTEN_FDNAMES'),
+    (lambda: socket.socket(type=socket.SOCK_DGRAM), 'data:admin', 'not a listening TCP socket'),
 ])
 def test_unusable_sockets_are_rejected(activated, make, names, message):
     gate = activated(make(), make(), LISTEN_FDNAMES=names).launch()
     assert gate.wait_exit() == 2
     assert message in gate.tail()
+
+
+def test_the_sockets_of_another_process_are_ignored(activated):
+    gate = activated(listening(), LISTEN_PID=1).start()
+    assert gate.port != gate.sockets[0].getsockname()[1]
+
+
+@pytest.mark.parametrize('env', [{'LISTEN_FDS': '1x'}, {'LISTEN_FDS': 2}, {'LISTEN_PID': 'x'}])
+def test_malformed_variables_are_rejected(activated, env):
+    gate = activated(listening(), **env).launch()
+    assert gate.wait_exit() == 2
+    assert 'LISTEN_FDS' in gate.tail()

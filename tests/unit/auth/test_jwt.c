@@ -9,7 +9,7 @@
 #include "json/json.h"
 #undef fail /* cmocka has one too */
 
-#include <dlfcn.h>
+#include <openssl/err.h>
 #include <openssl/pem.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -162,6 +162,40 @@ static void test_every_algorithm(void **state)
 		world->token.at[str_find(buf_str(&world->token), '.') + 9] ^= 1;
 		refused(world, "");
 	}
+}
+
+/* The header's algorithm fixes padding and hash, and no failure stays on OpenSSL's queue. */
+static void test_a_signature_of_another_algorithm_is_refused(void **state)
+{
+	static const char *const names[] = {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"};
+	struct world *world = *state;
+	char header[LINE_MAX_];
+
+	for (size_t claimed = 0; claimed < 6; claimed++) {
+		snprintf(header, sizeof(header), "{\"alg\":\"%s\",\"kid\":\"rsa\"}",
+			 names[claimed]);
+		for (size_t used = 0; used < 6; used++) {
+			make(world, &world->rsa, names[used], header, "{" GOOD "}");
+			if (used == claimed)
+				taken(world);
+			else
+				refused(world, "signature is invalid");
+			assert_int_equal(ERR_peek_error(), 0);
+		}
+	}
+	make(world, &world->p256, "ES384", "{\"alg\":\"ES256\",\"kid\":\"p256\"}", "{" GOOD "}");
+	refused(world, "signature is invalid");
+}
+
+/* R = S = 0 satisfies a careless verifier for every message. */
+static void test_an_ecdsa_signature_of_zeros_is_refused(void **state)
+{
+	struct world *world = *state;
+
+	make_plain(world, &world->p256, "ES256", "p256");
+	memset(world->token.at + world->token.len - 86, 'A', 86);
+	refused(world, "signature is invalid");
+	assert_int_equal(ERR_peek_error(), 0);
 }
 
 static void test_every_byte_of_the_signature_counts(void **state)
@@ -434,21 +468,12 @@ static void test_texts_that_are_no_tokens(void **state)
 	refused(world, "not a signed JWT");
 }
 
-/*
- * Both our JSON and the one that cjose uses have a json_string(). Were ours visible, cjose would be
- * given it in the place of its own.
- */
-static void test_libraries_do_not_meet_our_names(void **state)
-{
-	assert_true(dlsym(RTLD_DEFAULT, "json_string") != (void *)(uintptr_t)json_string);
-	assert_true(dlsym(RTLD_DEFAULT, "json_integer") != (void *)(uintptr_t)json_integer);
-	assert_non_null(dlsym(RTLD_DEFAULT, "json_string"));
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_every_algorithm),
+		cmocka_unit_test(test_a_signature_of_another_algorithm_is_refused),
+		cmocka_unit_test(test_an_ecdsa_signature_of_zeros_is_refused),
 		cmocka_unit_test(test_every_byte_of_the_signature_counts),
 		cmocka_unit_test(test_a_remembered_signature_does_not_outlive_token_or_key),
 		cmocka_unit_test(test_the_key_decides_how),
@@ -460,7 +485,6 @@ int main(void)
 		cmocka_unit_test(test_claims_that_are_good),
 		cmocka_unit_test(test_a_claim_by_its_pointer),
 		cmocka_unit_test(test_texts_that_are_no_tokens),
-		cmocka_unit_test(test_libraries_do_not_meet_our_names),
 	};
 
 	return cmocka_run_group_tests(tests, setup, teardown);

@@ -1,5 +1,5 @@
 /*
- * Keys and signed tokens made by OpenSSL, and not by what the gate verifies them with.
+ * Keys and signed tokens made by OpenSSL, without any of the gateway's code.
  */
 #ifndef TEST_TOKENS_H
 #define TEST_TOKENS_H
