@@ -39,6 +39,10 @@ if is_hardened
     ]), language: 'c')
 endif
 
+# musl gives each thread, also a library's, a stack of this size: by default only 128 KiB, which
+# deeply nested input would overflow. glibc ignores it, and uses 8 MiB from the stack limit.
+add_project_link_arguments('-Wl,-z,stack-size=8388608', language: 'c')
+
 deps = [
   dependency('threads'),
   dependency('libuv', version: '>=1.44'),

@@ -60,8 +60,8 @@ bool attach_message_send(int fd, const void *bytes, size_t size, const int *file
 		struct cmsghdr *header = (struct cmsghdr *)control;
 
 		message.msg_control = control;
-		message.msg_controllen = CMSG_SPACE(count * sizeof(int));
-		header->cmsg_len = CMSG_LEN(count * sizeof(int));
+		message.msg_controllen = (socklen_t)CMSG_SPACE(count * sizeof(int));
+		header->cmsg_len = (socklen_t)CMSG_LEN(count * sizeof(int));
 		header->cmsg_level = SOL_SOCKET;
 		header->cmsg_type = SCM_RIGHTS;
 		memcpy(CMSG_DATA(header), files, count * sizeof(int));
@@ -77,7 +77,8 @@ size_t attach_message_receive(int fd, void *out, size_t size, int *out_files, si
 		.msg_iov = &data,
 		.msg_iovlen = 1,
 		.msg_control = control,
-		.msg_controllen = CMSG_LEN(count * sizeof(int)), /* the kernel closes any others */
+		/* The kernel closes any others. */
+		.msg_controllen = (socklen_t)CMSG_LEN(count * sizeof(int)),
 	};
 	ssize_t len = recvmsg(fd, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
 	const struct cmsghdr *header = len < 0 ? NULL : CMSG_FIRSTHDR(&message);

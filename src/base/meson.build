@@ -7,6 +7,7 @@ sources += files(
   'ca_roots.c',
   'curl_exchange.c',
   'curl_setup.c',
+  'descriptors.c',
   'env.c',
   'err.c',
   'fair.c',

@@ -4,16 +4,20 @@
  */
 #include "admin/monitoring/disk_usage.h"
 
-#include <fts.h>
+#include <dirent.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
-enum { FILES_PER_READING = 8192, BLOCK_BYTES = 512 };
+enum { FILES_PER_READING = 8192, BLOCK_BYTES = 512, DEPTH_MAX = 8 };
 
 struct disk_survey {
-	FTS *walk; /* NULL between two walks */
+	DIR *open[DEPTH_MAX]; /* from the root to the directory being read */
+	size_t depth;	      /* 0 between two walks */
 	uint64_t running, complete;
 };
 
@@ -24,8 +28,8 @@ struct disk_survey *disk_survey_new(void)
 
 void disk_survey_free(struct disk_survey *survey)
 {
-	if (survey && survey->walk)
-		fts_close(survey->walk);
+	while (survey && survey->depth)
+		closedir(survey->open[--survey->depth]);
 	free(survey);
 }
 
@@ -40,24 +44,45 @@ static uint64_t file_bytes(const char *directory, const char *name)
 	return (uint64_t)facts.st_blocks * BLOCK_BYTES;
 }
 
+/* Counts a file, or counts and enters a directory. */
+static void visit(struct disk_survey *survey, int parent, const char *name, int flags)
+{
+	struct stat facts;
+	DIR *listing;
+	int fd;
+
+	if (fstatat(parent, name, &facts, flags) != 0)
+		return;
+	if (S_ISREG(facts.st_mode) || S_ISDIR(facts.st_mode))
+		survey->running += (uint64_t)facts.st_blocks * BLOCK_BYTES;
+	if (!S_ISDIR(facts.st_mode) || survey->depth == DEPTH_MAX)
+		return;
+	fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	listing = fd >= 0 ? fdopendir(fd) : NULL;
+	if (listing)
+		survey->open[survey->depth++] = listing;
+	else if (fd >= 0)
+		close(fd);
+}
+
 static uint64_t audit_bytes(struct disk_survey *survey, const char *directory)
 {
 	char path[FILENAME_MAX];
-	char *roots[] = {path, NULL};
 
-	if (!survey->walk &&
+	if (!survey->depth &&
 	    snprintf(path, sizeof(path), "%s/audit", directory) < (int)sizeof(path))
-		survey->walk = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
-	for (int i = 0; survey->walk && i < FILES_PER_READING; i++) {
-		const FTSENT *file = fts_read(survey->walk);
+		visit(survey, AT_FDCWD, path, 0);
+	for (int i = 0; survey->depth && i < FILES_PER_READING; i++) {
+		DIR *listing = survey->open[survey->depth - 1];
+		const struct dirent *entry = readdir(listing);
 
-		if (!file) {
-			fts_close(survey->walk);
-			*survey = (struct disk_survey){.complete = survey->running};
-		} else if (file->fts_info == FTS_F || file->fts_info == FTS_D) {
-			survey->running += (uint64_t)file->fts_statp->st_blocks * BLOCK_BYTES;
-		}
+		if (!entry)
+			closedir(survey->open[--survey->depth]);
+		else if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+			visit(survey, dirfd(listing), entry->d_name, AT_SYMLINK_NOFOLLOW);
 	}
+	if (!survey->depth)
+		*survey = (struct disk_survey){.complete = survey->running};
 	return survey->running > survey->complete ? survey->running : survey->complete;
 }
 

@@ -14,15 +14,15 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <sys/pidfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+enum { CHECK_US = 2000 };
 
 static bool wait_over(const struct shell_child *child, int64_t timeout_ms);
 static int reap(struct shell_child *child);
@@ -181,19 +181,16 @@ int shell_start_with(struct str command, const int *stdio, struct shell_child *o
 /* Its leader has ended, and is not reaped yet. */
 static bool wait_over(const struct shell_child *child, int64_t timeout_ms)
 {
-	struct pollfd end = {.fd = pidfd_open(child->pid, 0), .events = POLLIN};
 	int64_t until_ms = env_monotonic_ms(&env_machine) + timeout_ms;
-	int64_t left_ms = timeout_ms;
-	int n;
+	siginfo_t info = {0};
 
-	if (end.fd < 0)
-		return true;
-	do {
-		n = poll(&end, 1, (int)left_ms);
-		left_ms = until_ms - env_monotonic_ms(&env_machine);
-	} while (n < 0 && errno == EINTR && left_ms > 0);
-	close(end.fd);
-	return n > 0;
+	while (waitid(P_PID, (id_t)child->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
+	       !info.si_pid) {
+		if (env_monotonic_ms(&env_machine) >= until_ms)
+			return false;
+		usleep(CHECK_US);
+	}
+	return true;
 }
 
 static int reap(struct shell_child *child)

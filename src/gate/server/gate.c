@@ -30,6 +30,7 @@
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 enum {
 	RELOAD_AGAIN_MS = 20,

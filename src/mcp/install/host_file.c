@@ -23,8 +23,12 @@ static const struct location {
 	{"Claude Code", "CLAUDE_CONFIG_DIR", "", ".claude.json"},
 	{"Claude Desktop", "XDG_CONFIG_HOME", "/.config", "Claude/claude_desktop_config.json"},
 	{"Cursor", NULL, "", ".cursor/mcp.json"},
-	{"VS Code", "XDG_CONFIG_HOME", "/.config",
-	 "{Code,Code - Insiders,VSCodium}/User/{,profiles/*/}mcp.json"},
+	{"VS Code", "XDG_CONFIG_HOME", "/.config", "Code/User/mcp.json"},
+	{"VS Code", "XDG_CONFIG_HOME", "/.config", "Code/User/profiles/*/mcp.json"},
+	{"VS Code", "XDG_CONFIG_HOME", "/.config", "Code - Insiders/User/mcp.json"},
+	{"VS Code", "XDG_CONFIG_HOME", "/.config", "Code - Insiders/User/profiles/*/mcp.json"},
+	{"VS Code", "XDG_CONFIG_HOME", "/.config", "VSCodium/User/mcp.json"},
+	{"VS Code", "XDG_CONFIG_HOME", "/.config", "VSCodium/User/profiles/*/mcp.json"},
 	{"VS Code", NULL, "", ".vscode-server/data/User/mcp.json"},
 	{"VS Code", "COPILOT_HOME", "/.copilot", "mcp-config.json"},
 	{"Gemini CLI", "GEMINI_CLI_HOME", "", ".gemini/settings.json"},
@@ -52,7 +56,7 @@ static bool write_pattern(const struct location *location, struct buf *out)
 		below = location->directory;
 	}
 	for (; *base; base++)
-		buf_printf(out, "%s%c", strchr("*?[]{},\\", *base) ? "\\" : "", *base);
+		buf_printf(out, "%s%c", strchr("*?[]\\", *base) ? "\\" : "", *base);
 	buf_printf(out, "%s/%s", below, location->pattern);
 	return buf_append_byte(out, '\0') == 0;
 }
@@ -89,7 +93,7 @@ void host_files_find(void (*found)(void *owner, const char *host, const char *pa
 
 		buf_clear(&pattern);
 		if (!write_pattern(&locations[i], &pattern) ||
-		    glob(pattern.at, GLOB_BRACE, NULL, &paths) != 0)
+		    glob(pattern.at, 0, NULL, &paths) != 0)
 			continue;
 		for (size_t n = 0; n < paths.gl_pathc; n++) {
 			if (is_new(paths.gl_pathv[n], &seen))
@@ -140,7 +144,7 @@ static bool copy_permissions(const struct host_file *file, int fd)
 		fremovexattr(fd, ACL_ATTRIBUTE); /* one inherited from the directory */
 	return fchown(fd, file->status.st_uid, file->status.st_gid) == 0 &&
 	       (len <= 0 || fsetxattr(fd, ACL_ATTRIBUTE, acl, (size_t)len, 0) == 0) &&
-	       fchmod(fd, file->status.st_mode & ALLPERMS) == 0;
+	       fchmod(fd, file->status.st_mode & ~(mode_t)S_IFMT) == 0;
 }
 
 static bool write_content(int fd, struct str content)

@@ -5,6 +5,7 @@
  */
 #include "mcp/process/wrapper.h"
 
+#include "base/descriptors.h"
 #include "base/env.h"
 #include "mcp/process/supervisor.h"
 
@@ -72,7 +73,7 @@ _Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int co
 	if (server == 0)
 		exec_server(command, in_fd, out_fd, self);
 	dup2(control_fd, control.fd);
-	closefrom(control.fd + 1);
+	descriptors_close_from(control.fd + 1);
 	sigdelset(&blocked, SIGCHLD);
 	while (!has_exited(server) && ppoll(&control, 1, NULL, &blocked) < 0 && errno == EINTR)
 		continue;
@@ -88,7 +89,7 @@ _Noreturn void mcp_supervisor_main(char *const *command)
 {
 	prctl(PR_SET_NAME, MCP_SUPERVISOR_NAME);
 	signal(SIGPIPE, SIG_DFL);
-	closefrom(MCP_SUPERVISOR_FD + 1);
+	descriptors_close_from(MCP_SUPERVISOR_FD + 1);
 	if (fcntl(MCP_SUPERVISOR_FD, F_SETFD, FD_CLOEXEC) != 0)
 		_exit(EXIT_NOT_RUN);
 	mcp_supervise(command, STDIN_FILENO, STDOUT_FILENO, MCP_SUPERVISOR_FD);

@@ -5,10 +5,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <linux/fs.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -204,8 +206,8 @@ static int publish(struct archive *archive)
 	char parent[PATH_MAX];
 	int fd, r;
 
-	if (renameat2(AT_FDCWD, archive->temporary, AT_FDCWD, archive->path, RENAME_NOREPLACE) !=
-		    0 &&
+	if (syscall(SYS_renameat2, AT_FDCWD, archive->temporary, AT_FDCWD, archive->path,
+		    RENAME_NOREPLACE) != 0 &&
 	    link(archive->temporary, archive->path) != 0)
 		return cannot(archive, "create", archive->path);
 	snprintf(parent, sizeof(parent), "%s", archive->path);

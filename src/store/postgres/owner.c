@@ -6,7 +6,10 @@
 
 #include "base/err.h"
 
+#include <poll.h>
 #include <stdio.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 /* Each renewal also checks replication, so even a long lease is renewed often. */
 enum { RENEWALS_PER_LEASE = 8, RENEW_MAX_MS = 1000, RETRY_MS = 200, STALLED_MS = 5000 };
@@ -121,13 +124,7 @@ static int renew(struct pg_owner *owner)
 
 static bool is_stopped_within(struct pg_owner *owner, int64_t ms)
 {
-	struct timespec until;
-
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	ms += until.tv_nsec / 1000000;
-	until.tv_sec += ms / 1000;
-	until.tv_nsec = ms % 1000 * 1000000;
-	return sem_clockwait(&owner->stop, CLOCK_MONOTONIC, &until) == 0;
+	return poll(&(struct pollfd){.fd = owner->stop_fd, .events = POLLIN}, 1, (int)ms) > 0;
 }
 
 static void *run(void *argument)
@@ -163,17 +160,21 @@ int pg_owner_start(struct pg_owner *owner)
 	if (r < 0)
 		return r;
 	owner->is_connected = true;
-	sem_init(&owner->stop, 0, 0);
+	owner->stop_fd = eventfd(0, EFD_CLOEXEC);
+	if (owner->stop_fd < 0)
+		return fail(FAIL_MEMORY);
 	owner->is_started = pthread_create(&owner->thread, NULL, run, owner) == 0;
+	if (!owner->is_started)
+		close(owner->stop_fd);
 	return owner->is_started ? 0 : fail(FAIL_MEMORY);
 }
 
 void pg_owner_stop(struct pg_owner *owner)
 {
 	if (owner->is_started) {
-		sem_post(&owner->stop);
+		eventfd_write(owner->stop_fd, 1);
 		pthread_join(owner->thread, NULL);
-		sem_destroy(&owner->stop);
+		close(owner->stop_fd);
 		owner->lease.until_ms = 0;
 		pg_begin(&owner->db);
 		pg_send(&owner->db, "DELETE FROM counterfoil.owner WHERE id = $1",

@@ -8,7 +8,6 @@
 #include "store/postgres/replication.h"
 
 #include <pthread.h>
-#include <semaphore.h>
 
 enum { PG_GATEWAYS_MAX = 255 };
 
@@ -34,7 +33,7 @@ struct pg_owner {
 	struct pg_peer peers[PG_GATEWAYS_MAX];
 	int peer_count;
 	pthread_t thread;
-	sem_t stop;
+	int stop_fd; /* readable when the thread must end */
 	bool is_started;
 };
 

@@ -1,0 +1,35 @@
+/* musl has no closefrom(), and kernels before 5.9 and some sandboxes have no close_range(). */
+#include "base/descriptors.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+enum { ENTRIES_PER_READ = 8 };
+
+void descriptors_close_from(int first)
+{
+	struct dirent entries[ENTRIES_PER_READ]; /* the kernel's layout; opendir() allocates */
+	long len;
+	int directory;
+
+	if (syscall(SYS_close_range, first, ~0U, 0) == 0)
+		return;
+	close(first); /* in case every descriptor is in use */
+	directory = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (directory < 0)
+		return;
+	while ((len = syscall(SYS_getdents64, directory, entries, sizeof(entries))) > 0) {
+		for (long at = 0; at < len;) {
+			const struct dirent *entry = (const void *)((const char *)entries + at);
+			int fd = (int)strtol(entry->d_name, NULL, 10);
+
+			if (fd > first && fd != directory)
+				close(fd);
+			at += entry->d_reclen;
+		}
+	}
+	close(directory);
+}
