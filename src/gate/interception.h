@@ -4,6 +4,7 @@
 
 #include "config/hosts.h"
 #include "core/request_pattern.h"
+#include "core/task.h"
 #include "gate/problem.h"
 #include "gate/project.h"
 #include "gate/run_report.h"
@@ -36,6 +37,8 @@ struct interception {
 	struct project *project;
 	bool is_tunnel; /* otherwise the connection may name another host next, and so must close */
 	struct str run, client;
+	struct str task; /* the ID from --task; or empty */
+	struct task_run task_run;
 	struct str key; /* the run's API key; or empty */
 	const struct keyless_options *keyless;
 	const struct request_patterns *patterns;

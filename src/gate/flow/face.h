@@ -9,6 +9,7 @@
 #ifndef GATE_FACE_H
 #define GATE_FACE_H
 
+#include "core/task.h"
 #include "gate/caller/credential_check.h"
 #include "gate/flow/repeat.h"
 #include "gate/problem.h"
@@ -43,8 +44,10 @@ struct request_input {
 	bool observes_repeats;	 /* run the write even if it would be replayed or held */
 	bool has_fallback_token; /* `token` applies if the body should carry a key and has none */
 	struct keyless *keyless; /* the HTTP face's; NULL if the gateway generates no key */
-	struct intercepted *intercepted; /* the HTTP face's; NULL outside a run */
-	int64_t intake;			 /* see store_command */
+	struct intercepted *intercepted;   /* the HTTP face's; NULL outside a run */
+	int64_t intake;			   /* see store_command */
+	struct task_run tasks[TASK_KINDS]; /* set before the first claim */
+	int64_t confirmed_ms; /* Unix time: it is confirmed as a repeat of older writes; or 0 */
 
 	/* the write, as it is fingerprinted and sent upstream */
 	struct str method, target;
@@ -67,6 +70,7 @@ struct request_result {
 	struct str first_headers; /* lines that are never replayed */
 	struct str body;
 	bool is_replay;
+	struct str replayed_run; /* the other run of its task that made the operation; or empty */
 	bool is_report; /* the body is the open operation as JSON; poll after problem.after_s */
 };
 

@@ -40,6 +40,7 @@ void intercepted_begin(struct request *request)
 		return;
 	request->input.run = interception->run;
 	request->input.client = interception->client;
+	request->input.tasks[TASK_OF_RUN] = interception->task_run;
 	own = arena_zalloc(request->mem, sizeof(*own));
 	if (!own) {
 		request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
