@@ -68,6 +68,13 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 				 "use another --data directory");
 		return false;
 	}
+	if (guest->hello.task.id[0] && !guest->hello.key[0] && listener->gate->peers) {
+		attach_reply_set(
+			reply, ATTACH_MISCONFIGURED,
+			"on PostgreSQL a task belongs to an account, so --task needs an API "
+			"key; create one with counterfoil key create, and set COUNTERFOIL_KEY");
+		return false;
+	}
 	if (guest->hello.purpose == ATTACH_RETIRE && !attach_idle_stop(listener))
 		reply->status = ATTACH_FAILED;
 	if (guest->hello.purpose == ATTACH_CONSOLE_LINK)

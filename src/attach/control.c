@@ -118,11 +118,21 @@ bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH
 	TERMINATE(out->upstream);
 	TERMINATE(out->key);
 	TERMINATE(out->name);
+	TERMINATE(out->task.id);
+	TERMINATE(out->task.run);
 	memset(out->read_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->repeatable_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->guard_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->approve_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	return len > 0;
+}
+
+struct task_run attach_task_run(const struct attach_hello *hello, struct str account)
+{
+	if (!hello->task.id[0])
+		return (struct task_run){0};
+	return task_run_of(TASK_OF_RUN, hello->key[0] ? account : STR(""), str_from(hello->task.id),
+			   str_from(hello->task.run));
 }
 
 bool attach_reply_receive(int fd, int timeout_ms, struct attach_reply *out)

@@ -15,6 +15,7 @@
 #define ATTACH_CONTROL_H
 
 #include "base/str.h"
+#include "core/task.h"
 
 #include <limits.h>
 #include <stdbool.h>
@@ -50,6 +51,13 @@ enum attach_purpose {
 /* The pipes that come with a session. ATTACH_TOOLS leaves those of the server unused. */
 enum { MCP_FROM_CLIENT, MCP_TO_CLIENT, MCP_FROM_SERVER, MCP_TO_SERVER, ATTACH_PIPES };
 
+enum { RUN_ID_SIZE = 32, TASK_ID_MAX = 255 };
+
+struct attach_task {
+	char id[TASK_ID_MAX + 1]; /* or empty */
+	char run[RUN_ID_SIZE];	  /* the one that was given --task */
+};
+
 struct attach_hello {
 	char version[ATTACH_VERSION_SIZE]; /* the release */
 	enum attach_purpose purpose;
@@ -70,6 +78,7 @@ struct attach_hello {
 	uint32_t environment_len;
 	char environment[ATTACH_ENVIRONMENT_SIZE]; /* NAME=value, each with a NUL: never print it */
 	int64_t server;				   /* digest; see mcp/process/scope.h */
+	struct attach_task task;
 };
 
 #define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)
@@ -79,6 +88,9 @@ static inline bool attach_is_session(const struct attach_hello *hello)
 {
 	return hello->purpose == ATTACH_WRAP || hello->purpose == ATTACH_TOOLS;
 }
+
+/* `account` is that of the hello's API key. All zero without a task. */
+struct task_run attach_task_run(const struct attach_hello *hello, struct str account);
 
 enum attach_status {
 	ATTACH_OK,

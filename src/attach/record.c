@@ -122,6 +122,8 @@ static void save_document(const struct run_record *run, const struct store_admin
 	json_pair(&json, "client", run->client);
 	json_pair(&json, "client_version", run->version);
 	json_pair(&json, "server", run->server);
+	if (run->task.len)
+		json_pair(&json, "task", run->task);
 	json_pair(&json, "account", run->account);
 	json_pair(&json, "agent", run->agent);
 	json_pair(&json, "gateway", str_from(run->hub->worker->gate->id));
@@ -189,6 +191,7 @@ struct run_record *run_record_open(struct attach_hub *hub, const struct run_fact
 	run->client = copy(&run->mem, facts->client);
 	run->version = copy(&run->mem, facts->version);
 	run->server = copy(&run->mem, facts->server);
+	run->task = copy(&run->mem, facts->task.len ? facts->task : STR(""));
 	run->account = copy(&run->mem, facts->caller->account);
 	run->agent = copy(&run->mem, facts->caller->agent);
 	run->credential = copy(&run->mem, facts->caller->credential);

@@ -2,6 +2,7 @@
 #ifndef ATTACH_RECORD_H
 #define ATTACH_RECORD_H
 
+#include "attach/control.h"
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/env.h"
@@ -10,11 +11,12 @@
 struct attach_hub;
 struct gate;
 
-enum { RUN_ID_SIZE = 32, RUN_CLIENT_MAX = 128 };
+enum { RUN_CLIENT_MAX = 128 };
 
 struct run_facts {
 	struct str id, client, version;
 	struct str server; /* what the client talks to */
+	struct str task;   /* or empty */
 	const struct caller *caller;
 	int64_t started_ms;
 };
@@ -23,7 +25,7 @@ struct run_facts {
 struct run_record {
 	struct attach_hub *hub;
 	struct arena mem;
-	struct str id, client, version, server, account, agent, credential;
+	struct str id, client, version, server, task, account, agent, credential;
 	struct buf report; /* JSON; or empty */
 	int64_t started_ms, ended_ms;
 	bool has_document;

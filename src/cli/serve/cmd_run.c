@@ -4,6 +4,7 @@
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_summary.h"
 #include "cli/serve/run_targets.h"
+#include "cli/serve/run_task.h"
 #include "proxy/process/certificate.h"
 #include "proxy/process/child.h"
 #include "proxy/process/environment.h"
@@ -18,6 +19,7 @@
 enum {
 	OPTION_HOST,
 	OPTION_PROFILE,
+	OPTION_TASK,
 	OPTION_GUARD,
 	OPTION_REPEATABLE,
 	OPTION_READ,
@@ -34,6 +36,9 @@ static const struct command_option options[] = {
 	 "intercept an API and apply its profile; give a\n"
 	 "self-hosted one as NAME=HOST",
 	 .is_list = true},
+	{"--task", "ID",
+	 "name the work, such as issue-49: a later run with\n"
+	 "this ID does not repeat what this one created"},
 	{"--guard", "PATTERN",
 	 "hold identical repeats of requests that match\n"
 	 "this glob, such as 'POST /repos/*/issues'",
@@ -183,6 +188,9 @@ static int run(const struct command_call *call)
 	if (!link_init(&run.link))
 		return cannot("prepare the run", errno);
 	status = describe(call, run.link.shared);
+	if (status == EXIT_DONE && call->options[OPTION_TASK])
+		status = run_task_name(call->command, call->options[OPTION_TASK],
+				       run.link.shared->id, &run.link.attach);
 	run.suggested_count = call->options[OPTION_CONFIG] ? 0 : run.link.shared->target_count;
 	if (status == EXIT_DONE)
 		status = attach(call, &run);

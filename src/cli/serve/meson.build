@@ -10,4 +10,5 @@ cli_sources += files(
   'mcp_kinds.c',
   'run_summary.c',
   'run_targets.c',
+  'run_task.c',
   'stable_program.c')

@@ -23,8 +23,11 @@ bool step_stream_has_own_client(const struct request *request)
 {
 	struct str agent = request_header(request, STR("User-Agent"));
 
-	return agent.len ? str_starts_with(agent, STR("counterfoil/"))
-			 : request->input.task.len > 0;
+	if (agent.len)
+		return str_starts_with(agent, STR("counterfoil/"));
+	if (request->input.tasks[TASK_OF_RUN].run) /* then the label is the run's */
+		return request_header(request, STR("Counterfoil-Task")).len > 0;
+	return request->input.task.len > 0;
 }
 
 static bool begin_stream(struct request *request)

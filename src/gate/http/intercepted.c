@@ -41,6 +41,8 @@ void intercepted_begin(struct request *request)
 	request->input.run = interception->run;
 	request->input.client = interception->client;
 	request->input.tasks[TASK_OF_RUN] = interception->task_run;
+	if (interception->task.len)
+		request->input.task = interception->task;
 	own = arena_zalloc(request->mem, sizeof(*own));
 	if (!own) {
 		request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);

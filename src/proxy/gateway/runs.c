@@ -255,7 +255,7 @@ static void admit(void *owner, struct attach_guest *guest, struct attach_reply *
 	}
 	if (run && configure(run, shared, reply) == ATTACH_OK)
 		run->session = run_session_start(runs->hub, &runs->recent, shared, run->project,
-						 &guest->caller, guest->hello.key);
+						 &guest->caller, &guest->hello);
 	if (run && run->session)
 		return;
 	if (reply->status == ATTACH_OK)

@@ -21,6 +21,7 @@ struct run_session {
 	struct arena mem;
 	struct caller caller;
 	struct run_facts facts;
+	struct task_run task_run;
 	char key[sizeof(((struct attach_hello *)NULL)->key)];
 	struct request_patterns patterns;
 	struct loop_post start, end;
@@ -208,7 +209,7 @@ static void record_start(struct loop_post *post)
 
 struct run_session *run_session_start(struct attach_hub *hub, struct recent_writes *recent,
 				      struct run_shared *shared, struct project *project,
-				      const struct caller *caller, const char *key)
+				      const struct caller *caller, const struct attach_hello *hello)
 {
 	struct run_session *session = calloc(1, sizeof(*session));
 	struct arena *mem;
@@ -221,7 +222,8 @@ struct run_session *run_session_start(struct attach_hub *hub, struct recent_writ
 	shared->report.connecting = 0;
 	mem = &session->mem;
 	arena_init(mem, SESSION_MEMORY);
-	snprintf(session->key, sizeof(session->key), "%s", key);
+	snprintf(session->key, sizeof(session->key), "%s", hello->key);
+	session->task_run = attach_task_run(hello, caller->account);
 	request_patterns_copy(&shared->patterns, &session->patterns);
 	session->caller.account = arena_str(mem, caller->account);
 	session->caller.agent = arena_str(mem, caller->agent.len ? caller->agent : STR(""));
@@ -229,11 +231,12 @@ struct run_session *run_session_start(struct attach_hub *hub, struct recent_writ
 		.id = arena_printf(mem, "%.*s", RUN_ID_SIZE - 1, shared->id),
 		.client = arena_printf(mem, "%.*s", RUN_CLIENT_MAX, shared->client),
 		.server = list_hosts(shared, mem),
+		.task = arena_printf(mem, "%s", hello->task.id),
 		.caller = &session->caller,
 		.started_ms = shared->started_ms,
 	};
 	if (!session->caller.account.at || !session->caller.agent.at || !session->facts.id.at ||
-	    !session->facts.client.at || !session->facts.server.at) {
+	    !session->facts.client.at || !session->facts.server.at || !session->facts.task.at) {
 		session_free(session);
 		return NULL;
 	}
@@ -312,6 +315,8 @@ struct run_connection *run_connection_new(struct run_session *session,
 		.is_tunnel = handover->is_tunnel,
 		.run = session->facts.id,
 		.client = session->facts.client,
+		.task = session->facts.task,
+		.task_run = session->task_run,
 		.key = str_from(session->key),
 		.keyless = &connection->keyless,
 		.patterns = &session->patterns,

@@ -15,7 +15,8 @@ struct run_session;
 /* Takes the mapping of `shared`, unless it returns NULL for lack of memory. */
 struct run_session *run_session_start(struct attach_hub *hub, struct recent_writes *recent,
 				      struct run_shared *shared, struct project *project,
-				      const struct caller *caller, const char *key);
+				      const struct caller *caller,
+				      const struct attach_hello *hello);
 
 struct run_connection;
 
