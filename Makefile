@@ -89,6 +89,7 @@ test-browser: build-tests ## the console and HTML reports in Chromium
 	$(CHROMIUM) -m 'not slow'
 
 test-slow: build-tests ## the fault, crash and status sweeps that make test only samples
+	@tools/setup upgrade
 	$(MESON_TEST) -C $(BUILD) --suite slow --logbase testlog-slow
 	$(BLACKBOX) -n $(JOBS) -m 'slow and not long'
 	$(CHROMIUM) -m slow
@@ -176,6 +177,7 @@ check-asan: build-sanitized ## tests under AddressSanitizer and UndefinedBehavio
 	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-asan --no-suite tools --num-processes 4
 
 check-asan-blackbox: check-asan ## black-box tests against the check-asan build
+	@tools/setup upgrade
 	$(SANITIZER_OPTIONS) COUNTERFOIL_BINARY=build-asan/counterfoil $(PYTEST) tests/blackbox
 
 check-tsan: ## tests under ThreadSanitizer
