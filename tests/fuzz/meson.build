@@ -14,6 +14,7 @@ fuzz_targets = [
   'config',
   'cookie',
   'cut_check',
+  'date_format',
   'entry',
   'evidence',
   'form',

@@ -9,6 +9,7 @@
 #include "core/rules/hit_age.h"
 
 #include "core/command/timestamp.h"
+#include "core/date_format.h"
 #include "core/name_words.h"
 #include "core/rules/evidence.h"
 
@@ -95,19 +96,19 @@ static bool read_text(struct str text, struct arena *mem, struct instant *out)
 /* The dates of email and HTTP, and others that start with the year. */
 static bool read_other_text(struct str text, struct instant *out)
 {
-	static const char *const formats[] = {"%a, %d %b %Y %T", "%d %b %Y %T", "%Y/%m/%d %T",
-					      "%Y-%m-%d %T"};
+	static const char *const formats[] = {"%a, %d %b %Y %H:%M:%S", "%d %b %Y %H:%M:%S",
+					      "%Y/%m/%d %H:%M:%S", "%Y-%m-%d %H:%M:%S"};
 	char copy[TIME_TEXT_MAX + 1];
 
 	snprintf(copy, sizeof(copy), "%.*s", STR_ARG(text));
 	for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
 		struct tm parts = {0}, zone = {0};
-		const char *rest = strptime(copy, formats[i], &parts);
+		const char *rest = date_format_read(copy, formats[i], &parts);
 		int64_t ms, slack_ms = ZONE_MS;
 
 		if (!rest)
 			continue;
-		if (strcmp(rest, " GMT") == 0 || strptime(rest, " %z", &zone))
+		if (strcmp(rest, " GMT") == 0 || date_format_read(rest, " %z", &zone))
 			slack_ms = 0;
 		ms = ((int64_t)timegm(&parts) - zone.tm_gmtoff) * 1000;
 		*out = (struct instant){ms - slack_ms, ms + 1000 + slack_ms};

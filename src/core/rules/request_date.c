@@ -6,6 +6,7 @@
  */
 #include "core/rules/request_date.h"
 
+#include "core/date_format.h"
 #include "core/name_words.h"
 #include "core/query.h"
 #include "core/rules/hit_age.h"
@@ -40,10 +41,23 @@ struct str request_date_field(const struct rule_inquiry *inquiry, const struct i
 /* In these formats the day and month can be confused, so only the year is relied on. */
 static bool is_past_local_date(struct str text, int64_t until_ms)
 {
-	static const char *const formats[] = {
-		"%d/%m/%Y", "%m/%d/%Y",	 "%d.%m.%Y",	"%d-%m-%Y",	"%m-%d-%Y",	 "%Y-%m-%d",
-		"%Y/%m/%d", "%Y.%m.%d",	 "%Y%m%d",	"%d %b %Y",	"%d-%b-%Y",	 "%d/%b/%Y",
-		"%b %d %Y", "%b %d, %Y", "%a %b %d %Y", "%a, %d %b %Y", "%a %b %d %T %Y"};
+	static const char *const formats[] = {"%d/%m/%Y",
+					      "%m/%d/%Y",
+					      "%d.%m.%Y",
+					      "%d-%m-%Y",
+					      "%m-%d-%Y",
+					      "%Y-%m-%d",
+					      "%Y/%m/%d",
+					      "%Y.%m.%d",
+					      "%Y%m%d",
+					      "%d %b %Y",
+					      "%d-%b-%Y",
+					      "%d/%b/%Y",
+					      "%b %d %Y",
+					      "%b %d, %Y",
+					      "%a %b %d %Y",
+					      "%a, %d %b %Y",
+					      "%a %b %d %H:%M:%S %Y"};
 	char copy[DATE_TEXT_MAX + 1];
 
 	if (text.len > DATE_TEXT_MAX)
@@ -52,7 +66,7 @@ static bool is_past_local_date(struct str text, int64_t until_ms)
 	for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
 		struct tm parts = {0};
 
-		if (strptime(copy, formats[i], &parts) && parts.tm_year >= 0 &&
+		if (date_format_read(copy, formats[i], &parts) && parts.tm_year >= 0 &&
 		    ((int64_t)timegm(&parts) - YEAR_S) * 1000 <= until_ms)
 			return true;
 	}
