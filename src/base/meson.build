@@ -10,6 +10,7 @@ sources += files(
   'descriptors.c',
   'env.c',
   'err.c',
+  'exec.c',
   'fair.c',
   'hash.c',
   'lease.c',

@@ -7,6 +7,7 @@
 
 #include "base/descriptors.h"
 #include "base/env.h"
+#include "base/exec.h"
 #include "mcp/process/supervisor.h"
 
 #include <errno.h>
@@ -31,7 +32,7 @@ static _Noreturn void exec_server(char *const *command, int in_fd, int out_fd, p
 	unsetenv("COUNTERFOIL_KEY");
 	if (setsid() >= 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == supervisor &&
 	    dup2(in_fd, STDIN_FILENO) >= 0 && dup2(out_fd, STDOUT_FILENO) >= 0)
-		execvp(command[0], command);
+		exec_command(command, environ);
 	dprintf(STDERR_FILENO, "counterfoil: cannot run %s: %s\n", command[0], strerror(errno));
 	_exit(EXIT_NOT_RUN);
 }

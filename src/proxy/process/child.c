@@ -7,6 +7,8 @@
  */
 #include "proxy/process/child.h"
 
+#include "base/exec.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
@@ -41,7 +43,7 @@ static void execute(const struct child *child, pid_t parent, char *const *comman
 		return;
 	sigaction(SIGCHLD, &child->on_child, NULL);
 	sigprocmask(SIG_SETMASK, &child->inherited_mask, NULL);
-	execvpe(command[0], command, variables);
+	exec_command(command, variables);
 }
 
 int child_start(struct child *child, char *const *command, char *const *variables)

@@ -175,6 +175,14 @@ def test_server_never_runs_without_protection(host):
     assert not (host.home / 'started').exists()
 
 
+def test_a_server_script_needs_no_interpreter_line(host):
+    script = host.home / 'script'
+    script.write_text('touch "$1"\n')
+    script.chmod(0o755)
+    host.attach('--wrap', '--', script, host.home / 'has run')
+    until((host.home / 'has run').exists)
+
+
 def test_missing_command_is_reported(host, capfd):
     host.clients.append(Client([BINARY, 'mcp', '--wrap', '--', host.home / 'missing'], env=host.env))
     assert host.clients[0].wait_exit() == 1

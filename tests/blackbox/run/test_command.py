@@ -37,6 +37,14 @@ def test_streams_and_exit_status_pass_through(shell):
     assert not list((shell.home / 'tmp').iterdir())
 
 
+def test_a_script_without_an_interpreter_line_runs(shell):
+    """As it does from a shell."""
+    script = shell.home / 'script'
+    script.write_text('echo "$#:$1"\n')
+    script.chmod(0o755)
+    assert shell.under(HOST, (script, 'a b')).stdout == '1:a b\n'
+
+
 def test_death_by_signal_and_commands_that_cannot_start(shell):
     """A shell sees the same statuses as without the run."""
     assert shell.under(HOST, ('sh', '-c', 'kill -USR2 $$')).returncode == -signal.SIGUSR2
