@@ -68,7 +68,8 @@ struct ca_roots ca_roots_find(void)
 	const curl_version_info_data *libcurl = curl_version_info(CURLVERSION_NOW);
 	struct ca_roots roots = {.file = first(libcurl->cainfo, bundles, is_bundle)};
 
-	if (!roots.file)
+	/* The static program's libcurl has no paths, and trusts what Debian's would. */
+	if (!roots.file || (!libcurl->cainfo && !libcurl->capath))
 		roots.directory = first(libcurl->capath, directories, has_hashed_certificate);
 	else if (libcurl->capath && access(libcurl->capath, X_OK) == 0)
 		roots.directory = libcurl->capath;

@@ -5,6 +5,7 @@
  * its place in the table below.
  */
 #include "cli/command.h"
+#include "cli/openssl_config.h"
 #include "commit.h"
 #include "mcp/process/supervisor.h"
 
@@ -114,6 +115,7 @@ int main(int count, char **words)
 		return flush(print_version());
 	/* libcurl would write the secrets of TLS sessions into the file that it names. */
 	unsetenv("SSLKEYLOGFILE");
+	openssl_config_choose();
 	if (sodium_init() < 0 || curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
 		command_message("cannot initialize libsodium or libcurl");
 		return EXIT_NOT_SO;

@@ -3,6 +3,7 @@ cli_sources = files(
   'command.c',
   'data_place.c',
   'local_gateway.c',
+  'openssl_config.c',
   'suggest.c')
 
 subdir('view')
