@@ -242,8 +242,10 @@ bool reading_uses_mcp(const struct reading *reading)
 
 static int by_tool_name(const void *a, const void *b)
 {
-	return str_compare((*(struct action *const *)a)->own_tool,
-			   (*(struct action *const *)b)->own_tool);
+	const struct action *left = *(struct action *const *)a, *right = *(struct action *const *)b;
+	int order = str_compare(left->own_tool, right->own_tool);
+
+	return order ? order : (left > right) - (left < right);
 }
 
 static int find_collisions(struct settings *settings)

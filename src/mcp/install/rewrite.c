@@ -470,7 +470,10 @@ static int by_position(const void *a, const void *b)
 
 	if (first->begin != second->begin)
 		return first->begin < second->begin ? -1 : 1;
-	return (first->end > second->end) - (first->end < second->end);
+	if (first->end != second->end)
+		return first->end < second->end ? -1 : 1;
+	/* Insertions at one place keep their order, although qsort() is not stable. */
+	return (first->text_begin > second->text_begin) - (first->text_begin < second->text_begin);
 }
 
 static void apply(struct editing *editing, struct buf *out)
