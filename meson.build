@@ -21,6 +21,11 @@ add_project_arguments(cc.get_supported_arguments([
     '-Wno-unused-parameter', '-Wno-missing-field-initializers', '-fno-strict-aliasing',
   ]), language: 'c')
 
+# char is unsigned on Arm. Parsers must treat bytes above 127 as they do where they are fuzzed.
+if host_machine.cpu_family() != 'x86_64'
+  add_project_arguments('-fsigned-char', language: 'c')
+endif
+
 is_sanitized = get_option('b_sanitize') != 'none'
 is_fuzzing = get_option('fuzz')
 
@@ -40,8 +45,10 @@ if is_hardened
 endif
 
 # musl gives each thread, also a library's, a stack of this size: by default only 128 KiB, which
-# deeply nested input would overflow. glibc ignores it, and uses 8 MiB from the stack limit.
-add_project_link_arguments('-Wl,-z,stack-size=8388608', language: 'c')
+# deeply nested input would overflow. glibc uses the stack limit, usually 8 MiB.
+if cc.get_define('__GLIBC__', prefix: '#include <features.h>') == ''
+  add_project_link_arguments('-Wl,-z,stack-size=8388608', language: 'c')
+endif
 
 deps = [
   dependency('threads'),
@@ -90,4 +97,5 @@ install_data('packaging/completion/counterfoil.bash',
   rename: 'counterfoil',
   install_dir: get_option('datadir') / 'bash-completion' / 'completions')
 
-subdir('tests')
+# The static release is a cross build, and its sysroot has no cmocka.
+subdir(meson.is_cross_build() ? 'tests/fault' : 'tests')

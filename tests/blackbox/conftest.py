@@ -39,7 +39,7 @@ import pytest
 
 from harness.caller import Caller
 from harness.certs import Certificates
-from harness.fault import Machine, find_library
+from harness.fault import IS_STATIC, Machine, preload
 from harness.gate import BINARY, Gate
 from harness.nginx import Nginx
 from harness.ports import release_all
@@ -116,9 +116,17 @@ def scratch_databases():
 def inspectable():
     """Lets tests without privileges read /proc/PID of the gateways that this file starts from now on."""
     with pytest.MonkeyPatch.context() as patch:
-        if library := find_library('inspectable.so'):
-            patch.setenv('LD_PRELOAD', str(library))
+        for name, value in preload('inspectable').items():
+            patch.setenv(name, value)
         yield
+
+
+@pytest.fixture(autouse=IS_STATIC)
+def faults_were_injected():
+    """Fails a test that started the plain static binary where it meant the one with the fault library."""
+    Machine.in_use.clear()
+    yield
+    assert all(machine.starts for machine in Machine.in_use), 'start the binary that harness.gate.program() names'
 
 
 @pytest.fixture(scope='session')

@@ -50,6 +50,7 @@ struct control {
 	_Atomic int64_t allocation; /* the allocation that fails, counted from 1 */
 	_Atomic int64_t allocations;
 	_Atomic int64_t log_syncs; /* syncs of a write-ahead log */
+	_Atomic int64_t starts;	   /* processes that have this library in them */
 };
 
 static struct control *control;
@@ -78,6 +79,7 @@ __attribute__((constructor)) static void begin(void)
 	if (getenv("FAULT_SYNCED"))
 		snprintf(synced, sizeof(synced), "%s", getenv("FAULT_SYNCED"));
 	control = page;
+	atomic_fetch_add(&control->starts, 1);
 }
 
 static bool path_of(int fd, char *out, size_t size)

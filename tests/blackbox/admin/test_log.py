@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from harness.gate import BINARY, config
+from harness.gate import config, program
 from harness.upstream import answer, drop
 from harness.waiting import WAIT_SECONDS
 
@@ -90,7 +90,7 @@ def test_without_standard_files(tmp_path, upstream, inspectable):
     # Shows that a gate started without stdin, stdout and stderr writes its log into no socket or pipe of its own.
     data = tmp_path / 'data'
     gate = subprocess.Popen(
-        ['bash', '-c', 'exec "$0" "$@" <&- >&- 2>&-', BINARY, 'serve', '--upstream', upstream.url,
+        ['bash', '-c', 'exec "$0" "$@" <&- >&- 2>&-', program(), 'serve', '--upstream', upstream.url,
          '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0', '--data', data])
     try:
         deadline = time.monotonic() + 20

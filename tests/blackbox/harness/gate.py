@@ -26,6 +26,11 @@ ADDRESS = re.compile(r'(?:https?://)?(?:127\.0\.0\.1|localhost|\[::1\]):(\d+)')
 SANITIZERS = ('AddressSanitizer', 'LeakSanitizer', 'ThreadSanitizer', 'runtime error:')
 
 
+def program(env=None):
+    """The binary, or the link of it that stands in for a preloaded library (see fault.py)."""
+    return {**os.environ, **(env or {})}.get('FAULT_PROGRAM', BINARY)
+
+
 class Gate:
     """
     `config` is a mapping (or YAML text) for a file, without it options do. `data` is kept
@@ -51,7 +56,7 @@ class Gate:
     # -- life ------------------------------------------------------------------------
 
     def command(self):
-        line = [str(BINARY), 'serve']
+        line = [str(program(self.env)), 'serve']
         if self.has_config:
             line += ['--config', str(self.config_file)]
         line += ['--listen', f'127.0.0.1:{self.port}', '--admin', f'127.0.0.1:{self.admin_port}',
@@ -306,8 +311,13 @@ def command(*arguments, stdin=None, cwd=None, seconds=30, env=None):
     if arguments and arguments[0] not in ('call', 'drill'):
         env = {'HOME': os.devnull, **(env or {})}  # never fall back to the developer's own gateway
     arguments = with_config(arguments)
-    return subprocess.run([str(BINARY), *map(str, arguments)], input=stdin, capture_output=True,
+    return subprocess.run([str(program(env)), *map(str, arguments)], input=stdin, capture_output=True,
                           text=True, timeout=seconds, cwd=cwd, env={**os.environ, **(env or {})})
+
+
+def is_static():
+    """Does the binary run without a dynamic loader?"""
+    return BINARY.is_file() and b'INTERP' not in subprocess.check_output(['readelf', '--segments', BINARY])
 
 
 def is_sanitized():

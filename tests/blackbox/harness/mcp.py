@@ -137,7 +137,7 @@ class Host:
             options = ('--config', self.home / 'counterfoil.yaml', *options)
             if not options[1].exists():
                 self.configure()
-        argv = [*parent, self.binary, 'mcp', *options]
+        argv = [*parent, self.env.get('FAULT_PROGRAM', self.binary), 'mcp', *options]
         with open(self.wrapper_log, 'ab') as log:
             self.clients.append(Client(argv, cwd=self.home, env={**os.environ, **self.env}, stderr=log))
         return self.clients[-1]
