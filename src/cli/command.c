@@ -8,6 +8,7 @@
 #include "cli/command.h"
 
 #include "base/env.h"
+#include "base/err.h"
 #include "base/terminal.h"
 #include "cli/aliases.h"
 #include "cli/suggest.h"
@@ -251,6 +252,31 @@ static int read_line(struct command_call *call, int count, char *const *words)
 				       (int)strcspn(call->command->usage, " "),
 				       call->command->usage);
 	return 0;
+}
+
+int command_parse(const struct command *command, char *const *words, struct command_call *out)
+{
+	int count = 0;
+
+	while (words[count])
+		count++;
+	*out = (struct command_call){.command = command};
+	return read_line(out, count, words);
+}
+
+const char *command_value(const struct command_call *call, const char *name)
+{
+	size_t i = find_named_option(call->command, str_from(name));
+
+	return i < call->command->option_count ? call->options[i] : NULL;
+}
+
+int command_add_value(struct command_call *call, const char *name, const char *value)
+{
+	size_t i = find_named_option(call->command, str_from(name));
+
+	require(i < call->command->option_count);
+	return keep_value(call, i, value);
 }
 
 static bool asks_for_help(int count, char *const *words)

@@ -87,6 +87,15 @@ enum { COMMAND_TIME_SIZE = 25 };
 bool command_read_time(const struct command_call *call, size_t option, char room[COMMAND_TIME_SIZE],
 		       const char **out_time);
 
+/* Reads `words`, which end with NULL, without running the command. Returns as command_run(). */
+int command_parse(const struct command *command, char *const *words, struct command_call *out);
+
+/* The first value of the option with this name; NULL if it is not given. */
+const char *command_value(const struct command_call *call, const char *name);
+
+/* As if the option had been given. EXIT_DONE, or EXIT_USAGE after a message. */
+int command_add_value(struct command_call *call, const char *name, const char *value);
+
 /* The command that `words` lead to from `root`; NULL, with a message, when there is none. */
 const struct command *command_find(const struct command *root, size_t count,
 				   const char *const *words);

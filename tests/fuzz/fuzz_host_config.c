@@ -3,6 +3,7 @@
  * readable, wrapping twice must change nothing, and unwrapping must give the original bytes.
  */
 #include "base/err.h"
+#include "mcp/install/document.h"
 #include "mcp/install/rewrite.h"
 
 enum { MEMORY = 256 * 1024 * 1024 };

@@ -4,6 +4,7 @@
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/mcp_kinds.h"
+#include "cli/serve/server_proxy.h"
 #include "config/mcp.h"
 #include "config/settings/values.h"
 #include "mcp/install/rewrite.h"
@@ -15,6 +16,8 @@ enum {
 	OPTION_UPSTREAM,
 	OPTION_WRAP,
 	OPTION_NAME,
+	OPTION_PROFILE,
+	OPTION_HOST,
 	OPTION_READ,
 	OPTION_REPEATABLE,
 	OPTION_GUARD,
@@ -29,6 +32,14 @@ static const struct command_option options[] = {
 	{"--upstream", "URL", "let the agent call this API with counterfoil_request"},
 	{"--wrap", NULL, "run the server command that follows --"},
 	{"--name", "NAME", "server name (default: a digest of the command line)"},
+	{"--profile", "NAME",
+	 "intercept the server's requests to an API and apply\n"
+	 "its profile; give a self-hosted one as NAME=HOST",
+	 .is_list = true},
+	{"--host", "NAME",
+	 "intercept the server's requests to this host, on\n"
+	 "every port or as NAME:PORT",
+	 .is_list = true},
 	{"--read", "PATTERN", "treat tools that match this glob as reads", .is_list = true},
 	{"--repeatable", "PATTERN",
 	 "let tools that match this glob run again once a\nresult was delivered", .is_list = true},
@@ -79,14 +90,31 @@ static bool read_patterns(const struct command_call *call, size_t option,
 }
 
 /* Returns what is wrong, or NULL. */
-static const char *read_options(const struct command_call *call, bool wraps,
+static const char *check_mode(const struct command_call *call, bool wraps)
+{
+	bool has_hosts = call->options[OPTION_PROFILE] || call->options[OPTION_HOST];
+
+	if (wraps != (call->program && call->program[0]))
+		return "give the server's command after --wrap --";
+	if (has_hosts && call->options[OPTION_UPSTREAM])
+		return "--profile and --host intercept a wrapped server's requests, and cannot be "
+		       "used with --upstream; set upstreams.NAME.profile in a --config file "
+		       "instead";
+	if (has_hosts && (!wraps || strstr(call->program[0], "://")))
+		return "--profile and --host need --wrap and the command of a local server; a "
+		       "remote "
+		       "server's requests cannot be intercepted";
+	return NULL;
+}
+
+/* Returns what is wrong, or NULL. `command` is the server's, or NULL. */
+static const char *read_options(const struct command_call *call, char *const *command,
 				struct attach_hello *hello)
 {
 	const char *name = call->options[OPTION_NAME], *window = call->options[OPTION_WINDOW];
 	const char *upstream = call->options[OPTION_UPSTREAM], *data = call->options[OPTION_DATA];
+	bool wraps = command != NULL;
 
-	if (wraps != (call->program && call->program[0]))
-		return "give the server's command after --wrap --";
 	if (wraps ? upstream != NULL : name || call->options[OPTION_READ])
 		return "--name and --read need --wrap, and --upstream cannot be used with it";
 	if (!wraps && (call->options[OPTION_REPEATABLE] || call->options[OPTION_GUARD]))
@@ -112,30 +140,45 @@ static const char *read_options(const struct command_call *call, bool wraps,
 	if (name)
 		snprintf(hello->name, sizeof(hello->name), "%s", name);
 	else if (wraps)
-		name_by_digest(call->program, hello->name);
+		name_by_digest(command, hello->name);
 	hello->purpose = wraps ? ATTACH_WRAP : ATTACH_TOOLS;
 	snprintf(hello->upstream, sizeof(hello->upstream), "%s", upstream ? upstream : "");
 	return NULL;
 }
 
+static int read_call(const struct command_call *call, bool wraps, struct server_proxy *proxy,
+		     struct attach_hello *hello)
+{
+	const char *wrong = check_mode(call, wraps);
+
+	proxy->data = call->options[OPTION_DATA];
+	proxy->config = call->options[OPTION_CONFIG];
+	if (!wrong && wraps && server_proxy_read(proxy, call) != EXIT_DONE)
+		return EXIT_USAGE;
+	if (!wrong)
+		wrong = read_options(call, proxy->command, hello);
+	return wrong ? command_misused(call->command, "%s", wrong) : EXIT_DONE;
+}
+
 static int run(const struct command_call *call)
 {
-	struct attach_client attach = {
-		.data = call->options[OPTION_DATA],
-		.may_start = true,
-		.hello = {.repeat_window_ms = -1},
-	};
-	const char *config = call->options[OPTION_CONFIG];
-	const char *wrong = read_options(call, call->options[OPTION_WRAP] != NULL, &attach.hello);
+	static struct server_proxy proxy;
+	struct attach_client attach = {.may_start = true, .hello = {.repeat_window_ms = -1}};
+	int status = read_call(call, call->options[OPTION_WRAP] != NULL, &proxy, &attach.hello);
 	char configured[MCP_CONFIG_DATA_SIZE];
-	int status;
 
-	if (wrong)
-		return command_misused(call->command, "%s", wrong);
-	status = mcp_config_prepare(call->command, config, &attach, configured);
 	if (status != EXIT_DONE)
 		return status;
-	mcp_wrap(&attach, call->options[OPTION_WRAP] ? call->program : NULL);
+	if (proxy.command)
+		server_proxy_join_run(&proxy);
+	mcp_wrap_prepare(&attach, proxy.command);
+	attach.data = proxy.data;
+	status = mcp_config_prepare(call->command, proxy.config, &attach, configured);
+	if (status == EXIT_DONE && proxy.is_wanted)
+		status = server_proxy_attach(&proxy, &attach);
+	if (status != EXIT_DONE)
+		return status;
+	mcp_wrap(&attach, proxy.command, proxy.is_wanted ? &proxy.companion : NULL);
 	command_message("%s", attach.reply.text);
 	return (int)attach.reply.status;
 }
@@ -143,21 +186,23 @@ static int run(const struct command_call *call)
 /* Without --config, a wrapper gets the configuration that its gateway last used. */
 static int run_tools(const struct command_call *call)
 {
-	const char *config = call->options[OPTION_CONFIG], *data = call->options[OPTION_DATA];
+	static struct server_proxy proxy;
 	struct attach_hello hello = {.repeat_window_ms = -1}, last = {0};
-	const char *wrong = read_options(call, true, &hello);
+	int status = read_call(call, true, &proxy, &hello);
+	const char *config = proxy.config, *data = proxy.data;
 	struct settings *settings = NULL;
-	int status;
 
-	if (wrong)
-		return command_misused(call->command, "%s", wrong);
+	if (status == EXIT_DONE && proxy.is_wanted)
+		status = supervision_read(&proxy.run, &proxy.call);
+	if (status != EXIT_DONE)
+		return status;
 	if (!data)
 		data = local_user_directory();
 	if (!config && data && attach_background_config(data, &last) && last.config[0])
 		config = last.config;
 	status = mcp_config_load(config, &hello, &settings);
 	if (status == EXIT_DONE)
-		status = mcp_kinds_print(settings, &hello, call->program);
+		status = mcp_kinds_print(settings, &hello, proxy.command);
 	settings_free(settings);
 	return status;
 }
@@ -188,6 +233,9 @@ const struct command command_mcp = {
 		"delivered, an identical call runs again if the tool is repeatable, and is held "
 		"if\n"
 		"it is guarded. counterfoil mcp tools shows the kind of each tool.\n"
+		"With --profile or --host, the server's HTTP requests go through the proxy of\n"
+		"counterfoil run, so the retry of a failed call can recover a lost response.\n"
+		"A PATTERN such as 'POST /issues' then applies to those requests.\n"
 		"Without --wrap, it serves the gateway's own tools: one for each declared action,\n"
 		"counterfoil_request, counterfoil_status and counterfoil_cancel.\n"
 		"Servers with the same data directory share one gateway, which is started in the\n"

@@ -10,6 +10,7 @@
 #include "cli/command.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/stable_program.h"
+#include "mcp/install/document.h"
 #include "mcp/install/host_file.h"
 #include "mcp/install/rewrite.h"
 #include "json/json.h"

@@ -1,14 +1,14 @@
 /* counterfoil run: starts a command behind an intercepting proxy that protects its writes. */
+#include "cli/serve/cmd_run.h"
+
 #include "base/ca_roots.h"
-#include "cli/command.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_summary.h"
 #include "cli/serve/run_targets.h"
 #include "cli/serve/run_task.h"
 #include "proxy/process/certificate.h"
 #include "proxy/process/child.h"
-#include "proxy/process/environment.h"
-#include "proxy/process/listener.h"
+#include "proxy/process/enclosing.h"
 #include "proxy/process/npm.h"
 #include "proxy/process/roots.h"
 
@@ -53,16 +53,6 @@ static const struct command_option options[] = {
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
 	 "else ~/.local/state/counterfoil/gate)"},
-};
-
-/* The listener's threads use it until the process exits. */
-struct supervision {
-	struct link link;
-	struct proxy_listener listener;
-	struct environment environment;
-	struct child child;
-	char data[MCP_CONFIG_DATA_SIZE];
-	size_t suggested_count; /* of the first targets, which may get a profile suggested */
 };
 
 static int cannot(const char *what, int error)
@@ -114,20 +104,31 @@ static int describe(const struct command_call *call, struct run_shared *shared)
 	return run_targets_read(call, OPTION_HOST, OPTION_PROFILE, shared);
 }
 
-static int attach(const struct command_call *call, struct supervision *run)
+int supervision_read(struct supervision *run, const struct command_call *call)
 {
-	struct attach_reply reply;
 	int status;
 
+	npm_export_cafile();
+	roots_export_perl();
+	if (!link_init(&run->link))
+		return cannot("prepare the run", errno);
+	status = describe(call, run->link.shared);
+	if (status == EXIT_DONE && call->options[OPTION_TASK])
+		status = run_task_name(call->command, call->options[OPTION_TASK],
+				       run->link.shared->id, &run->link.attach);
 	for (size_t option = OPTION_GUARD; option <= OPTION_READ; option++) {
 		if (call->options[option])
 			attach_require(&run->link.attach, ATTACH_PROTOCOL_2, options[option].name);
 	}
-	run->link.attach.data = call->options[OPTION_DATA];
-	status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG], &run->link.attach,
-				    run->data);
-	if (status != EXIT_DONE)
-		return status;
+	run->suggested_count = call->options[OPTION_CONFIG] ? 0 : run->link.shared->target_count;
+	run->shows_data = call->options[OPTION_DATA] || call->options[OPTION_CONFIG];
+	return status;
+}
+
+int supervision_attach(struct supervision *run)
+{
+	struct attach_reply reply;
+
 	run->listener.link = &run->link;
 	run->listener.report = report_gateway;
 	if (!proxy_listener_open(&run->listener))
@@ -141,12 +142,13 @@ static int attach(const struct command_call *call, struct supervision *run)
 	return (int)reply.status;
 }
 
-static int start(const struct command_call *call, struct supervision *run)
+int supervision_build_environment(struct supervision *run)
 {
 	char data[PATH_MAX];
 	struct buf ca;
 	int error = 0;
 
+	prctl(PR_SET_DUMPABLE, 0); /* its memory holds the certificate's key */
 	if (roots_are_missing())
 		command_message(CA_ROOTS_MISSING
 				", or set SSL_CERT_FILE. Until then, HTTPS servers "
@@ -165,13 +167,33 @@ static int start(const struct command_call *call, struct supervision *run)
 			"cannot write the start-up hooks to /var/tmp, /tmp or /dev/shm: %s. "
 			"Node.js and Python clients that ignore HTTPS_PROXY are not protected",
 			strerror(run->environment.hooks_error));
-	error = child_start(&run->child,
-			    environment_adapt_command(&run->environment, call->program),
+	return EXIT_DONE;
+}
+
+void supervision_end(struct supervision *run)
+{
+	proxy_listener_settle(&run->listener);
+	hooks_read_contacts(&run->environment.hooks, run->listener.secret, &run->listener.contacts);
+	environment_fini(&run->environment);
+	run_summary_print(&run->listener, run->suggested_count,
+			  run->shows_data ? run->link.attach.data : NULL);
+}
+
+static int start(char *const *command, struct supervision *run, struct child *child)
+{
+	static struct enclosing_offer offer;
+	int status = supervision_build_environment(run), error;
+
+	if (status != EXIT_DONE)
+		return status;
+	enclosing_offer_open(&offer, &run->environment);
+	error = child_start(child, environment_adapt_command(&run->environment, command),
 			    run->environment.variables);
 	if (error) {
-		command_message("cannot run %s: %s", call->program[0], strerror(error));
+		command_message("cannot run %s: %s", command[0], strerror(error));
 		return error == ENOENT ? EXIT_NOT_FOUND : EXIT_CANNOT_EXECUTE;
 	}
+	enclosing_offer_start(&offer);
 	error = proxy_listener_start(&run->listener);
 	return error ? cannot("start the proxy", error) : EXIT_DONE;
 }
@@ -179,38 +201,29 @@ static int start(const struct command_call *call, struct supervision *run)
 static int run(const struct command_call *call)
 {
 	static struct supervision run;
+	static char configured[MCP_CONFIG_DATA_SIZE];
+	struct child child;
 	int status;
 
 	if (!call->program || !call->program[0])
 		return command_misused(call->command, "give the command to run after --");
-	npm_export_cafile();
-	roots_export_perl();
-	if (!link_init(&run.link))
-		return cannot("prepare the run", errno);
-	status = describe(call, run.link.shared);
-	if (status == EXIT_DONE && call->options[OPTION_TASK])
-		status = run_task_name(call->command, call->options[OPTION_TASK],
-				       run.link.shared->id, &run.link.attach);
-	run.suggested_count = call->options[OPTION_CONFIG] ? 0 : run.link.shared->target_count;
+	run.link.attach.data = call->options[OPTION_DATA];
+	status = supervision_read(&run, call);
 	if (status == EXIT_DONE)
-		status = attach(call, &run);
+		status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG],
+					    &run.link.attach, configured);
+	if (status == EXIT_DONE)
+		status = supervision_attach(&run);
 	if (status != EXIT_DONE)
 		return status;
-	prctl(PR_SET_DUMPABLE, 0); /* its memory holds the certificate's key */
-	child_prepare(&run.child);
-	status = start(call, &run);
+	child_prepare(&child);
+	status = start(call->program, &run, &child);
 	if (status != EXIT_DONE) {
 		environment_fini(&run.environment);
 		return status;
 	}
-	status = child_wait(&run.child);
-	proxy_listener_settle(&run.listener);
-	hooks_read_contacts(&run.environment.hooks, run.listener.secret, &run.listener.contacts);
-	environment_fini(&run.environment);
-	run_summary_print(&run.listener, run.suggested_count,
-			  call->options[OPTION_DATA] || call->options[OPTION_CONFIG]
-				  ? run.link.attach.data
-				  : NULL);
+	status = child_wait(&child);
+	supervision_end(&run);
 	child_exit_like(status);
 }
 

@@ -166,3 +166,18 @@ int mcp_config_prepare(const struct command *command, const char *file,
 		return command_misused(command, "there is no home directory; pass --data DIR");
 	return local_make_directory(attach->data) == EXIT_DONE ? recall(attach) : EXIT_NOT_SO;
 }
+
+void mcp_config_share(const struct attach_client *from, struct attach_client *to)
+{
+	const struct attach_hello *prepared = &from->hello;
+	struct attach_hello *hello = &to->hello;
+
+	to->data = from->data;
+	to->remembers_lax_file = from->remembers_lax_file;
+	memcpy(hello->version, prepared->version, sizeof(hello->version));
+	memcpy(hello->key, prepared->key, sizeof(hello->key));
+	memcpy(hello->config, prepared->config, sizeof(hello->config));
+	hello->is_remembered = prepared->is_remembered;
+	hello->environment_len = 0;
+	add_variables(hello, str_of(prepared->environment, prepared->environment_len));
+}

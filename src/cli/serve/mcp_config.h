@@ -25,4 +25,7 @@ int mcp_config_load(const char *file, struct attach_hello *hello, struct setting
 int mcp_config_prepare(const struct command *command, const char *file,
 		       struct attach_client *attach, char configured[MCP_CONFIG_DATA_SIZE]);
 
+/* Gives a second client what mcp_config_prepare() gave the first. */
+void mcp_config_share(const struct attach_client *from, struct attach_client *to);
+
 #endif

@@ -11,4 +11,5 @@ cli_sources += files(
   'run_summary.c',
   'run_targets.c',
   'run_task.c',
+  'server_proxy.c',
   'stable_program.c')

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "config/mcp.h"
+#include "mcp/install/document.h"
 #include "mcp/protocol/confirm_name.h"
 #include "json/json.h"
 

@@ -9,7 +9,8 @@
 #define MCP_INSTALL_REWRITE_H
 
 #include "base/buf.h"
-#include "mcp/install/document.h"
+
+struct document;
 
 #define REWRITE_MARK "--installed"
 

@@ -12,12 +12,17 @@
 #include "gate/caller/names.h"
 
 #include <fnmatch.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { VARIABLE_NAME_MAX = 128, MASKED_MAX = 64 * 1024 };
+/* See proxy/process/hooks.h. */
+#define SAVED "COUNTERFOIL_SAVED_"
+#define HOOKS "/counterfoil-hooks-"
+
+enum { VARIABLE_NAME_MAX = 128, VARIABLE_MAX = 4 * 1024 * 1024, MASKED_MAX = 64 * 1024 };
 
 /* These describe the terminal or login session, and differ between two starts of one project. */
 static const char session_variables[] =
@@ -53,12 +58,62 @@ static bool is_session_variable(struct str variable)
 	return false;
 }
 
-/* The proxy and the CA files of `counterfoil run` are new in each run. */
+/* The proxy, the CA files and the hooks' description are new in each run. */
 static bool is_run_variable(const char *variable)
 {
-	return getenv("COUNTERFOIL_RUN") &&
-	       (fnmatch("*=http://counterfoil:*@127.0.0.1:*", variable, 0) == 0 ||
-		(strstr(variable, "/counterfoil-run-") && !strchr(variable, ':')));
+	return fnmatch("*=http://counterfoil:*@127.0.0.1:*", variable, 0) == 0 ||
+	       (strstr(variable, "/counterfoil-run-") && !strchr(variable, ':')) ||
+	       str_starts_with(str_from(variable), STR("COUNTERFOIL_HOOK=")) ||
+	       str_starts_with(str_from(variable), STR("COUNTERFOIL_DATA=")) ||
+	       strcmp(variable, "NODE_USE_ENV_PROXY=true") == 0 ||
+	       (fnmatch("NO_PROXY=*", variable, 0) == 0 && getenv(SAVED "NO_PROXY")) ||
+	       (fnmatch("no_proxy=*", variable, 0) == 0 && getenv(SAVED "no_proxy"));
+}
+
+/* A run puts its hook before the user's value. */
+static struct str skip_hooks(struct str value, char separator)
+{
+	struct str rest = value, entry;
+
+	while (rest.len && str_split(&rest, separator, &entry)) {
+		if (memmem(entry.at, entry.len, HOOKS, strlen(HOOKS)))
+			value = rest;
+		else if (!str_equal(entry, STR("--require")))
+			break;
+	}
+	return value;
+}
+
+/* A run appends the program's directory, unless the program is on the path. */
+static struct str cut_own_directory(struct str path)
+{
+	const char *last = path.len ? memrchr(path.at, ':', path.len) : NULL;
+	char program[PATH_MAX];
+
+	if (!last || !realpath("/proc/self/exe", program) ||
+	    strcmp(last + 1, dirname(program)) != 0)
+		return path;
+	return str_of(path.at, (size_t)(last - path.at));
+}
+
+/* Appends the variable as it was before any run changed it; nothing if a run added it. */
+static void undo_run(const char *variable, struct buf *out)
+{
+	struct str text = str_from(variable), name = str_cut(text, str_find(text, '='));
+	struct str value = str_from_index(text, name.len + 1), own = value;
+
+	if (is_run_variable(variable))
+		return;
+	if (str_starts_with(name, STR(SAVED)))
+		name = str_from_index(name, strlen(SAVED));
+	else if (str_equal(name, STR("NODE_OPTIONS")))
+		own = skip_hooks(value, ' ');
+	else if (str_equal(name, STR("PYTHONPATH")))
+		own = skip_hooks(value, ':');
+	else if (str_equal(name, STR("PATH")))
+		own = cut_own_directory(value);
+	if (own.len || !value.len)
+		buf_printf(out, "%.*s=%.*s", STR_ARG(name), STR_ARG(own));
 }
 
 /* As in VIRTUAL_ENV and GITHUB_ENV, an environment that is a path is no destination. */
@@ -96,15 +151,25 @@ static uint64_t masked_digest(struct str text)
 /* Sums, because the order of the variables means nothing. */
 static void add_environment(uint64_t *scope, uint64_t *server)
 {
+	bool is_in_run = getenv("COUNTERFOIL_RUN") || getenv("COUNTERFOIL_HOOK");
+	struct buf users;
+
+	buf_init(&users, VARIABLE_MAX);
 	for (char **variable = environ; *variable; variable++) {
 		struct str text = str_from(*variable);
 
-		if (is_session_variable(text) || is_run_variable(*variable))
+		if (is_in_run) {
+			buf_clear(&users);
+			undo_run(*variable, &users);
+			text = buf_str(&users);
+		}
+		if (!text.len || is_session_variable(text))
 			continue;
 		*scope += text_digest(text);
 		if (is_destination(text))
 			*server += masked_digest(text);
 	}
+	buf_fini_wiped(&users);
 }
 
 /* As one line, so that an option gives away the secret that follows it. */

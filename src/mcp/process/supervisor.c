@@ -58,23 +58,52 @@ static void on_child(int number)
 	/* Interrupts ppoll(). */
 }
 
-_Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int control_fd)
+static pid_t start_server(char *const *command, int in_fd, int out_fd,
+			  const struct mcp_companion *companion)
+{
+	pid_t self = getpid(), server = fork();
+
+	if (server != 0)
+		return server;
+	if (companion)
+		environ = companion->variables;
+	exec_server(companion ? companion->command : command, in_fd, out_fd, self);
+}
+
+/* Only the server may hold the pipes, and the host waits until its own are closed. */
+static void close_streams(int in_fd, int out_fd)
+{
+	int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+
+	dup2(null, STDOUT_FILENO);
+	close(null);
+	close(in_fd);
+	close(out_fd);
+}
+
+_Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int control_fd,
+			     struct mcp_companion *companion)
 {
 	struct pollfd control = {.fd = STDIN_FILENO, .events = POLLIN};
-	pid_t self = getpid(), server;
 	sigset_t blocked;
+	pid_t server;
 
 	setsid();
 	sigfillset(&blocked);
 	sigprocmask(SIG_SETMASK, &blocked, NULL);
 	signal(SIGCHLD, on_child);
-	server = fork();
+	if (companion && (dup2(in_fd, STDIN_FILENO) < 0 || !companion->prepare(companion)))
+		_exit(1);
+	server = start_server(command, in_fd, out_fd, companion);
 	if (server < 0)
 		_exit(1);
-	if (server == 0)
-		exec_server(command, in_fd, out_fd, self);
 	dup2(control_fd, control.fd);
-	descriptors_close_from(control.fd + 1);
+	if (companion)
+		close_streams(in_fd, out_fd);
+	else
+		descriptors_close_from(control.fd + 1);
+	if (companion && !companion->start(companion))
+		kill(server, SIGKILL);
 	sigdelset(&blocked, SIGCHLD);
 	while (!has_exited(server) && ppoll(&control, 1, NULL, &blocked) < 0 && errno == EINTR)
 		continue;
@@ -83,6 +112,8 @@ _Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int co
 	await_exit(server);
 	kill(-server, SIGKILL);
 	waitpid(server, NULL, 0);
+	if (companion)
+		companion->end(companion);
 	_exit(0);
 }
 
@@ -93,5 +124,5 @@ _Noreturn void mcp_supervisor_main(char *const *command)
 	descriptors_close_from(MCP_SUPERVISOR_FD + 1);
 	if (fcntl(MCP_SUPERVISOR_FD, F_SETFD, FD_CLOEXEC) != 0)
 		_exit(EXIT_NOT_RUN);
-	mcp_supervise(command, STDIN_FILENO, STDOUT_FILENO, MCP_SUPERVISOR_FD);
+	mcp_supervise(command, STDIN_FILENO, STDOUT_FILENO, MCP_SUPERVISOR_FD, NULL);
 }

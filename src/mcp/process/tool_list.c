@@ -109,7 +109,7 @@ const char *mcp_tool_list(char *const *command, struct buf *out)
 	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, control) != 0 || (pid = fork()) < 0)
 		return "cannot start the server: too many processes or open files";
 	if (pid == 0)
-		mcp_supervise(command, input[0], output[1], control[0]);
+		mcp_supervise(command, input[0], output[1], control[0], NULL);
 	signal(SIGPIPE, SIG_IGN);
 	close(input[0]);
 	close(output[1]);

@@ -118,21 +118,26 @@ static enum attach_status cannot_start(struct attach_client *attach, int error)
 				strerror(error));
 }
 
-enum attach_status mcp_wrap(struct attach_client *attach, char *const *command)
+void mcp_wrap_prepare(struct attach_client *attach, char *const *command)
+{
+	signal(SIGTERM, on_signal);
+	signal(SIGINT, on_signal);
+	signal(SIGCHLD, SIG_DFL);
+	attach->hello.scope = MCP_SCOPE_GATEWAY;
+	if (command)
+		mcp_scope_identify(command, &attach->hello);
+}
+
+enum attach_status mcp_wrap(struct attach_client *attach, char *const *command,
+			    struct mcp_companion *companion)
 {
 	int ours[ATTACH_PIPES], theirs[ATTACH_PIPES], error;
 	enum attach_status status;
 	static struct input input;
 	pthread_t thread;
 
-	signal(SIGTERM, on_signal);
-	signal(SIGINT, on_signal);
-	signal(SIGCHLD, SIG_DFL);
 	if (!make_pipes(ours, theirs))
 		return cannot_start(attach, errno);
-	attach->hello.scope = MCP_SCOPE_GATEWAY;
-	if (command)
-		mcp_scope_identify(command, &attach->hello);
 	attach->pipes = theirs;
 	status = attach_connect(attach);
 	attach->pipes = NULL;
@@ -144,9 +149,14 @@ enum attach_status mcp_wrap(struct attach_client *attach, char *const *command)
 
 		if (pid < 0)
 			return cannot_start(attach, errno);
-		if (pid == 0)
+		if (pid == 0) {
+			close(ours[MCP_FROM_CLIENT]);
+			close(ours[MCP_TO_CLIENT]);
 			mcp_supervise(command, ours[MCP_TO_SERVER], ours[MCP_FROM_SERVER],
-				      attach->fd);
+				      attach->fd, companion);
+		}
+		if (companion)
+			companion->leave(companion);
 		close(ours[MCP_TO_SERVER]);
 		close(ours[MCP_FROM_SERVER]);
 		close(attach->fd);

@@ -4,17 +4,32 @@
 
 #include "attach/client.h"
 
+/* Work that a server's supervisor does beside supervising. Each step reports its own failure. */
+struct mcp_companion {
+	void (*leave)(struct mcp_companion *companion);	  /* in the wrapper, after the fork */
+	bool (*prepare)(struct mcp_companion *companion); /* before the server starts */
+	bool (*start)(struct mcp_companion *companion);	  /* after that; it may start threads */
+	void (*end)(struct mcp_companion *companion);	  /* once the server has gone */
+	char *const *command;				  /* the server's, after prepare() */
+	char **variables;
+};
+
+/* Sets the wrapper's signal handlers, and identifies the server. Call it before mcp_wrap(). */
+void mcp_wrap_prepare(struct attach_client *attach, char *const *command);
+
 /*
  * Attaches, starts `command` unless it is NULL, and copies bytes between the host and the gateway.
  * Exits with 0 when the host is done. Returns only on failure, which attach->reply explains; the
- * caller then exits.
+ * caller then exits. `companion` may be NULL.
  */
-enum attach_status mcp_wrap(struct attach_client *attach, char *const *command);
+enum attach_status mcp_wrap(struct attach_client *attach, char *const *command,
+			    struct mcp_companion *companion);
 
 /*
  * supervisor.c, in a forked process: runs `command` on the two pipes until it exits or the gateway
- * closes `control_fd`.
+ * closes `control_fd`. With a companion, other descriptors stay open.
  */
-_Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int control_fd);
+_Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int control_fd,
+			     struct mcp_companion *companion);
 
 #endif

@@ -38,13 +38,18 @@ static bool put(struct environment *environment, const char *name, struct str va
 	return true;
 }
 
+bool environment_is_runs_value(const char *value)
+{
+	return strstr(value, "/" HOOKS_RUN_PREFIX) ||
+	       str_starts_with(str_from(value), STR("http://counterfoil:"));
+}
+
 /* Sets a variable, and keeps the user's value for the hooks. An outer run may have kept it. */
 static bool replace(struct environment *environment, const char *name, struct str value)
 {
 	struct str saved = arena_printf(&environment->mem, "COUNTERFOIL_SAVED_%s", name);
 	const char *old = getenv(name);
-	bool is_users = old && old[0] && !strstr(old, "/" HOOKS_RUN_PREFIX) &&
-			!str_starts_with(str_from(old), STR("http://counterfoil:"));
+	bool is_users = old && old[0] && !environment_is_runs_value(old);
 
 	if (!saved.at)
 		return false;

@@ -22,6 +22,9 @@ struct environment {
 bool environment_build(struct environment *environment, const struct proxy_listener *listener,
 		       struct str ca_pem, const char *data);
 
+/* Whether a proxy or CA variable with this value was set by a run. */
+bool environment_is_runs_value(const char *value);
+
 /* The command to execute. `node --permission` also gets the permission to read its hook. */
 char *const *environment_adapt_command(struct environment *environment, char *const *command);
 

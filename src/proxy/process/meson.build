@@ -23,6 +23,7 @@ sources += files(
   'certificate.c',
   'child.c',
   'contacts.c',
+  'enclosing.c',
   'environment.c',
   'hooks.c',
   'link.c',

@@ -1,0 +1,265 @@
+/*
+ * Offers a run's variables, and restores them (see enclosing.h).
+ *
+ * Anyone can bind or connect to an abstract socket, and the variables hold the proxy's secret. So
+ * each end checks the other's user and process.
+ */
+#include "proxy/process/enclosing.h"
+
+#include "proxy/process/roots.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define KEY "COUNTERFOIL_KEY"
+
+enum { ANCESTORS_MAX = 64, ANSWER_S = 5, PAUSE_US = 10000, STAT_SIZE = 512 };
+enum { OFFER_MAX = 256 * 1024 };
+
+/* Containers may share a network namespace, and number their processes alike. */
+static socklen_t address_of(pid_t pid, struct sockaddr_un *out)
+{
+	struct stat space = {0};
+	int len;
+
+	stat("/proc/self/ns/pid", &space);
+	*out = (struct sockaddr_un){.sun_family = AF_UNIX};
+	len = snprintf(out->sun_path + 1, sizeof(out->sun_path) - 1, "counterfoil-run-%ju-%d",
+		       (uintmax_t)space.st_ino, (int)pid);
+	return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)len);
+}
+
+/* 0 if the peer is another user. */
+static pid_t own_peer(int fd)
+{
+	struct ucred peer;
+	socklen_t size = sizeof(peer);
+
+	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 && peer.uid == geteuid()
+		       ? peer.pid
+		       : 0;
+}
+
+static void limit_waits(int fd)
+{
+	const struct timeval limit = {.tv_sec = ANSWER_S};
+
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
+}
+
+/* 0 if it is unknown. The field follows the state, which follows the name in parentheses. */
+static pid_t parent_of(pid_t pid)
+{
+	char path[64], text[STAT_SIZE] = "";
+	const char *name_end;
+	int fd;
+
+	snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return 0;
+	name_end = read(fd, text, sizeof(text) - 1) > 0 ? strrchr(text, ')') : NULL;
+	close(fd);
+	return name_end && strlen(name_end) > strlen(") S ")
+		       ? (pid_t)strtol(name_end + strlen(") S "), NULL, 10)
+		       : 0;
+}
+
+static bool is_offered(const char *variable)
+{
+	static const char *const users[] = {"COUNTERFOIL_SAVED_", "PATH=",	   "NO_PROXY=",
+					    "no_proxy=",	  "NODE_OPTIONS=", "PYTHONPATH="};
+
+	for (char **inherited = environ; *inherited; inherited++) {
+		if (*inherited == variable)
+			return false;
+	}
+	for (size_t i = 0; i < sizeof(users) / sizeof(users[0]); i++) {
+		if (str_starts_with(str_from(variable), str_from(users[i])))
+			return false;
+	}
+	return true;
+}
+
+static bool is_set(const char *name)
+{
+	const char *value = getenv(name);
+
+	return value && value[0];
+}
+
+static void describe(const struct environment *environment, struct buf *out)
+{
+	for (char **variable = environment->variables; *variable; variable++) {
+		if (is_offered(*variable))
+			buf_append(out, *variable, strlen(*variable) + 1);
+	}
+	if (environment->hooks.fd >= 0) {
+		buf_printf(out, "NODE_OPTIONS=--require %s", environment->hooks.node);
+		buf_append_byte(out, '\0');
+		buf_printf(out, "PYTHONPATH=%s", environment->hooks.python);
+		buf_append_byte(out, '\0');
+	}
+	if (is_set(KEY))
+		buf_append(out, KEY "=", sizeof(KEY "="));
+	buf_append_byte(out, '\0');
+}
+
+void enclosing_offer_open(struct enclosing_offer *offer, const struct environment *environment)
+{
+	struct sockaddr_un address;
+	socklen_t size = address_of(getpid(), &address);
+
+	buf_init(&offer->variables, OFFER_MAX);
+	describe(environment, &offer->variables);
+	offer->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (offer->fd < 0 || (!offer->variables.is_spoiled &&
+			      bind(offer->fd, (struct sockaddr *)&address, size) == 0 &&
+			      listen(offer->fd, SOMAXCONN) == 0))
+		return;
+	close(offer->fd);
+	offer->fd = -1;
+}
+
+static bool is_descendant(pid_t pid)
+{
+	for (int i = 0; pid > 0 && pid != getpid() && i < ANCESTORS_MAX; i++)
+		pid = parent_of(pid);
+	return pid == getpid();
+}
+
+static void *answer_all(void *argument)
+{
+	const struct enclosing_offer *offer = argument;
+
+	for (;;) {
+		int fd = accept4(offer->fd, NULL, NULL, SOCK_CLOEXEC);
+
+		if (fd < 0) {
+			usleep(PAUSE_US);
+			continue;
+		}
+		limit_waits(fd);
+		if (is_descendant(own_peer(fd)))
+			send(fd, offer->variables.at, offer->variables.len, MSG_NOSIGNAL);
+		close(fd);
+	}
+	return NULL;
+}
+
+void enclosing_offer_start(struct enclosing_offer *offer)
+{
+	pthread_t thread;
+
+	if (offer->fd < 0)
+		return;
+	if (pthread_create(&thread, NULL, answer_all, offer) == 0)
+		pthread_detach(thread);
+	else
+		close(offer->fd);
+}
+
+/* False unless `pid` is a run, and its whole offer has arrived. */
+static bool ask(pid_t pid, char out[OFFER_MAX])
+{
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	struct sockaddr_un address;
+	socklen_t size = address_of(pid, &address);
+	ssize_t len = 0;
+
+	if (fd < 0)
+		return false;
+	limit_waits(fd);
+	if (connect(fd, (struct sockaddr *)&address, size) == 0 && own_peer(fd) == pid)
+		len = recv(fd, out, OFFER_MAX, MSG_WAITALL);
+	close(fd);
+	return len >= 2 && !out[len - 1] && !out[len - 2];
+}
+
+static bool ask_ancestors(char out[OFFER_MAX])
+{
+	pid_t pid = getppid();
+
+	for (int i = 0; pid > 0 && i < ANCESTORS_MAX; i++, pid = parent_of(pid)) {
+		if (ask(pid, out))
+			return true;
+	}
+	return false;
+}
+
+static bool is_users(const char *name)
+{
+	return is_set(name) && !environment_is_runs_value(getenv(name));
+}
+
+/* With roots of its own, a server would reject the run's certificate. A hook can do without. */
+static bool has_own_route(void)
+{
+	static const char *const proxies[] = {"HTTPS_PROXY", "https_proxy", "HTTP_PROXY",
+					      "http_proxy",  "ALL_PROXY",   "all_proxy"};
+	bool has_own = false;
+
+	for (size_t i = 0; i < sizeof(proxies) / sizeof(proxies[0]); i++)
+		has_own |= is_users(proxies[i]);
+	for (size_t i = 0; i < ROOTS_VARIABLES; i++)
+		has_own |= is_users(roots_variables[i]);
+	return has_own;
+}
+
+/* Under its permission model, Node.js does not start unless it may read the hook. */
+static bool limits_node(char *const *command)
+{
+	const char *options = getenv("NODE_OPTIONS");
+
+	for (; *command; command++) {
+		if (strstr(*command, "-permission"))
+			return true;
+	}
+	return options && strstr(options, "-permission");
+}
+
+static void prepend(const char *name, const char *first, char separator)
+{
+	char *joined;
+
+	if (!is_set(name)) {
+		setenv(name, first, 1);
+	} else if (!strstr(getenv(name), first) &&
+		   asprintf(&joined, "%s%c%s", first, separator, getenv(name)) >= 0) {
+		setenv(name, joined, 1);
+		free(joined);
+	}
+}
+
+static void restore(const char *name, const char *value, char *const *command, bool sets_route)
+{
+	if (strcmp(name, "PYTHONPATH") == 0)
+		prepend(name, value, ':');
+	else if (strcmp(name, "NODE_OPTIONS") == 0 && !limits_node(command))
+		prepend(name, value, ' ');
+	else if (strcmp(name, "NODE_OPTIONS") != 0 && !is_set(name) &&
+		 (sets_route || str_starts_with(str_from(name), STR("COUNTERFOIL_"))))
+		setenv(name, value, 1);
+}
+
+enum enclosing_result enclosing_restore(char *const *command)
+{
+	char *offer = is_set("COUNTERFOIL_RUN") ? NULL : malloc(OFFER_MAX);
+	bool is_found = offer && ask_ancestors(offer), sets_route = !has_own_route();
+	enum enclosing_result result = is_found ? ENCLOSING_RESTORED : ENCLOSING_UNCHANGED;
+
+	for (char *name = offer, *value; is_found && (value = strchr(name, '='));
+	     name = value + strlen(value) + 1) {
+		*value++ = '\0';
+		if (strcmp(name, KEY) != 0)
+			restore(name, value, command, sets_route);
+		else if (!is_set(KEY))
+			result = ENCLOSING_LACKS_KEY;
+	}
+	free(offer);
+	return result;
+}

@@ -1,0 +1,29 @@
+/*
+ * Gives a wrapper the variables of the run that it was started under, if its host did not pass them
+ * on. Each run answers its descendants on an abstract socket that is named after its process.
+ */
+#ifndef PROXY_ENCLOSING_H
+#define PROXY_ENCLOSING_H
+
+#include "proxy/process/environment.h"
+
+struct enclosing_offer {
+	struct buf variables; /* NAME=value, each with a NUL, then another NUL */
+	int fd;		      /* -1: wrappers cannot find this run */
+};
+
+/* Call it before the command starts. The user's own values and the API key are not offered. */
+void enclosing_offer_open(struct enclosing_offer *offer, const struct environment *environment);
+
+/* Answers in the background until the process exits. */
+void enclosing_offer_start(struct enclosing_offer *offer);
+
+enum enclosing_result { ENCLOSING_UNCHANGED, ENCLOSING_RESTORED, ENCLOSING_LACKS_KEY };
+
+/*
+ * Sets the missing variables in this process, which will start `command`. ENCLOSING_LACKS_KEY: they
+ * are restored, but the run has an API key and this process has none. Call it before any thread.
+ */
+enum enclosing_result enclosing_restore(char *const *command);
+
+#endif

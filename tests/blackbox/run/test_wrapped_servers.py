@@ -1,0 +1,190 @@
+"""A wrapped server's HTTP traffic goes through the proxy, however `mcp` and `run` are combined."""
+import os
+import pathlib
+import signal
+import sys
+
+import pytest
+
+from harness.gate import BINARY, config
+from harness.mcp import SERVER, Client, is_alive, operation, outcome, text, until
+from harness.postgres import ON_POSTGRES
+from harness.upstream import Hold, answer, held
+
+POSTING = (sys.executable, pathlib.Path(__file__).with_name('posting_server.py'))
+HOST = ('--host', 'localhost')
+NO_WAIT = {'io.counterfoil/wait': 0}
+# Hosts that pass on only HOME and PATH. The start-up hook adds its own variables to the second one's.
+FILTER = ('sh', '-c', 'env -i HOME="$HOME" PATH="$PATH" "$@"; exit', 'sh')
+HOOKED_FILTER = (sys.executable, '-c', 'import os, subprocess, sys\n'
+                 'sys.exit(subprocess.call(sys.argv[1:], env={name: os.environ[name] for name in ("HOME", "PATH")}))')
+WAYS = {
+    'options': lambda options: (BINARY, 'mcp', *options, '--wrap', '--'),
+    'run inside': lambda options: (BINARY, 'mcp', '--wrap', '--', BINARY, 'run', *options, '--'),
+    'run outside': lambda options: (BINARY, 'run', *options, '--', BINARY, 'mcp', '--wrap', '--'),
+    'filtered': lambda options: (BINARY, 'run', *options, '--', *FILTER, BINARY, 'mcp', '--wrap', '--'),
+    'filtered with hooks': lambda options: (BINARY, 'run', *options, '--', *HOOKED_FILTER, BINARY, 'mcp', '--wrap', '--'),
+}
+UNFILTERED = ['options', 'run inside', 'run outside']
+
+
+def launch(shell, *argv, **variables):
+    with open(shell.wrapper_log, 'ab') as log:
+        shell.clients.append(Client(argv, cwd=shell.home, env={**shell.variables, **variables}, stderr=log))
+    return shell.clients[-1]
+
+
+def start(shell, way, *options, server=POSTING, **variables):
+    if ON_POSTGRES and not {'--config', '--data'} & set(options):
+        options = (*shell.configure(), *options)
+    return launch(shell, *WAYS[way](options), *server, **variables)
+
+
+def operations(shell, data=None):
+    return shell.ask('op', 'list', '--data', data or shell.data)['operations']
+
+
+@pytest.mark.parametrize('way', WAYS)
+def test_both_layers_use_one_gateway_and_the_runs_options(shell, api, way):
+    """The two calls differ, so only the guard on the request can stop the second."""
+    default, shell.data = shell.data, shell.home / 'elsewhere'
+    client = start(shell, way, *shell.configure(), *HOST, '--guard', 'POST /x')
+    assert [text(client.call(url=api.url + '/x', client=each)) for each in ('curl', 'hook')] == ['201', '409']
+    assert (api.effects('/x'), len(operations(shell)), default.exists()) == (1, 3, False)
+    assert client.close() == 0
+    until(lambda: ': 2 writes, 1 stopped as a repeat' in shell.wrapper_log.read_text())
+    assert not list((shell.home / 'tmp').iterdir())
+
+
+def test_data_directory_of_the_wrapper_reaches_a_nested_run(shell, api):
+    default, shell.data = shell.data, shell.home / 'elsewhere'
+    client = launch(shell, BINARY, 'mcp', '--data', shell.data, '--wrap', '--', BINARY, 'run', *HOST, '--', *POSTING)
+    assert text(client.call(url=api.url + '/x')) == '201'
+    assert (len(operations(shell)), default.exists()) == (2, False)
+
+
+def test_profile_and_the_users_proxy_apply(shell, plain, user_proxy):
+    client = start(shell, 'options', '--profile', 'github', http_proxy=user_proxy.url)
+    assert text(client.call(url=f'http://api.github.com:{plain.port}/repos/o/r/issues')) == '201'
+    assert any(each.get('action', '').endswith('.issues.create') for each in operations(shell) if each.get('action'))
+    assert len(user_proxy.targets()) == 1
+
+
+@pytest.mark.parametrize('way', UNFILTERED)
+def test_api_key_reaches_both_layers_and_not_the_server(shell, start_gate, plain, way):
+    gate = start_gate(config=config(plain, accounts={'from': 'key'}))
+    key = gate.key('acme', 'bot')['key']
+    client = start(shell, way, '--data', gate.data, '--host', '127.0.0.1', COUNTERFOIL_KEY=key)
+    assert text(client.call(url=plain.url + '/x')) == '201'
+    assert [each['account'] for each in gate.operator('/api/operations').json()['operations']] == ['acme', 'acme']
+    assert key not in str(client.request('ping'))
+
+
+def test_server_still_starts_if_the_host_drops_the_api_key(shell, start_gate, plain):
+    """Its requests keep the run's key, and the wrapper uses the default gateway."""
+    gate = start_gate(config=config(plain, accounts={'from': 'key'}))
+    key = gate.key('acme', 'bot')['key']
+    client = start(shell, 'filtered', '--data', gate.data, '--host', '127.0.0.1', COUNTERFOIL_KEY=key)
+    assert text(client.call(url=plain.url + '/x')) == '201' and key not in str(client.request('ping'))
+    assert [each['account'] for each in gate.operator('/api/operations').json()['operations']] == ['acme']
+    assert 'the host did not pass on COUNTERFOIL_KEY' in shell.wrapper_log.read_text()
+
+
+def test_server_still_starts_if_the_host_drops_a_variable_of_the_configuration(shell, plain):
+    default, shell.data = shell.data, shell.home / 'elsewhere'
+    options = shell.configure(upstreams={'api': {'url': '${API_URL}'}})
+    client = start(shell, 'filtered', *options, '--host', '127.0.0.1', API_URL=plain.url)
+    assert text(client.call(url=plain.url + '/x')) == '201' and len(operations(shell)) == 1
+    assert "the variables of the run's configuration" in shell.wrapper_log.read_text()
+    shell.stop_gateway()
+    shell.data = default
+
+
+def test_filtered_entry_keeps_its_own_roots(shell, api, certs):
+    """curl would reject the run's certificate, so it stays direct. The hook needs no variable."""
+    wrapper = (*FILTER, 'env', f'SSL_CERT_FILE={certs.ca}', BINARY, 'mcp', '--wrap', '--')
+    client = launch(shell, *shell.argv(HOST, (*wrapper, *POSTING)))
+    assert [text(client.call(url=api.url + '/x', client=each)) for each in ('curl', 'hook')] == ['201', '201']
+    assert len(operations(shell)) == 3
+
+
+def lose(shell, client, api, path):
+    """Completes a call whose result reaches no client."""
+    hold = Hold()
+    api.plan(path, held(hold))
+    id = operation(client.call('create_issue', NO_WAIT, url=api.url + path))['id']
+    hold.wait_entered()
+    hold.release()
+    until(lambda: shell.ask('op', 'show', id)['state'] == 'completed')
+
+
+def test_lost_call_is_replayed_after_the_options_or_the_nesting_change(shell, api):
+    """The user has variables that a run replaces or extends."""
+    own = {'NO_PROXY': 'localhost,other.test', 'NODE_OPTIONS': '--no-warnings', 'PYTHONPATH': '/own'}
+    starts = [('options', ()), *((way, HOST) for way in UNFILTERED), ('run outside', ('--host', 'other.test'))]
+    clients = [start(shell, way, *options, **own) for way, options in starts]
+    for number, client in enumerate(clients):
+        lose(shell, clients[number - 1], api, f'/{number}')
+        assert outcome(client.call('create_issue', url=f'{api.url}/{number}')) == 'replayed'
+        assert api.effects(f'/{number}') == 1
+
+
+@pytest.mark.parametrize('way', ['filtered', 'filtered with hooks'])
+def test_lost_call_is_replayed_in_the_next_run_of_a_filtering_host(shell, api, way):
+    lose(shell, start(shell, way, *HOST), api, '/x')
+    assert outcome(start(shell, way, *HOST).call('create_issue', url=api.url + '/x')) == 'replayed'
+
+
+def test_observe_lets_no_failed_call_run_again(shell, api):
+    """The requests of a second call would not be replayed."""
+    api.plan('/x', answer(504))
+    client = start(shell, 'run inside', '--observe', *HOST)
+    assert text(client.call('create_issue', url=api.url + '/x')) == '504'
+    assert outcome(client.call('create_issue', url=api.url + '/x')) == 'possible-repeat' and api.effects('/x') == 1
+
+
+def test_write_in_flight_outlives_the_wrapper(shell, api):
+    hold = Hold()
+    api.plan('/x', held(hold))
+    client = start(shell, 'options', *HOST)
+    client.begin(url=api.url + '/x')
+    hold.wait_entered()
+    assert client.shut_down() == 0
+    hold.release()
+    until(lambda: [each['state'] for each in operations(shell)] == ['completed'] * 2)
+    until(lambda: not list((shell.home / 'tmp').iterdir()))
+
+
+@pytest.mark.parametrize('victim', ['server', 'gateway'])
+def test_wrapper_exits_1_and_leaves_no_process(shell, victim):
+    client = start(shell, 'options', *HOST, server=(sys.executable, '-IS', SERVER, shell.home))
+    pids = client.request('ping')['pids']
+    if victim == 'server':
+        os.kill(pids[0], signal.SIGKILL)
+    else:
+        shell.stop_gateway()
+    assert client.wait_exit() == 1
+    until(lambda: not any(map(is_alive, pids)))
+
+
+@pytest.mark.parametrize('options, message', [
+    (('--profile', 'githb', '--wrap', '--', 'true'), 'unknown profile `githb`'),
+    (('--profile', 'gitea', '--wrap', '--', 'true'), 'the profile gitea needs a host'),
+    (('--host', 'a/b', '--wrap', '--', 'true'), '`a/b` is not a host'),
+    ((*HOST, '--guard', 'POST x', '--wrap', '--', 'true'), 'give a path that starts with /'),
+    (('--wrap', '--', BINARY, 'run', '--profile', 'githb', '--', 'true'), 'unknown profile `githb`'),
+    (('--wrap', '--', BINARY, 'run', *HOST), 'give the command to run after --'),
+    (('tools', '--profile', 'githb', '--', 'true'), 'unknown profile `githb`'),
+    (('--profile', 'github', '--upstream', 'http://127.0.0.1:1'), 'cannot be used with --upstream'),
+    (('--profile', 'github'), 'need --wrap and the command of a local server'),
+    ((*HOST, '--wrap', '--', 'https://localhost/mcp'), "a remote server's requests cannot be intercepted"),
+])
+def test_wrong_options_start_nothing(shell, options, message):
+    ran = shell.run('mcp', *options)
+    assert (ran.returncode, ran.stdout) == (2, '') and message in ran.stderr
+    assert not (shell.data / 'lock').exists()
+
+
+def test_bridge_to_a_remote_server_gets_a_warning(shell):
+    start(shell, 'options', *HOST, server=(*POSTING, 'mcp-remote@latest')).request('ping')
+    assert 'do not apply to a remote server' in shell.wrapper_log.read_text()
