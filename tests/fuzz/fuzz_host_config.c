@@ -25,8 +25,9 @@ static bool rewrite(struct str text, enum document_format format, const char *pr
 		    unsigned *unwrapped, struct buf *out)
 {
 	static const char *const patterns[] = {"send_*", NULL};
-	const struct rewrite how = {program, "/gate \"1\".yaml", patterns,
-				    is_file, count_installed,	 unwrapped};
+	static const char *const hosts[] = {"--profile", "github", "--host", "a.test", NULL};
+	const struct rewrite how = {program,	     "/gate \"1\".yaml", patterns, is_file,
+				    count_installed, unwrapped,		 hosts};
 	struct arena mem;
 	struct document document = {.text = text, .format = format, .mem = &mem};
 	int r;

@@ -9,6 +9,7 @@
 #include "base/text_file.h"
 #include "cli/command.h"
 #include "cli/serve/mcp_config.h"
+#include "cli/serve/run_targets.h"
 #include "cli/serve/stable_program.h"
 #include "mcp/install/document.h"
 #include "mcp/install/host_file.h"
@@ -19,7 +20,16 @@
 #include <strings.h>
 #include <unistd.h>
 
-enum { OPTION_DRY_RUN, OPTION_YES, OPTION_APPROVE, OPTION_CONFIG };
+enum {
+	OPTION_DRY_RUN,
+	OPTION_YES,
+	OPTION_APPROVE,
+	OPTION_CONFIG,
+	OPTION_PROFILE,
+	OPTION_HOST,
+	OPTION_NO_PROFILE,
+	OPTION_SERVER,
+};
 enum { TREE_MEMORY = 1024 * 1024 * 1024, ANSWER_MAX = 16 };
 
 static const struct command_option options[] = {
@@ -28,6 +38,16 @@ static const struct command_option options[] = {
 	{"--approve", "PATTERN", "require approval for tools that match this glob",
 	 .is_list = true},
 	{"--config", "FILE", "start every server with this configuration file"},
+	{"--profile", "NAME",
+	 "intercept the servers' requests to an API and apply\n"
+	 "its profile; give a self-hosted one as NAME=HOST",
+	 .is_list = true},
+	{"--host", "NAME",
+	 "intercept the servers' requests to this host, on\n"
+	 "every port or as NAME:PORT",
+	 .is_list = true},
+	{"--no-profile", NULL, "remove --profile and --host from the entries"},
+	{"--server", "NAME", "apply the three options above only to this entry", .is_list = true},
 };
 
 struct installer {
@@ -37,7 +57,21 @@ struct installer {
 	unsigned file_servers[REWRITE_STATUSES]; /* of the current file */
 	unsigned servers[REWRITE_STATUSES];
 	unsigned files, changed_files, failures;
+	bool has_hosts[COMMAND_VALUES_MAX]; /* for each of rewrite.servers */
 };
+
+static void report_hosts(struct installer *installer, struct str name)
+{
+	const struct rewrite *rewrite = &installer->rewrite;
+
+	for (size_t i = 0; rewrite->servers && rewrite->servers[i]; i++)
+		installer->has_hosts[i] |= str_equal(name, str_from(rewrite->servers[i]));
+	buf_append_str(&installer->listing, rewrite->hosts[0] ? STR(", with") : STR(""));
+	for (const char *const *word = rewrite->hosts; *word; word++) {
+		buf_append_byte(&installer->listing, ' ');
+		terminal_append(&installer->listing, str_from(*word));
+	}
+}
 
 static void report(void *owner, const struct rewrite_entry *entry)
 {
@@ -55,9 +89,12 @@ static void report(void *owner, const struct rewrite_entry *entry)
 	buf_append_str(out, entry->project.len ? STR(" in ") : STR(""));
 	terminal_append(out, entry->project);
 	if (entry->change == REWRITE_KEPT)
-		buf_printf(out, ": unchanged (%s)\n", entry->reason);
+		buf_printf(out, ": unchanged (%s)", entry->reason);
 	else
-		buf_printf(out, ": %s\n", texts[entry->change][installer->is_preview]);
+		buf_printf(out, ": %s", texts[entry->change][installer->is_preview]);
+	if (entry->has_hosts)
+		report_hosts(installer, entry->name);
+	buf_append_byte(out, '\n');
 }
 
 static enum document_format format_of(const char *path, struct str text)
@@ -213,10 +250,27 @@ static void print_coverage(const struct installer *installer, bool is_dry_run)
 		       "again:\n"
 		       "    {\"command\": \"npx\", \"args\": [\"-y\", \"mcp-remote\", \"URL\"]}\n",
 		       remote);
+	if (remote && installer->rewrite.hosts && installer->rewrite.hosts[0])
+		puts("    --profile and --host cannot apply to a remote server.");
 	if (other)
 		printf("  %u not wrapped: remove the cause that is given above, and run this "
 		       "again\n",
 		       other);
+}
+
+static void check_servers(struct installer *installer)
+{
+	const char *const *servers = installer->rewrite.servers;
+
+	for (size_t i = 0; servers && servers[i]; i++) {
+		if (installer->has_hosts[i])
+			continue;
+		fflush(stdout);
+		command_message("--server %s names no entry that this command wraps; --profile and "
+				"--host apply only to a local stdio server",
+				servers[i]);
+		installer->failures++;
+	}
 }
 
 /* `data`: the directory that operator commands must be given; or NULL. */
@@ -251,7 +305,39 @@ static int handle_files(const struct command_call *call, struct rewrite rewrite,
 	}
 	if (rewrite.program)
 		print_coverage(&installer, is_dry_run);
+	check_servers(&installer);
 	return installer.failures ? EXIT_NOT_SO : EXIT_DONE;
+}
+
+/* The words for the entries, and the entries that get them. */
+struct hosts {
+	const char *words[2 * COMMAND_VALUES_MAX + 1], *servers[COMMAND_VALUES_MAX + 1];
+};
+
+static int read_hosts(const struct command_call *call, struct hosts *hosts, struct rewrite *rewrite)
+{
+	bool removes = call->options[OPTION_NO_PROFILE] != NULL;
+	size_t words = 0, servers = 0;
+
+	for (size_t i = 0; i < call->value_count; i++) {
+		size_t option = call->values[i].option;
+
+		if (option == OPTION_SERVER)
+			hosts->servers[servers++] = call->values[i].value;
+		if (option != OPTION_PROFILE && option != OPTION_HOST)
+			continue;
+		hosts->words[words++] = options[option].name;
+		hosts->words[words++] = call->values[i].value;
+	}
+	if (words && removes)
+		return command_misused(call->command,
+				       "--no-profile cannot be used with --profile or --host");
+	if (servers && !words && !removes)
+		return command_misused(call->command,
+				       "--server needs --profile, --host or --no-profile");
+	rewrite->hosts = words || removes ? hosts->words : NULL;
+	rewrite->servers = servers ? hosts->servers : NULL;
+	return run_targets_check(call, OPTION_HOST, OPTION_PROFILE);
 }
 
 static int install(const struct command_call *call)
@@ -260,8 +346,13 @@ static int install(const struct command_call *call)
 	char program[PATH_MAX], data[MCP_CONFIG_DATA_SIZE];
 	struct attach_hello hello = {0};
 	size_t at = 0, count = 0;
+	struct rewrite rewrite = {
+		.program = program, .config = config ? hello.config : NULL, .approve = patterns};
+	struct hosts hosts = {0};
 	bool is_utf8;
 
+	if (read_hosts(call, &hosts, &rewrite) != EXIT_DONE)
+		return EXIT_USAGE;
 	if (config && mcp_config_read(config, &hello, data) != EXIT_DONE)
 		return EXIT_USAGE;
 	if (!stable_program_find(program))
@@ -271,11 +362,7 @@ static int install(const struct command_call *call)
 		is_utf8 &= json_is_utf8(str_from(patterns[count++]));
 	if (!is_utf8)
 		return command_misused(call->command, "hosts need paths and patterns in UTF-8");
-	return handle_files(call,
-			    (struct rewrite){.program = program,
-					     .config = config ? hello.config : NULL,
-					     .approve = patterns},
-			    config ? data : NULL);
+	return handle_files(call, rewrite, config ? data : NULL);
 }
 
 static int uninstall(const struct command_call *call)
@@ -293,9 +380,9 @@ const struct command command_mcp_install = {
 		"user\n"
 		"and this directory, and you are asked before they are changed.\n"
 		"Each server is named after its entry. Comments, order and permissions are kept,\n"
-		"and a second run wraps only new servers. Exits 1 if a file cannot be read, "
-		"parsed\n"
-		"or written; that file is left untouched.\n",
+		"and a second run wraps only new servers. --profile and --host replace those\n"
+		"that an entry has; without them, it keeps its own. Exits 1 if a file cannot be\n"
+		"read, parsed or written; that file is left untouched.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.operands_max = COMMAND_OPERANDS_MAX,

@@ -7,6 +7,7 @@
 #include "cli/serve/run_targets.h"
 
 #include "config/profiles.h"
+#include "proxy/protocol.h"
 
 static bool is_profile_of(const struct run_target *target, struct str name)
 {
@@ -145,6 +146,14 @@ int run_targets_read(const struct command_call *call, size_t host_option, size_t
 			add_other_hosts(shared, name);
 	}
 	return EXIT_DONE;
+}
+
+int run_targets_check(const struct command_call *call, size_t host_option, size_t profile_option)
+{
+	static struct run_shared unused; /* too large for the stack */
+
+	unused.target_count = 0;
+	return run_targets_read(call, host_option, profile_option, &unused);
 }
 
 void run_targets_suggest(const struct run_shared *shared, size_t count, char *out, size_t size)

@@ -3,11 +3,15 @@
 #define CLI_SERVE_RUN_TARGETS_H
 
 #include "cli/command.h"
-#include "proxy/protocol.h"
+
+struct run_shared;
 
 /* Fills shared->targets from the two options. EXIT_DONE, or EXIT_USAGE after a message. */
 int run_targets_read(const struct command_call *call, size_t host_option, size_t profile_option,
 		     struct run_shared *shared);
+
+/* The same, without keeping them. */
+int run_targets_check(const struct command_call *call, size_t host_option, size_t profile_option);
 
 /* Writes a sentence that suggests a profile for one of the first `count` targets; or nothing. */
 void run_targets_suggest(const struct run_shared *shared, size_t count, char *out, size_t size);

@@ -126,6 +126,44 @@ static const struct document_node *find_option(const struct server *server, cons
 	return NULL;
 }
 
+static bool gets_hosts(const struct rewrite *rewrite, const struct server *server)
+{
+	const char *const *name = rewrite->servers;
+
+	while (name && *name && !str_equal(server->table->name, str_from(*name)))
+		name++;
+	return rewrite->hosts && (!name || *name);
+}
+
+/* The next item that is --profile, --host or the value of one; else the dashes. */
+static const struct document_node *next_host_item(const struct server *server,
+						  const struct document_node *previous)
+{
+	const struct document_node *item = previous->next;
+
+	if (is_string(previous, "--profile") || is_string(previous, "--host"))
+		return item;
+	while (item != server->dashes && !is_string(item, "--profile") &&
+	       !is_string(item, "--host") && !str_starts_with(item->text, STR("--profile=")) &&
+	       !str_starts_with(item->text, STR("--host=")))
+		item = item->next;
+	return item;
+}
+
+static bool changes_hosts(const struct rewrite *rewrite, const struct server *server)
+{
+	const struct document_node *item = server->mark ? server->args->first : NULL;
+	const char *const *word = rewrite->hosts;
+
+	if (!gets_hosts(rewrite, server))
+		return false;
+	while (item && (item = next_host_item(server, item)) != server->dashes) {
+		if (!*word || !is_string(item, *word++))
+			return true;
+	}
+	return *word != NULL;
+}
+
 static void add_missing_options(struct editing *editing, const struct server *server)
 {
 	const struct rewrite *rewrite = editing->rewrite;
@@ -136,6 +174,10 @@ static void add_missing_options(struct editing *editing, const struct server *se
 		if (!find_option(server, "--approve", *pattern))
 			add_option(editing, "--approve", *pattern);
 	}
+	if (!changes_hosts(rewrite, server))
+		return;
+	for (const char *const *word = rewrite->hosts; *word; word++)
+		add_string(editing, *word, ", ");
 }
 
 /* Everything up to the opening bracket of an `args` member that follows `command`. */
@@ -235,37 +277,11 @@ static void set_string(struct editing *editing, const struct document_node *node
 	replace(editing, node->begin, node->end);
 }
 
-/* Options that the user added by hand stay. Returns whether anything changes. */
-static bool update(struct editing *editing, const struct server *server)
-{
-	const struct document_node *name = find_option(server, "--name", NULL);
-	size_t before = editing->edits.len;
-
-	if (name)
-		extend_filters(editing, server, name->text);
-	set_string(editing, server->command, editing->rewrite->program);
-	set_string(editing, find_option(server, "--config", NULL), editing->rewrite->config);
-	add_missing_options(editing, server);
-	if (editing->texts.len > editing->texts_used)
-		replace(editing, server->args->first->next->begin,
-			server->args->first->next->begin);
-	return editing->edits.len > before;
-}
-
 static bool is_separator(struct str gap)
 {
 	while (gap.len && strchr(", \t\r\n", gap.at[0]))
 		gap = str_from_index(gap, 1);
 	return !gap.len;
-}
-
-static bool has_added_args(const struct editing *editing, const struct server *server)
-{
-	const struct document_node *command = server->command, *args = server->args;
-
-	return command->end <= args->key_begin && !server->dashes->next->next &&
-	       str_starts_with(slice(editing, args->begin, args->end), STR(ADDED_ARGS_OPEN)) &&
-	       is_separator(slice(editing, command->end, args->key_begin));
 }
 
 /* Removes an array's item with its comma, and keeps any comment beside it. */
@@ -278,6 +294,43 @@ static void remove_item(struct editing *editing, const struct document_node *ite
 	replace(editing, item->begin, item->end);
 	if (item->comma)
 		replace(editing, item->comma, item->comma + 1);
+}
+
+/* Their meaning depends on each other, so they are replaced together. */
+static void remove_hosts(struct editing *editing, const struct server *server)
+{
+	const struct document_node *item = server->args->first;
+
+	while ((item = next_host_item(server, item)) != server->dashes)
+		remove_item(editing, item);
+}
+
+/* Other options that the user added by hand stay. Returns whether anything changes. */
+static bool update(struct editing *editing, const struct server *server)
+{
+	const struct document_node *name = find_option(server, "--name", NULL);
+	size_t before = editing->edits.len;
+
+	if (name)
+		extend_filters(editing, server, name->text);
+	set_string(editing, server->command, editing->rewrite->program);
+	set_string(editing, find_option(server, "--config", NULL), editing->rewrite->config);
+	if (changes_hosts(editing->rewrite, server))
+		remove_hosts(editing, server);
+	add_missing_options(editing, server);
+	if (editing->texts.len > editing->texts_used)
+		replace(editing, server->args->first->next->begin,
+			server->args->first->next->begin);
+	return editing->edits.len > before;
+}
+
+static bool has_added_args(const struct editing *editing, const struct server *server)
+{
+	const struct document_node *command = server->command, *args = server->args;
+
+	return command->end <= args->key_begin && !server->dashes->next->next &&
+	       str_starts_with(slice(editing, args->begin, args->end), STR(ADDED_ARGS_OPEN)) &&
+	       is_separator(slice(editing, command->end, args->key_begin));
 }
 
 static void restore_filters(struct editing *editing, const struct server *server, struct str name)
@@ -446,6 +499,8 @@ static void visit_server(struct editing *editing, const struct document_node *ta
 		wrap(editing, &server);
 		entry.change = REWRITE_WRAPPED;
 	}
+	entry.has_hosts =
+		(server.mark || entry.change == REWRITE_WRAPPED) && gets_hosts(rewrite, &server);
 	entry.status = status_of(&server, entry.reason);
 	rewrite->report(rewrite->owner, &entry);
 }

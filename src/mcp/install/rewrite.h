@@ -25,6 +25,7 @@ struct rewrite_entry {
 	enum rewrite_change change;
 	const char *reason; /* with REWRITE_KEPT */
 	enum rewrite_status status;
+	bool has_hosts; /* it has those of this rewrite */
 };
 
 struct rewrite {
@@ -35,6 +36,10 @@ struct rewrite {
 	bool (*is_file)(const char *path);
 	void (*report)(void *owner, const struct rewrite_entry *entry);
 	void *owner;
+	/* --profile and --host, each with its value, then NULL. They replace an entry's. Or NULL.
+	 */
+	const char *const *hosts;
+	const char *const *servers; /* the entries that get `hosts`, then NULL; NULL: all */
 };
 
 /* Reports each server and appends the new text to `out`. 0, FAIL_MEMORY (not logged). */

@@ -275,3 +275,53 @@ def test_the_filter_names_the_tool_that_the_server_offers(mcp, home, host):
     client = host.connect('--name', 'mail')
     offered = client.request('tools/list')['tools'] + client.request('tools/list', cursor='1')['tools']
     assert servers(file)['mail']['includeTools'] == ['read', offered[-1]['name']]
+
+
+@pytest.mark.parametrize('sample', ['claude.json', 'vscode.jsonc', 'codex.toml', 'inline.toml'])
+def test_profiles_are_written_kept_replaced_and_removed(mcp, home, sample):
+    original = (SAMPLES / sample).read_bytes()
+    file = write(home / sample, original)
+    options = ('--profile', 'github', '--host', 'a.test:8080')
+    assert ': wrapped, with --profile github --host a.test:8080\n' in mcp('install', *options, file).stdout
+    installed = file.read_text()
+    count = installed.count('"--installed"')
+    assert installed.count('"--profile", "github", "--host", "a.test:8080", "--installed"') == count
+    for again in ((), options):
+        assert 'Nothing was changed' in mcp('install', *again, file).stdout and file.read_text() == installed
+    mcp('install', '--profile', 'gitea=b.test', file)
+    assert file.read_text().count('"--profile", "gitea=b.test"') == count and 'a.test' not in file.read_text()
+    mcp('uninstall', file)
+    assert file.read_bytes() == original
+    mcp('install', file)
+    plain = file.read_bytes()
+    mcp('install', *options, file)
+    mcp('install', '--no-profile', file)
+    assert file.read_bytes() == plain
+
+
+def test_each_server_gets_its_own_profile(mcp, home):
+    """The server's own arguments, and the other options that a user added, stay."""
+    entry = {'command': 'x', 'args': ['--profile', 'own', '--host', 'own']}
+    file = write_servers(home, a=entry, b=wrapped(entry, 'b', '--host=old.test', '--read', 'r'), c=entry,
+                         remote={'url': 'https://mcp.test'})
+    mcp('install', '--server', 'a', '--profile', 'github', file)
+    assert 'cannot apply to a remote server' in mcp('install', '--server', 'b', '--profile', 'slack', file).stdout
+    expected = {'a': wrapped(entry, 'a', '--profile', 'github'), 'b': wrapped(entry, 'b', '--read', 'r'),
+                'c': wrapped(entry, 'c'), 'remote': {'url': 'https://mcp.test'}}
+    expected['b']['args'][1:1] = ['--profile', 'slack']
+    assert servers(file) == expected
+    for name in ('remote', 'missing'):
+        ran = mcp('install', '--server', name, '--profile', 'slack', file, status=1)
+        assert f'--server {name} names no entry' in ran.stderr and servers(file) == expected
+
+
+@pytest.mark.parametrize('options, message', [
+    (('--profile', 'githb'), 'unknown profile `githb`'),
+    (('--profile', 'gitea'), 'needs a host'),
+    (('--host', '*.test'), 'is not a host'),
+    (('--server', 'a'), '--server needs'),
+    (('--no-profile', '--host', 'a.test'), 'cannot be used with'),
+])
+def test_wrong_profile_options_change_nothing(mcp, home, options, message):
+    file = write(home / 'mcp.json')
+    assert message in mcp('install', *options, file, status=2).stderr and not is_wrapped(file)
