@@ -34,11 +34,17 @@ function stateOf(operation) {
 	return operation.state === 'queued' && operation.dispatched === false ? badge('Not sent', 'still') : state(operation.state);
 }
 
+/* Links to the operations of a task or a run. */
+export function filterLink(name, value) {
+	return value ? h('a', {class: name === 'run' ? 'id' : null, href: query('#/operations', {[name]: value})}, said(value)) : null;
+}
+
 export function operationRows(list) {
 	return list.map((operation) => h('tr', null,
 		h('td', null, operation.purged ? h('a', {class: 'id', href: query('#/audit', {operation: operation.id})}, operation.id) : operationLink(operation.id)),
 		h('td', null, operation.state ? stateOf(operation) : null, operation.purged ? [' ', badge('purged', 'still')] : null),
-		h('td', {class: 'what'}, title(operation)),
+		h('td', {class: 'what'}, title(operation),
+			operation.task ? h('div', {class: 'quiet'}, 'task ', filterLink('task', operation.task), operation.run ? [' · ', filterLink('run', operation.run)] : null) : null),
 		h('td', {class: 'wide'}, [operation.token, ...operation.otherKeys ?? []].map((key) => h('div', null, h('code', {class: 'cut'}, said(key))))),
 		h('td', null, operation.forwarded ?? '–'),
 		h('td', null, when(operation.updated))));
@@ -137,6 +143,8 @@ export function allFacts(operation) {
 		['Idempotency key', h('code', null, said(operation.token))],
 		['Other keys', operation.otherKeys?.length ? operation.otherKeys.map((key) => h('div', null, h('code', null, said(key)))) : null],
 		['Action', operation.action ? said(operation.action) : null],
+		['Task', filterLink('task', operation.task)],
+		['Run', filterLink('run', operation.run)],
 		['Request', h('code', null, said(`${operation.method} ${operation.path}`))],
 		['Upstream', operation.upstream ? said(operation.upstream) : null],
 		['Job state', operation.job ? said(operation.job.state || 'not reported yet') : null],

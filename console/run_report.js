@@ -1,5 +1,5 @@
 /*
- * What needs attention in a run: the lines that `counterfoil run` prints below its summary.
+ * What a run replayed and what needs attention: the lines that `counterfoil run` prints below its summary.
  */
 import {h, replace, said, operationLink} from './dom.js';
 import {get, query} from './api.js';
@@ -11,7 +11,7 @@ function nextStep(text) {
 }
 
 function itemRow(item) {
-	const request = `${item.method ? item.method + ' ' : ''}${item.host}${item.path ?? ''}`;
+	const request = `${item.method ? item.method + ' ' : ''}${item.host || 'Other writes'}${item.path ?? ''}`;
 
 	return h('tr', null, h('td', {class: 'what'}, h('code', null, said(request))), h('td', {class: 'what'}, said(item.text)),
 		h('td', {class: 'what'}, nextStep(item.next)), h('td', null, item.operation ? operationLink(item.operation) : null));
@@ -23,17 +23,23 @@ function section({items, omitted}) {
 		Number(omitted) ? h('p', {class: 'hint'}, `And ${omitted} more.`) : null);
 }
 
+function replays(items) {
+	return h('section', {'aria-labelledby': 'replayed-title'}, h('h2', {id: 'replayed-title'}, 'Replayed from other runs of the task'),
+		table('Replayed', ['Request', 'What happened', 'Details', 'Operation'], items.map(itemRow)));
+}
+
 /* Stays empty without a run, or with nothing to report. */
 export function runReport(id) {
 	const element = h('div', {class: 'run-report'});
-	let drawn = 'null';
+	let drawn = '';
 
 	async function refresh() {
-		const attention = id ? (await get(query('/api/runs', {id}), true)).runs[0]?.attention ?? null : null;
+		const {attention, replayed} = (id ? (await get(query('/api/runs', {id}), true)).runs[0] : null) ?? {};
+		const now = JSON.stringify([attention, replayed]);
 
-		if (JSON.stringify(attention) !== drawn)
-			replace(element, attention ? section(attention) : null);
-		drawn = JSON.stringify(attention);
+		if (now !== drawn)
+			replace(element, attention ? section(attention) : null, replayed ? replays(replayed) : null);
+		drawn = now;
 	}
 	return {element, refresh};
 }

@@ -4,7 +4,7 @@
 import {h, replace, said, who, when, moment, state, badge, count, facts, emptyPlace, operationLink, stateName} from './dom.js';
 import {get, query} from './api.js';
 import {columnsOf, outcomeChart, legend} from './charts.js';
-import {operationTable} from './operations.js';
+import {filterLink, operationTable} from './operations.js';
 import {TO_RESOLVE, countOf, fetchPage, filterForm, formatted, pager, refresher, table} from './list.js';
 import {verificationPanel} from './verification.js';
 
@@ -160,7 +160,7 @@ export const locks = {
 
 function runRow(run) {
 	return h('tr', null, h('td', null, h('a', {class: 'id', href: query('#/operations', {run: run.id})}, run.id)),
-		h('td', null, said(run.client), ' ', said(run.client_version, 'quiet')),
+		h('td', null, said(run.client), ' ', said(run.client_version, 'quiet'), run.task ? h('div', {class: 'quiet'}, 'task ', filterLink('task', run.task)) : null),
 		h('td', null, run.server ? said(run.server) : h('span', {class: 'quiet'}, 'own tools')), h('td', null, who(run.account)),
 		h('td', null, when(run.started)), h('td', null, run.ended ? when(run.ended) : run.state),
 		h('td', null, run.attention ? badge('needs attention', 'warn') : null));

@@ -129,7 +129,7 @@ bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH
 
 struct task_run attach_task_run(const struct attach_hello *hello, struct str account)
 {
-	if (!hello->task.id[0])
+	if (!hello->task.id[0] || hello->task.is_label)
 		return (struct task_run){0};
 	return task_run_of(TASK_OF_RUN, hello->key[0] ? account : STR(""), str_from(hello->task.id),
 			   str_from(hello->task.run));

@@ -56,6 +56,7 @@ enum { RUN_ID_SIZE = 32, TASK_ID_MAX = 255 };
 struct attach_task {
 	char id[TASK_ID_MAX + 1]; /* or empty */
 	char run[RUN_ID_SIZE];	  /* the one that was given --task */
+	bool is_label; /* inherited from a run with --observe, so it holds and replays nothing */
 };
 
 struct attach_hello {

@@ -134,6 +134,10 @@ static void save_document(const struct run_record *run, const struct store_admin
 		json_name(&json, "attention");
 		json_raw(&json, buf_str(&run->report));
 	}
+	if (run->replays.len) {
+		json_name(&json, "replayed");
+		json_raw(&json, buf_str(&run->replays));
+	}
 	json_close_object(&json);
 	update->command.keep.document.value = update_copy(update, buf_str(&out));
 	update->has_failed |= out.is_spoiled;
@@ -185,6 +189,7 @@ struct run_record *run_record_open(struct attach_hub *hub, const struct run_fact
 		return NULL;
 	arena_init(&run->mem, RECORD_MEMORY);
 	buf_init(&run->report, STORE_DOCUMENT_VALUE_MAX);
+	buf_init(&run->replays, STORE_DOCUMENT_VALUE_MAX);
 	run->hub = hub;
 	run->started_ms = facts->started_ms;
 	run->id = copy(&run->mem, facts->id);
@@ -206,12 +211,13 @@ void run_record_name(struct run_record *run, struct str client)
 	save(run, NULL, 0);
 }
 
-void run_record_report(struct run_record *run, struct str json)
+void run_record_report(struct run_record *run, struct str json, struct str replays)
 {
-	if (str_equal(json, buf_str(&run->report)))
+	if (str_equal(json, buf_str(&run->report)) && str_equal(replays, buf_str(&run->replays)))
 		return;
+	buf_clear(&run->replays);
 	buf_clear(&run->report);
-	if (buf_append_str(&run->report, json) == 0)
+	if (buf_append_str(&run->report, json) == 0 && buf_append_str(&run->replays, replays) == 0)
 		save(run, NULL, run->ended_ms);
 }
 
@@ -237,6 +243,7 @@ void run_record_free(struct run_record *run)
 	if (!run)
 		return;
 	buf_fini(&run->report);
+	buf_fini(&run->replays);
 	arena_fini(&run->mem);
 	free(run);
 }

@@ -26,7 +26,7 @@ struct run_record {
 	struct attach_hub *hub;
 	struct arena mem;
 	struct str id, client, version, server, task, account, agent, credential;
-	struct buf report; /* JSON; or empty */
+	struct buf report, replays; /* JSON; or empty */
 	int64_t started_ms, ended_ms;
 	bool has_document;
 };
@@ -40,8 +40,8 @@ struct run_record *run_record_open(struct attach_hub *hub, const struct run_fact
 /* Records the name of a client that had none. */
 void run_record_name(struct run_record *run, struct str client);
 
-/* Records what needs attention, if that has changed; also after the end. */
-void run_record_report(struct run_record *run, struct str json);
+/* Records what needs attention and what a task replayed, if changed; also after the end. */
+void run_record_report(struct run_record *run, struct str json, struct str replays);
 
 /* Stores a setting document, without waiting. */
 void run_record_keep(struct attach_hub *hub, struct str name, struct str value);

@@ -191,10 +191,24 @@ const char *command_next_value(const struct command_call *call, size_t option, s
 	return NULL;
 }
 
+/* After `--task $UNSET`, the next option was taken for the value, and its own value is left over.
+ */
+static int reject_operand(const struct command_call *call, const char *word)
+{
+	for (size_t i = 0; i < call->command->option_count; i++) {
+		const struct command_option *option = &call->command->options[i];
+
+		if (call->options[i] && str_starts_with(str_from(call->options[i]), STR("--")))
+			return command_misused(call->command, "%s needs a value: %s %s",
+					       option->name, option->name, option->value);
+	}
+	return command_misused(call->command, "unexpected argument \"%s\"", quotable(word));
+}
+
 static int read_operand(struct command_call *call, const char *word)
 {
 	if (call->operand_count == call->command->operands_max)
-		return command_misused(call->command, "unexpected argument \"%s\"", quotable(word));
+		return reject_operand(call, word);
 	call->operands[call->operand_count++] = word;
 	return 0;
 }

@@ -9,6 +9,7 @@ enum next_step {
 	NEXT_SHOW,
 	NEXT_RESPONSE,
 	NEXT_GUARD,
+	NEXT_REPEAT,
 	NEXT_TEXT,
 };
 
@@ -23,6 +24,8 @@ static const struct {
 			      "For the outcome, see"},
 	[REPORT_UNSEEN] = {"unseen", "happened, but its client never saw the result", NEXT_RESPONSE,
 			   "See"},
+	[REPORT_TASK_HELD] = {"task_held", "held, because it may repeat a write of the task",
+			      NEXT_REPEAT, "If it is a new write, allow it with"},
 	[REPORT_REPEATED] = {"repeated", "possible duplicate: sent again unchanged", NEXT_GUARD,
 			     "To stop it, add"},
 	[REPORT_OBSERVED] = {"observed", "possible duplicate: sent again unchanged", NEXT_TEXT,
@@ -72,6 +75,7 @@ static const struct {
 		{"disk_full",
 		 "writes were refused, because the disk of the gateway's data directory was full",
 		 NEXT_TEXT, "Free some space, and send them again"},
+	[REPORT_TASK_REPLAYED] = {"task_replayed", "replayed", NEXT_SHOW, "See"},
 };
 
 const char *report_kind_name(enum report_kind kind)
@@ -82,7 +86,12 @@ const char *report_kind_name(enum report_kind kind)
 void report_write_event(const struct report_item *line, struct buf *out)
 {
 	buf_append_str(out, str_from(kinds[line->kind].event));
-	if (line->count > 1 && line->kind < REPORT_CA_REJECTED)
+	if (line->run[0])
+		buf_printf(out, " from %s", line->run);
+	else if (line->kind == REPORT_TASK_REPLAYED)
+		buf_append_str(out, STR(" from other runs"));
+	if (line->count > 1 &&
+	    (line->kind < REPORT_CA_REJECTED || line->kind == REPORT_TASK_REPLAYED))
 		buf_printf(out, " (%llu times)", (unsigned long long)line->count);
 }
 
@@ -148,9 +157,11 @@ void report_write_next(const struct report_item *line, struct str run, struct st
 	buf_append_str(out, str_from(kinds[line->kind].advice));
 	if (step == NEXT_GUARD)
 		write_guard(&line->place, out);
+	else if (step == NEXT_REPEAT)
+		buf_printf(out, " `counterfoil op repeat %s%.*s`", id, STR_ARG(options));
 	else if (step != NEXT_TEXT && line->count > 1)
-		buf_printf(out, " `counterfoil op list --run %.*s%.*s`", STR_ARG(run),
-			   STR_ARG(options));
+		buf_printf(out, " `counterfoil op list --run %.*s%.*s`",
+			   STR_ARG(line->run[0] ? str_from(line->run) : run), STR_ARG(options));
 	else if (step != NEXT_TEXT)
 		buf_printf(out, " `counterfoil op show %s%s%.*s`", id,
 			   step == NEXT_RESPONSE ? " --response" : "", STR_ARG(options));

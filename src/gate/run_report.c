@@ -12,6 +12,7 @@
 
 enum {
 	PLACES_PER_KIND = 48, /* leaves about half of the items for operations */
+	REPLAY_PLACES = 6,
 	READ_TRIES = 20,
 	READ_PAUSE_US = 1000,
 };
@@ -35,7 +36,9 @@ static bool has_operation(const struct report_item *item, const struct operation
 
 static bool is_alike(const struct report_item *a, const struct report_item *b)
 {
-	return a->kind == b->kind && strncmp(a->place.path, b->place.path, REPORT_PATH_SIZE) == 0 &&
+	return a->kind == b->kind &&
+	       (a->kind != REPORT_TASK_HELD || operation_id_equal(&a->id, &b->id)) &&
+	       strncmp(a->place.path, b->place.path, REPORT_PATH_SIZE) == 0 &&
 	       strncmp(a->place.host, b->place.host, HOST_TEXT_SIZE) == 0 &&
 	       strncmp(a->place.method, b->place.method, REPORT_METHOD_SIZE) == 0;
 }
@@ -76,6 +79,30 @@ void run_report_add(struct run_report *report, const struct report_item *item)
 	if (slot >= used_of(report))
 		report->used = slot + 1;
 	report->version++;
+}
+
+static bool counts_replay(const struct run_report *report, size_t slot,
+			  const struct report_item *item)
+{
+	const struct report_item *other = &report->replays[slot];
+
+	return !other->count || (strncmp(other->run, item->run, sizeof(item->run)) == 0 &&
+				 (slot >= REPLAY_PLACES || is_alike(other, item)));
+}
+
+void run_report_add_replay(struct run_report *report, const struct report_item *item)
+{
+	struct report_item line = *item;
+	size_t slot = 0;
+
+	while (slot < REPORT_REPLAYS_MAX - 1 && !counts_replay(report, slot, item))
+		slot++;
+	if (slot >= REPLAY_PLACES)
+		line.place = (struct report_place){0};
+	if (slot == REPORT_REPLAYS_MAX - 1)
+		line.run[0] = '\0';
+	line.count = report->replays[slot].count + 1;
+	report->replays[slot] = line;
 }
 
 enum report_kind run_report_settle(struct run_report *report, const struct operation_id *id)
@@ -152,6 +179,24 @@ static size_t copy_items(const struct run_report *report, struct report_item *ou
 	return used;
 }
 
+static void terminate(struct report_item *item)
+{
+	TERMINATE(item->run);
+	TERMINATE(item->place.method);
+	TERMINATE(item->place.host);
+	TERMINATE(item->place.path);
+}
+
+static void read_replays(const struct run_report *report, struct report_lines *out)
+{
+	out->replay_count = 0;
+	for (size_t i = 0; i < REPORT_REPLAYS_MAX && report->replays[i].count; i++) {
+		out->replays[out->replay_count++] = report->replays[i];
+		out->replays[i].kind = REPORT_TASK_REPLAYED;
+		terminate(&out->replays[i]);
+	}
+}
+
 /* Merges equal items into the first of them, and counts those that remain by kind. */
 static void group(struct report_item *items, size_t count, bool has_ended,
 		  size_t of_kind[REPORT_KINDS])
@@ -168,9 +213,7 @@ static void group(struct report_item *items, size_t count, bool has_ended,
 				items[later].kind = REPORT_NONE;
 			}
 		}
-		TERMINATE(item->place.method);
-		TERMINATE(item->place.host);
-		TERMINATE(item->place.path);
+		terminate(item);
 		of_kind[item->kind]++;
 	}
 }
@@ -196,6 +239,7 @@ void run_report_read(const struct run_report *report, bool has_ended, struct rep
 	size_t count = items ? copy_items(report, items) : 0;
 	size_t of_kind[REPORT_KINDS] = {0}, shares[REPORT_KINDS] = {0};
 
+	read_replays(report, out);
 	out->count = 0;
 	out->omitted = report->dropped + (items ? 0 : used_of(report));
 	group(items, count, has_ended, of_kind);

@@ -15,6 +15,8 @@
 enum {
 	REPORT_ITEMS_MAX = 1024,
 	REPORT_LINES_MAX = 20,
+	REPORT_REPLAYS_MAX = 10,
+	REPORT_RUN_SIZE = 32,
 	REPORT_METHOD_SIZE = 24,
 	REPORT_PATH_SIZE = 256,
 };
@@ -27,6 +29,9 @@ enum report_kind {
 	REPORT_UNKNOWN,
 	REPORT_IN_FLIGHT,
 	REPORT_UNSEEN,
+
+	/* One item for each method, host, path and earlier creation. */
+	REPORT_TASK_HELD,
 
 	/* One item for each method, host and path. */
 	REPORT_REPEATED,
@@ -46,6 +51,8 @@ enum report_kind {
 	REPORT_CLIENT_CERTIFICATE,
 	REPORT_DATA_DELETED,
 	REPORT_DISK_FULL,
+
+	REPORT_TASK_REPLAYED, /* needs no attention; see run_report.replays */
 	REPORT_KINDS,
 };
 
@@ -57,9 +64,10 @@ struct report_place {
 struct report_item {
 	enum report_kind kind;
 	uint64_t count;
-	struct operation_id id; /* the newest; zero for a kind without operations */
-	int64_t content;	/* digest of the request */
-	int64_t route;		/* of a write that is not idempotent; see recent_writes.lost */
+	struct operation_id id;	   /* the newest; zero for a kind without operations */
+	int64_t content;	   /* digest of the request */
+	int64_t route;		   /* of a write that is not idempotent; see recent_writes.lost */
+	char run[REPORT_RUN_SIZE]; /* the other run of the task, which made `id`; or empty */
 	struct report_place place;
 };
 
@@ -71,6 +79,8 @@ struct run_report {
 	atomic_ullong repeats; /* writes that were sent again, and would not have been stopped */
 	size_t used;	       /* items from here on are free */
 	struct report_item items[REPORT_ITEMS_MAX];
+	/* The first have a run and a place, later ones only a run, and the last has neither. */
+	struct report_item replays[REPORT_REPLAYS_MAX];
 };
 
 /* Takes a masked path. Encodes what a terminal, a shell or a glob would interpret. */
@@ -78,6 +88,9 @@ void report_place_set_path(struct report_place *place, struct str masked);
 
 /* Replaces the item of the same operation, or counts one more of the same kind and place. */
 void run_report_add(struct run_report *report, const struct report_item *item);
+
+/* Counts a result that came from another run of the task, in constant time. */
+void run_report_add_replay(struct run_report *report, const struct report_item *item);
 
 /* Removes the item of an operation, and returns its kind; REPORT_NONE if it had none. */
 enum report_kind run_report_settle(struct run_report *report, const struct operation_id *id);
@@ -101,6 +114,8 @@ struct report_lines {
 	struct report_item lines[REPORT_LINES_MAX];
 	size_t count;
 	uint64_t omitted; /* events that no line counts */
+	struct report_item replays[REPORT_REPLAYS_MAX];
+	size_t replay_count;
 };
 
 /* Any thread or process. Leaves out writes in flight unless `has_ended`. */

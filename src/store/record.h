@@ -97,6 +97,7 @@ struct store_operation {
 	int64_t owner;	      /* the gateway that may settle the current attempt; 0 on SQLite */
 	struct permit permit; /* out, when an attempt starts: check it just before sending */
 	struct str summary;   /* JSON for operators, or empty. In: claim. Out: find, list */
+	struct str task, run; /* of its first attempt, or empty. Out: list */
 };
 
 /* A request that is kept until its operation has ended. No method: none is. */

@@ -37,14 +37,14 @@ static const char *state_of(const struct api_call *call, const struct json_value
 	return str_equal(gateway, str_from(call->admin->gate->id)) ? "open" : "interrupted";
 }
 
-static void write_attention(struct json_writer *json, const struct json_value *run,
-			    struct arena *mem)
+static void copy_member(struct json_writer *json, const struct json_value *run, const char *name,
+			struct arena *mem)
 {
-	const struct json_value *attention = json_member(run, STR("attention"));
+	const struct json_value *value = json_member(run, str_from(name));
 	struct str text;
 
-	json_name(json, "attention");
-	if (attention && json_canonical_str(attention, mem, &text) == 0)
+	json_name(json, name);
+	if (value && json_canonical_str(value, mem, &text) == 0)
 		json_raw(json, text);
 	else
 		json_null(json);
@@ -54,14 +54,15 @@ static void write_run(struct json_writer *json, struct api_call *call, struct st
 		      const struct json_value *run)
 {
 	static const char *const names[] = {"client", "client_version", "server", "account",
-					    "agent",  "started",	"ended"};
+					    "agent",  "started",	"ended",  "task"};
 
 	json_open_object(json);
 	json_pair(json, "id", id);
 	json_pair(json, "state", str_from(state_of(call, run)));
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		json_put_text(json, names[i], text_of(run, names[i]));
-	write_attention(json, run, call->command.mem);
+	copy_member(json, run, "attention", call->command.mem);
+	copy_member(json, run, "replayed", call->command.mem);
 	json_close_object(json);
 }
 

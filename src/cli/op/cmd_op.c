@@ -502,19 +502,22 @@ static void add_run(const struct json_value *run, struct arena *mem, struct tabl
 				    op_member_text(run, "server", mem),
 				    op_member_text(run, "account", mem),
 				    op_member_text(run, "started", mem),
-				    ended.len ? ended : op_member_text(run, "state", mem)};
+				    ended.len ? ended : op_member_text(run, "state", mem),
+				    op_member_text(run, "task", mem)};
 
 	table_add(table, cells);
 }
 
 static void print_runs(const struct command_call *call, struct admin_client *client)
 {
-	static const struct table_column columns[] = {{"RUN", 24},     {"CLIENT", 24},
-						      {"SERVER", 20},  {"ACCOUNT", 20},
-						      {"STARTED", 24}, {"ENDED", 24}};
+	static const struct table_column columns[] = {
+		{"RUN", 24},	 {"CLIENT", 24}, {"SERVER", 20}, {"ACCOUNT", 20},
+		{"STARTED", 24}, {"ENDED", 24},	 {"TASK", 64}};
+	size_t count = sizeof(columns) / sizeof(columns[0]);
 
-	admin_print_table(client, "runs", columns, sizeof(columns) / sizeof(columns[0]), add_run,
-			  "no runs found");
+	admin_print_table(client, "runs", columns,
+			  op_any_has(op_member(client->json, "runs"), "task") ? count : count - 1,
+			  add_run, "no runs found");
 	tell_next(client);
 }
 

@@ -117,7 +117,7 @@ static void write_logged_operation(struct merge *merge)
 	if (op_count(merge->entries))
 		copy(merge, merge->entries->array.items[0],
 		     "id=operation created=time account token fingerprint action method path "
-		     "retry_of");
+		     "retry_of task run");
 	copy(merge, last, "state=to updated=time epoch reference resource reason");
 	if (op_member(last, "status")) {
 		json_name(merge->json, "response");

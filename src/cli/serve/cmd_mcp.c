@@ -4,6 +4,7 @@
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/mcp_kinds.h"
+#include "cli/serve/run_task.h"
 #include "cli/serve/server_proxy.h"
 #include "config/mcp.h"
 #include "config/settings/values.h"
@@ -169,8 +170,9 @@ static int run(const struct command_call *call)
 
 	if (status != EXIT_DONE)
 		return status;
-	if (proxy.command)
-		server_proxy_join_run(&proxy);
+	if ((!proxy.command || server_proxy_join_run(&proxy)) &&
+	    run_task_inherit(&attach) != EXIT_DONE)
+		return EXIT_NOT_SO;
 	mcp_wrap_prepare(&attach, proxy.command);
 	attach.data = proxy.data;
 	status = mcp_config_prepare(call->command, proxy.config, &attach, configured);

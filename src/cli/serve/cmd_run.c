@@ -167,6 +167,9 @@ int supervision_build_environment(struct supervision *run)
 			"cannot write the start-up hooks to /var/tmp, /tmp or /dev/shm: %s. "
 			"Node.js and Python clients that ignore HTTPS_PROXY are not protected",
 			strerror(run->environment.hooks_error));
+	if (!run_task_offer(run->link.shared->id, &run->link.attach.hello.task,
+			    run->link.shared->observes))
+		return cannot("offer the task to MCP wrappers and nested runs", errno);
 	return EXIT_DONE;
 }
 
@@ -209,6 +212,8 @@ static int run(const struct command_call *call)
 		return command_misused(call->command, "give the command to run after --");
 	run.link.attach.data = call->options[OPTION_DATA];
 	status = supervision_read(&run, call);
+	if (status == EXIT_DONE)
+		status = run_task_inherit(&run.link.attach);
 	if (status == EXIT_DONE)
 		status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG],
 					    &run.link.attach, configured);

@@ -92,6 +92,19 @@ static void append_shell_word(struct buf *out, const char *word)
 	buf_append_byte(out, '\'');
 }
 
+static void print_item(const struct report_item *item, const char *run, struct str options,
+		       struct buf *line)
+{
+	const struct report_place *place = &item->place;
+
+	buf_printf(line, "%s%s%s%s: ", place->method, place->method[0] ? " " : "",
+		   place->host[0] ? place->host : "Other writes", place->path);
+	report_write_event(item, line);
+	buf_append_str(line, STR(". "));
+	report_write_next(item, str_from(run), options, line);
+	print_line(line);
+}
+
 static void print_report(const struct link *link, const char *data)
 {
 	struct report_lines shown;
@@ -104,17 +117,10 @@ static void print_report(const struct link *link, const char *data)
 		append_shell_word(&options, data);
 	}
 	run_report_read(&link->shared->report, true, &shown);
-	for (size_t i = 0; i < shown.count; i++) {
-		const struct report_place *place = &shown.lines[i].place;
-
-		buf_printf(&line, "%s%s%s%s: ", place->method, place->method[0] ? " " : "",
-			   place->host, place->path);
-		report_write_event(&shown.lines[i], &line);
-		buf_append_str(&line, STR(". "));
-		report_write_next(&shown.lines[i], str_from(link->shared->id), buf_str(&options),
-				  &line);
-		print_line(&line);
-	}
+	for (size_t i = 0; i < shown.replay_count; i++)
+		print_item(&shown.replays[i], link->shared->id, buf_str(&options), &line);
+	for (size_t i = 0; i < shown.count; i++)
+		print_item(&shown.lines[i], link->shared->id, buf_str(&options), &line);
 	if (shown.omitted)
 		buf_printf(&line, "and %llu more. ", (unsigned long long)shown.omitted);
 	else if (!link->shared->report.is_kept && link->shared->counters.writes)

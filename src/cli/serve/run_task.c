@@ -1,8 +1,27 @@
-/* Names the task of a run (see run_task.h). */
+/*
+ * Names a task, and passes it on (see run_task.h).
+ *
+ * No variable carries a task, so a stale or copied environment enables nothing. A run with a task
+ * answers on an abstract socket that is named after it. Unlike its gateway, that socket is also
+ * there for a process with another data directory, and while the gateway restarts.
+ */
 #include "cli/serve/run_task.h"
 
 #include "base/terminal.h"
 #include "json/json.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum { ACCEPT_PAUSE_US = 10000 };
+
+struct offer {
+	int fd;
+	struct attach_task task;
+};
 
 /* Control characters would be shown as escapes, which no filter matches. */
 static bool is_printable(struct str id)
@@ -50,4 +69,93 @@ int run_task_name(const struct command *command, const char *id, const char *run
 	snprintf(task->run, sizeof(task->run), "%s", run);
 	attach_require(attach, ATTACH_PROTOCOL_2, "--task");
 	return EXIT_DONE;
+}
+
+static socklen_t address_of(const char *run, struct sockaddr_un *out)
+{
+	int len;
+
+	*out = (struct sockaddr_un){.sun_family = AF_UNIX};
+	len = snprintf(out->sun_path + 1, sizeof(out->sun_path) - 1, "counterfoil-task-%.*s",
+		       RUN_ID_SIZE, run);
+	return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)len);
+}
+
+/* Any user can bind or connect to an abstract socket. */
+static bool is_same_user(int fd)
+{
+	struct ucred peer;
+	socklen_t size = sizeof(peer);
+
+	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 && peer.uid == geteuid();
+}
+
+/* False: the run is there, but did not answer. */
+static bool ask(const char *run, struct attach_task *out)
+{
+	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+	struct sockaddr_un address;
+	socklen_t size = address_of(run, &address);
+	bool is_known = true;
+
+	if (fd < 0)
+		return false;
+	if (connect(fd, (struct sockaddr *)&address, size) == 0 && is_same_user(fd))
+		is_known = attach_await(fd, ATTACH_MS) && recv(fd, out, sizeof(*out), 0) > 0;
+	close(fd);
+	return is_known;
+}
+
+int run_task_inherit(struct attach_client *attach)
+{
+	struct attach_task *task = &attach->hello.task;
+	const char *run = getenv("COUNTERFOIL_RUN");
+
+	if (task->id[0] || !run)
+		return EXIT_DONE;
+	if (!ask(run, task)) {
+		command_message("cannot get the task of the run in COUNTERFOIL_RUN; unset the "
+				"variable to work outside that task");
+		return EXIT_NOT_SO;
+	}
+	task->id[TASK_ID_MAX] = task->run[RUN_ID_SIZE - 1] = '\0';
+	if (task->id[0])
+		attach_require(attach, ATTACH_PROTOCOL_2, "--task");
+	return EXIT_DONE;
+}
+
+static void *answer_all(void *argument)
+{
+	const struct offer *offer = argument;
+
+	for (;;) {
+		int fd = accept4(offer->fd, NULL, NULL, SOCK_CLOEXEC);
+
+		if (fd < 0) {
+			usleep(ACCEPT_PAUSE_US);
+			continue;
+		}
+		if (is_same_user(fd))
+			send(fd, &offer->task, sizeof(offer->task), MSG_NOSIGNAL | MSG_DONTWAIT);
+		close(fd);
+	}
+	return NULL;
+}
+
+bool run_task_offer(const char *run, const struct attach_task *task, bool observes)
+{
+	static struct offer offer;
+	struct sockaddr_un address;
+	socklen_t size = address_of(run, &address);
+	pthread_t thread;
+
+	if (!task->id[0])
+		return true;
+	offer = (struct offer){socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0), *task};
+	offer.task.is_label |= observes;
+	if (offer.fd < 0 || bind(offer.fd, (struct sockaddr *)&address, size) != 0 ||
+	    listen(offer.fd, SOMAXCONN) != 0)
+		return false;
+	errno = pthread_create(&thread, NULL, answer_all, &offer);
+	return !errno && pthread_detach(thread) == 0;
 }

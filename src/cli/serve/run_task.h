@@ -1,4 +1,4 @@
-/* The task of a run: from --task, or from the run that started this process. */
+/* The task of a run or a wrapper: from --task, or from the run that it was started under. */
 #ifndef CLI_RUN_TASK_H
 #define CLI_RUN_TASK_H
 
@@ -8,5 +8,17 @@
 /* Makes `run` a run of the task `id`. EXIT_DONE, or EXIT_USAGE after a message. */
 int run_task_name(const struct command *command, const char *id, const char *run,
 		  struct attach_client *attach);
+
+/*
+ * Unless it has a task, joins that of the live run in COUNTERFOIL_RUN, as part of that same run.
+ * EXIT_DONE, also if there is none; or EXIT_NOT_SO after a message.
+ */
+int run_task_inherit(struct attach_client *attach);
+
+/*
+ * Lets the processes whose COUNTERFOIL_RUN is `run` inherit the task, until this process exits. It
+ * starts a thread, so block signals first. False: see errno.
+ */
+bool run_task_offer(const char *run, const struct attach_task *task, bool observes);
 
 #endif

@@ -132,7 +132,7 @@ static bool can_use_directory(const char *data)
 }
 
 /* A server that started without the run's gateway must still start. */
-void server_proxy_join_run(const struct server_proxy *proxy)
+bool server_proxy_join_run(const struct server_proxy *proxy)
 {
 	bool has_directory = proxy->data || proxy->config || getenv("COUNTERFOIL_DATA");
 	enum enclosing_result result = enclosing_restore(proxy->command);
@@ -140,15 +140,15 @@ void server_proxy_join_run(const struct server_proxy *proxy)
 
 	if (result == ENCLOSING_UNCHANGED || !data ||
 	    (result == ENCLOSING_RESTORED && (has_directory || can_use_directory(data))))
-		return;
+		return true;
 	command_message("the host did not pass on %s, so this server's tool calls are not part of "
 			"the enclosing run; set %s in the server's entry",
 			result == ENCLOSING_LACKS_KEY ? "COUNTERFOIL_KEY"
 						      : "the variables of the run's configuration",
 			result == ENCLOSING_LACKS_KEY ? "it" : "them");
-	unsetenv("COUNTERFOIL_TASK");
 	if (!has_directory)
 		unsetenv("COUNTERFOIL_DATA");
+	return false;
 }
 
 static struct supervision *run_of(struct mcp_companion *companion)

@@ -22,8 +22,11 @@ struct server_proxy {
 /* Reads a call of `mcp --wrap`. EXIT_DONE, or EXIT_USAGE after a message. */
 int server_proxy_read(struct server_proxy *proxy, const struct command_call *call);
 
-/* Takes back the variables of an enclosing run that the host did not pass on. */
-void server_proxy_join_run(const struct server_proxy *proxy);
+/*
+ * Takes back the variables of an enclosing run that the host did not pass on. False after a
+ * message: the server cannot be part of that run.
+ */
+bool server_proxy_join_run(const struct server_proxy *proxy);
 
 /*
  * Attaches the run with the wrapper's prepared settings, and fills `companion`. Returns an exit

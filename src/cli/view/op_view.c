@@ -13,16 +13,17 @@
 #include <stdlib.h>
 
 enum {
-	COLUMNS = 8,	 /* of the table */
-	FACT_WIDTH = 13, /* of the names on a page */
+	COLUMNS = 10,	  /* of the table */
+	TASK_COLUMNS = 2, /* the last ones */
+	FACT_WIDTH = 13,  /* of the names on a page */
 };
 
 /* Times from then on are `forever`: the gate counts that as a thousand years from now. */
 #define FOREVER "2900-"
 
 static const struct table_column columns[COLUMNS] = {
-	{"OPERATION", 29}, {"STATE", 17}, {"CREATED", 24}, {"FORWARDED", 9},
-	{"REQUEST", 44},   {"KEY", 36},	  {"ACCOUNT", 24}, {"HOST", 48},
+	{"OPERATION", 29}, {"STATE", 17},   {"CREATED", 24}, {"FORWARDED", 9}, {"REQUEST", 44},
+	{"KEY", 36},	   {"ACCOUNT", 24}, {"HOST", 48},    {"RUN", 24},      {"TASK", 64},
 };
 
 const struct json_value *op_member(const struct json_value *object, const char *name)
@@ -35,6 +36,17 @@ const struct json_value *op_member(const struct json_value *object, const char *
 size_t op_count(const struct json_value *array)
 {
 	return array && array->type == JSON_ARRAY ? array->array.count : 0;
+}
+
+bool op_any_has(const struct json_value *array, const char *name)
+{
+	for (size_t i = 0; i < op_count(array); i++) {
+		const struct json_value *value = op_member(array->array.items[i], name);
+
+		if (value && value->type != JSON_NULL)
+			return true;
+	}
+	return false;
 }
 
 int64_t op_member_number(const struct json_value *object, const char *name)
@@ -121,6 +133,8 @@ static void add_row(const struct json_value *operation, struct arena *mem, struc
 		is_anonymous(operation, mem) ? STR("(anonymous)")
 					     : op_member_text(operation, "account", mem),
 		host_text(operation, mem),
+		op_member_text(operation, "run", mem),
+		op_member_text(operation, "task", mem),
 	};
 
 	table_add(table, texts);
@@ -143,7 +157,9 @@ size_t op_list_table(const struct json_value *list, const struct table_column *l
 
 size_t op_view_list(const struct json_value *operations, struct arena *mem, struct buf *out)
 {
-	return op_list_table(operations, columns, COLUMNS, add_row, mem, out);
+	return op_list_table(operations, columns,
+			     op_any_has(operations, "task") ? COLUMNS : COLUMNS - TASK_COLUMNS,
+			     add_row, mem, out);
 }
 
 /* -- the page of one --------------------------------------------------------------- */
@@ -321,6 +337,8 @@ void op_view_facts(const struct json_value *operation, struct arena *mem, struct
 		{"Upstream", "upstream", false},
 		{"Key", "token", false},
 		{"Account", "account", false},
+		{"Task", "task", false},
+		{"Run", "run", false},
 		{"Fingerprint", "fingerprint", false},
 		{"Attempt", "epoch", false},
 		{"Expires", "expires", true},

@@ -28,6 +28,8 @@ struct str op_view_attempt(const struct json_value *attempt, struct arena *mem);
 
 /* The length of what may not be an array; a member's integer value, or 0. */
 size_t op_count(const struct json_value *array);
+/* Whether one of its objects has that member, other than null. */
+bool op_any_has(const struct json_value *array, const char *name);
 int64_t op_member_number(const struct json_value *object, const char *name);
 
 /* Adds one member of a list as a row; texts that it makes live in `mem`. */

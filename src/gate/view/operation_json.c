@@ -370,6 +370,19 @@ static void write_downstream_key(struct json_writer *json, const struct telling 
 			      : STR(""));
 }
 
+/* Those of the request that created it. */
+static void write_task(struct json_writer *json, const struct telling *telling)
+{
+	const struct store_attempt *first = telling->attempt_count ? telling->attempts : NULL;
+	struct str task = first ? first->task : telling->operation->task;
+	struct str run = first ? first->run : telling->operation->run;
+
+	if (task.len)
+		json_pair(json, "task", task);
+	if (run.len)
+		json_pair(json, "run", run);
+}
+
 static void tell(struct json_writer *json, const struct telling *telling)
 {
 	const struct store_operation *operation = telling->operation;
@@ -378,6 +391,8 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	write_identity(json, operation, telling->is_for_caller);
 	write_state(json, operation, telling->is_for_caller);
 	write_blocking(json, operation);
+	if (!telling->is_for_caller)
+		write_task(json, telling);
 	if (!telling->is_for_caller) {
 		json_name(json, "forwarded");
 		json_integer(json, operation->forwarded);

@@ -25,6 +25,7 @@ static struct mcp_run *begin(struct mcp_call *call, struct str client, struct st
 		.version =
 			str_cut(span_text(&call->editor, SPAN_AT(info, "version")), RUN_CLIENT_MAX),
 		.server = str_from(call->session->hello.name),
+		.task = str_from(call->session->hello.task.id),
 		.caller = &call->caller,
 		.started_ms = env_wall_ms(env),
 	};

@@ -229,6 +229,9 @@ void mcp_write_read(struct mcp_call *call)
 		.is_tool_call = true,
 		.wait_ms = mcp_settings(call->session)->mcp.wait_ms,
 	};
+	input->tasks[TASK_OF_RUN] = attach_task_run(&call->session->hello, call->caller.account);
+	if (call->session->hello.task.id[0])
+		input->task = editor_copy(editor, str_from(call->session->hello.task.id));
 	if (call->own)
 		read_own(call, input);
 	else

@@ -4,8 +4,8 @@
 
 #include "gate/run_report.h"
 
-/* Appends nothing if there is nothing to report. Failures show in out->is_spoiled. */
+/* Leaves a buffer empty if there is nothing to report. Failures show in its is_spoiled. */
 void run_report_json(const struct run_report *report, struct str run, bool has_ended,
-		     struct buf *out);
+		     struct buf *out_attention, struct buf *out_replays);
 
 #endif

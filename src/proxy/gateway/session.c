@@ -60,12 +60,15 @@ static void session_drop(struct run_session *session);
 
 static void save_report(struct run_session *session)
 {
-	struct buf json;
+	struct buf json, replays;
 
 	buf_init(&json, STORE_DOCUMENT_VALUE_MAX);
-	run_report_json(&session->shared->report, session->facts.id, session->has_ended, &json);
-	if (session->record && !json.is_spoiled)
-		run_record_report(session->record, buf_str(&json));
+	buf_init(&replays, STORE_DOCUMENT_VALUE_MAX);
+	run_report_json(&session->shared->report, session->facts.id, session->has_ended, &json,
+			&replays);
+	if (session->record && !json.is_spoiled && !replays.is_spoiled)
+		run_record_report(session->record, buf_str(&json), buf_str(&replays));
+	buf_fini(&replays);
 	buf_fini(&json);
 	lost_writes_save(session->hub, &session->recent->lost);
 }

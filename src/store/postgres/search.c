@@ -126,6 +126,20 @@ static int narrow(struct ledger *ledger, const struct store_command *command, st
 	return 0;
 }
 
+static int add_operation(struct ledger *ledger, struct store_command *command, int64_t op)
+{
+	struct store_operation *added = &command->list.found[command->list.found_count];
+	size_t before = command->list.found_count;
+	int r = ledger_list_add(ledger, command, op);
+	const struct pg_operation *row =
+		r == 0 && command->list.found_count > before ? pg_operation(ledger, op, &r) : NULL;
+
+	if (!row)
+		return r;
+	r = pg_copy(*PG_VALUES(PG(added->task)), &row->first.task, command->mem);
+	return r ? r : pg_copy(*PG_VALUES(PG(added->run)), &row->first.run, command->mem);
+}
+
 static int fill_page(struct pg_ledger *pg, struct store_command *command, struct search *search)
 {
 	struct row_hit hits[STORE_LIST_MAX + 1];
@@ -148,7 +162,7 @@ static int fill_page(struct pg_ledger *pg, struct store_command *command, struct
 		if (command->page.has_more)
 			id_make(hits[i].key + 1, 0, &command->page.next_before);
 		else
-			r = ledger_list_add(&pg->base, command, hits[i].key);
+			r = add_operation(&pg->base, command, hits[i].key);
 	}
 	return r;
 }

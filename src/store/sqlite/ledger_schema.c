@@ -334,6 +334,7 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_TERM_PUT] = "INSERT INTO term VALUES(?1, ?2)",
 	[SQL_ATTEMPT_OF] =
 		"SELECT max(?2 IN ('', task)) AND max(?3 IN ('', run)) FROM attempt WHERE op = ?1",
+	[SQL_ATTEMPT_FIRST] = "SELECT task, run FROM attempt WHERE op = ?1 AND n = 1",
 	[SQL_SUMMARY_GET] = "SELECT summary FROM operation WHERE op = ?1",
 	[SQL_SEARCH_ROWS] = "SELECT op, random, token,"
 			    " iif(op & 1, (SELECT identity FROM rule WHERE op = o.op), NULL)"

@@ -74,6 +74,18 @@ static int next_with_term(const struct listing *listing, int64_t before, int64_t
 	return r < 0 ? r : 0;
 }
 
+static int add_operation(struct ledger *ledger, struct store_command *command, int64_t op)
+{
+	struct store_operation *added = &command->list.found[command->list.found_count];
+	size_t before = command->list.found_count;
+	int r = ledger_list_add(ledger, command, op);
+
+	if (r != 0 || command->list.found_count == before)
+		return r;
+	return sql_get(ledger, SQL_ATTEMPT_FIRST, CELLS(COL(op)), command->mem,
+		       CELLS(COL(added->task), COL(added->run)));
+}
+
 static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 {
 	struct store_command *command = listing->command;
@@ -99,7 +111,7 @@ static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 		matches = found == op;
 	}
 	if (r == 0 && matches)
-		r = ledger_list_add(ledger, command, op);
+		r = add_operation(ledger, command, op);
 	return r < 0 ? r : 0;
 }
 

@@ -159,7 +159,7 @@ def test_run_moves_on_when_the_old_gateway_stops(shell, api, released):
 
 
 @slow
-@pytest.mark.parametrize('case', ['option', 'profile', 'variable', 'file', 'remembered observe'])
+@pytest.mark.parametrize('case', ['option', 'task', 'profile', 'variable', 'file', 'remembered observe'])
 def test_busy_old_gateway_is_refused_if_it_cannot_honour_the_settings(shell, api, released, case):
     """Once it is idle, the same command starts."""
     settings = {'variable': {'upstreams': {'api': {'url': '${API}', 'hosts': ['api.example.com']}}},
@@ -170,6 +170,7 @@ def test_busy_old_gateway_is_refused_if_it_cannot_honour_the_settings(shell, api
     old = shell.open(*named, *HOST, env={'API': api.url + '/production'})
     shell.binary = BINARY
     options, cause = {'option': (('--guard', 'POST /x'), 'does not support --guard'),
+                      'task': (('--task', 'a'), 'does not support --task'),
                       'profile': (('--profile', 'gitea'), "another run's proxy"),
                       'variable': (named, 'its own value of API'),
                       'file': (('--config', other), 'not started with this configuration file'),

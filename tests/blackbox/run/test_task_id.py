@@ -1,0 +1,77 @@
+"""Where a run's task comes from, who inherits it, and where it is shown."""
+import os
+import signal
+import sys
+
+import pytest
+
+from harness.mcp import SERVER, Client, until
+from harness.postgres import ON_POSTGRES
+
+HOST = ('--host', '127.0.0.1')
+pytestmark = pytest.mark.skipif(ON_POSTGRES, reason='tests/cluster covers tasks, which need an API key there')
+
+
+def listed(shell, *options):
+    """Oldest first."""
+    return shell.ask('op', 'list', *options)['operations'][::-1]
+
+
+def wrapper(shell, env, *options):
+    argv = [shell.binary, 'mcp', *options, '--guard', '*', '--wrap', '--', sys.executable, '-IS', SERVER, shell.home]
+    shell.clients.append(Client(argv, cwd=shell.home, env=env))
+    return shell.clients[-1]
+
+
+@pytest.mark.parametrize('words, cause', [
+    (('--task', ''), 'needs a value'), (('--task=',), 'needs a value'), (('--task',), 'needs a value'),
+    (('--task', *HOST), 'needs a value'), (('--task', '--observe'), 'is missing'), (('--task', '  '), 'white space'),
+    (('--task', 'a '), 'ends with a space'), (('--task', 'x' * 256), '255 bytes'), (('--task', 'a\r\n'), 'control'),
+    (('--task', '\t'), 'control'), (('--task', 'a\u202eb'), 'control'), (('--task', os.fsdecode(b'\xff')), 'UTF-8'),
+    (('--task', 'a', '--task', 'b'), 'twice')])
+def test_bad_id_is_refused_before_anything_starts(shell, words, cause):
+    ran = shell.under(words, ('touch', 'started'))
+    assert ran.returncode == 2 and '--task' in ran.stderr.splitlines()[0] and cause in ran.stderr
+    assert not (shell.home / 'started').exists() and not shell.data.exists()
+
+
+def test_task_and_run_are_shown_everywhere(shell, plain):
+    """The client's own header cannot replace the task, and a new gateway learns it again."""
+    task = 'état/#49 & more'
+    run = shell.open('--task', task, *HOST)
+    assert run.curl('-H', 'Counterfoil-Task: forged', '-d', 'a', plain.url + '/x')[0] == 201
+    shell.stop_gateway(signal.SIGKILL)
+    assert run.curl('-d', 'b', plain.url + '/x')[0] == 201
+    assert plain.last('/x').get('Counterfoil-Task') is None
+    run.end()
+    other = shell.open(*HOST, env={'COUNTERFOIL_TASK': task, 'GITHUB_RUN_ID': task})
+    assert other.curl('-d', 'c', plain.url + '/x')[0] == 201
+
+    assert [(each.get('task'), each['run']) for each in listed(shell)] == [(task, run.id)] * 2 + [(None, other.id)]
+    first, _ = listed(shell, '--task', task)
+    head, row, _ = shell.run('op', 'list', '--task', task).stdout.splitlines()
+    assert head.split()[-3:] == ['HOST', 'RUN', 'TASK'] and row.endswith(f'{run.id}  {task}')
+    for verb in ('show', 'explain'):
+        facts = dict(line.partition(' ')[::2] for line in shell.run('op', verb, first['id']).stdout.splitlines())
+        assert (facts['Task'].strip(), facts['Run'].strip()) == (task, run.id)
+    assert [each['task'] for each in shell.ask('op', 'runs')['runs']] == [None, task]
+    until(lambda: run.id in shell.run('audit', 'show', '--task', task).stdout)
+    assert not listed(shell, '--task', 'forged')
+
+
+def test_wrappers_and_nested_runs_inherit_from_a_live_run(shell, plain):
+    """Even with another data directory. The environment of a run that has ended enables nothing."""
+    run = shell.open('--task', 'outer', *HOST)
+    wrapper(shell, run.env).call(meta={'io.counterfoil/task': 'forged'}, text='a')
+    for options in ((), ('--task', 'inner')):
+        nested = shell.open(*options, *HOST, env=run.env)
+        assert nested.curl('-d', nested.id, f'{plain.url}/{nested.id}')[0] == 201
+        wrapper(shell, nested.env).call(text=nested.id)
+    data, shell.data = shell.data, shell.home / 'other'
+    wrapper(shell, run.env, '--data', shell.data).call(text='b')
+    assert [each['task'] for each in listed(shell, '--data', shell.data)] == ['outer']
+    shell.stop_gateway()
+    shell.data = data
+    run.end()
+    wrapper(shell, run.env).call(text='c')
+    assert [each.get('task') for each in listed(shell)] == ['outer'] * 3 + ['inner'] * 2 + [None]
