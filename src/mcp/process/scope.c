@@ -10,6 +10,7 @@
 
 #include "core/rules/mask.h"
 #include "gate/caller/names.h"
+#include "proxy/process/browser.h"
 
 #include <fnmatch.h>
 #include <libgen.h>
@@ -65,6 +66,7 @@ static bool is_run_variable(const char *variable)
 	       (strstr(variable, "/counterfoil-run-") && !strchr(variable, ':')) ||
 	       str_starts_with(str_from(variable), STR("COUNTERFOIL_HOOK=")) ||
 	       str_starts_with(str_from(variable), STR("COUNTERFOIL_DATA=")) ||
+	       str_starts_with(str_from(variable), STR("auto_proxy=" BROWSER_SCRIPT_START)) ||
 	       strcmp(variable, "NODE_USE_ENV_PROXY=true") == 0 ||
 	       (fnmatch("NO_PROXY=*", variable, 0) == 0 && getenv(SAVED "NO_PROXY")) ||
 	       (fnmatch("no_proxy=*", variable, 0) == 0 && getenv(SAVED "no_proxy"));

@@ -6,6 +6,7 @@
  */
 #include "proxy/process/environment.h"
 
+#include "proxy/process/browser.h"
 #include "proxy/process/roots.h"
 
 #include <dirent.h>
@@ -197,6 +198,20 @@ static bool filter_no_proxy(struct environment *environment, const char *variabl
 	return is_done;
 }
 
+static bool put_browser_route(struct environment *environment, const struct egress *egress)
+{
+	struct buf script;
+	bool is_done;
+
+	if (getenv("auto_proxy") || getenv("AUTO_PROXY"))
+		return true;
+	buf_init(&script, ENVIRONMENT_MEMORY);
+	browser_write_route(egress, &script);
+	is_done = !script.is_spoiled && put(environment, "auto_proxy", buf_str(&script));
+	buf_fini(&script);
+	return is_done;
+}
+
 static bool put_proxy(struct environment *environment, const struct run_shared *shared,
 		      const char *url)
 {
@@ -211,7 +226,8 @@ static bool put_proxy(struct environment *environment, const struct run_shared *
 	if (!getenv("NODE_USE_ENV_PROXY") && !put(environment, "NODE_USE_ENV_PROXY", STR("true")))
 		return false;
 	return filter_no_proxy(environment, "NO_PROXY", shared) &&
-	       filter_no_proxy(environment, "no_proxy", shared);
+	       filter_no_proxy(environment, "no_proxy", shared) &&
+	       put_browser_route(environment, &shared->egress);
 }
 
 static bool is_permission_flag(struct str word)

@@ -20,6 +20,7 @@ sources += custom_target('hooks',
   capture: true)
 
 sources += files(
+  'browser.c',
   'certificate.c',
   'child.c',
   'contacts.c',

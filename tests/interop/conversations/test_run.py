@@ -12,6 +12,7 @@ import pytest
 from harness.certs import Certificates
 from harness.mcp import until
 from harness.run import Shell
+from harness.upstream import answer
 from servers import Gitea, installed
 
 NAME = 'git.localhost'  # resolves to loopback, and unlike localhost itself, Go sends it to a proxy
@@ -157,3 +158,21 @@ def test_profile_recovers_after_the_gateway_is_killed(shell, gitea):
     assert shell.finish(first).returncode
     second = until(lambda: (ran := shell.under(options, command, seconds=SECONDS)).returncode == 0 and ran)
     assert [json.loads(second.stdout)['id']] == [issue['id'] for issue in issues(gitea, 'recovered')]
+
+
+@pytest.mark.parametrize('has_proxy', [False, True])
+def test_chromium_keeps_its_route(tmp_path, upstream, has_proxy):
+    """It cannot send the run's secret. A browser's MCP server may be given a profile that is meant for others."""
+    shell, url = Shell(tmp_path), f'http://site.test:{upstream.port}/'
+    page = f'<iframe src="//exempt.test:{upstream.port}/in">'
+    upstream.default = answer(200, [('Content-Type', 'text/html')], page.encode())
+    browser = ('chromium', '--headless', '--no-sandbox', '--disable-gpu', '--dump-dom',
+               '--host-resolver-rules=MAP *.test 127.0.0.1', url)
+    del shell.variables['TMPDIR']  # too long for the browser's socket
+    if has_proxy:
+        shell.variables.update(http_proxy=f'http://ann:secret@127.0.0.1:{upstream.port}', no_proxy='.exempt.test')
+    try:
+        assert 'iframe' in shell.under(('--host', 'api.test'), browser, seconds=SECONDS).stdout
+    finally:
+        shell.stop()
+    assert {url if has_proxy else '/', '/in'} <= {request.target for request in upstream.seen()}
