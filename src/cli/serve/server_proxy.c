@@ -205,6 +205,7 @@ int server_proxy_attach(struct server_proxy *proxy, struct attach_client *wrappe
 		wrapper->hello.task = attach->hello.task;
 	else
 		attach->hello.task = wrapper->hello.task;
+	wrapper->hello.task.is_label |= proxy->run.link.shared->observes;
 	proxy->companion = (struct mcp_companion){.leave = leave,
 						  .prepare = prepare,
 						  .start = start,
