@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "gate/peers/peers.h"
 #include "gate/policy.h"
+#include "store/outage.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -178,7 +179,9 @@ void admin_stop(struct admin *admin)
 		return;
 	if (admin->server.loop) {
 		server_close(&admin->server);
-		admin_remove_gate_file(gate_settings(admin->gate)->data.at);
+		/* Otherwise the path may now lead to a restored copy, with its own gateway. */
+		if (store_find_outage(admin->gate->store) != STORE_OUTAGE_DELETED)
+			admin_remove_gate_file(gate_settings(admin->gate)->data.at);
 	}
 	free_parts(admin);
 }

@@ -3,6 +3,7 @@
 #include "attach/settings.h"
 #include "config/mcp.h"
 #include "gate/caller/caller.h"
+#include "store/outage.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -56,6 +57,28 @@ static void admit_run(struct attach_listener *listener, struct attach_guest *gue
 		listener->admit_run(listener->run_owner, guest, reply);
 }
 
+/* The socket moves with its directory, but only a new gateway can open the store there. */
+static bool can_record(struct gate *gate, const struct attach_hello *hello,
+		       struct attach_reply *reply)
+{
+	if (hello->task.id[0] && !hello->key[0] && gate->peers) {
+		attach_reply_set(
+			reply, ATTACH_MISCONFIGURED,
+			"on PostgreSQL a task belongs to an account, so --task needs an API "
+			"key; create one with counterfoil key create, and set COUNTERFOIL_KEY");
+		return false;
+	}
+	if (!gate->overrides.is_background ||
+	    store_find_outage(gate->store) != STORE_OUTAGE_DELETED)
+		return true;
+	attach_reply_set(
+		reply, ATTACH_FAILED,
+		"the data directory was moved or its database replaced, and its gateway is "
+		"still in use; put it back, or end the runs and MCP servers that use it");
+	reply->needs_restart = true;
+	return false;
+}
+
 /* Fills the reply. True: the session may start. */
 static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 		  struct attach_reply *reply)
@@ -68,13 +91,9 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 				 "use another --data directory");
 		return false;
 	}
-	if (guest->hello.task.id[0] && !guest->hello.key[0] && listener->gate->peers) {
-		attach_reply_set(
-			reply, ATTACH_MISCONFIGURED,
-			"on PostgreSQL a task belongs to an account, so --task needs an API "
-			"key; create one with counterfoil key create, and set COUNTERFOIL_KEY");
+	if ((guest->hello.purpose == ATTACH_RUN || attach_is_session(&guest->hello)) &&
+	    !can_record(listener->gate, &guest->hello, reply))
 		return false;
-	}
 	if (guest->hello.purpose == ATTACH_RETIRE && !attach_idle_stop(listener))
 		reply->status = ATTACH_FAILED;
 	if (guest->hello.purpose == ATTACH_CONSOLE_LINK)

@@ -218,6 +218,39 @@ enum attach_status attach_connect(struct attach_client *attach)
 	return status;
 }
 
+/* NULL once the store is free. Otherwise why it is not. */
+static const char *stop_when_idle(struct upgrade *upgrade)
+{
+	int64_t until_ms = env_monotonic_ms(&env_machine) + ATTACH_MS;
+
+	while (is_store_locked(upgrade->directory)) {
+		if (!upgrade_ask_to_stop(upgrade))
+			return "it is counterfoil serve, or from an older release; send it SIGTERM";
+		if (env_monotonic_ms(&env_machine) >= until_ms)
+			return "it is in use by a run, an MCP server, the console, a write or an "
+			       "approval; see counterfoil status";
+		usleep(RETRY_US);
+	}
+	return NULL;
+}
+
+enum attach_status attach_stop(struct attach_client *attach)
+{
+	struct upgrade upgrade = {.attach = attach, .turn = -1};
+	const char *why;
+
+	upgrade.directory = open(attach->data, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (upgrade.directory < 0) {
+		why = errno == ENOENT ? NULL : strerror(errno);
+	} else {
+		why = stop_when_idle(&upgrade);
+		close(upgrade.directory);
+	}
+	return why ? attach_reply_set(&attach->reply, ATTACH_FAILED,
+				      "cannot stop the gateway in %s: %s", attach->data, why)
+		   : ATTACH_OK;
+}
+
 bool attach_background_config(const char *data, struct attach_hello *out)
 {
 	char path[PATH_MAX], saved[3 * PATH_MAX + 3] = "";

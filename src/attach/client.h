@@ -35,6 +35,12 @@ static inline void attach_require(struct attach_client *attach, int protocol, co
 enum attach_status attach_connect(struct attach_client *attach);
 
 /*
+ * Stops the directory's background gateway once nothing uses it, and waits until it has closed the
+ * store. Returns reply.status, which is ATTACH_OK also if none was running.
+ */
+enum attach_status attach_stop(struct attach_client *attach);
+
+/*
  * Reads the config and upstream of the directory's last background gateway. True if it ran at this
  * very path: a directory that was moved aside or restored on trial must not start by accident.
  */

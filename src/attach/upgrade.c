@@ -186,3 +186,11 @@ bool upgrade_try_attach(struct upgrade *upgrade)
 		return true;
 	return take_turn(upgrade) && !makes_way(upgrade, gateway.protocol, SETTLE_MS);
 }
+
+bool upgrade_ask_to_stop(const struct upgrade *upgrade)
+{
+	struct attach_reply reply;
+
+	return !ask(upgrade, ATTACH_RETIRE, &reply) || reply.status == ATTACH_OK ||
+	       (reply.protocol != ATTACH_PROTOCOL_1 && release_1_is_background(upgrade->directory));
+}

@@ -19,4 +19,7 @@ struct upgrade {
 /* True: attach->reply is final. False: no gateway answers, or it is stopping, so try again. */
 bool upgrade_try_attach(struct upgrade *upgrade);
 
+/* Asks the gateway, if one answers, to stop if it is idle. False: it never will. */
+bool upgrade_ask_to_stop(const struct upgrade *upgrade);
+
 #endif

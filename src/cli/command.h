@@ -127,6 +127,7 @@ extern const struct command command_mcp;
 extern const struct command command_mcp_install; /* of mcp */
 extern const struct command command_mcp_uninstall;
 extern const struct command command_console;
+extern const struct command command_stop;
 extern const struct command command_status;
 extern const struct command command_backup;
 extern const struct command command_restore;

@@ -1,0 +1,37 @@
+/* counterfoil stop: stops the background gateway, so that its data directory can be copied. */
+#include "cli/command.h"
+#include "cli/local_gateway.h"
+
+enum { OPTION_DATA };
+
+static const struct command_option options[] = {
+	{"--data", "DIR", "data directory (default: that of counterfoil run)"},
+};
+
+static int run(const struct command_call *call)
+{
+	struct attach_client attach = {.data = call->options[OPTION_DATA]};
+
+	if (!attach.data)
+		attach.data = local_user_directory();
+	if (!attach.data)
+		return command_misused(call->command,
+				       "there is no home directory; pass --data DIR");
+	if (attach_stop(&attach) != ATTACH_OK)
+		command_message("%s", attach.reply.text);
+	return (int)attach.reply.status;
+}
+
+const struct command command_stop = {
+	.name = "stop",
+	.summary = "stops the background gateway of run and mcp",
+	.usage = "[--data DIR]",
+	.text = "Use it before you copy or cache the data directory. It waits up to 40 seconds "
+		"for\n"
+		"runs, MCP servers and writes in flight, and then for the gateway to exit. It "
+		"also\n"
+		"exits 0 if no gateway is running. It never stops counterfoil serve.\n",
+	.options = options,
+	.option_count = sizeof(options) / sizeof(options[0]),
+	.run = run,
+};
