@@ -30,11 +30,11 @@ class Completion(unittest.TestCase):
         self.assertEqual(complete('call', 'POST', '--data', ''), [])
 
     def test_commands(self):
-        self.assertEqual(complete(''), ['serve', 'run', 'mcp', 'console', 'status',
+        self.assertEqual(complete(''), ['serve', 'run', 'mcp', 'console', 'status', 'stop',
                                         'sandbox', 'call', 'op', 'approve', 'deny', 'key', 'secret',
                                         'audit', 'vault', 'store', 'backup', 'restore',
                                         'drill', 'config', 'help', '--version', '--help'])
-        self.assertEqual(complete('s'), ['serve', 'status', 'sandbox', 'secret', 'store'])
+        self.assertEqual(complete('s'), ['serve', 'status', 'stop', 'sandbox', 'secret', 'store'])
         self.assertEqual(complete('--v'), ['--version'])
 
     def test_sub_commands_and_their_options(self):
@@ -42,7 +42,7 @@ class Completion(unittest.TestCase):
                                               'repeat', 'reference', 'locks', 'release', 'runs'])
         self.assertEqual(complete('config', ''), ['check', 'example', 'profiles', 'schema', 'import-openapi'])
         self.assertEqual(complete('op', 'resolve', 'op_1', '--h'), ['--help', '--happened'])
-        self.assertEqual(complete('help', ''), ['serve', 'run', 'mcp', 'console', 'status',
+        self.assertEqual(complete('help', ''), ['serve', 'run', 'mcp', 'console', 'status', 'stop',
                                                 'sandbox', 'call', 'op', 'approve', 'deny', 'key', 'secret',
                                               'audit', 'vault', 'store', 'backup', 'restore', 'drill', 'config'])
         self.assertEqual(complete('op', 'release', 'op_1', '--w'), ['--why'])
