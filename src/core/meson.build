@@ -3,6 +3,7 @@ sources += files(
   'access_token.c',
   'backoff.c',
   'caller.c',
+  'creation.c',
   'date_format.c',
   'graphql.c',
   'graphql_arguments.c',

@@ -215,7 +215,8 @@ struct store_move {
 	/* move: only give operation.reference to a completed operation that has none, and open its
 	 * budget. STORE_LOST if it is not such an operation. */
 	bool only_references;
-	bool is_untried; /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
+	bool is_untried;  /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
+	bool has_created; /* settle: the response makes a task's write a creation */
 };
 
 /* STORE_FIND. Out: also all of `operation`, `approval` and `view`. */

@@ -41,6 +41,11 @@ enum origin_flag {
 	ORIGIN_REPEATED = 16,  /* the store's: an older operation has the same `request` */
 	ORIGIN_ONE_SENDER =
 		32, /* the key is only a random UUID, found nowhere else in the request */
+
+	/* The store's, see logic/task.h. They say nothing about the origin. */
+	ORIGIN_TASK = 64, /* it is a write of a task */
+	ORIGIN_TASK_KEPT =
+		128, /* a creation once it completes, or a DELETE: its task remembers it */
 };
 
 /* What recognises a retry under another credential. Unverified: it may block, never grant. */
@@ -52,7 +57,7 @@ struct store_origin {
 
 static inline bool origin_is_set(const struct store_origin *origin)
 {
-	return (uint32_t)origin->flags != 0;
+	return ((uint32_t)origin->flags & ~(uint32_t)(ORIGIN_TASK | ORIGIN_TASK_KEPT)) != 0;
 }
 
 /* One operation as the ledger has it. */

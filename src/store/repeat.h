@@ -3,6 +3,7 @@
 #define STORE_REPEAT_H
 
 #include "store/record.h"
+#include "store/task.h"
 
 /* The key of a confirmed repeat starts with this and the id of the operation that it repeats. */
 #define STORE_AGAIN_PREFIX "again-"
@@ -69,6 +70,14 @@ struct store_repeat {
 	const struct store_digests *digests;
 	bool matches_new_key; /* with MATCH_UNTRACKED: a key that is not stored is matched too */
 	int64_t waiter;	      /* becomes the operation's if that has none; 0: the client has left */
+
+	const struct store_task *task; /* or NULL */
+	enum task_use {
+		TASK_MATCHES,	/* its tasks are searched first */
+		TASK_JOINS,	/* it is a retry of the operation that a task has matched */
+		TASK_ONLY_ADDS, /* an operation that it makes is added to them */
+	} task_use;
+	int64_t confirmed_ms; /* Unix time: it is a confirmed repeat of older operations; or 0 */
 };
 
 /* STORE_DELIVERED. All zero: operation.id was delivered, and its claims had no `digests`. */
@@ -83,6 +92,8 @@ struct store_receipt {
 	int64_t waiter;
 	struct operation_id
 		sent; /* what the waiter sent itself, if it may have executed; or zero */
+	const struct store_task *task; /* lives as long as the command; or NULL */
+	bool is_task_only;	       /* it says nothing about the operation's own client */
 };
 
 enum store_found_by {
@@ -90,6 +101,7 @@ enum store_found_by {
 	FOUND_IN_SCOPE,	       /* the newest identical or similar one of the claim's scope */
 	FOUND_ANYWHERE,	       /* the newest identical one; with `digests`, the newest variant */
 	FOUND_BY_CONFIRMATION, /* made by an earlier copy of this MATCH_AGAIN claim */
+	FOUND_IN_TASK,	       /* another run of its task made it */
 };
 
 /*
@@ -107,6 +119,7 @@ struct store_earlier {
 	bool is_overlapped;	   /* a write that was claimed before it ended after that claim */
 	bool is_awaited;	   /* by another waiter */
 	bool is_unsure;		   /* see STORE_RECEIPT_UNSURE */
+	struct store_task_match task; /* with FOUND_IN_TASK or TASK_JOINS, in place of the above */
 };
 
 #endif

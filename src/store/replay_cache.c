@@ -124,7 +124,8 @@ static struct cached **make_room(struct replay_cache *cache, const struct store_
 static bool is_claim_by_key(const struct store_command *command)
 {
 	return command->kind == STORE_CLAIM && !command->claim.repeat.match &&
-	       !command->claim.repeat.matches_new_key && command->operation.token.len;
+	       !command->claim.repeat.matches_new_key && !command->claim.repeat.task &&
+	       command->operation.token.len;
 }
 
 /* The store leaves out the response after a conflict, and the body when memory is short. */

@@ -108,6 +108,8 @@ enum {
 	STORE_WITHHELD = 22, /* find: the caller's headers differ; see `difference` */
 
 	STORE_KEY_FREE = 23, /* claim with needs_key: the key has no operation */
+
+	STORE_MORE = 24, /* claim in a task: there is more to search, so submit it again */
 };
 
 /*

@@ -289,13 +289,19 @@ static bool status_may_renew(const struct settings *settings, const struct http_
 struct str carriers_renewal(const struct settings *settings,
 			    const struct settings_upstream *upstream, struct exchange *exchange)
 {
+	if (settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL ||
+	    (!upstream && !status_may_renew(settings, &exchange->request)))
+		return STR("");
+	return carriers_of(settings, upstream, exchange);
+}
+
+struct str carriers_of(const struct settings *settings, const struct settings_upstream *upstream,
+		       struct exchange *exchange)
+{
 	const struct http_request *request = &exchange->request;
 	struct str result = STR("");
 	struct buf lines;
 
-	if (settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL ||
-	    (!upstream && !status_may_renew(settings, request)))
-		return result;
 	buf_init(&lines, RENEWAL_MAX);
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];

@@ -33,4 +33,8 @@ bool carrier_is_renewable(const struct settings *settings, struct str name);
 struct str carriers_renewal(const struct settings *settings,
 			    const struct settings_upstream *upstream, struct exchange *exchange);
 
+/* The same, even where the credential is the account. */
+struct str carriers_of(const struct settings *settings, const struct settings_upstream *upstream,
+		       struct exchange *exchange);
+
 #endif

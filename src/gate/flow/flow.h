@@ -99,6 +99,7 @@ enum step step_finish_finish(struct request *request);
 
 /* Has the claim met an operation that the request may or may not be a retry of? */
 bool step_repeat_is_due(const struct request *request);
+bool step_repeat_is_due_for_task(const struct request *request);
 
 /* Lets an HTTP request without a key wait for command.operation, if that is running. */
 void step_repeat_allow_wait(struct request *request);

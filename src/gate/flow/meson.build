@@ -29,4 +29,5 @@ sources += files(
   'step_66_stream.c',
   'step_70_settle.c',
   'step_80_answer.c',
-  'step_90_finish.c')
+  'step_90_finish.c',
+  'task.c')

@@ -1,10 +1,10 @@
 /*
  * The decision table of repeat detection, for HTTP and MCP. The first row that applies decides.
  *
- * Always true: a result is replayed only in its own scope, to an identical request, with no other
- * write in between. Within the window, a write that may have executed is run again only if it is
- * idempotent, or if a client has its result or is about to get it. An idempotent write is never
- * refused.
+ * Always true, outside a task: a result is replayed only in its own scope, to an identical request,
+ * with no other write in between. Within the window, a write that may have executed is run again
+ * only if it is idempotent, or if a client has its result or is about to get it. An idempotent
+ * write is never refused.
  */
 #include "gate/flow/repeat.h"
 
@@ -35,6 +35,11 @@ static const struct {
 	enum repeat_verdict verdict;
 } rows[] = {
 	/* clang-format off */
+	{ANY,         REPEAT_IN_TASK | REPEAT_NO_EFFECT,   0,                REPEAT_RUN},
+	{ANY,         REPEAT_IN_TASK | REPEAT_PARTIAL,     0,                REPEAT_HOLD},
+	{ANY,         REPEAT_IN_TASK | REPEAT_OPEN,        0,                REPEAT_JOIN},
+	{ANY,         REPEAT_IN_TASK,                      0,                REPEAT_REPLAY},
+
 	{ANY,         REPEAT_RETRY | REPEAT_OPEN,          NOT_THIS_WRITE,   REPEAT_JOIN},
 	{ANY,         REPEAT_RETRY,                        NOT_THIS_WRITE,   REPEAT_REPLAY},
 

@@ -51,6 +51,10 @@ enum repeat_fact {
 	REPEAT_JOINED = 1 << 21,    /* it arrived while that operation was open */
 	REPEAT_OVERDUE = 1 << 22,   /* it, or a retry before it, has waited in vain */
 	REPEAT_TOOL_CALL = 1 << 23, /* it is an MCP call */
+
+	/* Another run of this request's task made it. NO_EFFECT then covers every write that is no
+	 * creation, and PARTIAL everything that stands against a replay. */
+	REPEAT_IN_TASK = 1 << 24,
 };
 
 enum repeat_verdict {

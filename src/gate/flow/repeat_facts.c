@@ -3,6 +3,7 @@
 #include "gate/flow/repeat_facts.h"
 
 #include "store/logic/rules.h"
+#include "store/logic/task.h"
 
 /* Sending an operation that other settings made would skip this request's rules. */
 static bool is_foreign(const struct request *request)
@@ -34,6 +35,8 @@ unsigned repeat_match_facts(const struct request *request)
 	const struct store_repeat *own = &request->input.repeat;
 	unsigned facts = earlier->is_followed ? REPEAT_FOLLOWED : 0u;
 
+	if (earlier->found_by == FOUND_IN_TASK)
+		return REPEAT_IN_TASK | (earlier->task.may_resume ? 0u : REPEAT_FOREIGN);
 	/* That write may have overwritten it, which only matters for a write that sets state. */
 	if (earlier->is_overlapped && request->input.repeat_kind == REPEAT_IDEMPOTENT)
 		facts |= REPEAT_FOLLOWED;
@@ -137,6 +140,23 @@ static unsigned client_facts(const struct request *request, bool is_open)
 	return facts;
 }
 
+static unsigned task_facts(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+	bool is_unsent = operation->state == STATE_QUEUED && !operation->is_dispatched;
+	unsigned facts = operation_is_open(operation->state) ? REPEAT_OPEN : 0u;
+
+	if (operation->state == STATE_UNKNOWN)
+		facts |= REPEAT_UNKNOWN;
+	if (!task_is_creation(operation) ||
+	    (is_unsent && request->repeat.match_facts & REPEAT_FOREIGN))
+		facts |= REPEAT_NO_EFFECT;
+	if (request->repeat.task.obstacle ||
+	    (operation->state == STATE_COMPLETED && !operation->answer.is_kept))
+		return facts | REPEAT_PARTIAL;
+	return facts | (is_pending(request) ? REPEAT_PENDING : 0u);
+}
+
 unsigned repeat_state_facts(const struct request *request)
 {
 	const struct store_command *command = &request->command;
@@ -146,6 +166,8 @@ unsigned repeat_state_facts(const struct request *request)
 		      (is_accepted_job(request) || request->repeat.match_facts & REPEAT_JOINED);
 	unsigned facts = client_facts(request, is_open);
 
+	if (request->repeat.match_facts & REPEAT_IN_TASK)
+		return task_facts(request);
 	if (is_open)
 		facts |= REPEAT_OPEN;
 	if (is_pending(request))

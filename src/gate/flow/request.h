@@ -20,6 +20,7 @@ struct request_identity {
 	struct str account;
 	struct hash fingerprint;
 	int64_t tenant, wait_until_ms;
+	struct str header_digests;
 	enum store_match match;
 };
 
@@ -34,6 +35,7 @@ struct request_repeat {
 	struct operation_id parallel; /* the latest that was open and awaited */
 	int64_t paused_ms;	      /* waiting for news of its client */
 	struct request_identity own;
+	struct store_task_match task; /* with REPEAT_IN_TASK */
 	enum repeat_again again;      /* the closest match that it has passed */
 	struct operation_id again_of; /* that operation; zero if the store passed it */
 

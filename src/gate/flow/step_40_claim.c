@@ -14,6 +14,7 @@
 #include "core/rules/template.h"
 #include "gate/flow/client_key.h"
 #include "gate/flow/inbox.h"
+#include "gate/flow/task.h"
 #include "gate/upstream/marking.h"
 #include "gate/view/search_terms.h"
 #include "gate/view/summary.h"
@@ -213,6 +214,7 @@ enum step step_claim_start(struct request *request)
 	    claim_add_caller(request, &request->command) != 0 ||
 	    (request->face->before_claim && request->face->before_claim(request) != 0))
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);
+	request_task_claim(request, &request->command.claim);
 	if (!request->command.operation.summary.len)
 		request->command.operation.summary = request->input.summary;
 	if (!request->is_maker) /* its write was accepted, so it cannot be refused now */

@@ -37,6 +37,8 @@ static void take_operation(struct request *request)
 	request->result.expires_ms = operation->expires_ms;
 	request->result.has_operation = true;
 	/* Claims after a wait stay with this operation. */
+	if (request->input.repeat.task_use == TASK_MATCHES)
+		request->input.repeat.task_use = TASK_ONLY_ADDS;
 	if (request->input.repeat.match && !request->is_reuse) {
 		request->input.repeat.match = MATCH_KEY;
 		request->token = operation->token;
@@ -303,6 +305,7 @@ static enum step uncertain(struct request *request)
 static enum step claimed(struct request *request)
 {
 	take_operation(request);
+	request->result.replayed_run = STR("");
 	if (request->command.claim.permitted)
 		request->repeat.again = AGAIN_CONFIRMED;
 	else if (request->command.claim.earlier.delivered_ms && !request->repeat.again)
@@ -461,6 +464,8 @@ enum step step_claim_finish(struct request *request)
 	case STORE_EXISTS:
 		if (request->command.makes_due)
 			background_poke(request->worker->gate);
+		if (step_repeat_is_due_for_task(request))
+			return step_check_is_due(request) ? STEP_CHECK : STEP_REPEAT;
 		if (inbox_adopt_fingerprint(request) || recognise_adopt_fingerprint(request))
 			return STEP_CLAIM;
 		if (step_check_is_due(request))
@@ -469,6 +474,8 @@ enum step step_claim_finish(struct request *request)
 			return start_anew(request);
 		request_preview_retry(request);
 		return step_correct_review(request) ? STEP_CORRECT : met_operation(request);
+	case STORE_MORE:
+		return STEP_CLAIM;
 	case STORE_EXPIRED:
 		request->result.outcome = OUTCOME_EXPIRED;
 		return request_problem(request, PROBLEM_KEY_EXPIRED, NULL);

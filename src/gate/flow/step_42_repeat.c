@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 #include "gate/caller/header_check.h"
+#include "gate/flow/task.h"
 
 enum {
 	PAUSE_FIRST_MS = 4,
@@ -59,11 +60,21 @@ bool step_repeat_is_due(const struct request *request)
 		 operation_id_equal(&command->operation.id, &request->result.id)));
 }
 
+bool step_repeat_is_due_for_task(const struct request *request)
+{
+	return step_repeat_is_due(request) &&
+	       (request->command.claim.earlier.found_by == FOUND_IN_TASK ||
+		request->input.repeat.task_use == TASK_JOINS);
+}
+
 enum step step_repeat_start(struct request *request)
 {
 	struct request_repeat *repeat = &request->repeat;
 	enum store_found_by found_by = request->command.claim.earlier.found_by;
 
+	if (found_by)
+		repeat->task = request->command.claim.earlier.task;
+	repeat->task.obstacle = request->command.claim.earlier.task.obstacle;
 	/* A write that arrives during the wait does not come between the two requests. */
 	if (found_by)
 		repeat->match_facts = repeat_match_facts(request);
@@ -82,6 +93,7 @@ enum step step_repeat_start(struct request *request)
 			repeat->observed_id = repeat->earlier;
 		}
 		repeat->verdict = REPEAT_RUN;
+		request->input.repeat.task_use = TASK_ONLY_ADDS;
 	}
 	return carry_out(request);
 }
@@ -94,7 +106,9 @@ enum step step_repeat_finish(struct request *request)
 static void decide(struct request *request)
 {
 	struct request_repeat *repeat = &request->repeat;
-	unsigned more = request->face->repeat_facts ? request->face->repeat_facts(request) : 0;
+	unsigned more = request->face->repeat_facts && !(repeat->facts & REPEAT_IN_TASK)
+				? request->face->repeat_facts(request)
+				: 0;
 
 	/* A face can only doubt a delivery that the store has recorded. */
 	if (!(repeat->facts & REPEAT_DELIVERED))
@@ -129,7 +143,8 @@ static enum step carry_out(struct request *request)
 {
 	struct request_repeat *repeat = &request->repeat;
 
-	if (repeat->verdict != REPEAT_RUN && is_other_caller(request))
+	if (repeat->verdict != REPEAT_RUN && !(repeat->facts & REPEAT_IN_TASK) &&
+	    is_other_caller(request))
 		return hold_other_caller(request);
 	switch (repeat->verdict) {
 	case REPEAT_RUN:
@@ -208,7 +223,9 @@ static void leave_operation(struct request *request)
 	request->account = own->account;
 	request->fingerprint = own->fingerprint;
 	request->input.caller.tenant = own->tenant;
+	request->headers.digests = own->header_digests;
 	request->input.repeat.match = own->match;
+	request->input.repeat.task_use = TASK_MATCHES;
 	request->wait_until_ms = own->wait_until_ms;
 	request->result = (struct request_result){0};
 	request->has_looked = request->has_waited = request->has_reported = false;
@@ -252,7 +269,13 @@ static void adopt(struct request *request)
 	request->result.expires_ms = operation->expires_ms;
 	request->result.has_operation = true;
 	request->input.repeat.match = MATCH_KEY;
+	request->input.repeat.task_use =
+		request_is_decided_by_task(request) ? TASK_JOINS : TASK_ONLY_ADDS;
 	request->token = operation->token;
+	if (request_is_decided_by_task(request)) { /* whatever its credential */
+		request->account = operation->account;
+		request->headers.digests = operation->header_digests;
+	}
 }
 
 /* HTTP has no other way to ask for the result, so it waits in native mode too. */
@@ -289,11 +312,13 @@ static enum step retry(struct request *request)
 			.account = request->account,
 			.fingerprint = request->fingerprint,
 			.tenant = request->input.caller.tenant,
+			.header_digests = request->headers.digests,
 			.match = request->input.repeat.match,
 			.wait_until_ms = request->wait_until_ms,
 		};
 	adopt(request);
-	if (request->input.keyless)
+	request->result.replayed_run = request->repeat.task.run;
+	if (request->input.keyless || request_is_decided_by_task(request))
 		pass_for_operation(request);
 	else if (request->repeat.facts & REPEAT_FOREIGN)
 		request->fingerprint = request->command.operation.fingerprint;
@@ -363,6 +388,8 @@ int64_t step_repeat_until_ms(const struct request *request)
 	const struct store_command *command = &request->command;
 	int64_t since_ms = env_wall_ms(request->loop->env);
 
+	if (request_is_decided_by_task(request))
+		return 0;
 	if (command->kind != STORE_CLAIM || command->operation.state == STATE_UNKNOWN) {
 		if (repeat_is_guarded(request->input.repeat_kind) || request->rules.has_unique)
 			return 0;

@@ -13,6 +13,7 @@
 #include "gate/background/background.h"
 #include "gate/background/plan.h"
 #include "gate/flow/preview.h"
+#include "gate/flow/task.h"
 #include "http/response_reader.h"
 
 static enum outcome outcome_of(const struct request *request)
@@ -115,6 +116,8 @@ enum step step_settle_start(struct request *request)
 	} else if (request->forward.done) { /* else nothing was sent */
 		forward_settlement(&request->forward, request->account, &request->command);
 		note_omitted_cookie(request, &request->command.move.answer);
+		request->command.move.has_created =
+			request_task_has_created(request, &request->command.move.answer);
 	}
 	if (request->has_given_up) {
 		request->command.move.event = EVENT_REFUSED;

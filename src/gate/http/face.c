@@ -15,6 +15,7 @@
 #include "gate/http/sdk.h"
 #include "gate/http/secret_path.h"
 #include "gate/http/sigv4.h"
+#include "gate/http/task_write.h"
 #include "gate/http/trace.h"
 #include "gate/interception.h"
 #include "gate/profile_key.h"
@@ -149,6 +150,7 @@ static void before_step(struct request *request)
 	keyless_before_step(request);
 	intercepted_before_step(request);
 	secret_path_before_step(request);
+	task_write_before_step(request);
 }
 
 static int before_claim(struct request *request)
@@ -156,6 +158,8 @@ static int before_claim(struct request *request)
 	int r = secret_path_before_claim(request);
 
 	intercepted_before_claim(request);
+	if (r == 0)
+		r = task_write_before_claim(request);
 	return r == 0 ? keyless_before_claim(request) : r;
 }
 

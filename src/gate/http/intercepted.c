@@ -156,8 +156,7 @@ static void describe(struct request *request)
 	own->item.content = content_digest(request);
 	own->write.run = recent_run_digest(own->interception->run);
 	own->write.digest = route_digest(request);
-	own->is_idempotent = request_kind_of(request) == REPEAT_IDEMPOTENT ||
-			     (action && action->is_natural && !request_kind_is_pinned(request));
+	own->is_idempotent = request_kind_is_idempotent(request);
 	own->item.route = own->is_idempotent ? 0 : own->write.digest;
 }
 

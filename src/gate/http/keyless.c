@@ -14,7 +14,7 @@
 #include "base/err.h"
 #include "core/rules/template.h"
 #include "gate/caller/random_key.h"
-#include "gate/flow/request.h"
+#include "gate/flow/task.h"
 #include "gate/http/intercepted.h"
 #include "gate/http/request_digests.h"
 #include "gate/http/request_kind.h"
@@ -40,6 +40,7 @@ struct keyless {
 
 	struct store_receipt receipt; /* waiter 0: nothing was claimed without a key */
 	struct store_digests digests; /* of the receipt */
+	struct store_task task;	      /* likewise */
 	struct operation_id id;	      /* of the operation whose result the response is; or zero */
 	int64_t claimed_ms, left_ms;  /* monotonic; 0: not yet */
 	bool is_stream;
@@ -48,6 +49,7 @@ struct keyless {
 struct pending_receipt {
 	struct store_command command;
 	struct store_digests digests;
+	struct store_task task;
 	struct generation *generation;
 	struct arena mem;
 };
@@ -62,8 +64,8 @@ static void on_stored(struct store_command *command)
 }
 
 /* It holds the generation, so that a gateway that drains waits for it. */
-static void store_receipt(struct worker *worker, const struct store_receipt *receipt,
-			  const struct operation_id *id)
+void keyless_store_receipt(struct worker *worker, const struct store_receipt *receipt,
+			   const struct operation_id *id)
 {
 	struct pending_receipt *pending = worker->is_drained ? NULL : malloc(sizeof(*pending));
 
@@ -80,15 +82,21 @@ static void store_receipt(struct worker *worker, const struct store_receipt *rec
 		.operation.id = *id,
 		.receipt = *receipt,
 	};
-	pending->digests = *receipt->digests;
-	pending->command.receipt.digests = &pending->digests;
+	if (receipt->digests) {
+		pending->digests = *receipt->digests;
+		pending->command.receipt.digests = &pending->digests;
+	}
+	if (receipt->task) {
+		pending->task = *receipt->task;
+		pending->command.receipt.task = &pending->task;
+	}
 	gate_ask(&worker->station, &pending->command);
 }
 
 static void mark(struct keyless *keyless, enum store_receipt_kind kind)
 {
 	keyless->receipt.kind = kind;
-	store_receipt(keyless->worker, &keyless->receipt, &keyless->id);
+	keyless_store_receipt(keyless->worker, &keyless->receipt, &keyless->id);
 }
 
 /* An error such as "still running" or "possible repeat" leaves the result to be fetched. */
@@ -155,6 +163,11 @@ static void on_sent(struct receipt_watch *watch, enum receipt receipt)
 	if (!keyless->receipt.waiter)
 		return;
 	note_sent(keyless, request);
+	if (request->input.repeat.task) {
+		keyless->task = *request->input.repeat.task;
+		keyless->receipt.task = &keyless->task;
+		keyless->receipt.is_task_only = request_has_other_runs_result(request);
+	}
 	keyless->is_stream = request->is_stream;
 	if (has_result)
 		keyless->id = request->result.id;
@@ -411,5 +424,5 @@ void keyless_count_write(struct worker *worker, const struct policy *policy,
 	if (!keyless_counts_writes(policy, exchange))
 		return;
 	request_digests_of_upstream(policy, exchange, account, &digests);
-	store_receipt(worker, &receipt, &(struct operation_id){0});
+	keyless_store_receipt(worker, &receipt, &(struct operation_id){0});
 }

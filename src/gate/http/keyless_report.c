@@ -8,11 +8,11 @@
 
 #include "core/fingerprint/coding.h"
 #include "gate/caller/account.h"
-#include "gate/flow/request.h"
+#include "gate/flow/task.h"
 #include "gate/http/secret_path.h"
 #include "gate/interception.h"
 
-enum { QUOTE_MAX = 400, EARLIER_BODY_MAX = 16 * 1024, TEXT_MAX = 2048 };
+enum { QUOTE_MAX = 400, EARLIER_BODY_MAX = 16 * 1024, TEXT_MAX = 4096 };
 
 static struct str cut_utf8(struct str text, size_t max)
 {
@@ -81,11 +81,30 @@ static bool is_operator(const struct request *request)
 	return interception && !interception->key.len;
 }
 
+/* A new idempotency key does not get a write past its task. */
+static void advise_task(const struct request *request, const char *id, struct buf *out)
+{
+	enum operation_state state = request->result.state;
+
+	if (state != STATE_UNKNOWN && !operation_is_terminal(state))
+		buf_printf(out, " It has not finished. Send this request again later.");
+	else
+		buf_printf(
+			out,
+			" Only if you intend a further write, %srun `counterfoil op repeat %s` and "
+			"then send it again. New work needs a new task ID.",
+			is_operator(request) ? "" : "ask the gateway's operator to ", id);
+}
+
 /* `id` is NULL if the response must not name the operation. */
 static void advise_repeat(const struct request *request, const char *id, struct buf *out)
 {
 	enum operation_state state = id ? request->result.state : request->command.operation.state;
 
+	if (request_is_decided_by_task(request)) {
+		advise_task(request, id, out);
+		return;
+	}
 	if (request->rules.has_unique)
 		return; /* neither way gets past a business key */
 	advise_key(request, out);
@@ -158,6 +177,13 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 	char when[25];
 
 	buf_printf(out, "This request was not sent. ");
+	if (request_is_decided_by_task(request)) {
+		request_task_explain(request, "write", out);
+		advise_task(request, id, out);
+		quote_earlier(request, out);
+		request_task_quote(request, out);
+		return;
+	}
 	if (!request->result.has_operation) {
 		buf_printf(out, "The same one came %s, and its response reached no client.",
 			   interception_of(request->owner)
@@ -279,8 +305,9 @@ void keyless_explain(struct request *request)
 	char id[OPERATION_ID_TEXT + 1];
 	struct buf text;
 
-	if (!request->input.keyless ||
-	    !(request->input.repeat.match || request->repeat.verdict == REPEAT_HOLD))
+	if (!request_has_other_runs_result(request) &&
+	    (!request->input.keyless ||
+	     !(request->input.repeat.match || request->repeat.verdict == REPEAT_HOLD)))
 		return;
 	/* The stored error alone would suggest that this request was sent too. */
 	if (result->outcome == OUTCOME_UNKNOWN && !result->problem.problem &&

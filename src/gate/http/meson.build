@@ -21,5 +21,6 @@ sources += files(
   'sigv4.c',
   'status.c',
   'stripe_error.c',
+  'task_write.c',
   'trace.c',
   'tunnel.c')

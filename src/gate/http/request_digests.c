@@ -140,6 +140,18 @@ static int read_intent(const struct request *request, const struct intent_reques
 				 : intent_of(sent, &form->intents[strictness]);
 }
 
+static struct intent_request as_sent(const struct request *request, struct str target)
+{
+	return (struct intent_request){
+		.method = request->input.method,
+		.target = target,
+		.content_type = request_header(request, STR("Content-Type")),
+		.content_encoding = request_header(request, STR("Content-Encoding")),
+		.body = request->input.body,
+		.max_body = request->policy.max_body,
+	};
+}
+
 /* Most requests have nothing that a variant leaves out, and are parsed once. */
 static int read_form(const struct request *request, struct form *form)
 {
@@ -147,16 +159,10 @@ static int read_form(const struct request *request, struct form *form)
 	bool is_in_run = interception_of(exchange) != NULL;
 	bool differs = is_in_run && request->input.caller.evidence.is_in_query;
 	struct str target = is_in_run ? exchange->full_target : request->input.target;
-	struct intent_request sent = {
-		.method = request->input.method,
-		.target = differs ? without_credentials(request, target) : target,
-		.content_type = request_header(request, STR("Content-Type")),
-		.content_encoding = request_header(request, STR("Content-Encoding")),
-		.body = request->input.body,
-		.max_body = request->policy.max_body,
-		.out_was_trimmed = is_in_run ? &differs : NULL,
-	};
+	struct intent_request sent =
+		as_sent(request, differs ? without_credentials(request, target) : target);
 
+	sent.out_was_trimmed = is_in_run ? &differs : NULL;
 	if (!sent.target.at || read_intent(request, &sent, form, VARIANT) != 0)
 		return FAIL_MEMORY;
 	form->intents[EXACT] = form->intents[VARIANT];
@@ -177,22 +183,34 @@ static void add_serve_context(const struct request *request, int strictness, str
 			    hasher);
 }
 
-/* A host that the settings send to another server is another origin with each such server. */
-static void add_run_context(const struct request *request, int strictness, struct hasher *hasher)
+void request_digests_add_tenant(const struct request *request, struct hasher *hasher)
 {
 	static const struct settings_upstream plain; /* preserve_host would enter the tenant */
 	const struct exchange *exchange = request->owner;
-	const struct destination *destination = &interception_of(exchange)->destination;
-	const struct settings_upstream *upstream = policy_upstream(&request->policy);
-	uint64_t signer = request->input.caller.evidence.signer;
 	struct caller caller = {0};
 
 	tenant_identify(request->policy.settings, &plain, &exchange->request, &caller);
 	hasher_add_number(hasher, (uint64_t)caller.tenant);
+}
+
+/* A host that the settings send to another server is another origin with each such server. */
+void request_digests_add_host(const struct request *request, struct hasher *hasher)
+{
+	const struct destination *destination = &interception_of(request->owner)->destination;
+	const struct settings_upstream *upstream = policy_upstream(&request->policy);
+
 	hasher_add_number(hasher, destination->host.port);
 	hasher_add_part(hasher, str_from(destination->host.name));
 	hasher_add_part(hasher,
 			destination_is_url(destination, upstream) ? STR("") : upstream->url.text);
+}
+
+static void add_run_context(const struct request *request, int strictness, struct hasher *hasher)
+{
+	uint64_t signer = request->input.caller.evidence.signer;
+
+	request_digests_add_tenant(request, hasher);
+	request_digests_add_host(request, hasher);
 	if (strictness == VARIANT) {
 		header_digests_hash(&request->headers,
 				    1u << HEADER_UNKNOWN | 1u << HEADER_CREDENTIAL, hasher);
@@ -235,4 +253,23 @@ static struct hash digest_of(const struct request *request, const struct hash *c
 		lasting_add_selected(request, &hasher);
 	hasher_end(&hasher, &digest);
 	return digest;
+}
+
+int request_digests_of_task(const struct request *request, struct hash *out)
+{
+	const struct exchange *exchange = request->owner;
+	const struct intent_request sent =
+		as_sent(request, without_credentials(request, exchange->full_target));
+	struct form form = {.is_declared =
+				    selects_other_headers(request) || lasting_has_command(request)};
+	struct hasher hasher;
+	struct hash context;
+
+	if (!sent.target.at || read_intent(request, &sent, &form, EXACT) != 0)
+		return FAIL_MEMORY;
+	hasher_init(&hasher);
+	header_digests_hash(&request->headers, 1u << HEADER_CREDENTIAL, &hasher);
+	hasher_end(&hasher, &context);
+	*out = digest_of(request, &context, &form, EXACT);
+	return 0;
 }

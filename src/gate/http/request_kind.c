@@ -29,6 +29,14 @@ enum repeat_kind request_kind_of(const struct request *request)
 								       : REPEAT_FREE;
 }
 
+bool request_kind_is_idempotent(const struct request *request)
+{
+	const struct action *action = request->policy.action;
+
+	return request_kind_of(request) == REPEAT_IDEMPOTENT ||
+	       (action && action->is_natural && !request_kind_is_pinned(request));
+}
+
 bool request_kind_is_pinned(const struct request *request)
 {
 	return request_kind_pattern(request->owner) == PATTERN_GUARD;

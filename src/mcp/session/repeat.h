@@ -84,6 +84,10 @@ const struct mcp_held *mcp_confirm_find(const struct mcp_session *session,
 bool mcp_confirm_read(struct mcp_call *call);
 void mcp_confirm_fini(struct mcp_session *session);
 
+/* task.c: for `counterfoil run --task`. */
+int mcp_task_before_claim(struct request *request);
+void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id);
+
 /* repeat_text.c: what the model reads. */
 /* Why the call was held, and the advice. The earlier result may follow. */
 void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *id);

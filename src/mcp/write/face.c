@@ -6,6 +6,7 @@
 #include "mcp/tools/tools.h"
 
 #include "core/path_mask.h"
+#include "gate/flow/task.h"
 
 enum { FIXED_MEMORY = 256 * 1024 };
 
@@ -42,6 +43,8 @@ static void mark_delivered(struct mcp_call *call)
 		.done = on_marked,
 		.owner = &call->finish,
 		.operation.id = request->result.id,
+		.receipt.task = request->input.repeat.task,
+		.receipt.is_task_only = request_has_other_runs_result(request),
 	};
 	gate_ask(&request->worker->station, &call->mark);
 }
@@ -80,7 +83,8 @@ static bool delivers_result(const struct request *request)
 		return false;
 	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT)
 		return request->input.repeat_kind == REPEAT_GUARDED &&
-		       !(request->repeat.facts & (REPEAT_ELSEWHERE | REPEAT_SIMILAR));
+		       !(request->repeat.facts &
+			 (REPEAT_ELSEWHERE | REPEAT_SIMILAR | REPEAT_IN_TASK));
 	return result->is_replay || result->outcome == OUTCOME_CREATED ||
 	       result->outcome == OUTCOME_DENIED;
 }
@@ -214,6 +218,7 @@ static const struct face face = {
 	.collect = flow_wake_soon,
 	.check = start_check,
 	.write_lines = write_lines,
+	.before_claim = mcp_task_before_claim,
 	.repeat_facts = mcp_repeat_facts,
 	.on_wait = on_wait,
 	.answer = answer,

@@ -10,5 +10,6 @@ sources += files(
   'repeat_text.c',
   'result.c',
   'stop.c',
+  'task.c',
   'transport.c',
   'waiters.c')

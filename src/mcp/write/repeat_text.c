@@ -96,6 +96,10 @@ void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *i
 	const struct request *request = call->request;
 	char when[25];
 
+	if (request->repeat.facts & REPEAT_IN_TASK) {
+		mcp_task_write_hold(out, call, id);
+		return;
+	}
 	time_format(request->command.operation.created_ms, when);
 	buf_printf(out, "This call was not run, because %s.", hold_reason(request->repeat.facts));
 	mcp_repeat_write_doubt(out, call, &request->result);

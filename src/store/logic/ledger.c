@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "store/logic/hold.h"
 #include "store/logic/receipts.h"
+#include "store/logic/task.h"
 
 bool ledger_look(struct ledger *ledger, struct store_command *command)
 {
@@ -14,7 +15,7 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 		return true;
 	switch (command->kind) {
 	case STORE_CLAIM:
-		if (claim_is_tracked(command))
+		if (claim_is_tracked(command) || command->claim.repeat.task)
 			return false; /* it must see the deliveries queued before it */
 		r = ledger_claim(ledger, command, true, &changes);
 		r = ledger_check_preview(ledger, command, r);
@@ -71,8 +72,14 @@ static int claim(struct ledger *ledger, struct store_command *command)
 	result = ledger_claim(ledger, command, false, &changes);
 	if (result == 0 || (result == STORE_EXISTS && claim_is_tracked(command)))
 		r = ledger_track(ledger, command, result == 0);
+	if (r == 0 && command->claim.repeat.task && result == 0)
+		r = task_add(ledger, command);
+	if (r == 0 && command->claim.repeat.task && result == STORE_EXISTS)
+		r = task_describe(ledger, command);
 	if (r == 0 && result == 0 && command->claim.permitted)
 		r = ledger_mark_repeated(ledger, command->claim.permitted);
+	if (r == 0 && result == 0 && command->claim.permitted)
+		r = receipts_take_permit(ledger, command->claim.permitted, PERMIT_USED);
 	return r < 0 ? r : ledger_check_preview(ledger, command, result);
 }
 

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "store/logic/hold.h"
 #include "store/logic/rules.h"
+#include "store/logic/task.h"
 
 static int settle_missed(struct ledger *ledger, struct store_command *command);
 static int write_answer(struct ledger *ledger, int64_t op, const struct store_answer *answer);
@@ -45,6 +46,7 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 	struct store_operation *given = &command->operation;
 	struct ledger_step step = {
 		.op = id_op(&given->id), .before = record->state, .now_ms = ledger->now_ms};
+	int64_t claimed_ms = record->expires_ms - record->created_ms;
 	struct ledger_rule rule;
 	int r = ledger_read_rule(ledger, step.op, &rule);
 
@@ -61,7 +63,9 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 	command->makes_due = record->due_ms && record->due_ms != INT64_MAX;
 	record->first_created =
 		command->attempt_number == 1 && command->attempt.outcome == OUTCOME_CREATED;
-	r = ledger->rows->operation_put(ledger, record);
+	r = task_end(ledger, command, record, claimed_ms);
+	if (r == 0)
+		r = ledger->rows->operation_put(ledger, record);
 	if (r == 0)
 		r = write_answer(ledger, step.op, &command->move.answer);
 	if (r == 0 && !record->first_created)
@@ -167,6 +171,7 @@ static int judge_move(struct ledger *ledger, struct store_command *command,
 		      struct ledger_lock *out_lock)
 {
 	uint32_t epoch = claim_epoch(record, ledger->engine.doubts);
+	int64_t claimed_ms = record->expires_ms - record->created_ms;
 	bool is_sent =
 		command->move.event == EVENT_RESENT || command->move.event == EVENT_PICKED_UP;
 	int r = 0;
@@ -181,6 +186,8 @@ static int judge_move(struct ledger *ledger, struct store_command *command,
 		r = check_reference(ledger, command, record);
 	if (r == 0)
 		r = record_move(record, command, taken_until(rule), ledger->now_ms);
+	if (r == 0)
+		r = task_end(ledger, command, record, claimed_ms);
 	if (r == 0)
 		record->owner = 0;
 	if (r == 0 && is_sent) {

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "core/rules/pinned.h"
 #include "store/logic/rules.h"
+#include "store/logic/task.h"
 
 static int claim_new(struct ledger *ledger, struct store_command *command, int64_t now_ms);
 static int claim_pick_up(struct ledger *ledger, struct store_command *command,
@@ -106,6 +107,10 @@ static int find_way(struct ledger *ledger, struct store_command *command, int64_
 
 	if (r != 0)
 		return r;
+	if (command->claim.earlier.found_by == FOUND_IN_TASK) {
+		*out_way = CLAIM_IS_TAKEN;
+		return 0;
+	}
 	if (*out_record) {
 		*out_way = claim_way(command, *out_record, now_ms);
 		return *out_way == CLAIM_IS_NEW ? STORE_EXPIRED : 0;
@@ -177,6 +182,7 @@ static void start(struct ledger *ledger, struct store_command *command,
 		record->state = STATE_QUEUED;
 	ledger->rows->new_id(ledger, claim_has_rule(command), &record->id);
 	record_start(record, now_ms, command->claim.retention_ms);
+	record->origin.flags |= task_flags(&command->claim);
 	blocking_start(record, &command->claim);
 	ledger_own(ledger, record);
 	if (plan->must_wait)

@@ -9,6 +9,7 @@
 
 #include "store/logic/receipts.h"
 #include "store/logic/rules.h"
+#include "store/logic/task.h"
 
 #include <stdio.h>
 
@@ -142,23 +143,40 @@ static int read_kept(struct ledger *ledger, const struct store_command *command,
 	return r < 0 ? r : 0;
 }
 
+int ledger_has_business_key(struct ledger *ledger, const struct store_command *command, int64_t op)
+{
+	struct ledger_rule rule;
+	int r = command->claim.rules.has_unique ? ledger_read_rule(ledger, op, &rule)
+						: STORE_ABSENT;
+
+	if (r != 0)
+		return r < 0 ? r : 0;
+	return rule.flags & RULE_IDENTITY &&
+	       hash_equal(&rule.identity, &command->claim.rules.unique);
+}
+
 /* A business key decides alone, so an operation that has the claim's is no match. */
 static int defer_to_business_key(struct ledger *ledger, const struct store_command *command,
 				 struct store_operation **out_record)
 {
 	const struct store_operation *record = *out_record;
-	struct ledger_rule rule;
 	int r;
 
 	/* These have given up their business key, or can. */
-	if (!command->claim.rules.has_unique || claim_may_retry(record) ||
-	    record_is_dormant(record))
+	if (claim_may_retry(record) || record_is_dormant(record))
 		return 0;
-	r = ledger_read_rule(ledger, id_op(&record->id), &rule);
-	if (r == 0 && rule.flags & RULE_IDENTITY &&
-	    hash_equal(&rule.identity, &command->claim.rules.unique))
+	r = ledger_has_business_key(ledger, command, id_op(&record->id));
+	if (r > 0)
 		*out_record = NULL;
 	return r < 0 ? r : 0;
+}
+
+/* A confirmation allows what STORE_PERMIT allows. */
+static bool is_confirmed_after(const struct store_repeat *repeat,
+			       const struct store_operation *record)
+{
+	return record->created_ms < repeat->confirmed_ms &&
+	       (record->state == STATE_UNKNOWN || operation_is_terminal(record->state));
 }
 
 static int match_alias(struct ledger *ledger, struct store_command *command,
@@ -182,7 +200,8 @@ static int match_alias(struct ledger *ledger, struct store_command *command,
 		r = defer_to_business_key(ledger, command, out_record);
 	if (r < 0 || !*out_record)
 		return r;
-	r = receipts_find_permit(ledger, &(*out_record)->id);
+	if (!is_confirmed_after(repeat, *out_record))
+		r = receipts_find_permit(ledger, command, &(*out_record)->id);
 	if (r == 0)
 		command->claim.permitted = alias->op;
 	if (r != STORE_ABSENT)
@@ -312,8 +331,14 @@ static int match_again(struct ledger *ledger, struct store_command *command, int
 int ledger_match(struct ledger *ledger, struct store_command *command, int64_t now_ms,
 		 struct store_operation **out_record)
 {
+	int r;
+
 	command->claim.earlier = (struct store_earlier){0};
 	*out_record = NULL;
+	r = task_match(ledger, command, out_record);
+	if (r != 0 || *out_record ||
+	    (command->claim.permitted && command->claim.repeat.match == MATCH_AGAIN))
+		return r;
 	switch (command->claim.repeat.match) {
 	case MATCH_TWIN:
 		return match_twin(ledger, command, now_ms, out_record);
@@ -432,7 +457,9 @@ int ledger_track(struct ledger *ledger, struct store_command *command, bool is_c
 	int r = 0;
 
 	if (!is_claimed) {
-		r = describe_earlier(ledger, command);
+		if (repeat->task_use != TASK_JOINS &&
+		    command->claim.earlier.found_by != FOUND_IN_TASK)
+			r = describe_earlier(ledger, command);
 		return r == 0 && repeat->binds_call_id ? put_alias(ledger, command, ALIAS_CALL) : r;
 	}
 	r = ledger_put_server(ledger, command);

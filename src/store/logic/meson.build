@@ -28,4 +28,6 @@ sources += files(
   'ledger_sweep.c',
   'receipts.c',
   'rules.c',
-  'sharing.c')
+  'sharing.c',
+  'task.c',
+  'task_delete.c')

@@ -6,6 +6,8 @@
  */
 #include "store/logic/receipts.h"
 
+#include "store/logic/task.h"
+
 enum {
 	WAITER_UNSURE = -1,
 	WAITER_SENDS = 1, /* a flag: it presents only the outcome of its own upstream attempt */
@@ -221,8 +223,10 @@ int receipts_store(struct ledger *ledger, const struct store_command *command)
 {
 	const struct store_receipt *receipt = &command->receipt;
 	const struct store_digests *digests = receipt->digests;
-	int r = 0;
+	int r = receipt->task ? task_receipt(ledger, command) : 0;
 
+	if (r != 0 || receipt->is_task_only)
+		return r;
 	if (receipt->kind == STORE_RECEIPT_BYPASS) {
 		r = note_other_write(ledger, receipt, &digests->upstream);
 		return r == 0 ? note_other_write(ledger, receipt, &digests->former_upstream) : r;
@@ -265,10 +269,36 @@ int receipts_permit(struct ledger *ledger, struct store_command *command)
 	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
 }
 
-int receipts_find_permit(struct ledger *ledger, const struct operation_id *id)
+int receipts_find_permit(struct ledger *ledger, const struct store_command *claim,
+			 const struct operation_id *id)
 {
+	const struct store_task *task = claim->claim.repeat.task;
 	const struct hash hash = permit_alias(id);
-	struct ledger_alias unused;
+	struct ledger_alias permit;
+	int r = ledger->rows->alias_get(ledger, &hash, &permit);
 
-	return ledger->rows->alias_get(ledger, &hash, &unused);
+	if (r != 0 || !permit.scope || permit.scope == PERMIT_USED)
+		return r;
+	for (enum task_kind of = 0; task && of < TASK_KINDS; of++) {
+		if (permit.scope == task->runs[of].run)
+			return 0;
+	}
+	return STORE_ABSENT;
+}
+
+int receipts_take_permit(struct ledger *ledger, int64_t op, int64_t run)
+{
+	struct ledger_alias permit;
+	struct operation_id id;
+	struct hash hash;
+	int r = ledger_id_of(ledger, op, STR(""), &id);
+
+	if (r != 0)
+		return r;
+	hash = permit_alias(&id);
+	r = ledger->rows->alias_get(ledger, &hash, &permit);
+	if (r != 0 || permit.scope)
+		return r != 0 ? r : STORE_ABSENT;
+	permit.scope = run;
+	return ledger->rows->alias_put(ledger, &hash, &permit);
 }

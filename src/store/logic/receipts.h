@@ -39,7 +39,15 @@ int receipts_attend(struct ledger *ledger, struct store_command *claim,
 int receipts_store(struct ledger *ledger, const struct store_command *command);
 int receipts_permit(struct ledger *ledger, struct store_command *command);
 
-/* 0 if STORE_PERMIT was given for the operation; STORE_ABSENT; failures. */
-int receipts_find_permit(struct ledger *ledger, const struct operation_id *id);
+/*
+ * 0 if the claim may use a STORE_PERMIT of the operation; STORE_ABSENT; failures. One that a run of
+ * a task has taken is only for that run.
+ */
+int receipts_find_permit(struct ledger *ledger, const struct store_command *claim,
+			 const struct operation_id *id);
+
+/* Takes an unused one for a task's `run`, or with PERMIT_USED from every task. 0; STORE_ABSENT. */
+enum { PERMIT_USED = 2 }; /* the digest of a run is odd */
+int receipts_take_permit(struct ledger *ledger, int64_t op, int64_t run);
 
 #endif

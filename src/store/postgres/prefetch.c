@@ -1,6 +1,8 @@
 /* Predicts the rows that a command needs. An omission costs a round trip, never correctness. */
 #include "store/postgres/ledger.h"
 
+#include "store/logic/task.h"
+
 static void want_operation_by(struct pg_ledger *pg, union pg_key name, bool has_rule, bool locks)
 {
 	if (!pg_want(pg, TABLE_NAME, name, locks))
@@ -51,6 +53,15 @@ static void want_digests(struct pg_ledger *pg, const struct store_digests *diges
 		pg_want(pg, TABLE_ALIAS, (union pg_key){digests->of_request[i].hash}, true);
 }
 
+static void want_task(struct pg_ledger *pg, const struct store_task *task)
+{
+	struct hash aliases[TASK_ALIASES_MAX];
+	size_t count = task ? task_aliases(task, aliases) : 0;
+
+	for (size_t i = 0; i < count; i++)
+		pg_want(pg, TABLE_ALIAS, (union pg_key){aliases[i]}, true);
+}
+
 static void want_claim(struct pg_ledger *pg, const struct store_command *command)
 {
 	const struct store_operation *operation = &command->operation;
@@ -72,10 +83,16 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 			pg_want(pg, TABLE_ALIAS, alias, true);
 	}
 	want_digests(pg, command->claim.repeat.digests);
+	want_task(pg, command->claim.repeat.task);
 }
 
 static void want_receipt(struct pg_ledger *pg, const struct store_receipt *receipt, int64_t op)
 {
+	want_task(pg, receipt->task);
+	if (receipt->task && op)
+		pg_want(pg, TABLE_OPERATION, pg_number(op), true);
+	if (receipt->is_task_only)
+		return;
 	if (receipt->kind == STORE_RECEIPT_BYPASS) {
 		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests->upstream}, true);
 		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests->former_upstream}, true);

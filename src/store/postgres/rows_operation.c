@@ -313,6 +313,16 @@ static int attempt_last(struct ledger *ledger, int64_t op, uint32_t *out_n)
 	return r;
 }
 
+static int attempt_run(struct ledger *ledger, int64_t op, struct str *out_run)
+{
+	int r;
+	const struct pg_operation *row = pg_operation(ledger, op, &r);
+
+	if (row)
+		*out_run = row->first.run;
+	return r;
+}
+
 static int attempt_end(struct ledger *ledger, int64_t op, uint32_t n, enum outcome outcome)
 {
 	int r;
@@ -407,6 +417,7 @@ void pg_operation_rows(struct row_ops *rows)
 	rows->answer_get = answer_get;
 	rows->attempt_insert = attempt_insert;
 	rows->attempt_last = attempt_last;
+	rows->attempt_run = attempt_run;
 	rows->attempt_end = attempt_end;
 	rows->attempt_amend = attempt_amend;
 	rows->attempt_forwarded = attempt_forwarded;

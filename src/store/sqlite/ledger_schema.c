@@ -273,6 +273,7 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		"SELECT status, is_kept, length, digest, headers, body FROM answer WHERE op = ?1",
 	[SQL_ANSWER_DELETE] = "DELETE FROM answer WHERE op = ?1",
 	[SQL_ATTEMPT_LAST] = "SELECT n FROM attempt WHERE op = ?1 ORDER BY n DESC LIMIT 1",
+	[SQL_ATTEMPT_RUN] = "SELECT run FROM attempt WHERE op = ?1 AND n = 1",
 	[SQL_ATTEMPT_INSERT] =
 		"INSERT INTO attempt"
 		" VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, '', ?10, ?11, ?12, ?13, ?14)",

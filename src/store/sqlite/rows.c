@@ -71,7 +71,8 @@ static void remember(struct ledger *ledger, int64_t op, const struct store_opera
 	struct running *slot = running_slot(ledger, op, 0);
 	size_t len = record->account.len;
 
-	if (!slot || record->state != STATE_RUNNING || len > RUNNING_ACCOUNT_MAX)
+	if (!slot || record->state != STATE_RUNNING || len > RUNNING_ACCOUNT_MAX ||
+	    record->origin.flags & ORIGIN_TASK) /* settling it needs the whole row */
 		return;
 	*slot = (struct running){op,
 				 id_random(&record->id),
@@ -261,6 +262,11 @@ static int attempt_insert(struct ledger *ledger, int64_t op, uint32_t n,
 static int attempt_last(struct ledger *ledger, int64_t op, uint32_t *out_n)
 {
 	return GET(ledger, SQL_ATTEMPT_LAST, op, COL(*out_n));
+}
+
+static int attempt_run(struct ledger *ledger, int64_t op, struct str *out_run)
+{
+	return GET(ledger, SQL_ATTEMPT_RUN, op, COL(*out_run));
 }
 
 static int attempt_end(struct ledger *ledger, int64_t op, uint32_t n, enum outcome outcome)
@@ -533,6 +539,7 @@ const struct row_ops sqlite_rows = {
 	.answer_get = answer_get,
 	.attempt_insert = attempt_insert,
 	.attempt_last = attempt_last,
+	.attempt_run = attempt_run,
 	.attempt_end = attempt_end,
 	.attempt_amend = attempt_amend,
 	.attempt_forwarded = attempt_forwarded,

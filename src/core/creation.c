@@ -1,0 +1,134 @@
+/* Reads names and credentials from a response (see creation.h). */
+#include "core/creation.h"
+
+#include "core/name.h"
+#include "core/text.h"
+
+enum { DEPTH_MAX = 3 };
+
+static bool ends_with(struct str name, struct str ending)
+{
+	return name.len >= ending.len &&
+	       str_equal_nocase(str_from_index(name, name.len - ending.len), ending);
+}
+
+static struct str without_extension(struct str name)
+{
+	size_t end = name.len;
+
+	while (end && ascii_lower(name.at[end - 1]) >= 'a' && ascii_lower(name.at[end - 1]) <= 'z')
+		end--;
+	return end > 1 && end < name.len && name.at[end - 1] == '.' ? str_of(name.at, end - 1)
+								    : name;
+}
+
+struct str creation_name(struct str text, struct arena *mem)
+{
+	struct str rest = str_of(text.at, str_find(text, '?')), segment, last = STR("");
+
+	if (text_unescape_all(rest, mem, &rest) != 0)
+		return last;
+	while (str_split(&rest, '/', &segment)) {
+		if (segment.len)
+			last = segment;
+	}
+	return without_extension(last);
+}
+
+void creation_add_name(struct creation_names *names, struct str text, struct arena *mem)
+{
+	struct str name = creation_name(text, mem);
+
+	for (size_t i = 0; i < names->count; i++) {
+		if (str_equal(names->names[i], name))
+			return;
+	}
+	if (name.len && names->count < CREATION_NAMES_MAX)
+		names->names[names->count++] = name;
+}
+
+static bool is_id(const struct json_member *member)
+{
+	return (member->value->type == JSON_NUMBER || member->value->type == JSON_STRING) &&
+	       (ends_with(member->name, STR("id")) || ends_with(member->name, STR("number")));
+}
+
+static void add_id(struct creation_names *names, const struct json_value *value, struct arena *mem)
+{
+	struct str text = value->string;
+
+	if (value->type == JSON_STRING || json_canonical_str(value, mem, &text) == 0)
+		creation_add_name(names, text, mem);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX levels */
+static void add_names(struct creation_names *names, const struct json_value *value, int depth,
+		      struct arena *mem)
+{
+	if (depth > DEPTH_MAX)
+		return;
+	for (size_t i = 0; value->type == JSON_ARRAY && i < value->array.count; i++)
+		add_names(names, value->array.items[i], depth + 1, mem);
+	if (value->type != JSON_OBJECT)
+		return;
+	for (size_t i = 0; i < value->object.count; i++) {
+		if (is_id(&value->object.members[i]))
+			add_id(names, value->object.members[i].value, mem);
+	}
+	for (size_t i = 0; i < value->object.count; i++) {
+		const struct json_value *member = value->object.members[i].value;
+
+		if (member->type == JSON_STRING)
+			creation_add_name(names, member->string, mem);
+		else if (!json_member(value, STR("id")))
+			add_names(names, member, depth + 1, mem);
+	}
+}
+
+void creation_add_names(struct creation_names *names, const struct json_value *response,
+			struct arena *mem)
+{
+	if (response->type == JSON_NUMBER || response->type == JSON_STRING)
+		add_id(names, response, mem);
+	add_names(names, response, 0, mem);
+}
+
+static bool is_echo(struct str value, struct str request_body)
+{
+	const char *found = request_body.len
+				    ? memmem(request_body.at, request_body.len, value.at, value.len)
+				    : NULL;
+
+	return found && found > request_body.at && (found[-1] == '"' || found[-1] == '=') &&
+	       (found + value.len == request_body.at + request_body.len ||
+		found[value.len] == '"' || found[value.len] == '&');
+}
+
+/* A key is the name of an issue or an object more often than a credential. */
+static bool is_credential(const struct json_member *member, struct str request_body)
+{
+	const struct json_value *value = member->value;
+
+	return value->type == JSON_STRING && value->string.len &&
+	       name_is_account_credential(member->name) && !ends_with(member->name, STR("key")) &&
+	       !is_echo(value->string, request_body);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX levels */
+static bool has_credential(const struct json_value *value, struct str request_body, int depth)
+{
+	for (size_t i = 0; value->type == JSON_OBJECT && i < value->object.count; i++) {
+		const struct json_member *member = &value->object.members[i];
+
+		if (is_credential(member, request_body) ||
+		    (depth + 1 < DEPTH_MAX &&
+		     has_credential(member->value, request_body, depth + 1)))
+			return true;
+	}
+	return false;
+}
+
+bool creation_has_credential(const struct json_value *response, struct str request_body)
+{
+	return has_credential(response, request_body, 0);
+}

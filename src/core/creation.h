@@ -1,0 +1,31 @@
+/* What a JSON response says about the resource that a write created. Pure. */
+#ifndef CORE_CREATION_H
+#define CORE_CREATION_H
+
+#include "json/json.h"
+
+enum { CREATION_NAMES_MAX = 48 };
+
+/* The ways in which the last segment of a path may name a resource. */
+struct creation_names {
+	struct str names[CREATION_NAMES_MAX];
+	size_t count;
+};
+
+/* The last segment of a URL, path or ID, decoded and without an extension such as ".json". */
+struct str creation_name(struct str text, struct arena *mem);
+
+/* Adds creation_name(text), unless it is empty or there is no room. */
+void creation_add_name(struct creation_names *names, struct str text, struct arena *mem);
+
+/*
+ * Adds the resource's IDs and numbers, and then its other strings, because any of them may be its
+ * name. It looks inside wrappers such as {"data": …}, but not at other resources that it refers to.
+ */
+void creation_add_names(struct creation_names *names, const struct json_value *response,
+			struct arena *mem);
+
+/* Does it hand out a token, session or secret? One that `request_body` contains is only an echo. */
+bool creation_has_credential(const struct json_value *response, struct str request_body);
+
+#endif

@@ -1,0 +1,39 @@
+/* A write of a task on its way through the flow (see core/task.h), for both protocols. */
+#ifndef GATE_FLOW_TASK_H
+#define GATE_FLOW_TASK_H
+
+#include "gate/flow/request.h"
+
+static inline bool request_has_task(const struct request *request)
+{
+	return request->input.tasks[TASK_OF_CALL].run || request->input.tasks[TASK_OF_RUN].run;
+}
+
+/* Has its task's memory, and not the ordinary rule, decided what it gets? */
+static inline bool request_is_decided_by_task(const struct request *request)
+{
+	return request->repeat.facts & REPEAT_IN_TASK && request->repeat.verdict != REPEAT_RUN;
+}
+
+/* Does its result come from an operation that only another run has sent? */
+static inline bool request_has_other_runs_result(const struct request *request)
+{
+	return request_is_decided_by_task(request) && !request->is_claimed;
+}
+
+/* For a face, before the first claim: a description to complete, or NULL without memory. */
+struct store_task *request_task_new(struct request *request);
+
+/* After the face's part: completes the claim of a request that has a description. */
+void request_task_claim(const struct request *request, struct store_claim *claim);
+
+/* Is the response of its attempt a 201 to a POST, which hands out no credential? */
+bool request_task_has_created(struct request *request, const struct store_answer *answer);
+
+/* Why its task holds it: sentences about "this `subject`", which leave out the first response. */
+void request_task_explain(const struct request *request, const char *subject, struct buf *out);
+
+/* The further creations that hold it, if any. */
+void request_task_quote(const struct request *request, struct buf *out);
+
+#endif

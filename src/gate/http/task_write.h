@@ -1,0 +1,13 @@
+/* Describes an HTTP write to the tasks that it belongs to. Other requests are unaffected. */
+#ifndef GATE_HTTP_TASK_WRITE_H
+#define GATE_HTTP_TASK_WRITE_H
+
+struct request;
+
+/* 0, FAIL_MEMORY. */
+int task_write_before_claim(struct request *request);
+
+/* Records the delivery of a write with a key. keyless.c does that for the others. */
+void task_write_before_step(struct request *request);
+
+#endif

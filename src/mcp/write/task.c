@@ -1,0 +1,53 @@
+/* Makes the calls of guarded tools creations of their run's task (see core/task.h). */
+#include "mcp/tools/tools.h"
+
+#include "base/err.h"
+#include "gate/caller/names.h"
+#include "gate/flow/task.h"
+
+/* A retry by name, or a further round of a call, belongs to an operation already. */
+static bool is_new_call(const struct mcp_call *call)
+{
+	return call->request->input.repeat.match != MATCH_NAMED && !call->has_continued;
+}
+
+/* The server's digest has no credentials. Another directory or destination only holds a call. */
+int mcp_task_before_claim(struct request *request)
+{
+	const struct mcp_call *call = request->owner;
+	struct store_task *task;
+	struct hasher hasher;
+
+	if (!request->input.tasks[TASK_OF_RUN].run || request->input.repeat.task || call->own ||
+	    request->input.repeat_kind != REPEAT_GUARDED || !is_new_call(call) ||
+	    (request->policy.action && request->policy.action->is_natural))
+		return 0;
+	task = request_task_new(request);
+	if (!task)
+		return FAIL_MEMORY;
+	task->may_create = task->is_declared = true;
+	hash_bytes(request->input.target.at, request->input.target.len, &task->route);
+	hasher_init(&hasher);
+	hasher_add(&hasher, &request->fingerprint, HASH_SIZE);
+	hasher_add_number(&hasher, (uint64_t)request->input.repeat.server);
+	hasher_end(&hasher, &task->content);
+	if (request->input.repeat.match == MATCH_KEY) {
+		hasher_init(&hasher);
+		hasher_add_part(&hasher, request->token);
+		task->key = hasher_end_number(&hasher) | 1;
+	}
+	return 0;
+}
+
+void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id)
+{
+	const struct request *request = call->request;
+
+	buf_printf(out, "This call was not run. ");
+	request_task_explain(request, "call", out);
+	request_task_quote(request, out);
+	if (operation_is_terminal(request->result.state))
+		mcp_repeat_write_advice(out, call, id);
+	else
+		buf_printf(out, " That call has no result yet, so this one is held until it has.");
+}

@@ -1,0 +1,50 @@
+/* The memory of tasks: task.c keeps their creations, and task_delete.c their DELETE requests. */
+#ifndef STORE_LOGIC_TASK_H
+#define STORE_LOGIC_TASK_H
+
+#include "store/logic/ledger.h"
+
+/* Is this write of a task a creation, or may it still become one? Reads only its flags and state.
+ */
+bool task_is_creation(const struct store_operation *record);
+
+/* The origin.flags of an operation that this claim makes. */
+uint64_t task_flags(const struct store_claim *claim);
+
+/* After `command` has ended `record`, which was to be kept for `claimed_ms`. */
+int task_end(struct ledger *ledger, const struct store_command *command,
+	     struct store_operation *record, int64_t claimed_ms);
+
+/*
+ *   0           *out_record is another run's creation that decides the claim, or NULL
+ *   STORE_MORE  submit the claim again
+ */
+int task_match(struct ledger *ledger, struct store_command *command,
+	       struct store_operation **out_record);
+
+/* After a claim that made or picked up command->record. */
+int task_add(struct ledger *ledger, const struct store_command *command);
+
+/* After a claim that met command->record: fills claim.earlier. */
+int task_describe(struct ledger *ledger, struct store_command *command);
+
+/* The part of a STORE_DELIVERED that concerns receipt.task. */
+int task_receipt(struct ledger *ledger, const struct store_command *command);
+
+/* The aliases that a write of `task` always reads. Returns their number. */
+enum { TASK_ALIASES_MAX = 4 * TASK_KINDS };
+size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_MAX]);
+
+/* task_delete.c */
+int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_t op);
+/* 1: a later DELETE of one of the claim's tasks may have removed what `record` created. */
+int task_find_delete(struct ledger *ledger, const struct store_task *task,
+		     const struct store_operation *record);
+
+/* Every alias of a task is made by this: `what` says which kind it is. */
+struct hash task_alias(const char *what, const struct hash *of, int64_t number);
+/* Leaves *out all zero if there is none. */
+int task_alias_get(struct ledger *ledger, struct hash hash, struct ledger_alias *out);
+int task_alias_put(struct ledger *ledger, struct hash hash, struct ledger_alias alias);
+
+#endif

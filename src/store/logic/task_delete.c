@@ -1,0 +1,126 @@
+/*
+ * The DELETE requests of a task. Replaying a creation that the task has deleted since would report
+ * a resource that does not exist.
+ *
+ * Each DELETE leaves three aliases: for its host, for its path and for the name that ends its path.
+ */
+#include "store/logic/task.h"
+
+#include "core/creation.h"
+#include "core/fingerprint/coding.h"
+#include "core/text.h"
+
+enum { DECODED_MAX = 16 * 1024 * 1024, SCRATCH_MAX = 64 * 1024 * 1024 };
+
+static struct hash alias_of(const struct store_task *task, enum task_kind of, const char *what,
+			    struct str text)
+{
+	struct hasher hasher;
+	struct hash hash;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, &task->runs[of].task, HASH_SIZE);
+	hasher_add(&hasher, &task->host, HASH_SIZE);
+	hasher_add_part(&hasher, text);
+	hasher_end(&hasher, &hash);
+	return task_alias(what, &hash, 0);
+}
+
+int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_t op)
+{
+	const struct ledger_alias alias = {.op = op};
+	struct arena mem;
+	struct str name;
+	int r = 0;
+
+	arena_init(&mem, SCRATCH_MAX);
+	name = creation_name(task->path, &mem);
+	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++) {
+		if (!task->runs[of].run)
+			continue;
+		r = task_alias_put(ledger, alias_of(task, of, "deleted host", STR("")), alias);
+		if (r == 0)
+			r = task_alias_put(ledger, alias_of(task, of, "deleted path", task->path),
+					   alias);
+		if (r == 0)
+			r = task_alias_put(ledger, alias_of(task, of, "deleted name", name), alias);
+	}
+	arena_fini(&mem);
+	return r;
+}
+
+/* The store is below the HTTP codec, and stored lines are well formed. */
+static struct str header_value(struct str lines, struct str name)
+{
+	struct str line;
+
+	while (str_split(&lines, '\n', &line)) {
+		if (str_equal_nocase(str_cut(line, str_find(line, ':')), name))
+			return str_trim(
+				str_from_index(str_cut(line, str_find(line, '\r')), name.len + 1));
+	}
+	return STR("");
+}
+
+static void read_names(const struct store_operation *record, struct buf *decoded, struct arena *mem,
+		       struct creation_names *out)
+{
+	const struct store_answer *answer = &record->answer;
+	struct fingerprint_error unused;
+	struct json_value *response;
+	struct json_error error;
+	struct str body;
+
+	creation_add_name(out, header_value(answer->headers, STR("Location")), mem);
+	creation_add_name(out, record->reference, mem);
+	creation_add_name(out, record->resource, mem);
+	if (coding_decode(header_value(answer->headers, STR("Content-Encoding")), answer->body,
+			  DECODED_MAX, decoded, &body, &unused) != 0)
+		return;
+	if (json_read(body, &json_limits_lenient, mem, &response, &error) == 0)
+		creation_add_names(out, response, mem);
+	else
+		creation_add_name(out, str_trim(str_cut(body, str_find(body, '\n'))), mem);
+}
+
+/* 1, 0 or a failure. */
+static int is_later(struct ledger *ledger, struct hash hash, const struct store_operation *record)
+{
+	struct ledger_alias alias;
+	int r = task_alias_get(ledger, hash, &alias);
+
+	return r < 0 ? r : alias.op > id_op(&record->id);
+}
+
+static int find_in(struct ledger *ledger, const struct store_task *task, enum task_kind of,
+		   const struct store_operation *record)
+{
+	struct creation_names names = {0};
+	struct buf decoded = {0};
+	struct arena mem;
+	int r = is_later(ledger, alias_of(task, of, "deleted host", STR("")), record);
+
+	if (r <= 0)
+		return r;
+	r = is_later(ledger, alias_of(task, of, "deleted path", task->path), record);
+	arena_init(&mem, SCRATCH_MAX);
+	if (r == 0)
+		read_names(record, &decoded, &mem, &names);
+	for (size_t i = 0; r == 0 && i < names.count; i++)
+		r = is_later(ledger, alias_of(task, of, "deleted name", names.names[i]), record);
+	arena_fini(&mem);
+	buf_fini(&decoded);
+	return r;
+}
+
+int task_find_delete(struct ledger *ledger, const struct store_task *task,
+		     const struct store_operation *record)
+{
+	int r = 0;
+
+	if (!task->path.len || task->is_delete || record->state != STATE_COMPLETED)
+		return 0;
+	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++)
+		r = task->runs[of].run ? find_in(ledger, task, of, record) : 0;
+	return r;
+}

@@ -1,0 +1,52 @@
+/* How a claim is matched to what other runs of its tasks created (see core/task.h). */
+#ifndef STORE_TASK_H
+#define STORE_TASK_H
+
+#include "core/task.h"
+#include "store/record.h"
+
+enum { STORE_QUOTES_MAX = 4, STORE_QUOTE_SIZE = 200 };
+
+/* A write that belongs to a task. No digest here covers a credential. */
+struct store_task {
+	struct task_run runs[TASK_KINDS];
+
+	bool may_create;	    /* it is not idempotent; otherwise it is only a DELETE */
+	bool is_declared;	    /* whatever its response, it is a creation if it completes */
+	struct hash route, content; /* of its method and path or mutation; of all of it */
+	int64_t key;		    /* of the idempotency key that its client chose; or 0 */
+
+	/* HTTP only, and only for a claim. */
+	bool is_delete;
+	struct hash host;
+	struct str path;
+};
+
+/* What stands against replaying the creation that a claim met. */
+enum task_obstacle {
+	TASK_REPLAYABLE,
+	TASK_DIFFERS, /* it is only on the same route, and this run has not replayed it */
+	TASK_OTHER_KEY,
+	TASK_DELETED,
+};
+
+struct store_quote {
+	struct operation_id id;
+	enum operation_state state;
+	int status;
+	struct str body; /* its start; or empty */
+};
+
+/* For a claim that met, or has joined, an operation of another run. */
+struct store_task_match {
+	enum task_obstacle obstacle;
+	bool may_resume; /* the claim may send that operation if it turns out not to have executed
+			  */
+	struct str run;	 /* that made it */
+
+	/* With TASK_DIFFERS: the next creations on the route. */
+	struct store_quote *quotes;
+	size_t quote_count;
+};
+
+#endif
