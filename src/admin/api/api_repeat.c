@@ -53,6 +53,8 @@ static const char *why_not(const struct store_command *found)
 {
 	const struct store_operation *operation = &found->operation;
 
+	if (operation->origin.flags & ORIGIN_TASK)
+		return NULL; /* it may hold other writes of its task */
 	if (!str_starts_with(operation->token, STR(KEYLESS_KEY_PREFIX)) &&
 	    !may_have_sdk_key(found) &&
 	    !str_starts_with(operation->upstream, STR(SETTINGS_MCP_PREFIX)))

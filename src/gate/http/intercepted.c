@@ -156,7 +156,7 @@ static void describe(struct request *request)
 	own->item.content = content_digest(request);
 	own->write.run = recent_run_digest(own->interception->run);
 	own->write.digest = route_digest(request);
-	own->is_idempotent = request_kind_is_idempotent(request);
+	own->is_idempotent = request_kind_of(request) == REPEAT_IDEMPOTENT;
 	own->item.route = own->is_idempotent ? 0 : own->write.digest;
 }
 

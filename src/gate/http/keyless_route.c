@@ -121,12 +121,24 @@ static enum handling handle_undeclared(const struct policy *policy, struct excha
 			      access == ACCESS_NEEDS_BODY ? HANDLE_PEEK : HANDLE_PROTECT);
 }
 
+/* A task must remember what it has deleted. */
+static bool is_delete_of_task(const struct exchange *exchange)
+{
+	const struct interception *interception = interception_of(exchange);
+
+	return interception && interception->task.len &&
+	       str_equal(exchange->request.method, STR("DELETE"));
+}
+
 /* Forwarding must neither reach another upstream nor lift a lower size limit. */
 static enum handling handle_declared(const struct policy *policy, struct exchange *exchange,
 				     enum without_token mode, enum pattern_kind pattern)
 {
 	if (policy->action->is_natural)
-		return pattern == PATTERN_GUARD ? HANDLE_PROTECT : HANDLE_BYPASS;
+		return pattern == PATTERN_GUARD ||
+				       (keyless_generates(mode) && is_delete_of_task(exchange))
+			       ? HANDLE_PROTECT
+			       : HANDLE_BYPASS;
 	if (!policy->action->forwards_invalid || !keyless_generates(mode) ||
 	    !keyless_generates(upstream_mode(policy, exchange->keyless)) ||
 	    policy->upstream != exchange->upstream ||

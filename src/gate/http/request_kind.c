@@ -23,18 +23,12 @@ enum repeat_kind request_kind_of(const struct request *request)
 
 	if (pattern == PATTERN_GUARD)
 		return REPEAT_GUARDED;
+	if (action && action->is_natural)
+		return REPEAT_IDEMPOTENT;
 	if (action)
 		return action->is_repeatable ? REPEAT_FREE : REPEAT_GUARDED;
 	return pattern != PATTERN_REPEATABLE && is_idempotent(request) ? REPEAT_IDEMPOTENT
 								       : REPEAT_FREE;
-}
-
-bool request_kind_is_idempotent(const struct request *request)
-{
-	const struct action *action = request->policy.action;
-
-	return request_kind_of(request) == REPEAT_IDEMPOTENT ||
-	       (action && action->is_natural && !request_kind_is_pinned(request));
 }
 
 bool request_kind_is_pinned(const struct request *request)

@@ -15,9 +15,6 @@ struct request;
  */
 enum repeat_kind request_kind_of(const struct request *request);
 
-/* By its method, or because its action says so. */
-bool request_kind_is_idempotent(const struct request *request);
-
 /* Does a --guard pattern of its run match it? */
 bool request_kind_is_pinned(const struct request *request);
 

@@ -12,6 +12,7 @@
 #include "gate/http/request_digests.h"
 #include "gate/http/request_kind.h"
 #include "gate/interception.h"
+#include "gate/reads.h"
 
 /* `at` is NULL without memory. */
 static struct str path_of(struct request *request)
@@ -30,9 +31,14 @@ static struct str path_of(struct request *request)
 /* A document that cannot be read adds no name, which only widens its route. */
 static void add_mutations(const struct request *request, struct hasher *hasher)
 {
-	const struct json_value *body = request->reading->body;
+	const struct exchange *exchange = request->owner;
+	const struct routed_request routed = {.head = &exchange->request,
+					      .body = request->input.body,
+					      .has_body = true,
+					      .is_collected = true};
 	const struct action *action = request->policy.action;
 	struct graphql_mutation *mutation = NULL;
+	const struct json_value *body;
 	struct arena mem;
 
 	if (action && action->mutation.len) {
@@ -40,6 +46,7 @@ static void add_mutations(const struct request *request, struct hasher *hasher)
 		return;
 	}
 	arena_init(&mem, request->policy.settings->limits.request_memory);
+	body = reads_graphql_body(request->policy.settings, &routed, &mem);
 	if (body && body->type == JSON_OBJECT &&
 	    graphql_list_mutations(body, &mem, &mutation) == 0) {
 		for (; mutation; mutation = mutation->next)
@@ -107,7 +114,7 @@ int task_write_before_claim(struct request *request)
 			request->policy.settings, policy_upstream(&request->policy), exchange);
 	if (!request_has_task(request) || request->input.repeat.task)
 		return 0;
-	may_create = !request_kind_is_idempotent(request);
+	may_create = request_kind_of(request) != REPEAT_IDEMPOTENT;
 	if (!may_create && !is_delete)
 		return 0;
 	task = request_task_new(request);

@@ -19,6 +19,7 @@ foreach file : [
     'test_access_token.c',
     'test_backoff.c',
     'test_caller.c',
+    'test_creation.c',
     'test_named_read.c',
     'test_operation.c',
     'test_outcome.c',
