@@ -93,15 +93,19 @@ void creation_add_names(struct creation_names *names, const struct json_value *r
 	add_names(names, response, 0, mem);
 }
 
+/* As a whole value of JSON or of a form. */
 static bool is_echo(struct str value, struct str request_body)
 {
-	const char *found = request_body.len
-				    ? memmem(request_body.at, request_body.len, value.at, value.len)
-				    : NULL;
+	for (size_t at = 1; at + value.len <= request_body.len; at++) {
+		struct str rest = str_from_index(request_body, at);
+		char before = request_body.at[at - 1];
 
-	return found && found > request_body.at && (found[-1] == '"' || found[-1] == '=') &&
-	       (found + value.len == request_body.at + request_body.len ||
-		found[value.len] == '"' || found[value.len] == '&');
+		if ((before == '"' || before == '=') && str_starts_with(rest, value) &&
+		    (rest.len == value.len || rest.at[value.len] == '"' ||
+		     rest.at[value.len] == '&'))
+			return true;
+	}
+	return false;
 }
 
 /* A key is the name of an issue or an object more often than a credential. */
