@@ -2,14 +2,25 @@
 #ifndef ATTACH_HUB_H
 #define ATTACH_HUB_H
 
+#include "base/list.h"
+#include "base/str.h"
+
 #include <limits.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+
+/* The report of a live run, to which the wrappers in its task add. */
+struct hub_report {
+	struct list link;
+	struct str run;
+	struct run_report *report;
+};
 
 struct attach_hub {
 	struct worker *worker;
 	char data[PATH_MAX];	   /* the canonical data directory */
 	atomic_uint session_count; /* of runs and stdio clients */
+	struct list reports;	   /* on the worker */
 
 	/* record.c, on the worker */
 	unsigned run_count;

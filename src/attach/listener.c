@@ -92,6 +92,7 @@ void attach_listener_init(struct attach_listener *listener, struct gate *gate)
 		.fd = -1,
 		.sweeper.sweep = sweep,
 	};
+	list_init(&listener->hub.reports);
 	if (!realpath(data, listener->hub.data))
 		snprintf(listener->hub.data, sizeof(listener->hub.data), "%s", data);
 	run_record_identify_gateway(gate, listener->hub.data);

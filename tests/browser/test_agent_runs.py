@@ -55,3 +55,22 @@ def test_page_of_a_run_shows_its_report(page, gate, upstream, tmp_path):
     page.shot('run-report')
     page.driver.execute_script("document.querySelector('.run-report tbody a').click()")
     page.wait_text('The outcome of this write is unknown')
+
+
+@pytest.mark.slow
+def test_task_leads_to_its_operations_and_replays(page, gate, upstream, tmp_path):
+    shell = Shell(tmp_path)
+    for _ in range(2):
+        ran = shell.under(('--data', gate.data, '--host', '127.0.0.1', '--task', '<b>issue #49'),
+                          ('curl', '-sSfd', 'a', upstream.url + '/notes'))
+    assert '1 replayed' in ran.stderr
+    page.use_link()
+    page.open('runs')
+    page.wait_text('task <b>issue #49')
+    assert 'needs attention' not in page.text
+    page.driver.execute_script("document.querySelector('main tbody a').click()")
+    page.wait_text('replayed from run_')
+    page.wait_text('task <b>issue #49')
+    page.shot('task-replays')
+    page.driver.execute_script("document.querySelector('a[href*=\"task=\"]').click()")
+    page.wait_text('/notes')

@@ -5,7 +5,7 @@
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
 #include "gate/caller/names.h"
-#include "gate/flow/request.h"
+#include "gate/flow/task_report.h"
 #include "gate/http/keyless.h"
 #include "gate/http/recent_writes.h"
 #include "gate/http/request_kind.h"
@@ -55,6 +55,20 @@ void intercepted_begin(struct request *request)
 	atomic_fetch_add(&interception->counters->writes, 1);
 }
 
+/* A request can name an account that is not its run's, and accounts never share a task. */
+static void scope_task(struct request *request, const struct interception *interception)
+{
+	struct hash *task = &request->input.tasks[TASK_OF_RUN].task;
+	struct str name = interception->task;
+
+	if (!interception->task_run.run ||
+	    request->policy.settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
+		return;
+	if (request->policy.settings->accounts.from != SETTINGS_ACCOUNTS_KEY)
+		name = str_of((const char *)interception->task_run.task.bytes, HASH_SIZE);
+	*task = task_run_of(TASK_OF_RUN, request->input.caller.account, name, STR("")).task;
+}
+
 /* The upstream or the action already stands for the host of its URL, but not for an alias. */
 void intercepted_identify(struct request *request)
 {
@@ -63,8 +77,10 @@ void intercepted_identify(struct request *request)
 	struct hasher hasher;
 	uint64_t digest;
 
-	if (!interception ||
-	    destination_is_url(&interception->destination, policy_upstream(&request->policy)))
+	if (!interception)
+		return;
+	scope_task(request, interception);
+	if (destination_is_url(&interception->destination, policy_upstream(&request->policy)))
 		return;
 	hasher_init(&hasher);
 	hasher_add_part(&hasher, str_from(interception->destination.host.name));
@@ -378,6 +394,7 @@ void intercepted_answer(struct request *request)
 	if (request->result.has_operation) {
 		describe(request);
 		report_outcome(request);
+		task_report(request, &own->item.place, own->interception->report);
 	}
 	if (own->has_begun && !keyless_may_take_effect(request))
 		recent_remove(&own->interception->recent->keyed, &own->item.id);

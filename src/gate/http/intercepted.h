@@ -19,7 +19,7 @@ struct request;
 /* Names its run, and counts it. */
 void intercepted_begin(struct request *request);
 
-/* After tenant_identify(): makes the host part of the request's identity. */
+/* After tenant_identify(): makes the host part of the request's identity, and scopes its task. */
 void intercepted_identify(struct request *request);
 
 void intercepted_before_step(struct request *request);

@@ -87,6 +87,8 @@ void mcp_confirm_fini(struct mcp_session *session);
 /* task.c: for `counterfoil run --task`. */
 int mcp_task_before_claim(struct request *request);
 void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id);
+/* Before its result is sent: adds it to the report of the run that it inherited its task from. */
+void mcp_task_report(const struct mcp_call *call);
 
 /* repeat_text.c: what the model reads. */
 /* Why the call was held, and the advice. The earlier result may follow. */

@@ -120,6 +120,7 @@ static void answer(struct request *request)
 	}
 	if (result->problem.problem)
 		metrics_add(&request->worker->metrics.problems[result->problem.problem], 1);
+	mcp_task_report(call);
 	is_sent = send_result(call);
 	call->delivery = is_sent || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;
 	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT ||

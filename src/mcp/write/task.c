@@ -1,9 +1,11 @@
 /* Makes the calls of guarded tools creations of their run's task (see core/task.h). */
 #include "mcp/tools/tools.h"
 
+#include "attach/hub.h"
 #include "base/err.h"
 #include "gate/caller/names.h"
 #include "gate/flow/task.h"
+#include "gate/flow/task_report.h"
 
 /* A retry by name, or a further round of a call, belongs to an operation already. */
 static bool is_new_call(const struct mcp_call *call)
@@ -50,4 +52,22 @@ void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id)
 		mcp_repeat_write_advice(out, call, id);
 	else
 		buf_printf(out, " That call has no result yet, so this one is held until it has.");
+}
+
+void mcp_task_report(const struct mcp_call *call)
+{
+	const struct attach_hello *hello = &call->session->hello;
+	struct report_place place = {.method = TOOL_CALL_METHOD};
+	struct list *link, *after;
+
+	if (!request_has_other_runs_result(call->request))
+		return;
+	snprintf(place.host, sizeof(place.host), "%s/", hello->name);
+	report_place_set_path(&place, call->tool);
+	list_for_each (link, after, &call->session->hub->attach->reports) {
+		const struct hub_report *run = list_entry(link, struct hub_report, link);
+
+		if (str_equal(run->run, str_from(hello->task.run)))
+			task_report(call->request, &place, run->report);
+	}
 }

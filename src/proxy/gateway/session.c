@@ -31,6 +31,7 @@ struct run_session {
 	unsigned lookups;
 	size_t lookup_position; /* in the report */
 	struct run_record *record;
+	struct hub_report listed;
 	struct loop_timer saving; /* of the report, for the console */
 	bool has_ended;
 	struct tls_context *tls; /* NULL until a connection needs it */
@@ -175,6 +176,7 @@ static void session_drop(struct run_session *session)
 	if (--session->holders)
 		return;
 	loop_timer_cancel(&session->saving);
+	list_remove(&session->listed.link);
 	save_report(session);
 	run_record_free(session->record);
 	project_leave(session->project);
@@ -206,6 +208,9 @@ static void record_start(struct loop_post *post)
 	remember_unfinished(session);
 	run_report_resume(&session->shared->report);
 	session->record = run_record_open(session->hub, &session->facts);
+	session->listed =
+		(struct hub_report){.run = session->facts.id, .report = &session->shared->report};
+	list_append(&session->hub->reports, &session->listed.link);
 	loop_timer_init(&session->saving, save_again);
 	save_again(&session->saving);
 }

@@ -75,3 +75,77 @@ def test_wrappers_and_nested_runs_inherit_from_a_live_run(shell, plain):
     run.end()
     wrapper(shell, run.env).call(text='c')
     assert [each.get('task') for each in listed(shell)] == ['outer'] * 3 + ['inner'] * 2 + [None]
+
+
+def post(run, url, body='a'):
+    return run.curl('-H', f'Authorization: Bearer {run.id}', '-d', body, url)[0]
+
+
+def test_report_names_replays_and_the_command_that_releases_a_hold(shell, plain):
+    first, second = (shell.open('--task', 'a', *HOST) for _ in range(2))
+    assert [post(first, plain.url + path) for path in ('/x', '/x', '/y')] == [201] * 3
+    wrapper(shell, first.env, '--name', 'mail').call(text='a')
+    first.end()
+    assert [post(second, plain.url + '/x') for _ in range(2)] == [201] * 2
+    assert post(second, plain.url + '/y', 'reworded') == 409
+    wrapper(shell, second.env, '--name', 'mail').call(text='a')
+    assert second.end().endswith('3 writes, 2 replayed, 1 stopped as a repeat')
+    *_, held, call = listed(shell)
+    host = f'127.0.0.1:{plain.port}'
+    assert second.report == [
+        f'POST {host}/x: replayed from {first.id} (2 times). See `counterfoil op list --run {first.id}`',
+        f'tools/call mail/write: replayed from {call["run"]}. See `counterfoil op show {call["id"]}`',
+        f'POST {host}/y: held, because it may repeat a write from {first.id}. '
+        f'If it is a new write, allow it with `counterfoil op repeat {held["id"]}`']
+    [record] = until(lambda: [each for each in shell.ask('op', 'runs')['runs']
+                              if each['id'] == second.id and each['ended']])
+    assert [(each['run'], each['count']) for each in record['replayed']] == [(first.id, 2), (call['run'], 1)]
+    assert [(each['kind'], each['operation']) for each in record['attention']['items']] == [('task_held', held['id'])]
+    assert shell.run('op', 'repeat', held['id']).returncode == 0
+    assert post(shell.open('--task', 'a', *HOST), plain.url + '/y', 'reworded') == 201
+    assert (plain.effects('/x'), plain.effects('/y'), shell.effects()) == (2, 2, 1)
+
+
+def test_report_of_many_replays_is_short_and_needs_no_attention(shell, plain):
+    first, second = (shell.open('--task', 'a', *HOST) for _ in range(2))
+    for run in (first, second):
+        post(run, plain.url + '/x/[1-30]')
+    assert second.end().endswith('30 writes, 30 replayed') and plain.effects() == 30
+    assert len(second.report) == 7 and second.report[-1].startswith(f'Other writes: replayed from {first.id} (24 ')
+    record = until(lambda: [each for each in shell.ask('op', 'runs')['runs'] if each['ended']])[0]
+    assert record['attention'] is None and sum(each['count'] for each in record['replayed']) == 30
+
+
+def test_nested_runs_and_restarted_servers_are_the_same_run(shell, plain):
+    """So they do not hold each other's different writes. A later run gets the results."""
+    def work(run):
+        for text in 'ab':
+            assert post(shell.open(*HOST, env=run.env), plain.url + '/x', text) == 201
+            assert not wrapper(shell, run.env).call(text=text).get('isError')
+        return run.end()
+
+    for _ in range(2):
+        work(shell.open('--task', 'a'))
+        shell.stop_gateway()
+        assert plain.effects('/x') == shell.effects() == 2
+
+
+def test_observing_run_holds_no_call_of_its_wrappers(shell):
+    for text, options in (('a', ()), ('b', ('--observe',))):
+        assert not wrapper(shell, shell.open('--task', 'a', *options).env).call(text=text).get('isError')
+    assert [each['task'] for each in listed(shell)] == ['a', 'a'] and shell.effects() == 2
+
+
+@pytest.mark.parametrize('accounts', ['credential', 'key'])
+def test_task_belongs_to_the_account(shell, plain, accounts):
+    """Two keys of one account share it. Another account does not, even with its own key inside that run."""
+    config = shell.configure(accounts={'from': accounts})
+    shell.under(config, ('true',))
+    keys = [shell.ask('key', 'create', '--account', account)['key'] for account in ('one', 'one', 'two', 'three')]
+    for key, effects in zip(keys, (1, 1, 2)):
+        run = shell.open('--task', 'a', *config, *HOST, env={'COUNTERFOIL_KEY': key})
+        assert post(run, plain.url + '/x') == 201 and plain.effects('/x') == effects
+    if accounts == 'key':
+        run = shell.open('--task', 'a', *config, *HOST, env={'COUNTERFOIL_KEY': keys[0]})
+        assert run.curl('-H', f'Authorization: Bearer {keys[3]}', '-d', 'a', plain.url + '/x')[0] == 201
+        assert plain.effects('/x') == 3
