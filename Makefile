@@ -47,7 +47,7 @@ QUICK_CLANG = CC=clang CC_LD=mold CFLAGS=-gline-tables-only
 SANITIZED = -Dbuildtype=debugoptimized -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
-	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run \
+	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
 	deb test-packages test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
@@ -221,6 +221,10 @@ bench-mcp: build ## measure MCP calls beside mcp-proxy; needs micromamba
 bench-run: build ## measure the intercepting proxy of counterfoil run
 	@tools/setup test
 	$(PYTHON) bench/intercept.py --binary $(BUILD)/counterfoil --directory $(BUILD)
+
+bench-task: build ## measure the restart of a task of 1,000 and of 10,000 writes
+	@tools/setup test
+	$(PYTHON) bench/restart.py --binary $(BUILD)/counterfoil --directory $(BUILD)
 
 bench-postgres: build ## measure the PostgreSQL store beside SQLite
 	@tools/setup bench postgres

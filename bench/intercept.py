@@ -100,8 +100,9 @@ class Bench:
             finally:
                 process.terminate()
 
-    def argv(self, data: str, *command: str) -> list[str]:
-        return [str(self.binary), 'run', '--data', str(self.folder / data), '--host', 'localhost', '--', *command]
+    def argv(self, data: str, *command: str, options: tuple[str, ...] = ()) -> list[str]:
+        return [str(self.binary), 'run', '--data', str(self.folder / data), '--host', 'localhost', *options, '--',
+                *command]
 
     def gateway(self, data: str) -> int:
         return int((self.folder / data / 'lock').read_text())
