@@ -9,13 +9,13 @@ import subprocess
 
 import pytest
 
-from harness.certs import Certificates
 from harness.mcp import until
 from harness.run import Shell
 from harness.upstream import answer
-from servers import Gitea, installed
+from servers import installed
 
-NAME = 'git.localhost'  # resolves to loopback, and unlike localhost itself, Go sends it to a proxy
+from .conftest import NAME
+
 SECONDS = 120
 
 REQUESTS = """
@@ -46,22 +46,6 @@ CLIENTS = {
     'requests': lambda: ('/usr/bin/python3', '-c', REQUESTS),
     'fetch': lambda: (installed('node'), '--input-type=module', '-e', FETCH),
 }
-
-
-@pytest.fixture(scope='module')
-def gitea(tmp_path_factory):
-    with Gitea(certs=Certificates(tmp_path_factory.mktemp('certs'), NAME)) as server:
-        server.api('POST', '/user/repos', {'name': 'notes', 'auto_init': True, 'private': True})
-        yield server
-
-
-@pytest.fixture
-def shell(tmp_path, gitea):
-    shell = Shell(tmp_path)
-    shell.variables.update(SSL_CERT_FILE=str(gitea.certs.ca), TOKEN=gitea.token, GH_TOKEN='unused',
-                           GH_NO_UPDATE_NOTIFIER='1', GH_TELEMETRY='false', DO_NOT_TRACK='1', GIT_TERMINAL_PROMPT='0')
-    yield shell
-    shell.stop()
 
 
 @contextlib.contextmanager
