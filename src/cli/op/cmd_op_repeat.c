@@ -42,7 +42,9 @@ const struct command command_op_repeat = {
 		"The\n"
 		"next request that is identical to OP runs once, as a new operation. If the "
 		"outcome\n"
-		"of OP is unknown, check the upstream first, because both may take effect.\n",
+		"of OP is unknown, check the upstream first, because both may take effect.\n"
+		"If a task held a write because of OP, that write runs instead, even if it "
+		"differs.\n",
 	.options = repeat_options,
 	.option_count = sizeof(repeat_options) / sizeof(repeat_options[0]),
 	.operands_min = 1,
