@@ -19,12 +19,15 @@ const INSTALLED = Symbol.for('counterfoil.hook');
 const ROUTE = Symbol('route'); // in connection options: what tls.connect() has decided
 const CONTACTS_MAX = 256;
 const WATCH_MS = 1000;
+const SENT_ELSEWHERE = 0; // offsets in a wrapped server's file; see src/proxy/server_link.h
+const UNOBSERVABLE = 1;
 
 // Deno and Bun use the proxy variables, and Deno may not be allowed to read the environment.
 const description = process.versions.deno || process.versions.bun ? '' : process.env.COUNTERFOIL_HOOK;
 const runs = (description || '').split(';').filter(Boolean).map(parseRun);
 const tunnels = new WeakMap(); // the route of each redirected socket
 const contacts = new Set();
+const elsewhere = new WeakSet(); // in a wrapped server, the sockets that the gateway does not see
 let undiciTarget; // the host and port that undici is about to connect to
 let undiciChannel; // old releases drop a channel that nothing refers to
 let seesListener = false; // the program may have copied a listener's URL
@@ -41,7 +44,9 @@ function install() {
   quietly(renewEnvironmentAgents);
   if (!runs.some(isLive)) return;
   hideNpmRoots();
-  whenLoaded({ net: patchNet, tls: patchTls, child_process: patchChildProcess, worker_threads: patchWorker });
+  whenLoaded({
+    net: patchNet, tls: patchTls, http2: patchHttp2, child_process: patchChildProcess, worker_threads: patchWorker,
+  });
   patchProcess();
 }
 
@@ -80,16 +85,36 @@ function whenLoaded(patches) {
 // Runs
 
 function parseRun(text) {
-  const [port, secret, pid, pipe, hosts = '', ca] = text.split(' ');
+  const [port, given, pid, pipe, hosts = '', ca] = text.split(' ');
+  const flags = quietly(() => serverFile(text, given));
+  const secret = flags ? given : String(given).split('.')[0];
   return {
     port: Number(port),
     secret,
+    flags,
     pid: Number(pid),
     pipe,
     hosts: new Set(hosts.split(',')),
     ca: `-----BEGIN CERTIFICATE-----\n${(ca || '').replace(/.{1,64}/g, '$&\n')}-----END CERTIFICATE-----\n`,
     url: `http://counterfoil:${secret}@${LOOPBACK}:${port}`,
   };
+}
+
+// A process that could not report its other traffic must not pass for the wrapped server.
+function serverFile(text, secret) {
+  const server = secret.split('.')[1];
+  if (!server) return undefined;
+  const path = `${Buffer.from(/ data=(\w+)/.exec(text)[1], 'hex')}/mcp-flags-${server}`;
+  fs.closeSync(fs.openSync(path, 'r+'));
+  return path;
+}
+
+function setFlag(flag) {
+  new Set(runs.map((run) => run.flags).filter(Boolean)).forEach((path) => quietly(() => {
+    const fd = fs.openSync(path, 'r+');
+    quietly(() => fs.writeSync(fd, '1', flag));
+    fs.closeSync(fd);
+  }));
 }
 
 function openPipe(run) {
@@ -185,6 +210,7 @@ function patchNet(net) {
     const route = options && (ROUTE in options ? options[ROUTE] : quietly(() => findRoute(options)));
 
     tunnels.delete(this);
+    quietly(() => noteConnection(this, route ? route.run : options && listenerAt(options.host, options.port)));
     if (listener && !isLive(listener)) { // another user may have its port by now
       const lookup = (name, hints, done) => process.nextTick(done, refusal(listener.port));
       restoreVariables(process.env);
@@ -200,10 +226,32 @@ function patchNet(net) {
     return this;
   };
 
+  if (runs.some((run) => run.flags)) watchWrites(net);
   undiciChannel = require('diagnostics_channel').channel('undici:client:beforeConnect');
   undiciChannel.subscribe((message) => quietly(() => {
     undiciTarget = authority(canonicalName(message.connectParams.hostname), Number(message.connectParams.port));
   }));
+}
+
+function noteConnection(socket, run) {
+  if (run && run.flags) elsewhere.delete(socket);
+  else elsewhere.add(socket);
+}
+
+// A TLS socket on top of another one writes past it.
+function watchWrites(net) {
+  const write = net.Socket.prototype._writeGeneric;
+
+  if (!write) setFlag(UNOBSERVABLE);
+  net.Socket.prototype._writeGeneric = function (...args) {
+    if (elsewhere.has(this) || elsewhere.has(this._parent)) setFlag(SENT_ELSEWHERE);
+    return write.apply(this, args);
+  };
+}
+
+// An HTTP/2 session writes past its socket.
+function patchHttp2(http2) {
+  if (runs.some((run) => run.flags)) changeArguments(http2, 'connect', () => setFlag(UNOBSERVABLE));
 }
 
 // This comes before the TLS handshake and any buffered write. The listener does not respond, so the rest is the client's

@@ -1,4 +1,4 @@
-sources += files('egress.c')
+sources += files('egress.c', 'server_link.c')
 
 subdir('process')
 subdir('gateway')

@@ -71,6 +71,7 @@ struct run_handover {
 	struct run_target target; /* with its port */
 	bool is_https;		  /* the scheme of the URL that the client asked for */
 	bool is_tunnel;		  /* after CONNECT; otherwise a single request in absolute form */
+	uint64_t server;	  /* protocol 2: see proxy/server_link.h; or 0 */
 };
 
 enum { RUN_HANDOVER_SIZE_1 = 324 };

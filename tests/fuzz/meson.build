@@ -48,6 +48,7 @@ fuzz_targets = [
   'rules',
   'scan',
   'scenario',
+  'server_link',
   'sse',
   'stream',
   'timestamp',

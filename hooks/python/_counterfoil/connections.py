@@ -1,6 +1,7 @@
 """Sends connections to the named hosts through the run's listener."""
 from __future__ import annotations
 
+from .elsewhere import watch_sends
 from .hosts import Address, LOOPBACK, authority, find_run, is_named, name_of, report_contact, runs
 from .leftover import stand_in_for_listener
 from .patching import put
@@ -147,4 +148,5 @@ def patch_socket(socket: Any) -> None:
 
     put(socket.socket, 'connect', connect)
     put(socket.socket, 'connect_ex', connect_ex)
+    watch_sends(socket.socket, 'send', 'sendall', 'sendmsg', 'sendfile')
     patch_resolver(socket)

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 from . import connections
 from .connections import decide, divert
+from .elsewhere import note_native_connection
 from .hosts import is_named, name_of, runs
 from .patching import before, put
 
@@ -52,6 +53,7 @@ def patch_uvloop(uvloop: Any) -> None:
                     if is_tls and named.get('server_hostname') is None:
                         named['server_hostname'] = host
                     return create(self, factory, **dict(named, sock=socket.socket(fileno=sock.detach())))
+        note_native_connection(host, port, named.get('sock'))
         return create(self, factory, host, port, **named)
 
     def keep_host(self: Any, sock: Socket, address: Any) -> None:

@@ -24,6 +24,13 @@ class Run:
         self.hosts = {(each.rpartition(':')[0], int(each.rpartition(':')[2])) for each in hosts.split(',') if each}
         self.names = {name for name, _ in self.hosts}
         self.url = 'http://counterfoil:%s@%s:%s' % (self.secret, LOOPBACK, port)
+        self.flags = ''  # in a wrapped MCP server, its file
+        secret, _, server = self.secret.partition('.')
+        if server:
+            data = os.fsdecode(bytes.fromhex(entry.partition(' data=')[2].partition(' ')[0]))
+            self.flags = '%s/mcp-flags-%s' % (data, server)
+            if not posix.access(self.flags, os.W_OK):  # it could not report its other traffic
+                self.secret, self.flags = secret, ''
 
     def is_live(self, contact: str = '') -> bool:
         try:

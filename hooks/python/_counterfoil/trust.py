@@ -5,6 +5,7 @@ import os
 import sys
 
 from .connections import decide
+from .elsewhere import watch_sends
 from .hosts import name_of, runs
 from .patching import before, put
 from .variables import is_deleted_file, restore_variables
@@ -43,6 +44,7 @@ def patch_ssl(ssl: Any) -> None:
     before(ssl.SSLContext, 'wrap_socket', lambda self, sock, *_, **__: decide(sock, True))
     before(ssl.SSLContext, 'set_default_verify_paths', lambda _: restore_variables())
     put(ssl.SSLContext, 'load_verify_locations', load_verify_locations)
+    watch_sends(ssl.SSLSocket, 'send', 'write')
 
 
 def patch_pyopenssl(module: Any) -> None:
@@ -54,3 +56,4 @@ def patch_pyopenssl(module: Any) -> None:
             connection.get_context().get_cert_store().add_cert(crypto.load_certificate(crypto.FILETYPE_ASN1, ca))
 
     before(module.Connection, 'set_connect_state', trust)
+    watch_sends(module.Connection, 'send', 'sendall')

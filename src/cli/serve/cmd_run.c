@@ -144,7 +144,7 @@ int supervision_attach(struct supervision *run)
 
 int supervision_build_environment(struct supervision *run)
 {
-	char data[PATH_MAX];
+	char *data = run->listener.data;
 	struct buf ca;
 	int error = 0;
 

@@ -7,6 +7,7 @@
 #include "mcp/process/wrapper.h"
 
 #include "mcp/process/scope.h"
+#include "proxy/server_link.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,7 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { COPY_SIZE = 64 * 1024 };
+enum { COPY_SIZE = 64 * 1024, ENVIRONMENT_MEMORY = 8 * 1024 * 1024 };
 
 /* After a failed call. The host's descriptors may be non-blocking. */
 static bool may_retry(int fd, short event)
@@ -128,6 +129,17 @@ void mcp_wrap_prepare(struct attach_client *attach, char *const *command)
 		mcp_scope_identify(command, &attach->hello);
 }
 
+static void link_server(const struct attach_client *attach, int input_fd)
+{
+	static struct arena mem;
+	uint64_t id = server_link_id(input_fd);
+
+	arena_init(&mem, ENVIRONMENT_MEMORY);
+	if (attach->reply.protocol > ATTACH_PROTOCOL_1)
+		server_link_create(attach->data, id);
+	server_link_environment(environ, attach->data, id, &mem);
+}
+
 enum attach_status mcp_wrap(struct attach_client *attach, char *const *command,
 			    struct mcp_companion *companion)
 {
@@ -145,8 +157,10 @@ enum attach_status mcp_wrap(struct attach_client *attach, char *const *command,
 	if (status != ATTACH_OK)
 		return status;
 	if (command) {
-		pid_t pid = fork();
+		pid_t pid;
 
+		link_server(attach, ours[MCP_TO_SERVER]);
+		pid = fork();
 		if (pid < 0)
 			return cannot_start(attach, errno);
 		if (pid == 0) {

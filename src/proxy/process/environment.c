@@ -6,8 +6,10 @@
  */
 #include "proxy/process/environment.h"
 
+#include "gate/caller/names.h"
 #include "proxy/process/browser.h"
 #include "proxy/process/roots.h"
+#include "proxy/server_link.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -283,6 +285,32 @@ char *const *environment_adapt_command(struct environment *environment, char *co
 	return longer;
 }
 
+/* Two runs with the same digest protect the same writes in the same way. */
+static int64_t rules_digest(const struct link *link)
+{
+	const struct run_shared *shared = link->shared;
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	for (size_t i = 0; i < shared->target_count; i++) {
+		hasher_add_part(&hasher, str_from(shared->targets[i].host.name));
+		hasher_add_number(&hasher, shared->targets[i].host.port);
+		hasher_add_part(&hasher, str_from(shared->targets[i].profile));
+	}
+	hasher_add(&hasher, &shared->patterns, sizeof(shared->patterns));
+	hasher_add_number(&hasher, shared->observes);
+	hasher_add_part(&hasher, str_from(link->attach.hello.config));
+	return hasher_end_number(&hasher);
+}
+
+static void describe_for_wrappers(const struct proxy_listener *listener, struct buf *out)
+{
+	buf_append_str(out, STR(" data="));
+	for (const char *at = listener->data; *at; at++)
+		buf_printf(out, "%02x", (unsigned char)*at);
+	buf_printf(out, " rules=%llx", (unsigned long long)rules_digest(listener->link));
+}
+
 /* Without hooks, the command still has the proxy variables. */
 static bool put_hooks(struct environment *environment, const struct proxy_listener *listener,
 		      struct str ca_pem)
@@ -297,6 +325,7 @@ static bool put_hooks(struct environment *environment, const struct proxy_listen
 	}
 	buf_init(&entry, ENVIRONMENT_MEMORY);
 	hooks_describe(hooks, listener->link->shared, listener->secret, ca_pem, &entry);
+	describe_for_wrappers(listener, &entry);
 	/* By this field, `counterfoil mcp` of any release knows that each run has a new value. */
 	buf_printf(&entry, " proxy=%s", listener->url);
 	buf_append_byte(&entry, '\0');
@@ -357,6 +386,7 @@ bool environment_build(struct environment *environment, const struct proxy_liste
 {
 	const struct run_shared *shared = listener->link->shared;
 	size_t count = 0;
+	bool is_done;
 
 	while (environ[count])
 		count++;
@@ -368,11 +398,15 @@ bool environment_build(struct environment *environment, const struct proxy_liste
 	if (!environment->variables)
 		return false;
 	memcpy(environment->variables, environ, count * sizeof(char *));
-	return put_proxy(environment, shared, listener->url) &&
-	       put(environment, "COUNTERFOIL_RUN", str_from(shared->id)) &&
-	       put(environment, "COUNTERFOIL_DATA", str_from(data)) && put_path(environment) &&
-	       make_directory(environment) && put_hooks(environment, listener, ca_pem) &&
-	       put_roots(environment, ca_pem) && put_wget(environment);
+	is_done = put_proxy(environment, shared, listener->url) &&
+		  put(environment, "COUNTERFOIL_RUN", str_from(shared->id)) &&
+		  put(environment, "COUNTERFOIL_DATA", str_from(data)) && put_path(environment) &&
+		  make_directory(environment) && put_hooks(environment, listener, ca_pem) &&
+		  put_roots(environment, ca_pem) && put_wget(environment);
+	if (is_done)
+		server_link_environment(environment->variables, data, server_link_id(STDIN_FILENO),
+					&environment->mem);
+	return is_done;
 }
 
 void environment_fini(struct environment *environment)

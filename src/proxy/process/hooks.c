@@ -35,6 +35,7 @@ static const char *const hook_files[] = {
 	"_counterfoil/bundles.py",
 	"_counterfoil/children.py",
 	"_counterfoil/connections.py",
+	"_counterfoil/elsewhere.py",
 	"_counterfoil/event_loops.py",
 	"_counterfoil/hosts.py",
 	"_counterfoil/leftover.py",
@@ -199,7 +200,7 @@ void hooks_read_contacts(const struct hooks *hooks, const char *secret, struct c
 	struct host host;
 
 	while (rest.len && str_split(&rest, '\n', &line)) {
-		if (str_split(&line, ' ', &given) && str_equal(given, str_from(secret)) &&
+		if (str_split(&line, ' ', &given) && str_starts_with(given, str_from(secret)) &&
 		    host_read(line, &host))
 			contacts_add(contacts, &host);
 	}

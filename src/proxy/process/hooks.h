@@ -13,6 +13,11 @@
  *   PIPE    the path of a FIFO
  *   HOSTS   NAME:PORT entries, separated by commas; empty without hosts
  *   CA      the run's CA certificate, DER in base64 on one line; empty without hosts
+ *   data=   the data directory, in hexadecimal
+ *   rules=  a digest of what the run intercepts, and how
+ *
+ * Wrapped servers. In an MCP server, SECRET ends in `.ID`. Before such a process sends bytes to
+ * anything but the listeners of those runs, its hook sets a flag; see proxy/server_link.h.
  *
  * Hosts. The port follows the last colon, and 0 stands for every port. NAME is in lower case,
  * without brackets or a final dot, and an address is as inet_ntop() writes it. A hook compares the

@@ -9,6 +9,7 @@
 
 #include "proxy/process/relay.h"
 #include "proxy/process/tunnel.h"
+#include "proxy/server_link.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -36,6 +37,7 @@ struct client {
 	struct proxy_listener *listener;
 	int fd;
 	struct proxy_request request;
+	uint64_t server; /* the wrapped server that it belongs to; or 0 */
 	char head[PROXY_HEAD_MAX];
 };
 
@@ -98,14 +100,31 @@ static bool read_request(struct client *client)
 	return r == 0;
 }
 
-static bool has_secret(const struct client *client)
+/* What follows the secret is nothing, or the Base64 of `.ID`. */
+static bool read_server(struct str encoded, uint64_t *out)
 {
+	char text[32];
+	size_t len;
+
+	*out = 0;
+	return !encoded.len ||
+	       (sodium_base642bin((unsigned char *)text, sizeof(text), encoded.at, encoded.len,
+				  NULL, &len, NULL, sodium_base64_VARIANT_ORIGINAL) == 0 &&
+		len > 1 && text[0] == '.' &&
+		str_to_u64(str_of(text + 1, len - 1), UINT64_MAX, out));
+}
+
+static bool has_secret(struct client *client)
+{
+	_Static_assert((sizeof(USER ":") - 1 + 2 * (size_t)PROXY_SECRET_BYTES) % 3 == 0,
+		       "the encoded secret has no padding");
 	struct str value = client->request.authorization;
 	struct str given = str_trim(str_from_index(value, strlen("Basic ")));
 	const char *wanted = client->listener->credentials;
 
-	return str_starts_with_nocase(value, STR("Basic ")) && given.len == strlen(wanted) &&
-	       sodium_memcmp(given.at, wanted, given.len) == 0;
+	return str_starts_with_nocase(value, STR("Basic ")) && given.len >= strlen(wanted) &&
+	       sodium_memcmp(given.at, wanted, strlen(wanted)) == 0 &&
+	       read_server(str_from_index(given, strlen(wanted)), &client->server);
 }
 
 /* Takes the head from the socket. After CONNECT, what follows belongs to the tunnel. */
@@ -125,7 +144,10 @@ static void relay(struct client *client)
 	char detail[HOST_TEXT_SIZE + 256], host[HOST_TEXT_SIZE];
 	struct tunnel tunnel;
 	const char *why;
+	int flags = client->server ? server_link_open(client->listener->data, client->server) : -1;
 
+	if (client->server && flags < 0 && errno != ENOENT)
+		return; /* the gateway would not learn of these bytes */
 	contacts_add(&client->listener->contacts, &client->request.host);
 	why = tunnel_open(&tunnel, &client->request, &link->shared->egress, link->roots_path);
 	/* A client would take a response to a plain request for the host's own. */
@@ -137,9 +159,11 @@ static void relay(struct client *client)
 		refuse(client, 502, detail);
 	} else if (take_head(client)) {
 		relay_run(client->fd, tunnel.server, &client->request,
-			  tunnel.is_to_proxy ? tunnel.proxy_lines.at : NULL);
+			  tunnel.is_to_proxy ? tunnel.proxy_lines.at : NULL, flags);
 	}
 	tunnel_close(&tunnel);
+	if (flags >= 0)
+		close(flags);
 }
 
 /* Without a gateway the request fails. It is never sent unprotected. */
@@ -147,7 +171,7 @@ static void intercept(struct client *client, const struct run_target *target)
 {
 	struct proxy_listener *listener = client->listener;
 	struct run_handover handover = {*target, client->request.is_https,
-					client->request.is_connect};
+					client->request.is_connect, client->server};
 	struct attach_reply reply;
 	bool is_done = link_ensure(listener->link, &reply);
 

@@ -11,6 +11,7 @@ struct proxy_listener {
 	struct link *link;
 	void (*report)(const char *why); /* the gateway cannot be used; any thread */
 	int fd;
+	char data[PATH_MAX]; /* canonical; set before the command's environment is built */
 	char secret[2 * PROXY_SECRET_BYTES + 1];
 	char url[128];	       /* for the proxy variables; it holds the secret */
 	char credentials[128]; /* the same secret, as Basic authentication encodes it */

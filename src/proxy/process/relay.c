@@ -10,6 +10,8 @@
  */
 #include "proxy/process/relay.h"
 
+#include "proxy/server_link.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -27,6 +29,7 @@ struct relay {
 	CURL *server;
 	curl_socket_t socket; /* the server's */
 	struct direction up, down;
+	int flags_fd;
 	bool is_broken;
 
 	/* of a forwarded request */
@@ -81,8 +84,10 @@ static bool write_server(struct relay *relay)
 {
 	struct buf *bytes = &relay->up.bytes;
 	size_t n = 0;
-	CURLcode code = curl_easy_send(relay->server, bytes->at, bytes->len, &n);
+	CURLcode code;
 
+	server_link_set(relay->flags_fd, SERVER_SENT_ELSEWHERE);
+	code = curl_easy_send(relay->server, bytes->at, bytes->len, &n);
 	if (code == CURLE_AGAIN)
 		return false;
 	buf_consume(bytes, code == CURLE_OK ? n : bytes->len);
@@ -196,10 +201,10 @@ static void begin_request(struct relay *relay, const struct proxy_request *reque
 }
 
 void relay_run(int client, CURL *server, const struct proxy_request *request,
-	       const char *proxy_lines)
+	       const char *proxy_lines, int flags_fd)
 {
 	const struct linger reset = {.l_onoff = 1};
-	struct relay relay = {.client = client, .server = server};
+	struct relay relay = {.client = client, .server = server, .flags_fd = flags_fd};
 
 	buf_init(&relay.up.bytes, HELD_MAX);
 	buf_init(&relay.down.bytes, HELD_MAX);
