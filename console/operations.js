@@ -31,7 +31,14 @@ export function summaryFields(operation) {
 
 /* The gateway does not send such an operation by itself. Only its client's retry does. */
 function stateOf(operation) {
+	if (operation.tool_error)
+		return badge('Tool error', 'warn');
 	return operation.state === 'queued' && operation.dispatched === false ? badge('Not sent', 'still') : state(operation.state);
+}
+
+/* What a wrapped server sent during a tool call. */
+function httpWrites(operation) {
+	return operation.http_writes?.map((write) => h('div', null, operationLink(write.id), ' ', stateOf(write), ' ', h('code', null, said(`${write.method} ${write.path}`)))) ?? null;
 }
 
 /* Links to the operations of a task or a run. */
@@ -43,7 +50,7 @@ export function operationRows(list) {
 	return list.map((operation) => h('tr', null,
 		h('td', null, operation.purged ? h('a', {class: 'id', href: query('#/audit', {operation: operation.id})}, operation.id) : operationLink(operation.id)),
 		h('td', null, operation.state ? stateOf(operation) : null, operation.purged ? [' ', badge('purged', 'still')] : null),
-		h('td', {class: 'what'}, title(operation),
+		h('td', {class: 'what'}, title(operation), httpWrites(operation),
 			operation.task ? h('div', {class: 'quiet'}, 'task ', filterLink('task', operation.task), operation.run ? [' · ', filterLink('run', operation.run)] : null) : null),
 		h('td', {class: 'wide'}, [operation.token, ...operation.otherKeys ?? []].map((key) => h('div', null, h('code', {class: 'cut'}, said(key))))),
 		h('td', null, operation.forwarded ?? '–'),
@@ -71,7 +78,8 @@ export function sentence(operation) {
 	const handled = (how) => attempts.filter((attempt) => attempt.handling === how).length;
 	const often = (many) => (many === 1 ? 'once' : many === 2 ? 'twice' : `${many} times`);
 	const times = (many) => (operation.attempt_count > attempts.length ? 'at least ' : '') + often(many);
-	const parts = [operation.state === 'completed' ? 'Created once' : `${stateName(operation.state)}`];
+	const ending = operation.state === 'completed' ? 'Created once' : stateName(operation.state);
+	const parts = [operation.tool_error ? 'The tool returned an error' : ending];
 
 	if (n('replayed'))
 		parts.push(`replayed ${times(n('replayed'))}`);
@@ -146,6 +154,7 @@ export function allFacts(operation) {
 		['Task', filterLink('task', operation.task)],
 		['Run', filterLink('run', operation.run)],
 		['Request', h('code', null, said(`${operation.method} ${operation.path}`))],
+		['HTTP writes', httpWrites(operation)],
 		['Upstream', operation.upstream ? said(operation.upstream) : null],
 		['Job state', operation.job ? said(operation.job.state || 'not reported yet') : null],
 		['Job accepted', operation.job ? when(operation.job.accepted) : null],

@@ -102,6 +102,8 @@ struct store_operation {
 	int64_t owner;	      /* the gateway that may settle the current attempt; 0 on SQLite */
 	struct permit permit; /* out, when an attempt starts: check it just before sending */
 	struct str summary;   /* JSON for operators, or empty. In: claim. Out: find, list */
+	struct store_operation **writes; /* of a tool call; see call_writes.h. Out: find, list */
+	size_t write_count;
 	struct str task, run; /* of its first attempt, or empty. Out: list */
 };
 

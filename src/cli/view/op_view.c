@@ -120,15 +120,30 @@ static struct str host_text(const struct json_value *operation, struct arena *me
 	return upstream;
 }
 
+/* A tool's error does not say what became of the HTTP writes that the call made. */
+static struct str state_text(const struct json_value *operation, struct arena *mem)
+{
+	if (is_true(op_member(operation, "tool_error")))
+		return STR("tool_error");
+	return op_member_text(operation, "state", mem);
+}
+
+static struct str row_request(const struct json_value *operation, struct arena *mem)
+{
+	size_t count = op_count(op_member(operation, "http_writes"));
+	struct str text = request_text(operation, mem);
+
+	return count ? arena_printf(mem, "%.*s (%zu HTTP)", STR_ARG(text), count) : text;
+}
+
 static void add_row(const struct json_value *operation, struct arena *mem, struct table *table)
 {
 	const struct str texts[COLUMNS] = {
 		op_member_text(operation, "id", mem),
-		op_is_unsent(operation, mem) ? STR("not_sent")
-					     : op_member_text(operation, "state", mem),
+		op_is_unsent(operation, mem) ? STR("not_sent") : state_text(operation, mem),
 		op_member_text(operation, "created", mem),
 		op_member_text(operation, "forwarded", mem),
-		request_text(operation, mem),
+		row_request(operation, mem),
 		op_member_text(operation, "token", mem),
 		is_anonymous(operation, mem) ? STR("(anonymous)")
 					     : op_member_text(operation, "account", mem),
@@ -201,6 +216,20 @@ static void append_names(const char *title, const struct json_value *names, stru
 		text = arena_printf(mem, "%.*s%s%.*s", STR_ARG(text), i ? ", " : "", STR_ARG(name));
 	}
 	op_append_fact(out, title, text);
+}
+
+static void append_http_writes(const struct json_value *writes, struct arena *mem, struct buf *out)
+{
+	for (size_t i = 0; i < op_count(writes); i++) {
+		const struct json_value *write = writes->array.items[i];
+		struct str state =
+			op_is_unsent(write, mem) ? STR("not_sent") : state_text(write, mem);
+
+		op_append_fact(out, i ? "" : "HTTP writes",
+			       arena_printf(mem, "%.*s  %.*s  %.*s",
+					    STR_ARG(op_member_text(write, "id", mem)),
+					    STR_ARG(state), STR_ARG(request_text(write, mem))));
+	}
 }
 
 static bool has_ended(const struct json_value *operation, struct arena *mem)
@@ -353,7 +382,7 @@ void op_view_facts(const struct json_value *operation, struct arena *mem, struct
 	struct str method = op_member_text(operation, "method", mem);
 
 	op_append_fact(out, "Operation", op_member_text(operation, "id", mem));
-	op_append_fact(out, "State", op_member_text(operation, "state", mem));
+	op_append_fact(out, "State", state_text(operation, mem));
 	op_append_fact(out, "Marker",
 		       op_member_text(op_member(operation, "marker"), "description", mem));
 	op_append_fact(out, "Job state", op_member_text(op_member(operation, "job"), "state", mem));
@@ -372,6 +401,7 @@ void op_view_facts(const struct json_value *operation, struct arena *mem, struct
 		op_append_fact(out, facts[i].title, text);
 	}
 	op_view_summary(op_member(operation, "summary"), mem, out);
+	append_http_writes(op_member(operation, "http_writes"), mem, out);
 	append_names("Retried by", op_member(operation, "retried_by"), mem, out);
 	append_tries(operation, mem, out);
 	append_rules(op_member(operation, "rules"), mem, out);
@@ -470,7 +500,7 @@ static void append_time_line(const struct json_value *operation, struct arena *m
 	const struct json_value *attempts = op_member(operation, "attempts");
 	size_t listed = attempts && attempts->type == JSON_ARRAY ? attempts->array.count : 0;
 	struct moment *moments = arena_alloc(mem, (listed + 2) * sizeof(*moments));
-	struct str state = op_member_text(operation, "state", mem);
+	struct str state = state_text(operation, mem);
 	size_t count = 0;
 
 	if (!moments)

@@ -12,6 +12,7 @@
 #include "gate/view/approval_json.h"
 #include "gate/view/handling.h"
 #include "gate/view/marker_json.h"
+#include "store/call_writes.h"
 
 #include "base/err.h"
 #include "core/path_mask.h"
@@ -130,6 +131,8 @@ static enum advice advice_for(const struct store_operation *operation, bool is_n
 	*out_after_s = 0;
 	if (operation->is_corrected) /* the key's newest operation decides */
 		return ADVICE_STOP;
+	if (operation->state == STATE_FAILED && operation->write_count)
+		return ADVICE_QUERY; /* a new key would repeat its HTTP writes */
 	switch (operation->state) {
 	case STATE_RUNNING:
 		*out_after_s = 2;
@@ -211,13 +214,46 @@ static void write_identity(struct json_writer *json, const struct store_operatio
 	}
 }
 
+static void write_http_write(struct json_writer *json, const struct store_operation *write)
+{
+	char id[OPERATION_ID_TEXT + 1];
+	struct masked_path room;
+
+	operation_id_write(&write->id, id);
+	json_open_object(json);
+	json_pair(json, "id", str_from(id));
+	json_pair(json, "method", write->method);
+	json_pair(json, "path", path_mask(write->path, &room));
+	json_pair(json, "state", str_from(operation_state_name(write->state)));
+	json_name(json, "dispatched");
+	json_boolean(json, write->is_dispatched);
+	json_close_object(json);
+}
+
+static void write_http_writes(struct json_writer *json, const struct store_operation *call)
+{
+	if (!call->write_count)
+		return;
+	json_name(json, "tool_error");
+	json_boolean(json, call->state == STATE_FAILED);
+	json_name(json, "http_writes");
+	json_open_array(json);
+	for (size_t i = 0; i < call->write_count; i++)
+		write_http_write(json, call->writes[i]);
+	json_close_array(json);
+}
+
 static void write_state(struct json_writer *json, const struct store_operation *operation,
 			bool is_for_caller)
 {
+	struct str resource = call_writes_of(operation).len ? STR("") : operation->resource;
 	struct masked_path room;
 
 	json_name(json, "state");
-	json_text(json, operation_state_name(operation->state));
+	json_text(json,
+		  operation_state_name(call_writes_belie_failure(operation) ? STATE_COMPLETED
+									    : operation->state));
+	write_http_writes(json, operation);
 	json_name(json, "epoch");
 	json_integer(json, operation->epoch);
 	json_put_time(json, "created", operation->created_ms);
@@ -233,9 +269,7 @@ static void write_state(struct json_writer *json, const struct store_operation *
 	else
 		json_null(json);
 	json_put_text(json, "reference", operation->reference);
-	json_put_text(json, "resource",
-		      is_for_caller ? operation->resource
-				    : path_mask_url(operation->resource, &room));
+	json_put_text(json, "resource", is_for_caller ? resource : path_mask_url(resource, &room));
 	json_put_text(json, "reason", operation->reason);
 	json_put_text(json, "decided_by", operation->decided_by);
 	json_name(json, "attempt_count");

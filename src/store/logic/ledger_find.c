@@ -2,6 +2,7 @@
 #include "store/logic/ledger.h"
 
 #include "core/rules/tool_call.h"
+#include "store/call_writes.h"
 
 #include "base/err.h"
 
@@ -26,6 +27,28 @@ static int read_summary(struct ledger *ledger, struct arena *mem, struct store_o
 		return r;
 	r = ledger_unseal_text(ledger, summary_place(op), stored, mem, &record->summary);
 	return r == FAIL_MEMORY ? r : 0; /* a damaged summary is logged, and hides nothing else */
+}
+
+/* A write that has been purged is left out. */
+static int read_call_writes(struct ledger *ledger, struct arena *mem, struct store_operation *call)
+{
+	struct str rest = call_writes_of(call), text;
+	struct operation_id id;
+
+	if (!rest.len)
+		return 0;
+	call->writes = arena_alloc(mem, CALL_WRITES_MAX * sizeof(struct store_operation *));
+	if (!call->writes)
+		return FAIL_MEMORY;
+	while (call->write_count < CALL_WRITES_MAX && str_split(&rest, ',', &text) &&
+	       operation_id_read(text, &id)) {
+		int r = ledger_read_id(ledger, &id, STR(""), mem, &call->writes[call->write_count]);
+
+		if (r < 0)
+			return r;
+		call->write_count += r == 0;
+	}
+	return 0;
 }
 
 /* Releases before 0.3.0 also dropped the forwarded attempts of a long history. */
@@ -59,6 +82,10 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 	int r = ledger_read(ledger, op, command->mem, &record);
 
 	if (r == 0 && command->list.filter_blocking && record->blocks_nothing)
+		return 0;
+	if (r == 0)
+		r = read_call_writes(ledger, command->mem, record);
+	if (r == 0 && command->list.filter_state && call_writes_belie_failure(record))
 		return 0;
 	if (r == 0)
 		r = compare_headers(command, record,
@@ -107,6 +134,8 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 		r = ledger_read_is_corrected(ledger, record);
 	if (r == 0)
 		r = read_summary(ledger, command->mem, record);
+	if (r == 0)
+		r = read_call_writes(ledger, command->mem, record);
 	if (r == 0)
 		r = ledger_read_answer(ledger, command->mem, record);
 	if (r == 0 && command->find.with_preview)

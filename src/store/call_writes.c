@@ -1,0 +1,39 @@
+/* Lists a tool call's HTTP writes in its operation (see call_writes.h). */
+#include "store/call_writes.h"
+
+#include "core/rules/tool_call.h"
+
+struct str call_writes_encode(const struct operation_id *ids, size_t count, struct arena *mem)
+{
+	char text[sizeof(CALL_WRITES_PREFIX) + (size_t)CALL_WRITES_MAX * (OPERATION_ID_TEXT + 1)] =
+		CALL_WRITES_PREFIX;
+	size_t len = strlen(text);
+	struct str copy;
+
+	if (!count)
+		return STR("");
+	for (size_t i = 0; i < count && i < CALL_WRITES_MAX; i++) {
+		operation_id_write(&ids[i], text + len);
+		len += OPERATION_ID_TEXT;
+		text[len++] = ',';
+	}
+	copy = arena_str(mem, str_of(text, len - 1));
+	return copy.at ? copy : STR("");
+}
+
+struct str call_writes_of(const struct store_operation *operation)
+{
+	return str_equal(operation->method, STR(TOOL_CALL_METHOD)) &&
+			       str_starts_with(operation->resource, STR(CALL_WRITES_PREFIX))
+		       ? str_from_index(operation->resource, strlen(CALL_WRITES_PREFIX))
+		       : STR("");
+}
+
+bool call_writes_belie_failure(const struct store_operation *operation)
+{
+	for (size_t i = 0; operation->state == STATE_FAILED && i < operation->write_count; i++) {
+		if (operation->writes[i]->state == STATE_COMPLETED)
+			return true;
+	}
+	return false;
+}

@@ -1,0 +1,24 @@
+/*
+ * The HTTP writes that a wrapped server made during a tool call. A tool call has no resource of its
+ * own, unless its action reads one, so that field of its operation lists them.
+ */
+#ifndef STORE_CALL_WRITES_H
+#define STORE_CALL_WRITES_H
+
+#include "base/arena.h"
+#include "store/record.h"
+
+#define CALL_WRITES_PREFIX "counterfoil-writes:"
+
+enum { CALL_WRITES_MAX = 16 };
+
+/* Empty if there are none, or without memory. */
+struct str call_writes_encode(const struct operation_id *ids, size_t count, struct arena *mem);
+
+/* The operation IDs, separated by commas; empty if it lists none. */
+struct str call_writes_of(const struct store_operation *operation);
+
+/* After a find or list: did the tool report an error although one of its writes has completed? */
+bool call_writes_belie_failure(const struct store_operation *operation);
+
+#endif
