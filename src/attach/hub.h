@@ -18,9 +18,10 @@ struct hub_report {
 
 struct attach_hub {
 	struct worker *worker;
-	char data[PATH_MAX];	   /* the canonical data directory */
-	atomic_uint session_count; /* of runs and stdio clients */
-	struct list reports;	   /* on the worker */
+	char data[PATH_MAX];	    /* the canonical data directory */
+	atomic_uint session_count;  /* of runs and stdio clients */
+	struct list reports;	    /* on the worker */
+	struct call_traces *traces; /* of the MCP sessions */
 
 	/* record.c, on the worker */
 	unsigned run_count;

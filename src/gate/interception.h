@@ -11,6 +11,7 @@
 
 #include <stdatomic.h>
 
+struct call_traces;
 struct recent_writes;
 
 /* For the run's summary. Only the worker that serves the run writes them. */
@@ -45,6 +46,8 @@ struct interception {
 	struct run_counters *counters;
 	struct run_report *report;
 	struct recent_writes *recent;
+	uint64_t server; /* the wrapped MCP server that opened it; or 0 */
+	struct call_traces *traces;
 	bool has_request; /* until then it counts in report->connecting */
 };
 

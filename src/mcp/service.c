@@ -2,6 +2,7 @@
 #include "mcp/service.h"
 
 #include "mcp/session/http.h"
+#include "proxy/server_link.h"
 
 #include <stdlib.h>
 
@@ -41,6 +42,9 @@ void mcp_service_init(struct mcp_service *service, struct attach_listener *liste
 	};
 	list_init(&service->hub.sessions);
 	list_init(&service->hub.writes);
+	list_init(&service->hub.traces.servers);
+	list_init(&service->hub.traces.kept);
+	listener->hub.traces = &service->hub.traces;
 	mcp_dispatch_init(&service->dispatch, &service->hub, gate);
 	gate->mcp = &service->hub;
 	gate->serve_mcp = mcp_http_serve;
@@ -50,6 +54,7 @@ void mcp_service_init(struct mcp_service *service, struct attach_listener *liste
 
 void mcp_service_start(struct mcp_service *service, const struct attach_listener *listener)
 {
+	server_link_delete_all(listener->hub.data);
 	atomic_store(&service->hub.version, listener->version);
 	atomic_store(&service->hub.console, listener->admin->near_url);
 	mcp_dispatch_start(&service->dispatch);

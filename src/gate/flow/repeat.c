@@ -43,6 +43,9 @@ static const struct {
 	{ANY,         REPEAT_RETRY | REPEAT_OPEN,          NOT_THIS_WRITE,   REPEAT_JOIN},
 	{ANY,         REPEAT_RETRY,                        NOT_THIS_WRITE,   REPEAT_REPLAY},
 
+	/* The server's HTTP writes are replayed or sent again, as in another run of a task. */
+	{ANY,         REPEAT_RESUMES,                      0,                REPEAT_RUN},
+
 	/* A new signature or key is a new write, unless the earlier one is lost or unknown. */
 	{ANY,         REPEAT_RENEWED | REPEAT_AWAITED,     0,                REPEAT_RUN},
 

@@ -55,6 +55,9 @@ enum repeat_fact {
 	/* Another run of this request's task made it. NO_EFFECT then covers every write that is no
 	 * creation, and PARTIAL everything that stands against a replay. */
 	REPEAT_IN_TASK = 1 << 24,
+
+	/* It is a failed tool call, whose HTTP writes this call can safely replay and finish. */
+	REPEAT_RESUMES = 1 << 28,
 };
 
 enum repeat_verdict {

@@ -6,6 +6,7 @@
 #include "core/rules/mask.h"
 #include "gate/caller/names.h"
 #include "gate/flow/task_report.h"
+#include "gate/http/call_trace.h"
 #include "gate/http/keyless.h"
 #include "gate/http/recent_writes.h"
 #include "gate/http/request_kind.h"
@@ -19,6 +20,7 @@ struct intercepted {
 	struct list link; /* in recent->sending, from its claim to its result */
 	const struct exchange *exchange;
 	const struct interception *interception;
+	struct traced_write traced;
 
 	/* see describe() */
 	struct report_item item;
@@ -52,6 +54,7 @@ void intercepted_begin(struct request *request)
 	own->exchange = request->owner;
 	own->interception = interception;
 	request->input.intercepted = own;
+	traced_write_begin(&own->traced, request);
 	atomic_fetch_add(&interception->counters->writes, 1);
 }
 
@@ -262,6 +265,7 @@ static void begin_write(struct request *request)
 
 	describe(request);
 	own->has_begun = true;
+	traced_write_claim(&own->traced);
 	recall_failed_repeat(request);
 	own->duplicate = duplicate_kind(request);
 	if (has_own_key(request))
@@ -390,6 +394,7 @@ void intercepted_answer(struct request *request)
 	if (!own || own->has_result)
 		return;
 	own->has_result = true;
+	traced_write_end(&own->traced);
 	list_remove(&own->link);
 	if (request->result.has_operation) {
 		describe(request);
@@ -450,6 +455,7 @@ void intercepted_pass_write(struct exchange *exchange, const struct policy *poli
 	const struct http_request *http = &exchange->request;
 	struct report_item item;
 
+	traced_pass(exchange);
 	if (!interception || (policy->action && policy->action->is_natural) ||
 	    keyless_is_git_push(http))
 		return;

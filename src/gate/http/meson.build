@@ -1,4 +1,5 @@
 sources += files(
+  'call_trace.c',
   'cors.c',
   'face.c',
   'face_response.c',

@@ -5,6 +5,7 @@
 #include "gate/caller/account.h"
 #include "gate/caller/caller_jwt.h"
 #include "gate/headers.h"
+#include "gate/http/call_trace.h"
 #include "gate/http/face.h"
 #include "gate/http/keyless.h"
 #include "gate/http/pass.h"
@@ -51,6 +52,16 @@ static bool serve_redirected(struct worker *worker, struct exchange *exchange, e
 	return true;
 }
 
+/* Without an idempotency key, keyless_route() has already taken every write. */
+static void pass(struct worker *worker, struct exchange *exchange, const struct action *action,
+		 enum access access)
+{
+	if (tunnel_is_requested(&exchange->request) ||
+	    (access != ACCESS_READ && !reads_is_safe_method(exchange->request.method)))
+		traced_pass(exchange);
+	pass_begin(worker, exchange, action, access);
+}
+
 static void serve(struct worker *worker, struct exchange *exchange)
 {
 	const struct settings *settings = exchange_generation(worker, exchange)->settings;
@@ -88,7 +99,7 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	else if (is_protected(settings, request, action, access))
 		http_face_begin(worker, exchange, action);
 	else
-		pass_begin(worker, exchange, action, access);
+		pass(worker, exchange, action, access);
 }
 
 void routing_begin(struct service *service, struct exchange *exchange)

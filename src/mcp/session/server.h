@@ -7,6 +7,7 @@
 #include "core/operation.h"
 #include "mcp/process/channel.h"
 
+struct call_trace;
 struct mcp_call;
 struct mcp_fetch;
 struct mcp_http;
@@ -54,6 +55,7 @@ struct mcp_rpc {
 	struct loop_timer question; /* runs while the server waits for the client's response */
 	bool is_stopped;	    /* by the user */
 	struct mcp_consent consent;
+	struct call_trace *trace; /* the owner's; or NULL */
 };
 
 /* rpc.c. `done` runs once, and never inside these calls. A timeout of 0 means none. */

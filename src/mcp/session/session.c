@@ -101,6 +101,8 @@ void mcp_call_free(struct mcp_call *call)
 	session->call_count--;
 	session->call_bytes -= call->size;
 	session->used_ms = session->loop->now_ms;
+	call_trace_drop(call->trace);
+	call_trace_drop(call->retried);
 	arena_fini(&call->request_mem);
 	editor_fini(&call->editor);
 	free(call);
@@ -429,6 +431,7 @@ static void close_session(struct mcp_session *session)
 		return;
 	mcp_run_end(session);
 	mcp_confirm_fini(session);
+	mcp_trace_close(session);
 	loop_task_cancel(&session->review);
 	list_remove(&session->sweeper.link);
 	list_remove(&session->link);
@@ -510,6 +513,7 @@ void mcp_session_open(struct mcp_session *session)
 	};
 	mcp_channel_open(&session->client, session->pipes[MCP_FROM_CLIENT],
 			 session->pipes[MCP_TO_CLIENT]);
+	mcp_trace_open(session);
 	mcp_server_open(session);
 	session->sweeper.sweep = sweep;
 	loop_add_sweeper(session->loop, &session->sweeper);

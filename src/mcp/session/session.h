@@ -8,6 +8,7 @@
 #include "attach/control.h"
 #include "attach/hub.h"
 #include "gate/flow/request.h"
+#include "gate/http/call_trace.h"
 #include "gate/project.h"
 #include "mcp/process/scope.h"
 #include "mcp/session/buffers.h"
@@ -33,6 +34,7 @@ struct mcp_hub {
 	struct list sessions;
 	struct list writes; /* calls in the flow, oldest first */
 	struct mcp_warnings warnings;
+	struct call_traces traces;
 	unsigned child_count; /* including those that are stopping */
 	unsigned remote_stream_count;
 	_Atomic(const char *) console, version; /* its URL, and the release; NULL during start-up */
@@ -106,6 +108,8 @@ struct mcp_session {
 	struct mcp_fetch *remote_stream;
 	struct str remote_id;
 	bool is_lost; /* the remote server no longer knows remote_id */
+	struct traced_server traced;
+	int flags_fd; /* see proxy/server_link.h; or -1 */
 };
 
 enum mcp_call_state {
@@ -168,6 +172,8 @@ struct mcp_call {
 	bool has_fixed_wait;			 /* the client chose it, so nothing extends it */
 	struct str progress_token;		 /* the client's */
 	struct operation_id delivered_elsewhere; /* by another call, while this one was open */
+	struct call_trace *trace;   /* NULL unless its server's traffic is intercepted */
+	struct call_trace *retried; /* of the failed call that it finishes; or NULL */
 	struct store_command mark;
 	struct loop_task finish;
 	enum delivery delivery;
@@ -276,8 +282,31 @@ void mcp_decline_note_response(struct mcp_session *session, struct editor *edito
 void mcp_decline_note_round(struct mcp_call *write, struct mcp_call *client);
 void mcp_decline_note_result(const struct mcp_rpc *rpc);
 
+/* trace.c */
+struct mcp_attempt {
+	const struct operation_id *id;
+	const struct call_trace *retried; /* or NULL */
+	bool is_confirmed;
+};
+
+void mcp_trace_open(struct mcp_session *session);
+void mcp_trace_close(struct mcp_session *session);
+/* Whether the call may finish the operation that it has met. If so, sets call->retried. */
+bool mcp_trace_allows_retry(struct mcp_call *call);
+/* Before each round of a write. Makes *trace if it is NULL. False: a retry must not be sent. */
+bool mcp_trace_send(struct mcp_session *session, struct call_trace **trace,
+		    const struct mcp_attempt *attempt);
+/* After that round. `trace` may be NULL. */
+void mcp_trace_stop(struct mcp_session *session, struct call_trace *trace, enum sending sending);
+/* The call has its response, with one of MCP_STORED_*. Returns the one to store. */
+int mcp_trace_complete(struct mcp_call *call, int status);
+/* Tells the model in the call's own response if the gateway has stopped an HTTP write. */
+struct str mcp_trace_explain(struct mcp_call *call, struct str response);
+
 /* face.c */
 void mcp_write_begin(struct mcp_call *call);
+/* After its claim: whether it is a repeat that the model or an operator has allowed. */
+bool mcp_write_is_confirmed(const struct mcp_call *call);
 /* Tells the client that the call's operation is still open. The write continues. */
 void mcp_write_stop_waiting(struct mcp_call *call);
 
@@ -296,6 +325,9 @@ int mcp_response_status(struct editor *editor, const struct mcp_message *respons
 void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct str line);
 /* Fails a write that awaits input. */
 void mcp_transport_expire(struct mcp_call *write);
+
+/* In the stored request of such a call, for the dispatcher. */
+#define MCP_CONFIRMED_HEADER "Counterfoil-Confirmed"
 
 #define MCP_VERSIONS "[\"" MCP_MODERN "\",\"" MCP_LEGACY "\",\"2025-06-18\"]"
 

@@ -116,7 +116,7 @@ static void answer(struct request *request)
 		result->problem.problem = problem_of(result->outcome);
 	if (result->outcome == OUTCOME_CREATED && request->is_claimed && !call->own) {
 		result->problem.problem = PROBLEM_NONE; /* in full, even if too large to store */
-		result->body = call->response;
+		result->body = mcp_trace_explain(call, call->response);
 	}
 	if (result->problem.problem)
 		metrics_add(&request->worker->metrics.problems[result->problem.problem], 1);
@@ -166,8 +166,18 @@ static void before_step(struct request *request)
 	} else if (step != STEP_SETTLE) {
 		loop_timer_cancel(&call->wait);
 	}
+	if (step == STEP_SETTLE && call->trace && !request->forward.facts.resource.len)
+		request->forward.facts.resource = call_trace_writes(call->trace, request->mem);
 	if (step == STEP_CLAIM && !str_equal(request->token, request->input.token))
 		mcp_write_set_key(call, request->token);
+}
+
+bool mcp_write_is_confirmed(const struct mcp_call *call)
+{
+	const struct request *request = call->request;
+
+	return str_starts_with(request->token, STR(STORE_AGAIN_PREFIX)) ||
+	       (request->command.kind == STORE_CLAIM && request->command.claim.permitted);
 }
 
 static void write_lines(const struct request *request, struct buf *out)
@@ -178,6 +188,8 @@ static void write_lines(const struct request *request, struct buf *out)
 	if (!call->own) {
 		buf_append_str(out, STR("Content-Type: application/json\r\n"));
 		buf_printf(out, MCP_SCOPE_HEADER "%lld\r\n", (long long)call->session->hello.scope);
+		if (mcp_write_is_confirmed(call))
+			buf_append_str(out, STR(MCP_CONFIRMED_HEADER ": 1\r\n"));
 		return;
 	}
 	mcp_request_lines(call, out);

@@ -11,5 +11,6 @@ sources += files(
   'result.c',
   'stop.c',
   'task.c',
+  'trace.c',
   'transport.c',
   'waiters.c')

@@ -187,10 +187,19 @@ static unsigned elsewhere_facts(const struct request *request, bool is_still_con
 	return REPEAT_ELSEWHERE;
 }
 
+/* A call that ran in parallel with the failed one is no retry of it. */
+static bool resumes(struct mcp_call *call, unsigned facts)
+{
+	return !(facts &
+		 (REPEAT_OPEN | REPEAT_NO_EFFECT | REPEAT_STALE | REPEAT_AWAITED | REPEAT_SIMILAR |
+		  REPEAT_FOREIGN | REPEAT_ELSEWHERE | REPEAT_UNSCOPED | REPEAT_RETRY)) &&
+	       mcp_trace_allows_retry(call);
+}
+
 unsigned mcp_repeat_facts(const struct request *request)
 {
 	const struct store_command *command = &request->command;
-	const struct mcp_call *call = request->owner;
+	struct mcp_call *call = request->owner;
 	unsigned facts = (is_retry(call) ? REPEAT_RETRY : 0u) |
 			 (is_awaited(call, &command->operation.id) ? REPEAT_AWAITED : 0u) |
 			 (may_be_unread(call->session, &command->operation) ? REPEAT_UNREAD : 0u);
@@ -200,6 +209,8 @@ unsigned mcp_repeat_facts(const struct request *request)
 	if (is_connected(call->session->hub, command->claim.earlier.connection))
 		facts |= REPEAT_CONNECTED;
 	facts |= elsewhere_facts(request, facts & REPEAT_CONNECTED);
+	if (resumes(call, facts | request->repeat.facts))
+		facts |= REPEAT_RESUMES;
 	return facts | (has_unseen_error(call) ? REPEAT_ERRED : 0u);
 }
 

@@ -13,6 +13,11 @@ static const char stopped[] = "{\"isError\":true,\"content\":[{\"type\":\"text\"
 			      "\"Counterfoil: the user stopped this call while it ran. Some or all "
 			      "of its work may have been done, so check before you repeat it.\"}]}";
 
+static const char retry_not_sent[] =
+	"{\"isError\":true,\"content\":[{\"type\":\"text\",\"text\":\"Counterfoil: this retry "
+	"did not reach the server. The earlier call may have taken effect. Send the same call "
+	"again, with the same arguments.\"}]}";
+
 static void finish(struct mcp_call *call, enum sending sending, const char *failure)
 {
 	struct forward *forward = &call->request->forward;
@@ -86,6 +91,7 @@ bool mcp_forward_response(struct forward *forward, int status, struct str body)
 static void complete(struct mcp_call *call, int status, struct str body)
 {
 	call->response = editor_copy(&call->editor, body);
+	status = mcp_trace_complete(call, status);
 	if (mcp_forward_response(&call->request->forward, status, body))
 		finish(call, SENDING_ANSWERED, NULL);
 	else
@@ -121,6 +127,16 @@ static void round_not_sent(struct mcp_call *write, struct mcp_call *client)
 	mcp_call_abandon(client);
 }
 
+/* The next retry takes this one's place. */
+static void retry_was_not_sent(struct mcp_call *write)
+{
+	struct call_trace *trace = write->trace;
+
+	if (trace)
+		trace->is_last_lost = true;
+	complete(write, MCP_STORED_TOOL_ERROR, str_from(retry_not_sent));
+}
+
 static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response)
 {
 	struct mcp_call *write = list_entry(rpc, struct mcp_call, rpc), *client = rpc->call;
@@ -130,6 +146,8 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 	if (!response) {
 		if (write->round && sending == SENDING_NEVER_LEFT)
 			round_not_sent(write, client);
+		else if (write->retried && sending == SENDING_NEVER_LEFT)
+			retry_was_not_sent(write);
 		else if (rpc->is_stopped && sending == SENDING_UNCLEAR &&
 			 !write->request->policy.action)
 			complete(write, MCP_STORED_TOOL_ERROR, str_from(stopped));
@@ -145,18 +163,28 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 	}
 	if (status == MCP_STORED_SIGN_IN && write->round)
 		status = MCP_STORED_RPC_ERROR; /* its earlier rounds did run */
+	if ((status == MCP_STORED_SIGN_IN || status == MCP_STORED_REJECTION) && write->retried)
+		status = MCP_STORED_RPC_ERROR; /* and so did the call that it retries */
 	if (status == MCP_STORED_REJECTION && !write->request->policy.action &&
 	    mcp_error_code(&write->editor, body) == RPC_INVALID_PARAMS)
 		status = MCP_STORED_RPC_ERROR; /* tools also raise it halfway through their work */
 	if (client && client != write && status != MCP_STORED_UNCLEAR &&
 	    !(status == MCP_STORED_RPC_ERROR && write->request->policy.action))
 		client->response = editor_copy(&client->editor, body);
-	mcp_decline_note_result(rpc);
+	if (!write->retried)
+		mcp_decline_note_result(rpc);
 	complete(write, status, body);
 }
 
 void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct str line)
 {
+	const struct mcp_attempt attempt = {
+		.id = &write->request->result.id,
+		.retried = write->retried,
+		.is_confirmed = mcp_write_is_confirmed(write),
+	};
+	bool may_send = mcp_trace_send(client->session, &write->trace, &attempt);
+
 	write->state = CALL_SENT;
 	loop_timer_cancel(&write->timeout);
 	write->rpc = (struct mcp_rpc){
@@ -167,9 +195,10 @@ void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct 
 		.operation = write->request->result.id,
 		.is_stopped = client->is_stopped,
 		.consent = write->rpc.consent,
+		.trace = write->trace,
 	};
 	mcp_rpc_begin(client->session, &write->rpc, write->request->policy.timeout_ms);
-	if (!client->is_stopped)
+	if (may_send && !client->is_stopped)
 		mcp_rpc_write(&write->rpc, line);
 }
 
@@ -187,6 +216,10 @@ static void start(struct generation *generation, struct forward *forward)
 
 	call->sent_us = env_monotonic_us(forward->env);
 	loop_timer_init(&call->timeout, on_no_input);
+	if (call->retried && mcp_write_is_confirmed(call)) {
+		call_trace_drop(call->retried);
+		call->retried = NULL;
+	}
 	if (forward->marked.len)
 		call->outgoing = span_put(&call->editor, call->outgoing,
 					  SPAN_PATH("params", "arguments"), forward->body);

@@ -331,6 +331,8 @@ struct run_connection *run_connection_new(struct run_session *session,
 		.counters = &session->shared->counters,
 		.report = &session->shared->report,
 		.recent = session->recent,
+		.server = handover->server,
+		.traces = session->hub->traces,
 	};
 	connection->requests_before = session->shared->counters.requests;
 	atomic_fetch_add(&session->shared->report.connecting, 1);

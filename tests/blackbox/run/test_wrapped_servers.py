@@ -49,7 +49,8 @@ def test_both_layers_use_one_gateway_and_the_runs_options(shell, api, way):
     """The two calls differ, so only the guard on the request can stop the second."""
     default, shell.data = shell.data, shell.home / 'elsewhere'
     client = start(shell, way, *shell.configure(), *HOST, '--guard', 'POST /x')
-    assert [text(client.call(url=api.url + '/x', client=each)) for each in ('curl', 'hook')] == ['201', '409']
+    results = [client.call(url=api.url + '/x', client=each) for each in ('curl', 'hook')]
+    assert [result['content'][0]['text'] for result in results] == ['201', '409']
     assert (api.effects('/x'), len(operations(shell)), default.exists()) == (1, 3, False)
     assert client.close() == 0
     until(lambda: ': 2 writes, 1 stopped as a repeat' in shell.wrapper_log.read_text())

@@ -1,0 +1,429 @@
+"""The retry of a failed call goes to its server only if the server's HTTP writes prove that safe."""
+import json
+import pathlib
+import re
+import shutil
+import sys
+import uuid
+
+import pytest
+
+from harness.gate import BINARY
+from harness.mcp import Client, operation, outcome, text, until
+from harness.run import Shell
+from harness.upstream import Hold, Upstream, answer, behaviour, drop, held
+
+SERVER = pathlib.Path(__file__).with_name('http_server.py')
+LIMITED = answer(429, works=False)
+NESTINGS = {
+    'options': lambda config, hosts: ('mcp', *config, *hosts, '--wrap', '--'),
+    'run inside': lambda config, hosts: ('mcp', *config, '--wrap', '--', BINARY, 'run', *hosts, '--'),
+    'run outside': lambda config, hosts: ('run', *config, *hosts, '--', BINARY, 'mcp', *config, '--wrap', '--'),
+    'run in a shell': lambda config, hosts: ('mcp', *config, '--wrap', '--', 'sh', '-c', '"$@"; exit', 'sh',
+                                             BINARY, 'run', *config, *hosts, '--'),
+}
+NEEDS_NODE = pytest.mark.skipif(not shutil.which('node'), reason='needs Node.js')
+
+
+class Setup:
+    """One gateway, an intercepted API and another host."""
+
+    def __init__(self, home):
+        self.shell, self.api, self.other = Shell(home), Upstream(), Upstream()
+        self.config = self.shell.configure(limits={'max_body': '64KiB'})
+        self.host = self.api.url.removeprefix('http://')
+
+    def stop(self):
+        for part in (self.shell, self.api, self.other):
+            part.stop()
+
+
+class Case:
+    """A test's own paths and servers."""
+
+    def __init__(self, setup):
+        self.setup, self.shell, self.api = setup, setup.shell, setup.api
+        self.name = uuid.uuid4().hex
+        self.log = self.shell.home / self.name
+
+    def start(self, *options, nesting='options', hosts=None):
+        hosts = ('--host', self.setup.host) if hosts is None else hosts
+        argv = (BINARY, *NESTINGS[nesting](self.setup.config, (*hosts, *options)), sys.executable, SERVER, self.log)
+        with open(self.shell.wrapper_log, 'ab') as log:
+            self.client = Client(argv, cwd=self.shell.home, env=self.shell.variables, stderr=log)
+        self.shell.clients.append(self.client)
+        return self.client
+
+    def step(self, name, *plan, **options):
+        self.api.plan(f'/{self.name}/{name}', *plan)
+        return {'url': f'{self.api.url}/{self.name}/{name}', **options}
+
+    def elsewhere(self, **options):
+        return {'url': f'{self.setup.other.url}/{self.name}', **options}
+
+    def begin(self, *steps, tool='create_issue', **more):
+        return self.client.begin(tool, steps=steps, **more)
+
+    def call(self, *steps, **more):
+        response = self.client.receive(self.begin(*steps, **more))
+        return response.get('result') or {'isError': True, 'content': [{'text': response['error']['message']}]}
+
+    def confirm(self, result):
+        tool, id = re.search(r'tool (\w+) with operation: "(\w+)"', text(result)).groups()
+        return self.client.call(tool, operation=id)
+
+    def effects(self, *names):
+        return [self.api.effects(f'/{self.name}/{name}') for name in names]
+
+    def calls(self):
+        return len(self.log.read_text().split())
+
+    def is_held(self, *steps, **more):
+        before = self.calls()
+        return outcome(self.call(*steps, **more)) == 'possible-repeat' and self.calls() == before
+
+    def op(self, *arguments):
+        return self.shell.ask('op', *arguments, '--data', self.shell.data)
+
+
+def succeeds(result):
+    return not result.get('isError') and outcome(result) == 'created' and 'Error' not in text(result)
+
+
+@pytest.fixture(scope='module')
+def shared(tmp_path_factory):
+    setup = Setup(tmp_path_factory.mktemp('home'))
+    yield setup
+    setup.stop()
+
+
+@pytest.fixture
+def case(shared):
+    yield Case(shared)
+    for client in shared.shell.clients:
+        client.close()
+
+
+@pytest.mark.parametrize('nesting', NESTINGS)
+def test_retry_replays_what_was_created_and_sends_what_was_refused(case, nesting):
+    case.start(nesting=nesting)
+    steps = case.step('a'), case.step('read', method='GET'), case.step('b', LIMITED, LIMITED)
+    assert case.call(*steps)['isError'] and case.call(*steps)['isError']
+    assert succeeds(case.call(*steps))
+    assert (case.effects('a', 'b'), case.calls()) == ([1, 1], 3)
+    assert case.is_held(*steps)
+
+
+@pytest.mark.parametrize('report, fault', [('isError', answer(504)), ('plain', drop()), ('rpc', answer(504))])
+def test_retry_gets_the_write_that_a_profile_has_recovered(case, report, fault):
+    path, issues = f'/api/v1/repos/o/{case.name}/issues', []
+
+    def serve(exchange):
+        if exchange.request.method == 'POST':
+            issues.append({'id': 7, **exchange.request.json()})
+            return fault(exchange)
+        return answer(200, [('Content-Type', 'application/json')], json.dumps(issues).encode())(exchange)
+    case.api.always(path, behaviour(serve))
+    case.start(hosts=('--profile', 'gitea=' + case.setup.host))
+    step = {'url': case.api.url + path}
+    assert 'HTTP 50' in text(case.call(step, report=report))
+    result = case.call(step, report=report)
+    assert succeeds(result) and json.loads(text(result))['id'] == 7 and len(issues) == 1
+
+
+@pytest.mark.parametrize('tool', ['run_command', 'update_issue'])
+def test_repeatable_tool_is_finished_by_its_retry_and_then_runs_again(case, tool):
+    case.start()
+    steps = case.step('a'), case.step('b', LIMITED)
+    assert case.call(*steps, tool=tool)['isError']
+    assert succeeds(case.call(*steps, tool=tool)) and case.effects('a', 'b') == [1, 1]
+    assert succeeds(case.call(*steps, tool=tool)) and case.effects('a', 'b') == [2, 2]
+
+
+def test_error_in_an_ordinary_result_is_not_shown_as_a_success(case):
+    case.start()
+    step = case.step('a', LIMITED)
+    result = case.call(step, report='plain')
+    assert 'isError' not in result and case.op('show', operation(result)['id'])['state'] == 'failed'
+    assert succeeds(case.call(step, report='plain')) and case.effects('a') == [1]
+
+
+def test_identical_writes_of_one_call_are_replayed_in_order(case):
+    case.start()
+    steps = [case.step('a', answer(), answer(), LIMITED)] * 3
+    assert case.call(*steps)['isError']
+    result = case.call(*steps)
+    assert len(set(re.findall(r'obj_\d+', text(result)))) == 3 and case.effects('a') == [3]
+
+
+def test_write_that_the_server_gave_up_on_is_awaited(case):
+    hold, signal = Hold(), case.shell.home / (case.name + '.signal')
+    case.start()
+    step = case.step('a', held(hold), until=str(signal))
+    first = case.begin(step)
+    hold.wait_entered()
+    signal.touch()
+    assert case.client.result(first)['isError']
+    retry = case.begin(step)
+    until(lambda: case.calls() == 2)
+    hold.release()
+    assert succeeds(case.client.result(retry)) and case.effects('a') == [1]
+
+
+def test_retry_after_a_host_timeout_goes_to_the_server_once_the_call_has_failed(case):
+    hold = Hold()
+    client = case.start()
+    steps = case.step('a'), case.step('b', held(hold, LIMITED))
+    first = case.begin(*steps)
+    hold.wait_entered()
+    client.send(method='notifications/cancelled', params={'requestId': first, 'reason': 'timeout'})
+    retry = case.begin(*steps)
+    client.request('ping')
+    hold.release()
+    assert succeeds(client.result(retry)) and case.effects('a', 'b') == [1, 1]
+
+
+@pytest.mark.parametrize('nesting', ['options', 'run outside'])
+def test_new_wrapper_retries_only_if_it_intercepts_the_same(case, nesting):
+    case.start(nesting=nesting)
+    steps = case.step('a'), case.step('b', LIMITED)
+    assert case.call(*steps)['isError']
+    case.client.close()
+    case.start(nesting=nesting, hosts=('--host', 'localhost'))
+    assert case.is_held(*steps)
+    case.start(nesting=nesting)
+    assert succeeds(case.call(*steps)) and case.effects('a', 'b') == [1, 1]
+
+
+def test_retry_is_held_after_a_gateway_restart(case):
+    case.start()
+    steps = case.step('a'), case.step('b', LIMITED)
+    assert case.call(*steps)['isError']
+    case.client.close()
+    case.shell.stop_gateway()
+    assert not list(case.shell.data.glob('mcp-flags-*'))
+    case.start()
+    assert case.is_held(*steps)
+
+
+UNSAFE_FIRST_STEPS = {
+    'no creation': lambda case: case.step('a', answer(200)),
+    'idempotent': lambda case: case.step('a', method='PUT'),
+    'credential': lambda case: case.step('a', answer(body=b'{"access_token": "s3cr3t"}')),
+    'oversized': lambda case: case.step('a', size=100_000),
+    'hooked client': lambda case: case.elsewhere(),
+    'tunnelled': lambda case: case.elsewhere(client='curl'),
+}
+
+
+@pytest.mark.parametrize('first', UNSAFE_FIRST_STEPS)
+def test_retry_is_held_after_anything_that_it_would_repeat(case, first):
+    case.start()
+    steps = UNSAFE_FIRST_STEPS[first](case), case.step('b', LIMITED)
+    assert text(case.call(*steps)) == 'Error: HTTP 429'
+    assert case.is_held(*steps)
+
+
+@pytest.mark.parametrize('nesting, client', [('options', 'kept'), ('run outside', 'tunnel'),
+                                             pytest.param('run outside', 'node', marks=NEEDS_NODE)])
+def test_open_connection_to_another_host_counts_only_when_it_is_used(case, nesting, client):
+    case.start(nesting=nesting)
+    elsewhere = case.elsewhere(client=client)
+    assert not case.call(elsewhere).get('isError')
+    step = case.step('a', LIMITED, client=client)
+    assert case.call(step)['isError'] and succeeds(case.call(step))
+    steps = elsewhere, case.step('b', LIMITED)
+    assert case.call(*steps)['isError'] and case.is_held(*steps)
+
+
+def test_traffic_of_the_host_and_of_other_servers_does_not_count(case):
+    hold, run = Hold(), case.shell.open(*case.setup.config, '--host', case.setup.host)
+    argv = (BINARY, 'mcp', *case.setup.config, '--wrap', '--', sys.executable, SERVER, case.log)
+    case.client, second = clients = [Client((*argv, name), cwd=case.shell.home, env=run.env) for name in 'ab']
+    case.shell.clients += clients
+    step = case.step('a', held(hold, LIMITED))
+    first = case.begin(step)
+    hold.wait_entered()
+    edit = case.step('edit', answer(200), answer(200))
+    assert [run.curl('-dx', each['url'])[0] for each in (edit, case.elsewhere())] == [200, 201]
+    assert succeeds(second.call('create_issue', steps=[edit, case.elsewhere()]))
+    hold.release()
+    assert case.client.result(first)['isError']
+    assert succeeds(case.call(step)) and case.effects('a') == [1]
+    assert '4 writes' in run.end()
+
+
+@pytest.mark.parametrize('report, steps', [
+    ('always', lambda case: []),
+    ('always', lambda case: [case.step('a', method='GET')]),
+    ('always', lambda case: [case.step('a')]),
+    ('always', lambda case: [case.step('a', LIMITED, tries=2)]),
+    ('hidden', lambda case: [case.step('a', LIMITED)]),
+], ids=['no request', 'only a read', 'last write delivered', 'the server retried', 'no error'])
+def test_retry_is_held_unless_the_last_write_explains_the_error(case, report, steps):
+    case.start()
+    steps = [*steps(case), case.step('end', method='GET')]
+    case.call(*steps, report=report)
+    assert case.is_held(*steps, report=report)
+
+
+def test_reads_over_post_and_parallel_read_calls_do_not_count(case):
+    hold = Hold()
+    case.start()
+    steps = case.step('search', answer(200)), case.step('a', held(hold, LIMITED))
+    first = case.begin(*steps)
+    hold.wait_entered()
+    assert not case.call(case.step('read', method='GET'), tool='get_issue').get('isError')
+    hold.release()
+    assert case.client.result(first)['isError'] and succeeds(case.call(*steps))
+
+
+def test_calls_that_overlapped_are_held(case):
+    hold = Hold()
+    case.start()
+    slow, quick = case.step('a', held(hold, LIMITED)), case.step('b', LIMITED)
+    first = case.begin(slow)
+    hold.wait_entered()
+    assert case.call(quick)['isError']
+    hold.release()
+    assert case.client.result(first)['isError']
+    assert case.is_held(slow) and case.is_held(quick)
+
+
+def test_retry_keeps_its_task_when_another_call_overlaps_it(case):
+    retrying, other = Hold(), Hold()
+    case.start()
+    steps = case.step('read', answer(200), held(retrying), method='GET'), case.step('a'), case.step('b', LIMITED)
+    assert case.call(*steps)['isError']
+    retry = case.begin(*steps)
+    retrying.wait_entered()
+    parallel = case.begin(case.step('c', held(other)))
+    other.wait_entered()
+    retrying.release()
+    assert succeeds(case.client.result(retry))
+    other.release()
+    assert succeeds(case.client.result(parallel)) and case.effects('a', 'b', 'c') == [1, 1, 1]
+
+
+def test_retry_is_held_while_the_server_works_on_another_write(case):
+    hold = Hold()
+    case.start()
+    step = case.step('a', LIMITED)
+    assert case.call(step)['isError']
+    other = case.begin(case.step('b', held(hold)))
+    hold.wait_entered()
+    assert case.is_held(step)
+    hold.release()
+    assert succeeds(case.client.result(other)) and succeeds(case.call(step))
+
+
+def test_retry_is_held_while_the_server_waits_for_a_write_of_the_failed_call(case):
+    writing, reading = Hold(), Hold()
+    case.start()
+    steps = case.step('a', held(writing), detach=True), case.step('read', held(reading, answer(500)), method='GET')
+    first = case.begin(*steps)
+    writing.wait_entered()
+    reading.release()
+    assert case.client.result(first)['isError'] and case.is_held(*steps)
+    writing.release()
+
+
+@pytest.mark.parametrize('later, tool', [({}, 'get_issue'), ({'method': 'DELETE'}, 'update_issue')],
+                         ids=['a write outside a write call', 'a DELETE'])
+def test_retry_is_held_after(case, later, tool):
+    case.start()
+    steps = case.step('a'), case.step('b', LIMITED)
+    assert case.call(*steps)['isError']
+    case.call(case.step('c', **later), tool=tool)
+    assert case.is_held(*steps)
+
+
+def test_call_whose_server_died_stays_unknown_and_shows_its_write(case):
+    case.start()
+    steps = case.step('a'), case.step('b', LIMITED)
+    call = operation(case.call(*steps, report='exit'))
+    case.start()
+    assert (outcome(case.call(*steps, report='exit')), case.calls()) == ('unknown', 1)
+    assert [write['state'] for write in case.op('show', call['id'])['http_writes']][0] == 'completed'
+
+
+@pytest.mark.parametrize('fresh', ['body', 'key'])
+def test_changed_request_is_held_until_it_is_confirmed(case, fresh):
+    case.start()
+    steps = case.step('a', fresh=fresh), case.step('b', LIMITED)
+    assert case.call(*steps)['isError']
+    retry = case.call(*steps)
+    assert retry['isError'] and 'was not sent' in text(retry) and case.effects('a', 'b') == [1, 0]
+    assert case.is_held(*steps)
+    assert succeeds(case.confirm(retry)) and case.effects('a', 'b') == [2, 1]
+
+
+@pytest.mark.parametrize('report', ['isError', 'rpc'])
+def test_unknown_write_is_never_repeated_and_the_model_is_told(case, report):
+    case.start()
+    step = case.step('a', answer(504), tries=2)
+    assert 'Counterfoil' not in text(case.call(step, report=report))
+    for _ in range(2):
+        retry = case.call(step, report=report)
+        assert retry['isError'] and 'may or may not have happened' in text(retry) and case.effects('a') == [1]
+    write = re.search(r'\(operation (\w+)\)', text(retry))[1]
+    case.op('resolve', write, '--did-not', '--why', 'checked')
+    assert succeeds(case.call(step, report=report)) and case.effects('a') == [2]
+
+
+def test_confirmation_covers_the_http_write_but_not_the_servers_own_retries(case):
+    case.start('--guard', 'POST /*/a')
+    step = case.step('a', answer(), answer(), answer(504), tries=2)
+    assert succeeds(case.call(step))
+    assert succeeds(case.confirm(case.call(step))) and case.effects('a') == [2]
+    assert case.confirm(case.call(step))['isError'] and case.effects('a') == [3]
+
+
+def test_retry_of_a_confirmed_call_is_still_confirmed(case):
+    case.start('--guard', 'POST /*/a')
+    step = case.step('a', answer(), LIMITED)
+    assert succeeds(case.call(step))
+    assert case.confirm(case.call(step))['isError']
+    assert succeeds(case.call(step)) and case.effects('a') == [2]
+
+
+def test_call_with_an_idempotency_key_replays_its_error(case):
+    client = case.start()
+    key, steps = {'io.counterfoil/token': case.name}, [case.step('a', LIMITED)]
+    assert [outcome(client.call('create_issue', key, steps=steps)) for _ in range(2)] == ['created', 'replayed']
+    assert case.calls() == 1
+
+
+def test_approved_call_is_held_after_an_error_and_its_confirmation_covers_both_layers(case):
+    def approved(result):
+        id = operation(result)['id']
+        case.shell.ask('approve', id, '--yes', '--fingerprint', case.op('show', id)['fingerprint'])
+        until(lambda: case.op('show', id)['response'])
+        return case.op('show', id)
+    case.start('--guard', 'POST /*/a', '--approve', 'create_issue')
+    steps = case.step('a'), case.step('b', LIMITED)
+    assert len(approved(case.call(*steps))['http_writes']) == 2
+    case.call(*steps)  # fetches the result
+    held_call = case.call(*steps)
+    assert outcome(held_call) == 'possible-repeat' and case.calls() == 1
+    assert not approved(case.confirm(held_call))['tool_error'] and case.effects('a', 'b') == [2, 1]
+
+
+def test_call_is_shown_with_its_writes_and_not_as_failed_beside_a_completed_one(case):
+    def printed(*arguments):
+        return case.shell.run('op', *arguments, '--data', case.shell.data).stdout
+    case.start()
+    partial = operation(case.call(case.step('a'), case.step('b', answer(422, works=False))))['id']
+    refused = operation(case.call(case.step('c', answer(422, works=False))))['id']
+    listed = {each['id']: each for each in case.op('list')['operations']}
+    status = case.shell.attach(*case.setup.config).call('counterfoil_status', operation=partial)['structuredContent']
+    for shown in (listed[partial], case.op('show', partial), status):
+        assert (shown['state'], shown['tool_error'], shown['resource']) == ('completed', True, None)
+        assert [(write['path'][-2:], write['state']) for write in shown['http_writes']] == \
+            [('/a', 'completed'), ('/b', 'failed')]
+    write = listed[partial]['http_writes'][0]['id']
+    assert case.op('show', write)['attempts'][0]['step'] == partial
+    assert re.search(rf'{partial} +tool_error ', printed('list'))
+    assert re.search(rf'HTTP writes +{write} +completed +POST', printed('show', partial))
+    failed = {each['id'] for each in case.op('list', '--state', 'failed')['operations']}
+    assert refused in failed and partial not in failed
