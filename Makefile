@@ -107,7 +107,7 @@ test-interop: build ## real SDKs, CLIs, MCP servers, Gitea, Varnish and nginx; n
 		$(PYTEST) -n 4 --dist loadfile tests/interop/comparison
 
 # POSTGRES_TESTS=. runs every black-box test that does not depend on SQLite's files.
-POSTGRES_TESTS ?= accounts admin approvals audit idempotency mcp recovery rules
+POSTGRES_TESTS ?= accounts admin approvals audit idempotency mcp recovery rules run/test_task.py
 test-postgres: build-tests ## store, multi-gateway and black-box tests on PostgreSQL
 	@tools/setup test postgres
 	tests/store/on-postgres $(BUILD)

@@ -34,6 +34,8 @@ static void permitted(struct store_command *command)
 	json_pair(&json, "method", command->operation.method);
 	json_pair(&json, "path", path_mask(command->operation.path, &room));
 	json_pair(&json, "state", str_from(operation_state_name(command->operation.state)));
+	if (command->operation.origin.flags & ORIGIN_TASK)
+		json_pair(&json, "scope", STR("task"));
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }

@@ -11,9 +11,17 @@ static const struct command_option repeat_options[] = {
 
 static void print_permitted(const struct command_call *call, struct admin_client *client)
 {
-	printf("The next request that is identical to %.*s will run once, as a new operation.\n"
-	       "Nothing was sent: send the request again now.\n",
-	       STR_ARG(op_member_text(client->json, "id", &client->mem)));
+	struct str id = op_member_text(client->json, "id", &client->mem);
+
+	if (op_member_text(client->json, "scope", &client->mem).len)
+		printf("The next write that is held because of %.*s will run, as a new operation.\n"
+		       "Its run may then send other writes to that route too.\n",
+		       STR_ARG(id));
+	else
+		printf("The next request that is identical to %.*s will run once, as a new "
+		       "operation.\n",
+		       STR_ARG(id));
+	printf("Nothing was sent: send the request again now.\n");
 }
 
 static int run_repeat(const struct command_call *call)

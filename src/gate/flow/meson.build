@@ -1,6 +1,7 @@
 sources += files(
   'claim_caller.c',
   'client_key.c',
+  'delivery.c',
   'flow.c',
   'inbox.c',
   'inquiry.c',

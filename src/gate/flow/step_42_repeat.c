@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 #include "gate/caller/header_check.h"
+#include "gate/flow/delivery.h"
 #include "gate/flow/task.h"
 
 enum {
@@ -74,6 +75,9 @@ enum step step_repeat_start(struct request *request)
 
 	if (found_by)
 		repeat->task = request->command.claim.earlier.task;
+	if (found_by == FOUND_IN_TASK)
+		request->command.claim.earlier.is_awaited =
+			delivery_is_pending(request->worker, &request->command.operation.id);
 	repeat->task.obstacle = request->command.claim.earlier.task.obstacle;
 	/* A write that arrives during the wait does not come between the two requests. */
 	if (found_by)

@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "core/rules/template.h"
 #include "gate/caller/random_key.h"
+#include "gate/flow/delivery.h"
 #include "gate/flow/task.h"
 #include "gate/http/intercepted.h"
 #include "gate/http/request_digests.h"
@@ -27,7 +28,6 @@ enum {
 	KEY_RANDOM_BYTES = 16,
 	HALF_CLOSE_MS = 50, /* a client that closes its side so soon has not timed out */
 	WAITER_SPARE_MS = 5000,
-	RECEIPT_MEMORY = 64 * 1024,
 };
 
 /* Outlives its request, until the connection's watch ends. */
@@ -46,57 +46,10 @@ struct keyless {
 	bool is_stream;
 };
 
-struct pending_receipt {
-	struct store_command command;
-	struct store_digests digests;
-	struct store_task task;
-	struct generation *generation;
-	struct arena mem;
-};
-
-static void on_stored(struct store_command *command)
-{
-	struct pending_receipt *pending = command->owner;
-
-	generation_drop(pending->generation);
-	arena_fini(&pending->mem);
-	free(pending);
-}
-
-/* It holds the generation, so that a gateway that drains waits for it. */
-void keyless_store_receipt(struct worker *worker, const struct store_receipt *receipt,
-			   const struct operation_id *id)
-{
-	struct pending_receipt *pending = worker->is_drained ? NULL : malloc(sizeof(*pending));
-
-	if (!pending)
-		return;
-	pending->generation = worker->generation;
-	generation_hold(pending->generation);
-	arena_init(&pending->mem, RECEIPT_MEMORY);
-	pending->command = (struct store_command){
-		.kind = STORE_DELIVERED,
-		.mem = &pending->mem,
-		.done = on_stored,
-		.owner = pending,
-		.operation.id = *id,
-		.receipt = *receipt,
-	};
-	if (receipt->digests) {
-		pending->digests = *receipt->digests;
-		pending->command.receipt.digests = &pending->digests;
-	}
-	if (receipt->task) {
-		pending->task = *receipt->task;
-		pending->command.receipt.task = &pending->task;
-	}
-	gate_ask(&worker->station, &pending->command);
-}
-
 static void mark(struct keyless *keyless, enum store_receipt_kind kind)
 {
 	keyless->receipt.kind = kind;
-	keyless_store_receipt(keyless->worker, &keyless->receipt, &keyless->id);
+	delivery_store(keyless->worker, &keyless->receipt, &keyless->id);
 }
 
 /* An error such as "still running" or "possible repeat" leaves the result to be fetched. */
@@ -424,5 +377,5 @@ void keyless_count_write(struct worker *worker, const struct policy *policy,
 	if (!keyless_counts_writes(policy, exchange))
 		return;
 	request_digests_of_upstream(policy, exchange, account, &digests);
-	keyless_store_receipt(worker, &receipt, &(struct operation_id){0});
+	delivery_store(worker, &receipt, &(struct operation_id){0});
 }

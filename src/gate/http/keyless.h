@@ -79,10 +79,6 @@ void keyless_write_lines(const struct request *request, struct buf *out);
 /* In a run: may its SDK have drawn the key, or just as well its caller? */
 bool keyless_has_doubtful_key(const struct request *request);
 
-/* Copies the receipt and submits it, without waiting for the store. */
-void keyless_store_receipt(struct worker *worker, const struct store_receipt *receipt,
-			   const struct operation_id *id);
-
 /* A write passes through without a claim. */
 void keyless_count_write(struct worker *worker, const struct policy *policy,
 			 const struct exchange *exchange, struct str account);

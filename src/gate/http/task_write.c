@@ -7,6 +7,7 @@
 #include "gate/caller/carriers.h"
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
+#include "gate/flow/delivery.h"
 #include "gate/flow/task.h"
 #include "gate/http/keyless.h"
 #include "gate/http/request_digests.h"
@@ -135,5 +136,5 @@ void task_write_before_step(struct request *request)
 	if (request->step == STEP_ANSWER && task && task->key && !request->input.keyless &&
 	    result->has_operation && !result->problem.problem && !request->is_gone &&
 	    (result->state == STATE_COMPLETED || (result->status == 202 && !result->is_report)))
-		keyless_store_receipt(request->worker, &receipt, &result->id);
+		delivery_store(request->worker, &receipt, &result->id);
 }

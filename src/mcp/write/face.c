@@ -6,6 +6,7 @@
 #include "mcp/tools/tools.h"
 
 #include "core/path_mask.h"
+#include "gate/flow/delivery.h"
 #include "gate/flow/task.h"
 
 enum { FIXED_MEMORY = 256 * 1024 };
@@ -27,6 +28,8 @@ static void on_marked(struct store_command *command)
 static void mark_delivered(struct mcp_call *call)
 {
 	struct request *request = call->request;
+	const struct store_receipt of_task = {.task = request->input.repeat.task,
+					      .is_task_only = true};
 	struct list *link, *after;
 
 	list_for_each (link, after, &call->session->hub->writes) {
@@ -37,13 +40,14 @@ static void mark_delivered(struct mcp_call *call)
 			other->delivered_elsewhere = request->result.id;
 	}
 	mcp_repeat_note_answer(call);
+	if (of_task.task)
+		delivery_store(request->worker, &of_task, &request->result.id);
 	call->mark = (struct store_command){
 		.kind = STORE_DELIVERED,
 		.mem = request->mem,
 		.done = on_marked,
 		.owner = &call->finish,
 		.operation.id = request->result.id,
-		.receipt.task = request->input.repeat.task,
 		.receipt.is_task_only = request_has_other_runs_result(request),
 	};
 	gate_ask(&request->worker->station, &call->mark);

@@ -11,13 +11,14 @@ import uuid
 
 import pytest
 
+from harness.gate import Gate, config
 from harness.mcp import SERVER, Client, outcome, text, until
 from harness.postgres import ON_POSTGRES
 from harness.run import Shell
 from harness.upstream import Hold, answer, behaviour, drop, held
 from harness.waiting import WAIT_SECONDS
 
-pytestmark = pytest.mark.skipif(ON_POSTGRES, reason='tests/cluster covers tasks, which need an API key there')
+without_key = pytest.mark.skipif(ON_POSTGRES, reason='a task needs an API key on PostgreSQL')
 JSON = [('Content-Type', 'application/json')]
 NUMBERS = itertools.count()
 
@@ -52,18 +53,24 @@ class Attempt:
 @pytest.fixture(scope='module')
 def shared(tmp_path_factory):
     shell = Shell(tmp_path_factory.mktemp('tasks'))
+    gate = ON_POSTGRES and Gate(shell.home / 'gate', config=config('http://127.0.0.1:1', accounts={'from': 'key'}))
+    if gate:
+        shell.data = gate.start().data
+        shell.variables['COUNTERFOIL_KEY'] = gate.key('acme', 'bot')['key']
     yield shell
+    if gate:
+        gate.stop()
     shell.stop()
 
 
 @pytest.fixture
 def start(shared, plain, request):
-    return lambda *options, task=request.node.name: Attempt(shared, plain, task, *options)
+    return lambda *options, task=request.node.name: Attempt(shared, plain, task, '--data', shared.data, *options)
 
 
 def permit(shell, detail):
-    ran = shell.run('op', 'repeat', re.search('op repeat (\\w+)`', detail)[1])
-    assert ran.returncode == 0, ran.stderr
+    ran = shell.run('op', 'repeat', re.search('op repeat (\\w+)`', detail)[1], '--data', shell.data)
+    assert ran.returncode == 0 and 'that route' in ran.stdout, ran.stderr
 
 
 def json_answer(status, body, *headers):
@@ -257,6 +264,7 @@ def test_unknown_write_blocks_until_it_is_resolved(start, plain, shared):
     assert result[0] == 201 and start().send('/x') == result and plain.effects() == 2
 
 
+@without_key
 @pytest.mark.parametrize('has_executed', [True, False])
 def test_unknown_write_is_reconciled_with_the_new_token(shell, plain, has_executed):
     """The old token is revoked before the gateway can ask."""
@@ -307,6 +315,7 @@ def test_label_and_a_run_without_the_option_remember_nothing(start, plain):
     assert plain.effects() == 2
 
 
+@without_key
 def test_only_creations_and_deletes_outlast_the_retention(shell, plain):
     options = shell.configure(tokens={'retention': '1s', 'tombstones': '1h'}, upstreams={'default': {'url': plain.url}},
                               actions={'remove': {'route': 'DELETE /deleted', 'natural': True}})
@@ -327,6 +336,7 @@ def wrapper(shell, attempt, **variables):
     return shell.clients[-1]
 
 
+@without_key
 def test_guarded_tools_are_creations_whatever_the_servers_token(shell, plain):
     first = wrapper(shell, Attempt(shell, plain, 't'), API_TOKEN='a')
     results = [text(first.call(title=each)) for each in 'ab']
@@ -340,6 +350,7 @@ def test_guarded_tools_are_creations_whatever_the_servers_token(shell, plain):
     assert [outcome(second.call(title='c')), outcome(second.call('typed'))] == ['created', 'created']
 
 
+@without_key
 def test_model_can_confirm_a_call_that_its_task_holds(shell, plain):
     wrapper(shell, Attempt(shell, plain, 't')).call(title='a')
     second = wrapper(shell, Attempt(shell, plain, 't'))
