@@ -46,8 +46,11 @@ endif
 
 # musl gives each thread, also a library's, a stack of this size: by default only 128 KiB, which
 # deeply nested input would overflow. glibc uses the stack limit, usually 8 MiB.
+musl_link_args = []
 if cc.get_define('__GLIBC__', prefix: '#include <features.h>') == ''
   add_project_link_arguments('-Wl,-z,stack-size=8388608', language: 'c')
+  # See src/base/malloc_cache.c.
+  musl_link_args = ['-Wl,--wrap=malloc,--wrap=calloc,--wrap=free']
 endif
 
 deps = [

@@ -15,6 +15,7 @@ sources += files(
   'hash.c',
   'lease.c',
   'log.c',
+  'malloc_cache.c',
   'memory.c',
   'progress.c',
   'str.c',

@@ -27,6 +27,7 @@ cli_dep = declare_dependency(
 counterfoil = executable('counterfoil', files('main.c'), commit_h,
   c_args: '-DCOUNTERFOIL_VERSION="' + meson.project_version() + '"',
   dependencies: cli_dep,
+  link_args: musl_link_args,
   install: true)
 
 # Used by docs/man while building; not installed.

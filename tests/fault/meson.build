@@ -14,7 +14,7 @@ if meson.is_cross_build()
     executable('counterfoil-fault', 'fault.c', objects: main_object, dependencies: cli_dep,
       c_args: wrap_compile_args, link_args: wrap_link_args, build_by_default: false),
     executable('counterfoil-inspectable', 'inspectable.c', objects: main_object,
-      dependencies: cli_dep, build_by_default: false))
+      dependencies: cli_dep, link_args: musl_link_args, build_by_default: false))
 elif not is_sanitized
   shared_module('fault', 'fault.c', name_prefix: '')
   shared_module('inspectable', 'inspectable.c', name_prefix: '')
