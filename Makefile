@@ -48,6 +48,7 @@ SANITIZED = -Dbuildtype=debugoptimized -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
+	release static bench-static \
 	deb test-packages test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
@@ -230,6 +231,11 @@ bench-postgres: build ## measure the PostgreSQL store beside SQLite
 	@tools/setup bench postgres
 	$(PYTHON) bench/postgres.py --binary $(BUILD)/counterfoil
 
+bench-static: build static ## measure the static program beside the Debian build
+	@tools/setup bench
+	PATH="$$PATH:/usr/sbin" $(PYTHON) bench/static.py --debian $(BUILD)/counterfoil \
+		--static build-release/$$(uname -m)/counterfoil
+
 build-fuzzers:
 	@tools/setup build test check
 	$(call build,build-fuzz,$(QUICK_CLANG),-Dfuzz=true -Dbuildtype=plain \
@@ -258,6 +264,19 @@ deb: ## build the Debian package into build-deb/
 	@tools/setup build deb
 	tools/deb build-deb
 
+ARCHES ?= x86_64 aarch64
+release: ## build the static program and every release file into build-release/dist/; takes ARCHES
+	@tools/setup release $(ARCHES:%=release-%)
+	packaging/release/build $(if $(STRICT),--strict) build-release $(ARCHES)
+
+# One architecture's program, without the packages.
+static: ARCH ?= $(shell uname -m)
+static: ## build only build-release/ARCH/counterfoil; UNISTRING=DIR links another libunistring
+	@tools/setup release release-$(ARCH)
+	packaging/release/sources.py build-release
+	packaging/release/libraries build-release $(ARCH)
+	packaging/release/program build-release $(ARCH)
+
 docs: build ## regenerate the reference pages, counterfoil(1) and examples/gate.yaml
 	tools/docs $(BUILD)/counterfoil docs
 	$(BUILD)/counterfoil config example >examples/gate.yaml
@@ -269,7 +288,7 @@ format: ## format every C file
 clean: ## remove all build directories
 	rm -rf $(BUILD) build-gcc build-clang build-asan build-tsan build-fuzz build-node \
 		build-deb build-interop tests/interop/node_modules tools/eslint/node_modules \
-		build-lint build-debian bench/peer/node_modules
+		build-lint build-debian build-release bench/peer/node_modules
 
 help: ## list these targets
 	@sed -n 's/^\([a-z-]*\):.*##/\1|/p' $(MAKEFILE_LIST) | sort | \
