@@ -22,7 +22,8 @@ def answer(method, params):
         return {'tools': [{'name': name, 'inputSchema': {'type': 'object'}} for name in ('write', 'create_issue')]}
     if method == 'tools/call':
         status = post(**params['arguments'])
-        return {'content': [{'type': 'text', 'text': str(status)}], 'isError': status not in range(200, 300)}
+        is_error = status not in range(200, 300) or 'fails' in params['arguments']
+        return {'content': [{'type': 'text', 'text': str(status)}], 'isError': is_error}
     return {'environment': dict(os.environ)}
 
 

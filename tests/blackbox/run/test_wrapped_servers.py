@@ -18,12 +18,13 @@ NO_WAIT = {'io.counterfoil/wait': 0}
 FILTER = ('sh', '-c', 'env -i HOME="$HOME" PATH="$PATH" "$@"; exit', 'sh')
 HOOKED_FILTER = (sys.executable, '-c', 'import os, subprocess, sys\n'
                  'sys.exit(subprocess.call(sys.argv[1:], env={name: os.environ[name] for name in ("HOME", "PATH")}))')
+WRAP = (BINARY, 'mcp', '--wrap', '--')
 WAYS = {
     'options': lambda options: (BINARY, 'mcp', *options, '--wrap', '--'),
-    'run inside': lambda options: (BINARY, 'mcp', '--wrap', '--', BINARY, 'run', *options, '--'),
-    'run outside': lambda options: (BINARY, 'run', *options, '--', BINARY, 'mcp', '--wrap', '--'),
-    'filtered': lambda options: (BINARY, 'run', *options, '--', *FILTER, BINARY, 'mcp', '--wrap', '--'),
-    'filtered with hooks': lambda options: (BINARY, 'run', *options, '--', *HOOKED_FILTER, BINARY, 'mcp', '--wrap', '--'),
+    'run inside': lambda options: (*WRAP, BINARY, 'run', *options, '--'),
+    'run outside': lambda options: (BINARY, 'run', *options, '--', *WRAP),
+    'filtered': lambda options: (BINARY, 'run', *options, '--', *FILTER, *WRAP),
+    'filtered with hooks': lambda options: (BINARY, 'run', *options, '--', *HOOKED_FILTER, *WRAP),
 }
 UNFILTERED = ['options', 'run inside', 'run outside']
 
@@ -55,6 +56,31 @@ def test_both_layers_use_one_gateway_and_the_runs_options(shell, api, way):
     assert client.close() == 0
     until(lambda: ': 2 writes, 1 stopped as a repeat' in shell.wrapper_log.read_text())
     assert not list((shell.home / 'tmp').iterdir())
+
+
+@pytest.mark.parametrize('way', WAYS)
+def test_retry_after_429_is_sent_again(shell, api, way):
+    shell.data = shell.home / 'elsewhere'
+    client = start(shell, way, *shell.configure(), *HOST)
+    for each in ('curl', 'hook'):
+        api.plan('/' + each, answer(429, works=False))
+        statuses = [text(client.call('create_issue', url=f'{api.url}/{each}', client=each)) for _ in range(2)]
+        assert (statuses, api.effects('/' + each)) == (['429', '201'], 1)
+
+
+def test_agents_own_write_is_not_taken_for_the_servers(shell, api):
+    """During the call, the agent's request is refused. The server's own write takes effect, and then it fails."""
+    run, hold = shell.open(*HOST), Hold()
+    client = launch(shell, *WRAP, *POSTING, **run.env)
+    api.plan('/server', held(hold))
+    api.plan('/agent', answer(429, works=False))
+    id = client.begin('create_issue', url=api.url + '/server', fails=True)
+    hold.wait_entered()
+    assert run.curl('--json', '{}', api.url + '/agent')[0] == 429
+    hold.release()
+    assert client.result(id)['isError']
+    assert outcome(client.call('create_issue', url=api.url + '/server', fails=True)) == 'possible-repeat'
+    assert api.effects('/server') == 1
 
 
 def test_data_directory_of_the_wrapper_reaches_a_nested_run(shell, api):
@@ -103,7 +129,7 @@ def test_server_still_starts_if_the_host_drops_a_variable_of_the_configuration(s
 
 def test_filtered_entry_keeps_its_own_roots(shell, api, certs):
     """curl would reject the run's certificate, so it stays direct. The hook needs no variable."""
-    wrapper = (*FILTER, 'env', f'SSL_CERT_FILE={certs.ca}', BINARY, 'mcp', '--wrap', '--')
+    wrapper = (*FILTER, 'env', f'SSL_CERT_FILE={certs.ca}', *WRAP)
     client = launch(shell, *shell.argv(HOST, (*wrapper, *POSTING)))
     assert [text(client.call(url=api.url + '/x', client=each)) for each in ('curl', 'hook')] == ['201', '201']
     assert len(operations(shell)) == 3

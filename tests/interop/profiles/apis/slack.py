@@ -27,7 +27,8 @@ class Slack(Api):
         arguments = parameters_of(request)
         fields = {name: arguments[name] for name in ('text', 'thread_ts') if name in arguments}
         if 'metadata' in arguments:
-            fields['metadata'] = json.loads(arguments['metadata'])
+            metadata = arguments['metadata']  # an object in a JSON body, and its text in a form [2]
+            fields['metadata'] = json.loads(metadata) if isinstance(metadata, str) else metadata
             assert fields['metadata'].keys() == {'event_type', 'event_payload'}  # [1]
         message = present(self.create(arguments.get('thread_ts', 'channel'), **fields))
         return Reply(200, {'ok': True, 'channel': arguments['channel'], 'ts': message['ts'], 'message': message})
