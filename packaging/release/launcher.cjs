@@ -39,27 +39,56 @@ function findProgram() {
 	return program;
 }
 
-/* dash drops variables with names such as INPUT_DRY-RUN. The kernel still has them. */
-function droppedVariables(shell) {
+/* The fields of /proc/PID/FILE; none if it cannot be read. */
+function readProcess(pid, file) {
 	try {
-		return fs.readFileSync(`/proc/${shell}/environ`, 'utf8').split('\0').filter(
-			entry => /^[^=]*[^\w=][^=]*=|^\d[^=]*=/.test(entry) && !(entry.split('=')[0] in process.env));
+		const text = fs.readFileSync(`/proc/${pid}/${file}`, 'utf8');
+
+		return file === 'stat' ? text.split(') ').pop().split(' ') : text.split('\0');
 	} catch {
 		return [];
 	}
 }
 
+/* A command prefix that has the kernel send `signal` when the parent dies; none without util-linux. */
+function endWithParent(signal) {
+	const options = ['--pdeathsig', signal, '--'];
+	const probe = require('node:child_process').spawnSync('/usr/bin/setpriv', [...options, '/bin/true']);
+
+	return probe.status === 0 ? ['/usr/bin/setpriv', ...options] : [];
+}
+
+/* npx starts a command with `sh -c`. Debian's shell then stays, and takes the SIGTERM that npx passes on. */
+function isBelowShellOfNpx(shell) {
+	const {npm_lifecycle_event: event, npm_lifecycle_script: script} = process.env;
+	const parent = readProcess(shell, 'stat')[1], [, option, command] = readProcess(parent, 'cmdline');
+	const [starter] = readProcess(readProcess(parent, 'stat')[1], 'cmdline');
+
+	return event === 'npx' && script?.replace(/["']/g, '') === name && option === '-c' &&
+		command?.replace(/["']/g, '').startsWith(name) && starter?.startsWith('npm');
+}
+
+/* dash drops variables with names such as INPUT_DRY-RUN. The kernel still has them. */
+function droppedVariables(shell) {
+	return readProcess(shell, 'environ').filter(
+		entry => /^[^=]*[^\w=][^=]*=|^\d[^=]*=/.test(entry) && !(entry.split('=')[0] in process.env));
+}
+
 function writeExec(program, shell) {
 	const quote = word => `'${word.replaceAll("'", "'\\''")}'`;
 	const dropped = program.includes('=') ? [] : droppedVariables(shell); // env would assign such a path
-	const words = dropped.length ? ['/usr/bin/env', '--', ...dropped, program] : [program];
+	const words = [
+		...dropped.length ? ['/usr/bin/env', '--', ...dropped] : [],
+		...isBelowShellOfNpx(shell) ? endWithParent('TERM') : [],
+		program,
+	];
 
 	fs.writeFileSync(3, `exec ${words.map(quote).join(' ')} "$@"`);
 	process.exit(0);
 }
 
 function isInForeground() {
-	const [, , group, , , foreground] = fs.readFileSync('/proc/self/stat', 'latin1').split(') ').pop().split(' ');
+	const [, , group, , , foreground] = readProcess('self', 'stat');
 
 	return group === foreground;
 }
@@ -68,9 +97,10 @@ function isInForeground() {
 function runAsChild(program) {
 	const signals = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2', 'SIGALRM'];
 	const passOn = signal => ['SIGINT', 'SIGQUIT'].includes(signal) && isInForeground() || child.kill(signal);
+	const [file, ...words] = [...endWithParent('KILL'), program, ...process.argv.slice(2)];
 
 	signals.forEach(signal => process.on(signal, passOn));
-	const child = require('node:child_process').spawn(program, process.argv.slice(2), {stdio: 'inherit'});
+	const child = require('node:child_process').spawn(file, words, {stdio: 'inherit'});
 
 	child.on('error', error => fail(126, `cannot start ${program}: ${error.code}`));
 	child.on('exit', (status, signal) => {

@@ -82,6 +82,11 @@ class Launched:
             process.send_signal(signal.Signals[name])
             assert process.stdout.readline() == f'got {name}\n'
 
+    def test_nothing_outlives_a_killed_launcher(self, listener):
+        process, pid = listener
+        process.kill()
+        until(lambda: not is_alive(pid))
+
     def test_the_keys_of_a_terminal(self, launch):
         words, env = launch
         with contextlib.closing(Terminal({**env, 'LISTENER': LISTENER})) as terminal:
@@ -102,11 +107,6 @@ class Launched:
 
 class Replaced(Launched):
     """What only a launcher that replaces itself can do."""
-
-    def test_nothing_outlives_a_killed_launcher(self, listener):
-        process, pid = listener
-        process.kill()
-        until(lambda: not is_alive(pid))
 
     def test_descriptors_variables_and_ignored_signals_are_inherited(self, launch, tmp_path):
         words, env = launch

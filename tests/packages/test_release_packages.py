@@ -17,7 +17,7 @@ import pytest
 
 from commands import run
 from harness.gate import ROOT
-from launching import Launched, Replaced
+from launching import LISTENER, Launched, Replaced, python
 
 PACKAGES = ROOT / 'packaging/release/packages.py'
 VERSION = json.loads((ROOT / 'package.json').read_text())['version']
@@ -64,6 +64,18 @@ class TestLauncherUnderNode(Launched):
     @pytest.fixture
     def launch(self, prefix):
         return ['node', str(prefix / 'bin/counterfoil')], ENV
+
+
+def test_sigterm_to_npx_reaches_the_program(prefix, tmp_path):
+    (tmp_path / 'node_modules').mkdir()
+    (tmp_path / 'node_modules/.bin').symlink_to(prefix / 'bin')
+    words = ['npx', '--offline', '--no-update-notifier', '--registry=http://127.0.0.1:1', 'counterfoil']
+    script = 'import signal; signal.alarm(60)' + LISTENER + '    break'
+    with subprocess.Popen([*words, *python(script)], cwd=tmp_path, text=True,
+                          env={**ENV, 'HOME': str(tmp_path)}, stdout=subprocess.PIPE) as npx:
+        assert npx.stdout.readline().startswith('ready')
+        npx.terminate()
+        assert npx.stdout.read() == 'got SIGTERM\n'
 
 
 def launch_with(prefix, tmp_path, script):
