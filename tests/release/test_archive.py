@@ -2,6 +2,7 @@
 import hashlib
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -9,7 +10,7 @@ import pytest
 
 from artefacts import ARCHES, DIST, INSTALL_COMMANDS, VERSION, manual, stage
 from machine import BUNDLE
-from protection import CURL, WGET, check_all, post, serve, url
+from protection import CURL, NETCAT, check_all, post, serve, url
 
 
 @pytest.fixture
@@ -47,11 +48,11 @@ def test_the_manual_checks_the_other_formats(debian):
 
 def test_each_install_command_of_the_manual_has_a_test():
     sources = ''.join(path.read_text() for path in pathlib.Path(__file__).parent.glob('test_*.py'))
-    tested = {manual(part.split("'")[0], ARCHES[0]) for part in sources.split('manual(' + "'")[1:]}
+    tested = {manual(words, ARCHES[0]) for words in re.findall(r"manual\('(.+?)',", sources)}
     assert len(tested) == len(INSTALL_COMMANDS)
 
 
-@pytest.mark.parametrize('system, client', [('busybox', WGET), ('debian', CURL)], ids=['busybox', 'debian'])
+@pytest.mark.parametrize('system, client', [('busybox', NETCAT), ('debian', CURL)], ids=['busybox', 'debian'])
 def test_protects_writes(request, system, client, arch, upstream):
     machine = request.getfixturevalue(system)
     install(machine, arch)
