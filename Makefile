@@ -48,7 +48,7 @@ SANITIZED = -Dbuildtype=debugoptimized -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
-	release static bench-static \
+	release static bench-static test-release \
 	deb test-packages test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
@@ -124,7 +124,7 @@ test-failover: build ## short fault test on Patroni and etcd; takes SEED, KEYS a
 test-failover-full: ## the fault test with 100,000 keys and 20 failovers
 	@$(MAKE) --no-print-directory test-failover KEYS=100000 FAILOVERS=20
 
-test-packages: deb ## install, use and remove the Debian, Python and npm packages
+test-packages: deb ## install, use and remove the Debian, Python and npm packages; needs micromamba
 	@tools/setup test packages
 	$(PYTEST) tests/packages
 
@@ -269,6 +269,11 @@ release: ## build the static program and every release file into build-release/d
 	@tools/setup release $(ARCHES:%=release-%)
 	packaging/release/build $(if $(STRICT),--strict) build-release $(ARCHES)
 
+test-release: ## install and use each release file without root; needs micromamba; takes ARCHES
+	@tools/setup test-release
+	@tests/release/setup $(ARCHES)
+	tests/release/isolate env ARCHES='$(ARCHES)' $(PYTEST) -n 3 --dist loadfile tests/release
+
 # One architecture's program, without the packages.
 static: ARCH ?= $(shell uname -m)
 static: ## build only build-release/ARCH/counterfoil; UNISTRING=DIR links another libunistring
@@ -288,7 +293,8 @@ format: ## format every C file
 clean: ## remove all build directories
 	rm -rf $(BUILD) build-gcc build-clang build-asan build-tsan build-fuzz build-node \
 		build-deb build-interop tests/interop/node_modules tools/eslint/node_modules \
-		build-lint build-debian build-release bench/peer/node_modules
+		build-lint build-debian build-release bench/peer/node_modules \
+		build-actionlint build-test-release tests/release/node_modules
 
 help: ## list these targets
 	@sed -n 's/^\([a-z-]*\):.*##/\1|/p' $(MAKEFILE_LIST) | sort | \
