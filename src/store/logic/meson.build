@@ -30,4 +30,5 @@ sources += files(
   'rules.c',
   'sharing.c',
   'task.c',
-  'task_delete.c')
+  'task_delete.c',
+  'task_list.c')

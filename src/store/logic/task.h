@@ -1,4 +1,4 @@
-/* The memory of tasks: task.c keeps their creations, and task_delete.c their DELETE requests. */
+/* What the rest of the store calls to keep the memory of tasks (see store/task.h). */
 #ifndef STORE_LOGIC_TASK_H
 #define STORE_LOGIC_TASK_H
 
@@ -40,11 +40,5 @@ int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_
 /* 1: a later DELETE of one of the claim's tasks may have removed what `record` created. */
 int task_find_delete(struct ledger *ledger, const struct store_task *task,
 		     const struct store_operation *record);
-
-/* Every alias of a task is made by this: `what` says which kind it is. */
-struct hash task_alias(const char *what, const struct hash *of, int64_t number);
-/* Leaves *out all zero if there is none. */
-int task_alias_get(struct ledger *ledger, struct hash hash, struct ledger_alias *out);
-int task_alias_put(struct ledger *ledger, struct hash hash, struct ledger_alias alias);
 
 #endif

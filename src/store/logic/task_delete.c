@@ -4,7 +4,7 @@
  *
  * Each DELETE leaves three aliases: for its host, for its path and for the name that ends its path.
  */
-#include "store/logic/task.h"
+#include "store/logic/task_list.h"
 
 #include "core/creation.h"
 #include "core/fingerprint/coding.h"
