@@ -1,9 +1,11 @@
 """The console lists agent runs and filters operations by them."""
+import sys
+
 import pytest
 
-from harness.mcp import Host, outcome
+from harness.mcp import SERVER, Host, operation, outcome
 from harness.run import Shell
-from harness.upstream import drop
+from harness.upstream import answer, drop
 
 
 @pytest.mark.slow
@@ -74,3 +76,21 @@ def test_task_leads_to_its_operations_and_replays(page, gate, upstream, tmp_path
     page.shot('task-replays')
     page.driver.execute_script("document.querySelector('a[href*=\"task=\"]').click()")
     page.wait_text('/notes')
+
+
+@pytest.mark.slow
+def test_tool_call_is_shown_with_its_http_writes(page, gate, upstream, tmp_path):
+    upstream.plan('/labels', answer(422, works=False))
+    host, server = Host(tmp_path), SERVER.parents[1] / 'mcp' / 'http_server.py'
+    try:
+        client = host.attach('--data', gate.data, '--host', '127.0.0.1', '--wrap', '--', sys.executable, server, 'log')
+        call = client.call('create_issue', steps=[{'url': upstream.url + path} for path in ('/issues', '/labels')])
+    finally:
+        host.stop()
+    page.use_link()
+    page.open('operations')
+    page.wait_text('Tool error')
+    page.shot('http-writes')
+    page.open('operations/' + operation(call)['id'])
+    page.wait_text('HTTP writes')
+    assert all(part in page.text for part in ('The tool returned an error', 'POST /issues', 'POST /labels'))

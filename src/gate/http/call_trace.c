@@ -29,9 +29,11 @@ bool call_trace_allows_retry(const struct call_trace *trace, int64_t now_ms)
 {
 	for (const struct list *link = trace->open.next; link != &trace->open; link = link->next) {
 		const struct traced_write *write = list_entry(link, struct traced_write, link);
+		enum operation_state state = write->request->result.state;
 
 		if (!receipt_has_left(write->request->owner) ||
-		    !write->request->result.has_operation || effect_of(write) == EFFECT_OTHER)
+		    (state != STATE_RUNNING && state != STATE_UNKNOWN) ||
+		    effect_of(write) == EFFECT_OTHER)
 			return false;
 	}
 	return !trace->is_unproven && now_ms < trace->until_ms && trace->is_last_lost;
@@ -215,7 +217,7 @@ static void join_retry(struct traced_server *server, struct request *request)
 	}
 }
 
-static void attribute(struct traced_write *write, struct call_trace *trace, bool is_certain)
+static void attribute(struct traced_write *write, struct call_trace *trace)
 {
 	struct request *request = write->request;
 	struct request_input *input = &request->input;
@@ -229,8 +231,7 @@ static void attribute(struct traced_write *write, struct call_trace *trace, bool
 	trace->obstacle = CALL_UNOBSTRUCTED;
 	list_append(&trace->open, &write->link);
 	input->tasks[TASK_OF_CALL] = trace->task;
-	if (is_certain)
-		input->confirmed_ms = trace->confirmed_ms;
+	input->confirmed_ms = trace->confirmed_ms;
 	if (!input->task_step.len && step.at)
 		input->task_step = step;
 }
@@ -249,8 +250,7 @@ void traced_write_begin(struct traced_write *write, struct request *request)
 	if (server && server->calls.next != server->calls.previous)
 		join_retry(server, request);
 	else if (server && !list_is_empty(&server->calls))
-		attribute(write, list_entry(server->calls.next, struct call_trace, link),
-			  request->loop->now_ms >= server->busy_until_ms);
+		attribute(write, list_entry(server->calls.next, struct call_trace, link));
 	else if (interception->server)
 		call_traces_doubt(traces, interception->server);
 }

@@ -160,15 +160,18 @@ void mcp_trace_stop(struct mcp_session *session, struct call_trace *trace, enum 
 /* Some servers put their error, or the API's, in an ordinary result. */
 static bool mentions_error(struct mcp_call *call)
 {
-	static const char *const words[] = {"error", "fail", "timeout", "timed out"};
+	static const char *const words[] = {"error", "fail", "timeout", "timed out", "limit"};
 	struct span_cursor block = {.rest = SPAN_AT(call->response, "content")};
-	char status[16];
+	int status = call->trace->last_status;
+	const struct str reason = str_from(http_reason(status));
+	char number[16];
 
-	snprintf(status, sizeof(status), "%d", call->trace->last_status);
+	snprintf(number, sizeof(number), "%d", status);
 	while (span_next(&block)) {
 		struct str text = str_cut(SPAN_AT(block.value, "text"), ERROR_SCAN_MAX);
 
-		if (call->trace->last_status >= 400 && text_contains_nocase(text, str_from(status)))
+		if (status >= 400 && (text_contains_nocase(text, str_from(number)) ||
+				      text_contains_nocase(text, reason)))
 			return true;
 		for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
 			if (text_contains_nocase(text, str_from(words[i])))

@@ -29,6 +29,28 @@ static int read_summary(struct ledger *ledger, struct arena *mem, struct store_o
 	return r == FAIL_MEMORY ? r : 0; /* a damaged summary is logged, and hides nothing else */
 }
 
+/* A page may list thousands, so only the fields that are shown are kept. */
+static int read_call_write(struct ledger *ledger, const struct operation_id *id, struct arena *mem,
+			   struct store_operation **out)
+{
+	struct store_operation *whole, *shown;
+	struct arena scratch;
+	int r;
+
+	arena_init(&scratch, INT32_MAX);
+	r = ledger_read_id(ledger, id, STR(""), &scratch, &whole);
+	shown = r == 0 ? arena_alloc(mem, sizeof(*shown)) : NULL;
+	if (shown)
+		*shown = (struct store_operation){.id = *id,
+						  .method = arena_str(mem, whole->method),
+						  .path = arena_str(mem, whole->path),
+						  .state = whole->state,
+						  .is_dispatched = whole->is_dispatched};
+	arena_fini(&scratch);
+	*out = shown;
+	return r == 0 && !(shown && shown->method.at && shown->path.at) ? FAIL_MEMORY : r;
+}
+
 /* A write that has been purged is left out. */
 static int read_call_writes(struct ledger *ledger, struct arena *mem, struct store_operation *call)
 {
@@ -42,7 +64,7 @@ static int read_call_writes(struct ledger *ledger, struct arena *mem, struct sto
 		return FAIL_MEMORY;
 	while (call->write_count < CALL_WRITES_MAX && str_split(&rest, ',', &text) &&
 	       operation_id_read(text, &id)) {
-		int r = ledger_read_id(ledger, &id, STR(""), mem, &call->writes[call->write_count]);
+		int r = read_call_write(ledger, &id, mem, &call->writes[call->write_count]);
 
 		if (r < 0)
 			return r;

@@ -8,6 +8,7 @@ A step has a `url`, and optionally:
   tries                   how often the server itself sends it
   detach                  the call goes on without its result
 `report` says how a failure is reported: 'isError', 'plain', 'rpc', 'exit' or 'hidden'. 'always' fails in any case.
+Status 418 is reported as an invalid JSON-RPC request.
 """
 import base64
 import http.client
@@ -22,7 +23,7 @@ import uuid
 
 NODE = '''require('readline').createInterface({ input: process.stdin }).on('line', (url) =>
   fetch(url, { method: 'POST' }).then((r) => r.text().then(() => console.log(r.status))));'''
-TOOLS = ('create_issue', 'run_command', 'update_issue')
+TOOLS = ('create_issue', 'run_command', 'update_issue', 'get_issue')
 kept, output = {}, threading.Lock()
 
 
@@ -83,6 +84,8 @@ def work(steps, report='isError'):
         return {'result': {'content': [{'type': 'text', 'text': ' '.join(bodies) if status < 300 else 'done'}]}}
     if report == 'exit':
         os._exit(1)
+    if status == 418:
+        return {'error': {'code': -32600, 'message': 'Invalid request'}}
     if report == 'rpc':
         return {'error': {'code': -32603, 'message': f'HTTP {status}'}}
     flag = {} if report == 'plain' else {'isError': True}
@@ -95,7 +98,7 @@ def answer(request):
             print(request['params']['name'], file=calls)
         response = work(**request['params']['arguments'])
     else:
-        tools = [{'name': name, 'inputSchema': {'type': 'object'}} for name in (*TOOLS, 'get_issue')]
+        tools = [{'name': name, 'inputSchema': {'type': 'object'}} for name in TOOLS]
         response = {'result': {'tools': tools}}
     with output:
         print(json.dumps({'jsonrpc': '2.0', 'id': request['id'], **response}), flush=True)

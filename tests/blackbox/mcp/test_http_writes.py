@@ -10,6 +10,7 @@ import pytest
 
 from harness.gate import BINARY
 from harness.mcp import Client, operation, outcome, text, until
+from harness.postgres import ON_POSTGRES
 from harness.run import Shell
 from harness.upstream import Hold, Upstream, answer, behaviour, drop, held
 
@@ -195,6 +196,30 @@ def test_new_wrapper_retries_only_if_it_intercepts_the_same(case, nesting):
     assert succeeds(case.call(*steps)) and case.effects('a', 'b') == [1, 1]
 
 
+@pytest.mark.skipif(ON_POSTGRES, reason='a task would need an API key')
+def test_retry_inside_a_task_is_replayed_when_the_task_restarts(case):
+    steps = case.step('a'), case.step('b', LIMITED)
+    case.start('--task', case.name, nesting='run outside')
+    assert case.call(*steps, report='plain') and succeeds(case.call(*steps, report='plain'))
+    case.client.close()
+    case.start('--task', case.name, nesting='run outside')
+    result = case.call(*steps, report='plain')
+    assert (outcome(result), 'obj_' in str(result), case.effects('a', 'b')) == ('replayed', True, [1, 1])
+
+
+def test_rejected_retry_does_not_free_the_call_to_run_anew(case):
+    case.start()
+    steps = case.step('read', answer(200), answer(418), method='GET'), case.step('a'), case.step('b', LIMITED)
+    assert case.call(*steps)['isError'] and text(case.call(*steps)) == 'Invalid request'
+    assert case.is_held(*steps)
+
+
+def test_retry_is_held_if_the_run_only_observes(case):
+    case.start('--observe', nesting='run outside')
+    steps = case.step('a'), case.step('b', LIMITED)
+    assert case.call(*steps)['isError'] and case.is_held(*steps)
+
+
 def test_retry_is_held_after_a_gateway_restart(case):
     case.start()
     steps = case.step('a'), case.step('b', LIMITED)
@@ -211,6 +236,7 @@ UNSAFE_FIRST_STEPS = {
     'idempotent': lambda case: case.step('a', method='PUT'),
     'credential': lambda case: case.step('a', answer(body=b'{"access_token": "s3cr3t"}')),
     'oversized': lambda case: case.step('a', size=100_000),
+    'WebSocket': lambda case: case.step('a', method='GET', headers={'Connection': 'Upgrade', 'Upgrade': 'websocket'}),
     'hooked client': lambda case: case.elsewhere(),
     'tunnelled': lambda case: case.elsewhere(client='curl'),
 }
@@ -335,6 +361,20 @@ def test_retry_is_held_after(case, later, tool):
     steps = case.step('a'), case.step('b', LIMITED)
     assert case.call(*steps)['isError']
     case.call(case.step('c', **later), tool=tool)
+    assert case.is_held(*steps)
+
+
+def test_write_that_another_call_made_is_not_replayable(case):
+    """The second call is given the response that the first one missed, but its own task does not remember that."""
+    hold, signal = Hold(), case.shell.home / (case.name + '.signal')
+    case.start()
+    first = case.begin(case.step('a', held(hold), until=str(signal)))
+    hold.wait_entered()
+    signal.touch()
+    assert case.client.result(first)['isError']
+    hold.release()
+    steps = case.step('a'), case.step('b', LIMITED)
+    assert text(case.call(*steps)) == 'Error: HTTP 429' and case.effects('a') == [1]
     assert case.is_held(*steps)
 
 
