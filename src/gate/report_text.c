@@ -30,10 +30,13 @@ static const struct {
 			     "To stop it, add"},
 	[REPORT_OBSERVED] = {"observed", "possible duplicate: sent again unchanged", NEXT_TEXT,
 			     "To stop it, run without --observe"},
+	[REPORT_OBSERVED_REWORDED] =
+		{"observed_reworded",
+		 "possible duplicate: another run of the task made a similar write", NEXT_TEXT,
+		 "To stop it, run without --observe"},
 	[REPORT_LATE] = {"late", "possible duplicate: sent again unchanged, after repeat_window",
 			 NEXT_GUARD, "To stop it, raise repeat_window and add"},
-	[REPORT_CONFIRMED] = {"confirmed",
-			      "possible duplicate: sent again unchanged, as op repeat allowed",
+	[REPORT_CONFIRMED] = {"confirmed", "possible duplicate: sent again, as op repeat allowed",
 			      NEXT_SHOW, "See"},
 	[REPORT_VARIANT] = {"variant",
 			    "possible duplicate: sent again with other credentials, headers or "

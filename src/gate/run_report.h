@@ -36,6 +36,7 @@ enum report_kind {
 	/* One item for each method, host and path. */
 	REPORT_REPEATED,
 	REPORT_OBSERVED,
+	REPORT_OBSERVED_REWORDED,
 	REPORT_LATE,
 	REPORT_CONFIRMED,
 	REPORT_VARIANT,

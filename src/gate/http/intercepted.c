@@ -249,6 +249,8 @@ static enum report_kind duplicate_kind(const struct request *request)
 
 	if (own->is_idempotent || profile_key_is_shared(&request->command.operation))
 		return REPORT_NONE;
+	if (request->repeat.observed && request->repeat.task.obstacle == TASK_DIFFERS)
+		return REPORT_OBSERVED_REWORDED;
 	if (request->repeat.again)
 		return request->repeat.observed ? REPORT_OBSERVED : kinds[request->repeat.again];
 	if (follows_lost_write(own, now_ms))
@@ -285,7 +287,7 @@ static void report_duplicate(const struct request *request)
 
 	if (keyless_may_take_effect(request)) {
 		add(own, own->duplicate);
-		if (own->duplicate != REPORT_OBSERVED && is_matched)
+		if (!request->repeat.observed && is_matched)
 			atomic_fetch_add(&own->interception->report->repeats, 1);
 	} else if (is_matched && request->repeat.again) {
 		struct recent_write failed = own->write;

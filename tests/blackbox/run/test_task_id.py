@@ -77,6 +77,11 @@ def test_wrappers_and_nested_runs_inherit_from_a_live_run(shell, plain):
     assert [each.get('task') for each in listed(shell)] == ['outer'] * 3 + ['inner'] * 2 + [None]
 
 
+def test_proxy_of_a_wrapped_server_is_in_the_task(shell):
+    wrapper(shell, shell.open('--task', 'a').env, *HOST).call()
+    until(lambda: [each['task'] for each in shell.ask('op', 'runs')['runs']] == ['a'] * 3)
+
+
 def post(run, url, body='a'):
     return run.curl('-H', f'Authorization: Bearer {run.id}', '-d', body, url)[0]
 
@@ -128,6 +133,14 @@ def test_nested_runs_and_restarted_servers_are_the_same_run(shell, plain):
         work(shell.open('--task', 'a'))
         shell.stop_gateway()
         assert plain.effects('/x') == shell.effects() == 2
+
+
+def test_observing_run_tells_a_reworded_write_from_a_repeat(shell, plain):
+    first, second = shell.open('--task', 'a', *HOST), shell.open('--task', 'a', '--observe', *HOST)
+    for run, words in ((first, 'a'), (second, 'b')):
+        assert (post(run, plain.url + '/x'), post(run, plain.url + '/y', words)) == (201, 201)
+    assert second.end().endswith('2 writes, 2 would have been stopped') and plain.effects() == 4
+    assert '/x: possible duplicate: sent again' in second.report[0] and 'a similar write' in second.report[1]
 
 
 def test_observing_run_holds_no_call_of_its_wrappers(shell):
