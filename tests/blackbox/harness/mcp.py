@@ -159,7 +159,7 @@ class Host:
         (self.home / 'release').touch()
 
     def gateway_pid(self):
-        return int((self.data / 'lock').read_text())
+        return int(until((self.data / 'lock').read_text))  # empty for a moment while a gateway starts
 
     def console(self):
         """Signs in with the link from `counterfoil console`; returns a function that GETs its API."""

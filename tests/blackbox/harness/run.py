@@ -31,7 +31,8 @@ class Shell(Host):
     def argv(self, options, command):
         if ON_POSTGRES and not {'--config', '--data'} & set(options):
             options = (*self.configure(), *options)
-        return [str(word) for word in (self.binary, 'run', *options, '--', *command)]
+        program = self.variables.get('FAULT_PROGRAM', self.binary)
+        return [str(word) for word in (program, 'run', *options, '--', *command)]
 
     def start(self, options, command, env=None, **more):
         variables = {**self.variables, **{name: str(value) for name, value in (env or {}).items()}}
