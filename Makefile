@@ -48,7 +48,7 @@ SANITIZED = -Dbuildtype=debugoptimized -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
-	release static bench-static test-release \
+	release static bench-static test-release test-static \
 	deb test-packages test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
@@ -273,6 +273,7 @@ test-release: ## install and use each release file without root; needs micromamb
 	@tools/setup test-release
 	@tests/release/setup $(ARCHES)
 	tests/release/isolate env ARCHES='$(ARCHES)' $(PYTEST) -n 3 --dist loadfile tests/release
+	@$(MAKE) --no-print-directory --old-file=static test-static
 
 # One architecture's program, without the packages.
 static: ARCH ?= $(shell uname -m)
@@ -281,6 +282,19 @@ static: ## build only build-release/ARCH/counterfoil; UNISTRING=DIR links anothe
 	packaging/release/sources.py build-release
 	packaging/release/libraries build-release $(ARCH)
 	packaging/release/program build-release $(ARCH)
+
+# tools/docs reads a man page beside the program, hence the link.
+STATIC = build-release/$(shell uname -m)
+ON_STATIC = COUNTERFOIL_BINARY=$(STATIC)/counterfoil COUNTERFOIL_DEBIAN=$(BUILD)/counterfoil \
+	$(PYTEST)
+test-static: build static ## black-box, PostgreSQL and console tests of the static program
+	@tools/setup test postgres
+	ninja -C $(STATIC)/program fault-programs
+	@ln -sfn program/docs $(STATIC)/docs
+	$(ON_STATIC) tests/static
+	$(ON_STATIC) -n 4 tests/cluster/test_setup.py tests/cluster/test_operations.py
+	$(ON_STATIC) tests/browser/test_console.py -m 'not slow'
+	$(ON_STATIC) -n $(JOBS) --dist loadfile -m 'not slow and not long' tests/blackbox
 
 docs: build ## regenerate the reference pages, counterfoil(1) and examples/gate.yaml
 	tools/docs $(BUILD)/counterfoil docs

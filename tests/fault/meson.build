@@ -2,7 +2,7 @@
 # mixed with it, and those builds go without.
 if meson.is_cross_build()
   # A static program preloads nothing, so its objects are linked again with each library's source.
-  # The allocator keeps its own malloc(), which the linker lets fault.c wrap.
+  # fault.c wraps musl's malloc() in place of the per-thread cache, so that any allocation can fail.
   wrap_compile_args = []
   wrap_link_args = []
   foreach name : ['malloc', 'calloc', 'realloc']

@@ -33,7 +33,7 @@ def find_library(name='fault'):
 def preload(name):
     """The environment in which the harness starts the binary with that library, if it was built."""
     file = find_library(name)
-    assert file or not IS_STATIC, f'counterfoil-{name} is missing; build the target fault-programs, as make test-static does'
+    assert file or not IS_STATIC, f'counterfoil-{name} is missing; run make test-static'
     return {'FAULT_PROGRAM' if IS_STATIC else 'LD_PRELOAD': str(file)} if file else {}
 
 
