@@ -93,8 +93,8 @@ struct call_trace *call_traces_find(struct call_traces *traces, const struct ope
 
 bool call_trace_allows_retry(const struct call_trace *trace, int64_t now_ms);
 
-/* The server has sent something that the gateway could not protect. */
-void call_traces_doubt(struct call_traces *traces, uint64_t server);
+/* The server with this ID has sent something that the gateway could not protect. */
+void call_traces_doubt(struct call_traces *traces, uint64_t id);
 
 /* An intercepted request. These do nothing unless a wrapped server sent it. */
 

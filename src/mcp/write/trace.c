@@ -130,6 +130,8 @@ bool mcp_trace_send(struct mcp_session *session, struct call_trace **trace,
 	if (attempt->retried && rules != attempt->retried->rules)
 		return false;
 	if (!*trace) {
+		if (attempt->retried && attempt->retried->is_unproven)
+			return false; /* since the claim */
 		*trace = call_trace_new(attempt->id, session->caller.account, attempt->retried);
 		if (!*trace)
 			return !attempt->retried;
