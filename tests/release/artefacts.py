@@ -21,7 +21,7 @@ INSTALL_COMMANDS = re.findall(r'^```sh install\n(.*?)^```$', (ROOT / 'docs/guide
 def manual(words, arch):
     """The manual's block of commands with these words, for an architecture."""
     [block] = [block for block in INSTALL_COMMANDS if words in block]
-    return block.replace('$(uname -m)', arch).replace('x64', ARCHITECTURES[arch].npm)
+    return block.replace('$(uname -m)', arch).replace('x64-*', f'{ARCHITECTURES[arch].npm}-*')
 
 
 def stage(arch):

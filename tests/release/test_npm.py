@@ -108,8 +108,9 @@ def test_a_project_with_the_files_never_asks_a_registry(node, arch, index):
                    'rm -r node_modules package-lock.json; npm install'):
         node.sh(script)
         assert node.sh('node_modules/.bin/counterfoil --version').startswith(f'counterfoil {VERSION} ')
+        assert index.asked == [], script
     node.run('node', '--input-type=module', '--eval', 'import {send} from "counterfoil"')
-    assert programs(node) == [stage(arch).program.content] and index.asked == []
+    assert programs(node) == [stage(arch).program.content]
 
 
 @pytest.mark.parametrize('option', ['--omit=optional', '--os=darwin'])
