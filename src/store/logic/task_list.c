@@ -1,6 +1,7 @@
 /* Reads and extends the lists of a task (see task_list.h). */
 #include "store/logic/task_list.h"
 
+#include "store/call_writes.h"
 #include "store/logic/rules.h"
 
 /* PostgreSQL takes a lock for each row that a transaction reads. */
@@ -284,13 +285,33 @@ static int store_receipt(struct ledger *ledger, const struct store_receipt *rece
 	return r;
 }
 
+/* The replay of a tool call stands for the HTTP writes that it made. */
+static int mark_call_writes(struct ledger *ledger, int64_t run, const struct store_operation *call)
+{
+	struct str rest = call_writes_of(call), text;
+	struct operation_id ids[CALL_WRITES_MAX];
+	size_t count = 0;
+	int r = 0;
+
+	while (rest.len && count < CALL_WRITES_MAX && str_split(&rest, ',', &text))
+		count += operation_id_read(text, &ids[count]);
+	for (size_t i = 0; r >= 0 && i < count; i++) {
+		r = ledger_id_of(ledger, id_op(&ids[i]), STR(""), &ids[i]);
+		if (r == 0)
+			r = task_mark(ledger, run, id_op(&ids[i]), true);
+	}
+	return r < 0 ? r : 0;
+}
+
 int task_receipt(struct ledger *ledger, const struct store_command *command)
 {
 	const struct store_receipt *receipt = &command->receipt;
-	int64_t op = id_op(&command->operation.id);
+	int64_t op = id_op(&command->operation.id), run = receipt->task->runs[TASK_OF_RUN].run;
 	struct store_operation record = {0};
 	int r = op ? ledger->rows->operation_get(ledger, op, NULL, &record) : STORE_ABSENT;
 
+	if (r == 0 && run && record.state == STATE_COMPLETED)
+		r = mark_call_writes(ledger, run, &record); /* first: its strings do not last */
 	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++) {
 		if (task_is_listed(receipt->task, of))
 			r = store_receipt(ledger, receipt, of, &record);

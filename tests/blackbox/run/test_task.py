@@ -18,6 +18,8 @@ from harness.run import Shell
 from harness.upstream import Hold, answer, behaviour, drop, held
 from harness.waiting import WAIT_SECONDS
 
+from .test_wrapped_servers import POSTING
+
 without_key = pytest.mark.skipif(ON_POSTGRES, reason='a task needs an API key on PostgreSQL')
 JSON = [('Content-Type', 'application/json')]
 NUMBERS = itertools.count()
@@ -358,3 +360,13 @@ def test_model_can_confirm_a_call_that_its_task_holds(shell, plain):
                                 second.call(title='b')['content'][0]['text']).groups()
     assert outcome(second.call(tool, operation=operation)) == 'created' and shell.effects() == 2
     assert outcome(second.call(title='c')) == 'created'
+
+
+@without_key
+def test_replayed_call_stands_for_its_http_writes(shell, plain):
+    """Otherwise they would hold the HTTP write of the restarted task's next call."""
+    for count in (1, 2, 3):
+        argv = [shell.binary, 'mcp', '--wrap', '--', *POSTING]
+        shell.clients.append(client := Client(argv, cwd=shell.home, env=Attempt(shell, plain, 't').run.env))
+        assert [text(client.call('create_issue', url=f'{plain.url}/x?n={n}')) for n in range(count)] == ['201'] * count
+        assert plain.effects() == count and client.close() == 0
