@@ -108,13 +108,12 @@ static const char *check_mode(const struct command_call *call, bool wraps)
 	return NULL;
 }
 
-/* Returns what is wrong, or NULL. `command` is the server's, or NULL. */
-static const char *read_options(const struct command_call *call, char *const *command,
+/* Returns what is wrong, or NULL. */
+static const char *read_options(const struct command_call *call, bool wraps,
 				struct attach_hello *hello)
 {
 	const char *name = call->options[OPTION_NAME], *window = call->options[OPTION_WINDOW];
 	const char *upstream = call->options[OPTION_UPSTREAM], *data = call->options[OPTION_DATA];
-	bool wraps = command != NULL;
 
 	if (wraps ? upstream != NULL : name || call->options[OPTION_READ])
 		return "--name and --read need --wrap, and --upstream cannot be used with it";
@@ -141,7 +140,7 @@ static const char *read_options(const struct command_call *call, char *const *co
 	if (name)
 		snprintf(hello->name, sizeof(hello->name), "%s", name);
 	else if (wraps)
-		name_by_digest(command, hello->name);
+		name_by_digest(call->program, hello->name);
 	hello->purpose = wraps ? ATTACH_WRAP : ATTACH_TOOLS;
 	snprintf(hello->upstream, sizeof(hello->upstream), "%s", upstream ? upstream : "");
 	return NULL;
@@ -157,7 +156,7 @@ static int read_call(const struct command_call *call, bool wraps, struct server_
 	if (!wrong && wraps && server_proxy_read(proxy, call) != EXIT_DONE)
 		return EXIT_USAGE;
 	if (!wrong)
-		wrong = read_options(call, proxy->command, hello);
+		wrong = read_options(call, wraps, hello);
 	return wrong ? command_misused(call->command, "%s", wrong) : EXIT_DONE;
 }
 
@@ -173,7 +172,7 @@ static int run(const struct command_call *call)
 	if ((!proxy.command || server_proxy_join_run(&proxy)) &&
 	    run_task_inherit(&attach) != EXIT_DONE)
 		return EXIT_NOT_SO;
-	mcp_wrap_prepare(&attach, proxy.command);
+	mcp_wrap_prepare(&attach, proxy.command ? call->program : NULL);
 	attach.data = proxy.data;
 	status = mcp_config_prepare(call->command, proxy.config, &attach, configured);
 	if (status == EXIT_DONE && proxy.is_wanted)

@@ -1,7 +1,7 @@
 /*
  * The run that carries a wrapped server's HTTP traffic. `--profile` and `--host` ask for one, and
  * so does a server command that starts with `counterfoil run`. Either way the server's supervisor
- * serves it, on the wrapper's gateway, and the server is identified by its own command.
+ * serves it, on the wrapper's gateway. Stored calls name the server by the whole command.
  */
 #ifndef CLI_SERVE_SERVER_PROXY_H
 #define CLI_SERVE_SERVER_PROXY_H

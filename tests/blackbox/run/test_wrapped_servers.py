@@ -148,7 +148,7 @@ def lose(shell, client, api, path):
 def test_lost_call_is_replayed_after_the_options_or_the_nesting_change(shell, api):
     """The user has variables that a run replaces or extends."""
     own = {'NO_PROXY': 'localhost,other.test', 'NODE_OPTIONS': '--no-warnings', 'PYTHONPATH': '/own'}
-    starts = [('options', ()), *((way, HOST) for way in UNFILTERED), ('run outside', ('--host', 'other.test'))]
+    starts = [('options', ()), ('options', HOST), ('run outside', HOST), ('run outside', ('--host', 'other.test'))]
     clients = [start(shell, way, *options, **own) for way, options in starts]
     for number, client in enumerate(clients):
         lose(shell, clients[number - 1], api, f'/{number}')
@@ -156,8 +156,8 @@ def test_lost_call_is_replayed_after_the_options_or_the_nesting_change(shell, ap
         assert api.effects(f'/{number}') == 1
 
 
-@pytest.mark.parametrize('way', ['filtered', 'filtered with hooks'])
-def test_lost_call_is_replayed_in_the_next_run_of_a_filtering_host(shell, api, way):
+@pytest.mark.parametrize('way', ['run inside', 'filtered', 'filtered with hooks'])
+def test_lost_call_is_replayed_after_a_restart(shell, api, way):
     lose(shell, start(shell, way, *HOST), api, '/x')
     assert outcome(start(shell, way, *HOST).call('create_issue', url=api.url + '/x')) == 'replayed'
 
