@@ -281,7 +281,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "The request or tool call has no idempotency key and may be a retry, so it was "
 		 "not "
 		 "sent. The response quotes the earlier result, unless that came from another "
-		 "directory or environment, and says how to repeat it on purpose."},
+		 "directory or environment, and says how to repeat it on purpose. A restarted task "
+		 "also gets this for a write that differs, or has a new key."},
 };
 
 const struct problem_kind *problem_kind(enum problem problem)
@@ -431,7 +432,7 @@ void problem_message(struct buf *out, const struct problem_facts *facts)
 									   : facts->problem);
 	size_t faults = facts->faults ? facts->faults->count : 0;
 
-	buf_append_str(out, str_from(kind->title));
+	buf_append_str(out, str_from(facts->title ? facts->title : kind->title));
 	if (facts->detail && facts->detail[0])
 		buf_printf(out, ": %s", facts->detail);
 	else if (!faults && kind->help)
@@ -476,7 +477,7 @@ void problem_write_fields(struct json_writer *json, const struct problem_facts *
 
 	snprintf(type, sizeof(type), "urn:counterfoil:problem:%s", kind->slug);
 	json_pair(json, "type", str_from(type));
-	json_pair(json, "title", str_from(kind->title));
+	json_pair(json, "title", str_from(facts->title ? facts->title : kind->title));
 	json_name(json, "status");
 	json_integer(json, problem_status(facts));
 	if (facts->detail && facts->detail[0])

@@ -98,6 +98,7 @@ struct problem_facts {
 	int after_s;	 /* seconds; -1: the kind's own */
 	bool has_advice; /* otherwise the kind's own applies */
 	enum advice advice;
+	const char *title;		     /* NULL: the kind's own */
 	const char *detail;		     /* this occurrence's own sentence; NULL: none */
 	const struct operation_id *id;	     /* of the operation it is about; NULL: none */
 	enum operation_state state;	     /* of that operation */

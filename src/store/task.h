@@ -39,6 +39,7 @@ struct store_quote {
 
 /* For a claim that met, or has joined, an operation of another run. */
 struct store_task_match {
+	enum task_kind kind;
 	enum task_obstacle obstacle;
 	bool may_resume; /* the claim may send that operation if it turns out not to have executed
 			  */

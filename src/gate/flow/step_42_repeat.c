@@ -338,6 +338,8 @@ static enum step refuse_as_repeat(struct request *request)
 
 	request->result.outcome = OUTCOME_REFUSED;
 	request_problem(request, PROBLEM_POSSIBLE_REPEAT, NULL);
+	if (request->repeat.facts & REPEAT_IN_TASK)
+		problem->title = "This may repeat an earlier write";
 	problem->has_advice = state != STATE_COMPLETED;
 	if (operation_is_open(state) && state != STATE_UNKNOWN) {
 		problem->advice = ADVICE_WAIT;

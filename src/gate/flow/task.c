@@ -87,7 +87,8 @@ static const char *reason_of(const struct request *request)
 {
 	switch (request->repeat.task.obstacle) {
 	case TASK_DIFFERS:
-		return "It was not identical, but this run has not repeated it, so this may be the "
+		return "It was not identical, but has not been sent again since, so this may be "
+		       "the "
 		       "same write in other words.";
 	case TASK_OTHER_KEY:
 		return "It was identical, except for its idempotency key.";
@@ -107,9 +108,12 @@ void request_task_explain(const struct request *request, const char *subject, st
 
 	operation_id_write(&earlier->id, id);
 	time_format(earlier->created_ms, when);
-	buf_printf(out, "Another run of this task made such a %s at %s (operation %s, %s", subject,
-		   when, id, operation_state_name(earlier->state));
-	if (request->repeat.task.run.len)
+	buf_printf(out, "%s made such a %s at %s (operation %s, %s",
+		   request->repeat.task.kind == TASK_OF_CALL
+			   ? "An earlier attempt of this tool call"
+			   : "Another run of this task",
+		   subject, when, id, operation_state_name(earlier->state));
+	if (request->repeat.task.kind == TASK_OF_RUN && request->repeat.task.run.len)
 		buf_printf(out, ", %.*s", STR_ARG(request->repeat.task.run));
 	buf_printf(out, "). %s", reason_of(request));
 }

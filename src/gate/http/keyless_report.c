@@ -88,7 +88,7 @@ static void advise_task(const struct request *request, const char *id, struct bu
 
 	if (state != STATE_UNKNOWN && !operation_is_terminal(state))
 		buf_printf(out, " It has not finished. Send this request again later.");
-	else
+	else if (request->repeat.task.kind == TASK_OF_RUN) /* a call is confirmed as a whole */
 		buf_printf(
 			out,
 			" Only if you intend a further write, %srun `counterfoil op repeat %s` and "

@@ -60,9 +60,10 @@ static int use_permit(struct task_walk *route, struct store_command *command, in
 	return r < 0 ? r : 1;
 }
 
-static int meet(struct ledger *ledger, struct store_command *command, int64_t op,
+static int meet(const struct task_walk *walk, struct store_command *command, int64_t op,
 		enum task_obstacle obstacle, struct store_operation **out_record)
 {
+	struct ledger *ledger = walk->ledger;
 	int r = ledger_read(ledger, op, command->mem, out_record);
 
 	if (r == 0)
@@ -73,6 +74,7 @@ static int meet(struct ledger *ledger, struct store_command *command, int64_t op
 		return r;
 	command->claim.earlier.found_by = FOUND_IN_TASK;
 	command->claim.earlier.task = (struct store_task_match){
+		.kind = walk->of,
 		.obstacle = r ? TASK_DELETED : obstacle,
 		.may_resume = task_may_resume(command, *out_record),
 	};
@@ -115,7 +117,7 @@ static int match_content(struct task_walk *content, struct task_walk *route,
 		return r;
 	if (entry->scope == content->run)
 		return 1;
-	r = meet(content->ledger, command, entry->op,
+	r = meet(content, command, entry->op,
 		 key && key != entry->connection ? TASK_OTHER_KEY : TASK_REPLAYABLE, out_record);
 	if (r == 0 && is_refused(command, *out_record))
 		r = use_permit(route, command, entry->op);
@@ -171,7 +173,7 @@ static int match_route(struct task_walk *route, struct store_command *command,
 		route->position++;
 	}
 	if (r >= 0)
-		r = meet(route->ledger, command, ops[0], TASK_DIFFERS, out_record);
+		r = meet(route, command, ops[0], TASK_DIFFERS, out_record);
 	match->quotes = arena_zalloc(command->mem, STORE_QUOTES_MAX * sizeof(*match->quotes));
 	for (size_t i = 1; r == 0 && match->quotes && i < count; i++)
 		r = quote(route->ledger, ops[i], command->mem,

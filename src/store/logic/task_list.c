@@ -103,6 +103,7 @@ static int walk_begin(struct task_walk *walk, struct ledger *ledger, const struc
 	int r;
 
 	*walk = (struct task_walk){.ledger = ledger,
+				   .of = of,
 				   .kind = kind,
 				   .list = list_of(task, of, kind),
 				   .run = task->runs[of].run,

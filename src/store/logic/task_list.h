@@ -25,6 +25,7 @@ enum task_list { LIST_CONTENT, LIST_ROUTE, LIST_KINDS };
 /* One run's way through one list. */
 struct task_walk {
 	struct ledger *ledger;
+	enum task_kind of;
 	enum task_list kind;
 	struct hash list;
 	int64_t run;
