@@ -49,9 +49,11 @@ def compare(options: argparse.Namespace, stack: ExitStack) -> bool:
     upstream = services.Upstream(directory / "upstream")
     static, debian = (services.Gate(name, directory / name, upstream, getattr(options, name).resolve(), scheme="https")
                       for name in ("static", "debian"))
-    for service in (upstream, static, debian):
-        stack.callback(service.stop)
-        service.start()
+    stack.callback(upstream.stop)
+    upstream.start()
+    for gateway in (static, debian):
+        stack.callback(gateway.stop)
+        gateway.start()
     rounds: dict[services.Gate, list[Round]] = {static: [], debian: []}
     for gateway in rounds:
         load.wrk(gateway.address, CONNECTIONS, WARM_UP_S, "first", secrets.token_hex(3))
