@@ -96,8 +96,11 @@ def built_library(name: str, source: dict[str, Any], tree: Path) -> Component:
 def gcc_runtime(paths: list[Path]) -> Component:
     """The compiler's runtime library is the only code that comes from a binary package."""
     binary = subprocess.check_output(["dpkg-query", "--search", paths[-1]], text=True).split(": ")[0]
-    package, version = subprocess.check_output(
-        ["dpkg-query", "--show", "--showformat=${source:Package} ${source:Version}", binary], text=True).split()
+    # A cross compiler's own source package holds only build rules; Built-Using names GCC's.
+    origins = subprocess.check_output(
+        ["dpkg-query", "--show", "--showformat=${Built-Using}, ${source:Package} (= ${source:Version})", binary],
+        text=True)
+    package, version = re.findall(r"(gcc\S*) \(= (\S+)\)", origins)[0]
     return Component("libgcc", package, version, "GPL-3.0-or-later WITH GCC-exception-3.1",
                      [Path("/usr/share/doc", binary.split(":")[0], "copyright")],
                      {path.name: sha256(path) for path in reversed(paths)})
