@@ -7,7 +7,7 @@ import threading
 
 import pytest
 
-from artefacts import ARCHES
+from artefacts import ARCHES, NATIVE
 from harness.certs import Certificates
 from harness.upstream import Upstream
 from machine import HOST, WORK, Machine
@@ -38,11 +38,13 @@ def upstream(certs):
 
 
 @pytest.fixture
-def new_machine(tmp_path, certs):
+def new_machine(request, tmp_path, certs):
     machines = []
 
     def create(root, env, **options):
         machines.append(Machine(tmp_path, root, certs.ca, env, **options))
+        if 'arch' in request.fixturenames and request.getfixturevalue('arch') != NATIVE:
+            shutil.copy(certs.ca, machines[-1].bundle)  # emulated, OpenSSL takes many seconds to load all roots
         return machines[-1]
 
     yield create
