@@ -427,6 +427,25 @@ def test_retry_of_a_confirmed_call_is_still_confirmed(case):
     assert succeeds(case.call(step)) and case.effects('a') == [2]
 
 
+@pytest.mark.parametrize('options', [(), ('--guard', 'POST /*')], ids=['plain', 'guarded'])
+def test_retry_of_a_confirmed_call_does_not_repeat_what_that_call_created(case, options):
+    case.start(*options)
+    steps = case.step('a'), case.step('b', answer(), LIMITED), case.step('c')
+    assert succeeds(case.call(*steps)) and case.confirm(case.call(*steps))['isError']
+    assert succeeds(case.call(*steps)) and case.effects('a', 'b', 'c') == [2, 2, 2]
+
+    steps = case.step('changed', fresh='body'), case.step('d', answer(), LIMITED)
+    assert succeeds(case.call(*steps)) and case.confirm(case.call(*steps))['isError']
+    assert 'was not sent' in text(case.call(*steps)) and case.effects('changed', 'd') == [2, 1]
+
+
+def test_retry_is_held_after_a_status_that_does_not_say_whether_the_write_executed(case):
+    case.start()
+    for status in (499, 507):
+        step = case.step(status, answer(status))
+        assert case.call(step)['isError'] and case.is_held(step) and case.effects(status) == [1]
+
+
 def test_call_with_an_idempotency_key_replays_its_error(case):
     client = case.start()
     key, steps = {'io.counterfoil/token': case.name}, [case.step('a', LIMITED)]
