@@ -39,17 +39,26 @@ static bool is_vault_login(struct str path)
 	       (!str_split(&rest, '/', &user) || !str_split(&rest, '/', &extra));
 }
 
+/* Kubernetes answers these questions, such as `kubectl auth can-i`, with 201 and stores nothing. */
+static bool is_kubernetes_review(struct str path, struct str last)
+{
+	return (contains(path, STR("/apis/authorization.k8s.io/")) ||
+		contains(path, STR("/apis/authentication.k8s.io/"))) &&
+	       !contains(path, STR("..")) && !contains(path, STR("%")) &&
+	       (contains(last, STR("subject")) || str_equal(last, STR("tokenreviews")));
+}
+
 enum naming naming_of_path(struct str method, struct str path)
 {
 	bool is_post = str_equal(method, STR("POST"));
-	struct str last = STR(""), segment;
+	struct str rest = path, last = STR(""), segment;
 	char room[NAME_SIZE];
 
 	if ((is_post || str_equal(method, STR("PUT"))) && is_vault_login(path))
 		return NAMING_READ;
 	if (!is_post)
 		return NAMING_NONE;
-	while (str_split(&path, '/', &segment))
+	while (str_split(&rest, '/', &segment))
 		last = segment.len ? segment : last;
 	last = decode(last, false, room);
 	/* Some servers end the segment there, and for others it is part of an ID. */
@@ -57,6 +66,8 @@ enum naming naming_of_path(struct str method, struct str path)
 		if (strchr("/\\;?#%", last.at[i]))
 			return NAMING_NONE;
 	}
+	if (is_kubernetes_review(path, last))
+		return NAMING_READ;
 	return str_equal_nocase(last, STR("login")) || name_is_read(last) ? NAMING_READ
 									  : NAMING_NONE;
 }

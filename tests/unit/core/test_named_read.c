@@ -42,6 +42,8 @@ static void only_the_last_segment_of_a_post_names_a_read(void **state)
 		{"PUT", "/users/login", NAMING_NONE},
 		{"PATCH", "/pages/get-started", NAMING_NONE},
 		{"DELETE", "/items/search", NAMING_NONE},
+		{"POST", "/apis/authentication.k8s.io/v1/tokenreviews", NAMING_READ},
+		{"POST", "/apis/authorization.k8s.io/../../subjects", NAMING_NONE},
 		{"PUT", "/v1/auth/approle/login", NAMING_READ},
 		{"PUT", "/v1/auth/userpass/login/ann", NAMING_READ},
 		{"POST", "/v1/auth/userpass/login/ann", NAMING_READ},
