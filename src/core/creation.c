@@ -4,7 +4,7 @@
 #include "core/name.h"
 #include "core/text.h"
 
-enum { DEPTH_MAX = 3 };
+enum { DEPTH_MAX = 3, FIELD_NAME_MAX = 64 };
 
 static bool ends_with(struct str name, struct str ending)
 {
@@ -93,29 +93,27 @@ void creation_add_names(struct creation_names *names, const struct json_value *r
 	add_names(names, response, 0, mem);
 }
 
-/* As a whole value of JSON or of a form. */
+/* As a whole value of JSON, XML or a form. */
 static bool is_echo(struct str value, struct str request_body)
 {
 	for (size_t at = 1; at + value.len <= request_body.len; at++) {
 		struct str rest = str_from_index(request_body, at);
 		char before = request_body.at[at - 1];
 
-		if ((before == '"' || before == '=') && str_starts_with(rest, value) &&
+		if ((before == '"' || before == '=' || before == '>') &&
+		    str_starts_with(rest, value) &&
 		    (rest.len == value.len || rest.at[value.len] == '"' ||
-		     rest.at[value.len] == '&'))
+		     rest.at[value.len] == '&' || rest.at[value.len] == '<'))
 			return true;
 	}
 	return false;
 }
 
 /* A key is the name of an issue or an object more often than a credential. */
-static bool is_credential(const struct json_member *member, struct str request_body)
+static bool is_credential(struct str name, struct str value, struct str request_body)
 {
-	const struct json_value *value = member->value;
-
-	return value->type == JSON_STRING && value->string.len &&
-	       name_is_account_credential(member->name) && !ends_with(member->name, STR("key")) &&
-	       !is_echo(value->string, request_body);
+	return value.len && name_is_account_credential(name) && !ends_with(name, STR("key")) &&
+	       !is_echo(value, request_body);
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX levels */
@@ -124,7 +122,8 @@ static bool has_credential(const struct json_value *value, struct str request_bo
 	for (size_t i = 0; value->type == JSON_OBJECT && i < value->object.count; i++) {
 		const struct json_member *member = &value->object.members[i];
 
-		if (is_credential(member, request_body) ||
+		if ((member->value->type == JSON_STRING &&
+		     is_credential(member->name, member->value->string, request_body)) ||
 		    (depth + 1 < DEPTH_MAX &&
 		     has_credential(member->value, request_body, depth + 1)))
 			return true;
@@ -132,7 +131,47 @@ static bool has_credential(const struct json_value *value, struct str request_bo
 	return false;
 }
 
+/* The payload of a JSON Web Token follows a dot, and starts with {" in base64. */
+static bool has_jwt(struct str text)
+{
+	for (size_t at = 0; at < text.len; at++) {
+		if (text.at[at] == '.' && str_starts_with(str_from_index(text, at), STR(".eyJ")))
+			return true;
+	}
+	return false;
+}
+
+/* In a form, `name=value&`; in XML, `<name>value<`. */
+static bool has_credential_field(struct str text, char between, char after_name,
+				 struct str request_body)
+{
+	struct str field;
+
+	while (str_split(&text, between, &field)) {
+		struct str name = str_cut(field, str_find(field, after_name));
+
+		if (name.len < field.len && name.len <= FIELD_NAME_MAX &&
+		    str_find(name, ' ') == name.len && str_find(name, '/') == name.len &&
+		    is_credential(name, str_trim(str_from_index(field, name.len + 1)),
+				  request_body))
+			return true;
+	}
+	return false;
+}
+
+bool creation_text_has_credential(struct str response, struct str request_body)
+{
+	if (str_starts_with(str_trim(response), STR("<")))
+		return has_credential_field(response, '<', '>', request_body);
+	return (has_jwt(response) && !has_jwt(request_body)) ||
+	       has_credential_field(response, '&', '=', request_body);
+}
+
 bool creation_has_credential(const struct json_value *response, struct str request_body)
 {
+	if (response->type == JSON_STRING)
+		return creation_text_has_credential(response->string, request_body);
+	if (response->type == JSON_ARRAY && response->array.count == 1)
+		response = response->array.items[0];
 	return has_credential(response, request_body, 0);
 }

@@ -1,4 +1,4 @@
-/* What a JSON response says about the resource that a write created. Pure. */
+/* What a response says about the resource that a write created. Pure. */
 #ifndef CORE_CREATION_H
 #define CORE_CREATION_H
 
@@ -27,5 +27,8 @@ void creation_add_names(struct creation_names *names, const struct json_value *r
 
 /* Does it hand out a token, session or secret? One that `request_body` contains is only an echo. */
 bool creation_has_credential(const struct json_value *response, struct str request_body);
+
+/* The same for a response that is not JSON: a form, XML, or anything that contains a JWT. */
+bool creation_text_has_credential(struct str response, struct str request_body);
 
 #endif

@@ -13,6 +13,7 @@ struct store_task {
 
 	bool may_create;	    /* it is not idempotent; otherwise it is only a DELETE */
 	bool is_declared;	    /* whatever its response, it is a creation if it completes */
+	bool is_guarded;	    /* the ordinary rule would hold it after an identical write */
 	struct hash route, content; /* of its method and path or mutation; of all of it */
 	int64_t key;		    /* of the idempotency key that its client chose; or 0 */
 
@@ -28,6 +29,7 @@ enum task_obstacle {
 	TASK_DIFFERS, /* it is only on the same route, and this run has not replayed it */
 	TASK_OTHER_KEY,
 	TASK_DELETED,
+	TASK_REPLAYED, /* this run has just had its result, and the write is guarded */
 };
 
 struct store_quote {

@@ -1,5 +1,6 @@
 /* Any bytes as a path, a query and a body. A path cannot outvote a body that says "write". */
 #include "base/err.h"
+#include "core/creation.h"
 #include "core/named_read.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
@@ -23,6 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	require(naming_of_path(STR("PUT"), input) <= naming_of_path(STR("POST"), input));
 	require(naming_of_path(STR("DELETE"), input) == NAMING_NONE);
 	require(naming_of_query(input) != NAMING_READ || memchr(bytes, '=', size));
+	require(!creation_text_has_credential(input, STR("")) || size > 0);
 	check_body(BODY_FORM, input);
 	check_body(BODY_JSON, input);
 	return 0;

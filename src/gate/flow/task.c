@@ -64,8 +64,9 @@ static bool body_has_new_credential(const struct request *request,
 	arena_init(&mem, request->policy.settings->limits.request_memory);
 	has = coding_decode(http_line_value(answer->headers, STR("Content-Encoding")), answer->body,
 			    request->policy.max_response, &decoded, &body, &unused) == 0 &&
-	      json_read(body, &json_limits_lenient, &mem, &response, &error) == 0 &&
-	      creation_has_credential(response, request->input.body);
+	      (json_read(body, &json_limits_lenient, &mem, &response, &error) == 0
+		       ? creation_has_credential(response, request->input.body)
+		       : creation_text_has_credential(body, request->input.body));
 	arena_fini(&mem);
 	buf_fini(&decoded);
 	return has;
@@ -96,6 +97,8 @@ static const char *reason_of(const struct request *request)
 		return "It was identical, but the task sent a DELETE afterwards, so what it "
 		       "created "
 		       "may be gone.";
+	case TASK_REPLAYED:
+		return "It was identical, and its response has already been replayed.";
 	default:
 		return "It was identical, but its response was not stored and cannot be replayed.";
 	}

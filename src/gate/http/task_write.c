@@ -85,6 +85,14 @@ static int64_t chosen_key(const struct request *request)
 	return hasher_end_number(&hasher) | 1;
 }
 
+/* Only a --guard pattern holds a write that has a new signature, or a key that an SDK drew. */
+static bool is_guarded(const struct request *request)
+{
+	return request_kind_is_pinned(request) ||
+	       (request_kind_of(request) == REPEAT_GUARDED && !key_is_automatic(request->token) &&
+		!request->input.caller.evidence.signer);
+}
+
 static int describe(struct request *request, struct store_task *task)
 {
 	struct hasher hasher;
@@ -100,6 +108,7 @@ static int describe(struct request *request, struct store_task *task)
 	task->is_declared = request->policy.action || request_kind_is_pinned(request);
 	task->route = route_of(request, task);
 	task->key = chosen_key(request);
+	task->is_guarded = !task->key && is_guarded(request);
 	return request_digests_of_task(request, &task->content);
 }
 

@@ -38,6 +38,7 @@ int mcp_task_before_claim(struct request *request)
 		hasher_add_part(&hasher, request->token);
 		task->key = hasher_end_number(&hasher) | 1;
 	}
+	task->is_guarded = !task->key;
 	return 0;
 }
 

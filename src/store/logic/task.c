@@ -105,22 +105,69 @@ static int find_identical(struct task_walk *content, int64_t key)
 	return task_walk_to_first(content);
 }
 
+/* 1: `op` is no reason to hold the claim, because a permit or a business key decides. */
+static int gives_way(struct task_walk *route, struct store_command *command, int64_t op)
+{
+	int r = ledger_has_business_key(route->ledger, command, op);
+
+	return r == 0 ? use_permit(route, command, op) : r;
+}
+
+static int64_t now_of(const struct task_walk *walk)
+{
+	return lapse_now(&walk->ledger->lapse, walk->ledger->env);
+}
+
+static int note_replay(const struct task_walk *content, int64_t op, int64_t at_ms)
+{
+	return task_alias_put(content->ledger, task_alias("replay", &content->list, content->run),
+			      (struct ledger_alias){.op = op, .scope = at_ms});
+}
+
+/* A replay guards its run as the write itself would have. The ordinary rule does not see it. */
+static int match_replayed(struct task_walk *content, struct task_walk *route,
+			  struct store_command *command, struct store_operation **out_record)
+{
+	struct ledger_alias replay;
+	int r = task_alias_get(content->ledger, task_alias("replay", &content->list, content->run),
+			       &replay);
+
+	if (r < 0 || !replay.op ||
+	    now_of(content) - replay.scope >= command->claim.repeat.window_ms)
+		return r;
+	r = task_walk_counts(content, replay.op);
+	if (r <= 0)
+		return r;
+	r = gives_way(route, command, replay.op);
+	if (r != 0)
+		return r < 0 ? r : note_replay(content, replay.op, 0);
+	r = meet(content, command, replay.op, TASK_REPLAYED, out_record);
+	return r < 0 ? r : 1;
+}
+
 /* 1: this is decided, by *out_record or else by the ordinary rule. */
 static int match_content(struct task_walk *content, struct task_walk *route,
 			 struct store_command *command, struct store_operation **out_record)
 {
 	int64_t key = command->claim.repeat.task->key;
+	bool is_guarded = command->claim.repeat.task->is_guarded;
 	const struct ledger_alias *entry = &content->entry;
 	int r = find_identical(content, key);
 
-	if (r != 0 || !entry->op)
+	if (r != 0)
 		return r;
+	if (!entry->op)
+		return is_guarded && content->head.op
+			       ? match_replayed(content, route, command, out_record)
+			       : 0;
 	if (entry->scope == content->run)
 		return 1;
 	r = meet(content, command, entry->op,
 		 key && key != entry->connection ? TASK_OTHER_KEY : TASK_REPLAYABLE, out_record);
 	if (r == 0 && is_refused(command, *out_record))
 		r = use_permit(route, command, entry->op);
+	else if (r == 0 && is_guarded)
+		r = note_replay(content, entry->op, now_of(content));
 	if (r <= 0)
 		return r < 0 ? r : 1;
 	*out_record = NULL;
@@ -145,14 +192,6 @@ static int quote(struct ledger *ledger, int64_t op, struct arena *mem, struct st
 			arena_str(mem, str_cut(record->answer.body, STORE_QUOTE_SIZE))};
 	arena_fini(&scratch);
 	return r < 0 ? r : 0;
-}
-
-/* 1: `op` is no reason to hold the claim, because a permit or a business key decides. */
-static int gives_way(struct task_walk *route, struct store_command *command, int64_t op)
-{
-	int r = ledger_has_business_key(route->ledger, command, op);
-
-	return r == 0 ? use_permit(route, command, op) : r;
 }
 
 static int match_route(struct task_walk *route, struct store_command *command,

@@ -2,7 +2,8 @@
  * The DELETE requests of a task. Replaying a creation that the task has deleted since would report
  * a resource that does not exist.
  *
- * Each DELETE leaves three aliases: for its host, for its path and for the name that ends its path.
+ * Each DELETE leaves four aliases: for its host, its path, the name that ends its path, and the
+ * collection before that name.
  */
 #include "store/logic/task_list.h"
 
@@ -26,6 +27,13 @@ static struct hash alias_of(const struct store_task *task, enum task_kind of, co
 	return task_alias(what, &hash, 0);
 }
 
+static struct str collection_of(struct str path)
+{
+	while (path.len && path.at[--path.len] != '/')
+		continue;
+	return path;
+}
+
 int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_t op)
 {
 	const struct ledger_alias alias = {.op = op};
@@ -44,6 +52,10 @@ int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_
 					   alias);
 		if (r == 0)
 			r = task_alias_put(ledger, alias_of(task, of, "deleted name", name), alias);
+		if (r == 0)
+			r = task_alias_put(
+				ledger, alias_of(task, of, "deleted in", collection_of(task->path)),
+				alias);
 	}
 	arena_fini(&mem);
 	return r;
@@ -62,7 +74,8 @@ static struct str header_value(struct str lines, struct str name)
 	return STR("");
 }
 
-static void read_names(const struct store_operation *record, struct buf *decoded, struct arena *mem,
+/* False if the names may lack the ID, as with XML, Protocol Buffers or an empty response. */
+static bool read_names(const struct store_operation *record, struct buf *decoded, struct arena *mem,
 		       struct creation_names *out)
 {
 	const struct store_answer *answer = &record->answer;
@@ -70,17 +83,21 @@ static void read_names(const struct store_operation *record, struct buf *decoded
 	struct json_value *response;
 	struct json_error error;
 	struct str body;
+	bool has_id;
 
 	creation_add_name(out, header_value(answer->headers, STR("Location")), mem);
 	creation_add_name(out, record->reference, mem);
 	creation_add_name(out, record->resource, mem);
+	has_id = out->count > 0;
 	if (coding_decode(header_value(answer->headers, STR("Content-Encoding")), answer->body,
 			  DECODED_MAX, decoded, &body, &unused) != 0)
-		return;
-	if (json_read(body, &json_limits_lenient, mem, &response, &error) == 0)
-		creation_add_names(out, response, mem);
-	else
+		return has_id;
+	if (json_read(body, &json_limits_lenient, mem, &response, &error) != 0) {
 		creation_add_name(out, str_trim(str_cut(body, str_find(body, '\n'))), mem);
+		return has_id;
+	}
+	creation_add_names(out, response, mem);
+	return out->count > 0;
 }
 
 /* 1, 0 or a failure. */
@@ -104,8 +121,8 @@ static int find_in(struct ledger *ledger, const struct store_task *task, enum ta
 		return r;
 	r = is_later(ledger, alias_of(task, of, "deleted path", task->path), record);
 	arena_init(&mem, SCRATCH_MAX);
-	if (r == 0)
-		read_names(record, &decoded, &mem, &names);
+	if (r == 0 && !read_names(record, &decoded, &mem, &names))
+		r = is_later(ledger, alias_of(task, of, "deleted in", task->path), record);
 	for (size_t i = 0; r == 0 && i < names.count; i++)
 		r = is_later(ledger, alias_of(task, of, "deleted name", names.names[i]), record);
 	arena_fini(&mem);

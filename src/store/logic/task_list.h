@@ -13,6 +13,7 @@
  *   entry    list, position  the write                      its run   its client's key
  *   key      list, key       the same
  *   cursor   list, run       as the head                    position
+ *   replay   list, run       the last one that the run met  when
  *   mark     run, operation  that operation                 1 or 0
  */
 #ifndef STORE_LOGIC_TASK_LIST_H

@@ -104,6 +104,16 @@ def test_intended_repeat_after_a_replay_runs_with_the_same_token(start, plain):
     assert [second.send('/notes')[1]['id'] for _ in range(2)] == ['obj_1', 'obj_2']
 
 
+def test_replay_guards_its_run_as_the_write_did(start, plain, shared):
+    for _ in range(2):
+        attempt = start('--guard', 'POST /x')
+        assert attempt.send('/x')[1]['id'] == 'obj_1'
+        detail = attempt.held('/x')
+    assert 'already been replayed' in detail and plain.effects() == 1
+    permit(shared, detail)
+    assert attempt.send('/x')[1]['id'] == 'obj_2' and attempt.held('/x')
+
+
 def test_reworded_write_is_held_and_one_permit_clears_the_route_for_one_run(start, plain, shared):
     first = start()
     ids = [first.send('/pulls', {'title': each})[1]['id'] for each in 'ab']
@@ -140,6 +150,8 @@ def test_mutations_are_routes_of_their_own(start, plain):
 @pytest.mark.parametrize('method, response', [
     ('POST', answer(200)), ('POST', answer(422)), ('PUT', answer(201)), ('PATCH', answer(201)),
     ('POST', json_answer(201, {'id': 1, 'auth': {'access_token': 's3cret'}})),
+    *(('POST', answer(201, body=each)) for each in (
+        b'a=1&access_token=t', b'<a><token>t</token></a>', b'k8s\0\n\x0beyJh.eyJz.c2ln', b'[{"token": "t"}]')),
     ('POST', json_answer(201, {'id': 1}, ('Set-Cookie', 'sid=1; HttpOnly'))),
     ('POST', json_answer(201, {'id': 1}, ('X-Subject-Token', 't')))])
 def test_other_writes_run_again_and_hold_nothing(start, plain, method, response):
@@ -148,6 +160,17 @@ def test_other_writes_run_again_and_hold_nothing(start, plain, method, response)
     second = start()
     assert 409 not in [second.send('/x', {'a': each}, method)[0] for each in (2, 1)]
     assert plain.effects() == 3
+
+
+@pytest.mark.parametrize('path', [
+    '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews', '/apis/authentication.k8s.io/v1/selfsubjectreviews'])
+def test_kubernetes_review_is_a_read(start, plain, path):
+    assert start().send(path) != start().send(path) and plain.effects() == 2
+
+
+def test_echoed_secret_is_no_new_credential(start, plain):
+    plain.always('/x', answer(201, body=b'<user><password>p</password></user>'))
+    assert start().send('/x', {'password': 'p'}) == start().send('/x', {'password': 'p'}) and plain.effects() == 1
 
 
 def test_harmless_cookie_and_an_issue_key_are_no_credentials(start, plain):
@@ -210,6 +233,17 @@ def test_creation_that_the_task_deleted_is_held(start, plain, deleted, is_held):
     first.send(deleted, method='DELETE')
     assert start().send('/things')[0] == (409 if is_held else 201)
     assert sum(each.method == 'POST' for each in plain.seen()) == 1
+
+
+@pytest.mark.parametrize('created', [b'', b'<thing><id>a</id><token/> </thing>', b'{"ok": true}'])
+def test_delete_in_its_collection_holds_a_creation_without_a_readable_id(start, plain, created):
+    plain.always('/things', answer(201, body=created))
+    first, second = start(), start()
+    result = first.send('/things')
+    first.send('/users/b', method='DELETE')
+    assert second.send('/things') == result
+    second.send('/things/a', method='DELETE')
+    assert 'DELETE' in start().held('/things') and plain.effects('/things') == 1
 
 
 def test_earlier_delete_and_another_tasks_delete_do_not_count(start, plain):
@@ -350,6 +384,16 @@ def test_guarded_tools_are_creations_whatever_the_servers_token(shell, plain):
     assert outcome(second.call(title='A')) == 'possible-repeat'
     assert [text(second.call(title=each)) for each in 'ab'] == results and shell.effects() == 3
     assert [outcome(second.call(title='c')), outcome(second.call('typed'))] == ['created', 'created']
+
+
+@without_key
+def test_replayed_call_guards_its_run(shell, plain):
+    for token in 'ab':
+        client = wrapper(shell, Attempt(shell, plain, 't'), API_TOKEN=token)
+        client.call(title='a')
+        refused = client.call(title='a')
+        assert outcome(refused) == 'possible-repeat' and shell.effects() == 1
+    assert 'already been replayed' in json.dumps(refused)
 
 
 @without_key
