@@ -7,7 +7,9 @@
 
 #include "core/path.h"
 #include "core/query.h"
+#include "gate/headers.h"
 #include "gate/reads.h"
+#include "http/proxied_method.h"
 
 enum { STATUS_MISDIRECTED = 421 };
 
@@ -146,6 +148,11 @@ void interception_begin(struct exchange *exchange)
 	exchange->keyless = interception->keyless;
 	exchange->request.is_persistent &= interception->is_tunnel;
 	exchange->full_target = exchange->request.target;
+	if (!interception->is_tunnel)
+		exchange->request.method =
+			http_proxied_method(exchange->request.method,
+					    headers_value(&exchange->request, STR("User-Agent")),
+					    exchange->request.framing);
 }
 
 bool interception_route(const struct settings *settings, struct exchange *exchange,

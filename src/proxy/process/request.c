@@ -6,6 +6,8 @@
  */
 #include "proxy/process/request.h"
 
+#include "http/proxied_method.h"
+
 static const struct http_limits limits = {PROXY_HEAD_MAX - 1, PROXY_HEAD_MAX / 2, 0};
 
 static int refuse(struct http_refusal *out, const char *detail)
@@ -89,6 +91,9 @@ int proxy_request_read(struct str bytes, struct proxy_request *out, struct http_
 				      STR("silent"));
 	if (r == 0 && !request.is_connect)
 		r = read_framing(&request, refusal);
+	request.method = http_proxied_method(request.method,
+					     http_line_value(request.fields, STR("User-Agent")),
+					     request.framing);
 	if (r == 0)
 		*out = request;
 	return r;

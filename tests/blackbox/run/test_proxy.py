@@ -255,3 +255,15 @@ def test_no_proxy_cannot_exempt_an_intercepted_host(shell, api, user_proxy, host
     assert run.env['NO_PROXY'] == run.env['no_proxy'] == kept
     assert run.curl('-d', 'a=1', f'https://{host}:{api.port}/x')[0] == 201
     assert run.end().endswith(': 1 write') and not user_proxy.heads
+
+
+@pytest.mark.parametrize('host', ['127.0.0.1', 'other.test'])
+@pytest.mark.parametrize('agent, method', [('Wget', 'POST'), ('Wget/1.21.3', 'GET')])
+def test_post_from_busybox_wget_stays_a_post(shell, plain, host, agent, method):
+    """The request is what BusyBox 1.35 sends to a proxy for --post-data."""
+    run = shell.open('--host', host)
+    sock = run.send(f'GET {plain.url}/x HTTP/1.1\r\nHost: 127.0.0.1:{plain.port}\r\nUser-Agent: {agent}\r\n'
+                    f'Connection: close\r\nProxy-Authorization: {run.authorization}\r\n'
+                    'Content-Type: application/x-www-form-urlencoded\r\nContent-Length: 3\r\n\r\na=1'.encode())
+    assert read_all(sock).startswith(b'HTTP/1.1 20')
+    assert [(each.method, each.body) for each in plain.seen()] == [(method, b'a=1')]
