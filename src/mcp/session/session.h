@@ -293,6 +293,7 @@ void mcp_trace_open(struct mcp_session *session);
 void mcp_trace_close(struct mcp_session *session);
 /* Whether the call may finish the operation that it has met. If so, sets call->retried. */
 bool mcp_trace_allows_retry(struct mcp_call *call);
+bool mcp_trace_has_other_retry(const struct mcp_call *call); /* in progress, in its session */
 /* Before each round of a write. Makes *trace if it is NULL. False: a retry must not be sent. */
 bool mcp_trace_send(struct mcp_session *session, struct call_trace **trace,
 		    const struct mcp_attempt *attempt);

@@ -28,8 +28,7 @@ static bool may_be_retry(const struct mcp_call *call)
 	       !operation_id_equal(&request->input.repeat.named, &request->command.operation.id);
 }
 
-/* The writes of two retries could not be told apart, and each needs its own task. */
-static bool is_idle(const struct mcp_call *call)
+bool mcp_trace_has_other_retry(const struct mcp_call *call)
 {
 	const struct mcp_session *session = call->session;
 
@@ -38,9 +37,18 @@ static bool is_idle(const struct mcp_call *call)
 		const struct mcp_call *other = list_entry(link, struct mcp_call, link);
 
 		if (other != call && other->retried && other->request->step < STEP_ANSWER)
-			return false;
+			return true;
 	}
-	return list_is_empty(&session->traced.calls) && !session->traced.has_websocket;
+	return false;
+}
+
+/* The writes of two retries could not be told apart, and each needs its own task. */
+static bool is_idle(const struct mcp_call *call)
+{
+	const struct traced_server *server = &call->session->traced;
+
+	return !mcp_trace_has_other_retry(call) && list_is_empty(&server->calls) &&
+	       !server->has_websocket;
 }
 
 bool mcp_trace_allows_retry(struct mcp_call *call)

@@ -3,7 +3,7 @@
 #include "core/text.h"
 #include "mcp/session/session.h"
 
-enum { ROUNDS_MAX = 100, ERROR_SCAN_MAX = 1024 };
+enum { ROUNDS_MAX = 100, ERROR_SCAN_MAX = 1024, RETRY_WAIT_MS = 3000, RETRY_POLL_MS = 10 };
 
 static const char needs_input[] =
 	"{\"isError\":true,\"content\":[{\"type\":\"text\",\"text\":\"Counterfoil: the tool "
@@ -209,6 +209,27 @@ static void report_unsent(struct loop_task *task)
 	finish(request->owner, SENDING_NEVER_LEFT, "The gateway ran out of memory.");
 }
 
+static void on_turn(struct loop_timer *timer);
+
+/* While a retry runs, any write may be the retry's, so another call's would be held as changed. */
+static void send_in_turn(struct mcp_call *call)
+{
+	struct loop *loop = call->session->loop;
+	bool waits = !call->retried && mcp_trace_has_other_retry(call) &&
+		     (env_monotonic_us(loop->env) - call->sent_us) / 1000 < RETRY_WAIT_MS;
+
+	loop_timer_init(&call->timeout, waits ? on_turn : on_no_input);
+	if (waits)
+		loop_timer_start(loop, &call->timeout, RETRY_POLL_MS);
+	else
+		mcp_transport_send(call, call, call->outgoing);
+}
+
+static void on_turn(struct loop_timer *timer)
+{
+	send_in_turn(list_entry(timer, struct mcp_call, timeout));
+}
+
 static void start(struct generation *generation, struct forward *forward)
 {
 	const struct request *request = forward->owner;
@@ -228,7 +249,7 @@ static void start(struct generation *generation, struct forward *forward)
 		loop_soon(call->session->loop, &forward->unstarted);
 		return;
 	}
-	mcp_transport_send(call, call, call->outgoing);
+	send_in_turn(call);
 }
 
 /* An error may come after the effect, which matters to the rules of an action. */

@@ -331,6 +331,20 @@ def test_retry_keeps_its_task_when_another_call_overlaps_it(case):
     assert succeeds(case.client.result(parallel)) and case.effects('a', 'b', 'c') == [1, 1, 1]
 
 
+def test_new_call_beside_a_retry_is_not_taken_for_a_changed_request(case):
+    hold = Hold()
+    client = case.start()
+    steps = case.step('read', answer(200), held(hold), method='GET'), case.step('a'), case.step('b', LIMITED)
+    assert case.call(*steps)['isError']
+    retry = case.begin(*steps)
+    hold.wait_entered()
+    other = case.begin(case.step('a', size=2))
+    until(lambda: sum(each['state'] == 'running' for each in case.op('list')['operations']) >= 2)
+    hold.release()
+    assert succeeds(client.result(retry)) and succeeds(client.result(other))
+    assert case.effects('a', 'b') == [2, 1]
+
+
 def test_retry_is_held_while_the_server_works_on_another_write(case):
     hold = Hold()
     case.start()
