@@ -317,8 +317,7 @@ static enum effect effect_of(const struct traced_write *write)
 	if (!task || !task->may_create || request->input.observes_repeats ||
 	    !is_made(write->trace, &request->result.id))
 		return EFFECT_OTHER;
-	/* A task forgets a failed write, even if a status such as 499 leaves its effect in doubt.
-	 */
+	/* A task forgets a failed write, even if a status such as 499 leaves it in doubt. */
 	if (request->result.state == STATE_FAILED)
 		return EFFECT_OTHER;
 	return request->result.state != STATE_COMPLETED || has_created(request) ? EFFECT_REPLAYABLE

@@ -328,28 +328,6 @@ static int match_again(struct ledger *ledger, struct store_command *command, int
 	return r;
 }
 
-/* A confirmed tool call repeats what other runs created, but not what its failed attempts did. */
-static int match_in_tasks(struct ledger *ledger, struct store_command *command,
-			  struct store_operation **out_record)
-{
-	struct store_repeat *repeat = &command->claim.repeat;
-	const struct store_task *task = repeat->task;
-	int64_t confirmed_ms = repeat->confirmed_ms;
-	struct store_task of_call;
-	int r;
-
-	if (!task || !confirmed_ms)
-		return task_match(ledger, command, out_record);
-	of_call = *task;
-	of_call.runs[TASK_OF_RUN] = (struct task_run){0};
-	repeat->task = &of_call;
-	repeat->confirmed_ms = 0;
-	r = task_match(ledger, command, out_record);
-	repeat->task = task;
-	repeat->confirmed_ms = confirmed_ms;
-	return r;
-}
-
 int ledger_match(struct ledger *ledger, struct store_command *command, int64_t now_ms,
 		 struct store_operation **out_record)
 {
@@ -357,7 +335,7 @@ int ledger_match(struct ledger *ledger, struct store_command *command, int64_t n
 
 	command->claim.earlier = (struct store_earlier){0};
 	*out_record = NULL;
-	r = match_in_tasks(ledger, command, out_record);
+	r = task_match(ledger, command, out_record);
 	if (r != 0 || *out_record ||
 	    (command->claim.permitted && command->claim.repeat.match == MATCH_AGAIN))
 		return r;

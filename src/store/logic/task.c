@@ -220,6 +220,12 @@ static int match_route(struct task_walk *route, struct store_command *command,
 	return r;
 }
 
+/* A confirmed tool call repeats what other runs created, but not what its failed attempts did. */
+static bool is_searched(const struct store_repeat *repeat, enum task_kind of)
+{
+	return task_is_listed(repeat->task, of) && !(repeat->confirmed_ms && of == TASK_OF_RUN);
+}
+
 /* An identical write in any of its tasks comes before a differing one. */
 int task_match(struct ledger *ledger, struct store_command *command,
 	       struct store_operation **out_record)
@@ -228,10 +234,10 @@ int task_match(struct ledger *ledger, struct store_command *command,
 	struct task_walk content, routes[TASK_KINDS];
 	int r = 0;
 
-	if (!repeat->task || repeat->task_use != TASK_MATCHES || repeat->confirmed_ms)
+	if (!repeat->task || repeat->task_use != TASK_MATCHES)
 		return 0;
 	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++) {
-		if (!task_is_listed(repeat->task, of))
+		if (!is_searched(repeat, of))
 			continue;
 		r = task_walk_begin(&content, ledger, command, of, LIST_CONTENT);
 		if (r == 0)
@@ -240,7 +246,7 @@ int task_match(struct ledger *ledger, struct store_command *command,
 			r = match_content(&content, &routes[of], command, out_record);
 	}
 	for (enum task_kind of = 0; r == 0 && !*out_record && of < TASK_KINDS; of++) {
-		if (task_is_listed(repeat->task, of))
+		if (is_searched(repeat, of))
 			r = match_route(&routes[of], command, out_record);
 	}
 	return r == 1 ? 0 : r;
