@@ -3,7 +3,6 @@ import contextlib
 import http.client
 import json
 import re
-import shlex
 import shutil
 
 from harness.mcp import Client, outcome
@@ -11,14 +10,7 @@ from harness.upstream import Hold, held
 from machine import HOST, SECONDS
 
 CURL = 'curl --silent --show-error --fail --data'
-# Takes the same arguments. BusyBox's wget turns a POST into a GET when it uses a proxy.
-NETCAT = 'sh -c ' + shlex.quote(r'''
-proxy=${HTTPS_PROXY#*://} host=${2#*://}
-address=${proxy#*@}
-request=$(printf '%s\r\n' "POST $2 HTTP/1.1" "Host: ${host%/*}" "Content-Length: ${#1}" "Connection: close" \
-    "Proxy-Authorization: Basic $(printf %s "${proxy%@*}" | base64 -w 0)" ""; printf %s "$1")
-exec nc "${address%:*}" "${address#*:}" -e sh -c 'printf %s "$0"; exec tail -n 1 >&3' "$request" 3>&1
-''') + ' post'
+WGET = 'wget -q -O - --post-data'
 # Answers each request, and appends each tool call to a file.
 SERVER = r'''
 while read -r line; do

@@ -10,7 +10,7 @@ import pytest
 
 from artefacts import ARCHES, DIST, INSTALL_COMMANDS, VERSION, manual, stage
 from machine import BUNDLE
-from protection import CURL, NETCAT, check_all, post, serve, url
+from protection import CURL, WGET, check_all, post, serve, url
 
 
 @pytest.fixture
@@ -52,7 +52,7 @@ def test_each_install_command_of_the_manual_has_a_test():
     assert len(tested) == len(INSTALL_COMMANDS)
 
 
-@pytest.mark.parametrize('system, client', [('busybox', NETCAT), ('debian', CURL)], ids=['busybox', 'debian'])
+@pytest.mark.parametrize('system, client', [('busybox', WGET), ('debian', CURL)], ids=['busybox', 'debian'])
 def test_protects_writes(request, system, client, arch, upstream):
     machine = request.getfixturevalue(system)
     install(machine, arch)

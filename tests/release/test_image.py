@@ -8,7 +8,7 @@ import pytest
 
 from artefacts import ARCHITECTURES, DIST, VERSION, manual, stage
 from machine import BUNDLE, SECONDS
-from protection import NETCAT, check_all, check_serve, serve, url
+from protection import WGET, check_all, check_serve, serve, url
 
 NAME = f'localhost/counterfoil:{VERSION}'
 
@@ -66,7 +66,7 @@ def test_the_default_command_serves_a_mounted_file(container, upstream, tmp_path
 def test_protects_writes(container, upstream):
     """The agent and the MCP server bring their own shell."""
     container.mount('/bin/busybox', '/agent/busybox')
-    check_all(container, upstream, NETCAT, ['/agent/busybox', 'sh'])
+    check_all(container, upstream, WGET, ['/agent/busybox', 'sh'])
 
 
 def test_podman_loads_it_under_a_local_name(sh, arch):
