@@ -1,6 +1,7 @@
 """One search for operators, the count of forwards, and what a proof says about a payment."""
 import json
 import random
+import re
 import urllib.parse
 
 import pytest
@@ -127,7 +128,8 @@ def test_the_proof_binds_invoice_and_amount(gate, start_gate, upstream, token, a
         assert shown in checked.stdout
     assert 'card-secret' not in file.read_text()
     logged = command('audit', 'show', gate.data, '--json', '--token', token).stdout + '\n'.join(gate.log)
-    assert 'summary_digest' in logged and not any(word in logged for word in ('INV-proof', '49.00', 'cus_proof'))
+    assert 'summary_digest' in logged
+    assert not re.findall(r'INV-proof|cus_proof|\b49\.00\b', logged)  # a time may be 12:34:49.001
 
     original = file.read_text()
     first, second = json.loads(original)['counterfoil_evidence']
