@@ -391,13 +391,14 @@ static void print_option(const struct command_option *option, FILE *out)
 {
 	const char letter[] = {'-', option->letter, ',', ' ', '\0'};
 	const char *line = option->help;
+	int width = option->is_list ? 24 : 22; /* in bytes, of which "…" has three */
 	char head[64];
 
 	snprintf(head, sizeof(head), "%s%s%s%s%s", option->letter ? letter : "", option->name,
 		 option->value ? " " : "", option->value ? option->value : "",
 		 option->is_list ? " …" : "");
-	fprintf(out, "  %-22s", head);
-	if (strlen(head) > 21)
+	fprintf(out, "  %-*s", width, head);
+	if ((int)strlen(head) >= width)
 		fprintf(out, "\n%24s", "");
 	while (*line) {
 		size_t len = strcspn(line, "\n");
@@ -421,6 +422,21 @@ static int longest_name(const struct command *parent)
 	return (int)longest + 1;
 }
 
+static void print_commands(const struct command *parent, FILE *out)
+{
+	const struct command_group *group = parent->groups;
+
+	for (size_t i = 0; parent->commands && parent->commands[i]; i++) {
+		const struct command *command = parent->commands[i];
+
+		if (group && group->first == command)
+			fprintf(out, "\n%s:\n", (group++)->title);
+		else if (i == 0)
+			fputs("\nCommands:\n", out);
+		fprintf(out, "  %-*s %s\n", longest_name(parent), command->name, command->summary);
+	}
+}
+
 void command_help(const struct command *command, FILE *out)
 {
 	print_usage(command, out);
@@ -428,9 +444,7 @@ void command_help(const struct command *command, FILE *out)
 		command->summary + 1);
 	if (command->text)
 		fprintf(out, "\n%s", command->text);
-	for (size_t i = 0; command->commands && command->commands[i]; i++)
-		fprintf(out, "%s  %-*s %s\n", i ? "" : "\nCommands:\n", longest_name(command),
-			command->commands[i]->name, command->commands[i]->summary);
+	print_commands(command, out);
 	for (size_t i = 0; i < command->option_count; i++) {
 		if (i == 0)
 			fprintf(out, "\nOptions:\n");

@@ -61,6 +61,12 @@ struct command_call {
 /* The next value of a list, from *at (0 at first) on; NULL past the last. */
 const char *command_next_value(const struct command_call *call, size_t option, size_t *at);
 
+/* A heading in a list of commands. */
+struct command_group {
+	const char *title;
+	const struct command *first;
+};
+
 struct command {
 	const char *name;    /* all its words: "op list" */
 	const char *summary; /* one line, no full stop */
@@ -71,6 +77,7 @@ struct command {
 	size_t operands_min, operands_max;
 	bool takes_program;
 	const struct command *const *commands; /* its own commands, NULL at the end; or NULL */
+	const struct command_group *groups;    /* in their order, ending with {0}; or NULL */
 	/* Returns the exit status. NULL: it only has commands of its own; beside such, it runs
 	 * where the first word is none of theirs. */
 	int (*run)(const struct command_call *call);
@@ -131,6 +138,7 @@ extern const struct command command_stop;
 extern const struct command command_status;
 extern const struct command command_backup;
 extern const struct command command_restore;
+extern const struct command command_demo;
 extern const struct command command_sandbox;
 extern const struct command command_call;
 extern const struct command command_op;

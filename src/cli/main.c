@@ -45,27 +45,53 @@ static const struct command command_help_row = {
 
 /* In the order of `counterfoil help`. */
 static const struct command *const commands[] = {
-	&command_serve,	   &command_run_agent,
-	&command_mcp,	   &command_console,
-	&command_status,   &command_stop,
-	&command_sandbox,  &command_call,
-	&command_op,	   &command_approve,
-	&command_deny,	   &command_key,
-	&command_secret,   &command_audit,
-	&command_vault,	   &command_store,
-	&command_backup,   &command_restore,
-	&command_drill,	   &command_config,
-	&command_help_row, NULL,
+	&command_run_agent,
+	&command_mcp,
+	&command_serve,
+	&command_call,
+	&command_console,
+	&command_status,
+	&command_op,
+	&command_approve,
+	&command_deny,
+	&command_audit,
+	&command_config,
+	&command_key,
+	&command_secret,
+	&command_vault,
+	&command_backup,
+	&command_restore,
+	&command_store,
+	&command_stop,
+	&command_demo,
+	&command_sandbox,
+	&command_drill,
+	&command_help_row,
+	NULL,
+};
+
+static const struct command_group groups[] = {
+	{"Protect", &command_run_agent},
+	{"Inspect and decide", &command_console},
+	{"Administer", &command_config},
+	{"Test and learn", &command_demo},
+	{0},
 };
 
 static const struct command root = {
 	.name = "",
-	.summary = "An idempotency gateway: a reverse proxy that makes HTTP writes safe to retry",
+	.summary = "An idempotency gateway that makes HTTP writes and MCP tool calls safe to retry",
 	.usage = "COMMAND [OPTIONS]",
-	.text = "Run `counterfoil help COMMAND` for details, or `counterfoil --version` for the "
-		"version.\n"
+	.text = "Examples:\n"
+		"  counterfoil demo                                    # see it stop a duplicate\n"
+		"  counterfoil run --profile github -- my-agent        # protect an agent\n"
+		"  counterfoil mcp install                             # protect its MCP servers\n"
+		"  counterfoil serve --upstream http://127.0.0.1:9000  # protect an API\n"
+		"  counterfoil op explain INV-77                       # was it charged twice?\n\n"
+		"`counterfoil help COMMAND` has details, and `counterfoil --version` the version.\n"
 		"Exit status: 0 success, 1 failure, 2 usage or configuration error.\n",
 	.commands = commands,
+	.groups = groups,
 };
 
 /* Libraries as they are at run time, which may differ from what it was built with. */

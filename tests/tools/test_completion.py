@@ -13,6 +13,8 @@ COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
 _counterfoil
 printf '%s\n' "${COMPREPLY[@]}"
 '''
+COMMANDS = ['run', 'mcp', 'serve', 'call', 'console', 'status', 'op', 'approve', 'deny', 'audit', 'config', 'key',
+            'secret', 'vault', 'backup', 'restore', 'store', 'stop', 'demo', 'sandbox', 'drill']
 
 
 def complete(*words, cwd=None):
@@ -30,11 +32,8 @@ class Completion(unittest.TestCase):
         self.assertEqual(complete('call', 'POST', '--data', ''), [])
 
     def test_commands(self):
-        self.assertEqual(complete(''), ['serve', 'run', 'mcp', 'console', 'status', 'stop',
-                                        'sandbox', 'call', 'op', 'approve', 'deny', 'key', 'secret',
-                                        'audit', 'vault', 'store', 'backup', 'restore',
-                                        'drill', 'config', 'help', '--version', '--help'])
-        self.assertEqual(complete('s'), ['serve', 'status', 'stop', 'sandbox', 'secret', 'store'])
+        self.assertEqual(complete(''), [*COMMANDS, 'help', '--version', '--help'])
+        self.assertEqual(complete('s'), ['serve', 'status', 'secret', 'store', 'stop', 'sandbox'])
         self.assertEqual(complete('--v'), ['--version'])
 
     def test_sub_commands_and_their_options(self):
@@ -42,9 +41,7 @@ class Completion(unittest.TestCase):
                                               'repeat', 'reference', 'locks', 'release', 'runs'])
         self.assertEqual(complete('config', ''), ['check', 'example', 'profiles', 'schema', 'import-openapi'])
         self.assertEqual(complete('op', 'resolve', 'op_1', '--h'), ['--help', '--happened'])
-        self.assertEqual(complete('help', ''), ['serve', 'run', 'mcp', 'console', 'status', 'stop',
-                                                'sandbox', 'call', 'op', 'approve', 'deny', 'key', 'secret',
-                                              'audit', 'vault', 'store', 'backup', 'restore', 'drill', 'config'])
+        self.assertEqual(complete('help', ''), COMMANDS)
         self.assertEqual(complete('op', 'release', 'op_1', '--w'), ['--why'])
         self.assertEqual(complete('op', 'list', '--re'), ['--reference'])
         self.assertEqual(complete('op', 'locks', '--h'), ['--help', '--held'])

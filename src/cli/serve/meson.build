@@ -1,6 +1,13 @@
+cli_sources += custom_target('demo',
+  input: 'demo.sh',
+  output: 'demo_text.h',
+  command: [files('../../../tools/embed-text'), '@INPUT@'],
+  capture: true)
+
 cli_sources += files(
   'cmd_config.c',
   'cmd_config_profiles.c',
+  'cmd_demo.c',
   'cmd_mcp.c',
   'cmd_mcp_install.c',
   'cmd_run.c',

@@ -53,6 +53,21 @@ def test_a_list_of_commands_has_columns():
     assert len(listed) >= 4 and len({re.search(r'\S(  +)\S', line).end() for line in listed}) == 1
 
 
+def test_help_is_grouped_by_job():
+    # Shows the examples and the first command of each group, within 80 columns.
+    text = command('--help').stdout
+    assert re.findall(r'^(.*):\n  (\w+)', text, re.M) == [
+        ('Examples', 'counterfoil'), ('Protect', 'run'), ('Inspect and decide', 'console'), ('Administer', 'config'),
+        ('Test and learn', 'demo')]
+    assert 'MCP' in text.splitlines()[2] and max(map(len, text.splitlines())) <= 80
+
+
+def test_repeatable_options_are_aligned():
+    # Shows that the ellipsis counts as one column.
+    heads = re.findall(r'^  --.*?  +(?=\S)', command('help', 'run').stdout, re.M)
+    assert '…' in heads[0] and set(map(len, heads)) == {24}
+
+
 def test_serve_without_an_upstream(tmp_path):
     # Shows that a gate in front of nothing is not started, and made no files.
     done = command('serve', '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0', cwd=tmp_path)
