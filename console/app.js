@@ -16,7 +16,7 @@ import {overview, runs, locks, audit} from './system.js';
 const REFRESH_MS = 300, REFRESH_MAX_MS = 2000, POLL_MS = 20000;
 
 const pages = {overview, approvals, operations, unknown, runs, locks, audit};
-const navigation = ['approvals', 'unknown', 'operations', 'runs', 'locks', 'audit', 'overview'];
+const navigation = ['overview', 'unknown', 'approvals', 'operations', 'runs', 'locks', 'audit'];
 
 let session = null, shown = null, bell = null, refreshTimer = 0, refreshBy = 0, poll = 0;
 
@@ -68,16 +68,34 @@ function may(power) {
 	return session.powers.includes(power);
 }
 
-function begin(given) {
+async function begin(given) {
+	const hasPage = () => !['', 'link'].includes(route().name);
+
 	session = given;
+	const first = hasPage() ? null : await firstPage();
+	if (session !== given)
+		return;
+	if (!hasPage())
+		history.replaceState(null, '', '#/' + first);
 	document.body.dataset.signed = 'in';
 	replace($('who'), h('span', {class: 'who-name'}, session.agent || session.credential),
 		h('span', {class: 'who-role'}, session.all_accounts ? session.role : `${session.role} of ${session.account}`),
 		h('button', {type: 'button', class: 'plain', onclick: signOut}, 'Sign out'));
-	if (['', 'link'].includes(route().name))
-		history.replaceState(null, '', '#/' + (may('decide') ? 'approvals' : 'overview'));
 	listen();
 	go();
+}
+
+/* What this user can act on. The overview also reports paused writes, and a gateway that does not respond. */
+async function firstPage() {
+	try {
+		if ((await api.get('/api/restore', true)).held)
+			return 'overview';
+		if (may('operate') && await countOf('unknown', TO_RESOLVE))
+			return 'unknown';
+		return may('decide') && await countOf('awaiting_approval') ? 'approvals' : 'overview';
+	} catch {
+		return 'overview';
+	}
 }
 
 /* -- pages -------------------------------------------------------------------------- */

@@ -9,6 +9,7 @@ import {table} from './list.js';
 import {otherKeys, proofButton} from './proof.js';
 
 const PERMANENT_MS = 900 * 365 * 86400 * 1000;
+const STORED_ATTEMPTS = 64;
 const HANDLINGS = {
 	forwarded: ['Forwarded to the upstream', 'ask'],
 	not_executed: ['Tried, not executed', 'warn'],
@@ -46,19 +47,28 @@ export function filterLink(name, value) {
 	return value ? h('a', {class: name === 'run' ? 'id' : null, href: query('#/operations', {[name]: value})}, said(value)) : null;
 }
 
+function requestCell(operation) {
+	return h('td', {class: 'request'}, h('div', {class: 'request-title'}, title(operation)), httpWrites(operation),
+		h('div', null, operation.purged ? h('a', {class: 'id', href: query('#/audit', {operation: operation.id})}, operation.id) : operationLink(operation.id)),
+		operation.task ? h('div', {class: 'quiet'}, 'task ', filterLink('task', operation.task), operation.run ? [' · ', filterLink('run', operation.run)] : null) : null);
+}
+
+function stoppedRetries({stopped, attempt_count: attempts}) {
+	return stopped ? h('b', null, `${stopped}${attempts > STORED_ATTEMPTS ? '+' : ''}`) : h('span', {class: 'quiet'}, stopped ?? '–');
+}
+
 export function operationRows(list) {
 	return list.map((operation) => h('tr', null,
-		h('td', null, operation.purged ? h('a', {class: 'id', href: query('#/audit', {operation: operation.id})}, operation.id) : operationLink(operation.id)),
+		requestCell(operation),
 		h('td', null, operation.state ? stateOf(operation) : null, operation.purged ? [' ', badge('purged', 'still')] : null),
-		h('td', {class: 'what'}, title(operation), httpWrites(operation),
-			operation.task ? h('div', {class: 'quiet'}, 'task ', filterLink('task', operation.task), operation.run ? [' · ', filterLink('run', operation.run)] : null) : null),
-		h('td', {class: 'wide'}, [operation.token, ...operation.otherKeys ?? []].map((key) => h('div', null, h('code', {class: 'cut'}, said(key))))),
 		h('td', null, operation.forwarded ?? '–'),
-		h('td', null, when(operation.updated))));
+		h('td', null, stoppedRetries(operation)),
+		h('td', null, [operation.token, ...operation.otherKeys ?? []].map((key) => h('code', {class: 'cut', title: key}, said(key)))),
+		h('td', {class: 'updated'}, when(operation.updated))));
 }
 
 export function operationTable(list, label) {
-	return table(label, ['Operation', 'State', 'Request', 'Idempotency key', 'Forwarded', 'Updated'], operationRows(list));
+	return table(label, ['Request', 'State', 'Forwarded', 'Stopped retries', 'Idempotency key', 'Updated'], operationRows(list));
 }
 
 /* -- one ----------------------------------------------------------------------------- */

@@ -91,7 +91,8 @@ export const operations = {
 			shown = items;
 			replace(list, isPartial && items.length ? h('p', {class: 'hint'}, 'Nothing matches exactly. These contain the text:') : null,
 				items.length ? operationTable(items, 'Operations') :
-					emptyPlace('No results', next ? 'No matches on this page. Older operations may match.' : 'No operations match.'));
+					emptyPlace('No results', next ? 'No matches on this page. Older operations may match.' : 'No operations match.'),
+				values.search && !items.length ? h('p', {class: 'hint'}, 'An invoice, customer or payment ID is found only if an action declared its field before the write was sent.') : null);
 			proof.hidden = !(context.may('audit') && values.search && items.length && !isPartial && !next && !values.cursor);
 			paging.show(next);
 			if (pages.dataset.next !== String(next))

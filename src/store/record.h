@@ -75,6 +75,7 @@ struct store_operation {
 	uint32_t epoch;	    /* grows each time it is picked up for sending; see claim_epoch() */
 	uint32_t attempts;  /* recorded so far, also those no longer kept */
 	uint32_t forwarded; /* of those; out: find, list */
+	uint32_t stopped;   /* clients' retries in its history that were not sent; the same */
 	int64_t created_ms; /* Unix time */
 	int64_t updated_ms;
 	int64_t expires_ms;    /* a terminal one may be forgotten from then on */

@@ -46,6 +46,33 @@ def test_link_signs_in_once(page, gate):
     page.shot('sign-in')
 
 
+def test_it_opens_on_what_needs_attention(page, gate, upstream):
+    # Shows that each role lands on what it can act on, or else on the overview.
+    keys = {role: key_of(gate, role)[1] for role in ('operator', 'approver', 'auditor')}
+
+    def first_page(role):
+        page.forget()
+        page.sign_in(keys[role])
+        return page.wait_for('nav [aria-current]').get_attribute('id').removeprefix('nav-')
+
+    assert first_page('operator') == 'overview'
+    ask(gate, 'first-1')
+    assert first_page('operator') == 'approvals'
+    lose(gate, upstream, 'first-2')
+    assert [first_page(role) for role in keys] == ['unknown', 'approvals', 'overview']
+
+
+def test_the_list_shows_stopped_retries(page, gate, upstream):
+    # Shows that a row leads with the request, and that a count from a shortened history is marked.
+    page.use_link()
+    for requests, shown in ((1, '0'), (3, '2'), (70, '63+')):
+        for _ in range(requests):
+            gate.post('/v1/notes', f'sent-{requests}')
+        page.open(f'operations?token=sent-{requests}')
+        page.wait(lambda: page.text_of('td[data-label="Stopped retries"]') == shown, f'{shown} stopped retries')
+    assert page.text_of('tbody td').startswith('POST /v1/notes') and upstream.effects('/v1/notes') == 3
+
+
 def test_wrong_key_is_told(page):
     # Shows that a key that is none leads nowhere, and that the page says so.
     page.sign_in('cfk_' + 'A' * 43)
@@ -56,6 +83,7 @@ def test_wrong_key_is_told(page):
 def test_approve(page, gate, upstream):
     # Shows that a question arrives by itself, and that pressing approve sends exactly one.
     page.use_link()
+    page.open('approvals')
     page.wait_text('No pending approvals')
     id = ask(gate, 'approve-1')
     page.button('Approve…', id)
@@ -82,6 +110,7 @@ def test_approve(page, gate, upstream):
 
 def test_an_approval_request_appears_while_writes_continue(page, gate):
     page.use_link()
+    page.open('approvals')
     page.wait_text('No pending approvals')
     stop = threading.Event()
 
@@ -121,6 +150,7 @@ def test_deny_needs_a_reason(page, gate, upstream):
 def test_expiry_on_the_screen(page, gate, upstream):
     # Shows that a question whose time is over cannot be answered any more, and that the page says so.
     page.use_link()
+    page.open('approvals')
     page.wait_text('No pending approvals')
     id = gate.post('/v1/flags', 'flag-1', account=AGENT, json={'flag': 'dark', 'value': 'on'}).operation
     page.wait(lambda: page.all(f'[data-operation="{id}"]'), 'the question')

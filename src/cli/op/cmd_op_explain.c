@@ -366,6 +366,11 @@ static int explain(struct inquiry *inquiry, struct buf *report)
 				"business key "
 				"or searchable value (audit entries after the latest checkpoint "
 				"were not searched)");
+		command_message("the write may still exist: an invoice, customer or payment ID is "
+				"found only if an action declared its field before the write, with "
+				"searchable: true, unique.by or response.reference");
+		command_message(
+			"otherwise, look for it by time with counterfoil op list --from 24h");
 		return EXIT_NOT_SO;
 	}
 	if (r == EXIT_DONE)
@@ -405,6 +410,8 @@ const struct command command_op_explain = {
 		"the key, fingerprint, approvals and the upstream's result. Purged operations\n"
 		"are found in the audit log, by ID, idempotency key or resource ID. The exit\n"
 		"status is 1 if nothing matches.\n\n"
+		"Bodies are not searched. An invoice, customer or payment ID is found only if an\n"
+		"action declared its field before the write was sent.\n\n"
 		"--proof waits for the next checkpoint and writes the decrypted audit entries\n"
 		"with their inclusion proofs, and each operation's summary, amount and business\n"
 		"key. It discloses no other entry. Check the file with\n"

@@ -430,6 +430,8 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	if (!telling->is_for_caller) {
 		json_name(json, "forwarded");
 		json_integer(json, operation->forwarded);
+		json_name(json, "stopped");
+		json_integer(json, operation->stopped);
 	}
 	if (telling->reference_warning)
 		json_pair(json, "reference_warning", str_from(telling->reference_warning));

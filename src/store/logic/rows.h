@@ -206,6 +206,8 @@ struct row_ops {
 	int (*attempt_amend)(struct ledger *ledger, const struct store_amendment *amendment);
 	/* Counts those that were forwarded. */
 	int (*attempt_forwarded)(struct ledger *ledger, int64_t op, uint32_t *out_count);
+	/* Counts clients' attempts after the first that were not sent. */
+	int (*attempt_stopped)(struct ledger *ledger, int64_t op, uint32_t *out_count);
 	/* Deletes attempts 2 to `n`, except the forwarded ones, which are only no longer listed. */
 	int (*attempt_trim)(struct ledger *ledger, int64_t op, uint32_t n);
 

@@ -389,6 +389,14 @@ static int attempt_forwarded(struct ledger *ledger, int64_t op, uint32_t *out_co
 	return r;
 }
 
+static int attempt_stopped(struct ledger *ledger, int64_t op, uint32_t *out_count)
+{
+	return pg_get(&pg_of(ledger)->writer.db,
+		      "SELECT count(*) FROM counterfoil.attempt"
+		      " WHERE op = $1 AND sends = 0 AND actor = $2",
+		      PG_VALUES(PG(op), PG_NUM(ACTOR_CALLER)), PG_VALUES(PG(*out_count)));
+}
+
 int pg_remove_answer(struct ledger *ledger, int64_t op)
 {
 	int r;
@@ -421,5 +429,6 @@ void pg_operation_rows(struct row_ops *rows)
 	rows->attempt_end = attempt_end;
 	rows->attempt_amend = attempt_amend;
 	rows->attempt_forwarded = attempt_forwarded;
+	rows->attempt_stopped = attempt_stopped;
 	rows->attempt_trim = attempt_trim;
 }

@@ -292,6 +292,11 @@ static int attempt_forwarded(struct ledger *ledger, int64_t op, uint32_t *out_co
 		       CELLS(COL(*out_count)));
 }
 
+static int attempt_stopped(struct ledger *ledger, int64_t op, uint32_t *out_count)
+{
+	return GET(ledger, SQL_ATTEMPT_STOPPED, op, COL(*out_count));
+}
+
 static int rule_insert(struct ledger *ledger, int64_t op, const struct ledger_rule *rule)
 {
 	if (rule->flags & RULE_IDENTITY)
@@ -543,6 +548,7 @@ const struct row_ops sqlite_rows = {
 	.attempt_end = attempt_end,
 	.attempt_amend = attempt_amend,
 	.attempt_forwarded = attempt_forwarded,
+	.attempt_stopped = attempt_stopped,
 	.attempt_trim = attempt_trim,
 	.rule_insert = rule_insert,
 	.rule_get = rule_get,

@@ -8,7 +8,7 @@ import pytest
 
 from harness.gate import command, files_of
 from harness.rules import eventually, money, needed, op, op_json, ruled, said, text
-from harness.upstream import answer
+from harness.upstream import answer, drop
 
 ACTIONS = {
     'pay': {'route': 'POST /pay', 'summary': 'Pay {amount} for {invoice}', 'response': {'reference': '/id'},
@@ -110,6 +110,26 @@ def test_lists_count_forwards_not_attempts(gate, upstream, path, token):
     assert len(op_json(gate, 'show', id)['attempts']) == 64
     heading, row = op(gate, 'list', '--key', token).stdout.splitlines()
     assert dict(zip(heading.split(), row.split()))['FORWARDED'] == '1' and '(anonymous)' in row
+
+
+def test_lists_count_stopped_retries(gate, upstream, path, token):
+    # Shows that blocked and replayed retries count, but not one that was sent, nor an operator's decision.
+    upstream.plan(path, answer(429, works=False), drop())
+    id = gate.post(path, token).operation
+    assert gate.post(path, token).status == 504
+    assert page(gate, id)['operations'][0]['stopped'] == 0
+    assert gate.post(path, token).state == 'unknown'
+    assert op(gate, 'resolve', id, '--happened', '--why', 'checked').returncode == 0
+    assert gate.post(path, token).outcome == 'replayed'
+    eventually(lambda: page(gate, id)['operations'][0]['attempt_count'] == 5)
+    assert (page(gate, id)['operations'][0]['stopped'], upstream.effects(path)) == (2, 1)
+
+
+def test_explain_says_when_a_field_must_be_declared(gate, path, token):
+    # Shows that an invoice which no action declares is not reported as simply unpaid.
+    gate.post(path, token, json={'invoice': 'INV-undeclared'})
+    done = op(gate, 'explain', 'INV-undeclared')
+    assert done.returncode == 1 and all(word in done.stderr for word in ('searchable: true', 'op list'))
 
 
 def verify(gate, file, vkey=None):
