@@ -14,7 +14,7 @@ const HANDLINGS = {
 	forwarded: ['Forwarded to the upstream', 'ask'],
 	not_executed: ['Tried, not executed', 'warn'],
 	replayed: ['Replayed, not forwarded', 'good'],
-	held: ['Held', 'still'],
+	held: ['Waited to be sent', 'still'],
 	blocked: ['Blocked, not forwarded', 'still'],
 };
 
@@ -122,9 +122,9 @@ function attemptRow(attempt) {
 }
 
 function lockText(lock) {
-	const parts = [h('code', null, said(lock.name)), lock.holds ? ' (held)' : lock.waits ? ' (waiting)' : ''];
+	const parts = [h('code', null, said(lock.name)), lock.holds ? ' (owned)' : lock.waits ? ' (waiting)' : ''];
 
-	return lock.holder && !lock.holds ? [parts, ' – held by ', operationLink(lock.holder)] : parts;
+	return lock.holder && !lock.holds ? [parts, ' – owned by ', operationLink(lock.holder)] : parts;
 }
 
 // The API reports "forever" as a date a thousand years ahead.

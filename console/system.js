@@ -50,7 +50,7 @@ export const overview = {
 				const [waiting, doubtful, queued, newest, restore] = await Promise.all([countOf('awaiting_approval'), countOf('unknown', TO_RESOLVE), countOf('queued'),
 					get('/api/operations?limit=10', true), get('/api/restore', true)]);
 				const unsent = queued && await countUnsent();
-				replace(hold, restore.held ? h('p', {class: 'notice'}, 'New writes are on hold after a restore, because writes made since the backup would execute again. ',
+				replace(hold, restore.held ? h('p', {class: 'notice'}, 'New writes are paused after a restore, because writes made since the backup would execute again. ',
 					'An operator must reconcile them, then run ', h('code', null, 'counterfoil restore --acknowledge'), '.') : null);
 				replace(figures, figure(waiting, waiting === 1 ? 'pending approval' : 'pending approvals', '#/approvals', waiting ? 'ask' : 'still'),
 					figure(doubtful, 'unknown', '#/unknown', doubtful ? 'warn' : 'still'),
@@ -82,7 +82,7 @@ function lockRow(lock) {
 }
 
 function lockTable(list) {
-	return table('Locks', ['Lock', 'Account', 'Held by', 'Since', 'Waiting', 'Version'], list.map(lockRow));
+	return table('Locks', ['Lock', 'Account', 'Owner', 'Since', 'Waiting', 'Version'], list.map(lockRow));
 }
 
 function budgetRow(budget) {
@@ -134,7 +134,7 @@ export const locks = {
 		const alert = h('p', {class: 'alert', role: 'alert'});
 		const queue = h('div');
 		const section = (id, title, body) => h('section', {'aria-labelledby': id}, h('h2', {id}, title), body);
-		const held = growing('/api/locks', 'locks', (list) => list.length ? lockTable(list) : emptyPlace('No active locks', 'No operation holds or is waiting for a lock.'), refresh);
+		const held = growing('/api/locks', 'locks', (list) => list.length ? lockTable(list) : emptyPlace('No active locks', 'No operation owns or is waiting for a lock.'), refresh);
 		const budgets = growing('/api/budgets', 'budgets', (list) => list.length ? budgetTable(list) :
 			emptyPlace('No open budgets', 'Budgets from actions with opens_budget appear here.'), refresh);
 

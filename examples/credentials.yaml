@@ -1,4 +1,4 @@
-# Upstream credentials held by the gateway, so that clients never see them.
+# Upstream credentials stored by the gateway, so that clients never see them.
 # See docs/guide/credentials.md.
 #
 #   counterfoil sandbox &

@@ -169,7 +169,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		{"store-unavailable", 503, "Gateway storage unavailable", ADVICE_SAME_KEY, 5,
 		 "The gateway forwards a write only after recording it durably. This request was "
 		 "not sent. Retry with the same idempotency key."},
-	[PROBLEM_RESTORE_HOLD] = {"restore-hold", 503, "Writes are on hold after a restore",
+	[PROBLEM_RESTORE_HOLD] = {"restore-hold", 503, "Writes are paused after a restore",
 				  ADVICE_SAME_KEY, 30,
 				  "The gateway was restored from a backup. This request was not "
 				  "sent, but an earlier attempt may have executed. An operator "
@@ -204,7 +204,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "A repeat can be permitted only for an operation that has a generated idempotency "
 		 "key and no business key, and that is no longer in progress."},
 	[PROBLEM_NOT_RELEASABLE] = {"not-releasable", 409, "No lock to release", ADVICE_STOP, 0,
-				    "The operation does not hold a lock."},
+				    "The operation does not own a lock."},
 	[PROBLEM_AUDIT_EPOCH] =
 		{"audit-epoch", 409, "Audit log key epoch cannot be changed now", ADVICE_STOP, 0,
 		 "Keys can be rotated only after the previous rotation is published. The data key "

@@ -3,7 +3,7 @@
 
 #include "gate/gate.h"
 
-#define MESSAGE "New writes are on hold after a restore. " RESTORE_HOLD_DETAIL " --data "
+#define MESSAGE "New writes are paused after a restore. " RESTORE_HOLD_DETAIL " --data "
 
 const char *restore_hold_message(const char *data, struct arena *mem)
 {

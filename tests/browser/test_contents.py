@@ -68,4 +68,4 @@ def test_the_overview_shows_a_restore_hold(page, gate):
     page.sign_in((gate.data / 'admin-token').read_text().strip())
     page.wait_text('Sign out')
     page.open('overview')
-    page.wait_text('New writes are on hold after a restore')
+    page.wait_text('New writes are paused after a restore')

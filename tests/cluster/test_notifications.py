@@ -57,4 +57,4 @@ def test_a_restore_hold_is_one_message(cluster, server, chat, tmp_path):
     chat.messages()
     wait_delivered(cluster)
     cli(first, 'restore', '--acknowledge')
-    assert [message.title for message in chat.messages()] == ['Writes are on hold after a restore']
+    assert [message.title for message in chat.messages()] == ['Writes are paused after a restore']

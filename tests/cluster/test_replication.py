@@ -116,7 +116,7 @@ def test_unknown_receivers_are_named_and_can_be_exempted(site):
 
     # The exemption leaves the hold after lost commits in force.
     site.cluster.sql('UPDATE counterfoil.writer SET batch = 0')
-    eventually(lambda: write(gateway) == 503 and 'writes are on hold' in ''.join(gateway.log))
+    eventually(lambda: write(gateway) == 503 and 'writes are paused' in ''.join(gateway.log))
     assert site.cluster.sql('SELECT restored_ms > acknowledged_ms FROM counterfoil.store') == 't'
 
 

@@ -90,7 +90,7 @@ static void answer_lost(struct api_call *call, const struct decision *decision)
 				     "only an unsent operation can be cancelled"},
 		[DECISION_RESOLVE] = {PROBLEM_NOT_RESOLVABLE,
 				      "only an unknown operation can be resolved"},
-		[DECISION_RELEASE] = {PROBLEM_NOT_RELEASABLE, "it holds no lock"},
+		[DECISION_RELEASE] = {PROBLEM_NOT_RELEASABLE, "it owns no lock"},
 		[DECISION_REFERENCE] =
 			{PROBLEM_NOT_RESOLVABLE,
 			 "only a completed one without a reference can be given one"},

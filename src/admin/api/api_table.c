@@ -222,7 +222,7 @@ static const struct api_endpoint endpoints[] = {
 		.path = "/api/locks",
 		.power = POWER_LOOK,
 		.handler = api_list_locks,
-		.summary = "list locks that are held or have waiters",
+		.summary = "list locks that are taken or have waiters",
 	},
 	{
 		.method = "GET",
@@ -316,7 +316,7 @@ static const struct api_endpoint endpoints[] = {
 		.path = "/api/restore",
 		.power = POWER_LOOK,
 		.handler = api_show_restore,
-		.summary = "check whether writes are on hold after a restore",
+		.summary = "check whether writes are paused after a restore",
 	},
 	{
 		.method = "POST",

@@ -366,7 +366,8 @@ static void write_store(const struct gate *gate, const struct store_stats *stats
 		write_labelled(out, "operations_open", "state",
 			       operation_state_name((enum operation_state)i), stats->open[i]);
 	write_number(out, "operations_needing_operator", "gauge",
-		     "Unknown operations that still block a retry, hold a rule or are being "
+		     "Unknown operations that still block a retry, reserve a lock, budget or "
+		     "business key, or are being "
 		     "reconciled.",
 		     survey_blocking(gate, stats));
 }

@@ -121,8 +121,8 @@ bool call_print_list(const struct journal_entry *entries, size_t count, bool is_
 		     struct arena *mem)
 {
 	static const struct table_column columns[COLUMNS] = {
-		{"STATE", 10}, {"TASK", 24},  {"STEP", 24},    {"REQUEST", 48},
-		{"TRIES", 6},  {"TOKEN", 36}, {"CHANGED", 24},
+		{"STATE", 10},	 {"TASK", 24}, {"STEP", 24},	{"REQUEST", 48},
+		{"ATTEMPTS", 8}, {"KEY", 36},  {"CHANGED", 24},
 	};
 	struct table table;
 	struct buf out;

@@ -32,7 +32,7 @@ enum { BODY_MAX = 16 * 1024, OPEN_DIRECTORIES = 16 };
 static const struct command_option options[] = {
 	{"--acknowledge", NULL, "accept the gap since the backup and resume writes"},
 	{"--why", "TEXT", "with --acknowledge: reason, recorded in the audit log"},
-	{"--in-place", NULL, "put a store that another tool has restored on hold"},
+	{"--in-place", NULL, "pause writes to a store that another tool has restored"},
 	ADMIN_OPTIONS,
 };
 
@@ -201,8 +201,8 @@ static void print_acknowledged(const struct command_call *call, bool was_held)
 	if (admin_wants_json(call))
 		printf("{\"was_held\":%s}\n", was_held ? "true" : "false");
 	else
-		puts(was_held ? "The gap is acknowledged, and writes are no longer on hold."
-			      : "Writes are not on hold; nothing has changed.");
+		puts(was_held ? "The gap is acknowledged, and writes are no longer paused."
+			      : "Writes are not paused; nothing has changed.");
 }
 
 static void print_response(const struct command_call *call, struct admin_client *client)

@@ -436,7 +436,7 @@ static const struct command command_reference = {
 enum { LOCKS_HELD, LOCKS_WAITING, LOCKS_LIMIT, LOCKS_CURSOR };
 
 static const struct command_option locks_options[] = {
-	{"--held", NULL, "only held locks"},
+	{"--held", NULL, "only locks that are taken"},
 	{"--waiting", NULL, "only locks with waiting operations"},
 	{"--limit", "N", "examine at most N locks (default and maximum 200)"},
 	{"--cursor", "CURSOR", "continue from an earlier page"},
@@ -473,12 +473,12 @@ static int run_locks(const struct command_call *call)
 
 static const struct command command_locks = {
 	.name = "op locks",
-	.summary = "lists locks with their holders and wait queues",
+	.summary = "lists locks with their owners and wait queues",
 	.usage = "[--held] [--waiting] [--limit N] [--cursor CURSOR] [--json]",
-	.text = "An operation holds its lock while it is running or unknown. Held locks are "
+	.text = "An operation owns its lock while it is running or unknown. Taken locks are "
 		"listed\n"
 		"first. FENCE is the fencing token, which counts acquisitions; VERSION counts\n"
-		"successful holders. With both --held and --waiting, a lock must match both.\n",
+		"successful owners. With both --held and --waiting, a lock must match both.\n",
 	.options = locks_options,
 	.option_count = sizeof(locks_options) / sizeof(locks_options[0]),
 	.run = run_locks,

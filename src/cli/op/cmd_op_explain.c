@@ -370,7 +370,7 @@ static int explain(struct inquiry *inquiry, struct buf *report)
 				"found only if an action declared its field before the write, with "
 				"searchable: true, unique.by or response.reference");
 		command_message(
-			"otherwise, look for it by time with counterfoil op list --from 24h");
+			"otherwise, look for it by time with counterfoil op list --since 24h");
 		return EXIT_NOT_SO;
 	}
 	if (r == EXIT_DONE)

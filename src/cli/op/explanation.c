@@ -263,6 +263,9 @@ static void view_attempt(const struct json_value *attempt, struct arena *mem, st
 {
 	struct str handling = audit_member(attempt, "handling");
 
+	/* The JSON value is fixed, but to a reader "held" means a possible repeat. */
+	if (str_equal(handling, STR("held")))
+		handling = STR("waited");
 	append_word(out, "  ", audit_member(attempt, "at"));
 	append_word(out, "  ", arena_printf(mem, "%-12.*s", STR_ARG(handling)));
 	append_word(out, " ", op_view_attempt(attempt, mem));

@@ -49,7 +49,7 @@ static const struct command_option options[] = {
 	{"--approve", "PATTERN", "require approval for tools that match this glob",
 	 .is_list = true},
 	{"--repeat-window", "DURATION",
-	 "how long an identical call is held back after its\n"
+	 "how long an identical call is held after its\n"
 	 "result was delivered (default: mcp.repeat_window);\n"
 	 "giving it makes every write tool guarded"},
 	{"--config", "FILE", "configuration file (default: the directory's last one)"},

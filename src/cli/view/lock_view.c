@@ -9,8 +9,8 @@
 enum { COLUMNS = 9 };
 
 static const struct table_column columns[COLUMNS] = {
-	{"LOCK", 44}, {"HELD BY", 29}, {"STATE", 17},	{"SINCE", 24},	 {"WAITING", 10},
-	{"NEXT", 29}, {"FENCE", 20},   {"VERSION", 20}, {"ACCOUNT", 24},
+	{"LOCK", 44}, {"OWNER", 29}, {"STATE", 17},   {"SINCE", 24},   {"WAITING", 10},
+	{"NEXT", 29}, {"FENCE", 20}, {"VERSION", 20}, {"ACCOUNT", 24},
 };
 
 static struct str first_text(const struct json_value *list)

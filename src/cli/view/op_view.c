@@ -262,18 +262,18 @@ static void append_tries(const struct json_value *operation, struct arena *mem, 
 
 /* -- what the rules have to do with it --------------------------------------------- */
 
-/* What it has to do with its lock: "waits; held by op_1". */
+/* What it has to do with its lock: "waits; owned by op_1". */
 static struct str lock_text(const struct json_value *lock, struct arena *mem)
 {
 	struct str holder = op_member_text(lock, "holder", mem);
 	bool waits = is_true(op_member(lock, "waits"));
 
 	if (is_true(op_member(lock, "holds")))
-		return STR("held by this operation");
+		return STR("owned by this operation");
 	if (holder.len)
-		return arena_printf(mem, "%sheld by %.*s", waits ? "waiting; " : "",
+		return arena_printf(mem, "%sowned by %.*s", waits ? "waiting; " : "",
 				    STR_ARG(holder));
-	return waits ? STR("waiting; next to acquire it") : STR("not held");
+	return waits ? STR("waiting; next to acquire it") : STR("free");
 }
 
 static void append_lock(const struct json_value *lock, struct arena *mem, struct buf *out)

@@ -450,7 +450,8 @@ static const struct setting general_rows[] = {
 	 .at = IN(notify.event_names),
 	 .example = "[approvals, unknown, restore]",
 	 .help = "What to report: approval requests, unknown outcomes that reconciliation cannot "
-		 "settle, and restore holds. Defaults to all three for slack and ntfy, and to "
+		 "settle, and the pause after a restore. Defaults to all three for slack and ntfy, "
+		 "and to "
 		 "approvals for a webhook."},
 	{.name = "notify.unknown_after",
 	 .kind = KIND_DURATION,

@@ -305,7 +305,7 @@ const struct setting setting_action_rows[] = {
 	 .example = "[environment, service]",
 	 .is_required = true,
 	 .help = "Fields, JSON pointers or route parameters that identify the resource to lock. "
-		 "One operation holds the lock at a time. Locks are case-insensitive and shared "
+		 "One operation owns the lock at a time. Locks are case-insensitive and shared "
 		 "between actions."},
 	{.name = ACTION_PREFIX "lock.resource",
 	 .kind = KIND_TEXT,
@@ -325,7 +325,7 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(rules.lock_held),
 	 .default_value = "refuse",
 	 .range = "refuse | queue",
-	 .help = "What to do when the lock is held. `refuse` rejects the request. `queue` sends "
+	 .help = "What to do when the lock is taken. `refuse` rejects the request. `queue` sends "
 		 "waiting requests in order of arrival."},
 	{.name = ACTION_PREFIX "lock.version",
 	 .kind = KIND_PART,
@@ -622,7 +622,7 @@ const struct setting setting_action_rows[] = {
 	 .example = "/status",
 	 .is_required = true,
 	 .help = "JSON pointer to the state in a job's status response, for upstreams that "
-		 "return 202 and finish later. The operation stays pending and holds its lock "
+		 "return 202 and finish later. The operation stays pending and keeps its lock "
 		 "until the job ends."},
 	{.name = ACTION_PREFIX "job.completed",
 	 .kind = KIND_VALUES,

@@ -99,7 +99,7 @@ static const struct drill_case cases[] = {
 	 "a crash between executing a write and recording its key loses the record", without_server,
 	 case_server_killed},
 	{"restart-remembers", "the server restarts between a write and its retry",
-	 "keys held only in memory are lost on every deployment", without_server,
+	 "keys stored only in memory are lost on every deployment", without_server,
 	 case_restart_remembers},
 	{"error-not-cached", "an attempt that failed before executing can be retried",
 	 "otherwise a transient error blocks that key permanently", NULL, case_error_not_cached},

@@ -170,7 +170,7 @@ static void say_lock(struct saying *saying)
 	      lock->is_global ? " across all accounts" : "",
 	      lock->is_queue ? "waits" : "is rejected");
 	if (saying->action->job.is_declared)
-		holds(saying, "The lock is held until the upstream's job ends.");
+		holds(saying, "The lock stays taken until the upstream's job ends.");
 	if (!lock->version.len)
 		lacks(saying, "No version check: a request based on stale state executes once the "
 			      "lock is free.");

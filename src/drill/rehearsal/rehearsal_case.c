@@ -347,8 +347,7 @@ static void run_lock(struct scene *scene)
 		scene_fail(scene, "%d requests for the same lock ran concurrently", most);
 	else
 		scene_pass(scene, "two requests for the same lock never overlapped; the second %s",
-			   scene->action->lock.is_queue ? "waited"
-							: "was rejected while it was held");
+			   scene->action->lock.is_queue ? "waited" : "was rejected");
 }
 
 /* Is money counted in the same unit by the action that opens and by the one that spends? */

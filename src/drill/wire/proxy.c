@@ -411,7 +411,7 @@ static void pause_answer(struct connection *connection)
 	bool is_held = connection->plan.fault == PROXY_HOLD_ANSWER;
 
 	if (is_held)
-		tell(connection, DRILL_AT_WIRE, "response held back");
+		tell(connection, DRILL_AT_WIRE, "response delayed");
 	else
 		tell(connection, DRILL_AT_WIRE, "response delayed by %lld ms",
 		     (long long)connection->plan.delay_ms);

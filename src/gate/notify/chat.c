@@ -222,7 +222,7 @@ static void describe_unknown(struct chat *chat)
 
 static void describe_hold(struct chat *chat)
 {
-	snprintf(chat->title, sizeof(chat->title), "Writes are on hold after a restore");
+	snprintf(chat->title, sizeof(chat->title), "Writes are paused after a restore");
 	chat->link_text = "Open the console";
 	chat->tag = "stop_sign";
 	buf_printf(&chat->details,

@@ -214,7 +214,7 @@ static void warn_of_unfollowed_job(const struct forward *forward)
 	log_str(&line, "action", action->name);
 	log_text(&line, "what",
 		 "the upstream returned 202, so the lock is released while the work may still be "
-		 "running; add `job` to the action to hold it");
+		 "running; add `job` to the action to keep it");
 	log_end(&line);
 }
 

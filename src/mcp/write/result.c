@@ -286,7 +286,7 @@ static void describe_refusal(struct buf *out, struct mcp_call *call,
 	problem_message(out, problem);
 	if (problem->problem == PROBLEM_LOCK_HELD && problem->view) {
 		operation_id_write(&problem->view->holder, holder);
-		write_detail(out, "Held by", str_from(holder));
+		write_detail(out, "Locked by", str_from(holder));
 	}
 	if (result->outcome == OUTCOME_NOT_SENT)
 		write_last_error(out, call);

@@ -25,7 +25,7 @@ static int report_lost_commits(struct pg_ledger *pg)
 		pg->owner.replication.allows_async_replicas
 			? "the database has lost committed transactions, so retries may execute "
 			  "twice: reconcile recent writes with the upstream"
-			: "the database has lost committed transactions, so writes are on hold: "
+			: "the database has lost committed transactions, so writes are paused: "
 			  "restart the gateways with new data directories, reconcile recent writes "
 			  "with the upstream, then run counterfoil restore --acknowledge");
 	if (pg->owner.replication.allows_async_replicas) {

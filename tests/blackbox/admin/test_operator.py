@@ -295,8 +295,8 @@ def test_show_says_what_a_queued_one_waits_for(ruled, token, lost):
     # Shows that the page of one that waits for a lock names the lock and who holds it.
     waiting = ruled.post('/deploy', token + '-2', json={'service': token}).operation
     shown = op(ruled, 'show', waiting).stdout
-    assert f'service={token}' in shown and f'waiting; held by {lost}' in shown
-    assert 'held by this operation' in op(ruled, 'show', lost).stdout
+    assert f'service={token}' in shown and f'waiting; owned by {lost}' in shown
+    assert 'owned by this operation' in op(ruled, 'show', lost).stdout
 
 
 @pytest.mark.parametrize('side', ['--happened', '--did-not'])

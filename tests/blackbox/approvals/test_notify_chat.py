@@ -212,7 +212,7 @@ def test_a_restore_hold_is_reported_once(start, chat, upstream):
     assert command('restore', '--in-place', '--data', gate.data).returncode == 0
     gate.restart()
     message, = chat.messages()
-    assert 'on hold' in message.title and message.link == f'{CONSOLE}/#/overview'
+    assert 'paused' in message.title and message.link == f'{CONSOLE}/#/overview'
     gate.wait_log('"notified"')
     gate.stop()
     assert gate.restart().operator('/api/restore').json() == {'held': True}

@@ -15,7 +15,7 @@ CREATE FUNCTION counterfoil.location() RETURNS text LANGUAGE sql STABLE AS $$
 $$;
 REVOKE ALL ON FUNCTION counterfoil.location FROM PUBLIC;
 
--- Writes are on hold while restored_ms > acknowledged_ms.
+-- Writes are paused while restored_ms > acknowledged_ms.
 ALTER TABLE counterfoil.store
     ADD id bigint PRIMARY KEY DEFAULT 1,
     ADD location text NOT NULL DEFAULT counterfoil.location(),

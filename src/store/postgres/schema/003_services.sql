@@ -68,7 +68,7 @@ BEGIN
                WHERE id = 1 AND (restored_ms > acknowledged_ms OR location <> counterfoil.location()))
     THEN
         RAISE operator_intervention USING MESSAGE =
-            'writes are on hold after a restore: an operator resumes them with counterfoil restore --acknowledge';
+            'writes are paused after a restore: an operator resumes them with counterfoil restore --acknowledge';
     END IF;
 END $$;
 

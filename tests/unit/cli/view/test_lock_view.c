@@ -22,16 +22,15 @@ static void assert_shown(const char *text, size_t count, const char *expected)
 
 static void a_held_one_and_one_whose_turn_comes(void **state)
 {
-	assert_shown(
-		"[{\"name\":\"service=web\",\"account\":\"acme\",\"version\":3,\"fence\":5,"
-		"\"holder\":{\"id\":\"op_1\",\"state\":\"unknown\",\"since\":\"2026\"},"
-		"\"waiting\":2,\"waiters\":[\"op_2\",\"op_3\"]},"
-		"{\"name\":\"service=job\",\"account\":\"b\",\"version\":0,\"fence\":0,"
-		"\"holder\":null,\"waiting\":0,\"waiters\":[]}]",
-		2,
-		"LOCK         HELD BY  STATE    SINCE  WAITING  NEXT  FENCE  VERSION  ACCOUNT\n"
-		"service=web  op_1     unknown  2026   2        op_2  5      3        acme\n"
-		"service=job                           0              0      0        b\n");
+	assert_shown("[{\"name\":\"service=web\",\"account\":\"acme\",\"version\":3,\"fence\":5,"
+		     "\"holder\":{\"id\":\"op_1\",\"state\":\"unknown\",\"since\":\"2026\"},"
+		     "\"waiting\":2,\"waiters\":[\"op_2\",\"op_3\"]},"
+		     "{\"name\":\"service=job\",\"account\":\"b\",\"version\":0,\"fence\":0,"
+		     "\"holder\":null,\"waiting\":0,\"waiters\":[]}]",
+		     2,
+		     "LOCK         OWNER  STATE    SINCE  WAITING  NEXT  FENCE  VERSION  ACCOUNT\n"
+		     "service=web  op_1   unknown  2026   2        op_2  5      3        acme\n"
+		     "service=job                         0              0      0        b\n");
 }
 
 static void no_lock_is_no_table(void **state)
@@ -43,9 +42,9 @@ static void no_lock_is_no_table(void **state)
 static void a_strange_answer_is_shown_all_the_same(void **state)
 {
 	assert_shown("[7,{\"name\":\"\\u001b[2J\",\"holder\":\"op_1\",\"waiters\":[8]}]", 2,
-		     "LOCK     HELD BY  STATE  SINCE  WAITING  NEXT  FENCE  VERSION  ACCOUNT\n"
-		     "                                                               \n"
-		     "\\x1b[2J                                                        \n");
+		     "LOCK     OWNER  STATE  SINCE  WAITING  NEXT  FENCE  VERSION  ACCOUNT\n"
+		     "                                                             \n"
+		     "\\x1b[2J                                                      \n");
 }
 
 int main(void)

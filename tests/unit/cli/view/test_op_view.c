@@ -136,15 +136,15 @@ static void assert_lock(const char *rest, const char *expected)
 static void a_lock_says_who_has_it(void **state)
 {
 	assert_lock("\"holds\":true,\"waits\":false,\"fence\":7,\"version\":0,\"holder\":\"op_1\"",
-		    "held by this operation, fencing token 7, version 0");
+		    "owned by this operation, fencing token 7, version 0");
 	assert_lock("\"holds\":false,\"waits\":true,\"fence\":0,\"version\":2,\"holder\":\"op_1\"",
-		    "waiting; held by op_1, version 2");
+		    "waiting; owned by op_1, version 2");
 	assert_lock("\"holds\":false,\"waits\":true,\"fence\":0,\"version\":2,\"holder\":null",
 		    "waiting; next to acquire it, version 2");
 	assert_lock("\"holds\":false,\"waits\":false,\"fence\":7,\"version\":3,\"holder\":\"op_2\"",
-		    "held by op_2, fencing token 7, version 3");
+		    "owned by op_2, fencing token 7, version 3");
 	assert_lock("\"holds\":false,\"waits\":false,\"fence\":7,\"version\":3,\"holder\":null",
-		    "not held, fencing token 7, version 3");
+		    "free, fencing token 7, version 3");
 }
 
 /* Minor units read as whole ones would be a hundred times too much, or a thousand times. */

@@ -179,7 +179,7 @@ static int hold(struct proxy *proxy)
 	poll_fd.fd = client_connect(proxy_port(proxy));
 	assert_int_equal(send(poll_fd.fd, request, strlen(request), 0), (ssize_t)strlen(request));
 	assert_int_equal(proxy_wait_sent(proxy, PATIENCE_S * 1000), 0);
-	told_wait(&told, "held back");
+	told_wait(&told, "response delayed");
 	assert_int_equal(poll(&poll_fd, 1, 0), 0);
 	assert_int_equal(server.whole, 1);
 	return poll_fd.fd;
