@@ -361,8 +361,8 @@ notify:
   # one message. One of: webhook | slack | ntfy.
   format: webhook
   # What to report: approval requests, unknown outcomes that reconciliation cannot settle,
-  # and restore holds. Defaults to all three for slack and ntfy, and to approvals for a
-  # webhook.
+  # and the pause after a restore. Defaults to all three for slack and ntfy, and to
+  # approvals for a webhook.
   # events: [approvals, unknown, restore]
   # How long reconciliation may try, after probe.settle, before an unknown outcome is
   # reported. An outcome that cannot be reconciled is reported at once. Range: 10ms to 24h.
@@ -816,7 +816,7 @@ mcp:
       # expected_version: {type: integer}
     # lock:
       # Fields, JSON pointers or route parameters that identify the resource to lock. One
-      # operation holds the lock at a time. Locks are case-insensitive and shared between
+      # operation owns the lock at a time. Locks are case-insensitive and shared between
       # actions.
       # on: [environment, service]
       # Resource type of the lock. Defaults to the names in lock.on. Use the same value in
@@ -826,7 +826,7 @@ mcp:
       # them, and the holder is not revealed to other accounts. One of: account | global.
       # Default: account.
       # scope: global
-      # What to do when the lock is held. `refuse` rejects the request. `queue` sends
+      # What to do when the lock is taken. `refuse` rejects the request. `queue` sends
       # waiting requests in order of arrival. One of: refuse | queue. Default: refuse.
       # held: queue
       # Integer field with the resource version that the caller expects. Each success
@@ -837,7 +837,7 @@ mcp:
       # fencing: X-Fencing-Token
     # job:
       # JSON pointer to the state in a job's status response, for upstreams that return 202
-      # and finish later. The operation stays pending and holds its lock until the job ends.
+      # and finish later. The operation stays pending and keeps its lock until the job ends.
       # state: /status
       # States that mean the job succeeded.
       # completed: [succeeded]
