@@ -280,7 +280,7 @@ def test_revoked_key_ends_its_session(page, gate):
     # Shows that a key that is revoked signs its person out, on the page that is open.
     id, key = key_of(gate, 'approver')
     page.sign_in(key)
-    page.wait_text('No pending approvals')
+    page.wait_text('No operations yet')
     assert gate.operator(f'/api/keys/{id}/revoke', 'POST', {'why': 'the test'}).status == 200
     page.wait_text('Your session has ended')
 
