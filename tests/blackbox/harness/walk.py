@@ -18,6 +18,11 @@ def blocks(document, kind):
     return [(language, text) for language, its_kind, text in BLOCK.findall(document) if its_kind == kind]
 
 
+def section(document, heading):
+    """The text under a second-level heading, with its subsections."""
+    return document.split(f'\n## {heading}\n')[1].split('\n## ')[0]
+
+
 def expected_pattern(text):
     """A shown output as a regular expression over the real one."""
     lines = []
