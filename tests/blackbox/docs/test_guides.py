@@ -4,7 +4,7 @@ import re
 import pytest
 
 from harness.gate import BINARY, ROOT, command
-from harness.walk import blocks, walk
+from harness.walk import blocks, section, walk
 
 pytestmark = pytest.mark.slow
 
@@ -12,8 +12,19 @@ GUIDES = {'tickets': 7, 'payments': 17, 'deployments': 15, 'recovery': 18, 'audi
           'credentials': 5, 'approvals': 6}
 
 
+def page(name):
+    if name in ('tickets', 'deployments'):
+        return ROOT / 'examples' / f'{name}.md'
+    return ROOT / 'docs' / 'guide' / ('callers.md' if name == 'credentials' else f'{name}.md')
+
+
 def guide(name):
-    return (ROOT / 'docs' / 'guide' / f'{name}.md').read_text()
+    """The part of a page that uses the example `name`."""
+    text = page(name).read_text()
+    if name in ('callers', 'credentials'):
+        credentials = section(text, 'Storing a credential in the gateway')
+        return credentials if name == 'credentials' else text.replace(credentials, '')
+    return section(text, 'Example') if name == 'approvals' else text
 
 
 @pytest.mark.parametrize('name', GUIDES)
@@ -31,6 +42,7 @@ def test_the_walk_through(start_gate, sandbox, tmp_path, name):
     (folder / 'counterfoil').symlink_to(BINARY)
     example = (ROOT / 'examples' / f'{name}.yaml').read_text()
     assert '127.0.0.1:9000' in example
+    example = example.replace('https://login.example.com', 'http://127.0.0.1:9000')
     gate = start_gate(None, example.replace('127.0.0.1:9000', f'127.0.0.1:{sandbox.port}'),
                       data=folder / 'counterfoil-data')
 
@@ -47,5 +59,5 @@ def test_what_a_guide_leads_to(name):
     # Shows that a guide links to its example, and that every block that
     # shows an output is one that is tried.
     targets = re.findall(r'\]\(([^)#:]+)\)', guide(name))
-    assert f'../../examples/{name}.yaml' in targets
+    assert ROOT / 'examples' / f'{name}.yaml' in [(page(name).parent / target).resolve() for target in targets]
     assert guide(name).count('```text') == len([b for b in blocks(guide(name), 'try') if b[0] == 'text'])
