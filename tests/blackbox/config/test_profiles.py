@@ -50,7 +50,7 @@ def action_of(gate, response):
 def test_every_profile_is_listed_and_documented():
     listed = [line.split()[0] for line in command('config', 'profiles').stdout.splitlines()]
     assert listed == NAMES
-    guide = (ROOT / 'docs/guide/profiles.md').read_text()
+    guide = (ROOT / 'docs/guide/reconciliation.md').read_text()
     assert [name for name in NAMES if f'\n| `{name}` |' not in guide] == []
 
 
