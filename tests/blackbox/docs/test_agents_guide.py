@@ -1,26 +1,15 @@
-"""The guides for those who write agents and test them: commands run, and CI jobs are YAML that runs what there is."""
+"""The model prompt of docs/guide/clients.md, and the CI jobs of docs/guide/drill.md."""
 import re
 
 import pytest
 import yaml
 
-from harness.gate import BINARY, ROOT
-from harness.walk import walk
-
-
-def test_the_commands(start_gate, sandbox, tmp_path, monkeypatch):
-    # Shows that the commands of docs/guide/agents.md print what is shown, with one effect.
-    gate = start_gate(sandbox)
-    (tmp_path / 'counterfoil').symlink_to(BINARY.resolve())
-    monkeypatch.setenv('COUNTERFOIL_JOURNAL', str(tmp_path / 'state' / 'journal.db'))
-    guide = (ROOT / 'docs' / 'guide' / 'agents.md').read_text()
-    assert walk(guide, lambda command: command.replace('127.0.0.1:8080', f'127.0.0.1:{gate.port}'), tmp_path) == 2
-    assert sandbox.kinds()['tickets'] == 1
+from harness.gate import ROOT
 
 
 def test_the_prompt_treats_expired_as_possibly_executed():
     # Shows that the model prompt gives `expired` the same instruction as `unknown`, and no other.
-    prompt = re.search(r'```text\n(.*?)```', (ROOT / 'docs' / 'guide' / 'agents.md').read_text(), re.S)[1]
+    prompt = re.search(r'```text\n(.*?)```', (ROOT / 'docs' / 'guide' / 'clients.md').read_text(), re.S)[1]
     [instruction] = [item for item in prompt.split('\n- ') if 'expired' in item]
     assert instruction.startswith('unknown, expired: the write may already have happened')
 
@@ -34,4 +23,4 @@ def test_the_jobs(name):
     commands = job.get('script') or [step['run'] for step in job['steps'] if 'run' in step]
     [drill] = [command for command in commands if command.startswith('counterfoil drill ')]
     assert set(re.findall(r'--report (\w+)', drill)) <= {'table', 'tap', 'junit', 'json', 'html'}
-    assert f'examples/ci/{name}' in (ROOT / 'docs' / 'guide' / 'config-tests.md').read_text()
+    assert f'examples/ci/{name}' in (ROOT / 'docs' / 'guide' / 'drill.md').read_text()

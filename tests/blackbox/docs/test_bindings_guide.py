@@ -10,13 +10,13 @@ from harness.walk import blocks, expected_pattern
 
 
 def test_the_examples(start_gate, sandbox, tmp_path):
-    # Shows that every example of docs/guide/bindings.md works from an installed package and prints what is shown.
+    # Shows that each library example of docs/guide/clients.md works when installed, and prints what is shown.
     gate = start_gate(sandbox)
     (tmp_path / 'node_modules').mkdir()
     (tmp_path / 'node_modules' / 'counterfoil').symlink_to(ROOT / 'bindings' / 'npm')
-    steps = blocks((ROOT / 'docs' / 'guide' / 'bindings.md').read_text(), 'try')
+    steps = blocks((ROOT / 'docs' / 'guide' / 'clients.md').read_text().partition('## From Python')[2], 'try')
     examples, outputs = steps[0::2], steps[1::2]
-    assert {language for language, _ in examples} == {'python', 'javascript'} and len(examples) == len(outputs) == 4
+    assert {language for language, _ in examples} == {'python', 'javascript'} and len(examples) == len(outputs) == 3
     for (language, code), (_, shown) in zip(examples, outputs):
         program = tmp_path / ('example.py' if language == 'python' else 'example.mjs')
         program.write_text(code.replace('127.0.0.1:8080', f'127.0.0.1:{gate.port}'))
