@@ -1,4 +1,4 @@
-"""The SDK and profile guides and CONTRIBUTING.md show the code and versions that these tests run."""
+"""The manual and CONTRIBUTING.md show the code and versions that these tests run."""
 import json
 import pathlib
 import re
@@ -17,11 +17,12 @@ def test_the_snippets_are_the_tested_clients():
 
 
 def test_the_versions_are_the_pinned_ones():
-    guides = GUIDE + (ROOT / 'CONTRIBUTING.md').read_text() + (ROOT / 'docs/guide/profiles.md').read_text()
+    inventory = (ROOT / 'CONTRIBUTING.md').read_text()
     for name, version in json.loads((HERE / 'package.json').read_text())['dependencies'].items():
-        assert f'`{name}` {version.split("@")[-1]}' in guides
+        assert f'`{name}` {version.split("@")[-1]}' in inventory
 
 
 def test_the_java_methods_are_the_tested_ones():
-    methods = re.search(r'^```java\n(.*?)^```', (ROOT / 'docs/guide/run.md').read_text(), re.DOTALL | re.MULTILINE)[1]
+    reference = (ROOT / 'docs/reference/run.md').read_text()
+    methods = re.search(r'^```java\n(.*?)^```', reference, re.DOTALL | re.MULTILINE)[1]
     assert textwrap.indent(methods, '    ') in (HERE / 'clients/Writer.java').read_text()
