@@ -1,8 +1,8 @@
-"""The README, its pages, man page and completion against the program: what they show is what it does."""
+"""`make run`, the man page and completion against the program: what they show is what it does."""
+import json
 import os
 import pathlib
 import re
-import shlex
 import signal
 import subprocess
 import threading
@@ -11,10 +11,8 @@ import pytest
 
 from harness.gate import BINARY, ROOT, drain
 from harness.ports import reserve
-from harness.walk import blocks, walk
+from harness.walk import shell
 
-README = (ROOT / 'README.md').read_text()
-QUICKSTART = (ROOT / 'docs' / 'guide' / 'quickstart.md').read_text()
 READY_SECONDS = 30
 COMMANDS = ['serve', 'sandbox', 'op list', 'op show', 'op cancel', 'op resolve', 'op locks', 'op release',
             'key create', 'key list', 'key revoke', 'secret set', 'secret list', 'secret rm',
@@ -50,24 +48,6 @@ class Run:
             self.stdout.append(line.decode())
             if 'Ctrl-C stops both' in self.stdout[-1]:
                 self.ready.set()
-
-    def localised(self, command):
-        """A command of the README, with this run's program, folder and ports."""
-        for written, own in self._pairs():
-            command = command.replace(written, own)
-        return command
-
-    def as_written(self, text):
-        for written, own in self._pairs():
-            text = text.replace(own, written)
-        return text
-
-    def _pairs(self):
-        return [('build/run', str(self.folder / 'run')),
-                ('build/counterfoil', str(self.folder / 'counterfoil')),
-                ('127.0.0.1:8080', f'127.0.0.1:{self.ports["LISTEN"]}'),
-                ('127.0.0.1:8081', f'127.0.0.1:{self.ports["ADMIN"]}'),
-                ('127.0.0.1:9000', f'127.0.0.1:{self.ports["SANDBOX"]}')]
 
     def stop(self):
         self.process.send_signal(signal.SIGINT)
@@ -110,25 +90,14 @@ def joined(text):
     return re.sub(r'\\\n\s*', '', text)
 
 
-def test_the_readme_example(run):
-    # Shows that the README's commands print the output shown.
-    assert walk(README, run.localised) == 2
-
-
-def test_the_quickstart(run):
-    # Shows that the quickstart's commands print the output shown.
-    assert walk(QUICKSTART, run.localised) >= 10
-
-
-def test_make_run_prints_quickstart_commands(run):
-    # Shows that every command tools/run suggests is one that the quickstart tests.
-    printed = run.as_written(''.join(run.stdout))
-    commands = [line for line in joined(printed).splitlines()
-                if re.match(r'\s+(curl|build/counterfoil) ', line)]
-    written = [shlex.split(joined(command)) for _, command in blocks(QUICKSTART, 'try')[0::2]]
-    assert len(commands) >= 4
-    for command in commands:
-        assert shlex.split(command) in written, command
+def test_the_commands_that_make_run_prints(run):
+    # Shows that each suggested command does what its comment says.
+    ticket, effects, lost, payment = re.findall(r'^ +(curl .*)', joined(''.join(run.stdout)), re.MULTILINE)
+    outcomes = [re.search(r'Operation-Outcome: (\w+)', shell(each))[1] for each in (ticket, ticket, lost, lost)]
+    assert outcomes == ['created', 'replayed', 'unknown', 'unknown']
+    response = shell(payment)
+    assert 'Operation-State: awaiting_approval' in response and 'Pay 2500.00 EUR' in response
+    assert json.loads(shell(effects))['keys'] == {'pump-3': 1, 'valve-7': 1}
 
 
 def options_of(command):

@@ -1,8 +1,10 @@
-"""Follows docs/guide/rollout.md on one gateway and counts upstream effects at every stage."""
+"""Follows the rollout in docs/guide/quickstart.md on one gateway and counts upstream effects at every stage."""
 from harness.gate import ROOT
 from harness.walk import blocks
 
-STAGES = [text for _, text in blocks((ROOT / 'docs' / 'guide' / 'rollout.md').read_text(), 'config')]
+STAGES = [text for _, text in blocks((ROOT / 'docs' / 'guide' / 'quickstart.md').read_text(), 'config')]
+# The last stage shows only the line that changes.
+STAGES[3] = STAGES[2].replace('tokens: {required: false}\n', STAGES[3])
 
 # Path, the idempotency keys of two otherwise equal requests, and their effects at stages 1 to 4.
 TRAFFIC = [

@@ -1,0 +1,98 @@
+"""The README, "Protect your agent" and "Protect your API", followed by a reader who has only the program."""
+import json
+import re
+import shlex
+import subprocess
+import sys
+
+import pytest
+
+from harness.gate import BINARY, ROOT, command
+from harness.mcp import Client, outcome, until
+from harness.ports import reserve
+from harness.walk import blocks, shell, walk
+
+README = ROOT / 'README.md'
+GUIDES = ROOT / 'docs' / 'guide'
+POSTING_SERVER = ROOT / 'tests' / 'blackbox' / 'run' / 'posting_server.py'
+# These would lead to the developer's own gateway, proxy or MCP hosts.
+PERSONAL = ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy',
+            'XDG_CONFIG_HOME', 'CLAUDE_CONFIG_DIR', 'COPILOT_HOME', 'GEMINI_CLI_HOME', 'CODEX_HOME')
+
+
+@pytest.fixture
+def project(tmp_path, monkeypatch):
+    """A working directory with the program, inside an empty home directory."""
+    folder = tmp_path / 'project'
+    folder.mkdir()
+    (folder / 'counterfoil').symlink_to(BINARY.resolve())
+    monkeypatch.setenv('HOME', str(tmp_path))
+    for name in PERSONAL:
+        monkeypatch.delenv(name, raising=False)
+    yield folder
+    command('stop', '--data', tmp_path / '.local/state/counterfoil/gate')
+
+
+def read(page, sandbox):
+    return page.read_text().replace(':9000', f':{sandbox.port}')
+
+
+def in_terminal(script):
+    return 'set -e; exec 2>&1\n' + script
+
+
+def test_the_readme_pays_once(sandbox, project):
+    assert walk(read(README, sandbox), in_terminal, project) >= 1
+    assert sandbox.kinds()['payments'] == 1
+
+
+def test_the_readmes_client_pays_twice_without_the_gateway(sandbox):
+    _, script = blocks(read(README, sandbox), 'try')[0]
+    shell(script[script.index('curl'):].rstrip() + ' || true')
+    until(lambda: sandbox.kinds()['payments'] == 2)
+
+
+def test_the_readme_installs_with_the_commands_that_the_release_tests_run():
+    script = re.search(r'^```sh\n(.*?)^```', README.read_text(), re.M | re.S)[1]
+    assert '```sh install\n' + script in (GUIDES / 'installation.md').read_text()
+
+
+def test_protect_your_agent(sandbox, project):
+    # Shows that only the run without a host pays again, and that the installed entry stops a retry and a repeat.
+    file = project.parent / '.cursor' / 'mcp.json'
+    file.parent.mkdir()
+    original = json.dumps({'mcpServers': {'tickets': {'command': sys.executable, 'args': [str(POSTING_SERVER)]}}})
+    file.write_text(original)
+    protected, rest = read(GUIDES / 'run.md', sandbox).split('## Run your own agent')
+    assert (walk(protected, in_terminal, project), sandbox.kinds()['payments']) == (3, 1)
+    assert (walk(rest, in_terminal, project), sandbox.kinds()['payments']) == (3, 2)
+
+    entry = json.loads(file.read_text())['mcpServers']['tickets']
+    host = Client([entry['command'], *entry['args']], cwd=project)
+    try:
+        url = f'http://127.0.0.1:{sandbox.port}/hooks/tickets'
+        sandbox.fault('delay=500')
+        first = host.call('create_issue', {'io.counterfoil/wait': 0}, url=url)
+        retry, repeat = (host.call('create_issue', url=url) for _ in range(2))
+    finally:
+        host.close()
+    assert [outcome(each) for each in (first, retry, repeat)] == ['running', 'replayed', 'possible-repeat']
+    assert sandbox.kinds()['hooks'] == 1
+
+    shell('counterfoil mcp uninstall --yes', project)
+    assert file.read_text() == original
+
+
+def test_protect_your_api(sandbox, project):
+    # Shows that the page's own `serve` command, on free ports, turns five requests into two tickets.
+    listen = f'127.0.0.1:{reserve()}'
+    page = read(GUIDES / 'quickstart.md', sandbox).replace('127.0.0.1:8080', listen)
+    serve = shlex.split(re.search(r'^counterfoil (serve .*) &$', page, re.M)[1])
+    with subprocess.Popen([project / 'counterfoil', *serve, '--listen', listen, '--admin', '127.0.0.1:0'],
+                          cwd=project, stdout=subprocess.PIPE, text=True) as gateway:
+        try:
+            assert listen in gateway.stdout.readline()
+            assert walk(page, in_terminal, project) == 7
+        finally:
+            gateway.terminate()
+    assert (gateway.returncode, sandbox.kinds()['tickets']) == (0, 2)
