@@ -1,4 +1,4 @@
-"""Measure first writes on PostgreSQL beside SQLite. See docs/guide/postgresql-sizing.md."""
+"""Measure first writes on PostgreSQL beside SQLite. See docs/reference/performance.md."""
 import argparse
 import concurrent.futures
 import contextlib

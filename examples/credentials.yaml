@@ -1,5 +1,5 @@
 # Upstream credentials stored by the gateway, so that clients never see them.
-# See docs/guide/credentials.md.
+# See docs/guide/callers.md.
 #
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/credentials.yaml

@@ -1,5 +1,5 @@
 # One deployment at a time per service and environment, with approved rollbacks.
-# See docs/guide/deployments.md.
+# See examples/deployments.md.
 #
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/deployments.yaml

@@ -1,5 +1,5 @@
 # The configuration behind `make run`: payments over 1000.00 require approval.
-# See docs/guide/quickstart.md.
+# See docs/guide/approvals.md.
 #
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/practice.yaml

@@ -1,5 +1,5 @@
 # One ticket per source event, across agents and lost responses.
-# See docs/guide/tickets.md.
+# See examples/tickets.md.
 #
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/tickets.yaml

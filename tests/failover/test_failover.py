@@ -1,4 +1,4 @@
-"""The seeded fault test. See docs/internals/failover-test.md."""
+"""The seeded fault test. See docs/internals/postgres.md."""
 import asyncio
 import collections
 import pprint

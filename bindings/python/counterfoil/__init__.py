@@ -5,7 +5,7 @@
                             json={'amount': 4900})
 
 The token of the action is in the journal before the first byte leaves. Whoever runs the same task and step
-again, in whatever language and after whatever crash, gets the first one's end: docs/guide/bindings.md.
+again, in whatever language and after whatever crash, gets the first one's end: docs/guide/clients.md.
 """
 from __future__ import annotations
 

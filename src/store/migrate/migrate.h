@@ -1,4 +1,4 @@
-/* Moves a SQLite data directory into PostgreSQL: docs/guide/migration.md. */
+/* Moves a SQLite data directory into PostgreSQL: docs/guide/postgresql.md. */
 #ifndef STORE_MIGRATE_MIGRATE_H
 #define STORE_MIGRATE_MIGRATE_H
 

@@ -8,7 +8,8 @@ from harness.gate import BINARY, ROOT, command
 from harness.walk import blocks, walk
 
 DOCS = ROOT / 'docs'
-PAGES = sorted([*ROOT.glob('*.md'), *DOCS.rglob('*.md'), *ROOT.glob('bindings/*/README.md')])
+PAGES = sorted([*ROOT.glob('*.md'), *DOCS.rglob('*.md'), *ROOT.glob('examples/*.md'),
+                *ROOT.glob('bindings/*/README.md')])
 ALERTS = ROOT / 'examples' / 'prometheus' / 'alerts.yml'
 CONFIGURATIONS = {
     **{f'{page.name}-{number}': text for page in PAGES
@@ -45,9 +46,21 @@ def test_linked_headings_exist():
             if fragment and fragment not in anchors(file)] == []
 
 
-def test_the_readme_indexes_every_page():
-    # Shows that every page is one click from the README.
-    assert set(DOCS.rglob('*.md')) <= {file for file, _ in links(ROOT / 'README.md')}
+def test_the_index_has_every_page():
+    # Shows that every page is one click from the index, to which the README links.
+    index = DOCS / 'README.md'
+    assert set(DOCS.rglob('*.md')) - {file for file, _ in links(index)} == {index}
+    assert (index, '') in links(ROOT / 'README.md')
+
+
+def test_pages_named_in_the_program_and_packages_exist():
+    # Shows that messages, examples and client packages send nobody to a page that has moved.
+    files = [file for folder in ('src', 'console', 'examples', 'profiles', 'packaging', 'bindings', 'docs/man')
+             for file in (ROOT / folder).rglob('*') if file.is_file() and file.suffix != '.pyc']
+    named = {page.decode(): file.name for file in [*files, ROOT / 'tools/run']
+             for page in re.findall(rb'(?<!\w/)docs/[\w/-]+\.md', file.read_bytes())}
+    assert 'docs/guide/drill.md' in named
+    assert {page: file for page, file in named.items() if not (ROOT / page).exists()} == {}
 
 
 def test_make_targets_exist():
@@ -85,13 +98,13 @@ def test_states_outcomes_and_advice_are_documented(gate):
     metrics = gate.operator('/metrics').body.decode()
     names = set(re.findall(r'(?:requests_total\{outcome|operations_open\{state)="([a-z_]+)"\}', metrics))
     assert {'denied', 'unknown'} <= names - {'none'} <= rows('reference/http-api.md')
-    assert rows('guide/retrying.md') == {'wait', 'query', 'same_key', 'new_key', 'fix', 'human', 'stop'}
+    assert rows('guide/clients.md') == {'wait', 'query', 'same_key', 'new_key', 'fix', 'human', 'stop'}
 
 
 def test_alerts_use_exported_metrics(gate):
     # Shows that the gateway exports every series in the alert rules and the monitoring guide.
     [group] = yaml.safe_load(ALERTS.read_text())['groups']
-    text = ' '.join(rule['expr'] for rule in group['rules']) + prose(DOCS / 'guide' / 'monitoring.md')
+    text = ' '.join(rule['expr'] for rule in group['rules']) + prose(DOCS / 'guide' / 'operating.md')
     names = set(re.findall(r'counterfoil_[a-z_]+(?:\{[^}]*\})?', text))
     assert {'counterfoil_operations_needing_operator', 'counterfoil_store_failures_total'} <= names
     metrics = gate.operator('/metrics').body.decode()
@@ -102,5 +115,5 @@ def test_an_auditor_key_scrapes_metrics(start_gate, upstream, tmp_path):
     # Shows that the monitoring guide's commands work.
     (tmp_path / 'counterfoil').symlink_to(BINARY)
     gate = start_gate(upstream, data=tmp_path / 'counterfoil-data')
-    guide = (DOCS / 'guide' / 'monitoring.md').read_text()
+    guide = (DOCS / 'guide' / 'operating.md').read_text()
     assert walk(guide, lambda text: text.replace(':8081', f':{gate.admin_port}'), tmp_path) == 1
