@@ -37,6 +37,7 @@ static const struct {
 	/* clang-format off */
 	{ANY,         REPEAT_IN_TASK | REPEAT_NO_EFFECT,   0,                REPEAT_RUN},
 	{ANY,         REPEAT_IN_TASK | REPEAT_PARTIAL,     0,                REPEAT_HOLD},
+	{ANY,         REPEAT_IN_TASK | REPEAT_AWAITED,     0,                REPEAT_BUSY},
 	{ANY,         REPEAT_IN_TASK | REPEAT_OPEN,        0,                REPEAT_JOIN},
 	{ANY,         REPEAT_IN_TASK,                      0,                REPEAT_REPLAY},
 

@@ -148,6 +148,8 @@ static unsigned task_facts(const struct request *request)
 
 	if (operation->state == STATE_UNKNOWN)
 		facts |= REPEAT_UNKNOWN;
+	if (request->command.claim.earlier.is_awaited)
+		facts |= REPEAT_AWAITED;
 	if (!task_is_creation(operation) ||
 	    (is_unsent && request->repeat.match_facts & REPEAT_FOREIGN))
 		facts |= REPEAT_NO_EFFECT;

@@ -22,6 +22,7 @@ enum {
 	PAUSE_OPEN_MS = 250,	  /* has the client just left? */
 	PAUSE_ENDED_MS = 1000,	  /* its response is on the way, unless its gateway has stopped */
 	PAUSE_IDEMPOTENT_MS = 60, /* running it does no harm */
+	PAUSE_DIFFERS_MS = 250,	  /* in a parallel batch, a new write can overtake the replays */
 	/* The earlier attempt may hang. Few HTTP clients give up on their retry this soon. */
 	WAIT_IDEMPOTENT_MS = 8000,
 };
@@ -75,9 +76,10 @@ enum step step_repeat_start(struct request *request)
 
 	if (found_by)
 		repeat->task = request->command.claim.earlier.task;
-	if (found_by == FOUND_IN_TASK)
-		request->command.claim.earlier.is_awaited =
-			delivery_is_pending(request->worker, &request->command.operation.id);
+	/* Its run has moved on to the next creation, so the pauses start again. */
+	if (repeat->match_facts & REPEAT_IN_TASK &&
+	    !operation_id_equal(&repeat->earlier, &request->command.operation.id))
+		repeat->paused_ms = 0;
 	repeat->task.obstacle = request->command.claim.earlier.task.obstacle;
 	/* A write that arrives during the wait does not come between the two requests. */
 	if (found_by)
@@ -104,6 +106,7 @@ enum step step_repeat_start(struct request *request)
 
 enum step step_repeat_finish(struct request *request)
 {
+	request->repeat.facts &= ~(unsigned)REPEAT_IN_TASK; /* the next claim may meet nothing */
 	return STEP_CLAIM;
 }
 
@@ -181,7 +184,21 @@ static int64_t longest_pause_ms(const struct request *request, bool is_open)
 {
 	if (request->input.repeat_kind == REPEAT_IDEMPOTENT)
 		return PAUSE_IDEMPOTENT_MS;
+	if (request->repeat.task.obstacle == TASK_DIFFERS &&
+	    !delivery_is_pending(request->worker, &request->repeat.earlier))
+		return PAUSE_DIFFERS_MS;
 	return is_open ? PAUSE_OPEN_MS : PAUSE_ENDED_MS;
+}
+
+static bool expects_news(const struct request *request)
+{
+	const struct store_earlier *earlier = &request->command.claim.earlier;
+
+	if (earlier->found_by == FOUND_IN_TASK)
+		return earlier->is_awaited || earlier->task.obstacle == TASK_DIFFERS ||
+		       delivery_is_pending(request->worker, &request->repeat.earlier);
+	return earlier->is_awaited &&
+	       !(request->repeat.facts & (REPEAT_NO_EFFECT | REPEAT_UNKNOWN));
 }
 
 /* Notes what the request saw first, because the operation may end during the pause. */
@@ -191,8 +208,7 @@ static bool pause_for_news(struct request *request)
 	bool is_open = repeat->facts & REPEAT_OPEN;
 	int64_t pause_ms = repeat->paused_ms + PAUSE_FIRST_MS;
 
-	if (!request->command.claim.earlier.is_awaited ||
-	    repeat->facts & (REPEAT_NO_EFFECT | REPEAT_UNKNOWN))
+	if (!expects_news(request))
 		return false;
 	if (is_open)
 		repeat->parallel = repeat->earlier;
@@ -255,8 +271,10 @@ static enum step run(struct request *request)
 	const struct store_command *command = &request->command;
 
 	note_again(&request->repeat);
-	request->input.repeat.passed[command->claim.earlier.found_by == FOUND_ANYWHERE] =
-		command->operation.id;
+	/* A write that is no creation may still have executed, so the ordinary rule must see it. */
+	if (!(request->repeat.facts & REPEAT_IN_TASK && request->repeat.facts & REPEAT_NO_EFFECT))
+		request->input.repeat.passed[command->claim.earlier.found_by == FOUND_ANYWHERE] =
+			command->operation.id;
 	request->repeat.match_facts = 0;
 	if (request->repeat.own.token.len)
 		leave_operation(request);

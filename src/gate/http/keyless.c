@@ -90,6 +90,10 @@ static void note_sent(struct keyless *keyless, const struct request *request)
 				 state != STATE_FAILED && !request->input.observes_repeats;
 
 	keyless->receipt.sent = may_have_executed ? request->result.id : (struct operation_id){0};
+	if (request->input.repeat.task) {
+		keyless->task = *request->input.repeat.task;
+		keyless->receipt.task = &keyless->task;
+	}
 }
 
 static void on_left(struct receipt_watch *watch)
@@ -116,11 +120,7 @@ static void on_sent(struct receipt_watch *watch, enum receipt receipt)
 	if (!keyless->receipt.waiter)
 		return;
 	note_sent(keyless, request);
-	if (request->input.repeat.task) {
-		keyless->task = *request->input.repeat.task;
-		keyless->receipt.task = &keyless->task;
-		keyless->receipt.is_task_only = request_has_other_runs_result(request);
-	}
+	keyless->receipt.is_task_only = request_has_other_runs_result(request);
 	keyless->is_stream = request->is_stream;
 	if (has_result)
 		keyless->id = request->result.id;

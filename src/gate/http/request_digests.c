@@ -15,6 +15,7 @@
 #include "core/name.h"
 #include "core/query.h"
 #include "core/text.h"
+#include "gate/caller/names.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/lasting_digest.h"
 #include "gate/headers.h"
@@ -112,20 +113,40 @@ static bool selects_other_headers(const struct request *request)
 	return false;
 }
 
-/* A signature in the query comes with a time or a nonce. `at` is NULL without memory. */
-static struct str without_credentials(const struct request *request, struct str target)
+static bool has_signature(const struct request *request, struct str query)
+{
+	struct query_pair pair;
+
+	while (query_pair_next(&query, &pair)) {
+		if (text_contains_nocase(pair.name, STR("sig")) && name_is_credential(pair.name) &&
+		    role_of(request, pair.name) == HEADER_IGNORED)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * A signature in the query comes with a time or a nonce. An exact digest keeps whatever may be
+ * data, such as projectKey. `at` is NULL without memory.
+ */
+static struct str without_credentials(const struct request *request, struct str target,
+				      int strictness)
 {
 	size_t mark = str_find(target, '?');
 	struct str query = str_from_index(target, mark + 1);
-	bool is_signed = text_contains_nocase(query, STR("sig"));
+	bool is_signed = strictness == EXACT ? has_signature(request, query)
+					     : text_contains_nocase(query, STR("sig"));
 	struct query_pair pair;
 	struct buf rest;
 
 	buf_init(&rest, target.len + 2);
 	buf_printf(&rest, "%.*s?", STR_ARG(str_of(target.at, mark)));
 	while (query_pair_next(&query, &pair)) {
-		if (!name_is_account_credential(pair.name) &&
-		    !(is_signed && role_of(request, pair.name) == HEADER_IGNORED))
+		bool is_credential =
+			name_is_account_credential(pair.name) &&
+			(strictness == VARIANT || is_signed || name_is_secret(pair.name));
+
+		if (!is_credential && !(is_signed && role_of(request, pair.name) == HEADER_IGNORED))
 			buf_printf(&rest, "%.*s&", STR_ARG(pair.text));
 	}
 	target = rest.is_spoiled ? str_of(NULL, 0) : arena_str(request->mem, buf_str(&rest));
@@ -160,7 +181,7 @@ static int read_form(const struct request *request, struct form *form)
 	bool differs = is_in_run && request->input.caller.evidence.is_in_query;
 	struct str target = is_in_run ? exchange->full_target : request->input.target;
 	struct intent_request sent =
-		as_sent(request, differs ? without_credentials(request, target) : target);
+		as_sent(request, differs ? without_credentials(request, target, VARIANT) : target);
 
 	sent.out_was_trimmed = is_in_run ? &differs : NULL;
 	if (!sent.target.at || read_intent(request, &sent, form, VARIANT) != 0)
@@ -255,11 +276,41 @@ static struct hash digest_of(const struct request *request, const struct hash *c
 	return digest;
 }
 
+/* Such as X-Routing-Key. */
+static bool may_be_data_key(const struct request *request, struct str name)
+{
+	return role_of(request, name) == HEADER_CREDENTIAL && name_has_ending(name, "*key") &&
+	       name_is_account_credential(name) && !name_is_secret(name) &&
+	       !name_is_listed(name, &request->policy.settings->accounts.credential_headers);
+}
+
+/* A sum, because the order of headers does not count. */
+static uint64_t data_keys_digest(const struct request *request)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < request->input.field_count; i++) {
+		const struct http_field *field = &request->input.fields[i];
+		struct hasher hasher;
+
+		if (!may_be_data_key(request, field->name))
+			continue;
+		hasher_init(&hasher);
+		name_hash(&hasher, field->name);
+		hasher_add_part(&hasher, field->value);
+		sum += (uint64_t)hasher_end_number(&hasher);
+	}
+	return sum;
+}
+
+/* Taking data for a credential would replay another write's result. The opposite only holds it. */
 int request_digests_of_task(const struct request *request, struct hash *out)
 {
 	const struct exchange *exchange = request->owner;
-	const struct intent_request sent =
-		as_sent(request, without_credentials(request, exchange->full_target));
+	bool has_authorization = request_header(request, STR("Authorization")).len > 0;
+	struct str target = exchange->full_target;
+	const struct intent_request sent = as_sent(
+		request, has_authorization ? target : without_credentials(request, target, EXACT));
 	struct form form = {.is_declared =
 				    selects_other_headers(request) || lasting_has_command(request)};
 	struct hasher hasher;
@@ -269,6 +320,7 @@ int request_digests_of_task(const struct request *request, struct hash *out)
 		return FAIL_MEMORY;
 	hasher_init(&hasher);
 	header_digests_hash(&request->headers, 1u << HEADER_CREDENTIAL, &hasher);
+	hasher_add_number(&hasher, has_authorization ? data_keys_digest(request) : 0);
 	hasher_end(&hasher, &context);
 	*out = digest_of(request, &context, &form, EXACT);
 	return 0;

@@ -145,6 +145,29 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	return r < 0 ? r : 1;
 }
 
+/* 1: the claim may pass the creation that refuses it. A deleted one is then replaced for good. */
+static int pass_identical(struct task_walk *route, struct store_command *command, int64_t op)
+{
+	bool is_deleted = command->claim.earlier.task.obstacle == TASK_DELETED;
+	int r = use_permit(route, command, op);
+
+	if (r < 0 || (r == 0 && !(is_deleted && route->position == INT64_MAX)))
+		return r;
+	r = task_mark(route->ledger, is_deleted ? TASK_EVERY_RUN : route->run, op, true);
+	return r < 0 ? r : 1;
+}
+
+/* Parallel identical writes of one run must not share a result, unless they share a key. */
+static int reserve(const struct task_walk *content, struct store_command *command)
+{
+	int r = command->claim.repeat.task->key || command->claim.earlier.task.obstacle
+			? 0
+			: task_walk_reserve(content);
+
+	command->claim.earlier.is_awaited = r > 0;
+	return r < 0 ? r : 0;
+}
+
 /* 1: this is decided, by *out_record or else by the ordinary rule. */
 static int match_content(struct task_walk *content, struct task_walk *route,
 			 struct store_command *command, struct store_operation **out_record)
@@ -165,15 +188,16 @@ static int match_content(struct task_walk *content, struct task_walk *route,
 	r = meet(content, command, entry->op,
 		 key && key != entry->connection ? TASK_OTHER_KEY : TASK_REPLAYABLE, out_record);
 	if (r == 0 && is_refused(command, *out_record))
-		r = use_permit(route, command, entry->op);
+		r = pass_identical(route, command, entry->op);
 	else if (r == 0 && is_guarded)
 		r = note_replay(content, entry->op, now_of(content));
+	if (r == 0)
+		r = reserve(content, command);
 	if (r <= 0)
 		return r < 0 ? r : 1;
 	*out_record = NULL;
 	command->claim.earlier = (struct store_earlier){0};
-	r = task_mark(content->ledger, content->run, entry->op, true);
-	return r < 0 ? r : 1;
+	return 1;
 }
 
 static int quote(struct ledger *ledger, int64_t op, struct arena *mem, struct store_quote *out)

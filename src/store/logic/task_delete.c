@@ -11,7 +11,7 @@
 #include "core/fingerprint/coding.h"
 #include "core/text.h"
 
-enum { DECODED_MAX = 16 * 1024 * 1024, SCRATCH_MAX = 64 * 1024 * 1024 };
+enum { PARENTS_MAX = 16, DECODED_MAX = 16 * 1024 * 1024, SCRATCH_MAX = 64 * 1024 * 1024 };
 
 static struct hash alias_of(const struct store_task *task, enum task_kind of, const char *what,
 			    struct str text)
@@ -109,6 +109,18 @@ static int is_later(struct ledger *ledger, struct hash hash, const struct store_
 	return r < 0 ? r : alias.op > id_op(&record->id);
 }
 
+/* Deleting a repository or an index also deletes what was created below it. */
+static int find_path_or_parent(struct ledger *ledger, const struct store_task *task,
+			       enum task_kind of, const struct store_operation *record)
+{
+	struct str path = task->path;
+	int r = 0;
+
+	for (int i = 0; r == 0 && path.len && i <= PARENTS_MAX; i++, path = collection_of(path))
+		r = is_later(ledger, alias_of(task, of, "deleted path", path), record);
+	return r;
+}
+
 static int find_in(struct ledger *ledger, const struct store_task *task, enum task_kind of,
 		   const struct store_operation *record)
 {
@@ -119,7 +131,7 @@ static int find_in(struct ledger *ledger, const struct store_task *task, enum ta
 
 	if (r <= 0)
 		return r;
-	r = is_later(ledger, alias_of(task, of, "deleted path", task->path), record);
+	r = find_path_or_parent(ledger, task, of, record);
 	arena_init(&mem, SCRATCH_MAX);
 	if (r == 0 && !read_names(record, &decoded, &mem, &names))
 		r = is_later(ledger, alias_of(task, of, "deleted in", task->path), record);

@@ -170,6 +170,8 @@ int task_walk_on(struct task_walk *walk)
 			continue;
 		r = task_is_marked(walk->ledger, walk->run, walk->entry.op);
 		if (r == 0)
+			r = task_is_marked(walk->ledger, TASK_EVERY_RUN, walk->entry.op);
+		if (r == 0)
 			r = task_walk_counts(walk, walk->entry.op);
 		else if (r > 0)
 			continue;
@@ -195,6 +197,36 @@ int task_walk_begin(struct task_walk *walk, struct ledger *ledger,
 	walk->claim = command;
 	walk->steps = CLAIM_STEPS_MAX;
 	return r;
+}
+
+/* Reserving a result */
+
+int task_walk_reserve(const struct task_walk *content)
+{
+	const struct hash hash = task_alias("reader", &content->list, content->run);
+	const struct ledger_alias own = {.op = content->entry.op,
+					 .connection = content->claim->claim.repeat.waiter};
+	struct ledger_alias reader;
+	int r = task_alias_get(content->ledger, hash, &reader);
+
+	if (r < 0 || !own.connection)
+		return r;
+	if (reader.op == own.op && reader.connection != own.connection &&
+	    content->ledger->now_ms / 1000 < reader.connection >> WAITER_TIME_SHIFT)
+		return 1;
+	return task_alias_put(content->ledger, hash, own);
+}
+
+static int release(struct ledger *ledger, const struct store_receipt *receipt, enum task_kind of)
+{
+	const struct hash list = list_of(receipt->task, of, LIST_CONTENT);
+	const struct hash hash = task_alias("reader", &list, receipt->task->runs[of].run);
+	struct ledger_alias reader;
+	int r = task_alias_get(ledger, hash, &reader);
+
+	if (!reader.op || reader.connection != receipt->waiter)
+		return r;
+	return task_alias_put(ledger, hash, (struct ledger_alias){.op = reader.op});
 }
 
 /* Changing a list */
@@ -316,6 +348,11 @@ int task_receipt(struct ledger *ledger, const struct store_command *command)
 	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++) {
 		if (task_is_listed(receipt->task, of))
 			r = store_receipt(ledger, receipt, of, &record);
+	}
+	/* A result that was read has its mark, so the run's other requests pass it. */
+	for (enum task_kind of = 0; r >= 0 && of < TASK_KINDS; of++) {
+		if (task_is_listed(receipt->task, of) && receipt->kind != STORE_RECEIPT_READ)
+			r = release(ledger, receipt, of);
 	}
 	return r < 0 ? r : 0;
 }

@@ -14,6 +14,7 @@
  *   key      list, key       the same
  *   cursor   list, run       as the head                    position
  *   replay   list, run       the last one that the run met  when
+ *   reader   list, run       the one that is being replayed           that request's waiter
  *   mark     run, operation  that operation                 1 or 0
  */
 #ifndef STORE_LOGIC_TASK_LIST_H
@@ -45,6 +46,9 @@ int task_alias_put(struct ledger *ledger, struct hash hash, struct ledger_alias 
 /* Does the write go into the lists of that task? */
 bool task_is_listed(const struct store_task *task, enum task_kind of);
 
+/* A creation that is marked for this run no longer counts for any. */
+enum { TASK_EVERY_RUN = 0 };
+
 int task_mark(struct ledger *ledger, int64_t run, int64_t op, bool is_set);
 int task_is_marked(struct ledger *ledger, int64_t run, int64_t op); /* 1, 0 or a failure */
 
@@ -69,5 +73,8 @@ int task_walk_save(struct task_walk *walk);
 
 /* Both, for a walk that has just begun. */
 int task_walk_to_first(struct task_walk *walk);
+
+/* Reserves the entry's result for the claim's client. 1: another request of its run has it. */
+int task_walk_reserve(const struct task_walk *content);
 
 #endif

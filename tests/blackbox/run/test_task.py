@@ -1,5 +1,6 @@
 """What a later run of a task gets for each kind of write. Every run has a new access token."""
 import concurrent.futures
+import contextlib
 import http.client
 import itertools
 import json
@@ -35,7 +36,8 @@ class Attempt:
     def begin(self, path, body=None, method='POST', **headers):
         connection = http.client.HTTPConnection('127.0.0.1', self.run.port, timeout=WAIT_SECONDS)
         connection.request(method, self.server.url + path, None if method == 'DELETE' else json.dumps(body or {}), {
-            'Proxy-Authorization': self.run.authorization, 'Authorization': self.token, **dict(JSON),
+            'Proxy-Authorization': self.run.authorization, **dict(JSON),
+            **({'Authorization': self.token} if self.token else {}),
             **{name.replace('_', '-'): value for name, value in headers.items()}})
         return connection
 
@@ -189,9 +191,21 @@ def test_unrecognised_header_is_never_answered_with_another_values_result(start,
     assert start().held('/x', X_Shelf='b')
 
 
-def test_credential_in_the_query_may_change(start, plain):
-    assert start().send('/x?access_token=a&v=1') == start().send('/x?access_token=b&v=1')
-    assert plain.effects() == 1
+@pytest.mark.parametrize('query, status', [
+    ('access_token={0}&v=1', 201), ('X-Amz-Credential={0}&X-Amz-Date={0}&X-Amz-Signature={0}', 201),
+    ('token=t&projectKey={0}', 409), ('assignee=ann&date={0}', 409)])
+def test_only_a_credential_in_the_query_may_change(start, plain, query, status):
+    first, second = start(), start()
+    first.token = second.token = None
+    first.send('/x?' + query.format('a'))
+    assert second.send('/x?' + query.format('b'))[0] == status and plain.effects() == 1
+
+
+def test_keys_and_tokens_beside_authorization_may_be_data(start, plain):
+    result = start().send('/x?device_token=a', X_Routing_Key='a', X_Api_Key='a')
+    second = start()
+    assert second.held('/x?device_token=b', X_Routing_Key='a') and second.held('/x?device_token=a', X_Routing_Key='b')
+    assert second.send('/x?device_token=a', X_Routing_Key='a', X_Api_Key='b') == result and plain.effects() == 1
 
 
 def test_chosen_keys_must_match_in_any_order(start, plain, shared):
@@ -246,6 +260,18 @@ def test_delete_in_its_collection_holds_a_creation_without_a_readable_id(start, 
     assert 'DELETE' in start().held('/things') and plain.effects('/things') == 1
 
 
+def test_creations_below_a_deleted_parent_are_held_and_one_permit_replaces_them(start, plain, shared):
+    def fill(attempt):
+        return [attempt.send('/index/a/documents', {'n': n}) for n in range(3)]
+    fill(start())
+    second = start()
+    second.send('/index', method='DELETE')
+    permit(shared, second.held('/index/a/documents', {'n': 0}))
+    results, third = fill(second), start()
+    assert fill(third) == results and plain.effects('/index/a/documents') == 6
+    assert third.send('/index/a/documents', {'n': 3})[0] == 201
+
+
 def test_earlier_delete_and_another_tasks_delete_do_not_count(start, plain):
     first = start()
     first.send('/things/obj_2', method='DELETE')
@@ -269,6 +295,54 @@ def test_parallel_run_waits_for_the_result(start, plain, shared, response, effec
         own = json.load(running.getresponse())
         assert (waiting.result() == (201, own)) == (effects == 1)
     assert plain.effects('/x') == effects
+
+
+@pytest.mark.parametrize('has_new_token, status', [(False, 200), (True, 200 if ON_POSTGRES else 409)])
+def test_lost_write_that_is_no_creation_follows_the_ordinary_rule_after_the_wait(start, plain, has_new_token, status):
+    """On PostgreSQL the runs have an API key, so a new token is the same account."""
+    first, second, hold = start(), start(), Hold()
+    second.token = second.token if has_new_token else first.token
+    plain.plan('/x', held(hold, answer(200)))
+    lost = first.begin('/x')
+    hold.wait_entered()
+    assert second.held('/x', {'reworded': 1})
+    lost.close()
+    with contextlib.closing(second.begin('/x')) as waiting:
+        assert second.held('/x', {'reworded': 1})
+        hold.release()
+        assert waiting.getresponse().status == status and plain.effects() == 1
+
+
+def test_parallel_identical_writes_of_one_run_get_a_result_each(start, plain):
+    first, second = start(), start()
+    ids = {first.send('/x')[1]['id'] for _ in range(8)}
+    connections = [second.begin('/x') for _ in ids]
+    assert {json.load(each.getresponse())['id'] for each in connections} == ids and plain.effects() == 8
+
+
+def test_result_goes_to_the_retry_of_a_client_that_left(start, plain):
+    first, second, hold = start(), start(), Hold()
+    plain.plan('/x', held(hold))
+    running = first.begin('/x')
+    hold.wait_entered()
+    with contextlib.closing(second.begin('/x')):
+        assert second.held('/x', {'reworded': 1})
+        assert second.send('/x')[1]['type'].endswith('operation-running')
+    with contextlib.closing(second.begin('/x')) as retry:
+        assert second.held('/x', {'reworded': 1})
+        hold.release()
+        assert json.load(retry.getresponse()) == json.load(running.getresponse()) and plain.effects() == 1
+
+
+def test_new_write_may_overtake_the_replays_of_its_batch(start, plain):
+    start().send('/x', {'n': 0})
+    numbers = itertools.count(1)
+
+    def restart():  # a busy machine can delay a replay for longer than the new write waits
+        attempt = start()
+        connections = [attempt.begin('/x', {'n': n}) for n in (next(numbers), 0)]
+        return [each.getresponse().status for each in connections] == [201, 201]
+    assert any(restart() for _ in range(5)) and plain.effects() == 2
 
 
 def test_many_parallel_runs_create_one_of_each(start, plain):
