@@ -39,6 +39,19 @@ bool call_trace_allows_retry(const struct call_trace *trace, int64_t now_ms)
 	return !trace->is_unproven && now_ms < trace->until_ms && trace->is_last_lost;
 }
 
+bool call_trace_is_undecided(const struct call_trace *trace)
+{
+	for (const struct list *link = trace->open.next; link != &trace->open; link = link->next) {
+		const struct request *request =
+			list_entry(link, struct traced_write, link)->request;
+		const struct store_task *task = request->input.repeat.task;
+
+		if (request->result.state != STATE_UNKNOWN && !(task && task->is_declared))
+			return true;
+	}
+	return false;
+}
+
 /* Traces */
 
 struct call_trace *call_trace_new(const struct operation_id *id, struct str account,
@@ -55,6 +68,10 @@ struct call_trace *call_trace_new(const struct operation_id *id, struct str acco
 	operation_id_write(id, trace->id_text);
 	trace->task = task_run_of(TASK_OF_CALL, account, str_from(trace->id_text),
 				  str_from(trace->id_text));
+	if (!call_routes_init(&trace->routes, retried ? &retried->routes : NULL)) {
+		call_trace_drop(trace);
+		return NULL;
+	}
 	if (!retried)
 		return trace;
 	trace->is_retry = true;
@@ -73,6 +90,7 @@ void call_trace_drop(struct call_trace *trace)
 		return;
 	list_remove(&trace->link);
 	buf_fini(&trace->made);
+	call_routes_fini(&trace->routes);
 	free(trace);
 }
 
@@ -174,34 +192,59 @@ void call_traces_doubt(struct call_traces *traces, uint64_t id)
 	}
 }
 
-/* Another call's DELETE is in another task, so the store would replay what it has removed. */
-static void doubt_creations(struct call_traces *traces, int64_t scope)
+/* A DELETE from outside the call is not in its task, so the store would replay what it removed. */
+static void doubt_creations(const struct traced_server *sender, const struct exchange *exchange)
 {
 	struct list *link, *after;
 
-	list_for_each (link, after, &traces->kept) {
+	if (!str_equal(exchange->request.method, STR("DELETE")))
+		return;
+	list_for_each (link, after, &interception_of(exchange)->traces->kept) {
 		struct call_trace *trace = list_entry(link, struct call_trace, link);
 
-		trace->is_unproven |= trace->scope == scope &&
-				      (trace->has_effect || !list_is_empty(&trace->open));
+		if (sender && trace->scope == sender->scope)
+			trace->is_unproven |= trace->has_effect || !list_is_empty(&trace->open);
+		else if (!trace->is_unproven)
+			trace->is_unproven = call_routes_has_effect_at(&trace->routes, exchange);
 	}
 }
 
 /* Requests */
+
+/* NULL unless an attached server opened the connection. */
+static struct traced_server *sender_of(const struct interception *interception)
+{
+	return interception->server ? find_server(interception->traces, interception->server)
+				    : NULL;
+}
 
 void traced_pass(const struct exchange *exchange)
 {
 	const struct interception *interception = interception_of(exchange);
 	struct traced_server *server;
 
-	if (!interception || !interception->server)
+	if (!interception)
 		return;
-	call_traces_doubt(interception->traces, interception->server);
-	server = find_server(interception->traces, interception->server);
+	if (interception->server)
+		call_traces_doubt(interception->traces, interception->server);
+	server = sender_of(interception);
 	if (server && tunnel_is_requested(&exchange->request))
 		server->has_websocket = true;
-	if (server && str_equal(exchange->request.method, STR("DELETE")))
-		doubt_creations(interception->traces, server->scope);
+	doubt_creations(server, exchange);
+}
+
+static void join_task(struct call_trace *trace, struct request *request)
+{
+	request->input.tasks[TASK_OF_CALL] = trace->task;
+	if (!call_routes_is_changed(&trace->routes, request->owner)) {
+		trace->is_unproven |= !call_routes_add(&trace->routes, request->owner);
+		return;
+	}
+	request->result.outcome = OUTCOME_REFUSED;
+	request_problem(request, PROBLEM_POSSIBLE_REPEAT,
+			"This request was not sent. An earlier attempt of this tool call wrote to "
+			"another path, so this may be the same write under another name.");
+	request->result.problem.title = "This may repeat an earlier write";
 }
 
 /* Any of the writes may be the retry's, which must not run without its task. */
@@ -210,10 +253,11 @@ static void join_retry(struct traced_server *server, struct request *request)
 	struct list *link, *after;
 
 	list_for_each (link, after, &server->calls) {
-		const struct call_trace *trace = list_entry(link, struct call_trace, link);
+		struct call_trace *trace = list_entry(link, struct call_trace, link);
 
+		trace->routes.is_unordered = true;
 		if (trace->is_retry)
-			request->input.tasks[TASK_OF_CALL] = trace->task;
+			join_task(trace, request);
 	}
 }
 
@@ -229,8 +273,9 @@ static void attribute(struct traced_write *write, struct call_trace *trace)
 	trace->is_last_lost = true; /* until the server gets a result */
 	trace->last_status = 0;
 	trace->obstacle = CALL_UNOBSTRUCTED;
+	trace->routes.is_unordered |= !list_is_empty(&trace->open);
 	list_append(&trace->open, &write->link);
-	input->tasks[TASK_OF_CALL] = trace->task;
+	join_task(trace, request);
 	input->confirmed_ms = trace->confirmed_ms;
 	if (!input->task_step.len && step.at)
 		input->task_step = step;
@@ -239,20 +284,17 @@ static void attribute(struct traced_write *write, struct call_trace *trace)
 void traced_write_begin(struct traced_write *write, struct request *request)
 {
 	const struct interception *interception = interception_of(request->owner);
-	struct call_traces *traces = interception->traces;
-	struct traced_server *server =
-		interception->server ? find_server(traces, interception->server) : NULL;
+	struct traced_server *server = sender_of(interception);
 
 	*write = (struct traced_write){.request = request};
 	list_init(&write->link);
-	if (server && str_equal(request->input.method, STR("DELETE")))
-		doubt_creations(traces, server->scope);
+	doubt_creations(server, request->owner);
 	if (server && server->calls.next != server->calls.previous)
 		join_retry(server, request);
 	else if (server && !list_is_empty(&server->calls))
 		attribute(write, list_entry(server->calls.next, struct call_trace, link));
 	else if (interception->server)
-		call_traces_doubt(traces, interception->server);
+		call_traces_doubt(interception->traces, interception->server);
 }
 
 void traced_write_claim(struct traced_write *write)
@@ -364,6 +406,8 @@ void traced_write_end(struct traced_write *write)
 	effect = effect_of(write);
 	trace->is_unproven |= effect == EFFECT_OTHER || is_held(request);
 	trace->has_effect |= effect != EFFECT_NONE;
+	if (effect == EFFECT_NONE)
+		call_routes_discount(&trace->routes, request->owner);
 	if (write->number == trace->count)
 		note_last(trace, request, effect);
 	if (!is_held(request))

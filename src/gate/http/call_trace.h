@@ -12,6 +12,7 @@
 #include "base/list.h"
 #include "core/operation.h"
 #include "core/task.h"
+#include "gate/http/call_routes.h"
 #include "store/call_writes.h"
 
 struct exchange;
@@ -45,6 +46,7 @@ struct call_trace {
 	bool is_retry;
 	int64_t confirmed_ms; /* see request_input */
 	struct buf made;      /* IDs of the operations that its task has claimed */
+	struct call_routes routes;
 	uint64_t server;
 	int64_t scope, rules; /* of that server */
 
@@ -93,12 +95,15 @@ struct call_trace *call_traces_find(struct call_traces *traces, const struct ope
 
 bool call_trace_allows_retry(const struct call_trace *trace, int64_t now_ms);
 
+/* Is a write running whose response has yet to show whether it is a creation? */
+bool call_trace_is_undecided(const struct call_trace *trace);
+
 /* The server with this ID has sent something that the gateway could not protect. */
 void call_traces_doubt(struct call_traces *traces, uint64_t id);
 
-/* An intercepted request. These do nothing unless a wrapped server sent it. */
+/* An intercepted request. Unless a wrapped server sent it, only a DELETE matters. */
 
-/* Before its first claim: gives it the call's task. */
+/* Before its first claim: gives it the call's task, and holds it if its path has changed. */
 void traced_write_begin(struct traced_write *write, struct request *request);
 
 /* It has claimed or made its operation. */

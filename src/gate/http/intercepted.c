@@ -364,6 +364,8 @@ static void count(const struct request *request, struct run_counters *counters)
 			atomic_fetch_add(&counters->observed, 1);
 		else if (repeat.result != KEYLESS_REPLAYED)
 			atomic_fetch_add(&counters->stopped, 1);
+	} else if (request->result.problem.problem == PROBLEM_POSSIBLE_REPEAT) {
+		atomic_fetch_add(&counters->stopped, 1);
 	}
 	atomic_fetch_add(&counters->answered, 1);
 }

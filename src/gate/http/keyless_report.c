@@ -259,7 +259,8 @@ static void explain(struct request *request, const char *id, struct buf *out)
 
 	switch (problem->problem) {
 	case PROBLEM_POSSIBLE_REPEAT:
-		explain_hold(request, id, out);
+		if (!problem->detail)
+			explain_hold(request, id, out);
 		break;
 	case PROBLEM_OUTCOME_UNKNOWN:
 	case PROBLEM_OUTCOME_UNKNOWN_NOW:

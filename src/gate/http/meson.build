@@ -1,4 +1,5 @@
 sources += files(
+  'call_routes.c',
   'call_trace.c',
   'cors.c',
   'face.c',

@@ -24,6 +24,7 @@ struct mcp_held {
 	struct operation_id id; /* of the earlier operation */
 	struct buf params;	/* name and arguments; empty if they were too large to keep */
 	bool stays_held;	/* when it is sent again; not after a replay or a warning */
+	bool is_restart;	/* the earlier call failed before its task was restarted */
 };
 
 /* A write whose result was sent to the client. */

@@ -176,10 +176,14 @@ static void before_step(struct request *request)
 		mcp_write_set_key(call, request->token);
 }
 
+/* A restarted task confirms a failed call to finish it, so its creations must be replayed. */
 bool mcp_write_is_confirmed(const struct mcp_call *call)
 {
 	const struct request *request = call->request;
+	const struct mcp_held *held = mcp_confirm_find(call->session, &request->input.repeat.named);
 
+	if (held && held->is_restart)
+		return false;
 	return str_starts_with(request->token, STR(STORE_AGAIN_PREFIX)) ||
 	       (request->command.kind == STORE_CLAIM && request->command.claim.permitted);
 }

@@ -167,6 +167,13 @@ void mcp_trace_stop(struct mcp_session *session, struct call_trace *trace, enum 
 
 /* The call's result */
 
+/* A tool that has created something may well ignore a refusal such as "already exists". */
+static bool may_have_succeeded(const struct call_trace *trace)
+{
+	return trace->has_effect && !trace->obstacle && trace->last_status / 100 == 4 &&
+	       trace->last_status != 429;
+}
+
 /* Some servers put their error, or the API's, in an ordinary result. */
 static bool mentions_error(struct mcp_call *call)
 {
@@ -183,6 +190,8 @@ static bool mentions_error(struct mcp_call *call)
 		if (status >= 400 && (text_contains_nocase(text, str_from(number)) ||
 				      text_contains_nocase(text, reason)))
 			return true;
+		if (may_have_succeeded(call->trace))
+			continue;
 		for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
 			if (text_contains_nocase(text, str_from(words[i])))
 				return true;
@@ -202,6 +211,9 @@ int mcp_trace_complete(struct mcp_call *call, int status)
 	bool has_run = status == MCP_STORED_RESULT || status == MCP_STORED_TOOL_ERROR ||
 		       status == MCP_STORED_RPC_ERROR;
 
+	/* A retry that fails before its first write leaves everything as it was. */
+	if (call->trace && call->trace->is_retry && !call->trace->count)
+		call->trace->is_last_lost = status != MCP_STORED_RESULT;
 	if (!has_run || !has_failed_with_write(call, status) || call->trace->is_unproven ||
 	    call->request->policy.action)
 		return status;

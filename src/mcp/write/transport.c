@@ -18,6 +18,11 @@ static const char retry_not_sent[] =
 	"did not reach the server. The earlier call may have taken effect. Send the same call "
 	"again, with the same arguments.\"}]}";
 
+static const char retry_lapsed[] =
+	"{\"isError\":true,\"content\":[{\"type\":\"text\",\"text\":\"Counterfoil: this call "
+	"was not run. An identical call returned an error, but it may have taken effect. Check "
+	"that first, and do not retry it with other arguments.\"}]}";
+
 static void finish(struct mcp_call *call, enum sending sending, const char *failure)
 {
 	struct forward *forward = &call->request->forward;
@@ -127,14 +132,11 @@ static void round_not_sent(struct mcp_call *write, struct mcp_call *client)
 	mcp_call_abandon(client);
 }
 
-/* The next retry takes this one's place. */
+/* The next retry takes this one's place, unless the proof has lapsed. */
 static void retry_was_not_sent(struct mcp_call *write)
 {
-	struct call_trace *trace = write->trace;
-
-	if (trace)
-		trace->is_last_lost = true;
-	complete(write, MCP_STORED_TOOL_ERROR, str_from(retry_not_sent));
+	complete(write, MCP_STORED_TOOL_ERROR,
+		 str_from(write->retried->is_unproven ? retry_lapsed : retry_not_sent));
 }
 
 static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response)
@@ -211,18 +213,50 @@ static void report_unsent(struct loop_task *task)
 
 static void on_turn(struct loop_timer *timer);
 
-/* While a retry runs, any write may be the retry's, so another call's would be held as changed. */
+/*
+ * A retry would repeat a running write that turns out to be no creation. And while a retry runs,
+ * any write may be the retry's, so another call's would be held as changed.
+ */
+static bool must_wait(const struct mcp_call *call)
+{
+	int64_t waited_ms = (env_monotonic_us(call->session->loop->env) - call->sent_us) / 1000;
+
+	if (call->retried)
+		return call_trace_is_undecided(call->retried) &&
+		       waited_ms < call->request->policy.timeout_ms;
+	return mcp_trace_has_other_retry(call) && waited_ms < RETRY_WAIT_MS;
+}
+
+static void make_ordinary(struct mcp_call *call)
+{
+	call_trace_drop(call->retried);
+	call->retried = NULL;
+}
+
+/* Without its proof, a retry follows the ordinary rule. */
+static void review_proof(struct mcp_call *call)
+{
+	const struct request *request = call->request;
+	unsigned facts = request->repeat.facts & ~(unsigned)REPEAT_RESUMES;
+
+	call->retried->is_unproven |= call_trace_is_undecided(call->retried);
+	if (call->retried->is_unproven && request->repeat.facts & REPEAT_RESUMES &&
+	    repeat_decide(request->input.repeat_kind, facts) == REPEAT_RUN)
+		make_ordinary(call);
+}
+
 static void send_in_turn(struct mcp_call *call)
 {
-	struct loop *loop = call->session->loop;
-	bool waits = !call->retried && mcp_trace_has_other_retry(call) &&
-		     (env_monotonic_us(loop->env) - call->sent_us) / 1000 < RETRY_WAIT_MS;
+	bool waits = must_wait(call);
 
 	loop_timer_init(&call->timeout, waits ? on_turn : on_no_input);
-	if (waits)
-		loop_timer_start(loop, &call->timeout, RETRY_POLL_MS);
-	else
-		mcp_transport_send(call, call, call->outgoing);
+	if (waits) {
+		loop_timer_start(call->session->loop, &call->timeout, RETRY_POLL_MS);
+		return;
+	}
+	if (call->retried)
+		review_proof(call);
+	mcp_transport_send(call, call, call->outgoing);
 }
 
 static void on_turn(struct loop_timer *timer)
@@ -237,10 +271,8 @@ static void start(struct generation *generation, struct forward *forward)
 
 	call->sent_us = env_monotonic_us(forward->env);
 	loop_timer_init(&call->timeout, on_no_input);
-	if (call->retried && mcp_write_is_confirmed(call)) {
-		call_trace_drop(call->retried);
-		call->retried = NULL;
-	}
+	if (call->retried && mcp_write_is_confirmed(call))
+		make_ordinary(call);
 	if (forward->marked.len)
 		call->outgoing = span_put(&call->editor, call->outgoing,
 					  SPAN_PATH("params", "arguments"), forward->body);

@@ -2,10 +2,12 @@
 
 A step has a `url`, and optionally:
   method, headers, size   of the request
-  fresh                   'body' or 'key': that part is new in each call
+  fresh                   'body', 'key' or 'path': that part is new in each call
   client                  'kept' and 'node' keep their connection, 'tunnel' does so through the proxy; or 'curl'
   until                   a file; when it appears, the server gives up on the request
   tries                   how often the server itself sends it
+  unless                  a step; if that gets 200, this one is skipped
+  optional                its failure is ignored
   detach                  the call goes on without its result
 `report` says how a failure is reported: 'isError', 'plain', 'rpc', 'exit' or 'hidden'. 'always' fails in any case.
 Status 418 is reported as an invalid JSON-RPC request.
@@ -52,7 +54,8 @@ def send(step):
     if 'key' in fresh:
         headers['Idempotency-Key'] = fresh['key']
     body = json.dumps({'title': fresh.get('body', 'x' * step.get('size', 1))})
-    connection.request(step.get('method', 'POST'), parts.path, None if step.get('method') == 'GET' else body, headers)
+    path = parts.path + fresh.get('path', '')
+    connection.request(step.get('method', 'POST'), path, None if step.get('method') == 'GET' else body, headers)
     while 'until' in step and not select.select([connection.sock], [], [], 0.01)[0]:
         if os.path.exists(step['until']):
             connection.close()
@@ -73,10 +76,14 @@ def work(steps, report='isError'):
         if step.get('detach'):
             threading.Thread(target=send, args=(step,)).start()
             continue
+        if 'unless' in step and send(step['unless'])[0] == 200:
+            continue
         for _ in range(step.get('tries', 1)):
             status, body = send(step)
             if status < 300:
                 break
+        if step.get('optional'):
+            status, body = 200, ''
         bodies.append(body)
         if status >= 300:
             break

@@ -157,18 +157,66 @@ def test_identical_writes_of_one_call_are_replayed_in_order(case):
     assert len(set(re.findall(r'obj_\d+', text(result)))) == 3 and case.effects('a') == [3]
 
 
-def test_write_that_the_server_gave_up_on_is_awaited(case):
+@pytest.mark.parametrize('status, options, tool, recovers', [
+    (201, (), 'create_issue', True),
+    (200, ('--guard', 'POST /*'), 'create_issue', True),
+    (200, (), 'create_issue', False),
+    (200, (), 'run_command', True),
+])
+def test_write_that_the_server_gave_up_on_is_awaited(case, status, options, tool, recovers):
+    """Without a guard, only the response shows whether the write is a creation."""
     hold, signal = Hold(), case.shell.home / (case.name + '.signal')
-    case.start()
-    step = case.step('a', held(hold), until=str(signal))
-    first = case.begin(step)
+    case.start(*options)
+    step = case.step('a', held(hold, answer(status)), until=str(signal))
+    first = case.begin(step, tool=tool)
     hold.wait_entered()
     signal.touch()
     assert case.client.result(first)['isError']
-    retry = case.begin(step)
-    until(lambda: case.calls() == 2)
+    retry = case.begin(step, tool=tool)
+    until(lambda: len(case.op('list', '--state', 'running')['operations']) >= 2)
+    case.call(case.step('read', method='GET'), tool='get_issue')  # a retry that was sent has made its request
     hold.release()
-    assert succeeds(case.client.result(retry)) and case.effects('a') == [1]
+    result = case.client.result(retry)
+    assert (succeeds(result), case.effects('a')) == (recovers, [1])
+    assert recovers or ('was not run' in text(result) and case.is_held(step))
+
+
+def test_changed_path_is_held_until_it_is_confirmed(case):
+    case.start()
+    since, steps = case.api.mark(), (case.step('a'), case.step('files/', fresh='path'), case.step('b', LIMITED))
+    assert case.call(*steps)['isError']
+    retry = case.call(*steps)
+    assert retry['isError'] and 'was not sent' in text(retry) and case.api.effects(since=since) == 2
+    assert succeeds(case.confirm(retry)) and case.api.effects(since=since) == 5
+
+
+def test_retry_may_skip_what_it_finds_and_go_on_to_new_paths(case):
+    case.start()
+    label = case.step('label', unless=case.step('read', answer(404), method='GET'))
+    steps = label, case.step('a', LIMITED), case.step('b')
+    assert case.call(*steps)['isError']
+    assert succeeds(case.call(*steps)) and case.effects('label', 'a', 'b') == [1, 1, 1]
+
+
+def test_success_that_mentions_an_error_is_not_taken_for_a_failure(case):
+    """The tool ignores the refusal of its last write. An intended repeat must not get a silent replay."""
+    case.start()
+    steps = (case.step('a', answer(body=b'{"title": "Fix the error"}')),
+             case.step('label', answer(422, works=False), optional=True))
+    assert not case.op('show', operation(case.call(*steps))['id'])['tool_error']
+    assert case.is_held(*steps)
+
+
+def test_retry_is_held_after_the_agents_own_delete_at_that_host(case):
+    run = case.shell.open(*case.setup.config, '--host', '127.0.0.1')
+    case.start()
+    steps = case.step('a'), case.step('b', LIMITED, LIMITED)
+    assert case.call(*steps)['isError']
+    run.curl('-XDELETE', case.elsewhere()['url'])
+    assert not case.is_held(*steps)
+    run.curl('-XDELETE', case.step('a/1')['url'])
+    assert case.is_held(*steps)
+    run.end()
 
 
 def test_retry_after_a_host_timeout_goes_to_the_server_once_the_call_has_failed(case):
@@ -207,11 +255,28 @@ def test_retry_inside_a_task_is_replayed_when_the_task_restarts(case):
     assert (outcome(result), 'obj_' in str(result), case.effects('a', 'b')) == ('replayed', True, [1, 1])
 
 
-def test_rejected_retry_does_not_free_the_call_to_run_anew(case):
+@pytest.mark.skipif(ON_POSTGRES, reason='a task would need an API key')
+@pytest.mark.parametrize('fresh', [None, 'body'])
+def test_restarted_task_finishes_a_failed_call_by_confirming_it(case, monkeypatch, fresh):
+    """A new token makes it another environment, so the call is held. Only a second confirmation repeats a creation."""
+    steps = case.step('a', fresh=fresh), case.step('b', LIMITED)
+    case.start('--task', case.name, nesting='run outside')
+    assert case.call(*steps)['isError']
+    case.client.close()
+    monkeypatch.setitem(case.shell.variables, 'API_TOKEN', 'new')
+    case.start('--task', case.name, nesting='run outside')
+    result = case.confirm(case.call(*steps))
+    assert (succeeds(result), case.effects('a', 'b')) == ((False, [1, 0]) if fresh else (True, [1, 1]))
+    assert succeeds(case.confirm(result if fresh else case.call(*steps))) and case.effects('a') == [2]
+
+
+@pytest.mark.parametrize('status, tool', [(418, 'create_issue'), (429, 'create_issue'), (429, 'run_command')])
+def test_retry_that_fails_before_its_first_write_keeps_the_task(case, status, tool):
+    """After a 418, the server rejects the call as invalid."""
     case.start()
-    steps = case.step('read', answer(200), answer(418), method='GET'), case.step('a'), case.step('b', LIMITED)
-    assert case.call(*steps)['isError'] and text(case.call(*steps)) == 'Invalid request'
-    assert case.is_held(*steps)
+    steps = case.step('read', answer(200), answer(status), method='GET'), case.step('a'), case.step('b', LIMITED)
+    assert case.call(*steps, tool=tool)['isError'] and case.call(*steps, tool=tool)['isError']
+    assert succeeds(case.call(*steps, tool=tool)) and case.effects('a', 'b') == [1, 1]
 
 
 def test_retry_is_held_if_the_run_only_observes(case):
@@ -323,7 +388,7 @@ def test_retry_keeps_its_task_when_another_call_overlaps_it(case):
     assert case.call(*steps)['isError']
     retry = case.begin(*steps)
     retrying.wait_entered()
-    parallel = case.begin(case.step('c', held(other)))
+    parallel = case.begin(case.step('c', held(other), method='PATCH'))
     other.wait_entered()
     retrying.release()
     assert succeeds(case.client.result(retry))
