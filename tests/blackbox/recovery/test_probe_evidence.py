@@ -1,4 +1,7 @@
-"""A probe or lookup only decides on a complete result that belongs to the request."""
+"""A probe or lookup only decides on a complete result that belongs to the request.
+
+tests/vectors/probes.json has the full tables of responses.
+"""
 import pytest
 
 from harness.rules import MEDIA, eventually, ruled
@@ -31,17 +34,10 @@ def config_of_file(upstream):
 
 
 @pytest.mark.parametrize('marker', [
-    {'nextPageToken': 'a'}, {'incomplete_results': True}, {'has_more': True}, {'total_count': 1}, {'isLast': False},
-    {'@odata.nextLink': '/a'}, {'meta': {'pagination': {'next_page': 2}}}, {'links': [{'rel': 'next'}]},
-    {'last_page': 2}, {'info': {'more_records': True}}, {'PaginationToken': 'a'},
-    {'stale': True}, {'headers': {'Link': '</a>; rel="prev", </b>; rel="next"'}}, {'headers': {'X-Next-Page': '2'}},
-    {'headers': {'X-Total-Count': '3'}}, {'id': 'bundle', 'link': [{'relation': 'next'}]}, {'offset': 'itrX/recY'},
-    {'after': 't3_x'}, {'Marker': 'a'}, {'nextPageKey': 'a'}, {'$skipToken': 'a'}, {'meta': {'after_cursor': 'a'}},
-    {'totalRecords': 3}, {'total_entries': 3}, {'total_tickets': 3}, {'total': {'value': 3}}, {'num_pages': 2},
-    {'moreResults': 'NOT_FINISHED'}, {'page_context': {'has_more_page': True}}, {'end_of_stream': False},
-    {'_shards': {'failed': 2}}, {'other': {'has_more': True}}, {'id': 'cus_1', 'total_spent': 5},
-    {'headers': {'Content-Range': '*/25'}},
-    {'headers': {'x-ms-continuation-NextPartitionKey': 'a'}}], ids=str)
+    {'nextPageToken': 'a'},
+    {'stale': True},
+    {'headers': {'Link': '</a>; rel="prev", </b>; rel="next"'}},
+    {'headers': {'Content-Range': '*/25'}}], ids=str)
 def test_partial_result_does_not_prove_absence(endpoint, marker):
     api = endpoint('probed')
     api.finds(**marker)
@@ -62,13 +58,7 @@ def test_last_page_proves_absence(endpoint, more):
 
 
 @pytest.mark.parametrize('field, sent, got', [
-    ('name', 'Pump leaks', 'Pump leaks in hall 2'), ('amount', 5, '6'), ('version', '1.10', '1.1'),
-    ('name', 'Pump leaks', None),
-    ('draft', True, False), ('meta', {'order': 'a'}, {'order': 'b'}), ('tags', ['a', 'b'], ['a']),
-    ('tags', ['a'], ['a', 'b']), ('tags', ['a'], []), ('tags', [], ['a']), ('tags', ['a', 'a'], ['a']),
-    ('tags', ['a', 'a'], ['a', 'b']), ('items', [{'sku': 'a'}], [{'sku': 'a'}, {'sku': 'b'}]), ('tags', ['a'], None),
-    ('coupon', 'X', None), ('amount', 5, ''), ('meta', {'order': 'a'}, {}),
-    ('owner', 'ann', {'login': 'bob'}), ('labels', [1], [{'id': 2}])])
+    ('name', 'Pump leaks', 'Pump leaks in hall 2'), ('tags', ['a'], ['a', 'b'])])
 def test_contradicting_hit_is_no_match(endpoint, field, sent, got):
     api = endpoint('probed')
     api.body[field] = sent
@@ -233,9 +223,7 @@ def test_probe_carries_a_listed_tenant_header(start_gate, upstream, number, toke
     assert (upstream.last(api.find).get('Destination'), api.effects) == ('eu', 1)
 
 
-@pytest.mark.parametrize('body', [
-    b'{"data": [], "stale": true, "stale": null}', b'{"data": [], "has_more": true, "has_more": false}',
-    b'{"data": [], "meta": {"next": "a"}, "meta": {}}', b'{"data": [], "total": NaN}', b'{"data": NaN}'])
+@pytest.mark.parametrize('body', [b'{"data": [], "has_more": true, "has_more": false}', b'{"data": NaN}'])
 def test_ambiguous_result_does_not_prove_absence(endpoint, upstream, body):
     api = endpoint('probed')
     upstream.always(api.find, answer(200, headers=MEDIA, body=body, works=False))

@@ -1,4 +1,7 @@
-"""Names that no word list knows may cost a refusal, but never a second effect or a false success."""
+"""Names that no word list knows may cost a refusal, but never a second effect or a false success.
+
+tests/unit/gate/upstream/test_probe_properties.c runs more seeds, and tests/vectors/probes.json has more envelopes.
+"""
 import datetime
 import email.utils
 import json
@@ -9,12 +12,11 @@ import urllib.parse
 import pytest
 
 from harness.rules import MEDIA, op, op_json, ruled
-from harness.sweep import sweep
 from harness.upstream import answer, behaviour, drop
 
 from .endpoint import declare, probe, reply, search
 
-SEEDS = sweep(range(40), quick=range(4))
+SEEDS = range(2)
 QUIET = {'every': '1h', 'settle': '0s'}
 BY_KEY = '/find/{n}?ref={token}'
 UNIQUE = {'by': ['name'], 'scope': 'account'}
@@ -192,13 +194,7 @@ def test_postgrest_schema_is_carried(endpoint):
 
 @pytest.mark.parametrize('beside', [
     {'object': 'list', 'url': '/v1/charges', 'has_more': False},
-    {'object': 'search_result', 'url': '/v1/charges/search', 'has_more': False, 'next_page': None},
-    {'total_count': 0, 'incomplete_results': False}, {'startAt': 0, 'maxResults': 50, 'total': 0, 'isLast': True},
-    {'ok': True, 'query': 'Pump leaks', 'response_metadata': {'next_cursor': ''}},
-    {'took': 3, 'timed_out': False, '_shards': {'total': 5, 'successful': 5, 'skipped': 0, 'failed': 0}},
-    {'meta': {'page': 1, 'per_page': 20, 'total_pages': 0}, 'links': {'self': '/a?page=1', 'next': None}},
-    {'status': 'success', 'message': 'No results found.', 'request_id': 'req_1', 'count': 0},
-], ids=str)
+    {'ok': True, 'query': 'Pump leaks', 'response_metadata': {'next_cursor': ''}}], ids=str)
 def test_ordinary_envelopes_prove_absence(endpoint, beside):
     api = endpoint('named')
     api.finds(**beside)

@@ -23,3 +23,11 @@ foreach file : [
     executable('test_gate_' + subject, file, dependencies: [faulty_store_dep, unit_dep]),
     suite: 'unit')
 endforeach
+
+foreach subject : ['probe_properties', 'probe_vectors']
+  test('gate ' + subject,
+    executable('test_gate_' + subject, 'upstream/test_' + subject + '.c', 'upstream/probe_case.c',
+      dependencies: unit_dep),
+    env: {'PROBE_VECTORS': meson.project_source_root() / 'tests/vectors/probes.json'},
+    suite: 'unit')
+endforeach
