@@ -139,66 +139,11 @@ def test_anonymous_caller_cannot_list_an_api_key_callers_operations(gate, path, 
     assert token.encode() not in gate.get('/.counterfoil/operations').body
 
 
-def action(rules):
-    return f'actions: {{a: {{route: POST /a, {rules}}}}}'
-
-
-FOREIGN_PATHS = ['/payments/:id/refunds', '/servers/:serverId', '/a/:id?', '/a/<id>', '/a/<int:id>', '/admin/*',
-                 '/admin/**', '/a/*rest', '/a*', '/a/[id]', '/a/[...slug]', '/a/$id', '/a/(.+)', '/a/[0-9]+',
-                 r'/a/(?P<id>\d+)', '/a/{id:int}', '/a/{rest...}', '/a/{proxy+}', '/a/{{id}}', '/a(.:format)',
-                 '/a/(b|c)', '/a$', '/a/%s', '/v:version/a', '/café', '/orders/$order/refunds',
-                 '/companies/$company', '/orders/$(id)/refunds']
-FOREIGN_TEMPLATES = ['/pay?invoice=${v}', '/pay/${v}', '/pay?invoice=${/v}', '/shops/:shop/pay?invoice={v}',
-                     '/pay/{v}?key=:token', '/pay/{v}?shop=$SHOP', '/pay/{v}?shop=$(SHOP)', '/pay/{v}?invoice=$v',
-                     '/pay/[v]?key={token}', '/pay/:v']
-INQUIRIES = ['probe: {get: "%s", found: {status: 200}}',
-             'unique: {by: [v]}, lookup: {get: "%s", found: {status: 200}, absent: {status: 404}}',
-             'job: {get: "%s", state: /s, completed: [done]}']
-REJECTED = [
-    *((action('fields: {v: {type: string, required: true}}, ' + rule % get), '%24')
-      for rule in INQUIRIES for get in FOREIGN_TEMPLATES),
-    *((f"actions: {{a: {{route: 'POST {path}'}}}}", '/{') for path in FOREIGN_PATHS),
-    ('defaults: &defaults {timeout: 5s}', 'x-'),
-    ('tokens: {<<: {required: true}, <<: {required: false}}', '[*a, *b]'),
-    ('x-0: &a0 [x]\n' + ''.join(f'x-{n + 1}: &a{n + 1} [*a{n}, *a{n}]\n' for n in range(40)), 'fewer aliases'),
-    ('x-0: &a0 [x]\n' + ''.join(f'x-{n + 1}: &a{n + 1} [*a{n}]\n' for n in range(70)), '64 levels'),
-    ('tokens: {retention: 6M}', 'months'),
-    ('limits: {max_body: 10M}', 'powers of 1024'),
-    (action('approval: ~'), 'when'),
-    ('reads: [POST /search/*]', '{name}'),
-    ('graphql: ["/:tenant/graphql"]', '{id}'),
-    ('actions: {a: {route: ANY /a}}', 'each method'),
-    ('reads: [POST /a]\n' + action('approval: {when: always}'), 'remove it from reads'),
-    (action(approval('string', r'matches: "\d"')), 'single quotes'),
-    (action(approval('string', "matches: '/prod/i'")), 'regular expression'),
-    (action(approval('string', r"matches: '^prod-\\d+$'")), 'regular expression'),
-    (action(approval('string, required: true', 'is: ')), 'add the value'),
-    (action(approval('string', 'is: $STAGE')), '${NAME}'),
-    (action(approval('string', 'in: [“production”]')), 'straight quotes'),
-    (action(approval('string', 'is: production\u00a0')), 'ordinary spaces'),
-    ('log:\n  level:\u00a0info\n  requests: true', 'no-break spaces'),
-    ('log:\n  level:\u00a0info', 'no-break spaces'),
-    ('log:\n  level\u00a0: info', 'no-break spaces'),
-    ('log:\n  level: \u202finfo', 'no-break spaces'),
-    ('log:\u00a0\n  level: info', 'no-break spaces'),
-    ('log: {level:\u00a0info, requests: true}', 'no-break spaces'),
-    ('log:\n  level:\u00a0[a, {b: c}]', 'no-break spaces'),
-    (action('failed_when: [{at: /errors/*/code}]'), '/errors/0/code'),
-    ('actions:\n a:\n  route: POST /a\n  fields:\n   v:\n    type: string\n    pattern: |\n     ^a$\n', '|-'),
-    (action('job: {state: /s}'), 'add completed'),
-    (action('job: {state: /s, completed: [done], failed: [done]}'), 'one of the lists'),
-    (action('statuses: {unknown: [302], completed: [302]}'), 'one of the lists'),
-    (action('fields: {a: {type: string}, b: {type: string}}, unique: {by: [a], ignore_case: [b]}'), 'unique.by'),
-    (action('fields: {a: {type: string}}, probe: {get: "/a/{/b/c}", found: {status: 200}}'), 'declare'),
-    ('accounts: {from: key, credential_headers: [X-Key]}', 'accounts.from: credential'),
-    ('  b: {url: "http://127.0.0.1:9", currency_digits: {idr: 0}}', 'upper-case'),
-    ('  b: {url: "http://127.0.0.1:9", currency_digits: {IDR: 5}}', '0 to 4'),
-    ('  b: {url: "http://127.0.0.1:9", proxy: "127.0.0.1:3128"}', 'http://'),
-]
-
-
-@pytest.mark.parametrize('text, fix', REJECTED)
+@pytest.mark.parametrize('text, fix', [
+    ("actions: {a: {route: 'POST /payments/:id/refunds'}}", '/{'), ('tokens: {retention: 6M}', 'months'),
+    ('log:\n  level:\u00a0info', 'no-break spaces')])
 def test_rule_that_cannot_work_is_rejected_with_the_fix(tmp_path, text, fix):
+    # tests/unit/config/check/test_fixes.c has the full table.
     file = tmp_path / 'gate.yaml'
     file.write_text(f'upstreams:\n  default: {{url: "http://127.0.0.1:9"}}\n{text}\n')
     result = command('config', 'check', '--json', file)

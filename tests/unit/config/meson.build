@@ -1,6 +1,7 @@
 foreach file : [
     'check/test_approvals.c',
     'check/test_errors.c',
+    'check/test_fixes.c',
     'check/test_inboxes.c',
     'check/test_notify.c',
     'check/test_rules.c',
