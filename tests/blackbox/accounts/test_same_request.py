@@ -159,13 +159,16 @@ def test_a_random_key_may_be_in_the_body(gate, upstream, path):
 
 
 @pytest.mark.parametrize('name', [
-    'X-Correlation-ID', 'x-ms-client-request-id', 'X-Amzn-Trace-Id', 'sentry-trace', 'X-B3-SpanId', 'baggage',
-    'X-Datadog-Parent-Id', 'X-Amz-Date', 'amz-sdk-request', 'X-Retry-Count', 'X-Attempt', 'X-Hub-Signature-256',
-    'OK-ACCESS-TIMESTAMP', 'X-Auth-Nonce', 'DPoP', 'X-SDK-Version', 'Via', 'CF-Ray', 'Sec-Fetch-Site', 'Referer',
-    'X-CSRF-Token', 'Content-MD5', 'Counterfoil-Step', 'X-Envoy-Attempt-Count', 'Stripe-Client-Telemetry',
-    'Postman-Token', 'X-Unique-ID', 'X-Fapi-Interaction-Id', 'X-Captcha-Token', 'X-Original-URI', 'X-Forwarded-Path',
-    'Jenkins-Crumb', 'X-RequestDigest', 'X-Authenticity-Token'])
+    'X-Correlation-ID',
+    'X-Auth-Nonce',
+    'DPoP',
+    'X-CSRF-Token',
+    'Counterfoil-Step',
+    'Postman-Token',
+    'X-Captcha-Token',
+    'X-Authenticity-Token'])
 def test_a_header_of_the_attempt_may_change(gate, upstream, path, token, name):
+    # tests/unit/gate/caller/test_attempt_headers.c has more names.
     retries = [{name: '1', 'Cookie': 'AWSALB=1; session=a'}, {name: '2', 'Cookie': 'session=a; _ga=2'},
                {'Prefer': 'wait=5', 'Cookie': 'session=a'}]
     outcomes = [gate.post(path, token, headers={**SHARED, **each}).outcome for each in retries]
