@@ -45,10 +45,10 @@ def test_pair(gate, upstream, token, pair):
     assert upstream.effects(since=mark) == 1
 
 
-@pytest.mark.parametrize('pair', [p for p in PAIRS if p['want'] in ('same', 'differ')],
-                         ids=[p['name'] for p in PAIRS if p['want'] in ('same', 'differ')])
-def test_pair_the_other_way_round(gate, upstream, token, pair):
-    # Shows that which of the two came first makes no difference.
+@pytest.mark.parametrize('want', ['same', 'differ'])
+def test_pair_the_other_way_round(gate, upstream, token, want):
+    # Shows that which of the two came first makes no difference. The unit test compares the hashes of every pair.
+    pair = next(p for p in PAIRS if p['want'] == want)
     mark = upstream.mark()
     first, second = send(gate, pair['b'], token), send(gate, pair['a'], token)
     assert is_created(first), first
