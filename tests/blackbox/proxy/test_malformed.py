@@ -235,9 +235,11 @@ def test_accepted(gate, nginx, upstream, token, message):
     message = message.replace(b'malformed-message', token.encode())
     assert exchange(nginx.port, message, more=0)[0] == [201]
     mark = upstream.mark()
-    statuses, is_closed = exchange(gate.port, message)
-    assert statuses == [201] and not is_closed
-    assert len(upstream.seen(since=mark)) == 1
+    with gate.connect() as connection:
+        connection.send(message)
+        assert connection.read_response().status == 201
+        assert gate.get('/next', connection=connection).status == 200
+    assert [seen.method for seen in upstream.seen(since=mark)] == ['POST', 'GET']
 
 
 def mutants(seed, count):
