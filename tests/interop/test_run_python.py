@@ -82,6 +82,21 @@ def test_every_retry_was_replayed(setups, setup):
     assert setups[setup].replayed.result(2 * SECONDS) >= len(SETUPS[setup][3])
 
 
+@pytest.mark.parametrize('is_tls', [False, True])
+def test_a_chunked_body_of_debians_requests(tmp_path, is_tls):
+    """That version bypasses its own proxy support for such a body. The write arrives, and its repeat is held."""
+    certs = Certificates(tmp_path / 'certs')
+    script = 'import requests, sys\nfor _ in "12": print(requests.post(sys.argv[1], iter([b"a", b"b"])).status_code)'
+    with contextlib.ExitStack() as cleanup:
+        shell, api = Shell(tmp_path), Upstream(tls=certs.server() if is_tls else None)
+        for each in (shell, api):
+            cleanup.callback(each.stop)
+        ran = shell.under(('--host', api.url.partition('//')[2], '--guard', 'POST /*'),
+                          ('/usr/bin/python3', '-c', script, api.url + '/notes'), {'SSL_CERT_FILE': certs.ca},
+                          seconds=SECONDS)
+        assert (ran.stdout.split(), api.effects('/notes')) == (['201', '409'], 1), ran.stderr
+
+
 def test_ca_variables_do_not_override_a_clients_own_roots(tmp_path):
     """requests, pip and boto3 prefer their variables to `Session.verify`, pip.conf and the AWS configuration file."""
     own, usual = Certificates(tmp_path / 'own'), Certificates(tmp_path / 'usual')

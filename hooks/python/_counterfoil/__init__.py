@@ -13,7 +13,7 @@ from .children import patch_subprocess
 from .connections import patch_socket
 from .event_loops import patch_aiodns, patch_uvloop
 from .hosts import DESCRIPTION, Run, runs
-from .proxies import patch_httpx, patch_urllib
+from .proxies import patch_chunked_requests, patch_httpx, patch_urllib
 from .trust import patch_pyopenssl, patch_ssl
 from .variables import restore_variables
 
@@ -25,7 +25,7 @@ PATCHES = {'socket': patch_socket, 'ssl': patch_ssl, 'subprocess': patch_subproc
            'OpenSSL.SSL': patch_pyopenssl, 'aiohttp.resolver': patch_aiodns, 'uvloop': patch_uvloop,
            'httpx._utils': patch_httpx, 'requests.sessions': patch_requests,
            'pip._vendor.requests.sessions': patch_requests, 'pip._internal.configuration': patch_pip,
-           'botocore.configprovider': patch_botocore}
+           'botocore.configprovider': patch_botocore, 'requests.adapters': patch_chunked_requests}
 
 
 def patch(name: str, module: Any) -> None:

@@ -1,4 +1,4 @@
-"""Keeps requests to other hosts away from the listener."""
+"""Keeps requests to other hosts, and those that cannot use a proxy, away from the listener."""
 from __future__ import annotations
 
 import os
@@ -38,6 +38,20 @@ def patch_urllib(request: Any) -> None:
     put(request, 'proxy_bypass', proxy_bypass)
     before(request, 'getproxies', restore_variables)
     before(request, 'getproxies_environment', restore_variables)
+
+
+def patch_chunked_requests(adapters: Any) -> None:
+    """requests before 2.29 cannot send a chunked body through a proxy. Without one, its socket is still intercepted."""
+    original = adapters.HTTPAdapter.send
+
+    def send(self: Any, request: Any, *arguments: Any, **named: Any) -> Any:
+        is_chunked = request.body is not None and 'Content-Length' not in request.headers
+        if is_chunked and can_skip_listener([adapters.select_proxy(request.url, named.get('proxies'))]):
+            named['proxies'] = {}
+        return original(self, request, *arguments, **named)
+
+    if 'putrequest' in original.__code__.co_names:
+        put(adapters.HTTPAdapter, 'send', send)
 
 
 def patch_httpx(utils: Any) -> None:
