@@ -3,6 +3,7 @@ foreach file : [
     'background/test_plan.c',
     'background/test_steps.c',
     'caller/test_account.c',
+    'caller/test_attempt_headers.c',
     'caller/test_name_cache.c',
     'flow/test_face.c',
     'flow/test_repeat.c',
@@ -21,5 +22,13 @@ foreach file : [
   subject = fs.stem(file).substring(5)
   test('gate ' + subject,
     executable('test_gate_' + subject, file, dependencies: [faulty_store_dep, unit_dep]),
+    suite: 'unit')
+endforeach
+
+foreach subject : ['probe_properties', 'probe_vectors']
+  test('gate ' + subject,
+    executable('test_gate_' + subject, 'upstream/test_' + subject + '.c', 'upstream/probe_case.c',
+      dependencies: unit_dep),
+    env: {'PROBE_VECTORS': meson.project_source_root() / 'tests/vectors/probes.json'},
     suite: 'unit')
 endforeach
