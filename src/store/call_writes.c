@@ -29,6 +29,17 @@ struct str call_writes_of(const struct store_operation *operation)
 		       : STR("");
 }
 
+size_t call_writes_read(const struct store_operation *operation,
+			struct operation_id out[CALL_WRITES_MAX])
+{
+	struct str rest = call_writes_of(operation), text;
+	size_t count = 0;
+
+	while (rest.len && count < CALL_WRITES_MAX && str_split(&rest, ',', &text))
+		count += operation_id_read(text, &out[count]);
+	return count;
+}
+
 bool call_writes_belie_failure(const struct store_operation *operation)
 {
 	for (size_t i = 0; operation->state == STATE_FAILED && i < operation->write_count; i++) {

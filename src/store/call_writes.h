@@ -18,6 +18,10 @@ struct str call_writes_encode(const struct operation_id *ids, size_t count, stru
 /* The operation IDs, separated by commas; empty if it lists none. */
 struct str call_writes_of(const struct store_operation *operation);
 
+/* Parses them, and returns their number. */
+size_t call_writes_read(const struct store_operation *operation,
+			struct operation_id out[CALL_WRITES_MAX]);
+
 /* After a find or list: did the tool report an error although one of its writes has completed? */
 bool call_writes_belie_failure(const struct store_operation *operation);
 

@@ -3,13 +3,15 @@
  * a resource that does not exist.
  *
  * Each DELETE leaves four aliases: for its host, its path, the name that ends its path, and the
- * collection before that name.
+ * collection before that name. It leaves them again without the host, for tool calls: the stored
+ * writes of a call do not have their host's digest.
  */
 #include "store/logic/task_list.h"
 
 #include "core/creation.h"
 #include "core/fingerprint/coding.h"
 #include "core/text.h"
+#include "store/call_writes.h"
 
 enum { PARENTS_MAX = 16, DECODED_MAX = 16 * 1024 * 1024, SCRATCH_MAX = 64 * 1024 * 1024 };
 
@@ -34,7 +36,7 @@ static struct str collection_of(struct str path)
 	return path;
 }
 
-int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_t op)
+static int add_aliases(struct ledger *ledger, const struct store_task *task, int64_t op)
 {
 	const struct ledger_alias alias = {.op = op};
 	struct arena mem;
@@ -59,6 +61,15 @@ int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_
 	}
 	arena_fini(&mem);
 	return r;
+}
+
+int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_t op)
+{
+	const struct store_task anywhere = {.runs[TASK_OF_RUN] = task->runs[TASK_OF_RUN],
+					    .path = task->path};
+	int r = add_aliases(ledger, task, op);
+
+	return r == 0 ? add_aliases(ledger, &anywhere, op) : r;
 }
 
 /* The store is below the HTTP codec, and stored lines are well formed. */
@@ -142,13 +153,50 @@ static int find_in(struct ledger *ledger, const struct store_task *task, enum ta
 	return r;
 }
 
+/* A DELETE that the call itself sent does not count, so each write takes the last one's ID. */
+static int find_in_call(struct ledger *ledger, const struct store_task *task,
+			const struct store_operation *call)
+{
+	struct store_task anywhere = {.runs[TASK_OF_RUN] = task->runs[TASK_OF_RUN]};
+	struct operation_id ids[CALL_WRITES_MAX];
+	size_t count = call_writes_read(call, ids);
+	int r = count ? is_later(ledger, alias_of(&anywhere, TASK_OF_RUN, "deleted host", STR("")),
+				 call)
+		      : 0;
+
+	if (r <= 0)
+		return r;
+	r = 0;
+	for (size_t i = 0; r == 0 && i < count; i++) {
+		struct store_operation *write;
+		struct arena mem;
+
+		arena_init(&mem, INT32_MAX);
+		r = ledger_read(ledger, id_op(&ids[i]), &mem, &write);
+		if (r == 0)
+			r = ledger_read_answer(ledger, &mem, write);
+		if (r == 0 && write->state == STATE_COMPLETED &&
+		    !str_equal(write->method, STR("DELETE"))) {
+			anywhere.path = write->path;
+			write->id = ids[count - 1];
+			r = find_in(ledger, &anywhere, TASK_OF_RUN, write);
+		} else if (r > 0) {
+			r = 0; /* purged */
+		}
+		arena_fini(&mem);
+	}
+	return r;
+}
+
 int task_find_delete(struct ledger *ledger, const struct store_task *task,
 		     const struct store_operation *record)
 {
 	int r = 0;
 
-	if (!task->path.len || task->is_delete || record->state != STATE_COMPLETED)
+	if (task->is_delete || record->state != STATE_COMPLETED)
 		return 0;
+	if (!task->path.len)
+		return find_in_call(ledger, task, record);
 	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++)
 		r = task->runs[of].run ? find_in(ledger, task, of, record) : 0;
 	return r;

@@ -321,13 +321,10 @@ static int store_receipt(struct ledger *ledger, const struct store_receipt *rece
 /* The replay of a tool call stands for the HTTP writes that it made. */
 static int mark_call_writes(struct ledger *ledger, int64_t run, const struct store_operation *call)
 {
-	struct str rest = call_writes_of(call), text;
 	struct operation_id ids[CALL_WRITES_MAX];
-	size_t count = 0;
+	size_t count = call_writes_read(call, ids);
 	int r = 0;
 
-	while (rest.len && count < CALL_WRITES_MAX && str_split(&rest, ',', &text))
-		count += operation_id_read(text, &ids[count]);
 	for (size_t i = 0; r >= 0 && i < count; i++) {
 		r = ledger_id_of(ledger, id_op(&ids[i]), STR(""), &ids[i]);
 		if (r == 0)

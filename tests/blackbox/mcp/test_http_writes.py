@@ -270,6 +270,21 @@ def test_restarted_task_finishes_a_failed_call_by_confirming_it(case, monkeypatc
     assert succeeds(case.confirm(result if fresh else case.call(*steps))) and case.effects('a') == [2]
 
 
+@pytest.mark.skipif(ON_POSTGRES, reason='a task would need an API key')
+def test_restarted_task_holds_only_the_call_whose_creation_it_deleted(case):
+    """A call that deleted its own temporary item is still replayed."""
+    kept, temporary, deleted = (case.step(name, answer(body=b'{"id":"%s7"}' % name.encode())) for name in 'abc')
+    calls = [kept], [temporary, case.step('b/b7', method='DELETE')], [deleted]
+    case.start('--task', case.name, nesting='run outside')
+    assert all(succeeds(case.call(*steps)) for steps in calls)
+    assert succeeds(case.call(case.step('c/c7', method='DELETE'), tool='run_command'))
+    case.client.close()
+    case.start('--task', case.name, nesting='run outside')
+    results = [case.call(*steps) for steps in calls]
+    assert [outcome(result) for result in results] == ['replayed', 'replayed', 'possible-repeat']
+    assert succeeds(case.confirm(results[2])) and case.effects('a', 'b', 'c') == [1, 1, 2]
+
+
 @pytest.mark.parametrize('status, tool', [(418, 'create_issue'), (429, 'create_issue'), (429, 'run_command')])
 def test_retry_that_fails_before_its_first_write_keeps_the_task(case, status, tool):
     """After a 418, the server rejects the call as invalid."""
