@@ -99,7 +99,7 @@ test-slow: build-tests ## the fault, crash and status sweeps that make test only
 test-interop: build ## real SDKs, CLIs, MCP servers, Gitea, Varnish and nginx; needs micromamba
 	@tools/setup interop
 	@tests/interop/setup
-	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/interop
+	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) -n 2 --dist loadfile tests/interop
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil tests/interop/conversations/isolate env \
 		$(PYTEST) tests/interop/conversations
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil tests/interop/conversations/isolate env \
