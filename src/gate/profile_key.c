@@ -1,7 +1,7 @@
 /* See profile_key.h. Pure. */
 #include "gate/profile_key.h"
 
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 
 bool profile_key_applies(const struct policy *policy)
 {
@@ -29,6 +29,6 @@ int64_t profile_key_usable_ms(const struct policy *policy)
 
 bool profile_key_is_shared(const struct store_operation *operation)
 {
-	return pinned_read(operation->probe).key_source && operation->sent_ms &&
+	return recovery_record_read(operation->probe).key_source && operation->sent_ms &&
 	       operation->sent_ms < operation->created_ms;
 }

@@ -2,8 +2,9 @@
  * An upstream idempotency key that a profile declares.
  *
  * The API deduplicates by this key whatever the gateway knows, so the client's own key is forwarded
- * and its retries are passed on. The claim pins the key (core/rules/pinned.h), and every attempt
- * sends that. A downstream_key that the user declares is always derived, and none of this applies.
+ * and its retries are passed on. The claim stores the key (core/rules/recovery_record.h), and every
+ * attempt sends that. A downstream_key that the user declares is always derived, and none of this
+ * applies.
  */
 #ifndef GATE_PROFILE_KEY_H
 #define GATE_PROFILE_KEY_H

@@ -96,9 +96,9 @@ struct store_operation {
 	int64_t tenant;	    /* digest of its tenant-selecting headers; 0: not recorded */
 	struct store_origin origin;
 	struct str header_digests; /* of its first request; empty: not recorded */
-	struct str refusal;  /* failed, and a retry may correct it: see gate/upstream/refused.h */
-	bool is_corrected;   /* a corrected retry has taken over its key; out: find */
-	bool blocks_nothing; /* it is unknown, but needs no operator; out: find, list */
+	struct str refusal;	   /* failed, and a retry may correct it: see correctable.h */
+	bool is_corrected;	   /* a corrected retry has taken over its key; out: find */
+	bool blocks_nothing;	   /* it is unknown, but needs no operator; out: find, list */
 	struct store_job job;
 	int64_t owner;	      /* the gateway that may settle the current attempt; 0 on SQLite */
 	struct permit permit; /* out, when an attempt starts: check it just before sending */

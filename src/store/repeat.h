@@ -11,11 +11,11 @@
 /* How a claim finds an earlier operation. If it finds none, it uses its idempotency key. */
 enum store_match {
 	MATCH_UNTRACKED, /* by key */
-	MATCH_KEY,	 /* by key; from here on, a later MATCH_TWIN can find the operation */
-	MATCH_TWIN,  /* by call id; else by content, unless the operation's first STORE_DELIVERED
-			is window_ms old */
-	MATCH_NAMED, /* by id; STORE_ABSENT unless it is the account's */
-	MATCH_AGAIN, /* the same, but by key if that operation can be repeated by this claim */
+	MATCH_KEY,	 /* by key; from here on, a later MATCH_CONTENT can find the operation */
+	MATCH_CONTENT, /* by call id; else by content, unless the operation's first STORE_DELIVERED
+		       is window_ms old */
+	MATCH_NAMED,   /* by id; STORE_ABSENT unless it is the account's */
+	MATCH_AGAIN,   /* the same, but by key if that operation can be repeated by this claim */
 };
 
 enum { STORE_DIGESTS_MAX = 7 };
@@ -54,7 +54,7 @@ struct store_repeat {
 	int64_t window_ms;
 	struct str call_id;	   /* or empty */
 	bool binds_call_id;	   /* also to an operation that this claim did not make */
-	struct operation_id named; /* with MATCH_TWIN: confirmed in advance; or zero */
+	struct operation_id named; /* with MATCH_CONTENT: confirmed in advance; or zero */
 
 	/* Digests; 0: none. */
 	int64_t server;	     /* of a run's or wrapper's claim; a server may have many scopes */

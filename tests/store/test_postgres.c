@@ -177,7 +177,7 @@ static void a_changed_credential_is_detected(void **state)
 static void same_tool_call(struct store_command *claim, char round, char gateway)
 {
 	claim->operation.fingerprint = ruled_hash('f', round);
-	claim->claim.repeat = (struct store_repeat){.match = MATCH_TWIN, .window_ms = DAY_MS};
+	claim->claim.repeat = (struct store_repeat){.match = MATCH_CONTENT, .window_ms = DAY_MS};
 }
 
 static void a_repeated_tool_call_is_detected(void **state)

@@ -13,7 +13,7 @@
 #include "core/fingerprint/form.h"
 #include "core/fingerprint/media_type.h"
 #include "core/query.h"
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 #include "json/json.h"
 
 enum { DOWNSTREAM_KEY_BYTES = DOWNSTREAM_KEY_TEXT / 8 * 5 };
@@ -34,7 +34,7 @@ void downstream_key_write(const struct operation_id *id, char out[DOWNSTREAM_KEY
 struct str downstream_key_of(const struct operation_id *id, struct str pinned,
 			     char room[DOWNSTREAM_KEY_TEXT + 1])
 {
-	struct str key = pinned_read(pinned).key;
+	struct str key = recovery_record_read(pinned).key;
 
 	if (key.len)
 		return key;

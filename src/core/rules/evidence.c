@@ -10,8 +10,8 @@
 #include "core/name_words.h"
 #include "core/rules/downstream_key.h"
 #include "core/rules/hit_age.h"
-#include "core/rules/marker.h"
 #include "core/rules/match.h"
+#include "core/rules/paging.h"
 #include "core/rules/reshape.h"
 #include "core/rules/response.h"
 #include "core/rules/template.h"
@@ -276,13 +276,13 @@ static bool is_denial(const struct json_value *value, bool is_whole_body)
 	if (value->type == JSON_STRING && is_whole_body &&
 	    (str_find(value->string, ' ') < value->string.len || words_are(denial_texts, &text)))
 		return true;
-	return !marker_value_is_on(value);
+	return !paging_value_is_on(value);
 }
 
 static bool is_blank(const struct json_value *object)
 {
 	for (size_t i = 0; i < object->object.count; i++) {
-		if (marker_value_is_on(object->object.members[i].value))
+		if (paging_value_is_on(object->object.members[i].value))
 			return false;
 	}
 	return true;
@@ -357,7 +357,7 @@ static bool is_shown(const struct weighing *weighing, const struct json_value *v
 		if (!is_shown(weighing, value->object.members[i].value))
 			return false;
 	}
-	return !is_scalar(value) || !marker_value_is_on(value) ||
+	return !is_scalar(value) || !paging_value_is_on(value) ||
 	       evidence_contains(weighing->hit, value, weighing->mem);
 }
 

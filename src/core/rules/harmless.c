@@ -104,8 +104,8 @@ static bool is_echo(struct str name, const struct json_value *value,
 		    const struct harmless_context *context)
 {
 	struct str query = str_from_index(context->target, str_find(context->target, '?') + 1);
-	bool is_free_text = value->type == JSON_STRING && marker_count(value) < 0 &&
-			    marker_value_is_on(value) && !is_text(value, " true ");
+	bool is_free_text = value->type == JSON_STRING && paging_count(value) < 0 &&
+			    paging_value_is_on(value) && !is_text(value, " true ");
 	struct query_pair pair;
 
 	if (value->type == JSON_STRING && query.len && str_equal(value->string, query))
@@ -157,7 +157,7 @@ static bool is_harmless_link(const struct words *name, const struct json_value *
 
 	if (active && label && url)
 		return url->type == JSON_NULL ||
-		       (active->type == JSON_TRUE && marker_count(label) == 1);
+		       (active->type == JSON_TRUE && paging_count(label) == 1);
 	if (is_text(json_member(value, STR("rel")), " self first ") ||
 	    is_text(json_member(value, STR("relation")), " self first "))
 		return true;
@@ -206,9 +206,9 @@ static bool is_harmless_number(const struct words *name, int64_t count,
 static bool is_harmless_scalar(const struct words *name, const struct json_value *value,
 			       const struct harmless_context *context)
 {
-	int64_t count = marker_count(value);
+	int64_t count = paging_count(value);
 
-	if (marker_is_off(name, value, &context->page))
+	if (paging_is_off(name, value, &context->page))
 		return true;
 	if (value->type == JSON_TRUE || value->type == JSON_FALSE)
 		return words_are(flag_names, name) ||

@@ -2,11 +2,11 @@
 #ifndef CORE_HARMLESS_H
 #define CORE_HARMLESS_H
 
-#include "core/rules/marker.h"
+#include "core/rules/paging.h"
 
 /* Where a field stands in the response. */
 struct harmless_context {
-	struct marker_context page;
+	struct paging_context page;
 	const struct json_value *object; /* that it is a member of; NULL in a list */
 	struct words parent;		 /* the name of that object */
 	bool is_metadata;  /* every object above it encloses the result or describes the search */

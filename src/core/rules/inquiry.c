@@ -161,7 +161,7 @@ static bool is_earlier_failure(struct judging *judging, const struct json_value 
 static bool is_partial(struct judging *judging, size_t seen)
 {
 	static const char *const reasons[] = {
-		[PARTIAL_MARKER] =
+		[PARTIAL_PAGING] =
 			" announces more results. If it does not, list it in absent.ignore.",
 		[PARTIAL_AMBIGUOUS] = " is repeated or is not valid JSON.",
 		[PARTIAL_UNKNOWN] =

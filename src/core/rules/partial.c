@@ -2,7 +2,7 @@
  * Checks everything that a search response contains beside its result.
  *
  * An empty page may be followed by a full one, and a search that gives up may return nothing. No
- * list of markers is complete, so each field must be empty, harmless or ignored by the operator.
+ * list of signs is complete, so each field must be empty, harmless or ignored by the operator.
  */
 #include "core/rules/partial.h"
 
@@ -111,8 +111,8 @@ static enum partial_kind check_field(struct walk *walk, struct str name,
 	if (!is_enclosing) {
 		bool is_shard_count = words_are(" shards clusters ", &context.parent);
 
-		if (!is_shard_count && marker_field(&words, value, &context.page))
-			return PARTIAL_MARKER;
+		if (!is_shard_count && paging_field(&words, value, &context.page))
+			return PARTIAL_PAGING;
 		if ((value->type != JSON_FALSE && !response_is_set(value)) ||
 		    harmless_field(name, value, &context) || is_tool_text(walk, value, context.mem))
 			return PARTIAL_NONE;
@@ -140,7 +140,7 @@ static enum partial_kind check_contents(struct walk *walk, const struct json_val
 	if (value->type == JSON_ARRAY)
 		count = value->array.count;
 	context.object = is_object ? value : NULL;
-	context.page.says_last_page |= is_object && marker_says_last_page(value);
+	context.page.says_last_page |= is_object && paging_says_last_page(value);
 	for (size_t i = 0; i < count; i++) {
 		char index[INDEX_TEXT];
 		struct json_member field =
@@ -190,7 +190,7 @@ static enum partial_kind check_body(const struct rule_inquiry *inquiry,
 	return kind;
 }
 
-static bool find_marker_header(const struct rule_inquiry *inquiry,
+static bool find_paging_header(const struct rule_inquiry *inquiry,
 			       const struct inquiry_input *input, size_t seen, struct arena *mem,
 			       struct str *out_name)
 {
@@ -200,7 +200,7 @@ static bool find_marker_header(const struct rule_inquiry *inquiry,
 		struct str name = str_of(line.at, str_find(line, ':'));
 
 		line.len = str_find(line, '\r');
-		if (marker_header(name, str_trim(str_from_index(line, name.len + 1)), input->target,
+		if (paging_header(name, str_trim(str_from_index(line, name.len + 1)), input->target,
 				  seen, mem) &&
 		    !inquiry_ignores(inquiry, name)) {
 			*out_name = name;
@@ -216,16 +216,16 @@ enum partial_kind partial_result(const struct rule_inquiry *inquiry,
 {
 	for (size_t i = 0; body && i < inquiry->absent_incomplete_count; i++) {
 		*out_field = inquiry->absent_incomplete[i];
-		if (marker_value_is_on(json_at(body, *out_field)) ||
+		if (paging_value_is_on(json_at(body, *out_field)) ||
 		    json_is_uncertain_at(body, *out_field))
-			return PARTIAL_MARKER;
+			return PARTIAL_PAGING;
 	}
 	*out_field = STR("");
 	if (input->status >= 300) /* an error document, not a page of results */
 		return PARTIAL_NONE;
 	if (input->status == 206)
 		return PARTIAL_STATUS;
-	if (find_marker_header(inquiry, input, seen, mem, out_field))
-		return PARTIAL_MARKER;
+	if (find_paging_header(inquiry, input, seen, mem, out_field))
+		return PARTIAL_PAGING;
 	return body ? check_body(inquiry, input, body, seen, mem, out_field) : PARTIAL_NONE;
 }

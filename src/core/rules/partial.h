@@ -7,7 +7,7 @@
 enum partial_kind {
 	PARTIAL_NONE,
 	PARTIAL_STATUS,	   /* 206 */
-	PARTIAL_MARKER,	   /* a known or declared marker of more results */
+	PARTIAL_PAGING,	   /* a known or declared sign of more results */
 	PARTIAL_AMBIGUOUS, /* a field that parsers read differently */
 	PARTIAL_UNKNOWN,   /* a field that is not known to be harmless */
 };

@@ -3,7 +3,7 @@
  * probe can recognise the result. Pure.
  *
  * The value derives from the operation's ID, so every attempt carries the same one. The rule is
- * stored with the operation (pinned.h), so a change of configuration does not move it.
+ * stored with the operation (recovery_record.h), so a change of configuration does not move it.
  */
 #ifndef CORE_REQUEST_MARKER_H
 #define CORE_REQUEST_MARKER_H

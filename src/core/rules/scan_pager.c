@@ -11,7 +11,7 @@
  */
 #include "core/rules/scan_pager.h"
 
-#include "core/rules/marker.h"
+#include "core/rules/paging.h"
 #include "core/rules/response.h"
 #include "core/text.h"
 
@@ -177,7 +177,7 @@ static bool announces_more(const struct scan_pager *pager, const struct scan_res
 {
 	return scan_next_link(response->headers).len ||
 	       (pager->rule->more.len &&
-		marker_value_is_on(json_at(response->body, pager->rule->more)));
+		paging_value_is_on(json_at(response->body, pager->rule->more)));
 }
 
 /* Whether the upstream is known to have had room for another item. */
@@ -245,7 +245,7 @@ static enum scan_progress advance_by_cursor(struct scan_pager *pager,
 	if (more && more->type == JSON_FALSE)
 		return SCAN_END;
 	if (!response_is_set(cursor))
-		return marker_value_is_on(more) ? SCAN_STUCK : SCAN_END;
+		return paging_value_is_on(more) ? SCAN_STUCK : SCAN_END;
 	if (cursor->type != JSON_STRING && cursor->type != JSON_NUMBER)
 		return SCAN_STUCK;
 	return json_canonical_str(cursor, mem, &pager->cursor) == 0 ? SCAN_MORE : SCAN_STUCK;

@@ -11,7 +11,7 @@
 
 #include "base/err.h"
 #include "config/project.h"
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 #include "gate/caller/account.h"
 #include "gate/upstream/transport.h"
 
@@ -532,7 +532,7 @@ bool background_is_reloading(struct gate *gate)
 static int64_t earliest_attempt_ms(const struct background *background, const struct ask *ask)
 {
 	const int64_t error_max_ms = 24 * 60 * 60 * 1000; /* more than a wrong time zone makes */
-	struct str gateway = pinned_read(ask->operation->probe).gateway;
+	struct str gateway = recovery_record_read(ask->operation->probe).gateway;
 	int64_t sent_ms = ask->operation->sent_ms - ask->clock_lost_ms;
 	int64_t started_ms = background->started_ms;
 

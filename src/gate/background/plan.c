@@ -11,7 +11,7 @@
 #include "core/backoff.h"
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 #include "core/token.h"
 #include "gate/caller/random_key.h"
 #include "gate/edits.h"
@@ -40,12 +40,13 @@ static bool has_probe(const struct plan_facts *facts)
 {
 	const struct action *action = facts->policy->action;
 
-	return action && action->probe.get.len && pinned_read(facts->operation->probe).question.len;
+	return action && action->probe.get.len &&
+	       recovery_record_read(facts->operation->probe).question.len;
 }
 
 bool plan_has_other_profile(const struct policy *policy, const struct store_operation *operation)
 {
-	struct str digest = pinned_read(operation->probe).profile;
+	struct str digest = recovery_record_read(operation->probe).profile;
 
 	return digest.len && !(policy->action && str_equal(digest, policy->action->profile_digest));
 }
@@ -56,7 +57,7 @@ const char *plan_question(const struct policy *policy, const struct store_operat
 	if (plan_has_other_profile(policy, operation))
 		return "the profile was changed after the request was sent";
 	if (!inquiry_unmark(&policy->action->probe, policy_service(policy),
-			    pinned_read(operation->probe).question, out_question))
+			    recovery_record_read(operation->probe).question, out_question))
 		return "the probe or its upstream was changed after the request was sent";
 	return NULL;
 }
@@ -105,7 +106,8 @@ static bool has_drawn_key(const struct plan_facts *facts)
 	struct str key = facts->operation->token;
 
 	if (str_starts_with(key, STR(KEYLESS_KEY_PREFIX)))
-		return pinned_read(facts->operation->probe).key_source != PINNED_KEY_CLIENTS;
+		return recovery_record_read(facts->operation->probe).key_source !=
+		       RECOVERY_KEY_CLIENTS;
 	return key_is_automatic(key) ||
 	       key_may_be_automatic(key,
 				    http_line_value(facts->request->headers, STR("User-Agent")));
@@ -154,7 +156,7 @@ bool plan_may_resend_after_probe(const struct plan_facts *facts)
 	struct str unused;
 
 	if (!action || action->rejects_repeat == REJECTS_NO_REPEAT || !facts->request->method.len ||
-	    !pinned_read(operation->probe).marker.len ||
+	    !recovery_record_read(operation->probe).marker.len ||
 	    plan_question(facts->policy, operation, &unused))
 		return false;
 	return facts->is_wished ||

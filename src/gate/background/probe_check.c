@@ -6,7 +6,7 @@
  */
 #include "gate/background/probe_check.h"
 
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 #include "core/rules/template.h"
 #include "gate/background/background_internal.h"
 
@@ -131,7 +131,7 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 	const struct store_operation *operation = &check->found.operation;
 	const struct action *action = settings_action(settings, operation->action);
 	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
-	const struct pinned pinned = pinned_read(operation->probe);
+	const struct recovery_record recovery = recovery_record_read(operation->probe);
 	struct str question;
 
 	if (check->found.result != 0)
@@ -144,9 +144,9 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 		return not_attached;
 	if (!action || !upstream || !action->probe.get.len)
 		return "The configuration declares no probe for this operation.";
-	if (!pinned.question.len && pinned.unmarked.len)
+	if (!recovery.question.len && recovery.unmarked.len)
 		return "The request could not carry the marker that the probe searches for.";
-	if (!pinned.question.len)
+	if (!recovery.question.len)
 		return "The request lacks a value that the probe needs, or was sent before the "
 		       "probe "
 		       "was declared.";

@@ -8,7 +8,7 @@
 #include "gate/background/reconciler_internal.h"
 
 #include "core/rules/downstream_key.h"
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 #include "gate/upstream/job.h"
 
 static void lose_job(struct trial *trial, const char *why)
@@ -181,7 +181,7 @@ static void follow_without_target(struct trial *trial)
 	if (trial->ask.facts.job != JOB_PENDING)
 		end_job(trial);
 	else if (trial->policy.action->probe.get.len &&
-		 pinned_read(trial->found.operation.probe).question.len)
+		 recovery_record_read(trial->found.operation.probe).question.len)
 		trial_probe(trial);
 	else if (trial->policy.action->job.get.len)
 		lose_job(trial, "the job cannot be polled: a value that job.get needs is missing");

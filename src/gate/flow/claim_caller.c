@@ -14,7 +14,7 @@
 #include "gate/caller/header_check.h"
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
-#include "gate/flow/lasting_digest.h"
+#include "gate/flow/action_intent.h"
 
 #include <endian.h>
 
@@ -170,7 +170,7 @@ static int add_origin(struct request *request, struct store_command *command)
 	if (evidence->is_in_query && request_unscoped_fingerprint(request, query, &content) != 0)
 		return FAIL_MEMORY;
 	describe_origin(request, &content, &command->operation.origin);
-	r = lasting_digest_of(request, query, &content);
+	r = action_intent_digest(request, query, &content);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	command->claim.former_origin = command->operation.origin;

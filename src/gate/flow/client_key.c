@@ -37,21 +37,22 @@ struct str client_key_of(const struct request *request)
 	return member && member->type == JSON_STRING ? member->string : STR("");
 }
 
-void client_key_pin(const struct request *request, struct pinned *pinned, struct store_claim *claim)
+void client_key_record(const struct request *request, struct recovery_record *recovery,
+		       struct store_claim *claim)
 {
 	const struct policy *policy = &request->policy;
 
 	if (!profile_key_applies(policy))
 		return;
-	pinned->key = client_key_of(request);
-	pinned->key_source = pinned->key.len ? PINNED_KEY_CLIENTS : PINNED_KEY_DERIVED;
+	recovery->key = client_key_of(request);
+	recovery->key_source = recovery->key.len ? RECOVERY_KEY_CLIENTS : RECOVERY_KEY_DERIVED;
 	/* A second budget for one payment would double what may be refunded. */
 	if (has_stored_credential(request) || request->rules.opens_budget)
 		return;
 	claim->key_sharing = (struct store_key_sharing){
 		.for_ms = profile_key_usable_ms(policy),
-		/* The probe is pinned with the client's key in it. */
-		.may_adopt = !pinned->key.len || !policy->action ||
+		/* The probe is stored with the client's key in it. */
+		.may_adopt = !recovery->key.len || !policy->action ||
 			     !template_has(policy->action->probe.get, STR(TEMPLATE_DOWNSTREAM_KEY)),
 		.is_header = policy->downstream_key.header.len > 0,
 	};
@@ -71,15 +72,15 @@ static bool is_refused(const struct request *request, bool is_altered)
 bool client_key_starts_anew(const struct request *request)
 {
 	const struct store_operation *operation = &request->command.operation;
-	const struct pinned pinned = pinned_read(operation->probe);
+	const struct recovery_record recovery = recovery_record_read(operation->probe);
 	bool is_altered = !hash_equal(&operation->fingerprint, &request->fingerprint);
 
 	/* A request that has waited for this operation gets its result. */
-	if (pinned.key_source != PINNED_KEY_CLIENTS || request->is_reuse ||
+	if (recovery.key_source != RECOVERY_KEY_CLIENTS || request->is_reuse ||
 	    request->result.has_operation ||
 	    !operation_id_equal(&request->replaces, &(struct operation_id){0}) ||
 	    request->input.repeat.match || request->command.claim.earlier.found_by ||
-	    !str_equal(pinned.key, client_key_of(request)) ||
+	    !str_equal(recovery.key, client_key_of(request)) ||
 	    time_add(operation->sent_ms, profile_key_usable_ms(&request->policy)) <=
 		    env_wall_ms(request->loop->env))
 		return false;

@@ -4,15 +4,15 @@
 #ifndef GATE_FLOW_CLIENT_KEY_H
 #define GATE_FLOW_CLIENT_KEY_H
 
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 #include "gate/flow/request.h"
 
 /* The key to forward, once the body is read. Empty: the gateway derives one, or none applies. */
 struct str client_key_of(const struct request *request);
 
-/* Sets the key in `pinned`, and says in the claim which other accounts' operations may share it. */
-void client_key_pin(const struct request *request, struct pinned *pinned,
-		    struct store_claim *claim);
+/* Sets the key in `recovery`, and tells the claim which other accounts may share it. */
+void client_key_record(const struct request *request, struct recovery_record *recovery,
+		       struct store_claim *claim);
 
 /*
  * Has the request met an operation of its key that did not execute, so that the API would judge the

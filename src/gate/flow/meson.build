@@ -1,11 +1,11 @@
 sources += files(
+  'action_intent.c',
   'claim_caller.c',
   'client_key.c',
   'delivery.c',
   'flow.c',
   'inbox.c',
   'inquiry.c',
-  'lasting_digest.c',
   'parse.c',
   'preview.c',
   'relay.c',

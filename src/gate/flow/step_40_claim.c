@@ -63,7 +63,7 @@ static int keep_request(struct request *request, struct store_command *command)
 	return lines->is_spoiled ? FAIL_MEMORY : r;
 }
 
-static int plan_marker(struct request *request, struct pinned *pinned)
+static int plan_marker(struct request *request, struct recovery_record *pinned)
 {
 	const struct buf *lines = request_lines(request);
 	const struct marker_request sent = {request->input.target, buf_str(lines),
@@ -74,7 +74,7 @@ static int plan_marker(struct request *request, struct pinned *pinned)
 						request->reading->body, request->mem, pinned);
 }
 
-static int pin_probe(struct request *request, struct pinned *pinned)
+static int pin_probe(struct request *request, struct recovery_record *pinned)
 {
 	const struct action *action = request->policy.action;
 	struct str probe = STR("");
@@ -99,14 +99,14 @@ static int pin_probe(struct request *request, struct pinned *pinned)
 /* The key, marker and probe that the operation keeps, whatever the configuration becomes. */
 static int pin_recovery(struct request *request, struct store_command *command)
 {
-	struct pinned pinned = {0};
+	struct recovery_record pinned = {0};
 	int r;
 
-	client_key_pin(request, &pinned, &command->claim);
+	client_key_record(request, &pinned, &command->claim);
 	r = request->policy.action ? pin_probe(request, &pinned) : 0;
 	if (r != 0)
 		return r;
-	command->operation.probe = pinned_write(&pinned, request->mem);
+	command->operation.probe = recovery_record_write(&pinned, request->mem);
 	return command->operation.probe.at ? 0 : FAIL_MEMORY;
 }
 

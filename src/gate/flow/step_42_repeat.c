@@ -7,7 +7,7 @@
  * To run the write, it claims again as itself and names the operation that it has passed. The store
  * then reports any other match, so two requests that pass the same operation cannot both run.
  *
- * News of an HTTP client can trail that client's next request, if another worker or gateway has it.
+ * An HTTP client's receipt can trail its next request, if another worker or gateway has it.
  * So while the operation is awaited, the request pauses briefly and claims again.
  */
 #include "gate/flow/repeat_facts.h"
@@ -29,7 +29,7 @@ enum {
 
 static void decide(struct request *request);
 static enum step carry_out(struct request *request);
-static bool pause_for_news(struct request *request);
+static bool pause_for_receipt(struct request *request);
 static bool is_only_observed(const struct request *request);
 static enum step run(struct request *request);
 static void adopt(struct request *request);
@@ -89,7 +89,7 @@ enum step step_repeat_start(struct request *request)
 	repeat->is_confirmed |= found_by == FOUND_BY_CONFIRMATION;
 	repeat->earlier = request->command.operation.id;
 	repeat->facts = repeat->match_facts | repeat_state_facts(request);
-	if (pause_for_news(request))
+	if (pause_for_receipt(request))
 		return FLOW_WAITS;
 	decide(request);
 	if (found_by && is_only_observed(request)) {
@@ -202,7 +202,7 @@ static bool expects_news(const struct request *request)
 }
 
 /* Notes what the request saw first, because the operation may end during the pause. */
-static bool pause_for_news(struct request *request)
+static bool pause_for_receipt(struct request *request)
 {
 	struct request_repeat *repeat = &request->repeat;
 	bool is_open = repeat->facts & REPEAT_OPEN;
@@ -373,7 +373,7 @@ static enum step hold(struct request *request)
 	const struct store_operation *operation = &request->command.operation;
 	struct store_repeat *repeat = &request->input.repeat;
 
-	if (repeat->match == MATCH_TWIN && operation_id_equal(&repeat->named, &operation->id)) {
+	if (repeat->match == MATCH_CONTENT && operation_id_equal(&repeat->named, &operation->id)) {
 		request->repeat = (struct request_repeat){0};
 		repeat->match = MATCH_AGAIN;
 		return STEP_CLAIM;

@@ -13,12 +13,12 @@
 #include "core/refusal.h"
 #include "core/text.h"
 #include "gate/caller/names.h"
-#include "gate/upstream/refused.h"
+#include "gate/upstream/correctable.h"
 
 /* The request, beside the refusals that may excuse a difference in its headers. */
 struct comparison {
 	struct request *request;
-	const struct refused *own;
+	const struct correctable *own;
 	struct store_operation *const *refusals;
 	size_t count;
 };
@@ -112,7 +112,7 @@ static bool is_same_caller(const struct comparison *comparison,
 	       !header_digests_differ(operation->header_digests, &check, HEADERS_FOR_RETRY, NULL);
 }
 
-static bool lines_differ(const struct comparison *comparison, const struct refused *refused,
+static bool lines_differ(const struct comparison *comparison, const struct correctable *refused,
 			 enum header_role (*roles)(const void *context, struct header_name name))
 {
 	const struct header_check check = {comparison->own->headers, roles, comparison};
@@ -120,7 +120,7 @@ static bool lines_differ(const struct comparison *comparison, const struct refus
 	return header_digests_differ(refused->headers, &check, HEADERS_FOR_REPEAT, NULL);
 }
 
-static bool has_same_content(const struct comparison *comparison, const struct refused *refused)
+static bool has_same_content(const struct comparison *comparison, const struct correctable *refused)
 {
 	const struct intent *own = &comparison->own->digests.intent;
 
@@ -131,7 +131,8 @@ static bool has_same_content(const struct comparison *comparison, const struct r
 
 /* Is it the refused request, apart from what a refusal asked for? */
 static bool is_same_write(const struct comparison *comparison,
-			  const struct store_operation *operation, const struct refused *refused)
+			  const struct store_operation *operation,
+			  const struct correctable *refused)
 {
 	return hash_equal(&comparison->own->digests.intent.target,
 			  &refused->digests.intent.target) &&
@@ -144,37 +145,37 @@ static bool is_at_authority(const struct request *request, const struct hash *au
 	struct str forwarded = request_header(request, STR("X-Forwarded-Host"));
 	struct hash host, proxy;
 
-	refused_authority(request_header(request, STR("Host")), &host);
-	refused_authority(str_trim(str_of(forwarded.at, str_find(forwarded, ','))), &proxy);
+	correctable_authority(request_header(request, STR("Host")), &host);
+	correctable_authority(str_trim(str_of(forwarded.at, str_find(forwarded, ','))), &proxy);
 	return hash_equal(authority, &(struct hash){0}) || hash_equal(authority, &host) ||
 	       hash_equal(authority, &proxy);
 }
 
 /* What the request changes of those things that this refusal asked for; NULL: none. */
-static const char *change_of(const struct comparison *comparison, const struct refused *refused)
+static const char *change_of(const struct comparison *comparison, const struct correctable *refused)
 {
 	const struct intent *own = &comparison->own->digests.intent;
 	const struct intent *before = &refused->digests.intent;
 
-	if (refused->digests.flags & REFUSED_QUERY && before->lacks_query && !own->lacks_query)
+	if (refused->digests.flags & CORRECTABLE_QUERY && before->lacks_query && !own->lacks_query)
 		return "sent the text of the persisted query";
-	if (!(refused->digests.flags & REFUSED_HEADERS))
+	if (!(refused->digests.flags & CORRECTABLE_HEADERS))
 		return NULL;
 	if (!hash_equal(&own->csrf, &before->csrf))
 		return "corrected the CSRF token";
 	return lines_differ(comparison, refused, if_asked_for) ? "corrected a header" : NULL;
 }
 
-static bool repeats_a_refusal(struct request *request, const struct refused *own)
+static bool repeats_a_refusal(struct request *request, const struct correctable *own)
 {
 	const struct store_claim *claim = &request->command.claim;
-	struct refused refused;
+	struct correctable refused;
 
 	for (size_t i = 0; i < claim->predecessor_count; i++) {
 		const struct comparison comparison = {request, own, &claim->predecessors[i], 1};
 
-		if (refused_read(claim->predecessors[i], &refused) &&
-		    !(refused.digests.flags & REFUSED_LOCATION) &&
+		if (correctable_read(claim->predecessors[i], &refused) &&
+		    !(refused.digests.flags & CORRECTABLE_LOCATION) &&
 		    is_same_write(&comparison, claim->predecessors[i], &refused) &&
 		    !change_of(&comparison, &refused))
 			return true;
@@ -183,17 +184,17 @@ static bool repeats_a_refusal(struct request *request, const struct refused *own
 }
 
 /* How the request corrects the key's newest operation, for the history; NULL: it does not. */
-static const char *correction_of(struct request *request, const struct refused *own)
+static const char *correction_of(struct request *request, const struct correctable *own)
 {
 	struct store_operation *newest = &request->command.operation;
 	const struct comparison comparison = {request, own, &newest, 1};
-	struct refused refused;
+	struct correctable refused;
 
-	if (!refused_read(newest, &refused) || request->is_maker ||
+	if (!correctable_read(newest, &refused) || request->is_maker ||
 	    request->command.claim.predecessor_count >= STORE_CORRECTIONS_MAX ||
 	    operation_id_equal(&newest->id, &request->correction.of))
 		return NULL;
-	if (!(refused.digests.flags & REFUSED_LOCATION))
+	if (!(refused.digests.flags & CORRECTABLE_LOCATION))
 		return is_same_write(&comparison, newest, &refused) &&
 				       !repeats_a_refusal(request, own)
 			       ? change_of(&comparison, &refused)
@@ -257,14 +258,14 @@ static bool replay_refusal(struct request *request, const struct store_operation
 }
 
 /* True: claim again, to send the newest operation. */
-static bool meet_earlier_form(struct request *request, const struct refused *own)
+static bool meet_earlier_form(struct request *request, const struct correctable *own)
 {
 	const struct store_claim *claim = &request->command.claim;
 	struct store_operation *newest = &request->command.operation;
 	struct store_operation *refusals[1 + STORE_CORRECTIONS_MAX] = {newest};
 	bool is_unsent = newest->state == STATE_QUEUED && !newest->is_dispatched;
 	bool is_redirected = false;
-	struct refused refused;
+	struct correctable refused;
 
 	for (size_t i = 0; i < claim->predecessor_count; i++) {
 		struct store_operation *earlier = refusals[1 + i] = claim->predecessors[i];
@@ -272,9 +273,9 @@ static bool meet_earlier_form(struct request *request, const struct refused *own
 		const struct comparison exact = {request, own, NULL, 0};
 		const struct comparison itself = {request, own, &earlier, 1};
 
-		if (!refused_read(earlier, &refused))
+		if (!correctable_read(earlier, &refused))
 			continue;
-		if (refused.digests.flags & REFUSED_LOCATION) {
+		if (refused.digests.flags & CORRECTABLE_LOCATION) {
 			if (is_same_write(&later, earlier, &refused))
 				return replay_refusal(request, earlier);
 			is_redirected = true;
@@ -313,14 +314,14 @@ static bool repeats_newest(const struct request *request)
 
 bool step_correct_review(struct request *request)
 {
-	struct refused_request sent = {
+	struct correctable_request sent = {
 		.policy = &request->policy,
 		.vault = request->worker->gate->vault,
 		.method = request->input.method,
 		.target = request->input.target,
 		.body = request->input.body,
 	};
-	struct refused own = {0};
+	struct correctable own = {0};
 	const char *change;
 
 	if (request->is_reuse || request->input.repeat.match || request->input.intake ||
@@ -328,7 +329,7 @@ bool step_correct_review(struct request *request)
 	    (!request->command.operation.refusal.len && !request->command.claim.predecessor_count))
 		return false;
 	sent.lines = buf_str(request_lines(request));
-	if (request->lines.is_spoiled || refused_describe(&sent, request->mem, &own) != 0)
+	if (request->lines.is_spoiled || correctable_describe(&sent, request->mem, &own) != 0)
 		return false;
 	restore(request);
 	change = correction_of(request, &own);

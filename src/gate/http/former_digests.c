@@ -4,7 +4,7 @@
 #include "base/err.h"
 #include "gate/caller/header_check.h"
 #include "gate/caller/tenant.h"
-#include "gate/flow/lasting_digest.h"
+#include "gate/flow/action_intent.h"
 #include "gate/headers.h"
 #include "gate/http/keyless.h"
 #include "gate/interception.h"
@@ -30,7 +30,7 @@ int former_digests_of(const struct request *request, const struct intent *sent,
 	struct declaration declaration = {policy_upstream(&request->policy)->name,
 					  request->fingerprint, request->input.caller.tenant};
 
-	if (lasting_digest_of(request, request->input.parts.query, &declaration.content) < 0)
+	if (action_intent_digest(request, request->input.parts.query, &declaration.content) < 0)
 		return FAIL_MEMORY;
 	out_digests->exact = out_digests->undeclared = digest_of(request, &declaration, true);
 	out_digests->variant = digest_of(request, &declaration, false);

@@ -262,7 +262,7 @@ static void start_detection(struct request *request)
 				    : policy->settings->repeat_window_ms;
 	request->input.repeat_kind = request_kind_of(request);
 	if (keyless->generated.len) {
-		repeat->match = MATCH_TWIN;
+		repeat->match = MATCH_CONTENT;
 		choose_transparent_mode(request);
 	} else {
 		repeat->matches_new_key = true;
@@ -339,7 +339,7 @@ static bool is_renewed(const struct request *request)
 
 	return (request->input.repeat.matches_new_key || key_is_automatic(earlier->token) ||
 		!str_equal(earlier->account, account)) &&
-	       !request_kind_is_pinned(request);
+	       !request_kind_matches_guard(request);
 }
 
 /* A slow store or upload can delay a retry's claim until a later retry has fetched the result. */

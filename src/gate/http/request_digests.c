@@ -17,7 +17,7 @@
 #include "core/text.h"
 #include "gate/caller/names.h"
 #include "gate/caller/tenant.h"
-#include "gate/flow/lasting_digest.h"
+#include "gate/flow/action_intent.h"
 #include "gate/headers.h"
 #include "gate/http/former_digests.h"
 #include "gate/interception.h"
@@ -52,7 +52,7 @@ int request_digests_add(const struct request *request, struct store_digests *dig
 	bool is_selective = selects_other_headers(request);
 	struct form forms[] = {{.is_stored = !is_selective},
 			       {.is_declared = true, .is_stored = true}};
-	size_t form_count = is_selective || lasting_has_command(request) ? 2 : 1;
+	size_t form_count = is_selective || action_intent_uses_fields(request) ? 2 : 1;
 	struct former_digests former;
 
 	for (size_t i = 0; i < form_count; i++) {
@@ -157,7 +157,7 @@ static struct str without_credentials(const struct request *request, struct str 
 static int read_intent(const struct request *request, const struct intent_request *sent,
 		       struct form *form, int strictness)
 {
-	return form->is_declared ? lasting_intent_of(request, *sent, &form->intents[strictness])
+	return form->is_declared ? action_intent_of(request, *sent, &form->intents[strictness])
 				 : intent_of(sent, &form->intents[strictness]);
 }
 
@@ -271,7 +271,7 @@ static struct hash digest_of(const struct request *request, const struct hash *c
 	hasher_add(&hasher, &form->intents[strictness].target, HASH_SIZE);
 	hasher_add(&hasher, &form->intents[strictness].content, HASH_SIZE);
 	if (form->is_declared)
-		lasting_add_selected(request, &hasher);
+		action_intent_add_headers(request, &hasher);
 	hasher_end(&hasher, &digest);
 	return digest;
 }
@@ -311,8 +311,8 @@ int request_digests_of_task(const struct request *request, struct hash *out)
 	struct str target = exchange->full_target;
 	const struct intent_request sent = as_sent(
 		request, has_authorization ? target : without_credentials(request, target, EXACT));
-	struct form form = {.is_declared =
-				    selects_other_headers(request) || lasting_has_command(request)};
+	struct form form = {.is_declared = selects_other_headers(request) ||
+					   action_intent_uses_fields(request)};
 	struct hasher hasher;
 	struct hash context;
 

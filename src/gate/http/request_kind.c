@@ -31,7 +31,7 @@ enum repeat_kind request_kind_of(const struct request *request)
 								       : REPEAT_FREE;
 }
 
-bool request_kind_is_pinned(const struct request *request)
+bool request_kind_matches_guard(const struct request *request)
 {
 	return request_kind_pattern(request->owner) == PATTERN_GUARD;
 }

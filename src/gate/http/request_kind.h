@@ -16,7 +16,7 @@ struct request;
 enum repeat_kind request_kind_of(const struct request *request);
 
 /* Does a --guard pattern of its run match it? */
-bool request_kind_is_pinned(const struct request *request);
+bool request_kind_matches_guard(const struct request *request);
 
 /* The kind of its run's pattern that matches. Always PATTERN_NONE outside `counterfoil run`. */
 enum pattern_kind request_kind_pattern(struct exchange *exchange);

@@ -88,7 +88,7 @@ static int64_t chosen_key(const struct request *request)
 /* Only a --guard pattern holds a write that has a new signature, or a key that an SDK drew. */
 static bool is_guarded(const struct request *request)
 {
-	return request_kind_is_pinned(request) ||
+	return request_kind_matches_guard(request) ||
 	       (request_kind_of(request) == REPEAT_GUARDED && !key_is_automatic(request->token) &&
 		!request->input.caller.evidence.signer);
 }
@@ -105,7 +105,7 @@ static int describe(struct request *request, struct store_task *task)
 		return FAIL_MEMORY;
 	if (!task->may_create)
 		return 0;
-	task->is_declared = request->policy.action || request_kind_is_pinned(request);
+	task->is_declared = request->policy.action || request_kind_matches_guard(request);
 	task->route = route_of(request, task);
 	task->key = chosen_key(request);
 	task->is_guarded = !task->key && is_guarded(request);

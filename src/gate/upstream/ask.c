@@ -296,7 +296,7 @@ void ask_failed(struct ask *ask, const char *why)
 static bool recall_marker(struct ask *ask)
 {
 	bool is_marked = ask->operation && ask->inquiry == &ask->policy->action->probe &&
-			 pinned_read(ask->operation->probe).marker.len;
+			 recovery_record_read(ask->operation->probe).marker.len;
 
 	if (is_marked ? marking_recall(ask->operation, &ask->request, ask->mem, &ask->marker,
 				       &ask->marked_text)

@@ -7,8 +7,8 @@
 #include "gate/upstream/transport.h"
 
 #include "core/fingerprint/coding.h"
+#include "gate/upstream/correctable.h"
 #include "gate/upstream/marking.h"
-#include "gate/upstream/refused.h"
 
 enum {
 	RETRY_AFTER_MAX_S = 86400,
@@ -257,7 +257,7 @@ void forward_done(struct forward *forward, enum sending sending)
 	}
 	warn_of_unfollowed_job(forward);
 	if (forward->transport == &transport_http)
-		forward->refusal = refused_write(forward);
+		forward->refusal = correctable_write(forward);
 	forward->reason = reason_of(forward);
 	forward->retry_after_s =
 		forward_retry_after_s(buf_str(&forward->first_headers), env_wall_ms(forward->env));

@@ -62,7 +62,7 @@ struct forward {
 	struct response_facts facts;
 	const char *reason; /* a sentence for the history, where the status does not say it all; or
 			       NULL */
-	struct str refusal; /* see refused.h */
+	struct str refusal; /* see correctable.h */
 	int retry_after_s;  /* as the service asked; -1: it did not */
 
 	/* out: the transport's, once it is done */

@@ -6,7 +6,7 @@
  */
 #include "gate/upstream/job.h"
 
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 #include "core/rules/template.h"
 #include "gate/upstream/ask.h"
 #include "gate/upstream/forward.h"
@@ -104,7 +104,8 @@ static struct str from_template(const struct job_source *source, struct arena *m
 					  body, mem, NULL),
 	};
 	if (template_fill_from(action->job.get, action, &values, mem, &target) != 0 ||
-	    template_set_key(pinned_read(source->operation->probe).key, mem, &target) != 0 ||
+	    template_set_key(recovery_record_read(source->operation->probe).key, mem, &target) !=
+		    0 ||
 	    template_finish(target, &source->operation->id, mem, &target) != 0)
 		return STR("");
 	return target;

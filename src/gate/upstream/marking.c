@@ -11,7 +11,8 @@
 #include "core/rules/signed_request.h"
 
 int marking_plan(const struct action *action, const struct marker_request *request,
-		 const struct json_value *parsed, struct arena *mem, struct pinned *pinned)
+		 const struct json_value *parsed, struct arena *mem,
+		 struct recovery_record *recovery)
 {
 	struct request_marker marker = {.rule = action->marker};
 	struct marker_result result = {.obstacle =
@@ -33,18 +34,18 @@ int marking_plan(const struct action *action, const struct marker_request *reque
 		result = request_marker_insert(&marker, request, &scratch);
 	request_marker_write(&marker.rule, result.adopted, &scratch, &stored);
 	if (result.obstacle)
-		pinned->unmarked = str_from(result.obstacle);
+		recovery->unmarked = str_from(result.obstacle);
 	else if (marker.value.len && !stored.is_spoiled)
-		pinned->marker = arena_str(mem, buf_str(&stored));
+		recovery->marker = arena_str(mem, buf_str(&stored));
 	buf_fini(&stored);
 	arena_fini(&scratch);
-	return pinned->marker.len || pinned->unmarked.len ? 0 : FAIL_MEMORY;
+	return recovery->marker.len || recovery->unmarked.len ? 0 : FAIL_MEMORY;
 }
 
 bool marking_apply(struct forward *forward)
 {
 	const struct marker_request request = {forward->target, forward->headers, forward->body};
-	struct str stored = pinned_read(forward->pinned).marker;
+	struct str stored = recovery_record_read(forward->pinned).marker;
 	struct marker_result result = {.obstacle = ""};
 	struct buf *kept = &forward->marked;
 	struct request_marker marker;
@@ -76,7 +77,7 @@ bool marking_recall(const struct store_operation *operation, const struct store_
 	struct marker_result result;
 	struct arena scratch;
 
-	if (!request_marker_read(pinned_read(operation->probe).marker, &operation->id, mem,
+	if (!request_marker_read(recovery_record_read(operation->probe).marker, &operation->id, mem,
 				 out_marker))
 		return false;
 	arena_init(&scratch, MARKER_MEMORY);

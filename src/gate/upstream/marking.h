@@ -2,16 +2,17 @@
 #ifndef GATE_MARKING_H
 #define GATE_MARKING_H
 
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 #include "core/rules/request_marker.h"
 #include "gate/upstream/forward.h"
 
 /*
- * Set pinned->marker, or pinned->unmarked if the request cannot carry the action's marker. The
+ * Set recovery->marker, or recovery->unmarked if the request cannot carry the action's marker. The
  * texts live in `mem`. `parsed` is the body, which only a GraphQL mutation needs. 0, FAIL_MEMORY.
  */
 int marking_plan(const struct action *action, const struct marker_request *request,
-		 const struct json_value *parsed, struct arena *mem, struct pinned *pinned);
+		 const struct json_value *parsed, struct arena *mem,
+		 struct recovery_record *recovery);
 
 /*
  * Replace the target and body of an attempt by their marked forms. False: its operation has a

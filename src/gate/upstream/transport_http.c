@@ -2,7 +2,7 @@
  * The HTTP transport: builds the call and classifies its response.
  *
  * What each sending adds is added here and nowhere else: the downstream key, derived from the
- * operation or pinned by it, the fencing number of its lock, and the gate's own credential. The
+ * operation or stored with it, the fencing number of its lock, and the gate's own credential. The
  * caller's own lines of those names are taken out, so that the service never sees two.
  */
 #include "gate/upstream/transport.h"
@@ -10,7 +10,7 @@
 #include "core/redirect.h"
 #include "core/refusal.h"
 #include "core/rules/downstream_key.h"
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 #include "core/text.h"
 #include "gate/caller/random_key.h"
 #include "gate/headers.h"
@@ -270,7 +270,7 @@ static bool is_shared_key(const struct policy *policy, const struct http_field *
 static bool changes_body(const struct forward *forward)
 {
 	return forward->policy->downstream_key.field.len &&
-	       pinned_read(forward->pinned).key_source != PINNED_KEY_CLIENTS;
+	       recovery_record_read(forward->pinned).key_source != RECOVERY_KEY_CLIENTS;
 }
 
 static void write_lines(struct forward *forward, const char *key)
@@ -279,7 +279,7 @@ static void write_lines(struct forward *forward, const char *key)
 	const struct rule_downstream_key *rule = &forward->policy->downstream_key;
 	struct str fencing = action && forward->fence ? action->lock.fencing : STR("");
 	struct buf *out = &forward->call_headers;
-	struct str lines = forward->headers, pinned = pinned_read(forward->pinned).key;
+	struct str lines = forward->headers, stored_key = recovery_record_read(forward->pinned).key;
 	bool lacks_key = rule->header.len > 0;
 	struct http_field field;
 
@@ -288,8 +288,8 @@ static void write_lines(struct forward *forward, const char *key)
 		return;
 	}
 	while (http_next_line(&lines, &field)) {
-		if (lacks_key && pinned.len && str_equal_nocase(field.name, rule->header)) {
-			http_write_field(out, field.name, pinned);
+		if (lacks_key && stored_key.len && str_equal_nocase(field.name, rule->header)) {
+			http_write_field(out, field.name, stored_key);
 			lacks_key = false;
 		}
 		if ((rule->header.len && text_names_header(field.name, rule->header)) ||
@@ -302,7 +302,7 @@ static void write_lines(struct forward *forward, const char *key)
 									: field.value);
 	}
 	if (lacks_key)
-		http_write_field(out, rule->header, pinned.len ? pinned : str_from(key));
+		http_write_field(out, rule->header, stored_key.len ? stored_key : str_from(key));
 	if (fencing.len)
 		http_write_field_u64(out, fencing, forward->fence);
 }
@@ -311,15 +311,15 @@ static void write_lines(struct forward *forward, const char *key)
 static bool write_body(struct forward *forward, const char *key, struct str *out_body)
 {
 	struct str field = forward->policy->downstream_key.field;
-	struct str pinned = pinned_read(forward->pinned).key;
+	struct str stored_key = recovery_record_read(forward->pinned).key;
 	char adopted[DOWNSTREAM_KEY_TEXT + 1];
 
 	*out_body = forward->body;
 	if (!changes_body(forward))
 		return true;
-	snprintf(adopted, sizeof(adopted), "%.*s", STR_ARG(pinned));
+	snprintf(adopted, sizeof(adopted), "%.*s", STR_ARG(stored_key));
 	if (downstream_key_insert(http_line_value(forward->headers, STR("Content-Type")),
-				  forward->body, field, pinned.len ? adopted : key,
+				  forward->body, field, stored_key.len ? adopted : key,
 				  &forward->call_body) != 0)
 		return false;
 	*out_body = buf_str(&forward->call_body);

@@ -1,7 +1,7 @@
 /* Describes a marker from the rule stored with its operation, which is the one that is sent. */
 #include "gate/view/marker_json.h"
 
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 #include "core/rules/request_marker.h"
 
 enum { SCRATCH_MAX = 8 * 1024 * 1024 };
@@ -42,24 +42,24 @@ static bool write_marked(struct json_writer *json, struct str stored, const stru
 
 void marker_member_json(struct json_writer *json, const struct store_operation *operation)
 {
-	const struct pinned pinned = pinned_read(operation->probe);
+	const struct recovery_record recovery = recovery_record_read(operation->probe);
 	struct arena mem;
 
 	json_name(json, "marker");
-	if (!pinned.marker.len && !pinned.unmarked.len) {
+	if (!recovery.marker.len && !recovery.unmarked.len) {
 		json_null(json);
 		return;
 	}
 	arena_init(&mem, SCRATCH_MAX);
 	json_open_object(json);
-	if (pinned.marker.len) {
-		json->out->is_spoiled |= !write_marked(json, pinned.marker, &operation->id, &mem);
+	if (recovery.marker.len) {
+		json->out->is_spoiled |= !write_marked(json, recovery.marker, &operation->id, &mem);
 	} else {
 		json_put_text(json, "value", STR(""));
 		json_put_text(json, "at", STR(""));
 		json_put_text(json, "description",
 			      arena_printf(&mem, "none, so the request is sent unchanged: %.*s",
-					   STR_ARG(pinned.unmarked)));
+					   STR_ARG(recovery.unmarked)));
 	}
 	json_close_object(json);
 	arena_fini(&mem);

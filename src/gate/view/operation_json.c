@@ -4,7 +4,7 @@
 #include "config/hosts.h"
 #include "config/project.h"
 #include "core/rules/downstream_key.h"
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
 #include "gate/profile_key.h"
@@ -480,7 +480,7 @@ static bool has_downstream_key(const struct store_operation *operation,
 		settings_upstream(settings, upstream_plain_name(operation->upstream));
 	struct policy policy;
 
-	if (pinned_read(operation->probe).key_source)
+	if (recovery_record_read(operation->probe).key_source)
 		return true;
 	if ((operation->action.len && !action) ||
 	    str_equal(operation->method, STR(TOOL_CALL_METHOD)))

@@ -115,7 +115,7 @@ static void read_identity(struct mcp_call *call, struct str meta, struct str arg
 		mcp_write_refuse(call->request, PROBLEM_KEY_MISSING,
 				 "Send an idempotency key in _meta[\"io.counterfoil/token\"].");
 	call->is_keyless = true;
-	input->repeat.match = MATCH_TWIN;
+	input->repeat.match = MATCH_CONTENT;
 	input->repeat.named = call->session->repeats.confirmed;
 	for (size_t i = 0; i < settings->mcp.call_ids.count && !input->repeat.call_id.len; i++) {
 		struct str id = SPAN_AT(meta, settings->mcp.call_ids.texts[i].at);

@@ -11,7 +11,7 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 #include "store/logic/rules.h"
 #include "store/logic/task.h"
 
@@ -275,8 +275,8 @@ static int keep_key_place(struct ledger *ledger, struct store_command *command,
 	struct arena mem;
 	int r;
 
-	if (pinned_read(record->probe).key_source ||
-	    !pinned_read(command->operation.probe).key_source)
+	if (recovery_record_read(record->probe).key_source ||
+	    !recovery_record_read(command->operation.probe).key_source)
 		return 0;
 	arena_init(&mem, INT32_MAX); /* the stored body was bounded when it was claimed */
 	r = ledger_read_request(ledger, id_op(&record->id), &mem, &stored);
@@ -342,7 +342,7 @@ static int claim_taken(struct ledger *ledger, struct store_command *command,
 	/* The status of a failure decides whether another request may take over a client's key. */
 	if (r == 0 && (claim_repeats(command, record) ||
 		       (record->state == STATE_FAILED &&
-			pinned_read(record->probe).key_source == PINNED_KEY_CLIENTS)))
+			recovery_record_read(record->probe).key_source == RECOVERY_KEY_CLIENTS)))
 		r = ledger_read_answer(ledger, command->mem, record);
 	if (r == 0)
 		r = ledger_read_corrected(ledger, command, record);

@@ -237,8 +237,8 @@ static int prefer_newer_variant(struct ledger *ledger, struct store_command *com
 	return r;
 }
 
-static int match_twin(struct ledger *ledger, struct store_command *command, int64_t now_ms,
-		      struct store_operation **out_record)
+static int match_content(struct ledger *ledger, struct store_command *command, int64_t now_ms,
+			 struct store_operation **out_record)
 {
 	const struct store_digests *digests = command->claim.repeat.digests;
 	enum store_found_by found_by = FOUND_IN_SCOPE;
@@ -274,7 +274,7 @@ static int match_new_key(struct ledger *ledger, struct store_command *command, i
 
 	if (r != STORE_ABSENT)
 		return r;
-	r = match_twin(ledger, command, now_ms, out_record);
+	r = match_content(ledger, command, now_ms, out_record);
 	if (*out_record && ledger_has_same_client_key(ledger, command, *out_record)) {
 		command->claim.earlier = (struct store_earlier){0};
 		*out_record = NULL;
@@ -340,8 +340,8 @@ int ledger_match(struct ledger *ledger, struct store_command *command, int64_t n
 	    (command->claim.permitted && command->claim.repeat.match == MATCH_AGAIN))
 		return r;
 	switch (command->claim.repeat.match) {
-	case MATCH_TWIN:
-		return match_twin(ledger, command, now_ms, out_record);
+	case MATCH_CONTENT:
+		return match_content(ledger, command, now_ms, out_record);
 	case MATCH_NAMED:
 		return ledger_read_own(ledger, command, &command->claim.repeat.named, out_record);
 	case MATCH_AGAIN:

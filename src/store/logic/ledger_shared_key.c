@@ -10,7 +10,7 @@
 
 #include "base/err.h"
 #include "core/rules/downstream_key.h"
-#include "core/rules/pinned.h"
+#include "core/rules/recovery_record.h"
 
 #include <stdio.h>
 
@@ -23,7 +23,7 @@ int ledger_share_key(struct ledger *ledger, struct store_command *claim,
 		     const struct store_operation *other)
 {
 	struct store_key_sharing *sharing = &claim->claim.key_sharing;
-	const struct pinned theirs = pinned_read(other->probe);
+	const struct recovery_record theirs = recovery_record_read(other->probe);
 	struct ledger_rule rule;
 	int r;
 
@@ -40,9 +40,10 @@ int ledger_share_key(struct ledger *ledger, struct store_command *claim,
 		if (r < 0 || !sharing->is_header || !(rule.flags & RULE_REQUEST))
 			return r < 0 ? r : 0;
 	}
-	if (theirs.key_source == PINNED_KEY_CLIENTS
+	if (theirs.key_source == RECOVERY_KEY_CLIENTS
 		    ? sharing->derived[0] ||
-			      !str_equal(theirs.key, pinned_read(claim->operation.probe).key)
+			      !str_equal(theirs.key,
+					 recovery_record_read(claim->operation.probe).key)
 		    : !share_derived(sharing, other))
 		return 0;
 	if (!sharing->sent_ms || other->sent_ms < sharing->sent_ms)
@@ -53,13 +54,14 @@ int ledger_share_key(struct ledger *ledger, struct store_command *claim,
 bool ledger_has_same_client_key(const struct ledger *ledger, const struct store_command *claim,
 				const struct store_operation *other)
 {
-	const struct pinned ours = pinned_read(claim->operation.probe);
-	const struct pinned theirs = pinned_read(other->probe);
+	const struct recovery_record ours = recovery_record_read(claim->operation.probe);
+	const struct recovery_record theirs = recovery_record_read(other->probe);
 	int64_t for_ms = claim->claim.key_sharing.for_ms;
 
 	return for_ms && !str_equal(other->account, claim->operation.account) &&
-	       ours.key_source == PINNED_KEY_CLIENTS && theirs.key_source == PINNED_KEY_CLIENTS &&
-	       str_equal(ours.key, theirs.key) && time_add(other->sent_ms, for_ms) > ledger->now_ms;
+	       ours.key_source == RECOVERY_KEY_CLIENTS &&
+	       theirs.key_source == RECOVERY_KEY_CLIENTS && str_equal(ours.key, theirs.key) &&
+	       time_add(other->sent_ms, for_ms) > ledger->now_ms;
 }
 
 static void set_derived(struct store_key_sharing *sharing, const struct store_operation *from)
@@ -87,21 +89,22 @@ void key_sharing_begin(struct store_command *claim, const struct store_operation
 
 	sharing->sent_ms = own ? INT64_MAX : 0; /* its key is decided already */
 	sharing->derived[0] = '\0';
-	if (own && sharing->for_ms && pinned_read(own->probe).key_source != PINNED_KEY_CLIENTS)
+	if (own && sharing->for_ms &&
+	    recovery_record_read(own->probe).key_source != RECOVERY_KEY_CLIENTS)
 		set_derived(sharing, own);
 }
 
 int key_sharing_apply(const struct store_command *claim, struct store_operation *record)
 {
 	const struct store_key_sharing *sharing = &claim->claim.key_sharing;
-	struct pinned pinned = pinned_read(record->probe);
+	struct recovery_record recovery = recovery_record_read(record->probe);
 
 	if (sharing->sent_ms)
 		record->sent_ms = sharing->sent_ms;
 	if (!sharing->derived[0])
 		return 0;
-	pinned.key_source = PINNED_KEY_DERIVED;
-	pinned.key = str_from(sharing->derived);
-	record->probe = pinned_write(&pinned, claim->mem);
+	recovery.key_source = RECOVERY_KEY_DERIVED;
+	recovery.key = str_from(sharing->derived);
+	record->probe = recovery_record_write(&recovery, claim->mem);
 	return record->probe.at ? 0 : FAIL_MEMORY;
 }

@@ -3,7 +3,7 @@
  * defaults work as they do in the fingerprint. A mutation is compared by its whole body, because
  * its hash alone belongs to no action.
  */
-#include "gate/flow/lasting_digest.h"
+#include "gate/flow/action_intent.h"
 
 #include "base/err.h"
 #include "core/fingerprint/intent.h"
@@ -11,7 +11,7 @@
 #include "core/name.h"
 #include "json/json.h"
 
-bool lasting_add_selected(const struct request *request, struct hasher *hasher)
+bool action_intent_add_headers(const struct request *request, struct hasher *hasher)
 {
 	const struct action *action = request->policy.action;
 	bool has_token = false;
@@ -41,21 +41,21 @@ static bool is_form(struct str content_type)
 	       media_type_kind(&media_type) == BODY_FORM;
 }
 
-bool lasting_has_command(const struct request *request)
+bool action_intent_uses_fields(const struct request *request)
 {
 	const struct action *action = request->policy.action;
 
 	return action && action->has_fields && !action->mutation.len && request->reading->command;
 }
 
-int lasting_intent_of(const struct request *request, struct intent_request sent,
-		      struct intent *out_intent)
+int action_intent_of(const struct request *request, struct intent_request sent,
+		     struct intent *out_intent)
 {
 	struct arena mem;
 	struct buf text;
 	int r;
 
-	if (!lasting_has_command(request))
+	if (!action_intent_uses_fields(request))
 		return intent_of(&sent, out_intent);
 	arena_init(&mem, request->mem->ceiling);
 	buf_init(&text, UINT32_MAX);
@@ -71,9 +71,9 @@ int lasting_intent_of(const struct request *request, struct intent_request sent,
 	return r;
 }
 
-int lasting_digest_of(const struct request *request, struct str query, struct hash *out_digest)
+int action_intent_digest(const struct request *request, struct str query, struct hash *out_digest)
 {
-	bool selects_token = lasting_add_selected(request, NULL);
+	bool selects_token = action_intent_add_headers(request, NULL);
 	struct intent_request sent = {
 		.method = request->input.method,
 		.content_type = request_header(request, STR("Content-Type")),
@@ -86,18 +86,18 @@ int lasting_digest_of(const struct request *request, struct str query, struct ha
 
 	if (!selects_token && !sent.content_encoding.len && !intent_may_be_adjustable(query) &&
 	    !intent_may_be_adjustable(sent.body))
-		return LASTING_DIGEST_NONE;
+		return ACTION_INTENT_NONE;
 	sent.target = arena_printf(request->mem, "%.*s?%.*s", STR_ARG(request->input.parts.path),
 				   STR_ARG(query));
-	if (!sent.target.at || lasting_intent_of(request, sent, &intent) != 0)
+	if (!sent.target.at || action_intent_of(request, sent, &intent) != 0)
 		return FAIL_MEMORY;
 	if (!intent.is_adjustable && !selects_token)
-		return LASTING_DIGEST_NONE;
+		return ACTION_INTENT_NONE;
 	hasher_init(&hasher);
 	hasher_add_part(&hasher, policy_upstream(&request->policy)->name);
 	hasher_add(&hasher, &intent.target, HASH_SIZE);
 	hasher_add(&hasher, &intent.content, HASH_SIZE);
-	lasting_add_selected(request, &hasher);
+	action_intent_add_headers(request, &hasher);
 	hasher_end(&hasher, out_digest);
 	return 0;
 }

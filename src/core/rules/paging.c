@@ -1,12 +1,12 @@
 /*
- * Recognises the common markers of paged and incomplete search results.
+ * Recognises the common signs of paged and incomplete search results.
  *
- * In a body, a marker only overrides a harmless reading and improves the explanation, because an
+ * In a body, a sign only overrides a harmless reading and improves the explanation, because an
  * unknown field is inconclusive too. Headers have too many other uses for that rule, so there an
- * opaque marker under an unknown name is missed. APIs combine the same few words in many ways, so a
+ * opaque sign under an unknown name is missed. APIs combine the same few words in many ways, so a
  * name is matched both whole and by its words.
  */
-#include "core/rules/marker.h"
+#include "core/rules/paging.h"
 
 #include "core/rules/response.h"
 
@@ -42,7 +42,7 @@ static const char unrelated_words[] =
 	" prev previous before first current sync no info learn per max limit rate ratelimit quota"
 	" request requests time ms seconds duration amount price cost bytes ";
 
-int64_t marker_count(const struct json_value *value)
+int64_t paging_count(const struct json_value *value)
 {
 	uint64_t parsed;
 	int64_t count;
@@ -53,16 +53,16 @@ int64_t marker_count(const struct json_value *value)
 											: -1;
 }
 
-bool marker_value_is_on(const struct json_value *value)
+bool paging_value_is_on(const struct json_value *value)
 {
 	if (value && value->type == JSON_STRING &&
 	    (str_equal_nocase(value->string, STR("false")) ||
 	     str_equal_nocase(value->string, STR("NO_MORE_RESULTS"))))
 		return false;
-	return value && response_is_set(value) && marker_count(value) != 0;
+	return value && response_is_set(value) && paging_count(value) != 0;
 }
 
-static bool names_more(const struct words *name, const struct marker_context *context)
+static bool names_more(const struct words *name, const struct paging_context *context)
 {
 	if (words_are(more_names, name) || words_include(more_words, name))
 		return true;
@@ -74,7 +74,7 @@ static bool names_more(const struct words *name, const struct marker_context *co
 static bool names_position(const struct words *name, const struct json_value *value)
 {
 	if (words_are(" offset ", name))
-		return value->type == JSON_STRING && marker_count(value) < 0;
+		return value->type == JSON_STRING && paging_count(value) < 0;
 	return words_are(position_names, name) ||
 	       (words_include(position_words, name) && !words_include(unrelated_words, name));
 }
@@ -87,7 +87,7 @@ static bool names_page_count(const struct words *name)
 	       (words_include(" pages ", name) && words_include(" num number nb ", name));
 }
 
-static bool names_total(const struct words *name, const struct marker_context *context)
+static bool names_total(const struct words *name, const struct paging_context *context)
 {
 	if (words_are(total_names, name))
 		return true;
@@ -101,26 +101,26 @@ static bool names_total(const struct words *name, const struct marker_context *c
 	       words_include(item_words, name);
 }
 
-bool marker_field(const struct words *name, const struct json_value *value,
-		  const struct marker_context *context)
+bool paging_field(const struct words *name, const struct json_value *value,
+		  const struct paging_context *context)
 {
 	const struct json_value *inner = json_member(value, STR("value")); /* Elasticsearch */
-	int64_t count = marker_count(inner ? inner : value);
+	int64_t count = paging_count(inner ? inner : value);
 
-	return (marker_value_is_on(value) && names_more(name, context)) ||
-	       (marker_value_is_on(value) && !context->says_last_page &&
+	return (paging_value_is_on(value) && names_more(name, context)) ||
+	       (paging_value_is_on(value) && !context->says_last_page &&
 		names_position(name, value)) ||
 	       (value->type == JSON_FALSE && words_are(last_names, name)) ||
 	       (count > (int64_t)context->seen && names_total(name, context)) ||
 	       (count > 1 && names_page_count(name)) ||
 	       (words_are(" shards ", name) &&
-		marker_value_is_on(json_member(value, STR("failed"))));
+		paging_value_is_on(json_member(value, STR("failed"))));
 }
 
-bool marker_is_off(const struct words *name, const struct json_value *value,
-		   const struct marker_context *context)
+bool paging_is_off(const struct words *name, const struct json_value *value,
+		   const struct paging_context *context)
 {
-	int64_t count = marker_count(value);
+	int64_t count = paging_count(value);
 
 	if (words_are(last_names, name) && value->type == JSON_TRUE)
 		return true;
@@ -131,12 +131,12 @@ bool marker_is_off(const struct words *name, const struct json_value *value,
 	if (names_position(name, value) && context->says_last_page)
 		return true;
 	/* A false under another name with the word "more" might say the opposite. */
-	return !marker_value_is_on(value) &&
+	return !paging_value_is_on(value) &&
 	       (words_are(more_names, name) ||
 		(names_more(name, context) && words_include(" has next ", name)));
 }
 
-bool marker_says_last_page(const struct json_value *object)
+bool paging_says_last_page(const struct json_value *object)
 {
 	for (size_t i = 0; i < object->object.count; i++) {
 		const struct json_member *member = &object->object.members[i];
@@ -191,19 +191,19 @@ static bool links_to_other_page(struct str value, struct str target)
 }
 
 /* X-Pagination: {"TotalCount": 25, "HasNext": true} */
-static bool holds_marker(const struct json_value *object, size_t seen)
+static bool has_paging_field(const struct json_value *object, size_t seen)
 {
 	for (size_t i = 0; object && object->type == JSON_OBJECT && i < object->object.count; i++) {
 		const struct words name = words_of(object->object.members[i].name);
 
-		if (marker_field(&name, object->object.members[i].value,
-				 &(struct marker_context){.seen = seen}))
+		if (paging_field(&name, object->object.members[i].value,
+				 &(struct paging_context){.seen = seen}))
 			return true;
 	}
 	return false;
 }
 
-bool marker_header(struct str text, struct str value, struct str target, size_t seen,
+bool paging_header(struct str text, struct str value, struct str target, size_t seen,
 		   struct arena *mem)
 {
 	const struct words name =
@@ -216,15 +216,15 @@ bool marker_header(struct str text, struct str value, struct str target, size_t 
 		return has_larger_range(value, seen);
 	if (str_equal_nocase(value, STR("false")))
 		field = (struct json_value){.type = JSON_FALSE};
-	if (marker_field(&name, &field, &(struct marker_context){.seen = seen}))
+	if (paging_field(&name, &field, &(struct paging_context){.seen = seen}))
 		return true;
 	if (words_include(unrelated_words, &name))
 		return false;
 	if (field.type == JSON_FALSE)
 		return words_end_in(" last complete done ", &name);
-	return (marker_value_is_on(&field) &&
+	return (paging_value_is_on(&field) &&
 		(words_include(header_words, &name) || words_end_in(" next more ", &name))) ||
 	       (!words_include(echo_words, &name) && links_to_other_page(value, target)) ||
 	       (str_starts_with(value, STR("{")) &&
-		holds_marker(response_json(STR(""), value, mem, NULL), seen));
+		has_paging_field(response_json(STR(""), value, mem, NULL), seen));
 }

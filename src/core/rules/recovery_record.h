@@ -2,33 +2,33 @@
  * What an operation keeps of its recovery rules when it is claimed (store_operation.probe), so that
  * a later configuration cannot change what it sends or how it is recovered.
  */
-#ifndef CORE_PINNED_H
-#define CORE_PINNED_H
+#ifndef CORE_RECOVERY_RECORD_H
+#define CORE_RECOVERY_RECORD_H
 
 #include "base/arena.h"
 
 /* The digits are stored; they never change. */
-enum pinned_key {
-	PINNED_KEY_NONE,    /* no profile declared a key, or an earlier release stored this */
-	PINNED_KEY_CLIENTS, /* `key` is the client's own */
-	PINNED_KEY_DERIVED, /* from this operation; or `key`, from an earlier one that it retries */
+enum recovery_key {
+	RECOVERY_KEY_NONE,    /* no profile declared a key, or an earlier release stored this */
+	RECOVERY_KEY_CLIENTS, /* `key` is the client's own */
+	RECOVERY_KEY_DERIVED, /* from this operation; or `key`, from the one that it retries */
 };
 
 /* No part but `key` contains a line break. Each may be empty. */
-struct pinned {
+struct recovery_record {
 	struct str question; /* of its probe, inquiry_mark()ed */
 	struct str marker;   /* request_marker_write() */
 	struct str unmarked; /* why the request could not be marked */
 	struct str profile;  /* action.profile_digest */
 	struct str gateway;  /* with a scan: the ID of the process whose clock dated the claim */
-	enum pinned_key key_source;
+	enum recovery_key key_source;
 	struct str key; /* the upstream idempotency key, unless it is derived from this operation */
 };
 
 /* The text to store, in `mem`; empty if every part is. `at` is NULL without memory. */
-struct str pinned_write(const struct pinned *pinned, struct arena *mem);
+struct str recovery_record_write(const struct recovery_record *recovery, struct arena *mem);
 
 /* The parts point into `stored`. */
-struct pinned pinned_read(struct str stored);
+struct recovery_record recovery_record_read(struct str stored);
 
 #endif

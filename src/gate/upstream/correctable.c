@@ -2,7 +2,7 @@
  * The digests are made when the refusal arrives, so a write that succeeds pays nothing for them.
  * Without memory nothing is stored, and the refusal is replayed to every retry.
  */
-#include "gate/upstream/refused.h"
+#include "gate/upstream/correctable.h"
 
 #include "base/err.h"
 #include "core/redirect.h"
@@ -14,7 +14,7 @@
 
 enum { RESPONSE_MAX = 256 * 1024 }; /* a claim may read every refusal of its key */
 
-_Static_assert(_Alignof(struct refused_digests) == 1, "stored without padding");
+_Static_assert(_Alignof(struct correctable_digests) == 1, "stored without padding");
 
 /* These are written by the gateway, so a client cannot correct them. */
 static const char own_names[] = "Via X-Forwarded-* X-Request-Id Accept-Encoding Host";
@@ -37,7 +37,7 @@ static size_t select_cookies(struct str cookies, struct header_value *out)
 	return count;
 }
 
-static size_t select_headers(const struct refused_request *request, struct header_value *out)
+static size_t select_headers(const struct correctable_request *request, struct header_value *out)
 {
 	const struct settings *settings = request->policy->settings;
 	struct str lines = request->lines;
@@ -60,8 +60,8 @@ static size_t select_headers(const struct refused_request *request, struct heade
 	return count;
 }
 
-int refused_describe(const struct refused_request *request, struct arena *mem,
-		     struct refused *out_refused)
+int correctable_describe(const struct correctable_request *request, struct arena *mem,
+			 struct correctable *out_refused)
 {
 	const struct intent_request content = {
 		.method = request->method,
@@ -97,7 +97,7 @@ static struct str without_default_port(struct str authority)
 	return authority;
 }
 
-void refused_authority(struct str authority, struct hash *out_hash)
+void correctable_authority(struct str authority, struct hash *out_hash)
 {
 	struct hasher hasher;
 
@@ -107,7 +107,7 @@ void refused_authority(struct str authority, struct hash *out_hash)
 }
 
 /* Digests the location as the client will request it, after gate/http/links.c has rewritten it. */
-static bool add_location(const struct forward *forward, struct refused_digests *digests)
+static bool add_location(const struct forward *forward, struct correctable_digests *digests)
 {
 	const struct settings_upstream *upstream = policy_upstream(forward->policy);
 	struct str location = http_line_value(buf_str(&forward->answer_headers), STR("Location"));
@@ -121,7 +121,7 @@ static bool add_location(const struct forward *forward, struct refused_digests *
 		      str_equal_nocase(without_default_port(next.authority),
 				       without_default_port(upstream->url.authority));
 	if (!is_upstream)
-		refused_authority(next.authority, &digests->authority);
+		correctable_authority(next.authority, &digests->authority);
 	if (base.len && !next.is_relative && (is_upstream || upstream->preserve_host))
 		next.target = redirect_without_base(next.target, base, forward->mem);
 	intent_of_target(next.target, &digests->location);
@@ -139,19 +139,19 @@ static uint8_t flags_of(const struct forward *forward)
 	    status_class_has(forward->policy->statuses->failed, status))
 		return 0;
 	if (status == 307 || status == 308)
-		return REFUSED_LOCATION;
+		return CORRECTABLE_LOCATION;
 	if (refusal_is_correctable(status))
-		flags |= REFUSED_HEADERS;
+		flags |= CORRECTABLE_HEADERS;
 	if ((forward->rpc == RPC_REJECTED ||
 	     (status / 100 == 4 && !outcome_is_inconclusive(status))) &&
 	    refusal_asks_for_query(buf_str(&forward->answer_body)))
-		flags |= REFUSED_QUERY;
+		flags |= CORRECTABLE_QUERY;
 	return flags;
 }
 
-struct str refused_write(const struct forward *forward)
+struct str correctable_write(const struct forward *forward)
 {
-	const struct refused_request request = {
+	const struct correctable_request request = {
 		.policy = forward->policy,
 		.vault = forward->vault,
 		.method = forward->method,
@@ -159,14 +159,14 @@ struct str refused_write(const struct forward *forward)
 		.lines = forward->headers,
 		.body = forward->body,
 	};
-	struct refused refused = {.digests.flags = flags_of(forward)};
+	struct correctable refused = {.digests.flags = flags_of(forward)};
 	size_t fixed = sizeof(refused.digests);
 	char *out;
 
-	if (!refused.digests.flags ||
-	    (refused.digests.flags & REFUSED_LOCATION && !add_location(forward, &refused.digests)))
+	if (!refused.digests.flags || (refused.digests.flags & CORRECTABLE_LOCATION &&
+				       !add_location(forward, &refused.digests)))
 		return STR("");
-	if (refused_describe(&request, forward->mem, &refused) != 0)
+	if (correctable_describe(&request, forward->mem, &refused) != 0)
 		return STR("");
 	out = arena_alloc(forward->mem, fixed + refused.headers.len);
 	if (!out)
@@ -176,7 +176,7 @@ struct str refused_write(const struct forward *forward)
 	return str_of(out, fixed + refused.headers.len);
 }
 
-bool refused_read(const struct store_operation *operation, struct refused *out_refused)
+bool correctable_read(const struct store_operation *operation, struct correctable *out_refused)
 {
 	if (operation->refusal.len <= sizeof(out_refused->digests))
 		return false;

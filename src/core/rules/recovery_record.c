@@ -1,0 +1,38 @@
+/* One part on each line. Earlier versions stored only the first, the question. */
+#include "core/rules/recovery_record.h"
+
+struct str recovery_record_write(const struct recovery_record *recovery, struct arena *mem)
+{
+	if (!recovery->marker.len && !recovery->unmarked.len && !recovery->profile.len &&
+	    !recovery->key_source)
+		return recovery->question.len ? recovery->question : STR("");
+	return arena_printf(
+		mem, "%.*s\n%.*s\n%.*s\n%.*s\n%.*s\n%d\n%.*s", STR_ARG(recovery->question),
+		STR_ARG(recovery->marker), STR_ARG(recovery->unmarked), STR_ARG(recovery->profile),
+		STR_ARG(recovery->gateway), (int)recovery->key_source, STR_ARG(recovery->key));
+}
+
+static struct str take_line(struct str *text)
+{
+	struct str line = str_of(text->at, str_find(*text, '\n'));
+
+	*text = str_from_index(*text, line.len + 1);
+	return line;
+}
+
+struct recovery_record recovery_record_read(struct str stored)
+{
+	struct recovery_record recovery;
+	uint64_t source;
+
+	recovery.question = take_line(&stored);
+	recovery.marker = take_line(&stored);
+	recovery.unmarked = take_line(&stored);
+	recovery.profile = take_line(&stored);
+	recovery.gateway = take_line(&stored);
+	recovery.key_source = str_to_u64(take_line(&stored), RECOVERY_KEY_DERIVED, &source)
+				      ? (enum recovery_key)source
+				      : RECOVERY_KEY_NONE;
+	recovery.key = stored;
+	return recovery;
+}
