@@ -8,8 +8,8 @@
 #include "attach/client.h"
 
 #include "attach/upgrade.h"
-#include "base/descriptors.h"
 #include "base/env.h"
+#include "base/exec.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -87,7 +87,7 @@ static void exec_gateway(const char *data, const struct attach_hello *with, int 
 	    dup2(open_log(directory), STDERR_FILENO) < 0 ||
 	    chdir(config[0] ? dirname(folder) : data) != 0)
 		return;
-	descriptors_close_from(STDERR_FILENO + 1);
+	exec_close_from(STDERR_FILENO + 1);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	unsetenv("COUNTERFOIL_KEY");

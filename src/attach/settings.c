@@ -8,7 +8,7 @@
 
 #include "attach/client.h"
 #include "config/mcp.h"
-#include "gate/reload.h"
+#include "gate/project.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

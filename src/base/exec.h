@@ -1,4 +1,4 @@
-/* Runs a user's command in place of this process. */
+/* Replaces this process with another program. */
 #ifndef BASE_EXEC_H
 #define BASE_EXEC_H
 
@@ -7,5 +7,8 @@
  * does not. Returns only on failure, with errno set.
  */
 void exec_command(char *const *command, char *const *variables);
+
+/* Closes `first` and every higher descriptor. Safe between fork() and exec(). */
+void exec_close_from(int first);
 
 #endif

@@ -7,7 +7,6 @@ sources += files(
   'ca_roots.c',
   'curl_exchange.c',
   'curl_setup.c',
-  'descriptors.c',
   'env.c',
   'err.c',
   'exec.c',

@@ -53,4 +53,14 @@ struct reading;
 /* While loading: reports invalid entries, and hosts that lead to two upstreams. */
 void check_hosts(struct reading *reading);
 
+/*
+ * Appends an upstream for each URL to freshly loaded settings. It is named like its URL, which no
+ * declared upstream can be. 0, FAIL_MEMORY.
+ */
+int settings_add_implicit_upstreams(struct settings *settings, const struct str *urls,
+				    size_t count);
+
+/* upstreams_inherit() for the upstreams from index `first` on. */
+int upstreams_inherit_from(struct reading *reading, size_t first);
+
 #endif

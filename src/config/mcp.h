@@ -25,7 +25,7 @@ struct settings_environment {
 
 struct settings_mcp_server {
 	struct str name;
-	bool is_implicit; /* not in the file: see mcp_approve.h */
+	bool is_implicit; /* not in the file: added for --approve */
 	bool is_remote;
 	struct str upstream_name;
 	size_t upstream;	  /* with is_remote: the index of that upstream */
@@ -60,5 +60,26 @@ const struct action *settings_tool_action(const struct settings *settings, struc
  */
 bool settings_admits_server(const struct settings *settings, struct str name);
 bool settings_admits_tool(const struct settings *settings, struct str server, struct str tool);
+
+/*
+ * The settings behind `counterfoil mcp --approve`, which no file declares: one built-in action, and
+ * an entry for each server that uses it.
+ */
+
+/* Always asks one approver. Operations store it as mcp:SERVER/TOOL. */
+extern const struct action settings_approve_action;
+
+/* No declared action has a colon in its name. */
+static inline bool settings_is_approve_action(struct str name)
+{
+	return str_starts_with(name, STR(SETTINGS_MCP_PREFIX));
+}
+
+/*
+ * The dispatcher serves only the servers in the settings. This adds to freshly loaded settings the
+ * implicit servers of `old`, and `name` unless it is empty. 0, FAIL_MEMORY.
+ */
+int settings_add_implicit_servers(struct settings *settings, const struct settings *old,
+				  struct str name);
 
 #endif

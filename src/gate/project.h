@@ -88,4 +88,10 @@ static inline struct generation *project_generation(const struct worker *worker,
 	return project ? project->generation : worker->generation;
 }
 
+/*
+ * Like gate_reload(), and adds an implicit server (config/mcp.h) unless `server` is empty.
+ * With a server, it also works without a configuration file.
+ */
+bool gate_reload_with_server(struct gate *gate, struct str server);
+
 #endif

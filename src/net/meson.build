@@ -14,7 +14,6 @@ sources += files(
   'connection_write.c',
   'exchange.c',
   'listener.c',
-  'local_peer.c',
   'loop.c',
   'receipt.c',
   'tls.c')

@@ -7,7 +7,6 @@ sources += files(
   'directory.c',
   'note_backlog.c',
   'notes.c',
-  'outage.c',
   'protection.c')
 
 subdir('publish')

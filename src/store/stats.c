@@ -1,8 +1,9 @@
 /* Statistics and health of the store: transactions, purges, approvals and the audit log. */
 #include "store/committer_internal.h"
-#include "store/publish/sealer.h"
 
 #include "base/err.h"
+#include "store/outage.h"
+#include "store/publish/sealer.h"
 
 static void read_log_stats(struct engine_log *log, struct store_stats *stats)
 {
@@ -123,4 +124,28 @@ void stats_add_counts(struct store *store, const struct batch_counts *counts)
 	for (int i = 0; i < APPROVAL_STANDS; i++)
 		store->stats.questions[i] += counts->approvals[i];
 	pthread_mutex_unlock(&store->lock);
+}
+
+enum store_outage store_find_outage(struct store *store)
+{
+	struct engine *engine = store->engine;
+
+	return engine->kind->find_outage
+		       ? engine->kind->find_outage(engine, store_is_healthy(store))
+		       : STORE_OUTAGE_NONE;
+}
+
+const char *store_outage_text(enum store_outage outage)
+{
+	static const char *const texts[] = {
+		[STORE_OUTAGE_DELETED] =
+			"The gateway's data directory was deleted or moved, or its database was "
+			"replaced. Writes are refused until it is put back or the gateway is "
+			"restarted.",
+		[STORE_OUTAGE_DISK_FULL] =
+			"The disk of the gateway's data directory is full. Writes "
+			"are refused until space is freed.",
+	};
+
+	return texts[outage];
 }

@@ -14,7 +14,6 @@ cli_sources += files(
   'cmd_sandbox.c',
   'cmd_serve.c',
   'mcp_config.c',
-  'mcp_kinds.c',
   'run_summary.c',
   'run_targets.c',
   'run_task.c',

@@ -5,7 +5,7 @@
 #include "config/settings/table.h"
 
 #include "base/err.h"
-#include "config/implicit_upstream.h"
+#include "config/hosts.h"
 
 static int add_routes(struct arena *mem, struct route_list *list, const struct route_list *more)
 {

@@ -4,7 +4,7 @@
 #include "config/settings.h"
 
 #include "base/err.h"
-#include "config/mcp_approve.h"
+#include "config/mcp.h"
 #include "config/project.h"
 #include "config/settings/table.h"
 

@@ -2,7 +2,7 @@
 #include "gate/approval/question.h"
 
 #include "base/err.h"
-#include "config/mcp_approve.h"
+#include "config/mcp.h"
 #include "core/rules/approval.h"
 #include "gate/caller/tenant.h"
 #include "gate/policy.h"

@@ -7,11 +7,11 @@
 #include "gate/project.h"
 
 #include "base/err.h"
-#include "config/mcp_approve.h"
+#include "config/mcp.h"
 #include "config/project.h"
 #include "gate/background/background.h"
 #include "gate/credential/credential.h"
-#include "gate/memory_limit.h"
+#include "gate/resource_limits.h"
 #include "gate/server/realms.h"
 
 #include <sodium.h>

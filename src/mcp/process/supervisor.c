@@ -5,7 +5,6 @@
  */
 #include "mcp/process/wrapper.h"
 
-#include "base/descriptors.h"
 #include "base/env.h"
 #include "base/exec.h"
 #include "mcp/process/supervisor.h"
@@ -101,7 +100,7 @@ _Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int co
 	if (companion)
 		close_streams(in_fd, out_fd);
 	else
-		descriptors_close_from(control.fd + 1);
+		exec_close_from(control.fd + 1);
 	if (companion && !companion->start(companion))
 		kill(server, SIGKILL);
 	sigdelset(&blocked, SIGCHLD);
@@ -121,7 +120,7 @@ _Noreturn void mcp_supervisor_main(char *const *command)
 {
 	prctl(PR_SET_NAME, MCP_SUPERVISOR_NAME);
 	signal(SIGPIPE, SIG_DFL);
-	descriptors_close_from(MCP_SUPERVISOR_FD + 1);
+	exec_close_from(MCP_SUPERVISOR_FD + 1);
 	if (fcntl(MCP_SUPERVISOR_FD, F_SETFD, FD_CLOEXEC) != 0)
 		_exit(EXIT_NOT_RUN);
 	mcp_supervise(command, STDIN_FILENO, STDOUT_FILENO, MCP_SUPERVISOR_FD, NULL);

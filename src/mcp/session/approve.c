@@ -4,7 +4,7 @@
  */
 #include "mcp/session/approve.h"
 
-#include "config/mcp_approve.h"
+#include "config/mcp.h"
 #include "core/rules/tool_call.h"
 
 #include <fnmatch.h>

@@ -9,7 +9,6 @@ sources += files(
   'kind.c',
   'mask.c',
   'negotiate.c',
-  'output_log.c',
   'pool.c',
   'remote.c',
   'routing.c',

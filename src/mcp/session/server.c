@@ -1,6 +1,8 @@
 /* Opens, reads, pauses and closes the connection to a session's server (see server.h). */
 #include "mcp/session/http.h"
 
+#include "mcp/session/session.h"
+
 #include <unistd.h>
 
 enum {
@@ -47,6 +49,41 @@ void mcp_server_notify(struct mcp_session *session, struct str line, struct mcp_
 		mcp_http_acknowledge(http, is_sent);
 }
 
+enum {
+	JUNK_LINES_MAX = 100,
+	JUNK_BYTES_MAX = 200,
+};
+
+/* Logs the first lines of a server's stderr, and of its output that is not JSON-RPC. */
+static void log_output(struct mcp_session *session, const char *event, struct str text)
+{
+	struct editor editor;
+	struct log_line line;
+
+	session->recent_lines++;
+	loop_soon(session->loop, &session->review);
+	if (session->junk_lines == JUNK_LINES_MAX)
+		return;
+	session->junk_lines++;
+	editor_init(&editor);
+	text = mcp_mask_child(&editor, session, text, MASK_ANYWHERE);
+	log_begin(&line, session->loop->log, LOG_WARNING, event);
+	log_text(&line, "server", session->hello.name);
+	log_str(&line, "line", str_cut(text, JUNK_BYTES_MAX));
+	log_end(&line);
+	editor_fini(&editor);
+}
+
+static void log_junk(struct mcp_session *session, struct str text)
+{
+	log_output(session, "mcp-output-dropped", text);
+}
+
+static void log_stderr(void *owner, struct str line, bool is_cut)
+{
+	log_output(owner, "mcp-server-stderr", line);
+}
+
 /* Whoever waits for a message that was dropped gets an error. */
 static void on_cut_line(struct mcp_session *session)
 {
@@ -56,8 +93,7 @@ static void on_cut_line(struct mcp_session *session)
 	struct editor editor;
 
 	editor_init(&editor);
-	mcp_server_log_junk(session, is_refused ? STR("(beyond limits.memory)")
-						: STR("(larger than 32 MiB)"));
+	log_junk(session, is_refused ? STR("(beyond limits.memory)") : STR("(larger than 32 MiB)"));
 	mcp_message_split_cut(&session->server.framer, &message);
 	if (!message.method.len)
 		rpc = mcp_rpc_find(session, &editor, message.id);
@@ -86,7 +122,7 @@ static void on_line(void *owner, struct str line, bool is_cut)
 	if (is_cut || editor.has_failed) {
 		on_cut_line(session);
 	} else if (!mcp_message_split(masked, &message)) {
-		mcp_server_log_junk(session, line);
+		log_junk(session, line);
 	} else if (message.method.len) {
 		mcp_server_relay(session, &message, NULL);
 	} else {
@@ -158,7 +194,7 @@ void mcp_server_open(struct mcp_session *session)
 		.framer = {.on_line = on_line, .owner = session},
 	};
 	session->server.framer.may_keep = may_keep_line;
-	session->errors.framer.on_line = mcp_server_log_stderr;
+	session->errors.framer.on_line = log_stderr;
 	mcp_channel_open(&session->server, session->pipes[MCP_FROM_SERVER],
 			 session->pipes[MCP_TO_SERVER]);
 	if (session->kind == MCP_SERVER_CHILD)

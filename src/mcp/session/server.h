@@ -102,11 +102,6 @@ void mcp_server_fail_requests(struct mcp_session *session);
 /* Responds in the client's place: with an error, or an empty result if `error` is NULL. */
 void mcp_server_reply(struct mcp_session *session, struct str id, const char *error);
 
-/* output_log.c */
-void mcp_server_log_junk(struct mcp_session *session, struct str text);
-/* A framer's callback; `owner` is the session. */
-void mcp_server_log_stderr(void *owner, struct str line, bool is_cut);
-
 /* child.c. Fills the session's pipes and control_fd. Returns what went wrong, or NULL. */
 const char *mcp_child_start(struct mcp_session *session, const struct settings_mcp_server *server);
 /* After control_fd was closed. True once the process has gone. */

@@ -8,7 +8,7 @@
 #include "proxy/gateway/upstreams.h"
 
 #include "base/err.h"
-#include "config/implicit_upstream.h"
+#include "config/hosts.h"
 #include "gate/caller/names.h"
 
 #include <fcntl.h>

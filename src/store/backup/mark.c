@@ -2,7 +2,6 @@
 #include "store/backup/mark.h"
 
 #include "store/postgres/postgres.h"
-#include "store/postgres/restore_mark.h"
 #include "store/sqlite/ledger.h"
 
 #include <inttypes.h>
@@ -37,7 +36,7 @@ int mark_postgres(const char *url, const struct reason *why)
 
 	if (r == 0) {
 		pg_begin(&db);
-		mark_postgres_in(&db);
+		pg_mark_restored(&db);
 		r = pg_commit(&db);
 	}
 	pg_disconnect(&db);

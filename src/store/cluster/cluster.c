@@ -3,7 +3,7 @@
 
 #include "base/err.h"
 #include "store/directory.h"
-#include "store/postgres/restore_mark.h"
+#include "store/postgres/postgres.h"
 #include "vault/files.h"
 
 #include <fcntl.h>
@@ -62,7 +62,7 @@ static int prepare_database(const char *url, char out_id[ID_MAX], const struct r
 	r = pg_migrate(&db);
 	if (r == 0) { /* before the anchors are compared */
 		pg_begin(&db);
-		mark_postgres_if_copied(&db);
+		pg_mark_restored_if_copied(&db);
 		r = pg_commit(&db);
 	}
 	if (r == 0)

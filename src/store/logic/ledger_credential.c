@@ -9,8 +9,8 @@
  */
 #include "store/logic/ledger.h"
 
+#include "base/arena.h"
 #include "base/err.h"
-#include "store/logic/credentials.h"
 
 enum {
 	REPEATS_MAX = 1024, /* candidates examined; a claim with more is rejected */
@@ -141,6 +141,70 @@ static int retry_now(struct ledger *ledger, struct store_command *command,
 	if (command->makes_due)
 		record->due_ms = ledger->now_ms;
 	return ledger_update(ledger, record);
+}
+
+static bool next_line(struct str *lines, struct str *out_line)
+{
+	return lines->len && str_split(lines, '\n', out_line);
+}
+
+static bool has_name_of(struct str lines, struct str wanted)
+{
+	struct str name = str_cut(wanted, str_find(wanted, ':') + 1), line;
+
+	while (next_line(&lines, &line)) {
+		if (str_starts_with_nocase(line, name))
+			return true;
+	}
+	return false;
+}
+
+static bool has_line(struct str lines, struct str wanted)
+{
+	struct str line;
+
+	while (next_line(&lines, &line)) {
+		if (str_equal(line, wanted))
+			return true;
+	}
+	return false;
+}
+
+static size_t write_line(struct str line, char *out)
+{
+	memcpy(out, line.at, line.len);
+	out[line.len] = '\n';
+	return line.len + 1;
+}
+
+/*
+ * Replaces the "Name: value" lines of `stored` that `fresh` names; with `may_add`, also adds those
+ * that `stored` lacks. Every other header stays, because an approver may have seen it.
+ * 1 and *out_headers in `mem`; 0: nothing would change; FAIL_MEMORY.
+ */
+static int credentials_merge(struct str stored, struct str fresh, bool may_add, struct arena *mem,
+			     struct str *out_headers)
+{
+	char *merged = arena_alloc(mem, stored.len + fresh.len + 2);
+	struct str rest = stored, line;
+	bool has_changed = false;
+	size_t len = 0;
+
+	if (!merged)
+		return FAIL_MEMORY;
+	while (next_line(&rest, &line)) {
+		if (!has_name_of(fresh, line))
+			len += write_line(line, merged + len);
+	}
+	while (next_line(&fresh, &line)) {
+		if (!may_add && !has_name_of(stored, line))
+			continue;
+		has_changed |= !has_line(stored, line);
+		len += write_line(line, merged + len);
+	}
+	if (has_changed)
+		*out_headers = str_of(merged, len);
+	return has_changed;
 }
 
 int ledger_renew_credentials(struct ledger *ledger, struct store_command *command,

@@ -1,6 +1,5 @@
 sources += files(
   'approvals.c',
-  'credentials.c',
   'hold.c',
   'ledger.c',
   'ledger_approval.c',

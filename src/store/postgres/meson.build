@@ -28,7 +28,6 @@ sources += files(
   'owner.c',
   'prefetch.c',
   'replication.c',
-  'restore_mark.c',
   'rows_operation.c',
   'rows_rule.c',
   'rows_uncached.c',

@@ -63,4 +63,10 @@ int store_open_postgres(const struct pg_options *options, const struct env *env,
 			struct store **out_store, uint64_t *out_interrupted, char *why,
 			size_t why_size);
 
+/* Marks the store as restored, in the caller's transaction. */
+void pg_mark_restored(struct pg_connection *db);
+
+/* In a transaction: mark the store if pg_restore has recreated its tables. */
+void pg_mark_restored_if_copied(struct pg_connection *db);
+
 #endif

@@ -4,11 +4,9 @@
  * A new connection first raises the row's fence. That waits for a transaction of the old connection
  * that is still committing, rejects one that arrives later, and waits for the standby. The batch
  * number then shows whether the last commit happened. Transaction ids could not: they are reused
- * after a failover.
+ * after a failover. A database that has lost commits, or was copied, is put on restore hold.
  */
 #include "store/postgres/ledger.h"
-
-#include "store/postgres/restore_mark.h"
 
 #include <unistd.h>
 
@@ -71,7 +69,7 @@ int pg_attach(struct pg_ledger *pg, bool *out_is_same)
 	if (r < 0)
 		return r;
 	pg_begin(&writer->db);
-	mark_postgres_if_copied(&writer->db);
+	pg_mark_restored_if_copied(&writer->db);
 	r = pg_get(&writer->db, "SELECT batch FROM counterfoil.writer WHERE slot = $1",
 		   PG_VALUES(PG(writer->slot)), PG_VALUES(PG(stored_batch)));
 	if (r >= 0)
@@ -85,7 +83,7 @@ int pg_attach(struct pg_ledger *pg, bool *out_is_same)
 		take_slot(pg, &at);
 	/* The other gateways cannot tell, and would execute the retries. */
 	if (stored_batch < writer->batch && !pg->owner.replication.allows_async_replicas)
-		mark_postgres_in(&writer->db);
+		pg_mark_restored(&writer->db);
 	r = pg_commit(&writer->db); /* also reports the failures above */
 	/* A deposed primary is behind too, but it has no standby to confirm that commit. */
 	if (r == 0 && stored_batch < writer->batch)
@@ -172,4 +170,20 @@ void pg_send_advance(struct pg_ledger *pg)
 	pg_send(&pg->writer.db, "SELECT counterfoil.advance($1, $2, $3, $4, $5)",
 		PG_VALUES(PG(pg->writer.slot), PG(pg->fence), PG(pg->writer.batch), PG(pg->last_op),
 			  PG(*delta)));
+}
+
+/* The restore hold. The time of a restore exceeds earlier ones, whatever the clock says. */
+
+#define MARK_RESTORED                                                                              \
+	"UPDATE counterfoil.store SET location = counterfoil.location(), restored_ms ="            \
+	" greatest(counterfoil.clock_ms(), restored_ms + 1, acknowledged_ms + 1) WHERE id = 1"
+
+void pg_mark_restored(struct pg_connection *db)
+{
+	pg_send(db, MARK_RESTORED, NULL);
+}
+
+void pg_mark_restored_if_copied(struct pg_connection *db)
+{
+	pg_send(db, MARK_RESTORED " AND location <> counterfoil.location()", NULL);
 }

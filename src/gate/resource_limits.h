@@ -1,8 +1,12 @@
-/* How many connections the gateway may open to an upstream. */
-#ifndef GATE_POOL_LIMIT_H
-#define GATE_POOL_LIMIT_H
+/* How much memory the gateway may use, and how many connections it may open to an upstream. */
+#ifndef GATE_RESOURCE_LIMITS_H
+#define GATE_RESOURCE_LIMITS_H
 
 #include "config/settings.h"
+#include "gate/gate.h"
+
+/* Applies limits.memory at start-up and after a reload, on the control thread. */
+void memory_limit_apply(struct gate *gate);
 
 enum { POOL_OTHER_FILES = 64 }; /* descriptors that are not connections */
 
