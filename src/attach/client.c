@@ -63,8 +63,7 @@ static const char *find_program(bool is_last_try, char out[PATH_MAX])
 {
 	ssize_t len = readlink(SELF, out, PATH_MAX - 1);
 	struct str path = str_of(out, len > 0 ? (size_t)len : 0), deleted = STR(" (deleted)");
-	bool is_replaced = path.len > deleted.len &&
-			   str_equal(str_from_index(path, path.len - deleted.len), deleted);
+	bool is_replaced = path.len > deleted.len && str_ends_with(path, deleted);
 
 	out[path.len - (is_replaced ? deleted.len : 0)] = '\0';
 	return (is_replaced && !is_last_try) || access(out, X_OK) != 0 ? SELF : out;

@@ -84,6 +84,28 @@ static inline struct str str_from_index(struct str text, size_t from)
 	return str_of(text.at + from, text.len - from);
 }
 
+static inline bool str_ends_with(struct str text, struct str suffix)
+{
+	return text.len >= suffix.len &&
+	       str_equal(str_from_index(text, text.len - suffix.len), suffix);
+}
+
+static inline bool str_ends_with_nocase(struct str text, struct str suffix)
+{
+	return text.len >= suffix.len &&
+	       str_equal_nocase(str_from_index(text, text.len - suffix.len), suffix);
+}
+
+/* Like strspn(): the length of the prefix whose bytes are all in `set`. NUL is in no set. */
+static inline size_t str_span(struct str text, const char *set)
+{
+	size_t len = 0;
+
+	while (len < text.len && text.at[len] && strchr(set, text.at[len]))
+		len++;
+	return len;
+}
+
 /* At most `max` bytes of it: of UTF-8, whole characters. */
 struct str str_cut(struct str text, size_t max);
 

@@ -6,12 +6,6 @@
 
 enum { DEPTH_MAX = 3, FIELD_NAME_MAX = 64 };
 
-static bool ends_with(struct str name, struct str ending)
-{
-	return name.len >= ending.len &&
-	       str_equal_nocase(str_from_index(name, name.len - ending.len), ending);
-}
-
 static struct str without_extension(struct str name)
 {
 	size_t end = name.len;
@@ -50,7 +44,8 @@ void creation_add_name(struct creation_names *names, struct str text, struct are
 static bool is_id(const struct json_member *member)
 {
 	return (member->value->type == JSON_NUMBER || member->value->type == JSON_STRING) &&
-	       (ends_with(member->name, STR("id")) || ends_with(member->name, STR("number")));
+	       (str_ends_with_nocase(member->name, STR("id")) ||
+		str_ends_with_nocase(member->name, STR("number")));
 }
 
 static void add_id(struct creation_names *names, const struct json_value *value, struct arena *mem)
@@ -112,8 +107,8 @@ static bool is_echo(struct str value, struct str request_body)
 /* A key is the name of an issue or an object more often than a credential. */
 static bool is_credential(struct str name, struct str value, struct str request_body)
 {
-	return value.len && name_is_account_credential(name) && !ends_with(name, STR("key")) &&
-	       !is_echo(value, request_body);
+	return value.len && name_is_account_credential(name) &&
+	       !str_ends_with_nocase(name, STR("key")) && !is_echo(value, request_body);
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX levels */

@@ -110,7 +110,7 @@ bool name_is_csrf_token(struct str name)
 
 	if (name_is_exactly_among(name, "_token") ||
 	    str_starts_with(name, STR(".AspNetCore.Antiforgery.")) ||
-	    (name.len >= 8 && str_equal(str_from_index(name, name.len - 8), STR("[_token]"))))
+	    str_ends_with(name, STR("[_token]")))
 		return true;
 	for (size_t i = 0; i < name.len; i++) {
 		if (isalnum((unsigned char)name.at[i])) {

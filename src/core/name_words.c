@@ -42,9 +42,7 @@ bool name_next_word(struct str *rest, enum name_case mode, struct str *out_word)
 static bool matches(struct str name, struct str wanted)
 {
 	if (wanted.at[0] == '*')
-		return name.len >= wanted.len - 1 &&
-		       str_equal_nocase(str_from_index(name, name.len - (wanted.len - 1)),
-					str_from_index(wanted, 1));
+		return str_ends_with_nocase(name, str_from_index(wanted, 1));
 	if (wanted.at[wanted.len - 1] == '*')
 		return str_starts_with_nocase(name, str_of(wanted.at, wanted.len - 1));
 	return text_names_header(name, wanted);

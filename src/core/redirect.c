@@ -37,8 +37,7 @@ static struct str without_final_slash(struct str path)
 /* The upstream's base path may come first. */
 static bool is_request_path(struct str path, struct str request)
 {
-	return request.len && path.len >= request.len &&
-	       str_equal(str_from_index(path, path.len - request.len), request);
+	return request.len && str_ends_with(path, request);
 }
 
 static size_t count_digits(struct str text)

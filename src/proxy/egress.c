@@ -129,6 +129,5 @@ bool no_proxy_may_match(struct str entry, const struct host *host)
 	if (host_read(bare, &listed))
 		return (!listed.port || !host->port || listed.port == host->port) &&
 		       find_suffix(host->name, listed.name);
-	return bare.len <= name.len &&
-	       str_equal_nocase(str_from_index(name, name.len - bare.len), bare);
+	return str_ends_with_nocase(name, bare);
 }

@@ -159,8 +159,7 @@ static bool ends_like(struct str name, const char *const *endings, size_t count)
 	for (size_t i = 0; i < count; i++) {
 		struct str ending = str_from(endings[i]);
 
-		if (name.len >= ending.len &&
-		    str_equal(str_from_index(name, name.len - ending.len), ending))
+		if (str_ends_with(name, ending))
 			return true;
 	}
 	return false;

@@ -72,8 +72,7 @@ static bool host_matches(struct str pattern, struct str host)
 
 	if (!str_starts_with(pattern, STR("*")))
 		return str_equal_nocase(pattern, host);
-	return host.len > suffix.len &&
-	       str_equal_nocase(suffix, str_from_index(host, host.len - suffix.len));
+	return host.len > suffix.len && str_ends_with_nocase(host, suffix);
 }
 
 bool profile_for_host(struct str host, struct profile *out_profile)

@@ -3,11 +3,6 @@
  */
 #include "core/command/route.h"
 
-static bool ends_with(struct str text, struct str end)
-{
-	return text.len >= end.len && str_equal(str_from_index(text, text.len - end.len), end);
-}
-
 /* Works from the right, so that earlier parameters are greedy without any backtracking. */
 bool route_segment_matches(const struct route_segment *segment, struct str text, struct str *values)
 {
@@ -17,13 +12,13 @@ bool route_segment_matches(const struct route_segment *segment, struct str text,
 	if (last == 0)
 		return str_equal(segment->text, text);
 	if (text.len < segment->literal_length + last || !str_starts_with(text, literals[0]) ||
-	    !ends_with(text, literals[last]))
+	    !str_ends_with(text, literals[last]))
 		return false;
 	text = str_of(text.at + literals[0].len, text.len - literals[0].len - literals[last].len);
 	for (size_t i = last - 1; i > 0; i--) {
 		struct str before = str_of(text.at, text.len - 1);
 
-		while (before.len > literals[i].len && !ends_with(before, literals[i]))
+		while (before.len > literals[i].len && !str_ends_with(before, literals[i]))
 			before.len--;
 		if (before.len <= literals[i].len)
 			return false;
@@ -57,5 +52,5 @@ bool route_segment_intersects(const struct route_segment *a, const struct route_
 	b_end = b->literals[b->parameter_count];
 	return (str_starts_with(a->literals[0], b->literals[0]) ||
 		str_starts_with(b->literals[0], a->literals[0])) &&
-	       (ends_with(a_end, b_end) || ends_with(b_end, a_end));
+	       (str_ends_with(a_end, b_end) || str_ends_with(b_end, a_end));
 }

@@ -54,15 +54,6 @@ bool mask_has_secret_fields(const struct action *action)
 	return action && declares_secret(action->fields, action->field_count, NULL);
 }
 
-static size_t span_of(struct str text, const char *bytes)
-{
-	size_t n = 0;
-
-	while (n < text.len && text.at[n] && strchr(bytes, text.at[n]))
-		n++;
-	return n;
-}
-
 static size_t span_until(struct str text, const char *bytes)
 {
 	size_t n = 0;
@@ -242,11 +233,11 @@ static void hide_value(struct scan *scan)
 	struct str value;
 	size_t end = 1;
 
-	keep(scan, span_of(scan->rest, " \t\r\n>"));
+	keep(scan, str_span(scan->rest, " \t\r\n>"));
 	value = scan->rest;
-	if (span_of(value, "{[|")) {
+	if (str_span(value, "{[|")) {
 		hide(scan, value.len);
-	} else if (span_of(value, "\"'")) {
+	} else if (str_span(value, "\"'")) {
 		while (end < value.len && value.at[end] != value.at[0])
 			end += value.at[end] == '\\' ? 2 : 1;
 		keep(scan, 1);
@@ -260,10 +251,10 @@ static void hide_value(struct scan *scan)
 static bool take_assignment(struct scan *scan, struct str word)
 {
 	struct str after = str_from_index(scan->rest, word.len);
-	size_t gap = span_of(str_cut(after, GAP_MAX), "\"'\\] \t");
+	size_t gap = str_span(str_cut(after, GAP_MAX), "\"'\\] \t");
 	bool is_in_query = word.at > scan->start && (word.at[-1] == '?' || word.at[-1] == '&');
 
-	if (!span_of(str_cut(str_from_index(after, gap), 1), "=:") ||
+	if (!str_span(str_cut(str_from_index(after, gap), 1), "=:") ||
 	    !(is_in_query ? mask_hides_parameter : mask_hides_field)(scan->action, word) ||
 	    token_shape_matches(word))
 		return false;
@@ -276,7 +267,7 @@ static bool take_assignment(struct scan *scan, struct str word)
 static bool take_argument(struct scan *scan, struct str word)
 {
 	struct str after = str_from_index(scan->rest, word.len), value = str_from_index(after, 1);
-	bool is_option = str_starts_with(word, STR("--")) || span_of(str_cut(value, 1), "\"'");
+	bool is_option = str_starts_with(word, STR("--")) || str_span(str_cut(value, 1), "\"'");
 
 	if (!str_starts_with(after, STR(" ")) ||
 	    !(is_option ? mask_hides_field(scan->action, word) && !token_shape_matches(word)
@@ -285,10 +276,10 @@ static bool take_argument(struct scan *scan, struct str word)
 	value.len = span_until(value, " \t\r\n");
 	/* "Basic plan" is prose, and Basic credentials are base64. */
 	if (str_equal_nocase(word, STR("basic")) &&
-	    (value.len % 4 || span_of(value, "abcdefghijklmnopqrstuvwxyz") + 1 >= value.len))
+	    (value.len % 4 || str_span(value, "abcdefghijklmnopqrstuvwxyz") + 1 >= value.len))
 		return false;
 	keep(scan, word.len + 1);
-	if (span_of(value, "\"'"))
+	if (str_span(value, "\"'"))
 		hide_value(scan);
 	else
 		hide(scan, value.len);
@@ -430,7 +421,7 @@ struct str mask_route(const struct action *action, struct str path, struct str m
 	size_t at = action ? route_base(&action->route, path).len : 0;
 
 	for (size_t i = 0; action && i < action->route.count && at < path.len; i++) {
-		size_t start = at + span_of(str_from_index(path, at), "/");
+		size_t start = at + str_span(str_from_index(path, at), "/");
 		bool is_hidden = false;
 
 		at = start + str_find(str_from_index(path, start), '/');

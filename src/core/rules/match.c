@@ -133,8 +133,7 @@ static bool fits_mask(struct str sent, struct str masked)
 
 	while (shown < masked.len && !strchr("* -", masked.at[masked.len - 1 - shown]))
 		shown++;
-	return shown <= sent.len && str_equal_nocase(str_from_index(sent, sent.len - shown),
-						     str_from_index(masked, masked.len - shown));
+	return str_ends_with_nocase(sent, str_from_index(masked, masked.len - shown));
 }
 
 static enum match compare_scalars(struct comparison *comparison, const struct action_field *field,

@@ -75,9 +75,7 @@ static bool exceeds(const struct edit *edit, size_t length)
 
 static struct str without_leading_space(struct str text)
 {
-	while (text.len && text.at[0] && strchr(" \t\r\n", text.at[0]))
-		text = str_from_index(text, 1);
-	return text;
+	return str_from_index(text, str_span(text, " \t\r\n"));
 }
 
 /* The JSON text of `set` or `add`. */
@@ -234,7 +232,7 @@ static bool find_field(struct edit *edit, struct str form, struct str wanted,
 	struct str name, value, stem = wanted;
 
 	*out_field = (struct form_field){0};
-	if (wanted.len > 2 && str_equal(str_from_index(wanted, wanted.len - 2), STR("[]")))
+	if (wanted.len > 2 && str_ends_with(wanted, STR("[]")))
 		stem.len -= 2;
 	while (query_pair_next(&form, &pair)) {
 		if (form_decode_pair(pair.text, edit->mem, &name, &value) != 0 ||

@@ -5,18 +5,9 @@
 
 enum { FENCE_MIN = 3, INDENT_MAX = 3 }; /* CommonMark § 4.5 */
 
-static size_t span(struct str text, const char *set)
-{
-	size_t len = 0;
-
-	while (len < text.len && text.at[len] && strchr(set, text.at[len]))
-		len++;
-	return len;
-}
-
 static bool is_blank(struct str line)
 {
-	return span(line, " \t\r") == line.len;
+	return str_span(line, " \t\r") == line.len;
 }
 
 /* "/close" or "/label ~bug", but not "/etc/hosts". */
@@ -24,12 +15,12 @@ static bool is_command(struct str line)
 {
 	size_t len = 1;
 
-	line = str_from_index(line, span(line, " \t"));
+	line = str_from_index(line, str_span(line, " \t"));
 	if (!str_starts_with(line, STR("/")))
 		return false;
 	while (len < line.len && text_is_unreserved(line.at[len]))
 		len++;
-	return len > 1 && (len == line.len || span(str_from_index(line, len), " \t\r"));
+	return len > 1 && (len == line.len || str_span(str_from_index(line, len), " \t\r"));
 }
 
 bool request_marker_text_has_command(struct str text)
@@ -59,20 +50,22 @@ static bool has_only_commands(struct str text)
 /* The width of "- " or "12. " with the spaces around it; 0 if the line starts no list item. */
 static size_t list_indent(struct str line)
 {
-	size_t start = span(line, " "), digits = span(str_from_index(line, start), "0123456789");
+	size_t start = str_span(line, " "),
+	       digits = str_span(str_from_index(line, start), "0123456789");
 	struct str rest = str_from_index(line, start + digits);
-	size_t spaces = span(str_from_index(rest, 1), " ");
+	size_t spaces = str_span(str_from_index(rest, 1), " ");
 
-	return span(rest, digits ? ".)" : "-+*") == 1 && spaces ? start + digits + 1 + spaces : 0;
+	return str_span(rest, digits ? ".)" : "-+*") == 1 && spaces ? start + digits + 1 + spaces
+								    : 0;
 }
 
 /* The backticks or tildes with which a line starts, if there are enough for a fence. */
 static struct str fence_of(struct str line)
 {
-	struct str run = str_from_index(line, span(line, " "));
+	struct str run = str_from_index(line, str_span(line, " "));
 
-	run.len = span(run, run.len && run.at[0] == '~' ? "~" : "`");
-	return span(line, " ") <= INDENT_MAX && run.len >= FENCE_MIN ? run : STR("");
+	run.len = str_span(run, run.len && run.at[0] == '~' ? "~" : "`");
+	return str_span(line, " ") <= INDENT_MAX && run.len >= FENCE_MIN ? run : STR("");
 }
 
 /* A fence in a list item or a quotation ends with it, and so before the marker. */
@@ -86,7 +79,7 @@ static bool ends_in_code(struct str text)
 
 		if (is_blank(line))
 			continue;
-		if (span(line, " ") < indent) {
+		if (str_span(line, " ") < indent) {
 			indent = 0;
 			open = STR("");
 		}

@@ -55,9 +55,8 @@ bool resemblance_is_cut(struct str shown, struct str sent)
 
 	return shown.len >= RESEMBLANCE_CUT_MIN && shown.len < sent.len + ellipsis &&
 	       str_starts_with(sent, str_cut(shown, shown.len - ellipsis)) &&
-	       (str_starts_with(sent, shown) ||
-		str_equal(str_from_index(shown, shown.len - ellipsis), STR("...")) ||
-		str_equal(str_from_index(shown, shown.len - ellipsis), STR("…")));
+	       (str_starts_with(sent, shown) || str_ends_with(shown, STR("...")) ||
+		str_ends_with(shown, STR("…")));
 }
 
 static bool is_same_value(const struct json_value *sent, const struct json_value *shown)

@@ -69,8 +69,7 @@ struct str inbox_former_id(const struct request *request)
 	if (!policy_is_inbox(&request->policy) || request->policy.action->inbox.id_pointer.len)
 		return STR("");
 	suffix = delivery_suffix(request);
-	if (!suffix.len || id.len <= suffix.len ||
-	    !str_equal(str_from_index(id, id.len - suffix.len), suffix))
+	if (!suffix.len || id.len <= suffix.len || !str_ends_with(id, suffix))
 		return STR("");
 	return str_of(id.at, id.len - suffix.len - 1);
 }

@@ -418,7 +418,7 @@ static void report_sent_again(const struct request *request)
 		return;
 	begin_line(request, "repeat-sent", &line);
 	log_text(&line, "match", matches[repeat->again]);
-	if (memcmp(&repeat->again_of, &(struct operation_id){0}, sizeof(repeat->again_of)) != 0)
+	if (!operation_id_equal(&repeat->again_of, &(struct operation_id){0}))
 		log_id(&line, "earlier", &repeat->again_of);
 	log_id(&line, "operation", &request->result.id);
 	end_line(request, &line);

@@ -70,11 +70,10 @@ bool keyless_counts_writes(const struct policy *policy, const struct exchange *e
 static bool is_git(const struct http_request *request, const char *media_type, const char *ending)
 {
 	struct str path = request->parts.path;
-	size_t len = strlen(ending);
 
 	return str_starts_with_nocase(headers_value(request, STR("Content-Type")),
 				      str_from(media_type)) &&
-	       path.len >= len && str_equal(str_from_index(path, path.len - len), str_from(ending));
+	       str_ends_with(path, str_from(ending));
 }
 
 bool keyless_is_git_push(const struct http_request *request)

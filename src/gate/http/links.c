@@ -32,8 +32,7 @@ static struct str without_default_port(struct str authority, bool is_tls)
 {
 	struct str port = is_tls ? STR(":443") : STR(":80");
 
-	if (authority.len > port.len &&
-	    str_equal(str_from_index(authority, authority.len - port.len), port))
+	if (authority.len > port.len && str_ends_with(authority, port))
 		authority.len -= port.len;
 	return authority;
 }

@@ -41,8 +41,7 @@ static bool is_aws(struct str host)
 {
 	struct str domain = STR(".amazonaws.com");
 
-	return host.len > domain.len &&
-	       str_equal_nocase(str_from_index(host, host.len - domain.len), domain);
+	return host.len > domain.len && str_ends_with_nocase(host, domain);
 }
 
 static bool is_signed(struct str signed_names, struct str name)

@@ -90,8 +90,7 @@ static struct str without_default_port(struct str authority)
 	struct str ports = STR(":80 :443"), port;
 
 	while (str_split(&ports, ' ', &port)) {
-		if (authority.len > port.len &&
-		    str_equal(str_from_index(authority, authority.len - port.len), port))
+		if (authority.len > port.len && str_ends_with(authority, port))
 			return str_of(authority.at, authority.len - port.len);
 	}
 	return authority;

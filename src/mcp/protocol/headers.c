@@ -21,8 +21,7 @@ struct mirror {
 static bool is_encoded(struct str text)
 {
 	return text.len >= strlen(ENCODED_START ENCODED_END) &&
-	       str_starts_with(text, STR(ENCODED_START)) &&
-	       str_equal(str_from_index(text, text.len - strlen(ENCODED_END)), STR(ENCODED_END));
+	       str_starts_with(text, STR(ENCODED_START)) && str_ends_with(text, STR(ENCODED_END));
 }
 
 static bool is_plain(struct str text)

@@ -89,7 +89,7 @@ static struct str plain_scalar(struct editor *editor, struct str value)
 {
 	if (value.len > 2 && span_opens(value, '"'))
 		return trim_string(editor, value);
-	if (value.len > 2 && str_equal(str_from_index(value, value.len - 2), STR(".0")))
+	if (value.len > 2 && str_ends_with(value, STR(".0")))
 		value.len -= 2;
 	return value;
 }

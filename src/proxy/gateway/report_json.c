@@ -10,7 +10,7 @@ static void write_line(struct json_writer *json, const struct report_item *line,
 	char id[OPERATION_ID_TEXT + 1] = "";
 	struct buf text;
 
-	if (memcmp(&line->id, &(struct operation_id){0}, sizeof(line->id)) != 0)
+	if (!operation_id_equal(&line->id, &(struct operation_id){0}))
 		operation_id_write(&line->id, id);
 	json_open_object(json);
 	json_pair(json, "kind", str_from(report_kind_name(line->kind)));

@@ -17,14 +17,9 @@ struct output {
 	int64_t size;
 };
 
-static bool has_prefix(struct str name, struct str prefix)
-{
-	return name.len >= prefix.len && memcmp(name.at, prefix.at, prefix.len) == 0;
-}
-
 bool archive_name_is_safe(struct str name)
 {
-	if (!has_prefix(name, STR("keys/")) && !has_prefix(name, STR("audit/")))
+	if (!str_starts_with(name, STR("keys/")) && !str_starts_with(name, STR("audit/")))
 		return str_equal(name, STR(ARCHIVE_DATABASE)) ||
 		       str_equal(name, STR(ARCHIVE_DATABASE "-wal")) ||
 		       str_equal(name, STR("admin-token")) || str_equal(name, STR(ARCHIVE_ATTACH));
@@ -131,7 +126,7 @@ static void start_file(struct output *out, struct str name)
 		close(out->fd);
 	snprintf(out->name, sizeof(out->name), "%.*s", STR_ARG(name));
 	snprintf(path, sizeof(path), "%s%s",
-		 has_prefix(name, STR(ARCHIVE_DATABASE)) ? out->prefix : "", out->name);
+		 str_starts_with(name, STR(ARCHIVE_DATABASE)) ? out->prefix : "", out->name);
 	for (char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
 		(void)mkdirat(out->directory, path, 0700);

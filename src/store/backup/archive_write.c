@@ -131,9 +131,9 @@ int archive_add(struct archive *archive, const char *name, int fd)
 
 static bool is_unfinished(const char *name)
 {
-	const char *suffix = strrchr(name, '.');
+	struct str path = str_from(name);
 
-	return suffix && strcmp(suffix, ".new") == 0 && strncmp(name, "audit/", 6) == 0;
+	return str_starts_with(path, STR("audit/")) && str_ends_with(path, STR(".new"));
 }
 
 /* The limit on names bounds the recursion. */

@@ -93,7 +93,7 @@ int ledger_read_id(struct ledger *ledger, const struct operation_id *id, struct 
 
 	if (r != 0)
 		return r;
-	if (memcmp(record->id.bytes, id->bytes, OPERATION_ID_SIZE) != 0)
+	if (!operation_id_equal(&record->id, id))
 		return STORE_ABSENT;
 	if (account.len && !str_equal(account, record->account))
 		return STORE_ABSENT;
