@@ -31,5 +31,4 @@ sources += files(
   'step_70_settle.c',
   'step_80_answer.c',
   'step_90_finish.c',
-  'task_report.c',
   'task.c')

@@ -3,6 +3,7 @@
 #define GATE_FLOW_TASK_H
 
 #include "gate/flow/request.h"
+#include "gate/run_report.h"
 
 static inline bool request_has_task(const struct request *request)
 {
@@ -35,5 +36,9 @@ void request_task_explain(const struct request *request, const char *subject, st
 
 /* The further creations that hold it, if any. */
 void request_task_quote(const struct request *request, struct buf *out);
+
+/* Once its result is final, on the report's worker. Adds nothing for any other write. */
+void task_report(const struct request *request, const struct report_place *place,
+		 struct run_report *report);
 
 #endif

@@ -5,7 +5,7 @@
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
 #include "gate/caller/names.h"
-#include "gate/flow/task_report.h"
+#include "gate/flow/task.h"
 #include "gate/http/call_trace.h"
 #include "gate/http/keyless.h"
 #include "gate/http/recent_writes.h"

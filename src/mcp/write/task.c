@@ -5,7 +5,6 @@
 #include "base/err.h"
 #include "gate/caller/names.h"
 #include "gate/flow/task.h"
-#include "gate/flow/task_report.h"
 
 /* A retry by name, or a further round of a call, belongs to an operation already. */
 static bool is_new_call(const struct mcp_call *call)
