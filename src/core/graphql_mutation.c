@@ -29,33 +29,9 @@ struct document {
 	size_t selections;
 };
 
-/* From an opening bracket to the token after its closing one. */
-static bool skip_group(struct graphql_lexer *lexer)
-{
-	static const char openers[] = "{([", closers[] = "})]";
-	char expected[GRAPHQL_NESTING_MAX];
-	size_t depth = 0;
-
-	do {
-		bool is_punctuator = lexer->token == GRAPHQL_PUNCTUATOR;
-		const char *opener = is_punctuator ? strchr(openers, lexer->text.at[0]) : NULL;
-
-		if (lexer->token == GRAPHQL_END || lexer->token == GRAPHQL_INVALID ||
-		    (opener && depth == GRAPHQL_NESTING_MAX))
-			return false;
-		if (opener)
-			expected[depth++] = closers[opener - openers];
-		else if (is_punctuator && strchr(closers, lexer->text.at[0]) &&
-			 (depth == 0 || expected[--depth] != lexer->text.at[0]))
-			return false;
-		graphql_lexer_next(lexer);
-	} while (depth > 0);
-	return true;
-}
-
 static bool skip_optional(struct graphql_lexer *lexer, const char *opener)
 {
-	return !graphql_is_at(lexer, opener) || skip_group(lexer);
+	return !graphql_is_at(lexer, opener) || graphql_skip(lexer, GRAPHQL_STRINGS_ANYWHERE);
 }
 
 static bool skip_directives(struct graphql_lexer *lexer)
@@ -85,7 +61,7 @@ static bool read_definition(struct graphql_lexer *lexer, struct definition *defi
 	if (!skip_directives(lexer) || !graphql_is_at(lexer, "{"))
 		return false;
 	definition->at_selections = *lexer;
-	return skip_group(lexer);
+	return graphql_skip(lexer, GRAPHQL_STRINGS_ANYWHERE);
 }
 
 static const struct definition *find_definition(const struct document *document, struct str name,
@@ -201,8 +177,7 @@ static bool are_extensions_inert(const struct json_value *extensions, struct str
 	return extensions->object.count == known;
 }
 
-/* The document that the request runs; NULL if it has none, or something else may select one. */
-static const struct json_value *document_of(const struct json_value *request)
+const struct json_value *graphql_document_of(const struct json_value *request)
 {
 	const struct json_value *query = json_member(request, STR("query"));
 	const struct json_value *extensions = json_member(request, STR("extensions"));
@@ -219,7 +194,7 @@ static const struct json_value *document_of(const struct json_value *request)
 int graphql_list_mutations(const struct json_value *request, struct arena *mem,
 			   struct graphql_mutation **out_first)
 {
-	const struct json_value *query = document_of(request);
+	const struct json_value *query = graphql_document_of(request);
 	struct graphql_mutation *first = NULL;
 	struct document document = {.mem = mem, .tail = &first};
 	int r = query ? read_definitions(&document, query->string) : GRAPHQL_UNREADABLE;

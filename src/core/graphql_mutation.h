@@ -12,11 +12,7 @@
 #include "json/json.h"
 
 enum { GRAPHQL_UNREADABLE = 1 };
-enum {
-	GRAPHQL_ARGUMENT_DEPTH_MAX = 32,
-	GRAPHQL_FRAGMENT_DEPTH_MAX = 16,
-	GRAPHQL_NESTING_MAX = 256
-};
+enum { GRAPHQL_ARGUMENT_DEPTH_MAX = 32, GRAPHQL_FRAGMENT_DEPTH_MAX = 16 };
 
 struct graphql_mutation {
 	struct str name;
@@ -27,6 +23,9 @@ struct graphql_mutation {
 	struct graphql_lexer at_arguments, at_variables; /* at their `(`, if there are any */
 	struct str operation;				 /* its name; may be empty */
 };
+
+/* The document that the request runs; NULL if it has none, or something else may select one. */
+const struct json_value *graphql_document_of(const struct json_value *request);
 
 /*
  * Every mutation in the document of one request object, in all its operations.

@@ -20,6 +20,7 @@ foreach file : [
     'test_backoff.c',
     'test_caller.c',
     'test_creation.c',
+    'test_graphql_lexer.c',
     'test_named_read.c',
     'test_operation.c',
     'test_outcome.c',
