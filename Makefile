@@ -140,7 +140,7 @@ lint: ## clang-tidy, flake8, mypy, ESLint and shellcheck on all non-exempt files
 	@test tools/eslint/node_modules/.package-lock.json -nt tools/eslint/package-lock.json || \
 		(cd tools/eslint && npm ci)
 	$(call build,$(BUILD),,,commit.h src/store/postgres/postgres_schema.h \
-		src/config/profiles/baseline_text.h src/cli/serve/demo_text.h \
+		src/config/profiles/baseline_text.h src/vendor_facts.h src/cli/serve/demo_text.h \
 		src/config/profiles/profile_texts.h src/proxy/process/hook_texts.h)
 	tools/lint --build $(BUILD) $(FILES)
 

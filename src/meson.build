@@ -18,6 +18,13 @@ subdir('sandbox')
 subdir('client')
 subdir('drill')
 
+sources += custom_target('vendor-facts',
+  input: files('vendor_facts/headers.txt', 'vendor_facts/prefixes.txt',
+    'vendor_facts/result_fields.txt', 'vendor_facts/sdks.txt'),
+  output: 'vendor_facts.h',
+  command: [files('../tools/embed-vendor-facts'), '@INPUT@'],
+  capture: true)
+
 libcounterfoil = static_library('counterfoil-core', sources, commit_h,
   include_directories: include,
   dependencies: deps,

@@ -3,6 +3,7 @@
 
 #include "core/name.h"
 #include "core/name_words.h"
+#include "vendor_facts.h"
 
 enum {
 	RANDOM_MIN = 20,    /* characters */
@@ -17,12 +18,9 @@ enum {
 	CARD_DIGITS_MAX = 16,
 };
 
-static const char token_prefixes[] =
-	"sk_ sk- rk_ whsec_ cfk_ tk_ ghp_ gho_ ghu_ ghs_ ghr_ github_pat_ glpat- xoxa- xoxb- xoxp- "
-	"xoxr- xoxs- xapp- AKIA ASIA AIza ya29. eyJ SG. hf_ hvs. npm_ pypi- shpat_ shpss_ dop_v1_ "
-	"lin_api_ ntn_ sq0atp-";
-static const char object_prefixes[] =
-	"acct_ ch_ cus_ evt_ in_ pi_ pm_ po_ price_ prod_ re_ seti_ si_ sub_ tr_ txn_";
+/* The gateway's API keys, JWTs, and the lists of vendor_facts/prefixes.txt. */
+static const char token_prefixes[] = "cfk_ eyJ " VENDOR_TOKEN_PREFIXES;
+static const char object_prefixes[] = VENDOR_OBJECT_PREFIXES;
 
 /* What follows the first of the space-separated `prefixes` that `word` has; empty without one. */
 static struct str after_prefix(struct str word, const char *prefixes)

@@ -1,5 +1,5 @@
 /*
- * The fields that may stand beside an empty result.
+ * The fields that may stand beside an empty result. Vendors' are in vendor_facts/result_fields.txt.
  *
  * This is an allow list: a missing name makes a probe inconclusive until the operator lists it in
  * absent.ignore. A wrong entry could cause a duplicate write, so each name is tied to the values
@@ -8,29 +8,28 @@
 #include "core/rules/harmless.h"
 
 #include "core/query.h"
+#include "vendor_facts.h"
 
 enum { MESSAGE_WORDS_MAX = 6 };
 
-static const char container_names[] =
-	" responsemetadata responseheader pageinfo resultinfo info additionaldata query params"
-	" parameters filter filters request requestparams search criteria pageable jsonapi ";
+static const char container_names[] = "pageinfo info query params parameters filter filters "
+				      "request search criteria jsonapi " VENDOR_CONTAINER_FIELDS;
 static const char container_words[] = " meta metadata pagination paging pager page pages link links"
 				      " cursor cursors ";
 
 /* Any text or number is harmless. */
-static const char page_size_names[] = " limit perpage pagesize pagelen maxresults itemsperpage"
-				      " hitsperpage resultsperpage pagelimit maxitems ";
+static const char page_size_names[] =
+	"limit perpage pagesize maxresults itemsperpage resultsperpage pagelimit maxitems";
 static const char timing_names[] =
-	" qtime timems totaltime querytime querytimems searchtime searchtimems processingtime"
-	" processingtimems responsetime responsetimems executiontime executiontimems servertime"
-	" servertimems timestamp generatedat time timetaken ";
+	"timems totaltime querytime querytimems searchtime processingtime responsetime "
+	"responsetimems executiontime executiontimems servertime timestamp generatedat time "
+	"timetaken";
 static const char timing_words[] = " took elapsed duration latency ";
 static const char label_names[] =
-	" requestid traceid correlationid apiversion resourceversion etag odatacontext searchtype"
-	" sort sortby sortorder order orderby direction nextsynctoken maxscore outof "
-	"collectionname ";
+	"requestid traceid correlationid apiversion etag odatacontext searchtype sort sortby "
+	"sortorder order orderby direction " VENDOR_LABEL_FIELDS;
 /* Either boolean is harmless. */
-static const char flag_names[] = " livemode sorted unsorted paged unpaged ";
+static const char flag_names[] = VENDOR_FLAG_FIELDS;
 /* Harmless, with their contents, only where they describe the search. */
 static const char description_names[] = " url uri href path self selflink firstpageurl firstpageuri"
 					" kind resourcetype schemas expand version ";
@@ -38,10 +37,9 @@ static const char description_names[] = " url uri href path self selflink firstp
 static const char zero_names[] = " offset start startat skip from to end size skipped failed code"
 				 " status errcode errorcode totalrows found ";
 static const char first_page_names[] = " page currentpage pagenumber pageno pagenum startindex ";
-static const char success_names[] = " ok success succeeded first isfirst empty numfoundexact"
-				    " zkconnected exhaustivenbhits exhaustivetypo ";
-static const char false_names[] = " iserror hasprevious haspreviouspage hasprev searchcutoff"
-				  " terminatedearly found exists ";
+static const char success_names[] = "ok success succeeded first isfirst empty " VENDOR_TRUE_FIELDS;
+static const char false_names[] =
+	"iserror hasprevious haspreviouspage hasprev found exists " VENDOR_FALSE_FIELDS;
 static const char status_names[] = " status statuscode httpstatuscode code result resulttype"
 				   " message msg ";
 static const char success_texts[] = " ok success successful succeeded complete completed ";

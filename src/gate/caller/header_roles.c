@@ -1,5 +1,5 @@
 /*
- * The word lists behind the comparison of headers.
+ * The word lists behind the comparison of headers. Vendors' names are in vendor_facts/headers.txt.
  *
  * A name that no list has is HEADER_UNKNOWN, which is compared. A gap in the lists of attempt
  * headers therefore costs a refusal. A wrong entry there hides a difference, so they match whole
@@ -15,47 +15,35 @@
 #include "gate/caller/name_cache.h"
 #include "gate/caller/names.h"
 #include "gate/caller/tenant.h"
+#include "vendor_facts.h"
 
 /* The fingerprint covers the body and its media type. */
 static const char framing_names[] =
 	"Connection Keep-Alive TE Trailer Transfer-Encoding Upgrade HTTP2-Settings Expect "
 	"Content-Length Content-Type Content-Encoding Content-MD5 Content-Digest Repr-Digest "
-	"Digest "
-	"X-Amz-Trailer X-Amz-Decoded-Content-Length X-Amz-Checksum-* X-Amz-Sdk-Checksum-Algorithm";
+	"Digest " VENDOR_FRAMING_HEADERS;
 static const char browser_names[] =
-	"Accept Accept-Encoding Accept-Language Accept-Charset Cache-Control Pragma Origin Referer "
-	"DNT Priority Save-Data Purpose Upgrade-Insecure-Requests X-Requested-With X-Client-Data "
-	"Device-Memory Downlink DPR ECT RTT Viewport-Width Alt-Used Sec-*";
+	"Accept Accept-Encoding Accept-Language Accept-Charset Cache-Control Pragma Origin "
+	"Referer DNT Priority Save-Data Purpose Upgrade-Insecure-Requests X-Requested-With "
+	"Device-Memory Downlink DPR ECT RTT Viewport-Width Alt-Used Sec-* " VENDOR_BROWSER_HEADERS;
 static const char proxy_names[] =
 	"Via Forwarded Max-Forwards CDN-Loop Early-Data Proxy-Connection Proxy-Authorization "
-	"X-Forwarded-For X-Forwarded-Host X-Forwarded-Port X-Forwarded-Proto X-Forwarded-Protocol "
-	"X-Forwarded-Scheme X-Forwarded-Server X-Forwarded-Ssl X-Forwarded-Prefix X-Forwarded-Uri "
-	"X-Forwarded-Method X-Original-Forwarded-For X-Original-Host X-Scheme X-Real-IP "
-	"X-Real-Port "
-	"X-Client-IP X-Client-Port X-Cluster-Client-IP True-Client-IP X-Varnish X-Timer CF-Ray "
-	"CF-Visitor CF-Connecting-IP CF-Connecting-IPv6 CF-IPCountry CF-EW-Via Fastly-Client-IP "
-	"Fastly-FF Fastly-SSL Fly-Client-IP Fly-Region Fly-Forwarded-* X-Amz-Cf-Id "
-	"CloudFront-Viewer-* CloudFront-Is-* CloudFront-Forwarded-Proto X-Azure-Ref "
-	"X-Azure-ClientIP X-Azure-SocketIP X-Azure-RequestChain X-ARR-LOG-ID X-Vercel-Id "
-	"X-Vercel-IP-* X-Vercel-Forwarded-For Akamai-Origin-Hop X-Envoy-Internal "
-	"X-Envoy-External-Address X-Envoy-Decorator-Operation X-Envoy-Peer-Metadata* "
-	"X-Envoy-Retry-* X-Unique-Id X-Edge-IP CF-IP* CF-Region* CF-Timezone CF-Postal-Code "
-	"CF-Metro-Code X-Amz-Cf-Pop X-Amzn-Tls-* X-AppEngine-Country X-AppEngine-Region "
-	"X-AppEngine-City* Connect-Time Total-Route-Time";
+	"X-Forwarded-For X-Forwarded-Host X-Forwarded-Port X-Forwarded-Proto "
+	"X-Forwarded-Protocol X-Forwarded-Scheme X-Forwarded-Server X-Forwarded-Ssl "
+	"X-Forwarded-Prefix X-Forwarded-Uri X-Forwarded-Method X-Original-Forwarded-For "
+	"X-Original-Host X-Scheme X-Real-IP X-Real-Port X-Client-IP X-Client-Port "
+	"X-Cluster-Client-IP X-Unique-Id X-Edge-IP " VENDOR_PROXY_HEADERS;
 /* The request line as a proxy received it. It differs between a write and its status query. */
-static const char target_names[] =
-	"X-Original-URI X-Original-URL X-Original-Method X-Forwarded-Path X-Forwarded-URL "
-	"X-Replaced-Path X-Envoy-Original-Path X-Envoy-Original-Method X-WAWS-Unencoded-URL";
+static const char target_names[] = "X-Original-URI X-Original-URL X-Original-Method "
+				   "X-Forwarded-Path X-Forwarded-URL " VENDOR_TARGET_HEADERS;
 static const char tracing_names[] =
-	"traceparent tracestate baggage b3 sw8 sw8-* newrelic Request-Context Correlation-Context "
-	"X-Cloud-Trace-Context X-Ot-Span-Context grpc-trace-bin grpc-tags-bin X-Dynatrace MS-CV "
-	"X-Goog-Api-Client X-Goog-Gcs-Idempotency-Token DPoP Signature-Input Signature-Agent "
-	"Postman-Token X-Fapi-Interaction-Id X-Flow-Id X-Parent-Id X-Call-Id X-Correlation "
-	"X-Operation-Id Sandbox-Fault Counterfoil-Task Counterfoil-Step Counterfoil-Retry-Of";
+	"traceparent tracestate baggage grpc-trace-bin grpc-tags-bin DPoP Signature-Input "
+	"Signature-Agent X-Fapi-Interaction-Id X-Flow-Id X-Parent-Id X-Call-Id X-Correlation "
+	"X-Operation-Id Sandbox-Fault Counterfoil-Task Counterfoil-Step "
+	"Counterfoil-Retry-Of " VENDOR_TRACING_HEADERS;
 /* Unless the rest of the name says otherwise, as in X-Datadog-Api-Key. */
 static const char attempt_families[] =
-	"X-B3-* X-Datadog-* X-Instana-* X-NewRelic-* ot-tracer-* X-Stainless-* X-Fern-* amz-sdk-* "
-	"X-SDK-* X-Retry-* Retry-* X-Attempt-* X-Trace-* grpc-accept-* uberctx-* ot-baggage-*";
+	"X-SDK-* X-Retry-* Retry-* X-Attempt-* X-Trace-* grpc-accept-* " VENDOR_ATTEMPT_FAMILIES;
 static const char attempt_endings[] =
 	"*requestid requestuuid requestguid reqid *correlationid *traceid tracingid logid *spanid "
 	"parentspan "
@@ -75,7 +63,7 @@ static const char option_endings[] = "version beta";
 static const char business_dates[] =
 	"effectivedate businessdate valuedate duedate startdate enddate expirydate "
 	"expirationdate untildate asofdate deliverydate postingdate";
-static const char operation_names[] = "Upload-* X-Upload-* X-Goog-Upload-* X-Amz-Invocation-Type";
+static const char operation_names[] = "Upload-* X-Upload-* " VENDOR_OPERATION_HEADERS;
 static const char operation_words[] = "dry *dryrun preview simulat* offset chunk*";
 static const char operation_endings[] =
 	"range *offset position partnumber partindex blockid validateonly validationonly checkonly "
@@ -88,18 +76,9 @@ static const char tenant_endings[] =
 	"*subscriptionid *callerid callerobjectid principal principalid principalname scope role "
 	"email login database schema environment";
 
-static const char routing_cookies[] = SESSION_COOKIE
-	" AWSALB* AWSELB* ARRAffinity* ApplicationGatewayAffinity* ASLBSA* GCLB GCILB GOOGAPPUID "
-	"BIGipServer* NSC_* SERVERID SERVERUSED SRVNAME SRV_ID srv route ROUTEID INGRESSCOOKIE "
-	"sticky* *affinity DO-LB "
-	"__cflb __cf_bm __cfruid __cfwaitingroom _cfuvid cf_clearance ak_bmsc bm_sv bm_sz bm_mi "
-	"_abck "
-	"incap_ses_* visid_incap_* nlbi_* datadome _px* aws-waf-token TS01*";
-static const char analytics_cookies[] =
-	"_ga _ga_* _gid _gat _gat_* _gac_* _gcl_* __utm* __gads __gpi _fbp _fbc _uet* _clck _clsk "
-	"_hj* _pk_* _ttp _pin_unauth _dd_s _mkto_trk __hs* hubspotutk ajs_* amp_* mp_* ph_* AMCV* "
-	"_ym_* _vwo* _sp_* _rdt_* _scid* optimizely* s_cc s_sq ai_user ai_session OptanonConsent "
-	"__stripe_mid __stripe_sid";
+static const char routing_cookies[] =
+	SESSION_COOKIE " srv route sticky* *affinity " VENDOR_ROUTING_COOKIES;
+static const char analytics_cookies[] = VENDOR_ANALYTICS_COOKIES;
 
 /* What follows from the name alone, before and after the lists of carriers.c and tenant.c. */
 enum { ROLE_MASK = 7, IS_FINAL = 8 };

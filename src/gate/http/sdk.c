@@ -11,9 +11,11 @@
 #include "core/text.h"
 #include "gate/caller/names.h"
 #include "gate/headers.h"
+#include "vendor_facts.h"
 
 #include <ctype.h>
 
+/* An entry of vendor_facts/sdks.txt. */
 struct marker {
 	const char *prefix;
 	enum sdk sdk;
@@ -21,57 +23,15 @@ struct marker {
 
 /* Matched at the start of any word in the User-Agent, ignoring case. The first match wins. */
 static const struct marker products[] = {
-	{"NodeBindings/", SDK_STRIPE_NODE},
-	{"aws-sdk-", SDK_AWS},
-	{"aws-cli/", SDK_AWS},
-	{"Boto3/", SDK_AWS},
-	{"Botocore/", SDK_AWS},
-	{"Stripe/v", SDK_OTHER},
-	{"OpenAI/", SDK_OTHER},
-	{"AsyncOpenAI/", SDK_OTHER},
-	{"AzureOpenAI/", SDK_OTHER},
-	{"Anthropic/", SDK_OTHER},
-	{"AsyncAnthropic/", SDK_OTHER},
-	{"ai-sdk/", SDK_OTHER},
-	{"octokit", SDK_OTHER},
-	{"go-github", SDK_OTHER},
-	{"PyGithub/", SDK_OTHER},
-	{"GitHub CLI", SDK_OTHER},
-	{"gitbeaker", SDK_OTHER},
-	{"python-gitlab/", SDK_OTHER},
-	{"go-gitlab", SDK_OTHER},
-	{"Gitlab Ruby Gem", SDK_OTHER},
-	{"@slack", SDK_OTHER},
-	{"slackclient/", SDK_OTHER},
-	{"slack-api-client/", SDK_OTHER},
-	{"Slack Ruby Client/", SDK_OTHER},
-	{"google-api-", SDK_OTHER},
-	{"google-genai-sdk/", SDK_OTHER},
-	{"gcloud-", SDK_OTHER},
-	{"azsdk-", SDK_OTHER},
-	{"Azure-SDK-For-", SDK_OTHER},
-	{"twilio-", SDK_OTHER},
-	{"sendgrid/", SDK_OTHER},
-	{"Square-", SDK_OTHER},
-	{"adyen-", SDK_OTHER},
-	{"PayPalSDK/", SDK_OTHER},
-	{"PayPalHttp", SDK_OTHER},
-	{"PayPal REST API", SDK_OTHER},
-	{"Braintree ", SDK_OTHER},
-	{"Shopify API Library", SDK_OTHER},
-	{"DiscordBot", SDK_OTHER},
+	VENDOR_STRIPE_NODE_AGENTS_ROWS(SDK_STRIPE_NODE),
+	VENDOR_AWS_AGENTS_ROWS(SDK_AWS),
+	VENDOR_OTHER_AGENTS_ROWS(SDK_OTHER),
 };
 
 /* Header name prefixes. They also identify SDKs in browsers or with a custom User-Agent. */
 static const struct marker telemetry_headers[] = {
-	{"amz-sdk-", SDK_AWS},
-	{"X-Amz-User-Agent", SDK_AWS},
-	{"X-Stripe-Client-", SDK_OTHER},
-	{"X-Stainless-", SDK_OTHER}, /* OpenAI, Anthropic, Cloudflare and others */
-	{"X-Fern-", SDK_OTHER},	     /* Square, Cohere and others */
-	{"X-Goog-Api-Client", SDK_OTHER},
-	{"X-Ms-UserAgent", SDK_OTHER},
-	{"adyen-library-", SDK_OTHER},
+	VENDOR_AWS_TELEMETRY_ROWS(SDK_AWS),
+	VENDOR_OTHER_TELEMETRY_ROWS(SDK_OTHER),
 };
 
 /* The index of the first of `count` markers that starts `text`, which is not empty; or `count`. */
