@@ -38,23 +38,12 @@ static void add_to_word(struct cut_check *check, char byte)
 		check->word[check->word_len++] = byte;
 }
 
-static void add_json_byte(struct cut_check *check, char byte)
+static void add_unquoted_byte(struct cut_check *check, char byte)
 {
-	bool is_space = byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
+	bool is_space = json_is_space(byte);
 	bool is_word = !is_space && !strchr("\"{}[]", byte);
 
-	if (check->is_in_string) {
-		check->is_in_string = check->is_escaped || byte != '"';
-		check->is_escaped = !check->is_escaped && byte == '\\';
-		return;
-	}
-	if (byte == '"')
-		check->is_in_string = true;
-	else if (byte == '{' || byte == '[')
-		check->depth++;
-	else if ((byte == '}' || byte == ']') && check->depth)
-		check->depth--;
-	if (is_word && !check->depth)
+	if (is_word && !check->scanner.depth)
 		add_to_word(check, byte);
 	else if (!is_space)
 		check->word_len = 0;
@@ -89,8 +78,11 @@ void cut_check_add(struct cut_check *check, struct str piece)
 		check->content = CUT_CONTENT_OPAQUE;
 		return;
 	}
-	for (size_t i = 0; i < piece.len; i++)
-		add_json_byte(check, piece.at[i]);
+	while (piece.len) {
+		if (!check->scanner.is_in_string)
+			add_unquoted_byte(check, piece.at[0]);
+		piece = str_from_index(piece, json_scan(&check->scanner, piece));
+	}
 }
 
 static bool is_digit(char byte)
@@ -102,7 +94,7 @@ static bool ends_with_value(const struct cut_check *check)
 {
 	struct str word = str_of(check->word, check->word_len);
 
-	if (check->depth || check->is_in_string || !check->last)
+	if (check->scanner.depth || check->scanner.is_in_string || !check->last)
 		return false;
 	return !word.len || str_equal(word, STR("true")) || str_equal(word, STR("false")) ||
 	       str_equal(word, STR("null")) ||

@@ -8,7 +8,7 @@
 #ifndef HTTP_CUT_CHECK_H
 #define HTTP_CUT_CHECK_H
 
-#include "base/str.h"
+#include "json/scan.h"
 
 enum cut_content { CUT_CONTENT_OPAQUE, CUT_CONTENT_JSON, CUT_CONTENT_COMPRESSED };
 
@@ -17,8 +17,8 @@ struct cut_check {
 	enum cut_content content;
 
 	/* JSON */
-	uint64_t depth;
-	bool is_in_string, is_escaped, is_in_word;
+	struct json_scanner scanner;
+	bool is_in_word;
 	char word[sizeof("false")]; /* the start of the last top-level number or literal */
 	size_t word_len;	    /* 0: the last top-level value is something else */
 	char last;		    /* the last byte outside strings that is not white space */

@@ -71,7 +71,7 @@ static void look_for_end(struct stream_scanner *scanner, char byte)
 	scanner->done_len =
 		byte == done.at[scanner->done_len] ? scanner->done_len + 1 : byte == '"';
 	if (scanner->done_len == done.len) {
-		scanner->is_terminal |= scanner->json.depth == 1;
+		scanner->is_terminal |= scanner->json.scanner.depth == 1;
 		scanner->done_len = 0;
 	}
 	if (scanner->start_len == sizeof(scanner->start))
@@ -83,21 +83,21 @@ static void look_for_end(struct stream_scanner *scanner, char byte)
 
 static void scan_record_byte(struct stream_scanner *scanner, struct str byte)
 {
-	bool was_in_record = scanner->json.depth > 0;
+	bool was_in_record = scanner->json.scanner.depth > 0;
 
 	cut_check_add(&scanner->json, byte);
 	/* One malformed line must not hold up those after it. */
-	if (byte.at[0] == '\n' && scanner->json.is_in_string)
+	if (byte.at[0] == '\n' && scanner->json.scanner.is_in_string)
 		scanner->json = (struct cut_check){.content = CUT_CONTENT_JSON};
-	if (!was_in_record && scanner->json.depth) {
+	if (!was_in_record && scanner->json.scanner.depth) {
 		scanner->records++;
 		scanner->text_held = scanner->start_len = scanner->done_len = 0;
 		scanner->is_terminal = false;
 	}
-	if (scanner->json.depth && (unsigned char)byte.at[0] > ' ')
+	if (scanner->json.scanner.depth && (unsigned char)byte.at[0] > ' ')
 		look_for_end(scanner, byte.at[0]);
 	scanner->text_held =
-		scanner->json.depth || scanner->is_terminal ? scanner->text_held + 1 : 0;
+		scanner->json.scanner.depth || scanner->is_terminal ? scanner->text_held + 1 : 0;
 }
 
 static void scan_text(struct stream_scanner *scanner, struct str piece)

@@ -6,5 +6,6 @@ sources += files(
   'pointer.c',
   'read.c',
   'read_string.c',
+  'scan.c',
   'utf8.c',
   'write.c')

@@ -26,6 +26,7 @@ fuzz_targets = [
   'import',
   'index_run',
   'json',
+  'json_scan',
   'jwt',
   'marker',
   'marker_filter',

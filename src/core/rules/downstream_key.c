@@ -14,7 +14,7 @@
 #include "core/fingerprint/media_type.h"
 #include "core/query.h"
 #include "core/rules/pinned.h"
-#include "json/json.h"
+#include "json/scan.h"
 
 enum { DOWNSTREAM_KEY_BYTES = DOWNSTREAM_KEY_TEXT / 8 * 5 };
 
@@ -104,14 +104,9 @@ enum { READ_FACTOR = 32, READ_SPARE = 1 << 15 };
 /* The bytes between the quotes of a string that was read from `body`. */
 static struct str source_of(struct str body, const struct json_value *string)
 {
-	size_t len = 0;
+	struct str quoted = json_source_of(body, string);
 
-	for (uint32_t line = 1; line < string->line; line++)
-		body = str_from_index(body, str_find(body, '\n') + 1);
-	body = str_from_index(body, string->column);
-	while (len < body.len && body.at[len] != '"')
-		len += body.at[len] == '\\' ? 2 : 1;
-	return str_of(body.at, len);
+	return str_of(quoted.at + 1, quoted.len - 2);
 }
 
 /* Append `body` with `key` in place of `old`, a part of it. */

@@ -1,8 +1,7 @@
-/*
- * Edits JSON as text (see json_edit.h). The strict reader accepts the document first, so the
- * scanning here only has to follow strings and brackets.
- */
+/* Edits JSON as text (see json_edit.h), after the strict reader has accepted it. */
 #include "core/rules/json_edit.h"
+
+#include "json/scan.h"
 
 enum { ESCAPE_FACTOR = 6 }; /* \u0000 */
 
@@ -41,37 +40,6 @@ struct str json_quote(struct str text, struct arena *mem)
 	return quoted;
 }
 
-/* The length of the value with which `text` begins. */
-static size_t value_length(struct str text)
-{
-	bool is_in_string = false;
-	size_t depth = 0;
-
-	for (size_t i = 0; i < text.len; i++) {
-		char c = text.at[i];
-
-		if (is_in_string && c == '\\')
-			i++;
-		else if (c == '"')
-			is_in_string = !is_in_string;
-		else if (!is_in_string && !depth && strchr(",]} \t\r\n", c))
-			return i;
-		else if (!is_in_string && (c == '[' || c == '{'))
-			depth++;
-		else if (!is_in_string && (c == ']' || c == '}'))
-			depth--;
-	}
-	return text.len;
-}
-
-static struct str source_of(struct str text, const struct json_value *value)
-{
-	for (uint32_t line = 1; line < value->line; line++)
-		text = str_from_index(text, str_find(text, '\n') + 1);
-	text = str_from_index(text, value->column - 1);
-	return str_of(text.at, value_length(text));
-}
-
 static bool has_alias(const struct json_value *object, struct str name)
 {
 	for (size_t i = 0; i < object->object.count; i++) {
@@ -103,7 +71,7 @@ bool json_slot_find(struct str text, struct str pointer, struct arena *mem,
 		if (!next) {
 			*out_slot = (struct json_slot){
 				.text = text,
-				.source = str_of(source_of(text, value).at + 1, 0),
+				.source = str_of(json_source_of(text, value).at + 1, 0),
 				.rest = pointer,
 				.has_siblings = value->object.count > 0};
 			return true;
@@ -111,8 +79,10 @@ bool json_slot_find(struct str text, struct str pointer, struct arena *mem,
 		value = next;
 		pointer = rest;
 	}
-	*out_slot = (struct json_slot){
-		.text = text, .value = value, .source = source_of(text, value), .rest = pointer};
+	*out_slot = (struct json_slot){.text = text,
+				       .value = value,
+				       .source = json_source_of(text, value),
+				       .rest = pointer};
 	return true;
 }
 

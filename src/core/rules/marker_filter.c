@@ -8,6 +8,7 @@
 #include "core/rules/marker_filter.h"
 
 #include "base/err.h"
+#include "json/scan.h"
 
 enum { WINDOW = 2 * MARKER_FILTER_TAIL + 2 * MARKER_FILTER_ENTRY };
 
@@ -33,10 +34,10 @@ struct marker_filter {
 	uint64_t depth;
 	bool is_in_data; /* below the top-level field that holds a GraphQL result */
 
-	bool is_in_string, is_escaped;
-	uint64_t string; /* where its content starts */
-	uint32_t texts;	 /* the HIDDEN_TEXT markers that it may contain */
-	uint64_t tail;	 /* where the search for those starts: the start of a character */
+	struct json_scanner scanner; /* sees only strings */
+	uint64_t string;	     /* where the current one's content starts */
+	uint32_t texts;		     /* the HIDDEN_TEXT markers that it may contain */
+	uint64_t tail; /* where the search for those starts: the start of a character */
 
 	bool has_removed;
 };
@@ -80,7 +81,7 @@ void marker_filter_feed(struct marker_filter *filter, struct str piece, struct b
 			release(filter, out);
 		room = filter->capacity - (size_t)(filter->end - filter->start);
 		require(room > 0);
-		if (filter->is_in_string)
+		if (filter->scanner.is_in_string)
 			len = read_string(filter,
 					  str_of(piece.at, piece.len < room ? piece.len : room));
 		else
@@ -221,7 +222,6 @@ static void end_string(struct marker_filter *filter)
 	const struct hidden_marker *marker;
 	struct str source = STR("");
 
-	filter->is_in_string = false;
 	fix_distant_entries(filter);
 	if (filter->texts) {
 		end_text(filter);
@@ -250,19 +250,15 @@ static void shorten_tail(struct marker_filter *filter)
 static size_t read_string(struct marker_filter *filter, struct str input)
 {
 	const size_t tail_max = (size_t)2 * MARKER_FILTER_TAIL;
-	bool has_ended = false;
-	size_t len = 0;
+	size_t len;
 
 	if (filter->texts && filter->end - filter->tail == tail_max)
 		shorten_tail(filter);
 	if (filter->texts && input.len > tail_max - (filter->end - filter->tail))
 		input.len = tail_max - (size_t)(filter->end - filter->tail);
-	for (; len < input.len && !has_ended; len++) {
-		has_ended = input.at[len] == '"' && !filter->is_escaped;
-		filter->is_escaped = input.at[len] == '\\' && !filter->is_escaped;
-	}
+	len = json_scan(&filter->scanner, input);
 	put(filter, str_of(input.at, len));
-	if (has_ended)
+	if (!filter->scanner.is_in_string)
 		end_string(filter);
 	return len;
 }
@@ -272,7 +268,7 @@ static void begin_string(struct marker_filter *filter, const struct level *level
 	uint32_t named = level ? level->named : 0;
 	const struct hidden_marker *marker;
 
-	filter->is_in_string = true;
+	filter->scanner.is_in_string = true;
 	filter->string = filter->tail = filter->end;
 	while ((marker = take_marker(filter, &named, HIDDEN_TEXT)))
 		filter->texts |= bit_of(filter, marker);

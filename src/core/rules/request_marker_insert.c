@@ -15,6 +15,7 @@
 #include "core/rules/json_edit.h"
 #include "core/rules/signed_request.h"
 #include "core/text.h"
+#include "json/scan.h"
 
 #define ZLIB_CONST
 #include <zlib.h>
@@ -73,13 +74,6 @@ static bool exceeds(const struct edit *edit, size_t length)
 	return edit->rule->max_length && length > edit->rule->max_length;
 }
 
-static struct str without_leading_space(struct str text)
-{
-	while (text.len && text.at[0] && strchr(" \t\r\n", text.at[0]))
-		text = str_from_index(text, 1);
-	return text;
-}
-
 /* The JSON text of `set` or `add`. */
 static struct str filled_template(struct edit *edit)
 {
@@ -102,7 +96,7 @@ static struct str append_text(struct edit *edit, const struct json_slot *slot)
 
 	if (!json_slot_is_free(slot) && slot->value->type != JSON_STRING)
 		return give_up(edit, no_place);
-	is_blank = !without_leading_space(old).len;
+	is_blank = !json_skip_space(old).len;
 	if (is_blank && !edit->rule->creates)
 		return give_up(edit, no_place);
 	obstacle = request_marker_text_obstacle(edit->rule, old);
@@ -110,7 +104,7 @@ static struct str append_text(struct edit *edit, const struct json_slot *slot)
 		return give_up(edit, obstacle);
 	suffix = request_marker_fill(edit->rule->append->string, edit->value, edit->mem);
 	if (!old.len)
-		suffix = without_leading_space(suffix);
+		suffix = json_skip_space(suffix);
 	if (exceeds(edit, old.len + suffix.len))
 		return give_up(edit, too_long);
 	quoted = json_quote(suffix, edit->mem);
@@ -172,7 +166,7 @@ static struct str put_nested(struct edit *edit, const struct json_slot *slot)
 	struct str inner;
 
 	if (edit->rule->nesting != MARKER_NESTED_JSON ||
-	    !str_starts_with(without_leading_space(slot->value->string), STR("{")))
+	    !str_starts_with(json_skip_space(slot->value->string), STR("{")))
 		return give_up(edit, no_place);
 	inner = put_json(edit, slot->value->string, slot->rest);
 	whole.rest = STR("");
@@ -330,7 +324,7 @@ static struct str put_form(struct edit *edit, struct str form, struct str pointe
 		return give_up(edit, no_place);
 	if (field.count && !pointer.len && !is_item)
 		old = json_quote(field.value, edit->mem);
-	else if (str_starts_with(without_leading_space(field.value), STR("\"")))
+	else if (str_starts_with(json_skip_space(field.value), STR("\"")))
 		return give_up(edit, no_place);
 	else if (field.value.len)
 		old = field.value;
@@ -381,7 +375,7 @@ static enum body_kind kind_of(struct str headers, struct str body)
 {
 	struct fingerprint_error unused;
 	struct media_type type;
-	struct str charset, start = without_leading_space(body);
+	struct str charset, start = json_skip_space(body);
 
 	if (!start.len || media_type_read(header_value(headers, STR("Content-Type")),
 					  "Content-Type", &type, &unused) != 0)

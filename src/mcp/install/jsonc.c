@@ -4,7 +4,7 @@
  */
 #include "base/err.h"
 #include "mcp/install/document.h"
-#include "json/json.h"
+#include "json/scan.h"
 
 static int read_value(struct document *document, struct document_node *node, unsigned depth);
 
@@ -47,25 +47,21 @@ int document_read_json(struct document *document)
 	return r;
 }
 
-static size_t scalar_length(struct str rest)
+/* A number or literal, which a comment may follow directly. */
+static struct str first_word(struct str rest)
 {
 	size_t len = 0;
 
-	if (!str_starts_with(rest, STR("\""))) {
-		while (len < rest.len && !strchr(" \t\r\n,]}/[{", rest.at[len]))
-			len++;
-		return len;
-	}
-	for (len = 1; len < rest.len && rest.at[len] != '"'; len++)
-		len += rest.at[len] == '\\';
-	return len < rest.len ? len + 1 : rest.len;
+	while (len < rest.len && !strchr(" \t\r\n,]}/[{", rest.at[len]))
+		len++;
+	return str_of(rest.at, len);
 }
 
 static int read_scalar(struct document *document, struct str *out_text)
 {
-	struct str text =
-		str_of(document_rest(document).at, scalar_length(document_rest(document)));
+	struct str rest = document_rest(document);
 	bool is_string = document_sees(document, "\"");
+	struct str text = is_string ? json_first_string(rest) : first_word(rest);
 	struct json_value *value;
 	struct json_error unused;
 	struct arena scratch;

@@ -1,71 +1,25 @@
 /* Finds values in JSON text and splices in new ones (see span.h). */
 #include "mcp/protocol/span.h"
 
+#include "json/scan.h"
+
 enum { EDITOR_MEMORY = 512 * 1024 * 1024, ESCAPE_BYTES = 6 };
-
-static bool is_space(char c)
-{
-	return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-}
-
-static struct str skip_space(struct str text)
-{
-	while (text.len && is_space(text.at[0]))
-		text = str_from_index(text, 1);
-	return text;
-}
 
 static bool take_byte(struct str *rest, char byte)
 {
 	if (!span_opens(*rest, byte))
 		return false;
-	*rest = skip_space(str_from_index(*rest, 1));
+	*rest = json_skip_space(str_from_index(*rest, 1));
 	return true;
 }
 
-/* The index of the quote that ends the string which opens at `start`; text.len if none does. */
-static size_t string_end(struct str text, size_t start)
-{
-	for (size_t i = start + 1; i < text.len; i++) {
-		const char *quote = memchr(text.at + i, '"', text.len - i);
-		size_t backslashes = 0;
-
-		if (!quote)
-			break;
-		i = (size_t)(quote - text.at);
-		while (text.at[i - 1 - backslashes] == '\\')
-			backslashes++;
-		if (backslashes % 2 == 0)
-			return i;
-	}
-	return text.len;
-}
-
-/* 0 if the value is missing or does not end within the text. */
-static size_t value_length(struct str text)
-{
-	size_t depth = 0;
-
-	for (size_t i = 0; i < text.len; i++) {
-		char c = text.at[i];
-
-		if (c == '"') {
-			i = string_end(text, i);
-		} else if (c == '{' || c == '[') {
-			depth++;
-		} else if (depth) {
-			depth -= c == '}' || c == ']';
-		} else if (c == ',' || c == ':' || c == '}' || c == ']' || is_space(c)) {
-			return i;
-		}
-	}
-	return 0;
-}
-
+/* False if the value is missing or does not end within the text. */
 static bool take_value(struct str *rest, struct str *out)
 {
-	*out = str_of(rest->at, value_length(*rest));
-	*rest = skip_space(str_from_index(*rest, out->len));
+	*out = json_first_value(*rest);
+	if (out->len == rest->len)
+		out->len = 0;
+	*rest = json_skip_space(str_from_index(*rest, out->len));
 	return out->len > 0;
 }
 
@@ -211,7 +165,7 @@ static struct str append(struct editor *editor, struct str container, struct str
 			 struct str value)
 {
 	const char *closer = container.at + container.len - 1;
-	bool is_first = skip_space(str_from_index(container, 1)).len <= 1;
+	bool is_first = json_skip_space(str_from_index(container, 1)).len <= 1;
 
 	return splice(editor, container, closer, closer, str_from_index(prefix, is_first), value);
 }
@@ -220,7 +174,7 @@ static struct str cut(struct editor *editor, struct str object, const struct spa
 {
 	const char *from = member->name.at, *to = member->value.at + member->value.len;
 
-	while (is_space(from[-1]))
+	while (json_is_space(from[-1]))
 		from--;
 	if (from[-1] == ',')
 		from--;
