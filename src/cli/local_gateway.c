@@ -40,7 +40,7 @@ const char *local_user_directory(void)
 
 static bool is_absent(const char *directory, const char *name)
 {
-	char path[PATH_MAX];
+	char path[PATH_MAX + NAME_MAX];
 
 	snprintf(path, sizeof(path), "%s/%s", directory, name);
 	return access(path, F_OK) != 0 && errno == ENOENT;
