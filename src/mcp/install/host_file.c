@@ -67,7 +67,7 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
 }
 
 /* A project's file is also the user's when the working directory is the home directory. */
-static bool is_new(const char *path, struct buf *seen)
+static bool is_new(const char *path, const struct buf *seen)
 {
 	const struct stat *earlier = (const void *)seen->at;
 	struct stat status;
@@ -78,7 +78,6 @@ static bool is_new(const char *path, struct buf *seen)
 		if (is_same_file(&earlier[i], &status))
 			return false;
 	}
-	buf_append(seen, &status, sizeof(status));
 	return true;
 }
 
@@ -96,8 +95,14 @@ void host_files_find(void (*found)(void *owner, const char *host, const char *pa
 		    glob(pattern.at, 0, NULL, &paths) != 0)
 			continue;
 		for (size_t n = 0; n < paths.gl_pathc; n++) {
-			if (is_new(paths.gl_pathv[n], &seen))
-				found(owner, locations[i].host, paths.gl_pathv[n]);
+			struct stat status;
+
+			if (!is_new(paths.gl_pathv[n], &seen))
+				continue;
+			found(owner, locations[i].host, paths.gl_pathv[n]);
+			/* Only now, because an edit gives the file a new inode. */
+			if (stat(paths.gl_pathv[n], &status) == 0)
+				buf_append(&seen, &status, sizeof(status));
 		}
 		globfree(&paths);
 	}

@@ -325,3 +325,9 @@ def test_each_server_gets_its_own_profile(mcp, home):
 def test_wrong_profile_options_change_nothing(mcp, home, options, message):
     file = write(home / 'mcp.json')
     assert message in mcp('install', *options, file, status=2).stderr and not is_wrapped(file)
+
+
+def test_an_edited_file_counts_once_in_the_home_directory(mcp, home):
+    """There it is both the user's file and the project's."""
+    write(home / '.cursor/mcp.json')
+    assert '1 of 1 servers protected' in mcp('install', '--yes', cwd=home).stdout
