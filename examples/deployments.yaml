@@ -37,12 +37,12 @@ actions:
       held: queue
       # Reject a request that is based on an outdated version.
       version: expected_version
-      # An increasing number that lets the upstream reject a stale lock holder.
+      # An increasing number that lets the upstream reject a stale lock owner.
       fencing: X-Fence
 
     # Return 202 once the request is on disk, and send it in the background.
     dispatch: outbox
-    # After an upstream 202, poll its Location and hold the lock until the job ends.
+    # After an upstream 202, poll its Location and keep the lock until the job ends.
     job: {state: /status, completed: [succeeded], failed: [failed], cancelled: [cancelled]}
     response: {reference: /id}
 

@@ -203,8 +203,8 @@ accounts:
   # account's request, which can execute the write twice. One of: reject | allow.
   credential_changed: reject
   # Whether the status API returns the response to a request without a recognised
-  # credential. With `deny`, or if the request's body holds a credential, only repeating the
-  # request returns it. One of: allow | deny.
+  # credential. With `deny`, or if the request's body contains a credential, only repeating
+  # the request returns it. One of: allow | deny.
   anonymous_responses: allow
 
   jwt:
@@ -222,7 +222,7 @@ accounts:
     # Value that the audience claim must equal or contain. JWTs issued for other services
     # are rejected.
     # audience: counterfoil
-    # The claim that holds the audience. Amazon Cognito access tokens use client_id.
+    # The claim that contains the audience. Amazon Cognito access tokens use client_id.
     audience_claim: aud
     # Claim that identifies the account, as a name or a JSON pointer.
     # account_claim: org_id
@@ -428,7 +428,7 @@ limits:
   # keys/master.key in the data directory, so anyone with a copy of that directory can
   # decrypt it. Back up the key separately.
   # file: /etc/counterfoil/master.key
-  # Name of a systemd credential (LoadCredentialEncrypted=) that holds the master key. An
+  # Name of a systemd credential (LoadCredentialEncrypted=) that contains the master key. An
   # alternative to master_key.file.
   # credential: counterfoil-master
   # File with a passphrase of at least 12 bytes, from which the master key is derived with
@@ -466,7 +466,7 @@ audit:
   # How long an epoch's entries are kept after it ends. Its data key and entries are then
   # deleted; the log still verifies. Range: 1m to forever. Changing it requires a restart.
   keep: forever
-  # With a PostgreSQL store, a directory that all gateways mount, which holds the audit
+  # With a PostgreSQL store, a directory that all gateways mount, which contains the audit
   # log's keys instead of the database. Erased keys then do not survive in database backups
   # or the write-ahead log. Changing it requires a restart.
   # key_directory: /mnt/shared/counterfoil-keys
@@ -587,8 +587,8 @@ mcp:
         # and time. One of: string | integer | decimal | boolean | money | reference |
         # timestamp | object | array | any.
         # type: money
-        # For money, the name of the sibling field that holds the ISO 4217 code, or a fixed
-        # upper-case code.
+        # For money, the name of the sibling field that contains the ISO 4217 code, or a
+        # fixed upper-case code.
         # currency: currency
         # For money, whether amounts are in minor units (4900) or major units (49.00).
         # Defaults to minor. One of: minor | major.
@@ -823,7 +823,7 @@ mcp:
       # actions that identify one resource by different field names.
       # resource: deployments
       # With `account`, each account has its own locks. With `global`, all accounts share
-      # them, and the holder is not revealed to other accounts. One of: account | global.
+      # them, and the owner is not revealed to other accounts. One of: account | global.
       # Default: account.
       # scope: global
       # What to do when the lock is taken. `refuse` rejects the request. `queue` sends
@@ -833,7 +833,7 @@ mcp:
       # increments the version, and a request with a different version is rejected.
       # version: expected_version
       # Header that sends the lock's fencing token to the upstream. The token only
-      # increases, so the upstream can reject a late request from an earlier holder.
+      # increases, so the upstream can reject a late request from an earlier owner.
       # fencing: X-Fencing-Token
     # job:
       # JSON pointer to the state in a job's status response, for upstreams that return 202
@@ -945,7 +945,7 @@ mcp:
       # if the marker would show. IDs, references and labels always stay visible. Default:
       # true.
       # hide: true
-      # Declares that the API returns null for a missing text. A text that holds only the
+      # Declares that the API returns null for a missing text. A text that contains only the
       # marker then reads back as null instead of an empty string. Default: false.
       # null_if_empty: false
     # probe:
@@ -958,8 +958,8 @@ mcp:
         # Search a list for the action's marker. This is the JSON pointer to the list, or
         # `response` for the whole body.
         # items: response
-        # JSON pointer to the part of an item that holds the marker. Defaults to anywhere in
-        # the item.
+        # JSON pointer to the part of an item that contains the marker. Defaults to anywhere
+        # in the item.
         # marker: /body
         # JSON pointers whose values must be equal in the request and the item.
         # same: [/title]
@@ -1005,7 +1005,7 @@ mcp:
       # Value to write if the field is absent or null, with {marker} in one of its strings.
       # Without set, append or add, the bare marker is written.
       # set: {id: "{marker}"}
-      # How a form or query holds nested values: as a[b]=c, or as JSON text in one field.
+      # How a form or query contains nested values: as a[b]=c, or as JSON text in one field.
       # One of: brackets | json. Default: brackets.
       # nested: json
       # Constants to write beside the marker where the request has none, by JSON pointer.

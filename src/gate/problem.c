@@ -142,7 +142,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_LOCK_HELD] =
 		{"lock-held", 423, "Resource locked by another operation", ADVICE_WAIT, 5,
 		 "This request was not sent. Wait and retry with the same idempotency key. The "
-		 "`lock` field identifies the holder if it is in your account."},
+		 "`lock` field identifies the owner if it is in your account."},
 	[PROBLEM_VERSION_MISMATCH] =
 		{"version-mismatch", 412, "Resource version mismatch", ADVICE_FIX, 0,
 		 "The resource is not at the version that the request expects. The `version` "
@@ -258,7 +258,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_RESPONSE_WITHHELD] =
 		{"response-withheld", 403, "The status API does not return this response",
 		 ADVICE_SAME_KEY, 1,
-		 "The request was anonymous, and either its body holds a credential or "
+		 "The request was anonymous, and either its body contains a credential or "
 		 "accounts.anonymous_responses is `deny`. Repeat the request with the same "
 		 "idempotency key to receive the stored response."},
 	[PROBLEM_BUSINESS_KEY_TAKEN] =

@@ -26,7 +26,7 @@ static const struct command_option where_options[] = {WHERE_OPTIONS};
 static const struct command_option rewrap_options[] = {
 	WHERE_OPTIONS,
 	{"--to-file", "FILE", "the new master key: 32 bytes, or 64 hexadecimal digits"},
-	{"--to-credential", "NAME", "or the systemd credential that holds it"},
+	{"--to-credential", "NAME", "or the systemd credential that contains it"},
 	{"--to-passphrase-file", "FILE", "or a file with the passphrase to derive it from"},
 };
 

@@ -147,7 +147,7 @@ const struct command command_op_probe = {
 		"OP is unknown or completed. A completed one tests the probe against the real "
 		"API:\n"
 		"the exit status is 0 only if it is found. Its request is no longer stored, so\n"
-		"pass the client's credential with --header, unless the gateway holds one.\n",
+		"pass the client's credential with --header, unless the gateway stores one.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.operands_min = 1,

@@ -146,7 +146,7 @@ static const struct setting general_rows[] = {
 	 .default_value = "allow",
 	 .range = "allow | deny",
 	 .help = "Whether the status API returns the response to a request without a recognised "
-		 "credential. With `deny`, or if the request's body holds a credential, only "
+		 "credential. With `deny`, or if the request's body contains a credential, only "
 		 "repeating the request returns it."},
 	{.name = "accounts.jwt.jwks",
 	 .kind = KIND_TEXT,
@@ -182,7 +182,8 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_TEXT,
 	 .at = IN(accounts.jwt.audience_claim),
 	 .default_value = "aud",
-	 .help = "The claim that holds the audience. Amazon Cognito access tokens use client_id."},
+	 .help = "The claim that contains the audience. Amazon Cognito access tokens use "
+		 "client_id."},
 	{.name = "accounts.jwt.account_claim",
 	 .kind = KIND_TEXT,
 	 .at = IN(accounts.jwt.account_claim),
@@ -591,7 +592,7 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_TEXT,
 	 .at = IN(master_key.credential),
 	 .example = "counterfoil-master",
-	 .help = "Name of a systemd credential (LoadCredentialEncrypted=) that holds the master "
+	 .help = "Name of a systemd credential (LoadCredentialEncrypted=) that contains the master "
 		 "key. An alternative to master_key.file."},
 	{.name = "master_key.passphrase_file",
 	 .kind = KIND_PATH,
@@ -668,7 +669,7 @@ static const struct setting general_rows[] = {
 	 .at = IN(audit.key_directory),
 	 .example = "/mnt/shared/counterfoil-keys",
 	 .needs_restart = true,
-	 .help = "With a PostgreSQL store, a directory that all gateways mount, which holds the "
+	 .help = "With a PostgreSQL store, a directory that all gateways mount, which contains the "
 		 "audit log's keys instead of the database. Erased keys then do not survive in "
 		 "database backups or the write-ahead log."},
 	{.name = "audit.verify",

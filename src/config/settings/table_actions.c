@@ -213,7 +213,7 @@ const struct setting setting_action_rows[] = {
 	 .kind = KIND_TEXT,
 	 .at = IN_FIELD(currency),
 	 .example = "currency",
-	 .help = "For money, the name of the sibling field that holds the ISO 4217 code, or a "
+	 .help = "For money, the name of the sibling field that contains the ISO 4217 code, or a "
 		 "fixed upper-case code."},
 	{.name = FIELD_PREFIX "unit",
 	 .kind = KIND_CHOICE,
@@ -319,7 +319,7 @@ const struct setting setting_action_rows[] = {
 	 .default_value = "account",
 	 .range = "account | global",
 	 .help = "With `account`, each account has its own locks. With `global`, all accounts "
-		 "share them, and the holder is not revealed to other accounts."},
+		 "share them, and the owner is not revealed to other accounts."},
 	{.name = ACTION_PREFIX "lock.held",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(rules.lock_held),
@@ -338,7 +338,7 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(action.lock.fencing),
 	 .example = "X-Fencing-Token",
 	 .help = "Header that sends the lock's fencing token to the upstream. The token only "
-		 "increases, so the upstream can reject a late request from an earlier holder."},
+		 "increases, so the upstream can reject a late request from an earlier owner."},
 
 	{.name = ACTION_PREFIX "opens_budget.id",
 	 .kind = KIND_ANSWER,

@@ -72,7 +72,7 @@ const struct setting setting_marker_rows[] = {
 	 .at = IN_ACTION(marker.nesting),
 	 .default_value = "brackets",
 	 .range = "brackets | json",
-	 .help = "How a form or query holds nested values: as a[b]=c, or as JSON text in one "
+	 .help = "How a form or query contains nested values: as a[b]=c, or as JSON text in one "
 		 "field."},
 	{.name = ACTION_PREFIX "marker.adopt",
 	 .kind = KIND_BOOL,
@@ -91,7 +91,7 @@ const struct setting setting_marker_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(marker.null_if_empty),
 	 .default_value = "false",
-	 .help = "Declares that the API returns null for a missing text. A text that holds only "
+	 .help = "Declares that the API returns null for a missing text. A text that contains only "
 		 "the "
 		 "marker then reads back as null instead of an empty string."},
 
@@ -154,7 +154,8 @@ const struct setting setting_marker_rows[] = {
 	 .kind = KIND_POINTER,
 	 .at = IN_ACTION(probe.scan.marker),
 	 .example = "/body",
-	 .help = "JSON pointer to the part of an item that holds the marker. Defaults to anywhere "
+	 .help = "JSON pointer to the part of an item that contains the marker. Defaults to "
+		 "anywhere "
 		 "in the item."},
 	{.name = ACTION_PREFIX "probe.scan.same",
 	 .kind = KIND_VALUE,
