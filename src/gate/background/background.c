@@ -577,6 +577,7 @@ static void run_drain(struct loop_post *post)
 	lapser_stop(&background->lapser);
 	notifier_stop(&background->notifier);
 	break_off_questions(background);
+	sweep(&background->sweeper, background->station.loop.now_ms); /* it may be idle already */
 }
 
 void background_drain(struct gate *gate)

@@ -159,6 +159,7 @@ static void run_drain(struct loop_post *post)
 
 	worker->is_draining = true;
 	server_drain(&worker->server);
+	copy_counters(&worker->sweeper, worker->station.loop.now_ms); /* it may be idle already */
 }
 
 void worker_drain(struct worker *worker)
