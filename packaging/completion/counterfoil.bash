@@ -13,7 +13,8 @@ _counterfoil_paths() {
 # Sets help, commands and options (lines of "OPTION PLACEHOLDER") for the command in words.
 _counterfoil_describe() {
 	help=$("$program" help "${words[@]}" 2>/dev/null)
-	commands=$(sed -nE '/^(Commands|Protect):/,$s/^  ([a-z]+ )?([a-z-]+)  .*/\2/p' <<<"$help")
+	commands=$(sed -nE '/^(Commands|Protect):/,$s/^  ([a-z]+ )?([a-z-]+)  .*/\2/p' \
+		<<<"${help%%Options:*}")
 	options=$(sed -nE -e 's/^  (-.), (--[a-z-]+)( [A-Z]+\b)?.*/\1\3\n\2\3/p' \
 		-e 's/^  (--[a-z-]+)( [A-Z]+\b)?.*/\1\2/p' <<<"${help#*Options:}")
 }
