@@ -3,7 +3,7 @@ import pytest
 
 from harness.keyless import Keyless, assert_ran, assert_replayed, assert_stopped
 from harness.people import Person
-from harness.rules import MEDIA, needed, ruled
+from harness.rules import MEDIA, eventually, needed, ruled
 from harness.upstream import answer, drop
 
 ROUTE = {'route': 'POST /things/{n}'}
@@ -51,6 +51,8 @@ def test_server_assigned_field_survives_new_names(start):
     client.lose(headers=MEDIA, body=b'{"name": "a", "at": 1}')
     client.change(FIELDS)
     assert_replayed(client.write(headers=MEDIA, body=b'{"name": "a", "at": 2, "size": 1}'))
+    # The delivery is stored after the response, and a request with another body does not wait for that.
+    eventually(lambda: client.settled()['attempt_count'] == 2)
     assert_stopped(client.write(headers=MEDIA, body=b'{"name": "a", "at": 1}'), 'possible-repeat')
     assert client.effects == 1
 
