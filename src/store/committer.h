@@ -84,6 +84,7 @@ struct engine {
 	atomic_bool is_offline; /* the database is unreachable, or the lease has expired */
 	bool is_shared;	   /* other gateways read this store, so notes are written without delay */
 	bool must_confirm; /* see confirm() */
+	bool is_closing;   /* nothing will be retried, so reconnect without a backoff */
 	uint32_t doubts;   /* batches of this process of which nobody knows; see claim_epoch() */
 	_Atomic int64_t restored_ms, acknowledged_ms; /* of the last restore; 0: never */
 };

@@ -151,7 +151,7 @@ static void take_gap(struct store *store, struct chain *changes)
 	if (!needs_gap(store))
 		return;
 	now_us = env_monotonic_us(store->env);
-	gap->was_tried_at_close = is_closing(store);
+	store->engine->is_closing = gap->was_tried_at_close = is_closing(store);
 	if (now_us < gap->due_us && !gap->was_tried_at_close)
 		return;
 	gap->due_us = now_us + GAP_PAUSE_US;

@@ -226,7 +226,7 @@ static bool is_usable(struct sqlite_ledger *ledger)
 	if (ledger->db)
 		return true;
 	now_ms = env_monotonic_ms(ledger->base.env);
-	if (now_ms < ledger->revive_ms)
+	if (now_ms < ledger->revive_ms && !ledger->base.engine.is_closing)
 		return false;
 	ledger->revive_ms = now_ms + REVIVE_MS;
 	return reopen(ledger);
