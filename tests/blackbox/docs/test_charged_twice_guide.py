@@ -48,7 +48,8 @@ def test_without_an_action(serve, config, sandbox, tmp_path):
     del config['actions']
     assert walk(PAYMENTS + section(GUIDE, 'Without a declared field'), serve(config), tmp_path) == 3
     assert found(tmp_path, 'key-a', 'INV-1', 'pay_1') == ['key-a']
-    assert 'INV-3' in shell("counterfoil op show $(counterfoil op list --state unknown | grep -o '^op_[0-9A-Z]*')", tmp_path)
+    assert 'INV-3' in shell("counterfoil op show $(counterfoil op list --state unknown | grep -o '^op_[0-9A-Z]*')",
+                            tmp_path)
     assert sandbox.kinds()['payments'] == 4
 
 
