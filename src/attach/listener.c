@@ -1,5 +1,6 @@
 /*
- * Listens on the control socket.
+ * Listens on the control socket, and stops a background gateway that no command has used for
+ * mcp.idle, or that a command replaces.
  *
  * The socket is opened only once a command asks for it, so the data directory of a gateway that
  * serves only HTTP holds nothing that a backup tool could trip over.
@@ -7,10 +8,13 @@
 #include "attach/listener.h"
 
 #include "attach/record.h"
+#include "auth/session.h"
 #include "base/err.h"
+#include "gate/peers/peers.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -57,6 +61,52 @@ static int open_socket(struct attach_listener *listener)
 	return 0;
 }
 
+static bool is_in_use(struct attach_listener *listener)
+{
+	struct admin *admin = listener->admin;
+	struct store_stats stats;
+
+	store_stats_read(admin->gate->store, &stats);
+	return atomic_load(&listener->hub.session_count) || stats.open[STATE_RUNNING] ||
+	       stats.open[STATE_AWAITING_APPROVAL] || sessions_count(admin->sessions) ||
+	       (admin->gate->peers && peers_has_sessions(admin->gate)) ||
+	       !server_is_idle(&admin->server);
+}
+
+bool attach_idle_stop(struct attach_listener *listener)
+{
+	if (!listener->gate->overrides.is_background || is_in_use(listener))
+		return false;
+	listener->is_stopping = true;
+	raise(SIGTERM);
+	return true;
+}
+
+static int64_t longest_idle_ms(const struct gate *gate)
+{
+	const struct settings *settings = NULL;
+	int64_t ms = 0;
+
+	while ((settings = gate_next_settings(gate, settings))) {
+		if (settings->mcp.idle_ms > ms)
+			ms = settings->mcp.idle_ms;
+	}
+	return ms;
+}
+
+static void check_idle(struct attach_listener *listener, int64_t now_ms)
+{
+	struct gate *gate = listener->admin->gate;
+
+	if (!gate->overrides.is_background || listener->is_stopping ||
+	    atomic_load(&gate->is_draining))
+		return;
+	if (is_in_use(listener))
+		listener->active_ms = now_ms;
+	else if (now_ms - listener->active_ms >= longest_idle_ms(gate))
+		attach_idle_stop(listener);
+}
+
 static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 {
 	struct attach_listener *listener = list_entry(sweeper, struct attach_listener, sweeper);
@@ -70,7 +120,7 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 		error = open_socket(listener);
 	if (error)
 		log_note(gate->log, LOG_ERROR, "control-socket-failed", "what", strerror(error));
-	attach_idle_check(listener, now_ms);
+	check_idle(listener, now_ms);
 }
 
 /* Operator commands must not reopen the directory of `serve` with other settings. */

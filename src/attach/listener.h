@@ -51,9 +51,7 @@ void attach_listener_stop(struct attach_listener *listener);
 /* admission.c. True: a session has taken the connection. */
 bool attach_admit(struct attach_listener *listener, int fd);
 
-/* idle.c. True: it is a background gateway that nothing uses, and now stops. */
+/* True: it is a background gateway that nothing uses, and now stops. */
 bool attach_idle_stop(struct attach_listener *listener);
-/* On every sweep. */
-void attach_idle_check(struct attach_listener *listener, int64_t now_ms);
 
 #endif

@@ -2,7 +2,6 @@ sources += files(
   'admission.c',
   'client.c',
   'control.c',
-  'idle.c',
   'listener.c',
   'record.c',
   'release_1.c',

@@ -133,4 +133,11 @@ void report_write_event(const struct report_item *line, struct buf *out);
 void report_write_next(const struct report_item *line, struct str run, struct str options,
 		       struct buf *out);
 
+/*
+ * The report as GET /api/runs shows it. Leaves a buffer empty if there is nothing to report.
+ * Failures show in its is_spoiled.
+ */
+void run_report_json(const struct run_report *report, struct str run, bool has_ended,
+		     struct buf *out_attention, struct buf *out_replays);
+
 #endif

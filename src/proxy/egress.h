@@ -2,6 +2,7 @@
 #ifndef PROXY_EGRESS_H
 #define PROXY_EGRESS_H
 
+#include "base/buf.h"
 #include "config/hosts.h"
 
 enum { EGRESS_PROXY_SIZE = 4096, EGRESS_NO_PROXY_SIZE = 32768 };
@@ -30,5 +31,14 @@ bool no_proxy_matches(struct str entry, const struct host *host);
 
 /* The same for the client that reads it most broadly, as a plain suffix or prefix. */
 bool no_proxy_may_match(struct str entry, const struct host *host);
+
+/*
+ * Chromium reads the proxy variables but ignores their password, so the run would refuse every
+ * page. It prefers `auto_proxy`, which other clients do not read.
+ */
+#define BROWSER_SCRIPT_START "data:application/x-ns-proxy-autoconfig,/*counterfoil*/"
+
+/* Appends a value for `auto_proxy` that gives a browser the route it had without the run. */
+void browser_write_route(const struct egress *egress, struct buf *out);
 
 #endif

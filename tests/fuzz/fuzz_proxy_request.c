@@ -1,8 +1,8 @@
 /* Fuzzes what `counterfoil run` parses: requests, response heads, NO_PROXY and .npmrc. */
 #include "base/err.h"
 #include "proxy/egress.h"
-#include "proxy/process/npm.h"
 #include "proxy/process/request.h"
+#include "proxy/process/roots.h"
 
 enum { OUT_MAX = 16 * 1024 * 1024 };
 

@@ -9,7 +9,6 @@
 #include "proxy/process/certificate.h"
 #include "proxy/process/child.h"
 #include "proxy/process/enclosing.h"
-#include "proxy/process/npm.h"
 #include "proxy/process/roots.h"
 
 #include <errno.h>

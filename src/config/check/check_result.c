@@ -1,6 +1,10 @@
-/* Checks how a probe or lookup reads its result: found.rename, absent.ignore and the evidence. */
+/*
+ * Checks the settings that say what a response means: the result of a probe or lookup, the states
+ * of a job, and `statuses`.
+ */
 #include "config/settings/table.h"
 
+#include "base/err.h"
 #include "config/settings/values.h"
 #include "core/rules/template.h"
 #include "core/text.h"
@@ -128,4 +132,126 @@ void check_result(struct reading *reading, struct action_draft *draft, const cha
 		warn_of_probe(reading, draft);
 	if (inquiry->found_rename)
 		check_rename(reading, draft, name, inquiry->found_rename);
+}
+
+/* The `job` rule: each state must have exactly one meaning. */
+
+enum { OUTCOMES = 3 };
+
+static const char *const keys[OUTCOMES] = {"job.completed", "job.failed", "job.cancelled"};
+
+static bool contains(const struct value_list *states, const struct json_value *state)
+{
+	for (size_t i = 0; i < states->count; i++) {
+		if (value_is_same(states->values[i], state))
+			return true;
+	}
+	return false;
+}
+
+static void check_states(struct reading *reading, const struct action_draft *draft,
+			 struct value_list *const lists[OUTCOMES], size_t index)
+{
+	struct place place = draft_place(draft, keys[index]);
+
+	for (size_t i = 0; i < lists[index]->count; i++) {
+		const struct json_value *state = lists[index]->values[i];
+
+		if (state->type == JSON_OBJECT || state->type == JSON_ARRAY) {
+			report_add(reading->report, place, "list strings, numbers or booleans",
+				   "%s contains a list or a mapping", keys[index]);
+			return;
+		}
+		for (size_t other = 0; other < index; other++) {
+			if (contains(lists[other], state))
+				report_add(
+					reading->report, place, "remove it from one of the lists",
+					"a state is in both %s and %s", keys[other], keys[index]);
+		}
+	}
+}
+
+int check_job(struct reading *reading, struct action_draft *draft)
+{
+	struct rule_job *job = &draft->action.job;
+	struct rule_condition *const conditions[OUTCOMES] = {&job->completed, &job->failed,
+							     &job->cancelled};
+	struct value_list *const lists[OUTCOMES] = {
+		&draft->rules.job_completed, &draft->rules.job_failed, &draft->rules.job_cancelled};
+
+	job->is_declared = true;
+	for (size_t i = 0; i < OUTCOMES; i++) {
+		if (values_resolve(reading, node_at(draft->key->value, keys[i]), NULL, lists[i]) !=
+		    0)
+			return FAIL_MEMORY;
+		check_states(reading, draft, lists, i);
+		*conditions[i] = (struct rule_condition){.pointer = job->state,
+							 .choices = lists[i]->values,
+							 .choice_count = lists[i]->count};
+	}
+	check_job_get(reading, draft);
+	return 0;
+}
+
+/*
+ * The `statuses` section, at the top level and in an action.
+ *
+ * A list that the section omits is inherited, minus the statuses that the section lists elsewhere.
+ * So `not_sent: [503]` alone is enough to move 503 out of `unknown`.
+ */
+
+enum { LIST_COUNT = 4, FIRST_STATUS = 100, LAST_STATUS = 599 };
+
+static const struct {
+	const char *name;
+	size_t offset;
+} lists[LIST_COUNT] = {
+	{"not_sent", offsetof(struct status_classes, not_sent)},
+	{"unknown", offsetof(struct status_classes, unknown)},
+	{"completed", offsetof(struct status_classes, completed)},
+	{"failed", offsetof(struct status_classes, failed)},
+};
+
+static uint64_t *list_at(struct status_classes *classes, size_t index)
+{
+	return (void *)((char *)classes + lists[index].offset);
+}
+
+/* Returns whether the section lists the status, and reports it if it is in two lists. */
+static bool check_listed(struct reading *reading, const struct node *const given[LIST_COUNT],
+			 struct status_classes *classes, int status)
+{
+	const char *first = NULL;
+
+	for (size_t i = 0; i < LIST_COUNT; i++) {
+		if (!given[i] || given[i]->is_refused ||
+		    !status_class_has(list_at(classes, i), status))
+			continue;
+		if (first)
+			report_add(reading->report, given[i]->place,
+				   "remove it from one of the lists",
+				   "%d is in both statuses.%s and statuses.%s", status, first,
+				   lists[i].name);
+		first = lists[i].name;
+	}
+	return first != NULL;
+}
+
+void check_statuses(struct reading *reading, const struct node *section,
+		    struct status_classes *classes)
+{
+	struct status_classes inherited = reading->settings->statuses;
+	const struct node *given[LIST_COUNT];
+	uint64_t listed[STATUS_WORDS] = {0};
+
+	for (size_t i = 0; i < LIST_COUNT; i++)
+		given[i] = node_at(section, lists[i].name);
+	for (int status = FIRST_STATUS; status <= LAST_STATUS; status++) {
+		if (check_listed(reading, given, classes, status))
+			status_class_add(listed, status);
+	}
+	for (size_t i = 0; i < LIST_COUNT; i++) {
+		for (size_t word = 0; !given[i] && word < STATUS_WORDS; word++)
+			list_at(classes, i)[word] = list_at(&inherited, i)[word] & ~listed[word];
+	}
 }

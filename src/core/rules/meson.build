@@ -16,7 +16,6 @@ sources += files(
   'recovery_record.c',
   'request_date.c',
   'request_marker.c',
-  'request_marker_graphql.c',
   'request_marker_insert.c',
   'request_marker_text.c',
   'resemblance.c',

@@ -83,4 +83,12 @@ enum marker_match request_marker_match(const struct json_value *item, struct str
 /* Whether two strings differ only in case and white space. */
 bool request_marker_is_same_text(struct str a, struct str b);
 
+/*
+ * Rewrite the rule's pointers, which lead into a GraphQL mutation's arguments, to the variables of
+ * `request` that hold them. False: an argument is written in the document or shares its variable,
+ * or `mem` is full. `request` may be NULL.
+ */
+bool request_marker_aim_at_variables(struct rule_marker *rule, const struct json_value *request,
+				     struct arena *mem);
+
 #endif

@@ -5,7 +5,7 @@
 #include "gate/caller/body_fields.h"
 
 #include "core/name.h"
-#include "gate/caller/name_cache.h"
+#include "gate/caller/names.h"
 
 enum {
 	NAME_SIZE = 128,

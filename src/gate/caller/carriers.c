@@ -17,7 +17,6 @@
 #include "gate/caller/account.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/caller_jwt.h"
-#include "gate/caller/name_cache.h"
 #include "gate/caller/names.h"
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"

@@ -12,7 +12,6 @@
 #include "core/name_table.h"
 #include "core/text.h"
 #include "gate/caller/carriers.h"
-#include "gate/caller/name_cache.h"
 #include "gate/caller/names.h"
 #include "gate/caller/tenant.h"
 #include "vendor_facts.h"

@@ -11,7 +11,6 @@ sources += files(
   'header_roles.c',
   'issuer.c',
   'keys.c',
-  'name_cache.c',
   'names.c',
   'principal.c',
   'random_key.c',

@@ -7,7 +7,6 @@
  */
 #include "gate/caller/tenant.h"
 
-#include "gate/caller/name_cache.h"
 #include "gate/caller/names.h"
 
 /* Stripe-Account, OpenAI-Organization, Xero-Tenant-Id, X-Goog-User-Project, X-Scope-OrgID. */

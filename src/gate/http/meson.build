@@ -22,7 +22,6 @@ sources += files(
   'secret_path.c',
   'sigv4.c',
   'status.c',
-  'stripe_error.c',
   'task_write.c',
   'trace.c',
   'tunnel.c')

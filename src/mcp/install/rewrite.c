@@ -6,7 +6,7 @@
 #include "base/hash.h"
 #include "config/mcp.h"
 #include "mcp/install/document.h"
-#include "mcp/protocol/confirm_name.h"
+#include "mcp/session/kind.h"
 #include "json/json.h"
 
 #include <stdlib.h>

@@ -10,7 +10,7 @@
 
 #include "core/rules/mask.h"
 #include "gate/caller/names.h"
-#include "proxy/process/browser.h"
+#include "proxy/egress.h"
 
 #include <fnmatch.h>
 #include <libgen.h>

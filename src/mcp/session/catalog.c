@@ -1,9 +1,9 @@
 /* Lists a server's tools to learn which only read. In any doubt, a tool writes. */
-#include "gate/caller/caller.h"
+#include "mcp/session/session.h"
 
+#include "gate/caller/caller.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/protocol/similar.h"
-#include "mcp/session/approve.h"
 
 enum { TOOLS_MAX = 16384, PAGES_MAX = 256, LIST_TIMEOUT_MS = 10000 };
 

@@ -2,9 +2,11 @@
 #include "mcp/session/kind.h"
 
 #include "mcp/protocol/span.h"
-#include "mcp/session/approve.h"
 
 #include <fnmatch.h>
+#include <stdio.h>
+
+enum { PADDED_NAME_SIZE = 1024 };
 
 static bool is_literal(struct str definition, const char *hint, const char *literal)
 {
@@ -144,4 +146,18 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 	if (is_repeatable)
 		return write_kind(REPEAT_FREE, "it matches a repeatable pattern");
 	return infer(mcp_name_meaning_as_write(name), flags);
+}
+
+bool mcp_approve_matches(const struct attach_hello *hello, struct str tool)
+{
+	char trimmed[PADDED_NAME_SIZE];
+
+	if (!hello->approve_patterns[0])
+		return false;
+	snprintf(trimmed, sizeof(trimmed), "%.*s", STR_ARG(str_trim(tool)));
+	for (const char *at = hello->approve_patterns; *at; at += strlen(at) + 1) {
+		if (fnmatch(at, tool.at, 0) == 0 || fnmatch(at, trimmed, FNM_CASEFOLD) == 0)
+			return true;
+	}
+	return false;
 }

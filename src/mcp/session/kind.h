@@ -3,6 +3,7 @@
 #define MCP_WRITE_KIND_H
 
 #include "attach/control.h"
+#include "base/str.h"
 #include "config/mcp.h"
 #include "gate/flow/repeat.h"
 
@@ -30,6 +31,9 @@ unsigned mcp_tool_flags(struct str definition);
 struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct attach_hello *hello,
 			      struct str name, unsigned flags);
 
+/* --approve ignores case and surrounding spaces, as a server may. `tool` ends in a NUL. */
+bool mcp_approve_matches(const struct attach_hello *hello, struct str tool);
+
 /* tool_name.c */
 enum mcp_name_meaning {
 	NAME_UNCLEAR,
@@ -46,5 +50,13 @@ enum mcp_name_meaning mcp_name_meaning(struct str name);
 /* For a tool that is known to write, such as a `mailing_list` that creates one. Never NAME_READS.
  */
 enum mcp_name_meaning mcp_name_meaning_as_write(struct str name);
+
+enum { CONFIRM_NAME_SIZE = sizeof("counterfoil_confirm_01234567") };
+
+/*
+ * Names the tool that confirms a held call: replaces `name`, which is empty at first, with one
+ * derived from it and from `text`. Hosts' tool filters store the result.
+ */
+void confirm_name_derive(char name[CONFIRM_NAME_SIZE], struct str text);
 
 #endif

@@ -1,5 +1,4 @@
 sources += files(
-  'approve.c',
   'buffers.c',
   'catalog.c',
   'child.c',

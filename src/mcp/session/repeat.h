@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "core/operation.h"
 #include "mcp/protocol/span.h"
+#include "mcp/session/kind.h"
 
 struct mcp_call;
 struct mcp_session;
@@ -16,7 +17,6 @@ enum {
 	MCP_ANSWERED_MAX = 8,
 	MCP_DECLINED_MAX = 16,
 	MCP_WARNINGS_MAX = 256,
-	MCP_CONFIRM_NAME_SIZE = 32
 };
 
 /* A call whose response told the client how to confirm a repeat. */
@@ -51,7 +51,7 @@ struct mcp_repeats {
 	struct operation_id declined[MCP_DECLINED_MAX];
 	unsigned answered_count, held_count, declined_count;
 	struct operation_id confirmed; /* while its call was not remembered */
-	char confirm_name[MCP_CONFIRM_NAME_SIZE];
+	char confirm_name[CONFIRM_NAME_SIZE];
 	bool has_write_tool;
 };
 

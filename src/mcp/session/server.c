@@ -1,8 +1,6 @@
 /* Opens, reads, pauses and closes the connection to a session's server (see server.h). */
 #include "mcp/session/http.h"
 
-#include "mcp/session/session.h"
-
 #include <unistd.h>
 
 enum {

@@ -1,5 +1,6 @@
 /*
- * Reads what a tool does from its name, as in `browser_click` or `API-post-search`.
+ * Reads what a tool does from its name, as in `browser_click` or `API-post-search`, and names
+ * the confirmation tool.
  *
  * A name is repeatable only if it has the form PREFIX* VERB ..., with a known verb. Verbs that can
  * start anything, such as `run`, also need a known object. An unknown word before the verb may be a
@@ -7,8 +8,11 @@
  */
 #include "mcp/session/kind.h"
 
+#include "base/hash.h"
 #include "core/name.h"
 #include "core/name_table.h"
+
+#include <stdio.h>
 
 enum { VENDOR_WORDS_MAX = 3 };
 
@@ -40,7 +44,8 @@ static bool sends_or_pays(const struct words *words, size_t from)
 	       has_word(words, from, name_table.paying_words);
 }
 
-/* Names generated from OpenAPI put the HTTP method before the verb, as in `API-post-search`. */
+/* Names generated from OpenAPI put the HTTP method before the verb, as in `API-post-search`, and
+ * names the confirmation tool. */
 static bool is_prefix(const struct words *words, size_t at)
 {
 	if (at + 1 == words->count)
@@ -209,4 +214,20 @@ enum mcp_name_meaning mcp_name_meaning_as_write(struct str name)
 	if (verb < words.count && !has_word(&words, 0, name_table.conjunctions))
 		meaning = read_verb(&words, verb);
 	return meaning == NAME_UNCLEAR ? read_words(&words, verb) : meaning;
+}
+
+enum { DIGEST_BYTES = 4 };
+
+void confirm_name_derive(char name[CONFIRM_NAME_SIZE], struct str text)
+{
+	char digest[2 * DIGEST_BYTES + 1] = "";
+	struct hasher hasher;
+	struct hash hash;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, str_from(name));
+	hasher_add_part(&hasher, text);
+	hasher_end(&hasher, &hash);
+	hex_write(hash.bytes, DIGEST_BYTES, digest);
+	snprintf(name, CONFIRM_NAME_SIZE, "counterfoil_confirm_%s", digest);
 }

@@ -7,8 +7,8 @@
  */
 #include "mcp/tools/tools.h"
 
-#include "mcp/protocol/confirm_name.h"
 #include "mcp/protocol/headers.h"
+#include "mcp/session/kind.h"
 
 #include <stdio.h>
 

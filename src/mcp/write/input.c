@@ -1,8 +1,12 @@
 /* Reads a tool call that writes into the input of the request flow. */
 #include "core/token.h"
+
+#include "config/mcp.h"
+#include "core/rules/tool_call.h"
 #include "gate/caller/tenant.h"
 #include "gate/http/trace.h"
-#include "mcp/session/approve.h"
+#include "mcp/session/kind.h"
+#include "mcp/session/session.h"
 #include "mcp/tools/tools.h"
 
 static const char one_key[] = "Send one idempotency key of 1 to 255 visible ASCII characters.";
@@ -149,6 +153,47 @@ static void read_own(struct mcp_call *call, struct request_input *input)
 			&input->caller);
 }
 
+enum { NAME_CUT = 60 /* an action's name has at most 64 bytes */ };
+
+/*
+ * The declared action, or else the built-in one if --approve matches; or NULL. With *out_refusal
+ * the call must not run, so a matching call never runs without approval.
+ */
+static const struct action *
+action_with_approval(struct mcp_call *call, const struct action *declared, const char **out_refusal)
+{
+	const struct settings *settings = mcp_settings(call->session);
+	const char *name = call->session->hello.name;
+	const struct settings_mcp_server *server = settings_mcp_server(settings, str_from(name));
+	struct action *action;
+
+	*out_refusal = NULL;
+	if (!mcp_approve_matches(&call->session->hello, call->tool))
+		return declared;
+	if (declared) {
+		if (!declared->approval.is_always)
+			*out_refusal = "The tool matches --approve, but its action does not always "
+				       "require approval. Give it approval: {when: always}.";
+		return declared;
+	}
+	action = server ? arena_alloc(&call->editor.mem, sizeof(*action)) : NULL;
+	if (action) {
+		struct str path = tool_call_path(server->name, call->tool, &call->editor.mem);
+
+		*action = settings_approve_action;
+		action->name = arena_printf(&call->editor.mem, SETTINGS_MCP_PREFIX "%.*s",
+					    STR_ARG(str_cut(str_from_index(path, 1), NAME_CUT)));
+	}
+	if (!action || !action->name.at) {
+		*out_refusal = "The gateway cannot request approval. Restart the MCP server.";
+		return NULL;
+	}
+	action->server = server->name;
+	action->tool = call->tool;
+	action->upstream = settings->upstream_count + (size_t)(server - settings->mcp.servers);
+	return action;
+}
+
 static void read_wrapped(struct mcp_call *call, struct request_input *input)
 {
 	static const struct http_field json_type = {
@@ -161,7 +206,7 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 	struct str upstream = arena_printf(&editor->mem, SETTINGS_MCP_PREFIX "%s", server.at);
 	const struct action *declared = settings_tool_action(settings, server, call->tool);
 	const char *refusal;
-	const struct action *action = mcp_approve_action(call, declared, &refusal);
+	const struct action *action = action_with_approval(call, declared, &refusal);
 	struct request *request = call->request;
 
 	request->policy = policy_of_tool(settings, action, &mcp_transport, upstream);

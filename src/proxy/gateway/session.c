@@ -2,8 +2,8 @@
 #include "proxy/gateway/session.h"
 
 #include "gate/http/keyless.h"
+#include "gate/run_report.h"
 #include "proxy/gateway/lost_writes.h"
-#include "proxy/gateway/report_json.h"
 
 #include <sodium.h>
 #include <stdlib.h>

@@ -40,7 +40,7 @@
 #ifndef PROXY_HOOKS_H
 #define PROXY_HOOKS_H
 
-#include "proxy/process/contacts.h"
+#include "proxy/process/listener.h"
 #include "proxy/protocol.h"
 
 #define HOOKS_RUN_PREFIX "counterfoil-run-"

@@ -2,10 +2,25 @@
 #ifndef PROXY_LISTENER_H
 #define PROXY_LISTENER_H
 
-#include "proxy/process/contacts.h"
+#include "config/hosts.h"
 #include "proxy/process/link.h"
 
+#include <pthread.h>
+
 enum { PROXY_SECRET_BYTES = 24 };
+
+enum { CONTACTS_MAX = 256 };
+
+/* The hosts that the command contacted without being intercepted. */
+struct contacts {
+	pthread_mutex_t lock;		 /* of the rest */
+	struct host hosts[CONTACTS_MAX]; /* by first contact; port 0 stands for 80 and 443 */
+	size_t count;
+	bool has_more;
+};
+
+/* Any thread. */
+void contacts_add(struct contacts *contacts, const struct host *host);
 
 struct proxy_listener {
 	struct link *link;

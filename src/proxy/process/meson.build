@@ -21,16 +21,13 @@ sources += custom_target('hooks',
   capture: true)
 
 sources += files(
-  'browser.c',
   'certificate.c',
   'child.c',
-  'contacts.c',
   'enclosing.c',
   'environment.c',
   'hooks.c',
   'link.c',
   'listener.c',
-  'npm.c',
   'relay.c',
   'request.c',
   'roots.c',

@@ -3,6 +3,7 @@
 #define PROXY_ROOTS_H
 
 #include "base/buf.h"
+#include "base/str.h"
 
 #include <stdint.h>
 
@@ -37,5 +38,14 @@ bool roots_write_all(int fd, int64_t *out_digest);
 
 /* Writes all of `text`. False: see errno. */
 bool roots_write(int fd, struct str text);
+
+/*
+ * The run sets npm_config_cafile, which hides a `cafile` in .npmrc. So this first copies npm's
+ * setting into both spellings of the variable, in this process. Call it before any thread starts.
+ */
+void npm_export_cafile(void);
+
+/* The value of the last `cafile = VALUE` line, as a part of `text`; or empty. */
+struct str npm_find_cafile(struct str text);
 
 #endif

@@ -9,5 +9,4 @@ sources += files(
   'poller.c',
   'sign_in.c',
   'snapshot.c',
-  'vault_table.c',
 )

@@ -16,7 +16,6 @@ sources += custom_target('postgres-schema',
 
 sources += files(
   'cache.c',
-  'clock.c',
   'connection.c',
   'engine.c',
   'hosts.c',

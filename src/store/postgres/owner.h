@@ -42,7 +42,4 @@ int pg_owner_start(struct pg_owner *owner);
 /* Give it up. Also safe if it was never taken. */
 void pg_owner_stop(struct pg_owner *owner);
 
-/* clock.c: the database reported `database_ms` between `asked_ms` (lease clock) and now. */
-void pg_clock_observe(int64_t database_ms, int64_t asked_ms);
-
 #endif

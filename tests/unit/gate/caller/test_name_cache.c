@@ -1,5 +1,5 @@
 /* The name cache returns what classifying would, and classifies a repeated name once. */
-#include "gate/caller/name_cache.h"
+#include "gate/caller/names.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
