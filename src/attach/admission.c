@@ -16,11 +16,9 @@ enum {
 
 static bool is_trusted(int fd)
 {
-	struct ucred peer;
-	socklen_t size = sizeof(peer);
+	const struct ucred peer = attach_peer(fd);
 
-	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
-	       (peer.uid == geteuid() || peer.uid == 0);
+	return peer.uid == geteuid() || peer.uid == 0;
 }
 
 static const char *authenticate(struct attach_listener *listener, struct attach_guest *guest)

@@ -170,6 +170,15 @@ void attach_pipes_close(const int pipes[ATTACH_PIPES])
 	}
 }
 
+struct ucred attach_peer(int fd)
+{
+	struct ucred peer = {.uid = (uid_t)-1};
+	socklen_t size = sizeof(peer);
+
+	getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size);
+	return peer;
+}
+
 bool attach_await(int fd, int timeout_ms)
 {
 	struct pollfd watched = {.fd = fd, .events = POLLIN};

@@ -21,6 +21,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/socket.h>
 #include <sys/un.h>
 
 #define ATTACH_SOCKET_FILE "gate.sock"
@@ -141,6 +142,9 @@ bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH
 /* Waits for it. False: there is none. */
 bool attach_reply_receive(int fd, int timeout_ms, struct attach_reply *out);
 void attach_pipes_close(const int pipes[ATTACH_PIPES]);
+
+/* The process at the other end of a Unix socket. If it is unknown, pid is 0 and uid is -1. */
+struct ucred attach_peer(int fd);
 
 /* Waits until `fd` is readable or closed. */
 bool attach_await(int fd, int timeout_ms);

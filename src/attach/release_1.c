@@ -188,15 +188,14 @@ static pid_t await_earlier_commands(int directory, const char *name)
 	const struct attach_hello hello = {.purpose = ATTACH_PING};
 	struct attach_reply reply;
 	int fd = attach_call(&address, &hello, ATTACH_PROTOCOL, NULL, &reply);
-	struct ucred peer = {0};
-	socklen_t size = sizeof(peer);
+	pid_t pid = 0;
 
 	if (fd < 0)
 		return 0;
 	if (reply.protocol == ATTACH_PROTOCOL_1 && attach_await(fd, ASK_MS))
-		getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size);
+		pid = attach_peer(fd).pid;
 	close(fd);
-	return peer.pid;
+	return pid;
 }
 
 /* While the socket has another name, no command can attach. They all wait, and try again. */

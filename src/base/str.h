@@ -96,6 +96,25 @@ static inline bool str_ends_with_nocase(struct str text, struct str suffix)
 	       str_equal_nocase(str_from_index(text, text.len - suffix.len), suffix);
 }
 
+/* The index at which `part` first occurs, or text.len. */
+static inline size_t str_index(struct str text, struct str part)
+{
+	const char *at = text.len ? memmem(text.at, text.len, part.at, part.len) : NULL;
+
+	return at ? (size_t)(at - text.at) : text.len;
+}
+
+static inline bool str_contains(struct str text, struct str part)
+{
+	return str_index(text, part) < text.len;
+}
+
+/* What follows the first `part`; empty if there is none. */
+static inline struct str str_after(struct str text, struct str part)
+{
+	return str_from_index(text, str_index(text, part) + part.len);
+}
+
 /* Like strspn(): the length of the prefix whose bytes are all in `set`. NUL is in no set. */
 static inline size_t str_span(struct str text, const char *set)
 {

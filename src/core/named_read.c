@@ -21,11 +21,6 @@ static struct str decode(struct str text, bool is_form, char room[NAME_SIZE])
 	return text.len <= NAME_SIZE && text_decode(text, is_form, room, &name) ? name : STR("");
 }
 
-static bool contains(struct str text, struct str part)
-{
-	return text.len && memmem(text.at, text.len, part.at, part.len);
-}
-
 /* Vault's clients send PUT /v1/auth/MOUNT/login, and some add the user's name. */
 static bool is_vault_login(struct str path)
 {
@@ -42,10 +37,10 @@ static bool is_vault_login(struct str path)
 /* Kubernetes answers these questions, such as `kubectl auth can-i`, with 201 and stores nothing. */
 static bool is_kubernetes_review(struct str path, struct str last)
 {
-	return (contains(path, STR("/apis/authorization.k8s.io/")) ||
-		contains(path, STR("/apis/authentication.k8s.io/"))) &&
-	       !contains(path, STR("..")) && !contains(path, STR("%")) &&
-	       (contains(last, STR("subject")) || str_equal(last, STR("tokenreviews")));
+	return (str_contains(path, STR("/apis/authorization.k8s.io/")) ||
+		str_contains(path, STR("/apis/authentication.k8s.io/"))) &&
+	       !str_contains(path, STR("..")) && !str_contains(path, STR("%")) &&
+	       (str_contains(last, STR("subject")) || str_equal(last, STR("tokenreviews")));
 }
 
 enum naming naming_of_path(struct str method, struct str path)
@@ -128,7 +123,7 @@ enum naming naming_of_query(struct str query)
 
 static bool is_mutation(struct str document)
 {
-	return contains(document, STR("mutation")) && contains(document, STR("{")) &&
+	return str_contains(document, STR("mutation")) && str_contains(document, STR("{")) &&
 	       !graphql_document_is_query(document);
 }
 
@@ -163,7 +158,7 @@ static enum naming naming_of_json(struct str body, struct arena *mem)
 	int r = json_read(body, &json_limits_default, mem, &json, &unused);
 
 	if (r != 0)
-		return r < 0 || contains(body, STR("\"jsonrpc\"")) ? NAMING_WRITE : NAMING_NONE;
+		return r < 0 || str_contains(body, STR("\"jsonrpc\"")) ? NAMING_WRITE : NAMING_NONE;
 	if (json->type != JSON_ARRAY)
 		return naming_of_object(json);
 	for (size_t i = 0; i < json->array.count; i++) {
@@ -185,7 +180,7 @@ enum naming naming_of_body(enum body_kind kind, struct str body, enum naming hea
 	if (kind == BODY_FORM && !str_starts_with(start, STR("{")) &&
 	    !str_starts_with(start, STR("[")))
 		return naming_of_parameters(body, true);
-	if (head != NAMING_READ && !contains(body, STR("\"jsonrpc\"")))
+	if (head != NAMING_READ && !str_contains(body, STR("\"jsonrpc\"")))
 		return NAMING_NONE;
 	return naming_of_json(body, mem);
 }

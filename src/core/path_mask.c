@@ -71,7 +71,7 @@ bool path_hides(struct str path, struct str part)
 	struct masked_path room;
 	struct str shown = path_mask(path, &room);
 
-	return part.len && shown.at != path.at && !memmem(shown.at, shown.len, part.at, part.len);
+	return part.len && shown.at != path.at && !str_contains(shown, part);
 }
 
 void path_mask_log(struct log_line *line, struct str path)

@@ -83,9 +83,7 @@ bool redirect_shows_result(const struct redirect *redirect)
 		return false;
 	if (is_request_path(parent, request))
 		return !hints_at_sign_in(str_from_index(path, parent.len), query) &&
-		       (digits ||
-			(redirect->body.len &&
-			 memmem(redirect->body.at, redirect->body.len, last.at, last.len)));
+		       (digits || str_contains(redirect->body, last));
 	if (hints_at_sign_in(path, query) ||
 	    (authority.len && !str_equal_nocase(authority, redirect->authority)))
 		return false;

@@ -84,13 +84,6 @@ bool refusal_is_aws_throttling_code(struct str code)
 		"TooManyRequestsException");
 }
 
-static struct str after_text(struct str text, struct str end)
-{
-	const char *found = text.len ? memmem(text.at, text.len, end.at, end.len) : NULL;
-
-	return str_from_index(text, found ? (size_t)(found - text.at) + end.len : text.len);
-}
-
 struct tag {
 	struct str name; /* without its prefix */
 	int depth;	 /* of the element; the root has 1 */
@@ -100,15 +93,15 @@ struct tag {
 /* Moves *rest behind the next start tag. False: there is none. */
 static bool next_tag(struct str *rest, struct tag *tag)
 {
-	while ((*rest = after_text(*rest, STR("<"))).len) {
+	while ((*rest = str_after(*rest, STR("<"))).len) {
 		struct str inside = before(*rest, '>'), name = str_of(inside.at, 0);
 
 		if (str_starts_with(*rest, STR("!--"))) {
-			*rest = after_text(*rest, STR("-->"));
+			*rest = str_after(*rest, STR("-->"));
 			continue;
 		}
 		if (str_starts_with(*rest, STR("![CDATA["))) {
-			*rest = after_text(*rest, STR("]]>"));
+			*rest = str_after(*rest, STR("]]>"));
 			continue;
 		}
 		*rest = str_from_index(*rest, inside.len + 1);
@@ -118,7 +111,7 @@ static bool next_tag(struct str *rest, struct tag *tag)
 			name.len++;
 		if (!name.len)
 			continue;
-		tag->name = str_find(name, ':') < name.len ? after_text(name, STR(":")) : name;
+		tag->name = str_find(name, ':') < name.len ? str_after(name, STR(":")) : name;
 		tag->depth = tag->open + 1;
 		tag->open += inside.at[inside.len - 1] != '/';
 		return true;

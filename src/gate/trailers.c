@@ -99,7 +99,7 @@ void trailers_answer(struct exchange *exchange, int status, struct str lines, st
 {
 	struct buf head, trailers;
 
-	if (!lines.len || !memmem(lines.at, lines.len, STORED_NAME, strlen(STORED_NAME))) {
+	if (!str_contains(lines, STR(STORED_NAME))) {
 		exchange_answer(exchange, status, lines, body);
 		return;
 	}

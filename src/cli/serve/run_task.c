@@ -84,10 +84,7 @@ static socklen_t address_of(const char *run, struct sockaddr_un *out)
 /* Any user can bind or connect to an abstract socket. */
 static bool is_same_user(int fd)
 {
-	struct ucred peer;
-	socklen_t size = sizeof(peer);
-
-	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 && peer.uid == geteuid();
+	return attach_peer(fd).uid == geteuid();
 }
 
 /* False: the run is there, but did not answer. */

@@ -27,7 +27,7 @@ bool variable_has_lower_case(struct str name)
 
 static bool contains_reference(struct str text)
 {
-	return text.len > 0 && memmem(text.at, text.len, "${", 2);
+	return str_contains(text, STR("${"));
 }
 
 /* `text` starts with ${. */
@@ -170,7 +170,7 @@ int variables_expand(const struct expansion *expansion, struct node *node)
 struct str surroundings_path(const struct surroundings *surroundings, struct str path,
 			     struct arena *mem)
 {
-	if (!surroundings || !path.len || path.at[0] == '/' || memmem(path.at, path.len, "://", 3))
+	if (!surroundings || !path.len || path.at[0] == '/' || str_contains(path, STR("://")))
 		return arena_str(mem, path);
 	return arena_printf(mem, "%.*s%.*s", STR_ARG(surroundings->directory), STR_ARG(path));
 }

@@ -56,10 +56,9 @@ static bool is_scalar(const struct json_value *value)
 /* As a word of its own, and not as a parameter of a link to the search. */
 static bool embeds(struct str text, struct str key)
 {
-	const char *at = text.len ? memmem(text.at, text.len, key.at, key.len) : NULL;
-	size_t start = at ? (size_t)(at - text.at) : 0, end = start + key.len;
+	size_t start = str_index(text, key), end = start + key.len;
 
-	return at && str_find(text, '?') >= start &&
+	return start < text.len && str_find(text, '?') >= start &&
 	       (!start || !text_is_unreserved(text.at[start - 1])) &&
 	       (end == text.len || !text_is_unreserved(text.at[end]) || text.at[end] == '.');
 }

@@ -100,20 +100,12 @@ bool mask_is_labelled_value(struct str name)
 	return name_is_among(name, "*value");
 }
 
-/* text.len if `part` does not occur. */
-static size_t find(struct str text, struct str part)
-{
-	const char *at = text.len ? memmem(text.at, text.len, part.at, part.len) : NULL;
-
-	return at ? (size_t)(at - text.at) : text.len;
-}
-
 /* A summary puts each of the client's strings in quotation marks, and has none inside them. */
 static bool quotes_secret_name(struct str summary)
 {
 	while (summary.len) {
-		summary = str_from_index(summary, find(summary, STR("“")) + strlen("“"));
-		if (mask_hides_field(NULL, str_of(summary.at, find(summary, STR("”")))))
+		summary = str_after(summary, STR("“"));
+		if (mask_hides_field(NULL, str_of(summary.at, str_index(summary, STR("”")))))
 			return true;
 	}
 	return false;
@@ -176,7 +168,7 @@ static bool take_private_key(struct scan *scan)
 	if (!str_starts_with(scan->rest, STR("-----BEGIN")) ||
 	    !text_contains_nocase(str_cut(scan->rest, PEM_LABEL_MAX), STR("PRIVATE")))
 		return false;
-	hide(scan, find(scan->rest, STR("-----END")));
+	hide(scan, str_index(scan->rest, STR("-----END")));
 	return true;
 }
 
@@ -223,7 +215,7 @@ static bool take_element(struct scan *scan)
 	}
 	keep(scan, end == 0);
 	memcpy(closing + 2, name.at, name.len);
-	hide(scan, find(scan->rest, str_of(closing, name.len + 2)));
+	hide(scan, str_index(scan->rest, str_of(closing, name.len + 2)));
 	return true;
 }
 
@@ -369,11 +361,12 @@ bool mask_value(struct str text, size_t max, struct buf *out)
 void mask_summary(struct str summary, bool hides_all, struct buf *out)
 {
 	while (summary.len) {
-		struct str literal = str_cut(summary, find(summary, STR("“")) + strlen("“")), value;
+		struct str literal = str_cut(summary, str_index(summary, STR("“")) + strlen("“"));
+		struct str value;
 
 		buf_append_str(out, literal);
 		summary = str_from_index(summary, literal.len);
-		value = str_of(summary.at, find(summary, STR("”")));
+		value = str_of(summary.at, str_index(summary, STR("”")));
 		if (hides_all && value.len)
 			buf_append_str(out, STR(APPROVAL_MASK));
 		else

@@ -5,6 +5,7 @@
 #include "core/graphql_mutation.h"
 #include "core/rules/json_edit.h"
 #include "core/text.h"
+#include "json/scan.h"
 
 enum { BASE32_BYTES = HASH_SIZE / 5 * 5, UUID_BYTES = 16 };
 
@@ -66,19 +67,14 @@ struct str request_marker_fill(struct str text, struct str value, struct arena *
 			    STR_ARG(str_from_index(text, start + name.len)));
 }
 
-static bool is_space(char c)
-{
-	return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-}
-
 bool request_marker_is_same_text(struct str a, struct str b)
 {
 	size_t i = 0, j = 0;
 
 	for (;; i++, j++) {
-		while (i < a.len && is_space(a.at[i]))
+		while (i < a.len && json_is_space(a.at[i]))
 			i++;
-		while (j < b.len && is_space(b.at[j]))
+		while (j < b.len && json_is_space(b.at[j]))
 			j++;
 		if (i == a.len || j == b.len)
 			return i == a.len && j == b.len;

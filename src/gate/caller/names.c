@@ -40,6 +40,15 @@ int64_t hasher_end_number(struct hasher *hasher)
 	return (int64_t)(number >> 1 | 1);
 }
 
+int64_t hash_number(struct str text)
+{
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, text);
+	return hasher_end_number(&hasher);
+}
+
 /* The names of one vendor share their start, so only the length and the end are hashed. */
 static size_t set_of(struct str name)
 {

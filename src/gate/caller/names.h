@@ -21,6 +21,9 @@ void name_hash(struct hasher *hasher, struct str name);
 /* Finish the digest and return its first bits as a positive number. */
 int64_t hasher_end_number(struct hasher *hasher);
 
+/* That number for a single text. It is odd, so never 0. */
+int64_t hash_number(struct str text);
+
 /*
  * A two-way set-associative cache of how header names were classified.
  *

@@ -20,11 +20,7 @@ static bool lists(struct str list, struct str name)
 /* What follows `label` in `text`, up to `end`. */
 static struct str after(struct str text, struct str label, char end)
 {
-	const char *at = text.len ? memmem(text.at, text.len, label.at, label.len) : NULL;
-
-	if (!at)
-		return STR("");
-	text = str_from_index(text, (size_t)(at - text.at) + label.len);
+	text = str_after(text, label);
 	return str_of(text.at, str_find(text, end));
 }
 

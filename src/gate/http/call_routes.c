@@ -12,15 +12,6 @@ struct call_route {
 	bool is_ahead;		    /* it has effects, and this attempt has not reached it */
 };
 
-static int64_t digest_of(struct str text)
-{
-	struct hasher hasher;
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, text);
-	return hasher_end_number(&hasher);
-}
-
 static struct call_route route_of(const struct exchange *exchange)
 {
 	const struct host *host = &interception_of(exchange)->destination.host;
@@ -28,9 +19,9 @@ static struct call_route route_of(const struct exchange *exchange)
 	char text[HOST_TEXT_SIZE];
 
 	return (struct call_route){
-		.host = digest_of(str_from(host_write(host, 0, text))),
-		.method = digest_of(exchange->request.method),
-		.path = digest_of(str_of(target.at, str_find(target, '?'))),
+		.host = hash_number(str_from(host_write(host, 0, text))),
+		.method = hash_number(exchange->request.method),
+		.path = hash_number(str_of(target.at, str_find(target, '?'))),
 	};
 }
 

@@ -77,7 +77,6 @@ void intercepted_identify(struct request *request)
 {
 	const struct interception *interception = interception_of(request->owner);
 	struct caller *caller = &request->input.caller;
-	struct hasher hasher;
 	uint64_t digest;
 
 	if (!interception)
@@ -85,9 +84,7 @@ void intercepted_identify(struct request *request)
 	scope_task(request, interception);
 	if (destination_is_url(&interception->destination, policy_upstream(&request->policy)))
 		return;
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, str_from(interception->destination.host.name));
-	digest = (uint64_t)hasher_end_number(&hasher);
+	digest = (uint64_t)hash_number(str_from(interception->destination.host.name));
 	caller->evidence.tenant += digest;
 	caller->tenant = (int64_t)(((uint64_t)caller->tenant ^ digest >> 1) | 1);
 }
@@ -173,7 +170,7 @@ static void describe(struct request *request)
 		return;
 	describe_place(request->owner, action, &own->item.place);
 	own->item.content = content_digest(request);
-	own->write.run = recent_run_digest(own->interception->run);
+	own->write.run = hash_number(own->interception->run);
 	own->write.digest = route_digest(request);
 	own->is_idempotent = request_kind_of(request) == REPEAT_IDEMPOTENT;
 	own->item.route = own->is_idempotent ? 0 : own->write.digest;

@@ -1,18 +1,7 @@
 /* Rings of recent writes (see recent_writes.h). */
 #include "gate/http/recent_writes.h"
 
-#include "gate/caller/names.h"
-
 #include <string.h>
-
-int64_t recent_run_digest(struct str id)
-{
-	struct hasher hasher;
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, id);
-	return hasher_end_number(&hasher);
-}
 
 static bool has_id(const struct recent_write *write, const struct operation_id *id)
 {

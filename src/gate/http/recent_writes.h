@@ -13,7 +13,7 @@ enum { RECENT_WRITES_MAX = 256 };
 struct recent_write {
 	int64_t digest; /* 0: the slot is free */
 	struct operation_id id;
-	int64_t run;	  /* digest of its run's id */
+	int64_t run;	  /* hash_number() of its run's id */
 	int64_t until_ms; /* Unix time; from then on it counts only in its own run */
 	int note;	  /* the caller's */
 };
@@ -32,8 +32,6 @@ struct recent_writes {
 	struct recent_ring failed; /* by content: repeats that had no effect */
 	struct recent_ring keyed;  /* by content: writes whose client chose the key */
 };
-
-int64_t recent_run_digest(struct str id);
 
 /* Replaces the write of the same operation. */
 void recent_add(struct recent_ring *ring, const struct recent_write *write);

@@ -75,14 +75,10 @@ static struct hash route_of(const struct request *request, const struct store_ta
 
 static int64_t chosen_key(const struct request *request)
 {
-	struct hasher hasher;
-
 	if (str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX)) ||
 	    key_is_automatic(request->token))
 		return 0;
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, request->token);
-	return hasher_end_number(&hasher) | 1;
+	return hash_number(request->token);
 }
 
 /* Only a --guard pattern holds a write that has a new signature, or a key that an SDK drew. */

@@ -175,9 +175,7 @@ static void write_form(struct body_preview *preview, struct str body, struct are
 /* Takes the text up to `separator` off *rest; all of it if there is none. */
 static struct str take_until(struct str *rest, struct str separator)
 {
-	const char *at =
-		rest->len ? memmem(rest->at, rest->len, separator.at, separator.len) : NULL;
-	struct str taken = at ? str_of(rest->at, (size_t)(at - rest->at)) : *rest;
+	struct str taken = str_of(rest->at, str_index(*rest, separator));
 
 	*rest = str_from_index(*rest, taken.len + separator.len);
 	return taken;

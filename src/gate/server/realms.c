@@ -38,11 +38,7 @@ struct assignment {
 
 static uint64_t digest_of(struct str text)
 {
-	struct hasher hasher;
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, text);
-	return (uint64_t)hasher_end_number(&hasher);
+	return (uint64_t)hash_number(text);
 }
 
 /* Only its wrapper knows an MCP server. */

@@ -58,8 +58,7 @@ static enum rpc_result read_graphql(const struct forward *forward, struct str bo
 	bool is_declared, is_unsure = false;
 	enum rpc_result result;
 
-	if (!body.len || !memmem(body.at, body.len, marker.at, marker.len) ||
-	    (!is_graphql(forward, mem, &is_unsure) && !is_unsure))
+	if (!str_contains(body, marker) || (!is_graphql(forward, mem, &is_unsure) && !is_unsure))
 		return RPC_NO_ERROR;
 	response = response_json(
 		http_line_value(buf_str(&forward->answer_headers), STR("Content-Type")), body, mem,

@@ -247,7 +247,7 @@ static bool is_digest(struct str name)
 
 static bool uses_token(struct str template)
 {
-	return template.len && memmem(template.at, template.len, "{token}", strlen("{token}"));
+	return str_contains(template, STR("{token}"));
 }
 
 /*

@@ -129,7 +129,7 @@ static bool is_filtered(const struct unmarking_request *request, struct str line
 
 	if (!find_markers(request, markers, &is_list) || !is_api_json(lines))
 		return false;
-	if (request->body.len && memmem(request->body.at, request->body.len, "\"query\"", 7))
+	if (str_contains(request->body, STR("\"query\"")))
 		hidden_markers_add_aliases(markers, request->body);
 	return true;
 }

@@ -70,7 +70,7 @@ static void add_business_key(struct summary *summary, const struct action *actio
 
 static bool is_hidden_in(struct str path, struct str part)
 {
-	return part.len && memmem(path.at, path.len, part.at, part.len) && path_hides(path, part);
+	return part.len && str_contains(path, part) && path_hides(path, part);
 }
 
 static void write_business_key(struct summary *summary, const struct action *action,

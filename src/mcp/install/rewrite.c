@@ -393,7 +393,7 @@ static void find_mark(struct server *server)
 
 static bool contains(struct str text, const char *part)
 {
-	return text.len && memmem(text.at, text.len, part, strlen(part));
+	return str_contains(text, str_from(part));
 }
 
 /* Also behind `env`, `sh -c` and the like. */

@@ -78,7 +78,7 @@ static struct str skip_hooks(struct str value, char separator)
 	struct str rest = value, entry;
 
 	while (rest.len && str_split(&rest, separator, &entry)) {
-		if (memmem(entry.at, entry.len, HOOKS, strlen(HOOKS)))
+		if (str_contains(entry, STR(HOOKS)))
 			value = rest;
 		else if (!str_equal(entry, STR("--require")))
 			break;
@@ -129,15 +129,6 @@ static bool is_destination(struct str variable)
 	return name_has_ending(name, destinations);
 }
 
-static uint64_t text_digest(struct str text)
-{
-	struct hasher hasher;
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, text);
-	return (uint64_t)hasher_end_number(&hasher);
-}
-
 static uint64_t masked_digest(struct str text)
 {
 	struct buf masked;
@@ -145,7 +136,7 @@ static uint64_t masked_digest(struct str text)
 
 	buf_init(&masked, (size_t)2 * MASKED_MAX);
 	mask_value(text, MASKED_MAX, &masked);
-	digest = text_digest(buf_str(&masked));
+	digest = (uint64_t)hash_number(buf_str(&masked));
 	buf_fini(&masked);
 	return digest;
 }
@@ -167,7 +158,7 @@ static void add_environment(uint64_t *scope, uint64_t *server)
 		}
 		if (!text.len || is_session_variable(text))
 			continue;
-		*scope += text_digest(text);
+		*scope += (uint64_t)hash_number(text);
 		if (is_destination(text))
 			*server += masked_digest(text);
 	}

@@ -178,16 +178,13 @@ static uint64_t value_digest(struct walk *walk, struct str name, struct str valu
 			     struct str schema, unsigned depth)
 {
 	struct span_cursor item = {.rest = value};
-	struct hasher hasher;
 	uint64_t sum = 0, digest, step;
 
 	if (!value.len || str_equal(value, STR("null")) || str_equal(value, STR("\"\"")))
 		return 0;
-	if (depth == DEPTH_MAX || !is_container(value)) {
-		hasher_init(&hasher);
-		hasher_add_part(&hasher, walk->editor ? plain_scalar(walk->editor, value) : value);
-		return (uint64_t)hasher_end_number(&hasher);
-	}
+	if (depth == DEPTH_MAX || !is_container(value))
+		return (uint64_t)hash_number(walk->editor ? plain_scalar(walk->editor, value)
+							  : value);
 	if (span_opens(value, '['))
 		schema = schema_at(walk, schema, SPAN_PATH("items"), 0);
 	step = !(walk->editor && is_unordered(name, value));

@@ -151,7 +151,7 @@ void mcp_catalog_load(struct mcp_session *session, struct editor *editor, struct
 
 static bool mentions(struct str schema, const char *keyword)
 {
-	return schema.len && memmem(schema.at, schema.len, keyword, strlen(keyword));
+	return str_contains(schema, str_from(keyword));
 }
 
 /* Defaults are optional, so they leave room for the schemas that headers need. */

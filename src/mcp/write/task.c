@@ -32,11 +32,8 @@ int mcp_task_before_claim(struct request *request)
 	hasher_add(&hasher, &request->fingerprint, HASH_SIZE);
 	hasher_add_number(&hasher, (uint64_t)request->input.repeat.server);
 	hasher_end(&hasher, &task->content);
-	if (request->input.repeat.match == MATCH_KEY) {
-		hasher_init(&hasher);
-		hasher_add_part(&hasher, request->token);
-		task->key = hasher_end_number(&hasher) | 1;
-	}
+	if (request->input.repeat.match == MATCH_KEY)
+		task->key = hash_number(request->token);
 	task->is_guarded = !task->key;
 	return 0;
 }

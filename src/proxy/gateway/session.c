@@ -1,6 +1,7 @@
 /* Serves a run's connections as ordinary connections of the first worker (see session.h). */
 #include "proxy/gateway/session.h"
 
+#include "gate/caller/names.h"
 #include "gate/http/keyless.h"
 #include "gate/run_report.h"
 #include "proxy/gateway/lost_writes.h"
@@ -79,7 +80,7 @@ static void remember_unfinished(struct run_session *session)
 {
 	const struct run_report *report = &session->shared->report;
 	const struct generation *generation = session->project->generation;
-	struct recent_write write = {.run = recent_run_digest(session->facts.id)};
+	struct recent_write write = {.run = hash_number(session->facts.id)};
 
 	if (!generation)
 		return;

@@ -35,12 +35,9 @@ static socklen_t address_of(pid_t pid, struct sockaddr_un *out)
 /* 0 if the peer is another user. */
 static pid_t own_peer(int fd)
 {
-	struct ucred peer;
-	socklen_t size = sizeof(peer);
+	const struct ucred peer = attach_peer(fd);
 
-	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 && peer.uid == geteuid()
-		       ? peer.pid
-		       : 0;
+	return peer.uid == geteuid() ? peer.pid : 0;
 }
 
 static void limit_waits(int fd)

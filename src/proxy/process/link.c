@@ -74,7 +74,7 @@ static bool may_share_proxy(const struct attach_client *attach, struct str hosts
 		struct str name = str_from(shared->targets[i].host.name);
 
 		if (shared->targets[i].profile[0] && !profile_for_host(name, &unused) &&
-		    memmem(hosts.at, hosts.len, name.at, name.len))
+		    str_contains(hosts, name))
 			return true;
 	}
 	return false;

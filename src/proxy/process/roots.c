@@ -161,7 +161,6 @@ bool roots_write(int fd, struct str text)
 bool roots_write_all(int fd, int64_t *out_digest)
 {
 	bool is_needed = getenv("SSL_CERT_DIR") != NULL, is_done;
-	struct hasher hasher;
 	struct buf all;
 
 	for (size_t i = 0; i < ROOTS_VARIABLES; i++)
@@ -173,9 +172,7 @@ bool roots_write_all(int fd, int64_t *out_digest)
 	roots_add_usual(&all);
 	for (size_t i = 0; i < ROOTS_VARIABLES; i++)
 		roots_add_variable(roots_variables[i], &all);
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, buf_str(&all));
-	*out_digest = hasher_end_number(&hasher) | 1;
+	*out_digest = hash_number(buf_str(&all));
 	errno = EFBIG;
 	is_done = !all.is_spoiled && roots_write(fd, buf_str(&all));
 	buf_fini(&all);

@@ -60,6 +60,8 @@ static inline void ledger_own(const struct ledger *ledger, struct store_operatio
 
 /* ledger_record.c */
 int64_t id_op(const struct operation_id *id);
+/* The lowest row key of an operation that is created at this time. */
+int64_t id_first_op_at(int64_t ms);
 int64_t id_random(const struct operation_id *id);
 void id_make(int64_t op, int64_t random, struct operation_id *out_id);
 

@@ -54,17 +54,16 @@ static int read_call_write(struct ledger *ledger, const struct operation_id *id,
 /* A write that has been purged is left out. */
 static int read_call_writes(struct ledger *ledger, struct arena *mem, struct store_operation *call)
 {
-	struct str rest = call_writes_of(call), text;
-	struct operation_id id;
+	struct operation_id ids[CALL_WRITES_MAX];
+	size_t count = call_writes_read(call, ids);
 
-	if (!rest.len)
+	if (!count)
 		return 0;
-	call->writes = arena_alloc(mem, CALL_WRITES_MAX * sizeof(struct store_operation *));
+	call->writes = arena_alloc(mem, count * sizeof(struct store_operation *));
 	if (!call->writes)
 		return FAIL_MEMORY;
-	while (call->write_count < CALL_WRITES_MAX && str_split(&rest, ',', &text) &&
-	       operation_id_read(text, &id)) {
-		int r = read_call_write(ledger, &id, mem, &call->writes[call->write_count]);
+	for (size_t i = 0; i < count; i++) {
+		int r = read_call_write(ledger, &ids[i], mem, &call->writes[call->write_count]);
 
 		if (r < 0)
 			return r;

@@ -23,6 +23,11 @@ int64_t id_op(const struct operation_id *id)
 	return (int64_t)read_u64(id->bytes);
 }
 
+int64_t id_first_op_at(int64_t ms)
+{
+	return ms > INT64_MAX >> 16 ? INT64_MAX : (int64_t)((uint64_t)ms << 16);
+}
+
 int64_t id_random(const struct operation_id *id)
 {
 	return (int64_t)read_u64(id->bytes + 8);

@@ -96,20 +96,15 @@ static int hash_business_key(struct pg_connection *db, const struct business_key
 	return count < 0 ? count : 0;
 }
 
-static int64_t first_key_at(int64_t ms)
-{
-	return ms > INT64_MAX >> 16 ? INT64_MAX : (int64_t)((uint64_t)ms << 16);
-}
-
 /* STORE_ABSENT: nothing can match. */
 static int narrow(struct ledger *ledger, const struct store_command *command, struct search *search)
 {
 	int64_t op = id_op(&command->page.before);
 	int r;
 
-	search->from = first_key_at(command->list.filter_from_ms);
+	search->from = id_first_op_at(command->list.filter_from_ms);
 	search->before =
-		first_key_at(command->list.filter_to_ms ? command->list.filter_to_ms : INT64_MAX);
+		id_first_op_at(command->list.filter_to_ms ? command->list.filter_to_ms : INT64_MAX);
 	if (op && op < search->before)
 		search->before = op;
 	if (!command->list.filter_token.len || !search->account.len)

@@ -218,19 +218,13 @@ static int take_hits(struct listing *listing)
 	return r;
 }
 
-/* The lowest key of an operation that is created at this time. */
-static int64_t key_at(int64_t ms)
-{
-	return ms > INT64_MAX >> 16 ? INT64_MAX : (int64_t)((uint64_t)ms << 16);
-}
-
 static int ledger_list(struct ledger *ledger, struct store_command *command)
 {
 	struct listing listing = {.ledger = ledger,
 				  .command = command,
-				  .from = key_at(command->list.filter_from_ms),
+				  .from = id_first_op_at(command->list.filter_from_ms),
 				  .before = command->list.filter_to_ms
-						    ? key_at(command->list.filter_to_ms)
+						    ? id_first_op_at(command->list.filter_to_ms)
 						    : INT64_MAX,
 				  .account = command->page.filter_account};
 	int64_t cursor = id_op(&command->page.before);
