@@ -2,6 +2,7 @@
 #include "core/secret.h"
 #include "core/text.h"
 #include "mcp/session/session.h"
+#include "json/scan.h"
 
 enum {
 	SECRET_MIN = 6,	     /* shorter ones would match ordinary text */
@@ -89,9 +90,19 @@ static size_t match(struct str text, struct str secret)
 	return at;
 }
 
+/* The next index after `at` where the secret could start, in any of its spellings; or text.len. */
+static size_t next_candidate(struct str text, size_t at, struct str secret)
+{
+	for (at++; at < text.len; at++) {
+		if (text.at[at] == secret.at[0] || text.at[at] == '\\' || text.at[at] == '%')
+			break;
+	}
+	return at;
+}
+
 static void mask(struct masking *masking, struct str secret)
 {
-	bool is_in_scope = masking->scope == MASK_ANYWHERE;
+	struct json_scanner scanner = {0};
 	struct str text = masking->text;
 	size_t from = 0, at = 0;
 	struct buf out;
@@ -100,20 +111,18 @@ static void mask(struct masking *masking, struct str secret)
 		return;
 	buf_init(&out, MCP_MESSAGE_MAX);
 	while (at < text.len) {
-		char c = text.at[at];
-		bool may_start = is_in_scope && (c == secret.at[0] || c == '\\' || c == '%');
-		size_t len = may_start ? match(str_from_index(text, at), secret) : 0;
+		bool is_in_scope = masking->scope == MASK_ANYWHERE ||
+				   (scanner.is_in_string && !scanner.is_escaped);
+		size_t len = is_in_scope ? match(str_from_index(text, at), secret) : 0;
 
 		if (len) {
 			buf_append(&out, text.at + from, at - from);
 			buf_append_str(&out, STR("[redacted]"));
 			from = at += len;
-		} else if (masking->scope == MASK_JSON_STRINGS) {
-			is_in_scope ^= c == '"';
-			at += c == '\\' ? 2 : 1;
-		} else {
-			at++;
+			continue;
 		}
+		for (size_t end = next_candidate(text, at, secret); at < end;)
+			at += json_scan(&scanner, str_of(text.at + at, end - at));
 	}
 	if (!from)
 		return;

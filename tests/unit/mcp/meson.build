@@ -1,4 +1,5 @@
-test('mcp channel', executable('test_mcp_channel', 'test_channel.c', dependencies: unit_dep),
-  suite: 'unit')
-test('mcp similar', executable('test_mcp_similar', 'test_similar.c', dependencies: unit_dep),
-  suite: 'unit')
+foreach subject : ['channel', 'redaction', 'similar']
+  test('mcp ' + subject,
+    executable('test_mcp_' + subject, 'test_' + subject + '.c', dependencies: unit_dep),
+    suite: 'unit')
+endforeach
