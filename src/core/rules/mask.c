@@ -100,6 +100,13 @@ bool mask_is_labelled_value(struct str name)
 	return name_is_among(name, "*value");
 }
 
+bool mask_hides_item(const struct action *action, struct str previous, size_t index)
+{
+	bool is_option = str_starts_with(previous, STR("-")) && !str_contains(previous, STR("="));
+
+	return (index == 1 || is_option) && mask_hides_field(action, previous);
+}
+
 /* A summary puts each of the client's strings in quotation marks, and has none inside them. */
 static bool quotes_secret_name(struct str summary)
 {

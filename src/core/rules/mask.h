@@ -25,6 +25,12 @@ bool mask_has_secret_fields(const struct action *action);
 bool mask_is_label(struct str name);
 bool mask_is_labelled_value(struct str name);
 
+/*
+ * Is the array item at `index` named as a secret by the string before it, as in ["X-Api-Key", "…"]
+ * and ["psql", "--password", "…"]?
+ */
+bool mask_hides_item(const struct action *action, struct str previous, size_t index);
+
 /* Might `summary`, written from the action's template, hold a value that its name would hide? */
 bool mask_hides_summary(const struct action *action, struct str summary);
 

@@ -65,9 +65,9 @@ static void start_line(struct body_preview *preview, bool needs_comma, int depth
 		   2 * (depth < INDENT_MAX ? depth : INDENT_MAX), "");
 }
 
-static bool names_secret(const struct body_preview *preview, const struct json_value *label)
+static struct str string_of(const struct json_value *value)
 {
-	return label->type == JSON_STRING && mask_hides_field(preview->action, label->string);
+	return value->type == JSON_STRING ? value->string : STR("");
 }
 
 static bool has_secret_label(const struct body_preview *preview, const struct json_value *object)
@@ -75,7 +75,8 @@ static bool has_secret_label(const struct body_preview *preview, const struct js
 	for (size_t i = 0; i < object->object.count; i++) {
 		const struct json_member *member = &object->object.members[i];
 
-		if (mask_is_label(member->name) && names_secret(preview, member->value))
+		if (mask_is_label(member->name) &&
+		    mask_hides_field(preview->action, string_of(member->value)))
 			return true;
 	}
 	return false;
@@ -104,15 +105,14 @@ static void write_container(struct body_preview *preview, const struct json_valu
 			    struct arena *mem)
 {
 	bool is_array = value->type == JSON_ARRAY;
-	bool is_secret_pair = /* ["X-Api-Key", "…"] */
-		is_array && value->array.count == 2 && names_secret(preview, value->array.items[0]);
 
 	buf_append_byte(&preview->text, is_array ? '[' : '{');
 	if (!is_array)
 		write_members(preview, value, depth + 1, mem);
 	for (size_t i = 0; is_array && i < value->array.count && !stops(preview); i++) {
 		start_line(preview, i > 0, depth + 1);
-		if (is_secret_pair && i == 1)
+		if (i > 0 &&
+		    mask_hides_item(preview->action, string_of(value->array.items[i - 1]), i))
 			buf_append_str(&preview->text, STR("\"" APPROVAL_MASK "\""));
 		else
 			write_value(preview, value->array.items[i], depth + 1, mem);

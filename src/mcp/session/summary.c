@@ -48,21 +48,19 @@ static void show(struct summary *summary, struct str path, struct str text)
 	summary->shown++;
 }
 
-/* Whether a label of the object, or the first item of the array, names a secret. */
-static bool has_secret_label(struct summary *summary, struct str container)
+static struct str string_of(struct summary *summary, struct str value)
 {
-	struct span_cursor member = {.rest = container};
+	return span_opens(value, '"') ? text_of(&summary->scratch, value) : STR("");
+}
+
+static bool has_secret_label(struct summary *summary, struct str object)
+{
+	struct span_cursor member = {.rest = object};
 
 	for (size_t i = 0; i < VALUES_MAX && span_next(&member); i++) {
-		bool is_label = member.name.len
-					? mask_is_label(span_text(&summary->scratch, member.name))
-					: i == 0;
-
-		if (is_label && span_opens(member.value, '"') &&
-		    mask_hides_field(NULL, text_of(&summary->scratch, member.value)))
+		if (mask_is_label(span_text(&summary->scratch, member.name)) &&
+		    mask_hides_field(NULL, string_of(summary, member.value)))
 			return true;
-		if (!member.name.len)
-			break;
 	}
 	return false;
 }
@@ -73,13 +71,14 @@ static void add_members(struct summary *summary, struct str prefix, struct str c
 	struct span_cursor member = {.rest = container};
 	struct arena *mem = &summary->scratch.mem;
 	bool has_checked = false, hides_value = false;
+	struct str previous = STR("");
 
 	for (size_t i = 0; summary->shown < SUMMARY_FIELDS_MAX && summary->seen++ < VALUES_MAX &&
 			   span_next(&member);
-	     i++) {
+	     i++, previous = member.value) {
 		struct str name = member.name.len ? span_text(&summary->scratch, member.name)
 						  : arena_printf(mem, "%zu", i);
-		bool is_value = member.name.len ? mask_is_labelled_value(name) : i == 1;
+		bool is_value = mask_is_labelled_value(name);
 		struct str path;
 
 		if (name.len > NAME_BYTES_MAX || memchr(name.at, '/', name.len) ||
@@ -89,7 +88,8 @@ static void add_members(struct summary *summary, struct str prefix, struct str c
 		if (is_value && !has_checked)
 			hides_value = has_secret_label(summary, container);
 		has_checked |= is_value;
-		if (mask_hides_field(NULL, name) || (is_value && hides_value))
+		if (member.name.len ? mask_hides_field(NULL, name) || (is_value && hides_value)
+				    : mask_hides_item(NULL, string_of(summary, previous), i))
 			show(summary, path, STR(APPROVAL_MASK));
 		else if (!span_opens(member.value, '{') && !span_opens(member.value, '['))
 			show(summary, path, text_of(&summary->scratch, member.value));

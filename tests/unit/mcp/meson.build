@@ -1,4 +1,4 @@
-foreach subject : ['channel', 'redaction', 'similar']
+foreach subject : ['channel', 'redaction', 'similar', 'summary']
   test('mcp ' + subject,
     executable('test_mcp_' + subject, 'test_' + subject + '.c', dependencies: unit_dep),
     suite: 'unit')
