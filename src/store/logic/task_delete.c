@@ -111,49 +111,49 @@ static bool read_names(const struct store_operation *record, struct buf *decoded
 	return out->count > 0;
 }
 
-/* 1, 0 or a failure. */
-static int is_later(struct ledger *ledger, struct hash hash, const struct store_operation *record)
+/* Does the alias lead to an operation after the row key `after`? 1, 0 or a failure. */
+static int is_later(struct ledger *ledger, struct hash hash, int64_t after)
 {
 	struct ledger_alias alias;
 	int r = task_alias_get(ledger, hash, &alias);
 
-	return r < 0 ? r : alias.op > id_op(&record->id);
+	return r < 0 ? r : alias.op > after;
 }
 
 /* Deleting a repository or an index also deletes what was created below it. */
 static int find_path_or_parent(struct ledger *ledger, const struct store_task *task,
-			       enum task_kind of, const struct store_operation *record)
+			       enum task_kind of, int64_t after)
 {
 	struct str path = task->path;
 	int r = 0;
 
 	for (int i = 0; r == 0 && path.len && i <= PARENTS_MAX; i++, path = collection_of(path))
-		r = is_later(ledger, alias_of(task, of, "deleted path", path), record);
+		r = is_later(ledger, alias_of(task, of, "deleted path", path), after);
 	return r;
 }
 
 static int find_in(struct ledger *ledger, const struct store_task *task, enum task_kind of,
-		   const struct store_operation *record)
+		   const struct store_operation *record, int64_t after)
 {
 	struct creation_names names = {0};
 	struct buf decoded = {0};
 	struct arena mem;
-	int r = is_later(ledger, alias_of(task, of, "deleted host", STR("")), record);
+	int r = is_later(ledger, alias_of(task, of, "deleted host", STR("")), after);
 
 	if (r <= 0)
 		return r;
-	r = find_path_or_parent(ledger, task, of, record);
+	r = find_path_or_parent(ledger, task, of, after);
 	arena_init(&mem, SCRATCH_MAX);
 	if (r == 0 && !read_names(record, &decoded, &mem, &names))
-		r = is_later(ledger, alias_of(task, of, "deleted in", task->path), record);
+		r = is_later(ledger, alias_of(task, of, "deleted in", task->path), after);
 	for (size_t i = 0; r == 0 && i < names.count; i++)
-		r = is_later(ledger, alias_of(task, of, "deleted name", names.names[i]), record);
+		r = is_later(ledger, alias_of(task, of, "deleted name", names.names[i]), after);
 	arena_fini(&mem);
 	buf_fini(&decoded);
 	return r;
 }
 
-/* A DELETE that the call itself sent does not count, so each write takes the last one's ID. */
+/* A DELETE that the call itself sent does not count, so the search starts after its last write. */
 static int find_in_call(struct ledger *ledger, const struct store_task *task,
 			const struct store_operation *call)
 {
@@ -161,7 +161,7 @@ static int find_in_call(struct ledger *ledger, const struct store_task *task,
 	struct operation_id ids[CALL_WRITES_MAX];
 	size_t count = call_writes_read(call, ids);
 	int r = count ? is_later(ledger, alias_of(&anywhere, TASK_OF_RUN, "deleted host", STR("")),
-				 call)
+				 id_op(&call->id))
 		      : 0;
 
 	if (r <= 0)
@@ -178,8 +178,7 @@ static int find_in_call(struct ledger *ledger, const struct store_task *task,
 		if (r == 0 && write->state == STATE_COMPLETED &&
 		    !str_equal(write->method, STR("DELETE"))) {
 			anywhere.path = write->path;
-			write->id = ids[count - 1];
-			r = find_in(ledger, &anywhere, TASK_OF_RUN, write);
+			r = find_in(ledger, &anywhere, TASK_OF_RUN, write, id_op(&ids[count - 1]));
 		} else if (r > 0) {
 			r = 0; /* purged */
 		}
@@ -198,6 +197,6 @@ int task_find_delete(struct ledger *ledger, const struct store_task *task,
 	if (!task->path.len)
 		return find_in_call(ledger, task, record);
 	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++)
-		r = task->runs[of].run ? find_in(ledger, task, of, record) : 0;
+		r = task->runs[of].run ? find_in(ledger, task, of, record, id_op(&record->id)) : 0;
 	return r;
 }
