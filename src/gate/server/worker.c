@@ -70,6 +70,15 @@ void worker_apply_limits(struct worker *worker)
 	worker->server.limits = limits;
 }
 
+static void report_if_drained(struct worker *worker)
+{
+	if (worker->is_draining && !worker->is_drained && worker->generations.requests == 0 &&
+	    !worker->mcp_sessions && server_is_idle(&worker->server)) {
+		worker->is_drained = true;
+		atomic_fetch_add(&worker->gate->drained_workers, 1);
+	}
+}
+
 static void copy_counters(struct loop_sweeper *sweeper, int64_t now_ms)
 {
 	struct worker *worker = list_entry(sweeper, struct worker, sweeper);
@@ -82,11 +91,7 @@ static void copy_counters(struct loop_sweeper *sweeper, int64_t now_ms)
 	metrics_set(&metrics->messages_refused, counters->refused_messages);
 	metrics_set(&metrics->timeouts, counters->timed_out);
 	metrics_set(&metrics->requests_open, worker->generations.requests);
-	if (worker->is_draining && !worker->is_drained && worker->generations.requests == 0 &&
-	    !worker->mcp_sessions && server_is_idle(&worker->server)) {
-		worker->is_drained = true;
-		atomic_fetch_add(&worker->gate->drained_workers, 1);
-	}
+	report_if_drained(worker);
 }
 
 static void close_connections(struct loop_timer *timer)
@@ -159,7 +164,7 @@ static void run_drain(struct loop_post *post)
 
 	worker->is_draining = true;
 	server_drain(&worker->server);
-	copy_counters(&worker->sweeper, worker->station.loop.now_ms); /* it may be idle already */
+	report_if_drained(worker);
 }
 
 void worker_drain(struct worker *worker)
