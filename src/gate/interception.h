@@ -20,7 +20,7 @@ struct run_counters {
 	atomic_ullong writes, answered; /* of the protected requests */
 	atomic_ullong replayed, failed; /* of the answered ones; failed: with a gateway error */
 	atomic_ullong unapproved;	/* of the answered ones: they await approval */
-	atomic_ullong stopped;		/* of the failed ones: by repeat detection */
+	atomic_ullong stopped;		/* of the failed ones: held or blocked retries */
 	atomic_ullong observed;		/* ran, but would have been replayed or stopped */
 };
 

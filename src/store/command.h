@@ -162,6 +162,10 @@ struct store_claim {
 	 * operation.token is not stored, and never stored itself. */
 	struct str former_token;
 	struct store_origin former_origin; /* likewise for operation.origin; or zero */
+	/* Its user's operations whose result no client has. It is their retry even from another
+	 * account, if it has their key and request. */
+	const struct operation_id *lost;
+	size_t lost_count;
 	bool needs_key;	  /* it may retry or correct its key's operation, but not take a free key */
 	bool may_pick_up; /* a queued operation with this fingerprint becomes running */
 	const int64_t *terms; /* digests of its searchable values */

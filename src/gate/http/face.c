@@ -157,7 +157,8 @@ static int before_claim(struct request *request)
 {
 	int r = secret_path_before_claim(request);
 
-	intercepted_before_claim(request);
+	if (r == 0)
+		r = intercepted_before_claim(request);
 	if (r == 0)
 		r = task_write_before_claim(request);
 	return r == 0 ? keyless_before_claim(request) : r;

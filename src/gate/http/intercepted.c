@@ -1,6 +1,7 @@
 /* Ties a request to its run and its host, and keeps the run's report (see intercepted.h). */
 #include "gate/http/intercepted.h"
 
+#include "base/err.h"
 #include "core/path.h"
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
@@ -14,6 +15,8 @@
 #include "gate/profile_key.h"
 #include "net/receipt.h"
 #include "store/outage.h"
+
+enum { LOST_MAX = 2 * RECENT_WRITES_MAX }; /* the ring's, and as many that are still in flight */
 
 /* In the request's memory. */
 struct intercepted {
@@ -32,6 +35,8 @@ struct intercepted {
 	bool awaits_delivery; /* its write happened, and no earlier client has the result */
 	bool has_receipt, is_missed;
 };
+
+static int claim_add_lost(struct request *request);
 
 void intercepted_begin(struct request *request)
 {
@@ -90,7 +95,7 @@ void intercepted_identify(struct request *request)
 }
 
 /* An upstream may be declared between a write and its retry, so its name must not count. */
-void intercepted_before_claim(struct request *request)
+int intercepted_before_claim(struct request *request)
 {
 	const struct interception *interception = interception_of(request->owner);
 	const struct settings_upstream *upstream = policy_upstream(&request->policy);
@@ -99,12 +104,13 @@ void intercepted_before_claim(struct request *request)
 	struct hasher hasher;
 
 	if (!interception || str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX)))
-		return;
+		return 0;
 	hasher_init(&hasher);
 	hasher_add_part(&hasher, str_from(host_write(&server, 0, text)));
 	if (!destination_is_url(&interception->destination, upstream))
 		hasher_add_part(&hasher, upstream->url.base_path);
 	request->command.claim.repeat.server = hasher_end_number(&hasher) | 1;
+	return claim_add_lost(request);
 }
 
 /* Describing a request */
@@ -204,18 +210,46 @@ static void recall_failed_repeat(struct request *request)
 		request->repeat.again = (enum repeat_again)failed->note;
 }
 
-static bool follows_lost_write(const struct intercepted *own, int64_t now_ms)
+/* The operations on the same route whose result no client has. Returns their number. */
+static size_t find_lost(const struct request *request, const struct recent_write *like,
+			struct operation_id out[LOST_MAX])
 {
-	struct recent_writes *recent = own->interception->recent;
+	struct recent_writes *recent = interception_of(request->owner)->recent;
+	int64_t now_ms = env_wall_ms(request->loop->env);
 	struct list *link, *after;
+	size_t count = 0;
 
+	for (size_t i = 0; i < RECENT_WRITES_MAX; i++) {
+		if (recent_matches(&recent->lost.writes[i], like, now_ms))
+			out[count++] = recent->lost.writes[i].id;
+	}
 	list_for_each (link, after, &recent->sending) {
 		const struct intercepted *other = list_entry(link, struct intercepted, link);
 
-		if (other->write.digest == own->write.digest && receipt_has_left(other->exchange))
-			return true;
+		if (count < LOST_MAX && other->write.digest == like->digest &&
+		    receipt_has_left(other->exchange))
+			out[count++] = other->write.id;
 	}
-	return recent_find(&recent->lost, &own->write, now_ms) != NULL;
+	return count;
+}
+
+/* A run has one user, so a lost write's key and request are its retry under any credential. */
+static int claim_add_lost(struct request *request)
+{
+	const struct recent_write like = {.digest = route_digest(request),
+					  .run = hash_number(request->input.run)};
+	struct store_claim *claim = &request->command.claim;
+	struct operation_id lost[LOST_MAX], *copy;
+	size_t count = find_lost(request, &like, lost);
+
+	if (!count || request_kind_of(request) == REPEAT_IDEMPOTENT)
+		return 0;
+	copy = arena_alloc(request->mem, count * sizeof(*copy));
+	if (!copy)
+		return FAIL_MEMORY;
+	claim->lost = memcpy(copy, lost, count * sizeof(*copy));
+	claim->lost_count = count;
+	return 0;
 }
 
 /* No --guard stops such a request, and the store does not match it by content. */
@@ -242,6 +276,7 @@ static enum report_kind duplicate_kind(const struct request *request)
 						 [AGAIN_IDENTICAL] = REPORT_REPEATED};
 	const struct intercepted *own = request->input.intercepted;
 	const struct recent_write keyed = keyed_write(request);
+	struct operation_id lost[LOST_MAX];
 	int64_t now_ms = env_wall_ms(request->loop->env);
 
 	if (own->is_idempotent || profile_key_is_shared(&request->command.operation))
@@ -250,7 +285,7 @@ static enum report_kind duplicate_kind(const struct request *request)
 		return REPORT_OBSERVED_REWORDED;
 	if (request->repeat.again)
 		return request->repeat.observed ? REPORT_OBSERVED : kinds[request->repeat.again];
-	if (follows_lost_write(own, now_ms))
+	if (find_lost(request, &own->write, lost))
 		return has_own_key(request) ? REPORT_NEW_KEY : REPORT_SIMILAR;
 	return has_own_key(request) &&
 			       recent_find(&own->interception->recent->keyed, &keyed, now_ms)
@@ -346,6 +381,17 @@ static void report_outcome(struct request *request)
 	}
 }
 
+/* The request that sent the write also gets outcome-unknown, but was not stopped. */
+static bool is_stopped_retry(const struct request *request)
+{
+	const struct intercepted *own = request->input.intercepted;
+	enum problem problem = request->result.problem.problem;
+
+	return problem == PROBLEM_POSSIBLE_REPEAT || problem == PROBLEM_CREDENTIAL_CHANGED ||
+	       (!own->has_begun &&
+		(problem == PROBLEM_OUTCOME_UNKNOWN || problem == PROBLEM_OPERATION_RUNNING));
+}
+
 static void count(const struct request *request, struct run_counters *counters)
 {
 	struct keyless_repeat repeat;
@@ -361,7 +407,7 @@ static void count(const struct request *request, struct run_counters *counters)
 			atomic_fetch_add(&counters->observed, 1);
 		else if (repeat.result != KEYLESS_REPLAYED)
 			atomic_fetch_add(&counters->stopped, 1);
-	} else if (request->result.problem.problem == PROBLEM_POSSIBLE_REPEAT) {
+	} else if (is_stopped_retry(request)) {
 		atomic_fetch_add(&counters->stopped, 1);
 	}
 	atomic_fetch_add(&counters->answered, 1);

@@ -24,8 +24,11 @@ void intercepted_identify(struct request *request);
 
 void intercepted_before_step(struct request *request);
 
-/* Names its server, so that another server can have the same idempotency key. */
-void intercepted_before_claim(struct request *request);
+/*
+ * Names its server, so that another server can have the same idempotency key, and the lost writes
+ * that it may retry. 0, FAIL_MEMORY.
+ */
+int intercepted_before_claim(struct request *request);
 
 /* Its result is final, and is about to be sent whole. */
 void intercepted_answer(struct request *request);

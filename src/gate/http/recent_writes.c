@@ -26,15 +26,19 @@ void recent_remove(struct recent_ring *ring, const struct operation_id *id)
 	}
 }
 
+bool recent_matches(const struct recent_write *write, const struct recent_write *like,
+		    int64_t now_ms)
+{
+	return write->digest == like->digest && !has_id(write, &like->id) &&
+	       (write->run == like->run || now_ms < write->until_ms);
+}
+
 const struct recent_write *recent_find(const struct recent_ring *ring,
 				       const struct recent_write *like, int64_t now_ms)
 {
 	for (size_t i = 0; i < RECENT_WRITES_MAX; i++) {
-		const struct recent_write *write = &ring->writes[i];
-
-		if (write->digest == like->digest && !has_id(write, &like->id) &&
-		    (write->run == like->run || now_ms < write->until_ms))
-			return write;
+		if (recent_matches(&ring->writes[i], like, now_ms))
+			return &ring->writes[i];
 	}
 	return NULL;
 }

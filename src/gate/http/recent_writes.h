@@ -1,6 +1,7 @@
 /*
  * What a gateway remembers of its runs' writes beyond the store's matching, which finds only the
- * newest identical request. It serves their reports and decides nothing. One worker uses it.
+ * newest identical request. It serves their reports, and shows that a key which comes back with
+ * another credential is a retry. One worker uses it.
  */
 #ifndef GATE_HTTP_RECENT_WRITES_H
 #define GATE_HTTP_RECENT_WRITES_H
@@ -38,7 +39,11 @@ void recent_add(struct recent_ring *ring, const struct recent_write *write);
 
 void recent_remove(struct recent_ring *ring, const struct operation_id *id);
 
-/* A write with the digest of `like`, and another id, that still counts for its run; or NULL. */
+/* Does `write` have the digest of `like` and another id, and still count for that one's run? */
+bool recent_matches(const struct recent_write *write, const struct recent_write *like,
+		    int64_t now_ms);
+
+/* The first write that matches; or NULL. */
 const struct recent_write *recent_find(const struct recent_ring *ring,
 				       const struct recent_write *like, int64_t now_ms);
 

@@ -64,7 +64,8 @@ static int check_other(struct ledger *ledger, struct store_command *claim, int64
 static int check_repeats(struct ledger *ledger, struct store_command *claim)
 {
 	const struct store_origin *origin = &claim->operation.origin;
-	bool any_principal = origin->flags & (ORIGIN_IMPLICIT | ORIGIN_RANDOM_KEY);
+	bool any_principal =
+		origin->flags & (ORIGIN_IMPLICIT | ORIGIN_RANDOM_KEY) || claim->claim.lost_count;
 	const struct row_scan scan = {.kind = SCAN_REPEATS,
 				      .from = any_principal ? INT64_MIN : origin->principal,
 				      .to = any_principal ? INT64_MAX : origin->principal,

@@ -79,6 +79,10 @@ bool claim_changes_credential(const struct store_command *claim,
 		return false;
 	if (origin->principal == other->origin.principal && !(shared & ORIGIN_PASSWORD))
 		return true;
+	for (size_t i = 0; i < claim->claim.lost_count; i++) {
+		if (operation_id_equal(&claim->claim.lost[i], &other->id))
+			return true;
+	}
 	return (shared & (ORIGIN_IMPLICIT | ORIGIN_ONE_SENDER)) ||
 	       ((shared & ORIGIN_RANDOM_KEY) && is_open && other->was_uncertain);
 }
