@@ -59,6 +59,16 @@ async function find(values, context, isRefresh, show) {
 	return page.items.length ? page : partialMatches(values, isRefresh);
 }
 
+/* One result, or none, must not be mistaken for proof that there is no duplicate. */
+function searchLimit(search, items, isPartial) {
+	const namesOne = items.length === 1 && ['id', 'token', 'reference', 'downstream_key'].some((name) => items[0][name]?.toLowerCase() === search.toLowerCase());
+
+	if (items.length && !isPartial && !namesOne)
+		return null;
+	return h('p', {class: 'hint'}, items.length ? 'A duplicate under another idempotency key may be missing here. ' : null,
+		'An invoice, customer or payment ID is found only if an action declared its field before the write was sent. Otherwise, clear the search and look by time.');
+}
+
 function searchForm(search, filter) {
 	const input = h('input', {type: 'search', name: 'search', value: search, spellcheck: 'false', autocomplete: 'off',
 		autocapitalize: 'off', 'aria-label': 'Search operations', placeholder: 'Invoice, customer, key or ID'});
@@ -92,7 +102,7 @@ export const operations = {
 			replace(list, isPartial && items.length ? h('p', {class: 'hint'}, 'Nothing matches exactly. These contain the text:') : null,
 				items.length ? operationTable(items, 'Operations') :
 					emptyPlace('No results', next ? 'No matches on this page. Older operations may match.' : 'No operations match.'),
-				values.search && !items.length ? h('p', {class: 'hint'}, 'An invoice, customer or payment ID is found only if an action declared its field before the write was sent.') : null);
+				values.search ? searchLimit(values.search, items, isPartial) : null);
 			proof.hidden = !(context.may('audit') && values.search && items.length && !isPartial && !next && !values.cursor);
 			paging.show(next);
 			if (pages.dataset.next !== String(next))

@@ -271,6 +271,18 @@ static void view_totals(const struct json_value *operations, struct buf *out)
 		   forwarded == 1 ? "" : "s", replayed, replayed == 1 ? "" : "s");
 }
 
+/* Such a search finds one operation even if the client repeated the write under another key. */
+static bool names_one_operation(struct str query, const struct json_value *operations)
+{
+	static const char *const names[] = {"id", "token", "reference", "downstream_key"};
+
+	for (size_t i = 0; op_count(operations) == 1 && i < sizeof(names) / sizeof(names[0]); i++) {
+		if (str_equal_nocase(query, audit_member(operations->array.items[0], names[i])))
+			return true;
+	}
+	return false;
+}
+
 static int print_report(struct inquiry *inquiry, const struct buf *report)
 {
 	struct json_limits limits = json_limits_default;
@@ -287,6 +299,9 @@ static int print_report(struct inquiry *inquiry, const struct buf *report)
 	operations = op_member(root, "operations");
 	buf_init(&out, MEMORY_MAX);
 	view_totals(operations, &out);
+	if (names_one_operation(str_from(inquiry->call->operands[0]), operations))
+		buf_printf(&out, "A search by key or ID misses a duplicate under another key. Also "
+				 "search by a\ndeclared field, or by time with op list --since.\n");
 	if (inquiry->rejected.array.count)
 		buf_printf(&out,
 			   "Requests with this key that were rejected without an operation: %zu "
@@ -369,8 +384,8 @@ static int explain(struct inquiry *inquiry, struct buf *report)
 		command_message("the write may still exist: an invoice, customer or payment ID is "
 				"found only if an action declared its field before the write, with "
 				"searchable: true, unique.by or response.reference");
-		command_message(
-			"otherwise, look for it by time with counterfoil op list --since 24h");
+		command_message("otherwise, look for it by time with counterfoil op list --since "
+				"24h, or search another gateway with --data DIR");
 		return EXIT_NOT_SO;
 	}
 	if (r == EXIT_DONE)

@@ -470,8 +470,10 @@ static struct str note_text(const struct json_value *attempt, struct arena *mem)
 struct str op_view_attempt(const struct json_value *attempt, struct arena *mem)
 {
 	const struct json_value *delivered = op_member(attempt, "delivered");
+	bool is_unknown = str_equal(op_member_text(attempt, "outcome", mem), STR("unknown"));
+	const char *got = is_unknown ? "  (client got an error)" : "  (response delivered)";
 	const char *delivery = !delivered		       ? ""
-			       : delivered->type == JSON_TRUE  ? "  (response delivered)"
+			       : delivered->type == JSON_TRUE  ? got
 			       : delivered->type == JSON_FALSE ? "  (response not delivered)"
 							       : "";
 

@@ -53,6 +53,15 @@ def test_without_an_action(serve, config, sandbox, tmp_path):
     assert sandbox.kinds()['payments'] == 4
 
 
+def test_a_search_by_key_does_not_claim_to_be_complete(serve, config, tmp_path):
+    # Shows that each search which finds only one of INV-2's two payments says so, and a search by invoice does not.
+    assert walk(PAYMENTS, serve(config), tmp_path) == 1
+    warned = [query for query in ('key-b', 'pay_3', 'INV-1', 'INV-2')
+              if 'misses a duplicate' in shell(f'counterfoil op explain {query}', tmp_path)]
+    assert warned == ['key-b', 'pay_3']
+    assert '(client got an error)' in shell('counterfoil op explain INV-3', tmp_path)
+
+
 def test_the_advised_business_key(serve, config, sandbox, tmp_path):
     # Shows that the line which the page advises prevents the duplicate.
     [advice] = [code for code in section(GUIDE, 'Yes, twice').split('`') if code.startswith('unique:')]
