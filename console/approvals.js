@@ -375,7 +375,7 @@ export const approvals = {
 			const others = waiting.items.filter((approval) => approval.operation.id !== context.id).sort((a, b) => (a.expires_at < b.expires_at ? -1 : 1));
 
 			place(await Promise.all(fold([...first, ...others]).map((approval) => whole(approval, known))));
-			lead.textContent = total ? `${count(total, 'pending approval')}. Open one to review it.` : '';
+			lead.textContent = total ? `${count(total, 'pending approval')}. Open a request to review it.` : '';
 			replace(history, past(decided.items));
 			pages.show(waiting.next);
 			pastPages.show(decided.next);

@@ -57,7 +57,7 @@ export const overview = {
 					figure(Math.max(queued - unsent, 0), unsent ? `queued (${formatted(unsent)} more not sent)` : 'queued', '#/operations?state=queued', 'still'));
 				await drawChart();
 				replace(recent, h('h2', null, 'Recent operations'), newest.operations.length ? operationTable(newest.operations, 'Recent operations') :
-					emptyPlace('No operations yet', ['Send a write through the gateway with an ', h('code', null, 'Idempotency-Key'), ' header to see it here.']));
+					emptyPlace('No operations yet', ['Writes appear here when they come from ', h('code', null, 'counterfoil run'), ' or a wrapped MCP server, or have an ', h('code', null, 'Idempotency-Key'), ' header.']));
 				alert.textContent = '';
 			} catch (problem) {
 				alert.textContent = problem.message;

@@ -195,7 +195,7 @@ export const unknown = {
 			replace(others, more > 0 ? [h('a', {href: query('#/operations', {...filter, state: 'unknown'})}, count(more, 'other unknown write')),
 				more === 1 ? ' blocks nothing and needs no action.' : ' block nothing and need no action.'] : null);
 			place(found.filter((operation) => operation.state === 'unknown'));
-			lead.textContent = total ? `${count(total, 'write')} with an unknown outcome. They remain here until they are resolved or no longer block anything.` : '';
+			lead.textContent = total ? `${count(total, 'write')} with an unknown outcome. A write stays here until it is resolved or no longer blocks anything.` : '';
 			pages.show(page.next);
 			showSelection();
 		}

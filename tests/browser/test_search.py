@@ -47,9 +47,11 @@ def test_one_box_finds_by_every_name_on_a_phone(page, gate, upstream, tmp_path):
     page.use_link()
     for name in (id, 'ch_77', 'cus_1', 'second-key', 'INV-77'):
         find(page, name, id)
+        assert ('A duplicate under another' in page.text) == (name in (id, 'ch_77'))
     page.wait(lambda: 'second-key' in page.wait_for('tbody').get_attribute('textContent'), 'the second key')
     assert page.wait(lambda: page.wait_for('tbody tr').location['y'], 'the row') < 400
     assert not page.is_wider_than_screen() and page.text_of('td[data-label=Forwarded]') == '1'
+    assert 0 < max(link.rect['x'] + link.rect['width'] for link in page.all('.side a')) <= 390
     page.shot('search-phone')
 
     page.driver.execute_cdp_cmd('Browser.setDownloadBehavior', {'behavior': 'allow', 'downloadPath': str(tmp_path)})
@@ -62,6 +64,7 @@ def test_one_box_finds_by_every_name_on_a_phone(page, gate, upstream, tmp_path):
     find(page, '<b>cus_2</b>', other)
     find(page, 'payments', other, id)
     page.wait_text('Nothing matches exactly')
+    page.wait_text('A duplicate under another')
     find(page, 'nothing like it')
     page.wait_text('No results')
     page.look()
