@@ -51,6 +51,13 @@ def test_manuals_and_completion_are_included(package):
         assert name in files
 
 
+def test_links_in_the_installed_manual_work(package, tmp_path):
+    run('dpkg-deb', '--extract', package, tmp_path)
+    pages = list(tmp_path.glob('usr/share/doc/counterfoil/**/*.md'))
+    links = [page.parent / path for page in pages for path in re.findall(r'\]\(([\w./-]+)[#)]', page.read_text())]
+    assert len(links) > 100 and [link for link in links if not (link.exists() or link.is_symlink())] == []
+
+
 def test_the_package_has_the_programs_version(package, installed):
     assert run('dpkg-deb', '--field', package, 'Version').strip() == run('/usr/bin/counterfoil', '-V').split()[1]
 

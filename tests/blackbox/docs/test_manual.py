@@ -49,7 +49,8 @@ def test_linked_headings_exist():
 def test_the_index_has_every_page():
     # Shows that every page is one click from the index, to which the README links.
     index = DOCS / 'README.md'
-    assert set(DOCS.rglob('*.md')) - {file for file, _ in links(index)} == {index}
+    pointer = DOCS / 'guide' / 'bindings.md'  # released client packages name it
+    assert set(DOCS.rglob('*.md')) - {file for file, _ in links(index)} == {index, pointer}
     assert (index, '') in links(ROOT / 'README.md')
 
 
