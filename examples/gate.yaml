@@ -559,7 +559,7 @@ mcp:
     # client_mode: native
     # Overrides without_token for this action. One of: auto | generate | observe | refuse.
     # without_token: generate
-    # Run an HTTP request without a key again if an identical one was answered, instead of
+    # Run an HTTP request without a key again if an identical one got a response, instead of
     # rejecting it as a possible repeat. Default: false.
     # repeatable: false
     # statuses:
@@ -1161,7 +1161,7 @@ mcp:
     # env: {MAIL_KEY: {secret: mail_key}}
     # Globs for tools that only read. Their calls are not recorded.
     # read: ["search_*"]
-    # Globs for write tools that run again when an identical call was answered.
+    # Globs for write tools that run again when an identical call got a response.
     # repeatable: ["mark_*"]
     # Globs for write tools whose identical calls need a confirmation. It overrides
     # `repeatable`.

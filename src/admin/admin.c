@@ -103,8 +103,8 @@ static int listen_on(struct admin *admin, char *why, size_t why_size)
 	if (!address_parse(settings->admin.text, &address) ||
 	    server_listen(&admin->server, &admin->gate->control.loop, &admin->service, &limits,
 			  admin->gate->hold->admin_tls, &address, false, &reason) != 0) {
-		snprintf(why, why_size, "cannot listen on %.*s: %s", STR_ARG(settings->admin.text),
-			 reason);
+		snprintf(why, why_size, "cannot listen on %.*s: %s; --admin sets another address",
+			 STR_ARG(settings->admin.text), reason);
 		return FAIL_IO;
 	}
 	write_urls(admin, &address);

@@ -175,7 +175,7 @@ static enum attach_status connect_or_start(struct attach_client *attach, int dir
 	while (!upgrade_try_attach(&upgrade)) {
 		if (env_monotonic_ms(&env_machine) >= until_ms)
 			return failed(attach,
-				      "the process that holds the directory does not "
+				      "the process that locked the directory does not "
 				      "respond; try again, or use another --data directory");
 		if (flock(turn, LOCK_EX | LOCK_NB) == 0 && !is_store_locked(directory)) {
 			if (!attach->may_start)

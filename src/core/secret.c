@@ -32,7 +32,7 @@ const char *secret_value_fault(struct str value)
 		unsigned char c = (unsigned char)value.at[i];
 
 		if (c < 0x20 || c == 0x7f)
-			return "The secret holds a line break or another control character; it "
+			return "The secret contains a line break or another control character; it "
 			       "has to be one line of text.";
 	}
 	if (value.at[0] == ' ' || value.at[value.len - 1] == ' ')

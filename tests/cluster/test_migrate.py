@@ -262,12 +262,12 @@ def test_a_wrong_or_partial_copy_is_not_served(cluster, old, upstream):
     assert 'run counterfoil store migrate again' in cluster.refusal()
     other = cluster.start(store=None)
     other.stop()
-    assert 'already holds another store' in failure(cluster, other)
+    assert 'already contains another store' in failure(cluster, other)
     assert old.restart().post('/write', 'meanwhile').status == 201
     old.stop()
     migrate(cluster, old)
     assert_replays(cluster.start(), upstream, 'first', 'meanwhile')
-    assert 'already holds another store' in failure(cluster, other)
+    assert 'already contains another store' in failure(cluster, other)
 
 
 def test_mistakes_are_explained(server, cluster, old, upstream, tmp_path):

@@ -49,10 +49,10 @@ static int no_gate_here(const char *data, bool is_named)
 				"refuses writes until it is put back or the gateway is restarted",
 				data);
 	else
-		command_message("no gateway is running on %s%s%s; specify its data directory with "
-				"--data DIR, COUNTERFOIL_DATA or --config FILE, or its admin "
-				"listener with --admin URL",
-				data, user ? " or " : "", user ? user : "");
+		command_message(
+			"no gateway is running on %s%s%s; start it with counterfoil serve, or name "
+			"another with --data DIR, COUNTERFOIL_DATA, --config FILE or --admin URL",
+			data, user ? " or " : "", user ? user : "");
 	return EXIT_NOT_SO;
 }
 

@@ -23,7 +23,7 @@ static const struct command_option prove_options[] = {
 	{"--entry", "N", "prove one entry instead of all entries of an operation"},
 	{"--since", "CHECKPOINT", "also prove that the log extends this checkpoint file"},
 	{"--data", "DIR", "data directory (default ./counterfoil-data)"},
-	{"--out", "FOLDER", "output directory (default .)"},
+	{"--out", "DIR", "output directory (default .)"},
 	{"--config", "FILE", "read the data directory and master_key from this configuration"},
 };
 
@@ -259,7 +259,7 @@ static int run_prove(const struct command_call *call)
 const struct command command_audit_prove = {
 	.name = "audit prove",
 	.summary = "writes inclusion proofs that can be verified with the public key",
-	.usage = "OP | --entry N [--since CHECKPOINT] [--data DIR] [--out FOLDER] [--config FILE]",
+	.usage = "OP | --entry N [--since CHECKPOINT] [--data DIR] [--out DIR] [--config FILE]",
 	.text = "Writes entry-N.tlog-proof (c2sp.org/tlog-proof) for each entry, containing the\n"
 		"encrypted entry and a checkpoint. --since adds since-SIZE.tlog-consistency.\n"
 		"Verify either offline with counterfoil audit verify --proof. Each checkpoint is\n"

@@ -268,7 +268,8 @@ static const struct command command_import = {
 	.summary = "prints a configuration with an action for each write of an API",
 	.usage = "FILE [--tag TAG]... [--path PATH]...",
 	.text = "FILE is a Swagger 2.0 or OpenAPI 3.0 or 3.1 document in YAML or JSON, up to\n"
-		"64 MiB. $ref may name files under its folder. Each POST, PUT, PATCH and DELETE\n"
+		"64 MiB. $ref may name files under its directory. Each POST, PUT, PATCH and "
+		"DELETE\n"
 		"becomes an action with its route and its JSON or form fields. Comments mark what\n"
 		"to review, such as business keys. The output passes `config check`.\n"
 		"Counts and omissions go to stderr. Exits with status 2 if nothing was imported.\n",

@@ -123,7 +123,7 @@ int check_notify_secrets(struct reading *reading)
 	settings->notify.secret_count = inbox.secret_count;
 	if (is_ntfy && inbox.secret_count &&
 	    (inbox.secret_count > 1 || !text_is_token(inbox.secrets[0])))
-		refuse(reading, path, "does not hold one access token",
+		refuse(reading, path, "does not contain exactly one access token",
 		       "put the token from `ntfy token add`, which starts with tk_, on a line of "
 		       "its own");
 	return r;

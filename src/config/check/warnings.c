@@ -62,7 +62,7 @@ static void warn_of_upstream(struct reading *reading, const struct settings_upst
 			reading, node_at(map, "downstream_key")->place,
 			"set downstream_key_for to the key lifetime that the upstream documents",
 			"upstream %s is assumed to remember idempotency keys for 24h, and a resend "
-			"can execute twice if it forgets them sooner",
+			"can execute twice if it deletes them sooner",
 			upstream->name.at);
 }
 
@@ -99,7 +99,7 @@ static void warn_of_action(struct reading *reading, const struct action_draft *d
 			reading, draft_place(draft, "downstream_key"),
 			"set downstream_key.for to the key lifetime that the upstream documents",
 			"%s assumes that the upstream remembers idempotency keys for 24h, and a "
-			"resend can execute twice if it forgets them sooner",
+			"resend can execute twice if it deletes them sooner",
 			action->name.at);
 	if (action->probe.get.len && action->probe.settle_ms >= action->probe.give_up_ms)
 		reading_warn(reading, draft_place(draft, "probe.give_up"),
@@ -133,7 +133,7 @@ static void warn_of_client_mode(struct reading *reading)
 			reading, draft->key->place,
 			"set client_mode: transparent if a client treats every 2xx as success, or "
 			"confirm with client_mode: auto or native",
-			"%s can answer 202 before the write has executed and client_mode is not "
+			"%s can return 202 before the write has executed and client_mode is not "
 			"set, so a client that is not recognised as an SDK may report a success",
 			draft->action.name.at);
 		return;

@@ -326,7 +326,7 @@ static struct target open_relative(struct import_files *files, const struct targ
 		return (struct target){.error = "the file does not exist; check the path"};
 	if (!str_starts_with(str_from(real), str_from(files->directory)))
 		return (struct target){
-			.error = "the file is outside the document's folder; copy it there"};
+			.error = "the file is outside the document's directory; copy it there"};
 	if (!is_regular_file(real))
 		return (struct target){.error = "it is not a regular file; check the path"};
 	return load(files, real);

@@ -150,10 +150,11 @@ static void check_section(const struct merge *merge, const struct node *key)
 
 	if (!is_upstreams && !str_equal(key->text, STR("actions"))) {
 		if (!setting_find(key->text) || !is_upstream_setting(key->text))
-			report_add(merge->report, key->place,
-				   "a profile holds upstreams.default, actions, reads and graphql; "
-				   "put other settings in the configuration file",
-				   "a profile cannot set `%s`", quote(shown, key->text));
+			report_add(
+				merge->report, key->place,
+				"a profile contains upstreams.default, actions, reads and graphql; "
+				"put other settings in the configuration file",
+				"a profile cannot set `%s`", quote(shown, key->text));
 	} else if (key->value->kind != NODE_MAP) {
 		report_add(merge->report, key->value->place, "indent its settings below it",
 			   "%s is not a mapping", key->text.at);

@@ -111,7 +111,7 @@ void check_data_directory(struct reading *reading)
 			   "move it to the path that the variable gives, or write $${ to keep "
 			   "using it",
 			   "data uses a variable, but a directory literally named `%s` exists and "
-			   "may hold idempotency keys",
+			   "may contain idempotency keys",
 			   quote(shown, data->unexpanded));
 	if (str_starts_with(data->text, STR("~")) ||
 	    (!data->unexpanded.at && str_starts_with(data->text, STR("$"))))

@@ -481,7 +481,7 @@ static void report_unknown(struct reading *reading, const char *section, const s
 	if (near.len > 0)
 		snprintf(mend, sizeof(mend), "did you mean %.*s?", STR_ARG(near));
 	else if (!section[0] && key->value->has_anchor)
-		snprintf(mend, sizeof(mend), "start its name with x- if it only holds an anchor");
+		snprintf(mend, sizeof(mend), "start its name with x- if it only defines an anchor");
 	else if (far)
 		snprintf(mend, sizeof(mend), "did you mean %s?", far);
 	else

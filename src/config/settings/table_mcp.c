@@ -38,7 +38,7 @@ const struct setting setting_mcp_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(action.is_repeatable),
 	 .default_value = "false",
-	 .help = "Run an HTTP request without a key again if an identical one was answered, "
+	 .help = "Run an HTTP request without a key again if an identical one got a response, "
 		 "instead of rejecting it as a possible repeat."},
 	{.name = ACTION_PREFIX "probe.call",
 	 .kind = KIND_TEXT,
@@ -173,7 +173,7 @@ const struct setting setting_mcp_rows[] = {
 	 .kind = KIND_STRINGS,
 	 .at = IN_SERVER(repeatable),
 	 .example = "[\"mark_*\"]",
-	 .help = "Globs for write tools that run again when an identical call was answered."},
+	 .help = "Globs for write tools that run again when an identical call got a response."},
 	{.name = SERVER_PREFIX "guard",
 	 .kind = KIND_STRINGS,
 	 .at = IN_SERVER(guard),

@@ -286,8 +286,8 @@ static struct str form_value(struct edit *edit, struct str json)
 	if (slot.value->type == JSON_STRING)
 		return checked(edit, arena_str(edit->mem, slot.value->string));
 	if (slot.value->type > JSON_STRING && edit->rule->nesting != MARKER_NESTED_JSON)
-		return give_up(edit,
-			       "a form holds an object or list only with marker.nested: json");
+		return give_up(
+			edit, "a form can contain an object or list only with marker.nested: json");
 	return json;
 }
 

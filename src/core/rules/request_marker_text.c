@@ -102,7 +102,7 @@ const char *request_marker_text_obstacle(const struct rule_marker *rule, struct 
 	if (!rule->hides)
 		return NULL;
 	if (has_only_commands(text))
-		return "the text holds only commands";
+		return "the text contains only commands";
 	if (text_contains_nocase(rule->append->string, STR("<!--")) && ends_in_code(text))
 		return "the text ends inside a code block, which would show the marker";
 	return NULL;

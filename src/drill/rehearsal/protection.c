@@ -63,7 +63,7 @@ const char *protection_undeclared(const struct settings *settings)
 		if (keyless_mode_of(settings, NULL) == WITHOUT_TOKEN_GENERATE)
 			return "Undeclared writes are protected by their idempotency key. Without "
 			       "one, "
-			       "an identical request runs again once it was answered.";
+			       "an identical request runs again once it got a response.";
 		return "Undeclared writes are protected only by their idempotency key, and only if "
 		       "`protect` lists their method.";
 	}

@@ -126,11 +126,10 @@ static void explain_block(const struct request *request, struct buf *out)
 		buf_printf(out, " A retry is blocked until that operation is resolved.");
 	else if (request->repeat.facts & REPEAT_STALE &&
 		 !(request->repeat.facts & REPEAT_DELIVERED))
-		buf_printf(
-			out,
-			request->result.has_operation
-				? " Nobody had fetched its result; a later request is a new write."
-				: " A retry is blocked until that operation expires.");
+		buf_printf(out, request->result.has_operation
+					? " No client had fetched its result; a later request is a "
+					  "new write."
+					: " A retry is blocked until that operation expires.");
 	else
 		buf_printf(out, " A retry is blocked until %s; after that it is a new write.",
 			   until);
@@ -176,7 +175,7 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 {
 	char when[25];
 
-	buf_printf(out, "This request was not sent. ");
+	buf_printf(out, "This request was not sent. It is held as a possible repeat. ");
 	if (request_is_decided_by_task(request)) {
 		request_task_explain(request, "write", out);
 		advise_task(request, id, out);

@@ -243,8 +243,9 @@ int gate_start(struct gate *gate, char *why, size_t why_size)
 
 		gate->started_workers = i + (r == 0);
 		if (r != 0) {
-			snprintf(why, why_size, "cannot listen on %.*s: %s", STR_ARG(listen->text),
-				 reason);
+			snprintf(why, why_size,
+				 "cannot listen on %.*s: %s; --listen sets another address",
+				 STR_ARG(listen->text), reason);
 			return r;
 		}
 	}

@@ -169,7 +169,7 @@ static const char *check_envelope(struct editor *editor, const struct json_value
 		return "A message must not contain a carriage return.";
 	if (has_variant(root, STR("id")) || has_variant(root, STR("method")) ||
 	    has_variant(root, STR("params")))
-		return "Write the members id, method and params in lower-case ASCII.";
+		return "Write the fields id, method and params in lower-case ASCII.";
 	if (!method)
 		return NULL;
 	if (method->type != JSON_STRING || is_variant(method->string, STR("tools/call")))
@@ -196,7 +196,7 @@ static const char *check_call(const struct json_value *params)
 	    memchr(name->string.at, '\0', name->string.len))
 		return "params.name must be a tool name of at most 256 bytes.";
 	if (has_variant(params, STR("name")) || has_variant(params, STR("arguments")))
-		return "Write the members name and arguments in lower-case ASCII.";
+		return "Write the fields name and arguments in lower-case ASCII.";
 	if (!is_optional_object(json_member(params, STR("arguments"))) ||
 	    !is_optional_object(json_member(params, STR("_meta"))))
 		return "params.arguments and params._meta must be objects.";

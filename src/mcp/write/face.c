@@ -266,7 +266,8 @@ void mcp_write_begin(struct mcp_call *call)
 	struct str params = call->message.params;
 
 	if (mcp_is_given(SPAN_AT(params, "task"))) {
-		mcp_call_reject(call, RPC_INVALID_PARAMS, "Counterfoil does not support tasks.");
+		mcp_call_reject(call, RPC_INVALID_PARAMS,
+				"Counterfoil does not support the MCP protocol's tasks.");
 		return;
 	}
 	arena_init(&call->request_mem, settings->limits.request_memory +

@@ -48,7 +48,8 @@ void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id)
 	if (operation_is_terminal(request->result.state))
 		mcp_repeat_write_advice(out, call, id);
 	else
-		buf_printf(out, " That call has no result yet, so this one is held until it has.");
+		buf_printf(out,
+			   " That call has no result yet, so this one is blocked until it has.");
 }
 
 void mcp_task_report(const struct mcp_call *call)

@@ -121,7 +121,7 @@ static int open_parts(struct cluster *cluster, const struct reason *why)
 	if (!cluster_owns_directory(directory) &&
 	    (has_file(directory, "counterfoil.db") || has_file(directory, "audit")))
 		return reason_put(why,
-				  "%s holds a SQLite store: copy it with counterfoil store "
+				  "%s contains a SQLite store: copy it with counterfoil store "
 				  "migrate, or use a new data directory",
 				  directory);
 	name_instance(cluster);

@@ -64,7 +64,7 @@ static int read_note(struct migration *migration, char out[NOTE_SIZE])
 static int refuse_used_database(struct migration *migration)
 {
 	return reason_put(&migration->why,
-			  "the database already holds another store: use a new, empty database");
+			  "the database already contains another store: use a new, empty database");
 }
 
 /* Before the source is opened, which would upgrade its schema. */

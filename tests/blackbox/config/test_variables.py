@@ -78,7 +78,7 @@ def test_data_directory_does_not_depend_on_the_working_directory(tmp_path, upstr
 def test_literally_named_data_directory_is_not_abandoned(tmp_path):
     (tmp_path / '${STATE}').mkdir()
     result = check(tmp_path, 'data: ${STATE}', STATE='state')
-    assert result.returncode == 2 and 'may hold idempotency keys' in result.stderr
+    assert result.returncode == 2 and 'may contain idempotency keys' in result.stderr
     assert check(tmp_path, 'data: $${STATE}').returncode == 0
     (tmp_path / '${STATE}').rename(tmp_path / 'state')
     assert check(tmp_path, 'data: ${STATE}', STATE='state').returncode == 0
