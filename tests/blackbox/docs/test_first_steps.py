@@ -47,7 +47,7 @@ def test_the_readme_pays_once(sandbox, project):
 
 
 def test_the_readmes_client_pays_twice_without_the_gateway(sandbox):
-    _, script = blocks(read(README, sandbox), 'try')[0]
+    [script] = [text for _, text in blocks(read(README, sandbox), 'try') if text.startswith('counterfoil run')]
     shell(script[script.index('curl'):].rstrip() + ' || true')
     until(lambda: sandbox.kinds()['payments'] == 2)
 
