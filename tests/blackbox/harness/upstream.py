@@ -236,6 +236,8 @@ class Upstream:
         try:
             if self.tls:
                 sock = self.tls.wrap_socket(sock, server_side=True)
+                with self.lock:
+                    self.sockets.add(sock)  # wrapping took the descriptor from `raw`
             reader = Reader(self, sock)
             for nth in itertools.count(1):
                 if not self._one(reader, sock, Seen(number, nth)):
@@ -244,7 +246,7 @@ class Upstream:
             pass
         finally:
             with self.lock:
-                self.sockets.discard(raw)
+                self.sockets -= {raw, sock}
             hang_up(sock)
             sock.close()
 
@@ -527,6 +529,6 @@ def reset_socket(sock):
 
 def hang_up(sock):
     try:
-        sock.shutdown(socket.SHUT_RDWR)
+        socket.socket.shutdown(sock, socket.SHUT_RDWR)  # keeps the TLS state that another thread may be using
     except OSError:
         pass
