@@ -3,6 +3,7 @@ import base64
 import contextlib
 import json
 import os
+import pathlib
 import socket
 import socketserver
 import ssl
@@ -16,6 +17,7 @@ from harness.waiting import WAIT_SECONDS
 
 INHERITED = ('PATH', 'LD_PRELOAD', 'ASAN_OPTIONS', 'UBSAN_OPTIONS', 'TSAN_OPTIONS')
 PRINT_AND_WAIT = ('sh', '-c', 'env; echo; read -r line; exit 0')
+SYSTEM_ROOTS = pathlib.Path('/etc/ssl/certs/ca-certificates.crt')
 
 
 class Shell(Host):
@@ -77,6 +79,8 @@ class Run:
         proxy = urllib.parse.urlsplit(self.env['HTTPS_PROXY'])
         self.id, self.port, self.secret = self.env['COUNTERFOIL_RUN'], proxy.port, proxy.password
         self.authorization = 'Basic ' + base64.b64encode(f'{proxy.username}:{self.secret}'.encode()).decode()
+        self.short_roots = {name: without_system_roots(self.env[name], shell.home / f'{self.id}-{name}.pem')
+                            for name in ('CURL_CA_BUNDLE', 'SSL_CERT_FILE') if name in self.env}
 
     def end(self):
         """Returns the summary line, and keeps the lines below it in `report`."""
@@ -85,8 +89,8 @@ class Run:
 
     def curl(self, *arguments, wait=True):
         """Returns the status and body; or, without `wait`, the process."""
-        process = subprocess.Popen(['curl', '-sS', '-w', '\n%{http_code}', *map(str, arguments)], env=self.env,
-                                   stdout=subprocess.PIPE, text=True)
+        process = subprocess.Popen(['curl', '-sS', '-w', '\n%{http_code}', *map(str, arguments)],
+                                   env={**self.env, **self.short_roots}, stdout=subprocess.PIPE, text=True)
         self.shell.processes.append(process)
         if not wait:
             return process
@@ -105,9 +109,20 @@ class Run:
         return sock
 
     def context(self):
-        context = ssl.create_default_context(cafile=self.env['SSL_CERT_FILE'])
+        context = ssl.create_default_context(cafile=self.short_roots['SSL_CERT_FILE'])
         context.verify_flags |= ssl.VERIFY_X509_STRICT  # the default from Python 3.13 on
         return context
+
+
+def without_system_roots(bundle, copy):
+    """Returns the path of a copy without the public CAs, which take a client far longer to parse than its request."""
+    if not (SYSTEM_ROOTS.is_file() and os.path.isfile(bundle)):
+        return bundle
+    begin = '-----BEGIN '
+    system = set(SYSTEM_ROOTS.read_text().split(begin))
+    own = [begin + block for block in pathlib.Path(bundle).read_text().split(begin)[1:] if block not in system]
+    copy.write_text(''.join(own))
+    return str(copy) if own else bundle
 
 
 def read_summary(stderr):
