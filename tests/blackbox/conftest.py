@@ -49,6 +49,8 @@ from harness.sqlite_only import skip_reason
 from harness.upstream import Upstream
 
 numbers = itertools.count(1)
+# Workers take whole files in order. These directories have long files, which must not be left for the end.
+START_FIRST = ('drill/', 'run/', 'upgrade/', 'upstreams/')
 
 
 def pytest_addoption(parser):
@@ -74,6 +76,7 @@ def skip_at_sqlite_file(monkeypatch):
 
 
 def pytest_collection_modifyitems(config, items):
+    items.sort(key=lambda item: not item.nodeid.startswith(START_FIRST))
     if config.getoption('--long') or config.getoption('-m'):
         return
     long = [item for item in items if item.get_closest_marker('long')]
