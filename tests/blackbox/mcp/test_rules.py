@@ -233,21 +233,8 @@ def test_undeclared_applies_to_other_tools(host, mail, undeclared, effects):
 
 @pytest.mark.parametrize('options, message', [
     ({'tool': 'post/send'}, 'unknown MCP server `post`'),
-    ({'tool': 'mail'}, 'invalid tool'),
-    ({'tool': 'mail/send_*'}, 'invalid tool'),
-    ({'route': 'POST /a'}, 'route cannot be combined with tool'),
-    ({'probe': {**PROBE, 'call': 'write'}}, 'probe.call is a declared write'),
-    ({'probe': {**PROBE, 'with': {'find': '{rev}'}}}, 'probe.with uses {rev}'),
-    ({'probe': {**PROBE, 'with': {'find': '{token}'}}}, 'never receives'),
-    ({'probe': {**PROBE, 'with': {}}}, 'no placeholder'),
-    ({'probe': {**PROBE, 'absent': {'empty': '/a', 'ignore': ['total']}}}, 'names no field'),
-    ({'probe': {**PROBE, 'found': {'at': '/a', 'rename': {'a': 'c', 'b': 'c'}}}}, 'same new name'),
-    ({'probe': {'call': 'look'}}, 'probe has no found.at'),
-    ({'server': {'env': {'A': 'b'}}}, 'env has no effect'),
-    ({'server': {'command': ['x'], 'env': {'A': {'secrets': 'b'}}}}, 'invalid entry `A`'),
-    ({'general': {'mcp': {'request': ['crm']}}}, 'unknown upstream `crm`'),
-    ({'general': {'mcp': {'origins': ['example.test']}}}, 'not an origin'),
     ({'general': {'actions': {'a.b': {'route': 'POST /a'}, 'a_b': {'route': 'POST /b'}}}}, 'the MCP tool a_b')])
 def test_invalid_configuration(host, options, message):
+    # tests/unit/config/check/test_reports.c has more cases.
     ran = host.run('config', 'check', host.configure(**settings(**options))[1])
     assert ran.returncode != 0 and message in ran.stdout + ran.stderr

@@ -273,24 +273,9 @@ def test_a_changed_profile_does_not_recover_a_pending_operation(start_gate, upst
 
 @pytest.mark.parametrize('rules, message', [
     ({'marker': {'append': '{marker}'}}, 'marker has no at'),
-    ({'marker': {'at': '/a', 'append': 'text'}}, 'needs one {marker}'),
-    ({'marker': {'at': '/a', 'append': '{marker}', 'add': '{marker}'}}, 'more than one of'),
-    ({'marker': {'at': '/a', 'format': 'hex', 'length': 16}}, 'too short'),
-    ({'marker': {'at': '/a/b', 'defaults': {'/a': 1}}}, 'beside marker.at'),
-    ({'probe': SCAN}, 'has no marker'),
-    ({'probe': BY_ID}, 'the action has no marker'),
-    ({'marker': APPEND, 'probe': {**BY_ID, 'query': 'mutation { a }'}}, 'not a GraphQL query'),
-    ({'marker': APPEND, 'probe': {**BY_ID, 'get': '/a/{n}'}}, 'cannot be combined with get'),
-    ({'marker': APPEND, 'probe': {'post': '/single/{n}', 'found': {'status': 200}}}, 'route of a declared write'),
-    ({'marker': APPEND, 'probe': {**SCAN, 'with': {'a': 1}}}, 'applies only with post'),
-    ({'marker': APPEND, 'probe': {**SCAN, 'absent': {'status': 404}}}, 'cannot be combined with scan'),
-    ({'marker': APPEND, 'probe': {**SCAN, 'found': {'status': 200, 'body': {'a': '{item}'}}}}, 'unknown placeholder'),
-    ({'marker': APPEND, 'probe': {**SCAN, 'scan': {'items': '/a', 'paging': 'cursor', 'parameter': 'c'}}},
-     'needs cursor'),
-    ({'marker': APPEND, 'probe': {**SCAN, 'scan': {'items': '/a', 'paging': 'page', 'parameter': '/p'}}},
-     'GET has no body'),
     ({'marker': APPEND, 'probe': {**SCAN, 'scan': {'items': '/a', 'same': 'title'}}}, 'not a list')])
 def test_invalid_configuration(upstream, tmp_path, rules, message):
+    # tests/unit/config/check/test_reports.c has more cases.
     (tmp_path / 'gate.yaml').write_text(ruled(upstream, {'a.create': {'route': 'POST /single/{n}', **rules}}))
     ran = command('config', 'check', tmp_path / 'gate.yaml')
     assert ran.returncode != 0 and message in ran.stdout + ran.stderr

@@ -4,6 +4,7 @@ foreach file : [
     'check/test_fixes.c',
     'check/test_inboxes.c',
     'check/test_notify.c',
+    'check/test_reports.c',
     'check/test_rules.c',
     'openapi/test_import.c',
     'settings/test_actions.c',
