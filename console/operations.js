@@ -254,9 +254,10 @@ export const operation = {
 				const found = await get('/api/operations/' + encodeURIComponent(context.id), isRefresh);
 				found.otherKeys = context.may('audit') ? await otherKeys(found, isRefresh).catch(() => []) : [];
 				const now = JSON.stringify(found);
-				if (now !== drawn && !(isRefresh && body.querySelector('form:focus-within')))
+				if (now !== drawn && !(isRefresh && body.querySelector('form:focus-within'))) {
 					draw(found);
-				drawn = now;
+					drawn = now;
+				}
 				alert.textContent = '';
 			} catch (problem) {
 				alert.textContent = problem.status === 404 ? 'This operation does not exist or has been purged.' : problem.message;

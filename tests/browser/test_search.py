@@ -14,6 +14,14 @@ ACTIONS = {
                        'budget': {'of': 'payment', 'amount': 'amount', 'if_unknown': 'refuse'}},
     'pings.send': {'route': 'POST /ping', 'retention': '1s'},
 }
+DELAY_POSTS = """
+    const send = window.fetch;
+    window.fetch = async (url, options) => {
+        const response = await send(url, options);
+        if (options?.method === 'POST')
+            await new Promise((resolve) => setTimeout(resolve, 2000));
+        return response;
+    };"""
 
 
 @pytest.fixture
@@ -106,6 +114,7 @@ def test_resolving_warns_of_blocked_refunds_and_the_reference_can_follow(page, g
     page.wait_text('refunds against it are refused')
     page.write('input[name=reference]', 'pay_1')
     page.write('input[name=why]', 'bank statement')
+    page.driver.execute_script(DELAY_POSTS)  # the live update arrives first, while the form has the focus
     page.press('Add reference')
     page.wait_text('added the reference; bank statement')
     assert gate.post('/refund', 'refund-key', json=refund).status == 201 and upstream.effects('/refund') == 1
