@@ -100,11 +100,16 @@ bool mask_is_labelled_value(struct str name)
 	return name_is_among(name, "*value");
 }
 
-bool mask_hides_item(const struct action *action, struct str previous, size_t index)
+/* --no-password and --password-stdin take no value. */
+static bool may_precede_value(struct str option)
 {
-	bool is_option = str_starts_with(previous, STR("-")) && !str_contains(previous, STR("="));
+	return str_starts_with(option, STR("-")) && span_until(option, "= ") == option.len &&
+	       !str_starts_with(option, STR("--no-")) && !str_ends_with(option, STR("-stdin"));
+}
 
-	return (index == 1 || is_option) && mask_hides_field(action, previous);
+bool mask_hides_item(const struct action *action, struct str previous, bool is_pair)
+{
+	return (is_pair || may_precede_value(previous)) && mask_hides_field(action, previous);
 }
 
 /* A summary puts each of the client's strings in quotation marks, and has none inside them. */

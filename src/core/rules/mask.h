@@ -26,10 +26,10 @@ bool mask_is_label(struct str name);
 bool mask_is_labelled_value(struct str name);
 
 /*
- * Is the array item at `index` named as a secret by the string before it, as in ["X-Api-Key", "…"]
- * and ["psql", "--password", "…"]?
+ * Is an array item named as a secret by the string before it? That is an option, as in
+ * ["psql", "--password", "…"], or with `is_pair` any name, as in ["X-Api-Key", "…"].
  */
-bool mask_hides_item(const struct action *action, struct str previous, size_t index);
+bool mask_hides_item(const struct action *action, struct str previous, bool is_pair);
 
 /* Might `summary`, written from the action's template, hold a value that its name would hide? */
 bool mask_hides_summary(const struct action *action, struct str summary);

@@ -111,8 +111,8 @@ static void write_container(struct body_preview *preview, const struct json_valu
 		write_members(preview, value, depth + 1, mem);
 	for (size_t i = 0; is_array && i < value->array.count && !stops(preview); i++) {
 		start_line(preview, i > 0, depth + 1);
-		if (i > 0 &&
-		    mask_hides_item(preview->action, string_of(value->array.items[i - 1]), i))
+		if (i > 0 && mask_hides_item(preview->action, string_of(value->array.items[i - 1]),
+					     value->array.count == 2))
 			buf_append_str(&preview->text, STR("\"" APPROVAL_MASK "\""));
 		else
 			write_value(preview, value->array.items[i], depth + 1, mem);

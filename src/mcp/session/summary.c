@@ -89,7 +89,7 @@ static void add_members(struct summary *summary, struct str prefix, struct str c
 			hides_value = has_secret_label(summary, container);
 		has_checked |= is_value;
 		if (member.name.len ? mask_hides_field(NULL, name) || (is_value && hides_value)
-				    : mask_hides_item(NULL, string_of(summary, previous), i))
+				    : mask_hides_item(NULL, string_of(summary, previous), i == 1))
 			show(summary, path, STR(APPROVAL_MASK));
 		else if (!span_opens(member.value, '{') && !span_opens(member.value, '['))
 			show(summary, path, text_of(&summary->scratch, member.value));

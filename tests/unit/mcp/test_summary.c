@@ -19,6 +19,9 @@ static const char *const vectors[] = {
 	"{'args':['login','-token','hunter2','plain']}",
 	"{'args':['psql','--password=hunter2','plain']}",
 	"{'args':['vault','token','plain']}",
+	"{'args':['dropdb','--no-password','plain']}",
+	"{'args':['login','--password-stdin','plain']}",
+	"{'lines':['Steps','- rotate the password','plain']}",
 	"{'pair':[7,'plain']}",
 };
 
