@@ -46,9 +46,10 @@ static const struct {
 	[REPORT_SIMILAR] = {"similar", "possible duplicate: a similar write followed a lost one",
 			    NEXT_GUARD, "To stop an identical one, add"},
 	[REPORT_NEW_KEY] = {"new_key",
-			    "possible duplicate: a similar write with a new idempotency key "
-			    "followed a lost one",
-			    NEXT_TEXT, "To stop it, make the client retry with the same key"},
+			    "possible duplicate: a similar write with a new idempotency key or "
+			    "credential followed a lost one",
+			    NEXT_TEXT,
+			    "To stop it, make the client retry with the same key and credential"},
 	[REPORT_REKEYED] = {"rekeyed",
 			    "possible duplicate: sent again unchanged, with a new idempotency key",
 			    NEXT_TEXT, "To stop it, make the client send the same key"},

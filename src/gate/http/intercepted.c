@@ -110,7 +110,7 @@ int intercepted_before_claim(struct request *request)
 	if (!destination_is_url(&interception->destination, upstream))
 		hasher_add_part(&hasher, upstream->url.base_path);
 	request->command.claim.repeat.server = hasher_end_number(&hasher) | 1;
-	return claim_add_lost(request);
+	return interception->keyless->observes ? 0 : claim_add_lost(request);
 }
 
 /* Describing a request */
@@ -233,7 +233,7 @@ static size_t find_lost(const struct request *request, const struct recent_write
 	return count;
 }
 
-/* A run has one user, so a lost write's key and request are its retry under any credential. */
+/* Runs share one user, so a lost write's key and request are its retry under any credential. */
 static int claim_add_lost(struct request *request)
 {
 	const struct recent_write like = {.digest = route_digest(request),

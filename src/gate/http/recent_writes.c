@@ -10,10 +10,15 @@ static bool has_id(const struct recent_write *write, const struct operation_id *
 
 void recent_add(struct recent_ring *ring, const struct recent_write *write)
 {
-	recent_remove(ring, &write->id);
+	ring->has_changed = true;
+	for (size_t i = 0; i < RECENT_WRITES_MAX; i++) {
+		if (ring->writes[i].digest && has_id(&ring->writes[i], &write->id)) {
+			ring->writes[i] = *write;
+			return;
+		}
+	}
 	ring->writes[ring->next] = *write;
 	ring->next = (ring->next + 1) % RECENT_WRITES_MAX;
-	ring->has_changed = true;
 }
 
 void recent_remove(struct recent_ring *ring, const struct operation_id *id)

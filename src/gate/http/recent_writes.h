@@ -34,7 +34,7 @@ struct recent_writes {
 	struct recent_ring keyed;  /* by content: writes whose client chose the key */
 };
 
-/* Replaces the write of the same operation. */
+/* Replaces the write of the same operation in its slot, so that retries evict no other write. */
 void recent_add(struct recent_ring *ring, const struct recent_write *write);
 
 void recent_remove(struct recent_ring *ring, const struct operation_id *id);

@@ -1,6 +1,6 @@
 /*
  * Keeps the lost writes of gate/http/recent_writes.h in the store, because a background gateway
- * exits long before `repeat_window` ends. Failures are ignored, as no guarantee depends on them.
+ * exits long before `repeat_window` ends. If saving fails, only the running gateway knows them.
  */
 #ifndef PROXY_LOST_WRITES_H
 #define PROXY_LOST_WRITES_H

@@ -61,18 +61,28 @@ static int check_other(struct ledger *ledger, struct store_command *claim, int64
 	return r == STORE_ABSENT ? 0 : r;
 }
 
-static int check_repeats(struct ledger *ledger, struct store_command *claim)
+static int scan_repeats(struct ledger *ledger, const struct store_origin *origin,
+			bool any_principal, struct row_hit hits[REPEATS_MAX + 1])
 {
-	const struct store_origin *origin = &claim->operation.origin;
-	bool any_principal =
-		origin->flags & (ORIGIN_IMPLICIT | ORIGIN_RANDOM_KEY) || claim->claim.lost_count;
 	const struct row_scan scan = {.kind = SCAN_REPEATS,
 				      .from = any_principal ? INT64_MIN : origin->principal,
 				      .to = any_principal ? INT64_MAX : origin->principal,
 				      .origin = origin->request};
-	struct row_hit hits[REPEATS_MAX + 1];
-	int r = 0, count = ledger->rows->scan(ledger, &scan, hits, REPEATS_MAX + 1);
 
+	return ledger->rows->scan(ledger, &scan, hits, REPEATS_MAX + 1);
+}
+
+static int check_repeats(struct ledger *ledger, struct store_command *claim)
+{
+	const struct store_origin *origin = &claim->operation.origin;
+	bool any_principal = origin->flags & (ORIGIN_IMPLICIT | ORIGIN_RANDOM_KEY);
+	struct row_hit hits[REPEATS_MAX + 1];
+	int r = 0,
+	    count = scan_repeats(ledger, origin, any_principal || claim->claim.lost_count, hits);
+
+	/* A key that so many accounts share identifies no caller, whichever write was lost. */
+	if (count > REPEATS_MAX && !any_principal)
+		count = scan_repeats(ledger, origin, false, hits);
 	if (count > REPEATS_MAX)
 		return STORE_CREDENTIAL_CHANGED;
 	for (int i = 0; r == 0 && i < count; i++)

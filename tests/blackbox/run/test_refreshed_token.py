@@ -75,3 +75,19 @@ def test_a_restarted_task_gets_the_response(shell, api):
     finish(shell, time_out(run, api))
     run.end()
     assert send(shell.open('--task', 'billing', *HOST), api, 'new')[0] == 201 and api.effects('/x') == 1
+
+
+def test_observing_stops_nothing(shell, api):
+    api.plan('/x', drop())
+    run = shell.open('--observe', *HOST)
+    assert [send(run, api, token)[0] for token in ('old', 'new')] == [504, 201] and api.effects('/x') == 2
+    run.end()
+    assert any('possible duplicate' in line and 'same key and credential' in line for line in run.report)
+
+
+def test_retries_of_another_write_do_not_displace_it(shell, api):
+    api.plan('/x', drop(), drop())
+    run = shell.open(*HOST)
+    assert send(run, api, 'old')[0] == 504
+    assert send(run, api, 'old', *[api.url + '/x'] * 300, key='invoice-8')[0] == 409
+    assert send(run, api, 'new')[0] == 409 and api.effects('/x') == 2
