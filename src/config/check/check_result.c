@@ -138,7 +138,7 @@ void check_result(struct reading *reading, struct action_draft *draft, const cha
 
 enum { OUTCOMES = 3 };
 
-static const char *const keys[OUTCOMES] = {"job.completed", "job.failed", "job.cancelled"};
+static const char *const job_keys[OUTCOMES] = {"job.completed", "job.failed", "job.cancelled"};
 
 static bool contains(const struct value_list *states, const struct json_value *state)
 {
@@ -152,21 +152,22 @@ static bool contains(const struct value_list *states, const struct json_value *s
 static void check_states(struct reading *reading, const struct action_draft *draft,
 			 struct value_list *const lists[OUTCOMES], size_t index)
 {
-	struct place place = draft_place(draft, keys[index]);
+	struct place place = draft_place(draft, job_keys[index]);
 
 	for (size_t i = 0; i < lists[index]->count; i++) {
 		const struct json_value *state = lists[index]->values[i];
 
 		if (state->type == JSON_OBJECT || state->type == JSON_ARRAY) {
 			report_add(reading->report, place, "list strings, numbers or booleans",
-				   "%s contains a list or a mapping", keys[index]);
+				   "%s contains a list or a mapping", job_keys[index]);
 			return;
 		}
 		for (size_t other = 0; other < index; other++) {
 			if (contains(lists[other], state))
-				report_add(
-					reading->report, place, "remove it from one of the lists",
-					"a state is in both %s and %s", keys[other], keys[index]);
+				report_add(reading->report, place,
+					   "remove it from one of the lists",
+					   "a state is in both %s and %s", job_keys[other],
+					   job_keys[index]);
 		}
 	}
 }
@@ -181,8 +182,8 @@ int check_job(struct reading *reading, struct action_draft *draft)
 
 	job->is_declared = true;
 	for (size_t i = 0; i < OUTCOMES; i++) {
-		if (values_resolve(reading, node_at(draft->key->value, keys[i]), NULL, lists[i]) !=
-		    0)
+		if (values_resolve(reading, node_at(draft->key->value, job_keys[i]), NULL,
+				   lists[i]) != 0)
 			return FAIL_MEMORY;
 		check_states(reading, draft, lists, i);
 		*conditions[i] = (struct rule_condition){.pointer = job->state,
@@ -205,7 +206,7 @@ enum { LIST_COUNT = 4, FIRST_STATUS = 100, LAST_STATUS = 599 };
 static const struct {
 	const char *name;
 	size_t offset;
-} lists[LIST_COUNT] = {
+} status_lists[LIST_COUNT] = {
 	{"not_sent", offsetof(struct status_classes, not_sent)},
 	{"unknown", offsetof(struct status_classes, unknown)},
 	{"completed", offsetof(struct status_classes, completed)},
@@ -214,7 +215,7 @@ static const struct {
 
 static uint64_t *list_at(struct status_classes *classes, size_t index)
 {
-	return (void *)((char *)classes + lists[index].offset);
+	return (void *)((char *)classes + status_lists[index].offset);
 }
 
 /* Returns whether the section lists the status, and reports it if it is in two lists. */
@@ -231,8 +232,8 @@ static bool check_listed(struct reading *reading, const struct node *const given
 			report_add(reading->report, given[i]->place,
 				   "remove it from one of the lists",
 				   "%d is in both statuses.%s and statuses.%s", status, first,
-				   lists[i].name);
-		first = lists[i].name;
+				   status_lists[i].name);
+		first = status_lists[i].name;
 	}
 	return first != NULL;
 }
@@ -245,7 +246,7 @@ void check_statuses(struct reading *reading, const struct node *section,
 	uint64_t listed[STATUS_WORDS] = {0};
 
 	for (size_t i = 0; i < LIST_COUNT; i++)
-		given[i] = node_at(section, lists[i].name);
+		given[i] = node_at(section, status_lists[i].name);
 	for (int status = FIRST_STATUS; status <= LAST_STATUS; status++) {
 		if (check_listed(reading, given, classes, status))
 			status_class_add(listed, status);

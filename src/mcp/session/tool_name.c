@@ -44,8 +44,7 @@ static bool sends_or_pays(const struct words *words, size_t from)
 	       has_word(words, from, name_table.paying_words);
 }
 
-/* Names generated from OpenAPI put the HTTP method before the verb, as in `API-post-search`, and
- * names the confirmation tool. */
+/* Names generated from OpenAPI put the HTTP method before the verb, as in `API-post-search`. */
 static bool is_prefix(const struct words *words, size_t at)
 {
 	if (at + 1 == words->count)

@@ -77,8 +77,8 @@ static int check_repeats(struct ledger *ledger, struct store_command *claim)
 	const struct store_origin *origin = &claim->operation.origin;
 	bool any_principal = origin->flags & (ORIGIN_IMPLICIT | ORIGIN_RANDOM_KEY);
 	struct row_hit hits[REPEATS_MAX + 1];
-	int r = 0,
-	    count = scan_repeats(ledger, origin, any_principal || claim->claim.lost_count, hits);
+	int count = scan_repeats(ledger, origin, any_principal || claim->claim.lost_count, hits);
+	int r = 0;
 
 	/* A key that so many accounts share identifies no caller, whichever write was lost. */
 	if (count > REPEATS_MAX && !any_principal)
