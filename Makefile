@@ -175,7 +175,8 @@ build-sanitized:
 		-Dwerror=true)
 
 check-asan: build-sanitized ## tests under AddressSanitizer and UndefinedBehaviorSanitizer
-	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-asan --no-suite tools --num-processes 4
+	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-asan --no-suite tools --num-processes 4 \
+		$(SKIP_SUITES:%=--no-suite %)
 
 check-asan-blackbox: check-asan ## black-box tests against the check-asan build
 	@tools/setup upgrade
@@ -236,15 +237,18 @@ bench-static: build static ## measure the static program beside the Debian build
 	PATH="$$PATH:/usr/sbin" $(PYTHON) bench/static.py --debian $(BUILD)/counterfoil \
 		--static build-release/$$(uname -m)/counterfoil
 
+FUZZING = -Dfuzz=true -Dbuildtype=plain -Db_lundef=false
+# Optimizing would take longer than the short run that it speeds up.
 build-fuzzers:
 	@tools/setup build test check
-	$(call build,build-fuzz,$(QUICK_CLANG),-Dfuzz=true -Dbuildtype=plain \
-		-Doptimization=1 -Db_lundef=false,fuzzers)
+	$(call build,build-check-fuzz,$(QUICK_CLANG),$(FUZZING) -Doptimization=0,fuzzers)
 
 check-fuzz: build-fuzzers ## each parser under libFuzzer for a few seconds, with a fixed seed
-	tools/fuzz build-fuzz quick $(TARGETS)
+	tools/fuzz build-check-fuzz quick $(TARGETS)
 
-fuzz: build-fuzzers ## each parser under libFuzzer for SECONDS=60
+fuzz: ## each parser under libFuzzer for SECONDS=60
+	@tools/setup build test check
+	$(call build,build-fuzz,$(QUICK_CLANG),$(FUZZING) -Doptimization=1,fuzzers)
 	tools/fuzz build-fuzz $(SECONDS) $(TARGETS)
 
 soak: ## run the long tests, such as repeated crash recovery
@@ -307,7 +311,7 @@ format: ## format every C file
 clean: ## remove all build directories
 	rm -rf $(BUILD) build-gcc build-clang build-asan build-tsan build-fuzz build-node \
 		build-deb build-interop tests/interop/node_modules tools/eslint/node_modules \
-		build-lint build-debian build-release bench/peer/node_modules \
+		build-lint build-check-fuzz build-debian build-release bench/peer/node_modules \
 		build-actionlint build-test-release tests/release/node_modules
 
 help: ## list these targets
