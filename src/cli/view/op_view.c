@@ -254,7 +254,8 @@ static void append_tries(const struct json_value *operation, struct arena *mem, 
 {
 	struct str tries = op_member_text(operation, "tries", mem);
 
-	if (tries.len && !str_equal(tries, STR("0")) && !has_ended(operation, mem))
+	if (tries.len && !str_equal(tries, STR("0")) && !has_ended(operation, mem) &&
+	    !op_is_unsent(operation, mem))
 		op_append_fact(out, "Auto retries",
 			       arena_printf(mem, "%.*s in a row", STR_ARG(tries)));
 	op_append_fact(out, "Next retry", op_member_text(operation, "due", mem));

@@ -114,6 +114,8 @@ static void what_the_gate_will_not_do_is_not(void **state)
 	assert_shown("{\"id\":\"op_1\",\"tries\":0,\"due\":null,\"retried_by\":[],"
 		     "\"rules\":{\"unique\":null,\"lock\":null,\"budget\":null}}",
 		     "Operation    op_1\n\nTimeline\n");
+	assert_shown("{\"id\":\"op_1\",\"state\":\"queued\",\"dispatched\":false,\"tries\":1}",
+		     "Operation    op_1\nState        queued\n\nTimeline\n");
 }
 
 static void tries_of_what_has_ended_are_not(void **state)
