@@ -248,7 +248,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "This request was already made with a different credential", ADVICE_HUMAN, 0,
 		 "The earlier request had the same idempotency key and may have executed, so this "
 		 "one was not sent. Retry with the original credential, or ask an operator for the "
-		 "outcome. Do not use a new key."},
+		 "outcome. Do not use a new key for the same write."},
 	[PROBLEM_HEADERS_CHANGED] =
 		{"headers-changed", 409, "This request was already made with different headers",
 		 ADVICE_HUMAN, 0,

@@ -53,6 +53,11 @@ static const struct {
 	[REPORT_REKEYED] = {"rekeyed",
 			    "possible duplicate: sent again unchanged, with a new idempotency key",
 			    NEXT_TEXT, "To stop it, make the client send the same key"},
+	[REPORT_NEW_CREDENTIAL] =
+		{"new_credential",
+		 "possible duplicate: sent again with the same idempotency key and "
+		 "another credential",
+		 NEXT_TEXT, "To stop it, make the client use random UUIDs as keys"},
 	[REPORT_OVERSIZED] = {"oversized", "passed unprotected, because its body is too large",
 			      NEXT_TEXT, "To protect it, raise limits.max_body in a --config file"},
 	[REPORT_BYPASSED] = {"bypassed", "passed unprotected", NEXT_TEXT,

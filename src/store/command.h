@@ -136,6 +136,21 @@ struct store_key_sharing {
 };
 
 /*
+ * For a claim whose user also owns the other accounts, as in a run. If it has the key and request
+ * of a lost operation, it is a retry under any credential: STORE_CREDENTIAL_CHANGED.
+ */
+struct store_one_user {
+	bool applies;
+	bool observes;			 /* such a retry is claimed all the same */
+	const struct operation_id *lost; /* no client has their results; unknown ones count too */
+	size_t lost_count;
+
+	/* out */
+	bool repeats;	   /* its key and request may have executed in another account */
+	bool repeats_lost; /* and that operation is lost */
+};
+
+/*
  * STORE_CLAIM. In: operation (account, token, fingerprint, method, path, action, upstream,
  * retry_of, is_dispatched, and `state` unless it is to be running) and the attempt that begins.
  *
@@ -162,10 +177,7 @@ struct store_claim {
 	 * operation.token is not stored, and never stored itself. */
 	struct str former_token;
 	struct store_origin former_origin; /* likewise for operation.origin; or zero */
-	/* Its user's operations whose result no client has. It is their retry even from another
-	 * account, if it has their key and request. */
-	const struct operation_id *lost;
-	size_t lost_count;
+	struct store_one_user one_user;
 	bool needs_key;	  /* it may retry or correct its key's operation, but not take a free key */
 	bool may_pick_up; /* a queued operation with this fingerprint becomes running */
 	const int64_t *terms; /* digests of its searchable values */

@@ -110,7 +110,7 @@ int intercepted_before_claim(struct request *request)
 	if (!destination_is_url(&interception->destination, upstream))
 		hasher_add_part(&hasher, upstream->url.base_path);
 	request->command.claim.repeat.server = hasher_end_number(&hasher) | 1;
-	return interception->keyless->observes ? 0 : claim_add_lost(request);
+	return claim_add_lost(request);
 }
 
 /* Describing a request */
@@ -238,17 +238,21 @@ static int claim_add_lost(struct request *request)
 {
 	const struct recent_write like = {.digest = route_digest(request),
 					  .run = hash_number(request->input.run)};
-	struct store_claim *claim = &request->command.claim;
+	struct store_one_user *user = &request->command.claim.one_user;
 	struct operation_id lost[LOST_MAX], *copy;
 	size_t count = find_lost(request, &like, lost);
 
-	if (!count || request_kind_of(request) == REPEAT_IDEMPOTENT)
+	*user = (struct store_one_user){
+		.applies = request_kind_of(request) != REPEAT_IDEMPOTENT,
+		.observes = interception_of(request->owner)->keyless->observes,
+	};
+	if (!count || !user->applies)
 		return 0;
 	copy = arena_alloc(request->mem, count * sizeof(*copy));
 	if (!copy)
 		return FAIL_MEMORY;
-	claim->lost = memcpy(copy, lost, count * sizeof(*copy));
-	claim->lost_count = count;
+	user->lost = memcpy(copy, lost, count * sizeof(*copy));
+	user->lost_count = count;
 	return 0;
 }
 
@@ -275,6 +279,7 @@ static enum report_kind duplicate_kind(const struct request *request)
 						 [AGAIN_CONFIRMED] = REPORT_CONFIRMED,
 						 [AGAIN_IDENTICAL] = REPORT_REPEATED};
 	const struct intercepted *own = request->input.intercepted;
+	const struct store_one_user *user = &request->command.claim.one_user;
 	const struct recent_write keyed = keyed_write(request);
 	struct operation_id lost[LOST_MAX];
 	int64_t now_ms = env_wall_ms(request->loop->env);
@@ -285,6 +290,8 @@ static enum report_kind duplicate_kind(const struct request *request)
 		return REPORT_OBSERVED_REWORDED;
 	if (request->repeat.again)
 		return request->repeat.observed ? REPORT_OBSERVED : kinds[request->repeat.again];
+	if (user->repeats)
+		return user->repeats_lost ? REPORT_OBSERVED : REPORT_NEW_CREDENTIAL;
 	if (find_lost(request, &own->write, lost))
 		return has_own_key(request) ? REPORT_NEW_KEY : REPORT_SIMILAR;
 	return has_own_key(request) &&
@@ -319,7 +326,7 @@ static void report_duplicate(const struct request *request)
 
 	if (keyless_may_take_effect(request)) {
 		add(own, own->duplicate);
-		if (!request->repeat.observed && is_matched)
+		if (!request->repeat.observed && own->duplicate != REPORT_OBSERVED && is_matched)
 			atomic_fetch_add(&own->interception->report->repeats, 1);
 	} else if (is_matched && request->repeat.again) {
 		struct recent_write failed = own->write;
@@ -409,6 +416,8 @@ static void count(const struct request *request, struct run_counters *counters)
 			atomic_fetch_add(&counters->stopped, 1);
 	} else if (is_stopped_retry(request)) {
 		atomic_fetch_add(&counters->stopped, 1);
+	} else if (request->input.intercepted->duplicate == REPORT_OBSERVED) {
+		atomic_fetch_add(&counters->observed, 1);
 	}
 	atomic_fetch_add(&counters->answered, 1);
 }

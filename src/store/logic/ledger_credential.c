@@ -28,16 +28,35 @@ static int read_status(struct ledger *ledger, int64_t op, struct store_operation
 	return r < 0 ? r : 0;
 }
 
+/* An unknown write stays lost once it is resolved, unless it then waits for its retry. */
+static bool is_lost(const struct store_one_user *user, const struct store_operation *other)
+{
+	for (size_t i = 0; i < user->lost_count; i++) {
+		if (operation_id_equal(&user->lost[i], &other->id))
+			return true;
+	}
+	return record_was_unknown(other) && (other->state != STATE_QUEUED || other->is_dispatched);
+}
+
 static int judge_other(struct ledger *ledger, struct store_command *claim,
 		       const struct store_operation *other)
 {
+	struct store_one_user *user = &claim->claim.one_user;
 	int r = ledger_share_key(ledger, claim, other);
 
 	if (r != 0)
 		return r < 0 ? r : 0;
-	return claim_changes_credential(claim, other, lapse_now(&ledger->lapse, ledger->env))
-		       ? STORE_CREDENTIAL_CHANGED
-		       : 0;
+	if (!claim_may_duplicate(claim, other, lapse_now(&ledger->lapse, ledger->env)))
+		return 0;
+	if (claim_changes_credential(claim, other))
+		return STORE_CREDENTIAL_CHANGED;
+	if (!user->applies)
+		return 0;
+	user->repeats = true;
+	if (!is_lost(user, other))
+		return 0;
+	user->repeats_lost = true;
+	return user->observes ? 0 : STORE_CREDENTIAL_CHANGED;
 }
 
 static int check_other(struct ledger *ledger, struct store_command *claim, int64_t op)
@@ -77,7 +96,8 @@ static int check_repeats(struct ledger *ledger, struct store_command *claim)
 	const struct store_origin *origin = &claim->operation.origin;
 	bool any_principal = origin->flags & (ORIGIN_IMPLICIT | ORIGIN_RANDOM_KEY);
 	struct row_hit hits[REPEATS_MAX + 1];
-	int count = scan_repeats(ledger, origin, any_principal || claim->claim.lost_count, hits);
+	int count =
+		scan_repeats(ledger, origin, any_principal || claim->claim.one_user.applies, hits);
 	int r = 0;
 
 	/* A key that so many accounts share identifies no caller, whichever write was lost. */

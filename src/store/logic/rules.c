@@ -59,6 +59,11 @@ bool record_is_dormant(const struct store_operation *record)
 	return record->state == STATE_QUEUED && !record->is_dispatched && !record->was_uncertain;
 }
 
+bool record_was_unknown(const struct store_operation *record)
+{
+	return record->was_uncertain || record->decided_by.len;
+}
+
 /* Without rules a status such as 499 ends an operation as failed, although it proves nothing. */
 static bool may_take_effect(const struct store_operation *record)
 {
@@ -67,22 +72,22 @@ static bool may_take_effect(const struct store_operation *record)
 	return record->state != STATE_CANCELLED && !record_is_dormant(record);
 }
 
+bool claim_may_duplicate(const struct store_command *claim, const struct store_operation *other,
+			 int64_t now_ms)
+{
+	return !str_equal(claim->operation.account, other->account) && may_take_effect(other) &&
+	       (operation_is_open(other->state) || other->expires_ms > now_ms);
+}
+
 bool claim_changes_credential(const struct store_command *claim,
-			      const struct store_operation *other, int64_t now_ms)
+			      const struct store_operation *other)
 {
 	const struct store_origin *origin = &claim->operation.origin;
 	uint64_t shared = origin->flags & other->origin.flags;
 	bool is_open = operation_is_open(other->state);
 
-	if (str_equal(claim->operation.account, other->account) || !may_take_effect(other) ||
-	    (!is_open && other->expires_ms <= now_ms))
-		return false;
 	if (origin->principal == other->origin.principal && !(shared & ORIGIN_PASSWORD))
 		return true;
-	for (size_t i = 0; i < claim->claim.lost_count; i++) {
-		if (operation_id_equal(&claim->claim.lost[i], &other->id))
-			return true;
-	}
 	return (shared & (ORIGIN_IMPLICIT | ORIGIN_ONE_SENDER)) ||
 	       ((shared & ORIGIN_RANDOM_KEY) && is_open && other->was_uncertain);
 }

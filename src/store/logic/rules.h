@@ -30,12 +30,19 @@ bool claim_repeats(const struct store_command *claim, const struct store_operati
 /* The record holds the claim's business key. May the claim be given its result? */
 bool claim_may_reuse(const struct store_command *claim, const struct store_operation *record);
 
-/* `other` has the claim's key and request. Could the claim be its retry, and a second effect? */
+/* `other` has the claim's key and request. Is it another account's, and may it take effect? */
+bool claim_may_duplicate(const struct store_command *claim, const struct store_operation *other,
+			 int64_t now_ms);
+
+/* Do the key or the credentials suggest that the claim is the retry of such an operation? */
 bool claim_changes_credential(const struct store_command *claim,
-			      const struct store_operation *other, int64_t now_ms);
+			      const struct store_operation *other);
 
 /* Is it certain that the operation has not executed, and that only a retry would send it? */
 bool record_is_dormant(const struct store_operation *record);
+
+/* Is or was its outcome unknown, or did an operator decide it? */
+bool record_was_unknown(const struct store_operation *record);
 
 /* May a business retry name this record? Only one that ended without an effect. */
 bool claim_may_retry(const struct store_operation *record);

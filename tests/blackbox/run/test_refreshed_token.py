@@ -1,8 +1,10 @@
 """A client that chose its own idempotency key retries with a new access token."""
+import time
+
 import pytest
 
 from harness.mcp import until
-from harness.upstream import Hold, drop, held
+from harness.upstream import Hold, answer, drop, held
 
 from .test_writes import HOST, states
 
@@ -81,8 +83,56 @@ def test_observing_stops_nothing(shell, api):
     api.plan('/x', drop())
     run = shell.open('--observe', *HOST)
     assert [send(run, api, token)[0] for token in ('old', 'new')] == [504, 201] and api.effects('/x') == 2
+    assert run.end().endswith(': 2 writes, 1 with a gateway error, 1 would have been stopped')
+    assert any('possible duplicate' in line and 'without --observe' in line for line in run.report)
+
+
+@pytest.mark.parametrize('verdict, status', [
+    ((), 409), (('--happened',), 409), (('--did-not',), 201), (('--did-not', '--no-retry'), 201)])
+def test_an_unknown_write_blocks_after_the_repeat_window(shell, api, verdict, status):
+    """Only the finding that it did not happen frees its key. Another account had used that key first."""
+    options = (*shell.configure(repeat_window='1s'), *HOST)
+    run = shell.open(*options)
+    assert send(run, api, 'ann')[0] == 201
+    api.plan('/x', drop())
+    assert send(run, api, 'old')[0] == 504
     run.end()
-    assert any('possible duplicate' in line and 'same key and credential' in line for line in run.report)
+    time.sleep(1)
+    run = shell.open(*options)
+    if verdict:
+        [operation] = shell.ask('op', 'list', '--state', 'unknown')['operations']
+        assert shell.run('op', 'resolve', operation['id'], *verdict, '--why', 'checked').returncode == 0
+    assert send(run, api, 'new')[0] == status and api.effects('/x') == 2 + (status == 201)
+
+
+def test_a_write_that_a_probe_did_not_find_is_sent_again(shell, api):
+    probe = {'get': '/found/{amount}', 'settle': '1s', 'found': {'status': 200}, 'absent': {'status': 404}}
+    api.plan('/x', drop())
+    api.plan('/found/7', *[answer(404)] * 20)
+    run = shell.open(*shell.configure(upstreams={'default': {'url': api.url}}, actions={
+        'pay': {'route': 'POST /x', 'fields': {'amount': {'type': 'integer'}}, 'probe': probe}}), *HOST)
+    assert send(run, api, 'old')[0] >= 500
+    until(lambda: states(shell) == ['queued'])
+    until(lambda: send(run, api, 'new')[0] == 201)
+    assert len(api.seen('/x')) == 2
+
+
+@pytest.mark.parametrize('is_waiting', [True, False])
+def test_a_repeat_that_may_be_another_customers_is_reported(shell, api, is_waiting):
+    """The first client still waits, or has its result. Another key is no repeat."""
+    run, hold = shell.open(*HOST), Hold()
+    api.plan('/x', held(hold))
+    client = send(run, api, 'old', wait=False)
+    hold.wait_entered()
+    if not is_waiting:
+        finish(shell, hold)
+        client.wait()
+    assert send(run, api, 'new')[0] == 201 and send(run, api, 'bob', key='invoice-8')[0] == 201
+    finish(shell, hold)
+    client.wait()
+    assert run.end().endswith(': 3 writes') and api.effects('/x') == 3
+    [line] = run.report
+    assert 'possible duplicate: sent again with the same idempotency key and another credential. ' in line
 
 
 def test_retries_of_another_write_do_not_displace_it(shell, api):
