@@ -28,14 +28,22 @@ static int read_status(struct ledger *ledger, int64_t op, struct store_operation
 	return r < 0 ? r : 0;
 }
 
-/* An unknown write stays lost once it is resolved, unless it then waits for its retry. */
+/* A probe did not find it, and only its client sends it again. */
+static bool awaits_retry(const struct store_operation *operation)
+{
+	return operation->state == STATE_QUEUED && !operation->is_dispatched;
+}
+
+/* An unknown write stays lost if a probe or an operator completes it. A job's client has a 202. */
 static bool is_lost(const struct store_one_user *user, const struct store_operation *other)
 {
 	for (size_t i = 0; i < user->lost_count; i++) {
 		if (operation_id_equal(&user->lost[i], &other->id))
 			return true;
 	}
-	return record_was_unknown(other) && (other->state != STATE_QUEUED || other->is_dispatched);
+	if (other->job.accepted_ms || awaits_retry(other))
+		return false;
+	return operation_is_open(other->state) ? other->was_uncertain : other->decided_by.len > 0;
 }
 
 static int judge_other(struct ledger *ledger, struct store_command *claim,
@@ -52,10 +60,11 @@ static int judge_other(struct ledger *ledger, struct store_command *claim,
 		return STORE_CREDENTIAL_CHANGED;
 	if (!user->applies)
 		return 0;
-	user->repeats = true;
-	if (!is_lost(user, other))
+	if (!is_lost(user, other)) {
+		user->repeats |= !awaits_retry(other);
 		return 0;
-	user->repeats_lost = true;
+	}
+	user->repeats = user->repeats_lost = true;
 	return user->observes ? 0 : STORE_CREDENTIAL_CHANGED;
 }
 

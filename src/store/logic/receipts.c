@@ -13,6 +13,11 @@ enum {
 	WAITER_SENDS = 1, /* a flag: it presents only the outcome of its own upstream attempt */
 };
 
+static bool was_settled_by_others(const struct store_operation *record)
+{
+	return record->was_uncertain || record->decided_by.len;
+}
+
 static bool is_waiter(const struct ledger_alias *alias, int64_t waiter)
 {
 	return waiter && (alias->connection & ~(int64_t)WAITER_SENDS) == waiter;
@@ -23,7 +28,7 @@ static int64_t first_waiter(const struct store_command *claim)
 	const struct store_operation *record = claim->record;
 	int64_t waiter = claim->claim.repeat.waiter;
 	bool sends = record->state == STATE_RUNNING && !record->is_dispatched &&
-		     !record_was_unknown(record);
+		     !was_settled_by_others(record);
 
 	return waiter && sends ? waiter | WAITER_SENDS : waiter;
 }
@@ -108,7 +113,7 @@ static bool is_awaited(const struct ledger_alias *alias, const struct store_oper
 	if (alias->connection <= 0)
 		return false;
 	if (alias->connection & WAITER_SENDS)
-		return !record_was_unknown(record);
+		return !was_settled_by_others(record);
 	return (operation_is_terminal(record->state) ? record->updated_ms : now_ms) / 1000 <
 	       alias->connection >> WAITER_TIME_SHIFT;
 }

@@ -59,11 +59,6 @@ bool record_is_dormant(const struct store_operation *record)
 	return record->state == STATE_QUEUED && !record->is_dispatched && !record->was_uncertain;
 }
 
-bool record_was_unknown(const struct store_operation *record)
-{
-	return record->was_uncertain || record->decided_by.len;
-}
-
 /* Without rules a status such as 499 ends an operation as failed, although it proves nothing. */
 static bool may_take_effect(const struct store_operation *record)
 {

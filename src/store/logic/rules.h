@@ -41,9 +41,6 @@ bool claim_changes_credential(const struct store_command *claim,
 /* Is it certain that the operation has not executed, and that only a retry would send it? */
 bool record_is_dormant(const struct store_operation *record);
 
-/* Is or was its outcome unknown, or did an operator decide it? */
-bool record_was_unknown(const struct store_operation *record);
-
 /* May a business retry name this record? Only one that ended without an effect. */
 bool claim_may_retry(const struct store_operation *record);
 

@@ -30,6 +30,11 @@ def finish(shell, hold):
     until(lambda: 'running' not in states(shell))
 
 
+def with_action(shell, api, **settings):
+    action = {'route': 'POST /x', 'fields': {'amount': {'type': 'integer'}}, **settings}
+    return (*shell.configure(upstreams={'default': {'url': api.url}}, actions={'pay': action}), *HOST)
+
+
 def test_retry_after_a_timeout(shell, api):
     """It is stopped while the write runs and afterwards. Only the first token gets the response."""
     run = shell.open(*HOST)
@@ -105,16 +110,30 @@ def test_an_unknown_write_blocks_after_the_repeat_window(shell, api, verdict, st
     assert send(run, api, 'new')[0] == status and api.effects('/x') == 2 + (status == 201)
 
 
-def test_a_write_that_a_probe_did_not_find_is_sent_again(shell, api):
+@pytest.mark.parametrize('token', ['old', 'new'])
+def test_a_write_that_a_probe_did_not_find_is_sent_again(shell, api, token):
+    """Once that retry has its result, the key stops no other customer."""
     probe = {'get': '/found/{amount}', 'settle': '1s', 'found': {'status': 200}, 'absent': {'status': 404}}
     api.plan('/x', drop())
-    api.plan('/found/7', *[answer(404)] * 20)
-    run = shell.open(*shell.configure(upstreams={'default': {'url': api.url}}, actions={
-        'pay': {'route': 'POST /x', 'fields': {'amount': {'type': 'integer'}}, 'probe': probe}}), *HOST)
+    api.always('/found/7', answer(404))
+    options = with_action(shell, api, probe=probe)
+    run = shell.open(*options)
     assert send(run, api, 'old')[0] >= 500
     until(lambda: states(shell) == ['queued'])
-    until(lambda: send(run, api, 'new')[0] == 201)
-    assert len(api.seen('/x')) == 2
+    until(lambda: send(run, api, token)[0] == 201)
+    run.end()
+    assert len(api.seen('/x')) == 2 and not any('another credential' in line for line in run.report)
+    assert send(shell.open(*options), api, 'bob')[0] == 201 and len(api.seen('/x')) == 3
+
+
+def test_a_completed_job_stops_no_other_customer(shell, api):
+    job = {'state': '/status', 'completed': ['done'], 'failed': ['failed']}
+    api.always('/x', answer(202, [('Location', '/jobs/1')]))
+    api.always('/jobs/1', answer(200, [('Content-Type', 'application/json')], b'{"status": "done"}'))
+    run = shell.open(*with_action(shell, api, job=job))
+    assert send(run, api, 'ann')[0] == 202
+    until(lambda: states(shell) == ['completed'])
+    assert send(run, api, 'bob')[0] == 202 and api.effects('/x') == 2
 
 
 @pytest.mark.parametrize('is_waiting', [True, False])
