@@ -11,14 +11,14 @@ from .repeats.steps import GUARDED, HELD, lose
 
 def project(host, name, **settings):
     file = host.home / f'{name}.yaml'
-    file.write_text(with_store(json.dumps({'data': str(host.data), 'mcp': {'wait': '1s'}, **settings}), host.data))
+    file.write_text(with_store(json.dumps({'data': str(host.data), 'mcp': {}, **settings}), host.data))
     return '--config', file
 
 
 @pytest.mark.parametrize('order', [1, -1])
 def test_each_wrapper_has_its_own_rules(host, order):
     """The approved call is sent although the other file declares no such action."""
-    strict = project(host, 'strict', mcp_servers={'mail': {}},
+    strict = project(host, 'strict', mcp={'wait': '1s'}, mcp_servers={'mail': {}},
                      actions={'send': {'tool': 'mail/write', 'fields': {'n': {'type': 'integer'}},
                                        'approval': {'when': 'always'}}})
     clients = []
