@@ -4,6 +4,7 @@ import time
 import pytest
 
 from harness.mcp import until
+from harness.postgres import ON_POSTGRES
 from harness.upstream import Hold, answer, drop, held
 
 from .test_writes import HOST, states
@@ -77,6 +78,7 @@ def test_an_idempotent_write_runs_again(shell, api):
     assert len(api.seen('/x')) == 2
 
 
+@pytest.mark.skipif(ON_POSTGRES, reason='a task needs an API key on PostgreSQL')
 def test_a_restarted_task_gets_the_response(shell, api):
     run = shell.open('--task', 'billing', *HOST)
     finish(shell, time_out(run, api))
