@@ -108,6 +108,12 @@ struct store_operation {
 	struct str task, run; /* of its first attempt, or empty. Out: list */
 };
 
+/* It is queued, and only its client's retry sends it. */
+static inline bool record_awaits_retry(const struct store_operation *record)
+{
+	return record->state == STATE_QUEUED && !record->is_dispatched;
+}
+
 /* A request that is kept until its operation has ended. No method: none is. */
 struct store_request {
 	struct str method;

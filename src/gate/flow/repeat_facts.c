@@ -78,7 +78,7 @@ static bool had_no_effect(const struct request *request)
 		       earlier->age_ms >= request->input.repeat.window_ms;
 	if (!request->input.keyless)
 		return record_is_dormant(operation);
-	return operation->state == STATE_QUEUED && !operation->is_dispatched;
+	return record_awaits_retry(operation);
 }
 
 /* A probe that finds nothing leaves the resend to the client, unless the write was queued. */
@@ -143,7 +143,7 @@ static unsigned client_facts(const struct request *request, bool is_open)
 static unsigned task_facts(const struct request *request)
 {
 	const struct store_operation *operation = &request->command.operation;
-	bool is_unsent = operation->state == STATE_QUEUED && !operation->is_dispatched;
+	bool is_unsent = record_awaits_retry(operation);
 	unsigned facts = operation_is_open(operation->state) ? REPEAT_OPEN : 0u;
 
 	if (operation->state == STATE_UNKNOWN)

@@ -263,7 +263,7 @@ static bool meet_earlier_form(struct request *request, const struct correctable 
 	const struct store_claim *claim = &request->command.claim;
 	struct store_operation *newest = &request->command.operation;
 	struct store_operation *refusals[1 + STORE_CORRECTIONS_MAX] = {newest};
-	bool is_unsent = newest->state == STATE_QUEUED && !newest->is_dispatched;
+	bool is_unsent = record_awaits_retry(newest);
 	bool is_redirected = false;
 	struct correctable refused;
 

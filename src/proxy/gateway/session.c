@@ -97,8 +97,7 @@ static void remember_unfinished(struct run_session *session)
 /* A write that a probe did not find is queued, and waits for its client's retry. */
 static bool had_no_effect(const struct store_operation *operation)
 {
-	return operation->state == STATE_FAILED ||
-	       (operation->state == STATE_QUEUED && !operation->is_dispatched);
+	return operation->state == STATE_FAILED || record_awaits_retry(operation);
 }
 
 static void on_found(struct store_command *command)

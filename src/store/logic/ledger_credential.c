@@ -28,12 +28,6 @@ static int read_status(struct ledger *ledger, int64_t op, struct store_operation
 	return r < 0 ? r : 0;
 }
 
-/* A probe did not find it, and only its client sends it again. */
-static bool awaits_retry(const struct store_operation *operation)
-{
-	return operation->state == STATE_QUEUED && !operation->is_dispatched;
-}
-
 /* An unknown write stays lost if a probe or an operator completes it. A job's client has a 202. */
 static bool is_lost(const struct store_one_user *user, const struct store_operation *other)
 {
@@ -41,7 +35,7 @@ static bool is_lost(const struct store_one_user *user, const struct store_operat
 		if (operation_id_equal(&user->lost[i], &other->id))
 			return true;
 	}
-	if (other->job.accepted_ms || awaits_retry(other))
+	if (other->job.accepted_ms || record_awaits_retry(other))
 		return false;
 	return operation_is_open(other->state) ? other->was_uncertain : other->decided_by.len > 0;
 }
@@ -61,7 +55,7 @@ static int judge_other(struct ledger *ledger, struct store_command *claim,
 	if (!user->applies)
 		return 0;
 	if (!is_lost(user, other)) {
-		user->repeats |= !awaits_retry(other);
+		user->repeats |= !record_awaits_retry(other);
 		return 0;
 	}
 	user->repeats = user->repeats_lost = true;

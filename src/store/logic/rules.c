@@ -56,7 +56,7 @@ bool claim_may_reuse(const struct store_command *claim, const struct store_opera
 
 bool record_is_dormant(const struct store_operation *record)
 {
-	return record->state == STATE_QUEUED && !record->is_dispatched && !record->was_uncertain;
+	return record_awaits_retry(record) && !record->was_uncertain;
 }
 
 /* Without rules a status such as 499 ends an operation as failed, although it proves nothing. */

@@ -143,7 +143,7 @@ int task_walk_counts(const struct task_walk *walk, int64_t op)
 	r = ledger_read(walk->ledger, op, &mem, &record);
 	if (r != 0)
 		r = r < 0 ? r : 0;
-	else if (record->state == STATE_QUEUED && !record->is_dispatched)
+	else if (record_awaits_retry(record))
 		r = task_is_creation(record) && walk->kind == LIST_CONTENT &&
 		    task_may_resume(walk->claim, record);
 	else
