@@ -94,6 +94,15 @@ def test_observing_stops_nothing(shell, api):
     assert any('possible duplicate' in line and 'without --observe' in line for line in run.report)
 
 
+def test_a_retry_with_a_new_key_too_is_reported(shell, api):
+    api.plan('/x', drop())
+    run = shell.open(*HOST)
+    assert send(run, api, 'old')[0] == 504
+    assert send(run, api, 'new', key='invoice-8')[0] == 201 and api.effects('/x') == 2
+    run.end()
+    assert any('possible duplicate' in line and 'same key and credential' in line for line in run.report)
+
+
 @pytest.mark.parametrize('verdict, status', [
     ((), 409), (('--happened',), 409), (('--did-not',), 201), (('--did-not', '--no-retry'), 201)])
 def test_an_unknown_write_blocks_after_the_repeat_window(shell, api, verdict, status):
