@@ -850,23 +850,24 @@ function patchWorker(threads) {
   threads.setEnvironmentData(__filename, inherited);
 }
 
-// Such an addon, like Nx's task runner, passes on the process's own environment.
-function startsProcesses(addon) {
+// An addon reads the process's own environment: to pass it on, as Nx's task runner does, or to find its client's proxy.
+function showToAddon(addon) {
   const head = Buffer.alloc(ADDON_HEAD_BYTES);
   const fd = fs.openSync(addon, 'r');
 
   quietly(() => fs.readSync(fd, head, 0, head.length, 0));
   fs.closeSync(fd);
-  return /\0(execvp|posix_spawnp?|popen)\0/.test(head.toString('latin1'));
+  const imports = head.toString('latin1');
+  if (/\0(execvp|posix_spawnp?|popen)\0/.test(imports)) showVariables(['NODE_OPTIONS', 'PYTHONPATH']);
+  else if (/\0(getaddrinfo|curl_easy_init)\0/.test(imports)) showVariables([]);
 }
 
-function showHooks() {
+// Shows the run's values of these, and its proxy in place of the user's.
+function showVariables(names) {
   const env = childEnvironment(process.env, []);
-  const proxies = PROXY_VARIABLES.filter((names) => usersProxiesFor(names).length);
+  const proxies = PROXY_VARIABLES.filter((pair) => usersProxiesFor(pair).length);
 
-  for (const name of ['NODE_OPTIONS', 'PYTHONPATH'].concat(...proxies, proxies.length ? NO_PROXY_VARIABLES : [])) {
-    put(process.env, name, env[name]);
-  }
+  for (const name of names.concat(...proxies, proxies.length ? NO_PROXY_VARIABLES : [])) put(process.env, name, env[name]);
   if (proxies.length) seesListener = true;
 }
 
@@ -880,7 +881,7 @@ function patchProcess() {
       quietly(() => changeArguments(addon.exports, 'fork',
         (program, args, pairs, ...more) => [program, args, childPairs(pairs, [program, ...args]), ...more]));
     } else {
-      quietly(() => startsProcesses(file) && showHooks());
+      quietly(() => showToAddon(file));
     }
     return result;
   };

@@ -196,3 +196,24 @@ def test_children_of_a_native_addon_are_protected(shell, upstream):
     task = f'''node -e "fetch('{upstream.url}/task', {{method: 'POST'}})"'''
     shell.under(['--host', '127.0.0.1'], [node(22), '-e', 'require("./tasks.node")'], {'TASK': task})
     assert upstream.last('/task').get('Via')
+
+
+def test_client_of_a_native_addon_is_protected_behind_the_users_proxy(shell, upstream, request):
+    """libcurl reads the proxy from the process's real environment."""
+    subprocess.run(['cc', '-shared', '-fPIC', '-x', 'c', '-o', shell.home / 'client.node', '-', '-lcurl'], check=True,
+                   text=True, input="""
+        #include <curl/curl.h>
+        #include <stdlib.h>
+        static void post(void) {
+            CURL *easy = curl_easy_init();
+            curl_easy_setopt(easy, CURLOPT_URL, getenv("URL"));
+            curl_easy_setopt(easy, CURLOPT_POSTFIELDS, "a");
+            curl_easy_perform(easy);
+        }
+        void *napi_register_module_v1(void *env, void *exports) { atexit(post); return exports; }
+    """)
+    proxy = UserProxy()
+    request.addfinalizer(proxy.stop)
+    shell.under(['--host', '127.0.0.1'], [node(22), '-e', 'require("./client.node")'],
+                {'URL': upstream.url + '/addon', 'http_proxy': proxy.url})
+    assert upstream.last('/addon').get('Via')
