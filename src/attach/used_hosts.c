@@ -86,8 +86,11 @@ void used_hosts_add(const char *data, const char *file, const struct settings *s
 	}
 	add(&record, "", 0);
 	fwrite(record.digests + known, sizeof(int64_t), record.count - known, stream);
-	if (fclose(stream) != 0) /* an incomplete record would rule out a host wrongly */
+	/* An incomplete record would rule out a host wrongly. A hole fills it without disk space. */
+	if ((fflush(stream) != 0 || ferror(stream)) &&
+	    ftruncate(fileno(stream), sizeof(record.digests)) != 0)
 		unlink(record.path);
+	fclose(stream);
 }
 
 bool used_hosts_may_include(const char *data, const char *file, const struct host *host)

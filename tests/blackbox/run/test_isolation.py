@@ -1,5 +1,6 @@
 """Projects that share a data directory are each governed by their own file, options and environment."""
 import json
+import shlex
 import signal
 import uuid
 
@@ -10,6 +11,8 @@ from harness.postgres import ON_POSTGRES, with_store
 from harness.run import UserProxy
 from harness.upstream import Upstream, answer, drop
 from harness.waiting import eventually
+
+from .test_leftovers import with_private_var_tmp
 
 WRITE = ('-H', 'Authorization: Bearer one', '--json', '{"title": "a"}')
 URL = 'http://api.test/x'
@@ -306,6 +309,19 @@ def test_remembered_file_without_its_variable_is_skipped_if_unrelated(shell, pla
         assert shell.under(('--host', related), ('true',)).returncode == 2
     (shell.data / 'used-hosts').unlink()  # as after an upgrade
     assert shell.under(('--host', host), ('true',)).returncode == 2
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason='a file that names the store is never skipped')
+def test_file_is_not_skipped_for_a_host_that_a_full_disk_kept_from_its_record(shell, plain, other):
+    declared = shlex.join(shell.argv(('--data', shell.data, *project(shell, 'a', '${API_URL}', APPROVED)), ['true']))
+    named = shlex.join(shell.argv(('--data', shell.data, '--host', f'127.0.0.1:{plain.port}'), ['true']))
+    shell.data.mkdir(0o700, parents=True)
+    (shell.data / 'used-hosts').symlink_to('/var/tmp/small/record')
+    ran = with_private_var_tmp(shell, f"""
+        mkdir /var/tmp/small; mount -t tmpfs -o nr_blocks=1 tmpfs /var/tmp/small; echo >/var/tmp/small/filler
+        API_URL={plain.url} {declared}; rm /var/tmp/small/filler; API_URL={other.url} {declared}
+        {named} || echo $?""")
+    assert ran.stdout == '2\n' and 'API_URL is not set' in ran.stderr
 
 
 @pytest.mark.parametrize('has_keys', [True, False])
