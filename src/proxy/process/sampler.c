@@ -85,17 +85,17 @@ static bool read_program(struct sampler *sampler, struct process *process)
 	program.environment = procfs_read(process->pid, "environ", sampler->environment, TEXT_SIZE);
 	if (!procfs_status(process->pid, &after) || after.image != process->image)
 		return false;
-	if (program.environment.len == TEXT_SIZE - 1 ||
-	    program_route(&program) == PROGRAM_UNWATCHED)
+	if (program.environment.len < TEXT_SIZE - 1)
+		process->route = program_route(&program);
+	if (process->route == PROGRAM_UNWATCHED)
 		return true;
-	if (program_route(&program) == PROGRAM_DIRECT)
+	if (process->route == PROGRAM_DIRECT)
 		program.script = procfs_read_file(process->pid, program_script(program.arguments),
 						  sampler->script, TEXT_SIZE);
 	at = process->text = malloc(program.name.len + program.arguments.len +
 				    program.environment.len + program.script.len + 1);
 	if (!at)
 		return false;
-	process->route = program_route(&program);
 	process->program.name = copy_to(&at, program.name);
 	process->program.arguments = copy_to(&at, program.arguments);
 	process->program.environment = copy_to(&at, program.environment);
