@@ -75,6 +75,13 @@ class Tidy(unittest.TestCase):
         self.write('src/base/bad.c', query)
         self.assert_finds('src/base/bad.c:8: SQL belongs in src/store/')
 
+    def test_only_one_file_and_the_engines_see_a_raw_alias(self):
+        self.write('src/meson.build', "subdir('base')\nsubdir('store')\n")
+        for name in ('logic/alias.c', 'sqlite/rows.c', 'logic/bad.c'):
+            self.write(f'src/store/{name}', GOOD + 'struct ledger_alias row;\nint r = rows->alias_put();\n')
+        self.assert_finds('src/store/logic/bad.c:8: ledger_alias: use a typed record',
+                          'src/store/logic/bad.c:9: alias_put: use a typed record')
+
     def test_headers_are_named_with_their_folder(self):
         self.write('src/json/bad.c', GOOD + '#include "json.h"\n#include "nowhere/x.h"\n')
         self.assert_finds('src/json/bad.c:8: "json.h": name the folder too, "json/json.h"',

@@ -9,7 +9,7 @@
 #include "gate/headers.h"
 #include "gate/http/keyless.h"
 #include "gate/interception.h"
-#include "store/logic/old_keys.h"
+#include "store/logic/alias.h"
 
 #include <endian.h>
 
@@ -51,8 +51,8 @@ int former_digests_of(const struct request *request, const struct intent *sent,
 struct hash former_upstream_digest(struct str upstream_name, const struct exchange *exchange,
 				   struct str account)
 {
-	return old_keys_host_alias(account, upstream_name,
-				   exchange->keyless ? exchange->keyless->host : STR(""));
+	return alias_former_upstream(account, upstream_name,
+				     exchange->keyless ? exchange->keyless->host : STR(""));
 }
 
 static struct hash digest_of(const struct request *request, const struct declaration *declaration,

@@ -8,7 +8,7 @@
 #define STORE_LEDGER_H
 
 #include "store/committer.h"
-#include "store/logic/rows.h"
+#include "store/logic/alias.h"
 
 enum { REFUSALS = 64 };
 
@@ -212,25 +212,11 @@ int ledger_read_preview(struct ledger *ledger, struct store_command *find, int64
 int ledger_check_preview(struct ledger *ledger, struct store_command *claim, int result);
 
 /* ledger_repeat.c */
-/* The numbers are part of stored hashes. */
-enum alias_kind {
-	ALIAS_IDENTICAL, /* the fingerprint, in any scope */
-	ALIAS_CALL,	 /* the fingerprint and call id */
-	ALIAS_SIMILAR,	 /* repeat.similar, in one scope */
-	ALIAS_SCOPE,	 /* any write to one upstream, in one scope */
-	ALIAS_GROUP,	 /* any write of one group */
-	ALIAS_SERVER,	 /* the fingerprint, at one server */
-	ALIAS_STORED_KINDS,
-	ALIAS_ALSO_SIMILAR = ALIAS_STORED_KINDS, /* ALIAS_SIMILAR of repeat.also_similar */
-	ALIAS_KINDS,
-};
 /* May it match an operation by content? */
 static inline bool claim_is_tracked(const struct store_command *command)
 {
 	return command->claim.repeat.match || command->claim.repeat.matches_new_key;
 }
-/* False: the claim has no alias of that kind. */
-bool claim_alias(const struct store_command *command, enum alias_kind kind, struct hash *out);
 /* The operation that command->repeat leads to, or NULL. 0, STORE_ABSENT, STORE_MORE or a failure.
  */
 int ledger_match(struct ledger *ledger, struct store_command *command, int64_t now_ms,
@@ -241,9 +227,6 @@ int ledger_has_business_key(struct ledger *ledger, const struct store_command *c
 int ledger_track(struct ledger *ledger, struct store_command *command, bool is_claimed);
 
 /* ledger_server.c. All return 0 or a failure, and do nothing for a claim without a server. */
-struct store_place {
-	int64_t server, scope, run; /* digests, as in store_repeat; 0: not recorded */
-};
 int ledger_put_server(struct ledger *ledger, const struct store_command *command);
 int ledger_read_server(struct ledger *ledger, const struct store_command *command, int64_t op,
 		       struct store_place *out);

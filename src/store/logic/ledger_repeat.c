@@ -1,9 +1,6 @@
 /*
  * Matches a claim that has no key of its own to an earlier operation (see store/repeat.h). The
  * store finds it and reports the facts; the request flow decides what they mean.
- *
- * An alias is a hash that leads to the newest operation of its kind, and is deleted with it. The
- * aliases made here cover the account. A claim with digests brings its own (see receipts.h).
  */
 #include "store/logic/ledger.h"
 
@@ -14,77 +11,19 @@
 
 #include <stdio.h>
 
-static bool is_set(const struct hash *hash)
-{
-	return !hash_equal(hash, &(struct hash){0});
-}
-
-bool claim_alias(const struct store_command *command, enum alias_kind kind, struct hash *out)
-{
-	const struct store_operation *operation = &command->operation;
-	const struct store_repeat *repeat = &command->claim.repeat;
-	const struct hash *similar =
-		is_set(&repeat->similar) ? &repeat->similar : &operation->fingerprint;
-	struct hasher hasher;
-
-	if (kind == ALIAS_ALSO_SIMILAR) {
-		if (!is_set(&repeat->also_similar))
-			return false;
-		similar = &repeat->also_similar;
-		kind = ALIAS_SIMILAR;
-	}
-	if (repeat->digests && kind == ALIAS_SCOPE)
-		*out = repeat->digests->upstream;
-	if (repeat->digests && kind != ALIAS_CALL)
-		return kind == ALIAS_SCOPE;
-	if (!claim_is_tracked(command) || (kind == ALIAS_CALL && !repeat->call_id.len) ||
-	    (kind == ALIAS_GROUP && !repeat->group) || (kind == ALIAS_SERVER && !repeat->server))
-		return false;
-	if (repeat->digests) {
-		receipts_call_alias(repeat, out);
-		return true;
-	}
-	hasher_init(&hasher);
-	if (kind == ALIAS_SERVER)
-		hasher_add_number(&hasher, (uint64_t)repeat->server);
-	if (kind == ALIAS_IDENTICAL || kind == ALIAS_CALL || kind == ALIAS_SERVER) {
-		hasher_add(&hasher, &operation->fingerprint, HASH_SIZE);
-		hasher_add_number(&hasher, (uint64_t)operation->tenant);
-		hasher_add_part(&hasher, kind == ALIAS_CALL ? repeat->call_id : STR(""));
-	} else {
-		hasher_add_number(&hasher, kind);
-		hasher_add_part(&hasher, operation->account);
-		hasher_add_number(&hasher,
-				  (uint64_t)(kind == ALIAS_GROUP ? repeat->group : repeat->scope));
-		hasher_add_part(&hasher, kind == ALIAS_GROUP
-						 ? STR("")
-						 : upstream_plain_name(operation->upstream));
-	}
-	if (kind == ALIAS_SIMILAR) {
-		hasher_add(&hasher, similar, HASH_SIZE);
-		hasher_add_number(&hasher, (uint64_t)operation->tenant);
-	}
-	hasher_end(&hasher, out);
-	return true;
-}
-
 /* out->op is 0 if there is none. */
 static int read_alias(struct ledger *ledger, const struct store_command *command,
-		      enum alias_kind kind, struct ledger_alias *out)
+		      enum alias_kind kind, struct request_alias *out)
 {
-	struct hash hash;
-	int r = 0;
-
-	*out = (struct ledger_alias){0};
-	if (claim_alias(command, kind, &hash))
-		r = ledger->rows->alias_get(ledger, &hash, out);
-	return r < 0 ? r : 0;
+	*out = (struct request_alias){0};
+	return claim_has_alias(command, kind) ? alias_read(ledger, alias_claim(command, kind, out))
+					      : 0;
 }
 
 static int read_similar(struct ledger *ledger, const struct store_command *command,
-			struct ledger_alias *out)
+			struct request_alias *out)
 {
-	struct ledger_alias other = {0};
+	struct request_alias other = {0};
 	int r = read_alias(ledger, command, ALIAS_SIMILAR, out);
 
 	if (r == 0)
@@ -96,9 +35,9 @@ static int read_similar(struct ledger *ledger, const struct store_command *comma
 
 /* The newest identical operation, unless the claim's own server has one that matters more. */
 static int read_identical(struct ledger *ledger, const struct store_command *command,
-			  struct ledger_alias *out)
+			  struct request_alias *out)
 {
-	struct ledger_alias own = {0};
+	struct request_alias own = {0};
 	int r = read_alias(ledger, command, ALIAS_IDENTICAL, out);
 
 	if (r == 0)
@@ -110,7 +49,7 @@ static int read_identical(struct ledger *ledger, const struct store_command *com
 
 /* The alias by content that leads to `record`; out->op is 0 if newer operations have them all. */
 static int find_alias(struct ledger *ledger, const struct store_command *command,
-		      const struct store_operation *record, struct ledger_alias *out)
+		      const struct store_operation *record, struct request_alias *out)
 {
 	int r;
 
@@ -123,11 +62,11 @@ static int find_alias(struct ledger *ledger, const struct store_command *command
 	if (r == 0 && out->op != id_op(&record->id))
 		r = read_alias(ledger, command, ALIAS_SERVER, out);
 	if (out->op != id_op(&record->id))
-		*out = (struct ledger_alias){0};
+		*out = (struct request_alias){0};
 	return r;
 }
 
-static bool is_elsewhere(const struct store_command *command, const struct ledger_alias *alias)
+static bool is_elsewhere(const struct store_command *command, const struct request_alias *alias)
 {
 	return alias->scope && alias->scope != command->claim.repeat.scope;
 }
@@ -163,7 +102,7 @@ int ledger_has_business_key(struct ledger *ledger, const struct store_command *c
 
 /* A business key decides alone, so an operation that has the claim's is no match. */
 static int defer_to_business_key(struct ledger *ledger, struct store_command *command,
-				 const struct ledger_alias *alias,
+				 const struct request_alias *alias,
 				 struct store_operation **out_record)
 {
 	const struct store_operation *record = *out_record;
@@ -189,7 +128,7 @@ static bool is_confirmed_after(const struct store_repeat *repeat,
 }
 
 static int match_alias(struct ledger *ledger, struct store_command *command,
-		       const struct ledger_alias *alias, int64_t now_ms,
+		       const struct request_alias *alias, int64_t now_ms,
 		       struct store_operation **out_record)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
@@ -219,7 +158,7 @@ static int match_alias(struct ledger *ledger, struct store_command *command,
 }
 
 static int read_candidate(struct ledger *ledger, const struct store_command *command,
-			  enum store_found_by found_by, struct ledger_alias *out)
+			  enum store_found_by found_by, struct request_alias *out)
 {
 	const struct store_digests *digests = command->claim.repeat.digests;
 
@@ -234,7 +173,7 @@ static int prefer_newer_variant(struct ledger *ledger, struct store_command *com
 				int64_t now_ms, struct store_operation **out_record)
 {
 	struct store_operation *variant = NULL;
-	struct ledger_alias alias;
+	struct request_alias alias;
 	int r = read_candidate(ledger, command, FOUND_ANYWHERE, &alias);
 
 	if (r == 0 && alias.op != id_op(&(*out_record)->id))
@@ -251,7 +190,7 @@ static int match_content(struct ledger *ledger, struct store_command *command, i
 {
 	const struct store_digests *digests = command->claim.repeat.digests;
 	enum store_found_by found_by = FOUND_IN_SCOPE;
-	struct ledger_alias call, near = {0}, far;
+	struct request_alias call, near = {0}, far;
 	int r = read_alias(ledger, command, ALIAS_CALL, &call);
 
 	if (r == 0 && call.op && !is_elsewhere(command, &call))
@@ -308,7 +247,7 @@ static int match_confirmation(struct ledger *ledger, struct store_command *comma
 
 /* An identical operation that is open in this scope is awaited instead. */
 static bool may_repeat(const struct store_command *command, const struct store_operation *named,
-		       const struct ledger_alias *alias)
+		       const struct request_alias *alias)
 {
 	if (!claim_repeats(command, named))
 		return alias->op && named->state != STATE_UNKNOWN;
@@ -320,7 +259,7 @@ static int match_again(struct ledger *ledger, struct store_command *command, int
 		       struct store_operation **out_record)
 {
 	char released_key[sizeof(STORE_AGAIN_PREFIX) + OPERATION_ID_TEXT] = STORE_AGAIN_PREFIX;
-	struct ledger_alias alias;
+	struct request_alias alias;
 	int r = match_confirmation(ledger, command, command->operation.token, now_ms, out_record);
 
 	/* Release 0.2.0 added nothing to the id. */
@@ -383,22 +322,24 @@ static int check_followed(struct ledger *ledger, struct store_command *command,
 	const struct store_operation *record = command->record;
 	const struct store_digests *digests = command->claim.repeat.digests;
 	struct store_operation *newest;
-	struct ledger_alias alias;
-	int r = digests ? receipts_last_write(ledger, digests, &alias)
-			: read_alias(ledger, command, kind, &alias);
+	struct request_alias call = {0};
+	struct last_write last = {0};
+	int r = digests ? receipts_last_write(ledger, digests, &last)
+			: read_alias(ledger, command, kind, &call);
+	int64_t op = digests ? last.op : call.op;
 
-	if (r == 0 && digests && alias.connection && alias.op == id_op(&record->id))
-		r = check_overlapped(ledger, command, alias.connection);
-	if (digests && alias.scope)
+	if (r == 0 && last.older_op && op == id_op(&record->id))
+		r = check_overlapped(ledger, command, last.older_op);
+	if (last.bypassed_ms)
 		command->claim.earlier.is_followed =
 			!record->is_dispatched ||
-			(record->sent_ms && alias.scope > record->sent_ms);
-	if (r < 0 || alias.op == id_op(&record->id) || command->claim.earlier.is_followed)
+			(record->sent_ms && last.bypassed_ms > record->sent_ms);
+	if (r < 0 || op == id_op(&record->id) || command->claim.earlier.is_followed)
 		return r;
 	if (kind == ALIAS_SCOPE && !record->is_dispatched)
 		r = STORE_ABSENT; /* any other write is a later one */
 	else
-		r = alias.op ? ledger_read(ledger, alias.op, command->mem, &newest) : STORE_ABSENT;
+		r = op ? ledger_read(ledger, op, command->mem, &newest) : STORE_ABSENT;
 	if (r != 0) {
 		command->claim.earlier.is_followed = true;
 		return r < 0 ? r : 0;
@@ -418,7 +359,7 @@ static int describe_earlier(struct ledger *ledger, struct store_command *command
 	struct store_earlier *earlier = &command->claim.earlier;
 	struct store_operation *record = command->record;
 	struct store_place place = {0};
-	struct ledger_alias alias;
+	struct request_alias alias;
 	int r = find_alias(ledger, command, record, &alias);
 
 	if (r == 0)
@@ -446,18 +387,15 @@ static int put_alias(struct ledger *ledger, const struct store_command *command,
 		     enum alias_kind kind)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
-	const struct ledger_alias alias = {
+	struct request_alias alias = {
 		.op = id_op(&command->record->id),
-		/* It is read only by content, so a delivery need not rewrite the other rows. */
-		.delivered_ms =
-			kind != ALIAS_IDENTICAL && kind != ALIAS_SIMILAR && kind != ALIAS_SERVER,
 		.scope = repeat->scope,
 		.connection = repeat->connection,
 	};
-	struct hash hash;
 
-	return claim_alias(command, kind, &hash) ? ledger->rows->alias_put(ledger, &hash, &alias)
-						 : 0;
+	return claim_has_alias(command, kind)
+		       ? alias_write(ledger, alias_claim(command, kind, &alias))
+		       : 0;
 }
 
 int ledger_track(struct ledger *ledger, struct store_command *command, bool is_claimed)
@@ -472,10 +410,8 @@ int ledger_track(struct ledger *ledger, struct store_command *command, bool is_c
 		return r == 0 && repeat->binds_call_id ? put_alias(ledger, command, ALIAS_CALL) : r;
 	}
 	r = ledger_put_server(ledger, command);
-	if (r == 0 && repeat->digests) {
-		r = put_alias(ledger, command, ALIAS_SCOPE);
-		return r == 0 ? receipts_begin(ledger, command) : r;
-	}
+	if (r == 0 && repeat->digests)
+		return receipts_begin(ledger, command);
 	for (enum alias_kind kind = 0; r == 0 && kind < ALIAS_STORED_KINDS; kind++)
 		r = put_alias(ledger, command, kind);
 	return r;

@@ -26,44 +26,23 @@ static int64_t run_of(const struct store_command *command)
 	return (int64_t)(be64toh(run) >> 1 | 1);
 }
 
-/* Its `connection` holds the server, and its `delivered_ms` the run. */
-static struct hash alias_of(int64_t op)
-{
-	struct hasher hasher;
-	struct hash hash;
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("server"));
-	hasher_add_number(&hasher, (uint64_t)op);
-	hasher_end(&hasher, &hash);
-	return hash;
-}
-
 int ledger_put_server(struct ledger *ledger, const struct store_command *command)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
-	struct ledger_alias alias = {.op = id_op(&command->record->id),
-				     .scope = repeat->scope,
-				     .connection = repeat->server};
-	struct hash hash;
+	struct store_place place;
 
 	if (!repeat->server)
 		return 0;
-	alias.delivered_ms = run_of(command);
-	hash = alias_of(alias.op);
-	return ledger->rows->alias_put(ledger, &hash, &alias);
+	place = (struct store_place){id_op(&command->record->id), repeat->server, repeat->scope,
+				     run_of(command)};
+	return alias_write(ledger, alias_place(place.op, &place));
 }
 
 int ledger_read_server(struct ledger *ledger, const struct store_command *command, int64_t op,
 		       struct store_place *out)
 {
-	const struct hash hash = alias_of(op);
-	struct ledger_alias alias = {0};
-	int r = command->claim.repeat.server ? ledger->rows->alias_get(ledger, &hash, &alias) : 0;
-
-	*out = (struct store_place){
-		.server = alias.connection, .scope = alias.scope, .run = alias.delivered_ms};
-	return r < 0 ? r : 0;
+	*out = (struct store_place){0};
+	return command->claim.repeat.server ? alias_read(ledger, alias_place(op, out)) : 0;
 }
 
 static struct str server_token(const struct store_command *command)

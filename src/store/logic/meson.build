@@ -1,4 +1,5 @@
 sources += files(
+  'alias.c',
   'approvals.c',
   'hold.c',
   'ledger.c',

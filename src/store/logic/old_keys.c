@@ -69,13 +69,12 @@ static int trace_call(struct ledger *ledger, const struct store_command *claim, 
 	static const enum alias_kind kinds[] = {ALIAS_SIMILAR, ALIAS_SCOPE};
 
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-		struct ledger_alias alias;
-		struct hash hash;
-		int r = claim_alias(claim, kinds[i], &hash)
-				? ledger->rows->alias_get(ledger, &hash, &alias)
-				: STORE_ABSENT;
+		struct request_alias alias = {0};
+		int r = claim_has_alias(claim, kinds[i])
+				? alias_read(ledger, alias_claim(claim, kinds[i], &alias))
+				: 0;
 
-		if (r < 0 || (r == 0 && alias.op == op))
+		if (r < 0 || alias.op == op)
 			return r < 0 ? r : KEY_OWN;
 	}
 	return KEY_UNCLEAR;
@@ -85,13 +84,11 @@ static int trace_call(struct ledger *ledger, const struct store_command *claim, 
 static int64_t newest_write(struct ledger *ledger, const struct store_operation *record,
 			    struct str host)
 {
-	const struct hash hash = old_keys_host_alias(record->account, record->upstream, host);
-	struct ledger_alias alias;
-	int r = ledger->rows->alias_get(ledger, &hash, &alias);
+	const struct hash upstream = alias_former_upstream(record->account, record->upstream, host);
+	struct last_write last;
+	int r = alias_read(ledger, alias_last_write(upstream, &last));
 
-	if (r != 0)
-		return r < 0 ? r : 0;
-	return alias.op;
+	return r < 0 ? r : last.op;
 }
 
 /* Such as "a.test, b.test:8443", with only the first port of each name. 0, STORE_ABSENT. */
@@ -179,20 +176,6 @@ struct hash old_keys_second_hash(const struct hash *unique)
 	hasher_init(&hasher);
 	hasher_add_part(&hasher, STR("second server"));
 	hasher_add(&hasher, unique, HASH_SIZE);
-	hasher_end(&hasher, &hash);
-	return hash;
-}
-
-struct hash old_keys_host_alias(struct str account, struct str upstream, struct str host)
-{
-	struct hasher hasher;
-	struct hash hash;
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("http"));
-	hasher_add_part(&hasher, account);
-	hasher_add_part(&hasher, upstream);
-	hasher_add_part(&hasher, host);
 	hasher_end(&hasher, &hash);
 	return hash;
 }

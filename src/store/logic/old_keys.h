@@ -42,7 +42,4 @@ int old_keys_business_owner(struct ledger *ledger, const struct store_command *c
 /* Where a business key is stored if another server's old operation has its usual hash. */
 struct hash old_keys_second_hash(const struct hash *unique);
 
-/* The alias under which release 0.3.0 stored the newest write to a host. */
-struct hash old_keys_host_alias(struct str account, struct str upstream, struct str host);
-
 #endif

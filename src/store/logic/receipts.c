@@ -18,9 +18,9 @@ static bool was_settled_by_others(const struct store_operation *record)
 	return record->was_uncertain || record->decided_by.len;
 }
 
-static bool is_waiter(const struct ledger_alias *alias, int64_t waiter)
+static bool is_waiter(const struct request_alias *alias, int64_t waiter)
 {
-	return waiter && (alias->connection & ~(int64_t)WAITER_SENDS) == waiter;
+	return waiter && (alias->waiter & ~(int64_t)WAITER_SENDS) == waiter;
 }
 
 static int64_t first_waiter(const struct store_command *claim)
@@ -36,37 +36,29 @@ static int64_t first_waiter(const struct store_command *claim)
 int receipts_begin(struct ledger *ledger, const struct store_command *claim)
 {
 	const struct store_digests *digests = claim->claim.repeat.digests;
-	const struct ledger_alias alias = {.op = id_op(&claim->record->id),
-					   .connection = first_waiter(claim)};
-	int r = 0;
+	struct request_alias alias = {.op = id_op(&claim->record->id),
+				      .waiter = first_waiter(claim)};
+	struct last_write last = {.op = alias.op};
+	int r = alias_write(ledger, alias_last_write(digests->upstream, &last));
 
 	for (size_t i = 0; r == 0 && i < digests->count; i++) {
 		if (digests->of_request[i].is_stored)
-			r = ledger->rows->alias_put(ledger, &digests->of_request[i].hash, &alias);
+			r = alias_write(ledger, alias_digest(&digests->of_request[i], &alias));
 	}
 	return r;
 }
 
-static int read_alias(struct ledger *ledger, const struct hash *hash, struct ledger_alias *out)
-{
-	int r = ledger->rows->alias_get(ledger, hash, out);
-
-	if (r != 0)
-		*out = (struct ledger_alias){0};
-	return r < 0 ? r : 0;
-}
-
 int receipts_newest(struct ledger *ledger, const struct store_digests *digests, bool is_variant,
-		    struct ledger_alias *out)
+		    struct request_alias *out)
 {
-	struct ledger_alias alias;
+	struct request_alias alias = {0};
 	int r = 0;
 
-	*out = (struct ledger_alias){0};
+	*out = (struct request_alias){0};
 	for (size_t i = 0; r == 0 && i < digests->count; i++) {
 		if (digests->of_request[i].is_variant != is_variant)
 			continue;
-		r = read_alias(ledger, &digests->of_request[i].hash, &alias);
+		r = alias_read(ledger, alias_digest(&digests->of_request[i], &alias));
 		if (alias.op > out->op || (alias.op == out->op && alias.delivered_ms))
 			*out = alias;
 	}
@@ -74,14 +66,14 @@ int receipts_newest(struct ledger *ledger, const struct store_digests *digests, 
 }
 
 int receipts_find(struct ledger *ledger, const struct store_digests *digests, int64_t op,
-		  struct ledger_alias *out)
+		  struct request_alias *out)
 {
-	struct ledger_alias alias;
+	struct request_alias alias = {0};
 	int r = 0;
 
-	*out = (struct ledger_alias){0};
+	*out = (struct request_alias){0};
 	for (size_t i = 0; r == 0 && i < digests->count && !out->delivered_ms; i++) {
-		r = read_alias(ledger, &digests->of_request[i].hash, &alias);
+		r = alias_read(ledger, alias_digest(&digests->of_request[i], &alias));
 		if (alias.op == op && (!out->op || alias.delivered_ms))
 			*out = alias;
 	}
@@ -90,63 +82,55 @@ int receipts_find(struct ledger *ledger, const struct store_digests *digests, in
 
 /* Every claim since the upgrade has stored `upstream`, so that is the newer of the two. */
 int receipts_last_write(struct ledger *ledger, const struct store_digests *digests,
-			struct ledger_alias *out)
+			struct last_write *out)
 {
-	int r = read_alias(ledger, &digests->upstream, out);
+	int r = alias_read(ledger, alias_last_write(digests->upstream, out));
 
-	return r == 0 && !out->op ? read_alias(ledger, &digests->former_upstream, out) : r;
+	return r == 0 && !out->op
+		       ? alias_read(ledger, alias_last_write(digests->former_upstream, out))
+		       : r;
 }
 
-void receipts_call_alias(const struct store_repeat *repeat, struct hash *out)
-{
-	struct hasher hasher;
-
-	hasher_init(&hasher);
-	hasher_add(&hasher, &repeat->digests->of_request[0].hash, HASH_SIZE);
-	hasher_add_part(&hasher, repeat->call_id);
-	hasher_end(&hasher, out);
-}
-
-static bool is_awaited(const struct ledger_alias *alias, const struct store_operation *record,
+static bool is_awaited(const struct request_alias *alias, const struct store_operation *record,
 		       int64_t now_ms)
 {
-	if (alias->connection <= 0)
+	if (alias->waiter <= 0)
 		return false;
-	if (alias->connection & WAITER_SENDS)
+	if (alias->waiter & WAITER_SENDS)
 		return !was_settled_by_others(record);
 	return (operation_is_terminal(record->state) ? record->updated_ms : now_ms) / 1000 <
-	       alias->connection >> WAITER_TIME_SHIFT;
+	       alias->waiter >> WAITER_TIME_SHIFT;
 }
 
 /* A mere variant never gets the result, so it does not wait for it. The others come first. */
 static int take_over(struct ledger *ledger, const struct store_repeat *repeat, int64_t op)
 {
-	struct ledger_alias alias;
+	struct request_alias alias = {0};
 	bool is_identical = false;
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < repeat->digests->count; i++) {
 		const struct store_digest *digest = &repeat->digests->of_request[i];
 
-		r = read_alias(ledger, &digest->hash, &alias);
+		r = alias_read(ledger, alias_digest(digest, &alias));
 		if (alias.op != op || (digest->is_variant && !is_identical))
 			continue;
 		is_identical = true;
-		alias.connection = repeat->waiter;
-		r = ledger->rows->alias_put(ledger, &digest->hash, &alias);
+		alias.waiter = repeat->waiter;
+		r = alias_write(ledger, alias_digest(digest, &alias));
 	}
 	return r;
 }
 
 int receipts_attend(struct ledger *ledger, struct store_command *claim,
-		    const struct ledger_alias *alias)
+		    const struct request_alias *alias)
 {
 	const struct store_repeat *repeat = &claim->claim.repeat;
 	struct store_earlier *earlier = &claim->claim.earlier;
 
 	if (earlier->is_delivered || is_waiter(alias, repeat->waiter))
 		return 0;
-	earlier->is_unsure = alias->connection == WAITER_UNSURE;
+	earlier->is_unsure = alias->waiter == WAITER_UNSURE;
 	earlier->is_awaited = is_awaited(alias, claim->record, ledger->now_ms);
 	if (earlier->is_unsure || earlier->is_awaited || !repeat->waiter)
 		return 0;
@@ -154,7 +138,7 @@ int receipts_attend(struct ledger *ledger, struct store_command *claim,
 }
 
 /* False: the receipt does not concern this alias. */
-static bool apply(const struct store_command *command, int64_t now_ms, struct ledger_alias *alias)
+static bool apply(const struct store_command *command, int64_t now_ms, struct request_alias *alias)
 {
 	const struct store_receipt *receipt = &command->receipt;
 	bool is_result = alias->op == id_op(&command->operation.id);
@@ -163,15 +147,15 @@ static bool apply(const struct store_command *command, int64_t now_ms, struct le
 		if (alias->delivered_ms)
 			return false;
 		alias->delivered_ms = now_ms;
-		alias->connection = receipt->waiter; /* which may still correct itself */
+		alias->waiter = receipt->waiter; /* which may still correct itself */
 		return true;
 	}
-	if (receipt->kind == STORE_RECEIPT_UNSURE && is_result && !alias->connection)
-		alias->connection = receipt->waiter;
+	if (receipt->kind == STORE_RECEIPT_UNSURE && is_result && !alias->waiter)
+		alias->waiter = receipt->waiter;
 	if (!is_waiter(alias, receipt->waiter))
 		return false;
 	alias->delivered_ms = 0;
-	alias->connection = receipt->kind == STORE_RECEIPT_UNSURE && is_result ? WAITER_UNSURE : 0;
+	alias->waiter = receipt->kind == STORE_RECEIPT_UNSURE && is_result ? WAITER_UNSURE : 0;
 	return true;
 }
 
@@ -179,44 +163,44 @@ static bool apply(const struct store_command *command, int64_t now_ms, struct le
  * Identical writes can run in parallel if they are signed differently. Their digests then lead to
  * the newest, but a retry belongs to the one whose client has no result.
  */
-static bool reclaim(const struct store_receipt *receipt, struct ledger_alias *alias)
+static bool reclaim(const struct store_receipt *receipt, struct request_alias *alias)
 {
 	int64_t sent = id_op(&receipt->sent);
 
 	if (receipt->kind != STORE_RECEIPT_MISSED || !sent || alias->op == sent)
 		return false;
-	*alias = (struct ledger_alias){.op = sent};
+	*alias = (struct request_alias){.op = sent};
 	return true;
 }
 
 static int update(struct ledger *ledger, const struct store_command *command,
 		  const struct store_digest *digest)
 {
-	struct ledger_alias alias;
-	int r = read_alias(ledger, &digest->hash, &alias);
+	struct request_alias alias = {0};
+	int r = alias_read(ledger, alias_digest(digest, &alias));
 
 	if (!alias.op || !((digest->is_stored && reclaim(&command->receipt, &alias)) ||
 			   apply(command, ledger->now_ms, &alias)))
 		return r;
-	return ledger->rows->alias_put(ledger, &digest->hash, &alias);
+	return alias_write(ledger, alias_digest(digest, &alias));
 }
 
 /* Tells the upstream's newest operation of a write without a claim, or of an older one. */
 static int note_other_write(struct ledger *ledger, const struct store_receipt *receipt,
-			    const struct hash *hash)
+			    const struct hash *upstream)
 {
-	struct ledger_alias alias;
-	int r = read_alias(ledger, hash, &alias);
+	struct last_write last;
+	int r = alias_read(ledger, alias_last_write(*upstream, &last));
 
-	if (!alias.op)
+	if (!last.op)
 		return r;
 	if (receipt->kind == STORE_RECEIPT_BYPASS)
-		alias.scope = ledger->now_ms; /* see check_followed() */
-	else if (alias.op > id_op(&receipt->sent))
-		alias.connection = id_op(&receipt->sent);
+		last.bypassed_ms = ledger->now_ms;
+	else if (last.op > id_op(&receipt->sent))
+		last.older_op = id_op(&receipt->sent);
 	else
 		return 0;
-	return ledger->rows->alias_put(ledger, hash, &alias);
+	return alias_write(ledger, alias_last_write(*upstream, &last));
 }
 
 int receipts_store(struct ledger *ledger, const struct store_command *command)
@@ -232,7 +216,7 @@ int receipts_store(struct ledger *ledger, const struct store_command *command)
 		return r == 0 ? note_other_write(ledger, receipt, &digests->former_upstream) : r;
 	}
 	if (!receipt->waiter)
-		return ledger->rows->alias_deliver(ledger, id_op(&command->operation.id));
+		return alias_set_delivered(ledger, id_op(&command->operation.id));
 	if (id_op(&receipt->sent))
 		r = note_other_write(ledger, receipt, &digests->upstream);
 	for (size_t i = 0; r == 0 && i < digests->count; i++)
@@ -240,23 +224,10 @@ int receipts_store(struct ledger *ledger, const struct store_command *command)
 	return r;
 }
 
-static struct hash permit_alias(const struct operation_id *id)
-{
-	struct hasher hasher;
-	struct hash hash;
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("permit"));
-	hasher_add(&hasher, id->bytes, OPERATION_ID_SIZE);
-	hasher_end(&hasher, &hash);
-	return hash;
-}
-
 /* It is used once, because the repeat then takes over the operation's other aliases. */
 int receipts_permit(struct ledger *ledger, struct store_command *command)
 {
 	const struct operation_id *id = &command->operation.id;
-	const struct hash hash = permit_alias(id);
 	struct store_operation *record;
 	int r = ledger_read_id(ledger, id, command->operation.account, command->mem, &record);
 
@@ -265,7 +236,7 @@ int receipts_permit(struct ledger *ledger, struct store_command *command)
 	command->record = record;
 	if (record->state != STATE_UNKNOWN && !operation_is_terminal(record->state))
 		return STORE_LOST;
-	r = ledger->rows->alias_put(ledger, &hash, &(struct ledger_alias){.op = id_op(id)});
+	r = alias_write(ledger, alias_permit(id, &(struct repeat_permit){.op = id_op(id)}));
 	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
 }
 
@@ -273,14 +244,13 @@ int receipts_find_permit(struct ledger *ledger, const struct store_command *clai
 			 const struct operation_id *id)
 {
 	const struct store_task *task = claim->claim.repeat.task;
-	const struct hash hash = permit_alias(id);
-	struct ledger_alias permit;
-	int r = ledger->rows->alias_get(ledger, &hash, &permit);
+	struct repeat_permit permit;
+	int r = alias_read(ledger, alias_permit(id, &permit));
 
-	if (r != 0 || !permit.scope || permit.scope == PERMIT_USED)
+	if (r != 0 || (permit.op && (!permit.taken_by || permit.taken_by == PERMIT_USED)))
 		return r;
-	for (enum task_kind of = 0; task && of < TASK_KINDS; of++) {
-		if (permit.scope == task->runs[of].run)
+	for (enum task_kind of = 0; permit.op && task && of < TASK_KINDS; of++) {
+		if (permit.taken_by == task->runs[of].run)
 			return 0;
 	}
 	return STORE_ABSENT;
@@ -288,17 +258,14 @@ int receipts_find_permit(struct ledger *ledger, const struct store_command *clai
 
 int receipts_take_permit(struct ledger *ledger, int64_t op, int64_t run)
 {
-	struct ledger_alias permit;
+	struct repeat_permit permit;
 	struct operation_id id;
-	struct hash hash;
 	int r = ledger_id_of(ledger, op, STR(""), &id);
 
-	if (r != 0)
-		return r;
-	hash = permit_alias(&id);
-	r = ledger->rows->alias_get(ledger, &hash, &permit);
-	if (r != 0 || permit.scope)
+	if (r == 0)
+		r = alias_read(ledger, alias_permit(&id, &permit));
+	if (r != 0 || !permit.op || permit.taken_by)
 		return r != 0 ? r : STORE_ABSENT;
-	permit.scope = run;
-	return ledger->rows->alias_put(ledger, &hash, &permit);
+	permit.taken_by = run;
+	return alias_write(ledger, alias_permit(&id, &permit));
 }

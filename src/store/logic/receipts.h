@@ -1,6 +1,6 @@
 /*
  * The aliases of a claim with store_digests. Each digest of a request leads to its newest
- * operation, and records who waits for that result (`connection`) and when it was delivered.
+ * operation, and records who waits for that result and when it was delivered.
  *
  * Every function that reads an alias sets out->op to 0 if there is none, and returns 0 or a
  * failure.
@@ -15,25 +15,19 @@ int receipts_begin(struct ledger *ledger, const struct store_command *claim);
 
 /* The newest operation under the variants, or under the other digests. */
 int receipts_newest(struct ledger *ledger, const struct store_digests *digests, bool is_variant,
-		    struct ledger_alias *out);
+		    struct request_alias *out);
 
 /* An alias that still leads to `op`. One that records a delivery is preferred. */
 int receipts_find(struct ledger *ledger, const struct store_digests *digests, int64_t op,
-		  struct ledger_alias *out);
+		  struct request_alias *out);
 
-/*
- * The newest write that comes between a request and its retry. `scope` is the time of a later one
- * that had no claim, and `connection` the older operation whose receipt came last since then.
- */
+/* The newest write that comes between a request and its retry. */
 int receipts_last_write(struct ledger *ledger, const struct store_digests *digests,
-			struct ledger_alias *out);
-
-/* The hash under which repeat->call_id is bound to an operation. */
-void receipts_call_alias(const struct store_repeat *repeat, struct hash *out);
+			struct last_write *out);
 
 /* Reports who waits for command->record, which `alias` leads to. If nobody does, the claim does. */
 int receipts_attend(struct ledger *ledger, struct store_command *claim,
-		    const struct ledger_alias *alias);
+		    const struct request_alias *alias);
 
 /* STORE_DELIVERED and STORE_PERMIT. */
 int receipts_store(struct ledger *ledger, const struct store_command *command);

@@ -70,11 +70,9 @@ struct ledger_budget {
 	int64_t until_ms;
 };
 
-/* A row of `alias`. */
+/* A row of `alias`. What a column holds depends on the kind of row (alias.c). */
 struct ledger_alias {
-	int64_t op;
-	int64_t delivered_ms;	   /* first; 0: never */
-	int64_t scope, connection; /* see struct store_repeat */
+	int64_t op, delivered_ms, scope, connection;
 };
 
 /* What a hash identifies. The numbers are part of stored hashes. */

@@ -96,8 +96,8 @@ static int find_identical(struct task_walk *content, int64_t key)
 	int r = 0;
 
 	if (key && content->head.op)
-		r = task_alias_get(content->ledger, task_alias("key", &content->list, key),
-				   &content->entry);
+		r = alias_read(content->ledger,
+			       alias_task_key(&content->list, key, &content->entry));
 	if (r == 0 && content->entry.op)
 		r = task_walk_counts(content, content->entry.op);
 	if (r != 0)
@@ -120,20 +120,22 @@ static int64_t now_of(const struct task_walk *walk)
 
 static int note_replay(const struct task_walk *content, int64_t op, int64_t at_ms)
 {
-	return task_alias_put(content->ledger, task_alias("replay", &content->list, content->run),
-			      (struct ledger_alias){.op = op, .scope = at_ms});
+	struct task_replay replay = {op, at_ms};
+
+	return alias_write(content->ledger,
+			   alias_task_replay(&content->list, content->run, &replay));
 }
 
 /* A replay guards its run as the write itself would have. The ordinary rule does not see it. */
 static int match_replayed(struct task_walk *content, struct task_walk *route,
 			  struct store_command *command, struct store_operation **out_record)
 {
-	struct ledger_alias replay;
-	int r = task_alias_get(content->ledger, task_alias("replay", &content->list, content->run),
-			       &replay);
+	struct task_replay replay;
+	int r = alias_read(content->ledger,
+			   alias_task_replay(&content->list, content->run, &replay));
 
 	if (r < 0 || !replay.op ||
-	    now_of(content) - replay.scope >= command->claim.repeat.window_ms)
+	    now_of(content) - replay.at_ms >= command->claim.repeat.window_ms)
 		return r;
 	r = task_walk_counts(content, replay.op);
 	if (r <= 0)
@@ -174,7 +176,7 @@ static int match_content(struct task_walk *content, struct task_walk *route,
 {
 	int64_t key = command->claim.repeat.task->key;
 	bool is_guarded = command->claim.repeat.task->is_guarded;
-	const struct ledger_alias *entry = &content->entry;
+	const struct task_entry *entry = &content->entry;
 	int r = find_identical(content, key);
 
 	if (r != 0)
@@ -183,10 +185,10 @@ static int match_content(struct task_walk *content, struct task_walk *route,
 		return is_guarded && content->head.op
 			       ? match_replayed(content, route, command, out_record)
 			       : 0;
-	if (entry->scope == content->run)
+	if (entry->run == content->run)
 		return 1;
 	r = meet(content, command, entry->op,
-		 key && key != entry->connection ? TASK_OTHER_KEY : TASK_REPLAYABLE, out_record);
+		 key && key != entry->key ? TASK_OTHER_KEY : TASK_REPLAYABLE, out_record);
 	if (r == 0 && is_refused(command, *out_record))
 		r = pass_identical(route, command, entry->op);
 	else if (r == 0 && is_guarded)

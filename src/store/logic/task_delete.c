@@ -15,20 +15,6 @@
 
 enum { PARENTS_MAX = 16, DECODED_MAX = 16 * 1024 * 1024, SCRATCH_MAX = 64 * 1024 * 1024 };
 
-static struct hash alias_of(const struct store_task *task, enum task_kind of, const char *what,
-			    struct str text)
-{
-	struct hasher hasher;
-	struct hash hash;
-
-	hasher_init(&hasher);
-	hasher_add(&hasher, &task->runs[of].task, HASH_SIZE);
-	hasher_add(&hasher, &task->host, HASH_SIZE);
-	hasher_add_part(&hasher, text);
-	hasher_end(&hasher, &hash);
-	return task_alias(what, &hash, 0);
-}
-
 static struct str collection_of(struct str path)
 {
 	while (path.len && path.at[--path.len] != '/')
@@ -38,26 +24,19 @@ static struct str collection_of(struct str path)
 
 static int add_aliases(struct ledger *ledger, const struct store_task *task, int64_t op)
 {
-	const struct ledger_alias alias = {.op = op};
+	struct str texts[DELETED_PARTS] = {
+		[DELETED_PATH] = task->path, [DELETED_COLLECTION] = collection_of(task->path)};
 	struct arena mem;
-	struct str name;
 	int r = 0;
 
 	arena_init(&mem, SCRATCH_MAX);
-	name = creation_name(task->path, &mem);
-	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++) {
+	texts[DELETED_NAME] = creation_name(task->path, &mem);
+	for (enum task_kind of = 0; of < TASK_KINDS; of++) {
 		if (!task->runs[of].run)
 			continue;
-		r = task_alias_put(ledger, alias_of(task, of, "deleted host", STR("")), alias);
-		if (r == 0)
-			r = task_alias_put(ledger, alias_of(task, of, "deleted path", task->path),
-					   alias);
-		if (r == 0)
-			r = task_alias_put(ledger, alias_of(task, of, "deleted name", name), alias);
-		if (r == 0)
-			r = task_alias_put(
-				ledger, alias_of(task, of, "deleted in", collection_of(task->path)),
-				alias);
+		for (enum deleted_part part = 0; r == 0 && part < DELETED_PARTS; part++)
+			r = alias_write(ledger,
+					alias_task_delete(task, of, part, texts[part], &op));
 	}
 	arena_fini(&mem);
 	return r;
@@ -111,13 +90,14 @@ static bool read_names(const struct store_operation *record, struct buf *decoded
 	return out->count > 0;
 }
 
-/* Does the alias lead to an operation after the row key `after`? 1, 0 or a failure. */
-static int is_later(struct ledger *ledger, struct hash hash, int64_t after)
+/* Was there such a DELETE after the operation `after`? 1, 0 or a failure. */
+static int is_deleted(struct ledger *ledger, const struct store_task *task, enum task_kind of,
+		      enum deleted_part part, struct str text, int64_t after)
 {
-	struct ledger_alias alias;
-	int r = task_alias_get(ledger, hash, &alias);
+	int64_t op;
+	int r = alias_read(ledger, alias_task_delete(task, of, part, text, &op));
 
-	return r < 0 ? r : alias.op > after;
+	return r < 0 ? r : op > after;
 }
 
 /* Deleting a repository or an index also deletes what was created below it. */
@@ -128,7 +108,7 @@ static int find_path_or_parent(struct ledger *ledger, const struct store_task *t
 	int r = 0;
 
 	for (int i = 0; r == 0 && path.len && i <= PARENTS_MAX; i++, path = collection_of(path))
-		r = is_later(ledger, alias_of(task, of, "deleted path", path), after);
+		r = is_deleted(ledger, task, of, DELETED_PATH, path, after);
 	return r;
 }
 
@@ -138,16 +118,16 @@ static int find_in(struct ledger *ledger, const struct store_task *task, enum ta
 	struct creation_names names = {0};
 	struct buf decoded = {0};
 	struct arena mem;
-	int r = is_later(ledger, alias_of(task, of, "deleted host", STR("")), after);
+	int r = is_deleted(ledger, task, of, DELETED_HOST, STR(""), after);
 
 	if (r <= 0)
 		return r;
 	r = find_path_or_parent(ledger, task, of, after);
 	arena_init(&mem, SCRATCH_MAX);
 	if (r == 0 && !read_names(record, &decoded, &mem, &names))
-		r = is_later(ledger, alias_of(task, of, "deleted in", task->path), after);
+		r = is_deleted(ledger, task, of, DELETED_COLLECTION, task->path, after);
 	for (size_t i = 0; r == 0 && i < names.count; i++)
-		r = is_later(ledger, alias_of(task, of, "deleted name", names.names[i]), after);
+		r = is_deleted(ledger, task, of, DELETED_NAME, names.names[i], after);
 	arena_fini(&mem);
 	buf_fini(&decoded);
 	return r;
@@ -160,8 +140,8 @@ static int find_in_call(struct ledger *ledger, const struct store_task *task,
 	struct store_task anywhere = {.runs[TASK_OF_RUN] = task->runs[TASK_OF_RUN]};
 	struct operation_id ids[CALL_WRITES_MAX];
 	size_t count = call_writes_read(call, ids);
-	int r = count ? is_later(ledger, alias_of(&anywhere, TASK_OF_RUN, "deleted host", STR("")),
-				 id_op(&call->id))
+	int r = count ? is_deleted(ledger, &anywhere, TASK_OF_RUN, DELETED_HOST, STR(""),
+				   id_op(&call->id))
 		      : 0;
 
 	if (r <= 0)

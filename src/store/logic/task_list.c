@@ -7,70 +7,17 @@
 /* PostgreSQL takes a lock for each row that a transaction reads. */
 enum { CLAIM_STEPS_MAX = 32, RECEIPT_STEPS_MAX = 3 };
 
-/* Aliases */
-
-struct hash task_alias(const char *what, const struct hash *of, int64_t number)
-{
-	struct hasher hasher;
-	struct hash hash;
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("task"));
-	hasher_add_part(&hasher, str_from(what));
-	hasher_add(&hasher, of, HASH_SIZE);
-	hasher_add_number(&hasher, (uint64_t)number);
-	hasher_end(&hasher, &hash);
-	return hash;
-}
-
-int task_alias_get(struct ledger *ledger, struct hash hash, struct ledger_alias *out)
-{
-	int r = ledger->rows->alias_get(ledger, &hash, out);
-
-	if (r != 0)
-		*out = (struct ledger_alias){0};
-	return r < 0 ? r : 0;
-}
-
-int task_alias_put(struct ledger *ledger, struct hash hash, struct ledger_alias alias)
-{
-	alias.delivered_ms = 1; /* so that no delivery rewrites it */
-	return ledger->rows->alias_put(ledger, &hash, &alias);
-}
-
-static struct hash list_of(const struct store_task *task, enum task_kind of, enum task_list kind)
-{
-	struct hasher hasher;
-	struct hash list;
-
-	hasher_init(&hasher);
-	hasher_add(&hasher, &task->runs[of].task, HASH_SIZE);
-	hasher_add(&hasher, &task->route, HASH_SIZE);
-	if (kind == LIST_CONTENT)
-		hasher_add(&hasher, &task->content, HASH_SIZE);
-	hasher_end(&hasher, &list);
-	return list;
-}
-
-static struct hash mark_of(int64_t run, int64_t op)
-{
-	const struct hash of_run = task_alias("run", &(struct hash){0}, run);
-
-	return task_alias("mark", &of_run, op);
-}
-
 int task_mark(struct ledger *ledger, int64_t run, int64_t op, bool is_set)
 {
-	return task_alias_put(ledger, mark_of(run, op),
-			      (struct ledger_alias){.op = op, .scope = is_set});
+	return alias_write(ledger, alias_task_mark(run, op, &(struct task_mark){op, is_set}));
 }
 
 int task_is_marked(struct ledger *ledger, int64_t run, int64_t op)
 {
-	struct ledger_alias mark;
-	int r = task_alias_get(ledger, mark_of(run, op), &mark);
+	struct task_mark mark;
+	int r = alias_read(ledger, alias_task_mark(run, op, &mark));
 
-	return r < 0 ? r : mark.scope != 0;
+	return r < 0 ? r : mark.is_set != 0;
 }
 
 bool task_is_listed(const struct store_task *task, enum task_kind of)
@@ -85,10 +32,12 @@ size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_
 	for (enum task_kind of = 0; of < TASK_KINDS; of++) {
 		for (enum task_list kind = 0; task_is_listed(task, of) && kind < LIST_KINDS;
 		     kind++) {
-			const struct hash list = list_of(task, of, kind);
+			const struct hash list = alias_list_name(task, of, kind);
 
-			out[count++] = task_alias("head", &list, 0);
-			out[count++] = task_alias("cursor", &list, task->runs[of].run);
+			out[count++] = alias_task_head(&list, &(struct task_head){0}).name;
+			out[count++] = alias_task_cursor(&list, task->runs[of].run,
+							 &(struct task_cursor){0})
+					       .name;
 		}
 	}
 	return count;
@@ -99,29 +48,30 @@ size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_
 static int walk_begin(struct task_walk *walk, struct ledger *ledger, const struct store_task *task,
 		      enum task_kind of, enum task_list kind)
 {
-	struct ledger_alias cursor = {0};
+	struct task_cursor cursor = {0};
 	int r;
 
 	*walk = (struct task_walk){.ledger = ledger,
 				   .of = of,
 				   .kind = kind,
-				   .list = list_of(task, of, kind),
+				   .list = alias_list_name(task, of, kind),
 				   .run = task->runs[of].run,
 				   .steps = RECEIPT_STEPS_MAX};
-	r = task_alias_get(ledger, task_alias("head", &walk->list, 0), &walk->head);
+	r = alias_read(ledger, alias_task_head(&walk->list, &walk->head));
 	if (r == 0 && walk->head.op)
-		r = task_alias_get(ledger, task_alias("cursor", &walk->list, walk->run), &cursor);
-	walk->cursor = walk->position = cursor.scope;
+		r = alias_read(ledger, alias_task_cursor(&walk->list, walk->run, &cursor));
+	walk->cursor = walk->position = cursor.position;
 	return r;
 }
 
 int task_walk_save(struct task_walk *walk)
 {
+	struct task_cursor cursor = {walk->head.op, walk->position};
+
 	if (walk->position == walk->cursor || !walk->head.op)
 		return 0;
 	walk->cursor = walk->position;
-	return task_alias_put(walk->ledger, task_alias("cursor", &walk->list, walk->run),
-			      (struct ledger_alias){.op = walk->head.op, .scope = walk->position});
+	return alias_write(walk->ledger, alias_task_cursor(&walk->list, walk->run, &cursor));
 }
 
 bool task_may_resume(const struct store_command *claim, const struct store_operation *record)
@@ -156,17 +106,17 @@ int task_walk_counts(const struct task_walk *walk, int64_t op)
 
 int task_walk_on(struct task_walk *walk)
 {
-	for (; walk->position < walk->head.scope; walk->position++) {
+	for (; walk->position < walk->head.length; walk->position++) {
 		int r;
 
 		walk->entry.op = 0;
 		if (walk->steps-- <= 0)
 			return STORE_MORE;
-		r = task_alias_get(walk->ledger, task_alias("entry", &walk->list, walk->position),
-				   &walk->entry);
+		r = alias_read(walk->ledger,
+			       alias_task_entry(&walk->list, walk->position, &walk->entry));
 		if (r < 0)
 			return r;
-		if (!walk->entry.op || (walk->kind == LIST_ROUTE && walk->entry.scope == walk->run))
+		if (!walk->entry.op || (walk->kind == LIST_ROUTE && walk->entry.run == walk->run))
 			continue;
 		r = task_is_marked(walk->ledger, walk->run, walk->entry.op);
 		if (r == 0)
@@ -203,51 +153,51 @@ int task_walk_begin(struct task_walk *walk, struct ledger *ledger,
 
 int task_walk_reserve(const struct task_walk *content)
 {
-	const struct hash hash = task_alias("reader", &content->list, content->run);
-	const struct ledger_alias own = {.op = content->entry.op,
-					 .connection = content->claim->claim.repeat.waiter};
-	struct ledger_alias reader;
-	int r = task_alias_get(content->ledger, hash, &reader);
+	const struct task_reader own = {content->entry.op, content->claim->claim.repeat.waiter};
+	struct task_reader reader;
+	const struct alias alias = alias_task_reader(&content->list, content->run, &reader);
+	int r = alias_read(content->ledger, alias);
 
-	if (r < 0 || !own.connection)
+	if (r < 0 || !own.waiter)
 		return r;
-	if (reader.op == own.op && reader.connection != own.connection &&
-	    content->ledger->now_ms / 1000 < reader.connection >> WAITER_TIME_SHIFT)
+	if (reader.op == own.op && reader.waiter != own.waiter &&
+	    content->ledger->now_ms / 1000 < reader.waiter >> WAITER_TIME_SHIFT)
 		return 1;
-	return task_alias_put(content->ledger, hash, own);
+	reader = own;
+	return alias_write(content->ledger, alias);
 }
 
 static int release(struct ledger *ledger, const struct store_receipt *receipt, enum task_kind of)
 {
-	const struct hash list = list_of(receipt->task, of, LIST_CONTENT);
-	const struct hash hash = task_alias("reader", &list, receipt->task->runs[of].run);
-	struct ledger_alias reader;
-	int r = task_alias_get(ledger, hash, &reader);
+	const struct hash list = alias_list_name(receipt->task, of, LIST_CONTENT);
+	struct task_reader reader;
+	const struct alias alias = alias_task_reader(&list, receipt->task->runs[of].run, &reader);
+	int r = alias_read(ledger, alias);
 
-	if (!reader.op || reader.connection != receipt->waiter)
+	if (!reader.op || reader.waiter != receipt->waiter)
 		return r;
-	return task_alias_put(ledger, hash, (struct ledger_alias){.op = reader.op});
+	reader.waiter = 0;
+	return alias_write(ledger, alias);
 }
 
 /* Changing a list */
 
 static int append(struct task_walk *walk, const struct store_command *claim)
 {
-	struct ledger_alias entry = {.op = id_op(&claim->record->id),
-				     .scope = walk->run,
-				     .connection = claim->claim.repeat.task->key};
-	struct ledger_alias *head = &walk->head;
+	struct task_entry entry = {.op = id_op(&claim->record->id),
+				   .run = walk->run,
+				   .key = claim->claim.repeat.task->key};
+	struct task_head *head = &walk->head;
 	int r = head->op ? task_walk_counts(walk, head->op) : 0;
 
 	if (r == 0)
 		head->op = entry.op;
 	if (r >= 0)
-		r = task_alias_put(walk->ledger, task_alias("entry", &walk->list, head->scope++),
-				   entry);
-	if (r == 0 && entry.connection && walk->kind == LIST_CONTENT)
-		r = task_alias_put(walk->ledger, task_alias("key", &walk->list, entry.connection),
-				   entry);
-	return r == 0 ? task_alias_put(walk->ledger, task_alias("head", &walk->list, 0), *head) : r;
+		r = alias_write(walk->ledger,
+				alias_task_entry(&walk->list, head->length++, &entry));
+	if (r == 0 && entry.key && walk->kind == LIST_CONTENT)
+		r = alias_write(walk->ledger, alias_task_key(&walk->list, entry.key, &entry));
+	return r == 0 ? alias_write(walk->ledger, alias_task_head(&walk->list, head)) : r;
 }
 
 int task_add(struct ledger *ledger, const struct store_command *command)
@@ -281,7 +231,7 @@ static int extend(struct task_walk *walk, int64_t op)
 	if (!walk->head.op || walk->head.op >= op)
 		return 0;
 	walk->head.op = op;
-	return task_alias_put(walk->ledger, task_alias("head", &walk->list, 0), walk->head);
+	return alias_write(walk->ledger, alias_task_head(&walk->list, &walk->head));
 }
 
 /* A run that replays in order keeps its cursor up to date, so its first new write is as quick. */

@@ -6,23 +6,12 @@
  * the content list is the run's n-th identical write, and one in the route list is a creation that
  * the run has not replayed. Each run has a cursor in each list, so that it passes an entry once.
  *
- * All of this is aliases, which are purged with their operation:
- *
- *   alias    of              op                             scope     connection
- *   head     list            an entry that outlives others  length
- *   entry    list, position  the write                      its run   its client's key
- *   key      list, key       the same
- *   cursor   list, run       as the head                    position
- *   replay   list, run       the last one that the run met  when
- *   reader   list, run       the one that is being replayed           that request's waiter
- *   mark     run, operation  that operation                 1 or 0
+ * All of this is aliases (alias.h), which are purged with their operation.
  */
 #ifndef STORE_LOGIC_TASK_LIST_H
 #define STORE_LOGIC_TASK_LIST_H
 
 #include "store/logic/task.h"
-
-enum task_list { LIST_CONTENT, LIST_ROUTE, LIST_KINDS };
 
 /* One run's way through one list. */
 struct task_walk {
@@ -32,16 +21,11 @@ struct task_walk {
 	struct hash list;
 	int64_t run;
 	const struct store_command *claim; /* NULL for a receipt */
-	struct ledger_alias head, entry;
+	struct task_head head;
+	struct task_entry entry;
 	int64_t cursor, position;
 	int steps;
 };
-
-/* Every alias of a task is made by this: `what` says which kind it is. */
-struct hash task_alias(const char *what, const struct hash *of, int64_t number);
-/* Leaves *out all zero if there is none. */
-int task_alias_get(struct ledger *ledger, struct hash hash, struct ledger_alias *out);
-int task_alias_put(struct ledger *ledger, struct hash hash, struct ledger_alias alias);
 
 /* Does the write go into the lists of that task? */
 bool task_is_listed(const struct store_task *task, enum task_kind of);

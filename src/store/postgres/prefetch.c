@@ -47,10 +47,15 @@ static void want_origin(struct pg_ledger *pg, const struct hash *origin)
 	pg_collect(pg, LOAD_REPEATS, origin);
 }
 
+static void want_alias(struct pg_ledger *pg, struct hash name)
+{
+	pg_want(pg, TABLE_ALIAS, (union pg_key){name}, true);
+}
+
 static void want_digests(struct pg_ledger *pg, const struct store_digests *digests)
 {
 	for (size_t i = 0; digests && i < digests->count; i++)
-		pg_want(pg, TABLE_ALIAS, (union pg_key){digests->of_request[i].hash}, true);
+		want_alias(pg, digests->of_request[i].hash);
 }
 
 static void want_task(struct pg_ledger *pg, const struct store_task *task)
@@ -59,7 +64,7 @@ static void want_task(struct pg_ledger *pg, const struct store_task *task)
 	size_t count = task ? task_aliases(task, aliases) : 0;
 
 	for (size_t i = 0; i < count; i++)
-		pg_want(pg, TABLE_ALIAS, (union pg_key){aliases[i]}, true);
+		want_alias(pg, aliases[i]);
 }
 
 static void want_claim(struct pg_ledger *pg, const struct store_command *command)
@@ -77,11 +82,13 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 	if (command->claim.legacy_rules)
 		want_rules(pg, command->claim.legacy_rules);
 	for (enum alias_kind kind = 0; kind < ALIAS_KINDS; kind++) {
-		union pg_key alias;
+		struct request_alias unused;
 
-		if (claim_alias(command, kind, &alias.hash))
-			pg_want(pg, TABLE_ALIAS, alias, true);
+		if (claim_has_alias(command, kind))
+			want_alias(pg, alias_claim(command, kind, &unused).name);
 	}
+	if (command->claim.repeat.digests)
+		want_alias(pg, command->claim.repeat.digests->upstream);
 	want_digests(pg, command->claim.repeat.digests);
 	want_task(pg, command->claim.repeat.task);
 }
@@ -94,12 +101,12 @@ static void want_receipt(struct pg_ledger *pg, const struct store_receipt *recei
 	if (receipt->is_task_only)
 		return;
 	if (receipt->kind == STORE_RECEIPT_BYPASS) {
-		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests->upstream}, true);
-		pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests->former_upstream}, true);
+		want_alias(pg, receipt->digests->upstream);
+		want_alias(pg, receipt->digests->former_upstream);
 	} else if (receipt->waiter) {
 		want_digests(pg, receipt->digests);
 		if (id_op(&receipt->sent))
-			pg_want(pg, TABLE_ALIAS, (union pg_key){receipt->digests->upstream}, true);
+			want_alias(pg, receipt->digests->upstream);
 	} else {
 		pg_want(pg, TABLE_OPERATION, pg_number(op), true);
 	}

@@ -1,0 +1,257 @@
+/*
+ * The name and columns of each kind of alias (see alias.h). Both are a stored format, which earlier
+ * releases read and write in a shared database. tests/store/test_aliases.c pins them.
+ */
+#include "store/logic/ledger.h"
+
+int alias_read(struct ledger *ledger, struct alias alias)
+{
+	struct ledger_alias row = {0};
+	int r = ledger->rows->alias_get(ledger, &alias.name, &row);
+
+	*alias.raw_row.op = row.op;
+	if (alias.raw_row.delivered_ms)
+		*alias.raw_row.delivered_ms = row.delivered_ms;
+	if (alias.raw_row.scope)
+		*alias.raw_row.scope = row.scope;
+	if (alias.raw_row.connection)
+		*alias.raw_row.connection = row.connection;
+	return r < 0 ? r : 0;
+}
+
+/* An unused delivered_ms is 1, so that alias_set_delivered() does not rewrite the row. */
+int alias_write(struct ledger *ledger, struct alias alias)
+{
+	const struct ledger_alias row = {
+		.op = *alias.raw_row.op,
+		.delivered_ms = alias.raw_row.delivered_ms ? *alias.raw_row.delivered_ms : 1,
+		.scope = alias.raw_row.scope ? *alias.raw_row.scope : 0,
+		.connection = alias.raw_row.connection ? *alias.raw_row.connection : 0,
+	};
+
+	return ledger->rows->alias_put(ledger, &alias.name, &row);
+}
+
+int alias_set_delivered(struct ledger *ledger, int64_t op)
+{
+	return ledger->rows->alias_deliver(ledger, op);
+}
+
+/* Requests */
+
+static bool is_set(const struct hash *hash)
+{
+	return !hash_equal(hash, &(struct hash){0});
+}
+
+bool claim_has_alias(const struct store_command *claim, enum alias_kind kind)
+{
+	const struct store_repeat *repeat = &claim->claim.repeat;
+
+	if (kind == ALIAS_CALL)
+		return claim_is_tracked(claim) && repeat->call_id.len;
+	return claim_is_tracked(claim) && !repeat->digests &&
+	       (kind != ALIAS_GROUP || repeat->group) && (kind != ALIAS_SERVER || repeat->server) &&
+	       (kind != ALIAS_ALSO_SIMILAR || is_set(&repeat->also_similar));
+}
+
+static struct hash name_by_content(const struct store_command *claim, enum alias_kind kind)
+{
+	const struct store_repeat *repeat = &claim->claim.repeat;
+	struct hasher hasher;
+	struct hash name;
+
+	hasher_init(&hasher);
+	if (kind == ALIAS_SERVER)
+		hasher_add_number(&hasher, (uint64_t)repeat->server);
+	if (repeat->digests) {
+		hasher_add(&hasher, &repeat->digests->of_request[0].hash, HASH_SIZE);
+	} else {
+		hasher_add(&hasher, &claim->operation.fingerprint, HASH_SIZE);
+		hasher_add_number(&hasher, (uint64_t)claim->operation.tenant);
+	}
+	hasher_add_part(&hasher, kind == ALIAS_CALL ? repeat->call_id : STR(""));
+	hasher_end(&hasher, &name);
+	return name;
+}
+
+static struct hash name_in_scope(const struct store_command *claim, enum alias_kind kind)
+{
+	const struct store_operation *operation = &claim->operation;
+	const struct store_repeat *repeat = &claim->claim.repeat;
+	const struct hash *similar =
+		kind == ALIAS_SIMILAR ? &repeat->similar : &repeat->also_similar;
+	bool is_similar = kind == ALIAS_SIMILAR || kind == ALIAS_ALSO_SIMILAR;
+	bool is_group = kind == ALIAS_GROUP;
+	struct hasher hasher;
+	struct hash name;
+
+	hasher_init(&hasher);
+	hasher_add_number(&hasher, is_similar ? ALIAS_SIMILAR : kind);
+	hasher_add_part(&hasher, operation->account);
+	hasher_add_number(&hasher, (uint64_t)(is_group ? repeat->group : repeat->scope));
+	hasher_add_part(&hasher, is_group ? STR("") : upstream_plain_name(operation->upstream));
+	if (is_similar) {
+		hasher_add(&hasher, is_set(similar) ? similar : &operation->fingerprint, HASH_SIZE);
+		hasher_add_number(&hasher, (uint64_t)operation->tenant);
+	}
+	hasher_end(&hasher, &name);
+	return name;
+}
+
+struct alias alias_claim(const struct store_command *claim, enum alias_kind kind,
+			 struct request_alias *record)
+{
+	bool is_by_content = kind == ALIAS_IDENTICAL || kind == ALIAS_CALL || kind == ALIAS_SERVER;
+	bool has_delivery = kind != ALIAS_CALL && kind != ALIAS_SCOPE && kind != ALIAS_GROUP;
+
+	return (struct alias){is_by_content ? name_by_content(claim, kind)
+					    : name_in_scope(claim, kind),
+			      {&record->op, has_delivery ? &record->delivered_ms : NULL,
+			       &record->scope, &record->connection}};
+}
+
+struct alias alias_digest(const struct store_digest *digest, struct request_alias *record)
+{
+	return (struct alias){digest->hash,
+			      {&record->op, &record->delivered_ms, .connection = &record->waiter}};
+}
+
+struct alias alias_last_write(struct hash upstream, struct last_write *record)
+{
+	return (struct alias){
+		upstream,
+		{&record->op, .scope = &record->bypassed_ms, .connection = &record->older_op}};
+}
+
+struct hash alias_former_upstream(struct str account, struct str upstream, struct str host)
+{
+	struct hasher hasher;
+	struct hash name;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, STR("http"));
+	hasher_add_part(&hasher, account);
+	hasher_add_part(&hasher, upstream);
+	hasher_add_part(&hasher, host);
+	hasher_end(&hasher, &name);
+	return name;
+}
+
+/* Operations */
+
+struct alias alias_permit(const struct operation_id *id, struct repeat_permit *record)
+{
+	struct hasher hasher;
+	struct hash name;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, STR("permit"));
+	hasher_add(&hasher, id->bytes, OPERATION_ID_SIZE);
+	hasher_end(&hasher, &name);
+	return (struct alias){name,
+			      {&record->op, &record->delivered_ms, .scope = &record->taken_by}};
+}
+
+struct alias alias_place(int64_t op, struct store_place *record)
+{
+	struct hasher hasher;
+	struct hash name;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, STR("server"));
+	hasher_add_number(&hasher, (uint64_t)op);
+	hasher_end(&hasher, &name);
+	return (struct alias){name,
+			      {&record->op, .delivered_ms = &record->run, .scope = &record->scope,
+			       .connection = &record->server}};
+}
+
+/* Tasks */
+
+static struct hash task_name(const char *kind, const struct hash *of, int64_t number)
+{
+	struct hasher hasher;
+	struct hash name;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, STR("task"));
+	hasher_add_part(&hasher, str_from(kind));
+	hasher_add(&hasher, of, HASH_SIZE);
+	hasher_add_number(&hasher, (uint64_t)number);
+	hasher_end(&hasher, &name);
+	return name;
+}
+
+struct hash alias_list_name(const struct store_task *task, enum task_kind of, enum task_list kind)
+{
+	struct hasher hasher;
+	struct hash name;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, &task->runs[of].task, HASH_SIZE);
+	hasher_add(&hasher, &task->route, HASH_SIZE);
+	if (kind == LIST_CONTENT)
+		hasher_add(&hasher, &task->content, HASH_SIZE);
+	hasher_end(&hasher, &name);
+	return name;
+}
+
+struct alias alias_task_head(const struct hash *list, struct task_head *record)
+{
+	return (struct alias){task_name("head", list, 0), {&record->op, .scope = &record->length}};
+}
+
+struct alias alias_task_entry(const struct hash *list, int64_t position, struct task_entry *record)
+{
+	return (struct alias){task_name("entry", list, position),
+			      {&record->op, .scope = &record->run, .connection = &record->key}};
+}
+
+struct alias alias_task_key(const struct hash *list, int64_t key, struct task_entry *record)
+{
+	return (struct alias){task_name("key", list, key),
+			      {&record->op, .scope = &record->run, .connection = &record->key}};
+}
+
+struct alias alias_task_cursor(const struct hash *list, int64_t run, struct task_cursor *record)
+{
+	return (struct alias){task_name("cursor", list, run),
+			      {&record->op, .scope = &record->position}};
+}
+
+struct alias alias_task_replay(const struct hash *list, int64_t run, struct task_replay *record)
+{
+	return (struct alias){task_name("replay", list, run),
+			      {&record->op, .scope = &record->at_ms}};
+}
+
+struct alias alias_task_reader(const struct hash *list, int64_t run, struct task_reader *record)
+{
+	return (struct alias){task_name("reader", list, run),
+			      {&record->op, .connection = &record->waiter}};
+}
+
+struct alias alias_task_mark(int64_t run, int64_t op, struct task_mark *record)
+{
+	const struct hash of_run = task_name("run", &(struct hash){0}, run);
+
+	return (struct alias){task_name("mark", &of_run, op),
+			      {&record->op, .scope = &record->is_set}};
+}
+
+struct alias alias_task_delete(const struct store_task *task, enum task_kind of,
+			       enum deleted_part part, struct str text, int64_t *op)
+{
+	static const char *const kinds[DELETED_PARTS] = {"deleted host", "deleted path",
+							 "deleted name", "deleted in"};
+	struct hasher hasher;
+	struct hash name;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, &task->runs[of].task, HASH_SIZE);
+	hasher_add(&hasher, &task->host, HASH_SIZE);
+	hasher_add_part(&hasher, text);
+	hasher_end(&hasher, &name);
+	return (struct alias){task_name(kinds[part], &name, 0), {.op = op}};
+}

@@ -1,0 +1,111 @@
+/*
+ * Every kind of row in the `alias` table. A row leads from a digest, its name, to an operation
+ * (`op`), and is purged with that operation.
+ *
+ * Each kind has a record, and a function that binds a record to its row:
+ *
+ *   r = alias_read(ledger, alias_task_head(&list, &head));
+ */
+#ifndef STORE_LOGIC_ALIAS_H
+#define STORE_LOGIC_ALIAS_H
+
+#include "store/logic/rows.h"
+
+struct alias {
+	struct hash name;
+	struct {
+		int64_t *op, *delivered_ms, *scope, *connection;
+	} raw_row; /* the record's field for each; private to alias.c */
+};
+
+/* All return 0 or a failure. Reading a missing row sets the record's stored fields to 0. */
+int alias_read(struct ledger *ledger, struct alias alias);
+int alias_write(struct ledger *ledger, struct alias alias);
+/* Sets delivered_ms in each record of `op` where it is 0. */
+int alias_set_delivered(struct ledger *ledger, int64_t op);
+
+/* The newest operation that was made for a request. */
+struct request_alias {
+	int64_t op;
+	int64_t delivered_ms;	   /* when a client first got its result; or 0 */
+	int64_t scope, connection; /* alias_claim() only: as in store_repeat */
+	int64_t waiter;		   /* alias_digest() only: who waits for it (receipts.c); or 0 */
+};
+
+/* The numbers are part of stored names. */
+enum alias_kind {
+	ALIAS_IDENTICAL, /* the fingerprint, in any scope */
+	ALIAS_CALL,	 /* the fingerprint, or the first of repeat.digests, and the call id */
+	ALIAS_SIMILAR,	 /* repeat.similar, in one scope */
+	ALIAS_SCOPE,	 /* any write to one upstream, in one scope */
+	ALIAS_GROUP,	 /* any write of one group */
+	ALIAS_SERVER,	 /* the fingerprint, at one server */
+	ALIAS_STORED_KINDS,
+	ALIAS_ALSO_SIMILAR = ALIAS_STORED_KINDS, /* ALIAS_SIMILAR of repeat.also_similar */
+	ALIAS_KINDS,
+};
+bool claim_has_alias(const struct store_command *claim, enum alias_kind kind);
+struct alias alias_claim(const struct store_command *claim, enum alias_kind kind,
+			 struct request_alias *record);
+struct alias alias_digest(const struct store_digest *digest, struct request_alias *record);
+
+/* The newest HTTP write to an upstream. */
+struct last_write {
+	int64_t op;
+	int64_t bypassed_ms; /* when a later write went there without a claim; or 0 */
+	int64_t older_op;    /* the older operation whose receipt came last since then; or 0 */
+};
+struct alias alias_last_write(struct hash upstream, struct last_write *record);
+/* The `upstream` that release 0.3.0 stored. */
+struct hash alias_former_upstream(struct str account, struct str upstream, struct str host);
+
+/* An operator has allowed one repeat of an operation. */
+struct repeat_permit {
+	int64_t op, delivered_ms;
+	int64_t taken_by; /* a task's run, PERMIT_USED or 0 */
+};
+struct alias alias_permit(const struct operation_id *id, struct repeat_permit *record);
+
+/* Where an operation of a run or wrapper was sent. */
+struct store_place {
+	int64_t op;
+	int64_t server, scope, run; /* digests, as in store_repeat; a stored `run` is never 0 */
+};
+struct alias alias_place(int64_t op, struct store_place *record);
+
+/* The lists of a task (task_list.h). The `op` of a head or cursor outlives the other entries. */
+struct task_head {
+	int64_t op, length;
+};
+struct task_entry {
+	int64_t op, run, key; /* a write, the run that made it, and its store_task.key */
+};
+struct task_cursor {
+	int64_t op, position;
+};
+struct task_replay {
+	int64_t op, at_ms; /* the last creation that was replayed to a run */
+};
+struct task_reader {
+	int64_t op, waiter; /* the creation that is being replayed, and to which request */
+};
+struct task_mark {
+	int64_t op, is_set; /* a run has this result */
+};
+struct alias alias_task_head(const struct hash *list, struct task_head *record);
+struct alias alias_task_entry(const struct hash *list, int64_t position, struct task_entry *record);
+struct alias alias_task_key(const struct hash *list, int64_t key, struct task_entry *record);
+struct alias alias_task_cursor(const struct hash *list, int64_t run, struct task_cursor *record);
+struct alias alias_task_replay(const struct hash *list, int64_t run, struct task_replay *record);
+struct alias alias_task_reader(const struct hash *list, int64_t run, struct task_reader *record);
+struct alias alias_task_mark(int64_t run, int64_t op, struct task_mark *record);
+
+enum task_list { LIST_CONTENT, LIST_ROUTE, LIST_KINDS };
+struct hash alias_list_name(const struct store_task *task, enum task_kind of, enum task_list kind);
+
+/* The newest DELETE of a task on task->host in which that part was `text`. */
+enum deleted_part { DELETED_HOST, DELETED_PATH, DELETED_NAME, DELETED_COLLECTION, DELETED_PARTS };
+struct alias alias_task_delete(const struct store_task *task, enum task_kind of,
+			       enum deleted_part part, struct str text, int64_t *op);
+
+#endif
