@@ -43,6 +43,11 @@ static inline char ascii_lower(char c)
 	return (c >= 'A' && c <= 'Z') ? (char)(c + ('a' - 'A')) : c;
 }
 
+static inline bool ascii_is_digit(char c)
+{
+	return c >= '0' && c <= '9';
+}
+
 /* Equal when ASCII letters are compared without case. Most equal names have the same case too. */
 static inline bool str_equal_nocase(struct str a, struct str b)
 {
@@ -137,6 +142,16 @@ bool str_split(struct str *rest, char separator, struct str *out_part);
 
 /* A decimal number without sign or blanks, all of `text`, at most `max`. False if it is not one. */
 bool str_to_u64(struct str text, uint64_t max, uint64_t *out_number);
+
+/* Eight bytes, big-endian. */
+static inline uint64_t bytes_to_u64(const uint8_t *bytes)
+{
+	uint64_t number = 0;
+
+	for (int i = 0; i < 8; i++)
+		number = number << 8 | bytes[i];
+	return number;
+}
 
 /* 0–15, or -1 when `c` is no hexadecimal digit. */
 int hex_digit(char c);

@@ -320,11 +320,6 @@ static int learn_end(struct delivery *delivery, struct lesson *lesson, bool has_
 	return delivery_settle(delivery, lesson);
 }
 
-static bool has_end(struct str text, struct str end)
-{
-	return end.len <= text.len && str_equal(str_from_index(text, text.len - end.len), end);
-}
-
 /*
  * Is it this step's? A token by hand may stand for another action there. What is between may put
  * something before the path or take it away, so one has to end as the other does.
@@ -340,7 +335,8 @@ static bool is_of_the_step(const struct delivery *delivery, const struct json_va
 	path.len = str_find(path, '?');
 	if (step->task.len || !method.len || !path.len || str_find(own, '%') < own.len)
 		return true;
-	return str_equal(method, step->method) && (has_end(own, path) || has_end(path, own));
+	return str_equal(method, step->method) &&
+	       (str_ends_with(own, path) || str_ends_with(path, own));
 }
 
 /* It is open, and the same request is what moves it on. */

@@ -6,11 +6,6 @@
 
 enum { ABBREVIATION_LEN = 3 };
 
-static bool is_digit(char c)
-{
-	return c >= '0' && c <= '9';
-}
-
 static const char *skip_spaces(const char *text)
 {
 	return text + strspn(text, " \t\n\v\f\r");
@@ -20,12 +15,12 @@ static const char *skip_spaces(const char *text)
 static const char *read_number(const char *text, int least, int most, int digits, int *out)
 {
 	text = skip_spaces(text);
-	if (!is_digit(*text))
+	if (!ascii_is_digit(*text))
 		return NULL;
 	*out = 0;
 	do
 		*out = *out * 10 + (*text++ - '0');
-	while (--digits && *out * 10 <= most && is_digit(*text));
+	while (--digits && *out * 10 <= most && ascii_is_digit(*text));
 	return *out >= least && *out <= most ? text : NULL;
 }
 
@@ -44,7 +39,9 @@ static const char *read_name(const char *text, const char *names, int *out_index
 
 static int two_digits(const char *text)
 {
-	return is_digit(text[0]) && is_digit(text[1]) ? 10 * (text[0] - '0') + text[1] - '0' : -1;
+	return ascii_is_digit(text[0]) && ascii_is_digit(text[1])
+		       ? 10 * (text[0] - '0') + text[1] - '0'
+		       : -1;
 }
 
 /* Z, +01, +0100 or +01:00. */
@@ -59,8 +56,8 @@ static const char *read_zone(const char *text, long *out_offset_s)
 	if ((*text != '+' && *text != '-') || (hours = two_digits(text + 1)) < 0)
 		return NULL;
 	text += 3;
-	text += *text == ':' && is_digit(text[1]);
-	if (is_digit(*text)) {
+	text += *text == ':' && ascii_is_digit(text[1]);
+	if (ascii_is_digit(*text)) {
 		minutes = two_digits(text);
 		if (minutes < 0 || minutes > 59)
 			return NULL;

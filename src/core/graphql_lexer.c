@@ -12,14 +12,9 @@ static bool is_one_of(char c, struct str set)
 	return str_find(set, c) < set.len;
 }
 
-static bool is_digit(char c)
-{
-	return c >= '0' && c <= '9';
-}
-
 static bool is_name_byte(char c)
 {
-	return c == '_' || is_digit(c) || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z');
+	return c == '_' || ascii_is_digit(c) || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z');
 }
 
 /* Some lexers also end a line at these, which would end a comment early. */
@@ -122,7 +117,7 @@ static size_t measure(struct str rest, enum graphql_tolerance tolerance,
 		return string_length(rest, tolerance);
 	}
 	if (c == '-' || is_name_byte(c)) {
-		*out_token = c == '-' || is_digit(c) ? GRAPHQL_NUMBER : GRAPHQL_NAME;
+		*out_token = c == '-' || ascii_is_digit(c) ? GRAPHQL_NUMBER : GRAPHQL_NAME;
 		return word_length(rest, *out_token == GRAPHQL_NUMBER);
 	}
 	*out_token = GRAPHQL_PUNCTUATOR;

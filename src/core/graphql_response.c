@@ -8,23 +8,16 @@
 #include "core/rules/response.h"
 #include "core/text.h"
 
-static struct str text_at(const struct json_value *value, struct str pointer)
-{
-	const struct json_value *found = json_at(value, pointer);
-
-	return found && found->type == JSON_STRING ? found->string : STR("");
-}
-
 static bool has_code(const struct json_value *error, struct str part)
 {
-	return text_contains_nocase(text_at(error, STR("/extensions/code")), part) ||
-	       text_contains_nocase(text_at(error, STR("/type")), part);
+	return text_contains_nocase(json_str_at(error, STR("/extensions/code")), part) ||
+	       text_contains_nocase(json_str_at(error, STR("/type")), part);
 }
 
 /* A resolver's error has a path. Some validators give one too, starting with the operation. */
 static bool has_field_path(const struct json_value *error)
 {
-	struct str first = text_at(error, STR("/path/0"));
+	struct str first = json_str_at(error, STR("/path/0"));
 
 	first.len = str_find(first, ' ');
 	return first.len && !str_equal(first, STR("mutation")) && !str_equal(first, STR("query")) &&
@@ -67,8 +60,8 @@ static bool lacks_query(const struct json_value *errors)
 	const struct json_value *error = json_at(errors, STR("/0"));
 
 	return errors->type == JSON_ARRAY && errors->array.count == 1 && !has_field_path(error) &&
-	       (refusal_asks_for_query(text_at(error, STR("/message"))) ||
-		refusal_asks_for_query(text_at(error, STR("/extensions/code"))));
+	       (refusal_asks_for_query(json_str_at(error, STR("/message"))) ||
+		refusal_asks_for_query(json_str_at(error, STR("/extensions/code"))));
 }
 
 static enum rpc_result result_of_one(const struct json_value *response)
@@ -109,7 +102,7 @@ enum rpc_result graphql_response_result(const struct json_value *response)
 static bool has_error_at(const struct json_value *errors, struct str field)
 {
 	for (size_t i = 0; i < errors->array.count; i++) {
-		if (str_equal(text_at(errors->array.items[i], STR("/path/0")), field))
+		if (str_equal(json_str_at(errors->array.items[i], STR("/path/0")), field))
 			return true;
 	}
 	return false;
@@ -148,7 +141,7 @@ bool graphql_is_request(const struct json_value *body)
 {
 	const struct json_value *request =
 		body->type == JSON_ARRAY ? json_at(body, STR("/0")) : body;
-	struct str query = request ? text_at(request, STR("/query")) : STR("");
+	struct str query = request ? json_str_at(request, STR("/query")) : STR("");
 
 	if (request && json_at(request, STR("/extensions/persistedQuery")))
 		return true;

@@ -12,18 +12,9 @@ static const char alphabet[] = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 
 enum { PREFIX_LENGTH = 3, DIGITS = OPERATION_ID_TEXT - PREFIX_LENGTH };
 
-static uint64_t half(const uint8_t bytes[8])
-{
-	uint64_t number = 0;
-
-	for (size_t i = 0; i < 8; i++)
-		number = number << 8 | bytes[i];
-	return number;
-}
-
 void operation_id_write(const struct operation_id *id, char out[OPERATION_ID_TEXT + 1])
 {
-	uint64_t high = half(id->bytes), low = half(id->bytes + 8);
+	uint64_t high = bytes_to_u64(id->bytes), low = bytes_to_u64(id->bytes + 8);
 
 	memcpy(out, prefix, PREFIX_LENGTH);
 	for (size_t i = OPERATION_ID_TEXT; i-- > PREFIX_LENGTH;) {

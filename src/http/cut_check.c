@@ -85,11 +85,6 @@ void cut_check_add(struct cut_check *check, struct str piece)
 	}
 }
 
-static bool is_digit(char byte)
-{
-	return byte >= '0' && byte <= '9';
-}
-
 static bool ends_with_value(const struct cut_check *check)
 {
 	struct str word = str_of(check->word, check->word_len);
@@ -98,7 +93,7 @@ static bool ends_with_value(const struct cut_check *check)
 		return false;
 	return !word.len || str_equal(word, STR("true")) || str_equal(word, STR("false")) ||
 	       str_equal(word, STR("null")) ||
-	       ((word.at[0] == '-' || is_digit(word.at[0])) && is_digit(check->last));
+	       ((word.at[0] == '-' || ascii_is_digit(word.at[0])) && ascii_is_digit(check->last));
 }
 
 bool cut_check_is_cut(const struct cut_check *check)

@@ -103,11 +103,6 @@ static int read_request_line(const char **at, const struct http_limits *limits, 
 	return http_target_read(target, mem, request, out_refusal);
 }
 
-static bool is_digit(char c)
-{
-	return c >= '0' && c <= '9';
-}
-
 /* Byte by byte: the comparisons stop at the first CR or LF, so they stay inside the head. */
 static int read_version(const char **at, struct http_request *request,
 			struct http_refusal *out_refusal)
@@ -120,7 +115,8 @@ static int read_version(const char **at, struct http_request *request,
 			return http_refuse(out_refusal, 400,
 					   "The request line must end with HTTP/1.1.");
 	}
-	if (!is_digit(v[0]) || v[1] != '.' || !is_digit(v[2]) || v[3] != '\r' || v[4] != '\n')
+	if (!ascii_is_digit(v[0]) || v[1] != '.' || !ascii_is_digit(v[2]) || v[3] != '\r' ||
+	    v[4] != '\n')
 		return http_refuse(out_refusal, 400, "The request line must end with HTTP/1.1.");
 	if (v[0] != '1' || v[2] > '1')
 		return http_refuse(out_refusal, 505, "Only HTTP/1.1 and HTTP/1.0 are supported.");

@@ -116,6 +116,10 @@ struct json_value *json_member(const struct json_value *object, struct str name)
  */
 const struct json_value *json_at(const struct json_value *value, struct str pointer);
 
+/* The same two look-ups for a string. Empty if the value is missing or has another type. */
+struct str json_member_str(const struct json_value *object, const char *name);
+struct str json_str_at(const struct json_value *value, struct str pointer);
+
 /* Whether the value at `pointer`, or one that the pointer passes through, is uncertain. */
 bool json_is_uncertain_at(const struct json_value *value, struct str pointer);
 

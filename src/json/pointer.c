@@ -100,3 +100,16 @@ static const struct json_value *child(const struct json_value *value, struct str
 		return NULL;
 	return value->array.items[index];
 }
+
+struct str json_member_str(const struct json_value *object, const char *name)
+{
+	const struct json_value *value = json_member(object, str_from(name));
+
+	return value && value->type == JSON_STRING ? value->string : STR("");
+}
+
+struct str json_str_at(const struct json_value *value, struct str pointer)
+{
+	value = json_at(value, pointer);
+	return value && value->type == JSON_STRING ? value->string : STR("");
+}

@@ -19,16 +19,9 @@ static bool member_number(const struct json_value *object, const char *name, int
 	       *out >= min && *out <= max;
 }
 
-static struct str member_text(const struct json_value *object, const char *name)
-{
-	const struct json_value *value = json_member(object, str_from(name));
-
-	return value && value->type == JSON_STRING ? value->string : STR("");
-}
-
 static bool read_master(const struct json_value *master, struct box *box)
 {
-	struct str kind = member_text(master, "kind");
+	struct str kind = json_member_str(master, "kind");
 	int64_t passes, memory;
 
 	if (!master || master->type != JSON_OBJECT)
@@ -42,7 +35,7 @@ static bool read_master(const struct json_value *master, struct box *box)
 	box->has_passphrase = true;
 	box->passes = (uint32_t)passes;
 	box->memory_kib = (uint32_t)memory;
-	return hex_read(member_text(master, "salt"), box->salt, sizeof(box->salt));
+	return hex_read(json_member_str(master, "salt"), box->salt, sizeof(box->salt));
 }
 
 static bool read_key(const struct json_value *value, int64_t above, struct box_key *key)
@@ -54,7 +47,7 @@ static bool read_key(const struct json_value *value, int64_t above, struct box_k
 	    !member_number(value, "made_ms", 0, INT64_MAX, &key->made_ms))
 		return false;
 	key->number = (uint32_t)number;
-	return hex_read(member_text(value, "wrapped"), key->wrapped, sizeof(key->wrapped));
+	return hex_read(json_member_str(value, "wrapped"), key->wrapped, sizeof(key->wrapped));
 }
 
 static bool read_keys(const struct json_value *keys, struct box *box)

@@ -39,16 +39,9 @@ struct looking {
 
 /* -- which ------------------------------------------------------------------------- */
 
-static struct str text_of(const struct json_value *value, const char *name)
-{
-	const struct json_value *member = value ? json_member(value, str_from(name)) : NULL;
-
-	return member && member->type == JSON_STRING ? member->string : STR("");
-}
-
 static bool is_any_or(struct str wanted, const struct json_value *value, const char *name)
 {
-	return !wanted.len || str_equal(wanted, text_of(value, name));
+	return !wanted.len || str_equal(wanted, json_member_str(value, name));
 }
 
 /* Who asked for it, or answered. */

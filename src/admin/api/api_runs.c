@@ -13,21 +13,14 @@ struct listing {
 	struct live_gateways live; /* empty with SQLite, where no other gateway can be running */
 };
 
-static struct str text_of(const struct json_value *run, const char *name)
-{
-	const struct json_value *value = json_member(run, str_from(name));
-
-	return value && value->type == JSON_STRING ? value->string : STR("");
-}
-
 /* A gateway that died could not record the end of its runs. */
 static const char *state_of(const struct api_call *call, const struct json_value *run)
 {
 	const struct listing *listing = call->state;
-	struct str gateway = text_of(run, "gateway");
+	struct str gateway = json_member_str(run, "gateway");
 	char id[sizeof(call->admin->gate->id)];
 
-	if (text_of(run, "ended").len)
+	if (json_member_str(run, "ended").len)
 		return "ended";
 	for (int i = 0; i < listing->live.count; i++) {
 		snprintf(id, sizeof(id), "%" PRId64, listing->live.ids[i]);
@@ -60,7 +53,7 @@ static void write_run(struct json_writer *json, struct api_call *call, struct st
 	json_pair(json, "id", id);
 	json_pair(json, "state", str_from(state_of(call, run)));
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		json_put_text(json, names[i], text_of(run, names[i]));
+		json_put_text(json, names[i], json_member_str(run, names[i]));
 	copy_member(json, run, "attention", call->command.mem);
 	copy_member(json, run, "replayed", call->command.mem);
 	json_close_object(json);
@@ -91,7 +84,7 @@ static void answer(struct store_command *command)
 		    (id->len && !str_equal(document->name, *id)) ||
 		    json_read(document->value, &json_limits_default, command->mem, &run, &unused) !=
 			    0 ||
-		    !caller_may_see(&call->caller, text_of(run, "account")))
+		    !caller_may_see(&call->caller, json_member_str(run, "account")))
 			continue;
 		if (count++ == ((const struct listing *)call->state)->limit)
 			next = last;

@@ -29,13 +29,6 @@ const char *decision_kind_name(enum decision_kind kind)
 
 /* -- reading it -------------------------------------------------------------------- */
 
-static struct str text_member(const struct json_value *body, const char *name)
-{
-	const struct json_value *value = json_member(body, str_from(name));
-
-	return value && value->type == JSON_STRING ? value->string : STR("");
-}
-
 /* False: it is there and is neither true nor false. */
 static bool read_flag(const struct json_value *body, const char *name, bool otherwise, bool *out)
 {
@@ -66,8 +59,8 @@ const char *decision_read(enum decision_kind kind, const struct json_value *body
 {
 	struct decision decision = {
 		.kind = kind,
-		.why = text_member(body, "why"),
-		.reference = text_member(body, "reference"),
+		.why = json_member_str(body, "why"),
+		.reference = json_member_str(body, "reference"),
 	};
 
 	if (decision.why.len == 0 || decision.why.len > TEXT_MAX)

@@ -22,15 +22,6 @@ bool cosignature_key_read(struct str text, struct note_verifier *out_witness)
 	return note_verifier_read_as(text, NOTE_COSIGNATURE, out_witness);
 }
 
-static uint64_t read_time(const uint8_t bytes[TIME_SIZE])
-{
-	uint64_t time_s = 0;
-
-	for (size_t i = 0; i < TIME_SIZE; i++)
-		time_s = time_s << 8 | bytes[i];
-	return time_s;
-}
-
 static bool holds(struct str text, uint64_t time_s, const uint8_t *signature,
 		  const struct note_verifier *witness)
 {
@@ -59,7 +50,7 @@ static enum note_verdict check(struct str text, const struct note_signature *sig
 	if (signature->coded.len != COSIGNATURE_TEXT ||
 	    !base64_read(signature->coded, bytes, sizeof(bytes), &len) || len != sizeof(bytes))
 		return NOTE_BAD_SIGNATURE;
-	time_s = read_time(bytes + ID_SIZE);
+	time_s = bytes_to_u64(bytes + ID_SIZE);
 	if (time_s > INT64_MAX || !holds(text, time_s, bytes + ID_SIZE + TIME_SIZE, witness))
 		return NOTE_BAD_SIGNATURE;
 	*out_cosignature = (struct cosignature){signature->line, time_s};

@@ -8,13 +8,11 @@
 
 enum { ITEM_FIELDS = 4, ITEM_MEMORY = 8 << 20, NONCE_TAIL = 8, TIME_TEXT = 25 };
 
-static struct str string_at(const struct json_value *item, struct str name);
-
 static bool commits_to(const struct json_value *entry, const struct hash *digest)
 {
 	struct hash logged;
 
-	return hex_read(string_at(entry, STR("summary_digest")), logged.bytes, HASH_SIZE) &&
+	return hex_read(json_member_str(entry, "summary_digest"), logged.bytes, HASH_SIZE) &&
 	       hash_equal(&logged, digest);
 }
 
@@ -57,19 +55,12 @@ int evidence_write(struct prover *prover, const struct audit_entry *entry, struc
 	return r;
 }
 
-static struct str string_at(const struct json_value *item, struct str name)
-{
-	const struct json_value *value = json_member(item, name);
-
-	return value && value->type == JSON_STRING ? value->string : STR("");
-}
-
 static const char *check_summary(const struct json_value *item, struct arena *mem)
 {
 	const struct json_value *summary = json_member(item, STR("summary"));
 	struct hash salt, digest;
 
-	if (!summary || (hex_read(string_at(item, STR("salt")), salt.bytes, HASH_SIZE) &&
+	if (!summary || (hex_read(json_member_str(item, "salt"), salt.bytes, HASH_SIZE) &&
 			 summary_commit_value(&salt, summary, mem, &digest) &&
 			 commits_to(json_member(item, STR("entry")), &digest)))
 		return NULL;
@@ -89,14 +80,14 @@ static const char *check_fields(const struct json_value *item, struct str bytes,
 
 	memcpy(nonce + sizeof(nonce) - NONCE_TAIL, entry->nonce + ENTRY_NONCE_SIZE - NONCE_TAIL,
 	       NONCE_TAIL);
-	if (!claimed || !plain || !hex_read(string_at(item, STR("key")), subkey, sizeof(subkey)) ||
+	if (!claimed || !plain || !hex_read(json_member_str(item, "key"), subkey, sizeof(subkey)) ||
 	    crypto_aead_chacha20poly1305_ietf_decrypt((uint8_t *)plain, NULL, NULL,
 						      (const uint8_t *)entry->payload.at,
 						      entry->payload.len, (const uint8_t *)bytes.at,
 						      ENTRY_HEAD_SIZE, nonce, subkey) != 0)
 		return "its key does not decrypt the logged entry";
 	time_format((int64_t)entry->time_ms, time);
-	if (!str_equal(string_at(item, STR("time")), str_from(time)))
+	if (!str_equal(json_member_str(item, "time"), str_from(time)))
 		return "its time is not that of the logged entry";
 	if (json_read(str_of(plain, entry->payload.len - ENTRY_TAG_SIZE), &json_limits_default, mem,
 		      &actual, &error) != 0 ||
@@ -121,7 +112,7 @@ static enum proof_verdict check_item(const struct json_value *item, const struct
 	if (item->type != JSON_OBJECT || item->object.count != fields)
 		return PROOF_MALFORMED;
 	*out_why = "its inclusion proof cannot be read";
-	if (!proof_read(string_at(item, STR("proof")), mem, &proof) ||
+	if (!proof_read(json_member_str(item, "proof"), mem, &proof) ||
 	    entry_read(proof.extra, &entry, &why) != 0 || !entry.is_encrypted)
 		return PROOF_MALFORMED;
 	tree_hash_leaf(proof.extra, &leaf);

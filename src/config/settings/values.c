@@ -12,11 +12,6 @@
 
 enum { MEMBER_NAME_MAX = 256 };
 
-static bool is_digit(char c)
-{
-	return c >= '0' && c <= '9';
-}
-
 static int refuse(struct value_refusal *out, const char *what, const char *mend)
 {
 	*out = (struct value_refusal){what, mend};
@@ -146,7 +141,7 @@ int value_address(struct str text, struct arena *mem, struct settings_address *o
 static bool is_host_character(char c)
 {
 	c = ascii_lower(c);
-	return (c >= 'a' && c <= 'z') || is_digit(c) || c == '.' || c == '-' || c == '_';
+	return (c >= 'a' && c <= 'z') || ascii_is_digit(c) || c == '.' || c == '-' || c == '_';
 }
 
 /* A name of letters, digits, '-', '_' and dots; what looks like IPv4 must be it. */
@@ -163,7 +158,8 @@ static bool is_host_name(struct str host)
 			return false;
 		if (host.at[i] == '.' && i > 0 && host.at[i - 1] == '.')
 			return false;
-		has_only_digits = has_only_digits && (is_digit(host.at[i]) || host.at[i] == '.');
+		has_only_digits =
+			has_only_digits && (ascii_is_digit(host.at[i]) || host.at[i] == '.');
 	}
 	return !has_only_digits || read_numeric(host, &is_ipv6, bytes);
 }
@@ -482,7 +478,8 @@ int value_header_name(struct str text, struct value_refusal *out_refusal)
 	for (size_t i = 0; i < text.len; i++) {
 		char c = ascii_lower(text.at[i]);
 
-		if (!((c >= 'a' && c <= 'z') || is_digit(c) || (c && strchr("!#$%&'*+-.^_`|~", c))))
+		if (!((c >= 'a' && c <= 'z') || ascii_is_digit(c) ||
+		      (c && strchr("!#$%&'*+-.^_`|~", c))))
 			return refuse(out_refusal, "is not a valid header name",
 				      "use letters, digits and hyphens, as in Idempotency-Key");
 	}

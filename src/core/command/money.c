@@ -14,6 +14,7 @@
 
 #include "core/command/action.h"
 #include "core/command/currencies.h"
+#include "core/name_words.h"
 
 enum { CODE_LENGTH = 3, SCALE_MAX = 4, POINT_MAX = 32 };
 
@@ -92,18 +93,6 @@ enum money_fault money_from_number(const struct json_number *number, struct str 
 	return MONEY_FINE;
 }
 
-/* Is `code` one of those that stand in `codes`, with a blank between? */
-static bool has_code(const char *codes, struct str code)
-{
-	struct str rest = str_from(codes), one;
-
-	while (str_split(&rest, ' ', &one)) {
-		if (str_equal(one, code))
-			return true;
-	}
-	return false;
-}
-
 static bool to_upper(struct str currency, char out_code[CODE_LENGTH + 1])
 {
 	if (currency.len != CODE_LENGTH)
@@ -135,7 +124,7 @@ int money_exponent(struct str currency)
 	if (!to_upper(currency, code))
 		return -1;
 	for (size_t i = 0; i < currency_group_count; i++) {
-		if (has_code(currency_groups[i].codes, str_of(code, CODE_LENGTH)))
+		if (name_is_exactly_among(str_of(code, CODE_LENGTH), currency_groups[i].codes))
 			return currency_groups[i].exponent;
 	}
 	return -1;

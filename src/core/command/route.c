@@ -119,17 +119,12 @@ bool route_is_dollar_keyword(struct str name)
 	return false;
 }
 
-static bool contains(struct str text, const char *part)
-{
-	return memmem(text.at, text.len, part, strlen(part)) != NULL;
-}
-
 /* $id and $TENANT are placeholders, but OData's $batch and FHIR's $export are real segments. */
 static bool is_dollar_parameter(struct str text)
 {
 	bool has_lower_case = false;
 
-	if (contains(text, "$("))
+	if (str_contains(text, STR("$(")))
 		return true;
 	if (text.len < 2 || text.at[0] != '$' || text.at[1] == '{')
 		return false;
@@ -169,14 +164,14 @@ static const char *why_not_literal(struct str text)
 	static const char *const wildcards[] = {"*", "|", "^", ".+", "]+"};
 
 	for (size_t i = 0; i < sizeof(wildcards) / sizeof(wildcards[0]); i++) {
-		if (contains(text, wildcards[i]))
+		if (str_contains(text, str_from(wildcards[i])))
 			return detail_wildcard;
 	}
 	if (str_equal(text, STR("+")) || str_equal(text, STR("...")) ||
 	    (text.len > 1 && text.at[text.len - 1] == '$'))
 		return detail_wildcard;
-	if (contains(text, "<") || contains(text, "[") || has_colon_parameter(text) ||
-	    is_dollar_parameter(text))
+	if (str_contains(text, STR("<")) || str_contains(text, STR("[")) ||
+	    has_colon_parameter(text) || is_dollar_parameter(text))
 		return detail_parameter;
 	for (size_t i = 0; i < text.len; i++) {
 		if ((unsigned char)text.at[i] >= 0x80)
@@ -219,7 +214,7 @@ static int read_parameters(struct route_segment *segment, struct route *route,
 		segment->literal_length += open;
 		rest = str_of(rest.at + close + 1, rest.len - close - 1);
 	}
-	if (contains(rest, "}"))
+	if (str_contains(rest, STR("}")))
 		return wrong(detail_brace, out_detail);
 	if (segment->is_parameter && (str_equal(rest, STR("+")) || str_equal(rest, STR("..."))))
 		return wrong(detail_wildcard, out_detail);

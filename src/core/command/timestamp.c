@@ -54,11 +54,6 @@ int timestamp_read(struct str text, struct arena *mem, struct str *out_instant)
 	return 0;
 }
 
-static bool is_digit(char c)
-{
-	return c >= '0' && c <= '9';
-}
-
 /* Take `count` digits off the front of *rest. */
 static bool take_number(struct str *rest, size_t count, int *out_number)
 {
@@ -67,7 +62,7 @@ static bool take_number(struct str *rest, size_t count, int *out_number)
 	if (rest->len < count)
 		return false;
 	for (size_t i = 0; i < count; i++) {
-		if (!is_digit(rest->at[i]))
+		if (!ascii_is_digit(rest->at[i]))
 			return false;
 		number = number * 10 + (rest->at[i] - '0');
 	}
@@ -92,7 +87,7 @@ static bool take_fraction(struct str *rest, struct str *out_fraction)
 	*out_fraction = str_of(NULL, 0);
 	if (!take(rest, '.') && !take(rest, ','))
 		return true;
-	while (len < rest->len && is_digit(rest->at[len]))
+	while (len < rest->len && ascii_is_digit(rest->at[len]))
 		len++;
 	*out_fraction = str_of(rest->at, len);
 	*rest = str_from_index(*rest, len);
@@ -123,7 +118,7 @@ static bool take_time(struct str *rest, struct instant *out)
 	if (!take_number(rest, 2, &minute) || minute > 59)
 		return false;
 	out->minutes = hour * 60 + minute;
-	if (has_colons ? take(rest, ':') : rest->len > 0 && is_digit(rest->at[0]))
+	if (has_colons ? take(rest, ':') : rest->len > 0 && ascii_is_digit(rest->at[0]))
 		return take_number(rest, 2, &out->second) && take_fraction(rest, &out->fraction);
 	return true;
 }

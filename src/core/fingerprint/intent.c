@@ -203,17 +203,11 @@ static void remove_member(struct json_value *object, struct str name)
 	object->object.count = kept;
 }
 
-static struct str string_at(const struct json_value *value, struct str pointer)
-{
-	value = json_at(value, pointer);
-	return value && value->type == JSON_STRING ? value->string : STR("");
-}
-
 /* Replaces a GraphQL document by its SHA-256, unless the request claims another hash for it. */
 static void take_document(struct reading *reading, struct json_value *request)
 {
-	struct str claimed = string_at(request, STR("/extensions/persistedQuery/sha256Hash"));
-	struct str text = string_at(request, STR("/query"));
+	struct str claimed = json_str_at(request, STR("/extensions/persistedQuery/sha256Hash"));
+	struct str text = json_str_at(request, STR("/query"));
 	struct json_value *extensions = json_member(request, STR("extensions"));
 	char hex[2 * HASH_SIZE];
 	struct str document = claimed;

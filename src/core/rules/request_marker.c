@@ -155,13 +155,6 @@ void request_marker_write(const struct rule_marker *rule, struct str adopted, st
 	json_close_object(&json);
 }
 
-static struct str read_text(const struct json_value *object, const char *name)
-{
-	const struct json_value *value = json_member(object, str_from(name));
-
-	return value && value->type == JSON_STRING ? value->string : STR("");
-}
-
 static int read_number(const struct json_value *object, const char *name)
 {
 	const struct json_value *value = json_member(object, str_from(name));
@@ -182,7 +175,7 @@ bool request_marker_read(struct str stored, const struct operation_id *id, struc
 	if (json_read(stored, &json_limits_default, mem, &object, &unused) != 0)
 		return false;
 	marker.rule = (struct rule_marker){
-		.at = read_text(object, "at"),
+		.at = json_member_str(object, "at"),
 		.set = json_member(object, STR("set")),
 		.append = json_member(object, STR("append")),
 		.add = json_member(object, STR("add")),
@@ -194,7 +187,7 @@ bool request_marker_read(struct str stored, const struct operation_id *id, struc
 		.max_length = (uint32_t)read_number(object, "max_length"),
 		.creates = read_number(object, "create") != 0,
 	};
-	marker.value = read_text(object, "adopted");
+	marker.value = json_member_str(object, "adopted");
 	marker.is_adopted = marker.value.len > 0;
 	if (!marker.is_adopted)
 		marker.value = request_marker_value(&marker.rule, id, mem);

@@ -18,14 +18,6 @@ enum { PIECE = 64 * 1024, STATUS_AT = 9, STATUS_DIGITS = 3 };
 
 static const struct str head_end = {"\r\n\r\n", 4};
 
-/* Where `part` begins in `text`, or text.len. */
-static size_t find(struct str text, struct str part)
-{
-	const char *at = text.len ? memmem(text.at, text.len, part.at, part.len) : NULL;
-
-	return at ? (size_t)(at - text.at) : text.len;
-}
-
 /* One more piece. 1; 0: it has ended; -1: broken off. */
 static int read_piece(struct proxy_wire *wire, struct buf *out)
 {
@@ -41,13 +33,13 @@ static int read_piece(struct proxy_wire *wire, struct buf *out)
 static bool read_head(struct proxy_wire *wire, struct buf *out, size_t from, size_t *out_end)
 {
 	struct str rest = str_from_index(buf_str(out), from);
-	size_t at = find(rest, head_end);
+	size_t at = str_index(rest, head_end);
 
 	while (at == rest.len) {
 		if (read_piece(wire, out) <= 0)
 			return false;
 		rest = str_from_index(buf_str(out), from);
-		at = find(rest, head_end);
+		at = str_index(rest, head_end);
 	}
 	*out_end = from + at + head_end.len;
 	return true;
@@ -88,7 +80,7 @@ static int read_body(struct proxy_wire *wire, struct buf *out, size_t from, stru
 /* "Connection: close" behind the first line, and no Connection of the client's own. */
 static void close_after(struct buf *out, struct str message)
 {
-	size_t first = find(message, STR("\r\n")) + 2, end = find(message, head_end) + 2;
+	size_t first = str_index(message, STR("\r\n")) + 2, end = str_index(message, head_end) + 2;
 	struct str lines = str_of(message.at + first, end - first), line;
 
 	buf_append(out, message.at, first);

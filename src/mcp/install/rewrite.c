@@ -391,11 +391,6 @@ static void find_mark(struct server *server)
 	}
 }
 
-static bool contains(struct str text, const char *part)
-{
-	return str_contains(text, str_from(part));
-}
-
 /* Also behind `env`, `sh -c` and the like. */
 static bool runs_counterfoil(const struct editing *editing, const struct server *server)
 {
@@ -406,8 +401,8 @@ static bool runs_counterfoil(const struct editing *editing, const struct server 
 		args = slice(editing, server->args->begin, server->args->end);
 	return strcmp(slash ? slash + 1 : command.at, "counterfoil") == 0 ||
 	       is_string(server->command, editing->rewrite->program) ||
-	       (contains(args, "--wrap") &&
-		(contains(args, "counterfoil") || contains(command, "counterfoil")));
+	       (str_contains(args, STR("--wrap")) && (str_contains(args, STR("counterfoil")) ||
+						      str_contains(command, STR("counterfoil"))));
 }
 
 static bool has_twice(const struct document_node *member)
@@ -471,7 +466,7 @@ static const char *obstacle(const struct editing *editing, const struct server *
 	if (runs_elsewhere(table))
 		return "it runs on another machine";
 	/* Some hosts split such a command into words, but would not split it in args. */
-	if (contains(server->command->text, " ") &&
+	if (str_contains(server->command->text, STR(" ")) &&
 	    !editing->rewrite->is_file(server->command->text.at))
 		return "its command contains spaces; move the arguments to args";
 	return NULL;

@@ -149,20 +149,15 @@ void mcp_catalog_load(struct mcp_session *session, struct editor *editor, struct
 	request_page(session, editor, STR(""));
 }
 
-static bool mentions(struct str schema, const char *keyword)
-{
-	return str_contains(schema, str_from(keyword));
-}
-
 /* Defaults are optional, so they leave room for the schemas that headers need. */
 static void keep_schema(struct mcp_catalog *catalog, struct tool *tool, struct str schema)
 {
 	bool has_defaults = schema.len <= MCP_SIMILAR_SCHEMA_MAX &&
 			    catalog->schemas.len < DEFAULTS_BYTES_MAX &&
-			    mentions(schema, "\"default\"");
+			    str_contains(schema, STR("\"default\""));
 
 	tool->schema_at = catalog->schemas.len;
-	if ((has_defaults || mentions(schema, MCP_HEADER_KEYWORD)) &&
+	if ((has_defaults || str_contains(schema, STR(MCP_HEADER_KEYWORD))) &&
 	    buf_append_str(&catalog->schemas, schema) == 0)
 		tool->schema_len = schema.len;
 }

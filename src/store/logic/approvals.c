@@ -40,13 +40,6 @@ static bool is_person(const struct store_consent *consent, struct str by, struct
 	       (!consent->account.len || !account.len || str_equal(consent->account, account));
 }
 
-static struct str text_of(const struct json_value *object, struct str name)
-{
-	const struct json_value *member = json_member(object, name);
-
-	return member && member->type == JSON_STRING ? member->string : STR("");
-}
-
 /* 0, STORE_AGAIN, FAIL_MEMORY; FAIL_UNPLANNED: what is kept is no list of answers. */
 static int look_for_twin(const struct store_consent *consent, struct str answers, struct arena *mem)
 {
@@ -61,8 +54,8 @@ static int look_for_twin(const struct store_consent *consent, struct str answers
 	for (size_t i = 0; i < list->array.count; i++) {
 		const struct json_value *one = list->array.items[i];
 
-		if (is_person(consent, text_of(one, STR("by")), text_of(one, STR("agent")),
-			      text_of(one, STR("account"))))
+		if (is_person(consent, json_member_str(one, "by"), json_member_str(one, "agent"),
+			      json_member_str(one, "account")))
 			return STORE_AGAIN;
 	}
 	return 0;

@@ -50,7 +50,7 @@ static bool note_trims(const struct store_command *note, uint32_t n)
 	const struct store_command *next = note->next;
 
 	return !next || next->kind != STORE_NOTE || n % STORE_HISTORY_MAX == 0 ||
-	       memcmp(next->operation.id.bytes, note->operation.id.bytes, OPERATION_ID_SIZE) != 0;
+	       !operation_id_equal(&next->operation.id, &note->operation.id);
 }
 
 int ledger_note(struct ledger *ledger, struct store_command *command)

@@ -3,15 +3,6 @@
 
 #include "base/err.h"
 
-static uint64_t read_u64(const uint8_t *at)
-{
-	uint64_t value = 0;
-
-	for (int i = 0; i < 8; i++)
-		value = value << 8 | at[i];
-	return value;
-}
-
 static void write_u64(uint8_t *at, uint64_t value)
 {
 	for (int i = 7; i >= 0; i--, value >>= 8)
@@ -20,7 +11,7 @@ static void write_u64(uint8_t *at, uint64_t value)
 
 int64_t id_op(const struct operation_id *id)
 {
-	return (int64_t)read_u64(id->bytes);
+	return (int64_t)bytes_to_u64(id->bytes);
 }
 
 int64_t id_first_op_at(int64_t ms)
@@ -30,7 +21,7 @@ int64_t id_first_op_at(int64_t ms)
 
 int64_t id_random(const struct operation_id *id)
 {
-	return (int64_t)read_u64(id->bytes + 8);
+	return (int64_t)bytes_to_u64(id->bytes + 8);
 }
 
 void id_make(int64_t op, int64_t random, struct operation_id *out_id)

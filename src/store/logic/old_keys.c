@@ -97,7 +97,6 @@ static int read_run_hosts(struct ledger *ledger, int64_t op, struct arena *mem, 
 	struct store_document run = {.kind = DOCUMENT_RUN};
 	struct stored_text stored;
 	struct json_value *root;
-	const struct json_value *hosts;
 	struct json_error unused;
 	int r = ledger->rows->attempt_run(ledger, op, &run.name);
 
@@ -109,11 +108,10 @@ static int read_run_hosts(struct ledger *ledger, int64_t op, struct arena *mem, 
 		r = ledger_unseal_text(ledger, document_place(&run), stored, mem, &run.value);
 	if (r == 0)
 		r = json_read(run.value, &json_limits_default, mem, &root, &unused);
-	hosts = r == 0 ? json_member(root, STR("server")) : NULL;
-	if (!hosts || hosts->type != JSON_STRING || !hosts->string.len)
+	if (r != 0)
 		return r < 0 ? r : STORE_ABSENT;
-	*out = hosts->string;
-	return 0;
+	*out = json_member_str(root, "server");
+	return out->len ? 0 : STORE_ABSENT;
 }
 
 static struct str name_of(struct str host)
