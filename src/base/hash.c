@@ -42,6 +42,23 @@ void hasher_add_number(struct hasher *hasher, uint64_t number)
 	hasher_add(hasher, bytes, sizeof(bytes));
 }
 
+int64_t hasher_end_number(struct hasher *hasher)
+{
+	struct hash hash;
+
+	hasher_end(hasher, &hash);
+	return (int64_t)(bytes_to_u64(hash.bytes) >> 1 | 1);
+}
+
+int64_t hash_number(struct str text)
+{
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, text);
+	return hasher_end_number(&hasher);
+}
+
 void hash_bytes(const void *bytes, size_t len, struct hash *out_hash)
 {
 	struct hasher hasher;

@@ -32,6 +32,12 @@ void hasher_add_part(struct hasher *hasher, struct str part);
 /* Eight bytes, big-endian. */
 void hasher_add_number(struct hasher *hasher, uint64_t number);
 
+/* Finish the digest and return its first bits as a positive, odd number. */
+int64_t hasher_end_number(struct hasher *hasher);
+
+/* That number for a single part. */
+int64_t hash_number(struct str text);
+
 /* All at once. */
 void hash_bytes(const void *bytes, size_t len, struct hash *out_hash);
 

@@ -81,21 +81,16 @@ static bool matches(struct fingerprint_request request, const struct hash *store
 static bool matches_undeclared(struct fingerprint_request request, const struct hash *stored,
 			       size_t memory_max)
 {
-	struct fingerprint_error unused;
 	struct hash fingerprint;
-	struct arena mem;
-	bool is_opaque, is_match;
+	bool is_opaque;
 
 	request.method = request.action->undeclared_as;
 	request.action = NULL;
 	request.out_unscoped = NULL;
 	if (request.out_is_opaque)
 		request.out_is_opaque = &is_opaque;
-	arena_init(&mem, memory_max);
-	is_match = fingerprint_of(&request, &mem, &fingerprint, NULL, &unused) == 0 &&
-		   hash_equal(&fingerprint, stored);
-	arena_fini(&mem);
-	return is_match;
+	return fingerprint_digest(&request, memory_max, &fingerprint) == 0 &&
+	       hash_equal(&fingerprint, stored);
 }
 
 bool fingerprint_matches_earlier(const struct fingerprint_request *request,

@@ -73,6 +73,21 @@ int fingerprint_of(const struct fingerprint_request *request, struct arena *mem,
 	return r;
 }
 
+int fingerprint_digest(const struct fingerprint_request *request, size_t memory_max,
+		       struct hash *out_fingerprint)
+{
+	struct fingerprint_command reading = {0};
+	struct fingerprint_error unused;
+	struct arena mem;
+	int r;
+
+	arena_init(&mem, memory_max);
+	r = fingerprint_of(request, &mem, out_fingerprint, request->action ? &reading : NULL,
+			   &unused);
+	arena_fini(&mem);
+	return r;
+}
+
 static void add_bytes(struct making *making, const void *bytes, size_t len)
 {
 	hasher_add(&making->hasher, bytes, len);

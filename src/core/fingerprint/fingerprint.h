@@ -70,4 +70,8 @@ int fingerprint_of(const struct fingerprint_request *request, struct arena *mem,
 		   struct hash *out_fingerprint, struct fingerprint_command *out_command,
 		   struct fingerprint_error *out_error);
 
+/* Only the digest, computed in at most `memory_max` bytes of its own. Returns the same. */
+int fingerprint_digest(const struct fingerprint_request *request, size_t memory_max,
+		       struct hash *out_fingerprint);
+
 #endif

@@ -29,26 +29,6 @@ void name_hash(struct hasher *hasher, struct str name)
 		hasher_add(hasher, &(char){ascii_lower(name.at[i])}, 1);
 }
 
-int64_t hasher_end_number(struct hasher *hasher)
-{
-	uint64_t number = 0;
-	struct hash hash;
-
-	hasher_end(hasher, &hash);
-	for (size_t i = 0; i < sizeof(number); i++)
-		number = number << 8 | hash.bytes[i];
-	return (int64_t)(number >> 1 | 1);
-}
-
-int64_t hash_number(struct str text)
-{
-	struct hasher hasher;
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, text);
-	return hasher_end_number(&hasher);
-}
-
 /* The names of one vendor share their start, so only the length and the end are hashed. */
 static size_t set_of(struct str name)
 {

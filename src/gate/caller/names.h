@@ -4,7 +4,7 @@
 #ifndef GATE_NAMES_H
 #define GATE_NAMES_H
 
-#include "base/str.h"
+#include "base/hash.h"
 #include "config/settings.h"
 #include "core/name.h"
 #include "core/name_words.h"
@@ -17,12 +17,6 @@ bool name_is_routine(struct str name);
 
 /* Add `name` in lower case. */
 void name_hash(struct hasher *hasher, struct str name);
-
-/* Finish the digest and return its first bits as a positive number. */
-int64_t hasher_end_number(struct hasher *hasher);
-
-/* That number for a single text. It is odd, so never 0. */
-int64_t hash_number(struct str text);
 
 /*
  * A two-way set-associative cache of how header names were classified.

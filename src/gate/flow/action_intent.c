@@ -48,6 +48,18 @@ bool action_intent_uses_fields(const struct request *request)
 	return action && action->has_fields && !action->mutation.len && request->reading->command;
 }
 
+struct intent_request request_as_sent(const struct request *request, struct str target)
+{
+	return (struct intent_request){
+		.method = request->input.method,
+		.target = target,
+		.content_type = request_header(request, STR("Content-Type")),
+		.content_encoding = request_header(request, STR("Content-Encoding")),
+		.body = request->input.body,
+		.max_body = request->policy.max_body,
+	};
+}
+
 int action_intent_of(const struct request *request, struct intent_request sent,
 		     struct intent *out_intent)
 {
@@ -74,13 +86,7 @@ int action_intent_of(const struct request *request, struct intent_request sent,
 int action_intent_digest(const struct request *request, struct str query, struct hash *out_digest)
 {
 	bool selects_token = action_intent_add_headers(request, NULL);
-	struct intent_request sent = {
-		.method = request->input.method,
-		.content_type = request_header(request, STR("Content-Type")),
-		.content_encoding = request_header(request, STR("Content-Encoding")),
-		.body = request->input.body,
-		.max_body = request->policy.max_body,
-	};
+	struct intent_request sent = request_as_sent(request, STR(""));
 	struct intent intent;
 	struct hasher hasher;
 

@@ -18,6 +18,9 @@ enum { ACTION_INTENT_NONE = 1 };
  */
 int action_intent_digest(const struct request *request, struct str query, struct hash *out_digest);
 
+/* The input of intent_of() for the request, with `target` in place of its own. */
+struct intent_request request_as_sent(const struct request *request, struct str target);
+
 /* Does its action compare the request by its fields, and not by its body? */
 bool action_intent_uses_fields(const struct request *request);
 

@@ -155,10 +155,7 @@ static int describe(struct request *request, struct fingerprint_request *out_fac
 
 int request_unscoped_fingerprint(struct request *request, struct str query, struct hash *out)
 {
-	struct fingerprint_command reading = {0};
 	struct fingerprint_request facts;
-	struct fingerprint_error unused;
-	struct arena mem;
 	int r = describe(request, &facts);
 
 	if (r != 0)
@@ -166,10 +163,7 @@ int request_unscoped_fingerprint(struct request *request, struct str query, stru
 	facts.account = STR(ACCOUNT_ANONYMOUS);
 	facts.query = query;
 	facts.has_query = query.len > 0;
-	arena_init(&mem, request->mem->ceiling);
-	r = fingerprint_of(&facts, &mem, out, &reading, &unused);
-	arena_fini(&mem);
-	return r;
+	return fingerprint_digest(&facts, request->mem->ceiling, out);
 }
 
 bool request_matches_without_rules(const struct request *request,
@@ -184,24 +178,15 @@ bool request_matches_without_rules(const struct request *request,
 		.body = input->body,
 		.max_body = request->policy.max_body,
 	};
-	struct fingerprint_command reading = {0};
-	struct fingerprint_error unused;
 	struct hash fingerprint;
-	struct arena mem;
-	int r;
 
-	arena_init(&mem, request->mem->ceiling);
-	r = fingerprint_of(&facts, &mem, &fingerprint, &reading, &unused);
-	arena_fini(&mem);
-	return r == 0 && hash_equal(&fingerprint, &operation->fingerprint);
+	return fingerprint_digest(&facts, request->mem->ceiling, &fingerprint) == 0 &&
+	       hash_equal(&fingerprint, &operation->fingerprint);
 }
 
 int recognise_plain_fingerprint(const struct request *request, struct hash *out)
 {
-	struct fingerprint_command reading = {0};
 	struct fingerprint_request facts;
-	struct fingerprint_error unused;
-	struct arena mem;
 	int r;
 
 	*out = request->fingerprint;
@@ -211,10 +196,7 @@ int recognise_plain_fingerprint(const struct request *request, struct hash *out)
 	if (r != 0)
 		return r;
 	facts.account = request->account;
-	arena_init(&mem, request->mem->ceiling);
-	r = fingerprint_of(&facts, &mem, out, &reading, &unused);
-	arena_fini(&mem);
-	return r;
+	return fingerprint_digest(&facts, request->mem->ceiling, out);
 }
 
 /* An earlier release made the fingerprint, and the store has found that it was for this server. */

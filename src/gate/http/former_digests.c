@@ -11,8 +11,6 @@
 #include "gate/interception.h"
 #include "store/logic/alias.h"
 
-#include <endian.h>
-
 /* What the settings contributed. */
 struct declaration {
 	struct str upstream_name;
@@ -61,14 +59,13 @@ static struct hash digest_of(const struct request *request, const struct declara
 	const struct header_check as_stored = header_check_as_stored(request->headers);
 	const struct hash upstream = former_upstream_digest(declaration->upstream_name,
 							    request->owner, request->account);
-	uint64_t tenant = htobe64((uint64_t)declaration->tenant);
 	struct hasher hasher;
 	struct hash digest;
 
 	hasher_init(&hasher);
 	hasher_add(&hasher, &upstream, HASH_SIZE);
 	hasher_add(&hasher, &declaration->content, HASH_SIZE);
-	hasher_add(&hasher, &tenant, sizeof(tenant));
+	hasher_add_number(&hasher, (uint64_t)declaration->tenant);
 	hasher_add(&hasher, &is_exact, 1);
 	if (is_exact && request->input.caller.evidence.is_anonymous)
 		hasher_add_part(&hasher,

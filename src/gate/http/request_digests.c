@@ -161,18 +161,6 @@ static int read_intent(const struct request *request, const struct intent_reques
 				 : intent_of(sent, &form->intents[strictness]);
 }
 
-static struct intent_request as_sent(const struct request *request, struct str target)
-{
-	return (struct intent_request){
-		.method = request->input.method,
-		.target = target,
-		.content_type = request_header(request, STR("Content-Type")),
-		.content_encoding = request_header(request, STR("Content-Encoding")),
-		.body = request->input.body,
-		.max_body = request->policy.max_body,
-	};
-}
-
 /* Most requests have nothing that a variant leaves out, and are parsed once. */
 static int read_form(const struct request *request, struct form *form)
 {
@@ -180,8 +168,8 @@ static int read_form(const struct request *request, struct form *form)
 	bool is_in_run = interception_of(exchange) != NULL;
 	bool differs = is_in_run && request->input.caller.evidence.is_in_query;
 	struct str target = is_in_run ? exchange->full_target : request->input.target;
-	struct intent_request sent =
-		as_sent(request, differs ? without_credentials(request, target, VARIANT) : target);
+	struct intent_request sent = request_as_sent(
+		request, differs ? without_credentials(request, target, VARIANT) : target);
 
 	sent.out_was_trimmed = is_in_run ? &differs : NULL;
 	if (!sent.target.at || read_intent(request, &sent, form, VARIANT) != 0)
@@ -309,7 +297,7 @@ int request_digests_of_task(const struct request *request, struct hash *out)
 	const struct exchange *exchange = request->owner;
 	bool has_authorization = request_header(request, STR("Authorization")).len > 0;
 	struct str target = exchange->full_target;
-	const struct intent_request sent = as_sent(
+	const struct intent_request sent = request_as_sent(
 		request, has_authorization ? target : without_credentials(request, target, EXACT));
 	struct form form = {.is_declared = selects_other_headers(request) ||
 					   action_intent_uses_fields(request)};

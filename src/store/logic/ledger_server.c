@@ -11,19 +11,17 @@
 #include "store/logic/old_keys.h"
 #include "store/logic/rules.h"
 
-#include <endian.h>
 #include <inttypes.h>
 #include <stdio.h>
 
-/* Never 0, so that no delivery rewrites the alias. */
+/* This is stored, and unlike hash_number() it has no length prefix. */
 static int64_t run_of(const struct store_command *command)
 {
-	struct hash hash;
-	uint64_t run;
+	struct hasher hasher;
 
-	hash_bytes(command->attempt.run.at, command->attempt.run.len, &hash);
-	memcpy(&run, hash.bytes, sizeof(run));
-	return (int64_t)(be64toh(run) >> 1 | 1);
+	hasher_init(&hasher);
+	hasher_add(&hasher, command->attempt.run.at, command->attempt.run.len);
+	return hasher_end_number(&hasher);
 }
 
 int ledger_put_server(struct ledger *ledger, const struct store_command *command)
