@@ -77,10 +77,8 @@ static int count_attempts(struct ledger *ledger, struct store_operation *record)
 {
 	int r = ledger_count_attempts(ledger, record);
 
-	if (r == 0 && record->epoch)
-		r = ledger->rows->attempt_forwarded(ledger, id_op(&record->id), &record->forwarded);
-	if (r == 0 && record->attempts > 1)
-		r = ledger->rows->attempt_stopped(ledger, id_op(&record->id), &record->stopped);
+	if (r == 0 && (record->epoch || record->attempts > 1))
+		r = ledger->rows->attempt_totals(ledger, record);
 	if (record->epoch && !record->forwarded && record->attempts > STORE_HISTORY_MAX)
 		record->forwarded = record->state == STATE_COMPLETED || record->was_uncertain;
 	return r;

@@ -202,10 +202,8 @@ struct row_ops {
 	int (*attempt_end)(struct ledger *ledger, int64_t op, uint32_t n, enum outcome outcome);
 	/* STORE_ABSENT if there is no such attempt. */
 	int (*attempt_amend)(struct ledger *ledger, const struct store_amendment *amendment);
-	/* Counts those that were forwarded. */
-	int (*attempt_forwarded)(struct ledger *ledger, int64_t op, uint32_t *out_count);
-	/* Counts clients' attempts after the first that were not sent. */
-	int (*attempt_stopped)(struct ledger *ledger, int64_t op, uint32_t *out_count);
+	/* Sets record->forwarded and record->stopped. record->attempts must be set. */
+	int (*attempt_totals)(struct ledger *ledger, struct store_operation *record);
 	/* Deletes attempts 2 to `n`, except the forwarded ones, which are only no longer listed. */
 	int (*attempt_trim)(struct ledger *ledger, int64_t op, uint32_t n);
 

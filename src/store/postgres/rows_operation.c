@@ -369,8 +369,9 @@ static int attempt_trim(struct ledger *ledger, int64_t op, uint32_t n)
 		PG_VALUES(PG(op), PG(n), PG_NUM(STORE_HISTORY_MAX), PG_NUM(OUTCOMES_FORWARDED)));
 }
 
-static int attempt_forwarded(struct ledger *ledger, int64_t op, uint32_t *out_count)
+static int attempt_totals(struct ledger *ledger, struct store_operation *record)
 {
+	int64_t op = id_op(&record->id);
 	int r;
 	const struct pg_operation *row = pg_operation(ledger, op, &r);
 	uint32_t first;
@@ -378,23 +379,16 @@ static int attempt_forwarded(struct ledger *ledger, int64_t op, uint32_t *out_co
 	if (!row)
 		return r;
 	first = row->first.sends && OUTCOMES_FORWARDED >> row->first.outcome & 1;
-	*out_count = 0;
-	if (row->record.epoch > row->first.sends) /* a later attempt was sent */
+	record->forwarded = record->stopped = 0;
+	if (record->attempts > 1 || row->record.epoch > row->first.sends)
 		r = pg_get(&pg_of(ledger)->writer.db,
-			   "SELECT count(*) FROM counterfoil.attempt"
-			   " WHERE op = $1 AND sends & ($2 >> outcome::integer) <> 0",
-			   PG_VALUES(PG(op), PG_NUM(OUTCOMES_FORWARDED)),
-			   PG_VALUES(PG(*out_count)));
-	*out_count += first;
+			   "SELECT count(*) FILTER (WHERE sends & ($2 >> outcome::integer) <> 0),"
+			   " count(*) FILTER (WHERE sends = 0 AND actor = $3)"
+			   " FROM counterfoil.attempt WHERE op = $1",
+			   PG_VALUES(PG(op), PG_NUM(OUTCOMES_FORWARDED), PG_NUM(ACTOR_CALLER)),
+			   PG_VALUES(PG(record->forwarded), PG(record->stopped)));
+	record->forwarded += first;
 	return r;
-}
-
-static int attempt_stopped(struct ledger *ledger, int64_t op, uint32_t *out_count)
-{
-	return pg_get(&pg_of(ledger)->writer.db,
-		      "SELECT count(*) FROM counterfoil.attempt"
-		      " WHERE op = $1 AND sends = 0 AND actor = $2",
-		      PG_VALUES(PG(op), PG_NUM(ACTOR_CALLER)), PG_VALUES(PG(*out_count)));
 }
 
 int pg_remove_answer(struct ledger *ledger, int64_t op)
@@ -428,7 +422,6 @@ void pg_operation_rows(struct row_ops *rows)
 	rows->attempt_run = attempt_run;
 	rows->attempt_end = attempt_end;
 	rows->attempt_amend = attempt_amend;
-	rows->attempt_forwarded = attempt_forwarded;
-	rows->attempt_stopped = attempt_stopped;
+	rows->attempt_totals = attempt_totals;
 	rows->attempt_trim = attempt_trim;
 }

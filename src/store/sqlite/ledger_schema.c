@@ -283,10 +283,10 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 			      " AND EXISTS(SELECT 1 FROM operation WHERE op = ?1 AND random = ?2)",
 	[SQL_ATTEMPT_TRIM] = "DELETE FROM attempt WHERE op = ?1 AND n > 1 AND n <= ?2"
 			     " AND NOT (sends & (?3 >> outcome))",
-	[SQL_ATTEMPT_FORWARDED] =
-		"SELECT count(*) FROM attempt WHERE op = ?1 AND sends & (?2 >> outcome)",
-	[SQL_ATTEMPT_STOPPED] = "SELECT count(*) FROM attempt WHERE op = ?1 AND n > 1 AND NOT sends"
-				" AND substr(remark, 1, 1) IN ('', '0')", /* ACTOR_CALLER */
+	[SQL_ATTEMPT_TOTALS] = "SELECT count(*) FILTER (WHERE sends & (?2 >> outcome)),"
+			       " count(*) FILTER (WHERE n > 1 AND NOT sends"
+			       " AND substr(remark, 1, 1) IN ('', '0'))" /* ACTOR_CALLER */
+			       " FROM attempt WHERE op = ?1",
 	[SQL_ATTEMPT_LIST] =
 		"SELECT at_ms, iif(n = 1 AND (SELECT first_created FROM operation WHERE op = ?1),"
 		" 1, outcome)," /* OUTCOME_CREATED */

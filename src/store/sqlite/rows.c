@@ -286,15 +286,11 @@ static int attempt_trim(struct ledger *ledger, int64_t op, uint32_t n)
 	return RUN(ledger, SQL_ATTEMPT_TRIM, COL(op), COL(n), NUM(OUTCOMES_FORWARDED));
 }
 
-static int attempt_forwarded(struct ledger *ledger, int64_t op, uint32_t *out_count)
+static int attempt_totals(struct ledger *ledger, struct store_operation *record)
 {
-	return sql_get(ledger, SQL_ATTEMPT_FORWARDED, CELLS(COL(op), NUM(OUTCOMES_FORWARDED)), NULL,
-		       CELLS(COL(*out_count)));
-}
-
-static int attempt_stopped(struct ledger *ledger, int64_t op, uint32_t *out_count)
-{
-	return GET(ledger, SQL_ATTEMPT_STOPPED, op, COL(*out_count));
+	return sql_get(ledger, SQL_ATTEMPT_TOTALS,
+		       CELLS(NUM(id_op(&record->id)), NUM(OUTCOMES_FORWARDED)), NULL,
+		       CELLS(COL(record->forwarded), COL(record->stopped)));
 }
 
 static int rule_insert(struct ledger *ledger, int64_t op, const struct ledger_rule *rule)
@@ -554,8 +550,7 @@ const struct row_ops sqlite_rows = {
 	.attempt_run = attempt_run,
 	.attempt_end = attempt_end,
 	.attempt_amend = attempt_amend,
-	.attempt_forwarded = attempt_forwarded,
-	.attempt_stopped = attempt_stopped,
+	.attempt_totals = attempt_totals,
 	.attempt_trim = attempt_trim,
 	.rule_insert = rule_insert,
 	.rule_get = rule_get,
