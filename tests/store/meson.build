@@ -42,6 +42,9 @@ test('store audit index', executable('test_store_audit_index', 'test_audit_index
 test('store purge', executable('test_store_purge', 'test_purge.c', 'logged.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
+test('store aliases', executable('test_store_aliases', 'test_aliases.c', 'logged.c',
+  dependencies: store_dep), suite: 'store', timeout: 60)
+
 test('store published', executable('test_store_published', 'test_published.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
