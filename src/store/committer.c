@@ -27,7 +27,7 @@ enum {
 	PURGES_PER_BATCH = 2, /* they delete more than a full batch creates */
 };
 
-static void *run(void *argument);
+static void *run(void *store);
 static bool take(struct store *store, struct chain *out_batch, struct chain *out_refused);
 static void serve(struct store *store, struct chain *batch);
 static void commit_changes(struct store *store, struct chain *changes);
@@ -221,26 +221,32 @@ static void serve_busy(struct store *store)
 	store->engine->kind->tidy(store->engine);
 }
 
-static void *run(void *argument)
+bool committer_step(struct store *store)
 {
-	struct store *store = argument;
 	struct chain batch, refused;
 	struct store_command *command;
 
-	pthread_setname_np(pthread_self(), "store");
-	while (take(store, &batch, &refused)) {
-		while ((command = chain_take(&refused))) {
-			command->result = FAIL_LIMIT;
-			answer(store, command);
-		}
-		wake_inboxes(store);
-		serve(store, &batch);
-		for (int i = 0; i < PURGES_PER_BATCH && store->purges.count; i++)
-			commit_alone(store, chain_take(&store->purges));
-		store->engine->kind->tidy(store->engine);
-		if (busy_due_ms(store) == 0)
-			serve_busy(store);
+	if (!take(store, &batch, &refused))
+		return false;
+	while ((command = chain_take(&refused))) {
+		command->result = FAIL_LIMIT;
+		answer(store, command);
 	}
+	wake_inboxes(store);
+	serve(store, &batch);
+	for (int i = 0; i < PURGES_PER_BATCH && store->purges.count; i++)
+		commit_alone(store, chain_take(&store->purges));
+	store->engine->kind->tidy(store->engine);
+	if (busy_due_ms(store) == 0)
+		serve_busy(store);
+	return true;
+}
+
+static void *run(void *store)
+{
+	pthread_setname_np(pthread_self(), "store");
+	while (committer_step(store))
+		;
 	return NULL;
 }
 
@@ -249,13 +255,15 @@ static int64_t sooner(int64_t a_ms, int64_t b_ms)
 	return a_ms < 0 || (b_ms >= 0 && b_ms < a_ms) ? b_ms : a_ms;
 }
 
-/* Milliseconds until there is something to do without a command; -1: never. */
-static int64_t due_ms(const struct store *store)
+int64_t committer_due_ms(const struct store *store)
 {
-	int64_t notes_ms = deferred_due_ms(store);
-	int64_t tidy_ms = store->engine->kind->tidy_due_ms(store->engine);
+	int64_t tidy_ms;
 
-	return store->purges.count ? 0 : sooner(sooner(notes_ms, tidy_ms), busy_due_ms(store));
+	if (store->queue.count || store->refused.count || store->new_notes.count ||
+	    store->purges.count)
+		return 0;
+	tidy_ms = store->engine->kind->tidy_due_ms(store->engine);
+	return sooner(sooner(deferred_due_ms(store), tidy_ms), busy_due_ms(store));
 }
 
 /* No client waits for a delivery mark, so it can share the fsync of the client's next claim. */
@@ -302,9 +310,8 @@ static bool take(struct store *store, struct chain *out_batch, struct chain *out
 	pthread_mutex_lock(&store->lock);
 	if (store->engine->is_shared) /* other gateways change the counts too */
 		store->engine->kind->count(store->engine, store->stats.open);
-	while (!store->queue.count && !store->refused.count && !store->new_notes.count &&
-	       (!store->is_closing || store->busy.count) && due_ms(store) != 0)
-		wait_for_work(store, due_ms(store));
+	while ((!store->is_closing || store->busy.count) && committer_due_ms(store) != 0)
+		wait_for_work(store, committer_due_ms(store));
 	if (has_only_deliveries(store))
 		wait_for_work(store, DELIVERY_WAIT_MS);
 	chain_move(out_refused, &store->refused);

@@ -55,6 +55,12 @@ struct store {
 /* committer.c: wakes the store thread. Any thread, under the lock. */
 void committer_wake(struct store *store);
 
+/* Waits for one batch and serves it. False: the store has closed. The simulator calls it too. */
+bool committer_step(struct store *store);
+
+/* Milliseconds until committer_step() has work; -1: not before the next command. Under the lock. */
+int64_t committer_due_ms(const struct store *store);
+
 /* deferred.c: history that is written with a later batch. Store thread, unless noted. */
 
 /* Any thread. */
