@@ -1,0 +1,312 @@
+/*
+ * What every client does: it works through its steps, retries, and follows the advice in each
+ * refusal as docs/guide/clients.md describes. Its kind turns that into messages.
+ */
+#include "world.h"
+
+enum { TRIES_MAX = 40, RECONNECT_MS = 10, ITEMS_PER_CLIENT = 10 };
+
+static void begin_step(void *argument);
+static void send_attempt(void *argument);
+
+static struct step_state *state_of(const struct client *client)
+{
+	return &world.steps[step_number(client->step)];
+}
+
+static void go_to(struct client *client, const struct line *step)
+{
+	client->step = step->level == LEVEL_STEP ? step : NULL;
+	if (client->step)
+		event_after(step->option[PAUSE] * MS + jitter(), begin_step, client);
+	else
+		world.pending--;
+}
+
+void client_start(const struct line *line)
+{
+	static const char *const names[CLIENTS_MAX] = {"alice", "bob", "carol"};
+	int index = world.client_count++;
+
+	world.clients[index] = (struct client){
+		.kind = line->kind,
+		.line = line,
+		.name = names[index],
+		.index = index,
+		.account = line->option[SAME_ACCOUNT] ? 0 : index,
+		.has_task = line->option[TASK] && line->kind->has_tasks,
+	};
+	world.pending++;
+	go_to(&world.clients[index], line + 1);
+}
+
+bool client_can_use(const struct client_kind *kind, const struct endpoint *route)
+{
+	return kind->calls_tools == !route->method;
+}
+
+/* Clients of one account never send equal requests, which nobody could tell from retries. */
+static struct write *find_write(struct client *client)
+{
+	const struct endpoint *route = client->step->route;
+	int item = client->step->option[ITEM] % ITEMS_PER_CLIENT +
+		   (client->index - client->account) * ITEMS_PER_CLIENT;
+	struct write *write = world.writes;
+
+	for (; write < world.writes + world.write_count; write++) {
+		if (write->client == client && write->route == route && write->item == item)
+			return write;
+	}
+	world.write_count++;
+	*write = (struct write){client, route, item,
+				text_of("%s's %s(%d)", client->name, route->name, item).at};
+	return write;
+}
+
+static int key_number(const struct client *client)
+{
+	return client->step->option[KEY]
+		       ? state_of(client)->key_version * LINES_MAX + step_number(client->step)
+		       : 0;
+}
+
+const char *client_request_id(const struct client *client)
+{
+	return text_of("sent-at-%d-with-key-%d", (int)now(), key_number(client)).at;
+}
+
+struct str client_key(const struct client *client)
+{
+	uint64_t state = (uint64_t)key_number(client);
+	char key[] = "xxxxxxxx-xxxx-4xxx-axxx-xxxxxxxxxxxx";
+
+	if (!client->step->option[KEY])
+		return STR("");
+	for (char *digit = strchr(key, 'x'); digit; digit = strchr(digit, 'x'))
+		*digit = "0123456789abcdef"[random_below(&state, 16)];
+	return text_of("%s", key);
+}
+
+static void stop_waiting(struct client *client)
+{
+	client->is_waiting = false;
+	client->write->last_active = now();
+	event_cancel(client_leave, client);
+}
+
+static void abandon(struct client *client)
+{
+	struct str unread = client->connection ? client->connection->input : STR("");
+
+	stop_waiting(client);
+	note_incident(client->write, effect_next_in(&unread) ? RESULT_DISCARDED : CLIENT_LEFT);
+	client->write->left = now();
+}
+
+void client_disconnect(struct client *client)
+{
+	socket_close(client->connection);
+	client->connection = NULL;
+}
+
+static void restart_task(void *argument)
+{
+	struct client *client = argument;
+
+	trace(client->name, "is killed, and starts its task again with a new token");
+	count("client: restarts its task");
+	if (client->is_waiting)
+		abandon(client);
+	event_cancel(begin_step, client);
+	event_cancel(send_attempt, client);
+	operator_dismiss(client);
+	client_disconnect(client);
+	run_end(client);
+	client->run++;
+	client->token++;
+	world.pending -= client->step != NULL;
+	go_to(client, client->line + 1);
+}
+
+/* docs/guide/tasks.md, "What a task remembers". A restarted task asks for the others anew. */
+static bool is_creation(const struct endpoint *route)
+{
+	return route->kind == GUARDED || (route->kind == REPEATABLE && route->method);
+}
+
+static void begin_step(void *argument)
+{
+	struct client *client = argument;
+	struct step_state *state = state_of(client);
+
+	client->write = find_write(client);
+	client->step_began = now();
+	client->tries = 0;
+	client->is_querying = false;
+	if (!state->write && client->has_task && client->step->option[RESTART]) {
+		world.pending++;
+		event_after(client->step->option[RESTART] * MS, restart_task, client);
+	}
+	if (!state->write || !is_creation(client->step->route)) {
+		state->ordinal = ++client->write->intended;
+		state->key_version++;
+	}
+	state->write = client->write;
+	trace(client->name, "wants %s%s, execution %d", client->write->name,
+	      client->step->option[KEY] ? " with a key" : "", state->ordinal);
+	send_attempt(client);
+}
+
+static void begin_attempt(struct client *client)
+{
+	static const struct line no_faults;
+	int number = client->is_querying ? 0 : ++state_of(client)->attempts;
+
+	client->attempt = number && number < line_skip(client->step) - client->step
+				  ? client->step + number
+				  : &no_faults;
+	client->is_waiting = true;
+	if (++client->tries > TRIES_MAX)
+		report_stuck(client);
+	if (client->is_querying)
+		return;
+	client->sent = client->write->last_active = now();
+	client->write->attempts++;
+	history_inject(client);
+}
+
+static void send_attempt(void *argument)
+{
+	struct client *client = argument;
+
+	if (world.has_gateway && !gateway_is_ready()) {
+		event_after(RECONNECT_MS * MS, send_attempt, client);
+		return;
+	}
+	begin_attempt(client);
+	trace(client->name, "%s",
+	      client->is_querying ? "asks for the status"
+	      : client->tries > 1 ? "sends it again"
+				  : "sends it");
+	if (client->is_querying)
+		client->kind->query(client);
+	else
+		client->kind->send(client);
+}
+
+void client_retry(struct client *client, int64_t delay)
+{
+	client->is_querying = false;
+	if (client->step->option[GIVE_UP] && client->step->route->kind == IDEMPOTENT) {
+		trace(client->name, "gives up");
+		go_to(client, line_skip(client->step));
+		return;
+	}
+	event_after(delay + client->attempt->option[BACKOFF] * MS + jitter(), send_attempt, client);
+}
+
+void client_leave(void *argument)
+{
+	struct client *client = argument;
+
+	trace(client->name, "%s",
+	      client->connection->input.len ? "leaves without reading the response" : "times out");
+	count("client: leaves");
+	abandon(client);
+	client->kind->leave(client);
+	client_retry(client, 0);
+}
+
+void client_lose(struct client *client)
+{
+	client_disconnect(client);
+	if (!client->is_waiting)
+		return;
+	trace(client->name, "loses its connection");
+	stop_waiting(client);
+	client_retry(client, 0);
+}
+
+bool client_lacks(const struct client *client, const struct effect *effect)
+{
+	if (!effect || effect->write != client->write)
+		return false;
+	return !effect->result_of ||
+	       (effect->run != client->run && is_creation(client->step->route));
+}
+
+void client_finish_step(struct client *client, struct effect *effect)
+{
+	effect->result_of = client->step;
+	effect->run = client->run;
+	go_to(client, line_skip(client->step));
+}
+
+/* A hold quotes the earlier result, from which the client can tell a retry from a second write. */
+static void handle_stop(struct client *client)
+{
+	struct effect *quoted = client->reply.effect;
+
+	if (client_lacks(client, quoted)) {
+		trace(client->name, "takes the quoted result");
+		client_finish_step(client, quoted);
+	} else if (quoted && client->kind->confirm && client->kind->confirm(client)) {
+		trace(client->name, "confirms the repeat");
+		count("client: confirms a repeat");
+		begin_attempt(client);
+	} else {
+		operator_call(client);
+	}
+}
+
+static bool advises(const struct reply *reply, const char *advice)
+{
+	return str_equal(reply->advice, str_from(advice));
+}
+
+static void follow_advice(struct client *client, const struct reply *reply)
+{
+	bool has_key = client->step->option[KEY];
+	bool is_final_error = !reply->advice.len && str_equal(reply->state, STR("failed"));
+	bool is_harmless = client->step->route->kind <= IDEMPOTENT;
+
+	if (advises(reply, "new_key") || (is_final_error && is_harmless)) {
+		state_of(client)->key_version++;
+		client_retry(client, 0);
+	} else if (is_final_error && (has_key || client->kind->calls_tools)) {
+		operator_call(client);
+	} else if (!reply->advice.len || advises(reply, "wait") || advises(reply, "same_key")) {
+		client_retry(client, (int64_t)reply->after_s * SECOND);
+	} else if ((is_harmless && !has_key) || (client->is_querying && advises(reply, "stop"))) {
+		client_retry(client, 0);
+	} else if (advises(reply, "query") && client->kind->query && reply->operation.len) {
+		event_after(client->is_querying ? (int64_t)reply->after_s * SECOND : 0,
+			    send_attempt, client);
+		client->is_querying = true;
+	} else {
+		handle_stop(client);
+	}
+}
+
+void client_receive(struct client *client, const struct reply *reply)
+{
+	struct str label = reply->problem.len ? reply->problem : reply->outcome;
+
+	stop_waiting(client);
+	trace(client->name, "gets %s%s%.*s%s%s", reply->status, label.len ? " " : "",
+	      STR_ARG(label), reply->effect ? text_of(", effect %d", reply->effect->id).at : "",
+	      reply->advice.len ? text_of(", advice: %.*s", STR_ARG(reply->advice)).at : "");
+	if (label.len)
+		count(text_of("response: %.*s", STR_ARG(label)).at);
+	if (client->is_querying && str_equal(reply->problem, STR("not-found"))) {
+		operator_call(client); /* the operation belongs to an earlier token */
+		return;
+	}
+	client->reply = *reply;
+	if (!check_reply(client, reply))
+		client_retry(client, 0);
+	else if (reply->is_success)
+		client_finish_step(client, reply->effect);
+	else
+		follow_advice(client, reply);
+}

@@ -1,0 +1,190 @@
+/* Runs a script without the gateway and then with it, injects its faults, and shrinks failures. */
+#include "world.h"
+
+#include <stdio.h>
+
+enum { DOWNTIME_MS = 30, AFTERMATH_MS = 300, HISTORY_MAX_S = 600, SHRINK_SCHEDULES = 12 };
+
+struct world world;
+
+void counters_add(struct counters *counters, const char *name, uint64_t value)
+{
+	struct counter *counter = counters->list;
+
+	while (counter->value && strcmp(counter->name, name) != 0)
+		counter++;
+	require(counter < &counters->list[COUNTERS_MAX - 1]);
+	snprintf(counter->name, sizeof(counter->name), "%s", name);
+	counter->value += value;
+}
+
+void count(const char *name)
+{
+	if (world.counters)
+		counters_add(world.counters, name, 1);
+}
+
+static void note_for_all_writes(enum incident incident)
+{
+	for (int i = 0; i < world.write_count; i++)
+		note_incident(&world.writes[i], incident);
+}
+
+static void restart_gateway(void *unused)
+{
+	trace("gateway", "starts again");
+	gateway_start();
+	world.is_gateway_down = false;
+	world.pending--;
+}
+
+static void crash_gateway(void *unused)
+{
+	if (world.is_gateway_down)
+		return;
+	trace("fault", "the gateway is killed");
+	count("fault: crash");
+	gateway_crash();
+	note_for_all_writes(GATEWAY_FAILED);
+	world.is_gateway_down = true;
+	world.pending++;
+	event_after(DOWNTIME_MS * MS, restart_gateway, NULL);
+}
+
+static void step_clock(int step_ms)
+{
+	trace("fault", "the wall clock steps by %d ms", step_ms);
+	count("fault: clock step");
+	clock_step_wall(step_ms);
+	world.clock_offset_ms += step_ms;
+	if (world.clock_offset_ms + now() / MS >= REPEAT_WINDOW_MS)
+		note_for_all_writes(WINDOW_PASSED);
+}
+
+void history_inject(struct client *client)
+{
+	const int *option = client->attempt->option;
+
+	client->write->faults = client->attempt;
+	world.is_upstream_unreachable = option[UNREACHABLE];
+	if (option[TIMEOUT])
+		event_after(option[TIMEOUT] * MS, client_leave, client);
+	if (option[NEW_TOKEN] && !client->kind->calls_tools) {
+		trace(client->name, "has a new token");
+		count("client: changes its token");
+		client->token++;
+		note_incident(client->write, TOKEN_CHANGED);
+	}
+	if (!world.has_gateway)
+		return;
+	if (option[CRASH])
+		event_after(option[CRASH] * MS / 10, crash_gateway, NULL);
+	if (option[CLOCK_FORWARD] != option[CLOCK_BACK])
+		step_clock(option[CLOCK_FORWARD] - option[CLOCK_BACK]);
+	for (int trap = 0; trap < TRAP_COUNT; trap++) {
+		if (option[FIRST_TRAP + trap])
+			trap_set((enum trap)trap, option[FIRST_TRAP + trap], option[SKIP]);
+	}
+}
+
+/* Goes on for a while after the clients have finished, in case the gateway still sends something.
+ */
+static void run_events(void)
+{
+	int64_t last_busy = 0;
+
+	while (!world.violation && now() < (int64_t)HISTORY_MAX_S * SECOND && events_step()) {
+		if (world.pending || traps_active_until() >= now())
+			last_busy = now();
+		else if (now() - last_busy > AFTERMATH_MS * MS)
+			return;
+	}
+}
+
+static void play(const struct script *script, uint64_t seed, bool has_gateway,
+		 struct counters *counters)
+{
+	world = (struct world){.script = script, .has_gateway = has_gateway, .counters = counters};
+	events_reset(seed);
+	sockets_reset();
+	traps_reset();
+	if (has_gateway) {
+		database_restore();
+		gateway_start();
+	}
+	for (const struct line *line = script->lines; line->level; line = line_skip(line))
+		client_start(line);
+	run_events();
+	for (struct client *client = world.clients; client < world.clients + world.client_count;
+	     client++) {
+		if (client->step && client->write && !world.violation)
+			report_stuck(client);
+		count(text_of("clients of kind %s", client->kind->name).at);
+		operator_dismiss(client);
+		run_end(client);
+	}
+	if (has_gateway)
+		gateway_crash();
+}
+
+const char *history_run(const struct script *script, uint64_t seed, enum verbosity verbosity,
+			struct counters *counters)
+{
+	static struct write direct[LINES_MAX];
+
+	trace_reset(PRINT_NOTHING);
+	play(script, seed, false, NULL);
+	if (world.violation)
+		die("the script does not finish even without the gateway");
+	memcpy(direct, world.writes, (size_t)world.write_count * sizeof(*direct));
+	trace_reset(verbosity);
+	play(script, seed, true, counters);
+	for (int i = 0; i < world.write_count && !world.violation; i++) {
+		const struct write *write = &world.writes[i], *same = direct;
+
+		while (same->client != write->client || same->route != write->route ||
+		       same->item != write->item)
+			same++;
+		check_against_direct(write, same);
+	}
+	return world.violation;
+}
+
+/* A smaller script has another schedule, so it gets several seeds. */
+static bool still_violates(const struct script *script, const char *property, uint64_t *seed)
+{
+	for (uint64_t i = 0; i < SHRINK_SCHEDULES; i++) {
+		if (history_run(script, *seed + i, PRINT_NOTHING, NULL) == property) {
+			*seed += i;
+			return true;
+		}
+	}
+	return false;
+}
+
+uint64_t history_shrink(struct script *script, uint64_t seed)
+{
+	const char *property = history_run(script, seed, PRINT_NOTHING, NULL);
+
+	for (int i = LINES_MAX - 1; i >= 0; i--) {
+		struct script smaller = *script;
+		const struct line *rest = line_skip(&script->lines[i]);
+
+		if (!script->lines[i].level)
+			continue;
+		memcpy(&smaller.lines[i], rest,
+		       (size_t)(script->lines + LINES_MAX + 1 - rest) * sizeof(*rest));
+		if (still_violates(&smaller, property, &seed))
+			*script = smaller;
+	}
+	for (struct line *line = script->lines; line->level; line++) {
+		for (int i = 0; i < OPTION_COUNT; i++) {
+			int value = line->option[i];
+
+			line->option[i] = 0;
+			if (value && !still_violates(script, property, &seed))
+				line->option[i] = value;
+		}
+	}
+	return seed;
+}

@@ -1,0 +1,135 @@
+/* HTTP clients: one that uses the gateway's listener, and one under `counterfoil run`. */
+#include "world.h"
+
+/* A body on its way. The network still delivers it after its client has left. */
+struct upload {
+	struct socket *socket;
+	struct write *write;
+	struct str body;
+};
+
+static void read_reply(const struct client *client, struct str response, struct reply *out)
+{
+	struct str body = http_body(response), rest = body;
+	int status = http_status(response);
+
+	*out = (struct reply){
+		.text = response,
+		.status = text_of("%d", status).at,
+		.is_success = !client->is_querying && (status == 200 || status == 201),
+		.effect = effect_next_in(&rest),
+		.outcome = http_header(response, "Operation-Outcome"),
+		.problem = str_after(unquoted(SPAN_AT(body, "type")), STR(":problem:")),
+	};
+	reply_read_advice(body, out);
+}
+
+static void on_response(void *argument)
+{
+	struct socket *socket = argument;
+	struct client *client = socket->owner;
+	struct str response;
+	struct reply reply;
+
+	if (socket != client->connection)
+		return;
+	if (socket->input.len && client->attempt->option[DISCARD]) {
+		client_leave(client);
+		return;
+	}
+	response = http_take(socket);
+	if (response.len) {
+		if (!client->line->option[KEEP_ALIVE] || socket->has_eof || socket->holders > 1)
+			client_disconnect(client);
+		read_reply(client, response, &reply);
+		client_receive(client, &reply);
+	} else if (socket->has_eof) {
+		client_lose(client);
+	}
+}
+
+static void open_connection(struct client *client)
+{
+	client->connection = socket_pair(on_response, client);
+	if (!world.has_gateway)
+		upstream_accept(client->connection->peer);
+	else if (client->kind == &run_client)
+		run_hand_over(client, client->connection->peer);
+	else
+		gateway_accept(client->connection->peer);
+}
+
+static void send_head(struct client *client, const char *method, const char *path,
+		      const char *headers)
+{
+	if (!client->connection)
+		open_connection(client);
+	socket_write(client->connection,
+		     text_of("%s /%s HTTP/1.1\r\nHost: " UPSTREAM_HOST "\r\n"
+			     "Authorization: Bearer account-%d-token-%d\r\n%s\r\n",
+			     method, path, client->account, client->token, headers));
+}
+
+static void finish_upload(void *argument)
+{
+	const struct upload *upload = argument;
+
+	trace("network", "delivers a delayed body of %s", upload->write->name);
+	upload->write->uploads--;
+	upload->write->last_active = now();
+	socket_write(upload->socket, upload->body);
+	socket_close(upload->socket);
+	world.pending--;
+}
+
+static void send_body(struct client *client, struct str body)
+{
+	struct upload *upload = scratch(sizeof(*upload));
+
+	if (!client->attempt->option[SLOW_UPLOAD]) {
+		socket_write(client->connection, body);
+		return;
+	}
+	*upload = (struct upload){client->connection, client->write, body};
+	client->write->uploads++;
+	upload->socket->holders++;
+	world.pending++;
+	event_after(client->attempt->option[SLOW_UPLOAD] * MS, finish_upload, upload);
+}
+
+static void send_request(struct client *client)
+{
+	const struct write *write = client->write;
+	struct str key = client_key(client);
+	struct str body = write->route->has_timestamp ? text_of("{\"item\":%d,\"at\":%d}",
+								write->item, write->attempts % 2)
+						      : text_of("{\"item\":%d}", write->item);
+	struct str headers = text_of("Content-Type: application/json\r\nContent-Length: %zu\r\n"
+				     "X-Request-Id: %s\r\nCounterfoil-Step: %d\r\n%s",
+				     body.len, client_request_id(client), step_number(client->step),
+				     key.len ? text_of("Idempotency-Key: %s\r\n", key.at).at : "");
+
+	send_head(client, write->route->method, write->route->name, headers.at);
+	send_body(client, body);
+}
+
+static void query(struct client *client)
+{
+	send_head(client, "GET",
+		  text_of(".counterfoil/operations/%.*s", STR_ARG(client->reply.operation)).at, "");
+}
+
+const struct client_kind http_client = {
+	.name = "http",
+	.send = send_request,
+	.leave = client_disconnect,
+	.query = query,
+};
+
+const struct client_kind run_client = {
+	.name = "run",
+	.has_tasks = true,
+	.send = send_request,
+	.leave = client_disconnect,
+	.query = query,
+};

@@ -1,0 +1,132 @@
+/*
+ * The database, which outlives each gateway and is emptied before each history.
+ *
+ * Opening SQLite and compiling the statements would take longer than a history. So all gateways of
+ * a process get the same in-memory connection and statements. A crash comes between transactions;
+ * tests/store covers crashes within one.
+ */
+#include "machine.h"
+
+#include "store/postgres/postgres.h"
+
+#include <libpq-fe.h>
+#include <sqlite3.h>
+
+enum { STATEMENTS_MAX = 512, LEASE_MS = 3600 * 1000 };
+
+static const char *postgres_url;
+static sqlite3 *database;
+static sqlite3_stmt *compiled[STATEMENTS_MAX], *restoring[STATEMENTS_MAX];
+static int compiled_count, restoring_count;
+
+WRAPPED(sqlite3_open_v2);
+int __wrap_sqlite3_open_v2(const char *path, sqlite3 **out, int flags, const char *vfs)
+{
+	if (!database)
+		require(__real_sqlite3_open_v2(":memory:", &database, flags, vfs) == SQLITE_OK);
+	*out = database;
+	return SQLITE_OK;
+}
+
+/* Repeating a pragma would invalidate the compiled statements. */
+WRAPPED(sqlite3_exec);
+int __wrap_sqlite3_exec(sqlite3 *db, const char *sql, sqlite3_callback on_row, void *owner,
+			char **out_error)
+{
+	if (restoring_count && str_starts_with(str_from(sql), STR("PRAGMA")))
+		return SQLITE_OK;
+	return __real_sqlite3_exec(db, sql, on_row, owner, out_error);
+}
+
+WRAPPED(sqlite3_prepare_v3);
+int __wrap_sqlite3_prepare_v3(sqlite3 *db, const char *sql, int len, unsigned flags,
+			      sqlite3_stmt **out, const char **out_tail)
+{
+	static const char *sources[STATEMENTS_MAX];
+
+	for (int i = 0; i < compiled_count; i++) {
+		if (sources[i] == sql) {
+			*out = compiled[i];
+			return sqlite3_reset(*out);
+		}
+	}
+	require(compiled_count < STATEMENTS_MAX);
+	require(__real_sqlite3_prepare_v3(db, sql, len, flags, out, out_tail) == SQLITE_OK);
+	sources[compiled_count] = sql;
+	compiled[compiled_count++] = *out;
+	return SQLITE_OK;
+}
+
+/* No thread renews the lease. The instance's name lets a restarted gateway take over at once. */
+WRAPPED(store_open_sqlite);
+int __wrap_store_open_sqlite(const char *path, const struct store_options *options,
+			     const struct env *env, struct log *log, struct store **out_store,
+			     uint64_t *out_interrupted, char *why, size_t why_size)
+{
+	const struct pg_options postgres = {.url = postgres_url,
+					    .vault = options->vault,
+					    .lease_ms = LEASE_MS,
+					    .instance = STR("simulation")};
+
+	if (postgres_url)
+		return store_open_postgres(&postgres, env, log, out_store, out_interrupted, why,
+					   why_size);
+	return __real_store_open_sqlite(path, options, env, log, out_store, out_interrupted, why,
+					why_size);
+}
+
+void database_use_postgres(const char *url)
+{
+	postgres_url = url;
+}
+
+static void add_restoring(struct str sql)
+{
+	require(restoring_count < STATEMENTS_MAX);
+	require(sqlite3_prepare_v2(database, sql.at, -1, &restoring[restoring_count++], NULL) ==
+		SQLITE_OK);
+}
+
+static int save_table(void *unused, int count, char **row, char **columns)
+{
+	struct str copy = text_of("CREATE TABLE saved.%s AS SELECT * FROM main.%s", row[0], row[0]);
+
+	require(sqlite3_exec(database, copy.at, NULL, NULL, NULL) == SQLITE_OK);
+	add_restoring(text_of("DELETE FROM main.%s", row[0]));
+	add_restoring(text_of("INSERT INTO main.%s SELECT * FROM saved.%s", row[0], row[0]));
+	return 0;
+}
+
+void database_save(void)
+{
+	const char *tables = "ATTACH ':memory:' AS saved; SELECT name FROM main.sqlite_schema "
+			     "WHERE type = 'table'";
+
+	if (postgres_url)
+		return;
+	add_restoring(STR("BEGIN"));
+	require(sqlite3_exec(database, tables, save_table, NULL, NULL) == SQLITE_OK);
+	add_restoring(STR("COMMIT"));
+}
+
+static void drop_postgres_schema(void)
+{
+	PGconn *connection = PQconnectdb(postgres_url);
+	PGresult *result = PQexec(
+		connection, "SET client_min_messages = error; DROP SCHEMA counterfoil CASCADE");
+
+	if (PQresultStatus(result) != PGRES_COMMAND_OK)
+		die("cannot empty the database: %s", PQerrorMessage(connection));
+	PQclear(result);
+	PQfinish(connection);
+}
+
+void database_restore(void)
+{
+	if (postgres_url)
+		drop_postgres_schema();
+	for (int i = 0; i < restoring_count; i++) {
+		require(sqlite3_step(restoring[i]) == SQLITE_DONE);
+		sqlite3_reset(restoring[i]);
+	}
+}

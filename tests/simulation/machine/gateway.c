@@ -1,0 +1,159 @@
+/* Starts the gateway as `counterfoil serve` does, connects it to simulated sockets, and kills it.
+ */
+#include "machine.h"
+
+#include "mcp/service.h"
+#include "net/client_channel_internal.h"
+#include "proxy/gateway/runs.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define CONFIGURATION_FILE "gate.yaml"
+
+static struct {
+	struct gate gate;
+	struct admin admin;
+	struct attach_listener listener;
+	struct mcp_service mcp;
+	struct proxy_runs runs;
+} * process; /* NULL while it is down */
+static bool (*accept_upstream)(struct socket *socket);
+
+void gateway_start(void)
+{
+	const struct settings_override overrides = {.data = "data"};
+	struct settings_report report;
+	struct settings *settings;
+	char why[512] = "";
+
+	process = calloc(1, sizeof(*process));
+	require(process);
+	settings_report_init(&report);
+	if (settings_load(CONFIGURATION_FILE, &overrides, &settings, &report) != 0) {
+		settings_report_print(&report, stderr);
+		die("the gateway's configuration is invalid");
+	}
+	if (gate_open(&process->gate, CONFIGURATION_FILE, &overrides, settings, why, sizeof(why)) !=
+	    0)
+		die("cannot open the gateway: %s", why);
+	attach_listener_init(&process->listener, &process->gate);
+	process->listener.has_tried = true; /* so it never looks for a real control socket */
+	mcp_service_init(&process->mcp, &process->listener);
+	if (gate_start(&process->gate, why, sizeof(why)) != 0 ||
+	    admin_start(&process->admin, &process->gate, why, sizeof(why)) != 0 ||
+	    attach_listener_start(&process->listener, &process->admin, "simulated", why,
+				  sizeof(why)) != 0)
+		die("cannot start the gateway: %s", why);
+	mcp_service_start(&process->mcp, &process->listener);
+	proxy_runs_start(&process->runs, &process->listener);
+}
+
+void gateway_crash(void)
+{
+	process = NULL;
+	loops_crash();
+	store_crash();
+	sockets_crash();
+	resources_crash();
+}
+
+void gateway_install(const char *configuration, bool (*accept)(struct socket *socket))
+{
+	FILE *file = fopen(CONFIGURATION_FILE, "w");
+
+	if (!file || fputs(configuration, file) < 0 || fclose(file) != 0)
+		die("cannot write " CONFIGURATION_FILE ": %s", strerror(errno));
+	accept_upstream = accept;
+	events_reset(0);
+	gateway_start();
+	gateway_crash();
+	database_save();
+}
+
+bool gateway_is_ready(void)
+{
+	return process && !gate_is_reloading(&process->gate);
+}
+
+void gateway_accept(struct socket *socket)
+{
+	struct worker *worker = &process->gate.workers[jitter() % process->gate.worker_count];
+
+	server_adopt(&worker->server, socket_give_to_gateway(socket), NULL, NULL);
+}
+
+void gateway_accept_admin(struct socket *socket)
+{
+	server_adopt(&process->admin.server, socket_give_to_gateway(socket), NULL, NULL);
+}
+
+const char *gateway_admin_token(void)
+{
+	return process->admin.token;
+}
+
+void gateway_create_key(const char *account, char *out_key)
+{
+	struct key_record record = {
+		.account = str_from(account), .agent = STR("agent"), .role = ROLE_AGENT};
+	char id[KEY_ID_TEXT + 1];
+
+	key_make(process->gate.env, out_key, id);
+	record.id = str_from(id);
+	key_digest(str_from(out_key), &record.digest);
+	require(callers_put(process->gate.callers, &record) == 0);
+}
+
+struct socket *gateway_attach(struct attach_hello *hello, const int *files, size_t count)
+{
+	struct socket *control = socket_pair(NULL, NULL);
+	struct attach_reply reply = {0};
+
+	hello->protocol = ATTACH_PROTOCOL;
+	hello->repeat_window_ms = -1;
+	control->peer->is_pipe = true;
+	require(attach_message_send(control->fd, hello, sizeof(*hello), files, count));
+	if (!attach_admit(&process->listener, socket_give_to_gateway(control->peer)))
+		socket_close(control->peer);
+	if (!attach_reply_receive(control->fd, 0, &reply) || reply.status != ATTACH_OK)
+		die("cannot attach to the gateway: %s", reply.text);
+	return control;
+}
+
+/* libuv.c and store.c step the loops and the store. The audit log's threads never run. */
+WRAPPED(pthread_create);
+int __wrap_pthread_create(pthread_t *out, const pthread_attr_t *attributes, void *(*run)(void *),
+			  void *argument)
+{
+	return 0;
+}
+
+WRAPPED(server_listen);
+int __wrap_server_listen(struct server *server, struct loop *loop, struct service *service,
+			 const struct server_limits *limits, struct tls_context *tls,
+			 struct sockaddr_storage *address, bool reuse_port, const char **why)
+{
+	server_open(server, loop, service, limits);
+	return 0;
+}
+
+static void finish_connecting(struct loop_task *task)
+{
+	struct channel *channel = list_entry(task, struct channel, wake);
+	struct socket *socket = socket_pair(NULL, NULL);
+
+	if (accept_upstream(socket->peer))
+		channel_connected(channel, socket->fd);
+	else
+		channel_fail(channel, "could not connect to the upstream", false);
+}
+
+/* Replaces libcurl. Only TLS and proxies use the channel's task, so it is free for this. */
+WRAPPED(connect_start);
+bool __wrap_connect_start(struct channel *channel, const char *addresses)
+{
+	loop_task_init(&channel->wake, finish_connecting);
+	loop_soon(channel->dialer->loop, &channel->wake);
+	return true;
+}

@@ -1,0 +1,19 @@
+# The simulator links the product's library, and machine/ replaces these of its symbols.
+simulated_symbols = [
+  'env_machine', 'pthread_create', 'pthread_cond_timedwait',
+  'malloc', 'calloc', 'realloc', 'free', 'mmap64', 'munmap',
+  'read', 'write', 'recv', 'send', 'recvmsg', 'sendmsg', 'close', 'poll', 'getsockopt', 'ioctl',
+  'fcntl64', 'server_listen', 'connect_start',
+  'committer_start', 'store_submit', 'gate_ask_now', 'store_open_sqlite',
+  'sqlite3_open_v2', 'sqlite3_exec', 'sqlite3_prepare_v3',
+]
+
+simulate = executable('simulate',
+  files(
+    'client.c', 'history.c', 'http_client.c', 'main.c', 'mcp_client.c', 'messages.c', 'operator.c',
+    'properties.c', 'routes.c', 'run.c', 'script.c', 'upstream.c',
+    'machine/database.c', 'machine/events.c', 'machine/gateway.c', 'machine/libuv.c',
+    'machine/resources.c', 'machine/sockets.c', 'machine/store.c', 'machine/syscalls.c',
+    'machine/trace.c', 'machine/traps.c'),
+  link_args: '-Wl,--wrap=' + ',--wrap='.join(simulated_symbols),
+  dependencies: counterfoil_dep)

@@ -1,0 +1,63 @@
+/* Reads the well-formed HTTP and JSON-RPC messages that the simulated parties receive. */
+#include "world.h"
+
+struct str http_take(struct socket *socket)
+{
+	struct str input = socket->input;
+	struct str head = str_of(input.at, str_index(input, STR("\r\n\r\n")));
+	size_t len = head.len + 4 + (size_t)number_after(head, "\nContent-Length: ");
+
+	if (str_contains(head, STR("\nTransfer-Encoding: chunked")))
+		len = str_index(input, STR("\r\n0\r\n\r\n")) + 7;
+	return socket_take(socket, len <= input.len ? len : 0);
+}
+
+struct str http_header(struct str message, const char *name)
+{
+	struct str rest = str_after(message, text_of("\n%s: ", name));
+
+	return str_of(rest.at, str_find(rest, '\r'));
+}
+
+struct str http_body(struct str message)
+{
+	return str_after(message, STR("\r\n\r\n"));
+}
+
+int http_status(struct str response)
+{
+	return number_after(response, "HTTP/1.1 ");
+}
+
+struct str line_take(struct socket *socket)
+{
+	size_t end = str_find(socket->input, '\n');
+
+	return socket_take(socket, end < socket->input.len ? end + 1 : 0);
+}
+
+struct str unquoted(struct str value)
+{
+	return span_opens(value, '"') ? str_of(value.at + 1, value.len - 2) : STR("");
+}
+
+int number_after(struct str text, const char *prefix)
+{
+	struct str rest = str_after(text, str_from(prefix));
+	uint64_t number = 0;
+
+	str_to_u64(str_of(rest.at, str_span(rest, "0123456789")), INT32_MAX, &number);
+	return (int)number;
+}
+
+void reply_read_advice(struct str object, struct reply *reply)
+{
+	struct str retry = SPAN_AT(object, "retry"), operation = SPAN_AT(object, "operation");
+
+	if (!operation.len)
+		operation = object;
+	reply->advice = unquoted(SPAN_AT(retry, "advice"));
+	reply->after_s = number_after(retry, "\"after\":");
+	reply->operation = unquoted(SPAN_AT(operation, "id"));
+	reply->state = unquoted(SPAN_AT(operation, "state"));
+}

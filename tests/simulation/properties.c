@@ -1,0 +1,186 @@
+/*
+ * The four properties, judged from what clients and the upstream saw.
+ *
+ * Each exception is a limit that the manual documents, and is named after the page and passage.
+ */
+#include "world.h"
+
+#include <sys/param.h>
+
+static const char more_effects[] = "1. No write has more effects than without the gateway";
+static const char keyed_twice[] = "1. A keyed write has at most one effect";
+static const char false_success[] = "2. A client that is told of a success has its effect";
+static const char other_account[] = "2. No response reaches another account";
+static const char refused[] = "3. A read or idempotent write is never refused as a repeat";
+static const char stuck[] = "4. A client that follows the advice finishes";
+static const char duplicate[] = "4. A client that follows the advice causes no duplicate";
+
+static const char late_retry[] = "limit: a late retry (concepts.md)";
+static const char new_account[] = "limit: a retry from another account (without-keys.md)";
+static const char discarded[] = "limit: the client fails just after receiving (without-keys.md)";
+static const char undelivered[] =
+	"limit: a result that no client got is replayed (without-keys.md)";
+static const char rerun_unknown[] = "limit: idempotent, unknown outcome (without-keys.md)";
+static const char rerun_unclear[] = "limit: idempotent, unclear delivery (without-keys.md)";
+static const char rerun_followed[] = "limit: idempotent, another write followed (without-keys.md)";
+
+static void violate(const char *property, struct str detail)
+{
+	trace("VIOLATION", "%s", detail.at);
+	if (!world.violation)
+		world.violation = property;
+}
+
+static void allow(const char *limit)
+{
+	trace("allowed", "%s", limit);
+	count(limit);
+}
+
+/* The limit under which the write may execute once more; or NULL. */
+static const char *limit_of(const struct write *write, enum incident incident)
+{
+	const struct client *client = write->client;
+	bool is_idempotent = write->route->kind == IDEMPOTENT;
+
+	switch (incident) {
+	case WINDOW_PASSED:
+		return late_retry;
+	case TOKEN_CHANGED:
+		return client->kind == &http_client || is_idempotent ? new_account : NULL;
+	case RESULT_DISCARDED:
+		return write->route->kind != GUARDED ? discarded : NULL;
+	case CLIENT_LEFT:
+		return is_idempotent && (now() - client->sent < 60 * MS || write->uploads)
+			       ? rerun_unclear
+			       : NULL;
+	default:
+		return is_idempotent ? rerun_unknown : NULL;
+	}
+}
+
+void note_incident(struct write *write, enum incident incident)
+{
+	const char *limit = limit_of(write, incident);
+
+	if (limit && write->excuse_count < COUNT_OF(write->excuses))
+		write->excuses[write->excuse_count++] = limit;
+}
+
+static bool has_other_write_since(const struct write *write, int64_t since)
+{
+	for (const struct write *other = world.writes; other < world.writes + world.write_count;
+	     other++) {
+		bool is_waiting = other->client->write == other && other->client->is_waiting;
+
+		if (other != write && other->route->kind != READ &&
+		    (other->last_active >= since - MS * 0 || other->at_upstream || is_waiting))
+			return true;
+	}
+	return false;
+}
+
+static const char *excuse_duplicate(const struct effect *effect)
+{
+	struct write *write = effect->write;
+
+	if (write->route->kind == IDEMPOTENT &&
+	    has_other_write_since(write, write->last_effect->requested))
+		return rerun_followed;
+	if (write->route->kind == IDEMPOTENT && traps_active_until() >= write->left - 60 * MS)
+		return rerun_unclear;
+	return write->excuse_count ? write->excuses[--write->excuse_count] : NULL;
+}
+
+void check_effect(const struct effect *effect)
+{
+	struct write *write = effect->write;
+	const char *limit;
+
+	if (!world.has_gateway || write->route->kind == READ)
+		return;
+	for (const struct effect *old = world.effects; effect->key_number && old < effect; old++) {
+		if (old->key_number == effect->key_number)
+			violate(keyed_twice, text_of("effect %d had the same key", old->id));
+	}
+	if (write->effects <= write->intended + write->excused)
+		return;
+	limit = excuse_duplicate(effect);
+	if (!limit) {
+		violate(duplicate, text_of("%s has %d effects, but its client wanted %d",
+					   write->name, write->effects, write->intended));
+		return;
+	}
+	allow(limit);
+	write->excused++;
+}
+
+void check_against_direct(const struct write *write, const struct write *direct)
+{
+	int further_attempts = MAX(write->attempts - direct->attempts, 0);
+	int surplus = write->effects - write->intended - MIN(write->excused, further_attempts);
+
+	if (write->route->kind >= REPEATABLE &&
+	    surplus > MAX(direct->effects - direct->intended, 0))
+		violate(more_effects, text_of("%s has %d effects, and %d without the gateway",
+					      write->name, write->effects, direct->effects));
+	if (write->route->kind >= REPEATABLE && write->effects < direct->effects)
+		count("writes with fewer duplicates than without the gateway");
+}
+
+static bool check_success(const struct client *client, struct effect *effect)
+{
+	bool was_delivered;
+
+	if (!effect || effect->write != client->write) {
+		violate(false_success, text_of("that is no result of %s", client->write->name));
+		return false;
+	}
+	was_delivered = effect->was_delivered;
+	effect->was_delivered = true;
+	if (client->write->route->kind == IDEMPOTENT) {
+		if (effect->overwritten && effect->overwritten < client->step_began)
+			violate(false_success,
+				STR("that value was overwritten before the step began"));
+		return true;
+	}
+	if (client_lacks(client, effect))
+		return true;
+	if (was_delivered)
+		violate(false_success, STR("that is the result of an earlier step"));
+	else
+		allow(undelivered);
+	return false;
+}
+
+static bool is_refused_as_repeat(const struct client *client, const struct reply *reply)
+{
+	if (str_equal(reply->problem, STR("outcome-unknown")))
+		return client->write->arrived < client->sent;
+	if (str_equal(reply->problem, STR("operation-running")))
+		return !client->kind->calls_tools; /* a slow tool call is reported as running */
+	return str_equal(reply->problem, STR("possible-repeat")) ||
+	       str_ends_with(reply->problem, STR("-changed"));
+}
+
+bool check_reply(const struct client *client, const struct reply *reply)
+{
+	struct str rest = reply->text;
+
+	if (!world.has_gateway)
+		return true;
+	for (const struct effect *effect; (effect = effect_next_in(&rest));) {
+		if (effect->write->client->account != client->account)
+			violate(other_account, text_of("%s sees the result of %s", client->name,
+						       effect->write->name));
+	}
+	if (client->write->route->kind <= IDEMPOTENT && !client->step->option[KEY] &&
+	    is_refused_as_repeat(client, reply))
+		violate(refused, text_of("%s was refused", client->write->name));
+	return !reply->is_success || check_success(client, reply->effect);
+}
+
+void report_stuck(const struct client *client)
+{
+	violate(stuck, text_of("%s makes no progress", client->write->name));
+}

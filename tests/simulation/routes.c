@@ -1,0 +1,56 @@
+/* The upstream's API and tools, and what the gateway is told about them. */
+#include "world.h"
+
+const struct endpoint routes[] = {
+	{"search", READ, "POST"},
+	{"title", IDEMPOTENT, "PUT"},
+	{"comments", REPEATABLE, "POST"},
+	{"issues", GUARDED, "POST"},
+	{"silences", GUARDED, "POST", .has_timestamp = true},
+	{"payments", GUARDED, "POST", .deduplicates = true},
+	{"orders", GUARDED, "POST"},
+	{"mails", GUARDED, "POST"},
+	{"get_issue", READ},
+	{"set_title", IDEMPOTENT},
+	{"run_command", REPEATABLE},
+	{"create_issue", GUARDED},
+};
+const int route_count = COUNT_OF(routes);
+
+/* Waits are short, because each simulated second costs real time. */
+const char gateway_configuration[] =
+	"threads: 2\n"
+	"without_token: generate\n"
+	"log: {level: warning}\n"
+	"audit: {checkpoint_interval: 1h}\n"
+	"tokens: {max_wait: 2s}\n"
+	"mcp: {wait: 800ms, timeout: 1s}\n"
+	"outbox: {first_pause: 100ms}\n"
+	"upstreams:\n"
+	"  default: {url: 'http://" UPSTREAM_HOST "', timeout: 1s}\n"
+	"actions:\n"
+	"  issues.create: {route: POST /issues}\n"
+	"  silences.create:\n"
+	"    route: POST /silences\n"
+	"    fields: {item: {type: integer}, at: {type: integer, server_assigned: true}}\n"
+	"  payments.create:\n"
+	"    route: POST /payments\n"
+	"    downstream_key: {header: Idempotency-Key, for: 23h}\n"
+	"  orders.create:\n"
+	"    route: POST /orders\n"
+	"    probe:\n"
+	"      get: '/orders?key={token}'\n"
+	"      found: {status: 200, at: /data/0, as: 201}\n"
+	"      absent: {status: 200, empty: /data}\n"
+	"      settle: 2s\n"
+	"      every: 500ms\n"
+	"  mails.send: {route: POST /mails, dispatch: outbox}\n";
+
+const struct endpoint *route_named(struct str name)
+{
+	for (int i = 0; i < route_count; i++) {
+		if (str_equal(name, str_from(routes[i].name)))
+			return &routes[i];
+	}
+	return NULL;
+}

@@ -1,0 +1,72 @@
+/* The process of `counterfoil run`: it attaches, and hands over its command's connections. */
+#include "world.h"
+
+#include "proxy/protocol.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+static const struct run_target target = {.host = {.name = UPSTREAM_HOST, .port = 80}};
+
+static struct str run_id(const struct client *client)
+{
+	return text_of("run_%013d%013d", client->index, client->run);
+}
+
+void run_describe_task(const struct client *client, struct attach_hello *hello)
+{
+	if (!client->has_task)
+		return;
+	snprintf(hello->task.id, sizeof(hello->task.id), "task of %s", client->name);
+	snprintf(hello->task.run, sizeof(hello->task.run), "%s", run_id(client).at);
+}
+
+/* The struct run_shared, from which a restarted gateway resumes the run. */
+static int create_shared_file(const struct client *client)
+{
+	int created = memfd_create("run", MFD_ALLOW_SEALING);
+	int fd = fcntl(created, F_DUPFD, OWN_FD_MIN);
+	struct str id = run_id(client);
+
+	close(created);
+	require(ftruncate(fd, sizeof(struct run_shared)) == 0);
+	require(fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK) == 0);
+	require(pwrite(fd, id.at, id.len, offsetof(struct run_shared, id)) > 0);
+	return fd;
+}
+
+static void attach(struct client *client)
+{
+	struct attach_hello hello = {.purpose = ATTACH_RUN};
+	int files[2];
+
+	if (!client->run_file)
+		client->run_file = create_shared_file(client);
+	files[RUN_FD_SHARED] = dup(client->run_file);
+	files[RUN_FD_ROOTS] = dup(client->run_file); /* unread without TLS */
+	run_describe_task(client, &hello);
+	client->control = gateway_attach(&hello, files, COUNT_OF(files));
+}
+
+void run_hand_over(struct client *client, struct socket *socket)
+{
+	const struct run_handover handover = {.target = target, .is_tunnel = true};
+	int fd = socket_give_to_gateway(socket);
+
+	if (!client->control || client->control->has_eof)
+		attach(client);
+	socket_take(client->control, SIZE_MAX); /* the replies to earlier handovers */
+	require(attach_message_send(client->control->fd, &handover, sizeof(handover), &fd, 1));
+}
+
+void run_end(struct client *client)
+{
+	if (!client->run_file)
+		return;
+	socket_close(client->control);
+	close(client->run_file);
+	client->control = NULL;
+	client->run_file = 0;
+}

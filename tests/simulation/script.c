@@ -1,0 +1,212 @@
+/* Generates, reads and prints scripts (see script.h). */
+#include "world.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+enum { STEPS_MAX = 4, FAULTY_ATTEMPTS_MAX = 3, CHOICES = 4, VALUE_MAX = 1000000 };
+
+static const char *const level_names[] = {NULL, "client", "step", "attempt"};
+static const struct client_kind *const client_kinds[] = {&http_client, &run_client, &mcp_client};
+
+static const struct {
+	const char *name;
+	enum level level;
+	int percent;	      /* of the lines, in a script that uses the option at all */
+	int choices[CHOICES]; /* upper bounds of its value; none: it is a flag */
+} options[OPTION_COUNT] = {
+	[SAME_ACCOUNT] = {"same_account", LEVEL_CLIENT, 60},
+	[TASK] = {"task", LEVEL_CLIENT, 90},
+	[KEEP_ALIVE] = {"keep_alive", LEVEL_CLIENT, 70},
+	[ITEM] = {"item", LEVEL_STEP, 50, {1, 1, 1, 2}},
+	[KEY] = {"key", LEVEL_STEP, 40},
+	[PAUSE] = {"pause", LEVEL_STEP, 30, {2, 10, 100, 500}},
+	[GIVE_UP] = {"give_up", LEVEL_STEP, 30},
+	[RESTART] = {"restart", LEVEL_STEP, 50, {4, 30, 200, 600}},
+	[TIMEOUT] = {"timeout", LEVEL_ATTEMPT, 70, {4, 100, 100, 200}},
+	[DISCARD] = {"discard", LEVEL_ATTEMPT, 10},
+	[DISCONNECT] = {"disconnect", LEVEL_ATTEMPT, 40},
+	[SLOW_UPLOAD] = {"slow_upload", LEVEL_ATTEMPT, 25, {10, 200, 500, 800}},
+	[BACKOFF] = {"backoff", LEVEL_ATTEMPT, 50, {3, 50, 300, 600}},
+	[NEW_TOKEN] = {"new_token", LEVEL_ATTEMPT, 10},
+	[LATENCY] = {"latency", LEVEL_ATTEMPT, 70, {20, 250, 400, 1200}},
+	[UNREACHABLE] = {"unreachable", LEVEL_ATTEMPT, 5},
+	[RATE_LIMIT] = {"rate_limit", LEVEL_ATTEMPT, 5},
+	[LOSE_REQUEST] = {"lose_request", LEVEL_ATTEMPT, 8},
+	[LOSE_RESPONSE] = {"lose_response", LEVEL_ATTEMPT, 10},
+	[FAIL_BEFORE] = {"fail_before", LEVEL_ATTEMPT, 5},
+	[FAIL_AFTER] = {"fail_after", LEVEL_ATTEMPT, 5},
+	[CRASH] = {"crash", LEVEL_ATTEMPT, 10, {15, 40, 80, 3000}},
+	[CLOCK_FORWARD] = {"clock_forward", LEVEL_ATTEMPT, 4, {500, 5000, 900000, 900000}},
+	[CLOCK_BACK] = {"clock_back", LEVEL_ATTEMPT, 3, {50, 500, 2000, 5000}},
+	[SKIP] = {"skip", LEVEL_ATTEMPT, 70, {1, 2, 3, 6}},
+	[FIRST_TRAP + TRAP_SLOW_COMMIT] = {"slow_commit", LEVEL_ATTEMPT, 20, {10, 100, 400, 1500}},
+	[FIRST_TRAP + TRAP_FAILED_COMMIT] = {"failed_commit", LEVEL_ATTEMPT, 4},
+	[FIRST_TRAP + TRAP_UNCERTAIN_COMMIT] = {"uncertain_commit", LEVEL_ATTEMPT, 4},
+	[FIRST_TRAP + TRAP_LOCKED_COMMAND] = {"lock", LEVEL_ATTEMPT, 40, {5, 10, 30, 250}},
+	[FIRST_TRAP +
+		TRAP_STALL_BEFORE_READ] = {"stall_read", LEVEL_ATTEMPT, 15, {5, 20, 100, 400}},
+	[FIRST_TRAP +
+		TRAP_STALL_AFTER_WRITE] = {"stall_write", LEVEL_ATTEMPT, 40, {5, 10, 30, 200}},
+};
+
+/* Each script uses only some options and two routes, so that those meet each other often. */
+struct generator {
+	uint64_t state;
+	bool uses[OPTION_COUNT];
+	const struct endpoint *routes[2];
+	struct line *next;
+};
+
+static struct line *add_line(struct generator *generator, enum level level)
+{
+	struct line *line = generator->next++;
+
+	line->level = level;
+	for (int i = 0; i < OPTION_COUNT; i++) {
+		int bound;
+
+		if (options[i].level != level || !generator->uses[i] ||
+		    random_below(&generator->state, 100) >= options[i].percent)
+			continue;
+		bound = options[i].choices[random_below(&generator->state, CHOICES)];
+		line->option[i] =
+			bound ? bound - random_below(&generator->state, (bound + 1) / 2) : 1;
+	}
+	return line;
+}
+
+static void add_steps(struct generator *generator, int count)
+{
+	for (int i = 0; i < count; i++) {
+		int attempts = random_below(&generator->state, FAULTY_ATTEMPTS_MAX + 1);
+
+		add_line(generator, LEVEL_STEP)->route =
+			generator->routes[!random_below(&generator->state, 4)];
+		while (attempts--)
+			add_line(generator, LEVEL_ATTEMPT);
+	}
+}
+
+void script_generate(uint64_t seed, struct script *out)
+{
+	static const int client_counts[] = {1, 1, 1, 1, 2, 2, CLIENTS_MAX};
+	struct generator generator = {.state = seed, .next = out->lines};
+	uint64_t *state = &generator.state;
+	const struct client_kind *kind = client_kinds[random_below(state, COUNT_OF(client_kinds))];
+	int clients = client_counts[random_below(state, COUNT_OF(client_counts))];
+
+	memset(out, 0, sizeof(*out));
+	for (int i = 0; i < OPTION_COUNT; i++)
+		generator.uses[i] =
+			random_below(state, 2) || i == TIMEOUT || i == LATENCY || i == RESTART;
+	for (int i = 0; i < COUNT_OF(generator.routes); i++) {
+		while (!generator.routes[i] || !client_can_use(kind, generator.routes[i]))
+			generator.routes[i] = &routes[random_below(state, route_count)];
+	}
+	for (int i = 0; i < clients; i++) {
+		add_line(&generator, LEVEL_CLIENT)->kind = kind;
+		add_steps(&generator, 1 + random_below(state, STEPS_MAX + 1 - clients));
+	}
+}
+
+static bool read_word(struct str word, struct line *line)
+{
+	struct str name = str_of(word.at, str_find(word, '='));
+	uint64_t value = 1;
+
+	for (int i = LEVEL_CLIENT; !line->level && i <= LEVEL_ATTEMPT; i++) {
+		if (str_equal(word, str_from(level_names[i]))) {
+			line->level = (enum level)i;
+			return true;
+		}
+	}
+	for (int i = 0; line->level == LEVEL_CLIENT && i < COUNT_OF(client_kinds); i++) {
+		if (str_equal(word, str_from(client_kinds[i]->name))) {
+			line->kind = client_kinds[i];
+			return true;
+		}
+	}
+	if (line->level == LEVEL_STEP && !line->route) {
+		line->route = route_named(word);
+		return line->route;
+	}
+	if (name.len < word.len && !str_to_u64(str_after(word, STR("=")), VALUE_MAX, &value))
+		return false;
+	for (int i = 0; i < OPTION_COUNT; i++) {
+		if (options[i].level == line->level && str_equal(name, str_from(options[i].name))) {
+			line->option[i] = (int)value;
+			return true;
+		}
+	}
+	return false;
+}
+
+static void check_structure(const char *path, const struct script *script)
+{
+	const struct client_kind *kind = NULL;
+	enum level previous = LEVEL_END;
+	int clients = 0;
+
+	for (const struct line *line = script->lines; line->level; previous = line++->level) {
+		if (line->level > previous + 1)
+			die("%s: a step belongs under a client, and an attempt under a step", path);
+		if (line->level == LEVEL_CLIENT) {
+			kind = line->kind;
+			clients++;
+		}
+		if (!kind || (line->level == LEVEL_STEP &&
+			      !(line->route && client_can_use(kind, line->route))))
+			die("%s: a client needs a kind, and a step a route of that kind", path);
+	}
+	if (!clients || clients > CLIENTS_MAX)
+		die("%s: a script needs 1 to %d clients", path, CLIENTS_MAX);
+}
+
+void script_read(const char *path, struct script *out)
+{
+	FILE *file = fopen(path, "r");
+	struct line *line = out->lines;
+	char text[1024];
+
+	if (!file)
+		die("cannot read %s: %s", path, strerror(errno));
+	memset(out, 0, sizeof(*out));
+	for (int number = 1; fgets(text, sizeof(text), file); number++) {
+		struct str rest = str_trim(str_of(text, strcspn(text, "#\r\n"))), word;
+
+		while (str_split(&rest, ' ', &word)) {
+			if (word.len && !read_word(word, line))
+				die("%s:%d: '%.*s' is not valid here", path, number, STR_ARG(word));
+		}
+		if (line->level && line++ == &out->lines[LINES_MAX])
+			die("%s: a script can have at most %d lines", path, LINES_MAX);
+	}
+	fclose(file);
+	check_structure(path, out);
+}
+
+void script_print(const struct script *script)
+{
+	for (const struct line *line = script->lines; line->level; line++) {
+		printf("%*s%s", 2 * ((int)line->level - 1), "", level_names[line->level]);
+		if (line->level != LEVEL_ATTEMPT)
+			printf(" %s", line->kind ? line->kind->name : line->route->name);
+		for (int i = 0; i < OPTION_COUNT; i++) {
+			if (line->option[i] && options[i].choices[0])
+				printf(" %s=%d", options[i].name, line->option[i]);
+			else if (line->option[i])
+				printf(" %s", options[i].name);
+		}
+		printf("\n");
+	}
+}
+
+const struct line *line_skip(const struct line *line)
+{
+	const struct line *next = line + 1;
+
+	while (next->level > line->level)
+		next++;
+	return next;
+}

@@ -1,0 +1,76 @@
+/*
+ * A script says what clients do and which faults they meet. It has a text form:
+ *
+ *     client http
+ *       step comment item=1
+ *         attempt latency=300 timeout=100
+ *
+ * A step is one request that the client intends; an equal step repeats it on purpose. The client
+ * retries until it has a result. Attempts beyond the listed ones meet no fault.
+ */
+#ifndef SIMULATION_SCRIPT_H
+#define SIMULATION_SCRIPT_H
+
+#include "machine/machine.h"
+
+enum { LINES_MAX = 96, CLIENTS_MAX = 3 };
+
+enum level { LEVEL_END, LEVEL_CLIENT, LEVEL_STEP, LEVEL_ATTEMPT };
+
+/* 0 turns an option off. Durations are in milliseconds. */
+enum option {
+	/* of a client */
+	SAME_ACCOUNT, /* as the first client */
+	TASK,	      /* its runs have a task ID */
+	KEEP_ALIVE,
+
+	/* of a step */
+	ITEM,	 /* the content of the request */
+	KEY,	 /* it has an idempotency key */
+	PAUSE,	 /* before the step */
+	GIVE_UP, /* after one attempt; only for an idempotent write */
+	RESTART, /* the task is killed this long after the step began, and starts again */
+
+	/* of an attempt: the client */
+	TIMEOUT,
+	DISCARD,     /* it leaves when the response arrives, without reading it */
+	DISCONNECT,  /* an MCP host leaves by ending the session, not by cancelling */
+	SLOW_UPLOAD, /* the body trails the headers */
+	BACKOFF,     /* before the next attempt */
+	NEW_TOKEN,   /* from this attempt on */
+	/* the upstream */
+	LATENCY,
+	UNREACHABLE,
+	RATE_LIMIT,
+	LOSE_REQUEST,
+	LOSE_RESPONSE,
+	FAIL_BEFORE, /* with an error that leaves the outcome open */
+	FAIL_AFTER,
+	/* the gateway */
+	CRASH,	       /* this long after the request, in tenths of a millisecond */
+	CLOCK_FORWARD, /* the wall clock */
+	CLOCK_BACK,
+	SKIP,	    /* how often the gateway passes each trap before it springs */
+	FIRST_TRAP, /* one for each enum trap */
+	OPTION_COUNT = FIRST_TRAP + TRAP_COUNT
+};
+
+struct line {
+	enum level level;
+	const struct client_kind *kind; /* of a client */
+	const struct endpoint *route;	/* of a step */
+	int option[OPTION_COUNT];
+};
+
+struct script {
+	struct line lines[LINES_MAX + 1]; /* up to the first LEVEL_END */
+};
+
+void script_generate(uint64_t seed, struct script *out);
+/* Exits if the file is invalid. */
+void script_read(const char *path, struct script *out);
+void script_print(const struct script *script);
+/* The line after this one and those that belong to it. */
+const struct line *line_skip(const struct line *line);
+
+#endif

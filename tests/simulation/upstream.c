@@ -1,0 +1,219 @@
+/*
+ * The upstream, as an HTTP API and as an MCP server. It records each execution as an effect with an
+ * ID of its own, so a response shows which execution it came from.
+ *
+ * A write executes halfway through its latency, even if its sender has gone.
+ */
+#include "world.h"
+
+struct work {
+	struct socket *socket;
+	struct write *write;
+	const int *fault;
+	struct str request, key, call_id;
+	struct effect *effect;
+};
+
+struct effect *effect_next_in(struct str *text)
+{
+	int id = number_after(*text, "effect-");
+
+	*text = str_after(*text, STR("effect-"));
+	return id ? &world.effects[id - 1] : NULL;
+}
+
+static struct effect *effect_with_key(struct str key)
+{
+	for (int i = 0; key.len && i < world.effect_count; i++) {
+		if (str_equal(world.effects[i].key, key))
+			return &world.effects[i];
+	}
+	return NULL;
+}
+
+static const char *effect_json(const struct effect *effect)
+{
+	return text_of("{\"id\":\"effect-%d\",\"item\":%d,\"ref\":\"%.*s\"}", effect->id,
+		       effect->write->item, STR_ARG(effect->key))
+		.at;
+}
+
+static void send_http(struct socket *socket, int status, const char *body)
+{
+	socket_write(socket, text_of("HTTP/1.1 %d Simulated\r\nContent-Type: "
+				     "application/json\r\nContent-Length: %zu\r\n\r\n%s",
+				     status, strlen(body), body));
+}
+
+static void send_result(struct socket *socket, struct str id, const char *result)
+{
+	if (socket->holders)
+		socket_write(socket, text_of("{\"jsonrpc\":\"2.0\",\"id\":%.*s,\"result\":%s}\n",
+					     STR_ARG(id), result));
+}
+
+static void respond(void *argument)
+{
+	const struct work *work = argument;
+	struct write *write = work->write;
+	bool is_lost = work->fault[LOSE_REQUEST] || work->fault[LOSE_RESPONSE];
+	bool is_error = !work->effect || work->fault[FAIL_AFTER];
+
+	world.pending--;
+	write->at_upstream--;
+	write->answered = write->last_active = now();
+	trace("upstream", "%s %s",
+	      is_lost	 ? "drops the connection of"
+	      : is_error ? "returns an error for"
+			 : "responds to",
+	      write->name);
+	if (is_lost)
+		socket_close(work->socket);
+	else if (work->call_id.len && is_error)
+		send_result(work->socket, work->call_id, "{\"isError\":true,\"content\":[]}");
+	else if (work->call_id.len)
+		send_result(work->socket, work->call_id,
+			    text_of("{\"content\":[{\"type\":\"text\",\"text\":\"effect-%d\"}]}",
+				    work->effect->id)
+				    .at);
+	else if (is_error)
+		send_http(work->socket, work->fault[RATE_LIMIT] ? 429 : 500, "{}");
+	else
+		send_http(work->socket, write->route->kind >= REPEATABLE ? 201 : 200,
+			  effect_json(work->effect));
+}
+
+static struct effect *add_effect(const struct work *work)
+{
+	struct write *write = work->write;
+	struct effect *effect = &world.effects[world.effect_count++];
+
+	require(world.effect_count < EFFECTS_MAX);
+	*effect = (struct effect){world.effect_count, write, work->key,
+				  number_after(work->request, "sent-at-"),
+				  number_after(work->request, "with-key-")};
+	for (struct effect *old = world.effects; old < effect; old++) {
+		if (old->write != write && old->write->route == write->route &&
+		    old->write->client->account == write->client->account && !old->overwritten)
+			old->overwritten = now();
+	}
+	trace("upstream", "EXECUTES %s: effect %d", write->name, effect->id);
+	write->effects++;
+	check_effect(effect);
+	write->last_effect = effect;
+	return effect;
+}
+
+static void execute(void *argument)
+{
+	struct work *work = argument;
+	const int *fault = work->fault;
+
+	event_after(fault[LATENCY] * MS / 2, respond, work);
+	if (fault[LOSE_REQUEST] || fault[FAIL_BEFORE] || fault[RATE_LIMIT])
+		return;
+	if (work->write->route->deduplicates)
+		work->effect = effect_with_key(work->key);
+	if (!work->effect)
+		work->effect = add_effect(work);
+}
+
+static struct work *begin(struct socket *socket, int account, struct str route, struct str request)
+{
+	static const struct line no_faults;
+	struct work *work = scratch(sizeof(*work));
+	struct write *write = world.writes;
+
+	while (write->client->account != account || write->route != route_named(route) ||
+	       write->item != number_after(request, "\"item\":")) {
+		write++;
+		require(write < world.writes + world.write_count);
+	}
+	*work = (struct work){socket, write, (write->faults ? write->faults : &no_faults)->option,
+			      request};
+	if (work->fault[LOSE_RESPONSE] || work->fault[FAIL_AFTER] ||
+	    work->fault[LATENCY] > UPSTREAM_TIMEOUT_MS * 9 / 10)
+		note_incident(write, OUTCOME_LOST);
+	write->faults = NULL;
+	write->arrived = now();
+	write->at_upstream++;
+	world.pending++;
+	event_after(work->fault[LATENCY] * MS / 2, execute, work);
+	return work;
+}
+
+static void answer_probe(struct socket *socket, struct str key)
+{
+	const struct effect *effect = effect_with_key(key);
+
+	trace("upstream", "answers a probe: %s", effect ? "found" : "absent");
+	count(effect ? "probe: found" : "probe: absent");
+	send_http(socket, 200, text_of("{\"data\":[%s]}", effect ? effect_json(effect) : "").at);
+}
+
+static void on_request(void *socket)
+{
+	struct str request = http_take(socket), target = str_after(request, STR(" /"));
+
+	target.len = str_find(target, ' ');
+	if (str_starts_with(request, STR("GET ")))
+		answer_probe(socket, str_after(target, STR("?key=")));
+	else if (request.len)
+		begin(socket, number_after(request, "Bearer account-"), target, request)->key =
+			http_header(request, "Idempotency-Key");
+}
+
+bool upstream_accept(struct socket *socket)
+{
+	bool is_refused = world.is_upstream_unreachable;
+
+	world.is_upstream_unreachable = false;
+	socket->on_ready = on_request;
+	if (is_refused) {
+		trace("upstream", "refuses a connection");
+		socket_close(socket);
+	}
+	return !is_refused;
+}
+
+static const char *list_tools(void)
+{
+	const char *list = "";
+
+	for (const struct endpoint *route = routes; route < routes + route_count; route++) {
+		if (!route->method)
+			list = text_of("%s,{\"name\":\"%s\",\"inputSchema\":{\"type\":\"object\"},"
+				       "\"annotations\":{\"idempotentHint\":%s}}",
+				       list, route->name,
+				       route->kind == IDEMPOTENT ? "true" : "false")
+				       .at;
+	}
+	return text_of("{\"tools\":[%s]}", list + 1).at;
+}
+
+static void on_lines(void *argument)
+{
+	struct socket *socket = argument;
+	const struct client *host = socket->owner;
+
+	for (struct str line = line_take(socket); line.len; line = line_take(socket)) {
+		struct str method = SPAN_AT(line, "method"), id = SPAN_AT(line, "id");
+
+		if (span_is(method, "initialize"))
+			send_result(socket, id,
+				    "{\"protocolVersion\":\"2025-06-18\",\"capabilities\":{"
+				    "\"tools\":{}}}");
+		else if (span_is(method, "tools/list"))
+			send_result(socket, id, list_tools());
+		else if (span_is(method, "tools/call"))
+			begin(socket, host->account, unquoted(SPAN_AT(line, "params", "name")),
+			      line)
+				->call_id = id;
+	}
+}
+
+void upstream_serve_tools(struct socket *socket, struct client *host)
+{
+	socket->on_ready = on_lines;
+	socket->owner = host;
+}

@@ -1,0 +1,225 @@
+/*
+ * Everything around the gateway: clients, the upstream, the operator and the properties.
+ *
+ * They exchange only HTTP and JSON-RPC messages with it, and know nothing of its state.
+ */
+#ifndef SIMULATION_WORLD_H
+#define SIMULATION_WORLD_H
+
+#include "script.h"
+
+#include "mcp/protocol/span.h"
+
+#define UPSTREAM_HOST "upstream.invalid"
+
+enum { EFFECTS_MAX = 256, EXCUSES_MAX = 16, COUNTERS_MAX = 96 };
+enum { REPEAT_WINDOW_MS = 600000, UPSTREAM_TIMEOUT_MS = 1000 }; /* as configured in routes.c */
+
+struct client;
+
+enum route_kind { READ, IDEMPOTENT, REPEATABLE, GUARDED };
+
+struct endpoint {
+	const char *name; /* also its path, or the tool's name */
+	enum route_kind kind;
+	const char *method; /* NULL: it is an MCP tool */
+	bool has_timestamp; /* in the body, which therefore changes between attempts */
+	bool deduplicates;  /* the upstream honours Idempotency-Key */
+};
+
+/* The equal steps of one client, and all that was seen of them. Times are 0 until then. */
+struct write {
+	struct client *client;
+	const struct endpoint *route;
+	int item;
+	const char *name;
+	int intended; /* effects that the client has asked for so far */
+	int effects, attempts;
+	const struct line *faults; /* for the next request that reaches the upstream; or NULL */
+	int uploads, at_upstream;  /* requests in progress */
+	int64_t arrived, answered; /* the latest request at the upstream */
+	int64_t left;		   /* the latest attempt that its client abandoned */
+	int64_t last_active;	   /* at the client or the upstream */
+	struct effect *last_effect;
+
+	/* properties.c */
+	int excused;
+	const char *excuses[EXCUSES_MAX]; /* each allows one duplicate */
+	int excuse_count;
+};
+
+/* One execution at the upstream. */
+struct effect {
+	int id;
+	struct write *write;
+	struct str key;		      /* the upstream idempotency key; or empty */
+	int64_t requested;	      /* when its client sent the request */
+	int key_number;		      /* of the client's idempotency key; or 0 */
+	int64_t overwritten;	      /* an idempotent write's, by another value */
+	const struct line *result_of; /* the step that the client finished with it; or NULL */
+	int run;		      /* of the client, at that time */
+	bool was_delivered;	      /* as a success, and not only quoted or looked up */
+};
+
+/* A response, in terms that HTTP and MCP share. */
+struct reply {
+	struct str text;
+	const char *status; /* for the history */
+	bool is_success;
+	struct effect *effect; /* that it returns or quotes; or NULL */
+	/* The gateway's additions; or empty. */
+	struct str outcome, problem, advice, operation, state;
+	int after_s;
+};
+
+struct client_kind {
+	const char *name;
+	bool calls_tools, has_tasks;
+	/* Sends the current attempt. client_receive() or client_lose() follows. */
+	void (*send)(struct client *client);
+	/* Stops waiting for it. */
+	void (*leave)(struct client *client);
+	/* Optional. They follow the advice of client->reply, and otherwise the operator does. */
+	void (*query)(struct client *client);
+	bool (*confirm)(struct client *client);
+};
+
+struct client {
+	const struct client_kind *kind;
+	const struct line *line;
+	const char *name;
+	int index, account, token, run;
+	bool has_task;
+
+	const struct line *step; /* NULL: it has finished */
+	struct write *write;
+	int64_t step_began, sent;
+	int tries; /* of this step, in this run */
+	const struct line *attempt;
+	bool is_waiting, is_querying;
+	struct reply reply; /* the latest */
+
+	struct socket *connection, *control; /* or NULL */
+	int run_file;			     /* see run.c; or 0 */
+	int call_id;			     /* of the latest JSON-RPC request */
+};
+
+/* What a step keeps when its task restarts. */
+struct step_state {
+	struct write *write; /* NULL before it begins */
+	int ordinal;	     /* write->intended when it began */
+	int attempts, key_version;
+};
+
+struct counters {
+	struct counter {
+		char name[96];
+		uint64_t value;
+	} list[COUNTERS_MAX];
+};
+
+extern struct world {
+	const struct script *script;
+	bool has_gateway, is_gateway_down, is_upstream_unreachable;
+	struct client clients[CLIENTS_MAX];
+	struct step_state steps[LINES_MAX];
+	struct write writes[LINES_MAX];
+	struct effect effects[EFFECTS_MAX];
+	int client_count, write_count, effect_count;
+	int64_t clock_offset_ms;
+	int pending;	       /* clients, restarts and messages that the history waits for */
+	const char *violation; /* the first; or NULL */
+	struct counters *counters;
+} world;
+
+static inline int step_number(const struct line *step)
+{
+	return (int)(step - world.script->lines);
+}
+
+/* history.c */
+
+/* Returns the property that was violated, or NULL. `counters` may be NULL. */
+const char *history_run(const struct script *script, uint64_t seed, enum verbosity verbosity,
+			struct counters *counters);
+/* Removes every line and option that the violation does not need. Returns a seed that shows it. */
+uint64_t history_shrink(struct script *script, uint64_t seed);
+/* Sets up the faults of the attempt that the client is about to send. */
+void history_inject(struct client *client);
+void count(const char *name);
+void counters_add(struct counters *counters, const char *name, uint64_t value);
+
+/* routes.c */
+
+extern const struct endpoint routes[];
+extern const int route_count;
+extern const char gateway_configuration[];
+const struct endpoint *route_named(struct str name);
+
+/* upstream.c */
+
+bool upstream_accept(struct socket *socket);
+void upstream_serve_tools(struct socket *socket, struct client *host);
+/* Advances `text` past the next effect that it mentions. NULL: there is none. */
+struct effect *effect_next_in(struct str *text);
+
+/* messages.c. Whatever is missing or incomplete is empty, or 0. */
+
+struct str http_take(struct socket *socket);
+struct str http_header(struct str message, const char *name);
+struct str http_body(struct str message);
+int http_status(struct str response);
+struct str line_take(struct socket *socket);
+struct str unquoted(struct str value);
+int number_after(struct str text, const char *prefix);
+void reply_read_advice(struct str object, struct reply *reply);
+
+/* client.c */
+
+void client_start(const struct line *line);
+bool client_can_use(const struct client_kind *kind, const struct endpoint *route);
+/* Tells the upstream which attempt it has got. The gateway does not compare request IDs. */
+const char *client_request_id(const struct client *client);
+/* A random UUID; empty if the step has no key. */
+struct str client_key(const struct client *client);
+void client_receive(struct client *client, const struct reply *reply);
+void client_lose(struct client *client);
+void client_leave(void *argument);
+void client_retry(struct client *client, int64_t delay);
+void client_finish_step(struct client *client, struct effect *effect);
+/* Whether the effect can be the result of the current step, and is not that of an earlier one. */
+bool client_lacks(const struct client *client, const struct effect *effect);
+void client_disconnect(struct client *client);
+
+/* http_client.c, mcp_client.c and run.c */
+
+extern const struct client_kind http_client, run_client, mcp_client;
+void run_hand_over(struct client *client, struct socket *socket);
+void run_describe_task(const struct client *client, struct attach_hello *hello);
+void run_end(struct client *client);
+
+/* operator.c */
+
+/* Looks into client->reply. Ends with client_retry() or client_finish_step(). */
+void operator_call(struct client *client);
+void operator_dismiss(struct client *client);
+
+/* properties.c */
+
+/* What happened to a write, as far as a documented limit depends on it. */
+enum incident {
+	RESULT_DISCARDED,
+	CLIENT_LEFT,
+	OUTCOME_LOST,
+	TOKEN_CHANGED,
+	WINDOW_PASSED,
+	GATEWAY_FAILED
+};
+void note_incident(struct write *write, enum incident incident);
+void check_effect(const struct effect *effect);
+/* False: it is a success that does not finish the step. */
+bool check_reply(const struct client *client, const struct reply *reply);
+void check_against_direct(const struct write *write, const struct write *direct);
+void report_stuck(const struct client *client);
+
+#endif
