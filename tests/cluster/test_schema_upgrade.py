@@ -12,7 +12,7 @@ from harness.postgres import run
 from harness.rules import said
 from harness.waiting import eventually
 from record_release import FIXTURES, SCHEMAS
-from upgrade import scenario
+from upgrade import repeats, scenario
 from upgrade import test_upgrade as released
 
 # The statements with which 0.2.0 renews its leases and attaches to its writer row.
@@ -33,23 +33,31 @@ def publish(server, url):
     server.tool('sql', f'\\connect {url.rpartition("/")[2]}\nCREATE PUBLICATION dbz_publication FOR ALL TABLES')
 
 
+def restore(cluster, dump):
+    run('pg_restore', '--single-transaction', '--dbname', cluster.url, dump)
+    cluster.sql('UPDATE counterfoil.store SET location = counterfoil.location()')  # the original, not a restore
+
+
+def shift_clock(cluster, seconds):
+    """Gateways follow the database's clock."""
+    cluster.sql(f"""CREATE FUNCTION public.clock_timestamp() RETURNS timestamptz
+        RETURN pg_catalog.clock_timestamp() + '{seconds} s';
+        ALTER DATABASE {cluster.url.rpartition('/')[2]} SET search_path = public, pg_catalog;
+        UPDATE counterfoil.audit_pending SET at_ms = counterfoil.clock_ms()""")
+
+
 @pytest.fixture
 def recording(release, cluster, tmp_path):
     subprocess.run(['tar', '--no-same-owner', '-xpf', FIXTURES[release], '-C', tmp_path], check=True)
-    run('pg_restore', '--single-transaction', '--dbname', cluster.url, tmp_path / 'dump')
-    cluster.sql('UPDATE counterfoil.store SET location = counterfoil.location()')  # the original, not a restore
+    restore(cluster, tmp_path / 'dump')
     assert cluster.sql('TABLE counterfoil.schema_version') == SCHEMAS[release]
     return json.loads((tmp_path / 'recording.json').read_text())
 
 
 @pytest.mark.parametrize('release, is_published', [('a91b8186', False), ('a91b8186', True), ('c59dc684', True)])
 def test_released_database_upgrades_and_its_keys_replay(cluster, server, release, recording, tmp_path, is_published):
-    # Gateways follow the database's clock. Set it to just after the recording, so that nothing expires.
-    shift = int(recording['time'] + released.DOWNTIME_SECONDS - time.time())
-    cluster.sql(f"""CREATE FUNCTION public.clock_timestamp() RETURNS timestamptz
-        RETURN pg_catalog.clock_timestamp() + '{shift} s';
-        ALTER DATABASE {cluster.url.rpartition('/')[2]} SET search_path = public, pg_catalog;
-        UPDATE counterfoil.audit_pending SET at_ms = counterfoil.clock_ms()""")
+    # Set the clock to just after the recording, so that nothing expires.
+    shift_clock(cluster, int(recording['time'] + released.DOWNTIME_SECONDS - time.time()))
     if is_published:
         publish(server, cluster.url)
     upstream = scenario.start_upstream()
@@ -120,3 +128,11 @@ def test_publication_for_all_tables(cluster, server, upstream, when):
     cli(a, 'audit', 'rotate')
     assert any('completed' in entry.get('events', []) for entry in cluster.entries(b))
     assert cluster.sql(WITHOUT_IDENTITY) == ''
+
+
+def test_tasks_keyless_writes_and_tool_calls_of_release_0_4_0_match_their_retries(cluster, tmp_path):
+    shift = repeats.unpack('postgresql', tmp_path)
+    restore(cluster, tmp_path / 'dump')
+    assert cluster.sql('TABLE counterfoil.schema_version') == '6'
+    shift_clock(cluster, shift)
+    repeats.check_unpacked(tmp_path, cluster.url)
