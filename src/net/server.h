@@ -23,6 +23,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "core/request_pattern.h"
 #include "http/http.h"
 #include "net/loop.h"
 
@@ -122,6 +123,10 @@ struct exchange {
 	size_t upstream; /* that its host leads to; 0, the default, unless it was intercepted */
 	struct str full_target; /* if it was intercepted: the target as it was sent */
 	bool has_base_path;	/* which began with that upstream's base path */
+
+	/* request_kind_pattern()'s result, once it is known */
+	bool has_pattern;
+	enum pattern_kind pattern;
 
 	/* its connection's */
 	struct connection *connection; /* NULL once it has gone */

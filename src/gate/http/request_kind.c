@@ -51,8 +51,12 @@ enum pattern_kind request_kind_pattern(struct exchange *exchange)
 
 	if (!interception)
 		return PATTERN_NONE;
-	return request_patterns_match(interception->patterns, exchange->request.method,
-				      sent_path(exchange), &exchange->mem);
+	if (!exchange->has_pattern)
+		exchange->pattern =
+			request_patterns_match(interception->patterns, exchange->request.method,
+					       sent_path(exchange), &exchange->mem);
+	exchange->has_pattern = true;
+	return exchange->pattern;
 }
 
 /* These describe the wanted state. A JSON Patch (RFC 6902) lists steps, such as "append". */
