@@ -86,7 +86,7 @@ void used_hosts_add(const char *data, const char *file, const struct settings *s
 	}
 	add(&record, "", 0);
 	fwrite(record.digests + known, sizeof(int64_t), record.count - known, stream);
-	/* An incomplete record would rule out a host wrongly. A hole fills it without disk space. */
+	/* An incomplete record would rule out a host wrongly. A hole fills it on a full disk. */
 	if ((fflush(stream) != 0 || ferror(stream)) &&
 	    ftruncate(fileno(stream), sizeof(record.digests)) != 0)
 		unlink(record.path);
