@@ -11,7 +11,7 @@
 
 #include "core/task.h"
 #include "gate/caller/credential_check.h"
-#include "gate/flow/repeat.h"
+#include "store/logic/repeat/rule.h"
 #include "gate/problem.h"
 
 struct intercepted;

@@ -10,7 +10,6 @@ sources += files(
   'parse.c',
   'preview.c',
   'relay.c',
-  'repeat.c',
   'repeat_facts.c',
   'step_10_receive.c',
   'step_20_identify.c',

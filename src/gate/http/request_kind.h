@@ -3,7 +3,7 @@
 #define GATE_HTTP_REQUEST_KIND_H
 
 #include "core/request_pattern.h"
-#include "gate/flow/repeat.h"
+#include "store/logic/repeat/rule.h"
 #include "gate/reads.h"
 
 struct request;

@@ -5,7 +5,7 @@
 #include "attach/control.h"
 #include "base/str.h"
 #include "config/mcp.h"
-#include "gate/flow/repeat.h"
+#include "store/logic/repeat/rule.h"
 
 /* What a tool's definition says. Merging two definitions with | never makes a tool less guarded. */
 enum {

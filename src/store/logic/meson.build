@@ -28,6 +28,7 @@ sources += files(
   'ledger_sweep.c',
   'old_keys.c',
   'receipts.c',
+  'repeat/rule.c',
   'rules.c',
   'sharing.c',
   'task.c',

@@ -1,7 +1,7 @@
 /* Shows the table of the manual, and the promises of repeat detection for all kinds and facts. */
 #include "gate_test.h"
 
-#include "gate/flow/repeat.h"
+#include "store/logic/repeat/rule.h"
 
 enum { KINDS = REPEAT_IDEMPOTENT + 1, FACTS = (REPEAT_TOOL_CALL << 1) - 1, SAMPLES = 400000 };
 

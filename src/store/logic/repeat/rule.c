@@ -6,7 +6,7 @@
  * only if it is idempotent, or if a client has its result or is about to get it. An idempotent
  * write is never refused.
  */
-#include "gate/flow/repeat.h"
+#include "store/logic/repeat/rule.h"
 
 #include <stddef.h>
 
