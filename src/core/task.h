@@ -44,4 +44,15 @@ static inline struct task_run task_run_of(enum task_kind kind, struct str accoun
 	return result;
 }
 
+/* What stands against replaying the creation that a claim met. */
+enum task_obstacle {
+	TASK_REPLAYABLE,
+	TASK_DIFFERS, /* it is only on the same route, and this run has not replayed it */
+	TASK_OTHER_KEY,
+	TASK_DELETED,
+	TASK_REPLAYED,	 /* this run has just had its result, and the write is guarded */
+	TASK_NOT_STORED, /* its response */
+	TASK_NEW_PATH,	 /* a retried tool call writes elsewhere before it has reached it */
+};
+
 #endif

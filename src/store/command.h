@@ -140,14 +140,11 @@ struct store_key_sharing {
  * of a lost operation, it is a retry under any credential: STORE_CREDENTIAL_CHANGED.
  */
 struct store_one_user {
-	bool applies;
-	bool observes;			 /* such a retry is claimed all the same */
-	const struct operation_id *lost; /* no client has their results; unknown ones count too */
+	struct repeat_decision *decision; /* NULL: it does not apply. Out: REASON_SAME_USER */
+	struct operation_id other;	  /* out: the operation that this decision is about */
+	bool observes;			  /* such a retry is claimed all the same */
+	const struct operation_id *lost;  /* no client has their results; unknown ones count too */
 	size_t lost_count;
-
-	/* out */
-	bool repeats;	   /* its key and request may have executed in another account */
-	bool repeats_lost; /* and that operation is lost */
 };
 
 /*

@@ -104,10 +104,7 @@ enum store_found_by {
 	FOUND_IN_TASK,	       /* another run of its task made it */
 };
 
-/*
- * About the operation that a tracked claim met (STORE_EXISTS). A claim that made its own has only
- * delivered_ms, if a completed one would have matched but for window_ms.
- */
+/* About the operation that a tracked claim met (STORE_EXISTS). */
 struct store_earlier {
 	enum store_found_by found_by;
 	int64_t scope, connection; /* of its claim; 0 if stored before SQLite 10 or PostgreSQL 5 */
@@ -119,7 +116,8 @@ struct store_earlier {
 	bool is_overlapped;	   /* a write that was claimed before it ended after that claim */
 	bool is_awaited;	   /* by another waiter */
 	bool is_unsure;		   /* see STORE_RECEIPT_UNSURE */
-	struct operation_id lost;  /* STORE_REUSED: identical, and no client has its result */
+	bool is_late; /* a successful claim: it passed a completed one after the window */
+	struct operation_id lost;     /* STORE_REUSED: identical, and no client has its result */
 	struct store_task_match task; /* with FOUND_IN_TASK or TASK_JOINS, in place of the above */
 };
 

@@ -23,15 +23,6 @@ struct store_task {
 	struct str path;
 };
 
-/* What stands against replaying the creation that a claim met. */
-enum task_obstacle {
-	TASK_REPLAYABLE,
-	TASK_DIFFERS, /* it is only on the same route, and this run has not replayed it */
-	TASK_OTHER_KEY,
-	TASK_DELETED,
-	TASK_REPLAYED, /* this run has just had its result, and the write is guarded */
-};
-
 struct store_quote {
 	struct operation_id id;
 	enum operation_state state;

@@ -11,8 +11,8 @@
 
 #include "core/task.h"
 #include "gate/caller/credential_check.h"
-#include "store/logic/repeat/rule.h"
 #include "gate/problem.h"
+#include "store/logic/repeat/rule.h"
 
 struct intercepted;
 struct keyless;
@@ -43,9 +43,11 @@ struct request_input {
 	int rejection_status; /* a stored status that proves that the write did not execute; or 0 */
 	bool observes_repeats;	 /* run the write even if it would be replayed or held */
 	bool has_fallback_token; /* `token` applies if the body should carry a key and has none */
+	bool cannot_poll;	 /* its client has no key or tool with which to ask for a result */
 	struct keyless *keyless; /* the HTTP face's; NULL if the gateway generates no key */
-	struct intercepted *intercepted;   /* the HTTP face's; NULL outside a run */
-	int64_t intake;			   /* see store_command */
+	struct intercepted *intercepted; /* the HTTP face's; NULL outside a run */
+	int64_t route;	/* in a run, from the first claim on: see recent_writes.lost */
+	int64_t intake; /* see store_command */
 	struct task_run tasks[TASK_KINDS]; /* set before the first claim */
 	int64_t confirmed_ms; /* Unix time: it is confirmed as a repeat of older writes; or 0 */
 
@@ -94,8 +96,8 @@ struct face {
 	void (*check)(const struct request *request, struct credential_check *check);
 	/* Optional. May add to command.claim.repeat, just before the claim. 0, FAIL_MEMORY. */
 	int (*before_claim)(struct request *request);
-	/* Optional. The facts of enum repeat_fact that the face knows of command.operation. */
-	unsigned (*repeat_facts)(const struct request *request);
+	/* Optional. Adds the facts that only the face knows of command.operation. */
+	void (*repeat_facts)(const struct request *request, struct repeat_facts *it);
 	/* Optional. The request now waits for an open operation. */
 	void (*on_wait)(struct request *request);
 	/* Presents the result. flow_delivered() follows, even if the client has gone. */

@@ -1,6 +1,5 @@
-/* The facts that both protocols share (see repeat_facts.h). A face adds those that only it knows.
- */
-#include "gate/flow/repeat_facts.h"
+/* Turns what a claim has found into the facts of the repeat rule. A face adds its own. */
+#include "gate/flow/request.h"
 
 #include "store/logic/rules.h"
 #include "store/logic/task.h"
@@ -17,47 +16,53 @@ static bool is_foreign(const struct request *request)
 		       policy_upstream(&request->policy);
 }
 
-static unsigned tool_identity_facts(const struct request *request)
+static void read_tool_match(const struct request *request, struct repeat_facts *it)
 {
 	const struct store_operation *operation = &request->command.operation;
-
-	if (hash_equal(&operation->fingerprint, &request->fingerprint))
-		return 0;
-	if (!str_equal(operation->action, policy_action_name(&request->policy)) &&
-	    request_matches_without_rules(request, operation))
-		return REPEAT_FOREIGN;
-	return REPEAT_SIMILAR;
-}
-
-unsigned repeat_match_facts(const struct request *request)
-{
 	const struct store_earlier *earlier = &request->command.claim.earlier;
 	const struct store_repeat *own = &request->input.repeat;
-	unsigned facts = earlier->is_followed ? REPEAT_FOLLOWED : 0u;
 
-	if (earlier->found_by == FOUND_IN_TASK)
-		return REPEAT_IN_TASK | (earlier->task.may_resume ? 0u : REPEAT_FOREIGN);
-	/* That write may have overwritten it, which only matters for a write that sets state. */
-	if (earlier->is_overlapped && request->input.repeat_kind == REPEAT_IDEMPOTENT)
-		facts |= REPEAT_FOLLOWED;
-	if (request->input.keyless)
-		return facts | (earlier->found_by == FOUND_ANYWHERE ? REPEAT_SIMILAR : 0u) |
-		       (is_foreign(request) ? REPEAT_FOREIGN : 0u);
-	facts |= REPEAT_TOOL_CALL | tool_identity_facts(request);
+	if (!hash_equal(&operation->fingerprint, &request->fingerprint)) {
+		it->is_foreign =
+			!str_equal(operation->action, policy_action_name(&request->policy)) &&
+			request_matches_without_rules(request, operation);
+		it->is_similar = !it->is_foreign;
+	}
 	/* A business key identifies the write in every scope, whatever has happened since. */
-	if (request->rules.has_unique && !(facts & REPEAT_FOREIGN))
-		return facts & ~(unsigned)REPEAT_FOLLOWED;
-	if (earlier->found_by != FOUND_BY_CONFIRMATION && earlier->scope != own->scope)
-		facts |= earlier->scope ? REPEAT_ELSEWHERE : REPEAT_UNSCOPED;
-	if (own->connection && earlier->connection == own->connection)
-		facts |= REPEAT_SAME_CONNECTION;
-	return facts;
+	if (request->rules.has_unique && !it->is_foreign) {
+		it->is_followed = false;
+		return;
+	}
+	if (earlier->found_by != FOUND_BY_CONFIRMATION && earlier->scope != own->scope) {
+		it->is_elsewhere = earlier->scope != 0;
+		it->is_unscoped = earlier->scope == 0;
+	}
+	it->is_same_connection = own->connection && earlier->connection == own->connection;
+}
+
+static void read_match(const struct request *request, struct repeat_facts *it)
+{
+	const struct store_earlier *earlier = &request->command.claim.earlier;
+	/* That write may have overwritten it, which only matters for a write that sets state. */
+	bool is_overwritten =
+		earlier->is_overlapped && request->input.repeat_kind == REPEAT_IDEMPOTENT;
+
+	*it = (struct repeat_facts){.is_followed = earlier->is_followed || is_overwritten};
+	if (earlier->found_by == FOUND_IN_TASK) {
+		it->task.matches = true;
+		it->is_foreign = !earlier->task.may_resume;
+	} else if (request->input.is_tool_call) {
+		read_tool_match(request, it);
+	} else {
+		it->is_similar = earlier->found_by == FOUND_ANYWHERE;
+		it->is_foreign = is_foreign(request);
+	}
 }
 
 /* A tool's error may come after its effect. */
 static bool is_rejection(const struct request *request, int status)
 {
-	if (request->input.keyless)
+	if (!request->input.is_tool_call)
 		return !outcome_is_inconclusive(status);
 	return status && status == request->input.rejection_status;
 }
@@ -68,7 +73,7 @@ static bool had_no_effect(const struct request *request)
 	const struct store_earlier *earlier = &request->command.claim.earlier;
 
 	/* Having waited for a queued write, a request gets its result, whatever that is. */
-	if (operation->is_dispatched && request->repeat.match_facts & REPEAT_JOINED)
+	if (operation->is_dispatched && request->repeat.match.request.is_parallel)
 		return false;
 	if (operation->state == STATE_FAILED)
 		return operation->decided_by.len || is_rejection(request, operation->answer.status);
@@ -76,7 +81,7 @@ static bool had_no_effect(const struct request *request)
 	if (operation->state == STATE_CANCELLED)
 		return !operation->is_dispatched || earlier->is_delivered ||
 		       earlier->age_ms >= request->input.repeat.window_ms;
-	if (!request->input.keyless)
+	if (request->input.is_tool_call)
 		return record_is_dormant(operation);
 	return record_awaits_retry(operation);
 }
@@ -88,7 +93,8 @@ static bool is_being_reconciled(const struct request *request)
 	const struct policy *policy = &request->policy;
 	bool is_due = operation->due_ms && operation->due_ms != INT64_MAX;
 
-	if (request->repeat.match_facts & (REPEAT_FOREIGN | REPEAT_SIMILAR | REPEAT_ELSEWHERE))
+	if (request->repeat.match.is_foreign || request->repeat.match.is_similar ||
+	    request->repeat.match.is_elsewhere)
 		return is_due;
 	if (!request->has_looked && policy_first_look_ms(policy) > 0)
 		return true;
@@ -113,72 +119,71 @@ static bool is_pending(const struct request *request)
 	}
 }
 
-/* The 202 of a running job is the result that its HTTP client asked for. */
-static bool is_accepted_job(const struct request *request)
-{
-	const struct store_operation *operation = &request->command.operation;
-
-	return request->input.keyless && operation->state == STATE_RUNNING &&
-	       operation->job.accepted_ms;
-}
-
-static unsigned client_facts(const struct request *request, bool is_open)
+static void read_state(const struct request *request, struct repeat_facts *it)
 {
 	const struct store_operation *operation = &request->command.operation;
 	const struct store_earlier *earlier = &request->command.claim.earlier;
-	unsigned facts = earlier->is_unsure ? REPEAT_UNREAD : 0u;
+	/* The 202 of a running job is the result that its HTTP client asked for. */
+	bool is_job = !request->input.is_tool_call && operation->state == STATE_RUNNING &&
+		      operation->job.accepted_ms;
 
-	if (earlier->is_delivered)
-		return REPEAT_DELIVERED;
-	if (earlier->is_awaited)
-		facts |= is_open ? REPEAT_AWAITED : REPEAT_UNREAD;
+	it->is_open = operation_is_open(operation->state) && !is_job;
+	it->is_unknown = operation->state == STATE_UNKNOWN;
+	it->had_no_effect = !request->repeat.is_confirmed && had_no_effect(request);
+	it->is_stale = earlier->age_ms >= request->input.repeat.window_ms && !is_job &&
+		       (it->is_open || !it->request.is_parallel);
+	it->is_delivered = earlier->is_delivered;
+	if (it->is_delivered)
+		return;
+	it->is_awaited = earlier->is_awaited && it->is_open;
+	it->may_be_unread = earlier->is_unsure || (earlier->is_awaited && !it->is_open);
 	/* A confirmation has its own key, so it can never become a new write. */
-	if (operation->is_dispatched || request->repeat.is_confirmed)
-		facts |= REPEAT_PROMISED;
-	if (!is_open && (operation->was_uncertain || operation->decided_by.len))
-		facts |= REPEAT_RECOVERED;
-	return facts;
+	it->is_promised = operation->is_dispatched || request->repeat.is_confirmed;
+	it->is_recovered = !it->is_open && (operation->was_uncertain || operation->decided_by.len);
 }
 
-static unsigned task_facts(const struct request *request)
+/* Outside a run, a variant with the same account and headers comes from another address. */
+static bool is_other_caller(const struct request *request, bool is_similar)
 {
 	const struct store_operation *operation = &request->command.operation;
-	bool is_unsent = record_awaits_retry(operation);
-	unsigned facts = operation_is_open(operation->state) ? REPEAT_OPEN : 0u;
+	const struct store_digests *digests = request->input.repeat.digests;
 
-	if (operation->state == STATE_UNKNOWN)
-		facts |= REPEAT_UNKNOWN;
-	if (request->command.claim.earlier.is_awaited)
-		facts |= REPEAT_AWAITED;
-	if (!task_is_creation(operation) ||
-	    (is_unsent && request->repeat.match_facts & REPEAT_FOREIGN))
-		facts |= REPEAT_NO_EFFECT;
-	if (request->repeat.task.obstacle ||
-	    (operation->state == STATE_COMPLETED && !operation->answer.is_kept))
-		return facts | REPEAT_PARTIAL;
-	return facts | (is_pending(request) ? REPEAT_PENDING : 0u);
+	if (digests && is_similar &&
+	    (!digests->is_one_user || !str_equal(operation->account, request->account)))
+		return true;
+	return header_digests_differ(operation->header_digests, &request->headers, HEADERS_FOR_LIST,
+				     NULL);
 }
 
-unsigned repeat_state_facts(const struct request *request)
+void step_repeat_read_facts(struct request *request)
 {
-	const struct store_command *command = &request->command;
-	enum operation_state state = command->operation.state;
-	bool is_open = operation_is_open(state) && !is_accepted_job(request);
-	bool is_new = !is_open &&
-		      (is_accepted_job(request) || request->repeat.match_facts & REPEAT_JOINED);
-	unsigned facts = client_facts(request, is_open);
+	const struct store_operation *operation = &request->command.operation;
+	const struct store_earlier *earlier = &request->command.claim.earlier;
+	const struct request_input *input = &request->input;
+	struct request_repeat *repeat = &request->repeat;
+	struct repeat_facts *it = &repeat->facts;
 
-	if (request->repeat.match_facts & REPEAT_IN_TASK)
-		return task_facts(request);
-	if (is_open)
-		facts |= REPEAT_OPEN;
-	if (is_pending(request))
-		facts |= REPEAT_PENDING;
-	if (state == STATE_UNKNOWN)
-		facts |= REPEAT_UNKNOWN;
-	if (had_no_effect(request))
-		facts |= REPEAT_NO_EFFECT;
-	if (!is_new && command->claim.earlier.age_ms >= request->input.repeat.window_ms)
-		facts |= REPEAT_STALE;
-	return facts;
+	/* A write that arrives during the wait does not come between the two requests. */
+	if (earlier->found_by)
+		read_match(request, &repeat->match);
+	if (!earlier->found_by || operation_id_equal(&repeat->parallel, &operation->id))
+		repeat->match.request.is_parallel = true;
+	*it = repeat->match;
+	it->request.kind = repeat->is_confirmed ? REPEAT_GUARDED : input->repeat_kind;
+	it->request.is_tool_call = input->is_tool_call;
+	it->request.is_overdue = step_repeat_is_overdue(request);
+	it->request.is_observed = input->observes_repeats && earlier->found_by;
+	it->request.is_confirmed = input->repeat.match == MATCH_CONTENT &&
+				   operation_id_equal(&input->repeat.named, &operation->id);
+	it->is_pending = is_pending(request);
+	if (it->task.matches) {
+		task_read_facts(earlier, operation, it);
+	} else {
+		read_state(request, it);
+		if (request->face->repeat_facts)
+			request->face->repeat_facts(request, it);
+	}
+	it->may_be_resent = it->is_open && operation->was_uncertain &&
+			    policy_first_look_ms(&request->policy) > 0;
+	it->is_other_caller = is_other_caller(request, it->is_similar);
 }

@@ -25,23 +25,21 @@ struct request_identity {
 };
 
 struct request_repeat {
-	enum repeat_verdict verdict;  /* the latest */
-	unsigned facts;		      /* that led to it: enum repeat_fact */
-	unsigned match_facts;	      /* those that stay as they were when it was matched */
-	unsigned progress;	      /* of the operation when it was last judged */
+	struct repeat_decision decision; /* the latest */
+	struct repeat_facts facts;	 /* that led to it */
+	struct repeat_facts match;	 /* those that stay as they were when it was matched */
+	unsigned progress;		 /* of the operation when it was last judged */
 	bool is_confirmed;	      /* an earlier copy of this confirmation made the operation */
 	bool has_key;		      /* step_repeat_set_key() has run */
 	struct operation_id earlier;  /* the latest match */
 	struct operation_id parallel; /* the latest that was open and awaited */
 	int64_t paused_ms;	      /* waiting for news of its client */
 	struct request_identity own;
-	struct store_task_match task; /* with REPEAT_IN_TASK */
-	enum repeat_again again;      /* the closest match that it has passed */
-	struct operation_id again_of; /* that operation; zero if the store passed it */
-
-	/* With input.observes_repeats: the first verdict that was not carried out; or 0. */
-	enum repeat_verdict observed;
-	unsigned observed_facts;
+	struct store_task_match task;	 /* with facts.task.matches */
+	enum repeat_again again;	 /* the closest match that it has passed */
+	struct operation_id again_of;	 /* that operation; zero if the store passed it */
+	struct repeat_decision of_key;	 /* see store_one_user */
+	struct repeat_decision observed; /* the first whose verdict was withheld */
 	struct operation_id observed_id;
 };
 

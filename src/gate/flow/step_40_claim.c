@@ -163,7 +163,7 @@ struct store_attempt request_attempt(const struct request *request)
 	};
 }
 
-/* What an unknown outcome of this write will block, by the table in repeat.c. */
+/* What an unknown outcome of this write will block, by repeat_decide(). */
 static struct store_blocking blocking_for(const struct request_input *input)
 {
 	if (input->repeat.match <= MATCH_KEY)
@@ -197,7 +197,7 @@ enum step step_claim_start(struct request *request)
 	request->command = (struct store_command){
 		.kind = STORE_CLAIM,
 		.claim.may_pick_up = request->input.repeat.match <= MATCH_KEY &&
-				     !(request->repeat.match_facts & REPEAT_FOREIGN),
+				     !request->repeat.match.is_foreign,
 		.claim.repeat = request->input.repeat,
 		.claim.blocking = blocking_for(&request->input),
 		.claim.is_correction = request->correction.note.len > 0,

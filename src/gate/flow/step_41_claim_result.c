@@ -259,7 +259,7 @@ static enum step met_operation(struct request *request)
 	const struct store_operation *operation = &request->command.operation;
 	struct header_difference difference;
 
-	if (request->input.keyless && step_repeat_is_due(request))
+	if (!request->input.is_tool_call && step_repeat_is_due(request))
 		return STEP_REPEAT; /* other headers may make it another write */
 	if (operation->tenant && operation->tenant != request->input.caller.tenant)
 		return other_tenant(request);
@@ -314,8 +314,12 @@ static enum step claimed(struct request *request)
 	request->result.replayed_run = STR("");
 	if (request->command.claim.permitted)
 		request->repeat.again = AGAIN_CONFIRMED;
-	else if (request->command.claim.earlier.delivered_ms && !request->repeat.again)
+	else if (request->command.claim.earlier.is_late && !request->repeat.again)
 		request->repeat.again = AGAIN_LATE;
+	if (request->repeat.of_key.withheld && !request->repeat.observed.withheld) {
+		request->repeat.observed = request->repeat.of_key;
+		request->repeat.observed_id = request->command.claim.one_user.other;
+	}
 	request->attempt_number = request->command.attempt_number;
 	request->did_pick_up = request->command.claim.did_pick_up;
 	if (request->did_pick_up && profile_key_applies(&request->policy))

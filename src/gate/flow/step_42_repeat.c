@@ -1,6 +1,6 @@
 /*
  * Repeat: the claim has no idempotency key of its own, and the store has matched it to an earlier
- * operation. This step carries out the verdict of repeat.c.
+ * operation. This step carries out the verdict of repeat_decide().
  *
  * To join or replay that operation, the request claims again as that operation. A request that has
  * joined comes back here whenever the operation's state changes.
@@ -10,7 +10,7 @@
  * An HTTP client's receipt can trail its next request, if another worker or gateway has it.
  * So while the operation is awaited, the request pauses briefly and claims again.
  */
-#include "gate/flow/repeat_facts.h"
+#include "gate/flow/request.h"
 
 #include "base/err.h"
 #include "gate/caller/header_check.h"
@@ -27,10 +27,8 @@ enum {
 	WAIT_IDEMPOTENT_MS = 8000,
 };
 
-static void decide(struct request *request);
 static enum step carry_out(struct request *request);
 static bool pause_for_receipt(struct request *request);
-static bool is_only_observed(const struct request *request);
 static enum step run(struct request *request);
 static void adopt(struct request *request);
 static enum step retry(struct request *request);
@@ -38,9 +36,9 @@ static enum step hold(struct request *request);
 static enum step hold_other_caller(struct request *request);
 
 /* A tool call is told `running` instead, and can come back for the result. */
-static bool is_overdue(const struct request *request)
+bool step_repeat_is_overdue(const struct request *request)
 {
-	return request->input.keyless && request->input.repeat_kind == REPEAT_IDEMPOTENT &&
+	return request->input.cannot_poll && request->input.repeat_kind == REPEAT_IDEMPOTENT &&
 	       request->repeat.own.token.len && !request->is_gone && !step_wait_is_wished(request);
 }
 
@@ -48,7 +46,7 @@ static bool is_overdue(const struct request *request)
 static unsigned progress_of(const struct request *request)
 {
 	return (unsigned)request->command.operation.state << 2 |
-	       (unsigned)request->has_looked << 1 | (unsigned)is_overdue(request);
+	       (unsigned)request->has_looked << 1 | (unsigned)step_repeat_is_overdue(request);
 }
 
 bool step_repeat_is_due(const struct request *request)
@@ -57,7 +55,7 @@ bool step_repeat_is_due(const struct request *request)
 
 	return command->result == STORE_EXISTS &&
 	       (command->claim.earlier.found_by ||
-		(request->repeat.verdict == REPEAT_JOIN &&
+		(request->repeat.decision.verdict == REPEAT_JOIN &&
 		 request->repeat.progress != progress_of(request) &&
 		 operation_id_equal(&command->operation.id, &request->result.id)));
 }
@@ -77,90 +75,39 @@ enum step step_repeat_start(struct request *request)
 	if (found_by)
 		repeat->task = request->command.claim.earlier.task;
 	/* Its run has moved on to the next creation, so the pauses start again. */
-	if (repeat->match_facts & REPEAT_IN_TASK &&
+	if (repeat->match.task.matches &&
 	    !operation_id_equal(&repeat->earlier, &request->command.operation.id))
 		repeat->paused_ms = 0;
-	repeat->task.obstacle = request->command.claim.earlier.task.obstacle;
-	/* A write that arrives during the wait does not come between the two requests. */
-	if (found_by)
-		repeat->match_facts = repeat_match_facts(request);
-	if (!found_by || operation_id_equal(&repeat->parallel, &request->command.operation.id))
-		repeat->match_facts |= REPEAT_JOINED;
 	repeat->is_confirmed |= found_by == FOUND_BY_CONFIRMATION;
 	repeat->earlier = request->command.operation.id;
-	repeat->facts = repeat->match_facts | repeat_state_facts(request);
+	step_repeat_read_facts(request);
 	if (pause_for_receipt(request))
 		return FLOW_WAITS;
-	decide(request);
-	if (found_by && is_only_observed(request)) {
-		if (!repeat->observed) {
-			repeat->observed = repeat->verdict;
-			repeat->observed_facts = repeat->facts;
-			repeat->observed_id = repeat->earlier;
-		}
-		repeat->verdict = REPEAT_RUN;
-		request->input.repeat.task_use = TASK_ONLY_ADDS;
-	}
+	repeat->progress = progress_of(request);
+	repeat->decision = repeat_decide(&repeat->facts);
 	return carry_out(request);
 }
 
 enum step step_repeat_finish(struct request *request)
 {
-	request->repeat.facts &= ~(unsigned)REPEAT_IN_TASK; /* the next claim may meet nothing */
+	request->repeat.facts.task.matches = false; /* the next claim may meet nothing */
 	return STEP_CLAIM;
-}
-
-static void decide(struct request *request)
-{
-	struct request_repeat *repeat = &request->repeat;
-	unsigned more = request->face->repeat_facts && !(repeat->facts & REPEAT_IN_TASK)
-				? request->face->repeat_facts(request)
-				: 0;
-
-	/* A face can only doubt a delivery that the store has recorded. */
-	if (!(repeat->facts & REPEAT_DELIVERED))
-		more &= ~(unsigned)REPEAT_UNREAD;
-	repeat->facts |= more | (is_overdue(request) ? REPEAT_OVERDUE : 0u);
-	if (repeat->is_confirmed)
-		repeat->facts &= ~(unsigned)REPEAT_NO_EFFECT;
-	repeat->progress = progress_of(request);
-	repeat->verdict = repeat_decide(
-		repeat->is_confirmed ? REPEAT_GUARDED : request->input.repeat_kind, repeat->facts);
-}
-
-static bool has_other_headers(const struct request *request, struct header_difference *out)
-{
-	return header_digests_differ(request->command.operation.header_digests, &request->headers,
-				     HEADERS_FOR_LIST, out);
-}
-
-/* Outside a run, a variant with the same account and headers comes from another address. */
-static bool is_other_caller(const struct request *request)
-{
-	const struct store_digests *digests = request->input.repeat.digests;
-
-	if (has_other_headers(request, NULL))
-		return true;
-	return digests && request->repeat.facts & REPEAT_SIMILAR &&
-	       (!digests->is_one_user ||
-		!str_equal(request->command.operation.account, request->account));
 }
 
 static enum step carry_out(struct request *request)
 {
-	struct request_repeat *repeat = &request->repeat;
+	const struct repeat_decision decision = request->repeat.decision;
 
-	if (repeat->verdict != REPEAT_RUN && !(repeat->facts & REPEAT_IN_TASK) &&
-	    is_other_caller(request))
-		return hold_other_caller(request);
-	switch (repeat->verdict) {
+	switch (decision.verdict) {
 	case REPEAT_RUN:
 		return run(request);
 	case REPEAT_JOIN:
 	case REPEAT_REPLAY:
+	case REPEAT_CONFLICT: /* claiming by key refuses a caller with other headers */
 		return retry(request);
 	case REPEAT_HOLD:
-		return hold(request);
+		return decision.reason == REASON_OTHER_CALLER ? hold_other_caller(request)
+							      : hold(request);
 	case REPEAT_BLOCK:
 		adopt(request);
 		request->result.outcome = OUTCOME_UNKNOWN;
@@ -172,7 +119,7 @@ static enum step carry_out(struct request *request)
 	case REPEAT_UNDECIDED:
 		break;
 	}
-	unreachable("the table always decides");
+	unreachable("the rule always decides");
 }
 
 static void pause_over(struct loop_timer *timer)
@@ -184,7 +131,7 @@ static int64_t longest_pause_ms(const struct request *request, bool is_open)
 {
 	if (request->input.repeat_kind == REPEAT_IDEMPOTENT)
 		return PAUSE_IDEMPOTENT_MS;
-	if (request->repeat.task.obstacle == TASK_DIFFERS &&
+	if (request->repeat.facts.task.obstacle == TASK_DIFFERS &&
 	    !delivery_is_pending(request->worker, &request->repeat.earlier))
 		return PAUSE_DIFFERS_MS;
 	return is_open ? PAUSE_OPEN_MS : PAUSE_ENDED_MS;
@@ -197,15 +144,15 @@ static bool expects_news(const struct request *request)
 	if (earlier->found_by == FOUND_IN_TASK)
 		return earlier->is_awaited || earlier->task.obstacle == TASK_DIFFERS ||
 		       delivery_is_pending(request->worker, &request->repeat.earlier);
-	return earlier->is_awaited &&
-	       !(request->repeat.facts & (REPEAT_NO_EFFECT | REPEAT_UNKNOWN));
+	return earlier->is_awaited && !request->repeat.facts.had_no_effect &&
+	       !request->repeat.facts.is_unknown;
 }
 
 /* Notes what the request saw first, because the operation may end during the pause. */
 static bool pause_for_receipt(struct request *request)
 {
 	struct request_repeat *repeat = &request->repeat;
-	bool is_open = repeat->facts & REPEAT_OPEN;
+	bool is_open = repeat->facts.is_open;
 	int64_t pause_ms = repeat->paused_ms + PAUSE_FIRST_MS;
 
 	if (!expects_news(request))
@@ -218,20 +165,6 @@ static bool pause_for_receipt(struct request *request)
 	loop_timer_init(&request->pause, pause_over);
 	loop_timer_start(request->loop, &request->pause, pause_ms);
 	return true;
-}
-
-/*
- * The gateway itself may still send an operation that is queued or that it can reconcile. A second
- * one would be a duplicate of the gateway's making, so observing does not apply to them.
- */
-static bool is_only_observed(const struct request *request)
-{
-	unsigned facts = request->repeat.facts;
-
-	return request->input.observes_repeats && request->repeat.verdict != REPEAT_RUN &&
-	       !(facts & (REPEAT_NO_EFFECT | REPEAT_PENDING | REPEAT_PROMISED)) &&
-	       !(facts & REPEAT_OPEN && request->command.operation.was_uncertain &&
-		 policy_first_look_ms(&request->policy) > 0);
 }
 
 /* Undoes retry(). */
@@ -256,11 +189,11 @@ static void note_again(struct request_repeat *repeat)
 {
 	enum repeat_again again = AGAIN_IDENTICAL;
 
-	if (repeat->facts & REPEAT_SIMILAR)
+	if (repeat->facts.is_similar)
 		again = AGAIN_VARIANT;
-	else if (repeat->facts & REPEAT_STALE && !(repeat->facts & REPEAT_DELIVERED))
+	else if (repeat->facts.is_stale && !repeat->facts.is_delivered)
 		again = AGAIN_LATE;
-	if (repeat->facts & REPEAT_NO_EFFECT || again <= repeat->again)
+	if (repeat->facts.had_no_effect || again <= repeat->again)
 		return;
 	repeat->again = again;
 	repeat->again_of = repeat->earlier;
@@ -269,13 +202,26 @@ static void note_again(struct request_repeat *repeat)
 static enum step run(struct request *request)
 {
 	const struct store_command *command = &request->command;
+	struct request_repeat *repeat = &request->repeat;
 
-	note_again(&request->repeat);
+	if (repeat->decision.reason == REASON_CONFIRMED) { /* it needs the confirmation's key */
+		*repeat = (struct request_repeat){0};
+		request->input.repeat.match = MATCH_AGAIN;
+		return STEP_CLAIM;
+	}
+	if (repeat->decision.withheld)
+		request->input.repeat.task_use = TASK_ONLY_ADDS;
+	if (repeat->decision.withheld && !repeat->observed.withheld) {
+		repeat->observed = repeat->decision;
+		repeat->observed_id = repeat->earlier;
+	}
 	/* A write that is no creation may still have executed, so the ordinary rule must see it. */
-	if (!(request->repeat.facts & REPEAT_IN_TASK && request->repeat.facts & REPEAT_NO_EFFECT))
+	if (repeat->decision.reason != REASON_TASK_NO_CREATION) {
+		note_again(repeat);
 		request->input.repeat.passed[command->claim.earlier.found_by == FOUND_ANYWHERE] =
 			command->operation.id;
-	request->repeat.match_facts = 0;
+	}
+	repeat->match = (struct repeat_facts){0};
 	if (request->repeat.own.token.len)
 		leave_operation(request);
 	return request->has_waiter ? step_wait_leave(request) : STEP_CLAIM;
@@ -303,8 +249,9 @@ static void adopt(struct request *request)
 /* HTTP has no other way to ask for the result, so it waits in native mode too. */
 void step_repeat_allow_wait(struct request *request)
 {
-	if (request->input.keyless && !request->input.is_transparent && !request->wait_until_ms &&
-	    !request->has_waited && request->command.operation.state == STATE_RUNNING &&
+	if (request->input.cannot_poll && !request->input.is_transparent &&
+	    !request->wait_until_ms && !request->has_waited &&
+	    request->command.operation.state == STATE_RUNNING &&
 	    !request->command.operation.job.accepted_ms)
 		request->wait_until_ms =
 			request->loop->now_ms + request->generation->settings->tokens.max_wait_ms;
@@ -320,8 +267,8 @@ static void pass_for_operation(struct request *request)
 	request->fingerprint = operation->fingerprint;
 	request->input.caller.tenant = operation->tenant;
 	step_repeat_allow_wait(request);
-	if (request->input.repeat_kind == REPEAT_IDEMPOTENT &&
-	    !(request->repeat.facts & REPEAT_PENDING) && request->wait_until_ms > limit_ms)
+	if (request->input.repeat_kind == REPEAT_IDEMPOTENT && !request->repeat.facts.is_pending &&
+	    request->wait_until_ms > limit_ms)
 		request->wait_until_ms = limit_ms;
 }
 
@@ -340,11 +287,11 @@ static enum step retry(struct request *request)
 		};
 	adopt(request);
 	request->result.replayed_run = request->repeat.task.run;
-	if (request->input.keyless || request_is_decided_by_task(request))
+	if (!request->input.is_tool_call || request_is_decided_by_task(request))
 		pass_for_operation(request);
-	else if (request->repeat.facts & REPEAT_FOREIGN)
+	else if (request->repeat.facts.is_foreign)
 		request->fingerprint = request->command.operation.fingerprint;
-	request->input.repeat.binds_call_id = request->repeat.verdict == REPEAT_REPLAY;
+	request->input.repeat.binds_call_id = request->repeat.decision.verdict == REPEAT_REPLAY;
 	return STEP_CLAIM;
 }
 
@@ -356,7 +303,7 @@ static enum step refuse_as_repeat(struct request *request)
 
 	request->result.outcome = OUTCOME_REFUSED;
 	request_problem(request, PROBLEM_POSSIBLE_REPEAT, NULL);
-	if (request->repeat.facts & REPEAT_IN_TASK)
+	if (request->repeat.facts.task.matches)
 		problem->title = "This may repeat an earlier write";
 	problem->has_advice = state != STATE_COMPLETED;
 	if (operation_is_open(state) && state != STATE_UNKNOWN) {
@@ -371,15 +318,9 @@ static enum step refuse_as_repeat(struct request *request)
 static enum step hold(struct request *request)
 {
 	const struct store_operation *operation = &request->command.operation;
-	struct store_repeat *repeat = &request->input.repeat;
 
-	if (repeat->match == MATCH_CONTENT && operation_id_equal(&repeat->named, &operation->id)) {
-		request->repeat = (struct request_repeat){0};
-		repeat->match = MATCH_AGAIN;
-		return STEP_CLAIM;
-	}
 	adopt(request);
-	if (!(request->repeat.facts & REPEAT_ELSEWHERE) && operation->answer.is_kept) {
+	if (!request->repeat.facts.is_elsewhere && operation->answer.is_kept) {
 		request->result.status = operation->answer.status;
 		request->result.headers = operation->answer.headers;
 		request->result.body = operation->answer.body;
@@ -392,13 +333,10 @@ static enum step hold_other_caller(struct request *request)
 {
 	struct header_difference difference;
 
-	if (!request->input.keyless) {
-		request->repeat.verdict = REPEAT_BLOCK;
-		return retry(request); /* claiming by key refuses a caller with other headers */
-	}
-	request->repeat.verdict = REPEAT_HOLD;
 	request->result.has_operation = false;
-	if (!has_other_headers(request, &difference) || difference.role == HEADER_CREDENTIAL ||
+	if (!header_digests_differ(request->command.operation.header_digests, &request->headers,
+				   HEADERS_FOR_LIST, &difference) ||
+	    difference.role == HEADER_CREDENTIAL ||
 	    !str_equal(request->command.operation.account, request->account))
 		return refuse_as_repeat(request);
 	request->result.outcome = OUTCOME_CONFLICT;
@@ -415,7 +353,8 @@ int64_t step_repeat_until_ms(const struct request *request)
 	if (request_is_decided_by_task(request))
 		return 0;
 	if (command->kind != STORE_CLAIM || command->operation.state == STATE_UNKNOWN) {
-		if (repeat_is_guarded(request->input.repeat_kind) || request->rules.has_unique)
+		if (request->input.repeat_kind == REPEAT_GUARDED ||
+		    request->input.repeat_kind == REPEAT_AFTER_WRITE || request->rules.has_unique)
 			return 0;
 		if (command->kind == STORE_CLAIM)
 			since_ms = command->operation.updated_ms;
@@ -423,7 +362,7 @@ int64_t step_repeat_until_ms(const struct request *request)
 		since_ms = command->claim.earlier.delivered_ms;
 	} else if (operation_is_open(command->operation.state)) {
 		return 0;
-	} else if (!(request->repeat.facts & REPEAT_STALE)) {
+	} else if (!request->repeat.facts.is_stale) {
 		since_ms = command->operation.updated_ms;
 	}
 	return time_add(since_ms, request->input.repeat.window_ms);

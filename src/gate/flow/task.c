@@ -86,17 +86,15 @@ bool request_task_has_created(struct request *request, const struct store_answer
 
 static const char *reason_of(const struct request *request)
 {
-	switch (request->repeat.task.obstacle) {
+	switch (request->repeat.facts.task.obstacle) {
 	case TASK_DIFFERS:
 		return "It was not identical, but has not been sent again since, so this may be "
-		       "the "
-		       "same write in other words.";
+		       "the same write in other words.";
 	case TASK_OTHER_KEY:
 		return "It was identical, except for its idempotency key.";
 	case TASK_DELETED:
 		return "It was identical, but the task sent a DELETE afterwards, so what it "
-		       "created "
-		       "may be gone.";
+		       "created may be gone.";
 	case TASK_REPLAYED:
 		return "It was identical, and its response has already been replayed.";
 	default:
@@ -119,6 +117,21 @@ void request_task_explain(const struct request *request, const char *subject, st
 	if (request->repeat.task.kind == TASK_OF_RUN && request->repeat.task.run.len)
 		buf_printf(out, ", %.*s", STR_ARG(request->repeat.task.run));
 	buf_printf(out, "). %s", reason_of(request));
+}
+
+void request_task_new_path(struct request *request)
+{
+	const struct repeat_facts it = {
+		.task = {.matches = true, .is_creation = true, .obstacle = TASK_NEW_PATH}};
+
+	request->repeat.decision = repeat_decide(&it);
+	if (request->repeat.decision.verdict != REPEAT_HOLD)
+		return;
+	request->result.outcome = OUTCOME_REFUSED;
+	request_problem(request, PROBLEM_POSSIBLE_REPEAT,
+			"This request was not sent. An earlier attempt of this tool call wrote to "
+			"another path, so this may be the same write under another name.");
+	request->result.problem.title = "This may repeat an earlier write";
 }
 
 void request_task_quote(const struct request *request, struct buf *out)
@@ -146,7 +159,7 @@ static bool is_held(const struct request *request)
 {
 	enum operation_state state = request->result.state;
 
-	return request->repeat.verdict == REPEAT_HOLD &&
+	return request->repeat.decision.verdict == REPEAT_HOLD &&
 	       (operation_is_terminal(state) || state == STATE_UNKNOWN);
 }
 

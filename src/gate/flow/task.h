@@ -13,7 +13,7 @@ static inline bool request_has_task(const struct request *request)
 /* Has its task's memory, and not the ordinary rule, decided what it gets? */
 static inline bool request_is_decided_by_task(const struct request *request)
 {
-	return request->repeat.facts & REPEAT_IN_TASK && request->repeat.verdict != REPEAT_RUN;
+	return request->repeat.facts.task.matches && request->repeat.decision.verdict != REPEAT_RUN;
 }
 
 /* Does its result come from an operation that only another run has sent? */
@@ -33,6 +33,9 @@ bool request_task_has_created(struct request *request, const struct store_answer
 
 /* Why its task holds it: sentences about "this `subject`", which leave out the first response. */
 void request_task_explain(const struct request *request, const char *subject, struct buf *out);
+
+/* Before its first claim: applies the repeat rule to a write with TASK_NEW_PATH. */
+void request_task_new_path(struct request *request);
 
 /* The further creations that hold it, if any. */
 void request_task_quote(const struct request *request, struct buf *out);

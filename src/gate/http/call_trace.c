@@ -6,7 +6,7 @@
  */
 #include "gate/http/call_trace.h"
 
-#include "gate/flow/request.h"
+#include "gate/flow/task.h"
 #include "gate/http/tunnel.h"
 #include "gate/interception.h"
 #include "net/receipt.h"
@@ -236,15 +236,10 @@ void traced_pass(const struct exchange *exchange)
 static void join_task(struct call_trace *trace, struct request *request)
 {
 	request->input.tasks[TASK_OF_CALL] = trace->task;
-	if (!call_routes_is_changed(&trace->routes, request->owner)) {
+	if (call_routes_is_changed(&trace->routes, request->owner))
+		request_task_new_path(request);
+	else
 		trace->is_unproven |= !call_routes_add(&trace->routes, request->owner);
-		return;
-	}
-	request->result.outcome = OUTCOME_REFUSED;
-	request_problem(request, PROBLEM_POSSIBLE_REPEAT,
-			"This request was not sent. An earlier attempt of this tool call wrote to "
-			"another path, so this may be the same write under another name.");
-	request->result.problem.title = "This may repeat an earlier write";
 }
 
 /* Any of the writes may be the retry's, which must not run without its task. */

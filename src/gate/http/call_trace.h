@@ -103,7 +103,7 @@ void call_traces_doubt(struct call_traces *traces, uint64_t id);
 
 /* An intercepted request. Unless a wrapped server sent it, only a DELETE matters. */
 
-/* Before its first claim: gives it the call's task, and holds it if its path has changed. */
+/* Before its first claim: gives it the call's task, and reports a changed path to the flow. */
 void traced_write_begin(struct traced_write *write, struct request *request);
 
 /* It has claimed or made its operation. */

@@ -1,11 +1,9 @@
-/* Ties a request to its run and its host, and keeps the run's report (see intercepted.h). */
+/* Follows a run's write through the flow, and keeps the run's report (see intercepted.h). */
 #include "gate/http/intercepted.h"
 
-#include "base/err.h"
 #include "core/path.h"
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
-#include "gate/caller/names.h"
 #include "gate/flow/task.h"
 #include "gate/http/call_trace.h"
 #include "gate/http/keyless.h"
@@ -17,12 +15,9 @@
 #include "net/receipt.h"
 #include "store/outage.h"
 
-enum { LOST_MAX = 2 * RECENT_WRITES_MAX }; /* the ring's, and as many that are still in flight */
-
 /* In the request's memory. */
 struct intercepted {
-	struct list link; /* in recent->sending, from its claim to its result */
-	const struct exchange *exchange;
+	struct sending_write sending;
 	const struct interception *interception;
 	struct traced_write traced;
 
@@ -33,14 +28,10 @@ struct intercepted {
 
 	enum report_kind duplicate; /* what it is if it takes effect */
 	bool has_begun, has_result;
-	bool was_unsent; /* the report listed an earlier attempt as never sent */
-	bool has_checked_lost;
+	bool was_unsent;      /* the report listed an earlier attempt as never sent */
 	bool awaits_delivery; /* its write happened, and no earlier client has the result */
 	bool has_receipt, is_missed;
 };
-
-static void check_lost(const struct request *request);
-static int claim_add_lost(struct request *request);
 
 void intercepted_begin(struct request *request)
 {
@@ -59,63 +50,13 @@ void intercepted_begin(struct request *request)
 		request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 		return;
 	}
-	list_init(&own->link);
-	own->exchange = request->owner;
+	list_init(&own->sending.link);
+	own->sending.exchange = request->owner;
+	own->sending.write = &own->write;
 	own->interception = interception;
 	request->input.intercepted = own;
 	traced_write_begin(&own->traced, request);
 	atomic_fetch_add(&interception->counters->writes, 1);
-}
-
-/* A request can name an account that is not its run's, and accounts never share a task. */
-static void scope_task(struct request *request, const struct interception *interception)
-{
-	struct hash *task = &request->input.tasks[TASK_OF_RUN].task;
-	struct str name = interception->task;
-
-	if (!interception->task_run.run ||
-	    request->policy.settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
-		return;
-	if (request->policy.settings->accounts.from != SETTINGS_ACCOUNTS_KEY)
-		name = str_of((const char *)interception->task_run.task.bytes, HASH_SIZE);
-	*task = task_run_of(TASK_OF_RUN, request->input.caller.account, name, STR("")).task;
-}
-
-/* The upstream or the action already stands for the host of its URL, but not for an alias. */
-void intercepted_identify(struct request *request)
-{
-	const struct interception *interception = interception_of(request->owner);
-	struct caller *caller = &request->input.caller;
-	uint64_t digest;
-
-	if (!interception)
-		return;
-	scope_task(request, interception);
-	if (destination_is_url(&interception->destination, policy_upstream(&request->policy)))
-		return;
-	digest = (uint64_t)hash_number(str_from(interception->destination.host.name));
-	caller->evidence.tenant += digest;
-	caller->tenant = (int64_t)(((uint64_t)caller->tenant ^ digest >> 1) | 1);
-}
-
-/* An upstream may be declared between a write and its retry, so its name must not count. */
-int intercepted_before_claim(struct request *request)
-{
-	const struct interception *interception = interception_of(request->owner);
-	const struct settings_upstream *upstream = policy_upstream(&request->policy);
-	const struct host server = host_of_url(&upstream->url);
-	char text[HOST_TEXT_SIZE];
-	struct hasher hasher;
-
-	check_lost(request);
-	if (!interception || str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX)))
-		return 0;
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, str_from(host_write(&server, 0, text)));
-	if (!destination_is_url(&interception->destination, upstream))
-		hasher_add_part(&hasher, upstream->url.base_path);
-	request->command.claim.repeat.server = hasher_end_number(&hasher) | 1;
-	return claim_add_lost(request);
 }
 
 /* Describing a request */
@@ -143,24 +84,6 @@ void intercepted_describe_place(struct exchange *exchange, const struct action *
 	interception_write_host(interception_of(exchange), out);
 }
 
-/* Another API key may be another account, and another project may send the host elsewhere. */
-static int64_t route_digest(const struct request *request)
-{
-	const struct intercepted *own = request->input.intercepted;
-	const struct host server = host_of_url(&policy_upstream(&request->policy)->url);
-	struct str target = own->exchange->full_target;
-	char text[HOST_TEXT_SIZE];
-	struct hasher hasher;
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, own->interception->key);
-	hasher_add_part(&hasher, own->interception->keyless->host);
-	hasher_add_part(&hasher, str_from(host_write(&server, 0, text)));
-	hasher_add_part(&hasher, own->exchange->request.method);
-	hasher_add_part(&hasher, str_of(target.at, str_find(target, '?')));
-	return hasher_end_number(&hasher) | 1;
-}
-
 /* Without a key, it stays the same under a new signature. */
 static int64_t content_digest(const struct request *request)
 {
@@ -184,7 +107,7 @@ static void describe(struct request *request)
 	intercepted_describe_place(request->owner, action, &own->item.place);
 	own->item.content = content_digest(request);
 	own->write.run = hash_number(own->interception->run);
-	own->write.digest = route_digest(request);
+	own->write.digest = request->input.route;
 	own->is_idempotent = request_kind_of(request) == REPEAT_IDEMPOTENT;
 	own->item.route = own->is_idempotent ? 0 : own->write.digest;
 }
@@ -217,68 +140,6 @@ static void recall_failed_repeat(struct request *request)
 		request->repeat.again = (enum repeat_again)failed->note;
 }
 
-/* The operations on the same route whose result no client has. Returns their number. */
-static size_t find_lost(const struct request *request, const struct recent_write *like,
-			struct operation_id out[LOST_MAX])
-{
-	struct recent_writes *recent = interception_of(request->owner)->recent;
-	int64_t now_ms = env_wall_ms(request->loop->env);
-	struct list *link, *after;
-	size_t count = 0;
-
-	for (size_t i = 0; i < RECENT_WRITES_MAX; i++) {
-		if (recent_matches(&recent->lost.writes[i], like, now_ms))
-			out[count++] = recent->lost.writes[i].id;
-	}
-	list_for_each (link, after, &recent->sending) {
-		const struct intercepted *other = list_entry(link, struct intercepted, link);
-
-		if (count < LOST_MAX && other->write.digest == like->digest &&
-		    receipt_has_left(other->exchange))
-			out[count++] = other->write.id;
-	}
-	return count;
-}
-
-/* An operator may have found that a lost write did not happen. Then this one is no duplicate. */
-static void check_lost(const struct request *request)
-{
-	struct intercepted *own = request->input.intercepted;
-	struct operation_id lost[LOST_MAX];
-	struct recent_write like;
-
-	if (!own || own->has_checked_lost)
-		return;
-	own->has_checked_lost = true;
-	like = (struct recent_write){.digest = route_digest(request),
-				     .run = hash_number(request->input.run)};
-	for (size_t i = find_lost(request, &like, lost); i > 0; i--)
-		own->interception->check_lost(own->interception, &lost[i - 1]);
-}
-
-/* Runs share one user, so a lost write's key and request are its retry under any credential. */
-static int claim_add_lost(struct request *request)
-{
-	const struct recent_write like = {.digest = route_digest(request),
-					  .run = hash_number(request->input.run)};
-	struct store_one_user *user = &request->command.claim.one_user;
-	struct operation_id lost[LOST_MAX], *copy;
-	size_t count = find_lost(request, &like, lost);
-
-	*user = (struct store_one_user){
-		.applies = request_kind_of(request) != REPEAT_IDEMPOTENT,
-		.observes = interception_of(request->owner)->keyless->observes,
-	};
-	if (!count || !user->applies)
-		return 0;
-	copy = arena_alloc(request->mem, count * sizeof(*copy));
-	if (!copy)
-		return FAIL_MEMORY;
-	user->lost = memcpy(copy, lost, count * sizeof(*copy));
-	user->lost_count = count;
-	return 0;
-}
-
 /* No --guard stops such a request, and the store does not match it by content. */
 static bool has_own_key(const struct request *request)
 {
@@ -302,20 +163,21 @@ static enum report_kind duplicate_kind(const struct request *request)
 						 [AGAIN_CONFIRMED] = REPORT_CONFIRMED,
 						 [AGAIN_IDENTICAL] = REPORT_REPEATED};
 	const struct intercepted *own = request->input.intercepted;
-	const struct store_one_user *user = &request->command.claim.one_user;
 	const struct recent_write keyed = keyed_write(request);
-	struct operation_id lost[LOST_MAX];
+	struct operation_id lost;
 	int64_t now_ms = env_wall_ms(request->loop->env);
 
 	if (own->is_idempotent || profile_key_is_shared(&request->command.operation))
 		return REPORT_NONE;
-	if (request->repeat.observed && request->repeat.task.obstacle == TASK_DIFFERS)
-		return REPORT_OBSERVED_REWORDED;
+	if (request->repeat.observed.withheld)
+		return request->repeat.facts.task.obstacle == TASK_DIFFERS
+			       ? REPORT_OBSERVED_REWORDED
+			       : REPORT_OBSERVED;
 	if (request->repeat.again)
-		return request->repeat.observed ? REPORT_OBSERVED : kinds[request->repeat.again];
-	if (user->repeats)
-		return user->repeats_lost ? REPORT_OBSERVED : REPORT_NEW_CREDENTIAL;
-	if (find_lost(request, &own->write, lost))
+		return kinds[request->repeat.again];
+	if (request->repeat.of_key.reason == REASON_SAME_USER)
+		return REPORT_NEW_CREDENTIAL;
+	if (recent_find_lost(own->interception->recent, &own->write, now_ms, 1, &lost))
 		return has_own_key(request) ? REPORT_NEW_KEY : REPORT_SIMILAR;
 	return has_own_key(request) &&
 			       recent_find(&own->interception->recent->keyed, &keyed, now_ms)
@@ -341,7 +203,7 @@ static void begin_write(struct request *request)
 		return;
 	/* The store has prefixed the key, so the outcome must be recorded as the store has it. */
 	request->did_pick_up |= !str_equal(request->command.operation.token, request->token);
-	list_append(&own->interception->recent->sending, &own->link);
+	list_append(&own->interception->recent->sending, &own->sending.link);
 	add(own, REPORT_IN_FLIGHT);
 }
 
@@ -352,8 +214,8 @@ static void add_duplicate(const struct request *request)
 	struct report_item item = own->item;
 
 	item.kind = own->duplicate;
-	if (request_kind_matches_guard(request) || (request_kind_of(request) == REPEAT_GUARDED &&
-						    !(request->repeat.facts & REPEAT_RENEWED)))
+	if (request_kind_matches_guard(request) ||
+	    (request_kind_of(request) == REPEAT_GUARDED && !request->repeat.facts.is_renewed))
 		item.detail = DETAIL_GUARDED;
 	run_report_add(own->interception->report, &item);
 }
@@ -367,7 +229,7 @@ static void report_duplicate(const struct request *request)
 		add(own, REPORT_REPEAT_UNAPPROVED);
 	} else if (keyless_may_take_effect(request)) {
 		add_duplicate(request);
-		if (!request->repeat.observed && own->duplicate != REPORT_OBSERVED && is_matched)
+		if (!request->repeat.observed.withheld && is_matched)
 			atomic_fetch_add(&own->interception->report->repeats, 1);
 	} else if (is_matched && request->repeat.again) {
 		struct recent_write failed = own->write;
@@ -425,7 +287,7 @@ static void report_outcome(struct request *request)
 			settle(own);
 	} else if (settle(own) || own->has_begun) {
 		own->awaits_delivery = is_presented;
-		report_delivery(request, !is_presented || receipt_has_left(own->exchange));
+		report_delivery(request, !is_presented || receipt_has_left(request->owner));
 	}
 }
 
@@ -457,8 +319,6 @@ static void count(const struct request *request, struct run_counters *counters)
 			atomic_fetch_add(&counters->stopped, 1);
 	} else if (is_stopped_retry(request)) {
 		atomic_fetch_add(&counters->stopped, 1);
-	} else if (request->input.intercepted->duplicate == REPORT_OBSERVED) {
-		atomic_fetch_add(&counters->observed, 1);
 	}
 	atomic_fetch_add(&counters->answered, 1);
 }
@@ -517,7 +377,7 @@ void intercepted_answer(struct request *request)
 		return;
 	own->has_result = true;
 	traced_write_end(&own->traced);
-	list_remove(&own->link);
+	list_remove(&own->sending.link);
 	if (request->result.has_operation) {
 		describe(request);
 		report_outcome(request);
@@ -528,7 +388,7 @@ void intercepted_answer(struct request *request)
 		recent_remove(&own->interception->recent->keyed, &own->item.id);
 	if (own->duplicate)
 		report_duplicate(request);
-	unreachable_report_host(own->exchange, last_call(request),
+	unreachable_report_host(request->owner, last_call(request),
 				last_call(request)->lacked_certificate);
 	if (request->result.problem.problem == PROBLEM_STORE_UNAVAILABLE)
 		report_store_outage(request, own->interception);
@@ -550,6 +410,8 @@ static void finish(struct request *request)
 	struct intercepted *own = request->input.intercepted;
 
 	intercepted_answer(request);
+	if (request->repeat.observed.withheld && !request->input.keyless && !own->has_receipt)
+		keyless_report(request); /* a write with its own key gets no receipt */
 	if (own->awaits_delivery && own->has_receipt && !request->is_piped)
 		report_delivery(request, own->is_missed);
 	else if (own->awaits_delivery && request->delivery != DELIVERY_NOT_KNOWN)

@@ -61,7 +61,7 @@ static bool presents_result(const struct request *request)
 		return false;
 	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT ||
 	    (result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED && result->is_replay))
-		return request->repeat.facts & REPEAT_STALE; /* or it would be held for ever */
+		return request->repeat.facts.is_stale; /* or it would be held for ever */
 	if (operation_is_terminal(result->state))
 		return !result->problem.problem || result->is_replay ||
 		       result->outcome == OUTCOME_CREATED || result->outcome == OUTCOME_DENIED;
@@ -222,6 +222,7 @@ void keyless_begin(struct request *request)
 	};
 	exchange->watch = &keyless->watch;
 	input->keyless = keyless;
+	input->cannot_poll = true;
 	input->token_problem = PROBLEM_NONE;
 	input->has_fallback_token = generates;
 	input->observes_repeats = mode == WITHOUT_TOKEN_OBSERVE;
@@ -353,19 +354,16 @@ static bool is_abandoned_retry(const struct request *request)
 	       env_wall_ms(env) - age_ms < request->command.operation.updated_ms;
 }
 
-unsigned keyless_repeat_facts(const struct request *request)
+void keyless_repeat_facts(const struct request *request, struct repeat_facts *it)
 {
 	const struct store_operation *earlier = &request->command.operation;
-	unsigned facts = is_renewed(request) ? REPEAT_RENEWED : 0u;
 
-	if (keyless_has_doubtful_key(request) && !request->command.claim.earlier.is_delivered)
-		facts |= REPEAT_SIMILAR;
-	if (earlier->state != STATE_COMPLETED || !earlier->answer.is_kept ||
-	    http_line_value(earlier->answer.headers, STR(REPEAT_OMITTED_HEADER)).len)
-		facts |= REPEAT_PARTIAL;
-	if (earlier->attempts > earlier->epoch) /* a retry was recorded that sent nothing */
-		facts |= REPEAT_OVERDUE;
-	return facts | (is_abandoned_retry(request) ? REPEAT_JOINED : 0u);
+	it->is_renewed = is_renewed(request);
+	it->is_similar |= keyless_has_doubtful_key(request) && !it->is_delivered;
+	it->is_partial = earlier->state != STATE_COMPLETED || !earlier->answer.is_kept ||
+			 http_line_value(earlier->answer.headers, STR(REPEAT_OMITTED_HEADER)).len;
+	it->request.is_overdue |= earlier->attempts > earlier->epoch; /* a retry sent nothing */
+	it->request.is_parallel |= is_abandoned_retry(request);
 }
 
 void keyless_count_write(struct worker *worker, const struct policy *policy,

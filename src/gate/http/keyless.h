@@ -77,7 +77,7 @@ bool keyless_is_git_push(const struct http_request *request);
 void keyless_begin(struct request *request);
 void keyless_before_step(struct request *request);
 int keyless_before_claim(struct request *request);
-unsigned keyless_repeat_facts(const struct request *request);
+void keyless_repeat_facts(const struct request *request, struct repeat_facts *it);
 void keyless_write_lines(const struct request *request, struct buf *out);
 
 /* In a run: may its SDK have drawn the key, or just as well its caller? */

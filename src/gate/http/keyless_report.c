@@ -14,15 +14,6 @@
 
 enum { QUOTE_MAX = 400, EARLIER_BODY_MAX = 16 * 1024, TEXT_MAX = 4096 };
 
-static struct str cut_utf8(struct str text, size_t max)
-{
-	if (text.len <= max)
-		return text;
-	while (max && (text.at[max] & 0xc0) == 0x80)
-		max--;
-	return str_cut(text, max);
-}
-
 /* The start of a stored body, without its content encoding; empty unless it is text. */
 static struct str readable_body(struct request *request, const struct store_answer *answer)
 {
@@ -33,8 +24,8 @@ static struct str readable_body(struct request *request, const struct store_answ
 	if (answer->is_kept &&
 	    coding_decode(http_line_value(answer->headers, STR("Content-Encoding")), answer->body,
 			  request->policy.max_response, &room, &body, &unused) == 0 &&
-	    json_is_utf8(cut_utf8(body, EARLIER_BODY_MAX)) && str_find(body, '\0') == body.len)
-		text = arena_str(request->mem, cut_utf8(body, EARLIER_BODY_MAX));
+	    json_is_utf8(str_cut(body, EARLIER_BODY_MAX)) && str_find(body, '\0') == body.len)
+		text = arena_str(request->mem, str_cut(body, EARLIER_BODY_MAX));
 	buf_fini(&room);
 	return text.at ? text : STR("");
 }
@@ -49,7 +40,7 @@ static void quote_earlier(struct request *request, struct buf *out)
 		return;
 	problem->earlier_status = answer->status;
 	problem->earlier_body = readable_body(request, answer);
-	quoted = cut_utf8(str_trim(problem->earlier_body), QUOTE_MAX);
+	quoted = str_cut(str_trim(problem->earlier_body), QUOTE_MAX);
 	buf_printf(out, " The earlier response had status %d", answer->status);
 	if (quoted.len)
 		buf_printf(out, ": %.*s%s", STR_ARG(quoted),
@@ -122,10 +113,9 @@ static void explain_block(const struct request *request, struct buf *out)
 	char until[25];
 
 	time_format(until_ms, until);
-	if (!until_ms || request->repeat.facts & REPEAT_PENDING)
+	if (!until_ms || request->repeat.facts.is_pending)
 		buf_printf(out, " A retry is blocked until that operation is resolved.");
-	else if (request->repeat.facts & REPEAT_STALE &&
-		 !(request->repeat.facts & REPEAT_DELIVERED))
+	else if (request->repeat.facts.is_stale && !request->repeat.facts.is_delivered)
 		buf_printf(out, request->result.has_operation
 					? " No client had fetched its result; a later request is a "
 					  "new write."
@@ -154,18 +144,18 @@ static void advise_held(const struct request *request, struct buf *out)
 
 static const char *hold_reason(const struct request *request)
 {
-	unsigned facts = request->repeat.facts;
+	enum repeat_reason reason = request->repeat.decision.reason;
 
-	if (facts & REPEAT_SIMILAR && keyless_has_doubtful_key(request))
+	if (reason == REASON_SIMILAR && keyless_has_doubtful_key(request))
 		return "It had another idempotency key, but the SDK draws one for each call, and "
 		       "its response reached no client.";
-	if (facts & REPEAT_SIMILAR)
+	if (reason == REASON_SIMILAR)
 		return "It differs only in white space, and its response reached no client.";
-	if (facts & REPEAT_DELIVERED)
-		return facts & REPEAT_JOINED
-			       ? "It ran at the same time, and its own client got the response."
-			       : "Its response was delivered.";
-	if (facts & REPEAT_FOLLOWED)
+	if (reason == REASON_PARALLEL)
+		return "It ran at the same time, and its own client got the response.";
+	if (reason == REASON_DELIVERED)
+		return "Its response was delivered.";
+	if (reason == REASON_FOLLOWED)
 		return "Its client left before the response, and another write followed, so its "
 		       "result may be out of date.";
 	return "Its client may not have received the response.";
@@ -183,7 +173,7 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 		request_task_quote(request, out);
 		return;
 	}
-	if (!request->result.has_operation) {
+	if (request->repeat.decision.reason == REASON_OTHER_CALLER) {
 		buf_printf(out, "The same one came %s, and its response reached no client.",
 			   interception_of(request->owner)
 				   ? "with another credential or session"
@@ -211,7 +201,7 @@ static void explain_retry(const struct request *request, struct buf *out)
 	time_format(until_ms ? until_ms : request->result.expires_ms, until);
 	if (policy_first_look_ms(&request->policy) > 0 && !is_over)
 		buf_printf(out, " Sending the identical request again is safe until %s.", until);
-	else if (!request->input.observes_repeats || request->repeat.facts & REPEAT_PENDING)
+	else if (!request->input.observes_repeats || request->repeat.facts.is_pending)
 		explain_block(request, out);
 }
 
@@ -241,7 +231,7 @@ static void explain_running(const struct request *request, const char *id, struc
 {
 	buf_printf(out, "This request was not sent. An identical one is in progress (operation %s)",
 		   id);
-	if (request->repeat.verdict != REPEAT_BUSY) {
+	if (request->repeat.decision.verdict != REPEAT_BUSY) {
 		buf_printf(out, ". Send the identical request again to get its result.");
 		return;
 	}
@@ -307,7 +297,7 @@ void keyless_explain(struct request *request)
 
 	if (!request_has_other_runs_result(request) &&
 	    (!request->input.keyless ||
-	     !(request->input.repeat.match || request->repeat.verdict == REPEAT_HOLD)))
+	     !(request->input.repeat.match || request->repeat.decision.verdict == REPEAT_HOLD)))
 		return;
 	/* The stored error alone would suggest that this request was sent too. */
 	if (result->outcome == OUTCOME_UNKNOWN && !result->problem.problem &&
@@ -321,13 +311,13 @@ void keyless_explain(struct request *request)
 	buf_fini(&text);
 }
 
-static enum keyless_result observed_result(const struct request_repeat *repeat)
+static enum keyless_result observed_result(const struct repeat_decision *observed)
 {
-	if (repeat->observed == REPEAT_BUSY)
-		return KEYLESS_RUNNING;
-	if (repeat->observed == REPEAT_HOLD)
+	if (observed->reason == REASON_UNKNOWN || observed->reason == REASON_TASK_UNKNOWN)
+		return KEYLESS_UNKNOWN;
+	if (observed->withheld == REPEAT_HOLD || observed->withheld == REPEAT_CONFLICT)
 		return KEYLESS_HELD;
-	return repeat->observed_facts & REPEAT_UNKNOWN ? KEYLESS_UNKNOWN : KEYLESS_REPLAYED;
+	return observed->withheld == REPEAT_BUSY ? KEYLESS_RUNNING : KEYLESS_REPLAYED;
 }
 
 /* Asking again for a queued write's result does not count. */
@@ -337,11 +327,13 @@ bool keyless_find_repeat(const struct request *request, struct keyless_repeat *o
 	enum problem problem = request->result.problem.problem;
 
 	*out = (struct keyless_repeat){.earlier = repeat->earlier};
-	if (repeat->observed) {
-		*out = (struct keyless_repeat){observed_result(repeat), true, repeat->observed_id};
+	if (repeat->observed.withheld) {
+		*out = (struct keyless_repeat){observed_result(&repeat->observed), true,
+					       repeat->observed_id};
 		return true;
 	}
-	if (!repeat->verdict || repeat->verdict == REPEAT_RUN || request->is_claimed)
+	if (!repeat->decision.verdict || repeat->decision.verdict == REPEAT_RUN ||
+	    request->is_claimed)
 		return false;
 	if (problem == PROBLEM_POSSIBLE_REPEAT || problem == PROBLEM_HEADERS_CHANGED)
 		out->result = KEYLESS_HELD;

@@ -9,6 +9,7 @@ sources += files(
   'keyless_route.c',
   'former_digests.c',
   'intercepted.c',
+  'intercepted_claim.c',
   'links.c',
   'pass.c',
   'pass_report.c',

@@ -26,9 +26,16 @@ struct recent_ring {
 	bool has_changed; /* since its user cleared this */
 };
 
+/* From its claim to its result. */
+struct sending_write {
+	struct list link;
+	const struct exchange *exchange;
+	const struct recent_write *write;
+};
+
 /* Zero it, and initialise the lists. */
 struct recent_writes {
-	struct list sending;	   /* see intercepted.c */
+	struct list sending;	   /* of struct sending_write */
 	struct recent_ring lost;   /* by method, host and path: no client has their results */
 	struct recent_ring failed; /* by content: repeats that had no effect */
 	struct recent_ring keyed;  /* by content: writes whose client chose the key */
@@ -43,12 +50,12 @@ void recent_add(struct recent_ring *ring, const struct recent_write *write);
 
 void recent_remove(struct recent_ring *ring, const struct operation_id *id);
 
-/* Does `write` have the digest of `like` and another id, and still count for that one's run? */
-bool recent_matches(const struct recent_write *write, const struct recent_write *like,
-		    int64_t now_ms);
-
-/* The first write that matches; or NULL. */
+/* The first write with the digest of `like` and another id that counts for its run; or NULL. */
 const struct recent_write *recent_find(const struct recent_ring *ring,
 				       const struct recent_write *like, int64_t now_ms);
+
+/* Up to `max` operations on the route of `like` whose result no client has. Returns how many. */
+size_t recent_find_lost(struct recent_writes *recent, const struct recent_write *like,
+			int64_t now_ms, size_t max, struct operation_id *out);
 
 #endif

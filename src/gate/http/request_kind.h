@@ -3,8 +3,8 @@
 #define GATE_HTTP_REQUEST_KIND_H
 
 #include "core/request_pattern.h"
-#include "store/logic/repeat/rule.h"
 #include "gate/reads.h"
+#include "store/logic/repeat/rule.h"
 
 struct request;
 

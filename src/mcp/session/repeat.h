@@ -59,9 +59,7 @@ struct mcp_repeats {
 /* Fills what the flow needs to match the call: its kind, window, scope and connection. */
 void mcp_repeat_read(struct mcp_call *call);
 /* Implements face.repeat_facts. */
-unsigned mcp_repeat_facts(const struct request *request);
-/* Whether the call is held only after an error, so that it runs if it is sent again. */
-bool mcp_repeat_is_warning(const struct request *request);
+void mcp_repeat_facts(const struct request *request, struct repeat_facts *it);
 /* The client has been sent such a hold. */
 void mcp_repeat_note_warning(struct mcp_call *call);
 /* The client has been sent the result of the call's operation. */

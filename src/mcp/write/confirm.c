@@ -99,10 +99,11 @@ void mcp_confirm_remember(struct mcp_call *call)
 	}
 	held = &repeats->held[repeats->held_count++ % MCP_HELD_MAX];
 	held->id = result->id;
-	held->stays_held = !is_replay && !mcp_repeat_is_warning(call->request);
+	held->stays_held =
+		!is_replay && call->request->repeat.decision.reason != REASON_AFTER_ERROR;
 	held->is_restart = call->request->input.tasks[TASK_OF_RUN].run &&
 			   result->state == STATE_FAILED && !call->request->is_claimed &&
-			   !(call->request->repeat.facts & REPEAT_SAME_CONNECTION);
+			   !call->request->repeat.facts.is_same_connection;
 	buf_fini(&held->params);
 	buf_init(&held->params, HELD_BYTES_MAX);
 	if (call->own || arguments.len > HELD_BYTES_MAX)

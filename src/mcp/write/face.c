@@ -82,13 +82,13 @@ static void on_wait(struct request *request)
 static bool delivers_result(const struct request *request)
 {
 	const struct request_result *result = &request->result;
+	enum repeat_reason reason = request->repeat.decision.reason;
 
 	if (!result->has_operation || !operation_is_terminal(result->state))
 		return false;
 	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT)
-		return request->input.repeat_kind == REPEAT_GUARDED &&
-		       !(request->repeat.facts &
-			 (REPEAT_ELSEWHERE | REPEAT_SIMILAR | REPEAT_IN_TASK));
+		return request->input.repeat_kind == REPEAT_GUARDED && reason != REASON_ELSEWHERE &&
+		       reason != REASON_SIMILAR && reason != REASON_TASK_OBSTACLE;
 	return result->is_replay || result->outcome == OUTCOME_CREATED ||
 	       result->outcome == OUTCOME_DENIED;
 }
@@ -130,7 +130,7 @@ static void answer(struct request *request)
 	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT ||
 	    result->outcome == OUTCOME_REPLAYED)
 		mcp_confirm_remember(call);
-	if (is_sent && mcp_repeat_is_warning(request))
+	if (is_sent && request->repeat.decision.reason == REASON_AFTER_ERROR)
 		mcp_repeat_note_warning(call);
 	if (delivers_result(request) && is_sent && !call->may_be_abandoned)
 		mark_delivered(call);

@@ -1,4 +1,4 @@
-/* Supplies the facts of repeat detection that only the MCP face knows. The flow decides. */
+/* Supplies the facts of repeat detection that only the MCP face knows. The rule decides. */
 #include "mcp/tools/tools.h"
 
 #include "config/project.h"
@@ -134,7 +134,7 @@ static bool was_declined(const struct mcp_call *call)
 	const struct mcp_repeats *repeats = &call->session->repeats;
 
 	if (!request->command.claim.earlier.is_delivered || request->repeat.is_confirmed ||
-	    request->repeat.facts & REPEAT_JOINED)
+	    request->repeat.facts.request.is_parallel)
 		return false;
 	for (size_t i = 0; i < MCP_DECLINED_MAX; i++) {
 		if (operation_id_equal(&repeats->declined[i], &request->command.operation.id))
@@ -164,15 +164,15 @@ static bool is_retry(const struct mcp_call *call)
 {
 	const struct request_repeat *repeat = &call->request->repeat;
 
-	return call->has_continued || (repeat->is_confirmed && !call->is_confirmed_by_tool &&
-				       !(repeat->facts & REPEAT_FOLLOWED));
+	return call->has_continued ||
+	       (repeat->is_confirmed && !call->is_confirmed_by_tool && !repeat->facts.is_followed);
 }
 
 /*
  * A call to another project's server had no effect on this one. But a host may restart with other
  * settings, so the call still counts if its result was lost together with its connection.
  */
-static unsigned elsewhere_facts(const struct request *request, bool is_still_connected)
+static void read_server(const struct request *request, struct repeat_facts *it)
 {
 	const struct store_earlier *earlier = &request->command.claim.earlier;
 	const struct store_repeat *own = &request->input.repeat;
@@ -180,47 +180,35 @@ static unsigned elsewhere_facts(const struct request *request, bool is_still_con
 
 	if (!earlier->server || earlier->scope == own->scope ||
 	    (earlier->found_by != FOUND_IN_SCOPE && earlier->found_by != FOUND_ANYWHERE))
-		return 0;
-	if (earlier->server != own->server && (earlier->is_delivered || is_still_connected) &&
-	    settings_fit(request->policy.settings, true, upstream) == PROJECT_FOREIGN)
-		return REPEAT_ELSEWHERE | REPEAT_NO_EFFECT;
-	return REPEAT_ELSEWHERE;
+		return;
+	it->is_elsewhere = true;
+	it->is_other_server =
+		earlier->server != own->server && (it->is_delivered || it->is_connected) &&
+		settings_fit(request->policy.settings, true, upstream) == PROJECT_FOREIGN;
 }
 
 /* A call that ran in parallel with the failed one is no retry of it. */
-static bool resumes(struct mcp_call *call, unsigned facts)
+static bool is_resumable(struct mcp_call *call, const struct repeat_facts *it)
 {
-	return !(facts &
-		 (REPEAT_OPEN | REPEAT_NO_EFFECT | REPEAT_STALE | REPEAT_AWAITED | REPEAT_SIMILAR |
-		  REPEAT_FOREIGN | REPEAT_ELSEWHERE | REPEAT_UNSCOPED | REPEAT_RETRY)) &&
-	       mcp_trace_allows_retry(call);
+	return !it->is_open && !it->had_no_effect && !it->is_stale && !it->is_awaited &&
+	       !it->is_similar && !it->is_foreign && !it->is_elsewhere && !it->is_unscoped &&
+	       !it->request.is_retry && mcp_trace_allows_retry(call);
 }
 
-unsigned mcp_repeat_facts(const struct request *request)
+void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 {
 	const struct store_command *command = &request->command;
 	struct mcp_call *call = request->owner;
-	unsigned facts = (is_retry(call) ? REPEAT_RETRY : 0u) |
-			 (is_awaited(call, &command->operation.id) ? REPEAT_AWAITED : 0u) |
-			 (may_be_unread(call->session, &command->operation) ? REPEAT_UNREAD : 0u);
 
-	if (!facts && was_declined(call))
-		facts |= REPEAT_NO_EFFECT;
-	if (is_connected(call->session->hub, command->claim.earlier.connection))
-		facts |= REPEAT_CONNECTED;
-	facts |= elsewhere_facts(request, facts & REPEAT_CONNECTED);
-	if (resumes(call, facts | request->repeat.facts))
-		facts |= REPEAT_RESUMES;
-	return facts | (has_unseen_error(call) ? REPEAT_ERRED : 0u);
-}
-
-bool mcp_repeat_is_warning(const struct request *request)
-{
-	unsigned facts = request->repeat.facts;
-
-	return request->repeat.verdict == REPEAT_HOLD && !request->repeat.is_confirmed &&
-	       repeat_decide(request->input.repeat_kind, facts & ~(unsigned)REPEAT_ERRED) ==
-		       REPEAT_RUN;
+	it->request.is_retry = is_retry(call);
+	it->is_awaited |= is_awaited(call, &command->operation.id);
+	it->may_be_unread |= it->is_delivered && may_be_unread(call->session, &command->operation);
+	if (!it->request.is_retry && !it->is_awaited && !it->may_be_unread)
+		it->had_no_effect |= was_declined(call);
+	it->is_connected = is_connected(call->session->hub, command->claim.earlier.connection);
+	read_server(request, it);
+	it->is_resumable = is_resumable(call, it);
+	it->has_new_error = has_unseen_error(call);
 }
 
 void mcp_repeat_note_warning(struct mcp_call *call)

@@ -3,24 +3,23 @@
 
 #define NOTICE_FIELD "counterfoil_notice"
 
-static const char *hold_reason(unsigned facts)
+static const char *hold_reason(enum repeat_reason reason)
 {
-	if (facts & REPEAT_ELSEWHERE)
+	if (reason == REASON_ELSEWHERE)
 		return "an identical call was made in another directory or environment";
-	if (facts & REPEAT_SIMILAR)
+	if (reason == REASON_SIMILAR)
 		return "it differs from an earlier call only in details such as a timeout, white "
-		       "space "
-		       "or a default value";
+		       "space or a default value";
 	return "an identical call was already made";
 }
 
-static const char *hold_detail(unsigned facts)
+static const char *hold_detail(const struct repeat_facts *it)
 {
-	if (facts & REPEAT_UNKNOWN)
+	if (it->is_unknown)
 		return " It may or may not have taken effect.";
-	if (facts & REPEAT_OPEN && !(facts & REPEAT_ELSEWHERE))
+	if (it->is_open && !it->is_elsewhere)
 		return " To get its result, send it again with its original arguments.";
-	if (facts & REPEAT_FOLLOWED && !(facts & (REPEAT_ELSEWHERE | REPEAT_UNSCOPED)))
+	if (it->is_followed && !it->is_elsewhere && !it->is_unscoped)
 		return " Another write came after it, so its result may be out of date.";
 	return "";
 }
@@ -59,7 +58,7 @@ static void write_hold_end(struct buf *out, const struct request *request)
 	char until[25];
 
 	time_format(until_ms, until);
-	if (mcp_repeat_is_warning(request))
+	if (request->repeat.decision.reason == REASON_AFTER_ERROR)
 		buf_printf(out, " Sending this call again also runs it.");
 	else if (until_ms)
 		buf_printf(out, " Otherwise it is held until %s at least.", until);
@@ -96,18 +95,19 @@ void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *i
 	const struct request *request = call->request;
 	char when[25];
 
-	if (request->repeat.facts & REPEAT_IN_TASK) {
+	if (request->repeat.decision.reason == REASON_TASK_OBSTACLE) {
 		mcp_task_write_hold(out, call, id);
 		return;
 	}
 	time_format(request->command.operation.created_ms, when);
-	buf_printf(out, "This call was not run, because %s.", hold_reason(request->repeat.facts));
+	buf_printf(out, "This call was not run, because %s.",
+		   hold_reason(request->repeat.decision.reason));
 	mcp_repeat_write_doubt(out, call, &request->result);
 	mcp_repeat_write_advice(out, call, id);
 	write_hold_end(out, request);
 	buf_printf(out, "\nThe earlier call was made at %s", when);
 	mcp_repeat_write_state(out, call, &request->result);
-	buf_printf(out, ".%s", hold_detail(request->repeat.facts));
+	buf_printf(out, ".%s", hold_detail(&request->repeat.facts));
 }
 
 void mcp_repeat_write_advice(struct buf *out, struct mcp_call *call, const char *id)

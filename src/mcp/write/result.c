@@ -134,7 +134,7 @@ static void describe_repeat(struct buf *out, struct mcp_call *call,
 			    const struct request_result *result, const char *id)
 {
 	mcp_repeat_write_hold(out, call, id);
-	if (!(call->request->repeat.facts & (REPEAT_ELSEWHERE | REPEAT_OPEN)))
+	if (!call->request->repeat.facts.is_elsewhere && !call->request->repeat.facts.is_open)
 		write_ending(out, call, result);
 }
 
@@ -395,7 +395,7 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 		return mcp_call_respond(call, "error", body);
 	operation_id_write(&result->id, id);
 	if (!is_text && result->outcome == OUTCOME_REPLAYED &&
-	    call->request->repeat.verdict == REPEAT_REPLAY)
+	    call->request->repeat.decision.verdict == REPEAT_REPLAY)
 		body = mcp_repeat_add_notice(call, body, describe(call, result, id));
 	else if (is_text || call->own || result->outcome != OUTCOME_CREATED)
 		body = mcp_result_add_text(editor, body, describe(call, result, id));

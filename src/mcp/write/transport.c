@@ -237,11 +237,12 @@ static void make_ordinary(struct mcp_call *call)
 static void review_proof(struct mcp_call *call)
 {
 	const struct request *request = call->request;
-	unsigned facts = request->repeat.facts & ~(unsigned)REPEAT_RESUMES;
+	struct repeat_facts unproven = request->repeat.facts;
 
+	unproven.is_resumable = false;
 	call->retried->is_unproven |= call_trace_is_undecided(call->retried);
-	if (call->retried->is_unproven && request->repeat.facts & REPEAT_RESUMES &&
-	    repeat_decide(request->input.repeat_kind, facts) == REPEAT_RUN)
+	if (call->retried->is_unproven && request->repeat.decision.reason == REASON_RESUMED &&
+	    repeat_runs(&unproven))
 		make_ordinary(call);
 }
 

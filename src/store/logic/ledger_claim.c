@@ -103,7 +103,7 @@ static int find_way(struct ledger *ledger, struct store_command *command, int64_
 		    enum claim_way *out_way, struct store_operation **out_record)
 {
 	int64_t op;
-	int r = ledger_match(ledger, command, now_ms, out_record);
+	int r = ledger_match(ledger, command, out_record);
 
 	if (r != 0)
 		return r;

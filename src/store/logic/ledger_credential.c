@@ -11,6 +11,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "store/logic/repeat/rule.h"
 
 enum {
 	REPEATS_MAX = 1024, /* candidates examined; a claim with more is rejected */
@@ -45,21 +46,25 @@ static int judge_other(struct ledger *ledger, struct store_command *claim,
 {
 	struct store_one_user *user = &claim->claim.one_user;
 	int r = ledger_share_key(ledger, claim, other);
+	const struct repeat_facts it = {
+		.is_unsent = record_awaits_retry(other),
+		.request.is_observed = user->observes,
+		.key.matches =
+			claim_may_duplicate(claim, other, lapse_now(&ledger->lapse, ledger->env)),
+		.key.is_shared = r > 0,
+		.key.is_same_caller = claim_changes_credential(claim, other),
+		.key.is_same_user = user->decision != NULL,
+		.key.is_lost = is_lost(user, other),
+	};
+	const struct repeat_decision decision = repeat_decide(&it);
 
-	if (r != 0)
+	if (r < 0 || !it.key.matches)
 		return r < 0 ? r : 0;
-	if (!claim_may_duplicate(claim, other, lapse_now(&ledger->lapse, ledger->env)))
-		return 0;
-	if (claim_changes_credential(claim, other))
-		return STORE_CREDENTIAL_CHANGED;
-	if (!user->applies)
-		return 0;
-	if (!is_lost(user, other)) {
-		user->repeats |= !record_awaits_retry(other);
-		return 0;
+	if (user->decision && decision.reason == REASON_SAME_USER && !user->decision->withheld) {
+		*user->decision = decision;
+		user->other = other->id;
 	}
-	user->repeats = user->repeats_lost = true;
-	return user->observes ? 0 : STORE_CREDENTIAL_CHANGED;
+	return decision.verdict == REPEAT_RUN ? 0 : STORE_CREDENTIAL_CHANGED;
 }
 
 static int check_other(struct ledger *ledger, struct store_command *claim, int64_t op)
@@ -100,7 +105,7 @@ static int check_repeats(struct ledger *ledger, struct store_command *claim)
 	bool any_principal = origin->flags & (ORIGIN_IMPLICIT | ORIGIN_RANDOM_KEY);
 	struct row_hit hits[REPEATS_MAX + 1];
 	int count =
-		scan_repeats(ledger, origin, any_principal || claim->claim.one_user.applies, hits);
+		scan_repeats(ledger, origin, any_principal || claim->claim.one_user.decision, hits);
 	int r = 0;
 
 	/* A key that so many accounts share identifies no caller, whichever write was lost. */

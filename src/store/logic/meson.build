@@ -28,6 +28,8 @@ sources += files(
   'ledger_sweep.c',
   'old_keys.c',
   'receipts.c',
+  'repeat/match_http.c',
+  'repeat/match_mcp.c',
   'repeat/rule.c',
   'rules.c',
   'sharing.c',

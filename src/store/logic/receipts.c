@@ -48,25 +48,8 @@ int receipts_begin(struct ledger *ledger, const struct store_command *claim)
 	return r;
 }
 
-int receipts_newest(struct ledger *ledger, const struct store_digests *digests, bool is_variant,
-		    struct request_alias *out)
-{
-	struct request_alias alias = {0};
-	int r = 0;
-
-	*out = (struct request_alias){0};
-	for (size_t i = 0; r == 0 && i < digests->count; i++) {
-		if (digests->of_request[i].is_variant != is_variant)
-			continue;
-		r = alias_read(ledger, alias_digest(&digests->of_request[i], &alias));
-		if (alias.op > out->op || (alias.op == out->op && alias.delivered_ms))
-			*out = alias;
-	}
-	return r;
-}
-
-int receipts_find(struct ledger *ledger, const struct store_digests *digests, int64_t op,
-		  struct request_alias *out)
+static int receipts_find(struct ledger *ledger, const struct store_digests *digests, int64_t op,
+			 struct request_alias *out)
 {
 	struct request_alias alias = {0};
 	int r = 0;
@@ -78,17 +61,6 @@ int receipts_find(struct ledger *ledger, const struct store_digests *digests, in
 			*out = alias;
 	}
 	return r;
-}
-
-/* Every claim since the upgrade has stored `upstream`, so that is the newer of the two. */
-int receipts_last_write(struct ledger *ledger, const struct store_digests *digests,
-			struct last_write *out)
-{
-	int r = alias_read(ledger, alias_last_write(digests->upstream, out));
-
-	return r == 0 && !out->op
-		       ? alias_read(ledger, alias_last_write(digests->former_upstream, out))
-		       : r;
 }
 
 static bool is_awaited(const struct request_alias *alias, const struct store_operation *record,
@@ -122,12 +94,17 @@ static int take_over(struct ledger *ledger, const struct store_repeat *repeat, i
 	return r;
 }
 
-int receipts_attend(struct ledger *ledger, struct store_command *claim,
-		    const struct request_alias *alias)
+int receipts_attend(struct ledger *ledger, struct store_command *claim)
 {
 	const struct store_repeat *repeat = &claim->claim.repeat;
 	struct store_earlier *earlier = &claim->claim.earlier;
+	struct request_alias found, *alias = &found;
+	int r = receipts_find(ledger, repeat->digests, id_op(&claim->record->id), alias);
 
+	if (r < 0)
+		return r;
+	earlier->delivered_ms = alias->delivered_ms;
+	earlier->is_delivered = !alias->op || alias->delivered_ms;
 	if (earlier->is_delivered || is_waiter(alias, repeat->waiter))
 		return 0;
 	earlier->is_unsure = alias->waiter == WAITER_UNSURE;

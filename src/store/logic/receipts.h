@@ -1,33 +1,39 @@
-/*
- * The aliases of a claim with store_digests. Each digest of a request leads to its newest
- * operation, and records who waits for that result and when it was delivered.
- *
- * Every function that reads an alias sets out->op to 0 if there is none, and returns 0 or a
- * failure.
- */
+/* The evidence of repeat detection in the store. An int is 0 or a failure, unless noted. */
 #ifndef STORE_RECEIPTS_H
 #define STORE_RECEIPTS_H
 
 #include "store/logic/ledger.h"
+#include "store/logic/repeat/rule.h"
+#include "store/logic/rules.h"
+
+/* Each protocol's part of ledger_match(), and of ledger_track() for a claim that met a record. */
+int match_http(struct ledger *ledger, struct store_command *command,
+	       struct store_operation **out_record);
+int match_mcp(struct ledger *ledger, struct store_command *command,
+	      struct store_operation **out_record);
+int match_http_describe(struct ledger *ledger, struct store_command *command);
+int match_mcp_describe(struct ledger *ledger, struct store_command *command);
+
+/* out->op is 0 if the claim has no such alias. */
+int match_read(struct ledger *ledger, const struct store_command *command, enum alias_kind kind,
+	       struct request_alias *out);
+/* Leaves *out_record alone if the operation is gone or has expired. */
+int match_read_kept(struct ledger *ledger, const struct store_command *command, int64_t op,
+		    struct store_operation **out_record);
+/* The same, and also if the rule lets the claim pass the operation. */
+int match_alias(struct ledger *ledger, struct store_command *command,
+		const struct request_alias *alias, enum store_found_by found_by,
+		struct store_operation **out_record);
+/* Sets is_followed if `op`, the newest write of the scope or group, came after command->record. */
+int match_followed(struct ledger *ledger, struct store_command *command, enum alias_kind kind,
+		   int64_t op);
+bool match_precedes(const struct store_operation *record, int64_t write_ms);
 
 /* Stores the digests of a claim that has succeeded. */
 int receipts_begin(struct ledger *ledger, const struct store_command *claim);
 
-/* The newest operation under the variants, or under the other digests. */
-int receipts_newest(struct ledger *ledger, const struct store_digests *digests, bool is_variant,
-		    struct request_alias *out);
-
-/* An alias that still leads to `op`. One that records a delivery is preferred. */
-int receipts_find(struct ledger *ledger, const struct store_digests *digests, int64_t op,
-		  struct request_alias *out);
-
-/* The newest write that comes between a request and its retry. */
-int receipts_last_write(struct ledger *ledger, const struct store_digests *digests,
-			struct last_write *out);
-
-/* Reports who waits for command->record, which `alias` leads to. If nobody does, the claim does. */
-int receipts_attend(struct ledger *ledger, struct store_command *claim,
-		    const struct request_alias *alias);
+/* Reports who has or awaits the result of claim->record. If no client does, the claim waits. */
+int receipts_attend(struct ledger *ledger, struct store_command *claim);
 
 /* STORE_DELIVERED and STORE_PERMIT. */
 int receipts_store(struct ledger *ledger, const struct store_command *command);

@@ -81,13 +81,17 @@ static int meet(const struct task_walk *walk, struct store_command *command, int
 	return 0;
 }
 
-/* Would the flow refuse the claim for this operation? */
-static bool is_refused(const struct store_command *command, const struct store_operation *record)
+void task_read_facts(const struct store_earlier *earlier, const struct store_operation *record,
+		     struct repeat_facts *it)
 {
-	if (record->state == STATE_UNKNOWN)
-		return true;
-	return record->state == STATE_COMPLETED &&
-	       (command->claim.earlier.task.obstacle || !record->answer.is_kept);
+	it->is_open = operation_is_open(record->state);
+	it->is_unknown = record->state == STATE_UNKNOWN;
+	it->is_unsent = record_awaits_retry(record);
+	it->is_awaited = earlier->is_awaited;
+	it->task.is_creation = task_is_creation(record);
+	it->task.obstacle = earlier->task.obstacle;
+	if (!it->task.obstacle && record->state == STATE_COMPLETED && !record->answer.is_kept)
+		it->task.obstacle = TASK_NOT_STORED;
 }
 
 /* A key that the client chose names its write, whatever the order of the writes. */
@@ -109,8 +113,13 @@ static int find_identical(struct task_walk *content, int64_t key)
 static int gives_way(struct task_walk *route, struct store_command *command, int64_t op)
 {
 	int r = ledger_has_business_key(route->ledger, command, op);
+	struct repeat_facts it = {.has_business_key = r > 0};
 
-	return r == 0 ? use_permit(route, command, op) : r;
+	if (r == 0) {
+		r = use_permit(route, command, op);
+		it.is_permitted = r > 0;
+	}
+	return r < 0 ? r : repeat_runs(&it);
 }
 
 static int64_t now_of(const struct task_walk *walk)
@@ -147,14 +156,25 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	return r < 0 ? r : 1;
 }
 
-/* 1: the claim may pass the creation that refuses it. A deleted one is then replaced for good. */
-static int pass_identical(struct task_walk *route, struct store_command *command, int64_t op)
+/* 1: a permit lets the claim pass `record`. A deleted creation is then replaced permanently. */
+static int pass_identical(const struct task_walk *content, struct task_walk *route,
+			  struct store_command *command, const struct store_operation *record)
 {
 	bool is_deleted = command->claim.earlier.task.obstacle == TASK_DELETED;
-	int r = use_permit(route, command, op);
+	struct repeat_facts it = {.task.matches = true};
+	int64_t op = id_op(&record->id);
+	int r;
 
-	if (r < 0 || (r == 0 && !(is_deleted && route->position == INT64_MAX)))
-		return r;
+	task_read_facts(&command->claim.earlier, record, &it);
+	/* A permit is not spent on a replay, or on a write that is still in progress. */
+	if (repeat_decide(&it).verdict == REPEAT_REPLAY || (it.is_open && !it.is_unknown))
+		return command->claim.repeat.task->is_guarded
+			       ? note_replay(content, op, now_of(content))
+			       : 0;
+	r = use_permit(route, command, op);
+	it.is_permitted = r > 0 || (is_deleted && route->position == INT64_MAX);
+	if (r < 0 || !repeat_runs(&it))
+		return r < 0 ? r : 0;
 	r = task_mark(route->ledger, is_deleted ? TASK_EVERY_RUN : route->run, op, true);
 	return r < 0 ? r : 1;
 }
@@ -175,24 +195,21 @@ static int match_content(struct task_walk *content, struct task_walk *route,
 			 struct store_command *command, struct store_operation **out_record)
 {
 	int64_t key = command->claim.repeat.task->key;
-	bool is_guarded = command->claim.repeat.task->is_guarded;
 	const struct task_entry *entry = &content->entry;
 	int r = find_identical(content, key);
 
 	if (r != 0)
 		return r;
 	if (!entry->op)
-		return is_guarded && content->head.op
+		return command->claim.repeat.task->is_guarded && content->head.op
 			       ? match_replayed(content, route, command, out_record)
 			       : 0;
 	if (entry->run == content->run)
 		return 1;
 	r = meet(content, command, entry->op,
 		 key && key != entry->key ? TASK_OTHER_KEY : TASK_REPLAYABLE, out_record);
-	if (r == 0 && is_refused(command, *out_record))
-		r = pass_identical(route, command, entry->op);
-	else if (r == 0 && is_guarded)
-		r = note_replay(content, entry->op, now_of(content));
+	if (r == 0)
+		r = pass_identical(content, route, command, *out_record);
 	if (r == 0)
 		r = reserve(content, command);
 	if (r <= 0)

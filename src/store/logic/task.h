@@ -3,10 +3,15 @@
 #define STORE_LOGIC_TASK_H
 
 #include "store/logic/ledger.h"
+#include "store/logic/repeat/rule.h"
 
 /* Is this write of a task a creation, or may it still become one? Reads only its flags and state.
  */
 bool task_is_creation(const struct store_operation *record);
+
+/* Adds the facts of `record`, which a claim has met in its task. No I/O. */
+void task_read_facts(const struct store_earlier *earlier, const struct store_operation *record,
+		     struct repeat_facts *it);
 
 /* The origin.flags of an operation that this claim makes. */
 uint64_t task_flags(const struct store_claim *claim);

@@ -90,6 +90,7 @@ def test_observing_stops_nothing(shell, api):
     assert [send(run, api, token)[0] for token in ('old', 'new')] == [504, 201] and api.effects('/x') == 2
     assert run.end().endswith(': 2 writes, 1 with a gateway error, 1 would have been stopped')
     assert any('possible duplicate' in line and 'without --observe' in line for line in run.report)
+    eventually(lambda: (shell.data / 'gate.log').read_text().count('repeat-observed') == 1)
 
 
 def test_a_retry_with_a_new_key_too_is_reported(shell, api):

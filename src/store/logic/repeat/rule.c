@@ -1,113 +1,181 @@
 /*
- * The decision table of repeat detection, for HTTP and MCP. The first row that applies decides.
+ * The repeat rule, in the order of docs/reference/repeat-rule.md. The first row that applies
+ * decides.
  *
  * Always true, outside a task: a result is replayed only in its own scope, to an identical request,
  * with no other write in between. Within the window, a write that may have executed is run again
  * only if it is idempotent, or if a client has its result or is about to get it. An idempotent
- * write is never refused.
+ * write is never refused as a repeat of its own caller's.
  */
 #include "store/logic/repeat/rule.h"
 
-#include <stddef.h>
-
-enum {
-	AFTER_WRITE = 1 << REPEAT_AFTER_WRITE,
-	SETS_STATE = 1 << REPEAT_SETS_STATE,
-	IDEMPOTENT = 1 << REPEAT_IDEMPOTENT,
-	GUARDED = 1 << REPEAT_GUARDED,
-	REPEATABLE = SETS_STATE | 1 << REPEAT_FREE,
-	ANY = GUARDED | AFTER_WRITE | REPEATABLE | IDEMPOTENT,
-
-	NOT_THIS_WRITE = REPEAT_ELSEWHERE | REPEAT_SIMILAR,
-	MAYBE_LOST = REPEAT_DELIVERED | REPEAT_UNREAD,
-	HAS_CLIENT = REPEAT_DELIVERED | REPEAT_AWAITED,
-	NOT_REPLAYABLE = NOT_THIS_WRITE | HAS_CLIENT | REPEAT_UNREAD | REPEAT_OPEN |
-			 REPEAT_FOLLOWED | REPEAT_UNSCOPED,
-	OUTLASTS_WINDOW = REPEAT_OPEN | REPEAT_PROMISED | REPEAT_RECOVERED | REPEAT_DELIVERED |
-			  REPEAT_UNSCOPED,
-	NOT_WORTH_A_WAIT = NOT_THIS_WRITE | HAS_CLIENT | REPEAT_UNKNOWN | REPEAT_OVERDUE,
-	IN_PARALLEL = REPEAT_JOINED | REPEAT_AWAITED,
-};
-
-static const struct {
-	unsigned kinds;
-	unsigned all_of, none_of;
-	enum repeat_verdict verdict;
-} rows[] = {
-	/* clang-format off */
-	{ANY,         REPEAT_IN_TASK | REPEAT_NO_EFFECT,   0,                REPEAT_RUN},
-	{ANY,         REPEAT_IN_TASK | REPEAT_PARTIAL,     0,                REPEAT_HOLD},
-	{ANY,         REPEAT_IN_TASK | REPEAT_AWAITED,     0,                REPEAT_BUSY},
-	{ANY,         REPEAT_IN_TASK | REPEAT_OPEN,        0,                REPEAT_JOIN},
-	{ANY,         REPEAT_IN_TASK,                      0,                REPEAT_REPLAY},
-
-	{ANY,         REPEAT_RETRY | REPEAT_OPEN,          NOT_THIS_WRITE,   REPEAT_JOIN},
-	{ANY,         REPEAT_RETRY,                        NOT_THIS_WRITE,   REPEAT_REPLAY},
-
-	/* The server's HTTP writes are replayed or sent again, as in another run of a task. */
-	{ANY,         REPEAT_RESUMES,                      0,                REPEAT_RUN},
-
-	/* A new signature or key is a new write, unless the earlier one is lost or unknown. */
-	{ANY,         REPEAT_RENEWED | REPEAT_AWAITED,     0,                REPEAT_RUN},
-
-	/* The gateway may still send it. */
-	{ANY,         REPEAT_PENDING,                      NOT_THIS_WRITE,   REPEAT_JOIN},
-
-	/* It did not execute. If it is still open, this request sends it under its key. */
-	{ANY,         REPEAT_NO_EFFECT | REPEAT_OPEN,      NOT_THIS_WRITE | REPEAT_FOREIGN,
-	                                                                     REPEAT_JOIN},
-	{ANY,         REPEAT_NO_EFFECT,                    0,                REPEAT_RUN},
-
-	/* The window has passed. A model may resume much later, and can easily confirm. */
-	{GUARDED,     REPEAT_STALE | REPEAT_TOOL_CALL,     OUTLASTS_WINDOW | NOT_THIS_WRITE,
-	                                                                     REPEAT_HOLD},
-	{ANY,         REPEAT_STALE,                        OUTLASTS_WINDOW,  REPEAT_RUN},
-	{REPEATABLE,  REPEAT_STALE | REPEAT_UNKNOWN,       REPEAT_PENDING | REPEAT_UNSCOPED,
-	                                                                     REPEAT_RUN},
-
-	{IDEMPOTENT,  REPEAT_OPEN,                         NOT_WORTH_A_WAIT, REPEAT_JOIN},
-	{IDEMPOTENT,  0,                  NOT_REPLAYABLE | REPEAT_STALE | REPEAT_PARTIAL,
-	                                                                     REPEAT_REPLAY},
-	{IDEMPOTENT,  0,                                   0,                REPEAT_RUN},
-
-	/* The difference may select another write, or change with each attempt of this one. */
-	{ANY,         REPEAT_SIMILAR | REPEAT_AWAITED,     REPEAT_TOOL_CALL, REPEAT_RUN},
-	{ANY,         REPEAT_SIMILAR | MAYBE_LOST,         REPEAT_FOLLOWED,  REPEAT_HOLD},
-	{GUARDED,     REPEAT_SIMILAR | MAYBE_LOST,         0,                REPEAT_HOLD},
-	{ANY,         REPEAT_SIMILAR | REPEAT_DELIVERED,   0,                REPEAT_RUN},
-	{ANY,         REPEAT_SIMILAR | REPEAT_UNKNOWN | REPEAT_TOOL_CALL, 0, REPEAT_BLOCK},
-	{ANY,         REPEAT_SIMILAR,                      0,                REPEAT_HOLD},
-
-	/* A host that restarts after losing a result may come back with another environment. */
-	{REPEATABLE,  REPEAT_ELSEWHERE | REPEAT_DELIVERED, 0,                REPEAT_RUN},
-	{REPEATABLE,  REPEAT_ELSEWHERE | REPEAT_CONNECTED, 0,                REPEAT_RUN},
-	{ANY,         REPEAT_ELSEWHERE,                    0,                REPEAT_HOLD},
-
-	/* It is running, or its outcome is unknown. Joining reconciles it, or is refused. */
-	{ANY,         REPEAT_OPEN | REPEAT_AWAITED,        REPEAT_TOOL_CALL | REPEAT_UNKNOWN,
-	                                                                     REPEAT_BUSY},
-	{ANY,         REPEAT_OPEN,                         0,                REPEAT_JOIN},
-
-	/* Its result reached no client. Long after, a repeatable write may well be a new one. */
-	{ANY,         0,                   NOT_REPLAYABLE | REPEAT_STALE,    REPEAT_REPLAY},
-	{GUARDED,     REPEAT_RECOVERED,    NOT_REPLAYABLE | REPEAT_PROMISED, REPEAT_REPLAY},
-	{ANY,         0,                                   REPEAT_DELIVERED, REPEAT_HOLD},
-
-	/* Its result was delivered. */
-	{ANY,         REPEAT_RENEWED,                      0,                REPEAT_RUN},
-	{ANY,         REPEAT_UNSCOPED,                     0,                REPEAT_HOLD},
-	{AFTER_WRITE, REPEAT_FOLLOWED | REPEAT_SAME_CONNECTION, IN_PARALLEL, REPEAT_RUN},
-	{SETS_STATE,  REPEAT_ERRED,                        0,                REPEAT_HOLD},
-	{REPEATABLE,  0,                      IN_PARALLEL | REPEAT_UNREAD,   REPEAT_RUN},
-	/* clang-format on */
-};
-
-enum repeat_verdict repeat_decide(enum repeat_kind kind, unsigned facts)
+static struct repeat_decision row(enum repeat_reason reason, enum repeat_verdict verdict)
 {
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		if (rows[i].kinds & (1u << kind) && (facts & rows[i].all_of) == rows[i].all_of &&
-		    !(facts & rows[i].none_of))
-			return rows[i].verdict;
-	}
-	return REPEAT_HOLD;
+	return (struct repeat_decision){.reason = reason, .verdict = verdict};
+}
+
+static bool is_repeatable(const struct repeat_facts *it)
+{
+	return it->request.kind == REPEAT_SETS_STATE || it->request.kind == REPEAT_FREE;
+}
+
+static bool is_same_write(const struct repeat_facts *it)
+{
+	return !it->is_similar && !it->is_elsewhere;
+}
+
+static bool is_late(const struct repeat_facts *it)
+{
+	if (!it->is_stale || it->is_unscoped)
+		return false;
+	if (it->is_open)
+		return it->is_unknown && !it->is_pending && is_repeatable(it);
+	return !it->is_delivered && !it->is_promised && !it->is_recovered;
+}
+
+static enum repeat_verdict idempotent_verdict(const struct repeat_facts *it)
+{
+	if (!is_same_write(it) || it->is_delivered || it->is_awaited)
+		return REPEAT_RUN;
+	if (it->is_open)
+		return it->is_unknown || it->request.is_overdue ? REPEAT_RUN : REPEAT_JOIN;
+	if (it->may_be_unread || it->is_followed || it->is_unscoped || it->is_stale)
+		return REPEAT_RUN;
+	return it->is_partial ? REPEAT_RUN : REPEAT_REPLAY;
+}
+
+/* The difference may select another write, or change with each attempt of this one. */
+static enum repeat_verdict similar_verdict(const struct repeat_facts *it)
+{
+	bool has_moved_on = it->is_followed && it->request.kind != REPEAT_GUARDED;
+
+	if (it->is_awaited && !it->request.is_tool_call)
+		return REPEAT_RUN;
+	if (it->is_delivered)
+		return it->may_be_unread && !has_moved_on ? REPEAT_HOLD : REPEAT_RUN;
+	return it->is_unknown && it->request.is_tool_call ? REPEAT_BLOCK : REPEAT_HOLD;
+}
+
+static struct repeat_decision same_key(const struct repeat_facts *it)
+{
+	if (it->key.is_shared)
+		return row(REASON_SHARED_KEY, REPEAT_RUN);
+	if (it->key.is_same_caller)
+		return row(REASON_SAME_CALLER, REPEAT_CONFLICT);
+	if (it->key.is_same_user && (it->key.is_lost || !it->is_unsent))
+		return row(REASON_SAME_USER, it->key.is_lost ? REPEAT_CONFLICT : REPEAT_RUN);
+	return row(REASON_OTHER_ACCOUNT, REPEAT_RUN);
+}
+
+static struct repeat_decision same_task(const struct repeat_facts *it)
+{
+	if (!it->task.is_creation || (it->is_unsent && it->is_foreign))
+		return row(REASON_TASK_NO_CREATION, REPEAT_RUN);
+	if (it->task.obstacle)
+		return row(REASON_TASK_OBSTACLE, REPEAT_HOLD);
+	if (it->is_awaited)
+		return row(REASON_TASK_RESERVED, REPEAT_BUSY);
+	if (it->is_unknown)
+		return row(REASON_TASK_UNKNOWN, REPEAT_JOIN);
+	return row(REASON_TASK_CREATION, it->is_open ? REPEAT_JOIN : REPEAT_REPLAY);
+}
+
+static struct repeat_decision not_delivered(const struct repeat_facts *it)
+{
+	bool is_owed = it->request.kind == REPEAT_GUARDED && it->is_recovered && !it->is_promised;
+
+	if (it->is_followed)
+		return row(REASON_FOLLOWED, REPEAT_HOLD);
+	if (it->may_be_unread || it->is_awaited || it->is_unscoped)
+		return row(REASON_MAYBE_LOST, REPEAT_HOLD);
+	if (it->is_stale) /* by now, a repeatable write may well be a new one */
+		return row(REASON_UNFETCHED, is_owed ? REPEAT_REPLAY : REPEAT_HOLD);
+	return row(REASON_LOST, REPEAT_REPLAY);
+}
+
+static struct repeat_decision delivered(const struct repeat_facts *it)
+{
+	if (it->is_renewed)
+		return row(REASON_RENEWED, REPEAT_RUN);
+	if (it->is_unscoped)
+		return row(REASON_UNSCOPED, REPEAT_HOLD);
+	if (it->request.is_parallel || it->is_awaited)
+		return row(REASON_PARALLEL, REPEAT_HOLD);
+	if (it->request.kind == REPEAT_AFTER_WRITE && it->is_followed && it->is_same_connection)
+		return row(REASON_AFTER_WRITE, REPEAT_RUN);
+	if (it->may_be_unread)
+		return row(REASON_UNREAD, REPEAT_HOLD);
+	if (it->request.kind == REPEAT_SETS_STATE && it->has_new_error)
+		return row(REASON_AFTER_ERROR, REPEAT_HOLD);
+	return row(REASON_DELIVERED, is_repeatable(it) ? REPEAT_RUN : REPEAT_HOLD);
+}
+
+static struct repeat_decision same_content(const struct repeat_facts *it)
+{
+	bool is_same = is_same_write(it), is_tool = it->request.is_tool_call;
+	bool is_guarded_tool = is_tool && it->request.kind == REPEAT_GUARDED;
+	bool may_send_it = it->is_open && is_same && !it->is_foreign;
+	bool has_client = it->is_delivered || it->is_connected;
+
+	if (it->request.is_retry && is_same)
+		return row(REASON_RETRY, it->is_open ? REPEAT_JOIN : REPEAT_REPLAY);
+	if (it->is_resumable)
+		return row(REASON_RESUMED, REPEAT_RUN);
+	if (it->is_renewed && it->is_awaited)
+		return row(REASON_RENEWED_IN_PARALLEL, REPEAT_RUN);
+	if (it->is_pending && is_same)
+		return row(REASON_PENDING, REPEAT_JOIN);
+	if (it->had_no_effect || it->is_other_server)
+		return row(REASON_NO_EFFECT, may_send_it ? REPEAT_JOIN : REPEAT_RUN);
+	if (is_late(it)) /* a model may resume much later, and can easily confirm */
+		return row(REASON_LATE, is_guarded_tool && is_same ? REPEAT_HOLD : REPEAT_RUN);
+	if (it->request.kind == REPEAT_IDEMPOTENT)
+		return row(REASON_IDEMPOTENT, idempotent_verdict(it));
+	if (it->is_similar)
+		return row(REASON_SIMILAR, similar_verdict(it));
+	if (it->is_elsewhere) /* a host that lost a result may restart with another environment */
+		return row(REASON_ELSEWHERE,
+			   is_repeatable(it) && has_client ? REPEAT_RUN : REPEAT_HOLD);
+	if (it->is_unknown) /* joining reconciles it, or ends in outcome-unknown */
+		return row(REASON_UNKNOWN, REPEAT_JOIN);
+	if (it->is_open)
+		return row(REASON_RUNNING, it->is_awaited && !is_tool ? REPEAT_BUSY : REPEAT_JOIN);
+	return !it->is_delivered ? not_delivered(it) : delivered(it);
+}
+
+/* The first three rows need no other fact, so the store can pass such a match by itself. */
+static struct repeat_decision any_match(const struct repeat_facts *it)
+{
+	if (it->is_past_window)
+		return row(REASON_WINDOW_PASSED, REPEAT_RUN);
+	if (it->has_business_key)
+		return row(REASON_BUSINESS_KEY, REPEAT_RUN);
+	if (it->is_permitted)
+		return row(REASON_PERMITTED, REPEAT_RUN);
+	if (it->key.matches)
+		return same_key(it);
+	return it->task.matches ? same_task(it) : same_content(it);
+}
+
+/* If the gateway may still send it, a second write would be a duplicate of the gateway's making. */
+static bool is_only_observed(const struct repeat_facts *it)
+{
+	return it->request.is_observed && !it->key.is_same_caller && !it->had_no_effect &&
+	       !(it->is_pending && !it->task.obstacle) && !it->is_promised && !it->may_be_resent;
+}
+
+struct repeat_decision repeat_decide(const struct repeat_facts *it)
+{
+	const struct repeat_decision found = any_match(it);
+
+	if (found.verdict == REPEAT_RUN)
+		return found;
+	if (is_only_observed(it))
+		return (struct repeat_decision){found.reason, REPEAT_RUN, found.verdict};
+	if (it->is_other_caller && !it->task.matches)
+		return row(REASON_OTHER_CALLER,
+			   it->request.is_tool_call ? REPEAT_CONFLICT : REPEAT_HOLD);
+	if (it->request.is_confirmed && found.verdict == REPEAT_HOLD)
+		return row(REASON_CONFIRMED, REPEAT_RUN);
+	return found;
 }

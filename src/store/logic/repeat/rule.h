@@ -1,11 +1,8 @@
-/*
- * Repeat detection: what a write without an idempotency key gets when it matches an earlier
- * operation. The decision is a pure function of the facts below, for every protocol.
- */
-#ifndef GATE_FLOW_REPEAT_H
-#define GATE_FLOW_REPEAT_H
+/* The repeat rule: what a write gets when it matches an earlier operation (see README.md). */
+#ifndef STORE_REPEAT_RULE_H
+#define STORE_REPEAT_RULE_H
 
-#include <stdbool.h>
+#include "core/task.h"
 
 /* In a stored response: names a header that was not stored with it. */
 #define REPEAT_OMITTED_HEADER "Counterfoil-Omitted"
@@ -19,73 +16,138 @@ enum repeat_kind {
 };
 
 /* "It" is the earlier operation. */
-enum repeat_fact {
+struct repeat_facts {
 	/* its state */
-	REPEAT_OPEN = 1 << 0,	   /* it has no result yet */
-	REPEAT_PENDING = 1 << 1,   /* it is open, and awaits approval, dispatch or reconciliation */
-	REPEAT_UNKNOWN = 1 << 2,   /* it is open, and its outcome is unknown */
-	REPEAT_NO_EFFECT = 1 << 3, /* it certainly did not execute */
-	REPEAT_STALE = 1 << 4,	   /* it last changed longer ago than the repeat window */
-	REPEAT_ERRED = 1 << 5,	   /* its result was an error, and no repeat of it was held yet */
-	REPEAT_PARTIAL = 1 << 6,   /* a replay would give less than a complete success */
+	bool is_open;	    /* it has no result yet */
+	bool is_pending;    /* it is open, and awaits approval, dispatch or reconciliation */
+	bool is_unknown;    /* it is open, and its outcome is unknown */
+	bool is_unsent;	    /* it is open, and only a client's retry will send it */
+	bool may_be_resent; /* it is open, was unknown, and the gateway can reconcile it */
+	bool had_no_effect; /* it certainly did not execute */
+	bool is_stale;	    /* it last changed longer ago than the repeat window */
+	bool has_new_error; /* its result was an error, and no repeat of it was held yet */
+	bool is_partial;    /* a replay would give less than a complete success */
 
 	/* its client */
-	REPEAT_DELIVERED = 1 << 7,  /* a client was sent its result */
-	REPEAT_UNREAD = 1 << 8,	    /* it is unclear whether a client got its result */
-	REPEAT_AWAITED = 1 << 9,    /* another request in progress gets its result */
-	REPEAT_CONNECTED = 1 << 10, /* the connection that made it is still open */
-	REPEAT_PROMISED = 1 << 11,  /* it was queued, and nobody has fetched its result */
-	REPEAT_RECOVERED = 1 << 12, /* it was unknown, and nobody has fetched its result */
+	bool is_delivered;   /* a client was sent its result */
+	bool is_past_window; /* it has ended, and that delivery is older than the repeat window */
+	bool may_be_unread;  /* it is unclear whether a client got its result */
+	bool is_awaited;     /* another request in progress gets its result */
+	bool is_connected;   /* the connection that made it is still open */
+	bool is_promised;    /* it was queued, and no client has fetched its result */
+	bool is_recovered;   /* it was unknown, and no client has fetched its result */
 
 	/* how it relates to this request */
-	REPEAT_FOLLOWED = 1 << 13,  /* another write came after it */
-	REPEAT_SIMILAR = 1 << 14,   /* it differs in something that may make it another write */
-	REPEAT_RENEWED = 1 << 15,   /* it differs in its signature, or in a key that an SDK drew */
-	REPEAT_FOREIGN = 1 << 16,   /* another action, upstream, account or key made it */
-	REPEAT_ELSEWHERE = 1 << 17, /* it belongs to another scope */
-	REPEAT_UNSCOPED = 1 << 18,  /* it was stored by a release that recorded no scope */
-	REPEAT_SAME_CONNECTION = 1 << 19,
+	bool has_business_key; /* the same as this request */
+	bool is_permitted;     /* an operator or the model has allowed one repeat of it */
+	bool is_followed;      /* another write came after it */
+	bool is_similar;       /* it differs in something that may make it another write */
+	bool is_renewed;       /* it differs in its signature, or in a key that an SDK drew */
+	bool is_foreign;       /* another action, upstream, account or key made it */
+	bool is_elsewhere;     /* it belongs to another scope */
+	bool is_other_server;  /* it is known to have gone to another project's server */
+	bool is_unscoped;      /* it was stored by a release that recorded no scope */
+	bool is_other_caller;  /* its account, address or headers hide it from this request */
+	bool is_same_connection;
+	bool is_resumable; /* it is a failed tool call, whose HTTP writes can safely be finished */
 
-	/* this request */
-	REPEAT_RETRY = 1 << 20,	    /* it is known to belong to that operation */
-	REPEAT_JOINED = 1 << 21,    /* it arrived while that operation was open */
-	REPEAT_OVERDUE = 1 << 22,   /* it, or a retry before it, has waited in vain */
-	REPEAT_TOOL_CALL = 1 << 23, /* it is an MCP call */
+	struct {
+		enum repeat_kind kind;
+		bool is_tool_call;
+		bool is_retry;	   /* known to belong to that operation */
+		bool is_parallel;  /* arrived while that operation was open */
+		bool is_overdue;   /* its wait, or that of a retry before it, has timed out */
+		bool is_confirmed; /* in advance, should that operation hold it */
+		bool is_observed;  /* only report what would stop it */
+	} request;
 
-	/* Another run of this request's task made it. NO_EFFECT then covers every write that is no
-	 * creation, and PARTIAL everything that stands against a replay. */
-	REPEAT_IN_TASK = 1 << 24,
+	struct {
+		bool matches;	  /* another run of this request's task made it */
+		bool is_creation; /* or may still become one */
+		enum task_obstacle obstacle;
+	} task;
 
-	/* It is a failed tool call, whose HTTP writes this call can safely replay and finish. */
-	REPEAT_RESUMES = 1 << 28,
+	struct {
+		bool matches;	     /* it has the same key and request, in another account */
+		bool is_shared;	     /* the upstream deduplicates the two by that key */
+		bool is_same_caller; /* only the credential may have changed */
+		bool is_same_user;   /* one user owns both accounts, as in a run */
+		bool is_lost;	     /* no client has its result */
+	} key;
 };
 
 enum repeat_verdict {
 	REPEAT_UNDECIDED,
-	REPEAT_RUN,    /* as a new operation */
-	REPEAT_JOIN,   /* like a retry with its key; decide again when its state changes */
-	REPEAT_REPLAY, /* return its result */
-	REPEAT_HOLD,   /* possible-repeat */
-	REPEAT_BLOCK,  /* outcome-unknown */
-	REPEAT_BUSY,   /* operation-running */
+	REPEAT_RUN,	 /* as a new operation */
+	REPEAT_JOIN,	 /* like a retry with its key; decide again when its state changes */
+	REPEAT_REPLAY,	 /* return its result */
+	REPEAT_HOLD,	 /* possible-repeat */
+	REPEAT_BLOCK,	 /* outcome-unknown */
+	REPEAT_BUSY,	 /* operation-running */
+	REPEAT_CONFLICT, /* credential-changed or headers-changed */
+};
+
+/* The rows of docs/reference/repeat-rule.md. */
+enum repeat_reason {
+	REASON_WINDOW_PASSED = 1,
+	REASON_BUSINESS_KEY,
+	REASON_PERMITTED,
+	REASON_SHARED_KEY,
+	REASON_SAME_CALLER,
+	REASON_SAME_USER,
+	REASON_OTHER_ACCOUNT,
+	REASON_TASK_NO_CREATION,
+	REASON_TASK_OBSTACLE,
+	REASON_TASK_RESERVED,
+	REASON_TASK_UNKNOWN,
+	REASON_TASK_CREATION,
+	REASON_RETRY,
+	REASON_RESUMED,
+	REASON_RENEWED_IN_PARALLEL,
+	REASON_PENDING,
+	REASON_NO_EFFECT,
+	REASON_LATE,
+	REASON_IDEMPOTENT,
+	REASON_SIMILAR,
+	REASON_ELSEWHERE,
+	REASON_UNKNOWN,
+	REASON_RUNNING,
+	REASON_FOLLOWED,
+	REASON_MAYBE_LOST,
+	REASON_UNFETCHED,
+	REASON_LOST,
+	REASON_RENEWED,
+	REASON_UNSCOPED,
+	REASON_PARALLEL,
+	REASON_AFTER_WRITE,
+	REASON_UNREAD,
+	REASON_AFTER_ERROR,
+	REASON_DELIVERED,
+	REASON_OTHER_CALLER,
+	REASON_CONFIRMED,
+};
+
+struct repeat_decision {
+	enum repeat_reason reason;
+	enum repeat_verdict verdict;
+	enum repeat_verdict withheld; /* what an observed request would have got instead; or 0 */
 };
 
 /* How a write that runs relates to an earlier one that may have taken effect. */
 enum repeat_again {
 	AGAIN_NONE,
-	AGAIN_VARIANT, /* see REPEAT_SIMILAR */
+	AGAIN_VARIANT, /* see is_similar */
 	AGAIN_LATE,    /* the repeat window had passed */
 	AGAIN_CONFIRMED,
 	AGAIN_IDENTICAL,
 };
 
-/* `facts` is a set of enum repeat_fact. Never returns REPEAT_UNDECIDED. */
-enum repeat_verdict repeat_decide(enum repeat_kind kind, unsigned facts);
+/* Pure, and never REPEAT_UNDECIDED. Callers carry out the verdict and do not change it. */
+struct repeat_decision repeat_decide(const struct repeat_facts *it);
 
-/* Does an unknown outcome block this kind until it is resolved, and not only for the window? */
-static inline bool repeat_is_guarded(enum repeat_kind kind)
+static inline bool repeat_runs(const struct repeat_facts *it)
 {
-	return kind == REPEAT_GUARDED || kind == REPEAT_AFTER_WRITE;
+	return repeat_decide(it).verdict == REPEAT_RUN;
 }
 
 #endif

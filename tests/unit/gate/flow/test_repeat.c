@@ -1,88 +1,185 @@
-/* Shows the table of the manual, and the promises of repeat detection for all kinds and facts. */
+/* Shows each row of the repeat rule, and its invariants for all kinds and facts. */
 #include "gate_test.h"
 
 #include "store/logic/repeat/rule.h"
 
-enum { KINDS = REPEAT_IDEMPOTENT + 1, FACTS = (REPEAT_TOOL_CALL << 1) - 1, SAMPLES = 400000 };
+enum { KINDS = REPEAT_IDEMPOTENT + 1, SAMPLES = 100000 };
 
 enum {
 	RUN = REPEAT_RUN,
 	JOIN = REPEAT_JOIN,
 	REPLAY = REPEAT_REPLAY,
 	HOLD = REPEAT_HOLD,
-	UNKNOWN = REPEAT_OPEN | REPEAT_UNKNOWN,
+	BLOCK = REPEAT_BLOCK,
+	BUSY = REPEAT_BUSY,
+	CONFLICT = REPEAT_CONFLICT,
 };
 
-static void both_protocols_follow_the_manual(void **state)
+#define UNKNOWN	  .is_open = true, .is_unknown = true
+#define CREATION  .task.matches = true, .task.is_creation = true
+#define SAME_USER .key.matches = true, .key.is_same_user = true
+#define TOOL	  .request.is_tool_call = true
+#define DELIVERED .is_delivered = true
+
+/* `reason` is for the kind in `facts`, which is guarded by default. */
+static const struct {
+	enum repeat_reason reason;
+	unsigned idempotent, repeatable, guarded;
+	struct repeat_facts facts;
+} rows[] = {
+	/* clang-format off */
+	{REASON_WINDOW_PASSED, RUN, RUN, RUN, {DELIVERED, .is_past_window = true}},
+	{REASON_BUSINESS_KEY, RUN, RUN, RUN, {.has_business_key = true}},
+	{REASON_PERMITTED, RUN, RUN, RUN, {UNKNOWN, .is_permitted = true}},
+	{REASON_SHARED_KEY, RUN, RUN, RUN, {SAME_USER, .key.is_lost = true, .key.is_shared = true}},
+	{REASON_SAME_CALLER, CONFLICT, CONFLICT, CONFLICT, {SAME_USER, .key.is_same_caller = true}},
+	{REASON_SAME_USER, CONFLICT, CONFLICT, CONFLICT, {SAME_USER, .key.is_lost = true}},
+	{REASON_SAME_USER, RUN, RUN, RUN, {SAME_USER}},
+	{REASON_OTHER_ACCOUNT, RUN, RUN, RUN, {.key.matches = true, .key.is_lost = true}},
+	{REASON_TASK_NO_CREATION, RUN, RUN, RUN, {.task.matches = true}},
+	{REASON_TASK_NO_CREATION, RUN, RUN, RUN, {CREATION, .is_unsent = true, .is_foreign = true}},
+	{REASON_TASK_OBSTACLE, HOLD, HOLD, HOLD, {CREATION, .task.obstacle = TASK_DIFFERS}},
+	{REASON_TASK_RESERVED, BUSY, BUSY, BUSY, {CREATION, .is_awaited = true}},
+	{REASON_TASK_UNKNOWN, JOIN, JOIN, JOIN, {CREATION, UNKNOWN, .is_stale = true}},
+	{REASON_TASK_CREATION, JOIN, JOIN, JOIN, {CREATION, .is_open = true}},
+	{REASON_TASK_CREATION, REPLAY, REPLAY, REPLAY, {CREATION, .is_other_caller = true}},
+	{REASON_RETRY, REPLAY, REPLAY, REPLAY, {DELIVERED, .request.is_retry = true}},
+	{REASON_RESUMED, RUN, RUN, RUN, {DELIVERED, .is_resumable = true}},
+	{REASON_RENEWED_IN_PARALLEL, RUN, RUN, RUN, {.is_renewed = true, .is_awaited = true}},
+	{REASON_PENDING, JOIN, JOIN, JOIN,
+	 {.is_open = true, .is_pending = true, .is_stale = true, .is_foreign = true}},
+	{REASON_PENDING, JOIN, JOIN, JOIN, {UNKNOWN, .is_pending = true, .is_stale = true}},
+	{REASON_NO_EFFECT, RUN, RUN, RUN, {DELIVERED, .had_no_effect = true}},
+	{REASON_NO_EFFECT, RUN, RUN, RUN, {.had_no_effect = true, .request.is_parallel = true}},
+	{REASON_NO_EFFECT, RUN, RUN, RUN, {.is_elsewhere = true, .is_other_server = true}},
+	{REASON_NO_EFFECT, JOIN, JOIN, JOIN, {.is_open = true, .had_no_effect = true}},
+	{REASON_LATE, RUN, RUN, RUN, {.is_stale = true}},
+	{REASON_LATE, RUN, RUN, HOLD, {TOOL, .is_stale = true}},
+	{REASON_IDEMPOTENT, RUN, REPLAY, REPLAY,
+	 {.request.kind = REPEAT_IDEMPOTENT, .is_partial = true}},
+	{REASON_SIMILAR, RUN, HOLD, HOLD, {.is_similar = true}},
+	{REASON_SIMILAR, RUN, RUN, RUN, {DELIVERED, .is_similar = true}},
+	{REASON_SIMILAR, RUN, BLOCK, BLOCK, {TOOL, UNKNOWN, .is_similar = true}},
+	{REASON_ELSEWHERE, RUN, HOLD, HOLD, {.is_elsewhere = true}},
+	{REASON_ELSEWHERE, RUN, RUN, HOLD, {.is_elsewhere = true, .is_connected = true}},
+	{REASON_UNKNOWN, RUN, JOIN, JOIN, {UNKNOWN}},
+	{REASON_UNKNOWN, RUN, RUN, JOIN, {UNKNOWN, .is_stale = true}},
+	{REASON_RUNNING, JOIN, JOIN, JOIN, {.is_open = true, .is_followed = true}},
+	{REASON_RUNNING, RUN, JOIN, JOIN, {.is_open = true, .request.is_overdue = true}},
+	{REASON_RUNNING, RUN, BUSY, BUSY, {.is_open = true, .is_awaited = true}},
+	{REASON_RUNNING, RUN, JOIN, JOIN, {TOOL, .is_open = true, .is_awaited = true}},
+	{REASON_FOLLOWED, RUN, HOLD, HOLD, {.is_followed = true}},
+	{REASON_MAYBE_LOST, RUN, HOLD, HOLD, {.may_be_unread = true}},
+	{REASON_UNFETCHED, RUN, HOLD, REPLAY, {.is_stale = true, .is_recovered = true}},
+	{REASON_UNFETCHED, RUN, HOLD, HOLD, {.is_stale = true, .is_promised = true}},
+	{REASON_LOST, REPLAY, REPLAY, REPLAY, {.is_delivered = false}},
+	{REASON_LOST, REPLAY, REPLAY, REPLAY, {.is_renewed = true}},
+	{REASON_RENEWED, RUN, RUN, RUN, {DELIVERED, .is_renewed = true}},
+	{REASON_UNSCOPED, RUN, HOLD, HOLD, {DELIVERED, .is_unscoped = true}},
+	{REASON_PARALLEL, RUN, HOLD, HOLD, {DELIVERED, .request.is_parallel = true}},
+	{REASON_AFTER_WRITE, RUN, RUN, HOLD,
+	 {DELIVERED, .request.kind = REPEAT_AFTER_WRITE, .is_followed = true,
+	  .is_same_connection = true}},
+	{REASON_UNREAD, RUN, HOLD, HOLD, {DELIVERED, .may_be_unread = true}},
+	{REASON_AFTER_ERROR, RUN, RUN, HOLD,
+	 {DELIVERED, .request.kind = REPEAT_SETS_STATE, .has_new_error = true}},
+	{REASON_DELIVERED, RUN, RUN, HOLD, {DELIVERED}},
+	{REASON_OTHER_CALLER, RUN, HOLD, HOLD, {.is_similar = true, .is_other_caller = true}},
+	{REASON_OTHER_CALLER, CONFLICT, CONFLICT, CONFLICT, {TOOL, .is_other_caller = true}},
+	{REASON_CONFIRMED, RUN, RUN, RUN, {DELIVERED, .request.is_confirmed = true}},
+	/* clang-format on */
+};
+
+static unsigned verdict_for(struct repeat_facts facts, enum repeat_kind kind)
 {
-	static const struct {
-		unsigned facts;
-		unsigned idempotent, repeatable, guarded;
-	} rows[] = {
-		{REPEAT_OPEN | REPEAT_PENDING, JOIN, JOIN, JOIN},
-		{REPEAT_OPEN | REPEAT_PENDING | REPEAT_STALE | REPEAT_FOREIGN, JOIN, JOIN, JOIN},
-		{UNKNOWN | REPEAT_PENDING | REPEAT_STALE, JOIN, JOIN, JOIN},
-		{REPEAT_NO_EFFECT | REPEAT_DELIVERED, RUN, RUN, RUN},
-		{REPEAT_NO_EFFECT | REPEAT_JOINED, RUN, RUN, RUN},
-		{REPEAT_OPEN | REPEAT_FOLLOWED, JOIN, JOIN, JOIN},
-		{REPEAT_OPEN | REPEAT_OVERDUE, RUN, JOIN, JOIN},
-		{UNKNOWN, RUN, JOIN, JOIN},
-		{UNKNOWN | REPEAT_STALE, RUN, RUN, JOIN},
-		{0, REPLAY, REPLAY, REPLAY},
-		{REPEAT_PARTIAL, RUN, REPLAY, REPLAY},
-		{REPEAT_STALE | REPEAT_RECOVERED, RUN, HOLD, REPLAY},
-		{REPEAT_STALE | REPEAT_PROMISED, RUN, HOLD, HOLD},
-		{REPEAT_FOLLOWED, RUN, HOLD, HOLD},
-		{REPEAT_UNREAD, RUN, HOLD, HOLD},
-		{REPEAT_DELIVERED, RUN, RUN, HOLD},
-		{REPEAT_SIMILAR, RUN, HOLD, HOLD},
-		{REPEAT_SIMILAR | REPEAT_DELIVERED, RUN, RUN, RUN},
-		{REPEAT_RENEWED, REPLAY, REPLAY, REPLAY},
-		{REPEAT_RENEWED | REPEAT_DELIVERED, RUN, RUN, RUN},
-	};
-
-	for (size_t i = 0; i < 2 * sizeof(rows) / sizeof(rows[0]); i++) {
-		unsigned facts = rows[i / 2].facts | (i % 2 ? REPEAT_TOOL_CALL : 0u);
-
-		assert_int_equal(repeat_decide(REPEAT_IDEMPOTENT, facts), rows[i / 2].idempotent);
-		assert_int_equal(repeat_decide(REPEAT_FREE, facts), rows[i / 2].repeatable);
-		assert_int_equal(repeat_decide(REPEAT_GUARDED, facts), rows[i / 2].guarded);
-	}
-	/* The one difference: the lost result of a guarded tool outlasts the window. */
-	for (enum repeat_kind kind = REPEAT_GUARDED; kind <= REPEAT_IDEMPOTENT; kind++) {
-		assert_int_equal(repeat_decide(kind, REPEAT_STALE), RUN);
-		assert_int_equal(repeat_decide(kind, REPEAT_STALE | REPEAT_TOOL_CALL),
-				 kind == REPEAT_GUARDED ? HOLD : RUN);
-	}
+	facts.request.kind = kind;
+	return repeat_decide(&facts).verdict;
 }
 
-/* Calls `check` for seeded samples that have this verdict. Each fact holds in one of four. */
-static void for_each(enum repeat_verdict verdict, void (*check)(enum repeat_kind, unsigned))
+static void every_reason_has_the_verdicts_of_the_manual(void **state)
+{
+	unsigned last = 0;
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		const struct repeat_decision decision = repeat_decide(&rows[i].facts);
+
+		assert_in_range(rows[i].reason, last, last + 1);
+		last = rows[i].reason;
+		assert_int_equal(decision.reason, last);
+		assert_int_equal(verdict_for(rows[i].facts, REPEAT_IDEMPOTENT), rows[i].idempotent);
+		assert_int_equal(verdict_for(rows[i].facts, REPEAT_FREE), rows[i].repeatable);
+		assert_int_equal(verdict_for(rows[i].facts, REPEAT_GUARDED), rows[i].guarded);
+		if (last == REASON_AFTER_WRITE || last == REASON_AFTER_ERROR)
+			assert_int_equal(decision.verdict, last == REASON_AFTER_WRITE ? RUN : HOLD);
+	}
+	assert_int_equal(last, REASON_CONFIRMED);
+}
+
+/* A match by content, in which each fact holds in one case of four. */
+static struct repeat_facts sample(uint64_t *random)
+{
+	struct repeat_facts it = {0};
+	bool *const facts[] = {
+		&it.is_open,
+		&it.is_pending,
+		&it.is_unknown,
+		&it.is_unsent,
+		&it.may_be_resent,
+		&it.had_no_effect,
+		&it.is_stale,
+		&it.has_new_error,
+		&it.is_partial,
+		&it.is_delivered,
+		&it.may_be_unread,
+		&it.is_awaited,
+		&it.is_connected,
+		&it.is_promised,
+		&it.is_recovered,
+		&it.is_followed,
+		&it.is_similar,
+		&it.is_renewed,
+		&it.is_foreign,
+		&it.is_elsewhere,
+		&it.is_unscoped,
+		&it.is_same_connection,
+		&it.request.is_tool_call,
+		&it.request.is_retry,
+		&it.request.is_parallel,
+		&it.request.is_overdue,
+	};
+
+	for (size_t i = 0; i < sizeof(facts) / sizeof(facts[0]); i++) {
+		*random = *random * 6364136223846793005u + 1442695040888963407u;
+		*facts[i] = *random >> 62 == 0;
+	}
+	it.is_open |= it.is_unknown || it.is_pending;
+	it.request.kind = (enum repeat_kind)((*random >> 32) % KINDS);
+	return it;
+}
+
+/* Calls `check` for the seeded samples that have this verdict; REPEAT_UNDECIDED: for all. */
+static void for_each(enum repeat_verdict verdict, void (*check)(struct repeat_facts))
 {
 	uint64_t random = 1;
 	unsigned count = 0;
 
 	for (unsigned i = 0; i < SAMPLES; i++) {
-		unsigned facts;
+		const struct repeat_facts it = sample(&random);
 
-		random = random * 6364136223846793005u + 1442695040888963407u;
-		facts = (unsigned)(random >> 40 & random >> 16) & FACTS;
-		if (facts & (REPEAT_UNKNOWN | REPEAT_PENDING))
-			facts |= REPEAT_OPEN;
-		if (repeat_decide(i % KINDS, facts) != verdict)
+		if (verdict && repeat_decide(&it).verdict != verdict)
 			continue;
-		check(i % KINDS, facts);
+		check(it);
 		count++;
 	}
 	assert_true(count > 0);
 }
 
-static void check_replay(enum repeat_kind kind, unsigned facts)
+static void check_replay(struct repeat_facts it)
 {
-	assert_false(facts & (REPEAT_ELSEWHERE | REPEAT_SIMILAR | REPEAT_OPEN));
-	if (!(facts & REPEAT_RETRY))
-		assert_false(facts & (REPEAT_FOLLOWED | REPEAT_DELIVERED | REPEAT_AWAITED |
-				      REPEAT_UNREAD | REPEAT_UNSCOPED));
+	assert_false(it.is_elsewhere || it.is_similar || it.is_open);
+	if (!it.request.is_retry)
+		assert_false(it.is_followed || it.is_delivered || it.is_awaited ||
+			     it.may_be_unread || it.is_unscoped);
 }
 
 static void only_a_lost_and_current_result_is_replayed(void **state)
@@ -90,24 +187,24 @@ static void only_a_lost_and_current_result_is_replayed(void **state)
 	for_each(REPEAT_REPLAY, check_replay);
 }
 
-static void check_run(enum repeat_kind kind, unsigned facts)
+static void check_run(struct repeat_facts it)
 {
-	unsigned other_write = REPEAT_SIMILAR | REPEAT_RENEWED | REPEAT_ELSEWHERE;
+	bool is_other_write = it.is_similar || it.is_renewed || it.is_elsewhere;
+	enum repeat_kind kind = it.request.kind;
 
-	if (!(facts & other_write))
-		assert_false(facts & REPEAT_PENDING);
-	if (kind == REPEAT_IDEMPOTENT || facts & REPEAT_NO_EFFECT)
+	if (!is_other_write)
+		assert_false(it.is_pending);
+	if (kind == REPEAT_IDEMPOTENT || it.had_no_effect)
 		return;
-	if (facts & other_write && facts & (REPEAT_DELIVERED | REPEAT_AWAITED | REPEAT_CONNECTED))
+	if (is_other_write && (it.is_delivered || it.is_awaited || it.is_connected))
 		return;
-	if (facts & REPEAT_OPEN)
-		assert_true(facts & REPEAT_UNKNOWN && facts & REPEAT_STALE &&
-			    !repeat_is_guarded(kind));
-	else if (facts & REPEAT_DELIVERED)
-		assert_true(kind != REPEAT_GUARDED && !(facts & REPEAT_JOINED));
+	if (it.is_open)
+		assert_true(it.is_unknown && it.is_stale && kind != REPEAT_GUARDED &&
+			    kind != REPEAT_AFTER_WRITE);
+	else if (it.is_delivered)
+		assert_true(kind != REPEAT_GUARDED && !it.request.is_parallel);
 	else
-		assert_int_equal(facts & (REPEAT_STALE | REPEAT_PROMISED | REPEAT_RECOVERED),
-				 REPEAT_STALE);
+		assert_true(it.is_stale && !it.is_promised && !it.is_recovered);
 }
 
 static void a_lost_or_guarded_write_does_not_run_again_within_the_window(void **state)
@@ -115,9 +212,9 @@ static void a_lost_or_guarded_write_does_not_run_again_within_the_window(void **
 	for_each(REPEAT_RUN, check_run);
 }
 
-static void check_join(enum repeat_kind kind, unsigned facts)
+static void check_join(struct repeat_facts it)
 {
-	assert_int_equal(facts & (REPEAT_OPEN | REPEAT_ELSEWHERE | REPEAT_SIMILAR), REPEAT_OPEN);
+	assert_true(it.is_open && !it.is_elsewhere && !it.is_similar);
 }
 
 static void only_the_same_open_write_is_awaited(void **state)
@@ -125,10 +222,10 @@ static void only_the_same_open_write_is_awaited(void **state)
 	for_each(REPEAT_JOIN, check_join);
 }
 
-static void check_refusal(enum repeat_kind kind, unsigned facts)
+static void check_refusal(struct repeat_facts it)
 {
-	assert_int_not_equal(kind, REPEAT_IDEMPOTENT);
-	assert_false(facts & REPEAT_NO_EFFECT);
+	assert_int_not_equal(it.request.kind, REPEAT_IDEMPOTENT);
+	assert_false(it.had_no_effect);
 }
 
 static void only_a_write_that_could_execute_twice_is_refused(void **state)
@@ -138,14 +235,85 @@ static void only_a_write_that_could_execute_twice_is_refused(void **state)
 	for_each(REPEAT_BUSY, check_refusal);
 }
 
+static void check_other_caller(struct repeat_facts it)
+{
+	unsigned refusal = it.request.is_tool_call ? CONFLICT : HOLD;
+	unsigned expected = repeat_runs(&it) ? RUN : refusal;
+
+	it.is_other_caller = true;
+	assert_int_equal(repeat_decide(&it).verdict, expected);
+}
+
+static void another_caller_never_gets_the_result(void **state)
+{
+	for_each(REPEAT_UNDECIDED, check_other_caller);
+}
+
+static void check_task(struct repeat_facts it)
+{
+	it.task.matches = it.task.is_creation = true;
+	assert_true(!repeat_runs(&it) || it.is_unsent);
+	it.task.obstacle = TASK_DELETED;
+	assert_true(repeat_decide(&it).verdict == REPEAT_HOLD || it.is_unsent);
+	it.is_permitted = true;
+	assert_true(repeat_runs(&it));
+}
+
+static void a_creation_of_a_task_runs_again_only_with_a_permit(void **state)
+{
+	for_each(REPEAT_UNDECIDED, check_task);
+}
+
+static void check_store_facts(struct repeat_facts it)
+{
+	bool *const facts[] = {&it.is_past_window, &it.has_business_key, &it.is_permitted};
+
+	for (size_t i = 0; i < sizeof(facts) / sizeof(facts[0]); i++) {
+		*facts[i] = true;
+		assert_true(repeat_runs(&it));
+		*facts[i] = false;
+	}
+}
+
+static void no_further_fact_stops_a_write_that_the_store_passes(void **state)
+{
+	for_each(REPEAT_UNDECIDED, check_store_facts);
+}
+
+static void check_observed(struct repeat_facts it)
+{
+	const struct repeat_decision enforced = repeat_decide(&it);
+	struct repeat_decision observed;
+
+	it.request.is_observed = true;
+	observed = repeat_decide(&it);
+	assert_int_equal(observed.reason, enforced.reason);
+	assert_int_equal(observed.withheld ? observed.withheld : observed.verdict,
+			 enforced.verdict);
+	if (it.is_pending || it.may_be_resent || it.is_promised || it.had_no_effect)
+		assert_int_equal(observed.verdict, enforced.verdict);
+	else
+		assert_int_equal(observed.verdict, RUN);
+}
+
+static void an_observed_write_runs_unless_the_gateway_may_send_the_earlier_one(void **state)
+{
+	for_each(REPEAT_UNDECIDED, check_observed);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(both_protocols_follow_the_manual),
+		cmocka_unit_test(every_reason_has_the_verdicts_of_the_manual),
 		cmocka_unit_test(only_a_lost_and_current_result_is_replayed),
 		cmocka_unit_test(a_lost_or_guarded_write_does_not_run_again_within_the_window),
 		cmocka_unit_test(only_the_same_open_write_is_awaited),
 		cmocka_unit_test(only_a_write_that_could_execute_twice_is_refused),
+		cmocka_unit_test(another_caller_never_gets_the_result),
+		cmocka_unit_test(a_creation_of_a_task_runs_again_only_with_a_permit),
+		cmocka_unit_test(no_further_fact_stops_a_write_that_the_store_passes),
+		cmocka_unit_test(
+			an_observed_write_runs_unless_the_gateway_may_send_the_earlier_one),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,101 @@
+/* Finds the earlier operation of an HTTP write, by the digests that its claim brings. */
+#include "store/logic/receipts.h"
+
+static int read_newest(struct ledger *ledger, const struct store_digests *digests, bool is_variant,
+		       struct request_alias *out)
+{
+	struct request_alias alias = {0};
+	int r = 0;
+
+	*out = (struct request_alias){0};
+	for (size_t i = 0; r == 0 && i < digests->count; i++) {
+		if (digests->of_request[i].is_variant != is_variant)
+			continue;
+		r = alias_read(ledger, alias_digest(&digests->of_request[i], &alias));
+		if (alias.op > out->op || (alias.op == out->op && alias.delivered_ms))
+			*out = alias;
+	}
+	return r;
+}
+
+static int match_content(struct ledger *ledger, struct store_command *command,
+			 struct store_operation **out_record)
+{
+	const struct store_digests *digests = command->claim.repeat.digests;
+	struct request_alias call, exact = {0}, variant;
+	int r = match_read(ledger, command, ALIAS_CALL, &call);
+
+	if (r != 0 || call.op)
+		return r == 0 ? ledger_read(ledger, call.op, command->mem, out_record) : r;
+	r = read_newest(ledger, digests, false, &exact);
+	if (r == 0)
+		r = match_alias(ledger, command, &exact, FOUND_IN_SCOPE, out_record);
+	/* Headers that were seen before do not vary with each attempt. */
+	if (r != 0 || (exact.op && !digests->is_one_user))
+		return r;
+	/* Sending a dormant operation at last would repeat a variant that was made since. */
+	if (*out_record && !record_is_dormant(*out_record))
+		return 0;
+	r = read_newest(ledger, digests, true, &variant);
+	if (r != 0 || variant.op == exact.op)
+		return r;
+	return match_alias(ledger, command, &variant, FOUND_ANYWHERE, out_record);
+}
+
+int match_http(struct ledger *ledger, struct store_command *command,
+	       struct store_operation **out_record)
+{
+	struct repeat_facts it = {0};
+	int64_t op;
+	int r;
+
+	if (command->claim.repeat.match == MATCH_CONTENT)
+		return match_content(ledger, command, out_record);
+	if (command->claim.repeat.match || !command->claim.repeat.matches_new_key)
+		return 0;
+	r = ledger_find_key(ledger, command, &op);
+	if (r != STORE_ABSENT)
+		return r;
+	r = match_content(ledger, command, out_record);
+	it.key.matches = it.key.is_shared =
+		*out_record && ledger_has_same_client_key(ledger, command, *out_record);
+	if (repeat_runs(&it)) {
+		command->claim.earlier = (struct store_earlier){0};
+		*out_record = NULL;
+	}
+	if (command->claim.earlier.found_by)
+		command->claim.may_pick_up = false; /* it would be sent under the other key */
+	return r;
+}
+
+static int check_followed(struct ledger *ledger, struct store_command *command)
+{
+	const struct store_digests *digests = command->claim.repeat.digests;
+	struct store_earlier *earlier = &command->claim.earlier;
+	struct store_operation *record = command->record, *older;
+	struct last_write last = {0};
+	int r = alias_read(ledger, alias_last_write(digests->upstream, &last));
+
+	if (r == 0 && !last.op) /* no claim since the upgrade */
+		r = alias_read(ledger, alias_last_write(digests->former_upstream, &last));
+	/* A receipt can trail the next claim, so only the operation shows when it ended. */
+	if (r == 0 && last.older_op && last.op == id_op(&record->id)) {
+		r = ledger_read(ledger, last.older_op, command->mem, &older);
+		earlier->is_overlapped = r == 0 && (older->state == STATE_RUNNING ||
+						    older->updated_ms > record->created_ms);
+	}
+	earlier->is_followed = last.bypassed_ms && match_precedes(record, last.bypassed_ms);
+	return r < 0 ? r : match_followed(ledger, command, ALIAS_SCOPE, last.op);
+}
+
+int match_http_describe(struct ledger *ledger, struct store_command *command)
+{
+	int r = receipts_attend(ledger, command);
+
+	if (r < 0 || !command->claim.earlier.found_by)
+		return r;
+	r = check_followed(ledger, command);
+	if (r == 0 && !claim_repeats(command, command->record))
+		r = ledger_read_answer(ledger, command->mem, command->record);
+	return r;
+}

@@ -1,0 +1,153 @@
+/* Finds the earlier operation of a tool call: by its ID, a confirmation, or its content. */
+#include "store/logic/receipts.h"
+
+static int read_similar(struct ledger *ledger, const struct store_command *command,
+			struct request_alias *out)
+{
+	struct request_alias other = {0};
+	int r = match_read(ledger, command, ALIAS_SIMILAR, out);
+
+	if (r == 0)
+		r = match_read(ledger, command, ALIAS_ALSO_SIMILAR, &other);
+	if (other.op > out->op)
+		*out = other;
+	return r;
+}
+
+/* The newest identical operation, unless the claim's own server has one that matters more. */
+static int read_identical(struct ledger *ledger, const struct store_command *command,
+			  struct request_alias *out)
+{
+	struct request_alias own = {0};
+	int r = match_read(ledger, command, ALIAS_IDENTICAL, out);
+
+	if (r == 0)
+		r = match_read(ledger, command, ALIAS_SERVER, &own);
+	if (own.op && (!own.delivered_ms || out->delivered_ms))
+		*out = own;
+	return r;
+}
+
+/* The alias by content that leads to `record`; out->op is 0 if newer operations have them all. */
+static int find_alias(struct ledger *ledger, const struct store_command *command,
+		      const struct store_operation *record, struct request_alias *out)
+{
+	int r = read_similar(ledger, command, out);
+
+	if (r == 0 && out->op != id_op(&record->id))
+		r = match_read(ledger, command, ALIAS_IDENTICAL, out);
+	if (r == 0 && out->op != id_op(&record->id))
+		r = match_read(ledger, command, ALIAS_SERVER, out);
+	if (out->op != id_op(&record->id))
+		*out = (struct request_alias){0};
+	return r;
+}
+
+static bool is_elsewhere(const struct store_command *command, const struct request_alias *alias)
+{
+	return alias->scope && alias->scope != command->claim.repeat.scope;
+}
+
+static int match_confirmation(struct ledger *ledger, struct store_command *command, struct str key,
+			      struct store_operation **out_record)
+{
+	int64_t op;
+	int r = ledger->rows->find_token(ledger, command->operation.account, key, &op);
+
+	if (r == 0)
+		r = match_read_kept(ledger, command, op, out_record);
+	if (*out_record && claim_repeats(command, *out_record))
+		command->claim.earlier.found_by = FOUND_BY_CONFIRMATION;
+	return r < 0 ? r : 0;
+}
+
+/* An identical operation that is open in this scope is awaited instead. */
+static bool may_repeat(const struct store_command *command, const struct store_operation *named,
+		       const struct request_alias *alias)
+{
+	if (!claim_repeats(command, named))
+		return alias->op && named->state != STATE_UNKNOWN;
+	return operation_is_terminal(named->state) ||
+	       (is_elsewhere(command, alias) && !command->claim.rules.has_unique);
+}
+
+static int match_again(struct ledger *ledger, struct store_command *command,
+		       struct store_operation **out_record)
+{
+	char released_key[sizeof(STORE_AGAIN_PREFIX) + OPERATION_ID_TEXT] = STORE_AGAIN_PREFIX;
+	struct request_alias alias;
+	int r = match_confirmation(ledger, command, command->operation.token, out_record);
+
+	/* Release 0.2.0 added nothing to the id. */
+	operation_id_write(&command->claim.repeat.named, released_key + strlen(STORE_AGAIN_PREFIX));
+	if (r == 0 && !*out_record)
+		r = match_confirmation(ledger, command, str_from(released_key), out_record);
+	if (r != 0 || *out_record)
+		return r;
+	r = ledger_read_own(ledger, command, &command->claim.repeat.named, out_record);
+	if (r == 0)
+		r = find_alias(ledger, command, *out_record, &alias);
+	if (r == 0 && repeat_runs(&(struct repeat_facts){
+			      .is_permitted = may_repeat(command, *out_record, &alias)}))
+		*out_record = NULL;
+	return r;
+}
+
+int match_mcp(struct ledger *ledger, struct store_command *command,
+	      struct store_operation **out_record)
+{
+	const struct store_repeat *repeat = &command->claim.repeat;
+	struct request_alias call, similar = {0}, identical;
+	int r;
+
+	if (repeat->match == MATCH_NAMED)
+		return ledger_read_own(ledger, command, &repeat->named, out_record);
+	if (repeat->match != MATCH_CONTENT)
+		return repeat->match == MATCH_AGAIN ? match_again(ledger, command, out_record) : 0;
+	r = match_read(ledger, command, ALIAS_CALL, &call);
+	if (r == 0 && call.op && !is_elsewhere(command, &call))
+		return ledger_read(ledger, call.op, command->mem, out_record);
+	if (r == 0)
+		r = read_similar(ledger, command, &similar);
+	if (r == 0)
+		r = match_alias(ledger, command, &similar, FOUND_IN_SCOPE, out_record);
+	if (r != 0 || *out_record)
+		return r;
+	r = read_identical(ledger, command, &identical);
+	if (r != 0 || identical.op == similar.op)
+		return r;
+	return match_alias(ledger, command, &identical, FOUND_ANYWHERE, out_record);
+}
+
+static int check_followed(struct ledger *ledger, struct store_command *command,
+			  enum alias_kind kind)
+{
+	struct request_alias newest;
+	int r = match_read(ledger, command, kind, &newest);
+
+	return r == 0 ? match_followed(ledger, command, kind, newest.op) : r;
+}
+
+int match_mcp_describe(struct ledger *ledger, struct store_command *command)
+{
+	struct store_earlier *earlier = &command->claim.earlier;
+	struct store_place place = {0};
+	struct request_alias alias;
+	int r = find_alias(ledger, command, command->record, &alias);
+
+	if (r == 0)
+		r = ledger_read_server(ledger, command, id_op(&command->record->id), &place);
+	earlier->server = place.server;
+	earlier->scope = alias.scope;
+	earlier->connection = alias.connection;
+	earlier->delivered_ms = alias.delivered_ms;
+	earlier->is_delivered = !alias.op || alias.delivered_ms;
+	if (r < 0 || !earlier->found_by)
+		return r;
+	r = check_followed(ledger, command, ALIAS_SCOPE);
+	if (r == 0 && !earlier->is_followed && command->claim.repeat.group)
+		r = check_followed(ledger, command, ALIAS_GROUP);
+	if (r == 0 && !earlier->is_delivered && !claim_repeats(command, command->record))
+		r = ledger_read_answer(ledger, command->mem, command->record);
+	return r;
+}

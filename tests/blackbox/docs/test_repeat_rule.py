@@ -1,0 +1,31 @@
+"""The manual has the rows of the repeat rule, in the order in which the code tries them."""
+import pathlib
+import re
+
+ROOT = pathlib.Path(__file__).parents[3]
+MODULE = ROOT / 'src/store/logic/repeat'
+
+
+def documented(page):
+    return re.findall(r'^\| `(\w+)` \|', (ROOT / 'docs' / page).read_text(), re.M)
+
+
+def tried(function):
+    """The reasons in a function of rule.c, with those of each function that it calls in their place."""
+    source = (MODULE / 'rule.c').read_text()
+    bodies = dict(re.findall(r'struct repeat_decision (\w+)\([^)]*\)\n\{(.*?)\n\}', source, re.S))
+    for word in re.findall(r'\w+', re.sub(r'/\*.*?\*/', '', bodies[function], flags=re.S)):
+        if word.startswith('REASON_'):
+            yield word.removeprefix('REASON_').lower()
+        elif word in bodies:
+            yield from tried(word)
+
+
+def test_reference_has_every_row_in_order():
+    declared = [name.lower() for name in re.findall(r'^\tREASON_(\w+)', (MODULE / 'rule.h').read_text(), re.M)]
+    assert documented('reference/repeat-rule.md') == list(tried('repeat_decide')) == declared
+
+
+def test_guide_has_its_rows_in_the_same_order():
+    rows = documented('guide/without-keys.md')
+    assert rows and rows == sorted(rows, key=list(tried('repeat_decide')).index)
