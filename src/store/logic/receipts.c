@@ -48,21 +48,6 @@ int receipts_begin(struct ledger *ledger, const struct store_command *claim)
 	return r;
 }
 
-static int receipts_find(struct ledger *ledger, const struct store_digests *digests, int64_t op,
-			 struct request_alias *out)
-{
-	struct request_alias alias = {0};
-	int r = 0;
-
-	*out = (struct request_alias){0};
-	for (size_t i = 0; r == 0 && i < digests->count && !out->delivered_ms; i++) {
-		r = alias_read(ledger, alias_digest(&digests->of_request[i], &alias));
-		if (alias.op == op && (!out->op || alias.delivered_ms))
-			*out = alias;
-	}
-	return r;
-}
-
 static bool is_awaited(const struct request_alias *alias, const struct store_operation *record,
 		       int64_t now_ms)
 {
@@ -94,24 +79,36 @@ static int take_over(struct ledger *ledger, const struct store_repeat *repeat, i
 	return r;
 }
 
+/* A retry in another form marks only the aliases that it shares, so each of them is evidence. */
 int receipts_attend(struct ledger *ledger, struct store_command *claim)
 {
 	const struct store_repeat *repeat = &claim->claim.repeat;
 	struct store_earlier *earlier = &claim->claim.earlier;
-	struct request_alias found, *alias = &found;
-	int r = receipts_find(ledger, repeat->digests, id_op(&claim->record->id), alias);
+	bool is_newest = false, is_own = false, is_unsure = false, has_other = false;
+	int64_t op = id_op(&claim->record->id);
 
-	if (r < 0)
-		return r;
-	earlier->delivered_ms = alias->delivered_ms;
-	earlier->is_delivered = !alias->op || alias->delivered_ms;
-	if (earlier->is_delivered || is_waiter(alias, repeat->waiter))
+	for (size_t i = 0; i < repeat->digests->count && !earlier->delivered_ms; i++) {
+		struct request_alias alias = {0};
+		int r = alias_read(ledger, alias_digest(&repeat->digests->of_request[i], &alias));
+
+		if (r < 0)
+			return r;
+		if (alias.op != op)
+			continue;
+		is_newest = true;
+		earlier->delivered_ms = alias.delivered_ms;
+		is_unsure |= alias.waiter == WAITER_UNSURE;
+		if (is_waiter(&alias, repeat->waiter))
+			is_own = true;
+		else
+			has_other |= is_awaited(&alias, claim->record, ledger->now_ms);
+	}
+	earlier->is_delivered = !is_newest || earlier->delivered_ms;
+	if (earlier->is_delivered || is_own)
 		return 0;
-	earlier->is_unsure = alias->waiter == WAITER_UNSURE;
-	earlier->is_awaited = is_awaited(alias, claim->record, ledger->now_ms);
-	if (earlier->is_unsure || earlier->is_awaited || !repeat->waiter)
-		return 0;
-	return take_over(ledger, repeat, alias->op);
+	earlier->is_unsure = is_unsure;
+	earlier->is_awaited = has_other;
+	return is_unsure || has_other || !repeat->waiter ? 0 : take_over(ledger, repeat, op);
 }
 
 /* False: the receipt does not concern this alias. */

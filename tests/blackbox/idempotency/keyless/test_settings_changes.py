@@ -1,11 +1,12 @@
 """A retry is the same write, whatever the settings have become since its first attempt."""
+from concurrent.futures import ThreadPoolExecutor, as_completed
+
 import pytest
 
 from harness.keyless import Keyless, assert_ran, assert_replayed, assert_stopped
 from harness.people import Person
 from harness.rules import MEDIA, needed, ruled
 from harness.upstream import answer, drop
-from harness.waiting import eventually
 
 ROUTE = {'route': 'POST /things/{n}'}
 FIELDS = {**ROUTE, 'fields': {'name': needed(), 'size': {'type': 'integer', 'default': 1},
@@ -47,13 +48,27 @@ def test_lost_and_unknown_writes_survive_an_action(start, before, after):
     assert client.effects == 2
 
 
+def test_retries_in_two_forms_do_not_share_a_result(start):
+    client, first = start(FIELDS), b'{"name": "a", "at": 1}'
+    connection, hold = client.start(headers=MEDIA, body=first)
+    connection.close()
+    with ThreadPoolExecutor() as pool:
+        # Once one of these is rejected, the other is known to wait for the result.
+        retries = as_completed([pool.submit(client.write, headers=MEDIA, body=b'{"name": "a", "at": 2}') for _ in range(2)])
+        try:
+            assert_stopped(next(retries).result(), 'operation-running')
+            assert_stopped(client.write(headers=MEDIA, body=first), 'operation-running')
+        finally:
+            hold.release()
+        assert_replayed(next(retries).result())
+    assert client.effects == 1
+
+
 def test_server_assigned_field_survives_new_names(start):
     client = start(FIELDS)
     client.lose(headers=MEDIA, body=b'{"name": "a", "at": 1}')
     client.change(FIELDS)
     assert_replayed(client.write(headers=MEDIA, body=b'{"name": "a", "at": 2, "size": 1}'))
-    # The delivery is stored after the response, and a request with another body does not wait for that.
-    eventually(lambda: client.settled()['attempt_count'] == 2)
     assert_stopped(client.write(headers=MEDIA, body=b'{"name": "a", "at": 1}'), 'possible-repeat')
     assert client.effects == 1
 
