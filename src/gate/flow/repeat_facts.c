@@ -1,8 +1,8 @@
 /* Turns what a claim has found into the facts of the repeat rule. A face adds its own. */
 #include "gate/flow/request.h"
 
+#include "store/logic/repeat/task.h"
 #include "store/logic/rules.h"
-#include "store/logic/task.h"
 
 /* Sending an operation that other settings made would skip this request's rules. */
 static bool is_foreign(const struct request *request)

@@ -10,7 +10,7 @@
 #include "gate/http/tunnel.h"
 #include "gate/interception.h"
 #include "net/receipt.h"
-#include "store/logic/task.h"
+#include "store/logic/repeat/task.h"
 
 #include <stdlib.h>
 

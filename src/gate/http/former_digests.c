@@ -9,7 +9,7 @@
 #include "gate/headers.h"
 #include "gate/http/keyless.h"
 #include "gate/interception.h"
-#include "store/logic/alias.h"
+#include "store/logic/repeat/alias.h"
 
 /* What the settings contributed. */
 struct declaration {

@@ -3,8 +3,8 @@
 
 #include "base/err.h"
 #include "store/logic/hold.h"
-#include "store/logic/receipts.h"
-#include "store/logic/task.h"
+#include "store/logic/repeat/evidence.h"
+#include "store/logic/repeat/task.h"
 
 bool ledger_look(struct ledger *ledger, struct store_command *command)
 {

@@ -8,7 +8,7 @@
 #define STORE_LEDGER_H
 
 #include "store/committer.h"
-#include "store/logic/alias.h"
+#include "store/logic/repeat/alias.h"
 
 enum { REFUSALS = 64 };
 
@@ -211,7 +211,7 @@ int ledger_read_preview(struct ledger *ledger, struct store_command *find, int64
 /* Sets lacks_preview of a claim that ended with `result`. Returns that, or a failure. */
 int ledger_check_preview(struct ledger *ledger, struct store_command *claim, int result);
 
-/* ledger_repeat.c */
+/* repeat/match.c */
 /* May it match an operation by content? */
 static inline bool claim_is_tracked(const struct store_command *command)
 {
@@ -263,7 +263,7 @@ bool ledger_has_same_client_key(const struct ledger *ledger, const struct store_
 /* Gives a new operation the key and the time that its claim shares. 0, FAIL_MEMORY. */
 int key_sharing_apply(const struct store_command *claim, struct store_operation *record);
 
-/* ledger_credential.c */
+/* repeat/match_key.c and ledger_credential.c */
 /* 0; STORE_CREDENTIAL_CHANGED. *out_is_repeated: an older operation has this origin. */
 int ledger_check_origin(struct ledger *ledger, struct store_command *claim, bool *out_is_repeated);
 /* What `token` stands for under command->legacy_account: 0 and *out_op; STORE_ABSENT. */

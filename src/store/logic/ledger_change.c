@@ -8,8 +8,8 @@
 
 #include "base/err.h"
 #include "store/logic/hold.h"
+#include "store/logic/repeat/task.h"
 #include "store/logic/rules.h"
-#include "store/logic/task.h"
 
 static int settle_missed(struct ledger *ledger, struct store_command *command);
 static int write_answer(struct ledger *ledger, int64_t op, const struct store_answer *answer);

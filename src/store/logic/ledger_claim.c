@@ -12,8 +12,8 @@
 
 #include "base/err.h"
 #include "core/rules/recovery_record.h"
+#include "store/logic/repeat/task.h"
 #include "store/logic/rules.h"
-#include "store/logic/task.h"
 
 static int claim_new(struct ledger *ledger, struct store_command *command, int64_t now_ms);
 static int claim_pick_up(struct ledger *ledger, struct store_command *command,

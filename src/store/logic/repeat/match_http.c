@@ -1,5 +1,5 @@
 /* Finds the earlier operation of an HTTP write, by the digests that its claim brings. */
-#include "store/logic/receipts.h"
+#include "store/logic/repeat/evidence.h"
 
 static int read_newest(struct ledger *ledger, const struct store_digests *digests, bool is_variant,
 		       struct request_alias *out)

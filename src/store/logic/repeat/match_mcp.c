@@ -1,5 +1,5 @@
 /* Finds the earlier operation of a tool call: by its ID, a confirmation, or its content. */
-#include "store/logic/receipts.h"
+#include "store/logic/repeat/evidence.h"
 
 static int read_similar(struct ledger *ledger, const struct store_command *command,
 			struct request_alias *out)

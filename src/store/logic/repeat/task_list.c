@@ -1,5 +1,5 @@
 /* Reads and extends the lists of a task (see task_list.h). */
-#include "store/logic/task_list.h"
+#include "store/logic/repeat/task_list.h"
 
 #include "store/call_writes.h"
 #include "store/logic/rules.h"

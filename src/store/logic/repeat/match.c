@@ -2,10 +2,10 @@
  * Matches a claim that has no key of its own to an earlier operation (see store/repeat.h). This
  * file has what both protocols share.
  */
-#include "store/logic/receipts.h"
+#include "store/logic/repeat/evidence.h"
 
 #include "store/logic/old_keys.h"
-#include "store/logic/task.h"
+#include "store/logic/repeat/task.h"
 
 int match_read(struct ledger *ledger, const struct store_command *command, enum alias_kind kind,
 	       struct request_alias *out)

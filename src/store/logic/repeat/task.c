@@ -1,7 +1,7 @@
 /* Decides what is a creation, and finds the creation of another run that decides a new write. */
-#include "store/logic/task_list.h"
+#include "store/logic/repeat/task_list.h"
 
-#include "store/logic/receipts.h"
+#include "store/logic/repeat/evidence.h"
 #include "store/logic/rules.h"
 
 #include <sys/param.h>

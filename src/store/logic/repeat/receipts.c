@@ -1,12 +1,12 @@
 /*
- * Tracks the client of a write without a key (see receipts.h).
+ * Tracks the client of a write without a key (see evidence.h).
  *
  * An operation has at most one waiter, so its result replays to one request only. A waiter whose
  * gateway stopped never reports back. It stops counting once it can no longer have seen the result.
  */
-#include "store/logic/receipts.h"
+#include "store/logic/repeat/evidence.h"
 
-#include "store/logic/task.h"
+#include "store/logic/repeat/task.h"
 
 enum {
 	WAITER_UNSURE = -1,

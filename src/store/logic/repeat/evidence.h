@@ -1,6 +1,6 @@
 /* The evidence of repeat detection in the store. An int is 0 or a failure, unless noted. */
-#ifndef STORE_RECEIPTS_H
-#define STORE_RECEIPTS_H
+#ifndef STORE_REPEAT_EVIDENCE_H
+#define STORE_REPEAT_EVIDENCE_H
 
 #include "store/logic/ledger.h"
 #include "store/logic/repeat/rule.h"

@@ -6,7 +6,7 @@
  * collection before that name. It leaves them again without the host, for tool calls: the stored
  * writes of a call do not have their host's digest.
  */
-#include "store/logic/task_list.h"
+#include "store/logic/repeat/task_list.h"
 
 #include "core/creation.h"
 #include "core/fingerprint/coding.h"

@@ -11,7 +11,7 @@
 #ifndef STORE_LOGIC_TASK_LIST_H
 #define STORE_LOGIC_TASK_LIST_H
 
-#include "store/logic/task.h"
+#include "store/logic/repeat/task.h"
 
 /* One run's way through one list. */
 struct task_walk {

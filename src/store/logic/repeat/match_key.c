@@ -1,0 +1,143 @@
+/*
+ * Finds the operations of other accounts that have the key and request of a claim.
+ *
+ * Where the credential is the account, a retry with a new one looks like a new operation. It is
+ * found by its origin, a digest of key and request. The first operation of an origin is in the
+ * token index, which costs no random write; the rare later ones are found by a scan.
+ */
+#include "store/logic/repeat/evidence.h"
+
+enum {
+	REPEATS_MAX = 1024, /* candidates examined; a claim with more is rejected */
+	RECORD_MEMORY = 16 * 1024 * 1024,
+};
+
+/* A failure's status tells whether it may have executed. Nothing else of the response is needed. */
+static int read_status(struct ledger *ledger, int64_t op, struct store_operation *record)
+{
+	struct store_answer answer = {0};
+	bool is_sealed;
+	int r = ledger->rows->answer_get(ledger, op, &answer, &is_sealed);
+
+	record->answer.status = answer.status;
+	return r < 0 ? r : 0;
+}
+
+/* An unknown write stays lost if a probe or an operator completes it. A job's client has a 202. */
+static bool is_lost(const struct store_one_user *user, const struct store_operation *other)
+{
+	for (size_t i = 0; i < user->lost_count; i++) {
+		if (operation_id_equal(&user->lost[i], &other->id))
+			return true;
+	}
+	if (other->job.accepted_ms || record_awaits_retry(other))
+		return false;
+	return operation_is_open(other->state) ? other->was_uncertain : other->decided_by.len > 0;
+}
+
+static int judge_other(struct ledger *ledger, struct store_command *claim,
+		       const struct store_operation *other)
+{
+	struct store_one_user *user = &claim->claim.one_user;
+	int r = ledger_share_key(ledger, claim, other);
+	const struct repeat_facts it = {
+		.is_unsent = record_awaits_retry(other),
+		.request.is_observed = user->observes,
+		.key.matches =
+			claim_may_duplicate(claim, other, lapse_now(&ledger->lapse, ledger->env)),
+		.key.is_shared = r > 0,
+		.key.is_same_caller = claim_changes_credential(claim, other),
+		.key.is_same_user = user->decision != NULL,
+		.key.is_lost = is_lost(user, other),
+	};
+	const struct repeat_decision decision = repeat_decide(&it);
+
+	if (r < 0 || !it.key.matches)
+		return r < 0 ? r : 0;
+	if (user->decision && decision.reason == REASON_SAME_USER && !user->decision->withheld) {
+		*user->decision = decision;
+		user->other = other->id;
+	}
+	return decision.verdict == REPEAT_RUN ? 0 : STORE_CREDENTIAL_CHANGED;
+}
+
+static int check_other(struct ledger *ledger, struct store_command *claim, int64_t op)
+{
+	struct store_operation *other;
+	struct store_place place;
+	struct arena mem;
+	int r = ledger_read_server(ledger, claim, op, &place);
+
+	if (r != 0 || (place.server && place.server != claim->claim.repeat.server))
+		return r;
+	arena_init(&mem, RECORD_MEMORY);
+	r = ledger_read(ledger, op, &mem, &other);
+	if (r == 0 && other->refusal.len && !str_equal(other->account, claim->operation.account))
+		r = ledger_read_successor(ledger, &mem, &other);
+	if (r == 0 && other->state == STATE_FAILED)
+		r = read_status(ledger, id_op(&other->id), other);
+	if (r == 0)
+		r = judge_other(ledger, claim, other);
+	arena_fini(&mem);
+	return r == STORE_ABSENT ? 0 : r;
+}
+
+static int scan_repeats(struct ledger *ledger, const struct store_origin *origin,
+			bool any_principal, struct row_hit hits[REPEATS_MAX + 1])
+{
+	const struct row_scan scan = {.kind = SCAN_REPEATS,
+				      .from = any_principal ? INT64_MIN : origin->principal,
+				      .to = any_principal ? INT64_MAX : origin->principal,
+				      .origin = origin->request};
+
+	return ledger->rows->scan(ledger, &scan, hits, REPEATS_MAX + 1);
+}
+
+static int check_repeats(struct ledger *ledger, struct store_command *claim)
+{
+	const struct store_origin *origin = &claim->operation.origin;
+	bool any_principal = origin->flags & (ORIGIN_IMPLICIT | ORIGIN_RANDOM_KEY);
+	struct row_hit hits[REPEATS_MAX + 1];
+	int count =
+		scan_repeats(ledger, origin, any_principal || claim->claim.one_user.decision, hits);
+	int r = 0;
+
+	/* A key that so many accounts share identifies no caller, whichever write was lost. */
+	if (count > REPEATS_MAX && !any_principal)
+		count = scan_repeats(ledger, origin, false, hits);
+	if (count > REPEATS_MAX)
+		return STORE_CREDENTIAL_CHANGED;
+	for (int i = 0; r == 0 && i < count; i++)
+		r = check_other(ledger, claim, hits[i].key);
+	return count < 0 ? count : r;
+}
+
+static int check_origin(struct ledger *ledger, struct store_command *claim, bool *out_is_repeated)
+{
+	const struct store_origin *origin = &claim->operation.origin;
+	int64_t first;
+	int r;
+
+	*out_is_repeated = false;
+	if (!origin_is_set(origin))
+		return 0;
+	r = ledger->rows->find_hash(ledger, KIND_ORIGIN, &origin->request, &first);
+	*out_is_repeated = r == 0;
+	if (r == 0)
+		r = check_other(ledger, claim, first);
+	return r == 0 || r == STORE_ABSENT ? check_repeats(ledger, claim) : r;
+}
+
+int ledger_check_origin(struct ledger *ledger, struct store_command *claim, bool *out_is_repeated)
+{
+	const struct store_origin own = claim->operation.origin;
+	int r = check_origin(ledger, claim, out_is_repeated);
+	bool unused;
+
+	if (r != 0 || !claim->claim.former_origin.flags)
+		return r;
+	claim->operation.origin = claim->claim.former_origin;
+	r = check_origin(ledger, claim, &unused);
+	claim->operation.origin = own;
+	return r;
+}
