@@ -27,8 +27,7 @@ static enum effect effect_of(const struct traced_write *write);
 /* A server that still waits for a write will carry on with the call that it has answered. */
 bool call_trace_allows_retry(const struct call_trace *trace, int64_t now_ms)
 {
-	for (const struct list *link = trace->open.next; link != &trace->open; link = link->next) {
-		const struct traced_write *write = list_entry(link, struct traced_write, link);
+	list_for_each_entry (const struct traced_write, write, &trace->open, link) {
 		enum operation_state state = write->request->result.state;
 
 		if (!receipt_has_left(write->request->owner) ||
@@ -41,9 +40,8 @@ bool call_trace_allows_retry(const struct call_trace *trace, int64_t now_ms)
 
 bool call_trace_is_undecided(const struct call_trace *trace)
 {
-	for (const struct list *link = trace->open.next; link != &trace->open; link = link->next) {
-		const struct request *request =
-			list_entry(link, struct traced_write, link)->request;
+	list_for_each_entry (const struct traced_write, write, &trace->open, link) {
+		const struct request *request = write->request;
 		const struct store_task *task = request->input.repeat.task;
 
 		if (request->result.state != STATE_UNKNOWN && !(task && task->is_declared))
@@ -96,10 +94,8 @@ void call_trace_drop(struct call_trace *trace)
 
 static void doubt_calls(struct traced_server *server)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &server->calls)
-		list_entry(link, struct call_trace, link)->is_unproven = true;
+	list_for_each_entry (struct call_trace, trace, &server->calls, link)
+		trace->is_unproven = true;
 }
 
 void call_trace_enter(struct call_trace *trace, struct traced_server *server, int64_t now_ms)
@@ -129,10 +125,8 @@ static void show(struct call_trace *trace, const struct request *request)
 
 struct str call_trace_writes(struct call_trace *trace, struct arena *mem)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &trace->open)
-		show(trace, list_entry(link, struct traced_write, link)->request);
+	list_for_each_entry (struct traced_write, write, &trace->open, link)
+		show(trace, write->request);
 	return call_writes_encode(trace->shown, trace->shown_count, mem);
 }
 
@@ -152,11 +146,7 @@ void call_traces_keep(struct call_traces *traces, struct call_trace *trace)
 
 struct call_trace *call_traces_find(struct call_traces *traces, const struct operation_id *id)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &traces->kept) {
-		struct call_trace *trace = list_entry(link, struct call_trace, link);
-
+	list_for_each_entry (struct call_trace, trace, &traces->kept, link) {
 		if (operation_id_equal(&trace->id, id))
 			return trace;
 	}
@@ -165,11 +155,7 @@ struct call_trace *call_traces_find(struct call_traces *traces, const struct ope
 
 static struct traced_server *find_server(struct call_traces *traces, uint64_t id)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &traces->servers) {
-		struct traced_server *server = list_entry(link, struct traced_server, link);
-
+	list_for_each_entry (struct traced_server, server, &traces->servers, link) {
 		if (server->id == id)
 			return server;
 	}
@@ -179,15 +165,12 @@ static struct traced_server *find_server(struct call_traces *traces, uint64_t id
 void call_traces_doubt(struct call_traces *traces, uint64_t id)
 {
 	struct traced_server *server = find_server(traces, id);
-	struct list *link, *after;
 
 	if (server && !list_is_empty(&server->calls)) {
 		doubt_calls(server);
 		return;
 	}
-	list_for_each (link, after, &traces->kept) {
-		struct call_trace *trace = list_entry(link, struct call_trace, link);
-
+	list_for_each_entry (struct call_trace, trace, &traces->kept, link) {
 		trace->is_unproven |= trace->server == id;
 	}
 }
@@ -195,13 +178,10 @@ void call_traces_doubt(struct call_traces *traces, uint64_t id)
 /* A DELETE from outside the call is not in its task, so the store would replay what it removed. */
 static void doubt_creations(const struct traced_server *sender, const struct exchange *exchange)
 {
-	struct list *link, *after;
-
 	if (!str_equal(exchange->request.method, STR("DELETE")))
 		return;
-	list_for_each (link, after, &interception_of(exchange)->traces->kept) {
-		struct call_trace *trace = list_entry(link, struct call_trace, link);
-
+	list_for_each_entry (struct call_trace, trace, &interception_of(exchange)->traces->kept,
+			     link) {
 		if (sender && trace->scope == sender->scope)
 			trace->is_unproven |= trace->has_effect || !list_is_empty(&trace->open);
 		else if (!trace->is_unproven)
@@ -245,11 +225,7 @@ static void join_task(struct call_trace *trace, struct request *request)
 /* Any of the writes may be the retry's, which must not run without its task. */
 static void join_retry(struct traced_server *server, struct request *request)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &server->calls) {
-		struct call_trace *trace = list_entry(link, struct call_trace, link);
-
+	list_for_each_entry (struct call_trace, trace, &server->calls, link) {
 		trace->routes.is_unordered = true;
 		if (trace->is_retry)
 			join_task(trace, request);

@@ -109,11 +109,8 @@ static enum report_kind find_duplicate(const struct recent_write *write,
 	const struct recent_write like = {.digest = write->digest, .run = write->run};
 	const struct recent_write *earlier = recent_find(&recent->presumed, &like, now_ms);
 	struct recent_write running;
-	struct list *link, *after;
 
-	list_for_each (link, after, &recent->presuming) {
-		struct pass_report *other = list_entry(link, struct pass_report, link);
-
+	list_for_each_entry (struct pass_report, other, &recent->presuming, link) {
 		if (!earlier && digest_of(other) == write->digest) {
 			other->is_counted = true;
 			running = write_of(other);

@@ -54,16 +54,13 @@ const struct recent_write *recent_find(const struct recent_ring *ring,
 size_t recent_find_lost(struct recent_writes *recent, const struct recent_write *like,
 			int64_t now_ms, size_t max, struct operation_id *out)
 {
-	struct list *link, *after;
 	size_t count = 0;
 
 	for (size_t i = 0; count < max && i < RECENT_WRITES_MAX; i++) {
 		if (matches(&recent->lost.writes[i], like, now_ms))
 			out[count++] = recent->lost.writes[i].id;
 	}
-	list_for_each (link, after, &recent->sending) {
-		const struct sending_write *other = list_entry(link, struct sending_write, link);
-
+	list_for_each_entry (const struct sending_write, other, &recent->sending, link) {
 		if (count < max && other->write->digest == like->digest &&
 		    receipt_has_left(other->exchange))
 			out[count++] = other->write->id;

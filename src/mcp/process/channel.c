@@ -78,11 +78,8 @@ static bool write_line(struct mcp_channel *channel, struct mcp_line *line)
 static void flush(uv_poll_t *poll, int status, int events)
 {
 	struct mcp_channel *channel = poll->data;
-	struct list *link, *after;
 
-	list_for_each (link, after, &channel->lines) {
-		struct mcp_line *line = list_entry(link, struct mcp_line, link);
-
+	list_for_each_entry (struct mcp_line, line, &channel->lines, link) {
 		if (line->ticket && !permit_is_valid(line->ticket->permit))
 			mcp_channel_withdraw(channel, line->ticket);
 		else if (!write_line(channel, line))

@@ -34,14 +34,11 @@ bool mcp_charge_set(struct mcp_charge *charge, size_t bytes, bool may_refuse)
 static size_t pending_bytes(struct mcp_session *session)
 {
 	bool is_loading = session->catalog.state == CATALOG_LOADING;
-	struct list *link, *after;
 	size_t bytes = 0;
 
 	if (session->is_pooled)
 		return 0;
-	list_for_each (link, after, &session->calls) {
-		const struct mcp_call *call = list_entry(link, struct mcp_call, link);
-
+	list_for_each_entry (const struct mcp_call, call, &session->calls, link) {
 		if (call->state == CALL_RELAYED || (call->state == CALL_HELD && is_loading))
 			bytes += call->size;
 	}

@@ -46,12 +46,9 @@ static struct mcp_session *find_session(struct mcp_hub *hub, const struct mcp_ta
 {
 	const struct caller caller = {.account = target->account, .role = ROLE_AGENT};
 	struct mcp_session *session = NULL;
-	struct list *link, *after;
 	const char *why;
 
-	list_for_each (link, after, &hub->sessions) {
-		struct mcp_session *newer = list_entry(link, struct mcp_session, link);
-
+	list_for_each_entry (struct mcp_session, newer, &hub->sessions, link) {
 		if (!can_take(newer, target))
 			continue;
 		if (session && session->hello.scope != newer->hello.scope)

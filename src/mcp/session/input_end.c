@@ -14,16 +14,13 @@ enum {
 void mcp_input_end_begin(struct mcp_session *session)
 {
 	int64_t wait_ms = mcp_settings(session)->mcp.wait_ms;
-	struct list *link, *after;
 
 	if (session->has_sent && wait_ms > HOST_WAIT_MS)
 		wait_ms = HOST_WAIT_MS;
 	session->answer_until_ms = session->loop->now_ms + wait_ms;
 	session->is_ended = true;
 	mcp_channel_watch_reader(&session->client);
-	list_for_each (link, after, &session->calls) {
-		struct mcp_call *call = list_entry(link, struct mcp_call, link);
-
+	list_for_each_entry (struct mcp_call, call, &session->calls, link) {
 		call->may_be_abandoned = call->request && call->request->result.has_operation;
 	}
 }
@@ -45,11 +42,8 @@ static void give_up(struct mcp_call *call)
 void mcp_input_end_review(struct mcp_session *session)
 {
 	bool is_pending = false;
-	struct list *link, *after;
 
-	list_for_each (link, after, &session->calls) {
-		struct mcp_call *call = list_entry(link, struct mcp_call, link);
-
+	list_for_each_entry (struct mcp_call, call, &session->calls, link) {
 		if (!call->is_closed && session->loop->now_ms >= session->answer_until_ms)
 			give_up(call);
 		is_pending |= !call->is_closed;

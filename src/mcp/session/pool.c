@@ -81,11 +81,7 @@ static bool is_outdated(const struct mcp_session *session)
 struct mcp_session *mcp_pool_find(struct mcp_hub *hub, struct str server, struct str account,
 				  struct str id)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &hub->sessions) {
-		struct mcp_session *session = list_entry(link, struct mcp_session, link);
-
+	list_for_each_entry (struct mcp_session, session, &hub->sessions, link) {
 		if (str_equal(session->caller.account, account) &&
 		    (id.len ? str_equal(str_from(session->id), id) : session->is_shared) &&
 		    str_equal(str_from(session->hello.name), server) && !session->is_ended &&
@@ -123,13 +119,10 @@ static bool make_room(struct mcp_hub *hub, bool is_child, struct str account)
 	size_t count = 0, max = is_child ? hub->worker->generation->settings->mcp.max_sessions
 					 : PLAIN_SESSIONS_MAX;
 	struct mcp_session *oldest = NULL;
-	struct list *link, *after;
 
 	if (is_child && hub->child_count >= 2 * max)
 		return false;
-	list_for_each (link, after, &hub->sessions) {
-		struct mcp_session *session = list_entry(link, struct mcp_session, link);
-
+	list_for_each_entry (struct mcp_session, session, &hub->sessions, link) {
 		if (!session->is_pooled || session->is_ended ||
 		    is_child != (session->kind == MCP_SERVER_CHILD))
 			continue;

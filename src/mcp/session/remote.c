@@ -154,11 +154,10 @@ static size_t received_bytes(const struct mcp_fetch *fetch)
 
 size_t mcp_remote_bytes(struct mcp_session *session)
 {
-	struct list *link, *after;
 	size_t bytes = 0;
 
-	list_for_each (link, after, &session->fetches)
-		bytes += received_bytes(list_entry(link, struct mcp_fetch, link));
+	list_for_each_entry (struct mcp_fetch, fetch, &session->fetches, link)
+		bytes += received_bytes(fetch);
 	return bytes;
 }
 

@@ -7,11 +7,8 @@
 static const struct mcp_rpc *find_log_reader(struct mcp_session *session)
 {
 	const struct mcp_rpc *found = NULL;
-	struct list *link, *after;
 
-	list_for_each (link, after, &session->rpcs) {
-		const struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
-
+	list_for_each_entry (const struct mcp_rpc, rpc, &session->rpcs, link) {
 		if (!rpc->call ||
 		    !SPAN_AT(rpc->call->message.params, "_meta", "io.modelcontextprotocol/logLevel")
 			     .len)
@@ -55,15 +52,12 @@ static bool relay_to_stream(struct mcp_session *session, const struct mcp_messag
 			    const struct mcp_rpc *origin)
 {
 	bool may_be_related = message->id.len || span_is(message->method, "notifications/message");
-	struct list *link, *after;
 
 	if (origin && origin->call && mcp_http_event(origin->call->http, message->text))
 		return true;
 	if (!may_be_related && mcp_http_event(session->stream, message->text))
 		return true;
-	list_for_each (link, after, &session->calls) {
-		const struct mcp_call *call = list_entry(link, struct mcp_call, link);
-
+	list_for_each_entry (const struct mcp_call, call, &session->calls, link) {
 		if ((call->rpc.session || call->request) &&
 		    mcp_http_event(call->http, message->text))
 			return true;
@@ -150,11 +144,7 @@ static void relay_progress(struct mcp_session *session, struct editor *editor,
 /* On pipes, nothing shows which of the pending writes has asked. */
 static void note_question(struct mcp_session *session, const struct mcp_rpc *origin)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &session->rpcs) {
-		struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
-
+	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
 		if (rpc->is_write && (!origin || rpc == origin))
 			mcp_waiters_hold(&rpc->question);
 	}

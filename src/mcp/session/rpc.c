@@ -53,11 +53,8 @@ struct mcp_rpc *mcp_rpc_find_progress(struct mcp_session *session, struct editor
 				      struct str token)
 {
 	const struct hash digest = token_digest(editor, token);
-	struct list *link, *after;
 
-	list_for_each (link, after, &session->rpcs) {
-		struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
-
+	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
 		if (hash_equal(&digest, &rpc->progress_token))
 			return rpc;
 	}
@@ -132,11 +129,8 @@ void mcp_rpc_fail(struct mcp_rpc *rpc, enum sending sending, const char *failure
 struct mcp_rpc *mcp_rpc_find(struct mcp_session *session, struct editor *editor, struct str id)
 {
 	struct str key = mcp_id_key(editor, id);
-	struct list *link, *after;
 
-	list_for_each (link, after, &session->rpcs) {
-		struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
-
+	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
 		if (str_equal(key, rpc->id_key))
 			return rpc;
 	}

@@ -12,10 +12,8 @@ enum {
 /* A line's id may come last, so any line may be the response to any pending request. */
 static bool is_output_expendable(struct mcp_session *session)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &session->rpcs) {
-		if (!mcp_rpc_is_expendable(list_entry(link, struct mcp_rpc, link)))
+	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
+		if (!mcp_rpc_is_expendable(rpc))
 			return false;
 	}
 	return true;
@@ -156,15 +154,14 @@ static bool is_client_behind(struct mcp_session *session)
 void mcp_server_review(struct mcp_session *session)
 {
 	bool is_flooding = session->recent_lines > RECENT_LINES_MAX;
-	struct list *link, *after;
 
 	/* No client owns a shared child, so none could replace one that hangs. */
 	if (session->is_shared && session->is_silent && session->catalog.state == CATALOG_OVERDUE)
 		mcp_channel_close(&session->server);
 	if (!session->server.in.is_open)
 		mcp_channel_abort(&session->server);
-	list_for_each (link, after, &session->rpcs)
-		mcp_rpc_review(session, list_entry(link, struct mcp_rpc, link));
+	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link)
+		mcp_rpc_review(session, rpc);
 	mcp_channel_pause(&session->server, is_flooding || is_client_behind(session));
 	mcp_channel_pause(&session->errors, is_flooding);
 	if (session->remote_stream && !session->stream)

@@ -84,12 +84,9 @@ bool mcp_call_respond(struct mcp_call *call, const char *kind, struct str value)
 void mcp_call_free(struct mcp_call *call)
 {
 	struct mcp_session *session = call->session;
-	struct list *link, *after;
 
 	mcp_rpc_drop(&call->rpc);
-	list_for_each (link, after, &session->rpcs) {
-		struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
-
+	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
 		if (rpc->call == call)
 			rpc->call = NULL;
 	}
@@ -117,13 +114,9 @@ void mcp_call_reject(struct mcp_call *call, int code, const char *why)
 
 static struct mcp_call *find_open(struct mcp_session *session, struct str id_key)
 {
-	struct list *link, *after;
-
 	if (session->is_shared)
 		return NULL; /* ids of different clients may be equal */
-	list_for_each (link, after, &session->calls) {
-		struct mcp_call *call = list_entry(link, struct mcp_call, link);
-
+	list_for_each_entry (struct mcp_call, call, &session->calls, link) {
 		if (!call->is_closed && str_equal(call->id_key, id_key))
 			return call;
 	}
@@ -272,13 +265,10 @@ struct str mcp_session_request(struct mcp_session *session, struct editor *edito
 static struct mcp_call *find_cancelled(struct mcp_session *session, struct str id_key)
 {
 	struct mcp_call *open = find_open(session, id_key);
-	struct list *link, *after;
 
 	if (open || session->is_shared)
 		return open;
-	list_for_each (link, after, &session->calls) {
-		struct mcp_call *call = list_entry(link, struct mcp_call, link);
-
+	list_for_each_entry (struct mcp_call, call, &session->calls, link) {
 		if (call->may_be_cancelled && str_equal(call->id_key, id_key))
 			return call;
 	}
@@ -452,7 +442,6 @@ static void close_session(struct mcp_session *session)
 static void review(struct loop_task *task)
 {
 	struct mcp_session *session = list_entry(task, struct mcp_session, review);
-	struct list *link, *after;
 
 	if (has_client(session) && !session->client.in.is_open && !session->answer_until_ms)
 		mcp_input_end_begin(session);
@@ -460,8 +449,8 @@ static void review(struct loop_task *task)
 	mcp_server_review(session);
 	if (!mcp_server_is_up(session) || (!session->is_pooled && !has_client(session)))
 		session->is_ended = true;
-	list_for_each (link, after, &session->calls)
-		review_call(list_entry(link, struct mcp_call, link));
+	list_for_each_entry (struct mcp_call, call, &session->calls, link)
+		review_call(call);
 	if (session->answer_until_ms)
 		mcp_input_end_review(session);
 	if (session->is_ended)
@@ -474,13 +463,9 @@ static void review(struct loop_task *task)
 
 void mcp_session_end(struct mcp_session *session, bool has_client_left)
 {
-	struct list *link, *after;
-
 	session->is_ended = true;
 	loop_soon(session->loop, &session->review);
-	list_for_each (link, after, &session->calls) {
-		struct mcp_call *call = list_entry(link, struct mcp_call, link);
-
+	list_for_each_entry (struct mcp_call, call, &session->calls, link) {
 		if (has_client_left && !call->is_closed)
 			mcp_call_abandon(call);
 	}

@@ -119,16 +119,14 @@ static struct str add_operation(struct mcp_call *write, struct str result)
 void mcp_continuation_ask(struct mcp_call *write, struct str result)
 {
 	struct editor *editor = &write->editor;
-	struct list *link, *after;
 
 	write->round++;
 	write->server_state = editor_copy(editor, SPAN_AT(result, "requestState"));
 	write->question = add_operation(
 		write, span_put(editor, result, SPAN_PATH("requestState"), issue_state(write)));
 	send_question(write, write);
-	list_for_each (link, after, &write->session->hub->writes) {
-		const struct mcp_call *other = list_entry(link, struct mcp_call, write_link);
-
+	list_for_each_entry (const struct mcp_call, other, &write->session->hub->writes,
+			     write_link) {
 		if (is_same_operation(other, write))
 			loop_soon(other->session->loop, &other->session->review);
 	}
@@ -163,13 +161,9 @@ static void send_answer(struct mcp_call *write, struct mcp_call *call)
 
 void mcp_continuation_meet(struct mcp_call *call)
 {
-	struct list *link, *after;
-
 	if (call->is_closed || !mcp_is_modern(&call->message))
 		return;
-	list_for_each (link, after, &call->session->hub->writes) {
-		struct mcp_call *write = list_entry(link, struct mcp_call, write_link);
-
+	list_for_each_entry (struct mcp_call, write, &call->session->hub->writes, write_link) {
 		if (write->state != CALL_ASKING || !is_same_operation(call, write) ||
 		    !hash_equal(&call->request->fingerprint, &write->request->fingerprint))
 			continue;

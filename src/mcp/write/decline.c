@@ -31,12 +31,9 @@ static struct hash id_digest(struct editor *editor, struct str id)
 /* On pipes, any pending tool call may have asked. */
 static size_t count_possible_askers(struct mcp_session *session)
 {
-	struct list *link, *after;
 	size_t count = 0;
 
-	list_for_each (link, after, &session->rpcs) {
-		const struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
-
+	list_for_each_entry (const struct mcp_rpc, rpc, &session->rpcs, link) {
 		count += rpc->is_write || (rpc->call && rpc->call->tool.len);
 	}
 	return count;
@@ -45,13 +42,9 @@ static size_t count_possible_askers(struct mcp_session *session)
 void mcp_decline_note_request(struct mcp_session *session, struct editor *editor,
 			      const struct mcp_message *request, const struct mcp_rpc *origin)
 {
-	struct list *link, *after;
-
 	if (!is_elicitation(request->method))
 		return;
-	list_for_each (link, after, &session->rpcs) {
-		struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
-
+	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
 		if (origin && rpc != origin)
 			continue;
 		rpc->consent.asked++;
@@ -64,10 +57,9 @@ void mcp_decline_note_response(struct mcp_session *session, struct editor *edito
 			       const struct mcp_message *response)
 {
 	const struct hash question = id_digest(editor, response->id);
-	struct list *link, *after;
 
-	list_for_each (link, after, &session->rpcs) {
-		struct mcp_consent *consent = &list_entry(link, struct mcp_rpc, link)->consent;
+	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
+		struct mcp_consent *consent = &rpc->consent;
 
 		if (!hash_equal(&consent->open_question, &question))
 			continue;

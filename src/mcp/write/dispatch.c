@@ -217,14 +217,11 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 {
 	struct mcp_dispatch *dispatch = list_entry(sweeper, struct mcp_dispatch, sweeper);
 	struct mcp_attached *attached = &dispatch->attached;
-	struct list *link, *after;
 	bool has_changed = false;
 	size_t count = 0;
 
 	pthread_mutex_lock(&dispatch->lock);
-	list_for_each (link, after, &dispatch->hub->sessions) {
-		const struct mcp_session *session = list_entry(link, struct mcp_session, link);
-
+	list_for_each_entry (const struct mcp_session, session, &dispatch->hub->sessions, link) {
 		if (session->kind != MCP_SERVER_ATTACHED || !session->is_ready ||
 		    session->is_ended || count == MCP_ATTACHED_MAX)
 			continue;

@@ -30,11 +30,8 @@ static void mark_delivered(struct mcp_call *call)
 	struct request *request = call->request;
 	const struct store_receipt of_task = {.task = request->input.repeat.task,
 					      .is_task_only = true};
-	struct list *link, *after;
 
-	list_for_each (link, after, &call->session->hub->writes) {
-		struct mcp_call *other = list_entry(link, struct mcp_call, write_link);
-
+	list_for_each_entry (struct mcp_call, other, &call->session->hub->writes, write_link) {
 		if (hash_equal(&other->request->fingerprint, &request->fingerprint) &&
 		    other->request->input.caller.tenant == request->input.caller.tenant)
 			other->delivered_elsewhere = request->result.id;

@@ -89,11 +89,8 @@ void mcp_repeat_read(struct mcp_call *call)
 
 static bool is_connected(const struct mcp_hub *hub, int64_t connection)
 {
-	for (const struct list *link = hub->sessions.next; connection && link != &hub->sessions;
-	     link = link->next) {
-		const struct mcp_session *session = list_entry(link, struct mcp_session, link);
-
-		if (session->repeats.connection == connection)
+	list_for_each_entry (const struct mcp_session, session, &hub->sessions, link) {
+		if (connection && session->repeats.connection == connection)
 			return !session->is_ended;
 	}
 	return false;

@@ -35,11 +35,7 @@ static bool is_user_stop(struct str reason)
 
 static struct mcp_rpc *find_attempt(const struct mcp_call *call)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &call->session->rpcs) {
-		struct mcp_rpc *rpc = list_entry(link, struct mcp_rpc, link);
-
+	list_for_each_entry (struct mcp_rpc, rpc, &call->session->rpcs, link) {
 		if (mcp_call_is_for(call, rpc))
 			return rpc;
 	}
@@ -48,10 +44,8 @@ static struct mcp_rpc *find_attempt(const struct mcp_call *call)
 
 static bool is_awaited(const struct mcp_rpc *rpc)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &rpc->session->hub->writes) {
-		if (mcp_call_awaits(list_entry(link, struct mcp_call, write_link), rpc))
+	list_for_each_entry (struct mcp_call, call, &rpc->session->hub->writes, write_link) {
+		if (mcp_call_awaits(call, rpc))
 			return true;
 	}
 	return false;

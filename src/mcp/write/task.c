@@ -56,15 +56,13 @@ void mcp_task_report(const struct mcp_call *call)
 {
 	const struct attach_hello *hello = &call->session->hello;
 	struct report_place place = {.method = TOOL_CALL_METHOD};
-	struct list *link, *after;
 
 	if (!request_has_other_runs_result(call->request))
 		return;
 	snprintf(place.host, sizeof(place.host), "%s/", hello->name);
 	report_place_set_path(&place, call->tool);
-	list_for_each (link, after, &call->session->hub->attach->reports) {
-		const struct hub_report *run = list_entry(link, struct hub_report, link);
-
+	list_for_each_entry (const struct hub_report, run, &call->session->hub->attach->reports,
+			     link) {
 		if (str_equal(run->run, str_from(hello->task.run)))
 			task_report(call->request, &place, run->report);
 	}

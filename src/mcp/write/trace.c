@@ -32,10 +32,7 @@ bool mcp_trace_has_other_retry(const struct mcp_call *call)
 {
 	const struct mcp_session *session = call->session;
 
-	for (const struct list *link = session->calls.next; link != &session->calls;
-	     link = link->next) {
-		const struct mcp_call *other = list_entry(link, struct mcp_call, link);
-
+	list_for_each_entry (const struct mcp_call, other, &session->calls, link) {
 		if (other != call && other->retried && other->request->step < STEP_ANSWER)
 			return true;
 	}
@@ -99,11 +96,7 @@ static void collect_flags(struct mcp_session *session)
 
 static void collect_flags_of(struct mcp_hub *hub, uint64_t server)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &hub->sessions) {
-		struct mcp_session *session = list_entry(link, struct mcp_session, link);
-
+	list_for_each_entry (struct mcp_session, session, &hub->sessions, link) {
 		if (session->traced.id == server)
 			collect_flags(session);
 	}

@@ -50,11 +50,7 @@ void mcp_call_send_progress(struct mcp_call *call, struct str notification, stru
 /* A call without a token hears nothing, so its host's timeout runs on and its wait must, too. */
 void mcp_waiters_send_progress(const struct mcp_rpc *rpc, struct str notification)
 {
-	struct list *link, *after;
-
-	list_for_each (link, after, &rpc->session->hub->writes) {
-		struct mcp_call *call = list_entry(link, struct mcp_call, write_link);
-
+	list_for_each_entry (struct mcp_call, call, &rpc->session->hub->writes, write_link) {
 		if (!mcp_call_awaits(call, rpc) || !mcp_is_given(call->progress_token))
 			continue;
 		restart_wait(call);
@@ -68,11 +64,8 @@ void mcp_waiters_hold(struct loop_timer *question)
 	const struct mcp_rpc *rpc = list_entry(question, struct mcp_rpc, question);
 	struct mcp_session *session = rpc->session;
 	int64_t pause_ms = mcp_settings(session)->mcp.wait_ms / RENEWALS_PER_WAIT;
-	struct list *link, *after;
 
-	list_for_each (link, after, &session->hub->writes) {
-		struct mcp_call *call = list_entry(link, struct mcp_call, write_link);
-
+	list_for_each_entry (struct mcp_call, call, &session->hub->writes, write_link) {
 		if (mcp_call_awaits(call, rpc))
 			restart_wait(call);
 	}

@@ -134,14 +134,11 @@ static struct run_upstreams *take_egress(struct proxy_runs *runs, const struct r
 					 int roots_fd)
 {
 	struct egress egress = shared->has_attached ? shared->upstream_egress : shared->egress;
-	struct list *link, *after;
 
 	TERMINATE(egress.https_proxy);
 	TERMINATE(egress.http_proxy);
 	TERMINATE(egress.no_proxy);
-	list_for_each (link, after, &runs->list) {
-		const struct run *outer = list_entry(link, struct run, link);
-
+	list_for_each_entry (const struct run, outer, &runs->list, link) {
 		if (egress_is_run(&egress, outer->port)) {
 			egress = outer->upstreams->egress;
 			roots_fd = outer->upstreams->roots_fd;
