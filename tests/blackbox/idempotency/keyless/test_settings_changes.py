@@ -54,7 +54,8 @@ def test_retries_in_two_forms_do_not_share_a_result(start):
     connection.close()
     with ThreadPoolExecutor() as pool:
         # Once one of these is rejected, the other is known to wait for the result.
-        retries = as_completed([pool.submit(client.write, headers=MEDIA, body=b'{"name": "a", "at": 2}') for _ in range(2)])
+        retries = as_completed([pool.submit(client.write, headers=MEDIA, body=b'{"name": "a", "at": 2}')
+                                for _ in range(2)])
         try:
             assert_stopped(next(retries).result(), 'operation-running')
             assert_stopped(client.write(headers=MEDIA, body=first), 'operation-running')
