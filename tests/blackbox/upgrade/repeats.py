@@ -2,7 +2,7 @@
 
 To regenerate repeats-0.4.0.tar.xz, which has a home directory for each store, run from the repository root:
 
-    git worktree add ../released ac7772ac && make -C ../released build
+    git worktree add ../released bafe7cc0 && make -C ../released build
     COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.repeats
 
 The keys in the archive are generated for the recording and protect nothing else.
@@ -170,7 +170,7 @@ def record_home(home: pathlib.Path, database: str) -> None:
 
 
 def main() -> None:
-    recorded_release(['ac7772ac'])
+    recorded_release(['bafe7cc0'])
     with tarfile.open(FIXTURE, 'w:xz') as archive:
         for store, database in (('sqlite', ''), ('postgresql', postgres.shared_server().create())):
             with tempfile.TemporaryDirectory() as home:
