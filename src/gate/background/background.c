@@ -421,6 +421,7 @@ int background_open(struct gate *gate)
 	notifier_init(&background->notifier, background);
 	background->poke.run = run_poke;
 	background->wished.run = run_wished;
+	background_see_clock(background);
 	return prepare(background, gate->hold);
 }
 
