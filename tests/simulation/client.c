@@ -100,6 +100,8 @@ static void abandon(struct client *client)
 
 	stop_waiting(client);
 	note_incident(client->write, effect_next_in(&unread) ? RESULT_DISCARDED : CLIENT_LEFT);
+	if (client->connection && client->connection->peer->input.len)
+		note_incident(client->write, REQUEST_UNREAD);
 	client->write->left = now();
 }
 
@@ -117,6 +119,8 @@ static void restart_task(void *argument)
 	count("client: restarts its task");
 	if (client->is_waiting)
 		abandon(client);
+	if (client->step)
+		note_incident(client->write, TOKEN_CHANGED);
 	event_cancel(begin_step, client);
 	event_cancel(send_attempt, client);
 	operator_dismiss(client);
@@ -239,6 +243,7 @@ void client_finish_step(struct client *client, struct effect *effect)
 {
 	effect->result_of = client->step;
 	effect->run = client->run;
+	effect->ordinal = state_of(client)->ordinal;
 	go_to(client, line_skip(client->step));
 }
 
@@ -266,6 +271,7 @@ static bool advises(const struct reply *reply, const char *advice)
 
 static void follow_advice(struct client *client, const struct reply *reply)
 {
+	int64_t wait = (int64_t)reply->after_s * SECOND / (client->line->option[PATIENT] ? 1 : 4);
 	bool has_key = client->step->option[KEY];
 	bool is_final_error = !reply->advice.len && str_equal(reply->state, STR("failed"));
 	bool is_harmless = client->step->route->kind <= IDEMPOTENT;
@@ -276,12 +282,11 @@ static void follow_advice(struct client *client, const struct reply *reply)
 	} else if (is_final_error && (has_key || client->kind->calls_tools)) {
 		operator_call(client);
 	} else if (!reply->advice.len || advises(reply, "wait") || advises(reply, "same_key")) {
-		client_retry(client, (int64_t)reply->after_s * SECOND);
+		client_retry(client, wait);
 	} else if ((is_harmless && !has_key) || (client->is_querying && advises(reply, "stop"))) {
 		client_retry(client, 0);
 	} else if (advises(reply, "query") && client->kind->query && reply->operation.len) {
-		event_after(client->is_querying ? (int64_t)reply->after_s * SECOND : 0,
-			    send_attempt, client);
+		event_after(client->is_querying ? wait : 0, send_attempt, client);
 		client->is_querying = true;
 	} else {
 		handle_stop(client);

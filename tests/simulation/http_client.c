@@ -22,6 +22,11 @@ static void read_reply(const struct client *client, struct str response, struct 
 		.problem = str_after(unquoted(SPAN_AT(body, "type")), STR(":problem:")),
 	};
 	reply_read_advice(body, out);
+	/* In transparent mode, a retry gets the upstream's own error again. */
+	if (!out->advice.len && client->tries > 1 && str_equal(out->outcome, STR("unknown"))) {
+		out->advice = STR("query");
+		out->operation = http_header(response, "Operation-Id");
+	}
 }
 
 static void on_response(void *argument)

@@ -231,9 +231,8 @@ int main(int argc, char **argv)
 	shared = __real_mmap64(NULL, sizeof(*shared), PROT_READ | PROT_WRITE,
 			       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	require(shared != MAP_FAILED && sodium_init() >= 0);
-	/* Each history would otherwise clear large tables that it hardly uses, and regrow the heap.
-	 */
-	mallopt(M_MMAP_THRESHOLD, 400 * 1024);
+	/* Each history would otherwise have to grow the heap again. */
+	mallopt(M_MMAP_THRESHOLD, 4 * 1024 * 1024);
 	mallopt(M_TRIM_THRESHOLD, INT32_MAX);
 	directory = mkdtemp(in_memory) ? in_memory : mkdtemp(on_disk);
 	if (!directory || chdir(directory) != 0)

@@ -5,7 +5,8 @@ simulated_symbols = [
   'read', 'write', 'recv', 'send', 'recvmsg', 'sendmsg', 'close', 'poll', 'getsockopt', 'ioctl',
   'fcntl64', 'server_listen', 'connect_start',
   'committer_start', 'store_submit', 'gate_ask_now', 'store_open_sqlite',
-  'sqlite3_open_v2', 'sqlite3_exec', 'sqlite3_prepare_v3',
+  'sqlite3_open_v2', 'sqlite3_exec', 'sqlite3_prepare_v2', 'sqlite3_prepare_v3',
+  'sqlite3_finalize', 'settings_load', 'settings_free',
 ]
 
 simulate = executable('simulate',
@@ -13,7 +14,7 @@ simulate = executable('simulate',
     'client.c', 'history.c', 'http_client.c', 'main.c', 'mcp_client.c', 'messages.c', 'operator.c',
     'properties.c', 'routes.c', 'run.c', 'script.c', 'upstream.c',
     'machine/database.c', 'machine/events.c', 'machine/gateway.c', 'machine/libuv.c',
-    'machine/resources.c', 'machine/sockets.c', 'machine/store.c', 'machine/syscalls.c',
-    'machine/trace.c', 'machine/traps.c'),
+    'machine/resources.c', 'machine/settings.c', 'machine/sockets.c', 'machine/store.c',
+    'machine/syscalls.c', 'machine/trace.c', 'machine/traps.c'),
   link_args: '-Wl,--wrap=' + ',--wrap='.join(simulated_symbols),
   dependencies: counterfoil_dep)

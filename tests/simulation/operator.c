@@ -58,7 +58,8 @@ static const struct effect *effect_of(int step)
 		const struct effect *effect = &world.effects[i];
 
 		if (effect->write == world.steps[step].write &&
-		    (!effect->result_of || step_number(effect->result_of) == step))
+		    (!effect->result_of || (step_number(effect->result_of) == step &&
+					    effect->ordinal == world.steps[step].ordinal)))
 			return effect;
 	}
 	return NULL;

@@ -16,6 +16,7 @@ static const char stuck[] = "4. A client that follows the advice finishes";
 static const char duplicate[] = "4. A client that follows the advice causes no duplicate";
 
 static const char late_retry[] = "limit: a late retry (concepts.md)";
+static const char overtaken[] = "limit: a repeat after a delivered response (concepts.md)";
 static const char new_account[] = "limit: a retry from another account (without-keys.md)";
 static const char discarded[] = "limit: the client fails just after receiving (without-keys.md)";
 static const char undelivered[] =
@@ -49,7 +50,9 @@ static const char *limit_of(const struct write *write, enum incident incident)
 	case TOKEN_CHANGED:
 		return client->kind == &http_client || is_idempotent ? new_account : NULL;
 	case RESULT_DISCARDED:
-		return write->route->kind != GUARDED ? discarded : NULL;
+		return write->route->kind != GUARDED || client->run ? discarded : NULL;
+	case REQUEST_UNREAD:
+		return write->route->kind != GUARDED && write->route->method ? overtaken : NULL;
 	case CLIENT_LEFT:
 		return is_idempotent && (now() - client->sent < 60 * MS || write->uploads)
 			       ? rerun_unclear
@@ -74,7 +77,7 @@ static bool has_other_write_since(const struct write *write, int64_t since)
 		bool is_waiting = other->client->write == other && other->client->is_waiting;
 
 		if (other != write && other->route->kind != READ &&
-		    (other->last_active >= since - MS * 0 || other->at_upstream || is_waiting))
+		    (other->last_active >= since || other->at_upstream || is_waiting))
 			return true;
 	}
 	return false;
@@ -85,7 +88,7 @@ static const char *excuse_duplicate(const struct effect *effect)
 	struct write *write = effect->write;
 
 	if (write->route->kind == IDEMPOTENT &&
-	    has_other_write_since(write, write->last_effect->requested))
+	    has_other_write_since(write, MIN(effect->requested, write->last_effect->requested)))
 		return rerun_followed;
 	if (write->route->kind == IDEMPOTENT && traps_active_until() >= write->left - 60 * MS)
 		return rerun_unclear;

@@ -18,6 +18,7 @@ static const struct {
 	[SAME_ACCOUNT] = {"same_account", LEVEL_CLIENT, 60},
 	[TASK] = {"task", LEVEL_CLIENT, 90},
 	[KEEP_ALIVE] = {"keep_alive", LEVEL_CLIENT, 70},
+	[PATIENT] = {"patient", LEVEL_CLIENT, 30},
 	[ITEM] = {"item", LEVEL_STEP, 50, {1, 1, 1, 2}},
 	[KEY] = {"key", LEVEL_STEP, 40},
 	[PAUSE] = {"pause", LEVEL_STEP, 30, {2, 10, 100, 500}},

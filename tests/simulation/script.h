@@ -23,6 +23,7 @@ enum option {
 	SAME_ACCOUNT, /* as the first client */
 	TASK,	      /* its runs have a task ID */
 	KEEP_ALIVE,
+	PATIENT, /* it waits as long as advised, and not just a part of that */
 
 	/* of a step */
 	ITEM,	 /* the content of the request */

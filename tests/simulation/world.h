@@ -57,7 +57,7 @@ struct effect {
 	int key_number;		      /* of the client's idempotency key; or 0 */
 	int64_t overwritten;	      /* an idempotent write's, by another value */
 	const struct line *result_of; /* the step that the client finished with it; or NULL */
-	int run;		      /* of the client, at that time */
+	int run, ordinal;	      /* of the client and the step, at that time */
 	bool was_delivered;	      /* as a success, and not only quoted or looked up */
 };
 
@@ -210,6 +210,8 @@ void operator_dismiss(struct client *client);
 enum incident {
 	RESULT_DISCARDED,
 	CLIENT_LEFT,
+	REQUEST_UNREAD, /* when its client left, so the retry can overtake it */
+
 	OUTCOME_LOST,
 	TOKEN_CHANGED,
 	WINDOW_PASSED,

@@ -12,7 +12,7 @@
 #include <libpq-fe.h>
 #include <sqlite3.h>
 
-enum { STATEMENTS_MAX = 512, LEASE_MS = 3600 * 1000 };
+enum { STATEMENTS_MAX = 1024, LEASE_MS = 3600 * 1000 };
 
 static const char *postgres_url;
 static sqlite3 *database;
@@ -42,19 +42,31 @@ WRAPPED(sqlite3_prepare_v3);
 int __wrap_sqlite3_prepare_v3(sqlite3 *db, const char *sql, int len, unsigned flags,
 			      sqlite3_stmt **out, const char **out_tail)
 {
-	static const char *sources[STATEMENTS_MAX];
+	size_t slot = strlen(sql) * 7 % STATEMENTS_MAX;
 
-	for (int i = 0; i < compiled_count; i++) {
-		if (sources[i] == sql) {
-			*out = compiled[i];
-			return sqlite3_reset(*out);
-		}
+	while (compiled[slot] && strcmp(sqlite3_sql(compiled[slot]), sql) != 0)
+		slot = (slot + 1) % STATEMENTS_MAX;
+	if (!compiled[slot]) {
+		require(++compiled_count < STATEMENTS_MAX);
+		require(__real_sqlite3_prepare_v3(db, sql, len, flags, &compiled[slot], NULL) ==
+			SQLITE_OK);
 	}
-	require(compiled_count < STATEMENTS_MAX);
-	require(__real_sqlite3_prepare_v3(db, sql, len, flags, out, out_tail) == SQLITE_OK);
-	sources[compiled_count] = sql;
-	compiled[compiled_count++] = *out;
-	return SQLITE_OK;
+	*out = compiled[slot];
+	sqlite3_reset(*out);
+	return sqlite3_clear_bindings(*out);
+}
+
+WRAPPED(sqlite3_prepare_v2);
+int __wrap_sqlite3_prepare_v2(sqlite3 *db, const char *sql, int len, sqlite3_stmt **out,
+			      const char **out_tail)
+{
+	return __wrap_sqlite3_prepare_v3(db, sql, len, 0, out, out_tail);
+}
+
+WRAPPED(sqlite3_finalize);
+int __wrap_sqlite3_finalize(sqlite3_stmt *statement)
+{
+	return sqlite3_reset(statement);
 }
 
 /* No thread renews the lease. The instance's name lets a restarted gateway take over at once. */

@@ -30,10 +30,7 @@ void gateway_start(void)
 	process = calloc(1, sizeof(*process));
 	require(process);
 	settings_report_init(&report);
-	if (settings_load(CONFIGURATION_FILE, &overrides, &settings, &report) != 0) {
-		settings_report_print(&report, stderr);
-		die("the gateway's configuration is invalid");
-	}
+	require(settings_load(CONFIGURATION_FILE, &overrides, &settings, &report) == 0);
 	if (gate_open(&process->gate, CONFIGURATION_FILE, &overrides, settings, why, sizeof(why)) !=
 	    0)
 		die("cannot open the gateway: %s", why);
@@ -55,6 +52,7 @@ void gateway_crash(void)
 	loops_crash();
 	store_crash();
 	sockets_crash();
+	settings_crash();
 	resources_crash();
 }
 

@@ -100,6 +100,14 @@ int64_t loop_stall_left(void);
 
 enum { OWN_FD_MIN = 512 }; /* real descriptors from here on survive a crash */
 void resources_crash(void);
+size_t heap_mark(void);
+/* Exempts the blocks that were allocated since the mark from crashes, and copies their bytes. */
+struct snapshot *heap_keep_since(size_t mark);
+void heap_restore(const struct snapshot *snapshot);
+
+/* settings.c */
+
+void settings_crash(void);
 
 /* database.c */
 
