@@ -127,15 +127,10 @@ static void restart_task(void *argument)
 	client_disconnect(client);
 	run_end(client);
 	client->run++;
+	client->run_began = now();
 	client->token++;
 	world.pending -= client->step != NULL;
 	go_to(client, client->line + 1);
-}
-
-/* docs/guide/tasks.md, "What a task remembers". A restarted task asks for the others anew. */
-static bool is_creation(const struct endpoint *route)
-{
-	return route->kind == GUARDED || (route->kind == REPEATABLE && route->method);
 }
 
 static void begin_step(void *argument)
@@ -146,12 +141,13 @@ static void begin_step(void *argument)
 	client->write = find_write(client);
 	client->step_began = now();
 	client->tries = 0;
+	client->permitted = STR("");
 	client->is_querying = false;
 	if (!state->write && client->has_task && client->step->option[RESTART]) {
 		world.pending++;
 		event_after(client->step->option[RESTART] * MS, restart_task, client);
 	}
-	if (!state->write || !is_creation(client->step->route)) {
+	if (!state->write || !route_is_creation(client->step->route)) {
 		state->ordinal = ++client->write->intended;
 		state->key_version++;
 	}
@@ -170,10 +166,10 @@ static void begin_attempt(struct client *client)
 				  ? client->step + number
 				  : &no_faults;
 	client->is_waiting = true;
-	if (++client->tries > TRIES_MAX)
-		report_stuck(client);
 	if (client->is_querying)
 		return;
+	if (++client->tries > TRIES_MAX)
+		report_stuck(client);
 	client->sent = client->write->last_active = now();
 	client->write->attempts++;
 	history_inject(client);
@@ -236,7 +232,7 @@ bool client_lacks(const struct client *client, const struct effect *effect)
 	if (!effect || effect->write != client->write)
 		return false;
 	return !effect->result_of ||
-	       (effect->run != client->run && is_creation(client->step->route));
+	       (effect->run != client->run && route_is_creation(client->step->route));
 }
 
 void client_finish_step(struct client *client, struct effect *effect)

@@ -104,11 +104,11 @@ static bool confirm(struct client *client)
 	struct str tool = str_after(client->reply.text, STR("call the tool "));
 
 	tool.len = str_find(tool, ' ');
-	if (tool.len)
-		call_tool(client, tool,
-			  text_of("\"operation\":\"%.*s\"", STR_ARG(client->reply.operation)),
-			  STR(""));
-	return tool.len;
+	if (!tool.len || client->step->option[KEY])
+		return false; /* a program with keys leaves that to the operator */
+	call_tool(client, tool, text_of("\"operation\":\"%.*s\"", STR_ARG(client->reply.operation)),
+		  STR(""));
+	return true;
 }
 
 static void leave(struct client *client)

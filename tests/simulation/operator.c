@@ -6,7 +6,7 @@
  */
 #include "world.h"
 
-enum { PATIENCE_MS = 300 };
+enum { PATIENCE_MS = 300, TRIES_BEFORE_GUESSING = 8 };
 
 static struct inquiry {
 	struct client *client;
@@ -96,6 +96,8 @@ static void conclude(struct inquiry *inquiry)
 	if (client->reply.advice.len && inquiry->candidate.len) {
 		trace("operator", "allows a repeat of %s", client->write->name);
 		count("operator: allows a repeat");
+		client->permitted = text_of("%.*s %.*s", STR_ARG(client->permitted),
+					    STR_ARG(inquiry->candidate));
 		ask(inquiry, text_of("/%.*s/repeat", STR_ARG(inquiry->candidate)),
 		    STR("{\"why\":\"intended\"}"), NULL);
 		return;
@@ -103,6 +105,15 @@ static void conclude(struct inquiry *inquiry)
 	trace("operator", "finds that %s has not executed", client->write->name);
 	world.steps[step_number(client->step)].key_version++;
 	client_retry(client, 0);
+}
+
+static bool may_hold_others(const struct client *client, struct str operation, int step)
+{
+	const struct effect *effect = effect_of(step);
+
+	return !world.script->lines[step].option[KEY] &&
+	       !str_contains(client->permitted, unquoted(SPAN_AT(operation, "id"))) && effect &&
+	       (!effect->delivered || client->tries > TRIES_BEFORE_GUESSING);
 }
 
 static void examine(struct inquiry *inquiry, struct str operation)
@@ -123,8 +134,8 @@ static void examine(struct inquiry *inquiry, struct str operation)
 	} else if (span_is(state, "unknown")) {
 		resolve(inquiry, operation, step);
 	} else {
-		if (!inquiry->candidate.len &&
-		    (client->reply.operation.len || !world.script->lines[step].option[KEY]))
+		if (client->reply.operation.len ||
+		    (!inquiry->candidate.len && may_hold_others(client, operation, step)))
 			inquiry->candidate = unquoted(SPAN_AT(operation, "id"));
 		examine_next(inquiry);
 	}

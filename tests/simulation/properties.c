@@ -7,6 +7,11 @@
 
 #include <sys/param.h>
 
+enum {
+	WAKE_UP_MS = 5,	 /* a client reads a response this soon */
+	AT_ONCE_MS = 60, /* a client that leaves so soon may only have closed its sending side */
+};
+
 static const char more_effects[] = "1. No write has more effects than without the gateway";
 static const char keyed_twice[] = "1. A keyed write has at most one effect";
 static const char false_success[] = "2. A client that is told of a success has its effect";
@@ -21,6 +26,9 @@ static const char new_account[] = "limit: a retry from another account (without-
 static const char discarded[] = "limit: the client fails just after receiving (without-keys.md)";
 static const char undelivered[] =
 	"limit: a result that no client got is replayed (without-keys.md)";
+static const char lost_receipt[] = "limit: a delivery that was not recorded (without-keys.md)";
+static const char tool_error[] = "limit: a task does not remember a tool's error (mcp.md)";
+static const char short_settle[] = "limit: a clock step shortens probe.settle (reconciliation.md)";
 static const char rerun_unknown[] = "limit: idempotent, unknown outcome (without-keys.md)";
 static const char rerun_unclear[] = "limit: idempotent, unclear delivery (without-keys.md)";
 static const char rerun_followed[] = "limit: idempotent, another write followed (without-keys.md)";
@@ -47,6 +55,13 @@ static const char *limit_of(const struct write *write, enum incident incident)
 	switch (incident) {
 	case WINDOW_PASSED:
 		return late_retry;
+	case CLOCK_ADVANCED:
+		return write->route->has_probe && write->at_upstream ? short_settle : NULL;
+	case ERROR_AFTER_EFFECT:
+		return client->has_task && client->kind->calls_tools &&
+				       write->route->kind == GUARDED
+			       ? tool_error
+			       : NULL;
 	case TOKEN_CHANGED:
 		return client->kind == &http_client || is_idempotent ? new_account : NULL;
 	case RESULT_DISCARDED:
@@ -54,7 +69,7 @@ static const char *limit_of(const struct write *write, enum incident incident)
 	case REQUEST_UNREAD:
 		return write->route->kind != GUARDED && write->route->method ? overtaken : NULL;
 	case CLIENT_LEFT:
-		return is_idempotent && (now() - client->sent < 60 * MS || write->uploads)
+		return is_idempotent && (now() - client->sent < AT_ONCE_MS * MS || write->uploads)
 			       ? rerun_unclear
 			       : NULL;
 	default:
@@ -90,9 +105,14 @@ static const char *excuse_duplicate(const struct effect *effect)
 	if (write->route->kind == IDEMPOTENT &&
 	    has_other_write_since(write, MIN(effect->requested, write->last_effect->requested)))
 		return rerun_followed;
-	if (write->route->kind == IDEMPOTENT && traps_active_until() >= write->left - 60 * MS)
+	if (write->route->kind == IDEMPOTENT &&
+	    traps_active_until() >= write->left - AT_ONCE_MS * MS)
 		return rerun_unclear;
-	return write->excuse_count ? write->excuses[--write->excuse_count] : NULL;
+	if (!write->excuse_count)
+		return NULL;
+	if (write->route->kind == IDEMPOTENT) /* every retry that was waiting runs */
+		return write->excuses[write->excuse_count - 1];
+	return write->excuses[--write->excuse_count];
 }
 
 void check_effect(const struct effect *effect)
@@ -131,16 +151,24 @@ void check_against_direct(const struct write *write, const struct write *direct)
 		count("writes with fewer duplicates than without the gateway");
 }
 
+static bool may_have_lost_receipt(const struct client *client, int64_t delivered)
+{
+	int64_t failed = MAX(world.last_crash, trap_last_sprung(TRAP_FAILED_COMMIT));
+
+	return (client->kind->calls_tools || client->run) && failed &&
+	       failed >= delivered - WAKE_UP_MS * MS;
+}
+
 static bool check_success(const struct client *client, struct effect *effect)
 {
-	bool was_delivered;
+	int64_t delivered;
 
 	if (!effect || effect->write != client->write) {
 		violate(false_success, text_of("that is no result of %s", client->write->name));
 		return false;
 	}
-	was_delivered = effect->was_delivered;
-	effect->was_delivered = true;
+	delivered = effect->delivered;
+	effect->delivered = now();
 	if (client->write->route->kind == IDEMPOTENT) {
 		if (effect->overwritten && effect->overwritten < client->step_began)
 			violate(false_success,
@@ -149,10 +177,12 @@ static bool check_success(const struct client *client, struct effect *effect)
 	}
 	if (client_lacks(client, effect))
 		return true;
-	if (was_delivered)
-		violate(false_success, STR("that is the result of an earlier step"));
-	else
+	if (delivered <= (route_is_creation(client->write->route) ? client->run_began : 0))
 		allow(undelivered);
+	else if (may_have_lost_receipt(client, delivered))
+		allow(lost_receipt);
+	else
+		violate(false_success, STR("that is the result of an earlier step"));
 	return false;
 }
 

@@ -8,7 +8,7 @@ const struct endpoint routes[] = {
 	{"issues", GUARDED, "POST"},
 	{"silences", GUARDED, "POST", .has_timestamp = true},
 	{"payments", GUARDED, "POST", .deduplicates = true},
-	{"orders", GUARDED, "POST"},
+	{"orders", GUARDED, "POST", .has_probe = true},
 	{"mails", GUARDED, "POST"},
 	{"get_issue", READ},
 	{"set_title", IDEMPOTENT},
@@ -45,6 +45,11 @@ const char gateway_configuration[] =
 	"      settle: 2s\n"
 	"      every: 500ms\n"
 	"  mails.send: {route: POST /mails, dispatch: outbox}\n";
+
+bool route_is_creation(const struct endpoint *route)
+{
+	return route->kind == GUARDED || (route->kind == REPEATABLE && route->method);
+}
 
 const struct endpoint *route_named(struct str name)
 {

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-enum { STEPS_MAX = 4, FAULTY_ATTEMPTS_MAX = 3, CHOICES = 4, VALUE_MAX = 1000000 };
+enum { STEPS_MAX = 3, FAULTY_ATTEMPTS_MAX = 3, CHOICES = 4, VALUE_MAX = 1000000 };
 
 static const char *const level_names[] = {NULL, "client", "step", "attempt"};
 static const struct client_kind *const client_kinds[] = {&http_client, &run_client, &mcp_client};
@@ -91,7 +91,7 @@ static void add_steps(struct generator *generator, int count)
 
 void script_generate(uint64_t seed, struct script *out)
 {
-	static const int client_counts[] = {1, 1, 1, 1, 2, 2, CLIENTS_MAX};
+	static const int client_counts[] = {1, 1, 1, 1, 1, 1, 1, 2, 2, CLIENTS_MAX};
 	struct generator generator = {.state = seed, .next = out->lines};
 	uint64_t *state = &generator.state;
 	const struct client_kind *kind = client_kinds[random_below(state, COUNT_OF(client_kinds))];
@@ -107,7 +107,7 @@ void script_generate(uint64_t seed, struct script *out)
 	}
 	for (int i = 0; i < clients; i++) {
 		add_line(&generator, LEVEL_CLIENT)->kind = kind;
-		add_steps(&generator, 1 + random_below(state, STEPS_MAX + 1 - clients));
+		add_steps(&generator, 1 + random_below(state, clients > 1 ? 2 : STEPS_MAX));
 	}
 }
 

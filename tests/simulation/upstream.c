@@ -131,8 +131,10 @@ static struct work *begin(struct socket *socket, int account, struct str route, 
 	}
 	*work = (struct work){socket, write, (write->faults ? write->faults : &no_faults)->option,
 			      request};
-	if (work->fault[LOSE_RESPONSE] || work->fault[FAIL_AFTER] ||
-	    work->fault[LATENCY] > UPSTREAM_TIMEOUT_MS * 9 / 10)
+	if (work->fault[FAIL_AFTER])
+		note_incident(write, ERROR_AFTER_EFFECT);
+	if (work->fault[LOSE_REQUEST] || work->fault[LOSE_RESPONSE] || work->fault[FAIL_BEFORE] ||
+	    work->fault[FAIL_AFTER] || work->fault[LATENCY] > UPSTREAM_TIMEOUT_MS * 9 / 10)
 		note_incident(write, OUTCOME_LOST);
 	write->faults = NULL;
 	write->arrived = now();

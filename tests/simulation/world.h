@@ -24,7 +24,8 @@ struct endpoint {
 	enum route_kind kind;
 	const char *method; /* NULL: it is an MCP tool */
 	bool has_timestamp; /* in the body, which therefore changes between attempts */
-	bool deduplicates;  /* the upstream honours Idempotency-Key */
+	bool has_probe;
+	bool deduplicates; /* the upstream honours Idempotency-Key */
 };
 
 /* The equal steps of one client, and all that was seen of them. Times are 0 until then. */
@@ -58,7 +59,7 @@ struct effect {
 	int64_t overwritten;	      /* an idempotent write's, by another value */
 	const struct line *result_of; /* the step that the client finished with it; or NULL */
 	int run, ordinal;	      /* of the client and the step, at that time */
-	bool was_delivered;	      /* as a success, and not only quoted or looked up */
+	int64_t delivered;	      /* as a success, and not only quoted or looked up; or 0 */
 };
 
 /* A response, in terms that HTTP and MCP share. */
@@ -93,11 +94,12 @@ struct client {
 
 	const struct line *step; /* NULL: it has finished */
 	struct write *write;
-	int64_t step_began, sent;
+	int64_t run_began, step_began, sent;
 	int tries; /* of this step, in this run */
 	const struct line *attempt;
 	bool is_waiting, is_querying;
-	struct reply reply; /* the latest */
+	struct reply reply;   /* the latest */
+	struct str permitted; /* the operations that the operator let this step repeat */
 
 	struct socket *connection, *control; /* or NULL */
 	int run_file;			     /* see run.c; or 0 */
@@ -126,7 +128,7 @@ extern struct world {
 	struct write writes[LINES_MAX];
 	struct effect effects[EFFECTS_MAX];
 	int client_count, write_count, effect_count;
-	int64_t clock_offset_ms;
+	int64_t clock_offset_ms, last_crash;
 	int pending;	       /* clients, restarts and messages that the history waits for */
 	const char *violation; /* the first; or NULL */
 	struct counters *counters;
@@ -155,6 +157,8 @@ extern const struct endpoint routes[];
 extern const int route_count;
 extern const char gateway_configuration[];
 const struct endpoint *route_named(struct str name);
+/* docs/guide/tasks.md, "What a task remembers". A restarted task asks for the others anew. */
+bool route_is_creation(const struct endpoint *route);
 
 /* upstream.c */
 
@@ -213,6 +217,8 @@ enum incident {
 	REQUEST_UNREAD, /* when its client left, so the retry can overtake it */
 
 	OUTCOME_LOST,
+	ERROR_AFTER_EFFECT,
+	CLOCK_ADVANCED,
 	TOKEN_CHANGED,
 	WINDOW_PASSED,
 	GATEWAY_FAILED
