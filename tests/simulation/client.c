@@ -4,7 +4,10 @@
  */
 #include "world.h"
 
-enum { TRIES_MAX = 40, RECONNECT_MS = 10, ITEMS_PER_CLIENT = 10 };
+#include <sys/param.h>
+
+enum { QUICK_TRIES = 5, SLOWDOWN_MS = 20, TRIES_MAX = 40 };
+enum { RECONNECT_MS = 10, ITEMS_PER_CLIENT = 10 };
 
 static void begin_step(void *argument);
 static void send_attempt(void *argument);
@@ -97,9 +100,11 @@ static void stop_waiting(struct client *client)
 static void abandon(struct client *client)
 {
 	struct str unread = client->connection ? client->connection->input : STR("");
+	bool has_result =
+		str_contains(unread, STR("\"state\":\"failed\"")) || effect_next_in(&unread);
 
 	stop_waiting(client);
-	note_incident(client->write, effect_next_in(&unread) ? RESULT_DISCARDED : CLIENT_LEFT);
+	note_incident(client->write, has_result ? RESULT_DISCARDED : CLIENT_LEFT);
 	if (client->connection && client->connection->peer->input.len)
 		note_incident(client->write, REQUEST_UNREAD);
 	client->write->left = now();
@@ -152,6 +157,7 @@ static void begin_step(void *argument)
 		state->key_version++;
 	}
 	state->write = client->write;
+	client->write->has_key |= client->step->option[KEY] != 0;
 	trace(client->name, "wants %s%s, execution %d", client->write->name,
 	      client->step->option[KEY] ? " with a key" : "", state->ordinal);
 	send_attempt(client);
@@ -202,6 +208,7 @@ void client_retry(struct client *client, int64_t delay)
 		go_to(client, line_skip(client->step));
 		return;
 	}
+	delay += (int64_t)MAX(client->tries - QUICK_TRIES, 0) * SLOWDOWN_MS * MS;
 	event_after(delay + client->attempt->option[BACKOFF] * MS + jitter(), send_attempt, client);
 }
 
@@ -243,6 +250,16 @@ void client_finish_step(struct client *client, struct effect *effect)
 	go_to(client, line_skip(client->step));
 }
 
+static bool confirm(struct client *client)
+{
+	if (!client->kind->confirm || client->connection->has_eof || !client->kind->confirm(client))
+		return false;
+	trace(client->name, "confirms the repeat");
+	count("client: confirms a repeat");
+	begin_attempt(client);
+	return true;
+}
+
 /* A hold quotes the earlier result, from which the client can tell a retry from a second write. */
 static void handle_stop(struct client *client)
 {
@@ -251,11 +268,7 @@ static void handle_stop(struct client *client)
 	if (client_lacks(client, quoted)) {
 		trace(client->name, "takes the quoted result");
 		client_finish_step(client, quoted);
-	} else if (quoted && client->kind->confirm && client->kind->confirm(client)) {
-		trace(client->name, "confirms the repeat");
-		count("client: confirms a repeat");
-		begin_attempt(client);
-	} else {
+	} else if (!quoted || !confirm(client)) {
 		operator_call(client);
 	}
 }
@@ -304,10 +317,11 @@ void client_receive(struct client *client, const struct reply *reply)
 		return;
 	}
 	client->reply = *reply;
-	if (!check_reply(client, reply))
-		client_retry(client, 0);
-	else if (reply->is_success)
-		client_finish_step(client, reply->effect);
-	else
+	check_reply(client, reply);
+	if (!reply->is_success)
 		follow_advice(client, reply);
+	else if (check_success(client, reply->effect))
+		client_finish_step(client, reply->effect);
+	else if (!confirm(client))
+		client_retry(client, 0);
 }

@@ -47,7 +47,7 @@ static void crash_gateway(void *unused)
 	gateway_crash();
 	note_for_all_writes(GATEWAY_FAILED);
 	world.is_gateway_down = true;
-	world.last_crash = now();
+
 	world.pending++;
 	event_after(DOWNTIME_MS * MS, restart_gateway, NULL);
 }
@@ -60,8 +60,8 @@ static void step_clock(int step_ms)
 	world.clock_offset_ms += step_ms;
 	if (world.clock_offset_ms + now() / MS >= REPEAT_WINDOW_MS)
 		note_for_all_writes(WINDOW_PASSED);
-	else if (step_ms > 0)
-		note_for_all_writes(CLOCK_ADVANCED);
+	if (step_ms > 0)
+		world.clock_advanced = now();
 }
 
 void history_inject(struct client *client)

@@ -3,7 +3,7 @@ simulated_symbols = [
   'env_machine', 'pthread_create', 'pthread_cond_timedwait',
   'malloc', 'calloc', 'realloc', 'free', 'mmap64', 'munmap',
   'read', 'write', 'recv', 'send', 'recvmsg', 'sendmsg', 'close', 'poll', 'getsockopt', 'ioctl',
-  'fcntl64', 'server_listen', 'connect_start',
+  'fcntl64', 'server_listen', 'connect_start', 'janitor_start',
   'committer_start', 'store_submit', 'gate_ask_now', 'store_open_sqlite',
   'sqlite3_open_v2', 'sqlite3_exec', 'sqlite3_prepare_v2', 'sqlite3_prepare_v3',
   'sqlite3_finalize', 'settings_load', 'settings_free',
@@ -18,3 +18,5 @@ simulate = executable('simulate',
     'machine/syscalls.c', 'machine/trace.c', 'machine/traps.c'),
   link_args: '-Wl,--wrap=' + ',--wrap='.join(simulated_symbols),
   dependencies: counterfoil_dep)
+
+test('simulation', python, args: [files('test_simulation.py'), simulate], timeout: 60)

@@ -74,6 +74,8 @@ static void resolve(struct inquiry *inquiry, struct str operation, int step)
 	trace("operator", "resolves %s: it %s", world.steps[step].write->name,
 	      effect ? "happened" : "did not happen");
 	count("operator: resolves");
+	if (effect)
+		note_incident(effect->write, RESOLVED);
 	ask(inquiry, text_of("/%.*s/resolve", STR_ARG(unquoted(SPAN_AT(operation, "id")))),
 	    text_of("{\"why\":\"checked\",\"epoch\":%d,\"happened\":%s}",
 		    number_after(operation, "\"epoch\":"), verdict.at),

@@ -8,7 +8,7 @@
 #include <sys/param.h>
 
 enum {
-	WAKE_UP_MS = 5,	 /* a client reads a response this soon */
+
 	AT_ONCE_MS = 60, /* a client that leaves so soon may only have closed its sending side */
 };
 
@@ -26,9 +26,10 @@ static const char new_account[] = "limit: a retry from another account (without-
 static const char discarded[] = "limit: the client fails just after receiving (without-keys.md)";
 static const char undelivered[] =
 	"limit: a result that no client got is replayed (without-keys.md)";
-static const char lost_receipt[] = "limit: a delivery that was not recorded (without-keys.md)";
+
 static const char tool_error[] = "limit: a task does not remember a tool's error (mcp.md)";
-static const char short_settle[] = "limit: a clock step shortens probe.settle (reconciliation.md)";
+static const char resolved[] = "limit: a task cannot replay a resolved creation (run.md)";
+static const char short_settle[] = "limit: the clock is set forward before a restart (concepts.md)";
 static const char rerun_unknown[] = "limit: idempotent, unknown outcome (without-keys.md)";
 static const char rerun_unclear[] = "limit: idempotent, unclear delivery (without-keys.md)";
 static const char rerun_followed[] = "limit: idempotent, another write followed (without-keys.md)";
@@ -55,13 +56,14 @@ static const char *limit_of(const struct write *write, enum incident incident)
 	switch (incident) {
 	case WINDOW_PASSED:
 		return late_retry;
-	case CLOCK_ADVANCED:
-		return write->route->has_probe && write->at_upstream ? short_settle : NULL;
+	case GATEWAY_FAILED:
+		if (write->route->has_probe && write->at_upstream &&
+		    world.clock_advanced > client->step_began)
+			return short_settle;
+		return is_idempotent ? rerun_unknown : NULL;
 	case ERROR_AFTER_EFFECT:
-		return client->has_task && client->kind->calls_tools &&
-				       write->route->kind == GUARDED
-			       ? tool_error
-			       : NULL;
+	case RESOLVED:
+		return NULL;
 	case TOKEN_CHANGED:
 		return client->kind == &http_client || is_idempotent ? new_account : NULL;
 	case RESULT_DISCARDED:
@@ -81,6 +83,10 @@ void note_incident(struct write *write, enum incident incident)
 {
 	const char *limit = limit_of(write, incident);
 
+	if (incident == RESOLVED)
+		write->task_gap = resolved;
+	if (incident == ERROR_AFTER_EFFECT && !write->route->method)
+		write->task_gap = tool_error;
 	if (limit && write->excuse_count < COUNT_OF(write->excuses))
 		write->excuses[write->excuse_count++] = limit;
 }
@@ -91,11 +97,19 @@ static bool has_other_write_since(const struct write *write, int64_t since)
 	     other++) {
 		bool is_waiting = other->client->write == other && other->client->is_waiting;
 
-		if (other != write && other->route->kind != READ &&
+		if (other != write && (other->route->kind != READ || other->has_key) &&
 		    (other->last_active >= since || other->at_upstream || is_waiting))
 			return true;
 	}
 	return false;
+}
+
+/* Equal creations are replayed in order, so one without a stored result shifts the others. */
+static const char *excuse_by_task(const struct write *write)
+{
+	return write->client->run && write->intended > 1 && route_is_creation(write->route)
+		       ? write->task_gap
+		       : NULL;
 }
 
 static const char *excuse_duplicate(const struct effect *effect)
@@ -108,8 +122,11 @@ static const char *excuse_duplicate(const struct effect *effect)
 	if (write->route->kind == IDEMPOTENT &&
 	    traps_active_until() >= write->left - AT_ONCE_MS * MS)
 		return rerun_unclear;
+	if (write->route->kind == IDEMPOTENT && effect->requested < write->left &&
+	    write->answered > write->left && write->client->sent > effect->requested)
+		return overtaken;
 	if (!write->excuse_count)
-		return NULL;
+		return excuse_by_task(write);
 	if (write->route->kind == IDEMPOTENT) /* every retry that was waiting runs */
 		return write->excuses[write->excuse_count - 1];
 	return write->excuses[--write->excuse_count];
@@ -136,11 +153,13 @@ void check_effect(const struct effect *effect)
 	}
 	allow(limit);
 	write->excused++;
+	/* The gateway may have resent the first request by itself, which no client would. */
+	write->resent += limit == new_account || limit == late_retry || limit == short_settle;
 }
 
 void check_against_direct(const struct write *write, const struct write *direct)
 {
-	int further_attempts = MAX(write->attempts - direct->attempts, 0);
+	int further_attempts = MAX(write->attempts - direct->attempts, 0) + write->resent;
 	int surplus = write->effects - write->intended - MIN(write->excused, further_attempts);
 
 	if (write->route->kind >= REPEATABLE &&
@@ -151,15 +170,7 @@ void check_against_direct(const struct write *write, const struct write *direct)
 		count("writes with fewer duplicates than without the gateway");
 }
 
-static bool may_have_lost_receipt(const struct client *client, int64_t delivered)
-{
-	int64_t failed = MAX(world.last_crash, trap_last_sprung(TRAP_FAILED_COMMIT));
-
-	return (client->kind->calls_tools || client->run) && failed &&
-	       failed >= delivered - WAKE_UP_MS * MS;
-}
-
-static bool check_success(const struct client *client, struct effect *effect)
+bool check_success(const struct client *client, struct effect *effect)
 {
 	int64_t delivered;
 
@@ -175,12 +186,13 @@ static bool check_success(const struct client *client, struct effect *effect)
 				STR("that value was overwritten before the step began"));
 		return true;
 	}
-	if (client_lacks(client, effect))
+	if (client_lacks(client, effect) || !world.has_gateway)
 		return true;
 	if (delivered <= (route_is_creation(client->write->route) ? client->run_began : 0))
 		allow(undelivered);
-	else if (may_have_lost_receipt(client, delivered))
-		allow(lost_receipt);
+	else if (excuse_by_task(client->write))
+		allow(excuse_by_task(client->write));
+
 	else
 		violate(false_success, STR("that is the result of an earlier step"));
 	return false;
@@ -196,12 +208,10 @@ static bool is_refused_as_repeat(const struct client *client, const struct reply
 	       str_ends_with(reply->problem, STR("-changed"));
 }
 
-bool check_reply(const struct client *client, const struct reply *reply)
+void check_reply(const struct client *client, const struct reply *reply)
 {
 	struct str rest = reply->text;
 
-	if (!world.has_gateway)
-		return true;
 	for (const struct effect *effect; (effect = effect_next_in(&rest));) {
 		if (effect->write->client->account != client->account)
 			violate(other_account, text_of("%s sees the result of %s", client->name,
@@ -210,7 +220,6 @@ bool check_reply(const struct client *client, const struct reply *reply)
 	if (client->write->route->kind <= IDEMPOTENT && !client->step->option[KEY] &&
 	    is_refused_as_repeat(client, reply))
 		violate(refused, text_of("%s was refused", client->write->name));
-	return !reply->is_success || check_success(client, reply->effect);
 }
 
 void report_stuck(const struct client *client)

@@ -36,6 +36,7 @@ struct write {
 	const char *name;
 	int intended; /* effects that the client has asked for so far */
 	int effects, attempts;
+	bool has_key;		   /* in some step, which makes even a read a write */
 	const struct line *faults; /* for the next request that reaches the upstream; or NULL */
 	int uploads, at_upstream;  /* requests in progress */
 	int64_t arrived, answered; /* the latest request at the upstream */
@@ -44,7 +45,8 @@ struct write {
 	struct effect *last_effect;
 
 	/* properties.c */
-	int excused;
+	int excused, resent;  /* duplicates that a limit allows */
+	const char *task_gap; /* the limit that keeps its task from replaying an effect; or NULL */
 	const char *excuses[EXCUSES_MAX]; /* each allows one duplicate */
 	int excuse_count;
 };
@@ -128,7 +130,7 @@ extern struct world {
 	struct write writes[LINES_MAX];
 	struct effect effects[EFFECTS_MAX];
 	int client_count, write_count, effect_count;
-	int64_t clock_offset_ms, last_crash;
+	int64_t clock_offset_ms, clock_advanced;
 	int pending;	       /* clients, restarts and messages that the history waits for */
 	const char *violation; /* the first; or NULL */
 	struct counters *counters;
@@ -218,15 +220,17 @@ enum incident {
 
 	OUTCOME_LOST,
 	ERROR_AFTER_EFFECT,
-	CLOCK_ADVANCED,
+	RESOLVED, /* as executed, by the operator */
+
 	TOKEN_CHANGED,
 	WINDOW_PASSED,
 	GATEWAY_FAILED
 };
 void note_incident(struct write *write, enum incident incident);
 void check_effect(const struct effect *effect);
-/* False: it is a success that does not finish the step. */
-bool check_reply(const struct client *client, const struct reply *reply);
+void check_reply(const struct client *client, const struct reply *reply);
+/* False: the effect does not finish the step. */
+bool check_success(const struct client *client, struct effect *effect);
 void check_against_direct(const struct write *write, const struct write *direct);
 void report_stuck(const struct client *client);
 

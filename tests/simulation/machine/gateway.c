@@ -127,6 +127,12 @@ int __wrap_pthread_create(pthread_t *out, const pthread_attr_t *attributes, void
 	return 0;
 }
 
+/* Nothing expires within a history, and each purge would cost a transaction. */
+WRAPPED(janitor_start);
+void __wrap_janitor_start(struct gate *gate)
+{
+}
+
 WRAPPED(server_listen);
 int __wrap_server_listen(struct server *server, struct loop *loop, struct service *service,
 			 const struct server_limits *limits, struct tls_context *tls,

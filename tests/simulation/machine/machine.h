@@ -137,7 +137,7 @@ void traps_reset(void);
 void trap_set(enum trap trap, int duration_ms, int passes_to_skip);
 /* The gateway has reached the trap's point. Returns the duration of the fault, or 0. */
 int64_t trap_spring(enum trap trap);
-int64_t trap_last_sprung(enum trap trap);
+
 /* When the last fault of a trap ended, or will end. */
 int64_t traps_active_until(void);
 

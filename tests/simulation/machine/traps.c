@@ -14,7 +14,7 @@ static const char *const descriptions[TRAP_COUNT] = {
 
 static struct {
 	int duration_ms, passes_to_skip;
-	int64_t sprung;
+
 } traps[TRAP_COUNT];
 static int64_t active_until;
 
@@ -38,14 +38,9 @@ int64_t trap_spring(enum trap trap)
 		return 0;
 	trace("fault", "%s (%d ms)", descriptions[trap], traps[trap].duration_ms);
 	traps[trap].duration_ms = 0;
-	traps[trap].sprung = now();
+
 	active_until = MAX(active_until, now() + duration);
 	return duration;
-}
-
-int64_t trap_last_sprung(enum trap trap)
-{
-	return traps[trap].sprung;
 }
 
 int64_t traps_active_until(void)

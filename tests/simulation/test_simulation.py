@@ -1,0 +1,68 @@
+"""Runs the kept cases and a sample of seeds, and checks that a seed determines its history.
+
+    test_simulation.py SIMULATOR
+"""
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+SIMULATOR = sys.argv.pop(1)
+CASES = pathlib.Path(__file__).parent / 'cases'
+SCHEDULES_PER_CASE = 50
+
+
+def simulate(*arguments):
+    return subprocess.run([SIMULATOR, *map(str, arguments)], text=True, check=False,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+
+def digest(*arguments):
+    return int(simulate('--keep-going', *arguments).stdout.split('digest: ')[1], 16)
+
+
+class Simulation(unittest.TestCase):
+    def assert_passes(self, *arguments):
+        result = simulate(*arguments)
+        self.assertEqual(result.returncode, 0, result.stdout)
+        return result.stdout
+
+    def test_cases_keep_the_properties(self):
+        for case in sorted(CASES.iterdir()):
+            with self.subTest(case.name):
+                self.assert_passes('--script', case, '--count', SCHEDULES_PER_CASE)
+
+    def test_seeds_keep_the_properties_and_reach_every_part(self):
+        summary = self.assert_passes('--count', 300)
+        for part in ('replayed', 'possible-repeat', 'fault: crash', 'probe: found', 'resolves',
+                     'allows a repeat', 'confirms a repeat', 'restarts its task', 'its token'):
+            self.assertIn(part, summary)
+
+    def test_seed_prints_the_same_history_twice(self):
+        self.assertEqual(self.assert_passes('--seed', 7), self.assert_passes('--seed', 7))
+
+    def test_history_does_not_depend_on_its_batch(self):
+        alone = [digest('--seed', seed) for seed in range(1, 13)]
+        self.assertEqual(len(set(alone)), len(alone))
+        self.assertEqual(digest('--count', len(alone)), sum(alone) % 2**64)
+        self.assertEqual(digest('--count', 60), digest('--count', 60, '--jobs', 3))
+
+    def test_printed_script_gives_the_same_history(self):
+        with tempfile.NamedTemporaryFile('w') as script:
+            print(simulate('--seed', 7).stdout.split('\n\n')[0], file=script, flush=True)
+            self.assertEqual(digest('--seed', 7, '--script', script.name), digest('--seed', 7))
+
+    def test_bad_arguments_are_explained(self):
+        for arguments, message in [(['--seed', 'x'], 'needs a number'),
+                                   (['--seconds', '0'], 'needs a number'),
+                                   (['--count'], 'needs a value'),
+                                   (['--fast'], 'unknown option'),
+                                   (['--script', __file__], 'is not valid here')]:
+            result = simulate(*arguments)
+            self.assertEqual(result.returncode, 2)
+            self.assertIn(message, result.stdout)
+
+
+if __name__ == '__main__':
+    unittest.main()
