@@ -10,7 +10,8 @@ struct pending_receipt {
 	struct store_digests digests;
 	struct store_task task;
 	struct operation_id id;
-	struct list link; /* in worker->task_receipts, if it has a task */
+	bool is_read;
+	struct list link; /* in worker->receipts */
 	struct generation *generation;
 	struct arena mem;
 };
@@ -34,9 +35,12 @@ void delivery_store(struct worker *worker, const struct store_receipt *receipt,
 	if (!pending)
 		return;
 	pending->id = *id;
+	pending->is_read = receipt->kind == STORE_RECEIPT_READ;
 	pending->generation = worker->generation;
 	generation_hold(pending->generation);
-	list_init(&pending->link);
+	if (!worker->receipts.next)
+		list_init(&worker->receipts);
+	list_append(&worker->receipts, &pending->link);
 	arena_init(&pending->mem, RECEIPT_MEMORY);
 	pending->command = (struct store_command){
 		.kind = STORE_DELIVERED,
@@ -53,18 +57,16 @@ void delivery_store(struct worker *worker, const struct store_receipt *receipt,
 	if (receipt->task) {
 		pending->task = *receipt->task;
 		pending->command.receipt.task = &pending->task;
-		if (!worker->task_receipts.next)
-			list_init(&worker->task_receipts);
-		list_append(&worker->task_receipts, &pending->link);
 	}
 	gate_ask(&worker->station, &pending->command);
 }
 
-bool delivery_is_pending(const struct worker *worker, const struct operation_id *id)
+bool delivery_is_pending(const struct worker *worker, const struct operation_id *id, bool is_read)
 {
-	for (const struct list *link = worker->task_receipts.next;
-	     link && link != &worker->task_receipts; link = link->next) {
-		if (operation_id_equal(&list_entry(link, struct pending_receipt, link)->id, id))
+	if (!worker->receipts.next)
+		return false;
+	list_for_each_entry (const struct pending_receipt, pending, &worker->receipts, link) {
+		if (pending->is_read == is_read && operation_id_equal(&pending->id, id))
 			return true;
 	}
 	return false;

@@ -9,9 +9,9 @@ void delivery_store(struct worker *worker, const struct store_receipt *receipt,
 		    const struct operation_id *id);
 
 /*
- * Is a task's receipt for this operation still on its way? On PostgreSQL, a later claim overtakes a
- * receipt that waits for a lock. One worker serves all requests of a run.
+ * Has this worker yet to store that the result was read or, without `is_read`, that it was not? A
+ * later claim can overtake such a receipt. One worker serves a whole run or MCP session.
  */
-bool delivery_is_pending(const struct worker *worker, const struct operation_id *id);
+bool delivery_is_pending(const struct worker *worker, const struct operation_id *id, bool is_read);
 
 #endif

@@ -8,7 +8,8 @@
  * then reports any other match, so two requests that pass the same operation cannot both run.
  *
  * An HTTP client's receipt can trail its next request, if another worker or gateway has it.
- * So while the operation is awaited, the request pauses briefly and claims again.
+ * So while the operation is awaited, the request pauses briefly and claims again. If its own worker
+ * has a receipt that contradicts the claim, it does so until that receipt is stored.
  */
 #include "gate/flow/request.h"
 
@@ -16,6 +17,8 @@
 #include "gate/caller/header_check.h"
 #include "gate/flow/delivery.h"
 #include "gate/flow/task.h"
+
+#include <sys/param.h>
 
 enum {
 	PAUSE_FIRST_MS = 4,
@@ -131,8 +134,7 @@ static int64_t longest_pause_ms(const struct request *request, bool is_open)
 {
 	if (request->input.repeat_kind == REPEAT_IDEMPOTENT)
 		return PAUSE_IDEMPOTENT_MS;
-	if (request->repeat.facts.task.obstacle == TASK_DIFFERS &&
-	    !delivery_is_pending(request->worker, &request->repeat.earlier))
+	if (request->repeat.facts.task.obstacle == TASK_DIFFERS)
 		return PAUSE_DIFFERS_MS;
 	return is_open ? PAUSE_OPEN_MS : PAUSE_ENDED_MS;
 }
@@ -142,8 +144,7 @@ static bool expects_news(const struct request *request)
 	const struct store_earlier *earlier = &request->command.claim.earlier;
 
 	if (earlier->found_by == FOUND_IN_TASK)
-		return earlier->is_awaited || earlier->task.obstacle == TASK_DIFFERS ||
-		       delivery_is_pending(request->worker, &request->repeat.earlier);
+		return earlier->is_awaited || earlier->task.obstacle == TASK_DIFFERS;
 	return earlier->is_awaited && !request->repeat.facts.had_no_effect &&
 	       !request->repeat.facts.is_unknown;
 }
@@ -153,13 +154,15 @@ static bool pause_for_receipt(struct request *request)
 {
 	struct request_repeat *repeat = &request->repeat;
 	bool is_open = repeat->facts.is_open;
-	int64_t pause_ms = repeat->paused_ms + PAUSE_FIRST_MS;
+	int64_t pause_ms = MIN(repeat->paused_ms + PAUSE_FIRST_MS, PAUSE_ENDED_MS);
+	bool is_outdated = delivery_is_pending(request->worker, &repeat->earlier,
+					       !request->command.claim.earlier.is_delivered);
 
-	if (!expects_news(request))
+	if (!is_outdated && !expects_news(request))
 		return false;
 	if (is_open)
 		repeat->parallel = repeat->earlier;
-	if (repeat->paused_ms >= longest_pause_ms(request, is_open))
+	if (!is_outdated && repeat->paused_ms >= longest_pause_ms(request, is_open))
 		return false;
 	repeat->paused_ms += pause_ms;
 	loop_timer_init(&request->pause, pause_over);

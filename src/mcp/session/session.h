@@ -174,7 +174,6 @@ struct mcp_call {
 	struct operation_id delivered_elsewhere; /* by another call, while this one was open */
 	struct call_trace *trace;   /* NULL unless its server's traffic is intercepted */
 	struct call_trace *retried; /* of the failed call that it finishes; or NULL */
-	struct store_command mark;
 	struct loop_task finish;
 	enum delivery delivery;
 };

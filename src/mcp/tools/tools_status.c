@@ -1,4 +1,5 @@
 /* counterfoil_status and counterfoil_cancel. gate/flow/inquiry.c limits both to the account. */
+#include "gate/flow/delivery.h"
 #include "gate/flow/inquiry.h"
 #include "gate/view/operation_json.h"
 #include "mcp/tools/tools.h"
@@ -69,30 +70,16 @@ static struct str describe(struct inquiry *inquiry, struct editor *editor)
 			stored_result(inquiry, editor));
 }
 
-static void on_marked(struct store_command *command)
-{
-	finish(command->owner);
-}
-
 static void respond(struct inquiry *inquiry)
 {
 	struct mcp_call *call = inquiry->owner;
 	const struct store_operation *operation = &inquiry->command.operation;
 	struct str result = mcp_result_of(&call->editor, describe(inquiry, &call->editor), false);
 
-	if (!mcp_result_respond(call, result) || inquiry->command.kind == STORE_LIST ||
-	    !operation_is_terminal(operation->state) || inquiry->is_response_withheld) {
-		finish(inquiry);
-		return;
-	}
-	call->mark = (struct store_command){
-		.kind = STORE_DELIVERED,
-		.mem = inquiry->mem,
-		.done = on_marked,
-		.owner = inquiry,
-		.operation.id = operation->id,
-	};
-	gate_ask(&inquiry->worker->station, &call->mark);
+	if (mcp_result_respond(call, result) && inquiry->command.kind != STORE_LIST &&
+	    operation_is_terminal(operation->state) && !inquiry->is_response_withheld)
+		delivery_store(inquiry->worker, &(struct store_receipt){0}, &operation->id);
+	finish(inquiry);
 }
 
 static int64_t remaining_ms(struct inquiry *inquiry)

@@ -18,18 +18,13 @@ static void report_delivery(struct loop_task *task)
 	flow_delivered(call->request, call->delivery);
 }
 
-/* A lost mark is safe: the repeat window then starts at the next delivery. */
-static void on_marked(struct store_command *command)
-{
-	report_delivery(command->owner);
-}
-
-/* Later claims queue behind the mark. Those already submitted are told here. */
+/* Identical calls that are already in progress ran in parallel with this one. */
 static void mark_delivered(struct mcp_call *call)
 {
 	struct request *request = call->request;
-	const struct store_receipt of_task = {.task = request->input.repeat.task,
-					      .is_task_only = true};
+	const struct store_receipt receipt = {.task = request->input.repeat.task,
+					      .is_task_only =
+						      request_has_other_runs_result(request)};
 
 	list_for_each_entry (struct mcp_call, other, &call->session->hub->writes, write_link) {
 		if (hash_equal(&other->request->fingerprint, &request->fingerprint) &&
@@ -37,17 +32,7 @@ static void mark_delivered(struct mcp_call *call)
 			other->delivered_elsewhere = request->result.id;
 	}
 	mcp_repeat_note_answer(call);
-	if (of_task.task)
-		delivery_store(request->worker, &of_task, &request->result.id);
-	call->mark = (struct store_command){
-		.kind = STORE_DELIVERED,
-		.mem = request->mem,
-		.done = on_marked,
-		.owner = &call->finish,
-		.operation.id = request->result.id,
-		.receipt.is_task_only = request_has_other_runs_result(request),
-	};
-	gate_ask(&request->worker->station, &call->mark);
+	delivery_store(request->worker, &receipt, &request->result.id);
 }
 
 /* The last round of a continuation waits like a retry, but it is the first to see the result. */
@@ -131,8 +116,7 @@ static void answer(struct request *request)
 		mcp_repeat_note_warning(call);
 	if (delivers_result(request) && is_sent && !call->may_be_abandoned)
 		mark_delivered(call);
-	else
-		loop_soon(request->loop, &call->finish);
+	loop_soon(request->loop, &call->finish);
 }
 
 void mcp_write_stop_waiting(struct mcp_call *call)
