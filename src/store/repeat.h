@@ -94,6 +94,7 @@ struct store_receipt {
 		sent; /* what the waiter sent itself, if it may have executed; or zero */
 	const struct store_task *task; /* lives as long as the command; or NULL */
 	bool is_task_only;	       /* it says nothing about the operation's own client */
+	bool is_correction;	       /* it withdraws the waiter's STORE_RECEIPT_READ */
 };
 
 enum store_found_by {

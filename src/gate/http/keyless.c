@@ -44,6 +44,7 @@ struct keyless {
 	struct operation_id id;	      /* of the operation whose result the response is; or zero */
 	int64_t claimed_ms, left_ms;  /* monotonic; 0: not yet */
 	bool is_stream;
+	bool left_during_claim; /* so its receipt may have been stored before its waiter */
 };
 
 static void mark(struct keyless *keyless, enum store_receipt_kind kind)
@@ -103,6 +104,7 @@ static void on_left(struct receipt_watch *watch)
 	if (keyless->left_ms)
 		return;
 	keyless->left_ms = keyless->worker->station.loop.now_ms;
+	keyless->left_during_claim = keyless->request && keyless->request->step == STEP_CLAIM;
 	if (keyless->request)
 		note_sent(keyless, keyless->request);
 	if (keyless->receipt.waiter)
@@ -133,6 +135,7 @@ static void on_end(struct receipt_watch *watch, enum receipt receipt)
 {
 	struct keyless *keyless = list_entry(watch, struct keyless, watch);
 
+	keyless->receipt.is_correction = true;
 	if (receipt != RECEIPT_READ && keyless->receipt.waiter &&
 	    keyless->receipt.kind == STORE_RECEIPT_READ)
 		mark(keyless, kind_of(keyless, receipt));
@@ -281,6 +284,10 @@ void keyless_before_step(struct request *request)
 {
 	struct keyless *keyless = request->input.keyless;
 
+	if (keyless && keyless->left_during_claim && keyless->receipt.waiter) {
+		keyless->left_during_claim = false;
+		mark(keyless, STORE_RECEIPT_MISSED);
+	}
 	if (!keyless || request->step != STEP_CLAIM)
 		return;
 	if (!keyless->receipt.waiter &&

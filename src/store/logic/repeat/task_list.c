@@ -259,6 +259,7 @@ static int store_receipt(struct ledger *ledger, const struct store_receipt *rece
 
 	if (was_read < 0)
 		return was_read;
+	is_read |= was_read && !receipt->is_correction; /* another request of the run got it */
 	r = was_read != is_read ? task_mark(ledger, run, op, is_read) : 0;
 	for (enum task_list kind = 0; r == 0 && kind < LIST_KINDS; kind++) {
 		r = walk_begin(&walk, ledger, receipt->task, of, kind);
