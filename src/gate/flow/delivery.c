@@ -3,7 +3,11 @@
 
 #include <stdlib.h>
 
-enum { RECEIPT_MEMORY = 64 * 1024 };
+enum {
+	RECEIPT_MEMORY = 64 * 1024,
+	BACKOFF_STEP_MS = 4,
+	BACKOFF_MAX_MS = 1000, /* reached after two minutes, when the receipt is dropped */
+};
 
 struct pending_receipt {
 	struct store_command command;
@@ -12,14 +16,42 @@ struct pending_receipt {
 	struct operation_id id;
 	bool is_read;
 	struct list link; /* in worker->receipts */
+	struct worker *worker;
+	struct loop_timer retry;
+	int64_t backoff_ms;
 	struct generation *generation;
 	struct arena mem;
 };
+
+static void resubmit(struct loop_timer *timer)
+{
+	struct pending_receipt *pending = list_entry(timer, struct pending_receipt, retry);
+
+	gate_ask(&pending->worker->station, &pending->command);
+}
+
+/* Only a result's receipt is retried: the others would pile up while the store is down. */
+static bool needs_retry(const struct pending_receipt *pending)
+{
+	if (pending->command.result < 0)
+		return !pending->worker->is_draining &&
+		       !operation_id_equal(&pending->id, &(struct operation_id){0});
+	/* It has overtaken the receipt that it corrects. */
+	return pending->command.receipt.is_correction &&
+	       delivery_is_pending(pending->worker, &pending->id, true);
+}
 
 static void on_stored(struct store_command *command)
 {
 	struct pending_receipt *pending = command->owner;
 
+	if (needs_retry(pending) && pending->backoff_ms < BACKOFF_MAX_MS) {
+		pending->backoff_ms += BACKOFF_STEP_MS;
+		loop_timer_init(&pending->retry, resubmit);
+		loop_timer_start(&pending->worker->station.loop, &pending->retry,
+				 pending->backoff_ms);
+		return;
+	}
 	list_remove(&pending->link);
 	generation_drop(pending->generation);
 	arena_fini(&pending->mem);
@@ -36,6 +68,8 @@ void delivery_store(struct worker *worker, const struct store_receipt *receipt,
 		return;
 	pending->id = *id;
 	pending->is_read = receipt->kind == STORE_RECEIPT_READ;
+	pending->worker = worker;
+	pending->backoff_ms = 0;
 	pending->generation = worker->generation;
 	generation_hold(pending->generation);
 	if (!worker->receipts.next)

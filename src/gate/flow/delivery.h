@@ -4,7 +4,7 @@
 
 #include "gate/gate.h"
 
-/* Copies the receipt and submits it. */
+/* Copies the receipt and submits it, again if the store fails. */
 void delivery_store(struct worker *worker, const struct store_receipt *receipt,
 		    const struct operation_id *id);
 
