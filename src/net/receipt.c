@@ -45,7 +45,11 @@ static enum receipt assess(struct connection *connection)
 
 bool receipt_has_left(const struct exchange *exchange)
 {
-	return !exchange->connection || exchange->connection->has_eof;
+	struct pollfd watched = {.events = POLLRDHUP};
+
+	return !exchange->connection || exchange->connection->has_eof ||
+	       (uv_fileno((uv_handle_t *)&exchange->connection->tcp, &watched.fd) == 0 &&
+		poll(&watched, 1, 0) > 0);
 }
 
 void receipt_note_left(struct exchange *exchange)

@@ -31,7 +31,7 @@ struct receipt_watch {
 	int64_t until_ms; /* the connection's */
 };
 
-/* Has the client closed its side of the connection, or gone? */
+/* Has the client closed its side of the connection, or gone? Also sees an unread close. */
 bool receipt_has_left(const struct exchange *exchange);
 
 /* For the connection's own use. All do nothing without a watch. */

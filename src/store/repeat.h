@@ -80,7 +80,7 @@ struct store_repeat {
 	int64_t confirmed_ms; /* Unix time: it is a confirmed repeat of older operations; or 0 */
 };
 
-/* STORE_DELIVERED. All zero: operation.id was delivered, and its claims had no `digests`. */
+/* STORE_DELIVERED. With only at_ms: operation.id was delivered, and it has no `digests`. */
 struct store_receipt {
 	enum store_receipt_kind {
 		STORE_RECEIPT_READ,   /* the waiter's client has the result of operation.id */
@@ -90,6 +90,7 @@ struct store_receipt {
 	} kind;
 	const struct store_digests *digests; /* lives as long as the command */
 	int64_t waiter;
+	int64_t at_ms; /* Unix time of the event, which the store learns later; never 0 */
 	struct operation_id
 		sent; /* what the waiter sent itself, if it may have executed; or zero */
 	const struct store_task *task; /* lives as long as the command; or NULL */

@@ -65,6 +65,7 @@ static void deliver(struct operation_id id, struct store_receipt receipt)
 
 	command->operation.id = id;
 	command->receipt = receipt;
+	command->receipt.at_ms = NOW_MS;
 	assert_int_equal(world_do(&world, command), 0);
 }
 
@@ -140,7 +141,7 @@ static void a_creation_replayed_to_the_next_run(void **state)
 		{"key", "5c9ad2ab88dbde33", OP, 1, RUN, KEY},
 		{"replay", "d8cfb321e1af9d79", OP, 1, NOW_MS, 0},
 		{"reader", "ce164afd2e72e61e", OP, 1, 0, WAITER},
-		{"mark", "d6da07d3f4b052ee", OP, 1, 1, 0},
+		{"mark", "d6da07d3f4b052ee", OP, 1, NOW_MS, 0},
 		{"cursor", "c13fa2647ccee8c6", OP, 1, 1, 0},
 	};
 	struct store_task first = write_of(RUN), next = write_of(NEXT_RUN);

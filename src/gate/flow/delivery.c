@@ -84,6 +84,7 @@ void delivery_store(struct worker *worker, const struct store_receipt *receipt,
 		.operation.id = *id,
 		.receipt = *receipt,
 	};
+	pending->command.receipt.at_ms = env_wall_ms(worker->gate->env);
 	if (receipt->digests) {
 		pending->digests = *receipt->digests;
 		pending->command.receipt.digests = &pending->digests;

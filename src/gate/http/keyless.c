@@ -23,6 +23,7 @@
 #include "net/receipt.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
 	KEY_RANDOM_BYTES = 16,
@@ -103,7 +104,7 @@ static void on_left(struct receipt_watch *watch)
 
 	if (keyless->left_ms)
 		return;
-	keyless->left_ms = keyless->worker->station.loop.now_ms;
+	keyless->left_ms = env_monotonic_ms(keyless->worker->gate->env); /* now_ms may be stale */
 	keyless->left_during_claim = keyless->request && keyless->request->step == STEP_CLAIM;
 	if (keyless->request)
 		note_sent(keyless, keyless->request);
@@ -350,15 +351,20 @@ static bool is_renewed(const struct request *request)
 	       !request_kind_matches_guard(request);
 }
 
-/* A slow store or upload can delay a retry's claim until a later retry has fetched the result. */
-static bool is_abandoned_retry(const struct request *request)
+/* A slow store or upload can delay a request's claim until its retry has the result. */
+static void read_overtaken(const struct request *request, struct repeat_facts *it)
 {
-	const struct exchange *exchange = request->owner;
+	const struct store_command *command = &request->command;
 	const struct env *env = request->loop->env;
-	int64_t age_ms = (env_monotonic_us(env) - exchange->began_us) / 1000;
+	int64_t age_ms = (env_monotonic_us(env) - request->input.began_us) / 1000;
+	int64_t last_ms = MAX(command->operation.updated_ms, command->claim.earlier.delivered_ms);
+	int64_t left_ms = request->input.keyless ? request->input.keyless->left_ms : 0;
+	int64_t waited_ms = left_ms ? left_ms - request->input.began_us / 1000 : age_ms;
 
-	return receipt_has_left(exchange) &&
-	       env_wall_ms(env) - age_ms < request->command.operation.updated_ms;
+	if (last_ms <= env_wall_ms(env) - age_ms || !receipt_has_left(request->owner))
+		return;
+	it->request.is_parallel = true;
+	it->request.is_abandoned = waited_ms >= HALF_CLOSE_MS;
 }
 
 void keyless_repeat_facts(const struct request *request, struct repeat_facts *it)
@@ -370,7 +376,7 @@ void keyless_repeat_facts(const struct request *request, struct repeat_facts *it
 	it->is_partial = earlier->state != STATE_COMPLETED || !earlier->answer.is_kept ||
 			 http_line_value(earlier->answer.headers, STR(REPEAT_OMITTED_HEADER)).len;
 	it->request.is_overdue |= earlier->attempts > earlier->epoch; /* a retry sent nothing */
-	it->request.is_parallel |= is_abandoned_retry(request);
+	read_overtaken(request, it);
 }
 
 void keyless_count_write(struct worker *worker, const struct policy *policy,

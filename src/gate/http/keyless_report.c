@@ -151,7 +151,7 @@ static const char *hold_reason(const struct request *request)
 		       "its response reached no client.";
 	if (reason == REASON_SIMILAR)
 		return "It differs only in white space, and its response reached no client.";
-	if (reason == REASON_PARALLEL)
+	if (reason == REASON_PARALLEL || reason == REASON_ABANDONED)
 		return "It ran at the same time, and its own client got the response.";
 	if (reason == REASON_DELIVERED)
 		return "Its response was delivered.";

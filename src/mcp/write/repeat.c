@@ -198,6 +198,7 @@ void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 	struct mcp_call *call = request->owner;
 
 	it->request.is_retry = is_retry(call);
+	it->request.is_abandoned = call->is_closed;
 	it->is_awaited |= is_awaited(call, &command->operation.id);
 	it->may_be_unread |= it->is_delivered && may_be_unread(call->session, &command->operation);
 	if (!it->request.is_retry && !it->is_awaited && !it->may_be_unread)

@@ -237,7 +237,7 @@ struct alias alias_task_mark(int64_t run, int64_t op, struct task_mark *record)
 	const struct hash of_run = task_name("run", &(struct hash){0}, run);
 
 	return (struct alias){task_name("mark", &of_run, op),
-			      {&record->op, .scope = &record->is_set}};
+			      {&record->op, .scope = &record->at_ms}};
 }
 
 struct alias alias_task_delete(const struct store_task *task, enum task_kind of,

@@ -90,7 +90,7 @@ struct task_reader {
 	int64_t op, waiter; /* the creation that is being replayed, and to which request */
 };
 struct task_mark {
-	int64_t op, is_set; /* a run has this result */
+	int64_t op, at_ms; /* when a run got this result; or 0. Release 0.4.0 stored 1. */
 };
 struct alias alias_task_head(const struct hash *list, struct task_head *record);
 struct alias alias_task_entry(const struct hash *list, int64_t position, struct task_entry *record);

@@ -69,16 +69,19 @@ int match_alias(struct ledger *ledger, struct store_command *command,
 	struct store_operation *record = NULL;
 	struct repeat_decision decision;
 	struct repeat_facts it = {0};
+	int64_t delivered_ms = alias->delivered_ms;
 	int r = 0;
 
 	if (alias->op && alias->op != id_op(&repeat->passed[0]) &&
 	    alias->op != id_op(&repeat->passed[1]))
 		r = match_read_kept(ledger, command, alias->op, &record);
-	if (!record)
+	if (record && delivered_ms)
+		r = task_read_delivery(ledger, repeat->task, alias->op, &delivered_ms);
+	if (r < 0 || !record)
 		return r;
 	it.is_past_window =
-		operation_is_terminal(record->state) && alias->delivered_ms &&
-		lapse_now(&ledger->lapse, ledger->env) - alias->delivered_ms >= repeat->window_ms;
+		operation_is_terminal(record->state) && delivered_ms &&
+		lapse_now(&ledger->lapse, ledger->env) - delivered_ms >= repeat->window_ms;
 	r = it.is_past_window ? 0 : read_facts(ledger, command, record, &it);
 	if (r < 0)
 		return r;

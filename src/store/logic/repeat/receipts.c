@@ -112,7 +112,7 @@ int receipts_attend(struct ledger *ledger, struct store_command *claim)
 }
 
 /* False: the receipt does not concern this alias. */
-static bool apply(const struct store_command *command, int64_t now_ms, struct request_alias *alias)
+static bool apply(const struct store_command *command, struct request_alias *alias)
 {
 	const struct store_receipt *receipt = &command->receipt;
 	bool is_result = alias->op == id_op(&command->operation.id);
@@ -120,7 +120,7 @@ static bool apply(const struct store_command *command, int64_t now_ms, struct re
 	if (receipt->kind == STORE_RECEIPT_READ && is_result) {
 		if (alias->delivered_ms)
 			return false;
-		alias->delivered_ms = now_ms;
+		alias->delivered_ms = receipt->at_ms;
 		alias->waiter = receipt->waiter; /* which may still correct itself */
 		return true;
 	}
@@ -153,8 +153,8 @@ static int update(struct ledger *ledger, const struct store_command *command,
 	struct request_alias alias = {0};
 	int r = alias_read(ledger, alias_digest(digest, &alias));
 
-	if (!alias.op || !((digest->is_stored && reclaim(&command->receipt, &alias)) ||
-			   apply(command, ledger->now_ms, &alias)))
+	if (!alias.op ||
+	    !((digest->is_stored && reclaim(&command->receipt, &alias)) || apply(command, &alias)))
 		return r;
 	return alias_write(ledger, alias_digest(digest, &alias));
 }

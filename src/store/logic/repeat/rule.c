@@ -121,6 +121,9 @@ static struct repeat_decision same_content(const struct repeat_facts *it)
 		return row(REASON_RETRY, it->is_open ? REPEAT_JOIN : REPEAT_REPLAY);
 	if (it->is_resumable)
 		return row(REASON_RESUMED, REPEAT_RUN);
+	if (it->request.is_abandoned && (it->is_delivered || it->is_awaited) &&
+	    !it->had_no_effect && it->request.kind != REPEAT_IDEMPOTENT)
+		return row(REASON_ABANDONED, REPEAT_HOLD);
 	if (it->is_renewed && it->is_awaited)
 		return row(REASON_RENEWED_IN_PARALLEL, REPEAT_RUN);
 	if (it->is_pending && is_same)

@@ -55,7 +55,8 @@ struct repeat_facts {
 		enum repeat_kind kind;
 		bool is_tool_call;
 		bool is_retry;	   /* known to belong to that operation */
-		bool is_parallel;  /* arrived while that operation was open */
+		bool is_parallel;  /* arrived before a client had that result */
+		bool is_abandoned; /* its client gave up on it, and may have retried since */
 		bool is_overdue;   /* its wait, or that of a retry before it, has timed out */
 		bool is_confirmed; /* in advance, should that operation hold it */
 		bool is_observed;  /* only report what would stop it */
@@ -103,6 +104,7 @@ enum repeat_reason {
 	REASON_TASK_CREATION,
 	REASON_RETRY,
 	REASON_RESUMED,
+	REASON_ABANDONED,
 	REASON_RENEWED_IN_PARALLEL,
 	REASON_PENDING,
 	REASON_NO_EFFECT,

@@ -175,7 +175,7 @@ static int pass_identical(const struct task_walk *content, struct task_walk *rou
 	it.is_permitted = r > 0 || (is_deleted && route->position == INT64_MAX);
 	if (r < 0 || !repeat_runs(&it))
 		return r < 0 ? r : 0;
-	r = task_mark(route->ledger, is_deleted ? TASK_EVERY_RUN : route->run, op, true);
+	r = task_mark(route->ledger, is_deleted ? TASK_EVERY_RUN : route->run, op, now_of(route));
 	return r < 0 ? r : 1;
 }
 
@@ -312,10 +312,7 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 		earlier->task.obstacle = r > 0 ? TASK_DELETED : TASK_REPLAYABLE;
 	} else {
 		/* A replay to another run leaves the operation's own receipts as they were. */
-		for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++)
-			r = task_is_listed(repeat->task, of) && !earlier->is_delivered
-				    ? task_is_marked(ledger, repeat->task->runs[of].run, op)
-				    : 0;
+		r = task_read_delivery(ledger, repeat->task, op, &earlier->delivered_ms);
 		earlier->is_delivered |= r > 0;
 	}
 	return r < 0 ? r : 0;

@@ -33,6 +33,10 @@ int task_add(struct ledger *ledger, const struct store_command *command);
 /* After a claim that met command->record: fills claim.earlier. */
 int task_describe(struct ledger *ledger, struct store_command *command);
 
+/* 1: a run of `task` (or NULL) got the result of `op`; *delivered_ms is raised to that time. */
+int task_read_delivery(struct ledger *ledger, const struct store_task *task, int64_t op,
+		       int64_t *delivered_ms);
+
 /* The part of a STORE_DELIVERED that concerns receipt.task. */
 int task_receipt(struct ledger *ledger, const struct store_command *command);
 

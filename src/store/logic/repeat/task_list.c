@@ -7,17 +7,32 @@
 /* PostgreSQL takes a lock for each row that a transaction reads. */
 enum { CLAIM_STEPS_MAX = 32, RECEIPT_STEPS_MAX = 3 };
 
-int task_mark(struct ledger *ledger, int64_t run, int64_t op, bool is_set)
+int task_mark(struct ledger *ledger, int64_t run, int64_t op, int64_t at_ms)
 {
-	return alias_write(ledger, alias_task_mark(run, op, &(struct task_mark){op, is_set}));
+	return alias_write(ledger, alias_task_mark(run, op, &(struct task_mark){op, at_ms}));
 }
 
-int task_is_marked(struct ledger *ledger, int64_t run, int64_t op)
+static int task_is_marked(struct ledger *ledger, int64_t run, int64_t op)
 {
 	struct task_mark mark;
 	int r = alias_read(ledger, alias_task_mark(run, op, &mark));
 
-	return r < 0 ? r : mark.is_set != 0;
+	return r < 0 ? r : mark.at_ms != 0;
+}
+
+int task_read_delivery(struct ledger *ledger, const struct store_task *task, int64_t op,
+		       int64_t *delivered_ms)
+{
+	struct task_mark mark = {0};
+	int r = 0;
+
+	for (enum task_kind of = 0; r == 0 && task && !mark.at_ms && of < TASK_KINDS; of++) {
+		if (task_is_listed(task, of))
+			r = alias_read(ledger, alias_task_mark(task->runs[of].run, op, &mark));
+	}
+	if (mark.at_ms > *delivered_ms)
+		*delivered_ms = mark.at_ms;
+	return r < 0 ? r : mark.at_ms != 0;
 }
 
 bool task_is_listed(const struct store_task *task, enum task_kind of)
@@ -260,7 +275,7 @@ static int store_receipt(struct ledger *ledger, const struct store_receipt *rece
 	if (was_read < 0)
 		return was_read;
 	is_read |= was_read && !receipt->is_correction; /* another request of the run got it */
-	r = was_read != is_read ? task_mark(ledger, run, op, is_read) : 0;
+	r = was_read != is_read ? task_mark(ledger, run, op, is_read ? receipt->at_ms : 0) : 0;
 	for (enum task_list kind = 0; r == 0 && kind < LIST_KINDS; kind++) {
 		r = walk_begin(&walk, ledger, receipt->task, of, kind);
 		if (r == 0)
@@ -279,7 +294,7 @@ static int mark_call_writes(struct ledger *ledger, int64_t run, const struct sto
 	for (size_t i = 0; r >= 0 && i < count; i++) {
 		r = ledger_id_of(ledger, id_op(&ids[i]), STR(""), &ids[i]);
 		if (r == 0)
-			r = task_mark(ledger, run, id_op(&ids[i]), true);
+			r = task_mark(ledger, run, id_op(&ids[i]), ledger->now_ms);
 	}
 	return r < 0 ? r : 0;
 }

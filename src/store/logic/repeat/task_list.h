@@ -33,8 +33,7 @@ bool task_is_listed(const struct store_task *task, enum task_kind of);
 /* A creation that is marked for this run no longer counts for any. */
 enum { TASK_EVERY_RUN = 0 };
 
-int task_mark(struct ledger *ledger, int64_t run, int64_t op, bool is_set);
-int task_is_marked(struct ledger *ledger, int64_t run, int64_t op); /* 1, 0 or a failure */
+int task_mark(struct ledger *ledger, int64_t run, int64_t op, int64_t at_ms);
 
 /* May the claim send `record`? Other settings would skip its rules, and a drawn key is not its. */
 bool task_may_resume(const struct store_command *claim, const struct store_operation *record);

@@ -45,6 +45,10 @@ static const struct {
 	{REASON_TASK_CREATION, REPLAY, REPLAY, REPLAY, {CREATION, .is_other_caller = true}},
 	{REASON_RETRY, REPLAY, REPLAY, REPLAY, {DELIVERED, .request.is_retry = true}},
 	{REASON_RESUMED, RUN, RUN, RUN, {DELIVERED, .is_resumable = true}},
+	{REASON_ABANDONED, RUN, HOLD, HOLD,
+	 {DELIVERED, .is_similar = true, .request.is_abandoned = true}},
+	{REASON_ABANDONED, RUN, HOLD, HOLD,
+	 {.is_renewed = true, .is_awaited = true, .request.is_abandoned = true}},
 	{REASON_RENEWED_IN_PARALLEL, RUN, RUN, RUN, {.is_renewed = true, .is_awaited = true}},
 	{REASON_PENDING, JOIN, JOIN, JOIN,
 	 {.is_open = true, .is_pending = true, .is_stale = true, .is_foreign = true}},
@@ -146,6 +150,7 @@ static struct repeat_facts sample(uint64_t *random)
 		&it.request.is_retry,
 		&it.request.is_parallel,
 		&it.request.is_overdue,
+		&it.request.is_abandoned,
 	};
 
 	for (size_t i = 0; i < sizeof(facts) / sizeof(facts[0]); i++) {
