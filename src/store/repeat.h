@@ -52,6 +52,7 @@ static inline int64_t store_waiter_id(int64_t until_ms, uint32_t random)
 struct store_repeat {
 	enum store_match match;
 	int64_t window_ms;
+	int64_t other_writes;	   /* for an idempotent tool call: those in progress in its scope */
 	struct str call_id;	   /* or empty */
 	bool binds_call_id;	   /* also to an operation that this claim did not make */
 	struct operation_id named; /* with MATCH_CONTENT: confirmed in advance; or zero */

@@ -157,6 +157,24 @@ static void before_step(struct request *request)
 		mcp_write_set_key(call, request->token);
 }
 
+/* An older write that is still in progress may overwrite what an idempotent call sets. */
+static int before_claim(struct request *request)
+{
+	const struct mcp_call *call = request->owner;
+
+	if (request->input.repeat_kind != REPEAT_IDEMPOTENT)
+		return mcp_task_before_claim(request);
+	list_for_each_entry (const struct mcp_call, other, &call->session->hub->writes,
+			     write_link) {
+		if (other->request->step < STEP_ANSWER &&
+		    other->request->input.repeat.scope == request->input.repeat.scope &&
+		    str_equal(other->request->account, request->account) &&
+		    !hash_equal(&other->request->fingerprint, &request->fingerprint))
+			request->command.claim.repeat.other_writes++;
+	}
+	return 0;
+}
+
 /* A restarted task confirms a failed call to finish it, so its creations must be replayed. */
 bool mcp_write_is_confirmed(const struct mcp_call *call)
 {
@@ -220,7 +238,7 @@ static const struct face face = {
 	.collect = flow_wake_soon,
 	.check = start_check,
 	.write_lines = write_lines,
-	.before_claim = mcp_task_before_claim,
+	.before_claim = before_claim,
 	.repeat_facts = mcp_repeat_facts,
 	.on_wait = on_wait,
 	.answer = answer,

@@ -103,12 +103,12 @@ struct alias alias_claim(const struct store_command *claim, enum alias_kind kind
 			 struct request_alias *record)
 {
 	bool is_by_content = kind == ALIAS_IDENTICAL || kind == ALIAS_CALL || kind == ALIAS_SERVER;
-	bool has_delivery = kind != ALIAS_CALL && kind != ALIAS_SCOPE && kind != ALIAS_GROUP;
+	bool uses_column = kind != ALIAS_CALL && kind != ALIAS_GROUP;
+	int64_t *column = kind == ALIAS_SCOPE ? &record->open_writes : &record->delivered_ms;
 
-	return (struct alias){is_by_content ? name_by_content(claim, kind)
-					    : name_in_scope(claim, kind),
-			      {&record->op, has_delivery ? &record->delivered_ms : NULL,
-			       &record->scope, &record->connection}};
+	return (struct alias){
+		is_by_content ? name_by_content(claim, kind) : name_in_scope(claim, kind),
+		{&record->op, uses_column ? column : NULL, &record->scope, &record->connection}};
 }
 
 struct alias alias_digest(const struct store_digest *digest, struct request_alias *record)

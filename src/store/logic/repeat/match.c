@@ -148,6 +148,7 @@ static int put_alias(struct ledger *ledger, const struct store_command *command,
 		.op = id_op(&command->record->id),
 		.scope = repeat->scope,
 		.connection = repeat->connection,
+		.open_writes = repeat->other_writes + 1,
 	};
 
 	return claim_has_alias(command, kind)

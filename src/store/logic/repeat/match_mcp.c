@@ -125,6 +125,7 @@ static int check_followed(struct ledger *ledger, struct store_command *command,
 	struct request_alias newest;
 	int r = match_read(ledger, command, kind, &newest);
 
+	command->claim.earlier.is_overlapped |= newest.open_writes > 1;
 	return r == 0 ? match_followed(ledger, command, kind, newest.op) : r;
 }
 
