@@ -44,6 +44,7 @@ static void crash_gateway(void *unused)
 		return;
 	trace("fault", "the gateway is killed");
 	count("fault: crash");
+	note_lost_receipts(store_unsaved_receipts_since());
 	gateway_crash();
 	note_for_all_writes(GATEWAY_FAILED);
 	world.is_gateway_down = true;

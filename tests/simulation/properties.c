@@ -27,6 +27,7 @@ static const char discarded[] = "limit: the client fails just after receiving (w
 static const char undelivered[] =
 	"limit: a result that no client got is replayed (without-keys.md)";
 
+static const char lost_receipt[] = "limit: a crash just after a response (concepts.md)";
 static const char tool_error[] = "limit: a task does not remember a tool's error (mcp.md)";
 static const char resolved[] = "limit: a task cannot replay a resolved creation (run.md)";
 static const char short_settle[] = "limit: the clock is set forward before a restart (concepts.md)";
@@ -170,8 +171,16 @@ void check_against_direct(const struct write *write, const struct write *direct)
 		count("writes with fewer duplicates than without the gateway");
 }
 
+void note_lost_receipts(int64_t since)
+{
+	world.has_lost_receipts = since <= now();
+	for (int i = 0; i < world.effect_count; i++)
+		world.effects[i].has_lost_receipt |= world.effects[i].delivered >= since;
+}
+
 bool check_success(const struct client *client, struct effect *effect)
 {
+	bool had_lost_receipt;
 	int64_t delivered;
 
 	if (!effect || effect->write != client->write) {
@@ -180,6 +189,8 @@ bool check_success(const struct client *client, struct effect *effect)
 	}
 	delivered = effect->delivered;
 	effect->delivered = now();
+	had_lost_receipt = effect->has_lost_receipt;
+	effect->has_lost_receipt = world.is_gateway_down && world.has_lost_receipts;
 	if (client->write->route->kind == IDEMPOTENT) {
 		if (effect->overwritten && effect->overwritten < client->step_began)
 			violate(false_success,
@@ -190,6 +201,8 @@ bool check_success(const struct client *client, struct effect *effect)
 		return true;
 	if (delivered <= (route_is_creation(client->write->route) ? client->run_began : 0))
 		allow(undelivered);
+	else if (had_lost_receipt && (client->kind->calls_tools || client->has_task))
+		allow(lost_receipt);
 	else if (excuse_by_task(client->write))
 		allow(excuse_by_task(client->write));
 

@@ -62,6 +62,7 @@ struct effect {
 	const struct line *result_of; /* the step that the client finished with it; or NULL */
 	int run, ordinal;	      /* of the client and the step, at that time */
 	int64_t delivered;	      /* as a success, and not only quoted or looked up; or 0 */
+	bool has_lost_receipt;	      /* a crash came before its last delivery was recorded */
 };
 
 /* A response, in terms that HTTP and MCP share. */
@@ -125,6 +126,7 @@ struct counters {
 extern struct world {
 	const struct script *script;
 	bool has_gateway, is_gateway_down, is_upstream_unreachable;
+	bool has_lost_receipts; /* in the last crash */
 	struct client clients[CLIENTS_MAX];
 	struct step_state steps[LINES_MAX];
 	struct write writes[LINES_MAX];
@@ -227,6 +229,7 @@ enum incident {
 	GATEWAY_FAILED
 };
 void note_incident(struct write *write, enum incident incident);
+void note_lost_receipts(int64_t since);
 void check_effect(const struct effect *effect);
 void check_reply(const struct client *client, const struct reply *reply);
 /* False: the effect does not finish the step. */

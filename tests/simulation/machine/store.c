@@ -23,6 +23,8 @@ static struct store_thread {
 	int64_t busy_until, locked_until;
 	const struct store_command *locked;
 	bool is_for_request; /* the transaction is more than housekeeping */
+	int receipts;	     /* that are submitted, and not known to be stored */
+	int64_t receipts_since;
 } thread;
 
 static void step(void *unused)
@@ -102,11 +104,22 @@ int __wrap_committer_start(struct engine *engine, const struct env *env, struct 
 	return 0;
 }
 
+static bool is_read_receipt(const struct store_command *command)
+{
+	return command->kind == STORE_DELIVERED && command->receipt.kind == STORE_RECEIPT_READ;
+}
+
+int64_t store_unsaved_receipts_since(void)
+{
+	return thread.receipts ? thread.receipts_since : INT64_MAX;
+}
+
 static void deliver(void *argument)
 {
 	struct detour *detour = argument;
 	struct store_command *command = detour->inbox.answered;
 
+	thread.receipts -= is_read_receipt(command) && command->result >= 0;
 	command->home = detour->home;
 	command->next = detour->home->answered;
 	detour->home->answered = command;
@@ -127,6 +140,8 @@ static void submit(void *command)
 
 void __wrap_store_submit(struct store *store, struct store_command *command)
 {
+	if (is_read_receipt(command) && command->result >= 0 && thread.receipts++ == 0)
+		thread.receipts_since = now();
 	if (command->done) {
 		struct detour *detour = scratch(sizeof(*detour));
 
