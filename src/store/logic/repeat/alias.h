@@ -54,7 +54,7 @@ struct alias alias_digest(const struct store_digest *digest, struct request_alia
 struct last_write {
 	int64_t op;
 	int64_t bypassed_ms; /* when a later write went there without a claim; or 0 */
-	int64_t older_op;    /* the older operation whose receipt came last since then; or 0 */
+	int64_t older_op;    /* an older operation that may have ended after its claim; or 0 */
 };
 struct alias alias_last_write(struct hash upstream, struct last_write *record);
 /* The `upstream` that release 0.3.0 stored. */

@@ -38,9 +38,15 @@ int receipts_begin(struct ledger *ledger, const struct store_command *claim)
 	const struct store_digests *digests = claim->claim.repeat.digests;
 	struct request_alias alias = {.op = id_op(&claim->record->id),
 				      .waiter = first_waiter(claim)};
-	struct last_write last = {.op = alias.op};
-	int r = alias_write(ledger, alias_last_write(digests->upstream, &last));
+	struct last_write last = {0};
+	int r = 0;
 
+	/* The previous write may still overwrite this one, and has no receipt until it ends. */
+	if (claim->claim.blocking.kind == BLOCKING_IDEMPOTENT)
+		r = alias_read(ledger, alias_last_write(digests->upstream, &last));
+	last = (struct last_write){.op = alias.op, .older_op = last.op != alias.op ? last.op : 0};
+	if (r == 0)
+		r = alias_write(ledger, alias_last_write(digests->upstream, &last));
 	for (size_t i = 0; r == 0 && i < digests->count; i++) {
 		if (digests->of_request[i].is_stored)
 			r = alias_write(ledger, alias_digest(&digests->of_request[i], &alias));
