@@ -142,6 +142,8 @@ int64_t trap_spring(enum trap trap);
 
 /* When the last fault of a trap ended, or will end. */
 int64_t traps_active_until(void);
+/* INT64_MAX: it is not active. */
+int64_t trap_active_since(enum trap trap);
 
 /* gateway.c */
 

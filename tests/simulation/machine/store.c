@@ -111,7 +111,9 @@ static bool is_read_receipt(const struct store_command *command)
 
 int64_t store_unsaved_receipts_since(void)
 {
-	return thread.receipts ? thread.receipts_since : INT64_MAX;
+	int64_t unsubmitted = trap_active_since(TRAP_STALL_AFTER_WRITE);
+
+	return thread.receipts ? MIN(thread.receipts_since, unsubmitted) : unsubmitted;
 }
 
 static void deliver(void *argument)

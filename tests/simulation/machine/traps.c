@@ -14,6 +14,7 @@ static const char *const descriptions[TRAP_COUNT] = {
 
 static struct {
 	int duration_ms, passes_to_skip;
+	int64_t sprang, ends;
 
 } traps[TRAP_COUNT];
 static int64_t active_until;
@@ -38,9 +39,16 @@ int64_t trap_spring(enum trap trap)
 		return 0;
 	trace("fault", "%s (%d ms)", descriptions[trap], traps[trap].duration_ms);
 	traps[trap].duration_ms = 0;
+	traps[trap].sprang = now();
+	traps[trap].ends = now() + duration;
 
 	active_until = MAX(active_until, now() + duration);
 	return duration;
+}
+
+int64_t trap_active_since(enum trap trap)
+{
+	return now() < traps[trap].ends ? traps[trap].sprang : INT64_MAX;
 }
 
 int64_t traps_active_until(void)
