@@ -278,6 +278,12 @@ static bool advises(const struct reply *reply, const char *advice)
 	return str_equal(reply->advice, str_from(advice));
 }
 
+static void retry_with_new_key(struct client *client)
+{
+	state_of(client)->key_version++;
+	client_retry(client, 0);
+}
+
 static void follow_advice(struct client *client, const struct reply *reply)
 {
 	int64_t wait = (int64_t)reply->after_s * SECOND / (client->line->option[PATIENT] ? 1 : 4);
@@ -286,8 +292,7 @@ static void follow_advice(struct client *client, const struct reply *reply)
 	bool is_harmless = client->step->route->kind <= IDEMPOTENT;
 
 	if (advises(reply, "new_key") || (is_final_error && is_harmless)) {
-		state_of(client)->key_version++;
-		client_retry(client, 0);
+		retry_with_new_key(client);
 	} else if (is_final_error && (has_key || client->kind->calls_tools)) {
 		operator_call(client);
 	} else if (!reply->advice.len || advises(reply, "wait") || advises(reply, "same_key")) {
@@ -323,5 +328,5 @@ void client_receive(struct client *client, const struct reply *reply)
 	else if (check_success(client, reply->effect))
 		client_finish_step(client, reply->effect);
 	else if (!confirm(client))
-		client_retry(client, 0);
+		retry_with_new_key(client);
 }
