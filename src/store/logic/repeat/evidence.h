@@ -46,7 +46,7 @@ int receipts_permit(struct ledger *ledger, struct store_command *command);
 int receipts_find_permit(struct ledger *ledger, const struct store_command *claim,
 			 const struct operation_id *id);
 
-/* Takes an unused one for a task's `run`, or with PERMIT_USED from every task. 0; STORE_ABSENT. */
+/* Takes an unused one for a task's `run`, or ends any with PERMIT_USED. 0; STORE_ABSENT. */
 enum { PERMIT_USED = 2 }; /* the digest of a run is odd */
 int receipts_take_permit(struct ledger *ledger, int64_t op, int64_t run);
 

@@ -204,7 +204,6 @@ int receipts_store(struct ledger *ledger, const struct store_command *command)
 	return r;
 }
 
-/* It is used once, because the repeat then takes over the operation's other aliases. */
 int receipts_permit(struct ledger *ledger, struct store_command *command)
 {
 	const struct operation_id *id = &command->operation.id;
@@ -227,7 +226,7 @@ int receipts_find_permit(struct ledger *ledger, const struct store_command *clai
 	struct repeat_permit permit;
 	int r = alias_read(ledger, alias_permit(id, &permit));
 
-	if (r != 0 || (permit.op && (!permit.taken_by || permit.taken_by == PERMIT_USED)))
+	if (r != 0 || (permit.op && !permit.taken_by))
 		return r;
 	for (enum task_kind of = 0; permit.op && task && of < TASK_KINDS; of++) {
 		if (permit.taken_by == task->runs[of].run)
@@ -244,7 +243,7 @@ int receipts_take_permit(struct ledger *ledger, int64_t op, int64_t run)
 
 	if (r == 0)
 		r = alias_read(ledger, alias_permit(&id, &permit));
-	if (r != 0 || !permit.op || permit.taken_by)
+	if (r != 0 || !permit.op || (permit.taken_by && run != PERMIT_USED))
 		return r != 0 ? r : STORE_ABSENT;
 	permit.taken_by = run;
 	return alias_write(ledger, alias_permit(&id, &permit));
