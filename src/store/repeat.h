@@ -34,6 +34,7 @@ struct store_digests {
 	struct hash upstream;	     /* of any write that comes between a request and its retry */
 	struct hash former_upstream; /* the same, as release 0.3.0 stored it */
 	bool is_one_user; /* a variant counts even if this very request was seen before */
+	int64_t gateway;  /* a digest of the id of this process */
 	size_t count;
 	struct store_digest of_request[STORE_DIGESTS_MAX];
 };
@@ -118,6 +119,7 @@ struct store_earlier {
 	bool is_followed;	   /* by another write; not set with FOUND_BY_KEY */
 	bool is_overlapped;	   /* a write that was claimed before it ended after that claim */
 	bool is_awaited;	   /* by another waiter */
+	bool may_be_orphaned;	   /* that waiter is in another process, which may have stopped */
 	bool is_unsure;		   /* see STORE_RECEIPT_UNSURE */
 	bool is_late; /* a successful claim: it passed a completed one after the window */
 	struct operation_id lost;     /* STORE_REUSED: identical, and no client has its result */

@@ -319,6 +319,7 @@ static int make_digests(struct request *request)
 	if (keyless && keyless->receipt.waiter) {
 		if (request_digests_add(request, digests) != 0)
 			return FAIL_MEMORY;
+		digests->gateway = hash_number(str_from(request->worker->gate->id));
 		keyless->digests = *digests;
 	}
 	request->input.repeat.digests = digests;
@@ -372,6 +373,7 @@ void keyless_repeat_facts(const struct request *request, struct repeat_facts *it
 	const struct store_operation *earlier = &request->command.operation;
 
 	it->is_renewed = is_renewed(request);
+	it->may_be_orphaned = request->command.claim.earlier.may_be_orphaned;
 	it->is_similar |= keyless_has_doubtful_key(request) && !it->is_delivered;
 	it->is_partial = earlier->state != STATE_COMPLETED || !earlier->answer.is_kept ||
 			 http_line_value(earlier->answer.headers, STR(REPEAT_OMITTED_HEADER)).len;

@@ -113,8 +113,9 @@ struct alias alias_claim(const struct store_command *claim, enum alias_kind kind
 
 struct alias alias_digest(const struct store_digest *digest, struct request_alias *record)
 {
-	return (struct alias){digest->hash,
-			      {&record->op, &record->delivered_ms, .connection = &record->waiter}};
+	return (struct alias){
+		digest->hash,
+		{&record->op, &record->delivered_ms, &record->gateway, &record->waiter}};
 }
 
 struct alias alias_last_write(struct hash upstream, struct last_write *record)

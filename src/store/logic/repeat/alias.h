@@ -29,8 +29,8 @@ struct request_alias {
 	int64_t op;
 	int64_t delivered_ms;	   /* when a client first got its result; or 0 */
 	int64_t scope, connection; /* alias_claim() only: as in store_repeat */
-	int64_t waiter;		   /* alias_digest() only: who waits for it (receipts.c); or 0 */
 	int64_t open_writes;	   /* ALIAS_SCOPE only: in progress at its claim, with itself */
+	int64_t waiter, gateway;   /* alias_digest() only: who waits for it, and where; or 0 */
 };
 
 /* The numbers are part of stored names. */

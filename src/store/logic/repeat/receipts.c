@@ -37,7 +37,8 @@ int receipts_begin(struct ledger *ledger, const struct store_command *claim)
 {
 	const struct store_digests *digests = claim->claim.repeat.digests;
 	struct request_alias alias = {.op = id_op(&claim->record->id),
-				      .waiter = first_waiter(claim)};
+				      .waiter = first_waiter(claim),
+				      .gateway = digests->gateway};
 	struct last_write last = {0};
 	int r = 0;
 
@@ -80,6 +81,7 @@ static int take_over(struct ledger *ledger, const struct store_repeat *repeat, i
 			continue;
 		is_identical = true;
 		alias.waiter = repeat->waiter;
+		alias.gateway = repeat->digests->gateway;
 		r = alias_write(ledger, alias_digest(digest, &alias));
 	}
 	return r;
@@ -103,6 +105,9 @@ int receipts_attend(struct ledger *ledger, struct store_command *claim)
 			continue;
 		is_newest = true;
 		earlier->delivered_ms = alias.delivered_ms;
+		/* Gateways that serve one database must trust each other's waiters. */
+		if (!ledger->engine.is_shared || repeat->digests->is_one_user)
+			earlier->may_be_orphaned |= alias.gateway != repeat->digests->gateway;
 		is_unsure |= alias.waiter == WAITER_UNSURE;
 		if (is_waiter(&alias, repeat->waiter))
 			is_own = true;

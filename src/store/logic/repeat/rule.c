@@ -49,7 +49,7 @@ static enum repeat_verdict similar_verdict(const struct repeat_facts *it)
 {
 	bool has_moved_on = it->is_followed && it->request.kind != REPEAT_GUARDED;
 
-	if (it->is_awaited && !it->request.is_tool_call)
+	if (it->is_awaited && !it->may_be_orphaned && !it->request.is_tool_call)
 		return REPEAT_RUN;
 	if (it->is_delivered)
 		return it->may_be_unread && !has_moved_on ? REPEAT_HOLD : REPEAT_RUN;
@@ -124,7 +124,7 @@ static struct repeat_decision same_content(const struct repeat_facts *it)
 	if (it->request.is_abandoned && (it->is_delivered || it->is_awaited) &&
 	    !it->had_no_effect && it->request.kind != REPEAT_IDEMPOTENT)
 		return row(REASON_ABANDONED, REPEAT_HOLD);
-	if (it->is_renewed && it->is_awaited)
+	if (it->is_renewed && it->is_awaited && !it->may_be_orphaned)
 		return row(REASON_RENEWED_IN_PARALLEL, REPEAT_RUN);
 	if (it->is_pending && is_same)
 		return row(REASON_PENDING, REPEAT_JOIN);

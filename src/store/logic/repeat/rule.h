@@ -29,13 +29,14 @@ struct repeat_facts {
 	bool is_partial;    /* a replay would give less than a complete success */
 
 	/* its client */
-	bool is_delivered;   /* a client was sent its result */
-	bool is_past_window; /* it has ended, and that delivery is older than the repeat window */
-	bool may_be_unread;  /* it is unclear whether a client got its result */
-	bool is_awaited;     /* another request in progress gets its result */
-	bool is_connected;   /* the connection that made it is still open */
-	bool is_promised;    /* it was queued, and no client has fetched its result */
-	bool is_recovered;   /* it was unknown, and no client has fetched its result */
+	bool is_delivered;    /* a client was sent its result */
+	bool is_past_window;  /* it has ended, and that delivery is older than the repeat window */
+	bool may_be_unread;   /* it is unclear whether a client got its result */
+	bool is_awaited;      /* another request in progress gets its result */
+	bool may_be_orphaned; /* that request's gateway may have stopped */
+	bool is_connected;    /* the connection that made it is still open */
+	bool is_promised;     /* it was queued, and no client has fetched its result */
+	bool is_recovered;    /* it was unknown, and no client has fetched its result */
 
 	/* how it relates to this request */
 	bool has_business_key; /* the same as this request */
