@@ -56,7 +56,7 @@ struct store_repeat {
 	int64_t other_writes;	   /* for an idempotent tool call: those in progress in its scope */
 	struct str call_id;	   /* or empty */
 	bool binds_call_id;	   /* also to an operation that this claim did not make */
-	struct operation_id named; /* with MATCH_CONTENT: confirmed in advance; or zero */
+	struct operation_id named; /* with MATCH_CONTENT or MATCH_KEY: confirmed; or zero */
 
 	/* Digests; 0: none. */
 	int64_t server;	     /* of a run's or wrapper's claim; a server may have many scopes */

@@ -104,8 +104,8 @@ static bool confirm(struct client *client)
 	struct str tool = str_after(client->reply.text, STR("call the tool "));
 
 	tool.len = str_find(tool, ' ');
-	if (!tool.len || client->step->option[KEY])
-		return false; /* a program with keys leaves that to the operator */
+	if (!tool.len)
+		return false;
 	call_tool(client, tool, text_of("\"operation\":\"%.*s\"", STR_ARG(client->reply.operation)),
 		  STR(""));
 	return true;

@@ -89,7 +89,8 @@ void mcp_confirm_remember(struct mcp_call *call)
 	struct mcp_repeats *repeats = &call->session->repeats;
 	const struct request_result *result = &call->request->result;
 	bool is_replay = result->problem.problem != PROBLEM_POSSIBLE_REPEAT;
-	struct str arguments = call->request->input.body;
+	const struct store_task *task = call->request->input.repeat.task;
+	struct str arguments = call->request->input.body, key = STR("null");
 	struct mcp_held *held;
 
 	if (is_replay && mcp_confirm_find(call->session, &result->id)) {
@@ -108,8 +109,11 @@ void mcp_confirm_remember(struct mcp_call *call)
 	buf_init(&held->params, HELD_BYTES_MAX);
 	if (call->own || arguments.len > HELD_BYTES_MAX)
 		return;
-	buf_printf(&held->params, "{\"name\":%.*s,\"arguments\":%.*s}",
-		   STR_ARG(SPAN_AT(call->message.params, "name")), STR_ARG(arguments));
+	if (task && task->key && task->key != hash_number(call->request->token))
+		key = span_quote(&call->editor, call->request->input.token);
+	buf_printf(&held->params, "{\"name\":%.*s,\"arguments\":%.*s,\"key\":%.*s}",
+		   STR_ARG(SPAN_AT(call->message.params, "name")), STR_ARG(arguments),
+		   STR_ARG(key));
 }
 
 static bool respond(struct mcp_call *call, struct str result, const char *text)
@@ -123,12 +127,16 @@ static void become(struct mcp_call *call, struct str held, struct str id)
 {
 	struct editor *editor = &call->editor;
 	struct str arguments = SPAN_AT(held, "arguments"), line = call->message.text;
+	struct str key = SPAN_AT(held, "key");
 	struct buf headers;
 
 	arguments = span_put(editor, arguments, SPAN_PATH(MCP_ARGUMENT_OPERATION), id);
 	arguments = span_put(editor, arguments, SPAN_PATH(MCP_ARGUMENT_RETRY), STR("\"again\""));
 	line = span_put(editor, line, SPAN_PATH("params", "name"), SPAN_AT(held, "name"));
 	line = span_put(editor, line, SPAN_PATH("params", "arguments"), arguments);
+	if (mcp_is_given(key)) /* a retry of the held call must find the confirmed one */
+		line = span_put(editor, line, SPAN_PATH("params", "_meta", "io.counterfoil/token"),
+				key);
 	mcp_message_split(line, &call->message);
 	call->tool = span_text(editor, SPAN_AT(held, "name"));
 	call->is_confirmed_by_tool = true;

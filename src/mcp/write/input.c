@@ -108,9 +108,13 @@ static void read_identity(struct mcp_call *call, struct str meta, struct str arg
 	struct request_input *input = &call->request->input;
 	char random[MCP_OWN_ID_SIZE];
 
-	input->repeat.match = MATCH_KEY;
-	if (read_key(call, meta))
+	if (read_key(call, meta)) { /* only a task can hold it */
+		if (!span_is(SPAN_AT(arguments, MCP_ARGUMENT_RETRY), "again") ||
+		    !read_retry(call, arguments))
+			input->repeat.named = call->session->repeats.confirmed;
+		input->repeat.match = MATCH_KEY;
 		return;
+	}
 	mcp_session_new_id(call->session, random);
 	input->token = span_text(&call->editor, str_from(random));
 	if (read_retry(call, arguments))
