@@ -12,7 +12,7 @@ const SHOWN = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
 
 function known(operation) {
-	const notes = (operation.attempts ?? []).filter((attempt) => attempt.note);
+	const notes = (operation.attempts ?? []).filter((attempt) => attempt.note && attempt.outcome !== 'refused');
 	const last = notes[notes.length - 1];
 
 	return [

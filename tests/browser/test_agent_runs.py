@@ -6,6 +6,7 @@ import pytest
 from harness.mcp import SERVER, Host, operation, outcome
 from harness.run import Shell
 from harness.upstream import answer, drop
+from harness.waiting import eventually
 
 
 @pytest.mark.slow
@@ -24,6 +25,18 @@ def test_run_leads_to_its_operations(page, gate, tmp_path):
     page.driver.execute_script("document.querySelector('main tbody a').click()")
     page.wait_text('/mail/work')
     assert '/mail/plan' not in page.text
+
+
+def test_held_call_is_shown_with_its_reason(page, gate, tmp_path, request):
+    host = Host(tmp_path)
+    request.addfinalizer(host.stop)
+    client = host.connect('--name', 'mail', '--data', gate.data)
+    first, second = client.call('create_issue'), client.call('create_issue')
+    assert outcome(second) == 'possible-repeat'
+    eventually(lambda: 'repeat rule' in host.run('op', 'show', operation(first)['id'], '--data', gate.data).stdout)
+    page.use_link()
+    page.open(f'operations/{operation(first)["id"]}')
+    page.wait_text('held by the repeat rule: delivered')
 
 
 @pytest.mark.slow

@@ -48,6 +48,9 @@ void request_note(struct request *request, enum delivery delivery)
 	*attempt = request_attempt(request);
 	attempt->outcome = request->result.outcome;
 	attempt->delivered = delivery;
+	if (request->repeat.decision.verdict == REPEAT_HOLD)
+		attempt->note = arena_printf(request->mem, "held by the repeat rule: %s",
+					     repeat_reason_name(request->repeat.decision.reason));
 	if (request->result.has_operation &&
 	    !str_equal(request->token, request->command.operation.token))
 		attempt->token = request->token;

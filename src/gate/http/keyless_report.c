@@ -370,10 +370,13 @@ static void end_line(const struct request *request, struct log_line *line)
 
 static void log_repeat(const struct request *request, const struct keyless_repeat *repeat)
 {
+	const struct repeat_decision *decision =
+		repeat->is_observed ? &request->repeat.observed : &request->repeat.decision;
 	struct log_line line;
 
 	begin_line(request, repeat->is_observed ? "repeat-observed" : "repeat-stopped", &line);
 	log_text(&line, "result", keyless_result_name(repeat->result));
+	log_text(&line, "reason", repeat_reason_name(decision->reason));
 	log_id(&line, "earlier", &repeat->earlier);
 	if (repeat->is_observed && request->result.has_operation)
 		log_id(&line, "operation", &request->result.id);

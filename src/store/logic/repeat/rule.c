@@ -182,3 +182,11 @@ struct repeat_decision repeat_decide(const struct repeat_facts *it)
 		return row(REASON_CONFIRMED, REPEAT_RUN);
 	return found;
 }
+
+const char *repeat_reason_name(enum repeat_reason reason)
+{
+#define NAME(constant, name) [constant] = (name),
+	static const char *const names[] = {"none", REPEAT_REASONS(NAME)};
+
+	return names[reason];
+}

@@ -90,45 +90,49 @@ enum repeat_verdict {
 };
 
 /* The rows of docs/reference/repeat-rule.md. */
-enum repeat_reason {
-	REASON_WINDOW_PASSED = 1,
-	REASON_BUSINESS_KEY,
-	REASON_PERMITTED,
-	REASON_SHARED_KEY,
-	REASON_SAME_CALLER,
-	REASON_SAME_USER,
-	REASON_OTHER_ACCOUNT,
-	REASON_TASK_NO_CREATION,
-	REASON_TASK_OBSTACLE,
-	REASON_TASK_RESERVED,
-	REASON_TASK_UNKNOWN,
-	REASON_TASK_CREATION,
-	REASON_RETRY,
-	REASON_RESUMED,
-	REASON_ABANDONED,
-	REASON_RENEWED_IN_PARALLEL,
-	REASON_PENDING,
-	REASON_NO_EFFECT,
-	REASON_LATE,
-	REASON_IDEMPOTENT,
-	REASON_SIMILAR,
-	REASON_ELSEWHERE,
-	REASON_UNKNOWN,
-	REASON_RUNNING,
-	REASON_FOLLOWED,
-	REASON_MAYBE_LOST,
-	REASON_UNFETCHED,
-	REASON_LOST,
-	REASON_RENEWED,
-	REASON_UNSCOPED,
-	REASON_PARALLEL,
-	REASON_AFTER_WRITE,
-	REASON_UNREAD,
-	REASON_AFTER_ERROR,
-	REASON_DELIVERED,
-	REASON_OTHER_CALLER,
-	REASON_CONFIRMED,
-};
+#define REPEAT_REASONS(ROW)                                                                        \
+	ROW(REASON_WINDOW_PASSED, "window_passed")                                                 \
+	ROW(REASON_BUSINESS_KEY, "business_key")                                                   \
+	ROW(REASON_PERMITTED, "permitted")                                                         \
+	ROW(REASON_SHARED_KEY, "shared_key")                                                       \
+	ROW(REASON_SAME_CALLER, "same_caller")                                                     \
+	ROW(REASON_SAME_USER, "same_user")                                                         \
+	ROW(REASON_OTHER_ACCOUNT, "other_account")                                                 \
+	ROW(REASON_TASK_NO_CREATION, "task_no_creation")                                           \
+	ROW(REASON_TASK_OBSTACLE, "task_obstacle")                                                 \
+	ROW(REASON_TASK_RESERVED, "task_reserved")                                                 \
+	ROW(REASON_TASK_UNKNOWN, "task_unknown")                                                   \
+	ROW(REASON_TASK_CREATION, "task_creation")                                                 \
+	ROW(REASON_RETRY, "retry")                                                                 \
+	ROW(REASON_RESUMED, "resumed")                                                             \
+	ROW(REASON_ABANDONED, "abandoned")                                                         \
+	ROW(REASON_RENEWED_IN_PARALLEL, "renewed_in_parallel")                                     \
+	ROW(REASON_PENDING, "pending")                                                             \
+	ROW(REASON_NO_EFFECT, "no_effect")                                                         \
+	ROW(REASON_LATE, "late")                                                                   \
+	ROW(REASON_IDEMPOTENT, "idempotent")                                                       \
+	ROW(REASON_SIMILAR, "similar")                                                             \
+	ROW(REASON_ELSEWHERE, "elsewhere")                                                         \
+	ROW(REASON_UNKNOWN, "unknown")                                                             \
+	ROW(REASON_RUNNING, "running")                                                             \
+	ROW(REASON_FOLLOWED, "followed")                                                           \
+	ROW(REASON_MAYBE_LOST, "maybe_lost")                                                       \
+	ROW(REASON_UNFETCHED, "unfetched")                                                         \
+	ROW(REASON_LOST, "lost")                                                                   \
+	ROW(REASON_RENEWED, "renewed")                                                             \
+	ROW(REASON_UNSCOPED, "unscoped")                                                           \
+	ROW(REASON_PARALLEL, "parallel")                                                           \
+	ROW(REASON_AFTER_WRITE, "after_write")                                                     \
+	ROW(REASON_UNREAD, "unread")                                                               \
+	ROW(REASON_AFTER_ERROR, "after_error")                                                     \
+	ROW(REASON_DELIVERED, "delivered")                                                         \
+	ROW(REASON_OTHER_CALLER, "other_caller")                                                   \
+	ROW(REASON_CONFIRMED, "confirmed")
+
+#define REPEAT_REASON_CONSTANT(constant, name) constant,
+enum repeat_reason { REASON_NONE, REPEAT_REASONS(REPEAT_REASON_CONSTANT) };
+
+const char *repeat_reason_name(enum repeat_reason reason);
 
 struct repeat_decision {
 	enum repeat_reason reason;

@@ -34,6 +34,7 @@ def test_repeat_runs_and_is_reported(on, gate, result):
     assert_ran(repeat)
     report, = eventually(lambda: reports(client))
     assert (report['result'], report['operation']) == (result, repeat.operation)
+    assert report['reason'] == {'replayed': 'lost', 'held': 'delivered'}.get(result, result)
     assert gate.operation(report['earlier'], client.account)['id'] != repeat.operation
     assert client.effects == 2 and sample(gate, metric) == before + 1
     if result == 'running':
