@@ -82,6 +82,20 @@ static void resolve(struct inquiry *inquiry, struct str operation, int step)
 	    NULL);
 }
 
+static void note_permit(const struct write *allowed)
+{
+	for (struct client *other = world.clients; other < world.clients + world.client_count;
+	     other++) {
+		struct write *write = other->write;
+
+		if (write && write != allowed && write->route == allowed->route &&
+		    write->item == allowed->item) {
+			write->permit_for = allowed;
+			note_incident(write, PERMIT_SHARED);
+		}
+	}
+}
+
 /* No operation is open, so the upstream shows for certain whether the client has its effect. */
 static void conclude(struct inquiry *inquiry)
 {
@@ -98,6 +112,7 @@ static void conclude(struct inquiry *inquiry)
 	if (client->reply.advice.len && inquiry->candidate.len) {
 		trace("operator", "allows a repeat of %s", client->write->name);
 		count("operator: allows a repeat");
+		note_permit(client->write);
 		client->permitted = text_of("%.*s %.*s", STR_ARG(client->permitted),
 					    STR_ARG(inquiry->candidate));
 		ask(inquiry, text_of("/%.*s/repeat", STR_ARG(inquiry->candidate)),

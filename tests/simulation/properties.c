@@ -28,6 +28,8 @@ static const char undelivered[] =
 	"limit: a result that no client got is replayed (without-keys.md)";
 
 static const char lost_receipt[] = "limit: a crash just after a response (concepts.md)";
+static const char no_wait[] = "limit: a client closes at once, then changes its token (run.md)";
+static const char shared_permit[] = "limit: a permit names no credential (run.md)";
 static const char tool_error[] = "limit: a task does not remember a tool's error (mcp.md)";
 static const char resolved[] = "limit: a task cannot replay a resolved creation (run.md)";
 static const char short_settle[] = "limit: the clock is set forward before a restart (concepts.md)";
@@ -64,6 +66,7 @@ static const char *limit_of(const struct write *write, enum incident incident)
 		return is_idempotent ? rerun_unknown : NULL;
 	case ERROR_AFTER_EFFECT:
 	case RESOLVED:
+	case PERMIT_SHARED:
 		return NULL;
 	case TOKEN_CHANGED:
 		return client->kind == &http_client || is_idempotent ? new_account : NULL;
@@ -84,6 +87,12 @@ void note_incident(struct write *write, enum incident incident)
 {
 	const char *limit = limit_of(write, incident);
 
+	if (incident == TOKEN_CHANGED)
+		write->token_changed = now();
+	if (incident == PERMIT_SHARED)
+		write->permit_shared = now();
+	if (incident == CLIENT_LEFT && now() - write->client->sent < AT_ONCE_MS * MS)
+		write->closed_at_once[write->closed_count++ % EXCUSES_MAX] = write->client->sent;
 	if (incident == RESOLVED)
 		write->task_gap = resolved;
 	if (incident == ERROR_AFTER_EFFECT && !write->route->method)
@@ -113,6 +122,23 @@ static const char *excuse_by_task(const struct write *write)
 		       : NULL;
 }
 
+/* In a run, a token does not show which client a request comes from. */
+static const char *excuse_by_token(const struct effect *effect)
+{
+	const struct write *write = effect->write;
+	int64_t earlier = write->last_effect->requested;
+
+	if (write->permit_shared > earlier && write->permit_for->arrived < write->permit_shared)
+		return shared_permit; /* it was still unused */
+	if (!write->route->method || write->token_changed <= MIN(earlier, effect->requested))
+		return NULL;
+	for (int i = 0; i < EXCUSES_MAX; i++) {
+		if (write->closed_at_once[i] == effect->requested && effect->requested < earlier)
+			return no_wait;
+	}
+	return write->permit_shared > earlier ? shared_permit : NULL;
+}
+
 static const char *excuse_duplicate(const struct effect *effect)
 {
 	struct write *write = effect->write;
@@ -127,7 +153,7 @@ static const char *excuse_duplicate(const struct effect *effect)
 	    write->answered > write->left && write->client->sent > effect->requested)
 		return overtaken;
 	if (!write->excuse_count)
-		return excuse_by_task(write);
+		return excuse_by_token(effect) ? excuse_by_token(effect) : excuse_by_task(write);
 	if (write->route->kind == IDEMPOTENT) /* every retry that was waiting runs */
 		return write->excuses[write->excuse_count - 1];
 	return write->excuses[--write->excuse_count];
@@ -155,7 +181,8 @@ void check_effect(const struct effect *effect)
 	allow(limit);
 	write->excused++;
 	/* The gateway may have resent the first request by itself, which no client would. */
-	write->resent += limit == new_account || limit == late_retry || limit == short_settle;
+	write->resent += limit == new_account || limit == late_retry || limit == short_settle ||
+			 limit == shared_permit;
 }
 
 void check_against_direct(const struct write *write, const struct write *direct)

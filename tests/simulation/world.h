@@ -49,6 +49,10 @@ struct write {
 	const char *task_gap; /* the limit that keeps its task from replaying an effect; or NULL */
 	const char *excuses[EXCUSES_MAX]; /* each allows one duplicate */
 	int excuse_count;
+	int64_t token_changed, permit_shared; /* the latest such incident; or 0 */
+	int64_t closed_at_once[EXCUSES_MAX];  /* when each such request was sent */
+	int closed_count;
+	const struct write *permit_for; /* what that permit was meant for */
 };
 
 /* One execution at the upstream. */
@@ -222,7 +226,8 @@ enum incident {
 
 	OUTCOME_LOST,
 	ERROR_AFTER_EFFECT,
-	RESOLVED, /* as executed, by the operator */
+	RESOLVED,      /* as executed, by the operator */
+	PERMIT_SHARED, /* the operator allowed a repeat of another client's equal write */
 
 	TOKEN_CHANGED,
 	WINDOW_PASSED,
