@@ -70,6 +70,7 @@ struct store_repeat {
 
 	/* In place of scope, group, connection and similar; or NULL. */
 	const struct store_digests *digests;
+	bool resumes; /* with MATCH_KEY: it sends an unsent operation, unless a variant stops it */
 	bool matches_new_key; /* with MATCH_UNTRACKED: a key that is not stored is matched too */
 	int64_t waiter;	      /* becomes the operation's if that has none; 0: the client has left */
 

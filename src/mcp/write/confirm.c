@@ -127,16 +127,15 @@ static void become(struct mcp_call *call, struct str held, struct str id)
 {
 	struct editor *editor = &call->editor;
 	struct str arguments = SPAN_AT(held, "arguments"), line = call->message.text;
-	struct str key = SPAN_AT(held, "key");
 	struct buf headers;
 
 	arguments = span_put(editor, arguments, SPAN_PATH(MCP_ARGUMENT_OPERATION), id);
 	arguments = span_put(editor, arguments, SPAN_PATH(MCP_ARGUMENT_RETRY), STR("\"again\""));
 	line = span_put(editor, line, SPAN_PATH("params", "name"), SPAN_AT(held, "name"));
 	line = span_put(editor, line, SPAN_PATH("params", "arguments"), arguments);
-	if (mcp_is_given(key)) /* a retry of the held call must find the confirmed one */
+	if (mcp_is_given(SPAN_AT(held, "key"))) /* a retry of the held call must find this one */
 		line = span_put(editor, line, SPAN_PATH("params", "_meta", "io.counterfoil/token"),
-				key);
+				SPAN_AT(held, "key"));
 	mcp_message_split(line, &call->message);
 	call->tool = span_text(editor, SPAN_AT(held, "name"));
 	call->is_confirmed_by_tool = true;

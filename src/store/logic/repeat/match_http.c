@@ -28,7 +28,7 @@ static int match_content(struct ledger *ledger, struct store_command *command,
 	if (r != 0 || call.op)
 		return r == 0 ? ledger_read(ledger, call.op, command->mem, out_record) : r;
 	r = read_newest(ledger, digests, false, &exact);
-	if (r == 0)
+	if (r == 0 && !command->claim.repeat.resumes)
 		r = match_alias(ledger, command, &exact, FOUND_IN_SCOPE, out_record);
 	/* Headers that were seen before do not vary with each attempt. */
 	if (r != 0 || (exact.op && !digests->is_one_user))
@@ -49,7 +49,7 @@ int match_http(struct ledger *ledger, struct store_command *command,
 	int64_t op;
 	int r;
 
-	if (command->claim.repeat.match == MATCH_CONTENT)
+	if (command->claim.repeat.match == MATCH_CONTENT || command->claim.repeat.resumes)
 		return match_content(ledger, command, out_record);
 	if (command->claim.repeat.match || !command->claim.repeat.matches_new_key)
 		return 0;

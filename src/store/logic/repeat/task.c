@@ -46,11 +46,10 @@ int task_end(struct ledger *ledger, const struct store_command *command,
 static int use_permit(struct task_walk *route, struct store_command *command, int64_t op)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
-	bool is_confirmation = repeat->match == MATCH_AGAIN || repeat->match == MATCH_KEY;
 	struct store_operation record = {0};
 	int r = route->ledger->rows->operation_get(route->ledger, op, NULL, &record);
 
-	if (r == 0 && !(is_confirmation && operation_is_terminal(record.state) &&
+	if (r == 0 && !(repeat->match != MATCH_CONTENT && operation_is_terminal(record.state) &&
 			operation_id_equal(&repeat->named, &record.id)))
 		r = receipts_take_permit(route->ledger, op, route->run);
 	if (r != 0)
