@@ -91,7 +91,8 @@ void note_incident(struct write *write, enum incident incident)
 		write->token_changed = now();
 	if (incident == PERMIT_SHARED)
 		write->permit_shared = now();
-	if (incident == CLIENT_LEFT && now() - write->client->sent < AT_ONCE_MS * MS)
+	if (incident == REQUEST_UNREAD ||
+	    (incident == CLIENT_LEFT && now() - write->client->sent < AT_ONCE_MS * MS))
 		write->closed_at_once[write->closed_count++ % EXCUSES_MAX] = write->client->sent;
 	if (incident == RESOLVED)
 		write->task_gap = resolved;
@@ -132,7 +133,7 @@ static const char *excuse_by_token(const struct effect *effect)
 		return shared_permit; /* it was still unused */
 	if (!write->route->method || write->token_changed <= MIN(earlier, effect->requested))
 		return NULL;
-	for (int i = 0; i < EXCUSES_MAX; i++) {
+	for (int i = 0; i < EXCUSES_MAX && !write->client->has_task; i++) {
 		if (write->closed_at_once[i] == effect->requested && effect->requested < earlier)
 			return no_wait;
 	}

@@ -367,7 +367,7 @@ static void read_overtaken(const struct request *request, struct repeat_facts *i
 	if (last_ms <= env_wall_ms(env) - age_ms || !receipt_has_left(request->owner))
 		return;
 	it->request.is_parallel = true;
-	it->request.is_abandoned = waited_ms >= HALF_CLOSE_MS;
+	it->request.is_abandoned = waited_ms >= HALF_CLOSE_MS || request->input.repeat.task;
 }
 
 void keyless_repeat_facts(const struct request *request, struct repeat_facts *it)
