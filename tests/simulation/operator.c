@@ -109,6 +109,10 @@ static void conclude(struct inquiry *inquiry)
 			return;
 		}
 	}
+	if (client->write->permit_shared > client->sent) { /* a second permit might stay unused */
+		client_retry(client, PATIENCE_MS * MS);
+		return;
+	}
 	if (client->reply.advice.len && inquiry->candidate.len) {
 		trace("operator", "allows a repeat of %s", client->write->name);
 		count("operator: allows a repeat");
