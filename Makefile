@@ -59,7 +59,8 @@ SANITIZED = -Dbuildtype=plain -Doptimization=0 -Db_lundef=false -Dwerror=true
 	test-unit test-blackbox test-browser \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
 	check-clang-tidy check-tidy check-valgrind check-bindings \
-	check-debian check-fuzz check-all lint-quick lint-c build-headers
+	check-debian check-fuzz check-all lint-quick lint-c build-headers \
+	simulate check-simulation check-simulator
 
 build: ## build the program (build/counterfoil) and the C library
 	@tools/setup build
@@ -121,6 +122,7 @@ POSTGRES_TESTS ?= $(call sampled,$(file <tests/blackbox/store-dependent.txt),acc
 test-postgres: build-tests ## store, multi-gateway and black-box tests on PostgreSQL; takes SAMPLE
 	@tools/setup test postgres
 	tests/store/on-postgres $(BUILD)
+	tests/simulation/on-postgres $(BUILD) --count $(call sampled,30,300)
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) -n 4 tests/cluster
 	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(POSTGRES_TESTS:%=tests/blackbox/%)
 
@@ -261,6 +263,26 @@ check-fuzz: build-sanitized ## each parser under libFuzzer for a few seconds, wi
 
 fuzz: build-sanitized ## each parser under libFuzzer for SECONDS=60
 	tools/fuzz build-asan $(SECONDS) $(TARGETS)
+
+# SEED alone prints one history. Without SEED or SEEDS, the first seed is the current time.
+SIMULATOR = tests/simulation/simulate
+given = $(filter-out file,$(origin $(1)))
+FIRST_SEED = $(or $(SEED),$(if $(SEEDS),1,$(shell date +%s)000))
+IS_TIMED = $(if $(SEED)$(SEEDS),$(call given,SECONDS),yes)
+simulate: ## simulate one SEED, a number of SEEDS, or for SECONDS=60; takes JOBS and SCRIPT
+	@tools/setup build test
+	$(call build,$(BUILD),,,$(SIMULATOR))
+	$(BUILD)/$(SIMULATOR) $(strip --seed '$(FIRST_SEED)' $(SEEDS:%=--count '%') \
+		$(if $(IS_TIMED),--seconds '$(SECONDS)') $(SCRIPT:%=--script '%') \
+		$(if $(call given,JOBS),--jobs '$(JOBS)'))
+
+FIXED_SEEDS = 10000
+check-simulation: build-sanitized ## the simulator's fixed seeds under ASan and UBSan
+	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --count $(FIXED_SEEDS) --jobs 2
+
+check-simulator: ## check that the fixed seeds find earlier races when their fixes are undone
+	@tools/setup build test
+	tests/simulation/find-undone-fixes $(FIXED_SEEDS)
 
 soak: ## run the long tests, such as repeated crash recovery
 	@tools/setup build test

@@ -114,6 +114,7 @@ static void play(const struct script *script, uint64_t seed, bool has_gateway,
 	traps_reset();
 	if (has_gateway) {
 		database_restore();
+		store_delay_receipts(script->lines->option[LATE_RECEIPTS]);
 		gateway_start();
 	}
 	for (const struct line *line = script->lines; line->level; line = line_skip(line))

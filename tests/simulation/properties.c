@@ -118,7 +118,8 @@ static bool has_other_write_since(const struct write *write, int64_t since)
 /* Equal creations are replayed in order, so one without a stored result shifts the others. */
 static const char *excuse_by_task(const struct write *write)
 {
-	return write->client->run && write->intended > 1 && route_is_creation(write->route)
+	return write->client->run && (write->intended > 1 || write->task_gap == tool_error) &&
+			       route_is_creation(write->route)
 		       ? write->task_gap
 		       : NULL;
 }

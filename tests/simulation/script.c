@@ -18,6 +18,7 @@ static const struct {
 	[SAME_ACCOUNT] = {"same_account", LEVEL_CLIENT, 60},
 	[TASK] = {"task", LEVEL_CLIENT, 90},
 	[KEEP_ALIVE] = {"keep_alive", LEVEL_CLIENT, 70},
+	[LATE_RECEIPTS] = {"late_receipts", LEVEL_CLIENT, 50, {2, 2, 3, 6}},
 	[PATIENT] = {"patient", LEVEL_CLIENT, 30},
 	[ITEM] = {"item", LEVEL_STEP, 50, {1, 1, 1, 2}},
 	[KEY] = {"key", LEVEL_STEP, 40},
@@ -92,15 +93,20 @@ static void add_steps(struct generator *generator, int count)
 void script_generate(uint64_t seed, struct script *out)
 {
 	static const int client_counts[] = {1, 1, 1, 1, 1, 1, 1, 2, 2, CLIENTS_MAX};
+	static const enum option always_used[] = {TIMEOUT, LATENCY, RESTART, LATE_RECEIPTS};
 	struct generator generator = {.state = seed, .next = out->lines};
 	uint64_t *state = &generator.state;
 	const struct client_kind *kind = client_kinds[random_below(state, COUNT_OF(client_kinds))];
 	int clients = client_counts[random_below(state, COUNT_OF(client_counts))];
+	int rarity =
+		random_below(state, 2) ? 2 : 6; /* some races show only if all else goes well */
 
 	memset(out, 0, sizeof(*out));
 	for (int i = 0; i < OPTION_COUNT; i++)
 		generator.uses[i] =
-			random_below(state, 2) || i == TIMEOUT || i == LATENCY || i == RESTART;
+			random_below(state, options[i].level == LEVEL_ATTEMPT ? rarity : 2) == 0;
+	for (int i = 0; i < COUNT_OF(always_used); i++)
+		generator.uses[always_used[i]] = true;
 	for (int i = 0; i < COUNT_OF(generator.routes); i++) {
 		while (!generator.routes[i] || !client_can_use(kind, generator.routes[i]))
 			generator.routes[i] = &routes[random_below(state, route_count)];

@@ -23,7 +23,8 @@ enum option {
 	SAME_ACCOUNT, /* as the first client */
 	TASK,	      /* its runs have a task ID */
 	KEEP_ALIVE,
-	PATIENT, /* it waits as long as advised, and not just a part of that */
+	LATE_RECEIPTS, /* of the first client: every receipt of the history waits for a lock */
+	PATIENT,       /* it waits as long as advised, and not just a part of that */
 
 	/* of a step */
 	ITEM,	 /* the content of the request */

@@ -119,6 +119,7 @@ void database_restore(void);
 
 /* Schedules the store thread, if it has work. */
 void store_poll(void);
+void store_delay_receipts(int delay_ms);
 void store_crash(void);
 /* Since when has some delivery been unrecorded? INT64_MAX: all are recorded. */
 int64_t store_unsaved_receipts_since(void);

@@ -14,18 +14,24 @@
 /* Stands in for the inbox of one command. */
 struct detour {
 	struct store_inbox inbox, *home;
+	int64_t locked_until;
 };
 
 static struct store_thread {
 	struct store *store;
 	const struct engine_kind *real;
 	struct engine_kind trapped;
-	int64_t busy_until, locked_until;
-	const struct store_command *locked;
+	int64_t busy_until;
 	bool is_for_request; /* the transaction is more than housekeeping */
 	int receipts;	     /* that are submitted, and not known to be stored */
 	int64_t receipts_since;
 } thread;
+static int64_t receipt_delay;
+
+void store_delay_receipts(int delay_ms)
+{
+	receipt_delay = (int64_t)delay_ms * MS;
+}
 
 static void step(void *unused)
 {
@@ -53,22 +59,32 @@ static const char *name_of(const struct store_command *command)
 }
 
 /* As on PostgreSQL, a command that meets a lock is tried again later, and others pass it. */
+static bool is_locked(const struct store_command *command)
+{
+	struct detour *detour = list_entry(command->home, struct detour, inbox);
+	int64_t delay;
+
+	if (!detour->locked_until) {
+		delay = trap_spring(TRAP_LOCKED_COMMAND) +
+			(command->kind == STORE_DELIVERED ? receipt_delay : 0);
+		detour->locked_until = now() + delay;
+		if (delay)
+			trace("store", "lets other commands pass one %s for %d ms",
+			      name_of(command), (int)(delay / MS));
+	}
+	return now() < detour->locked_until;
+}
+
 static int apply(struct engine *engine, struct store_command *command)
 {
-	if (name_of(command) && now() >= thread.locked_until) {
-		thread.locked = command;
-		thread.locked_until = now() + trap_spring(TRAP_LOCKED_COMMAND);
-		if (now() < thread.locked_until)
-			trace("store", "lets other commands pass that %s", name_of(command));
-	}
-	if (command == thread.locked && now() < thread.locked_until) {
+	if (!name_of(command))
+		return thread.real->apply(engine, command);
+	if (is_locked(command)) {
 		command->result = FAIL_BUSY;
 		return 0;
 	}
-	if (name_of(command)) {
-		thread.is_for_request = true;
-		trace_bytes(text_of("the store applies: %s", name_of(command)));
-	}
+	thread.is_for_request = true;
+	trace_bytes(text_of("the store applies: %s", name_of(command)));
 	return thread.real->apply(engine, command);
 }
 
