@@ -179,7 +179,7 @@ static void a_delete_in_a_task(void **state)
 }
 
 /* Its name covers the random half of the operation's ID, so the test computes it. */
-static void a_permit_that_a_run_has_taken(void **state)
+static void a_permit_that_a_run_has_used(void **state)
 {
 	struct store_task first = write_of(RUN), reworded = write_of(NEXT_RUN);
 	char named[10 + OPERATION_ID_SIZE] = "\0\0\0\6permit", name[2 * HASH_SIZE + 1] = "";
@@ -197,7 +197,7 @@ static void a_permit_that_a_run_has_taken(void **state)
 	reworded.content = (struct hash){{5}};
 	complete("b", (struct store_repeat){.match = MATCH_CONTENT, .task = &reworded});
 	world_close(&world);
-	assert_stored(&(struct row){"permit", name, OP, 0, NEXT_RUN, 0});
+	assert_stored(&(struct row){"permit", name, OP, 0, 2 /* PERMIT_USED */, 0});
 }
 
 int main(void)
@@ -207,7 +207,7 @@ int main(void)
 		LOGGED_ROW(overlapping_http_writes_and_a_bypass),
 		LOGGED_ROW(a_creation_replayed_to_the_next_run),
 		LOGGED_ROW(a_delete_in_a_task),
-		LOGGED_ROW(a_permit_that_a_run_has_taken),
+		LOGGED_ROW(a_permit_that_a_run_has_used),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
