@@ -8,7 +8,6 @@
 #include <sys/param.h>
 
 enum {
-
 	AT_ONCE_MS = 60, /* a client that leaves so soon may only have closed its sending side */
 };
 
@@ -26,7 +25,6 @@ static const char new_account[] = "limit: a retry from another account (without-
 static const char discarded[] = "limit: the client fails just after receiving (without-keys.md)";
 static const char undelivered[] =
 	"limit: a result that no client got is replayed (without-keys.md)";
-
 static const char lost_receipt[] = "limit: a crash just after a response (concepts.md)";
 static const char no_wait[] = "limit: a client closes at once, then changes its token (run.md)";
 static const char shared_permit[] = "limit: a permit names no credential (run.md)";
@@ -234,7 +232,6 @@ bool check_success(const struct client *client, struct effect *effect)
 		allow(lost_receipt);
 	else if (excuse_by_task(client->write))
 		allow(excuse_by_task(client->write));
-
 	else
 		violate(false_success, STR("that is the result of an earlier step"));
 	return false;

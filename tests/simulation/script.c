@@ -82,9 +82,10 @@ static void add_steps(struct generator *generator, int count)
 {
 	for (int i = 0; i < count; i++) {
 		int attempts = random_below(&generator->state, FAULTY_ATTEMPTS_MAX + 1);
-
-		add_line(generator, LEVEL_STEP)->route =
+		const struct endpoint *route =
 			generator->routes[!random_below(&generator->state, 4)];
+
+		add_line(generator, LEVEL_STEP)->route = route;
 		while (attempts--)
 			add_line(generator, LEVEL_ATTEMPT);
 	}

@@ -15,7 +15,6 @@ static const char *const descriptions[TRAP_COUNT] = {
 static struct {
 	int duration_ms, passes_to_skip;
 	int64_t sprang, ends;
-
 } traps[TRAP_COUNT];
 static int64_t active_until;
 
