@@ -92,6 +92,8 @@ void note_incident(struct write *write, enum incident incident)
 	if (incident == REQUEST_UNREAD ||
 	    (incident == CLIENT_LEFT && now() - write->client->sent < AT_ONCE_MS * MS))
 		write->closed_at_once[write->closed_count++ % EXCUSES_MAX] = write->client->sent;
+	if (incident == RESULT_DISCARDED && write->client->run && !write->task_gap)
+		write->task_gap = discarded;
 	if (incident == RESOLVED)
 		write->task_gap = resolved;
 	if (incident == ERROR_AFTER_EFFECT && !write->route->method)
@@ -113,7 +115,7 @@ static bool has_other_write_since(const struct write *write, int64_t since)
 	return false;
 }
 
-/* Equal creations are replayed in order, so one without a stored result shifts the others. */
+/* Equal creations are replayed in order, so one that is not received shifts the others. */
 static const char *excuse_by_task(const struct write *write)
 {
 	return write->client->run && (write->intended > 1 || write->task_gap == tool_error) &&
