@@ -327,6 +327,6 @@ void client_receive(struct client *client, const struct reply *reply)
 		follow_advice(client, reply);
 	else if (check_success(client, reply->effect))
 		client_finish_step(client, reply->effect);
-	else if (!confirm(client))
+	else if (client->step->option[KEY] || !confirm(client))
 		retry_with_new_key(client);
 }
