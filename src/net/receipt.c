@@ -45,9 +45,14 @@ static enum receipt assess(struct connection *connection)
 
 bool receipt_has_left(const struct exchange *exchange)
 {
+	return !exchange->connection || exchange->connection->has_eof;
+}
+
+bool receipt_poll_left(const struct exchange *exchange)
+{
 	struct pollfd watched = {.events = POLLRDHUP};
 
-	return !exchange->connection || exchange->connection->has_eof ||
+	return receipt_has_left(exchange) ||
 	       (uv_fileno((uv_handle_t *)&exchange->connection->tcp, &watched.fd) == 0 &&
 		poll(&watched, 1, 0) > 0);
 }

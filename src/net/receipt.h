@@ -31,8 +31,10 @@ struct receipt_watch {
 	int64_t until_ms; /* the connection's */
 };
 
-/* Has the client closed its side of the connection, or gone? Also sees an unread close. */
+/* Has the client closed its side of the connection, or gone? */
 bool receipt_has_left(const struct exchange *exchange);
+/* The same, with a system call that also sees a close that the loop has not read yet. */
+bool receipt_poll_left(const struct exchange *exchange);
 
 /* For the connection's own use. All do nothing without a watch. */
 void receipt_note_left(struct exchange *exchange);

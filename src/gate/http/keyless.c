@@ -364,7 +364,7 @@ static void read_overtaken(const struct request *request, struct repeat_facts *i
 	int64_t left_ms = request->input.keyless ? request->input.keyless->left_ms : 0;
 	int64_t waited_ms = left_ms ? left_ms - request->input.began_us / 1000 : age_ms;
 
-	if (last_ms <= env_wall_ms(env) - age_ms || !receipt_has_left(request->owner))
+	if (last_ms <= env_wall_ms(env) - age_ms || !receipt_poll_left(request->owner))
 		return;
 	it->request.is_parallel = true;
 	it->request.is_abandoned = waited_ms >= HALF_CLOSE_MS || request->input.repeat.task;
