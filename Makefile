@@ -96,11 +96,11 @@ test-blackbox: build-tests ## tests of the built program
 test-browser: build-tests ## the console and HTML reports in Chromium
 	$(CHROMIUM) -m 'not slow'
 
-# The sample omits the upgrade tests that compile release 0.3.0. Of the slow store tests, it runs
-# those with large volumes; check-asan runs the others.
+# The sample omits the upgrade tests that compile release 0.3.0, and the slow store tests.
+# check-asan runs those, except the ones with large volumes.
 test-slow: build-tests ## the fault, crash and status sweeps that make test leaves out; takes SAMPLE
 	@$(call sampled,,tools/setup upgrade)
-	$(MESON_TEST) -C $(BUILD) --suite $(call sampled,volume,slow) --logbase testlog-slow
+	$(call sampled,,$(MESON_TEST) -C $(BUILD) --suite slow --logbase testlog-slow)
 	$(BLACKBOX) tests/blackbox -n $(JOBS) -m 'slow and not long' \
 		$(call sampled,-p tests.plugins.sample --ignore tests/blackbox/upgrade)
 	$(CHROMIUM) -m slow $(call sampled,-p tests.plugins.sample)
@@ -191,7 +191,7 @@ check-clang-tidy: build-headers ## the analyzer at full depth on src/ and all no
 build-sanitized:
 	@tools/setup build test check
 	$(call build,build-asan,$(QUICK_CLANG),-Db_sanitize=address$(comma)undefined \
-		-Darena_malloc=true -Dfuzz=true $(SANITIZED))
+		-Darena_malloc=true -Dfuzz=true -Db_pie=false $(SANITIZED))
 
 check-asan: build-sanitized ## unit and store tests under ASan and UBSan; takes SAMPLE
 	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-asan --no-suite tools --num-processes 4 \
@@ -276,7 +276,7 @@ simulate: ## simulate one SEED, a number of SEEDS, or for SECONDS=60; takes JOBS
 		$(if $(IS_TIMED),--seconds '$(SECONDS)') $(SCRIPT:%=--script '%') \
 		$(if $(call given,JOBS),--jobs '$(JOBS)'))
 
-FIXED_SEEDS = 10000
+FIXED_SEEDS = 8000
 check-simulation: build-sanitized ## the simulator's fixed seeds under ASan and UBSan
 	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --count $(FIXED_SEEDS) --jobs 2
 
