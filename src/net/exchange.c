@@ -33,6 +33,7 @@ struct exchange *exchange_new(struct connection *connection)
 	exchange->adoption = adoption_hold(connection->adoption);
 	exchange->is_tls = connection->tls != NULL;
 	exchange->began_us = env_monotonic_us(connection->loop->env);
+	exchange->began_wall_ms = env_wall_ms(connection->loop->env);
 	memcpy(exchange->peer, connection->peer, sizeof(exchange->peer));
 	arena_init(&exchange->mem, connection->server->limits.exchange_memory);
 	loop_task_init(&exchange->finish, tell_finished);

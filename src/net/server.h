@@ -105,8 +105,9 @@ struct exchange {
 	struct http_request request;
 	struct arena mem; /* dies with the exchange */
 	struct loop *loop;
-	struct str body_text;	   /* collected */
-	int64_t began_us;	   /* monotonic */
+	struct str body_text; /* collected */
+	int64_t began_us;     /* monotonic */
+	int64_t began_wall_ms;
 	char peer[46];		   /* the client's address, text */
 	struct adoption *adoption; /* NULL: the connection came from the listener */
 	bool is_tls;
