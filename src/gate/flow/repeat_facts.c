@@ -135,7 +135,7 @@ static void read_state(const struct request *request, struct repeat_facts *it)
 	it->is_delivered = earlier->is_delivered;
 	if (it->is_delivered)
 		return;
-	it->is_awaited = earlier->is_awaited && it->is_open;
+	it->is_awaited = earlier->is_awaited && it->is_open && !it->is_unknown;
 	it->may_be_unread = earlier->is_unsure || (earlier->is_awaited && !it->is_open);
 	/* A confirmation has its own key, so it can never become a new write. */
 	it->is_promised = operation->is_dispatched || request->repeat.is_confirmed;
