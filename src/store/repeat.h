@@ -66,7 +66,10 @@ struct store_repeat {
 	struct hash similar; /* of the request without what a retry may adjust; zero: as it is */
 	struct hash also_similar; /* another claim's `similar`, which is only looked up; or zero */
 
-	struct operation_id passed[2]; /* not to be matched again: in the scope, and anywhere */
+	struct store_pass {
+		struct operation_id id;
+		bool was_unsent, was_awaited; /* if it is sent or lost meanwhile, it counts again */
+	} passed[2]; /* not to be matched again: in the scope, and anywhere */
 
 	/* In place of scope, group, connection and similar; or NULL. */
 	const struct store_digests *digests;
@@ -120,6 +123,7 @@ struct store_earlier {
 	bool is_overlapped;	   /* a write that was claimed before it ended after that claim */
 	bool is_awaited;	   /* by another waiter */
 	bool may_be_orphaned;	   /* that waiter is in another process, which may have stopped */
+	bool has_waiter;	   /* the alias that led to it names one */
 	bool is_unsure;		   /* see STORE_RECEIPT_UNSURE */
 	bool is_late; /* a successful claim: it passed a completed one after the window */
 	struct operation_id lost;     /* STORE_REUSED: identical, and no client has its result */

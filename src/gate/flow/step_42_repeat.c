@@ -222,7 +222,9 @@ static enum step run(struct request *request)
 	if (repeat->decision.reason != REASON_TASK_NO_CREATION) {
 		note_again(repeat);
 		request->input.repeat.passed[command->claim.earlier.found_by == FOUND_ANYWHERE] =
-			command->operation.id;
+			(struct store_pass){repeat->earlier,
+					    record_awaits_retry(&command->operation),
+					    command->claim.earlier.has_waiter};
 	}
 	repeat->match = (struct repeat_facts){0};
 	if (request->repeat.own.token.len)

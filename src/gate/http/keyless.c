@@ -341,6 +341,8 @@ int keyless_before_claim(struct request *request)
 	repeat->resumes = repeat->match == MATCH_KEY && request->result.state == STATE_QUEUED &&
 			  request->repeat.decision.reason == REASON_NO_EFFECT;
 	repeat->waiter = keyless && !keyless->left_ms ? keyless->receipt.waiter : 0;
+	if (request->repeat.own.token.len && request->result.state == STATE_RUNNING)
+		request->command.claim.may_pick_up = false; /* the rule must first see it unsent */
 	return 0;
 }
 

@@ -70,24 +70,27 @@ int match_alias(struct ledger *ledger, struct store_command *command,
 	struct repeat_decision decision;
 	struct repeat_facts it = {0};
 	int64_t delivered_ms = alias->delivered_ms;
+	const struct store_pass *pass = &repeat->passed[found_by == FOUND_ANYWHERE];
+	bool was_left = pass->was_awaited && alias->waiter <= 0 && !delivered_ms;
+	bool is_passed = alias->op == id_op(&pass->id) && !was_left;
 	int r = 0;
 
-	if (alias->op && alias->op != id_op(&repeat->passed[0]) &&
-	    alias->op != id_op(&repeat->passed[1]))
+	if (alias->op && (!is_passed || pass->was_unsent))
 		r = match_read_kept(ledger, command, alias->op, &record);
-	if (record && delivered_ms)
-		r = task_read_delivery(ledger, repeat->task, alias->op, &delivered_ms);
-	if (r < 0 || !record)
+	if (!record || (is_passed && record_awaits_retry(record)))
 		return r;
+	if (delivered_ms)
+		r = task_read_delivery(ledger, repeat->task, alias->op, &delivered_ms);
 	it.is_past_window =
 		operation_is_terminal(record->state) && delivered_ms &&
 		lapse_now(&ledger->lapse, ledger->env) - delivered_ms >= repeat->window_ms;
-	r = it.is_past_window ? 0 : read_facts(ledger, command, record, &it);
+	r = r < 0 || it.is_past_window ? r : read_facts(ledger, command, record, &it);
 	if (r < 0)
 		return r;
 	decision = repeat_decide(&it);
 	if (decision.verdict != REPEAT_RUN) { /* the flow has the other facts */
 		earlier->found_by = found_by;
+		earlier->has_waiter = alias->waiter > 0;
 		*out_record = record;
 	} else if (decision.reason == REASON_WINDOW_PASSED) {
 		earlier->is_late |= record->state == STATE_COMPLETED;
