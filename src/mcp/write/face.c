@@ -109,8 +109,9 @@ static void answer(struct request *request)
 	mcp_task_report(call);
 	is_sent = send_result(call);
 	call->delivery = is_sent || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;
-	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT ||
-	    result->outcome == OUTCOME_REPLAYED)
+	if (call->delivery == DELIVERY_DONE &&
+	    (result->problem.problem == PROBLEM_POSSIBLE_REPEAT ||
+	     result->outcome == OUTCOME_REPLAYED))
 		mcp_confirm_remember(call);
 	if (is_sent && request->repeat.decision.reason == REASON_AFTER_ERROR)
 		mcp_repeat_note_warning(call);
