@@ -16,6 +16,7 @@ enum {
 	MCP_HELD_MAX = 16,
 	MCP_ANSWERED_MAX = 8,
 	MCP_DECLINED_MAX = 16,
+	MCP_UNREAD_MAX = 256,
 	MCP_WARNINGS_MAX = 256,
 };
 
@@ -31,7 +32,6 @@ struct mcp_held {
 struct mcp_answered {
 	struct hash request_id;
 	struct operation_id id;
-	bool is_cancelled; /* afterwards: the cancellation crossed the result */
 };
 
 /* The failed operations whose retry was held once. One that is forgotten is held again. */

@@ -114,11 +114,9 @@ static bool is_awaited(const struct mcp_call *call, const struct operation_id *i
 static bool may_be_unread(const struct mcp_session *session, const struct store_operation *earlier)
 {
 	const struct mcp_held *held = mcp_confirm_find(session, &earlier->id);
-	const struct mcp_repeats *repeats = &session->repeats;
 
-	for (size_t i = 0; i < MCP_ANSWERED_MAX; i++) {
-		if (repeats->answered[i].is_cancelled &&
-		    operation_id_equal(&repeats->answered[i].id, &earlier->id))
+	for (size_t i = 0; i < MCP_UNREAD_MAX; i++) {
+		if (operation_id_equal(&session->hub->unread[i], &earlier->id))
 			return true;
 	}
 	return held && held->stays_held; /* resending a held call does not confirm it */
@@ -232,12 +230,14 @@ void mcp_repeat_note_answer(struct mcp_call *call)
 void mcp_repeat_note_cancel(struct mcp_session *session, struct str id_key)
 {
 	struct mcp_repeats *repeats = &session->repeats;
+	struct mcp_hub *hub = session->hub;
 	struct hash request_id;
 
 	if (session->is_shared || !id_key.len)
 		return;
 	hash_bytes(id_key.at, id_key.len, &request_id);
-	for (size_t i = 0; i < MCP_ANSWERED_MAX; i++)
-		repeats->answered[i].is_cancelled |=
-			hash_equal(&repeats->answered[i].request_id, &request_id);
+	for (size_t i = 0; i < MCP_ANSWERED_MAX; i++) {
+		if (hash_equal(&repeats->answered[i].request_id, &request_id))
+			hub->unread[hub->unread_count++ % MCP_UNREAD_MAX] = repeats->answered[i].id;
+	}
 }
