@@ -35,7 +35,10 @@ static bool is_late(const struct repeat_facts *it)
 
 static enum repeat_verdict idempotent_verdict(const struct repeat_facts *it)
 {
-	if (!is_same_write(it) || it->is_delivered || it->is_awaited)
+	/* Sent this late, such a request could overwrite its client's next write. */
+	bool is_overtaken = it->request.is_abandoned && it->request.is_parallel;
+
+	if (!is_same_write(it) || ((it->is_delivered || it->is_awaited) && !is_overtaken))
 		return REPEAT_RUN;
 	if (it->is_open)
 		return it->is_unknown || it->request.is_overdue ? REPEAT_RUN : REPEAT_JOIN;

@@ -49,6 +49,8 @@ static const struct {
 	 {DELIVERED, .is_similar = true, .request.is_abandoned = true}},
 	{REASON_ABANDONED, RUN, HOLD, HOLD,
 	 {.is_renewed = true, .is_awaited = true, .request.is_abandoned = true}},
+	{REASON_ABANDONED, REPLAY, HOLD, HOLD,
+	 {DELIVERED, .request.is_parallel = true, .request.is_abandoned = true}},
 	{REASON_RENEWED_IN_PARALLEL, RUN, RUN, RUN, {.is_renewed = true, .is_awaited = true}},
 	{REASON_PENDING, JOIN, JOIN, JOIN,
 	 {.is_open = true, .is_pending = true, .is_stale = true, .is_foreign = true}},
@@ -188,7 +190,12 @@ static void for_each(enum repeat_verdict verdict, void (*check)(struct repeat_fa
 static void check_replay(struct repeat_facts it)
 {
 	assert_false(it.is_elsewhere || it.is_similar || it.is_open);
-	if (!it.request.is_retry)
+	if (it.request.is_retry)
+		return;
+	if (it.request.kind == REPEAT_IDEMPOTENT && it.request.is_abandoned &&
+	    it.request.is_parallel)
+		assert_false(it.is_followed || it.is_partial);
+	else
 		assert_false(it.is_followed || it.is_delivered || it.is_awaited ||
 			     it.may_be_unread || it.is_unscoped);
 }
