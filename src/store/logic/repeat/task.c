@@ -295,6 +295,16 @@ int task_match(struct ledger *ledger, struct store_command *command,
 	return r == 1 ? 0 : r;
 }
 
+/* A replay leaves no alias, and the newest variant may be another client's write. */
+static int read_last_replay(struct ledger *ledger, const struct store_task *task, int64_t *out_ms)
+{
+	const struct hash list = alias_list_name(task, TASK_OF_RUN, LIST_CONTENT);
+	struct task_reader reader;
+	int r = alias_read(ledger, alias_task_reader(&list, task->runs[TASK_OF_RUN].run, &reader));
+
+	return reader.op ? task_read_delivery(ledger, task, reader.op, out_ms) : r;
+}
+
 int task_describe(struct ledger *ledger, struct store_command *command)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
@@ -314,6 +324,8 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 		/* A replay to another run leaves the operation's own receipts as they were. */
 		r = task_read_delivery(ledger, repeat->task, op, &earlier->delivered_ms);
 		earlier->is_delivered |= r > 0;
+		if (r >= 0 && repeat->task && repeat->digests)
+			r = read_last_replay(ledger, repeat->task, &earlier->replayed_ms);
 	}
 	return r < 0 ? r : 0;
 }
