@@ -19,6 +19,7 @@ static struct step_state *state_of(const struct client *client)
 
 static void go_to(struct client *client, const struct line *step)
 {
+	client->is_in_step = false;
 	client->step = step->level == LEVEL_STEP ? step : NULL;
 	if (client->step)
 		event_after(step->option[PAUSE] * MS + jitter(), begin_step, client);
@@ -145,6 +146,9 @@ static void begin_step(void *argument)
 
 	client->write = find_write(client);
 	client->step_began = now();
+	client->is_in_step = true;
+	if (client->write->at_upstream || client->write->uploads)
+		client->write->overlapped = now();
 	client->tries = 0;
 	client->permitted = STR("");
 	client->is_querying = false;
@@ -252,10 +256,16 @@ void client_finish_step(struct client *client, struct effect *effect)
 
 static bool confirm(struct client *client)
 {
-	if (!client->kind->confirm || client->connection->has_eof || !client->kind->confirm(client))
+	if (!client->kind->confirm || client->connection->has_eof)
+		return false;
+	/* To repeat the operation that has its own key is to ask for a write under another key. */
+	if (client->step->option[KEY] && str_contains(client->reply.text, client_key(client)))
+		state_of(client)->key_version++;
+	if (!client->kind->confirm(client))
 		return false;
 	trace(client->name, "confirms the repeat");
 	count("client: confirms a repeat");
+	client->write->confirmed = now();
 	begin_attempt(client);
 	return true;
 }

@@ -63,6 +63,8 @@ static void step_clock(int step_ms)
 		note_for_all_writes(WINDOW_PASSED);
 	if (step_ms > 0)
 		world.clock_advanced = now();
+	else
+		world.clock_set_back = now();
 }
 
 void history_inject(struct client *client)

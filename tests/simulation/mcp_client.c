@@ -42,6 +42,10 @@ static void on_lines(void *argument)
 		read_reply(line_take(socket), &reply);
 		if (is_awaited)
 			client_receive(client, &reply);
+		else if (reply.is_success && reply.effect &&
+			 (reply.effect->write->route->kind == IDEMPOTENT ||
+			  (client->run && route_is_creation(reply.effect->write->route))))
+			note_incident(reply.effect->write, RESULT_DISCARDED);
 	}
 	if (socket->holders && socket->has_eof)
 		client_lose(client);

@@ -31,8 +31,10 @@ static void on_response(void *argument)
 		inquiry->then(inquiry, http_body(response));
 		return;
 	}
-	if (http_status(response) != 200)
+	if (http_status(response) != 200) {
 		trace("operator", "fails with status %d", http_status(response));
+		inquiry->client->permitted = STR("");
+	}
 	client_retry(inquiry->client, 0);
 }
 
@@ -56,7 +58,11 @@ static const struct effect *effect_of(int step)
 {
 	for (int i = world.effect_count - 1; i >= 0; i--) {
 		const struct effect *effect = &world.effects[i];
+		const struct client *client = effect->write->client;
 
+		if (effect->write->route->kind == IDEMPOTENT && effect->overwritten &&
+		    effect->overwritten < client->step_began)
+			continue;
 		if (effect->write == world.steps[step].write &&
 		    (!effect->result_of || (step_number(effect->result_of) == step &&
 					    effect->ordinal == world.steps[step].ordinal)))

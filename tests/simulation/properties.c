@@ -9,6 +9,7 @@
 
 enum {
 	AT_ONCE_MS = 60, /* a client that leaves so soon may only have closed its sending side */
+	LINGER_MS = 100, /* an abandoned request may still pause in the gateway for this long */
 };
 
 static const char more_effects[] = "1. No write has more effects than without the gateway";
@@ -28,11 +29,13 @@ static const char undelivered[] =
 static const char lost_receipt[] = "limit: a crash just after a response (concepts.md)";
 static const char no_wait[] = "limit: a client closes at once, then changes its token (run.md)";
 static const char shared_permit[] = "limit: a permit names no credential (run.md)";
+static const char confirmed[] = "limit: a cancelled confirmation runs (without-keys.md)";
 static const char tool_error[] = "limit: a task does not remember a tool's error (mcp.md)";
 static const char resolved[] = "limit: a task cannot replay a resolved creation (run.md)";
 static const char short_settle[] = "limit: the clock is set forward before a restart (concepts.md)";
 static const char rerun_unknown[] = "limit: idempotent, unknown outcome (without-keys.md)";
 static const char rerun_unclear[] = "limit: idempotent, unclear delivery (without-keys.md)";
+static const char rerun_clock[] = "limit: idempotent, the clock is set back (repeat-rule.md)";
 static const char rerun_followed[] = "limit: idempotent, another write followed (without-keys.md)";
 
 static void violate(const char *property, struct str detail)
@@ -46,6 +49,15 @@ static void allow(const char *limit)
 {
 	trace("allowed", "%s", limit);
 	count(limit);
+}
+
+/* The gateway counts from when it reads the request, which a stalled thread does late. */
+static bool leaves_at_once(const struct client *client)
+{
+	int64_t stalled = MAX(trap_active_until(TRAP_STALL_BEFORE_READ),
+			      trap_active_until(TRAP_STALL_AFTER_WRITE));
+
+	return now() - MAX(client->sent, stalled) < AT_ONCE_MS * MS;
 }
 
 /* The limit under which the write may execute once more; or NULL. */
@@ -73,9 +85,8 @@ static const char *limit_of(const struct write *write, enum incident incident)
 	case REQUEST_UNREAD:
 		return write->route->kind != GUARDED && write->route->method ? overtaken : NULL;
 	case CLIENT_LEFT:
-		return is_idempotent && (now() - client->sent < AT_ONCE_MS * MS || write->uploads)
-			       ? rerun_unclear
-			       : NULL;
+		return is_idempotent && (leaves_at_once(client) || write->uploads) ? rerun_unclear
+										   : NULL;
 	default:
 		return is_idempotent ? rerun_unknown : NULL;
 	}
@@ -90,7 +101,7 @@ void note_incident(struct write *write, enum incident incident)
 	if (incident == PERMIT_SHARED)
 		write->permit_shared = now();
 	if (incident == REQUEST_UNREAD ||
-	    (incident == CLIENT_LEFT && now() - write->client->sent < AT_ONCE_MS * MS))
+	    (incident == CLIENT_LEFT && leaves_at_once(write->client)))
 		write->closed_at_once[write->closed_count++ % EXCUSES_MAX] = write->client->sent;
 	if (incident == RESULT_DISCARDED && write->client->run && !write->task_gap)
 		write->task_gap = discarded;
@@ -106,10 +117,12 @@ static bool has_other_write_since(const struct write *write, int64_t since)
 {
 	for (const struct write *other = world.writes; other < world.writes + world.write_count;
 	     other++) {
-		bool is_waiting = other->client->write == other && other->client->is_waiting;
+		bool is_open = other->client->write == other && other->client->is_in_step;
+		bool lingers = other->left &&
+			       MAX(other->left, traps_active_until()) + LINGER_MS * MS >= since;
 
 		if (other != write && (other->route->kind != READ || other->has_key) &&
-		    (other->last_active >= since || other->at_upstream || is_waiting))
+		    (other->last_active >= since || other->at_upstream || is_open || lingers))
 			return true;
 	}
 	return false;
@@ -128,32 +141,49 @@ static const char *excuse_by_task(const struct write *write)
 static const char *excuse_by_token(const struct effect *effect)
 {
 	const struct write *write = effect->write;
-	int64_t earlier = write->last_effect->requested;
+	const struct effect *last = write->last_effect;
+	const struct effect *late = last->arrived > effect->arrived ? last : effect;
+	int64_t earlier = last->requested;
 
 	if (write->permit_shared > earlier && write->permit_for->arrived < write->permit_shared)
 		return shared_permit; /* it was still unused */
 	if (!write->route->method || write->token_changed <= MIN(earlier, effect->requested))
 		return NULL;
 	for (int i = 0; i < EXCUSES_MAX && !write->client->has_task; i++) {
-		if (write->closed_at_once[i] == effect->requested && effect->requested < earlier)
+		if (write->closed_at_once[i] == late->requested &&
+		    late->requested < MAX(earlier, effect->requested))
 			return no_wait;
 	}
 	return write->permit_shared > earlier ? shared_permit : NULL;
+}
+
+static const char *excuse_idempotent(const struct effect *effect)
+{
+	const struct write *write = effect->write;
+	const struct client *client = write->client;
+
+	/* An earlier duplicate, or an equal step that was given up, is another write too. */
+	if (has_other_write_since(write, MIN(effect->requested, write->last_effect->requested)) ||
+	    write->overlapped >= client->step_began)
+		return rerun_followed;
+	if (traps_active_until() >= write->left - AT_ONCE_MS * MS ||
+	    trap_active_until(TRAP_FAILED_COMMIT) > client->step_began)
+		return rerun_unclear;
+	if (effect->requested < write->left && write->answered > write->left &&
+	    client->sent > effect->requested)
+		return overtaken;
+	return world.clock_set_back > world.effects[0].requested ? rerun_clock : NULL;
 }
 
 static const char *excuse_duplicate(const struct effect *effect)
 {
 	struct write *write = effect->write;
 
-	if (write->route->kind == IDEMPOTENT &&
-	    has_other_write_since(write, MIN(effect->requested, write->last_effect->requested)))
-		return rerun_followed;
-	if (write->route->kind == IDEMPOTENT &&
-	    traps_active_until() >= write->left - AT_ONCE_MS * MS)
-		return rerun_unclear;
-	if (write->route->kind == IDEMPOTENT && effect->requested < write->left &&
-	    write->answered > write->left && write->client->sent > effect->requested)
-		return overtaken;
+	if (write->route->kind == IDEMPOTENT && excuse_idempotent(effect))
+		return excuse_idempotent(effect);
+	if (write->route->kind == REPEATABLE && effect->requested == write->confirmed &&
+	    write->last_effect->requested > write->confirmed)
+		return confirmed;
 	if (!write->excuse_count)
 		return excuse_by_token(effect) ? excuse_by_token(effect) : excuse_by_task(write);
 	if (write->route->kind == IDEMPOTENT) /* every retry that was waiting runs */
@@ -182,14 +212,17 @@ void check_effect(const struct effect *effect)
 	}
 	allow(limit);
 	write->excused++;
+	write->overlapped = now();
 	/* The gateway may have resent the first request by itself, which no client would. */
 	write->resent += limit == new_account || limit == late_retry || limit == short_settle ||
 			 limit == shared_permit;
 }
 
+/* A request that the gateway delays can miss the fault that stops it without the gateway. */
 void check_against_direct(const struct write *write, const struct write *direct)
 {
-	int further_attempts = MAX(write->attempts - direct->attempts, 0) + write->resent;
+	int further_attempts = MAX(write->attempts - direct->attempts, 0) + write->resent +
+			       MAX(direct->rejected - write->rejected, 0);
 	int surplus = write->effects - write->intended - MIN(write->excused, further_attempts);
 
 	if (write->route->kind >= REPEATABLE &&
@@ -239,10 +272,13 @@ bool check_success(const struct client *client, struct effect *effect)
 	return false;
 }
 
+/* A request's own outcome is unknown if it reached the upstream, or could not be recorded. */
 static bool is_refused_as_repeat(const struct client *client, const struct reply *reply)
 {
 	if (str_equal(reply->problem, STR("outcome-unknown")))
-		return client->write->arrived < client->sent;
+		return client->write->arrived < client->sent &&
+		       trap_active_until(TRAP_FAILED_COMMIT) < client->sent &&
+		       trap_active_until(TRAP_UNCERTAIN_COMMIT) < client->sent;
 	if (str_equal(reply->problem, STR("operation-running")))
 		return !client->kind->calls_tools; /* a slow tool call is reported as running */
 	return str_equal(reply->problem, STR("possible-repeat")) ||

@@ -67,6 +67,8 @@ static void respond(void *argument)
 	      : is_error ? "returns an error for"
 			 : "responds to",
 	      write->name);
+	if (is_lost && work->call_id.len && write->client->write != write) /* on the same pipe */
+		note_incident(write->client->write, OUTCOME_LOST);
 	if (is_lost)
 		socket_close(work->socket);
 	else if (work->call_id.len && is_error)
@@ -89,9 +91,12 @@ static struct effect *add_effect(const struct work *work)
 	struct effect *effect = &world.effects[world.effect_count++];
 
 	require(world.effect_count < EFFECTS_MAX);
-	*effect = (struct effect){world.effect_count, write, work->key,
+	*effect = (struct effect){world.effect_count,
+				  write,
+				  work->key,
 				  number_after(work->request, "sent-at-"),
-				  number_after(work->request, "with-key-")};
+				  number_after(work->request, "with-key-"),
+				  now() - work->fault[LATENCY] * MS / 2};
 	for (struct effect *old = world.effects; old < effect; old++) {
 		if (old->write != write && old->write->route == write->route &&
 		    old->write->client->account == write->client->account && !old->overwritten)
@@ -110,8 +115,10 @@ static void execute(void *argument)
 	const int *fault = work->fault;
 
 	event_after(fault[LATENCY] * MS / 2, respond, work);
-	if (fault[LOSE_REQUEST] || fault[FAIL_BEFORE] || fault[RATE_LIMIT])
+	if (fault[LOSE_REQUEST] || fault[FAIL_BEFORE] || fault[RATE_LIMIT]) {
+		work->write->rejected++;
 		return;
+	}
 	if (work->write->route->deduplicates)
 		work->effect = effect_with_key(work->key);
 	if (!work->effect)

@@ -36,11 +36,13 @@ struct write {
 	const char *name;
 	int intended; /* effects that the client has asked for so far */
 	int effects, attempts;
+	int rejected;		   /* requests that a fault of the upstream kept from executing */
 	bool has_key;		   /* in some step, which makes even a read a write */
 	const struct line *faults; /* for the next request that reaches the upstream; or NULL */
 	int uploads, at_upstream;  /* requests in progress */
 	int64_t arrived, answered; /* the latest request at the upstream */
 	int64_t left;		   /* the latest attempt that its client abandoned */
+	int64_t confirmed;	   /* its client's latest confirmation */
 	int64_t last_active;	   /* at the client or the upstream */
 	struct effect *last_effect;
 
@@ -49,6 +51,7 @@ struct write {
 	const char *task_gap; /* the limit that keeps its task from replaying an effect; or NULL */
 	const char *excuses[EXCUSES_MAX]; /* each allows one duplicate */
 	int excuse_count;
+	int64_t overlapped;		      /* when it last ran beside an equal write; or 0 */
 	int64_t token_changed, permit_shared; /* the latest such incident; or 0 */
 	int64_t closed_at_once[EXCUSES_MAX];  /* when each such request was sent */
 	int closed_count;
@@ -62,6 +65,7 @@ struct effect {
 	struct str key;		      /* the upstream idempotency key; or empty */
 	int64_t requested;	      /* when its client sent the request */
 	int key_number;		      /* of the client's idempotency key; or 0 */
+	int64_t arrived;	      /* at the upstream */
 	int64_t overwritten;	      /* an idempotent write's, by another value */
 	const struct line *result_of; /* the step that the client finished with it; or NULL */
 	int run, ordinal;	      /* of the client and the step, at that time */
@@ -97,7 +101,7 @@ struct client {
 	const struct line *line;
 	const char *name;
 	int index, account, token, run;
-	bool has_task;
+	bool has_task, is_in_step;
 
 	const struct line *step; /* NULL: it has finished */
 	struct write *write;
@@ -136,7 +140,7 @@ extern struct world {
 	struct write writes[LINES_MAX];
 	struct effect effects[EFFECTS_MAX];
 	int client_count, write_count, effect_count;
-	int64_t clock_offset_ms, clock_advanced;
+	int64_t clock_offset_ms, clock_advanced, clock_set_back;
 	int pending;	       /* clients, restarts and messages that the history waits for */
 	const char *violation; /* the first; or NULL */
 	struct counters *counters;

@@ -143,8 +143,9 @@ int64_t trap_spring(enum trap trap);
 
 /* When the last fault of a trap ended, or will end. */
 int64_t traps_active_until(void);
+int64_t trap_active_until(enum trap trap);
 /* INT64_MAX: it is not active. */
-int64_t trap_active_since(enum trap trap);
+int64_t trap_active_since(enum trap trap, int64_t at);
 
 /* gateway.c */
 

@@ -127,7 +127,9 @@ static bool is_read_receipt(const struct store_command *command)
 
 int64_t store_unsaved_receipts_since(void)
 {
-	int64_t unsubmitted = trap_active_since(TRAP_STALL_AFTER_WRITE);
+	/* A receipt that was submitted as a stall ended is for a response from before it. */
+	int64_t unsubmitted = trap_active_since(
+		TRAP_STALL_AFTER_WRITE, thread.receipts ? thread.receipts_since - 3 * MS : now());
 
 	return thread.receipts ? MIN(thread.receipts_since, unsubmitted) : unsubmitted;
 }

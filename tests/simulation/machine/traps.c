@@ -45,9 +45,14 @@ int64_t trap_spring(enum trap trap)
 	return duration;
 }
 
-int64_t trap_active_since(enum trap trap)
+int64_t trap_active_since(enum trap trap, int64_t at)
 {
-	return now() < traps[trap].ends ? traps[trap].sprang : INT64_MAX;
+	return at < traps[trap].ends ? traps[trap].sprang : INT64_MAX;
+}
+
+int64_t trap_active_until(enum trap trap)
+{
+	return traps[trap].ends;
 }
 
 int64_t traps_active_until(void)
