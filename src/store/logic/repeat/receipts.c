@@ -56,12 +56,14 @@ int receipts_begin(struct ledger *ledger, const struct store_command *claim)
 }
 
 static bool is_awaited(const struct request_alias *alias, const struct store_operation *record,
-		       int64_t now_ms)
+		       int64_t now_ms, int64_t gateway)
 {
 	if (alias->waiter <= 0)
 		return false;
 	if (alias->waiter & WAITER_SENDS)
 		return !was_settled_by_others(record);
+	if (operation_is_terminal(record->state) && alias->gateway == gateway)
+		return true; /* its gateway has not stopped, whatever the clock says */
 	return (operation_is_terminal(record->state) ? record->updated_ms : now_ms) / 1000 <
 	       alias->waiter >> WAITER_TIME_SHIFT;
 }
@@ -93,7 +95,7 @@ int receipts_attend(struct ledger *ledger, struct store_command *claim)
 	const struct store_repeat *repeat = &claim->claim.repeat;
 	struct store_earlier *earlier = &claim->claim.earlier;
 	bool is_newest = false, is_own = false, is_unsure = false, has_other = false;
-	int64_t op = id_op(&claim->record->id);
+	int64_t op = id_op(&claim->record->id), gateway = repeat->digests->gateway;
 
 	for (size_t i = 0; i < repeat->digests->count && !earlier->delivered_ms; i++) {
 		struct request_alias alias = {0};
@@ -107,12 +109,12 @@ int receipts_attend(struct ledger *ledger, struct store_command *claim)
 		earlier->delivered_ms = alias.delivered_ms;
 		/* Gateways that serve one database must trust each other's waiters. */
 		if (!ledger->engine.is_shared || repeat->digests->is_one_user)
-			earlier->may_be_orphaned |= alias.gateway != repeat->digests->gateway;
+			earlier->may_be_orphaned |= alias.gateway != gateway;
 		is_unsure |= alias.waiter == WAITER_UNSURE;
 		if (is_waiter(&alias, repeat->waiter))
 			is_own = true;
 		else
-			has_other |= is_awaited(&alias, claim->record, ledger->now_ms);
+			has_other |= is_awaited(&alias, claim->record, ledger->now_ms, gateway);
 	}
 	earlier->is_delivered = !is_newest || earlier->delivered_ms;
 	if (earlier->is_delivered || is_own)
