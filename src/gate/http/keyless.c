@@ -363,15 +363,16 @@ static void read_overtaken(const struct request *request, struct repeat_facts *i
 {
 	const struct store_earlier *earlier = &request->command.claim.earlier;
 	const struct exchange *exchange = request->owner;
-	const struct env *env = request->loop->env;
-	int64_t age_ms = (env_monotonic_us(env) - request->input.began_us) / 1000;
+	int64_t age_ms = (env_monotonic_us(request->loop->env) - exchange->began_us) / 1000;
 	int64_t last_ms = MAX(request->command.operation.updated_ms, earlier->delivered_ms);
 	int64_t left_ms = request->input.keyless ? request->input.keyless->left_ms : 0;
 	int64_t waited_ms = left_ms ? left_ms - request->input.began_us / 1000 : age_ms;
 	/* The two differ if the clock was set meanwhile. */
-	int64_t began_ms = MIN(exchange->began_wall_ms, env_wall_ms(env) - age_ms);
+	int64_t began_ms = MIN(exchange->began_wall_ms, env_wall_ms(request->loop->env) - age_ms);
 
-	if (MAX(last_ms, earlier->replayed_ms) <= began_ms || !receipt_poll_left(exchange))
+	if ((MAX(last_ms, earlier->replayed_ms) <= began_ms &&
+	     request->command.operation.created_ms < began_ms) ||
+	    !receipt_poll_left(exchange))
 		return;
 	it->request.is_parallel = true;
 	it->request.is_abandoned = waited_ms >= HALF_CLOSE_MS || request->input.repeat.task;
