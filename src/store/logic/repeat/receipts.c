@@ -10,7 +10,8 @@
 
 enum {
 	WAITER_UNSURE = -1,
-	WAITER_SENDS = 1, /* a flag: it presents only the outcome of its own upstream attempt */
+	WAITER_SENDS = 1,    /* a flag: it presents only the outcome of its own upstream attempt */
+	RECLAIM_MS = 600000, /* after the default repeat window, a newer write is a late retry */
 };
 
 static bool was_settled_by_others(const struct store_operation *record)
@@ -150,11 +151,11 @@ static bool apply(const struct store_command *command, struct request_alias *ali
  * Identical writes can run in parallel if they are signed differently. Their digests then lead to
  * the newest, but a retry belongs to the one whose client has no result.
  */
-static bool reclaim(const struct store_receipt *receipt, struct request_alias *alias)
+static bool reclaim(const struct store_command *command, struct request_alias *alias)
 {
-	int64_t sent = id_op(&receipt->sent);
+	int64_t sent = id_op(&command->receipt.sent);
 
-	if (receipt->kind != STORE_RECEIPT_MISSED || !sent || alias->op == sent)
+	if (command->receipt.kind != STORE_RECEIPT_MISSED || !sent || alias->op == sent)
 		return false;
 	*alias = (struct request_alias){.op = sent};
 	return true;
@@ -165,9 +166,9 @@ static int update(struct ledger *ledger, const struct store_command *command,
 {
 	struct request_alias alias = {0};
 	int r = alias_read(ledger, alias_digest(digest, &alias));
+	bool reclaims = digest->is_stored && ledger->now_ms - command->receipt.at_ms < RECLAIM_MS;
 
-	if (!alias.op ||
-	    !((digest->is_stored && reclaim(&command->receipt, &alias)) || apply(command, &alias)))
+	if (!alias.op || !((reclaims && reclaim(command, &alias)) || apply(command, &alias)))
 		return r;
 	return alias_write(ledger, alias_digest(digest, &alias));
 }
