@@ -14,7 +14,7 @@ struct pending_receipt {
 	struct store_digests digests;
 	struct store_task task;
 	struct operation_id id;
-	bool is_read;
+	bool is_read, has_operation;
 	struct list link; /* in worker->receipts */
 	struct worker *worker;
 	struct loop_timer retry;
@@ -30,12 +30,11 @@ static void resubmit(struct loop_timer *timer)
 	gate_ask(&pending->worker->station, &pending->command);
 }
 
-/* Only a result's receipt is retried: the others would pile up while the store is down. */
+/* Only an operation's receipt is retried: others would pile up while the store is down. */
 static bool needs_retry(const struct pending_receipt *pending)
 {
 	if (pending->command.result < 0)
-		return !pending->worker->is_draining &&
-		       !operation_id_equal(&pending->id, &(struct operation_id){0});
+		return !pending->worker->is_draining && pending->has_operation;
 	/* It has overtaken the receipt that it corrects. */
 	return pending->command.receipt.is_correction &&
 	       delivery_is_pending(pending->worker, &pending->id, true);
@@ -66,10 +65,10 @@ void delivery_store(struct worker *worker, const struct store_receipt *receipt,
 
 	if (!pending)
 		return;
-	pending->id = *id;
+	*pending = (struct pending_receipt){.id = *id, .worker = worker};
 	pending->is_read = receipt->kind == STORE_RECEIPT_READ;
-	pending->worker = worker;
-	pending->backoff_ms = 0;
+	pending->has_operation = !operation_id_equal(id, &(struct operation_id){0}) ||
+				 !operation_id_equal(&receipt->sent, &(struct operation_id){0});
 	pending->generation = worker->generation;
 	generation_hold(pending->generation);
 	if (!worker->receipts.next)

@@ -140,7 +140,7 @@ static bool apply(const struct store_command *command, struct request_alias *ali
 	}
 	if (receipt->kind == STORE_RECEIPT_UNSURE && is_result && !alias->waiter)
 		alias->waiter = receipt->waiter;
-	if (!is_waiter(alias, receipt->waiter))
+	if (!is_waiter(alias, receipt->waiter) || (alias->delivered_ms && !receipt->is_correction))
 		return false;
 	alias->delivered_ms = 0;
 	alias->waiter = receipt->kind == STORE_RECEIPT_UNSURE && is_result ? WAITER_UNSURE : 0;
