@@ -14,6 +14,7 @@ static struct inquiry {
 	void (*then)(struct inquiry *inquiry, struct str body);
 	struct span_cursor list; /* the operations that are left to look at */
 	struct str candidate;	 /* the operation to allow a repeat of; or empty */
+	struct write *candidate_write;
 } inquiries[CLIENTS_MAX];
 
 static void examine_next(struct inquiry *inquiry);
@@ -88,8 +89,12 @@ static void resolve(struct inquiry *inquiry, struct str operation, int step)
 	    NULL);
 }
 
-static void note_permit(const struct write *allowed)
+static void note_permit(const struct write *allowed, struct write *named)
 {
+	if (named != allowed && named->client == allowed->client) {
+		named->permit_for = allowed;
+		note_incident(named, PERMIT_SHARED);
+	}
 	for (struct client *other = world.clients; other < world.clients + world.client_count;
 	     other++) {
 		struct write *write = other->write;
@@ -122,7 +127,7 @@ static void conclude(struct inquiry *inquiry)
 	if (client->reply.advice.len && inquiry->candidate.len) {
 		trace("operator", "allows a repeat of %s", client->write->name);
 		count("operator: allows a repeat");
-		note_permit(client->write);
+		note_permit(client->write, inquiry->candidate_write);
 		client->permitted = text_of("%.*s %.*s", STR_ARG(client->permitted),
 					    STR_ARG(inquiry->candidate));
 		ask(inquiry, text_of("/%.*s/repeat", STR_ARG(inquiry->candidate)),
@@ -162,8 +167,10 @@ static void examine(struct inquiry *inquiry, struct str operation)
 		resolve(inquiry, operation, step);
 	} else {
 		if (client->reply.operation.len ||
-		    (!inquiry->candidate.len && may_hold_others(client, operation, step)))
+		    (!inquiry->candidate.len && may_hold_others(client, operation, step))) {
 			inquiry->candidate = unquoted(SPAN_AT(operation, "id"));
+			inquiry->candidate_write = world.steps[step].write;
+		}
 		examine_next(inquiry);
 	}
 }

@@ -29,6 +29,7 @@ static const char undelivered[] =
 static const char lost_receipt[] = "limit: a crash just after a response (concepts.md)";
 static const char no_wait[] = "limit: a client closes at once, then changes its token (run.md)";
 static const char shared_permit[] = "limit: a permit names no credential (run.md)";
+static const char both_lost[] = "limit: two clients lose equal writes (run.md)";
 static const char confirmed[] = "limit: a cancelled confirmation runs (without-keys.md)";
 static const char tool_error[] = "limit: a task does not remember a tool's error (mcp.md)";
 static const char resolved[] = "limit: a task cannot replay a resolved creation (run.md)";
@@ -137,6 +138,17 @@ static const char *excuse_by_task(const struct write *write)
 		       : NULL;
 }
 
+static bool has_equal_lost_write(const struct write *write, int64_t since)
+{
+	for (const struct write *other = world.writes; other < world.writes + world.write_count;
+	     other++) {
+		if (other != write && other->route == write->route && other->item == write->item &&
+		    other->client->kind == &run_client && other->left && other->answered > since)
+			return true;
+	}
+	return false;
+}
+
 /* In a run, a token does not show which client a request comes from. */
 static const char *excuse_by_token(const struct effect *effect)
 {
@@ -145,7 +157,8 @@ static const char *excuse_by_token(const struct effect *effect)
 	const struct effect *late = last->arrived > effect->arrived ? last : effect;
 	int64_t earlier = last->requested;
 
-	if (write->permit_shared > earlier && write->permit_for->arrived < write->permit_shared)
+	if (write->permit_shared > earlier && (write->permit_for->arrived < write->permit_shared ||
+					       write->permit_for->arrived > effect->arrived))
 		return shared_permit; /* it was still unused */
 	if (!write->route->method || write->token_changed <= MIN(earlier, effect->requested))
 		return NULL;
@@ -154,6 +167,8 @@ static const char *excuse_by_token(const struct effect *effect)
 		    late->requested < MAX(earlier, effect->requested))
 			return no_wait;
 	}
+	if (has_equal_lost_write(write, earlier))
+		return both_lost;
 	return write->permit_shared > earlier ? shared_permit : NULL;
 }
 
