@@ -14,7 +14,7 @@ struct pending_receipt {
 	struct store_digests digests;
 	struct store_task task;
 	struct operation_id id;
-	bool is_read, has_operation;
+	bool is_read;
 	struct list link; /* in worker->receipts */
 	struct worker *worker;
 	struct loop_timer retry;
@@ -34,7 +34,8 @@ static void resubmit(struct loop_timer *timer)
 static bool needs_retry(const struct pending_receipt *pending)
 {
 	if (pending->command.result < 0)
-		return !pending->worker->is_draining && pending->has_operation;
+		return !pending->worker->is_draining &&
+		       !operation_id_equal(&pending->id, &(struct operation_id){0});
 	/* It has overtaken the receipt that it corrects. */
 	return pending->command.receipt.is_correction &&
 	       delivery_is_pending(pending->worker, &pending->id, true);
@@ -65,11 +66,9 @@ void delivery_store(struct worker *worker, const struct store_receipt *receipt,
 
 	if (!pending)
 		return;
-	*pending = (struct pending_receipt){.id = *id, .worker = worker};
+	*pending = (struct pending_receipt){.worker = worker, .generation = worker->generation};
+	pending->id = operation_id_equal(id, &(struct operation_id){0}) ? receipt->sent : *id;
 	pending->is_read = receipt->kind == STORE_RECEIPT_READ;
-	pending->has_operation = !operation_id_equal(id, &(struct operation_id){0}) ||
-				 !operation_id_equal(&receipt->sent, &(struct operation_id){0});
-	pending->generation = worker->generation;
 	generation_hold(pending->generation);
 	if (!worker->receipts.next)
 		list_init(&worker->receipts);

@@ -158,6 +158,8 @@ static bool pause_for_receipt(struct request *request)
 	bool is_outdated = delivery_is_pending(request->worker, &repeat->earlier,
 					       !request->command.claim.earlier.is_delivered);
 
+	if (repeat->facts.is_awaited) /* its client may have left */
+		is_outdated |= delivery_is_pending(request->worker, &repeat->earlier, false);
 	if (!is_outdated && !expects_news(request))
 		return false;
 	if (is_open)
