@@ -97,7 +97,7 @@ bool task_may_resume(const struct store_command *claim, const struct store_opera
 			 upstream_plain_name(claim->operation.upstream));
 }
 
-/* A write that waits for its client to send it again is listed again then. */
+/* An unsent write is listed again when it is sent. Without a key, a later entry replaces it. */
 int task_walk_counts(const struct task_walk *walk, int64_t op)
 {
 	struct store_operation *record;
@@ -110,6 +110,7 @@ int task_walk_counts(const struct task_walk *walk, int64_t op)
 		r = r < 0 ? r : 0;
 	else if (record_awaits_retry(record))
 		r = task_is_creation(record) && walk->kind == LIST_CONTENT &&
+		    (walk->entry.key || walk->position + 1 >= walk->head.length) &&
 		    task_may_resume(walk->claim, record);
 	else
 		r = task_is_creation(record) &&
