@@ -73,10 +73,9 @@ int match_alias(struct ledger *ledger, struct store_command *command,
 	const struct store_pass *pass = &repeat->passed[found_by == FOUND_ANYWHERE];
 	bool was_left = pass->was_awaited && alias->waiter <= 0 && !delivered_ms;
 	bool is_passed = alias->op == id_op(&pass->id) && !was_left;
-	int r = 0;
+	bool may_count = alias->op && (!is_passed || pass->was_unsent);
+	int r = may_count ? match_read_kept(ledger, command, alias->op, &record) : 0;
 
-	if (alias->op && (!is_passed || pass->was_unsent))
-		r = match_read_kept(ledger, command, alias->op, &record);
 	if (!record || (is_passed && record_awaits_retry(record)))
 		return r;
 	if (delivered_ms)

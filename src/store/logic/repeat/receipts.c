@@ -46,6 +46,8 @@ int receipts_begin(struct ledger *ledger, const struct store_command *claim)
 	/* The previous write may still overwrite this one, and has no receipt until it ends. */
 	if (claim->claim.blocking.kind == BLOCKING_IDEMPOTENT)
 		r = alias_read(ledger, alias_last_write(digests->upstream, &last));
+	if (last.op == id_op(&claim->claim.repeat.passed[0].id))
+		last.op = last.older_op; /* an identical write overwrites nothing */
 	last = (struct last_write){.op = alias.op, .older_op = last.op != alias.op ? last.op : 0};
 	if (r == 0)
 		r = alias_write(ledger, alias_last_write(digests->upstream, &last));
@@ -180,14 +182,12 @@ static int note_other_write(struct ledger *ledger, const struct store_receipt *r
 	struct last_write last;
 	int r = alias_read(ledger, alias_last_write(*upstream, &last));
 
-	if (!last.op)
+	if (last.op <= id_op(&receipt->sent))
 		return r;
 	if (receipt->kind == STORE_RECEIPT_BYPASS)
 		last.bypassed_ms = ledger->now_ms;
-	else if (last.op > id_op(&receipt->sent))
-		last.older_op = id_op(&receipt->sent);
 	else
-		return 0;
+		last.older_op = id_op(&receipt->sent);
 	return alias_write(ledger, alias_last_write(*upstream, &last));
 }
 
