@@ -72,7 +72,7 @@ void history_inject(struct client *client)
 	const int *option = client->attempt->option;
 
 	client->write->faults = client->attempt;
-	world.is_upstream_unreachable = option[UNREACHABLE];
+	world.unreachable_for = option[UNREACHABLE] ? client->write : NULL;
 	if (option[TIMEOUT])
 		event_after(option[TIMEOUT] * MS, client_leave, client);
 	if (option[NEW_TOKEN] && !client->kind->calls_tools) {
@@ -98,12 +98,14 @@ void history_inject(struct client *client)
 static void run_events(void)
 {
 	int64_t last_busy = 0;
+	bool was_pending = true;
 
 	while (!world.violation && now() < (int64_t)HISTORY_MAX_S * SECOND && events_step()) {
-		if (world.pending || traps_active_until() >= now())
+		if (was_pending || world.pending || traps_active_until() >= now())
 			last_busy = now();
 		else if (now() - last_busy > AFTERMATH_MS * MS)
 			return;
+		was_pending = world.pending;
 	}
 }
 

@@ -97,6 +97,7 @@ void note_incident(struct write *write, enum incident incident)
 {
 	const char *limit = limit_of(write, incident);
 
+	write->has_lost_outcome |= incident == OUTCOME_LOST;
 	if (incident == TOKEN_CHANGED)
 		write->token_changed = now();
 	if (incident == PERMIT_SHARED)
@@ -143,7 +144,8 @@ static bool has_equal_lost_write(const struct write *write, int64_t since)
 	for (const struct write *other = world.writes; other < world.writes + world.write_count;
 	     other++) {
 		if (other != write && other->route == write->route && other->item == write->item &&
-		    other->client->kind == &run_client && other->left && other->answered > since)
+		    other->client->kind == &run_client &&
+		    (other->left || other->has_lost_outcome) && other->answered > since)
 			return true;
 	}
 	return false;
@@ -181,7 +183,7 @@ static const char *excuse_idempotent(const struct effect *effect)
 	if (has_other_write_since(write, MIN(effect->requested, write->last_effect->requested)) ||
 	    write->overlapped >= client->step_began)
 		return rerun_followed;
-	if (traps_active_until() >= write->left - AT_ONCE_MS * MS ||
+	if (traps_active_until() >= MIN(write->left - AT_ONCE_MS * MS, effect->requested) ||
 	    trap_active_until(TRAP_FAILED_COMMIT) > client->step_began)
 		return rerun_unclear;
 	if (effect->requested < write->left && write->answered > write->left &&

@@ -174,15 +174,16 @@ static void on_request(void *socket)
 
 bool upstream_accept(struct socket *socket)
 {
-	bool is_refused = world.is_upstream_unreachable;
+	struct write *refused = world.unreachable_for;
 
-	world.is_upstream_unreachable = false;
+	world.unreachable_for = NULL;
 	socket->on_ready = on_request;
-	if (is_refused) {
+	if (refused) {
+		refused->rejected++;
 		trace("upstream", "refuses a connection");
 		socket_close(socket);
 	}
-	return !is_refused;
+	return !refused;
 }
 
 static const char *list_tools(void)

@@ -51,6 +51,7 @@ struct write {
 	const char *task_gap; /* the limit that keeps its task from replaying an effect; or NULL */
 	const char *excuses[EXCUSES_MAX]; /* each allows one duplicate */
 	int excuse_count;
+	bool has_lost_outcome;
 	int64_t overlapped;		      /* when it last ran beside an equal write; or 0 */
 	int64_t token_changed, permit_shared; /* the latest such incident; or 0 */
 	int64_t closed_at_once[EXCUSES_MAX];  /* when each such request was sent */
@@ -133,13 +134,14 @@ struct counters {
 
 extern struct world {
 	const struct script *script;
-	bool has_gateway, is_gateway_down, is_upstream_unreachable;
+	bool has_gateway, is_gateway_down;
 	bool has_lost_receipts; /* in the last crash */
 	struct client clients[CLIENTS_MAX];
 	struct step_state steps[LINES_MAX];
 	struct write writes[LINES_MAX];
 	struct effect effects[EFFECTS_MAX];
 	int client_count, write_count, effect_count;
+	struct write *unreachable_for; /* the upstream refuses the next connection; or NULL */
 	int64_t clock_offset_ms, clock_advanced, clock_set_back;
 	int pending;	       /* clients, restarts and messages that the history waits for */
 	const char *violation; /* the first; or NULL */
