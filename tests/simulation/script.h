@@ -2,7 +2,7 @@
  * A script says what clients do and which faults they meet. It has a text form:
  *
  *     client http
- *       step comment item=1
+ *       step comments item=1
  *         attempt latency=300 timeout=100
  *
  * A step is one request that the client intends; an equal step repeats it on purpose. The client

@@ -1,6 +1,6 @@
 /*
- * Each kind of alias is stored with the name and columns that release 0.4.0 uses. Gateways of
- * different releases share these rows, so the expected values must never change.
+ * Each kind of alias has the name and columns that release 0.4.0 uses. Gateways of different
+ * releases share these rows, so an expected value may change only if older releases accept it.
  */
 #include "logged.h"
 
