@@ -208,6 +208,12 @@ static const char *excuse_duplicate(const struct effect *effect)
 	return write->excuses[--write->excuse_count];
 }
 
+/* The only limit that also applies to a keyed write. */
+static bool has_short_settle(const struct write *write)
+{
+	return write->excuse_count && write->excuses[write->excuse_count - 1] == short_settle;
+}
+
 void check_effect(const struct effect *effect)
 {
 	struct write *write = effect->write;
@@ -216,7 +222,7 @@ void check_effect(const struct effect *effect)
 	if (!world.has_gateway || write->route->kind == READ)
 		return;
 	for (const struct effect *old = world.effects; effect->key_number && old < effect; old++) {
-		if (old->key_number == effect->key_number)
+		if (old->key_number == effect->key_number && !has_short_settle(write))
 			violate(keyed_twice, text_of("effect %d had the same key", old->id));
 	}
 	if (write->effects <= write->intended + write->excused)
