@@ -129,7 +129,7 @@ int64_t store_unsaved_receipts_since(void)
 {
 	/* A receipt that was submitted as a stall ended is for a response from before it. */
 	int64_t unsubmitted = trap_active_since(
-		TRAP_STALL_AFTER_WRITE, thread.receipts ? thread.receipts_since - 3 * MS : now());
+		TRAP_STALL_AFTER_WRITE, (thread.receipts ? thread.receipts_since : now()) - 3 * MS);
 
 	return thread.receipts ? MIN(thread.receipts_since, unsubmitted) : unsubmitted;
 }
