@@ -88,9 +88,9 @@ static enum store_receipt_kind kind_of(const struct keyless *keyless, enum recei
 static void note_sent(struct keyless *keyless, const struct request *request)
 {
 	enum operation_state state = request->result.state;
-	bool has_joined = request->repeat.decision.verdict == REPEAT_JOIN &&
-			  operation_is_open(state) && !request_is_decided_by_task(request);
-	bool may_have_executed = (request->is_claimed || has_joined) && state != STATE_QUEUED &&
+	bool awaits_it = (request->is_maker || request->repeat.decision.verdict == REPEAT_JOIN) &&
+			 operation_is_open(state) && !request_is_decided_by_task(request);
+	bool may_have_executed = (request->is_claimed || awaits_it) && state != STATE_QUEUED &&
 				 state != STATE_FAILED && !request->input.observes_repeats;
 
 	keyless->receipt.sent = may_have_executed ? request->result.id : (struct operation_id){0};
