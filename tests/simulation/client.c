@@ -76,7 +76,9 @@ static int key_number(const struct client *client)
 
 const char *client_request_id(const struct client *client)
 {
-	return text_of("sent-at-%d-with-key-%d", (int)now(), key_number(client)).at;
+	return text_of("sent-at-%d-with-key-%d", (int)now(),
+		       client->repeats_own_key ? 0 : key_number(client))
+		.at;
 }
 
 struct str client_key(const struct client *client)
@@ -193,6 +195,7 @@ static void send_attempt(void *argument)
 		event_after(RECONNECT_MS * MS, send_attempt, client);
 		return;
 	}
+	client->repeats_own_key = false;
 	begin_attempt(client);
 	trace(client->name, "%s",
 	      client->is_querying ? "asks for the status"
@@ -259,8 +262,7 @@ static bool confirm(struct client *client)
 	if (!client->kind->confirm || client->connection->has_eof)
 		return false;
 	/* To repeat the operation that has its own key is to ask for a write under another key. */
-	if (client->step->option[KEY] && str_contains(client->reply.text, client_key(client)))
-		state_of(client)->key_version++;
+	client->repeats_own_key = str_contains(client->reply.text, client_key(client));
 	if (!client->kind->confirm(client))
 		return false;
 	trace(client->name, "confirms the repeat");

@@ -30,6 +30,8 @@ static const char lost_receipt[] = "limit: a crash just after a response (concep
 static const char no_wait[] = "limit: a client closes at once, then changes its token (run.md)";
 static const char shared_permit[] = "limit: a permit names no credential (run.md)";
 static const char both_lost[] = "limit: two clients lose equal writes (run.md)";
+static const char two_steps[] = "limit: the clock is set both ways (request-matching.md)";
+static const char one_older[] = "limit: only one older write is tracked (repeat-rule.md)";
 static const char confirmed[] = "limit: a cancelled confirmation runs (without-keys.md)";
 static const char tool_error[] = "limit: a task does not remember a tool's error (mcp.md)";
 static const char resolved[] = "limit: a task cannot replay a resolved creation (run.md)";
@@ -201,6 +203,9 @@ static const char *excuse_duplicate(const struct effect *effect)
 	if (write->route->kind == REPEATABLE && effect->requested == write->confirmed &&
 	    write->last_effect->requested > write->confirmed)
 		return confirmed;
+	if (effect->requested < write->last_effect->requested &&
+	    effect->requested < MIN(world.clock_set_back, world.clock_advanced))
+		return two_steps;
 	if (!write->excuse_count)
 		return excuse_by_token(effect) ? excuse_by_token(effect) : excuse_by_task(write);
 	if (write->route->kind == IDEMPOTENT) /* every retry that was waiting runs */
@@ -263,6 +268,18 @@ void note_lost_receipts(int64_t since)
 		world.effects[i].has_lost_receipt |= world.effects[i].delivered >= since;
 }
 
+/* The store delayed this duplicate, and the write that overwrote it has not ended. */
+static bool is_hidden_by_late_retry(const struct effect *effect)
+{
+	for (const struct effect *next = effect; next < world.effects + world.effect_count;
+	     next++) {
+		if (next->write != effect->write && next->write->route == effect->write->route &&
+		    next->write->at_upstream && next->arrived < effect->arrived)
+			return effect->write->excused && traps_active_until() > effect->requested;
+	}
+	return false;
+}
+
 bool check_success(const struct client *client, struct effect *effect)
 {
 	bool had_lost_receipt;
@@ -277,7 +294,11 @@ bool check_success(const struct client *client, struct effect *effect)
 	had_lost_receipt = effect->has_lost_receipt;
 	effect->has_lost_receipt = world.is_gateway_down && world.has_lost_receipts;
 	if (client->write->route->kind == IDEMPOTENT) {
-		if (effect->overwritten && effect->overwritten < client->step_began)
+		if (!effect->overwritten || effect->overwritten >= client->step_began)
+			return true;
+		if (is_hidden_by_late_retry(effect))
+			allow(one_older);
+		else
 			violate(false_success,
 				STR("that value was overwritten before the step began"));
 		return true;

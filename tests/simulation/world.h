@@ -102,7 +102,7 @@ struct client {
 	const struct line *line;
 	const char *name;
 	int index, account, token, run;
-	bool has_task, is_in_step;
+	bool has_task, is_in_step, repeats_own_key;
 
 	const struct line *step; /* NULL: it has finished */
 	struct write *write;

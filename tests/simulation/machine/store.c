@@ -125,13 +125,16 @@ static bool is_read_receipt(const struct store_command *command)
 	return command->kind == STORE_DELIVERED && command->receipt.kind == STORE_RECEIPT_READ;
 }
 
+/* A stalled thread submits its receipt in its next turn, just after the stall. */
+static int64_t unsubmitted_since(void)
+{
+	return trap_active_since(TRAP_STALL_AFTER_WRITE, now() - 3 * MS);
+}
+
 int64_t store_unsaved_receipts_since(void)
 {
-	/* A receipt that was submitted as a stall ended is for a response from before it. */
-	int64_t unsubmitted = trap_active_since(
-		TRAP_STALL_AFTER_WRITE, (thread.receipts ? thread.receipts_since : now()) - 3 * MS);
-
-	return thread.receipts ? MIN(thread.receipts_since, unsubmitted) : unsubmitted;
+	return thread.receipts ? MIN(thread.receipts_since, unsubmitted_since())
+			       : unsubmitted_since();
 }
 
 static void deliver(void *argument)
@@ -161,7 +164,7 @@ static void submit(void *command)
 void __wrap_store_submit(struct store *store, struct store_command *command)
 {
 	if (is_read_receipt(command) && command->result >= 0 && thread.receipts++ == 0)
-		thread.receipts_since = now();
+		thread.receipts_since = MIN(now(), unsubmitted_since());
 	if (command->done) {
 		struct detour *detour = scratch(sizeof(*detour));
 
