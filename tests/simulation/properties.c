@@ -124,7 +124,9 @@ static bool has_other_write_since(const struct write *write, int64_t since)
 		bool is_open = other->client->write == other && other->client->is_in_step;
 		bool lingers = other->left &&
 			       MAX(other->left, traps_active_until()) + LINGER_MS * MS >= since;
+		int64_t unconfirmed = trap_active_until(TRAP_UNCERTAIN_COMMIT);
 
+		lingers |= unconfirmed && !other->arrived; /* its claim stays open in the store */
 		if (other != write && (other->route->kind != READ || other->has_key) &&
 		    (other->last_active >= since || other->at_upstream || is_open || lingers))
 			return true;
@@ -181,6 +183,8 @@ static const char *excuse_idempotent(const struct effect *effect)
 	const struct write *write = effect->write;
 	const struct client *client = write->client;
 
+	if (client->connection && str_contains(client->connection->input, STR("effect-")))
+		return discarded; /* that result has crossed its cancellation */
 	/* An earlier duplicate, or an equal step that was given up, is another write too. */
 	if (has_other_write_since(write, MIN(effect->requested, write->last_effect->requested)) ||
 	    write->overlapped >= client->step_began)
