@@ -31,7 +31,6 @@ static const char no_wait[] = "limit: a client closes at once, then changes its 
 static const char shared_permit[] = "limit: a permit names no credential (run.md)";
 static const char both_lost[] = "limit: two clients lose equal writes (run.md)";
 static const char two_steps[] = "limit: the clock is set both ways (request-matching.md)";
-static const char one_older[] = "limit: only one older write is tracked (repeat-rule.md)";
 static const char confirmed[] = "limit: a cancelled confirmation runs (without-keys.md)";
 static const char tool_error[] = "limit: a task does not remember a tool's error (mcp.md)";
 static const char resolved[] = "limit: a task cannot replay a resolved creation (run.md)";
@@ -272,18 +271,6 @@ void note_lost_receipts(int64_t since)
 		world.effects[i].has_lost_receipt |= world.effects[i].delivered >= since;
 }
 
-/* The store delayed this duplicate, and the write that overwrote it has not ended. */
-static bool is_hidden_by_late_retry(const struct effect *effect)
-{
-	for (const struct effect *next = effect; next < world.effects + world.effect_count;
-	     next++) {
-		if (next->write != effect->write && next->write->route == effect->write->route &&
-		    next->write->at_upstream && next->arrived < effect->arrived)
-			return effect->write->excused && traps_active_until() > effect->requested;
-	}
-	return false;
-}
-
 bool check_success(const struct client *client, struct effect *effect)
 {
 	bool had_lost_receipt;
@@ -298,11 +285,7 @@ bool check_success(const struct client *client, struct effect *effect)
 	had_lost_receipt = effect->has_lost_receipt;
 	effect->has_lost_receipt = world.is_gateway_down && world.has_lost_receipts;
 	if (client->write->route->kind == IDEMPOTENT) {
-		if (!effect->overwritten || effect->overwritten >= client->step_began)
-			return true;
-		if (is_hidden_by_late_retry(effect))
-			allow(one_older);
-		else
+		if (effect->overwritten && effect->overwritten < client->step_began)
 			violate(false_success,
 				STR("that value was overwritten before the step began"));
 		return true;

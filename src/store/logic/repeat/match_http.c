@@ -1,6 +1,8 @@
 /* Finds the earlier operation of an HTTP write, by the digests that its claim brings. */
 #include "store/logic/repeat/evidence.h"
 
+enum { RUNNING_MAX = 16 }; /* with so many older operations, assume that one of them overlaps */
+
 static int read_newest(struct ledger *ledger, const struct store_digests *digests, bool is_variant,
 		       struct request_alias *out)
 {
@@ -68,6 +70,27 @@ int match_http(struct ledger *ledger, struct store_command *command,
 	return r;
 }
 
+/* `last_write` names only one older write, and the others report themselves when they end. */
+static int check_running(struct ledger *ledger, struct store_command *command)
+{
+	struct store_operation *record = command->record, *older;
+	const struct row_scan scan = {SCAN_STATE, .to = id_op(&record->id) - 1,
+				      .of = STATE_RUNNING};
+	bool *is_overlapped = &command->claim.earlier.is_overlapped;
+	struct row_hit hits[RUNNING_MAX];
+	int count = ledger->rows->scan(ledger, &scan, hits, RUNNING_MAX), r = count;
+
+	*is_overlapped |= count == RUNNING_MAX;
+	for (int i = 0; i < count && r >= 0 && !*is_overlapped; i++) {
+		r = ledger_read(ledger, hits[i].key, command->mem, &older);
+		*is_overlapped = r == 0 && str_equal(older->upstream, record->upstream) &&
+				 !hash_equal(&older->fingerprint, &record->fingerprint) &&
+				 (command->claim.repeat.digests->is_one_user ||
+				  str_equal(older->account, record->account));
+	}
+	return r;
+}
+
 static int check_followed(struct ledger *ledger, struct store_command *command)
 {
 	const struct store_digests *digests = command->claim.repeat.digests;
@@ -84,6 +107,9 @@ static int check_followed(struct ledger *ledger, struct store_command *command)
 		earlier->is_overlapped = r == 0 && (older->state == STATE_RUNNING ||
 						    older->updated_ms > record->created_ms);
 	}
+	if (r >= 0 && last.op == id_op(&record->id) && !earlier->is_delivered &&
+	    command->claim.blocking.kind == BLOCKING_IDEMPOTENT)
+		r = check_running(ledger, command);
 	earlier->is_followed = last.bypassed_ms && match_precedes(record, last.bypassed_ms);
 	return r < 0 ? r : match_followed(ledger, command, ALIAS_SCOPE, last.op);
 }
