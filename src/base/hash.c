@@ -50,7 +50,7 @@ int64_t hasher_end_number(struct hasher *hasher)
 	return (int64_t)(bytes_to_u64(hash.bytes) >> 1 | 1);
 }
 
-int64_t hash_number(struct str text)
+int64_t hash_to_int(struct str text)
 {
 	struct hasher hasher;
 

@@ -36,7 +36,7 @@ void hasher_add_number(struct hasher *hasher, uint64_t number);
 int64_t hasher_end_number(struct hasher *hasher);
 
 /* That number for a single part. */
-int64_t hash_number(struct str text);
+int64_t hash_to_int(struct str text);
 
 /* All at once. */
 void hash_bytes(const void *bytes, size_t len, struct hash *out_hash);

@@ -19,9 +19,9 @@ static struct call_route route_of(const struct exchange *exchange)
 	char text[HOST_TEXT_SIZE];
 
 	return (struct call_route){
-		.host = hash_number(str_from(host_write(host, 0, text))),
-		.method = hash_number(exchange->request.method),
-		.path = hash_number(str_of(target.at, str_find(target, '?'))),
+		.host = hash_to_int(str_from(host_write(host, 0, text))),
+		.method = hash_to_int(exchange->request.method),
+		.path = hash_to_int(str_of(target.at, str_find(target, '?'))),
 	};
 }
 

@@ -106,7 +106,7 @@ static void describe(struct request *request)
 		return;
 	intercepted_describe_place(request->owner, action, &own->item.place);
 	own->item.content = content_digest(request);
-	own->write.run = hash_number(own->interception->run);
+	own->write.run = hash_to_int(own->interception->run);
 	own->write.digest = request->input.route;
 	own->is_idempotent = request_kind_of(request) == REPEAT_IDEMPOTENT;
 	own->item.route = own->is_idempotent ? 0 : own->write.digest;

@@ -37,7 +37,7 @@ void intercepted_identify(struct request *request)
 	scope_task(request, interception);
 	if (destination_is_url(&interception->destination, policy_upstream(&request->policy)))
 		return;
-	digest = (uint64_t)hash_number(str_from(interception->destination.host.name));
+	digest = (uint64_t)hash_to_int(str_from(interception->destination.host.name));
 	caller->evidence.tenant += digest;
 	caller->tenant = (int64_t)(((uint64_t)caller->tenant ^ digest >> 1) | 1);
 }
@@ -63,7 +63,7 @@ static int add_lost(struct request *request, struct str server, bool has_key)
 {
 	const struct interception *interception = interception_of(request->owner);
 	struct store_one_user *user = &request->command.claim.one_user;
-	struct recent_write like = {.run = hash_number(request->input.run)};
+	struct recent_write like = {.run = hash_to_int(request->input.run)};
 	struct operation_id lost[LOST_MAX], *copy;
 	bool is_first_claim = !request->input.route;
 	size_t count;

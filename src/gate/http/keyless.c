@@ -321,7 +321,7 @@ static int make_digests(struct request *request)
 	if (keyless && keyless->receipt.waiter) {
 		if (request_digests_add(request, digests) != 0)
 			return FAIL_MEMORY;
-		digests->gateway = hash_number(str_from(request->worker->gate->id));
+		digests->gateway = hash_to_int(str_from(request->worker->gate->id));
 		keyless->digests = *digests;
 	}
 	request->input.repeat.digests = digests;

@@ -93,7 +93,7 @@ void pass_report_body(struct pass_report *report, struct str piece)
 static struct recent_write write_of(const struct pass_report *report)
 {
 	struct recent_write write = {.digest = digest_of(report),
-				     .run = hash_number(interception_of(report->exchange)->run)};
+				     .run = hash_to_int(interception_of(report->exchange)->run)};
 	struct hasher hasher = report->content;
 	struct hash hash;
 

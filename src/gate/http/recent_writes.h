@@ -14,7 +14,7 @@ enum { RECENT_WRITES_MAX = 256 };
 struct recent_write {
 	int64_t digest; /* 0: the slot is free */
 	struct operation_id id;
-	int64_t run;	  /* hash_number() of its run's id */
+	int64_t run;	  /* hash_to_int() of its run's id */
 	int64_t until_ms; /* Unix time; from then on it counts only in its own run */
 	int note;	  /* the caller's */
 };

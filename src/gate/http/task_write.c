@@ -78,7 +78,7 @@ static int64_t chosen_key(const struct request *request)
 	if (str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX)) ||
 	    key_is_automatic(request->token))
 		return 0;
-	return hash_number(request->token);
+	return hash_to_int(request->token);
 }
 
 /* Only a --guard pattern holds a write that has a new signature, or a key that an SDK drew. */

@@ -45,7 +45,7 @@ struct assignment {
 
 static uint64_t digest_of(struct str text)
 {
-	return (uint64_t)hash_number(text);
+	return (uint64_t)hash_to_int(text);
 }
 
 /* Only its wrapper knows an MCP server. */

@@ -136,7 +136,7 @@ static uint64_t masked_digest(struct str text)
 
 	buf_init(&masked, (size_t)2 * MASKED_MAX);
 	mask_value(text, MASKED_MAX, &masked);
-	digest = (uint64_t)hash_number(buf_str(&masked));
+	digest = (uint64_t)hash_to_int(buf_str(&masked));
 	buf_fini(&masked);
 	return digest;
 }
@@ -158,7 +158,7 @@ static void add_environment(uint64_t *scope, uint64_t *server)
 		}
 		if (!text.len || is_session_variable(text))
 			continue;
-		*scope += (uint64_t)hash_number(text);
+		*scope += (uint64_t)hash_to_int(text);
 		if (is_destination(text))
 			*server += masked_digest(text);
 	}

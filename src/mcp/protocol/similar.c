@@ -183,7 +183,7 @@ static uint64_t value_digest(struct walk *walk, struct str name, struct str valu
 	if (!value.len || str_equal(value, STR("null")) || str_equal(value, STR("\"\"")))
 		return 0;
 	if (depth == DEPTH_MAX || !is_container(value))
-		return (uint64_t)hash_number(walk->editor ? plain_scalar(walk->editor, value)
+		return (uint64_t)hash_to_int(walk->editor ? plain_scalar(walk->editor, value)
 							  : value);
 	if (span_opens(value, '['))
 		schema = schema_at(walk, schema, SPAN_PATH("items"), 0);

@@ -109,7 +109,7 @@ void mcp_confirm_remember(struct mcp_call *call)
 	buf_init(&held->params, HELD_BYTES_MAX);
 	if (call->own || arguments.len > HELD_BYTES_MAX)
 		return;
-	if (task && task->key && task->key != hash_number(call->request->token))
+	if (task && task->key && task->key != hash_to_int(call->request->token))
 		key = span_quote(&call->editor, call->request->input.token);
 	buf_printf(&held->params, "{\"name\":%.*s,\"arguments\":%.*s,\"key\":%.*s}",
 		   STR_ARG(SPAN_AT(call->message.params, "name")), STR_ARG(arguments),

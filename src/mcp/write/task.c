@@ -33,7 +33,7 @@ int mcp_task_before_claim(struct request *request)
 	hasher_add_number(&hasher, (uint64_t)request->input.repeat.server);
 	hasher_end(&hasher, &task->content);
 	if (request->input.repeat.match == MATCH_KEY)
-		task->key = hash_number(request->token);
+		task->key = hash_to_int(request->token);
 	task->is_guarded = !task->key;
 	return 0;
 }

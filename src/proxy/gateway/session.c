@@ -79,7 +79,7 @@ static void remember_unfinished(struct run_session *session)
 {
 	const struct run_report *report = &session->shared->report;
 	const struct generation *generation = session->project->generation;
-	struct recent_write write = {.run = hash_number(session->facts.id)};
+	struct recent_write write = {.run = hash_to_int(session->facts.id)};
 
 	if (!generation)
 		return;
@@ -278,7 +278,7 @@ static const struct run_connection *connection_of(const struct interception *int
 
 static bool *host_has_request(const struct run_connection *connection)
 {
-	uint64_t digest = (uint64_t)hash_number(connection->keyless.host);
+	uint64_t digest = (uint64_t)hash_to_int(connection->keyless.host);
 
 	return &connection->session->has_request[digest % HOST_SLOTS];
 }

@@ -175,7 +175,7 @@ bool roots_write_all(int fd, int64_t *out_digest)
 	roots_add_usual(&all);
 	for (size_t i = 0; i < ROOTS_VARIABLES; i++)
 		roots_add_variable(roots_variables[i], &all);
-	*out_digest = hash_number(buf_str(&all));
+	*out_digest = hash_to_int(buf_str(&all));
 	errno = EFBIG;
 	is_done = !all.is_spoiled && roots_write(fd, buf_str(&all));
 	buf_fini(&all);

@@ -14,7 +14,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* This is stored, and unlike hash_number() it has no length prefix. */
+/* This is stored, and unlike hash_to_int() it has no length prefix. */
 static int64_t run_of(const struct store_command *command)
 {
 	struct hasher hasher;

@@ -59,7 +59,7 @@ void trace(const char *actor, const char *format, ...)
 	va_start(arguments, format);
 	text = format_text(format, arguments);
 	va_end(arguments);
-	digest = digest * 31 + (uint64_t)hash_number(text) + (uint64_t)now();
+	digest = digest * 31 + (uint64_t)hash_to_int(text) + (uint64_t)now();
 	if (level >= PRINT_HISTORY)
 		printf("%10.2f ms  %-9s %s\n", (double)now() / MS, actor, text.at);
 }
