@@ -126,6 +126,27 @@ static void every_reason_has_the_verdicts_of_the_manual(void **state)
 	assert_int_equal(last, REASON_CONFIRMED);
 }
 
+/* A late retry, a waiting client and another caller can get different verdicts in each. */
+static void both_protocols_follow_the_manual(void **state)
+{
+	const struct repeat_facts late = {.is_stale = true}, late_call = {TOOL, .is_stale = true};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct repeat_facts call = rows[i].facts;
+
+		if (rows[i].reason == REASON_LATE || call.is_awaited || call.is_other_caller)
+			continue;
+		call.request.is_tool_call = true;
+		assert_int_equal(verdict_for(call, REPEAT_IDEMPOTENT), rows[i].idempotent);
+		assert_int_equal(verdict_for(call, REPEAT_FREE), rows[i].repeatable);
+		assert_int_equal(verdict_for(call, REPEAT_GUARDED), rows[i].guarded);
+	}
+	for (enum repeat_kind kind = REPEAT_GUARDED; kind <= REPEAT_IDEMPOTENT; kind++) {
+		assert_int_equal(verdict_for(late, kind), RUN);
+		assert_int_equal(verdict_for(late_call, kind), kind == REPEAT_GUARDED ? HOLD : RUN);
+	}
+}
+
 /* A match by content, in which each fact holds in one case of four. */
 static struct repeat_facts sample(uint64_t *random)
 {
@@ -192,12 +213,12 @@ static void check_replay(struct repeat_facts it)
 	assert_false(it.is_elsewhere || it.is_similar || it.is_open);
 	if (it.request.is_retry)
 		return;
+	assert_false(it.is_followed || it.may_be_unread || it.is_unscoped);
 	if (it.request.kind == REPEAT_IDEMPOTENT && it.request.is_abandoned &&
 	    it.request.is_parallel)
-		assert_false(it.is_followed || it.is_partial);
+		assert_false(it.is_partial);
 	else
-		assert_false(it.is_followed || it.is_delivered || it.is_awaited ||
-			     it.may_be_unread || it.is_unscoped);
+		assert_false(it.is_delivered || it.is_awaited);
 }
 
 static void only_a_lost_and_current_result_is_replayed(void **state)
@@ -323,6 +344,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_reason_has_the_verdicts_of_the_manual),
+		cmocka_unit_test(both_protocols_follow_the_manual),
 		cmocka_unit_test(only_a_lost_and_current_result_is_replayed),
 		cmocka_unit_test(a_lost_or_guarded_write_does_not_run_again_within_the_window),
 		cmocka_unit_test(only_the_same_open_write_is_awaited),
