@@ -80,7 +80,7 @@ static int check_running(struct ledger *ledger, struct store_command *command)
 	struct row_hit hits[RUNNING_MAX];
 	int count = ledger->rows->scan(ledger, &scan, hits, RUNNING_MAX), r = count;
 
-	*is_overlapped |= count == RUNNING_MAX;
+	*is_overlapped = count == RUNNING_MAX;
 	for (int i = 0; i < count && r >= 0 && !*is_overlapped; i++) {
 		r = ledger_read(ledger, hits[i].key, command->mem, &older);
 		*is_overlapped = r == 0 && str_equal(older->upstream, record->upstream) &&
@@ -108,7 +108,7 @@ static int check_followed(struct ledger *ledger, struct store_command *command)
 						    older->updated_ms > record->created_ms);
 	}
 	if (r >= 0 && last.op == id_op(&record->id) && !earlier->is_delivered &&
-	    command->claim.blocking.kind == BLOCKING_IDEMPOTENT)
+	    !earlier->is_overlapped && command->claim.blocking.kind == BLOCKING_IDEMPOTENT)
 		r = check_running(ledger, command);
 	earlier->is_followed = last.bypassed_ms && match_precedes(record, last.bypassed_ms);
 	return r < 0 ? r : match_followed(ledger, command, ALIAS_SCOPE, last.op);
