@@ -2,7 +2,6 @@
 #include "gate/http/intercepted.h"
 
 #include "base/err.h"
-#include "gate/caller/names.h"
 #include "gate/flow/request.h"
 #include "gate/http/keyless.h"
 #include "gate/http/recent_writes.h"

@@ -8,7 +8,7 @@
 #include "store/logic/old_keys.h"
 
 #include "base/err.h"
-#include "store/logic/ledger.h"
+#include "store/logic/repeat/evidence.h"
 #include "json/json.h"
 
 enum { RUN_HOSTS_LISTED = 8 }; /* a run's record leaves out the rest */
@@ -69,10 +69,8 @@ static int trace_call(struct ledger *ledger, const struct store_command *claim, 
 	static const enum alias_kind kinds[] = {ALIAS_SIMILAR, ALIAS_SCOPE};
 
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-		struct request_alias alias = {0};
-		int r = claim_has_alias(claim, kinds[i])
-				? alias_read(ledger, alias_claim(claim, kinds[i], &alias))
-				: 0;
+		struct request_alias alias;
+		int r = match_read(ledger, claim, kinds[i], &alias);
 
 		if (r < 0 || alias.op == op)
 			return r < 0 ? r : KEY_OWN;

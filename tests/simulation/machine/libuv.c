@@ -83,11 +83,8 @@ static void dispatch(struct watch *watch)
 static void run_phase(enum phase phase)
 {
 	bool is_unconditional = phase == PHASE_CHECK || phase == PHASE_PREPARE;
-	struct list *link, *after;
 
-	list_for_each (link, after, &running->watches) {
-		struct watch *watch = list_entry(link, struct watch, link);
-
+	list_for_each_entry (struct watch, watch, &running->watches, link) {
 		if (phase == PHASE_IO && loop_stall_left())
 			return;
 		if (watch->phase == phase &&
@@ -98,17 +95,13 @@ static void run_phase(enum phase phase)
 
 static void turn(void *thread)
 {
-	struct list *link, *after;
 	int64_t due = never;
 
 	running = thread;
 	for (enum phase phase = 0; phase < PHASE_COUNT && !loop_stall_left(); phase++)
 		run_phase(phase);
-	list_for_each (link, after, &running->watches) {
-		const struct watch *watch = list_entry(link, struct watch, link);
-
+	list_for_each_entry (const struct watch, watch, &running->watches, link)
 		due = MIN(due, ready_events(watch) ? now() : watch->due);
-	}
 	if (loop_stall_left())
 		due = running->stalled_until;
 	event_within(MAX(due - now(), 0) + jitter(), turn, thread);

@@ -1,7 +1,7 @@
 /* The text of a history, its digest, and the memory that lasts as long as the history. */
 #include "machine.h"
 
-#include "gate/caller/names.h"
+#include "base/hash.h"
 
 #include <stdarg.h>
 #include <stdio.h>
