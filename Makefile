@@ -49,8 +49,7 @@ SANITIZER_OPTIONS = ASAN_OPTIONS=detect_stack_use_after_return=1 \
 	UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 TSAN_OPTIONS=halt_on_error=1
 # Line tables are all that a sanitizer's report needs.
 QUICK_CLANG = CC=clang CC_LD=mold CFLAGS=-gline-tables-only
-# Optimizing doubles the compile time, and the tests spend little of theirs in this code.
-SANITIZED = -Dbuildtype=plain -Doptimization=0 -Db_lundef=false -Dwerror=true
+SANITIZED = -Dbuildtype=plain -Doptimization=1 -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
