@@ -1,5 +1,6 @@
 import pytest
 
+from harness.remote_mcp import RemoteClient, RemoteServer
 from harness.run import Shell, UserProxy
 from harness.upstream import Upstream
 
@@ -33,3 +34,27 @@ def user_proxy():
     proxy = UserProxy()
     yield proxy
     proxy.stop()
+
+
+@pytest.fixture
+def remote():
+    """A remote MCP server."""
+    server = RemoteServer()
+    yield server
+    server.stop()
+
+
+@pytest.fixture(scope='module')
+def file_shell(tmp_path_factory):
+    """One gateway for all tests of a file."""
+    shell = Shell(tmp_path_factory.mktemp('shell'))
+    yield shell
+    shell.stop()
+
+
+@pytest.fixture
+def connect(file_shell, remote):
+    """connect(*options of run, **options of the client): a client of `remote` in a new run."""
+    def start(*options, **client):
+        return RemoteClient(file_shell.open('--host', remote.host, *options), remote, **client).connect()
+    return start
