@@ -263,7 +263,7 @@ int64_t server_link_rules(int fd)
 			return 0;
 		hasher_add_part(&hasher, rules);
 	}
-	return hasher_end_number(&hasher) | 1;
+	return hasher_end_number(&hasher);
 }
 
 void server_link_delete(const char *data, uint64_t id)

@@ -140,7 +140,7 @@ uint64_t principal_signer(struct str credential)
 	hasher_add_part(&hasher, scheme);
 	hasher_add_part(&hasher, id);
 	hasher_add_part(&hasher, scope);
-	return (uint64_t)hasher_end_number(&hasher) | 1;
+	return (uint64_t)hasher_end_number(&hasher);
 }
 
 int principal_of(struct str credential, struct hash *out_principal, bool *out_is_password)

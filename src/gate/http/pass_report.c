@@ -20,7 +20,7 @@ static int64_t digest_of(const struct pass_report *report)
 {
 	struct hasher copy = report->content;
 
-	return hasher_end_number(&copy) | 1;
+	return hasher_end_number(&copy);
 }
 
 static struct report_item item_of(const struct pass_report *report, enum report_kind kind)
