@@ -48,7 +48,7 @@ static void crash_gateway(void *unused)
 	gateway_crash();
 	note_for_all_writes(GATEWAY_FAILED);
 	world.is_gateway_down = true;
-
+	world.crashed = now();
 	world.pending++;
 	event_after(DOWNTIME_MS * MS, restart_gateway, NULL);
 }

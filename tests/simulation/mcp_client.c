@@ -25,6 +25,16 @@ static void read_reply(struct str line, struct reply *out)
 	reply_read_advice(operation, out);
 }
 
+/* It has crossed the call's cancellation. */
+static void ignore_result(const struct client *client, struct effect *effect)
+{
+	struct write *write = effect->write;
+
+	effect->cancelled = write->left;
+	if (write->route->kind == IDEMPOTENT || (client->run && route_is_creation(write->route)))
+		note_incident(write, RESULT_DISCARDED);
+}
+
 static void on_lines(void *argument)
 {
 	struct socket *socket = argument;
@@ -42,10 +52,8 @@ static void on_lines(void *argument)
 		read_reply(line_take(socket), &reply);
 		if (is_awaited)
 			client_receive(client, &reply);
-		else if (reply.is_success && reply.effect &&
-			 (reply.effect->write->route->kind == IDEMPOTENT ||
-			  (client->run && route_is_creation(reply.effect->write->route))))
-			note_incident(reply.effect->write, RESULT_DISCARDED);
+		else if (reply.is_success && reply.effect)
+			ignore_result(client, reply.effect);
 	}
 	if (socket->holders && socket->has_eof)
 		client_lose(client);

@@ -34,7 +34,7 @@ static const char two_steps[] = "limit: the clock is set both ways (request-matc
 static const char confirmed[] = "limit: a cancelled confirmation runs (without-keys.md)";
 static const char tool_error[] = "limit: a task does not remember a tool's error (mcp.md)";
 static const char resolved[] = "limit: a task cannot replay a resolved creation (run.md)";
-static const char short_settle[] = "limit: the clock is set forward before a restart (concepts.md)";
+static const char lost_cancel[] = "limit: a restart forgets a late cancellation (without-keys.md)";
 static const char rerun_unknown[] = "limit: idempotent, unknown outcome (without-keys.md)";
 static const char rerun_unclear[] = "limit: idempotent, unclear delivery (without-keys.md)";
 static const char rerun_clock[] = "limit: idempotent, the clock is set back (repeat-rule.md)";
@@ -71,11 +71,6 @@ static const char *limit_of(const struct write *write, enum incident incident)
 	switch (incident) {
 	case WINDOW_PASSED:
 		return late_retry;
-	case GATEWAY_FAILED:
-		if (write->route->has_probe && write->at_upstream &&
-		    world.clock_advanced > client->step_began)
-			return short_settle;
-		return is_idempotent ? rerun_unknown : NULL;
 	case ERROR_AFTER_EFFECT:
 	case RESOLVED:
 	case PERMIT_SHARED:
@@ -206,6 +201,9 @@ static const char *excuse_duplicate(const struct effect *effect)
 	if (write->route->kind == REPEATABLE && effect->requested == write->confirmed &&
 	    write->last_effect->requested > write->confirmed)
 		return confirmed;
+	if (write->route->kind == REPEATABLE && write->last_effect->cancelled &&
+	    write->last_effect->cancelled <= world.crashed)
+		return lost_cancel;
 	if (effect->requested < write->last_effect->requested &&
 	    effect->requested < MIN(world.clock_set_back, world.clock_advanced))
 		return two_steps;
@@ -216,12 +214,6 @@ static const char *excuse_duplicate(const struct effect *effect)
 	return write->excuses[--write->excuse_count];
 }
 
-/* The only limit that also applies to a keyed write. */
-static bool has_short_settle(const struct write *write)
-{
-	return write->excuse_count && write->excuses[write->excuse_count - 1] == short_settle;
-}
-
 void check_effect(const struct effect *effect)
 {
 	struct write *write = effect->write;
@@ -230,7 +222,7 @@ void check_effect(const struct effect *effect)
 	if (!world.has_gateway || write->route->kind == READ)
 		return;
 	for (const struct effect *old = world.effects; effect->key_number && old < effect; old++) {
-		if (old->key_number == effect->key_number && !has_short_settle(write))
+		if (old->key_number == effect->key_number)
 			violate(keyed_twice, text_of("effect %d had the same key", old->id));
 	}
 	if (write->effects <= write->intended + write->excused)
@@ -245,8 +237,7 @@ void check_effect(const struct effect *effect)
 	write->excused++;
 	write->overlapped = now();
 	/* The gateway may have resent the first request by itself, which no client would. */
-	write->resent += limit == new_account || limit == late_retry || limit == short_settle ||
-			 limit == shared_permit;
+	write->resent += limit == new_account || limit == late_retry || limit == shared_permit;
 }
 
 /* A request that the gateway delays can miss the fault that stops it without the gateway. */

@@ -8,7 +8,7 @@ const struct endpoint routes[] = {
 	{"issues", GUARDED, "POST"},
 	{"silences", GUARDED, "POST", .has_timestamp = true},
 	{"payments", GUARDED, "POST", .deduplicates = true},
-	{"orders", GUARDED, "POST", .has_probe = true},
+	{"orders", GUARDED, "POST"},
 	{"mails", GUARDED, "POST"},
 	{"get_issue", READ},
 	{"set_title", IDEMPOTENT},

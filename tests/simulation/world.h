@@ -24,8 +24,7 @@ struct endpoint {
 	enum route_kind kind;
 	const char *method; /* NULL: it is an MCP tool */
 	bool has_timestamp; /* in the body, which therefore changes between attempts */
-	bool has_probe;
-	bool deduplicates; /* the upstream honours Idempotency-Key */
+	bool deduplicates;  /* the upstream honours Idempotency-Key */
 };
 
 /* The equal steps of one client, and all that was seen of them. Times are 0 until then. */
@@ -71,6 +70,7 @@ struct effect {
 	const struct line *result_of; /* the step that the client finished with it; or NULL */
 	int run, ordinal;	      /* of the client and the step, at that time */
 	int64_t delivered;	      /* as a success, and not only quoted or looked up; or 0 */
+	int64_t cancelled;	      /* by a cancellation that crossed its result; or 0 */
 	bool has_lost_receipt;	      /* a crash came before its last delivery was recorded */
 };
 
@@ -142,7 +142,7 @@ extern struct world {
 	struct effect effects[EFFECTS_MAX];
 	int client_count, write_count, effect_count;
 	struct write *unreachable_for; /* the upstream refuses the next connection; or NULL */
-	int64_t clock_offset_ms, clock_advanced, clock_set_back;
+	int64_t clock_offset_ms, clock_advanced, clock_set_back, crashed;
 	int pending;	       /* clients, restarts and messages that the history waits for */
 	const char *violation; /* the first; or NULL */
 	struct counters *counters;

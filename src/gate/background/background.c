@@ -15,6 +15,7 @@
 #include "gate/caller/account.h"
 #include "gate/upstream/transport.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* Lanes. */
@@ -421,6 +422,7 @@ int background_open(struct gate *gate)
 	notifier_init(&background->notifier, background);
 	background->poke.run = run_poke;
 	background->wished.run = run_wished;
+	snprintf(background->steps.file, PATH_MAX, "%s/clock", gate_settings(gate)->data.at);
 	background_see_clock(background);
 	return prepare(background, gate->hold);
 }

@@ -173,7 +173,9 @@ bool plan_shared_key_has_expired(const struct policy *policy,
 
 bool plan_absence_counts(const struct plan_facts *facts, int64_t asked_ms, int64_t *out_from_ms)
 {
-	*out_from_ms = time_add(time_add(facts->operation->updated_ms, facts->gained_ms),
+	int64_t unknown_ms = time_add(facts->operation->updated_ms, facts->gained_ms);
+
+	*out_from_ms = time_add(unknown_ms > facts->trusted_ms ? unknown_ms : facts->trusted_ms,
 				facts->policy->action->probe.settle_ms);
 	return asked_ms >= *out_from_ms;
 }

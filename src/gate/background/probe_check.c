@@ -64,6 +64,7 @@ static int64_t weigh_absence(struct probe_check *check)
 	const struct plan_facts facts = {
 		.policy = &check->policy,
 		.operation = operation,
+		.trusted_ms = check->background->steps.trusted_ms,
 		.gained_ms = steps_since(&check->background->steps, operation->updated_ms),
 	};
 	int64_t from_ms;

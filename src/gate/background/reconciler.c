@@ -141,6 +141,7 @@ static struct plan_facts facts_of(const struct trial *trial)
 		.request = &trial->found.find.request,
 		.now_ms = background_wall_ms(background),
 		.gained_ms = steps_since(&background->steps, operation->updated_ms),
+		.trusted_ms = background->steps.trusted_ms,
 		.lost_ms = steps_lost_since(&background->steps, operation->sent_ms),
 		.is_wished = trial->is_wished,
 	};

@@ -1,6 +1,10 @@
 /* Seeing the wall clock step, by the monotonic one (see steps.h). */
 #include "gate/background/steps.h"
 
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
 /* The two oldest become one, as large as both and as late as the later. */
 static void make_room(struct steps *steps)
 {
@@ -40,8 +44,30 @@ static void make_room_for_course(struct steps *steps)
 	steps->course_count--;
 }
 
+/* The monotonic clock outlives the process. A reboot or suspension looks like a step. */
+static void update_file(struct steps *steps, int64_t ahead_ms, int64_t monotonic_ms)
+{
+	struct {
+		int64_t ahead_ms, stepped_ms;
+	} saved = {ahead_ms, 0};
+	int fd = open(steps->file, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+
+	if (fd < 0)
+		return;
+	if (pread(fd, &saved, sizeof(saved), 0) < 0 || saved.stepped_ms > monotonic_ms ||
+	    llabs(ahead_ms - saved.ahead_ms) >= STEPS_LEAST_MS)
+		saved.stepped_ms = monotonic_ms;
+	saved.ahead_ms = ahead_ms;
+	if (pwrite(fd, &saved, sizeof(saved), 0) < 0)
+		saved.stepped_ms = monotonic_ms; /* earlier processes may have failed too */
+	if (!steps->course_count)
+		steps->inherited_ms = saved.stepped_ms;
+	close(fd);
+}
+
 static void begin_course(struct steps *steps, int64_t from_ms, int64_t wall_ms, int64_t ahead_ms)
 {
+	update_file(steps, ahead_ms, wall_ms - ahead_ms);
 	make_room_for_course(steps);
 	steps->courses[steps->course_count].from_ms = from_ms;
 	steps->courses[steps->course_count].to_ms = wall_ms;
@@ -78,6 +104,7 @@ void steps_see(struct steps *steps, int64_t wall_ms, int64_t monotonic_ms)
 	if (steps->monotonic_ms && by_ms >= STEPS_LEAST_MS)
 		add(steps, by_ms, passed_ms);
 	follow_course(steps, wall_ms, monotonic_ms);
+	steps->trusted_ms = steps->inherited_ms ? wall_ms - monotonic_ms + steps->inherited_ms : 0;
 	steps->wall_ms = wall_ms;
 	steps->monotonic_ms = monotonic_ms;
 }

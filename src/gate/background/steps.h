@@ -10,11 +10,13 @@
  *                 be done late
  *
  * In doubt whether a time was noted before a step it is taken to have been, and what was noted
- * before this process is taken to have been noted by the clock as it was when that began.
+ * before this process is taken to have been noted by the clock as it was when that began. Of the
+ * steps before this process, only the time of the last is known, from a file.
  */
 #ifndef GATE_STEPS_H
 #define GATE_STEPS_H
 
+#include <limits.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -37,6 +39,9 @@ struct steps {
 	} courses[STEPS_MAX]; /* of the wall clock, between steps either way, oldest first */
 	size_t course_count;
 	int64_t wall_ms, monotonic_ms; /* as they were last seen; monotonic 0: never yet */
+	char file[PATH_MAX];	       /* shared with earlier and later processes; or empty */
+	int64_t inherited_ms; /* monotonic: when the last step before this process was seen; or 0 */
+	int64_t trusted_ms;   /* that as Unix time. An earlier stored time may be too early. */
 };
 
 /* Both clocks as they are now. To be called every few seconds: what happens in between is one. */

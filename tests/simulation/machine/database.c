@@ -135,6 +135,7 @@ static void drop_postgres_schema(void)
 
 void database_restore(void)
 {
+	remove("data/clock");
 	if (postgres_url)
 		drop_postgres_schema();
 	for (int i = 0; i < restoring_count; i++) {

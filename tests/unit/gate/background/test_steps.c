@@ -3,6 +3,9 @@
 
 #include "gate/background/steps.h"
 
+#include <stdlib.h>
+#include <unistd.h>
+
 #define WALL INT64_C(1000000000)
 #define HOUR INT64_C(3600000)
 
@@ -119,6 +122,26 @@ static void more_steps_back_than_are_told_apart(void **state)
 	assert_int_equal(steps_lost_since(&steps, WALL - 1), 3 * STEPS_MAX * HOUR);
 }
 
+static int64_t trusted_after_start(struct steps fresh, int64_t wall_ms, int64_t monotonic_ms)
+{
+	steps_see(&fresh, wall_ms, monotonic_ms);
+	return fresh.trusted_ms;
+}
+
+/* A restart alone delays nothing, and a step or a reboot does so only from the first start. */
+static void later_processes_know_the_last_step(void **state)
+{
+	struct steps fresh = {.file = "/tmp/counterfoil-clock-XXXXXX"};
+
+	assert_int_equal(close(mkstemp(fresh.file)), 0);
+	assert_int_equal(trusted_after_start(fresh, WALL + 1000, 1000), 0);
+	assert_int_equal(trusted_after_start(fresh, WALL + 2000, 2000), 0);
+	assert_int_equal(trusted_after_start(fresh, WALL + HOUR, 3000), WALL + HOUR);
+	assert_int_equal(trusted_after_start(fresh, WALL + HOUR + 1000, 4000), WALL + HOUR);
+	assert_int_equal(trusted_after_start(fresh, WALL + 2 * HOUR, 500), WALL + 2 * HOUR);
+	unlink(fresh.file);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -132,6 +155,7 @@ int main(void)
 		cmocka_unit_test(a_clock_that_is_set_back_bit_by_bit),
 		cmocka_unit_test(a_clock_that_was_ahead_for_a_while),
 		cmocka_unit_test(more_steps_back_than_are_told_apart),
+		cmocka_unit_test(later_processes_know_the_last_step),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
