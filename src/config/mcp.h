@@ -43,12 +43,12 @@ bool settings_is_server_name(struct str name);
 /* While loading: puts an entry for each server after the upstreams. 0, FAIL_MEMORY. */
 int append_mcp_upstreams(struct settings *settings);
 
-/* Whether the upstream at this index is a remote MCP server. */
-bool settings_serves_mcp(const struct settings *settings, size_t upstream);
-
 /* These return NULL if there is none. */
 const struct settings_mcp_server *settings_mcp_server(const struct settings *settings,
 						      struct str name);
+/* The one that is reached through the upstream at this index. */
+const struct settings_mcp_server *settings_remote_server(const struct settings *settings,
+							 size_t upstream);
 /* Without an exact match, one that differs in case, which a server may take for the same tool. */
 const struct action *settings_tool_action(const struct settings *settings, struct str server,
 					  struct str tool);

@@ -124,6 +124,16 @@ enum pattern_kind request_patterns_match(const struct request_patterns *patterns
 	return PATTERN_NONE;
 }
 
+void request_patterns_of_tools(const struct request_patterns *patterns, enum pattern_kind kind,
+			       char out[REQUEST_PATTERNS_SIZE])
+{
+	for (const char *at = patterns->lists[kind]; *at; at = after(after(at))) {
+		if (strcmp(at, PATTERN_TOOL) == 0)
+			out = mempcpy(out, after(at), strlen(after(at)) + 1);
+	}
+	*out = '\0';
+}
+
 static const char *check_method(enum pattern_kind kind, struct str method)
 {
 	if (!text_is_token(method) || (method.len > 1 && str_find(method, '*') < method.len) ||
@@ -150,6 +160,27 @@ static const char *check_path(struct str path)
 	return NULL;
 }
 
+/* Returns what is wrong, or NULL. */
+static const char *split(enum pattern_kind kind, struct str text, struct str *method,
+			 struct str *path)
+{
+	bool is_tool = str_starts_with(text, STR(PATTERN_TOOL));
+	const char *wrong;
+
+	*method = is_tool ? STR(PATTERN_TOOL) : str_of(text.at, str_find(text, ' '));
+	*path = str_trim(str_from_index(text, method->len));
+	if (is_tool)
+		return path->len && !memchr(path->at, ' ', path->len) &&
+				       !memchr(path->at, '\0', path->len)
+			       ? NULL
+			       : "give one tool's name or a glob, such as 'tool:create_*'";
+	if (!path->len)
+		return "give a method and a path, such as 'POST /repos/*/issues', or an MCP tool, "
+		       "such as 'tool:create_issue'";
+	wrong = check_method(kind, *method);
+	return wrong ? wrong : check_path(*path);
+}
+
 const char *request_patterns_add(struct request_patterns *patterns, enum pattern_kind kind,
 				 struct str text)
 {
@@ -158,14 +189,8 @@ const char *request_patterns_add(struct request_patterns *patterns, enum pattern
 	const char *wrong;
 	size_t used = 0;
 
-	text = str_equal(text, STR("*")) ? STR("* *") : str_trim(text);
-	if (str_find(text, ' ') == text.len)
-		return "give a method and a path, such as 'POST /repos/*/issues'";
-	method = str_of(text.at, str_find(text, ' '));
-	path = str_trim(str_from_index(text, method.len));
-	wrong = check_method(kind, method);
-	if (!wrong)
-		wrong = check_path(path);
+	wrong = split(kind, str_equal(text, STR("*")) ? STR("* *") : str_trim(text), &method,
+		      &path);
 	if (wrong)
 		return wrong;
 	while (list[used])

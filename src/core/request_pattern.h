@@ -12,6 +12,9 @@
 
 enum { REQUEST_PATTERNS_SIZE = 8192 };
 
+/* Starts a glob for the names of MCP tools. It is stored as a method, which no request has. */
+#define PATTERN_TOOL "tool:"
+
 /* If several kinds match a request, the first one wins. */
 enum pattern_kind { PATTERN_GUARD, PATTERN_READ, PATTERN_REPEATABLE, PATTERN_NONE };
 
@@ -35,6 +38,10 @@ void request_patterns_copy(const struct request_patterns *from, struct request_p
  */
 enum pattern_kind request_patterns_match(const struct request_patterns *patterns, struct str method,
 					 struct str path, struct arena *mem);
+
+/* Writes the globs for tools: NUL-terminated strings, then an empty one. */
+void request_patterns_of_tools(const struct request_patterns *patterns, enum pattern_kind kind,
+			       char out[REQUEST_PATTERNS_SIZE]);
 
 /* By IANA's registry, so WebDAV's PROPFIND is safe too. */
 bool request_method_is_safe(struct str method);

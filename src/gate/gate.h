@@ -183,6 +183,10 @@ struct gate {
 	struct mcp_hub *mcp;
 	bool (*serve_mcp)(struct worker *worker,
 			  struct exchange *exchange); /* false: not for MCP */
+	/* The same for a run's request that has no action. `route` is called again with its body.
+	 */
+	bool (*intercept_mcp)(struct worker *worker, struct exchange *exchange, bool is_classified,
+			      void (*route)(struct worker *, struct exchange *));
 	char id[40]; /* differs in every process; with PostgreSQL, the id of its lease */
 	_Atomic(struct transport *) tool_transport; /* to MCP servers; NULL during start-up */
 

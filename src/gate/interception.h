@@ -42,7 +42,9 @@ struct interception {
 	struct str run, client;
 	struct str task; /* the ID from --task; or empty */
 	struct task_run task_run;
-	struct str key; /* the run's API key; or empty */
+	struct str key;	       /* the run's API key; or empty */
+	struct str account;    /* of that key, or of the local user */
+	const bool *has_ended; /* the run's command has exited */
 	const struct keyless_options *keyless;
 	const struct request_patterns *patterns;
 	struct run_counters *counters;
@@ -100,6 +102,14 @@ bool destination_is_url(const struct destination *destination,
 static inline bool upstream_lends_credential(const struct settings_upstream *upstream)
 {
 	return upstream->credential.secret.len || upstream->client_certificate.len;
+}
+
+/* For call.target. Unlike the request's target, it adds no slash to the base path itself. */
+static inline struct str interception_exact_target(const struct exchange *exchange,
+						   const struct settings_upstream *upstream)
+{
+	return str_from_index(exchange->full_target,
+			      exchange->has_base_path ? upstream->url.base_path.len : 0);
 }
 
 /* For call.addresses. A stored credential never goes to an address that a client chose. */

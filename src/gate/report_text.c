@@ -2,7 +2,9 @@
 #include "gate/run_report.h"
 
 #include "core/path_mask.h"
+#include "core/request_pattern.h"
 #include "core/rules/mask.h"
+#include "core/rules/tool_call.h"
 #include "core/text.h"
 #include "json/json.h"
 
@@ -125,6 +127,12 @@ static const struct {
 			       "run, or in the upstream's ca_file"},
 	[REPORT_UNUSED] = {"no_request", "a client connected, but sent no request", NEXT_TEXT,
 			   "If it pins the server's key, do not intercept this host"},
+	[REPORT_MCP_UNSUPPORTED] =
+		{"mcp_unsupported",
+		 "passed unprotected, because the gateway does not support this form of MCP",
+		 NEXT_TEXT,
+		 "To protect it, use Streamable HTTP up to revision 2026-07-28, without batches, "
+		 "compression or protocol tasks"},
 };
 
 static const struct cause {
@@ -212,7 +220,10 @@ static void write_guard(const struct report_place *place, struct buf *out)
 
 	for (const char *at = place->method; *at; at++)
 		is_usual &= is_plain(*at, "-_");
-	buf_printf(out, " --guard '%s ", is_usual ? place->method : "*");
+	if (strcmp(place->method, TOOL_CALL_METHOD) == 0)
+		buf_printf(out, " --guard '" PATTERN_TOOL);
+	else
+		buf_printf(out, " --guard '%s ", is_usual ? place->method : "*");
 	while (path.len) {
 		size_t marker = marker_at(path);
 

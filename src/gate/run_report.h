@@ -71,6 +71,7 @@ enum report_kind {
 	REPORT_REPEAT_UNAPPROVED, /* one item for each method, host and path */
 	REPORT_UNVERIFIED,	  /* this and the next: one item for each host */
 	REPORT_UNUSED,
+	REPORT_MCP_UNSUPPORTED, /* one item for each host and tool */
 
 	REPORT_KINDS,
 };

@@ -1,7 +1,7 @@
 /* Sets up the hub of the MCP sessions, and starts one for each wrapper (see service.h). */
 #include "mcp/service.h"
 
-#include "mcp/session/http.h"
+#include "mcp/session/intercepted.h"
 #include "proxy/server_link.h"
 
 #include <stdlib.h>
@@ -48,6 +48,7 @@ void mcp_service_init(struct mcp_service *service, struct attach_listener *liste
 	mcp_dispatch_init(&service->dispatch, &service->hub, gate);
 	gate->mcp = &service->hub;
 	gate->serve_mcp = mcp_http_serve;
+	gate->intercept_mcp = mcp_intercept;
 	listener->start_session = start_session;
 	listener->session_owner = &service->hub;
 }

@@ -293,6 +293,7 @@ const struct command command_run_agent = {
 		"test and live credentials, need different IDs. If the API returns 200 instead of\n"
 		"201 for a creation, add --guard for it.\n"
 		"A PATTERN is a method or *, a space, and a glob for the path without its query.\n"
+		"For the tools of a remote MCP server, it is tool: and a glob for their names.\n"
 		"Runs and MCP servers with the same data directory share one gateway, which is\n"
 		"started in the background if needed. Prints a summary line to stderr, and below\n"
 		"it the writes that need attention. Exits as the command does: 126 if it cannot\n"

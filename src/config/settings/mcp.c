@@ -37,14 +37,15 @@ const struct settings_mcp_server *settings_mcp_server(const struct settings *set
 	return NULL;
 }
 
-bool settings_serves_mcp(const struct settings *settings, size_t upstream)
+const struct settings_mcp_server *settings_remote_server(const struct settings *settings,
+							 size_t upstream)
 {
 	for (size_t i = 0; i < settings->mcp.server_count; i++) {
 		if (settings->mcp.servers[i].is_remote &&
 		    settings->mcp.servers[i].upstream == upstream)
-			return true;
+			return &settings->mcp.servers[i];
 	}
-	return false;
+	return NULL;
 }
 
 static bool is_string(const struct node *node)

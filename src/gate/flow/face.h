@@ -42,6 +42,7 @@ struct request_input {
 	enum repeat_kind repeat_kind;
 	int rejection_status; /* a stored status that proves that the write did not execute; or 0 */
 	bool observes_repeats;	 /* run the write even if it would be replayed or held */
+	bool is_scope_renewable; /* repeat.scope changes when its client refreshes a token */
 	bool has_fallback_token; /* `token` applies if the body should carry a key and has none */
 	bool cannot_poll;	 /* its client has no key or tool with which to ask for a result */
 	struct keyless *keyless; /* the HTTP face's; NULL if the gateway generates no key */

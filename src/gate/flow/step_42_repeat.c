@@ -385,7 +385,8 @@ enum step step_repeat_set_key(struct request *request)
 	operation_id_write(&repeat->named, id);
 	hex_write(request->fingerprint.bytes, VARIANT_BYTES, variant);
 	request->repeat.has_key = true;
-	request->token = arena_printf(request->mem, STORE_AGAIN_PREFIX "%s-%s-%llx", id, variant,
-				      (unsigned long long)repeat->scope);
+	request->token = arena_printf(
+		request->mem, STORE_AGAIN_PREFIX "%s-%s-%llx", id, variant,
+		request->input.is_scope_renewable ? 0 : (unsigned long long)repeat->scope);
 	return request->token.at ? STEP_CLAIM : request_problem(request, PROBLEM_OVERLOADED, NULL);
 }

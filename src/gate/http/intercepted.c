@@ -156,12 +156,18 @@ static struct recent_write keyed_write(const struct request *request)
 	return write;
 }
 
-static enum report_kind duplicate_kind(const struct request *request)
+enum report_kind intercepted_repeat_kind(enum repeat_again again)
 {
 	static const enum report_kind kinds[] = {[AGAIN_VARIANT] = REPORT_VARIANT,
 						 [AGAIN_LATE] = REPORT_LATE,
 						 [AGAIN_CONFIRMED] = REPORT_CONFIRMED,
 						 [AGAIN_IDENTICAL] = REPORT_REPEATED};
+
+	return kinds[again];
+}
+
+static enum report_kind duplicate_kind(const struct request *request)
+{
 	const struct intercepted *own = request->input.intercepted;
 	const struct recent_write keyed = keyed_write(request);
 	struct operation_id lost;
@@ -174,7 +180,7 @@ static enum report_kind duplicate_kind(const struct request *request)
 			       ? REPORT_OBSERVED_REWORDED
 			       : REPORT_OBSERVED;
 	if (request->repeat.again)
-		return kinds[request->repeat.again];
+		return intercepted_repeat_kind(request->repeat.again);
 	if (request->repeat.of_key.reason == REASON_SAME_USER)
 		return REPORT_NEW_CREDENTIAL;
 	if (recent_find_lost(own->interception->recent, &own->write, now_ms, 1, &lost))
@@ -294,15 +300,14 @@ static void report_outcome(struct request *request)
 /* The request that sent the write also gets outcome-unknown, but was not stopped. */
 static bool is_stopped_retry(const struct request *request)
 {
-	const struct intercepted *own = request->input.intercepted;
 	enum problem problem = request->result.problem.problem;
 
 	return problem == PROBLEM_POSSIBLE_REPEAT || problem == PROBLEM_CREDENTIAL_CHANGED ||
-	       (!own->has_begun &&
+	       (!request->is_claimed && !request->is_maker &&
 		(problem == PROBLEM_OUTCOME_UNKNOWN || problem == PROBLEM_OPERATION_RUNNING));
 }
 
-static void count(const struct request *request, struct run_counters *counters)
+void intercepted_count(const struct request *request, struct run_counters *counters)
 {
 	struct keyless_repeat repeat;
 
@@ -392,7 +397,7 @@ void intercepted_answer(struct request *request)
 				last_call(request)->lacked_certificate);
 	if (request->result.problem.problem == PROBLEM_STORE_UNAVAILABLE)
 		report_store_outage(request, own->interception);
-	count(request, own->interception->counters);
+	intercepted_count(request, own->interception->counters);
 }
 
 void intercepted_receipt(struct request *request, bool is_missed)

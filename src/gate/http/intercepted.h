@@ -7,11 +7,9 @@
 #ifndef GATE_HTTP_INTERCEPTED_H
 #define GATE_HTTP_INTERCEPTED_H
 
-#include <stdbool.h>
+#include "gate/interception.h"
+#include "store/logic/repeat/rule.h"
 
-struct action;
-struct exchange;
-struct report_place;
 struct request;
 
 /* A protected write */
@@ -38,6 +36,16 @@ void intercepted_receipt(struct request *request, bool is_missed);
 
 /* Once it has its result: could its upstream not be reached, with no later attempt to come? */
 bool intercepted_is_unreachable(const struct request *request);
+
+/* A protected write, or the call of a remote MCP server's tool */
+
+/* Once its caller is known: limits its run's task to that account. */
+void intercepted_scope_task(struct request *request, const struct interception *interception);
+
+/* Once it has its result. */
+void intercepted_count(const struct request *request, struct run_counters *counters);
+
+enum report_kind intercepted_repeat_kind(enum repeat_again again);
 
 /* Any intercepted request */
 

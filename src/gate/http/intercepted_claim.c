@@ -11,7 +11,7 @@
 enum { LOST_MAX = 2 * RECENT_WRITES_MAX }; /* the ring's, and as many that are still in flight */
 
 /* A request can name an account that is not its run's, and accounts never share a task. */
-static void scope_task(struct request *request, const struct interception *interception)
+void intercepted_scope_task(struct request *request, const struct interception *interception)
 {
 	struct hash *task = &request->input.tasks[TASK_OF_RUN].task;
 	struct str name = interception->task;
@@ -33,7 +33,7 @@ void intercepted_identify(struct request *request)
 
 	if (!interception)
 		return;
-	scope_task(request, interception);
+	intercepted_scope_task(request, interception);
 	if (destination_is_url(&interception->destination, policy_upstream(&request->policy)))
 		return;
 	digest = (uint64_t)hash_to_int(str_from(interception->destination.host.name));

@@ -35,6 +35,7 @@ enum {
 	PASS_LINES_MAX = 256 * 1024,
 	TUNNEL_MEMORY = 64 * 1024, /* charged for a tunnel, whose buffers are usually empty */
 	TUNNEL_CHECK_MS = 1000,
+	FILTERED_MAX = 64 * 1024 * 1024,
 	KEY_CHECK_MEMORY = 64 * 1024 * 1024,
 };
 
@@ -62,6 +63,8 @@ struct pass {
 	struct str path;	     /* of a tunnel; normalised, or empty if it cannot be */
 	struct pass_report report;
 	bool is_checking_key;
+	struct pass_filter *filter; /* or NULL */
+	bool is_filtered;
 };
 
 /* Asks whether the idempotency key of an oversized write belongs to an operation. */
@@ -97,6 +100,8 @@ static void end_if_over(struct pass *pass)
 		metrics_add(&metrics->passed_broken, 1);
 	log_pass(pass);
 	pass->worker->tunnels -= pass->wants_tunnel;
+	if (pass->filter)
+		pass->filter->release(pass->filter);
 	call_fini(&pass->call);
 	buf_fini_wiped(&pass->call_headers);
 	buf_fini(&pass->upload);
@@ -275,14 +280,29 @@ static void call_head(struct call *call)
 	headers_expose(buf_str(&lines), &lines);
 	if (call->answer.length < 0)
 		trailers_announce(pass->exchange, buf_str(&call->answer.fields), &lines);
+	pass->is_filtered = pass->filter &&
+			    pass->filter->head(pass->filter, call->answer.status, buf_str(&lines));
 	if (lines.is_spoiled)
 		exchange_abort(pass->exchange);
 	else if (call->answer.status == 101)
 		open_tunnel(pass, &lines);
 	else
 		unmarking_start(&origin, pass->exchange, call->answer.status, &lines,
-				call->answer.length);
+				pass->is_filtered ? EXCHANGE_UNKNOWN_LENGTH : call->answer.length);
 	buf_fini(&lines);
+}
+
+static void write_filtered(struct pass *pass, struct str piece)
+{
+	struct buf out;
+
+	buf_init(&out, FILTERED_MAX);
+	pass->filter->data(pass->filter, piece, &out);
+	if (out.is_spoiled)
+		exchange_abort(pass->exchange);
+	else if (out.len)
+		pass->is_full = !unmarking_write(pass->exchange, buf_str(&out));
+	buf_fini(&out);
 }
 
 static bool call_data(struct call *call, struct str piece)
@@ -291,7 +311,11 @@ static bool call_data(struct call *call, struct str piece)
 
 	if (pass->is_full)
 		return false;
-	if (!pass->exchange->is_ended)
+	if (pass->exchange->is_ended || !piece.len)
+		return true;
+	if (pass->is_filtered)
+		write_filtered(pass, piece);
+	else
 		pass->is_full = !unmarking_write(pass->exchange, piece);
 	return true;
 }
@@ -330,6 +354,10 @@ static void end_response(struct pass *pass)
 	struct exchange *exchange = pass->exchange;
 	struct buf trailers;
 
+	if (pass->is_filtered)
+		write_filtered(pass, STR(""));
+	if (exchange->is_ended)
+		return;
 	buf_init(&trailers, PASS_LINES_MAX);
 	if (pass->call.answer.trailers.len)
 		headers_from_upstream(buf_str(&pass->call.answer.trailers), &trailers, &trailers);
@@ -498,7 +526,7 @@ static void start_call(struct pass *pass)
 	const char *conflict;
 
 	headers_to_upstream(exchange, pass->generation->settings, policy_upstream(&pass->policy),
-			    pass->request_id, false, &pass->call_headers);
+			    pass->request_id, pass->filter != NULL, &pass->call_headers);
 	unmarking_prepare(&origin, request, &pass->call_headers);
 	cors_prepare_preflight(pass->policy.settings, request, &pass->call_headers);
 	conflict = sigv4_conflict(exchange, &pass->policy, buf_str(&pass->call_headers), false);
@@ -586,6 +614,17 @@ void pass_peek(struct worker *worker, struct exchange *exchange, const struct ac
 	exchange_peek(exchange, pass->policy.max_body);
 }
 
+void pass_peek_up_to(struct worker *worker, struct exchange *exchange, size_t max,
+		     void (*route)(struct worker *worker, struct exchange *exchange))
+{
+	struct pass *pass = admit(worker, exchange, NULL, ACCESS_NEEDS_BODY);
+
+	if (!pass)
+		return;
+	pass->route = route;
+	exchange_peek(exchange, max);
+}
+
 static void start_unless_overridden(struct pass *pass)
 {
 	if (overrides_method(pass))
@@ -618,6 +657,24 @@ void pass_presumed_read(struct worker *worker, struct exchange *exchange)
 		return;
 	pass->report.is_presumed_read = true;
 	start_unless_overridden(pass);
+}
+
+void pass_message(struct worker *worker, struct exchange *exchange, enum access access,
+		  struct pass_filter *filter)
+{
+	struct pass *pass = admit(worker, exchange, NULL, access);
+
+	if (!pass) {
+		if (filter)
+			filter->release(filter);
+		return;
+	}
+	pass->filter = filter;
+	pass->policy.timeout_ms = pass->policy.settings->limits.stream_timeout_ms;
+	exchange->request.target =
+		interception_exact_target(exchange, policy_upstream(&pass->policy));
+	start_unless_overridden(pass);
+	exchange_end_on_eof(exchange);
 }
 
 static void start_oversized(struct pass *pass)

@@ -28,4 +28,24 @@ void pass_collect(struct worker *worker, struct exchange *exchange, const struct
 void pass_peek(struct worker *worker, struct exchange *exchange, const struct action *action,
 	       void (*route)(struct worker *worker, struct exchange *exchange));
 
+/* The same for an undeclared request, with another limit than limits.max_body. */
+void pass_peek_up_to(struct worker *worker, struct exchange *exchange, size_t max,
+		     void (*route)(struct worker *worker, struct exchange *exchange));
+
+/* Sees a response on its way to the client. The upstream is asked not to compress it. */
+struct pass_filter {
+	/* Returns whether the body goes through `data`. */
+	bool (*head)(struct pass_filter *filter, int status, struct str lines);
+	/* Appends what the client gets. The last piece is empty. Spoiling `out` aborts it. */
+	void (*data)(struct pass_filter *filter, struct str piece, struct buf *out);
+	void (*release)(struct pass_filter *filter);
+};
+
+/*
+ * An MCP request that is no write. It is never reported, may be silent for as long as its client
+ * waits, and ends when that client closes. Takes `filter`, which may be NULL.
+ */
+void pass_message(struct worker *worker, struct exchange *exchange, enum access access,
+		  struct pass_filter *filter);
+
 #endif

@@ -207,7 +207,8 @@ static int make_clients(struct generation *generation, unsigned sharers)
 
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
-		unsigned loops = settings_serves_mcp(settings, i) ? 1 : sharers; /* that call it */
+		unsigned loops =
+			settings_remote_server(settings, i) ? 1 : sharers; /* that call it */
 		const struct client_settings wanted = {
 			.url = upstream->url.text.at,
 			.base_path = upstream->url.base_path,

@@ -29,11 +29,12 @@ static bool is_protected(const struct settings *settings, const struct http_requ
 	       policy_protects(settings, action, request->method, has_token(settings, request));
 }
 
-/* Proxying to an MCP server would bypass the rules on its tools. */
+/* Proxying to an MCP server would bypass the rules on its tools. A run checks each body. */
 static bool has_upstream(const struct settings *settings, const struct exchange *exchange)
 {
-	return (exchange->adoption || settings->has_default_upstream) &&
-	       !settings_serves_mcp(settings, exchange->upstream);
+	if (settings_remote_server(settings, exchange->upstream))
+		return exchange->adoption && !tunnel_is_requested(&exchange->request);
+	return exchange->adoption || settings->has_default_upstream;
 }
 
 /* Only a request with an idempotency key can be tied to the redirect that it follows. */
@@ -83,6 +84,9 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	}
 	problem = policy_find(settings, exchange, &action, &access);
 	if (serve_redirected(worker, exchange, problem))
+		return;
+	if (exchange->adoption && !action && (!problem || problem == PROBLEM_UNDECLARED) &&
+	    worker->gate->intercept_mcp(worker, exchange, access != ACCESS_BY_METHOD, serve))
 		return;
 	if (!action && !has_upstream(settings, exchange))
 		problem = PROBLEM_NOT_FOUND;

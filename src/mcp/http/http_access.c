@@ -3,7 +3,7 @@
 #include "gate/caller/caller.h"
 #include "gate/headers.h"
 #include "mcp/protocol/headers.h"
-#include "mcp/session/http.h"
+#include "mcp/session/intercepted.h"
 
 enum { TEXT_MAX = 64 * 1024 };
 
@@ -116,30 +116,10 @@ static void write_challenge(struct mcp_http *http)
 	buf_append_str(&http->headers, STR("\r\n"));
 }
 
-/* Mcp-Session-Id or Mcp-Param-Key would pass for a credential, and make each session an account. */
-static enum problem identify(struct mcp_http *http, struct problem_facts *out_refusal)
-{
-	struct http_request *request = &http->exchange->request, whole = *request;
-	enum problem problem = PROBLEM_OVERLOADED;
-
-	*out_refusal = (struct problem_facts){.problem = problem, .after_s = -1};
-	request->fields =
-		arena_alloc(&http->exchange->mem, (whole.field_count + 1) * sizeof(*whole.fields));
-	request->field_count = 0;
-	for (size_t i = 0; request->fields && i < whole.field_count; i++) {
-		if (!str_starts_with_nocase(whole.fields[i].name, STR("Mcp-")))
-			request->fields[request->field_count++] = whole.fields[i];
-	}
-	if (request->fields)
-		problem = caller_identify(http->worker, http->exchange, &http->caller, out_refusal);
-	*request = whole;
-	return problem;
-}
-
 bool mcp_http_authenticate(struct mcp_http *http)
 {
 	struct problem_facts refusal;
-	enum problem problem = identify(http, &refusal);
+	enum problem problem = mcp_identify(http->worker, http->exchange, &http->caller, &refusal);
 
 	if (problem == PROBLEM_NONE && !role_may(http->caller.role, POWER_CALL))
 		problem = caller_permit(&http->caller, STR(""), &refusal);

@@ -149,7 +149,7 @@ static bool is_media_type(struct str value, const char *type)
 	return str_equal_nocase(str_trim(value), str_from(type));
 }
 
-static bool accepts_events(const struct http_request *request)
+bool mcp_http_accepts_events(const struct http_request *request)
 {
 	for (size_t i = 0; i < request->field_count; i++) {
 		struct str rest = request->fields[i].value, type;
@@ -176,7 +176,7 @@ static void route_method(struct mcp_http *http)
 	struct str version = headers_value(request, STR(MCP_HEADER_VERSION));
 
 	http->session_id = headers_value(request, STR(MCP_HEADER_SESSION));
-	http->accepts_events = accepts_events(request);
+	http->accepts_events = mcp_http_accepts_events(request);
 	if (str_equal(request->method, STR("POST"))) {
 		if (is_media_type(headers_value(request, STR("Content-Type")), "application/json"))
 			collect(http);

@@ -1,4 +1,6 @@
 sources += files(
   'http_access.c',
   'http_endpoint.c',
-  'http_session.c')
+  'http_session.c',
+  'intercept.c',
+  'intercept_response.c')

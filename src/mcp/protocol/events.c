@@ -6,6 +6,13 @@
 
 #include <stdio.h>
 
+void mcp_events_copy_data(struct mcp_events *events, struct str data)
+{
+	buf_append_str(events->copy, STR("data: "));
+	buf_append_str(events->copy, data);
+	buf_append_byte(events->copy, '\n');
+}
+
 static void dispatch(struct mcp_events *events)
 {
 	struct str data = str_trim(buf_str(&events->data));
@@ -13,6 +20,8 @@ static void dispatch(struct mcp_events *events)
 	memcpy(events->last_id, events->id, sizeof(events->id));
 	if (data.len && !events->has_other_type)
 		events->on_message(events->owner, data);
+	else if (events->copy && events->data.len)
+		mcp_events_copy_data(events, data);
 	events->has_other_type = false;
 	buf_fini(&events->data);
 }
@@ -43,10 +52,16 @@ static void read_field(struct mcp_events *events, struct str line)
 
 static void end_line(struct mcp_events *events)
 {
+	size_t data_len = events->data.len;
+
 	if (events->line.len)
 		read_field(events, buf_str(&events->line));
 	else
 		dispatch(events);
+	if (events->copy && events->data.len <= data_len) {
+		buf_append_str(events->copy, buf_str(&events->line));
+		buf_append_byte(events->copy, '\n');
+	}
 	buf_fini(&events->line);
 }
 

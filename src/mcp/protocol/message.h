@@ -67,6 +67,19 @@ static inline bool mcp_is_modern(const struct mcp_message *request)
 	return SPAN_AT(request->params, "_meta", MCP_META_VERSION).len > 0;
 }
 
+static inline bool mcp_is_too_new(struct editor *editor, struct str version)
+{
+	return str_compare(span_text(editor, version), STR(MCP_MODERN)) > 0;
+}
+
+static inline bool mcp_is_extension_result(struct str result)
+{
+	struct str type = SPAN_AT(result, "resultType");
+
+	return span_opens(type, '"') && !span_is(type, "complete") &&
+	       !span_is(type, "input_required");
+}
+
 /* 0 if the error has no integer code. */
 int64_t mcp_error_code(struct editor *editor, struct str error);
 

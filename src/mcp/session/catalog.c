@@ -16,8 +16,9 @@ enum { REMOTE_TTL_MS = 5000 };
 enum { WRITE_GRACE_MS = 1000 };
 
 struct tool {
-	struct hash name;
+	int64_t name; /* digest */
 	unsigned flags;
+	unsigned page; /* that listed it last */
 	size_t schema_at, schema_len;
 };
 
@@ -45,39 +46,35 @@ bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigne
 	       caller_permit(&call->caller, STR(""), &unused) != PROBLEM_NONE;
 }
 
-/* Flags are merged if the server lists the name twice. */
-static bool find_tool(const struct mcp_catalog *catalog, struct str name, struct tool *out)
+static struct tool *find_tool(const struct mcp_catalog *catalog, struct str name)
 {
-	const struct tool *tools = (const void *)catalog->tools.at;
-	bool is_listed = false;
+	struct tool *tools = (void *)catalog->tools.at;
+	int64_t digest = hash_to_int(name);
 
-	*out = (struct tool){0};
-	hash_bytes(name.at, name.len, &out->name);
 	for (size_t i = 0; i < catalog->tools.len / sizeof(*tools); i++) {
-		if (hash_equal(&tools[i].name, &out->name)) {
-			out->flags |= tools[i].flags;
-			out->schema_at = tools[i].schema_at;
-			out->schema_len = tools[i].schema_len;
-			is_listed = true;
-		}
+		if (tools[i].name == digest)
+			return &tools[i];
 	}
-	return is_listed;
+	return NULL;
 }
 
 unsigned mcp_catalog_flags(const struct mcp_session *session, struct str tool)
 {
-	struct tool found;
+	const struct tool *found = find_tool(&session->catalog, tool);
 
-	return find_tool(&session->catalog, tool, &found) ? found.flags : TOOL_UNLISTED;
+	return found ? found->flags : TOOL_UNLISTED;
+}
+
+static struct str schema_of(const struct mcp_catalog *catalog, const struct tool *tool)
+{
+	return tool && tool->schema_len
+		       ? str_of(catalog->schemas.at + tool->schema_at, tool->schema_len)
+		       : STR("");
 }
 
 struct str mcp_catalog_schema(const struct mcp_session *session, struct str tool)
 {
-	struct tool found;
-
-	if (!find_tool(&session->catalog, tool, &found) || !found.schema_len)
-		return STR("");
-	return str_of(session->catalog.schemas.at + found.schema_at, found.schema_len);
+	return schema_of(&session->catalog, find_tool(&session->catalog, tool));
 }
 
 static void finish(struct mcp_catalog *catalog, enum mcp_catalog_state state)
@@ -117,13 +114,14 @@ static bool is_fresh(const struct mcp_session *session, struct editor *editor, s
 {
 	const struct mcp_catalog *catalog = &session->catalog;
 	int64_t overdue_ms = session->loop->now_ms - catalog->expires_ms;
-	struct tool tool;
+	const struct tool *tool;
 
 	if (catalog->state != CATALOG_READY || overdue_ms >= WRITE_GRACE_MS)
 		return false;
-	return overdue_ms < 0 ||
-	       (find_tool(catalog, span_text(editor, SPAN_AT(params, "name")), &tool) &&
-		tool.flags & TOOL_WRITES);
+	if (overdue_ms < 0)
+		return true;
+	tool = find_tool(catalog, span_text(editor, SPAN_AT(params, "name")));
+	return tool && tool->flags & TOOL_WRITES;
 }
 
 void mcp_catalog_load(struct mcp_session *session, struct editor *editor, struct str params)
@@ -156,28 +154,43 @@ static void keep_schema(struct mcp_catalog *catalog, struct tool *tool, struct s
 			    catalog->schemas.len < DEFAULTS_BYTES_MAX &&
 			    str_contains(schema, STR("\"default\""));
 
+	if (str_equal(schema, schema_of(catalog, tool)))
+		return;
 	tool->schema_at = catalog->schemas.len;
+	tool->schema_len = 0;
 	if ((has_defaults || str_contains(schema, STR(MCP_HEADER_KEYWORD))) &&
 	    buf_append_str(&catalog->schemas, schema) == 0)
 		tool->schema_len = schema.len;
 }
 
-static void read_page(struct mcp_session *session, struct editor *editor, struct str result)
+/* A name that is listed twice merges its flags. An intercepted list is never cleared. */
+void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struct str result)
 {
 	struct span_cursor item = {.rest = SPAN_AT(result, "tools")};
-	struct str cursor = SPAN_AT(result, "nextCursor");
 	struct mcp_catalog *catalog = &session->catalog;
-	uint64_t ttl_ms;
+	unsigned page = session->run ? ++catalog->pages : 0;
 
 	mcp_confirm_avoid(session, item.rest);
 	while (!catalog->tools.is_spoiled && span_next(&item)) {
 		struct str name = span_text(editor, SPAN_AT(item.value, "name"));
-		struct tool tool = {.flags = mcp_tool_flags(item.value)};
+		struct tool added = {.name = hash_to_int(name)}, *known = find_tool(catalog, name);
+		struct tool *tool = known ? known : &added;
 
-		hash_bytes(name.at, name.len, &tool.name);
-		keep_schema(catalog, &tool, SPAN_AT(item.value, "inputSchema"));
-		buf_append(&catalog->tools, &tool, sizeof(tool));
+		tool->flags = mcp_tool_flags(item.value) | (tool->page == page ? tool->flags : 0);
+		tool->page = page;
+		keep_schema(catalog, tool, SPAN_AT(item.value, "inputSchema"));
+		if (!known)
+			buf_append(&catalog->tools, &added, sizeof(added));
 	}
+}
+
+static void read_page(struct mcp_session *session, struct editor *editor, struct str result)
+{
+	struct str cursor = SPAN_AT(result, "nextCursor");
+	struct mcp_catalog *catalog = &session->catalog;
+	uint64_t ttl_ms;
+
+	mcp_catalog_learn(session, editor, result);
 	if (str_to_u64(SPAN_AT(result, "ttlMs"), INT32_MAX, &ttl_ms))
 		catalog->expires_ms = session->loop->now_ms + (int64_t)ttl_ms;
 	if (span_opens(cursor, '"') && !span_is(cursor, ""))

@@ -43,11 +43,19 @@ struct mcp_http {
 	struct loop_post completion;
 	int status; /* 0: abort */
 	struct buf body;
+
+	/* An intercepted server's own response, which replaces the gateway's. */
+	struct {
+		int status; /* 0: none */
+		struct buf headers, body;
+		bool is_unreachable;
+	} relayed;
 };
 
 /* http_endpoint.c, on any worker. False: the request is not for MCP. */
 bool mcp_http_serve(struct worker *worker, struct exchange *exchange);
 void mcp_http_collected(struct exchange *exchange, const struct http_refusal *refusal);
+bool mcp_http_accepts_events(const struct http_request *request);
 /* The request's header lines whose names start with `prefix`. */
 struct str mcp_http_lines(const struct mcp_http *http, struct editor *editor, struct str prefix);
 
@@ -59,6 +67,7 @@ void mcp_http_send_metadata(struct mcp_http *http);
 
 /* http_response.c. New: NULL without memory. */
 struct mcp_http *mcp_http_new(struct worker *worker, struct exchange *exchange);
+/* An intercepted request is on the hub's loop already, and is not dispatched. */
 void mcp_http_hand_over(struct mcp_http *http);
 /* Starts the event stream; `line` may be empty. False: `http` is NULL or takes no events. */
 bool mcp_http_event(struct mcp_http *http, struct str line);

@@ -5,7 +5,7 @@
 #include "gate/caller/caller.h"
 #include "gate/http/request_line.h"
 #include "mcp/protocol/headers.h"
-#include "mcp/session/http.h"
+#include "mcp/session/intercepted.h"
 
 #include <stdlib.h>
 
@@ -35,6 +35,8 @@ static void release(struct mcp_http *http)
 		return;
 	loop_timer_cancel(&http->keep_alive);
 	buf_fini(&http->headers);
+	buf_fini(&http->relayed.headers);
+	buf_fini(&http->relayed.body);
 	buf_fini(&http->body);
 	mcp_charge_set(&http->charge, 0, false);
 	exchange_release(http->exchange);
@@ -162,6 +164,11 @@ static void write_response(struct mcp_http *http)
 
 	if (!http->status || http->body.is_spoiled) {
 		exchange_abort(exchange);
+	} else if (http->relayed.is_unreachable) {
+		exchange_reset(exchange); /* clients treat it most like a refused connection */
+	} else if (http->relayed.status && !exchange->is_started) {
+		exchange_answer(exchange, http->relayed.status, buf_str(&http->relayed.headers),
+				buf_str(&http->relayed.body));
 	} else if (exchange->is_started || (http->status == 200 && !body.len)) {
 		write_event(http, mcp_flatten(http->body.at, body.len));
 		if (!exchange->is_ended)
@@ -249,7 +256,8 @@ void mcp_http_hand_over(struct mcp_http *http)
 {
 	http->is_handed_over = true;
 	http->references++;
-	loop_post(hub_loop(http), &http->arrival);
+	if (!http->exchange->adoption)
+		loop_post(hub_loop(http), &http->arrival);
 	exchange_end_on_eof(http->exchange);
 	if (http->exchange->is_gone)
 		on_gone(http->exchange);
@@ -294,13 +302,15 @@ struct mcp_http *mcp_http_new(struct worker *worker, struct exchange *exchange)
 	*http = (struct mcp_http){
 		.exchange = exchange,
 		.worker = worker,
-		.generation = worker->generation,
+		.generation = exchange_generation(worker, exchange),
 		.references = 1,
 		.arrival.run = on_arrival,
 		.completion.run = on_completion,
 	};
 	generation_hold(http->generation);
 	buf_init(&http->headers, HEADERS_MAX);
+	buf_init(&http->relayed.headers, HEADERS_MAX);
+	buf_init(&http->relayed.body, BODY_MAX);
 	buf_init(&http->body, BODY_MAX);
 	loop_timer_init(&http->keep_alive, on_keep_alive);
 	exchange->owner = http;

@@ -38,7 +38,7 @@ static bool can_take(const struct mcp_session *session, const struct mcp_target 
 	       session->kind != MCP_SERVER_OWN && mcp_server_is_up(session) &&
 	       str_equal(str_from(session->hello.name), target->server) &&
 	       str_equal(session->caller.account, target->account) &&
-	       (!target->scope || target->scope == session->hello.scope);
+	       (target->scope ? target->scope == session->hello.scope : !session->run);
 }
 
 /* A call without a recorded scope waits while servers of several scopes could take it. */
@@ -102,7 +102,7 @@ void mcp_hub_call_review(struct mcp_rpc *rpc)
 	editor_init(&editor);
 	if (session->is_modern)
 		params = add_meta(&editor, params);
-	if (!rpc->has_listed && session->is_pooled)
+	if (!rpc->has_listed && session->is_pooled && !session->run)
 		mcp_catalog_load(session, &editor, params);
 	rpc->has_listed = true;
 	if (session->handshake.done && session->catalog.state == CATALOG_STALE) {

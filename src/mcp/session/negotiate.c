@@ -12,11 +12,6 @@ static const char retry_schema[] =
 	"{\"type\":\"string\",\"description\":\"Normally omit this. With " MCP_ARGUMENT_OPERATION
 	": 'same' (default) fetches that call's result; 'again' deliberately runs it once more.\"}";
 
-static bool is_too_new(struct editor *editor, struct str version)
-{
-	return str_compare(span_text(editor, version), STR(MCP_MODERN)) > 0;
-}
-
 struct str mcp_version_error(struct editor *editor, struct str requested)
 {
 	struct str error =
@@ -30,7 +25,7 @@ struct str mcp_check_version(struct editor *editor, struct str params)
 {
 	struct str version = SPAN_AT(params, "_meta", MCP_META_VERSION);
 
-	return is_too_new(editor, version) ? mcp_version_error(editor, version) : STR("");
+	return mcp_is_too_new(editor, version) ? mcp_version_error(editor, version) : STR("");
 }
 
 static struct str remove_tasks(struct editor *editor, struct str object, const char *const *path)
@@ -52,7 +47,7 @@ struct str mcp_adapt_request(struct editor *editor, const struct mcp_message *re
 	if (!span_is(request->method, "initialize"))
 		return remove_tasks(editor, text,
 				    SPAN_PATH("params", "_meta", MCP_META_CAPABILITIES));
-	if (is_too_new(editor, SPAN_AT(request->params, "protocolVersion")))
+	if (mcp_is_too_new(editor, SPAN_AT(request->params, "protocolVersion")))
 		text = span_put(editor, text, SPAN_PATH("params", "protocolVersion"),
 				STR("\"" MCP_LEGACY "\""));
 	return remove_tasks(editor, text, SPAN_PATH("params", "capabilities"));
@@ -60,7 +55,7 @@ struct str mcp_adapt_request(struct editor *editor, const struct mcp_message *re
 
 static struct str adapt_version(struct mcp_call *call, struct str version)
 {
-	return is_too_new(&call->editor, version) ? STR("") : version;
+	return mcp_is_too_new(&call->editor, version) ? STR("") : version;
 }
 
 struct str mcp_add_retry_arguments(struct editor *editor, struct str tool)
@@ -78,7 +73,7 @@ static struct str adapt_tool(struct mcp_call *call, struct str tool)
 	struct str name = span_text(editor, SPAN_AT(tool, "name"));
 
 	if (span_is(SPAN_AT(tool, "execution", "taskSupport"), "required"))
-		return STR("");
+		return mcp_passes_extensions(call->session) ? tool : STR("");
 	if (!name.len || !mcp_tool_is_protected(call, name, mcp_tool_flags(tool)))
 		return tool;
 	call->session->repeats.has_write_tool = true;
@@ -122,7 +117,8 @@ struct str mcp_adapt_result(struct mcp_call *call, struct str result)
 
 struct str mcp_adapt_error(struct mcp_call *call, struct str error)
 {
-	if (mcp_error_code(&call->editor, error) != RPC_UNSUPPORTED_VERSION)
+	if (mcp_error_code(&call->editor, error) != RPC_UNSUPPORTED_VERSION ||
+	    mcp_passes_extensions(call->session))
 		return error;
 	return span_put(&call->editor, error, SPAN_PATH("data"),
 			adapt_items(call, SPAN_AT(error, "data"), "supported", adapt_version));

@@ -3,6 +3,7 @@
  * Clients rarely end theirs, so idle ones expire, and give way when a limit is reached.
  */
 #include "gate/credential/secrets.h"
+#include "mcp/session/intercepted.h"
 #include "mcp/session/session.h"
 
 #include <stdlib.h>
@@ -75,6 +76,8 @@ const struct settings_mcp_server *mcp_pool_server(const struct mcp_session *sess
 
 static bool is_outdated(const struct mcp_session *session)
 {
+	if (session->run)
+		return *session->run->has_ended;
 	return session->kind != MCP_SERVER_OWN && !mcp_pool_server(session);
 }
 
@@ -82,7 +85,7 @@ struct mcp_session *mcp_pool_find(struct mcp_hub *hub, struct str server, struct
 				  struct str id)
 {
 	list_for_each_entry (struct mcp_session, session, &hub->sessions, link) {
-		if (str_equal(session->caller.account, account) &&
+		if (!session->run && str_equal(session->caller.account, account) &&
 		    (id.len ? str_equal(str_from(session->id), id) : session->is_shared) &&
 		    str_equal(str_from(session->hello.name), server) && !session->is_ended &&
 		    mcp_server_is_up(session) && !is_outdated(session)) {
@@ -109,7 +112,8 @@ void mcp_pool_sweep(struct mcp_session *session, int64_t now_ms)
 	if (!is_idle(session))
 		session->used_ms = now_ms;
 	if (worker->is_draining || is_outdated(session) ||
-	    now_ms - session->used_ms > worker->generation->settings->mcp.session_idle_ms)
+	    (!session->run &&
+	     now_ms - session->used_ms > worker->generation->settings->mcp.session_idle_ms))
 		mcp_session_end(session, false);
 }
 

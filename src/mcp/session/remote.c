@@ -1,12 +1,13 @@
 /*
  * A Streamable HTTP client for remote servers. Each message is posted once, with the upstream's
- * credential and never the caller's. A response stream that breaks off is resumed with GET, which
- * cannot repeat a write.
+ * credential. Only an intercepted server gets the client's own headers. A response stream that
+ * breaks off is resumed with GET, which cannot repeat a write.
  */
 #include "base/fair.h"
+#include "gate/http/unreachable.h"
 #include "mcp/protocol/events.h"
 #include "mcp/protocol/headers.h"
-#include "mcp/session/http.h"
+#include "mcp/session/intercepted.h"
 
 #include <stdlib.h>
 
@@ -30,9 +31,11 @@ struct mcp_fetch {
 	struct list link;
 	struct mcp_session *session;
 	struct generation *generation;
-	const struct settings_mcp_server *server;
-	struct mcp_rpc *rpc;   /* NULL once it no longer waits */
-	struct mcp_http *http; /* awaits the acknowledgement */
+	size_t upstream;
+	struct str target;
+	struct mcp_envelope *envelope; /* or NULL */
+	struct mcp_rpc *rpc;	       /* NULL once it no longer waits */
+	struct mcp_http *http;	       /* awaits the acknowledgement */
 	struct call call;
 	struct credential_use credential;
 	struct buf headers, body, response;
@@ -52,6 +55,7 @@ static void free_fetch(struct mcp_fetch *fetch)
 	list_remove(&fetch->link);
 	loop_timer_cancel(&fetch->timer);
 	buf_fini(&fetch->body);
+	mcp_envelope_drop(fetch->envelope);
 	generation_drop(fetch->generation);
 	free(fetch);
 	loop_soon(session->loop, &session->review);
@@ -102,15 +106,42 @@ static bool is_response(const struct mcp_fetch *fetch, const struct mcp_message 
 	return has_id;
 }
 
+/* The intercepted request that this one forwards, while its client is there; or NULL. */
+static struct mcp_http *own_post(const struct mcp_fetch *fetch)
+{
+	return fetch->envelope && fetch->kind == FETCH_REQUEST && fetch->rpc && fetch->rpc->call
+		       ? fetch->rpc->call->http
+		       : NULL;
+}
+
+static void relay_status(const struct mcp_fetch *fetch)
+{
+	struct mcp_http *http = own_post(fetch);
+	struct editor editor;
+
+	if (!http)
+		return;
+	editor_init(&editor);
+	http->relayed.status = fetch->call.answer.status;
+	buf_append_str(&http->relayed.body, mcp_mask(&editor, fetch->generation, fetch->upstream,
+						     buf_str(&fetch->response), MASK_ANYWHERE));
+	editor_fini(&editor);
+}
+
 static void route_message(struct mcp_fetch *fetch, struct str text)
 {
 	struct mcp_message message;
 
 	if (!mcp_message_split(text, &message))
 		return;
-	if (message.method.len) {
+	if (message.method.len && fetch->envelope) {
+		if (fetch->rpc)
+			mcp_intercepted_relay(fetch->rpc, &message);
+	} else if (message.method.len) {
 		mcp_server_relay(fetch->session, &message, fetch->rpc);
 	} else if (fetch->rpc && is_response(fetch, &message)) {
+		if (fetch->call.answer.status >= 400)
+			relay_status(fetch);
 		mcp_rpc_finish(fetch->rpc, SENDING_ANSWERED, &message);
 		loop_timer_start(fetch->session->loop, &fetch->timer, LINGER_MS);
 	}
@@ -122,8 +153,7 @@ static void on_message(void *owner, struct str text)
 	struct editor editor;
 
 	editor_init(&editor);
-	text = mcp_mask(&editor, fetch->generation, fetch->server->upstream, text,
-			MASK_JSON_STRINGS);
+	text = mcp_mask(&editor, fetch->generation, fetch->upstream, text, MASK_JSON_STRINGS);
 	if (!editor.has_failed)
 		route_message(fetch, text);
 	editor_fini(&editor);
@@ -140,6 +170,8 @@ static void on_head(struct call *call)
 	fetch->is_event_stream = status == 200 && sse_is_stream(lines);
 	if (fetch->rpc)
 		fetch->rpc->http_status = status;
+	if (own_post(fetch))
+		mcp_intercepted_head(own_post(fetch), &call->answer);
 	/* Servers without a route for GET respond to it with 404, too. */
 	if (status == 404 && session->remote_id.len && fetch->body.len)
 		session->is_lost = true;
@@ -186,7 +218,7 @@ static bool on_data(struct call *call, struct str piece)
 
 static const char *explain_401(const struct mcp_fetch *fetch)
 {
-	if (fetch->generation->settings->upstreams[fetch->server->upstream].credential.secret.len)
+	if (fetch->generation->settings->upstreams[fetch->upstream].credential.secret.len)
 		return "The server rejected the gateway's credential (HTTP 401). Update the secret "
 		       "of its upstream.";
 	return "The server requires authentication (HTTP 401). Set `credential` on its upstream. "
@@ -205,6 +237,11 @@ static const char *refusal_of(const struct mcp_fetch *fetch)
 
 	if (!status || status_class_has(classes->unknown, status))
 		return NULL;
+	if (fetch->envelope)
+		return mcp_intercepted_is_refusal(fetch->envelope, status,
+						  buf_str(&fetch->response))
+			       ? "The server rejected the HTTP request."
+			       : NULL;
 	if (status == 401)
 		return explain_401(fetch);
 	if (status == 403 && (status_class_has(classes->not_sent, status) ||
@@ -225,6 +262,9 @@ static const char *explain_silence(const struct mcp_fetch *fetch)
 		return MCP_RESPONSE_DROPPED;
 	if (fetch->is_too_large)
 		return "The server's response is larger than 32 MiB.";
+	if (fetch->envelope)
+		return status >= 300 ? "The server returned an HTTP error instead of a result."
+				     : "The server's response ended without a result.";
 	if (fetch->events.has_endpoint || (!session->is_ready && !session->version[0] &&
 					   (status == 400 || status == 404 || status == 405)))
 		return "The server does not speak Streamable HTTP at this URL. Check the `url` of "
@@ -242,6 +282,10 @@ static void fail_request(const struct mcp_fetch *fetch, enum sending sending)
 
 	if (sending == SENDING_NEVER_LEFT && fetch->kind == FETCH_REQUEST)
 		refusal = "The server could not be reached. See the gateway's log.";
+	if (fetch->envelope && refusal && fetch->call.is_unreachable)
+		fetch->rpc->unreachable = unreachable_cause(&fetch->call);
+	if (refusal || fetch->call.answer.status == 202)
+		relay_status(fetch);
 	log_begin(&line, fetch->session->loop->log, LOG_WARNING, "mcp-request-failed");
 	log_text(&line, "server", fetch->session->hello.name);
 	log_int(&line, "status", fetch->call.answer.status);
@@ -258,7 +302,7 @@ static void on_done(struct call *call, enum sending sending)
 	struct mcp_session *session = fetch->session;
 	bool can_resume = fetch->is_event_stream && fetch->events.last_id[0] &&
 			  !fetch->is_too_large && !fetch->events.has_endpoint &&
-			  !session->is_shared;
+			  (!session->is_shared || fetch->envelope);
 
 	credential_end(&fetch->credential);
 	if (sending == SENDING_ANSWERED && fetch->rpc && !fetch->is_too_large && !refusal_of(fetch))
@@ -290,7 +334,8 @@ static void start(struct mcp_fetch *fetch, const char *method, int64_t timeout_m
 	const struct mcp_session *session = fetch->session;
 	struct buf *headers = &fetch->headers;
 
-	buf_append_str(headers, STR("Accept: application/json, text/event-stream\r\n"));
+	if (!fetch->envelope)
+		buf_append_str(headers, STR("Accept: application/json, text/event-stream\r\n"));
 	if (session->version[0])
 		http_write_field(headers, STR(MCP_HEADER_VERSION), str_from(session->version));
 	if (session->remote_id.len)
@@ -301,7 +346,8 @@ static void start(struct mcp_fetch *fetch, const char *method, int64_t timeout_m
 		.events = &events,
 		.owner = fetch,
 		.method = str_from(method),
-		.target = fetch->server->target,
+		.target = fetch->target,
+		.addresses = fetch->envelope ? fetch->envelope->addresses : NULL,
 		.body = buf_str(&fetch->body),
 		.has_body = fetch->body.len > 0,
 		.is_spoiled = fetch->body.is_spoiled,
@@ -310,8 +356,8 @@ static void start(struct mcp_fetch *fetch, const char *method, int64_t timeout_m
 		.timeout_ms = timeout_ms,
 		.has_total_timeout = timeout_ms != SILENCE_MS,
 	};
-	credential_start(&fetch->credential, fetch->generation, fetch->server->upstream,
-			 &fetch->call, headers);
+	credential_start(&fetch->credential, fetch->generation, fetch->upstream, &fetch->call,
+			 headers);
 }
 
 static void on_timer(struct loop_timer *timer)
@@ -323,6 +369,8 @@ static void on_timer(struct loop_timer *timer)
 	} else if (fetch->rpc) {
 		fetch->kind = FETCH_RESUME;
 		buf_fini(&fetch->body);
+		if (fetch->envelope)
+			mcp_envelope_write_common(fetch->envelope, &fetch->headers);
 		http_write_field(&fetch->headers, STR("Last-Event-ID"),
 				 str_from(fetch->events.last_id));
 		start(fetch, "GET", SILENCE_MS);
@@ -332,17 +380,23 @@ static void on_timer(struct loop_timer *timer)
 }
 
 /* Long-lived streams may take half of the connections, so that requests always get one. */
-static struct mcp_fetch *new_fetch(struct mcp_session *session, enum fetch_kind kind,
-				   bool is_long_lived)
+static struct mcp_fetch *new_fetch(struct mcp_session *session, struct mcp_envelope *envelope,
+				   enum fetch_kind kind, bool is_long_lived)
 {
 	const struct settings_mcp_server *server = mcp_pool_server(session);
-	struct generation *generation = session->hub->worker->generation;
+	struct generation *generation = mcp_generation(session);
+	const struct settings *settings = generation->settings;
+	const struct settings_upstream *named =
+		envelope ? settings_upstream(settings, envelope->upstream) : NULL;
 	struct mcp_fetch *fetch;
+	size_t upstream;
 
-	if (!server || session->is_lost || session->unacknowledged >= UNACKNOWLEDGED_MAX ||
-	    (is_long_lived &&
-	     session->hub->remote_stream_count >=
-		     client_max_connections(generation->clients[server->upstream]) / 2))
+	if ((!named && !server) || session->is_lost ||
+	    session->unacknowledged >= UNACKNOWLEDGED_MAX)
+		return NULL;
+	upstream = named ? (size_t)(named - settings->upstreams) : server->upstream;
+	if (is_long_lived && session->hub->remote_stream_count >=
+				     client_max_connections(generation->clients[upstream]) / 2)
 		return NULL;
 	fetch = malloc(sizeof(*fetch));
 	if (!fetch)
@@ -351,7 +405,9 @@ static struct mcp_fetch *new_fetch(struct mcp_session *session, enum fetch_kind 
 		.kind = kind,
 		.session = session,
 		.generation = generation,
-		.server = server,
+		.upstream = upstream,
+		.target = named ? envelope->target : server->target,
+		.envelope = mcp_envelope_hold(envelope),
 		.events = {.on_message = on_message, .owner = fetch},
 		.is_long_lived = is_long_lived,
 	};
@@ -384,6 +440,22 @@ static void mirror_body(struct mcp_fetch *fetch, const struct mcp_message *reque
 	editor_fini(&editor);
 }
 
+static void write_headers(struct mcp_fetch *fetch, const struct mcp_message *message)
+{
+	const struct mcp_call *call = fetch->rpc ? fetch->rpc->call : NULL;
+
+	if (fetch->envelope && call && !call->is_confirmed_by_tool) {
+		buf_append_str(&fetch->headers, fetch->envelope->headers);
+		return;
+	}
+	if (fetch->envelope)
+		mcp_envelope_write_common(fetch->envelope, &fetch->headers);
+	else
+		buf_append_str(&fetch->headers, STR("Content-Type: application/json\r\n"));
+	if (mcp_is_modern(message))
+		mirror_body(fetch, message);
+}
+
 bool mcp_remote_post(struct mcp_session *session, struct str line, struct mcp_rpc *rpc,
 		     struct mcp_http *http)
 {
@@ -391,7 +463,7 @@ bool mcp_remote_post(struct mcp_session *session, struct str line, struct mcp_rp
 	struct mcp_fetch *fetch;
 
 	mcp_message_split(line, &message);
-	fetch = new_fetch(session, rpc ? FETCH_REQUEST : FETCH_NOTIFY,
+	fetch = new_fetch(session, rpc ? rpc->envelope : NULL, rpc ? FETCH_REQUEST : FETCH_NOTIFY,
 			  span_is(message.method, "subscriptions/listen"));
 	if (!fetch)
 		return false;
@@ -400,9 +472,7 @@ bool mcp_remote_post(struct mcp_session *session, struct str line, struct mcp_rp
 	if (rpc)
 		rpc->fetch = fetch;
 	buf_append_str(&fetch->body, line);
-	buf_append_str(&fetch->headers, STR("Content-Type: application/json\r\n"));
-	if (mcp_is_modern(&message))
-		mirror_body(fetch, &message);
+	write_headers(fetch, &message);
 	start(fetch, "POST", rpc ? SILENCE_MS : 0);
 	return true;
 }
@@ -411,18 +481,38 @@ void mcp_remote_listen(struct mcp_session *session)
 {
 	if (session->remote_stream)
 		return;
-	session->remote_stream = new_fetch(session, FETCH_LISTEN, true);
+	session->remote_stream = new_fetch(session, NULL, FETCH_LISTEN, true);
 	if (session->remote_stream)
 		start(session->remote_stream, "GET", SILENCE_MS);
 }
 
-bool mcp_remote_close(struct mcp_session *session)
+void mcp_remote_notify(const struct mcp_rpc *about, struct str line)
 {
 	struct mcp_fetch *fetch =
-		session->remote_id.len ? new_fetch(session, FETCH_DELETE, false) : NULL;
+		line.len ? new_fetch(about->session, about->envelope, FETCH_NOTIFY, false) : NULL;
 
-	if (fetch)
-		start(fetch, "DELETE", DELETE_MS);
+	if (!fetch)
+		return;
+	buf_append_str(&fetch->body, line);
+	mcp_envelope_write_common(about->envelope, &fetch->headers);
+	start(fetch, "POST", 0);
+}
+
+void mcp_remote_delete(struct mcp_session *session, struct mcp_envelope *envelope)
+{
+	struct mcp_fetch *fetch = new_fetch(session, envelope, FETCH_DELETE, false);
+
+	if (!fetch)
+		return;
+	if (envelope)
+		buf_append_str(&fetch->headers, envelope->headers);
+	start(fetch, "DELETE", DELETE_MS);
+}
+
+bool mcp_remote_close(struct mcp_session *session)
+{
+	if (session->remote_id.len)
+		mcp_remote_delete(session, NULL);
 	session->remote_id = STR("");
 	return list_is_empty(&session->fetches);
 }

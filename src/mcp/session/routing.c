@@ -1,8 +1,6 @@
 /* Routes the server's notifications and requests to clients, and tracks its open requests. */
 #include "mcp/session/http.h"
 
-#define DISCONNECTED "The client has disconnected."
-
 /* Log messages name no request, so they are passed on only if just one asked for them. */
 static const struct mcp_rpc *find_log_reader(struct mcp_session *session)
 {
@@ -69,15 +67,22 @@ static bool relay_to_stream(struct mcp_session *session, const struct mcp_messag
 	       buf_printf(&session->unsent, "%.*s\n", STR_ARG(message->text)) == 0;
 }
 
+struct str mcp_reply_line(struct editor *editor, struct str id, const char *error)
+{
+	struct str value = error ? mcp_error(editor, RPC_INTERNAL_ERROR, error) : STR("{}");
+	struct str reply = mcp_response(editor, id, error ? "error" : "result", value);
+
+	return editor->has_failed ? STR("") : reply;
+}
+
 void mcp_server_reply(struct mcp_session *session, struct str id, const char *error)
 {
 	struct editor editor;
-	struct str value, reply;
+	struct str reply;
 
 	editor_init(&editor);
-	value = error ? mcp_error(&editor, RPC_INTERNAL_ERROR, error) : STR("{}");
-	reply = mcp_response(&editor, id, error ? "error" : "result", value);
-	if (!editor.has_failed)
+	reply = mcp_reply_line(&editor, id, error);
+	if (reply.len)
 		mcp_server_notify(session, reply, NULL);
 	editor_fini(&editor);
 }
@@ -116,7 +121,7 @@ void mcp_server_fail_requests(struct mcp_session *session)
 	struct str rest = buf_str(&session->open_ids), id;
 
 	while (rest.len && str_split(&rest, '\n', &id))
-		mcp_server_reply(session, id, DISCONNECTED);
+		mcp_server_reply(session, id, MCP_DISCONNECTED);
 	buf_fini(&session->open_ids);
 }
 
@@ -171,7 +176,7 @@ void mcp_server_relay(struct mcp_session *session, const struct mcp_message *mes
 		remember_request(session, mcp_id_key(&editor, message->id));
 	else if (message->id.len)
 		mcp_server_reply(session, message->id,
-				 span_is(message->method, "ping") ? NULL : DISCONNECTED);
+				 span_is(message->method, "ping") ? NULL : MCP_DISCONNECTED);
 	else if (span_is(message->method, "notifications/cancelled"))
 		mcp_server_forget_request(session, &editor, SPAN_AT(message->params, "requestId"));
 	if (message->id.len && is_relayed && !span_is(message->method, "ping"))

@@ -1,4 +1,5 @@
 /* Tracks the requests that a session has sent to its server (see server.h). */
+#include "mcp/session/intercepted.h"
 #include "mcp/session/session.h"
 
 static void on_timeout(struct loop_timer *timer)
@@ -24,6 +25,10 @@ void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t tim
 	rpc->ticket = (struct mcp_ticket){.permit = rpc->permit};
 	mcp_session_new_id(session, rpc->id);
 	rpc->id_key = str_from(rpc->id);
+	rpc->envelope = mcp_envelope_hold(rpc->call ? rpc->call->envelope : session->latest);
+	rpc->scope = rpc->envelope ? rpc->envelope->scope : 0;
+	if (rpc->envelope && rpc->call) /* the body may be signed, and it has its own connection */
+		rpc->id_key = arena_str(&rpc->envelope->mem, rpc->call->id_key);
 	list_append(&session->rpcs, &rpc->link);
 	loop_timer_init(&rpc->timeout, on_timeout);
 	loop_timer_init(&rpc->question, mcp_waiters_hold);
@@ -69,7 +74,7 @@ static struct str note_progress_token(struct mcp_rpc *rpc, struct editor *editor
 {
 	struct str token = SPAN_AT(line, "params", "_meta", "progressToken");
 
-	if (!token.len && (rpc->call || !rpc->is_write))
+	if (token.len ? rpc->envelope != NULL : rpc->call || !rpc->is_write)
 		return line;
 	if (!token.len || rpc->session->is_shared ||
 	    mcp_rpc_find_progress(rpc->session, editor, token)) {
@@ -109,6 +114,8 @@ void mcp_rpc_drop(struct mcp_rpc *rpc)
 	loop_timer_cancel(&rpc->timeout);
 	loop_timer_cancel(&rpc->question);
 	buf_fini(&rpc->held);
+	mcp_envelope_drop(rpc->envelope);
+	rpc->envelope = NULL;
 	loop_soon(rpc->session->loop, &rpc->session->review);
 	rpc->session = NULL;
 }

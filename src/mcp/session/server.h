@@ -5,10 +5,12 @@
 #include "base/lease.h"
 #include "config/mcp.h"
 #include "core/operation.h"
+#include "gate/run_report.h"
 #include "mcp/process/channel.h"
 
 struct call_trace;
 struct mcp_call;
+struct mcp_envelope;
 struct mcp_fetch;
 struct mcp_http;
 struct mcp_hub;
@@ -39,8 +41,10 @@ struct mcp_rpc {
 	bool is_write;
 	struct operation_id operation; /* of a write: whoever waits for it gets the progress */
 
-	const char *failure; /* why there is no response; a constant */
-	int http_status;     /* of a remote server's response */
+	const char *failure;		/* why there is no response; a constant */
+	int http_status;		/* of a remote server's response */
+	enum report_detail unreachable; /* why it could not connect to that server; or 0 */
+	int64_t scope;			/* of its envelope; or 0 */
 
 	struct mcp_session *session; /* NULL: not pending */
 	struct list link;
@@ -49,7 +53,8 @@ struct mcp_rpc {
 	struct mcp_ticket ticket;
 	struct loop_timer timeout;
 	struct mcp_fetch *fetch;
-	struct buf held; /* params that wait for the handshake and the catalog */
+	struct mcp_envelope *envelope; /* while it is pending at an intercepted server */
+	struct buf held;	       /* params that wait for the handshake and the catalog */
 	bool has_listed;
 	struct hash progress_token; /* as the server got it; or zero */
 	struct loop_timer question; /* runs while the server waits for the client's response */
@@ -101,6 +106,9 @@ void mcp_server_fail_request(struct mcp_session *session, struct editor *editor,
 void mcp_server_fail_requests(struct mcp_session *session);
 /* Responds in the client's place: with an error, or an empty result if `error` is NULL. */
 void mcp_server_reply(struct mcp_session *session, struct str id, const char *error);
+/* The line that this sends; empty without memory. */
+struct str mcp_reply_line(struct editor *editor, struct str id, const char *error);
+#define MCP_DISCONNECTED "The client has disconnected."
 
 /* child.c. Fills the session's pipes and control_fd. Returns what went wrong, or NULL. */
 const char *mcp_child_start(struct mcp_session *session, const struct settings_mcp_server *server);
@@ -110,6 +118,9 @@ bool mcp_child_reap(struct mcp_session *session);
 /* remote.c. `rpc` and `http` may be NULL. False: nothing was sent. */
 bool mcp_remote_post(struct mcp_session *session, struct str line, struct mcp_rpc *rpc,
 		     struct mcp_http *http);
+/* To an intercepted server: a message in the MCP session of `about`, and a client's DELETE. */
+void mcp_remote_notify(const struct mcp_rpc *about, struct str line);
+void mcp_remote_delete(struct mcp_session *session, struct mcp_envelope *envelope);
 /* Opens the server's standalone event stream, if it has one. */
 void mcp_remote_listen(struct mcp_session *session);
 void mcp_remote_drop(struct mcp_fetch *fetch);

@@ -8,7 +8,7 @@
 #include "mcp/session/session.h"
 
 #include "mcp/protocol/headers.h"
-#include "mcp/session/http.h"
+#include "mcp/session/intercepted.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -74,7 +74,7 @@ bool mcp_call_respond(struct mcp_call *call, const char *kind, struct str value)
 	call->may_be_cancelled = false;
 	if (is_error)
 		value = mcp_adapt_error(call, value);
-	else
+	else if (!call->session->run)
 		note_result(call, value);
 	line = mcp_response(&call->editor, call->message.id, kind, value);
 	return call->http ? mcp_http_respond(call, line, is_error ? value : STR(""))
@@ -98,6 +98,7 @@ void mcp_call_free(struct mcp_call *call)
 	session->call_count--;
 	session->call_bytes -= call->size;
 	session->used_ms = session->loop->now_ms;
+	mcp_envelope_drop(call->envelope);
 	call_trace_drop(call->trace);
 	call_trace_drop(call->retried);
 	arena_fini(&call->request_mem);
@@ -175,7 +176,7 @@ static void classify(struct mcp_call *call)
 	if (!mcp_confirm_read(call))
 		return;
 	call->tool_flags = mcp_catalog_flags(session, call->tool);
-	if (session->is_shared)
+	if (session->is_shared && !session->run)
 		mismatch = mcp_params_check(&call->editor, mcp_catalog_schema(session, call->tool),
 					    SPAN_AT(call->message.params, "arguments"),
 					    call->param_headers);
@@ -217,6 +218,8 @@ static void route(struct mcp_call *call, struct editor *editor)
 	} else if (call->session->kind == MCP_SERVER_OWN) {
 		call->state = CALL_IN_FLOW;
 		mcp_tools_begin(call);
+	} else if (call->session->run) {
+		classify(call);
 	} else if (is_tool_call) {
 		mcp_catalog_load(call->session, editor, call->message.params);
 	} else {
@@ -244,7 +247,9 @@ struct str mcp_session_request(struct mcp_session *session, struct editor *edito
 	call->may_be_cancelled = true;
 	call->began_us = env_monotonic_us(session->loop->env);
 	editor_init(&call->editor);
-	mcp_message_split(editor_copy(&call->editor, mcp_adapt_request(editor, message)),
+	mcp_message_split(editor_copy(&call->editor, mcp_passes_extensions(session)
+							     ? message->text
+							     : mcp_adapt_request(editor, message)),
 			  &call->message);
 	call->editor.has_failed |= editor->has_failed;
 	call->id_key = mcp_id_key(&call->editor, call->message.id);
@@ -255,7 +260,8 @@ struct str mcp_session_request(struct mcp_session *session, struct editor *edito
 	call->caller = session->caller;
 	if (http)
 		mcp_http_attach(http, call);
-	mcp_run_observe(call);
+	if (!session->run)
+		mcp_run_observe(call);
 	route(call, editor);
 	loop_soon(session->loop, &session->review);
 	return STR("");
@@ -301,12 +307,12 @@ void mcp_session_notify(struct mcp_session *session, struct editor *editor,
 	bool is_forwarded = !span_is(message->method, "notifications/cancelled") ||
 			    cancel(session, editor, message);
 
-	if (span_is(message->method, "notifications/cancelled"))
+	if (span_is(message->method, "notifications/cancelled") && !session->is_shared)
 		mcp_repeat_note_cancel(session,
 				       mcp_id_key(editor, SPAN_AT(message->params, "requestId")));
 	if (!message->method.len) {
 		mcp_server_forget_request(session, editor, message->id);
-		mcp_decline_note_response(session, editor, message);
+		mcp_decline_note_response(session, editor, STR(""), message);
 	}
 	session->is_ready |= span_is(message->method, "notifications/initialized");
 	if (is_forwarded)
@@ -429,7 +435,10 @@ static void close_session(struct mcp_session *session)
 		session->hub->worker->mcp_sessions--;
 	else
 		atomic_fetch_sub(&session->hub->attach->session_count, 1);
-	if (session->project)
+	mcp_envelope_drop(session->latest);
+	if (session->run)
+		adoption_drop(&session->run->adoption);
+	else if (session->project)
 		project_leave(session->project);
 	mcp_charge_set(&session->charge, 0, false);
 	buf_fini(&session->unsent);
@@ -451,6 +460,7 @@ static void review(struct loop_task *task)
 		session->is_ended = true;
 	list_for_each_entry (struct mcp_call, call, &session->calls, link)
 		review_call(call);
+	mcp_intercepted_review(session);
 	if (session->answer_until_ms)
 		mcp_input_end_review(session);
 	if (session->is_ended)
@@ -485,6 +495,7 @@ void mcp_session_open(struct mcp_session *session)
 {
 	list_append(&session->hub->sessions, &session->link);
 	list_init(&session->calls);
+	list_init(&session->deletes);
 	loop_task_init(&session->review, review);
 	mcp_catalog_init(&session->catalog);
 	buf_init(&session->unsent, UNSENT_MAX);

@@ -112,6 +112,14 @@ struct mcp_session {
 	bool is_lost; /* the remote server no longer knows remote_id */
 	struct traced_server traced;
 	int flags_fd; /* see proxy/server_link.h; or -1 */
+
+	/* an intercepted server; see intercepted.h */
+	struct interception *run; /* a connection of its run, which it holds; otherwise NULL */
+	int64_t url;		  /* digest */
+	bool has_rules;		  /* tool actions, or undeclared: deny */
+	bool has_old_transport;
+	struct mcp_envelope *latest; /* of a declared server; its scope is in `hello` */
+	struct list deletes;	     /* envelopes that wait for the writes of their MCP sessions */
 };
 
 enum mcp_call_state {
@@ -138,7 +146,7 @@ struct mcp_call {
 	bool is_closed; /* answered, cancelled or disconnected: the client gets nothing more */
 	bool may_be_cancelled; /* until it is answered or cancelled; a disconnect can come first */
 	bool is_stopped;       /* by the user */
-	bool may_be_abandoned; /* the client closed its input while it waited for this write */
+	bool may_be_abandoned; /* its client closed its input, or may have cancelled it */
 
 	struct str run, client_name;
 
@@ -151,8 +159,10 @@ struct mcp_call {
 	bool has_header_key;
 	struct str header_key; /* empty: malformed */
 	struct str header_task, header_step;
-	struct str credential_lines; /* own tools: the caller's credential for the upstream */
-	struct str param_headers;    /* Mcp-Param-* lines */
+	struct str credential_lines;   /* own tools: the caller's credential for the upstream */
+	struct str param_headers;      /* Mcp-Param-* lines */
+	struct mcp_envelope *envelope; /* NULL unless it was intercepted */
+	bool has_relayed_status;       /* its response was the server's HTTP error */
 
 	/* continuation.c */
 	uint32_t round, answers_round; /* questions asked; the one that this call answers, or 0 */
@@ -258,6 +268,8 @@ void mcp_catalog_init(struct mcp_catalog *catalog);
 void mcp_catalog_fini(struct mcp_catalog *catalog);
 /* Lists the server's tools if needed. `params` are those of the call that needs them. */
 void mcp_catalog_load(struct mcp_session *session, struct editor *editor, struct str params);
+/* Adds or replaces the tools of one tools/list result. */
+void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struct str result);
 void mcp_catalog_invalidate(struct mcp_session *session, struct editor *editor);
 unsigned mcp_catalog_flags(const struct mcp_session *session, struct str tool);
 /* The input schema of a tool that has defaults or mirrors arguments in headers; or empty. */
@@ -279,7 +291,7 @@ bool mcp_write_is_identified(const struct mcp_call *call);
 void mcp_decline_note_request(struct mcp_session *session, struct editor *editor,
 			      const struct mcp_message *request, const struct mcp_rpc *origin);
 void mcp_decline_note_response(struct mcp_session *session, struct editor *editor,
-			       const struct mcp_message *response);
+			       struct str session_id, const struct mcp_message *response);
 void mcp_decline_note_round(struct mcp_call *write, struct mcp_call *client);
 void mcp_decline_note_result(const struct mcp_rpc *rpc);
 
@@ -319,7 +331,8 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 extern const struct transport mcp_transport;
 void mcp_classify(struct forward *forward);
 /* Reports the head and the whole body. False: out of memory. */
-bool mcp_forward_response(struct forward *forward, int status, struct str body);
+bool mcp_forward_response(struct forward *forward, const struct mcp_rpc *rpc, int status,
+			  struct str body);
 /* MCP_STORED_*, and the body to store. A request for input counts as a tool error. */
 int mcp_response_status(struct editor *editor, const struct mcp_message *response,
 			struct str *out_body);
@@ -341,6 +354,11 @@ static inline struct generation *mcp_generation(const struct mcp_session *sessio
 static inline const struct settings *mcp_settings(const struct mcp_session *session)
 {
 	return mcp_generation(session)->settings;
+}
+
+static inline bool mcp_passes_extensions(const struct mcp_session *session)
+{
+	return session->run && !session->has_rules;
 }
 
 static inline bool mcp_is_given(struct str value)

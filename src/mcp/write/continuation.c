@@ -7,6 +7,7 @@
  * encrypted for the account; the server's own state never leaves the gateway.
  */
 #include "base/base64.h"
+#include "mcp/session/intercepted.h"
 #include "mcp/session/session.h"
 
 #include <sodium.h>
@@ -165,7 +166,8 @@ void mcp_continuation_meet(struct mcp_call *call)
 		return;
 	list_for_each_entry (struct mcp_call, write, &call->session->hub->writes, write_link) {
 		if (write->state != CALL_ASKING || !is_same_operation(call, write) ||
-		    !hash_equal(&call->request->fingerprint, &write->request->fingerprint))
+		    !hash_equal(&call->request->fingerprint, &write->request->fingerprint) ||
+		    (!call->answers_round && !mcp_has_credential_of(call, &write->rpc)))
 			continue;
 		if (has_answer(write, call))
 			send_answer(write, call);

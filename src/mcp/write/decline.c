@@ -5,6 +5,7 @@
  * So a write counts as declined only if the user refused every question, the question can be
  * attributed to it, and it reported no progress. repeat.c adds that the client got its result.
  */
+#include "mcp/session/intercepted.h"
 #include "mcp/session/session.h"
 
 static bool is_elicitation(struct str method)
@@ -54,14 +55,15 @@ void mcp_decline_note_request(struct mcp_session *session, struct editor *editor
 }
 
 void mcp_decline_note_response(struct mcp_session *session, struct editor *editor,
-			       const struct mcp_message *response)
+			       struct str session_id, const struct mcp_message *response)
 {
 	const struct hash question = id_digest(editor, response->id);
 
 	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
 		struct mcp_consent *consent = &rpc->consent;
 
-		if (!hash_equal(&consent->open_question, &question))
+		if (!hash_equal(&consent->open_question, &question) ||
+		    (rpc->envelope && !str_equal(rpc->envelope->session_id, session_id)))
 			continue;
 		consent->open_question = (struct hash){0};
 		consent->refused += is_refusal(response->result);

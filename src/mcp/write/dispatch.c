@@ -123,7 +123,7 @@ static void finish_write(struct job *job)
 	struct forward *forward = job->owner;
 
 	if (job->sending == SENDING_ANSWERED &&
-	    !mcp_forward_response(forward, job->status, job->body))
+	    !mcp_forward_response(forward, &job->rpc, job->status, job->body))
 		job->sending = SENDING_UNCLEAR;
 	if (job->failure)
 		forward->failure = forward->error =

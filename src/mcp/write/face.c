@@ -8,6 +8,7 @@
 #include "core/path_mask.h"
 #include "gate/flow/delivery.h"
 #include "gate/flow/task.h"
+#include "mcp/session/intercepted.h"
 
 enum { FIXED_MEMORY = 256 * 1024 };
 
@@ -92,12 +93,36 @@ static enum problem problem_of(enum outcome outcome)
 	}
 }
 
+/*
+ * An account's calls to an intercepted server may carry different credentials. An idempotency key
+ * or an operation id finds an operation of any of them, but must not reveal its response.
+ */
+static void hide_foreign_result(struct mcp_call *call)
+{
+	struct request *request = call->request;
+	struct store_operation *operation = &request->command.operation;
+	int64_t scope = mcp_scope_read(operation->answer.headers);
+
+	if (!scope || scope == mcp_call_scope(call) || request->is_claimed || call->answers_round ||
+	    request_is_decided_by_task(request))
+		return;
+	operation->answer = (struct store_answer){0};
+	operation->reference = request->result.body = STR("");
+	request->repeat.facts.is_elsewhere = true;
+	if (!request->result.is_replay)
+		return;
+	request->result.is_replay = false;
+	mcp_write_refuse(request, PROBLEM_CREDENTIAL_CHANGED,
+			 "It has already run with another credential, so its result is not shown.");
+}
+
 static void answer(struct request *request)
 {
 	struct mcp_call *call = request->owner;
 	struct request_result *result = &request->result;
-	bool is_sent;
+	bool is_sent, is_delivered;
 
+	hide_foreign_result(call);
 	if (!result->problem.problem)
 		result->problem.problem = problem_of(result->outcome);
 	if (result->outcome == OUTCOME_CREATED && request->is_claimed && !call->own) {
@@ -115,8 +140,10 @@ static void answer(struct request *request)
 		mcp_confirm_remember(call);
 	if (is_sent && request->repeat.decision.reason == REASON_AFTER_ERROR)
 		mcp_repeat_note_warning(call);
-	if (delivers_result(request) && is_sent && !call->may_be_abandoned)
+	is_delivered = delivers_result(request) && is_sent && !call->may_be_abandoned;
+	if (is_delivered)
 		mark_delivered(call);
+	mcp_report_result(call, is_delivered);
 	loop_soon(request->loop, &call->finish);
 }
 
@@ -152,6 +179,8 @@ static void before_step(struct request *request)
 	} else if (step != STEP_SETTLE) {
 		loop_timer_cancel(&call->wait);
 	}
+	if (step == STEP_SEND)
+		mcp_report_claim(call);
 	if (step == STEP_SETTLE && call->trace && !request->forward.facts.resource.len)
 		request->forward.facts.resource = call_trace_writes(call->trace, request->mem);
 	if (step == STEP_CLAIM && !str_equal(request->token, request->input.token))
@@ -195,7 +224,7 @@ static void write_lines(const struct request *request, struct buf *out)
 	out->is_spoiled |= call->editor.has_failed;
 	if (!call->own) {
 		buf_append_str(out, STR("Content-Type: application/json\r\n"));
-		buf_printf(out, MCP_SCOPE_HEADER "%lld\r\n", (long long)call->session->hello.scope);
+		buf_printf(out, MCP_SCOPE_HEADER "%lld\r\n", (long long)mcp_call_scope(call));
 		if (mcp_write_is_confirmed(call))
 			buf_append_str(out, STR(MCP_CONFIRMED_HEADER ": 1\r\n"));
 		return;

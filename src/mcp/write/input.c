@@ -4,7 +4,9 @@
 #include "config/mcp.h"
 #include "core/rules/tool_call.h"
 #include "gate/caller/tenant.h"
+#include "gate/http/intercepted.h"
 #include "gate/http/trace.h"
+#include "mcp/session/intercepted.h"
 #include "mcp/session/kind.h"
 #include "mcp/session/session.h"
 #include "mcp/tools/tools.h"
@@ -239,6 +241,26 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 				 "The gateway runs with undeclared: deny.");
 }
 
+/* Like a direct call, it waits for as long as its client does, unless an action may queue it. */
+static void read_intercepted(struct mcp_call *call, struct request_input *input)
+{
+	const struct interception *run = call->session->run;
+
+	input->run = run->run;
+	input->client = run->client;
+	input->tasks[TASK_OF_RUN] = run->task_run;
+	if (run->task.len)
+		input->task = run->task;
+	intercepted_scope_task(call->request, run);
+	input->caller.tenant = call->envelope->tenant;
+	input->observes_repeats = call->envelope->is_observed;
+	input->is_scope_renewable = true;
+	if (!call->request->policy.action)
+		input->wait_ms += call->request->policy.timeout_ms;
+	if (!call->answers_round)
+		atomic_fetch_add(&run->counters->writes, 1);
+}
+
 static void check_limits(struct mcp_call *call)
 {
 	const char *why = mcp_tools_check_caller(call);
@@ -285,6 +307,8 @@ void mcp_write_read(struct mcp_call *call)
 		read_own(call, input);
 	else
 		read_wrapped(call, input);
+	if (call->envelope)
+		read_intercepted(call, input);
 	mcp_repeat_read(call);
 	read_identity(call, meta, SPAN_AT(call->message.params, "arguments"));
 	mcp_write_set_key(call, input->token);

@@ -8,6 +8,7 @@ sources += files(
   'quote.c',
   'repeat.c',
   'repeat_text.c',
+  'report.c',
   'result.c',
   'stop.c',
   'task.c',

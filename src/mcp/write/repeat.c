@@ -3,6 +3,7 @@
 
 #include "config/project.h"
 #include "mcp/protocol/similar.h"
+#include "mcp/session/intercepted.h"
 
 static struct hash similar_of(const struct request *request, struct str action, uint64_t arguments)
 {
@@ -70,20 +71,22 @@ void mcp_repeat_read(struct mcp_call *call)
 	const struct action *action = request->policy.action;
 	struct store_repeat *repeat = &request->input.repeat;
 
-	/* A shared session has many clients, so it is not a connection. */
-	if (!session->repeats.connection && !session->is_shared)
+	/* A shared session has many clients, so it is not a connection. A run counts as one. */
+	if (!session->repeats.connection && (!session->is_shared || session->run))
 		env_random(session->loop->env, &session->repeats.connection, sizeof(int64_t));
 	repeat->window_ms = window_ms(call);
-	repeat->scope = session->hello.scope;
+	repeat->scope = mcp_call_scope(call);
 	repeat->group = session->hello.directory;
 	repeat->connection = session->repeats.connection;
 	if (call->own)
 		return;
-	repeat->server = session->hello.server;
+	repeat->server = call->envelope ? call->envelope->tenant : session->hello.server;
 	request->input.rejection_status = action ? 0 : MCP_STORED_REJECTION;
 	request->input.repeat_kind = mcp_tool_kind(request->policy.settings, &session->hello,
 						   call->tool, call->tool_flags)
 					     .repeat;
+	if (call->envelope && call->envelope->is_guarded)
+		request->input.repeat_kind = REPEAT_GUARDED;
 	read_similar(call, repeat);
 }
 
@@ -201,7 +204,8 @@ void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 	it->may_be_unread |= it->is_delivered && may_be_unread(call->session, &command->operation);
 	if (!it->request.is_retry && !it->is_awaited && !it->may_be_unread)
 		it->had_no_effect |= was_declined(call);
-	it->is_connected = is_connected(call->session->hub, command->claim.earlier.connection);
+	it->is_connected = !call->envelope &&
+			   is_connected(call->session->hub, command->claim.earlier.connection);
 	read_server(request, it);
 	it->is_resumable = is_resumable(call, it);
 	it->has_new_error = has_unseen_error(call);
@@ -222,9 +226,13 @@ void mcp_repeat_note_answer(struct mcp_call *call)
 	struct mcp_repeats *repeats = &call->session->repeats;
 	struct mcp_answered *answered =
 		&repeats->answered[repeats->answered_count++ % MCP_ANSWERED_MAX];
+	struct str key = call->envelope
+				 ? mcp_client_id_key(&call->editor, call->envelope->session_id,
+						     call->message.id)
+				 : call->id_key;
 
 	*answered = (struct mcp_answered){.id = call->request->result.id};
-	hash_bytes(call->id_key.at, call->id_key.len, &answered->request_id);
+	hash_bytes(key.at, key.len, &answered->request_id);
 }
 
 void mcp_repeat_note_cancel(struct mcp_session *session, struct str id_key)
@@ -233,7 +241,7 @@ void mcp_repeat_note_cancel(struct mcp_session *session, struct str id_key)
 	struct mcp_hub *hub = session->hub;
 	struct hash request_id;
 
-	if (session->is_shared || !id_key.len)
+	if (!id_key.len)
 		return;
 	hash_bytes(id_key.at, id_key.len, &request_id);
 	for (size_t i = 0; i < MCP_ANSWERED_MAX; i++) {

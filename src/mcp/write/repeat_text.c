@@ -3,8 +3,12 @@
 
 #define NOTICE_FIELD "counterfoil_notice"
 
-static const char *hold_reason(enum repeat_reason reason)
+static const char *hold_reason(const struct mcp_call *call)
 {
+	enum repeat_reason reason = call->request->repeat.decision.reason;
+
+	if (reason == REASON_ELSEWHERE && call->envelope)
+		return "an identical call was made with another credential or other headers";
 	if (reason == REASON_ELSEWHERE)
 		return "an identical call was made in another directory or environment";
 	if (reason == REASON_SIMILAR)
@@ -100,8 +104,7 @@ void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *i
 		return;
 	}
 	time_format(request->command.operation.created_ms, when);
-	buf_printf(out, "This call was not run, because %s.",
-		   hold_reason(request->repeat.decision.reason));
+	buf_printf(out, "This call was not run, because %s.", hold_reason(call));
 	mcp_repeat_write_doubt(out, call, &request->result);
 	mcp_repeat_write_advice(out, call, id);
 	write_hold_end(out, request);

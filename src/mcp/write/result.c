@@ -2,6 +2,7 @@
  * Presents the outcome of a write as a tool result. Programs read its _meta. Models see only its
  * content, so the text always says whether anything ran and what to do next.
  */
+#include "mcp/session/intercepted.h"
 #include "mcp/tools/tools.h"
 #include "mcp/write/quote.h"
 
@@ -383,6 +384,8 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 
 	if (call->is_closed)
 		return false;
+	if (call->http && call->rpc.unreachable)
+		call->http->relayed.is_unreachable = result->outcome == OUTCOME_NOT_SENT;
 	if (needs_sign_in(call, result))
 		return mcp_call_respond(call, "error", last_error(call).body);
 	if (is_text)
@@ -393,6 +396,8 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 					     result->state != STATE_RUNNING);
 	else if (result->status == MCP_STORED_REJECTION || result->status == MCP_STORED_RPC_ERROR)
 		return mcp_call_respond(call, "error", body);
+	else if (call->envelope && mcp_is_extension_result(body))
+		return mcp_call_respond(call, "result", body);
 	operation_id_write(&result->id, id);
 	if (!is_text && result->outcome == OUTCOME_REPLAYED &&
 	    call->request->repeat.decision.verdict == REPEAT_REPLAY)

@@ -68,7 +68,10 @@ void mcp_write_cancel(struct mcp_call *call, struct editor *editor,
 	line = span_put(editor, cancellation->text, SPAN_PATH("params", "requestId"), rpc->id_key);
 	if (!rpc->ticket.has_left || editor->has_failed)
 		return;
-	mcp_server_notify(session, line, NULL);
+	if (rpc->envelope)
+		mcp_remote_notify(rpc, line);
+	else
+		mcp_server_notify(session, line, NULL);
 	/* An action's probe must not look while a server that ignored this is still working. */
 	if (!call->request->policy.action)
 		loop_timer_start(session->loop, &rpc->timeout, STOP_GRACE_MS);

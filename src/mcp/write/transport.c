@@ -71,18 +71,21 @@ int mcp_response_status(struct editor *editor, const struct mcp_message *respons
 	*out_body = response->result;
 	if (span_is(type, "input_required"))
 		*out_body = str_from(needs_input);
-	else if (!span_is_object(*out_body) ||
-		 (span_opens(type, '"') && !span_is(type, "complete")))
+	else if (!span_is_object(*out_body) || mcp_is_extension_result(*out_body))
 		return MCP_STORED_UNCLEAR;
 	return str_equal(SPAN_AT(*out_body, "isError"), STR("true")) ? MCP_STORED_TOOL_ERROR
 								     : MCP_STORED_RESULT;
 }
 
-bool mcp_forward_response(struct forward *forward, int status, struct str body)
+bool mcp_forward_response(struct forward *forward, const struct mcp_rpc *rpc, int status,
+			  struct str body)
 {
 	forward->status = status;
 	forward->declared_length = (int64_t)body.len;
 	buf_append_str(&forward->answer_headers, STR("Content-Type: application/json\r\n"));
+	if (rpc->scope)
+		buf_printf(&forward->answer_headers, MCP_SCOPE_HEADER "%lld\r\n",
+			   (long long)rpc->scope);
 	forward_head(forward);
 	for (; body.len; body = str_from_index(body, CALL_PIECE_MAX)) {
 		size_t len = body.len < CALL_PIECE_MAX ? body.len : CALL_PIECE_MAX;
@@ -97,7 +100,7 @@ static void complete(struct mcp_call *call, int status, struct str body)
 {
 	call->response = editor_copy(&call->editor, body);
 	status = mcp_trace_complete(call, status);
-	if (mcp_forward_response(&call->request->forward, status, body))
+	if (mcp_forward_response(&call->request->forward, &call->rpc, status, body))
 		finish(call, SENDING_ANSWERED, NULL);
 	else
 		finish(call, SENDING_UNCLEAR, "The gateway ran out of memory.");
@@ -163,6 +166,9 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 		mcp_continuation_ask(write, response->result);
 		return;
 	}
+	if (mcp_passes_extensions(write->session) && !response->error.len &&
+	    mcp_is_extension_result(body))
+		status = MCP_STORED_RESULT; /* such as a task's handle, which a retry needs too */
 	if (status == MCP_STORED_SIGN_IN && write->round)
 		status = MCP_STORED_RPC_ERROR; /* its earlier rounds did run */
 	if ((status == MCP_STORED_SIGN_IN || status == MCP_STORED_REJECTION) && write->retried)

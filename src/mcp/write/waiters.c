@@ -5,7 +5,7 @@
  * who is answering a question expects no result yet, so both restart mcp.wait. mcp.timeout still
  * bounds the write.
  */
-#include "mcp/session/http.h"
+#include "mcp/session/intercepted.h"
 #include "mcp/tools/tools.h"
 
 enum { RENEWALS_PER_WAIT = 4, RENEWAL_MS_MIN = 10, RENEWAL_MS_MAX = 1000 };
@@ -51,7 +51,8 @@ void mcp_call_send_progress(struct mcp_call *call, struct str notification, stru
 void mcp_waiters_send_progress(const struct mcp_rpc *rpc, struct str notification)
 {
 	list_for_each_entry (struct mcp_call, call, &rpc->session->hub->writes, write_link) {
-		if (!mcp_call_awaits(call, rpc) || !mcp_is_given(call->progress_token))
+		if (!mcp_call_awaits(call, rpc) || !mcp_is_given(call->progress_token) ||
+		    !mcp_has_credential_of(call, rpc))
 			continue;
 		restart_wait(call);
 		mcp_call_send_progress(call, notification, call->progress_token);

@@ -1,0 +1,362 @@
+/*
+ * Finds the MCP requests among those that a run intercepts, and routes them.
+ *
+ * Any client can make a request look like MCP. So an HTTP action has been applied before, and under
+ * `undeclared: deny` only the URL of a declared server counts. Where tools have rules, whatever the
+ * gateway cannot read is refused.
+ */
+#include "core/text.h"
+#include "gate/headers.h"
+#include "gate/http/keyless.h"
+#include "gate/http/pass.h"
+#include "gate/http/request_kind.h"
+#include "gate/http/status.h"
+#include "gate/http/tunnel.h"
+#include "mcp/protocol/headers.h"
+#include "mcp/protocol/recognise.h"
+#include "mcp/session/intercepted.h"
+
+#define UNSUPPORTED                                                                                \
+	"Counterfoil did not send this request, because it cannot apply the server's rules to "    \
+	"it. Send one uncompressed message at a time over Streamable HTTP, without protocol "      \
+	"tasks or extensions."
+
+struct arrival {
+	struct worker *worker;
+	struct exchange *exchange;
+	const struct interception *run;
+	const struct settings *settings;
+	const struct settings_mcp_server *declared; /* its upstream is the request's; or NULL */
+	bool is_declared_url;			    /* and the path is no longer than its own */
+	bool has_rules;
+	enum without_token mode;
+	struct str session_id;
+	struct mcp_body body;
+	struct mcp_call call; /* only to ask the session about the message */
+};
+
+static struct str header(const struct arrival *it, const char *name)
+{
+	return headers_value(&it->exchange->request, str_from(name));
+}
+
+/* Another path of the same host may lead to the same tools, as the older transport's does. */
+static bool host_has_tool_actions(const struct arrival *it)
+{
+	const struct settings *settings = it->settings;
+
+	for (size_t i = 0; settings->mcp.server_count && i < settings->action_count; i++) {
+		const struct settings_mcp_server *server =
+			settings_mcp_server(settings, settings->actions[i].server);
+
+		if (server && server->is_remote &&
+		    (server == it->declared ||
+		     destination_is_url(&it->run->destination,
+					&settings->upstreams[server->upstream])))
+			return true;
+	}
+	return false;
+}
+
+/* False: the settings leave the request to the rules for HTTP. */
+static bool read_settings(struct arrival *it, bool is_classified)
+{
+	const struct policy policy = policy_of_exchange(it->settings, it->exchange, NULL);
+	bool denies = it->settings->undeclared == SETTINGS_UNDECLARED_DENY;
+
+	it->declared = settings_remote_server(it->settings, it->exchange->upstream);
+	it->is_declared_url = it->declared && it->exchange->request.parts.path.len <= 1;
+	it->has_rules = denies || host_has_tool_actions(it);
+	it->mode = keyless_mode(&policy, it->exchange->keyless);
+	if (denies || it->is_declared_url)
+		return it->is_declared_url;
+	return it->has_rules || (!is_classified && keyless_generates(it->mode) &&
+				 request_kind_pattern(it->exchange) != PATTERN_READ);
+}
+
+/* An `error` is JSON-RPC's. Without one, the response is empty. */
+static void respond(struct arrival *it, int status, struct str error)
+{
+	struct mcp_http *http = mcp_http_new(it->worker, it->exchange);
+
+	if (!http) {
+		exchange_abort(it->exchange);
+		return;
+	}
+	if (!it->body.is_batch)
+		http->message = it->body.message;
+	if (error.len)
+		mcp_http_fail(http, status, error);
+	else
+		mcp_http_finish(http, status, STR(""));
+}
+
+static void refuse(struct arrival *it, int status, int code, const char *why)
+{
+	respond(it, status, mcp_error(&it->call.editor, code, why));
+}
+
+/* Looking like MCP must not widen what an API key may do. */
+static void pass(struct arrival *it, struct pass_filter *filter)
+{
+	pass_message(it->worker, it->exchange, it->is_declared_url ? ACCESS_READ : ACCESS_BY_METHOD,
+		     filter);
+}
+
+static struct mcp_session *find_session(const struct arrival *it, struct str account)
+{
+	return mcp_intercepted_find(it->worker->gate->mcp, it->run,
+				    mcp_url_digest(it->settings, it->exchange), account);
+}
+
+/*
+ * A credential for the server selects the scope and not the account, as a local server's does. So a
+ * lost call is still found after a token change. False: the request has been rejected.
+ */
+static bool join_session(struct arrival *it)
+{
+	struct mcp_call *call = &it->call;
+	struct problem_facts refusal;
+
+	call->caller = (struct caller){.account = it->run->account, .role = ROLE_AGENT};
+	if (it->settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL &&
+	    mcp_identify(it->worker, it->exchange, &call->caller, &refusal) != PROBLEM_NONE) {
+		status_refuse_with(it->worker, it->exchange, &refusal);
+		return false;
+	}
+	call->session = find_session(it, call->caller.account);
+	if (!call->session)
+		call->session = mcp_intercepted_open(it->worker->gate->mcp, it->exchange,
+						     it->declared, &call->caller);
+	if (!call->session) {
+		refuse(it, 503, RPC_INTERNAL_ERROR,
+		       "The gateway is stopping or has too many sessions. Nothing was sent.");
+		return false;
+	}
+	call->session->has_rules = it->has_rules;
+	call->session->used_ms = call->session->loop->now_ms;
+	return true;
+}
+
+static bool is_write(struct mcp_call *call)
+{
+	struct mcp_session *session = call->session;
+
+	call->tool = span_text(&call->editor, SPAN_AT(call->message.params, "name"));
+	return span_is(call->message.method, "tools/call") &&
+	       (str_equal(call->tool, str_from(mcp_confirm_name(session))) ||
+		mcp_tool_is_protected(call, call->tool, mcp_catalog_flags(session, call->tool)));
+}
+
+static void begin_write(struct arrival *it)
+{
+	struct mcp_http *http = mcp_http_new(it->worker, it->exchange);
+	struct editor *editor = &it->call.editor;
+	struct str error;
+
+	if (!http) {
+		exchange_abort(it->exchange);
+		return;
+	}
+	http->server = str_from(it->call.session->hello.name);
+	http->caller = it->call.caller;
+	http->message = it->body.message;
+	http->is_modern = mcp_is_modern(&http->message);
+	http->accepts_events = mcp_http_accepts_events(&it->exchange->request);
+	mcp_http_hand_over(http);
+	error = mcp_session_request(it->call.session, editor, &http->message, http);
+	if (error.len)
+		mcp_http_fail(http, 200, error);
+}
+
+static void pass_unsupported(struct arrival *it)
+{
+	struct span_cursor item = {.rest = it->body.text};
+	struct mcp_call *call = &it->call;
+
+	if (!it->body.is_batch && is_write(call))
+		mcp_report_unprotected(call->session, call->tool);
+	while (it->body.is_batch && span_next(&item)) {
+		mcp_message_split(item.value, &call->message);
+		if (is_write(call))
+			mcp_report_unprotected(call->session, call->tool);
+	}
+	traced_pass(it->exchange);
+	pass(it, span_is(it->body.message.method, "tools/list")
+			 ? mcp_watch_response(call, false, &it->exchange->mem)
+			 : NULL);
+}
+
+static void pass_supported(struct arrival *it)
+{
+	const struct mcp_message *message = &it->body.message;
+	bool offers_tool = it->mode != WITHOUT_TOKEN_OBSERVE && !it->run->server;
+	struct mcp_call *call = &it->call;
+
+	if (!message->method.len)
+		mcp_decline_note_response(call->session, &call->editor, it->session_id, message);
+	if (span_is(message->method, "notifications/cancelled") &&
+	    mcp_intercepted_cancel(call->session, &call->editor, it->session_id, message))
+		respond(it, 202, STR(""));
+	else if (span_is(message->method, "tools/list") || span_is(message->method, "initialize"))
+		pass(it, mcp_watch_response(call, offers_tool, &it->exchange->mem));
+	else
+		pass(it, NULL);
+}
+
+/* Approved calls and probes are sent like the client's latest message. */
+static void remember_client(struct arrival *it)
+{
+	struct mcp_session *session = it->call.session;
+
+	if (!it->is_declared_url || span_is(it->body.message.method, "initialize") ||
+	    span_is(it->body.message.method, "server/discover"))
+		return;
+	mcp_envelope_drop(session->latest);
+	session->latest = mcp_envelope_new(session, it->exchange);
+	session->is_ready = session->latest != NULL;
+	session->is_modern = str_equal(it->body.version, STR(MCP_MODERN));
+	if (session->latest)
+		session->hello.scope = session->latest->scope;
+}
+
+/* A router in front of the server may read these headers instead of the body. */
+static const char *check_headers(struct arrival *it)
+{
+	const struct mcp_http http = {.exchange = it->exchange};
+
+	if (!it->has_rules || !header(it, "Mcp-Name").len)
+		return NULL;
+	return mcp_headers_check(&it->call.editor, &it->body.message,
+				 mcp_http_lines(&http, &it->call.editor, STR("Mcp-")));
+}
+
+static bool route_message(struct arrival *it)
+{
+	bool is_supported = it->body.kind == MCP_BODY_MESSAGE;
+	const char *mismatch = check_headers(it);
+
+	it->call.message = it->body.message;
+	it->call.has_header_key = header(it, it->settings->tokens.header.at).len > 0;
+	if (!join_session(it))
+		return true;
+	is_supported &= !it->call.session->has_old_transport;
+	if (it->has_rules && it->body.newer_version.len) {
+		respond(it, 400, mcp_version_error(&it->call.editor, it->body.newer_version));
+	} else if (it->has_rules && (mismatch || !is_supported)) {
+		refuse(it, 400, mismatch ? RPC_HEADER_MISMATCH : RPC_INVALID_REQUEST,
+		       mismatch ? mismatch : UNSUPPORTED);
+	} else if (it->run->server && !it->has_rules && !it->declared && is_write(&it->call)) {
+		return false; /* a wrapped bridge sends it, so it is part of a protected call */
+	} else if (!is_supported) {
+		pass_unsupported(it);
+	} else {
+		remember_client(it);
+		if (is_write(&it->call))
+			begin_write(it);
+		else
+			pass_supported(it);
+	}
+	return true;
+}
+
+/* Every client that signs in registers anew, and the response may hold its secret. */
+static bool is_sign_in(const struct arrival *it)
+{
+	return it->body.kind == MCP_BODY_REGISTRATION && !it->is_declared_url &&
+	       !header(it, "Authorization").len && !header(it, "Cookie").len &&
+	       request_kind_pattern(it->exchange) == PATTERN_NONE &&
+	       mcp_intercepted_find(it->worker->gate->mcp, it->run, 0, STR(""));
+}
+
+static bool route_body(struct arrival *it)
+{
+	struct exchange *exchange = it->exchange;
+	bool is_readable = exchange_is_collected(exchange) && !header(it, "Content-Encoding").len &&
+			   str_equal(exchange->request.method, STR("POST"));
+	bool has_header = it->body.version.len || it->session_id.len;
+
+	it->body.text = is_readable ? exchange->body_text : STR("");
+	mcp_recognise(&it->call.editor, &it->body);
+	if (it->body.kind == MCP_BODY_MESSAGE || it->body.kind == MCP_BODY_UNSUPPORTED)
+		return route_message(it);
+	if (it->has_rules && it->body.is_expected &&
+	    (it->is_declared_url || !is_readable ||
+	     mcp_may_be_request(&it->call.editor, it->body.text))) {
+		refuse(it, 400, RPC_INVALID_REQUEST, UNSUPPORTED);
+	} else if (is_sign_in(it)) {
+		pass(it, NULL);
+	} else if (is_readable || !has_header) {
+		return false;
+	} else if (join_session(it)) {
+		mcp_report_unprotected(it->call.session, STR(""));
+		pass_unsupported(it);
+	}
+	return true;
+}
+
+/* The rules for HTTP collect most other JSON bodies, and then route the request again. */
+static bool needs_body(const struct arrival *it)
+{
+	struct str body;
+
+	if (it->body.is_expected || it->has_rules)
+		return true;
+	if (!text_contains_nocase(header(it, "Content-Type"), STR("json")))
+		return false;
+	if (exchange_view_body(it->exchange, &body))
+		return str_contains(body, STR("\"jsonrpc\"")) ||
+		       str_contains(body, STR("\"redirect_uris\""));
+	return request_kind_pattern(it->exchange) != PATTERN_NONE &&
+	       it->exchange->request.length <= it->settings->limits.max_body;
+}
+
+/* A GET opens or resumes an event stream, and a DELETE ends a session. */
+static bool route_bodiless(struct arrival *it)
+{
+	struct str method = it->exchange->request.method;
+	bool is_delete = str_equal(method, STR("DELETE"));
+
+	if (is_delete ? !it->session_id.len
+		      : !str_equal(method, STR("GET")) || !it->body.is_expected)
+		return false;
+	if (is_delete && !join_session(it))
+		return true;
+	if (is_delete && mcp_intercepted_delete(it->call.session, it->exchange))
+		respond(it, 204, STR(""));
+	else
+		pass(it, NULL);
+	return true;
+}
+
+bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_classified,
+		   void (*route)(struct worker *, struct exchange *))
+{
+	struct arrival it = {
+		.worker = worker,
+		.exchange = exchange,
+		.run = interception_of(exchange),
+		.settings = exchange_generation(worker, exchange)->settings,
+	};
+	bool is_taken = true;
+
+	if (tunnel_is_requested(&exchange->request) || !read_settings(&it, is_classified))
+		return false;
+	it.session_id = header(&it, MCP_HEADER_SESSION);
+	it.body.version = header(&it, MCP_HEADER_VERSION);
+	it.body.is_expected = it.declared || it.session_id.len || it.body.version.len ||
+			      (worker->mcp_sessions && find_session(&it, STR("")));
+	editor_init(&it.call.editor);
+	if (!exchange_has_body(exchange))
+		is_taken = route_bodiless(&it);
+	else if (!needs_body(&it))
+		is_taken = false;
+	else if (exchange->is_collecting)
+		is_taken = route_body(&it);
+	else if (it.body.is_expected)
+		pass_peek_up_to(worker, exchange, it.settings->limits.max_arguments, route);
+	else
+		pass_peek(worker, exchange, NULL, route);
+	editor_fini(&it.call.editor);
+	return is_taken;
+}

@@ -1,0 +1,95 @@
+/* Other JSON-RPC APIs must stay protected, so a message counts only with a sign of MCP. */
+#include "mcp/protocol/recognise.h"
+
+#include "core/name_words.h"
+
+static bool is_core_method(struct editor *editor, struct str method)
+{
+	return name_is_among(span_text(editor, method),
+			     "initialize ping server/discover tools/list tools/call resources/* "
+			     "prompts/* completion/* logging/* subscriptions/* notifications/*");
+}
+
+/* A client of revision 2025-03-26 sends no header of MCP to a server without sessions. */
+static bool is_only_mcp(const struct mcp_message *message)
+{
+	if (span_is(message->method, "initialize"))
+		return span_opens(SPAN_AT(message->params, "protocolVersion"), '"');
+	return span_is(message->method, "tools/call") || span_is(message->method, "tools/list") ||
+	       mcp_is_modern(message);
+}
+
+static struct str newer_version(struct editor *editor, const struct mcp_body *body)
+{
+	struct str version = SPAN_AT(body->message.params, "_meta", MCP_META_VERSION);
+
+	if (!mcp_is_too_new(editor, version))
+		version = span_quote(editor, body->version);
+	return mcp_is_too_new(editor, version) ? version : STR("");
+}
+
+/* Unlike a line on a pipe, a body may contain line breaks. */
+static bool is_unambiguous(struct str text)
+{
+	struct mcp_message unused;
+	struct editor scratch;
+	const char *why;
+	bool is_valid;
+
+	editor_init(&scratch);
+	if (memchr(text.at, '\r', text.len)) {
+		text = editor_copy(&scratch, text);
+		mcp_flatten((char *)text.at, text.len);
+	}
+	is_valid = mcp_message_read(&scratch, text, &unused, &why) == 0;
+	editor_fini(&scratch);
+	return is_valid;
+}
+
+static bool is_supported(struct editor *editor, const struct mcp_body *body)
+{
+	const struct mcp_message *message = &body->message;
+
+	return !body->is_batch && !body->newer_version.len && is_unambiguous(message->text) &&
+	       (!message->method.len || is_core_method(editor, message->method)) &&
+	       !span_opens(SPAN_AT(message->params, "task"), '{');
+}
+
+static struct str trim_json(struct str text)
+{
+	while (text.len && text.at[0] && strchr(" \t\r\n", text.at[0]))
+		text = str_from_index(text, 1);
+	while (text.len && text.at[text.len - 1] && strchr(" \t\r\n", text.at[text.len - 1]))
+		text.len--;
+	return text;
+}
+
+void mcp_recognise(struct editor *editor, struct mcp_body *body)
+{
+	struct span_cursor item = {.rest = trim_json(body->text)};
+
+	body->text = item.rest;
+	body->is_batch = span_opens(body->text, '[') && span_next(&item);
+	if (!mcp_message_split(body->is_batch ? item.value : body->text, &body->message)) {
+		if (span_opens(SPAN_AT(body->text, "redirect_uris"), '['))
+			body->kind = MCP_BODY_REGISTRATION;
+		return;
+	}
+	if (!body->is_expected && !is_only_mcp(&body->message))
+		return;
+	body->newer_version = newer_version(editor, body);
+	body->kind = is_supported(editor, body) ? MCP_BODY_MESSAGE : MCP_BODY_UNSUPPORTED;
+}
+
+bool mcp_may_be_request(struct editor *editor, struct str text)
+{
+	const struct json_value *root = span_parse(editor, text);
+
+	if (!root || root->type != JSON_OBJECT)
+		return str_find(text, '{') < text.len;
+	for (size_t i = 0; i < root->object.count; i++) {
+		if (str_equal_nocase(root->object.members[i].name, STR("method")))
+			return true;
+	}
+	return false;
+}

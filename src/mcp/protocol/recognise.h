@@ -1,0 +1,31 @@
+/* Tells MCP from other HTTP traffic by a request's body and headers. No I/O. */
+#ifndef MCP_RECOGNISE_H
+#define MCP_RECOGNISE_H
+
+#include "mcp/protocol/message.h"
+
+enum mcp_body_kind {
+	MCP_BODY_OTHER,
+	MCP_BODY_REGISTRATION, /* of an OAuth client (RFC 7591) */
+	MCP_BODY_MESSAGE,
+	MCP_BODY_UNSUPPORTED, /* a batch, an extension, a newer revision or an ambiguous message */
+};
+
+struct mcp_body {
+	/* The caller fills these, and zeroes the rest. */
+	struct str text;
+	struct str version; /* MCP-Protocol-Version; or empty */
+	bool is_expected;   /* its headers or earlier messages show that the server speaks MCP */
+
+	enum mcp_body_kind kind;
+	struct mcp_message message; /* as far as it was read; of a batch, its first */
+	bool is_batch;
+	struct str newer_version; /* as JSON, if that makes it unsupported */
+};
+
+void mcp_recognise(struct editor *editor, struct mcp_body *body);
+
+/* False only if no server could read a JSON-RPC request in this text. */
+bool mcp_may_be_request(struct editor *editor, struct str text);
+
+#endif

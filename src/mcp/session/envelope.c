@@ -1,0 +1,172 @@
+/* Reads who sends an intercepted MCP request, and where to (see intercepted.h). */
+#include "mcp/session/intercepted.h"
+
+#include "core/name_words.h"
+#include "gate/caller/caller.h"
+#include "gate/caller/carriers.h"
+#include "gate/caller/forwarded_headers.h"
+#include "gate/caller/header_check.h"
+#include "gate/caller/tenant.h"
+#include "gate/http/keyless.h"
+#include "gate/http/request_kind.h"
+#include "mcp/protocol/headers.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+
+enum { ENVELOPE_MEMORY = 512 * 1024 };
+
+/* The caller restores exchange->request. False: out of memory. */
+static bool hide_mcp_headers(struct exchange *exchange)
+{
+	struct http_request *request = &exchange->request, whole = *request;
+
+	request->fields =
+		arena_alloc(&exchange->mem, (whole.field_count + 1) * sizeof(*whole.fields));
+	request->field_count = 0;
+	for (size_t i = 0; request->fields && i < whole.field_count; i++) {
+		if (!str_starts_with_nocase(whole.fields[i].name, STR("Mcp-")))
+			request->fields[request->field_count++] = whole.fields[i];
+	}
+	return request->fields != NULL;
+}
+
+enum problem mcp_identify(struct worker *worker, struct exchange *exchange,
+			  struct caller *out_caller, struct problem_facts *out_refusal)
+{
+	const struct http_request whole = exchange->request;
+	enum problem problem = PROBLEM_OVERLOADED;
+
+	*out_refusal = (struct problem_facts){.problem = problem, .after_s = -1};
+	if (hide_mcp_headers(exchange))
+		problem = caller_identify(worker, exchange, out_caller, out_refusal);
+	exchange->request = whole;
+	return problem;
+}
+
+int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchange)
+{
+	struct str path = exchange->request.parts.path, query = exchange->request.parts.query;
+	const struct settings_url *url = &settings->upstreams[exchange->upstream].url;
+	struct caller caller = {0};
+	struct hasher hasher;
+
+	if (query.len && carriers_identify(settings, exchange, &caller) == 0 &&
+	    caller.evidence.is_in_query)
+		query = caller.evidence.query;
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, exchange->keyless->host);
+	hasher_add_part(&hasher, url->authority);
+	hasher_add_part(&hasher, query);
+	hasher_add(&hasher, url->base_path.at, url->base_path.len);
+	hasher_add(&hasher, path.at, path.len - str_ends_with(path, STR("/")));
+	return hasher_end_number(&hasher);
+}
+
+/* Compares the headers that the exact digest of an HTTP write compares. False: out of memory. */
+static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *session,
+		       struct exchange *exchange)
+{
+	const struct settings *settings = mcp_settings(session);
+	struct caller caller = {0};
+	const struct header_request subject = {
+		.settings = settings,
+		.vault = session->hub->worker->gate->vault,
+		.caller = &caller,
+		.fields = exchange->request.fields,
+		.field_count = exchange->request.field_count,
+		.target = exchange->request.target,
+		.flags = HEADERS_RECORDED,
+	};
+	struct header_check headers;
+	struct hasher hasher;
+
+	if (carriers_identify(settings, exchange, &caller) != 0 ||
+	    header_check_make(&subject, &exchange->mem, &headers) != 0)
+		return false;
+	tenant_identify(settings, &settings->upstreams[exchange->upstream], &exchange->request,
+			&caller);
+	envelope->tenant = (int64_t)((caller.evidence.tenant + (uint64_t)session->url) >> 1 | 1);
+	hasher_init(&hasher);
+	hasher_add_number(&hasher, (uint64_t)(session->url ^ caller.tenant));
+	hasher_add_number(&hasher, caller.evidence.signer);
+	hasher_add_part(&hasher, caller.evidence.signer ? STR("") : caller.account);
+	header_digests_hash(&headers, 0, &hasher);
+	envelope->scope = hasher_end_number(&hasher) & INT64_MAX;
+	return true;
+}
+
+static bool copy_request(struct mcp_envelope *envelope, const struct settings *settings,
+			 struct exchange *exchange)
+{
+	const struct settings_upstream *upstream = &settings->upstreams[exchange->upstream];
+	const char *addresses = interception_addresses(exchange, upstream);
+	struct arena *mem = &envelope->mem;
+	struct buf lines;
+
+	buf_init(&lines, ENVELOPE_MEMORY);
+	headers_to_upstream(exchange, settings, upstream,
+			    headers_request_id(exchange, exchange->loop->env, mem), true, &lines);
+	if (!lines.is_spoiled)
+		envelope->headers = arena_str(mem, buf_str(&lines));
+	buf_fini_wiped(&lines);
+	envelope->session_id = http_line_value(envelope->headers, STR(MCP_HEADER_SESSION));
+	envelope->upstream = arena_str(mem, upstream->name);
+	envelope->target = arena_str(mem, interception_exact_target(exchange, upstream));
+	if (addresses)
+		envelope->addresses = arena_str(mem, str_from(addresses)).at;
+	return envelope->headers.at && envelope->upstream.at && envelope->target.at &&
+	       (!addresses || envelope->addresses);
+}
+
+struct mcp_envelope *mcp_envelope_new(struct mcp_session *session, struct exchange *exchange)
+{
+	const struct policy policy = policy_of_exchange(mcp_settings(session), exchange, NULL);
+	struct mcp_envelope *envelope = calloc(1, sizeof(*envelope));
+	const struct http_request whole = exchange->request;
+	bool is_complete;
+
+	if (!envelope)
+		return NULL;
+	envelope->holders = 1;
+	arena_init(&envelope->mem, ENVELOPE_MEMORY);
+	envelope->is_guarded = request_kind_pattern(exchange) == PATTERN_GUARD;
+	envelope->is_observed = keyless_mode(&policy, exchange->keyless) == WITHOUT_TOKEN_OBSERVE;
+	is_complete = copy_request(envelope, policy.settings, exchange) &&
+		      hide_mcp_headers(exchange) && read_scope(envelope, session, exchange);
+	exchange->request = whole;
+	if (is_complete)
+		return envelope;
+	mcp_envelope_drop(envelope);
+	return NULL;
+}
+
+struct mcp_envelope *mcp_envelope_hold(struct mcp_envelope *envelope)
+{
+	if (envelope)
+		envelope->holders++;
+	return envelope;
+}
+
+void mcp_envelope_drop(struct mcp_envelope *envelope)
+{
+	if (!envelope || --envelope->holders)
+		return;
+	if (envelope->headers.len)
+		sodium_memzero((char *)envelope->headers.at, envelope->headers.len);
+	arena_fini(&envelope->mem);
+	free(envelope);
+}
+
+void mcp_envelope_write_common(const struct mcp_envelope *envelope, struct buf *out)
+{
+	struct str lines = envelope->headers;
+	struct http_field field;
+
+	while (http_next_line(&lines, &field)) {
+		if (!name_is_among(field.name, "Mcp-Method Mcp-Name Mcp-Param-* Idempotency-Key") &&
+		    !(str_equal_nocase(field.name, STR(MCP_HEADER_VERSION)) &&
+		      str_equal(field.value, STR(MCP_MODERN))))
+			http_write_field(out, field.name, field.value);
+	}
+}

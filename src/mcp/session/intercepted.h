@@ -1,0 +1,87 @@
+/*
+ * A remote server whose traffic `counterfoil run` intercepts.
+ *
+ * Clients keep their own connections, credentials and MCP sessions, and most of their messages pass
+ * as plain HTTP. Only the calls of write tools enter the gateway's session, of which there is one
+ * for each run, URL and account. Intercepted connections are served on the hub's loop.
+ */
+#ifndef MCP_INTERCEPTED_H
+#define MCP_INTERCEPTED_H
+
+#include "gate/interception.h"
+#include "mcp/session/http.h"
+
+/* The HTTP request around a client's message. A write needs it after that request has ended. */
+struct mcp_envelope {
+	unsigned holders;
+	struct arena mem;
+	struct str upstream; /* its name */
+	struct str target, headers;
+	const char *addresses; /* see call.addresses */
+	struct str session_id; /* the client's; or empty */
+	int64_t scope;	       /* digest of its credential and other compared headers */
+	int64_t tenant;	       /* digest of its URL and tenant headers */
+	bool is_guarded;       /* its route matches a --guard pattern */
+	bool is_observed;
+	struct list link; /* in session->deletes */
+};
+
+/* envelope.c. New: NULL without memory. Hold and drop accept NULL. */
+struct mcp_envelope *mcp_envelope_new(struct mcp_session *session, struct exchange *exchange);
+struct mcp_envelope *mcp_envelope_hold(struct mcp_envelope *envelope);
+void mcp_envelope_drop(struct mcp_envelope *envelope);
+/* For another message than the client's: leaves out the headers that mirror the body. */
+void mcp_envelope_write_common(const struct mcp_envelope *envelope, struct buf *out);
+/* Of the request's URL, without a final slash or a credential in the query. */
+int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchange);
+/* Like caller_identify(), but no Mcp-* header passes for a credential. */
+enum problem mcp_identify(struct worker *worker, struct exchange *exchange,
+			  struct caller *out_caller, struct problem_facts *out_refusal);
+
+/* intercepted.c */
+/* A `url` of 0 and an empty `account` match any. NULL: the run has no such session. */
+struct mcp_session *mcp_intercepted_find(struct mcp_hub *hub, const struct interception *run,
+					 int64_t url, struct str account);
+/* `declared` is its entry in mcp_servers, or NULL. Returns NULL at the limit of sessions. */
+struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *exchange,
+					 const struct settings_mcp_server *declared,
+					 const struct caller *caller);
+/* Each of these returns true if the server must not get the client's request now. */
+bool mcp_intercepted_cancel(struct mcp_session *session, struct editor *editor,
+			    struct str session_id, const struct mcp_message *cancellation);
+bool mcp_intercepted_delete(struct mcp_session *session, struct exchange *exchange);
+/* A request or notification on the response stream of `origin`. */
+void mcp_intercepted_relay(struct mcp_rpc *origin, const struct mcp_message *message);
+/* The head of the response to a client's own POST. */
+void mcp_intercepted_head(struct mcp_http *http, const struct http_answer *head);
+/* Whether that response, which is complete, shows that the tool did not run. */
+bool mcp_intercepted_is_refusal(const struct mcp_envelope *envelope, int status, struct str body);
+void mcp_intercepted_review(struct mcp_session *session);
+/* Request ids are unique only within a client's MCP session. */
+struct str mcp_client_id_key(struct editor *editor, struct str session_id, struct str id);
+
+/* intercept.c: gate.intercept_mcp. `is_classified`: by the `reads` or `graphql` settings. */
+bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_classified,
+		   void (*route)(struct worker *, struct exchange *));
+
+/* intercept_response.c: for initialize and tools/list. NULL without memory. */
+struct pass_filter *mcp_watch_response(const struct mcp_call *request, bool offers_tool,
+				       struct arena *mem);
+
+/* report.c: the run's report. These ignore the calls of other servers. */
+void mcp_report_claim(struct mcp_call *call);
+void mcp_report_result(struct mcp_call *call, bool is_delivered);
+void mcp_report_unprotected(const struct mcp_session *session, struct str tool);
+
+static inline int64_t mcp_call_scope(const struct mcp_call *call)
+{
+	return call->envelope ? call->envelope->scope : call->session->hello.scope;
+}
+
+/* Whether `call` may see what the server sends in response to `rpc`. */
+static inline bool mcp_has_credential_of(const struct mcp_call *call, const struct mcp_rpc *rpc)
+{
+	return !call->envelope || !rpc->scope || rpc->scope == call->envelope->scope;
+}
+
+#endif

@@ -1,0 +1,115 @@
+/* Adds the calls of an intercepted server to its run's report and counters. */
+#include "gate/flow/task.h"
+#include "gate/http/intercepted.h"
+#include "gate/http/keyless.h"
+#include "mcp/session/intercepted.h"
+
+static struct report_item item_of(const struct mcp_session *session, struct str tool)
+{
+	struct report_item item = {.place.method = TOOL_CALL_METHOD};
+	size_t len;
+
+	interception_write_host(session->run, &item.place);
+	len = strlen(item.place.host);
+	snprintf(item.place.host + len, sizeof(item.place.host) - len, "/");
+	report_place_set_path(&item.place, tool);
+	return item;
+}
+
+static struct report_item call_item(const struct mcp_call *call, enum report_kind kind)
+{
+	struct report_item item = item_of(call->session, call->tool);
+
+	item.kind = kind;
+	item.id = call->request->result.id;
+	memcpy(&item.content, call->request->fingerprint.bytes, sizeof(item.content));
+	return item;
+}
+
+static void add(const struct mcp_call *call, enum report_kind kind, int64_t detail)
+{
+	struct report_item item = call_item(call, kind);
+
+	item.detail = detail;
+	run_report_add(call->session->run->report, &item);
+}
+
+void mcp_report_unprotected(const struct mcp_session *session, struct str tool)
+{
+	struct report_item item = item_of(session, tool);
+
+	item.kind = REPORT_MCP_UNSUPPORTED;
+	run_report_add(session->run->report, &item);
+}
+
+void mcp_report_claim(struct mcp_call *call)
+{
+	struct report_item item;
+
+	if (!call->envelope)
+		return;
+	item = call_item(call, REPORT_IN_FLIGHT);
+	run_report_remove_unsent(call->session->run->report, &item, true);
+	run_report_add(call->session->run->report, &item);
+}
+
+/* A call that only met the operation changes its item if it learned the outcome. */
+static void report_outcome(const struct mcp_call *call, bool is_delivered)
+{
+	struct run_report *report = call->session->run->report;
+	const struct request *request = call->request;
+	const struct request_result *result = &request->result;
+
+	if (result->outcome == OUTCOME_UNKNOWN || result->state == STATE_UNKNOWN) {
+		add(call, REPORT_UNKNOWN, 0);
+	} else if (request->is_claimed || operation_is_terminal(result->state)) {
+		if (run_report_settle(report, &result->id) && result->state == STATE_COMPLETED &&
+		    !is_delivered)
+			add(call, REPORT_UNSEEN, 0);
+	}
+	if (result->outcome == OUTCOME_NOT_SENT && call->rpc.unreachable)
+		add(call, REPORT_NOT_SENT, call->rpc.unreachable);
+	if (is_delivered && request->input.repeat_kind == REPEAT_IDEMPOTENT)
+		run_report_supersede(report, call_item(call, REPORT_NONE).content);
+}
+
+/* Setting a value back, and a repeat that was confirmed, are intended. */
+static void report_duplicate(const struct mcp_call *call)
+{
+	const struct request *request = call->request;
+	enum repeat_kind kind = request->input.repeat_kind;
+	enum repeat_again again = request->repeat.again;
+
+	if (kind == REPEAT_IDEMPOTENT || !keyless_may_take_effect(request))
+		return;
+	if (request->repeat.observed.withheld) {
+		add(call, REPORT_OBSERVED, 0);
+	} else if (again && again != AGAIN_CONFIRMED &&
+		   (kind == REPEAT_GUARDED || again == AGAIN_LATE ||
+		    !request->repeat.facts.is_followed)) {
+		add(call, intercepted_repeat_kind(again),
+		    kind == REPEAT_GUARDED ? DETAIL_GUARDED : 0);
+		atomic_fetch_add(&call->session->run->report->repeats, 1);
+	}
+}
+
+void mcp_report_result(struct mcp_call *call, bool is_delivered)
+{
+	const struct interception *run = call->session->run;
+	struct report_item item;
+
+	if (!call->envelope)
+		return;
+	if (call->request->result.has_operation) {
+		item = call_item(call, REPORT_NONE);
+		report_outcome(call, is_delivered);
+		report_duplicate(call);
+		task_report(call->request, &item.place, run->report);
+	}
+	if (call->answers_round) /* its first round was counted */
+		return;
+	if (call->has_relayed_status)
+		atomic_fetch_add(&run->counters->answered, 1);
+	else
+		intercepted_count(call->request, run->counters);
+}
