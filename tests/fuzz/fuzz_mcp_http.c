@@ -1,12 +1,14 @@
 /*
  * Fuzzes the parsers of Streamable HTTP. An event stream yields the same single-line messages
- * wherever it is split, and the headers written for a request pass the check.
+ * wherever it is split, and the headers written for a request pass the check. A copy of the stream
+ * has the same messages, and a body that is recognised as MCP is never taken for harmless.
  */
 #include "base/err.h"
 #include "base/hash.h"
 #include "drill/wire/tool_result.h"
 #include "mcp/protocol/events.h"
 #include "mcp/protocol/headers.h"
+#include "mcp/protocol/recognise.h"
 
 enum { EVENT_MAX = 1024 };
 
@@ -33,6 +35,47 @@ static struct hash read_events(struct str input, size_t step)
 	mcp_events_fini(&events);
 	hasher_end(&hasher, &digest);
 	return digest;
+}
+
+static void copy_message(void *events, struct str data)
+{
+	mcp_events_copy_data(events, data);
+}
+
+/* Near the limit, the copy's longer lines may not fit. */
+static void check_copy(struct str input, const struct hash *original)
+{
+	struct buf copy;
+	struct mcp_events events = {.on_message = copy_message, .owner = &events, .copy = &copy};
+	struct hash copied;
+
+	buf_init(&copy, MCP_MESSAGE_MAX);
+	mcp_events_begin(&events, EVENT_MAX);
+	mcp_events_feed(&events, input);
+	copied = read_events(buf_str(&copy), copy.len);
+	require(input.len > EVENT_MAX / 2 || hash_equal(&copied, original));
+	mcp_events_fini(&events);
+	buf_fini(&copy);
+}
+
+static void check_recognition(struct str input)
+{
+	struct mcp_body plain = {.text = input}, expected = {.text = input, .is_expected = true};
+	struct editor editor;
+
+	editor_init(&editor);
+	mcp_recognise(&editor, &plain);
+	mcp_recognise(&editor, &expected);
+	require(plain.kind == MCP_BODY_OTHER || plain.kind == expected.kind);
+	require(mcp_may_be_request(&editor, input) || !expected.message.method.len);
+	if (expected.kind == MCP_BODY_MESSAGE) {
+		const struct json_value *method =
+			json_member(span_parse(&editor, expected.text), STR("method"));
+
+		require(span_is(expected.message.method, "tools/call") ==
+			(method && str_equal(method->string, STR("tools/call"))));
+	}
+	editor_fini(&editor);
 }
 
 /* The first line is a request with its schema in params; the rest are header lines. */
@@ -80,6 +123,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	const struct hash whole = read_events(input, size), split = read_events(input, 1);
 
 	require(hash_equal(&whole, &split));
+	check_copy(input, &whole);
+	check_recognition(input);
 	check_headers(input);
 	read_as_drill(STR(""), input);
 	read_as_drill(STR("Content-Type: text/event-stream\n"), input);
