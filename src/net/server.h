@@ -129,6 +129,8 @@ struct exchange {
 	bool has_pattern;
 	enum pattern_kind pattern;
 
+	enum { KEY_UNCHECKED, KEY_UNUSED, KEY_OF_HTTP_WRITE } key_use; /* see pass_check_key() */
+
 	/* its connection's */
 	struct connection *connection; /* NULL once it has gone */
 	struct http_body body;	       /* how far the reading of the body is */

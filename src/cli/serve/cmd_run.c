@@ -119,8 +119,16 @@ int supervision_read(struct supervision *run, const struct command_call *call)
 		status = run_task_name(call->command, call->options[OPTION_TASK],
 				       run->link.shared->id, &run->link.attach);
 	for (size_t option = OPTION_GUARD; option <= OPTION_READ; option++) {
-		if (call->options[option])
-			attach_require(&run->link.attach, ATTACH_PROTOCOL_2, options[option].name);
+		const char *text;
+
+		for (size_t at = 0; (text = command_next_value(call, option, &at));) {
+			if (str_starts_with(str_trim(str_from(text)), STR(PATTERN_TOOL)))
+				attach_require(&run->link.attach, ATTACH_PROTOCOL_3,
+					       "a tool: pattern");
+			else
+				attach_require(&run->link.attach, ATTACH_PROTOCOL_2,
+					       options[option].name);
+		}
 	}
 	run->suggested_count = call->options[OPTION_CONFIG] ? 0 : run->link.shared->target_count;
 	run->shows_data = call->options[OPTION_DATA] || call->options[OPTION_CONFIG];

@@ -67,7 +67,7 @@ struct pass {
 	bool is_filtered;
 };
 
-/* Asks whether the idempotency key of an oversized write belongs to an operation. */
+/* Asks whether the idempotency key of a request belongs to an operation. */
 struct key_check {
 	struct store_command command;
 	struct arena mem;
@@ -689,12 +689,18 @@ static void key_checked(struct store_command *command)
 	struct pass *pass = command->owner;
 	struct exchange *exchange = pass->exchange;
 
+	exchange->key_use =
+		command->result == 0 && !str_equal(command->operation.method, STR(TOOL_CALL_METHOD))
+			? KEY_OF_HTTP_WRITE
+			: KEY_UNUSED;
 	arena_fini(command->mem);
 	pass->is_checking_key = false;
 	if (exchange->is_ended)
 		end_if_over(pass);
 	else if (exchange->is_gone || exchange->body_refusal.status)
 		exchange_abort(exchange);
+	else if (pass->route && command->result >= 0)
+		collected(exchange, NULL);
 	else if (command->result == STORE_ABSENT)
 		start_oversized(pass);
 	else if (command->result < 0)
@@ -730,6 +736,17 @@ static void check_key(struct pass *pass, struct str value)
 	};
 	pass->is_checking_key = true;
 	gate_ask(&pass->worker->station, &check->command);
+}
+
+void pass_check_key(struct worker *worker, struct exchange *exchange,
+		    void (*route)(struct worker *worker, struct exchange *exchange))
+{
+	struct pass *pass = admit(worker, exchange, NULL, ACCESS_NEEDS_BODY);
+
+	if (!pass)
+		return;
+	pass->route = route;
+	check_key(pass, headers_value(&exchange->request, pass->policy.settings->tokens.header));
 }
 
 void pass_oversized(struct worker *worker, struct exchange *exchange)

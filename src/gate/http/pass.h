@@ -32,6 +32,10 @@ void pass_peek(struct worker *worker, struct exchange *exchange, const struct ac
 void pass_peek_up_to(struct worker *worker, struct exchange *exchange, size_t max,
 		     void (*route)(struct worker *worker, struct exchange *exchange));
 
+/* Sets exchange->key_use for its idempotency key, and hands the exchange to `route`. */
+void pass_check_key(struct worker *worker, struct exchange *exchange,
+		    void (*route)(struct worker *worker, struct exchange *exchange));
+
 /* Sees a response on its way to the client. The upstream is asked not to compress it. */
 struct pass_filter {
 	/* Returns whether the body goes through `data`. */

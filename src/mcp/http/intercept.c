@@ -24,6 +24,7 @@
 struct arrival {
 	struct worker *worker;
 	struct exchange *exchange;
+	void (*route)(struct worker *, struct exchange *);
 	const struct interception *run;
 	const struct settings *settings;
 	const struct settings_mcp_server *declared; /* its upstream is the request's; or NULL */
@@ -204,59 +205,60 @@ static void pass_supported(struct arrival *it)
 		pass(it, NULL);
 }
 
-/* Approved calls and probes are sent like the client's latest message. */
-static void remember_client(struct arrival *it)
-{
-	struct mcp_session *session = it->call.session;
-
-	if (!it->is_declared_url || span_is(it->body.message.method, "initialize") ||
-	    span_is(it->body.message.method, "server/discover"))
-		return;
-	mcp_envelope_drop(session->latest);
-	session->latest = mcp_envelope_new(session, it->exchange);
-	session->is_ready = session->latest != NULL;
-	session->is_modern = str_equal(it->body.version, STR(MCP_MODERN));
-	if (session->latest)
-		session->hello.scope = session->latest->scope;
-}
-
-/* A router in front of the server may read these headers instead of the body. */
-static const char *check_headers(struct arrival *it)
+/* False: the rules cannot be applied to the message, and it has been rejected. */
+static bool check_rules(struct arrival *it, bool is_supported)
 {
 	const struct mcp_http http = {.exchange = it->exchange};
+	struct editor *editor = &it->call.editor;
+	const char *mismatch = NULL;
 
-	if (!it->has_rules || !header(it, "Mcp-Name").len)
-		return NULL;
-	return mcp_headers_check(&it->call.editor, &it->body.message,
-				 mcp_http_lines(&http, &it->call.editor, STR("Mcp-")));
+	if (header(it, "Mcp-Name").len) /* a router may read it instead of the body */
+		mismatch = mcp_headers_check(editor, &it->body.message,
+					     mcp_http_lines(&http, editor, STR("Mcp-")));
+	if (it->body.newer_version.len)
+		respond(it, 400, mcp_version_error(editor, it->body.newer_version));
+	else if (!is_supported)
+		refuse(it, 400, RPC_INVALID_REQUEST, UNSUPPORTED);
+	else if (mismatch)
+		refuse(it, 400, RPC_HEADER_MISMATCH, mismatch);
+	return is_supported && !mismatch;
+}
+
+/*
+ * A wrapped bridge's request is part of a call that is already protected. An idempotency key may
+ * belong to a call that release 0.4.0 stored as plain HTTP, and also protects an unsupported one.
+ */
+static bool is_http_write(const struct arrival *it, bool is_supported)
+{
+	return !it->has_rules && !it->declared &&
+	       (it->run->server || it->exchange->key_use == KEY_OF_HTTP_WRITE ||
+		(it->call.has_header_key && !is_supported));
 }
 
 static bool route_message(struct arrival *it)
 {
-	bool is_supported = it->body.kind == MCP_BODY_MESSAGE;
-	const char *mismatch = check_headers(it);
+	struct mcp_call *call = &it->call;
+	bool is_supported, writes;
 
-	it->call.message = it->body.message;
-	it->call.has_header_key = header(it, it->settings->tokens.header.at).len > 0;
+	call->message = it->body.message;
 	if (!join_session(it))
 		return true;
-	is_supported &= !it->call.session->has_old_transport;
-	if (it->has_rules && it->body.newer_version.len) {
-		respond(it, 400, mcp_version_error(&it->call.editor, it->body.newer_version));
-	} else if (it->has_rules && (mismatch || !is_supported)) {
-		refuse(it, 400, mismatch ? RPC_HEADER_MISMATCH : RPC_INVALID_REQUEST,
-		       mismatch ? mismatch : UNSUPPORTED);
-	} else if (it->run->server && !it->has_rules && !it->declared && is_write(&it->call)) {
-		return false; /* a wrapped bridge sends it, so it is part of a protected call */
-	} else if (!is_supported) {
+	is_supported = it->body.kind == MCP_BODY_MESSAGE && !call->session->has_old_transport;
+	if (it->has_rules && !check_rules(it, is_supported))
+		return true;
+	writes = is_write(call);
+	if (writes && is_http_write(it, is_supported))
+		return false;
+	if (is_supported && (it->is_declared_url || span_is(call->message.method, "initialize")))
+		mcp_intercepted_note_client(call->session, it->exchange, &call->message);
+	if (!is_supported)
 		pass_unsupported(it);
-	} else {
-		remember_client(it);
-		if (is_write(&it->call))
-			begin_write(it);
-		else
-			pass_supported(it);
-	}
+	else if (!writes)
+		pass_supported(it);
+	else if (call->has_header_key && it->exchange->key_use == KEY_UNCHECKED)
+		pass_check_key(it->worker, it->exchange, it->route);
+	else
+		begin_write(it);
 	return true;
 }
 
@@ -264,8 +266,8 @@ static bool route_message(struct arrival *it)
 static bool is_sign_in(const struct arrival *it)
 {
 	return it->body.kind == MCP_BODY_REGISTRATION && !it->is_declared_url &&
-	       !header(it, "Authorization").len && !header(it, "Cookie").len &&
-	       request_kind_pattern(it->exchange) == PATTERN_NONE &&
+	       !it->call.has_header_key && !header(it, "Authorization").len &&
+	       !header(it, "Cookie").len && request_kind_pattern(it->exchange) == PATTERN_NONE &&
 	       mcp_intercepted_find(it->worker->gate->mcp, it->run, 0, STR(""));
 }
 
@@ -276,6 +278,7 @@ static bool route_body(struct arrival *it)
 			   str_equal(exchange->request.method, STR("POST"));
 	bool has_header = it->body.version.len || it->session_id.len;
 
+	it->call.has_header_key = header(it, it->settings->tokens.header.at).len > 0;
 	it->body.text = is_readable ? exchange->body_text : STR("");
 	mcp_recognise(&it->call.editor, &it->body);
 	if (it->body.kind == MCP_BODY_MESSAGE || it->body.kind == MCP_BODY_UNSUPPORTED)
@@ -286,7 +289,7 @@ static bool route_body(struct arrival *it)
 		refuse(it, 400, RPC_INVALID_REQUEST, UNSUPPORTED);
 	} else if (is_sign_in(it)) {
 		pass(it, NULL);
-	} else if (is_readable || !has_header) {
+	} else if (is_readable || !has_header || it->call.has_header_key) {
 		return false;
 	} else if (join_session(it)) {
 		mcp_report_unprotected(it->call.session, STR(""));
@@ -335,6 +338,7 @@ bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_cla
 	struct arrival it = {
 		.worker = worker,
 		.exchange = exchange,
+		.route = route,
 		.run = interception_of(exchange),
 		.settings = exchange_generation(worker, exchange)->settings,
 	};

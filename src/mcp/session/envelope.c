@@ -86,6 +86,7 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 		return false;
 	tenant_identify(settings, &settings->upstreams[exchange->upstream], &exchange->request,
 			&caller);
+	envelope->is_signed = caller.evidence.signer != 0;
 	envelope->tenant = (int64_t)((caller.evidence.tenant + (uint64_t)session->url) >> 1 | 1);
 	hasher_init(&hasher);
 	hasher_add_number(&hasher, (uint64_t)(session->url ^ caller.tenant));
@@ -111,6 +112,8 @@ static bool copy_request(struct mcp_envelope *envelope, const struct settings *s
 		envelope->headers = arena_str(mem, buf_str(&lines));
 	buf_fini_wiped(&lines);
 	envelope->session_id = http_line_value(envelope->headers, STR(MCP_HEADER_SESSION));
+	envelope->is_modern = str_equal(http_line_value(envelope->headers, STR(MCP_HEADER_VERSION)),
+					STR(MCP_MODERN));
 	envelope->upstream = arena_str(mem, upstream->name);
 	envelope->target = arena_str(mem, interception_exact_target(exchange, upstream));
 	if (addresses)
@@ -165,8 +168,7 @@ void mcp_envelope_write_common(const struct mcp_envelope *envelope, struct buf *
 
 	while (http_next_line(&lines, &field)) {
 		if (!name_is_among(field.name, "Mcp-Method Mcp-Name Mcp-Param-* Idempotency-Key") &&
-		    !(str_equal_nocase(field.name, STR(MCP_HEADER_VERSION)) &&
-		      str_equal(field.value, STR(MCP_MODERN))))
+		    !(str_equal_nocase(field.name, STR(MCP_HEADER_VERSION)) && envelope->is_modern))
 			http_write_field(out, field.name, field.value);
 	}
 }

@@ -48,7 +48,7 @@ struct mcp_http {
 	struct {
 		int status; /* 0: none */
 		struct buf headers, body;
-		bool is_unreachable;
+		bool is_broken; /* the connection was refused or lost */
 	} relayed;
 };
 

@@ -164,8 +164,8 @@ static void write_response(struct mcp_http *http)
 
 	if (!http->status || http->body.is_spoiled) {
 		exchange_abort(exchange);
-	} else if (http->relayed.is_unreachable) {
-		exchange_reset(exchange); /* clients treat it most like a refused connection */
+	} else if (http->relayed.is_broken) {
+		exchange_reset(exchange);
 	} else if (http->relayed.status && !exchange->is_started) {
 		exchange_answer(exchange, http->relayed.status, buf_str(&http->relayed.headers),
 				buf_str(&http->relayed.body));

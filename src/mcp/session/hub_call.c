@@ -1,5 +1,5 @@
 /* Calls a tool without a client: approved writes, probes and lookups. */
-#include "mcp/session/session.h"
+#include "mcp/session/intercepted.h"
 
 #define CLIENT_INFO "{\"name\":\"counterfoil\",\"version\":\"1\"}"
 
@@ -32,13 +32,20 @@ static void on_initialized(struct mcp_rpc *rpc, enum sending sending,
 	mcp_server_notify(session, str_from(initialized), NULL);
 }
 
-static bool can_take(const struct mcp_session *session, const struct mcp_target *target)
+static bool has_scope(struct mcp_session *session, int64_t scope)
+{
+	const struct mcp_client *client = mcp_intercepted_client(session, scope);
+
+	return session->run ? client && client->latest : !scope || scope == session->hello.scope;
+}
+
+static bool can_take(struct mcp_session *session, const struct mcp_target *target)
 {
 	return (session->is_ready || session->handshake.session) && !session->is_ended &&
 	       session->kind != MCP_SERVER_OWN && mcp_server_is_up(session) &&
 	       str_equal(str_from(session->hello.name), target->server) &&
 	       str_equal(session->caller.account, target->account) &&
-	       (target->scope ? target->scope == session->hello.scope : !session->run);
+	       has_scope(session, target->scope);
 }
 
 /* A call without a recorded scope waits while servers of several scopes could take it. */
@@ -75,6 +82,11 @@ bool mcp_hub_call(struct mcp_hub *hub, const struct mcp_target *target, struct m
 		return false;
 	session->used_ms = session->loop->now_ms;
 	mcp_rpc_begin(session, rpc, timeout_ms);
+	if (session->run) {
+		rpc->scope = target->scope;
+		rpc->envelope =
+			mcp_envelope_hold(mcp_intercepted_client(session, rpc->scope)->latest);
+	}
 	rpc->has_listed = false;
 	buf_init(&rpc->held, MCP_MESSAGE_MAX);
 	buf_append_str(&rpc->held, params);
@@ -100,7 +112,7 @@ void mcp_hub_call_review(struct mcp_rpc *rpc)
 	if (!session->is_ready || session->unacknowledged)
 		return;
 	editor_init(&editor);
-	if (session->is_modern)
+	if (rpc->envelope ? rpc->envelope->is_modern : session->is_modern)
 		params = add_meta(&editor, params);
 	if (!rpc->has_listed && session->is_pooled && !session->run)
 		mcp_catalog_load(session, &editor, params);

@@ -33,7 +33,7 @@ struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *e
 		return NULL;
 	hello = &session->hello;
 	session->kind = MCP_SERVER_REMOTE;
-	session->is_shared = true;
+	session->is_shared = session->is_ready = true;
 	session->run = list_entry(adoption_hold(exchange->adoption), struct interception, adoption);
 	session->project = session->run->project;
 	session->url = mcp_url_digest(mcp_settings(session), exchange);
@@ -47,6 +47,52 @@ struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *e
 	request_patterns_of_tools(session->run->patterns, PATTERN_REPEATABLE,
 				  hello->repeatable_patterns);
 	return session;
+}
+
+struct mcp_client *mcp_intercepted_client(struct mcp_session *session, int64_t scope)
+{
+	for (size_t i = 0; scope && i < MCP_CLIENTS_MAX; i++) {
+		if (session->clients[i].scope == scope)
+			return &session->clients[i];
+	}
+	return NULL;
+}
+
+/* A new credential within one MCP session is a refreshed token, and replaces the old one. */
+static void keep_latest(struct mcp_session *session, struct mcp_envelope *envelope)
+{
+	for (size_t i = 0; i < MCP_CLIENTS_MAX; i++) {
+		struct mcp_client *client = &session->clients[i];
+		bool is_refreshed = client->latest && envelope->session_id.len &&
+				    client->latest->tenant == envelope->tenant &&
+				    str_equal(client->latest->session_id, envelope->session_id);
+
+		if (client->scope == envelope->scope || is_refreshed) {
+			mcp_envelope_drop(client->latest);
+			client->latest = mcp_envelope_hold(envelope);
+		}
+	}
+}
+
+void mcp_intercepted_note_client(struct mcp_session *session, struct exchange *exchange,
+				 const struct mcp_message *message)
+{
+	struct mcp_envelope *envelope = mcp_envelope_new(session, exchange);
+	struct mcp_client *client;
+
+	if (!envelope)
+		return;
+	client = mcp_intercepted_client(session, envelope->scope);
+	if (!client) {
+		client = &session->clients[session->client_count++ % MCP_CLIENTS_MAX];
+		mcp_envelope_drop(client->latest);
+		*client = (struct mcp_client){.scope = envelope->scope};
+	}
+	if (span_is(message->method, "initialize"))
+		client->has_handshake = true;
+	else if (!span_is(message->method, "server/discover"))
+		keep_latest(session, envelope);
+	mcp_envelope_drop(envelope);
 }
 
 struct str mcp_client_id_key(struct editor *editor, struct str session_id, struct str id)

@@ -22,7 +22,8 @@ struct mcp_envelope {
 	int64_t scope;	       /* digest of its credential and other compared headers */
 	int64_t tenant;	       /* digest of its URL and tenant headers */
 	bool is_guarded;       /* its route matches a --guard pattern */
-	bool is_observed;
+	bool is_observed, is_modern;
+	bool is_signed;	  /* so it is valid for no other body */
 	struct list link; /* in session->deletes */
 };
 
@@ -46,6 +47,11 @@ struct mcp_session *mcp_intercepted_find(struct mcp_hub *hub, const struct inter
 struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *exchange,
 					 const struct settings_mcp_server *declared,
 					 const struct caller *caller);
+/* NULL if the session does not know this credential. */
+struct mcp_client *mcp_intercepted_client(struct mcp_session *session, int64_t scope);
+/* For each initialize, and every message to a declared server. */
+void mcp_intercepted_note_client(struct mcp_session *session, struct exchange *exchange,
+				 const struct mcp_message *message);
 /* Each of these returns true if the server must not get the client's request now. */
 bool mcp_intercepted_cancel(struct mcp_session *session, struct editor *editor,
 			    struct str session_id, const struct mcp_message *cancellation);

@@ -148,6 +148,11 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 	return infer(mcp_name_meaning_as_write(name), flags);
 }
 
+bool mcp_guard_matches(const struct attach_hello *hello, struct str tool)
+{
+	return matches(tool, hello->guard_patterns, (struct text_list){0});
+}
+
 bool mcp_approve_matches(const struct attach_hello *hello, struct str tool)
 {
 	char trimmed[PADDED_NAME_SIZE];

@@ -31,6 +31,9 @@ unsigned mcp_tool_flags(struct str definition);
 struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct attach_hello *hello,
 			      struct str name, unsigned flags);
 
+/* Whether a --guard pattern matches it. `tool` ends in a NUL. */
+bool mcp_guard_matches(const struct attach_hello *hello, struct str tool);
+
 /* --approve ignores case and surrounding spaces, as a server may. `tool` ends in a NUL. */
 bool mcp_approve_matches(const struct attach_hello *hello, struct str tool);
 

@@ -275,6 +275,15 @@ static const char *explain_silence(const struct mcp_fetch *fetch)
 	return "The server sent no JSON-RPC response.";
 }
 
+/* Its retry will not be blocked, so the client needs no advice. */
+static bool relays_failure(const struct mcp_fetch *fetch)
+{
+	const struct request *request = own_post(fetch) ? fetch->rpc->call->request : NULL;
+
+	return request &&
+	       (request->input.observes_repeats || request->input.repeat_kind == REPEAT_IDEMPOTENT);
+}
+
 static void fail_request(const struct mcp_fetch *fetch, enum sending sending)
 {
 	const char *refusal = refusal_of(fetch);
@@ -284,8 +293,10 @@ static void fail_request(const struct mcp_fetch *fetch, enum sending sending)
 		refusal = "The server could not be reached. See the gateway's log.";
 	if (fetch->envelope && refusal && fetch->call.is_unreachable)
 		fetch->rpc->unreachable = unreachable_cause(&fetch->call);
-	if (refusal || fetch->call.answer.status == 202)
+	if (refusal || fetch->call.answer.status == 202 || relays_failure(fetch))
 		relay_status(fetch);
+	if (!refusal && relays_failure(fetch))
+		own_post(fetch)->relayed.is_broken = sending != SENDING_ANSWERED;
 	log_begin(&line, fetch->session->loop->log, LOG_WARNING, "mcp-request-failed");
 	log_text(&line, "server", fetch->session->hello.name);
 	log_int(&line, "status", fetch->call.answer.status);

@@ -25,10 +25,11 @@ void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t tim
 	rpc->ticket = (struct mcp_ticket){.permit = rpc->permit};
 	mcp_session_new_id(session, rpc->id);
 	rpc->id_key = str_from(rpc->id);
-	rpc->envelope = mcp_envelope_hold(rpc->call ? rpc->call->envelope : session->latest);
-	rpc->scope = rpc->envelope ? rpc->envelope->scope : 0;
-	if (rpc->envelope && rpc->call) /* the body may be signed, and it has its own connection */
+	if (rpc->call && rpc->call->envelope) { /* it keeps its id, because it may be signed */
+		rpc->envelope = mcp_envelope_hold(rpc->call->envelope);
+		rpc->scope = rpc->envelope->scope;
 		rpc->id_key = arena_str(&rpc->envelope->mem, rpc->call->id_key);
+	}
 	list_append(&session->rpcs, &rpc->link);
 	loop_timer_init(&rpc->timeout, on_timeout);
 	loop_timer_init(&rpc->question, mcp_waiters_hold);

@@ -44,7 +44,7 @@ struct mcp_rpc {
 	const char *failure;		/* why there is no response; a constant */
 	int http_status;		/* of a remote server's response */
 	enum report_detail unreachable; /* why it could not connect to that server; or 0 */
-	int64_t scope;			/* of its envelope; or 0 */
+	int64_t scope;			/* whose it is, at an intercepted server; otherwise 0 */
 
 	struct mcp_session *session; /* NULL: not pending */
 	struct list link;

@@ -435,7 +435,8 @@ static void close_session(struct mcp_session *session)
 		session->hub->worker->mcp_sessions--;
 	else
 		atomic_fetch_sub(&session->hub->attach->session_count, 1);
-	mcp_envelope_drop(session->latest);
+	for (size_t i = 0; i < MCP_CLIENTS_MAX; i++)
+		mcp_envelope_drop(session->clients[i].latest);
 	if (session->run)
 		adoption_drop(&session->run->adoption);
 	else if (session->project)

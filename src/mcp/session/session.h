@@ -56,6 +56,15 @@ struct mcp_catalog {
 	struct loop_timer timeout;
 };
 
+enum { MCP_CLIENTS_MAX = 64 };
+
+/* One credential that was used with an intercepted server. */
+struct mcp_client {
+	int64_t scope;
+	bool has_handshake;
+	struct mcp_envelope *latest; /* for approved calls and probes; NULL unless it is declared */
+};
+
 struct mcp_session {
 	/* filled by the listener or the pool */
 	enum mcp_server_kind kind;
@@ -118,8 +127,9 @@ struct mcp_session {
 	int64_t url;		  /* digest */
 	bool has_rules;		  /* tool actions, or undeclared: deny */
 	bool has_old_transport;
-	struct mcp_envelope *latest; /* of a declared server; its scope is in `hello` */
-	struct list deletes;	     /* envelopes that wait for the writes of their MCP sessions */
+	struct mcp_client clients[MCP_CLIENTS_MAX]; /* a ring */
+	unsigned client_count;
+	struct list deletes; /* envelopes that wait for the writes of their MCP sessions */
 };
 
 enum mcp_call_state {

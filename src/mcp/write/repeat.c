@@ -185,6 +185,24 @@ static void read_server(const struct request *request, struct repeat_facts *it)
 		settings_fit(request->policy.settings, true, upstream) == PROJECT_FOREIGN;
 }
 
+/*
+ * Before revision 2026-07-28, a client may time out without telling anyone. So a credential that
+ * appears without a handshake may be a refreshed token, on the retry of a result that was ignored.
+ */
+static bool is_other_client(const struct mcp_call *call, const struct repeat_facts *it)
+{
+	const struct mcp_client *client =
+		mcp_intercepted_client(call->session, mcp_call_scope(call));
+	bool is_separate = !it->is_same_connection || mcp_is_modern(&call->message) ||
+			   (client && client->has_handshake);
+
+	if (!call->envelope || !it->is_elsewhere || !it->is_delivered || it->may_be_unread ||
+	    call->request->command.operation.state != STATE_COMPLETED)
+		return false;
+	return is_separate && !call->envelope->is_guarded &&
+	       !mcp_guard_matches(&call->session->hello, call->tool);
+}
+
 /* A call that ran in parallel with the failed one is no retry of it. */
 static bool is_resumable(struct mcp_call *call, const struct repeat_facts *it)
 {
@@ -207,6 +225,7 @@ void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 	it->is_connected = !call->envelope &&
 			   is_connected(call->session->hub, command->claim.earlier.connection);
 	read_server(request, it);
+	it->is_other_client = is_other_client(call, it);
 	it->is_resumable = is_resumable(call, it);
 	it->has_new_error = has_unseen_error(call);
 }

@@ -84,13 +84,17 @@ static void report_duplicate(const struct mcp_call *call)
 		return;
 	if (request->repeat.observed.withheld) {
 		add(call, REPORT_OBSERVED, 0);
-	} else if (again && again != AGAIN_CONFIRMED &&
-		   (kind == REPEAT_GUARDED || again == AGAIN_LATE ||
-		    !request->repeat.facts.is_followed)) {
+		return;
+	}
+	if (!again || again == AGAIN_CONFIRMED ||
+	    (kind != REPEAT_GUARDED && again != AGAIN_LATE && request->repeat.facts.is_followed))
+		return;
+	if (request->repeat.facts.is_elsewhere)
+		add(call, REPORT_VARIANT, 0);
+	else
 		add(call, intercepted_repeat_kind(again),
 		    kind == REPEAT_GUARDED ? DETAIL_GUARDED : 0);
-		atomic_fetch_add(&call->session->run->report->repeats, 1);
-	}
+	atomic_fetch_add(&call->session->run->report->repeats, 1);
 }
 
 void mcp_report_result(struct mcp_call *call, bool is_delivered)

@@ -385,7 +385,7 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 	if (call->is_closed)
 		return false;
 	if (call->http && call->rpc.unreachable)
-		call->http->relayed.is_unreachable = result->outcome == OUTCOME_NOT_SENT;
+		call->http->relayed.is_broken = result->outcome == OUTCOME_NOT_SENT;
 	if (needs_sign_in(call, result))
 		return mcp_call_respond(call, "error", last_error(call).body);
 	if (is_text)

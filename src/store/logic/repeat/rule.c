@@ -141,7 +141,8 @@ static struct repeat_decision same_content(const struct repeat_facts *it)
 		return row(REASON_SIMILAR, similar_verdict(it));
 	if (it->is_elsewhere) /* a host that lost a result may restart with another environment */
 		return row(REASON_ELSEWHERE,
-			   is_repeatable(it) && has_client ? REPEAT_RUN : REPEAT_HOLD);
+			   (is_repeatable(it) && has_client) || it->is_other_client ? REPEAT_RUN
+										    : REPEAT_HOLD);
 	if (it->is_unknown) /* joining reconciles it, or ends in outcome-unknown */
 		return row(REASON_UNKNOWN, REPEAT_JOIN);
 	if (it->is_open)

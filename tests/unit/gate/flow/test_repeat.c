@@ -71,6 +71,8 @@ static const struct {
 	{REASON_SIMILAR, RUN, BLOCK, BLOCK, {TOOL, UNKNOWN, .is_similar = true}},
 	{REASON_ELSEWHERE, RUN, HOLD, HOLD, {.is_elsewhere = true}},
 	{REASON_ELSEWHERE, RUN, RUN, HOLD, {.is_elsewhere = true, .is_connected = true}},
+	{REASON_ELSEWHERE, RUN, RUN, RUN,
+	 {DELIVERED, .is_elsewhere = true, .is_other_client = true}},
 	{REASON_UNKNOWN, RUN, JOIN, JOIN, {UNKNOWN}},
 	{REASON_UNKNOWN, RUN, JOIN, JOIN,
 	 {UNKNOWN, .is_renewed = true, .is_awaited = true, .may_be_orphaned = true}},
