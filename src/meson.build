@@ -19,8 +19,8 @@ subdir('client')
 subdir('drill')
 
 sources += custom_target('vendor-facts',
-  input: files('vendor_facts/bots.txt', 'vendor_facts/headers.txt', 'vendor_facts/prefixes.txt',
-    'vendor_facts/result_fields.txt', 'vendor_facts/sdks.txt'),
+  input: files('vendor_facts/bots.txt', 'vendor_facts/headers.txt', 'vendor_facts/models.txt',
+    'vendor_facts/prefixes.txt', 'vendor_facts/result_fields.txt', 'vendor_facts/sdks.txt'),
   output: 'vendor_facts.h',
   command: [files('../tools/embed-vendor-facts'), '@INPUT@'],
   capture: true)

@@ -36,4 +36,5 @@ subdir('rules')
 sources += files(
   'graphql_response.c',
   'named_read.c',
+  'named_read_model.c',
   'webhook.c')

@@ -1,4 +1,5 @@
 /* Any bytes as a path, a query and a body. A path cannot outvote a body that says "write". */
+#include "base/buf.h"
 #include "base/err.h"
 #include "core/creation.h"
 #include "core/named_read.h"
@@ -17,6 +18,26 @@ static void check_body(enum body_kind kind, struct str body)
 	arena_fini(&mem);
 }
 
+/* The first line is the path. No field of the body can cancel a hosted tool that precedes it. */
+static void check_inference(struct str input)
+{
+	struct str path = str_cut(input, str_find(input, '\n'));
+	struct str body = str_from_index(input, path.len);
+	struct arena mem;
+	struct buf hosted;
+
+	arena_init(&mem, MEM_MAX);
+	buf_init(&hosted, MEM_MAX);
+	if (naming_is_inference(path, body, &mem)) {
+		require(naming_is_model_path(path));
+		buf_append_str(&hosted, STR("{\"tools\": [{\"type\": \"mcp\"}],"));
+		buf_append_str(&hosted, str_from_index(body, str_find(body, '{') + 1));
+		require(!naming_is_inference(path, buf_str(&hosted), &mem));
+	}
+	buf_fini(&hosted);
+	arena_fini(&mem);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
 	struct str input = str_of((const char *)bytes, size);
@@ -27,5 +48,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	require(!creation_text_has_credential(input, STR("")) || size > 0);
 	check_body(BODY_FORM, input);
 	check_body(BODY_JSON, input);
+	check_inference(input);
 	return 0;
 }

@@ -10,6 +10,8 @@
 #include "cli/command.h"
 #include "cli/serve/run_targets.h"
 #include "config/profiles.h"
+#include "core/name_words.h"
+#include "vendor_facts.h"
 
 enum { SUMMARY_MAX = 1024, OPTIONS_MAX = 4 * PATH_MAX + 16, LINE_MAX_BYTES = OPTIONS_MAX + 2048 };
 enum { HOSTS_SHOWN = 40 };
@@ -156,33 +158,40 @@ static void append_flag(const struct host *host, struct buf *out)
 static void print_hosts(struct contacts *contacts, bool has_targets)
 {
 	char text[HOST_TEXT_SIZE];
-	size_t count, width = 0;
+	const struct host *hosts[CONTACTS_MAX];
+	size_t total = 0, count, width = 0;
 	struct buf line;
 
 	pthread_mutex_lock(&contacts->lock);
-	count = contacts->count < HOSTS_SHOWN ? contacts->count : HOSTS_SHOWN;
+	for (size_t i = 0; i < contacts->count; i++) {
+		if (!name_is_among(str_from(contacts->hosts[i].name), VENDOR_MODEL_HOSTS))
+			hosts[total++] = &contacts->hosts[i];
+	}
+	count = total < HOSTS_SHOWN ? total : HOSTS_SHOWN;
 	if (count)
 		fputs("  The command contacted these hosts. To protect the writes to one, add its "
 		      "option:\n",
 		      stderr);
+	else if (contacts->count)
+		fputs("  The command contacted only the hosts of model APIs.\n", stderr);
 	else if (!has_targets)
 		fputs("  The command contacted no host, or it ignores HTTPS_PROXY and cannot be "
 		      "protected.\n",
 		      stderr);
 	for (size_t i = 0; i < count; i++) {
-		size_t len = strlen(host_write(&contacts->hosts[i], 0, text));
+		size_t len = strlen(host_write(hosts[i], 0, text));
 
 		width = len > width ? len : width;
 	}
 	buf_init(&line, LINE_MAX_BYTES);
 	for (size_t i = 0; i < count; i++) {
-		buf_printf(&line, "  %-*s  ", (int)width, host_write(&contacts->hosts[i], 0, text));
-		append_flag(&contacts->hosts[i], &line);
+		buf_printf(&line, "  %-*s  ", (int)width, host_write(hosts[i], 0, text));
+		append_flag(hosts[i], &line);
 		print_line(&line);
 	}
-	if (count < contacts->count)
+	if (count < total)
 		fprintf(stderr, "    and %s%zu more\n", contacts->has_more ? "over " : "",
-			contacts->count - count);
+			total - count);
 	pthread_mutex_unlock(&contacts->lock);
 	buf_fini(&line);
 }

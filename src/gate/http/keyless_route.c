@@ -21,6 +21,7 @@
 enum handling {
 	HANDLE_PROTECT,
 	HANDLE_PEEK,
+	HANDLE_PEEK_PROMPT, /* a prompt may exceed limits.max_body, as it is not stored */
 	HANDLE_COLLECT,
 	HANDLE_READ,
 	HANDLE_PRESUMED_READ,
@@ -106,6 +107,14 @@ static enum handling handle_undeclared(const struct policy *policy, struct excha
 		return HANDLE_READ;
 	if (keyless_is_git_push(request))
 		return HANDLE_BYPASS;
+	if (access == ACCESS_BY_METHOD && pattern == PATTERN_NONE &&
+	    request_kind_may_be_inference(exchange)) {
+		if (!exchange->is_collecting &&
+		    request->length <= policy->settings->limits.max_arguments)
+			return HANDLE_PEEK_PROMPT;
+		if (request_kind_is_inference(policy->settings, exchange))
+			return HANDLE_PRESUMED_READ;
+	}
 	if (may_be_query && !exchange_is_collected(exchange))
 		return handle_by_size(policy, exchange, HANDLE_PEEK);
 	if (may_be_query && reads_is_graphql_query(policy->settings, exchange))
@@ -211,6 +220,13 @@ static enum handling choose(const struct policy *policy, struct exchange *exchan
 	return is_protected(policy, request, access, false) ? HANDLE_PROTECT : HANDLE_BYPASS;
 }
 
+/* Otherwise only the next token would show that the client has left, and a model may think long. */
+static void stop_model_on_eof(struct exchange *exchange)
+{
+	if (!exchange->is_ended && request_kind_may_be_inference(exchange))
+		exchange_end_on_eof(exchange);
+}
+
 bool keyless_route(struct worker *worker, struct exchange *exchange, const struct action *action,
 		   enum access access, void (*route)(struct worker *, struct exchange *))
 {
@@ -232,13 +248,18 @@ bool keyless_route(struct worker *worker, struct exchange *exchange, const struc
 	case HANDLE_PEEK:
 		pass_peek(worker, exchange, action, route);
 		break;
+	case HANDLE_PEEK_PROMPT:
+		pass_peek_up_to(worker, exchange, settings->limits.max_arguments, route);
+		break;
 	case HANDLE_COLLECT:
 		return false;
 	case HANDLE_READ: /* a name or pattern must not widen what an API key may do */
 		pass_begin(worker, exchange, action, ACCESS_BY_METHOD);
+		stop_model_on_eof(exchange);
 		break;
 	case HANDLE_PRESUMED_READ:
 		pass_presumed_read(worker, exchange);
+		stop_model_on_eof(exchange);
 		break;
 	case HANDLE_OVERSIZED:
 		pass_oversized(worker, exchange);

@@ -174,6 +174,35 @@ enum access request_kind_access(const struct settings *settings, struct exchange
 	return access == ACCESS_READ ? reads_confirm(settings, &routed) : access;
 }
 
+bool request_kind_may_be_inference(const struct exchange *exchange)
+{
+	struct media_type type;
+
+	return naming_is_model_path(sent_path(exchange)) &&
+	       naming_of_head(exchange) != NAMING_WRITE &&
+	       reads_media_type(&exchange->request, &type) && media_type_kind(&type) == BODY_JSON;
+}
+
+bool request_kind_is_inference(const struct settings *settings, const struct exchange *exchange)
+{
+	struct str coding = headers_value(&exchange->request, STR("Content-Encoding")), body;
+	struct fingerprint_error unused;
+	struct buf decoded;
+	struct arena mem;
+	bool is_inference;
+
+	arena_init(&mem, settings->limits.request_memory);
+	buf_init(&decoded, 0);
+	is_inference = exchange_is_collected(exchange) &&
+		       !reads_has_override(&exchange->request, &mem) &&
+		       coding_decode(coding, exchange->body_text, settings->limits.max_arguments,
+				     &decoded, &body, &unused) == 0 &&
+		       naming_is_inference(sent_path(exchange), body, &mem);
+	buf_fini(&decoded);
+	arena_fini(&mem);
+	return is_inference;
+}
+
 /* A form whose head names no read is a token request, or an AWS query, which never gets 201. */
 bool request_kind_may_create(const struct exchange *exchange)
 {

@@ -28,6 +28,12 @@ enum pattern_kind request_kind_pattern(struct exchange *exchange);
 enum access request_kind_access(const struct settings *settings, struct exchange *exchange,
 				enum pattern_kind pattern);
 
+/* Do its method, path and headers fit a request to a model? */
+bool request_kind_may_be_inference(const struct exchange *exchange);
+
+/* For such a request: is its body collected, within limits.max_arguments, and only inference? */
+bool request_kind_is_inference(const struct settings *settings, const struct exchange *exchange);
+
 /* For a read by name: would a 201 show that it was a write? Not for a sign-in. */
 bool request_kind_may_create(const struct exchange *exchange);
 
