@@ -23,6 +23,7 @@ enum {
 /* A call whose response told the client how to confirm a repeat. */
 struct mcp_held {
 	struct operation_id id; /* of the earlier operation */
+	int64_t scope;		/* of the held call; several credentials may share a session */
 	struct buf params;	/* name and arguments; empty if they were too large to keep */
 	bool stays_held;	/* when it is sent again; not after a replay or a warning */
 	bool is_restart;	/* the earlier call failed before its task was restarted */
@@ -51,6 +52,7 @@ struct mcp_repeats {
 	struct operation_id declined[MCP_DECLINED_MAX];
 	unsigned answered_count, held_count, declined_count;
 	struct operation_id confirmed; /* while its call was not remembered */
+	int64_t confirmed_scope;
 	char confirm_name[CONFIRM_NAME_SIZE];
 	bool has_write_tool;
 };
@@ -77,8 +79,7 @@ struct str mcp_confirm_offer(struct mcp_call *call, struct str result);
 /* Whether the client is told to use that tool, rather than the two retry arguments. */
 bool mcp_confirm_is_by_tool(const struct mcp_call *call);
 void mcp_confirm_remember(struct mcp_call *call);
-const struct mcp_held *mcp_confirm_find(const struct mcp_session *session,
-					const struct operation_id *id);
+const struct mcp_held *mcp_confirm_find(const struct mcp_call *call, const struct operation_id *id);
 /* Turns a call of the added tool into the call that it confirms. False: answered and freed. */
 bool mcp_confirm_read(struct mcp_call *call);
 void mcp_confirm_fini(struct mcp_session *session);

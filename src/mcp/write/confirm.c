@@ -3,16 +3,17 @@
  *
  * The store has no arguments, so the session remembers its last held calls. A confirmation becomes
  * such a call with the two retry arguments, and takes the usual way from there. If the call is not
- * remembered, the confirmation applies when the client sends it again.
+ * remembered but has ended, the confirmation applies when the client sends it again.
  */
 #include "mcp/tools/tools.h"
 
 #include "mcp/protocol/headers.h"
+#include "mcp/session/intercepted.h"
 #include "mcp/session/kind.h"
 
 #include <stdio.h>
 
-enum { HELD_BYTES_MAX = 16 * 1024 };
+enum { HELD_BYTES_MAX = 16 * 1024, ADVICE_SIZE = 256 };
 
 /* Valid in OpenAI's strict mode and in Gemini's subset of JSON Schema. */
 static const char definition[] =
@@ -62,16 +63,15 @@ struct str mcp_confirm_offer(struct mcp_call *call, struct str result)
 	return span_put(editor, result, SPAN_PATH("tools"), span_push(editor, tools, tool));
 }
 
-const struct mcp_held *mcp_confirm_find(const struct mcp_session *session,
-					const struct operation_id *id)
+const struct mcp_held *mcp_confirm_find(const struct mcp_call *call, const struct operation_id *id)
 {
-	const struct mcp_repeats *repeats = &session->repeats;
+	const struct mcp_repeats *repeats = &call->session->repeats;
 
 	for (unsigned back = 1; back <= MCP_HELD_MAX && back <= repeats->held_count; back++) {
 		const struct mcp_held *held =
 			&repeats->held[(repeats->held_count - back) % MCP_HELD_MAX];
 
-		if (operation_id_equal(&held->id, id))
+		if (operation_id_equal(&held->id, id) && held->scope == mcp_call_scope(call))
 			return held;
 	}
 	return NULL;
@@ -93,13 +93,14 @@ void mcp_confirm_remember(struct mcp_call *call)
 	struct str arguments = call->request->input.body, key = STR("null");
 	struct mcp_held *held;
 
-	if (is_replay && mcp_confirm_find(call->session, &result->id)) {
+	if (is_replay && mcp_confirm_find(call, &result->id)) {
 		if (call->request->input.repeat_kind != REPEAT_GUARDED)
 			lift_holds(repeats, &result->id);
 		return;
 	}
 	held = &repeats->held[repeats->held_count++ % MCP_HELD_MAX];
 	held->id = result->id;
+	held->scope = mcp_call_scope(call);
 	held->stays_held =
 		!is_replay && call->request->repeat.decision.reason != REASON_AFTER_ERROR;
 	held->is_restart = call->request->input.tasks[TASK_OF_RUN].run &&
@@ -107,7 +108,8 @@ void mcp_confirm_remember(struct mcp_call *call)
 			   !call->request->repeat.facts.is_same_connection;
 	buf_fini(&held->params);
 	buf_init(&held->params, HELD_BYTES_MAX);
-	if (call->own || arguments.len > HELD_BYTES_MAX)
+	if (call->own || arguments.len > HELD_BYTES_MAX ||
+	    (call->envelope && call->envelope->is_signed))
 		return;
 	if (task && task->key && task->key != hash_to_int(call->request->token))
 		key = span_quote(&call->editor, call->request->input.token);
@@ -116,9 +118,12 @@ void mcp_confirm_remember(struct mcp_call *call)
 		   STR_ARG(key));
 }
 
-static bool respond(struct mcp_call *call, struct str result, const char *text)
+static bool respond(struct mcp_call *call, const char *why)
 {
-	mcp_result_respond(call, mcp_result_add_text(&call->editor, result, str_from(text)));
+	struct str text = arena_printf(&call->editor.mem, "Counterfoil: nothing was run. %s", why);
+
+	mcp_result_respond(call,
+			   mcp_result_add_text(&call->editor, STR("{\"isError\":true}"), text));
 	mcp_call_free(call);
 	return false;
 }
@@ -146,30 +151,102 @@ static void become(struct mcp_call *call, struct str held, struct str id)
 	call->param_headers = editor_take(editor, &headers);
 }
 
+static bool note(struct mcp_call *call, const struct operation_id *id)
+{
+	call->session->repeats.confirmed = *id;
+	call->session->repeats.confirmed_scope = mcp_call_scope(call);
+	return respond(call, "The call's arguments are not stored. Send the held call again now. "
+			     "Your confirmation applies once, if this operation still holds it.");
+}
+
+/* Searches all accounts, because an HTTP write belongs to that of the server's credential. */
+static void look_up(struct mcp_call *call, const struct operation_id *id, store_done done)
+{
+	struct store_command *find = arena_alloc(&call->request_mem, sizeof(*find));
+
+	if (!find) {
+		mcp_tools_refuse(call, PROBLEM_OVERLOADED, NULL);
+		return;
+	}
+	*find = (struct store_command){.kind = STORE_FIND, .find.by_id = true, .operation.id = *id};
+	find->mem = &call->request_mem;
+	find->done = done;
+	find->owner = call;
+	call->state = CALL_IN_FLOW;
+	gate_ask(&call->session->hub->worker->station, find);
+}
+
+/* NULL if it can be confirmed. Another account's operation is treated like a missing one. */
+static const char *why_unconfirmable(struct mcp_call *call, const struct store_command *find)
+{
+	struct str server = tool_call_path(str_from(call->session->hello.name), STR(""), find->mem);
+
+	if (find->result != 0 && find->result != STORE_ABSENT)
+		return "The store is unavailable. Confirm again later.";
+	if (find->result != 0 || !str_equal(find->operation.account, call->caller.account) ||
+	    !str_equal(find->operation.method, STR(TOOL_CALL_METHOD)) ||
+	    !str_starts_with(find->operation.path, server))
+		return "That operation cannot be confirmed: it is not a tool call to this server. "
+		       "Use the tool and the id that the held call's response asks for.";
+	if (find->operation.state == STATE_UNKNOWN)
+		return "That call cannot be confirmed: its outcome is unknown. Ask a person to "
+		       "check whether it happened, and to run `counterfoil op resolve`.";
+	if (operation_is_open(find->operation.state))
+		return "That call cannot be confirmed: it has not ended. Get its result first.";
+	return NULL;
+}
+
+static void on_call_of_write_found(struct store_command *find)
+{
+	const char *why = why_unconfirmable(find->owner, find);
+	char id[OPERATION_ID_TEXT + 1], advice[ADVICE_SIZE];
+
+	operation_id_write(&find->operation.id, id);
+	snprintf(advice, sizeof(advice),
+		 "An HTTP write cannot be confirmed, but its tool call can. Only if you intend "
+		 "to run that a second time, call this tool with operation: \"%s\".",
+		 id);
+	respond(find->owner, why ? why : advice);
+}
+
+static void on_found(struct store_command *find)
+{
+	const char *why = why_unconfirmable(find->owner, find);
+	size_t count = find->result == 0 ? find->find.attempt_count : 0;
+	struct operation_id id;
+
+	/* Each attempt of an HTTP write has its tool call as its step. */
+	while (count && !operation_id_read(find->find.attempts[count - 1].step, &id))
+		count--;
+	if (!why)
+		note(find->owner, &find->operation.id);
+	else if (count)
+		look_up(find->owner, &id, on_call_of_write_found);
+	else
+		respond(find->owner, why);
+}
+
 bool mcp_confirm_read(struct mcp_call *call)
 {
-	struct mcp_session *session = call->session;
 	const struct mcp_held *held;
 	struct operation_id id;
 	struct str named;
 
-	if (!str_equal(call->tool, str_from(mcp_confirm_name(session))))
+	if (!str_equal(call->tool, str_from(mcp_confirm_name(call->session))))
 		return true;
 	named = SPAN_AT(call->message.params, "arguments", "operation");
 	if (!operation_id_read(span_text(&call->editor, named), &id))
-		return respond(call, STR("{\"isError\":true}"),
-			       "Counterfoil: nothing was run. Set `operation` to the operation id "
-			       "in the held call's response.");
-	held = mcp_confirm_find(session, &id);
+		return respond(call, "Set `operation` to the id in the held call's response.");
+	held = mcp_confirm_find(call, &id);
 	if (held && held->params.len && !held->params.is_spoiled) {
 		become(call, buf_str(&held->params), named);
 		return true;
 	}
-	session->repeats.confirmed = id;
-	return respond(call, STR("{\"isError\":true}"),
-		       "Counterfoil: the call has not run yet, because its arguments are not "
-		       "stored. Your confirmation is noted. Send the held call again now, and it "
-		       "will run once.");
+	if (held)
+		return note(call, &id);
+	arena_init(&call->request_mem, 2 * (size_t)MCP_MESSAGE_MAX);
+	look_up(call, &id, on_found);
+	return false;
 }
 
 void mcp_confirm_fini(struct mcp_session *session)

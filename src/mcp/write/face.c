@@ -209,7 +209,7 @@ static int before_claim(struct request *request)
 bool mcp_write_is_confirmed(const struct mcp_call *call)
 {
 	const struct request *request = call->request;
-	const struct mcp_held *held = mcp_confirm_find(call->session, &request->input.repeat.named);
+	const struct mcp_held *held = mcp_confirm_find(call, &request->input.repeat.named);
 
 	if (held && held->is_restart)
 		return false;

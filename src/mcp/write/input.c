@@ -108,12 +108,15 @@ static void read_identity(struct mcp_call *call, struct str meta, struct str arg
 {
 	const struct settings *settings = call->request->generation->settings;
 	struct request_input *input = &call->request->input;
+	struct operation_id confirmed = {0};
 	char random[MCP_OWN_ID_SIZE];
 
+	if (call->session->repeats.confirmed_scope == mcp_call_scope(call))
+		confirmed = call->session->repeats.confirmed;
 	if (read_key(call, meta)) { /* only a task can hold it */
 		if (!span_is(SPAN_AT(arguments, MCP_ARGUMENT_RETRY), "again") ||
 		    !read_retry(call, arguments))
-			input->repeat.named = call->session->repeats.confirmed;
+			input->repeat.named = confirmed;
 		input->repeat.match = MATCH_KEY;
 		return;
 	}
@@ -126,7 +129,7 @@ static void read_identity(struct mcp_call *call, struct str meta, struct str arg
 				 "Send an idempotency key in _meta[\"io.counterfoil/token\"].");
 	call->is_keyless = true;
 	input->repeat.match = MATCH_CONTENT;
-	input->repeat.named = call->session->repeats.confirmed;
+	input->repeat.named = confirmed;
 	for (size_t i = 0; i < settings->mcp.call_ids.count && !input->repeat.call_id.len; i++) {
 		struct str id = SPAN_AT(meta, settings->mcp.call_ids.texts[i].at);
 

@@ -114,12 +114,12 @@ static bool is_awaited(const struct mcp_call *call, const struct operation_id *i
 	return false;
 }
 
-static bool may_be_unread(const struct mcp_session *session, const struct store_operation *earlier)
+static bool may_be_unread(const struct mcp_call *call, const struct store_operation *earlier)
 {
-	const struct mcp_held *held = mcp_confirm_find(session, &earlier->id);
+	const struct mcp_held *held = mcp_confirm_find(call, &earlier->id);
 
 	for (size_t i = 0; i < MCP_UNREAD_MAX; i++) {
-		if (operation_id_equal(&session->hub->unread[i], &earlier->id))
+		if (operation_id_equal(&call->session->hub->unread[i], &earlier->id))
 			return true;
 	}
 	return held && held->stays_held; /* resending a held call does not confirm it */
@@ -219,7 +219,7 @@ void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 	it->request.is_retry = is_retry(call);
 	it->request.is_abandoned = call->is_closed;
 	it->is_awaited |= is_awaited(call, &command->operation.id);
-	it->may_be_unread |= it->is_delivered && may_be_unread(call->session, &command->operation);
+	it->may_be_unread |= it->is_delivered && may_be_unread(call, &command->operation);
 	if (!it->request.is_retry && !it->is_awaited && !it->may_be_unread)
 		it->had_no_effect |= was_declined(call);
 	it->is_connected = !call->envelope &&

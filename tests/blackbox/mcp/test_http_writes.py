@@ -74,6 +74,9 @@ class Case:
         tool, id = re.search(r'tool (\w+) with operation: "(\w+)"', text(result)).groups()
         return self.client.call(tool, operation=id)
 
+    def confirm_id(self, id):
+        return self.client.call(self.client.request('tools/list')['tools'][-1]['name'], operation=id)
+
     def effects(self, *names):
         return [self.api.effects(f'/{self.name}/{name}') for name in names]
 
@@ -194,6 +197,31 @@ def test_write_that_the_server_gave_up_on_is_awaited(case, status, options, tool
     result = case.client.result(retry)
     assert (succeeds(result), case.effects('a')) == (recovers, [1])
     assert recovers or ('was not run' in text(result) and case.is_held(step))
+
+
+def test_unknown_call_cannot_be_confirmed(case):
+    case.start()
+    step = case.step('a', answer(504))
+    id = operation(case.call(step, report='exit'))['id']
+    case.start()
+    assert 'cannot be confirmed: its outcome is unknown' in text(case.confirm_id(id))
+    assert (outcome(case.call(step, report='exit')), case.effects('a')) == ('unknown', [1])
+
+
+@pytest.mark.parametrize('retries, reconnects', [(0, False), (1, False), (2, True)])
+def test_confirming_an_http_write_names_its_newest_call(case, retries, reconnects):
+    case.start()
+    step = case.step('a', drop())
+    ids = [operation(case.call(step))['id'] for _ in range(1 + retries)]
+    if reconnects:
+        case.start()
+    refusal = case.confirm_id(case.op('show', ids[0])['http_writes'][0]['id'])
+    assert refusal['isError'] and re.findall(r'op_\w+', text(refusal)) == ids[-1:] and case.effects('a') == [1]
+    result = case.confirm_id(ids[-1])
+    if reconnects or not retries:
+        assert 'Send the held call again' in text(result)
+        result = case.call(step)
+    assert succeeds(result) and case.effects('a') == [2]
 
 
 def test_changed_path_is_held_until_it_is_confirmed(case):

@@ -98,8 +98,15 @@ def test_confirmation_of_a_forgotten_call_applies_to_its_next_sending(host, clie
 
 
 def test_confirmation_does_not_run_a_running_call_again(host, client):
-    client.call(list_tools(client)[-1]['name'], operation=start(host, client, GUARDED))
+    assert 'has not ended' in text(client.call(list_tools(client)[-1]['name'], operation=start(host, client, GUARDED)))
     assert (outcome(client.call(GUARDED, meta=NO_WAIT, hold=1)), host.effects()) == ('running', 1)
+
+
+def test_only_a_call_to_this_server_can_be_confirmed(host):
+    first, second = host.connect('--name', 'ab'), host.connect('--name', 'a')
+    for id in (operation(hold(first))['id'], 'op_' + '0' * 26):
+        assert 'not a tool call to this server' in text(second.call(list_tools(second)[-1]['name'], operation=id))
+    assert (outcome(first.call(GUARDED)), host.effects()) == (HELD, 1)
 
 
 def test_invalid_confirmation_runs_nothing(host, client):
