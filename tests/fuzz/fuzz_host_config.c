@@ -15,9 +15,23 @@ static bool is_file(const char *path)
 	return path[0] == '/';
 }
 
+/* No byte of the file may bring a control character or an escape into the printed entry. */
+static void check_bridge(const struct rewrite_entry *entry)
+{
+	struct buf bridge;
+
+	buf_init(&bridge, MEMORY);
+	rewrite_write_bridge(entry, &bridge);
+	for (size_t i = 0; i < bridge.len; i++)
+		require(bridge.at[i] == '\n' || (bridge.at[i] >= ' ' && bridge.at[i] != '\\'));
+	buf_fini(&bridge);
+}
+
 static void count_installed(void *owner, const struct rewrite_entry *entry)
 {
 	*(unsigned *)owner += entry->change == REWRITE_UNWRAPPED;
+	if (entry->status == REWRITE_REMOTE)
+		check_bridge(entry);
 }
 
 /* False: the text is invalid. */

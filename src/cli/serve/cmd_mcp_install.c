@@ -2,7 +2,7 @@
  * counterfoil mcp install and uninstall: wrap the servers in hosts' configuration files.
  *
  * Each file is replaced whole or left untouched, and a failure does not stop the other files.
- * Arguments and environments may hold secrets, so only the names of servers are printed.
+ * Arguments and environments may hold secrets, so they are never printed.
  */
 #include "base/err.h"
 #include "base/terminal.h"
@@ -11,6 +11,7 @@
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_targets.h"
 #include "cli/serve/stable_program.h"
+#include "config/hosts.h"
 #include "mcp/install/document.h"
 #include "mcp/install/host_file.h"
 #include "mcp/install/rewrite.h"
@@ -30,7 +31,7 @@ enum {
 	OPTION_NO_PROFILE,
 	OPTION_SERVER,
 };
-enum { TREE_MEMORY = 1024 * 1024 * 1024, ANSWER_MAX = 16 };
+enum { TREE_MEMORY = 1024 * 1024 * 1024, ANSWER_MAX = 16, RUN_OPTIONS_SIZE = 32 * 1024 };
 
 static const struct command_option options[] = {
 	{"--dry-run", NULL, "list the changes without making them"},
@@ -58,6 +59,7 @@ struct installer {
 	unsigned servers[REWRITE_STATUSES];
 	unsigned files, changed_files, failures;
 	bool has_hosts[COMMAND_VALUES_MAX]; /* for each of rewrite.servers */
+	char run_options[RUN_OPTIONS_SIZE]; /* for the remote entries */
 };
 
 static void report_hosts(struct installer *installer, struct str name)
@@ -71,6 +73,27 @@ static void report_hosts(struct installer *installer, struct str name)
 		buf_append_byte(&installer->listing, ' ');
 		terminal_append(&installer->listing, str_from(*word));
 	}
+}
+
+static void report_remote(struct installer *installer, const struct rewrite_entry *entry)
+{
+	char text[HOST_TEXT_SIZE], option[2 * HOST_TEXT_SIZE], *all = installer->run_options;
+	struct str name = str_after(entry->url, STR("://"));
+	struct host host;
+
+	for (const char *end = "/?#"; *end; end++)
+		name.len = str_find(name, *end);
+	while (str_contains(name, STR("@")))
+		name = str_after(name, STR("@"));
+	rewrite_write_bridge(entry, &installer->listing);
+	if (!host_read(name, &host)) {
+		buf_printf(&installer->listing, "    For run, add this entry's --host yourself.\n");
+		return;
+	}
+	host_write(&host, 0, text);
+	snprintf(option, sizeof(option), text[0] == '[' ? "--host '%s' " : "--host %s ", text);
+	if (!strstr(all, option))
+		snprintf(all + strlen(all), RUN_OPTIONS_SIZE - strlen(all), "%s", option);
 }
 
 static void report(void *owner, const struct rewrite_entry *entry)
@@ -95,6 +118,8 @@ static void report(void *owner, const struct rewrite_entry *entry)
 	if (entry->has_hosts)
 		report_hosts(installer, entry->name);
 	buf_append_byte(out, '\n');
+	if (entry->status == REWRITE_REMOTE && installer->rewrite.program)
+		report_remote(installer, entry);
 }
 
 static enum document_format format_of(const char *path, struct str text)
@@ -252,12 +277,12 @@ static void print_coverage(const struct installer *installer, bool is_dry_run)
 		puts("If the host allows only listed server commands, add the new command lines.");
 	printf("%u of %u servers %sprotected.\n", protected, all, is_dry_run ? "would be " : "");
 	if (remote)
-		printf("  %u remote: replace each entry with this one, and run this command "
-		       "again:\n"
-		       "    {\"command\": \"npx\", \"args\": [\"-y\", \"mcp-remote\", \"URL\"]}\n",
-		       remote);
+		printf("  %u remote: start the agent with\n    counterfoil run %s-- AGENT\n"
+		       "    For a desktop host or HTTP+SSE, use the mcp-remote entries above.\n"
+		       "    Copy each <VALUE> from the old entry, and run this command again.\n",
+		       remote, installer->run_options[0] ? installer->run_options : "--host HOST ");
 	if (remote && installer->rewrite.hosts && installer->rewrite.hosts[0])
-		puts("    --profile and --host cannot apply to a remote server.");
+		puts("    This command's --profile and --host cannot apply to a remote server.");
 	if (other)
 		printf("  %u not wrapped: remove the cause that is given above, and run this "
 		       "again\n",

@@ -1,4 +1,5 @@
 sources += files(
+  'bridge.c',
   'document.c',
   'host_file.c',
   'jsonc.c',

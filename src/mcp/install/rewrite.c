@@ -18,6 +18,8 @@ enum { NAME_DIGEST_BYTES = 4, INDENT_MAX = 256 };
 
 #define RUNS_COUNTERFOIL "it already runs counterfoil"
 
+static const char *const url_names[] = {"httpUrl", "url", "serverUrl"};
+
 /* Lists of the only tools that a host offers: Gemini CLI's, Codex's and Copilot CLI's. */
 static const char *const filter_names[] = {"includeTools", "enabled_tools", "tools"};
 
@@ -472,22 +474,12 @@ static const char *obstacle(const struct editing *editing, const struct server *
 	return NULL;
 }
 
-static enum rewrite_status status_of(const struct server *server, const char *reason)
-{
-	if (server->mark || !reason || strcmp(reason, RUNS_COUNTERFOIL) == 0)
-		return REWRITE_PROTECTED;
-	if (document_member(server->table, STR("url")) ||
-	    document_member(server->table, STR("httpUrl")) ||
-	    document_member(server->table, STR("serverUrl")))
-		return REWRITE_REMOTE;
-	return REWRITE_UNPROTECTED;
-}
-
 static void visit_server(struct editing *editing, const struct document_node *table,
 			 struct str project)
 {
 	const struct rewrite *rewrite = editing->rewrite;
-	struct rewrite_entry entry = {.name = table->name, .project = project};
+	struct rewrite_entry entry = {.name = table->name, .project = project, .table = table};
+	const struct document_node *url = NULL;
 	struct server server;
 
 	entry.reason = read_server(table, &server);
@@ -509,7 +501,12 @@ static void visit_server(struct editing *editing, const struct document_node *ta
 	}
 	entry.has_hosts =
 		(server.mark || entry.change == REWRITE_WRAPPED) && gets_hosts(rewrite, &server);
-	entry.status = status_of(&server, entry.reason);
+	entry.is_toml = editing->document->format == DOCUMENT_TOML;
+	for (size_t i = 0; !url && i < sizeof(url_names) / sizeof(url_names[0]); i++)
+		url = document_member(table, str_from(url_names[i]));
+	entry.url = url ? url->text : STR("");
+	if (!server.mark && entry.reason && strcmp(entry.reason, RUNS_COUNTERFOIL) != 0)
+		entry.status = url ? REWRITE_REMOTE : REWRITE_UNPROTECTED;
 	rewrite->report(rewrite->owner, &entry);
 }
 

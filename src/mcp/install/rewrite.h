@@ -26,6 +26,9 @@ struct rewrite_entry {
 	const char *reason; /* with REWRITE_KEPT */
 	enum rewrite_status status;
 	bool has_hosts; /* it has those of this rewrite */
+	bool is_toml;
+	const struct document_node *table;
+	struct str url; /* with REWRITE_REMOTE; it may hold a secret */
 };
 
 struct rewrite {
@@ -45,5 +48,8 @@ struct rewrite {
 /* Reports each server and appends the new text to `out`. 0, FAIL_MEMORY (not logged). */
 int rewrite_servers(const struct rewrite *rewrite, const struct document *document,
 		    struct buf *out);
+
+/* Appends a stdio entry for a remote one, with <PLACEHOLDERS> for whatever may be a secret. */
+void rewrite_write_bridge(const struct rewrite_entry *entry, struct buf *out);
 
 #endif
