@@ -42,7 +42,7 @@ http {{
   access_log off;
   keepalive_requests 1000000;
   log_format bare $request_uri;
-  upstream api {{ server 127.0.0.1:{api}; keepalive 4; keepalive_requests 1000000; }}
+  upstream api {{ server 127.0.0.1:{proxied}; keepalive 4; keepalive_requests 1000000; }}
   server {{
     listen 127.0.0.1:{api} ssl;
     root .;
@@ -86,14 +86,15 @@ class Bench:
         self.env = {'PATH': os.environ['PATH'], 'HOME': str(folder), 'SSL_CERT_FILE': str(folder / 'cert.pem')}
 
     @contextlib.contextmanager
-    def nginx(self) -> Iterator[None]:
+    def nginx(self, proxied: int = 0) -> Iterator[None]:
+        """Its proxy leads to the port `proxied`, or else to its own API."""
         subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1',
                         '-nodes', '-keyout', 'key.pem', '-out', 'cert.pem', '-subj', '/CN=bench', '-addext',
                         'subjectAltName=DNS:localhost,IP:127.0.0.1'], cwd=self.folder, check=True, capture_output=True)
         self.folder.chmod(0o755)
         with (self.folder / 'download').open('wb') as file:
             file.truncate(DOWNLOAD_BYTES)
-        (self.folder / 'nginx.conf').write_text(NGINX.format(api=self.api, peer=self.peer))
+        (self.folder / 'nginx.conf').write_text(NGINX.format(api=self.api, peer=self.peer, proxied=proxied or self.api))
         program = shutil.which('nginx') or '/usr/sbin/nginx'
         with subprocess.Popen([program, '-p', self.folder, '-c', 'nginx.conf', '-e', 'stderr']) as process:
             try:
