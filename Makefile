@@ -243,6 +243,7 @@ bench-mcp: build ## measure MCP calls beside mcp-proxy; needs micromamba
 bench-run: build ## measure the intercepting proxy of counterfoil run
 	@tools/setup test
 	$(PYTHON) bench/intercept.py --binary $(BUILD)/counterfoil --directory $(BUILD)
+	$(PYTHON) bench/tokens.py --binary $(BUILD)/counterfoil
 
 bench-task: build ## measure the restart of a task of 1,000 and of 10,000 writes
 	@tools/setup test
