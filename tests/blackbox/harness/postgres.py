@@ -26,8 +26,14 @@ def run(*argv):
     return done.stdout.strip()
 
 
+@functools.cache
+def psql():
+    """The program itself: Debian's wrapper on PATH takes ten times as long to start."""
+    return run(TOOL, 'exec', 'sh', '-c', 'command -v psql')
+
+
 def sql(url, statement):
-    return run('psql', '-XqAt', '-v', 'ON_ERROR_STOP=1', '-c', statement, url)
+    return run(psql(), '-XqAt', '-v', 'ON_ERROR_STOP=1', '-c', statement, url)
 
 
 def write_key(file):
