@@ -19,7 +19,7 @@ PURE    = base json core http
 
 # Without cached bytecode, every worker and every client process would compile its modules again.
 PYTEST  = PYTHONDONTWRITEBYTECODE= $(PYTHON) -m pytest -p no:cacheprovider \
-	$(patsubst %,-p tests.plugins.%,cpu_time memory_directory sanitizer_reports)
+	$(patsubst %,-p tests.plugins.%,cpu_time memory_directory sample sanitizer_reports)
 # Black-box tests mostly wait, so they use more workers than there are cores.
 JOBS   ?= 8
 # Extra CA certificates, which no test needs, triple the start-up time of Node.js.
@@ -95,17 +95,17 @@ test-blackbox: build-tests ## tests of the built program
 test-browser: build-tests ## the console and HTML reports in Chromium
 	$(CHROMIUM) -m 'not slow'
 
-# The sample omits the upgrade tests that compile release 0.3.0, and the slow store tests.
-# check-asan runs those, except the ones with large volumes.
+# The sample omits the upgrade tests that compile release 0.3.0, and the store's volume tests.
 test-slow: build-tests ## the fault, crash and status sweeps that make test leaves out; takes SAMPLE
 	@$(call sampled,,tools/setup upgrade)
-	$(call sampled,,$(MESON_TEST) -C $(BUILD) --suite slow --logbase testlog-slow)
+	$(MESON_TEST) -C $(BUILD) --suite slow --logbase testlog-slow \
+		$(call sampled,--no-suite volume)
 	$(BLACKBOX) tests/blackbox -n $(JOBS) -m 'slow and not long' \
-		$(call sampled,-p tests.plugins.sample --ignore tests/blackbox/upgrade)
-	$(CHROMIUM) -m slow $(call sampled,-p tests.plugins.sample)
+		$(call sampled,--one-in=10 --ignore tests/blackbox/upgrade)
+	$(CHROMIUM) -m slow $(call sampled,--one-in=10)
 	tools/drill $(BUILD)/counterfoil $(BUILD)/drill
 
-INTEROP  = env COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) $(call sampled,-m 'not slow')
+INTEROP  = $(BLACKBOX) $(call sampled,-m 'not slow')
 ISOLATED = tests/interop/conversations/isolate $(INTEROP)
 test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamba; takes SAMPLE
 	@tools/setup interop
@@ -123,7 +123,8 @@ test-postgres: build-tests ## store, multi-gateway and black-box tests on Postgr
 	tests/store/on-postgres $(BUILD)
 	tests/simulation/on-postgres $(BUILD) --count $(call sampled,30,300)
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) -n 4 tests/cluster
-	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(POSTGRES_TESTS:%=tests/blackbox/%)
+	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(call sampled,--one-in=5) \
+		$(POSTGRES_TESTS:%=tests/blackbox/%)
 
 test-failover: build ## short fault test on Patroni and etcd; takes SEED, KEYS and FAILOVERS
 	@tools/setup failover
@@ -192,14 +193,18 @@ build-sanitized:
 	$(call build,build-asan,$(QUICK_CLANG),-Db_sanitize=address$(comma)undefined \
 		-Darena_malloc=true -Dfuzz=true -Db_pie=false $(SANITIZED))
 
+# The sample leaves the fuzz corpora to check-fuzz, and the simulator to check-simulation.
 check-asan: build-sanitized ## unit and store tests under ASan and UBSan; takes SAMPLE
-	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-asan --no-suite tools --num-processes 4 \
-		$(call sampled,--no-suite volume)
+	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-asan --num-processes 4 \
+		$(call sampled,--suite unit --suite store,--no-suite tools)
 
+# Sanitized programs keep the cores busy, so more workers only bring each test nearer its timeout.
+check-asan-blackbox: JOBS = 3
 check-asan-blackbox: override BUILD = build-asan
 check-asan-blackbox: build-sanitized ## black-box tests under ASan and UBSan; takes SAMPLE
 	@$(call sampled,,tools/setup upgrade)
-	$(SANITIZER_OPTIONS) $(BLACKBOX) $(call sampled,$(QUICK),-n $(JOBS) --dist loadfile) \
+	$(SANITIZER_OPTIONS) $(BLACKBOX) \
+		$(call sampled,$(QUICK) --one-in=8,-n $(JOBS) --dist loadfile) \
 		$(addprefix tests/blackbox/,$(call sampled,run mcp idempotency/keyless,.))
 
 check-tsan: ## unit and store tests under ThreadSanitizer
@@ -277,8 +282,9 @@ simulate: ## simulate one SEED, a number of SEEDS, or for SECONDS=60; takes JOBS
 		$(if $(call given,JOBS),--jobs '$(JOBS)'))
 
 FIXED_SEEDS = 8000
-check-simulation: build-sanitized ## the simulator's fixed seeds under ASan and UBSan
-	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --count $(FIXED_SEEDS) --jobs 2
+check-simulation: build-sanitized ## the simulator's fixed seeds under ASan and UBSan; takes SAMPLE
+	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \
+		--count $(call sampled,6000,$(FIXED_SEEDS))
 
 check-simulator: ## check that the fixed seeds find earlier races when their fixes are undone
 	@tools/setup build test
