@@ -98,8 +98,9 @@ const struct name_table name_table = {
 			"money fund liquidity",
 	.sending_words = "send push publish deploy deployment release pipeline workflow trigger "
 			 "dispatch notify notification email mail sms tweet reply invite broadcast "
-			 "call order book booking checkout invoice bill billing subscription "
-			 "credit debit balance wallet transaction reminder timer alarm",
+			 "call order book booking reminder timer alarm",
+	.billing_words = "checkout invoice bill billing subscription credit debit balance wallet "
+			 "transaction",
 	/*
 	 * These are verbs even as the last word after an unknown one, unlike "update" or "click".
 	 */

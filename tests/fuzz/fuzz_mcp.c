@@ -45,7 +45,7 @@ static void check_tool_name(struct editor *editor, struct str name)
 	struct str paying = arena_printf(&editor->mem, "%.*s_pay", STR_ARG(name));
 	enum mcp_name_meaning meaning = mcp_name_meaning(paying);
 
-	require(mcp_name_meaning(name) <= NAME_PUBLISHES_STATE);
+	require(mcp_name_meaning(name) <= NAME_REPLACES_STATE);
 	require(meaning == NAME_UNCLEAR || meaning == NAME_PAYS || meaning == NAME_CREATES ||
 		meaning == NAME_READS);
 }

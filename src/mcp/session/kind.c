@@ -77,14 +77,6 @@ static struct mcp_kind write_kind(enum repeat_kind repeat, const char *reason)
 	return (struct mcp_kind){.repeat = repeat, .reason = reason};
 }
 
-static struct mcp_kind read_by_name(enum repeat_kind if_recorded)
-{
-	return (struct mcp_kind){.is_read = true,
-				 .is_by_name = true,
-				 .repeat = if_recorded,
-				 .reason = "its name says that it reads"};
-}
-
 static struct mcp_kind infer(enum mcp_name_meaning meaning, unsigned flags)
 {
 	/* Some servers give every tool the same hints. */
@@ -100,10 +92,10 @@ static struct mcp_kind infer(enum mcp_name_meaning meaning, unsigned flags)
 		return write_kind(REPEAT_FREE, "its name says that it probably reads");
 	case NAME_SETS_STATE:
 		return write_kind(REPEAT_SETS_STATE, "its name says that it sets state");
+	case NAME_REPLACES_STATE:
+		return write_kind(REPEAT_AFTER_WRITE, "its name says that it probably sets state");
 	case NAME_DRIVES_SESSION:
 		return write_kind(REPEAT_FREE, "its name says that it drives a session");
-	case NAME_PUBLISHES_STATE:
-		return write_kind(REPEAT_AFTER_WRITE, "its name says that it pushes a branch");
 	case NAME_EDITS:
 		if (!(flags & TOOL_OPEN_WORLD))
 			return write_kind(REPEAT_AFTER_WRITE, "it has openWorldHint: false");
@@ -140,7 +132,10 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 		     settings->mcp.has_repeat_window;
 	is_repeatable = matches(name, hello->repeatable_patterns, server->repeatable);
 	if (!is_repeatable && !(flags & TOOL_CLAIMS_WRITE) && mcp_name_meaning(name) == NAME_READS)
-		return read_by_name(has_window ? REPEAT_GUARDED : REPEAT_FREE);
+		return (struct mcp_kind){.is_read = true,
+					 .is_by_name = true,
+					 .repeat = has_window ? REPEAT_GUARDED : REPEAT_FREE,
+					 .reason = "its name says that it reads"};
 	if (has_window)
 		return write_kind(REPEAT_GUARDED, "a repeat window is set");
 	if (is_repeatable)

@@ -47,7 +47,7 @@ enum mcp_name_meaning {
 	NAME_LOOKS_UP, /* probably reads, as find and query do, but may write */
 	NAME_SETS_STATE,
 	NAME_DRIVES_SESSION,
-	NAME_PUBLISHES_STATE, /* git push */
+	NAME_REPLACES_STATE, /* probably sets it, as patch, move and git push do */
 };
 enum mcp_name_meaning mcp_name_meaning(struct str name);
 /* For a tool that is known to write, such as a `mailing_list` that creates one. Never NAME_READS.

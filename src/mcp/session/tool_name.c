@@ -38,10 +38,15 @@ static bool has_object(const struct words *words, size_t at, const char *objects
 	return at < words->count && is_in(words->at[at], objects);
 }
 
+static bool moves_money(const struct words *words, size_t from)
+{
+	return has_word(words, from, name_table.billing_words) ||
+	       has_word(words, from, name_table.paying_words);
+}
+
 static bool sends_or_pays(const struct words *words, size_t from)
 {
-	return has_word(words, from, name_table.sending_words) ||
-	       has_word(words, from, name_table.paying_words);
+	return has_word(words, from, name_table.sending_words) || moves_money(words, from);
 }
 
 /* Names generated from OpenAPI put the HTTP method before the verb, as in `API-post-search`. */
@@ -94,11 +99,28 @@ static bool drives_session(const struct words *words, size_t at)
 	return is_last && is_in(verb, name_table.bare_names);
 }
 
-/* `set_up_account` creates one. */
+/* `set_up_account` and `set_reminder` create one. In `set_add`, "set" is a noun. */
 static bool sets_state(const struct words *words, size_t at)
 {
+	if (has_word(words, at, "add create insert append submit send increment decrement") ||
+	    (is_in(words->at[at], "set") && has_word(words, at, "reminder timer alarm")))
+		return false;
 	return is_in(words->at[at], name_table.state_verbs) &&
 	       !has_word(words, at, name_table.relative_words) && !has_object(words, at + 1, "up");
+}
+
+/* Less certain than sets_state(): an edit of text, or of a block's children, may append. */
+static bool replaces_state(const struct words *words, size_t at)
+{
+	if (at > 0 && is_in(words->at[at - 1], "git") && has_object(words, at, "push"))
+		return at + 1 == words->count;
+	if (has_object(words, at, "create") && has_object(words, at + 1, "or"))
+		return has_object(words, at + 2, "update replace");
+	if (has_object(words, at, "patch edit modify change"))
+		return at + 1 < words->count && !words_end_in(name_table.writes, words) &&
+		       !has_word(words, at, "children file block text image");
+	return (has_object(words, at, "move upsert") && !has_word(words, at, "token coin stock")) ||
+	       (has_object(words, at, "deploy") && has_word(words, at, "function worker"));
 }
 
 static bool is_git_command(const struct words *words, size_t at)
@@ -112,17 +134,14 @@ static enum mcp_name_meaning read_verb(const struct words *words, size_t at)
 {
 	struct str verb = words->at[at];
 
-	if (at > 0 && at + 1 == words->count && is_in(words->at[at - 1], "git") &&
-	    is_in(verb, "push"))
-		return NAME_PUBLISHES_STATE;
 	if (is_in(verb, name_table.read_verbs) || is_in(verb, name_table.read_nouns))
 		return only_reads(words, at) ? NAME_LOOKS_UP : NAME_UNCLEAR;
 	if (is_git_command(words, at))
 		return NAME_DRIVES_SESSION;
+	if (sets_state(words, at) && !moves_money(words, at))
+		return NAME_SETS_STATE;
 	if (sends_or_pays(words, at) || has_word(words, at + 1, name_table.creating_verbs))
 		return NAME_UNCLEAR;
-	if (sets_state(words, at))
-		return NAME_SETS_STATE;
 	return drives_session(words, at) ? NAME_DRIVES_SESSION : NAME_UNCLEAR;
 }
 
@@ -161,7 +180,7 @@ static bool is_known_word(struct str word)
 			return true;
 	}
 	return word_may_act(word) || is_in(word, name_table.sending_words) ||
-	       is_in(word, name_table.paying_words);
+	       is_in(word, name_table.billing_words) || is_in(word, name_table.paying_words);
 }
 
 /* Is it the verb, as in `acme_update_row`, or an object, as in `circulate_update_to_team`? */
@@ -212,6 +231,9 @@ enum mcp_name_meaning mcp_name_meaning_as_write(struct str name)
 
 	if (verb < words.count && !has_word(&words, 0, name_table.conjunctions))
 		meaning = read_verb(&words, verb);
+	if (meaning == NAME_UNCLEAR && replaces_state(&words, verb) && !moves_money(&words, 0) &&
+	    !has_word(&words, 0, "and then") && !has_word(&words, 0, name_table.relative_words))
+		return NAME_REPLACES_STATE;
 	return meaning == NAME_UNCLEAR ? read_words(&words, verb) : meaning;
 }
 
