@@ -77,25 +77,22 @@ const struct mcp_held *mcp_confirm_find(const struct mcp_call *call, const struc
 	return NULL;
 }
 
-/* The client now has the result that it was missing, so its next identical call is no retry. */
-static void lift_holds(struct mcp_repeats *repeats, const struct operation_id *id)
-{
-	for (size_t i = 0; i < MCP_HELD_MAX; i++)
-		repeats->held[i].stays_held &= !operation_id_equal(&repeats->held[i].id, id);
-}
-
 void mcp_confirm_remember(struct mcp_call *call)
 {
 	struct mcp_repeats *repeats = &call->session->repeats;
 	const struct request_result *result = &call->request->result;
 	bool is_replay = result->problem.problem != PROBLEM_POSSIBLE_REPEAT;
+	bool is_guarded = call->request->input.repeat_kind == REPEAT_GUARDED;
 	const struct store_task *task = call->request->input.repeat.task;
 	struct str arguments = call->request->input.body, key = STR("null");
 	struct mcp_held *held;
 
 	if (is_replay && mcp_confirm_find(call, &result->id)) {
-		if (call->request->input.repeat_kind != REPEAT_GUARDED)
-			lift_holds(repeats, &result->id);
+		/* The client now has its result, so its next identical call is no retry. */
+		for (size_t i = 0; i < MCP_HELD_MAX; i++) {
+			if (operation_id_equal(&repeats->held[i].id, &result->id))
+				repeats->held[i].stays_held &= is_guarded;
+		}
 		return;
 	}
 	held = &repeats->held[repeats->held_count++ % MCP_HELD_MAX];
@@ -151,14 +148,6 @@ static void become(struct mcp_call *call, struct str held, struct str id)
 	call->param_headers = editor_take(editor, &headers);
 }
 
-static bool note(struct mcp_call *call, const struct operation_id *id)
-{
-	call->session->repeats.confirmed = *id;
-	call->session->repeats.confirmed_scope = mcp_call_scope(call);
-	return respond(call, "The call's arguments are not stored. Send the held call again now. "
-			     "Your confirmation applies once, if this operation still holds it.");
-}
-
 /* Searches all accounts, because an HTTP write belongs to that of the server's credential. */
 static void look_up(struct mcp_call *call, const struct operation_id *id, store_done done)
 {
@@ -211,19 +200,25 @@ static void on_call_of_write_found(struct store_command *find)
 
 static void on_found(struct store_command *find)
 {
-	const char *why = why_unconfirmable(find->owner, find);
+	struct mcp_call *call = find->owner;
+	const char *why =
+		mcp_confirm_find(call, &find->operation.id) ? NULL : why_unconfirmable(call, find);
 	size_t count = find->result == 0 ? find->find.attempt_count : 0;
 	struct operation_id id;
 
 	/* Each attempt of an HTTP write has its tool call as its step. */
 	while (count && !operation_id_read(find->find.attempts[count - 1].step, &id))
 		count--;
-	if (!why)
-		note(find->owner, &find->operation.id);
-	else if (count)
-		look_up(find->owner, &id, on_call_of_write_found);
-	else
-		respond(find->owner, why);
+	if (why && count) {
+		look_up(call, &id, on_call_of_write_found);
+	} else if (why) {
+		respond(call, why);
+	} else {
+		call->session->repeats.confirmed = find->operation.id;
+		call->session->repeats.confirmed_scope = mcp_call_scope(call);
+		respond(call, "The call's arguments are not stored. Send the held call again now. "
+			      "Your confirmation applies once, if this operation still holds it.");
+	}
 }
 
 bool mcp_confirm_read(struct mcp_call *call)
@@ -242,8 +237,6 @@ bool mcp_confirm_read(struct mcp_call *call)
 		become(call, buf_str(&held->params), named);
 		return true;
 	}
-	if (held)
-		return note(call, &id);
 	arena_init(&call->request_mem, 2 * (size_t)MCP_MESSAGE_MAX);
 	look_up(call, &id, on_found);
 	return false;
