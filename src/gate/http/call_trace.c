@@ -192,25 +192,34 @@ static void doubt_creations(const struct traced_server *sender, const struct exc
 /* Requests */
 
 /* NULL unless an attached server opened the connection. */
-static struct traced_server *sender_of(const struct interception *interception)
+static struct traced_server *sender_of(const struct interception *run)
 {
-	return interception->server ? find_server(interception->traces, interception->server)
-				    : NULL;
+	return run && run->server ? find_server(run->traces, run->server) : NULL;
 }
 
 void traced_pass(const struct exchange *exchange)
 {
 	const struct interception *interception = interception_of(exchange);
-	struct traced_server *server;
+	struct traced_server *server = sender_of(interception);
 
 	if (!interception)
 		return;
 	if (interception->server)
 		call_traces_doubt(interception->traces, interception->server);
-	server = sender_of(interception);
 	if (server && tunnel_is_requested(&exchange->request))
 		server->has_websocket = true;
 	doubt_creations(server, exchange);
+}
+
+bool traced_pass_as_read(const struct exchange *exchange)
+{
+	struct traced_server *server = sender_of(interception_of(exchange));
+
+	if (!server || !str_equal(exchange->request.method, STR("POST")) ||
+	    exchange->loop->now_ms < server->busy_until_ms || !server->only_reads(server))
+		return false;
+	traced_pass(exchange);
+	return true;
 }
 
 static void join_task(struct call_trace *trace, struct request *request)

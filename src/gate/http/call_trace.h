@@ -32,6 +32,7 @@ struct traced_server {
 	struct list calls;     /* the traces of the write calls that it is working on */
 	int64_t busy_until_ms; /* monotonic; it may still work on a call that it did not answer */
 	bool has_websocket;
+	bool (*only_reads)(struct traced_server *server); /* it runs tool calls, and all read */
 };
 
 enum call_obstacle { CALL_UNOBSTRUCTED, CALL_WRITE_UNKNOWN, CALL_WRITE_HELD };
@@ -102,6 +103,9 @@ bool call_trace_is_undecided(const struct call_trace *trace);
 void call_traces_doubt(struct call_traces *traces, uint64_t id);
 
 /* An intercepted request. Unless a wrapped server sent it, only a DELETE matters. */
+
+/* Is it a POST of a tool that reads? It may be an earlier call's, so traced_pass() applies. */
+bool traced_pass_as_read(const struct exchange *exchange);
 
 /* Before its first claim: gives it the call's task, and reports a changed path to the flow. */
 void traced_write_begin(struct traced_write *write, struct request *request);

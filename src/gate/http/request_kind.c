@@ -11,6 +11,7 @@
 #include "gate/edits.h"
 #include "gate/flow/request.h"
 #include "gate/headers.h"
+#include "gate/http/call_trace.h"
 #include "gate/http/sigv4.h"
 #include "gate/interception.h"
 
@@ -171,6 +172,8 @@ enum access request_kind_access(const struct settings *settings, struct exchange
 
 	if (pattern == PATTERN_NONE)
 		access = access_by_name(settings, exchange);
+	if (access == ACCESS_WRITE && pattern != PATTERN_GUARD && traced_pass_as_read(exchange))
+		access = ACCESS_READ;
 	return access == ACCESS_READ ? reads_confirm(settings, &routed) : access;
 }
 

@@ -7,7 +7,9 @@
  */
 #include "mcp/tools/tools.h"
 
+#include "core/name_words.h"
 #include "core/text.h"
+#include "mcp/session/kind.h"
 #include "proxy/server_link.h"
 
 #include <stdio.h>
@@ -15,8 +17,15 @@
 
 enum { ERROR_SCAN_MAX = 4096, NOTICE_MAX = 2048 };
 
-static void collect_flags(struct mcp_session *session);
-static void collect_flags_of(struct mcp_hub *hub, uint64_t server);
+/* The wrapper creates the file after it has attached. */
+static void collect_flags(struct mcp_session *session)
+{
+	if (session->flags_fd < 0 && session->traced.id)
+		session->flags_fd =
+			server_link_open(session->hub->attach->data, session->traced.id);
+	if (session->flags_fd >= 0 && server_link_take_elsewhere(session->flags_fd))
+		call_traces_doubt(&session->hub->traces, session->traced.id);
+}
 
 /* The rules of an action count each operation, and may leave it to the dispatcher. */
 static bool may_be_retry(const struct mcp_call *call)
@@ -39,15 +48,6 @@ bool mcp_trace_has_other_retry(const struct mcp_call *call)
 	return false;
 }
 
-/* The writes of two retries could not be told apart, and each needs its own task. */
-static bool is_idle(const struct mcp_call *call)
-{
-	const struct traced_server *server = &call->session->traced;
-
-	return !mcp_trace_has_other_retry(call) && list_is_empty(&server->calls) &&
-	       !server->has_websocket;
-}
-
 bool mcp_trace_allows_retry(struct mcp_call *call)
 {
 	struct mcp_session *session = call->session;
@@ -55,10 +55,14 @@ bool mcp_trace_allows_retry(struct mcp_call *call)
 	struct call_trace *trace =
 		call_traces_find(&hub->traces, &call->request->command.operation.id);
 
-	if (!trace || !may_be_retry(call) || !is_idle(call))
+	/* The writes of two retries could not be told apart, and each needs its own task. */
+	if (!trace || !may_be_retry(call) || mcp_trace_has_other_retry(call) ||
+	    !list_is_empty(&session->traced.calls) || session->traced.has_websocket)
 		return false;
-	collect_flags(session);
-	collect_flags_of(hub, trace->server);
+	list_for_each_entry (struct mcp_session, other, &hub->sessions, link) {
+		if (other == session || other->traced.id == trace->server)
+			collect_flags(other);
+	}
 	if (server_link_rules(session->flags_fd) != trace->rules ||
 	    !call_trace_allows_retry(trace, session->loop->now_ms))
 		return false;
@@ -70,6 +74,36 @@ bool mcp_trace_allows_retry(struct mcp_call *call)
 
 /* The server */
 
+/* A tool that probably reads can write if it takes a statement or an HTTP method. */
+static bool is_read(const struct mcp_call *call)
+{
+	const struct mcp_kind kind = mcp_tool_kind(
+		mcp_settings(call->session), &call->session->hello, call->tool, call->tool_flags);
+	const char *writing =
+		name_contains(call->tool, "query") ? "\"sql \"quer \"statement" : "\"method";
+
+	if (kind.is_read || kind.repeat == REPEAT_GUARDED)
+		return kind.is_read;
+	return mcp_name_meaning(call->tool) == NAME_LOOKS_UP &&
+	       !name_is_among(call->tool, "*query select*") &&
+	       !name_contains(SPAN_AT(call->message.params, "arguments"), writing);
+}
+
+static bool only_reads(struct traced_server *server)
+{
+	struct mcp_session *session = list_entry(server, struct mcp_session, traced);
+	bool has_read = false;
+
+	list_for_each_entry (const struct mcp_rpc, rpc, &session->rpcs, link) {
+		bool is_call = rpc->call && rpc->call->tool.len;
+
+		if (is_call ? !is_read(rpc->call) : rpc->is_write)
+			return false;
+		has_read |= is_call;
+	}
+	return has_read;
+}
+
 void mcp_trace_open(struct mcp_session *session)
 {
 	struct traced_server *server = &session->traced;
@@ -80,39 +114,19 @@ void mcp_trace_open(struct mcp_session *session)
 	if (session->kind != MCP_SERVER_ATTACHED)
 		return;
 	server->id = server_link_id(session->pipes[MCP_TO_SERVER]);
+	server->only_reads = only_reads;
 	server->scope = session->hello.scope;
 	list_append(&session->hub->traces.servers, &server->link);
 }
 
-/* The wrapper creates the file after it has attached. */
-static void collect_flags(struct mcp_session *session)
-{
-	if (session->flags_fd < 0 && session->traced.id)
-		session->flags_fd =
-			server_link_open(session->hub->attach->data, session->traced.id);
-	if (session->flags_fd >= 0 && server_link_take_elsewhere(session->flags_fd))
-		call_traces_doubt(&session->hub->traces, session->traced.id);
-}
-
-static void collect_flags_of(struct mcp_hub *hub, uint64_t server)
-{
-	list_for_each_entry (struct mcp_session, session, &hub->sessions, link) {
-		if (session->traced.id == server)
-			collect_flags(session);
-	}
-}
-
 void mcp_trace_close(struct mcp_session *session)
 {
-	if (!session->traced.id) {
-		list_remove(&session->traced.link);
-		return;
-	}
 	collect_flags(session);
 	list_remove(&session->traced.link);
 	if (session->flags_fd >= 0)
 		close(session->flags_fd);
-	server_link_delete(session->hub->attach->data, session->traced.id);
+	if (session->traced.id)
+		server_link_delete(session->hub->attach->data, session->traced.id);
 }
 
 /* One request to the server */
@@ -122,10 +136,8 @@ bool mcp_trace_send(struct mcp_session *session, struct call_trace **trace,
 {
 	int64_t rules;
 
-	if (!session->traced.id)
-		return !attempt->retried;
 	collect_flags(session);
-	if (!server_link_has_run(session->flags_fd))
+	if (!session->traced.id || !server_link_has_run(session->flags_fd))
 		return !attempt->retried;
 	rules = server_link_rules(session->flags_fd);
 	if (attempt->retried && rules != attempt->retried->rules)

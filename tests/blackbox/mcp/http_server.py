@@ -70,7 +70,7 @@ def send(step):
     return result
 
 
-def work(steps, report='isError'):
+def work(steps, report='isError', **_):
     bodies, status = [], 200
     for step in steps:
         if step.get('detach'):

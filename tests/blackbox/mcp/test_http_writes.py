@@ -427,6 +427,28 @@ def test_reads_over_post_and_parallel_read_calls_do_not_count(case):
     assert case.client.result(first)['isError'] and succeeds(case.call(*steps))
 
 
+def test_only_tools_that_read_may_repeat_a_failed_post(case):
+    case.start('--guard', f'POST /{case.name}/get_guarded/x', '--guard', 'find_guarded')
+    for tool, more, effects in [
+            ('get_issue', {}, 2), ('API-query-data-source', {}, 2), ('find_page', {'query': 'a'}, 2),
+            ('get_guarded', {}, 1), ('find_guarded', {}, 1), ('execute_sql', {}, 1), ('query', {}, 1),
+            ('query_table', {'sql': 'INSERT'}, 1), ('fetch', {'method': 'POST'}, 1)]:
+        step = case.step(f'{tool}/x', answer(502), answer(200))
+        since = case.api.mark()
+        assert [bool(case.call(step, tool=tool, **more).get('isError')) for _ in range(2)] == [True, effects == 1], tool
+        assert case.api.effects(since=since) == effects, tool
+
+
+def test_post_of_a_read_is_a_write_while_a_write_call_runs(case):
+    hold = Hold()
+    case.start()
+    write, step = case.begin(case.step('a', held(hold, answer(201)))), case.step('b', answer(502), answer(200))
+    hold.wait_entered()
+    assert all(case.call(step, tool='get_issue')['isError'] for _ in range(2)) and case.effects('b') == [1]
+    hold.release()
+    assert succeeds(case.client.result(write)) and not case.call(step, tool='get_issue').get('isError')
+
+
 def test_calls_that_overlapped_are_held(case):
     hold = Hold()
     case.start()
