@@ -177,13 +177,11 @@ enum access request_kind_access(const struct settings *settings, struct exchange
 	return access == ACCESS_READ ? reads_confirm(settings, &routed) : access;
 }
 
+/* Bedrock's SDKs and `curl -d` do not label the body as JSON, so any type will do. */
 bool request_kind_may_be_inference(const struct exchange *exchange)
 {
-	struct media_type type;
-
 	return naming_is_model_path(sent_path(exchange)) &&
-	       naming_of_head(exchange) != NAMING_WRITE &&
-	       reads_media_type(&exchange->request, &type) && media_type_kind(&type) == BODY_JSON;
+	       naming_of_head(exchange) != NAMING_WRITE;
 }
 
 bool request_kind_is_inference(const struct settings *settings, const struct exchange *exchange)
@@ -192,15 +190,18 @@ bool request_kind_is_inference(const struct settings *settings, const struct exc
 	struct fingerprint_error unused;
 	struct buf decoded;
 	struct arena mem;
+	struct media_type type;
 	bool is_inference;
 
 	arena_init(&mem, settings->limits.request_memory);
 	buf_init(&decoded, 0);
-	is_inference = exchange_is_collected(exchange) &&
-		       !reads_has_override(&exchange->request, &mem) &&
-		       coding_decode(coding, exchange->body_text, settings->limits.max_arguments,
-				     &decoded, &body, &unused) == 0 &&
-		       naming_is_inference(sent_path(exchange), body, &mem);
+	is_inference =
+		exchange_is_collected(exchange) && !reads_has_override(&exchange->request, &mem) &&
+		coding_decode(coding, exchange->body_text, settings->limits.max_arguments, &decoded,
+			      &body, &unused) == 0 &&
+		naming_is_inference(sent_path(exchange), body, &mem) &&
+		reads_media_type(&exchange->request, &type) &&
+		(media_type_kind(&type) == BODY_JSON || !reads_form_has_override(body, &mem));
 	buf_fini(&decoded);
 	arena_fini(&mem);
 	return is_inference;

@@ -10,6 +10,8 @@ from harness.run import Run, Shell, UserProxy, read_head, read_summary
 from harness.upstream import Exchange, Hold, Upstream, answer, behaviour, drop, half, held
 from harness.waiting import WAIT_SECONDS
 
+from .test_task import without_key
+
 HOST = ('--host', '127.0.0.1')
 PATH = '/v1/messages'
 CHUNKED = ('-H', 'Transfer-Encoding: chunked')
@@ -48,6 +50,7 @@ def test_large_chunked_and_compressed_prompts(shell: Shell, model: Upstream) -> 
     run, file, text = shell.open(*HOST), shell.home / 'prompt', 'a' * 2**21
     large = prompt(text).encode()
     for body, options in ((large, ()), (large, CHUNKED), (prompt().encode(), CHUNKED),
+                          (prompt().encode(), ('-H', 'Content-Type: application/octet-stream')),
                           (gzip.compress(large), ('-H', 'Content-Encoding: gzip'))):
         file.write_bytes(body)
         model.plan(PATH, answer(500))
@@ -86,6 +89,7 @@ def test_leaving_stops_a_silent_model(shell: Shell, api: Upstream, has_begun: bo
         assert stopped.wait(WAIT_SECONDS)
 
 
+@without_key
 def test_restarted_task_asks_again(shell: Shell, model: Upstream) -> None:
     """A failed prompt holds neither itself nor another one."""
     model.plan(PATH, answer(200), answer(500))
@@ -97,11 +101,12 @@ def test_restarted_task_asks_again(shell: Shell, model: Upstream) -> None:
 
 
 def test_writes_to_the_same_path_stay_protected(shell: Shell, model: Upstream) -> None:
-    """A message, hosted tools, a key, an operation in the head, and an encoding that the gateway cannot read."""
+    """A message, hosted tools, a key, another operation or method, and an encoding that the gateway cannot read."""
     run = shell.open(*HOST)
     writes = [('{"to": "ann", "text": "hi"}',), (prompt(mcp_servers=[{}]),), (prompt(background=True), *CHUNKED),
               (prompt('a'), '-H', 'Idempotency-Key: k'), (prompt('b'), '--url-query', 'action=send'),
-              (prompt('c'), '--url-query', '_method=PATCH'), (prompt('d'), '-H', 'Content-Encoding: zstd')]
+              (prompt('c'), '--url-query', '_method=PATCH'), (prompt('d'), '-H', 'Content-Encoding: zstd'),
+              (prompt('&_method=PATCH&'), '-H', 'Content-Type: application/x-www-form-urlencoded')]
     model.default = answer(500)
     for count, write in enumerate(writes, 1):
         assert send(run, model, *write) == 500
