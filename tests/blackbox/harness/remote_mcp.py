@@ -46,8 +46,8 @@ def returns(**fields):
 class RemoteServer(Upstream):
     """Serves MCP at every path. Each call's result is unique: "result 1", "result 2" and so on."""
 
-    def __init__(self, tls=None):
-        super().__init__(tls)
+    def __init__(self, tls=None, listening=True):
+        super().__init__(tls, listening)
         self.media_type, self.is_compressed, self.has_sessions = JSON, False, True
         self.pages = [[tool('create_issue'), tool('update_issue'), tool('get_issue')]]
         self.scripts = collections.defaultdict(collections.deque)

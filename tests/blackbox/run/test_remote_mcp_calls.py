@@ -1,0 +1,453 @@
+"""Write calls to a remote MCP server under `run`: retries, statuses, accounts, confirmations and tasks."""
+import json
+import signal
+
+import pytest
+
+from harness.mcp import operation, outcome, text
+from harness.mcp_http import LEGACY, MODERN
+from harness.remote_mcp import (JSON, SSE, RemoteClient, RemoteServer, event, message, open_stream, returns,
+                                send_chunks)
+from harness.upstream import Hold, answer, drop, half, held
+from harness.waiting import eventually
+
+from .test_task import without_key
+
+both_eras = pytest.mark.parametrize('revision', [LEGACY, MODERN])
+PROGRESS = message(method='notifications/progress', params={'progressToken': 'p', 'progress': 1})
+
+
+def states(client):
+    return [each['state'] for each in client.run.shell.ask('op', 'list', '--run', client.run.id)['operations']]
+
+
+def lose_result(client, name='create_issue'):
+    client.abandon(name).release()
+    eventually(lambda: states(client) == ['completed'])
+
+
+def is_unknown(result):
+    return result['isError'] and operation(result)['state'] == 'unknown'
+
+
+def is_held(result):
+    return result.get('isError') and outcome(result) == 'possible-repeat'
+
+
+def interrupted_stream(exchange):
+    open_stream(exchange)
+    send_chunks(exchange, b'id: e1\nretry: 10\ndata: \n\n', b'')
+
+
+def stream_without_result(exchange):
+    open_stream(exchange)
+    send_chunks(exchange, event(PROGRESS), b'')
+
+
+@pytest.mark.parametrize('media_type', [JSON, SSE])
+@pytest.mark.parametrize('revision, has_sessions', [
+    ('2025-03-26', True), ('2025-03-26', False), ('2025-06-18', True), (LEGACY, True), (LEGACY, False),
+    (MODERN, False)])
+def test_retry_of_a_running_call_gets_its_result(connect, remote, revision, has_sessions, media_type):
+    """The path says nothing about MCP, and the retry has another id and other metadata."""
+    remote.media_type, remote.has_sessions = media_type, has_sessions
+    client = connect(revision=revision, path='/v2/agent?team=1')
+    hold = client.abandon()
+    client.ids = iter(['a "string" id'])
+    retry = client.begin(_meta={'progressToken': 7})
+    hold.release()
+    result = retry.result()
+    assert (outcome(result), text(result), remote.calls()) == ('replayed', 'result 1', 1)
+
+
+def test_retry_over_https_after_a_gateway_restart(shell, certs, request):
+    """The new gateway has not seen the session's handshake."""
+    server = RemoteServer(certs.server())
+    request.addfinalizer(server.stop)
+    client = RemoteClient(shell.open('--host', 'localhost'), server).connect()
+    lose_result(client)
+    client.run.end()
+    shell.stop_gateway()
+    client.run = shell.open('--host', 'localhost')
+    assert text(client.call()) == 'result 1' and server.calls() == 1
+
+
+def test_retry_in_a_new_session_keeps_that_session(connect, remote):
+    """The stored result brings no session id with it."""
+    lose_result(connect())
+    retry = connect().begin()
+    assert text(retry.result()) == 'result 1' and remote.calls() == 1
+    assert retry.head().headers['Mcp-Session-Id'] in (None, 'session-2')
+
+
+@pytest.mark.parametrize('has_sessions', [True, False])
+@pytest.mark.parametrize('name', ['create_issue', 'update_issue'])
+def test_timeout_that_leaves_its_connection_open(connect, remote, name, has_sessions):
+    """The TypeScript SDK only sends a cancellation. The server must not get it, or it would never respond."""
+    remote.has_sessions = has_sessions
+    client, hold = connect(), remote.hold()
+    first = client.begin(name)
+    hold.wait_entered()
+    params = {'requestId': first.content['id'], 'reason': 'McpError: MCP error -32001: Request timed out'}
+    assert client.send(message(method='notifications/cancelled', params=params)).status == 202
+    hold.release()
+    eventually(lambda: states(client) == ['completed'])
+    assert text(client.call(name)) == 'result 1' and remote.calls() == 1
+    assert not remote.received('notifications/cancelled')
+
+
+def test_user_can_stop_a_write(connect, remote):
+    """The cancellation names the id that the server saw, in the same session."""
+    client, hold = connect(), remote.hold()
+    pending = client.begin()
+    hold.wait_entered()
+    params = {'requestId': pending.content['id'], 'reason': 'Stopped by the user'}
+    assert client.send(message(method='notifications/cancelled', params=params)).status == 202
+    [cancellation] = eventually(lambda: remote.received('notifications/cancelled'))
+    assert cancellation.json()['params']['requestId'] == remote.received('tools/call')[0].json()['id']
+    assert (cancellation.get('Mcp-Session-Id'), cancellation.get('Authorization')) == ('session-1', 'Bearer ann')
+
+
+@pytest.mark.parametrize('has_sessions', [True, False])
+def test_clients_that_use_the_same_id_get_their_own_results(connect, remote, has_sessions):
+    """They share a run and a token."""
+    remote.has_sessions = has_sessions
+    first, hold = connect(), remote.hold()
+    slow = first.begin(title='slow')
+    hold.wait_entered()
+    assert text(RemoteClient(first.run, remote).connect().call(title='fast')) == 'result 1'
+    hold.release()
+    assert text(slow.result()) == 'result 2'
+
+
+@both_eras
+def test_call_keeps_its_url_headers_and_parameters(connect, remote, revision):
+    """The gateway opens no session of its own."""
+    client = connect(revision=revision, path='/a%20b/sse?team=1&x=%2F')
+    client.headers.update({'Cookie': 'lb=3', 'X-Workspace': 'w', 'User-Agent': 'agent/1', 'Mcp-Param-Title': 'a'})
+    mark = remote.mark()
+    pending = client.begin(_meta={'test.example/trace': 't'})
+    assert text(pending.result()) == 'result 1'
+    [seen] = remote.seen(since=mark)
+    assert seen.target == client.path and seen.json()['params'] == pending.content['params']
+    expected = {**client.headers, 'MCP-Protocol-Version': revision, 'Host': remote.host}
+    del expected['Accept-Encoding']
+    if revision == MODERN:
+        expected.update({'Mcp-Method': 'tools/call', 'Mcp-Name': 'create_issue'})
+    assert {name: ', '.join(seen.all(name)) for name in expected} == expected
+
+
+@pytest.mark.parametrize('path', ['/other?team=1', '/mcp?team=2'])
+def test_another_url_is_another_server(connect, remote, path):
+    """Its identical call runs."""
+    lose_result(connect(path='/mcp?team=1'))
+    assert text(connect(path=path).call()) == 'result 2'
+
+
+@pytest.mark.parametrize('status, header', [
+    (401, ('WWW-Authenticate', 'Bearer resource_metadata="http://127.0.0.1/metadata"')),
+    (403, ('WWW-Authenticate', 'Bearer error="insufficient_scope", scope="write"')), (403, ('X-Reason', 'plan')),
+    (429, ('Retry-After', '1')), (307, ('Location', '/mcp/')), (308, ('Location', '/mcp/')),
+    *((status, ('X-Reason', 'rejected')) for status in (400, 404, 405, 406, 413, 415))])
+def test_rejection_is_relayed_and_the_retry_runs(connect, remote, status, header):
+    """The client needs the status and the header to sign in, wait or reconnect."""
+    client = connect()
+    remote.on('tools/call', answer(status, [header], b'No session', works=False))
+    response = client.begin().head()
+    assert (response.status, response.headers[header[0]], response.read()) == (status, header[1], b'No session')
+    retry = RemoteClient(client.run, remote, token='new' if status == 401 else 'ann').connect()
+    assert text(retry.call()) == 'result 1' and remote.calls() == 1
+    client.run.end()
+    assert client.run.report == []
+
+
+@pytest.mark.parametrize('fault', [
+    answer(500), answer(504), answer(400), answer(200), drop(), half(200), stream_without_result,
+], ids=['500', '504', '400', 'no-json-rpc', 'drop', 'half', 'stream'])
+def test_failure_is_unknown_and_blocks_the_retry(connect, remote, fault):
+    """Both get a tool result. Other calls go on, and the report names the tool."""
+    client = connect()
+    remote.on('tools/call', fault)
+    assert is_unknown(client.call()) and is_unknown(client.call()) and remote.calls() == 1
+    assert outcome(client.call(title='b')) == 'created'
+    client.run.end()
+    [line] = [each for each in client.run.report if 'may have happened' in each]
+    assert 'create_issue' in line and 'POST /mcp' not in ' '.join(client.run.report)
+
+
+def test_404_without_a_session_is_unknown(connect, remote):
+    """No session can have expired."""
+    client = connect(revision=MODERN)
+    remote.on('tools/call', answer(404))
+    assert is_unknown(client.call()) and is_unknown(client.call()) and remote.calls() == 1
+
+
+def test_waiting_retry_runs_if_the_first_call_is_rejected(connect, remote):
+    """The first session has expired, and the retry has a new one."""
+    hold = Hold()
+    remote.on('tools/call', held(hold, answer(404, body=b'', works=False)))
+    first = connect().begin()
+    hold.wait_entered()
+    first.close()
+    client = connect()
+    retry = client.begin()
+    client.ask('ping').result()
+    hold.release()
+    assert text(retry.result()) == 'result 1' and remote.last('/mcp').get('Mcp-Session-Id') == 'session-2'
+
+
+def test_call_to_a_host_that_is_down_is_not_sent(file_shell, request):
+    """The connection is reset, as for any request. The call is reported, and runs once the host is up."""
+    server = RemoteServer(listening=False)
+    request.addfinalizer(server.stop)
+    first, second = (RemoteClient(file_shell.open('--host', server.host), server, MODERN) for _ in range(2))
+    with pytest.raises(ConnectionError):
+        first.call()
+    first.run.end()
+    [line] = first.run.report
+    assert 'create_issue: was never sent' in line
+    server.listen()
+    assert text(second.call()) == 'result 1' and server.calls() == 1
+
+
+def test_call_in_flight_at_a_crash_is_unknown(shell, remote):
+    """The next gateway blocks its retry."""
+    client = RemoteClient(shell.open('--host', remote.host), remote).connect()
+    client.abandon()
+    client.run.end()
+    shell.stop_gateway(signal.SIGKILL)
+    client = RemoteClient(shell.open('--host', remote.host), remote).connect()
+    assert is_unknown(client.call()) and remote.calls() == 1
+
+
+def test_call_outlives_its_session_and_its_run(connect, remote):
+    """The server would abort the call at the DELETE, so that is sent afterwards."""
+    first = connect()
+    hold = first.abandon()
+    assert first.send(method='DELETE').status == 204
+    first.run.end()
+    retry = connect().begin()
+    assert not remote.received('DELETE')
+    hold.release()
+    assert text(retry.result()) == 'result 1' and remote.calls() == 1
+    [delete] = eventually(lambda: remote.received('DELETE'))
+    assert (delete.get('Mcp-Session-Id'), delete.get('Authorization')) == ('session-1', 'Bearer ann')
+
+
+@pytest.mark.parametrize('has_sessions', [True, False])
+def test_cancellation_that_crosses_the_result_holds_the_retry(connect, remote, has_sessions):
+    """The tool is repeatable, but its client may have dropped the result."""
+    remote.has_sessions = has_sessions
+    client = connect()
+    id = client.begin('update_issue').reply()['id']
+    assert client.send(message(method='notifications/cancelled', params={'requestId': id})).status == 202
+    assert is_held(client.call('update_issue')) and remote.calls() == 1
+
+
+def test_retry_may_have_new_tracing_headers(connect, remote):
+    """A load balancer's cookie changes too."""
+    def trace(digit):
+        client.headers.update({'traceparent': f'00-{digit * 32}-{digit * 16}-01', 'X-Request-Id': digit,
+                               'sentry-trace': digit, 'Cookie': f'AWSALB={digit}'})
+
+    client = connect()
+    trace('1')
+    lose_result(client)
+    trace('2')
+    assert text(client.call()) == 'result 1' and remote.calls() == 1
+
+
+@pytest.mark.parametrize('media_type', [JSON, SSE])
+def test_large_call_is_protected(connect, remote, media_type):
+    """Its arguments and its result both exceed the limits for HTTP writes."""
+    remote.media_type = media_type
+    client, large = connect(), 'x' * (1100 << 10)
+    remote.on('tools/call', returns(result={'content': [{'type': 'text', 'text': large}]}))
+    assert text(client.call(title=large)) == large
+    assert is_held(client.call(title=large)) and remote.calls() == 1
+
+
+@pytest.mark.parametrize('place', ['header', 'meta'])
+def test_idempotency_key_replaces_the_comparison(connect, remote, place):
+    """A new key runs the same call. Another credential never gets the key's result."""
+    def call(client, key, title='a'):
+        if place == 'header':
+            client.headers['Idempotency-Key'] = key
+        return client.call(title=title, _meta={'io.counterfoil/token': key} if place == 'meta' else {})
+
+    ann = connect()
+    results = [call(ann, key) for key in ('k1', 'k1', 'k2')]
+    assert [each['content'][0]['text'] for each in results] == ['result 1', 'result 1', 'result 2']
+    assert call(ann, 'k1', 'changed')['isError'] and remote.calls() == 2
+    assert 'result 1' not in json.dumps(call(connect(token='bob'), 'k1'))
+
+
+def test_observe_sends_the_retry_and_reports_it(connect, remote):
+    """The list gains no confirmation tool."""
+    client = connect('--observe')
+    assert client.tools() == remote.pages[0]
+    lose_result(client)
+    assert text(client.call()) == 'result 2'
+    assert client.run.end().endswith(': 2 writes, 1 would have been stopped')
+    assert any('create_issue' in line and '--observe' in line for line in client.run.report)
+
+
+def test_observe_relays_a_failure(connect, remote):
+    """The client gets the server's own status, and its retry runs."""
+    client = connect('--observe')
+    remote.on('tools/call', answer(503, body=b''))
+    assert client.begin().status == 503 and text(client.call()) == 'result 1'
+
+
+def test_resolved_call_runs_again(connect, remote, file_shell):
+    """An operator found that it did not happen."""
+    client = connect()
+    remote.on('tools/call', drop(works=False))
+    ran = file_shell.run('op', 'resolve', operation(client.call())['id'], '--did-not', '--why', 'checked')
+    assert ran.returncode == 0, ran.stderr
+    assert text(client.call()) == 'result 1' and remote.calls() == 1
+
+
+def test_tool_error_is_relayed_and_its_retry_is_held(connect, remote):
+    """A tool can fail after its effect."""
+    client = connect()
+    remote.on('tools/call', returns(result={'isError': True, 'content': [{'type': 'text', 'text': 'timed out'}]}))
+    assert text(client.call()) == 'timed out'
+    assert is_held(client.call()) and remote.calls() == 1
+
+
+def test_interrupted_stream_is_resumed(connect, remote):
+    """The GET has the client's credential and session."""
+    def finish(exchange):
+        open_stream(exchange)
+        send_chunks(exchange, event(remote.response_to(remote.received('tools/call')[0].json()), 'e2'), b'')
+
+    client = connect()
+    remote.on('tools/call', interrupted_stream)
+    remote.on('GET', finish)
+    assert text(client.call()) == 'result 1'
+    [resumed] = remote.received('GET')
+    assert [resumed.get(name) for name in ('Last-Event-ID', 'Mcp-Session-Id', 'Authorization')] == [
+        'e1', 'session-1', 'Bearer ann']
+    assert is_held(client.call()) and remote.calls() == 1
+
+
+@pytest.mark.parametrize('status', [401, 403, 404, 429])
+def test_rejected_resumption_is_unknown(connect, remote, status):
+    """The server had accepted the call, so this status must not invite a retry."""
+    client = connect()
+    remote.on('tools/call', interrupted_stream)
+    remote.on('GET', *[answer(status, [('WWW-Authenticate', 'Bearer')])] * 100)
+    assert is_unknown(client.call()) and is_unknown(connect().call()) and remote.calls() == 1
+
+
+@both_eras
+@pytest.mark.parametrize('state', ['running', 'completed', 'unknown'])
+@pytest.mark.parametrize('name', ['create_issue', 'update_issue'])
+def test_lost_call_is_held_and_not_quoted_after_a_token_change(connect, remote, name, state, revision):
+    """The new token may be another person's."""
+    client = connect(revision=revision)
+    if state == 'running':
+        client.abandon(name)
+    elif state == 'completed':
+        lose_result(client, name)
+    else:
+        remote.on('tools/call', answer(500, body=b'result 1'))
+        client.call(name)
+    client.headers['Authorization'] = 'Bearer refreshed'
+    result = client.call(name)
+    assert result['isError'] and 'result 1' not in json.dumps(result) and remote.calls() == 1
+
+
+def test_call_that_is_held_after_a_token_change_can_be_confirmed(connect, remote):
+    """It then runs with the new token."""
+    lose_result(connect())
+    client = connect(token='refreshed')
+    assert text(client.confirm(client.call())) == 'result 2'
+    assert [each.get('Authorization') for each in remote.received('tools/call')] == ['Bearer ann', 'Bearer refreshed']
+
+
+@both_eras
+@pytest.mark.parametrize('header', ['Authorization', 'X-Api-Key', 'Cookie'])
+def test_two_accounts_never_see_each_others_result(file_shell, remote, header, revision):
+    """Not by the same call, by its operation id or by confirming the other's held call."""
+    run = file_shell.open('--host', remote.host)
+    ann, bob = (RemoteClient(run, remote, revision) for _ in range(2))
+    for client, secret in ((ann, 'sid=ann'), (bob, 'sid=bob')):
+        del client.headers['Authorization']
+        client.headers[header] = secret
+        client.connect()
+    first = ann.call()
+    assert 'result 1' not in json.dumps(bob.confirm(ann.call())) and remote.calls() == 1
+    assert text(bob.call()) == 'result 2'
+    arguments = {'title': 'a', 'counterfoil_operation': operation(first)['id']}
+    assert 'result 1' not in json.dumps(bob.ask('tools/call', name='create_issue', arguments=arguments).reply())
+
+
+def test_another_tenant_does_not_get_a_lost_result(connect):
+    """The token is the same, and a header selects the tenant."""
+    client = connect()
+    client.headers['X-Workspace'] = 'a'
+    lose_result(client)
+    client.headers['X-Workspace'] = 'b'
+    assert text(client.call()) != 'result 1'
+
+
+@pytest.mark.parametrize('revision, has_sessions', [(LEGACY, True), (LEGACY, False), (MODERN, False)])
+def test_confirmation_tool_runs_a_held_call_once(connect, remote, revision, has_sessions):
+    """The tool is listed, and the server sees only the confirmed call."""
+    remote.has_sessions = has_sessions
+    client = connect(revision=revision)
+    [added] = [each['name'] for each in client.tools() if each not in remote.pages[0]]
+    client.call()
+    refusal = client.call()
+    assert is_held(refusal) and added in text(refusal) and 'result 1' in text(refusal)
+    assert text(client.confirm(refusal)) == 'result 2'
+    client.confirm(refusal)
+    first, second = remote.received('tools/call')
+    assert second.json()['params'] == first.json()['params'] and second.get('Mcp-Name') == first.get('Mcp-Name')
+
+
+@without_key
+@both_eras
+def test_restarted_task_gets_its_results_with_a_new_token(connect, remote, revision, request):
+    """A reworded call is held until the earlier one has been repeated. Another task is not affected."""
+    task = ('--task', request.node.name)
+    first = connect(*task, revision=revision)
+    first.call()
+    first.run.end()
+    second = connect(*task, revision=revision, token='second')
+    assert is_held(second.call(title='reworded'))
+    assert text(second.call()) == 'result 1' and text(second.call(title='next')) == 'result 2'
+    second.run.end()
+    assert any(f'replayed from {first.run.id}' in line for line in second.run.report)
+    assert text(connect('--task', 'another', revision=revision, token='third').call()) == 'result 3'
+
+
+def test_summary_counts_only_write_calls(connect):
+    """One call is lost, replayed and then held."""
+    client = connect()
+    client.tools()
+    client.call('get_issue')
+    lose_result(client)
+    client.call()
+    client.call()
+    assert client.run.end().endswith(': 3 writes, 1 replayed, 1 stopped as a repeat') and client.run.report == []
+
+
+def test_report_lists_a_result_that_no_client_got(connect):
+    """The line names the tool and the operation."""
+    client = connect()
+    lose_result(client)
+    client.run.end()
+    [line] = client.run.report
+    assert 'create_issue' in line and 'op show op_' in line
+
+
+def test_credentials_are_not_stored_or_shown(connect, remote, file_shell):
+    """Some servers take their key in the URL."""
+    client = connect(token='header-s3cret', path='/mcp?api_key=query-s3cret')
+    remote.on('tools/call', drop())
+    shown = file_shell.ask('op', 'show', operation(client.call())['id'])
+    assert '-s3cret' not in json.dumps([shown, client.run.end(), client.run.report])
+    assert not [file for file in file_shell.data.glob('*.*') if file.is_file() and b'-s3cret' in file.read_bytes()]

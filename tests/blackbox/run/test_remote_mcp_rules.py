@@ -1,0 +1,184 @@
+"""Actions, approvals and `undeclared: deny` on a remote MCP server's host under `run`."""
+import gzip
+import json
+import re
+
+import pytest
+import yaml
+
+from harness.gate import ROOT
+from harness.mcp import operation, outcome, text
+from harness.mcp_http import LEGACY, MODERN
+from harness.remote_mcp import RemoteClient, message, returns
+from harness.upstream import drop
+from harness.waiting import eventually
+
+from .test_isolation import approve
+from .test_writes import states
+
+ALWAYS = {'when': 'always'}
+ACTION = {'tool': 'tracker/create_issue', 'fields': {'title': {'type': 'string', 'required': True}}}
+RULES = {'unique': {'actions': {'issues.create': {**ACTION, 'unique': {'by': ['title']}}}},
+         'approval': {'actions': {'issues.create': {**ACTION, 'approval': ALWAYS}}},
+         'deny': {'undeclared': 'deny'}}
+
+
+@pytest.fixture
+def declare(shell, remote):
+    """Returns a client of `remote`, which the configuration calls `tracker`."""
+    def start(rules, *options, revision=LEGACY):
+        file = shell.configure(upstreams={'tracker': {'url': remote.url + '/mcp', 'hosts': [remote.host]}},
+                               mcp_servers={'tracker': {'upstream': 'tracker', 'read': ['get_issue']}}, **rules)
+        return RemoteClient(shell.open(*file, *options), remote, revision).connect()
+    return start
+
+
+def is_refused(pending):
+    if pending.status >= 400:
+        return True
+    [response] = pending.messages()
+    return all('error' in each or each['result'].get('isError')
+               for each in (response if isinstance(response, list) else [response]))
+
+
+def test_business_key_stops_a_reworded_call(declare, remote):
+    """No option turns a tool with an action into a read."""
+    client = declare(RULES['unique'], '--read', 'tool:*', '--read', 'POST /*')
+    first = client.call()
+    second = client.ask('tools/call', name='create_issue', arguments={'title': 'a', 'body': 'more'}).result()
+    assert outcome(second) == 'reused' and first['content'][0] in second['content']
+    assert outcome(client.call(title=5)) == 'command-invalid' and remote.calls() == 1
+
+
+@pytest.mark.parametrize('revision', [LEGACY, MODERN])
+def test_call_runs_once_after_its_approval(declare, shell, remote, revision):
+    """It has the client's credential, because the gateway has none."""
+    client = declare(RULES['approval'], revision=revision)
+    assert [outcome(client.call()) for _ in range(2)] == ['awaiting_approval'] * 2 and remote.calls() == 0
+    [pending] = shell.ask('op', 'list')['operations']
+    assert approve(shell, pending).returncode == 0
+    result = eventually(lambda: operation(retry := client.call())['state'] == 'completed' and retry)
+    assert 'result 1' in text(result)
+    assert [each.get('Authorization') for each in remote.received('tools/call')] == ['Bearer ann']
+
+
+def test_business_key_does_not_show_another_accounts_result(declare, remote):
+    """Both use the same title."""
+    ann = declare(RULES['unique'])
+    ann.call()
+    assert 'result 1' not in json.dumps(RemoteClient(ann.run, remote, token='bob').connect().call())
+
+
+def test_approved_call_is_not_sent_as_another_client(declare, shell, remote):
+    """That client was the last one to use the server."""
+    ann = declare(RULES['approval'])
+    ann.call()
+    RemoteClient(ann.run, remote, token='bob').connect()
+    assert approve(shell, shell.ask('op', 'list')['operations'][0]).returncode == 0
+    eventually(lambda: operation(ann.call())['state'] == 'completed')
+    [seen] = remote.received('tools/call')
+    assert (seen.get('Authorization'), seen.get('Mcp-Session-Id')) == ('Bearer ann', 'session-1')
+
+
+def test_approved_call_runs_after_a_token_refresh(declare, shell, remote):
+    """An approval can take longer than a token lasts."""
+    client = declare(RULES['approval'])
+    client.call()
+    client.headers['Authorization'] = 'Bearer refreshed'
+    client.call('get_issue')
+    assert approve(shell, shell.ask('op', 'list')['operations'][0]).returncode == 0
+    eventually(lambda: remote.calls() == 2)
+    assert remote.received('tools/call')[1].get('Authorization') == 'Bearer refreshed'
+
+
+def test_example_of_the_manual_asks_for_approval(shell, remote):
+    """Only its host is changed."""
+    example = re.search(r'```yaml.*?\n(.*?)```', (ROOT / 'docs/reference/remote-mcp.md').read_text(), re.DOTALL)[1]
+    example = example.replace('https://mcp.example.com', remote.url).replace('mcp.example.com', remote.host)
+    assert 'example' not in example
+    client = RemoteClient(shell.open(*shell.configure(**yaml.safe_load(example))), remote).connect()
+    assert outcome(client.call('create_contact')) == 'awaiting_approval' and remote.calls() == 0
+
+
+@pytest.mark.parametrize('revision', [LEGACY, MODERN])
+def test_probe_recovers_a_lost_result(declare, shell, remote, revision):
+    """It has the client's credential and session."""
+    probe = {'call': 'get_issue', 'with': {'title': '{title}'}, 'found': {'at': '/structuredContent/items/0'},
+             'absent': {'empty': '/structuredContent/items'}, 'settle': '0s', 'every': '100ms'}
+    client = declare({'actions': {'issues.create': {**ACTION, 'probe': probe}}}, revision=revision)
+    found = {'items': [{'id': 'issue 7', 'title': 'a'}]}
+    remote.on('tools/call', drop(), returns(result={'content': [], 'structuredContent': found}))
+    client.call()
+    eventually(lambda: states(shell) == ['completed'])
+    assert 'issue 7' in json.dumps(client.call())
+    write, search = remote.received('tools/call')
+    assert search.json()['params']['name'] == search.get('Mcp-Name', 'get_issue') == 'get_issue'
+    for name in ('Authorization', 'Mcp-Session-Id', 'MCP-Protocol-Version'):
+        assert search.all(name) == write.all(name)
+
+
+def test_key_of_a_call_that_was_stored_as_an_http_write_still_replays(shell, remote):
+    """Release 0.4.0 stored every call that way, as a run does that requires keys."""
+    for mode in ('refuse', 'generate'):
+        file = shell.configure(upstreams={'default': {'url': remote.url, 'without_token': mode}})
+        client = RemoteClient(shell.open(*file, '--host', remote.host), remote, MODERN)
+        client.headers['Idempotency-Key'] = 'k1'
+        assert client.call() == {'content': [{'type': 'text', 'text': 'result 1'}]}
+        client.run.end()
+    assert remote.calls() == 1
+
+
+def test_deny_allows_only_declared_tools(declare, remote):
+    """A name that suggests a read exempts nothing."""
+    client = declare({**RULES['unique'], **RULES['deny']})
+    assert remote.pages[0][0] in client.tools()
+    assert client.call('update_issue')['isError'] and client.call('get_other')['isError']
+    assert [text(client.call(name)) for name in ('create_issue', 'get_issue')] == ['result 1', 'result 2']
+
+
+@pytest.mark.parametrize('rules', RULES)
+def test_call_that_cannot_be_protected_is_refused(declare, remote, rules):
+    """Without rules, these would pass."""
+    client = declare(RULES[rules])
+    assert is_refused(client.send([client.call_message()], {'MCP-Protocol-Version': '2025-03-26'}))
+    assert is_refused(RemoteClient(client.run, remote, '2099-01-01').begin())
+    assert is_refused(client.begin(task={'ttl': 1000}))
+    assert is_refused(client.ask('future/call', name='create_issue'))
+    assert remote.calls() == 0 and not remote.received('future/call')
+
+
+@pytest.mark.parametrize('rules', ['approval', 'deny'])
+def test_other_forms_of_a_call_do_not_escape_a_rule(declare, remote, rules):
+    """The server would execute each of them."""
+    client = declare(RULES[rules])
+    call = client.call_message()
+    body = json.dumps(call)
+    forms = {
+        'gzip': (gzip.compress(body.encode()), {'Content-Encoding': 'gzip'}),
+        'media type': (body, {'Content-Type': 'text/plain'}),
+        'headers of a read': (body, {'Mcp-Method': 'tools/list', 'Mcp-Name': 'get_issue'}),
+        'two methods': ('{"method": "ping", ' + body[1:], {}),
+        'two names': (body.replace('"name"', '"name": "get_issue", "name"'), {}),
+        'escapes': (body.replace('tools/call', r'tools\/c\u0061ll'), {}),
+        'byte order mark': (body.encode('utf-8-sig'), {}),
+        'no id': (message(method='tools/call', params=call['params']), {}),
+        'no version': (body.replace('"jsonrpc": "2.0", ', ''), {})}
+    for name, (content, headers) in forms.items():
+        client.send(content, headers).head().read()
+        assert remote.calls() == 0, name
+    for path in ('/mcp', '/mcp/', '/mcp?a=1', '/MCP', '/%6dcp', '/messages?sessionId=1'):
+        RemoteClient(client.run, remote, path=path).begin().head().read()
+        assert remote.calls() == 0, path
+
+
+@pytest.mark.parametrize('rules, status', [
+    ({'actions': {'pay': {'route': 'POST /pay', 'approval': ALWAYS, 'client_mode': 'native'}}}, 202),
+    ({'actions': {'other': {'route': 'POST /other'}}, 'undeclared': 'deny'}, 403)], ids=['approval', 'deny'])
+def test_http_write_does_not_escape_a_rule_by_looking_like_mcp(shell, plain, rules, status):
+    """The API would ignore the extra fields and headers."""
+    run = shell.open(*shell.configure(upstreams={'default': {'url': plain.url}}, **rules), '--host', '127.0.0.1')
+    for method in ('initialize', 'ping', 'tools/call'):
+        body = message(id=1, method=method, params={'name': 'get_issue', 'protocolVersion': LEGACY}, amount=5)
+        assert run.curl('-H', f'MCP-Protocol-Version: {LEGACY}', '-H', 'Authorization: Bearer ann',
+                        '--json', json.dumps(body), plain.url + '/pay')[0] == status
+    assert not plain.seen()
