@@ -1,13 +1,15 @@
-"""Measures `counterfoil run`: start-up, its hooks, a keep-alive write, a tunnel and memory. Use `make bench-run`.
+"""Measures `counterfoil run`: start-up, its hooks, a write, an MCP call, a tunnel and memory. Use `make bench-run`.
 
 The upstream is nginx over HTTPS. Writes are compared with a direct connection and with nginx as a TLS proxy, which
 records nothing, in alternating rounds. The gateway has its default settings, and the upstream's log counts the effects.
+A remote MCP call is compared with a plain write that gets the same response.
 """
 import argparse
 import base64
 import contextlib
 import http.client
 import itertools
+import json
 import os
 import pathlib
 import shutil
@@ -19,7 +21,7 @@ import subprocess
 import tempfile
 import time
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 ROUNDS, WRITES, STARTS, DOWNLOAD_BYTES, WAIT_S = 5, 400, 7, 512 * 2**20, 60
@@ -30,6 +32,15 @@ HOOKS = {
     'python3': ('PYTHONPATH', '-c', 'pass', 'import ssl, urllib.request'),
 }
 NUMBERS = itertools.count()
+HEADERS = {'Content-Type': 'application/json', 'Authorization': 'Bearer bench'}
+MCP_HEADERS = {**HEADERS, 'Accept': 'application/json, text/event-stream', 'MCP-Protocol-Version': '2025-11-25'}
+CALL_EXTRA_MAX_MS = 1
+# For each kind of request: its path and headers.
+CALLS = {
+    'plain write': ('/tracker/issues', HEADERS),
+    'MCP call, JSON': ('/tracker/json', MCP_HEADERS),
+    'MCP call, SSE and session': ('/tracker/sse', {**MCP_HEADERS, 'Mcp-Session-Id': 'bench'}),
+}
 NGINX = """
 daemon off;
 pid nginx.pid;
@@ -40,6 +51,7 @@ http {{
   uwsgi_temp_path uwsgi; scgi_temp_path scgi;
   ssl_certificate cert.pem; ssl_certificate_key key.pem; ssl_protocols TLSv1.3;
   access_log off;
+  map $request_body $call_id {{ '~"id": ?([^,}}]+)' $1; }}
   keepalive_requests 1000000;
   log_format bare $request_uri;
   upstream api {{ server 127.0.0.1:{proxied}; keepalive 4; keepalive_requests 1000000; }}
@@ -47,6 +59,15 @@ http {{
     listen 127.0.0.1:{api} ssl;
     root .;
     location /issues {{ access_log effects.log bare; default_type application/json; return 201 '{{"id":1}}'; }}
+    # nginx reads a body only to proxy it, so echoing the JSON-RPC id takes a second hop.
+    location /tracker/ {{
+      access_log calls.log bare;
+      proxy_pass https://api/reply/; proxy_http_version 1.1; proxy_set_header Connection "";
+      proxy_ssl_protocols TLSv1.3; proxy_set_header Call-Id $call_id;
+    }}
+    set $reply '{{"jsonrpc":"2.0","id":$http_call_id,"result":{{"content":[{{"type":"text","text":"Created"}}]}}}}';
+    location /reply/ {{ default_type application/json; return 200 $reply; }}
+    location /reply/sse {{ default_type text/event-stream; return 200 'data: $reply\\n\\n'; }}
   }}
   server {{
     listen 127.0.0.1:{peer} ssl;
@@ -78,6 +99,15 @@ def process_ms(argv: list[str], env: dict[str, str]) -> float:
     began = time.perf_counter()
     subprocess.run(argv, env=env, check=True, capture_output=True)
     return (time.perf_counter() - began) * 1000
+
+
+def print_latencies(title: str, samples: dict[str, list[float]]) -> None:
+    """Each median is also compared with the first."""
+    baseline = statistics.median(next(iter(samples.values())))
+    for name, times in samples.items():
+        median = statistics.median(times)
+        print(f'{title}, {name}: median {median:.2f} ms ({median - baseline:+.2f}), '
+              f'p99 {statistics.quantiles(times, n=100)[98]:.2f} ms')
 
 
 class Bench:
@@ -155,8 +185,7 @@ class Bench:
         with contextlib.closing(self.connect(port, env)) as connection:
             for _ in range(WRITES + 1):
                 body, began = b'{"title":"issue %d"}' % next(NUMBERS), time.perf_counter()
-                connection.request('POST', '/issues', body, {'Content-Type': 'application/json',
-                                                             'Authorization': 'Bearer bench'})
+                connection.request('POST', '/issues', body, HEADERS)
                 response = connection.getresponse()
                 assert (response.status, response.read()) == (201, b'{"id":1}')
                 times.append((time.perf_counter() - began) * 1000)
@@ -169,11 +198,32 @@ class Bench:
             samples[name] += self.write_ms(*routes[name])
         time.sleep(0.2)  # nginx logs a request after its response
         assert len((self.folder / 'effects.log').read_text().splitlines()) == next(NUMBERS)
-        for name, times in samples.items():
-            median = statistics.median(times)
-            print(f'keep-alive write, {name}: median {median:.2f} ms '
-                  f'({median - statistics.median(samples["direct"]):+.2f}), '
-                  f'p99 {statistics.quantiles(times, n=100)[98]:.2f} ms')
+        print_latencies('keep-alive write', samples)
+
+    def call_ms(self, path: str, headers: dict[str, str], env: dict[str, str]) -> list[float]:
+        """Each MCP result must name its operation, which shows that the call was protected."""
+        times, is_mcp = [], 'MCP-Protocol-Version' in headers
+        envelope = {'jsonrpc': '2.0', 'method': 'tools/call'} if is_mcp else {}
+        with contextlib.closing(self.connect(self.api, env)) as connection:
+            for number in itertools.islice(NUMBERS, WRITES + 1):
+                params = {'name': 'create_issue', 'arguments': {'title': f'issue {number}'}}
+                body, began = json.dumps({**envelope, 'id': number, 'params': params}).encode(), time.perf_counter()
+                connection.request('POST', path, body, headers)
+                reply = connection.getresponse().read()
+                times.append((time.perf_counter() - began) * 1000)
+                assert b'"Created"' in reply and (b'"outcome":"created"' in reply) == is_mcp, reply
+        return times[1:]
+
+    def report_calls(self, env: dict[str, str]) -> None:
+        samples: dict[str, list[float]] = {name: [] for name in CALLS}
+        for _, name in itertools.product(range(ROUNDS), CALLS):
+            samples[name] += self.call_ms(*CALLS[name], env)
+        time.sleep(0.2)  # nginx logs a request after its response
+        assert len((self.folder / 'calls.log').read_text().splitlines()) == ROUNDS * len(CALLS) * (WRITES + 1)
+        print_latencies('under run', samples)
+        plain, *calls = (statistics.median(times) for times in samples.values())
+        print(f'target of at most {CALL_EXTRA_MAX_MS} ms more for a call:',
+              'met' if max(calls) - plain <= CALL_EXTRA_MAX_MS else 'missed')
 
     def download_rate(self, env: dict[str, str]) -> float:
         """127.0.0.1 is not the intercepted name, so a run tunnels it."""
@@ -188,15 +238,14 @@ class Bench:
         direct, tunnelled = (statistics.median(rates) for rates in zip(*rounds))
         print(f'download: direct {direct:.0f} MiB/s, tunnelled {tunnelled:.0f} MiB/s ({tunnelled / direct:.0%})')
 
-    def report_run(self) -> None:
+    def report_run(self, *reports: Callable[[dict[str, str]], None]) -> None:
         with subprocess.Popen(self.argv('data', 'sh', '-c', 'env; echo; cat'), env=self.env, text=True,
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE) as run:
             assert run.stdout
             env = dict(line.rstrip('\n').split('=', 1) for line in itertools.takewhile(str.strip, run.stdout))
             try:
-                self.report_hooks(env)
-                self.report_writes(env)
-                self.report_tunnel(env)
+                for report in reports:
+                    report(env)
                 print(f'peak memory: gateway {memory_mib(self.gateway("data")):.0f} MiB, '
                       f'run {run_memory_mib(run.pid):.0f} MiB', flush=True)
             finally:
@@ -207,12 +256,16 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('--binary', type=pathlib.Path, default=ROOT / 'build/counterfoil')
     parser.add_argument('--directory', help='where the data directories go; it should be on a real disk')
+    parser.add_argument('--calls', action='store_true', help='measure only the remote MCP calls')
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix='counterfoil-bench-', dir=options.directory) as folder:
         bench = Bench(options.binary.resolve(), pathlib.Path(folder).resolve())
         with bench.nginx():
-            bench.report_start()
-            bench.report_run()
+            if options.calls:
+                bench.report_run(bench.report_calls)
+            else:
+                bench.report_start()
+                bench.report_run(bench.report_hooks, bench.report_writes, bench.report_calls, bench.report_tunnel)
 
 
 if __name__ == '__main__':
