@@ -119,6 +119,14 @@ void client_disconnect(struct client *client)
 	client->connection = NULL;
 }
 
+void client_change_token(struct client *client)
+{
+	trace(client->name, "has a new token");
+	count("client: changes its token");
+	client->token++;
+	note_incident(client->write, TOKEN_CHANGED);
+}
+
 static void restart_task(void *argument)
 {
 	struct client *client = argument;
@@ -133,6 +141,7 @@ static void restart_task(void *argument)
 	event_cancel(send_attempt, client);
 	operator_dismiss(client);
 	client_disconnect(client);
+	remote_end(client);
 	run_end(client);
 	client->run++;
 	client->run_began = now();
@@ -259,7 +268,7 @@ void client_finish_step(struct client *client, struct effect *effect)
 
 static bool confirm(struct client *client)
 {
-	if (!client->kind->confirm || client->connection->has_eof)
+	if (!client->kind->confirm || (client->connection && client->connection->has_eof))
 		return false;
 	/* To repeat the operation that has its own key is to ask for a write under another key. */
 	client->repeats_own_key = str_contains(client->reply.text, client_key(client));

@@ -73,14 +73,11 @@ void history_inject(struct client *client)
 
 	client->write->faults = client->attempt;
 	world.unreachable_for = option[UNREACHABLE] ? client->write : NULL;
+	world.fails_handshake = option[FAIL_HANDSHAKE];
 	if (option[TIMEOUT])
 		event_after(option[TIMEOUT] * MS, client_leave, client);
-	if (option[NEW_TOKEN] && !client->kind->calls_tools) {
-		trace(client->name, "has a new token");
-		count("client: changes its token");
-		client->token++;
-		note_incident(client->write, TOKEN_CHANGED);
-	}
+	if (option[NEW_TOKEN] && client->kind != &mcp_client)
+		client_change_token(client);
 	if (!world.has_gateway)
 		return;
 	if (option[CRASH])

@@ -53,26 +53,35 @@ static void on_response(void *argument)
 	}
 }
 
-static void open_connection(struct client *client)
+struct socket *http_connect(struct client *client, event_fn *on_ready)
 {
-	client->connection = socket_pair(on_response, client);
+	struct socket *socket = socket_pair(on_ready, client);
+
 	if (!world.has_gateway)
-		upstream_accept(client->connection->peer);
-	else if (client->kind == &run_client)
-		run_hand_over(client, client->connection->peer);
+		upstream_accept(socket->peer);
+	else if (world.is_gateway_down)
+		socket_close(socket->peer);
+	else if (client->kind->is_intercepted)
+		run_hand_over(client, socket->peer);
 	else
-		gateway_accept(client->connection->peer);
+		gateway_accept(socket->peer);
+	return socket;
+}
+
+struct str http_head(const struct client *client, const char *method, const char *path,
+		     const char *headers)
+{
+	return text_of("%s /%s HTTP/1.1\r\nHost: " UPSTREAM_HOST "\r\n"
+		       "Authorization: Bearer account-%d-token-%d\r\n%s\r\n",
+		       method, path, client->account, client->token, headers);
 }
 
 static void send_head(struct client *client, const char *method, const char *path,
 		      const char *headers)
 {
 	if (!client->connection)
-		open_connection(client);
-	socket_write(client->connection,
-		     text_of("%s /%s HTTP/1.1\r\nHost: " UPSTREAM_HOST "\r\n"
-			     "Authorization: Bearer account-%d-token-%d\r\n%s\r\n",
-			     method, path, client->account, client->token, headers));
+		client->connection = http_connect(client, on_response);
+	socket_write(client->connection, http_head(client, method, path, headers));
 }
 
 static void finish_upload(void *argument)
@@ -87,7 +96,7 @@ static void finish_upload(void *argument)
 	world.pending--;
 }
 
-static void send_body(struct client *client, struct str body)
+void http_send_body(struct client *client, struct str body)
 {
 	struct upload *upload = scratch(sizeof(*upload));
 
@@ -115,7 +124,7 @@ static void send_request(struct client *client)
 				     key.len ? text_of("Idempotency-Key: %s\r\n", key.at).at : "");
 
 	send_head(client, write->route->method, write->route->name, headers.at);
-	send_body(client, body);
+	http_send_body(client, body);
 }
 
 static void query(struct client *client)
@@ -134,6 +143,7 @@ const struct client_kind http_client = {
 const struct client_kind run_client = {
 	.name = "run",
 	.has_tasks = true,
+	.is_intercepted = true,
 	.send = send_request,
 	.leave = client_disconnect,
 	.query = query,

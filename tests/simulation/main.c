@@ -28,6 +28,7 @@ static const char usage[] =
 	"  --seconds N     run seeds for N seconds\n"
 	"  --jobs N        use N processes\n"
 	"  --script FILE   run this script; the seed then decides only the schedule\n"
+	"  --clients KIND  run only the seeds with such clients: http, run, mcp or remote\n"
 	"  --postgres URL  use this database, and DELETE its schema 'counterfoil'\n"
 	"  --keep-going    list every failing seed, without its history\n"
 	"  --bytes         also print every message and the gateway's log";
@@ -35,6 +36,7 @@ static const char usage[] =
 static struct {
 	uint64_t seed, count, seconds, jobs;
 	const char *script, *postgres;
+	const struct client_kind *clients;
 	bool keeps_going, prints_bytes, is_single;
 } options = {.seed = 1, .jobs = 1};
 
@@ -70,6 +72,15 @@ static uint64_t number_of(char **argument, uint64_t min, uint64_t max)
 	return number;
 }
 
+static const struct client_kind *kind_of(char **argument)
+{
+	const struct client_kind *kind = client_kind_named(str_from(value_of(argument)));
+
+	if (!kind)
+		die("'%s' is no kind of client\n%s", argument[1], usage);
+	return kind;
+}
+
 static void read_options(char **argument)
 {
 	for (; *argument; argument++) {
@@ -83,6 +94,8 @@ static void read_options(char **argument)
 			options.jobs = number_of(argument++, 1, JOBS_MAX);
 		else if (strcmp(*argument, "--script") == 0)
 			options.script = value_of(argument++);
+		else if (strcmp(*argument, "--clients") == 0)
+			options.clients = kind_of(argument++);
 		else if (strcmp(*argument, "--postgres") == 0)
 			options.postgres = value_of(argument++);
 		else if (strcmp(*argument, "--keep-going") == 0)
@@ -115,6 +128,8 @@ static void run_seed(struct job *job)
 	alarm(HANG_S);
 	if (!options.script)
 		script_generate(job->seed, &script);
+	if (options.clients && script.lines->kind != options.clients)
+		return;
 	violation = options.is_single
 			    ? print_history("The script", job->seed, &job->counters)
 			    : history_run(&script, job->seed, PRINT_NOTHING, &job->counters);

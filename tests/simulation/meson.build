@@ -12,7 +12,8 @@ simulated_symbols = [
 simulate = executable('simulate',
   files(
     'client.c', 'history.c', 'http_client.c', 'main.c', 'mcp_client.c', 'messages.c', 'operator.c',
-    'properties.c', 'routes.c', 'run.c', 'script.c', 'upstream.c',
+    'properties.c', 'remote_client.c', 'routes.c', 'run.c', 'script.c', 'tool_calls.c',
+    'tool_server.c', 'upstream.c',
     'machine/database.c', 'machine/events.c', 'machine/gateway.c', 'machine/libuv.c',
     'machine/resources.c', 'machine/settings.c', 'machine/sockets.c', 'machine/store.c',
     'machine/syscalls.c', 'machine/trace.c', 'machine/traps.c'),

@@ -1,6 +1,9 @@
 /* Reads the well-formed HTTP and JSON-RPC messages that the simulated parties receive. */
 #include "world.h"
 
+#include <stdlib.h>
+#include <sys/param.h>
+
 struct str http_take(struct socket *socket)
 {
 	struct str input = socket->input;
@@ -21,7 +24,18 @@ struct str http_header(struct str message, const char *name)
 
 struct str http_body(struct str message)
 {
-	return str_after(message, STR("\r\n\r\n"));
+	struct str rest = str_after(message, STR("\r\n\r\n")), body = STR("");
+
+	if (!http_header(message, "Transfer-Encoding").len)
+		return rest;
+	while (str_contains(rest, STR("\r\n"))) {
+		size_t size = strtoul(rest.at, NULL, 16);
+
+		rest = str_after(rest, STR("\r\n"));
+		body = text_of("%s%.*s", body.at, (int)MIN(size, rest.len), rest.at);
+		rest = str_from_index(rest, size + 2);
+	}
+	return body;
 }
 
 int http_status(struct str response)

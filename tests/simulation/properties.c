@@ -80,7 +80,8 @@ static const char *limit_of(const struct write *write, enum incident incident)
 	case RESULT_DISCARDED:
 		return write->route->kind != GUARDED || client->run ? discarded : NULL;
 	case REQUEST_UNREAD:
-		return write->route->kind != GUARDED && write->route->method ? overtaken : NULL;
+		return write->route->kind != GUARDED && client->kind != &mcp_client ? overtaken
+										    : NULL;
 	case CLIENT_LEFT:
 		return is_idempotent && (leaves_at_once(client) || write->uploads) ? rerun_unclear
 										   : NULL;
@@ -142,7 +143,7 @@ static bool has_equal_lost_write(const struct write *write, int64_t since)
 	for (const struct write *other = world.writes; other < world.writes + world.write_count;
 	     other++) {
 		if (other != write && other->route == write->route && other->item == write->item &&
-		    other->client->kind == &run_client &&
+		    other->client->kind->is_intercepted &&
 		    (other->left || other->has_lost_outcome) && other->answered > since)
 			return true;
 	}
@@ -160,7 +161,8 @@ static const char *excuse_by_token(const struct effect *effect)
 	if (write->permit_shared > earlier && (write->permit_for->arrived < write->permit_shared ||
 					       write->permit_for->arrived > effect->arrived))
 		return shared_permit; /* it was still unused */
-	if (!write->route->method || write->token_changed <= MIN(earlier, effect->requested))
+	if (write->client->kind == &mcp_client ||
+	    write->token_changed <= MIN(earlier, effect->requested))
 		return NULL;
 	for (int i = 0; i < EXCUSES_MAX && !write->client->has_task; i++) {
 		if (write->closed_at_once[i] == late->requested &&
@@ -305,6 +307,17 @@ static bool is_refused_as_repeat(const struct client *client, const struct reply
 		return !client->kind->calls_tools; /* a slow tool call is reported as running */
 	return str_equal(reply->problem, STR("possible-repeat")) ||
 	       str_ends_with(reply->problem, STR("-changed"));
+}
+
+/* A server would send its notifications and results to the session's owner. */
+void check_session(const struct work *work)
+{
+	const struct client *client = work->write->client;
+
+	if (world.script->lines->option[SESSIONS] && !is_modern(client) &&
+	    !str_starts_with(http_header(work->request, "Mcp-Session-Id"),
+			     text_of("session-of-%d-", client->account)))
+		violate(other_account, text_of("%s has left its session", work->write->name));
 }
 
 void check_reply(const struct client *client, const struct reply *reply)

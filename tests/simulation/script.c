@@ -7,19 +7,24 @@
 enum { STEPS_MAX = 3, FAULTY_ATTEMPTS_MAX = 3, CHOICES = 4, VALUE_MAX = 1000000 };
 
 static const char *const level_names[] = {NULL, "client", "step", "attempt"};
-static const struct client_kind *const client_kinds[] = {&http_client, &run_client, &mcp_client};
+static const struct client_kind *const client_kinds[] = {&http_client, &run_client, &mcp_client,
+							 &remote_client};
 
 static const struct {
 	const char *name;
 	enum level level;
 	int percent;	      /* of the lines, in a script that uses the option at all */
 	int choices[CHOICES]; /* upper bounds of its value; none: it is a flag */
+	const struct client_kind *only_for; /* or NULL */
 } options[OPTION_COUNT] = {
 	[SAME_ACCOUNT] = {"same_account", LEVEL_CLIENT, 60},
 	[TASK] = {"task", LEVEL_CLIENT, 90},
 	[KEEP_ALIVE] = {"keep_alive", LEVEL_CLIENT, 70},
 	[LATE_RECEIPTS] = {"late_receipts", LEVEL_CLIENT, 50, {2, 2, 3, 6}},
 	[PATIENT] = {"patient", LEVEL_CLIENT, 30},
+	[MODERN] = {"modern", LEVEL_CLIENT, 50, .only_for = &remote_client},
+	[SESSIONS] = {"sessions", LEVEL_CLIENT, 100, .only_for = &remote_client},
+	[STREAMS] = {"streams", LEVEL_CLIENT, 100, .only_for = &remote_client},
 	[ITEM] = {"item", LEVEL_STEP, 50, {1, 1, 1, 2}},
 	[KEY] = {"key", LEVEL_STEP, 40},
 	[PAUSE] = {"pause", LEVEL_STEP, 30, {2, 10, 100, 500}},
@@ -28,6 +33,7 @@ static const struct {
 	[TIMEOUT] = {"timeout", LEVEL_ATTEMPT, 70, {4, 100, 100, 200}},
 	[DISCARD] = {"discard", LEVEL_ATTEMPT, 10},
 	[DISCONNECT] = {"disconnect", LEVEL_ATTEMPT, 40},
+	[ALSO_CLOSE] = {"also_close", LEVEL_ATTEMPT, 60, .only_for = &remote_client},
 	[SLOW_UPLOAD] = {"slow_upload", LEVEL_ATTEMPT, 25, {10, 200, 500, 800}},
 	[BACKOFF] = {"backoff", LEVEL_ATTEMPT, 50, {3, 50, 300, 600}},
 	[NEW_TOKEN] = {"new_token", LEVEL_ATTEMPT, 10},
@@ -38,6 +44,10 @@ static const struct {
 	[LOSE_RESPONSE] = {"lose_response", LEVEL_ATTEMPT, 10},
 	[FAIL_BEFORE] = {"fail_before", LEVEL_ATTEMPT, 5},
 	[FAIL_AFTER] = {"fail_after", LEVEL_ATTEMPT, 5},
+	[HTTP_ERROR] = {"http_error", LEVEL_ATTEMPT, 90, .only_for = &remote_client},
+	[EXPIRED_TOKEN] = {"expired_token", LEVEL_ATTEMPT, 10, .only_for = &remote_client},
+	[EXPIRED_SESSION] = {"expired_session", LEVEL_ATTEMPT, 15, .only_for = &remote_client},
+	[FAIL_HANDSHAKE] = {"fail_handshake", LEVEL_ATTEMPT, 10, .only_for = &remote_client},
 	[CRASH] = {"crash", LEVEL_ATTEMPT, 10, {15, 40, 80, 3000}},
 	[CLOCK_FORWARD] = {"clock_forward", LEVEL_ATTEMPT, 4, {500, 5000, 900000, 900000}},
 	[CLOCK_BACK] = {"clock_back", LEVEL_ATTEMPT, 3, {50, 500, 2000, 5000}},
@@ -105,6 +115,7 @@ void script_generate(uint64_t seed, struct script *out)
 	memset(out, 0, sizeof(*out));
 	for (int i = 0; i < OPTION_COUNT; i++)
 		generator.uses[i] =
+			(!options[i].only_for || options[i].only_for == kind) &&
 			random_below(state, options[i].level == LEVEL_ATTEMPT ? rarity : 2) == 0;
 	for (int i = 0; i < COUNT_OF(always_used); i++)
 		generator.uses[always_used[i]] = true;
@@ -118,6 +129,15 @@ void script_generate(uint64_t seed, struct script *out)
 	}
 }
 
+const struct client_kind *client_kind_named(struct str name)
+{
+	for (int i = 0; i < COUNT_OF(client_kinds); i++) {
+		if (str_equal(name, str_from(client_kinds[i]->name)))
+			return client_kinds[i];
+	}
+	return NULL;
+}
+
 static bool read_word(struct str word, struct line *line)
 {
 	struct str name = str_of(word.at, str_find(word, '='));
@@ -129,11 +149,9 @@ static bool read_word(struct str word, struct line *line)
 			return true;
 		}
 	}
-	for (int i = 0; line->level == LEVEL_CLIENT && i < COUNT_OF(client_kinds); i++) {
-		if (str_equal(word, str_from(client_kinds[i]->name))) {
-			line->kind = client_kinds[i];
-			return true;
-		}
+	if (line->level == LEVEL_CLIENT && client_kind_named(word)) {
+		line->kind = client_kind_named(word);
+		return true;
 	}
 	if (line->level == LEVEL_STEP && !line->route) {
 		line->route = route_named(word);

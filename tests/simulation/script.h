@@ -25,6 +25,9 @@ enum option {
 	KEEP_ALIVE,
 	LATE_RECEIPTS, /* of the first client: every receipt of the history waits for a lock */
 	PATIENT,       /* it waits as long as advised, and not just a part of that */
+	MODERN,	       /* a remote client uses revision 2026-07-28, without handshake or session */
+	SESSIONS,      /* of the first client: the remote server has sessions */
+	STREAMS,       /* likewise: it responds with SSE */
 
 	/* of a step */
 	ITEM,	 /* the content of the request */
@@ -36,7 +39,8 @@ enum option {
 	/* of an attempt: the client */
 	TIMEOUT,
 	DISCARD,     /* it leaves when the response arrives, without reading it */
-	DISCONNECT,  /* an MCP host leaves by ending the session, not by cancelling */
+	DISCONNECT,  /* an MCP client leaves by closing its connection, not by cancelling */
+	ALSO_CLOSE,  /* a remote client does both */
 	SLOW_UPLOAD, /* the body trails the headers */
 	BACKOFF,     /* before the next attempt */
 	NEW_TOKEN,   /* from this attempt on */
@@ -48,6 +52,11 @@ enum option {
 	LOSE_RESPONSE,
 	FAIL_BEFORE, /* with an error that leaves the outcome open */
 	FAIL_AFTER,
+	/* a remote MCP server */
+	HTTP_ERROR, /* it fails with 502 or by ending its stream, and not with a tool's error */
+	EXPIRED_TOKEN,
+	EXPIRED_SESSION,
+	FAIL_HANDSHAKE,
 	/* the gateway */
 	CRASH,	       /* this long after the request, in tenths of a millisecond */
 	CLOCK_FORWARD, /* the wall clock */
@@ -72,6 +81,7 @@ void script_generate(uint64_t seed, struct script *out);
 /* Exits if the file is invalid. */
 void script_read(const char *path, struct script *out);
 void script_print(const struct script *script);
+const struct client_kind *client_kind_named(struct str name); /* or NULL */
 /* The line after this one and those that belong to it. */
 const struct line *line_skip(const struct line *line);
 

@@ -36,7 +36,8 @@ class Simulation(unittest.TestCase):
     def test_seeds_keep_the_properties_and_reach_every_part(self):
         summary = self.assert_passes('--count', 300)
         for part in ('replayed', 'possible-repeat', 'fault: crash', 'probe: found', 'resolves',
-                     'allows a repeat', 'confirms a repeat', 'restarts its task', 'its token'):
+                     'allows a repeat', 'confirms a repeat', 'restarts its task', 'its token',
+                     'remote: status'):
             self.assertIn(part, summary)
 
     def test_seed_prints_the_same_history_twice(self):
@@ -57,6 +58,7 @@ class Simulation(unittest.TestCase):
         for arguments, message in [(['--seed', 'x'], 'needs a number'),
                                    (['--seconds', '0'], 'needs a number'),
                                    (['--count'], 'needs a value'),
+                                   (['--clients', 'ftp'], 'no kind of client'),
                                    (['--fast'], 'unknown option'),
                                    (['--script', __file__], 'is not valid here')]:
             result = simulate(*arguments)

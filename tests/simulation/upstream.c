@@ -1,18 +1,10 @@
 /*
- * The upstream, as an HTTP API and as an MCP server. It records each execution as an effect with an
- * ID of its own, so a response shows which execution it came from.
+ * The upstream behind the HTTP API and tool_server.c. It records each execution as an effect with
+ * an ID of its own, so a response shows which execution it came from.
  *
  * A write executes halfway through its latency, even if its sender has gone.
  */
 #include "world.h"
-
-struct work {
-	struct socket *socket;
-	struct write *write;
-	const int *fault;
-	struct str request, key, call_id;
-	struct effect *effect;
-};
 
 struct effect *effect_next_in(struct str *text)
 {
@@ -38,18 +30,29 @@ static const char *effect_json(const struct effect *effect)
 		.at;
 }
 
-static void send_http(struct socket *socket, int status, const char *body)
+void upstream_send(struct socket *socket, int status, const char *headers, const char *body)
 {
 	socket_write(socket, text_of("HTTP/1.1 %d Simulated\r\nContent-Type: "
-				     "application/json\r\nContent-Length: %zu\r\n\r\n%s",
-				     status, strlen(body), body));
+				     "application/json\r\nContent-Length: %zu\r\n%s\r\n%s",
+				     status, strlen(body), headers, body));
 }
 
-static void send_result(struct socket *socket, struct str id, const char *result)
+int upstream_refusal(const struct work *work)
 {
-	if (socket->holders)
-		socket_write(socket, text_of("{\"jsonrpc\":\"2.0\",\"id\":%.*s,\"result\":%s}\n",
-					     STR_ARG(id), result));
+	if (work->fault[EXPIRED_TOKEN] && work->write->client->kind == &remote_client)
+		return 401;
+	if (work->fault[EXPIRED_SESSION] && http_header(work->request, "Mcp-Session-Id").len)
+		return 404;
+	return work->fault[RATE_LIMIT] ? 429 : 0;
+}
+
+static void respond_as_api(const struct work *work, bool is_error)
+{
+	if (is_error)
+		upstream_send(work->socket, work->fault[RATE_LIMIT] ? 429 : 500, "", "{}");
+	else
+		upstream_send(work->socket, work->write->route->kind >= REPEATABLE ? 201 : 200, "",
+			      effect_json(work->effect));
 }
 
 static void respond(void *argument)
@@ -67,22 +70,12 @@ static void respond(void *argument)
 	      : is_error ? "returns an error for"
 			 : "responds to",
 	      write->name);
-	if (is_lost && work->call_id.len && write->client->write != write) /* on the same pipe */
-		note_incident(write->client->write, OUTCOME_LOST);
+	if (is_lost && write->client->kind == &mcp_client && write->client->write != write)
+		note_incident(write->client->write, OUTCOME_LOST); /* on the same pipe */
 	if (is_lost)
 		socket_close(work->socket);
-	else if (work->call_id.len && is_error)
-		send_result(work->socket, work->call_id, "{\"isError\":true,\"content\":[]}");
-	else if (work->call_id.len)
-		send_result(work->socket, work->call_id,
-			    text_of("{\"content\":[{\"type\":\"text\",\"text\":\"effect-%d\"}]}",
-				    work->effect->id)
-				    .at);
-	else if (is_error)
-		send_http(work->socket, work->fault[RATE_LIMIT] ? 429 : 500, "{}");
 	else
-		send_http(work->socket, write->route->kind >= REPEATABLE ? 201 : 200,
-			  effect_json(work->effect));
+		work->respond(work, is_error);
 }
 
 static struct effect *add_effect(const struct work *work)
@@ -115,7 +108,7 @@ static void execute(void *argument)
 	const int *fault = work->fault;
 
 	event_after(fault[LATENCY] * MS / 2, respond, work);
-	if (fault[LOSE_REQUEST] || fault[FAIL_BEFORE] || fault[RATE_LIMIT]) {
+	if (fault[LOSE_REQUEST] || fault[FAIL_BEFORE] || upstream_refusal(work)) {
 		work->write->rejected++;
 		return;
 	}
@@ -125,7 +118,8 @@ static void execute(void *argument)
 		work->effect = add_effect(work);
 }
 
-static struct work *begin(struct socket *socket, int account, struct str route, struct str request)
+struct work *upstream_begin(struct socket *socket, int account, struct str route,
+			    struct str request)
 {
 	static const struct line no_faults;
 	struct work *work = scratch(sizeof(*work));
@@ -137,7 +131,7 @@ static struct work *begin(struct socket *socket, int account, struct str route, 
 		require(write < world.writes + world.write_count);
 	}
 	*work = (struct work){socket, write, (write->faults ? write->faults : &no_faults)->option,
-			      request};
+			      request, .respond = respond_as_api};
 	if (work->fault[FAIL_AFTER])
 		note_incident(write, ERROR_AFTER_EFFECT);
 	if (work->fault[LOSE_REQUEST] || work->fault[LOSE_RESPONSE] || work->fault[FAIL_BEFORE] ||
@@ -157,7 +151,8 @@ static void answer_probe(struct socket *socket, struct str key)
 
 	trace("upstream", "answers a probe: %s", effect ? "found" : "absent");
 	count(effect ? "probe: found" : "probe: absent");
-	send_http(socket, 200, text_of("{\"data\":[%s]}", effect ? effect_json(effect) : "").at);
+	upstream_send(socket, 200, "",
+		      text_of("{\"data\":[%s]}", effect ? effect_json(effect) : "").at);
 }
 
 static void on_request(void *socket)
@@ -167,9 +162,11 @@ static void on_request(void *socket)
 	target.len = str_find(target, ' ');
 	if (str_starts_with(request, STR("GET ")))
 		answer_probe(socket, str_after(target, STR("?key=")));
+	else if (str_equal(target, STR(REMOTE_PATH)))
+		tools_serve_post(socket, request);
 	else if (request.len)
-		begin(socket, number_after(request, "Bearer account-"), target, request)->key =
-			http_header(request, "Idempotency-Key");
+		upstream_begin(socket, number_after(request, "Bearer account-"), target, request)
+			->key = http_header(request, "Idempotency-Key");
 }
 
 bool upstream_accept(struct socket *socket)
@@ -184,46 +181,4 @@ bool upstream_accept(struct socket *socket)
 		socket_close(socket);
 	}
 	return !refused;
-}
-
-static const char *list_tools(void)
-{
-	const char *list = "";
-
-	for (const struct endpoint *route = routes; route < routes + route_count; route++) {
-		if (!route->method)
-			list = text_of("%s,{\"name\":\"%s\",\"inputSchema\":{\"type\":\"object\"},"
-				       "\"annotations\":{\"idempotentHint\":%s}}",
-				       list, route->name,
-				       route->kind == IDEMPOTENT ? "true" : "false")
-				       .at;
-	}
-	return text_of("{\"tools\":[%s]}", list + 1).at;
-}
-
-static void on_lines(void *argument)
-{
-	struct socket *socket = argument;
-	const struct client *host = socket->owner;
-
-	for (struct str line = line_take(socket); line.len; line = line_take(socket)) {
-		struct str method = SPAN_AT(line, "method"), id = SPAN_AT(line, "id");
-
-		if (span_is(method, "initialize"))
-			send_result(socket, id,
-				    "{\"protocolVersion\":\"2025-06-18\",\"capabilities\":{"
-				    "\"tools\":{}}}");
-		else if (span_is(method, "tools/list"))
-			send_result(socket, id, list_tools());
-		else if (span_is(method, "tools/call"))
-			begin(socket, host->account, unquoted(SPAN_AT(line, "params", "name")),
-			      line)
-				->call_id = id;
-	}
-}
-
-void upstream_serve_tools(struct socket *socket, struct client *host)
-{
-	socket->on_ready = on_lines;
-	socket->owner = host;
 }

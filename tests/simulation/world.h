@@ -11,8 +11,9 @@
 #include "mcp/protocol/span.h"
 
 #define UPSTREAM_HOST "upstream.invalid"
+#define REMOTE_PATH   "agents"
 
-enum { EFFECTS_MAX = 256, EXCUSES_MAX = 16, COUNTERS_MAX = 96 };
+enum { EFFECTS_MAX = 256, EXCUSES_MAX = 16, COUNTERS_MAX = 96, SIDE_SOCKETS_MAX = 8 };
 enum { REPEAT_WINDOW_MS = 600000, UPSTREAM_TIMEOUT_MS = 1000 }; /* as configured in routes.c */
 
 struct client;
@@ -87,9 +88,10 @@ struct reply {
 
 struct client_kind {
 	const char *name;
-	bool calls_tools, has_tasks;
+	bool calls_tools, has_tasks, is_intercepted;
 	/* Sends the current attempt. client_receive() or client_lose() follows. */
 	void (*send)(struct client *client);
+	void (*send_call)(struct client *client, struct str message); /* for tool_calls.c */
 	/* Stops waiting for it. */
 	void (*leave)(struct client *client);
 	/* Optional. They follow the advice of client->reply, and otherwise the operator does. */
@@ -116,6 +118,13 @@ struct client {
 	struct socket *connection, *control; /* or NULL */
 	int run_file;			     /* see run.c; or 0 */
 	int call_id;			     /* of the latest JSON-RPC request */
+
+	/* remote_client.c */
+	struct str call, session; /* the call waits for the handshake */
+	int handshake_step;
+	int64_t connected;
+	struct socket *side_sockets[SIDE_SOCKETS_MAX]; /* cancellations and their calls */
+	int side_count;
 };
 
 /* What a step keeps when its task restarts. */
@@ -142,6 +151,7 @@ extern struct world {
 	struct effect effects[EFFECTS_MAX];
 	int client_count, write_count, effect_count;
 	struct write *unreachable_for; /* the upstream refuses the next connection; or NULL */
+	bool fails_handshake;	       /* the remote server, once */
 	int64_t clock_offset_ms, clock_advanced, clock_set_back, crashed;
 	int pending;	       /* clients, restarts and messages that the history waits for */
 	const char *violation; /* the first; or NULL */
@@ -176,10 +186,29 @@ bool route_is_creation(const struct endpoint *route);
 
 /* upstream.c */
 
+/* A request in progress at the upstream. */
+struct work {
+	struct socket *socket;
+	struct write *write;
+	const int *fault;
+	struct str request, key, call_id;
+	struct effect *effect;
+	void (*respond)(const struct work *work, bool is_error);
+};
+
 bool upstream_accept(struct socket *socket);
-void upstream_serve_tools(struct socket *socket, struct client *host);
+struct work *upstream_begin(struct socket *socket, int account, struct str route,
+			    struct str request);
+/* The status with which a fault refuses to execute the request; or 0. */
+int upstream_refusal(const struct work *work);
+void upstream_send(struct socket *socket, int status, const char *headers, const char *body);
 /* Advances `text` past the next effect that it mentions. NULL: there is none. */
 struct effect *effect_next_in(struct str *text);
+
+/* tool_server.c */
+
+void tools_serve_pipe(struct socket *socket, struct client *host);
+void tools_serve_post(struct socket *socket, struct str request);
 
 /* messages.c. Whatever is missing or incomplete is empty, or 0. */
 
@@ -208,10 +237,35 @@ void client_finish_step(struct client *client, struct effect *effect);
 /* Whether the effect can be the result of the current step, and is not that of an earlier one. */
 bool client_lacks(const struct client *client, const struct effect *effect);
 void client_disconnect(struct client *client);
+void client_change_token(struct client *client);
 
-/* http_client.c, mcp_client.c and run.c */
+/* tool_calls.c */
 
-extern const struct client_kind http_client, run_client, mcp_client;
+#define INITIALIZE                                                                                 \
+	"\"id\":0,\"method\":\"initialize\",\"params\":{\"capabilities\":{},"                      \
+	"\"protocolVersion\":\"2025-06-18\",\"clientInfo\":{\"name\":\"host\"}}"
+#define INITIALIZED "\"method\":\"notifications/initialized\""
+#define MODERN_META                                                                                \
+	"\"io.modelcontextprotocol/protocolVersion\":\"2026-07-28\","                              \
+	"\"io.modelcontextprotocol/clientCapabilities\":{}"
+
+struct str jsonrpc(const char *members);
+void tool_call(struct client *client);
+bool tool_confirm(struct client *client);
+struct str tool_cancellation(const struct client *client);
+void tool_read_reply(struct str line, struct reply *out);
+/* The result has crossed the call's cancellation. */
+void tool_ignore_result(const struct client *client, struct effect *effect);
+
+/* http_client.c, mcp_client.c, remote_client.c and run.c */
+
+extern const struct client_kind http_client, run_client, mcp_client, remote_client;
+struct socket *http_connect(struct client *client, event_fn *on_ready);
+struct str http_head(const struct client *client, const char *method, const char *path,
+		     const char *headers);
+void http_send_body(struct client *client, struct str body);
+bool is_modern(const struct client *client);
+void remote_end(struct client *client);
 void run_hand_over(struct client *client, struct socket *socket);
 void run_describe_task(const struct client *client, struct attach_hello *hello);
 void run_end(struct client *client);
@@ -242,6 +296,7 @@ enum incident {
 void note_incident(struct write *write, enum incident incident);
 void note_lost_receipts(int64_t since);
 void check_effect(const struct effect *effect);
+void check_session(const struct work *work);
 void check_reply(const struct client *client, const struct reply *reply);
 /* False: the effect does not finish the step. */
 bool check_success(const struct client *client, struct effect *effect);

@@ -1,0 +1,75 @@
+/* The JSON-RPC messages of an MCP client, whichever transport carries them. */
+#include "world.h"
+
+struct str jsonrpc(const char *members)
+{
+	return text_of("{\"jsonrpc\":\"2.0\",%s}\n", members);
+}
+
+void tool_read_reply(struct str line, struct reply *out)
+{
+	struct str result = SPAN_AT(line, "result"), rest = line;
+	struct str operation = SPAN_AT(result, "_meta", "io.counterfoil/operation");
+	bool is_success = result.len && !str_equal(SPAN_AT(result, "isError"), STR("true"));
+
+	*out = (struct reply){
+		.text = line,
+		.status = is_success ? "a result" : "an error",
+		.is_success = is_success,
+		.effect = effect_next_in(&rest),
+		.outcome = unquoted(SPAN_AT(operation, "outcome")),
+		.problem = unquoted(SPAN_AT(operation, "problem")),
+	};
+	reply_read_advice(operation, out);
+}
+
+void tool_ignore_result(const struct client *client, struct effect *effect)
+{
+	struct write *write = effect->write;
+
+	effect->cancelled = write->left;
+	if (write->route->kind == IDEMPOTENT || (client->run && route_is_creation(write->route)))
+		note_incident(write, RESULT_DISCARDED);
+}
+
+static void call_tool(struct client *client, struct str tool, struct str arguments, struct str key)
+{
+	struct str meta =
+		text_of("\"note\":\"%s\",\"io.counterfoil/step\":\"%d\"%s",
+			client_request_id(client), step_number(client->step),
+			key.len ? text_of(",\"io.counterfoil/token\":\"%s\"", key.at).at : "");
+	struct str params =
+		text_of("\"name\":\"%.*s\",\"arguments\":{%s},\"_meta\":{%s%s}", STR_ARG(tool),
+			arguments.at, is_modern(client) ? MODERN_META "," : "", meta.at);
+
+	client->kind->send_call(
+		client, jsonrpc(text_of("\"id\":%d,\"method\":\"tools/call\",\"params\":{%s}",
+					++client->call_id, params.at)
+					.at));
+}
+
+void tool_call(struct client *client)
+{
+	call_tool(client, str_from(client->write->route->name),
+		  text_of("\"item\":%d", client->write->item), client_key(client));
+}
+
+bool tool_confirm(struct client *client)
+{
+	struct str tool = str_after(client->reply.text, STR("call the tool "));
+
+	tool.len = str_find(tool, ' ');
+	if (!tool.len)
+		return false;
+	call_tool(client, tool, text_of("\"operation\":\"%.*s\"", STR_ARG(client->reply.operation)),
+		  STR(""));
+	return true;
+}
+
+struct str tool_cancellation(const struct client *client)
+{
+	return jsonrpc(text_of("\"method\":\"notifications/cancelled\","
+			       "\"params\":{\"requestId\":%d,\"reason\":\"timed out\"}",
+			       client->call_id)
+			       .at);
+}
