@@ -1,6 +1,9 @@
 /*
  * Carries a request to the hub's loop and its response back. The response is JSON unless another
  * message precedes it; then it is an event stream. Posts between two loops keep their order.
+ *
+ * An intercepted request shares that loop. Its response is written at once, because a client that
+ * left before the next turn would count as having the result.
  */
 #include "gate/caller/caller.h"
 #include "gate/http/request_line.h"
@@ -153,7 +156,10 @@ bool mcp_http_event(struct mcp_http *http, struct str line)
 		return false;
 	*event = (struct event){.post.run = on_event, .http = http, .len = line.len};
 	memcpy(event->line, line.at, line.len);
-	loop_post(http->exchange->loop, &event->post);
+	if (http->exchange->adoption)
+		on_event(&event->post);
+	else
+		loop_post(http->exchange->loop, &event->post);
 	return true;
 }
 
@@ -207,7 +213,7 @@ void mcp_http_finish(struct mcp_http *http, int status, struct str line)
 	buf_append_str(&http->body, line);
 	if (http->is_handed_over)
 		loop_post(http->exchange->loop, &http->completion);
-	else
+	if (!http->is_handed_over || (http->exchange->adoption && !http->exchange->is_ended))
 		write_response(http);
 }
 

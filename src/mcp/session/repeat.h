@@ -15,6 +15,7 @@ struct request_result;
 enum {
 	MCP_HELD_MAX = 16,
 	MCP_ANSWERED_MAX = 8,
+	MCP_CANCELLED_MAX = 16,
 	MCP_DECLINED_MAX = 16,
 	MCP_UNREAD_MAX = 256,
 	MCP_WARNINGS_MAX = 256,
@@ -35,6 +36,11 @@ struct mcp_answered {
 	struct operation_id id;
 };
 
+struct mcp_cancelled {
+	struct hash request_id;
+	int64_t at_us; /* monotonic */
+};
+
 /* The failed operations whose retry was held once. One that is forgotten is held again. */
 struct mcp_warnings {
 	struct mcp_warning {
@@ -47,10 +53,11 @@ struct mcp_warnings {
 /* What a session remembers. Zeroed at first. */
 struct mcp_repeats {
 	int64_t connection;
-	struct mcp_answered answered[MCP_ANSWERED_MAX]; /* all three are rings */
+	struct mcp_answered answered[MCP_ANSWERED_MAX]; /* all four are rings */
+	struct mcp_cancelled cancelled[MCP_CANCELLED_MAX];
 	struct mcp_held held[MCP_HELD_MAX];
 	struct operation_id declined[MCP_DECLINED_MAX];
-	unsigned answered_count, held_count, declined_count;
+	unsigned answered_count, cancelled_count, held_count, declined_count;
 	struct operation_id confirmed; /* while its call was not remembered */
 	int64_t confirmed_scope;
 	char confirm_name[CONFIRM_NAME_SIZE];
@@ -66,7 +73,8 @@ void mcp_repeat_facts(const struct request *request, struct repeat_facts *it);
 void mcp_repeat_note_warning(struct mcp_call *call);
 /* The client has been sent the result of the call's operation. */
 void mcp_repeat_note_answer(struct mcp_call *call);
-/* The client has cancelled the request with this id key, which may have been answered. */
+/* The client has cancelled the request with this id key, which may be answered or still arriving.
+ */
 void mcp_repeat_note_cancel(struct mcp_session *session, struct str id_key);
 
 /* confirm.c */

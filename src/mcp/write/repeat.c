@@ -64,6 +64,32 @@ static int64_t window_ms(const struct mcp_call *call)
 	return server ? server->repeat_window_ms : policy->settings->mcp.repeat_window_ms;
 }
 
+static struct hash request_id_of(struct mcp_call *call)
+{
+	struct str key = call->envelope
+				 ? mcp_client_id_key(&call->editor, call->envelope->session_id,
+						     call->message.id)
+				 : call->id_key;
+	struct hash request_id;
+
+	hash_bytes(key.at, key.len, &request_id);
+	return request_id;
+}
+
+/* Over HTTP, a cancellation has its own connection, and can overtake the body of its call. */
+static bool was_cancelled_early(struct mcp_call *call)
+{
+	const struct mcp_cancelled *cancelled = call->session->repeats.cancelled;
+	const struct hash request_id = request_id_of(call);
+
+	for (size_t i = 0; i < MCP_CANCELLED_MAX; i++) {
+		if (cancelled[i].at_us >= call->began_us &&
+		    hash_equal(&cancelled[i].request_id, &request_id))
+			return true;
+	}
+	return false;
+}
+
 void mcp_repeat_read(struct mcp_call *call)
 {
 	struct mcp_session *session = call->session;
@@ -74,6 +100,7 @@ void mcp_repeat_read(struct mcp_call *call)
 	/* A shared session has many clients, so it is not a connection. A run counts as one. */
 	if (!session->repeats.connection && (!session->is_shared || session->run))
 		env_random(session->loop->env, &session->repeats.connection, sizeof(int64_t));
+	call->may_be_abandoned |= call->http && was_cancelled_early(call);
 	repeat->window_ms = window_ms(call);
 	repeat->scope = mcp_call_scope(call);
 	repeat->group = session->hello.directory;
@@ -217,7 +244,7 @@ void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 	struct mcp_call *call = request->owner;
 
 	it->request.is_retry = is_retry(call);
-	it->request.is_abandoned = call->is_closed;
+	it->request.is_abandoned = call->is_closed || (call->http && call->may_be_abandoned);
 	it->is_awaited |= is_awaited(call, &command->operation.id);
 	it->may_be_unread |= it->is_delivered && may_be_unread(call, &command->operation);
 	if (!it->request.is_retry && !it->is_awaited && !it->may_be_unread)
@@ -243,15 +270,9 @@ void mcp_repeat_note_warning(struct mcp_call *call)
 void mcp_repeat_note_answer(struct mcp_call *call)
 {
 	struct mcp_repeats *repeats = &call->session->repeats;
-	struct mcp_answered *answered =
-		&repeats->answered[repeats->answered_count++ % MCP_ANSWERED_MAX];
-	struct str key = call->envelope
-				 ? mcp_client_id_key(&call->editor, call->envelope->session_id,
-						     call->message.id)
-				 : call->id_key;
 
-	*answered = (struct mcp_answered){.id = call->request->result.id};
-	hash_bytes(key.at, key.len, &answered->request_id);
+	repeats->answered[repeats->answered_count++ % MCP_ANSWERED_MAX] =
+		(struct mcp_answered){request_id_of(call), call->request->result.id};
 }
 
 void mcp_repeat_note_cancel(struct mcp_session *session, struct str id_key)
@@ -263,6 +284,8 @@ void mcp_repeat_note_cancel(struct mcp_session *session, struct str id_key)
 	if (!id_key.len)
 		return;
 	hash_bytes(id_key.at, id_key.len, &request_id);
+	repeats->cancelled[repeats->cancelled_count++ % MCP_CANCELLED_MAX] =
+		(struct mcp_cancelled){request_id, env_monotonic_us(session->loop->env)};
 	for (size_t i = 0; i < MCP_ANSWERED_MAX; i++) {
 		if (hash_equal(&repeats->answered[i].request_id, &request_id))
 			hub->unread[hub->unread_count++ % MCP_UNREAD_MAX] = repeats->answered[i].id;
