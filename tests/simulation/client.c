@@ -108,7 +108,7 @@ static void abandon(struct client *client)
 
 	stop_waiting(client);
 	note_incident(client->write, has_result ? RESULT_DISCARDED : CLIENT_LEFT);
-	if (client->connection && client->connection->peer->input.len)
+	if (client->connection && client->connection->peer->input.len && !is_in_handshake(client))
 		note_incident(client->write, REQUEST_UNREAD);
 	client->write->left = now();
 }

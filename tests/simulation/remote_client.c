@@ -13,6 +13,11 @@ bool is_modern(const struct client *client)
 	return client->kind == &remote_client && client->line->option[MODERN];
 }
 
+bool is_in_handshake(const struct client *client)
+{
+	return client->kind == &remote_client && client->handshake_step != STEP_CALL;
+}
+
 static const char *header(const char *name, struct str value)
 {
 	return value.len ? text_of("%s: %.*s\r\n", name, STR_ARG(value)).at : "";

@@ -265,6 +265,7 @@ struct str http_head(const struct client *client, const char *method, const char
 		     const char *headers);
 void http_send_body(struct client *client, struct str body);
 bool is_modern(const struct client *client);
+bool is_in_handshake(const struct client *client);
 void remote_end(struct client *client);
 void run_hand_over(struct client *client, struct socket *socket);
 void run_describe_task(const struct client *client, struct attach_hello *hello);
