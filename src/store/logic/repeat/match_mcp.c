@@ -111,10 +111,11 @@ int match_mcp(struct ledger *ledger, struct store_command *command,
 		r = read_similar(ledger, command, &similar);
 	if (r == 0)
 		r = match_alias(ledger, command, &similar, FOUND_IN_SCOPE, out_record);
-	if (r != 0 || *out_record)
+	if (r != 0 || (*out_record && !record_is_dormant(*out_record)))
 		return r;
+	/* An unsent call must not hide its retry, which may have run with another credential. */
 	r = read_identical(ledger, command, &identical);
-	if (r != 0 || identical.op == similar.op)
+	if (r != 0 || identical.op == similar.op || (*out_record && identical.op < similar.op))
 		return r;
 	return match_alias(ledger, command, &identical, FOUND_ANYWHERE, out_record);
 }
