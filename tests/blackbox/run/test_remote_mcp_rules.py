@@ -9,8 +9,8 @@ import yaml
 from harness.gate import ROOT
 from harness.mcp import operation, outcome, text
 from harness.mcp_http import LEGACY, MODERN
-from harness.remote_mcp import RemoteClient, message, returns
-from harness.upstream import drop
+from harness.remote_mcp import RemoteClient, message, respond, returns, tool
+from harness.upstream import answer, drop
 from harness.waiting import eventually
 
 from .test_isolation import approve
@@ -89,6 +89,35 @@ def test_approved_call_runs_after_a_token_refresh(declare, shell, remote):
     assert approve(shell, shell.ask('op', 'list')['operations'][0]).returncode == 0
     eventually(lambda: remote.calls() == 2)
     assert remote.received('tools/call')[1].get('Authorization') == 'Bearer refreshed'
+
+
+def test_approved_call_has_its_parameter_headers(declare, shell, remote):
+    """Revision 2026-07-28 rejects a call without those that its schema names."""
+    schema = {'type': 'object', 'properties': {'title': {'type': 'string', 'x-mcp-header': 'Title'}}}
+    remote.pages = [[{**tool('create_issue'), 'inputSchema': schema}]]
+    client = declare(RULES['approval'], revision=MODERN)
+    client.tools()
+    client.headers['Mcp-Param-Title'] = 'a'
+    client.call()
+    assert approve(shell, shell.ask('op', 'list')['operations'][0]).returncode == 0
+    [seen] = eventually(lambda: remote.received('tools/call'))
+    assert (seen.all('Mcp-Name'), seen.all('Mcp-Param-Title')) == (['create_issue'], ['a'])
+
+
+def test_approved_call_runs_after_its_session_has_expired(declare, shell, remote):
+    """The client connects again."""
+    def in_new_session(exchange):
+        exchange.request.is_effect = exchange.request.get('Mcp-Session-Id') == 'session-2'
+        (respond if exchange.request.is_effect else answer(404))(exchange)
+
+    client = declare(RULES['approval'])
+    client.call()
+    remote.on('tools/call', *[in_new_session] * 100)
+    assert approve(shell, shell.ask('op', 'list')['operations'][0]).returncode == 0
+    eventually(lambda: remote.received('tools/call'))
+    RemoteClient(client.run, remote).connect()
+    eventually(lambda: states(shell) == ['completed'])
+    assert remote.calls() == 1
 
 
 def test_example_of_the_manual_asks_for_approval(shell, remote):
