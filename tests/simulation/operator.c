@@ -124,7 +124,8 @@ static void conclude(struct inquiry *inquiry)
 		client_retry(client, PATIENCE_MS * MS);
 		return;
 	}
-	if (client->reply.advice.len && inquiry->candidate.len) {
+	if (client->reply.advice.len && inquiry->candidate.len &&
+	    !str_contains(client->reply.text, STR("new idempotency key only if"))) {
 		trace("operator", "allows a repeat of %s", client->write->name);
 		count("operator: allows a repeat");
 		note_permit(client->write, inquiry->candidate_write);

@@ -41,6 +41,12 @@ struct mcp_cancelled {
 	int64_t at_us; /* monotonic */
 };
 
+/* The operations whose client may have ignored their result. */
+struct mcp_unread {
+	struct operation_id ring[MCP_UNREAD_MAX];
+	unsigned count;
+};
+
 /* The failed operations whose retry was held once. One that is forgotten is held again. */
 struct mcp_warnings {
 	struct mcp_warning {
@@ -71,6 +77,8 @@ void mcp_repeat_read(struct mcp_call *call);
 void mcp_repeat_facts(const struct request *request, struct repeat_facts *it);
 /* The client has been sent such a hold. */
 void mcp_repeat_note_warning(struct mcp_call *call);
+/* Before the result is sent: watches whether an intercepted client reads it. */
+void mcp_repeat_watch(struct mcp_call *call);
 /* The client has been sent the result of the call's operation. */
 void mcp_repeat_note_answer(struct mcp_call *call);
 /* The client has cancelled the request with this id key, which may be answered or still arriving.

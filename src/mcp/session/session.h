@@ -34,8 +34,7 @@ struct mcp_hub {
 	struct list sessions;
 	struct list writes; /* calls in the flow, oldest first */
 	struct mcp_warnings warnings;
-	struct operation_id unread[MCP_UNREAD_MAX]; /* a ring: cancelled after their response */
-	unsigned unread_count;
+	struct mcp_unread cancelled, reset; /* what the client did after the response */
 	struct call_traces traces;
 	unsigned child_count; /* including those that are stopping */
 	unsigned remote_stream_count;

@@ -112,8 +112,10 @@ static void hide_foreign_result(struct mcp_call *call)
 	if (!request->result.is_replay)
 		return;
 	request->result.is_replay = false;
-	mcp_write_refuse(request, PROBLEM_CREDENTIAL_CHANGED,
-			 "It has already run with another credential, so its result is not shown.");
+	mcp_write_refuse(
+		request, PROBLEM_CREDENTIAL_CHANGED,
+		"It has already run with another credential, so its result is not shown. "
+		"Check the server, and use a new idempotency key only if it must run again.");
 }
 
 static void answer(struct request *request)
@@ -132,6 +134,8 @@ static void answer(struct request *request)
 	if (result->problem.problem)
 		metrics_add(&request->worker->metrics.problems[result->problem.problem], 1);
 	mcp_task_report(call);
+	if (delivers_result(request))
+		mcp_repeat_watch(call);
 	is_sent = send_result(call);
 	call->delivery = is_sent || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;
 	if (call->delivery == DELIVERY_DONE &&

@@ -4,6 +4,29 @@
 #include "config/project.h"
 #include "mcp/protocol/similar.h"
 #include "mcp/session/intercepted.h"
+#include "net/receipt.h"
+
+#include <stdlib.h>
+
+struct result_watch {
+	struct receipt_watch receipt;
+	struct mcp_unread *reset;
+	struct operation_id id;
+};
+
+static void unread_add(struct mcp_unread *unread, const struct operation_id *id)
+{
+	unread->ring[unread->count++ % MCP_UNREAD_MAX] = *id;
+}
+
+static bool unread_has(const struct mcp_unread *unread, const struct operation_id *id)
+{
+	for (size_t i = 0; i < MCP_UNREAD_MAX; i++) {
+		if (operation_id_equal(&unread->ring[i], id))
+			return true;
+	}
+	return false;
+}
 
 static struct hash similar_of(const struct request *request, struct str action, uint64_t arguments)
 {
@@ -145,10 +168,8 @@ static bool may_be_unread(const struct mcp_call *call, const struct store_operat
 {
 	const struct mcp_held *held = mcp_confirm_find(call, &earlier->id);
 
-	for (size_t i = 0; i < MCP_UNREAD_MAX; i++) {
-		if (operation_id_equal(&call->session->hub->unread[i], &earlier->id))
-			return true;
-	}
+	if (unread_has(&call->session->hub->cancelled, &earlier->id))
+		return true;
 	return held && held->stays_held; /* resending a held call does not confirm it */
 }
 
@@ -238,13 +259,31 @@ static bool is_resumable(struct mcp_call *call, const struct repeat_facts *it)
 	       !it->request.is_retry && mcp_trace_allows_retry(call);
 }
 
+static bool is_abandoned(const struct mcp_call *call)
+{
+	if (call->is_closed || !call->http)
+		return call->is_closed;
+	return call->may_be_abandoned ||
+	       (call->envelope && receipt_poll_left(call->http->exchange));
+}
+
+/* A reset counts only across credentials, because some clients end every stream with one. */
+static bool may_be_renewed_retry(const struct mcp_call *call, const struct repeat_facts *it)
+{
+	const struct operation_id *id = &call->request->command.operation.id;
+	const struct mcp_hub *hub = call->session->hub;
+
+	return call->envelope && it->is_elsewhere &&
+	       (unread_has(&hub->cancelled, id) || unread_has(&hub->reset, id));
+}
+
 void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 {
 	const struct store_command *command = &request->command;
 	struct mcp_call *call = request->owner;
 
 	it->request.is_retry = is_retry(call);
-	it->request.is_abandoned = call->is_closed || (call->http && call->may_be_abandoned);
+	it->request.is_abandoned = is_abandoned(call);
 	it->is_awaited |= is_awaited(call, &command->operation.id);
 	it->may_be_unread |= it->is_delivered && may_be_unread(call, &command->operation);
 	if (!it->request.is_retry && !it->is_awaited && !it->may_be_unread)
@@ -252,6 +291,7 @@ void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 	it->is_connected = !call->envelope &&
 			   is_connected(call->session->hub, command->claim.earlier.connection);
 	read_server(request, it);
+	it->is_delivered &= !may_be_renewed_retry(call, it);
 	it->is_other_client = is_other_client(call, it);
 	it->is_resumable = is_resumable(call, it);
 	it->has_new_error = has_unseen_error(call);
@@ -265,6 +305,43 @@ void mcp_repeat_note_warning(struct mcp_call *call)
 		.id = call->request->result.id,
 		.sent_us = env_monotonic_us(call->session->loop->env),
 	};
+}
+
+static void ignore_leaving(struct receipt_watch *receipt)
+{
+}
+
+static void on_receipt(struct receipt_watch *receipt, enum receipt outcome)
+{
+	const struct result_watch *watch = list_entry(receipt, struct result_watch, receipt);
+
+	if (outcome != RECEIPT_READ)
+		unread_add(watch->reset, &watch->id);
+}
+
+static void on_last_receipt(struct receipt_watch *receipt, enum receipt outcome)
+{
+	on_receipt(receipt, outcome);
+	free(list_entry(receipt, struct result_watch, receipt));
+}
+
+void mcp_repeat_watch(struct mcp_call *call)
+{
+	struct result_watch *watch;
+
+	if (!call->envelope || !call->http || call->is_closed || call->http->exchange->is_ended)
+		return;
+	watch = malloc(sizeof(*watch));
+	if (!watch)
+		return;
+	*watch = (struct result_watch){
+		.receipt = {.on_left = ignore_leaving,
+			    .on_sent = on_receipt,
+			    .on_end = on_last_receipt},
+		.reset = &call->session->hub->reset,
+		.id = call->request->result.id,
+	};
+	call->http->exchange->watch = &watch->receipt;
 }
 
 void mcp_repeat_note_answer(struct mcp_call *call)
@@ -288,6 +365,6 @@ void mcp_repeat_note_cancel(struct mcp_session *session, struct str id_key)
 		(struct mcp_cancelled){request_id, env_monotonic_us(session->loop->env)};
 	for (size_t i = 0; i < MCP_ANSWERED_MAX; i++) {
 		if (hash_equal(&repeats->answered[i].request_id, &request_id))
-			hub->unread[hub->unread_count++ % MCP_UNREAD_MAX] = repeats->answered[i].id;
+			unread_add(&hub->cancelled, &repeats->answered[i].id);
 	}
 }
