@@ -100,7 +100,7 @@ void note_incident(struct write *write, enum incident incident)
 	if (incident == PERMIT_SHARED)
 		write->permit_shared = now();
 	if (incident == REQUEST_UNREAD ||
-	    (incident == CLIENT_LEFT && leaves_at_once(write->client)))
+	    (incident == CLIENT_LEFT && write->route->method && leaves_at_once(write->client)))
 		write->closed_at_once[write->closed_count++ % EXCUSES_MAX] = write->client->sent;
 	if (incident == RESULT_DISCARDED && write->client->run && !write->task_gap)
 		write->task_gap = discarded;

@@ -104,6 +104,8 @@ bool step_repeat_is_due_for_task(const struct request *request);
 /* Fills request->repeat.facts from the operation that the claim has met. No I/O. */
 void step_repeat_read_facts(struct request *request);
 bool step_repeat_is_overdue(const struct request *request);
+/* Keeps the claim from sending an unsent write that a retry with a new token has replaced. */
+void step_repeat_guard_resume(struct request *request);
 
 /* Lets an HTTP request without a key wait for command.operation, if that is running. */
 void step_repeat_allow_wait(struct request *request);

@@ -253,6 +253,16 @@ static void adopt(struct request *request)
 	}
 }
 
+void step_repeat_guard_resume(struct request *request)
+{
+	struct store_repeat *repeat = &request->command.claim.repeat;
+
+	repeat->resumes = repeat->match == MATCH_KEY && request->result.state == STATE_QUEUED &&
+			  request->repeat.decision.reason == REASON_NO_EFFECT;
+	if (request->repeat.own.token.len && request->result.state == STATE_RUNNING)
+		request->command.claim.may_pick_up = false; /* the rule must first see it unsent */
+}
+
 /* HTTP has no other way to ask for the result, so it waits in native mode too. */
 void step_repeat_allow_wait(struct request *request)
 {

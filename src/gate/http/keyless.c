@@ -338,11 +338,8 @@ int keyless_before_claim(struct request *request)
 	if (!request->input.repeat.digests && make_digests(request) != 0)
 		return FAIL_MEMORY;
 	repeat->digests = request->input.repeat.digests;
-	repeat->resumes = repeat->match == MATCH_KEY && request->result.state == STATE_QUEUED &&
-			  request->repeat.decision.reason == REASON_NO_EFFECT;
 	repeat->waiter = keyless && !keyless->left_ms ? keyless->receipt.waiter : 0;
-	if (request->repeat.own.token.len && request->result.state == STATE_RUNNING)
-		request->command.claim.may_pick_up = false; /* the rule must first see it unsent */
+	step_repeat_guard_resume(request);
 	return 0;
 }
 

@@ -196,6 +196,8 @@ static int before_claim(struct request *request)
 {
 	const struct mcp_call *call = request->owner;
 
+	if (call->envelope && request->repeat.own.match == MATCH_CONTENT)
+		step_repeat_guard_resume(request);
 	if (request->input.repeat_kind != REPEAT_IDEMPOTENT)
 		return mcp_task_before_claim(request);
 	list_for_each_entry (const struct mcp_call, other, &call->session->hub->writes,

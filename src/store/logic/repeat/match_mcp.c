@@ -102,20 +102,21 @@ int match_mcp(struct ledger *ledger, struct store_command *command,
 
 	if (repeat->match == MATCH_NAMED)
 		return ledger_read_own(ledger, command, &repeat->named, out_record);
-	if (repeat->match != MATCH_CONTENT)
+	if (repeat->match != MATCH_CONTENT && !repeat->resumes)
 		return repeat->match == MATCH_AGAIN ? match_again(ledger, command, out_record) : 0;
 	r = match_read(ledger, command, ALIAS_CALL, &call);
-	if (r == 0 && call.op && !is_elsewhere(command, &call))
+	if (r == 0 && call.op && !repeat->resumes && !is_elsewhere(command, &call))
 		return ledger_read(ledger, call.op, command->mem, out_record);
 	if (r == 0)
 		r = read_similar(ledger, command, &similar);
-	if (r == 0)
+	if (r == 0 && !repeat->resumes)
 		r = match_alias(ledger, command, &similar, FOUND_IN_SCOPE, out_record);
 	if (r != 0 || (*out_record && !record_is_dormant(*out_record)))
 		return r;
 	/* An unsent call must not hide its retry, which may have run with another credential. */
 	r = read_identical(ledger, command, &identical);
-	if (r != 0 || identical.op == similar.op || (*out_record && identical.op < similar.op))
+	if (r != 0 || identical.op == similar.op ||
+	    ((*out_record || repeat->resumes) && identical.op < similar.op))
 		return r;
 	return match_alias(ledger, command, &identical, FOUND_ANYWHERE, out_record);
 }
