@@ -35,6 +35,7 @@ static const char confirmed[] = "limit: a cancelled confirmation runs (without-k
 static const char tool_error[] = "limit: a task does not remember a tool's error (mcp.md)";
 static const char resolved[] = "limit: a task cannot replay a resolved creation (run.md)";
 static const char lost_cancel[] = "limit: a restart forgets a late cancellation (without-keys.md)";
+static const char lost_reset[] = "limit: unread result, restart, new token (remote-mcp.md)";
 static const char rerun_unknown[] = "limit: idempotent, unknown outcome (without-keys.md)";
 static const char rerun_unclear[] = "limit: idempotent, unclear delivery (without-keys.md)";
 static const char rerun_clock[] = "limit: idempotent, the clock is set back (repeat-rule.md)";
@@ -96,7 +97,8 @@ void note_incident(struct write *write, enum incident incident)
 
 	write->has_lost_outcome |= incident == OUTCOME_LOST;
 	if (incident == TOKEN_CHANGED)
-		write->token_changed = now();
+		write->token_changed =
+			now() + (write->confirmed == now()); /* that had the old one */
 	if (incident == PERMIT_SHARED)
 		write->permit_shared = now();
 	if (incident == REQUEST_UNREAD ||
@@ -104,6 +106,9 @@ void note_incident(struct write *write, enum incident incident)
 		write->closed_at_once[write->closed_count++ % EXCUSES_MAX] = write->client->sent;
 	if (incident == RESULT_DISCARDED && write->client->run && !write->task_gap)
 		write->task_gap = discarded;
+	if (incident == RESULT_DISCARDED && write->client->kind == &remote_client &&
+	    write->last_effect)
+		write->last_effect->cancelled = now();
 	if (incident == RESOLVED)
 		write->task_gap = resolved;
 	if (incident == ERROR_AFTER_EFFECT && !write->route->method)
@@ -161,6 +166,9 @@ static const char *excuse_by_token(const struct effect *effect)
 	if (write->permit_shared > earlier && (write->permit_for->arrived < write->permit_shared ||
 					       write->permit_for->arrived > effect->arrived))
 		return shared_permit; /* it was still unused */
+	if (write->client->kind == &remote_client && write->token_changed > earlier &&
+	    last->cancelled && last->cancelled <= world.crashed)
+		return lost_reset;
 	if (write->client->kind == &mcp_client ||
 	    write->token_changed <= MIN(earlier, effect->requested))
 		return NULL;

@@ -71,7 +71,7 @@ struct effect {
 	const struct line *result_of; /* the step that the client finished with it; or NULL */
 	int run, ordinal;	      /* of the client and the step, at that time */
 	int64_t delivered;	      /* as a success, and not only quoted or looked up; or 0 */
-	int64_t cancelled;	      /* by a cancellation that crossed its result; or 0 */
+	int64_t cancelled;	      /* or reset, after its result was sent; or 0 */
 	bool has_lost_receipt;	      /* a crash came before its last delivery was recorded */
 };
 

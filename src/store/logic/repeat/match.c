@@ -152,7 +152,15 @@ static int put_alias(struct ledger *ledger, const struct store_command *command,
 		.connection = repeat->connection,
 		.open_writes = repeat->other_writes + 1,
 	};
+	struct request_alias old = {0};
+	int r = 0;
 
+	/* A keyed call is not compared with another scope's lost call, so it must not hide it. */
+	if (kind == ALIAS_SERVER && repeat->match == MATCH_KEY)
+		r = match_read(ledger, command, kind, &old);
+	if (r != 0 ||
+	    (old.op && old.op < alias.op && !old.delivered_ms && old.scope != alias.scope))
+		return r;
 	return claim_has_alias(command, kind)
 		       ? alias_write(ledger, alias_claim(command, kind, &alias))
 		       : 0;
