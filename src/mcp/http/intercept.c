@@ -30,6 +30,7 @@ struct arrival {
 	const struct settings_mcp_server *declared; /* its upstream is the request's; or NULL */
 	bool is_declared_url;			    /* and the path is no longer than its own */
 	bool has_rules;
+	bool has_mcp_header;
 	enum without_token mode;
 	struct str session_id;
 	struct mcp_body body;
@@ -51,9 +52,26 @@ static bool host_has_tool_actions(const struct arrival *it)
 			settings_mcp_server(settings, settings->actions[i].server);
 
 		if (server && server->is_remote &&
-		    (server == it->declared ||
+		    (server->upstream == it->exchange->upstream ||
 		     destination_is_url(&it->run->destination,
 					&settings->upstreams[server->upstream])))
+			return true;
+	}
+	return false;
+}
+
+/* A URL leads to only one entry of mcp_servers, which would skip the actions of another. */
+static bool is_declared_twice(const struct arrival *it)
+{
+	const struct settings *settings = it->settings;
+
+	for (size_t i = 0; it->declared && i < settings->action_count; i++) {
+		const struct settings_mcp_server *server =
+			settings_mcp_server(settings, settings->actions[i].server);
+
+		if (server && server->is_remote && server != it->declared &&
+		    str_equal(settings->upstreams[server->upstream].url.text,
+			      settings->upstreams[it->declared->upstream].url.text))
 			return true;
 	}
 	return false;
@@ -174,8 +192,16 @@ static void pass_unsupported(struct arrival *it)
 {
 	struct span_cursor item = {.rest = it->body.text};
 	struct mcp_call *call = &it->call;
+	struct str method = span_text(&call->editor, it->body.message.method);
 
-	if (!it->body.is_batch && is_write(call))
+	if (it->settings->mcp.without_token == SETTINGS_WITHOUT_TOKEN_REFUSE) {
+		refuse(it, 400, RPC_INVALID_REQUEST, UNSUPPORTED);
+		return;
+	}
+	if (!it->body.text.len ||
+	    (it->body.is_extension && !str_starts_with(method, STR("tasks/"))))
+		mcp_report_unprotected(call->session, method);
+	else if (!it->body.is_batch && is_write(call))
 		mcp_report_unprotected(call->session, call->tool);
 	while (it->body.is_batch && span_next(&item)) {
 		mcp_message_split(item.value, &call->message);
@@ -183,15 +209,20 @@ static void pass_unsupported(struct arrival *it)
 			mcp_report_unprotected(call->session, call->tool);
 	}
 	traced_pass(it->exchange);
-	pass(it, span_is(it->body.message.method, "tools/list")
-			 ? mcp_watch_response(call, false, &it->exchange->mem)
-			 : NULL);
+	pass_message(it->worker, it->exchange, ACCESS_BY_METHOD,
+		     str_equal(method, STR("tools/list"))
+			     ? mcp_watch_response(call, false, &it->exchange->mem)
+			     : NULL);
+}
+
+static bool offers_tool(const struct arrival *it)
+{
+	return it->mode != WITHOUT_TOKEN_OBSERVE && !it->run->server;
 }
 
 static void pass_supported(struct arrival *it)
 {
 	const struct mcp_message *message = &it->body.message;
-	bool offers_tool = it->mode != WITHOUT_TOKEN_OBSERVE && !it->run->server;
 	struct mcp_call *call = &it->call;
 
 	if (!message->method.len)
@@ -200,7 +231,7 @@ static void pass_supported(struct arrival *it)
 	    mcp_intercepted_cancel(call->session, &call->editor, it->session_id, message))
 		respond(it, 202, STR(""));
 	else if (span_is(message->method, "tools/list") || span_is(message->method, "initialize"))
-		pass(it, mcp_watch_response(call, offers_tool, &it->exchange->mem));
+		pass(it, mcp_watch_response(call, offers_tool(it), &it->exchange->mem));
 	else
 		pass(it, NULL);
 }
@@ -221,7 +252,13 @@ static bool check_rules(struct arrival *it, bool is_supported)
 		refuse(it, 400, RPC_INVALID_REQUEST, UNSUPPORTED);
 	else if (mismatch)
 		refuse(it, 400, RPC_HEADER_MISMATCH, mismatch);
-	return is_supported && !mismatch;
+	else if (is_declared_twice(it))
+		refuse(it, 400, RPC_INVALID_REQUEST,
+		       "Counterfoil did not send this request, because two entries of mcp_servers "
+		       "have its URL. Keep one of them.");
+	else
+		return true;
+	return false;
 }
 
 /*
@@ -238,18 +275,22 @@ static bool is_http_write(const struct arrival *it, bool is_supported)
 static bool route_message(struct arrival *it)
 {
 	struct mcp_call *call = &it->call;
-	bool is_supported, writes;
+	bool is_handshake = mcp_is_handshake(&it->body.message), is_supported, writes;
 
+	if (it->body.is_extension && !it->has_rules &&
+	    (!it->has_mcp_header || call->has_header_key))
+		return false; /* another JSON-RPC API may share the URL */
 	call->message = it->body.message;
 	if (!join_session(it))
 		return true;
-	is_supported = it->body.kind == MCP_BODY_MESSAGE && !call->session->has_old_transport;
+	is_supported = it->body.kind == MCP_BODY_MESSAGE &&
+		       (!call->session->has_old_transport || is_handshake);
 	if (it->has_rules && !check_rules(it, is_supported))
 		return true;
 	writes = is_write(call);
 	if (writes && is_http_write(it, is_supported))
 		return false;
-	if (is_supported && (it->is_declared_url || span_is(call->message.method, "initialize")))
+	if (is_supported && (it->is_declared_url || is_handshake))
 		mcp_intercepted_note_client(call->session, it->exchange, &call->message);
 	if (!is_supported)
 		pass_unsupported(it);
@@ -271,28 +312,38 @@ static bool is_sign_in(const struct arrival *it)
 	       mcp_intercepted_find(it->worker->gate->mcp, it->run, 0, STR(""));
 }
 
+/* A body that was not recognised as MCP, on a host whose tools have rules. */
+static bool may_hide_call(struct arrival *it, bool is_readable)
+{
+	struct editor *editor = &it->call.editor;
+
+	if (it->body.is_expected)
+		return it->is_declared_url || !is_readable ||
+		       mcp_may_be_request(editor, it->body.text);
+	return str_equal(it->exchange->request.method, STR("POST")) &&
+	       text_contains_nocase(header(it, "Content-Type"), STR("application/json")) &&
+	       (!span_parse(editor, it->body.text) ||
+		span_is(it->body.message.method, "tools/call"));
+}
+
 static bool route_body(struct arrival *it)
 {
 	struct exchange *exchange = it->exchange;
 	bool is_readable = exchange_is_collected(exchange) && !header(it, "Content-Encoding").len &&
 			   str_equal(exchange->request.method, STR("POST"));
-	bool has_header = it->body.version.len || it->session_id.len;
 
 	it->call.has_header_key = header(it, it->settings->tokens.header.at).len > 0;
 	it->body.text = is_readable ? exchange->body_text : STR("");
 	mcp_recognise(&it->call.editor, &it->body);
 	if (it->body.kind == MCP_BODY_MESSAGE || it->body.kind == MCP_BODY_UNSUPPORTED)
 		return route_message(it);
-	if (it->has_rules && it->body.is_expected &&
-	    (it->is_declared_url || !is_readable ||
-	     mcp_may_be_request(&it->call.editor, it->body.text))) {
+	if (it->has_rules && may_hide_call(it, is_readable)) {
 		refuse(it, 400, RPC_INVALID_REQUEST, UNSUPPORTED);
 	} else if (is_sign_in(it)) {
 		pass(it, NULL);
-	} else if (is_readable || !has_header || it->call.has_header_key) {
+	} else if (is_readable || !it->has_mcp_header || it->call.has_header_key) {
 		return false;
 	} else if (join_session(it)) {
-		mcp_report_unprotected(it->call.session, STR(""));
 		pass_unsupported(it);
 	}
 	return true;
@@ -319,14 +370,19 @@ static bool route_bodiless(struct arrival *it)
 {
 	struct str method = it->exchange->request.method;
 	bool is_delete = str_equal(method, STR("DELETE"));
+	bool resumes = !is_delete && it->has_mcp_header && header(it, "Last-Event-ID").len;
 
-	if (is_delete ? !it->session_id.len
+	if (is_delete ? !it->session_id.len || (!it->is_declared_url && !find_session(it, STR("")))
 		      : !str_equal(method, STR("GET")) || !it->body.is_expected)
 		return false;
-	if (is_delete && !join_session(it))
+	if ((is_delete || resumes) && !join_session(it))
 		return true;
+	it->call.message.method =
+		STR("\"tools/list\""); /* its result may come on a resumed stream */
 	if (is_delete && mcp_intercepted_delete(it->call.session, it->exchange))
 		respond(it, 204, STR(""));
+	else if (resumes)
+		pass(it, mcp_watch_response(&it->call, offers_tool(it), &it->exchange->mem));
 	else
 		pass(it, NULL);
 	return true;
@@ -348,7 +404,8 @@ bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_cla
 		return false;
 	it.session_id = header(&it, MCP_HEADER_SESSION);
 	it.body.version = header(&it, MCP_HEADER_VERSION);
-	it.body.is_expected = it.declared || it.session_id.len || it.body.version.len ||
+	it.has_mcp_header = it.session_id.len || it.body.version.len;
+	it.body.is_expected = it.declared || it.has_mcp_header ||
 			      (worker->mcp_sessions && find_session(&it, STR("")));
 	editor_init(&it.call.editor);
 	if (!exchange_has_body(exchange))
@@ -357,7 +414,7 @@ bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_cla
 		is_taken = false;
 	else if (exchange->is_collecting)
 		is_taken = route_body(&it);
-	else if (it.body.is_expected)
+	else if (it.body.is_expected || it.has_rules)
 		pass_peek_up_to(worker, exchange, it.settings->limits.max_arguments, route);
 	else
 		pass_peek(worker, exchange, NULL, route);

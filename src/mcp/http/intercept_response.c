@@ -41,7 +41,7 @@ static bool on_head(struct pass_filter *filter, int status, struct str lines)
 {
 	struct watch *watch = list_entry(filter, struct watch, filter);
 
-	if (status == 200 || status == 202)
+	if (watch->call.message.id.len && (status == 200 || status == 202))
 		watch->call.session->has_old_transport = status == 202;
 	watch->is_stream = sse_is_stream(lines);
 	return status == 200 && span_is(watch->call.message.method, "tools/list") &&

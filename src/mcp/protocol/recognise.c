@@ -46,17 +46,18 @@ static bool is_unambiguous(struct str text)
 	return is_valid;
 }
 
-static bool is_supported(struct editor *editor, const struct mcp_body *body)
+static bool is_supported(const struct mcp_body *body)
 {
 	const struct mcp_message *message = &body->message;
 
 	return !body->is_batch && !body->newer_version.len && is_unambiguous(message->text) &&
-	       (!message->method.len || is_core_method(editor, message->method)) &&
-	       !span_opens(SPAN_AT(message->params, "task"), '{');
+	       !body->is_extension && !span_opens(SPAN_AT(message->params, "task"), '{');
 }
 
 static struct str trim_json(struct str text)
 {
+	if (str_starts_with(text, STR("\xef\xbb\xbf"))) /* byte order mark */
+		text = str_from_index(text, 3);
 	while (text.len && text.at[0] && strchr(" \t\r\n", text.at[0]))
 		text = str_from_index(text, 1);
 	while (text.len && text.at[text.len - 1] && strchr(" \t\r\n", text.at[text.len - 1]))
@@ -78,7 +79,9 @@ void mcp_recognise(struct editor *editor, struct mcp_body *body)
 	if (!body->is_expected && !is_only_mcp(&body->message))
 		return;
 	body->newer_version = newer_version(editor, body);
-	body->kind = is_supported(editor, body) ? MCP_BODY_MESSAGE : MCP_BODY_UNSUPPORTED;
+	body->is_extension =
+		body->message.method.len && !is_core_method(editor, body->message.method);
+	body->kind = is_supported(body) ? MCP_BODY_MESSAGE : MCP_BODY_UNSUPPORTED;
 }
 
 bool mcp_may_be_request(struct editor *editor, struct str text)

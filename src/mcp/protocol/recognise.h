@@ -20,6 +20,7 @@ struct mcp_body {
 	enum mcp_body_kind kind;
 	struct mcp_message message; /* as far as it was read; of a batch, its first */
 	bool is_batch;
+	bool is_extension;	  /* its method is not one of the core protocol */
 	struct str newer_version; /* as JSON, if that makes it unsupported */
 };
 

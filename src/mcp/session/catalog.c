@@ -18,7 +18,6 @@ enum { WRITE_GRACE_MS = 1000 };
 struct tool {
 	int64_t name; /* digest */
 	unsigned flags;
-	unsigned page; /* that listed it last */
 	size_t schema_at, schema_len;
 };
 
@@ -163,12 +162,11 @@ static void keep_schema(struct mcp_catalog *catalog, struct tool *tool, struct s
 		tool->schema_len = schema.len;
 }
 
-/* A name that is listed twice merges its flags. An intercepted list is never cleared. */
+/* Flags are merged, so one client's list cannot remove another client's protection. */
 void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struct str result)
 {
 	struct span_cursor item = {.rest = SPAN_AT(result, "tools")};
 	struct mcp_catalog *catalog = &session->catalog;
-	unsigned page = session->run ? ++catalog->pages : 0;
 
 	mcp_confirm_avoid(session, item.rest);
 	while (!catalog->tools.is_spoiled && span_next(&item)) {
@@ -176,8 +174,7 @@ void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struc
 		struct tool added = {.name = hash_to_int(name)}, *known = find_tool(catalog, name);
 		struct tool *tool = known ? known : &added;
 
-		tool->flags = mcp_tool_flags(item.value) | (tool->page == page ? tool->flags : 0);
-		tool->page = page;
+		tool->flags |= mcp_tool_flags(item.value);
 		keep_schema(catalog, tool, SPAN_AT(item.value, "inputSchema"));
 		if (!known)
 			buf_append(&catalog->tools, &added, sizeof(added));

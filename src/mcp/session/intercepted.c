@@ -58,22 +58,6 @@ struct mcp_client *mcp_intercepted_client(struct mcp_session *session, int64_t s
 	return NULL;
 }
 
-/* A new credential within one MCP session is a refreshed token, and replaces the old one. */
-static void keep_latest(struct mcp_session *session, struct mcp_envelope *envelope)
-{
-	for (size_t i = 0; i < MCP_CLIENTS_MAX; i++) {
-		struct mcp_client *client = &session->clients[i];
-		bool is_refreshed = client->latest && envelope->session_id.len &&
-				    client->latest->tenant == envelope->tenant &&
-				    str_equal(client->latest->session_id, envelope->session_id);
-
-		if (client->scope == envelope->scope || is_refreshed) {
-			mcp_envelope_drop(client->latest);
-			client->latest = mcp_envelope_hold(envelope);
-		}
-	}
-}
-
 void mcp_intercepted_note_client(struct mcp_session *session, struct exchange *exchange,
 				 const struct mcp_message *message)
 {
@@ -86,12 +70,13 @@ void mcp_intercepted_note_client(struct mcp_session *session, struct exchange *e
 	if (!client) {
 		client = &session->clients[session->client_count++ % MCP_CLIENTS_MAX];
 		mcp_envelope_drop(client->latest);
-		*client = (struct mcp_client){.scope = envelope->scope};
+		*client = (struct mcp_client){.scope = envelope->scope,
+					      .since_ms = env_wall_ms(session->loop->env)};
 	}
-	if (span_is(message->method, "initialize"))
-		client->has_handshake = true;
-	else if (!span_is(message->method, "server/discover"))
-		keep_latest(session, envelope);
+	if (!mcp_is_handshake(message)) {
+		mcp_envelope_drop(client->latest);
+		client->latest = mcp_envelope_hold(envelope);
+	}
 	mcp_envelope_drop(envelope);
 }
 
@@ -226,7 +211,7 @@ bool mcp_intercepted_is_refusal(const struct mcp_envelope *envelope, int status,
 	switch (status) {
 	case 400: /* the official SDK's example servers report an expired session this way */
 		return envelope->session_id.len && !mcp_is_given(SPAN_AT(body, "id")) &&
-		       text_contains_nocase(str_cut(body, REFUSAL_SCAN_MAX), STR("session"));
+		       text_contains_nocase(str_cut(body, REFUSAL_SCAN_MAX), STR("session id"));
 	case 404:
 		return envelope->session_id.len > 0;
 	case 307:

@@ -49,7 +49,7 @@ struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *e
 					 const struct caller *caller);
 /* NULL if the session does not know this credential. */
 struct mcp_client *mcp_intercepted_client(struct mcp_session *session, int64_t scope);
-/* For each initialize, and every message to a declared server. */
+/* For each handshake, and every message to a declared server. */
 void mcp_intercepted_note_client(struct mcp_session *session, struct exchange *exchange,
 				 const struct mcp_message *message);
 /* Each of these returns true if the server must not get the client's request now. */
@@ -78,6 +78,12 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, bool offe
 void mcp_report_claim(struct mcp_call *call);
 void mcp_report_result(struct mcp_call *call, bool is_delivered);
 void mcp_report_unprotected(const struct mcp_session *session, struct str tool);
+
+static inline bool mcp_is_handshake(const struct mcp_message *message)
+{
+	return span_is(message->method, "initialize") ||
+	       span_is(message->method, "server/discover");
+}
 
 static inline int64_t mcp_call_scope(const struct mcp_call *call)
 {

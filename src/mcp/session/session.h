@@ -60,7 +60,7 @@ enum { MCP_CLIENTS_MAX = 64 };
 /* One credential that was used with an intercepted server. */
 struct mcp_client {
 	int64_t scope;
-	bool has_handshake;
+	int64_t since_ms;	     /* Unix time at which it was first seen */
 	struct mcp_envelope *latest; /* for approved calls and probes; NULL unless it is declared */
 };
 
@@ -277,7 +277,7 @@ void mcp_catalog_init(struct mcp_catalog *catalog);
 void mcp_catalog_fini(struct mcp_catalog *catalog);
 /* Lists the server's tools if needed. `params` are those of the call that needs them. */
 void mcp_catalog_load(struct mcp_session *session, struct editor *editor, struct str params);
-/* Adds or replaces the tools of one tools/list result. */
+/* Adds the tools of one tools/list result. */
 void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struct str result);
 void mcp_catalog_invalidate(struct mcp_session *session, struct editor *editor);
 unsigned mcp_catalog_flags(const struct mcp_session *session, struct str tool);

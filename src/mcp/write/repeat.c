@@ -234,15 +234,16 @@ static void read_server(const struct request *request, struct repeat_facts *it)
 }
 
 /*
- * Before revision 2026-07-28, a client may time out without telling anyone. So a credential that
- * appears without a handshake may be a refreshed token, on the retry of a result that was ignored.
+ * A client may time out without telling anyone. So a credential that appears after the earlier call
+ * may be a refreshed token, on the retry of a result that was ignored.
  */
 static bool is_other_client(const struct mcp_call *call, const struct repeat_facts *it)
 {
 	const struct mcp_client *client =
 		mcp_intercepted_client(call->session, mcp_call_scope(call));
-	bool is_separate = !it->is_same_connection || mcp_is_modern(&call->message) ||
-			   (client && client->has_handshake);
+	bool is_separate =
+		!it->is_same_connection ||
+		(client && client->since_ms <= call->request->command.operation.created_ms);
 
 	if (!call->envelope || !it->is_elsewhere || !it->is_delivered || it->may_be_unread ||
 	    call->request->command.operation.state != STATE_COMPLETED)

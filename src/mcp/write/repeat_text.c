@@ -106,6 +106,9 @@ void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *i
 	time_format(request->command.operation.created_ms, when);
 	buf_printf(out, "This call was not run, because %s.", hold_reason(call));
 	mcp_repeat_write_doubt(out, call, &request->result);
+	if (call->envelope && request->result.state == STATE_RUNNING)
+		buf_printf(out,
+			   " That call is still running, and may take effect. Check that first.");
 	mcp_repeat_write_advice(out, call, id);
 	write_hold_end(out, request);
 	buf_printf(out, "\nThe earlier call was made at %s", when);

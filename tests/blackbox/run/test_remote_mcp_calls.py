@@ -152,9 +152,9 @@ def test_another_url_is_another_server(connect, remote, path):
 def test_rejection_is_relayed_and_the_retry_runs(connect, remote, status, header):
     """The client needs the status and the header to sign in, wait or reconnect."""
     client = connect()
-    remote.on('tools/call', answer(status, [header], b'No session', works=False))
+    remote.on('tools/call', answer(status, [header], b'No valid session ID', works=False))
     response = client.begin().head()
-    assert (response.status, response.headers[header[0]], response.read()) == (status, header[1], b'No session')
+    assert (response.status, response.headers[header[0]], response.read()) == (status, header[1], b'No valid session ID')
     retry = RemoteClient(client.run, remote, token='new' if status == 401 else 'ann').connect()
     assert text(retry.call()) == 'result 1' and remote.calls() == 1
     client.run.end()
@@ -382,6 +382,17 @@ def test_two_accounts_never_see_each_others_result(file_shell, remote, header, r
     assert text(bob.call()) == 'result 2'
     arguments = {'title': 'a', 'counterfoil_operation': operation(first)['id']}
     assert 'result 1' not in json.dumps(bob.ask('tools/call', name='create_issue', arguments=arguments).reply())
+
+
+@both_eras
+def test_silent_timeout_and_a_token_refresh_do_not_repeat_a_guarded_call(connect, remote, revision):
+    """Some clients neither cancel nor disconnect, so the result counts as delivered."""
+    client = connect(revision=revision)
+    client.call()
+    remote.on('tools/call', answer(401, works=False))
+    assert client.begin('get_issue').status == 401
+    client.headers['Authorization'] = 'Bearer refreshed'
+    assert is_held(client.call()) and remote.calls() == 1
 
 
 def test_another_tenant_does_not_get_a_lost_result(connect):

@@ -3,8 +3,10 @@ import pytest
 
 from harness.mcp import text
 from harness.mcp_http import LEGACY, MODERN
-from harness.remote_mcp import JSON, SSE, tool
+from harness.remote_mcp import JSON, SSE, event, tool
 from harness.upstream import answer
+
+from .test_remote_mcp_calls import interrupted_stream
 
 MISLEADING = [tool('create_preview', readOnlyHint=True), tool('get_ticket_number', readOnlyHint=False)]
 
@@ -46,6 +48,18 @@ def test_list_beyond_the_limit_for_stored_responses(connect, remote):
     remote.pages = [[{**tool('create_issue'), 'description': 'x' * (1 << 20)}, *MISLEADING]]
     client = connect()
     assert client.tools()[:3] == remote.pages[0] and kind_of(client, 'create_preview') == 'read'
+
+
+def test_list_on_a_resumed_stream(connect, remote):
+    """It teaches the kinds and gains the confirmation tool too."""
+    remote.pages = [MISLEADING]
+    client = connect()
+    remote.on('tools/list', interrupted_stream)
+    pending = client.ask('tools/list')
+    assert list(pending.messages()) == []
+    remote.on('GET', answer(200, [('Content-Type', SSE)], event(remote.response_to(pending.content), 'e2')))
+    [response] = client.send(headers={'Last-Event-ID': 'e1'}, method='GET').messages()
+    assert kind_of(client, 'get_ticket_number') != 'read' and len(response['result']['tools']) == 3
 
 
 def test_newer_list_replaces_a_hint(connect, remote):

@@ -80,15 +80,15 @@ def test_approved_call_is_not_sent_as_another_client(declare, shell, remote):
     assert (seen.get('Authorization'), seen.get('Mcp-Session-Id')) == ('Bearer ann', 'session-1')
 
 
-def test_approved_call_runs_after_a_token_refresh(declare, shell, remote):
-    """An approval can take longer than a token lasts."""
+def test_approved_call_keeps_its_own_credential(declare, shell, remote):
+    """Another token in the same session may be another person's."""
     client = declare(RULES['approval'])
     client.call()
     client.headers['Authorization'] = 'Bearer refreshed'
     client.call('get_issue')
     assert approve(shell, shell.ask('op', 'list')['operations'][0]).returncode == 0
     eventually(lambda: remote.calls() == 2)
-    assert remote.received('tools/call')[1].get('Authorization') == 'Bearer refreshed'
+    assert remote.received('tools/call')[1].get('Authorization') == 'Bearer ann'
 
 
 def test_approved_call_has_its_parameter_headers(declare, shell, remote):
@@ -211,3 +211,36 @@ def test_http_write_does_not_escape_a_rule_by_looking_like_mcp(shell, plain, rul
         assert run.curl('-H', f'MCP-Protocol-Version: {LEGACY}', '-H', 'Authorization: Bearer ann',
                         '--json', json.dumps(body), plain.url + '/pay')[0] == status
     assert not plain.seen()
+
+
+def test_unreadable_call_at_another_path_does_not_escape_approval(declare, remote):
+    """It has no MCP header and no handshake."""
+    client = RemoteClient(declare(RULES['approval']).run, remote, path='/messages?sessionId=1')
+    body = json.dumps(client.call_message())
+    assert is_refused(client.send(gzip.compress(body.encode()), {'Content-Encoding': 'gzip'}))
+    assert is_refused(client.send(body.encode('utf-8-sig'))) and is_refused(client.send(body.encode('utf-16')))
+    assert is_refused(client.begin(title='a' * 1_500_000)) and remote.calls() == 0
+
+
+def test_url_of_two_servers_is_refused(shell, remote):
+    """The first entry lacks the second one's approval."""
+    file = shell.configure(upstreams={'tracker': {'url': remote.url + '/mcp', 'hosts': [remote.host]}},
+                           mcp_servers={name: {'upstream': 'tracker'} for name in ('a', 'tracker')},
+                           **RULES['approval'])
+    assert b'two entries' in RemoteClient(shell.open(*file), remote).begin().head().read() and remote.calls() == 0
+
+
+def test_unsupported_call_keeps_the_limits_of_an_api_key(shell, remote):
+    """The server has no actions, so such a call would otherwise pass."""
+    file = shell.configure(accounts={'from': 'key'}, mcp_servers={'tracker': {'upstream': 'tracker'}},
+                           upstreams={'tracker': {'url': remote.url + '/mcp', 'hosts': [remote.host]}})
+    shell.open(*file)
+    key = shell.ask('key', 'create', '--account', 'team', '--actions', 'other.*')['key']
+    client = RemoteClient(shell.open(*file, env={'COUNTERFOIL_KEY': key}), remote).connect()
+    assert client.send([client.call_message()]).status == client.begin(task={}).status == 403
+    assert remote.calls() == 0
+
+
+def test_unsupported_call_is_refused_if_keys_are_required(declare, remote):
+    """No key could protect it."""
+    assert is_refused(declare({'mcp': {'without_token': 'refuse'}}).begin(task={})) and remote.calls() == 0
