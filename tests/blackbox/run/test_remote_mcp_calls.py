@@ -152,9 +152,9 @@ def test_another_url_is_another_server(connect, remote, path):
 def test_rejection_is_relayed_and_the_retry_runs(connect, remote, status, header):
     """The client needs the status and the header to sign in, wait or reconnect."""
     client = connect()
-    remote.on('tools/call', answer(status, [header], b'No valid session ID', works=False))
+    remote.on('tools/call', answer(status, [header], b'Bad session ID', works=False))
     response = client.begin().head()
-    assert (response.status, response.headers[header[0]], response.read()) == (status, header[1], b'No valid session ID')
+    assert (response.status, response.headers[header[0]], response.read()) == (status, header[1], b'Bad session ID')
     retry = RemoteClient(client.run, remote, token='new' if status == 401 else 'ann').connect()
     assert text(retry.call()) == 'result 1' and remote.calls() == 1
     client.run.end()
