@@ -43,10 +43,10 @@ class Agent(typing.NamedTuple):
                                    env={'COUNTERFOIL_KEY': self.key})
         return run
 
-    def connect(self) -> Client:
+    def connect(self, *variables: str) -> Client:
         """A call's identity covers the server's directory, command and environment, except TERM_*."""
         fixed = ('env', '-i', '-C', '/', f'COUNTERFOIL_KEY={self.key}', f'TERM_PYTHON={sys.executable}',
-                 f'TERM_SERVER={SERVER}', f'TERM_HOME={self.shell.home}')
+                 f'TERM_SERVER={SERVER}', f'TERM_HOME={self.shell.home}', *variables)
         client: Client = self.shell.attach('--name', 's', '--data', self.shell.data, '--wrap', '--', '/bin/sh', '-c',
                                            'exec "$TERM_PYTHON" -IS "$TERM_SERVER" "$TERM_HOME"', parent=fixed)
         return client
@@ -66,8 +66,10 @@ def serving(home: pathlib.Path, database: str = '', key: str = '',
 
 
 def begin(run: Run, path: str, title: str = 'a', method: str = 'POST') -> Connection:
+    """Each run of a task has a new access token."""
+    token = run.id if '--task' in run.process.args else 'upgrade-test'
     connection = Connection(run.port)
-    headers = {'Host': ORIGIN, 'Proxy-Authorization': run.authorization, 'Authorization': 'Bearer upgrade-test',
+    headers = {'Host': ORIGIN, 'Proxy-Authorization': run.authorization, 'Authorization': f'Bearer {token}',
                'Content-Type': 'application/json'}
     connection.send_request(method, f'http://{ORIGIN}{path}', headers, json.dumps({'title': title}).encode())
     return connection
@@ -79,16 +81,24 @@ def send(run: Run, path: str, title: str = 'a', method: str = 'POST') -> Respons
     return response
 
 
-def record(agent: Agent, upstream: Upstream) -> dict[str, str]:
-    """Returns the IDs of the operations."""
-    shell, task = agent.shell, agent.run('--task', 'nightly')
+def record_task(agent: Agent, upstream: Upstream) -> dict[str, str]:
+    task = agent.run('--task', 'nightly')
     upstream.plan('/deleted', answer(201, [('Location', '/deleted/7')]))
-    upstream.plan('/unknown', drop())
-    ids = {path: send(task, path).operation for path in ('/notes', '/reworded', '/deleted')}
+    upstream.plan('/interrupted', drop())
+    ids = {path: send(task, path).operation for path in ('/notes', '/reworded', '/deleted', '/interrupted')}
     ids['second note'] = send(task, '/notes').operation
     send(task, '/deleted/7', method='DELETE')
+    client = agent.connect(f'COUNTERFOIL_RUN={task.id}', 'API_TOKEN=first')
+    ids['task call'] = operation(client.call('create_issue', title='nightly'))['id']
+    client.close()
     task.end()
+    return ids
 
+
+def record(agent: Agent, upstream: Upstream) -> dict[str, str]:
+    """Returns the IDs of the operations."""
+    shell, ids = agent.shell, record_task(agent, upstream)
+    upstream.plan('/unknown', drop())
     run = agent.run()
     for path in ('/delivered', '/guarded/held', '/guarded/permitted', '/unknown'):
         ids[path] = send(run, path).operation
@@ -133,6 +143,11 @@ def check_retries(agent: Agent, upstream: Upstream, ids: dict[str, str]) -> None
     assert retry(task, '/notes') == ('replayed', ids['second note'])
     assert retry(task, '/reworded', 'b') == ('possible-repeat', ids['/reworded'])
     assert retry(task, '/deleted') == ('possible-repeat', ids['/deleted'])
+    assert retry(task, '/interrupted') == ('outcome-unknown', ids['/interrupted'])
+    client = agent.connect(f'COUNTERFOIL_RUN={task.id}', 'API_TOKEN=second')
+    calls = client.call('create_issue', title='reworded'), client.call('create_issue', title='nightly')
+    assert [(outcome(call), operation(call)['id']) for call in calls] == [
+        ('possible-repeat', ids['task call']), ('replayed', ids['task call'])]
     assert (upstream.effects(), agent.shell.effects()) == (0, 0)
 
     assert retry(task, '/notes')[0] == retry(run, '/delivered')[0] == 'created'
