@@ -114,6 +114,8 @@ bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH
 	TERMINATE(out->version);
 	if (len == ATTACH_HELLO_SIZE_1 && strcmp(out->version, ATTACH_RELEASE_1) == 0)
 		out->protocol = ATTACH_PROTOCOL_1;
+	if (out->protocol < ATTACH_PROTOCOL_3)
+		out->task.is_exact = false;
 	TERMINATE(out->config);
 	TERMINATE(out->previous_file);
 	TERMINATE(out->upstream);
@@ -130,10 +132,14 @@ bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH
 
 struct task_run attach_task_run(const struct attach_hello *hello, struct str account)
 {
+	struct task_run run;
+
 	if (!hello->task.id[0] || hello->task.is_label)
 		return (struct task_run){0};
-	return task_run_of(TASK_OF_RUN, hello->key[0] ? account : STR(""), str_from(hello->task.id),
-			   str_from(hello->task.run));
+	run = task_run_of(TASK_OF_RUN, hello->key[0] ? account : STR(""), str_from(hello->task.id),
+			  str_from(hello->task.run));
+	run.is_exact = hello->task.is_exact;
+	return run;
 }
 
 bool attach_reply_receive(int fd, int timeout_ms, struct attach_reply *out)

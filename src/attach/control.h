@@ -63,6 +63,7 @@ struct attach_task {
 	char id[TASK_ID_MAX + 1]; /* or empty */
 	char run[RUN_ID_SIZE];	  /* the one that was given --task */
 	bool is_label; /* inherited from a run with --observe, so it holds and replays nothing */
+	bool is_exact; /* protocol 3; padding in protocol 2 */
 };
 
 struct attach_hello {

@@ -13,6 +13,10 @@ struct spellings {
 	const char *loose; /* see loosen() */
 };
 
+/* If several kinds match a request, the first one wins. */
+static const enum pattern_kind precedence[PATTERN_NONE] = {
+	PATTERN_ONCE, PATTERN_GUARD, PATTERN_READ, PATTERN_REPEATABLE, PATTERN_IDEMPOTENT};
+
 static bool is_one_of(char c, const char *set)
 {
 	return c && strchr(set, c);
@@ -92,7 +96,7 @@ static bool path_matches(enum pattern_kind kind, const char *glob, const struct 
 {
 	char loose[REQUEST_PATTERNS_SIZE];
 
-	if (kind == PATTERN_READ)
+	if (!pattern_protects(kind))
 		return path->plain && !strchr(path->plain, ';') &&
 		       fnmatch(glob, path->plain, 0) == 0;
 	return !path->plain || fnmatch(glob, path->plain, 0) == 0 ||
@@ -110,7 +114,9 @@ enum pattern_kind request_patterns_match(const struct request_patterns *patterns
 	struct spellings spellings = {0};
 	bool is_spelled = false;
 
-	for (enum pattern_kind kind = 0; kind < PATTERN_NONE; kind++) {
+	for (size_t i = 0; i < PATTERN_NONE; i++) {
+		enum pattern_kind kind = precedence[i];
+
 		for (const char *at = patterns->lists[kind]; *at; at = after(after(at))) {
 			if (!method_matches(at, method))
 				continue;
@@ -139,7 +145,7 @@ static const char *check_method(enum pattern_kind kind, struct str method)
 	if (!text_is_token(method) || (method.len > 1 && str_find(method, '*') < method.len) ||
 	    str_find(method, '|') < method.len)
 		return "start it with one method, or with * for every method that writes";
-	if (kind != PATTERN_READ && request_method_is_safe(method) &&
+	if (pattern_protects(kind) && request_method_is_safe(method) &&
 	    !str_equal_nocase(method, STR("GET")))
 		return "of the methods that only read, just GET can be protected; name another one";
 	return NULL;
@@ -203,9 +209,8 @@ const char *request_patterns_add(struct request_patterns *patterns, enum pattern
 }
 
 /* Three zeros end a method, its path and the list. Adding leaves them. */
-void request_patterns_copy(const struct request_patterns *from, struct request_patterns *out)
+void request_patterns_terminate(struct request_patterns *patterns)
 {
-	*out = *from;
 	for (enum pattern_kind kind = 0; kind < PATTERN_NONE; kind++)
-		memset(out->lists[kind] + REQUEST_PATTERNS_SIZE - 3, 0, 3);
+		memset(patterns->lists[kind] + REQUEST_PATTERNS_SIZE - 3, 0, 3);
 }

@@ -1,8 +1,8 @@
 /*
- * The `METHOD /path` globs of `counterfoil run --guard`, `--read` and `--repeatable`.
+ * The `METHOD /path` globs of `counterfoil run --guard` and the options like it.
  *
  * Servers read paths more freely than a glob does. So a pattern that adds protection also matches
- * other spellings of its path, and a read pattern matches only the plain one.
+ * other spellings of its path, and one that removes protection matches only the plain one.
  */
 #ifndef CORE_REQUEST_PATTERN_H
 #define CORE_REQUEST_PATTERN_H
@@ -15,8 +15,21 @@ enum { REQUEST_PATTERNS_SIZE = 8192 };
 /* Starts a glob for the names of MCP tools. It is stored as a method, which no request has. */
 #define PATTERN_TOOL "tool:"
 
-/* If several kinds match a request, the first one wins. */
-enum pattern_kind { PATTERN_GUARD, PATTERN_READ, PATTERN_REPEATABLE, PATTERN_NONE };
+/* Other releases share these numbers. */
+enum pattern_kind {
+	PATTERN_GUARD,
+	PATTERN_READ,
+	PATTERN_REPEATABLE,
+	PATTERN_ONCE,
+	PATTERN_IDEMPOTENT,
+	PATTERN_NONE,
+};
+
+/* Does it add protection? */
+static inline bool pattern_protects(enum pattern_kind kind)
+{
+	return kind == PATTERN_ONCE || kind == PATTERN_GUARD || kind == PATTERN_REPEATABLE;
+}
 
 /* All zero: there are none. */
 struct request_patterns {
@@ -28,8 +41,8 @@ struct request_patterns {
 const char *request_patterns_add(struct request_patterns *patterns, enum pattern_kind kind,
 				 struct str text);
 
-/* Copies patterns that another process wrote, and terminates their lists. */
-void request_patterns_copy(const struct request_patterns *from, struct request_patterns *out);
+/* Terminates the lists in a copy of what another process wrote. */
+void request_patterns_terminate(struct request_patterns *patterns);
 
 /*
  * `path` is as the client sent it, without the query. A safe method such as GET matches only a

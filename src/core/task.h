@@ -20,13 +20,14 @@ enum task_kind {
 struct task_run {
 	struct hash task;
 	int64_t run;
+	bool is_exact; /* --exact: only identical writes match */
 };
 
 /* `account` is that of the run's API key, or empty for the data directory's user. */
 static inline struct task_run task_run_of(enum task_kind kind, struct str account, struct str task,
 					  struct str run)
 {
-	struct task_run result;
+	struct task_run result = {0};
 	struct hasher hasher;
 	struct hash digest;
 

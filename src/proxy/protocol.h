@@ -59,9 +59,12 @@ struct run_shared {
 	struct run_counters counters;
 
 	/* Protocol 2. The run writes these before its first hello. */
-	struct request_patterns patterns;
+	char patterns_2[PATTERN_REPEATABLE + 1]
+		       [REQUEST_PATTERNS_SIZE]; /* the start of `patterns` */
 
 	struct run_report report; /* protocol 2; the gateway writes it */
+
+	struct request_patterns patterns; /* protocol 3 */
 };
 
 #define RUN_SHARED_SIZE_1 (offsetof(struct run_shared, counters.observed) + sizeof(atomic_ullong))

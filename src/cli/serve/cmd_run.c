@@ -21,8 +21,11 @@ enum {
 	OPTION_HOST,
 	OPTION_PROFILE,
 	OPTION_TASK,
+	OPTION_EXACT,
+	OPTION_ONCE,
 	OPTION_GUARD,
 	OPTION_REPEATABLE,
+	OPTION_IDEMPOTENT,
 	OPTION_READ,
 	OPTION_OBSERVE,
 	OPTION_CONFIG,
@@ -40,6 +43,13 @@ static const struct command_option options[] = {
 	{"--task", "ID",
 	 "name the work, such as issue-49: a later run with\n"
 	 "this ID does not repeat what this one created"},
+	{"--exact", NULL,
+	 "in a task, replay identical writes and send all\n"
+	 "others; for scripts and agents that resume"},
+	{"--once", "PATTERN",
+	 "give identical repeats of requests that match\n"
+	 "this glob the first response, also in later runs",
+	 .is_list = true},
 	{"--guard", "PATTERN",
 	 "hold identical repeats of requests that match\n"
 	 "this glob, such as 'POST /repos/*/issues'",
@@ -48,12 +58,27 @@ static const struct command_option options[] = {
 	 "let requests that match this glob run again only\n"
 	 "once a response was delivered",
 	 .is_list = true},
+	{"--idempotent", "PATTERN",
+	 "always let requests that match this glob run\n"
+	 "again; only if running them twice is harmless",
+	 .is_list = true},
 	{"--read", "PATTERN", "treat requests that match this glob as reads", .is_list = true},
 	{"--observe", NULL, "only report the repeats that would have been stopped"},
 	{"--config", "FILE", "configuration file (default: the directory's last one)"},
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
 	 "else ~/.local/state/counterfoil/gate)"},
+};
+
+static const struct {
+	size_t option;
+	int protocol; /* the first that has the option */
+} pattern_options[PATTERN_NONE] = {
+	[PATTERN_GUARD] = {OPTION_GUARD, ATTACH_PROTOCOL_2},
+	[PATTERN_READ] = {OPTION_READ, ATTACH_PROTOCOL_2},
+	[PATTERN_REPEATABLE] = {OPTION_REPEATABLE, ATTACH_PROTOCOL_2},
+	[PATTERN_ONCE] = {OPTION_ONCE, ATTACH_PROTOCOL_3},
+	[PATTERN_IDEMPOTENT] = {OPTION_IDEMPOTENT, ATTACH_PROTOCOL_3},
 };
 
 static int cannot(const char *what, int error)
@@ -68,14 +93,20 @@ static void report_gateway(const char *why)
 }
 
 /* False after a message. */
-static bool read_patterns(const struct command_call *call, size_t option, enum pattern_kind kind,
-			  struct request_patterns *patterns)
+static bool read_patterns(const struct command_call *call, enum pattern_kind kind,
+			  struct supervision *run)
 {
 	const char *text, *wrong = NULL;
-	size_t at = 0;
+	size_t option = pattern_options[kind].option, at = 0;
 
-	while (!wrong && (text = command_next_value(call, option, &at)))
-		wrong = request_patterns_add(patterns, kind, str_from(text));
+	while (!wrong && (text = command_next_value(call, option, &at))) {
+		wrong = request_patterns_add(&run->link.shared->patterns, kind, str_from(text));
+		if (str_starts_with(str_trim(str_from(text)), STR(PATTERN_TOOL)))
+			attach_require(&run->link.attach, ATTACH_PROTOCOL_3, "a tool: pattern");
+		else
+			attach_require(&run->link.attach, pattern_options[kind].protocol,
+				       options[option].name);
+	}
 	if (wrong)
 		command_misused(call->command, "%s `%.*s`: %s", options[option].name,
 				STR_ARG(str_cut(str_from(text), PATTERN_SHOWN_MAX)), wrong);
@@ -83,8 +114,9 @@ static bool read_patterns(const struct command_call *call, size_t option, enum p
 }
 
 /* The arguments may hold secrets, so only the program's name is recorded. */
-static int describe(const struct command_call *call, struct run_shared *shared)
+static int describe(const struct command_call *call, struct supervision *run)
 {
+	struct run_shared *shared = run->link.shared;
 	const char *slash = strrchr(call->program[0], '/');
 	struct str name = str_from(slash ? slash + 1 : call->program[0]);
 	const char *too_long = egress_read(&shared->egress);
@@ -98,10 +130,11 @@ static int describe(const struct command_call *call, struct run_shared *shared)
 	snprintf(shared->client, sizeof(shared->client), "%.*s",
 		 STR_ARG(str_cut(name, RUN_CLIENT_MAX)));
 	shared->observes = call->options[OPTION_OBSERVE] != NULL;
-	if (!read_patterns(call, OPTION_GUARD, PATTERN_GUARD, &shared->patterns) ||
-	    !read_patterns(call, OPTION_REPEATABLE, PATTERN_REPEATABLE, &shared->patterns) ||
-	    !read_patterns(call, OPTION_READ, PATTERN_READ, &shared->patterns))
-		return EXIT_USAGE;
+	for (enum pattern_kind kind = 0; kind < PATTERN_NONE; kind++) {
+		if (!read_patterns(call, kind, run))
+			return EXIT_USAGE;
+	}
+	memcpy(shared->patterns_2, shared->patterns.lists, sizeof(shared->patterns_2));
 	return run_targets_read(call, OPTION_HOST, OPTION_PROFILE, shared);
 }
 
@@ -114,25 +147,26 @@ int supervision_read(struct supervision *run, const struct command_call *call)
 	roots_export_perl();
 	if (!link_init(&run->link))
 		return cannot("prepare the run", errno);
-	status = describe(call, run->link.shared);
+	status = describe(call, run);
 	if (status == EXIT_DONE && call->options[OPTION_TASK])
 		status = run_task_name(call->command, call->options[OPTION_TASK],
 				       run->link.shared->id, &run->link.attach);
-	for (size_t option = OPTION_GUARD; option <= OPTION_READ; option++) {
-		const char *text;
-
-		for (size_t at = 0; (text = command_next_value(call, option, &at));) {
-			if (str_starts_with(str_trim(str_from(text)), STR(PATTERN_TOOL)))
-				attach_require(&run->link.attach, ATTACH_PROTOCOL_3,
-					       "a tool: pattern");
-			else
-				attach_require(&run->link.attach, ATTACH_PROTOCOL_2,
-					       options[option].name);
-		}
-	}
 	run->suggested_count = call->options[OPTION_CONFIG] ? 0 : run->link.shared->target_count;
 	run->shows_data = call->options[OPTION_DATA] || call->options[OPTION_CONFIG];
 	return status;
+}
+
+int supervision_read_exact(struct supervision *run, const struct command_call *call)
+{
+	struct attach_client *attach = &run->link.attach;
+
+	if (!call->options[OPTION_EXACT])
+		return EXIT_DONE;
+	if (!attach->hello.task.id[0])
+		return command_misused(call->command, "--exact needs a task; add --task ID");
+	attach->hello.task.is_exact = true;
+	attach_require(attach, ATTACH_PROTOCOL_3, "--exact");
+	return EXIT_DONE;
 }
 
 int supervision_attach(struct supervision *run)
@@ -271,6 +305,8 @@ static int run(const struct command_call *call)
 	status = supervision_read(&run, call);
 	if (status == EXIT_DONE)
 		status = run_task_inherit(&run.link.attach);
+	if (status == EXIT_DONE)
+		status = supervision_read_exact(&run, call);
 	if (status == EXIT_DONE)
 		status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG],
 					    run.link.shared, &run.link.attach, configured);

@@ -21,6 +21,8 @@ struct supervision {
 
 /* Reads a call with the options of `run`. */
 int supervision_read(struct supervision *run, const struct command_call *call);
+/* Call it once the run has its task, which may be inherited. */
+int supervision_read_exact(struct supervision *run, const struct command_call *call);
 
 /* Complete link.attach first, with mcp_config_prepare(). */
 int supervision_attach(struct supervision *run);

@@ -113,6 +113,8 @@ int run_task_inherit(struct attach_client *attach)
 	task->id[TASK_ID_MAX] = task->run[RUN_ID_SIZE - 1] = '\0';
 	if (task->id[0])
 		attach_require(attach, ATTACH_PROTOCOL_2, "--task");
+	if (task->is_exact)
+		attach_require(attach, ATTACH_PROTOCOL_3, "--exact");
 	return EXIT_DONE;
 }
 

@@ -192,10 +192,11 @@ int server_proxy_attach(struct server_proxy *proxy, struct attach_client *wrappe
 	if (status != EXIT_DONE)
 		return status;
 	mcp_config_share(wrapper, attach);
-	if (attach->hello.task.id[0])
-		wrapper->hello.task = attach->hello.task;
-	else
+	if (!attach->hello.task.id[0])
 		attach->hello.task = wrapper->hello.task;
+	if (supervision_read_exact(&proxy->run, &proxy->call) != EXIT_DONE)
+		return EXIT_USAGE;
+	wrapper->hello.task = attach->hello.task;
 	wrapper->hello.task.is_label |= proxy->run.link.shared->observes;
 	proxy->companion = (struct mcp_companion){.leave = leave,
 						  .prepare = prepare,

@@ -145,7 +145,7 @@ static enum handling handle_declared(const struct policy *policy, struct exchang
 				     enum without_token mode, enum pattern_kind pattern)
 {
 	if (policy->action->is_natural)
-		return pattern == PATTERN_GUARD ||
+		return pattern == PATTERN_GUARD || pattern == PATTERN_ONCE ||
 				       (keyless_generates(mode) && is_delete_of_task(exchange))
 			       ? HANDLE_PROTECT
 			       : HANDLE_BYPASS;
@@ -192,11 +192,6 @@ static enum pattern_kind pattern_of(const struct policy *policy, struct exchange
 	return request_kind_pattern(exchange);
 }
 
-static bool says_write(enum pattern_kind pattern)
-{
-	return pattern == PATTERN_GUARD || pattern == PATTERN_REPEATABLE;
-}
-
 static enum handling choose(const struct policy *policy, struct exchange *exchange,
 			    enum access access, enum pattern_kind pattern)
 {
@@ -237,7 +232,7 @@ bool keyless_route(struct worker *worker, struct exchange *exchange, const struc
 
 	if (access == ACCESS_READ ||
 	    (access != ACCESS_WRITE && reads_is_safe_method(method) && !action &&
-	     !settings_protects(settings, method) && !says_write(pattern)) ||
+	     !settings_protects(settings, method) && !pattern_protects(pattern)) ||
 	    (keyless_mode(&policy, exchange->keyless) == WITHOUT_TOKEN_AUTO &&
 	     !keyless_counts_writes(&policy, exchange)))
 		return false;

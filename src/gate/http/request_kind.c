@@ -22,12 +22,14 @@ enum repeat_kind request_kind_of(const struct request *request)
 	const struct action *action = request->policy.action;
 	enum pattern_kind pattern = request_kind_pattern(request->owner);
 
-	if (pattern == PATTERN_GUARD)
+	if (pattern == PATTERN_ONCE || pattern == PATTERN_GUARD)
 		return REPEAT_GUARDED;
 	if (action && action->is_natural)
 		return REPEAT_IDEMPOTENT;
 	if (action)
 		return action->is_repeatable ? REPEAT_FREE : REPEAT_GUARDED;
+	if (pattern == PATTERN_IDEMPOTENT)
+		return REPEAT_IDEMPOTENT;
 	return pattern != PATTERN_REPEATABLE && is_idempotent(request) ? REPEAT_IDEMPOTENT
 								       : REPEAT_FREE;
 }
@@ -35,6 +37,11 @@ enum repeat_kind request_kind_of(const struct request *request)
 bool request_kind_matches_guard(const struct request *request)
 {
 	return request_kind_pattern(request->owner) == PATTERN_GUARD;
+}
+
+bool request_kind_matches_once(const struct request *request)
+{
+	return request_kind_pattern(request->owner) == PATTERN_ONCE;
 }
 
 /* With the upstream's base path. */
@@ -172,7 +179,8 @@ enum access request_kind_access(const struct settings *settings, struct exchange
 
 	if (pattern == PATTERN_NONE)
 		access = access_by_name(settings, exchange);
-	if (access == ACCESS_WRITE && pattern != PATTERN_GUARD && traced_pass_as_read(exchange))
+	if (access == ACCESS_WRITE && pattern != PATTERN_GUARD && pattern != PATTERN_ONCE &&
+	    traced_pass_as_read(exchange))
 		access = ACCESS_READ;
 	return access == ACCESS_READ ? reads_confirm(settings, &routed) : access;
 }

@@ -9,14 +9,17 @@
 struct request;
 
 /*
- * REPEAT_GUARDED, REPEAT_FREE or REPEAT_IDEMPOTENT. The first of these decides: a --guard pattern,
- * the action, a --repeatable pattern, `creates` and `edits`, the method. Business keys are ignored.
- * Call it once the body is collected.
+ * REPEAT_GUARDED, REPEAT_FREE or REPEAT_IDEMPOTENT. The first of these decides: --once or --guard,
+ * the action, --repeatable, --idempotent, `creates` and `edits`, the method. Business keys are
+ * ignored. Call it once the body is collected.
  */
 enum repeat_kind request_kind_of(const struct request *request);
 
 /* Does a --guard pattern of its run match it? */
 bool request_kind_matches_guard(const struct request *request);
+
+/* Does a --once pattern of its run match it? Then no other pattern does. */
+bool request_kind_matches_once(const struct request *request);
 
 /* The kind of its run's pattern that matches. Always PATTERN_NONE outside `counterfoil run`. */
 enum pattern_kind request_kind_pattern(struct exchange *exchange);

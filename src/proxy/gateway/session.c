@@ -232,7 +232,9 @@ struct run_session *run_session_start(struct attach_hub *hub, struct recent_writ
 	arena_init(mem, SESSION_MEMORY);
 	snprintf(session->key, sizeof(session->key), "%s", hello->key);
 	session->task_run = attach_task_run(hello, caller->account);
-	request_patterns_copy(&shared->patterns, &session->patterns);
+	session->patterns = shared->patterns;
+	memcpy(session->patterns.lists, shared->patterns_2, sizeof(shared->patterns_2));
+	request_patterns_terminate(&session->patterns);
 	session->caller.account = arena_str(mem, caller->account);
 	session->caller.agent = arena_str(mem, caller->agent.len ? caller->agent : STR(""));
 	session->facts = (struct run_facts){
