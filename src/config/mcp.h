@@ -26,7 +26,7 @@ struct settings_environment {
 struct settings_mcp_server {
 	struct str name;
 	bool is_implicit; /* not in the file: added for --approve */
-	bool is_remote;
+	bool is_remote, has_actions;
 	struct str upstream_name;
 	size_t upstream;	  /* with is_remote: the index of that upstream */
 	struct str target;	  /* after its base path: "/" or "", as its URL was written */

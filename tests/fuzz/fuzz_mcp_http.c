@@ -67,6 +67,7 @@ static void check_recognition(struct str input)
 	mcp_recognise(&editor, &plain);
 	mcp_recognise(&editor, &expected);
 	require(plain.kind == MCP_BODY_OTHER || plain.kind == expected.kind);
+	require(!mcp_may_be_call(&editor, input, true) || mcp_may_be_call(&editor, input, false));
 	require(mcp_may_be_request(&editor, input) || !expected.message.method.len);
 	if (expected.kind == MCP_BODY_MESSAGE) {
 		const struct json_value *method =

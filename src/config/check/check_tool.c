@@ -137,6 +137,7 @@ static int resolve_tool(struct reading *reading, struct action_draft *draft)
 			   "list it in mcp_servers, as in mcp_servers: {mail: {}}",
 			   "unknown MCP server `%s`", quote(shown, name));
 	} else {
+		settings->mcp.servers[server - settings->mcp.servers].has_actions = true;
 		action->server = server->name;
 		action->method = STR(TOOL_CALL_METHOD);
 		action->upstream =

@@ -241,10 +241,10 @@ bool keyless_route(struct worker *worker, struct exchange *exchange, const struc
 		http_face_begin(worker, exchange, action);
 		break;
 	case HANDLE_PEEK:
-		pass_peek(worker, exchange, action, route);
+		pass_peek(worker, exchange, action, 0, route);
 		break;
 	case HANDLE_PEEK_PROMPT:
-		pass_peek_up_to(worker, exchange, settings->limits.max_arguments, route);
+		pass_peek(worker, exchange, NULL, settings->limits.max_arguments, route);
 		break;
 	case HANDLE_COLLECT:
 		return false;
@@ -280,7 +280,7 @@ bool keyless_route_oversized(struct worker *worker, struct exchange *exchange, e
 		 is_protected(&policy, &exchange->request, access, true))
 		handling = handle_by_size(&policy, exchange, HANDLE_PROTECT);
 	if (handling == HANDLE_PEEK)
-		pass_peek(worker, exchange, NULL, route);
+		pass_peek(worker, exchange, NULL, 0, route);
 	else if (handling == HANDLE_OVERSIZED)
 		pass_oversized(worker, exchange);
 	return handling == HANDLE_PEEK || handling == HANDLE_OVERSIZED;

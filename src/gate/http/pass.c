@@ -604,25 +604,14 @@ void pass_collect(struct worker *worker, struct exchange *exchange, const struct
 }
 
 void pass_peek(struct worker *worker, struct exchange *exchange, const struct action *action,
-	       void (*route)(struct worker *worker, struct exchange *exchange))
+	       size_t max, void (*route)(struct worker *worker, struct exchange *exchange))
 {
 	struct pass *pass = admit(worker, exchange, action, ACCESS_NEEDS_BODY);
 
 	if (!pass)
 		return;
 	pass->route = route;
-	exchange_peek(exchange, pass->policy.max_body);
-}
-
-void pass_peek_up_to(struct worker *worker, struct exchange *exchange, size_t max,
-		     void (*route)(struct worker *worker, struct exchange *exchange))
-{
-	struct pass *pass = admit(worker, exchange, NULL, ACCESS_NEEDS_BODY);
-
-	if (!pass)
-		return;
-	pass->route = route;
-	exchange_peek(exchange, max);
+	exchange_peek(exchange, max ? max : pass->policy.max_body);
 }
 
 static void start_unless_overridden(struct pass *pass)

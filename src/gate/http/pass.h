@@ -24,13 +24,9 @@ void pass_oversized(struct worker *worker, struct exchange *exchange);
 void pass_collect(struct worker *worker, struct exchange *exchange, const struct action *action,
 		  void (*route)(struct worker *worker, struct exchange *exchange));
 
-/* The same, but a body that is too large is left to be streamed. */
+/* The same, but a body over `max` is left to be streamed. 0 means the policy's max_body. */
 void pass_peek(struct worker *worker, struct exchange *exchange, const struct action *action,
-	       void (*route)(struct worker *worker, struct exchange *exchange));
-
-/* The same for an undeclared request, with another limit than limits.max_body. */
-void pass_peek_up_to(struct worker *worker, struct exchange *exchange, size_t max,
-		     void (*route)(struct worker *worker, struct exchange *exchange));
+	       size_t max, void (*route)(struct worker *worker, struct exchange *exchange));
 
 /* Sets exchange->key_use for its idempotency key, and hands the exchange to `route`. */
 void pass_check_key(struct worker *worker, struct exchange *exchange,

@@ -73,10 +73,7 @@ void mcp_http_attach(struct mcp_http *http, struct mcp_call *call)
 	call->header_step = editor_copy(editor, headers_value(request, STR("Counterfoil-Step")));
 	call->param_headers = mcp_http_lines(http, editor, STR(MCP_HEADER_PARAM));
 	call->credential_lines = credential_lines(http, editor);
-	if (call->session->run) {
-		call->envelope = mcp_envelope_new(call->session, http->exchange);
-		editor->has_failed |= !call->envelope;
-	}
+	call->envelope = mcp_envelope_hold(http->envelope);
 	read_key(http, call);
 	flush_unsent(call->session, http);
 }
@@ -104,10 +101,8 @@ bool mcp_http_respond(struct mcp_call *call, struct str line, struct str error)
 	int status = error.len ? error_status(call, error) : 200;
 	bool is_delivered = !call->editor.has_failed && !atomic_load(&call->http->is_gone);
 
-	if (call->envelope) {
+	if (call->envelope)
 		is_delivered &= !receipt_poll_left(call->http->exchange);
-		call->has_relayed_status = call->http->relayed.status != 0;
-	}
 	/* The client now falls back to a session of its own, so nobody needs this process. */
 	if (status == 404 && !call->session->is_ready &&
 	    span_is(call->message.method, "server/discover"))

@@ -5,6 +5,7 @@
  * `undeclared: deny` only the URL of a declared server counts. Where tools have rules, whatever the
  * gateway cannot read is refused.
  */
+#include "core/fingerprint/coding.h"
 #include "core/text.h"
 #include "gate/headers.h"
 #include "gate/http/keyless.h"
@@ -19,7 +20,8 @@
 #define UNSUPPORTED                                                                                \
 	"Counterfoil did not send this request, because it cannot apply the server's rules to "    \
 	"it. Send one uncompressed message at a time over Streamable HTTP, without protocol "      \
-	"tasks or extensions."
+	"tasks or extensions, and within the size limit."
+#define MAY_BE_CALL UNSUPPORTED " If this request is not MCP, declare an action for its route."
 
 struct arrival {
 	struct worker *worker;
@@ -29,10 +31,12 @@ struct arrival {
 	const struct settings *settings;
 	const struct settings_mcp_server *declared; /* its upstream is the request's; or NULL */
 	bool is_declared_url;			    /* and the path is no longer than its own */
+	bool is_declared_twice; /* another entry with that URL has actions, which would be skipped
+				 */
 	bool has_rules;
 	bool has_mcp_header;
 	enum without_token mode;
-	struct str session_id;
+	int64_t url; /* digest; 0 until it is needed */
 	struct mcp_body body;
 	struct mcp_call call; /* only to ask the session about the message */
 };
@@ -43,38 +47,22 @@ static struct str header(const struct arrival *it, const char *name)
 }
 
 /* Another path of the same host may lead to the same tools, as the older transport's does. */
-static bool host_has_tool_actions(const struct arrival *it)
+static void find_tool_actions(struct arrival *it)
 {
-	const struct settings *settings = it->settings;
+	const struct settings_upstream *upstreams = it->settings->upstreams;
+	const struct settings_upstream *own = &upstreams[it->exchange->upstream];
 
-	for (size_t i = 0; settings->mcp.server_count && i < settings->action_count; i++) {
-		const struct settings_mcp_server *server =
-			settings_mcp_server(settings, settings->actions[i].server);
+	for (size_t i = 0; i < it->settings->mcp.server_count; i++) {
+		const struct settings_mcp_server *server = &it->settings->mcp.servers[i];
+		const struct settings_upstream *upstream = &upstreams[server->upstream];
 
-		if (server && server->is_remote &&
-		    (server->upstream == it->exchange->upstream ||
-		     destination_is_url(&it->run->destination,
-					&settings->upstreams[server->upstream])))
-			return true;
+		if (!server->is_remote || !server->has_actions)
+			continue;
+		it->has_rules |=
+			upstream == own || destination_is_url(&it->run->destination, upstream);
+		it->is_declared_twice |= it->declared && server != it->declared &&
+					 str_equal(upstream->url.text, own->url.text);
 	}
-	return false;
-}
-
-/* A URL leads to only one entry of mcp_servers, which would skip the actions of another. */
-static bool is_declared_twice(const struct arrival *it)
-{
-	const struct settings *settings = it->settings;
-
-	for (size_t i = 0; it->declared && i < settings->action_count; i++) {
-		const struct settings_mcp_server *server =
-			settings_mcp_server(settings, settings->actions[i].server);
-
-		if (server && server->is_remote && server != it->declared &&
-		    str_equal(settings->upstreams[server->upstream].url.text,
-			      settings->upstreams[it->declared->upstream].url.text))
-			return true;
-	}
-	return false;
 }
 
 /* False: the settings leave the request to the rules for HTTP. */
@@ -85,7 +73,8 @@ static bool read_settings(struct arrival *it, bool is_classified)
 
 	it->declared = settings_remote_server(it->settings, it->exchange->upstream);
 	it->is_declared_url = it->declared && it->exchange->request.parts.path.len <= 1;
-	it->has_rules = denies || host_has_tool_actions(it);
+	it->has_rules = denies;
+	find_tool_actions(it);
 	it->mode = keyless_mode(&policy, it->exchange->keyless);
 	if (denies || it->is_declared_url)
 		return it->is_declared_url;
@@ -116,16 +105,21 @@ static void refuse(struct arrival *it, int status, int code, const char *why)
 }
 
 /* Looking like MCP must not widen what an API key may do. */
-static void pass(struct arrival *it, struct pass_filter *filter)
+static void pass(struct arrival *it, bool may_list_tools)
 {
+	bool offers_tool = it->mode != WITHOUT_TOKEN_OBSERVE && !it->run->server;
+	enum mcp_list_use list = offers_tool ? MCP_LIST_EXTENDED : MCP_LIST_LEARNED;
+
 	pass_message(it->worker, it->exchange, it->is_declared_url ? ACCESS_READ : ACCESS_BY_METHOD,
-		     filter);
+		     mcp_watch_response(&it->call, it->exchange,
+					may_list_tools ? list : MCP_LIST_IGNORED));
 }
 
-static struct mcp_session *find_session(const struct arrival *it, struct str account)
+static struct mcp_session *find_session(struct arrival *it, struct str account)
 {
-	return mcp_intercepted_find(it->worker->gate->mcp, it->run,
-				    mcp_url_digest(it->settings, it->exchange), account);
+	if (!it->url)
+		it->url = mcp_url_digest(it->settings, it->exchange);
+	return mcp_intercepted_find(it->worker->gate->mcp, it->run, it->url, account);
 }
 
 /*
@@ -145,9 +139,10 @@ static bool join_session(struct arrival *it)
 	}
 	call->session = find_session(it, call->caller.account);
 	if (!call->session)
-		call->session = mcp_intercepted_open(it->worker->gate->mcp, it->exchange,
+		call->session = mcp_intercepted_open(it->worker->gate->mcp, it->exchange, it->url,
 						     it->declared, &call->caller);
-	if (!call->session) {
+	call->envelope = call->session ? mcp_envelope_new(call->session, it->exchange) : NULL;
+	if (!call->envelope) {
 		refuse(it, 503, RPC_INTERNAL_ERROR,
 		       "The gateway is stopping or has too many sessions. Nothing was sent.");
 		return false;
@@ -178,6 +173,7 @@ static void begin_write(struct arrival *it)
 		return;
 	}
 	http->server = str_from(it->call.session->hello.name);
+	http->envelope = it->call.envelope;
 	http->caller = it->call.caller;
 	http->message = it->body.message;
 	http->is_modern = mcp_is_modern(&http->message);
@@ -193,8 +189,12 @@ static void pass_unsupported(struct arrival *it)
 	struct span_cursor item = {.rest = it->body.text};
 	struct mcp_call *call = &it->call;
 	struct str method = span_text(&call->editor, it->body.message.method);
+	bool is_guarded = call->envelope->is_guarded || call->session->hello.guard_patterns[0];
+	enum mcp_list_use list =
+		str_equal(method, STR("tools/list")) ? MCP_LIST_LEARNED : MCP_LIST_IGNORED;
 
-	if (it->settings->mcp.without_token == SETTINGS_WITHOUT_TOKEN_REFUSE) {
+	if (it->settings->mcp.without_token == SETTINGS_WITHOUT_TOKEN_REFUSE ||
+	    (is_guarded && !it->body.text.len && it->mode != WITHOUT_TOKEN_OBSERVE)) {
 		refuse(it, 400, RPC_INVALID_REQUEST, UNSUPPORTED);
 		return;
 	}
@@ -210,14 +210,7 @@ static void pass_unsupported(struct arrival *it)
 	}
 	traced_pass(it->exchange);
 	pass_message(it->worker, it->exchange, ACCESS_BY_METHOD,
-		     str_equal(method, STR("tools/list"))
-			     ? mcp_watch_response(call, false, &it->exchange->mem)
-			     : NULL);
-}
-
-static bool offers_tool(const struct arrival *it)
-{
-	return it->mode != WITHOUT_TOKEN_OBSERVE && !it->run->server;
+		     mcp_watch_response(call, it->exchange, list));
 }
 
 static void pass_supported(struct arrival *it)
@@ -226,14 +219,12 @@ static void pass_supported(struct arrival *it)
 	struct mcp_call *call = &it->call;
 
 	if (!message->method.len)
-		mcp_decline_note_response(call->session, &call->editor, it->session_id, message);
-	if (span_is(message->method, "notifications/cancelled") &&
-	    mcp_intercepted_cancel(call->session, &call->editor, it->session_id, message))
+		mcp_decline_note_response(call->session, &call->editor, call->envelope->session_id,
+					  message);
+	if (span_is(message->method, "notifications/cancelled") && mcp_intercepted_cancel(call))
 		respond(it, 202, STR(""));
-	else if (span_is(message->method, "tools/list") || span_is(message->method, "initialize"))
-		pass(it, mcp_watch_response(call, offers_tool(it), &it->exchange->mem));
 	else
-		pass(it, NULL);
+		pass(it, span_is(message->method, "tools/list"));
 }
 
 /* False: the rules cannot be applied to the message, and it has been rejected. */
@@ -252,7 +243,7 @@ static bool check_rules(struct arrival *it, bool is_supported)
 		refuse(it, 400, RPC_INVALID_REQUEST, UNSUPPORTED);
 	else if (mismatch)
 		refuse(it, 400, RPC_HEADER_MISMATCH, mismatch);
-	else if (is_declared_twice(it))
+	else if (it->is_declared_twice)
 		refuse(it, 400, RPC_INVALID_REQUEST,
 		       "Counterfoil did not send this request, because two entries of mcp_servers "
 		       "have its URL. Keep one of them.");
@@ -291,7 +282,7 @@ static bool route_message(struct arrival *it)
 	if (writes && is_http_write(it, is_supported))
 		return false;
 	if (is_supported && (it->is_declared_url || is_handshake))
-		mcp_intercepted_note_client(call->session, it->exchange, &call->message);
+		mcp_intercepted_note_client(call);
 	if (!is_supported)
 		pass_unsupported(it);
 	else if (!writes)
@@ -313,35 +304,48 @@ static bool is_sign_in(const struct arrival *it)
 }
 
 /* A body that was not recognised as MCP, on a host whose tools have rules. */
-static bool may_hide_call(struct arrival *it, bool is_readable)
+static bool may_hide_call(struct arrival *it, struct str text)
 {
 	struct editor *editor = &it->call.editor;
+	bool is_whole = text.at && exchange_is_collected(it->exchange);
 
-	if (it->body.is_expected)
-		return it->is_declared_url || !is_readable ||
-		       mcp_may_be_request(editor, it->body.text);
-	return str_equal(it->exchange->request.method, STR("POST")) &&
-	       text_contains_nocase(header(it, "Content-Type"), STR("application/json")) &&
-	       (!span_parse(editor, it->body.text) ||
-		span_is(it->body.message.method, "tools/call"));
+	return mcp_may_be_call(editor, text, is_whole) ||
+	       (it->has_mcp_header && (!is_whole || mcp_may_be_request(editor, text)));
+}
+
+/* As much of the body as was read. Its `at` is NULL if it cannot be decoded. */
+static struct str decode_body(const struct arrival *it)
+{
+	struct str coding = header(it, "Content-Encoding"), text = it->exchange->body_text;
+	struct fingerprint_error unused;
+	struct buf room = {0};
+	int r;
+
+	if (!coding.len)
+		return text.len ? text : STR("");
+	r = coding_decode(coding, text, it->settings->limits.max_arguments, &room, &text, &unused);
+	text = r == 0 ? arena_str(&it->exchange->mem, text) : (struct str){0};
+	buf_fini(&room);
+	return text;
 }
 
 static bool route_body(struct arrival *it)
 {
-	struct exchange *exchange = it->exchange;
-	bool is_readable = exchange_is_collected(exchange) && !header(it, "Content-Encoding").len &&
-			   str_equal(exchange->request.method, STR("POST"));
+	bool is_post = str_equal(it->exchange->request.method, STR("POST"));
+	struct str text = is_post ? decode_body(it) : STR("");
+	bool is_readable = text.at && exchange_is_collected(it->exchange);
 
 	it->call.has_header_key = header(it, it->settings->tokens.header.at).len > 0;
-	it->body.text = is_readable ? exchange->body_text : STR("");
+	it->body.text = is_readable ? text : STR("");
 	mcp_recognise(&it->call.editor, &it->body);
 	if (it->body.kind == MCP_BODY_MESSAGE || it->body.kind == MCP_BODY_UNSUPPORTED)
 		return route_message(it);
-	if (it->has_rules && may_hide_call(it, is_readable)) {
-		refuse(it, 400, RPC_INVALID_REQUEST, UNSUPPORTED);
+	if (it->has_rules && (it->is_declared_url || (is_post && may_hide_call(it, text)))) {
+		refuse(it, 400, RPC_INVALID_REQUEST,
+		       it->is_declared_url ? UNSUPPORTED : MAY_BE_CALL);
 	} else if (is_sign_in(it)) {
-		pass(it, NULL);
-	} else if (is_readable || !it->has_mcp_header || it->call.has_header_key) {
+		pass_message(it->worker, it->exchange, ACCESS_BY_METHOD, NULL);
+	} else if (!is_post || is_readable || !it->has_mcp_header || it->call.has_header_key) {
 		return false;
 	} else if (join_session(it)) {
 		pass_unsupported(it);
@@ -371,20 +375,19 @@ static bool route_bodiless(struct arrival *it)
 	struct str method = it->exchange->request.method;
 	bool is_delete = str_equal(method, STR("DELETE"));
 	bool resumes = !is_delete && it->has_mcp_header && header(it, "Last-Event-ID").len;
+	bool is_known = it->is_declared_url || (it->body.is_expected && find_session(it, STR("")));
 
-	if (is_delete ? !it->session_id.len || (!it->is_declared_url && !find_session(it, STR("")))
+	if (is_delete ? !header(it, MCP_HEADER_SESSION).len || !is_known
 		      : !str_equal(method, STR("GET")) || !it->body.is_expected)
 		return false;
-	if ((is_delete || resumes) && !join_session(it))
+	if (!is_known && !resumes)
+		pass_message(it->worker, it->exchange, ACCESS_BY_METHOD, NULL);
+	else if (!join_session(it))
 		return true;
-	it->call.message.method =
-		STR("\"tools/list\""); /* its result may come on a resumed stream */
-	if (is_delete && mcp_intercepted_delete(it->call.session, it->exchange))
+	else if (is_delete && mcp_intercepted_delete(it->call.session, it->call.envelope))
 		respond(it, 204, STR(""));
-	else if (resumes)
-		pass(it, mcp_watch_response(&it->call, offers_tool(it), &it->exchange->mem));
 	else
-		pass(it, NULL);
+		pass(it, resumes);
 	return true;
 }
 
@@ -402,9 +405,8 @@ bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_cla
 
 	if (tunnel_is_requested(&exchange->request) || !read_settings(&it, is_classified))
 		return false;
-	it.session_id = header(&it, MCP_HEADER_SESSION);
 	it.body.version = header(&it, MCP_HEADER_VERSION);
-	it.has_mcp_header = it.session_id.len || it.body.version.len;
+	it.has_mcp_header = header(&it, MCP_HEADER_SESSION).len || it.body.version.len;
 	it.body.is_expected = it.declared || it.has_mcp_header ||
 			      (worker->mcp_sessions && find_session(&it, STR("")));
 	editor_init(&it.call.editor);
@@ -415,9 +417,10 @@ bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_cla
 	else if (exchange->is_collecting)
 		is_taken = route_body(&it);
 	else if (it.body.is_expected || it.has_rules)
-		pass_peek_up_to(worker, exchange, it.settings->limits.max_arguments, route);
+		pass_peek(worker, exchange, NULL, it.settings->limits.max_arguments, route);
 	else
-		pass_peek(worker, exchange, NULL, route);
+		pass_peek(worker, exchange, NULL, 0, route);
+	mcp_envelope_drop(it.call.envelope);
 	editor_fini(&it.call.editor);
 	return is_taken;
 }

@@ -1,6 +1,6 @@
 /*
  * Watches the response to an intercepted message that passes. A tools/list result teaches the
- * session its tools, and gains the confirmation tool.
+ * session its tools, and gains the confirmation tool. The gateway's credential is masked.
  */
 #include "gate/http/pass.h"
 #include "mcp/protocol/events.h"
@@ -8,24 +8,33 @@
 
 struct watch {
 	struct pass_filter filter;
-	struct mcp_call call; /* its session counts it, but does not list it */
-	bool offers_tool, is_stream;
+	struct mcp_call call;		     /* its session counts it, but does not list it */
+	const struct generation *generation; /* held by the request that passes */
+	size_t upstream;
+	enum mcp_list_use list;
+	enum mcp_mask_scope scope;
+	bool masks, shows_transport, is_stream, has_failed;
 	struct mcp_events events;
 	struct buf json;
 };
 
+/* The result is valid until the next message. */
 static struct str adapt(struct watch *watch, struct str text)
 {
-	struct str result = SPAN_AT(text, "result"), adapted;
 	struct mcp_call *call = &watch->call;
+	struct str result, adapted;
 
-	if (!span_opens(SPAN_AT(result, "tools"), '['))
+	editor_fini(&call->editor);
+	editor_init(&call->editor);
+	text = mcp_mask(&call->editor, watch->generation, watch->upstream, text, watch->scope);
+	watch->has_failed |= call->editor.has_failed;
+	result = SPAN_AT(text, "result");
+	if (watch->list == MCP_LIST_IGNORED || !span_opens(SPAN_AT(result, "tools"), '['))
 		return text;
 	mcp_catalog_learn(call->session, &call->editor, result);
-	if (!watch->offers_tool)
+	if (watch->list != MCP_LIST_EXTENDED)
 		return text;
-	adapted =
-		span_put(&call->editor, text, SPAN_PATH("result"), mcp_adapt_result(call, result));
+	adapted = span_put(&call->editor, text, SPAN_PATH("result"), mcp_adapt_tools(call, result));
 	return call->editor.has_failed ? text : adapted;
 }
 
@@ -41,11 +50,13 @@ static bool on_head(struct pass_filter *filter, int status, struct str lines)
 {
 	struct watch *watch = list_entry(filter, struct watch, filter);
 
-	if (watch->call.message.id.len && (status == 200 || status == 202))
+	if (watch->shows_transport && (status == 200 || status == 202))
 		watch->call.session->has_old_transport = status == 202;
 	watch->is_stream = sse_is_stream(lines);
-	return status == 200 && span_is(watch->call.message.method, "tools/list") &&
-	       !http_line_value(lines, STR("Content-Encoding")).len;
+	watch->scope = status == 200 ? MASK_JSON_STRINGS : MASK_ANYWHERE;
+	watch->has_failed = http_line_value(lines, STR("Content-Encoding")).len > 0;
+	return watch->masks ||
+	       (status == 200 && watch->list != MCP_LIST_IGNORED && !watch->has_failed);
 }
 
 static void on_data(struct pass_filter *filter, struct str piece, struct buf *out)
@@ -60,7 +71,7 @@ static void on_data(struct pass_filter *filter, struct str piece, struct buf *ou
 		fits = buf_append_str(&watch->json, piece) == 0;
 	else
 		buf_append_str(out, adapt(watch, buf_str(&watch->json)));
-	out->is_spoiled |= !fits;
+	out->is_spoiled |= !fits || watch->has_failed;
 }
 
 static void release(struct pass_filter *filter)
@@ -73,10 +84,14 @@ static void release(struct pass_filter *filter)
 	editor_fini(&watch->call.editor);
 }
 
-struct pass_filter *mcp_watch_response(const struct mcp_call *request, bool offers_tool,
-				       struct arena *mem)
+struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct exchange *exchange,
+				       enum mcp_list_use list)
 {
-	struct watch *watch = arena_alloc(mem, sizeof(*watch));
+	struct generation *generation =
+		exchange_generation(request->session->hub->worker, exchange);
+	bool masks = generation->settings->upstreams[exchange->upstream].credential.secret.len > 0;
+	bool learns = list != MCP_LIST_IGNORED || span_is(request->message.method, "initialize");
+	struct watch *watch = masks || learns ? arena_alloc(&exchange->mem, sizeof(*watch)) : NULL;
 
 	if (!watch)
 		return NULL;
@@ -85,7 +100,11 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, bool offe
 		.call = {.session = request->session,
 			 .message = request->message,
 			 .caller = request->caller},
-		.offers_tool = offers_tool,
+		.generation = generation,
+		.upstream = exchange->upstream,
+		.list = list,
+		.masks = masks,
+		.shows_transport = learns && request->message.id.len,
 		.events = {.on_message = on_message, .owner = watch},
 	};
 	request->session->call_count++;

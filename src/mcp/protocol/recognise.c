@@ -96,3 +96,36 @@ bool mcp_may_be_request(struct editor *editor, struct str text)
 	}
 	return false;
 }
+
+/* Its visible ASCII, unescaped and in lower case. That also undoes UTF-16 and UTF-32. */
+static struct str reduce_to_ascii(struct str text, char *out)
+{
+	enum { ESCAPE = sizeof("\\u00XX") - 1 };
+	size_t len = 0;
+	uint8_t byte;
+
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.at[i] == '/' && len && out[len - 1] == '\\')
+			len--;
+		if (text.at[i] > ' ' && text.at[i] <= '~')
+			out[len++] = ascii_lower(text.at[i]);
+		if (len >= ESCAPE && str_ends_with(str_of(out, len - 2), STR("\\u00")) &&
+		    hex_read(str_of(out + len - 2, 2), &byte, 1)) {
+			len -= ESCAPE;
+			out[len++] = ascii_lower((char)byte);
+		}
+	}
+	return str_of(out, len);
+}
+
+bool mcp_may_be_call(struct editor *editor, struct str text, bool is_whole)
+{
+	char *room = arena_alloc(&editor->mem, text.len + 1);
+	struct str plain = room ? reduce_to_ascii(text, room) : STR("");
+
+	if (plain.len && !span_opens(plain, '{') && !span_opens(plain, '['))
+		return false;
+	return !room || !is_whole ||
+	       (str_contains(plain, STR("\"method\":\"tools/call\"")) &&
+		mcp_may_be_request(editor, text));
+}

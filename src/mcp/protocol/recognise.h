@@ -28,5 +28,7 @@ void mcp_recognise(struct editor *editor, struct mcp_body *body);
 
 /* False only if no server could read a JSON-RPC request in this text. */
 bool mcp_may_be_request(struct editor *editor, struct str text);
+/* The same for a tools/call, in any encoding of JSON. Unless `is_whole`, more text follows. */
+bool mcp_may_be_call(struct editor *editor, struct str text, bool is_whole);
 
 #endif

@@ -16,8 +16,9 @@ enum { REMOTE_TTL_MS = 5000 };
 enum { WRITE_GRACE_MS = 1000 };
 
 struct tool {
-	int64_t name; /* digest */
+	uint64_t name; /* digest */
 	unsigned flags;
+	uint16_t next; /* in its bucket */
 	size_t schema_at, schema_len;
 };
 
@@ -48,13 +49,12 @@ bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigne
 static struct tool *find_tool(const struct mcp_catalog *catalog, struct str name)
 {
 	struct tool *tools = (void *)catalog->tools.at;
-	int64_t digest = hash_to_int(name);
+	uint64_t digest = (uint64_t)hash_to_int(name);
+	size_t at = catalog->buckets[digest % MCP_CATALOG_BUCKETS];
 
-	for (size_t i = 0; i < catalog->tools.len / sizeof(*tools); i++) {
-		if (tools[i].name == digest)
-			return &tools[i];
-	}
-	return NULL;
+	while (at && tools[at - 1].name != digest)
+		at = tools[at - 1].next;
+	return at ? &tools[at - 1] : NULL;
 }
 
 unsigned mcp_catalog_flags(const struct mcp_session *session, struct str tool)
@@ -98,6 +98,7 @@ static void request_page(struct mcp_session *session, struct editor *editor, str
 
 	mcp_rpc_drop(&catalog->rpc);
 	if (!cursor.len) {
+		memset(catalog->buckets, 0, sizeof(catalog->buckets));
 		buf_clear(&catalog->tools);
 		buf_clear(&catalog->schemas);
 	}
@@ -171,13 +172,15 @@ void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struc
 	mcp_confirm_avoid(session, item.rest);
 	while (!catalog->tools.is_spoiled && span_next(&item)) {
 		struct str name = span_text(editor, SPAN_AT(item.value, "name"));
-		struct tool added = {.name = hash_to_int(name)}, *known = find_tool(catalog, name);
-		struct tool *tool = known ? known : &added;
+		uint64_t digest = (uint64_t)hash_to_int(name);
+		uint16_t *bucket = &catalog->buckets[digest % MCP_CATALOG_BUCKETS];
+		struct tool added = {.name = digest, .next = *bucket};
+		struct tool *known = find_tool(catalog, name), *tool = known ? known : &added;
 
 		tool->flags |= mcp_tool_flags(item.value);
 		keep_schema(catalog, tool, SPAN_AT(item.value, "inputSchema"));
-		if (!known)
-			buf_append(&catalog->tools, &added, sizeof(added));
+		if (!known && buf_append(&catalog->tools, &added, sizeof(added)) == 0)
+			*bucket = (uint16_t)(catalog->tools.len / sizeof(added));
 	}
 }
 
@@ -241,6 +244,7 @@ void mcp_catalog_fini(struct mcp_catalog *catalog)
 {
 	mcp_rpc_drop(&catalog->rpc);
 	buf_fini(&catalog->schemas);
+	memset(catalog->buckets, 0, sizeof(catalog->buckets));
 	buf_fini(&catalog->tools);
 	buf_fini(&catalog->request);
 	loop_timer_cancel(&catalog->timeout);

@@ -17,7 +17,7 @@
 enum { ENVELOPE_MEMORY = 512 * 1024 };
 
 /* The caller restores exchange->request. False: out of memory. */
-static bool hide_mcp_headers(struct exchange *exchange)
+static bool hide_headers(struct exchange *exchange, const char *names)
 {
 	struct http_request *request = &exchange->request, whole = *request;
 
@@ -25,7 +25,7 @@ static bool hide_mcp_headers(struct exchange *exchange)
 		arena_alloc(&exchange->mem, (whole.field_count + 1) * sizeof(*whole.fields));
 	request->field_count = 0;
 	for (size_t i = 0; request->fields && i < whole.field_count; i++) {
-		if (!str_starts_with_nocase(whole.fields[i].name, STR("Mcp-")))
+		if (!name_is_among(whole.fields[i].name, names))
 			request->fields[request->field_count++] = whole.fields[i];
 	}
 	return request->fields != NULL;
@@ -38,7 +38,7 @@ enum problem mcp_identify(struct worker *worker, struct exchange *exchange,
 	enum problem problem = PROBLEM_OVERLOADED;
 
 	*out_refusal = (struct problem_facts){.problem = problem, .after_s = -1};
-	if (hide_mcp_headers(exchange))
+	if (hide_headers(exchange, "Mcp-*"))
 		problem = caller_identify(worker, exchange, out_caller, out_refusal);
 	exchange->request = whole;
 	return problem;
@@ -132,11 +132,13 @@ struct mcp_envelope *mcp_envelope_new(struct mcp_session *session, struct exchan
 	if (!envelope)
 		return NULL;
 	envelope->holders = 1;
+	envelope->arrived_ms = env_wall_ms(session->loop->env);
 	arena_init(&envelope->mem, ENVELOPE_MEMORY);
 	envelope->is_guarded = request_kind_pattern(exchange) == PATTERN_GUARD;
 	envelope->is_observed = keyless_mode(&policy, exchange->keyless) == WITHOUT_TOKEN_OBSERVE;
-	is_complete = copy_request(envelope, policy.settings, exchange) &&
-		      hide_mcp_headers(exchange) && read_scope(envelope, session, exchange);
+	is_complete = hide_headers(exchange, "Content-Encoding") && /* a write is sent decoded */
+		      copy_request(envelope, policy.settings, exchange) &&
+		      hide_headers(exchange, "Mcp-*") && read_scope(envelope, session, exchange);
 	exchange->request = whole;
 	if (is_complete)
 		return envelope;

@@ -23,7 +23,8 @@ struct mcp_http {
 	struct caller caller;
 	struct str server; /* empty: own tools */
 	struct mcp_message message;
-	struct str session_id; /* as the client sent it */
+	struct str session_id;	       /* as the client sent it */
+	struct mcp_envelope *envelope; /* of an intercepted request, until its call holds it */
 	bool is_modern, accepts_events;
 
 	/* the accepting worker's */

@@ -22,7 +22,7 @@ struct mcp_session *mcp_intercepted_find(struct mcp_hub *hub, const struct inter
 
 /* A path may contain a secret, so the name has only a digest of it. */
 struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *exchange,
-					 const struct settings_mcp_server *declared,
+					 int64_t url, const struct settings_mcp_server *declared,
 					 const struct caller *caller)
 {
 	const char *unused;
@@ -36,7 +36,7 @@ struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *e
 	session->is_shared = session->is_ready = true;
 	session->run = list_entry(adoption_hold(exchange->adoption), struct interception, adoption);
 	session->project = session->run->project;
-	session->url = mcp_url_digest(mcp_settings(session), exchange);
+	session->url = url;
 	if (declared)
 		snprintf(hello->name, sizeof(hello->name), "%s", declared->name.at);
 	else
@@ -58,26 +58,29 @@ struct mcp_client *mcp_intercepted_client(struct mcp_session *session, int64_t s
 	return NULL;
 }
 
-void mcp_intercepted_note_client(struct mcp_session *session, struct exchange *exchange,
-				 const struct mcp_message *message)
+bool mcp_intercepted_knew(struct mcp_session *session, int64_t scope, int64_t at_ms)
 {
-	struct mcp_envelope *envelope = mcp_envelope_new(session, exchange);
-	struct mcp_client *client;
+	const struct mcp_client *client = mcp_intercepted_client(session, scope);
 
-	if (!envelope)
-		return;
-	client = mcp_intercepted_client(session, envelope->scope);
+	return client && client->since_ms <= at_ms;
+}
+
+void mcp_intercepted_note_client(const struct mcp_call *request)
+{
+	struct mcp_session *session = request->session;
+	struct mcp_envelope *envelope = request->envelope;
+	struct mcp_client *client = mcp_intercepted_client(session, envelope->scope);
+
 	if (!client) {
 		client = &session->clients[session->client_count++ % MCP_CLIENTS_MAX];
 		mcp_envelope_drop(client->latest);
 		*client = (struct mcp_client){.scope = envelope->scope,
-					      .since_ms = env_wall_ms(session->loop->env)};
+					      .since_ms = envelope->arrived_ms};
 	}
-	if (!mcp_is_handshake(message)) {
+	if (!mcp_is_handshake(&request->message)) {
 		mcp_envelope_drop(client->latest);
 		client->latest = mcp_envelope_hold(envelope);
 	}
-	mcp_envelope_drop(envelope);
 }
 
 struct str mcp_client_id_key(struct editor *editor, struct str session_id, struct str id)
@@ -97,23 +100,29 @@ static void stop_responding(struct mcp_call *call)
 	flow_gone(call->request);
 }
 
-/* Without a session, the id may be another client's. So the call still gets its response. */
-bool mcp_intercepted_cancel(struct mcp_session *session, struct editor *editor,
-			    struct str session_id, const struct mcp_message *cancellation)
+/* Only the same session and credential prove who cancels. In doubt, a call keeps its response. */
+bool mcp_intercepted_cancel(struct mcp_call *cancellation)
 {
-	struct str key =
-		mcp_client_id_key(editor, session_id, SPAN_AT(cancellation->params, "requestId"));
+	const struct mcp_envelope *sender = cancellation->envelope;
+	struct mcp_session *session = cancellation->session;
+	struct editor *editor = &cancellation->editor;
+	struct str key = mcp_client_id_key(editor, sender->session_id,
+					   SPAN_AT(cancellation->message.params, "requestId"));
 	bool is_write = false;
 
 	list_for_each_entry (struct mcp_call, call, &session->calls, link) {
+		const struct mcp_envelope *owner = call->envelope;
+
 		if (!call->request || !call->may_be_cancelled ||
-		    !str_equal(key, mcp_client_id_key(editor, call->envelope->session_id,
-						      call->message.id)))
+		    !str_equal(key, mcp_client_id_key(editor, owner->session_id, call->message.id)))
+			continue;
+		if (!sender->session_id.len && sender->scope != owner->scope &&
+		    mcp_intercepted_knew(session, sender->scope, owner->arrived_ms))
 			continue;
 		is_write = call->may_be_abandoned = true;
-		if (session_id.len) {
+		if (sender->session_id.len && sender->scope == owner->scope) {
 			stop_responding(call);
-			mcp_write_cancel(call, editor, cancellation);
+			mcp_write_cancel(call, editor, &cancellation->message);
 		}
 	}
 	if (!is_write)
@@ -121,12 +130,10 @@ bool mcp_intercepted_cancel(struct mcp_session *session, struct editor *editor,
 	return is_write;
 }
 
-/* A write that waits for an answer cannot finish without its client. */
 static bool has_running_write(struct mcp_session *session, struct str session_id)
 {
 	list_for_each_entry (const struct mcp_call, call, &session->calls, link) {
 		if (call->request && call->request->step < STEP_SETTLE &&
-		    hash_equal(&call->rpc.consent.open_question, &(struct hash){0}) &&
 		    str_equal(call->envelope->session_id, session_id))
 			return true;
 	}
@@ -134,23 +141,46 @@ static bool has_running_write(struct mcp_session *session, struct str session_id
 }
 
 /* Ending a session aborts its calls, and a client that has timed out often reconnects to retry. */
-bool mcp_intercepted_delete(struct mcp_session *session, struct exchange *exchange)
+bool mcp_intercepted_delete(struct mcp_session *session, struct mcp_envelope *delete)
 {
-	struct str id = headers_value(&exchange->request, STR(MCP_HEADER_SESSION));
-	struct mcp_envelope *delete =
-		has_running_write(session, id) ? mcp_envelope_new(session, exchange) : NULL;
+	bool waits = has_running_write(session, delete->session_id);
 
 	list_for_each_entry (struct mcp_call, call, &session->calls, link) {
-		if (!call->is_closed && str_equal(call->envelope->session_id, id))
+		if (call->is_closed || !str_equal(call->envelope->session_id, delete->session_id))
+			continue;
+		call->may_be_abandoned = true; /* another token may be refreshed, or invalid */
+		if (call->envelope->scope == delete->scope)
 			mcp_call_abandon(call);
 	}
-	if (delete)
-		list_append(&session->deletes, &delete->link);
-	return delete != NULL;
+	if (waits)
+		list_append(&session->deletes, &mcp_envelope_hold(delete)->link);
+	return waits;
+}
+
+/* Its client has ended the MCP session, or now waits in another one. */
+static bool has_left_session(const struct mcp_rpc *rpc)
+{
+	bool has_left = false;
+
+	list_for_each_entry (const struct mcp_call, call, &rpc->session->calls, link) {
+		if (mcp_call_awaits(call, rpc) &&
+		    str_equal(call->envelope->session_id, rpc->envelope->session_id))
+			return false;
+		has_left |= mcp_call_awaits(call, rpc);
+	}
+	list_for_each_entry (const struct mcp_envelope, delete, &rpc->session->deletes, link)
+		has_left |= str_equal(delete->session_id, rpc->envelope->session_id);
+	return has_left;
 }
 
 void mcp_intercepted_review(struct mcp_session *session)
 {
+	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
+		if (rpc->question_key.len && has_left_session(rpc)) {
+			mcp_server_reply(session, rpc, rpc->question_key, MCP_DISCONNECTED);
+			rpc->question_key = STR("");
+		}
+	}
 	list_for_each_entry (struct mcp_envelope, delete, &session->deletes, link) {
 		if (has_running_write(session, delete->session_id))
 			continue;
@@ -182,11 +212,12 @@ void mcp_intercepted_relay(struct mcp_rpc *origin, const struct mcp_message *mes
 		mcp_waiters_send_progress(origin, message->text);
 	} else if (send_to_client(origin, message->text)) {
 		mcp_decline_note_request(origin->session, &editor, message, origin);
+		if (message->id.len)
+			origin->question_key =
+				arena_str(&origin->envelope->mem, mcp_id_key(&editor, message->id));
 	} else if (message->id.len) {
-		mcp_remote_notify(
-			origin,
-			mcp_reply_line(&editor, message->id,
-				       span_is(message->method, "ping") ? NULL : MCP_DISCONNECTED));
+		mcp_server_reply(origin->session, origin, message->id,
+				 span_is(message->method, "ping") ? NULL : MCP_DISCONNECTED);
 	}
 	editor_fini(&editor);
 }
@@ -208,23 +239,12 @@ void mcp_intercepted_head(struct mcp_http *http, const struct http_answer *head)
 
 bool mcp_intercepted_is_refusal(const struct mcp_envelope *envelope, int status, struct str body)
 {
-	switch (status) {
-	case 400: /* the official SDK's example servers report an expired session this way */
-		return envelope->session_id.len && !mcp_is_given(SPAN_AT(body, "id")) &&
+	bool has_session = envelope->session_id.len > 0;
+
+	if (status == 400) /* the official SDK's examples report an expired session this way */
+		return has_session && !mcp_is_given(SPAN_AT(body, "id")) &&
 		       text_contains_nocase(str_cut(body, REFUSAL_SCAN_MAX), STR("session id"));
-	case 404:
-		return envelope->session_id.len > 0;
-	case 307:
-	case 308:
-	case 401:
-	case 403:
-	case 405:
-	case 406:
-	case 413:
-	case 415:
-	case 429:
-		return true;
-	default:
-		return false;
-	}
+	return (status == 404 && has_session) || status == 307 || status == 308 || status == 401 ||
+	       status == 403 || status == 405 || status == 406 || status == 413 || status == 415 ||
+	       status == 429;
 }

@@ -21,6 +21,7 @@ struct mcp_envelope {
 	struct str session_id; /* the client's; or empty */
 	int64_t scope;	       /* digest of its credential and other compared headers */
 	int64_t tenant;	       /* digest of its URL and tenant headers */
+	int64_t arrived_ms;    /* Unix time */
 	bool is_guarded;       /* its route matches a --guard pattern */
 	bool is_observed, is_modern;
 	bool is_signed;	  /* so it is valid for no other body */
@@ -45,17 +46,17 @@ struct mcp_session *mcp_intercepted_find(struct mcp_hub *hub, const struct inter
 					 int64_t url, struct str account);
 /* `declared` is its entry in mcp_servers, or NULL. Returns NULL at the limit of sessions. */
 struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *exchange,
-					 const struct settings_mcp_server *declared,
+					 int64_t url, const struct settings_mcp_server *declared,
 					 const struct caller *caller);
 /* NULL if the session does not know this credential. */
 struct mcp_client *mcp_intercepted_client(struct mcp_session *session, int64_t scope);
+/* A credential that appears only after a call may be the refreshed token of the same client. */
+bool mcp_intercepted_knew(struct mcp_session *session, int64_t scope, int64_t at_ms);
 /* For each handshake, and every message to a declared server. */
-void mcp_intercepted_note_client(struct mcp_session *session, struct exchange *exchange,
-				 const struct mcp_message *message);
+void mcp_intercepted_note_client(const struct mcp_call *request);
 /* Each of these returns true if the server must not get the client's request now. */
-bool mcp_intercepted_cancel(struct mcp_session *session, struct editor *editor,
-			    struct str session_id, const struct mcp_message *cancellation);
-bool mcp_intercepted_delete(struct mcp_session *session, struct exchange *exchange);
+bool mcp_intercepted_cancel(struct mcp_call *cancellation);
+bool mcp_intercepted_delete(struct mcp_session *session, struct mcp_envelope *delete);
 /* A request or notification on the response stream of `origin`. */
 void mcp_intercepted_relay(struct mcp_rpc *origin, const struct mcp_message *message);
 /* The head of the response to a client's own POST. */
@@ -70,12 +71,16 @@ struct str mcp_client_id_key(struct editor *editor, struct str session_id, struc
 bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_classified,
 		   void (*route)(struct worker *, struct exchange *));
 
-/* intercept_response.c: for initialize and tools/list. NULL without memory. */
-struct pass_filter *mcp_watch_response(const struct mcp_call *request, bool offers_tool,
-				       struct arena *mem);
+/* What happens to a tools/list result. An extended one also gains the confirmation tool. */
+enum mcp_list_use { MCP_LIST_IGNORED, MCP_LIST_LEARNED, MCP_LIST_EXTENDED };
+
+/* intercept_response.c. NULL if there is nothing to watch, or no memory. */
+struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct exchange *exchange,
+				       enum mcp_list_use list);
 
 /* report.c: the run's report. These ignore the calls of other servers. */
 void mcp_report_claim(struct mcp_call *call);
+/* Before the response is sent, because the run may end as soon as its client has that. */
 void mcp_report_result(struct mcp_call *call, bool is_delivered);
 void mcp_report_unprotected(const struct mcp_session *session, struct str tool);
 

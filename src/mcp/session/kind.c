@@ -113,6 +113,7 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 	const struct settings_mcp_server *server =
 		settings_mcp_server(settings, str_from(hello->name));
 	bool has_window, is_repeatable;
+	struct mcp_kind kind;
 
 	if (!server)
 		server = &unlisted;
@@ -140,7 +141,11 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 		return write_kind(REPEAT_GUARDED, "a repeat window is set");
 	if (is_repeatable)
 		return write_kind(REPEAT_FREE, "it matches a repeatable pattern");
-	return infer(mcp_name_meaning_as_write(name), flags);
+	kind = infer(mcp_name_meaning_as_write(name, true), flags);
+	kind.may_create =
+		kind.repeat != REPEAT_GUARDED &&
+		infer(mcp_name_meaning_as_write(name, false), flags).repeat == REPEAT_GUARDED;
+	return kind;
 }
 
 bool mcp_guard_matches(const struct attach_hello *hello, struct str tool)

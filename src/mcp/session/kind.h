@@ -20,7 +20,8 @@ enum {
 
 struct mcp_kind {
 	bool is_read;
-	bool is_by_name;	 /* it is a read only by its name, which exempts it from no rule */
+	bool is_by_name; /* it is a read only by its name, which exempts it from no rule */
+	bool may_create; /* only its verb makes it repeatable, so a task still remembers it */
 	enum repeat_kind repeat; /* of a write, and of such a read if it is recorded */
 	const char *reason;	 /* a constant */
 };
@@ -50,9 +51,11 @@ enum mcp_name_meaning {
 	NAME_REPLACES_STATE, /* probably sets it, as patch, move and git push do */
 };
 enum mcp_name_meaning mcp_name_meaning(struct str name);
-/* For a tool that is known to write, such as a `mailing_list` that creates one. Never NAME_READS.
+/*
+ * For a tool that is known to write, so never NAME_READS. Without `verb_wins`, a name sets state
+ * only if nothing in it may create or send: `update_issue`, but not `update_order` or `patch_page`.
  */
-enum mcp_name_meaning mcp_name_meaning_as_write(struct str name);
+enum mcp_name_meaning mcp_name_meaning_as_write(struct str name, bool verb_wins);
 
 enum { CONFIRM_NAME_SIZE = sizeof("counterfoil_confirm_01234567") };
 

@@ -103,12 +103,17 @@ static struct str adapt_items(struct mcp_call *call, struct str result, const ch
 	return span_put(&call->editor, result, SPAN_PATH(name), editor_take(&call->editor, &out));
 }
 
+struct str mcp_adapt_tools(struct mcp_call *call, struct str result)
+{
+	return mcp_confirm_offer(call, adapt_items(call, result, "tools", adapt_tool));
+}
+
 struct str mcp_adapt_result(struct mcp_call *call, struct str result)
 {
 	struct str method = call->message.method;
 
 	if (span_is(method, "tools/list"))
-		return mcp_confirm_offer(call, adapt_items(call, result, "tools", adapt_tool));
+		return mcp_adapt_tools(call, result);
 	if (!span_is(method, "initialize") && !span_is(method, "server/discover"))
 		return result;
 	result = adapt_items(call, result, "supportedVersions", adapt_version);

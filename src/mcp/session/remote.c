@@ -21,7 +21,7 @@ enum {
 };
 
 #define USE_MCP_REMOTE                                                                             \
-	"give the server `command: [npx, -y, mcp-remote, URL]` in mcp_servers instead of "         \
+	"give the server `command: [npx, -y, mcp-remote@0.15.1, URL]` in mcp_servers instead of "  \
 	"`upstream`."
 
 enum fetch_kind { FETCH_REQUEST, FETCH_NOTIFY, FETCH_RESUME, FETCH_LISTEN, FETCH_DELETE };
@@ -499,8 +499,7 @@ void mcp_remote_listen(struct mcp_session *session)
 
 void mcp_remote_notify(const struct mcp_rpc *about, struct str line)
 {
-	struct mcp_fetch *fetch =
-		line.len ? new_fetch(about->session, about->envelope, FETCH_NOTIFY, false) : NULL;
+	struct mcp_fetch *fetch = new_fetch(about->session, about->envelope, FETCH_NOTIFY, false);
 
 	if (!fetch)
 		return;

@@ -32,13 +32,13 @@ struct mcp_held {
 
 /* A write whose result was sent to the client. */
 struct mcp_answered {
-	struct hash request_id;
+	int64_t request_id; /* digest */
 	struct operation_id id;
 };
 
 struct mcp_cancelled {
-	struct hash request_id;
-	int64_t at_us; /* monotonic */
+	int64_t request_id; /* digest */
+	int64_t at_us;	    /* monotonic */
 };
 
 /* The operations whose client may have ignored their result. */
@@ -73,6 +73,8 @@ struct mcp_repeats {
 /* repeat.c */
 /* Fills what the flow needs to match the call: its kind, window, scope and connection. */
 void mcp_repeat_read(struct mcp_call *call);
+/* Whether its client has left, or may ignore its response. */
+bool mcp_call_is_abandoned(const struct mcp_call *call);
 /* Implements face.repeat_facts. */
 void mcp_repeat_facts(const struct request *request, struct repeat_facts *it);
 /* The client has been sent such a hold. */

@@ -67,22 +67,18 @@ static bool relay_to_stream(struct mcp_session *session, const struct mcp_messag
 	       buf_printf(&session->unsent, "%.*s\n", STR_ARG(message->text)) == 0;
 }
 
-struct str mcp_reply_line(struct editor *editor, struct str id, const char *error)
-{
-	struct str value = error ? mcp_error(editor, RPC_INTERNAL_ERROR, error) : STR("{}");
-	struct str reply = mcp_response(editor, id, error ? "error" : "result", value);
-
-	return editor->has_failed ? STR("") : reply;
-}
-
-void mcp_server_reply(struct mcp_session *session, struct str id, const char *error)
+void mcp_server_reply(struct mcp_session *session, const struct mcp_rpc *origin, struct str id,
+		      const char *error)
 {
 	struct editor editor;
 	struct str reply;
 
 	editor_init(&editor);
-	reply = mcp_reply_line(&editor, id, error);
-	if (reply.len)
+	reply = error ? mcp_error(&editor, RPC_INTERNAL_ERROR, error) : STR("{}");
+	reply = mcp_response(&editor, id, error ? "error" : "result", reply);
+	if (!editor.has_failed && origin)
+		mcp_remote_notify(origin, reply);
+	else if (!editor.has_failed)
 		mcp_server_notify(session, reply, NULL);
 	editor_fini(&editor);
 }
@@ -113,7 +109,7 @@ void mcp_server_fail_request(struct mcp_session *session, struct editor *editor,
 
 	mcp_server_forget_request(session, editor, id);
 	if (session->open_ids.len < before)
-		mcp_server_reply(session, id, why);
+		mcp_server_reply(session, NULL, id, why);
 }
 
 void mcp_server_fail_requests(struct mcp_session *session)
@@ -121,7 +117,7 @@ void mcp_server_fail_requests(struct mcp_session *session)
 	struct str rest = buf_str(&session->open_ids), id;
 
 	while (rest.len && str_split(&rest, '\n', &id))
-		mcp_server_reply(session, id, MCP_DISCONNECTED);
+		mcp_server_reply(session, NULL, id, MCP_DISCONNECTED);
 	buf_fini(&session->open_ids);
 }
 
@@ -175,7 +171,7 @@ void mcp_server_relay(struct mcp_session *session, const struct mcp_message *mes
 	if (message->id.len && is_relayed)
 		remember_request(session, mcp_id_key(&editor, message->id));
 	else if (message->id.len)
-		mcp_server_reply(session, message->id,
+		mcp_server_reply(session, NULL, message->id,
 				 span_is(message->method, "ping") ? NULL : MCP_DISCONNECTED);
 	else if (span_is(message->method, "notifications/cancelled"))
 		mcp_server_forget_request(session, &editor, SPAN_AT(message->params, "requestId"));

@@ -1,6 +1,5 @@
 /* Tracks the requests that a session has sent to its server (see server.h). */
 #include "mcp/session/intercepted.h"
-#include "mcp/session/session.h"
 
 static void on_timeout(struct loop_timer *timer)
 {
@@ -33,7 +32,7 @@ void mcp_rpc_begin(struct mcp_session *session, struct mcp_rpc *rpc, int64_t tim
 	list_append(&session->rpcs, &rpc->link);
 	loop_timer_init(&rpc->timeout, on_timeout);
 	loop_timer_init(&rpc->question, mcp_waiters_hold);
-	rpc->progress_token = (struct hash){0};
+	rpc->progress_token = 0;
 	if (timeout_ms)
 		loop_timer_start(session->loop, &rpc->timeout, timeout_ms);
 	loop_soon(session->loop, &session->review);
@@ -44,24 +43,20 @@ bool mcp_rpc_is_expendable(const struct mcp_rpc *rpc)
 	return rpc->call && rpc == &rpc->call->rpc && rpc->call->state == CALL_RELAYED;
 }
 
-static struct hash token_digest(struct editor *editor, struct str token)
+static int64_t token_digest(struct editor *editor, struct str token)
 {
 	struct str key = mcp_id_key(editor, token);
-	struct hash digest;
 
-	if (!key.len)
-		key = token;
-	hash_bytes(key.at, key.len, &digest);
-	return digest;
+	return hash_to_int(key.len ? key : token);
 }
 
 struct mcp_rpc *mcp_rpc_find_progress(struct mcp_session *session, struct editor *editor,
 				      struct str token)
 {
-	const struct hash digest = token_digest(editor, token);
+	int64_t digest = token_digest(editor, token);
 
 	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
-		if (hash_equal(&digest, &rpc->progress_token))
+		if (rpc->progress_token == digest)
 			return rpc;
 	}
 	return NULL;
@@ -117,6 +112,7 @@ void mcp_rpc_drop(struct mcp_rpc *rpc)
 	buf_fini(&rpc->held);
 	mcp_envelope_drop(rpc->envelope);
 	rpc->envelope = NULL;
+	rpc->question_key = STR("");
 	loop_soon(rpc->session->loop, &rpc->session->review);
 	rpc->session = NULL;
 }

@@ -94,7 +94,7 @@ static void on_cut_line(struct mcp_session *session)
 	if (!message.method.len)
 		rpc = mcp_rpc_find(session, &editor, message.id);
 	else if (mcp_id_key(&editor, message.id).len)
-		mcp_server_reply(session, message.id,
+		mcp_server_reply(session, NULL, message.id,
 				 is_refused ? MEMORY_EXHAUSTED
 					    : "The request is larger than 32 MiB.");
 	if (rpc)

@@ -28,7 +28,7 @@ enum mcp_server_kind {
 /* What the user was asked during a write, in all of its rounds. */
 struct mcp_consent {
 	unsigned asked, refused;
-	struct hash open_question; /* of the server's request id, if this write certainly sent it */
+	int64_t open_question; /* digest of the request's id, if this write certainly sent it */
 	bool has_progressed;
 };
 
@@ -56,8 +56,9 @@ struct mcp_rpc {
 	struct mcp_envelope *envelope; /* while it is pending at an intercepted server */
 	struct buf held;	       /* params that wait for the handshake and the catalog */
 	bool has_listed;
-	struct hash progress_token; /* as the server got it; or zero */
+	int64_t progress_token;	    /* its digest, as the server got it; or 0 */
 	struct loop_timer question; /* runs while the server waits for the client's response */
+	struct str question_key;    /* the id of that request, at an intercepted server */
 	bool is_stopped;	    /* by the user */
 	struct mcp_consent consent;
 	struct call_trace *trace; /* the owner's; or NULL */
@@ -104,10 +105,9 @@ void mcp_server_fail_request(struct mcp_session *session, struct editor *editor,
 			     const char *why);
 /* Fails every open request, so that no write waits for a client that has gone. */
 void mcp_server_fail_requests(struct mcp_session *session);
-/* Responds in the client's place: with an error, or an empty result if `error` is NULL. */
-void mcp_server_reply(struct mcp_session *session, struct str id, const char *error);
-/* The line that this sends; empty without memory. */
-struct str mcp_reply_line(struct editor *editor, struct str id, const char *error);
+/* For the client: an empty result if `error` is NULL. Only an intercepted server has `origin`. */
+void mcp_server_reply(struct mcp_session *session, const struct mcp_rpc *origin, struct str id,
+		      const char *error);
 #define MCP_DISCONNECTED "The client has disconnected."
 
 /* child.c. Fills the session's pipes and control_fd. Returns what went wrong, or NULL. */

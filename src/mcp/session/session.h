@@ -44,9 +44,12 @@ struct mcp_hub {
 
 enum mcp_catalog_state { CATALOG_STALE, CATALOG_LOADING, CATALOG_OVERDUE, CATALOG_READY };
 
+enum { MCP_CATALOG_BUCKETS = 1024 };
+
 struct mcp_catalog {
 	enum mcp_catalog_state state;
 	struct buf tools;
+	uint16_t buckets[MCP_CATALOG_BUCKETS]; /* by name: a position in `tools`, from 1; or 0 */
 	struct buf schemas; /* of the tools that have defaults or mirror arguments in headers */
 	struct buf request; /* tools/list, without id and cursor */
 	struct mcp_rpc rpc;
@@ -55,7 +58,7 @@ struct mcp_catalog {
 	struct loop_timer timeout;
 };
 
-enum { MCP_CLIENTS_MAX = 64 };
+enum { MCP_CLIENTS_MAX = 64, MCP_DUPLICATES_MAX = 32 };
 
 /* One credential that was used with an intercepted server. */
 struct mcp_client {
@@ -128,6 +131,10 @@ struct mcp_session {
 	bool has_old_transport;
 	struct mcp_client clients[MCP_CLIENTS_MAX]; /* a ring */
 	unsigned client_count;
+	struct mcp_duplicate {
+		struct operation_id id;
+		enum report_kind kind;
+	} duplicates[MCP_DUPLICATES_MAX]; /* recent repeats, by fingerprint */
 	struct list deletes; /* envelopes that wait for the writes of their MCP sessions */
 };
 
@@ -171,7 +178,6 @@ struct mcp_call {
 	struct str credential_lines;   /* own tools: the caller's credential for the upstream */
 	struct str param_headers;      /* Mcp-Param-* lines */
 	struct mcp_envelope *envelope; /* NULL unless it was intercepted */
-	bool has_relayed_status;       /* its response was the server's HTTP error */
 
 	/* continuation.c */
 	uint32_t round, answers_round; /* questions asked; the one that this call answers, or 0 */
@@ -184,6 +190,7 @@ struct mcp_call {
 	struct request *request;
 	struct arena request_mem;
 	unsigned tool_flags;
+	struct mcp_kind kind;
 	bool is_keyless;	   /* it is matched by its content, so the repeat window applies */
 	bool is_confirmed_by_tool; /* it arrived as a call of the confirmation tool */
 	char id[MCP_OWN_ID_SIZE];  /* the request id of its attempt */
@@ -291,6 +298,7 @@ bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigne
 struct str mcp_check_version(struct editor *editor, struct str params);
 struct str mcp_adapt_request(struct editor *editor, const struct mcp_message *request);
 struct str mcp_adapt_error(struct mcp_call *call, struct str error);
+struct str mcp_adapt_tools(struct mcp_call *call, struct str result); /* of tools/list */
 struct str mcp_adapt_result(struct mcp_call *call, struct str result);
 
 /* input.c: whether the call has an idempotency key, or names or continues an operation. */

@@ -109,17 +109,30 @@ static bool sets_state(const struct words *words, size_t at)
 	       !has_word(words, at, name_table.relative_words) && !has_object(words, at + 1, "up");
 }
 
+/* An unknown object may be an amount of money, as in `move_usdc` or `modify_margin`. */
+static bool has_only_known_objects(const struct words *words, size_t verb)
+{
+	for (size_t i = verb + 1; i < words->count; i++) {
+		if (!is_in(words->at[i], name_table.service_namespaces) &&
+		    !is_in(words->at[i], "page folder document note issue ticket task card item "
+					 "email message event label list status setting") &&
+		    !(i > verb + 1 && is_in(words->at[i], name_table.fillers)))
+			return false;
+	}
+	return verb + 1 < words->count;
+}
+
 /* Less certain than sets_state(): an edit of text, or of a block's children, may append. */
 static bool replaces_state(const struct words *words, size_t at)
 {
-	if (at > 0 && is_in(words->at[at - 1], "git") && has_object(words, at, "push"))
-		return at + 1 == words->count;
+	if (has_object(words, at, "move modify change") && !has_only_known_objects(words, at))
+		return false;
 	if (has_object(words, at, "create") && has_object(words, at + 1, "or"))
 		return has_object(words, at + 2, "update replace");
 	if (has_object(words, at, "patch edit modify change"))
 		return at + 1 < words->count && !words_end_in(name_table.writes, words) &&
 		       !has_word(words, at, "children file block text image");
-	return (has_object(words, at, "move upsert") && !has_word(words, at, "token coin stock")) ||
+	return has_object(words, at, "move upsert") ||
 	       (has_object(words, at, "deploy") && has_word(words, at, "function worker"));
 }
 
@@ -130,19 +143,22 @@ static bool is_git_command(const struct words *words, size_t at)
 	       !has_word(words, at + 1, "comment issue request");
 }
 
-static enum mcp_name_meaning read_verb(const struct words *words, size_t at)
+static enum mcp_name_meaning read_verb(const struct words *words, size_t at, bool verb_wins)
 {
 	struct str verb = words->at[at];
+	bool may_create =
+		sends_or_pays(words, at) || has_word(words, at + 1, name_table.creating_verbs);
 
+	if (at > 0 && at + 1 == words->count && is_in(words->at[at - 1], "git") &&
+	    is_in(verb, "push"))
+		return NAME_REPLACES_STATE;
 	if (is_in(verb, name_table.read_verbs) || is_in(verb, name_table.read_nouns))
 		return only_reads(words, at) ? NAME_LOOKS_UP : NAME_UNCLEAR;
 	if (is_git_command(words, at))
 		return NAME_DRIVES_SESSION;
-	if (sets_state(words, at) && !moves_money(words, at))
+	if (sets_state(words, at) && !moves_money(words, at) && (verb_wins || !may_create))
 		return NAME_SETS_STATE;
-	if (sends_or_pays(words, at) || has_word(words, at + 1, name_table.creating_verbs))
-		return NAME_UNCLEAR;
-	return drives_session(words, at) ? NAME_DRIVES_SESSION : NAME_UNCLEAR;
+	return !may_create && drives_session(words, at) ? NAME_DRIVES_SESSION : NAME_UNCLEAR;
 }
 
 /* For a name without a known form, any of its words counts. */
@@ -220,19 +236,20 @@ static size_t find_verb(const struct words *words)
 
 enum mcp_name_meaning mcp_name_meaning(struct str name)
 {
-	return name_is_read_tool(name) ? NAME_READS : mcp_name_meaning_as_write(name);
+	return name_is_read_tool(name) ? NAME_READS : mcp_name_meaning_as_write(name, true);
 }
 
-enum mcp_name_meaning mcp_name_meaning_as_write(struct str name)
+enum mcp_name_meaning mcp_name_meaning_as_write(struct str name, bool verb_wins)
 {
 	const struct words words = words_of_operation(name);
 	enum mcp_name_meaning meaning = NAME_UNCLEAR;
 	size_t verb = find_verb(&words);
 
 	if (verb < words.count && !has_word(&words, 0, name_table.conjunctions))
-		meaning = read_verb(&words, verb);
-	if (meaning == NAME_UNCLEAR && replaces_state(&words, verb) && !moves_money(&words, 0) &&
-	    !has_word(&words, 0, "and then") && !has_word(&words, 0, name_table.relative_words))
+		meaning = read_verb(&words, verb, verb_wins);
+	if (meaning == NAME_UNCLEAR && verb_wins && replaces_state(&words, verb) &&
+	    !moves_money(&words, 0) && !has_word(&words, 0, "and then") &&
+	    !has_word(&words, 0, name_table.relative_words))
 		return NAME_REPLACES_STATE;
 	return meaning == NAME_UNCLEAR ? read_words(&words, verb) : meaning;
 }

@@ -6,7 +6,6 @@
  * attributed to it, and it reported no progress. repeat.c adds that the client got its result.
  */
 #include "mcp/session/intercepted.h"
-#include "mcp/session/session.h"
 
 static bool is_elicitation(struct str method)
 {
@@ -18,15 +17,6 @@ static bool is_refusal(struct str response)
 	struct str action = SPAN_AT(response, "action");
 
 	return span_is(action, "decline") || span_is(action, "cancel");
-}
-
-static struct hash id_digest(struct editor *editor, struct str id)
-{
-	struct str key = mcp_id_key(editor, id);
-	struct hash digest;
-
-	hash_bytes(key.at, key.len, &digest);
-	return digest;
 }
 
 /* On pipes, any pending tool call may have asked. */
@@ -50,22 +40,25 @@ void mcp_decline_note_request(struct mcp_session *session, struct editor *editor
 			continue;
 		rpc->consent.asked++;
 		if (origin || count_possible_askers(session) == 1)
-			rpc->consent.open_question = id_digest(editor, request->id);
+			rpc->consent.open_question = hash_to_int(mcp_id_key(editor, request->id));
 	}
 }
 
 void mcp_decline_note_response(struct mcp_session *session, struct editor *editor,
 			       struct str session_id, const struct mcp_message *response)
 {
-	const struct hash question = id_digest(editor, response->id);
+	struct str key = mcp_id_key(editor, response->id);
 
 	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
 		struct mcp_consent *consent = &rpc->consent;
 
-		if (!hash_equal(&consent->open_question, &question) ||
-		    (rpc->envelope && !str_equal(rpc->envelope->session_id, session_id)))
+		if (rpc->envelope && !str_equal(rpc->envelope->session_id, session_id))
 			continue;
-		consent->open_question = (struct hash){0};
+		if (str_equal(rpc->question_key, key))
+			rpc->question_key = STR("");
+		if (consent->open_question != hash_to_int(key))
+			continue;
+		consent->open_question = 0;
 		consent->refused += is_refusal(response->result);
 	}
 }

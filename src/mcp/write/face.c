@@ -122,7 +122,7 @@ static void answer(struct request *request)
 {
 	struct mcp_call *call = request->owner;
 	struct request_result *result = &request->result;
-	bool is_sent, is_delivered;
+	bool is_sent;
 
 	hide_foreign_result(call);
 	if (!result->problem.problem)
@@ -134,6 +134,7 @@ static void answer(struct request *request)
 	if (result->problem.problem)
 		metrics_add(&request->worker->metrics.problems[result->problem.problem], 1);
 	mcp_task_report(call);
+	mcp_report_result(call, delivers_result(request) && !mcp_call_is_abandoned(call));
 	if (delivers_result(request))
 		mcp_repeat_watch(call);
 	is_sent = send_result(call);
@@ -144,10 +145,8 @@ static void answer(struct request *request)
 		mcp_confirm_remember(call);
 	if (is_sent && request->repeat.decision.reason == REASON_AFTER_ERROR)
 		mcp_repeat_note_warning(call);
-	is_delivered = delivers_result(request) && is_sent && !call->may_be_abandoned;
-	if (is_delivered)
+	if (delivers_result(request) && is_sent && !call->may_be_abandoned)
 		mark_delivered(call);
-	mcp_report_result(call, is_delivered);
 	loop_soon(request->loop, &call->finish);
 }
 

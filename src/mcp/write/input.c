@@ -8,7 +8,6 @@
 #include "gate/http/trace.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/kind.h"
-#include "mcp/session/session.h"
 #include "mcp/tools/tools.h"
 
 static const char one_key[] = "Send one idempotency key of 1 to 255 visible ASCII characters.";
@@ -233,7 +232,7 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 	    !settings_admits_tool(settings, server, call->tool))
 		mcp_write_refuse(request, PROBLEM_UNDECLARED,
 				 "The server is not listed in mcp_servers, and may be mistaken for "
-				 "one that has rules. List it there, or correct its --name.");
+				 "one that has rules. List it there, or correct its URL or name.");
 	else if (refusal)
 		mcp_write_refuse(request, PROBLEM_UNDECLARED, refusal);
 	else if (action && !str_equal(action->tool, call->tool))

@@ -87,27 +87,21 @@ static int64_t window_ms(const struct mcp_call *call)
 	return server ? server->repeat_window_ms : policy->settings->mcp.repeat_window_ms;
 }
 
-static struct hash request_id_of(struct mcp_call *call)
+static int64_t request_id_of(struct mcp_call *call)
 {
-	struct str key = call->envelope
-				 ? mcp_client_id_key(&call->editor, call->envelope->session_id,
-						     call->message.id)
-				 : call->id_key;
-	struct hash request_id;
+	struct str session_id = call->envelope ? call->envelope->session_id : STR("");
 
-	hash_bytes(key.at, key.len, &request_id);
-	return request_id;
+	return hash_to_int(mcp_client_id_key(&call->editor, session_id, call->message.id));
 }
 
 /* Over HTTP, a cancellation has its own connection, and can overtake the body of its call. */
 static bool was_cancelled_early(struct mcp_call *call)
 {
 	const struct mcp_cancelled *cancelled = call->session->repeats.cancelled;
-	const struct hash request_id = request_id_of(call);
+	int64_t request_id = request_id_of(call);
 
 	for (size_t i = 0; i < MCP_CANCELLED_MAX; i++) {
-		if (cancelled[i].at_us >= call->began_us &&
-		    hash_equal(&cancelled[i].request_id, &request_id))
+		if (cancelled[i].at_us >= call->began_us && cancelled[i].request_id == request_id)
 			return true;
 	}
 	return false;
@@ -132,9 +126,9 @@ void mcp_repeat_read(struct mcp_call *call)
 		return;
 	repeat->server = call->envelope ? call->envelope->tenant : session->hello.server;
 	request->input.rejection_status = action ? 0 : MCP_STORED_REJECTION;
-	request->input.repeat_kind = mcp_tool_kind(request->policy.settings, &session->hello,
-						   call->tool, call->tool_flags)
-					     .repeat;
+	call->kind = mcp_tool_kind(request->policy.settings, &session->hello, call->tool,
+				   call->tool_flags);
+	request->input.repeat_kind = call->kind.repeat;
 	if (call->envelope && call->envelope->is_guarded)
 		request->input.repeat_kind = REPEAT_GUARDED;
 	read_similar(call, repeat);
@@ -233,23 +227,15 @@ static void read_server(const struct request *request, struct repeat_facts *it)
 		settings_fit(request->policy.settings, true, upstream) == PROJECT_FOREIGN;
 }
 
-/*
- * A client may time out without telling anyone. So a credential that appears after the earlier call
- * may be a refreshed token, on the retry of a result that was ignored.
- */
 static bool is_other_client(const struct mcp_call *call, const struct repeat_facts *it)
 {
-	const struct mcp_client *client =
-		mcp_intercepted_client(call->session, mcp_call_scope(call));
-	bool is_separate =
-		!it->is_same_connection ||
-		(client && client->since_ms <= call->request->command.operation.created_ms);
+	const struct store_operation *earlier = &call->request->command.operation;
 
 	if (!call->envelope || !it->is_elsewhere || !it->is_delivered || it->may_be_unread ||
-	    call->request->command.operation.state != STATE_COMPLETED)
+	    earlier->state != STATE_COMPLETED)
 		return false;
-	return is_separate && !call->envelope->is_guarded &&
-	       !mcp_guard_matches(&call->session->hello, call->tool);
+	return mcp_intercepted_knew(call->session, call->envelope->scope, earlier->created_ms) &&
+	       !call->envelope->is_guarded && !mcp_guard_matches(&call->session->hello, call->tool);
 }
 
 /* A call that ran in parallel with the failed one is no retry of it. */
@@ -260,7 +246,7 @@ static bool is_resumable(struct mcp_call *call, const struct repeat_facts *it)
 	       !it->request.is_retry && mcp_trace_allows_retry(call);
 }
 
-static bool is_abandoned(const struct mcp_call *call)
+bool mcp_call_is_abandoned(const struct mcp_call *call)
 {
 	if (call->is_closed || !call->http)
 		return call->is_closed;
@@ -284,7 +270,7 @@ void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 	struct mcp_call *call = request->owner;
 
 	it->request.is_retry = is_retry(call);
-	it->request.is_abandoned = is_abandoned(call);
+	it->request.is_abandoned = mcp_call_is_abandoned(call);
 	it->is_awaited |= is_awaited(call, &command->operation.id);
 	it->may_be_unread |= it->is_delivered && may_be_unread(call, &command->operation);
 	if (!it->request.is_retry && !it->is_awaited && !it->may_be_unread)
@@ -357,15 +343,14 @@ void mcp_repeat_note_cancel(struct mcp_session *session, struct str id_key)
 {
 	struct mcp_repeats *repeats = &session->repeats;
 	struct mcp_hub *hub = session->hub;
-	struct hash request_id;
+	int64_t request_id = hash_to_int(id_key);
 
 	if (!id_key.len)
 		return;
-	hash_bytes(id_key.at, id_key.len, &request_id);
 	repeats->cancelled[repeats->cancelled_count++ % MCP_CANCELLED_MAX] =
 		(struct mcp_cancelled){request_id, env_monotonic_us(session->loop->env)};
 	for (size_t i = 0; i < MCP_ANSWERED_MAX; i++) {
-		if (hash_equal(&repeats->answered[i].request_id, &request_id))
+		if (repeats->answered[i].request_id == request_id)
 			unread_add(&hub->cancelled, &repeats->answered[i].id);
 	}
 }

@@ -109,6 +109,12 @@ void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *i
 	if (call->envelope && request->result.state == STATE_RUNNING)
 		buf_printf(out,
 			   " That call is still running, and may take effect. Check that first.");
+	if (call->envelope && request->result.state == STATE_QUEUED)
+		buf_printf(out,
+			   " That call waits to be sent with its own credential. If that has "
+			   "expired, have a person run `counterfoil op cancel %s --why expired` "
+			   "first.",
+			   id);
 	mcp_repeat_write_advice(out, call, id);
 	write_hold_end(out, request);
 	buf_printf(out, "\nThe earlier call was made at %s", when);
@@ -120,7 +126,8 @@ void mcp_repeat_write_advice(struct buf *out, struct mcp_call *call, const char 
 {
 	buf_printf(out, "\nOnly if you intend to run it a second time, ");
 	if (mcp_confirm_is_by_tool(call))
-		buf_printf(out, "call the tool %s with operation: \"%s\".",
+		buf_printf(out,
+			   "call the tool %s with operation: \"%s\". Its name may have a prefix.",
 			   mcp_confirm_name(call->session), id);
 	else
 		buf_printf(out,

@@ -74,32 +74,44 @@ static void report_outcome(const struct mcp_call *call, bool is_delivered)
 }
 
 /* Setting a value back, and a repeat that was confirmed, are intended. */
-static void report_duplicate(const struct mcp_call *call)
+static enum report_kind duplicate_kind(const struct request *request)
 {
-	const struct request *request = call->request;
 	enum repeat_kind kind = request->input.repeat_kind;
 	enum repeat_again again = request->repeat.again;
 
-	if (kind == REPEAT_IDEMPOTENT || !keyless_may_take_effect(request))
-		return;
-	if (request->repeat.observed.withheld) {
-		add(call, REPORT_OBSERVED, 0);
-		return;
-	}
+	if (request->repeat.observed.withheld)
+		return REPORT_OBSERVED;
 	if (!again || again == AGAIN_CONFIRMED ||
 	    (kind != REPEAT_GUARDED && again != AGAIN_LATE && request->repeat.facts.is_followed))
+		return REPORT_NONE;
+	return request->repeat.facts.is_elsewhere ? REPORT_VARIANT : intercepted_repeat_kind(again);
+}
+
+/* After a redirect or a 401, the request that sends a repeat meets only the unsent operation. */
+static void report_duplicate(const struct mcp_call *call)
+{
+	const struct request *request = call->request;
+	struct mcp_duplicate *noted =
+		&call->session->duplicates[request->fingerprint.bytes[0] % MCP_DUPLICATES_MAX];
+	enum report_kind kind = duplicate_kind(request);
+	bool is_guarded = request->input.repeat_kind == REPEAT_GUARDED;
+
+	if (kind)
+		*noted = (struct mcp_duplicate){request->result.id, kind};
+	else if (operation_id_equal(&noted->id, &request->result.id))
+		kind = noted->kind;
+	if (!kind || request->input.repeat_kind == REPEAT_IDEMPOTENT ||
+	    !keyless_may_take_effect(request))
 		return;
-	if (request->repeat.facts.is_elsewhere)
-		add(call, REPORT_VARIANT, 0);
-	else
-		add(call, intercepted_repeat_kind(again),
-		    kind == REPEAT_GUARDED ? DETAIL_GUARDED : 0);
-	atomic_fetch_add(&call->session->run->report->repeats, 1);
+	add(call, kind,
+	    is_guarded && kind != REPORT_OBSERVED && kind != REPORT_VARIANT ? DETAIL_GUARDED : 0);
+	atomic_fetch_add(&call->session->run->report->repeats, kind != REPORT_OBSERVED);
 }
 
 void mcp_report_result(struct mcp_call *call, bool is_delivered)
 {
 	const struct interception *run = call->session->run;
+	int relayed = call->http && !call->is_closed ? call->http->relayed.status : 0;
 	struct report_item item;
 
 	if (!call->envelope)
@@ -112,7 +124,9 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 	}
 	if (call->answers_round) /* its first round was counted */
 		return;
-	if (call->has_relayed_status)
+	if (relayed == 307 || relayed == 308) /* it is sent again */
+		atomic_fetch_sub(&run->counters->writes, 1);
+	else if (relayed)
 		atomic_fetch_add(&run->counters->answered, 1);
 	else
 		intercepted_count(call->request, run->counters);

@@ -121,7 +121,9 @@ static void write_ending(struct buf *out, struct mcp_call *call,
 	struct editor *editor = &call->editor;
 
 	if (!result->body.len && (!result->status || result->problem.problem))
-		buf_printf(out, " No response is stored for it.");
+		buf_printf(out, result->state == STATE_COMPLETED
+					? " It succeeded, but its response is not stored."
+					: " No response is stored for it.");
 	else if (is_finding(call, result))
 		write_detail(out, "Found", mcp_quote(editor, result->body));
 	else if (result->problem.problem)

@@ -20,8 +20,8 @@ int mcp_task_before_claim(struct request *request)
 	struct hasher hasher;
 
 	if (!request->input.tasks[TASK_OF_RUN].run || request->input.repeat.task || call->own ||
-	    request->input.repeat_kind != REPEAT_GUARDED || !is_new_call(call) ||
-	    (request->policy.action && request->policy.action->is_natural))
+	    (request->input.repeat_kind != REPEAT_GUARDED && !call->kind.may_create) ||
+	    !is_new_call(call) || (request->policy.action && request->policy.action->is_natural))
 		return 0;
 	task = request_task_new(request);
 	if (!task)
@@ -34,7 +34,7 @@ int mcp_task_before_claim(struct request *request)
 	hasher_end(&hasher, &task->content);
 	if (request->input.repeat.match == MATCH_KEY)
 		task->key = hash_to_int(request->token);
-	task->is_guarded = !task->key;
+	task->is_guarded = !task->key && request->input.repeat_kind == REPEAT_GUARDED;
 	return 0;
 }
 

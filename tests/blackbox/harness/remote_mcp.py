@@ -9,7 +9,7 @@ import urllib.parse
 
 from harness.mcp import operation, text
 from harness.mcp_http import LEGACY, MODERN
-from harness.upstream import Hold, Upstream, held
+from harness.upstream import Hold, Upstream, behaviour, held
 from harness.waiting import WAIT_SECONDS
 
 JSON, SSE = 'application/json', 'text/event-stream'
@@ -40,7 +40,8 @@ def send_chunks(exchange, *chunks):
 
 def returns(**fields):
     """A behaviour: a JSON-RPC response with this `result` or `error`."""
-    return lambda exchange: exchange.upstream.send(exchange, message(id=exchange.request.json()['id'], **fields))
+    return behaviour(
+        lambda exchange: exchange.upstream.send(exchange, message(id=exchange.request.json()['id'], **fields)), True)
 
 
 class RemoteServer(Upstream):
@@ -99,9 +100,9 @@ class RemoteServer(Upstream):
 
     def _dispatch(self, exchange):
         script = self.scripts[methods_of(exchange.request)[0]]
-        behaviour = script.popleft() if script else respond
-        exchange.request.is_effect = getattr(behaviour, 'works', True)
-        behaviour(exchange)
+        act = script.popleft() if script else respond
+        exchange.request.is_effect = getattr(act, 'works', True)
+        act(exchange)
 
 
 def content_of(request):

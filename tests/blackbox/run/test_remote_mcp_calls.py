@@ -1,4 +1,5 @@
 """Write calls to a remote MCP server under `run`: retries, statuses, accounts, confirmations and tasks."""
+import gzip
 import json
 import signal
 
@@ -395,6 +396,115 @@ def test_silent_timeout_and_a_token_refresh_do_not_repeat_a_guarded_call(connect
     assert is_held(client.call()) and remote.calls() == 1
 
 
+def test_silent_timeout_and_a_new_token_in_another_run_or_gateway(shell, remote):
+    """Nothing shows that the first client read its result."""
+    for token in ('ann', 'refreshed', 'restarted'):
+        if token == 'restarted':
+            shell.stop_gateway()
+        client = RemoteClient(shell.open('--host', remote.host), remote, token=token).connect()
+        result = client.call()
+        assert token == 'ann' or is_held(result) and 'result 1' not in json.dumps(result)
+        client.run.end()
+    assert remote.calls() == 1
+
+
+@pytest.mark.parametrize('token, forwarded, effects', [('bob', 1, 2), ('refreshed', 0, 1)])
+def test_cancellation_without_a_session_spares_another_clients_write(connect, remote, token, forwarded, effects):
+    """Bob connected before the call. A token that is new since then may be its own client's."""
+    remote.has_sessions = False
+    ann, hold = connect(), remote.hold()
+    RemoteClient(ann.run, remote, token='bob').connect()
+    pending = ann.begin('update_issue')
+    hold.wait_entered()
+    cancellation = message(method='notifications/cancelled', params={'requestId': pending.content['id']})
+    assert RemoteClient(ann.run, remote, token=token).send(cancellation).status == 202
+    hold.release()
+    assert text(pending.result()) == 'result 1' and len(remote.received('notifications/cancelled')) == forwarded
+    assert text(ann.call('update_issue')) == f'result {effects}' and remote.calls() == effects
+
+
+def test_wrong_token_neither_ends_nor_stops_a_call(connect, remote):
+    """The server gets the DELETE afterwards, with that token."""
+    client, hold, wrong = connect(), remote.hold(), {'Authorization': 'Bearer wrong'}
+    pending = client.begin()
+    hold.wait_entered()
+    params = {'requestId': pending.content['id'], 'reason': 'Stopped by the user'}
+    client.send(message(method='notifications/cancelled', params=params), wrong).head()
+    client.send(headers=wrong, method='DELETE').head()
+    hold.release()
+    assert text(pending.result()) == 'result 1' and remote.calls() == 1
+    assert eventually(lambda: remote.received('DELETE'))[0].get('Authorization') == 'Bearer wrong'
+    assert not remote.received('notifications/cancelled')
+
+
+@pytest.mark.parametrize('method, deletes', [('elicitation/create', True), ('sampling/createMessage', False)])
+def test_reconnecting_fails_an_open_question(connect, remote, method, deletes):
+    """The tool may have written before it asked, so the retry gets its result and needs a confirmation."""
+    def ask(exchange):
+        open_stream(exchange)
+        send_chunks(exchange, event(message(id='q', method=method, params={})))
+        [reply] = eventually(lambda: remote.received(None))
+        assert (reply.json()['id'], reply.get('Mcp-Session-Id')) == ('q', 'session-1') and not remote.received('DELETE')
+        result = {'isError': True, 'content': [{'type': 'text', 'text': reply.json()['error']['message']}]}
+        send_chunks(exchange, event(message(id=exchange.request.json()['id'], result=result)), b'')
+
+    first = connect()
+    remote.on('tools/call', ask)
+    pending = first.begin()
+    assert next(pending.messages())['method'] == method
+    pending.close()
+    if deletes:
+        assert first.send(method='DELETE').status == 204
+        eventually(lambda: remote.received('DELETE'))
+    client = RemoteClient(first.run, remote).connect()
+    assert text(client.call()) == 'The client has disconnected.' and remote.calls() == 1
+    assert text(client.confirm(client.call())) == 'result 1' and remote.calls() == 2
+
+
+def test_redirected_calls_count_once_and_their_repeat_is_reported(connect, remote):
+    """The server redirects /mcp to /mcp/."""
+    client = connect()
+    for _ in range(2):
+        remote.on('tools/call', answer(307, [('Location', '/mcp/')], works=False))
+        client.path = '/mcp'
+        client.path = client.begin('update_issue').head().headers['Location']
+        client.call('update_issue')
+    assert ': 2 writes' in client.run.end() and remote.calls() == 2
+    [line] = client.run.report
+    assert 'update_issue' in line and '--guard' in line
+
+
+def test_lost_result_that_was_too_large_to_store(connect, remote):
+    """Its retry learns that the call succeeded."""
+    client, hold = connect(), Hold()
+    remote.on('tools/call', held(hold, returns(result={'content': [{'type': 'text', 'text': 'x' * (1100 << 10)}]})))
+    pending = client.begin()
+    hold.wait_entered()
+    pending.close()
+    hold.release()
+    eventually(lambda: states(client) == ['completed'])
+    assert 'It succeeded' in text(client.call()) and remote.calls() == 1
+
+
+def test_compressed_call_is_protected(connect, remote):
+    """Its plain retry matches it."""
+    client = connect()
+    [response] = client.send(gzip.compress(json.dumps(client.call_message()).encode()),
+                             {'Content-Encoding': 'gzip'}).messages()
+    assert text(response['result']) == 'result 1' and is_held(client.call()) and remote.calls() == 1
+
+
+@pytest.mark.parametrize('options, effects', [((), 2), (('--guard', 'POST /mcp'), 0), (('--guard', 'tool:a'), 0)])
+def test_guard_refuses_an_unreadable_message(connect, remote, options, effects):
+    """One has an unknown encoding, and the other is too large once it is decoded."""
+    client = connect(*options)
+    remote.always('/mcp', answer(200))
+    mark = remote.mark()
+    for coding, body in (('br', b'call'), ('gzip', gzip.compress(b' ' * (33 << 20), 1))):
+        assert client.send(body, {'Content-Encoding': coding}).status == (200 if effects else 400)
+    assert len(remote.seen(since=mark)) == effects
+
+
 def test_another_tenant_does_not_get_a_lost_result(connect):
     """The token is the same, and a header selects the tenant."""
     client = connect()
@@ -432,7 +542,19 @@ def test_restarted_task_gets_its_results_with_a_new_token(connect, remote, revis
     assert text(second.call()) == 'result 1' and text(second.call(title='next')) == 'result 2'
     second.run.end()
     assert any(f'replayed from {first.run.id}' in line for line in second.run.report)
-    assert text(connect('--task', 'another', revision=revision, token='third').call()) == 'result 3'
+    third = connect('--task', 'another', revision=revision, token='third')
+    assert text(third.call(title='reworded')) == 'result 3' and 'result 1' not in json.dumps(third.call())
+
+
+@without_key
+@pytest.mark.parametrize('name, effects', [('update_order', 3), ('patch_page', 3), ('update_issue', 6)])
+def test_restarted_task_replays_a_tool_that_may_create(connect, remote, name, effects):
+    """Within each run, it still sets a value back."""
+    for _ in range(2):
+        client = connect('--task', name)
+        results = [text(client.call(name, value)) for value in 'ABA']
+        client.run.end()
+    assert results == [f'result {effects - back}' for back in (2, 1, 0)] and remote.calls() == effects
 
 
 def test_summary_counts_only_write_calls(connect):

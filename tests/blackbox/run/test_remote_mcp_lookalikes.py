@@ -25,6 +25,14 @@ def test_delete_of_a_resource_with_a_session_header(connect, remote):
     assert len(remote.received('DELETE')) == 1
 
 
+def test_patch_with_a_session_header(connect, remote):
+    """Only a POST carries a message."""
+    client = connect()
+    remote.plan('/mcp', answer(500))
+    assert [client.send({'add': 1}, method='PATCH').status for _ in range(2)] == [500, 409]
+    assert [each.method for each in remote.seen()].count('PATCH') == 1
+
+
 def test_hint_for_a_read_only_credential(connect, remote):
     """The tool still writes for the first client."""
     remote.pages = [[tool('create_issue')]]

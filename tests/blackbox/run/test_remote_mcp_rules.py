@@ -6,10 +6,10 @@ import re
 import pytest
 import yaml
 
-from harness.gate import ROOT
+from harness.gate import ROOT, command
 from harness.mcp import operation, outcome, text
 from harness.mcp_http import LEGACY, MODERN
-from harness.remote_mcp import RemoteClient, message, respond, returns, tool
+from harness.remote_mcp import JSON, SSE, RemoteClient, event, message, respond, returns, tool
 from harness.upstream import answer, drop
 from harness.waiting import eventually
 
@@ -91,6 +91,26 @@ def test_approved_call_keeps_its_own_credential(declare, shell, remote):
     assert remote.received('tools/call')[1].get('Authorization') == 'Bearer ann'
 
 
+def test_approved_call_with_an_expired_token_names_the_way_out(declare, shell, remote):
+    """The call with the new token needs its own approval."""
+    def check_token(exchange):
+        exchange.request.is_effect = exchange.request.get('Authorization') == 'Bearer refreshed'
+        (respond if exchange.request.is_effect else answer(401))(exchange)
+
+    client = declare(RULES['approval'])
+    remote.on('tools/call', *[check_token] * 100)
+    client.call()
+    assert approve(shell, shell.ask('op', 'list')['operations'][0]).returncode == 0
+    eventually(lambda: remote.received('tools/call'))
+    client.headers['Authorization'] = 'Bearer refreshed'
+    advice = eventually(lambda: re.search('`counterfoil (op cancel .*?)`', text(client.call())))
+    eventually(lambda: shell.run(*advice[1].split()).returncode == 0)
+    assert outcome(client.confirm(client.call())) == 'awaiting_approval' and remote.calls() == 0
+    assert approve(shell, shell.ask('op', 'list')['operations'][0]).returncode == 0
+    eventually(lambda: 'completed' in states(shell))
+    assert remote.calls() == 1
+
+
 def test_approved_call_has_its_parameter_headers(declare, shell, remote):
     """Revision 2026-07-28 rejects a call without those that its schema names."""
     schema = {'type': 'object', 'properties': {'title': {'type': 'string', 'x-mcp-header': 'Title'}}}
@@ -147,7 +167,7 @@ def test_probe_recovers_a_lost_result(declare, shell, remote, revision):
 
 
 def test_key_of_a_call_that_was_stored_as_an_http_write_still_replays(shell, remote):
-    """Release 0.4.0 stored every call that way, as a run does that requires keys."""
+    """A run that requires keys stores every call that way."""
     for mode in ('refuse', 'generate'):
         file = shell.configure(upstreams={'default': {'url': remote.url, 'without_token': mode}})
         client = RemoteClient(shell.open(*file, '--host', remote.host), remote, MODERN)
@@ -213,13 +233,53 @@ def test_http_write_does_not_escape_a_rule_by_looking_like_mcp(shell, plain, rul
     assert not plain.seen()
 
 
-def test_unreadable_call_at_another_path_does_not_escape_approval(declare, remote):
+@pytest.mark.parametrize('media_type', [JSON, 'text/plain'])
+def test_unreadable_call_at_another_path_does_not_escape_approval(declare, remote, media_type):
     """It has no MCP header and no handshake."""
     client = RemoteClient(declare(RULES['approval']).run, remote, path='/messages?sessionId=1')
+    client.headers['Content-Type'] = media_type
     body = json.dumps(client.call_message())
+    assert is_refused(client.send(body.replace('tools/call', r'tools\/c\u0061ll').encode('utf-32')))
+    assert is_refused(client.send([message(method='ping'), client.call_message()]))
+    assert is_refused(client.send(body[:-1] + ', "method": "ping"}'))
+    assert b'declare an action' in client.send(body, {'Content-Encoding': 'br'}).head().read()
     assert is_refused(client.send(gzip.compress(body.encode()), {'Content-Encoding': 'gzip'}))
     assert is_refused(client.send(body.encode('utf-8-sig'))) and is_refused(client.send(body.encode('utf-16')))
     assert is_refused(client.begin(title='a' * 1_500_000)) and remote.calls() == 0
+
+
+@pytest.mark.parametrize('path', ['', '/mcp'])
+def test_ordinary_writes_reach_a_host_with_tool_actions(shell, plain, path):
+    """The server's URL may be the root of the API."""
+    upstreams = {'tracker': {'url': plain.url + path}, **({'api': {'url': plain.url}} if path else {})}
+    file = shell.configure(upstreams=upstreams, mcp_servers={'tracker': {'upstream': 'tracker'}}, **RULES['approval'])
+    plain.host = plain.url.removeprefix('http://')
+    client = RemoteClient(shell.open(*file, '--host', plain.host), plain, path='/notes')
+    writes = [(gzip.compress(b'{"title": "a"}'), {'Content-Encoding': 'gzip'}), ("{'title': 'b',",),
+              ({'method': 'card'},), ({'log': client.call_message()},), ({'title': 'c'}, {}, 'PUT')]
+    assert [client.send(*each).status for each in writes] == [201] * 5 and plain.effects() == 5
+
+
+@pytest.mark.parametrize('media_type', [JSON, SSE])
+def test_messages_that_pass_hide_the_gateways_credential(shell, remote, media_type):
+    """The server echoes it."""
+    upstream = {'url': remote.url + '/mcp', 'hosts': [remote.host], 'credential': {'secret': 'tracker'}}
+    file = shell.configure(accounts={'from': 'key'}, upstreams={'tracker': upstream},
+                           mcp_servers={'tracker': {'upstream': 'tracker'}})
+    shell.open(*file)
+    assert command('secret', 'set', 'tracker', '--data', shell.data, stdin='own-s3cret').returncode == 0
+    key = shell.ask('key', 'create', '--account', 'team')['key']
+    client = RemoteClient(shell.open(*file, env={'COUNTERFOIL_KEY': key}), remote).connect()
+    remote.media_type, echo = media_type, {'sent': 'own-s3cret'}
+    for method in ('tools/call', 'tools/list', 'future/method'):
+        remote.on(method, returns(result=echo), answer(401, body=b'bad key own-s3cret'))
+        assert client.ask(method, name='get_issue').result() == {'sent': '[redacted]'}
+        assert client.ask(method, name='get_issue').head().read() == b'bad key [redacted]'
+        assert [each.get('Authorization') for each in remote.received(method)] == ['Bearer own-s3cret'] * 2
+    remote.on('GET', answer(200, [('Content-Type', SSE)], event(echo)))
+    remote.on('DELETE', answer(204, body=b''))
+    assert list(client.send(method='GET').messages()) == [{'sent': '[redacted]'}]
+    assert client.send(method='DELETE').status == 204
 
 
 def test_url_of_two_servers_is_refused(shell, remote):

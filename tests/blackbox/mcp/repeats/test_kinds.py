@@ -27,10 +27,11 @@ GUARDED_NAMES = """
     swipe_card fill_prescription reload_gift_card type_message wait_list_signup docker_run kubectl_run api_execute
     notion_new_page set_up_account remove_funds browser_checkout list_item_for_sale status_notify
     update_invoice update_subscription set_payment_method patch_balance move_funds create_or_update_payment set_add
-    deploy_contract move_and_notify move_last_item edit_file patch change_set_execute update_send move_tokens""".split()
+    deploy_contract move_and_notify move_last_item edit_file patch change_set_execute update_send move_tokens
+    move_usdc move_usdc_to_card move_to_card modify_margin change_euros move""".split()
 REPLACING_NAMES = """
     git_push API-patch-page API-move-page create_or_update_file deploy_edge_function editJiraIssue upsert_row
-    modify_email""".split()
+    modify_email move_card_to_list change_issue_status""".split()
 EDITING_NAMES = 'edit_file move_file apply_patch str_replace write_file notebook_edit acme_edit_row'.split()
 NOT_EDITING_NAMES = 'save_note record_change log_expense enqueue_build grant_access move_money frobnicate'.split()
 
