@@ -15,7 +15,7 @@ struct spellings {
 
 /* If several kinds match a request, the first one wins. */
 static const enum pattern_kind precedence[PATTERN_NONE] = {
-	PATTERN_ONCE, PATTERN_GUARD, PATTERN_READ, PATTERN_REPEATABLE, PATTERN_IDEMPOTENT};
+	PATTERN_ONCE, PATTERN_GUARD, PATTERN_READ, PATTERN_IDEMPOTENT, PATTERN_REPEATABLE};
 
 static bool is_one_of(char c, const char *set)
 {

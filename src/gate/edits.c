@@ -26,6 +26,7 @@ struct inspection {
 static bool read_request(const struct policy *policy, const struct edit_request *request,
 			 struct buf *decoded, struct inspection *inspection);
 static enum edit_kind classify_route(struct inspection *inspection);
+static bool has_override(struct inspection *inspection);
 static bool has_only_plain_mutations(struct inspection *inspection,
 				     const struct json_value *request);
 
@@ -35,12 +36,15 @@ enum edit_kind edits_classify(const struct policy *policy, const struct edit_req
 	enum edit_kind kind = EDIT_CREATES;
 	struct buf decoded;
 
-	if (!inspection.upstream->edits.count && !inspection.upstream->creates.count)
+	if (!request->is_listed && !inspection.upstream->edits.count &&
+	    !inspection.upstream->creates.count)
 		return EDIT_UNLISTED;
 	arena_init(&inspection.mem, policy->settings->limits.request_memory);
 	buf_init(&decoded, 0);
 	if (read_request(policy, request, &decoded, &inspection))
 		kind = classify_route(&inspection);
+	if (kind == EDIT_UNLISTED && request->is_listed)
+		kind = has_override(&inspection) ? EDIT_CREATES : EDIT_PLAIN;
 	if (kind == EDIT_UNLISTED && str_equal(request->method, STR("POST")) && inspection.json &&
 	    !inspection.query.len && reads_is_graphql(inspection.upstream, inspection.path) &&
 	    has_only_plain_mutations(&inspection, inspection.json))
@@ -50,7 +54,8 @@ enum edit_kind edits_classify(const struct policy *policy, const struct edit_req
 	return kind;
 }
 
-enum edit_kind edits_classify_exchange(const struct policy *policy, const struct exchange *exchange)
+enum edit_kind edits_classify_exchange(const struct policy *policy, const struct exchange *exchange,
+				       bool is_listed)
 {
 	const struct http_request *http = &exchange->request;
 	const struct edit_request request = {
@@ -59,6 +64,7 @@ enum edit_kind edits_classify_exchange(const struct policy *policy, const struct
 		.content_type = headers_value(http, STR("Content-Type")),
 		.content_encoding = headers_value(http, STR("Content-Encoding")),
 		.body = exchange->body_text,
+		.is_listed = is_listed,
 	};
 	enum edit_kind kind = edits_classify(policy, &request);
 	struct media_type unused;

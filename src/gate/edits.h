@@ -15,13 +15,14 @@ struct edit_request {
 	struct str method, target;
 	struct str content_type, content_encoding;
 	struct str body;
+	bool is_listed; /* by --idempotent, which counts as an entry of `edits` */
 };
 
 /* For the policy's upstream. Running out of memory never gives EDIT_PLAIN. */
 enum edit_kind edits_classify(const struct policy *policy, const struct edit_request *request);
 
 /* The same for a client's request, with as much of its body as is collected. */
-enum edit_kind edits_classify_exchange(const struct policy *policy,
-				       const struct exchange *exchange);
+enum edit_kind edits_classify_exchange(const struct policy *policy, const struct exchange *exchange,
+				       bool is_listed);
 
 #endif

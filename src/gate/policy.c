@@ -333,12 +333,20 @@ struct policy policy_of_exchange(const struct settings *settings, const struct e
 
 	if (!action && exchange->upstream)
 		policy_use_upstream(&policy, exchange->upstream);
-	policy.may_be_edit = !action && reads_upstream(settings, policy.upstream)->edits.count &&
-			     headers_value(&exchange->request, settings->tokens.header).len &&
-			     edits_classify_exchange(&policy, exchange) == EDIT_PLAIN;
-	if (policy.may_be_edit && !policy_has_downstream_key(&policy))
-		policy.downstream_key.is_retry_only = true;
 	return policy;
+}
+
+void policy_detect_edit(struct policy *policy, const struct exchange *exchange, bool is_listed)
+{
+	const struct settings *settings = policy->settings;
+
+	policy->may_be_edit =
+		!policy->action &&
+		(is_listed || reads_upstream(settings, policy->upstream)->edits.count) &&
+		headers_value(&exchange->request, settings->tokens.header).len &&
+		edits_classify_exchange(policy, exchange, is_listed) == EDIT_PLAIN;
+	if (policy->may_be_edit && !policy_has_downstream_key(policy))
+		policy->downstream_key.is_retry_only = true;
 }
 
 void policy_use_upstream(struct policy *policy, size_t upstream)

@@ -76,6 +76,9 @@ struct policy policy_of(const struct settings *settings, const struct action *ac
 struct policy policy_of_exchange(const struct settings *settings, const struct exchange *exchange,
 				 const struct action *action);
 
+/* Sets may_be_edit. For `is_listed`, see struct edit_request. */
+void policy_detect_edit(struct policy *policy, const struct exchange *exchange, bool is_listed);
+
 /* Without an action, this also selects the downstream key of that upstream. */
 void policy_use_upstream(struct policy *policy, size_t upstream);
 

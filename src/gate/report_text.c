@@ -12,6 +12,7 @@ enum next_step {
 	NEXT_SHOW,
 	NEXT_RESPONSE,
 	NEXT_GUARD,
+	NEXT_IDEMPOTENT,
 	NEXT_REPEAT,
 	NEXT_TEXT,
 };
@@ -133,6 +134,8 @@ static const struct {
 		 NEXT_TEXT,
 		 "To protect it, use Streamable HTTP up to revision 2026-07-28, without batches, "
 		 "compression or protocol tasks"},
+	[REPORT_BLOCKED] = {"blocked", "a retry was blocked", NEXT_IDEMPOTENT,
+			    "To let a retry run, and only if running it twice is harmless, add"},
 };
 
 static const struct cause {
@@ -213,7 +216,7 @@ void report_place_set_path(struct report_place *place, struct str masked)
 }
 
 /* An encoded path has no quote. An unusual method may, so the wildcard stands for it. */
-static void write_guard(const struct report_place *place, struct buf *out)
+static void write_option(const char *option, const struct report_place *place, struct buf *out)
 {
 	struct str path = str_from(place->path);
 	bool is_usual = true;
@@ -221,9 +224,9 @@ static void write_guard(const struct report_place *place, struct buf *out)
 	for (const char *at = place->method; *at; at++)
 		is_usual &= is_plain(*at, "-_");
 	if (strcmp(place->method, TOOL_CALL_METHOD) == 0)
-		buf_printf(out, " --guard '" PATTERN_TOOL);
+		buf_printf(out, " %s '" PATTERN_TOOL, option);
 	else
-		buf_printf(out, " --guard '%s ", is_usual ? place->method : "*");
+		buf_printf(out, " %s '%s ", option, is_usual ? place->method : "*");
 	while (path.len) {
 		size_t marker = marker_at(path);
 
@@ -231,6 +234,12 @@ static void write_guard(const struct report_place *place, struct buf *out)
 		path = str_from_index(path, marker ? marker : 1);
 	}
 	buf_append_byte(out, '\'');
+}
+
+void report_advise_idempotent(const struct report_place *place, struct buf *out)
+{
+	buf_append_str(out, str_from(kinds[REPORT_BLOCKED].advice));
+	write_option("--idempotent", place, out);
 }
 
 void report_write_next(const struct report_item *line, struct str run, struct str options,
@@ -250,7 +259,9 @@ void report_write_next(const struct report_item *line, struct str run, struct st
 	}
 	buf_append_str(out, str_from(advice));
 	if (step == NEXT_GUARD)
-		write_guard(&line->place, out);
+		write_option("--guard", &line->place, out);
+	else if (step == NEXT_IDEMPOTENT)
+		write_option("--idempotent", &line->place, out);
 	else if (step == NEXT_REPEAT)
 		buf_printf(out, " `counterfoil op repeat %s%.*s`", id, STR_ARG(options));
 	else if (step != NEXT_TEXT && line->count > 1)
@@ -259,6 +270,10 @@ void report_write_next(const struct report_item *line, struct str run, struct st
 	else if (step != NEXT_TEXT)
 		buf_printf(out, " `counterfoil op show %s%s%.*s`", id,
 			   step == NEXT_RESPONSE ? " --response" : "", STR_ARG(options));
+	if (line->detail == DETAIL_BLOCKED) {
+		buf_append_str(out, STR(". "));
+		report_advise_idempotent(&line->place, out);
+	}
 }
 
 enum { TEXT_MAX = 2048 };

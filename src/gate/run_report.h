@@ -72,12 +72,14 @@ enum report_kind {
 	REPORT_UNVERIFIED,	  /* this and the next: one item for each host */
 	REPORT_UNUSED,
 	REPORT_MCP_UNSUPPORTED, /* one item for each host and tool */
+	REPORT_BLOCKED, /* a retry that --idempotent would let run; one item for each place */
 
 	REPORT_KINDS,
 };
 
 enum report_detail {
-	DETAIL_GUARDED = 2, /* a duplicate that no further --guard would stop; a route is odd */
+	DETAIL_BLOCKED = -2, /* a line of operations that includes a REPORT_BLOCKED item */
+	DETAIL_GUARDED = 2,  /* a duplicate that no further --guard would stop; a route is odd */
 
 	/* Why a write was not sent. */
 	DETAIL_NOT_STARTED,
@@ -198,6 +200,9 @@ const char *report_kind_name(enum report_kind kind);
 
 /* What happened, as a phrase that follows the request. */
 void report_write_event(const struct report_item *line, struct buf *out);
+
+/* How to let a blocked retry to this place run, as a sentence without its full stop. */
+void report_advise_idempotent(const struct report_place *place, struct buf *out);
 
 /* What to do. `options` is appended to each counterfoil command. */
 void report_write_next(const struct report_item *line, struct str run, struct str options,

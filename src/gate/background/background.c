@@ -279,7 +279,7 @@ bool wish_is_among(const struct list *wishes, const struct operation_id *id)
 }
 
 /* Under the lock. */
-static bool add_wish(struct background *background, const struct operation_id *id)
+static bool add_wish(struct background *background, const struct operation_id *id, bool is_edit)
 {
 	struct wish *wish;
 
@@ -291,6 +291,7 @@ static bool add_wish(struct background *background, const struct operation_id *i
 	if (!wish)
 		return false;
 	wish->id = *id;
+	wish->is_edit = is_edit;
 	list_append(&background->wishes, &wish->link);
 	background->wish_count++;
 	if (!background->is_wished)
@@ -299,7 +300,7 @@ static bool add_wish(struct background *background, const struct operation_id *i
 	return true;
 }
 
-bool background_find_out(struct gate *gate, const struct operation_id *id)
+bool background_find_out(struct gate *gate, const struct operation_id *id, bool is_edit)
 {
 	struct background *background = gate->background;
 	bool is_added;
@@ -307,12 +308,12 @@ bool background_find_out(struct gate *gate, const struct operation_id *id)
 	if (atomic_load(&gate->is_draining))
 		return false;
 	pthread_mutex_lock(&background->lock);
-	is_added = add_wish(background, id);
+	is_added = add_wish(background, id, is_edit);
 	pthread_mutex_unlock(&background->lock);
 	return is_added;
 }
 
-bool background_next_wish(struct background *background, struct operation_id *out_id)
+bool background_next_wish(struct background *background, struct wish *out)
 {
 	struct wish *wish = NULL;
 
@@ -324,7 +325,7 @@ bool background_next_wish(struct background *background, struct operation_id *ou
 	pthread_mutex_unlock(&background->lock);
 	if (!wish)
 		return false;
-	*out_id = wish->id;
+	*out = *wish;
 	free(wish);
 	return true;
 }
@@ -618,7 +619,7 @@ void background_stop(struct gate *gate)
 
 static void free_wishes(struct background *background)
 {
-	struct operation_id unused;
+	struct wish unused;
 
 	while (background_next_wish(background, &unused))
 		background_forget_wish(background);

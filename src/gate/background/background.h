@@ -26,9 +26,9 @@ void background_poke(struct gate *gate);
 /*
  * Find out about this unknown operation now: somebody waits in the waiting room, and is called
  * once this try has ended, whatever came of it. Any thread. False: there are too many; nobody
- * will be called for it.
+ * will be called for it. With `is_edit`, the waiting retry is an edit, so it may be resent.
  */
-bool background_find_out(struct gate *gate, const struct operation_id *id);
+bool background_find_out(struct gate *gate, const struct operation_id *id, bool is_edit);
 
 /*
  * Its life, all from the control thread and as a worker's (gate.h). Open: 0, or a failure, after

@@ -84,6 +84,7 @@ struct notifier {
 struct wish {
 	struct list link;
 	struct operation_id id;
+	bool is_edit; /* see background_find_out() */
 };
 
 struct background {
@@ -148,7 +149,7 @@ void background_look(struct background *background);
 bool wish_is_among(const struct list *wishes, const struct operation_id *id);
 
 /* Take the next wish that has no lane; false: there is none. */
-bool background_next_wish(struct background *background, struct operation_id *out_id);
+bool background_next_wish(struct background *background, struct wish *out);
 /* One that was taken, or put into a lane, is no more. */
 void background_forget_wish(struct background *background);
 

@@ -30,6 +30,7 @@ static bool is_edit(const struct plan_facts *facts)
 		.content_type = http_line_value(stored->headers, STR("Content-Type")),
 		.content_encoding = http_line_value(stored->headers, STR("Content-Encoding")),
 		.body = stored->body,
+		.is_listed = facts->is_edit,
 	};
 
 	return !facts->policy->action && stored->method.len &&

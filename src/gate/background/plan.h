@@ -32,6 +32,7 @@ struct plan_facts {
 			       has   passed although the clock does not show it */
 	int64_t trusted_ms; /* see struct steps */
 	bool is_wished;	    /* its caller asks for it now */
+	bool is_edit;	    /* that caller's retry is one, perhaps only by its run's --idempotent */
 };
 
 enum plan_step {

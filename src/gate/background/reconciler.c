@@ -92,7 +92,7 @@ static bool enter_lane(struct trial *trial)
 	if (trial->lane)
 		return true;
 	if (lane->trying >= lane_asks_max(lane)) {
-		wish_wait_in(lane, &trial->id);
+		wish_wait_in(lane, &trial->id, trial->is_edit);
 		release(trial);
 		reconciler_take_wishes(background);
 		return false;
@@ -144,6 +144,7 @@ static struct plan_facts facts_of(const struct trial *trial)
 		.trusted_ms = background->steps.trusted_ms,
 		.lost_ms = steps_lost_since(&background->steps, operation->sent_ms),
 		.is_wished = trial->is_wished,
+		.is_edit = trial->is_edit,
 	};
 }
 

@@ -17,6 +17,7 @@ struct trial {
 	struct background *background;
 	struct operation_id id;
 	bool is_wished;	   /* by a caller; else it was due */
+	bool is_edit;	   /* see background_find_out() */
 	struct lane *lane; /* whose room it has; NULL: it has none yet */
 	struct generation *generation;
 	struct store_command found; /* the find; what it brought is read until the end */
@@ -66,7 +67,7 @@ struct store_command *trial_command(struct trial *trial, enum store_kind kind, s
 void trial_submit(struct trial *trial);
 
 /* A wish whose lane has no room waits there, by its id alone. */
-void wish_wait_in(struct lane *lane, const struct operation_id *id);
+void wish_wait_in(struct lane *lane, const struct operation_id *id, bool is_edit);
 
 static inline void call_waiters(struct background *background, const struct operation_id *id)
 {

@@ -25,7 +25,7 @@ static bool is_tried(const struct background *background, const struct operation
 
 /* `lane` NULL: it is not known yet where it belongs. False: no memory. */
 static bool try_it(struct background *background, struct lane *lane, const struct operation_id *id,
-		   bool is_wished)
+		   const struct wish *wish)
 {
 	struct trial *trial = calloc(1, sizeof(*trial));
 
@@ -33,7 +33,8 @@ static bool try_it(struct background *background, struct lane *lane, const struc
 		return false;
 	trial->background = background;
 	trial->id = *id;
-	trial->is_wished = is_wished;
+	trial->is_wished = wish != NULL;
+	trial->is_edit = wish && wish->is_edit;
 	trial->lane = lane;
 	if (lane)
 		lane->trying++;
@@ -58,13 +59,13 @@ static bool is_seen_to(const struct background *background, const struct operati
 
 void reconciler_take_wishes(struct background *background)
 {
-	struct operation_id id;
+	struct wish wish;
 
 	while (!background->is_draining && background->finds < BACKGROUND_FINDS_MAX &&
-	       background_next_wish(background, &id)) {
+	       background_next_wish(background, &wish)) {
 		background_forget_wish(background);
-		if (!is_seen_to(background, &id) && !try_it(background, NULL, &id, true))
-			call_waiters(background, &id);
+		if (!is_seen_to(background, &wish.id) && !try_it(background, NULL, &wish.id, &wish))
+			call_waiters(background, &wish.id);
 	}
 }
 
@@ -80,7 +81,7 @@ static void grant_wishes(struct lane *lane)
 			return;
 		list_remove(&wish->link);
 		background_forget_wish(lane->background);
-		if (!try_it(lane->background, lane, &wish->id, true))
+		if (!try_it(lane->background, lane, &wish->id, wish))
 			call_waiters(lane->background, &wish->id);
 		free(wish);
 	}
@@ -111,7 +112,7 @@ static void told_due(struct store_command *command)
 		const struct operation_id *id = &command->take.errands[i].operation.id;
 
 		if (!background->is_draining && !is_tried(background, id))
-			try_it(background, lane, id, false);
+			try_it(background, lane, id, NULL);
 	}
 	arena_fini(&due->mem);
 	free(due);
@@ -155,7 +156,7 @@ void reconciler_look(struct lane *lane)
 		look(lane);
 }
 
-void wish_wait_in(struct lane *lane, const struct operation_id *id)
+void wish_wait_in(struct lane *lane, const struct operation_id *id, bool is_edit)
 {
 	struct wish *wish = calloc(1, sizeof(*wish));
 
@@ -164,6 +165,7 @@ void wish_wait_in(struct lane *lane, const struct operation_id *id)
 		return;
 	}
 	wish->id = *id;
+	wish->is_edit = is_edit;
 	pthread_mutex_lock(&lane->background->lock);
 	lane->background->wish_count++;
 	pthread_mutex_unlock(&lane->background->lock);

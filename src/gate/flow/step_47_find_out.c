@@ -29,7 +29,8 @@ static enum step ask_and_sit(struct request *request)
 	request->looked_epoch = request->epoch;
 	if (!step_wait_enter(request))
 		return STEP_CLAIM;
-	if (!background_find_out(request->worker->gate, &request->result.id))
+	if (!background_find_out(request->worker->gate, &request->result.id,
+				 request->policy.may_be_edit))
 		return step_wait_leave(request);
 	waiting_sit(&request->waiter, wished_ms > longest ? wished_ms : longest);
 	return FLOW_WAITS;

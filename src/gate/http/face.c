@@ -11,6 +11,7 @@
 #include "gate/flow/request.h"
 #include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
+#include "gate/http/request_kind.h"
 #include "gate/http/request_line.h"
 #include "gate/http/sdk.h"
 #include "gate/http/secret_path.h"
@@ -258,6 +259,7 @@ void http_face_begin(struct worker *worker, struct exchange *exchange, const str
 		return;
 	}
 	request->policy = policy_of_exchange(request->generation->settings, exchange, action);
+	policy_detect_edit(&request->policy, exchange, request_kind_matches_idempotent(exchange));
 	profile_key_limit(&request->policy, exchange->request.method);
 	exchange->owner = request;
 	exchange->events = &exchange_events;

@@ -387,6 +387,8 @@ void intercepted_answer(struct request *request)
 		describe(request);
 		report_outcome(request);
 		report_unsent(request);
+		if (request_kind_suggests_idempotent(request))
+			add(own, REPORT_BLOCKED);
 		task_report(request, &own->item.place, own->interception->report);
 	}
 	if (own->has_begun && !keyless_may_take_effect(request))

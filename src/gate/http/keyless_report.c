@@ -9,6 +9,8 @@
 #include "core/fingerprint/coding.h"
 #include "gate/caller/account.h"
 #include "gate/flow/task.h"
+#include "gate/http/intercepted.h"
+#include "gate/http/request_kind.h"
 #include "gate/http/secret_path.h"
 #include "gate/interception.h"
 
@@ -107,6 +109,18 @@ static void advise_repeat(const struct request *request, const char *id, struct 
 	buf_append_byte(out, '.');
 }
 
+static void advise_idempotent(const struct request *request, struct buf *out)
+{
+	struct report_place place;
+
+	if (!request_kind_suggests_idempotent(request))
+		return;
+	intercepted_describe_place(request->owner, NULL, &place);
+	buf_append_byte(out, ' ');
+	report_advise_idempotent(&place, out);
+	buf_printf(out, " to the counterfoil command.");
+}
+
 static void explain_block(const struct request *request, struct buf *out)
 {
 	int64_t until_ms = step_repeat_until_ms(request);
@@ -187,6 +201,7 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 		   operation_state_name(request->result.state), hold_reason(request));
 	advise_held(request, out);
 	advise_repeat(request, id, out);
+	advise_idempotent(request, out);
 	quote_earlier(request, out);
 }
 
@@ -221,6 +236,7 @@ static void explain_unknown(struct request *request, const char *id, struct buf 
 		buf_printf(out, " Check the upstream for its result before you do anything else.");
 		explain_retry(request, out);
 		advise_repeat(request, id, out);
+		advise_idempotent(request, out);
 	}
 	if (request->result.problem.detail)
 		buf_printf(out, " Cause: %s", request->result.problem.detail);
@@ -238,6 +254,7 @@ static void explain_running(const struct request *request, const char *id, struc
 	buf_printf(out, ", and its client is still waiting for the response. If this is a retry, "
 			"use that response, and try again only if it is an error.");
 	advise_repeat(request, id, out);
+	advise_idempotent(request, out);
 }
 
 /* The usual texts tell a client to reuse its key. Leaves `out` empty if they do no harm. */
@@ -344,6 +361,22 @@ bool keyless_find_repeat(const struct request *request, struct keyless_repeat *o
 	else
 		return request->result.is_replay;
 	return true;
+}
+
+/* One that waits for a write whose client has left is not blocked: it can fetch that result. */
+bool keyless_is_blocked_retry(const struct request *request)
+{
+	const struct repeat_decision *decision = &request->repeat.decision;
+	enum repeat_kind kind = request->input.repeat_kind;
+	struct keyless_repeat repeat;
+
+	if (request->policy.action || kind == REPEAT_GUARDED || kind == REPEAT_IDEMPOTENT ||
+	    request->repeat.facts.is_pending || !keyless_find_repeat(request, &repeat) ||
+	    repeat.is_observed)
+		return false;
+	return repeat.result == KEYLESS_UNKNOWN || decision->verdict == REPEAT_BUSY ||
+	       decision->reason == REASON_FOLLOWED || decision->reason == REASON_MAYBE_LOST ||
+	       decision->reason == REASON_PARALLEL;
 }
 
 static void begin_line(const struct request *request, const char *event, struct log_line *line)

@@ -8,10 +8,12 @@
 
 #include "core/fingerprint/coding.h"
 #include "core/named_read.h"
+#include "core/query.h"
 #include "gate/edits.h"
 #include "gate/flow/request.h"
 #include "gate/headers.h"
 #include "gate/http/call_trace.h"
+#include "gate/http/keyless.h"
 #include "gate/http/sigv4.h"
 #include "gate/interception.h"
 
@@ -28,8 +30,6 @@ enum repeat_kind request_kind_of(const struct request *request)
 		return REPEAT_IDEMPOTENT;
 	if (action)
 		return action->is_repeatable ? REPEAT_FREE : REPEAT_GUARDED;
-	if (pattern == PATTERN_IDEMPOTENT)
-		return REPEAT_IDEMPOTENT;
 	return pattern != PATTERN_REPEATABLE && is_idempotent(request) ? REPEAT_IDEMPOTENT
 								       : REPEAT_FREE;
 }
@@ -53,7 +53,7 @@ static struct str sent_path(const struct exchange *exchange)
 				  : exchange->request.parts.path;
 }
 
-enum pattern_kind request_kind_pattern(struct exchange *exchange)
+static enum pattern_kind matching_pattern(struct exchange *exchange)
 {
 	const struct interception *interception = interception_of(exchange);
 
@@ -66,6 +66,19 @@ enum pattern_kind request_kind_pattern(struct exchange *exchange)
 	exchange->has_pattern = true;
 	return exchange->pattern;
 }
+
+enum pattern_kind request_kind_pattern(struct exchange *exchange)
+{
+	return request_kind_matches_idempotent(exchange) ? PATTERN_NONE
+							 : matching_pattern(exchange);
+}
+
+bool request_kind_matches_idempotent(struct exchange *exchange)
+{
+	return matching_pattern(exchange) == PATTERN_IDEMPOTENT;
+}
+
+/* Idempotent writes */
 
 /* These describe the wanted state. A JSON Patch (RFC 6902) lists steps, such as "append". */
 static bool is_state_patch(const struct media_type *type)
@@ -86,18 +99,52 @@ static bool is_idempotent_method(struct str method, const struct media_type *typ
 	return str_equal(method, STR("PUT")) || str_equal(method, STR("DELETE"));
 }
 
+/* OCI Distribution: it opens an upload session, or stores a blob under its digest. */
+static bool starts_blob_upload(const struct exchange *exchange)
+{
+	struct str path = sent_path(exchange), digest;
+
+	return str_starts_with(path, STR("/v2/")) &&
+	       str_ends_with(str_from_index(path, strlen("/v2/")), STR("/blobs/uploads/")) &&
+	       (!exchange->body_text.len ||
+		query_find(exchange->request.parts.query, STR("digest"), &digest));
+}
+
+static bool is_content_addressed(struct exchange *exchange)
+{
+	const size_t digits = 2 * (size_t)HASH_SIZE;
+	struct str path = sent_path(exchange), body = exchange->body_text;
+	struct hash named;
+
+	if (!body.len || path.len <= digits ||
+	    !hex_read(str_from_index(path, path.len - digits), named.bytes, HASH_SIZE))
+		return false;
+	if (!exchange->has_body_hash)
+		hash_bytes(body.at, body.len, &exchange->body_hash);
+	exchange->has_body_hash = true;
+	return hash_equal(&named, &exchange->body_hash);
+}
+
+static bool is_idempotent_post(struct exchange *exchange)
+{
+	return str_equal(exchange->request.method, STR("POST")) &&
+	       (starts_blob_upload(exchange) || is_content_addressed(exchange));
+}
+
 static bool is_idempotent(const struct request *request)
 {
-	const struct exchange *exchange = request->owner;
+	struct exchange *exchange = request->owner;
 	const struct http_request *http = &exchange->request;
-	enum edit_kind kind = edits_classify_exchange(&request->policy, exchange);
+	enum edit_kind kind = edits_classify_exchange(&request->policy, exchange,
+						      request_kind_matches_idempotent(exchange));
 	struct media_type type = {0};
 	bool has_type = reads_media_type(http, &type), has_override;
 	struct arena mem;
 
 	if (kind != EDIT_UNLISTED)
 		return kind == EDIT_PLAIN;
-	if (!is_idempotent_method(http->method, has_type ? &type : NULL))
+	if (!is_idempotent_method(http->method, has_type ? &type : NULL) &&
+	    !is_idempotent_post(exchange))
 		return false;
 	arena_init(&mem, request->policy.settings->limits.request_memory);
 	has_override = reads_has_override(http, &mem) ||
@@ -105,6 +152,12 @@ static bool is_idempotent(const struct request *request)
 			reads_form_has_override(exchange->body_text, &mem));
 	arena_fini(&mem);
 	return !has_override;
+}
+
+bool request_kind_suggests_idempotent(const struct request *request)
+{
+	return interception_of(request->owner) && keyless_is_blocked_retry(request) &&
+	       edits_classify_exchange(&request->policy, request->owner, true) == EDIT_PLAIN;
 }
 
 /* Reads */

@@ -10,8 +10,8 @@ struct request;
 
 /*
  * REPEAT_GUARDED, REPEAT_FREE or REPEAT_IDEMPOTENT. The first of these decides: --once or --guard,
- * the action, --repeatable, --idempotent, `creates` and `edits`, the method. Business keys are
- * ignored. Call it once the body is collected.
+ * the action, `creates`, --idempotent, --repeatable, `edits`, the method and path. Business keys
+ * are ignored. Call it once the body is collected.
  */
 enum repeat_kind request_kind_of(const struct request *request);
 
@@ -21,7 +21,13 @@ bool request_kind_matches_guard(const struct request *request);
 /* Does a --once pattern of its run match it? Then no other pattern does. */
 bool request_kind_matches_once(const struct request *request);
 
-/* The kind of its run's pattern that matches. Always PATTERN_NONE outside `counterfoil run`. */
+/* Does an --idempotent pattern of its run match it? Like `edits`, that never makes it a write. */
+bool request_kind_matches_idempotent(struct exchange *exchange);
+
+/* Once it has its result: is it a blocked retry that --idempotent would let run? */
+bool request_kind_suggests_idempotent(const struct request *request);
+
+/* The kind of any other pattern that matches. Always PATTERN_NONE outside `counterfoil run`. */
 enum pattern_kind request_kind_pattern(struct exchange *exchange);
 
 /*
