@@ -16,6 +16,7 @@
 #include "core/command/timestamp.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <string.h>
@@ -526,3 +527,19 @@ bool command_read_time(const struct command_call *call, size_t option, char room
 }
 
 const char command_version[] = COUNTERFOIL_VERSION;
+
+bool command_read_file(const char *path, struct buf *out)
+{
+	FILE *file = fopen(path, "rb");
+	char *at = file ? buf_reserve(out, out->max) : NULL;
+	bool is_read;
+
+	if (at)
+		buf_commit(out, fread(at, 1, out->max, file));
+	is_read = at && !ferror(file);
+	if (!is_read)
+		command_message("%s cannot be read: %s", path, strerror(errno));
+	if (file)
+		(void)fclose(file);
+	return is_read;
+}

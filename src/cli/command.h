@@ -11,6 +11,7 @@
 #ifndef CLI_COMMAND_H
 #define CLI_COMMAND_H
 
+#include "base/buf.h"
 #include "core/operation.h"
 
 #include <stdbool.h>
@@ -126,6 +127,10 @@ int command_misused(const struct command *command, const char *format, ...)
  */
 bool command_read_operation(const struct command *command, const char *text,
 			    char out_id[OPERATION_ID_TEXT + 1]);
+
+/* A whole file of at most out->max bytes; what is longer comes cut off. False after a
+ * message. */
+bool command_read_file(const char *path, struct buf *out);
 
 /* The commands, one a file. */
 extern const struct command command_serve;

@@ -5,8 +5,6 @@
 #include "base/arena.h"
 #include "cli/command.h"
 
-#include <errno.h>
-
 enum { PROOF_MEMORY = 1 << 20 };
 
 static const struct str old_word = {"old ", 4};
@@ -135,20 +133,4 @@ enum proof_verdict audit_proof_check(struct str bytes, struct str since,
 	verdict = check_inclusion(bytes, key, &mem, out_facts);
 	arena_fini(&mem);
 	return verdict;
-}
-
-bool audit_file_read(const char *path, struct buf *out)
-{
-	FILE *file = fopen(path, "rb");
-	char *at = file ? buf_reserve(out, out->max) : NULL;
-	bool is_read;
-
-	if (at)
-		buf_commit(out, fread(at, 1, out->max, file));
-	is_read = at && !ferror(file);
-	if (!is_read)
-		command_message("%s cannot be read: %s", path, strerror(errno));
-	if (file)
-		(void)fclose(file);
-	return is_read;
 }

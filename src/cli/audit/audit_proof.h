@@ -36,8 +36,4 @@ enum proof_verdict audit_proof_check(struct str bytes, struct str since,
 int audit_consistency_write(const struct tree_proof *proof, uint64_t old_size,
 			    struct str checkpoint, struct buf *out);
 
-/* A whole file of at most out->max bytes; what is longer comes cut off. False after a
- * message. */
-bool audit_file_read(const char *path, struct buf *out);
-
 #endif

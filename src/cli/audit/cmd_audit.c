@@ -234,7 +234,7 @@ static int run_verify(const struct command_call *call)
 		return command_misused(call->command, "--witness cannot be used with --proof");
 	buf_init(&since, NOTE_SIZE_MAX);
 	/* To a log, a checkpoint that cannot be read is one that is missing. */
-	if (!since_path || audit_file_read(since_path, &since) || !call->options[VERIFY_PROOF]) {
+	if (!since_path || command_read_file(since_path, &since) || !call->options[VERIFY_PROOF]) {
 		if (since_path)
 			order.since = str_of(since.at ? since.at : "", since.len);
 		status = verify_all(call, &order);

@@ -207,7 +207,7 @@ static bool read_since(const char *path, struct buf *bytes, struct checkpoint *o
 {
 	struct note note;
 
-	if (!audit_file_read(path, bytes))
+	if (!command_read_file(path, bytes))
 		return false;
 	if (note_read(buf_str(bytes), &note) && checkpoint_read(note.text, out_checkpoint))
 		return true;

@@ -102,7 +102,7 @@ int proof_view_verify(const char *path, const struct verify_order *order, bool i
 	struct buf bytes;
 
 	buf_init(&bytes, EVIDENCE_SIZE_MAX);
-	if (!audit_file_read(path, &bytes)) {
+	if (!command_read_file(path, &bytes)) {
 		buf_fini(&bytes);
 		return EXIT_USAGE;
 	}
