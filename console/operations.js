@@ -186,20 +186,35 @@ export function allFacts(operation) {
 	]);
 }
 
-/* `reference` is an input for the upstream's reference, if the decision takes one. */
-function decisionForm(operation, verb, label, danger, done, reference) {
+export function responseInput(label, required) {
+	const input = h('textarea', {rows: 4, name: 'response', required, spellcheck: 'false'});
+
+	return {
+		element: field(label, input, 'A JSON body, an HTTP response as curl -i prints it, or an MCP tool result. Retries and restarted tasks get it.'),
+		values: () => (input.value.trim() ? {happened: true, response: input.value} : {}),
+	};
+}
+
+function referenceInput() {
+	const input = h('input', {name: 'reference', required: true, autocomplete: 'off', spellcheck: 'false'});
+
+	return {element: field('Upstream resource ID', input), values: () => ({reference: input.value.trim()})};
+}
+
+/* `extra` is one of the inputs above, if the decision takes one. */
+function decisionForm(operation, verb, label, danger, done, extra) {
 	const why = h('input', {name: 'why', required: true, maxlength: 2000, autocomplete: 'off'});
 	const alert = h('p', {class: 'alert', role: 'alert'});
 
 	return h('form', {class: 'answer-form', onsubmit: async (event) => {
 		event.preventDefault();
 		try {
-			await post(`/api/operations/${encodeURIComponent(operation.id)}/${verb}`, {why: why.value.trim(), reference: reference?.value.trim()});
+			await post(`/api/operations/${encodeURIComponent(operation.id)}/${verb}`, {why: why.value.trim(), ...extra?.values()});
 			done();
 		} catch (problem) {
 			alert.textContent = problem.message;
 		}
-	}}, reference ? field('Upstream resource ID', reference) : null, field('Reason', why, danger), alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: 'danger'}, label)));
+	}}, extra?.element ?? null, field('Reason', why, danger), alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: 'danger'}, label)));
 }
 
 function decisions(operation, context, done) {
@@ -215,8 +230,10 @@ function decisions(operation, context, done) {
 			decisionForm(operation, 'release', 'Release lock', 'Other operations can then change the resource while this write may still take effect. The release is audited.', done)));
 	if (operation.state === 'completed' && !operation.reference && !operation.response)
 		made.push(h('details', {class: 'fold', open: Boolean(operation.reference_warning)}, h('summary', null, 'Add reference…'),
-			decisionForm(operation, 'reference', 'Add reference', 'The change is audited and cannot be undone.', done,
-				h('input', {name: 'reference', required: true, autocomplete: 'off', spellcheck: 'false'}))));
+			decisionForm(operation, 'reference', 'Add reference', 'The change is audited and cannot be undone.', done, referenceInput())));
+	if (operation.state === 'completed' && !operation.response?.kept)
+		made.push(h('details', {class: 'fold'}, h('summary', null, 'Add response…'),
+			decisionForm(operation, 'resolve', 'Add response', 'The change is audited and cannot be undone.', done, responseInput('Response to replay', true))));
 	return made.length ? h('div', {class: 'decisions'}, made) : null;
 }
 

@@ -6,7 +6,7 @@ import {get, post, query} from './api.js';
 import {bulkResolver} from './bulk.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {TO_RESOLVE, countOf, fetchPage, filterForm, foldedFilter, pager, refresher} from './list.js';
-import {allFacts, blocking, summaryFields, title} from './operations.js';
+import {allFacts, blocking, responseInput, summaryFields, title} from './operations.js';
 
 const SHOWN = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
@@ -26,6 +26,7 @@ function known(operation) {
 function resolveForm(operation, happened, card) {
 	const why = h('textarea', {rows: 2, name: 'why', required: true, maxlength: 2000});
 	const reference = h('input', {name: 'reference', autocomplete: 'off', spellcheck: 'false'});
+	const response = responseInput('Response to replay (optional)', false);
 	const retry = h('input', {type: 'checkbox', name: 'retry'});
 	const alert = h('p', {class: 'alert', role: 'alert'});
 
@@ -41,7 +42,7 @@ function resolveForm(operation, happened, card) {
 			await post(`/api/operations/${encodeURIComponent(operation.id)}/resolve`, {
 				happened, why: why.value.trim(), epoch: operation.epoch,
 				...(happened && reference.value.trim() ? {reference: reference.value.trim()} : {}),
-				...(happened ? {} : {retry: retry.checked}),
+				...(happened ? response.values() : {retry: retry.checked}),
 			});
 			card.done(happened ? 'Recorded as executed. Retries will report this outcome.' : 'Recorded as not executed.');
 		} catch (problem) {
@@ -54,7 +55,7 @@ function resolveForm(operation, happened, card) {
 		h('p', null, happened ? 'Confirm that the upstream executed this write.' : 'Confirm that the upstream did not execute this write. If it did, a retry will duplicate it.'),
 		field('Evidence', why),
 		happened ? [field('Upstream resource ID (optional)', reference),
-			operation.reference_warning ? h('p', {class: 'notice'}, operation.reference_warning, ' You can add it later on the operation’s page.') : null] :
+			operation.reference_warning ? h('p', {class: 'notice'}, operation.reference_warning, ' You can add it later on the operation’s page.') : null, response.element] :
 			h('p', {class: 'check'}, retry, h('label', {for: retry.id}, 'Allow a retry with the same idempotency key')),
 		alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: happened ? 'primary' : 'danger'}, happened ? 'Mark as executed' : 'Mark as not executed'),
 			h('button', {type: 'button', class: 'plain', onclick: () => card.close()}, 'Back')));

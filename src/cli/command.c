@@ -530,16 +530,16 @@ const char command_version[] = COUNTERFOIL_VERSION;
 
 bool command_read_file(const char *path, struct buf *out)
 {
-	FILE *file = fopen(path, "rb");
-	char *at = file ? buf_reserve(out, out->max) : NULL;
-	bool is_read;
+	FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "rb");
+	bool is_read = file != NULL;
+	int byte;
 
-	if (at)
-		buf_commit(out, fread(at, 1, out->max, file));
-	is_read = at && !ferror(file);
+	while (is_read && out->len < out->max && (byte = getc_unlocked(file)) != EOF)
+		is_read = buf_append_byte(out, (char)byte) == 0;
+	is_read = is_read && !ferror(file);
 	if (!is_read)
 		command_message("%s cannot be read: %s", path, strerror(errno));
-	if (file)
+	if (file && file != stdin)
 		(void)fclose(file);
 	return is_read;
 }

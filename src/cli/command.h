@@ -128,8 +128,7 @@ int command_misused(const struct command *command, const char *format, ...)
 bool command_read_operation(const struct command *command, const char *text,
 			    char out_id[OPERATION_ID_TEXT + 1]);
 
-/* A whole file of at most out->max bytes; what is longer comes cut off. False after a
- * message. */
+/* Reads up to out->max bytes of a file, or of standard input for "-". False after a message. */
 bool command_read_file(const char *path, struct buf *out);
 
 /* The commands, one a file. */

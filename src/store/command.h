@@ -227,9 +227,9 @@ struct store_move {
 	 * same path counts. */
 	bool checks_reference;
 	struct str preview; /* settle: of the request, stored if it ends unknown and has none */
-	/* move: only give operation.reference to a completed operation that has none, and open its
-	 * budget. STORE_LOST if it is not such an operation. */
-	bool only_references;
+	/* move: only give `answer` or operation.reference to a completed operation that lacks it,
+	 * and open its budget. STORE_LOST if it is not such an operation. */
+	bool only_amends;
 	bool is_untried;  /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
 	bool has_created; /* settle: the response makes a task's write a creation */
 };

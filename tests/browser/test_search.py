@@ -119,3 +119,26 @@ def test_resolving_warns_of_blocked_refunds_and_the_reference_can_follow(page, g
     page.press('Add reference')
     page.wait_text('added the reference; bank statement')
     assert gate.post('/refund', 'refund-key', json=refund).status == 201 and upstream.effects('/refund') == 1
+
+
+def test_a_response_is_given_with_the_resolution_or_afterwards(page, gate, upstream):
+    upstream.always('/pay', drop())
+    late = pay(gate, 'late-key', 'INV-1').operation
+    gate.operator(f'/api/operations/{late}/resolve', 'POST', {'happened': True, 'reference': 'pay_1', 'why': 'seen'})
+    pay(gate, 'lost-key', 'INV-2')
+    page.use_link()
+    page.open('unknown')
+    page.press('Mark as executed…')
+    page.write('textarea[name=why]', 'seen')
+    page.write('textarea[name=response]', '{"id": "pay_2"}')
+    page.press('Mark as executed')
+    page.wait_text('Recorded as executed')
+
+    page.open(f'operations/{late}')
+    page.wait_for('.decisions summary').click()
+    page.write('textarea[name=response]', '{"id": "pay_1"}')
+    page.write('input[name=why]', 'statement')
+    page.press('Add response')
+    page.wait_text('added the response; statement')
+    retries = pay(gate, 'late-key', 'INV-1'), pay(gate, 'lost-key', 'INV-2')
+    assert [retry.json()['id'] for retry in retries] == ['pay_1', 'pay_2'] and upstream.effects('/pay') == 2

@@ -51,6 +51,7 @@ fuzz_targets = [
   'server_link',
   'sse',
   'stream',
+  'supplied_response',
   'timestamp',
   'token',
   'trace',

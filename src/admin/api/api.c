@@ -361,7 +361,9 @@ static void begin(struct api_call *call)
 	else if (!call->endpoint)
 		refuse_method(call, method);
 	else if (has_power(call))
-		exchange_collect(call->exchange, API_BODY_MAX);
+		exchange_collect(call->exchange, call->endpoint->handler == api_resolve
+							 ? API_RESOLVE_BODY_MAX
+							 : API_BODY_MAX);
 }
 
 void admin_api(struct admin *admin, struct exchange *exchange)

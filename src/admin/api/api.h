@@ -22,6 +22,7 @@
 enum {
 	API_PARAMETERS_MAX = 2,
 	API_BODY_MAX = 64 * 1024,
+	API_RESOLVE_BODY_MAX = 1024 * 1024, /* it may carry a response */
 	API_ANSWER_MAX = 8 * 1024 * 1024,
 	API_HEADERS_MAX = 4096,
 };

@@ -94,6 +94,8 @@ static void answer_lost(struct api_call *call, const struct decision *decision)
 		[DECISION_REFERENCE] =
 			{PROBLEM_NOT_RESOLVABLE,
 			 "only a completed one without a reference can be given one"},
+		[DECISION_RESPONSE] = {PROBLEM_NOT_RESOLVABLE,
+				       "its response and reference cannot be replaced"},
 	};
 	const struct store_operation *operation = &call->command.operation;
 	char detail[128];
@@ -157,16 +159,29 @@ static void considered(struct store_command *command)
 	struct decision *decision = &deciding->decision;
 	struct gate *gate = call->admin->gate;
 	struct store_command seen = *command;
+	const struct settings *settings;
+	const char *wrong = NULL;
 
 	if (api_operation_failed(call))
 		return;
+	settings = gate_settings_of(gate, &seen.operation);
+	if (decision->response)
+		wrong = decision_read_response(decision,
+					       settings_action(settings, seen.operation.action),
+					       &seen.operation, &call->exchange->mem);
+	if (wrong) {
+		api_problem(call, PROBLEM_BODY_MALFORMED, wrong);
+		return;
+	}
+	if (decision->response && seen.operation.state == STATE_COMPLETED)
+		decision->kind = DECISION_RESPONSE;
 	/* The same verdict again, now with the reference that it lacked. */
 	if (decision->kind == DECISION_RESOLVE && decision->has_happened &&
 	    decision->reference.len && seen.operation.state == STATE_COMPLETED &&
 	    !seen.operation.reference.len && !seen.operation.answer.status)
 		decision->kind = DECISION_REFERENCE;
-	decision_command(&deciding->decision, gate_settings_of(gate, &seen.operation), &seen,
-			 env_wall_ms(gate->env), &call->exchange->mem, &call->command);
+	decision_command(decision, settings, &seen, env_wall_ms(gate->env), &call->exchange->mem,
+			 &call->command);
 	api_ask(call, decided);
 }
 

@@ -15,10 +15,9 @@
 enum { TEXT_MAX = 2000 }; /* bytes of a reason, and of a reference */
 
 static const char *const verbs[] = {
-	[DECISION_CANCEL] = "cancel",
-	[DECISION_RESOLVE] = "resolve",
-	[DECISION_RELEASE] = "release",
-	[DECISION_REFERENCE] = "reference",
+	[DECISION_CANCEL] = "cancel",	  [DECISION_RESOLVE] = "resolve",
+	[DECISION_RELEASE] = "release",	  [DECISION_REFERENCE] = "reference",
+	[DECISION_RESPONSE] = "response",
 };
 
 const char *decision_kind_name(enum decision_kind kind)
@@ -61,6 +60,7 @@ const char *decision_read(enum decision_kind kind, const struct json_value *body
 		.kind = kind,
 		.why = json_member_str(body, "why"),
 		.reference = json_member_str(body, "reference"),
+		.response = json_member(body, STR("response")),
 	};
 
 	if (decision.why.len == 0 || decision.why.len > TEXT_MAX)
@@ -73,6 +73,8 @@ const char *decision_read(enum decision_kind kind, const struct json_value *body
 	    (kind == DECISION_RESOLVE && !json_member(body, STR("happened"))))
 		return "\"happened\" must be true or false: whether the upstream executed the "
 		       "write.";
+	if (decision.response && !decision.has_happened)
+		return "\"response\" requires \"happened\": true.";
 	if (!read_flag(body, "retry", false, &decision.may_retry)) /* unless said: never twice */
 		return "\"retry\" must be true or false: whether the client may retry.";
 	if (!read_epoch(body, &decision))
@@ -171,11 +173,14 @@ static struct store_command move_of(const struct decision *decision,
 				    const struct settings *settings,
 				    const struct store_command *found, int64_t now_ms)
 {
+	struct str budget_id = decision->budget_id.len ? decision->budget_id : decision->reference;
 	struct store_command command = {
 		.kind = STORE_MOVE,
 		.move.event = event_of(decision),
 		.move.any_epoch = !decision->has_epoch,
-		.move.only_references = decision->kind == DECISION_REFERENCE,
+		.move.answer = decision->answer,
+		.move.only_amends =
+			decision->kind == DECISION_REFERENCE || decision->kind == DECISION_RESPONSE,
 		.move.schedule.next_ms =
 			now_ms, /* what is the dispatcher's is sent anew without delay */
 		.operation =
@@ -189,8 +194,8 @@ static struct store_command move_of(const struct decision *decision,
 	};
 
 	keep(settings, found, now_ms, &command);
-	if (command.move.event == EVENT_FOUND_DONE && decision->reference.len)
-		name_budget(settings, found, decision->reference, &command.move.opens);
+	if (command.move.event == EVENT_FOUND_DONE && budget_id.len)
+		name_budget(settings, found, budget_id, &command.move.opens);
 	return command;
 }
 
@@ -203,6 +208,8 @@ static const char *deed_of(const struct decision *decision)
 		return "cancelled";
 	if (decision->kind == DECISION_REFERENCE)
 		return "added the reference";
+	if (decision->kind == DECISION_RESPONSE)
+		return "added the response";
 	if (decision->has_happened)
 		return "resolved: it happened";
 	return decision->may_retry ? "resolved: it did not happen"

@@ -18,6 +18,7 @@ enum decision_kind {
 	DECISION_RESOLVE,   /* one that is unknown */
 	DECISION_RELEASE,   /* the lock of one, whatever became of it */
 	DECISION_REFERENCE, /* for a completed one that has none */
+	DECISION_RESPONSE,  /* likewise */
 };
 
 struct decision {
@@ -27,12 +28,15 @@ struct decision {
 	bool has_epoch;	   /* it is about this sending; else about whichever was the last */
 	uint32_t epoch;
 	struct str why;
-	struct str reference;	      /* what the service calls the effect; or empty */
-	struct str by;		      /* who decides, in words; decision_by() */
-	struct str agent, credential; /* the same for its attempt */
+	struct str reference;		   /* what the service calls the effect; or empty */
+	struct str by;			   /* who decides, in words; decision_by() */
+	struct str agent, credential;	   /* the same for its attempt */
+	const struct json_value *response; /* resolve: a string; or NULL */
+	struct store_answer answer;	   /* read from it; status 0: none */
+	struct str budget_id;		   /* the one that `answer` names; or empty */
 };
 
-/* Its verb: "cancel", "resolve", "release", "reference". */
+/* Its verb: "cancel", "resolve", "release", "reference", "response". */
 const char *decision_kind_name(enum decision_kind kind);
 
 /*
@@ -41,6 +45,10 @@ const char *decision_kind_name(enum decision_kind kind);
  */
 const char *decision_read(enum decision_kind kind, const struct json_value *body,
 			  struct decision *out_decision);
+
+/* Read `response`: a tool result, a JSON body or `curl -i` output. NULL or an error message. */
+const char *decision_read_response(struct decision *decision, const struct action *action,
+				   const struct store_operation *operation, struct arena *mem);
 
 /* Say who decides; words live in `mem`. False: no room. */
 bool decision_by(struct decision *decision, const struct caller *caller, struct arena *mem);

@@ -19,4 +19,5 @@ sources += files(
   'decision.c',
   'filter.c',
   'locks_json.c',
-  'search.c')
+  'search.c',
+  'supplied_response.c')

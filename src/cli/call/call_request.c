@@ -8,12 +8,7 @@
 #include "cli/call/call_request.h"
 
 #include "base/text_file.h"
-#include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
-#include <unistd.h>
-
-enum { READ_FIRST = 64 * 1024 };
 
 #define CREDENTIAL_VARIABLE "COUNTERFOIL_CREDENTIAL"
 
@@ -140,30 +135,16 @@ static int read_step(const struct command_call *call, struct arena *mem,
 /* All of a file ("-": standard input). EXIT_DONE, or the exit status after a message. */
 static int read_file(const char *path, size_t max, struct arena *mem, struct str *out)
 {
-	int fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
 	struct buf bytes;
-	ssize_t n = fd < 0 ? -1 : 1;
+	bool is_read;
 
-	buf_init(&bytes, max + READ_FIRST);
-	while (n > 0 && bytes.len <= max) {
-		char *at = buf_reserve(&bytes, READ_FIRST);
-
-		n = at ? read(fd, at, READ_FIRST) : -1;
-		if (n < 0 && at && errno == EINTR)
-			n = 1;
-		else if (n > 0)
-			buf_commit(&bytes, (size_t)n);
-	}
-	if (n < 0)
-		command_message("%s cannot be read: %s", path, strerror(errno));
-	else if (bytes.len > max)
+	buf_init(&bytes, max + 1);
+	is_read = command_read_file(path, &bytes);
+	if (bytes.len > max)
 		command_message("%s is longer than %zu bytes", path, max);
 	*out = arena_str(mem, buf_str(&bytes));
-	if (fd > STDERR_FILENO)
-		close(fd);
-	n = n < 0 || bytes.len > max || !out->at ? -1 : 0;
 	buf_fini(&bytes);
-	return n == 0 ? EXIT_DONE : EXIT_USAGE;
+	return is_read && out->at && out->len <= max ? EXIT_DONE : EXIT_USAGE;
 }
 
 static int read_body(const struct command_call *call, struct arena *mem,

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 enum { BODY_MAX = 64 * 1024, IDS_PER_CALL = 500, ROWS_SHOWN = 20, LINE_SIZE = 256 };
+enum { RESPONSE_MAX = 256 * 1024 };
 
 enum {
 	OPT_HAPPENED,
@@ -16,6 +17,7 @@ enum {
 	OPT_NO_RETRY,
 	OPT_WHY,
 	OPT_REFERENCE,
+	OPT_RESPONSE,
 	OPT_EPOCH,
 	OPT_DRY_RUN,
 	OPT_YES,
@@ -47,6 +49,7 @@ static const struct command_option resolve_options[] = {
 	{"--no-retry", NULL, "with --did-not: mark it permanently failed"},
 	{"--why", "TEXT", "evidence, stored with the operation"},
 	{"--reference", "TEXT", "upstream resource ID"},
+	{"--response", "FILE", "with --happened: the result to replay to retries"},
 	{"--epoch", "N", "only if the attempt number (Attempt in op show) is still N"},
 	{"--dry-run", NULL, "list what would be resolved, and change nothing"},
 	{"--yes", NULL, "do not ask for confirmation"},
@@ -119,6 +122,9 @@ static const char *check(const struct command_call *call, int64_t *out_epoch)
 		return "--epoch must be the Attempt number from op show";
 	if ((options[OPT_EPOCH] || options[OPT_REFERENCE]) && !is_single(call))
 		return "--reference and --epoch apply to a single operation";
+	if (options[OPT_RESPONSE] &&
+	    (!is_single(call) || options[OPT_DID_NOT] || options[OPT_DRY_RUN]))
+		return "--response needs a single operation and --happened, without --dry-run";
 	if (options[OPT_STATE] && strcmp(options[OPT_STATE], "unknown") != 0)
 		return "--state must be unknown: no other operation can be resolved";
 	if (reads_stdin(call) && !options[OPT_YES] && !options[OPT_DRY_RUN])
@@ -129,7 +135,7 @@ static const char *check(const struct command_call *call, int64_t *out_epoch)
 
 static void begin_body(const struct command_call *call, struct json_writer *json, struct buf *body)
 {
-	buf_init(body, BODY_MAX);
+	buf_init(body, call->options[OPT_RESPONSE] ? 4 * RESPONSE_MAX : BODY_MAX);
 	json_writer_init(json, body);
 	json_open_object(json);
 	json_name(json, "happened");
@@ -138,6 +144,22 @@ static void begin_body(const struct command_call *call, struct json_writer *json
 	json_boolean(json, call->options[OPT_DID_NOT] && !call->options[OPT_NO_RETRY]);
 	json_name(json, "why");
 	json_text(json, call->options[OPT_WHY] ? call->options[OPT_WHY] : "dry run");
+}
+
+static bool add_response(const char *path, struct json_writer *json)
+{
+	struct buf text;
+	bool is_read;
+
+	buf_init(&text, RESPONSE_MAX + 1);
+	is_read = command_read_file(path, &text);
+	if (is_read && (text.len > RESPONSE_MAX || !json_is_utf8(buf_str(&text)))) {
+		command_message("%s must be uncompressed UTF-8 text of at most 256 KiB", path);
+		is_read = false;
+	}
+	json_pair(json, "response", buf_str(&text));
+	buf_fini(&text);
+	return is_read;
 }
 
 static int resolve_one(const struct command_call *call, int64_t epoch)
@@ -149,6 +171,10 @@ static int resolve_one(const struct command_call *call, int64_t epoch)
 	if (!command_read_operation(call->command, call->operands[0], id))
 		return EXIT_USAGE;
 	begin_body(call, &json, &body);
+	if (call->options[OPT_RESPONSE] && !add_response(call->options[OPT_RESPONSE], &json)) {
+		buf_fini(&body);
+		return EXIT_USAGE;
+	}
 	if (call->options[OPT_REFERENCE])
 		json_pair(&json, "reference", str_from(call->options[OPT_REFERENCE]));
 	if (epoch >= 0) {
@@ -414,7 +440,8 @@ const struct command command_op_resolve = {
 	.name = "op resolve",
 	.summary = "records the outcome of unknown operations",
 	.usage = "OP...|-|FILTERS --happened|--did-not [--no-retry] --why TEXT\n"
-		 "           [--reference TEXT] [--epoch N] [--dry-run] [--yes] [--json]",
+		 "           [--reference TEXT] [--response FILE] [--epoch N] [--dry-run] [--yes] "
+		 "[--json]",
 	.text = "An operation is unknown when it was sent but got no definitive response. Check "
 		"the\n"
 		"upstream first: a wrong --did-not allows a duplicate write, and with dispatch: "
@@ -425,6 +452,9 @@ const struct command command_op_resolve = {
 		"Give several IDs, - to read them from standard input, or filters to resolve\n"
 		"many at once. They are listed for confirmation, and each gets its own audit\n"
 		"entry. One that has changed meanwhile is skipped, with exit status 1.\n\n"
+		"The --response file is a JSON body (status 200), an HTTP response as curl -i\n"
+		"prints it, or an MCP tool result. To add it later, resolve the operation "
+		"again.\n\n"
 		"If the action opens a budget, --reference is the budget's ID. Without it,\n"
 		"--happened opens no budget until you add it with op reference.\n",
 	.options = resolve_options,

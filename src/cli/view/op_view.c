@@ -573,7 +573,8 @@ static void append_unknown_advice(const struct json_value *operation, struct are
 	buf_printf(
 		out,
 		"\nCheck at the upstream whether this request took effect, at the times above.\n"
-		"Then run op resolve with --happened or --did-not, and your evidence in --why.\n");
+		"Then run op resolve with --happened or --did-not, and your evidence in --why.\n"
+		"With --happened, --response FILE gives a retry or a restarted task its result.\n");
 }
 
 static void append_reference_warning(const struct json_value *operation, struct arena *mem,

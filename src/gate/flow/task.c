@@ -117,6 +117,11 @@ void request_task_explain(const struct request *request, const char *subject, st
 	if (request->repeat.task.kind == TASK_OF_RUN && request->repeat.task.run.len)
 		buf_printf(out, ", %.*s", STR_ARG(request->repeat.task.run));
 	buf_printf(out, "). %s", reason_of(request));
+	if (request->repeat.facts.task.obstacle != TASK_NOT_STORED)
+		return;
+	if (earlier->reference.len)
+		buf_printf(out, " Its reference is %.*s.", STR_ARG(earlier->reference));
+	buf_printf(out, " It took effect, and " TASK_RESPONSE_ADVICE, id);
 }
 
 void request_task_new_path(struct request *request)

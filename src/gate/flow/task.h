@@ -5,6 +5,11 @@
 #include "gate/flow/request.h"
 #include "gate/run_report.h"
 
+/* A format that takes the operation's ID. */
+#define TASK_RESPONSE_ADVICE                                                                       \
+	"an operator can supply the result to replay with `counterfoil op resolve %s "             \
+	"--happened --response FILE --why TEXT`."
+
 static inline bool request_has_task(const struct request *request)
 {
 	return request->input.tasks[TASK_OF_CALL].run || request->input.tasks[TASK_OF_RUN].run;

@@ -234,6 +234,8 @@ static void explain_unknown(struct request *request, const char *id, struct buf 
 		buf_printf(out, " It is idempotent, so sending it again is safe at any time.");
 	} else {
 		buf_printf(out, " Check the upstream for its result before you do anything else.");
+		if (request->input.tasks[TASK_OF_RUN].run)
+			buf_printf(out, " If it took effect, " TASK_RESPONSE_ADVICE, id);
 		explain_retry(request, out);
 		advise_repeat(request, id, out);
 		advise_idempotent(request, out);

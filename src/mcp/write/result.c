@@ -104,13 +104,14 @@ static void write_data_option(struct buf *out, const struct mcp_call *call)
 	buf_append_byte(out, '\'');
 }
 
-/* What a probe, a lookup or a person found is not a result that the tool produced. */
+/* What a probe, a lookup or a person found is no tool result, unless the person gave one. */
 static bool is_finding(const struct mcp_call *call, const struct request_result *result)
 {
 	const struct request *request = call->request;
 
-	return !call->own && (result->status == TOOL_CALL_FOUND ||
-			      (!request->is_claimed && request->command.operation.decided_by.len));
+	return !call->own && result->status != MCP_STORED_RESULT &&
+	       (result->status == TOOL_CALL_FOUND ||
+		(!request->is_claimed && request->command.operation.decided_by.len));
 }
 
 /* What the operation ended with, unless the tool result itself shows that. */
@@ -214,6 +215,8 @@ static void describe_unknown(struct buf *out, struct mcp_call *call, const char 
 		   "counterfoil op show %s",
 		   id);
 	write_data_option(out, call);
+	if (call->request->input.tasks[TASK_OF_RUN].run)
+		buf_printf(out, "\nIf it happened, the task needs its result in --response FILE.");
 	write_detail(out, "Reason", call->request->command.operation.reason);
 	write_last_error(out, call);
 }

@@ -369,8 +369,8 @@ int ledger_say_taken(struct ledger *ledger, const struct store_errand *errand,
 int ledger_say_outdated(struct ledger *ledger, const struct store_operation *record);
 int ledger_say_released(struct ledger *ledger, const struct store_command *command,
 			const struct store_operation *record);
-int ledger_say_referenced(struct ledger *ledger, const struct store_command *command,
-			  const struct store_operation *record);
+int ledger_say_amended(struct ledger *ledger, const struct store_command *command,
+		       const struct store_operation *record);
 /* A question that is asked (stand waits, and `answer` NULL), answered, or over. */
 int ledger_say_approval(struct ledger *ledger, const struct store_command *answer,
 			const struct store_operation *record, const struct store_approval *approval,

@@ -437,13 +437,14 @@ int ledger_say_released(struct ledger *ledger, const struct store_command *comma
 	return ledger_say(ledger, &said);
 }
 
-int ledger_say_referenced(struct ledger *ledger, const struct store_command *command,
-			  const struct store_operation *record)
+int ledger_say_amended(struct ledger *ledger, const struct store_command *command,
+		       const struct store_operation *record)
 {
 	struct store_operation operation = *record;
 	const struct ledger_said said = {
 		.type = ENTRY_RESOLUTION,
-		.events = {"reference_added"},
+		.events = {command->move.answer.status ? "response_added" : "reference_added"},
+		.answer = &command->move.answer,
 		.operation = &operation,
 		.has_end = true,
 		.attempt = &command->attempt,

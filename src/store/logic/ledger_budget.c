@@ -31,8 +31,11 @@ int ledger_open_budget(struct ledger *ledger, const struct hash *hash,
 {
 	struct ledger_budget budget;
 	struct operation_id id;
-	int r = ledger_find_budget(ledger, hash, lapse_now(&ledger->lapse, ledger->env), &budget);
+	int r;
 
+	if (hash_equal(hash, &(struct hash){0})) /* nothing named the budget */
+		return 0;
+	r = ledger_find_budget(ledger, hash, lapse_now(&ledger->lapse, ledger->env), &budget);
 	if (r < 0 || budget.key)
 		return r;
 	ledger->rows->new_id(ledger, false, &id);

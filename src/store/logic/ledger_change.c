@@ -224,24 +224,41 @@ static int follow_move(struct ledger *ledger, struct store_command *command,
 	return ledger_read_due(ledger, step->op, &record->due_ms);
 }
 
-static int add_reference(struct ledger *ledger, struct store_command *command,
-			 struct store_operation *record, const struct ledger_rule *rule)
+static bool lacks_amendment(const struct store_operation *record,
+			    const struct store_command *command)
+{
+	struct str given = command->operation.reference;
+
+	if (!command->move.answer.status)
+		return !record->reference.len;
+	return !record->answer.is_kept &&
+	       (!given.len || !record->reference.len || str_equal(given, record->reference));
+}
+
+/* An earlier reference has already opened the budget. */
+static int amend(struct ledger *ledger, struct store_command *command,
+		 struct store_operation *record, const struct ledger_rule *rule)
 {
 	const struct ledger_step step = {.op = id_op(&record->id), .now_ms = ledger->now_ms};
-	int r;
+	bool had_reference = record->reference.len > 0;
+	int r = 0;
 
-	if (record->state != STATE_COMPLETED || record->reference.len)
+	if (record->state != STATE_COMPLETED || !lacks_amendment(record, command))
 		return STORE_LOST;
-	r = check_reference(ledger, command, record);
-	if (r != 0)
-		return r;
-	record->reference = command->operation.reference;
-	r = ledger->rows->operation_put(ledger, record);
-	if (r == 0 && rule->flags & RULE_OPENS)
+	if (!had_reference && command->operation.reference.len) {
+		r = check_reference(ledger, command, record);
+		if (r != 0)
+			return r;
+		record->reference = command->operation.reference;
+		r = ledger->rows->operation_put(ledger, record);
+	}
+	if (r == 0)
+		r = write_answer(ledger, step.op, &command->move.answer);
+	if (r == 0 && !had_reference && rule->flags & RULE_OPENS)
 		r = ledger_open_budget(ledger, &command->move.opens, rule, &step);
 	if (r == 0)
 		r = ledger_record_attempt(ledger, record, &command->attempt);
-	return r == 0 ? ledger_say_referenced(ledger, command, record) : r;
+	return r == 0 ? ledger_say_amended(ledger, command, record) : r;
 }
 
 int ledger_move(struct ledger *ledger, struct store_command *command)
@@ -261,8 +278,8 @@ int ledger_move(struct ledger *ledger, struct store_command *command)
 	step.op = id_op(&record->id);
 	step.before = record->state;
 	r = ledger_read_rule(ledger, step.op, &rule);
-	if (r >= 0 && command->move.only_references)
-		return add_reference(ledger, command, record, &rule);
+	if (r >= 0 && command->move.only_amends)
+		return amend(ledger, command, record, &rule);
 	if (r >= 0)
 		r = judge_move(ledger, command, record, &rule, &lock);
 	if (r != 0)

@@ -493,15 +493,13 @@ static int follow_lock(struct ledger *ledger, const struct ledger_rule *rule,
 static int follow_end(struct ledger *ledger, const struct ledger_rule *rule,
 		      const struct ledger_step *step, const struct store_command *command)
 {
-	static const struct hash none;
 	int r = 0;
 
 	if (rule->flags & RULE_REQUEST)
 		r = ledger->rows->remove(ledger, ROW_REQUEST, step->op);
 	if (r == 0 && rule->budget && step->next != STATE_COMPLETED)
 		r = ledger->rows->budget_add(ledger, rule->budget, -rule->spends.minor_units);
-	if (r == 0 && rule->flags & RULE_OPENS && step->next == STATE_COMPLETED &&
-	    !hash_equal(&command->move.opens, &none))
+	if (r == 0 && rule->flags & RULE_OPENS && step->next == STATE_COMPLETED)
 		r = ledger_open_budget(ledger, &command->move.opens, rule, step);
 	return r;
 }
