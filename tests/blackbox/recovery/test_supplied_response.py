@@ -3,7 +3,7 @@ import json
 
 import pytest
 
-from harness. import vkey
+from audit.test_audit import vkey
 from harness.gate import command
 from harness.rules import op, op_json, ruled
 from harness.upstream import answer, drop
