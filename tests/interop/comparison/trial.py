@@ -102,6 +102,7 @@ def compare(backend, scenario, fault, certs, directory, record_property):
     result = verdict(scenario, fault, direct, gateway)
     record_property('verdict', result if fault else f'{result} without a fault')
     assert result in ('better', 'same', 'refused'), f'{result}\ndirectly: {direct}\nwith the gateway: {gateway}'
+    return gateway
 
 
 def verdict(scenario, fault, direct, gateway):
