@@ -90,6 +90,7 @@ struct attach_hello {
 
 	/* Protocol 3 */
 	char previous_file[PATH_MAX]; /* the directory's last file, unless it is `config` */
+	char idempotent_patterns[MCP_PATTERNS_SIZE];
 };
 
 #define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)

@@ -27,6 +27,7 @@ enum {
 	OPTION_HOST,
 	OPTION_READ,
 	OPTION_REPEATABLE,
+	OPTION_IDEMPOTENT,
 	OPTION_GUARD,
 	OPTION_APPROVE,
 	OPTION_WINDOW,
@@ -50,6 +51,10 @@ static const struct command_option options[] = {
 	{"--read", "PATTERN", "treat tools that match this glob as reads", .is_list = true},
 	{"--repeatable", "PATTERN",
 	 "let tools that match this glob run again once a\nresult was delivered", .is_list = true},
+	{"--idempotent", "PATTERN",
+	 "always let tools that match this glob run again;\n"
+	 "only if running them twice is harmless",
+	 .is_list = true},
 	{"--guard", "PATTERN", "hold identical calls of tools that match this glob",
 	 .is_list = true},
 	{"--approve", "PATTERN", "require approval for tools that match this glob",
@@ -125,6 +130,8 @@ static const char *read_options(const struct command_call *call, bool wraps,
 		return "--name and --read need --wrap, and --upstream cannot be used with it";
 	if (!wraps && (call->options[OPTION_REPEATABLE] || call->options[OPTION_GUARD]))
 		return "--repeatable and --guard need --wrap";
+	if (!wraps && call->options[OPTION_IDEMPOTENT])
+		return "--idempotent needs --wrap; for an API, list the route in edits";
 	if (!wraps && call->options[OPTION_APPROVE])
 		return "--approve needs --wrap; for an API, declare an action with approval";
 	if (upstream && (!upstream[0] || strlen(upstream) >= sizeof(hello->upstream)))
@@ -141,6 +148,8 @@ static const char *read_options(const struct command_call *call, bool wraps,
 	if (!read_patterns(call, OPTION_REPEATABLE, hello->repeatable_patterns) ||
 	    !read_patterns(call, OPTION_GUARD, hello->guard_patterns))
 		return "the --repeatable or --guard patterns exceed 8 KiB";
+	if (!read_patterns(call, OPTION_IDEMPOTENT, hello->idempotent_patterns))
+		return "the --idempotent patterns exceed 8 KiB";
 	if (!read_patterns(call, OPTION_APPROVE, hello->approve_patterns))
 		return "the --approve patterns exceed 8 KiB";
 	if (name)
@@ -178,6 +187,8 @@ static int run(const struct command_call *call)
 	if ((!proxy.command || server_proxy_join_run(&proxy)) &&
 	    run_task_inherit(&attach) != EXIT_DONE)
 		return EXIT_NOT_SO;
+	if (call->options[OPTION_IDEMPOTENT])
+		attach_require(&attach, ATTACH_PROTOCOL_3, "--idempotent");
 	mcp_wrap_prepare(&attach, proxy.command ? call->program : NULL);
 	attach.data = proxy.data;
 	status = mcp_config_prepare(call->command, proxy.config, NULL, &attach, configured);

@@ -59,7 +59,8 @@ static int read_nested_run(struct server_proxy *proxy, const struct command_call
 static bool is_for_run(const char *option, const char *value)
 {
 	bool is_pattern = strcmp(option, "--guard") == 0 || strcmp(option, "--read") == 0 ||
-			  strcmp(option, "--repeatable") == 0;
+			  strcmp(option, "--repeatable") == 0 ||
+			  strcmp(option, "--idempotent") == 0;
 
 	return is_pattern ? strchr(value, ' ') != NULL
 			  : strcmp(option, "--host") == 0 || strcmp(option, "--profile") == 0;

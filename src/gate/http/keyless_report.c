@@ -376,6 +376,8 @@ bool keyless_is_blocked_retry(const struct request *request)
 	    request->repeat.facts.is_pending || !keyless_find_repeat(request, &repeat) ||
 	    repeat.is_observed)
 		return false;
+	if (request->input.is_tool_call) /* the model can confirm a held call */
+		return repeat.result == KEYLESS_UNKNOWN;
 	return repeat.result == KEYLESS_UNKNOWN || decision->verdict == REPEAT_BUSY ||
 	       decision->reason == REASON_FOLLOWED || decision->reason == REASON_MAYBE_LOST ||
 	       decision->reason == REASON_PARALLEL;

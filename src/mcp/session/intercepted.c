@@ -46,6 +46,8 @@ struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *e
 	request_patterns_of_tools(session->run->patterns, PATTERN_GUARD, hello->guard_patterns);
 	request_patterns_of_tools(session->run->patterns, PATTERN_REPEATABLE,
 				  hello->repeatable_patterns);
+	request_patterns_of_tools(session->run->patterns, PATTERN_IDEMPOTENT,
+				  hello->idempotent_patterns);
 	return session;
 }
 

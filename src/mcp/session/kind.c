@@ -137,6 +137,8 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 					 .is_by_name = true,
 					 .repeat = has_window ? REPEAT_GUARDED : REPEAT_FREE,
 					 .reason = "its name says that it reads"};
+	if (matches(name, hello->idempotent_patterns, (struct text_list){0}))
+		return write_kind(REPEAT_IDEMPOTENT, "it matches an idempotent pattern");
 	if (has_window)
 		return write_kind(REPEAT_GUARDED, "a repeat window is set");
 	if (is_repeatable)

@@ -1,6 +1,8 @@
 /* What the model reads about a held or replayed call. Each text starts with whether it ran. */
 #include "mcp/tools/tools.h"
 
+#include "gate/http/keyless.h"
+
 #define NOTICE_FIELD "counterfoil_notice"
 
 static const char *hold_reason(const struct mcp_call *call)
@@ -85,6 +87,11 @@ void mcp_repeat_write_block(struct buf *out, const struct mcp_call *call)
 			   until);
 	else
 		buf_printf(out, "The same call is blocked until it is resolved. ");
+	if (!call->own && keyless_is_blocked_retry(call->request))
+		buf_printf(out,
+			   "To let a retry run, and only if running it twice is harmless, a person "
+			   "can add --idempotent '%s%.*s' to the counterfoil command. ",
+			   call->envelope ? PATTERN_TOOL : "", STR_ARG(call->tool));
 }
 
 void mcp_repeat_write_window(struct buf *out, const struct mcp_call *call, const char *subject)

@@ -5,11 +5,13 @@ import signal
 
 import pytest
 
+from harness.mcp import text
 from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
 
 from .test_patterns import BODY, twice
 from .test_task import shared, start
+from .test_wrapped_servers import start as start_wrapper
 
 __all__ = ['shared', 'start']
 
@@ -154,3 +156,37 @@ def test_only_blob_and_content_addressed_uploads_need_no_option(open_run, plain)
         statuses = [run.curl('-X', method, '-d', body, plain.url + target)[0] for _ in range(2)]
         assert (statuses, len(plain.seen(since=mark))) == ([503, retry], 2 if retry == 201 else 1), target
     assert beside_a_running_write(run, plain, '/v2/chart/blobs/uploads/', '-d', '')[0] == 201
+
+
+def test_advice_gets_a_blocked_remote_tool_through(connect, remote):
+    """The call is already unknown when the option is added."""
+    client, option = connect(), "--idempotent 'tool:update_issue'"
+    remote.on('tools/call', answer(502, body=b''))
+    client.call('update_issue')
+    assert option in text(client.call('update_issue')) and remote.calls() == 1
+    client.run.end()
+    assert client.run.report[-1].endswith('only if running it twice is harmless, add ' + option)
+    assert text(connect('--idempotent', 'tool:update_issue').call('update_issue')) == 'result 1'
+    assert remote.calls() == 2
+
+
+@pytest.mark.parametrize('options', [
+    ('--idempotent', '*'),
+    ('--idempotent', 'tool:*', '--guard', 'tool:create_*'),
+    ('--idempotent', 'tool:*', '--guard', 'POST /*')], ids=['route', 'guarded tool', 'guarded route'])
+def test_guarded_remote_tool_stays_blocked_and_gets_no_advice(connect, remote, options):
+    """A pattern for routes makes no tool idempotent."""
+    client = connect(*options)
+    remote.on('tools/call', answer(502, body=b''))
+    client.call('create_issue')
+    refusal = text(client.call('create_issue'))
+    client.run.end()
+    assert remote.calls() == 1 and '--idempotent' not in refusal + str(client.run.report)
+
+
+def test_wrapper_takes_patterns_for_tools_and_for_their_requests(shell, api):
+    """By its name, the tool would be guarded."""
+    client = start_wrapper(shell, 'options', '--host', 'localhost', '--idempotent', 'create_*', *PAUSE)
+    api.plan('/pause', answer(503))
+    statuses = [text(client.call('create_issue', url=api.url + '/pause', client='curl')) for _ in range(3)]
+    assert (statuses, len(api.seen('/pause'))) == (['503', '201', '201'], 3)

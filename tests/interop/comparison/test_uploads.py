@@ -20,13 +20,10 @@ SKOPEO = Scenario('retry skopeo --insecure-policy copy tarball:app.tgz docker://
                   {'tags': ['1.0.0']}, BLOB_UPLOAD)
 RESTIC = Scenario('once restic backup file', {'snapshots': 1}, r'POST /\w+/data/')
 
-
-def with_faults(*quick):
-    """CI runs the `quick` ones."""
-    faults = {'no-fault': None, **{fault.name: fault for fault in FAULTS if fault.status == 503}}
-    return pytest.mark.parametrize('fault', [
-        pytest.param(fault, id=name, marks=[] if name in quick else pytest.mark.slow)
-        for name, fault in faults.items()])
+pytestmark = pytest.mark.parametrize('fault', [
+    pytest.param(None, id='no-fault', marks=pytest.mark.slow),
+    *(pytest.param(fault, id=fault.name, marks=pytest.mark.slow if fault.executes else [])
+      for fault in FAULTS if fault.status == 503)])
 
 
 class Registry(Backend):
@@ -83,9 +80,9 @@ def registry():
 def restic_server():
     with ResticServer() as server:
         yield server
+        server.process.kill()  # it takes seconds to stop otherwise
 
 
-@with_faults('no-fault', '503-before')
 @pytest.mark.parametrize('scenario', [HELM, SKOPEO], ids=['helm', 'skopeo'])
 def test_push_succeeds(registry, scenario, fault, certs, tmp_path, record_property):
     """Helm starts two identical uploads at once."""
@@ -93,7 +90,6 @@ def test_push_succeeds(registry, scenario, fault, certs, tmp_path, record_proper
     assert ending.has_succeeded and (ending.state, ending.refusals) == (scenario.changes, 0)
 
 
-@with_faults('503-before')
 def test_backup_succeeds(restic_server, fault, certs, tmp_path, record_property):
     """restic retries by itself."""
     ending = compare(restic_server, RESTIC, fault, certs, tmp_path, record_property)
