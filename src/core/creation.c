@@ -2,6 +2,7 @@
 #include "core/creation.h"
 
 #include "core/name.h"
+#include "core/name_words.h"
 #include "core/text.h"
 
 enum { DEPTH_MAX = 3, FIELD_NAME_MAX = 64 };
@@ -29,16 +30,36 @@ struct str creation_name(struct str text, struct arena *mem)
 	return without_extension(last);
 }
 
-void creation_add_name(struct creation_names *names, struct str text, struct arena *mem)
+void creation_add_name(struct creation_names *names, struct str text, enum creation_role role,
+		       struct arena *mem)
 {
 	struct str name = creation_name(text, mem);
+	size_t i = 0;
 
-	for (size_t i = 0; i < names->count; i++) {
-		if (str_equal(names->names[i], name))
-			return;
-	}
-	if (name.len && names->count < CREATION_NAMES_MAX)
-		names->names[names->count++] = name;
+	while (i < names->count && !str_equal(names->names[i].text, name))
+		i++;
+	if (!name.len || i == CREATION_NAMES_MAX)
+		return;
+	if (i == names->count)
+		names->names[names->count++] = (struct creation_name){name, STR(""), role};
+	if (role > names->names[i].role)
+		names->names[i].role = role;
+	if (role == CREATION_OWN && text.len > names->names[i].url.len)
+		names->names[i].url = text;
+}
+
+static enum creation_role role_of(const struct json_value *item, const struct json_member *member)
+{
+	const struct json_value *number = json_member(item, STR("number"));
+
+	if (member->value == number ||
+	    (str_equal(member->name, STR("id")) && member->value->type == JSON_NUMBER && number &&
+	     number->type == JSON_NUMBER && json_member(item, STR("url"))))
+		return CREATION_NUMBER;
+	return name_is_among(member->name,
+			     "id _id gid iid sid uid uuid key name slug url self href")
+		       ? CREATION_OWN
+		       : CREATION_VALUE;
 }
 
 static bool is_id(const struct json_member *member)
@@ -48,35 +69,44 @@ static bool is_id(const struct json_member *member)
 		str_ends_with_nocase(member->name, STR("number")));
 }
 
-static void add_id(struct creation_names *names, const struct json_value *value, struct arena *mem)
+static void add_id(struct creation_names *names, const struct json_value *value,
+		   enum creation_role role, struct arena *mem)
 {
 	struct str text = value->string;
 
 	if (value->type == JSON_STRING || json_canonical_str(value, mem, &text) == 0)
-		creation_add_name(names, text, mem);
+		creation_add_name(names, text, role, mem);
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX levels */
 static void add_names(struct creation_names *names, const struct json_value *value, int depth,
 		      struct arena *mem)
 {
+	size_t id_count = 0;
+
 	if (depth > DEPTH_MAX)
 		return;
 	for (size_t i = 0; value->type == JSON_ARRAY && i < value->array.count; i++)
 		add_names(names, value->array.items[i], depth + 1, mem);
 	if (value->type != JSON_OBJECT)
 		return;
+	for (size_t i = 0; i < value->object.count; i++)
+		id_count += is_id(&value->object.members[i]);
 	for (size_t i = 0; i < value->object.count; i++) {
-		if (is_id(&value->object.members[i]))
-			add_id(names, value->object.members[i].value, mem);
+		const struct json_member *member = &value->object.members[i];
+
+		if (is_id(member))
+			add_id(names, member->value,
+			       id_count == 1 ? CREATION_OWN : role_of(value, member), mem);
 	}
 	for (size_t i = 0; i < value->object.count; i++) {
-		const struct json_value *member = value->object.members[i].value;
+		const struct json_member *member = &value->object.members[i];
 
-		if (member->type == JSON_STRING)
-			creation_add_name(names, member->string, mem);
+		if (member->value->type == JSON_STRING)
+			creation_add_name(names, member->value->string, role_of(value, member),
+					  mem);
 		else if (!json_member(value, STR("id")))
-			add_names(names, member, depth + 1, mem);
+			add_names(names, member->value, depth + 1, mem);
 	}
 }
 
@@ -84,8 +114,21 @@ void creation_add_names(struct creation_names *names, const struct json_value *r
 			struct arena *mem)
 {
 	if (response->type == JSON_NUMBER || response->type == JSON_STRING)
-		add_id(names, response, mem);
+		add_id(names, response, CREATION_OWN, mem);
 	add_names(names, response, 0, mem);
+}
+
+/* Neither token-transfers nor a payment's pre-auth or authorization is one. */
+bool creation_names_sign_in(struct str name)
+{
+	const struct words words = words_of_operation(name);
+	struct str thing = name_without_ending(name, "json xml php *create new *exchange renew");
+
+	if (words_include("pre", &words))
+		return false;
+	return words_include("auth authn oauth authenticat* login logon signin", &words) ||
+	       (words_include("sign log", &words) && words_include("in on", &words)) ||
+	       name_has_ending(thing, "*token *tokens *session *sessions jwt refresh");
 }
 
 /* As a whole value of JSON, XML or a form. */

@@ -6,9 +6,19 @@
 
 enum { CREATION_NAMES_MAX = 48 };
 
+enum creation_role {
+	CREATION_VALUE,	 /* one of its values, perhaps the ID of another resource */
+	CREATION_NUMBER, /* one of two numbers, either of which may be its address */
+	CREATION_OWN,	 /* its ID, name or URL */
+};
+
 /* The ways in which the last segment of a path may name a resource. */
 struct creation_names {
-	struct str names[CREATION_NAMES_MAX];
+	struct creation_name {
+		struct str text;
+		struct str url; /* the resource's own, which ends in it; or empty */
+		enum creation_role role;
+	} names[CREATION_NAMES_MAX];
 	size_t count;
 };
 
@@ -16,7 +26,8 @@ struct creation_names {
 struct str creation_name(struct str text, struct arena *mem);
 
 /* Adds creation_name(text), unless it is empty or there is no room. */
-void creation_add_name(struct creation_names *names, struct str text, struct arena *mem);
+void creation_add_name(struct creation_names *names, struct str text, enum creation_role role,
+		       struct arena *mem);
 
 /*
  * Adds the resource's IDs and numbers, and then its other strings, because any of them may be its
@@ -24,6 +35,9 @@ void creation_add_name(struct creation_names *names, struct str text, struct are
  */
 void creation_add_names(struct creation_names *names, const struct json_value *response,
 			struct arena *mem);
+
+/* Does this path segment or operation name a token, a session or authentication? */
+bool creation_names_sign_in(struct str name);
 
 /* Does it hand out a token, session or secret? One that `request_body` contains is only an echo. */
 bool creation_has_credential(const struct json_value *response, struct str request_body);

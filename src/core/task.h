@@ -1,6 +1,6 @@
 /*
  * A task is work that may be started more than once, and each start is a run of it. The store
- * remembers a task's creations, so that a later run gets their results instead of repeating them.
+ * remembers a task's writes, so that a later run gets their results instead of repeating them.
  */
 #ifndef CORE_TASK_H
 #define CORE_TASK_H
@@ -45,7 +45,16 @@ static inline struct task_run task_run_of(enum task_kind kind, struct str accoun
 	return result;
 }
 
-/* What stands against replaying the creation that a claim met. */
+/* What a later run does about a write. Numbers from 5 are stored (see store/blocking.h). */
+enum task_memory {
+	TASK_UNCLEAR,	  /* such as a 302; the ordinary rule decides */
+	TASK_CREATION,	  /* replays it, and may hold different writes to its route until then */
+	TASK_SUCCESS = 5, /* replays it */
+	TASK_SIGN_IN,	  /* sends it again */
+	TASK_FAILURE,	  /* likewise */
+};
+
+/* What stands against replaying the write that a claim met. */
 enum task_obstacle {
 	TASK_REPLAYABLE,
 	TASK_DIFFERS, /* it is only on the same route, and this run has not replayed it */

@@ -89,6 +89,17 @@ static const struct {
 		{"disk_full",
 		 "writes were refused, because the disk of the gateway's data directory was full",
 		 NEXT_TEXT, "Free some space, and send them again"},
+	[REPORT_TASK_CREDENTIAL] = {"task_resent",
+				    "possible duplicate: sent again, because the task made it "
+				    "under several credentials, but not this one",
+				    NEXT_SHOW, "Check the upstream, and see", "credential"},
+	[REPORT_TASK_DELETED] = {"task_resent", "sent again, because the task had deleted its item",
+				 NEXT_SHOW, "See", "deleted"},
+	[REPORT_TASK_FAILURE] = {"task_resent",
+				 "sent again, because its earlier response reported a failure",
+				 NEXT_SHOW, "See", "failed"},
+	[REPORT_TASK_SIGN_IN] = {"task_resent", "sent again, because it is a sign-in", NEXT_GUARD,
+				 "If it is not, add", "sign_in"},
 	[REPORT_TASK_REPLAYED] = {"task_replayed", "replayed", NEXT_SHOW, "See"},
 	[REPORT_DIRECT_UNVERIFIED] =
 		{"direct", "the gateway cannot verify the server's certificate", NEXT_TEXT,
@@ -257,6 +268,8 @@ void report_write_next(const struct report_item *line, struct str run, struct st
 		advice = is_identical ? "To stop it, raise repeat_window"
 				      : "Check the upstream, and see";
 	}
+	if (line->kind == REPORT_TASK_HELD && line->detail == DETAIL_NEEDS_EXACT)
+		buf_printf(out, TASK_EXACT_ADVICE ". ");
 	buf_append_str(out, str_from(advice));
 	if (step == NEXT_GUARD)
 		write_option("--guard", &line->place, out);

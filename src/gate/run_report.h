@@ -74,12 +74,21 @@ enum report_kind {
 	REPORT_MCP_UNSUPPORTED, /* one item for each host and tool */
 	REPORT_BLOCKED, /* a retry that --idempotent would let run; one item for each place */
 
+	/* Why a task sent another run's write again. One item for each method, host and path. */
+	REPORT_TASK_CREDENTIAL,
+	REPORT_TASK_DELETED,
+	REPORT_TASK_FAILURE,
+	REPORT_TASK_SIGN_IN,
+
 	REPORT_KINDS,
 };
 
+#define TASK_EXACT_ADVICE "For a script, or an agent that resumes, add --exact to the run"
+
 enum report_detail {
-	DETAIL_BLOCKED = -2, /* a line of operations that includes a REPORT_BLOCKED item */
-	DETAIL_GUARDED = 2,  /* a duplicate that no further --guard would stop; a route is odd */
+	DETAIL_NEEDS_EXACT = -4, /* a write that --exact would not hold */
+	DETAIL_BLOCKED = -2,	 /* a line of operations that includes a REPORT_BLOCKED item */
+	DETAIL_GUARDED = 2, /* a duplicate that no further --guard would stop; a route is odd */
 
 	/* Why a write was not sent. */
 	DETAIL_NOT_STARTED,

@@ -23,7 +23,10 @@ struct store_blocking {
 	int64_t for_ms; /* since it became unknown; from BLOCKING_WINDOW on */
 };
 
-/* Stored in origin.flags: the kind in three bits, and above it for_ms in units, rounded up. */
+/*
+ * Stored in origin.flags: the kind in three bits, and above it for_ms in units, rounded up.
+ * A completed write blocks nothing, and may have its enum task_memory in place of the kind.
+ */
 enum { BLOCKING_KIND_SHIFT = 32, BLOCKING_TIME_SHIFT = 35, BLOCKING_UNIT_MS = 100 };
 
 struct store_blocking blocking_of(const struct store_operation *record);

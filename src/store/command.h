@@ -230,8 +230,8 @@ struct store_move {
 	/* move: only give `answer` or operation.reference to a completed operation that lacks it,
 	 * and open its budget. STORE_LOST if it is not such an operation. */
 	bool only_amends;
-	bool is_untried;  /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
-	bool has_created; /* settle: the response makes a task's write a creation */
+	bool is_untried; /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
+	enum task_memory task_memory; /* settle: by the response of a task's write */
 };
 
 /* STORE_FIND. Out: also all of `operation`, `approval` and `view`. */
@@ -424,6 +424,7 @@ struct store_command {
 	struct store_approval approval;	  /* its approval request */
 	struct store_rule_view view;	  /* out: its business key, lock and budget */
 	uint64_t fence;			  /* out: the fencing token to send it with */
+	enum permit_use permit;		  /* out: of a STORE_PERMIT */
 	bool makes_due; /* out: something has become due, so wake the background thread */
 
 	union {

@@ -83,6 +83,7 @@ struct store_repeat {
 		TASK_JOINS,	/* it is a retry of the operation that a task has matched */
 		TASK_ONLY_ADDS, /* an operation that it makes is added to them */
 	} task_use;
+	bool has_paused;      /* for the replays of its batch, so TASK_DIFFERS now holds it */
 	int64_t confirmed_ms; /* Unix time: it is a confirmed repeat of older operations; or 0 */
 };
 
@@ -111,6 +112,22 @@ enum store_found_by {
 	FOUND_IN_TASK,	       /* another run of its task made it */
 };
 
+/* How a write that runs relates to an earlier one that may have taken effect. */
+enum repeat_again {
+	AGAIN_NONE,
+	AGAIN_VARIANT, /* see repeat_facts.is_similar */
+	AGAIN_LATE,    /* the repeat window had passed */
+	AGAIN_CONFIRMED,
+	AGAIN_IDENTICAL,
+
+	/* Why a task did not replay another run's identical write. */
+	AGAIN_DELETED,
+	AGAIN_OTHER_CREDENTIAL,
+	AGAIN_OTHER_KEY,
+	AGAIN_SIGN_IN,
+	AGAIN_FAILURE,
+};
+
 /* About the operation that a tracked claim met (STORE_EXISTS). */
 struct store_earlier {
 	enum store_found_by found_by;
@@ -127,7 +144,8 @@ struct store_earlier {
 	bool has_waiter;	   /* the alias that led to it names one */
 	bool is_unsure;		   /* see STORE_RECEIPT_UNSURE */
 	bool is_late; /* a successful claim: it passed a completed one after the window */
-	struct operation_id lost;     /* STORE_REUSED: identical, and no client has its result */
+	enum repeat_again again;  /* a successful claim: how it repeats a write of another run */
+	struct operation_id lost; /* STORE_REUSED: identical, and no client has its result */
 	struct store_task_match task; /* with FOUND_IN_TASK or TASK_JOINS, in place of the above */
 };
 

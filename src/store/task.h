@@ -5,22 +5,35 @@
 #include "core/task.h"
 #include "store/record.h"
 
-enum { STORE_QUOTES_MAX = 4, STORE_QUOTE_SIZE = 200 };
+enum { STORE_QUOTES_MAX = 4, STORE_QUOTE_SIZE = 200, TASK_NO_CREDENTIAL = 1 };
 
-/* A write that belongs to a task. No digest here covers a credential. */
+/* A write that belongs to a task. */
 struct store_task {
 	struct task_run runs[TASK_KINDS];
 
 	bool may_create;	    /* it is not idempotent; otherwise it is only a DELETE */
-	bool is_declared;	    /* whatever its response, it is a creation if it completes */
+	bool is_declared;	    /* it is a creation if it succeeds */
 	bool is_guarded;	    /* the ordinary rule would hold it after an identical write */
 	struct hash route, content; /* of its method and path or mutation; of all of it */
 	int64_t key;		    /* of the idempotency key that its client chose; or 0 */
+	bool is_key_random;	    /* a UUID, which a restart may draw again */
+	int64_t credential; /* the only digest that covers it; TASK_NO_CREDENTIAL or less: unknown
+			     */
 
 	/* HTTP only, and only for a claim. */
 	bool is_delete;
+	bool may_sign_in; /* by its name */
 	struct hash host;
-	struct str path;
+	struct str path, body;
+	struct hash keyed_content; /* with a random key in the body: as release 0.4.0 stored it */
+};
+
+/* What `op repeat` allows. The numbers are stored. */
+enum permit_use {
+	PERMIT_ORDINARY,    /* any write that the operation would stop */
+	PERMIT_DIFFERENT,   /* the same, after it has held a different write of its task */
+	PERMIT_SECOND,	    /* also one that it would be replayed to; the task keeps both */
+	PERMIT_REPLACEMENT, /* likewise, but the task forgets the first */
 };
 
 struct store_quote {

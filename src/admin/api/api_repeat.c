@@ -38,6 +38,10 @@ static void permitted(struct store_command *command)
 	json_pair(&json, "state", str_from(operation_state_name(command->operation.state)));
 	if (command->operation.origin.flags & ORIGIN_TASK)
 		json_pair(&json, "scope", STR("task"));
+	if (command->permit)
+		json_pair(&json, "allows",
+			  command->permit == PERMIT_DIFFERENT ? STR("different")
+							      : STR("identical"));
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }

@@ -12,8 +12,10 @@ static const struct command_option repeat_options[] = {
 static void print_permitted(const struct command_call *call, struct admin_client *client)
 {
 	struct str id = op_member_text(client->json, "id", &client->mem);
+	struct str allows = op_member_text(client->json, "allows", &client->mem);
 
-	if (op_member_text(client->json, "scope", &client->mem).len)
+	if (op_member_text(client->json, "scope", &client->mem).len &&
+	    !str_equal(allows, STR("identical")))
 		printf("The next write that is held because of %.*s will run, as a new operation.\n"
 		       "Its run may then send other writes to that route too.\n",
 		       STR_ARG(id));
@@ -21,6 +23,9 @@ static void print_permitted(const struct command_call *call, struct admin_client
 		printf("The next request that is identical to %.*s will run once, as a new "
 		       "operation.\n",
 		       STR_ARG(id));
+	if (str_equal(allows, STR("different")))
+		printf("An identical write is still replayed. To repeat that one, run this command "
+		       "after its next replay.\n");
 	printf("Nothing was sent: send the request again now.\n");
 }
 

@@ -71,6 +71,27 @@ bool key_is_uuid(struct str key)
 	return uuid_of(key).len > 0;
 }
 
+struct str key_find_in_body(struct str body, struct str key)
+{
+	enum { NAME_SIZE = 32 };
+
+	for (size_t at = 1; at < body.len; at++) {
+		struct str value = str_from_index(body, at);
+		struct str name =
+			str_from_index(str_of(body.at, at), at > NAME_SIZE ? at - NAME_SIZE : 0);
+
+		if (body.at[at - 1] != '"' && body.at[at - 1] != '=')
+			continue;
+		value = str_cut(value, sizeof(HYPHENATED));
+		value.len = str_find(value, body.at[at - 1] == '"' ? '"' : '&');
+		if (key_is_uuid(value) &&
+		    (str_equal(value, key) ||
+		     name_has_ending(name, "idempotencykey idempotencytoken")))
+			return value;
+	}
+	return STR("");
+}
+
 bool key_has_uuid_form(struct str key)
 {
 	const struct str form = STR("xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx");

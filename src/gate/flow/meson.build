@@ -31,4 +31,5 @@ sources += files(
   'step_70_settle.c',
   'step_80_answer.c',
   'step_90_finish.c',
-  'task.c')
+  'task.c',
+  'task_response.c')

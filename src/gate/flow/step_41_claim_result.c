@@ -314,6 +314,8 @@ static enum step claimed(struct request *request)
 	request->result.replayed_run = STR("");
 	if (request->command.claim.permitted)
 		request->repeat.again = AGAIN_CONFIRMED;
+	else if (request->command.claim.earlier.again)
+		request->repeat.again = request->command.claim.earlier.again;
 	else if (request->command.claim.earlier.is_late && !request->repeat.again)
 		request->repeat.again = AGAIN_LATE;
 	if (request->repeat.of_key.withheld && !request->repeat.observed.withheld) {

@@ -25,7 +25,6 @@ enum {
 	PAUSE_OPEN_MS = 250,	  /* has the client just left? */
 	PAUSE_ENDED_MS = 1000,	  /* its response is on the way, unless its gateway has stopped */
 	PAUSE_IDEMPOTENT_MS = 60, /* running it does no harm */
-	PAUSE_DIFFERS_MS = 250,	  /* in a parallel batch, a new write can overtake the replays */
 	/* The earlier attempt may hang. Few HTTP clients give up on their retry this soon. */
 	WAIT_IDEMPOTENT_MS = 8000,
 };
@@ -135,7 +134,7 @@ static int64_t longest_pause_ms(const struct request *request, bool is_open)
 	if (request->input.repeat_kind == REPEAT_IDEMPOTENT)
 		return PAUSE_IDEMPOTENT_MS;
 	if (request->repeat.facts.task.obstacle == TASK_DIFFERS)
-		return PAUSE_DIFFERS_MS;
+		return TASK_PAUSE_DIFFERS_MS;
 	return is_open ? PAUSE_OPEN_MS : PAUSE_ENDED_MS;
 }
 

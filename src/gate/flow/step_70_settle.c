@@ -116,8 +116,8 @@ enum step step_settle_start(struct request *request)
 	} else if (request->forward.done) { /* else nothing was sent */
 		forward_settlement(&request->forward, request->account, &request->command);
 		note_omitted_cookie(request, &request->command.move.answer);
-		request->command.move.has_created =
-			request_task_has_created(request, &request->command.move.answer);
+		request->command.move.task_memory =
+			request_task_memory(request, &request->command.move.answer);
 	}
 	if (request->has_given_up) {
 		request->command.move.event = EVENT_REFUSED;

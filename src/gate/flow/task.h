@@ -9,6 +9,8 @@
 #define TASK_RESPONSE_ADVICE                                                                       \
 	"an operator can supply the result to replay with `counterfoil op resolve %s "             \
 	"--happened --response FILE --why TEXT`."
+/* In a parallel batch, a new write can overtake the replays. */
+enum { TASK_PAUSE_DIFFERS_MS = 250 };
 
 static inline bool request_has_task(const struct request *request)
 {
@@ -33,8 +35,9 @@ struct store_task *request_task_new(struct request *request);
 /* After the face's part: completes the claim of a request that has a description. */
 void request_task_claim(const struct request *request, struct store_claim *claim);
 
-/* Is the response of its attempt a 201 to a POST, which hands out no credential? */
-bool request_task_has_created(struct request *request, const struct store_answer *answer);
+/* If its attempt completes it with this response. */
+enum task_memory request_task_memory(const struct request *request,
+				     const struct store_answer *answer);
 
 /* Why its task holds it: sentences about "this `subject`", which leave out the first response. */
 void request_task_explain(const struct request *request, const char *subject, struct buf *out);

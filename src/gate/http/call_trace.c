@@ -324,8 +324,8 @@ static bool has_created(const struct request *request)
 	const struct store_command *command = &request->command;
 
 	if (command->kind != STORE_SETTLE)
-		return task_is_creation(&command->operation);
-	return request->input.repeat.task->is_declared || command->move.has_created ||
+		return task_remembers(TASK_OF_CALL, &command->operation);
+	return command->move.task_memory == TASK_CREATION || request->is_found ||
 	       request->forward.was_uncertain;
 }
 

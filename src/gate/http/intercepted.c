@@ -161,7 +161,12 @@ enum report_kind intercepted_repeat_kind(enum repeat_again again)
 	static const enum report_kind kinds[] = {[AGAIN_VARIANT] = REPORT_VARIANT,
 						 [AGAIN_LATE] = REPORT_LATE,
 						 [AGAIN_CONFIRMED] = REPORT_CONFIRMED,
-						 [AGAIN_IDENTICAL] = REPORT_REPEATED};
+						 [AGAIN_IDENTICAL] = REPORT_REPEATED,
+						 [AGAIN_DELETED] = REPORT_TASK_DELETED,
+						 [AGAIN_OTHER_CREDENTIAL] = REPORT_TASK_CREDENTIAL,
+						 [AGAIN_OTHER_KEY] = REPORT_REKEYED,
+						 [AGAIN_SIGN_IN] = REPORT_TASK_SIGN_IN,
+						 [AGAIN_FAILURE] = REPORT_TASK_FAILURE};
 
 	return kinds[again];
 }
@@ -389,8 +394,10 @@ void intercepted_answer(struct request *request)
 		report_unsent(request);
 		if (request_kind_suggests_idempotent(request))
 			add(own, REPORT_BLOCKED);
-		task_report(request, &own->item.place, own->interception->report);
+	} else if (request->repeat.decision.verdict == REPEAT_HOLD) {
+		describe(request);
 	}
+	task_report(request, &own->item.place, own->interception->report);
 	if (own->has_begun && !keyless_may_take_effect(request))
 		recent_remove(&own->interception->recent->keyed, &own->item.id);
 	if (own->duplicate)

@@ -179,14 +179,20 @@ static bool has_key_in_run(const struct request *request)
 	       !request->input.token_problem;
 }
 
+bool keyless_is_drawn(const struct request *request, struct str key)
+{
+	return request->input.tasks[TASK_OF_RUN].is_exact ? key_is_uuid(key)
+							  : key_is_automatic(key);
+}
+
 static bool has_automatic_key(const struct request *request)
 {
-	return has_key_in_run(request) && key_is_automatic(request->input.token);
+	return has_key_in_run(request) && keyless_is_drawn(request, request->input.token);
 }
 
 bool keyless_has_doubtful_key(const struct request *request)
 {
-	return has_key_in_run(request) &&
+	return has_key_in_run(request) && !has_automatic_key(request) &&
 	       key_may_be_automatic(request->input.token,
 				    request_header(request, STR("User-Agent")));
 }
@@ -350,7 +356,8 @@ static bool is_renewed(const struct request *request)
 	struct str account =
 		request->repeat.own.token.len ? request->repeat.own.account : request->account;
 
-	return (request->input.repeat.matches_new_key || key_is_automatic(earlier->token) ||
+	return (request->input.repeat.matches_new_key ||
+		keyless_is_drawn(request, earlier->token) ||
 		!str_equal(earlier->account, account)) &&
 	       !request_kind_matches_guard(request);
 }

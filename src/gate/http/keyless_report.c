@@ -14,6 +14,8 @@
 #include "gate/http/secret_path.h"
 #include "gate/interception.h"
 
+#include <sys/param.h>
+
 enum { QUOTE_MAX = 400, EARLIER_BODY_MAX = 16 * 1024, TEXT_MAX = 4096 };
 
 /* The start of a stored body, without its content encoding; empty unless it is text. */
@@ -448,7 +450,7 @@ static void report_sent_again(const struct request *request)
 	    !request->policy.settings->log.requests)
 		return;
 	begin_line(request, "repeat-sent", &line);
-	log_text(&line, "match", matches[repeat->again]);
+	log_text(&line, "match", matches[MIN(repeat->again, AGAIN_IDENTICAL)]);
 	if (!operation_id_equal(&repeat->again_of, &(struct operation_id){0}))
 		log_id(&line, "earlier", &repeat->again_of);
 	log_id(&line, "operation", &request->result.id);

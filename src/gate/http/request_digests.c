@@ -292,18 +292,19 @@ static uint64_t data_keys_digest(const struct request *request)
 }
 
 /* Taking data for a credential would replay another write's result. The opposite only holds it. */
-int request_digests_of_task(const struct request *request, struct hash *out)
+int request_digests_of_task(const struct request *request, struct str body, struct hash *out)
 {
 	const struct exchange *exchange = request->owner;
 	bool has_authorization = request_header(request, STR("Authorization")).len > 0;
 	struct str target = exchange->full_target;
-	const struct intent_request sent = request_as_sent(
+	struct intent_request sent = request_as_sent(
 		request, has_authorization ? target : without_credentials(request, target, EXACT));
 	struct form form = {.is_declared = selects_other_headers(request) ||
 					   action_intent_uses_fields(request)};
 	struct hasher hasher;
 	struct hash context;
 
+	sent.body = body;
 	if (!sent.target.at || read_intent(request, &sent, &form, EXACT) != 0)
 		return FAIL_MEMORY;
 	hasher_init(&hasher);

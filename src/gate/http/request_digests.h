@@ -16,6 +16,6 @@ void request_digests_add_tenant(const struct request *request, struct hasher *ha
 void request_digests_add_host(const struct request *request, struct hasher *hasher);
 
 /* The rest of its exact digest, without the account and any credential. 0, FAIL_MEMORY. */
-int request_digests_of_task(const struct request *request, struct hash *out);
+int request_digests_of_task(const struct request *request, struct str body, struct hash *out);
 
 #endif

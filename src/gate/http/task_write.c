@@ -2,6 +2,7 @@
 #include "gate/http/task_write.h"
 
 #include "base/err.h"
+#include "core/creation.h"
 #include "core/graphql_mutation.h"
 #include "core/path.h"
 #include "gate/caller/carriers.h"
@@ -30,7 +31,8 @@ static struct str path_of(struct request *request)
 }
 
 /* A document that cannot be read adds no name, which only widens its route. */
-static void add_mutations(const struct request *request, struct hasher *hasher)
+static void add_mutations(const struct request *request, struct store_task *task,
+			  struct hasher *hasher)
 {
 	const struct exchange *exchange = request->owner;
 	const struct routed_request routed = {.head = &exchange->request,
@@ -50,13 +52,16 @@ static void add_mutations(const struct request *request, struct hasher *hasher)
 	body = reads_graphql_body(request->policy.settings, &routed, &mem);
 	if (body && body->type == JSON_OBJECT &&
 	    graphql_list_mutations(body, &mem, &mutation) == 0) {
-		for (; mutation; mutation = mutation->next)
+		task->may_sign_in |= mutation != NULL;
+		for (; mutation; mutation = mutation->next) {
 			hasher_add_part(hasher, mutation->name);
+			task->may_sign_in &= creation_names_sign_in(mutation->name);
+		}
 	}
 	arena_fini(&mem);
 }
 
-static struct hash route_of(const struct request *request, const struct store_task *task)
+static struct hash route_of(const struct request *request, struct store_task *task)
 {
 	struct hasher hasher;
 	struct hash route;
@@ -68,25 +73,77 @@ static struct hash route_of(const struct request *request, const struct store_ta
 	hasher_add(&hasher, &task->host, HASH_SIZE);
 	hasher_add_part(&hasher, request->input.method);
 	hasher_add_part(&hasher, task->path);
-	add_mutations(request, &hasher);
+	add_mutations(request, task, &hasher);
 	hasher_end(&hasher, &route);
 	return route;
 }
 
-static int64_t chosen_key(const struct request *request)
+/* In AWS's APIs, a header names the operation. */
+static bool names_sign_in(const struct request *request, struct str path)
 {
-	if (str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX)) ||
-	    key_is_automatic(request->token))
-		return 0;
-	return hash_to_int(request->token);
+	struct str last = STR(""), segment;
+
+	while (str_split(&path, '/', &segment))
+		last = segment;
+	return creation_names_sign_in(last) ||
+	       creation_names_sign_in(request_header(request, STR("X-Amz-Target")));
+}
+
+/* The upstream's credential, also where an API key of the gateway gives the account. */
+static int read_credential(const struct request *request, struct store_task *task)
+{
+	struct caller caller = request->input.caller;
+	struct hasher hasher;
+
+	if (request->policy.settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL &&
+	    carriers_identify(request->policy.settings, request->owner, &caller) != 0)
+		return FAIL_MEMORY;
+	hasher_init(&hasher);
+	hasher_add_number(&hasher, caller.evidence.signer);
+	hasher_add_part(&hasher, caller.evidence.signer ? STR("") : caller.account);
+	header_digests_hash(&request->headers, ~(1u << HEADER_CREDENTIAL), &hasher);
+	task->credential = hasher_end_number(&hasher) & INT64_MAX;
+	return 0;
 }
 
 /* Only a --guard pattern holds a write that has a new signature, or a key that an SDK drew. */
-static bool is_guarded(const struct request *request)
+static void read_key(const struct request *request, struct store_task *task)
 {
-	return request_kind_matches_guard(request) ||
-	       (request_kind_of(request) == REPEAT_GUARDED && !key_is_automatic(request->token) &&
-		!request->input.caller.evidence.signer);
+	bool is_drawn = keyless_is_drawn(request, request->token);
+	bool is_chosen = !is_drawn && !str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX));
+
+	if (is_chosen ||
+	    (is_drawn && task->runs[TASK_OF_RUN].is_exact && !task->runs[TASK_OF_CALL].run))
+		task->key = hash_to_int(request->token);
+	task->is_key_random = key_is_uuid(request->token);
+	task->is_guarded = !is_chosen && (request_kind_matches_guard(request) ||
+					  (request_kind_of(request) == REPEAT_GUARDED &&
+					   !is_drawn && !request->input.caller.evidence.signer));
+}
+
+/* A random key in the body is treated like one in the header, and so is no part of the content. */
+static int read_content(const struct request *request, struct store_task *task)
+{
+	struct str body = request->input.body;
+	struct str key = key_find_in_body(
+		body, policy_token_in_body(&request->policy) ? request->token : STR(""));
+	int r = request_digests_of_task(request, body, &task->content);
+	char *rest;
+
+	if (r != 0 || !key.len)
+		return r;
+	rest = arena_alloc(request->mem, body.len);
+	if (!rest)
+		return FAIL_MEMORY;
+	memcpy(rest, body.at, body.len);
+	memset(rest + (key.at - body.at), '0', key.len);
+	task->keyed_content = task->content;
+	if (!task->key) {
+		task->key = hash_to_int(key);
+		task->is_key_random = true;
+		task->is_guarded = false;
+	}
+	return request_digests_of_task(request, str_of(rest, body.len), &task->content);
 }
 
 static int describe(struct request *request, struct store_task *task)
@@ -102,10 +159,11 @@ static int describe(struct request *request, struct store_task *task)
 	if (!task->may_create)
 		return 0;
 	task->is_declared = request->policy.action || request_kind_matches_guard(request);
+	task->may_sign_in = names_sign_in(request, task->path);
 	task->route = route_of(request, task);
-	task->key = chosen_key(request);
-	task->is_guarded = !task->key && is_guarded(request);
-	return request_digests_of_task(request, &task->content);
+	task->body = request->input.body;
+	read_key(request, task);
+	return read_credential(request, task) == 0 ? read_content(request, task) : FAIL_MEMORY;
 }
 
 int task_write_before_claim(struct request *request)

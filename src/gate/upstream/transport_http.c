@@ -151,6 +151,7 @@ static void classify(struct forward *forward)
 
 	response.rpc = forward->rpc;
 	response.shows_result = response.status == 303 && shows_result(forward);
+	forward->shows_result = response.shows_result;
 	response.has_failed = forward->facts.has_failed;
 	response.names_failure = forward->facts.names_failure && !is_natural;
 	response.has_rules = has_rules(policy->action);

@@ -4,7 +4,9 @@
 #include "attach/hub.h"
 #include "base/err.h"
 #include "gate/caller/names.h"
+#include "gate/caller/random_key.h"
 #include "gate/flow/task.h"
+#include "mcp/session/intercepted.h"
 
 /* A retry by name, or a further round of a call, belongs to an operation already. */
 static bool is_new_call(const struct mcp_call *call)
@@ -35,6 +37,8 @@ int mcp_task_before_claim(struct request *request)
 	if (request->input.repeat.match == MATCH_KEY)
 		task->key = hash_to_int(request->token);
 	task->is_guarded = !task->key && request->input.repeat_kind == REPEAT_GUARDED;
+	task->is_key_random = task->key && key_is_uuid(request->token);
+	task->credential = mcp_call_scope(call) & INT64_MAX;
 	return 0;
 }
 

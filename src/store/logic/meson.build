@@ -35,5 +35,7 @@ sources += files(
   'repeat/task.c',
   'repeat/task_delete.c',
   'repeat/task_list.c',
+  'repeat/task_memory.c',
+  'repeat/task_permit.c',
   'rules.c',
   'sharing.c')

@@ -557,6 +557,16 @@ def test_restarted_task_replays_a_tool_that_may_create(connect, remote, name, ef
     assert results == [f'result {effects - back}' for back in (2, 1, 0)] and remote.calls() == effects
 
 
+def test_restarted_task_gives_each_account_its_own_result(connect, remote, request):
+    results = []
+    for tokens in (('alice', 'bob'), ('bob', 'alice')):
+        first = connect('--task', request.node.name, token=tokens[0])
+        clients = first, RemoteClient(first.run, remote, token=tokens[1]).connect()
+        results.append({token: text(client.call()) for token, client in zip(tokens, clients)})
+        first.run.end()
+    assert results == [{'alice': 'result 1', 'bob': 'result 2'}] * 2
+
+
 def test_summary_counts_only_write_calls(connect):
     """One call is lost, replayed and then held."""
     client = connect()

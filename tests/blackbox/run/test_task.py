@@ -74,7 +74,7 @@ def start(shared, plain, request):
 
 def permit(shell, detail):
     ran = shell.run('op', 'repeat', re.search('op repeat (\\w+)`', detail)[1], '--data', shell.data)
-    assert ran.returncode == 0 and 'that route' in ran.stdout, ran.stderr
+    assert ran.returncode == 0 and 'will run' in ran.stdout, ran.stderr
 
 
 def json_answer(status, body, *headers):
@@ -150,17 +150,17 @@ def test_mutations_are_routes_of_their_own(start, plain):
 
 
 @pytest.mark.parametrize('method, response', [
-    ('POST', answer(200)), ('POST', answer(422)), ('PUT', answer(201)), ('PATCH', answer(201)),
+    ('POST', answer(302)), ('POST', answer(303, [('Location', '/login')])), ('POST', answer(422)), ('PUT', answer(201)),
     ('POST', json_answer(201, {'id': 1, 'auth': {'access_token': 's3cret'}})),
     *(('POST', answer(201, body=each)) for each in (
         b'a=1&access_token=t', b'<a><token>t</token></a>', b'k8s\0\n\x0beyJh.eyJz.c2ln', b'[{"token": "t"}]')),
     ('POST', json_answer(201, {'id': 1}, ('Set-Cookie', 'sid=1; HttpOnly'))),
     ('POST', json_answer(201, {'id': 1}, ('X-Subject-Token', 't')))])
 def test_other_writes_run_again_and_hold_nothing(start, plain, method, response):
-    plain.always('/x', response)
-    start().send('/x', {'a': 1}, method)
+    plain.always('/tokens', response)
+    start().send('/tokens', {'a': 1}, method)
     second = start()
-    assert 409 not in [second.send('/x', {'a': each}, method)[0] for each in (2, 1)]
+    assert 409 not in [second.send('/tokens', {'a': each}, method)[0] for each in (2, 1)]
     assert plain.effects() == 3
 
 
@@ -280,7 +280,7 @@ def test_earlier_delete_and_another_tasks_delete_do_not_count(start, plain):
     assert result[1]['id'] == 'obj_2' and start().send('/things') == result
 
 
-@pytest.mark.parametrize('response, effects', [(answer(201), 1), (answer(200), 2), (answer(422), 2)])
+@pytest.mark.parametrize('response, effects', [(answer(201), 1), (answer(302), 2), (answer(422), 2)])
 def test_parallel_run_waits_for_the_result(start, plain, shared, response, effects):
     """A write that turns out to create nothing then runs again."""
     first, second, hold = start(), start(), Hold()
@@ -297,12 +297,12 @@ def test_parallel_run_waits_for_the_result(start, plain, shared, response, effec
     assert plain.effects('/x') == effects
 
 
-@pytest.mark.parametrize('has_new_token, status', [(False, 200), (True, 200 if ON_POSTGRES else 409)])
-def test_lost_write_that_is_no_creation_follows_the_ordinary_rule_after_the_wait(start, plain, has_new_token, status):
+@pytest.mark.parametrize('has_new_token, status', [(False, 302), (True, 302 if ON_POSTGRES else 409)])
+def test_lost_write_that_is_no_success_follows_the_ordinary_rule_after_the_wait(start, plain, has_new_token, status):
     """On PostgreSQL the runs have an API key, so a new token is the same account."""
     first, second, hold = start(), start(), Hold()
     second.token = second.token if has_new_token else first.token
-    plain.plan('/x', held(hold, answer(200)))
+    plain.plan('/x', held(hold, answer(302)))
     lost = first.begin('/x')
     hold.wait_entered()
     assert second.held('/x', {'reworded': 1})
@@ -426,13 +426,13 @@ def test_label_and_a_run_without_the_option_remember_nothing(start, plain):
 
 
 @without_key
-def test_only_creations_and_deletes_outlast_the_retention(shell, plain):
+def test_only_successes_and_deletes_outlast_the_retention(shell, plain):
     options = shell.configure(tokens={'retention': '1s', 'tombstones': '1h'}, upstreams={'default': {'url': plain.url}},
                               actions={'remove': {'route': 'DELETE /deleted', 'natural': True}})
     first = Attempt(shell, plain, 't', *options)
     kept, _ = first.send('/kept'), first.send('/deleted')
     first.send('/deleted', method='DELETE')
-    plain.always('/poll', answer(200))
+    plain.always('/poll', answer(302))
     eventually(lambda: first.send('/poll', Idempotency_Key='k')[0] == 410)
     shell.stop_gateway(signal.SIGKILL)
     second = Attempt(shell, plain, 't', *options)

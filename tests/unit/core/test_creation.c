@@ -40,7 +40,7 @@ static void names_are_those_of_the_resource_itself(void **state)
 		creation_add_names(&names, parse(cases[i][0], &mem), &mem);
 		for (size_t n = 0; n < names.count; n++)
 			len += (size_t)snprintf(seen + len, sizeof(seen) - len, "%.*s ",
-						STR_ARG(names.names[n]));
+						STR_ARG(names.names[n].text));
 		assert_string_equal(seen, cases[i][1]);
 		arena_fini(&mem);
 	}

@@ -150,8 +150,8 @@ struct alias alias_permit(const struct operation_id *id, struct repeat_permit *r
 	hasher_add_part(&hasher, STR("permit"));
 	hasher_add(&hasher, id->bytes, OPERATION_ID_SIZE);
 	hasher_end(&hasher, &name);
-	return (struct alias){name,
-			      {&record->op, &record->delivered_ms, .scope = &record->taken_by}};
+	return (struct alias){
+		name, {&record->op, &record->delivered_ms, &record->taken_by, &record->use}};
 }
 
 struct alias alias_place(int64_t op, struct store_place *record)
@@ -192,7 +192,9 @@ struct hash alias_list_name(const struct store_task *task, enum task_kind of, en
 	hasher_init(&hasher);
 	hasher_add(&hasher, &task->runs[of].task, HASH_SIZE);
 	hasher_add(&hasher, &task->route, HASH_SIZE);
-	if (kind == LIST_CONTENT)
+	if (kind == LIST_CREDENTIAL)
+		hasher_add_number(&hasher, (uint64_t)task->credential);
+	if (kind != LIST_ROUTE)
 		hasher_add(&hasher, &task->content, HASH_SIZE);
 	hasher_end(&hasher, &name);
 	return name;
@@ -200,19 +202,20 @@ struct hash alias_list_name(const struct store_task *task, enum task_kind of, en
 
 struct alias alias_task_head(const struct hash *list, struct task_head *record)
 {
-	return (struct alias){task_name("head", list, 0), {&record->op, .scope = &record->length}};
+	return (struct alias){task_name("head", list, 0),
+			      {&record->op, &record->credential, &record->length, &record->second}};
 }
 
 struct alias alias_task_entry(const struct hash *list, int64_t position, struct task_entry *record)
 {
 	return (struct alias){task_name("entry", list, position),
-			      {&record->op, .scope = &record->run, .connection = &record->key}};
+			      {&record->op, &record->credential, &record->run, &record->key}};
 }
 
 struct alias alias_task_key(const struct hash *list, int64_t key, struct task_entry *record)
 {
 	return (struct alias){task_name("key", list, key),
-			      {&record->op, .scope = &record->run, .connection = &record->key}};
+			      {&record->op, &record->credential, &record->run, &record->key}};
 }
 
 struct alias alias_task_cursor(const struct hash *list, int64_t run, struct task_cursor *record)
@@ -223,8 +226,9 @@ struct alias alias_task_cursor(const struct hash *list, int64_t run, struct task
 
 struct alias alias_task_replay(const struct hash *list, int64_t run, struct task_replay *record)
 {
-	return (struct alias){task_name("replay", list, run),
-			      {&record->op, .scope = &record->at_ms}};
+	return (struct alias){
+		task_name("replay", list, run),
+		{&record->op, .scope = &record->at_ms, .connection = &record->credential}};
 }
 
 struct alias alias_task_reader(const struct hash *list, int64_t run, struct task_reader *record)
@@ -237,12 +241,19 @@ struct alias alias_task_mark(int64_t run, int64_t op, struct task_mark *record)
 {
 	const struct hash of_run = task_name("run", &(struct hash){0}, run);
 
-	return (struct alias){task_name("mark", &of_run, op),
-			      {&record->op, .scope = &record->at_ms}};
+	return (struct alias){
+		task_name("mark", &of_run, op),
+		{&record->op, .scope = &record->at_ms, .connection = &record->credential}};
+}
+
+struct alias alias_task_holds(int64_t op, enum permit_use use, struct task_holds *record)
+{
+	return (struct alias){task_name("holds", &(struct hash){{(uint8_t)use}}, op),
+			      {&record->op, .scope = &record->count, .connection = &record->last}};
 }
 
 struct alias alias_task_delete(const struct store_task *task, enum task_kind of,
-			       enum deleted_part part, struct str text, int64_t *op)
+			       enum deleted_part part, struct str text, struct task_delete *record)
 {
 	static const char *const kinds[DELETED_PARTS] = {"deleted host", "deleted path",
 							 "deleted name", "deleted in"};
@@ -254,5 +265,6 @@ struct alias alias_task_delete(const struct store_task *task, enum task_kind of,
 	hasher_add(&hasher, &task->host, HASH_SIZE);
 	hasher_add_part(&hasher, text);
 	hasher_end(&hasher, &name);
-	return (struct alias){task_name(kinds[part], &name, 0), {.op = op}};
+	return (struct alias){task_name(kinds[part], &name, 0),
+			      {&record->op, .scope = &record->previous}};
 }

@@ -64,6 +64,7 @@ struct hash alias_former_upstream(struct str account, struct str upstream, struc
 struct repeat_permit {
 	int64_t op, delivered_ms;
 	int64_t taken_by; /* a task's run, PERMIT_USED or 0 */
+	int64_t use;	  /* enum permit_use */
 };
 struct alias alias_permit(const struct operation_id *id, struct repeat_permit *record);
 
@@ -77,21 +78,29 @@ struct alias alias_place(int64_t op, struct store_place *record);
 /* The lists of a task (task_list.h). The `op` of a head or cursor outlives the other entries. */
 struct task_head {
 	int64_t op, length;
+	/* LIST_CONTENT only. */
+	int64_t credential; /* of the first entry */
+	int64_t second;	    /* a write that its run made under a second credential; or 0 */
 };
 struct task_entry {
 	int64_t op, run, key; /* a write, the run that made it, and its store_task.key */
+	int64_t credential;
 };
 struct task_cursor {
 	int64_t op, position;
 };
 struct task_replay {
-	int64_t op, at_ms; /* the last creation that was replayed to a run */
+	int64_t op, at_ms, credential; /* the last write that was replayed to a run */
 };
 struct task_reader {
 	int64_t op, waiter; /* the creation that is being replayed, and to which request */
 };
 struct task_mark {
-	int64_t op, at_ms; /* when a run got this result; or 0. Release 0.4.0 stored 1. */
+	int64_t op, at_ms;  /* when a run got this result; or 0. Release 0.4.0 stored 1. */
+	int64_t credential; /* that got it */
+};
+struct task_holds {
+	int64_t op, count, last; /* the writes that `op` has held, and a digest of the newest */
 };
 struct alias alias_task_head(const struct hash *list, struct task_head *record);
 struct alias alias_task_entry(const struct hash *list, int64_t position, struct task_entry *record);
@@ -100,13 +109,17 @@ struct alias alias_task_cursor(const struct hash *list, int64_t run, struct task
 struct alias alias_task_replay(const struct hash *list, int64_t run, struct task_replay *record);
 struct alias alias_task_reader(const struct hash *list, int64_t run, struct task_reader *record);
 struct alias alias_task_mark(int64_t run, int64_t op, struct task_mark *record);
+struct alias alias_task_holds(int64_t op, enum permit_use use, struct task_holds *record);
 
-enum task_list { LIST_CONTENT, LIST_ROUTE, LIST_KINDS };
+enum task_list { LIST_CONTENT, LIST_ROUTE, LIST_CREDENTIAL, LIST_KINDS };
 struct hash alias_list_name(const struct store_task *task, enum task_kind of, enum task_list kind);
 
 /* The newest DELETE of a task on task->host in which that part was `text`. */
+struct task_delete {
+	int64_t op, previous; /* an earlier one to its path, which may have executed; or 0 */
+};
 enum deleted_part { DELETED_HOST, DELETED_PATH, DELETED_NAME, DELETED_COLLECTION, DELETED_PARTS };
 struct alias alias_task_delete(const struct store_task *task, enum task_kind of,
-			       enum deleted_part part, struct str text, int64_t *op);
+			       enum deleted_part part, struct str text, struct task_delete *record);
 
 #endif

@@ -44,9 +44,9 @@ int ledger_has_business_key(struct ledger *ledger, const struct store_command *c
 	return r < 0 ? r : r != KEY_OF_PROJECT;
 }
 
-/* The facts that only the store has. Once one of them holds, the others are not looked up. */
+/* The facts that only the store has. */
 static int read_facts(struct ledger *ledger, const struct store_command *command,
-		      const struct store_operation *record, struct repeat_facts *it)
+		      struct store_operation *record, struct repeat_facts *it)
 {
 	bool is_over = record->state == STATE_UNKNOWN || operation_is_terminal(record->state);
 	bool keeps_business_key = !claim_may_retry(record) && !record_is_dormant(record);
@@ -57,6 +57,8 @@ static int read_facts(struct ledger *ledger, const struct store_command *command
 	if (r == 0 && !(is_over && record->created_ms < command->claim.repeat.confirmed_ms))
 		r = receipts_find_permit(ledger, command, &record->id);
 	it->is_permitted = r == 0;
+	r = r < 0 ? r : task_dismisses(ledger, command, record);
+	it->task.is_dismissed = r > 0;
 	return r < 0 ? r : 0;
 }
 

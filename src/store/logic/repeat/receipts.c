@@ -223,7 +223,11 @@ int receipts_permit(struct ledger *ledger, struct store_command *command)
 	command->record = record;
 	if (record->state != STATE_UNKNOWN && !operation_is_terminal(record->state))
 		return STORE_LOST;
-	r = alias_write(ledger, alias_permit(id, &(struct repeat_permit){.op = id_op(id)}));
+	r = task_choose_permit(ledger, record);
+	if (r < 0)
+		return r;
+	command->permit = (enum permit_use)r;
+	r = alias_write(ledger, alias_permit(id, &(struct repeat_permit){id_op(id), .use = r}));
 	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
 }
 

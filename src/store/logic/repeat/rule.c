@@ -72,7 +72,7 @@ static struct repeat_decision same_key(const struct repeat_facts *it)
 
 static struct repeat_decision same_task(const struct repeat_facts *it)
 {
-	if (!it->task.is_creation || (it->is_unsent && it->is_foreign))
+	if (!it->task.is_remembered || (it->is_unsent && it->is_foreign))
 		return row(REASON_TASK_NO_CREATION, REPEAT_RUN);
 	if (it->task.obstacle)
 		return row(REASON_TASK_OBSTACLE, REPEAT_HOLD);
@@ -150,7 +150,7 @@ static struct repeat_decision same_content(const struct repeat_facts *it)
 	return !it->is_delivered ? not_delivered(it) : delivered(it);
 }
 
-/* The first three rows need no other fact, so the store can pass such a match by itself. */
+/* The first four rows need no other fact, so the store can pass such a match by itself. */
 static struct repeat_decision any_match(const struct repeat_facts *it)
 {
 	if (it->is_past_window)
@@ -159,6 +159,8 @@ static struct repeat_decision any_match(const struct repeat_facts *it)
 		return row(REASON_BUSINESS_KEY, REPEAT_RUN);
 	if (it->is_permitted)
 		return row(REASON_PERMITTED, REPEAT_RUN);
+	if (it->task.is_dismissed)
+		return row(REASON_TASK_DISMISSED, REPEAT_RUN);
 	if (it->key.matches)
 		return same_key(it);
 	return it->task.matches ? same_task(it) : same_content(it);

@@ -2,7 +2,7 @@
 #ifndef STORE_REPEAT_RULE_H
 #define STORE_REPEAT_RULE_H
 
-#include "core/task.h"
+#include "store/repeat.h"
 
 /* In a stored response: names a header that was not stored with it. */
 #define REPEAT_OMITTED_HEADER "Counterfoil-Omitted"
@@ -65,8 +65,10 @@ struct repeat_facts {
 	} request;
 
 	struct {
-		bool matches;	  /* another run of this request's task made it */
-		bool is_creation; /* or may still become one */
+		bool matches;	    /* another run of this request's task made it */
+		bool is_remembered; /* or may still succeed */
+		bool is_dismissed; /* it was deleted, was a sign-in or failure, or is another user's
+				    */
 		enum task_obstacle obstacle;
 	} task;
 
@@ -95,6 +97,7 @@ enum repeat_verdict {
 	ROW(REASON_WINDOW_PASSED, "window_passed")                                                 \
 	ROW(REASON_BUSINESS_KEY, "business_key")                                                   \
 	ROW(REASON_PERMITTED, "permitted")                                                         \
+	ROW(REASON_TASK_DISMISSED, "task_dismissed")                                               \
 	ROW(REASON_SHARED_KEY, "shared_key")                                                       \
 	ROW(REASON_SAME_CALLER, "same_caller")                                                     \
 	ROW(REASON_SAME_USER, "same_user")                                                         \
@@ -139,15 +142,6 @@ struct repeat_decision {
 	enum repeat_reason reason;
 	enum repeat_verdict verdict;
 	enum repeat_verdict withheld; /* what an observed request would have got instead; or 0 */
-};
-
-/* How a write that runs relates to an earlier one that may have taken effect. */
-enum repeat_again {
-	AGAIN_NONE,
-	AGAIN_VARIANT, /* see is_similar */
-	AGAIN_LATE,    /* the repeat window had passed */
-	AGAIN_CONFIRMED,
-	AGAIN_IDENTICAL,
 };
 
 /* Pure, and never REPEAT_UNDECIDED. Callers carry out the verdict and do not change it. */

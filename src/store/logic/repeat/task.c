@@ -1,4 +1,4 @@
-/* Decides what is a creation, and finds the creation of another run that decides a new write. */
+/* Finds the write of another run that decides a new write. */
 #include "store/logic/repeat/task_list.h"
 
 #include "store/logic/repeat/evidence.h"
@@ -6,41 +6,7 @@
 
 #include <sys/param.h>
 
-bool task_is_creation(const struct store_operation *record)
-{
-	if (record->state == STATE_COMPLETED)
-		return record->origin.flags & ORIGIN_TASK_KEPT;
-	return operation_is_open(record->state) && !record_is_dormant(record) &&
-	       blocking_of(record).kind != BLOCKING_REPEATED;
-}
-
-uint64_t task_flags(const struct store_claim *claim)
-{
-	const struct store_task *task = claim->repeat.task;
-
-	if (!task)
-		return 0;
-	return ORIGIN_TASK | (task->is_declared || task->is_delete ? ORIGIN_TASK_KEPT : 0u);
-}
-
-/* A write that was once unknown has no response of its own to show that it created nothing. */
-int task_end(struct ledger *ledger, const struct store_command *command,
-	     struct store_operation *record, int64_t claimed_ms)
-{
-	bool is_completed = record->state == STATE_COMPLETED;
-	uint64_t *flags = &record->origin.flags;
-
-	if (!(*flags & ORIGIN_TASK) || !operation_is_terminal(record->state))
-		return 0;
-	if (is_completed &&
-	    (command->move.has_created || command->kind == STORE_MOVE || record->was_uncertain))
-		*flags |= ORIGIN_TASK_KEPT;
-	if (!(*flags & ORIGIN_TASK_KEPT) ||
-	    !(is_completed || str_equal(record->method, STR("DELETE"))))
-		return 0;
-	record->expires_ms = MAX(record->expires_ms, time_add(record->updated_ms, claimed_ms));
-	return ledger->rows->origin_flags_put(ledger, id_op(&record->id), *flags);
-}
+enum { RECENT_ENTRIES = 4 };
 
 /* 1: an operator or the model has allowed a write besides `op`, which clears the route. */
 static int use_permit(struct task_walk *route, struct store_command *command, int64_t op)
@@ -60,6 +26,21 @@ static int use_permit(struct task_walk *route, struct store_command *command, in
 	return r < 0 ? r : 1;
 }
 
+/*
+ * A creation is held at any sign of a deletion, as a different write to its route would be.
+ * Otherwise only a doubt holds a write, because neither sending nor replaying it is safe.
+ */
+static int find_deletion(struct ledger *ledger, const struct store_task *task, enum task_kind of,
+			 const struct store_operation *record)
+{
+	int r = task_find_delete(ledger, task, record);
+
+	if (r > 0 && !task->runs[of].is_exact && task_memory_of(record) == TASK_CREATION)
+		return DELETION_POSSIBLE;
+	return r == DELETION_UNLIKELY ? DELETION_NONE : r;
+}
+
+/* 1: the task has deleted what `op` created, so the claim does not meet it. */
 static int meet(const struct task_walk *walk, struct store_command *command, int64_t op,
 		enum task_obstacle obstacle, struct store_operation **out_record)
 {
@@ -68,14 +49,16 @@ static int meet(const struct task_walk *walk, struct store_command *command, int
 
 	if (r == 0)
 		r = ledger_read_answer(ledger, command->mem, *out_record);
-	if (r == 0 && !obstacle)
-		r = task_find_delete(ledger, command->claim.repeat.task, *out_record);
-	if (r < 0)
-		return r;
+	if (r == 0 && obstacle != TASK_DIFFERS)
+		r = find_deletion(ledger, command->claim.repeat.task, walk->of, *out_record);
+	if (r < 0 || r == DELETION_CERTAIN) {
+		*out_record = NULL;
+		return r < 0 ? r : 1;
+	}
 	command->claim.earlier.found_by = FOUND_IN_TASK;
 	command->claim.earlier.task = (struct store_task_match){
 		.kind = walk->of,
-		.obstacle = r ? TASK_DELETED : obstacle,
+		.obstacle = r && !obstacle ? TASK_DELETED : obstacle,
 		.may_resume = task_may_resume(command, *out_record),
 	};
 	return 0;
@@ -88,25 +71,44 @@ void task_read_facts(const struct store_earlier *earlier, const struct store_ope
 	it->is_unknown = record->state == STATE_UNKNOWN;
 	it->is_unsent = record_awaits_retry(record);
 	it->is_awaited = earlier->is_awaited;
-	it->task.is_creation = task_is_creation(record);
+	it->task.is_remembered = task_remembers(earlier->task.kind, record);
 	it->task.obstacle = earlier->task.obstacle;
 	if (!it->task.obstacle && record->state == STATE_COMPLETED && !record->answer.is_kept)
 		it->task.obstacle = TASK_NOT_STORED;
 }
 
-/* A key that the client chose names its write, whatever the order of the writes. */
-static int find_identical(struct task_walk *content, int64_t key)
+/* Without --exact, a creation holds a write with another key, and any success a random one. */
+static int meets_other_key(const struct task_walk *content, const struct store_task *task)
 {
+	struct task_walk route = *content;
+
+	route.kind = LIST_ROUTE;
+	if (task->is_key_random || content->is_exact)
+		return task->is_key_random;
+	return task_walk_counts(&route, content->entry.op);
+}
+
+/* A key names its write, whatever the order of the writes. Leaves entry.op 0 without a match. */
+static int find_identical(struct task_walk *content, const struct store_task *task)
+{
+	struct task_entry *entry = &content->entry;
 	int r = 0;
 
-	if (key && content->head.op)
-		r = alias_read(content->ledger,
-			       alias_task_key(&content->list, key, &content->entry));
-	if (r == 0 && content->entry.op)
-		r = task_walk_counts(content, content->entry.op);
-	if (r != 0)
-		return r < 0 ? r : 0;
-	return task_walk_to_first(content);
+	*entry = (struct task_entry){0};
+	if (task->key && content->head.op)
+		r = alias_read(content->ledger, alias_task_key(&content->list, task->key, entry));
+	if (entry->op && (!content->credential || entry->credential == content->credential)) {
+		r = task_is_marked(content->ledger, TASK_EVERY_RUN, entry->op);
+		r = r == 0 ? task_walk_counts(content, entry->op) : MIN(r, 0);
+	} else if (r == 0) {
+		r = task_walk_to_first(content);
+		if (r != 0 || !entry->op || !task->key || entry->run == content->run)
+			return r;
+		r = meets_other_key(content, task);
+	}
+	if (r == 0)
+		entry->op = 0;
+	return MIN(r, 0);
 }
 
 /* 1: `op` is no reason to hold the claim, because a permit or a business key decides. */
@@ -129,7 +131,7 @@ static int64_t now_of(const struct task_walk *walk)
 
 static int note_replay(const struct task_walk *content, int64_t op, int64_t at_ms)
 {
-	struct task_replay replay = {op, at_ms};
+	struct task_replay replay = {op, at_ms, content->claim->claim.repeat.task->credential};
 
 	return alias_write(content->ledger,
 			   alias_task_replay(&content->list, content->run, &replay));
@@ -143,7 +145,7 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	int r = alias_read(content->ledger,
 			   alias_task_replay(&content->list, content->run, &replay));
 
-	if (r < 0 || !replay.op ||
+	if (r < 0 || !replay.op || replay.credential != command->claim.repeat.task->credential ||
 	    now_of(content) - replay.at_ms >= command->claim.repeat.window_ms)
 		return r;
 	r = task_walk_counts(content, replay.op);
@@ -163,11 +165,15 @@ static int pass_identical(const struct task_walk *content, struct task_walk *rou
 	bool is_deleted = command->claim.earlier.task.obstacle == TASK_DELETED;
 	struct repeat_facts it = {.task.matches = true};
 	int64_t op = id_op(&record->id);
+	bool is_replay;
 	int r;
 
 	task_read_facts(&command->claim.earlier, record, &it);
-	/* A permit is not spent on a replay, or on a write that is still in progress. */
-	if (repeat_decide(&it).verdict == REPEAT_REPLAY || (it.is_open && !it.is_unknown))
+	is_replay = repeat_decide(&it).verdict == REPEAT_REPLAY;
+	r = is_replay ? task_take_replay_permit(content, command, record) : 0;
+	if (r != 0)
+		return r;
+	if (is_replay || (it.is_open && !it.is_unknown))
 		return command->claim.repeat.task->is_guarded
 			       ? note_replay(content, op, now_of(content))
 			       : 0;
@@ -175,48 +181,136 @@ static int pass_identical(const struct task_walk *content, struct task_walk *rou
 	it.is_permitted = r > 0 || (is_deleted && route->position == INT64_MAX);
 	if (r < 0 || !repeat_runs(&it))
 		return r < 0 ? r : 0;
-	r = task_mark(route->ledger, is_deleted ? TASK_EVERY_RUN : route->run, op, now_of(route));
+	r = task_mark(route->ledger, is_deleted ? TASK_EVERY_RUN : route->run,
+		      (struct task_mark){op, .at_ms = now_of(route)});
 	return r < 0 ? r : 1;
 }
 
-/* Parallel identical writes of one run must not share a result, unless they share a key. */
-static int reserve(const struct task_walk *content, struct store_command *command)
+/*
+ * Parallel identical writes of one run must not share a result, unless they share a key. A new
+ * random key names the result from now on, so that its retry gets the same one.
+ */
+static int reserve(struct task_walk *content, struct store_command *command,
+		   const struct store_operation *record)
 {
-	int r = command->claim.repeat.task->key || command->claim.earlier.task.obstacle
-			? 0
-			: task_walk_reserve(content);
+	const struct store_repeat *repeat = &command->claim.repeat;
+	bool tracks_client = repeat->matches_new_key || repeat->match == MATCH_CONTENT;
+	int64_t key = repeat->task->key;
+	int r;
 
+	if (command->claim.earlier.task.obstacle || (key && key == content->entry.key))
+		return 0;
+	r = task_walk_reserve(content);
 	command->claim.earlier.is_awaited = r > 0;
-	return r < 0 ? r : 0;
+	if (r == 0 && key && !tracks_client && record->state == STATE_COMPLETED)
+		r = task_mark(content->ledger, content->run,
+			      (struct task_mark){content->entry.op, now_of(content),
+						 repeat->task->credential});
+	if (r != 0 || !key)
+		return MIN(r, 0);
+	content->entry.key = key;
+	return alias_write(content->ledger, alias_task_key(&content->list, key, &content->entry));
 }
 
 /* 1: this is decided, by *out_record or else by the ordinary rule. */
-static int match_content(struct task_walk *content, struct task_walk *route,
-			 struct store_command *command, struct store_operation **out_record)
+static int match_identical(struct task_walk *content, struct task_walk *route,
+			   struct store_command *command, struct store_operation **out_record)
 {
-	int64_t key = command->claim.repeat.task->key;
+	const struct store_task *task = command->claim.repeat.task;
 	const struct task_entry *entry = &content->entry;
-	int r = find_identical(content, key);
+	int r = find_identical(content, task);
+	bool has_other_key =
+		task->key && task->key != entry->key && !content->is_exact && !content->has_key;
 
 	if (r != 0)
 		return r;
 	if (!entry->op)
-		return command->claim.repeat.task->is_guarded && content->head.op
+		return task->is_guarded && content->head.op
 			       ? match_replayed(content, route, command, out_record)
 			       : 0;
 	if (entry->run == content->run)
 		return 1;
-	r = meet(content, command, entry->op,
-		 key && key != entry->key ? TASK_OTHER_KEY : TASK_REPLAYABLE, out_record);
+	r = meet(content, command, entry->op, has_other_key ? TASK_OTHER_KEY : TASK_REPLAYABLE,
+		 out_record);
+	if (r > 0) { /* a later entry may have created the item again */
+		r = task_mark(content->ledger, TASK_EVERY_RUN,
+			      (struct task_mark){entry->op, .at_ms = 1});
+		return r < 0 ? r : STORE_MORE;
+	}
 	if (r == 0)
 		r = pass_identical(content, route, command, *out_record);
 	if (r == 0)
-		r = reserve(content, command);
+		r = reserve(content, command, *out_record);
 	if (r <= 0)
 		return r < 0 ? r : 1;
 	*out_record = NULL;
 	command->claim.earlier = (struct store_earlier){0};
 	return 1;
+}
+
+/* 1: the task does not remember the entry's write. *out_again says why, if it completed. */
+static int is_forgotten(const struct task_walk *content, const struct task_entry *entry,
+			enum repeat_again *out_again)
+{
+	static const enum repeat_again reasons[] = {[TASK_UNCLEAR] = AGAIN_IDENTICAL,
+						    [TASK_CREATION] = AGAIN_DELETED,
+						    [TASK_SUCCESS] = AGAIN_DELETED,
+						    [TASK_SIGN_IN] = AGAIN_SIGN_IN,
+						    [TASK_FAILURE] = AGAIN_FAILURE};
+	struct store_operation *record;
+	int r = ledger_read(content->ledger, entry->op, content->claim->mem, &record);
+
+	if (r != 0)
+		return MIN(r, 0);
+	if (!task_remembers(content->of, record) || record_awaits_retry(record))
+		r = 1;
+	else
+		r = task_is_marked(content->ledger, TASK_EVERY_RUN, entry->op);
+	if (r > 0 && record->state == STATE_COMPLETED)
+		*out_again = reasons[task_memory_of(record)];
+	return r;
+}
+
+/* For a write without a match. 1: it was sent before and has no result, so it is no rewording. */
+static int was_tried(const struct task_walk *content, struct store_command *command)
+{
+	const struct store_task *task = command->claim.repeat.task;
+	int r = 0;
+
+	for (int64_t i = 1; r == 0 && i <= MIN(content->head.length, RECENT_ENTRIES); i++) {
+		enum repeat_again again =
+			task->key && !task->is_key_random ? AGAIN_OTHER_KEY : AGAIN_NONE;
+		struct task_entry entry;
+
+		r = alias_read(content->ledger,
+			       alias_task_entry(&content->list, content->head.length - i, &entry));
+		if (!entry.op)
+			continue;
+		r = is_forgotten(content, &entry, &again);
+		if (i == 1 && entry.run != content->run && !(r && again == AGAIN_OTHER_KEY))
+			command->claim.earlier.again = again;
+	}
+	return r;
+}
+
+/* Like match_identical(), but also decides the writes that no route holds. */
+static int match_content(struct task_walk *content, struct task_walk *route,
+			 struct store_command *command, struct store_operation **out_record)
+{
+	const struct hash all = content->list;
+	struct task_entry first;
+	int r = task_walk_narrow(content);
+
+	if (r == 0)
+		r = match_identical(content, route, command, out_record);
+	if (r != 0 || content->of != TASK_OF_RUN)
+		return r;
+	if (!content->credential || content->head.op)
+		return was_tried(content, command);
+	r = alias_read(content->ledger, alias_task_entry(&all, 0, &first));
+	if (first.run != content->run)
+		command->claim.earlier.again = AGAIN_OTHER_CREDENTIAL;
+	return r < 0 ? r : 1;
 }
 
 static int quote(struct ledger *ledger, int64_t op, struct arena *mem, struct store_quote *out)
@@ -289,10 +383,50 @@ int task_match(struct ledger *ledger, struct store_command *command,
 			r = match_content(&content, &routes[of], command, out_record);
 	}
 	for (enum task_kind of = 0; r == 0 && !*out_record && of < TASK_KINDS; of++) {
-		if (is_searched(repeat, of))
+		if (is_searched(repeat, of) && !routes[of].is_exact)
 			r = match_route(&routes[of], command, out_record);
 	}
 	return r == 1 ? 0 : r;
+}
+
+/* 1: the write is matched by credential, and `op`, the newest, was made with another one. */
+static int is_of_other_user(struct ledger *ledger, const struct store_command *command, int64_t op)
+{
+	struct task_entry last = {0};
+	struct task_walk content;
+	int r = task_walk_begin(&content, ledger, command, TASK_OF_RUN, LIST_CONTENT);
+
+	if (r == 0 && content.head.second)
+		r = alias_read(ledger,
+			       alias_task_entry(&content.list, content.head.length - 1, &last));
+	if (last.op != op || last.run == content.run)
+		return r;
+	r = task_walk_narrow(&content);
+	return r < 0 ? r : content.credential && content.credential != last.credential;
+}
+
+int task_dismisses(struct ledger *ledger, const struct store_command *command,
+		   struct store_operation *record)
+{
+	const struct store_task *task = command->claim.repeat.task;
+	enum task_memory memory = task_memory_of(record);
+	struct str run;
+	int r;
+
+	if (!task || !task_is_listed(task, TASK_OF_RUN) || record->state != STATE_COMPLETED ||
+	    !(record->origin.flags & ORIGIN_TASK))
+		return 0;
+	r = ledger_read_answer(ledger, command->mem, record);
+	if (r == 0)
+		r = find_deletion(ledger, task, TASK_OF_RUN, record);
+	if (r < 0 || r == DELETION_CERTAIN)
+		return MIN(r, 1);
+	r = ledger->rows->attempt_run(ledger, id_op(&record->id), &run);
+	if (r != 0 || str_equal(run, command->attempt.run))
+		return MIN(r, 0);
+	if (memory == TASK_FAILURE || (memory == TASK_SIGN_IN && !task->is_declared))
+		return 1;
+	return is_of_other_user(ledger, command, id_op(&record->id));
 }
 
 /* A replay leaves no alias, and the newest variant may be another client's write. */
@@ -303,6 +437,26 @@ static int read_last_replay(struct ledger *ledger, const struct store_task *task
 	int r = alias_read(ledger, alias_task_reader(&list, task->runs[TASK_OF_RUN].run, &reader));
 
 	return reader.op ? task_read_delivery(ledger, task, reader.op, out_ms) : r;
+}
+
+static int count_hold(struct ledger *ledger, const struct store_command *command)
+{
+	const struct store_repeat *repeat = &command->claim.repeat;
+	const struct store_earlier *earlier = &command->claim.earlier;
+	enum task_obstacle obstacle = earlier->task.obstacle;
+	int64_t op = id_op(&command->record->id);
+	int r;
+
+	if (obstacle == TASK_REPLAYED || (earlier->found_by == FOUND_IN_SCOPE &&
+					  repeat->task->is_guarded && earlier->is_delivered))
+		return task_count_hold(ledger, repeat->task, op, PERMIT_SECOND);
+	if (obstacle != TASK_OTHER_KEY && !(obstacle == TASK_DIFFERS && repeat->has_paused))
+		return 0;
+	r = task_count_hold(ledger, repeat->task, op, PERMIT_DIFFERENT);
+	for (size_t i = 0; r == 0 && i < earlier->task.quote_count; i++)
+		r = task_count_hold(ledger, repeat->task, id_op(&earlier->task.quotes[i].id),
+				    PERMIT_DIFFERENT);
+	return r;
 }
 
 int task_describe(struct ledger *ledger, struct store_command *command)
@@ -318,7 +472,9 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 		if (r == 0)
 			earlier->task.run = arena_str(command->mem, run);
 	} else if (repeat->task_use == TASK_JOINS) {
-		r = task_find_delete(ledger, repeat->task, command->record);
+		earlier->task.kind =
+			repeat->task->runs[TASK_OF_RUN].run ? TASK_OF_RUN : TASK_OF_CALL;
+		r = find_deletion(ledger, repeat->task, earlier->task.kind, command->record);
 		earlier->task.obstacle = r > 0 ? TASK_DELETED : TASK_REPLAYABLE;
 	} else {
 		/* A replay to another run leaves the operation's own receipts as they were. */
@@ -327,5 +483,5 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 		if (r >= 0 && repeat->task && repeat->digests)
 			r = read_last_replay(ledger, repeat->task, &earlier->replayed_ms);
 	}
-	return r < 0 ? r : 0;
+	return r < 0 ? r : count_hold(ledger, command);
 }

@@ -5,9 +5,9 @@
 #include "store/logic/ledger.h"
 #include "store/logic/repeat/rule.h"
 
-/* Is this write of a task a creation, or may it still become one? Reads only its flags and state.
- */
-bool task_is_creation(const struct store_operation *record);
+/* One that may still succeed counts as a creation. Both read only its flags and state. */
+enum task_memory task_memory_of(const struct store_operation *record);
+bool task_remembers(enum task_kind of, const struct store_operation *record);
 
 /* Adds the facts of `record`, which a claim has met in its task. No I/O. */
 void task_read_facts(const struct store_earlier *earlier, const struct store_operation *record,
@@ -21,11 +21,18 @@ int task_end(struct ledger *ledger, const struct store_command *command,
 	     struct store_operation *record, int64_t claimed_ms);
 
 /*
- *   0           *out_record is another run's creation that decides the claim, or NULL
+ *   0           *out_record is another run's write that decides the claim, or NULL
  *   STORE_MORE  submit the claim again
  */
 int task_match(struct ledger *ledger, struct store_command *command,
 	       struct store_operation **out_record);
+
+/* 1: the claim's task sends its write although the ordinary rule has matched `record`. */
+int task_dismisses(struct ledger *ledger, const struct store_command *command,
+		   struct store_operation *record);
+
+/* The enum permit_use of a new permit for `record`, or a failure. */
+int task_choose_permit(struct ledger *ledger, const struct store_operation *record);
 
 /* After a claim that made or picked up command->record. */
 int task_add(struct ledger *ledger, const struct store_command *command);
@@ -46,7 +53,13 @@ size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_
 
 /* task_delete.c */
 int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_t op);
-/* 1: a later DELETE of one of the claim's tasks may have removed what `record` created. */
+enum task_deletion {
+	DELETION_NONE,
+	DELETION_UNLIKELY, /* a DELETE only shares a name with it, or was refused */
+	DELETION_POSSIBLE,
+	DELETION_CERTAIN,
+};
+/* Has a DELETE of one of the claim's tasks removed what `record` created? Or a failure. */
 int task_find_delete(struct ledger *ledger, const struct store_task *task,
 		     const struct store_operation *record);
 

@@ -1,6 +1,6 @@
 /*
  * The DELETE requests of a task. Replaying a creation that the task has deleted since would report
- * a resource that does not exist.
+ * a resource that does not exist, and sending one that it has not deleted would duplicate it.
  *
  * Each DELETE leaves four aliases: for its host, its path, the name that ends its path, and the
  * collection before that name. It leaves them again without the host, for tool calls: the stored
@@ -13,16 +13,20 @@
 #include "core/text.h"
 #include "store/call_writes.h"
 
+#include <sys/param.h>
+
 enum { PARENTS_MAX = 16, DECODED_MAX = 16 * 1024 * 1024, SCRATCH_MAX = 64 * 1024 * 1024 };
 
 static struct str collection_of(struct str path)
 {
+	path.len -= str_ends_with(path, STR("/"));
 	while (path.len && path.at[--path.len] != '/')
 		continue;
 	return path;
 }
 
-static int add_aliases(struct ledger *ledger, const struct store_task *task, int64_t op)
+static int add_aliases(struct ledger *ledger, const struct store_task *task,
+		       struct task_delete delete)
 {
 	struct str texts[DELETED_PARTS] = {
 		[DELETED_PATH] = task->path, [DELETED_COLLECTION] = collection_of(task->path)};
@@ -36,7 +40,7 @@ static int add_aliases(struct ledger *ledger, const struct store_task *task, int
 			continue;
 		for (enum deleted_part part = 0; r == 0 && part < DELETED_PARTS; part++)
 			r = alias_write(ledger,
-					alias_task_delete(task, of, part, texts[part], &op));
+					alias_task_delete(task, of, part, texts[part], &delete));
 	}
 	arena_fini(&mem);
 	return r;
@@ -46,9 +50,20 @@ int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_
 {
 	const struct store_task anywhere = {.runs[TASK_OF_RUN] = task->runs[TASK_OF_RUN],
 					    .path = task->path};
-	int r = add_aliases(ledger, task, op);
+	struct store_operation previous = {0};
+	struct task_delete delete;
+	int r = alias_read(ledger,
+			   alias_task_delete(task, TASK_OF_RUN, DELETED_PATH, task->path, &delete));
 
-	return r == 0 ? add_aliases(ledger, &anywhere, op) : r;
+	if (delete.op && delete.op != op)
+		r = ledger->rows->operation_get(ledger, delete.op, NULL, &previous);
+	if (previous.state == STATE_COMPLETED || previous.state == STATE_UNKNOWN ||
+	    previous.state == STATE_RUNNING)
+		delete.previous = delete.op;
+	delete.op = op;
+	if (r >= 0)
+		r = add_aliases(ledger, task, delete);
+	return r == 0 ? add_aliases(ledger, &anywhere, delete) : r;
 }
 
 /* The store is below the HTTP codec, and stored lines are well formed. */
@@ -64,92 +79,178 @@ static struct str header_value(struct str lines, struct str name)
 	return STR("");
 }
 
-/* False if the names may lack the ID, as with XML, Protocol Buffers or an empty response. */
-static bool read_names(const struct store_operation *record, struct buf *decoded, struct arena *mem,
-		       struct creation_names *out)
+/* The search for the DELETE of what one write created. */
+struct search {
+	struct ledger *ledger;
+	const struct store_task *task;
+	enum task_kind of;
+	const struct store_operation *record;
+	int64_t after; /* only later operations count */
+	struct arena mem;
+	struct creation_names names;
+	struct store_operation *delete; /* the last that find() has looked up; or NULL */
+	bool was_repeated;		/* since the write, another to its path may have executed */
+	int result;			/* enum task_deletion, or a failure */
+};
+
+static bool add_json_names(struct search *search, struct str body)
 {
-	const struct store_answer *answer = &record->answer;
-	struct fingerprint_error unused;
-	struct json_value *response;
+	struct json_value *value;
 	struct json_error error;
+
+	if (json_read(body, &json_limits_lenient, &search->mem, &value, &error) != 0)
+		return false;
+	creation_add_names(&search->names, value, &search->mem);
+	return true;
+}
+
+/* False if the names may lack the ID, as with XML, Protocol Buffers or an empty response. */
+static bool read_names(struct search *search, struct buf *decoded)
+{
+	const struct store_answer *answer = &search->record->answer;
+	struct creation_names *names = &search->names;
+	struct fingerprint_error unused;
 	struct str body;
 	bool has_id;
 
-	creation_add_name(out, header_value(answer->headers, STR("Location")), mem);
-	creation_add_name(out, record->reference, mem);
-	creation_add_name(out, record->resource, mem);
-	has_id = out->count > 0;
+	creation_add_name(names, header_value(answer->headers, STR("Location")), CREATION_OWN,
+			  &search->mem);
+	creation_add_name(names, search->record->reference, CREATION_OWN, &search->mem);
+	creation_add_name(names, search->record->resource, CREATION_VALUE, &search->mem);
+	has_id = names->count > 0;
 	if (coding_decode(header_value(answer->headers, STR("Content-Encoding")), answer->body,
 			  DECODED_MAX, decoded, &body, &unused) != 0)
 		return has_id;
-	if (json_read(body, &json_limits_lenient, mem, &response, &error) != 0) {
-		creation_add_name(out, str_trim(str_cut(body, str_find(body, '\n'))), mem);
-		return has_id;
+	if (add_json_names(search, body))
+		return names->count > 0;
+	creation_add_name(names, str_trim(str_cut(body, str_find(body, '\n'))), CREATION_OWN,
+			  &search->mem);
+	return has_id;
+}
+
+static bool find(struct search *search, enum deleted_part part, struct str text)
+{
+	struct task_delete found;
+	int r;
+
+	if (search->result < 0 || search->result == DELETION_CERTAIN)
+		return false;
+	r = alias_read(search->ledger,
+		       alias_task_delete(search->task, search->of, part, text, &found));
+	if (r == 0 && found.op <= search->after)
+		return false;
+	search->was_repeated = found.previous > search->after;
+	if (r == 0)
+		r = ledger_read(search->ledger, found.op, &search->mem, &search->delete);
+	if (r == 0 && search->delete->state == STATE_FAILED)
+		r = ledger_read_answer(search->ledger, &search->mem, search->delete);
+	if (r < 0)
+		search->result = r;
+	return r == 0;
+}
+
+/* `if_done` applies if the DELETE that was found succeeded. Its retry then gets 404 or 410. */
+static void weigh(struct search *search, enum task_deletion if_done)
+{
+	const struct store_operation *delete = search->delete;
+	enum task_deletion limit = DELETION_POSSIBLE;
+	bool is_absent = delete->answer.status == 404 || delete->answer.status == 410;
+
+	if (delete->state == STATE_COMPLETED || (is_absent && search->was_repeated))
+		limit = DELETION_CERTAIN;
+	else if (task_memory_of(delete) == TASK_FAILURE && !is_absent && !search->was_repeated)
+		limit = DELETION_UNLIKELY;
+	search->result = MAX(search->result, (int)MIN(if_done, limit));
+}
+
+/* An item of /issues/7/comments may be deleted from /issues/comments, but not /issues/8/comments.
+ */
+static bool is_same_collection(struct search *search)
+{
+	struct str path = search->record->path, from = collection_of(search->delete->path);
+	struct str parent = str_cut(from, collection_of(from).len + 1);
+
+	return str_equal(creation_name(from, &search->mem), creation_name(path, &search->mem)) &&
+	       str_starts_with(path, parent);
+}
+
+/* Small numbers recur in other collections and fields, so they need both kinds of evidence. */
+static enum task_deletion deletion_by_name(struct search *search, const struct creation_name *name)
+{
+	bool is_there =
+		is_same_collection(search) || str_ends_with(name->url, search->delete->path);
+	uint64_t unused;
+
+	if (name->role == CREATION_OWN && is_there)
+		return DELETION_CERTAIN;
+	if (str_to_u64(name->text, UINT32_MAX, &unused))
+		return is_there && name->role == CREATION_NUMBER ? DELETION_POSSIBLE
+								 : DELETION_UNLIKELY;
+	return name->role == CREATION_OWN || is_there ? DELETION_POSSIBLE : DELETION_UNLIKELY;
+}
+
+/* The alias of a name has only its newest DELETE, so the usual path is looked up as well. */
+static void find_names(struct search *search)
+{
+	for (size_t i = 0; i < search->names.count; i++) {
+		const struct creation_name *name = &search->names.names[i];
+
+		if (!find(search, DELETED_NAME, name->text))
+			continue;
+		weigh(search, deletion_by_name(search, name));
+		if (find(search, DELETED_PATH,
+			 arena_printf(&search->mem, "%.*s/%.*s", STR_ARG(search->task->path),
+				      STR_ARG(name->text))))
+			weigh(search, deletion_by_name(search, name));
 	}
-	creation_add_names(out, response, mem);
-	return out->count > 0;
 }
 
-/* Was there such a DELETE after the operation `after`? 1, 0 or a failure. */
-static int is_deleted(struct ledger *ledger, const struct store_task *task, enum task_kind of,
-		      enum deleted_part part, struct str text, int64_t after)
+static void find_item(struct search *search)
 {
-	int64_t op;
-	int r = alias_read(ledger, alias_task_delete(task, of, part, text, &op));
+	struct str path = search->task->path;
+	struct buf decoded = {0};
 
-	return r < 0 ? r : op > after;
-}
-
-/* Deleting a repository or an index also deletes what was created below it. */
-static int find_path_or_parent(struct ledger *ledger, const struct store_task *task,
-			       enum task_kind of, int64_t after)
-{
-	struct str path = task->path;
-	int r = 0;
-
-	for (int i = 0; r == 0 && path.len && i <= PARENTS_MAX; i++, path = collection_of(path))
-		r = is_deleted(ledger, task, of, DELETED_PATH, path, after);
-	return r;
+	/* Deleting a repository or an index also deletes what was created below it. */
+	for (int i = 0; path.len && i <= PARENTS_MAX; i++, path = collection_of(path)) {
+		if (find(search, DELETED_PATH, path))
+			weigh(search, DELETION_CERTAIN);
+	}
+	if (!read_names(search, &decoded) && find(search, DELETED_COLLECTION, search->task->path)) {
+		weigh(search, DELETION_POSSIBLE);
+		add_json_names(search, search->task->body);
+	}
+	find_names(search);
+	buf_fini(&decoded);
 }
 
 static int find_in(struct ledger *ledger, const struct store_task *task, enum task_kind of,
 		   const struct store_operation *record, int64_t after)
 {
-	struct creation_names names = {0};
-	struct buf decoded = {0};
-	struct arena mem;
-	int r = is_deleted(ledger, task, of, DELETED_HOST, STR(""), after);
+	struct search search = {ledger, task, of, record, .after = after};
 
-	if (r <= 0)
-		return r;
-	r = find_path_or_parent(ledger, task, of, after);
-	arena_init(&mem, SCRATCH_MAX);
-	if (r == 0 && !read_names(record, &decoded, &mem, &names))
-		r = is_deleted(ledger, task, of, DELETED_COLLECTION, task->path, after);
-	for (size_t i = 0; r == 0 && i < names.count; i++)
-		r = is_deleted(ledger, task, of, DELETED_NAME, names.names[i], after);
-	arena_fini(&mem);
-	buf_fini(&decoded);
-	return r;
+	arena_init(&search.mem, SCRATCH_MAX);
+	if (find(&search, DELETED_HOST, STR("")))
+		find_item(&search);
+	arena_fini(&search.mem);
+	return search.result;
 }
 
-/* A DELETE that the call itself sent does not count, so the search starts after its last write. */
+/*
+ * A DELETE that the call itself sent does not count, so the search starts after its last write.
+ * Running the call again would repeat its other effects, so the result is never certain.
+ */
 static int find_in_call(struct ledger *ledger, const struct store_task *task,
 			const struct store_operation *call)
 {
 	struct store_task anywhere = {.runs[TASK_OF_RUN] = task->runs[TASK_OF_RUN]};
 	struct operation_id ids[CALL_WRITES_MAX];
 	size_t count = call_writes_read(call, ids);
-	int r = count ? is_deleted(ledger, &anywhere, TASK_OF_RUN, DELETED_HOST, STR(""),
-				   id_op(&call->id))
-		      : 0;
+	int result = DELETION_NONE;
 
-	if (r <= 0)
-		return r;
-	r = 0;
-	for (size_t i = 0; r == 0 && i < count; i++) {
+	for (size_t i = 0; result >= 0 && i < count; i++) {
 		struct store_operation *write;
 		struct arena mem;
+		int r;
 
 		arena_init(&mem, INT32_MAX);
 		r = ledger_read(ledger, id_op(&ids[i]), &mem, &write);
@@ -163,8 +264,9 @@ static int find_in_call(struct ledger *ledger, const struct store_task *task,
 			r = 0; /* purged */
 		}
 		arena_fini(&mem);
+		result = r < 0 ? r : MAX(result, r);
 	}
-	return r;
+	return MIN(result, DELETION_POSSIBLE);
 }
 
 int task_find_delete(struct ledger *ledger, const struct store_task *task,

@@ -4,15 +4,20 @@
 #include "store/call_writes.h"
 #include "store/logic/rules.h"
 
+#include <sys/param.h>
+
+/* As task_head.second: there are several such writes, so the list stays split if one fails. */
+enum { SECOND_CERTAIN = -1 };
+
 /* PostgreSQL takes a lock for each row that a transaction reads. */
 enum { CLAIM_STEPS_MAX = 32, RECEIPT_STEPS_MAX = 3 };
 
-int task_mark(struct ledger *ledger, int64_t run, int64_t op, int64_t at_ms)
+int task_mark(struct ledger *ledger, int64_t run, struct task_mark mark)
 {
-	return alias_write(ledger, alias_task_mark(run, op, &(struct task_mark){op, at_ms}));
+	return alias_write(ledger, alias_task_mark(run, mark.op, &mark));
 }
 
-static int task_is_marked(struct ledger *ledger, int64_t run, int64_t op)
+int task_is_marked(struct ledger *ledger, int64_t run, int64_t op)
 {
 	struct task_mark mark;
 	int r = alias_read(ledger, alias_task_mark(run, op, &mark));
@@ -45,7 +50,7 @@ size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_
 	size_t count = 0;
 
 	for (enum task_kind of = 0; of < TASK_KINDS; of++) {
-		for (enum task_list kind = 0; task_is_listed(task, of) && kind < LIST_KINDS;
+		for (enum task_list kind = 0; task_is_listed(task, of) && kind <= LIST_ROUTE;
 		     kind++) {
 			const struct hash list = alias_list_name(task, of, kind);
 
@@ -60,6 +65,23 @@ size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_
 
 /* Walking a list */
 
+/* Changes to the list under which release 0.4.0 stored the write, if that exists. */
+static int find_keyed_list(struct task_walk *walk, struct store_task task)
+{
+	struct hash list;
+	int r;
+
+	if (hash_equal(&task.keyed_content, &(struct hash){0}))
+		return 0;
+	task.content = task.keyed_content;
+	list = alias_list_name(&task, walk->of, LIST_CONTENT);
+	r = alias_read(walk->ledger, alias_task_head(&list, &walk->head));
+	walk->has_key = walk->head.op != 0;
+	if (walk->has_key)
+		walk->list = list;
+	return r;
+}
+
 static int walk_begin(struct task_walk *walk, struct ledger *ledger, const struct store_task *task,
 		      enum task_kind of, enum task_list kind)
 {
@@ -71,8 +93,11 @@ static int walk_begin(struct task_walk *walk, struct ledger *ledger, const struc
 				   .kind = kind,
 				   .list = alias_list_name(task, of, kind),
 				   .run = task->runs[of].run,
+				   .is_exact = task->runs[of].is_exact,
 				   .steps = RECEIPT_STEPS_MAX};
 	r = alias_read(ledger, alias_task_head(&walk->list, &walk->head));
+	if (r == 0 && !walk->head.op && kind == LIST_CONTENT)
+		r = find_keyed_list(walk, *task);
 	if (r == 0 && walk->head.op)
 		r = alias_read(ledger, alias_task_cursor(&walk->list, walk->run, &cursor));
 	walk->cursor = walk->position = cursor.position;
@@ -91,10 +116,24 @@ int task_walk_save(struct task_walk *walk)
 
 bool task_may_resume(const struct store_command *claim, const struct store_operation *record)
 {
-	return !claim->claim.repeat.matches_new_key &&
+	return (!claim->claim.repeat.matches_new_key ||
+		str_equal(record->token, claim->operation.token)) &&
 	       str_equal(record->action, claim->operation.action) &&
 	       str_equal(upstream_plain_name(record->upstream),
 			 upstream_plain_name(claim->operation.upstream));
+}
+
+/* No run can get past a write that an operator completed without a response by replaying it. */
+static int holds_route(struct ledger *ledger, struct store_operation *record, struct arena *mem)
+{
+	int r;
+
+	if (task_memory_of(record) != TASK_CREATION)
+		return 0;
+	if (record->state != STATE_COMPLETED || !record->decided_by.len)
+		return 1;
+	r = ledger_read_answer(ledger, mem, record);
+	return r < 0 ? r : record->answer.is_kept;
 }
 
 /* An unsent write is listed again when it is sent. Without a key, a later entry replaces it. */
@@ -109,13 +148,13 @@ int task_walk_counts(const struct task_walk *walk, int64_t op)
 	if (r != 0)
 		r = r < 0 ? r : 0;
 	else if (record_awaits_retry(record))
-		r = task_is_creation(record) && walk->kind == LIST_CONTENT &&
+		r = task_remembers(walk->of, record) && walk->kind != LIST_ROUTE &&
 		    (walk->entry.key || walk->position + 1 >= walk->head.length) &&
 		    task_may_resume(walk->claim, record);
-	else
-		r = task_is_creation(record) &&
-		    (operation_is_open(record->state) ||
-		     record->expires_ms > lapse_now(&walk->ledger->lapse, walk->ledger->env));
+	else if (operation_is_open(record->state) ||
+		 record->expires_ms > lapse_now(&walk->ledger->lapse, walk->ledger->env))
+		r = walk->kind == LIST_ROUTE ? holds_route(walk->ledger, record, &mem)
+					     : task_remembers(walk->of, record);
 	arena_fini(&mem);
 	return r;
 }
@@ -132,7 +171,8 @@ int task_walk_on(struct task_walk *walk)
 			       alias_task_entry(&walk->list, walk->position, &walk->entry));
 		if (r < 0)
 			return r;
-		if (!walk->entry.op || (walk->kind == LIST_ROUTE && walk->entry.run == walk->run))
+		if (!walk->entry.op || (walk->kind == LIST_ROUTE && walk->entry.run == walk->run) ||
+		    (walk->credential && walk->entry.credential != walk->credential))
 			continue;
 		r = task_is_marked(walk->ledger, walk->run, walk->entry.op);
 		if (r == 0)
@@ -165,6 +205,72 @@ int task_walk_begin(struct task_walk *walk, struct ledger *ledger,
 	return r;
 }
 
+/* Credentials */
+
+static bool is_other_credential(const struct store_task *task, int64_t credential)
+{
+	return MIN(credential, task->credential) > TASK_NO_CREDENTIAL &&
+	       credential != task->credential;
+}
+
+/* Does the write also belong in a LIST_CREDENTIAL? */
+static bool has_own_list(const struct task_walk *content, const struct store_task *task)
+{
+	return content->head.op && task->credential > TASK_NO_CREDENTIAL &&
+	       task->credential != content->head.credential;
+}
+
+static int has_several_credentials(const struct task_walk *content)
+{
+	int64_t second = content->head.second;
+
+	return second > 0 ? task_walk_counts(content, second) : second == SECOND_CERTAIN;
+}
+
+int task_walk_narrow(struct task_walk *content)
+{
+	const struct store_task *task = content->claim->claim.repeat.task;
+	int r = has_several_credentials(content);
+
+	if (r <= 0)
+		return r;
+	r = has_own_list(content, task) ? task_walk_begin(content, content->ledger, content->claim,
+							  content->of, LIST_CREDENTIAL)
+					: 0;
+	content->credential = task->credential;
+	return r;
+}
+
+/* 1: the run has got this write's result under another credential, or still waits for it. */
+static int has_used_other_credential(struct task_walk content, const struct store_task *task)
+{
+	struct task_mark mark;
+	int r = alias_read(content.ledger, alias_task_mark(content.run, content.head.op, &mark));
+
+	if (r == 0 && mark.at_ms && is_other_credential(task, mark.credential))
+		r = task_walk_counts(&content, mark.op);
+	if (r != 0)
+		return r;
+	r = task_walk_on(&content);
+	if (r < 0)
+		return r;
+	return content.entry.op && content.entry.run == content.run &&
+	       is_other_credential(task, content.entry.credential);
+}
+
+/* Before `op` is appended to a content list that has entries. */
+static int note_credential(struct task_walk *content, const struct store_task *task, int64_t op)
+{
+	int r = content->head.second == SECOND_CERTAIN ? 0
+						       : has_used_other_credential(*content, task);
+
+	if (r <= 0 || content->head.second == op)
+		return r < 0 ? r : 0;
+	r = has_several_credentials(content);
+	content->head.second = r > 0 ? SECOND_CERTAIN : op;
+	return r < 0 ? r : 0;
+}
+
 /* Reserving a result */
 
 int task_walk_reserve(const struct task_walk *content)
@@ -183,9 +289,10 @@ int task_walk_reserve(const struct task_walk *content)
 	return alias_write(content->ledger, alias);
 }
 
-static int release(struct ledger *ledger, const struct store_receipt *receipt, enum task_kind of)
+static int release(struct ledger *ledger, const struct store_receipt *receipt, enum task_kind of,
+		   enum task_list kind)
 {
-	const struct hash list = alias_list_name(receipt->task, of, LIST_CONTENT);
+	const struct hash list = alias_list_name(receipt->task, of, kind);
 	struct task_reader reader;
 	const struct alias alias = alias_task_reader(&list, receipt->task->runs[of].run, &reader);
 	int r = alias_read(ledger, alias);
@@ -200,27 +307,49 @@ static int release(struct ledger *ledger, const struct store_receipt *receipt, e
 
 static int append(struct task_walk *walk, const struct store_command *claim)
 {
-	struct task_entry entry = {.op = id_op(&claim->record->id),
-				   .run = walk->run,
-				   .key = claim->claim.repeat.task->key};
+	const struct store_task *task = claim->claim.repeat.task;
+	struct task_entry entry = {id_op(&claim->record->id), walk->run, task->key,
+				   MAX(task->credential, TASK_NO_CREDENTIAL)};
 	struct task_head *head = &walk->head;
-	int r = head->op ? task_walk_counts(walk, head->op) : 0;
+	int r = 0;
 
+	if (!head->op)
+		head->credential = entry.credential;
+	else if (walk->kind == LIST_CONTENT)
+		r = note_credential(walk, task, entry.op);
+	if (r == 0 && head->op)
+		r = task_walk_counts(walk, head->op);
 	if (r == 0)
 		head->op = entry.op;
 	if (r >= 0)
 		r = alias_write(walk->ledger,
 				alias_task_entry(&walk->list, head->length++, &entry));
-	if (r == 0 && entry.key && walk->kind == LIST_CONTENT)
+	if (r == 0 && entry.key && walk->kind != LIST_ROUTE)
 		r = alias_write(walk->ledger, alias_task_key(&walk->list, entry.key, &entry));
 	return r == 0 ? alias_write(walk->ledger, alias_task_head(&walk->list, head)) : r;
+}
+
+static int append_to_lists(struct ledger *ledger, const struct store_command *claim,
+			   enum task_kind of)
+{
+	struct task_walk walks[LIST_KINDS];
+	int r = 0;
+
+	for (enum task_list kind = 0; r == 0 && kind < LIST_KINDS; kind++) {
+		if (kind == LIST_CREDENTIAL &&
+		    !has_own_list(&walks[LIST_CONTENT], claim->claim.repeat.task))
+			break;
+		r = task_walk_begin(&walks[kind], ledger, claim, of, kind);
+		if (r == 0)
+			r = append(&walks[kind], claim);
+	}
+	return r;
 }
 
 int task_add(struct ledger *ledger, const struct store_command *command)
 {
 	const struct store_task *task = command->claim.repeat.task;
 	struct store_operation *record = command->record;
-	struct task_walk walk;
 	int r = 0;
 
 	if (command->claim.did_pick_up) {
@@ -230,18 +359,12 @@ int task_add(struct ledger *ledger, const struct store_command *command)
 	}
 	if (r == 0 && task->is_delete)
 		r = task_add_delete(ledger, task, id_op(&record->id));
-	for (enum task_kind of = 0; of < TASK_KINDS; of++) {
-		for (enum task_list kind = 0;
-		     r == 0 && task_is_listed(task, of) && kind < LIST_KINDS; kind++) {
-			r = task_walk_begin(&walk, ledger, command, of, kind);
-			if (r == 0)
-				r = append(&walk, command);
-		}
-	}
+	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++)
+		r = task_is_listed(task, of) ? append_to_lists(ledger, command, of) : 0;
 	return r;
 }
 
-/* The list must last as long as its newest creation. */
+/* The list must last as long as its newest success. */
 static int extend(struct task_walk *walk, int64_t op)
 {
 	if (!walk->head.op || walk->head.op >= op)
@@ -256,9 +379,9 @@ static int follow_receipt(struct task_walk *walk, const struct store_operation *
 {
 	int r = 0;
 
-	if (record->state == STATE_COMPLETED && task_is_creation(record))
+	if (record->state == STATE_COMPLETED && task_remembers(walk->of, record))
 		r = extend(walk, id_op(&record->id));
-	if (r == 0 && is_read && walk->kind == LIST_ROUTE)
+	if (r == 0 && is_read && walk->kind == LIST_ROUTE && !walk->is_exact)
 		r = task_walk_on(walk);
 	if (!is_read && walk->position != INT64_MAX)
 		walk->position = 0;
@@ -271,16 +394,20 @@ static int store_receipt(struct ledger *ledger, const struct store_receipt *rece
 	int64_t run = receipt->task->runs[of].run, op = id_op(&record->id);
 	bool is_read = receipt->kind == STORE_RECEIPT_READ;
 	int was_read = task_is_marked(ledger, run, op), r;
-	struct task_walk walk;
+	struct task_walk walks[LIST_KINDS];
+	struct task_mark mark = {op, .credential = receipt->task->credential};
 
 	if (was_read < 0)
 		return was_read;
 	is_read |= was_read && !receipt->is_correction; /* another request of the run got it */
-	r = was_read != is_read ? task_mark(ledger, run, op, is_read ? receipt->at_ms : 0) : 0;
+	mark.at_ms = is_read ? receipt->at_ms : 0;
+	r = was_read != is_read ? task_mark(ledger, run, mark) : 0;
 	for (enum task_list kind = 0; r == 0 && kind < LIST_KINDS; kind++) {
-		r = walk_begin(&walk, ledger, receipt->task, of, kind);
+		if (kind == LIST_CREDENTIAL && !walks[LIST_CONTENT].head.second)
+			break;
+		r = walk_begin(&walks[kind], ledger, receipt->task, of, kind);
 		if (r == 0)
-			r = follow_receipt(&walk, record, is_read || !was_read);
+			r = follow_receipt(&walks[kind], record, is_read || !was_read);
 	}
 	return r;
 }
@@ -295,7 +422,8 @@ static int mark_call_writes(struct ledger *ledger, int64_t run, const struct sto
 	for (size_t i = 0; r >= 0 && i < count; i++) {
 		r = ledger_id_of(ledger, id_op(&ids[i]), STR(""), &ids[i]);
 		if (r == 0)
-			r = task_mark(ledger, run, id_op(&ids[i]), ledger->now_ms);
+			r = task_mark(ledger, run,
+				      (struct task_mark){id_op(&ids[i]), .at_ms = ledger->now_ms});
 	}
 	return r < 0 ? r : 0;
 }
@@ -315,8 +443,11 @@ int task_receipt(struct ledger *ledger, const struct store_command *command)
 	}
 	/* A result that was read has its mark, so the run's other requests pass it. */
 	for (enum task_kind of = 0; r >= 0 && of < TASK_KINDS; of++) {
-		if (task_is_listed(receipt->task, of) && receipt->kind != STORE_RECEIPT_READ)
-			r = release(ledger, receipt, of);
+		if (!task_is_listed(receipt->task, of) || receipt->kind == STORE_RECEIPT_READ)
+			continue;
+		r = release(ledger, receipt, of, LIST_CONTENT);
+		if (r == 0)
+			r = release(ledger, receipt, of, LIST_CREDENTIAL);
 	}
 	return r < 0 ? r : 0;
 }

@@ -16,7 +16,7 @@ enum {
 };
 
 #define UNKNOWN	  .is_open = true, .is_unknown = true
-#define CREATION  .task.matches = true, .task.is_creation = true
+#define CREATION  .task.matches = true, .task.is_remembered = true
 #define SAME_USER .key.matches = true, .key.is_same_user = true
 #define TOOL	  .request.is_tool_call = true
 #define DELIVERED .is_delivered = true
@@ -31,6 +31,7 @@ static const struct {
 	{REASON_WINDOW_PASSED, RUN, RUN, RUN, {DELIVERED, .is_past_window = true}},
 	{REASON_BUSINESS_KEY, RUN, RUN, RUN, {.has_business_key = true}},
 	{REASON_PERMITTED, RUN, RUN, RUN, {UNKNOWN, .is_permitted = true}},
+	{REASON_TASK_DISMISSED, RUN, RUN, RUN, {.task.is_dismissed = true}},
 	{REASON_SHARED_KEY, RUN, RUN, RUN, {SAME_USER, .key.is_lost = true, .key.is_shared = true}},
 	{REASON_SAME_CALLER, CONFLICT, CONFLICT, CONFLICT, {SAME_USER, .key.is_same_caller = true}},
 	{REASON_SAME_USER, CONFLICT, CONFLICT, CONFLICT, {SAME_USER, .key.is_lost = true}},
@@ -292,7 +293,7 @@ static void another_caller_never_gets_the_result(void **state)
 
 static void check_task(struct repeat_facts it)
 {
-	it.task.matches = it.task.is_creation = true;
+	it.task.matches = it.task.is_remembered = true;
 	assert_true(!repeat_runs(&it) || it.is_unsent);
 	it.task.obstacle = TASK_DELETED;
 	assert_true(repeat_decide(&it).verdict == REPEAT_HOLD || it.is_unsent);

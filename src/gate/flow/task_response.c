@@ -1,0 +1,100 @@
+/* Decides from its response how a task remembers an HTTP write. */
+#include "gate/flow/task.h"
+
+#include "core/creation.h"
+#include "core/fingerprint/coding.h"
+#include "core/name.h"
+#include "gate/caller/header_roles.h"
+
+struct body_facts {
+	bool has_credential, reports_failure;
+};
+
+/* A cookie that is not known to be harmless may be a session. */
+static bool lines_have_credential(const struct settings *settings, struct str lines)
+{
+	struct str line;
+
+	while (str_split(&lines, '\n', &line)) {
+		struct str name = str_cut(line, str_find(line, ':'));
+		struct str value = str_trim(str_from_index(line, name.len + 1));
+		const struct header_name cookie = {HEADER_COOKIE,
+						   str_cut(value, str_find(value, '='))};
+
+		if (str_equal_nocase(name, STR("Set-Cookie"))
+			    ? header_role_of(settings, cookie) != HEADER_IGNORED
+			    : name_is_account_secret(name) ||
+				      str_equal_nocase(name, STR("Authorization")))
+			return true;
+	}
+	return false;
+}
+
+static bool is_false(const struct json_value *response, struct str name)
+{
+	const struct json_value *value =
+		response->type == JSON_OBJECT ? json_member(response, name) : NULL;
+
+	return value && value->type == JSON_FALSE;
+}
+
+static struct body_facts read_body(const struct request *request, const struct store_answer *answer)
+{
+	struct body_facts facts = {0};
+	struct fingerprint_error unused;
+	struct json_value *response;
+	struct json_error error;
+	struct buf decoded = {0};
+	struct arena mem;
+	struct str body;
+
+	arena_init(&mem, request->policy.settings->limits.request_memory);
+	if (coding_decode(http_line_value(answer->headers, STR("Content-Encoding")), answer->body,
+			  request->policy.max_response, &decoded, &body, &unused) != 0)
+		body = STR("");
+	if (json_read(body, &json_limits_lenient, &mem, &response, &error) == 0) {
+		/* A mutation's result lies one level deeper. */
+		const struct json_value *data = json_at(response, STR("/data"));
+
+		facts.has_credential = creation_has_credential(response, request->input.body) ||
+				       (data && answer->status == 200 &&
+					creation_has_credential(data, request->input.body));
+		facts.reports_failure =
+			is_false(response, STR("ok")) || is_false(response, STR("success"));
+	} else {
+		facts.has_credential = creation_text_has_credential(body, request->input.body);
+	}
+	arena_fini(&mem);
+	buf_fini(&decoded);
+	return facts;
+}
+
+enum task_memory request_task_memory(const struct request *request,
+				     const struct store_answer *answer)
+{
+	const struct store_task *task = request->input.repeat.task;
+	const struct settings *settings = request->policy.settings;
+	struct body_facts body;
+	bool has_credential;
+
+	if (!task || !task->may_create)
+		return TASK_UNCLEAR;
+	if (request->input.is_tool_call)
+		return TASK_CREATION;
+	body = read_body(request, answer);
+	if (body.reports_failure)
+		return TASK_FAILURE;
+	if (task->is_declared)
+		return TASK_CREATION;
+	has_credential = body.has_credential || lines_have_credential(settings, answer->headers) ||
+			 lines_have_credential(settings, buf_str(&request->forward.first_headers));
+	if (has_credential && task->may_sign_in)
+		return TASK_SIGN_IN;
+	if (!has_credential && answer->status == 201 &&
+	    str_equal(request->input.method, STR("POST")))
+		return TASK_CREATION;
+	if (answer->status / 100 == 2 || request->forward.shows_result ||
+	    status_class_has(request->policy.statuses->completed, answer->status))
+		return TASK_SUCCESS;
+	return TASK_UNCLEAR;
+}

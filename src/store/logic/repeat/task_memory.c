@@ -1,0 +1,73 @@
+/* Records with an operation whether its task remembers it (see enum task_memory). */
+#include "store/logic/repeat/task.h"
+
+#include "store/logic/rules.h"
+
+#include <sys/param.h>
+
+enum task_memory task_memory_of(const struct store_operation *record)
+{
+	unsigned stored = blocking_of(record).kind;
+
+	if (record->state != STATE_COMPLETED)
+		return operation_is_open(record->state) && !record_is_dormant(record) &&
+				       stored != BLOCKING_REPEATED
+			       ? TASK_CREATION
+			       : TASK_FAILURE;
+	if (record->origin.flags & ORIGIN_TASK_KEPT)
+		return TASK_CREATION;
+	return stored > BLOCKING_REPEATED ? (enum task_memory)stored : TASK_UNCLEAR;
+}
+
+bool task_remembers(enum task_kind of, const struct store_operation *record)
+{
+	enum task_memory memory = task_memory_of(record);
+
+	return memory == TASK_CREATION || (memory == TASK_SUCCESS && of == TASK_OF_RUN);
+}
+
+uint64_t task_flags(const struct store_claim *claim)
+{
+	const struct store_task *task = claim->repeat.task;
+
+	if (!task)
+		return 0;
+	return ORIGIN_TASK | (task->is_declared || task->is_delete ? ORIGIN_TASK_KEPT : 0u);
+}
+
+/* A write that was once unknown has no response of its own to show that it created nothing. */
+static enum task_memory memory_at_end(const struct store_command *command,
+				      const struct store_operation *record)
+{
+	if (command->kind == STORE_MOVE || record->was_uncertain)
+		return TASK_CREATION;
+	if (command->move.task_memory)
+		return command->move.task_memory;
+	if (record->origin.flags & ORIGIN_TASK_KEPT)
+		return TASK_CREATION;
+	return command->move.answer.status / 100 == 2 ? TASK_SUCCESS : TASK_UNCLEAR;
+}
+
+static void set_memory(uint64_t *flags, enum task_memory memory)
+{
+	if (memory == TASK_CREATION)
+		*flags |= ORIGIN_TASK_KEPT;
+	else if (memory != TASK_UNCLEAR)
+		*flags = ((uint32_t)*flags & ~(uint32_t)ORIGIN_TASK_KEPT) |
+			 (uint64_t)memory << BLOCKING_KIND_SHIFT;
+}
+
+int task_end(struct ledger *ledger, const struct store_command *command,
+	     struct store_operation *record, int64_t claimed_ms)
+{
+	bool is_delete = str_equal(record->method, STR("DELETE"));
+
+	if (!(record->origin.flags & ORIGIN_TASK) || !operation_is_terminal(record->state))
+		return 0;
+	if (record->state == STATE_COMPLETED)
+		set_memory(&record->origin.flags, memory_at_end(command, record));
+	if (is_delete || task_remembers(TASK_OF_RUN, record))
+		record->expires_ms =
+			MAX(record->expires_ms, time_add(record->updated_ms, claimed_ms));
+	return ledger->rows->origin_flags_put(ledger, id_op(&record->id), record->origin.flags);
+}

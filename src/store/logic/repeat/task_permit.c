@@ -1,0 +1,86 @@
+/*
+ * Decides what `op repeat` allows for an operation that a task would replay.
+ *
+ * The error of a held write advises that same command, and following the advice must not repeat
+ * the operation itself. So an operation counts the writes that it has held, and each permit
+ * answers one of them. Only a permit beyond those takes the place of a replay.
+ */
+#include "store/logic/repeat/task_list.h"
+
+#include "store/logic/repeat/evidence.h"
+
+int task_count_hold(struct ledger *ledger, const struct store_task *task, int64_t op,
+		    enum permit_use use)
+{
+	int64_t write = hash_to_int(str_of((const char *)task->content.bytes, HASH_SIZE));
+	struct task_holds holds;
+	const struct alias alias = alias_task_holds(op, use, &holds);
+	int r = alias_read(ledger, alias);
+
+	if (r < 0 || (holds.count && holds.last == (write ^ task->key)))
+		return r;
+	holds = (struct task_holds){op, holds.count + 1, write ^ task->key};
+	return alias_write(ledger, alias);
+}
+
+/* Takes up to `count` of them away. 1: it had any. */
+static int answer_holds(struct ledger *ledger, int64_t op, enum permit_use use, int64_t count)
+{
+	struct task_holds holds;
+	const struct alias alias = alias_task_holds(op, use, &holds);
+	int r = alias_read(ledger, alias);
+
+	if (r < 0 || !holds.count)
+		return r;
+	holds.count = holds.count > count ? holds.count - count : 0;
+	r = alias_write(ledger, alias);
+	return r < 0 ? r : 1;
+}
+
+int task_choose_permit(struct ledger *ledger, const struct store_operation *record)
+{
+	struct repeat_permit old;
+	int r;
+
+	if (record->state != STATE_COMPLETED || !task_remembers(TASK_OF_RUN, record))
+		return PERMIT_ORDINARY;
+	r = alias_read(ledger, alias_permit(&record->id, &old));
+	for (enum permit_use use = PERMIT_DIFFERENT; r == 0 && use < PERMIT_REPLACEMENT; use++) {
+		r = answer_holds(ledger, id_op(&record->id), use, 1);
+		if (r > 0 || (r == 0 && old.use == use && !old.taken_by))
+			return (int)use;
+	}
+	return r < 0 ? r : PERMIT_REPLACEMENT;
+}
+
+/* Once it is replayed, it holds no write of that run, so a later permit is for itself. */
+static int forget_holds(struct ledger *ledger, const struct operation_id *id,
+			struct repeat_permit *permit)
+{
+	int r = answer_holds(ledger, id_op(id), PERMIT_DIFFERENT, INT64_MAX);
+
+	if (r < 0 || permit->use != PERMIT_DIFFERENT)
+		return r < 0 ? r : 0;
+	permit->use = PERMIT_ORDINARY;
+	return alias_write(ledger, alias_permit(id, permit));
+}
+
+int task_take_replay_permit(const struct task_walk *content, struct store_command *command,
+			    const struct store_operation *record)
+{
+	struct ledger *ledger = content->ledger;
+	struct repeat_permit permit;
+	int r = alias_read(ledger, alias_permit(&record->id, &permit));
+	bool is_free = !permit.taken_by || permit.taken_by == content->run;
+
+	if (r < 0 || (command->claim.rules.has_unique && record->action.len))
+		return r;
+	if (!is_free || permit.use < PERMIT_SECOND)
+		return permit.op || content->is_exact ? forget_holds(ledger, &record->id, &permit)
+						      : 0;
+	command->claim.permitted = permit.op;
+	r = receipts_take_permit(ledger, permit.op, content->run);
+	if (r >= 0 && permit.use == PERMIT_REPLACEMENT)
+		r = task_mark(ledger, TASK_EVERY_RUN, (struct task_mark){permit.op, .at_ms = 1});
+	return r < 0 ? r : 1;
+}

@@ -1,0 +1,264 @@
+"""What lets a restarted job finish: remembered successes, --exact, credentials, deletions and permits."""
+import json
+import re
+import uuid
+
+import pytest
+
+from harness.mcp import outcome, text
+from harness.upstream import Hold, answer, drop, held
+
+from . import test_task
+from .test_task import Attempt, json_answer, permit, without_key, wrapper
+
+shared, start = test_task.shared, test_task.start
+GUARD = ('--guard', 'POST /*')
+MODES = pytest.mark.parametrize('mode', [(), ('--exact',)], ids=['default', 'exact'])
+
+
+def posts(server):
+    return sum(each.method == 'POST' for each in server.seen())
+
+
+def report(attempt):
+    attempt.run.end()
+    return '\n'.join(attempt.run.report)
+
+
+def send_as(attempt, user):
+    attempt.token = f'Bearer {user}'
+    return attempt.send('/me/events')
+
+
+def operation_of(attempt, path, body=None):
+    return attempt.begin(path, body).getresponse().getheader('Operation-Id')
+
+
+def operate(shell, *arguments):
+    ran = shell.run('op', *arguments, '--data', shell.data)
+    assert ran.returncode == 0, ran.stderr
+    return ran.stdout
+
+
+def test_every_success_is_replayed_and_holds_no_other_write(start, plain):
+    cases = {
+        '/200': answer(200), '/202': answer(202), '/204': answer(204, body=b''),
+        '/forms': answer(303, [('Location', '/forms/71')]),
+        '/orders': json_answer(201, {'id': 1, 'token': 's3cret'}),
+        '/cookie': json_answer(201, {'id': 1}, ('Set-Cookie', 'locale=en')),
+        '/nested': json_answer(200, {'result': {'ok': False}}),
+        '/checkout/sessions': json_answer(200, {'id': 1}),
+        **dict.fromkeys(('/token-transfers', '/authors', '/authorizations', '/pre-auth'),
+                        json_answer(200, {'token': 's3cret'}))}
+    first, second = start(), start()
+    for path, response in cases.items():
+        plain.always(path, response)
+        result = first.send(path)
+        assert second.send(path, {'other': 1})[0] == result[0] and second.send(path) == result, path
+        assert plain.effects(path) == 2, path
+    assert first.send('/x', method='PATCH') == second.send('/x', method='PATCH')
+
+
+def test_sign_ins_run_again_and_are_reported(start, plain):
+    first, second = start(), start()
+    cases = [(path, {}, {}) for path in (
+        '/sessions', '/access_tokens', '/token.json', '/users/sign_in', '/auth', '/authenticate', '/auth/refresh',
+        '/accounts:signInWithPassword', '/server.createSession', '/oauth.v2.access')]
+    cases += [('/graphql', {'query': 'mutation { customerAccessTokenCreate(a: 1) { token } }'}, {}),
+              ('/aws', {}, {'X_Amz_Target': 'IdentityProvider.InitiateAuth'})]
+    for path, body, headers in cases:
+        plain.always(path, json_answer(200, {'data': {'token': 's3cret'}}))
+        assert [each.send(path, body, **headers)[0] for each in (first, second)] == [200, 200], path
+        assert plain.effects(path) == 2, path
+    assert '/sessions: sent again, because it is a sign-in' in report(second)
+
+
+def test_sign_in_whose_client_was_killed_runs_again(start, plain):
+    first, second, hold = start(), start(), Hold()
+    first.token = second.token = None
+    session = json_answer(200, {}, ('Set-Cookie', 'sid=1'))
+    plain.plan('/session', held(hold, session), session)
+    connection = first.begin('/session')
+    hold.wait_entered()
+    connection.close()
+    hold.release()
+    assert second.begin('/session').getresponse().getheader('Set-Cookie') == 'sid=1'
+
+
+@pytest.mark.parametrize('field', ['ok', 'success'])
+def test_response_that_reports_a_failure_runs_again_even_if_guarded(start, plain, field):
+    plain.plan('/x', json_answer(200, {field: False}))
+    first, second = start(*GUARD), start(*GUARD)
+    second.token = first.token
+    first.send('/x'), first.send('/x', {'later': 1})
+    assert second.send('/x')[0] == 201 and 'reported a failure' in report(second)
+
+
+@MODES
+def test_writes_that_did_not_execute_are_sent_between_the_replays(start, plain, mode):
+    plain.plan('/x', answer(201), answer(429), answer(201), answer(402), answer(201), answer(429))
+    first, second = start(*mode), start(*mode)
+    assert [first.send('/x', {'n': n})[0] for n in range(5)] == [201, 429, 201, 402, 201]
+    assert [second.send('/x', {'n': n})[0] for n in (0, 1, 1, 2, 3, 4)] == [201, 429, 201, 201, 201, 201]
+    assert posts(plain) == 8
+
+
+def test_exact_sends_what_is_missing_and_a_hold_names_it(start, plain):
+    result = start().send('/x', {'n': 0})
+    second, third = start(), start('--exact')
+    assert '--exact' in second.held('/x', {'n': 1}) and '--exact' in report(second)
+    assert third.send('/x', {'n': 1})[0] == 201 and third.send('/x', {'n': 0}) == result and posts(plain) == 2
+
+
+def test_unknown_write_blocks_only_itself(start, plain, shared):
+    plain.plan('/x', drop())
+    lost = operation_of(start(), '/x')
+    second = start('--exact')
+    assert [second.send('/x', body)[0] for body in ({}, {'n': 1})] == [409, 201]
+    operate(shared, 'resolve', lost, '--happened', '--reference', 'row-7', '--why', 'seen')
+    third = start()
+    assert third.held('/x') and [third.send('/x', {'n': n})[0] for n in (1, 2)] == [201, 201] and posts(plain) == 3
+
+
+def test_ordinary_hold_in_a_task_is_reported(start):
+    attempt = start(*GUARD)
+    attempt.send('/x')
+    assert attempt.held('/x') and re.search('/x: held.*op repeat', report(attempt))
+
+
+@pytest.mark.parametrize('is_in_body', [False, True])
+def test_random_keys_may_change_under_exact(start, plain, is_in_body):
+    def send(attempt, key):
+        return attempt.send('/x', {'idempotency_key': key}) if is_in_body else attempt.send('/x', Idempotency_Key=key)
+    a, b, c, d, e = (str(uuid.uuid4()) for _ in range(5))
+    plain.always('/x', answer(200))
+    first, second = start(), start('--exact')
+    results = [send(first, a), send(first, b)]
+    assert '--exact' in send(start(), c)[1]['detail']
+    assert [send(second, key) for key in (c, c, d, c)] == [results[n] for n in (0, 0, 1, 0)]
+    assert posts(plain) == 2 and send(second, e) not in results
+
+
+def test_parallel_writes_with_random_keys_get_a_result_each(start, plain):
+    def batch(attempt):
+        connections = [attempt.begin('/x', Idempotency_Key=str(uuid.uuid4())) for _ in range(4)]
+        return {json.load(each.getresponse())['id'] for each in connections}
+    assert batch(start('--exact')) == batch(start('--exact')) and posts(plain) == 4
+
+
+def test_stored_random_key_of_a_refused_write_does_not_get_another_result(start, plain):
+    keys = [str(uuid.uuid4()) for _ in range(2)]
+    plain.plan('/x', answer(429))
+    first, second = ([attempt.send('/x', Idempotency_Key=key) for key in keys]
+                     for attempt in (start('--exact'), start('--exact')))
+    assert second[0][0] == 201 and second[0] != second[1] == first[1] and posts(plain) == 3
+
+
+@pytest.mark.parametrize('mode, status', [((), 200), (('--exact',), 201)])
+def test_another_chosen_key_is_sent_and_reported(start, plain, mode, status):
+    plain.always('/x', answer(status))
+    start().send('/x', Idempotency_Key=f'a-{plain.port}')
+    second = start(*mode)
+    assert second.send('/x', Idempotency_Key=f'b-{plain.port}')[0] == status and posts(plain) == 2
+    assert 'new idempotency key' in report(second)
+
+
+@MODES
+def test_users_get_their_own_results(start, plain, mode):
+    plain.plan('/me/events', answer(201), answer(401))
+    first, second = start(*mode), start(*mode)
+    results = {user: send_as(first, user) for user in ('alice', 'expired', 'carol', 'dan')}
+    bob = send_as(second, 'bob')
+    assert bob[0] == 201 and bob not in results.values()
+    assert all(send_as(second, user) == results[user] for user in ('dan', 'alice', 'carol'))
+    assert 'several credentials' in report(second)
+    assert send_as(start(*mode), 'bob') == bob and posts(plain) == 5
+
+
+@without_key
+def test_second_user_after_a_replay_is_neither_held_nor_mixed_up(start, plain):
+    alice, second = send_as(start(*GUARD), 'alice'), start(*GUARD)
+    assert send_as(second, 'alice') == alice
+    bob, third = send_as(second, 'bob'), start(*GUARD)
+    assert bob[0] == 201 and [send_as(third, user) for user in ('bob', 'alice')] == [bob, alice]
+
+
+@pytest.mark.parametrize('statuses', [(401, 201), (201, 401)])
+def test_credential_that_failed_does_not_count(start, plain, statuses):
+    plain.plan('/me/events', *map(answer, statuses))
+    first = start()
+    results = [send_as(first, token) for token in 'ab']
+    assert send_as(start(), 'c') == results[statuses.index(201)] and posts(plain) == 2
+
+
+@pytest.mark.parametrize('created, deleted, statuses, expected', [
+    ({'id': 5}, '/p/1/orders/5', [204], 'sent'), ({'id': 5}, '/p/orders/5.json', [204], 'sent'),
+    ({'id': 5}, '/p/1', [204], 'sent'), ({'id': 5}, '/p/1/orders/5', [204, 404], 'sent'),
+    ({'id': 5, 'url': 'https://a.test/all/x'}, '/all/x', [204], 'sent'), ({}, '/p/1/orders/mine', [204], 'sent'),
+    ({'id': 5}, '/carts/5', [204], 'replayed'), ({'id': 5}, '/p/2/orders/5', [204], 'replayed'),
+    ({'id': 5, 'user_id': 6}, '/p/1/orders/6', [204], 'replayed'), ({'id': 5}, '/p/1/orders/5', [403], 'replayed'),
+    ({'id': 5, 'cart_id': 'c_1'}, '/carts/c_1', [204], 'replayed'),
+    ({'id': 5}, '/p/1/orders/5', [500], 'held'), ({'id': 5}, '/p/1/orders/5', [404], 'held'),
+    ({'id': 'job-5'}, '/queue/job-5', [204], 'held'), ({}, '/p/1/orders/5', [204], 'held')])
+def test_only_a_certain_deletion_lets_a_write_run_again(start, plain, created, deleted, statuses, expected):
+    plain.always('/p/1/orders', json_answer(201, created))
+    plain.plan(deleted, *(answer(status, body=b'') for status in statuses))
+    first, second = start('--exact'), start('--exact')
+    first.send('/p/1/orders', {'name': 'mine'})
+    for _ in statuses:
+        first.send(deleted, method='DELETE')
+    result = second.send('/p/1/orders', {'name': 'mine'})[0], posts(plain)
+    assert result == {'sent': (201, 2), 'replayed': (201, 1), 'held': (409, 1)}[expected]
+    assert ('deleted its item' in report(second)) == (expected == 'sent')
+
+
+@pytest.mark.parametrize('mode, status', [((), 200), (('--exact', *GUARD), 201)])
+def test_job_that_creates_deletes_and_creates_ends_with_one_item(start, plain, mode, status):
+    plain.always('/x', answer(status))
+    for runs in (1, 2):
+        attempt = start(*mode)
+        attempt.token = 'Bearer same'
+        attempt.send('/x/' + attempt.send('/x')[1]['id'], method='DELETE')
+        kept = attempt.send('/x')
+        assert kept[0] == status and posts(plain) == runs + 1
+    assert start(*mode).send('/x') == kept
+
+
+@MODES
+def test_permit_replaces_a_result_that_would_be_replayed(start, plain, shared, mode):
+    first = start(*mode)
+    failed = operation_of(first, '/pipelines')
+    first.send('/pipelines', {'later': 1})
+    assert 'identical' in operate(shared, 'repeat', failed)
+    second = start(*mode)
+    new = operation_of(second, '/pipelines')
+    assert 'as op repeat allowed' in report(second)
+    assert failed != new == operation_of(start(*mode), '/pipelines') and posts(plain) == 3
+
+
+def test_permits_for_held_writes_leave_the_replay(start, plain, shared):
+    made, second = operation_of(start(), '/x'), start()
+    for n, detail in [(n, second.held('/x', {'n': n})) for n in (1, 2)]:
+        permit(shared, detail)
+        assert second.send('/x', {'n': n})[0] == 201
+    permit(shared, detail)
+    assert operation_of(start(), '/x') == made and posts(plain) == 3
+    operate(shared, 'repeat', made)
+    assert operation_of(start(), '/x') != made and posts(plain) == 4
+
+
+def test_permit_for_a_second_guarded_write_lets_the_restart_finish(start, plain, shared):
+    first = start(*GUARD)
+    made = operation_of(first, '/x')
+    first.held('/x')
+    operate(shared, 'repeat', made)
+    for attempt in (start(*GUARD), start(*GUARD)):
+        assert {attempt.send('/x')[1]['id'] for _ in range(2)} == {'obj_1', 'obj_2'} and posts(plain) == 2
+
+
+@without_key
+def test_wrapper_inherits_exact(shell, plain):
+    result = text(wrapper(shell, Attempt(shell, plain, 't')).call(title='a'))
+    second = wrapper(shell, Attempt(shell, plain, 't', '--exact'))
+    assert outcome(second.call(title='b')) == 'created' and text(second.call(title='a')) == result
+    assert shell.effects() == 2
