@@ -2,7 +2,7 @@
 #ifndef STORE_REPEAT_RULE_H
 #define STORE_REPEAT_RULE_H
 
-#include "store/repeat.h"
+#include "core/task.h"
 
 /* In a stored response: names a header that was not stored with it. */
 #define REPEAT_OMITTED_HEADER "Counterfoil-Omitted"
