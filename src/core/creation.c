@@ -126,7 +126,7 @@ bool creation_names_sign_in(struct str name)
 
 	if (words_include("pre", &words))
 		return false;
-	return words_include("auth authn oauth authenticat* login logon signin", &words) ||
+	return words_include("assume auth authn oauth authenticat* login logon signin", &words) ||
 	       (words_include("sign log", &words) && words_include("in on", &words)) ||
 	       name_has_ending(thing, "*token *tokens *session *sessions jwt refresh");
 }

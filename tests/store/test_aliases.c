@@ -197,7 +197,8 @@ static void a_permit_that_a_run_has_used(void **state)
 	reworded.content = (struct hash){{5}};
 	complete("b", (struct store_repeat){.match = MATCH_CONTENT, .task = &reworded});
 	world_close(&world);
-	assert_stored(&(struct row){"permit", name, OP, 0, 2 /* PERMIT_USED */, 0});
+	assert_stored(&(struct row){"permit", name, OP, 0, 2 /* PERMIT_USED */,
+				    3 /* PERMIT_REPLACEMENT */});
 }
 
 int main(void)

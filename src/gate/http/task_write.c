@@ -5,6 +5,7 @@
 #include "core/creation.h"
 #include "core/graphql_mutation.h"
 #include "core/path.h"
+#include "core/query.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
@@ -78,13 +79,16 @@ static struct hash route_of(const struct request *request, struct store_task *ta
 	return route;
 }
 
-/* In AWS's APIs, a header names the operation. */
+/* In AWS's APIs, a header or the form's Action names the operation. */
 static bool names_sign_in(const struct request *request, struct str path)
 {
-	struct str last = STR(""), segment;
+	struct str last = STR(""), segment, form = request->input.body;
+	struct query_pair pair;
 
 	while (str_split(&path, '/', &segment))
 		last = segment;
+	while (!last.len && query_pair_next(&form, &pair))
+		last = str_equal(pair.name, STR("Action")) ? pair.value : last;
 	return creation_names_sign_in(last) ||
 	       creation_names_sign_in(request_header(request, STR("X-Amz-Target")));
 }

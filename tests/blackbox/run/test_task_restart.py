@@ -73,6 +73,13 @@ def test_sign_ins_run_again_and_are_reported(start, plain):
     assert '/sessions: sent again, because it is a sign-in' in report(second)
 
 
+def test_assuming_an_aws_role_runs_again(start, plain):
+    plain.always('/', answer(200, body=b'<Credentials><SessionToken>t</SessionToken></Credentials>'))
+    for _ in range(2):
+        assert start().run.curl(plain.url + '/', '-d', 'RoleArn=r&Action=AssumeRole')[0] == 200
+    assert posts(plain) == 2
+
+
 def test_sign_in_whose_client_was_killed_runs_again(start, plain):
     first, second, hold = start(), start(), Hold()
     first.token = second.token = None
