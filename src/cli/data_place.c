@@ -6,19 +6,34 @@
 #include "cli/local_gateway.h"
 #include "store/cluster/cluster.h"
 
+#include <libgen.h>
+#include <stdlib.h>
+
+/* A file that `serve` cannot use may be for `run`: without upstreams, and with paths beside it. */
 static int load(const char *config, struct data_place *place)
 {
+	const struct settings_override for_run = {.is_background = true};
 	struct settings_report report;
+	char path[PATH_MAX];
 	int r;
 
 	settings_report_init(&report);
 	r = settings_load(config, NULL, &place->settings, &report);
+	if (r == SETTINGS_WRONG && realpath(config, path)) {
+		settings_report_fini(&report);
+		settings_report_init(&report);
+		r = settings_load(path, &for_run, &place->settings, &report);
+		if (r == 0 && place->settings->data.at[0] != '/')
+			place->settings->data =
+				arena_printf(&place->settings->mem, "%s/%s", dirname(path),
+					     place->settings->data.at);
+	}
 	if (r == SETTINGS_WRONG)
 		settings_report_print(&report, stderr);
 	else if (r < 0)
 		command_message("%s", fail_text(r));
 	settings_report_fini(&report);
-	return r == 0 ? EXIT_DONE : EXIT_USAGE;
+	return r == 0 && place->settings->data.at ? EXIT_DONE : EXIT_USAGE;
 }
 
 int data_place_find(const char *config, const char *data, struct data_place *out)

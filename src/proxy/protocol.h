@@ -39,6 +39,8 @@ struct run_identity {
 	size_t certificate_len, key_len;
 };
 
+enum task_age { TASK_AGE_UNKNOWN, TASK_AGE_NEW, TASK_AGE_RESUMED };
+
 struct run_shared {
 	/* The run writes these before its first hello. */
 	char id[RUN_ID_SIZE];
@@ -65,6 +67,7 @@ struct run_shared {
 	struct run_report report; /* protocol 2; the gateway writes it */
 
 	struct request_patterns patterns; /* protocol 3 */
+	_Atomic enum task_age task_age;	  /* the first gateway sets it */
 };
 
 #define RUN_SHARED_SIZE_1 (offsetof(struct run_shared, counters.observed) + sizeof(atomic_ullong))

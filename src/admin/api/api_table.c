@@ -13,13 +13,10 @@
 static const struct api_member why[] = {{"why", true}, {0}};
 static const struct api_member snapshot[] = {{"step", true}, {0}};
 static const struct api_member sign_in[] = {{"key", true}, {"link", true}, {0}};
-static const struct api_member resolve[] = {{"happened", false},
-					    {"why", true},
-					    {"retry", false},
-					    {"reference", true},
-					    {"epoch", false},
-					    {"response", true},
-					    {0}};
+static const struct api_member resolve[] = {
+	{"happened", false}, {"why", true}, {"retry", false}, {"reference", true}, {"epoch", false},
+	{"response", true},  {0},
+};
 static const struct api_member reference[] = {{"reference", true}, {"why", true}, {0}};
 static const struct api_member probe[] = {{"headers", true}, {0}};
 static const struct api_member resolve_many[] = {

@@ -9,8 +9,8 @@
 #include "base/curl_exchange.h"
 #include "base/terminal.h"
 #include "base/text_file.h"
+#include "cli/data_place.h"
 #include "cli/local_gateway.h"
-#include "config/settings.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -216,23 +216,15 @@ static int read_place(struct admin_client *client, const char *data, bool is_nam
 /* The data directory, and a certificate to trust, from a configuration file. */
 static int read_settings(struct admin_client *client, const char *file, struct str *out_data)
 {
-	struct settings_report report;
-	struct settings *settings = NULL;
-	int r;
+	struct data_place place;
+	int r = data_place_find(file, NULL, &place);
 
-	settings_report_init(&report);
-	r = settings_load(file, NULL, &settings, &report);
-	if (r == 0) {
-		*out_data = arena_str(&client->mem, settings->data);
-		client->ca_file = arena_str(&client->mem, settings->admin_tls.certificate);
-	} else if (r == SETTINGS_WRONG) {
-		settings_report_print(&report, stderr);
+	if (r == EXIT_DONE) {
+		*out_data = arena_str(&client->mem, place.settings->data);
+		client->ca_file = arena_str(&client->mem, place.settings->admin_tls.certificate);
 	}
-	settings_free(settings);
-	settings_report_fini(&report);
-	if (r == 0 && out_data->at && client->ca_file.at)
-		return EXIT_DONE;
-	return EXIT_USAGE;
+	data_place_fini(&place);
+	return r == EXIT_DONE && out_data->at && client->ca_file.at ? EXIT_DONE : EXIT_USAGE;
 }
 
 static int check_url(struct admin_client *client, const struct command *command)

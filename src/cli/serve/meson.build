@@ -13,6 +13,7 @@ cli_sources += files(
   'cmd_run.c',
   'cmd_sandbox.c',
   'cmd_serve.c',
+  'cmd_stop.c',
   'mcp_config.c',
   'run_summary.c',
   'run_targets.c',

@@ -23,8 +23,12 @@ static void print_hosts(struct contacts *contacts, bool has_targets);
 void run_summary_print(struct proxy_listener *listener, size_t suggested_count, const char *data)
 {
 	const struct link *link = listener->link;
+	const struct attach_task *task = &link->attach.hello.task;
 
 	print_counts(link, suggested_count);
+	if (strcmp(task->run, link->shared->id) == 0 && link->shared->task_age) /* not nested */
+		fprintf(stderr, "  Task %s is %s.\n", task->id,
+			link->shared->task_age == TASK_AGE_NEW ? "new to this store" : "resumed");
 	print_report(link, data);
 	if (!link->shared->counters.requests)
 		print_hosts(&listener->contacts, link->shared->target_count != 0);
@@ -94,7 +98,7 @@ static void append_shell_word(struct buf *out, const char *word)
 	buf_append_byte(out, '\'');
 }
 
-static void print_item(const struct report_item *item, const char *run, struct str options,
+static void print_item(const struct report_item *item, const struct link *link, struct str options,
 		       struct buf *line)
 {
 	const struct report_place *place = &item->place;
@@ -103,7 +107,9 @@ static void print_item(const struct report_item *item, const char *run, struct s
 		   place->host[0] ? place->host : "Other writes", place->path);
 	report_write_event(item, line);
 	buf_append_str(line, STR(". "));
-	report_write_next(item, str_from(run), options, line);
+	report_write_next(item, str_from(link->shared->id), options, line);
+	if (link->attach.hello.task.id[0] && item->kind == REPORT_UNKNOWN)
+		buf_printf(line, ". If it happened, resolve it with --happened --response FILE");
 	print_line(line);
 }
 
@@ -120,9 +126,9 @@ static void print_report(const struct link *link, const char *data)
 	}
 	run_report_read(&link->shared->report, true, &shown);
 	for (size_t i = 0; i < shown.replay_count; i++)
-		print_item(&shown.replays[i], link->shared->id, buf_str(&options), &line);
+		print_item(&shown.replays[i], link, buf_str(&options), &line);
 	for (size_t i = 0; i < shown.count; i++)
-		print_item(&shown.lines[i], link->shared->id, buf_str(&options), &line);
+		print_item(&shown.lines[i], link, buf_str(&options), &line);
 	if (shown.omitted)
 		buf_printf(&line, "and %llu more. ", (unsigned long long)shown.omitted);
 	else if (!link->shared->report.is_kept && link->shared->counters.writes)

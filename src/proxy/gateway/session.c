@@ -48,11 +48,10 @@ struct run_connection {
 	char host[HOST_TEXT_SIZE], profile[RUN_PROFILE_SIZE], addresses[ADDRESSES_TEXT_SIZE];
 };
 
-/* Asks whether a probe or an operator has resolved an operation that the report calls unknown. */
+/* Asks the store for the task's writes, or for an operation that the report calls unknown. */
 struct lookup {
 	struct store_command command;
 	struct arena mem;
-	struct operation_id id;
 	struct run_session *session;
 	struct generation *generation; /* held, so that shutdown waits */
 };
@@ -99,18 +98,28 @@ static bool had_no_effect(const struct store_operation *operation)
 	return operation->state == STATE_FAILED || record_awaits_retry(operation);
 }
 
+static enum task_age age_of(const struct store_list *list, struct str run)
+{
+	for (size_t i = 0; i < list->found_count; i++)
+		if (!str_equal(list->found[i].run, run))
+			return TASK_AGE_RESUMED;
+	return TASK_AGE_NEW;
+}
+
 static void on_found(struct store_command *command)
 {
 	struct lookup *lookup = command->owner;
 	struct run_session *session = lookup->session;
 	struct generation *generation = lookup->generation;
 
-	if (command->result == 0 && command->operation.state == STATE_COMPLETED) {
-		run_report_resolve(&session->shared->report, &lookup->id, REPORT_UNSEEN);
+	if (command->result == 0 && command->kind == STORE_LIST) {
+		session->shared->task_age = age_of(&command->list, session->facts.id);
+	} else if (command->result == 0 && command->operation.state == STATE_COMPLETED) {
+		run_report_resolve(&session->shared->report, &command->operation.id, REPORT_UNSEEN);
 	} else if (command->result == 0 && had_no_effect(&command->operation)) {
-		run_report_resolve(&session->shared->report, &lookup->id, REPORT_NONE);
-		recent_remove(&session->recent->lost, &lookup->id);
-		recent_remove(&session->recent->keyed, &lookup->id);
+		run_report_resolve(&session->shared->report, &command->operation.id, REPORT_NONE);
+		recent_remove(&session->recent->lost, &command->operation.id);
+		recent_remove(&session->recent->keyed, &command->operation.id);
 	}
 	arena_fini(&lookup->mem);
 	free(lookup);
@@ -119,27 +128,43 @@ static void on_found(struct store_command *command)
 	generation_drop(generation);
 }
 
-static void look_up(struct run_session *session, const struct operation_id *id)
+static void ask_store(struct run_session *session, const struct store_command *command)
 {
 	struct worker *worker = session->hub->worker;
 	struct lookup *lookup = worker->is_draining ? NULL : malloc(sizeof(*lookup));
 
 	if (!lookup)
 		return;
-	*lookup = (struct lookup){.id = *id, .session = session, .generation = worker->generation};
+	*lookup = (struct lookup){
+		.command = *command, .session = session, .generation = worker->generation};
 	arena_init(&lookup->mem, LOOKUP_MEMORY);
-	lookup->command = (struct store_command){
-		.kind = STORE_FIND,
-		.mem = &lookup->mem,
-		.done = on_found,
-		.owner = lookup,
-		.find.by_id = true,
-		.operation.id = *id,
-	};
+	lookup->command.mem = &lookup->mem;
+	lookup->command.done = on_found;
+	lookup->command.owner = lookup;
 	generation_hold(lookup->generation);
 	session->holders++;
 	session->lookups++;
 	gate_ask(&worker->station, &lookup->command);
+}
+
+static void look_up(struct run_session *session, const struct operation_id *id)
+{
+	ask_store(session, &(struct store_command){
+				   .kind = STORE_FIND, .find.by_id = true, .operation.id = *id});
+}
+
+/* Other kinds of account come from the upstream credential, which a task ignores. */
+static void look_up_task(struct run_session *session)
+{
+	const struct generation *generation = session->project->generation;
+	struct store_command command = {.kind = STORE_LIST, .page.limit = STORE_LIST_MAX};
+
+	command.list.filter_task = session->facts.task;
+	if (session->key[0] && generation &&
+	    generation->settings->accounts.from == SETTINGS_ACCOUNTS_KEY)
+		command.page.filter_account = session->caller.account;
+	if (session->task_run.run && !session->shared->task_age)
+		ask_store(session, &command);
 }
 
 static void look_up_unknown(struct run_session *session)
@@ -206,6 +231,7 @@ static void record_start(struct loop_post *post)
 	struct run_session *session = list_entry(post, struct run_session, start);
 
 	remember_unfinished(session);
+	look_up_task(session);
 	run_report_resume(&session->shared->report);
 	session->record = run_record_open(session->hub, &session->facts);
 	session->listed =

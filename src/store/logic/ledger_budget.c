@@ -31,12 +31,9 @@ int ledger_open_budget(struct ledger *ledger, const struct hash *hash,
 {
 	struct ledger_budget budget;
 	struct operation_id id;
-	int r;
+	int r = ledger_find_budget(ledger, hash, lapse_now(&ledger->lapse, ledger->env), &budget);
 
-	if (hash_equal(hash, &(struct hash){0})) /* nothing named the budget */
-		return 0;
-	r = ledger_find_budget(ledger, hash, lapse_now(&ledger->lapse, ledger->env), &budget);
-	if (r < 0 || budget.key)
+	if (r < 0 || budget.key || hash_equal(hash, &(struct hash){0})) /* zero: it has no ID */
 		return r;
 	ledger->rows->new_id(ledger, false, &id);
 	budget = (struct ledger_budget){.key = id_op(&id),

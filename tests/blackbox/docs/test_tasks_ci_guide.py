@@ -1,18 +1,22 @@
-"""docs/guide/tasks-ci.md against the program."""
+"""The caching steps of docs/guide/tasks-ci.md. tests/cluster runs those for PostgreSQL."""
+import pytest
+
 from harness.gate import BINARY, ROOT, command
-from harness.walk import walk
+from harness.walk import section, walk
 
 
-def test_the_commands(sandbox, tmp_path, monkeypatch):
-    # Shows that the commands print what is shown, and that two runs make one ticket.
+@pytest.mark.parametrize('options', ['', '--config agent.yaml'])
+def test_restored_directory_resumes_the_task(sandbox, tmp_path, monkeypatch, options):
     (tmp_path / 'counterfoil').symlink_to(BINARY.resolve())
+    (tmp_path / 'agent.yaml').write_text('repeat_window: 1m')
     monkeypatch.setenv('HOME', str(tmp_path))
     for name in ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy'):
         monkeypatch.delenv(name, raising=False)
-    guide = (ROOT / 'docs' / 'guide' / 'tasks-ci.md').read_text().replace(':9000', f':{sandbox.port}')
+    guide = section((ROOT / 'docs' / 'guide' / 'tasks-ci.md').read_text(), 'Keep the data directory')
+    guide = guide.replace(':9000', f':{sandbox.port}').replace('counterfoil run ', f'counterfoil run {options} ')
     try:
         assert walk(guide, str, tmp_path) == 1
     finally:
-        for data in ('.local/state/counterfoil', 'restored'):
-            command('stop', '--data', tmp_path / data / 'gate')
+        for data in ('task-data', 'restored/task-data'):
+            command('stop', '--data', tmp_path / data)
     assert sandbox.kinds()['tickets'] == 1

@@ -138,9 +138,9 @@ def without_system_roots(bundle, copy):
 
 
 def read_summary(stderr):
-    """The last summary line, and the lines below it without their indentation."""
+    """The last summary line, and the lines about requests below it, without their indentation."""
     summary, *report = stderr[stderr.rindex('counterfoil: run_'):].splitlines()
-    return summary, [line.strip() for line in report]
+    return summary, [line.strip() for line in report if not line.startswith('  Task ')]
 
 
 def read_head(sock):

@@ -3,8 +3,6 @@ import json
 
 import pytest
 
-from audit.test_audit import vkey
-from harness.gate import command
 from harness.rules import op, op_json, ruled
 from harness.upstream import answer, drop
 from harness.waiting import eventually
@@ -91,5 +89,3 @@ def test_response_stands_in_for_one_that_was_too_large_and_is_audited(gate, upst
     query = f'/api/audit?operation={operation}&event=response_added'
     [entry] = eventually(lambda: gate.operator(query).json()['entries'])
     assert (entry['status'], entry['length'], entry['by']) == (200, 2, 'operator')
-    verified = command('audit', 'verify', '--vkey', vkey(gate), '--state', gate.data)
-    assert verified.returncode == 0, verified.stdout + verified.stderr

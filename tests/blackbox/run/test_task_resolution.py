@@ -51,3 +51,17 @@ def test_restart_gets_the_supplied_tool_result(shell, plain):
     replay = call()
     assert (outcome(replay), text(replay), replay['structuredContent']) == ('replayed', 'Created 7', {'id': 7})
     assert not replay.get('isError') and shell.effects() == 1
+
+
+def test_report_says_whether_the_task_is_known_and_what_it_needs(shell, plain):
+    def report(task, path='/rows'):
+        run = Attempt(shell, plain, task)
+        run.send(path)
+        return shell.finish(run.run.process, '\n').stderr.splitlines()[1:]
+
+    assert report('a') == ['  Task a is new to this store.']
+    assert report('a')[0] == '  Task a is resumed.'
+    plain.plan('/lost', drop())
+    for age in 'new to this store', 'resumed':
+        task, unknown = report('b', path='/lost')
+        assert task == f'  Task b is {age}.' and unknown.endswith('--happened --response FILE')

@@ -1,19 +1,25 @@
 /* counterfoil stop: stops the background gateway, so that its data directory can be copied. */
 #include "cli/command.h"
 #include "cli/local_gateway.h"
+#include "cli/serve/mcp_config.h"
 
-enum { OPTION_DATA };
+enum { OPTION_DATA, OPTION_CONFIG };
 
 static const struct command_option options[] = {
 	{"--data", "DIR", "data directory (default: that of counterfoil run)"},
+	{"--config", "FILE", "use the data directory of this configuration"},
 };
 
 static int run(const struct command_call *call)
 {
 	struct attach_client attach = {.data = call->options[OPTION_DATA]};
+	const char *config = call->options[OPTION_CONFIG];
+	char configured[MCP_CONFIG_DATA_SIZE];
 
+	if (config && mcp_config_read(config, &(struct attach_hello){0}, configured) != EXIT_DONE)
+		return EXIT_USAGE;
 	if (!attach.data)
-		attach.data = local_user_directory();
+		attach.data = config ? configured : local_user_directory();
 	if (!attach.data)
 		return command_misused(call->command,
 				       "there is no home directory; pass --data DIR");
@@ -25,7 +31,7 @@ static int run(const struct command_call *call)
 const struct command command_stop = {
 	.name = "stop",
 	.summary = "stops the background gateway of run and mcp",
-	.usage = "[--data DIR]",
+	.usage = "[--data DIR] [--config FILE]",
 	.text = "Use it before you copy or cache the data directory. It waits up to 40 seconds "
 		"for\n"
 		"runs, MCP servers and writes in flight, and then for the gateway to exit. It "
