@@ -123,9 +123,8 @@ bool mcp_may_be_call(struct editor *editor, struct str text, bool is_whole)
 	char *room = arena_alloc(&editor->mem, text.len + 1);
 	struct str plain = room ? reduce_to_ascii(text, room) : STR("");
 
-	if (plain.len && !span_opens(plain, '{') && !span_opens(plain, '['))
+	if (plain.len && !strchr("{[/#", plain.at[0])) /* lenient parsers skip comments */
 		return false;
 	return !room || !is_whole ||
-	       (str_contains(plain, STR("\"method\":\"tools/call\"")) &&
-		mcp_may_be_request(editor, text));
+	       (str_contains(plain, STR("tools/call")) && mcp_may_be_request(editor, text));
 }

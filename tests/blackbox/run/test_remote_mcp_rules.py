@@ -242,6 +242,7 @@ def test_unreadable_call_at_another_path_does_not_escape_approval(declare, remot
     assert is_refused(client.send(body.replace('tools/call', r'tools\/c\u0061ll').encode('utf-32')))
     assert is_refused(client.send([message(method='ping'), client.call_message()]))
     assert is_refused(client.send(body[:-1] + ', "method": "ping"}'))
+    assert is_refused(client.send('/* lenient */' + body.replace('"', "'")))
     assert b'declare an action' in client.send(body, {'Content-Encoding': 'br'}).head().read()
     assert is_refused(client.send(gzip.compress(body.encode()), {'Content-Encoding': 'gzip'}))
     assert is_refused(client.send(body.encode('utf-8-sig'))) and is_refused(client.send(body.encode('utf-16')))
