@@ -557,6 +557,7 @@ def test_restarted_task_replays_a_tool_that_may_create(connect, remote, name, ef
     assert results == [f'result {effects - back}' for back in (2, 1, 0)] and remote.calls() == effects
 
 
+@without_key
 def test_restarted_task_gives_each_account_its_own_result(connect, remote, request):
     results = []
     for tokens in (('alice', 'bob'), ('bob', 'alice')):
