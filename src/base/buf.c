@@ -200,3 +200,17 @@ void buf_release_if_empty(struct buf *buf)
 		buf->is_spoiled = is_spoiled;
 	}
 }
+
+void buf_append_duration(struct buf *buf, int64_t ms)
+{
+	long long seconds = ms / 1000;
+
+	if (seconds > 86400 && seconds % 86400 == 0)
+		buf_printf(buf, "%lldd", seconds / 86400);
+	else if (seconds && seconds % 3600 == 0)
+		buf_printf(buf, "%lldh", seconds / 3600);
+	else if (seconds && seconds % 60 == 0)
+		buf_printf(buf, "%lldm", seconds / 60);
+	else
+		buf_printf(buf, "%llds", seconds);
+}

@@ -52,6 +52,9 @@ int buf_append_u64(struct buf *buf, uint64_t number); /* in decimal */
 char *buf_reserve(struct buf *buf, size_t len);
 void buf_commit(struct buf *buf, size_t len);
 
+/* As a setting spells it, such as 90s or 24h. A failure shows in is_spoiled. */
+void buf_append_duration(struct buf *buf, int64_t ms);
+
 /* By how much the capacity grows if `len` bytes are appended, when nothing has been consumed. */
 size_t buf_growth(const struct buf *buf, size_t len);
 

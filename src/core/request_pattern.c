@@ -140,6 +140,16 @@ void request_patterns_of_tools(const struct request_patterns *patterns, enum pat
 	*out = '\0';
 }
 
+bool request_patterns_match_tool(const struct request_patterns *patterns, enum pattern_kind kind,
+				 const char *tool)
+{
+	for (const char *at = patterns->lists[kind]; *at; at = after(after(at))) {
+		if (strcmp(at, PATTERN_TOOL) == 0 && fnmatch(after(at), tool, 0) == 0)
+			return true;
+	}
+	return false;
+}
+
 static const char *check_method(enum pattern_kind kind, struct str method)
 {
 	if (!text_is_token(method) || (method.len > 1 && str_find(method, '*') < method.len) ||

@@ -56,6 +56,10 @@ enum pattern_kind request_patterns_match(const struct request_patterns *patterns
 void request_patterns_of_tools(const struct request_patterns *patterns, enum pattern_kind kind,
 			       char out[REQUEST_PATTERNS_SIZE]);
 
+/* Does one of them match this tool? */
+bool request_patterns_match_tool(const struct request_patterns *patterns, enum pattern_kind kind,
+				 const char *tool);
+
 /* By IANA's registry, so WebDAV's PROPFIND is safe too. */
 bool request_method_is_safe(struct str method);
 

@@ -253,17 +253,30 @@ void report_advise_idempotent(const struct report_place *place, struct buf *out)
 	write_option("--idempotent", place, out);
 }
 
+static void advise_once(const struct report_item *line, struct buf *out)
+{
+	buf_printf(out, "To return the first response instead, for ");
+	if (line->once_ms >= SETTINGS_FOREVER_MS - 1)
+		buf_printf(out, "ever");
+	else
+		buf_append_duration(out, line->once_ms);
+	buf_printf(out, " (the retention period), add");
+	write_option("--once", &line->place, out);
+	buf_printf(out, ". ");
+}
+
 void report_write_next(const struct report_item *line, struct str run, struct str options,
 		       struct buf *out)
 {
+	bool is_identical = line->kind == REPORT_REPEATED || line->kind == REPORT_LATE;
 	enum next_step step = kinds[line->kind].step;
 	const char *advice = kinds[line->kind].advice;
 	char id[OPERATION_ID_TEXT + 1];
 
 	operation_id_write(&line->id, id);
+	if (is_identical && line->once_ms > 0 && line->once_ms % 2 == 0)
+		advise_once(line, out);
 	if (step == NEXT_GUARD && line->detail == DETAIL_GUARDED) {
-		bool is_identical = line->kind == REPORT_REPEATED || line->kind == REPORT_LATE;
-
 		step = is_identical ? NEXT_TEXT : NEXT_SHOW;
 		advice = is_identical ? "To stop it, raise repeat_window"
 				      : "Check the upstream, and see";

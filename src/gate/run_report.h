@@ -111,7 +111,10 @@ struct report_item {
 	enum report_kind kind;
 	uint64_t count;
 	struct operation_id id; /* the newest; zero for a kind without operations */
-	int64_t content;	/* digest of the request */
+	union {
+		int64_t content; /* digest of the request; odd */
+		int64_t once_ms; /* even: --once would have stopped this duplicate, for so long */
+	};
 	union {
 		int64_t route;	/* of a write that is not idempotent; see recent_writes.lost */
 		int64_t detail; /* of a duplicate or an unsent write: enum report_detail */

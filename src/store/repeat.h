@@ -53,6 +53,7 @@ static inline int64_t store_waiter_id(int64_t until_ms, uint32_t random)
 struct store_repeat {
 	enum store_match match;
 	int64_t window_ms;
+	bool is_sliding;	   /* the window restarts at each STORE_RECEIPT_HELD */
 	int64_t other_writes;	   /* for an idempotent tool call: those in progress in its scope */
 	struct str call_id;	   /* or empty */
 	bool binds_call_id;	   /* also to an operation that this claim did not make */
@@ -94,11 +95,13 @@ struct store_receipt {
 		STORE_RECEIPT_UNSURE, /* it may have */
 		STORE_RECEIPT_MISSED, /* it has not, and no longer waits */
 		STORE_RECEIPT_BYPASS, /* a write went to the upstream without a claim */
+		STORE_RECEIPT_HELD,   /* a guarded retry of `held` was refused */
 	} kind;
 	const struct store_digests *digests; /* lives as long as the command */
 	int64_t waiter;
 	int64_t at_ms; /* Unix time of the event, which the store learns later; never 0 */
-	struct operation_id sent;      /* what it sent or joined, if that may have run; or 0 */
+	struct operation_id sent; /* what it sent or joined, if that may have run; or 0 */
+	struct operation_id held;
 	const struct store_task *task; /* lives as long as the command; or NULL */
 	bool is_task_only;	       /* it says nothing about the operation's own client */
 	bool is_correction;	       /* it withdraws the waiter's STORE_RECEIPT_READ */
@@ -133,7 +136,7 @@ struct store_earlier {
 	enum store_found_by found_by;
 	int64_t scope, connection; /* of its claim; 0 if stored before SQLite 10 or PostgreSQL 5 */
 	int64_t server;		   /* of its claim; or 0 */
-	int64_t age_ms;		   /* since its last change */
+	int64_t age_ms;		   /* since its last change, or the restart of its window */
 	int64_t delivered_ms;	   /* Unix time of the first delivery; or 0 */
 	int64_t replayed_ms;	   /* when a task last replayed this write to its run; or 0 */
 	bool is_delivered;	   /* or a newer identical operation exists */

@@ -50,10 +50,11 @@ static void permitted(struct store_command *command)
 static bool may_have_sdk_key(const struct store_command *found)
 {
 	const struct store_attempt *attempts = store_found(found)->attempts;
+	struct str token = found->operation.token;
 
-	return key_is_automatic(found->operation.token) ||
-	       (key_has_uuid_form(found->operation.token) && store_found(found)->attempt_count &&
-		attempts[0].run.len);
+	return key_is_automatic(token) ||
+	       ((key_has_uuid_form(token) || key_is_uuid(token)) &&
+		store_found(found)->attempt_count && attempts[0].run.len);
 }
 
 /* NULL if a permission would have an effect. */

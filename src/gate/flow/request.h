@@ -226,6 +226,12 @@ bool request_matches_without_rules(const struct request *request,
 int claim_add_caller(struct request *request, struct store_command *command);
 
 /*
+ * For each claim of a --once write: makes the `content` of the first its business key, unless its
+ * action gives it one.
+ */
+void claim_add_once(struct request *request, const struct hash *content);
+
+/*
  * After STORE_LEGACY: continue in the anonymous account, where the key was stored before the
  * upgrade. False if the legacy account is another one.
  */

@@ -177,6 +177,16 @@ static struct store_blocking blocking_for(const struct request_input *input)
 	return (struct store_blocking){BLOCKING_GUARDED, 0};
 }
 
+void claim_add_once(struct request *request, const struct hash *content)
+{
+	if (request->rules.has_unique)
+		return;
+	if (!request->rules.has_once)
+		request->rules.unique = *content;
+	request->rules.has_once = true;
+	request->command.claim.rules = request->rules;
+}
+
 /* Revoked while its body came in, or while it waited: it is told nothing of any record. */
 static enum step no_longer_let_in(struct request *request)
 {
@@ -210,6 +220,7 @@ enum step step_claim_start(struct request *request)
 		.operation = operation_of(request),
 		.attempt = request_attempt(request),
 	};
+	request->command.claim.repeat.is_sliding = request->input.repeat_kind == REPEAT_GUARDED;
 	request->command.attempt.note = request->correction.note;
 	if (!request->command.operation.upstream.at || add_rules(request, &request->command) != 0 ||
 	    claim_add_caller(request, &request->command) != 0 ||

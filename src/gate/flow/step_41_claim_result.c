@@ -54,6 +54,8 @@ static void tell_end(struct request *request)
 			(operation_id_equal(&earlier->lost, &request->command.operation.id) &&
 			 !earlier->is_awaited);
 
+	if (request->repeat.decision.reason == REASON_ONCE)
+		is_retry = !earlier->is_delivered && !earlier->is_awaited;
 	request->result.is_replay = !request->is_maker;
 	if (request->is_maker)
 		request->result.outcome = OUTCOME_CREATED;

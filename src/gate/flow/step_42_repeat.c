@@ -96,10 +96,28 @@ enum step step_repeat_finish(struct request *request)
 	return STEP_CLAIM;
 }
 
+/* Otherwise a queue that keeps retrying would get a guarded write through in the end. */
+static bool restarts_window(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+	const struct repeat_facts *it = &request->repeat.facts;
+	enum repeat_verdict verdict = request->repeat.decision.verdict;
+
+	if (request->input.repeat_kind != REPEAT_GUARDED ||
+	    (operation->state != STATE_COMPLETED && operation->state != STATE_FAILED) ||
+	    (it->task.matches && it->task.obstacle != TASK_REPLAYED))
+		return false;
+	return verdict == REPEAT_HOLD || (verdict == REPEAT_REPLAY && !operation->answer.is_kept);
+}
+
 static enum step carry_out(struct request *request)
 {
 	const struct repeat_decision decision = request->repeat.decision;
+	const struct store_receipt held = {.kind = STORE_RECEIPT_HELD,
+					   .held = request->repeat.earlier};
 
+	if (restarts_window(request))
+		delivery_store(request->worker, &held, &(struct operation_id){0});
 	switch (decision.verdict) {
 	case REPEAT_RUN:
 		return run(request);
@@ -144,6 +162,8 @@ static bool expects_news(const struct request *request)
 
 	if (earlier->found_by == FOUND_IN_TASK)
 		return earlier->is_awaited || earlier->task.obstacle == TASK_DIFFERS;
+	if (request->repeat.facts.request.is_once && !request->repeat.facts.is_similar)
+		return false;
 	return earlier->is_awaited && !request->repeat.facts.had_no_effect &&
 	       !request->repeat.facts.is_unknown;
 }
@@ -288,7 +308,10 @@ static void pass_for_operation(struct request *request)
 		request->wait_until_ms = limit_ms;
 }
 
-/* Only a replay binds the call id to the operation: resending a held call must not replay it. */
+/*
+ * Only a replay binds the call id to the operation: resending a held call must not replay it.
+ * Under --once, that would add a row for each of any number of repeats.
+ */
 static enum step retry(struct request *request)
 {
 	if (!request->repeat.own.token.len)
@@ -307,7 +330,8 @@ static enum step retry(struct request *request)
 		pass_for_operation(request);
 	else if (request->repeat.facts.is_foreign)
 		request->fingerprint = request->command.operation.fingerprint;
-	request->input.repeat.binds_call_id = request->repeat.decision.verdict == REPEAT_REPLAY;
+	request->input.repeat.binds_call_id =
+		request->repeat.decision.verdict == REPEAT_REPLAY && !request->rules.has_once;
 	return STEP_CLAIM;
 }
 
@@ -368,6 +392,10 @@ int64_t step_repeat_until_ms(const struct request *request)
 
 	if (request_is_decided_by_task(request))
 		return 0;
+	if (request->repeat.decision.reason == REASON_ONCE && !request->repeat.facts.is_open)
+		return request->result.expires_ms;
+	if (restarts_window(request))
+		return time_add(since_ms, request->input.repeat.window_ms);
 	if (command->kind != STORE_CLAIM || command->operation.state == STATE_UNKNOWN) {
 		if (request->input.repeat_kind == REPEAT_GUARDED ||
 		    request->input.repeat_kind == REPEAT_AFTER_WRITE || request->rules.has_unique)

@@ -39,6 +39,9 @@ void request_task_claim(const struct request *request, struct store_claim *claim
 enum task_memory request_task_memory(const struct request *request,
 				     const struct store_answer *answer);
 
+/* Is a top-level `ok` or `success` false? */
+bool response_reports_failure(const struct request *request, const struct store_answer *answer);
+
 /* Why its task holds it: sentences about "this `subject`", which leave out the first response. */
 void request_task_explain(const struct request *request, const char *subject, struct buf *out);
 

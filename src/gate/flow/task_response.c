@@ -69,6 +69,11 @@ static struct body_facts read_body(const struct request *request, const struct s
 	return facts;
 }
 
+bool response_reports_failure(const struct request *request, const struct store_answer *answer)
+{
+	return answer->is_kept && read_body(request, answer).reports_failure;
+}
+
 enum task_memory request_task_memory(const struct request *request,
 				     const struct store_answer *answer)
 {

@@ -181,6 +181,9 @@ static bool has_key_in_run(const struct request *request)
 
 bool keyless_is_drawn(const struct request *request, struct str key)
 {
+	if (request_kind_matches_once(request))
+		return key_is_uuid(key) ||
+		       key_may_be_automatic(key, request_header(request, STR("User-Agent")));
 	return request->input.tasks[TASK_OF_RUN].is_exact ? key_is_uuid(key)
 							  : key_is_automatic(key);
 }
@@ -345,6 +348,8 @@ int keyless_before_claim(struct request *request)
 		return FAIL_MEMORY;
 	repeat->digests = request->input.repeat.digests;
 	repeat->waiter = keyless && !keyless->left_ms ? keyless->receipt.waiter : 0;
+	if (repeat->digests->count && request_kind_matches_once(request))
+		claim_add_once(request, request_digests_exact(repeat->digests));
 	step_repeat_guard_resume(request);
 	return 0;
 }
@@ -386,6 +391,8 @@ void keyless_repeat_facts(const struct request *request, struct repeat_facts *it
 {
 	const struct store_operation *earlier = &request->command.operation;
 
+	if (it->request.is_once && !it->is_open)
+		it->had_no_effect |= response_reports_failure(request, &earlier->answer);
 	it->is_renewed = is_renewed(request);
 	it->may_be_orphaned = request->command.claim.earlier.may_be_orphaned;
 	it->is_similar |= keyless_has_doubtful_key(request) && !it->is_delivered;

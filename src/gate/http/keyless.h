@@ -104,7 +104,7 @@ bool keyless_is_blocked_retry(const struct request *request);
 /* Once the request has its result: did it start a write that takes effect, or may? */
 bool keyless_may_take_effect(const struct request *request);
 
-/* Does a new call get a new key of this kind? Under --exact, that is any random UUID. */
+/* Does a new call get a new key of this kind? Under --exact or --once, that is any random UUID. */
 bool keyless_is_drawn(const struct request *request, struct str key);
 
 #endif

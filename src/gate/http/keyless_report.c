@@ -64,7 +64,7 @@ static void advise_key(const struct request *request, struct buf *out)
 	else
 		buf_printf(out, "a new, unique %.*s header",
 			   STR_ARG(policy->settings->tokens.header));
-	if (keyless_has_doubtful_key(request))
+	if (keyless_has_doubtful_key(request) || request->rules.has_once)
 		buf_printf(out, " that is not a bare UUID");
 }
 
@@ -131,7 +131,11 @@ static void explain_block(const struct request *request, struct buf *out)
 	time_format(until_ms, until);
 	if (!until_ms || request->repeat.facts.is_pending)
 		buf_printf(out, " A retry is blocked until that operation is resolved.");
-	else if (request->repeat.facts.is_stale && !request->repeat.facts.is_delivered)
+	else if (request->input.repeat_kind == REPEAT_GUARDED &&
+		 request->repeat.decision.reason != REASON_ONCE)
+		buf_printf(out, " A retry is blocked until %s, and each one extends that.", until);
+	else if (request->repeat.facts.is_stale && !request->repeat.facts.is_delivered &&
+		 !request->rules.has_once)
 		buf_printf(out, request->result.has_operation
 					? " No client had fetched its result; a later request is a "
 					  "new write."

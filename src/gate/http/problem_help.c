@@ -7,18 +7,6 @@
 
 #include "config/settings.h"
 
-static void write_duration(struct buf *body, int64_t ms)
-{
-	long long seconds = ms / 1000;
-
-	if (seconds > 86400 && seconds % 86400 == 0)
-		buf_printf(body, "%lldd", seconds / 86400);
-	else if (seconds && seconds % 3600 == 0)
-		buf_printf(body, "%lldh", seconds / 3600);
-	else
-		buf_printf(body, "%llds", seconds);
-}
-
 static void write_protected(struct buf *body, const struct settings *settings)
 {
 	buf_append_str(body, STR("Protected methods:"));
@@ -62,10 +50,10 @@ static void write_usage(struct buf *body, const struct settings *settings)
 		body,
 		STR("Generate one key per logical operation, save it before sending, and reuse it "
 		    "for every retry.\nA finished operation is stored for at least "));
-	write_duration(body, settings->tokens.retention_ms);
+	buf_append_duration(body, settings->tokens.retention_ms);
 	if (settings->tokens.tombstones_ms) {
 		buf_append_str(body, STR("; after that, retries are rejected (410) for another "));
-		write_duration(body, settings->tokens.tombstones_ms);
+		buf_append_duration(body, settings->tokens.tombstones_ms);
 	}
 	buf_append_str(body, STR(".\n\nStatus API\n\nGET /.counterfoil/operations?token=KEY\nGET "
 				 "/.counterfoil/operations/{id}[?wait=N]\nGET "

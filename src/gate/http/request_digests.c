@@ -74,6 +74,14 @@ int request_digests_add(const struct request *request, struct store_digests *dig
 	return 0;
 }
 
+const struct hash *request_digests_exact(const struct store_digests *digests)
+{
+	const struct store_digest *second = &digests->of_request[1];
+
+	return second->is_stored && !second->is_variant ? &second->hash
+							: &digests->of_request[0].hash;
+}
+
 void request_digests_of_upstream(const struct policy *policy, const struct exchange *exchange,
 				 struct str account, struct store_digests *digests)
 {

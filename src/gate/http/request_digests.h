@@ -11,6 +11,9 @@ void request_digests_of_upstream(const struct policy *policy, const struct excha
 /* Then adds those, once the request's headers are digested. 0, FAIL_MEMORY. */
 int request_digests_add(const struct request *request, struct store_digests *digests);
 
+/* The exact one of those: as its action reads the request, or else as it was sent. */
+const struct hash *request_digests_exact(const struct store_digests *digests);
+
 /* For an intercepted request: the parts of its digests that say where it goes. */
 void request_digests_add_tenant(const struct request *request, struct hasher *hasher);
 void request_digests_add_host(const struct request *request, struct hasher *hasher);

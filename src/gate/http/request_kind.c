@@ -36,7 +36,8 @@ enum repeat_kind request_kind_of(const struct request *request)
 
 bool request_kind_matches_guard(const struct request *request)
 {
-	return request_kind_pattern(request->owner) == PATTERN_GUARD;
+	return request_kind_pattern(request->owner) == PATTERN_GUARD ||
+	       request_kind_matches_once(request);
 }
 
 bool request_kind_matches_once(const struct request *request)

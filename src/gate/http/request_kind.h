@@ -15,10 +15,10 @@ struct request;
  */
 enum repeat_kind request_kind_of(const struct request *request);
 
-/* Does a --guard pattern of its run match it? */
+/* Does a --guard or --once pattern of its run match it? */
 bool request_kind_matches_guard(const struct request *request);
 
-/* Does a --once pattern of its run match it? Then no other pattern does. */
+/* Does a --once pattern of its run match it? */
 bool request_kind_matches_once(const struct request *request);
 
 /* Does an --idempotent pattern of its run match it? Like `edits`, that never makes it a write. */

@@ -162,9 +162,11 @@ static int describe(struct request *request, struct store_task *task)
 		return FAIL_MEMORY;
 	if (!task->may_create)
 		return 0;
-	task->is_declared = request->policy.action || request_kind_matches_guard(request);
+	task->is_declared =
+		request->policy.action || request_kind_pattern(request->owner) == PATTERN_GUARD;
 	task->may_sign_in = names_sign_in(request, task->path);
 	task->route = route_of(request, task);
+	task->may_sign_in &= !request_kind_matches_once(request);
 	task->body = request->input.body;
 	read_key(request, task);
 	return read_credential(request, task) == 0 ? read_content(request, task) : FAIL_MEMORY;

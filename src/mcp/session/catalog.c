@@ -4,6 +4,7 @@
 #include "gate/caller/caller.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/protocol/similar.h"
+#include "mcp/session/intercepted.h"
 
 enum { TOOLS_MAX = 16384, PAGES_MAX = 256, LIST_TIMEOUT_MS = 10000 };
 
@@ -35,6 +36,8 @@ bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigne
 	    mcp_approve_matches(&call->session->hello, name))
 		return true;
 	kind = mcp_tool_kind(settings, &call->session->hello, name, flags);
+	if (flags & TOOL_WRITES && mcp_once_matches(call->session, name))
+		kind.is_read = false;
 	if (kind.is_read && !kind.is_by_name)
 		return false;
 	if (kind.is_read && settings->undeclared != SETTINGS_UNDECLARED_DENY &&

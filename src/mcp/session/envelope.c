@@ -135,6 +135,7 @@ struct mcp_envelope *mcp_envelope_new(struct mcp_session *session, struct exchan
 	envelope->arrived_ms = env_wall_ms(session->loop->env);
 	arena_init(&envelope->mem, ENVELOPE_MEMORY);
 	envelope->is_guarded = request_kind_pattern(exchange) == PATTERN_GUARD;
+	envelope->is_once = request_kind_pattern(exchange) == PATTERN_ONCE;
 	envelope->is_observed = keyless_mode(&policy, exchange->keyless) == WITHOUT_TOKEN_OBSERVE;
 	is_complete = hide_headers(exchange, "Content-Encoding") && /* a write is sent decoded */
 		      copy_request(envelope, policy.settings, exchange) &&

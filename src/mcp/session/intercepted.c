@@ -51,6 +51,12 @@ struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *e
 	return session;
 }
 
+bool mcp_once_matches(const struct mcp_session *session, struct str tool)
+{
+	return session->run &&
+	       request_patterns_match_tool(session->run->patterns, PATTERN_ONCE, tool.at);
+}
+
 struct mcp_client *mcp_intercepted_client(struct mcp_session *session, int64_t scope)
 {
 	for (size_t i = 0; scope && i < MCP_CLIENTS_MAX; i++) {

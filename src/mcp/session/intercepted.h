@@ -23,6 +23,7 @@ struct mcp_envelope {
 	int64_t tenant;	       /* digest of its URL and tenant headers */
 	int64_t arrived_ms;    /* Unix time */
 	bool is_guarded;       /* its route matches a --guard pattern */
+	bool is_once;	       /* or a --once pattern */
 	bool is_observed, is_modern;
 	bool is_signed;	  /* so it is valid for no other body */
 	struct list link; /* in session->deletes */
@@ -48,6 +49,8 @@ struct mcp_session *mcp_intercepted_find(struct mcp_hub *hub, const struct inter
 struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *exchange,
 					 int64_t url, const struct settings_mcp_server *declared,
 					 const struct caller *caller);
+/* Does a --once tool:GLOB of its run match? `tool` ends in a NUL. */
+bool mcp_once_matches(const struct mcp_session *session, struct str tool);
 /* NULL if the session does not know this credential. */
 struct mcp_client *mcp_intercepted_client(struct mcp_session *session, int64_t scope);
 /* A credential that appears only after a call may be the refreshed token of the same client. */

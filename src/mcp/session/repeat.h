@@ -75,6 +75,8 @@ struct mcp_repeats {
 void mcp_repeat_read(struct mcp_call *call);
 /* Whether its client has left, or may ignore its response. */
 bool mcp_call_is_abandoned(const struct mcp_call *call);
+/* Before each claim: adds the business key of a call that matches --once. */
+void mcp_repeat_add_once(const struct mcp_call *call);
 /* Implements face.repeat_facts. */
 void mcp_repeat_facts(const struct request *request, struct repeat_facts *it);
 /* The client has been sent such a hold. */

@@ -195,6 +195,7 @@ static int before_claim(struct request *request)
 {
 	const struct mcp_call *call = request->owner;
 
+	mcp_repeat_add_once(call);
 	if (call->envelope && request->repeat.own.match == MATCH_CONTENT)
 		step_repeat_guard_resume(request);
 	if (request->input.repeat_kind != REPEAT_IDEMPOTENT)

@@ -107,6 +107,27 @@ static bool was_cancelled_early(struct mcp_call *call)
 	return false;
 }
 
+static bool is_once(const struct mcp_call *call)
+{
+	return call->envelope &&
+	       (call->envelope->is_once || mcp_once_matches(call->session, call->tool));
+}
+
+void mcp_repeat_add_once(const struct mcp_call *call)
+{
+	struct hasher hasher;
+	struct hash content;
+
+	if (!is_once(call))
+		return;
+	hasher_init(&hasher);
+	hasher_add(&hasher, &call->request->fingerprint, HASH_SIZE);
+	hasher_add_number(&hasher, (uint64_t)call->envelope->tenant);
+	hasher_add_number(&hasher, (uint64_t)mcp_call_scope(call));
+	hasher_end(&hasher, &content);
+	claim_add_once(call->request, &content);
+}
+
 void mcp_repeat_read(struct mcp_call *call)
 {
 	struct mcp_session *session = call->session;
@@ -128,6 +149,8 @@ void mcp_repeat_read(struct mcp_call *call)
 	request->input.rejection_status = action ? 0 : MCP_STORED_REJECTION;
 	call->kind = mcp_tool_kind(request->policy.settings, &session->hello, call->tool,
 				   call->tool_flags);
+	if (is_once(call))
+		call->kind = (struct mcp_kind){.repeat = REPEAT_GUARDED};
 	request->input.repeat_kind = call->kind.repeat;
 	if (call->envelope && call->envelope->is_guarded)
 		request->input.repeat_kind = REPEAT_GUARDED;
@@ -234,6 +257,8 @@ static bool is_other_client(const struct mcp_call *call, const struct repeat_fac
 	if (!call->envelope || !it->is_elsewhere || !it->is_delivered || it->may_be_unread ||
 	    earlier->state != STATE_COMPLETED)
 		return false;
+	if (is_once(call))
+		return true;
 	return mcp_intercepted_knew(call->session, call->envelope->scope, earlier->created_ms) &&
 	       !call->envelope->is_guarded && !mcp_guard_matches(&call->session->hello, call->tool);
 }

@@ -23,6 +23,7 @@ static struct report_item call_item(const struct mcp_call *call, enum report_kin
 	item.kind = kind;
 	item.id = call->request->result.id;
 	memcpy(&item.content, call->request->fingerprint.bytes, sizeof(item.content));
+	item.content |= 1;
 	return item;
 }
 

@@ -150,7 +150,7 @@ static void describe_replay(struct buf *out, struct mcp_call *call,
 	char when[25];
 
 	time_format(operation->created_ms, when);
-	if (result->outcome == OUTCOME_REUSED) {
+	if (result->outcome == OUTCOME_REUSED && !call->request->rules.has_once) {
 		buf_printf(out, "A write with the same business key exists");
 		consequence =
 			", so this call was not run, and any other arguments were not applied.";
@@ -404,7 +404,7 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 	else if (call->envelope && mcp_is_extension_result(body))
 		return mcp_call_respond(call, "result", body);
 	operation_id_write(&result->id, id);
-	if (!is_text && result->outcome == OUTCOME_REPLAYED &&
+	if (!is_text && result->outcome == OUTCOME_REPLAYED && !call->request->rules.has_once &&
 	    call->request->repeat.decision.verdict == REPEAT_REPLAY)
 		body = mcp_repeat_add_notice(call, body, describe(call, result, id));
 	else if (is_text || call->own || result->outcome != OUTCOME_CREATED)

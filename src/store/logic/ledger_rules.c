@@ -36,10 +36,11 @@ bool claim_has_rule(const struct store_command *command)
 {
 	const struct rule_facts *rules = &command->claim.rules;
 
-	return rules->has_unique || rules->has_lock || rules->has_budget || rules->opens_budget ||
-	       command->operation.is_dispatched || command->operation.probe.len ||
-	       command->operation.retry_of.len || command->claim.request.method.len ||
-	       command->approval.needed || command->operation.state == STATE_QUEUED ||
+	return rules->has_unique || rules->has_once || rules->has_lock || rules->has_budget ||
+	       rules->opens_budget || command->operation.is_dispatched ||
+	       command->operation.probe.len || command->operation.retry_of.len ||
+	       command->claim.request.method.len || command->approval.needed ||
+	       command->operation.state == STATE_QUEUED ||
 	       command->operation.state == STATE_AWAITING_APPROVAL;
 }
 
@@ -360,7 +361,8 @@ static unsigned flags_of(const struct store_command *command)
 {
 	const struct rule_facts *rules = &command->claim.rules;
 
-	return (rules->has_unique ? RULE_IDENTITY : 0u) | (rules->has_lock ? RULE_LOCK : 0u) |
+	return (rules->has_unique || rules->has_once ? RULE_IDENTITY : 0u) |
+	       (rules->has_lock ? RULE_LOCK : 0u) |
 	       (rules->has_lock && rules->has_version ? RULE_VERSION : 0u) |
 	       (rules->has_budget ? RULE_BUDGET : 0u) | (rules->opens_budget ? RULE_OPENS : 0u) |
 	       (command->record->is_dispatched ? RULE_DISPATCHED : 0u) |
@@ -579,7 +581,7 @@ int ledger_view(struct ledger *ledger, const struct store_operation *record,
 	int r = 0;
 
 	*view = (struct store_rule_view){
-		.has_unique = rule->flags & RULE_IDENTITY,
+		.has_unique = rule->flags & RULE_IDENTITY && rule->until_ms, /* not of --once */
 		.has_lock = rule->flags & RULE_LOCK,
 		.has_budget = rule->flags & RULE_BUDGET,
 		.opens_budget = rule->flags & RULE_OPENS,

@@ -22,7 +22,7 @@ static void want_shared(struct pg_ledger *pg, enum token_kind kind, const struct
 
 static void want_rules(struct pg_ledger *pg, const struct rule_facts *rules)
 {
-	if (rules->has_unique)
+	if (rules->has_unique || rules->has_once)
 		want_operation_by(pg, pg_hash_name(pg, KIND_IDENTITY, &rules->unique), true, true);
 	if (rules->has_plain_unique)
 		want_operation_by(pg, pg_hash_name(pg, KIND_IDENTITY, &rules->plain_unique), true,
@@ -103,6 +103,8 @@ static void want_receipt(struct pg_ledger *pg, const struct store_receipt *recei
 	if (receipt->kind == STORE_RECEIPT_BYPASS) {
 		want_alias(pg, receipt->digests->upstream);
 		want_alias(pg, receipt->digests->former_upstream);
+	} else if (receipt->kind == STORE_RECEIPT_HELD) {
+		pg_want(pg, TABLE_OPERATION, pg_number(id_op(&receipt->held)), true);
 	} else if (receipt->waiter) {
 		want_digests(pg, receipt->digests);
 		if (id_op(&receipt->sent))

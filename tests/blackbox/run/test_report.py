@@ -120,6 +120,7 @@ def test_repeats_are_grouped_logged_and_counted(shell, start_gate, plain):
     assert [run.curl(*WRITE, plain.url + '/x')[0] for _ in range(4)] == [201, 201, 429, 201]
     assert run.end().endswith(': 4 writes')
     assert run.report == [f"POST 127.0.0.1:{plain.port}/x: possible duplicate: sent again unchanged (2 times). "
+                          "To return the first response instead, for 24h (the retention period), add --once 'POST /x'. "
                           "To stop it, add --guard 'POST /x'"]
     eventually(lambda: b'repeats_sent_total 2\n' in gate.operator('/metrics').body)
     gate.wait_log('repeat-sent')

@@ -154,16 +154,27 @@ struct alias alias_permit(const struct operation_id *id, struct repeat_permit *r
 		name, {&record->op, &record->delivered_ms, &record->taken_by, &record->use}};
 }
 
-struct alias alias_place(int64_t op, struct store_place *record)
+static struct hash operation_name(struct str kind, int64_t op)
 {
 	struct hasher hasher;
 	struct hash name;
 
 	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("server"));
+	hasher_add_part(&hasher, kind);
 	hasher_add_number(&hasher, (uint64_t)op);
 	hasher_end(&hasher, &name);
-	return (struct alias){name,
+	return name;
+}
+
+struct alias alias_last_hold(int64_t op, struct last_hold *record)
+{
+	return (struct alias){operation_name(STR("held"), op),
+			      {&record->op, .scope = &record->at_ms}};
+}
+
+struct alias alias_place(int64_t op, struct store_place *record)
+{
+	return (struct alias){operation_name(STR("server"), op),
 			      {&record->op, .delivered_ms = &record->run, .scope = &record->scope,
 			       .connection = &record->server}};
 }

@@ -68,6 +68,12 @@ struct repeat_permit {
 };
 struct alias alias_permit(const struct operation_id *id, struct repeat_permit *record);
 
+/* When a guarded retry of an operation was last held. */
+struct last_hold {
+	int64_t op, at_ms;
+};
+struct alias alias_last_hold(int64_t op, struct last_hold *record);
+
 /* Where an operation of a run or wrapper was sent. */
 struct store_place {
 	int64_t op;

@@ -24,6 +24,12 @@ int match_read_kept(struct ledger *ledger, const struct store_command *command, 
 int match_alias(struct ledger *ledger, struct store_command *command,
 		const struct request_alias *alias, enum store_found_by found_by,
 		struct store_operation **out_record);
+/*
+ * The same for the operation that has the business key of a --once write. Unlike a declared key,
+ * this one leaves the verdict to the repeat rule, and the next operation takes it over.
+ */
+int match_once(struct ledger *ledger, struct store_command *command,
+	       struct store_operation **out_record);
 /* Sets is_followed if `op`, the newest write of the scope or group, came after command->record. */
 int match_followed(struct ledger *ledger, struct store_command *command, enum alias_kind kind,
 		   int64_t op);
@@ -34,6 +40,10 @@ int receipts_begin(struct ledger *ledger, const struct store_command *claim);
 
 /* Reports who has or awaits the result of claim->record. If no client does, the claim waits. */
 int receipts_attend(struct ledger *ledger, struct store_command *claim);
+
+/* For a guarded claim: advances *start_ms to the time when `op` last held a retry. */
+int receipts_restart_window(struct ledger *ledger, const struct store_command *claim, int64_t op,
+			    int64_t *start_ms);
 
 /* STORE_DELIVERED and STORE_PERMIT. */
 int receipts_store(struct ledger *ledger, const struct store_command *command);

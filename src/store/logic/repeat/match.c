@@ -62,6 +62,23 @@ static int read_facts(struct ledger *ledger, const struct store_command *command
 	return r < 0 ? r : 0;
 }
 
+/* Returns 1, 0 or a failure. */
+static int is_past_window(struct ledger *ledger, const struct store_command *command,
+			  const struct store_operation *record, int64_t delivered_ms)
+{
+	const struct store_repeat *repeat = &command->claim.repeat;
+	int64_t start_ms = delivered_ms;
+	int r;
+
+	if (!delivered_ms || !operation_is_terminal(record->state) ||
+	    (command->claim.rules.has_once && record->state == STATE_COMPLETED))
+		return 0;
+	r = task_read_delivery(ledger, repeat->task, id_op(&record->id), &start_ms);
+	if (r >= 0)
+		r = receipts_restart_window(ledger, command, id_op(&record->id), &start_ms);
+	return r < 0 ? r : lapse_now(&ledger->lapse, ledger->env) - start_ms >= repeat->window_ms;
+}
+
 int match_alias(struct ledger *ledger, struct store_command *command,
 		const struct request_alias *alias, enum store_found_by found_by,
 		struct store_operation **out_record)
@@ -80,11 +97,8 @@ int match_alias(struct ledger *ledger, struct store_command *command,
 
 	if (!record || (is_passed && record_awaits_retry(record)))
 		return r;
-	if (delivered_ms)
-		r = task_read_delivery(ledger, repeat->task, alias->op, &delivered_ms);
-	it.is_past_window =
-		operation_is_terminal(record->state) && delivered_ms &&
-		lapse_now(&ledger->lapse, ledger->env) - delivered_ms >= repeat->window_ms;
+	r = is_past_window(ledger, command, record, delivered_ms);
+	it.is_past_window = r > 0;
 	r = r < 0 || it.is_past_window ? r : read_facts(ledger, command, record, &it);
 	if (r < 0)
 		return r;
@@ -101,6 +115,25 @@ int match_alias(struct ledger *ledger, struct store_command *command,
 		earlier->lost = record->id;
 	}
 	return 0;
+}
+
+/* If that operation had no effect, only the aliases show whether another one had. */
+int match_once(struct ledger *ledger, struct store_command *command,
+	       struct store_operation **out_record)
+{
+	const struct store_claim *claim = &command->claim;
+	struct store_operation record = {0};
+	struct request_alias owner = {0};
+	int r;
+
+	if (!claim->rules.has_once || claim->repeat.resumes || id_op(&claim->repeat.passed[0].id))
+		return 0;
+	r = ledger->rows->find_hash(ledger, KIND_IDENTITY, &claim->rules.unique, &owner.op);
+	if (r == 0)
+		r = ledger->rows->operation_get(ledger, owner.op, NULL, &record);
+	if (r != 0 || claim_may_retry(&record) || record_awaits_retry(&record))
+		return r < 0 ? r : 0;
+	return match_alias(ledger, command, &owner, FOUND_IN_SCOPE, out_record);
 }
 
 int ledger_match(struct ledger *ledger, struct store_command *command,
@@ -174,8 +207,12 @@ int ledger_track(struct ledger *ledger, struct store_command *command, bool is_c
 	int r = 0;
 
 	if (!is_claimed) {
-		command->claim.earlier.age_ms = ledger->now_ms - command->record->updated_ms;
-		if (repeat->task_use != TASK_JOINS &&
+		int64_t start_ms = command->record->updated_ms;
+
+		r = receipts_restart_window(ledger, command, id_op(&command->record->id),
+					    &start_ms);
+		command->claim.earlier.age_ms = ledger->now_ms - start_ms;
+		if (r == 0 && repeat->task_use != TASK_JOINS &&
 		    command->claim.earlier.found_by != FOUND_IN_TASK)
 			r = repeat->digests ? match_http_describe(ledger, command)
 					    : match_mcp_describe(ledger, command);

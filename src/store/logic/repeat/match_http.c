@@ -29,6 +29,9 @@ static int match_content(struct ledger *ledger, struct store_command *command,
 
 	if (r != 0 || call.op)
 		return r == 0 ? ledger_read(ledger, call.op, command->mem, out_record) : r;
+	r = match_once(ledger, command, out_record);
+	if (r != 0 || *out_record)
+		return r;
 	r = read_newest(ledger, digests, false, &exact);
 	if (r == 0 && !command->claim.repeat.resumes)
 		r = match_alias(ledger, command, &exact, FOUND_IN_SCOPE, out_record);

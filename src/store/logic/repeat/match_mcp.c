@@ -108,7 +108,10 @@ int match_mcp(struct ledger *ledger, struct store_command *command,
 	if (r == 0 && call.op && !repeat->resumes && !is_elsewhere(command, &call))
 		return ledger_read(ledger, call.op, command->mem, out_record);
 	if (r == 0)
-		r = read_similar(ledger, command, &similar);
+		r = match_once(ledger, command, out_record);
+	if (r != 0 || *out_record)
+		return r;
+	r = read_similar(ledger, command, &similar);
 	if (r == 0 && !repeat->resumes)
 		r = match_alias(ledger, command, &similar, FOUND_IN_SCOPE, out_record);
 	if (r != 0 || (*out_record && !record_is_dormant(*out_record)))
@@ -141,7 +144,9 @@ int match_mcp_describe(struct ledger *ledger, struct store_command *command)
 	if (r == 0)
 		r = ledger_read_server(ledger, command, id_op(&command->record->id), &place);
 	earlier->server = place.server;
-	earlier->scope = alias.scope;
+	earlier->scope = alias.op || earlier->found_by != FOUND_IN_SCOPE
+				 ? alias.scope
+				 : command->claim.repeat.scope;
 	earlier->connection = alias.connection;
 	earlier->delivered_ms = alias.delivered_ms;
 	earlier->is_delivered = !alias.op || alias.delivered_ms;

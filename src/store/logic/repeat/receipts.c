@@ -191,6 +191,28 @@ static int note_other_write(struct ledger *ledger, const struct store_receipt *r
 	return alias_write(ledger, alias_last_write(*upstream, &last));
 }
 
+/* A row for an operation that was just purged would never be deleted. */
+static int note_hold(struct ledger *ledger, int64_t op)
+{
+	struct last_hold hold = {op, ledger->now_ms};
+	struct store_operation record = {0};
+	int r = ledger->rows->operation_get(ledger, op, NULL, &record);
+
+	return r == 0 ? alias_write(ledger, alias_last_hold(op, &hold)) : r;
+}
+
+int receipts_restart_window(struct ledger *ledger, const struct store_command *claim, int64_t op,
+			    int64_t *start_ms)
+{
+	const struct store_repeat *repeat = &claim->claim.repeat;
+	struct last_hold hold = {0};
+	int r = repeat->is_sliding ? alias_read(ledger, alias_last_hold(op, &hold)) : 0;
+
+	if (hold.at_ms > *start_ms)
+		*start_ms = hold.at_ms;
+	return r;
+}
+
 int receipts_store(struct ledger *ledger, const struct store_command *command)
 {
 	const struct store_receipt *receipt = &command->receipt;
@@ -199,6 +221,8 @@ int receipts_store(struct ledger *ledger, const struct store_command *command)
 
 	if (r != 0 || receipt->is_task_only)
 		return r;
+	if (receipt->kind == STORE_RECEIPT_HELD)
+		return note_hold(ledger, id_op(&receipt->held));
 	if (receipt->kind == STORE_RECEIPT_BYPASS) {
 		r = note_other_write(ledger, receipt, &digests->upstream);
 		return r == 0 ? note_other_write(ledger, receipt, &digests->former_upstream) : r;

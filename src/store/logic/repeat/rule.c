@@ -3,9 +3,9 @@
  * decides.
  *
  * Always true, outside a task: a result is replayed only in its own scope, to an identical request,
- * with no other write in between. Within the window, a write that may have executed is run again
- * only if it is idempotent, or if a client has its result or is about to get it. An idempotent
- * write is never refused as a repeat of its own caller's.
+ * and except under --once with no other write in between. Within the window, a write that may have
+ * executed is run again only if it is idempotent, or if a client has its result or is about to get
+ * it. An idempotent write is never refused as a repeat of its own caller's.
  */
 #include "store/logic/repeat/rule.h"
 
@@ -76,7 +76,7 @@ static struct repeat_decision same_task(const struct repeat_facts *it)
 		return row(REASON_TASK_NO_CREATION, REPEAT_RUN);
 	if (it->task.obstacle)
 		return row(REASON_TASK_OBSTACLE, REPEAT_HOLD);
-	if (it->is_awaited)
+	if (it->is_awaited && !it->request.is_once)
 		return row(REASON_TASK_RESERVED, REPEAT_BUSY);
 	if (it->is_unknown)
 		return row(REASON_TASK_UNKNOWN, REPEAT_JOIN);
@@ -122,6 +122,8 @@ static struct repeat_decision same_content(const struct repeat_facts *it)
 
 	if (it->request.is_retry && is_same)
 		return row(REASON_RETRY, it->is_open ? REPEAT_JOIN : REPEAT_REPLAY);
+	if (it->request.is_once && is_same && !it->had_no_effect && !it->is_unknown)
+		return row(REASON_ONCE, it->is_open ? REPEAT_JOIN : REPEAT_REPLAY);
 	if (it->is_resumable)
 		return row(REASON_RESUMED, REPEAT_RUN);
 	if (it->request.is_abandoned && (it->is_delivered || it->is_awaited) &&

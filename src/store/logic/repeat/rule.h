@@ -55,6 +55,7 @@ struct repeat_facts {
 
 	struct {
 		enum repeat_kind kind;
+		bool is_once; /* it matches --once, and that operation has not failed */
 		bool is_tool_call;
 		bool is_retry;	   /* known to belong to that operation */
 		bool is_parallel;  /* arrived before a client had that result */
@@ -108,6 +109,7 @@ enum repeat_verdict {
 	ROW(REASON_TASK_UNKNOWN, "task_unknown")                                                   \
 	ROW(REASON_TASK_CREATION, "task_creation")                                                 \
 	ROW(REASON_RETRY, "retry")                                                                 \
+	ROW(REASON_ONCE, "once")                                                                   \
 	ROW(REASON_RESUMED, "resumed")                                                             \
 	ROW(REASON_ABANDONED, "abandoned")                                                         \
 	ROW(REASON_RENEWED_IN_PARALLEL, "renewed_in_parallel")                                     \

@@ -141,12 +141,16 @@ static int note_replay(const struct task_walk *content, int64_t op, int64_t at_m
 static int match_replayed(struct task_walk *content, struct task_walk *route,
 			  struct store_command *command, struct store_operation **out_record)
 {
+	bool is_once = command->claim.rules.has_once;
 	struct task_replay replay;
 	int r = alias_read(content->ledger,
 			   alias_task_replay(&content->list, content->run, &replay));
 
-	if (r < 0 || !replay.op || replay.credential != command->claim.repeat.task->credential ||
-	    now_of(content) - replay.at_ms >= command->claim.repeat.window_ms)
+	if (r < 0 || !replay.at_ms || replay.credential != command->claim.repeat.task->credential)
+		return r;
+	r = receipts_restart_window(content->ledger, command, replay.op, &replay.at_ms);
+	if (r < 0 ||
+	    (!is_once && now_of(content) - replay.at_ms >= command->claim.repeat.window_ms))
 		return r;
 	r = task_walk_counts(content, replay.op);
 	if (r <= 0)
@@ -154,7 +158,8 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	r = gives_way(route, command, replay.op);
 	if (r != 0)
 		return r < 0 ? r : note_replay(content, replay.op, 0);
-	r = meet(content, command, replay.op, TASK_REPLAYED, out_record);
+	r = meet(content, command, replay.op, is_once ? TASK_REPLAYABLE : TASK_REPLAYED,
+		 out_record);
 	return r < 0 ? r : 1;
 }
 
@@ -447,8 +452,9 @@ static int count_hold(struct ledger *ledger, const struct store_command *command
 	int64_t op = id_op(&command->record->id);
 	int r;
 
-	if (obstacle == TASK_REPLAYED || (earlier->found_by == FOUND_IN_SCOPE &&
-					  repeat->task->is_guarded && earlier->is_delivered))
+	if (obstacle == TASK_REPLAYED ||
+	    (earlier->found_by == FOUND_IN_SCOPE && repeat->task->is_guarded &&
+	     !command->claim.rules.has_once && earlier->is_delivered))
 		return task_count_hold(ledger, repeat->task, op, PERMIT_SECOND);
 	if (obstacle != TASK_OTHER_KEY && !(obstacle == TASK_DIFFERS && repeat->has_paused))
 		return 0;
