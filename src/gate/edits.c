@@ -25,8 +25,7 @@ struct inspection {
 
 static bool read_request(const struct policy *policy, const struct edit_request *request,
 			 struct buf *decoded, struct inspection *inspection);
-static enum edit_kind classify_route(struct inspection *inspection);
-static bool has_override(struct inspection *inspection);
+static enum edit_kind classify_route(struct inspection *inspection, bool is_listed);
 static bool has_only_plain_mutations(struct inspection *inspection,
 				     const struct json_value *request);
 
@@ -42,9 +41,7 @@ enum edit_kind edits_classify(const struct policy *policy, const struct edit_req
 	arena_init(&inspection.mem, policy->settings->limits.request_memory);
 	buf_init(&decoded, 0);
 	if (read_request(policy, request, &decoded, &inspection))
-		kind = classify_route(&inspection);
-	if (kind == EDIT_UNLISTED && request->is_listed)
-		kind = has_override(&inspection) ? EDIT_CREATES : EDIT_PLAIN;
+		kind = classify_route(&inspection, request->is_listed);
 	if (kind == EDIT_UNLISTED && str_equal(request->method, STR("POST")) && inspection.json &&
 	    !inspection.query.len && reads_is_graphql(inspection.upstream, inspection.path) &&
 	    has_only_plain_mutations(&inspection, inspection.json))
@@ -189,10 +186,10 @@ static bool has_override(struct inspection *inspection)
 	       (inspection->json && json_member(inspection->json, STR("_method")));
 }
 
-static enum edit_kind classify_route(struct inspection *inspection)
+static enum edit_kind classify_route(struct inspection *inspection, bool is_listed)
 {
 	const struct settings_upstream *upstream = inspection->upstream;
-	enum edit_kind kind = EDIT_UNLISTED;
+	enum edit_kind kind = is_listed && !has_override(inspection) ? EDIT_PLAIN : EDIT_UNLISTED;
 
 	for (size_t i = 0; i < upstream->creates.count; i++) {
 		if (may_match(inspection, &upstream->creates.routes[i]))

@@ -338,12 +338,9 @@ struct policy policy_of_exchange(const struct settings *settings, const struct e
 
 void policy_detect_edit(struct policy *policy, const struct exchange *exchange, bool is_listed)
 {
-	const struct settings *settings = policy->settings;
-
 	policy->may_be_edit =
 		!policy->action &&
-		(is_listed || reads_upstream(settings, policy->upstream)->edits.count) &&
-		headers_value(&exchange->request, settings->tokens.header).len &&
+		headers_value(&exchange->request, policy->settings->tokens.header).len &&
 		edits_classify_exchange(policy, exchange, is_listed) == EDIT_PLAIN;
 	if (policy->may_be_edit && !policy_has_downstream_key(policy))
 		policy->downstream_key.is_retry_only = true;

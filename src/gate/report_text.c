@@ -12,7 +12,6 @@ enum next_step {
 	NEXT_SHOW,
 	NEXT_RESPONSE,
 	NEXT_GUARD,
-	NEXT_IDEMPOTENT,
 	NEXT_REPEAT,
 	NEXT_TEXT,
 };
@@ -145,7 +144,7 @@ static const struct {
 		 NEXT_TEXT,
 		 "To protect it, use Streamable HTTP up to revision 2026-07-28, without batches, "
 		 "compression or protocol tasks"},
-	[REPORT_BLOCKED] = {"blocked", "a retry was blocked", NEXT_IDEMPOTENT,
+	[REPORT_BLOCKED] = {"blocked", "a retry was blocked", NEXT_TEXT,
 			    "To let a retry run, and only if running it twice is harmless, add"},
 };
 
@@ -286,7 +285,7 @@ void report_write_next(const struct report_item *line, struct str run, struct st
 	buf_append_str(out, str_from(advice));
 	if (step == NEXT_GUARD)
 		write_option("--guard", &line->place, out);
-	else if (step == NEXT_IDEMPOTENT)
+	else if (line->kind == REPORT_BLOCKED)
 		write_option("--idempotent", &line->place, out);
 	else if (step == NEXT_REPEAT)
 		buf_printf(out, " `counterfoil op repeat %s%.*s`", id, STR_ARG(options));

@@ -35,20 +35,15 @@ static bool has_operation(const struct report_item *item, const struct operation
 	return is_of_operation(item->kind) && operation_id_equal(&item->id, id);
 }
 
-static bool is_same_place(const struct report_place *a, const struct report_place *b)
-{
-	return strncmp(a->path, b->path, REPORT_PATH_SIZE) == 0 &&
-	       strncmp(a->host, b->host, HOST_TEXT_SIZE) == 0 &&
-	       strncmp(a->method, b->method, REPORT_METHOD_SIZE) == 0;
-}
-
 static bool is_alike(const struct report_item *a, const struct report_item *b)
 {
 	return a->kind == b->kind && (a->kind != REPORT_NOT_SENT || a->detail == b->detail) &&
 	       (a->kind != REPORT_TASK_HELD || operation_id_equal(&a->id, &b->id)) &&
 	       (!report_is_direct(a->kind) ||
 		strncmp(a->program, b->program, sizeof(a->program)) == 0) &&
-	       is_same_place(&a->place, &b->place);
+	       strncmp(a->place.path, b->place.path, REPORT_PATH_SIZE) == 0 &&
+	       strncmp(a->place.host, b->place.host, HOST_TEXT_SIZE) == 0 &&
+	       strncmp(a->place.method, b->place.method, REPORT_METHOD_SIZE) == 0;
 }
 
 /* The index of the item to update, else of a free one; REPORT_ITEMS_MAX if there is no room. */
@@ -274,10 +269,10 @@ static void read_replays(const struct run_report *report, struct report_lines *o
 /* A blocked retry needs no line of its own if the write that blocked it has one. */
 static void merge_blocked(struct report_item *items, size_t count)
 {
-	for (struct report_item *retry = items; retry < items + count; retry++) {
+	for (struct report_item *retry = items; retry && retry < items + count; retry++) {
 		for (size_t i = 0; retry->kind == REPORT_BLOCKED && i < count; i++) {
 			if ((items[i].kind == REPORT_UNKNOWN || items[i].kind == REPORT_UNSEEN) &&
-			    is_same_place(&items[i].place, &retry->place)) {
+			    memcmp(&items[i].place, &retry->place, sizeof(retry->place)) == 0) {
 				items[i].detail = DETAIL_BLOCKED;
 				retry->kind = REPORT_NONE;
 			}
@@ -344,8 +339,7 @@ void run_report_read(const struct run_report *report, bool has_ended, struct rep
 	read_replays(report, out);
 	out->count = 0;
 	out->omitted = report->dropped + (items ? 0 : used_of(report));
-	if (items)
-		merge_blocked(items, count);
+	merge_blocked(items, count);
 	group(items, count, has_ended, has_ended && !report->has_succeeded, of_kind);
 	share_lines(of_kind, shares);
 	for (enum report_kind kind = REPORT_NONE + 1; kind < REPORT_KINDS; kind++) {

@@ -23,7 +23,6 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
-#include "base/hash.h"
 #include "core/request_pattern.h"
 #include "http/http.h"
 #include "net/loop.h"
@@ -129,10 +128,6 @@ struct exchange {
 	/* request_kind_pattern()'s result, once it is known */
 	bool has_pattern;
 	enum pattern_kind pattern;
-
-	/* the SHA-256 of body_text, once request_kind_of() has needed it */
-	bool has_body_hash;
-	struct hash body_hash;
 
 	enum { KEY_UNCHECKED, KEY_UNUSED, KEY_OF_HTTP_WRITE } key_use; /* see pass_check_key() */
 

@@ -11,10 +11,12 @@ enum { STORE_QUOTES_MAX = 4, STORE_QUOTE_SIZE = 200, TASK_NO_CREDENTIAL = 1 };
 struct store_task {
 	struct task_run runs[TASK_KINDS];
 
-	bool may_create;	    /* it is not idempotent; otherwise it is only a DELETE */
+	bool may_create;	    /* the task may remember it; otherwise it is only a DELETE */
+	bool is_asset;		    /* an idempotent upload, remembered only if it succeeds */
 	bool is_declared;	    /* it is a creation if it succeeds */
 	bool is_guarded;	    /* the ordinary rule would hold it after an identical write */
 	struct hash route, content; /* of its method and path or mutation; of all of it */
+	int64_t target;		    /* narrows the route, as a channel does; or 0 */
 	int64_t key;		    /* of the idempotency key that its client chose; or 0 */
 	bool is_key_random;	    /* a UUID, which a restart may draw again */
 	int64_t credential; /* the only digest that covers it; TASK_NO_CREDENTIAL or less: unknown

@@ -146,10 +146,9 @@ static const char *read_options(const struct command_call *call, bool wraps,
 	if (!read_patterns(call, OPTION_READ, hello->read_patterns))
 		return "the --read patterns exceed 8 KiB";
 	if (!read_patterns(call, OPTION_REPEATABLE, hello->repeatable_patterns) ||
-	    !read_patterns(call, OPTION_GUARD, hello->guard_patterns))
-		return "the --repeatable or --guard patterns exceed 8 KiB";
-	if (!read_patterns(call, OPTION_IDEMPOTENT, hello->idempotent_patterns))
-		return "the --idempotent patterns exceed 8 KiB";
+	    !read_patterns(call, OPTION_GUARD, hello->guard_patterns) ||
+	    !read_patterns(call, OPTION_IDEMPOTENT, hello->idempotent_patterns))
+		return "the --repeatable, --guard or --idempotent patterns exceed 8 KiB";
 	if (!read_patterns(call, OPTION_APPROVE, hello->approve_patterns))
 		return "the --approve patterns exceed 8 KiB";
 	if (name)

@@ -70,15 +70,10 @@ static const struct command_option options[] = {
 	 "else ~/.local/state/counterfoil/gate)"},
 };
 
-static const struct {
-	size_t option;
-	int protocol; /* the first that has the option */
-} pattern_options[PATTERN_NONE] = {
-	[PATTERN_GUARD] = {OPTION_GUARD, ATTACH_PROTOCOL_2},
-	[PATTERN_READ] = {OPTION_READ, ATTACH_PROTOCOL_2},
-	[PATTERN_REPEATABLE] = {OPTION_REPEATABLE, ATTACH_PROTOCOL_2},
-	[PATTERN_ONCE] = {OPTION_ONCE, ATTACH_PROTOCOL_3},
-	[PATTERN_IDEMPOTENT] = {OPTION_IDEMPOTENT, ATTACH_PROTOCOL_3},
+static const size_t pattern_options[PATTERN_NONE] = {
+	[PATTERN_GUARD] = OPTION_GUARD,		  [PATTERN_READ] = OPTION_READ,
+	[PATTERN_REPEATABLE] = OPTION_REPEATABLE, [PATTERN_ONCE] = OPTION_ONCE,
+	[PATTERN_IDEMPOTENT] = OPTION_IDEMPOTENT,
 };
 
 static int cannot(const char *what, int error)
@@ -97,15 +92,15 @@ static bool read_patterns(const struct command_call *call, enum pattern_kind kin
 			  struct supervision *run)
 {
 	const char *text, *wrong = NULL;
-	size_t option = pattern_options[kind].option, at = 0;
+	size_t option = pattern_options[kind], at = 0;
+	int protocol = kind < PATTERN_ONCE ? ATTACH_PROTOCOL_2 : ATTACH_PROTOCOL_3;
 
 	while (!wrong && (text = command_next_value(call, option, &at))) {
 		wrong = request_patterns_add(&run->link.shared->patterns, kind, str_from(text));
 		if (str_starts_with(str_trim(str_from(text)), STR(PATTERN_TOOL)))
 			attach_require(&run->link.attach, ATTACH_PROTOCOL_3, "a tool: pattern");
 		else
-			attach_require(&run->link.attach, pattern_options[kind].protocol,
-				       options[option].name);
+			attach_require(&run->link.attach, protocol, options[option].name);
 	}
 	if (wrong)
 		command_misused(call->command, "%s `%.*s`: %s", options[option].name,

@@ -304,7 +304,7 @@ static void pass_for_operation(struct request *request)
 	request->input.caller.tenant = operation->tenant;
 	step_repeat_allow_wait(request);
 	if (request->input.repeat_kind == REPEAT_IDEMPOTENT && !request->repeat.facts.is_pending &&
-	    request->wait_until_ms > limit_ms)
+	    !request->repeat.facts.task.matches && request->wait_until_ms > limit_ms)
 		request->wait_until_ms = limit_ms;
 }
 

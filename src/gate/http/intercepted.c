@@ -394,7 +394,7 @@ void intercepted_answer(struct request *request)
 		describe(request);
 		report_outcome(request);
 		report_unsent(request);
-		if (request_kind_suggests_idempotent(request))
+		if (keyless_suggests_idempotent(request))
 			add(own, REPORT_BLOCKED);
 	} else if (request->repeat.decision.verdict == REPEAT_HOLD) {
 		describe(request);

@@ -98,8 +98,8 @@ void keyless_report(const struct request *request);
 /* Once the request has its result. False: it was not stopped, and would not have been. */
 bool keyless_find_repeat(const struct request *request, struct keyless_repeat *out);
 
-/* Once it has its result: was an undeclared, unguarded write refused for an identical one? */
-bool keyless_is_blocked_retry(const struct request *request);
+/* Once it has its result: is it a blocked retry that --idempotent would let run? */
+bool keyless_suggests_idempotent(const struct request *request);
 
 /* Once the request has its result: did it start a write that takes effect, or may? */
 bool keyless_may_take_effect(const struct request *request);

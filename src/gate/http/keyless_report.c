@@ -8,9 +8,9 @@
 
 #include "core/fingerprint/coding.h"
 #include "gate/caller/account.h"
+#include "gate/edits.h"
 #include "gate/flow/task.h"
 #include "gate/http/intercepted.h"
-#include "gate/http/request_kind.h"
 #include "gate/http/secret_path.h"
 #include "gate/interception.h"
 
@@ -91,11 +91,24 @@ static void advise_task(const struct request *request, const char *id, struct bu
 			is_operator(request) ? "" : "ask the gateway's operator to ", id);
 }
 
+static void advise_idempotent(const struct request *request, struct buf *out)
+{
+	struct report_place place;
+
+	if (!keyless_suggests_idempotent(request))
+		return;
+	intercepted_describe_place(request->owner, NULL, &place);
+	buf_append_byte(out, ' ');
+	report_advise_idempotent(&place, out);
+	buf_printf(out, " to the counterfoil command.");
+}
+
 /* `id` is NULL if the response must not name the operation. */
 static void advise_repeat(const struct request *request, const char *id, struct buf *out)
 {
 	enum operation_state state = id ? request->result.state : request->command.operation.state;
 
+	advise_idempotent(request, out);
 	if (request_is_decided_by_task(request)) {
 		advise_task(request, id, out);
 		return;
@@ -109,18 +122,6 @@ static void advise_repeat(const struct request *request, const char *id, struct 
 			   is_operator(request) ? "" : "ask the gateway's operator to ",
 			   id ? id : "ID", id ? "" : " with the ID from `counterfoil op list`,");
 	buf_append_byte(out, '.');
-}
-
-static void advise_idempotent(const struct request *request, struct buf *out)
-{
-	struct report_place place;
-
-	if (!request_kind_suggests_idempotent(request))
-		return;
-	intercepted_describe_place(request->owner, NULL, &place);
-	buf_append_byte(out, ' ');
-	report_advise_idempotent(&place, out);
-	buf_printf(out, " to the counterfoil command.");
 }
 
 static void explain_block(const struct request *request, struct buf *out)
@@ -207,7 +208,6 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 		   operation_state_name(request->result.state), hold_reason(request));
 	advise_held(request, out);
 	advise_repeat(request, id, out);
-	advise_idempotent(request, out);
 	quote_earlier(request, out);
 }
 
@@ -244,7 +244,6 @@ static void explain_unknown(struct request *request, const char *id, struct buf 
 			buf_printf(out, " If it took effect, " TASK_RESPONSE_ADVICE, id);
 		explain_retry(request, out);
 		advise_repeat(request, id, out);
-		advise_idempotent(request, out);
 	}
 	if (request->result.problem.detail)
 		buf_printf(out, " Cause: %s", request->result.problem.detail);
@@ -262,7 +261,6 @@ static void explain_running(const struct request *request, const char *id, struc
 	buf_printf(out, ", and its client is still waiting for the response. If this is a retry, "
 			"use that response, and try again only if it is an error.");
 	advise_repeat(request, id, out);
-	advise_idempotent(request, out);
 }
 
 /* The usual texts tell a client to reuse its key. Leaves `out` empty if they do no harm. */
@@ -372,7 +370,7 @@ bool keyless_find_repeat(const struct request *request, struct keyless_repeat *o
 }
 
 /* One that waits for a write whose client has left is not blocked: it can fetch that result. */
-bool keyless_is_blocked_retry(const struct request *request)
+bool keyless_suggests_idempotent(const struct request *request)
 {
 	const struct repeat_decision *decision = &request->repeat.decision;
 	enum repeat_kind kind = request->input.repeat_kind;
@@ -384,6 +382,9 @@ bool keyless_is_blocked_retry(const struct request *request)
 		return false;
 	if (request->input.is_tool_call) /* the model can confirm a held call */
 		return repeat.result == KEYLESS_UNKNOWN;
+	if (!interception_of(request->owner) ||
+	    edits_classify_exchange(&request->policy, request->owner, true) != EDIT_PLAIN)
+		return false;
 	return repeat.result == KEYLESS_UNKNOWN || decision->verdict == REPEAT_BUSY ||
 	       decision->reason == REASON_FOLLOWED || decision->reason == REASON_MAYBE_LOST ||
 	       decision->reason == REASON_PARALLEL;

@@ -13,7 +13,6 @@
 #include "gate/flow/request.h"
 #include "gate/headers.h"
 #include "gate/http/call_trace.h"
-#include "gate/http/keyless.h"
 #include "gate/http/sigv4.h"
 #include "gate/interception.h"
 
@@ -79,8 +78,6 @@ bool request_kind_matches_idempotent(struct exchange *exchange)
 	return matching_pattern(exchange) == PATTERN_IDEMPOTENT;
 }
 
-/* Idempotent writes */
-
 /* These describe the wanted state. A JSON Patch (RFC 6902) lists steps, such as "append". */
 static bool is_state_patch(const struct media_type *type)
 {
@@ -90,14 +87,6 @@ static bool is_state_patch(const struct media_type *type)
 	       (str_equal_nocase(name, STR("merge-patch")) ||
 		str_equal_nocase(name, STR("strategic-merge-patch")) ||
 		str_equal_nocase(name, STR("apply-patch")));
-}
-
-/* `type` is NULL if it cannot be read. */
-static bool is_idempotent_method(struct str method, const struct media_type *type)
-{
-	if (str_equal(method, STR("PATCH")))
-		return type && is_state_patch(type);
-	return str_equal(method, STR("PUT")) || str_equal(method, STR("DELETE"));
 }
 
 /* OCI Distribution: it opens an upload session, or stores a blob under its digest. */
@@ -111,25 +100,29 @@ static bool starts_blob_upload(const struct exchange *exchange)
 		query_find(exchange->request.parts.query, STR("digest"), &digest));
 }
 
-static bool is_content_addressed(struct exchange *exchange)
+static bool is_content_addressed(const struct exchange *exchange)
 {
 	const size_t digits = 2 * (size_t)HASH_SIZE;
 	struct str path = sent_path(exchange), body = exchange->body_text;
-	struct hash named;
+	struct hash named, actual;
 
 	if (!body.len || path.len <= digits ||
 	    !hex_read(str_from_index(path, path.len - digits), named.bytes, HASH_SIZE))
 		return false;
-	if (!exchange->has_body_hash)
-		hash_bytes(body.at, body.len, &exchange->body_hash);
-	exchange->has_body_hash = true;
-	return hash_equal(&named, &exchange->body_hash);
+	hash_bytes(body.at, body.len, &actual);
+	return hash_equal(&named, &actual);
 }
 
-static bool is_idempotent_post(struct exchange *exchange)
+/* `type` is NULL if it cannot be read. */
+static bool is_idempotent_by_default(const struct exchange *exchange, const struct media_type *type)
 {
-	return str_equal(exchange->request.method, STR("POST")) &&
-	       (starts_blob_upload(exchange) || is_content_addressed(exchange));
+	struct str method = exchange->request.method;
+
+	if (str_equal(method, STR("POST")))
+		return starts_blob_upload(exchange) || is_content_addressed(exchange);
+	if (str_equal(method, STR("PATCH")))
+		return type && is_state_patch(type);
+	return str_equal(method, STR("PUT")) || str_equal(method, STR("DELETE"));
 }
 
 static bool is_idempotent(const struct request *request)
@@ -144,8 +137,7 @@ static bool is_idempotent(const struct request *request)
 
 	if (kind != EDIT_UNLISTED)
 		return kind == EDIT_PLAIN;
-	if (!is_idempotent_method(http->method, has_type ? &type : NULL) &&
-	    !is_idempotent_post(exchange))
+	if (!is_idempotent_by_default(exchange, has_type ? &type : NULL))
 		return false;
 	arena_init(&mem, request->policy.settings->limits.request_memory);
 	has_override = reads_has_override(http, &mem) ||
@@ -153,12 +145,6 @@ static bool is_idempotent(const struct request *request)
 			reads_form_has_override(exchange->body_text, &mem));
 	arena_fini(&mem);
 	return !has_override;
-}
-
-bool request_kind_suggests_idempotent(const struct request *request)
-{
-	return interception_of(request->owner) && keyless_is_blocked_retry(request) &&
-	       edits_classify_exchange(&request->policy, request->owner, true) == EDIT_PLAIN;
 }
 
 /* Reads */

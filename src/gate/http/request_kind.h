@@ -24,9 +24,6 @@ bool request_kind_matches_once(const struct request *request);
 /* Does an --idempotent pattern of its run match it? Like `edits`, that never makes it a write. */
 bool request_kind_matches_idempotent(struct exchange *exchange);
 
-/* Once it has its result: is it a blocked retry that --idempotent would let run? */
-bool request_kind_suggests_idempotent(const struct request *request);
-
 /* The kind of any other pattern that matches. Always PATTERN_NONE outside `counterfoil run`. */
 enum pattern_kind request_kind_pattern(struct exchange *exchange);
 

@@ -2,10 +2,12 @@
 #include "gate/http/task_write.h"
 
 #include "base/err.h"
+#include "config/profiles.h"
 #include "core/creation.h"
 #include "core/graphql_mutation.h"
 #include "core/path.h"
 #include "core/query.h"
+#include "core/rules/template.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
@@ -77,6 +79,41 @@ static struct hash route_of(const struct request *request, struct store_task *ta
 	add_mutations(request, task, &hasher);
 	hasher_end(&hasher, &route);
 	return route;
+}
+
+/*
+ * If the path does not name the target, a built-in profile does: in the list that its probe scans,
+ * or else in the summary of a message or comment. In other templates, a value may be mere wording.
+ */
+static int64_t target_of(const struct request *request)
+{
+	const struct action *action = request->policy.action;
+	struct str text = {0}, value = {0}, literal, name;
+
+	if (!action || !action->is_inherited || action->route.parameter_count ||
+	    !profile_find(policy_upstream(&request->policy)->profile, &(struct profile){0}))
+		return 0;
+	if (action->probe.scan.is_declared)
+		text = action->probe.get;
+	else if (action->is_repeatable && (str_contains(action->summary, STR(" to {")) ||
+					   str_contains(action->summary, STR(" on {"))))
+		text = action->summary;
+	if (template_next(&text, &literal, &name))
+		(void)template_fill(arena_printf(request->mem, "?{%.*s}", STR_ARG(name)), action,
+				    request->reading->path, STR(""), request->reading->command,
+				    request->mem, &value);
+	return value.len ? hash_to_int(value) : 0;
+}
+
+/* GitHub refuses a second asset of one name, so a restart needs the first response. */
+static bool is_asset_upload(const struct request *request)
+{
+	return request->input.repeat.match && request->input.tasks[TASK_OF_RUN].run &&
+	       !request->policy.action && str_equal(request->input.method, STR("POST")) &&
+	       str_contains(request->input.parts.path, STR("/releases/")) &&
+	       str_ends_with(request->input.parts.path, STR("/assets")) &&
+	       policy_upstream(&request->policy)->profile.len &&
+	       !request_kind_matches_idempotent(request->owner);
 }
 
 /* In AWS's APIs, a header or the form's Action names the operation. */
@@ -167,6 +204,9 @@ static int describe(struct request *request, struct store_task *task)
 	task->may_sign_in = names_sign_in(request, task->path);
 	task->route = route_of(request, task);
 	task->may_sign_in &= !request_kind_matches_once(request);
+	task->target = target_of(request);
+	if (task->is_asset) /* it is deleted on another host */
+		task->host = (struct hash){0};
 	task->body = request->input.body;
 	read_key(request, task);
 	return read_credential(request, task) == 0 ? read_content(request, task) : FAIL_MEMORY;
@@ -185,12 +225,13 @@ int task_write_before_claim(struct request *request)
 	if (!request_has_task(request) || request->input.repeat.task)
 		return 0;
 	may_create = request_kind_of(request) != REPEAT_IDEMPOTENT;
-	if (!may_create && !is_delete)
+	if (!may_create && !is_delete && !is_asset_upload(request))
 		return 0;
 	task = request_task_new(request);
 	if (!task)
 		return FAIL_MEMORY;
-	task->may_create = may_create;
+	task->is_asset = !may_create && !is_delete;
+	task->may_create = may_create || task->is_asset;
 	task->is_delete = is_delete;
 	request->input.observes_repeats |= interception_of(exchange)->keyless->observes;
 	return describe(request, task);

@@ -87,7 +87,7 @@ void mcp_repeat_write_block(struct buf *out, const struct mcp_call *call)
 			   until);
 	else
 		buf_printf(out, "The same call is blocked until it is resolved. ");
-	if (!call->own && keyless_is_blocked_retry(call->request))
+	if (!call->own && keyless_suggests_idempotent(call->request))
 		buf_printf(out,
 			   "To let a retry run, and only if running it twice is harmless, a person "
 			   "can add --idempotent '%s%.*s' to the counterfoil command. ",

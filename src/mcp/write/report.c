@@ -121,7 +121,7 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 		item = call_item(call, REPORT_NONE);
 		report_outcome(call, is_delivered);
 		report_duplicate(call);
-		if (keyless_is_blocked_retry(call->request))
+		if (keyless_suggests_idempotent(call->request))
 			add(call, REPORT_BLOCKED, 0);
 		task_report(call->request, &item.place, run->report);
 	}

@@ -207,6 +207,8 @@ struct hash alias_list_name(const struct store_task *task, enum task_kind of, en
 		hasher_add_number(&hasher, (uint64_t)task->credential);
 	if (kind != LIST_ROUTE)
 		hasher_add(&hasher, &task->content, HASH_SIZE);
+	else if (task->target)
+		hasher_add_number(&hasher, (uint64_t)task->target);
 	hasher_end(&hasher, &name);
 	return name;
 }

@@ -35,6 +35,8 @@ static int find_deletion(struct ledger *ledger, const struct store_task *task, e
 {
 	int r = task_find_delete(ledger, task, record);
 
+	if (r == DELETION_POSSIBLE && task->is_asset)
+		return DELETION_CERTAIN;
 	if (r > 0 && !task->runs[of].is_exact && task_memory_of(record) == TASK_CREATION)
 		return DELETION_POSSIBLE;
 	return r == DELETION_UNLIKELY ? DELETION_NONE : r;

@@ -66,18 +66,20 @@ size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_
 /* Walking a list */
 
 /* Changes to the list under which release 0.4.0 stored the write, if that exists. */
-static int find_keyed_list(struct task_walk *walk, struct store_task task)
+static int find_former_list(struct task_walk *walk, struct store_task task)
 {
 	struct hash list;
 	int r;
 
-	if (hash_equal(&task.keyed_content, &(struct hash){0}))
+	if (walk->kind == LIST_ROUTE ? !task.target
+				     : hash_equal(&task.keyed_content, &(struct hash){0}))
 		return 0;
 	task.content = task.keyed_content;
-	list = alias_list_name(&task, walk->of, LIST_CONTENT);
+	task.target = 0;
+	list = alias_list_name(&task, walk->of, walk->kind);
 	r = alias_read(walk->ledger, alias_task_head(&list, &walk->head));
-	walk->has_key = walk->head.op != 0;
-	if (walk->has_key)
+	walk->has_key = walk->head.op && walk->kind == LIST_CONTENT;
+	if (walk->head.op)
 		walk->list = list;
 	return r;
 }
@@ -96,8 +98,8 @@ static int walk_begin(struct task_walk *walk, struct ledger *ledger, const struc
 				   .is_exact = task->runs[of].is_exact,
 				   .steps = RECEIPT_STEPS_MAX};
 	r = alias_read(ledger, alias_task_head(&walk->list, &walk->head));
-	if (r == 0 && !walk->head.op && kind == LIST_CONTENT)
-		r = find_keyed_list(walk, *task);
+	if (r == 0 && !walk->head.op && kind != LIST_CREDENTIAL)
+		r = find_former_list(walk, *task);
 	if (r == 0 && walk->head.op)
 		r = alias_read(ledger, alias_task_cursor(&walk->list, walk->run, &cursor));
 	walk->cursor = walk->position = cursor.position;

@@ -1,0 +1,119 @@
+"""What a profile changes in a task: the targets of its writes, and GitHub's release assets."""
+import contextlib
+
+import pytest
+
+from harness.upstream import Hold, Upstream, answer, drop, held
+
+from .test_task import json_answer, shared, start
+
+__all__ = ['shared', 'start']
+
+ASSETS = '/repos/o/r/releases/1/assets'
+UPLOAD = ASSETS + '?name=app.zip'
+MODES = pytest.mark.parametrize('mode', [(), ('--exact',)], ids=['default', 'exact'])
+
+
+def message(channel, text):
+    return {'channel': channel, 'text': text}
+
+
+def mutation(name, field):
+    return lambda target, text: {'query': f'mutation($input: Input!) {{ {name}(input: $input) {{ id }} }}',
+                                 'variables': {'input': {field: target, 'title': text, 'body': text}}}
+
+
+def profile(name, server):
+    return '--profile', f'{name}=127.0.0.1:{server.port}'
+
+
+@pytest.mark.parametrize('name, path, write', [
+    ('slack', '/api/chat.postMessage', message),
+    ('slack', '/api/chat.postEphemeral', message),
+    ('slack', '/api/chat.scheduleMessage', message),
+    ('github', '/graphql', mutation('addComment', 'subjectId')),
+    ('github', '/graphql', mutation('createIssue', 'repositoryId')),
+    ('github', '/graphql', mutation('addPullRequestReview', 'pullRequestId')),
+    ('linear', '/graphql', mutation('commentCreate', 'issueId'))])
+def test_different_write_is_held_only_for_the_same_target(start, plain, name, path, write):
+    """The identical one is still replayed."""
+    plain.always(path, json_answer(200, {'ok': True, 'ts': '1.1', 'data': {'result': {'id': 'a'}}}))
+    result = start(*profile(name, plain)).send(path, write('A', 'Deployed'))
+    second = start(*profile(name, plain))
+    assert second.send(path, write('B', 'Deployed')) == result and len(plain.seen(path)) == 2
+    assert 'possible repeat' in str(second.send(path, write('A', 'It is deployed')))
+    assert second.send(path, write('A', 'Deployed')) == result and len(plain.seen(path)) == 2
+
+
+@pytest.mark.parametrize('name, path, write', [
+    ('resend', '/emails', lambda to, text: {'to': to, 'subject': text}),
+    ('linear', '/graphql', mutation('issueCreate', 'teamId'))])
+def test_wording_in_a_summary_is_no_target(start, plain, name, path, write):
+    """These summaries show a subject or a title."""
+    start(*profile(name, plain)).send(path, write('A', 'Deployed'))
+    assert 'possible repeat' in str(start(*profile(name, plain)).send(path, write('A', 'It is deployed')))
+    assert len(plain.seen(path)) == 1
+
+
+def test_write_that_was_stored_without_a_target_holds_its_whole_route(start, plain):
+    """So do the writes of release 0.4.0."""
+    path = '/api/chat.postMessage'
+    start().send(path, message('A', 'Deployed'))
+    assert 'possible repeat' in str(start(*profile('slack', plain)).send(path, message('A', 'It is deployed')))
+    assert len(plain.seen(path)) == 1
+
+
+@MODES
+def test_asset_is_replayed_and_holds_no_other(start, plain, mode):
+    """The profile's other edits run again."""
+    first, second = (start(*mode, *profile('github', plain)) for _ in range(2))
+    result = first.send(UPLOAD)
+    assert second.send(ASSETS + '?name=other.zip')[0] == 201
+    assert second.send(UPLOAD) == result and len(plain.seen(ASSETS)) == 2
+    assert first.send('/repos/o/r/issues/1/labels') != second.send('/repos/o/r/issues/1/labels')
+    assert start(*mode, *profile('github', plain), '--idempotent', 'POST */assets').send(UPLOAD) != result
+    assert len(plain.seen(ASSETS)) == 3
+
+
+@MODES
+def test_asset_is_uploaded_again_after_a_fault(start, plain, mode):
+    """Both in the same run and in the next. The upload that succeeds is replayed."""
+    first, second, third = (start(*mode, *profile('github', plain)) for _ in range(3))
+    plain.plan(ASSETS, answer(502), drop())
+    assert first.send(UPLOAD)[0] == 502
+    with pytest.raises(ConnectionError):
+        first.send(UPLOAD)
+    result = second.send(UPLOAD)
+    assert result[0] == 201 and third.send(UPLOAD) == result and len(plain.seen(ASSETS)) == 3
+
+
+@pytest.mark.parametrize('status, uploads', [(201, 1), (502, 2)])
+def test_restart_waits_for_the_upload_of_a_killed_run(start, plain, status, uploads):
+    """It sends the asset only if that upload fails."""
+    first, second, hold = start(*profile('github', plain)), start(*profile('github', plain)), Hold()
+    plain.plan(ASSETS, held(hold, json_answer(status, {'id': 7})))
+    with contextlib.closing(first.begin(UPLOAD)):
+        hold.wait_entered()
+    with contextlib.closing(second.begin(UPLOAD)) as retry:
+        assert second.send(ASSETS + '?name=other.zip')[0] == 201
+        hold.release()
+        assert retry.getresponse().status == 201 and len(plain.seen(ASSETS)) == uploads + 1
+
+
+@MODES
+@pytest.mark.parametrize('deleted, status, uploads', [
+    ('releases/assets/7', 204, 2), ('releases/assets/7', 502, 2), ('releases/1', 204, 2),
+    ('releases/assets/7', 403, 1), ('releases/assets/8', 204, 1), ('issues/comments/7', 204, 1)])
+def test_asset_that_was_deleted_on_another_host_is_uploaded_again(start, plain, request, mode, deleted, status,
+                                                                  uploads):
+    """GitHub takes uploads on a host of their own."""
+    api = Upstream()
+    request.addfinalizer(api.stop)
+    first, second, third = (start(*mode, *profile('github', plain), *profile('github', api)) for _ in range(3))
+    plain.plan(ASSETS, json_answer(201, {'id': 7}), json_answer(201, {'id': 9}))
+    api.plan('/repos/o/r/' + deleted, answer(status, body=b''))
+    first.send(UPLOAD)
+    first.server = api
+    assert first.send('/repos/o/r/' + deleted, method='DELETE')[0] == status
+    assert second.send(UPLOAD) == third.send(UPLOAD) == (201, {'id': 7 if uploads == 1 else 9})
+    assert len(plain.seen(ASSETS)) == uploads
