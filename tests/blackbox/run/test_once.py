@@ -135,7 +135,18 @@ def test_only_a_chosen_key_makes_a_new_write(start, plain):
     assert created_id(client, Idempotency_Key='order-2') == 'obj_2' and plain.effects() == 2
 
 
-@pytest.mark.parametrize('key', [None, uuid.uuid4().hex], ids=['keyless', 'keyed'])
+@pytest.mark.parametrize('status', [429, 402])
+def test_refused_key_is_retried_after_another_has_succeeded(shell, plain, status):
+    """Two SDK calls overlap. Under this profile, a refused key can be used again."""
+    file = shell.configure(upstreams={'default': {'url': plain.url, 'profile': 'stripe'}})
+    client = client_of(shell, plain, *file, '--once', 'POST /v1/*')
+    plain.plan('/v1/customers', answer(status, body=b'', works=False))
+    keys = [f'stripe-node-retry-{uuid.uuid4()}' for _ in range(2)]
+    statuses = [client.send('/v1/customers', Idempotency_Key=key)[0] for key in keys * 2]
+    assert statuses == [status, 201, 201, 201] and plain.effects() == 1
+
+
+@pytest.mark.parametrize('key', [None, '3f2b8c1e9d4a4c7b8e5f0a1b2c3d4e5f'], ids=['keyless', 'keyed'])
 def test_unknown_write_blocks_until_a_repeat_is_allowed(shell, plain, clock, key):
     """The repeat window does not end that."""
     shell.use(clock)

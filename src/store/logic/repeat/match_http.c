@@ -59,6 +59,8 @@ int match_http(struct ledger *ledger, struct store_command *command,
 	if (command->claim.repeat.match || !command->claim.repeat.matches_new_key)
 		return 0;
 	r = ledger_find_key(ledger, command, &op);
+	if (r == 0 && id_op(&command->claim.replaces)) /* another key may have succeeded since */
+		return match_once(ledger, command, out_record);
 	if (r != STORE_ABSENT)
 		return r;
 	r = match_content(ledger, command, out_record);
