@@ -19,8 +19,9 @@ static const char *read_head(struct store_answer *answer, struct buf *kept, stru
 
 	str_split(&answer->body, '\n', &line);
 	line = str_after(line, STR(" "));
-	if (!str_to_u64(str_cut(line, str_span(line, "0123456789")), 999, &status))
-		return "The response's status line must look like HTTP/1.1 201 Created.";
+	if (!str_to_u64(str_cut(line, str_span(line, "0123456789")), 999, &status) ||
+	    str_find(line, '\r') + 1 < line.len || str_contains(line, STR("{")))
+		return "The status line must look like HTTP/1.1 201, and end in LF or CRLF.";
 	answer->status = (int)status;
 	buf_clear(kept);
 	while (str_split(&answer->body, '\n', &line) && str_span(line, " \t\r") < line.len) {

@@ -55,7 +55,8 @@ def test_bad_input_names_its_fault_and_resolves_nothing(gate, token, account, su
         (b' \n', 'is empty'), (b'{\n"id": ', 'not valid JSON'), (b'<id>7</id>', 'start with a status line'),
         ('{}'.encode('utf-16'), 'UTF-8'), (LARGE * 2, '256 KiB'), (b'HTTP/1.1 Created\n\n{}', 'status line must'),
         (b'HTTP/1.1 404 Not Found\n\n{}', 'must be a success'), (b'HTTP/1.1 201\n{"id": 7}', 'empty line'),
-        (b'{"state": "declined"}', 'as a failure'),
+        (b'{"state": "declined"}', 'as a failure'), (b'HTTP/1.1 201\r\r7', 'end in LF'),
+        (b'HTTP/1.1 201 {"id": 7}', 'end in LF'),
     ]:
         ran = supply(operation, content)
         assert ran.returncode and message in ran.stderr
