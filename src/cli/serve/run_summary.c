@@ -108,8 +108,9 @@ static void print_item(const struct report_item *item, const struct link *link, 
 	report_write_event(item, line);
 	buf_append_str(line, STR(". "));
 	report_write_next(item, str_from(link->shared->id), options, line);
-	if (link->attach.hello.task.id[0] && item->kind == REPORT_UNKNOWN)
-		buf_printf(line, ". If it happened, resolve it with --happened --response FILE");
+	if (link->attach.hello.task.id[0] &&
+	    (item->kind == REPORT_UNKNOWN || item->kind == REPORT_IN_FLIGHT))
+		buf_printf(line, ". To supply its result, use op resolve --response");
 	print_line(line);
 }
 

@@ -64,4 +64,4 @@ def test_report_says_whether_the_task_is_known_and_what_it_needs(shell, plain):
     plain.plan('/lost', drop())
     for age in 'new to this store', 'resumed':
         task, unknown = report('b', path='/lost')
-        assert task == f'  Task b is {age}.' and unknown.endswith('--happened --response FILE')
+        assert task == f'  Task b is {age}.' and unknown.endswith('op resolve --response')
