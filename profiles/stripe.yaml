@@ -20,6 +20,8 @@ upstreams:
     currency_digits: {ISK: 2, UGX: 2, MGA: 0}
     # Another request with this key is still running.
     unknown_when: [{at: /error/code, is: idempotency_key_in_use}]
+    # A declined card is the result of the write, also when it answers a resend.
+    failed_when: [{at: /error/type, is: card_error}]
     # Older API versions report a rate limit with status 400 [3].
     not_sent_when: [{status: 400, at: /error/code, is: rate_limit}]
     # An update is a POST too. It is resent only for its client, or it could undo a later one.
@@ -60,7 +62,6 @@ x-write: &write
   if_invalid: forward
   unknown_fields: keep
   response: {reference: /id}
-  # A declined card is the result of the write, also when it answers a resend.
   failed_when: [{at: /error/type, is: card_error}]
 
 x-money: &money

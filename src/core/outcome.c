@@ -100,7 +100,7 @@ static bool is_final_failure(const struct status_classes *classes,
 	/* An RPC error is about this attempt only. */
 	if (status < 300 && !response->has_failed && response->rpc != RPC_FAILED)
 		return false;
-	if (status < 300)
+	if (status < 300 || response->rpc == RPC_FAILED)
 		return response->names_failure || response->has_key;
 	return response->names_failure &&
 	       (status == 400 || status == 402 || status == 410 || status == 422);

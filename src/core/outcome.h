@@ -97,7 +97,7 @@ enum rpc_result {
 	RPC_INCONCLUSIVE, /* an error that can follow execution */
 
 	RPC_NOT_SENT, /* not_sent_when */
-	RPC_FAILED,   /* failed_when, under a success status */
+	RPC_FAILED,   /* failed_when, under a success status or 402 */
 	RPC_UNKNOWN,  /* unknown_when, or an error beside a part that may have executed */
 };
 

@@ -1,7 +1,4 @@
-/*
- * Reads the response that an operator supplies for a write whose own was lost (see decision.h).
- * A stored response cannot be replaced, so anything that is not clearly a success is refused.
- */
+/* Reads an operator's response. It cannot be replaced later, so it must clearly be a success. */
 #include "admin/api/decision.h"
 
 #include "base/text_file.h"

@@ -46,8 +46,9 @@ enum rpc_result error_classes_apply(const struct policy *policy,
 
 	if (!errors) {
 		enum rpc_result result = classify(policy, response);
+		bool is_outcome = is_success || response->status == 402; /* a declined payment */
 
-		return result == RPC_FAILED && !is_success ? RPC_NO_ERROR : result;
+		return result == RPC_FAILED && !is_outcome ? RPC_NO_ERROR : result;
 	}
 	if (errors->type != JSON_ARRAY || (is_success && response->may_have_result))
 		return RPC_NO_ERROR;
