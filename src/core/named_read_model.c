@@ -22,7 +22,7 @@ static const struct endpoint {
 	/* OpenAI and Azure */
 	{"*/chat/completions", "/", "messages"},
 	{"*/completions */embeddings", "/deployments/", "prompt input"},
-	{"*/completions */embeddings", NULL, "prompt input"},
+	{"*/completions */embeddings */v1/moderations", NULL, "prompt input"},
 	{"*/responses */responses/input_tokens */responses/compact", NULL, "input"},
 	/* Anthropic */
 	{"*/v1/messages */v1/messages/count_tokens", NULL, "messages"},
@@ -31,11 +31,12 @@ static const struct endpoint {
 	 "contents generateContentRequest"},
 	{"*:embedContent *:batchEmbedContents", "/models/", "content requests"},
 	{"*/v1beta/interactions", NULL, "input"},
+	{"*/interactions", "/v1beta1/projects/", "input"},
 	{"*:rawPredict *:streamRawPredict", "/publishers/", "messages"},
 	{"*:predict", "embedding", "instances"},
 	/* Bedrock */
 	{"*/converse */converse-stream */invoke */invoke-with-response-stream", "/model/",
-	 "messages prompt inputText inputImage texts"},
+	 "messages message prompt inputText inputImage texts images inputs singleEmbeddingParams"},
 	{"*/count-tokens", "/model/", "input"},
 };
 
@@ -130,6 +131,8 @@ bool naming_is_inference(struct str path, struct str body, struct arena *mem)
 	if (!endpoint || json_read(body, &json_limits_lenient, mem, &request, &unused) != 0)
 		return false;
 	input = find_field(request, endpoint->inputs);
+	if (!input) /* a continuation or compaction needs no new input */
+		input = find_field(request, "previous_response_id");
 	return input && !input->is_uncertain &&
 	       (endpoint->infix || json_member_str(request, "model").len) &&
 	       !any_item(find_field(request, "messages"), lacks_role) && !may_act(request, input);
