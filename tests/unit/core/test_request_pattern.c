@@ -15,7 +15,8 @@ static enum pattern_kind match(const struct request_patterns *patterns, const ch
 	enum pattern_kind kind;
 	struct arena mem;
 
-	request_patterns_copy(patterns, &copy);
+	copy = *patterns;
+	request_patterns_terminate(&copy);
 	arena_init(&mem, 1024 * 1024);
 	kind = request_patterns_match(&copy, str_from(method), str_from(path), &mem);
 	arena_fini(&mem);
