@@ -102,6 +102,7 @@ struct store_receipt {
 	int64_t at_ms; /* Unix time of the event, which the store learns later; never 0 */
 	struct operation_id sent; /* what it sent or joined, if that may have run; or 0 */
 	struct operation_id held;
+	int64_t window_ms;	       /* that `held` starts again */
 	const struct store_task *task; /* lives as long as the command; or NULL */
 	bool is_task_only;	       /* it says nothing about the operation's own client */
 	bool is_correction;	       /* it withdraws the waiter's STORE_RECEIPT_READ */

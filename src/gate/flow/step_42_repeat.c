@@ -114,7 +114,8 @@ static enum step carry_out(struct request *request)
 {
 	const struct repeat_decision decision = request->repeat.decision;
 	const struct store_receipt held = {.kind = STORE_RECEIPT_HELD,
-					   .held = request->repeat.earlier};
+					   .held = request->repeat.earlier,
+					   .window_ms = request->input.repeat.window_ms};
 
 	if (restarts_window(request))
 		delivery_store(request->worker, &held, &(struct operation_id){0});

@@ -58,6 +58,14 @@ def test_guarded_write_is_held_until_its_retries_pause(shell, plain, clock, opti
     assert retry() == [201] * 4
 
 
+def test_retries_keep_the_write_beyond_its_retention(shell, plain, clock):
+    shell.use(clock)
+    options = shell.configure(repeat_window=f'{WINDOW}s', tokens={'retention': f'{WINDOW}s'})
+    client = client_of(shell, plain, *options, *GUARD)
+    client.send('/x')
+    assert all('obj_1' in each for each in keep_retrying(clock, lambda: client.held('/x'))) and plain.effects() == 1
+
+
 def test_unguarded_write_runs_after_its_window(shell, plain, clock, options):
     """Its own refusals do not extend it, and neither do those of a run with --guard."""
     def retry():

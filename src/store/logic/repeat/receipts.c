@@ -191,14 +191,23 @@ static int note_other_write(struct ledger *ledger, const struct store_receipt *r
 	return alias_write(ledger, alias_last_write(*upstream, &last));
 }
 
-/* A row for an operation that was just purged would never be deleted. */
-static int note_hold(struct ledger *ledger, int64_t op)
+/* The operation must outlast its window. A row for one that was just purged would never go. */
+static int note_hold(struct ledger *ledger, const struct store_receipt *receipt)
 {
-	struct last_hold hold = {op, ledger->now_ms};
-	struct store_operation record = {0};
-	int r = ledger->rows->operation_get(ledger, op, NULL, &record);
+	struct last_hold hold = {id_op(&receipt->held), ledger->now_ms};
+	int64_t until_ms = time_add(ledger->now_ms, receipt->window_ms);
+	struct store_operation *record;
+	struct arena mem;
+	int r;
 
-	return r == 0 ? alias_write(ledger, alias_last_hold(op, &hold)) : r;
+	arena_init(&mem, INT32_MAX);
+	r = ledger_read(ledger, hold.op, &mem, &record);
+	if (r == 0 && record->expires_ms < until_ms) {
+		record->expires_ms = until_ms;
+		r = ledger->rows->operation_put(ledger, record);
+	}
+	arena_fini(&mem);
+	return r == 0 ? alias_write(ledger, alias_last_hold(hold.op, &hold)) : r;
 }
 
 int receipts_restart_window(struct ledger *ledger, const struct store_command *claim, int64_t op,
@@ -222,7 +231,7 @@ int receipts_store(struct ledger *ledger, const struct store_command *command)
 	if (r != 0 || receipt->is_task_only)
 		return r;
 	if (receipt->kind == STORE_RECEIPT_HELD)
-		return note_hold(ledger, id_op(&receipt->held));
+		return note_hold(ledger, receipt);
 	if (receipt->kind == STORE_RECEIPT_BYPASS) {
 		r = note_other_write(ledger, receipt, &digests->upstream);
 		return r == 0 ? note_other_write(ledger, receipt, &digests->former_upstream) : r;
