@@ -333,6 +333,10 @@ struct policy policy_of_exchange(const struct settings *settings, const struct e
 
 	if (!action && exchange->upstream)
 		policy_use_upstream(&policy, exchange->upstream);
+	if (exchange->is_large_asset) {
+		policy.max_body = exchange->request.length;
+		policy.timeout_ms = settings->limits.stream_timeout_ms;
+	}
 	return policy;
 }
 

@@ -23,6 +23,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/hash.h"
 #include "core/request_pattern.h"
 #include "http/http.h"
 #include "net/loop.h"
@@ -128,6 +129,10 @@ struct exchange {
 	/* request_kind_pattern()'s result, once it is known */
 	bool has_pattern;
 	enum pattern_kind pattern;
+
+	bool is_large_asset; /* see task_write_admit_asset() */
+	bool has_body_hash;  /* once request_kind_of() has needed it */
+	struct hash body_hash;
 
 	enum { KEY_UNCHECKED, KEY_UNUSED, KEY_OF_HTTP_WRITE } key_use; /* see pass_check_key() */
 

@@ -15,6 +15,7 @@
 #include "gate/http/face.h"
 #include "gate/http/pass.h"
 #include "gate/http/request_kind.h"
+#include "gate/http/task_write.h"
 #include "gate/http/tunnel.h"
 #include "gate/interception.h"
 
@@ -257,7 +258,11 @@ bool keyless_route(struct worker *worker, struct exchange *exchange, const struc
 		stop_model_on_eof(exchange);
 		break;
 	case HANDLE_OVERSIZED:
-		pass_oversized(worker, exchange);
+		task_write_admit_asset(&worker->gate->memory, &policy, exchange);
+		if (exchange->is_large_asset)
+			http_face_begin(worker, exchange, action);
+		else
+			pass_oversized(worker, exchange);
 		break;
 	case HANDLE_BYPASS:
 		pass_begin(worker, exchange, action, ACCESS_WRITE);

@@ -100,21 +100,23 @@ static bool starts_blob_upload(const struct exchange *exchange)
 		query_find(exchange->request.parts.query, STR("digest"), &digest));
 }
 
-static bool is_content_addressed(const struct exchange *exchange)
+static bool is_content_addressed(struct exchange *exchange)
 {
 	const size_t digits = 2 * (size_t)HASH_SIZE;
 	struct str path = sent_path(exchange), body = exchange->body_text;
-	struct hash named, actual;
+	struct hash named;
 
 	if (!body.len || path.len <= digits ||
 	    !hex_read(str_from_index(path, path.len - digits), named.bytes, HASH_SIZE))
 		return false;
-	hash_bytes(body.at, body.len, &actual);
-	return hash_equal(&named, &actual);
+	if (!exchange->has_body_hash)
+		hash_bytes(body.at, body.len, &exchange->body_hash);
+	exchange->has_body_hash = true;
+	return hash_equal(&named, &exchange->body_hash);
 }
 
 /* `type` is NULL if it cannot be read. */
-static bool is_idempotent_by_default(const struct exchange *exchange, const struct media_type *type)
+static bool is_idempotent_by_default(struct exchange *exchange, const struct media_type *type)
 {
 	struct str method = exchange->request.method;
 

@@ -19,6 +19,8 @@
 #include "gate/interception.h"
 #include "gate/reads.h"
 
+enum { ASSET_MEMORY_PART = 5 };
+
 /* `at` is NULL without memory. */
 static struct str path_of(struct request *request)
 {
@@ -106,14 +108,40 @@ static int64_t target_of(const struct request *request)
 }
 
 /* GitHub refuses a second asset of one name, so a restart needs the first response. */
-static bool is_asset_upload(const struct request *request)
+static bool is_asset_upload(const struct policy *policy, struct exchange *exchange)
 {
-	return request->input.repeat.match && request->input.tasks[TASK_OF_RUN].run &&
-	       !request->policy.action && str_equal(request->input.method, STR("POST")) &&
-	       str_contains(request->input.parts.path, STR("/releases/")) &&
-	       str_ends_with(request->input.parts.path, STR("/assets")) &&
-	       policy_upstream(&request->policy)->profile.len &&
-	       !request_kind_matches_idempotent(request->owner);
+	const struct interception *run = interception_of(exchange);
+	const struct http_request *http = &exchange->request;
+
+	return run && run->task_run.run && !policy->action &&
+	       str_equal(http->method, STR("POST")) &&
+	       str_contains(http->parts.path, STR("/releases/")) &&
+	       str_ends_with(http->parts.path, STR("/assets")) &&
+	       policy_upstream(policy)->profile.len && !request_kind_matches_idempotent(exchange);
+}
+
+/*
+ * Being refused for memory would be worse than not being remembered. So such bodies get a part of
+ * the budget, and each is charged once more in advance, for the uploads that start beside it.
+ */
+void task_write_admit_asset(struct memory_budget *budget, const struct policy *policy,
+			    struct exchange *exchange)
+{
+	const struct http_request *http = &exchange->request;
+	struct memory_stats memory;
+	struct media_type type;
+
+	if (http->framing != HTTP_LENGTH || http->length <= policy->max_body ||
+	    http->length > policy->settings->limits.max_arguments ||
+	    !is_asset_upload(policy, exchange) || !reads_media_type(http, &type) ||
+	    media_type_kind(&type) != BODY_OPAQUE)
+		return;
+	memory = memory_read(budget);
+	if (memory.used + http->length > memory.limit / ASSET_MEMORY_PART)
+		return;
+	memory_track(budget, &exchange->mem, 0);
+	memory_add(&exchange->mem, http->length);
+	exchange->is_large_asset = true;
 }
 
 /* In AWS's APIs, a header or the form's Action names the operation. */
@@ -166,8 +194,11 @@ static void read_key(const struct request *request, struct store_task *task)
 static int read_content(const struct request *request, struct store_task *task)
 {
 	struct str body = request->input.body;
-	struct str key = key_find_in_body(
-		body, policy_token_in_body(&request->policy) ? request->token : STR(""));
+	struct str key = task->is_asset
+				 ? STR("")
+				 : key_find_in_body(body, policy_token_in_body(&request->policy)
+								  ? request->token
+								  : STR(""));
 	int r = request_digests_of_task(request, body, &task->content);
 	char *rest;
 
@@ -225,7 +256,8 @@ int task_write_before_claim(struct request *request)
 	if (!request_has_task(request) || request->input.repeat.task)
 		return 0;
 	may_create = request_kind_of(request) != REPEAT_IDEMPOTENT;
-	if (!may_create && !is_delete && !is_asset_upload(request))
+	if (!may_create && !is_delete &&
+	    !(request->input.repeat.match && is_asset_upload(&request->policy, exchange)))
 		return 0;
 	task = request_task_new(request);
 	if (!task)

@@ -1,4 +1,5 @@
 """What a profile changes in a task: the targets of its writes, and GitHub's release assets."""
+import concurrent.futures
 import contextlib
 
 import pytest
@@ -117,3 +118,16 @@ def test_asset_that_was_deleted_on_another_host_is_uploaded_again(start, plain, 
     assert first.send('/repos/o/r/' + deleted, method='DELETE')[0] == status
     assert second.send(UPLOAD) == third.send(UPLOAD) == (201, {'id': 7 if uploads == 1 else 9})
     assert len(plain.seen(ASSETS)) == uploads
+
+
+@pytest.mark.parametrize('mebibytes', [2, pytest.param(24, marks=pytest.mark.slow)])
+def test_large_assets_are_replayed_and_never_refused_for_memory(start, plain, tmp_path, mebibytes):
+    """At the larger size, the parallel uploads together exceed the memory budget."""
+    def upload(attempt, name):
+        return attempt.run.curl(f'{plain.url}{ASSETS}?name={name}', '--data-binary', f'@{tmp_path}/asset',
+                                '-H', 'Content-Type: application/zip')
+    (tmp_path / 'asset').write_bytes(b'x' * (mebibytes << 20))
+    first, second = (start('--exact', *profile('github', plain)) for _ in range(2))
+    assert upload(first, 'a') == upload(second, 'a') and plain.effects() == 1
+    with concurrent.futures.ThreadPoolExecutor(12) as pool:
+        assert {status for status, _ in pool.map(upload, [second] * 12, range(12))} == {201}
