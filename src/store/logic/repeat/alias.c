@@ -265,6 +265,12 @@ struct alias alias_task_holds(int64_t op, enum permit_use use, struct task_holds
 			      {&record->op, .scope = &record->count, .connection = &record->last}};
 }
 
+struct alias alias_task_delete_of(int64_t op, struct task_delete *record)
+{
+	return (struct alias){task_name("deleted again", &(struct hash){{0}}, op),
+			      {&record->op, .scope = &record->previous}};
+}
+
 struct alias alias_task_delete(const struct store_task *task, enum task_kind of,
 			       enum deleted_part part, struct str text, struct task_delete *record)
 {

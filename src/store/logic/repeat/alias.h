@@ -122,10 +122,12 @@ struct hash alias_list_name(const struct store_task *task, enum task_kind of, en
 
 /* The newest DELETE of a task on task->host in which that part was `text`. */
 struct task_delete {
-	int64_t op, previous; /* an earlier one to its path, which may have executed; or 0 */
+	int64_t op, previous; /* the one before it to its path; or 0 */
 };
 enum deleted_part { DELETED_HOST, DELETED_PATH, DELETED_NAME, DELETED_COLLECTION, DELETED_PARTS };
 struct alias alias_task_delete(const struct store_task *task, enum task_kind of,
 			       enum deleted_part part, struct str text, struct task_delete *record);
+/* The same by its operation, if it has a `previous`. */
+struct alias alias_task_delete_of(int64_t op, struct task_delete *record);
 
 #endif

@@ -15,6 +15,7 @@
 
 #include <sys/param.h>
 
+enum { RETRIES_MAX = 16 };
 enum { PARENTS_MAX = 16, DECODED_MAX = 16 * 1024 * 1024, SCRATCH_MAX = 64 * 1024 * 1024 };
 
 static struct str collection_of(struct str path)
@@ -50,18 +51,15 @@ int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_
 {
 	const struct store_task anywhere = {.runs[TASK_OF_RUN] = task->runs[TASK_OF_RUN],
 					    .path = task->path};
-	struct store_operation previous = {0};
 	struct task_delete delete;
 	int r = alias_read(ledger,
 			   alias_task_delete(task, TASK_OF_RUN, DELETED_PATH, task->path, &delete));
 
-	if (delete.op && delete.op != op)
-		r = ledger->rows->operation_get(ledger, delete.op, NULL, &previous);
-	if (previous.state == STATE_COMPLETED || previous.state == STATE_UNKNOWN ||
-	    previous.state == STATE_RUNNING)
-		delete.previous = delete.op;
-	delete.op = op;
-	if (r >= 0)
+	if (delete.op != op)
+		delete = (struct task_delete){op, delete.op};
+	if (r == 0 && delete.previous)
+		r = alias_write(ledger, alias_task_delete_of(op, &delete));
+	if (r == 0)
 		r = add_aliases(ledger, task, delete);
 	return r == 0 ? add_aliases(ledger, &anywhere, delete) : r;
 }
@@ -89,7 +87,7 @@ struct search {
 	struct arena mem;
 	struct creation_names names;
 	struct store_operation *delete; /* the last that find() has looked up; or NULL */
-	bool was_repeated;		/* since the write, another to its path may have executed */
+	enum task_deletion before;	/* by the others to its path since the write */
 	int result;			/* enum task_deletion, or a failure */
 };
 
@@ -128,6 +126,31 @@ static bool read_names(struct search *search, struct buf *decoded)
 	return has_id;
 }
 
+/* Their states are read only now, because an operator may have resolved them since. */
+static int weigh_previous(struct search *search, struct task_delete delete)
+{
+	int r = 0;
+
+	search->before = DELETION_NONE;
+	for (int i = 0; r == 0 && i <= RETRIES_MAX && delete.previous > search->after; i++) {
+		struct store_operation previous = {0};
+
+		r = search->ledger->rows->operation_get(search->ledger, delete.previous, NULL,
+							&previous);
+		if (previous.state == STATE_COMPLETED) {
+			search->before = DELETION_CERTAIN;
+			break;
+		}
+		if (r > 0 || i == RETRIES_MAX || previous.state == STATE_UNKNOWN ||
+		    previous.state == STATE_RUNNING)
+			search->before = DELETION_POSSIBLE;
+		if (r == 0)
+			r = alias_read(search->ledger,
+				       alias_task_delete_of(delete.previous, &delete));
+	}
+	return MIN(r, 0);
+}
+
 static bool find(struct search *search, enum deleted_part part, struct str text)
 {
 	struct task_delete found;
@@ -139,7 +162,8 @@ static bool find(struct search *search, enum deleted_part part, struct str text)
 		       alias_task_delete(search->task, search->of, part, text, &found));
 	if (r == 0 && found.op <= search->after)
 		return false;
-	search->was_repeated = found.previous > search->after;
+	if (r == 0)
+		r = weigh_previous(search, found);
 	if (r == 0)
 		r = ledger_read(search->ledger, found.op, &search->mem, &search->delete);
 	if (r == 0 && search->delete->state == STATE_FAILED)
@@ -156,9 +180,10 @@ static void weigh(struct search *search, enum task_deletion if_done)
 	enum task_deletion limit = DELETION_POSSIBLE;
 	bool is_absent = delete->answer.status == 404 || delete->answer.status == 410;
 
-	if (delete->state == STATE_COMPLETED || (is_absent && search->was_repeated))
+	if (delete->state == STATE_COMPLETED || search->before == DELETION_CERTAIN ||
+	    (is_absent && search->before))
 		limit = DELETION_CERTAIN;
-	else if (task_memory_of(delete) == TASK_FAILURE && !is_absent && !search->was_repeated)
+	else if (task_memory_of(delete) == TASK_FAILURE && !is_absent && !search->before)
 		limit = DELETION_UNLIKELY;
 	search->result = MAX(search->result, (int)MIN(if_done, limit));
 }
