@@ -32,6 +32,7 @@ enum {
 static enum step carry_out(struct request *request);
 static bool pause_for_receipt(struct request *request);
 static enum step run(struct request *request);
+static enum step claim_as_itself(struct request *request);
 static void adopt(struct request *request);
 static enum step retry(struct request *request);
 static enum step hold(struct request *request);
@@ -74,6 +75,13 @@ enum step step_repeat_start(struct request *request)
 	struct request_repeat *repeat = &request->repeat;
 	enum store_found_by found_by = request->command.claim.earlier.found_by;
 
+	/* Another request has sent the unsent write that it joined, so its task now lists that. */
+	if (!found_by && request->input.repeat.task &&
+	    repeat->decision.reason == REASON_NO_EFFECT) {
+		repeat->parallel = repeat->earlier;
+		repeat->decision = (struct repeat_decision){0};
+		return claim_as_itself(request);
+	}
 	if (found_by)
 		repeat->task = request->command.claim.earlier.task;
 	/* Its run has moved on to the next creation, so the pauses start again. */
@@ -248,7 +256,12 @@ static enum step run(struct request *request)
 					    record_awaits_retry(&command->operation),
 					    command->claim.earlier.has_waiter};
 	}
-	repeat->match = (struct repeat_facts){0};
+	return claim_as_itself(request);
+}
+
+static enum step claim_as_itself(struct request *request)
+{
+	request->repeat.match = (struct repeat_facts){0};
 	if (request->repeat.own.token.len)
 		leave_operation(request);
 	return request->has_waiter ? step_wait_leave(request) : STEP_CLAIM;

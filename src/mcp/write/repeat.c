@@ -7,6 +7,7 @@
 #include "net/receipt.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 struct result_watch {
 	struct receipt_watch receipt;
@@ -138,6 +139,8 @@ void mcp_repeat_read(struct mcp_call *call)
 	/* A shared session has many clients, so it is not a connection. A run counts as one. */
 	if (!session->repeats.connection && (!session->is_shared || session->run))
 		env_random(session->loop->env, &session->repeats.connection, sizeof(int64_t));
+	if (call->envelope && !session->repeats.first_call_ms)
+		session->repeats.first_call_ms = call->envelope->arrived_ms;
 	call->may_be_abandoned |= call->http && was_cancelled_early(call);
 	repeat->window_ms = window_ms(call);
 	repeat->scope = mcp_call_scope(call);
@@ -253,13 +256,18 @@ static void read_server(const struct request *request, struct repeat_facts *it)
 static bool is_other_client(const struct mcp_call *call, const struct repeat_facts *it)
 {
 	const struct store_operation *earlier = &call->request->command.operation;
+	int64_t called_ms = earlier->created_ms;
 
 	if (!call->envelope || !it->is_elsewhere || !it->is_delivered || it->may_be_unread ||
 	    earlier->state != STATE_COMPLETED)
 		return false;
 	if (is_once(call))
 		return true;
-	return mcp_intercepted_knew(call->session, call->envelope->scope, earlier->created_ms) &&
+	/* If this run has resent or replayed an older operation, that call is the one to precede.
+	 */
+	if (it->is_same_connection || call->request->command.claim.earlier.replayed_ms)
+		called_ms = MAX(called_ms, call->session->repeats.first_call_ms);
+	return mcp_intercepted_knew(call->session, call->envelope->scope, called_ms) &&
 	       !call->envelope->is_guarded && !mcp_guard_matches(&call->session->hello, call->tool);
 }
 
@@ -285,6 +293,8 @@ static bool may_be_renewed_retry(const struct mcp_call *call, const struct repea
 	const struct operation_id *id = &call->request->command.operation.id;
 	const struct mcp_hub *hub = call->session->hub;
 
+	if (call->request->command.claim.earlier.replayed_ms && !it->is_same_connection)
+		return false; /* the run that left it unread is not this one */
 	return call->envelope && it->is_elsewhere &&
 	       (unread_has(&hub->cancelled, id) || unread_has(&hub->reset, id));
 }

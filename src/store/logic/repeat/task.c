@@ -61,7 +61,7 @@ static int meet(const struct task_walk *walk, struct store_command *command, int
 	command->claim.earlier.task = (struct store_task_match){
 		.kind = walk->of,
 		.obstacle = r && !obstacle ? TASK_DELETED : obstacle,
-		.may_resume = task_may_resume(command, *out_record),
+		.may_resume = task_may_resume(walk, *out_record),
 	};
 	return 0;
 }
@@ -90,6 +90,22 @@ static int meets_other_key(const struct task_walk *content, const struct store_t
 	return task_walk_counts(&route, content->entry.op);
 }
 
+/* 1: this run drew the key, and its write had no effect. A parallel run may have sent it since. */
+static int is_key_unused(const struct task_walk *content)
+{
+	const struct store_command *claim = content->claim;
+	struct store_operation *record;
+	struct str run;
+	int r = ledger_read(content->ledger, content->entry.op, claim->mem, &record);
+
+	if (r != 0 || (task_remembers(content->of, record) && !record_awaits_retry(record)))
+		return MIN(r, 0);
+	if (!str_equal(record->token, claim->operation.token))
+		return 1;
+	r = content->ledger->rows->attempt_run(content->ledger, content->entry.op, &run);
+	return r != 0 ? MIN(r, 0) : str_equal(run, claim->attempt.run);
+}
+
 /* A key names its write, whatever the order of the writes. Leaves entry.op 0 without a match. */
 static int find_identical(struct task_walk *content, const struct store_task *task)
 {
@@ -99,10 +115,16 @@ static int find_identical(struct task_walk *content, const struct store_task *ta
 	*entry = (struct task_entry){0};
 	if (task->key && content->head.op)
 		r = alias_read(content->ledger, alias_task_key(&content->list, task->key, entry));
+	if (entry->op && content->is_exact && task->is_key_random)
+		r = is_key_unused(content);
+	if (r != 0) {
+		content->skipped = entry->op;
+		return r < 0 ? r : task_walk_to_first(content);
+	}
 	if (entry->op && (!content->credential || entry->credential == content->credential)) {
 		r = task_is_marked(content->ledger, TASK_EVERY_RUN, entry->op);
 		r = r == 0 ? task_walk_counts(content, entry->op) : MIN(r, 0);
-	} else if (r == 0) {
+	} else {
 		r = task_walk_to_first(content);
 		if (r != 0 || !entry->op || !task->key || entry->run == content->run)
 			return r;
@@ -193,6 +215,16 @@ static int pass_identical(const struct task_walk *content, struct task_walk *rou
 	return r < 0 ? r : 1;
 }
 
+/* 1: a call without a key has just got the entry's result, and its receipt may be on the way. */
+static int is_being_replayed(const struct task_walk *content)
+{
+	struct task_replay replay;
+	int r = alias_read(content->ledger,
+			   alias_task_replay(&content->list, content->run, &replay));
+
+	return r < 0 ? r : replay.op == content->entry.op;
+}
+
 /*
  * Parallel identical writes of one run must not share a result, unless they share a key. A new
  * random key names the result from now on, so that its retry gets the same one.
@@ -203,16 +235,23 @@ static int reserve(struct task_walk *content, struct store_command *command,
 	const struct store_repeat *repeat = &command->claim.repeat;
 	bool tracks_client = repeat->matches_new_key || repeat->match == MATCH_CONTENT;
 	int64_t key = repeat->task->key;
+	struct task_mark mark = {content->entry.op, now_of(content), repeat->task->credential};
 	int r;
 
-	if (command->claim.earlier.task.obstacle || (key && key == content->entry.key))
+	if (command->claim.earlier.task.obstacle)
 		return 0;
+	/* Its own key will find it again, so no other key may have it. */
+	if (content->is_exact && key && str_equal(record->token, command->operation.token))
+		return task_mark(content->ledger, content->run, mark);
+	if (key && key == content->entry.key)
+		return 0;
+	r = key && !tracks_client ? is_being_replayed(content) : 0;
+	if (r != 0)
+		return MIN(r, 0);
 	r = task_walk_reserve(content);
 	command->claim.earlier.is_awaited = r > 0;
 	if (r == 0 && key && !tracks_client && record->state == STATE_COMPLETED)
-		r = task_mark(content->ledger, content->run,
-			      (struct task_mark){content->entry.op, now_of(content),
-						 repeat->task->credential});
+		r = task_mark(content->ledger, content->run, mark);
 	if (r != 0 || !key)
 		return MIN(r, 0);
 	content->entry.key = key;
@@ -490,6 +529,8 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 		earlier->is_delivered |= r > 0;
 		if (r >= 0 && repeat->task && repeat->digests)
 			r = read_last_replay(ledger, repeat->task, &earlier->replayed_ms);
+		else if (r > 0)
+			earlier->replayed_ms = earlier->delivered_ms;
 	}
 	return r < 0 ? r : count_hold(ledger, command);
 }

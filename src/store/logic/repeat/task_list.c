@@ -116,8 +116,21 @@ int task_walk_save(struct task_walk *walk)
 	return alias_write(walk->ledger, alias_task_cursor(&walk->list, walk->run, &cursor));
 }
 
-bool task_may_resume(const struct store_command *claim, const struct store_operation *record)
+static bool is_other_credential(const struct store_task *task, int64_t credential)
 {
+	return MIN(credential, task->credential) > TASK_NO_CREDENTIAL &&
+	       credential != task->credential;
+}
+
+bool task_may_resume(const struct task_walk *walk, const struct store_operation *record)
+{
+	const struct store_command *claim = walk->claim;
+
+	/* The result would be stored as that of the first credential, which may be another user's.
+	 */
+	if (is_other_credential(claim->claim.repeat.task, walk->entry.credential) &&
+	    !str_equal(record->token, claim->operation.token) && !claim->claim.rules.has_unique)
+		return false;
 	return (!claim->claim.repeat.matches_new_key ||
 		str_equal(record->token, claim->operation.token)) &&
 	       str_equal(record->action, claim->operation.action) &&
@@ -152,7 +165,7 @@ int task_walk_counts(const struct task_walk *walk, int64_t op)
 	else if (record_awaits_retry(record))
 		r = task_remembers(walk->of, record) && walk->kind != LIST_ROUTE &&
 		    (walk->entry.key || walk->position + 1 >= walk->head.length) &&
-		    task_may_resume(walk->claim, record);
+		    task_may_resume(walk, record);
 	else if (operation_is_open(record->state) ||
 		 record->expires_ms > lapse_now(&walk->ledger->lapse, walk->ledger->env))
 		r = walk->kind == LIST_ROUTE ? holds_route(walk->ledger, record, &mem)
@@ -173,7 +186,8 @@ int task_walk_on(struct task_walk *walk)
 			       alias_task_entry(&walk->list, walk->position, &walk->entry));
 		if (r < 0)
 			return r;
-		if (!walk->entry.op || (walk->kind == LIST_ROUTE && walk->entry.run == walk->run) ||
+		if (!walk->entry.op || walk->entry.op == walk->skipped ||
+		    (walk->kind == LIST_ROUTE && walk->entry.run == walk->run) ||
 		    (walk->credential && walk->entry.credential != walk->credential))
 			continue;
 		r = task_is_marked(walk->ledger, walk->run, walk->entry.op);
@@ -208,12 +222,6 @@ int task_walk_begin(struct task_walk *walk, struct ledger *ledger,
 }
 
 /* Credentials */
-
-static bool is_other_credential(const struct store_task *task, int64_t credential)
-{
-	return MIN(credential, task->credential) > TASK_NO_CREDENTIAL &&
-	       credential != task->credential;
-}
 
 /* Does the write also belong in a LIST_CREDENTIAL? */
 static bool has_own_list(const struct task_walk *content, const struct store_task *task)
@@ -307,6 +315,22 @@ static int release(struct ledger *ledger, const struct store_receipt *receipt, e
 
 /* Changing a list */
 
+/* The run that failed to send a write must not take it for its own once another has sent it. */
+static int take_over(const struct task_walk *walk, struct task_entry *own)
+{
+	int64_t length = walk->head.length;
+	int r = 0;
+
+	for (int64_t i = MAX(length - CLAIM_STEPS_MAX, 0); r == 0 && i < length; i++) {
+		struct task_entry entry;
+
+		r = alias_read(walk->ledger, alias_task_entry(&walk->list, i, &entry));
+		if (entry.op == own->op)
+			r = alias_write(walk->ledger, alias_task_entry(&walk->list, i, own));
+	}
+	return r;
+}
+
 static int append(struct task_walk *walk, const struct store_command *claim)
 {
 	const struct store_task *task = claim->claim.repeat.task;
@@ -319,6 +343,8 @@ static int append(struct task_walk *walk, const struct store_command *claim)
 		head->credential = entry.credential;
 	else if (walk->kind == LIST_CONTENT)
 		r = note_credential(walk, task, entry.op);
+	if (r == 0 && claim->claim.did_pick_up && walk->kind != LIST_ROUTE)
+		r = take_over(walk, &entry);
 	if (r == 0 && head->op)
 		r = task_walk_counts(walk, head->op);
 	if (r == 0)

@@ -29,7 +29,8 @@ struct task_walk {
 	int64_t cursor, position;
 	int64_t credential; /* only its entries count; 0: all do */
 	bool is_exact;
-	bool has_key; /* the list's name covers the claim's idempotency key */
+	bool has_key;	 /* the list's name covers the claim's idempotency key */
+	int64_t skipped; /* an operation whose entries do not count; or 0 */
 	int steps;
 };
 
@@ -43,7 +44,7 @@ int task_mark(struct ledger *ledger, int64_t run, struct task_mark mark);
 int task_is_marked(struct ledger *ledger, int64_t run, int64_t op);
 
 /* May the claim send `record`? Other settings would skip its rules, and a drawn key is not its. */
-bool task_may_resume(const struct store_command *claim, const struct store_operation *record);
+bool task_may_resume(const struct task_walk *walk, const struct store_operation *record);
 
 /* Starts at the cursor of the claim's run. */
 int task_walk_begin(struct task_walk *walk, struct ledger *ledger,
