@@ -49,6 +49,7 @@ static inline struct task_run task_run_of(enum task_kind kind, struct str accoun
 enum task_memory {
 	TASK_UNCLEAR,	  /* such as a 302; the ordinary rule decides */
 	TASK_CREATION,	  /* replays it, and may hold different writes to its route until then */
+	TASK_READ,	  /* it has a key, but is a read; stored as TASK_UNCLEAR */
 	TASK_SUCCESS = 5, /* replays it */
 	TASK_SIGN_IN,	  /* sends it again */
 	TASK_FAILURE,	  /* likewise */

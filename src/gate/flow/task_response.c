@@ -98,6 +98,8 @@ enum task_memory request_task_memory(const struct request *request,
 	if (!has_credential && answer->status == 201 &&
 	    str_equal(request->input.method, STR("POST")))
 		return TASK_CREATION;
+	if (task->is_read && answer->status != 201)
+		return TASK_READ;
 	if (answer->status / 100 == 2 || request->forward.shows_result ||
 	    status_class_has(request->policy.statuses->completed, answer->status))
 		return TASK_SUCCESS;

@@ -9,6 +9,7 @@
 #include "core/fingerprint/coding.h"
 #include "core/named_read.h"
 #include "core/query.h"
+#include "core/text.h"
 #include "gate/edits.h"
 #include "gate/flow/request.h"
 #include "gate/headers.h"
@@ -225,6 +226,20 @@ enum access request_kind_access(const struct settings *settings, struct exchange
 	    traced_pass_as_read(exchange))
 		access = ACCESS_READ;
 	return access == ACCESS_READ ? reads_confirm(settings, &routed) : access;
+}
+
+bool request_kind_is_read(const struct request *request)
+{
+	const struct settings *settings = request->policy.settings;
+	struct exchange *exchange = request->owner;
+	enum pattern_kind pattern = request_kind_pattern(exchange);
+
+	if (text_contains_nocase(sent_path(exchange), STR("graphql")))
+		return reads_is_graphql_query(settings, exchange);
+	if (pattern == PATTERN_NONE && access_by_name(settings, exchange) == ACCESS_READ)
+		pattern = PATTERN_READ;
+	return pattern == PATTERN_READ &&
+	       request_kind_access(settings, exchange, pattern) == ACCESS_READ;
 }
 
 /* Bedrock's SDKs and `curl -d` do not label the body as JSON, so any type will do. */

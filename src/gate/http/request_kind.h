@@ -34,6 +34,9 @@ enum pattern_kind request_kind_pattern(struct exchange *exchange);
 enum access request_kind_access(const struct settings *settings, struct exchange *exchange,
 				enum pattern_kind pattern);
 
+/* Would an undeclared request be a read if it had no idempotency key? */
+bool request_kind_is_read(const struct request *request);
+
 /* Do its method, path and headers fit a request to a model? */
 bool request_kind_may_be_inference(const struct exchange *exchange);
 

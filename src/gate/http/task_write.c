@@ -233,6 +233,9 @@ static int describe(struct request *request, struct store_task *task)
 	task->is_declared =
 		request->policy.action || request_kind_pattern(request->owner) == PATTERN_GUARD;
 	task->may_sign_in = names_sign_in(request, task->path);
+	task->is_read = !task->is_declared &&
+			!str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX)) &&
+			request_kind_is_read(request);
 	task->route = route_of(request, task);
 	task->may_sign_in &= !request_kind_matches_once(request);
 	task->target = target_of(request);

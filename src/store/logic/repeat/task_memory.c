@@ -63,7 +63,7 @@ static void set_memory(uint64_t *flags, enum task_memory memory)
 {
 	if (memory == TASK_CREATION)
 		*flags |= ORIGIN_TASK_KEPT;
-	else if (memory != TASK_UNCLEAR)
+	else if (memory >= TASK_SUCCESS)
 		*flags = ((uint32_t)*flags & ~(uint32_t)ORIGIN_TASK_KEPT) |
 			 (uint64_t)memory << BLOCKING_KIND_SHIFT;
 }
