@@ -274,17 +274,19 @@ SIMULATOR = tests/simulation/simulate
 given = $(filter-out file,$(origin $(1)))
 FIRST_SEED = $(or $(SEED),$(if $(SEEDS),1,$(shell date +%s)000))
 IS_TIMED = $(if $(SEED)$(SEEDS),$(call given,SECONDS),yes)
-simulate: ## simulate one SEED, a number of SEEDS, or for SECONDS=60; takes JOBS and SCRIPT
+simulate: ## simulate one SEED, a number of SEEDS, or for SECONDS=60; takes JOBS, SCRIPT, RESTARTS
 	@tools/setup build test
 	$(call build,$(BUILD),,,$(SIMULATOR))
 	$(BUILD)/$(SIMULATOR) $(strip --seed '$(FIRST_SEED)' $(SEEDS:%=--count '%') \
 		$(if $(IS_TIMED),--seconds '$(SECONDS)') $(SCRIPT:%=--script '%') \
-		$(if $(call given,JOBS),--jobs '$(JOBS)'))
+		$(if $(call given,JOBS),--jobs '$(JOBS)') $(if $(RESTARTS),--restarts))
 
 FIXED_SEEDS = 8000
 check-simulation: build-sanitized ## the simulator's fixed seeds under ASan and UBSan; takes SAMPLE
 	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \
 		--count $(call sampled,6000,$(FIXED_SEEDS))
+	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 --restarts \
+		--count $(call sampled,400,3000)
 
 check-simulator: ## check that the fixed seeds find earlier races when their fixes are undone
 	@tools/setup build test

@@ -2,7 +2,7 @@
  * What every client does: it works through its steps, retries, and follows the advice in each
  * refusal as docs/guide/clients.md describes. Its kind turns that into messages.
  */
-#include "world.h"
+#include "jobs/job.h"
 
 #include <sys/param.h>
 
@@ -10,7 +10,6 @@ enum { QUICK_TRIES = 5, SLOWDOWN_MS = 20, TRIES_MAX = 40 };
 enum { RECONNECT_MS = 10, ITEMS_PER_CLIENT = 10 };
 
 static void begin_step(void *argument);
-static void send_attempt(void *argument);
 
 static struct step_state *state_of(const struct client *client)
 {
@@ -38,6 +37,7 @@ void client_start(const struct line *line)
 		.name = names[index],
 		.index = index,
 		.account = line->option[SAME_ACCOUNT] ? 0 : index,
+		.process = &world.clients[index],
 		.has_task = line->option[TASK] && line->kind->has_tasks,
 	};
 	world.pending++;
@@ -63,21 +63,23 @@ static struct write *find_write(struct client *client)
 	}
 	world.write_count++;
 	*write = (struct write){client, route, item,
-				text_of("%s's %s(%d)", client->name, route->name, item).at};
+				text_of("%s's %s(%d)", client->name, route->name, item).at,
+				client->account};
 	return write;
 }
 
 static int key_number(const struct client *client)
 {
-	return client->step->option[KEY]
-		       ? state_of(client)->key_version * LINES_MAX + step_number(client->step)
-		       : 0;
+	int version =
+		client->line->option[RANDOM_KEYS] ? client->run : state_of(client)->key_version;
+
+	return client->step->option[KEY] ? version * LINES_MAX + step_number(client->step) : 0;
 }
 
 const char *client_request_id(const struct client *client)
 {
-	return text_of("sent-at-%d-with-key-%d", (int)now(),
-		       client->repeats_own_key ? 0 : key_number(client))
+	return text_of("sent-at-%d-with-key-%d-label-%d", (int)now(),
+		       client->repeats_own_key ? 0 : key_number(client), client->label)
 		.at;
 }
 
@@ -127,6 +129,15 @@ void client_change_token(struct client *client)
 	note_incident(client->write, TOKEN_CHANGED);
 }
 
+void client_kill(struct client *client)
+{
+	event_cancel(client_leave, client);
+	event_cancel(client_send, client);
+	client_disconnect(client);
+	remote_end(client);
+	run_end(client);
+}
+
 static void restart_task(void *argument)
 {
 	struct client *client = argument;
@@ -138,11 +149,8 @@ static void restart_task(void *argument)
 	if (client->step)
 		note_incident(client->write, TOKEN_CHANGED);
 	event_cancel(begin_step, client);
-	event_cancel(send_attempt, client);
 	operator_dismiss(client);
-	client_disconnect(client);
-	remote_end(client);
-	run_end(client);
+	client_kill(client);
 	client->run++;
 	client->run_began = now();
 	client->token++;
@@ -160,6 +168,7 @@ static void begin_step(void *argument)
 	client->is_in_step = true;
 	if (client->write->at_upstream || client->write->uploads)
 		client->write->overlapped = now();
+	client->label = step_number(client->step);
 	client->tries = 0;
 	client->permitted = STR("");
 	client->is_querying = false;
@@ -175,7 +184,7 @@ static void begin_step(void *argument)
 	client->write->has_key |= client->step->option[KEY] != 0;
 	trace(client->name, "wants %s%s, execution %d", client->write->name,
 	      client->step->option[KEY] ? " with a key" : "", state->ordinal);
-	send_attempt(client);
+	client_send(client);
 }
 
 static void begin_attempt(struct client *client)
@@ -196,12 +205,12 @@ static void begin_attempt(struct client *client)
 	history_inject(client);
 }
 
-static void send_attempt(void *argument)
+void client_send(void *argument)
 {
 	struct client *client = argument;
 
 	if (world.has_gateway && !gateway_is_ready()) {
-		event_after(RECONNECT_MS * MS, send_attempt, client);
+		event_after(RECONNECT_MS * MS, client_send, client);
 		return;
 	}
 	client->repeats_own_key = false;
@@ -218,6 +227,10 @@ static void send_attempt(void *argument)
 
 void client_retry(struct client *client, int64_t delay)
 {
+	if (world.is_job) {
+		job_fail_attempt(client);
+		return;
+	}
 	client->is_querying = false;
 	if (client->step->option[GIVE_UP] && client->step->route->kind == IDEMPOTENT) {
 		trace(client->name, "gives up");
@@ -225,7 +238,7 @@ void client_retry(struct client *client, int64_t delay)
 		return;
 	}
 	delay += (int64_t)MAX(client->tries - QUICK_TRIES, 0) * SLOWDOWN_MS * MS;
-	event_after(delay + client->attempt->option[BACKOFF] * MS + jitter(), send_attempt, client);
+	event_after(delay + client->attempt->option[BACKOFF] * MS + jitter(), client_send, client);
 }
 
 void client_leave(void *argument)
@@ -262,6 +275,7 @@ void client_finish_step(struct client *client, struct effect *effect)
 {
 	effect->result_of = client->step;
 	effect->run = client->run;
+	effect->token = client->token;
 	effect->ordinal = state_of(client)->ordinal;
 	go_to(client, line_skip(client->step));
 }
@@ -321,7 +335,7 @@ static void follow_advice(struct client *client, const struct reply *reply)
 	} else if ((is_harmless && !has_key) || (client->is_querying && advises(reply, "stop"))) {
 		client_retry(client, 0);
 	} else if (advises(reply, "query") && client->kind->query && reply->operation.len) {
-		event_after(client->is_querying ? wait : 0, send_attempt, client);
+		event_after(client->is_querying ? wait : 0, client_send, client);
 		client->is_querying = true;
 	} else {
 		handle_stop(client);
@@ -343,6 +357,10 @@ void client_receive(struct client *client, const struct reply *reply)
 		return;
 	}
 	client->reply = *reply;
+	if (world.is_job) {
+		job_receive(client, reply);
+		return;
+	}
 	check_reply(client, reply);
 	if (!reply->is_success)
 		follow_advice(client, reply);

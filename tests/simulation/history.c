@@ -1,5 +1,5 @@
 /* Runs a script without the gateway and then with it, injects its faults, and shrinks failures. */
-#include "world.h"
+#include "jobs/job.h"
 
 #include <stdio.h>
 
@@ -53,7 +53,7 @@ static void crash_gateway(void *unused)
 	event_after(DOWNTIME_MS * MS, restart_gateway, NULL);
 }
 
-static void step_clock(int step_ms)
+void history_step_clock(int step_ms)
 {
 	trace("fault", "the wall clock steps by %d ms", step_ms);
 	count("fault: clock step");
@@ -71,6 +71,8 @@ void history_inject(struct client *client)
 {
 	const int *option = client->attempt->option;
 
+	if (world.is_job)
+		job_note_attempt(client);
 	client->write->faults = client->attempt;
 	world.unreachable_for = option[UNREACHABLE] ? client->write : NULL;
 	world.fails_handshake = option[FAIL_HANDSHAKE];
@@ -83,7 +85,7 @@ void history_inject(struct client *client)
 	if (option[CRASH])
 		event_after(option[CRASH] * MS / 10, crash_gateway, NULL);
 	if (option[CLOCK_FORWARD] != option[CLOCK_BACK])
-		step_clock(option[CLOCK_FORWARD] - option[CLOCK_BACK]);
+		history_step_clock(option[CLOCK_FORWARD] - option[CLOCK_BACK]);
 	for (int trap = 0; trap < TRAP_COUNT; trap++) {
 		if (option[FIRST_TRAP + trap])
 			trap_set((enum trap)trap, option[FIRST_TRAP + trap], option[SKIP]);
@@ -109,7 +111,11 @@ static void run_events(void)
 static void play(const struct script *script, uint64_t seed, bool has_gateway,
 		 struct counters *counters)
 {
-	world = (struct world){.script = script, .has_gateway = has_gateway, .counters = counters};
+	world = (struct world){.script = script,
+			       .is_job = script->lines->option[JOB],
+			       .has_gateway = has_gateway,
+			       .deletions = STR(""),
+			       .counters = counters};
 	events_reset(seed);
 	sockets_reset();
 	traps_reset();
@@ -118,9 +124,14 @@ static void play(const struct script *script, uint64_t seed, bool has_gateway,
 		store_delay_receipts(script->lines->option[LATE_RECEIPTS]);
 		gateway_start();
 	}
-	for (const struct line *line = script->lines; line->level; line = line_skip(line))
+	if (world.is_job)
+		job_start();
+	for (const struct line *line = script->lines; line->level && !world.is_job;
+	     line = line_skip(line))
 		client_start(line);
 	run_events();
+	if (world.is_job)
+		job_end();
 	for (struct client *client = world.clients; client < world.clients + world.client_count;
 	     client++) {
 		if (client->step && client->write && !world.violation)
@@ -138,6 +149,11 @@ const char *history_run(const struct script *script, uint64_t seed, enum verbosi
 {
 	static struct write direct[LINES_MAX];
 
+	if (script->lines->option[JOB]) {
+		trace_reset(verbosity);
+		play(script, seed, true, counters);
+		return world.violation;
+	}
 	trace_reset(PRINT_NOTHING);
 	play(script, seed, false, NULL);
 	if (world.violation)
@@ -159,6 +175,8 @@ const char *history_run(const struct script *script, uint64_t seed, enum verbosi
 /* A smaller script has another schedule, so it gets several seeds. */
 static bool still_violates(const struct script *script, const char *property, uint64_t *seed)
 {
+	if (world.is_job && !job_is_supported(script))
+		return false;
 	for (uint64_t i = 0; i < SHRINK_SCHEDULES; i++) {
 		if (history_run(script, *seed + i, PRINT_NOTHING, NULL) == property) {
 			*seed += i;

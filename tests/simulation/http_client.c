@@ -16,7 +16,8 @@ static void read_reply(const struct client *client, struct str response, struct 
 	*out = (struct reply){
 		.text = response,
 		.status = text_of("%d", status).at,
-		.is_success = !client->is_querying && (status == 200 || status == 201),
+		.is_success = !client->is_querying &&
+			      (status == 200 || status == route_status(client->write->route)),
 		.effect = effect_next_in(&rest),
 		.outcome = http_header(response, "Operation-Outcome"),
 		.problem = str_after(unquoted(SPAN_AT(body, "type")), STR(":problem:")),
@@ -62,7 +63,7 @@ struct socket *http_connect(struct client *client, event_fn *on_ready)
 	else if (world.is_gateway_down)
 		socket_close(socket->peer);
 	else if (client->kind->is_intercepted)
-		run_hand_over(client, socket->peer);
+		run_hand_over(client->process, socket->peer);
 	else
 		gateway_accept(socket->peer);
 	return socket;
@@ -120,10 +121,15 @@ static void send_request(struct client *client)
 						      : text_of("{\"item\":%d}", write->item);
 	struct str headers = text_of("Content-Type: application/json\r\nContent-Length: %zu\r\n"
 				     "X-Request-Id: %s\r\nCounterfoil-Step: %d\r\n%s",
-				     body.len, client_request_id(client), step_number(client->step),
+				     body.len, client_request_id(client), client->label,
 				     key.len ? text_of("Idempotency-Key: %s\r\n", key.at).at : "");
 
-	send_head(client, write->route->method, write->route->name, headers.at);
+	if (client->deleting)
+		send_head(client, "DELETE",
+			  text_of("%s/effect-%d", write->route->name, client->deleting->id).at,
+			  headers.at);
+	else
+		send_head(client, write->route->method, write->route->name, headers.at);
 	http_send_body(client, body);
 }
 

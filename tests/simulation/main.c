@@ -4,7 +4,7 @@
  * Child processes run the histories in batches and report through shared memory, so the parent can
  * name the seed of one that crashes or hangs.
  */
-#include "world.h"
+#include "jobs/job.h"
 
 #include <errno.h>
 #include <ftw.h>
@@ -28,6 +28,7 @@ static const char usage[] =
 	"  --seconds N     run seeds for N seconds\n"
 	"  --jobs N        use N processes\n"
 	"  --script FILE   run this script; the seed then decides only the schedule\n"
+	"  --restarts      generate jobs that are killed and restarted, instead of clients\n"
 	"  --clients KIND  run only the seeds with such clients: http, run, mcp or remote\n"
 	"  --postgres URL  use this database, and DELETE its schema 'counterfoil'\n"
 	"  --keep-going    list every failing seed, without its history\n"
@@ -37,7 +38,7 @@ static struct {
 	uint64_t seed, count, seconds, jobs;
 	const char *script, *postgres;
 	const struct client_kind *clients;
-	bool keeps_going, prints_bytes, is_single;
+	bool generates_jobs, keeps_going, prints_bytes, is_single;
 } options = {.seed = 1, .jobs = 1};
 
 static struct {
@@ -98,6 +99,8 @@ static void read_options(char **argument)
 			options.clients = kind_of(argument++);
 		else if (strcmp(*argument, "--postgres") == 0)
 			options.postgres = value_of(argument++);
+		else if (strcmp(*argument, "--restarts") == 0)
+			options.generates_jobs = true;
 		else if (strcmp(*argument, "--keep-going") == 0)
 			options.keeps_going = true;
 		else if (strcmp(*argument, "--bytes") == 0)
@@ -126,7 +129,9 @@ static void run_seed(struct job *job)
 	const char *violation;
 
 	alarm(HANG_S);
-	if (!options.script)
+	if (!options.script && options.generates_jobs)
+		job_generate(job->seed, &script);
+	else if (!options.script)
 		script_generate(job->seed, &script);
 	if (options.clients && script.lines->kind != options.clients)
 		return;

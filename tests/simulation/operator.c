@@ -39,19 +39,26 @@ static void on_response(void *argument)
 	client_retry(inquiry->client, 0);
 }
 
-/* Without `then`, the client tries again afterwards. */
-static void ask(struct inquiry *inquiry, struct str path, struct str body,
-		void (*then)(struct inquiry *inquiry, struct str body))
+struct socket *operator_request(struct str path, struct str body, event_fn *on_ready, void *owner)
 {
-	inquiry->then = then;
-	inquiry->connection = socket_pair(on_response, inquiry);
-	gateway_accept_admin(inquiry->connection->peer);
-	socket_write(inquiry->connection,
+	struct socket *connection = socket_pair(on_ready, owner);
+
+	gateway_accept_admin(connection->peer);
+	socket_write(connection,
 		     text_of("%s /api/operations%s HTTP/1.1\r\nHost: 127.0.0.1:8081\r\n"
 			     "Authorization: Bearer %s\r\nContent-Type: application/json\r\n"
 			     "Content-Length: %zu\r\n\r\n%s",
 			     body.len ? "POST" : "GET", path.at, gateway_admin_token(), body.len,
 			     body.at));
+	return connection;
+}
+
+/* Without `then`, the client tries again afterwards. */
+static void ask(struct inquiry *inquiry, struct str path, struct str body,
+		void (*then)(struct inquiry *inquiry, struct str body))
+{
+	inquiry->then = then;
+	inquiry->connection = operator_request(path, body, on_response, inquiry);
 }
 
 /* The effect of a step that its client has not got, or has finished that step with; or NULL. */

@@ -34,6 +34,7 @@ static const char two_steps[] = "limit: the clock is set both ways (request-matc
 static const char confirmed[] = "limit: a cancelled confirmation runs (without-keys.md)";
 static const char tool_error[] = "limit: a task does not remember a tool's error (mcp.md)";
 static const char resolved[] = "limit: a task cannot replay a resolved creation (run.md)";
+static const char two_tokens[] = "limit: a task matches by credential once it has two (run.md)";
 static const char lost_cancel[] = "limit: a restart forgets a late cancellation (without-keys.md)";
 static const char lost_reset[] = "limit: unread result, restart, new token (remote-mcp.md)";
 static const char rerun_unknown[] = "limit: idempotent, unknown outcome (without-keys.md)";
@@ -41,14 +42,14 @@ static const char rerun_unclear[] = "limit: idempotent, unclear delivery (withou
 static const char rerun_clock[] = "limit: idempotent, the clock is set back (repeat-rule.md)";
 static const char rerun_followed[] = "limit: idempotent, another write followed (without-keys.md)";
 
-static void violate(const char *property, struct str detail)
+void violate(const char *property, struct str detail)
 {
 	trace("VIOLATION", "%s", detail.at);
 	if (!world.violation)
 		world.violation = property;
 }
 
-static void allow(const char *limit)
+void allow(const char *limit)
 {
 	trace("allowed", "%s", limit);
 	count(limit);
@@ -137,6 +138,8 @@ static bool has_other_write_since(const struct write *write, int64_t since)
 /* Equal creations are replayed in order, so one that is not received shifts the others. */
 static const char *excuse_by_task(const struct write *write)
 {
+	if (write->client->run && write->had_two_tokens)
+		return two_tokens;
 	return write->client->run && (write->intended > 1 || write->task_gap == tool_error) &&
 			       route_is_creation(write->route)
 		       ? write->task_gap
@@ -224,6 +227,18 @@ static const char *excuse_duplicate(const struct effect *effect)
 	return write->excuses[--write->excuse_count];
 }
 
+static void note_tokens(const struct effect *effect)
+{
+	const struct client *client = effect->write->client;
+
+	for (const struct effect *old = world.effects; old < effect; old++) {
+		if (old->write == effect->write && old->result_of && client->kind->is_intercepted &&
+		    old->run == client->run - (effect->requested < client->run_began) &&
+		    old->token != effect->token)
+			effect->write->had_two_tokens = true;
+	}
+}
+
 void check_effect(const struct effect *effect)
 {
 	struct write *write = effect->write;
@@ -235,8 +250,10 @@ void check_effect(const struct effect *effect)
 		if (old->key_number == effect->key_number)
 			violate(keyed_twice, text_of("effect %d had the same key", old->id));
 	}
-	if (write->effects <= write->intended + write->excused)
+	if (write->effects <= write->intended + write->excused) {
+		note_tokens(effect);
 		return;
+	}
 	limit = excuse_duplicate(effect);
 	if (!limit) {
 		violate(duplicate, text_of("%s has %d effects, but its client wanted %d",
@@ -305,7 +322,7 @@ bool check_success(const struct client *client, struct effect *effect)
 }
 
 /* A request's own outcome is unknown if it reached the upstream, or could not be recorded. */
-static bool is_refused_as_repeat(const struct client *client, const struct reply *reply)
+bool is_refused_as_repeat(const struct client *client, const struct reply *reply)
 {
 	if (str_equal(reply->problem, STR("outcome-unknown")))
 		return client->write->arrived < client->sent &&
@@ -324,7 +341,7 @@ void check_session(const struct work *work)
 
 	if (world.script->lines->option[SESSIONS] && !is_modern(client) &&
 	    !str_starts_with(http_header(work->request, "Mcp-Session-Id"),
-			     text_of("session-of-%d-", client->account)))
+			     text_of("session-of-%d-", work->write->account)))
 		violate(other_account, text_of("%s has left its session", work->write->name));
 }
 

@@ -4,6 +4,8 @@
  */
 #include "world.h"
 
+#define DISCOVER "\"id\":0,\"method\":\"server/discover\",\"params\":{\"_meta\":{" MODERN_META "}}"
+
 enum { STEP_INITIALIZE, STEP_INITIALIZED, STEP_LIST, STEP_CALL };
 
 static void on_response(void *argument);
@@ -189,19 +191,28 @@ static void set_aside(struct client *client, struct socket *socket)
 	socket->on_ready = on_unwanted_response;
 }
 
+static void post_aside(struct client *client, struct str message)
+{
+	struct socket *socket = http_connect(client, NULL);
+
+	socket_write(socket, text_of("%s%s", head_of(client, message).at, message.at));
+	set_aside(client, socket);
+}
+
+void remote_introduce(struct client *client, int account)
+{
+	client->account = account;
+	post_aside(client, jsonrpc(is_modern(client) ? DISCOVER : INITIALIZE));
+}
+
 static void leave(struct client *client)
 {
 	const int *option = client->attempt->option;
 	bool cancels =
 		client->handshake_step == STEP_CALL && !is_modern(client) && !option[DISCONNECT];
 
-	if (cancels) {
-		struct socket *socket = http_connect(client, NULL);
-		struct str message = tool_cancellation(client);
-
-		socket_write(socket, text_of("%s%s", head_of(client, message).at, message.at));
-		set_aside(client, socket);
-	}
+	if (cancels)
+		post_aside(client, tool_cancellation(client));
 	if (cancels && !option[ALSO_CLOSE])
 		set_aside(client, client->connection);
 	else

@@ -8,12 +8,17 @@ const struct endpoint routes[] = {
 	{"issues", GUARDED, "POST"},
 	{"silences", GUARDED, "POST", .has_timestamp = true},
 	{"payments", GUARDED, "POST", .deduplicates = true},
-	{"orders", GUARDED, "POST"},
+	{"orders", GUARDED, "POST", .has_probe = true},
 	{"mails", GUARDED, "POST"},
 	{"get_issue", READ},
 	{"set_title", IDEMPOTENT},
 	{"run_command", REPEATABLE},
 	{"create_issue", GUARDED},
+	[CLIENT_ROUTES] = {"charges", REPEATABLE, "POST", .status = 200},
+	{"messages", REPEATABLE, "POST", .status = 202},
+	{"payouts", GUARDED, "POST", .status = 200, .has_pattern = true},
+	{"invoices", ONCE, "POST", .has_pattern = true},
+	{"state", IDEMPOTENT, "POST", .has_pattern = true},
 };
 const int route_count = COUNT_OF(routes);
 
@@ -48,7 +53,14 @@ const char gateway_configuration[] =
 
 bool route_is_creation(const struct endpoint *route)
 {
-	return route->kind == GUARDED || (route->kind == REPEATABLE && route->method);
+	return route->kind >= GUARDED || (route->kind == REPEATABLE && route->method);
+}
+
+int route_status(const struct endpoint *route)
+{
+	if (route->status)
+		return route->status;
+	return route->kind >= REPEATABLE ? 201 : 200;
 }
 
 const struct endpoint *route_named(struct str name)

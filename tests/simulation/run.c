@@ -19,8 +19,26 @@ void run_describe_task(const struct client *client, struct attach_hello *hello)
 {
 	if (!client->has_task)
 		return;
-	snprintf(hello->task.id, sizeof(hello->task.id), "task of %s", client->name);
+	snprintf(hello->task.id, sizeof(hello->task.id), "task %d", client->index);
 	snprintf(hello->task.run, sizeof(hello->task.run), "%s", run_id(client).at);
+	hello->task.is_exact = client->line->option[EXACT];
+}
+
+static void write_patterns(int fd)
+{
+	static const enum pattern_kind kinds[] = {[IDEMPOTENT] = PATTERN_IDEMPOTENT,
+						  [GUARDED] = PATTERN_GUARD,
+						  [ONCE] = PATTERN_ONCE};
+	struct request_patterns patterns = {0};
+
+	for (const struct endpoint *route = routes; route < routes + route_count; route++) {
+		if (route->has_pattern)
+			require(!request_patterns_add(&patterns, kinds[route->kind],
+						      text_of("POST /%s", route->name)));
+	}
+	require(pwrite(fd, &patterns, sizeof(patterns), offsetof(struct run_shared, patterns)) > 0);
+	require(pwrite(fd, &patterns, sizeof(((struct run_shared *)0)->patterns_2),
+		       offsetof(struct run_shared, patterns_2)) > 0);
 }
 
 /* The struct run_shared, from which a restarted gateway resumes the run. */
@@ -34,6 +52,8 @@ static int create_shared_file(const struct client *client)
 	require(ftruncate(fd, sizeof(struct run_shared)) == 0);
 	require(fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK) == 0);
 	require(pwrite(fd, id.at, id.len, offsetof(struct run_shared, id)) > 0);
+	if (world.is_job)
+		write_patterns(fd);
 	return fd;
 }
 

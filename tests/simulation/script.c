@@ -13,23 +13,37 @@ static const struct client_kind *const client_kinds[] = {&http_client, &run_clie
 static const struct {
 	const char *name;
 	enum level level;
-	int percent;	      /* of the lines, in a script that uses the option at all */
+	int percent;	      /* of the lines, in a script that uses the option at all; or 0 */
 	int choices[CHOICES]; /* upper bounds of its value; none: it is a flag */
 	const struct client_kind *only_for; /* or NULL */
 } options[OPTION_COUNT] = {
 	[SAME_ACCOUNT] = {"same_account", LEVEL_CLIENT, 60},
 	[TASK] = {"task", LEVEL_CLIENT, 90},
+	[EXACT] = {"exact", LEVEL_CLIENT},
 	[KEEP_ALIVE] = {"keep_alive", LEVEL_CLIENT, 70},
 	[LATE_RECEIPTS] = {"late_receipts", LEVEL_CLIENT, 50, {2, 2, 3, 6}},
 	[PATIENT] = {"patient", LEVEL_CLIENT, 30},
 	[MODERN] = {"modern", LEVEL_CLIENT, 50, .only_for = &remote_client},
 	[SESSIONS] = {"sessions", LEVEL_CLIENT, 100, .only_for = &remote_client},
 	[STREAMS] = {"streams", LEVEL_CLIENT, 100, .only_for = &remote_client},
+	[JOB] = {"job", LEVEL_CLIENT},
+	[QUEUE] = {"queue", LEVEL_CLIENT},
+	[THREADS] = {"threads", LEVEL_CLIENT},
+	[TWO_COPIES] = {"two_copies", LEVEL_CLIENT},
+	[SKIPS_EXISTING] = {"skips_existing", LEVEL_CLIENT},
+	[CARRIES_ON] = {"carries_on", LEVEL_CLIENT},
+	[RETRIES] = {"retries", LEVEL_CLIENT},
+	[RANDOM_KEYS] = {"random_keys", LEVEL_CLIENT},
+	[SAME_TOKEN] = {"same_token", LEVEL_CLIENT},
+	[LATE_RESTARTS] = {"late_restarts", LEVEL_CLIENT},
 	[ITEM] = {"item", LEVEL_STEP, 50, {1, 1, 1, 2}},
 	[KEY] = {"key", LEVEL_STEP, 40},
 	[PAUSE] = {"pause", LEVEL_STEP, 30, {2, 10, 100, 500}},
 	[GIVE_UP] = {"give_up", LEVEL_STEP, 30},
 	[RESTART] = {"restart", LEVEL_STEP, 50, {4, 30, 200, 600}},
+	[USER] = {"user", LEVEL_STEP},
+	[DELETE] = {"delete", LEVEL_STEP},
+	[REDO] = {"redo", LEVEL_STEP},
 	[TIMEOUT] = {"timeout", LEVEL_ATTEMPT, 70, {4, 100, 100, 200}},
 	[DISCARD] = {"discard", LEVEL_ATTEMPT, 10},
 	[DISCONNECT] = {"disconnect", LEVEL_ATTEMPT, 40},
@@ -70,20 +84,22 @@ struct generator {
 	struct line *next;
 };
 
+int option_draw(enum option option, uint64_t *state)
+{
+	int bound = options[option].choices[random_below(state, CHOICES)];
+
+	return bound ? bound - random_below(state, (bound + 1) / 2) : 1;
+}
+
 static struct line *add_line(struct generator *generator, enum level level)
 {
 	struct line *line = generator->next++;
 
 	line->level = level;
 	for (int i = 0; i < OPTION_COUNT; i++) {
-		int bound;
-
-		if (options[i].level != level || !generator->uses[i] ||
-		    random_below(&generator->state, 100) >= options[i].percent)
-			continue;
-		bound = options[i].choices[random_below(&generator->state, CHOICES)];
-		line->option[i] =
-			bound ? bound - random_below(&generator->state, (bound + 1) / 2) : 1;
+		if (options[i].level == level && generator->uses[i] &&
+		    random_below(&generator->state, 100) < options[i].percent)
+			line->option[i] = option_draw((enum option)i, &generator->state);
 	}
 	return line;
 }
@@ -115,18 +131,20 @@ void script_generate(uint64_t seed, struct script *out)
 	memset(out, 0, sizeof(*out));
 	for (int i = 0; i < OPTION_COUNT; i++)
 		generator.uses[i] =
+			options[i].percent &&
 			(!options[i].only_for || options[i].only_for == kind) &&
 			random_below(state, options[i].level == LEVEL_ATTEMPT ? rarity : 2) == 0;
 	for (int i = 0; i < COUNT_OF(always_used); i++)
 		generator.uses[always_used[i]] = true;
 	for (int i = 0; i < COUNT_OF(generator.routes); i++) {
 		while (!generator.routes[i] || !client_can_use(kind, generator.routes[i]))
-			generator.routes[i] = &routes[random_below(state, route_count)];
+			generator.routes[i] = &routes[random_below(state, CLIENT_ROUTES)];
 	}
 	for (int i = 0; i < clients; i++) {
 		add_line(&generator, LEVEL_CLIENT)->kind = kind;
 		add_steps(&generator, 1 + random_below(state, clients > 1 ? 2 : STEPS_MAX));
 	}
+	out->lines->option[EXACT] = out->lines->option[TASK] && random_below(state, 3) == 0;
 }
 
 const struct client_kind *client_kind_named(struct str name)
@@ -181,6 +199,8 @@ static void check_structure(const char *path, const struct script *script)
 			kind = line->kind;
 			clients++;
 		}
+		if (clients > 1 && (line->option[JOB] || script->lines->option[JOB]))
+			die("%s: a job must be the only client", path);
 		if (!kind || (line->level == LEVEL_STEP &&
 			      !(line->route && client_can_use(kind, line->route))))
 			die("%s: a client needs a kind, and a step a route of that kind", path);
@@ -219,7 +239,7 @@ void script_print(const struct script *script)
 		if (line->level != LEVEL_ATTEMPT)
 			printf(" %s", line->kind ? line->kind->name : line->route->name);
 		for (int i = 0; i < OPTION_COUNT; i++) {
-			if (line->option[i] && options[i].choices[0])
+			if (line->option[i] > 1 || (line->option[i] && options[i].choices[0]))
 				printf(" %s=%d", options[i].name, line->option[i]);
 			else if (line->option[i])
 				printf(" %s", options[i].name);

@@ -22,6 +22,7 @@ enum option {
 	/* of a client */
 	SAME_ACCOUNT, /* as the first client */
 	TASK,	      /* its runs have a task ID */
+	EXACT,	      /* and --exact */
 	KEEP_ALIVE,
 	LATE_RECEIPTS, /* of the first client: every receipt of the history waits for a lock */
 	PATIENT,       /* it waits as long as advised, and not just a part of that */
@@ -29,12 +30,28 @@ enum option {
 	SESSIONS,      /* of the first client: the remote server has sessions */
 	STREAMS,       /* likewise: it responds with SSE */
 
+	/* of a job, which is the only client of its script (see jobs/job.h) */
+	JOB,
+	QUEUE, /* it has no task, and a queue delivers it again and again */
+	THREADS,
+	TWO_COPIES,
+	SKIPS_EXISTING, /* it first lists what the upstream has */
+	CARRIES_ON,	/* after a failed step */
+	RETRIES,	/* each failed request once, as an SDK does */
+	RANDOM_KEYS,	/* each run draws new idempotency keys */
+	SAME_TOKEN,	/* in every run */
+	LATE_RESTARTS,	/* after the repeat window */
+
 	/* of a step */
 	ITEM,	 /* the content of the request */
 	KEY,	 /* it has an idempotency key */
 	PAUSE,	 /* before the step */
 	GIVE_UP, /* after one attempt; only for an idempotent write */
 	RESTART, /* the task is killed this long after the step began, and starts again */
+	/* of a job's step */
+	USER,	/* whose credential it has */
+	DELETE, /* the item that the step before it created */
+	REDO,	/* when the job has finished, the operator asks for this write once more */
 
 	/* of an attempt: the client */
 	TIMEOUT,
@@ -78,6 +95,8 @@ struct script {
 };
 
 void script_generate(uint64_t seed, struct script *out);
+/* A random value that turns the option on. */
+int option_draw(enum option option, uint64_t *state);
 /* Exits if the file is invalid. */
 void script_read(const char *path, struct script *out);
 void script_print(const struct script *script);

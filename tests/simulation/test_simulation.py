@@ -40,6 +40,19 @@ class Simulation(unittest.TestCase):
                      'remote: status'):
             self.assertIn(part, summary)
 
+    def test_restarted_jobs_keep_the_properties(self):
+        summary = self.assert_passes('--restarts', '--count', 150)
+        for part in ('job: finishes', 'is killed', 'fault: crash', 'probe: found', 'supplies a response',
+                     'allows a repeat', 'several users', 'redelivery is refused', 'response: reused'):
+            self.assertIn(part, summary)
+
+    def test_job_needs_its_task_and_exact(self):
+        for options, violated in [('', 5), ('task skips_existing', 7)]:
+            with tempfile.NamedTemporaryFile('w') as script:
+                print(f'client run job {options}', 'step comments', 'step comments item=1', 'attempt crash=1',
+                      sep='\n', file=script, flush=True)
+                self.assertIn(f'violates property {violated}.', simulate('--script', script.name, '--count', 20).stdout)
+
     def test_seed_prints_the_same_history_twice(self):
         self.assertEqual(self.assert_passes('--seed', 7), self.assert_passes('--seed', 7))
 

@@ -36,7 +36,7 @@ static void call_tool(struct client *client, struct str tool, struct str argumen
 {
 	struct str meta =
 		text_of("\"note\":\"%s\",\"io.counterfoil/step\":\"%d\"%s",
-			client_request_id(client), step_number(client->step),
+			client_request_id(client), client->label,
 			key.len ? text_of(",\"io.counterfoil/token\":\"%s\"", key.at).at : "");
 	struct str params =
 		text_of("\"name\":\"%.*s\",\"arguments\":{%s},\"_meta\":{%s%s}", STR_ARG(tool),

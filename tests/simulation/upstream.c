@@ -4,7 +4,7 @@
  *
  * A write executes halfway through its latency, even if its sender has gone.
  */
-#include "world.h"
+#include "jobs/job.h"
 
 struct effect *effect_next_in(struct str *text)
 {
@@ -46,12 +46,18 @@ int upstream_refusal(const struct work *work)
 	return work->fault[RATE_LIMIT] ? 429 : 0;
 }
 
+static bool is_delete(const struct work *work)
+{
+	return str_starts_with(work->request, STR("DELETE "));
+}
+
 static void respond_as_api(const struct work *work, bool is_error)
 {
 	if (is_error)
 		upstream_send(work->socket, work->fault[RATE_LIMIT] ? 429 : 500, "", "{}");
 	else
-		upstream_send(work->socket, work->write->route->kind >= REPEATABLE ? 201 : 200, "",
+		upstream_send(work->socket,
+			      is_delete(work) ? 200 : route_status(work->write->route), "",
 			      effect_json(work->effect));
 }
 
@@ -70,7 +76,8 @@ static void respond(void *argument)
 	      : is_error ? "returns an error for"
 			 : "responds to",
 	      write->name);
-	if (is_lost && write->client->kind == &mcp_client && write->client->write != write)
+	if (is_lost && !world.is_job && write->client->kind == &mcp_client &&
+	    write->client->write != write)
 		note_incident(write->client->write, OUTCOME_LOST); /* on the same pipe */
 	if (is_lost)
 		socket_close(work->socket);
@@ -89,16 +96,33 @@ static struct effect *add_effect(const struct work *work)
 				  work->key,
 				  number_after(work->request, "sent-at-"),
 				  number_after(work->request, "with-key-"),
-				  now() - work->fault[LATENCY] * MS / 2};
+				  now() - work->fault[LATENCY] * MS / 2,
+				  .token = number_after(work->request, "-token-"),
+				  .label = number_after(work->request, "-label-")};
 	for (struct effect *old = world.effects; old < effect; old++) {
 		if (old->write != write && old->write->route == write->route &&
-		    old->write->client->account == write->client->account && !old->overwritten)
+		    old->write->account == write->account && !old->overwritten)
 			old->overwritten = now();
 	}
 	trace("upstream", "EXECUTES %s: effect %d", write->name, effect->id);
 	write->effects++;
-	check_effect(effect);
+	if (world.is_job)
+		job_check_effect(effect);
+	else
+		check_effect(effect);
 	write->last_effect = effect;
+	return effect;
+}
+
+static struct effect *delete_item(struct str request)
+{
+	struct effect *effect = effect_next_in(&request);
+
+	world.deletions =
+		text_of("%.*s\"%d\"", STR_ARG(world.deletions), number_after(request, "-label-"));
+	trace("upstream", "DELETES effect %d", effect->id);
+	if (!effect->deleted)
+		effect->deleted = now();
 	return effect;
 }
 
@@ -112,7 +136,9 @@ static void execute(void *argument)
 		work->write->rejected++;
 		return;
 	}
-	if (work->write->route->deduplicates)
+	if (is_delete(work))
+		work->effect = delete_item(work->request);
+	else if (work->write->route->deduplicates)
 		work->effect = effect_with_key(work->key);
 	if (!work->effect)
 		work->effect = add_effect(work);
@@ -125,7 +151,7 @@ struct work *upstream_begin(struct socket *socket, int account, struct str route
 	struct work *work = scratch(sizeof(*work));
 	struct write *write = world.writes;
 
-	while (write->client->account != account || write->route != route_named(route) ||
+	while (write->account != account || write->route != route_named(route) ||
 	       write->item != number_after(request, "\"item\":")) {
 		write++;
 		require(write < world.writes + world.write_count);
@@ -165,7 +191,8 @@ static void on_request(void *socket)
 	else if (str_equal(target, STR(REMOTE_PATH)))
 		tools_serve_post(socket, request);
 	else if (request.len)
-		upstream_begin(socket, number_after(request, "Bearer account-"), target, request)
+		upstream_begin(socket, number_after(request, "Bearer account-"),
+			       str_cut(target, str_find(target, '/')), request)
 			->key = http_header(request, "Idempotency-Key");
 }
 

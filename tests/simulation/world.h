@@ -18,7 +18,7 @@ enum { REPEAT_WINDOW_MS = 600000, UPSTREAM_TIMEOUT_MS = 1000 }; /* as configured
 
 struct client;
 
-enum route_kind { READ, IDEMPOTENT, REPEATABLE, GUARDED };
+enum route_kind { READ, IDEMPOTENT, REPEATABLE, GUARDED, ONCE };
 
 struct endpoint {
 	const char *name; /* also its path, or the tool's name */
@@ -26,6 +26,9 @@ struct endpoint {
 	const char *method; /* NULL: it is an MCP tool */
 	bool has_timestamp; /* in the body, which therefore changes between attempts */
 	bool deduplicates;  /* the upstream honours Idempotency-Key */
+	bool has_probe;
+	bool has_pattern; /* an option of `run` gives it its kind */
+	int status;	  /* of a success; 0: the usual one */
 };
 
 /* The equal steps of one client, and all that was seen of them. Times are 0 until then. */
@@ -34,6 +37,7 @@ struct write {
 	const struct endpoint *route;
 	int item;
 	const char *name;
+	int account;
 	int intended; /* effects that the client has asked for so far */
 	int effects, attempts;
 	int rejected;		   /* requests that a fault of the upstream kept from executing */
@@ -52,7 +56,8 @@ struct write {
 	const char *excuses[EXCUSES_MAX]; /* each allows one duplicate */
 	int excuse_count;
 	bool has_lost_outcome;
-	int64_t overlapped;		      /* when it last ran beside an equal write; or 0 */
+	bool had_two_tokens; /* in a run that had its result, it ran again with a new token */
+	int64_t overlapped;  /* when it last ran beside an equal write; or 0 */
 	int64_t token_changed, permit_shared; /* the latest such incident; or 0 */
 	int64_t closed_at_once[EXCUSES_MAX];  /* when each such request was sent */
 	int closed_count;
@@ -69,10 +74,13 @@ struct effect {
 	int64_t arrived;	      /* at the upstream */
 	int64_t overwritten;	      /* an idempotent write's, by another value */
 	const struct line *result_of; /* the step that the client finished with it; or NULL */
-	int run, ordinal;	      /* of the client and the step, at that time */
-	int64_t delivered;	      /* as a success, and not only quoted or looked up; or 0 */
-	int64_t cancelled;	      /* or reset, after its result was sent; or 0 */
-	bool has_lost_receipt;	      /* a crash came before its last delivery was recorded */
+	int token;	       /* of its request, and then of the client that finished with it */
+	int run, ordinal;      /* of the client and the step, at that time */
+	int64_t delivered;     /* as a success, and not only quoted or looked up; or 0 */
+	int64_t cancelled;     /* or reset, after its result was sent; or 0 */
+	bool has_lost_receipt; /* a crash came before its last delivery was recorded */
+	int label;	       /* of its request */
+	int64_t deleted;       /* or 0 */
 };
 
 /* A response, in terms that HTTP and MCP share. */
@@ -104,12 +112,15 @@ struct client {
 	const struct line *line;
 	const char *name;
 	int index, account, token, run;
+	struct client *process; /* that is attached: itself, or the first thread of its job */
 	bool has_task, is_in_step, repeats_own_key;
 
 	const struct line *step; /* NULL: it has finished */
 	struct write *write;
 	int64_t run_began, step_began, sent;
-	int tries; /* of this step, in this run */
+	int label;		 /* that the gateway records as the request's step */
+	struct effect *deleting; /* or NULL */
+	int tries;		 /* of this step, in this run */
 	const struct line *attempt;
 	bool is_waiting, is_querying;
 	struct reply reply;   /* the latest */
@@ -143,12 +154,13 @@ struct counters {
 
 extern struct world {
 	const struct script *script;
-	bool has_gateway, is_gateway_down;
+	bool is_job, has_gateway, is_gateway_down;
 	bool has_lost_receipts; /* in the last crash */
 	struct client clients[CLIENTS_MAX];
 	struct step_state steps[LINES_MAX];
 	struct write writes[LINES_MAX];
 	struct effect effects[EFFECTS_MAX];
+	struct str deletions; /* the labels of the executed DELETE requests, each in quotes */
 	int client_count, write_count, effect_count;
 	struct write *unreachable_for; /* the upstream refuses the next connection; or NULL */
 	bool fails_handshake;	       /* the remote server, once */
@@ -172,15 +184,18 @@ const char *history_run(const struct script *script, uint64_t seed, enum verbosi
 uint64_t history_shrink(struct script *script, uint64_t seed);
 /* Sets up the faults of the attempt that the client is about to send. */
 void history_inject(struct client *client);
+void history_step_clock(int step_ms);
 void count(const char *name);
 void counters_add(struct counters *counters, const char *name, uint64_t value);
 
 /* routes.c */
 
+enum { CLIENT_ROUTES = 12 }; /* the others are for jobs */
 extern const struct endpoint routes[];
 extern const int route_count;
 extern const char gateway_configuration[];
 const struct endpoint *route_named(struct str name);
+int route_status(const struct endpoint *route);
 /* docs/guide/tasks.md, "What a task remembers". A restarted task asks for the others anew. */
 bool route_is_creation(const struct endpoint *route);
 
@@ -229,6 +244,7 @@ bool client_can_use(const struct client_kind *kind, const struct endpoint *route
 const char *client_request_id(const struct client *client);
 /* A random UUID; empty if the step has no key. */
 struct str client_key(const struct client *client);
+void client_send(void *argument);
 void client_receive(struct client *client, const struct reply *reply);
 void client_lose(struct client *client);
 void client_leave(void *argument);
@@ -237,6 +253,7 @@ void client_finish_step(struct client *client, struct effect *effect);
 /* Whether the effect can be the result of the current step, and is not that of an earlier one. */
 bool client_lacks(const struct client *client, const struct effect *effect);
 void client_disconnect(struct client *client);
+void client_kill(struct client *client);
 void client_change_token(struct client *client);
 
 /* tool_calls.c */
@@ -266,6 +283,8 @@ struct str http_head(const struct client *client, const char *method, const char
 void http_send_body(struct client *client, struct str body);
 bool is_modern(const struct client *client);
 bool is_in_handshake(const struct client *client);
+/* Connects with a credential, which shows the gateway that it is not a renewed token. */
+void remote_introduce(struct client *client, int account);
 void remote_end(struct client *client);
 void run_hand_over(struct client *client, struct socket *socket);
 void run_describe_task(const struct client *client, struct attach_hello *hello);
@@ -273,11 +292,16 @@ void run_end(struct client *client);
 
 /* operator.c */
 
+/* Sends a POST to the admin API or, without a body, a GET. `path` is below /api/operations. */
+struct socket *operator_request(struct str path, struct str body, event_fn *on_ready, void *owner);
 /* Looks into client->reply. Ends with client_retry() or client_finish_step(). */
 void operator_call(struct client *client);
 void operator_dismiss(struct client *client);
 
 /* properties.c */
+
+void violate(const char *property, struct str detail);
+void allow(const char *limit);
 
 /* What happened to a write, as far as a documented limit depends on it. */
 enum incident {
@@ -298,6 +322,7 @@ void note_incident(struct write *write, enum incident incident);
 void note_lost_receipts(int64_t since);
 void check_effect(const struct effect *effect);
 void check_session(const struct work *work);
+bool is_refused_as_repeat(const struct client *client, const struct reply *reply);
 void check_reply(const struct client *client, const struct reply *reply);
 /* False: the effect does not finish the step. */
 bool check_success(const struct client *client, struct effect *effect);

@@ -1,0 +1,205 @@
+/* Generates the script of a job: it draws scripts until one is supported. */
+#include "job.h"
+
+enum { ROWS_MAX = 6, FAULTS_USED = 3 };
+
+static const char *const api_routes[] = {"comments", "charges", "charges", "messages", "issues",
+					 "payments", "orders",	"payouts", "invoices", "state"};
+static const enum option habits[] = {KEEP_ALIVE, LATE_RECEIPTS, MODERN,		SESSIONS,
+				     STREAMS,	 TWO_COPIES,	SKIPS_EXISTING, CARRIES_ON,
+				     RETRIES,	 RANDOM_KEYS,	SAME_TOKEN,	LATE_RESTARTS};
+static const enum option faults[] = {RATE_LIMIT,
+				     RATE_LIMIT,
+				     CRASH,
+				     CRASH,
+				     UNREACHABLE,
+				     LOSE_REQUEST,
+				     LOSE_RESPONSE,
+				     FAIL_BEFORE,
+				     FAIL_AFTER,
+				     SLOW_UPLOAD,
+				     FIRST_TRAP + TRAP_SLOW_COMMIT,
+				     FIRST_TRAP + TRAP_FAILED_COMMIT,
+				     FIRST_TRAP + TRAP_UNCERTAIN_COMMIT,
+				     FIRST_TRAP + TRAP_LOCKED_COMMAND,
+				     FIRST_TRAP + TRAP_STALL_BEFORE_READ,
+				     FIRST_TRAP + TRAP_STALL_AFTER_WRITE};
+
+/* What a job has besides rows that all differ. */
+enum theme { PLAIN, IDENTICAL_ROWS, SEVERAL_USERS, RECREATION, PERMIT, REDELIVERY, THEME_COUNT };
+
+struct job_generator {
+	uint64_t state;
+	enum theme theme;
+	enum option faults[FAULTS_USED];
+	struct line *next;
+};
+
+static bool one_in(struct job_generator *generator, int count)
+{
+	return random_below(&generator->state, count) == 0;
+}
+
+static void draw(struct job_generator *generator, struct line *line, enum option option, int rarity)
+{
+	if (one_in(generator, rarity))
+		line->option[option] = option_draw(option, &generator->state);
+}
+
+static struct line *add_step(struct job_generator *generator, const struct line *row)
+{
+	struct line *step = generator->next++;
+
+	*step = *row;
+	draw(generator, step, PAUSE, 4);
+	draw(generator, step, RESTART, 3);
+	for (int i = random_below(&generator->state, 3); i > 0; i--) {
+		struct line *attempt = generator->next++;
+
+		*attempt = (struct line){LEVEL_ATTEMPT, .option[HTTP_ERROR] = !row->route->method};
+		draw(generator, attempt, LATENCY, 2);
+		draw(generator, attempt,
+		     generator->faults[random_below(&generator->state, FAULTS_USED)], 2);
+	}
+	return step;
+}
+
+static void add_special_row(struct job_generator *generator, const struct line *row)
+{
+	enum theme theme = generator->theme;
+
+	add_step(generator, row)->option[REDO] = theme == PERMIT;
+	if (theme == RECREATION) {
+		struct line *step = add_step(generator, row);
+
+		step->option[DELETE] = 1;
+		step->option[KEY] = 0;
+	}
+	if (theme == IDENTICAL_ROWS)
+		add_step(generator, row);
+	if ((theme == IDENTICAL_ROWS || theme == RECREATION) && one_in(generator, 2))
+		add_step(generator, row);
+	for (int user = 1; theme == SEVERAL_USERS && user < USERS_MAX; user++)
+		add_step(generator, row)->option[USER] = user;
+}
+
+static void add_job(struct job_generator *generator)
+{
+	static const struct client_kind *const kinds[] = {&run_client, &run_client, &run_client,
+							  &remote_client, &mcp_client};
+	uint64_t *state = &generator->state;
+	struct line *job = generator->next++, row = {LEVEL_STEP};
+	int rows = 1 + random_below(state, ROWS_MAX), special = random_below(state, rows);
+
+	*job = (struct line){LEVEL_CLIENT, kinds[random_below(state, COUNT_OF(kinds))],
+			     .option[JOB] = 1};
+	job->option[generator->theme == REDELIVERY || one_in(generator, 8) ? QUEUE : TASK] = 1;
+	job->option[EXACT] = job->option[TASK] && !one_in(generator, 4);
+	job->option[THREADS] = one_in(generator, 2) ? rows : 0;
+	for (int i = 0; i < COUNT_OF(habits); i++)
+		draw(generator, job, habits[i], 3);
+	for (int i = 0; i < FAULTS_USED; i++)
+		generator->faults[i] = faults[random_below(state, COUNT_OF(faults))];
+	row.option[KEY] = job->option[RANDOM_KEYS] || one_in(generator, 8);
+	for (; row.option[ITEM] < rows; row.option[ITEM]++) {
+		if (job->kind->calls_tools)
+			row.route = route_named(STR("create_issue"));
+		else if (!row.route || one_in(generator, 4))
+			row.route = route_named(
+				str_from(api_routes[random_below(state, COUNT_OF(api_routes))]));
+		if (row.option[ITEM] == special)
+			add_special_row(generator, &row);
+		else
+			add_step(generator, &row);
+	}
+}
+
+void job_generate(uint64_t seed, struct script *out)
+{
+	struct job_generator generator = {.state = seed, .theme = (enum theme)(seed % THEME_COUNT)};
+
+	do {
+		memset(out, 0, sizeof(*out));
+		generator.next = out->lines;
+		add_job(&generator);
+	} while (!job_is_supported(out));
+}
+
+static bool are_identical(const struct line *a, const struct line *b)
+{
+	return a->route == b->route && a->option[ITEM] == b->option[ITEM] &&
+	       a->option[USER] == b->option[USER];
+}
+
+static bool is_supported_step(const struct line *job, const struct line *previous,
+			      const struct line *step)
+{
+	const int *has = job->option;
+	enum route_kind kind = step->route->kind;
+	bool repeats = false;
+
+	for (const struct line *other = job + 1; other < step; other = line_skip(other)) {
+		repeats |= are_identical(other, step);
+		if (!other->option[DELETE] && !step->option[DELETE] &&
+		    other->option[KEY] != step->option[KEY])
+			return false;
+	}
+	/* Under --exact, a fixed UUID that the gateway has not seen looks like a random one. */
+	if (repeats && step->option[KEY] && !has[RANDOM_KEYS] && has[CARRIES_ON])
+		return false;
+	/* The gateway replays a key that the client keeps, whatever else it knows. */
+	if (step->option[KEY] &&
+	    (kind == IDEMPOTENT || has[QUEUE] || (step->option[REDO] && !has[RANDOM_KEYS])))
+		return false;
+	if (step->option[USER] && (job->kind == &mcp_client || !has[SAME_TOKEN] ||
+				   (has[QUEUE] ? kind != ONCE : !has[EXACT])))
+		return false;
+	if (step->option[REDO] && (kind == IDEMPOTENT || has[SKIPS_EXISTING] || has[QUEUE]))
+		return false;
+	if (step->option[DELETE])
+		return are_identical(previous, step) && has[EXACT] && step->route->method &&
+		       (kind == REPEATABLE || kind == GUARDED) && !has[TWO_COPIES] &&
+		       !has[SKIPS_EXISTING] && (!previous->option[KEY] || has[RANDOM_KEYS]);
+	/* A guarded repeat is held, and a list does not show which identical row is missing. */
+	return !repeats || (kind != GUARDED && !has[SKIPS_EXISTING] && (has[TASK] || kind == ONCE));
+}
+
+static bool is_supported_attempt(const struct line *job, const struct line *attempt)
+{
+	const int *fault = attempt->option;
+	bool fails = fault[FAIL_BEFORE] || fault[FAIL_AFTER];
+
+	/* After a tool's own error, the call must be confirmed. */
+	if (job->kind == &mcp_client ? fails || fault[RATE_LIMIT]
+				     : job->kind == &remote_client && fails && !fault[HTTP_ERROR])
+		return false;
+	/* Without --exact, a row may only be left behind if the gateway saw it fail. */
+	for (int i = 0; job->option[TASK] && !job->option[EXACT] && job->option[CARRIES_ON] &&
+			i < OPTION_COUNT;
+	     i++) {
+		if (fault[i] && i != RATE_LIMIT && i != HTTP_ERROR)
+			return false;
+	}
+	return true;
+}
+
+bool job_is_supported(const struct script *script)
+{
+	const struct line *job = script->lines, *previous = job;
+	const int *has = job->option;
+
+	if (!has[JOB] || (has[QUEUE] ? !has[SAME_TOKEN] : !has[TASK]))
+		return false;
+	/* Without --exact, every run must send the same writes in the same order. */
+	if (!has[EXACT] &&
+	    (has[THREADS] || has[TWO_COPIES] || has[SKIPS_EXISTING] || has[RANDOM_KEYS]))
+		return false;
+	for (const struct line *line = job + 1; line->level; line++) {
+		if (line->level == LEVEL_STEP ? !is_supported_step(job, previous, line)
+					      : !is_supported_attempt(job, line))
+			return false;
+		if (line->level == LEVEL_STEP)
+			previous = line;
+	}
+	return true;
+}
