@@ -90,6 +90,7 @@ static void exec_gateway(const char *data, const struct attach_hello *with, int 
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	unsetenv("COUNTERFOIL_KEY");
+	unsetenv(TASK_SECRET_VARIABLE);
 	if (config[0]) {
 		*option++ = "--config";
 		*option++ = config;

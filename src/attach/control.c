@@ -114,8 +114,10 @@ bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH
 	TERMINATE(out->version);
 	if (len == ATTACH_HELLO_SIZE_1 && strcmp(out->version, ATTACH_RELEASE_1) == 0)
 		out->protocol = ATTACH_PROTOCOL_1;
-	if (out->protocol < ATTACH_PROTOCOL_3)
+	if (out->protocol < ATTACH_PROTOCOL_3) {
 		out->task.is_exact = false;
+		out->task.key = (struct hash){0};
+	}
 	TERMINATE(out->config);
 	TERMINATE(out->previous_file);
 	TERMINATE(out->upstream);

@@ -57,13 +57,15 @@ enum attach_purpose {
 /* The pipes that come with a session. ATTACH_TOOLS leaves those of the server unused. */
 enum { MCP_FROM_CLIENT, MCP_TO_CLIENT, MCP_FROM_SERVER, MCP_TO_SERVER, ATTACH_PIPES };
 
+#define TASK_SECRET_VARIABLE "COUNTERFOIL_TASK_SECRET"
 enum { RUN_ID_SIZE = 32, TASK_ID_MAX = 255 };
 
 struct attach_task {
 	char id[TASK_ID_MAX + 1]; /* or empty */
 	char run[RUN_ID_SIZE];	  /* the one that was given --task */
-	bool is_label; /* inherited from a run with --observe, so it holds and replays nothing */
-	bool is_exact; /* protocol 3; padding in protocol 2 */
+	bool is_label;	 /* inherited from a run with --observe, so it holds and replays nothing */
+	bool is_exact;	 /* protocol 3; padding in protocol 2 */
+	struct hash key; /* protocol 3: from TASK_SECRET_VARIABLE, or zero. Never print it */
 };
 
 struct attach_hello {

@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define BASE32_DIGITS "abcdefghijklmnopqrstuvwxyz234567"
+
 /* Characters of `len` bytes; without a rest where len is a multiple of 5. */
 #define BASE32_TEXT(len) ((len) / 5 * 8)
 

@@ -42,9 +42,10 @@ struct interception {
 	struct str run, client;
 	struct str task; /* the ID from --task; or empty */
 	struct task_run task_run;
-	struct str key;	       /* the run's API key; or empty */
-	struct str account;    /* of that key, or of the local user */
-	const bool *has_ended; /* the run's command has exited */
+	struct task_scans *scans; /* NULL unless its task has a secret */
+	struct str key;		  /* the run's API key; or empty */
+	struct str account;	  /* of that key, or of the local user */
+	const bool *has_ended;	  /* the run's command has exited */
 	const struct keyless_options *keyless;
 	const struct request_patterns *patterns;
 	struct run_counters *counters;

@@ -146,6 +146,14 @@ static const struct {
 		 "compression or protocol tasks"},
 	[REPORT_BLOCKED] = {"blocked", "a retry was blocked", NEXT_TEXT,
 			    "To let a retry run, and only if running it twice is harmless, add"},
+	[REPORT_TASK_UNCHECKED] =
+		{"task_unchecked", "sent, but not checked, because the task's scan did not finish",
+		 NEXT_TEXT,
+		 "Let the token read the list, or raise probe.timeout and probe.scan.max_pages"},
+	[REPORT_TASK_UNMARKED] =
+		{"task_unmarked",
+		 "carries no marker of the task, so a run on another machine would send it again",
+		 NEXT_TEXT, "To remember it, keep the data directory or use PostgreSQL"},
 };
 
 static const struct cause {

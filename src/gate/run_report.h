@@ -73,6 +73,8 @@ enum report_kind {
 	REPORT_UNUSED,
 	REPORT_MCP_UNSUPPORTED, /* one item for each host and tool */
 	REPORT_BLOCKED, /* a retry that --idempotent would let run; one item for each place */
+	REPORT_TASK_UNCHECKED, /* this and the next: one item for each method, host and path */
+	REPORT_TASK_UNMARKED,
 
 	/* Why a task sent another run's write again. One item for each method, host and path. */
 	REPORT_TASK_CREDENTIAL,

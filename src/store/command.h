@@ -170,6 +170,10 @@ struct store_claim {
 	const struct old_keys *old_keys;       /* see logic/old_keys.h; or NULL */
 	struct store_request request;	       /* if it is to be stored */
 	struct store_repeat repeat;
+	struct str marker; /* of its task; or empty */
+	/* Settles it at once, as an item that a scan found. STORE_LOST: its marker is known. */
+	const struct store_command *import;
+	bool is_provisional; /* an import of unknown content, which a later one may replace */
 	struct store_blocking blocking; /* should it become unknown; its rules may override this */
 	/* The key that an earlier release derived for this request; or empty. It is looked up if
 	 * operation.token is not stored, and never stored itself. */

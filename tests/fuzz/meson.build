@@ -52,6 +52,7 @@ fuzz_targets = [
   'sse',
   'stream',
   'supplied_response',
+  'task_marker',
   'timestamp',
   'token',
   'trace',

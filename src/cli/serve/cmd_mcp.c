@@ -183,6 +183,7 @@ static int run(const struct command_call *call)
 
 	if (status != EXIT_DONE)
 		return status;
+	run_task_take_secret(&proxy.run.secret);
 	if ((!proxy.command || server_proxy_join_run(&proxy)) &&
 	    run_task_inherit(&attach) != EXIT_DONE)
 		return EXIT_NOT_SO;

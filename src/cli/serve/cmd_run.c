@@ -168,6 +168,8 @@ int supervision_attach(struct supervision *run)
 {
 	struct attach_reply reply;
 
+	if (run_task_apply_secret(&run->secret, &run->link.attach) != EXIT_DONE)
+		return EXIT_USAGE;
 	run->listener.link = &run->link;
 	run->listener.report = report_gateway;
 	if (!proxy_listener_open(&run->listener))
@@ -296,6 +298,7 @@ static int run(const struct command_call *call)
 
 	if (!call->program || !call->program[0])
 		return command_misused(call->command, "give the command to run after --");
+	run_task_take_secret(&run.secret);
 	run.link.attach.data = call->options[OPTION_DATA];
 	status = supervision_read(&run, call);
 	if (status == EXIT_DONE)
@@ -331,6 +334,8 @@ const struct command command_run_agent = {
 		"created, whatever its credentials, and a reworded write is held. New work, and\n"
 		"test and live credentials, need different IDs. If the API returns 200 instead of\n"
 		"201 for a creation, add --guard for it.\n"
+		"With COUNTERFOIL_TASK_SECRET (16 bytes or more), a task also finds what a\n"
+		"profile marked in its runs on other machines.\n"
 		"A PATTERN is a method or *, a space, and a glob for the path without its query.\n"
 		"For the tools of a remote MCP server, it is tool: and a glob for their names.\n"
 		"Runs and MCP servers with the same data directory share one gateway, which is\n"

@@ -13,8 +13,9 @@ struct supervision {
 	struct environment environment;
 	struct monitor monitor;
 	struct task_offer task_offer;
-	size_t suggested_count; /* of the first targets, which may get a profile suggested */
-	bool shows_data;	/* the commands that the summary suggests need --data */
+	struct task_secret secret; /* taken before the first step */
+	size_t suggested_count;	   /* of the first targets, which may get a profile suggested */
+	bool shows_data;	   /* the commands that the summary suggests need --data */
 };
 
 /* In this order. A result is an exit status, and any error has been printed. */

@@ -8,15 +8,17 @@
 #include "cli/serve/run_task.h"
 
 #include "base/terminal.h"
+#include "core/rules/task_marker.h"
 #include "json/json.h"
 
 #include <errno.h>
 #include <pthread.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { ACCEPT_PAUSE_US = 10000 };
+enum { ACCEPT_PAUSE_US = 10000, SECRET_MIN = 16 };
 
 /* Control characters would be shown as escapes, which no filter matches. */
 static bool is_printable(struct str id)
@@ -102,7 +104,10 @@ int run_task_inherit(struct attach_client *attach)
 {
 	struct attach_task *task = &attach->hello.task;
 	const char *run = getenv("COUNTERFOIL_RUN");
+	struct attach_task outer = {0};
 
+	if (task->id[0] && run && ask(run, &outer))
+		task->key = outer.key; /* the outer run has removed the secret */
 	if (task->id[0] || !run)
 		return EXIT_DONE;
 	if (!ask(run, task)) {
@@ -160,4 +165,34 @@ void run_task_end_offer(struct task_offer *offer)
 {
 	if (offer->task.id[0])
 		shutdown(offer->fd, SHUT_RDWR);
+}
+
+void run_task_take_secret(struct task_secret *out)
+{
+	char *text = getenv(TASK_SECRET_VARIABLE);
+
+	if (!text)
+		return;
+	*out = (struct task_secret){.is_set = true, .is_short = strlen(text) < SECRET_MIN};
+	hash_bytes(text, strlen(text), &out->digest);
+	sodium_memzero(text, strlen(text)); /* /proc/PID/environ would still show it */
+	unsetenv(TASK_SECRET_VARIABLE);
+}
+
+int run_task_apply_secret(struct task_secret *secret, struct attach_client *attach)
+{
+	struct attach_task *task = &attach->hello.task;
+
+	if (secret->is_set && !task->id[0]) {
+		command_message(TASK_SECRET_VARIABLE " has no effect without --task");
+	} else if (secret->is_short) {
+		command_message(TASK_SECRET_VARIABLE " needs at least 16 bytes, or must be unset");
+		return EXIT_USAGE;
+	} else if (secret->is_set) {
+		task->key = task_marker_mac(&secret->digest, "task", task->id, strlen(task->id));
+	}
+	sodium_memzero(secret, sizeof(*secret));
+	if (!sodium_is_zero(task->key.bytes, HASH_SIZE))
+		attach_require(attach, ATTACH_PROTOCOL_3, TASK_SECRET_VARIABLE);
+	return EXIT_DONE;
 }

@@ -28,4 +28,16 @@ bool run_task_offer(struct task_offer *offer, const char *run, const struct atta
 		    bool observes);
 void run_task_end_offer(struct task_offer *offer);
 
+/* Only a key for one task leaves the process, never the secret. */
+struct task_secret {
+	bool is_set, is_short;
+	struct hash digest;
+};
+
+/* Removes it from the environment. Call it before anything copies that, or starts a process. */
+void run_task_take_secret(struct task_secret *out);
+
+/* Gives the hello's task its key, and wipes `secret`. EXIT_DONE, or EXIT_USAGE after a message. */
+int run_task_apply_secret(struct task_secret *secret, struct attach_client *attach);
+
 #endif

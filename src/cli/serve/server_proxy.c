@@ -195,6 +195,7 @@ int server_proxy_attach(struct server_proxy *proxy, struct attach_client *wrappe
 	mcp_config_share(wrapper, attach);
 	if (!attach->hello.task.id[0])
 		attach->hello.task = wrapper->hello.task;
+	attach->hello.task.key = wrapper->hello.task.key;
 	if (supervision_read_exact(&proxy->run, &proxy->call) != EXIT_DONE)
 		return EXIT_USAGE;
 	wrapper->hello.task = attach->hello.task;

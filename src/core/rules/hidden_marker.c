@@ -1,8 +1,10 @@
 /* The forms of markers in responses, and where a text contains one (see hidden_marker.h). */
 #include "core/rules/hidden_marker.h"
 
+#include "base/base32.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/request_marker.h"
+#include "core/rules/task_marker.h"
 #include "core/text.h"
 
 enum { UUID_LENGTH = 36, ESCAPE_LENGTH = 6 };
@@ -210,6 +212,9 @@ static bool skip_value(const struct hidden_marker *marker, struct str *source)
 {
 	size_t length = marker->format == MARKER_UUID ? UUID_LENGTH : marker->length;
 
+	if (marker->format == MARKER_BASE32 &&
+	    str_span(str_cut(*source, TASK_MARKER_LENGTH + 1), BASE32_DIGITS) == TASK_MARKER_LENGTH)
+		length = TASK_MARKER_LENGTH;
 	for (size_t i = 0; i < length; i++) {
 		if (!source->len || !is_in_value(marker->format, i, take(source)))
 			return false;

@@ -25,5 +25,6 @@ sources += files(
   'scan.c',
   'scan_pager.c',
   'signed_request.c',
+  'task_marker.c',
   'template.c',
   'tool_call.c')

@@ -133,15 +133,17 @@ static void write_number(struct json_writer *json, const char *name, int64_t num
 	json_integer(json, number);
 }
 
-void request_marker_write(const struct rule_marker *rule, struct str adopted, struct arena *mem,
-			  struct buf *out)
+void request_marker_write(const struct rule_marker *rule, struct str value, bool is_of_task,
+			  struct arena *mem, struct buf *out)
 {
 	struct json_writer json;
 
 	json_writer_init(&json, out);
 	json_open_object(&json);
 	json_pair(&json, "at", rule->at);
-	json_pair(&json, "adopted", adopted);
+	json_pair(&json, "adopted", value); /* where release 0.4.0 also finds a task's value */
+	if (is_of_task)
+		write_number(&json, "task", 1);
 	write_value(&json, "set", rule->set, mem);
 	write_value(&json, "append", rule->append, mem);
 	write_value(&json, "add", rule->add, mem);
@@ -188,8 +190,8 @@ bool request_marker_read(struct str stored, const struct operation_id *id, struc
 		.creates = read_number(object, "create") != 0,
 	};
 	marker.value = json_member_str(object, "adopted");
-	marker.is_adopted = marker.value.len > 0;
-	if (!marker.is_adopted)
+	marker.is_adopted = marker.value.len && !read_number(object, "task");
+	if (!marker.value.len)
 		marker.value = request_marker_value(&marker.rule, id, mem);
 	if (!marker.value.len || !marker.rule.at.len)
 		return false;

@@ -4,6 +4,7 @@
  *
  * The value derives from the operation's ID, so every attempt carries the same one. The rule is
  * stored with the operation (recovery_record.h), so a change of configuration does not move it.
+ * A task's value (task_marker.h) is stored with the rule.
  */
 #ifndef CORE_REQUEST_MARKER_H
 #define CORE_REQUEST_MARKER_H
@@ -65,9 +66,9 @@ struct str request_marker_fill(struct str text, struct str value, struct arena *
 /* The string in `value` that contains `part`, ignoring case; NULL if there is none. */
 const struct json_value *request_marker_find(const struct json_value *value, struct str part);
 
-/* The rule as one line of JSON, to be stored. `adopted` may be empty. */
-void request_marker_write(const struct rule_marker *rule, struct str adopted, struct arena *mem,
-			  struct buf *out);
+/* The rule as one line of JSON, to be stored. `value` is the client's or a task's; or empty. */
+void request_marker_write(const struct rule_marker *rule, struct str value, bool is_of_task,
+			  struct arena *mem, struct buf *out);
 
 /* The marker of an operation from that line, in `mem`. False without memory. */
 bool request_marker_read(struct str stored, const struct operation_id *id, struct arena *mem,

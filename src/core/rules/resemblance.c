@@ -158,3 +158,37 @@ static void compare(struct comparison *comparison, struct str name, const struct
 	    ++comparison->values <= VALUES_MAX)
 		compare_scalar(comparison, name, sent);
 }
+
+/* A list may omit fields, and may add escapes and link markup, which leave the letters in order. */
+static bool is_rendering(const struct json_value *shown, const struct json_value *sent)
+{
+	bool is_same = true;
+
+	if (!shown || !sent || shown->type != sent->type)
+		return true;
+	if (sent->type == JSON_ARRAY && sent->array.count && shown->array.count)
+		return is_rendering(shown->array.items[0], sent->array.items[0]);
+	for (size_t i = 0; sent->type == JSON_OBJECT && i < sent->object.count; i++)
+		is_same &= is_rendering(json_member(shown, sent->object.members[i].name),
+					sent->object.members[i].value);
+	for (size_t i = 0, at = 0; sent->type == JSON_STRING && i < sent->string.len; i++) {
+		if (text_is_unreserved(sent->string.at[i]))
+			at += str_find(str_from_index(shown->string, at), sent->string.at[i]) + 1;
+		is_same = at <= shown->string.len;
+	}
+	return is_same;
+}
+
+bool resemblance_is_original(const struct rule_scan *rule, const struct inquiry_input *input,
+			     const struct json_value *item, struct arena *mem)
+{
+	const struct json_value *field = json_at(item, rule->marker);
+
+	/* A reply changes the text that it quotes. An upstream or a bot may only add to its end. */
+	if (request_marker_match(field, input->marker->value, input->marked_text) != MARKER_EXACT &&
+	    !str_starts_with(json_str_at(item, rule->marker), input->marked_text))
+		return false;
+	return json_str_at(input->request, input->action->marker.at).len ||
+	       resemblance_of(rule, input, item, mem) != RESEMBLANCE_NONE ||
+	       (!input->marker->rule.append && is_rendering(item, input->request));
+}

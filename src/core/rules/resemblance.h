@@ -1,4 +1,4 @@
-/* Whether an item of a list could be the result of a request, judged without its marker. Pure. */
+/* Whether an item of a list could be the result of a request. Pure. */
 #ifndef CORE_RESEMBLANCE_H
 #define CORE_RESEMBLANCE_H
 
@@ -25,6 +25,10 @@ enum resemblance {
 /* input->marker is not NULL. */
 enum resemblance resemblance_of(const struct rule_scan *rule, const struct inquiry_input *input,
 				const struct json_value *item, struct arena *mem);
+
+/* Does the item show input->request with input->marked_text, and not just a copy of the marker? */
+bool resemblance_is_original(const struct rule_scan *rule, const struct inquiry_input *input,
+			     const struct json_value *item, struct arena *mem);
 
 /* Whether the upstream may have shortened `sent` to `shown`, perhaps with an ellipsis. */
 bool resemblance_is_cut(struct str shown, struct str sent);

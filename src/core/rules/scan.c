@@ -8,6 +8,7 @@
  */
 #include "core/rules/scan.h"
 
+#include "base/base32.h"
 #include "core/rules/hit_age.h"
 #include "core/rules/partial.h"
 #include "core/rules/request_date.h"
@@ -80,15 +81,8 @@ static bool is_created_before(const struct page *page, const struct json_value *
 
 static bool is_base32_of_length(const struct json_value *value, size_t len)
 {
-	if (!value || value->type != JSON_STRING || value->string.len != len)
-		return false;
-	for (size_t i = 0; i < len; i++) {
-		char c = value->string.at[i];
-
-		if ((c < 'a' || c > 'z') && (c < '2' || c > '7'))
-			return false;
-	}
-	return true;
+	return value && value->type == JSON_STRING && value->string.len == len &&
+	       str_span(value->string, BASE32_DIGITS) == len;
 }
 
 /*
@@ -161,9 +155,9 @@ static bool may_have_cut_marker(const struct page *page, const struct json_value
 }
 
 /* < 0 if `next`, which came later in the list, is the older; 0 if nothing tells. */
-static int compare_age(const struct scan *scan, const struct scan_candidate *next)
+static int compare_age(const struct scan *scan, const struct scan_candidate *first,
+		       const struct scan_candidate *next)
 {
-	const struct scan_candidate *first = &scan->candidate;
 	int order = scan->inquiry->scan.order;
 
 	if (next->created_ms && first->created_ms && next->created_ms != first->created_ms)
@@ -176,7 +170,7 @@ static int compare_age(const struct scan *scan, const struct scan_candidate *nex
 static void keep_candidate(struct scan *scan, struct scan_candidate next)
 {
 	struct scan_candidate *first = &scan->candidate;
-	int age = first->body.len ? compare_age(scan, &next) : -1;
+	int age = first->body.len ? compare_age(scan, first, &next) : -1;
 
 	if (next.id.len ? str_equal(next.id, first->id) : str_equal(next.body, first->body))
 		return;
@@ -272,6 +266,50 @@ static void read_item(const struct page *page, const struct json_value *item)
 		scan->candidate.is_tied = true;
 	else
 		keep_candidate(scan, next);
+}
+
+/* False without memory. */
+static bool keep_task_item(struct scan *scan, struct task_item found, const struct json_value *item)
+{
+	struct task_item **place = &scan->task_items->first, *kept = NULL;
+	struct arena *mem = scan->task_items->mem;
+
+	for (; *place && (*place)->marker.at_ms <= found.marker.at_ms; place = &(*place)->next) {
+		if (strcmp((*place)->marker.text, found.marker.text) == 0)
+			kept = *place;
+	}
+	if (!kept) {
+		kept = arena_alloc(mem, sizeof(*kept));
+		if (!kept)
+			return false;
+		*kept = (struct task_item){.next = *place, .marker = found.marker};
+		*place = kept;
+	}
+	if (kept->state == ITEM_IMPORTED ||
+	    (kept->oldest.body.len && compare_age(scan, &kept->oldest, &found.oldest) >= 0))
+		return true;
+	kept->oldest = found.oldest;
+	return json_canonical_str(item, mem, &kept->oldest.body) == 0;
+}
+
+static void read_task_item(const struct page *page, const struct json_value *item)
+{
+	const struct json_value *field = json_at(item, page->rule->marker);
+	struct task_items *items = page->scan->task_items;
+	int64_t margin_ms = items->since_ms - page->wide_ms; /* with the clocks' difference */
+	struct str text = json_str_at(item, page->rule->marker);
+	struct task_item found = {0};
+	struct instant created;
+
+	if (field && field->type != JSON_STRING)
+		items->is_full |= json_canonical_str(field, page->scratch, &text) != 0;
+	if (time_at(page, item, page->rule->created, &created))
+		found.oldest.created_ms = created.earliest_ms;
+	while (task_marker_next(&text, &items->key, &found.marker)) {
+		if (found.marker.at_ms > items->since_ms &&
+		    !is_created_before(page, item, found.marker.at_ms - margin_ms))
+			items->is_full |= !keep_task_item(page->scan, found, item);
+	}
 }
 
 static void check_order(const struct page *page)
@@ -372,6 +410,8 @@ static struct inquiry_result conclude(const struct page *page)
 {
 	const struct scan *scan = page->scan;
 
+	if (scan->task_items)
+		return (struct inquiry_result){.verdict = INQUIRY_ABSENT, .why = "The list ended."};
 	if (scan->candidate.is_tied)
 		return inconclusive(
 			"Several items carry the marker, and nothing shows which is the "
@@ -487,13 +527,17 @@ bool scan_page(struct scan *scan, const struct inquiry_input *input, struct aren
 	if (why)
 		return true;
 	set_cutoffs(&page);
-	if (restart_if_late(&page))
+	if (!scan->task_items && restart_if_late(&page))
 		return false;
 	count = page.response.items->array.count;
 	seen = scan->pager.offset + count;
 	check_order(&page);
-	for (size_t i = 0; i < count; i++)
-		read_item(&page, page.response.items->array.items[i]);
+	for (size_t i = 0; i < count; i++) {
+		if (scan->task_items)
+			read_task_item(&page, page.response.items->array.items[i]);
+		else
+			read_item(&page, page.response.items->array.items[i]);
+	}
 	progress = scan_pager_advance(&scan->pager, &page.response, scan->mem);
 	check_envelope(&page, seen, progress == SCAN_END);
 	has_ended = progress == SCAN_END || (progress != SCAN_DETACHED && has_seen_enough(&page));

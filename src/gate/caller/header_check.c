@@ -171,7 +171,8 @@ int header_check_make(const struct header_request *request, struct arena *mem,
 		selection.values = arena_alloc(mem, selection.count * sizeof(*selection.values));
 		if (!selection.values || select_all(request, mem, &selection) != 0)
 			return FAIL_MEMORY;
-		vault_derive(request->vault, "headers1", key, sizeof(key));
+		if (request->vault)
+			vault_derive(request->vault, "headers1", key, sizeof(key));
 	}
 	r = header_digests_make(selection.values, selection.count, request->flags, key, mem,
 				&digests);

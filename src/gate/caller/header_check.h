@@ -13,7 +13,7 @@
 
 struct header_request {
 	const struct settings *settings; /* must outlive the check */
-	const struct vault *vault;
+	const struct vault *vault;	 /* NULL: no key, so never store the digests */
 	const struct caller *caller;
 	const struct http_field *fields;
 	size_t field_count;

@@ -12,7 +12,8 @@
  * is met and auth.check is in force, asks about the caller's credential and claims again; approve
  * for what people have to agree to, which is the dispatcher's once they have. stream takes the
  * place of pipe for server-sent events. repeat follows a claim without a key that has matched an
- * earlier operation. correct claims again for the retry that a refusal asked for.
+ * earlier operation. correct claims again for the retry that a refusal asked for. scan comes
+ * before the first claim of a task that has a secret.
  *
  * A step does its part and says where to go; one that has to wait says so, and whoever wakes
  * it calls flow_wake() and does nothing else. The machine refuses a move that the table does
@@ -32,6 +33,7 @@ enum step {
 	STEP_CLAIM,
 	STEP_REPEAT,
 	STEP_CORRECT,
+	STEP_SCAN,
 	STEP_WAIT,
 	STEP_FIND_OUT,
 	STEP_REPLACE,
@@ -68,6 +70,8 @@ enum step step_repeat_start(struct request *request);
 enum step step_repeat_finish(struct request *request);
 enum step step_correct_start(struct request *request);
 enum step step_correct_finish(struct request *request);
+enum step step_scan_start(struct request *request);
+enum step step_scan_finish(struct request *request);
 enum step step_wait_start(struct request *request);
 enum step step_wait_finish(struct request *request);
 enum step step_find_out_start(struct request *request);

@@ -18,6 +18,7 @@ sources += files(
   'step_41_claim_result.c',
   'step_42_repeat.c',
   'step_43_correct.c',
+  'step_44_scan.c',
   'step_45_wait.c',
   'step_46_replace.c',
   'step_47_find_out.c',
@@ -32,4 +33,5 @@ sources += files(
   'step_80_answer.c',
   'step_90_finish.c',
   'task.c',
-  'task_response.c')
+  'task_response.c',
+  'task_scan.c')

@@ -105,6 +105,9 @@ struct request {
 	/* step_43_correct */
 	struct request_correction correction;
 
+	/* step_44_scan */
+	struct task_scan *scan; /* or NULL */
+
 	/* step_45_wait */
 	struct waiter waiter;
 	bool has_waiter; /* it is in the room */
@@ -171,6 +174,9 @@ struct str request_header(const struct request *request, struct str name);
 
 /* Submits request->command to the store and waits for it. */
 enum step request_ask(struct request *request);
+
+/* For ask.done, if the request is its owner: wakes the flow. */
+void request_on_asked(struct ask *ask);
 
 /* The lines of the request as they go upstream, made once. Spoiled ones are no lines at all. */
 const struct buf *request_lines(struct request *request);

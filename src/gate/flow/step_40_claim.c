@@ -16,6 +16,7 @@
 #include "gate/flow/client_key.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/task.h"
+#include "gate/flow/task_scan.h"
 #include "gate/upstream/marking.h"
 #include "gate/view/search_terms.h"
 #include "gate/view/summary.h"
@@ -70,9 +71,10 @@ static int plan_marker(struct request *request, struct recovery_record *pinned)
 	const struct marker_request sent = {request->input.target, buf_str(lines),
 					    request->input.body};
 
-	return lines->is_spoiled ? FAIL_MEMORY
-				 : marking_plan(request->policy.action, &sent,
-						request->reading->body, request->mem, pinned);
+	return lines->is_spoiled
+		       ? FAIL_MEMORY
+		       : marking_plan(request->policy.action, &sent, request->reading->body,
+				      request->command.claim.marker, request->mem, pinned);
 }
 
 static int pin_probe(struct request *request, struct recovery_record *pinned)
@@ -211,6 +213,7 @@ enum step step_claim_start(struct request *request)
 		.claim.repeat = request->input.repeat,
 		.claim.blocking = blocking_for(&request->input),
 		.claim.is_correction = request->correction.note.len > 0,
+		.claim.marker = request->scan ? request->scan->marker.value : STR(""),
 		.claim.replaces = request->replaces,
 		.claim.former_token = inbox_former_id(request),
 		.claim.retention_ms = request->policy.retention_ms,
@@ -230,6 +233,8 @@ enum step step_claim_start(struct request *request)
 	request_task_claim(request, &request->command.claim);
 	if (!request->command.operation.summary.len)
 		request->command.operation.summary = request->input.summary;
+	if (request->scan && request->scan->phase == SCAN_DUE)
+		return STEP_SCAN;
 	if (!request->is_maker) /* its write was accepted, so it cannot be refused now */
 		memory_set_mode(request->mem, MEMORY_REPLAY);
 	return request_ask(request);

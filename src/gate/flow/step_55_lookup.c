@@ -16,7 +16,7 @@ enum {
 	LOOKUP_MEMORY = LOOKUP_FIXED_MEMORY + 32 * ASK_ANSWER_MAX, /* the most json/ ever takes */
 };
 
-static void answered(struct ask *ask)
+void request_on_asked(struct ask *ask)
 {
 	flow_wake(ask->owner);
 }
@@ -51,7 +51,7 @@ enum step step_lookup_start(struct request *request)
 		.mem = &request->ask_mem,
 		.account = request->share,
 		.owner = request,
-		.done = answered,
+		.done = request_on_asked,
 	};
 	ask_start(request->generation, request->ask);
 	return FLOW_WAITS;

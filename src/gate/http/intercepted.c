@@ -5,6 +5,7 @@
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
 #include "gate/flow/task.h"
+#include "gate/flow/task_scan.h"
 #include "gate/http/call_trace.h"
 #include "gate/http/keyless.h"
 #include "gate/http/recent_writes.h"
@@ -400,6 +401,7 @@ void intercepted_answer(struct request *request)
 		describe(request);
 	}
 	task_report(request, &own->item.place, own->interception->report);
+	task_scan_end(request, own->interception->scans, &own->item.place);
 	if (own->has_begun && !keyless_may_take_effect(request))
 		recent_remove(&own->interception->recent->keyed, &own->item.id);
 	if (own->duplicate)

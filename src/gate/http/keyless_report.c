@@ -13,6 +13,7 @@
 #include "gate/http/intercepted.h"
 #include "gate/http/secret_path.h"
 #include "gate/interception.h"
+#include "gate/upstream/unmarking.h"
 
 #include <sys/param.h>
 
@@ -36,12 +37,15 @@ static struct str readable_body(struct request *request, const struct store_answ
 
 static void quote_earlier(struct request *request, struct buf *out)
 {
-	const struct store_answer *answer = &request->command.operation.answer;
+	struct unmarking_request origin = unmarking_request_of(&request->policy, request->owner);
+	struct store_answer *answer = &request->command.operation.answer;
 	struct problem_facts *problem = &request->result.problem;
 	struct str quoted;
 
 	if (request->command.kind != STORE_CLAIM || !answer->status)
 		return;
+	if (request->scan)
+		unmarking_whole(&origin, request->mem, &answer->headers, &answer->body);
 	problem->earlier_status = answer->status;
 	problem->earlier_body = readable_body(request, answer);
 	quoted = str_cut(str_trim(problem->earlier_body), QUOTE_MAX);

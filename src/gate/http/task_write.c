@@ -9,10 +9,12 @@
 #include "core/query.h"
 #include "core/rules/template.h"
 #include "gate/caller/carriers.h"
+#include "gate/caller/header_check.h"
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
 #include "gate/flow/delivery.h"
 #include "gate/flow/task.h"
+#include "gate/flow/task_scan.h"
 #include "gate/http/keyless.h"
 #include "gate/http/request_digests.h"
 #include "gate/http/request_kind.h"
@@ -246,6 +248,28 @@ static int describe(struct request *request, struct store_task *task)
 	return read_credential(request, task) == 0 ? read_content(request, task) : FAIL_MEMORY;
 }
 
+/* The digests of headers have their data directory's key, which another machine lacks. */
+static int prepare_scan(struct request *request, struct store_task task)
+{
+	struct task_scans *scans = interception_of(request->owner)->scans;
+	const struct action *action = request->policy.action;
+	const struct header_check keyed = request->headers;
+	const struct header_request unkeyed = {.settings = request->policy.settings,
+					       .caller = &request->input.caller,
+					       .fields = request->input.fields,
+					       .field_count = request->input.field_count,
+					       .target = request->input.target};
+	int r;
+
+	if (!scans || !task.may_create || !action || !action->probe.scan.is_declared)
+		return 0;
+	r = header_check_make(&unkeyed, request->mem, &request->headers);
+	if (r == 0)
+		r = describe(request, &task);
+	request->headers = keyed;
+	return r == 0 ? task_scan_prepare(request, scans, &task) : r;
+}
+
 int task_write_before_claim(struct request *request)
 {
 	struct exchange *exchange = request->owner;
@@ -269,7 +293,7 @@ int task_write_before_claim(struct request *request)
 	task->may_create = may_create || task->is_asset;
 	task->is_delete = is_delete;
 	request->input.observes_repeats |= interception_of(exchange)->keyless->observes;
-	return describe(request, task);
+	return describe(request, task) == 0 ? prepare_scan(request, *task) : FAIL_MEMORY;
 }
 
 void task_write_before_step(struct request *request)

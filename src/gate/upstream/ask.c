@@ -7,6 +7,7 @@
 #include "gate/upstream/ask.h"
 
 #include "core/graphql_mutation.h"
+#include "core/rules/resemblance.h"
 #include "core/rules/reshape.h"
 #include "gate/gate.h"
 #include "gate/upstream/ask_page.h"
@@ -132,6 +133,8 @@ int ask_read_request(const struct policy *policy, const struct store_request *re
 
 static int64_t sent_ms_of(const struct ask *ask)
 {
+	if (ask->task_items)
+		return ask->task_items->since_ms;
 	return ask->operation && ask->operation->sent_ms
 		       ? ask->operation->sent_ms - ask->clock_lost_ms
 		       : 0;
@@ -223,6 +226,25 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 		    mutation.name.len ? json_member(reading.body, STR("query")) : NULL);
 }
 
+bool ask_recover(struct ask *ask, struct str item, const struct json_value *body)
+{
+	const struct json_value *hit = response_json(STR(""), item, ask->mem, NULL);
+	struct inquiry_input input = input_of(ask, STR(""), 0);
+	struct graphql_mutation mutation = {0};
+	struct inquiry_result result = {0};
+
+	if (!hit || (input.action->mutation.len &&
+		     (!body || graphql_find_mutation(body, ask->mem, &mutation) != 0)))
+		return false;
+	input.request = mutation.arguments ? mutation.arguments : body;
+	if (!ask->marked_text.len ||
+	    resemblance_is_original(&ask->inquiry->scan, &input, hit, ask->mem))
+		result.found = reshape_hit(ask->inquiry, hit, input.request, ask->mem);
+	return result.found && json_canonical_str(result.found, ask->mem, &result.body) == 0 &&
+	       keep(ask, &result, mutation.alias,
+		    mutation.name.len ? json_member(body, STR("query")) : NULL) == INQUIRY_FOUND;
+}
+
 static bool prepare(struct ask *ask)
 {
 	const char *obstacle = ask_page_prepare(ask);
@@ -252,6 +274,7 @@ static void judge_page(struct ask *ask, struct inquiry_input input, struct fresh
 bool ask_rewind(struct ask *ask)
 {
 	scan_start(&ask->scan, ask->inquiry, sent_ms_of(ask), ask->mem);
+	ask->scan.task_items = ask->task_items;
 	return prepare(ask);
 }
 
@@ -300,7 +323,7 @@ static bool recall_marker(struct ask *ask)
 
 	if (is_marked ? marking_recall(ask->operation, &ask->request, ask->mem, &ask->marker,
 				       &ask->marked_text)
-		      : !ask->inquiry->scan.is_declared)
+		      : !ask->inquiry->scan.is_declared || ask->task_items)
 		return true;
 	ask->verdict = doubt(ask, "the operation's marker could not be read");
 	return false;

@@ -11,7 +11,7 @@
 #include "core/rules/signed_request.h"
 
 int marking_plan(const struct action *action, const struct marker_request *request,
-		 const struct json_value *parsed, struct arena *mem,
+		 const struct json_value *parsed, struct str of_task, struct arena *mem,
 		 struct recovery_record *recovery)
 {
 	struct request_marker marker = {.rule = action->marker};
@@ -32,7 +32,8 @@ int marking_plan(const struct action *action, const struct marker_request *reque
 	else if (!action->mutation.len || marker.rule.place == MARKER_IN_QUERY ||
 		 request_marker_aim_at_variables(&marker.rule, parsed, &scratch))
 		result = request_marker_insert(&marker, request, &scratch);
-	request_marker_write(&marker.rule, result.adopted, &scratch, &stored);
+	request_marker_write(&marker.rule, of_task.len ? of_task : result.adopted, of_task.len > 0,
+			     &scratch, &stored);
 	if (result.obstacle)
 		recovery->unmarked = str_from(result.obstacle);
 	else if (marker.value.len && !stored.is_spoiled)
@@ -70,20 +71,27 @@ bool marking_apply(struct forward *forward)
 	return true;
 }
 
+struct str marking_text(const struct request_marker *marker, const struct store_request *request,
+			struct arena *mem)
+{
+	const struct marker_request sent = {request->target, request->headers, request->body};
+	struct marker_result result = request_marker_insert(marker, &sent, mem);
+
+	return result.obstacle ? STR("") : result.text;
+}
+
 bool marking_recall(const struct store_operation *operation, const struct store_request *request,
 		    struct arena *mem, struct request_marker *out_marker, struct str *out_text)
 {
-	const struct marker_request sent = {request->target, request->headers, request->body};
-	struct marker_result result;
 	struct arena scratch;
 
 	if (!request_marker_read(recovery_record_read(operation->probe).marker, &operation->id, mem,
 				 out_marker))
 		return false;
 	arena_init(&scratch, MARKER_MEMORY);
-	result = request_marker_insert(out_marker, &sent, &scratch);
+	*out_text = marking_text(out_marker, request, &scratch);
 	/* After an attempt that could not be marked, no item is an exact match. */
-	*out_text = arena_str(mem, result.obstacle ? out_marker->value : result.text);
+	*out_text = arena_str(mem, out_text->len ? *out_text : out_marker->value);
 	arena_fini(&scratch);
 	return out_text->at != NULL;
 }

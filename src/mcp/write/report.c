@@ -1,5 +1,6 @@
 /* Adds the calls of an intercepted server to its run's report and counters. */
 #include "gate/flow/task.h"
+#include "gate/flow/task_scan.h"
 #include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
 #include "mcp/session/intercepted.h"
@@ -124,6 +125,7 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 		if (keyless_suggests_idempotent(call->request))
 			add(call, REPORT_BLOCKED, 0);
 		task_report(call->request, &item.place, run->report);
+		task_scan_end(call->request, run->scans, &item.place);
 	}
 	if (call->answers_round) /* its first round was counted */
 		return;

@@ -2,6 +2,7 @@
 #include "proxy/gateway/session.h"
 
 #include "gate/caller/names.h"
+#include "gate/flow/task_scan.h"
 #include "gate/http/keyless.h"
 #include "gate/run_report.h"
 #include "proxy/gateway/lost_writes.h"
@@ -12,7 +13,7 @@
 #include <unistd.h>
 
 enum { SESSION_MEMORY = 64 * 1024, HOSTS_SHOWN = 8, HOST_SLOTS = 4096, SAVE_EVERY_MS = 1000 };
-enum { LOOKUPS_AT_ONCE = 8, LOOKUP_MEMORY = 64 * 1024 * 1024 };
+enum { LOOKUPS_AT_ONCE = 8, LOOKUP_MEMORY = 64 * 1024 * 1024, SCANS_MEMORY = 64 * 1024 * 1024 };
 
 struct run_session {
 	struct attach_hub *hub;
@@ -23,6 +24,7 @@ struct run_session {
 	struct caller caller;
 	struct run_facts facts;
 	struct task_run task_run;
+	struct task_scans scans;
 	char key[sizeof(((struct attach_hello *)NULL)->key)];
 	struct request_patterns patterns;
 	struct loop_post start, end;
@@ -192,6 +194,8 @@ static void session_free(struct run_session *session)
 {
 	tls_context_free(session->tls);
 	arena_fini(&session->mem);
+	arena_fini(&session->scans.mem);
+	sodium_memzero(&session->scans.key, HASH_SIZE);
 	sodium_memzero(session->key, sizeof(session->key));
 	free(session);
 }
@@ -258,6 +262,9 @@ struct run_session *run_session_start(struct attach_hub *hub, struct recent_writ
 	arena_init(mem, SESSION_MEMORY);
 	snprintf(session->key, sizeof(session->key), "%s", hello->key);
 	session->task_run = attach_task_run(hello, caller->account);
+	if (session->task_run.run && !sodium_is_zero(hello->task.key.bytes, HASH_SIZE))
+		session->scans = (struct task_scans){hello->task.key, .report = &shared->report};
+	arena_init(&session->scans.mem, SCANS_MEMORY);
 	session->patterns = shared->patterns;
 	memcpy(session->patterns.lists, shared->patterns_2, sizeof(shared->patterns_2));
 	request_patterns_terminate(&session->patterns);
@@ -389,6 +396,7 @@ struct run_connection *run_connection_new(struct run_session *session,
 		.client = session->facts.client,
 		.task = session->facts.task,
 		.task_run = session->task_run,
+		.scans = session->scans.report ? &session->scans : NULL,
 		.key = str_from(session->key),
 		.account = session->caller.account,
 		.has_ended = &session->has_ended,

@@ -90,7 +90,8 @@ int ledger_carry_out(struct ledger *ledger, struct store_command *command)
 {
 	switch (command->kind) {
 	case STORE_CLAIM:
-		return claim(ledger, command);
+		return command->claim.import ? task_import(ledger, command)
+					     : claim(ledger, command);
 	case STORE_DELIVERED:
 		return receipts_store(ledger, command);
 	case STORE_PERMIT:

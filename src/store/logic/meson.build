@@ -34,6 +34,7 @@ sources += files(
   'repeat/rule.c',
   'repeat/task.c',
   'repeat/task_delete.c',
+  'repeat/task_import.c',
   'repeat/task_list.c',
   'repeat/task_memory.c',
   'repeat/task_permit.c',

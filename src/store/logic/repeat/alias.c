@@ -195,6 +195,13 @@ static struct hash task_name(const char *kind, const struct hash *of, int64_t nu
 	return name;
 }
 
+struct alias alias_task_marked(struct str marker, struct task_marked *record)
+{
+	const struct hash name = task_name("marked", &(struct hash){0}, hash_to_int(marker));
+
+	return (struct alias){name, {&record->op, .scope = &record->is_provisional}};
+}
+
 struct hash alias_list_name(const struct store_task *task, enum task_kind of, enum task_list kind)
 {
 	struct hasher hasher;

@@ -120,6 +120,12 @@ struct alias alias_task_holds(int64_t op, enum permit_use use, struct task_holds
 enum task_list { LIST_CONTENT, LIST_ROUTE, LIST_CREDENTIAL, LIST_KINDS };
 struct hash alias_list_name(const struct store_task *task, enum task_kind of, enum task_list kind);
 
+/* The operation that sent a task's marker, or that was imported for it. */
+struct task_marked {
+	int64_t op, is_provisional;
+};
+struct alias alias_task_marked(struct str marker, struct task_marked *record);
+
 /* The newest DELETE of a task on task->host in which that part was `text`. */
 struct task_delete {
 	int64_t op, previous; /* the one before it to its path; or 0 */

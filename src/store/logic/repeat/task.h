@@ -51,6 +51,9 @@ int task_receipt(struct ledger *ledger, const struct store_command *command);
 enum { TASK_ALIASES_MAX = 4 * TASK_KINDS };
 size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_MAX]);
 
+/* task_import.c */
+int task_import(struct ledger *ledger, struct store_command *command);
+
 /* task_delete.c */
 int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_t op);
 enum task_deletion {

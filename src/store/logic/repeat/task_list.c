@@ -378,6 +378,7 @@ int task_add(struct ledger *ledger, const struct store_command *command)
 {
 	const struct store_task *task = command->claim.repeat.task;
 	struct store_operation *record = command->record;
+	struct task_marked marked = {id_op(&record->id), command->claim.is_provisional};
 	int r = 0;
 
 	if (command->claim.did_pick_up) {
@@ -385,6 +386,8 @@ int task_add(struct ledger *ledger, const struct store_command *command)
 		r = ledger->rows->origin_flags_put(ledger, id_op(&record->id),
 						   record->origin.flags);
 	}
+	if (r == 0 && command->claim.marker.len)
+		r = alias_write(ledger, alias_task_marked(command->claim.marker, &marked));
 	if (r == 0 && task->is_delete)
 		r = task_add_delete(ledger, task, id_op(&record->id));
 	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++)

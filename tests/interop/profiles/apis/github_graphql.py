@@ -40,6 +40,7 @@ class GitHubGraphQL(Api):
     def execute(self, request):
         root = {  # [1]
             'node': self.node,
+            'repository': self.repository,
             'createIssue': lambda input: {'issue': self.create('issues', **input)},
             'addComment': lambda input: {'commentEdge': {'node': self.create('comments', **input)}},
             'addPullRequestReview': lambda input: {'pullRequestReview': self.create('reviews', **input)},
@@ -61,6 +62,11 @@ class GitHubGraphQL(Api):
         if self.lists['merges']:
             raise graphql.FieldError('Pull Request is not mergeable')
         return {'pullRequest': {'id': input['pullRequestId'], 'mergeCommit': self.create('merges')}}
+
+    def repository(self, owner, name):
+        """What gh reads before it writes."""
+        return {**self.node('R_1'), 'name': name, 'owner': {'login': owner}, 'hasIssuesEnabled': True,
+                'defaultBranchRef': {'name': 'main'}, 'issueOrPullRequest': lambda number: self.node('I_1')}
 
     def node(self, id):
         kind, lists = {'R_1': ('Repository', ('issues', 'pullRequests')), 'I_1': ('Issue', ('comments',)),
