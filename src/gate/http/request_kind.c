@@ -234,7 +234,7 @@ bool request_kind_is_read(const struct request *request)
 	struct exchange *exchange = request->owner;
 	enum pattern_kind pattern = request_kind_pattern(exchange);
 
-	if (text_contains_nocase(sent_path(exchange), STR("graphql")))
+	if (pattern != PATTERN_READ && text_contains_nocase(sent_path(exchange), STR("graphql")))
 		return reads_is_graphql_query(settings, exchange);
 	if (pattern == PATTERN_NONE && access_by_name(settings, exchange) == ACCESS_READ)
 		pattern = PATTERN_READ;

@@ -263,8 +263,7 @@ static bool is_other_client(const struct mcp_call *call, const struct repeat_fac
 		return false;
 	if (is_once(call))
 		return true;
-	/* If this run has resent or replayed an older operation, that call is the one to precede.
-	 */
+	/* If this run has resent or replayed an older operation, that call counts instead. */
 	if (it->is_same_connection || call->request->command.claim.earlier.replayed_ms)
 		called_ms = MAX(called_ms, call->session->repeats.first_call_ms);
 	return mcp_intercepted_knew(call->session, call->envelope->scope, called_ms) &&

@@ -126,8 +126,7 @@ bool task_may_resume(const struct task_walk *walk, const struct store_operation 
 {
 	const struct store_command *claim = walk->claim;
 
-	/* The result would be stored as that of the first credential, which may be another user's.
-	 */
+	/* The result would be stored under the first credential, which may be another user's. */
 	if (is_other_credential(claim->claim.repeat.task, walk->entry.credential) &&
 	    !str_equal(record->token, claim->operation.token) && !claim->claim.rules.has_unique)
 		return false;
