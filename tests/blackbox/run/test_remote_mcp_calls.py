@@ -423,6 +423,20 @@ def test_cancellation_without_a_session_spares_another_clients_write(connect, re
     assert text(ann.call('update_issue')) == f'result {effects}' and remote.calls() == effects
 
 
+@pytest.mark.parametrize('name', ['create_issue', 'update_issue'])
+def test_confirmed_call_of_another_client_does_not_hide_a_lost_one(connect, remote, name):
+    """Bob has his result, but Ann's retry with a new token still needs a confirmation."""
+    first = connect()
+    lose_result(first, name)
+    ann, bob = (RemoteClient(first.run, remote, token=token).connect() for token in ('refreshed', 'bob'))
+    assert text(bob.confirm(bob.call(name))) == 'result 2'
+    retry = ann.call(name)
+    assert is_held(retry) and remote.calls() == 2
+    assert text(ann.confirm(retry)) == 'result 3'
+    if name == 'update_issue':  # each client confirms only once
+        assert [text(client.call(name)) for client in (bob, ann)] == ['result 4', 'result 5']
+
+
 def test_wrong_token_neither_ends_nor_stops_a_call(connect, remote):
     """The server gets the DELETE afterwards, with that token."""
     client, hold, wrong = connect(), remote.hold(), {'Authorization': 'Bearer wrong'}
