@@ -125,13 +125,14 @@ static bool is_other_credential(const struct store_task *task, int64_t credentia
 bool task_may_resume(const struct task_walk *walk, const struct store_operation *record)
 {
 	const struct store_command *claim = walk->claim;
-
+	const struct store_task *task = claim->claim.repeat.task;
+	bool has_own_key = claim->claim.repeat.matches_new_key || (task->key && walk->is_exact);
 	/* The result would be stored under the first credential, which may be another user's. */
-	if (is_other_credential(claim->claim.repeat.task, walk->entry.credential) &&
-	    !str_equal(record->token, claim->operation.token) && !claim->claim.rules.has_unique)
-		return false;
-	return (!claim->claim.repeat.matches_new_key ||
-		str_equal(record->token, claim->operation.token)) &&
+	bool is_other_user =
+		is_other_credential(task, walk->entry.credential) && !claim->claim.rules.has_unique;
+
+	return (str_equal(record->token, claim->operation.token) ||
+		!(has_own_key || is_other_user)) &&
 	       str_equal(record->action, claim->operation.action) &&
 	       str_equal(upstream_plain_name(record->upstream),
 			 upstream_plain_name(claim->operation.upstream));
