@@ -112,13 +112,20 @@ void http_send_body(struct client *client, struct str body)
 	event_after(client->attempt->option[SLOW_UPLOAD] * MS, finish_upload, upload);
 }
 
+static struct str body_of(const struct write *write)
+{
+	if (write->route->has_timestamp)
+		return text_of("{\"item\":%d,\"at\":%d}", write->item, write->attempts % 2);
+	if (write->route->has_marker)
+		return text_of("{\"item\":%d,\"text\":\"Note %d\"}", write->item, write->item);
+	return text_of("{\"item\":%d}", write->item);
+}
+
 static void send_request(struct client *client)
 {
 	const struct write *write = client->write;
 	struct str key = client_key(client);
-	struct str body = write->route->has_timestamp ? text_of("{\"item\":%d,\"at\":%d}",
-								write->item, write->attempts % 2)
-						      : text_of("{\"item\":%d}", write->item);
+	struct str body = body_of(write);
 	struct str headers = text_of("Content-Type: application/json\r\nContent-Length: %zu\r\n"
 				     "X-Request-Id: %s\r\nCounterfoil-Step: %d\r\n%s",
 				     body.len, client_request_id(client), client->label,

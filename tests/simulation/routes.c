@@ -18,6 +18,7 @@ const struct endpoint routes[] = {
 	{"messages", REPEATABLE, "POST", .status = 202},
 	{"payouts", GUARDED, "POST", .status = 200, .has_pattern = true},
 	{"invoices", ONCE, "POST", .has_pattern = true},
+	{"notes", REPEATABLE, "POST", .has_probe = true, .has_marker = true},
 	{"state", IDEMPOTENT, "POST", .has_pattern = true},
 };
 const int route_count = COUNT_OF(routes);
@@ -47,6 +48,18 @@ const char gateway_configuration[] =
 	"      get: '/orders?key={token}'\n"
 	"      found: {status: 200, at: /data/0, as: 201}\n"
 	"      absent: {status: 200, empty: /data}\n"
+	"      settle: 2s\n"
+	"      every: 500ms\n"
+	"  notes.create:\n"
+	"    route: POST /notes\n"
+	"    repeatable: true\n"
+	"    response: {reference: /id}\n"
+	"    marker: {at: /text, append: ' <!-- {marker} -->'}\n"
+	"    probe:\n"
+	"      get: /notes\n"
+	"      found: {status: 200, as: 201}\n"
+	"      scan: {items: response, marker: /text, created: /created, order: oldest_first,\n"
+	"             margin: 1m, consistent: true}\n"
 	"      settle: 2s\n"
 	"      every: 500ms\n"
 	"  mails.send: {route: POST /mails, dispatch: outbox}\n";

@@ -22,6 +22,7 @@ void run_describe_task(const struct client *client, struct attach_hello *hello)
 	snprintf(hello->task.id, sizeof(hello->task.id), "task %d", client->index);
 	snprintf(hello->task.run, sizeof(hello->task.run), "%s", run_id(client).at);
 	hello->task.is_exact = client->line->option[EXACT];
+	hello->task.key.bytes[0] = client->line->option[FRESH_RUNNERS] != 0;
 }
 
 static void write_patterns(int fd)

@@ -35,6 +35,7 @@ static const struct {
 	[RETRIES] = {"retries", LEVEL_CLIENT},
 	[RANDOM_KEYS] = {"random_keys", LEVEL_CLIENT},
 	[SAME_TOKEN] = {"same_token", LEVEL_CLIENT},
+	[FRESH_RUNNERS] = {"fresh_runners", LEVEL_CLIENT},
 	[LATE_RESTARTS] = {"late_restarts", LEVEL_CLIENT},
 	[ITEM] = {"item", LEVEL_STEP, 50, {1, 1, 1, 2}},
 	[KEY] = {"key", LEVEL_STEP, 40},

@@ -40,6 +40,7 @@ enum option {
 	RETRIES,	/* each failed request once, as an SDK does */
 	RANDOM_KEYS,	/* each run draws new idempotency keys */
 	SAME_TOKEN,	/* in every run */
+	FRESH_RUNNERS,	/* its task has a secret, and some runs start with an empty store */
 	LATE_RESTARTS,	/* after the repeat window */
 
 	/* of a step */

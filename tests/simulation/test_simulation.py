@@ -43,7 +43,7 @@ class Simulation(unittest.TestCase):
     def test_restarted_jobs_keep_the_properties(self):
         summary = self.assert_passes('--restarts', '--count', 150)
         for part in ('job: finishes', 'is killed', 'fault: crash', 'probe: found', 'supplies a response',
-                     'allows a repeat', 'several users', 'redelivery is refused', 'response: reused'):
+                     'allows a repeat', 'several users', 'redelivery is refused', 'response: reused', 'empty store'):
             self.assertIn(part, summary)
 
     def test_job_needs_its_task_and_exact(self):

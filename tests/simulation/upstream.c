@@ -6,6 +6,8 @@
  */
 #include "jobs/job.h"
 
+#include "base/env.h"
+
 struct effect *effect_next_in(struct str *text)
 {
 	int id = number_after(*text, "effect-");
@@ -25,8 +27,8 @@ static struct effect *effect_with_key(struct str key)
 
 static const char *effect_json(const struct effect *effect)
 {
-	return text_of("{\"id\":\"effect-%d\",\"item\":%d,\"ref\":\"%.*s\"}", effect->id,
-		       effect->write->item, STR_ARG(effect->key))
+	return text_of("{\"id\":\"effect-%d\",\"item\":%d,\"ref\":\"%.*s\"%s}", effect->id,
+		       effect->write->item, STR_ARG(effect->key), effect->fields)
 		.at;
 }
 
@@ -85,6 +87,16 @@ static void respond(void *argument)
 		work->respond(work, is_error);
 }
 
+static const char *marked_fields(struct str request)
+{
+	char created[25];
+
+	time_format(env_wall_ms(&env_machine), created);
+	return text_of(",\"text\":%.*s,\"created\":\"%s\"",
+		       STR_ARG(SPAN_AT(http_body(request), "text")), created)
+		.at;
+}
+
 static struct effect *add_effect(const struct work *work)
 {
 	struct write *write = work->write;
@@ -98,6 +110,8 @@ static struct effect *add_effect(const struct work *work)
 				  number_after(work->request, "with-key-"),
 				  now() - work->fault[LATENCY] * MS / 2,
 				  .token = number_after(work->request, "-token-"),
+				  .fields = write->route->has_marker ? marked_fields(work->request)
+								     : "",
 				  .label = number_after(work->request, "-label-")};
 	for (struct effect *old = world.effects; old < effect; old++) {
 		if (old->write != write && old->write->route == write->route &&
@@ -181,12 +195,28 @@ static void answer_probe(struct socket *socket, struct str key)
 		      text_of("{\"data\":[%s]}", effect ? effect_json(effect) : "").at);
 }
 
+static void answer_scan(struct socket *socket, int account)
+{
+	const char *list = "";
+
+	for (const struct effect *effect = world.effects;
+	     effect < world.effects + world.effect_count; effect++) {
+		if (effect->write->route->has_marker && effect->write->account == account &&
+		    !effect->deleted)
+			list = text_of("%s%s%s", list, *list ? "," : "", effect_json(effect)).at;
+	}
+	trace("upstream", "answers a scan");
+	upstream_send(socket, 200, "", text_of("[%s]", list).at);
+}
+
 static void on_request(void *socket)
 {
 	struct str request = http_take(socket), target = str_after(request, STR(" /"));
 
 	target.len = str_find(target, ' ');
-	if (str_starts_with(request, STR("GET ")))
+	if (str_starts_with(request, STR("GET /notes")))
+		answer_scan(socket, number_after(request, "Bearer account-"));
+	else if (str_starts_with(request, STR("GET ")))
 		answer_probe(socket, str_after(target, STR("?key=")));
 	else if (str_equal(target, STR(REMOTE_PATH)))
 		tools_serve_post(socket, request);
@@ -194,6 +224,15 @@ static void on_request(void *socket)
 		upstream_begin(socket, number_after(request, "Bearer account-"),
 			       str_cut(target, str_find(target, '/')), request)
 			->key = http_header(request, "Idempotency-Key");
+}
+
+bool upstream_is_idle(void)
+{
+	for (int i = 0; i < world.write_count; i++) {
+		if (world.writes[i].at_upstream || world.writes[i].uploads)
+			return false;
+	}
+	return true;
 }
 
 bool upstream_accept(struct socket *socket)

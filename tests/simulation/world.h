@@ -26,7 +26,7 @@ struct endpoint {
 	const char *method; /* NULL: it is an MCP tool */
 	bool has_timestamp; /* in the body, which therefore changes between attempts */
 	bool deduplicates;  /* the upstream honours Idempotency-Key */
-	bool has_probe;
+	bool has_probe, has_marker;
 	bool has_pattern; /* an option of `run` gives it its kind */
 	int status;	  /* of a success; 0: the usual one */
 };
@@ -79,6 +79,7 @@ struct effect {
 	int64_t delivered;     /* as a success, and not only quoted or looked up; or 0 */
 	int64_t cancelled;     /* or reset, after its result was sent; or 0 */
 	bool has_lost_receipt; /* a crash came before its last delivery was recorded */
+	const char *fields;    /* that a scan needs, each after a comma */
 	int label;	       /* of its request */
 	int64_t deleted;       /* or 0 */
 };
@@ -211,6 +212,7 @@ struct work {
 	void (*respond)(const struct work *work, bool is_error);
 };
 
+bool upstream_is_idle(void);
 bool upstream_accept(struct socket *socket);
 struct work *upstream_begin(struct socket *socket, int account, struct str route,
 			    struct str request);

@@ -14,7 +14,8 @@ static const char finishes[] = "7. A job finishes once its faults are resolved";
 static const char window[] = "8. Retries prolong the hold of a guarded write, and of no other";
 
 static const char lost_receipt[] = "limit: a crash just after a response (concepts.md)";
-static const char one_user[] = "limit: a second credential looks like a new token (tasks.md)";
+static const char one_user[] = "limit: a second credential looks like a new token (run.md)";
+static const char after_delete[] = "limit: a killed run's write arrives after a DELETE (run.md)";
 static const char late_retry[] = "limit: a late retry (concepts.md)";
 
 static struct job_checks {
@@ -22,7 +23,7 @@ static struct job_checks {
 	bool has_met_limit;
 	struct write_checks {
 		const struct effect *replaced; /* after `op repeat`; or NULL */
-		bool has_several_users;	       /* in one run, it succeeded for two */
+		int64_t second_user;	       /* when it succeeded for two in one run; or 0 */
 		int64_t held_ms;	       /* its latest refusal, by the wall clock */
 		int64_t tried_ms,
 			blocked_ms; /* its latest attempt; the latest that was not refused */
@@ -113,6 +114,8 @@ void job_check_effect(const struct effect *effect)
 
 	if (write->effects == 1)
 		checks_of(write)->held_ms = wall_ms();
+	else if (write->last_effect->deleted && effect->requested < write->last_effect->requested)
+		stop_at(after_delete);
 	if (checks.has_met_limit || kind <= IDEMPOTENT || (has_window && kind == REPEATABLE) ||
 	    is_ever_deleted(write) || write->effects <= write->intended)
 		return;
@@ -147,9 +150,10 @@ static void note_users(const struct job_run *run, const struct write *write)
 	for (int i = 0; i < LINES_MAX; i++)
 		has_several |= run->results[i] && run->results[i]->write != write &&
 			       have_same_content(run->results[i]->write, write);
-	for (int i = 0; i < world.write_count; i++)
-		checks.writes[i].has_several_users |=
-			has_several && have_same_content(&world.writes[i], write);
+	for (int i = 0; has_several && i < world.write_count; i++) {
+		if (have_same_content(&world.writes[i], write) && !checks.writes[i].second_user)
+			checks.writes[i].second_user = now();
+	}
 	if (has_several)
 		count("job: a write succeeds for several users");
 }
@@ -208,6 +212,7 @@ bool job_check_reply(const struct job_run *run, const struct client *thread,
 {
 	const struct write *write = thread->write;
 	struct effect *effect = reply->effect;
+	int64_t second_user = checks_of(write)->second_user;
 
 	if (thread->deleting || write->route->kind <= IDEMPOTENT) {
 		if (is_refused_as_repeat(thread, reply))
@@ -218,7 +223,7 @@ bool job_check_reply(const struct job_run *run, const struct client *thread,
 	}
 	if (effect && effect->write->account != write->account) {
 		if (job_option(TASK) && have_same_content(effect->write, write) &&
-		    !checks_of(write)->has_several_users)
+		    (!second_user || second_user > thread->sent))
 			stop_at(one_user);
 		else
 			violate(right_result,

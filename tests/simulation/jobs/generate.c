@@ -100,10 +100,13 @@ static void add_job(struct job_generator *generator)
 		draw(generator, job, habits[i], 3);
 	for (int i = 0; i < FAULTS_USED; i++)
 		generator->faults[i] = faults[random_below(state, COUNT_OF(faults))];
+	draw(generator, job, FRESH_RUNNERS, 6);
 	row.option[KEY] = job->option[RANDOM_KEYS] || one_in(generator, 8);
 	for (; row.option[ITEM] < rows; row.option[ITEM]++) {
 		if (job->kind->calls_tools)
 			row.route = route_named(STR("create_issue"));
+		else if (job->option[FRESH_RUNNERS])
+			row.route = route_named(STR("notes"));
 		else if (!row.route || one_in(generator, 4))
 			row.route = route_named(
 				str_from(api_routes[random_below(state, COUNT_OF(api_routes))]));
@@ -154,6 +157,9 @@ static bool is_supported_step(const struct line *job, const struct line *previou
 	if (step->option[USER] && (job->kind == &mcp_client || !has[SAME_TOKEN] ||
 				   (has[QUEUE] ? kind != ONCE : !has[EXACT])))
 		return false;
+	if (has[FRESH_RUNNERS] &&
+	    (!step->route->has_marker || step->option[REDO] || has[TWO_COPIES] || has[QUEUE]))
+		return false;
 	if (step->option[REDO] && (kind == IDEMPOTENT || has[SKIPS_EXISTING] || has[QUEUE]))
 		return false;
 	if (step->option[DELETE])
@@ -169,6 +175,9 @@ static bool is_supported_attempt(const struct line *job, const struct line *atte
 	const int *fault = attempt->option;
 	bool fails = fault[FAIL_BEFORE] || fault[FAIL_AFTER];
 
+	/* A write is sent if its scan fails. */
+	if (job->option[FRESH_RUNNERS] && fault[UNREACHABLE])
+		return false;
 	/* After a tool's own error, the call must be confirmed. */
 	if (job->kind == &mcp_client ? fails || fault[RATE_LIMIT]
 				     : job->kind == &remote_client && fails && !fault[HTTP_ERROR])

@@ -67,14 +67,26 @@ void job_start(void)
 	job_restart();
 }
 
+static void schedule_run(struct job_run *run)
+{
+	run->is_on_new_runner = job_option(FRESH_RUNNERS) && gateway_is_ready() && jitter() % 3;
+	if (run->is_on_new_runner) {
+		trace("fault", "the runner is lost with its store");
+		count("job: starts with an empty store");
+		gateway_crash();
+		database_restore();
+		gateway_start();
+	}
+	run->busy_threads = thread_count();
+	event_after(STARTUP_MS * MS + jitter(), start_run, run);
+}
+
 void job_restart(void)
 {
 	if (job.runs && (job_option(QUEUE) || job_option(LATE_RESTARTS)))
 		history_step_clock(job_option(QUEUE) ? REDELIVERY_MS : 2 * REPEAT_WINDOW_MS);
-	for (int i = 0; i < (job_option(TWO_COPIES) ? 2 : 1); i++) {
-		job.copies[i].busy_threads = thread_count();
-		event_after(STARTUP_MS * MS + jitter(), start_run, &job.copies[i]);
-	}
+	for (int i = 0; i < (job_option(TWO_COPIES) ? 2 : 1); i++)
+		schedule_run(&job.copies[i]);
 }
 
 static void close_run(struct job_run *run)
@@ -144,7 +156,7 @@ static void kill_run(void *argument)
 	count("job: is killed");
 	job_note_kill(run);
 	close_run(run);
-	event_after(STARTUP_MS * MS + jitter(), start_run, run);
+	schedule_run(run);
 }
 
 static struct effect *previous_result(const struct job_run *run, const struct line *step)
@@ -158,9 +170,9 @@ static struct effect *previous_result(const struct job_run *run, const struct li
 static bool is_due(const struct client *thread, const struct line *step)
 {
 	const struct job_run *run = run_of(thread);
+	int share = step->option[ITEM] + (step->route->method ? step->option[USER] : 0);
 
-	return step->option[ITEM] % thread_count() == thread - run->threads &&
-	       !run->skips[step_number(step)] &&
+	return share % thread_count() == thread - run->threads && !run->skips[step_number(step)] &&
 	       (!step->option[DELETE] || previous_result(run, step));
 }
 
@@ -188,7 +200,7 @@ static void start_run(void *argument)
 	struct job_run *run = argument;
 	const struct line *line = world.script->lines;
 
-	if (!gateway_is_ready()) {
+	if (!gateway_is_ready() || (run->is_on_new_runner && !upstream_is_idle())) {
 		event_after(STARTUP_MS * MS, start_run, run);
 		return;
 	}

@@ -2,7 +2,7 @@
  * A job is a program that knows nothing of the gateway, and so follows no advice. Anything but a
  * success fails its run. It is then started again from its first step, until a run succeeds.
  *
- * Each of its threads is a `struct client`. The steps with one item belong to one thread.
+ * Each of its threads is a `struct client`. Identical steps belong to one thread.
  */
 #ifndef SIMULATION_JOB_H
 #define SIMULATION_JOB_H
@@ -14,7 +14,7 @@ enum { THREADS_MAX = 6, USERS_MAX = 3 };
 struct job_run {
 	struct client threads[THREADS_MAX];
 	int busy_threads; /* 0: it has ended */
-	bool has_failed;
+	bool is_on_new_runner, has_failed;
 	bool skips[LINES_MAX];
 	struct effect *results[LINES_MAX]; /* of each step; or NULL */
 };

@@ -125,18 +125,10 @@ static void read_list(struct str body)
 	examine_next(body);
 }
 
-static bool is_quiet(void)
-{
-	for (int i = 0; i < world.write_count; i++) {
-		if (world.writes[i].at_upstream || world.writes[i].uploads)
-			return false;
-	}
-	return gateway_is_ready() && traps_active_until() < now() - QUIET_MS * MS;
-}
-
 static void begin(void *unused)
 {
-	if (!is_quiet())
+	if (!upstream_is_idle() || !gateway_is_ready() ||
+	    traps_active_until() >= now() - QUIET_MS * MS)
 		event_after(QUIET_MS * MS, begin, NULL);
 	else if (job_option(QUEUE))
 		job_restart();
