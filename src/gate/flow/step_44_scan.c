@@ -135,6 +135,8 @@ static enum step import_item(struct task_scan *scan, bool is_provisional)
 	scan->task = *request->input.repeat.task;
 	scan->task.credential = scan->task.runs[TASK_OF_CALL].run = 0;
 	scan->task.runs[TASK_OF_RUN].run = OTHER_RUN;
+	if (scan->task.is_key_random && scan->task.runs[TASK_OF_RUN].is_exact)
+		scan->task.key = 0; /* the claim binds its key once it has reserved the item */
 	scan->import = (struct store_command){
 		.kind = STORE_CLAIM,
 		.mem = &scan->mem,

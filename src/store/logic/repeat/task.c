@@ -435,16 +435,17 @@ int task_match(struct ledger *ledger, struct store_command *command,
 	return r == 1 ? 0 : r;
 }
 
-/* 1: the write is matched by credential, and `op`, the newest, was made with another one. */
+/* 1: the write is matched by credential, and the recent `op` was made with another one. */
 static int is_of_other_user(struct ledger *ledger, const struct store_command *command, int64_t op)
 {
 	struct task_entry last = {0};
 	struct task_walk content;
 	int r = task_walk_begin(&content, ledger, command, TASK_OF_RUN, LIST_CONTENT);
+	int64_t count = content.head.second ? MIN(content.head.length, RECENT_ENTRIES) : 0;
 
-	if (r == 0 && content.head.second)
+	for (int64_t i = 1; r == 0 && last.op != op && i <= count; i++)
 		r = alias_read(ledger,
-			       alias_task_entry(&content.list, content.head.length - 1, &last));
+			       alias_task_entry(&content.list, content.head.length - i, &last));
 	if (last.op != op || last.run == content.run)
 		return r;
 	r = task_walk_narrow(&content);
