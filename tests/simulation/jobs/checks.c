@@ -71,12 +71,28 @@ void job_note_recovery(void)
 		world.writes[i].faults = NULL;
 }
 
+static bool have_same_content(const struct write *a, const struct write *b)
+{
+	return a->route == b->route && a->item == b->item;
+}
+
+/* Until it has succeeded, another user's identical write may be its retry with a new token. */
+static bool may_hold_other_user(const struct write *write)
+{
+	for (int i = 0; i < world.write_count; i++) {
+		if (&world.writes[i] != write && have_same_content(&world.writes[i], write))
+			return true;
+	}
+	return false;
+}
+
 /* The server of a wrapper dies with its job, and a DELETE in flight leaves its item in doubt. */
 void job_note_kill(const struct job_run *run)
 {
 	for (const struct client *thread = run->threads; thread < run->threads + THREADS_MAX;
 	     thread++) {
-		if (thread->is_waiting && (thread->kind == &mcp_client || thread->deleting))
+		if (thread->is_waiting && (thread->kind == &mcp_client || thread->deleting ||
+					   may_hold_other_user(thread->write)))
 			checks.disturbed = now();
 	}
 }
@@ -136,11 +152,6 @@ void job_check_finished(void)
 				text_of("%s ends with %d effects, but the job wants %d",
 					write->name, live_effects(write), write->intended));
 	}
-}
-
-static bool have_same_content(const struct write *a, const struct write *b)
-{
-	return a->route == b->route && a->item == b->item;
 }
 
 static void note_users(const struct job_run *run, const struct write *write)

@@ -276,6 +276,9 @@ void job_receive(struct client *thread, const struct reply *reply)
 
 	if (!job_check_reply(run, thread, reply))
 		return;
+	/* The next permit would be for the write that was held, and not for a replay. */
+	if (!job_option(EXACT) && str_equal(reply->problem, STR("possible-repeat")))
+		job.redo = NULL;
 	if (!reply->is_success) {
 		job_fail_attempt(thread);
 		return;
