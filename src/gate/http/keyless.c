@@ -203,7 +203,8 @@ bool keyless_has_doubtful_key(const struct request *request)
 /* An SDK retries under the same key, which would block an idempotent write after a 5xx. */
 static bool ignores_key(const struct request *request)
 {
-	return has_automatic_key(request) && !policy_has_downstream_key(&request->policy) &&
+	return has_key_in_run(request) && key_is_automatic(request->input.token) &&
+	       !policy_has_downstream_key(&request->policy) &&
 	       request_kind_of(request) == REPEAT_IDEMPOTENT;
 }
 
