@@ -34,9 +34,11 @@ sources += files(
   'repeat/rule.c',
   'repeat/task.c',
   'repeat/task_delete.c',
+  'repeat/task_describe.c',
   'repeat/task_import.c',
   'repeat/task_list.c',
   'repeat/task_memory.c',
   'repeat/task_permit.c',
+  'repeat/task_receipt.c',
   'rules.c',
   'sharing.c')

@@ -6,8 +6,6 @@
 
 #include <sys/param.h>
 
-enum { RECENT_ENTRIES = 4 };
-
 /* 1: an operator or the model has allowed a write besides `op`, which clears the route. */
 static int use_permit(struct task_walk *route, struct store_command *command, int64_t op)
 {
@@ -26,22 +24,6 @@ static int use_permit(struct task_walk *route, struct store_command *command, in
 	return r < 0 ? r : 1;
 }
 
-/*
- * A creation is held at any sign of a deletion, as a different write to its route would be.
- * Otherwise only a doubt holds a write, because neither sending nor replaying it is safe.
- */
-static int find_deletion(struct ledger *ledger, const struct store_task *task, enum task_kind of,
-			 const struct store_operation *record)
-{
-	int r = task_find_delete(ledger, task, record);
-
-	if (r == DELETION_POSSIBLE && task->is_asset)
-		return DELETION_CERTAIN;
-	if (r > 0 && !task->runs[of].is_exact && task_memory_of(record) == TASK_CREATION)
-		return DELETION_POSSIBLE;
-	return r == DELETION_UNLIKELY ? DELETION_NONE : r;
-}
-
 /* 1: the task has deleted what `op` created, so the claim does not meet it. */
 static int meet(const struct task_walk *walk, struct store_command *command, int64_t op,
 		enum task_obstacle obstacle, struct store_operation **out_record)
@@ -52,7 +34,7 @@ static int meet(const struct task_walk *walk, struct store_command *command, int
 	if (r == 0)
 		r = ledger_read_answer(ledger, command->mem, *out_record);
 	if (r == 0 && obstacle != TASK_DIFFERS)
-		r = find_deletion(ledger, command->claim.repeat.task, walk->of, *out_record);
+		r = task_find_deletion(ledger, command->claim.repeat.task, walk->of, *out_record);
 	if (r < 0 || r == DELETION_CERTAIN) {
 		*out_record = NULL;
 		return r < 0 ? r : 1;
@@ -323,7 +305,7 @@ static int was_tried(const struct task_walk *content, struct store_command *comm
 	const struct store_task *task = command->claim.repeat.task;
 	int r = 0;
 
-	for (int64_t i = 1; r == 0 && i <= MIN(content->head.length, RECENT_ENTRIES); i++) {
+	for (int64_t i = 1; r == 0 && i <= MIN(content->head.length, TASK_RECENT_ENTRIES); i++) {
 		enum repeat_again again =
 			task->key && !task->is_key_random ? AGAIN_OTHER_KEY : AGAIN_NONE;
 		struct task_entry entry;
@@ -433,105 +415,4 @@ int task_match(struct ledger *ledger, struct store_command *command,
 			r = match_route(&routes[of], command, out_record);
 	}
 	return r == 1 ? 0 : r;
-}
-
-/* 1: the write is matched by credential, and the recent `op` was made with another one. */
-static int is_of_other_user(struct ledger *ledger, const struct store_command *command, int64_t op)
-{
-	struct task_entry last = {0};
-	struct task_walk content;
-	int r = task_walk_begin(&content, ledger, command, TASK_OF_RUN, LIST_CONTENT);
-	int64_t count = content.head.second ? MIN(content.head.length, RECENT_ENTRIES) : 0;
-
-	for (int64_t i = 1; r == 0 && last.op != op && i <= count; i++)
-		r = alias_read(ledger,
-			       alias_task_entry(&content.list, content.head.length - i, &last));
-	if (last.op != op || last.run == content.run)
-		return r;
-	r = task_walk_narrow(&content);
-	return r < 0 ? r : content.credential && content.credential != last.credential;
-}
-
-int task_dismisses(struct ledger *ledger, const struct store_command *command,
-		   struct store_operation *record)
-{
-	const struct store_task *task = command->claim.repeat.task;
-	enum task_memory memory = task_memory_of(record);
-	struct str run;
-	int r;
-
-	if (!task || !task_is_listed(task, TASK_OF_RUN) || record->state != STATE_COMPLETED ||
-	    !(record->origin.flags & ORIGIN_TASK))
-		return 0;
-	r = ledger_read_answer(ledger, command->mem, record);
-	if (r == 0)
-		r = find_deletion(ledger, task, TASK_OF_RUN, record);
-	if (r < 0 || r == DELETION_CERTAIN)
-		return MIN(r, 1);
-	r = ledger->rows->attempt_run(ledger, id_op(&record->id), &run);
-	if (r != 0 || str_equal(run, command->attempt.run))
-		return MIN(r, 0);
-	if (memory == TASK_FAILURE || (memory == TASK_SIGN_IN && !task->is_declared))
-		return 1;
-	return is_of_other_user(ledger, command, id_op(&record->id));
-}
-
-/* A replay leaves no alias, and the newest variant may be another client's write. */
-static int read_last_replay(struct ledger *ledger, const struct store_task *task, int64_t *out_ms)
-{
-	const struct hash list = alias_list_name(task, TASK_OF_RUN, LIST_CONTENT);
-	struct task_reader reader;
-	int r = alias_read(ledger, alias_task_reader(&list, task->runs[TASK_OF_RUN].run, &reader));
-
-	return reader.op ? task_read_delivery(ledger, task, reader.op, out_ms) : r;
-}
-
-static int count_hold(struct ledger *ledger, const struct store_command *command)
-{
-	const struct store_repeat *repeat = &command->claim.repeat;
-	const struct store_earlier *earlier = &command->claim.earlier;
-	enum task_obstacle obstacle = earlier->task.obstacle;
-	int64_t op = id_op(&command->record->id);
-	int r;
-
-	if (obstacle == TASK_REPLAYED ||
-	    (earlier->found_by == FOUND_IN_SCOPE && repeat->task->is_guarded &&
-	     !command->claim.rules.has_once && earlier->is_delivered))
-		return task_count_hold(ledger, repeat->task, op, PERMIT_SECOND);
-	if (obstacle != TASK_OTHER_KEY && !(obstacle == TASK_DIFFERS && repeat->has_paused))
-		return 0;
-	r = task_count_hold(ledger, repeat->task, op, PERMIT_DIFFERENT);
-	for (size_t i = 0; r == 0 && i < earlier->task.quote_count; i++)
-		r = task_count_hold(ledger, repeat->task, id_op(&earlier->task.quotes[i].id),
-				    PERMIT_DIFFERENT);
-	return r;
-}
-
-int task_describe(struct ledger *ledger, struct store_command *command)
-{
-	const struct store_repeat *repeat = &command->claim.repeat;
-	struct store_earlier *earlier = &command->claim.earlier;
-	int64_t op = id_op(&command->record->id);
-	struct str run;
-	int r = 0;
-
-	if (earlier->found_by == FOUND_IN_TASK) {
-		r = ledger->rows->attempt_run(ledger, op, &run);
-		if (r == 0)
-			earlier->task.run = arena_str(command->mem, run);
-	} else if (repeat->task_use == TASK_JOINS) {
-		earlier->task.kind =
-			repeat->task->runs[TASK_OF_RUN].run ? TASK_OF_RUN : TASK_OF_CALL;
-		r = find_deletion(ledger, repeat->task, earlier->task.kind, command->record);
-		earlier->task.obstacle = r > 0 ? TASK_DELETED : TASK_REPLAYABLE;
-	} else {
-		/* A replay to another run leaves the operation's own receipts as they were. */
-		r = task_read_delivery(ledger, repeat->task, op, &earlier->delivered_ms);
-		earlier->is_delivered |= r > 0;
-		if (r >= 0 && repeat->task && repeat->digests)
-			r = read_last_replay(ledger, repeat->task, &earlier->replayed_ms);
-		else if (r > 0)
-			earlier->replayed_ms = earlier->delivered_ms;
-	}
-	return r < 0 ? r : count_hold(ledger, command);
 }

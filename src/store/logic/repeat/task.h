@@ -63,7 +63,7 @@ enum task_deletion {
 	DELETION_CERTAIN,
 };
 /* Has a DELETE of one of the claim's tasks removed what `record` created? Or a failure. */
-int task_find_delete(struct ledger *ledger, const struct store_task *task,
-		     const struct store_operation *record);
+int task_find_deletion(struct ledger *ledger, const struct store_task *task, enum task_kind of,
+		       const struct store_operation *record);
 
 #endif

@@ -294,8 +294,8 @@ static int find_in_call(struct ledger *ledger, const struct store_task *task,
 	return MIN(result, DELETION_POSSIBLE);
 }
 
-int task_find_delete(struct ledger *ledger, const struct store_task *task,
-		     const struct store_operation *record)
+static int find_delete(struct ledger *ledger, const struct store_task *task,
+		       const struct store_operation *record)
 {
 	int r = 0;
 
@@ -306,4 +306,20 @@ int task_find_delete(struct ledger *ledger, const struct store_task *task,
 	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++)
 		r = task->runs[of].run ? find_in(ledger, task, of, record, id_op(&record->id)) : 0;
 	return r;
+}
+
+/*
+ * A creation is held at any sign of a deletion, as a different write to its route would be.
+ * Otherwise only a doubt holds a write, because neither sending nor replaying it is safe.
+ */
+int task_find_deletion(struct ledger *ledger, const struct store_task *task, enum task_kind of,
+		       const struct store_operation *record)
+{
+	int r = find_delete(ledger, task, record);
+
+	if (r == DELETION_POSSIBLE && task->is_asset)
+		return DELETION_CERTAIN;
+	if (r > 0 && !task->runs[of].is_exact && task_memory_of(record) == TASK_CREATION)
+		return DELETION_POSSIBLE;
+	return r == DELETION_UNLIKELY ? DELETION_NONE : r;
 }

@@ -16,6 +16,9 @@
 
 #include "store/logic/repeat/task.h"
 
+/* How many of a list's last entries are searched for a write that did not match. */
+enum { TASK_RECENT_ENTRIES = 4 };
+
 /* One run's way through one list. */
 struct task_walk {
 	struct ledger *ledger;
@@ -46,7 +49,9 @@ int task_is_marked(struct ledger *ledger, int64_t run, int64_t op);
 /* May the claim send `record`? Other settings would skip its rules, and a drawn key is not its. */
 bool task_may_resume(const struct task_walk *walk, const struct store_operation *record);
 
-/* Starts at the cursor of the claim's run. */
+/* Start at the cursor of the run: the first for a receipt, and the second for a claim. */
+int task_walk_open(struct task_walk *walk, struct ledger *ledger, const struct store_task *task,
+		   enum task_kind of, enum task_list kind);
 int task_walk_begin(struct task_walk *walk, struct ledger *ledger,
 		    const struct store_command *command, enum task_kind of, enum task_list kind);
 
@@ -67,6 +72,8 @@ int task_walk_save(struct task_walk *walk);
 
 /* Both, for a walk that has just begun. */
 int task_walk_to_first(struct task_walk *walk);
+
+/* task_receipt.c */
 
 /* Reserves the entry's result for the claim's client. 1: another request of its run has it. */
 int task_walk_reserve(const struct task_walk *content);
