@@ -288,6 +288,11 @@ void report_write_next(const struct report_item *line, struct str run, struct st
 		advice = is_identical ? "To stop it, raise repeat_window"
 				      : "Check the upstream, and see";
 	}
+	if (line->detail == DETAIL_IN_TASK) {
+		step = NEXT_SHOW;
+		advice = "If a header changes with each run, list it in tokens.ignore_headers "
+			 "before the next task. Check the upstream, and see";
+	}
 	if (line->kind == REPORT_TASK_HELD && line->detail == DETAIL_NEEDS_EXACT)
 		buf_printf(out, TASK_EXACT_ADVICE ". ");
 	buf_append_str(out, str_from(advice));

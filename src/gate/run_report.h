@@ -88,6 +88,7 @@ enum report_kind {
 #define TASK_EXACT_ADVICE "For a script, or an agent that resumes, add --exact to the run"
 
 enum report_detail {
+	DETAIL_IN_TASK = -6,	 /* a variant that its task took for another write */
 	DETAIL_NEEDS_EXACT = -4, /* a write that --exact would not hold */
 	DETAIL_BLOCKED = -2,	 /* a line of operations that includes a REPORT_BLOCKED item */
 	DETAIL_GUARDED = 2, /* a duplicate that no further --guard would stop; a route is odd */

@@ -44,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	struct arena mem;
 
 	body_has_credential(text, STR(""));
-	require(key_find_in_body(text, STR("")).len == 0 || key_has_random_uuid(text));
+	require(key_find_in_body(text, STR(""), true).len == 0 || key_has_random_uuid(text));
 	require(!key_is_random(&(struct keyed_request){
 		.key = str_cut(text, 36), .key_header = STR("Key"), .body = text}));
 	arena_init(&mem, 4 * size + (size_t)1024 * 1024);

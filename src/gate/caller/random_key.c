@@ -71,7 +71,14 @@ bool key_is_uuid(struct str key)
 	return uuid_of(key).len > 0;
 }
 
-struct str key_find_in_body(struct str body, struct str key)
+/* Outside AWS, a client token may be data, such as the device that a message goes to. */
+static bool names_key(struct str name, bool is_aws)
+{
+	return name_has_ending(name, "idempotencykey idempotencytoken") ||
+	       (is_aws && name_has_ending(name, "clienttoken clientrequesttoken"));
+}
+
+struct str key_find_in_body(struct str body, struct str key, bool is_aws)
 {
 	enum { NAME_SIZE = 32 };
 
@@ -84,9 +91,7 @@ struct str key_find_in_body(struct str body, struct str key)
 			continue;
 		value = str_cut(value, sizeof(HYPHENATED));
 		value.len = str_find(value, body.at[at - 1] == '"' ? '"' : '&');
-		if (key_is_uuid(value) &&
-		    (str_equal(value, key) ||
-		     name_has_ending(name, "idempotencykey idempotencytoken")))
+		if (key_is_uuid(value) && (str_equal(value, key) || names_key(name, is_aws)))
 			return value;
 	}
 	return STR("");

@@ -229,6 +229,8 @@ static void add_duplicate(const struct request *request)
 	if (request_kind_matches_guard(request) ||
 	    (request_kind_of(request) == REPEAT_GUARDED && !request->repeat.facts.is_renewed))
 		item.detail = DETAIL_GUARDED;
+	if (item.kind == REPORT_VARIANT && own->interception->task_run.run)
+		item.detail = DETAIL_IN_TASK;
 	if (!request_kind_matches_once(request) && !request->rules.has_unique)
 		item.once_ms = request->policy.retention_ms & ~INT64_C(1);
 	run_report_add(own->interception->report, &item);

@@ -18,6 +18,7 @@
 #include "gate/http/keyless.h"
 #include "gate/http/request_digests.h"
 #include "gate/http/request_kind.h"
+#include "gate/http/sigv4.h"
 #include "gate/interception.h"
 #include "gate/reads.h"
 
@@ -192,15 +193,20 @@ static void read_key(const struct request *request, struct store_task *task)
 					   !is_drawn && !request->input.caller.evidence.signer));
 }
 
+static struct str random_key_in_body(const struct request *request)
+{
+	const struct exchange *exchange = request->owner;
+
+	return key_find_in_body(request->input.body,
+				policy_token_in_body(&request->policy) ? request->token : STR(""),
+				sigv4_service(&exchange->request).len > 0);
+}
+
 /* A random key in the body is treated like one in the header, and so is no part of the content. */
 static int read_content(const struct request *request, struct store_task *task)
 {
 	struct str body = request->input.body;
-	struct str key = task->is_asset
-				 ? STR("")
-				 : key_find_in_body(body, policy_token_in_body(&request->policy)
-								  ? request->token
-								  : STR(""));
+	struct str key = task->is_asset ? STR("") : random_key_in_body(request);
 	int r = request_digests_of_task(request, body, &task->content);
 	char *rest;
 

@@ -5,6 +5,7 @@ import uuid
 
 import pytest
 
+from harness.clock import stored_seconds
 from harness.mcp import outcome, text
 from harness.upstream import Hold, answer, drop, held
 
@@ -144,6 +145,35 @@ def test_random_keys_may_change_under_exact(start, plain, is_in_body):
     assert '--exact' in send(start(), c)[1]['detail']
     assert [send(second, key) for key in (c, c, d, c)] == [results[n] for n in (0, 0, 1, 0)]
     assert posts(plain) == 2 and send(second, e) not in results
+
+
+@pytest.mark.parametrize('field', ['clientToken', 'ClientRequestToken'])
+@pytest.mark.parametrize('scheme, effects', [('AWS4-HMAC-SHA256', 1), ('Bearer', 2)])
+def test_client_token_is_a_random_key_only_at_aws(start, plain, field, scheme, effects):
+    for number in range(2):
+        attempt = start('--exact')
+        attempt.token = (f'{scheme} Credential=KEY{number}/20260101/eu-west-1/ecs/aws4_request, '
+                         f'SignedHeaders=host, Signature={number}')
+        assert attempt.send('/', {'taskDefinition': 'import', field: str(uuid.uuid4())})[0] == 201
+    assert posts(plain) == effects
+
+
+@without_key
+@pytest.mark.parametrize('is_late', [False, True])
+def test_header_that_changes_with_each_run_is_reported_with_its_remedy(shell, clock, plain, is_late):
+    def run(task, worker, **settings):
+        attempt = Attempt(shell, plain, task, '--exact', *shell.configure(repeat_window=f'{window}s', **settings))
+        assert attempt.send(f'/{task}', X_Worker=worker)[0] == 201
+        return report(attempt)
+    window = stored_seconds(3)
+    shell.use(clock)
+    run('first', 'a')
+    if is_late:
+        clock.advance_stored(window + 1)
+    assert 'tokens.ignore_headers' in run('first', 'b') and plain.effects('/first') == 2
+    for worker in 'ab':
+        run('next', worker, tokens={'ignore_headers': ['X-Worker']})
+    assert plain.effects('/next') == 1
 
 
 def test_parallel_writes_with_random_keys_get_a_result_each(start, plain):

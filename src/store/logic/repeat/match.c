@@ -108,6 +108,10 @@ int match_alias(struct ledger *ledger, struct store_command *command,
 		earlier->has_waiter = alias->waiter > 0;
 		*out_record = record;
 	} else if (decision.reason == REASON_WINDOW_PASSED) {
+		/* A task replays an identical write at any age, so the difference is the cause. */
+		if (repeat->task && repeat->digests && found_by == FOUND_ANYWHERE &&
+		    !earlier->again && !earlier->is_late && task_remembers(TASK_OF_RUN, record))
+			earlier->again = AGAIN_VARIANT;
 		earlier->is_late |= record->state == STATE_COMPLETED;
 	} else if (decision.reason == REASON_PERMITTED) {
 		command->claim.permitted = alias->op;
