@@ -18,7 +18,15 @@ enum store_match {
 	MATCH_AGAIN,   /* the same, but by key if that operation can be repeated by this claim */
 };
 
-enum { STORE_DIGESTS_MAX = 7 };
+enum { STORE_DIGESTS_MAX = 7, STORE_DISPLACED_MAX = 8 };
+
+/* The operations that a claim is compared with by content. See alias_displaced(). */
+enum store_candidate {
+	CANDIDATE_IN_SCOPE,
+	CANDIDATE_ANYWHERE,
+	CANDIDATE_DISPLACED, /* plus its slot */
+	CANDIDATE_COUNT = CANDIDATE_DISPLACED + STORE_DISPLACED_MAX,
+};
 
 struct store_digest {
 	struct hash hash;
@@ -70,7 +78,7 @@ struct store_repeat {
 	struct store_pass {
 		struct operation_id id;
 		bool was_unsent, was_awaited; /* if it is sent or lost meanwhile, it counts again */
-	} passed[2]; /* not to be matched again: in the scope, and anywhere */
+	} passed[CANDIDATE_COUNT];	      /* not to be matched again */
 
 	/* In place of scope, group, connection and similar; or NULL. */
 	const struct store_digests *digests;
@@ -111,7 +119,7 @@ struct store_receipt {
 enum store_found_by {
 	FOUND_BY_KEY,	       /* or by call id or operation id: it is a retry */
 	FOUND_IN_SCOPE,	       /* the newest identical or similar one of the claim's scope */
-	FOUND_ANYWHERE,	       /* the newest identical one; with `digests`, the newest variant */
+	FOUND_ANYWHERE,	       /* an identical one; with `digests`, the newest variant */
 	FOUND_BY_CONFIRMATION, /* made by an earlier copy of this MATCH_AGAIN claim */
 	FOUND_IN_TASK,	       /* another run of its task made it */
 };
@@ -135,6 +143,7 @@ enum repeat_again {
 /* About the operation that a tracked claim met (STORE_EXISTS). */
 struct store_earlier {
 	enum store_found_by found_by;
+	enum store_candidate candidate;
 	int64_t scope, connection; /* of its claim; 0 if stored before SQLite 10 or PostgreSQL 5 */
 	int64_t server;		   /* of its claim; or 0 */
 	int64_t age_ms;		   /* since its last change, or the restart of its window */

@@ -180,6 +180,8 @@ static const char *excuse_by_token(const struct effect *effect)
 		    late->requested < MAX(earlier, effect->requested))
 			return no_wait;
 	}
+	if (write->client->kind == &remote_client)
+		return NULL;
 	if (has_equal_lost_write(write, earlier))
 		return both_lost;
 	return write->permit_shared > earlier ? shared_permit : NULL;

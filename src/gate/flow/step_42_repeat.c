@@ -251,7 +251,7 @@ static enum step run(struct request *request)
 	/* A write that is no creation may still have executed, so the ordinary rule must see it. */
 	if (repeat->decision.reason != REASON_TASK_NO_CREATION) {
 		note_again(repeat);
-		request->input.repeat.passed[command->claim.earlier.found_by == FOUND_ANYWHERE] =
+		request->input.repeat.passed[command->claim.earlier.candidate] =
 			(struct store_pass){repeat->earlier,
 					    record_awaits_retry(&command->operation),
 					    command->claim.earlier.has_waiter};

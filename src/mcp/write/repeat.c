@@ -286,18 +286,6 @@ bool mcp_call_is_abandoned(const struct mcp_call *call)
 	       (call->envelope && receipt_poll_left(call->http->exchange));
 }
 
-/*
- * Only the newest identical call is compared, and a confirmed one may have been held by a lost one.
- * That does not concern a credential whose own earlier call has let this one run.
- */
-static bool may_hide_lost_call(const struct request *request)
-{
-	const struct store_pass *in_scope = &request->input.repeat.passed[0];
-
-	return str_starts_with(request->command.operation.token, STR(STORE_AGAIN_PREFIX)) &&
-	       operation_id_equal(&in_scope->id, &(struct operation_id){0});
-}
-
 /* A reset counts only across credentials, because some clients end every stream with one. */
 static bool may_be_renewed_retry(const struct mcp_call *call, const struct repeat_facts *it)
 {
@@ -307,8 +295,7 @@ static bool may_be_renewed_retry(const struct mcp_call *call, const struct repea
 	if (call->request->command.claim.earlier.replayed_ms && !it->is_same_connection)
 		return false; /* the run that left it unread is not this one */
 	return call->envelope && it->is_elsewhere &&
-	       (unread_has(&hub->cancelled, id) || unread_has(&hub->reset, id) ||
-		may_hide_lost_call(call->request));
+	       (unread_has(&hub->cancelled, id) || unread_has(&hub->reset, id));
 }
 
 void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)

@@ -424,17 +424,55 @@ def test_cancellation_without_a_session_spares_another_clients_write(connect, re
 
 
 @pytest.mark.parametrize('name', ['create_issue', 'update_issue'])
-def test_confirmed_call_of_another_client_does_not_hide_a_lost_one(connect, remote, name):
-    """Bob has his result, but Ann's retry with a new token still needs a confirmation."""
+@pytest.mark.parametrize('loss, way', [
+    ('disconnect', 'confirm'), ('disconnect', 'permit'), ('unknown', 'confirm'), ('cancel', 'permit')])
+def test_calls_of_another_client_do_not_hide_a_lost_one(connect, remote, file_shell, name, loss, way):
+    """Bob has his results, but Ann's retry with a new token still needs a confirmation."""
     first = connect()
-    lose_result(first, name)
+    if loss == 'disconnect':
+        lose_result(first, name)
+    elif loss == 'unknown':
+        remote.on('tools/call', answer(500))
+        assert is_unknown(first.call(name))
+    else:
+        params = {'requestId': first.begin(name).reply()['id']}
+        assert first.send(message(method='notifications/cancelled', params=params)).status == 202
     ann, bob = (RemoteClient(first.run, remote, token=token).connect() for token in ('refreshed', 'bob'))
-    assert text(bob.confirm(bob.call(name))) == 'result 2'
+    refusal = bob.call(name)
+    if way == 'permit':
+        assert file_shell.run('op', 'repeat', operation(refusal)['id'], '--why', 'for Bob').returncode == 0
+    assert outcome(bob.call(name) if way == 'permit' else bob.confirm(refusal)) == 'created'
+    assert is_held(bob.call(name)) if name == 'create_issue' else outcome(bob.call(name)) == 'created'
+    calls = remote.calls()
     retry = ann.call(name)
-    assert is_held(retry) and remote.calls() == 2
-    assert text(ann.confirm(retry)) == 'result 3'
+    assert is_held(retry) and 'result 1' not in json.dumps(retry) and remote.calls() == calls
+    assert operation(retry)['id'] == operation(refusal)['id']
+    assert outcome(ann.confirm(retry)) == 'created' and remote.calls() == calls + 1
     if name == 'update_issue':  # each client confirms only once
-        assert [text(client.call(name)) for client in (bob, ann)] == ['result 4', 'result 5']
+        assert [outcome(client.call(name)) for client in (bob, ann)] == ['created', 'created']
+
+
+def test_lost_call_outlasts_the_calls_of_many_clients(connect, remote):
+    """It holds each new credential until its own client has fetched the result."""
+    ann = connect()
+    lose_result(ann, 'update_issue')
+    for number in range(12):
+        other = RemoteClient(ann.run, remote, token=f'user{number}').connect()
+        refusal = other.call('update_issue')
+        assert is_held(refusal) and text(other.confirm(refusal)) == f'result {number + 2}'
+    assert text(ann.call('update_issue')) == 'result 1'
+    assert text(RemoteClient(ann.run, remote, token='last').connect().call('update_issue')) == 'result 14'
+
+
+def test_separate_client_does_not_hide_a_silent_timeout(connect, remote):
+    """Ann's new token is older than Bob's call, but not than her own."""
+    ann = connect()
+    bob = RemoteClient(ann.run, remote, token='bob').connect()
+    ann.call()
+    eventually(lambda: states(ann) == ['completed'])
+    refreshed = RemoteClient(ann.run, remote, token='refreshed').connect()
+    assert text(bob.call()) == 'result 2'
+    assert is_held(refreshed.call()) and remote.calls() == 2
 
 
 def test_wrong_token_neither_ends_nor_stops_a_call(connect, remote):

@@ -111,6 +111,20 @@ struct alias alias_claim(const struct store_command *claim, enum alias_kind kind
 		{&record->op, uses_column ? column : NULL, &record->scope, &record->connection}};
 }
 
+struct alias alias_displaced(const struct store_command *claim, unsigned slot,
+			     struct request_alias *record)
+{
+	struct alias alias = alias_claim(claim, ALIAS_SERVER, record);
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, STR("displaced"));
+	hasher_add(&hasher, &alias.name, HASH_SIZE);
+	hasher_add_number(&hasher, slot);
+	hasher_end(&hasher, &alias.name);
+	return alias;
+}
+
 struct alias alias_digest(const struct store_digest *digest, struct request_alias *record)
 {
 	return (struct alias){

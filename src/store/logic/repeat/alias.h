@@ -48,6 +48,9 @@ enum alias_kind {
 bool claim_has_alias(const struct store_command *claim, enum alias_kind kind);
 struct alias alias_claim(const struct store_command *claim, enum alias_kind kind,
 			 struct request_alias *record);
+/* A former ALIAS_SERVER record that a call from another scope has replaced. */
+struct alias alias_displaced(const struct store_command *claim, unsigned slot,
+			     struct request_alias *record);
 struct alias alias_digest(const struct store_digest *digest, struct request_alias *record);
 
 /* The newest HTTP write to an upstream. */

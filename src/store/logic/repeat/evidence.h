@@ -13,6 +13,8 @@ int match_mcp(struct ledger *ledger, struct store_command *command,
 	      struct store_operation **out_record);
 int match_http_describe(struct ledger *ledger, struct store_command *command);
 int match_mcp_describe(struct ledger *ledger, struct store_command *command);
+/* Before a claim takes over ALIAS_SERVER: keeps another scope's operation findable. */
+int match_mcp_displace(struct ledger *ledger, const struct store_command *command);
 
 /* out->op is 0 if the claim has no such alias. */
 int match_read(struct ledger *ledger, const struct store_command *command, enum alias_kind kind,
@@ -22,7 +24,7 @@ int match_read_kept(struct ledger *ledger, const struct store_command *command, 
 		    struct store_operation **out_record);
 /* The same, and also if the rule lets the claim pass the operation. */
 int match_alias(struct ledger *ledger, struct store_command *command,
-		const struct request_alias *alias, enum store_found_by found_by,
+		const struct request_alias *alias, enum store_candidate candidate,
 		struct store_operation **out_record);
 /*
  * The same for the operation that has the business key of a --once write. Unlike a declared key,

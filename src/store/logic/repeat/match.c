@@ -80,7 +80,7 @@ static int is_past_window(struct ledger *ledger, const struct store_command *com
 }
 
 int match_alias(struct ledger *ledger, struct store_command *command,
-		const struct request_alias *alias, enum store_found_by found_by,
+		const struct request_alias *alias, enum store_candidate candidate,
 		struct store_operation **out_record)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
@@ -89,7 +89,7 @@ int match_alias(struct ledger *ledger, struct store_command *command,
 	struct repeat_decision decision;
 	struct repeat_facts it = {0};
 	int64_t delivered_ms = alias->delivered_ms;
-	const struct store_pass *pass = &repeat->passed[found_by == FOUND_ANYWHERE];
+	const struct store_pass *pass = &repeat->passed[candidate];
 	bool was_left = pass->was_awaited && alias->waiter <= 0 && !delivered_ms;
 	bool is_passed = alias->op == id_op(&pass->id) && !was_left;
 	bool may_count = alias->op && (!is_passed || pass->was_unsent);
@@ -104,12 +104,14 @@ int match_alias(struct ledger *ledger, struct store_command *command,
 		return r;
 	decision = repeat_decide(&it);
 	if (decision.verdict != REPEAT_RUN) { /* the flow has the other facts */
-		earlier->found_by = found_by;
+		earlier->found_by =
+			candidate == CANDIDATE_IN_SCOPE ? FOUND_IN_SCOPE : FOUND_ANYWHERE;
+		earlier->candidate = candidate;
 		earlier->has_waiter = alias->waiter > 0;
 		*out_record = record;
 	} else if (decision.reason == REASON_WINDOW_PASSED) {
 		/* A task replays an identical write at any age, so the difference is the cause. */
-		if (repeat->task && repeat->digests && found_by == FOUND_ANYWHERE &&
+		if (repeat->task && repeat->digests && candidate == CANDIDATE_ANYWHERE &&
 		    !earlier->again && !earlier->is_late && task_remembers(TASK_OF_RUN, record))
 			earlier->again = AGAIN_VARIANT;
 		earlier->is_late |= record->state == STATE_COMPLETED;
@@ -130,14 +132,15 @@ int match_once(struct ledger *ledger, struct store_command *command,
 	struct request_alias owner = {0};
 	int r;
 
-	if (!claim->rules.has_once || claim->repeat.resumes || id_op(&claim->repeat.passed[0].id))
+	if (!claim->rules.has_once || claim->repeat.resumes ||
+	    id_op(&claim->repeat.passed[CANDIDATE_IN_SCOPE].id))
 		return 0;
 	r = ledger->rows->find_hash(ledger, KIND_IDENTITY, &claim->rules.unique, &owner.op);
 	if (r == 0)
 		r = ledger->rows->operation_get(ledger, owner.op, NULL, &record);
 	if (r != 0 || claim_may_retry(&record) || record_awaits_retry(&record))
 		return r < 0 ? r : 0;
-	return match_alias(ledger, command, &owner, FOUND_IN_SCOPE, out_record);
+	return match_alias(ledger, command, &owner, CANDIDATE_IN_SCOPE, out_record);
 }
 
 int ledger_match(struct ledger *ledger, struct store_command *command,
@@ -191,15 +194,7 @@ static int put_alias(struct ledger *ledger, const struct store_command *command,
 		.connection = repeat->connection,
 		.open_writes = repeat->other_writes + 1,
 	};
-	struct request_alias old = {0};
-	int r = 0;
 
-	/* A keyed call is not compared with another scope's lost call, so it must not hide it. */
-	if (kind == ALIAS_SERVER && repeat->match == MATCH_KEY)
-		r = match_read(ledger, command, kind, &old);
-	if (r != 0 ||
-	    (old.op && old.op < alias.op && !old.delivered_ms && old.scope != alias.scope))
-		return r;
 	return claim_has_alias(command, kind)
 		       ? alias_write(ledger, alias_claim(command, kind, &alias))
 		       : 0;
@@ -225,6 +220,8 @@ int ledger_track(struct ledger *ledger, struct store_command *command, bool is_c
 	r = ledger_put_server(ledger, command);
 	if (r == 0 && repeat->digests)
 		return receipts_begin(ledger, command);
+	if (r == 0)
+		r = match_mcp_displace(ledger, command);
 	for (enum alias_kind kind = 0; r == 0 && kind < ALIAS_STORED_KINDS; kind++)
 		r = put_alias(ledger, command, kind);
 	return r;

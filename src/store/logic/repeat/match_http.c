@@ -34,7 +34,7 @@ static int match_content(struct ledger *ledger, struct store_command *command,
 		return r;
 	r = read_newest(ledger, digests, false, &exact);
 	if (r == 0 && !command->claim.repeat.resumes)
-		r = match_alias(ledger, command, &exact, FOUND_IN_SCOPE, out_record);
+		r = match_alias(ledger, command, &exact, CANDIDATE_IN_SCOPE, out_record);
 	/* Headers that were seen before do not vary with each attempt. */
 	if (r != 0 || (exact.op && !digests->is_one_user))
 		return r;
@@ -44,7 +44,7 @@ static int match_content(struct ledger *ledger, struct store_command *command,
 	r = read_newest(ledger, digests, true, &variant);
 	if (r != 0 || variant.op == exact.op)
 		return r;
-	return match_alias(ledger, command, &variant, FOUND_ANYWHERE, out_record);
+	return match_alias(ledger, command, &variant, CANDIDATE_ANYWHERE, out_record);
 }
 
 int match_http(struct ledger *ledger, struct store_command *command,

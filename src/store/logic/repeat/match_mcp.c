@@ -38,6 +38,9 @@ static int find_alias(struct ledger *ledger, const struct store_command *command
 		r = match_read(ledger, command, ALIAS_IDENTICAL, out);
 	if (r == 0 && out->op != id_op(&record->id))
 		r = match_read(ledger, command, ALIAS_SERVER, out);
+	for (unsigned slot = 0;
+	     r == 0 && out->op != id_op(&record->id) && slot < STORE_DISPLACED_MAX; slot++)
+		r = alias_read(ledger, alias_displaced(command, slot, out));
 	if (out->op != id_op(&record->id))
 		*out = (struct request_alias){0};
 	return r;
@@ -93,6 +96,27 @@ static int match_again(struct ledger *ledger, struct store_command *command,
 	return r;
 }
 
+/*
+ * A retry with a new credential may belong to any scope's call. Those before `own_op`, the last
+ * call of the claim's scope, have already let that scope pass. One permit covers them all.
+ */
+static int match_displaced(struct ledger *ledger, struct store_command *command, int64_t own_op,
+			   struct store_operation **out_record)
+{
+	struct request_alias alias;
+	int r = 0;
+
+	for (unsigned slot = 0; r == 0 && slot < STORE_DISPLACED_MAX; slot++) {
+		if (command->claim.earlier.found_by == FOUND_ANYWHERE || command->claim.permitted)
+			break;
+		r = alias_read(ledger, alias_displaced(command, slot, &alias));
+		if (r == 0 && alias.op > own_op)
+			r = match_alias(ledger, command, &alias, CANDIDATE_DISPLACED + slot,
+					out_record);
+	}
+	return r;
+}
+
 int match_mcp(struct ledger *ledger, struct store_command *command,
 	      struct store_operation **out_record)
 {
@@ -113,7 +137,7 @@ int match_mcp(struct ledger *ledger, struct store_command *command,
 		return r;
 	r = read_similar(ledger, command, &similar);
 	if (r == 0 && !repeat->resumes)
-		r = match_alias(ledger, command, &similar, FOUND_IN_SCOPE, out_record);
+		r = match_alias(ledger, command, &similar, CANDIDATE_IN_SCOPE, out_record);
 	if (r != 0 || (*out_record && !record_is_dormant(*out_record)))
 		return r;
 	/* An unsent call must not hide its retry, which may have run with another credential. */
@@ -121,7 +145,38 @@ int match_mcp(struct ledger *ledger, struct store_command *command,
 	if (r != 0 || identical.op == similar.op ||
 	    ((*out_record || repeat->resumes) && identical.op < similar.op))
 		return r;
-	return match_alias(ledger, command, &identical, FOUND_ANYWHERE, out_record);
+	r = match_alias(ledger, command, &identical, CANDIDATE_ANYWHERE, out_record);
+	return r == 0 && identical.op ? match_displaced(ledger, command, similar.op, out_record)
+				      : r;
+}
+
+/* Empty slots are used first, then those of delivered calls, and the oldest of each kind. */
+static bool is_dropped_before(const struct request_alias *one, const struct request_alias *other)
+{
+	bool is_lost = one->op && !one->delivered_ms;
+	bool is_other_lost = other->op && !other->delivered_ms;
+
+	return is_lost == is_other_lost ? one->op < other->op : is_other_lost;
+}
+
+int match_mcp_displace(struct ledger *ledger, const struct store_command *command)
+{
+	struct request_alias newest, kept[STORE_DISPLACED_MAX];
+	unsigned chosen = 0;
+	int r = match_read(ledger, command, ALIAS_SERVER, &newest);
+
+	if (r != 0 || !is_elsewhere(command, &newest))
+		return r;
+	for (unsigned slot = 0; slot < STORE_DISPLACED_MAX; slot++) {
+		r = alias_read(ledger, alias_displaced(command, slot, &kept[slot]));
+		if (r != 0)
+			return r;
+		if (kept[slot].scope == newest.scope)
+			return alias_write(ledger, alias_displaced(command, slot, &newest));
+		if (is_dropped_before(&kept[slot], &kept[chosen]))
+			chosen = slot;
+	}
+	return alias_write(ledger, alias_displaced(command, chosen, &newest));
 }
 
 static int check_followed(struct ledger *ledger, struct store_command *command,

@@ -46,7 +46,7 @@ int receipts_begin(struct ledger *ledger, const struct store_command *claim)
 	/* The previous write may still overwrite this one, and has no receipt until it ends. */
 	if (claim->claim.blocking.kind == BLOCKING_IDEMPOTENT)
 		r = alias_read(ledger, alias_last_write(digests->upstream, &last));
-	if (last.op == id_op(&claim->claim.repeat.passed[0].id))
+	if (last.op == id_op(&claim->claim.repeat.passed[CANDIDATE_IN_SCOPE].id))
 		last.op = last.older_op; /* an identical write overwrites nothing */
 	last = (struct last_write){.op = alias.op, .older_op = last.op != alias.op ? last.op : 0};
 	if (r == 0)
