@@ -47,6 +47,8 @@ void exchange_free(struct exchange *exchange)
 	loop_task_cancel(&exchange->finish);
 	loop_task_cancel(&exchange->body_end);
 	loop_task_cancel(&exchange->leave);
+	if (exchange->body_check)
+		exchange->body_check->release(exchange->body_check);
 	buf_fini(&exchange->collecting);
 	arena_fini(&exchange->mem);
 	adoption_drop(exchange->adoption);
@@ -231,6 +233,10 @@ static bool take_piece(struct exchange *exchange, struct str piece)
 {
 	if (!piece.len)
 		return true;
+	if (exchange->body_check && !exchange->body_check->accepts(exchange->body_check, piece)) {
+		exchange_break_body(exchange, &exchange->body_check->refusal);
+		return false;
+	}
 	if (exchange->body_mode == BODY_STREAM) {
 		exchange->events->data(exchange, piece);
 		return true;

@@ -101,6 +101,13 @@ struct exchange_events {
 	void (*finished)(struct exchange *exchange, enum delivery delivery);
 };
 
+/* Sees each further piece of a request's body before the service does. */
+struct body_check {
+	bool (*accepts)(struct body_check *check, struct str piece);
+	void (*release)(struct body_check *check);
+	struct http_refusal refusal; /* ends the body in place of a piece that is not accepted */
+};
+
 struct exchange {
 	/* for the service to read */
 	struct http_request request;
@@ -119,6 +126,7 @@ struct exchange {
 	/* for the service to fill */
 	const struct exchange_events *events;
 	void *owner;
+	struct body_check *body_check;	       /* or NULL */
 	struct receipt_watch *watch;	       /* see receipt.h; or NULL */
 	const struct keyless_options *keyless; /* see gate/http/keyless.h; or NULL */
 	struct unmarking *unmarking;	       /* see gate/upstream/unmarking.h; or NULL */

@@ -61,18 +61,22 @@ static void check_copy(struct str input, const struct hash *original)
 static void check_recognition(struct str input)
 {
 	struct mcp_body plain = {.text = input}, expected = {.text = input, .is_expected = true};
+	struct mcp_call_search whole = {0}, halves = {0};
+	bool names_call = mcp_search_call(&whole, input);
 	struct editor editor;
 
 	editor_init(&editor);
 	mcp_recognise(&editor, &plain);
 	mcp_recognise(&editor, &expected);
 	require(plain.kind == MCP_BODY_OTHER || plain.kind == expected.kind);
-	require(!mcp_may_be_call(&editor, input, true) || mcp_may_be_call(&editor, input, false));
+	require(names_call == (mcp_search_call(&halves, str_cut(input, input.len / 2)) ||
+			       mcp_search_call(&halves, str_from_index(input, input.len / 2))));
 	require(mcp_may_be_request(&editor, input) || !expected.message.method.len);
 	if (expected.kind == MCP_BODY_MESSAGE) {
 		const struct json_value *method =
 			json_member(span_parse(&editor, expected.text), STR("method"));
 
+		require(names_call || !span_is(expected.message.method, "tools/call"));
 		require(span_is(expected.message.method, "tools/call") ==
 			(method && str_equal(method->string, STR("tools/call"))));
 	}

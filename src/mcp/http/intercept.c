@@ -307,10 +307,12 @@ static bool is_sign_in(const struct arrival *it)
 static bool may_hide_call(struct arrival *it, struct str text)
 {
 	struct editor *editor = &it->call.editor;
-	bool is_whole = text.at && exchange_is_collected(it->exchange);
 
-	return mcp_may_be_call(editor, text, is_whole) ||
-	       (it->has_mcp_header && (!is_whole || mcp_may_be_request(editor, text)));
+	if (!text.at || !exchange_is_collected(it->exchange))
+		return it->has_mcp_header ||
+		       !mcp_scan_body(it->exchange, header(it, "Content-Encoding"), MAY_BE_CALL);
+	return (it->has_mcp_header || mcp_search_call(&(struct mcp_call_search){0}, text)) &&
+	       mcp_may_be_request(editor, text);
 }
 
 /* As much of the body as was read. Its `at` is NULL if it cannot be decoded. */
@@ -358,6 +360,8 @@ static bool needs_body(const struct arrival *it)
 {
 	struct str body;
 
+	if (!str_equal(it->exchange->request.method, STR("POST")))
+		return it->has_rules && it->is_declared_url;
 	if (it->body.is_expected || it->has_rules)
 		return true;
 	if (!text_contains_nocase(header(it, "Content-Type"), STR("json")))

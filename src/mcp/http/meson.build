@@ -3,4 +3,5 @@ sources += files(
   'http_endpoint.c',
   'http_session.c',
   'intercept.c',
-  'intercept_response.c')
+  'intercept_response.c',
+  'intercept_scan.c')

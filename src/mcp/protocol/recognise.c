@@ -97,34 +97,40 @@ bool mcp_may_be_request(struct editor *editor, struct str text)
 	return false;
 }
 
-/* Its visible ASCII, unescaped and in lower case. That also undoes UTF-16 and UTF-32. */
-static struct str reduce_to_ascii(struct str text, char *out)
+static void add_unescaped(struct mcp_call_search *search, char next)
 {
-	enum { ESCAPE = sizeof("\\u00XX") - 1 };
-	size_t len = 0;
+	enum { ESCAPE = sizeof("\\u00XX") - 1, KEPT = sizeof("tools/call") + ESCAPE };
+	char *seen = search->seen;
+	size_t len = search->len;
 	uint8_t byte;
 
-	for (size_t i = 0; i < text.len; i++) {
-		if (text.at[i] == '/' && len && out[len - 1] == '\\')
-			len--;
-		if (text.at[i] > ' ' && text.at[i] <= '~')
-			out[len++] = ascii_lower(text.at[i]);
-		if (len >= ESCAPE && str_ends_with(str_of(out, len - 2), STR("\\u00")) &&
-		    hex_read(str_of(out + len - 2, 2), &byte, 1)) {
-			len -= ESCAPE;
-			out[len++] = ascii_lower((char)byte);
-		}
+	if (len == sizeof(search->seen)) {
+		memcpy(seen, seen + len - KEPT, KEPT);
+		len = KEPT;
 	}
-	return str_of(out, len);
+	if (next == '/' && len && seen[len - 1] == '\\')
+		len--;
+	seen[len++] = ascii_lower(next);
+	if (len >= ESCAPE && memcmp(seen + len - ESCAPE, "\\u00", ESCAPE - 2) == 0 &&
+	    hex_read(str_of(seen + len - 2, 2), &byte, 1)) {
+		len -= ESCAPE;
+		seen[len++] = ascii_lower((char)byte);
+	}
+	search->len = len;
 }
 
-bool mcp_may_be_call(struct editor *editor, struct str text, bool is_whole)
+/* Skipping all but visible ASCII also undoes UTF-16 and UTF-32. */
+bool mcp_search_call(struct mcp_call_search *search, struct str piece)
 {
-	char *room = arena_alloc(&editor->mem, text.len + 1);
-	struct str plain = room ? reduce_to_ascii(text, room) : STR("");
-
-	if (plain.len && !strchr("{[/#", plain.at[0])) /* lenient parsers skip comments */
-		return false;
-	return !room || !is_whole ||
-	       (str_contains(plain, STR("tools/call")) && mcp_may_be_request(editor, text));
+	for (size_t i = 0; i < piece.len && !search->is_other_format; i++) {
+		if (piece.at[i] <= ' ' || piece.at[i] > '~')
+			continue;
+		if (!search->len) /* lenient parsers skip comments */
+			search->is_other_format = !strchr("{[/#", piece.at[i]);
+		add_unescaped(search, piece.at[i]);
+		if (search->seen[search->len - 1] == 'l' &&
+		    str_ends_with(str_of(search->seen, search->len), STR("tools/call")))
+			return true;
+	}
+	return false;
 }

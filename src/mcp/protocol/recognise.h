@@ -28,7 +28,15 @@ void mcp_recognise(struct editor *editor, struct mcp_body *body);
 
 /* False only if no server could read a JSON-RPC request in this text. */
 bool mcp_may_be_request(struct editor *editor, struct str text);
-/* The same for a tools/call, in any encoding of JSON. Unless `is_whole`, more text follows. */
-bool mcp_may_be_call(struct editor *editor, struct str text, bool is_whole);
+
+/* Zeroed at first. */
+struct mcp_call_search {
+	char seen[256]; /* the latest visible ASCII, unescaped and in lower case */
+	size_t len;
+	bool is_other_format; /* the text does not start like JSON */
+};
+
+/* Whether this piece completes the name tools/call, in any encoding of JSON. */
+bool mcp_search_call(struct mcp_call_search *search, struct str piece);
 
 #endif

@@ -74,6 +74,12 @@ struct str mcp_client_id_key(struct editor *editor, struct str session_id, struc
 bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_classified,
 		   void (*route)(struct worker *, struct exchange *));
 
+/*
+ * intercept_scan.c. False if the body that has been read may contain a tools/call. If the rest
+ * does, the upload fails with `refusal`, a constant.
+ */
+bool mcp_scan_body(struct exchange *exchange, struct str coding, const char *refusal);
+
 /* What happens to a tools/list result. An extended one also gains the confirmation tool. */
 enum mcp_list_use { MCP_LIST_IGNORED, MCP_LIST_LEARNED, MCP_LIST_EXTENDED };
 
