@@ -71,6 +71,8 @@ const struct name_table name_table = {
 	.gestures = "tap fill type press swipe reload resize focus wait sh cd",
 	.gesture_objects = "form field input key button text element selector link screen app "
 			   "coordinate up down left right enter load navigation",
+	.movable_objects = "page folder document note issue ticket task card item email message "
+			   "event label list status setting",
 	.general_verbs = "run execute exec eval evaluate start stop restart kill terminate "
 			 "interact take open close handle switch go next previous",
 	.session_objects =

@@ -141,8 +141,7 @@ static bool join_session(struct arrival *it)
 	if (!call->session)
 		call->session = mcp_intercepted_open(it->worker->gate->mcp, it->exchange, it->url,
 						     it->declared, &call->caller);
-	call->envelope = call->session ? mcp_envelope_new(call->session, it->exchange) : NULL;
-	if (!call->envelope) {
+	if (!call->session) {
 		refuse(it, 503, RPC_INTERNAL_ERROR,
 		       "The gateway is stopping or has too many sessions. Nothing was sent.");
 		return false;
@@ -150,6 +149,16 @@ static bool join_session(struct arrival *it)
 	call->session->has_rules = it->has_rules;
 	call->session->used_ms = call->session->loop->now_ms;
 	return true;
+}
+
+/* False: the request has been rejected. */
+static bool add_envelope(struct arrival *it)
+{
+	it->call.envelope = mcp_envelope_new(it->call.session, it->exchange);
+	if (!it->call.envelope)
+		refuse(it, 503, RPC_INTERNAL_ERROR,
+		       "The gateway is out of memory. Nothing was sent.");
+	return it->call.envelope != NULL;
 }
 
 static bool is_write(struct mcp_call *call)
@@ -213,6 +222,12 @@ static void pass_unsupported(struct arrival *it)
 		     mcp_watch_response(call, it->exchange, list));
 }
 
+/* An answer to a question, or a cancellation. */
+static bool refers_to_call(const struct mcp_message *message)
+{
+	return !message->method.len || span_is(message->method, "notifications/cancelled");
+}
+
 static void pass_supported(struct arrival *it)
 {
 	const struct mcp_message *message = &it->body.message;
@@ -267,6 +282,7 @@ static bool route_message(struct arrival *it)
 {
 	struct mcp_call *call = &it->call;
 	bool is_handshake = mcp_is_handshake(&it->body.message), is_supported, writes;
+	bool shows_client = it->is_declared_url || is_handshake;
 
 	if (it->body.is_extension && !it->has_rules &&
 	    (!it->has_mcp_header || call->has_header_key))
@@ -281,7 +297,10 @@ static bool route_message(struct arrival *it)
 	writes = is_write(call);
 	if (writes && is_http_write(it, is_supported))
 		return false;
-	if (is_supported && (it->is_declared_url || is_handshake))
+	if ((writes || !is_supported || shows_client || refers_to_call(&call->message)) &&
+	    !add_envelope(it))
+		return true;
+	if (is_supported && shows_client)
 		mcp_intercepted_note_client(call);
 	if (!is_supported)
 		pass_unsupported(it);
@@ -349,7 +368,7 @@ static bool route_body(struct arrival *it)
 		pass_message(it->worker, it->exchange, ACCESS_BY_METHOD, NULL);
 	} else if (!is_post || is_readable || !it->has_mcp_header || it->call.has_header_key) {
 		return false;
-	} else if (join_session(it)) {
+	} else if (join_session(it) && add_envelope(it)) {
 		pass_unsupported(it);
 	}
 	return true;
@@ -386,7 +405,7 @@ static bool route_bodiless(struct arrival *it)
 		return false;
 	if (!is_known && !resumes)
 		pass_message(it->worker, it->exchange, ACCESS_BY_METHOD, NULL);
-	else if (!join_session(it))
+	else if (!join_session(it) || (is_delete && !add_envelope(it)))
 		return true;
 	else if (is_delete && mcp_intercepted_delete(it->call.session, it->call.envelope))
 		respond(it, 204, STR(""));

@@ -28,8 +28,10 @@ static struct str adapt(struct watch *watch, struct str text)
 	editor_init(&call->editor);
 	text = mcp_mask(&call->editor, watch->generation, watch->upstream, text, watch->scope);
 	watch->has_failed |= call->editor.has_failed;
+	if (watch->list == MCP_LIST_IGNORED)
+		return text;
 	result = SPAN_AT(text, "result");
-	if (watch->list == MCP_LIST_IGNORED || !span_opens(SPAN_AT(result, "tools"), '['))
+	if (!span_opens(SPAN_AT(result, "tools"), '['))
 		return text;
 	mcp_catalog_learn(call->session, &call->editor, result);
 	if (watch->list != MCP_LIST_EXTENDED)

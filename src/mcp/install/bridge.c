@@ -2,6 +2,7 @@
 #include "core/name_words.h"
 #include "mcp/install/document.h"
 #include "mcp/install/rewrite.h"
+#include "mcp/protocol/message.h"
 
 #define VARIABLE_BYTES "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 #define HEADER_BYTES   VARIABLE_BYTES "abcdefghijklmnopqrstuvwxyz-"
@@ -47,7 +48,7 @@ void rewrite_write_bridge(const struct rewrite_entry *entry, struct buf *out)
 	buf_init(&inherited, out->max);
 	buf_printf(out, entry->is_toml ? "    command = \"npx\"\n    args = "
 				       : "    {\"command\": \"npx\", \"args\": ");
-	buf_printf(out, "[\"-y\", \"mcp-remote@0.15.1\", \"%.*s\"%s",
+	buf_printf(out, "[\"-y\", \"" MCP_REMOTE_PACKAGE "\", \"%.*s\"%s",
 		   STR_ARG(printable_url(entry->url)),
 		   str_starts_with(entry->url, STR("http:")) ? ", \"--allow-http\"" : "");
 	for (literal = literal ? literal->first : NULL; literal; literal = literal->next) {

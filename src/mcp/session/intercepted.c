@@ -249,10 +249,23 @@ bool mcp_intercepted_is_refusal(const struct mcp_envelope *envelope, int status,
 {
 	bool has_session = envelope->session_id.len > 0;
 
-	if (status == 400) /* the official SDK's examples report an expired session this way */
+	switch (status) {
+	case 400: /* the official SDK's examples report an expired session this way */
 		return has_session && !mcp_is_given(SPAN_AT(body, "id")) &&
 		       text_contains_nocase(str_cut(body, REFUSAL_SCAN_MAX), STR("session id"));
-	return (status == 404 && has_session) || status == 307 || status == 308 || status == 401 ||
-	       status == 403 || status == 405 || status == 406 || status == 413 || status == 415 ||
-	       status == 429;
+	case 404:
+		return has_session;
+	case 307:
+	case 308:
+	case 401:
+	case 403:
+	case 405:
+	case 406:
+	case 413:
+	case 415:
+	case 429:
+		return true;
+	default:
+		return false;
+	}
 }

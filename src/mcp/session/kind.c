@@ -1,6 +1,7 @@
 /* The user's settings come first, then the server's annotations, then the tool's name. */
 #include "mcp/session/kind.h"
 
+#include "core/name.h"
 #include "mcp/protocol/span.h"
 
 #include <fnmatch.h>
@@ -113,6 +114,7 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 	const struct settings_mcp_server *server =
 		settings_mcp_server(settings, str_from(hello->name));
 	bool has_window, is_repeatable;
+	struct mcp_write_name by_name;
 	struct mcp_kind kind;
 
 	if (!server)
@@ -132,7 +134,7 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 	has_window = hello->repeat_window_ms >= 0 || server->has_repeat_window ||
 		     settings->mcp.has_repeat_window;
 	is_repeatable = matches(name, hello->repeatable_patterns, server->repeatable);
-	if (!is_repeatable && !(flags & TOOL_CLAIMS_WRITE) && mcp_name_meaning(name) == NAME_READS)
+	if (!is_repeatable && !(flags & TOOL_CLAIMS_WRITE) && name_is_read_tool(name))
 		return (struct mcp_kind){.is_read = true,
 					 .is_by_name = true,
 					 .repeat = has_window ? REPEAT_GUARDED : REPEAT_FREE,
@@ -143,10 +145,10 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 		return write_kind(REPEAT_GUARDED, "a repeat window is set");
 	if (is_repeatable)
 		return write_kind(REPEAT_FREE, "it matches a repeatable pattern");
-	kind = infer(mcp_name_meaning_as_write(name, true), flags);
-	kind.may_create =
-		kind.repeat != REPEAT_GUARDED &&
-		infer(mcp_name_meaning_as_write(name, false), flags).repeat == REPEAT_GUARDED;
+	by_name = mcp_name_meaning_as_write(name);
+	kind = infer(by_name.meaning, flags);
+	kind.may_create = kind.repeat != REPEAT_GUARDED &&
+			  infer(by_name.cautious, flags).repeat == REPEAT_GUARDED;
 	return kind;
 }
 

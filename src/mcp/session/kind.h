@@ -51,11 +51,14 @@ enum mcp_name_meaning {
 	NAME_REPLACES_STATE, /* probably sets it, as patch, move and git push do */
 };
 enum mcp_name_meaning mcp_name_meaning(struct str name);
-/*
- * For a tool that is known to write, so never NAME_READS. Without `verb_wins`, a name sets state
- * only if nothing in it may create or send: `update_issue`, but not `update_order` or `patch_page`.
- */
-enum mcp_name_meaning mcp_name_meaning_as_write(struct str name, bool verb_wins);
+
+struct mcp_write_name {
+	enum mcp_name_meaning meaning;
+	/* Sets state only if no word may create or send: `update_issue`, but not `update_order`. */
+	enum mcp_name_meaning cautious;
+};
+/* For a tool that is known to write, so never NAME_READS. */
+struct mcp_write_name mcp_name_meaning_as_write(struct str name);
 
 enum { CONFIRM_NAME_SIZE = sizeof("counterfoil_confirm_01234567") };
 

@@ -21,8 +21,8 @@ enum {
 };
 
 #define USE_MCP_REMOTE                                                                             \
-	"give the server `command: [npx, -y, mcp-remote@0.15.1, URL]` in mcp_servers instead of "  \
-	"`upstream`."
+	"give the server `command: [npx, -y, " MCP_REMOTE_PACKAGE ", URL]` in mcp_servers "        \
+	"instead of `upstream`."
 
 enum fetch_kind { FETCH_REQUEST, FETCH_NOTIFY, FETCH_RESUME, FETCH_LISTEN, FETCH_DELETE };
 

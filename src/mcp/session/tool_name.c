@@ -114,8 +114,7 @@ static bool has_only_known_objects(const struct words *words, size_t verb)
 {
 	for (size_t i = verb + 1; i < words->count; i++) {
 		if (!is_in(words->at[i], name_table.service_namespaces) &&
-		    !is_in(words->at[i], "page folder document note issue ticket task card item "
-					 "email message event label list status setting") &&
+		    !is_in(words->at[i], name_table.movable_objects) &&
 		    !(i > verb + 1 && is_in(words->at[i], name_table.fillers)))
 			return false;
 	}
@@ -143,11 +142,14 @@ static bool is_git_command(const struct words *words, size_t at)
 	       !has_word(words, at + 1, "comment issue request");
 }
 
-static enum mcp_name_meaning read_verb(const struct words *words, size_t at, bool verb_wins)
+static bool may_create(const struct words *words, size_t verb)
+{
+	return sends_or_pays(words, verb) || has_word(words, verb + 1, name_table.creating_verbs);
+}
+
+static enum mcp_name_meaning read_verb(const struct words *words, size_t at)
 {
 	struct str verb = words->at[at];
-	bool may_create =
-		sends_or_pays(words, at) || has_word(words, at + 1, name_table.creating_verbs);
 
 	if (at > 0 && at + 1 == words->count && is_in(words->at[at - 1], "git") &&
 	    is_in(verb, "push"))
@@ -156,9 +158,10 @@ static enum mcp_name_meaning read_verb(const struct words *words, size_t at, boo
 		return only_reads(words, at) ? NAME_LOOKS_UP : NAME_UNCLEAR;
 	if (is_git_command(words, at))
 		return NAME_DRIVES_SESSION;
-	if (sets_state(words, at) && !moves_money(words, at) && (verb_wins || !may_create))
+	if (sets_state(words, at) && !moves_money(words, at))
 		return NAME_SETS_STATE;
-	return !may_create && drives_session(words, at) ? NAME_DRIVES_SESSION : NAME_UNCLEAR;
+	return !may_create(words, at) && drives_session(words, at) ? NAME_DRIVES_SESSION
+								   : NAME_UNCLEAR;
 }
 
 /* For a name without a known form, any of its words counts. */
@@ -236,22 +239,26 @@ static size_t find_verb(const struct words *words)
 
 enum mcp_name_meaning mcp_name_meaning(struct str name)
 {
-	return name_is_read_tool(name) ? NAME_READS : mcp_name_meaning_as_write(name, true);
+	return name_is_read_tool(name) ? NAME_READS : mcp_name_meaning_as_write(name).meaning;
 }
 
-enum mcp_name_meaning mcp_name_meaning_as_write(struct str name, bool verb_wins)
+struct mcp_write_name mcp_name_meaning_as_write(struct str name)
 {
 	const struct words words = words_of_operation(name);
 	enum mcp_name_meaning meaning = NAME_UNCLEAR;
 	size_t verb = find_verb(&words);
 
 	if (verb < words.count && !has_word(&words, 0, name_table.conjunctions))
-		meaning = read_verb(&words, verb, verb_wins);
-	if (meaning == NAME_UNCLEAR && verb_wins && replaces_state(&words, verb) &&
-	    !moves_money(&words, 0) && !has_word(&words, 0, "and then") &&
-	    !has_word(&words, 0, name_table.relative_words))
-		return NAME_REPLACES_STATE;
-	return meaning == NAME_UNCLEAR ? read_words(&words, verb) : meaning;
+		meaning = read_verb(&words, verb);
+	if (meaning == NAME_SETS_STATE && may_create(&words, verb))
+		return (struct mcp_write_name){meaning, read_words(&words, verb)};
+	if (meaning != NAME_UNCLEAR)
+		return (struct mcp_write_name){meaning, meaning};
+	meaning = read_words(&words, verb);
+	if (replaces_state(&words, verb) && !moves_money(&words, 0) &&
+	    !has_word(&words, 0, "and then") && !has_word(&words, 0, name_table.relative_words))
+		return (struct mcp_write_name){NAME_REPLACES_STATE, meaning};
+	return (struct mcp_write_name){meaning, meaning};
 }
 
 enum { DIGEST_BYTES = 4 };
