@@ -121,8 +121,8 @@ bool exchange_view_body(const struct exchange *exchange, struct str *out_body)
 
 void exchange_collect(struct exchange *exchange, size_t max)
 {
-	if (exchange_is_collected(exchange)) {
-		if (exchange->collecting.len > max)
+	if (exchange->is_collecting) { /* a peek that stopped early has exceeded its limit */
+		if (exchange->collecting.len > max || !exchange_is_collected(exchange))
 			exchange->body_refusal = too_large;
 		end_body(exchange);
 		return;

@@ -21,7 +21,9 @@
 	"Counterfoil did not send this request, because it cannot apply the server's rules to "    \
 	"it. Send one uncompressed message at a time over Streamable HTTP, without protocol "      \
 	"tasks or extensions, and within the size limit."
-#define MAY_BE_CALL UNSUPPORTED " If this request is not MCP, declare an action for its route."
+#define MAY_BE_CALL                                                                                \
+	UNSUPPORTED " If this request is not MCP, declare an action for its route, with natural: " \
+		    "true."
 
 struct arrival {
 	struct worker *worker;

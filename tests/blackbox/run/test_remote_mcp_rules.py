@@ -1,6 +1,8 @@
 """Actions, approvals and `undeclared: deny` on a remote MCP server's host under `run`."""
+import contextlib
 import gzip
 import json
+import random
 import re
 
 import pytest
@@ -259,6 +261,50 @@ def test_ordinary_writes_reach_a_host_with_tool_actions(shell, plain, path):
     writes = [(gzip.compress(b'{"title": "a"}'), {'Content-Encoding': 'gzip'}), ("{'title': 'b',",),
               ({'method': 'card'},), ({'log': client.call_message()},), ({'title': 'c'}, {}, 'PUT')]
     assert [client.send(*each).status for each in writes] == [201] * 5 and plain.effects() == 5
+
+
+@pytest.fixture
+def api_client(shell, plain):
+    """Returns a client of an API that shares its host with a tool that needs approval."""
+    def start(actions=(), **settings):
+        file = shell.configure(upstreams={'tracker': {'url': plain.url + '/mcp'}, 'default': {'url': plain.url}},
+                               mcp_servers={'tracker': {'upstream': 'tracker'}}, limits={'max_body': '16KiB'},
+                               actions={**RULES['approval']['actions'], **dict(actions)}, **settings)
+        plain.host = plain.url.removeprefix('http://')
+        return RemoteClient(shell.open(*file, '--host', plain.host), plain, path='/notes')
+    return start
+
+
+def large_forms(content):
+    """Its fields follow more than the gateway reads before it forwards a request."""
+    body = json.dumps({'padding': random.Random(1).randbytes(150_000).hex(), **content}).encode()
+    return [(body,), (iter([body[:-90], *(bytes([each]) for each in body[-90:])]),), (body.decode().encode('utf-16'),),
+            (gzip.compress(body[:9]) + gzip.compress(body[9:]), {'Content-Encoding': 'gzip'}),
+            (body, {'Content-Encoding': 'UTF-8'})]
+
+
+def test_large_json_passes_unless_it_contains_a_call(api_client, plain):
+    """A client that is still sending may see the refusal as a closed connection."""
+    client = api_client()
+    assert [client.send(*each).status for each in large_forms({'method': 'card'})] == [201] * 5
+    for form in large_forms(client.call_message()):
+        with contextlib.suppress(ConnectionError):
+            assert b'declare an action' in client.send(*form).head().read()
+    assert client.send({'title': 'a'}).status == 201 and plain.effects() == 6
+
+
+def test_natural_action_admits_a_body_that_cannot_be_decoded(api_client, plain):
+    """The refusal names this remedy."""
+    client = api_client({'metrics': {'route': 'POST /metrics', 'natural': True}})
+    assert b'natural: true' in client.send(b'data', {'Content-Encoding': 'zstd'}).head().read()
+    client.path = '/metrics'
+    assert client.send(b'data', {'Content-Encoding': 'zstd'}).status == 201 and plain.effects() == 1
+
+
+def test_large_write_that_must_be_protected_is_rejected(api_client, plain):
+    """Its start has already been read in search of a call."""
+    client = api_client(without_token='refuse')
+    assert client.send(b'x' * 300_000, {'Idempotency-Key': 'k'}).status == 413 and plain.effects() == 0
 
 
 @pytest.mark.parametrize('media_type', [JSON, SSE])
