@@ -256,7 +256,10 @@ static void read_intercepted(struct mcp_call *call, struct request_input *input)
 	intercepted_scope_task(call->request, run);
 	input->caller.tenant = call->envelope->tenant;
 	input->observes_repeats = call->envelope->is_observed;
-	input->is_scope_renewable = true;
+	/* Retry arguments may be resent with a new token. The tool confirms for one credential. */
+	input->is_scope_renewable =
+		!call->is_confirmed_by_tool &&
+		SPAN_AT(call->message.params, "arguments", MCP_ARGUMENT_RETRY).len;
 	if (!call->request->policy.action)
 		input->wait_ms += call->request->policy.timeout_ms;
 	if (!call->answers_round)

@@ -464,6 +464,18 @@ def test_lost_call_outlasts_the_calls_of_many_clients(connect, remote):
     assert text(RemoteClient(ann.run, remote, token='last').connect().call('update_issue')) == 'result 14'
 
 
+def test_lost_confirmation_is_not_repeated_with_a_new_token(connect, remote):
+    """Bob's call comes between the two."""
+    first = connect()
+    lose_result(first, 'update_issue')
+    ann, bob, again = (RemoteClient(first.run, remote, token=token).connect() for token in ('new', 'bob', 'newer'))
+    refusal = ann.call('update_issue')
+    remote.on('tools/call', answer(500))
+    assert is_unknown(ann.confirm(refusal))
+    bob.confirm(bob.call('update_issue'))
+    assert again.confirm(refusal)['isError'] and is_held(again.call('update_issue')) and remote.calls() == 3
+
+
 def test_separate_client_does_not_hide_a_silent_timeout(connect, remote):
     """Ann's new token is older than Bob's call, but not than her own."""
     ann = connect()

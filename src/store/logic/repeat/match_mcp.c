@@ -96,23 +96,39 @@ static int match_again(struct ledger *ledger, struct store_command *command,
 	return r;
 }
 
+static int read_displaced(struct ledger *ledger, const struct store_command *command,
+			  struct request_alias out[STORE_DISPLACED_MAX])
+{
+	int r = 0;
+
+	for (unsigned slot = 0; r == 0 && slot < STORE_DISPLACED_MAX; slot++)
+		r = alias_read(ledger, alias_displaced(command, slot, &out[slot]));
+	return r;
+}
+
 /*
- * A retry with a new credential may belong to any scope's call. Those before `own_op`, the last
- * call of the claim's scope, have already let that scope pass. One permit covers them all.
+ * A retry with a new credential may belong to any scope's call. They are compared newest first, so
+ * a confirmation or permit covers the older ones. So does `own_op`, the last call of this scope.
  */
 static int match_displaced(struct ledger *ledger, struct store_command *command, int64_t own_op,
 			   struct store_operation **out_record)
 {
-	struct request_alias alias;
-	int r = 0;
+	const struct store_claim *claim = &command->claim;
+	struct request_alias kept[STORE_DISPLACED_MAX];
+	int r = read_displaced(ledger, command, kept);
 
-	for (unsigned slot = 0; r == 0 && slot < STORE_DISPLACED_MAX; slot++) {
-		if (command->claim.earlier.found_by == FOUND_ANYWHERE || command->claim.permitted)
+	while (r == 0 && claim->earlier.found_by != FOUND_ANYWHERE && !claim->permitted) {
+		unsigned newest = 0;
+
+		for (unsigned slot = 1; slot < STORE_DISPLACED_MAX; slot++) {
+			if (kept[slot].op > kept[newest].op)
+				newest = slot;
+		}
+		if (kept[newest].op <= own_op)
 			break;
-		r = alias_read(ledger, alias_displaced(command, slot, &alias));
-		if (r == 0 && alias.op > own_op)
-			r = match_alias(ledger, command, &alias, CANDIDATE_DISPLACED + slot,
-					out_record);
+		r = match_alias(ledger, command, &kept[newest], CANDIDATE_DISPLACED + newest,
+				out_record);
+		kept[newest].op = 0;
 	}
 	return r;
 }
@@ -167,13 +183,13 @@ int match_mcp_displace(struct ledger *ledger, const struct store_command *comman
 
 	if (r != 0 || !is_elsewhere(command, &newest))
 		return r;
-	for (unsigned slot = 0; slot < STORE_DISPLACED_MAX; slot++) {
-		r = alias_read(ledger, alias_displaced(command, slot, &kept[slot]));
-		if (r != 0)
-			return r;
-		if (kept[slot].scope == newest.scope)
-			return alias_write(ledger, alias_displaced(command, slot, &newest));
-		if (is_dropped_before(&kept[slot], &kept[chosen]))
+	r = read_displaced(ledger, command, kept);
+	if (r != 0)
+		return r;
+	for (unsigned slot = 1; slot < STORE_DISPLACED_MAX && kept[chosen].scope != newest.scope;
+	     slot++) {
+		if (kept[slot].scope == newest.scope ||
+		    is_dropped_before(&kept[slot], &kept[chosen]))
 			chosen = slot;
 	}
 	return alias_write(ledger, alias_displaced(command, chosen, &newest));
