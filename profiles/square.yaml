@@ -72,7 +72,7 @@ actions:
     response: {reference: /payment/id}
     # No marker is sent beside the key above. The marker and the probe serve payments that an earlier
     # release left pending, and a configuration that replaces or removes downstream_key.
-    marker: {at: /reference_id}
+    marker: {at: /reference_id, max_length: 40}
     # The list is eventually consistent and covers the seller's main location, so it only confirms.
     probe:
       get: "/v2/payments?begin_time={since}&sort_order=DESC&limit=100"

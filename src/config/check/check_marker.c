@@ -109,9 +109,6 @@ int check_marker(struct reading *reading, struct action_draft *draft)
 	else if (rule->format == MARKER_HEX && rule->length < HEX_LENGTH_MIN)
 		complain(reading, draft, "marker.length", "is too short to be unique in hex",
 			 "use at least 20");
-	if (rule->max_length && !rule->append && !rule->add)
-		complain(reading, draft, "marker.max_length", "applies only to append and add",
-			 "remove it, or use marker.length");
 	check_place_of(reading, draft);
 	return check_template(reading, draft);
 }

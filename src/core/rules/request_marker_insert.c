@@ -152,8 +152,13 @@ static bool can_adopt(const struct json_value *value)
 
 static struct str set_value(struct edit *edit, const struct json_slot *slot)
 {
-	if (json_slot_is_free(slot))
-		return json_slot_fill(slot, filled_template(edit), edit->mem);
+	if (json_slot_is_free(slot)) {
+		struct str value = filled_template(edit);
+
+		return exceeds(edit, edit->result.text.len)
+			       ? give_up(edit, too_long)
+			       : json_slot_fill(slot, value, edit->mem);
+	}
 	if (!edit->rule->adopts || !can_adopt(slot->value))
 		return give_up(edit, "the client set the field itself");
 	edit->result.adopted = edit->result.text = slot->value->string;
