@@ -6,6 +6,7 @@
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
 #include "gate/flow/task.h"
+#include "gate/flow/task_scan.h"
 #include "mcp/session/intercepted.h"
 
 /* A retry by name, or a further round of a call, belongs to an operation already. */
@@ -61,13 +62,17 @@ void mcp_task_report(const struct mcp_call *call)
 	const struct attach_hello *hello = &call->session->hello;
 	struct report_place place = {.method = TOOL_CALL_METHOD};
 
-	if (!request_has_other_runs_result(call->request))
+	if (call->envelope || !hello->task.run[0])
 		return;
 	snprintf(place.host, sizeof(place.host), "%s/", hello->name);
 	report_place_set_path(&place, call->tool);
 	list_for_each_entry (const struct hub_report, run, &call->session->hub->attach->reports,
 			     link) {
-		if (str_equal(run->run, str_from(hello->task.run)))
+		if (!str_equal(run->run, str_from(hello->task.run)))
+			continue;
+		if (request_has_other_runs_result(call->request))
 			task_report(call->request, &place, run->report);
+		if (!call->trace || !call->trace->count) /* or its HTTP writes stand for it */
+			task_scan_end(call->request, run->scans, &place);
 	}
 }

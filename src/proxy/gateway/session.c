@@ -239,7 +239,9 @@ static void record_start(struct loop_post *post)
 	run_report_resume(&session->shared->report);
 	session->record = run_record_open(session->hub, &session->facts);
 	session->listed =
-		(struct hub_report){.run = session->facts.id, .report = &session->shared->report};
+		(struct hub_report){.run = session->facts.id,
+				    .report = &session->shared->report,
+				    .scans = session->scans.report ? &session->scans : NULL};
 	list_append(&session->hub->reports, &session->listed.link);
 	loop_timer_init(&session->saving, save_again);
 	save_again(&session->saving);
