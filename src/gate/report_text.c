@@ -99,6 +99,10 @@ static const struct {
 				 NEXT_SHOW, "See", "failed"},
 	[REPORT_TASK_SIGN_IN] = {"task_resent", "sent again, because it is a sign-in", NEXT_GUARD,
 				 "If it is not, add", "sign_in"},
+	[REPORT_TASK_REWRITTEN] = {"task_resent",
+				   "possible duplicate: sent again, because its marker is only in "
+				   "a rewritten item or a copy",
+				   NEXT_SHOW, "Check the upstream, and see", "rewritten"},
 	[REPORT_TASK_REPLAYED] = {"task_replayed", "replayed", NEXT_SHOW, "See"},
 	[REPORT_DIRECT_UNVERIFIED] =
 		{"direct", "the gateway cannot verify the server's certificate", NEXT_TEXT,

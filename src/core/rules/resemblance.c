@@ -179,16 +179,75 @@ static bool is_rendering(const struct json_value *shown, const struct json_value
 	return is_same;
 }
 
+static size_t count_quoted_lines(struct str text)
+{
+	struct str line;
+	size_t count = 0;
+
+	while (str_split(&text, '\n', &line))
+		count += str_starts_with(str_trim(line), STR(">"));
+	return count;
+}
+
+/* By length, so that short words count little. GitLab removes lines with a command. */
+static bool has_half_of_words(struct str shown, struct str sent)
+{
+	size_t count = 0, total = 0, kept = 0;
+	struct str line, word;
+
+	while (str_split(&sent, '\n', &line)) {
+		if (request_marker_text_has_command(line))
+			continue;
+		while (str_split(&line, ' ', &word) && count < VALUES_MAX) {
+			word = str_cut(word, SEARCHED_MAX);
+			count += word.len > 0;
+			total += word.len;
+			kept += text_contains_nocase(shown, word) ? word.len : 0;
+		}
+	}
+	return kept && 2 * kept >= total;
+}
+
+/* For a marker in a text, which a reply copies when it quotes that text. */
+static bool is_edited_text(const struct rule_scan *rule, const struct inquiry_input *input,
+			   const struct json_value *item)
+{
+	const struct json_value *title = field_named(input->request, STR("title"));
+	const struct json_value *shown_title = json_member(item, STR("title"));
+	struct str sent = json_str_at(input->request, input->action->marker.at);
+	struct str shown = json_str_at(item, rule->marker);
+
+	if (resemblance_of_fields(rule, input->request, item) == SAME_EQUAL ||
+	    (title && shown_title && is_same_value(title, shown_title)))
+		return true;
+	return count_quoted_lines(shown) <= count_quoted_lines(sent) &&
+	       has_half_of_words(shown, sent);
+}
+
+/* Slack sets `edited`, and Jira `updated`. */
+static bool reports_edit(const struct rule_scan *rule, const struct json_value *item)
+{
+	const struct json_value *created = json_at(item, rule->created);
+	const struct json_value *updated =
+		json_at(item, rule->updated.len ? rule->updated : STR("/updated"));
+
+	return response_is_set(json_member(item, STR("edited"))) ||
+	       (rule->created.len && created && response_is_set(updated) &&
+		!is_same_value(created, updated));
+}
+
 bool resemblance_is_original(const struct rule_scan *rule, const struct inquiry_input *input,
 			     const struct json_value *item, struct arena *mem)
 {
 	const struct json_value *field = json_at(item, rule->marker);
 
-	/* A reply changes the text that it quotes. An upstream or a bot may only add to its end. */
 	if (request_marker_match(field, input->marker->value, input->marked_text) != MARKER_EXACT &&
 	    !str_starts_with(json_str_at(item, rule->marker), input->marked_text))
-		return false;
-	return json_str_at(input->request, input->action->marker.at).len ||
-	       resemblance_of(rule, input, item, mem) != RESEMBLANCE_NONE ||
-	       (!input->marker->rule.append && is_rendering(item, input->request));
+		return input->request && is_edited_text(rule, input, item);
+	if (json_str_at(input->request, input->action->marker.at).len ||
+	    resemblance_of(rule, input, item, mem) != RESEMBLANCE_NONE)
+		return true;
+	/* A marker outside the text survives any edit, and no reply copies it. */
+	return !input->marker->rule.append &&
+	       (reports_edit(rule, item) || is_rendering(item, input->request));
 }

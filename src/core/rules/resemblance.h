@@ -26,7 +26,7 @@ enum resemblance {
 enum resemblance resemblance_of(const struct rule_scan *rule, const struct inquiry_input *input,
 				const struct json_value *item, struct arena *mem);
 
-/* Does the item show input->request with input->marked_text, and not just a copy of the marker? */
+/* Is the item that has the marker the result of input->request, perhaps edited, and no copy? */
 bool resemblance_is_original(const struct rule_scan *rule, const struct inquiry_input *input,
 			     const struct json_value *item, struct arena *mem);
 

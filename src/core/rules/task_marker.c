@@ -6,8 +6,9 @@
 #include <endian.h>
 #include <sodium.h>
 
-/* The time fills the first 50 bits. A digest is cut to 120. */
-enum { TIME_DIGITS = 10, TIME_SHIFT = 14, HEAD_SIZE = 10, DIGEST_SIZE = 15 };
+/* The time fills the first 50 bits. Sizes are in bytes. */
+enum { TIME_DIGITS = 10, TIME_SHIFT = 14 };
+enum { HEAD_SIZE = 10, CONTENT_SIZE = 10, CREDENTIAL_SIZE = 5, MAC_SIZE = 15 };
 
 struct hash task_marker_mac(const struct hash *key, const char *use, const void *bytes, size_t len)
 {
@@ -25,22 +26,33 @@ static void sign(struct task_marker *marker, const struct hash *key)
 {
 	const struct hash mac = task_marker_mac(key, "marker", marker->text, TASK_MARKER_MAC_AT);
 
-	base32_write(mac.bytes, DIGEST_SIZE, marker->text + TASK_MARKER_MAC_AT);
+	base32_write(mac.bytes, MAC_SIZE, marker->text + TASK_MARKER_MAC_AT);
 }
 
-struct task_marker task_marker_of(const struct hash *key, const struct hash *content, int64_t at_ms,
-				  uint32_t nonce)
+struct task_marker task_marker_of(const struct hash *key, const struct hash *content,
+				  const struct hash *credential, int64_t at_ms, uint32_t nonce)
 {
 	const uint64_t head[] = {
 		htobe64((uint64_t)at_ms << TIME_SHIFT | nonce >> (32 - TIME_SHIFT)),
 		htole64(nonce)};
 	const struct hash digest = task_marker_mac(key, "content", content, HASH_SIZE);
+	const struct hash user = task_marker_mac(&digest, "credential", credential, HASH_SIZE);
 	struct task_marker marker = {.at_ms = at_ms};
 
 	base32_write((const uint8_t *)head, HEAD_SIZE, marker.text);
-	base32_write(digest.bytes, DIGEST_SIZE, marker.text + TASK_MARKER_CONTENT_AT);
+	base32_write(digest.bytes, CONTENT_SIZE, marker.text + TASK_MARKER_CONTENT_AT);
+	base32_write(user.bytes, CREDENTIAL_SIZE, marker.text + TASK_MARKER_CREDENTIAL_AT);
 	sign(&marker, key);
 	return marker;
+}
+
+enum task_likeness task_marker_compare(const struct task_marker *a, const struct task_marker *b)
+{
+	for (size_t i = TASK_MARKER_CONTENT_AT; i < TASK_MARKER_MAC_AT; i++) {
+		if (a->text[i] != b->text[i])
+			return i < TASK_MARKER_CREDENTIAL_AT ? LIKE_IN_ROUTE : LIKE_IN_CONTENT;
+	}
+	return LIKE_IN_CREDENTIAL;
 }
 
 /* Only whole words count, so a long text costs at most one MAC for each 64 bytes. */

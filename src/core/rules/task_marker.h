@@ -7,8 +7,13 @@
 
 #include "base/hash.h"
 
-/* In base32: a time and a nonce, a keyed digest of the content, and a MAC of all that. */
-enum { TASK_MARKER_CONTENT_AT = 16, TASK_MARKER_MAC_AT = 40, TASK_MARKER_LENGTH = 64 };
+/* In base32: a time and a nonce, keyed digests of the content and credential, and a MAC of all. */
+enum {
+	TASK_MARKER_CONTENT_AT = 16,
+	TASK_MARKER_CREDENTIAL_AT = 32,
+	TASK_MARKER_MAC_AT = 40,
+	TASK_MARKER_LENGTH = 64,
+};
 
 struct task_marker {
 	int64_t at_ms; /* Unix time, before the write was sent */
@@ -19,8 +24,13 @@ struct task_marker {
 struct hash task_marker_mac(const struct hash *key, const char *use, const void *bytes, size_t len);
 
 /* `key` is that of one route in one task. */
-struct task_marker task_marker_of(const struct hash *key, const struct hash *content, int64_t at_ms,
-				  uint32_t nonce);
+struct task_marker task_marker_of(const struct hash *key, const struct hash *content,
+				  const struct hash *credential, int64_t at_ms, uint32_t nonce);
+
+/* How much the writes of two markers have in common. Each level includes the one before it. */
+enum task_likeness { LIKE_IN_ROUTE, LIKE_IN_CONTENT, LIKE_IN_CREDENTIAL };
+
+enum task_likeness task_marker_compare(const struct task_marker *a, const struct task_marker *b);
 
 /* Takes *text up to the end of the next marker that `key` signed. False: there is none. */
 bool task_marker_next(struct str *text, const struct hash *key, struct task_marker *out);

@@ -4,13 +4,14 @@
  *
  * The writes to one list take turns, and the first reads it. An item's response can be built only
  * from its own request, so each write imports the oldest item with its content. A write that has
- * none imports all others provisionally, because they may hold it.
+ * none imports all others provisionally, because they may hold it. Each credential reads the list
+ * for itself, because an upstream may show a user only their own items.
  */
 #include "gate/flow/task_scan.h"
 
 #include "gate/upstream/marking.h"
 
-enum { SCAN_MEMORY = 2 * MARKER_MEMORY, OTHER_RUN = 2 /* a real task_run.run is odd */ };
+enum { SCAN_MEMORY = 2 * MARKER_MEMORY };
 
 enum step step_scan_start(struct request *request)
 {
@@ -87,26 +88,45 @@ static enum step read_list(struct task_scan *scan)
 	return FLOW_WAITS;
 }
 
-/* The oldest item to import: with the write's content, or else any that the store may lack. */
-static struct task_item *next_item(const struct task_scan *scan, bool is_identical)
+/* If the write's credential has made this write before, the identical items of others are theirs.
+ */
+static struct task_item *next_identical(const struct task_scan *scan)
 {
-	const size_t at = TASK_MARKER_CONTENT_AT, len = TASK_MARKER_MAC_AT - at;
+	enum task_likeness best = LIKE_IN_CONTENT;
+	struct task_item *oldest = NULL;
 
 	for (struct task_item *item = scan->list->items.first; item; item = item->next) {
-		if (!item->oldest.body.len || item->state == ITEM_IMPORTED)
-			continue;
-		if (is_identical ? memcmp(item->marker.text + at, scan->own.text + at, len) == 0
-				 : item->state == ITEM_FOUND)
-			return item;
+		enum task_likeness likeness = task_marker_compare(&item->marker, &scan->own);
+
+		if (likeness > best) {
+			best = likeness;
+			oldest = NULL;
+		}
+		if (!oldest && likeness == best && item->oldest.body.len &&
+		    item->state != ITEM_IMPORTED)
+			oldest = item;
 	}
-	return NULL;
+	return oldest;
 }
 
-/* A valid marker proves that the write happened, even if its item cannot serve as the response. */
+static struct task_item *next_unstored(const struct task_scan *scan)
+{
+	struct task_item *item = scan->list->items.first;
+
+	while (item && !(item->oldest.body.len && item->state == ITEM_FOUND))
+		item = item->next;
+	return item;
+}
+
+/*
+ * If the item does not resemble the write, the original was deleted or rewritten. The task then
+ * forgets the write, as it would without the marker: a fresh runner could never lift a hold.
+ */
 static void fill_settlement(struct task_scan *scan, bool is_provisional)
 {
 	struct store_command *settle = &scan->settlement;
 	struct ask *ask = &scan->ask;
+	enum inquiry_verdict verdict;
 
 	ask->marker = scan->marker;
 	ask->marker.value = str_from(scan->item->marker.text);
@@ -118,10 +138,15 @@ static void fill_settlement(struct task_scan *scan, bool is_provisional)
 		.attempt.outcome = OUTCOME_REUSED,
 		.operation.reason = STR("found at the upstream by the task's marker"),
 	};
-	if (ask_recover(ask, scan->item->oldest.body, scan->request->reading->body))
+	verdict = ask_recover(ask, scan->item->oldest.body, scan->request->reading->body);
+	if (verdict == INQUIRY_FOUND) {
 		ask_settlement(ask, scan->request->account, settle);
-	else
-		settle->operation.reason = STR("the task's marker is in an edited item or a copy");
+	} else if (verdict == INQUIRY_ABSENT) {
+		settle->operation.reason =
+			STR("the task's marker is in a rewritten item or a copy");
+		settle->move.task_memory = TASK_FAILURE;
+		scan->is_rewritten = true;
+	}
 }
 
 static enum step import_item(struct task_scan *scan, bool is_provisional)
@@ -133,8 +158,8 @@ static enum step import_item(struct task_scan *scan, bool is_provisional)
 	reset_ask(scan);
 	fill_settlement(scan, is_provisional);
 	scan->task = *request->input.repeat.task;
-	scan->task.credential = scan->task.runs[TASK_OF_CALL].run = 0;
-	scan->task.runs[TASK_OF_RUN].run = OTHER_RUN;
+	scan->task.runs[TASK_OF_CALL].run = 0;
+	scan->task.runs[TASK_OF_RUN].run ^= 1; /* another run, because real ones are odd */
 	if (scan->task.is_key_random && scan->task.runs[TASK_OF_RUN].is_exact)
 		scan->task.key = 0; /* the claim binds its key once it has reserved the item */
 	scan->import = (struct store_command){
@@ -159,6 +184,7 @@ static enum step import_item(struct task_scan *scan, bool is_provisional)
 	operation->origin.flags &= ~(uint64_t)(ORIGIN_TASK - 1);
 	if (is_provisional) {
 		scan->task.content = scan->task.keyed_content = (struct hash){0};
+		scan->task.credential = 0;
 		operation->fingerprint = (struct hash){0};
 		operation->summary = STR("");
 	}
@@ -177,7 +203,7 @@ enum step step_scan_finish(struct request *request)
 	if (scan->phase == SCAN_QUEUED) {
 		/* The store cannot tell that a DELETE removed an item that it does not have yet. */
 		if (!list->is_scanned ||
-		    (list->deletes != scan->run->deletes && next_item(scan, true)))
+		    (list->deletes != scan->run->deletes && next_identical(scan)))
 			return read_list(scan);
 	} else if (scan->phase == SCAN_READING) {
 		loop_timer_cancel(&request->pause);
@@ -186,14 +212,15 @@ enum step step_scan_finish(struct request *request)
 		ask_fini(&scan->ask);
 	} else if (scan->import.result == 0 || scan->import.result == STORE_LOST) {
 		scan->item->state = was_provisional ? ITEM_PROVISIONAL : ITEM_IMPORTED;
-		if (scan->import.result == 0 && !was_provisional)
+		if (scan->import.result == 0 && !was_provisional &&
+		    scan->settlement.move.task_memory == TASK_CREATION)
 			return leave(scan, STEP_CLAIM);
 	} else if (scan->import.result == STORE_HELD) { /* so is the claim, which explains it */
 		return leave(scan, STEP_CLAIM);
 	} else {
 		return leave(scan, request_problem(request, PROBLEM_STORE_UNAVAILABLE, NULL));
 	}
-	identical = next_item(scan, true);
-	scan->item = identical ? identical : next_item(scan, false);
+	identical = next_identical(scan);
+	scan->item = identical ? identical : next_unstored(scan);
 	return scan->item ? import_item(scan, !identical) : leave(scan, STEP_CLAIM);
 }

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "core/rules/template.h"
+#include "gate/caller/carriers.h"
 #include "gate/upstream/marking.h"
 
 #include <endian.h>
@@ -16,6 +17,21 @@ static bool can_list(const struct action *action)
 	       action->marker.length >= MARKER_LENGTH_MIN &&
 	       !template_names_operation(action->probe.get) &&
 	       !template_has(action->probe.get, STR(TEMPLATE_MARKER));
+}
+
+/* Without cookies, which a server may renew in every response. */
+static struct hash credential_of(const struct request *request, const struct hash *key)
+{
+	const struct policy *policy = &request->policy;
+	struct str lines = carriers_of(policy->settings, policy_upstream(policy), request->owner);
+	struct hash digest = *key;
+	struct str line;
+
+	while (str_split(&lines, '\n', &line)) {
+		if (line.len && !str_starts_with_nocase(line, STR("Cookie:")))
+			digest = task_marker_mac(&digest, "header", line.at, line.len);
+	}
+	return digest;
 }
 
 /* False: the write has no room for it, or the rule's text would run into it. */
@@ -33,7 +49,8 @@ static bool make_marker(struct task_scan *scan, const struct store_task *portabl
 	if (portable->key && !portable->is_key_random)
 		content = task_marker_mac(&content, "key", request->token.at, request->token.len);
 	env_random(request->loop->env, &nonce, sizeof(nonce));
-	scan->own = task_marker_of(key, &content, env_wall_ms(request->loop->env), nonce);
+	scan->own = task_marker_of(key, &content, &scan->credential,
+				   env_wall_ms(request->loop->env), nonce);
 	scan->marker.value = str_from(scan->own.text);
 	arena_init(&scratch, MARKER_MEMORY);
 	text = marking_text(&scan->marker, &request->command.claim.request, &scratch);
@@ -43,10 +60,11 @@ static bool make_marker(struct task_scan *scan, const struct store_task *portabl
 }
 
 /* NULL if the run's memory is full. */
-static struct scanned_list *list_of(struct task_scans *run, const struct hash *key,
-				    struct str question)
+static struct scanned_list *list_of(const struct task_scan *scan, const struct hash *key)
 {
-	const struct hash name = task_marker_mac(key, "list", question.at, question.len);
+	const struct hash name =
+		task_marker_mac(&scan->credential, "list", scan->question.at, scan->question.len);
+	struct task_scans *run = scan->run;
 	struct scanned_list *list = run->lists;
 
 	while (list && !hash_equal(&list->name, &name))
@@ -77,8 +95,9 @@ int task_scan_prepare(struct request *request, struct task_scans *run,
 	scan = arena_alloc(request->mem, sizeof(*scan));
 	if (!scan)
 		return FAIL_MEMORY;
-	*scan = (struct task_scan){request, run, list_of(run, &key, question),
+	*scan = (struct task_scan){request, run, .credential = credential_of(request, &key),
 				   .question = question};
+	scan->list = list_of(scan, &key);
 	if (!request_marker_read(plan.marker, &request->result.id, request->mem, &scan->marker))
 		return FAIL_MEMORY;
 	request->scan = make_marker(scan, portable, &key) ? scan : NULL;

@@ -19,7 +19,7 @@ struct task_scans {
 	uint64_t deletes; /* the number of its DELETE requests so far */
 };
 
-/* One list at the upstream, as far as it concerns one route. */
+/* One list at the upstream, as one credential sees it and as far as it concerns one route. */
 struct scanned_list {
 	struct scanned_list *next;
 	struct hash name;
@@ -34,6 +34,7 @@ struct task_scan {
 	struct request *request;
 	struct task_scans *run;
 	struct scanned_list *list;
+	struct hash credential;	      /* the same on every machine */
 	struct str question;	      /* of its probe */
 	struct request_marker marker; /* with own.text as its value */
 	struct task_marker own;
@@ -41,8 +42,9 @@ struct task_scan {
 	/* step_44_scan */
 	struct list link;
 	enum { SCAN_DUE, SCAN_QUEUED, SCAN_READING, SCAN_IMPORTING } phase;
-	bool is_checked;  /* the whole list was read */
-	struct arena mem; /* of one scan or import */
+	bool is_checked;   /* the whole list was read */
+	bool is_rewritten; /* its marker was in an item that does not resemble it */
+	struct arena mem;  /* of one scan or import */
 	struct ask ask;
 	struct task_item *item;
 	char token[sizeof(KEYLESS_KEY_PREFIX "listed-") + TASK_MARKER_LENGTH];

@@ -185,6 +185,8 @@ static enum report_kind duplicate_kind(const struct request *request)
 		return request->repeat.facts.task.obstacle == TASK_DIFFERS
 			       ? REPORT_OBSERVED_REWORDED
 			       : REPORT_OBSERVED;
+	if (request->scan && request->scan->is_rewritten)
+		return REPORT_TASK_REWRITTEN;
 	if (request->repeat.again)
 		return intercepted_repeat_kind(request->repeat.again);
 	if (request->repeat.of_key.reason == REASON_SAME_USER)

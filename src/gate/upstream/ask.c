@@ -226,7 +226,7 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 		    mutation.name.len ? json_member(reading.body, STR("query")) : NULL);
 }
 
-bool ask_recover(struct ask *ask, struct str item, const struct json_value *body)
+enum inquiry_verdict ask_recover(struct ask *ask, struct str item, const struct json_value *body)
 {
 	const struct json_value *hit = response_json(STR(""), item, ask->mem, NULL);
 	struct inquiry_input input = input_of(ask, STR(""), 0);
@@ -235,14 +235,16 @@ bool ask_recover(struct ask *ask, struct str item, const struct json_value *body
 
 	if (!hit || (input.action->mutation.len &&
 		     (!body || graphql_find_mutation(body, ask->mem, &mutation) != 0)))
-		return false;
+		return INQUIRY_DOUBT;
 	input.request = mutation.arguments ? mutation.arguments : body;
-	if (!ask->marked_text.len ||
-	    resemblance_is_original(&ask->inquiry->scan, &input, hit, ask->mem))
-		result.found = reshape_hit(ask->inquiry, hit, input.request, ask->mem);
-	return result.found && json_canonical_str(result.found, ask->mem, &result.body) == 0 &&
-	       keep(ask, &result, mutation.alias,
-		    mutation.name.len ? json_member(body, STR("query")) : NULL) == INQUIRY_FOUND;
+	if (ask->marked_text.len &&
+	    !resemblance_is_original(&ask->inquiry->scan, &input, hit, ask->mem))
+		return INQUIRY_ABSENT;
+	result.found = reshape_hit(ask->inquiry, hit, input.request, ask->mem);
+	if (!result.found || json_canonical_str(result.found, ask->mem, &result.body) != 0)
+		return INQUIRY_DOUBT;
+	return keep(ask, &result, mutation.alias,
+		    mutation.name.len ? json_member(body, STR("query")) : NULL);
 }
 
 static bool prepare(struct ask *ask)

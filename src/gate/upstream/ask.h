@@ -116,10 +116,10 @@ void ask_doubt(struct ask *ask, const char *before, struct str field, const char
 void ask_doubt_age(struct ask *ask);
 
 /*
- * Set the outputs as if a probe for the request with this body had found `item`. False: it is too
- * large, or ask->marked_text is set and the item does not resemble that request.
+ * Set the outputs as if a probe for the request with this body had found `item`. Absent:
+ * ask->marked_text is set and the item does not resemble that request. Doubt: it is too large.
  */
-bool ask_recover(struct ask *ask, struct str item, const struct json_value *body);
+enum inquiry_verdict ask_recover(struct ask *ask, struct str item, const struct json_value *body);
 
 /* Parse a stored request of the policy's action. 0, or as fingerprint_of(). */
 int ask_read_request(const struct policy *policy, const struct store_request *request,

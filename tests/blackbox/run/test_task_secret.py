@@ -16,12 +16,15 @@ from typing import Any
 
 import pytest
 
-from harness.mcp import SERVER
+from harness.mcp import SERVER, Client
 from harness.postgres import ON_POSTGRES
+from harness.remote_mcp import RemoteClient, RemoteServer
 from harness.run import Shell
 from harness.upstream import Exchange, Hold, Upstream, answer, behaviour, held
 from harness.waiting import WAIT_SECONDS, eventually
 from upgrade.scenario import start_upstream
+
+from .test_wrapped_servers import POSTING
 
 VARIABLE, SECRET = 'COUNTERFOIL_TASK_SECRET', 'sixteen-bytes-ok'
 ISSUES, PULLS, COMMENTS = '/repos/a/b/issues', '/repos/a/b/pulls', '/repos/a/b/issues/1/comments'
@@ -42,6 +45,7 @@ class Forge:
     def __init__(self, server: Upstream) -> None:
         self.server, self.reads, self.writes, self.loses_responses = server, 0, 0, False
         self.items: list[Item] = []
+        self.lists_only_own = False
         server.default = behaviour(lambda exchange: self.respond(exchange))
 
     def add(self, path: str, **fields: Any) -> Item:
@@ -51,16 +55,19 @@ class Forge:
 
     def respond(self, exchange: Exchange) -> None:
         request, headers = exchange.request, [('Content-Type', 'application/json')]
+        user = request.get('Authorization', '').removeprefix('Bearer ').partition('-')[0]
         if request.method == 'DELETE':
             self.items = [item for item in self.items if not request.path.endswith(f'/{item["id"]}')]
             exchange.answer(200, headers, b'{}')
         elif request.method == 'POST':
             self.writes += 1
-            item = self.add(request.path, **request.json())
+            item = self.add(request.path, user=user, **request.json())
             exchange.answer(502 if self.loses_responses else 201, headers, json.dumps(item).encode())
         else:
             self.reads += 1
             listed = [item for item in self.items if request.path in (item['path'], item['path'] == PULLS and ISSUES)]
+            if self.lists_only_own:
+                listed = [item for item in listed if item['user'] == user]
             if request.path != COMMENTS:
                 listed.reverse()
             start = int(request.target.partition('?start=')[2] or 0)
@@ -90,6 +97,9 @@ class Runner:
             body = json.load(response)
         assert response.status == status, body
         return body
+
+    def comment_as(self, token: str) -> Any:
+        return self.send(COMMENTS, body='ok', headers={'Authorization': f'Bearer {token}'})
 
     def report(self) -> str:
         return '\n'.join([self.run.end(), *self.run.report])
@@ -208,6 +218,32 @@ def test_other_routes_in_the_list_hold_nothing(start: Start, forge: Forge) -> No
     assert start(1).send(ISSUES, title='a', body='b') and forge.writes == 3
 
 
+@pytest.mark.parametrize('lists_only_own, tokens', [
+    (False, 'bob-1 ann-1'), (False, 'ann-2 bob-2'), (False, 'bob-1 ann-2'), (False, 'ann-1 ann-1 bob-1'),
+    (True, 'bob-2 ann-2'), (True, 'eve-1 bob-2 ann-1')])
+def test_each_user_gets_their_own_item(start: Start, forge: Forge, lists_only_own: bool, tokens: str) -> None:
+    forge.lists_only_own, first, second = lists_only_own, start(0), start(1, '--exact')
+    earlier = [first.comment_as(token) for token in ('ann-1', 'bob-1')]
+    results = [second.comment_as(token) for token in tokens.split()]
+    assert [result['user'] for result in results] == re.findall('[a-z]+', tokens)
+    assert all(result in results for result in earlier) and forge.writes == len(results)
+
+
+def test_parallel_users_get_their_own_items(start: Start, forge: Forge) -> None:
+    tokens = [f'user{number}' for number in range(8)]
+    results = list(map(start(0).comment_as, tokens))
+    with concurrent.futures.ThreadPoolExecutor(len(tokens)) as pool:
+        assert list(pool.map(start(1).comment_as, tokens[::-1])) == results[::-1]
+    assert forge.writes == len(tokens)
+
+
+def test_a_new_cookie_needs_no_new_scan(start: Start, forge: Forge) -> None:
+    runner = start(0)
+    for text in 'ab':
+        runner.send(COMMENTS, body=text, headers={'Cookie': f'session={text}'})
+    assert forge.reads == 1
+
+
 def test_a_chosen_key_names_its_write(start: Start, forge: Forge) -> None:
     def send_all(runner: Runner, keys: str) -> Item:
         return {key: runner.send(COMMENTS, body='ok', headers={'Idempotency-Key': key}) for key in keys}
@@ -234,11 +270,30 @@ def test_of_copies_the_oldest_counts_unless_it_predates_the_marker(start: Start,
     assert second.send(path, body='Valve sticks') and forge.writes == 2
 
 
-@pytest.mark.parametrize('copy', ['> Pump leaks{}\n\nReally?', 'Something else{}'])
+@pytest.mark.parametrize('copy', ['> Pump leaks{}\n\nReally?', 'Ann wrote:\n> Pump leaks{}', 'Something else{}'])
 def test_an_item_that_does_not_resemble_the_write_is_not_replayed(start: Start, forge: Forge, copy: str) -> None:
-    start(0).send(COMMENTS, body='Pump leaks')
-    forge.add(COMMENTS, body=copy.format(forge.items.pop()['body'].removeprefix('Pump leaks')))
-    assert start(1).send(COMMENTS, 409, body='Pump leaks') and forge.writes == 1
+    """Nor does it, or a later item, hold the write."""
+    texts, first, second, third = ('Pump leaks', 'Fixed'), start(0), start(1), start(2)
+    earlier = [first.send(COMMENTS, body=text) for text in texts]
+    forge.add(COMMENTS, body=copy.format(forge.items.pop(0)['body'].removeprefix('Pump leaks')))
+    results = [second.send(COMMENTS, body=text) for text in texts]
+    assert [result['id'] for result in results] == [forge.items[-1]['id'], earlier[1]['id']]
+    assert 'its marker is only in a rewritten item or a copy' in second.report()
+    assert [third.send(COMMENTS, body=text) for text in texts] == results and forge.writes == 3
+    assert third.send(COMMENTS, body='More') and 'rewritten' not in third.report()
+
+
+@pytest.mark.parametrize('path, fields, edited', [
+    (COMMENTS, {'body': '- [ ] Test\n- [ ] Deploy'}, '- [x] Test\r\n- [ ] Deploy'),
+    (COMMENTS, {'body': '> [!NOTE]\n> Build 7 is running'}, '> [!NOTE]\n> Build 7 has passed'),
+    (COMMENTS, {'body': 'Done\n/assign @somebody-else'}, 'Done'),
+    (ISSUES, {'title': 'Pump leaks', 'body': 'Badly'}, 'Something else'),
+    (ISSUES, {'title': 'Pump leaks'}, 'Details\n\n')])
+def test_an_edited_item_is_replayed(start: Start, forge: Forge, path: str, fields: Item, edited: str) -> None:
+    start(0).send(path, **fields)
+    [item] = forge.items
+    item['body'] = edited + item['body'].removeprefix(fields.get('body', ''))
+    assert start(1).send(path, **fields)['id'] == item['id'] and forge.writes == 1
 
 
 def test_a_marker_with_any_digit_changed_is_ignored(start: Start, forge: Forge) -> None:
@@ -249,8 +304,9 @@ def test_a_marker_with_any_digit_changed_is_ignored(start: Start, forge: Forge) 
     assert start(1).send(COMMENTS, body='ok') and forge.writes == 2
 
 
-@pytest.mark.parametrize('shown, status', [('Q&amp;A: <https://ci.test/1>', 200), ('Something else', 409)])
-def test_a_message_may_come_back_with_markup(start: Start, plain: Upstream, shown: str, status: int) -> None:
+@pytest.mark.parametrize('shown, writes', [({'text': 'Q&amp;A: <https://ci.test/1>'}, 1), ({'text': 'Done'}, 2),
+                                           ({'text': 'Done', 'edited': {'user': 'B1'}}, 1)])
+def test_a_message_may_come_back_with_markup_or_edited(start: Start, plain: Upstream, shown: Item, writes: int) -> None:
     def reply(path: str, **body: Any) -> None:
         plain.always(path, answer(200, [('Content-Type', 'application/json')], json.dumps(body).encode()))
 
@@ -258,11 +314,11 @@ def test_a_message_may_come_back_with_markup(start: Start, plain: Upstream, show
     reply(path, ok=True)
     reply('/api/conversations.history', messages=[])
     start(0, profile='slack').send(path, 200, **message)
-    item = {'ts': f'{time.time():.6f}', 'text': shown, 'metadata': plain.seen(path)[0].json()['metadata']}
+    item = {'ts': f'{time.time():.6f}', **shown, 'metadata': plain.seen(path)[0].json()['metadata']}
     reply('/api/conversations.history', messages=[item])
-    assert start(1, profile='slack').send(path, status, **message) and len(plain.seen(path)) == 1
+    assert start(1, profile='slack').send(path, 200, **message) and len(plain.seen(path)) == writes
     start(2, profile='slack').send(path, 200, **{**message, 'channel': 'C2'})  # there, the item is only a copy
-    assert len(plain.seen(path)) == 2
+    assert len(plain.seen(path)) == writes + 1
 
 
 def test_an_item_that_the_run_deletes_after_the_scan_is_not_replayed(start: Start, forge: Forge) -> None:
@@ -352,6 +408,29 @@ def test_the_report_names_writes_without_a_marker(start: Start, forge: Forge) ->
     runner.send(ISSUES, title='marked')
     assert re.findall(r'(/\S+): carries no marker', runner.report()) == ['/repos/a/b/labels', PULLS, COMMENTS]
     assert len(MARKER.findall(forge.items[2]['body'])[0]) == 32
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason='a task needs an API key on PostgreSQL')
+def test_the_report_names_tool_calls_or_their_http_writes(start: Start, forge: Forge, remote: RemoteServer) -> None:
+    runner = start(0, '--host', remote.host)
+    shell = runner.shell
+    RemoteClient(runner.run, remote).connect().call()
+    forge.server.always('/x', answer(201))
+    for tool, server in (('write', (sys.executable, '-IS', SERVER, shell.home)), ('create_issue', POSTING)):
+        argv = [shell.binary, 'mcp', '--name', 'mail', '--guard', tool, '--wrap', '--', *server]
+        shell.clients.append(Client(argv, cwd=shell.home, env=runner.run.env))
+        shell.clients[-1].call(tool, url=f'{forge.server.url}/x')
+    assert re.findall(r'(\S+): carries no marker', runner.report()) == [
+        f'{remote.host}/create_issue', 'mail/write', f'127.0.0.1:{forge.server.port}/x']
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason='a task needs an API key on PostgreSQL')
+def test_a_short_field_keeps_its_ordinary_marker(shell: Shell, forge: Forge) -> None:
+    config = shell.configure(upstreams={'default': {'url': forge.server.url, 'profile': 'square'}},
+                             actions={'payments.create': {'downstream_key': None}})
+    runner = Runner(shell, forge, ('--task', 'a', '--host', f'127.0.0.1:{forge.server.port}', *config), SECRET)
+    assert len(runner.send('/v2/payments', idempotency_key='payment-1')['reference_id']) == 32
+    assert 'carries no marker' in runner.report()
 
 
 def test_observe_sends_the_write_and_reports_it(start: Start, forge: Forge) -> None:

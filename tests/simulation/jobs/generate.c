@@ -157,8 +157,8 @@ static bool is_supported_step(const struct line *job, const struct line *previou
 	if (step->option[USER] && (job->kind == &mcp_client || !has[SAME_TOKEN] ||
 				   (has[QUEUE] ? kind != ONCE : !has[EXACT])))
 		return false;
-	if (has[FRESH_RUNNERS] && (!step->route->has_marker || step->option[USER] ||
-				   step->option[REDO] || has[TWO_COPIES] || has[QUEUE]))
+	if (has[FRESH_RUNNERS] &&
+	    (!step->route->has_marker || step->option[REDO] || has[TWO_COPIES] || has[QUEUE]))
 		return false;
 	if (step->option[REDO] && (kind == IDEMPOTENT || has[SKIPS_EXISTING] || has[QUEUE]))
 		return false;
