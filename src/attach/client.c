@@ -227,8 +227,8 @@ static const char *stop_when_idle(struct upgrade *upgrade)
 		if (!upgrade_ask_to_stop(upgrade))
 			return "it is counterfoil serve, or from an older release; send it SIGTERM";
 		if (env_monotonic_ms(&env_machine) >= until_ms)
-			return "it is in use by a run, an MCP server, the console, a write or an "
-			       "approval; see counterfoil status";
+			return "it is in use by a run, an MCP server, the console or a write; "
+			       "see counterfoil status";
 		usleep(RETRY_US);
 	}
 	return NULL;
@@ -236,7 +236,7 @@ static const char *stop_when_idle(struct upgrade *upgrade)
 
 enum attach_status attach_stop(struct attach_client *attach)
 {
-	struct upgrade upgrade = {.attach = attach, .turn = -1};
+	struct upgrade upgrade = {.attach = attach, .turn = -1, .ignores_approvals = true};
 	const char *why;
 
 	upgrade.directory = open(attach->data, O_PATH | O_DIRECTORY | O_CLOEXEC);

@@ -61,21 +61,22 @@ static int open_socket(struct attach_listener *listener)
 	return 0;
 }
 
-static bool is_in_use(struct attach_listener *listener)
+static bool is_in_use(struct attach_listener *listener, bool ignores_approvals)
 {
 	struct admin *admin = listener->admin;
 	struct store_stats stats;
 
 	store_stats_read(admin->gate->store, &stats);
 	return atomic_load(&listener->hub.session_count) || stats.open[STATE_RUNNING] ||
-	       stats.open[STATE_AWAITING_APPROVAL] || sessions_count(admin->sessions) ||
+	       (stats.open[STATE_AWAITING_APPROVAL] && !ignores_approvals) ||
+	       sessions_count(admin->sessions) ||
 	       (admin->gate->peers && peers_has_sessions(admin->gate)) ||
 	       !server_is_idle(&admin->server);
 }
 
-bool attach_idle_stop(struct attach_listener *listener)
+bool attach_idle_stop(struct attach_listener *listener, bool ignores_approvals)
 {
-	if (!listener->gate->overrides.is_background || is_in_use(listener))
+	if (!listener->gate->overrides.is_background || is_in_use(listener, ignores_approvals))
 		return false;
 	listener->is_stopping = true;
 	raise(SIGTERM);
@@ -101,10 +102,10 @@ static void check_idle(struct attach_listener *listener, int64_t now_ms)
 	if (!gate->overrides.is_background || listener->is_stopping ||
 	    atomic_load(&gate->is_draining))
 		return;
-	if (is_in_use(listener))
+	if (is_in_use(listener, false))
 		listener->active_ms = now_ms;
 	else if (now_ms - listener->active_ms >= longest_idle_ms(gate))
-		attach_idle_stop(listener);
+		attach_idle_stop(listener, false);
 }
 
 static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)

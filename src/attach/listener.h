@@ -52,6 +52,6 @@ void attach_listener_stop(struct attach_listener *listener);
 bool attach_admit(struct attach_listener *listener, int fd);
 
 /* True: it is a background gateway that nothing uses, and now stops. */
-bool attach_idle_stop(struct attach_listener *listener);
+bool attach_idle_stop(struct attach_listener *listener, bool ignores_approvals);
 
 #endif

@@ -32,7 +32,8 @@ static bool ask(const struct upgrade *upgrade, enum attach_purpose purpose,
 {
 	const struct sockaddr_un address =
 		attach_socket_address(upgrade->directory, ATTACH_SOCKET_FILE);
-	const struct attach_hello hello = {.purpose = purpose};
+	const struct attach_hello hello = {.purpose = purpose,
+					   .ignores_approvals = upgrade->ignores_approvals};
 	int fd = attach_call(&address, &hello, ATTACH_PROTOCOL, NULL, out);
 
 	if (fd >= 0)

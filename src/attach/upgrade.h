@@ -9,8 +9,9 @@ struct upgrade {
 	/* filled by the caller */
 	struct attach_client *attach;
 	int directory;
-	int turn;	  /* ATTACH_FILE, which the caller unlocks; or -1 */
-	bool has_started; /* a gateway */
+	int turn;		/* ATTACH_FILE, which the caller unlocks; or -1 */
+	bool has_started;	/* a gateway */
+	bool ignores_approvals; /* a gateway may stop with pending ones, which stay in the store */
 
 	bool has_retired;      /* a gateway; the caller then keeps the turn until it starts one */
 	int64_t busy_since_ms; /* monotonic; 0: no gateway has refused to stop yet */
