@@ -186,6 +186,7 @@ struct store_claim {
 	size_t term_count;
 	bool is_correction;	      /* it takes the key from the refused operation.retry_of */
 	struct operation_id replaces; /* or from this failed or cancelled one; zero: none */
+	bool is_edit;		      /* or, by --idempotent, from an identical unknown one */
 	struct store_key_sharing key_sharing;
 	int64_t intake;	      /* the row of counterfoil.intake that it consumes; or 0 */
 	size_t waiting_max;   /* for queued and for unapproved operations, each; 0: no limit */

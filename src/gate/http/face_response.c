@@ -10,6 +10,7 @@
 #include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
 #include "gate/http/links.h"
+#include "gate/http/request_kind.h"
 #include "gate/http/sdk.h"
 #include "gate/trailers.h"
 #include "gate/upstream/stored_encoding.h"
@@ -250,9 +251,11 @@ static void replace_failed_redirect(struct request *request)
 static bool relays_close(const struct request *request)
 {
 	const struct exchange *exchange = request->owner;
+	bool is_idempotent = request->input.repeat.match
+				     ? request->input.repeat_kind == REPEAT_IDEMPOTENT
+				     : request_kind_is_keyed_edit(request);
 
-	return exchange->adoption && request->input.repeat_kind == REPEAT_IDEMPOTENT &&
-	       request->input.repeat.match &&
+	return exchange->adoption && is_idempotent &&
 	       request->result.problem.problem == PROBLEM_OUTCOME_UNKNOWN_NOW &&
 	       request->forward.call.is_dropped;
 }

@@ -349,6 +349,7 @@ int keyless_before_claim(struct request *request)
 		return FAIL_MEMORY;
 	repeat->digests = request->input.repeat.digests;
 	repeat->waiter = keyless && !keyless->left_ms ? keyless->receipt.waiter : 0;
+	request->command.claim.is_edit = !repeat->match && request_kind_is_keyed_edit(request);
 	if (repeat->digests->count && request_kind_matches_once(request))
 		claim_add_once(request, request_digests_exact(repeat->digests));
 	step_repeat_guard_resume(request);

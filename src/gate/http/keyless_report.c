@@ -11,6 +11,7 @@
 #include "gate/edits.h"
 #include "gate/flow/task.h"
 #include "gate/http/intercepted.h"
+#include "gate/http/request_kind.h"
 #include "gate/http/secret_path.h"
 #include "gate/interception.h"
 #include "gate/upstream/unmarking.h"
@@ -230,6 +231,15 @@ static void explain_retry(const struct request *request, struct buf *out)
 		explain_block(request, out);
 }
 
+/* The retry has the key of an unknown write, so the repeat rule did not see it. */
+static bool is_blocked_by_key(const struct request *request)
+{
+	return request->input.intercepted && !request->repeat.decision.verdict &&
+	       request->result.outcome == OUTCOME_UNKNOWN && !request->is_claimed &&
+	       !policy_keeps_request(&request->policy) &&
+	       request_kind_of(request) != REPEAT_GUARDED;
+}
+
 static void explain_unknown(struct request *request, const char *id, struct buf *out)
 {
 	if (request->is_claimed)
@@ -246,8 +256,13 @@ static void explain_unknown(struct request *request, const char *id, struct buf 
 		buf_printf(out, " Check the upstream for its result before you do anything else.");
 		if (request->input.tasks[TASK_OF_RUN].run)
 			buf_printf(out, " If it took effect, " TASK_RESPONSE_ADVICE, id);
-		explain_retry(request, out);
-		advise_repeat(request, id, out);
+		if (is_blocked_by_key(request)) {
+			buf_printf(out, " Its key is blocked until that operation is resolved.");
+			advise_idempotent(request, out);
+		} else {
+			explain_retry(request, out);
+			advise_repeat(request, id, out);
+		}
 	}
 	if (request->result.problem.detail)
 		buf_printf(out, " Cause: %s", request->result.problem.detail);
@@ -322,7 +337,7 @@ void keyless_explain(struct request *request)
 	char id[OPERATION_ID_TEXT + 1];
 	struct buf text;
 
-	if (!request_has_other_runs_result(request) &&
+	if (!request_has_other_runs_result(request) && !keyless_suggests_idempotent(request) &&
 	    (!request->input.keyless ||
 	     !(request->input.repeat.match || request->repeat.decision.verdict == REPEAT_HOLD)))
 		return;
@@ -380,7 +395,12 @@ bool keyless_suggests_idempotent(const struct request *request)
 	enum repeat_kind kind = request->input.repeat_kind;
 	struct keyless_repeat repeat;
 
-	if (request->policy.action || kind == REPEAT_GUARDED || kind == REPEAT_IDEMPOTENT ||
+	if (request->policy.action)
+		return false;
+	if (is_blocked_by_key(request))
+		return edits_classify_exchange(&request->policy, request->owner, true) ==
+		       EDIT_PLAIN;
+	if (kind == REPEAT_GUARDED || kind == REPEAT_IDEMPOTENT ||
 	    request->repeat.facts.is_pending || !keyless_find_repeat(request, &repeat) ||
 	    repeat.is_observed)
 		return false;
@@ -391,7 +411,7 @@ bool keyless_suggests_idempotent(const struct request *request)
 		return false;
 	return repeat.result == KEYLESS_UNKNOWN || decision->verdict == REPEAT_BUSY ||
 	       decision->reason == REASON_FOLLOWED || decision->reason == REASON_MAYBE_LOST ||
-	       decision->reason == REASON_PARALLEL;
+	       decision->reason == REASON_PARALLEL || decision->reason == REASON_SIMILAR;
 }
 
 static void begin_line(const struct request *request, const char *event, struct log_line *line)

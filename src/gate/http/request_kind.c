@@ -79,6 +79,11 @@ bool request_kind_matches_idempotent(struct exchange *exchange)
 	return matching_pattern(exchange) == PATTERN_IDEMPOTENT;
 }
 
+bool request_kind_is_keyed_edit(const struct request *request)
+{
+	return request->policy.may_be_edit && request_kind_matches_idempotent(request->owner);
+}
+
 /* These describe the wanted state. A JSON Patch (RFC 6902) lists steps, such as "append". */
 static bool is_state_patch(const struct media_type *type)
 {

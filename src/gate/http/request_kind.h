@@ -24,6 +24,9 @@ bool request_kind_matches_once(const struct request *request);
 /* Does an --idempotent pattern of its run match it? Like `edits`, that never makes it a write. */
 bool request_kind_matches_idempotent(struct exchange *exchange);
 
+/* Does such a pattern make it an edit, and does it have an idempotency key? */
+bool request_kind_is_keyed_edit(const struct request *request);
+
 /* The kind of any other pattern that matches. Always PATTERN_NONE outside `counterfoil run`. */
 enum pattern_kind request_kind_pattern(struct exchange *exchange);
 

@@ -78,6 +78,13 @@ static int look_for_twin(struct ledger *ledger, struct store_command *command, b
 	return r;
 }
 
+/* A write from before its route was called idempotent has no stored request to resend. */
+static bool redoes_edit(const struct store_command *command, const struct store_operation *record)
+{
+	return command->claim.is_edit && record->state == STATE_UNKNOWN &&
+	       !op_has_rule(id_op(&record->id)) && claim_repeats(command, record);
+}
+
 /* What the claim meets in the operation or tombstone `op`. */
 static int way_at(struct ledger *ledger, struct store_command *command, int64_t op, int64_t now_ms,
 		  enum claim_way *out_way, struct store_operation **out_record)
@@ -89,7 +96,7 @@ static int way_at(struct ledger *ledger, struct store_command *command, int64_t 
 	if (r < 0)
 		return r;
 	if (r == 0) {
-		*out_way = claim_corrects(command, *out_record)
+		*out_way = claim_corrects(command, *out_record) || redoes_edit(command, *out_record)
 				   ? CLAIM_IS_NEW
 				   : claim_way(command, *out_record, now_ms);
 		return 0;

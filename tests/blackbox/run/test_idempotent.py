@@ -2,6 +2,7 @@
 import hashlib
 import json
 import signal
+import uuid
 
 import pytest
 
@@ -78,6 +79,31 @@ def test_advice_gets_a_blocked_retry_through(open_run, plain):
     run.end()
     assert status == 409 and ADVICE in json.loads(problem)['detail'] and run.report[-1].endswith(ADVICE)
     assert twice(open_run(*PAUSE, '--repeatable', '*'), plain, 'POST', '/pause') == ([201, 201], 2)
+
+
+@pytest.mark.parametrize('prefix, sent', [('pause-', 3), ('', 3), ('stripe-node-retry-', 4)])
+def test_advice_gets_a_blocked_key_through(open_run, plain, prefix, sent):
+    """A key that the caller may have chosen then gets its stored response."""
+    run, request = open_run(), (*BODY, '-H', f'Idempotency-Key: {prefix}{uuid.uuid4()}', plain.url + '/pause')
+    plain.plan('/pause', answer(503), drop())
+    assert run.curl(*request)[0] == 503
+    assert ADVICE in run.curl(*request)[1]
+    run.end()
+    assert run.report[-1].endswith(ADVICE)
+    assert '--idempotent' not in open_run(*PAUSE, '--guard', '*').curl(*request)[1] and len(plain.seen()) == 1
+    run = open_run(*PAUSE)
+    assert [run.curl(*request)[0] for _ in range(3)] == [0, 201, 201] and len(plain.seen()) == sent
+
+
+def test_advice_gets_a_new_call_of_an_sdk_through(open_run, plain):
+    """Stripe's SDK for Python draws a bare UUID for each call."""
+    def call(run):
+        return run.curl(*BODY, '-A', 'Stripe/v1 PythonBindings/14.4.1', '-H', f'Idempotency-Key: {uuid.uuid4()}',
+                        plain.url + '/pause')
+    run = open_run()
+    plain.plan('/pause', answer(503))
+    assert call(run)[0] == 503 and ADVICE in call(run)[1]
+    assert call(open_run(*PAUSE))[0] == 201 and len(plain.seen()) == 2
 
 
 def test_parallel_write_is_blocked_with_the_advice(open_run, plain):
