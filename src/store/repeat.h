@@ -84,7 +84,8 @@ struct store_repeat {
 	const struct store_digests *digests;
 	bool resumes; /* with MATCH_KEY: it sends an unsent operation, unless a variant stops it */
 	bool matches_new_key; /* with MATCH_UNTRACKED: a key that is not stored is matched too */
-	int64_t waiter;	      /* becomes the operation's if that has none; 0: the client has left */
+	bool matches_refused_key; /* and so is one whose write would be sent again */
+	int64_t waiter; /* becomes the operation's if that has none; 0: the client has left */
 
 	const struct store_task *task; /* or NULL */
 	enum task_use {

@@ -112,12 +112,14 @@ void http_send_body(struct client *client, struct str body)
 	event_after(client->attempt->option[SLOW_UPLOAD] * MS, finish_upload, upload);
 }
 
-static struct str body_of(const struct write *write)
+static struct str body_of(const struct write *write, struct str key)
 {
 	if (write->route->has_timestamp)
 		return text_of("{\"item\":%d,\"at\":%d}", write->item, write->attempts % 2);
 	if (write->route->has_marker)
 		return text_of("{\"item\":%d,\"text\":\"Note %d\"}", write->item, write->item);
+	if (key.len && write->route->kind == ONCE && write->item % 2)
+		return text_of("{\"item\":%d,\"idempotency_key\":\"%s\"}", write->item, key.at);
 	return text_of("{\"item\":%d}", write->item);
 }
 
@@ -125,7 +127,7 @@ static void send_request(struct client *client)
 {
 	const struct write *write = client->write;
 	struct str key = client_key(client);
-	struct str body = body_of(write);
+	struct str body = body_of(write, key);
 	struct str headers = text_of("Content-Type: application/json\r\nContent-Length: %zu\r\n"
 				     "X-Request-Id: %s\r\nCounterfoil-Step: %d\r\n%s",
 				     body.len, client_request_id(client), client->label,

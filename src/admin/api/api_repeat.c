@@ -51,9 +51,10 @@ static bool may_have_sdk_key(const struct store_command *found)
 {
 	const struct store_attempt *attempts = store_found(found)->attempts;
 	struct str token = found->operation.token;
+	struct str unscoped = str_after(token, STR(":")); /* see token_scoped() */
 
 	return key_is_automatic(token) ||
-	       ((key_has_uuid_form(token) || key_is_uuid(token)) &&
+	       ((key_has_uuid_form(token) || key_is_uuid(token) || key_is_uuid(unscoped)) &&
 		store_found(found)->attempt_count && attempts[0].run.len);
 }
 

@@ -330,6 +330,22 @@ static int add_body(struct reading *reading, const struct intent_request *reques
 	return r;
 }
 
+static int add_body_except_omitted(struct reading *reading, struct intent_request request)
+{
+	struct buf rest;
+	int r;
+
+	if (!request.omitted.len)
+		return add_body(reading, &request);
+	buf_init(&rest, request.body.len + 1);
+	buf_append_str(&rest, str_of(request.body.at, str_index(request.body, request.omitted)));
+	buf_append_str(&rest, str_after(request.body, request.omitted));
+	request.body = buf_str(&rest);
+	r = rest.is_spoiled ? FAIL_MEMORY : add_body(reading, &request);
+	buf_fini(&rest);
+	return r;
+}
+
 int intent_of(const struct intent_request *request, struct intent *out_intent)
 {
 	struct intent intent = {0};
@@ -344,7 +360,7 @@ int intent_of(const struct intent_request *request, struct intent *out_intent)
 	bytes = reading.content;
 	hasher_add_part(&bytes, request->body);
 	digest_target(&reading, request->target, &intent.target);
-	if (add_body(&reading, request) != 0)
+	if (add_body_except_omitted(&reading, *request) != 0)
 		return FAIL_MEMORY;
 	hasher_end(&bytes, &intent.bytes);
 	hasher_end(&reading.content, &intent.content);

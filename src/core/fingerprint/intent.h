@@ -14,8 +14,9 @@ struct intent_request {
 	struct str target; /* path and query */
 	struct str content_type, content_encoding;
 	struct str body;
-	size_t max_body;   /* bytes, once decoded */
-	bool is_form_tree; /* the JSON stands for a form, where a token may be user[_token] */
+	size_t max_body;    /* bytes, once decoded */
+	bool is_form_tree;  /* the JSON stands for a form, where a token may be user[_token] */
+	struct str omitted; /* its first occurrence in the body is left out; or empty */
 
 	/*
 	 * Unless NULL, white space around values and around an opaque body is left out, and this

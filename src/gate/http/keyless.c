@@ -19,6 +19,7 @@
 #include "gate/http/intercepted.h"
 #include "gate/http/request_digests.h"
 #include "gate/http/request_kind.h"
+#include "gate/http/sigv4.h"
 #include "gate/interception.h"
 #include "net/receipt.h"
 
@@ -45,6 +46,7 @@ struct keyless {
 	struct operation_id id;	      /* of the operation whose result the response is; or zero */
 	int64_t claimed_ms, left_ms;  /* monotonic; 0: not yet */
 	bool is_stream;
+	bool is_key_in_body;	/* by its action, which an invalid request may lose later */
 	bool left_during_claim; /* so its receipt may have been stored before its waiter */
 };
 
@@ -181,11 +183,29 @@ static bool has_key_in_run(const struct request *request)
 
 bool keyless_is_drawn(const struct request *request, struct str key)
 {
+	const struct action *action = request->policy.action;
+	bool is_scoped = action && action->is_token_scoped && str_starts_with(key, action->name);
+
 	if (request_kind_matches_once(request))
-		return key_is_uuid(key) ||
+		return key_is_uuid(is_scoped ? str_after(key, STR(":")) : key) ||
 		       key_may_be_automatic(key, request_header(request, STR("User-Agent")));
 	return request->input.tasks[TASK_OF_RUN].is_exact ? key_is_uuid(key)
 							  : key_is_automatic(key);
+}
+
+/* Under --once, a random key in the body does not make a new write. Empty if there is none. */
+static struct str drawn_body_key(const struct request *request)
+{
+	const struct exchange *exchange = request->owner;
+	const struct json_value *key;
+
+	if (!request_kind_matches_once(request))
+		return STR("");
+	if (!policy_token_in_body(&request->policy) || !request->reading->body)
+		return key_find_in_body(request->input.body, STR(""),
+					sigv4_service(&exchange->request).len > 0);
+	key = json_at(request->reading->body, request->policy.action->token_pointer);
+	return key && key->type == JSON_STRING && key_is_uuid(key->string) ? key->string : STR("");
 }
 
 static bool has_automatic_key(const struct request *request)
@@ -208,6 +228,14 @@ static bool ignores_key(const struct request *request)
 	       request_kind_of(request) == REPEAT_IDEMPOTENT;
 }
 
+/* The body has not been read yet. */
+static bool may_have_drawn_key(const struct request *request)
+{
+	if (policy_token_in_body(&request->policy))
+		return request_kind_matches_once(request);
+	return has_automatic_key(request) || keyless_has_doubtful_key(request);
+}
+
 void keyless_begin(struct request *request)
 {
 	struct exchange *exchange = request->owner;
@@ -219,11 +247,11 @@ void keyless_begin(struct request *request)
 	if (!keyless_generates(mode) || request->result.problem.problem)
 		return;
 	generates = needs_key(request) || ignores_key(request);
-	if (!generates && !has_automatic_key(request) && !keyless_has_doubtful_key(request))
+	if (!generates && !may_have_drawn_key(request))
 		return;
 	if (generates)
 		input->token = generate_key(request);
-	keyless = input->token.at ? malloc(sizeof(*keyless)) : NULL;
+	keyless = !generates || input->token.at ? malloc(sizeof(*keyless)) : NULL;
 	if (!keyless) {
 		request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 		return;
@@ -233,6 +261,7 @@ void keyless_begin(struct request *request)
 		.worker = request->worker,
 		.request = request,
 		.generated = generates ? input->token : STR(""),
+		.is_key_in_body = policy_token_in_body(&request->policy),
 		.receipt.digests = &keyless->digests,
 		.left_ms = receipt_has_left(exchange) ? request->loop->now_ms : 0,
 	};
@@ -240,7 +269,7 @@ void keyless_begin(struct request *request)
 	input->keyless = keyless;
 	input->cannot_poll = true;
 	input->token_problem = PROBLEM_NONE;
-	input->has_fallback_token = generates;
+	input->has_fallback_token |= generates;
 	input->observes_repeats = mode == WITHOUT_TOKEN_OBSERVE;
 }
 
@@ -278,11 +307,12 @@ static void start_detection(struct request *request)
 				    ? action->repeat_window_ms
 				    : policy->settings->repeat_window_ms;
 	request->input.repeat_kind = request_kind_of(request);
-	if (keyless->generated.len) {
+	if (str_equal(request->token, keyless->generated)) {
 		repeat->match = MATCH_CONTENT;
 		choose_transparent_mode(request);
 	} else {
 		repeat->matches_new_key = true;
+		repeat->matches_refused_key = request_kind_matches_guard(request);
 		repeat->call_id = request->token; /* after a replay, this key has no operation */
 	}
 }
@@ -304,7 +334,8 @@ void keyless_before_step(struct request *request)
 	if (!keyless || request->step != STEP_CLAIM)
 		return;
 	if (!keyless->receipt.waiter &&
-	    (!keyless->generated.len || str_equal(request->token, keyless->generated)))
+	    (!keyless->is_key_in_body || str_equal(request->token, keyless->generated) ||
+	     drawn_body_key(request).len))
 		start_detection(request);
 	if (sends_generated_key(request) && !str_equal(request->token, keyless->lines_token)) {
 		keyless->lines_token = request->token;
@@ -329,7 +360,7 @@ static int make_digests(struct request *request)
 		return FAIL_MEMORY;
 	request_digests_of_upstream(&request->policy, request->owner, request->account, digests);
 	if (keyless && keyless->receipt.waiter) {
-		if (request_digests_add(request, digests) != 0)
+		if (request_digests_add(request, drawn_body_key(request), digests) != 0)
 			return FAIL_MEMORY;
 		digests->gateway = hash_to_int(str_from(request->worker->gate->id));
 		keyless->digests = *digests;

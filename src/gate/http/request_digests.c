@@ -2,8 +2,9 @@
  * A write is identified by what its client sent, so no name from the settings enters a digest.
  *
  * A request has up to three forms: as it was sent; as its action reads it, with defaults and
- * without server_assigned fields; and as release 0.3.0 stored it (former_digests.h). Each
- * form has an exact digest, which may get a replay, and a variant, which can only hold a request.
+ * without server_assigned fields or, under --once, a random key; and as release 0.3.0 stored it
+ * (former_digests.h). Each form has an exact digest, which may get a replay, and a variant, which
+ * can only hold a request.
  *
  *              exact                                  variant
  *   serve      account                                account, no unknown headers or address
@@ -26,6 +27,7 @@ enum { EXACT, VARIANT, STRICTNESSES };
 
 struct form {
 	struct intent intents[STRICTNESSES];
+	struct str omitted; /* from the body */
 	bool is_declared, is_stored;
 };
 
@@ -47,12 +49,14 @@ static void add(struct store_digests *digests, struct hash hash, int strictness,
 		(struct store_digest){hash, strictness == VARIANT, is_stored};
 }
 
-int request_digests_add(const struct request *request, struct store_digests *digests)
+int request_digests_add(const struct request *request, struct str body_key,
+			struct store_digests *digests)
 {
 	bool is_selective = selects_other_headers(request);
 	struct form forms[] = {{.is_stored = !is_selective},
-			       {.is_declared = true, .is_stored = true}};
-	size_t form_count = is_selective || action_intent_uses_fields(request) ? 2 : 1;
+			       {.omitted = body_key, .is_declared = true, .is_stored = true}};
+	size_t form_count =
+		is_selective || body_key.len || action_intent_uses_fields(request) ? 2 : 1;
 	struct former_digests former;
 
 	for (size_t i = 0; i < form_count; i++) {
@@ -179,6 +183,7 @@ static int read_form(const struct request *request, struct form *form)
 	struct intent_request sent = request_as_sent(
 		request, differs ? without_credentials(request, target, VARIANT) : target);
 
+	sent.omitted = form->omitted;
 	sent.out_was_trimmed = is_in_run ? &differs : NULL;
 	if (!sent.target.at || read_intent(request, &sent, form, VARIANT) != 0)
 		return FAIL_MEMORY;

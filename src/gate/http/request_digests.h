@@ -8,8 +8,12 @@
 void request_digests_of_upstream(const struct policy *policy, const struct exchange *exchange,
 				 struct str account, struct store_digests *digests);
 
-/* Then adds those, once the request's headers are digested. 0, FAIL_MEMORY. */
-int request_digests_add(const struct request *request, struct store_digests *digests);
+/*
+ * Then adds those, once the request's headers are digested. Unless `body_key` is empty, they also
+ * match a request with another key in its place. 0, FAIL_MEMORY.
+ */
+int request_digests_add(const struct request *request, struct str body_key,
+			struct store_digests *digests);
 
 /* The exact one of those: as its action reads the request, or else as it was sent. */
 const struct hash *request_digests_exact(const struct store_digests *digests);

@@ -16,10 +16,13 @@ from harness.mcp import outcome
 from harness.postgres import ON_POSTGRES
 from harness.remote_mcp import returns
 from harness.upstream import Hold, answer, drop, held
+from harness.waiting import eventually
 
+from .test_isolation import approve, operations, states
 from .test_task import JSON, Attempt, json_answer, without_key
 
 ONCE = ('--once', 'POST /x')
+BODY_KEY = {'from': 'body', 'pointer': '/idempotency_key'}
 
 
 def client_of(shell, server, *options, token='ann', task=None):
@@ -34,6 +37,11 @@ def created_id(client, *arguments, **headers):
     status, body = client.send('/x', *arguments, **headers)
     assert status == 201, body
     return body['id']
+
+
+def keyed_body(key=None, **fields):
+    """By default, its idempotency key is new and random."""
+    return {'idempotency_key': key or str(uuid.uuid4()), **fields}
 
 
 def allow_repeat(shell, operation):
@@ -109,12 +117,13 @@ def test_failure_is_not_remembered(start, plain, failure):
     assert created_id(client) == created_id(client) and len(plain.seen()) == 3
 
 
-@pytest.mark.parametrize('has_key', [False, True])
+@pytest.mark.parametrize('key', [None, 'header', 'body'])
 @pytest.mark.parametrize('status', [201, 422, 429])
-def test_parallel_repeats_wait_for_the_first(start, plain, status, has_key):
+def test_parallel_repeats_wait_for_the_first(start, plain, status, key):
     """If it fails, one of them is sent."""
     def begin():
-        return client.begin('/x', **({'Idempotency_Key': str(uuid.uuid4())} if has_key else {}))
+        return client.begin('/x', keyed_body() if key == 'body' else {},
+                            **({'Idempotency_Key': str(uuid.uuid4())} if key == 'header' else {}))
     client, hold = start(*ONCE), Hold()
     plain.plan('/x', held(hold, answer(status, works=status == 201)))
     first = begin()
@@ -135,15 +144,72 @@ def test_only_a_chosen_key_makes_a_new_write(start, plain):
     assert created_id(client, Idempotency_Key='order-2') == 'obj_2' and plain.effects() == 2
 
 
+@pytest.mark.parametrize('rules', [
+    None, {'fields': {'name': {'type': 'string'}}, 'unknown_fields': 'keep'}, {'token': {**BODY_KEY, 'scope': 'action'}},
+    {'token': BODY_KEY, 'probe': {'get': '/by/{token}', 'found': {'status': 299}}},
+], ids=['undeclared', 'fields', 'token', 'probe'])
+def test_random_key_in_the_body(shell, plain, rules):
+    """It counts like one in the header. A UUID in another field is data."""
+    actions = {'actions': {'create': {'route': 'POST /x', **rules}}} if rules else {}
+    client = client_of(shell, plain, *shell.configure(upstreams={'default': {'url': plain.url}}, **actions), *ONCE)
+    assert {created_id(client, body) for body in [keyed_body(), keyed_body()] * 2} == {'obj_1'}
+    others = [keyed_body('order-1'), keyed_body('order-2'), *(keyed_body(name=str(uuid.uuid4())) for _ in range(2))]
+    assert [created_id(client, body) for body in others] == ['obj_2', 'obj_3', 'obj_4', 'obj_5']
+    plain.plan('/x', drop())
+    client.send('/x', keyed_body(name='lost'))
+    problem = client.send('/x', keyed_body(name='lost'))[1]
+    assert plain.effects('/x') == 6
+    allow_repeat(shell, re.search(r'op repeat (\w+)', problem['detail'])[1])
+    assert len({created_id(client, keyed_body(name='lost')) for _ in range(2)}) == 1 and plain.effects('/x') == 7
+
+
+def test_random_key_in_the_header_of_an_api(shell, plain):
+    """The profile stores it with the name of its action."""
+    def order(key):
+        return client.send('/v2/checkout/orders', {'intent': 'CAPTURE'}, PayPal_Request_Id=key)[1]['id']
+    file = shell.configure(upstreams={'default': {'url': plain.url, 'profile': 'paypal'}})
+    client = client_of(shell, plain, *file, '--once', 'POST /v2/*')
+    assert [order(f'{prefix}{uuid.uuid4()}') for prefix in ('', '', 'order:')] == ['obj_1', 'obj_1', 'obj_2']
+
+
+def test_signed_repeat(start, plain):
+    """Each has a new signature. Another access key is another credential."""
+    def signed(access_key):
+        return (f'AWS4-HMAC-SHA256 Credential={access_key}/20260101/us-east-1/sqs/aws4_request, '
+                f'SignedHeaders=host, Signature={uuid.uuid4().hex * 2}')
+    client = start(*ONCE)
+    assert [created_id(client, Authorization=signed('AKIA' + each)) for each in 'ABAB'] == ['obj_1', 'obj_2'] * 2
+    assert plain.effects() == 2
+
+
+def test_repeats_share_one_approval(shell, plain):
+    """It outlasts `stop`. A permitted repeat needs its own."""
+    options = (*ONCE, *shell.configure(upstreams={'default': {'url': plain.url}}, tokens={'max_wait': '100ms'},
+                                       actions={'create': {'route': 'POST /x', 'approval': {'when': 'always'}}}))
+    client = client_of(shell, plain, *options)
+    for _ in range(2):
+        assert client.send('/x', Idempotency_Key=str(uuid.uuid4()))[1]['type'].endswith('approval-pending')
+    client.run.end()
+    assert shell.run('stop').returncode == 0 and not (shell.data / 'gate.json').exists()
+    client = client_of(shell, plain, *options)
+    [operation] = operations(shell)
+    assert approve(shell, operation).returncode == 0
+    eventually(lambda: states(shell) == ['completed'])
+    assert created_id(client) == created_id(client) == 'obj_1'
+    allow_repeat(shell, operation['id'])
+    assert client.send('/x')[1]['type'].endswith('approval-pending') and plain.effects() == 1
+
+
+@pytest.mark.parametrize('option, retry', [('--once', 201), ('--guard', 409)])
 @pytest.mark.parametrize('status', [429, 402])
-def test_refused_key_is_retried_after_another_has_succeeded(shell, plain, status):
+def test_refused_key_is_retried_after_another_has_succeeded(shell, plain, status, option, retry):
     """Two SDK calls overlap. Under this profile, a refused key can be used again."""
     file = shell.configure(upstreams={'default': {'url': plain.url, 'profile': 'stripe'}})
-    client = client_of(shell, plain, *file, '--once', 'POST /v1/*')
-    plain.plan('/v1/customers', answer(status, body=b'', works=False))
+    client = client_of(shell, plain, *file, option, 'POST /v1/*')
+    plain.plan('/v1/customers', *[answer(status, body=b'', works=False)] * 2)
     keys = [f'stripe-node-retry-{uuid.uuid4()}' for _ in range(2)]
-    statuses = [client.send('/v1/customers', Idempotency_Key=key)[0] for key in keys * 2]
-    assert statuses == [status, 201, 201, 201] and plain.effects() == 1
+    statuses = [client.send('/v1/customers', Idempotency_Key=key)[0] for key in keys[:1] + keys * 2]
+    assert statuses == [status, status, 201, retry, 201] and plain.effects() == 1
 
 
 @pytest.mark.parametrize('key', [None, '3f2b8c1e9d4a4c7b8e5f0a1b2c3d4e5f'], ids=['keyless', 'keyed'])

@@ -47,11 +47,26 @@ static int match_content(struct ledger *ledger, struct store_command *command,
 	return match_alias(ledger, command, &variant, CANDIDATE_ANYWHERE, out_record);
 }
 
+/* Another key may have succeeded since `op`, which has the claim's key. Returns 1, 0 or a failure.
+ */
+static int must_match_again(struct ledger *ledger, const struct store_claim *claim, int64_t op)
+{
+	struct store_operation record = {0};
+	int r;
+
+	if (!claim->repeat.matches_refused_key)
+		return 0;
+	if (id_op(&claim->replaces) || claim->is_correction)
+		return 1;
+	r = ledger->rows->operation_get(ledger, op, NULL, &record);
+	return r < 0 ? r : r == 0 && record_awaits_retry(&record);
+}
+
 int match_http(struct ledger *ledger, struct store_command *command,
 	       struct store_operation **out_record)
 {
 	struct repeat_facts it = {0};
-	int64_t op;
+	int64_t op = 0;
 	int r;
 
 	if (command->claim.repeat.match == MATCH_CONTENT || command->claim.repeat.resumes)
@@ -59,14 +74,14 @@ int match_http(struct ledger *ledger, struct store_command *command,
 	if (command->claim.repeat.match || !command->claim.repeat.matches_new_key)
 		return 0;
 	r = ledger_find_key(ledger, command, &op);
-	if (r == 0 && id_op(&command->claim.replaces)) /* another key may have succeeded since */
-		return match_once(ledger, command, out_record);
-	if (r != STORE_ABSENT)
+	if (r == 0)
+		r = must_match_again(ledger, &command->claim, op);
+	if (r <= 0)
 		return r;
 	r = match_content(ledger, command, out_record);
 	it.key.matches = it.key.is_shared =
 		*out_record && ledger_has_same_client_key(ledger, command, *out_record);
-	if (repeat_runs(&it)) {
+	if (repeat_runs(&it) || (*out_record && id_op(&(*out_record)->id) == op)) {
 		command->claim.earlier = (struct store_earlier){0};
 		*out_record = NULL;
 	}
