@@ -285,7 +285,8 @@ void report_write_next(const struct report_item *line, struct str run, struct st
 	char id[OPERATION_ID_TEXT + 1];
 
 	operation_id_write(&line->id, id);
-	if (is_identical && line->once_ms > 0 && line->once_ms % 2 == 0)
+	if ((is_identical || line->kind == REPORT_REKEYED) && line->once_ms > 0 &&
+	    line->once_ms % 2 == 0)
 		advise_once(line, out);
 	if (step == NEXT_GUARD && line->detail == DETAIL_GUARDED) {
 		step = is_identical ? NEXT_TEXT : NEXT_SHOW;

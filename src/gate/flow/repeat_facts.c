@@ -9,7 +9,7 @@ static bool is_foreign(const struct request *request)
 {
 	const struct store_operation *operation = &request->command.operation;
 
-	return (request->input.repeat.matches_new_key && !request->rules.has_once) ||
+	return request->input.repeat.matches_new_key ||
 	       !str_equal(operation->account, request->account) ||
 	       !str_equal(operation->action, policy_action_name(&request->policy)) ||
 	       settings_upstream(request->policy.settings, operation->upstream) !=

@@ -4,6 +4,7 @@
 #include "core/path.h"
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
+#include "gate/caller/random_key.h"
 #include "gate/flow/task.h"
 #include "gate/flow/task_scan.h"
 #include "gate/http/call_trace.h"
@@ -233,7 +234,8 @@ static void add_duplicate(const struct request *request)
 		item.detail = DETAIL_GUARDED;
 	if (item.kind == REPORT_VARIANT && own->interception->task_run.run)
 		item.detail = DETAIL_IN_TASK;
-	if (!request_kind_matches_once(request) && !request->rules.has_unique)
+	if (!request_kind_matches_once(request) && !request->rules.has_unique &&
+	    (item.kind != REPORT_REKEYED || key_is_uuid(request->token)))
 		item.once_ms = request->policy.retention_ms & ~INT64_C(1);
 	run_report_add(own->interception->report, &item);
 }

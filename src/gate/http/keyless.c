@@ -193,19 +193,27 @@ bool keyless_is_drawn(const struct request *request, struct str key)
 							  : key_is_automatic(key);
 }
 
-/* Under --once, a random key in the body does not make a new write. Empty if there is none. */
-static struct str drawn_body_key(const struct request *request)
+static struct str key_in_body(const struct request *request)
 {
 	const struct exchange *exchange = request->owner;
 	const struct json_value *key;
 
-	if (!request_kind_matches_once(request))
-		return STR("");
 	if (!policy_token_in_body(&request->policy) || !request->reading->body)
 		return key_find_in_body(request->input.body, STR(""),
 					sigv4_service(&exchange->request).len > 0);
 	key = json_at(request->reading->body, request->policy.action->token_pointer);
-	return key && key->type == JSON_STRING && key_is_uuid(key->string) ? key->string : STR("");
+	return key && key->type == JSON_STRING ? key->string : STR("");
+}
+
+/* Under --once, a UUID key that the body has in no other field makes no new write. Or empty. */
+static struct str drawn_body_key(const struct request *request)
+{
+	const struct keyed_request keyed = {
+		.key = request_kind_matches_once(request) ? key_in_body(request) : STR(""),
+		.body = request->input.body,
+	};
+
+	return key_is_random(&keyed) && str_contains(keyed.body, keyed.key) ? keyed.key : STR("");
 }
 
 static bool has_automatic_key(const struct request *request)

@@ -22,6 +22,7 @@ from .test_isolation import approve, operations, states
 from .test_task import JSON, Attempt, json_answer, without_key
 
 ONCE = ('--once', 'POST /x')
+FIELDS = {'fields': {'name': {'type': 'string'}}, 'unknown_fields': 'keep'}
 BODY_KEY = {'from': 'body', 'pointer': '/idempotency_key'}
 
 
@@ -145,7 +146,7 @@ def test_only_a_chosen_key_makes_a_new_write(start, plain):
 
 
 @pytest.mark.parametrize('rules', [
-    None, {'fields': {'name': {'type': 'string'}}, 'unknown_fields': 'keep'}, {'token': {**BODY_KEY, 'scope': 'action'}},
+    None, FIELDS, {**FIELDS, 'token': {**BODY_KEY, 'scope': 'action'}},
     {'token': BODY_KEY, 'probe': {'get': '/by/{token}', 'found': {'status': 299}}},
 ], ids=['undeclared', 'fields', 'token', 'probe'])
 def test_random_key_in_the_body(shell, plain, rules):
@@ -153,7 +154,8 @@ def test_random_key_in_the_body(shell, plain, rules):
     actions = {'actions': {'create': {'route': 'POST /x', **rules}}} if rules else {}
     client = client_of(shell, plain, *shell.configure(upstreams={'default': {'url': plain.url}}, **actions), *ONCE)
     assert {created_id(client, body) for body in [keyed_body(), keyed_body()] * 2} == {'obj_1'}
-    others = [keyed_body('order-1'), keyed_body('order-2'), *(keyed_body(name=str(uuid.uuid4())) for _ in range(2))]
+    names = [str(uuid.uuid4()) for _ in range(2)]
+    others = [keyed_body('order-1'), keyed_body('order-2'), *(keyed_body(name, name=name) for name in names)]
     assert [created_id(client, body) for body in others] == ['obj_2', 'obj_3', 'obj_4', 'obj_5']
     plain.plan('/x', drop())
     client.send('/x', keyed_body(name='lost'))
@@ -170,6 +172,30 @@ def test_random_key_in_the_header_of_an_api(shell, plain):
     file = shell.configure(upstreams={'default': {'url': plain.url, 'profile': 'paypal'}})
     client = client_of(shell, plain, *file, '--once', 'POST /v2/*')
     assert [order(f'{prefix}{uuid.uuid4()}') for prefix in ('', '', 'order:')] == ['obj_1', 'obj_1', 'obj_2']
+
+
+def test_probe_asks_for_the_key_that_was_sent(shell, plain):
+    """The first key is refused, and the response to the second is lost."""
+    probe = {'get': '/by/{token}', 'found': {'status': 200}, 'absent': {'status': 404}}
+    file = shell.configure(upstreams={'default': {'url': plain.url}},
+                           actions={'create': {'route': 'POST /x', 'probe': probe}})
+    client, keys = client_of(shell, plain, *file, *ONCE), [str(uuid.uuid4()) for _ in range(3)]
+    plain.plan('/x', answer(429, works=False), drop())
+    plain.always(f'/by/{keys[0]}', answer(404))
+    plain.always(f'/by/{keys[1]}', json_answer(200, {'id': 'found'}))
+    responses = [client.send('/x', Idempotency_Key=key)[1] for key in keys + keys[:1]]
+    assert responses[2:] == [{'id': 'found'}] * 2 and plain.effects('/x') == 1
+
+
+@pytest.mark.parametrize('prefix', ['', 'order-'])
+def test_report_advises_it_only_for_random_keys(start, prefix):
+    """The user of an unchanged program cannot make it keep its key."""
+    client = start()
+    for _ in range(2):
+        created_id(client, Idempotency_Key=f'{prefix}{uuid.uuid4()}')
+    client.run.end()
+    [line] = client.run.report
+    assert ("--once 'POST /x'" in line) == (not prefix)
 
 
 def test_signed_repeat(start, plain):
