@@ -25,6 +25,8 @@ console.log(JSON.stringify(results));
 GH_SCRIPT = """
 gh issue create --title "$TITLE" --body Badly
 gh issue comment 1 --body 'I am on it'
+gh pr comment 1 --body Ready
+gh pr review 1 --comment --body Fine
 """
 
 
@@ -80,4 +82,4 @@ def test_gh_gets_its_first_results_and_a_reworded_issue_is_held(machines: list[S
     reworded = start(machines[1], 'Leaking pump')
     assert reworded.returncode and 'Pump leaks' in reworded.stderr, reworded.stderr
     second = start(machines[1], 'Pump leaks')
-    assert (second.returncode, second.stdout, len(account.api.effects)) == (0, first.stdout, 2), second.stderr
+    assert (second.returncode, second.stdout, len(account.api.effects)) == (0, first.stdout, 4), second.stderr

@@ -66,7 +66,8 @@ class GitHubGraphQL(Api):
     def repository(self, owner, name):
         """What gh reads before it writes."""
         return {**self.node('R_1'), 'name': name, 'owner': {'login': owner}, 'hasIssuesEnabled': True,
-                'defaultBranchRef': {'name': 'main'}, 'issueOrPullRequest': lambda number: self.node('I_1')}
+                'defaultBranchRef': {'name': 'main'}, 'issueOrPullRequest': lambda number: self.node('I_1'),
+                'viewerPermission': 'WRITE', 'pullRequest': lambda number: self.node('PR_1')}
 
     def node(self, id):
         kind, lists = {'R_1': ('Repository', ('issues', 'pullRequests')), 'I_1': ('Issue', ('comments',)),
