@@ -145,6 +145,7 @@ static void fill_settlement(struct task_scan *scan, bool is_provisional)
 		settle->operation.reason =
 			STR("the task's marker is in a rewritten item or a copy");
 		settle->move.task_memory = TASK_FAILURE;
+		settle->move.retention_ms = scan->request->policy.retention_ms;
 		scan->is_rewritten = true;
 	}
 }

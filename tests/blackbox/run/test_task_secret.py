@@ -279,6 +279,8 @@ def test_an_item_that_does_not_resemble_the_write_is_not_replayed(start: Start, 
     results = [second.send(COMMENTS, body=text) for text in texts]
     assert [result['id'] for result in results] == [forge.items[-1]['id'], earlier[1]['id']]
     assert 'its marker is only in a rewritten item or a copy' in second.report()
+    operations = second.shell.ask('op', 'list')['operations']
+    assert min(each['expires'] for each in operations) > stamp(-3600)  # or a purge would bring back the hold
     assert [third.send(COMMENTS, body=text) for text in texts] == results and forge.writes == 3
     assert third.send(COMMENTS, body='More') and 'rewritten' not in third.report()
 
