@@ -26,6 +26,7 @@ struct reading {
 	struct arena mem;
 	struct hasher content, csrf;
 	struct intent *intent;
+	struct str omitted;
 	bool is_form_tree;
 	bool *was_trimmed; /* NULL: white space counts */
 };
@@ -144,7 +145,8 @@ static void digest_target(struct reading *reading, struct str target, struct has
 	while (query_pair_next(&query, &pair)) {
 		if (!is_csrf_parameter(pair.name)) {
 			add_unescaped(&hasher, split_value(reading, &pair, &value));
-			add_unescaped(&hasher, value);
+			if (!reading || !str_equal(value, reading->omitted))
+				add_unescaped(&hasher, value);
 			hasher_add(&hasher, "&", 1);
 		} else if (reading) {
 			add_token(reading, pair.name, pair.value);
@@ -350,6 +352,7 @@ int intent_of(const struct intent_request *request, struct intent *out_intent)
 {
 	struct intent intent = {0};
 	struct reading reading = {.intent = &intent,
+				  .omitted = request->omitted,
 				  .is_form_tree = request->is_form_tree,
 				  .was_trimmed = request->out_was_trimmed};
 	struct hasher bytes;

@@ -16,7 +16,7 @@ struct intent_request {
 	struct str body;
 	size_t max_body;    /* bytes, once decoded */
 	bool is_form_tree;  /* the JSON stands for a form, where a token may be user[_token] */
-	struct str omitted; /* its first occurrence in the body is left out; or empty */
+	struct str omitted; /* a value of the body or query to leave out; or empty */
 
 	/*
 	 * Unless NULL, white space around values and around an opaque body is left out, and this

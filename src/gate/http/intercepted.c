@@ -10,6 +10,7 @@
 #include "gate/http/call_trace.h"
 #include "gate/http/keyless.h"
 #include "gate/http/recent_writes.h"
+#include "gate/http/request_key.h"
 #include "gate/http/request_kind.h"
 #include "gate/http/unreachable.h"
 #include "gate/interception.h"
@@ -235,7 +236,8 @@ static void add_duplicate(const struct request *request)
 	if (item.kind == REPORT_VARIANT && own->interception->task_run.run)
 		item.detail = DETAIL_IN_TASK;
 	if (!request_kind_matches_once(request) && !request->rules.has_unique &&
-	    (item.kind != REPORT_REKEYED || key_is_uuid(request->token)))
+	    (item.kind != REPORT_REKEYED ||
+	     key_is_uuid(request_key_unscoped(request, request->token))))
 		item.once_ms = request->policy.retention_ms & ~INT64_C(1);
 	run_report_add(own->interception->report, &item);
 }

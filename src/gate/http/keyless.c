@@ -18,8 +18,8 @@
 #include "gate/flow/task.h"
 #include "gate/http/intercepted.h"
 #include "gate/http/request_digests.h"
+#include "gate/http/request_key.h"
 #include "gate/http/request_kind.h"
-#include "gate/http/sigv4.h"
 #include "gate/interception.h"
 #include "net/receipt.h"
 
@@ -183,37 +183,18 @@ static bool has_key_in_run(const struct request *request)
 
 bool keyless_is_drawn(const struct request *request, struct str key)
 {
-	const struct action *action = request->policy.action;
-	bool is_scoped = action && action->is_token_scoped && str_starts_with(key, action->name);
-
+	key = request_key_unscoped(request, key);
 	if (request_kind_matches_once(request))
-		return key_is_uuid(is_scoped ? str_after(key, STR(":")) : key) ||
+		return key_is_uuid(key) ||
 		       key_may_be_automatic(key, request_header(request, STR("User-Agent")));
 	return request->input.tasks[TASK_OF_RUN].is_exact ? key_is_uuid(key)
 							  : key_is_automatic(key);
 }
 
-static struct str key_in_body(const struct request *request)
+/* Under --once, such a key does not make a new write. */
+static struct str drawn_field_key(const struct request *request)
 {
-	const struct exchange *exchange = request->owner;
-	const struct json_value *key;
-
-	if (!policy_token_in_body(&request->policy) || !request->reading->body)
-		return key_find_in_body(request->input.body, STR(""),
-					sigv4_service(&exchange->request).len > 0);
-	key = json_at(request->reading->body, request->policy.action->token_pointer);
-	return key && key->type == JSON_STRING ? key->string : STR("");
-}
-
-/* Under --once, a UUID key that the body has in no other field makes no new write. Or empty. */
-static struct str drawn_body_key(const struct request *request)
-{
-	const struct keyed_request keyed = {
-		.key = request_kind_matches_once(request) ? key_in_body(request) : STR(""),
-		.body = request->input.body,
-	};
-
-	return key_is_random(&keyed) && str_contains(keyed.body, keyed.key) ? keyed.key : STR("");
+	return request_kind_matches_once(request) ? request_key_in_field(request) : STR("");
 }
 
 static bool has_automatic_key(const struct request *request)
@@ -343,7 +324,7 @@ void keyless_before_step(struct request *request)
 		return;
 	if (!keyless->receipt.waiter &&
 	    (!keyless->is_key_in_body || str_equal(request->token, keyless->generated) ||
-	     drawn_body_key(request).len))
+	     drawn_field_key(request).len))
 		start_detection(request);
 	if (sends_generated_key(request) && !str_equal(request->token, keyless->lines_token)) {
 		keyless->lines_token = request->token;
@@ -368,7 +349,7 @@ static int make_digests(struct request *request)
 		return FAIL_MEMORY;
 	request_digests_of_upstream(&request->policy, request->owner, request->account, digests);
 	if (keyless && keyless->receipt.waiter) {
-		if (request_digests_add(request, drawn_body_key(request), digests) != 0)
+		if (request_digests_add(request, drawn_field_key(request), digests) != 0)
 			return FAIL_MEMORY;
 		digests->gateway = hash_to_int(str_from(request->worker->gate->id));
 		keyless->digests = *digests;

@@ -18,6 +18,7 @@ sources += files(
   'problem_response.c',
   'recent_writes.c',
   'request_digests.c',
+  'request_key.c',
   'request_kind.c',
   'request_line.c',
   'sdk.c',

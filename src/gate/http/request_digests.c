@@ -21,13 +21,15 @@
 #include "gate/flow/action_intent.h"
 #include "gate/headers.h"
 #include "gate/http/former_digests.h"
+#include "gate/http/request_key.h"
+#include "gate/http/request_kind.h"
 #include "gate/interception.h"
 
 enum { EXACT, VARIANT, STRICTNESSES };
 
 struct form {
 	struct intent intents[STRICTNESSES];
-	struct str omitted; /* from the body */
+	struct str omitted; /* a random key */
 	bool is_declared, is_stored;
 };
 
@@ -49,14 +51,14 @@ static void add(struct store_digests *digests, struct hash hash, int strictness,
 		(struct store_digest){hash, strictness == VARIANT, is_stored};
 }
 
-int request_digests_add(const struct request *request, struct str body_key,
+int request_digests_add(const struct request *request, struct str field_key,
 			struct store_digests *digests)
 {
 	bool is_selective = selects_other_headers(request);
 	struct form forms[] = {{.is_stored = !is_selective},
-			       {.omitted = body_key, .is_declared = true, .is_stored = true}};
+			       {.omitted = field_key, .is_declared = true, .is_stored = true}};
 	size_t form_count =
-		is_selective || body_key.len || action_intent_uses_fields(request) ? 2 : 1;
+		is_selective || field_key.len || action_intent_uses_fields(request) ? 2 : 1;
 	struct former_digests former;
 
 	for (size_t i = 0; i < form_count; i++) {
@@ -230,6 +232,8 @@ void request_digests_add_host(const struct request *request, struct hasher *hash
 static void add_run_context(const struct request *request, int strictness, struct hasher *hasher)
 {
 	uint64_t signer = request->input.caller.evidence.signer;
+	struct str key =
+		request_kind_matches_once(request) ? request_key_in_other_header(request) : STR("");
 
 	request_digests_add_tenant(request, hasher);
 	request_digests_add_host(request, hasher);
@@ -238,6 +242,8 @@ static void add_run_context(const struct request *request, int strictness, struc
 				    1u << HEADER_UNKNOWN | 1u << HEADER_CREDENTIAL, hasher);
 		return;
 	}
+	if (key.len) /* it tells two intended writes apart, but its header is not compared */
+		hasher_add_part(hasher, key);
 	hasher_add_number(hasher, signer);
 	hasher_add_part(hasher, signer ? STR("") : request->account);
 	header_digests_hash(&request->headers, 0, hasher);
@@ -305,7 +311,7 @@ static uint64_t data_keys_digest(const struct request *request)
 }
 
 /* Taking data for a credential would replay another write's result. The opposite only holds it. */
-int request_digests_of_task(const struct request *request, struct str body, struct hash *out)
+int request_digests_of_task(const struct request *request, struct str field_key, struct hash *out)
 {
 	const struct exchange *exchange = request->owner;
 	bool has_authorization = request_header(request, STR("Authorization")).len > 0;
@@ -317,7 +323,7 @@ int request_digests_of_task(const struct request *request, struct str body, stru
 	struct hasher hasher;
 	struct hash context;
 
-	sent.body = body;
+	sent.omitted = field_key;
 	if (!sent.target.at || read_intent(request, &sent, &form, EXACT) != 0)
 		return FAIL_MEMORY;
 	hasher_init(&hasher);

@@ -9,10 +9,10 @@ void request_digests_of_upstream(const struct policy *policy, const struct excha
 				 struct str account, struct store_digests *digests);
 
 /*
- * Then adds those, once the request's headers are digested. Unless `body_key` is empty, they also
+ * Then adds those, once the request's headers are digested. Unless `field_key` is empty, they also
  * match a request with another key in its place. 0, FAIL_MEMORY.
  */
-int request_digests_add(const struct request *request, struct str body_key,
+int request_digests_add(const struct request *request, struct str field_key,
 			struct store_digests *digests);
 
 /* The exact one of those: as its action reads the request, or else as it was sent. */
@@ -23,6 +23,6 @@ void request_digests_add_tenant(const struct request *request, struct hasher *ha
 void request_digests_add_host(const struct request *request, struct hasher *hasher);
 
 /* The rest of its exact digest, without the account and any credential. 0, FAIL_MEMORY. */
-int request_digests_of_task(const struct request *request, struct str body, struct hash *out);
+int request_digests_of_task(const struct request *request, struct str field_key, struct hash *out);
 
 #endif

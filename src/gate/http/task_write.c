@@ -17,8 +17,8 @@
 #include "gate/flow/task_scan.h"
 #include "gate/http/keyless.h"
 #include "gate/http/request_digests.h"
+#include "gate/http/request_key.h"
 #include "gate/http/request_kind.h"
-#include "gate/http/sigv4.h"
 #include "gate/interception.h"
 #include "gate/reads.h"
 
@@ -187,43 +187,27 @@ static void read_key(const struct request *request, struct store_task *task)
 	if (is_chosen ||
 	    (is_drawn && task->runs[TASK_OF_RUN].is_exact && !task->runs[TASK_OF_CALL].run))
 		task->key = hash_to_int(request->token);
-	task->is_key_random = key_is_uuid(request->token);
+	task->is_key_random = key_is_uuid(request_key_unscoped(request, request->token));
 	task->is_guarded = !is_chosen && (request_kind_matches_guard(request) ||
 					  (request_kind_of(request) == REPEAT_GUARDED &&
 					   !is_drawn && !request->input.caller.evidence.signer));
 }
 
-static struct str random_key_in_body(const struct request *request)
-{
-	const struct exchange *exchange = request->owner;
-
-	return key_find_in_body(request->input.body,
-				policy_token_in_body(&request->policy) ? request->token : STR(""),
-				sigv4_service(&exchange->request).len > 0);
-}
-
-/* A random key in the body is treated like one in the header, and so is no part of the content. */
+/* A random key in a field is treated like one in the header, and so is no part of the content. */
 static int read_content(const struct request *request, struct store_task *task)
 {
-	struct str body = request->input.body;
-	struct str key = task->is_asset ? STR("") : random_key_in_body(request);
-	int r = request_digests_of_task(request, body, &task->content);
-	char *rest;
+	struct str key = task->is_asset ? STR("") : request_key_in_field(request);
+	int r = request_digests_of_task(request, STR(""), &task->content);
 
 	if (r != 0 || !key.len)
 		return r;
-	rest = arena_alloc(request->mem, body.len);
-	if (!rest)
-		return FAIL_MEMORY;
-	memcpy(rest, body.at, body.len);
-	memset(rest + (key.at - body.at), '0', key.len);
 	task->keyed_content = task->content;
 	if (!task->key) {
 		task->key = hash_to_int(key);
 		task->is_key_random = true;
 		task->is_guarded = false;
 	}
-	return request_digests_of_task(request, str_of(rest, body.len), &task->content);
+	return request_digests_of_task(request, key, &task->content);
 }
 
 static int describe(struct request *request, struct store_task *task)

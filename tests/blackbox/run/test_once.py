@@ -165,13 +165,30 @@ def test_random_key_in_the_body(shell, plain, rules):
     assert len({created_id(client, keyed_body(name='lost')) for _ in range(2)}) == 1 and plain.effects('/x') == 7
 
 
-def test_random_key_in_the_header_of_an_api(shell, plain):
-    """The profile stores it with the name of its action."""
-    def order(key):
-        return client.send('/v2/checkout/orders', {'intent': 'CAPTURE'}, PayPal_Request_Id=key)[1]['id']
-    file = shell.configure(upstreams={'default': {'url': plain.url, 'profile': 'paypal'}})
-    client = client_of(shell, plain, *file, '--once', 'POST /v2/*')
-    assert [order(f'{prefix}{uuid.uuid4()}') for prefix in ('', '', 'order:')] == ['obj_1', 'obj_1', 'obj_2']
+@pytest.mark.parametrize('options', [
+    ('--once', '*'), pytest.param(('--task', 'job', '--exact'), marks=without_key)], ids=['once', 'exact'])
+@pytest.mark.parametrize('profile', ['paypal', 'square'])
+def test_random_key_in_other_places(shell, plain, options, profile):
+    """A profile's own header or field, the query, or a field that an action compares."""
+    def run_job(prefix):
+        client = client_of(shell, plain, *file, *options)
+        keys = [f'{prefix}{uuid.uuid4()}' for _ in range(3)]
+        if profile == 'paypal':
+            payment = client.send('/v2/checkout/orders', {'intent': 'CAPTURE'}, PayPal_Request_Id=keys[0])
+        else:
+            payment = client.send('/v2/payments', keyed_body(keys[0], amount_money={'amount': 1}))
+        return [payment, client.send(f'/y?idempotency_key={keys[1]}'), client.send('/x', keyed_body(keys[2]))]
+    file = shell.configure(upstreams={'default': {'url': plain.url, 'profile': profile}},
+                           actions={'create': {'route': 'POST /x', **FIELDS}})
+    assert run_job('') == run_job('') and plain.effects() == 3
+    assert {status for status, _ in run_job('order:')} == {201} and plain.effects() == 6
+
+
+def test_chosen_key_in_another_header_makes_a_new_write(start, plain):
+    """The gateway does not take that header for the key, but the upstream does."""
+    client, keys = start(*ONCE), ['order-1', 'order-2', 'order-1', str(uuid.uuid4()), str(uuid.uuid4())]
+    assert [created_id(client, X_Idempotency_Key=key) for key in keys] == ['obj_1', 'obj_2', 'obj_1', 'obj_3', 'obj_3']
+    assert plain.effects() == 3
 
 
 def test_probe_asks_for_the_key_that_was_sent(shell, plain):
