@@ -110,6 +110,31 @@ static void add_names(struct creation_names *names, const struct json_value *val
 	}
 }
 
+static size_t count_objects(const struct json_value *list)
+{
+	bool is_list = list->type == JSON_ARRAY && list->array.count &&
+		       list->array.items[0]->type == JSON_OBJECT;
+
+	return is_list ? list->array.count : 1;
+}
+
+size_t creation_count_items(const struct json_value *response)
+{
+	size_t count = 1;
+
+	if (!response || response->type != JSON_OBJECT)
+		return response ? count_objects(response) : 1;
+	for (size_t i = 0; i < response->object.count; i++) {
+		const struct json_member *member = &response->object.members[i];
+
+		if (role_of(response, member) != CREATION_VALUE || is_id(member))
+			return 1;
+		if (count == 1)
+			count = count_objects(member->value);
+	}
+	return count;
+}
+
 void creation_add_names(struct creation_names *names, const struct json_value *response,
 			struct arena *mem)
 {

@@ -29,6 +29,10 @@ struct str creation_name(struct str text, struct arena *mem);
 void creation_add_name(struct creation_names *names, struct str text, enum creation_role role,
 		       struct arena *mem);
 
+/* The size of a batch, also inside a wrapper such as {"records": […]}; otherwise, or for NULL, 1.
+ */
+size_t creation_count_items(const struct json_value *response);
+
 /*
  * Adds the resource's IDs and numbers, and then its other strings, because any of them may be its
  * name. It looks inside wrappers such as {"data": …}, but not at other resources that it refers to.

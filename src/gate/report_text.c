@@ -103,6 +103,16 @@ static const struct {
 				   "possible duplicate: sent again, because its marker is only in "
 				   "a rewritten item or a copy",
 				   NEXT_SHOW, "Check the upstream, and see", "rewritten"},
+	[REPORT_TASK_MAYBE_DELETED] = {"task_doubtful",
+				       "replayed, although the task sent a related DELETE",
+				       NEXT_REPEAT,
+				       "If that removed its item and you need a new one, run",
+				       "deleted"},
+	[REPORT_TASK_MISDIRECTED] =
+		{"task_doubtful",
+		 "was not sent for one credential, which got the result of another", NEXT_TEXT,
+		 "The task now tells them apart: if they are two users, run it again",
+		 "credential"},
 	[REPORT_TASK_REPLAYED] = {"task_replayed", "replayed", NEXT_SHOW, "See"},
 	[REPORT_DIRECT_UNVERIFIED] =
 		{"direct", "the gateway cannot verify the server's certificate", NEXT_TEXT,
@@ -276,6 +286,20 @@ static void advise_once(const struct report_item *line, struct buf *out)
 	buf_printf(out, ". ");
 }
 
+static void advise_on_hold(int64_t detail, const char *id, struct str options, struct buf *out)
+{
+	if (detail == DETAIL_NEEDS_EXACT || detail == DETAIL_NEEDS_EXACT_OR_OUTCOME)
+		buf_printf(out, TASK_EXACT_ADVICE ". ");
+	if (detail == DETAIL_NEEDS_OUTCOME || detail == DETAIL_NEEDS_EXACT_OR_OUTCOME)
+		buf_printf(out,
+			   "Resolve that unknown write first, or op repeat may send it again. ");
+	if (detail == DETAIL_NEEDS_RESPONSE)
+		buf_printf(out,
+			   "That write took effect: supply its result with `counterfoil op resolve "
+			   "%s --happened --response FILE --why TEXT%.*s`. ",
+			   id, STR_ARG(options));
+}
+
 void report_write_next(const struct report_item *line, struct str run, struct str options,
 		       struct buf *out)
 {
@@ -298,8 +322,8 @@ void report_write_next(const struct report_item *line, struct str run, struct st
 		advice = "If a header changes with each run, list it in tokens.ignore_headers "
 			 "before the next task. Check the upstream, and see";
 	}
-	if (line->kind == REPORT_TASK_HELD && line->detail == DETAIL_NEEDS_EXACT)
-		buf_printf(out, TASK_EXACT_ADVICE ". ");
+	if (line->kind == REPORT_TASK_HELD)
+		advise_on_hold(line->detail, id, options, out);
 	buf_append_str(out, str_from(advice));
 	if (step == NEXT_GUARD)
 		write_option("--guard", &line->place, out);

@@ -83,15 +83,22 @@ enum report_kind {
 	REPORT_TASK_SIGN_IN,
 	REPORT_TASK_REWRITTEN,
 
+	/* Replays that may be wrong. Likewise. */
+	REPORT_TASK_MAYBE_DELETED,
+	REPORT_TASK_MISDIRECTED,
+
 	REPORT_KINDS,
 };
 
 #define TASK_EXACT_ADVICE "For a script, or an agent that resumes, add --exact to the run"
 
 enum report_detail {
-	DETAIL_IN_TASK = -6,	 /* a variant that its task took for another write */
-	DETAIL_NEEDS_EXACT = -4, /* a write that --exact would not hold */
-	DETAIL_BLOCKED = -2,	 /* a line of operations that includes a REPORT_BLOCKED item */
+	DETAIL_NEEDS_EXACT_OR_OUTCOME = -12,
+	DETAIL_NEEDS_OUTCOME = -10, /* a write that an unknown one holds */
+	DETAIL_NEEDS_RESPONSE = -8, /* a write that is held because no response is stored */
+	DETAIL_IN_TASK = -6,	    /* a variant that its task took for another write */
+	DETAIL_NEEDS_EXACT = -4,    /* a write that --exact would not hold */
+	DETAIL_BLOCKED = -2,	    /* a line of operations that includes a REPORT_BLOCKED item */
 	DETAIL_GUARDED = 2, /* a duplicate that no further --guard would stop; a route is odd */
 
 	/* Why a write was not sent. */

@@ -27,7 +27,7 @@ struct store_task {
 	bool is_read;	  /* only its key makes it an operation */
 	bool may_sign_in; /* by its name */
 	struct hash host;
-	struct str path, body;
+	struct str path, query, body;
 	struct hash keyed_content; /* with a random key in the body: as release 0.4.0 stored it */
 };
 
@@ -50,9 +50,10 @@ struct store_quote {
 struct store_task_match {
 	enum task_kind kind;
 	enum task_obstacle obstacle;
-	bool may_resume; /* the claim may send that operation if it turns out not to have executed
-			  */
-	struct str run;	 /* that made it */
+	bool may_resume;      /* the claim may send that operation if it did not execute */
+	bool may_be_deleted;  /* but not so probably that the claim is held */
+	bool was_misdirected; /* this run also gave its result to another credential */
+	struct str run;	      /* that made it */
 
 	/* With TASK_DIFFERS: the next creations on the route. */
 	struct store_quote *quotes;

@@ -13,6 +13,13 @@
 
 enum { WHY_MAX = 2000 };
 
+static bool has_fixed_key(const struct store_operation *operation)
+{
+	return !str_starts_with(operation->token, STR(KEYLESS_KEY_PREFIX)) &&
+	       !key_is_uuid(operation->token) &&
+	       !str_starts_with(operation->upstream, STR(SETTINGS_MCP_PREFIX));
+}
+
 static void permitted(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
@@ -42,6 +49,8 @@ static void permitted(struct store_command *command)
 		json_pair(&json, "allows",
 			  command->permit == PERMIT_DIFFERENT ? STR("different")
 							      : STR("identical"));
+	if (command->permit == PERMIT_REPLACEMENT && has_fixed_key(&command->operation))
+		json_pair(&json, "needs", STR("new_key"));
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }

@@ -12,6 +12,7 @@ static const struct command_option repeat_options[] = {
 static void print_permitted(const struct command_call *call, struct admin_client *client)
 {
 	struct str id = op_member_text(client->json, "id", &client->mem);
+	struct str state = op_member_text(client->json, "state", &client->mem);
 	struct str allows = op_member_text(client->json, "allows", &client->mem);
 
 	if (op_member_text(client->json, "scope", &client->mem).len &&
@@ -23,7 +24,11 @@ static void print_permitted(const struct command_call *call, struct admin_client
 		printf("The next request that is identical to %.*s will run once, as a new "
 		       "operation.\n",
 		       STR_ARG(id));
-	if (str_equal(allows, STR("different")))
+	if (json_member(client->json, STR("needs")))
+		printf("It needs a new idempotency key: the same key gets the stored response.\n");
+	if (str_equal(allows, STR("different")) && str_equal(state, STR("unknown")))
+		printf("An identical write stays blocked until `counterfoil op resolve`.\n");
+	else if (str_equal(allows, STR("different")))
 		printf("An identical write is still replayed. To repeat that one, run this command "
 		       "after its next replay.\n");
 	printf("Nothing was sent: send the request again now.\n");

@@ -115,6 +115,30 @@ void request_task_quote(const struct request *request, struct buf *out)
 	}
 }
 
+static int64_t detail_of_hold(const struct request *request)
+{
+	if (request->repeat.facts.is_unknown)
+		return needs_exact(request) ? DETAIL_NEEDS_EXACT_OR_OUTCOME : DETAIL_NEEDS_OUTCOME;
+	if (request->repeat.facts.task.obstacle == TASK_NOT_STORED)
+		return DETAIL_NEEDS_RESPONSE;
+	return needs_exact(request) ? DETAIL_NEEDS_EXACT : 0;
+}
+
+static void report_doubt(const struct request *request, const struct report_place *place,
+			 struct run_report *report)
+{
+	const struct store_task_match *match = &request->repeat.task;
+	const struct report_item item = {
+		.kind = match->was_misdirected ? REPORT_TASK_MISDIRECTED
+					       : REPORT_TASK_MAYBE_DELETED,
+		.id = request->repeat.earlier,
+		.place = *place,
+	};
+
+	if (match->was_misdirected || match->may_be_deleted)
+		run_report_add(report, &item);
+}
+
 void task_report(const struct request *request, const struct report_place *place,
 		 struct run_report *report)
 {
@@ -132,10 +156,11 @@ void task_report(const struct request *request, const struct report_place *place
 		snprintf(item.run, sizeof(item.run), "%.*s", STR_ARG(run));
 	if (request->repeat.decision.verdict == REPEAT_HOLD) {
 		item.kind = REPORT_TASK_HELD;
-		item.detail = needs_exact(request) ? DETAIL_NEEDS_EXACT : 0;
+		item.detail = detail_of_hold(request);
 		run_report_add(report, &item);
 	} else if (is_from_other_run && result->is_replay && !result->problem.problem) {
 		item.kind = REPORT_TASK_REPLAYED;
 		run_report_add_replay(report, &item);
+		report_doubt(request, place, report);
 	}
 }

@@ -233,7 +233,6 @@ static int describe(struct request *request, struct store_task *task)
 	task->target = target_of(request);
 	if (task->is_asset) /* it is deleted on another host */
 		task->host = (struct hash){0};
-	task->body = request->input.body;
 	read_key(request, task);
 	return read_credential(request, task) == 0 ? read_content(request, task) : FAIL_MEMORY;
 }
@@ -282,6 +281,8 @@ int task_write_before_claim(struct request *request)
 	task->is_asset = !may_create && !is_delete;
 	task->may_create = may_create || task->is_asset;
 	task->is_delete = is_delete;
+	task->query = exchange->request.parts.query;
+	task->body = request->input.body;
 	request->input.observes_repeats |= interception_of(exchange)->keyless->observes;
 	return describe(request, task) == 0 ? prepare_scan(request, *task) : FAIL_MEMORY;
 }

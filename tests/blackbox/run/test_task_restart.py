@@ -220,6 +220,34 @@ def test_second_user_after_a_replay_is_neither_held_nor_mixed_up(start, plain):
     assert bob[0] == 201 and [send_as(third, user) for user in ('bob', 'alice')] == [bob, alice]
 
 
+@MODES
+@pytest.mark.parametrize('users', [('refused', 'served'), ('served', 'refused')])
+def test_user_whose_write_was_refused_does_not_get_the_only_result(start, plain, mode, users):
+    plain.plan('/me/events', *(answer(429 if user == 'refused' else 201) for user in users), answer(429))
+    first = start(*mode)
+    served = {user: send_as(first, user) for user in users}['served']
+    assert send_as(start(*mode), 'refused')[0] == 429
+    own = send_as(start(*mode), 'refused')
+    assert own[0] == 201 and own != served
+    last = start(*mode)
+    assert [send_as(last, user) for user in ('refused', 'served')] == [own, served] and posts(plain) == 4
+
+
+def test_job_that_starts_with_an_expired_token_gets_its_result_after_the_refresh(start, plain):
+    plain.plan('/me/events', answer(401), answer(201), answer(401), answer(401))
+    runs = [[send_as(attempt, token) for token in ('expired', attempt.token)] for attempt in (start(), start(), start())]
+    assert runs[0][1][0] == 201 and runs[0][1] == runs[1][1] == runs[2][1]
+
+
+@MODES
+def test_user_who_was_taken_for_a_new_token_is_reported_and_served_by_the_next_run(start, plain, mode):
+    alice, second, third = send_as(start(*mode), 'alice'), start(*mode), start(*mode)
+    send_as(second, 'bob')
+    assert send_as(second, 'alice') == alice and 'got the result of another' in report(second)
+    bob = send_as(third, 'bob')
+    assert bob[0] == 201 and bob != send_as(third, 'alice') == alice and posts(plain) == 2
+
+
 @pytest.mark.parametrize('statuses', [(401, 201), (201, 401)])
 def test_credential_that_failed_does_not_count(start, plain, statuses):
     plain.plan('/me/events', *map(answer, statuses))
@@ -236,7 +264,13 @@ def test_credential_that_failed_does_not_count(start, plain, statuses):
     ({'id': 5, 'user_id': 6}, '/p/1/orders/6', [204], 'replayed'), ({'id': 5}, '/p/1/orders/5', [403], 'replayed'),
     ({'id': 5, 'cart_id': 'c_1'}, '/carts/c_1', [204], 'replayed'),
     ({'id': 5}, '/p/1/orders/5', [500], 'held'), ({'id': 5}, '/p/1/orders/5', [404], 'held'),
-    ({'id': 'job-5'}, '/queue/job-5', [204], 'held'), ({}, '/p/1/orders/5', [204], 'held')])
+    ({'id': 'job-5'}, '/queue/job-5', [204], 'held'), ({}, '/p/1/orders/5', [204], 'reported'),
+    ({'id': 5}, '/p/1/orders?id=5', [204], 'sent'), ([{'id': 5}], '/p/1/orders?id=eq.5', [204], 'sent'),
+    ({'id': 5}, '/p/1/orders?id=6', [204], 'replayed'), ({'id': 5}, '/p/1/orders?id=gt.4', [204], 'reported'),
+    ({'id': 5}, '/p/1/orders?old=1', [204], 'reported'), ({'id': 5}, '/p/1/orders', [204], 'sent'),
+    ({'id': 5}, '/p/1/orders/5?force=1', [204], 'sent'), ({'id': 5}, '/p/1?force=1', [204], 'sent'),
+    ({'rows': [{'id': 5}, {'id': 6}]}, '/p/1/orders/5', [204], 'reported'),
+    ({'id': 5, 'name': 'mine'}, '/inbox/mine', [204], 'reported')])
 def test_only_a_certain_deletion_lets_a_write_run_again(start, plain, created, deleted, statuses, expected):
     plain.always('/p/1/orders', json_answer(201, created))
     plain.plan(deleted, *(answer(status, body=b'') for status in statuses))
@@ -245,8 +279,34 @@ def test_only_a_certain_deletion_lets_a_write_run_again(start, plain, created, d
     for _ in statuses:
         first.send(deleted, method='DELETE')
     result = second.send('/p/1/orders', {'name': 'mine'})[0], posts(plain)
-    assert result == {'sent': (201, 2), 'replayed': (201, 1), 'held': (409, 1)}[expected]
-    assert ('deleted its item' in report(second)) == (expected == 'sent')
+    assert result == {'sent': (201, 2), 'replayed': (201, 1), 'reported': (201, 1), 'held': (409, 1)}[expected]
+    lines = report(second)
+    assert ('deleted its item' in lines, 'related DELETE' in lines) == (expected == 'sent', expected == 'reported')
+
+
+def test_deleting_a_cart_removes_its_items_but_not_its_order(start, plain):
+    for attempt in (start('--exact'), start('--exact')):
+        assert attempt.send('/cart/items')[0] == attempt.send('/cart/checkout')[0] == 201
+        attempt.send('/cart', method='DELETE')
+    assert (plain.effects('/cart/items'), plain.effects('/cart/checkout')) == (2, 1)
+
+
+def test_batch_runs_again_once_all_of_its_items_are_deleted(start, plain):
+    plain.always('/rows', json_answer(201, [{'id': 5}, {'id': 6}]))
+    first = start('--exact')
+    first.send('/rows')
+    for row, effects in ((5, 1), (6, 2)):
+        first.send(f'/rows/{row}', method='DELETE')
+        assert start('--exact').send('/rows')[0] == 201 and posts(plain) == effects
+
+
+@pytest.mark.parametrize('query, status, effects', [('sku=a', 201, 2), ('all=1', 409, 1)])
+def test_write_is_not_replayed_after_its_run_has_cleared_the_collection(start, plain, query, status, effects):
+    plain.always('/rows', answer(201, body=b''))
+    for attempt in (start('--exact'), start('--exact')):
+        attempt.send(f'/rows?{query}', method='DELETE')
+        result = attempt.send('/rows', {'sku': 'a'})
+    assert (result[0], posts(plain)) == (status, effects)
 
 
 @pytest.mark.parametrize('mode, status', [((), 200), (('--exact', *GUARD), 201)])
@@ -282,6 +342,39 @@ def test_permits_for_held_writes_leave_the_replay(start, plain, shared):
     assert operation_of(start(), '/x') == made and posts(plain) == 3
     operate(shared, 'repeat', made)
     assert operation_of(start(), '/x') != made and posts(plain) == 4
+
+
+def test_permit_for_a_held_write_does_not_repeat_the_lost_one(start, plain, shared):
+    plain.plan('/x', drop())
+    start().send('/x')
+    permit(shared, start().held('/x', {'n': 2}))
+    last = start()
+    assert [last.send('/x', body)[0] for body in ({}, {'n': 2}, {})] == [409, 201, 409] and posts(plain) == 2
+
+
+@without_key
+def test_permit_for_a_held_user_does_not_repeat_the_lost_one(start, plain, shared):
+    plain.plan('/me/events', answer(201), drop())
+    first, second = start('--exact'), start('--exact')
+    assert [send_as(first, user)[0] for user in 'abc'] == [201, 504, 409]
+    assert 'stays blocked' in operate(shared, 'repeat', re.search(r'Resolve that unknown .* op repeat (op_\w+)', report(first))[1])
+    assert [send_as(second, user)[0] for user in 'abc'] == [201, 409, 201] and posts(plain) == 3
+
+
+def test_permit_replaces_a_write_that_has_no_response(start, plain, shared):
+    plain.plan('/x', drop())
+    lost, second = operation_of(start(), '/x'), start()
+    operate(shared, 'resolve', lost, '--happened', '--why', 'checked')
+    permit(shared, second.held('/x'))
+    assert f'op resolve {lost} --happened --response' in report(second)
+    result = start().send('/x')
+    assert result[0] == 201 and start().send('/x') == result and posts(plain) == 2
+
+
+def test_permit_says_that_a_fixed_key_keeps_its_response(start, plain, shared):
+    made = start().begin('/x', Idempotency_Key=f'fixed-{plain.port}').getresponse().getheader('Operation-Id')
+    assert 'needs a new idempotency key' in operate(shared, 'repeat', made)
+    assert start().send('/x', Idempotency_Key=f'new-{plain.port}')[0] == 201 and posts(plain) == 2
 
 
 def test_permit_for_a_second_guarded_write_lets_the_restart_finish(start, plain, shared):

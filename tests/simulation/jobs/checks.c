@@ -24,7 +24,8 @@ static struct job_checks {
 	struct write_checks {
 		const struct effect *replaced; /* after `op repeat`; or NULL */
 		int64_t second_user;	       /* when it succeeded for two in one run; or 0 */
-		int64_t held_ms;	       /* its latest refusal, by the wall clock */
+		int64_t known_user; /* when it was refused in a run that served another; or 0 */
+		int64_t held_ms;    /* its latest refusal, by the wall clock */
 		int64_t tried_ms,
 			blocked_ms; /* its latest attempt; the latest that was not refused */
 	} writes[LINES_MAX];
@@ -169,6 +170,16 @@ static void note_users(const struct job_run *run, const struct write *write)
 		count("job: a write succeeds for several users");
 }
 
+static void note_refused_user(const struct job_run *run, const struct write *write)
+{
+	for (int i = 0; i < LINES_MAX && !checks_of(write)->known_user; i++) {
+		const struct effect *result = run->results[i];
+
+		if (result && result->write != write && have_same_content(result->write, write))
+			checks_of(write)->known_user = now();
+	}
+}
+
 static bool has_result(const struct job_run *run, const struct effect *effect)
 {
 	for (int i = 0; i < LINES_MAX; i++) {
@@ -224,6 +235,7 @@ bool job_check_reply(const struct job_run *run, const struct client *thread,
 	const struct write *write = thread->write;
 	struct effect *effect = reply->effect;
 	int64_t second_user = checks_of(write)->second_user;
+	int64_t known_user = checks_of(write)->known_user;
 
 	if (thread->deleting || write->route->kind <= IDEMPOTENT) {
 		if (is_refused_as_repeat(thread, reply))
@@ -232,9 +244,12 @@ bool job_check_reply(const struct job_run *run, const struct client *thread,
 	} else if (job_option(QUEUE)) {
 		check_redelivery(thread, reply);
 	}
+	if (strcmp(reply->status, "429") == 0)
+		note_refused_user(run, write);
 	if (effect && effect->write->account != write->account) {
 		if (job_option(TASK) && have_same_content(effect->write, write) &&
-		    (!second_user || second_user > thread->sent))
+		    (!second_user || second_user > thread->sent) &&
+		    (!known_user || known_user > thread->sent))
 			stop_at(one_user);
 		else
 			violate(right_result,

@@ -280,6 +280,11 @@ struct alias alias_task_mark(int64_t run, int64_t op, struct task_mark *record)
 		{&record->op, .scope = &record->at_ms, .connection = &record->credential}};
 }
 
+struct alias alias_task_user(const struct hash *list, int64_t credential, struct task_user *record)
+{
+	return (struct alias){task_name("user", list, credential), {.op = &record->op}};
+}
+
 struct alias alias_task_holds(int64_t op, enum permit_use use, struct task_holds *record)
 {
 	return (struct alias){task_name("holds", &(struct hash){{(uint8_t)use}}, op),
@@ -306,5 +311,5 @@ struct alias alias_task_delete(const struct store_task *task, enum task_kind of,
 	hasher_add_part(&hasher, text);
 	hasher_end(&hasher, &name);
 	return (struct alias){task_name(kinds[part], &name, 0),
-			      {&record->op, .scope = &record->previous}};
+			      {&record->op, &record->field, &record->previous, &record->run}};
 }

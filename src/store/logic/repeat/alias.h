@@ -108,6 +108,9 @@ struct task_mark {
 	int64_t op, at_ms;  /* when a run got this result; or 0. Release 0.4.0 stored 1. */
 	int64_t credential; /* that got it */
 };
+struct task_user {
+	int64_t op; /* a run has tried the write under this credential and under another */
+};
 struct task_holds {
 	int64_t op, count, last; /* the writes that `op` has held, and a digest of the newest */
 };
@@ -118,6 +121,7 @@ struct alias alias_task_cursor(const struct hash *list, int64_t run, struct task
 struct alias alias_task_replay(const struct hash *list, int64_t run, struct task_replay *record);
 struct alias alias_task_reader(const struct hash *list, int64_t run, struct task_reader *record);
 struct alias alias_task_mark(int64_t run, int64_t op, struct task_mark *record);
+struct alias alias_task_user(const struct hash *list, int64_t credential, struct task_user *record);
 struct alias alias_task_holds(int64_t op, enum permit_use use, struct task_holds *record);
 
 enum task_list { LIST_CONTENT, LIST_ROUTE, LIST_CREDENTIAL, LIST_KINDS };
@@ -132,6 +136,7 @@ struct alias alias_task_marked(struct str marker, struct task_marked *record);
 /* The newest DELETE of a task on task->host in which that part was `text`. */
 struct task_delete {
 	int64_t op, previous; /* the one before it to its path; or 0 */
+	int64_t run, field;   /* that sent it; a digest of the name in a query such as ?id=7 */
 };
 enum deleted_part { DELETED_HOST, DELETED_PATH, DELETED_NAME, DELETED_COLLECTION, DELETED_PARTS };
 struct alias alias_task_delete(const struct store_task *task, enum task_kind of,

@@ -42,7 +42,8 @@ static int meet(const struct task_walk *walk, struct store_command *command, int
 	command->claim.earlier.found_by = FOUND_IN_TASK;
 	command->claim.earlier.task = (struct store_task_match){
 		.kind = walk->of,
-		.obstacle = r && !obstacle ? TASK_DELETED : obstacle,
+		.obstacle = r == DELETION_POSSIBLE && !obstacle ? TASK_DELETED : obstacle,
+		.may_be_deleted = r == DELETION_DOUBTFUL,
 		.may_resume = task_may_resume(walk, *out_record),
 	};
 	return 0;
@@ -169,14 +170,14 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	return r < 0 ? r : 1;
 }
 
-/* 1: a permit lets the claim pass `record`. A deleted creation is then replaced permanently. */
+/* 1: a permit lets the claim pass `record`. One that has no result to replay is then replaced. */
 static int pass_identical(const struct task_walk *content, struct task_walk *route,
 			  struct store_command *command, const struct store_operation *record)
 {
 	bool is_deleted = command->claim.earlier.task.obstacle == TASK_DELETED;
 	struct repeat_facts it = {.task.matches = true};
 	int64_t op = id_op(&record->id);
-	bool is_replay;
+	bool is_replay, is_replaced;
 	int r;
 
 	task_read_facts(&command->claim.earlier, record, &it);
@@ -188,11 +189,15 @@ static int pass_identical(const struct task_walk *content, struct task_walk *rou
 		return command->claim.repeat.task->is_guarded
 			       ? note_replay(content, op, now_of(content))
 			       : 0;
+	r = it.task.obstacle ? 0 : task_has_permit_for_other(route->ledger, &record->id);
+	if (r != 0)
+		return MIN(r, 0);
 	r = use_permit(route, command, op);
 	it.is_permitted = r > 0 || (is_deleted && route->position == INT64_MAX);
 	if (r < 0 || !repeat_runs(&it))
 		return r < 0 ? r : 0;
-	r = task_mark(route->ledger, is_deleted ? TASK_EVERY_RUN : route->run,
+	is_replaced = is_deleted || it.task.obstacle == TASK_NOT_STORED;
+	r = task_mark(route->ledger, is_replaced ? TASK_EVERY_RUN : route->run,
 		      (struct task_mark){op, .at_ms = now_of(route)});
 	return r < 0 ? r : 1;
 }
@@ -247,11 +252,14 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 	const struct store_task *task = command->claim.repeat.task;
 	const struct task_entry *entry = &content->entry;
 	int r = find_identical(content, task);
+	bool is_retry = task->key && task->key == entry->key && task->is_key_random;
 	bool has_other_key =
 		task->key && task->key != entry->key && !content->is_exact && !content->has_key;
 
+	if (r == 0 && entry->run != content->run && !is_retry)
+		r = task_is_for_other_user(content, task);
 	if (r != 0)
-		return r;
+		return r == 1 ? 0 : r;
 	if (!entry->op)
 		return task->is_guarded && content->head.op
 			       ? match_replayed(content, route, command, out_record)
@@ -305,19 +313,29 @@ static int was_tried(const struct task_walk *content, struct store_command *comm
 	const struct store_task *task = command->claim.repeat.task;
 	int r = 0;
 
-	for (int64_t i = 1; r == 0 && i <= MIN(content->head.length, TASK_RECENT_ENTRIES); i++) {
+	for (int64_t i = 0; r == 0 && i < MIN(content->head.length, TASK_RECENT_ENTRIES); i++) {
 		enum repeat_again again =
 			task->key && !task->is_key_random ? AGAIN_OTHER_KEY : AGAIN_NONE;
 		struct task_entry entry;
 
-		r = alias_read(content->ledger,
-			       alias_task_entry(&content->list, content->head.length - i, &entry));
+		r = task_walk_read_last(content, i, &entry);
 		if (!entry.op)
 			continue;
 		r = is_forgotten(content, &entry, &again);
-		if (i == 1 && entry.run != content->run && !(r && again == AGAIN_OTHER_KEY))
+		if (i == 0 && entry.run != content->run && !(r && again == AGAIN_OTHER_KEY))
 			command->claim.earlier.again = again;
 	}
+	return r;
+}
+
+static int match_reclaimed(struct task_walk *content, struct task_walk *route,
+			   struct store_command *command, struct store_operation **out_record)
+{
+	int r = task_reclaim(content);
+
+	if (r > 0)
+		r = match_identical(content, route, command, out_record);
+	command->claim.earlier.task.was_misdirected = *out_record != NULL;
 	return r;
 }
 
@@ -331,6 +349,8 @@ static int match_content(struct task_walk *content, struct task_walk *route,
 
 	if (r == 0)
 		r = match_identical(content, route, command, out_record);
+	if (r == 0 && content->of == TASK_OF_RUN)
+		r = match_reclaimed(content, route, command, out_record);
 	if (r != 0 || content->of != TASK_OF_RUN)
 		return r;
 	if (!content->credential || content->head.op)

@@ -54,11 +54,12 @@ size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_
 /* task_import.c */
 int task_import(struct ledger *ledger, struct store_command *command);
 
-/* task_delete.c */
+/* task_delete_add.c and task_delete.c */
 int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_t op);
 enum task_deletion {
 	DELETION_NONE,
 	DELETION_UNLIKELY, /* a DELETE only shares a name with it, or was refused */
+	DELETION_DOUBTFUL, /* the write is replayed, and the report says so */
 	DELETION_POSSIBLE,
 	DELETION_CERTAIN,
 };

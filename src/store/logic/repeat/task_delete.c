@@ -1,15 +1,13 @@
 /*
- * The DELETE requests of a task. Replaying a creation that the task has deleted since would report
- * a resource that does not exist, and sending one that it has not deleted would duplicate it.
- *
- * Each DELETE leaves four aliases: for its host, its path, the name that ends its path, and the
- * collection before that name. It leaves them again without the host, for tool calls: the stored
- * writes of a call do not have their host's digest.
+ * Finds the DELETE of what a write created. Replaying a creation that the task has deleted since
+ * would report a resource that does not exist, and sending one that it has not deleted would
+ * duplicate it.
  */
 #include "store/logic/repeat/task_list.h"
 
 #include "core/creation.h"
 #include "core/fingerprint/coding.h"
+#include "core/query.h"
 #include "core/text.h"
 #include "store/call_writes.h"
 
@@ -17,52 +15,6 @@
 
 enum { RETRIES_MAX = 16 };
 enum { PARENTS_MAX = 16, DECODED_MAX = 16 * 1024 * 1024, SCRATCH_MAX = 64 * 1024 * 1024 };
-
-static struct str collection_of(struct str path)
-{
-	path.len -= str_ends_with(path, STR("/"));
-	while (path.len && path.at[--path.len] != '/')
-		continue;
-	return path;
-}
-
-static int add_aliases(struct ledger *ledger, const struct store_task *task,
-		       struct task_delete delete)
-{
-	struct str texts[DELETED_PARTS] = {
-		[DELETED_PATH] = task->path, [DELETED_COLLECTION] = collection_of(task->path)};
-	struct arena mem;
-	int r = 0;
-
-	arena_init(&mem, SCRATCH_MAX);
-	texts[DELETED_NAME] = creation_name(task->path, &mem);
-	for (enum task_kind of = 0; of < TASK_KINDS; of++) {
-		if (!task->runs[of].run)
-			continue;
-		for (enum deleted_part part = 0; r == 0 && part < DELETED_PARTS; part++)
-			r = alias_write(ledger,
-					alias_task_delete(task, of, part, texts[part], &delete));
-	}
-	arena_fini(&mem);
-	return r;
-}
-
-int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_t op)
-{
-	const struct store_task anywhere = {.runs[TASK_OF_RUN] = task->runs[TASK_OF_RUN],
-					    .path = task->path};
-	struct task_delete delete;
-	int r = alias_read(ledger,
-			   alias_task_delete(task, TASK_OF_RUN, DELETED_PATH, task->path, &delete));
-
-	if (delete.op != op)
-		delete = (struct task_delete){op, delete.op};
-	if (r == 0 && delete.previous)
-		r = alias_write(ledger, alias_task_delete_of(op, &delete));
-	if (r == 0)
-		r = add_aliases(ledger, task, delete);
-	return r == 0 ? add_aliases(ledger, &anywhere, delete) : r;
-}
 
 /* The store is below the HTTP codec, and stored lines are well formed. */
 static struct str header_value(struct str lines, struct str name)
@@ -86,9 +38,11 @@ struct search {
 	int64_t after; /* only later operations count */
 	struct arena mem;
 	struct creation_names names;
-	struct store_operation *delete; /* the last that find() has looked up; or NULL */
-	enum task_deletion before;	/* by the others to its path since the write */
-	int result;			/* enum task_deletion, or a failure */
+	const struct json_value *created; /* the response, or else the request; or NULL */
+	struct task_delete found;	  /* the last DELETE that find() has looked up */
+	struct store_operation *delete;	  /* its operation; or NULL */
+	enum task_deletion before;	  /* by the others to its path since the write */
+	int result;			  /* enum task_deletion, or a failure */
 };
 
 static bool add_json_names(struct search *search, struct str body)
@@ -99,6 +53,7 @@ static bool add_json_names(struct search *search, struct str body)
 	if (json_read(body, &json_limits_lenient, &search->mem, &value, &error) != 0)
 		return false;
 	creation_add_names(&search->names, value, &search->mem);
+	search->created = value;
 	return true;
 }
 
@@ -162,6 +117,7 @@ static bool find(struct search *search, enum deleted_part part, struct str text)
 		       alias_task_delete(search->task, search->of, part, text, &found));
 	if (r == 0 && found.op <= search->after)
 		return false;
+	search->found = found;
 	if (r == 0)
 		r = weigh_previous(search, found);
 	if (r == 0)
@@ -171,6 +127,25 @@ static bool find(struct search *search, enum deleted_part part, struct str text)
 	if (r < 0)
 		search->result = r;
 	return r == 0;
+}
+
+/* With a query or without, as in /repos/old?force=true. */
+static bool find_path(struct search *search, struct str path)
+{
+	return find(search, DELETED_PATH, path) ||
+	       find(search, DELETED_PATH, task_filtered_path(path, NULL, &search->mem));
+}
+
+/*
+ * For a DELETE that may as well concern another item. After a replay, the job will send an earlier
+ * run's DELETE again. But one of this run may have cleared the way for the write.
+ */
+static enum task_deletion doubt(const struct search *search)
+{
+	bool is_of_this_run = search->found.run == search->task->runs[TASK_OF_RUN].run;
+
+	return is_of_this_run && search->delete->state != STATE_FAILED ? DELETION_POSSIBLE
+								       : DELETION_DOUBTFUL;
 }
 
 /* `if_done` applies if the DELETE that was found succeeded. Its retry then gets 404 or 410. */
@@ -192,8 +167,8 @@ static void weigh(struct search *search, enum task_deletion if_done)
  */
 static bool is_same_collection(struct search *search)
 {
-	struct str path = search->record->path, from = collection_of(search->delete->path);
-	struct str parent = str_cut(from, collection_of(from).len + 1);
+	struct str path = search->record->path, from = task_collection_of(search->delete->path);
+	struct str parent = str_cut(from, task_collection_of(from).len + 1);
 
 	return str_equal(creation_name(from, &search->mem), creation_name(path, &search->mem)) &&
 	       str_starts_with(path, parent);
@@ -211,40 +186,92 @@ static enum task_deletion deletion_by_name(struct search *search, const struct c
 	if (str_to_u64(name->text, UINT32_MAX, &unused))
 		return is_there && name->role == CREATION_NUMBER ? DELETION_POSSIBLE
 								 : DELETION_UNLIKELY;
+	if (name->role == CREATION_OWN && str_contains(search->task->body, name->text))
+		return doubt(search); /* it may name the write's input */
 	return name->role == CREATION_OWN || is_there ? DELETION_POSSIBLE : DELETION_UNLIKELY;
 }
 
 /* The alias of a name has only its newest DELETE, so the usual path is looked up as well. */
+static void find_name(struct search *search, const struct creation_name *name)
+{
+	if (!find(search, DELETED_NAME, name->text))
+		return;
+	weigh(search, deletion_by_name(search, name));
+	if (find_path(search, arena_printf(&search->mem, "%.*s/%.*s", STR_ARG(search->task->path),
+					   STR_ARG(name->text))))
+		weigh(search, deletion_by_name(search, name));
+}
+
+/* A batch is sent again only if all of its items were deleted. */
 static void find_names(struct search *search)
 {
-	for (size_t i = 0; i < search->names.count; i++) {
-		const struct creation_name *name = &search->names.names[i];
+	size_t left = creation_count_items(search->created);
 
-		if (!find(search, DELETED_NAME, name->text))
+	for (size_t i = 0; i < search->names.count && search->result != DELETION_CERTAIN; i++) {
+		int before = search->result;
+
+		find_name(search, &search->names.names[i]);
+		if (search->result == DELETION_CERTAIN && --left)
+			search->result = MAX(before, (int)doubt(search));
+	}
+}
+
+/* A DELETE of /orders?id=7 concerns the item if that is its `id`. */
+static void find_by_filter(struct search *search)
+{
+	const struct json_value *item = search->created;
+	struct str path = search->task->path;
+
+	if (!find(search, DELETED_PATH, task_filtered_path(path, NULL, &search->mem)))
+		return;
+	if (item && item->type == JSON_ARRAY && item->array.count == 1)
+		item = item->array.items[0];
+	for (size_t i = 0; item && item->type == JSON_OBJECT && i < item->object.count; i++) {
+		const struct json_member *member = &item->object.members[i];
+		struct query_pair filter = {.name = member->name, .value = member->value->string};
+
+		if (!member->name.len || hash_to_int(member->name) != search->found.field ||
+		    (member->value->type != JSON_STRING &&
+		     json_canonical_str(member->value, &search->mem, &filter.value) != 0))
 			continue;
-		weigh(search, deletion_by_name(search, name));
-		if (find(search, DELETED_PATH,
-			 arena_printf(&search->mem, "%.*s/%.*s", STR_ARG(search->task->path),
-				      STR_ARG(name->text))))
-			weigh(search, deletion_by_name(search, name));
+		if (find(search, DELETED_PATH, task_filtered_path(path, &filter, &search->mem)))
+			weigh(search, DELETION_CERTAIN);
+		return;
+	}
+	weigh(search, doubt(search));
+}
+
+/* Deleting a repository deletes its /issues, but the order of /cart/checkout outlives the cart. */
+static void find_parents(struct search *search, bool has_id)
+{
+	struct str path = search->task->path, name = creation_name(path, &search->mem);
+	bool is_below = !has_id || str_ends_with(name, STR("s"));
+
+	for (size_t i = 0; i < search->names.count; i++)
+		is_below |= str_contains(search->names.names[i].url, path);
+	for (int i = 0; i < PARENTS_MAX && (path = task_collection_of(path)).len; i++) {
+		if (find_path(search, path))
+			weigh(search, is_below ? DELETION_CERTAIN : doubt(search));
 	}
 }
 
 static void find_item(struct search *search)
 {
-	struct str path = search->task->path;
 	struct buf decoded = {0};
+	bool has_id = read_names(search, &decoded);
+	bool is_unreadable = !search->created && search->record->answer.body.len;
 
-	/* Deleting a repository or an index also deletes what was created below it. */
-	for (int i = 0; path.len && i <= PARENTS_MAX; i++, path = collection_of(path)) {
-		if (find(search, DELETED_PATH, path))
-			weigh(search, DELETION_CERTAIN);
-	}
-	if (!read_names(search, &decoded) && find(search, DELETED_COLLECTION, search->task->path)) {
-		weigh(search, DELETION_POSSIBLE);
+	if (find(search, DELETED_PATH, search->task->path))
+		weigh(search, DELETION_CERTAIN);
+	find_parents(search, has_id);
+	if (!has_id && find(search, DELETED_COLLECTION, search->task->path)) {
+		weigh(search, is_unreadable ? DELETION_POSSIBLE : doubt(search));
 		add_json_names(search, search->task->body);
 	}
 	find_names(search);
+	if (!search->created)
+		add_json_names(search, search->task->body);
+	find_by_filter(search);
 	buf_fini(&decoded);
 }
 
@@ -310,14 +337,14 @@ static int find_delete(struct ledger *ledger, const struct store_task *task,
 
 /*
  * A creation is held at any sign of a deletion, as a different write to its route would be.
- * Otherwise only a doubt holds a write, because neither sending nor replaying it is safe.
+ * Otherwise only a possible one holds a write, because neither sending nor replaying it is safe.
  */
 int task_find_deletion(struct ledger *ledger, const struct store_task *task, enum task_kind of,
 		       const struct store_operation *record)
 {
 	int r = find_delete(ledger, task, record);
 
-	if (r == DELETION_POSSIBLE && task->is_asset)
+	if (r >= DELETION_DOUBTFUL && task->is_asset)
 		return DELETION_CERTAIN;
 	if (r > 0 && !task->runs[of].is_exact && task_memory_of(record) == TASK_CREATION)
 		return DELETION_POSSIBLE;

@@ -11,9 +11,8 @@ static int is_of_other_user(struct ledger *ledger, const struct store_command *c
 	int r = task_walk_begin(&content, ledger, command, TASK_OF_RUN, LIST_CONTENT);
 	int64_t count = content.head.second ? MIN(content.head.length, TASK_RECENT_ENTRIES) : 0;
 
-	for (int64_t i = 1; r == 0 && last.op != op && i <= count; i++)
-		r = alias_read(ledger,
-			       alias_task_entry(&content.list, content.head.length - i, &last));
+	for (int64_t i = 0; r == 0 && last.op != op && i < count; i++)
+		r = task_walk_read_last(&content, i, &last);
 	if (last.op != op || last.run == content.run)
 		return r;
 	r = task_walk_narrow(&content);
@@ -66,6 +65,10 @@ static int count_hold(struct ledger *ledger, const struct store_command *command
 	    (earlier->found_by == FOUND_IN_SCOPE && repeat->task->is_guarded &&
 	     !command->claim.rules.has_once && earlier->is_delivered))
 		return task_count_hold(ledger, repeat->task, op, PERMIT_SECOND);
+	if (earlier->found_by && !obstacle && command->record->state == STATE_UNKNOWN)
+		return task_count_hold(ledger, repeat->task, op,
+				       earlier->found_by == FOUND_ANYWHERE ? PERMIT_DIFFERENT
+									   : PERMIT_ORDINARY);
 	if (obstacle != TASK_OTHER_KEY && !(obstacle == TASK_DIFFERS && repeat->has_paused))
 		return 0;
 	r = task_count_hold(ledger, repeat->task, op, PERMIT_DIFFERENT);
@@ -91,7 +94,7 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 		earlier->task.kind =
 			repeat->task->runs[TASK_OF_RUN].run ? TASK_OF_RUN : TASK_OF_CALL;
 		r = task_find_deletion(ledger, repeat->task, earlier->task.kind, command->record);
-		earlier->task.obstacle = r > 0 ? TASK_DELETED : TASK_REPLAYABLE;
+		earlier->task.obstacle = r >= DELETION_POSSIBLE ? TASK_DELETED : TASK_REPLAYABLE;
 	} else {
 		/* A replay to another run leaves the operation's own receipts as they were. */
 		r = task_read_delivery(ledger, repeat->task, op, &earlier->delivered_ms);

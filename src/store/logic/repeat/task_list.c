@@ -5,9 +5,6 @@
 
 #include <sys/param.h>
 
-/* As task_head.second: there are several such writes, so the list stays split if one fails. */
-enum { SECOND_CERTAIN = -1 };
-
 /* PostgreSQL takes a lock for each row that a transaction reads. */
 enum { CLAIM_STEPS_MAX = 32, RECEIPT_STEPS_MAX = 3 };
 
@@ -115,20 +112,14 @@ int task_walk_save(struct task_walk *walk)
 	return alias_write(walk->ledger, alias_task_cursor(&walk->list, walk->run, &cursor));
 }
 
-static bool is_other_credential(const struct store_task *task, int64_t credential)
-{
-	return MIN(credential, task->credential) > TASK_NO_CREDENTIAL &&
-	       credential != task->credential;
-}
-
 bool task_may_resume(const struct task_walk *walk, const struct store_operation *record)
 {
 	const struct store_command *claim = walk->claim;
 	const struct store_task *task = claim->claim.repeat.task;
 	bool has_own_key = claim->claim.repeat.matches_new_key || (task->key && walk->is_exact);
 	/* The result would be stored under the first credential, which may be another user's. */
-	bool is_other_user =
-		is_other_credential(task, walk->entry.credential) && !claim->claim.rules.has_unique;
+	bool is_other_user = task_is_other_credential(task, walk->entry.credential) &&
+			     !claim->claim.rules.has_unique;
 
 	return (str_equal(record->token, claim->operation.token) ||
 		!(has_own_key || is_other_user)) &&
@@ -203,6 +194,12 @@ int task_walk_on(struct task_walk *walk)
 	return 0;
 }
 
+int task_walk_read_last(const struct task_walk *walk, int64_t skipped, struct task_entry *out)
+{
+	return alias_read(walk->ledger,
+			  alias_task_entry(&walk->list, walk->head.length - 1 - skipped, out));
+}
+
 int task_walk_to_first(struct task_walk *walk)
 {
 	int result = task_walk_on(walk), r = result < 0 ? result : task_walk_save(walk);
@@ -218,66 +215,6 @@ int task_walk_begin(struct task_walk *walk, struct ledger *ledger,
 	walk->claim = command;
 	walk->steps = CLAIM_STEPS_MAX;
 	return r;
-}
-
-/* Credentials */
-
-/* Does the write also belong in a LIST_CREDENTIAL? */
-static bool has_own_list(const struct task_walk *content, const struct store_task *task)
-{
-	return content->head.op && task->credential > TASK_NO_CREDENTIAL &&
-	       task->credential != content->head.credential;
-}
-
-static int has_several_credentials(const struct task_walk *content)
-{
-	int64_t second = content->head.second;
-
-	return second > 0 ? task_walk_counts(content, second) : second == SECOND_CERTAIN;
-}
-
-int task_walk_narrow(struct task_walk *content)
-{
-	const struct store_task *task = content->claim->claim.repeat.task;
-	int r = has_several_credentials(content);
-
-	if (r <= 0)
-		return r;
-	r = has_own_list(content, task) ? task_walk_begin(content, content->ledger, content->claim,
-							  content->of, LIST_CREDENTIAL)
-					: 0;
-	content->credential = task->credential;
-	return r;
-}
-
-/* 1: the run has got this write's result under another credential, or still waits for it. */
-static int has_used_other_credential(struct task_walk content, const struct store_task *task)
-{
-	struct task_mark mark;
-	int r = alias_read(content.ledger, alias_task_mark(content.run, content.head.op, &mark));
-
-	if (r == 0 && mark.at_ms && is_other_credential(task, mark.credential))
-		r = task_walk_counts(&content, mark.op);
-	if (r != 0)
-		return r;
-	r = task_walk_on(&content);
-	if (r < 0)
-		return r;
-	return content.entry.op && content.entry.run == content.run &&
-	       is_other_credential(task, content.entry.credential);
-}
-
-/* Before `op` is appended to a content list that has entries. */
-static int note_credential(struct task_walk *content, const struct store_task *task, int64_t op)
-{
-	int r = content->head.second == SECOND_CERTAIN ? 0
-						       : has_used_other_credential(*content, task);
-
-	if (r <= 0 || content->head.second == op)
-		return r < 0 ? r : 0;
-	r = has_several_credentials(content);
-	content->head.second = r > 0 ? SECOND_CERTAIN : op;
-	return r < 0 ? r : 0;
 }
 
 /* Changing a list */
@@ -309,7 +246,7 @@ static int append(struct task_walk *walk, const struct store_command *claim)
 	if (!head->op)
 		head->credential = entry.credential;
 	else if (walk->kind == LIST_CONTENT)
-		r = note_credential(walk, task, entry.op);
+		r = task_note_credential(walk, task, entry.op);
 	if (r == 0 && claim->claim.did_pick_up && walk->kind != LIST_ROUTE)
 		r = take_over(walk, &entry);
 	if (r == 0 && head->op)
@@ -332,7 +269,7 @@ static int append_to_lists(struct ledger *ledger, const struct store_command *cl
 
 	for (enum task_list kind = 0; r == 0 && kind < LIST_KINDS; kind++) {
 		if (kind == LIST_CREDENTIAL &&
-		    !has_own_list(&walks[LIST_CONTENT], claim->claim.repeat.task))
+		    !task_has_own_list(&walks[LIST_CONTENT], claim->claim.repeat.task))
 			break;
 		r = task_walk_begin(&walks[kind], ledger, claim, of, kind);
 		if (r == 0)

@@ -55,9 +55,6 @@ int task_walk_open(struct task_walk *walk, struct ledger *ledger, const struct s
 int task_walk_begin(struct task_walk *walk, struct ledger *ledger,
 		    const struct store_command *command, enum task_kind of, enum task_list kind);
 
-/* Limits a content walk that has just begun to the claim's credential, if the list has several. */
-int task_walk_narrow(struct task_walk *content);
-
 /* Is `op` remembered, as far as this list is concerned? 1, 0 or a failure. */
 int task_walk_counts(const struct task_walk *walk, int64_t op);
 
@@ -73,6 +70,38 @@ int task_walk_save(struct task_walk *walk);
 /* Both, for a walk that has just begun. */
 int task_walk_to_first(struct task_walk *walk);
 
+/* Reads the list's last entry but `skipped`. */
+int task_walk_read_last(const struct task_walk *walk, int64_t skipped, struct task_entry *out);
+
+/* task_credential.c */
+
+bool task_is_other_credential(const struct store_task *task, int64_t credential);
+
+/* Does the write also belong in a LIST_CREDENTIAL? */
+bool task_has_own_list(const struct task_walk *content, const struct store_task *task);
+
+/* Before `op` is appended to a content list that has entries. */
+int task_note_credential(struct task_walk *content, const struct store_task *task, int64_t op);
+
+/* Limits a content walk that has just begun to the claim's credential, if the list has several. */
+int task_walk_narrow(struct task_walk *content);
+
+/* 1: the walk's entry has another credential, and a run has used the claim's as one of several. */
+int task_is_for_other_user(const struct task_walk *content, const struct store_task *task);
+
+/* 1: the run gave the claim's own result to another credential. The walk can now find it again. */
+int task_reclaim(struct task_walk *content);
+
+/* task_delete_add.c */
+
+struct query_pair;
+
+/* The path without its last segment. */
+struct str task_collection_of(struct str path);
+
+/* The text under which a DELETE with that parameter is stored; NULL: with any query or body. */
+struct str task_filtered_path(struct str path, const struct query_pair *filter, struct arena *mem);
+
 /* task_receipt.c */
 
 /* Reserves the entry's result for the claim's client. 1: another request of its run has it. */
@@ -83,6 +112,9 @@ int task_walk_reserve(const struct task_walk *content);
 /* `op` has held this write, whose error advises a permit of that kind. */
 int task_count_hold(struct ledger *ledger, const struct store_task *task, int64_t op,
 		    enum permit_use use);
+
+/* 1: its permit is for a different write that it has held. */
+int task_has_permit_for_other(struct ledger *ledger, const struct operation_id *id);
 
 /* 1: a permit lets the claim run, although `record` would be replayed to it. */
 int task_take_replay_permit(const struct task_walk *content, struct store_command *command,

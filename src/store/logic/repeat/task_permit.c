@@ -42,15 +42,31 @@ int task_choose_permit(struct ledger *ledger, const struct store_operation *reco
 	struct repeat_permit old;
 	int r;
 
-	if (record->state != STATE_COMPLETED || !task_remembers(TASK_OF_RUN, record))
+	if (!task_remembers(TASK_OF_RUN, record))
 		return PERMIT_ORDINARY;
+	/* The error of its own blocked retry advises the permit too. */
+	r = record->state == STATE_UNKNOWN
+		    ? answer_holds(ledger, id_op(&record->id), PERMIT_ORDINARY, INT64_MAX)
+		    : 0;
+	if (r != 0)
+		return r < 0 ? r : PERMIT_ORDINARY;
 	r = alias_read(ledger, alias_permit(&record->id, &old));
 	for (enum permit_use use = PERMIT_DIFFERENT; r == 0 && use < PERMIT_REPLACEMENT; use++) {
 		r = answer_holds(ledger, id_op(&record->id), use, 1);
 		if (r > 0 || (r == 0 && old.use == use && !old.taken_by))
 			return (int)use;
 	}
-	return r < 0 ? r : PERMIT_REPLACEMENT;
+	if (r < 0)
+		return r;
+	return record->state == STATE_COMPLETED ? PERMIT_REPLACEMENT : PERMIT_ORDINARY;
+}
+
+int task_has_permit_for_other(struct ledger *ledger, const struct operation_id *id)
+{
+	struct repeat_permit permit;
+	int r = alias_read(ledger, alias_permit(id, &permit));
+
+	return r < 0 ? r : permit.use == PERMIT_DIFFERENT;
 }
 
 /* Once it is replayed, it holds no write of that run, so a later permit is for itself. */

@@ -1,0 +1,161 @@
+/*
+ * Tells a task's users apart. A new credential is normally the same user's new token, so it gets
+ * the earlier result. Only a run that uses several for one write shows that it may be another user.
+ */
+#include "store/logic/repeat/task_list.h"
+
+#include <sys/param.h>
+
+/* As task_head.second: there are several such writes, so the list stays split if one fails. */
+enum { SECOND_CERTAIN = -1 };
+
+bool task_is_other_credential(const struct store_task *task, int64_t credential)
+{
+	return MIN(credential, task->credential) > TASK_NO_CREDENTIAL &&
+	       credential != task->credential;
+}
+
+bool task_has_own_list(const struct task_walk *content, const struct store_task *task)
+{
+	return content->head.op && task->credential > TASK_NO_CREDENTIAL &&
+	       task->credential != content->head.credential;
+}
+
+static int has_several_credentials(const struct task_walk *content)
+{
+	int64_t second = content->head.second;
+
+	return second > 0 ? task_walk_counts(content, second) : second == SECOND_CERTAIN;
+}
+
+int task_walk_narrow(struct task_walk *content)
+{
+	const struct store_task *task = content->claim->claim.repeat.task;
+	int r = has_several_credentials(content);
+
+	if (r <= 0)
+		return r;
+	r = task_has_own_list(content, task)
+		    ? task_walk_begin(content, content->ledger, content->claim, content->of,
+				      LIST_CREDENTIAL)
+		    : 0;
+	content->credential = task->credential;
+	return r;
+}
+
+/* 1: the write has succeeded, or still may, for a credential that was used beside the claim's. */
+static int has_used_other_credential(struct task_walk content, const struct store_task *task)
+{
+	struct task_mark mark;
+	int r = alias_read(content.ledger, alias_task_mark(content.run, content.head.op, &mark));
+
+	if (r == 0 && mark.at_ms && task_is_other_credential(task, mark.credential))
+		r = task_walk_counts(&content, mark.op);
+	if (r != 0)
+		return r;
+	r = task_walk_on(&content);
+	if (r < 0)
+		return r;
+	if (content.entry.run != content.run)
+		return task_is_for_other_user(&content, task);
+	return content.entry.op && task_is_other_credential(task, content.entry.credential);
+}
+
+/* Remembers both credentials if the run's previous attempt had another, whether or not it failed.
+ */
+static int note_users(const struct task_walk *content, const struct store_task *task, int64_t op)
+{
+	struct task_entry previous = {0};
+	struct task_user user = {op};
+	int64_t count = MIN(content->head.length, TASK_RECENT_ENTRIES);
+	int r = 0;
+
+	for (int64_t i = 0; r == 0 && previous.run != content->run && i < count; i++)
+		r = task_walk_read_last(content, i, &previous);
+	if (r == 0 && previous.run != content->run) {
+		struct task_mark replay;
+
+		r = alias_read(content->ledger,
+			       alias_task_mark(content->run, content->head.op, &replay));
+		previous.credential = replay.credential;
+	}
+	if (r < 0 || !task_is_other_credential(task, previous.credential))
+		return r;
+	r = alias_write(content->ledger,
+			alias_task_user(&content->list, previous.credential, &user));
+	return r < 0 ? r
+		     : alias_write(content->ledger,
+				   alias_task_user(&content->list, task->credential, &user));
+}
+
+int task_note_credential(struct task_walk *content, const struct store_task *task, int64_t op)
+{
+	int r;
+
+	if (content->head.second == SECOND_CERTAIN)
+		return 0;
+	r = note_users(content, task, op);
+	if (r == 0)
+		r = has_used_other_credential(*content, task);
+	if (r <= 0 || content->head.second == op)
+		return r < 0 ? r : 0;
+	r = has_several_credentials(content);
+	content->head.second = r > 0 ? SECOND_CERTAIN : op;
+	return r < 0 ? r : 0;
+}
+
+int task_is_for_other_user(const struct task_walk *content, const struct store_task *task)
+{
+	struct task_user user = {0};
+	int r = 0;
+
+	if (content->entry.op && content->head.length > 1 &&
+	    task_is_other_credential(task, content->entry.credential))
+		r = alias_read(content->ledger,
+			       alias_task_user(&content->list, task->credential, &user));
+	return r < 0 ? r : user.op != 0;
+}
+
+/* 1: `entry` was made with the claim's credential, but this run got it under another. */
+static int is_misdirected(const struct task_walk *content, const struct task_entry *entry)
+{
+	const struct store_task *task = content->claim->claim.repeat.task;
+	struct task_mark mark;
+	int r;
+
+	if (entry->credential != task->credential || entry->run == content->run)
+		return 0;
+	r = alias_read(content->ledger, alias_task_mark(content->run, entry->op, &mark));
+	if (r < 0 || !mark.at_ms || !task_is_other_credential(task, mark.credential))
+		return r;
+	return task_walk_counts(content, entry->op);
+}
+
+int task_reclaim(struct task_walk *content)
+{
+	struct ledger *ledger = content->ledger;
+	struct task_entry entry = {0};
+	int r = 0;
+
+	for (int64_t i = 0; r == 0 && i < MIN(content->head.length, TASK_RECENT_ENTRIES); i++) {
+		r = task_walk_read_last(content, i, &entry);
+		if (r == 0)
+			r = is_misdirected(content, &entry);
+	}
+	if (r <= 0)
+		return r;
+	content->position = 0;
+	r = task_walk_save(content);
+	if (r == 0)
+		r = task_mark(ledger, content->run, (struct task_mark){.op = entry.op});
+	if (r == 0)
+		r = alias_write(ledger, alias_task_reader(&content->list, content->run,
+							  &(struct task_reader){.op = entry.op}));
+	if (r == 0 && !content->credential) {
+		content->head.second = SECOND_CERTAIN;
+		r = alias_write(ledger, alias_task_head(&content->list, &content->head));
+		if (r == 0)
+			r = task_walk_narrow(content);
+	}
+	return r < 0 ? r : 1;
+}

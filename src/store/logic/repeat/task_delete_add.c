@@ -1,0 +1,102 @@
+/*
+ * Records the DELETE requests of a task, for task_delete.c.
+ *
+ * Each DELETE leaves four aliases: for its host, its path, the name that ends its path, and the
+ * collection before that name. It leaves them again without the host, for tool calls: the stored
+ * writes of a call do not have their host's digest.
+ *
+ * One with a query or body may delete only a part of what its path names. So its path is stored as
+ * "PATH?", and with a single parameter also as "PATH?NAME=VALUE".
+ */
+#include "store/logic/repeat/task_list.h"
+
+#include "core/creation.h"
+#include "core/query.h"
+
+struct str task_collection_of(struct str path)
+{
+	path.len -= str_ends_with(path, STR("/"));
+	while (path.len && path.at[--path.len] != '/')
+		continue;
+	return path;
+}
+
+struct str task_filtered_path(struct str path, const struct query_pair *filter, struct arena *mem)
+{
+	if (!filter || !filter->name.len)
+		return arena_printf(mem, "%.*s?", STR_ARG(path));
+	return arena_printf(mem, "%.*s?%.*s=%.*s", STR_ARG(path), STR_ARG(filter->name),
+			    STR_ARG(filter->value));
+}
+
+/* The query's only parameter; or empty. PostgREST has operators, as in id=eq.7 and id=gt.7. */
+static struct query_pair filter_of(struct str query, struct arena *mem)
+{
+	struct query_pair pair;
+
+	if (!query_pair_next(&query, &pair) || query.len || !query_decode(&pair.value, true, mem))
+		return (struct query_pair){0};
+	if (str_starts_with(pair.value, STR("eq."))) {
+		pair.value = str_from_index(pair.value, strlen("eq."));
+		return pair;
+	}
+	for (size_t i = 0; i < pair.value.len; i++) {
+		if (strchr(".,*%", pair.value.at[i]))
+			return (struct query_pair){0};
+	}
+	return pair;
+}
+
+static int add_alias(struct ledger *ledger, const struct store_task *task, enum deleted_part part,
+		     struct str text, struct task_delete delete)
+{
+	const struct store_task anywhere = {.runs[TASK_OF_RUN] = task->runs[TASK_OF_RUN]};
+	int r = 0;
+
+	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++) {
+		if (task->runs[of].run)
+			r = alias_write(ledger, alias_task_delete(task, of, part, text, &delete));
+		if (r == 0 && anywhere.runs[of].run)
+			r = alias_write(ledger,
+					alias_task_delete(&anywhere, of, part, text, &delete));
+	}
+	return r;
+}
+
+static int add_delete(struct ledger *ledger, const struct store_task *task, int64_t op,
+		      struct arena *mem)
+{
+	const struct query_pair filter = filter_of(task->query, mem);
+	bool is_partial = task->query.len || task->body.len > strlen("null");
+	const struct str texts[DELETED_PARTS] = {
+		[DELETED_PATH] =
+			is_partial ? task_filtered_path(task->path, &filter, mem) : task->path,
+		[DELETED_NAME] = creation_name(task->path, mem),
+		[DELETED_COLLECTION] = task_collection_of(task->path),
+	};
+	struct task_delete delete;
+	int r = alias_read(ledger, alias_task_delete(task, TASK_OF_RUN, DELETED_PATH,
+						     texts[DELETED_PATH], &delete));
+
+	delete = (struct task_delete){op, delete.op == op ? delete.previous : delete.op,
+				      task->runs[TASK_OF_RUN].run, hash_to_int(filter.name)};
+	if (r == 0 && delete.previous)
+		r = alias_write(ledger, alias_task_delete_of(op, &delete));
+	for (enum deleted_part part = 0; r == 0 && part < DELETED_PARTS; part++)
+		r = add_alias(ledger, task, part, texts[part], delete);
+	if (r == 0 && filter.name.len)
+		r = add_alias(ledger, task, DELETED_PATH, task_filtered_path(task->path, NULL, mem),
+			      delete);
+	return r;
+}
+
+int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_t op)
+{
+	struct arena mem;
+	int r;
+
+	arena_init(&mem, INT32_MAX);
+	r = add_delete(ledger, task, op, &mem);
+	arena_fini(&mem);
+	return r;
+}
