@@ -117,14 +117,14 @@ static int match_displaced(struct ledger *ledger, struct store_command *command,
 	struct request_alias kept[STORE_DISPLACED_MAX];
 	int r = read_displaced(ledger, command, kept);
 
-	while (r == 0 && claim->earlier.found_by != FOUND_ANYWHERE && !claim->permitted) {
+	while (r == 0 && claim->earlier.found_by != FOUND_ANYWHERE) {
 		unsigned newest = 0;
 
 		for (unsigned slot = 1; slot < STORE_DISPLACED_MAX; slot++) {
 			if (kept[slot].op > kept[newest].op)
 				newest = slot;
 		}
-		if (kept[newest].op <= own_op)
+		if (kept[newest].op <= own_op || kept[newest].op <= claim->permitted)
 			break;
 		r = match_alias(ledger, command, &kept[newest], CANDIDATE_DISPLACED + newest,
 				out_record);
