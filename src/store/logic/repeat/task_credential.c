@@ -44,7 +44,8 @@ int task_walk_narrow(struct task_walk *content)
 }
 
 /* 1: the write has succeeded, or still may, for a credential that was used beside the claim's. */
-static int has_used_other_credential(struct task_walk content, const struct store_task *task)
+static int has_used_other_credential(struct task_walk content, const struct store_task *task,
+				     int64_t op)
 {
 	struct task_mark mark;
 	int r = alias_read(content.ledger, alias_task_mark(content.run, content.head.op, &mark));
@@ -53,6 +54,7 @@ static int has_used_other_credential(struct task_walk content, const struct stor
 		r = task_walk_counts(&content, mark.op);
 	if (r != 0)
 		return r;
+	content.skipped = op; /* its own unsent attempt may have had an expired token */
 	r = task_walk_on(&content);
 	if (r < 0)
 		return r;
@@ -96,7 +98,7 @@ int task_note_credential(struct task_walk *content, const struct store_task *tas
 		return 0;
 	r = note_users(content, task, op);
 	if (r == 0)
-		r = has_used_other_credential(*content, task);
+		r = has_used_other_credential(*content, task, op);
 	if (r <= 0 || content->head.second == op)
 		return r < 0 ? r : 0;
 	r = has_several_credentials(content);
