@@ -5,7 +5,7 @@
 #include "core/task.h"
 #include "store/record.h"
 
-enum { STORE_QUOTES_MAX = 4, STORE_QUOTE_SIZE = 200, TASK_NO_CREDENTIAL = 1 };
+enum { STORE_QUOTES_MAX = 4, STORE_QUOTE_SIZE = 512, TASK_NO_CREDENTIAL = 1 };
 
 /* A write that belongs to a task. */
 struct store_task {

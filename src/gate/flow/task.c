@@ -1,6 +1,8 @@
 /* Gives the claim, the repeat step and the settlement what they need for a task (see task.h). */
 #include "gate/flow/task.h"
 
+enum { QUOTE_SHOWN = 200 }; /* the store returns more, so that a marker can be removed whole */
+
 struct store_task *request_task_new(struct request *request)
 {
 	struct store_task *task = arena_zalloc(request->mem, sizeof(*task));
@@ -102,14 +104,14 @@ void request_task_quote(const struct request *request, struct buf *out)
 
 	for (size_t i = 0; i < match->quote_count; i++) {
 		const struct store_quote *quote = &match->quotes[i];
-		struct str body = str_trim(quote->body);
+		struct str body = str_trim(str_cut(quote->body, QUOTE_SHOWN));
 
 		operation_id_write(&quote->id, id);
 		buf_printf(out, " Also not repeated: operation %s, %s", id,
 			   operation_state_name(quote->state));
 		if (body.len && json_is_utf8(body) && str_find(body, '\0') == body.len)
 			buf_printf(out, ": %.*s%s", STR_ARG(body),
-				   quote->body.len + 3 >= STORE_QUOTE_SIZE ? "..." : "");
+				   quote->body.len > QUOTE_SHOWN ? "..." : "");
 		else
 			buf_append_byte(out, '.');
 	}

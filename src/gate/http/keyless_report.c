@@ -36,9 +36,20 @@ static struct str readable_body(struct request *request, const struct store_answ
 	return text.at ? text : STR("");
 }
 
-static void quote_earlier(struct request *request, struct buf *out)
+static void unmark_quotes(struct request *request)
 {
 	struct unmarking_request origin = unmarking_request_of(&request->policy, request->owner);
+	struct store_answer *answer = &request->command.operation.answer;
+	struct store_task_match *match = &request->repeat.task;
+	struct str lines = STR("Content-Type: application/json\r\n");
+
+	unmarking_whole(&origin, request->mem, &answer->headers, &answer->body);
+	for (size_t i = 0; i < match->quote_count; i++)
+		unmarking_whole(&origin, request->mem, &lines, &match->quotes[i].body);
+}
+
+static void quote_earlier(struct request *request, struct buf *out)
+{
 	struct store_answer *answer = &request->command.operation.answer;
 	struct problem_facts *problem = &request->result.problem;
 	struct str quoted;
@@ -46,7 +57,7 @@ static void quote_earlier(struct request *request, struct buf *out)
 	if (request->command.kind != STORE_CLAIM || !answer->status)
 		return;
 	if (request->scan)
-		unmarking_whole(&origin, request->mem, &answer->headers, &answer->body);
+		unmark_quotes(request);
 	problem->earlier_status = answer->status;
 	problem->earlier_body = readable_body(request, answer);
 	quoted = str_cut(str_trim(problem->earlier_body), QUOTE_MAX);

@@ -186,6 +186,15 @@ def test_a_reworded_write_is_held_and_the_original_is_still_replayed(start: Star
     assert second.send(ISSUES, title='Valve sticks') and forge.writes == 2
 
 
+def test_a_hold_quotes_no_marker(start: Start) -> None:
+    """Not even one that the end of a quotation cuts in two."""
+    first = start(0)
+    for text in ('First', 'Second', 'Third' * 30):
+        first.send(ISSUES, body=text, title='Long' * 200)
+    detail = start(1).send(ISSUES, 409, title='Other')['detail']
+    assert 'Second' in detail and 'Third' in detail and '<!--' not in detail
+
+
 def test_op_repeat_and_exact_send_a_different_write(start: Start, forge: Forge) -> None:
     start(0).send(ISSUES, title='a')
     second = start(1)
