@@ -143,19 +143,6 @@ void creation_add_names(struct creation_names *names, const struct json_value *r
 	add_names(names, response, 0, mem);
 }
 
-/* Neither token-transfers nor a payment's pre-auth or authorization is one. */
-bool creation_names_sign_in(struct str name)
-{
-	const struct words words = words_of_operation(name);
-	struct str thing = name_without_ending(name, "json xml php *create new *exchange renew");
-
-	if (words_include("pre", &words))
-		return false;
-	return words_include("assume auth authn oauth authenticat* login logon signin", &words) ||
-	       (words_include("sign log", &words) && words_include("in on", &words)) ||
-	       name_has_ending(thing, "*token *tokens *session *sessions jwt refresh");
-}
-
 /* As a whole value of JSON, XML or a form. */
 static bool is_echo(struct str value, struct str request_body)
 {

@@ -40,9 +40,6 @@ size_t creation_count_items(const struct json_value *response);
 void creation_add_names(struct creation_names *names, const struct json_value *response,
 			struct arena *mem);
 
-/* Does this path segment or operation name a token, a session or authentication? */
-bool creation_names_sign_in(struct str name);
-
 /* Does it hand out a token, session or secret? One that `request_body` contains is only an echo. */
 bool creation_has_credential(const struct json_value *response, struct str request_body);
 

@@ -25,6 +25,7 @@ sources += files(
   'refusal.c',
   'request_pattern.c',
   'secret.c',
+  'sign_in.c',
   'text.c',
   'token.c',
   'token_shape.c')

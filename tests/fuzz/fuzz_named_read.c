@@ -3,6 +3,7 @@
 #include "base/err.h"
 #include "core/creation.h"
 #include "core/named_read.h"
+#include "core/sign_in.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 
@@ -46,7 +47,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	require(naming_of_path(STR("DELETE"), input) == NAMING_NONE);
 	require(naming_of_query(input) != NAMING_READ || memchr(bytes, '=', size));
 	require(!creation_text_has_credential(input, STR("")) || size > 0);
-	require(!creation_names_sign_in(input) || size > 0);
+	require(!sign_in_is_name(input) || size > 0);
 	check_body(BODY_FORM, input);
 	check_body(BODY_JSON, input);
 	check_inference(input);

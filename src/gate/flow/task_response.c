@@ -4,10 +4,12 @@
 #include "core/creation.h"
 #include "core/fingerprint/coding.h"
 #include "core/name.h"
+#include "core/sign_in.h"
 #include "gate/caller/header_roles.h"
 
 struct body_facts {
 	bool has_credential, reports_failure;
+	bool has_token; /* by the wider test for a request that names a sign-in */
 };
 
 /* A cookie that is not known to be harmless may be a session. */
@@ -40,6 +42,8 @@ static bool is_false(const struct json_value *response, struct str name)
 
 static struct body_facts read_body(const struct request *request, const struct store_answer *answer)
 {
+	const struct store_task *task = request->input.repeat.task;
+	struct json_value text = {.type = JSON_STRING};
 	struct body_facts facts = {0};
 	struct fingerprint_error unused;
 	struct json_value *response;
@@ -63,7 +67,11 @@ static struct body_facts read_body(const struct request *request, const struct s
 			is_false(response, STR("ok")) || is_false(response, STR("success"));
 	} else {
 		facts.has_credential = creation_text_has_credential(body, request->input.body);
+		text.string = str_trim(body);
+		response = &text;
 	}
+	facts.has_token = task && task->may_sign_in &&
+			  sign_in_has_token(response, task->path, request->input.body);
 	arena_fini(&mem);
 	buf_fini(&decoded);
 	return facts;
@@ -93,7 +101,7 @@ enum task_memory request_task_memory(const struct request *request,
 		return TASK_CREATION;
 	has_credential = body.has_credential || lines_have_credential(settings, answer->headers) ||
 			 lines_have_credential(settings, buf_str(&request->forward.first_headers));
-	if (has_credential && task->may_sign_in)
+	if (task->may_sign_in && (has_credential || body.has_token))
 		return TASK_SIGN_IN;
 	if (!has_credential && answer->status == 201 &&
 	    str_equal(request->input.method, STR("POST")))

@@ -25,6 +25,7 @@ sources += files(
   'secret_path.c',
   'sigv4.c',
   'status.c',
+  'task_exception.c',
   'task_write.c',
   'trace.c',
   'tunnel.c',

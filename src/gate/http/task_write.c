@@ -3,11 +3,10 @@
 
 #include "base/err.h"
 #include "config/profiles.h"
-#include "core/creation.h"
 #include "core/graphql_mutation.h"
 #include "core/path.h"
-#include "core/query.h"
 #include "core/rules/template.h"
+#include "core/sign_in.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/header_check.h"
 #include "gate/caller/names.h"
@@ -19,6 +18,7 @@
 #include "gate/http/request_digests.h"
 #include "gate/http/request_key.h"
 #include "gate/http/request_kind.h"
+#include "gate/http/task_exception.h"
 #include "gate/interception.h"
 #include "gate/reads.h"
 
@@ -38,18 +38,28 @@ static struct str path_of(struct request *request)
 	return path;
 }
 
-/* A document that cannot be read adds no name, which only widens its route. */
-static void add_mutations(const struct request *request, struct store_task *task,
-			  struct hasher *hasher)
+/* NULL if it has none, or its document cannot be read. */
+static const struct graphql_mutation *mutations_of(const struct request *request, struct arena *mem)
 {
 	const struct exchange *exchange = request->owner;
 	const struct routed_request routed = {.head = &exchange->request,
 					      .body = request->input.body,
 					      .has_body = true,
 					      .is_collected = true};
+	const struct json_value *body = reads_graphql_body(request->policy.settings, &routed, mem);
+	struct graphql_mutation *first = NULL;
+
+	if (!body || body->type != JSON_OBJECT || graphql_list_mutations(body, mem, &first) != 0)
+		return NULL;
+	return first;
+}
+
+/* A document that cannot be read adds no name, which only widens its route. */
+static void add_mutations(const struct request *request, struct store_task *task,
+			  struct hasher *hasher)
+{
 	const struct action *action = request->policy.action;
-	struct graphql_mutation *mutation = NULL;
-	const struct json_value *body;
+	const struct graphql_mutation *mutation;
 	struct arena mem;
 
 	if (action && action->mutation.len) {
@@ -57,14 +67,11 @@ static void add_mutations(const struct request *request, struct store_task *task
 		return;
 	}
 	arena_init(&mem, request->policy.settings->limits.request_memory);
-	body = reads_graphql_body(request->policy.settings, &routed, &mem);
-	if (body && body->type == JSON_OBJECT &&
-	    graphql_list_mutations(body, &mem, &mutation) == 0) {
-		task->may_sign_in |= mutation != NULL;
-		for (; mutation; mutation = mutation->next) {
-			hasher_add_part(hasher, mutation->name);
-			task->may_sign_in &= creation_names_sign_in(mutation->name);
-		}
+	mutation = mutations_of(request, &mem);
+	task->may_sign_in |= mutation != NULL;
+	for (; mutation; mutation = mutation->next) {
+		hasher_add_part(hasher, mutation->name);
+		task->may_sign_in &= sign_in_is_name(mutation->name);
 	}
 	arena_fini(&mem);
 }
@@ -110,17 +117,47 @@ static int64_t target_of(const struct request *request)
 	return value.len ? hash_to_int(value) : 0;
 }
 
-/* GitHub refuses a second asset of one name, so a restart needs the first response. */
-static bool is_asset_upload(const struct policy *policy, struct exchange *exchange)
+/* Is it a POST in a run's task that only a profile can make idempotent? */
+static bool may_be_profile_edit(const struct policy *policy, struct exchange *exchange)
 {
 	const struct interception *run = interception_of(exchange);
-	const struct http_request *http = &exchange->request;
 
 	return run && run->task_run.run && !policy->action &&
-	       str_equal(http->method, STR("POST")) &&
-	       str_contains(http->parts.path, STR("/releases/")) &&
-	       str_ends_with(http->parts.path, STR("/assets")) &&
+	       str_equal(exchange->request.method, STR("POST")) &&
 	       policy_upstream(policy)->profile.len && !request_kind_matches_idempotent(exchange);
+}
+
+static bool is_asset_path(struct str path)
+{
+	return str_contains(path, STR("/releases/")) && str_ends_with(path, STR("/assets"));
+}
+
+/* The upstream refuses a second merge or asset, so a restart needs the first response. */
+static bool is_replayed_edit(const struct request *request)
+{
+	struct exchange *exchange = request->owner;
+	struct str path = exchange->request.parts.path;
+	const struct graphql_mutation *mutation;
+	struct arena mem;
+	bool is_merge;
+
+	if (!request->input.repeat.match || !may_be_profile_edit(&request->policy, exchange))
+		return false;
+	if (is_asset_path(path) || task_exception_is_final_edit(path))
+		return true;
+	arena_init(&mem, request->policy.settings->limits.request_memory);
+	mutation = mutations_of(request, &mem);
+	is_merge =
+		mutation && !mutation->next && str_equal(mutation->name, STR("mergePullRequest"));
+	arena_fini(&mem);
+	return is_merge;
+}
+
+static bool runs_again(const struct request *request)
+{
+	return request->input.tasks[TASK_OF_RUN].run && !request->policy.action &&
+	       !pattern_protects(request_kind_pattern(request->owner)) &&
+	       task_exception_runs_again(request->owner);
 }
 
 /*
@@ -136,8 +173,8 @@ void task_write_admit_asset(struct memory_budget *budget, const struct policy *p
 
 	if (http->framing != HTTP_LENGTH || http->length <= policy->max_body ||
 	    http->length > policy->settings->limits.max_arguments ||
-	    !is_asset_upload(policy, exchange) || !reads_media_type(http, &type) ||
-	    media_type_kind(&type) != BODY_OPAQUE)
+	    !may_be_profile_edit(policy, exchange) || !is_asset_path(http->parts.path) ||
+	    !reads_media_type(http, &type) || media_type_kind(&type) != BODY_OPAQUE)
 		return;
 	memory = memory_read(budget);
 	if (memory.used + http->length > memory.limit / ASSET_MEMORY_PART)
@@ -147,18 +184,13 @@ void task_write_admit_asset(struct memory_budget *budget, const struct policy *p
 	exchange->is_large_asset = true;
 }
 
-/* In AWS's APIs, a header or the form's Action names the operation. */
 static bool names_sign_in(const struct request *request, struct str path)
 {
-	struct str last = STR(""), segment, form = request->input.body;
-	struct query_pair pair;
+	const struct exchange *exchange = request->owner;
 
-	while (str_split(&path, '/', &segment))
-		last = segment;
-	while (!last.len && query_pair_next(&form, &pair))
-		last = str_equal(pair.name, STR("Action")) ? pair.value : last;
-	return creation_names_sign_in(last) ||
-	       creation_names_sign_in(request_header(request, STR("X-Amz-Target")));
+	return sign_in_is_request(path, exchange->request.parts.query, request->input.body,
+				  request->mem) ||
+	       sign_in_is_name(request_header(request, STR("X-Amz-Target")));
 }
 
 /* The upstream's credential, also where an API key of the gateway gives the account. */
@@ -272,8 +304,7 @@ int task_write_before_claim(struct request *request)
 	if (!request_has_task(request) || request->input.repeat.task)
 		return 0;
 	may_create = request_kind_of(request) != REPEAT_IDEMPOTENT;
-	if (!may_create && !is_delete &&
-	    !(request->input.repeat.match && is_asset_upload(&request->policy, exchange)))
+	if (may_create ? runs_again(request) : !is_delete && !is_replayed_edit(request))
 		return 0;
 	task = request_task_new(request);
 	if (!task)

@@ -1,4 +1,4 @@
-"""What a profile changes in a task: the targets of its writes, and GitHub's release assets."""
+"""What a task knows about particular APIs: targets, edits that it replays, and writes that run again."""
 import concurrent.futures
 import contextlib
 
@@ -131,3 +131,64 @@ def test_large_assets_are_replayed_and_never_refused_for_memory(start, plain, tm
     assert upload(first, 'a') == upload(second, 'a') and plain.effects() == 1
     with concurrent.futures.ThreadPoolExecutor(12) as pool:
         assert {status for status, _ in pool.map(upload, [second] * 12, range(12))} == {201}
+
+
+MERGE = mutation('mergePullRequest', 'pullRequestId')('A', 'Fix')
+
+
+@pytest.mark.parametrize('name, final, other, body', [
+    ('gitea', '/api/v1/repos/o/r/pulls/1/merge', '/api/v1/repos/o/r/pulls/1/requested_reviewers', {}),
+    ('github', '/graphql', '/graphql', MERGE),
+    ('slack', '/api/chat.delete', '/api/reactions.add', {}),
+    ('paypal', '/v1/billing/subscriptions/1/cancel', '/v1/billing/subscriptions/1/suspend', {}),
+    ('square', '/v2/payments/1/complete', '/v2/subscriptions/1/cancel', {})])
+def test_edit_is_replayed_only_if_nothing_undoes_it(start, plain, name, final, other, body):
+    """A 5xx does not block it."""
+    first, second = (start(*profile(name, plain)) for _ in range(2))
+    plain.plan(final, answer(502))
+    assert first.send(final, body)[0] == 502
+    assert first.send(final, body) == second.send(final, body) and len(plain.seen()) == 2
+    for each in first, second:
+        each.send(other, mutation('closeIssue', 'issueId')('A', 'Done'))
+    assert len(plain.seen()) == 4
+
+
+@pytest.mark.parametrize('name, path, body, error', [
+    ('github', '/graphql', MERGE, {'data': {'mergePullRequest': None}, 'errors': [{'type': 'UNPROCESSABLE'}]}),
+    ('github', '/graphql', MERGE, {'data': None, 'errors': [{'message': 'Timeout'}]}),
+    ('slack', '/api/chat.delete', {}, {'ok': False, 'error': 'cant_delete_message'})])
+def test_final_edit_runs_again_after_an_error_with_status_200(start, plain, name, path, body, error):
+    plain.plan(path, json_answer(200, error))
+    assert [start(*profile(name, plain)).send(path, body)[0] for _ in range(2)] == [200, 201]
+
+
+def test_repeatable_makes_a_task_replay_other_edits(start, plain):
+    writes = [('/api/reactions.' + verb, {}, 'POST') for verb in ('add', 'remove', 'add')]
+    writes += [('/api/merge', {}, 'PUT'), ('/api/branch', {}, 'DELETE')]
+    patterns = [each for path, _, method in writes for each in ('--repeatable', f'{method} {path}')]
+    first, second = (start('--exact', *profile('slack', plain), *patterns) for _ in range(2))
+    assert [first.send(*each) for each in writes] == [second.send(*each) for each in writes]
+    assert len(plain.seen()) == len(writes)
+
+
+def test_upload_sessions_and_aws_reads_run_again_unless_guarded(start, plain):
+    """Those that would create a second file or message are replayed."""
+    def aws(service, *arguments):
+        return '--aws-sigv4', f'aws:amz:us-east-1:{service}', '--user', 'id:secret', *arguments
+
+    empty, data = ('-X', 'POST'), ('--json', '{}')
+    runs = [start('--exact', '--guard', 'POST /guarded') for _ in range(2)]
+    for target, arguments, times in [
+            ('/bucket/key?uploads', empty, 2), ('/guarded?uploads', empty, 1), ('/posts?uploads=2', empty, 1),
+            ('/bucket?delete', aws('s3', '-d', '<Delete/>'), 2), ('/oldest?delete', data, 1),
+            ('/upload/storage/v1/b/b/o?uploadType=resumable', data, 2),
+            ('/upload/drive/v3/files?uploadType=resumable', data, 1),
+            ('/upload/drive/v3/files/7?uploadType=resumable', ('-X', 'PATCH', *data), 2),
+            ('/drive/root:/a.zip:/createUploadSession', data, 2),
+            ('/1', aws('sqs', '-H', 'X-Amz-Target: AmazonSQS.ReceiveMessage', *data), 2),
+            ('/2', aws('sqs', '-H', 'X-Amz-Target: AmazonSQS.SendMessage', *data), 1),
+            ('/3', aws('sqs', '-d', 'Action=ReceiveMessage'), 2), ('/4', ('-d', 'Action=ReceivePayment'), 1)]:
+        path = target.partition('?')[0]
+        plain.always(path, answer(200))
+        assert [each.run.curl(plain.url + target, *arguments)[0] for each in runs] == [200, 200], target
+        assert plain.effects(path) == times, target

@@ -1,0 +1,74 @@
+/* Requests that a task treats unlike others of their kind (see task_exception.h). */
+#include "gate/http/task_exception.h"
+
+#include "core/name_words.h"
+#include "core/query.h"
+#include "gate/headers.h"
+#include "gate/http/sigv4.h"
+#include "net/server.h"
+
+static bool has_parameter(const struct http_request *http, struct str name, struct str wanted)
+{
+	struct str value;
+
+	return query_find(http->parts.query, name, &value) && str_equal(value, wanted);
+}
+
+/* These store a file under its name or ID. A second session of tus or Drive would add a file. */
+static bool starts_upload(const struct exchange *exchange)
+{
+	const struct http_request *http = &exchange->request;
+
+	if (has_parameter(http, STR("uploadType"), STR("resumable")))
+		return str_equal(http->method, STR("PATCH")) ||
+		       str_contains(http->parts.path, STR("/upload/storage/"));
+	return (has_parameter(http, STR("uploads"), STR("")) && !exchange->body_text.len) ||
+	       str_ends_with(http->parts.path, STR(":/createUploadSession"));
+}
+
+/* The name of an AWS operation starts with its verb. */
+static bool is_aws_read(const struct exchange *exchange)
+{
+	struct str target = headers_value(&exchange->request, STR("X-Amz-Target"));
+	struct str operation = STR(""), part, verb;
+
+	while (str_split(&target, '.', &part))
+		operation = part;
+	if (!operation.len && sigv4_service(&exchange->request).len)
+		(void)query_find(exchange->body_text, STR("Action"), &operation);
+	return name_next_word(&operation, NAME_CASE_SPLITS, &verb) &&
+	       name_is_among(verb,
+			     "get list describe search query select filter lookup receive poll");
+}
+
+bool task_exception_runs_again(const struct exchange *exchange)
+{
+	const struct http_request *http = &exchange->request;
+
+	return starts_upload(exchange) || is_aws_read(exchange) ||
+	       (str_equal(sigv4_service(http), STR("s3")) &&
+		(has_parameter(http, STR("delete"), STR("")) ||
+		 has_parameter(http, STR("select"), STR(""))));
+}
+
+bool task_exception_is_final_edit(struct str path)
+{
+	static const struct {
+		const char *part, *endings;
+	} paths[] = {
+		{"/pulls/", "*/merge"}, /* Gitea */
+		{"/api/",
+		 "*/chat.delete */chat.deleteScheduledMessage */files.delete */bookmarks.remove"},
+		{"/v2/payments/", "*/void */cancel */complete"}, /* PayPal, Square */
+		{"/v1/billing/subscriptions/", "*/cancel"},	 /* PayPal */
+		{"/v2/invoices/", "*/cancel"},			 /* Square */
+		{"/emails/", "*/cancel"},			 /* Resend */
+	};
+
+	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+		if (str_contains(path, str_from(paths[i].part)) &&
+		    name_is_among(path, paths[i].endings))
+			return true;
+	}
+	return false;
+}
