@@ -29,8 +29,7 @@ struct str creation_name(struct str text, struct arena *mem);
 void creation_add_name(struct creation_names *names, struct str text, enum creation_role role,
 		       struct arena *mem);
 
-/* The size of a batch, also inside a wrapper such as {"records": […]}; otherwise, or for NULL, 1.
- */
+/* The size of a batch, also in a wrapper such as {"records": […]}. 1 for anything else. */
 size_t creation_count_items(const struct json_value *response);
 
 /*

@@ -12,7 +12,7 @@ struct store_task {
 	struct task_run runs[TASK_KINDS];
 
 	bool may_create;	    /* the task may remember it; otherwise it is only a DELETE */
-	bool is_asset;		    /* such as a merge or asset; remembered only if it succeeds */
+	bool is_final_edit;	    /* such as a merge or asset; remembered only if it succeeds */
 	bool is_declared;	    /* it is a creation if it succeeds */
 	bool is_guarded;	    /* the ordinary rule would hold it after an identical write */
 	struct hash route, content; /* of its method and path or mutation; of all of it */

@@ -88,8 +88,7 @@ static enum step read_list(struct task_scan *scan)
 	return FLOW_WAITS;
 }
 
-/* If the write's credential has made this write before, the identical items of others are theirs.
- */
+/* Items that the write's own credential made take precedence over all others. */
 static struct task_item *next_identical(const struct task_scan *scan)
 {
 	enum task_likeness best = LIKE_IN_CONTENT;

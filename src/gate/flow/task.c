@@ -25,7 +25,7 @@ void request_task_claim(const struct request *request, struct store_claim *claim
 	if (!task || !task->runs[TASK_OF_RUN].run)
 		return;
 	claim->retention_ms = time_add(claim->retention_ms, claim->tombstone_ms);
-	if (task->may_create && !task->is_asset && claim->blocking.kind &&
+	if (task->may_create && !task->is_final_edit && claim->blocking.kind &&
 	    !request->input.observes_repeats)
 		claim->blocking = (struct store_blocking){BLOCKING_GUARDED, 0};
 }

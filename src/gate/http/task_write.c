@@ -228,7 +228,7 @@ static void read_key(const struct request *request, struct store_task *task)
 /* A random key in a field is treated like one in the header, and so is no part of the content. */
 static int read_content(const struct request *request, struct store_task *task)
 {
-	struct str key = task->is_asset ? STR("") : request_key_in_field(request);
+	struct str key = task->is_final_edit ? STR("") : request_key_in_field(request);
 	int r = request_digests_of_task(request, STR(""), &task->content);
 
 	if (r != 0 || !key.len)
@@ -263,7 +263,7 @@ static int describe(struct request *request, struct store_task *task)
 	task->route = route_of(request, task);
 	task->may_sign_in &= !request_kind_matches_once(request);
 	task->target = target_of(request);
-	if (task->is_asset) /* it is deleted on another host */
+	if (task->is_final_edit) /* an asset is deleted on another host */
 		task->host = (struct hash){0};
 	read_key(request, task);
 	return read_credential(request, task) == 0 ? read_content(request, task) : FAIL_MEMORY;
@@ -309,8 +309,8 @@ int task_write_before_claim(struct request *request)
 	task = request_task_new(request);
 	if (!task)
 		return FAIL_MEMORY;
-	task->is_asset = !may_create && !is_delete;
-	task->may_create = may_create || task->is_asset;
+	task->is_final_edit = !may_create && !is_delete;
+	task->may_create = may_create || task->is_final_edit;
 	task->is_delete = is_delete;
 	task->query = exchange->request.parts.query;
 	task->body = request->input.body;

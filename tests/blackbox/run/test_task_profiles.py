@@ -125,7 +125,7 @@ def test_large_assets_are_replayed_and_never_refused_for_memory(start, plain, tm
     """At the larger size, the parallel uploads together exceed the memory budget."""
     def upload(attempt, name):
         return attempt.run.curl(f'{plain.url}{ASSETS}?name={name}', '--data-binary', f'@{tmp_path}/asset',
-                                '-H', 'Content-Type: application/zip')
+                                '-H', 'Content-Type: application/zip', '-H', f'Authorization: {attempt.token}')
     (tmp_path / 'asset').write_bytes(b'x' * (mebibytes << 20))
     first, second = (start('--exact', *profile('github', plain)) for _ in range(2))
     assert upload(first, 'a') == upload(second, 'a') and plain.effects() == 1

@@ -235,7 +235,7 @@ def test_user_whose_write_was_refused_does_not_get_the_only_result(start, plain,
 
 def test_job_that_starts_with_an_expired_token_gets_its_result_after_the_refresh(start, plain):
     plain.plan('/me/events', answer(401), answer(201), answer(401), answer(401))
-    runs = [[send_as(attempt, token) for token in ('expired', attempt.token)] for attempt in (start(), start(), start())]
+    runs = [[send_as(each, token) for token in ('expired', each.token)] for each in (start(), start(), start())]
     assert runs[0][1][0] == 201 and runs[0][1] == runs[1][1] == runs[2][1]
 
 
@@ -357,7 +357,8 @@ def test_permit_for_a_held_user_does_not_repeat_the_lost_one(start, plain, share
     plain.plan('/me/events', answer(201), drop())
     first, second = start('--exact'), start('--exact')
     assert [send_as(first, user)[0] for user in 'abc'] == [201, 504, 409]
-    assert 'stays blocked' in operate(shared, 'repeat', re.search(r'Resolve that unknown .* op repeat (op_\w+)', report(first))[1])
+    lost = re.search(r'Resolve that unknown .* op repeat (op_\w+)', report(first))[1]
+    assert 'stays blocked' in operate(shared, 'repeat', lost)
     assert [send_as(second, user)[0] for user in 'abc'] == [201, 409, 201] and posts(plain) == 3
 
 

@@ -47,8 +47,7 @@ static int match_content(struct ledger *ledger, struct store_command *command,
 	return match_alias(ledger, command, &variant, CANDIDATE_ANYWHERE, out_record);
 }
 
-/* Another key may have succeeded since `op`, which has the claim's key. Returns 1, 0 or a failure.
- */
+/* 1: another key may have succeeded since `op`, which has the claim's key. */
 static int must_match_again(struct ledger *ledger, const struct store_claim *claim, int64_t op)
 {
 	struct store_operation record = {0};

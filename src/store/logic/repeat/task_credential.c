@@ -63,8 +63,7 @@ static int has_used_other_credential(struct task_walk content, const struct stor
 	return content.entry.op && task_is_other_credential(task, content.entry.credential);
 }
 
-/* Remembers both credentials if the run's previous attempt had another, whether or not it failed.
- */
+/* Remembers both credentials if the run's previous attempt had another, even if it failed. */
 static int note_users(const struct task_walk *content, const struct store_task *task, int64_t op)
 {
 	struct task_entry previous = {0};

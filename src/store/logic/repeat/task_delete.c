@@ -344,7 +344,7 @@ int task_find_deletion(struct ledger *ledger, const struct store_task *task, enu
 {
 	int r = find_delete(ledger, task, record);
 
-	if (r >= DELETION_DOUBTFUL && task->is_asset)
+	if (r >= DELETION_DOUBTFUL && task->is_final_edit)
 		return DELETION_CERTAIN;
 	if (r > 0 && !task->runs[of].is_exact && task_memory_of(record) == TASK_CREATION)
 		return DELETION_POSSIBLE;

@@ -5,8 +5,9 @@
 
 #include <sys/param.h>
 
-/* See store_task.is_asset. A task's other idempotent writes are DELETE requests, which it keeps. */
-static bool is_asset(const struct store_operation *record)
+/* See store_task.is_final_edit. A task's other idempotent writes are DELETE requests, which it
+ * keeps. */
+static bool is_final_edit(const struct store_operation *record)
 {
 	return blocking_of(record).kind == BLOCKING_IDEMPOTENT &&
 	       !(record->origin.flags & ORIGIN_TASK_KEPT);
@@ -16,7 +17,7 @@ enum task_memory task_memory_of(const struct store_operation *record)
 {
 	unsigned stored = blocking_of(record).kind;
 
-	if (is_asset(record))
+	if (is_final_edit(record))
 		return record->state == STATE_RUNNING ? TASK_SUCCESS : TASK_FAILURE;
 	if (record->state != STATE_COMPLETED)
 		return operation_is_open(record->state) && !record_is_dormant(record) &&
@@ -48,7 +49,7 @@ uint64_t task_flags(const struct store_claim *claim)
 static enum task_memory memory_at_end(const struct store_command *command,
 				      const struct store_operation *record)
 {
-	if (is_asset(record))
+	if (is_final_edit(record))
 		return command->move.answer.status / 100 == 2 ? TASK_SUCCESS : TASK_FAILURE;
 	if (command->kind == STORE_MOVE || record->was_uncertain)
 		return TASK_CREATION;
