@@ -110,6 +110,17 @@ static void add_names(struct creation_names *names, const struct json_value *val
 	}
 }
 
+static bool has_id(const struct json_value *item)
+{
+	for (size_t i = 0; item->type == JSON_OBJECT && i < item->object.count; i++) {
+		const struct json_member *member = &item->object.members[i];
+
+		if (is_id(member) && role_of(item, member) != CREATION_VALUE)
+			return true;
+	}
+	return false;
+}
+
 static size_t count_objects(const struct json_value *list)
 {
 	bool is_list = list->type == JSON_ARRAY && list->array.count &&
@@ -127,12 +138,35 @@ size_t creation_count_items(const struct json_value *response)
 	for (size_t i = 0; i < response->object.count; i++) {
 		const struct json_member *member = &response->object.members[i];
 
-		if (role_of(response, member) != CREATION_VALUE || is_id(member))
+		if (role_of(response, member) != CREATION_VALUE || is_id(member) ||
+		    has_id(member->value))
 			return 1;
 		if (count == 1)
 			count = count_objects(member->value);
 	}
 	return count;
+}
+
+static struct str field_text(const struct json_value *item, struct str name, struct arena *mem)
+{
+	const struct json_value *value = json_member(item, name);
+	struct str text;
+
+	if (value && value->type == JSON_STRING)
+		return value->string;
+	return value && json_canonical_str(value, mem, &text) == 0 ? text : STR("");
+}
+
+struct str creation_filter(const struct json_value *items, struct str name, struct arena *mem)
+{
+	size_t count = items->type == JSON_ARRAY ? items->array.count : 0;
+	struct str value = field_text(count ? items->array.items[0] : items, name, mem);
+
+	for (size_t i = 1; i < count; i++) {
+		if (!str_equal(field_text(items->array.items[i], name, mem), value))
+			return STR("");
+	}
+	return name.len ? arena_printf(mem, "%.*s=%.*s", STR_ARG(name), STR_ARG(value)) : name;
 }
 
 void creation_add_names(struct creation_names *names, const struct json_value *response,

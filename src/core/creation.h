@@ -32,6 +32,9 @@ void creation_add_name(struct creation_names *names, struct str text, enum creat
 /* The size of a batch, also in a wrapper such as {"records": […]}. 1 for anything else. */
 size_t creation_count_items(const struct json_value *response);
 
+/* "NAME=VALUE" for that field of an item, or of a list whose items agree in it; or empty. */
+struct str creation_filter(const struct json_value *items, struct str name, struct arena *mem);
+
 /*
  * Adds the resource's IDs and numbers, and then its other strings, because any of them may be its
  * name. It looks inside wrappers such as {"data": …}, but not at other resources that it refers to.

@@ -39,6 +39,26 @@ static void check_inference(struct str input)
 	arena_fini(&mem);
 }
 
+/* What a task reads from a request and its response. */
+static void check_task(struct str input)
+{
+	struct json_value *response;
+	struct json_error unused;
+	struct arena mem;
+
+	arena_init(&mem, MEM_MAX);
+	require(!sign_in_is_request(input, input, input, &mem) || input.len > 0);
+	if (json_read(input, &json_limits_lenient, &mem, &response, &unused) == 0) {
+		struct str filter = creation_filter(response, STR("id"), &mem);
+
+		require(!filter.len || str_starts_with(filter, STR("id=")));
+		require(creation_count_items(response) >= 1);
+		require(!sign_in_has_token(response, STR("/token"), STR("")) ||
+			str_contains(input, STR("\"")));
+	}
+	arena_fini(&mem);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
 	struct str input = str_of((const char *)bytes, size);
@@ -51,5 +71,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	check_body(BODY_FORM, input);
 	check_body(BODY_JSON, input);
 	check_inference(input);
+	check_task(input);
 	return 0;
 }

@@ -84,6 +84,9 @@ enum step step_repeat_start(struct request *request)
 	}
 	if (found_by)
 		repeat->task = request->command.claim.earlier.task;
+	/* The claim that resumes this credential's unsent write will not search the task again. */
+	if (request->command.claim.earlier.again == AGAIN_OTHER_CREDENTIAL)
+		repeat->again = AGAIN_OTHER_CREDENTIAL;
 	/* Its run has moved on to the next creation, so the pauses start again. */
 	if (repeat->match.task.matches &&
 	    !operation_id_equal(&repeat->earlier, &request->command.operation.id))

@@ -227,8 +227,9 @@ def test_user_whose_write_was_refused_does_not_get_the_only_result(start, plain,
     first = start(*mode)
     served = {user: send_as(first, user) for user in users}['served']
     assert send_as(start(*mode), 'refused')[0] == 429
-    own = send_as(start(*mode), 'refused')
-    assert own[0] == 201 and own != served
+    third = start(*mode)
+    own = send_as(third, 'refused')
+    assert own[0] == 201 and own != served and 'several credentials' in report(third)
     last = start(*mode)
     assert [send_as(last, user) for user in ('refused', 'served')] == [own, served] and posts(plain) == 4
 
@@ -269,6 +270,12 @@ def test_credential_that_failed_does_not_count(start, plain, statuses):
     ({'id': 5}, '/p/1/orders?id=6', [204], 'replayed'), ({'id': 5}, '/p/1/orders?id=gt.4', [204], 'reported'),
     ({'id': 5}, '/p/1/orders?old=1', [204], 'reported'), ({'id': 5}, '/p/1/orders', [204], 'sent'),
     ({'id': 5}, '/p/1/orders/5?force=1', [204], 'sent'), ({'id': 5}, '/p/1?force=1', [204], 'sent'),
+    ({'id': 5}, '/p?status=draft', [204], 'reported'), ({'to': 'a@b.c'}, '/p/1/orders?to=a%40b.c', [204], 'sent'),
+    ([{'id': 5, 'day': 1}, {'id': 6, 'day': 1}], '/p/1/orders?day=1', [204], 'sent'),
+    ([{'id': 5, 'day': 1}, {'id': 6, 'day': 2}], '/p/1/orders?day=1', [204], 'reported'),
+    ({'data': {'id': 5}, 'included': [{'type': 'a'}, {'type': 'b'}]}, '/p/1/orders/5', [204], 'sent'),
+    ([{'name': 'old'}, {'name': 'mine'}], '/p/1/orders/mine', [204], 'sent'),
+    ([{'name': 'old'}, {'name': 'mine'}], '/p/1/orders/old', [204], 'reported'),
     ({'rows': [{'id': 5}, {'id': 6}]}, '/p/1/orders/5', [204], 'reported'),
     ({'id': 5, 'name': 'mine'}, '/inbox/mine', [204], 'reported')])
 def test_only_a_certain_deletion_lets_a_write_run_again(start, plain, created, deleted, statuses, expected):
@@ -300,12 +307,17 @@ def test_batch_runs_again_once_all_of_its_items_are_deleted(start, plain):
         assert start('--exact').send('/rows')[0] == 201 and posts(plain) == effects
 
 
-@pytest.mark.parametrize('query, status, effects', [('sku=a', 201, 2), ('all=1', 409, 1)])
-def test_write_is_not_replayed_after_its_run_has_cleared_the_collection(start, plain, query, status, effects):
-    plain.always('/rows', answer(201, body=b''))
+@pytest.mark.parametrize('deletes, path, status, effects', [
+    ('/rows?sku=a', '/rows', 201, 2), ('/rows?sku=b', '/rows', 201, 1), ('/rows?all=1', '/rows', 409, 1),
+    ('/rows?sku=a /rows?kind=tmp', '/rows', 201, 2), ('/rows?all=1 /rows?sku=b', '/rows', 409, 1),
+    ('/rows/old', '/rows', 201, 1), ('/rows?kind=tmp', '/rows/5/refunds', 201, 1),
+    ('/lock?v=2&x=1', '/lock?v=2&x=1', 201, 2)])
+def test_job_that_deletes_before_it_writes(start, plain, deletes, path, status, effects):
+    plain.always(path.partition('?')[0], answer(201, body=b''))
     for attempt in (start('--exact'), start('--exact')):
-        attempt.send(f'/rows?{query}', method='DELETE')
-        result = attempt.send('/rows', {'sku': 'a'})
+        for target in deletes.split():
+            attempt.send(target, method='DELETE')
+        result = attempt.send(path, {'sku': 'a', 'kind': 'real'})
     assert (result[0], posts(plain)) == (status, effects)
 
 

@@ -258,8 +258,10 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 
 	if (r == 0 && entry->run != content->run && !is_retry)
 		r = task_is_for_other_user(content, task);
+	if (r == 1)
+		command->claim.earlier.again = AGAIN_OTHER_CREDENTIAL;
 	if (r != 0)
-		return r == 1 ? 0 : r;
+		return r;
 	if (!entry->op)
 		return task->is_guarded && content->head.op
 			       ? match_replayed(content, route, command, out_record)

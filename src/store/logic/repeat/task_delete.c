@@ -7,7 +7,6 @@
 
 #include "core/creation.h"
 #include "core/fingerprint/coding.h"
-#include "core/query.h"
 #include "core/text.h"
 #include "store/call_writes.h"
 
@@ -129,11 +128,16 @@ static bool find(struct search *search, enum deleted_part part, struct str text)
 	return r == 0;
 }
 
-/* With a query or without, as in /repos/old?force=true. */
-static bool find_path(struct search *search, struct str path)
+static bool find_filtered(struct search *search, struct str path, struct str query)
+{
+	return find(search, DELETED_PATH, task_filtered_path(path, query, &search->mem));
+}
+
+/* A query that the write has too, such as an API version, is no filter. */
+static bool find_whole(struct search *search, struct str path)
 {
 	return find(search, DELETED_PATH, path) ||
-	       find(search, DELETED_PATH, task_filtered_path(path, NULL, &search->mem));
+	       (search->task->query.len && find_filtered(search, path, search->task->query));
 }
 
 /*
@@ -163,8 +167,7 @@ static void weigh(struct search *search, enum task_deletion if_done)
 	search->result = MAX(search->result, (int)MIN(if_done, limit));
 }
 
-/* An item of /issues/7/comments may be deleted from /issues/comments, but not /issues/8/comments.
- */
+/* An item of /issues/7/comments may be deleted from /issues/comments, not /issues/8/comments. */
 static bool is_same_collection(struct search *search)
 {
 	struct str path = search->record->path, from = task_collection_of(search->delete->path);
@@ -194,12 +197,29 @@ static enum task_deletion deletion_by_name(struct search *search, const struct c
 /* The alias of a name has only its newest DELETE, so the usual path is looked up as well. */
 static void find_name(struct search *search, const struct creation_name *name)
 {
+	struct str path;
+
 	if (!find(search, DELETED_NAME, name->text))
 		return;
 	weigh(search, deletion_by_name(search, name));
-	if (find_path(search, arena_printf(&search->mem, "%.*s/%.*s", STR_ARG(search->task->path),
-					   STR_ARG(name->text))))
+	path = arena_printf(&search->mem, "%.*s/%.*s", STR_ARG(search->task->path),
+			    STR_ARG(name->text));
+	if (find(search, DELETED_PATH, path) || find_filtered(search, path, STR("")))
 		weigh(search, deletion_by_name(search, name));
+}
+
+/* A response may list old items too, such as all labels. Did the request name only this one? */
+static bool is_only_requested(struct search *search, const struct creation_name *wanted)
+{
+	for (size_t i = 0; i < search->names.count; i++) {
+		const struct creation_name *name = &search->names.names[i];
+		struct str quoted = arena_printf(&search->mem, "\"%.*s\"", STR_ARG(name->text));
+
+		if (name->role == CREATION_OWN &&
+		    str_contains(search->task->body, quoted) != (name == wanted))
+			return false;
+	}
+	return true;
 }
 
 /* A batch is sent again only if all of its items were deleted. */
@@ -208,10 +228,12 @@ static void find_names(struct search *search)
 	size_t left = creation_count_items(search->created);
 
 	for (size_t i = 0; i < search->names.count && search->result != DELETION_CERTAIN; i++) {
+		const struct creation_name *name = &search->names.names[i];
 		int before = search->result;
 
-		find_name(search, &search->names.names[i]);
-		if (search->result == DELETION_CERTAIN && --left)
+		find_name(search, name);
+		if (search->result == DELETION_CERTAIN && --left &&
+		    !is_only_requested(search, name))
 			search->result = MAX(before, (int)doubt(search));
 	}
 }
@@ -221,38 +243,70 @@ static void find_by_filter(struct search *search)
 {
 	const struct json_value *item = search->created;
 	struct str path = search->task->path;
+	bool is_compared = false;
+	int64_t field;
 
-	if (!find(search, DELETED_PATH, task_filtered_path(path, NULL, &search->mem)))
+	if (!find_filtered(search, path, STR("")))
 		return;
-	if (item && item->type == JSON_ARRAY && item->array.count == 1)
+	field = search->found.field;
+	if (item && item->type == JSON_ARRAY && item->array.count)
 		item = item->array.items[0];
-	for (size_t i = 0; item && item->type == JSON_OBJECT && i < item->object.count; i++) {
-		const struct json_member *member = &item->object.members[i];
-		struct query_pair filter = {.name = member->name, .value = member->value->string};
+	for (size_t i = 0;
+	     item && item->type == JSON_OBJECT && i < MIN(item->object.count, CREATION_NAMES_MAX);
+	     i++) {
+		struct str name = item->object.members[i].name;
+		struct str filter = creation_filter(search->created, name, &search->mem);
 
-		if (!member->name.len || hash_to_int(member->name) != search->found.field ||
-		    (member->value->type != JSON_STRING &&
-		     json_canonical_str(member->value, &search->mem, &filter.value) != 0))
-			continue;
-		if (find(search, DELETED_PATH, task_filtered_path(path, &filter, &search->mem)))
+		is_compared |= filter.len && hash_to_int(name) == field;
+		if (filter.len && find_filtered(search, path, filter))
 			weigh(search, DELETION_CERTAIN);
-		return;
 	}
-	weigh(search, doubt(search));
+	if (!is_compared && find_filtered(search, path, STR("")))
+		weigh(search, doubt(search));
 }
 
-/* Deleting a repository deletes its /issues, but the order of /cart/checkout outlives the cart. */
+/* Such as /issues, or a search index's /_doc. */
+static bool is_collection(struct search *search, struct str path)
+{
+	struct str name = creation_name(path, &search->mem);
+
+	return str_ends_with(name, STR("s")) || str_starts_with(name, STR("_"));
+}
+
+/*
+ * Deleting a repository deletes its /issues, but the order of /cart/checkout outlives the cart.
+ * A query is an option in /repos/old?force=true, and a filter in /orders?status=draft.
+ */
 static void find_parents(struct search *search, bool has_id)
 {
-	struct str path = search->task->path, name = creation_name(path, &search->mem);
-	bool is_below = !has_id || str_ends_with(name, STR("s"));
+	struct str path = search->task->path;
+	bool is_in_collection = is_collection(search, path), is_below = !has_id || is_in_collection;
 
 	for (size_t i = 0; i < search->names.count; i++)
 		is_below |= str_contains(search->names.names[i].url, path);
 	for (int i = 0; i < PARENTS_MAX && (path = task_collection_of(path)).len; i++) {
-		if (find_path(search, path))
+		if (find_whole(search, path))
 			weigh(search, is_below ? DELETION_CERTAIN : doubt(search));
+		if (!find_filtered(search, path, STR("")))
+			continue;
+		if (is_collection(search, path))
+			weigh(search, DELETION_DOUBTFUL);
+		else
+			weigh(search,
+			      i == 0 && is_in_collection ? DELETION_CERTAIN : doubt(search));
 	}
+}
+
+/* A path that the task also deleted before the write does not end in an ID that the write made. */
+static bool was_deleted_before(const struct search *search)
+{
+	struct task_delete delete = search->found;
+
+	for (int i = 0; i<RETRIES_MAX &&delete.previous> search->after; i++) {
+		if (alias_read(search->ledger, alias_task_delete_of(delete.previous, &delete)) < 0)
+			return false;
+	}
+	return delete.previous && delete.previous <= search->after;
 }
 
 static void find_item(struct search *search)
@@ -261,15 +315,21 @@ static void find_item(struct search *search)
 	bool has_id = read_names(search, &decoded);
 	bool is_unreadable = !search->created && search->record->answer.body.len;
 
-	if (find(search, DELETED_PATH, search->task->path))
+	if (find_whole(search, search->task->path))
 		weigh(search, DELETION_CERTAIN);
 	find_parents(search, has_id);
 	if (!has_id && find(search, DELETED_COLLECTION, search->task->path)) {
-		weigh(search, is_unreadable ? DELETION_POSSIBLE : doubt(search));
-		add_json_names(search, search->task->body);
+		bool has_names = add_json_names(search, search->task->body);
+
+		if (is_unreadable)
+			weigh(search, DELETION_POSSIBLE);
+		else if (has_names && was_deleted_before(search))
+			weigh(search, DELETION_DOUBTFUL);
+		else
+			weigh(search, doubt(search));
 	}
 	find_names(search);
-	if (!search->created)
+	if (!has_id)
 		add_json_names(search, search->task->body);
 	find_by_filter(search);
 	buf_fini(&decoded);

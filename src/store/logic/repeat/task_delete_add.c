@@ -6,7 +6,7 @@
  * writes of a call do not have their host's digest.
  *
  * One with a query or body may delete only a part of what its path names. So its path is stored as
- * "PATH?", and with a single parameter also as "PATH?NAME=VALUE".
+ * "PATH?", and without a body also as "PATH?QUERY".
  */
 #include "store/logic/repeat/task_list.h"
 
@@ -21,28 +21,27 @@ struct str task_collection_of(struct str path)
 	return path;
 }
 
-struct str task_filtered_path(struct str path, const struct query_pair *filter, struct arena *mem)
+struct str task_filtered_path(struct str path, struct str query, struct arena *mem)
 {
-	if (!filter || !filter->name.len)
-		return arena_printf(mem, "%.*s?", STR_ARG(path));
-	return arena_printf(mem, "%.*s?%.*s=%.*s", STR_ARG(path), STR_ARG(filter->name),
-			    STR_ARG(filter->value));
+	return arena_printf(mem, "%.*s?%.*s", STR_ARG(path), STR_ARG(query));
 }
 
-/* The query's only parameter; or empty. PostgREST has operators, as in id=eq.7 and id=gt.7. */
+/* A query such as id=7 or PostgREST's id=eq.7, decoded. Any other has only its `text`. */
 static struct query_pair filter_of(struct str query, struct arena *mem)
 {
+	struct str rest = query;
 	struct query_pair pair;
+	bool is_equality;
 
-	if (!query_pair_next(&query, &pair) || query.len || !query_decode(&pair.value, true, mem))
-		return (struct query_pair){0};
-	if (str_starts_with(pair.value, STR("eq."))) {
+	if (!query_pair_next(&rest, &pair) || rest.len || !query_decode(&pair.value, true, mem))
+		return (struct query_pair){.text = query};
+	is_equality = str_starts_with(pair.value, STR("eq."));
+	if (is_equality)
 		pair.value = str_from_index(pair.value, strlen("eq."));
-		return pair;
-	}
-	for (size_t i = 0; i < pair.value.len; i++) {
-		if (strchr(".,*%", pair.value.at[i]))
-			return (struct query_pair){0};
+	pair.text = arena_printf(mem, "%.*s=%.*s", STR_ARG(pair.name), STR_ARG(pair.value));
+	for (size_t i = 0; !is_equality && i < pair.value.len; i++) {
+		if (strchr(".,*%", pair.value.at[i])) /* perhaps an operator, list or pattern */
+			return (struct query_pair){.text = pair.text};
 	}
 	return pair;
 }
@@ -63,14 +62,27 @@ static int add_alias(struct ledger *ledger, const struct store_task *task, enum 
 	return r;
 }
 
+/* "PATH?" has a field only while all of the path's filters have had that one. */
+static int add_any_filter(struct ledger *ledger, const struct store_task *task,
+			  struct task_delete delete, struct arena *mem)
+{
+	struct str text = task_filtered_path(task->path, STR(""), mem);
+	struct task_delete last;
+	int r = alias_read(ledger, alias_task_delete(task, TASK_OF_RUN, DELETED_PATH, text, &last));
+
+	if (last.op && last.field != delete.field)
+		delete.field = hash_to_int(STR(""));
+	return r == 0 ? add_alias(ledger, task, DELETED_PATH, text, delete) : r;
+}
+
 static int add_delete(struct ledger *ledger, const struct store_task *task, int64_t op,
 		      struct arena *mem)
 {
-	const struct query_pair filter = filter_of(task->query, mem);
-	bool is_partial = task->query.len || task->body.len > strlen("null");
+	bool has_body = task->body.len > strlen("null"), is_partial = has_body || task->query.len;
+	const struct query_pair filter = filter_of(has_body ? STR("") : task->query, mem);
 	const struct str texts[DELETED_PARTS] = {
 		[DELETED_PATH] =
-			is_partial ? task_filtered_path(task->path, &filter, mem) : task->path,
+			is_partial ? task_filtered_path(task->path, filter.text, mem) : task->path,
 		[DELETED_NAME] = creation_name(task->path, mem),
 		[DELETED_COLLECTION] = task_collection_of(task->path),
 	};
@@ -84,10 +96,7 @@ static int add_delete(struct ledger *ledger, const struct store_task *task, int6
 		r = alias_write(ledger, alias_task_delete_of(op, &delete));
 	for (enum deleted_part part = 0; r == 0 && part < DELETED_PARTS; part++)
 		r = add_alias(ledger, task, part, texts[part], delete);
-	if (r == 0 && filter.name.len)
-		r = add_alias(ledger, task, DELETED_PATH, task_filtered_path(task->path, NULL, mem),
-			      delete);
-	return r;
+	return r == 0 && filter.text.len ? add_any_filter(ledger, task, delete, mem) : r;
 }
 
 int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_t op)

@@ -94,13 +94,11 @@ int task_reclaim(struct task_walk *content);
 
 /* task_delete_add.c */
 
-struct query_pair;
-
 /* The path without its last segment. */
 struct str task_collection_of(struct str path);
 
-/* The text under which a DELETE with that parameter is stored; NULL: with any query or body. */
-struct str task_filtered_path(struct str path, const struct query_pair *filter, struct arena *mem);
+/* The text under which a DELETE with that query is stored; empty: with any query or body. */
+struct str task_filtered_path(struct str path, struct str query, struct arena *mem);
 
 /* task_receipt.c */
 
