@@ -205,6 +205,9 @@ void report_write_event(const struct report_item *line, struct buf *out)
 	buf_append_str(out, str_from(kinds[line->kind].event));
 	if (line->kind == REPORT_NOT_SENT)
 		buf_printf(out, ", because %s", cause_of(line)->text);
+	else if (line->kind == REPORT_CONFIRMED &&
+		 strcmp(line->place.method, TOOL_CALL_METHOD) == 0)
+		buf_printf(out, " or its client confirmed");
 	else if (line->run[0])
 		buf_printf(out, " from %s", line->run);
 	else if (line->kind == REPORT_TASK_REPLAYED)

@@ -10,6 +10,9 @@
  */
 bool recognise_adopt_fingerprint(struct request *request);
 
+/* The fingerprint that it would have with this body. Returns as fingerprint_of() does. */
+int recognise_with_body(struct request *request, struct str body, struct hash *out);
+
 /* Its fingerprint without a realm, as release 0.3.0 made it. Not 0 on failure. */
 int recognise_plain_fingerprint(const struct request *request, struct hash *out);
 

@@ -166,6 +166,15 @@ int request_unscoped_fingerprint(struct request *request, struct str query, stru
 	return fingerprint_digest(&facts, request->mem->ceiling, out);
 }
 
+int recognise_with_body(struct request *request, struct str body, struct hash *out)
+{
+	struct fingerprint_request facts;
+	int r = describe(request, &facts);
+
+	facts.body = body;
+	return r == 0 ? fingerprint_digest(&facts, request->mem->ceiling, out) : r;
+}
+
 bool request_matches_without_rules(const struct request *request,
 				   const struct store_operation *operation)
 {

@@ -178,9 +178,13 @@ static enum report_kind duplicate_kind(const struct request *request)
 {
 	const struct intercepted *own = request->input.intercepted;
 	const struct recent_write keyed = keyed_write(request);
+	const struct store_task *task = request->input.repeat.task;
 	struct operation_id lost;
 	int64_t now_ms = env_wall_ms(request->loop->env);
 
+	if (task && task->is_final_edit &&
+	    (request->repeat.again == AGAIN_CONFIRMED || request->repeat.again >= AGAIN_DELETED))
+		return intercepted_repeat_kind(request->repeat.again);
 	if (own->is_idempotent || profile_key_is_shared(&request->command.operation))
 		return REPORT_NONE;
 	if (request->repeat.observed.withheld)

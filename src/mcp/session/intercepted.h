@@ -91,6 +91,9 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct ex
 void mcp_report_claim(struct mcp_call *call);
 /* Before the response is sent, because the run may end as soon as its client has that. */
 void mcp_report_result(struct mcp_call *call, bool is_delivered);
+/* Lists the call if it ran although it repeats an earlier one. Also for a wrapper in a task. */
+void mcp_report_duplicate(const struct mcp_call *call, const struct report_place *place,
+			  struct run_report *report);
 void mcp_report_unprotected(const struct mcp_session *session, struct str tool);
 
 static inline bool mcp_is_handshake(const struct mcp_message *message)

@@ -76,8 +76,12 @@ struct mcp_repeats {
 void mcp_repeat_read(struct mcp_call *call);
 /* Whether its client has left, or may ignore its response. */
 bool mcp_call_is_abandoned(const struct mcp_call *call);
-/* Before each claim: adds the business key of a call that matches --once. */
-void mcp_repeat_add_once(const struct mcp_call *call);
+/* A random UUID in an argument such as `idempotency_key` that no action declares; or empty. */
+struct str mcp_argument_key(const struct request *request);
+/* The call's fingerprint, whatever that key is. 0, FAIL_MEMORY. */
+int mcp_unkeyed_fingerprint(struct mcp_call *call, struct hash *out);
+/* Before each claim: adds the business key of a call that matches --once. 0, FAIL_MEMORY. */
+int mcp_repeat_add_once(struct mcp_call *call);
 /* Implements face.repeat_facts. */
 void mcp_repeat_facts(const struct request *request, struct repeat_facts *it);
 /* The client has been sent such a hold. */

@@ -193,9 +193,11 @@ static void before_step(struct request *request)
 /* An older write that is still in progress may overwrite what an idempotent call sets. */
 static int before_claim(struct request *request)
 {
-	const struct mcp_call *call = request->owner;
+	struct mcp_call *call = request->owner;
+	int r = mcp_repeat_add_once(call);
 
-	mcp_repeat_add_once(call);
+	if (r != 0)
+		return r;
 	if (call->envelope && request->repeat.own.match == MATCH_CONTENT)
 		step_repeat_guard_resume(request);
 	if (request->input.repeat_kind != REPEAT_IDEMPOTENT)

@@ -1,7 +1,10 @@
 /* Supplies the facts of repeat detection that only the MCP face knows. The rule decides. */
 #include "mcp/tools/tools.h"
 
+#include "base/err.h"
 #include "config/project.h"
+#include "gate/caller/random_key.h"
+#include "gate/flow/recognise.h"
 #include "mcp/protocol/similar.h"
 #include "mcp/session/intercepted.h"
 #include "net/receipt.h"
@@ -114,19 +117,49 @@ static bool is_once(const struct mcp_call *call)
 	       (call->envelope->is_once || mcp_once_matches(call->session, call->tool));
 }
 
-void mcp_repeat_add_once(const struct mcp_call *call)
+struct str mcp_argument_key(const struct request *request)
 {
+	struct keyed_request keyed = {.body = request->input.body, .target = request->input.target};
+
+	keyed.key = key_find_in_body(keyed.body, STR(""), false);
+	return !policy_token_in_body(&request->policy) && key_is_random(&keyed) ? keyed.key
+										: STR("");
+}
+
+/* A fixed UUID takes the key's place, because an action may require one. */
+int mcp_unkeyed_fingerprint(struct mcp_call *call, struct hash *out)
+{
+	struct request *request = call->request;
+	struct str body = request->input.body, key = mcp_argument_key(request);
+
+	*out = request->fingerprint;
+	if (!key.len)
+		return 0;
+	body = arena_printf(&call->editor.mem, "%.*s00000000-0000-4000-8000-000000000000%.*s",
+			    (int)(key.at - body.at), body.at, STR_ARG(str_after(body, key)));
+	return body.at && recognise_with_body(request, body, out) >= 0 ? 0 : FAIL_MEMORY;
+}
+
+int mcp_repeat_add_once(struct mcp_call *call)
+{
+	struct request *request = call->request;
 	struct hasher hasher;
 	struct hash content;
 
-	if (!is_once(call))
-		return;
+	if (!is_once(call) || request->rules.has_unique)
+		return 0;
+	if (!request->rules.has_once && request->input.repeat.match != MATCH_KEY) {
+		if (mcp_unkeyed_fingerprint(call, &request->fingerprint) != 0)
+			return FAIL_MEMORY;
+		request->command.operation.fingerprint = request->fingerprint;
+	}
 	hasher_init(&hasher);
-	hasher_add(&hasher, &call->request->fingerprint, HASH_SIZE);
+	hasher_add(&hasher, &request->fingerprint, HASH_SIZE);
 	hasher_add_number(&hasher, (uint64_t)call->envelope->tenant);
 	hasher_add_number(&hasher, (uint64_t)mcp_call_scope(call));
 	hasher_end(&hasher, &content);
-	claim_add_once(call->request, &content);
+	claim_add_once(request, &content);
+	return 0;
 }
 
 void mcp_repeat_read(struct mcp_call *call)
@@ -303,6 +336,11 @@ void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 	const struct store_command *command = &request->command;
 	struct mcp_call *call = request->owner;
 
+	/* Without --once, that call's random key went into its fingerprint. */
+	if (it->is_similar && request->rules.has_once) {
+		it->is_foreign = request_matches_without_rules(request, &command->operation);
+		it->is_similar = !it->is_foreign;
+	}
 	it->request.is_retry = is_retry(call);
 	it->request.is_abandoned = mcp_call_is_abandoned(call);
 	it->is_awaited |= is_awaited(call, &command->operation.id);

@@ -75,7 +75,7 @@ static void report_outcome(const struct mcp_call *call, bool is_delivered)
 		run_report_supersede(report, call_item(call, REPORT_NONE).content);
 }
 
-/* Setting a value back, and a repeat that was confirmed, are intended. */
+/* Setting a value back, and a repeat that was confirmed, are intended. A task lists the latter. */
 static enum report_kind duplicate_kind(const struct request *request)
 {
 	enum repeat_kind kind = request->input.repeat_kind;
@@ -83,6 +83,9 @@ static enum report_kind duplicate_kind(const struct request *request)
 
 	if (request->repeat.observed.withheld)
 		return REPORT_OBSERVED;
+	if (request->input.tasks[TASK_OF_RUN].run &&
+	    (again == AGAIN_CONFIRMED || str_starts_with(request->token, STR(STORE_AGAIN_PREFIX))))
+		return REPORT_CONFIRMED;
 	if (!again || again == AGAIN_CONFIRMED ||
 	    (kind != REPEAT_GUARDED && again != AGAIN_LATE && request->repeat.facts.is_followed))
 		return REPORT_NONE;
@@ -90,13 +93,15 @@ static enum report_kind duplicate_kind(const struct request *request)
 }
 
 /* After a redirect or a 401, the request that sends a repeat meets only the unsent operation. */
-static void report_duplicate(const struct mcp_call *call)
+void mcp_report_duplicate(const struct mcp_call *call, const struct report_place *place,
+			  struct run_report *report)
 {
 	const struct request *request = call->request;
 	struct mcp_duplicate *noted =
 		&call->session->duplicates[request->fingerprint.bytes[0] % MCP_DUPLICATES_MAX];
 	enum report_kind kind = duplicate_kind(request);
 	bool is_guarded = request->input.repeat_kind == REPEAT_GUARDED;
+	struct report_item item = {.id = request->result.id, .place = *place};
 
 	if (kind)
 		*noted = (struct mcp_duplicate){request->result.id, kind};
@@ -105,9 +110,11 @@ static void report_duplicate(const struct mcp_call *call)
 	if (!kind || request->input.repeat_kind == REPEAT_IDEMPOTENT ||
 	    !keyless_may_take_effect(request))
 		return;
-	add(call, kind,
-	    is_guarded && kind != REPORT_OBSERVED && kind != REPORT_VARIANT ? DETAIL_GUARDED : 0);
-	atomic_fetch_add(&call->session->run->report->repeats, kind != REPORT_OBSERVED);
+	item.kind = kind;
+	if (is_guarded && kind != REPORT_OBSERVED && kind != REPORT_VARIANT)
+		item.detail = DETAIL_GUARDED;
+	run_report_add(report, &item);
+	atomic_fetch_add(&report->repeats, kind != REPORT_OBSERVED);
 }
 
 void mcp_report_result(struct mcp_call *call, bool is_delivered)
@@ -121,7 +128,7 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 	if (call->request->result.has_operation) {
 		item = call_item(call, REPORT_NONE);
 		report_outcome(call, is_delivered);
-		report_duplicate(call);
+		mcp_report_duplicate(call, &item.place, run->report);
 		if (keyless_suggests_idempotent(call->request))
 			add(call, REPORT_BLOCKED, 0);
 		task_report(call->request, &item.place, run->report);

@@ -405,6 +405,7 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 		return mcp_call_respond(call, "result", body);
 	operation_id_write(&result->id, id);
 	if (!is_text && result->outcome == OUTCOME_REPLAYED && !call->request->rules.has_once &&
+	    !call->request->input.tasks[TASK_OF_RUN].is_exact &&
 	    call->request->repeat.decision.verdict == REPEAT_REPLAY)
 		body = mcp_repeat_add_notice(call, body, describe(call, result, id));
 	else if (is_text || call->own || result->outcome != OUTCOME_CREATED)

@@ -16,29 +16,41 @@ static bool is_new_call(const struct mcp_call *call)
 }
 
 /* The server's digest has no credentials. Another directory or destination only holds a call. */
+static void digest_content(const struct request *request, const struct hash *fingerprint,
+			   struct hash *out)
+{
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, fingerprint, HASH_SIZE);
+	hasher_add_number(&hasher, (uint64_t)request->input.repeat.server);
+	hasher_end(&hasher, out);
+}
+
 int mcp_task_before_claim(struct request *request)
 {
-	const struct mcp_call *call = request->owner;
+	struct mcp_call *call = request->owner;
+	struct str key = request->input.repeat.match == MATCH_KEY ? request->token : STR("");
 	struct store_task *task;
-	struct hasher hasher;
+	struct hash unkeyed;
 
 	if (!request->input.tasks[TASK_OF_RUN].run || request->input.repeat.task || call->own ||
 	    (request->input.repeat_kind != REPEAT_GUARDED && !call->kind.may_create) ||
 	    !is_new_call(call) || (request->policy.action && request->policy.action->is_natural))
 		return 0;
 	task = request_task_new(request);
-	if (!task)
+	if (!task || mcp_unkeyed_fingerprint(call, &unkeyed) != 0)
 		return FAIL_MEMORY;
 	task->may_create = task->is_declared = true;
 	hash_bytes(request->input.target.at, request->input.target.len, &task->route);
-	hasher_init(&hasher);
-	hasher_add(&hasher, &request->fingerprint, HASH_SIZE);
-	hasher_add_number(&hasher, (uint64_t)request->input.repeat.server);
-	hasher_end(&hasher, &task->content);
-	if (request->input.repeat.match == MATCH_KEY)
-		task->key = hash_to_int(request->token);
+	digest_content(request, &unkeyed, &task->content);
+	if (!hash_equal(&unkeyed, &request->fingerprint)) {
+		digest_content(request, &request->fingerprint, &task->keyed_content);
+		key = key.len ? key : mcp_argument_key(request);
+	}
+	task->key = key.len ? hash_to_int(key) : 0;
 	task->is_guarded = !task->key && request->input.repeat_kind == REPEAT_GUARDED;
-	task->is_key_random = task->key && key_is_uuid(request->token);
+	task->is_key_random = key_is_uuid(key);
 	task->credential = mcp_call_scope(call) & INT64_MAX;
 	return 0;
 }
@@ -72,6 +84,8 @@ void mcp_task_report(const struct mcp_call *call)
 			continue;
 		if (request_has_other_runs_result(call->request))
 			task_report(call->request, &place, run->report);
+		else if (call->request->input.repeat.task)
+			mcp_report_duplicate(call, &place, run->report);
 		if (!call->trace || !call->trace->count) /* or its HTTP writes stand for it */
 			task_scan_end(call->request, run->scans, &place);
 	}

@@ -399,6 +399,19 @@ def test_remote_tool(connect, remote, options, name):
     assert remote.calls() == 3 and 'with other credentials' in bob.run.report[0]
 
 
+def test_random_key_in_a_tools_arguments(connect, remote):
+    """A call from before the option was added counts if it had the same key."""
+    def call(client, title, key):
+        return client.ask('tools/call', name='create_issue',
+                          arguments={'title': title, 'idempotency_key': str(key)}).result()['content'][0]
+    key, client = uuid.uuid4(), connect('--once', 'tool:*')
+    assert call(connect(), 'a', key) == call(client, 'a', key)
+    assert call(client, 'b', uuid.uuid4()) == call(connect('--once', 'tool:*'), 'b', uuid.uuid4())
+    remote.on('tools/call', returns(result={'isError': True, 'content': [{}]}))
+    call(client, 'c', uuid.uuid4())
+    assert 'was not run' in call(client, 'c', uuid.uuid4())['text'] and remote.calls() == 3
+
+
 def test_failed_tool_call_is_held_like_a_guarded_one(connect, remote):
     """It may have taken effect. The confirmed call's result is then the one to repeat."""
     client = connect('--once', 'tool:*')

@@ -118,6 +118,8 @@ def test_asset_that_was_deleted_on_another_host_is_uploaded_again(start, plain, 
     assert first.send('/repos/o/r/' + deleted, method='DELETE')[0] == status
     assert second.send(UPLOAD) == third.send(UPLOAD) == (201, {'id': 7 if uploads == 1 else 9})
     assert len(plain.seen(ASSETS)) == uploads
+    second.run.end()
+    assert sum('sent again' in line for line in second.run.report) == uploads - 1
 
 
 @pytest.mark.parametrize('mebibytes', [2, pytest.param(24, marks=pytest.mark.slow)])

@@ -403,5 +403,5 @@ def test_permit_for_a_second_guarded_write_lets_the_restart_finish(start, plain,
 def test_wrapper_inherits_exact(shell, plain):
     result = text(wrapper(shell, Attempt(shell, plain, 't')).call(title='a'))
     second = wrapper(shell, Attempt(shell, plain, 't', '--exact'))
-    assert outcome(second.call(title='b')) == 'created' and text(second.call(title='a')) == result
+    assert outcome(second.call(title='b')) == 'created' and second.call(title='a')['content'][0]['text'] == result
     assert shell.effects() == 2

@@ -170,6 +170,13 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	return r < 0 ? r : 1;
 }
 
+/* A key in a tool's arguments still leads to the replayed call when the model confirms a repeat. */
+static bool confirms(const struct store_repeat *repeat, const struct operation_id *id)
+{
+	return repeat->task->key && repeat->match == MATCH_AGAIN &&
+	       operation_id_equal(&repeat->named, id);
+}
+
 /* 1: a permit lets the claim pass `record`. One that has no result to replay is then replaced. */
 static int pass_identical(const struct task_walk *content, struct task_walk *route,
 			  struct store_command *command, const struct store_operation *record)
@@ -181,7 +188,8 @@ static int pass_identical(const struct task_walk *content, struct task_walk *rou
 	int r;
 
 	task_read_facts(&command->claim.earlier, record, &it);
-	is_replay = repeat_decide(&it).verdict == REPEAT_REPLAY;
+	is_replay = repeat_decide(&it).verdict == REPEAT_REPLAY &&
+		    !confirms(&command->claim.repeat, &record->id);
 	r = is_replay ? task_take_replay_permit(content, command, record) : 0;
 	if (r != 0)
 		return r;
@@ -220,7 +228,8 @@ static int reserve(struct task_walk *content, struct store_command *command,
 		   const struct store_operation *record)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
-	bool tracks_client = repeat->matches_new_key || repeat->match == MATCH_CONTENT;
+	bool tracks_client =
+		repeat->matches_new_key || (repeat->match == MATCH_CONTENT && repeat->digests);
 	int64_t key = repeat->task->key;
 	struct task_mark mark = {content->entry.op, now_of(content), repeat->task->credential};
 	int r;
