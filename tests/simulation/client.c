@@ -92,7 +92,7 @@ struct str client_key(const struct client *client)
 		return STR("");
 	for (char *digit = strchr(key, 'x'); digit; digit = strchr(digit, 'x'))
 		*digit = "0123456789abcdef"[random_below(&state, 16)];
-	return text_of("%s", key);
+	return text_of("%s%s", client->line->option[SDK_KEYS] ? "stripe-node-retry-" : "", key);
 }
 
 static void stop_waiting(struct client *client)

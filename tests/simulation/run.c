@@ -25,15 +25,16 @@ void run_describe_task(const struct client *client, struct attach_hello *hello)
 	hello->task.key.bytes[0] = client->line->option[FRESH_RUNNERS] != 0;
 }
 
-static void write_patterns(int fd)
+static void write_patterns(const struct client *client, int fd)
 {
 	static const enum pattern_kind kinds[] = {[IDEMPOTENT] = PATTERN_IDEMPOTENT,
 						  [GUARDED] = PATTERN_GUARD,
 						  [ONCE] = PATTERN_ONCE};
 	struct request_patterns patterns = {0};
+	bool has_idempotent = client->run > 1 || !client->line->option[ADDS_IDEMPOTENT];
 
 	for (const struct endpoint *route = routes; route < routes + route_count; route++) {
-		if (route->has_pattern)
+		if (route->has_pattern && (route->kind != IDEMPOTENT || has_idempotent))
 			require(!request_patterns_add(&patterns, kinds[route->kind],
 						      text_of("POST /%s", route->name)));
 	}
@@ -54,7 +55,7 @@ static int create_shared_file(const struct client *client)
 	require(fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK) == 0);
 	require(pwrite(fd, id.at, id.len, offsetof(struct run_shared, id)) > 0);
 	if (world.is_job)
-		write_patterns(fd);
+		write_patterns(client, fd);
 	return fd;
 }
 

@@ -37,6 +37,8 @@ static const struct {
 	[SAME_TOKEN] = {"same_token", LEVEL_CLIENT},
 	[FRESH_RUNNERS] = {"fresh_runners", LEVEL_CLIENT},
 	[LATE_RESTARTS] = {"late_restarts", LEVEL_CLIENT},
+	[SDK_KEYS] = {"sdk_keys", LEVEL_CLIENT},
+	[ADDS_IDEMPOTENT] = {"adds_idempotent", LEVEL_CLIENT},
 	[ITEM] = {"item", LEVEL_STEP, 50, {1, 1, 1, 2}},
 	[KEY] = {"key", LEVEL_STEP, 40},
 	[PAUSE] = {"pause", LEVEL_STEP, 30, {2, 10, 100, 500}},

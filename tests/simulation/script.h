@@ -35,13 +35,15 @@ enum option {
 	QUEUE, /* it has no task, and a queue delivers it again and again */
 	THREADS,
 	TWO_COPIES,
-	SKIPS_EXISTING, /* it first lists what the upstream has */
-	CARRIES_ON,	/* after a failed step */
-	RETRIES,	/* each failed request once, as an SDK does */
-	RANDOM_KEYS,	/* each run draws new idempotency keys */
-	SAME_TOKEN,	/* in every run */
-	FRESH_RUNNERS,	/* its task has a secret, and some runs start with an empty store */
-	LATE_RESTARTS,	/* after the repeat window */
+	SKIPS_EXISTING,	 /* it first lists what the upstream has */
+	CARRIES_ON,	 /* after a failed step */
+	RETRIES,	 /* each failed request once, as an SDK does */
+	RANDOM_KEYS,	 /* each run draws new idempotency keys */
+	SAME_TOKEN,	 /* in every run */
+	FRESH_RUNNERS,	 /* its task has a secret, and some runs start with an empty store */
+	LATE_RESTARTS,	 /* after the repeat window */
+	SDK_KEYS,	 /* its keys have an SDK's prefix */
+	ADDS_IDEMPOTENT, /* its first run lacks --idempotent */
 
 	/* of a step */
 	ITEM,	 /* the content of the request */

@@ -50,8 +50,14 @@ static void call_tool(struct client *client, struct str tool, struct str argumen
 
 void tool_call(struct client *client)
 {
-	call_tool(client, str_from(client->write->route->name),
-		  text_of("\"item\":%d", client->write->item), client_key(client));
+	struct str arguments = text_of("\"item\":%d", client->write->item);
+	struct str key = client_key(client);
+
+	if (key.len && world.is_job && client->write->item % 2) {
+		arguments = text_of("%s,\"idempotency_key\":\"%s\"", arguments.at, key.at);
+		key = STR("");
+	}
+	call_tool(client, str_from(client->write->route->name), arguments, key);
 }
 
 bool tool_confirm(struct client *client)

@@ -95,6 +95,31 @@ def test_advice_gets_a_blocked_key_through(open_run, plain, prefix, sent):
     assert [run.curl(*request)[0] for _ in range(3)] == [0, 201, 201] and len(plain.seen()) == sent
 
 
+def test_key_that_was_taken_over_outlives_its_first_operation(shell, plain):
+    """The first one is resolved under a short retention, so only it is purged."""
+    def open_with(retention, *options):
+        settings = shell.configure(tokens={'retention': retention, 'tombstones': '0s'})
+        return shell.open('--host', f'127.0.0.1:{plain.port}', *settings, *options)
+
+    def operations():
+        return [each['id'] for each in shell.ask('op', 'list')['operations']]
+    request = (*BODY, '-H', 'Idempotency-Key: pause-1', plain.url + '/pause')
+    plain.plan('/pause', answer(503))
+    run = open_with('1h')
+    assert run.curl(*request)[0] == 503
+    [old] = operations()
+    run.end()
+    run = open_with('1h', *PAUSE)
+    result = run.curl(*request)
+    run.end()
+    shell.stop_gateway(signal.SIGTERM)
+    run = open_with('100ms', *PAUSE)
+    shell.ask('op', 'resolve', old, '--happened', '--why', 'checked')
+    assert run.curl(*request) == result and result[0] == 201
+    eventually(lambda: old not in operations(), what='the purge')
+    assert run.curl(*request) == result and len(plain.seen()) == 2
+
+
 def test_advice_gets_a_new_call_of_an_sdk_through(open_run, plain):
     """Stripe's SDK for Python draws a bare UUID for each call."""
     def call(run):
