@@ -156,17 +156,18 @@ static void a_creation_replayed_to_the_next_run(void **state)
 	assert_table(rows, COUNT(rows));
 }
 
+/* Release 0.4.0 stores no run here, and ignores it. */
 static void a_delete_in_a_task(void **state)
 {
 	static const struct row rows[] = {
-		{"host", "f36b344a94bf8f20", OP, 1, 0, 0},
-		{"path", "6037a8b49807e71a", OP, 1, 0, 0},
-		{"name", "be3d3438f42810c4", OP, 1, 0, 0},
-		{"collection", "d1779e9291f3c86f", OP, 1, 0, 0},
-		{"host, anywhere", "6a4621ed698b164f", OP, 1, 0, 0},
-		{"path, anywhere", "21b147795385de18", OP, 1, 0, 0},
-		{"name, anywhere", "8a99e9b371fe154f", OP, 1, 0, 0},
-		{"collection, anywhere", "8f309c93f9c43ab0", OP, 1, 0, 0},
+		{"host", "f36b344a94bf8f20", OP, 1, 0, RUN},
+		{"path", "6037a8b49807e71a", OP, 1, 0, RUN},
+		{"name", "be3d3438f42810c4", OP, 1, 0, RUN},
+		{"collection", "d1779e9291f3c86f", OP, 1, 0, RUN},
+		{"host, anywhere", "6a4621ed698b164f", OP, 1, 0, RUN},
+		{"path, anywhere", "21b147795385de18", OP, 1, 0, RUN},
+		{"name, anywhere", "8a99e9b371fe154f", OP, 1, 0, RUN},
+		{"collection, anywhere", "8f309c93f9c43ab0", OP, 1, 0, RUN},
 	};
 	struct store_task task = write_of(RUN);
 

@@ -13,6 +13,8 @@
 #include "core/creation.h"
 #include "core/query.h"
 
+enum { NO_FIELD = 1 }; /* what release 0.4.0 stores in that column */
+
 struct str task_collection_of(struct str path)
 {
 	path.len -= str_ends_with(path, STR("/"));
@@ -71,7 +73,7 @@ static int add_any_filter(struct ledger *ledger, const struct store_task *task,
 	int r = alias_read(ledger, alias_task_delete(task, TASK_OF_RUN, DELETED_PATH, text, &last));
 
 	if (last.op && last.field != delete.field)
-		delete.field = hash_to_int(STR(""));
+		delete.field = NO_FIELD;
 	return r == 0 ? add_alias(ledger, task, DELETED_PATH, text, delete) : r;
 }
 
@@ -91,7 +93,8 @@ static int add_delete(struct ledger *ledger, const struct store_task *task, int6
 						     texts[DELETED_PATH], &delete));
 
 	delete = (struct task_delete){op, delete.op == op ? delete.previous : delete.op,
-				      task->runs[TASK_OF_RUN].run, hash_to_int(filter.name)};
+				      task->runs[TASK_OF_RUN].run,
+				      filter.name.len ? hash_to_int(filter.name) : NO_FIELD};
 	if (r == 0 && delete.previous)
 		r = alias_write(ledger, alias_task_delete_of(op, &delete));
 	for (enum deleted_part part = 0; r == 0 && part < DELETED_PARTS; part++)
