@@ -47,7 +47,7 @@ static void check_tool_name(struct editor *editor, struct str name)
 
 	require(mcp_name_meaning(name) <= NAME_REPLACES_STATE);
 	require(meaning == NAME_UNCLEAR || meaning == NAME_PAYS || meaning == NAME_CREATES ||
-		meaning == NAME_READS);
+		meaning == NAME_READS || meaning == NAME_LOOKS_UP);
 }
 
 static void on_line(void *hasher, struct str line, bool is_cut)
