@@ -151,7 +151,8 @@ static bool may_hold_others(const struct client *client, struct str operation, i
 {
 	const struct effect *effect = effect_of(step);
 
-	return !world.script->lines[step].option[KEY] &&
+	return (!world.script->lines[step].option[KEY] ||
+		world.steps[step].write->client->line->option[EXACT]) &&
 	       !str_contains(client->permitted, unquoted(SPAN_AT(operation, "id"))) && effect &&
 	       (!effect->delivered || client->tries > TRIES_BEFORE_GUESSING);
 }

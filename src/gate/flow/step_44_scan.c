@@ -158,6 +158,8 @@ static enum step import_item(struct task_scan *scan, bool is_provisional)
 	reset_ask(scan);
 	fill_settlement(scan, is_provisional);
 	scan->task = *request->input.repeat.task;
+	scan->task.is_own_item =
+		task_marker_compare(&scan->item->marker, &scan->own) == LIKE_IN_CREDENTIAL;
 	scan->task.runs[TASK_OF_CALL].run = 0;
 	scan->task.runs[TASK_OF_RUN].run ^= 1; /* another run, because real ones are odd */
 	if (scan->task.is_key_random && scan->task.runs[TASK_OF_RUN].is_exact)

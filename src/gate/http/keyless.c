@@ -306,6 +306,19 @@ static void start_detection(struct request *request)
 	}
 }
 
+/* A read that has a new UUID key runs again, also under --exact. */
+static bool is_matched_by_content(const struct request *request)
+{
+	const struct keyless *keyless = request->input.keyless;
+
+	if (str_equal(request->token, keyless->generated))
+		return true;
+	if (keyless->is_key_in_body)
+		return drawn_field_key(request).len > 0;
+	return !request->input.tasks[TASK_OF_RUN].is_exact || request->policy.action ||
+	       key_is_automatic(request->token) || !request_kind_is_read(request);
+}
+
 static bool sends_generated_key(const struct request *request)
 {
 	return request->input.keyless && request->input.keyless->generated.len &&
@@ -322,9 +335,7 @@ void keyless_before_step(struct request *request)
 	}
 	if (!keyless || request->step != STEP_CLAIM)
 		return;
-	if (!keyless->receipt.waiter &&
-	    (!keyless->is_key_in_body || str_equal(request->token, keyless->generated) ||
-	     drawn_field_key(request).len))
+	if (!keyless->receipt.waiter && is_matched_by_content(request))
 		start_detection(request);
 	if (sends_generated_key(request) && !str_equal(request->token, keyless->lines_token)) {
 		keyless->lines_token = request->token;

@@ -237,7 +237,7 @@ static int read_content(const struct request *request, struct store_task *task)
 	if (!task->key) {
 		task->key = hash_to_int(key);
 		task->is_key_random = true;
-		task->is_guarded = false;
+		task->is_guarded = request_kind_matches_once(request);
 	}
 	return request_digests_of_task(request, key, &task->content);
 }

@@ -89,6 +89,19 @@ static int is_key_unused(const struct task_walk *content)
 	return r != 0 ? MIN(r, 0) : str_equal(run, claim->attempt.run);
 }
 
+/* The key may have been given a result before the list was split by credential. */
+static int read_key(struct task_walk *content, const struct store_task *task)
+{
+	int r = alias_read(content->ledger,
+			   alias_task_key(&content->list, task->key, &content->entry));
+	struct hash all;
+
+	if (r != 0 || content->entry.op || content->kind != LIST_CREDENTIAL)
+		return r;
+	all = alias_list_name(task, content->of, LIST_CONTENT);
+	return alias_read(content->ledger, alias_task_key(&all, task->key, &content->entry));
+}
+
 /* A key names its write, whatever the order of the writes. Leaves entry.op 0 without a match. */
 static int find_identical(struct task_walk *content, const struct store_task *task)
 {
@@ -97,7 +110,7 @@ static int find_identical(struct task_walk *content, const struct store_task *ta
 
 	*entry = (struct task_entry){0};
 	if (task->key && content->head.op)
-		r = alias_read(content->ledger, alias_task_key(&content->list, task->key, entry));
+		r = read_key(content, task);
 	if (entry->op && content->is_exact && task->is_key_random)
 		r = is_key_unused(content);
 	if (r != 0) {

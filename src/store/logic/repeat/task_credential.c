@@ -93,6 +93,8 @@ int task_note_credential(struct task_walk *content, const struct store_task *tas
 {
 	int r;
 
+	if (task->is_own_item && task_is_other_credential(task, content->head.credential))
+		content->head.second = SECOND_CERTAIN;
 	if (content->head.second == SECOND_CERTAIN)
 		return 0;
 	r = note_users(content, task, op);

@@ -6,17 +6,19 @@
 /* 1: the write is matched by credential, and the recent `op` was made with another one. */
 static int is_of_other_user(struct ledger *ledger, const struct store_command *command, int64_t op)
 {
-	struct task_entry last = {0};
 	struct task_walk content;
 	int r = task_walk_begin(&content, ledger, command, TASK_OF_RUN, LIST_CONTENT);
-	int64_t count = content.head.second ? MIN(content.head.length, TASK_RECENT_ENTRIES) : 0;
+	int64_t count = MIN(content.head.length, TASK_RECENT_ENTRIES), credential;
 
-	for (int64_t i = 0; r == 0 && last.op != op && i < count; i++)
-		r = task_walk_read_last(&content, i, &last);
-	if (last.op != op || last.run == content.run)
+	for (int64_t i = 0; r == 0 && content.entry.op != op && i < count; i++)
+		r = task_walk_read_last(&content, i, &content.entry);
+	if (content.entry.op != op || content.entry.run == content.run)
 		return r;
-	r = task_walk_narrow(&content);
-	return r < 0 ? r : content.credential && content.credential != last.credential;
+	credential = content.entry.credential;
+	r = task_is_for_other_user(&content, command->claim.repeat.task);
+	if (r == 0)
+		r = task_walk_narrow(&content);
+	return r != 0 ? r : content.credential && content.credential != credential;
 }
 
 int task_dismisses(struct ledger *ledger, const struct store_command *command,
@@ -40,7 +42,8 @@ int task_dismisses(struct ledger *ledger, const struct store_command *command,
 		return MIN(r, 0);
 	if (memory == TASK_FAILURE || (memory == TASK_SIGN_IN && !task->is_declared))
 		return 1;
-	return is_of_other_user(ledger, command, id_op(&record->id));
+	r = task_is_marked(ledger, TASK_EVERY_RUN, id_op(&record->id)); /* a permit replaced it */
+	return r != 0 ? r : is_of_other_user(ledger, command, id_op(&record->id));
 }
 
 /* A replay leaves no alias, and the newest variant may be another client's write. */

@@ -96,8 +96,12 @@ int task_walk_open(struct task_walk *walk, struct ledger *ledger, const struct s
 	r = alias_read(ledger, alias_task_head(&walk->list, &walk->head));
 	if (r == 0 && !walk->head.op && kind != LIST_CREDENTIAL)
 		r = find_former_list(walk, *task);
+	/* The first credential may skip the entries of others, who must not lose their place. */
+	walk->cursor_owner = walk->run;
+	if (walk->head.second && task->credential == walk->head.credential)
+		walk->cursor_owner ^= task->credential;
 	if (r == 0 && walk->head.op)
-		r = alias_read(ledger, alias_task_cursor(&walk->list, walk->run, &cursor));
+		r = alias_read(ledger, alias_task_cursor(&walk->list, walk->cursor_owner, &cursor));
 	walk->cursor = walk->position = cursor.position;
 	return r;
 }
@@ -109,7 +113,8 @@ int task_walk_save(struct task_walk *walk)
 	if (walk->position == walk->cursor || !walk->head.op)
 		return 0;
 	walk->cursor = walk->position;
-	return alias_write(walk->ledger, alias_task_cursor(&walk->list, walk->run, &cursor));
+	return alias_write(walk->ledger,
+			   alias_task_cursor(&walk->list, walk->cursor_owner, &cursor));
 }
 
 bool task_may_resume(const struct task_walk *walk, const struct store_operation *record)

@@ -29,6 +29,7 @@ struct task_walk {
 	const struct store_command *claim; /* NULL for a receipt */
 	struct task_head head;
 	struct task_entry entry;
+	int64_t cursor_owner; /* usually `run` */
 	int64_t cursor, position;
 	int64_t credential; /* only its entries count; 0: all do */
 	bool is_exact;
