@@ -83,7 +83,7 @@ def test_only_named_hosts_are_redirected(shell, api, plain):
     run = shell.open('--host', 'localhost')
     node = Agent(shell, run.env)
     for base in (api.url, f'http://LocalHost.:{plain.port}', f'https://127.0.0.1:{api.port}', plain.url):
-        kind = 'other' if '127' in base else 'named'
+        kind = 'other' if '127.0.0.1' in base else 'named'
         assert (node.post(f'{base}/{kind}/agent'), node.fetch(f'{base}/{kind}/fetch')) == (201, 201)
     expected = {'/named/agent': True, '/named/fetch': True, '/other/agent': False, '/other/fetch': False}
     assert carried(api) == carried(plain) == expected
