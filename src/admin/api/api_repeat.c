@@ -13,10 +13,9 @@
 
 enum { WHY_MAX = 2000 };
 
-static bool has_fixed_key(const struct store_operation *operation)
+static bool has_http_client_key(const struct store_operation *operation)
 {
 	return !str_starts_with(operation->token, STR(KEYLESS_KEY_PREFIX)) &&
-	       !key_is_uuid(operation->token) &&
 	       !str_starts_with(operation->upstream, STR(SETTINGS_MCP_PREFIX));
 }
 
@@ -49,7 +48,8 @@ static void permitted(struct store_command *command)
 		json_pair(&json, "allows",
 			  command->permit == PERMIT_DIFFERENT ? STR("different")
 							      : STR("identical"));
-	if (command->permit == PERMIT_REPLACEMENT && has_fixed_key(&command->operation))
+	if (command->permit == PERMIT_REPLACEMENT && has_http_client_key(&command->operation) &&
+	    !key_is_uuid(command->operation.token))
 		json_pair(&json, "needs", STR("new_key"));
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
@@ -74,9 +74,7 @@ static const char *why_not(const struct store_command *found)
 
 	if (operation->origin.flags & ORIGIN_TASK)
 		return NULL; /* it may hold other writes of its task */
-	if (!str_starts_with(operation->token, STR(KEYLESS_KEY_PREFIX)) &&
-	    !may_have_sdk_key(found) &&
-	    !str_starts_with(operation->upstream, STR(SETTINGS_MCP_PREFIX)))
+	if (has_http_client_key(operation) && !may_have_sdk_key(found))
 		return "The gateway did not generate this operation's idempotency key. To repeat "
 		       "the write, send it with a new key.";
 	if (found->view.has_unique && operation->state != STATE_FAILED &&
