@@ -23,6 +23,6 @@ def test_the_versions_are_the_pinned_ones():
 
 
 def test_the_java_methods_are_the_tested_ones():
-    reference = (ROOT / 'docs/reference/run.md').read_text()
+    reference = (ROOT / 'docs/reference/programs.md').read_text()
     methods = re.search(r'^```java\n(.*?)^```', reference, re.DOTALL | re.MULTILINE)[1]
     assert textwrap.indent(methods, '    ') in (HERE / 'clients/Writer.java').read_text()

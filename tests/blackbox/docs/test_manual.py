@@ -16,6 +16,15 @@ CONFIGURATIONS = {
        for number, (_, text) in enumerate(blocks(page.read_text(), 'config'), 1)},
     **{file.name: file.read_text() for file in sorted(ROOT.glob('examples/*.yaml'))},
 }
+# From the messages, man pages, examples and packages of every release. Never remove an entry.
+NAMED_BY_RELEASES = """
+    README.md journal.md reference/static-build.md
+    guide/actions.md#business-keys guide/actions.md#locks guide/approvals.md guide/asynchronous.md guide/audit.md
+    guide/bindings.md guide/call.md guide/callers.md guide/clients.md guide/credentials.md guide/deployments.md
+    guide/drill.md guide/installation.md guide/monitoring.md guide/operating.md guide/payments.md guide/quickstart.md
+    guide/reconciliation.md guide/recovery.md#releasing-a-blocked-lock guide/rehearsal.md guide/sdks.md guide/sql.md
+    guide/tickets.md
+""".split()
 
 
 def prose(page):
@@ -35,6 +44,11 @@ def anchors(page):
     return {re.sub(r'[^\w -]', '', heading.lower()).replace(' ', '-') for heading in headings}
 
 
+def is_pointer(page):
+    """Whether a page has only a title and one line, which links to its new place."""
+    return len(page.read_text().splitlines()) == 3 and any(links(page))
+
+
 def test_linked_files_exist():
     # Shows that no relative link is broken.
     assert {str(file): page.name for page in PAGES for file, _ in links(page) if not file.exists()} == {}
@@ -47,11 +61,20 @@ def test_linked_headings_exist():
 
 
 def test_the_index_has_every_page():
-    # Shows that every page is one click from the index, to which the README links.
+    # Shows that the README leads to every page through an index, except those that only point to a new place.
     index = DOCS / 'README.md'
-    pointer = DOCS / 'guide' / 'bindings.md'  # released client packages name it
-    assert set(DOCS.rglob('*.md')) - {file for file, _ in links(index)} == {index, pointer}
+    listed = {file for file, _ in links(index)}
+    listed |= {file for file, _ in links(DOCS / 'internals/README.md') if file.parent.name == 'internals'}
+    assert {page for page in DOCS.rglob('*.md') if not is_pointer(page)} - listed == {index}
     assert (index, '') in links(ROOT / 'README.md')
+
+
+def test_pages_named_by_releases_exist():
+    # Shows that a user of an earlier release still finds each page and heading that it names.
+    for target in NAMED_BY_RELEASES:
+        path, _, fragment = target.partition('#')
+        assert (DOCS / path).exists(), target
+        assert not fragment or fragment in anchors(DOCS / path), target
 
 
 def test_pages_named_in_the_program_and_packages_exist():

@@ -1,5 +1,5 @@
 /*
- * The repeat rule, in the order of docs/reference/repeat-rule.md. The first row that applies
+ * The repeat rule, in the order of docs/internals/repeat-rule.md. The first row that applies
  * decides.
  *
  * Always true, outside a task: a result is replayed only in its own scope, to an identical request,
