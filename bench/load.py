@@ -49,10 +49,15 @@ def wrk(address, connections, seconds, kind, name, keys=REPLAY_KEYS):
     return seen
 
 
-def post(connection, key):
-    """One write over an open connection; its status."""
+def send(connection, key):
+    """Send one write without reading its response."""
     connection.request('POST', '/v1/tickets', BODY, {'Content-Type': 'application/json',
                                                      'Idempotency-Key': key})
+
+
+def post(connection, key):
+    """One write over an open connection; its status."""
+    send(connection, key)
     answer = connection.getresponse()
     answer.read()
     return answer.status

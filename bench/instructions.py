@@ -1,0 +1,134 @@
+#!/usr/bin/python3
+"""Count the gateway's user-space instructions per first write and per replay, under Valgrind.
+
+A figure is the difference between two whole runs, one with the requests and one without. That
+excludes start-up and includes deferred work. Writes share the cost of a commit, so they are counted
+both one at a time and in waves of 64. Exits 1 if a figure exceeds the baseline's by the margin.
+"""
+
+import argparse
+import http.client
+import os
+import shutil
+import signal
+import sys
+import tempfile
+from contextlib import ExitStack, closing
+from dataclasses import dataclass
+from pathlib import Path
+
+import load
+import services
+
+CONNECTIONS = 64
+WARM_UP_KEYS = 2 * CONNECTIONS
+TIMEOUT_S = 120
+
+
+@dataclass(frozen=True)
+class Workload:
+    kind: str
+    wave: int  # requests sent together
+    requests: int
+
+
+NO_REQUESTS = Workload("none", 1, 0)
+WORKLOADS = Workload("first", CONNECTIONS, 2048), Workload("first", 1, 512), Workload("replay", CONNECTIONS, 4096)
+
+
+@dataclass
+class Count:
+    instructions: float
+    commits: float
+
+
+def send(connections: list[http.client.HTTPConnection], keys: list[int]) -> None:
+    """Send one request on each connection, wait for all responses, and repeat."""
+    for start in range(0, len(keys), len(connections)):
+        for connection, key in zip(connections, keys[start:]):
+            load.send(connection, load.key_of("bench", key))
+        for connection in connections:
+            response = connection.getresponse()
+            body = response.read()
+            if response.status != 201:
+                sys.exit(f"invalid run: status {response.status}: {body!r}")
+
+
+def count_run(program: Path, workload: Workload, upstream: services.Upstream, profile: Path) -> Count:
+    """Count from start to exit, on a new store."""
+    warm_up = list(range(WARM_UP_KEYS))
+    keys = [i % WARM_UP_KEYS if workload.kind == "replay" else WARM_UP_KEYS + i for i in range(workload.requests)]
+    with ExitStack() as stack:
+        directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="counterfoil-bench-")))
+        gateway = services.Gate(program.name, directory, upstream, program.resolve(), "threads: 1\n")
+        gateway.command[:0] = ["valgrind", "--tool=callgrind", "--vgdb=no", f"--callgrind-out-file={profile}"]
+        stack.callback(gateway.stop)
+        gateway.start()
+        connections = [stack.enter_context(closing(http.client.HTTPConnection(gateway.address, timeout=TIMEOUT_S)))
+                       for _ in range(CONNECTIONS)]
+        before = upstream.count()
+        send(connections, warm_up * 2)
+        send(connections[:workload.wave], keys)
+        effects, writes = upstream.count() - before, len({*warm_up, *keys})
+        if effects != writes:
+            sys.exit(f"invalid run: {effects} effects of {writes} writes")
+        commits = gateway.metrics()["commit_seconds_count"]
+    return Count(int(profile.read_text().rpartition("totals:")[2]), commits)
+
+
+def measure(name: str, program: Path, upstream: services.Upstream, profiles: Path) -> list[float]:
+    """Print and return the instructions per request of each workload."""
+    idle = count_run(program, NO_REQUESTS, upstream, profiles / f"{name}-none.out")
+    figures = []
+    for workload in WORKLOADS:
+        run = count_run(program, workload, upstream, profiles / f"{name}-{workload.kind}-{workload.wave}.out")
+        figures.append((run.instructions - idle.instructions) / workload.requests)
+        print(f"| {name} | {workload.kind} | {workload.wave} | {figures[-1]:,.0f} "
+              f"| {(run.commits - idle.commits) / workload.requests:.3f} |", flush=True)
+    return figures
+
+
+def compare(options: argparse.Namespace, stack: ExitStack) -> bool:
+    # On one core and without preemption on wake-up, a thread queues a whole wave before the next one runs.
+    os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
+    os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+    directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="counterfoil-bench-")))
+    profiles = (options.profiles or directory).resolve()
+    profiles.mkdir(parents=True, exist_ok=True)
+    upstream = services.Upstream(directory / "upstream")
+    stack.callback(upstream.stop)
+    upstream.start()
+
+    print("| Program | Load | Connections | Instructions per request | Commits per request |\n" + "| --- " * 5 + "|")
+    figures = measure("current", options.binary, upstream, profiles)
+    if not options.baseline:
+        return True
+    ratios = [ours / theirs for ours, theirs in zip(figures, measure("baseline", options.baseline, upstream, profiles))]
+    print("\nCurrent ÷ baseline:\n")
+    for workload, ratio in zip(WORKLOADS, ratios):
+        print(f"- {workload.kind}, {workload.wave} at a time: {ratio:.3f}")
+    return bool(max(ratios) <= 1 + options.margin / 100)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--binary", type=Path, default=Path(__file__).resolve().parents[1] / "build/counterfoil")
+    parser.add_argument("--baseline", type=Path, help="another build, made with the same compiler options")
+    parser.add_argument("--margin", type=float, default=3, help="in percent (default: %(default)s)")
+    parser.add_argument("--profiles", type=Path, help="keep the files for callgrind_annotate in this directory")
+    options = parser.parse_args()
+    os.environ["PATH"] += ":/usr/sbin"
+    for program in ("valgrind", "nginx"):
+        if not shutil.which(program):
+            parser.error(f"{program} is not installed: run `tools/setup bench`")
+    for path in filter(None, (options.binary, options.baseline)):
+        if not path.is_file():
+            parser.error(f"{path} does not exist")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    with ExitStack() as stack:
+        if not compare(options, stack):
+            sys.exit(f"more than {options.margin:g}% over the baseline")
+
+
+if __name__ == "__main__":
+    main()
