@@ -19,6 +19,7 @@ import services
 ROOT = Path(__file__).resolve().parents[1]
 TOOL = ROOT / 'tools' / 'postgres'
 CONNECTIONS, BATCH = 64, 32
+WARM_UP_S = 2
 SERVER_SETTINGS = 'shared_buffers=1GB', 'max_wal_size=8GB'
 QUIET = 'log: {requests: false}\n'
 
@@ -145,14 +146,31 @@ class Setup:
         return float(max(gateway.peak_kib() for gateway in self.gateways) / 1024)
 
 
-def report(setups: list[Setup]) -> None:
-    sqlite, single, batched, *_, large = setups
+def print_table(setups: list[Setup]) -> None:
     print('| Store | Connections | Writes/s | p99, ms | Batch | Gateway CPU, µs | Database CPU, µs | WAL, bytes '
           '| Peak memory, MiB |\n' + '| --- ' * 9 + '|')
     for setup in setups:
         figures = [setup.connections, *map(setup.median, (
             'rate', 'p99', 'batch', 'gateway_cpu', 'database_cpu', 'wal')), setup.peak_mib()]
         print(f'| {setup.name} |', *(f'{figure:,.0f} |' for figure in figures))
+
+
+def compare(current: Setup, baseline: Setup, upstream: services.Upstream, options: argparse.Namespace) -> None:
+    for setup in (current, baseline):
+        setup.measure(upstream, WARM_UP_S)
+    for number in range(options.rounds):
+        for setup in (baseline, current) if number % 2 else (current, baseline):
+            setup.rounds.append(setup.measure(upstream, options.seconds))
+    print_table([current, baseline])
+    print('\nCurrent ÷ baseline:\n')
+    for name in ('rate', 'p99', 'gateway_cpu', 'database_cpu'):
+        ratios = [ours[name] / theirs[name] for ours, theirs in zip(current.rounds, baseline.rounds)]
+        print(f'- {name}: {statistics.median(ratios):.2f}')
+
+
+def report(setups: list[Setup]) -> None:
+    sqlite, single, batched, *_, large = setups
+    print_table(setups)
     print(f'\nCPU and WAL are per write. The database grew by {single.median("disk"):,.0f} bytes per write. '
           f'When the load ended, purging (once a second) was {large.median("purge_lag"):,.0f} ms behind.\n')
     print('| Measure | Target | Result | |\n| --- | --- | --- | --- |')
@@ -173,12 +191,18 @@ def run(cleanup: contextlib.ExitStack, options: argparse.Namespace) -> None:
     cleanup.callback(upstream.stop)
     upstream.start()
 
-    def gateway(name: str, settings: str = '') -> services.Gate:
-        started = services.Gate(name, directory / name, upstream, options.binary.absolute(), QUIET + settings)
+    def gateway(name: str, settings: str = '', binary: Path = options.binary) -> services.Gate:
+        started = services.Gate(name, directory / name, upstream, binary.absolute(), QUIET + settings)
         cleanup.callback(started.stop)
         started.start()
         return started
 
+    if options.baseline:
+        ours, theirs = Database(cleanup), Database(cleanup)
+        compare(Setup('PostgreSQL', [gateway('current', ours.settings)], ours),
+                Setup('PostgreSQL, baseline', [gateway('baseline', theirs.settings, options.baseline)], theirs),
+                upstream, options)
+        return
     small, shared, large = (Database(cleanup) for _ in range(3))
     print(f'Storing {options.stored:,} operations', file=sys.stderr)
     seeder = gateway('large', large.settings)
@@ -194,7 +218,7 @@ def run(cleanup: contextlib.ExitStack, options: argparse.Namespace) -> None:
     for number in range(options.rounds + 1):
         print(f'Round {number} of {options.rounds}' if number else 'Warming up', file=sys.stderr)
         for setup in setups:
-            result = setup.measure(upstream, options.seconds if number else 2)
+            result = setup.measure(upstream, options.seconds if number else WARM_UP_S)
             if number:
                 setup.rounds.append(result)
             elif setup is batched:
@@ -207,6 +231,7 @@ def run(cleanup: contextlib.ExitStack, options: argparse.Namespace) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('--binary', type=Path, default=ROOT / 'build' / 'counterfoil')
+    parser.add_argument('--baseline', type=Path, help='only compare with this build, each on a new database')
     parser.add_argument('--rounds', type=int, default=3)
     parser.add_argument('--seconds', type=int, default=5, help='length of a round')
     parser.add_argument('--stored', type=int, default=1_000_000, help='operations in the large database')

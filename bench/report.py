@@ -135,12 +135,18 @@ def rules_lines(result):
 
 def against_lines(result):
     """This build beside the other one."""
-    for kind in ('first', 'sdk', 'replay', 'burst'):
-        for connections in result['options']['connections']:
-            rate, cpu = (ratio(result, 'gate', 'gate, against', kind, connections, key)
-                         for key in ('rate', 'cpu_us'))
-            if rate is not None and cpu is not None:
-                yield f'- {kind}, {connections} connections: CPU {cpu:.2f}, rate {rate:.2f}'
+    pairs = {'gate': 'baseline', 'gate, https': 'baseline, https'}
+    for kind, connections, target in dict.fromkeys(
+            (seen['kind'], seen['connections'], seen['target']) for seen in result['rounds']):
+        rate, cpu, p99 = (ratio(result, target, pairs.get(target), kind, connections, key)
+                          for key in ('rate', 'cpu_us', 'p99_us'))
+        if None not in (rate, cpu, p99):
+            yield (f'- {kind}, {target}, {connections} connections: '
+                   f'CPU {cpu:.2f}, rate {rate:.2f}, p99 {p99:.2f}')
+    peaks = result['peak_kib']
+    for target, baseline in pairs.items():
+        if baseline in peaks:
+            yield f'- peak memory, {target}: {peaks[target] / peaks[baseline]:.2f}'
 
 
 def stored_lines(result):
