@@ -144,7 +144,7 @@ def test_approved_call_runs_after_its_session_has_expired(declare, shell, remote
 
 def test_example_of_the_manual_asks_for_approval(shell, remote):
     """Only its host is changed."""
-    example = re.search(r'```yaml.*?\n(.*?)```', (ROOT / 'docs/internals/remote-mcp.md').read_text(), re.DOTALL)[1]
+    example = re.search(r'```yaml.*?\n(.*?)```', (ROOT / 'docs/reference/mcp.md').read_text(), re.DOTALL)[1]
     example = example.replace('https://mcp.example.com', remote.url).replace('mcp.example.com', remote.host)
     assert 'example' not in example
     client = RemoteClient(shell.open(*shell.configure(**yaml.safe_load(example))), remote).connect()
