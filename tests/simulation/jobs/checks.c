@@ -14,8 +14,8 @@ static const char finishes[] = "7. A job finishes once its faults are resolved";
 static const char window[] = "8. Retries prolong the hold of a guarded write, and of no other";
 
 static const char lost_receipt[] = "limit: a crash just after a response (concepts.md)";
-static const char one_user[] = "limit: a second credential looks like a new token (run.md)";
-static const char after_delete[] = "limit: a killed run's write arrives after a DELETE (run.md)";
+static const char one_user[] = "limit: a second credential looks like a new token (tasks.md)";
+static const char after_delete[] = "limit: a killed run's write arrives after a DELETE (tasks.md)";
 static const char late_retry[] = "limit: a late retry (concepts.md)";
 
 static struct job_checks {
