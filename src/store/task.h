@@ -24,6 +24,7 @@ struct store_task {
 
 	/* HTTP only, and only for a claim. */
 	bool is_delete;
+	bool is_key_in_other_header;
 	bool is_own_item; /* an import whose marker shows the claim's credential */
 	bool is_read;	  /* only its key makes it an operation */
 	bool may_sign_in; /* by its name */

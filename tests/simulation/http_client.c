@@ -128,10 +128,12 @@ static void send_request(struct client *client)
 	const struct write *write = client->write;
 	struct str key = client_key(client);
 	struct str body = body_of(write, key);
+	const char *before_key = client->line->option[OTHER_HEADER] ? "X-Idempotency-Key: job-"
+								    : "Idempotency-Key: ";
 	struct str headers = text_of("Content-Type: application/json\r\nContent-Length: %zu\r\n"
 				     "X-Request-Id: %s\r\nCounterfoil-Step: %d\r\n%s",
 				     body.len, client_request_id(client), client->label,
-				     key.len ? text_of("Idempotency-Key: %s\r\n", key.at).at : "");
+				     key.len ? text_of("%s%s\r\n", before_key, key.at).at : "");
 
 	if (client->deleting)
 		send_head(client, "DELETE",

@@ -38,6 +38,7 @@ static const struct {
 	[FRESH_RUNNERS] = {"fresh_runners", LEVEL_CLIENT},
 	[LATE_RESTARTS] = {"late_restarts", LEVEL_CLIENT},
 	[SDK_KEYS] = {"sdk_keys", LEVEL_CLIENT},
+	[OTHER_HEADER] = {"other_header", LEVEL_CLIENT},
 	[ADDS_IDEMPOTENT] = {"adds_idempotent", LEVEL_CLIENT},
 	[ITEM] = {"item", LEVEL_STEP, 50, {1, 1, 1, 2}},
 	[KEY] = {"key", LEVEL_STEP, 40},

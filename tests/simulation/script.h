@@ -43,6 +43,7 @@ enum option {
 	FRESH_RUNNERS,	 /* its task has a secret, and some runs start with an empty store */
 	LATE_RESTARTS,	 /* after the repeat window */
 	SDK_KEYS,	 /* its keys have an SDK's prefix */
+	OTHER_HEADER,	 /* they have its own prefix, and go in X-Idempotency-Key */
 	ADDS_IDEMPOTENT, /* its first run lacks --idempotent */
 
 	/* of a step */

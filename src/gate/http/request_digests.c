@@ -232,6 +232,8 @@ void request_digests_add_host(const struct request *request, struct hasher *hash
 static void add_run_context(const struct request *request, int strictness, struct hasher *hasher)
 {
 	uint64_t signer = request->input.caller.evidence.signer;
+	bool is_remembered =
+		request->input.tasks[TASK_OF_RUN].run || request_kind_matches_once(request);
 	struct str key;
 
 	request_digests_add_tenant(request, hasher);
@@ -241,7 +243,7 @@ static void add_run_context(const struct request *request, int strictness, struc
 				    1u << HEADER_UNKNOWN | 1u << HEADER_CREDENTIAL, hasher);
 		return;
 	}
-	key = request_kind_matches_once(request) ? request_key_in_other_header(request) : STR("");
+	key = is_remembered ? request_key_in_other_header(request) : STR("");
 	if (key.len) /* it tells two intended writes apart, but its header is not compared */
 		hasher_add_part(hasher, key);
 	hasher_add_number(hasher, signer);

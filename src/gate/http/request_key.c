@@ -40,7 +40,9 @@ struct str request_key_in_other_header(const struct request *request)
 	for (size_t i = 0; i < request->input.field_count; i++) {
 		const struct http_field *field = &request->input.fields[i];
 
-		if (name_has_word(field->name, "idempot*") && !key_is_uuid(field->value) &&
+		if (name_has_ending(field->name,
+				    "*idempotencykey idempotencytoken idempotencyid") &&
+		    !key_is_uuid(field->value) &&
 		    !str_equal_nocase(field->name, request->policy.settings->tokens.header))
 			return field->value;
 	}

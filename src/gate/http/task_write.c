@@ -215,7 +215,13 @@ static void read_key(const struct request *request, struct store_task *task)
 {
 	bool is_drawn = keyless_is_drawn(request, request->token);
 	bool is_chosen = !is_drawn && !str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX));
+	struct str other = request_key_in_other_header(request);
 
+	if (!is_chosen && other.len) {
+		task->key = hash_to_int(other);
+		task->is_key_in_other_header = true;
+		return;
+	}
 	if (is_chosen ||
 	    (is_drawn && task->runs[TASK_OF_RUN].is_exact && !task->runs[TASK_OF_CALL].run))
 		task->key = hash_to_int(request->token);

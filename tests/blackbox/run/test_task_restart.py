@@ -192,12 +192,20 @@ def test_stored_random_key_of_a_refused_write_does_not_get_another_result(start,
 
 
 @pytest.mark.parametrize('mode, status', [((), 200), (('--exact',), 201)])
-def test_another_chosen_key_is_sent_and_reported(start, plain, mode, status):
+@pytest.mark.parametrize('header', ['Idempotency_Key', 'X_Idempotency_Key'])
+def test_another_chosen_key_is_sent_and_reported(start, plain, mode, status, header):
     plain.always('/x', answer(status))
-    start().send('/x', Idempotency_Key=f'a-{plain.port}')
+    result = start().send('/x', **{header: f'a-{plain.port}'})
     second = start(*mode)
-    assert second.send('/x', Idempotency_Key=f'b-{plain.port}')[0] == status and posts(plain) == 2
+    assert second.send('/x', **{header: f'b-{plain.port}'})[0] == status and posts(plain) == 2
+    assert second.send('/x', **{header: f'a-{plain.port}'}) == result and posts(plain) == 2
     assert 'new idempotency key' in report(second)
+
+
+def test_header_about_idempotency_is_no_key(start, plain):
+    result, second = start().send('/x', Idempotency_TTL='60'), start('--exact')
+    assert second.send('/x', Idempotency_TTL='60') == result != second.send('/x', Idempotency_TTL='60')
+    assert posts(plain) == 2
 
 
 @MODES

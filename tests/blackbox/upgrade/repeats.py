@@ -65,18 +65,18 @@ def serving(home: pathlib.Path, database: str = '', key: str = '',
         yield Agent(shell, key or gate.key('acme', 'bot')['key'])
 
 
-def begin(run: Run, path: str, title: str = 'a', method: str = 'POST') -> Connection:
+def begin(run: Run, path: str, title: str = 'a', method: str = 'POST', key: str = '') -> Connection:
     """Each run of a task has a new access token."""
     token = run.id if '--task' in run.process.args else 'upgrade-test'
     connection = Connection(run.port)
     headers = {'Host': ORIGIN, 'Proxy-Authorization': run.authorization, 'Authorization': f'Bearer {token}',
-               'Content-Type': 'application/json'}
+               'Content-Type': 'application/json', **({'X-Idempotency-Key': key} if key else {})}
     connection.send_request(method, f'http://{ORIGIN}{path}', headers, json.dumps({'title': title}).encode())
     return connection
 
 
-def send(run: Run, path: str, title: str = 'a', method: str = 'POST') -> Response:
-    with begin(run, path, title, method) as connection:
+def send(run: Run, path: str, title: str = 'a', method: str = 'POST', key: str = '') -> Response:
+    with begin(run, path, title, method, key) as connection:
         response: Response = connection.read_response()
     return response
 
@@ -124,8 +124,8 @@ def record(agent: Agent, upstream: Upstream) -> dict[str, str]:
 
 
 def check_retries(agent: Agent, upstream: Upstream, ids: dict[str, str]) -> None:
-    def retry(run: Run, path: str, title: str = 'a') -> tuple[str, str]:
-        response = send(run, path, title)
+    def retry(run: Run, path: str, title: str = 'a', key: str = '') -> tuple[str, str]:
+        response = send(run, path, title, key=key)
         return response.slug or response.outcome, response.operation
 
     agent.shell.release()
@@ -140,7 +140,7 @@ def check_retries(agent: Agent, upstream: Upstream, ids: dict[str, str]) -> None
     assert retry(run, '/unknown') == ('outcome-unknown', ids['/unknown'])
     assert retry(run, '/guarded/held') == ('possible-repeat', ids['/guarded/held'])
     assert retry(task, '/notes') == ('replayed', ids['/notes'])
-    assert retry(task, '/notes') == ('replayed', ids['second note'])
+    assert retry(task, '/notes', key='ignored-by-0.4.0') == ('replayed', ids['second note'])
     assert retry(task, '/reworded', 'b') == ('possible-repeat', ids['/reworded'])
     assert retry(task, '/deleted') == ('possible-repeat', ids['/deleted'])
     assert retry(task, '/interrupted') == ('outcome-unknown', ids['/interrupted'])

@@ -102,6 +102,13 @@ static int read_key(struct task_walk *content, const struct store_task *task)
 	return alias_read(content->ledger, alias_task_key(&all, task->key, &content->entry));
 }
 
+/* Release 0.4.0 stored no credential, and no key from another header: any such key may be its. */
+static bool lacks_key(const struct task_entry *entry, const struct store_task *task)
+{
+	return task->is_key_in_other_header && entry->credential <= TASK_NO_CREDENTIAL &&
+	       !entry->key;
+}
+
 /* A key names its write, whatever the order of the writes. Leaves entry.op 0 without a match. */
 static int find_identical(struct task_walk *content, const struct store_task *task)
 {
@@ -124,7 +131,7 @@ static int find_identical(struct task_walk *content, const struct store_task *ta
 		r = task_walk_to_first(content);
 		if (r != 0 || !entry->op || !task->key || entry->run == content->run)
 			return r;
-		r = meets_other_key(content, task);
+		r = lacks_key(entry, task) ? 1 : meets_other_key(content, task);
 	}
 	if (r == 0)
 		entry->op = 0;
@@ -252,7 +259,8 @@ static int reserve(struct task_walk *content, struct store_command *command,
 	/* Its own key will find it again, so no other key may have it. */
 	if (content->is_exact && key && str_equal(record->token, command->operation.token))
 		return task_mark(content->ledger, content->run, mark);
-	if (key && key == content->entry.key)
+	/* A client that has left reserves nothing, so the result may be another write's. */
+	if ((key && key == content->entry.key) || (tracks_client && !repeat->waiter))
 		return 0;
 	r = key && !tracks_client ? is_being_replayed(content) : 0;
 	if (r != 0)
@@ -275,8 +283,8 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 	const struct task_entry *entry = &content->entry;
 	int r = find_identical(content, task);
 	bool is_retry = task->key && task->key == entry->key && task->is_key_random;
-	bool has_other_key =
-		task->key && task->key != entry->key && !content->is_exact && !content->has_key;
+	bool has_other_key = task->key && task->key != entry->key && !content->is_exact &&
+			     !content->has_key && !lacks_key(entry, task);
 
 	if (r == 0 && entry->run != content->run && !is_retry)
 		r = task_is_for_other_user(content, task);
