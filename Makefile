@@ -110,7 +110,7 @@ ISOLATED = tests/interop/conversations/isolate $(INTEROP)
 test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamba; takes SAMPLE
 	@tools/setup interop
 	@tests/interop/setup
-	$(INTEROP) -n 2 --dist loadfile tests/interop
+	$(INTEROP) -n 2 --dist loadfile tests/interop $(call sampled,--one-in=2)
 	$(ISOLATED) tests/interop/conversations
 	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles
 	$(ISOLATED) -n 4 --dist loadfile tests/interop/comparison
@@ -122,7 +122,7 @@ test-postgres: build-tests ## store, multi-gateway and black-box tests on Postgr
 	@tools/setup test postgres
 	tests/store/on-postgres $(BUILD)
 	tests/simulation/on-postgres $(BUILD) --count $(call sampled,30,300)
-	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) -n 4 tests/cluster
+	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) -n 4 tests/cluster $(call sampled,--one-in=2)
 	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(call sampled,--one-in=5) \
 		$(POSTGRES_TESTS:%=tests/blackbox/%)
 
@@ -288,7 +288,7 @@ simulate: ## simulate one SEED, a number of SEEDS, or for SECONDS=60; takes JOBS
 FIXED_SEEDS = 8000
 check-simulation: build-sanitized ## the simulator's fixed seeds under ASan and UBSan; takes SAMPLE
 	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \
-		--count $(call sampled,6000,$(FIXED_SEEDS))
+		--count $(call sampled,3000,$(FIXED_SEEDS))
 	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 --restarts \
 		--count $(call sampled,400,3000)
 
