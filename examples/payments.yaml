@@ -1,5 +1,5 @@
 # Each invoice is paid once, and refunds never exceed the payment.
-# See docs/guide/payments.md.
+# See examples/payments.md.
 #
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/payments.yaml

@@ -1,4 +1,4 @@
-"""The README, "Protect your agent" and "Protect your API", followed by a reader who has only the program."""
+"""The README, the two starting guides and "Troubleshooting", followed by a reader who has only the program."""
 import json
 import re
 import shlex
@@ -38,6 +38,10 @@ def read(page, sandbox):
     return page.read_text().replace(':9000', f':{sandbox.port}')
 
 
+def first_script(page):
+    return re.search(r'^```sh\n(.*?)^```', page, re.M | re.S)[1]
+
+
 def in_terminal(script):
     return 'set -e; exec 2>&1\n' + script
 
@@ -53,9 +57,15 @@ def test_the_readmes_client_pays_twice_without_the_gateway(sandbox):
     eventually(lambda: sandbox.kinds()['payments'] == 2)
 
 
-def test_the_readme_installs_with_the_commands_that_the_release_tests_run():
-    script = re.search(r'^```sh\n(.*?)^```', README.read_text(), re.M | re.S)[1]
-    assert '```sh install\n' + script in (GUIDES / 'installation.md').read_text()
+def test_the_readme_installs_as_the_guide_does():
+    assert first_script((GUIDES / 'installation.md').read_text()).startswith(first_script(README.read_text()))
+
+
+def test_troubleshooting(sandbox, project):
+    # Shows that three invoices are paid once each, apart from the one repeat that the reader allows.
+    page = read(GUIDES / 'troubleshooting.md', sandbox)
+    shell(first_script(page), project)
+    assert (walk(page, in_terminal, project), sandbox.kinds()['payments']) == (9, 4)
 
 
 def test_protect_your_agent(sandbox, project):

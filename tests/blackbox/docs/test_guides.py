@@ -13,7 +13,7 @@ GUIDES = {'tickets': 7, 'payments': 17, 'deployments': 15, 'recovery': 18, 'audi
 
 
 def page(name):
-    if name in ('tickets', 'deployments'):
+    if name in ('tickets', 'payments', 'deployments'):
         return ROOT / 'examples' / f'{name}.md'
     return ROOT / 'docs' / 'guide' / ('callers.md' if name == 'credentials' else f'{name}.md')
 

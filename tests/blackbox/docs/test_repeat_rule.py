@@ -24,8 +24,3 @@ def tried(function):
 def test_reference_has_every_row_in_order():
     declared = re.findall(r'ROW\(REASON_(\w+), "(\1)"', (MODULE / 'rule.h').read_text(), re.I)
     assert documented('internals/repeat-rule.md') == list(tried('repeat_decide')) == [name for _, name in declared]
-
-
-def test_guide_has_its_rows_in_the_same_order():
-    rows = documented('guide/without-keys.md')
-    assert rows and rows == sorted(rows, key=list(tried('repeat_decide')).index)

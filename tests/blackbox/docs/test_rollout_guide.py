@@ -1,5 +1,5 @@
 """Follows the rollout in docs/guide/quickstart.md on one gateway and counts upstream effects at every stage."""
-from harness.gate import ROOT
+from harness.gate import ROOT, command
 from harness.walk import blocks
 
 STAGES = [text for _, text in blocks((ROOT / 'docs' / 'guide' / 'quickstart.md').read_text(), 'config')]
@@ -15,6 +15,15 @@ TRAFFIC = [
     ('/v1/payments', (None, None), [2, 2, 0, 0]),
     ('/v1/search', (None, None), [2, 2, 2, 2]),
 ]
+
+
+def test_no_stage_has_warnings(tmp_path):
+    # Shows that each stage meets the production checklist's rule about warnings.
+    file = tmp_path / 'gate.yaml'
+    for configuration in STAGES:
+        file.write_text(configuration)
+        done = command('config', 'check', file)
+        assert done.stdout + done.stderr == f'{file} is valid\n'
 
 
 def test_each_stage_adds_protection(start_gate, upstream):

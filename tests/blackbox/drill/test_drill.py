@@ -300,8 +300,8 @@ def test_cases_are_listed():
 
 
 def test_the_guide_has_everything():
-    # Shows that the guide has every case and every key of a scenario, and no case that is none.
-    guide = (ROOT / 'docs' / 'guide' / 'drill.md').read_text()
+    # Shows that the manual has every case and every key of a scenario, and no case that is none.
+    guide = (ROOT / 'docs' / 'internals' / 'drill.md').read_text()
     table = (ROOT / 'src' / 'drill' / 'scenario' / 'scenario_table.c').read_text()
     keys = re.findall(r'\{\s*"([a-z_.]+)",\s*SCENARIO_', table)
     assert len(keys) > 40
