@@ -23,6 +23,7 @@ import services
 CONNECTIONS = 64
 WARM_UP_KEYS = 2 * CONNECTIONS
 TIMEOUT_S = 120
+SETTINGS = "threads: 1\nlimits: {idle_timeout: 1h}\n"
 
 
 @dataclass(frozen=True)
@@ -33,7 +34,7 @@ class Workload:
 
 
 NO_REQUESTS = Workload("none", 1, 0)
-WORKLOADS = Workload("first", CONNECTIONS, 2048), Workload("first", 1, 512), Workload("replay", CONNECTIONS, 4096)
+WORKLOADS = Workload("first", CONNECTIONS, 2048), Workload("first", 1, 512), Workload("replay", CONNECTIONS, 2048)
 
 
 @dataclass
@@ -60,7 +61,8 @@ def count_run(program: Path, workload: Workload, upstream: services.Upstream, pr
     keys = [i % WARM_UP_KEYS if workload.kind == "replay" else WARM_UP_KEYS + i for i in range(workload.requests)]
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="counterfoil-bench-")))
-        gateway = services.Gate(program.name, directory, upstream, program.resolve(), "threads: 1\n")
+        # Under Valgrind, idle connections would time out and be reopened at random.
+        gateway = services.Gate(program.name, directory, upstream, program.resolve(), SETTINGS, idle_timeout="1h")
         gateway.command[:0] = ["valgrind", "--tool=callgrind", "--vgdb=no", f"--callgrind-out-file={profile}"]
         stack.callback(gateway.stop)
         gateway.start()

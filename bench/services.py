@@ -324,14 +324,15 @@ actions:
 class Gate(Service):
     """The gate with its defaults; its access log goes to a file."""
 
-    def __init__(self, name, folder, upstream, binary, actions='', scheme='http'):
+    def __init__(self, name, folder, upstream, binary, actions='', scheme='http', idle_timeout=''):
         super().__init__(name, folder, [str(binary), 'serve', '--config', f'{folder}/gate.yaml'])
         folder.mkdir(exist_ok=True)
         self.admin = free_address()
-        roots = f', ca_file: "{upstream.certificate}"' if scheme == 'https' else ''
+        more = f', ca_file: "{upstream.certificate}"' if scheme == 'https' else ''
+        more += f', idle_timeout: {idle_timeout}' if idle_timeout else ''
         (folder / 'gate.yaml').write_text(
             f'listen: {self.address}\nadmin: {self.admin}\ndata: {folder}/data\n'
-            f'upstreams:\n  default: {{url: "{scheme}://{upstream.address_for(scheme)}"{roots}}}\n'
+            f'upstreams:\n  default: {{url: "{scheme}://{upstream.address_for(scheme)}"{more}}}\n'
             + actions)
 
     def start(self):
