@@ -246,8 +246,10 @@ static bool are_kept_apart(const struct settings *settings, const struct action 
 static void check_routes(struct reading *reading, const struct action_draft *later)
 {
 	const struct action *action = &later->action;
+	struct draft_set rivals = drafts_overlapping(&reading->index, action);
 
-	for (const struct action_draft *draft = reading->drafts; draft != later; draft++) {
+	for (size_t i; draft_set_take(&rivals, &i) && &reading->drafts[i] < later;) {
+		const struct action_draft *draft = &reading->drafts[i];
 		const struct action *other = &draft->action;
 		struct place place;
 

@@ -120,9 +120,11 @@ static bool is_declared_write(const struct reading *reading, const struct action
 			      struct str path)
 {
 	struct str values[ROUTE_SEGMENTS_MAX];
+	struct draft_set writes;
 
 	path.len = str_find(path, '?');
-	for (size_t i = 0; i < reading->draft_count; i++) {
+	writes = drafts_matching(&reading->index, path);
+	for (size_t i; draft_set_take(&writes, &i);) {
 		const struct action_draft *other = &reading->drafts[i];
 
 		if (str_equal(other->action.method, STR("POST")) &&

@@ -143,7 +143,7 @@ static int resolve_tool(struct reading *reading, struct action_draft *draft)
 		action->upstream =
 			settings->upstream_count + (size_t)(server - settings->mcp.servers);
 	}
-	return 0;
+	return draft_index_add_route(&reading->index, action, (size_t)(draft - reading->drafts));
 }
 
 static bool need(struct reading *reading, const struct action_draft *draft, const char *rule,
@@ -162,6 +162,7 @@ static int resolve_inquiry(struct reading *reading, struct action_draft *draft, 
 			   struct rule_inquiry *inquiry)
 {
 	const struct node *map = node_at(draft->key->value, rule);
+	struct draft_set writes;
 	bool is_complete;
 
 	if (!map || map->kind != NODE_MAP)
@@ -179,7 +180,8 @@ static int resolve_inquiry(struct reading *reading, struct action_draft *draft, 
 		status_class_add(inquiry->absent, 200);
 	if (!is_complete || !inquiry->with)
 		return 0;
-	for (size_t i = 0; i < reading->draft_count; i++) {
+	writes = drafts_with_tool(&reading->index, inquiry->call);
+	for (size_t i; draft_set_take(&writes, &i);) {
 		struct str tool = reading->drafts[i].tool;
 		size_t slash = str_find(tool, '/');
 

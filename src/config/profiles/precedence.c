@@ -27,16 +27,24 @@ static bool would_shadow(const struct action *inherited, const struct action *ow
 	       route_compare(&own->route, &inherited->route) >= 0;
 }
 
+static bool shares_upstream(const struct action_draft *own, const struct action_draft *draft)
+{
+	return !own->tool.len && str_equal(upstream_of(own), upstream_of(draft));
+}
+
 static bool must_yield(struct reading *reading, const struct action_draft *draft, size_t own_count)
 {
-	for (size_t i = 0; i < own_count; i++) {
+	struct draft_set rivals = drafts_intersecting(&reading->index, &draft->action);
+	bool is_allow_list = reading->settings->undeclared == SETTINGS_UNDECLARED_DENY;
+
+	for (size_t i = 0; is_allow_list && i < own_count; i++) {
+		if (shares_upstream(&reading->drafts[i], draft))
+			return true;
+	}
+	for (size_t i; draft_set_take(&rivals, &i);) {
 		const struct action_draft *own = &reading->drafts[i];
 
-		if (own->tool.len || !str_equal(upstream_of(own), upstream_of(draft)))
-			continue;
-		if (reading->settings->undeclared == SETTINGS_UNDECLARED_DENY)
-			return true;
-		if (node_key(own->key->value, STR("route")) &&
+		if (shares_upstream(own, draft) && node_key(own->key->value, STR("route")) &&
 		    !node_key(own->key->value, STR("route"))->is_inherited &&
 		    would_shadow(&draft->action, &own->action)) {
 			reading_warn(reading, own->key->place,
@@ -97,14 +105,33 @@ static void drop_additions(struct route_list *list)
 	list->count = kept;
 }
 
-void profiles_yield(struct reading *reading)
+static int index_drafts(struct reading *reading, size_t from, size_t to)
+{
+	int r = 0;
+
+	for (size_t i = from; r == 0 && i < to; i++) {
+		const struct action_draft *draft = &reading->drafts[i];
+
+		r = draft_index_add_route(&reading->index, &draft->action, i);
+		if (r == 0 && draft->tool.len)
+			r = draft_index_add_tool(&reading->index, str_after(draft->tool, STR("/")),
+						 i);
+	}
+	return r;
+}
+
+int profiles_yield(struct reading *reading)
 {
 	struct settings *settings = reading->settings;
 	size_t own_count = 0, kept;
+	int r;
 
 	/* The merge appends, so the user's actions come first. */
 	while (own_count < reading->draft_count && !reading->drafts[own_count].key->is_inherited)
 		own_count++;
+	r = index_drafts(reading, 0, own_count);
+	if (r != 0)
+		return r;
 	kept = own_count;
 	for (size_t i = own_count; i < reading->draft_count; i++) {
 		const struct action_draft *draft = &reading->drafts[i];
@@ -114,13 +141,15 @@ void profiles_yield(struct reading *reading)
 			reading->drafts[kept++] = *draft;
 	}
 	reading->draft_count = kept;
-	if (settings->undeclared != SETTINGS_UNDECLARED_DENY)
-		return;
+	r = index_drafts(reading, own_count, kept);
+	if (r != 0 || settings->undeclared != SETTINGS_UNDECLARED_DENY)
+		return r;
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		drop_additions(&settings->upstreams[i].reads);
 		drop_additions(&settings->upstreams[i].graphql);
 		drop_additions(&settings->upstreams[i].base_paths);
 	}
+	return 0;
 }
 
 int profiles_adopt_undeclared(struct settings *settings)

@@ -263,7 +263,7 @@ static int fill(struct reading *reading)
 	if (r == 0 && actions && actions->kind == NODE_MAP)
 		r = read_actions(reading, actions);
 	if (r == 0)
-		profiles_yield(reading);
+		r = profiles_yield(reading);
 	if (r == 0 && reading->root->kind == NODE_MAP)
 		r = check_settings(reading);
 	if (r == 0)
@@ -321,6 +321,7 @@ static int load_tree(const struct source *source, struct arena *tree,
 	struct surroundings surroundings;
 	struct reading reading = {.settings = settings,
 				  .surroundings = &surroundings,
+				  .index.mem = tree,
 				  .report = report,
 				  .may_look = source->may_look};
 	size_t before = report->count;

@@ -1,6 +1,7 @@
 sources += files(
   'actions.c',
   'currency_digits.c',
+  'draft_index.c',
   'empty_sections.c',
   'example.c',
   'expand.c',

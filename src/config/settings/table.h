@@ -6,6 +6,7 @@
 
 #include "config/mcp.h"
 #include "config/settings.h"
+#include "config/settings/draft_index.h"
 #include "config/yaml/yaml.h"
 
 /* What a value is, and with it the member it is kept in. */
@@ -258,6 +259,7 @@ struct reading {
 
 	struct action_draft *drafts; /* of the actions, in the order of the file */
 	size_t draft_count;
+	struct draft_index index;
 	const char *conditions; /* the name of the list of conditions that is being read */
 	size_t field_depth;	/* lists of fields that are open, one inside another */
 	struct currency_digits currency_digits; /* of the action that is being read */
@@ -300,8 +302,11 @@ int read_actions(struct reading *reading, struct node *map);
 /* Give each upstream what it inherits from the top level. 0 or FAIL_MEMORY. */
 int upstreams_inherit(struct reading *reading);
 
-/* Remove the drafts and routes of profiles that must give way to the user's own settings. */
-void profiles_yield(struct reading *reading);
+/*
+ * Remove the drafts and routes of profiles that must give way to the user's own settings, and index
+ * the remaining drafts. 0 or FAIL_MEMORY.
+ */
+int profiles_yield(struct reading *reading);
 
 /* Once the actions are checked: set their `undeclared_as`. 0 or FAIL_MEMORY. */
 int profiles_adopt_undeclared(struct settings *settings);

@@ -402,8 +402,27 @@ struct node *node_new(struct arena *mem, enum node_kind kind, struct place place
 	return node;
 }
 
+/* The link at or below `link` that holds the first key added with this name, or is free for it. */
+static struct node **find_link(struct node **link, struct str name)
+{
+	uint64_t hash = UINT64_C(0xcbf29ce484222325); /* FNV-1a */
+
+	for (size_t i = 0; i < name.len; i++)
+		hash = (hash ^ (uint8_t)name.at[i]) * UINT64_C(0x100000001b3);
+	for (; *link && !str_equal((*link)->text, name); hash >>= 1)
+		link = &(*link)->branches[hash & 1];
+	return link;
+}
+
 void node_add(struct node *parent, struct node *child)
 {
+	if (parent->kind == NODE_MAP) {
+		struct node **link = find_link(&parent->branches[0], child->text);
+
+		child->branches[0] = child->branches[1] = NULL;
+		if (!*link)
+			*link = child;
+	}
 	if (parent->last)
 		parent->last->next = child;
 	else
@@ -416,6 +435,7 @@ void node_remove(struct node *parent, struct node *previous)
 {
 	struct node **link = previous ? &previous->next : &parent->first;
 
+	(*link)->is_removed = true;
 	*link = (*link)->next;
 	if (!*link)
 		parent->last = previous;
@@ -451,9 +471,13 @@ int node_trim_lines(struct node *node, bool joins_lines, struct arena *mem)
 
 struct node *node_key(const struct node *map, struct str name)
 {
-	if (!map || map->kind != NODE_MAP)
-		return NULL;
-	for (struct node *key = map->first; key; key = key->next) {
+	struct node *root = map && map->kind == NODE_MAP ? map->branches[0] : NULL;
+	struct node *key = *find_link(&root, name);
+
+	if (!key || !key->is_removed)
+		return key;
+	/* The index has no entry for a later key of the same name. */
+	for (key = map->first; key; key = key->next) {
 		if (str_equal(key->text, name))
 			return key;
 	}

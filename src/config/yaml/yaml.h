@@ -32,10 +32,14 @@ struct node {
 	bool is_new;		   /* a profile's action or route that is not in its baseline */
 	struct str profile_digest; /* of an action's key: see action.profile_digest */
 	bool is_refused;	   /* it has been reported: look no further at it */
+	bool is_removed;	   /* a key that is left only in its mapping's index */
 	size_t count;		   /* children */
 	struct node *first, *last;
 	struct node *next;  /* sibling */
 	struct node *value; /* of a key */
+
+	/* A mapping's keys also form a hash trie. Its root is branches[0] of the mapping. */
+	struct node *branches[2];
 };
 
 /*
@@ -61,7 +65,7 @@ int yaml_read_foreign(struct str text, const char *name, struct arena *mem,
 /* A new node without children; NULL without memory. */
 struct node *node_new(struct arena *mem, enum node_kind kind, struct place place, struct str text);
 
-/* Hang `child` onto a list, or as a key onto a mapping. */
+/* Hang `child` onto a list, or as a key onto a mapping, which indexes its present text. */
 void node_add(struct node *parent, struct node *child);
 
 /* Remove the child after `previous`, or the first one if that is NULL. */

@@ -73,6 +73,8 @@ static int copy_shallow(struct aliases *aliases, const struct node *node, struct
 		return FAIL_MEMORY;
 	**out_copy = *node;
 	(*out_copy)->next = NULL;
+	if (node->kind == NODE_SCALAR) /* a key, whose copy may become an empty section */
+		(*out_copy)->branches[0] = NULL;
 	return 0;
 }
 
@@ -89,7 +91,7 @@ int aliases_copy(struct aliases *aliases, const struct node *node, struct place 
 	if (levels == 0)
 		return reject(aliases, place, "the alias (*name) is nested too deeply",
 			      "use at most 64 levels, including those of the anchored value");
-	(*out_copy)->first = (*out_copy)->last = NULL;
+	(*out_copy)->first = (*out_copy)->last = (*out_copy)->branches[0] = NULL;
 	(*out_copy)->count = 0;
 	for (const struct node *child = node->first; r == 0 && child; child = child->next) {
 		struct node *copy;

@@ -8,6 +8,7 @@ foreach file : [
     'check/test_rules.c',
     'openapi/test_import.c',
     'settings/test_actions.c',
+    'settings/test_indexes.c',
     'settings/test_patterns.c',
     'settings/test_schema.c',
     'settings/test_settings.c',
