@@ -53,7 +53,7 @@ SANITIZED = -Dbuildtype=plain -Doptimization=1 -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
-	release static bench-static bench-instructions test-release test-static \
+	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
@@ -243,6 +243,9 @@ bench: build ## measure throughput and latency
 bench-instructions: build ## count instructions per request; fails 3% over BASELINE=PROGRAM
 	@tools/setup bench
 	$(PYTHON) bench/instructions.py --binary $(BUILD)/counterfoil $(BASELINE:%=--baseline %)
+
+bench-config: build ## measure config check, start-up and reload with 800 and 8,000 actions
+	$(PYTHON) bench/configuration.py --binary $(BUILD)/counterfoil
 
 bench-mcp: build ## measure MCP calls beside mcp-proxy; needs micromamba
 	@tools/setup bench
