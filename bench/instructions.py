@@ -123,8 +123,8 @@ def main() -> None:
     for program in ("valgrind", "nginx"):
         if not shutil.which(program):
             parser.error(f"{program} is not installed: run `tools/setup bench`")
-    for path in filter(None, (options.binary, options.baseline)):
-        if not path.is_file():
+    for path in (options.binary, options.baseline):
+        if path and not path.is_file():
             parser.error(f"{path} does not exist")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     with ExitStack() as stack:
