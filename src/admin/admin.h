@@ -89,6 +89,8 @@ void admin_verification_free(struct admin *admin);
 
 /* metrics.c: protected requests with that outcome since the start. */
 uint64_t admin_outcome_count(const struct gate *gate, enum outcome outcome);
+/* Of those, how many were held. */
+uint64_t admin_held_count(const struct gate *gate, enum outcome outcome);
 /* Of those with OUTCOME_CREATED, how many failed. */
 uint64_t admin_failed_count(const struct gate *gate);
 

@@ -24,6 +24,7 @@ enum { METRICS_REPEAT_RESULTS = 4 };
 
 struct metrics {
 	_Atomic uint64_t outcomes[OUTCOME_COUNT]; /* protected requests */
+	_Atomic uint64_t held[OUTCOME_COUNT];	  /* of each outcome; see attempt_is_held() */
 	_Atomic uint64_t created_failed; /* of OUTCOME_CREATED, those whose operation failed */
 	_Atomic uint64_t problems[METRICS_PROBLEMS]; /* answers the gate made, by enum problem */
 	_Atomic uint64_t passed[METRICS_CLASSES];    /* unprotected requests by class of status */

@@ -12,6 +12,7 @@
 #include "core/fingerprint/header_digests.h"
 #include "core/rules/rule_facts.h"
 #include "store/blocking.h"
+#include "store/history.h"
 #include "store/record.h"
 #include "store/repeat.h"
 
@@ -47,10 +48,13 @@ enum store_kind {
 	STORE_APPROVALS, /* a page of questions, those that wait first, each of both newest first */
 	STORE_NOTICES,	 /* what is to be told of questions, and due; see `notices` */
 	STORE_NOTICED,	 /* it has been told, or is to be told again then */
-	STORE_NOTIFY_HOLD, /* store the notification of the restore hold, once for each restore */
-	STORE_PREVIEW,	   /* see store_preview(); lazy */
-	STORE_PURGE,	   /* forget what has expired, a bounded number at a time */
-	STORE_SURVEY,	   /* count a page of unknown operations; see store_survey */
+	STORE_NOTIFY_HOLD,  /* store the notification of the restore hold, once for each restore */
+	STORE_PREVIEW,	    /* see store_preview(); lazy */
+	STORE_HELD_PREVIEW, /* see store_held_preview(); lazy */
+	STORE_LINK,	    /* see store_link(); lazy */
+	STORE_REQUESTS,	    /* a page of clients' attempts; see store_requests */
+	STORE_PURGE,	    /* forget what has expired, a bounded number at a time */
+	STORE_SURVEY,	    /* count a page of unknown operations; see store_survey */
 	STORE_COUNT_STATES,
 	STORE_KEEP,   /* keep `document`, in place of the one that had its kind and name */
 	STORE_DROP,   /* forget the document of that kind and name */
@@ -247,7 +251,8 @@ struct store_find {
 	bool with_preview;
 
 	/* out */
-	struct str preview;		/* with_preview: the request preview; or empty */
+	struct str preview;	  /* with_preview: the request preview; or empty */
+	struct str held_previews; /* with_preview: lines of store_held_preview(), newest first */
 	struct store_request request;	/* by id, if one is stored */
 	struct store_attempt *attempts; /* oldest first */
 	size_t attempt_count;
@@ -286,6 +291,7 @@ struct store_list {
 	int64_t filter_from_ms, filter_to_ms;	    /* created in [from, to) */
 	enum operation_state filter_state;
 	bool filter_blocking; /* only unknown operations that need an operator */
+	bool filter_held;     /* only those that held a request; needs with_repeats */
 	bool is_past;	      /* approvals, in and out: the page starts among the decided ones */
 
 	/* out */
@@ -430,6 +436,8 @@ struct store_command {
 	struct store_rule_view view;	  /* out: its business key, lock and budget */
 	uint64_t fence;			  /* out: the fencing token to send it with */
 	enum permit_use permit;		  /* out: of a STORE_PERMIT */
+	bool spares_replay;		  /* permit: STORE_EXISTS instead of PERMIT_REPLACEMENT */
+	bool with_repeats;		  /* find, list: read operation.repeats */
 	bool makes_due; /* out: something has become due, so wake the background thread */
 
 	union {
@@ -442,7 +450,9 @@ struct store_command {
 		struct store_lapse lapse;
 		struct store_notices notices;
 		struct store_noticed noticed;
-		struct str preview; /* STORE_PREVIEW */
+		struct str preview;	     /* STORE_PREVIEW, STORE_HELD_PREVIEW */
+		struct operation_id earlier; /* STORE_LINK */
+		struct store_requests requests;
 		struct store_purge purge;
 		struct store_survey survey;
 		uint64_t counts[STATE_COUNT]; /* STORE_COUNT_STATES: out */

@@ -25,7 +25,8 @@ enum {
 bool command_is_lazy(const struct store_command *command)
 {
 	return command->kind == STORE_NOTE || command->kind == STORE_TELL ||
-	       command->kind == STORE_AMEND || command->kind == STORE_PREVIEW;
+	       command->kind == STORE_AMEND || command->kind == STORE_PREVIEW ||
+	       command->kind == STORE_HELD_PREVIEW || command->kind == STORE_LINK;
 }
 
 /* `unwritten` already counts the note. False: too many wait, wherever they are. */
@@ -49,7 +50,7 @@ static bool queue_note(struct store *store, struct pending_note *note)
 
 void store_count_lost(struct store *store, enum store_kind kind)
 {
-	if (kind == STORE_AMEND || kind == STORE_PREVIEW) /* they have no audit entry */
+	if (kind != STORE_NOTE && kind != STORE_TELL) /* the others have no audit entry */
 		return;
 	atomic_fetch_add(&store->lost, 1);
 	pthread_mutex_lock(&store->lock);
@@ -139,7 +140,8 @@ bool deferred_affects_read(struct store *store, const struct store_command *comm
 {
 	if (command->kind == STORE_FIND && command->find.by_id)
 		return note_backlog_may_have(&store->notes, &command->operation.id);
-	return (command->kind == STORE_FIND || command->kind == STORE_LIST) &&
+	return (command->kind == STORE_FIND || command->kind == STORE_LIST ||
+		command->kind == STORE_REQUESTS) &&
 	       note_backlog_count(&store->notes);
 }
 

@@ -2,6 +2,7 @@
 #include "store/note_backlog.h"
 
 #include "base/list.h"
+#include "store/committer_internal.h"
 
 #include <stdlib.h>
 
@@ -184,7 +185,8 @@ void store_amend(struct store *store, const struct store_amendment *amendment)
 	store_submit(store, command);
 }
 
-void store_preview(struct store *store, const struct operation_id *id, struct str preview)
+static void submit_preview(struct store *store, enum store_kind kind, const struct operation_id *id,
+			   struct str preview)
 {
 	struct store_command *command = calloc(1, sizeof(*command) + preview.len);
 	char *at;
@@ -192,8 +194,35 @@ void store_preview(struct store *store, const struct operation_id *id, struct st
 	if (!command)
 		return;
 	at = (char *)(command + 1);
-	command->kind = STORE_PREVIEW;
+	command->kind = kind;
 	command->operation.id = *id;
 	command->preview = pack(&at, preview);
+	store_submit(store, command);
+}
+
+void store_preview(struct store *store, const struct operation_id *id, struct str preview)
+{
+	submit_preview(store, STORE_PREVIEW, id, preview);
+}
+
+void store_held_preview(struct store *store, const struct operation_id *id, struct str line)
+{
+	enum { BACKLOG_BYTES = 8 << 20 }; /* if every waiting note were as large as this one */
+
+	if (line.len < STORE_HELD_BYTES_MAX &&
+	    atomic_load(&store->unwritten) * line.len < BACKLOG_BYTES)
+		submit_preview(store, STORE_HELD_PREVIEW, id, line);
+}
+
+void store_link(struct store *store, const struct operation_id *id,
+		const struct operation_id *earlier)
+{
+	struct store_command *command = calloc(1, sizeof(*command));
+
+	if (!command)
+		return;
+	command->kind = STORE_LINK;
+	command->operation.id = *id;
+	command->earlier = *earlier;
 	store_submit(store, command);
 }

@@ -113,7 +113,8 @@ struct store_operation {
 	struct str summary;   /* JSON for operators, or empty. In: claim. Out: find, list */
 	struct store_operation **writes; /* of a tool call; see call_writes.h. Out: find, list */
 	size_t write_count;
-	struct str task, run; /* of its first attempt, or empty. Out: list */
+	struct str task, run;		     /* of its first attempt, or empty. Out: list */
+	const struct store_repeats *repeats; /* out: with store_command.with_repeats; or NULL */
 };
 
 /* It is queued, and only its client's retry sends it. */

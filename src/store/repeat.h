@@ -158,8 +158,9 @@ struct store_earlier {
 	bool has_waiter;	   /* the alias that led to it names one */
 	bool is_unsure;		   /* see STORE_RECEIPT_UNSURE */
 	bool is_late; /* a successful claim: it passed a completed one after the window */
-	enum repeat_again again;  /* a successful claim: how it repeats a write of another run */
-	struct operation_id lost; /* STORE_REUSED: identical, and no client has its result */
+	enum repeat_again again;    /* a successful claim: how it repeats a write of another run */
+	struct operation_id passed; /* a successful claim: it was late for this one, or permitted */
+	struct operation_id lost;   /* STORE_REUSED: identical, and no client has its result */
 	struct store_task_match task; /* with FOUND_IN_TASK or TASK_JOINS, in place of the above */
 };
 

@@ -233,6 +233,16 @@ void store_amend(struct store *store, const struct store_amendment *amendment);
  */
 void store_preview(struct store *store, const struct operation_id *id, struct str preview);
 
+/*
+ * Likewise for a request that the operation held. `line` has no line break, and replaces an older
+ * one that is the same up to its first comma. It is dropped while the store is behind.
+ */
+void store_held_preview(struct store *store, const struct operation_id *id, struct str line);
+
+/* Marks two operations as duplicates if their requests are identical. Lazy; any thread. */
+void store_link(struct store *store, const struct operation_id *id,
+		const struct operation_id *earlier);
+
 /* store_note() with the record as a claim returned it. A completed one is not read again. */
 void store_note_replay(struct store *store, const struct store_operation *operation,
 		       const struct store_attempt *attempt);

@@ -198,7 +198,7 @@ static void a_permit_that_a_run_has_used(void **state)
 	reworded.content = (struct hash){{5}};
 	complete("b", (struct store_repeat){.match = MATCH_CONTENT, .task = &reworded});
 	world_close(&world);
-	assert_stored(&(struct row){"permit", name, OP, 0, 2 /* PERMIT_USED */,
+	assert_stored(&(struct row){"permit", name, OP, NOW_MS, 2 /* PERMIT_USED */,
 				    3 /* PERMIT_REPLACEMENT */});
 }
 

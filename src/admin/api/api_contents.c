@@ -32,6 +32,7 @@ void api_find_with_preview(struct api_call *call, const struct operation_id *id,
 {
 	call->command = (struct store_command){
 		.kind = STORE_FIND,
+		.with_repeats = true,
 		.find.by_id = true,
 		.find.with_preview = role_may(call->caller.role, POWER_OPERATE),
 		.operation = {.id = *id, .account = api_scope(call)},
@@ -44,7 +45,7 @@ void api_complete_preview(struct api_call *call)
 	struct store_find *find = &call->command.find;
 
 	if (!gate_settings_of(call->admin->gate, &call->command.operation)->preview.requests)
-		find->preview = STR("");
+		find->preview = find->held_previews = STR("");
 	else if (find->with_preview && !find->preview.len)
 		find->preview = preview_stored_request(call);
 }

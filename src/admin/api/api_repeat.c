@@ -34,6 +34,12 @@ static void permitted(struct store_command *command)
 			"The operation is still in progress. Wait for it to end, or cancel it.");
 		return;
 	}
+	if (command->result == STORE_EXISTS) {
+		api_problem(call, PROBLEM_NOT_REPEATABLE,
+			    "This operation no longer holds a different write. Send that write "
+			    "again, and allow it if it is held.");
+		return;
+	}
 	api_json_begin(&json, &body);
 	json_open_object(&json);
 	json_pair(&json, "id", command->administration.subject);
@@ -106,6 +112,7 @@ static void found(struct store_command *command)
 	}
 	call->command = (struct store_command){
 		.kind = STORE_PERMIT,
+		.spares_replay = api_text(call, "allows").len > 0,
 		.operation = {.id = operation.id, .account = operation.account},
 		.administration = {.event = "repeat_permitted",
 				   .subject = subject,
@@ -118,10 +125,14 @@ static void found(struct store_command *command)
 
 void api_permit_repeat(struct api_call *call)
 {
+	struct str allows = api_text(call, "allows");
 	struct operation_id id;
 
 	if (api_text(call, "why").len > WHY_MAX)
 		api_problem(call, PROBLEM_BODY_MALFORMED, "\"why\" must be at most 2000 bytes.");
+	else if (allows.len && !str_equal(allows, STR("different")))
+		api_problem(call, PROBLEM_BODY_MALFORMED,
+			    "\"allows\" must be \"different\", or left out.");
 	else if (api_operation_id(call, &id))
 		api_find_operation(call, &id, found);
 }

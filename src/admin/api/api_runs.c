@@ -1,16 +1,27 @@
 /* Lists agent runs, newest first. attach/record.c writes the documents. */
 #include "admin/api/api.h"
 
+#include "admin/api/run_writes.h"
 #include "gate/peers/peers.h"
 #include "gate/query.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
+struct listed_run {
+	struct str id;
+	struct json_value *document;
+	struct run_totals totals;
+};
+
 struct listing {
 	size_t limit;
 	struct str cursor, id;
 	struct live_gateways live; /* empty with SQLite, where no other gateway can be running */
+	struct listed_run runs[STORE_LIST_MAX];
+	size_t count, counted;
+	bool has_more;
+	struct store_request_row rows[STORE_REQUESTS_MAX]; /* of one run at a time */
 };
 
 /* A gateway that died could not record the end of its runs. */
@@ -43,59 +54,119 @@ static void copy_member(struct json_writer *json, const struct json_value *run, 
 		json_null(json);
 }
 
-static void write_run(struct json_writer *json, struct api_call *call, struct str id,
-		      const struct json_value *run)
+static void write_totals(struct json_writer *json, const struct run_totals *totals)
+{
+	json_name(json, "counts");
+	json_open_object(json);
+	json_name(json, "writes");
+	json_integer(json, totals->writes);
+	json_name(json, "replayed");
+	json_integer(json, totals->replayed);
+	json_name(json, "held");
+	json_integer(json, totals->held);
+	json_name(json, "unknown");
+	json_integer(json, totals->unknown);
+	json_name(json, "truncated");
+	json_boolean(json, totals->writes == STORE_REQUESTS_MAX);
+	json_close_object(json);
+}
+
+static void write_run(struct json_writer *json, struct api_call *call,
+		      const struct listed_run *listed)
 {
 	static const char *const names[] = {"client", "client_version", "server", "account",
 					    "agent",  "started",	"ended",  "task"};
+	const struct json_value *run = listed->document;
 
 	json_open_object(json);
-	json_pair(json, "id", id);
+	json_pair(json, "id", listed->id);
 	json_pair(json, "state", str_from(state_of(call, run)));
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		json_put_text(json, names[i], json_member_str(run, names[i]));
 	copy_member(json, run, "attention", call->command.mem);
 	copy_member(json, run, "replayed", call->command.mem);
+	write_totals(json, &listed->totals);
+	if (((const struct listing *)call->state)->id.len) {
+		json_name(json, "writes");
+		run_writes_json(json, &call->command.requests);
+	}
 	json_close_object(json);
 }
 
-static void answer(struct store_command *command)
+static void answer(struct api_call *call)
 {
-	struct api_call *call = api_call_of(command);
-	const struct str *cursor = &((struct listing *)call->state)->cursor;
-	const struct str *id = &((struct listing *)call->state)->id;
-	struct str last = STR(""), next = STR("");
+	const struct listing *listing = call->state;
 	struct json_writer json;
-	size_t count = 0;
 	struct buf body;
 
-	if (api_failed(call, NULL))
-		return;
 	api_json_begin(&json, &body);
 	json_open_object(&json);
 	json_name(&json, "runs");
 	json_open_array(&json);
-	for (size_t i = command->kept.document_count; i-- > 0 && !next.len;) {
+	for (size_t i = 0; i < listing->count; i++)
+		write_run(&json, call, &listing->runs[i]);
+	json_close_array(&json);
+	json_put_text(&json, "next",
+		      listing->has_more ? listing->runs[listing->count - 1].id : STR(""));
+	json_close_object(&json);
+	api_json_end(call, 200, &body);
+}
+
+static void count_next(struct api_call *call);
+
+static void counted(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	struct listing *listing = call->state;
+	struct listed_run *run = &listing->runs[listing->counted++];
+
+	if (api_failed(call, NULL))
+		return;
+	run->totals = run_writes_count(&command->requests);
+	run_writes_update_report(&command->requests, json_member(run->document, STR("attention")));
+	count_next(call);
+}
+
+/* One command for each run, so that writes never wait for more than one. */
+static void count_next(struct api_call *call)
+{
+	struct listing *listing = call->state;
+
+	if (listing->counted == listing->count) {
+		answer(call);
+		return;
+	}
+	call->command = (struct store_command){
+		.kind = STORE_REQUESTS,
+		.requests = {.run = listing->runs[listing->counted].id, .rows = listing->rows},
+	};
+	api_ask(call, counted);
+}
+
+static void select_runs(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	struct listing *listing = call->state;
+
+	if (api_failed(call, NULL))
+		return;
+	for (size_t i = command->kept.document_count; i-- > 0 && !listing->has_more;) {
 		const struct store_document *document = &command->kept.documents[i];
 		struct json_error unused;
 		struct json_value *run;
 
-		if ((cursor->len && str_compare(document->name, *cursor) >= 0) ||
-		    (id->len && !str_equal(document->name, *id)) ||
+		if ((listing->cursor.len && str_compare(document->name, listing->cursor) >= 0) ||
+		    (listing->id.len && !str_equal(document->name, listing->id)) ||
 		    json_read(document->value, &json_limits_default, command->mem, &run, &unused) !=
 			    0 ||
 		    !caller_may_see(&call->caller, json_member_str(run, "account")))
 			continue;
-		if (count++ == ((const struct listing *)call->state)->limit)
-			next = last;
-		else
-			write_run(&json, call, document->name, run);
-		last = document->name;
+		listing->has_more = listing->count == listing->limit;
+		if (!listing->has_more)
+			listing->runs[listing->count++] =
+				(struct listed_run){.id = document->name, .document = run};
 	}
-	json_close_array(&json);
-	json_put_text(&json, "next", next);
-	json_close_object(&json);
-	api_json_end(call, 200, &body);
+	count_next(call);
 }
 
 /* Gateways are listed after the runs, so that one that has just started is not taken for dead. */
@@ -104,9 +175,9 @@ static void listed(struct store_command *command)
 	struct api_call *call = api_call_of(command);
 	struct listing *listing = call->state;
 
-	command->done = answer;
+	command->done = select_runs;
 	if (command->result != 0 || !call->admin->gate->peers)
-		answer(command);
+		select_runs(command);
 	else if (!peers_list_live(call->admin->gate, &listing->live, command))
 		api_problem(call, PROBLEM_OVERLOADED, NULL);
 }

@@ -11,6 +11,7 @@
 #define APPROVAL  "/api/approvals/{operation}"
 
 static const struct api_member why[] = {{"why", true}, {0}};
+static const struct api_member repeat[] = {{"why", true}, {"allows", true}, {0}};
 static const struct api_member snapshot[] = {{"step", true}, {0}};
 static const struct api_member sign_in[] = {{"key", true}, {"link", true}, {0}};
 static const struct api_member resolve[] = {
@@ -206,7 +207,7 @@ static const struct api_endpoint endpoints[] = {
 		.path = OPERATION "/repeat",
 		.power = POWER_OPERATE,
 		.body = API_BODY_OBJECT,
-		.members = why,
+		.members = repeat,
 		.handler = api_permit_repeat,
 		.summary = "let the next identical request without a key run as a new operation",
 	},

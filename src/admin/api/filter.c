@@ -104,7 +104,7 @@ bool api_read_filter(struct api_call *call, struct str query)
 	const char *wrong;
 	struct str text;
 
-	*list = (struct store_command){.kind = STORE_LIST};
+	*list = (struct store_command){.kind = STORE_LIST, .with_repeats = true};
 	wrong = query_list(query, true, mem, list);
 	if (!wrong && query_find(query, STR("business_key"), &text)) {
 		if (query_unescape(text, true, mem, &text) && text.len)
@@ -115,6 +115,9 @@ bool api_read_filter(struct api_call *call, struct str query)
 	}
 	if (!wrong && query_find(query, STR("needs_operator"), &text))
 		wrong = read_needs_operator(text, mem, &list->list);
+	list->list.filter_held = query_find(query, STR("held"), &text);
+	if (list->list.filter_held && !str_equal(text, STR("true")))
+		wrong = "held must be true, or left out.";
 	if (wrong)
 		api_problem(call, PROBLEM_QUERY_MALFORMED, wrong);
 	return !wrong && api_keep_to_scope(call);

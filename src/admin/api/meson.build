@@ -19,5 +19,6 @@ sources += files(
   'decision.c',
   'filter.c',
   'locks_json.c',
+  'run_writes.c',
   'search.c',
   'supplied_response.c')

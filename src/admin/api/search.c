@@ -144,6 +144,7 @@ void api_search(struct api_call *call, struct str text, store_done done)
 	} else if (operation_id_read(text, &id)) {
 		call->command = (struct store_command){
 			.kind = STORE_FIND,
+			.with_repeats = true,
 			.find.by_id = true,
 			.operation = {.id = id, .account = search->list.page.filter_account},
 		};

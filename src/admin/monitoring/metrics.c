@@ -404,6 +404,11 @@ uint64_t admin_outcome_count(const struct gate *gate, enum outcome outcome)
 	return SUM_OF(gate, outcomes, outcome);
 }
 
+uint64_t admin_held_count(const struct gate *gate, enum outcome outcome)
+{
+	return SUM_OF(gate, held, outcome);
+}
+
 void admin_metrics(const struct admin *admin, struct buf *out)
 {
 	const struct gate *gate = admin->gate;

@@ -1,4 +1,4 @@
-/* Takes the request preview of an unknown operation. Successful writes never come here. */
+/* Takes the request preview of an unknown or held write. Successful writes never come here. */
 #ifndef GATE_FLOW_PREVIEW_H
 #define GATE_FLOW_PREVIEW_H
 
@@ -11,5 +11,8 @@ struct str request_preview(struct request *request);
 
 /* Stores a preview if the claim found this very request unknown without one, as after a crash. */
 void request_preview_retry(struct request *request);
+
+/* Stores the preview of a request that the repeat rule held, with the earlier operation. */
+void request_preview_held(struct request *request);
 
 #endif

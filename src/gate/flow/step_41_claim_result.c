@@ -309,6 +309,30 @@ static enum step uncertain(struct request *request)
 	return store_unavailable(request);
 }
 
+/* The store ignores those of the matches that are not identical, and all after the first that is.
+ */
+static void link_duplicate(const struct request *request)
+{
+	const struct request_repeat *repeat = &request->repeat;
+	const struct store_digests *digests = request->input.repeat.digests;
+	bool is_other_client = repeat->facts.is_elsewhere || repeat->facts.is_other_server ||
+			       (repeat->facts.is_other_caller && digests && !digests->is_one_user);
+	const struct operation_id none = {0},
+				  matches[] = {
+					  request->command.claim.earlier.passed,
+					  request->input.repeat.named,
+					  is_other_client ? none : repeat->again_of,
+					  repeat->facts.had_no_effect && !is_other_client
+						  ? repeat->earlier
+						  : none,
+				  };
+
+	for (size_t i = 0; i < sizeof(matches) / sizeof(matches[0]); i++) {
+		if (!operation_id_equal(&matches[i], &none))
+			store_link(request->worker->gate->store, &request->result.id, &matches[i]);
+	}
+}
+
 /* It is ours: to send now, or made for the dispatcher to send, or for people to agree to first. */
 static enum step claimed(struct request *request)
 {
@@ -320,6 +344,9 @@ static enum step claimed(struct request *request)
 		request->repeat.again = request->command.claim.earlier.again;
 	else if (request->command.claim.earlier.is_late && !request->repeat.again)
 		request->repeat.again = AGAIN_LATE;
+	if ((request->input.repeat.match || request->input.run.len) &&
+	    request->input.repeat_kind != REPEAT_IDEMPOTENT)
+		link_duplicate(request);
 	if (request->repeat.of_key.withheld && !request->repeat.observed.withheld) {
 		request->repeat.observed = request->repeat.of_key;
 		request->repeat.observed_id = request->command.claim.one_user.other;

@@ -7,6 +7,7 @@
  * the log says it all, without anything secret.
  */
 #include "gate/caller/account.h"
+#include "gate/flow/preview.h"
 #include "gate/flow/request.h"
 
 static void amend_attempt(struct request *request)
@@ -49,8 +50,10 @@ void request_note(struct request *request, enum delivery delivery)
 	attempt->outcome = request->result.outcome;
 	attempt->delivered = delivery;
 	if (request->repeat.decision.verdict == REPEAT_HOLD)
-		attempt->note = arena_printf(request->mem, "held by the repeat rule: %s",
+		attempt->note = arena_printf(request->mem, ATTEMPT_HELD_NOTE "%s",
 					     repeat_reason_name(request->repeat.decision.reason));
+	if (request->repeat.decision.verdict == REPEAT_HOLD && request->result.has_operation)
+		request_preview_held(request);
 	if (request->result.has_operation &&
 	    !str_equal(request->token, request->command.operation.token))
 		attempt->token = request->token;
@@ -82,6 +85,8 @@ static void count(struct request *request)
 	metrics_add(&metrics->outcomes[request->result.outcome], 1);
 	if (request->result.outcome == OUTCOME_CREATED && request->result.state == STATE_FAILED)
 		metrics_add(&metrics->created_failed, 1);
+	if (request->noted.outcome && attempt_is_held(&request->noted))
+		metrics_add(&metrics->held[request->noted.outcome], 1);
 	if (request->delivery == DELIVERY_FAILED)
 		metrics_add(&metrics->undelivered, 1);
 	histogram_add(&metrics->request,

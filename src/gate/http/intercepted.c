@@ -205,6 +205,20 @@ static enum report_kind duplicate_kind(const struct request *request)
 		       : REPORT_NONE;
 }
 
+/* The store does not compare such a write with earlier ones, so its duplicates are found here. */
+static void remember_keyed(const struct request *request)
+{
+	const struct intercepted *own = request->input.intercepted;
+	struct recent_ring *ring = &own->interception->recent->keyed;
+	const struct recent_write write = keyed_write(request);
+	const struct recent_write *earlier =
+		own->duplicate ? recent_find(ring, &write, env_wall_ms(request->loop->env)) : NULL;
+
+	if (earlier)
+		store_link(request->worker->gate->store, &write.id, &earlier->id);
+	remember(request, ring, write);
+}
+
 static void begin_write(struct request *request)
 {
 	struct intercepted *own = request->input.intercepted;
@@ -218,7 +232,7 @@ static void begin_write(struct request *request)
 	recall_failed_repeat(request);
 	own->duplicate = duplicate_kind(request);
 	if (has_own_key(request))
-		remember(request, &own->interception->recent->keyed, keyed_write(request));
+		remember_keyed(request);
 	if (!request->is_claimed)
 		return;
 	/* The store has prefixed the key, so the outcome must be recorded as the store has it. */

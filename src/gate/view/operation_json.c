@@ -101,6 +101,10 @@ static void write_attempt(struct json_writer *json, const struct store_attempt *
 		json_put_text(json, "credential", attempt->credential);
 		json_put_text(json, "handling", str_from(attempt_handling(attempt, is_first)));
 	}
+	if (!is_for_caller && attempt_is_held(attempt)) {
+		json_name(json, "held");
+		json_boolean(json, true);
+	}
 	json_put_text(json, "task", attempt->task);
 	json_put_text(json, "step", attempt->step);
 	json_put_text(json, "request_id", attempt->request_id);
@@ -435,6 +439,48 @@ static void write_task(struct json_writer *json, const struct telling *telling)
 		json_pair(json, "run", run);
 }
 
+static void write_repeats(struct json_writer *json, const struct store_repeats *repeats)
+{
+	char id[OPERATION_ID_TEXT + 1];
+
+	json_name(json, "replayed");
+	json_integer(json, repeats->replayed);
+	json_name(json, "held");
+	json_integer(json, repeats->held);
+	json_name(json, "executed_twice");
+	json_open_array(json);
+	for (size_t i = 0; i < repeats->duplicate_count; i++) {
+		operation_id_write(&repeats->duplicates[i], id);
+		json_text(json, id);
+	}
+	json_close_array(json);
+	if (!repeats->allowed_ms)
+		return;
+	json_name(json, "repeat_allowed");
+	json_open_object(json);
+	json_put_time(json, "at", repeats->allowed_ms);
+	json_name(json, "used");
+	json_boolean(json, repeats->is_permit_used);
+	json_close_object(json);
+}
+
+static void write_previews(struct json_writer *json, const struct store_find *find)
+{
+	struct str held = find->held_previews, line;
+
+	if (find->preview.len) {
+		json_name(json, "request_preview");
+		json_raw(json, find->preview);
+	}
+	if (!held.len)
+		return;
+	json_name(json, "held_requests");
+	json_open_array(json);
+	while (str_split(&held, '\n', &line))
+		json_raw(json, line);
+	json_close_array(json);
+}
+
 static void tell(struct json_writer *json, const struct telling *telling)
 {
 	const struct store_operation *operation = telling->operation;
@@ -464,11 +510,10 @@ static void tell(struct json_writer *json, const struct telling *telling)
 				     telling->find->mem);
 		write_rules(json, telling->action, &telling->find->view);
 		write_retries(json, telling->find);
+		write_previews(json, store_found(telling->find));
 	}
-	if (telling->find && store_found(telling->find)->preview.len) {
-		json_name(json, "request_preview");
-		json_raw(json, store_found(telling->find)->preview);
-	}
+	if (operation->repeats)
+		write_repeats(json, operation->repeats);
 	if (telling->attempts)
 		write_attempts(json, telling);
 	if (telling->host)

@@ -31,6 +31,9 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 	case STORE_KEPT:
 		r = ledger->rows->list(ledger, command);
 		break;
+	case STORE_REQUESTS:
+		r = ledger_requests(ledger, command);
+		break;
 	case STORE_SURVEY:
 		command->survey = (struct store_survey){.after = command->survey.after,
 							.expired = command->survey.expired};
@@ -131,7 +134,10 @@ int ledger_carry_out(struct ledger *ledger, struct store_command *command)
 		return ledger_noticed(ledger, command);
 	case STORE_NOTIFY_HOLD:
 		return ledger_notify_hold(ledger);
+	case STORE_LINK:
+		return ledger_link(ledger, command);
 	case STORE_PREVIEW:
+	case STORE_HELD_PREVIEW:
 		return ledger_preview(ledger, command);
 	case STORE_ACKNOWLEDGE:
 		return hold_acknowledge(ledger, command);

@@ -211,6 +211,12 @@ int ledger_read_preview(struct ledger *ledger, struct store_command *find, int64
 /* Sets lacks_preview of a claim that ended with `result`. Returns that, or a failure. */
 int ledger_check_preview(struct ledger *ledger, struct store_command *claim, int result);
 
+/* ledger_history.c */
+int ledger_link(struct ledger *ledger, const struct store_command *command);
+int ledger_requests(struct ledger *ledger, struct store_command *command);
+/* Sets record->repeats, in `mem`. The totals of its attempts must be set. */
+int ledger_read_repeats(struct ledger *ledger, struct arena *mem, struct store_operation *record);
+
 /* repeat/match.c */
 /* May it match an operation by content? */
 static inline bool claim_is_tracked(const struct store_command *command)

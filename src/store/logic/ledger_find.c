@@ -114,6 +114,10 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 								   : HEADERS_FOR_LIST);
 	if (r == 0)
 		r = count_attempts(ledger, record);
+	if (r == 0 && command->with_repeats)
+		r = ledger_read_repeats(ledger, command->mem, record);
+	if (r == 0 && command->list.filter_held && !record->repeats->held)
+		return 0;
 	if (r == 0)
 		r = read_summary(ledger, command->mem, record);
 	if (r == 0 && record->is_asked)
@@ -151,6 +155,8 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 				    command->find.by_id ? HEADERS_FOR_ID : HEADERS_FOR_KEY);
 	if (r == 0)
 		r = count_attempts(ledger, record);
+	if (r == 0 && command->with_repeats)
+		r = ledger_read_repeats(ledger, command->mem, record);
 	if (r == 0)
 		r = ledger_read_is_corrected(ledger, record);
 	if (r == 0)

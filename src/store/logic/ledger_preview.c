@@ -1,6 +1,7 @@
 /*
  * Request previews: what an unknown operation sent, for operators (gate/preview/preview.h).
- * An operation keeps its first preview, encrypted, until it is purged.
+ * An operation keeps its first preview, encrypted, until it is purged. The newest requests that
+ * it held are kept in the same way, as lines of one row under its negated key.
  */
 #include "store/logic/ledger.h"
 
@@ -24,6 +25,56 @@ int ledger_put_preview(struct ledger *ledger, const struct store_operation *reco
 	return r < 0 ? r : ledger->rows->preview_put(ledger, op, stored);
 }
 
+static int read_row(struct ledger *ledger, int64_t key, struct arena *mem, struct str *out)
+{
+	struct stored_text stored = {0};
+	int r = ledger->rows->preview_get(ledger, key, &stored);
+
+	*out = STR("");
+	if (r != 0)
+		return r < 0 ? r : 0;
+	r = ledger_unseal_text(ledger, preview_place(key), stored, mem, out);
+	return r == FAIL_MEMORY ? r : 0; /* a damaged preview is logged, and hides nothing else */
+}
+
+static void merge_held(struct str newest, struct str older, struct buf *out)
+{
+	struct str name = str_of(newest.at, str_find(newest, ',')), line;
+	size_t count = 1;
+
+	buf_append_str(out, newest);
+	while (count < STORE_HELD_REQUESTS_MAX && older.len && str_split(&older, '\n', &line)) {
+		if (str_starts_with(line, name) || out->len + line.len >= STORE_HELD_BYTES_MAX)
+			continue;
+		buf_append_byte(out, '\n');
+		buf_append_str(out, line);
+		count++;
+	}
+}
+
+static int put_held(struct ledger *ledger, int64_t op, struct str newest)
+{
+	struct stored_text stored;
+	struct arena mem;
+	struct str older;
+	struct buf lines;
+	int r;
+
+	arena_init(&mem, INT32_MAX);
+	buf_init(&lines, STORE_HELD_BYTES_MAX);
+	r = read_row(ledger, -op, &mem, &older);
+	merge_held(newest, older, &lines);
+	if (r == 0 && lines.is_spoiled)
+		r = FAIL_MEMORY;
+	if (r == 0)
+		r = ledger_seal_text(ledger, preview_place(-op), buf_str(&lines), &stored);
+	if (r == 0)
+		r = ledger->rows->preview_put(ledger, -op, stored);
+	buf_fini(&lines);
+	arena_fini(&mem);
+	return r;
+}
+
 int ledger_preview(struct ledger *ledger, const struct store_command *command)
 {
 	struct store_operation record = {0};
@@ -33,19 +84,16 @@ int ledger_preview(struct ledger *ledger, const struct store_command *command)
 		return r;
 	if (id_random(&record.id) != id_random(&command->operation.id))
 		return STORE_ABSENT;
+	if (command->kind == STORE_HELD_PREVIEW)
+		return put_held(ledger, id_op(&record.id), command->preview);
 	return ledger_put_preview(ledger, &record, command->preview);
 }
 
 int ledger_read_preview(struct ledger *ledger, struct store_command *find, int64_t op)
 {
-	struct stored_text stored = {0};
-	int r = ledger->rows->preview_get(ledger, op, &stored);
+	int r = read_row(ledger, op, find->mem, &find->find.preview);
 
-	find->find.preview = STR("");
-	if (r != 0)
-		return r < 0 ? r : 0;
-	r = ledger_unseal_text(ledger, preview_place(op), stored, find->mem, &find->find.preview);
-	return r == FAIL_MEMORY ? r : 0; /* a damaged preview is logged, and hides nothing else */
+	return r == 0 ? read_row(ledger, -op, find->mem, &find->find.held_previews) : r;
 }
 
 int ledger_check_preview(struct ledger *ledger, struct store_command *claim, int result)

@@ -14,6 +14,7 @@ sources += files(
   'ledger_document.c',
   'ledger_errand.c',
   'ledger_find.c',
+  'ledger_history.c',
   'ledger_lock.c',
   'ledger_notice.c',
   'ledger_preview.c',

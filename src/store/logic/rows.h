@@ -243,7 +243,7 @@ struct row_ops {
 	int (*notice_put)(struct ledger *ledger, int64_t op, uint32_t n, int64_t due_ms,
 			  bool was_tried);
 
-	/* A put leaves an existing preview alone. */
+	/* A put leaves an existing preview alone, except under -op, which has the held requests. */
 	int (*preview_put)(struct ledger *ledger, int64_t op, struct stored_text preview);
 	int (*preview_get)(struct ledger *ledger, int64_t op, struct stored_text *out);
 
@@ -263,7 +263,8 @@ struct row_ops {
 	/* Append ledger.audit_text to the audit log, in this transaction. */
 	int (*audit_append)(struct ledger *ledger, enum entry_type type);
 
-	/* Native queries: STORE_LIST, _LOCKS, _BUDGETS, _APPROVALS, _NOTICES, _KEPT and _SURVEY. */
+	/* Native queries: STORE_LIST, _REQUESTS, _LOCKS, _BUDGETS, _APPROVALS, _NOTICES, _KEPT and
+	 * _SURVEY. */
 	int (*list)(struct ledger *ledger, struct store_command *command);
 	/* The lists of a STORE_FIND: attempts, retries, alike and previous. */
 	int (*list_related)(struct ledger *ledger, struct store_command *command,

@@ -175,7 +175,8 @@ static void send_deletes(struct pg_ledger *pg)
 			PG_VALUES(PG(lists[DELETE_REQUESTS])));
 	if (lists[DELETE_ALIASES].count)
 		pg_send(db,
-			"WITH previews AS (DELETE FROM counterfoil.preview WHERE op = ANY($1)),"
+			"WITH previews AS (DELETE FROM counterfoil.preview"
+			" WHERE op = ANY($1 || ARRAY(SELECT -unnest($1)))),"
 			" notices AS (DELETE FROM counterfoil.notice WHERE op = ANY($1))"
 			" DELETE FROM counterfoil.alias WHERE op = ANY($1)",
 			PG_VALUES(PG(lists[DELETE_ALIASES])));

@@ -121,6 +121,8 @@ int pg_lock_topic(struct pg_ledger *pg, struct str kind, struct str name);
 void pg_want_command(struct pg_ledger *pg, const struct store_command *command);
 /* An operation that will change state, with its rule, lock and budget. */
 void pg_want_change(struct pg_ledger *pg, int64_t op);
+/* An operation and its duplicate_link. */
+void pg_want_link(struct pg_ledger *pg, int64_t op);
 
 /* names.c */
 union pg_key pg_token_name(const struct pg_ledger *pg, struct str account, struct str token);

@@ -53,6 +53,22 @@ static const char lease_notices_sql[] =
 	"WITH due AS (" DUE_NOTICES " FOR UPDATE SKIP LOCKED),"
 	" leased AS (UPDATE counterfoil.notice t SET owner = $4, leased_ms = $1"
 	"  FROM due WHERE t.op = due.op AND t.n = due.n)" READ_NOTICES;
+
+/*
+ * Clients' attempts before operation $1 and number $2; $3 limit, $4 run. The first attempt is in
+ * the operation's row, and the index by run omits running operations.
+ */
+#define ATTEMPTS(table, n, filter) \
+	"(SELECT op, " n " AS n, at_ms, outcome, sends, note FROM counterfoil." table \
+	" WHERE actor = 0 AND op <= $1 AND (op, " n ") < ($1, $2)" filter \
+	" ORDER BY 1 DESC, 2 DESC LIMIT $3)"
+#define REQUESTS(filter) \
+	"SELECT a.op, random, n, at_ms, outcome, state, sends, note FROM (" \
+	ATTEMPTS("operation", "1", " AND state <> 3" filter) " UNION ALL " \
+	ATTEMPTS("operation", "1", " AND state = 3" filter) " UNION ALL " \
+	ATTEMPTS("attempt", "n", filter) ") a," \
+	" LATERAL (SELECT random, state FROM counterfoil.operation WHERE op = a.op LIMIT 1) o" \
+	" ORDER BY a.op DESC, n DESC LIMIT $3"
 /* clang-format on */
 
 struct page {
@@ -351,6 +367,29 @@ static int survey_unknown(struct pg_ledger *pg, struct store_survey *survey)
 	return count < 0 ? count : r;
 }
 
+static int list_requests(struct pg_connection *db, struct store_requests *requests)
+{
+	int64_t after = id_op(&requests->after.id);
+	int r = 0,
+	    count = pg_query(
+		    db, requests->run.len ? REQUESTS(" AND run = $4 AND run <> ''") : REQUESTS(""),
+		    PG_VALUES(PG_NUM(after ? after : INT64_MAX), PG(requests->after.number),
+			      PG_NUM(STORE_REQUESTS_MAX), PG(requests->run)));
+
+	for (int i = 0; r == 0 && i < count; i++) {
+		struct store_request_row *row = &requests->rows[requests->count++];
+		struct store_attempt attempt = {0};
+
+		r = pg_read(db->rows, i, NULL,
+			    PG_VALUES(PG_ID(row->id), PG(row->number), PG(row->at_ms),
+				      PG(attempt.outcome), PG(row->state), PG(attempt.sends),
+				      PG(attempt.note)));
+		row->outcome = attempt.outcome;
+		row->is_held = attempt_is_held(&attempt);
+	}
+	return count < 0 ? count : r;
+}
+
 static int list(struct ledger *ledger, struct store_command *command)
 {
 	struct pg_ledger *pg = pg_of(ledger);
@@ -360,6 +399,8 @@ static int list(struct ledger *ledger, struct store_command *command)
 		return list_documents(pg, command);
 	if (command->kind == STORE_NOTICES)
 		return list_notices(pg, command);
+	if (command->kind == STORE_REQUESTS)
+		return list_requests(&pg->writer.db, &command->requests);
 	if (command->kind == STORE_SURVEY)
 		return survey_unknown(pg, &command->survey);
 	limit = command->page.limit;

@@ -120,6 +120,14 @@ void pg_want_change(struct pg_ledger *pg, int64_t op)
 		pg_collect(pg, LOAD_SHARED_OF, &op);
 }
 
+void pg_want_link(struct pg_ledger *pg, int64_t op)
+{
+	struct duplicate_link unused;
+
+	pg_want(pg, TABLE_OPERATION, pg_number(op), pg->is_writing);
+	pg_want(pg, TABLE_ALIAS, (union pg_key){alias_duplicate(op, &unused).name}, pg->is_writing);
+}
+
 void pg_want_command(struct pg_ledger *pg, const struct store_command *command)
 {
 	const struct store_operation *operation = &command->operation;
@@ -140,9 +148,14 @@ void pg_want_command(struct pg_ledger *pg, const struct store_command *command)
 	case STORE_NOTE:
 	case STORE_AMEND:
 	case STORE_PREVIEW:
+	case STORE_HELD_PREVIEW:
 	case STORE_POSTPONE:
 	case STORE_PERMIT:
 		pg_want(pg, TABLE_OPERATION, pg_number(op), true);
+		break;
+	case STORE_LINK:
+		pg_want_link(pg, op);
+		pg_want_link(pg, id_op(&command->earlier));
 		break;
 	case STORE_PURGE:
 		for (size_t i = 0; i < command->purge.unknown_count; i++)

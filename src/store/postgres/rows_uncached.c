@@ -145,10 +145,10 @@ static int notice_put(struct ledger *ledger, int64_t op, uint32_t n, int64_t due
 
 static int preview_put(struct ledger *ledger, int64_t op, struct stored_text preview)
 {
-	return pg_write(
-		ledger,
-		"INSERT INTO counterfoil.preview VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
-		PG_VALUES(PG(op), PG(preview.bytes), PG(preview.is_sealed)));
+	return pg_write(ledger,
+			"INSERT INTO counterfoil.preview VALUES ($1, $2, $3) ON CONFLICT (op)"
+			" DO UPDATE SET value = $2, is_sealed = $3 WHERE $1 < 0",
+			PG_VALUES(PG(op), PG(preview.bytes), PG(preview.is_sealed)));
 }
 
 static int preview_get(struct ledger *ledger, int64_t op, struct stored_text *out)

@@ -149,8 +149,11 @@ static int fill_page(struct pg_ledger *pg, struct store_command *command, struct
 			  PG(search->hashes), PG(command->list.filter_term),
 			  PG_NUM(command->list.filter_blocking ? pg->base.now_ms : 0)),
 		hits, STORE_LIST_MAX + 1);
-	int r = pg_load_hits(pg, hits, count);
+	int r;
 
+	for (int i = 0; command->with_repeats && i < count; i++)
+		pg_want_link(pg, hits[i].key);
+	r = pg_load_hits(pg, hits, count);
 	for (int i = 0; r == 0 && i < count && !command->page.has_more; i++) {
 		command->page.has_more =
 			(size_t)i == command->page.limit || hits[i].value > STORE_SCAN_MAX;

@@ -20,7 +20,7 @@
  *   budget      appended when it is opened
  *   approval    of operations that people are asked about: the question and its answers
  *   notice      (operation, n): notifications; operation 0 for a restore hold
- *   preview     the masked request of an operation that was unknown
+ *   preview     the masked request of an operation that was unknown; under -op, those it held
  *   known       agents whose use of an action somebody has agreed to
  *   request     of operations that the gate may have to send by itself, until they have ended
  *   document    (kind, name): keys, secrets and other small records
@@ -118,6 +118,8 @@ enum ledger_statement {
 	SQL_LIST_RUN,
 	SQL_LIST_REFERENCE,
 	SQL_LIST_TERM,
+	SQL_REQUESTS,
+	SQL_REQUESTS_OF_RUN,
 	SQL_TERM_PUT,
 	SQL_ATTEMPT_OF,
 	SQL_ATTEMPT_FIRST,

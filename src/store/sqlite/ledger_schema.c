@@ -191,6 +191,13 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 #define CANDIDATE                                                                                  \
 	"o.op, o.account, o.token, o.state, o.reference, o.random, o.action, o.created_ms "
 
+/* Clients' attempts (ACTOR_CALLER) before operation ?1 and number ?2. */
+#define REQUESTS(index, filter)                                                                    \
+	"SELECT o.op, o.random, a.n, a.at_ms, iif(a.n = 1 AND o.first_created, 1, a.outcome),"     \
+	" o.state, a.sends, substr(a.remark, 2) FROM attempt a " index                             \
+	" CROSS JOIN operation o ON o.op = a.op WHERE (a.op, a.n) < (?1, ?2)" filter               \
+	" AND substr(a.remark, 1, 1) IN ('', '0') ORDER BY a.op DESC, a.n DESC LIMIT ?3"
+
 #define WITH_BUSINESS_KEY                                                                          \
 	"FROM rule r CROSS JOIN operation o ON o.op = r.op WHERE length(r.identity) > 0"
 
@@ -315,7 +322,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_ANSWERS_PURGE] = "DELETE FROM answer WHERE op BETWEEN ?1 AND ?2",
 	[SQL_ATTEMPTS_PURGE] = "DELETE FROM attempt WHERE op BETWEEN ?1 AND ?2",
 	[SQL_ALIASES_PURGE] = "DELETE FROM alias WHERE op BETWEEN ?1 AND ?2",
-	[SQL_PREVIEWS_PURGE] = "DELETE FROM preview WHERE op BETWEEN ?1 AND ?2",
+	[SQL_PREVIEWS_PURGE] =
+		"DELETE FROM preview WHERE op BETWEEN ?1 AND ?2 OR op BETWEEN -?2 AND -?1",
 	[SQL_NOTICES_PURGE] = "DELETE FROM notice WHERE op BETWEEN ?1 AND ?2",
 	[SQL_TERMS_PURGE] = "DELETE FROM term WHERE op BETWEEN ?1 AND ?2",
 	[SQL_OPERATIONS_PURGE] = "DELETE FROM operation WHERE op BETWEEN ?1 AND ?2",
@@ -334,6 +342,9 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		"SELECT op FROM operation INDEXED BY operation_reference"
 		" WHERE reference = ?2 AND reference <> '' AND op < ?1 ORDER BY op DESC",
 	[SQL_LIST_TERM] = "SELECT op FROM term WHERE hash = ?2 AND op < ?1 ORDER BY op DESC",
+	[SQL_REQUESTS] = REQUESTS("", ""),
+	[SQL_REQUESTS_OF_RUN] =
+		REQUESTS("INDEXED BY attempt_run", " AND a.run = ?4 AND a.run <> ''"),
 	[SQL_TERM_PUT] = "INSERT INTO term VALUES(?1, ?2)",
 	[SQL_ATTEMPT_OF] =
 		"SELECT max(?2 IN ('', task)) AND max(?3 IN ('', run)) FROM attempt WHERE op = ?1",
@@ -403,7 +414,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 			    "WHERE op = ?1 AND n = ?2",
 	[SQL_NOTICE_LAST] =
 		"SELECT n FROM notice WHERE op = ?1 AND n <= ?2 ORDER BY n DESC LIMIT 1",
-	[SQL_PREVIEW_PUT] = "INSERT OR IGNORE INTO preview VALUES(?1, ?2)",
+	[SQL_PREVIEW_PUT] = "INSERT INTO preview VALUES(?1, ?2)"
+			    " ON CONFLICT(op) DO UPDATE SET value = ?2 WHERE op < 0",
 	[SQL_PREVIEW_GET] = "SELECT value FROM preview WHERE op = ?1",
 	[SQL_COUNTER_REPLACE] = "REPLACE INTO counter VALUES(?1, ?2)",
 	[SQL_COUNTER_PUT] = "UPDATE counter SET value = ?2 WHERE id = ?1",

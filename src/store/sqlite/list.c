@@ -294,6 +294,30 @@ static int survey_unknown(struct ledger *ledger, struct store_survey *survey)
 	return r;
 }
 
+static int list_requests(struct ledger *ledger, struct store_requests *requests)
+{
+	int64_t after = id_op(&requests->after.id);
+	sqlite3_stmt *list =
+		sql_bind(ledger, requests->run.len ? SQL_REQUESTS_OF_RUN : SQL_REQUESTS,
+			 CELLS(NUM(after ? after : INT64_MAX), COL(requests->after.number),
+			       NUM(STORE_REQUESTS_MAX), COL(requests->run)));
+	int r = 0;
+
+	while (r == 0 && (r = ledger_step(ledger, list)) > 0) {
+		struct store_request_row *row = &requests->rows[requests->count++];
+		struct store_attempt attempt = {0};
+
+		r = sql_read(list, NULL,
+			     CELLS(COL(row->id), COL(row->number), COL(row->at_ms),
+				   COL(attempt.outcome), COL(row->state), COL(attempt.sends),
+				   COL(attempt.note)));
+		row->outcome = attempt.outcome;
+		row->is_held = attempt_is_held(&attempt);
+	}
+	sqlite3_reset(list);
+	return r;
+}
+
 int sqlite_list(struct ledger *ledger, struct store_command *command)
 {
 	switch (command->kind) {
@@ -307,6 +331,8 @@ int sqlite_list(struct ledger *ledger, struct store_command *command)
 		return ledger_notices(ledger, command);
 	case STORE_KEPT:
 		return ledger_kept(ledger, command);
+	case STORE_REQUESTS:
+		return list_requests(ledger, &command->requests);
 	case STORE_SURVEY:
 		return survey_unknown(ledger, &command->survey);
 	default:

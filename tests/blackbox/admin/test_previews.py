@@ -7,6 +7,7 @@ import threading
 
 import pytest
 
+from harness.clock import stored_seconds
 from harness.gate import files_of
 from harness.people import person
 from harness.postgres import ON_POSTGRES, sql, store_settings
@@ -147,6 +148,21 @@ def test_it_is_encrypted_unlogged_and_purged_and_successes_have_none(start, upst
     gate.restart()
     eventually(lambda: gate.operator(f'/api/operations/{id}').status == 404)
     assert stored(gate, 'preview') == stored(gate, 'notice') == 0
+
+
+@pytest.mark.parametrize('requests', [True, False])
+def test_a_held_request_follows_the_setting_and_is_purged(start_gate, upstream, clock, requests):
+    seconds = stored_seconds(4)
+    gate = start_gate(config=ruled(upstream, ACTIONS, without_token='generate', preview={'requests': requests},
+                                   tokens={'retention': f'{seconds}s'}, repeat_window=f'{seconds}s'), env=clock.env)
+    id = gate.post('/declared', json={'name': 'ann', 'memo': 'hunter2'}).operation
+    assert gate.post('/declared', json={'name': 'ann', 'memo': 'hunter2'}).slug == 'possible-repeat'
+    shown = gate.operator(f'/api/operations/{id}')
+    assert ('held_requests' in shown.json()) == requests and b'hunter2' not in shown.body
+    if requests:
+        clock.advance_stored(seconds + 1)
+        eventually(lambda: gate.operator(f'/api/operations/{id}').status == 404)
+    assert stored(gate, 'preview') == 0
 
 
 def test_it_can_be_turned_off(start, upstream, path):

@@ -164,8 +164,7 @@ struct alias alias_permit(const struct operation_id *id, struct repeat_permit *r
 	hasher_add_part(&hasher, STR("permit"));
 	hasher_add(&hasher, id->bytes, OPERATION_ID_SIZE);
 	hasher_end(&hasher, &name);
-	return (struct alias){
-		name, {&record->op, &record->delivered_ms, &record->taken_by, &record->use}};
+	return (struct alias){name, {&record->op, &record->at_ms, &record->taken_by, &record->use}};
 }
 
 static struct hash operation_name(struct str kind, int64_t op)
@@ -184,6 +183,13 @@ struct alias alias_last_hold(int64_t op, struct last_hold *record)
 {
 	return (struct alias){operation_name(STR("held"), op),
 			      {&record->op, .scope = &record->at_ms}};
+}
+
+struct alias alias_duplicate(int64_t op, struct duplicate_link *record)
+{
+	return (struct alias){
+		operation_name(STR("duplicate"), op),
+		{&record->op, .scope = &record->earlier, .connection = &record->later}};
 }
 
 struct alias alias_place(int64_t op, struct store_place *record)

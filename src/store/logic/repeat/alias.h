@@ -65,9 +65,9 @@ struct hash alias_former_upstream(struct str account, struct str upstream, struc
 
 /* An operator has allowed one repeat of an operation. */
 struct repeat_permit {
-	int64_t op, delivered_ms;
-	int64_t taken_by; /* a task's run, PERMIT_USED or 0 */
-	int64_t use;	  /* enum permit_use */
+	int64_t op, at_ms; /* releases up to 0.4.0 stored no time */
+	int64_t taken_by;  /* a task's run, PERMIT_USED or 0 */
+	int64_t use;	   /* enum permit_use */
 };
 struct alias alias_permit(const struct operation_id *id, struct repeat_permit *record);
 
@@ -76,6 +76,12 @@ struct last_hold {
 	int64_t op, at_ms;
 };
 struct alias alias_last_hold(int64_t op, struct last_hold *record);
+
+/* An operation's neighbours among those with an identical request; 0: none. */
+struct duplicate_link {
+	int64_t op, earlier, later;
+};
+struct alias alias_duplicate(int64_t op, struct duplicate_link *record);
 
 /* Where an operation of a run or wrapper was sent. */
 struct store_place {

@@ -103,6 +103,10 @@ int match_alias(struct ledger *ledger, struct store_command *command,
 	if (r < 0)
 		return r;
 	decision = repeat_decide(&it);
+	if (decision.verdict == REPEAT_RUN && !it.task.is_dismissed &&
+	    (candidate == CANDIDATE_IN_SCOPE ||
+	     (repeat->digests && repeat->digests->is_one_user && claim_repeats(command, record))))
+		earlier->passed = record->id;
 	if (decision.verdict != REPEAT_RUN) { /* the flow has the other facts */
 		earlier->found_by =
 			candidate == CANDIDATE_IN_SCOPE ? FOUND_IN_SCOPE : FOUND_ANYWHERE;

@@ -248,6 +248,7 @@ int receipts_store(struct ledger *ledger, const struct store_command *command)
 int receipts_permit(struct ledger *ledger, struct store_command *command)
 {
 	const struct operation_id *id = &command->operation.id;
+	struct repeat_permit permit = {.op = id_op(id), .at_ms = ledger->now_ms};
 	struct store_operation *record;
 	int r = ledger_read_id(ledger, id, command->operation.account, command->mem, &record);
 
@@ -259,8 +260,11 @@ int receipts_permit(struct ledger *ledger, struct store_command *command)
 	r = task_choose_permit(ledger, record);
 	if (r < 0)
 		return r;
+	if (r == PERMIT_REPLACEMENT && command->spares_replay)
+		return STORE_EXISTS;
 	command->permit = (enum permit_use)r;
-	r = alias_write(ledger, alias_permit(id, &(struct repeat_permit){id_op(id), .use = r}));
+	permit.use = r;
+	r = alias_write(ledger, alias_permit(id, &permit));
 	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
 }
 

@@ -95,6 +95,7 @@ int task_take_replay_permit(const struct task_walk *content, struct store_comman
 		return permit.op || content->is_exact ? forget_holds(ledger, &record->id, &permit)
 						      : 0;
 	command->claim.permitted = permit.op;
+	command->claim.earlier.passed = record->id;
 	r = receipts_take_permit(ledger, permit.op, content->run);
 	if (r >= 0 && permit.use == PERMIT_REPLACEMENT)
 		r = task_mark(ledger, TASK_EVERY_RUN, (struct task_mark){permit.op, .at_ms = 1});

@@ -1,0 +1,116 @@
+/* A run's stored report describes the moment it ended. Its attempts show how things stand now. */
+#include "admin/api/run_writes.h"
+
+#include "gate/run_report.h"
+
+#include <stdlib.h>
+
+struct run_totals run_writes_count(const struct store_requests *writes)
+{
+	struct run_totals totals = {.writes = (int64_t)writes->count};
+
+	for (size_t i = 0; i < writes->count; i++) {
+		const struct store_request_row *row = &writes->rows[i];
+
+		totals.replayed += outcome_is_replay(row->outcome);
+		totals.held += row->is_held;
+		if (i == 0 || !operation_id_equal(&row->id, &row[-1].id))
+			totals.unknown += row->state == STATE_UNKNOWN;
+	}
+	return totals;
+}
+
+static bool has_kind(const struct json_value *item, enum report_kind kind)
+{
+	return str_equal(json_member_str(item, "kind"), str_from(report_kind_name(kind)));
+}
+
+/* The run's last attempt of an operation; NULL if that has been purged. */
+static const struct store_request_row *last_attempt(const struct store_requests *writes,
+						    const struct operation_id *id, bool is_held)
+{
+	for (size_t i = 0; i < writes->count; i++) {
+		if (operation_id_equal(&writes->rows[i].id, id) &&
+		    (!is_held || writes->rows[i].is_held))
+			return &writes->rows[i];
+	}
+	return NULL;
+}
+
+static int64_t number_at(const struct json_value *object, const char *name)
+{
+	const struct json_value *value = json_member(object, str_from(name));
+	int64_t number;
+
+	return value && value->type == JSON_NUMBER && json_number_to_i64(&value->number, &number)
+		       ? number
+		       : 0;
+}
+
+static bool is_settled(const struct store_requests *writes, const struct json_value *item)
+{
+	bool is_hold = str_ends_with(json_member_str(item, "kind"), STR("held"));
+	bool is_whole = writes->count < STORE_REQUESTS_MAX;
+	bool is_one = number_at(item, "count") == 1; /* a line names only its newest operation */
+	const struct store_request_row *row;
+	struct operation_id id;
+
+	if (!operation_id_read(json_member_str(item, "operation"), &id))
+		return false;
+	row = last_attempt(writes, &id, is_hold);
+	if (is_hold)
+		return row && row->is_allowed;
+	if (has_kind(item, REPORT_NOT_SENT))
+		return is_one && row && operation_is_terminal(row->state);
+	if (!has_kind(item, REPORT_UNKNOWN) && !has_kind(item, REPORT_IN_FLIGHT))
+		return false;
+	if (row && (row->state == STATE_UNKNOWN || row->state == STATE_RUNNING))
+		return false;
+	return (row && is_one) || (is_whole && !run_writes_count(writes).unknown);
+}
+
+void run_writes_update_report(const struct store_requests *writes, struct json_value *attention)
+{
+	struct json_value *items = json_member(attention, STR("items"));
+	size_t kept = 0;
+
+	if (!items || items->type != JSON_ARRAY)
+		return;
+	for (size_t i = 0; i < items->array.count; i++) {
+		if (!is_settled(writes, items->array.items[i]))
+			items->array.items[kept++] = items->array.items[i];
+	}
+	items->array.count = kept;
+	if (!kept && !number_at(attention, "omitted"))
+		attention->type = JSON_NULL;
+}
+
+static int compare_times(const void *left, const void *right)
+{
+	const struct store_request_row *one = left, *other = right;
+	int order = memcmp(&one->id, &other->id, sizeof(one->id));
+
+	if (one->at_ms != other->at_ms)
+		return one->at_ms < other->at_ms ? -1 : 1;
+	return order ? order : (one->number > other->number) - (one->number < other->number);
+}
+
+void run_writes_json(struct json_writer *json, struct store_requests *writes)
+{
+	qsort(writes->rows, writes->count, sizeof(*writes->rows), compare_times);
+	json_open_array(json);
+	for (size_t i = 0; i < writes->count; i++) {
+		const struct store_request_row *row = &writes->rows[i];
+		char id[OPERATION_ID_TEXT + 1];
+
+		operation_id_write(&row->id, id);
+		json_open_object(json);
+		json_put_time(json, "at", row->at_ms);
+		json_pair(json, "operation", str_from(id));
+		json_pair(json, "outcome", str_from(outcome_name(row->outcome)));
+		json_name(json, "held");
+		json_boolean(json, row->is_held);
+		json_close_object(json);
+	}
+	json_close_array(json);
+}

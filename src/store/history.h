@@ -1,0 +1,60 @@
+/* What the store tells operators about repeats and past requests. No decision depends on it. */
+#ifndef STORE_HISTORY_H
+#define STORE_HISTORY_H
+
+#include "store/record.h"
+
+/* Starts the note of an attempt that the repeat rule held. Released versions stored it too. */
+#define ATTEMPT_HELD_NOTE "held by the repeat rule: "
+
+enum {
+	STORE_DUPLICATE_STEPS = 8,    /* identical operations examined before one, and after it */
+	STORE_HELD_REQUESTS_MAX = 16, /* previews kept with one operation */
+	STORE_HELD_BYTES_MAX = 128 * 1024, /* of those together */
+	STORE_REQUESTS_MAX = 4096,	   /* in one page of STORE_REQUESTS */
+};
+
+/* A client's request that was not sent, because the operation took effect or may have. */
+static inline bool attempt_is_held(const struct store_attempt *attempt)
+{
+	if (attempt->by != ACTOR_CALLER || attempt->sends)
+		return false;
+	return attempt->outcome == OUTCOME_UNKNOWN ||
+	       str_starts_with(attempt->note, STR(ATTEMPT_HELD_NOTE));
+}
+
+static inline bool outcome_is_replay(enum outcome outcome)
+{
+	return outcome == OUTCOME_REPLAYED || outcome == OUTCOME_REUSED;
+}
+
+/* How one operation was repeated. */
+struct store_repeats {
+	uint32_t replayed, held; /* among its stored attempts */
+	int64_t allowed_ms;	 /* of its last STORE_PERMIT, if it held a request; or 0 */
+	bool is_permit_used;
+	struct operation_id
+		duplicates[2 * STORE_DUPLICATE_STEPS]; /* identical, and also executed */
+	size_t duplicate_count;
+};
+
+/* One attempt of a client, with the present state of its operation. */
+struct store_request_row {
+	struct operation_id id;
+	uint32_t number;
+	int64_t at_ms;
+	enum outcome outcome;
+	enum operation_state state;
+	bool is_held;
+	bool is_allowed; /* it was held, and a STORE_PERMIT followed; only with `run` */
+};
+
+/* STORE_REQUESTS. Rows come newest operation first. More may follow a full page. */
+struct store_requests {
+	struct str run;			/* empty: any, or none */
+	struct store_request_row after; /* the last row of the previous page; or zero */
+	struct store_request_row *rows; /* room for STORE_REQUESTS_MAX */
+	size_t count;			/* out */
+};
+
+#endif
