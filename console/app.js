@@ -11,7 +11,8 @@ import {approvals} from './approvals.js';
 import {operation} from './operations.js';
 import {operations} from './search.js';
 import {unknown} from './unknown.js';
-import {overview, runs, locks, audit} from './system.js';
+import {runPage, runs} from './runs.js';
+import {overview, locks, audit} from './system.js';
 
 const REFRESH_MS = 300, REFRESH_MAX_MS = 2000, POLL_MS = 20000;
 
@@ -129,6 +130,8 @@ function go() {
 		return;
 	if (where.name === 'operations' && where.id)
 		page = operation;
+	if (where.name === 'runs' && where.id)
+		page = runPage;
 	if (!page || (page.power && !may(page.power))) {
 		location.hash = '#/overview';
 		return;

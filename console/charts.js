@@ -12,20 +12,32 @@ export const GROUPS = [
 	{name: 'Pending', className: 'g-waiting', of: ['running', 'queued', 'awaiting_approval']},
 	{name: 'Rejected', className: 'g-refused', of: ['conflict', 'locked', 'refused', 'denied', 'expired']},
 	{name: 'Failed', className: 'g-failed', of: ['failed']},
+	{name: 'Held', className: 'g-held', of: ['held']},
 	{name: 'Unknown or not sent', className: 'g-uncertain', of: ['unknown', 'not_sent']},
 ];
 
 const COMPACT = new Intl.NumberFormat('en-US', {notation: 'compact', maximumSignificantDigits: 3});
 
-export function groupOf(outcome) {
-	return GROUPS.find((group) => group.of.includes(outcome)) ?? GROUPS[2];
+/* The console's one word for how a request ended. */
+export function outcomeName({outcome, held}) {
+	if (held)
+		return 'held';
+	return {refused: 'rejected', conflict: 'rejected', locked: 'rejected', reused: 'replayed'}[outcome] ?? String(outcome).replace('_', ' ');
 }
 
-/* The API counts a write that the upstream declined as created, and says how many of those failed. */
+export function groupOf({outcome, held}) {
+	return GROUPS.find((group) => group.of.includes(held ? 'held' : outcome)) ?? GROUPS[2];
+}
+
+/* The API counts a write that the upstream declined as created, and says how many of those failed. Likewise for held ones. */
 function grouped(bucket) {
 	const failed = Number(bucket.failed ?? 0);
-	const counts = {...bucket.counts, failed, created: Math.max(0, Number(bucket.counts.created ?? 0) - failed)};
+	const counts = {...bucket.counts, failed, held: 0, created: Math.max(0, Number(bucket.counts.created ?? 0) - failed)};
 
+	for (const [outcome, n] of Object.entries(bucket.held)) {
+		counts[outcome] = (counts[outcome] ?? 0) - n;
+		counts.held += n;
+	}
 	return GROUPS.map((group) => group.of.reduce((sum, name) => sum + Number(counts[name] ?? 0), 0));
 }
 
@@ -106,10 +118,10 @@ function spread(times, from, to, left, right, gap) {
 
 /* A forwarded attempt runs down to the upstream. Any other request ends at the gateway. */
 function attemptMark(event, x, y) {
-	const isForwarded = event.handling === 'forwarded', tone = groupOf(event.outcome).className;
+	const isForwarded = event.handling === 'forwarded', tone = groupOf(event).className;
 	const end = y(isForwarded ? 'upstream' : 'dispatcher');
 
-	return s('g', {class: event.handling}, s('title', null, [clock(event.at), event.outcome, event.handling].filter(Boolean).join(' · ')),
+	return s('g', {class: event.handling}, s('title', null, `${clock(event.at)} · ${outcomeName(event)}`),
 		event.handling ? s('line', {class: 'path', x1: x, x2: x, y1: y(event.by), y2: end}) : null,
 		isForwarded ? s('polygon', {class: tone, points: `${x - 7},${end - 8} ${x + 7},${end - 8} ${x},${end + 4}`}) : null,
 		event.handling && !isForwarded ? s('line', {class: 'stop', x1: x - 6, x2: x + 6, y1: end, y2: end}) : null,

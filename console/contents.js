@@ -27,6 +27,10 @@ function contents(preview, label, firstLine, remark) {
 	];
 }
 
+export function requestContents(preview) {
+	return contents(preview, 'Request', `${preview.method} ${preview.target}`, preview.source === 'retry' ? 'Taken from an identical retry.' : null);
+}
+
 export function requestPreview(operation, context, heading = 'h3') {
 	const preview = operation.request_preview;
 
@@ -34,13 +38,15 @@ export function requestPreview(operation, context, heading = 'h3') {
 		return operation.state === 'unknown' && context.may('operate') ?
 			h('p', {class: 'hint'}, 'No preview of the request. After a crash, the next retry supplies one, unless previews are turned off.') : null;
 	}
-	return h('section', {class: 'contents'}, h(heading, null, 'What was sent'),
-		contents(preview, 'Request', `${preview.method} ${preview.target}`, preview.source === 'retry' ? 'Taken from an identical retry.' : null));
+	return h('section', {class: 'contents'}, h(heading, null, 'What was sent'), requestContents(preview));
 }
 
-/* Each read is audited, so it happens only on request. `kept` is the caller's, and keeps it shown across redraws. */
-export function storedResponse(operation, context, kept, heading = 'h3') {
-	const version = `${operation.state} ${operation.response?.digest ?? operation.upstream_status}`;
+/*
+ * Each read is audited, so it happens only on request, or at once under `openTitle`. `kept` is the caller's, and
+ * keeps it shown across redraws.
+ */
+export function storedResponse(operation, context, kept, heading = 'h3', openTitle = null) {
+	const version = `${openTitle} ${operation.state} ${operation.response?.digest ?? operation.upstream_status}`;
 
 	if (!context.may('operate') || !(operation.response || operation.upstream_status))
 		return null;
@@ -55,12 +61,15 @@ export function storedResponse(operation, context, kept, heading = 'h3') {
 			const response = await get(`/api/operations/${encodeURIComponent(operation.id)}/response`);
 
 			replace(body, contents(response, 'Response', `Status ${response.status}`));
-			body.firstChild.focus();
+			if (!openTitle)
+				body.firstChild.focus();
 		} catch (problem) {
 			alert.textContent = problem.message;
 		}
 	}
+	if (openTitle)
+		load();
 	kept.version = version;
-	kept.element = h('section', {class: 'contents'}, h(heading, null, operation.response ? 'Stored response' : 'Last upstream response'), body);
+	kept.element = h('section', {class: 'contents'}, h(heading, null, openTitle ?? (operation.response ? 'Stored response' : 'Last upstream response')), body);
 	return kept.element;
 }

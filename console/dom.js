@@ -250,6 +250,10 @@ export function operationLink(id, className = 'id') {
 	return h('a', {class: className, href: '#/operations/' + encodeURIComponent(id), title: id}, id);
 }
 
+export function runLink(id) {
+	return id ? h('a', {class: 'id', href: '#/runs/' + encodeURIComponent(id)}, said(id)) : null;
+}
+
 /* Rows of [label, value]; those without a value are left out. */
 export function facts(rows) {
 	return h('dl', {class: 'facts'}, rows

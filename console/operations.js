@@ -1,21 +1,22 @@
 /*
  * The table of operations, and the page of one with its whole history.
  */
-import {h, replace, said, when, moment, state, stateName, badge, count, facts, fingerprint, who, operationLink, field} from './dom.js';
+import {h, replace, said, when, moment, state, stateName, badge, count, facts, fingerprint, who, operationLink, runLink, field} from './dom.js';
 import {get, post, query} from './api.js';
 import {requestPreview, storedResponse} from './contents.js';
-import {timeline, groupOf} from './charts.js';
+import {timeline, groupOf, outcomeName} from './charts.js';
+import {heldCard} from './held.js';
 import {table} from './list.js';
 import {otherKeys, proofButton} from './proof.js';
 
 const PERMANENT_MS = 900 * 365 * 86400 * 1000;
-const STORED_ATTEMPTS = 64;
+const STORED_ATTEMPTS = 64, DUPLICATE_STEPS = 8;
 const HANDLINGS = {
 	forwarded: ['Forwarded to the upstream', 'ask'],
 	not_executed: ['Tried, not executed', 'warn'],
 	replayed: ['Replayed, not forwarded', 'good'],
 	held: ['Waited to be sent', 'still'],
-	blocked: ['Blocked, not forwarded', 'still'],
+	blocked: ['Not forwarded', 'still'],
 };
 
 export function title(operation) {
@@ -31,7 +32,7 @@ export function summaryFields(operation) {
 }
 
 /* The gateway does not send such an operation by itself. Only its client's retry does. */
-function stateOf(operation) {
+export function stateOf(operation) {
 	if (operation.tool_error)
 		return badge('Tool error', 'warn');
 	return operation.state === 'queued' && operation.dispatched === false ? badge('Not sent', 'still') : state(operation.state);
@@ -42,33 +43,53 @@ function httpWrites(operation) {
 	return operation.http_writes?.map((write) => h('div', null, operationLink(write.id), ' ', stateOf(write), ' ', h('code', null, said(`${write.method} ${write.path}`)))) ?? null;
 }
 
-/* Links to the operations of a task or a run. */
-export function filterLink(name, value) {
-	return value ? h('a', {class: name === 'run' ? 'id' : null, href: query('#/operations', {[name]: value})}, said(value)) : null;
+export function taskLink(task) {
+	return task ? h('a', {href: query('#/operations', {task})}, said(task)) : null;
 }
 
-function requestCell(operation) {
-	return h('td', {class: 'request'}, h('div', {class: 'request-title'}, title(operation)), httpWrites(operation),
-		h('div', null, operation.purged ? h('a', {class: 'id', href: query('#/audit', {operation: operation.id})}, operation.id) : operationLink(operation.id)),
-		operation.task ? h('div', {class: 'quiet'}, 'task ', filterLink('task', operation.task), operation.run ? [' · ', filterLink('run', operation.run)] : null) : null);
+export function requestCell(operation, relation) {
+	return h('td', {class: 'request'},
+		h('div', {class: 'request-title'}, title(operation), operation.reference ? [' → ', said(operation.reference)] : null), httpWrites(operation),
+		h('div', {class: 'quiet'}, operation.host ? [said(operation.host), ' · '] : null, relation,
+			operation.purged ? h('a', {class: 'id', href: query('#/audit', {operation: operation.id})}, operation.id) : operationLink(operation.id)),
+		operation.task ? h('div', {class: 'quiet'}, 'task ', taskLink(operation.task), operation.run ? [' · ', runLink(operation.run)] : null) : null);
 }
 
-function stoppedRetries({stopped, attempt_count: attempts}) {
-	return stopped ? h('b', null, `${stopped}${attempts > STORED_ATTEMPTS ? '+' : ''}`) : h('span', {class: 'quiet'}, stopped ?? '–');
+const often = (many) => (many === 1 ? 'once' : many === 2 ? 'twice' : `${many} times`);
+
+function executions({length}) {
+	return `Executed ${length >= DUPLICATE_STEPS ? 'at least ' : ''}${often(length + 1)}`;
+}
+
+/* Leads to the nearest identical operation. */
+export function duplicateMark({executed_twice: others}) {
+	return others?.length ? h('div', {class: 'duplicate'},
+		h('a', {class: 'badge bad', href: '#/operations/' + others[0], title: 'Identical to ' + others[0]}, executions(others))) : null;
+}
+
+function duplicateNotice({executed_twice: others}) {
+	return others.length ? h('p', {class: 'notice'}, h('b', null, executions(others), '.'), ' The upstream also executed an identical request as ',
+		others.map((id, i) => [i ? ', ' : null, operationLink(id)]), '.') : null;
+}
+
+function retries({stopped, replayed, held, attempt_count: attempts}) {
+	const parts = Object.entries({replayed, held, other: stopped - replayed - held}).filter(([, n]) => n > 0);
+
+	return parts.length ? parts.map(([name, n]) => h('div', null, `${n}${attempts > STORED_ATTEMPTS ? '+' : ''} ${name}`)) : h('span', {class: 'quiet'}, stopped ?? '–');
 }
 
 export function operationRows(list) {
 	return list.map((operation) => h('tr', null,
 		requestCell(operation),
-		h('td', null, operation.state ? stateOf(operation) : null, operation.purged ? [' ', badge('purged', 'still')] : null),
+		h('td', null, operation.state ? stateOf(operation) : null, operation.purged ? [' ', badge('purged', 'still')] : null, duplicateMark(operation)),
 		h('td', null, operation.forwarded ?? '–'),
-		h('td', null, stoppedRetries(operation)),
+		h('td', {class: 'updated'}, retries(operation)),
 		h('td', null, [operation.token, ...operation.otherKeys ?? []].map((key) => h('code', {class: 'cut', title: key}, said(key)))),
 		h('td', {class: 'updated'}, when(operation.updated))));
 }
 
 export function operationTable(list, label) {
-	return table(label, ['Request', 'State', 'Forwarded', 'Stopped retries', 'Idempotency key', 'Updated'], operationRows(list));
+	return table(label, ['Request', 'State', 'Forwarded', 'Retries', 'Idempotency key', 'Updated'], operationRows(list));
 }
 
 /* -- one ----------------------------------------------------------------------------- */
@@ -85,40 +106,38 @@ export function sentence(operation) {
 	const n = (outcome) => attempts.filter((attempt) => attempt.outcome === outcome).length;
 	const asked = attempts.filter((attempt) => attempt.by === 'caller');
 	const last = asked[asked.length - 1];
-	const handled = (how) => attempts.filter((attempt) => attempt.handling === how).length;
-	const often = (many) => (many === 1 ? 'once' : many === 2 ? 'twice' : `${many} times`);
 	const times = (many) => (operation.attempt_count > attempts.length ? 'at least ' : '') + often(many);
-	const ending = operation.state === 'completed' ? 'Created once' : stateName(operation.state);
+	const ending = operation.state === 'completed' && !operation.executed_twice.length ? 'Created once' : stateName(operation.state);
 	const parts = [operation.tool_error ? 'The tool returned an error' : ending];
 
 	if (n('replayed'))
 		parts.push(`replayed ${times(n('replayed'))}`);
 	if (n('reused'))
-		parts.push(`reused by another idempotency key ${times(n('reused'))}`);
+		parts.push(`replayed to another idempotency key ${times(n('reused'))}`);
 	if (n('conflict'))
 		parts.push(`rejected ${times(n('conflict'))} because the payload differed`);
 	if (operation.forwarded)
 		parts.push(`forwarded ${often(operation.forwarded)}`);
-	if (handled('blocked') > n('conflict'))
-		parts.push(`blocked ${times(handled('blocked') - n('conflict'))}`);
+	if (operation.held)
+		parts.push(`held ${count(operation.held, 'request')}`);
 	return h('p', {class: 'sentence'}, parts.join(', '), last ? ['; last requested by ', whoAsked(last), ' ', when(last.at)] : null, '.');
 }
 
 function eventName(attempt) {
 	if (attempt.by === 'operator')
 		return 'decision';
-	return attempt.by === 'reconciler' && attempt.outcome === 'created' && !attempt.handling ? 'found' : String(attempt.outcome).replace('_', ' ');
+	return attempt.by === 'reconciler' && attempt.outcome === 'created' && !attempt.handling ? 'found' : outcomeName(attempt);
 }
 
 function attemptRow(attempt) {
-	return h('li', {class: 'event'}, h('span', {class: `event-dot ${groupOf(attempt.outcome).className} ${attempt.handling ?? ''}`, 'aria-hidden': 'true'}),
+	return h('li', {class: 'event'}, h('span', {class: `event-dot ${groupOf(attempt).className} ${attempt.handling ?? ''}`, 'aria-hidden': 'true'}),
 		h('div', null, h('p', {class: 'event-head'}, h('b', null, eventName(attempt)), ' – ', whoAsked(attempt),
 			attempt.handling ? [' ', badge(...HANDLINGS[attempt.handling])] : null,
 			attempt.delivered === false ? [' ', badge('response not delivered', 'warn')] : null),
 		attempt.note ? h('p', null, said(attempt.note)) : null,
 		h('p', {class: 'quiet'}, h('time', {datetime: attempt.at}, moment(attempt.at)), attempt.request_id ? [' · request ', said(attempt.request_id)] : null,
 			attempt.trace_id ? [' · trace ', said(attempt.trace_id)] : null,
-			attempt.run ? [' · ', h('a', {href: query('#/operations', {run: attempt.run})}, said(attempt.client ?? 'run'), ' (', said(attempt.run), ')')] : null)));
+			attempt.run ? [' · ', said(attempt.client), ' ', runLink(attempt.run)] : null)));
 }
 
 function lockText(lock) {
@@ -152,7 +171,7 @@ const UNBLOCKED = {
 export function blocking(operation) {
 	if (operation.unblocked_by)
 		return `No action is needed: ${UNBLOCKED[operation.unblocked_by]}. `;
-	return operation.blocks_until ? ['The block on identical requests ends ', when(operation.blocks_until), '. '] : null;
+	return operation.blocks_until ? ['The hold on identical requests ends ', when(operation.blocks_until), '. '] : null;
 }
 
 export function allFacts(operation) {
@@ -161,8 +180,8 @@ export function allFacts(operation) {
 		['Idempotency key', h('code', null, said(operation.token))],
 		['Other keys', operation.otherKeys?.length ? operation.otherKeys.map((key) => h('div', null, h('code', null, said(key)))) : null],
 		['Action', operation.action ? said(operation.action) : null],
-		['Task', filterLink('task', operation.task)],
-		['Run', filterLink('run', operation.run)],
+		['Task', taskLink(operation.task)],
+		['Run', runLink(operation.run)],
 		['Request', h('code', null, said(`${operation.method} ${operation.path}`))],
 		['HTTP writes', httpWrites(operation)],
 		['Upstream', operation.upstream ? said(operation.upstream) : null],
@@ -251,14 +270,15 @@ export const operation = {
 		function draw(found) {
 			const events = found.attempts ?? [];
 			const hidden = Number(found.attempt_count) - events.length;
+			const held = heldCard(found, context, response, () => refresh(false));
 
 			replace(body, h('div', {class: 'title-line'}, h('h1', {class: 'id-title'}, found.id), stateOf(found)),
-				found.summary?.text ? h('p', {class: 'summary'}, title(found)) : null, summaryFields(found), sentence(found),
+				found.summary?.text ? h('p', {class: 'summary'}, title(found)) : null, summaryFields(found), sentence(found), duplicateNotice(found),
 				found.state === 'unknown' ? h('p', {class: 'notice'}, 'The outcome of this write is unknown. ', blocking(found), context.may('operate') ? h('a', {href: '#/unknown/' + found.id}, 'Record the outcome') : null) : null,
 				found.state === 'awaiting_approval' ? h('p', {class: 'notice'}, 'This operation needs approval. ', h('a', {href: '#/approvals/' + found.id}, 'Review the request')) : null,
 				found.state === 'completed' && found.reference_warning ? h('p', {class: 'notice'}, found.reference_warning) : null,
-				events.length ? h('section', {class: 'panel life', 'aria-label': 'Timeline'}, timeline(found, events)) : null,
-				requestPreview(found, context, 'h2'), storedResponse(found, context, response, 'h2'),
+				held, events.length ? h('section', {class: 'panel life', 'aria-label': 'Timeline'}, timeline(found, events)) : null,
+				requestPreview(found, context, 'h2'), held ? null : storedResponse(found, context, response, 'h2'),
 				h('div', {class: 'columns'},
 					h('section', {'aria-labelledby': 'what-title'}, h('h2', {id: 'what-title'}, 'Details'), allFacts(found), decisions(found, context, () => refresh(false)), proof),
 					h('section', {'aria-labelledby': 'life-title'}, h('h2', {id: 'life-title'}, 'Attempts and events'),

@@ -7,7 +7,6 @@
  */
 import {h, replace, stateName, emptyPlace, field} from './dom.js';
 import {get, query} from './api.js';
-import {runReport} from './run_report.js';
 import {fetchPage, filterForm, foldedFilter, pager, refresher} from './list.js';
 import {operationTable} from './operations.js';
 import {otherKeys, proofButton} from './proof.js';
@@ -85,14 +84,13 @@ export const operations = {
 		const values = Object.fromEntries(context.search);
 		const filter = Object.fromEntries([...context.search].filter(([name]) => !['search', 'cursor', 'partial'].includes(name)));
 		const alert = h('p', {class: 'alert', role: 'alert'});
-		const list = h('div'), pages = h('div'), report = runReport(values.run);
+		const list = h('div'), pages = h('div');
 		const select = h('select', {name: 'state'}, h('option', {value: ''}, 'any'),
 			STATES.map((name) => h('option', {value: name, selected: values.state === name}, stateName(name))));
 		let shown = [];
 		const proof = proofButton(() => shown.map((operation) => operation.id));
 		const refresh = refresher(alert, async (isRefresh) => {
 			show(await find(values, context, isRefresh, show));
-			await report.refresh();
 		});
 
 		function show({items, next, isPartial}) {
@@ -111,7 +109,7 @@ export const operations = {
 		}
 
 		proof.hidden = true;
-		replace(root, h('h1', null, 'Operations'), report.element, searchForm(values.search, filter),
+		replace(root, h('h1', null, 'Operations'), searchForm(values.search, filter),
 			foldedFilter(filter, filterForm(ROUTE, 'Operations', context, FILTERS, field('State', select),
 				h('input', {type: 'hidden', name: 'search', value: values.search ?? ''}))),
 			alert, list, pages, proof);

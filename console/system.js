@@ -4,7 +4,7 @@
 import {h, replace, said, who, when, moment, state, badge, count, facts, emptyPlace, operationLink, stateName} from './dom.js';
 import {get, query} from './api.js';
 import {columnsOf, outcomeChart, legend} from './charts.js';
-import {filterLink, operationTable} from './operations.js';
+import {operationTable} from './operations.js';
 import {TO_RESOLVE, countOf, fetchPage, filterForm, formatted, pager, refresher, table} from './list.js';
 import {verificationPanel} from './verification.js';
 
@@ -42,7 +42,8 @@ export const overview = {
 			const document = await get('/api/outcomes?hours=24', true);
 			const columns = columnsOf(document, COLUMNS);
 			replace(chart, h('section', {class: 'panel', 'aria-labelledby': 'chart-title'}, h('h2', {id: 'chart-title'}, 'Request outcomes'),
-				outcomeChart(columns), legend(columns), h('p', {class: 'hint'}, 'Last 24 hours. Counting began when the gateway started, ', when(document.since), '.')));
+				outcomeChart(columns), legend(columns), h('p', {class: 'hint'}, 'Last 24 hours.',
+					document.since > document.from ? [' Requests from before ', moment(document.since), ' are not counted.'] : null)));
 		}
 
 		async function refresh() {
@@ -156,35 +157,6 @@ export const locks = {
 	},
 };
 
-/* -- agent runs -------------------------------------------------------------------------- */
-
-function runRow(run) {
-	return h('tr', null, h('td', null, h('a', {class: 'id', href: query('#/operations', {run: run.id})}, run.id)),
-		h('td', null, said(run.client), ' ', said(run.client_version, 'quiet'), run.task ? h('div', {class: 'quiet'}, 'task ', filterLink('task', run.task)) : null),
-		h('td', null, run.server ? said(run.server) : h('span', {class: 'quiet'}, 'own tools')), h('td', null, who(run.account)),
-		h('td', null, when(run.started)), h('td', null, run.ended ? when(run.ended) : run.state),
-		h('td', null, run.attention ? badge('needs attention', 'warn') : null));
-}
-
-export const runs = {
-	title: 'Runs',
-	show(root, context) {
-		const values = {cursor: context.search.get('cursor')};
-		const alert = h('p', {class: 'alert', role: 'alert'}), list = h('div'), pages = pager('#/runs', values);
-		const refresh = refresher(alert, async () => {
-			const {items, next} = await fetchPage('/api/runs', 'runs', values, 50);
-
-			replace(list, items.length ? table('Agent runs', ['Run', 'Client', 'Server or hosts', 'Account', 'Started', 'Ended', 'Report'], items.map(runRow)) :
-				emptyPlace('No agent runs', 'Each MCP connection and each counterfoil run appears here.'));
-			pages.show(next);
-		});
-
-		replace(root, h('h1', null, 'Runs'), alert, list, pages.element);
-		refresh();
-		return {refresh};
-	},
-};
-
 /* -- audit log --------------------------------------------------------------------------- */
 
 const FILTERS = [['operation', 'Operation'], ['token', 'Idempotency key'], ['reference', 'Reference'], ['account', 'Account'], ['agent', 'Agent'], ['event', 'Event']];
@@ -200,13 +172,20 @@ function published(status) {
 	]));
 }
 
+/* The log's own names stay as they are, for verifiers and filters. */
+function eventName(name, entry) {
+	if (name !== 'refused')
+		return name;
+	return entry.note?.startsWith('held by the repeat rule') ? 'held' : 'rejected';
+}
+
 function entryRow(entry) {
 	const move = entry.to ? [h('span', {class: 'quiet'}, `${stateName(entry.from ?? 'new')} → `), stateName(entry.to)] : '';
 
 	if (!entry.readable)
 		return h('tr', null, h('td', null, entry.seq), h('td', null, moment(entry.time)), h('td', {colspan: 5, class: 'quiet'}, `${entry.type}: decryption key unavailable`));
 	return h('tr', null, h('td', null, entry.seq), h('td', null, h('time', {datetime: entry.time, title: entry.time}, moment(entry.time))),
-		h('td', {class: 'what'}, (entry.events ?? [entry.event ?? entry.type]).map((name) => [h('b', null, said(name)), ' '])),
+		h('td', {class: 'what'}, (entry.events ?? [entry.event ?? entry.type]).map((name) => [h('b', {title: 'Logged as ' + name}, said(eventName(name, entry))), ' '])),
 		h('td', null, entry.operation ? operationLink(entry.operation) : said(entry.subject ?? '')),
 		h('td', null, move), h('td', {class: 'what'}, said([...new Set([entry.by, entry.agent])].filter(Boolean).join(' · '))),
 		h('td', {class: 'wide'}, said(entry.reason ?? entry.note ?? entry.why ?? entry.action ?? '')));

@@ -16,7 +16,7 @@ function known(operation) {
 	const last = notes[notes.length - 1];
 
 	return [
-		h('p', null, 'Sent ', when(operation.created), '; no definitive response was received. ',
+		h('p', null, 'Sent ', operation.host ? ['to ', said(operation.host), ' '] : null, when(operation.created), '; no definitive response was received. ',
 			operation.due ? ['Next reconciliation attempt: ', when(operation.due), '.'] : 'No automatic reconciliation is scheduled.'),
 		blocking(operation) ? h('p', null, blocking(operation)) : null,
 		last ? h('p', {class: 'consequence'}, said(last.note), ' (', when(last.at), ')') : null,
@@ -194,9 +194,9 @@ export const unknown = {
 			const more = await countOf('unknown', filter) - total;
 
 			replace(others, more > 0 ? [h('a', {href: query('#/operations', {...filter, state: 'unknown'})}, count(more, 'other unknown write')),
-				more === 1 ? ' blocks nothing and needs no action.' : ' block nothing and need no action.'] : null);
+				more === 1 ? ' holds nothing and needs no action.' : ' hold nothing and need no action.'] : null);
 			place(found.filter((operation) => operation.state === 'unknown'));
-			lead.textContent = total ? `${count(total, 'write')} with an unknown outcome. A write stays here until it is resolved or no longer blocks anything.` : '';
+			lead.textContent = total ? `${count(total, 'write')} with an unknown outcome. A write stays here until it is resolved or no longer holds anything.` : '';
 			pages.show(page.next);
 			showSelection();
 		}

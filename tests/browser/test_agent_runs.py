@@ -4,6 +4,7 @@ import sys
 import pytest
 
 from harness.mcp import SERVER, Host, operation, outcome
+from harness.rules import MEDIA, resolve
 from harness.run import Shell
 from harness.upstream import answer, drop
 from harness.waiting import eventually
@@ -37,6 +38,11 @@ def test_held_call_is_shown_with_its_reason(page, gate, tmp_path, request):
     page.use_link()
     page.open(f'operations/{operation(first)["id"]}')
     page.wait_text('held by the repeat rule: delivered')
+    assert not any(word in page.text.lower() for word in ('refused', 'blocked', 'rejected', 'stopped'))
+    page.press('Allow once')
+    page.wait_text('Nothing was sent yet')
+    assert outcome(client.call('create_issue')) == 'created'
+    page.wait_text('Executed twice')
 
 
 @pytest.mark.slow
@@ -70,6 +76,45 @@ def test_page_of_a_run_shows_its_report(page, gate, upstream, tmp_path):
     page.shot('run-report')
     page.driver.execute_script("document.querySelector('.run-report tbody a').click()")
     page.wait_text('The outcome of this write is unknown')
+    resolve(gate, page.text_of('h1'), 'happened')
+    page.driver.back()
+    page.wait_text('Needs attention in this run')
+    assert 'unknown' not in page.text_of('.run-report') and page.text_of('td[data-label="State now"]') == 'Completed'
+    page.click(lambda: page.wait_for('.duplicate a'), 'the mark of a duplicate')
+    page.wait_text('The upstream also executed an identical request')
+    page.shot('executed-twice')
+
+
+def test_held_write_is_read_and_allowed_on_the_page_of_its_run(page, gate, upstream, tmp_path):
+    shell, agent = Shell(tmp_path), {'COUNTERFOIL_KEY': gate.key('acme', 'agent')['key']}
+
+    def job(title):
+        shell.under(('--data', gate.data, '--host', '127.0.0.1', '--task', 'issue-49'),
+                    ('curl', '-s', '--json', f'{{"title": "{title}", "password": "hunter2"}}', upstream.url + '/notes'),
+                    env=agent)
+
+    upstream.plan('/notes', answer(201, MEDIA, b'{"id": "tkt_1", "title": "Fix the login page"}'))
+    job('Fix the login page')
+    job('Repair the <b>login page')
+    page.use_link()
+    page.wait(lambda: 'Rejected 0 Failed 0 Held 1' in ' '.join(page.text.split()), 'the count on the overview')
+    page.open('runs')
+    page.wait_text('1 write, 1 held')
+    page.click(lambda: page.wait_for('main tbody a'), 'the newest run')
+    page.wait_text('Fix the login page')
+    assert 'Repair the <b>login page' in page.text_of('.held-write') and 'hunter2' not in page.text
+    page.shot('held-write')
+    page.look(360, 1600, 'dark')
+    page.shot('held-write-narrow-dark')
+    assert not page.is_wider_than_screen()
+    page.write('input[name=why]', 'another bug')
+    page.press('Allow once')
+    page.wait_text('Nothing was sent yet')
+    assert 'needs attention' not in page.text and 'Allow once' not in page.buttons() and upstream.effects('/notes') == 1
+    job('Repair the <b>login page')
+    page.wait_text('A request has used the permission')
+    entry, = eventually(lambda: gate.operator('/api/audit?event=repeat_permitted').json()['entries'])
+    assert 'another bug' in entry.values() and upstream.effects('/notes') == 2
 
 
 @pytest.mark.slow
@@ -84,7 +129,8 @@ def test_task_leads_to_its_operations_and_replays(page, gate, upstream, tmp_path
     page.wait_text('task <b>issue #49')
     assert 'needs attention' not in page.text
     page.driver.execute_script("document.querySelector('main tbody a').click()")
-    page.wait_text('replayed from run_')
+    page.wait_text('1 write, 1 replayed')
+    assert page.text_of('td[data-label=Result]').startswith('replayed 201\nfrom run_')
     page.wait_text('task <b>issue #49')
     page.shot('task-replays')
     page.driver.execute_script("document.querySelector('a[href*=\"task=\"]').click()")

@@ -66,11 +66,11 @@ def test_it_opens_on_what_needs_attention(page, gate, upstream):
 def test_the_list_shows_stopped_retries(page, gate, upstream):
     # Shows that a row leads with the request, and that a count from a shortened history is marked.
     page.use_link()
-    for requests, shown in ((1, '0'), (3, '2'), (70, '63+')):
+    for requests, shown in ((1, '0'), (3, '2 replayed'), (70, '63+ replayed')):
         for _ in range(requests):
             gate.post('/v1/notes', f'sent-{requests}')
         page.open(f'operations?token=sent-{requests}')
-        page.wait(lambda: page.text_of('td[data-label="Stopped retries"]') == shown, f'{shown} stopped retries')
+        page.wait(lambda: page.text_of('td[data-label=Retries]') == shown, f'{shown} stopped retries')
     assert page.text_of('tbody td').startswith('POST /v1/notes') and upstream.effects('/v1/notes') == 3
 
 

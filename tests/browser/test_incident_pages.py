@@ -92,7 +92,7 @@ def check_unknown_payment(page, gate):
     for _ in range(3):
         id = pay(gate, 0).operation
     visit(page, f'operations/{id}', '.timeline')
-    page.wait_text('forwarded once, blocked 3 times')
+    page.wait_text('forwarded once, held 3 requests')
     assert [len(page.all(f'.timeline .{kind}')) for kind in ('forwarded', 'blocked')] == [1, 3]
     assert 'upstream' in page.text_of('.timeline')
     page.shot('incident-operation')

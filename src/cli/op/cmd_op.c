@@ -50,6 +50,7 @@ enum {
 	LIST_LIMIT,
 	LIST_CURSOR,
 	LIST_NEEDS_OPERATOR,
+	LIST_HELD,
 	LIST_FILTERS
 };
 
@@ -69,6 +70,7 @@ static const struct command_option list_options[] = {
 	{"--limit", "N", "page size, up to 200"},
 	{"--cursor", "CURSOR", "continue from an earlier page"},
 	{"--needs-operator", NULL, "only unknown operations that still block something"},
+	{"--held", NULL, "only operations that held a request; op show displays it"},
 	ADMIN_OPTIONS,
 };
 
@@ -202,11 +204,20 @@ static int ask_until_found(struct admin_client *client, const char *const *names
 	return r;
 }
 
+/* Releases up to 0.4.0 ignore the filter. */
+static int check_held_filter(const struct json_value *operations)
+{
+	if (!op_count(operations) || op_any_has(operations, "held"))
+		return EXIT_DONE;
+	command_message("the running gateway is too old for --held; restart it with this release");
+	return EXIT_USAGE;
+}
+
 static int run_list(const struct command_call *call)
 {
 	static const char *const names[LIST_FILTERS] = {
-		"state", "token", "task", "action", "reference", "account",	  "business_key",
-		"run",	 "from",  "to",	  "limit",  "cursor",	 "needs_operator"};
+		"state", "token", "task", "action", "reference", "account",	   "business_key",
+		"run",	 "from",  "to",	  "limit",  "cursor",	 "needs_operator", "held"};
 	char since[COMMAND_TIME_SIZE], until[COMMAND_TIME_SIZE];
 	const char *values[LIST_FILTERS];
 	struct admin_client client;
@@ -219,12 +230,16 @@ static int run_list(const struct command_call *call)
 	memcpy((void *)values, (const void *)call->options, sizeof(values));
 	if (values[LIST_NEEDS_OPERATOR])
 		values[LIST_NEEDS_OPERATOR] = "true";
+	if (values[LIST_HELD])
+		values[LIST_HELD] = "true";
 	if (!command_read_time(call, LIST_SINCE, since, &values[LIST_SINCE]) ||
 	    !command_read_time(call, LIST_UNTIL, until, &values[LIST_UNTIL]))
 		return EXIT_USAGE;
 	r = admin_client_open(&client, call);
 	if (r == EXIT_DONE)
 		r = ask_until_found(&client, names, values);
+	if (r == EXIT_DONE && values[LIST_HELD])
+		r = check_held_filter(op_member(client.json, "operations"));
 	if (r == EXIT_DONE && admin_wants_json(call))
 		admin_print_json(&client);
 	else if (r == EXIT_DONE)
@@ -329,8 +344,8 @@ static const struct command command_show = {
 		"response,\n"
 		"and null if no delivery failure is known.\n"
 		"\n"
-		"If the outcome is or was unknown, operators also see what was sent. In that\n"
-		"preview and in --response, credential-like values are masked.\n",
+		"Operators also see the requests that OP held and, if its outcome is or was\n"
+		"unknown, what it sent. There and in --response, credentials are masked.\n",
 	.options = show_options,
 	.option_count = sizeof(show_options) / sizeof(show_options[0]),
 	.operands_min = 1,

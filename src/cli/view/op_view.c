@@ -9,12 +9,13 @@
 #include "core/command/money.h"
 #include "core/operation.h"
 #include "gate/caller/account.h"
+#include "store/history.h"
 
 #include <stdlib.h>
 
 enum {
-	COLUMNS = 10,	  /* of the table */
-	TASK_COLUMNS = 2, /* the last ones */
+	COLUMNS = 11,	  /* of the table */
+	TASK_COLUMNS = 2, /* before the last one */
 	FACT_WIDTH = 13,  /* of the names on a page */
 };
 
@@ -22,8 +23,9 @@ enum {
 #define FOREVER "2900-"
 
 static const struct table_column columns[COLUMNS] = {
-	{"OPERATION", 29}, {"STATE", 17},   {"CREATED", 24}, {"FORWARDED", 9}, {"REQUEST", 44},
-	{"KEY", 36},	   {"ACCOUNT", 24}, {"HOST", 48},    {"RUN", 24},      {"TASK", 64},
+	{"OPERATION", 29}, {"STATE", 17}, {"CREATED", 24}, {"FORWARDED", 9},
+	{"REQUEST", 44},   {"KEY", 36},	  {"ACCOUNT", 24}, {"HOST", 48},
+	{"RUN", 24},	   {"TASK", 64},  {"REPEATS", 80},
 };
 
 const struct json_value *op_member(const struct json_value *object, const char *name)
@@ -136,6 +138,29 @@ static struct str row_request(const struct json_value *operation, struct arena *
 	return count ? arena_printf(mem, "%.*s (%zu HTTP)", STR_ARG(text), count) : text;
 }
 
+/* Empty if no identical operation executed. */
+static struct str executions_text(const struct json_value *operation, struct arena *mem)
+{
+	size_t others = op_count(op_member(operation, "executed_twice"));
+
+	if (others < 2)
+		return others ? STR("executed twice") : STR("");
+	return arena_printf(mem, "executed %s%zu times",
+			    others >= STORE_DUPLICATE_STEPS ? "at least " : "", others + 1);
+}
+
+static struct str repeats_text(const struct json_value *operation, struct arena *mem)
+{
+	long long held = op_member_number(operation, "held");
+	struct str text = executions_text(operation, mem);
+
+	if (text.len)
+		text = arena_printf(mem, "%.*s (%.*s)%s", STR_ARG(text),
+				    STR_ARG(json_str_at(operation, STR("/executed_twice/0"))),
+				    held ? ", " : "");
+	return held ? arena_printf(mem, "%.*s%lld held", STR_ARG(text), held) : text;
+}
+
 static void add_row(const struct json_value *operation, struct arena *mem, struct table *table)
 {
 	const struct str texts[COLUMNS] = {
@@ -150,6 +175,7 @@ static void add_row(const struct json_value *operation, struct arena *mem, struc
 		host_text(operation, mem),
 		op_member_text(operation, "run", mem),
 		op_member_text(operation, "task", mem),
+		repeats_text(operation, mem),
 	};
 
 	table_add(table, texts);
@@ -172,9 +198,13 @@ size_t op_list_table(const struct json_value *list, const struct table_column *l
 
 size_t op_view_list(const struct json_value *operations, struct arena *mem, struct buf *out)
 {
-	return op_list_table(operations, columns,
-			     op_any_has(operations, "task") ? COLUMNS : COLUMNS - TASK_COLUMNS,
-			     add_row, mem, out);
+	size_t count = COLUMNS - 1 - (op_any_has(operations, "task") ? 0 : TASK_COLUMNS);
+
+	for (size_t i = 0; i < op_count(operations); i++) {
+		if (repeats_text(operations->array.items[i], mem).len)
+			count = COLUMNS;
+	}
+	return op_list_table(operations, columns, count, add_row, mem, out);
 }
 
 /* -- the page of one --------------------------------------------------------------- */
@@ -384,6 +414,8 @@ void op_view_facts(const struct json_value *operation, struct arena *mem, struct
 
 	op_append_fact(out, "Operation", op_member_text(operation, "id", mem));
 	op_append_fact(out, "State", state_text(operation, mem));
+	op_append_fact(out, "Duplicate", executions_text(operation, mem));
+	append_names("Identical to", op_member(operation, "executed_twice"), mem, out);
 	op_append_fact(out, "Marker",
 		       op_member_text(op_member(operation, "marker"), "description", mem));
 	op_append_fact(out, "Job state", op_member_text(op_member(operation, "job"), "state", mem));
@@ -456,6 +488,8 @@ static struct str deed_text(const struct json_value *attempt, struct arena *mem)
 	bool only_asked = str_equal(op_member_text(attempt, "by", mem), STR("reconciler")) &&
 			  !op_member_text(attempt, "handling", mem).len;
 
+	if (op_member(attempt, "held"))
+		return STR("held");
 	return only_asked && str_equal(deed, STR("created")) ? STR("found") : deed;
 }
 
@@ -600,6 +634,7 @@ void op_view_show(const struct json_value *operation, struct arena *mem, struct 
 	preview_view_request(operation, mem, out);
 	append_time_line(operation, mem, out);
 	append_left_out(operation, out);
+	preview_view_held(operation, mem, out);
 	append_unknown_advice(operation, mem, out);
 	append_reference_warning(operation, mem, out);
 }

@@ -37,6 +37,13 @@ static void append_contents(const struct json_value *preview, struct arena *mem,
 		buf_printf(out, "  (shortened; the body has %lld bytes)\n", length);
 }
 
+static void append_request(const struct json_value *preview, struct arena *mem, struct buf *out)
+{
+	append_line(out, op_member_text(preview, "method", mem), " ",
+		    op_member_text(preview, "target", mem));
+	append_contents(preview, mem, out);
+}
+
 void preview_view_request(const struct json_value *operation, struct arena *mem, struct buf *out)
 {
 	const struct json_value *preview = op_member(operation, "request_preview");
@@ -46,9 +53,49 @@ void preview_view_request(const struct json_value *operation, struct arena *mem,
 		return;
 	buf_printf(out, "\nWhat was sent (%scredentials are masked)\n",
 		   is_retry ? "taken from a retry; " : "");
-	append_line(out, op_member_text(preview, "method", mem), " ",
-		    op_member_text(preview, "target", mem));
-	append_contents(preview, mem, out);
+	append_request(preview, mem, out);
+}
+
+/* Empty if there is none. A retry of an unknown write needs op resolve, so it does not count. */
+static struct str last_hold_time(const struct json_value *attempts)
+{
+	for (size_t i = op_count(attempts); i-- > 0;) {
+		const struct json_value *attempt = attempts->array.items[i];
+
+		if (op_member(attempt, "held") &&
+		    !str_equal(json_member_str(attempt, "outcome"), STR("unknown")))
+			return json_member_str(attempt, "at");
+	}
+	return STR("");
+}
+
+void preview_view_held(const struct json_value *operation, struct arena *mem, struct buf *out)
+{
+	const struct json_value *requests = op_member(operation, "held_requests");
+	const struct json_value *allowed = op_member(operation, "repeat_allowed");
+	struct str held_at = last_hold_time(op_member(operation, "attempts"));
+	struct str id = op_member_text(operation, "id", mem);
+
+	for (size_t i = op_count(requests); i-- > 0;) {
+		buf_append_str(out, STR("\nHeld request of "));
+		terminal_append(out, op_member_text(requests->array.items[i], "at", mem));
+		buf_append_str(out, STR(" (credentials are masked)\n"));
+		append_request(op_member(requests->array.items[i], "request"), mem, out);
+	}
+	if (!held_at.len)
+		return;
+	if (str_compare(op_member_text(allowed, "at", mem), held_at) < 0)
+		buf_printf(out,
+			   "\nTo compare the held request with this operation's result, add "
+			   "--response.\n"
+			   "If it is a new write, allow it once with op repeat %.*s\n",
+			   STR_ARG(id));
+	else if (str_equal(op_member_text(allowed, "used", mem), STR("true")))
+		buf_printf(
+			out,
+			"\nThe held write was allowed, and a request has used the permission.\n");
+	else
+		buf_printf(out, "\nThe held write is allowed once. Send it again.\n");
 }
 
 void preview_view_response(const struct json_value *response, struct arena *mem, struct buf *out)

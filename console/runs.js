@@ -1,0 +1,119 @@
+/* The list of runs, and the page of one: its counts, what needs attention, and its writes in order. */
+import {h, replace, said, who, when, clock, badge, count, emptyPlace, runLink} from './dom.js';
+import {get, query} from './api.js';
+import {outcomeName} from './charts.js';
+import {heldCard, isAllowed, isPossibleRepeat} from './held.js';
+import {fetchPage, formatted, pager, refresher, table} from './list.js';
+import {duplicateMark, requestCell, stateOf, taskLink} from './operations.js';
+import {runReport} from './run_report.js';
+
+const PAGE = 50, HELD_SHOWN = 10;
+
+function totals({writes, truncated, ...parts}) {
+	return [(truncated ? 'at least ' : '') + count(writes, 'write'),
+		...Object.entries(parts).filter(([, n]) => n).map(([name, n]) => `${formatted(n)} ${name}`)].join(', ');
+}
+
+const attentionBadge = (run) => (run.attention ? badge('needs attention', 'warn') : null);
+
+function runRow(run) {
+	return h('tr', null, h('td', null, runLink(run.id)),
+		h('td', null, said(run.client), ' ', said(run.client_version, 'quiet'), run.task ? h('div', {class: 'quiet'}, 'task ', taskLink(run.task)) : null),
+		h('td', null, h('div', null, totals(run.counts)), attentionBadge(run)),
+		h('td', null, run.server ? said(run.server) : h('span', {class: 'quiet'}, 'own tools')), h('td', null, who(run.account)),
+		h('td', {class: 'updated'}, when(run.started)), h('td', {class: 'updated'}, run.ended ? when(run.ended) : run.state));
+}
+
+export const runs = {
+	title: 'Runs',
+	show(root, context) {
+		const values = {cursor: context.search.get('cursor')};
+		const alert = h('p', {class: 'alert', role: 'alert'}), list = h('div'), pages = pager('#/runs', values);
+		const refresh = refresher(alert, async () => {
+			const {items, next} = await fetchPage('/api/runs', 'runs', values, PAGE);
+
+			replace(list, items.length ? table('Agent runs', ['Run', 'Client', 'Writes', 'Server or hosts', 'Account', 'Started', 'Ended'], items.map(runRow)) :
+				emptyPlace('No agent runs', 'Each MCP connection and each counterfoil run appears here.'));
+			pages.show(next);
+		});
+
+		replace(root, h('h1', null, 'Runs'), alert, list, pages.element);
+		refresh();
+		return {refresh};
+	},
+};
+
+function result(write, operation) {
+	const hasResponse = ['created', 'replayed', 'reused'].includes(write.outcome) && operation.response && operation.method !== 'tools/call';
+
+	return [h('b', null, write.outcome === 'created' && operation.state === 'failed' ? 'failed' : outcomeName(write)),
+		hasResponse ? h('span', {class: 'quiet'}, ` ${operation.response.status}`) : null,
+		operation.run && operation.run !== write.run && !write.held ? h('div', {class: 'quiet'}, 'from ', runLink(operation.run)) : null];
+}
+
+/* A held request may differ from its operation, whose summary, reference and state are not its own. */
+function writeRow(write, operation) {
+	const time = h('td', {class: 'updated'}, h('time', {datetime: write.at, title: write.at}, clock(write.at)));
+
+	if (!operation)
+		return h('tr', null, time, h('td', {class: 'quiet'}, 'Purged, or in another account'), h('td', null, outcomeName(write)), h('td'));
+	if (isPossibleRepeat(write)) {
+		return h('tr', null, time, requestCell({...operation, task: null, summary: null, reference: null, http_writes: null}, 'may repeat '),
+			h('td', null, h('b', null, 'held')), h('td', null, isAllowed(operation, write) ? badge('Allowed', 'good') : badge('Held', 'warn')));
+	}
+	return h('tr', null, time, requestCell({...operation, task: null}), h('td', {class: 'updated'}, result(write, operation)),
+		h('td', null, stateOf(operation), duplicateMark(operation)));
+}
+
+function writeList(run, skip, operations) {
+	const link = (label, to) => h('a', {class: 'button', href: query('#/runs/' + run.id, {skip: to > 0 ? to : null})}, label);
+	const rows = run.writes.slice(skip, skip + PAGE).map((write) => writeRow({...write, run: run.id}, operations[write.operation]));
+
+	return [h('h2', null, 'Writes'),
+		rows.length ? table('Writes', ['Time', 'Request', 'Result', 'State now'], rows) : emptyPlace('No stored writes', 'This run made none, or they have been purged.'),
+		h('div', {class: 'buttons pager'}, skip ? link('Earlier', skip - PAGE) : null, skip + PAGE < run.writes.length ? link('Later', skip + PAGE) : null),
+		h('p', {class: 'hint'}, run.counts.truncated ? 'Only the newest writes are counted and listed here. ' : null,
+			h('a', {href: query('#/operations', {run: run.id})}, 'Search this run’s operations'))];
+}
+
+function heading(run) {
+	return [h('div', {class: 'title-line'}, h('h1', null, said(run.client ?? 'Run')), attentionBadge(run)),
+		h('p', {class: 'summary'}, totals(run.counts)),
+		h('p', {class: 'quiet'}, h('code', null, run.id), run.task ? [' · task ', taskLink(run.task)] : null, run.server ? [' · ', said(run.server)] : null,
+			' · started ', when(run.started), ' · ', run.state, run.ended ? [' ', when(run.ended)] : null)];
+}
+
+/* By ID; null for one that is purged, or that this user may not see. */
+async function fetchOperations(ids) {
+	const fetchOne = (id) => get('/api/operations/' + id, true).catch((problem) => (problem.status === 404 ? null : Promise.reject(problem)));
+
+	return Object.fromEntries(await Promise.all([...new Set(ids)].map(async (id) => [id, await fetchOne(id)])));
+}
+
+export const runPage = {
+	title: 'Runs',
+	show(root, context) {
+		const skip = Math.max(0, parseInt(context.search.get('skip'), 10) || 0);
+		const alert = h('p', {class: 'alert', role: 'alert'}), body = h('div'), responses = {};
+		let drawn = '';
+		const refresh = refresher(alert, async (isRefresh) => {
+			const [run] = (await get(query('/api/runs', {id: context.id}), isRefresh)).runs;
+
+			if (!run)
+				throw new Error('This run does not exist or is no longer stored.');
+			const held = [...new Set(run.writes.filter(isPossibleRepeat).map((write) => write.operation))].slice(-HELD_SHOWN);
+			const operations = await fetchOperations([...held, ...run.writes.slice(skip, skip + PAGE).map((write) => write.operation)]);
+			const now = JSON.stringify([run, operations]);
+
+			if (now === drawn || body.querySelector('input:focus'))
+				return;
+			drawn = now;
+			replace(body, heading(run), held.map((id) => operations[id] && heldCard(operations[id], context, responses[id] ??= {}, refresh, run.id)),
+				writeList(run, skip, operations), runReport(run.attention));
+		});
+
+		replace(root, h('p', {class: 'crumb'}, h('a', {href: '#/runs'}, 'Runs')), alert, body);
+		refresh(false);
+		return {refresh};
+	},
+};

@@ -1,0 +1,157 @@
+"""What an operator learns about a run afterwards: its counts, held writes and duplicates."""
+import concurrent.futures
+import json
+
+import pytest
+
+from harness.gate import config, files_of
+from harness.mcp import operation, outcome
+from harness.people import person
+from harness.rules import op, resolve
+from harness.upstream import answer, drop
+from harness.waiting import eventually
+
+GUARD = ('--guard', 'POST /pay')
+TASK = ('--task', 'acme/shop/order-7')
+
+
+class Agent:
+    """Makes each run with one curl command, against a gateway that the test can restart."""
+
+    def __init__(self, shell, gate, upstream):
+        self.shell, self.gate, self.upstream = shell, gate, upstream
+        self.key = gate.key('acme', 'agent')['key']  # a task on PostgreSQL needs one
+
+    def run(self, *bodies, options=(), curl=(), path='/pay'):
+        """Returns the run as the admin API shows it."""
+        requests = [word for body in bodies for word in ('--next', '-s', '-d', body, *curl, self.upstream.url + path)]
+        self.shell.under(('--data', self.gate.data, '--host', '127.0.0.1', *options), ('curl', *requests[1:]),
+                         env={'COUNTERFOIL_KEY': self.key} if options == TASK else None)
+        return eventually(lambda: (run := self.newest())['ended'] and run)
+
+    def newest(self):
+        id = self.gate.operator('/api/runs?limit=1').json()['runs'][0]['id']
+        return self.gate.operator('/api/runs?id=' + id).json()['runs'][0]
+
+    def show(self, id):
+        return self.gate.operator('/api/operations/' + id).json()
+
+
+@pytest.fixture
+def start(shell, start_gate, plain):
+    return lambda **sections: Agent(shell, start_gate(config=config(plain, **sections)), plain)
+
+
+def ids(run):
+    return [write['operation'] for write in run['writes']]
+
+
+def test_counts_and_order_survive_a_crash(start):
+    agent = start()
+    first, second = ids(agent.run('a', 'b', options=TASK))
+    before = agent.run('b', 'reworded', 'a', options=TASK)
+    agent.gate.kill9()
+    agent.gate.restart()
+    assert agent.newest() == before and ids(before) == [second, first, first]
+    assert [write['held'] for write in before['writes']] == [False, True, False]
+    assert before['counts'] == {'writes': 3, 'replayed': 2, 'held': 1, 'unknown': 0, 'truncated': False}
+    agent.run('c')
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        charts = list(pool.map(agent.gate.operator, ['/api/outcomes'] * 3))
+    for chart in charts:
+        totals = [sum(bucket[part].get(name, 0) for bucket in chart.json()['buckets'])
+                  for part, name in (('counts', 'created'), ('counts', 'replayed'), ('held', 'refused'))]
+        assert totals == [3, 2, 1]
+
+
+@pytest.mark.parametrize('options, body', [(GUARD, 'n=1&password=hunter2'), (TASK, 'n=2&password=hunter2')])
+def test_held_write_is_found_read_and_allowed_from_the_command_line(start, plain, options, body):
+    agent = start()
+    other, = ids(agent.run('x', path='/other'))
+    earlier, = ids(agent.run('n=1&password=hunter2', options=options))
+    agent.run(body, body, options=options)
+    listed = op(agent.gate, 'list', '--held').stdout
+    assert earlier in listed and '2 held' in listed and other not in listed
+    shown = op(agent.gate, 'show', earlier).stdout
+    assert shown.count(body[:3]) == 1 and 'hunter2' not in shown and f'op repeat {earlier}' in shown
+    assert 'attempt: held' in shown and 'refused' not in shown
+    assert op(agent.gate, 'repeat', earlier).returncode == 0
+    assert agent.newest()['attention'] is None and f'op repeat {earlier}' not in op(agent.gate, 'show', earlier).stdout
+    allowed, = ids(agent.run(body, options=options))
+    assert plain.effects('/pay') == 2 and agent.show(earlier)['repeat_allowed']['used']
+    assert agent.show(earlier)['executed_twice'] == ([allowed] if options == GUARD else [])
+
+
+def test_allowing_a_different_write_again_does_not_repeat_the_earlier_one(start, plain):
+    agent = start()
+    earlier, = ids(agent.run('a', options=TASK))
+    for status in (200, 409):
+        agent.run('b', options=TASK)
+        allowed = agent.gate.operator(f'/api/operations/{earlier}/repeat', 'POST', {'allows': 'different'})
+        assert allowed.status == status
+    assert agent.run('a', options=TASK)['counts']['replayed'] == 1 and plain.effects('/pay') == 2
+
+
+def test_held_requests_are_bounded_encrypted_and_only_for_operators(start):
+    agent = start()
+    earlier, = ids(agent.run('needle=1', options=GUARD))
+    runs = [agent.run('needle=1', options=GUARD)['id'] for _ in range(17)]
+    assert [held['run'] for held in agent.show(earlier)['held_requests']] == runs[:0:-1]
+    auditor = person(agent.gate, 'ann', 'auditor', account=agent.show(earlier)['account'])
+    seen = auditor.ask('/api/operations/' + earlier)
+    assert seen.json()['held'] == 17 and b'needle' not in seen.body
+    agent.gate.stop()
+    assert not any(b'needle' in content for _, content in files_of(agent.gate.data))
+
+
+def test_tool_call_is_held_with_its_arguments_and_marked_once_repeated(start, shell):
+    agent = start()
+    client = shell.connect('--name', 'mail', '--data', agent.gate.data)
+    earlier = operation(client.call('create_issue', title='Leak'))['id']
+    assert outcome(client.call('create_issue', title='Leak')) == 'possible-repeat'
+    held, = agent.show(earlier)['held_requests']
+    assert json.loads(held['request']['body']) == {'title': 'Leak'} and agent.newest()['counts']['held'] == 1
+    op(agent.gate, 'repeat', earlier)
+    second = operation(client.call('create_issue', title='Leak'))['id']
+    assert agent.show(second)['executed_twice'] == [earlier]
+
+
+def test_only_identical_writes_that_executed_are_marked(start, plain):
+    agent = start()
+    plain.plan('/pay', answer(201), answer(402, works=False))
+    first, failed, other, second = ids(agent.run('a', 'a', 'b', 'a'))
+    third, = ids(agent.run('a'))
+    idempotent = ids(agent.run('a', 'a', curl=('-X', 'PUT')))
+    other_account = ids(agent.run('a', curl=('-u', 'ann:secret')))
+    listed = agent.gate.operator('/api/operations').json()['operations']
+    marks = {found['id']: set(found['executed_twice']) for found in listed}
+    assert marks == {first: {second, third}, second: {first, third}, third: {first, second},
+                     **{id: set() for id in (failed, other, *idempotent, *other_account)}}
+    assert op(agent.gate, 'list').stdout.count('executed 3 times') == 3
+    assert third in op(agent.gate, 'show', first).stdout
+
+
+def test_late_repeat_is_marked_once_the_first_is_known_to_have_executed(start, plain):
+    agent = start(repeat_window='1ms')
+    plain.plan('/pay', drop())
+    lost, second, third = (ids(agent.run('a'))[0] for _ in range(3))
+    assert agent.show(third)['executed_twice'] == [second]
+    resolve(agent.gate, lost, 'happened')
+    assert agent.show(third)['executed_twice'] == [second, lost]
+
+
+@pytest.mark.parametrize('key', ['chosen-', '8e03978e-40d5-43e8-bc93-6894a57f932'])
+def test_writes_under_new_keys_are_marked(start, key):
+    agent = start()
+    made = {ids(agent.run('a', curl=('-H', f'Idempotency-Key: {key}{n}')))[0] for n in range(3)}
+    assert [set(agent.show(id)['executed_twice']) for id in made] == [made - {id} for id in made] and len(made) == 3
+
+
+def test_run_needs_attention_until_its_last_unknown_write_is_resolved(start, plain):
+    agent = start()
+    plain.plan('/pay', drop(), drop())
+    for left, id in zip((1, 0), reversed(ids(agent.run('a', 'b')))):
+        resolve(agent.gate, id, 'happened')
+        run = agent.newest()
+        kinds = [item['kind'] for item in (run['attention'] or {}).get('items', [])]
+        assert run['counts']['unknown'] == kinds.count('unknown') == left
