@@ -119,11 +119,13 @@ static void counted(struct store_command *command)
 	struct api_call *call = api_call_of(command);
 	struct listing *listing = call->state;
 	struct listed_run *run = &listing->runs[listing->counted++];
+	bool is_open = strcmp(state_of(call, run->document), "open") == 0;
 
 	if (api_failed(call, NULL))
 		return;
 	run->totals = run_writes_count(&command->requests);
-	run_writes_update_report(&command->requests, json_member(run->document, STR("attention")));
+	run_writes_update_report(&command->requests, is_open,
+				 json_member(run->document, STR("attention")));
 	count_next(call);
 }
 

@@ -47,7 +47,8 @@ static int64_t number_at(const struct json_value *object, const char *name)
 		       : 0;
 }
 
-static bool is_settled(const struct store_requests *writes, const struct json_value *item)
+static bool is_settled(const struct store_requests *writes, bool is_open,
+		       const struct json_value *item)
 {
 	bool is_hold = str_ends_with(json_member_str(item, "kind"), STR("held"));
 	bool is_whole = writes->count < STORE_REQUESTS_MAX;
@@ -62,6 +63,10 @@ static bool is_settled(const struct store_requests *writes, const struct json_va
 		return row && row->is_allowed;
 	if (has_kind(item, REPORT_NOT_SENT))
 		return is_one && row && operation_is_terminal(row->state);
+	if (is_open) /* its gateway follows up its unknown writes, whose client may still retry */
+		return false;
+	if (has_kind(item, REPORT_UNSEEN))
+		return is_one && row && row->outcome == OUTCOME_UNKNOWN;
 	if (!has_kind(item, REPORT_UNKNOWN) && !has_kind(item, REPORT_IN_FLIGHT))
 		return false;
 	if (row && (row->state == STATE_UNKNOWN || row->state == STATE_RUNNING))
@@ -69,7 +74,8 @@ static bool is_settled(const struct store_requests *writes, const struct json_va
 	return (row && is_one) || (is_whole && !run_writes_count(writes).unknown);
 }
 
-void run_writes_update_report(const struct store_requests *writes, struct json_value *attention)
+void run_writes_update_report(const struct store_requests *writes, bool is_open,
+			      struct json_value *attention)
 {
 	struct json_value *items = json_member(attention, STR("items"));
 	size_t kept = 0;
@@ -77,7 +83,7 @@ void run_writes_update_report(const struct store_requests *writes, struct json_v
 	if (!items || items->type != JSON_ARRAY)
 		return;
 	for (size_t i = 0; i < items->array.count; i++) {
-		if (!is_settled(writes, items->array.items[i]))
+		if (!is_settled(writes, is_open, items->array.items[i]))
 			items->array.items[kept++] = items->array.items[i];
 	}
 	items->array.count = kept;

@@ -13,7 +13,8 @@ struct run_totals {
 struct run_totals run_writes_count(const struct store_requests *writes);
 
 /* Removes what has since been resolved or allowed from a run's `attention`, which may be NULL. */
-void run_writes_update_report(const struct store_requests *writes, struct json_value *attention);
+void run_writes_update_report(const struct store_requests *writes, bool is_open,
+			      struct json_value *attention);
 
 /* Sorts the rows by time, and writes them as an array. */
 void run_writes_json(struct json_writer *json, struct store_requests *writes);
