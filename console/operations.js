@@ -72,7 +72,7 @@ function duplicateNotice({executed_twice: others}) {
 		others.map((id, i) => [i ? ', ' : null, operationLink(id)]), '.') : null;
 }
 
-function retries({stopped, replayed, held, attempt_count: attempts}) {
+function retries({stopped, replays: replayed, held, attempt_count: attempts}) {
 	const parts = Object.entries({replayed, held, other: stopped - replayed - held}).filter(([, n]) => n > 0);
 
 	return parts.length ? parts.map(([name, n]) => h('div', null, `${n}${attempts > STORED_ATTEMPTS ? '+' : ''} ${name}`)) : h('span', {class: 'quiet'}, stopped ?? '–');

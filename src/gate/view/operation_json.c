@@ -443,7 +443,7 @@ static void write_repeats(struct json_writer *json, const struct store_repeats *
 {
 	char id[OPERATION_ID_TEXT + 1];
 
-	json_name(json, "replayed");
+	json_name(json, "replays"); /* op explain adds its own "replayed" */
 	json_integer(json, repeats->replayed);
 	json_name(json, "held");
 	json_integer(json, repeats->held);

@@ -128,7 +128,7 @@ def test_only_identical_writes_that_executed_are_marked(start, plain):
     assert marks == {first: {second, third}, second: {first, third}, third: {first, second},
                      **{id: set() for id in (failed, other, *idempotent, *other_account)}}
     assert op(agent.gate, 'list').stdout.count('executed 3 times') == 3
-    assert third in op(agent.gate, 'show', first).stdout
+    assert all(f'Identical to {second}, {third}' in op(agent.gate, verb, first).stdout for verb in ('show', 'explain'))
 
 
 def test_late_repeat_is_marked_once_the_first_is_known_to_have_executed(start, plain):
