@@ -2,6 +2,7 @@
 #include "admin/files.h"
 
 #include "base/err.h"
+#include "base/shell_word.h"
 #include "base/str.h"
 #include "base/text_file.h"
 
@@ -52,7 +53,8 @@ static int read_token(int fd, const char *path, char out_token[TOKEN_TEXT + 1], 
 	if (fstat(fd, &facts) != 0)
 		return explain(why, why_size, FAIL_IO, "cannot stat", path);
 	if (facts.st_mode & 077) {
-		snprintf(why, why_size, "other users can read %s; run chmod 600 %s", path, path);
+		snprintf(why, why_size, "other users can read %s; run chmod 600 %s", path,
+			 SHELL_WORD(path));
 		return FAIL_CONFIG;
 	}
 	len = read(fd, text, sizeof(text));

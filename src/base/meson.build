@@ -17,6 +17,7 @@ sources += files(
   'malloc_cache.c',
   'memory.c',
   'progress.c',
+  'shell_word.c',
   'str.c',
   'terminal.c',
   'text_file.c',

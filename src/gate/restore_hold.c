@@ -1,23 +1,15 @@
 /* Messages about the restore hold (see restore_hold.h). */
 #include "gate/restore_hold.h"
 
+#include "base/shell_word.h"
 #include "gate/gate.h"
 
 #define MESSAGE "New writes are paused after a restore. " RESTORE_HOLD_DETAIL " --data "
 
 const char *restore_hold_message(const char *data, struct arena *mem)
 {
-	struct buf word;
-	struct str message;
+	struct str message = arena_printf(mem, MESSAGE "%s", SHELL_WORD(data));
 
-	buf_init(&word, RESTORE_HOLD_MEMORY);
-	for (; *data; data++) {
-		if (strchr(" \t!\"#$&'()*;<>?[\\]`{|}~", *data)) /* special to a shell */
-			buf_append_byte(&word, '\\');
-		buf_append(&word, data, 1);
-	}
-	message = arena_printf(mem, MESSAGE "%.*s", STR_ARG(buf_str(&word)));
-	buf_fini(&word);
 	return message.len ? message.at : MESSAGE "DIR";
 }
 

@@ -2,6 +2,7 @@
 #include "store/directory.h"
 
 #include "base/err.h"
+#include "base/shell_word.h"
 #include "store/store.h"
 
 #include <errno.h>
@@ -20,7 +21,8 @@ static int refuse(char *why, size_t why_size, const char *path, int error_number
 		mend = "create its parent directory";
 	if (error_number == EROFS)
 		mend = "make its file system writable";
-	snprintf(why, why_size, "%s cannot be used: %s; %s, or choose another directory", path,
+	snprintf(why, why_size,
+		 "%s cannot be used: %s; %s, or choose another directory with --data DIR", path,
 		 strerror(error_number), mend);
 	return FAIL_CONFIG;
 }
@@ -49,7 +51,7 @@ static int check_mode(const char *path, char *why, size_t why_size)
 	if (!(facts.st_mode & (S_IWGRP | S_IWOTH)))
 		return 0;
 	snprintf(why, why_size, "%s is writable by other users; restrict it with: chmod 700 %s",
-		 path, path);
+		 path, SHELL_WORD(path));
 	return FAIL_CONFIG;
 }
 

@@ -8,6 +8,7 @@
 #include "vault/files.h"
 
 #include "base/err.h"
+#include "base/shell_word.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -55,7 +56,8 @@ int files_open_folder(const char *folder, bool may_make, const struct reason *wh
 	if (fstat(fd, &facts) == 0 && !(facts.st_mode & (S_IRWXG | S_IRWXO)))
 		return fd;
 	close(fd);
-	return reason_put(why, "%s is accessible to other users; run chmod 700 %s", folder, folder);
+	return reason_put(why, "%s is accessible to other users; run chmod 700 %s", folder,
+			  SHELL_WORD(folder));
 }
 
 static int judge(const struct stat *facts, const char *shown, const struct reason *why)

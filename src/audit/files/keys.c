@@ -8,6 +8,7 @@
 
 #include "audit/files/disk.h"
 #include "base/err.h"
+#include "base/shell_word.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -150,7 +151,8 @@ static int check_folder(const char *folder, char *why, size_t why_size)
 
 	if (stat(folder, &facts) != 0 || !(facts.st_mode & (S_IRWXG | S_IRWXO)))
 		return 0; /* reading a key in it says what is wrong */
-	snprintf(why, why_size, "other users can access %s; run chmod 700 %s", folder, folder);
+	snprintf(why, why_size, "other users can access %s; run chmod 700 %s", folder,
+		 SHELL_WORD(folder));
 	return FAIL_CONFIG;
 }
 

@@ -2,6 +2,7 @@
  */
 #include "audit/search/audit_read.h"
 #include "audit/search/evidence.h"
+#include "base/shell_word.h"
 #include "cli/admin/admin_call.h"
 #include "cli/op/explanation.h"
 
@@ -361,7 +362,7 @@ static int write_proof(struct inquiry *inquiry, const char *path)
 	if (r == EXIT_DONE)
 		command_message("wrote %zu audit entries; check them with: counterfoil audit "
 				"verify --proof %s --vkey %.*s",
-				report.count, path, STR_ARG(vkey));
+				report.count, SHELL_WORD(path), STR_ARG(vkey));
 	buf_fini(&file);
 	return r;
 }

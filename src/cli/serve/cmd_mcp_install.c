@@ -5,6 +5,7 @@
  * Arguments and environments may hold secrets, so they are never printed.
  */
 #include "base/err.h"
+#include "base/shell_word.h"
 #include "base/terminal.h"
 #include "base/text_file.h"
 #include "cli/command.h"
@@ -331,7 +332,7 @@ static int handle_files(const struct command_call *call, struct rewrite rewrite,
 		       installer.changed_files, installer.changed_files == 1 ? "" : "s");
 	if (data && !installer.failures) {
 		printf("For console, op list and approve, pass --data ");
-		terminal_print(stdout, str_from(data));
+		terminal_print(stdout, str_from(SHELL_WORD(data)));
 		putchar('\n');
 	}
 	if (rewrite.program)

@@ -8,6 +8,7 @@
 #include "config/settings/table.h"
 
 #include "base/err.h"
+#include "base/shell_word.h"
 #include "base/text_file.h"
 #include "core/webhook.h"
 
@@ -53,7 +54,7 @@ static bool is_private(const struct secret_file *file, int fd)
 		return false;
 	}
 	if (status.st_mode & 077) {
-		snprintf(mend, sizeof(mend), "run chmod 600 %s", file->path);
+		snprintf(mend, sizeof(mend), "run chmod 600 %s", SHELL_WORD(file->path));
 		complain(file, "is accessible to other users", mend);
 		return false;
 	}

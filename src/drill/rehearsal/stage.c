@@ -9,6 +9,7 @@
 
 #include "base/env.h"
 #include "base/err.h"
+#include "base/shell_word.h"
 #include "drill/folder.h"
 #include "drill/rehearsal/derived.h"
 
@@ -105,19 +106,6 @@ static int write_config(const struct stage *stage, const struct node *config,
 	return is_written ? 0 : say(why, "cannot write the temporary configuration");
 }
 
-/* A word of a shell's line, whatever is in it. */
-static void quote_word(struct buf *out, const char *word)
-{
-	buf_append_byte(out, '\'');
-	for (; *word; word++) {
-		if (*word == '\'')
-			buf_printf(out, "'\\''");
-		else
-			buf_append_byte(out, *word);
-	}
-	buf_append_byte(out, '\'');
-}
-
 static int start_gate(struct stage *stage, const char *gate, char why[SHELL_WHY_MAX])
 {
 	char file[STAGE_PATH_MAX + 16], self[STAGE_GATE_MAX];
@@ -129,9 +117,9 @@ static int start_gate(struct stage *stage, const char *gate, char why[SHELL_WHY_
 	snprintf(file, sizeof(file), "%s/gate.yaml", stage->folder);
 	buf_init(&command, FILE_MAX);
 	buf_printf(&command, "exec ");
-	quote_word(&command, gate ? gate : self);
+	buf_printf(&command, "%s", SHELL_WORD(gate ? gate : self));
 	buf_printf(&command, " serve --config ");
-	quote_word(&command, file);
+	buf_printf(&command, "%s", SHELL_WORD(file));
 	interrupt_hold(stage->interrupt);
 	if (!command.is_spoiled)
 		r = shell_start(buf_str(&command), &stage->gate, why);
