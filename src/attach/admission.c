@@ -92,9 +92,11 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 	if ((guest->hello.purpose == ATTACH_RUN || attach_is_session(&guest->hello)) &&
 	    !can_record(listener->gate, &guest->hello, reply))
 		return false;
-	if (guest->hello.purpose == ATTACH_RETIRE &&
-	    !attach_idle_stop(listener, guest->hello.ignores_approvals))
-		reply->status = ATTACH_FAILED;
+	if (guest->hello.purpose == ATTACH_RETIRE) {
+		why = attach_idle_stop(listener, guest->hello.is_stop);
+		if (why)
+			attach_reply_set(reply, ATTACH_FAILED, "%s", why);
+	}
 	if (guest->hello.purpose == ATTACH_CONSOLE_LINK)
 		admin_console_link(listener->admin, reply->text);
 	if (guest->hello.purpose == ATTACH_RUN)

@@ -219,16 +219,15 @@ enum attach_status attach_connect(struct attach_client *attach)
 }
 
 /* NULL once the store is free. Otherwise why it is not. */
-static const char *stop_when_idle(struct upgrade *upgrade)
+static const char *stop_when_idle(struct upgrade *upgrade, struct attach_reply *reply)
 {
 	int64_t until_ms = env_monotonic_ms(&env_machine) + ATTACH_MS;
 
 	while (is_store_locked(upgrade->directory)) {
-		if (!upgrade_ask_to_stop(upgrade))
+		if (!upgrade_ask_to_stop(upgrade, reply))
 			return "it is counterfoil serve, or from an older release; send it SIGTERM";
 		if (env_monotonic_ms(&env_machine) >= until_ms)
-			return "it is in use by a run, an MCP server, the console or a write; "
-			       "see counterfoil status";
+			return reply->text[0] ? reply->text : "it is still in use; send it SIGTERM";
 		usleep(RETRY_US);
 	}
 	return NULL;
@@ -236,14 +235,15 @@ static const char *stop_when_idle(struct upgrade *upgrade)
 
 enum attach_status attach_stop(struct attach_client *attach)
 {
-	struct upgrade upgrade = {.attach = attach, .turn = -1, .ignores_approvals = true};
+	struct upgrade upgrade = {.attach = attach, .turn = -1, .is_stop = true};
+	struct attach_reply reply = {0};
 	const char *why;
 
 	upgrade.directory = open(attach->data, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (upgrade.directory < 0) {
 		why = errno == ENOENT ? NULL : strerror(errno);
 	} else {
-		why = stop_when_idle(&upgrade);
+		why = stop_when_idle(&upgrade, &reply);
 		close(upgrade.directory);
 	}
 	return why ? attach_reply_set(&attach->reply, ATTACH_FAILED,

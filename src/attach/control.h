@@ -93,7 +93,7 @@ struct attach_hello {
 	/* Protocol 3 */
 	char previous_file[PATH_MAX]; /* the directory's last file, unless it is `config` */
 	char idempotent_patterns[MCP_PATTERNS_SIZE];
-	int64_t ignores_approvals; /* ATTACH_RETIRE: nonzero if pending ones do not count as use */
+	int64_t is_stop; /* ATTACH_RETIRE: nonzero if approvals and the console are not use */
 };
 
 #define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)

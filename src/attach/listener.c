@@ -61,26 +61,37 @@ static int open_socket(struct attach_listener *listener)
 	return 0;
 }
 
-static bool is_in_use(struct attach_listener *listener, bool ignores_approvals)
+/* NULL if nothing uses the gateway. Pending approvals stay in the store when it is stopped. */
+static const char *find_use(struct attach_listener *listener, bool is_stop)
 {
 	struct admin *admin = listener->admin;
 	struct store_stats stats;
 
 	store_stats_read(admin->gate->store, &stats);
-	return atomic_load(&listener->hub.session_count) || stats.open[STATE_RUNNING] ||
-	       (stats.open[STATE_AWAITING_APPROVAL] && !ignores_approvals) ||
-	       sessions_count(admin->sessions) ||
-	       (admin->gate->peers && peers_has_sessions(admin->gate)) ||
-	       !server_is_idle(&admin->server);
+	if (atomic_load(&listener->hub.session_count))
+		return "it is in use by a run or an MCP server; end that first";
+	if (stats.open[STATE_RUNNING])
+		return "a write is in flight; try again when it has finished";
+	if (is_stop)
+		return NULL;
+	if (stats.open[STATE_AWAITING_APPROVAL] || sessions_count(admin->sessions) ||
+	    (admin->gate->peers && peers_has_sessions(admin->gate)) ||
+	    !server_is_idle(&admin->server))
+		return "it is in use by an approval or an operator";
+	return NULL;
 }
 
-bool attach_idle_stop(struct attach_listener *listener, bool ignores_approvals)
+const char *attach_idle_stop(struct attach_listener *listener, bool is_stop)
 {
-	if (!listener->gate->overrides.is_background || is_in_use(listener, ignores_approvals))
-		return false;
+	const char *use = find_use(listener, is_stop);
+
+	if (!listener->gate->overrides.is_background)
+		return "it is counterfoil serve";
+	if (use)
+		return use;
 	listener->is_stopping = true;
 	raise(SIGTERM);
-	return true;
+	return NULL;
 }
 
 static int64_t longest_idle_ms(const struct gate *gate)
@@ -102,7 +113,7 @@ static void check_idle(struct attach_listener *listener, int64_t now_ms)
 	if (!gate->overrides.is_background || listener->is_stopping ||
 	    atomic_load(&gate->is_draining))
 		return;
-	if (is_in_use(listener, false))
+	if (find_use(listener, false) || sessions_have_link(listener->admin->sessions))
 		listener->active_ms = now_ms;
 	else if (now_ms - listener->active_ms >= longest_idle_ms(gate))
 		attach_idle_stop(listener, false);

@@ -51,7 +51,7 @@ void attach_listener_stop(struct attach_listener *listener);
 /* admission.c. True: a session has taken the connection. */
 bool attach_admit(struct attach_listener *listener, int fd);
 
-/* True: it is a background gateway that nothing uses, and now stops. */
-bool attach_idle_stop(struct attach_listener *listener, bool ignores_approvals);
+/* Stops a background gateway that nothing uses. Returns NULL, or why the gateway stays. */
+const char *attach_idle_stop(struct attach_listener *listener, bool is_stop);
 
 #endif

@@ -32,8 +32,7 @@ static bool ask(const struct upgrade *upgrade, enum attach_purpose purpose,
 {
 	const struct sockaddr_un address =
 		attach_socket_address(upgrade->directory, ATTACH_SOCKET_FILE);
-	const struct attach_hello hello = {.purpose = purpose,
-					   .ignores_approvals = upgrade->ignores_approvals};
+	const struct attach_hello hello = {.purpose = purpose, .is_stop = upgrade->is_stop};
 	int fd = attach_call(&address, &hello, ATTACH_PROTOCOL, NULL, out);
 
 	if (fd >= 0)
@@ -190,10 +189,8 @@ bool upgrade_try_attach(struct upgrade *upgrade)
 	return take_turn(upgrade) && !makes_way(upgrade, gateway.protocol, SETTLE_MS);
 }
 
-bool upgrade_ask_to_stop(const struct upgrade *upgrade)
+bool upgrade_ask_to_stop(const struct upgrade *upgrade, struct attach_reply *out)
 {
-	struct attach_reply reply;
-
-	return !ask(upgrade, ATTACH_RETIRE, &reply) || reply.status == ATTACH_OK ||
-	       (reply.protocol != ATTACH_PROTOCOL_1 && release_1_is_background(upgrade->directory));
+	return !ask(upgrade, ATTACH_RETIRE, out) || out->status == ATTACH_OK ||
+	       (out->protocol != ATTACH_PROTOCOL_1 && release_1_is_background(upgrade->directory));
 }

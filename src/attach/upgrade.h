@@ -9,9 +9,9 @@ struct upgrade {
 	/* filled by the caller */
 	struct attach_client *attach;
 	int directory;
-	int turn;		/* ATTACH_FILE, which the caller unlocks; or -1 */
-	bool has_started;	/* a gateway */
-	bool ignores_approvals; /* a gateway may stop with pending ones, which stay in the store */
+	int turn;	  /* ATTACH_FILE, which the caller unlocks; or -1 */
+	bool has_started; /* a gateway */
+	bool is_stop;	  /* see attach_hello.is_stop */
 
 	bool has_retired;      /* a gateway; the caller then keeps the turn until it starts one */
 	int64_t busy_since_ms; /* monotonic; 0: no gateway has refused to stop yet */
@@ -20,7 +20,7 @@ struct upgrade {
 /* True: attach->reply is final. False: no gateway answers, or it is stopping, so try again. */
 bool upgrade_try_attach(struct upgrade *upgrade);
 
-/* Asks the gateway, if one answers, to stop if it is idle. False: it never will. */
-bool upgrade_ask_to_stop(const struct upgrade *upgrade);
+/* Asks the gateway to stop if it is idle; `out` may say why not. False: it never will. */
+bool upgrade_ask_to_stop(const struct upgrade *upgrade, struct attach_reply *out);
 
 #endif

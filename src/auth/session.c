@@ -226,6 +226,17 @@ void session_link_make(struct sessions *sessions, char out_link[SESSION_TEXT + 1
 	link->until_ms = time_add(env_monotonic_ms(sessions->env), SESSION_LINK_MS);
 }
 
+bool sessions_have_link(const struct sessions *sessions)
+{
+	int64_t now_ms = env_monotonic_ms(sessions->env);
+
+	for (unsigned i = 0; i < SESSION_LINKS_MAX; i++) {
+		if (sessions->links[i].until_ms > now_ms)
+			return true;
+	}
+	return false;
+}
+
 int session_link_use(struct sessions *sessions, struct str text)
 {
 	int64_t now_ms = env_monotonic_ms(sessions->env);

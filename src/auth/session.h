@@ -109,6 +109,9 @@ void session_draw_secret(const struct env *env, char out_text[SESSION_TEXT + 1])
 /* A text that begins one session of whoever brings it first. */
 void session_link_make(struct sessions *sessions, char out_link[SESSION_TEXT + 1]);
 
+/* Whether a link is still unused and valid. */
+bool sessions_have_link(const struct sessions *sessions);
+
 /* 0, and it is used up; SESSION_NONE. */
 int session_link_use(struct sessions *sessions, struct str text);
 
