@@ -203,7 +203,9 @@ static int reject_operand(const struct command_call *call, const char *word)
 			return command_misused(call->command, "%s needs a value: %s %s",
 					       option->name, option->name, option->value);
 	}
-	return command_misused(call->command, "unexpected argument \"%s\"", quotable(word));
+	return command_misused(call->command, "unexpected argument \"%s\"%s", quotable(word),
+			       call->command->takes_program ? "; put -- before the command to run"
+							    : "");
 }
 
 static int read_operand(struct command_call *call, const char *word)

@@ -419,7 +419,7 @@ static struct str child_of(const char *section, const char *name)
 /* The nearest name that could have been meant in this section; empty when none is near. */
 static struct str guess_here(const char *section, struct str key)
 {
-	struct str best = str_of(NULL, 0);
+	struct str best = str_of(NULL, 0), completion = best;
 	size_t best_distance = key.len / 2 < 2 ? key.len / 2 + 1 : 3;
 	const struct setting *setting;
 
@@ -431,8 +431,11 @@ static struct str guess_here(const char *section, struct str key)
 			best_distance = d;
 			best = child;
 		}
+		if (key.len >= 3 && str_starts_with(child, key) &&
+		    (!completion.len || child.len < completion.len))
+			completion = child;
 	}
-	return best;
+	return best.len ? best : completion;
 }
 
 /* The setting whose last name is `key`, in whatever section; NULL when there is none. */
