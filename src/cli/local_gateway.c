@@ -3,6 +3,8 @@
 
 #include "cli/command.h"
 #include "config/settings.h"
+#include "store/cluster/cluster.h"
+#include "store/sqlite/look.h"
 #include "store/store.h"
 
 #include <errno.h>
@@ -77,14 +79,14 @@ static const char *announce(const char *data)
 	return data;
 }
 
-const char *local_default_directory(const char **out_config)
+static const char *find_directory(bool skips_local, const char **out_config)
 {
 	const char *user = local_user_directory(), *service, *config = NULL;
 
 	*out_config = NULL;
 	if (local_named_directory())
 		return local_named_directory();
-	if (!is_absent(LOCAL_DIRECTORY, "."))
+	if (!skips_local && !is_absent(LOCAL_DIRECTORY, "."))
 		return announce(LOCAL_DIRECTORY);
 	if (user && is_absent(user, "."))
 		user = NULL;
@@ -99,6 +101,36 @@ const char *local_default_directory(const char **out_config)
 		return announce(service);
 	}
 	return user ? announce(user) : NULL;
+}
+
+const char *local_default_directory(const char **out_config)
+{
+	return find_directory(false, out_config);
+}
+
+/* False wherever backup, restore or audit, having chosen this directory, would ask its gateway. */
+static bool is_stopped_serve(const char *data)
+{
+	struct attach_hello unused;
+
+	return is_absent(data, "gate.json") && !attach_background_config(data, &unused) &&
+	       !cluster_owns_directory(data) && store_rests(data);
+}
+
+const char *local_gateway_directory(const char **out_config)
+{
+	const char *user = local_user_directory();
+
+	return find_directory(user && !is_absent(user, ".") && is_stopped_serve(LOCAL_DIRECTORY),
+			      out_config);
+}
+
+bool local_is_only_default(const char *data)
+{
+	const char *user = local_named_directory() ? NULL : local_user_directory();
+
+	return user && strcmp(data, user) == 0 && is_absent(LOCAL_DIRECTORY, ".") &&
+	       access(SERVICE_CONFIG, F_OK) != 0;
 }
 
 /* The canonical form of a path whose last parts may be missing. */
@@ -171,8 +203,13 @@ int local_make_directory(const char *data)
 	char parent[PATH_MAX] = "", why[COMMAND_MESSAGE_MAX];
 
 	for (size_t i = 0; data[i] && i < sizeof(parent) - 1; i++) {
-		if (data[i] == '/')
-			mkdir(parent, 0700); /* a failure shows below */
+		if (i && data[i] == '/' && access(parent, F_OK) != 0 && mkdir(parent, 0700) != 0 &&
+		    errno != EEXIST) {
+			command_message(
+				"cannot create %s: %s; choose another directory with --data DIR",
+				parent, strerror(errno));
+			return EXIT_NOT_SO;
+		}
 		parent[i] = data[i];
 	}
 	if (store_make_directory(data, why, sizeof(why)) == 0)

@@ -19,6 +19,12 @@ const char *local_user_directory(void);
  */
 const char *local_default_directory(const char **out_config);
 
+/* The same for a command that needs a gateway. It skips LOCAL_DIRECTORY of a stopped `serve`. */
+const char *local_gateway_directory(const char **out_config);
+
+/* Whether a command finds `data` without --data or COUNTERFOIL_DATA, whichever gateways run. */
+bool local_is_only_default(const char *data);
+
 /* The functions below return an exit status, after printing any error. */
 
 /* Creates a private data directory and its parents. */

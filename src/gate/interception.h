@@ -39,6 +39,7 @@ struct interception {
 	bool uses_name;	       /* the gateway does not connect to them */
 	struct project *project;
 	bool is_tunnel; /* otherwise the connection may name another host next, and so must close */
+	const char *data; /* the canonical data directory */
 	struct str run, client;
 	struct str task; /* the ID from --task; or empty */
 	struct task_run task_run;

@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-enum { MESSAGE_MAX = 4096 };
+enum { MESSAGE_MAX = 8192, QUOTE_MAX = 400 };
 enum { MESSAGE_FAULTS_MAX = 3 }; /* validation errors quoted in `message` */
 
 _Static_assert((int)PROBLEM_COUNT <= (int)METRICS_PROBLEMS, "every problem has its counter");
@@ -426,6 +426,17 @@ static void write_retry(struct json_writer *json, const struct problem_facts *fa
 	json_close_object(json);
 }
 
+static void quote_earlier(struct buf *out, const struct problem_facts *facts)
+{
+	struct str body = str_trim(facts->earlier_body), quoted = str_cut(body, QUOTE_MAX);
+
+	buf_printf(out, " The earlier response had status %d", facts->earlier_status);
+	if (quoted.len)
+		buf_printf(out, ": %.*s%s", STR_ARG(quoted), quoted.len < body.len ? "..." : "");
+	else
+		buf_append_byte(out, '.');
+}
+
 void problem_message(struct buf *out, const struct problem_facts *facts)
 {
 	const struct problem_kind *kind =
@@ -441,6 +452,8 @@ void problem_message(struct buf *out, const struct problem_facts *facts)
 	for (size_t i = 0; i < faults && i < MESSAGE_FAULTS_MAX; i++)
 		buf_printf(out, " [%.*s: %s]", STR_ARG(facts->faults->faults[i].pointer),
 			   facts->faults->faults[i].detail);
+	if (facts->earlier_status)
+		quote_earlier(out, facts);
 }
 
 /* The error categories that Stripe, OpenAI and Anthropic SDKs know. */
@@ -460,7 +473,12 @@ static void write_sdk_fields(struct json_writer *json, const struct problem_fact
 	struct buf message;
 
 	buf_init(&message, MESSAGE_MAX);
-	problem_message(&message, facts); /* parts that do not fit are left out */
+	if (facts->summary && !facts->is_for_sdk)
+		buf_printf(&message, "%s: %s See `detail`.",
+			   facts->title ? facts->title : problem_kind(facts->problem)->title,
+			   facts->summary);
+	else
+		problem_message(&message, facts); /* parts that do not fit are left out */
 	json_pair(json, "message", buf_str(&message));
 	json_name(json, "error");
 	json_open_object(json);
@@ -481,7 +499,9 @@ void problem_write_fields(struct json_writer *json, const struct problem_facts *
 	json_pair(json, "title", str_from(facts->title ? facts->title : kind->title));
 	json_name(json, "status");
 	json_integer(json, problem_status(facts));
-	if (facts->detail && facts->detail[0])
+	if (facts->summary && facts->is_for_sdk)
+		json_pair(json, "detail", str_from(facts->summary));
+	else if (facts->detail && facts->detail[0])
 		json_pair(json, "detail", str_from(facts->detail));
 	if (facts->faults)
 		write_faults(json, facts->faults);

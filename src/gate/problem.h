@@ -100,6 +100,7 @@ struct problem_facts {
 	enum advice advice;
 	const char *title;		     /* NULL: the kind's own */
 	const char *detail;		     /* this occurrence's own sentence; NULL: none */
+	const char *summary;		     /* of a long detail, with the next step; or NULL */
 	const struct operation_id *id;	     /* of the operation it is about; NULL: none */
 	enum operation_state state;	     /* of that operation */
 	const struct command_faults *faults; /* of a command: each field that is wrong; or NULL */
@@ -114,6 +115,7 @@ struct problem_facts {
 	struct str earlier_body; /* UTF-8; possibly its start only */
 
 	enum client_mode client_mode; /* how problem_answer() presents it */
+	bool is_for_sdk;	      /* the client shows its user only a message field */
 };
 
 int problem_status(const struct problem_facts *facts);

@@ -1,6 +1,7 @@
 /* The wording of a run's report, for the terminal and the console (see run_report.h). */
 #include "gate/run_report.h"
 
+#include "base/shell_word.h"
 #include "core/path_mask.h"
 #include "core/request_pattern.h"
 #include "core/rules/mask.h"
@@ -30,6 +31,8 @@ static const struct {
 			   "See"},
 	[REPORT_TASK_HELD] = {"task_held", "held, because it may repeat a write", NEXT_REPEAT,
 			      "If it is a new write, allow it with"},
+	[REPORT_HELD] = {"held", "held, because it may repeat a write", NEXT_REPEAT,
+			 "If it is a new write, allow it with"},
 	[REPORT_REPEATED] = {"repeated", "possible duplicate: sent again unchanged", NEXT_GUARD,
 			     "To stop it, add"},
 	[REPORT_OBSERVED] = {"observed", "possible duplicate: sent again unchanged", NEXT_TEXT,
@@ -82,11 +85,11 @@ static const struct {
 		 "--config file"},
 	[REPORT_DATA_DELETED] =
 		{"data_deleted",
-		 "writes were refused, because the gateway's data directory was deleted or moved",
+		 "writes were rejected, because the gateway's data directory was deleted or moved",
 		 NEXT_TEXT, "Put it back, or start the next run with another --data"},
 	[REPORT_DISK_FULL] =
 		{"disk_full",
-		 "writes were refused, because the disk of the gateway's data directory was full",
+		 "writes were rejected, because the disk of the gateway's data directory was full",
 		 NEXT_TEXT, "Free some space, and send them again"},
 	[REPORT_TASK_CREDENTIAL] = {"task_resent",
 				    "possible duplicate: sent again, because the task made it "
@@ -125,7 +128,7 @@ static const struct {
 	[REPORT_DIRECT_ADDRESS] = {"direct", "it chose the server's address itself", NEXT_TEXT,
 				   "To protect it, let the system resolve the name", "address"},
 	[REPORT_ADDRESS_REFUSED] = {"address_refused",
-				    "a connection was refused, because its client chose another "
+				    "a connection was rejected, because its client chose another "
 				    "address than the gateway would use",
 				    NEXT_TEXT,
 				    "Let the system resolve the name, or list the name in the "
@@ -158,7 +161,7 @@ static const struct {
 		 NEXT_TEXT,
 		 "To protect it, use Streamable HTTP up to revision 2026-07-28, without batches, "
 		 "compression or protocol tasks"},
-	[REPORT_BLOCKED] = {"blocked", "a retry was blocked", NEXT_TEXT,
+	[REPORT_BLOCKED] = {"blocked", "a retry was held", NEXT_TEXT,
 			    "To let a retry run, and only if running it twice is harmless, add"},
 	[REPORT_TASK_UNCHECKED] =
 		{"task_unchecked", "sent, but not checked, because the task's scan did not finish",
@@ -289,21 +292,38 @@ static void advise_once(const struct report_item *line, struct buf *out)
 	buf_printf(out, ". ");
 }
 
-static void advise_on_hold(int64_t detail, const char *id, struct str options, struct buf *out)
+void report_end_command(const char *data, struct buf *out)
+{
+	if (data)
+		buf_printf(out, " --data %s", SHELL_WORD(data));
+	buf_append_byte(out, '`');
+}
+
+void report_advise_response(const char *id, const char *data, struct buf *out)
+{
+	buf_printf(out,
+		   "supply its result with `counterfoil op resolve %s --happened --response FILE "
+		   "--why TEXT",
+		   id);
+	report_end_command(data, out);
+	buf_append_byte(out, '.');
+}
+
+static void advise_on_hold(int64_t detail, const char *id, const char *data, struct buf *out)
 {
 	if (detail == DETAIL_NEEDS_EXACT || detail == DETAIL_NEEDS_EXACT_OR_OUTCOME)
 		buf_printf(out, TASK_EXACT_ADVICE ". ");
 	if (detail == DETAIL_NEEDS_OUTCOME || detail == DETAIL_NEEDS_EXACT_OR_OUTCOME)
 		buf_printf(out,
 			   "Resolve that unknown write first, or op repeat may send it again. ");
-	if (detail == DETAIL_NEEDS_RESPONSE)
-		buf_printf(out,
-			   "That write took effect: supply its result with `counterfoil op resolve "
-			   "%s --happened --response FILE --why TEXT%.*s`. ",
-			   id, STR_ARG(options));
+	if (detail == DETAIL_NEEDS_RESPONSE) {
+		buf_printf(out, "That write took effect: ");
+		report_advise_response(id, data, out);
+		buf_append_byte(out, ' ');
+	}
 }
 
-void report_write_next(const struct report_item *line, struct str run, struct str options,
+void report_write_next(const struct report_item *line, struct str run, const char *data,
 		       struct buf *out)
 {
 	bool is_identical = line->kind == REPORT_REPEATED || line->kind == REPORT_LATE;
@@ -326,20 +346,22 @@ void report_write_next(const struct report_item *line, struct str run, struct st
 			 "before the next task. Check the upstream, and see";
 	}
 	if (line->kind == REPORT_TASK_HELD)
-		advise_on_hold(line->detail, id, options, out);
+		advise_on_hold(line->detail, id, data, out);
 	buf_append_str(out, str_from(advice));
 	if (step == NEXT_GUARD)
 		write_option("--guard", &line->place, out);
 	else if (line->kind == REPORT_BLOCKED)
 		write_option("--idempotent", &line->place, out);
 	else if (step == NEXT_REPEAT)
-		buf_printf(out, " `counterfoil op repeat %s%.*s`", id, STR_ARG(options));
+		buf_printf(out, " `counterfoil op repeat %s", id);
 	else if (step != NEXT_TEXT && line->count > 1)
-		buf_printf(out, " `counterfoil op list --run %.*s%.*s`",
-			   STR_ARG(line->run[0] ? str_from(line->run) : run), STR_ARG(options));
+		buf_printf(out, " `counterfoil op list --run %.*s",
+			   STR_ARG(line->run[0] ? str_from(line->run) : run));
 	else if (step != NEXT_TEXT)
-		buf_printf(out, " `counterfoil op show %s%s%.*s`", id,
-			   step == NEXT_RESPONSE ? " --response" : "", STR_ARG(options));
+		buf_printf(out, " `counterfoil op show %s%s", id,
+			   step == NEXT_RESPONSE ? " --response" : "");
+	if (step != NEXT_GUARD && step != NEXT_TEXT)
+		report_end_command(data, out);
 	if (line->detail == DETAIL_BLOCKED) {
 		buf_append_str(out, STR(". "));
 		report_advise_idempotent(&line->place, out);
@@ -374,7 +396,7 @@ static void write_line(struct json_writer *json, const struct report_item *line,
 	report_write_event(line, &text);
 	json_put_text(json, "text", buf_str(&text));
 	buf_clear(&text);
-	report_write_next(line, run, STR(""), &text);
+	report_write_next(line, run, NULL, &text);
 	json_put_text(json, "next", buf_str(&text));
 	buf_fini(&text);
 	json_close_object(json);

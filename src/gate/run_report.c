@@ -35,10 +35,12 @@ static bool has_operation(const struct report_item *item, const struct operation
 	return is_of_operation(item->kind) && operation_id_equal(&item->id, id);
 }
 
-static bool is_alike(const struct report_item *a, const struct report_item *b)
+bool report_is_same_line(const struct report_item *a, const struct report_item *b)
 {
+	bool is_held = a->kind == REPORT_TASK_HELD || a->kind == REPORT_HELD;
+
 	return a->kind == b->kind && (a->kind != REPORT_NOT_SENT || a->detail == b->detail) &&
-	       (a->kind != REPORT_TASK_HELD || operation_id_equal(&a->id, &b->id)) &&
+	       (!is_held || operation_id_equal(&a->id, &b->id)) &&
 	       (!report_is_direct(a->kind) ||
 		strncmp(a->program, b->program, sizeof(a->program)) == 0) &&
 	       strncmp(a->place.path, b->place.path, REPORT_PATH_SIZE) == 0 &&
@@ -56,7 +58,7 @@ static size_t find_slot(const struct run_report *report, const struct report_ite
 		const struct report_item *other = &report->items[i];
 
 		if (is_single ? has_operation(other, &item->id)
-			      : !is_unsent && is_alike(other, item))
+			      : !is_unsent && report_is_same_line(other, item))
 			return i;
 		if (!other->kind && slot == used)
 			slot = i;
@@ -90,7 +92,7 @@ void run_report_retract(struct run_report *report, const struct report_item *ite
 	for (size_t i = 0; i < used_of(report); i++) {
 		struct report_item *other = &report->items[i];
 
-		if (!is_alike(other, item))
+		if (!report_is_same_line(other, item))
 			continue;
 		if (other->count > count)
 			other->count -= count;
@@ -134,7 +136,8 @@ void run_report_add_direct(struct run_report *report, enum report_kind reason,
 			*at = '?';
 	}
 	for (size_t i = 0; i < REPORT_DIRECT_MAX; i++) {
-		if (report->direct[i].is_ready && is_alike(&report->direct[i].item, &item))
+		if (report->direct[i].is_ready &&
+		    report_is_same_line(&report->direct[i].item, &item))
 			return;
 	}
 	slot = atomic_fetch_add(&report->direct_used, 1);
@@ -152,7 +155,7 @@ static bool counts_replay(const struct run_report *report, size_t slot,
 	const struct report_item *other = &report->replays[slot];
 
 	return !other->count || (strncmp(other->run, item->run, sizeof(item->run)) == 0 &&
-				 (slot >= REPLAY_PLACES || is_alike(other, item)));
+				 (slot >= REPLAY_PLACES || report_is_same_line(other, item)));
 }
 
 void run_report_add_replay(struct run_report *report, const struct report_item *item)
@@ -292,7 +295,7 @@ static void group(struct report_item *items, size_t count, bool has_ended, bool 
 		    (item->kind == REPORT_IN_FLIGHT && !has_ended))
 			item->kind = REPORT_NONE;
 		for (size_t later = i + 1; item->kind && later < count; later++) {
-			if (is_alike(item, &items[later])) {
+			if (report_is_same_line(item, &items[later])) {
 				item->count += items[later].count;
 				items[later].kind = REPORT_NONE;
 			}

@@ -87,6 +87,8 @@ enum report_kind {
 	REPORT_TASK_MAYBE_DELETED,
 	REPORT_TASK_MISDIRECTED,
 
+	REPORT_HELD, /* like REPORT_TASK_HELD, outside a task */
+
 	REPORT_KINDS,
 };
 
@@ -172,6 +174,9 @@ void run_report_add_direct(struct run_report *report, enum report_kind reason,
 /* Takes a masked path. Encodes what a terminal, a shell or a glob would interpret. */
 void report_place_set_path(struct report_place *place, struct str masked);
 
+/* Whether one line of the report counts both. */
+bool report_is_same_line(const struct report_item *a, const struct report_item *b);
+
 /* Replaces the item of the same operation, or counts one more of the same kind and place. */
 void run_report_add(struct run_report *report, const struct report_item *item);
 
@@ -227,8 +232,14 @@ void report_write_event(const struct report_item *line, struct buf *out);
 /* How to let a blocked retry to this place run, as a sentence without its full stop. */
 void report_advise_idempotent(const struct report_place *place, struct buf *out);
 
-/* What to do. `options` is appended to each counterfoil command. */
-void report_write_next(const struct report_item *line, struct str run, struct str options,
+/* Closes a command in backquotes. `data` is the directory that it must be given; or NULL. */
+void report_end_command(const char *data, struct buf *out);
+
+/* How to supply an operation's response, as the end of a sentence. */
+void report_advise_response(const char *id, const char *data, struct buf *out);
+
+/* What to do. */
+void report_write_next(const struct report_item *line, struct str run, const char *data,
 		       struct buf *out);
 
 /*

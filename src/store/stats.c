@@ -140,11 +140,11 @@ const char *store_outage_text(enum store_outage outage)
 	static const char *const texts[] = {
 		[STORE_OUTAGE_DELETED] =
 			"The gateway's data directory was deleted or moved, or its database was "
-			"replaced. Writes are refused until it is put back or the gateway is "
+			"replaced. Writes are rejected until it is put back or the gateway is "
 			"restarted.",
 		[STORE_OUTAGE_DISK_FULL] =
 			"The disk of the gateway's data directory is full. Writes "
-			"are refused until space is freed.",
+			"are rejected until space is freed.",
 	};
 
 	return texts[outage];

@@ -117,7 +117,7 @@ def test_abandoned_edit_runs_once(client, serve, note):
         eventually(lambda: states(gateway) == ['completed'])
 
         # The first retry is a replay if the client reported its cancellation. The second is always refused.
-        for expected in ('Counterfoil: ', 'Counterfoil: refused'):
+        for expected in ('Counterfoil: ', 'Counterfoil: held'):
             retry = client.call('edit_file', **EDIT)
             assert expected in retry and '+xx' in retry and 'was not run' in retry
             assert note.read_text() == 'xx'

@@ -49,7 +49,7 @@ void admin_print_operation(const struct command_call *call, struct admin_client 
 	struct buf out;
 
 	buf_init(&out, OUTPUT_MAX);
-	op_view_show(client->json, &client->mem, &out);
+	op_view_show(client->json, admin_gateway_options(call, &client->mem), &client->mem, &out);
 	admin_print_buf(&out);
 }
 

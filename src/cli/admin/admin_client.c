@@ -7,6 +7,7 @@
 #include "cli/admin/admin_client.h"
 
 #include "base/curl_exchange.h"
+#include "base/shell_word.h"
 #include "base/terminal.h"
 #include "base/text_file.h"
 #include "cli/data_place.h"
@@ -36,6 +37,19 @@ int admin_wants_json(const struct command_call *call)
 	return option(call, OPTION_JSON) != NULL;
 }
 
+struct str admin_gateway_options(const struct command_call *call, struct arena *mem)
+{
+	static const struct command_option known[] = {ADMIN_OPTIONS};
+	struct str text = STR("");
+
+	for (size_t i = 0; i < OPTION_JSON && text.at; i++) {
+		if (option(call, i))
+			text = arena_printf(mem, "%s %s %s", text.at, known[i].name,
+					    SHELL_WORD(option(call, i)));
+	}
+	return text.at ? text : STR("");
+}
+
 /* -- finding the gate -------------------------------------------------------------- */
 
 static int no_gate_here(const char *data, bool is_named)
@@ -46,7 +60,7 @@ static int no_gate_here(const char *data, bool is_named)
 		data = user;
 	if (local_is_deleted(data))
 		command_message("the data directory %s was deleted or moved, and its gateway "
-				"refuses writes until it is put back or the gateway is restarted",
+				"rejects writes until it is put back or the gateway is restarted",
 				data);
 	else
 		command_message(
@@ -259,7 +273,7 @@ int admin_client_open(struct admin_client *client, const struct command_call *ca
 	/* The admin token of a gateway that was only found must not be sent to another one. */
 	if (!config && !data.at)
 		data = str_from(client->url.at ? local_named_directory()
-					       : local_default_directory(&config));
+					       : local_gateway_directory(&config));
 	if (config)
 		r = read_settings(client, config, &data);
 	is_named = data.at != NULL;

@@ -66,6 +66,9 @@ struct admin_client {
 int admin_client_open(struct admin_client *client, const struct command_call *call);
 void admin_client_close(struct admin_client *client);
 
+/* The call's options that select its gateway, as the end of a suggested command. */
+struct str admin_gateway_options(const struct command_call *call, struct arena *mem);
+
 /* Did the call ask for --json? */
 int admin_wants_json(const struct command_call *call);
 

@@ -16,7 +16,7 @@ static int run(const struct command_call *call)
 	int status = EXIT_DONE;
 
 	if (!attach.data)
-		attach.data = local_default_directory(&config);
+		attach.data = local_gateway_directory(&config);
 	if (!attach.data && user) {
 		command_message("no gateway was found, so this starts an empty one in %s; select "
 				"another with --data DIR or COUNTERFOIL_DATA",
@@ -41,7 +41,8 @@ const struct command command_console = {
 	.summary = "prints a single-use sign-in link for the web console",
 	.usage = "[--data DIR]",
 	.text = "The link signs you in as an operator. It is valid for one hour, or until the\n"
-		"gateway stops. The background gateway of counterfoil mcp is started if needed.\n",
+		"gateway is stopped or replaced. The background gateway of run and mcp is\n"
+		"started if needed, and stays up for the link.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.run = run,

@@ -27,7 +27,7 @@ static void print_permitted(const struct command_call *call, struct admin_client
 	if (json_member(client->json, STR("needs")))
 		printf("It needs a new idempotency key: the same key gets the stored response.\n");
 	if (str_equal(allows, STR("different")) && str_equal(state, STR("unknown")))
-		printf("An identical write stays blocked until `counterfoil op resolve`.\n");
+		printf("An identical write stays held until op resolve records the outcome.\n");
 	else if (str_equal(allows, STR("different")))
 		printf("An identical write is still replayed. To repeat that one, run this command "
 		       "after its next replay.\n");

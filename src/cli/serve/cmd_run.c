@@ -2,6 +2,7 @@
 #include "cli/serve/cmd_run.h"
 
 #include "base/ca_roots.h"
+#include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_summary.h"
 #include "cli/serve/run_targets.h"
@@ -147,7 +148,6 @@ int supervision_read(struct supervision *run, const struct command_call *call)
 		status = run_task_name(call->command, call->options[OPTION_TASK],
 				       run->link.shared->id, &run->link.attach);
 	run->suggested_count = call->options[OPTION_CONFIG] ? 0 : run->link.shared->target_count;
-	run->shows_data = call->options[OPTION_DATA] || call->options[OPTION_CONFIG];
 	return status;
 }
 
@@ -226,6 +226,10 @@ int supervision_start(struct supervision *run)
 {
 	int error = monitor_start(&run->monitor, &run->environment, &run->listener);
 
+	if (!local_is_only_default(run->link.attach.data))
+		run->shown_data = run->listener.data;
+	if (!error)
+		error = live_report_start(&run->live, &run->link, run->shown_data);
 	if (!error)
 		error = proxy_listener_start(&run->listener);
 	return error ? cannot("start the proxy", error) : EXIT_DONE;
@@ -233,10 +237,10 @@ int supervision_start(struct supervision *run)
 
 void supervision_report(struct supervision *run)
 {
+	live_report_stop(&run->live);
 	proxy_listener_settle(&run->listener);
 	monitor_end_command(&run->monitor);
-	run_summary_print(&run->listener, run->suggested_count,
-			  run->shows_data ? run->link.attach.data : NULL);
+	run_summary_print(&run->listener, run->suggested_count, run->shown_data);
 }
 
 void supervision_end(struct supervision *run)

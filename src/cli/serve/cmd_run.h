@@ -3,6 +3,7 @@
 #define CLI_SERVE_CMD_RUN_H
 
 #include "cli/command.h"
+#include "cli/serve/live_report.h"
 #include "cli/serve/run_task.h"
 #include "proxy/process/monitor.h"
 
@@ -12,10 +13,11 @@ struct supervision {
 	struct proxy_listener listener;
 	struct environment environment;
 	struct monitor monitor;
+	struct live_report live;
 	struct task_offer task_offer;
 	struct task_secret secret; /* taken before the first step */
 	size_t suggested_count;	   /* of the first targets, which may get a profile suggested */
-	bool shows_data;	   /* the commands that the summary suggests need --data */
+	const char *shown_data;	   /* the --data that the report's commands need; or NULL */
 };
 
 /* In this order. A result is an exit status, and any error has been printed. */

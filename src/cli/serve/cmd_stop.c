@@ -36,7 +36,8 @@ const struct command command_stop = {
 		"for\n"
 		"runs, MCP servers and writes in flight, and then for the gateway to exit. It "
 		"also\n"
-		"exits 0 if no gateway is running. It never stops counterfoil serve.\n",
+		"exits 0 if no gateway is running. It never stops counterfoil serve.\n"
+		"An open console does not delay it.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.run = run,

@@ -14,6 +14,7 @@ cli_sources += files(
   'cmd_sandbox.c',
   'cmd_serve.c',
   'cmd_stop.c',
+  'live_report.c',
   'mcp_config.c',
   'run_summary.c',
   'run_targets.c',

@@ -6,6 +6,7 @@
  */
 #include "cli/serve/run_summary.h"
 
+#include "base/shell_word.h"
 #include "base/terminal.h"
 #include "cli/command.h"
 #include "cli/serve/run_targets.h"
@@ -13,8 +14,10 @@
 #include "core/name_words.h"
 #include "vendor_facts.h"
 
-enum { SUMMARY_MAX = 1024, OPTIONS_MAX = 4 * PATH_MAX + 16, LINE_MAX_BYTES = OPTIONS_MAX + 2048 };
+enum { SUMMARY_MAX = 1024, LINE_MAX_BYTES = 2 * sizeof(struct shell_word) + 2048 };
 enum { HOSTS_SHOWN = 40 };
+
+#define INDENT "  "
 
 static void print_counts(const struct link *link, size_t suggested_count);
 static void print_report(const struct link *link, const char *data);
@@ -72,75 +75,67 @@ static void print_counts(const struct link *link, size_t suggested_count)
 }
 
 /* Prints and clears it. */
-static void print_line(struct buf *line)
+static void print_line(const char *prefix, struct buf *line)
 {
 	struct buf safe;
 
 	buf_init(&safe, (size_t)4 * LINE_MAX_BYTES);
 	terminal_append(&safe, buf_str(line));
-	fprintf(stderr, "  %.*s\n", STR_ARG(buf_str(&safe)));
+	fprintf(stderr, "%s%.*s\n", prefix, STR_ARG(buf_str(&safe)));
 	buf_fini(&safe);
 	buf_clear(line);
 }
 
-static void append_shell_word(struct buf *out, const char *word)
-{
-	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				    "0123456789/-._:=";
-
-	if (!word[strspn(word, plain)]) {
-		buf_append_str(out, str_from(word));
-		return;
-	}
-	buf_append_byte(out, '\'');
-	for (const char *at = word; *at; at++)
-		buf_append_str(out, *at == '\'' ? STR("'\\''") : str_of(at, 1));
-	buf_append_byte(out, '\'');
-}
-
-static void print_item(const struct report_item *item, const struct link *link, struct str options,
-		       struct buf *line)
+static void print_item(const char *prefix, const struct report_item *item, const struct link *link,
+		       const char *data)
 {
 	const struct report_place *place = &item->place;
+	struct buf line;
 
-	buf_printf(line, "%s%s%s%s: ", place->method, place->method[0] ? " " : "",
+	buf_init(&line, LINE_MAX_BYTES);
+	buf_printf(&line, "%s%s%s%s: ", place->method, place->method[0] ? " " : "",
 		   place->host[0] ? place->host : "Other writes", place->path);
-	report_write_event(item, line);
-	buf_append_str(line, STR(". "));
-	report_write_next(item, str_from(link->shared->id), options, line);
+	report_write_event(item, &line);
+	buf_append_str(&line, STR(". "));
+	report_write_next(item, str_from(link->shared->id), data, &line);
 	if (link->attach.hello.task.id[0] &&
 	    (item->kind == REPORT_UNKNOWN || item->kind == REPORT_IN_FLIGHT))
-		buf_printf(line, ". To supply its result, use op resolve --response");
-	print_line(line);
+		buf_printf(&line, ". To supply its result, use op resolve --response");
+	print_line(prefix, &line);
+	buf_fini(&line);
+}
+
+/* Scripts must take it neither for the summary line nor for a line below that. */
+void run_summary_print_early(const struct report_item *item, const struct link *link,
+			     const char *data)
+{
+	char prefix[SUMMARY_MAX];
+
+	snprintf(prefix, sizeof(prefix), "counterfoil: during %s: ", link->shared->id);
+	print_item(prefix, item, link, data);
 }
 
 static void print_report(const struct link *link, const char *data)
 {
 	struct report_lines shown;
-	struct buf line, options;
+	struct buf line;
 
 	buf_init(&line, LINE_MAX_BYTES);
-	buf_init(&options, OPTIONS_MAX);
-	if (data) {
-		buf_append_str(&options, STR(" --data "));
-		append_shell_word(&options, data);
-	}
 	run_report_read(&link->shared->report, true, &shown);
 	for (size_t i = 0; i < shown.replay_count; i++)
-		print_item(&shown.replays[i], link, buf_str(&options), &line);
+		print_item(INDENT, &shown.replays[i], link, data);
 	for (size_t i = 0; i < shown.count; i++)
-		print_item(&shown.lines[i], link, buf_str(&options), &line);
+		print_item(INDENT, &shown.lines[i], link, data);
 	if (shown.omitted)
 		buf_printf(&line, "and %llu more. ", (unsigned long long)shown.omitted);
 	else if (!link->shared->report.is_kept && link->shared->counters.writes)
 		buf_append_str(&line, STR("The running gateway is an older release, and does not "
 					  "report lost or repeated writes. "));
 	if (line.len) {
-		buf_printf(&line, "See `counterfoil op list --run %s%.*s`", link->shared->id,
-			   STR_ARG(buf_str(&options)));
-		print_line(&line);
+		buf_printf(&line, "See `counterfoil op list --run %s", link->shared->id);
+		report_end_command(data, &line);
+		print_line(INDENT, &line);
 	}
-	buf_fini(&options);
 	buf_fini(&line);
 }
 
@@ -151,14 +146,12 @@ static void append_flag(const struct host *host, struct buf *out)
 
 	host_write(host, 0, text);
 	if (!profile_for_host(str_from(host->name), &profile)) {
-		buf_append_str(out, STR("--host "));
-		append_shell_word(out, text);
+		buf_printf(out, "--host %s", SHELL_WORD(text));
 	} else if (str_equal(profile_host(&profile), str_from(text))) {
 		buf_printf(out, "--profile %.*s", STR_ARG(profile.name));
 	} else {
 		snprintf(word, sizeof(word), "%.*s=%s", STR_ARG(profile.name), text);
-		buf_append_str(out, STR("--profile "));
-		append_shell_word(out, word);
+		buf_printf(out, "--profile %s", SHELL_WORD(word));
 	}
 }
 
@@ -194,7 +187,7 @@ static void print_hosts(struct contacts *contacts, bool has_targets)
 	for (size_t i = 0; i < count; i++) {
 		buf_printf(&line, "  %-*s  ", (int)width, host_write(hosts[i], 0, text));
 		append_flag(hosts[i], &line);
-		print_line(&line);
+		print_line(INDENT, &line);
 	}
 	if (count < total)
 		fprintf(stderr, "    and %s%zu more\n", contacts->has_more ? "over " : "",

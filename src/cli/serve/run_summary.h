@@ -11,4 +11,8 @@
  */
 void run_summary_print(struct proxy_listener *listener, size_t suggested_count, const char *data);
 
+/* Prints one line of the report while the command still runs. */
+void run_summary_print_early(const struct report_item *item, const struct link *link,
+			     const char *data);
+
 #endif

@@ -600,7 +600,7 @@ static void append_unknown_advice(const struct json_value *operation, struct are
 		return;
 	}
 	if (until.len) {
-		buf_append_str(out, STR("\nIdentical requests are blocked until "));
+		buf_append_str(out, STR("\nIdentical requests are held until "));
 		terminal_append(out, until);
 		buf_append_str(out, STR(", and run after that."));
 	}
@@ -611,8 +611,8 @@ static void append_unknown_advice(const struct json_value *operation, struct are
 		"With --happened, --response FILE gives a retry or a restarted task its result.\n");
 }
 
-static void append_reference_warning(const struct json_value *operation, struct arena *mem,
-				     struct buf *out)
+static void append_reference_warning(const struct json_value *operation, struct str options,
+				     struct arena *mem, struct buf *out)
 {
 	struct str warning = op_member_text(operation, "reference_warning", mem);
 
@@ -621,20 +621,22 @@ static void append_reference_warning(const struct json_value *operation, struct 
 	buf_append_str(out, STR("\nWarning: "));
 	terminal_append(out, warning);
 	if (has_ended(operation, mem))
-		buf_printf(out,
-			   "\nAdd it with: counterfoil op reference %.*s REFERENCE --why TEXT\n",
-			   STR_ARG(op_member_text(operation, "id", mem)));
+		buf_printf(
+			out,
+			"\nAdd it with: counterfoil op reference %.*s REFERENCE --why TEXT%.*s\n",
+			STR_ARG(op_member_text(operation, "id", mem)), STR_ARG(options));
 	else
 		buf_append_str(out, STR("\nIf it executed, pass --reference as well.\n"));
 }
 
-void op_view_show(const struct json_value *operation, struct arena *mem, struct buf *out)
+void op_view_show(const struct json_value *operation, struct str options, struct arena *mem,
+		  struct buf *out)
 {
 	op_view_facts(operation, mem, out);
 	preview_view_request(operation, mem, out);
 	append_time_line(operation, mem, out);
 	append_left_out(operation, out);
-	preview_view_held(operation, mem, out);
+	preview_view_held(operation, options, mem, out);
 	append_unknown_advice(operation, mem, out);
-	append_reference_warning(operation, mem, out);
+	append_reference_warning(operation, options, mem, out);
 }

@@ -19,8 +19,9 @@
  */
 size_t op_view_list(const struct json_value *operations, struct arena *mem, struct buf *out);
 
-/* One operation: its facts, then its time line, oldest first. */
-void op_view_show(const struct json_value *operation, struct arena *mem, struct buf *out);
+/* One operation: its facts, then its time line, oldest first. Commands end in `options`. */
+void op_view_show(const struct json_value *operation, struct str options, struct arena *mem,
+		  struct buf *out);
 
 /* The two halves of that page: the facts, and the line of one attempt. */
 void op_view_facts(const struct json_value *operation, struct arena *mem, struct buf *out);

@@ -69,7 +69,8 @@ static struct str last_hold_time(const struct json_value *attempts)
 	return STR("");
 }
 
-void preview_view_held(const struct json_value *operation, struct arena *mem, struct buf *out)
+void preview_view_held(const struct json_value *operation, struct str options, struct arena *mem,
+		       struct buf *out)
 {
 	const struct json_value *requests = op_member(operation, "held_requests");
 	const struct json_value *allowed = op_member(operation, "repeat_allowed");
@@ -88,8 +89,9 @@ void preview_view_held(const struct json_value *operation, struct arena *mem, st
 		buf_printf(out,
 			   "\nTo compare the held request with this operation's result, add "
 			   "--response.\n"
-			   "If it is a new write, allow it once with op repeat %.*s\n",
-			   STR_ARG(id));
+			   "If it is a new write, allow it once with "
+			   "`counterfoil op repeat %.*s%.*s`\n",
+			   STR_ARG(id), STR_ARG(options));
 	else if (str_equal(op_member_text(allowed, "used", mem), STR("true")))
 		buf_printf(
 			out,

@@ -8,7 +8,8 @@
 void preview_view_request(const struct json_value *operation, struct arena *mem, struct buf *out);
 
 /* The requests that the operation held, and how to allow one; nothing if it held none. */
-void preview_view_held(const struct json_value *operation, struct arena *mem, struct buf *out);
+void preview_view_held(const struct json_value *operation, struct str options, struct arena *mem,
+		       struct buf *out);
 
 void preview_view_response(const struct json_value *response, struct arena *mem, struct buf *out);
 

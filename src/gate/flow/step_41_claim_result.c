@@ -76,9 +76,15 @@ static enum step replay(struct request *request)
 
 static enum step not_retained(struct request *request)
 {
+	struct str reference = request->command.operation.reference, detail = {0};
+
+	if (reference.len)
+		detail = arena_printf(request->mem, "%s Its reference is %.*s.",
+				      problem_kind(PROBLEM_RESPONSE_NOT_RETAINED)->help,
+				      STR_ARG(reference));
 	tell_end(request);
 	request->result.headers = request->command.operation.answer.headers;
-	return request_problem(request, PROBLEM_RESPONSE_NOT_RETAINED, NULL);
+	return request_problem(request, PROBLEM_RESPONSE_NOT_RETAINED, detail.at);
 }
 
 /* It is over, and the service never answered: its reason is all there is to tell. */

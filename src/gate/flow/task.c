@@ -58,7 +58,8 @@ static bool needs_exact(const struct request *request)
 	       (obstacle == TASK_DIFFERS || obstacle == TASK_OTHER_KEY || obstacle == TASK_DELETED);
 }
 
-void request_task_explain(const struct request *request, const char *subject, struct buf *out)
+void request_task_explain(const struct request *request, const char *subject, const char *data,
+			  struct buf *out)
 {
 	const struct store_operation *earlier = &request->command.operation;
 	char id[OPERATION_ID_TEXT + 1], when[25];
@@ -79,7 +80,8 @@ void request_task_explain(const struct request *request, const char *subject, st
 		return;
 	if (earlier->reference.len)
 		buf_printf(out, " Its reference is %.*s.", STR_ARG(earlier->reference));
-	buf_printf(out, " It took effect, and " TASK_RESPONSE_ADVICE, id);
+	buf_printf(out, " It took effect, and an operator can ");
+	report_advise_response(id, data, out);
 }
 
 void request_task_new_path(struct request *request)

@@ -5,10 +5,6 @@
 #include "gate/flow/request.h"
 #include "gate/run_report.h"
 
-/* A format that takes the operation's ID. */
-#define TASK_RESPONSE_ADVICE                                                                       \
-	"an operator can supply the result to replay with `counterfoil op resolve %s "             \
-	"--happened --response FILE --why TEXT`."
 /* In a parallel batch, a new write can overtake the replays. */
 enum { TASK_PAUSE_DIFFERS_MS = 250 };
 
@@ -42,8 +38,12 @@ enum task_memory request_task_memory(const struct request *request,
 /* Is a top-level `ok` or `success` false? */
 bool response_reports_failure(const struct request *request, const struct store_answer *answer);
 
-/* Why its task holds it: sentences about "this `subject`", which leave out the first response. */
-void request_task_explain(const struct request *request, const char *subject, struct buf *out);
+/*
+ * Why its task holds it: sentences about "this `subject`", which leave out the first response.
+ * `data` is as for report_end_command().
+ */
+void request_task_explain(const struct request *request, const char *subject, const char *data,
+			  struct buf *out);
 
 /* Before its first claim: applies the repeat rule to a write with TASK_NEW_PATH. */
 void request_task_new_path(struct request *request);

@@ -228,6 +228,8 @@ static void begin_write(struct request *request)
 	own->was_unsent = run_report_remove_unsent(own->interception->report, &own->item, false);
 	if (!has_own_key(request))
 		run_report_remove_unsent(own->interception->report, &own->item, true);
+	if (request->repeat.again == AGAIN_CONFIRMED)
+		intercepted_retract_hold(request, &own->item.place, own->interception->report);
 	traced_write_claim(&own->traced);
 	recall_failed_repeat(request);
 	own->duplicate = duplicate_kind(request);
@@ -362,6 +364,35 @@ void intercepted_count(const struct request *request, struct run_counters *count
 	atomic_fetch_add(&counters->answered, 1);
 }
 
+void intercepted_report_hold(const struct request *request, const struct report_place *place,
+			     struct run_report *report)
+{
+	const struct operation_id *earlier = &request->repeat.earlier;
+	enum repeat_verdict verdict = request->repeat.decision.verdict;
+	bool is_held = verdict == REPEAT_BUSY ||
+		       (verdict == REPEAT_HOLD && !request->input.tasks[TASK_OF_RUN].run);
+
+	if (!is_held || request->rules.has_unique || request_is_decided_by_task(request) ||
+	    operation_id_equal(earlier, &(struct operation_id){0}) ||
+	    keyless_suggests_idempotent(request))
+		return;
+	run_report_add(report,
+		       &(struct report_item){.kind = REPORT_HELD, .id = *earlier, .place = *place});
+}
+
+void intercepted_retract_hold(const struct request *request, const struct report_place *place,
+			      struct run_report *report)
+{
+	const struct report_item item = {
+		.kind = REPORT_HELD,
+		.id = request->command.claim.permitted ? request->command.claim.earlier.passed
+						       : request->input.repeat.named,
+		.place = *place,
+	};
+
+	run_report_retract(report, &item, UINT64_MAX);
+}
+
 /* A lookup that fails keeps the write from being sent. */
 static const struct call *last_call(const struct request *request)
 {
@@ -426,6 +457,7 @@ void intercepted_answer(struct request *request)
 	} else if (request->repeat.decision.verdict == REPEAT_HOLD) {
 		describe(request);
 	}
+	intercepted_report_hold(request, &own->item.place, own->interception->report);
 	task_report(request, &own->item.place, own->interception->report);
 	task_scan_end(request, own->interception->scans, &own->item.place);
 	if (own->has_begun && !keyless_may_take_effect(request))

@@ -53,4 +53,12 @@ enum report_kind intercepted_repeat_kind(enum repeat_again again);
 void intercepted_describe_place(struct exchange *exchange, const struct action *action,
 				struct report_place *out);
 
+/* Lists a held write that `op repeat` would allow, unless another kind of line covers it. */
+void intercepted_report_hold(const struct request *request, const struct report_place *place,
+			     struct run_report *report);
+
+/* Right after a claim: removes that line if this is the repeat that was allowed or confirmed. */
+void intercepted_retract_hold(const struct request *request, const struct report_place *place,
+			      struct run_report *report);
+
 #endif

@@ -2,7 +2,8 @@
  * What clients and operators are told about repeat detection.
  *
  * The reader of an error is often a model that sees only its message. So each message says whether
- * the request was sent, what became of the earlier one, and how to repeat it on purpose.
+ * the request was sent, what became of the earlier one, and how to repeat it on purpose. A client
+ * that prints the whole body gets that text once, and a summary in the other fields.
  */
 #include "gate/http/keyless.h"
 
@@ -18,7 +19,7 @@
 
 #include <sys/param.h>
 
-enum { QUOTE_MAX = 400, EARLIER_BODY_MAX = 16 * 1024, TEXT_MAX = 4096 };
+enum { EARLIER_BODY_MAX = 16 * 1024, TEXT_MAX = 4096 };
 
 /* The start of a stored body, without its content encoding; empty unless it is text. */
 static struct str readable_body(struct request *request, const struct store_answer *answer)
@@ -48,11 +49,10 @@ static void unmark_quotes(struct request *request)
 		unmarking_whole(&origin, request->mem, &lines, &match->quotes[i].body);
 }
 
-static void quote_earlier(struct request *request, struct buf *out)
+static void attach_earlier(struct request *request)
 {
 	struct store_answer *answer = &request->command.operation.answer;
 	struct problem_facts *problem = &request->result.problem;
-	struct str quoted;
 
 	if (request->command.kind != STORE_CLAIM || !answer->status)
 		return;
@@ -60,13 +60,6 @@ static void quote_earlier(struct request *request, struct buf *out)
 		unmark_quotes(request);
 	problem->earlier_status = answer->status;
 	problem->earlier_body = readable_body(request, answer);
-	quoted = str_cut(str_trim(problem->earlier_body), QUOTE_MAX);
-	buf_printf(out, " The earlier response had status %d", answer->status);
-	if (quoted.len)
-		buf_printf(out, ": %.*s%s", STR_ARG(quoted),
-			   quoted.len < str_trim(problem->earlier_body).len ? "..." : "");
-	else
-		buf_append_byte(out, '.');
 }
 
 static void advise_key(const struct request *request, struct buf *out)
@@ -92,19 +85,32 @@ static bool is_operator(const struct request *request)
 	return interception && !interception->key.len;
 }
 
+/* Other clients must not learn the data directory's path. */
+static const char *shown_data(const struct request *request)
+{
+	return is_operator(request) ? interception_of(request->owner)->data : NULL;
+}
+
+static void advise_command(const struct request *request, const char *verb, const char *id,
+			   struct buf *out)
+{
+	buf_printf(out, "%srun `counterfoil op %s %s",
+		   is_operator(request) ? "" : "ask the gateway's operator to ", verb, id);
+	report_end_command(shown_data(request), out);
+}
+
 /* A new idempotency key does not get a write past its task. */
 static void advise_task(const struct request *request, const char *id, struct buf *out)
 {
 	enum operation_state state = request->result.state;
 
-	if (state != STATE_UNKNOWN && !operation_is_terminal(state))
+	if (state != STATE_UNKNOWN && !operation_is_terminal(state)) {
 		buf_printf(out, " It has not finished. Send this request again later.");
-	else if (request->repeat.task.kind == TASK_OF_RUN) /* a call is confirmed as a whole */
-		buf_printf(
-			out,
-			" Only if you intend a further write, %srun `counterfoil op repeat %s` and "
-			"then send it again. New work needs a new task ID.",
-			is_operator(request) ? "" : "ask the gateway's operator to ", id);
+	} else if (request->repeat.task.kind == TASK_OF_RUN) { /* a call is confirmed as a whole */
+		buf_printf(out, " Only if you intend a further write, ");
+		advise_command(request, "repeat", id, out);
+		buf_printf(out, " and then send it again. New work needs a new task ID.");
+	}
 }
 
 static void advise_idempotent(const struct request *request, struct buf *out)
@@ -133,10 +139,12 @@ static void advise_repeat(const struct request *request, const char *id, struct 
 		return; /* neither way gets past a business key */
 	advise_key(request, out);
 	if ((state == STATE_UNKNOWN || operation_is_terminal(state)) &&
-	    (id || is_operator(request)))
-		buf_printf(out, ", or %srun `counterfoil op repeat %s`%s and then send it again",
-			   is_operator(request) ? "" : "ask the gateway's operator to ",
-			   id ? id : "ID", id ? "" : " with the ID from `counterfoil op list`,");
+	    (id || is_operator(request))) {
+		buf_printf(out, ", or ");
+		advise_command(request, "repeat", id ? id : "ID", out);
+		buf_printf(out, "%s and then send it again",
+			   id ? "" : " with the ID from op list,");
+	}
 	buf_append_byte(out, '.');
 }
 
@@ -147,19 +155,18 @@ static void explain_block(const struct request *request, struct buf *out)
 
 	time_format(until_ms, until);
 	if (!until_ms || request->repeat.facts.is_pending)
-		buf_printf(out, " A retry is blocked until that operation is resolved.");
+		buf_printf(out, " A retry is held until that operation is resolved.");
 	else if (request->input.repeat_kind == REPEAT_GUARDED &&
 		 request->repeat.decision.reason != REASON_ONCE)
-		buf_printf(out, " A retry is blocked until %s, and each one extends that.", until);
+		buf_printf(out, " A retry is held until %s, and each one extends that.", until);
 	else if (request->repeat.facts.is_stale && !request->repeat.facts.is_delivered &&
 		 !request->rules.has_once)
 		buf_printf(out, request->result.has_operation
 					? " No client had fetched its result; a later request is a "
 					  "new write."
-					: " A retry is blocked until that operation expires.");
+					: " A retry is held until that operation expires.");
 	else
-		buf_printf(out, " A retry is blocked until %s; after that it is a new write.",
-			   until);
+		buf_printf(out, " A retry is held until %s; after that it is a new write.", until);
 }
 
 /* Only a write that has executed makes its retry unnecessary. */
@@ -204,9 +211,9 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 
 	buf_printf(out, "This request was not sent. It is held as a possible repeat. ");
 	if (request_is_decided_by_task(request)) {
-		request_task_explain(request, "write", out);
+		request_task_explain(request, "write", shown_data(request), out);
 		advise_task(request, id, out);
-		quote_earlier(request, out);
+		attach_earlier(request);
 		request_task_quote(request, out);
 		return;
 	}
@@ -224,7 +231,7 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 		   operation_state_name(request->result.state), hold_reason(request));
 	advise_held(request, out);
 	advise_repeat(request, id, out);
-	quote_earlier(request, out);
+	attach_earlier(request);
 }
 
 /* A guarded write is blocked while it is unknown, and its recovered result lasts until it expires.
@@ -265,10 +272,14 @@ static void explain_unknown(struct request *request, const char *id, struct buf 
 		buf_printf(out, " It is idempotent, so sending it again is safe at any time.");
 	} else {
 		buf_printf(out, " Check the upstream for its result before you do anything else.");
-		if (request->input.tasks[TASK_OF_RUN].run)
-			buf_printf(out, " If it took effect, " TASK_RESPONSE_ADVICE, id);
+		if (request->input.tasks[TASK_OF_RUN].run) {
+			buf_printf(out, " If it took effect, an operator can ");
+			report_advise_response(id, shown_data(request), out);
+		}
 		if (is_blocked_by_key(request)) {
-			buf_printf(out, " Its key is blocked until that operation is resolved.");
+			buf_printf(
+				out,
+				" A retry with its key is held until that operation is resolved.");
 			advise_idempotent(request, out);
 		} else {
 			explain_retry(request, out);
@@ -277,7 +288,7 @@ static void explain_unknown(struct request *request, const char *id, struct buf 
 	}
 	if (request->result.problem.detail)
 		buf_printf(out, " Cause: %s", request->result.problem.detail);
-	quote_earlier(request, out);
+	attach_earlier(request);
 }
 
 static void explain_running(const struct request *request, const char *id, struct buf *out)
@@ -318,6 +329,9 @@ static void explain(struct request *request, const char *id, struct buf *out)
 			   "This request was not sent. An identical one has finished (operation "
 			   "%s), so check the upstream for its result.",
 			   id);
+		if (request->command.operation.reference.len)
+			buf_printf(out, " Its reference is %.*s.",
+				   STR_ARG(request->command.operation.reference));
 		explain_block(request, out);
 		advise_repeat(request, id, out);
 		break;
@@ -342,6 +356,30 @@ static void explain(struct request *request, const char *id, struct buf *out)
 	}
 }
 
+/* The next step alone. Leaves `out` empty if the client needs the whole explanation. */
+static void summarise(const struct request *request, const char *id, struct buf *out)
+{
+	const struct request_result *result = &request->result;
+	bool is_of_call =
+		request_is_decided_by_task(request) && request->repeat.task.kind == TASK_OF_CALL;
+
+	if (!result->has_operation || is_of_call || request->input.repeat_kind == REPEAT_IDEMPOTENT)
+		return;
+	if (result->state == STATE_UNKNOWN) {
+		buf_printf(out, "%s may have executed. Check the upstream, and ",
+			   request->is_claimed ? "It" : "Not sent, but an earlier write");
+		advise_command(request, "show", id, out);
+		buf_append_byte(out, '.');
+	} else if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT &&
+		   operation_is_terminal(result->state) && !request->rules.has_unique) {
+		buf_printf(out, "Held, not sent. Only for an intended new write, ");
+		advise_command(request, "repeat", id, out);
+		buf_printf(out, " and resend it.");
+	} else if (request->repeat.decision.verdict == REPEAT_BUSY) {
+		buf_printf(out, "Held, not sent. Wait for the response to the earlier request.");
+	}
+}
+
 void keyless_explain(struct request *request)
 {
 	struct request_result *result = &request->result;
@@ -359,8 +397,13 @@ void keyless_explain(struct request *request)
 	operation_id_write(&result->id, id);
 	buf_init(&text, TEXT_MAX);
 	explain(request, id, &text);
-	if (text.len)
+	if (text.len) {
 		result->problem.detail = arena_str(request->mem, buf_str(&text)).at;
+		buf_clear(&text);
+		summarise(request, id, &text);
+	}
+	if (text.len)
+		result->problem.summary = arena_str(request->mem, buf_str(&text)).at;
 	buf_fini(&text);
 }
 

@@ -2,6 +2,7 @@
  * Sends a problem as an HTTP response. In transparent mode it always has an error status, uses a
  * format the client can parse, and tells SDKs whether an automatic retry can help.
  */
+#include "gate/headers.h"
 #include "gate/http/problem_format.h"
 #include "gate/http/sdk.h"
 #include "gate/interception.h"
@@ -78,7 +79,10 @@ static void write_xml(struct buf *body, const struct problem_facts *facts,
 	}
 	buf_append_str(body, str_from(format->xml_open));
 	buf_printf(body, "<Error><Code>%s</Code><Message>", problem_kind(facts->problem)->slug);
-	write_xml_text(body, buf_str(&message));
+	if (format->syntax == SYNTAX_SOAP && facts->summary)
+		write_xml_text(body, str_from(facts->summary));
+	else
+		write_xml_text(body, buf_str(&message));
 	buf_append_str(body, STR("</Message></Error>"));
 	buf_append_str(body, str_from(format->xml_close));
 	buf_fini(&message);
@@ -115,6 +119,13 @@ static void write_body(struct buf *body, const struct problem_facts *facts,
 	}
 }
 
+/* A vendor's media type marks its command-line tools and MCP servers too. */
+static bool shows_only_message(const struct http_request *request)
+{
+	return sdk_detect(request) != SDK_NONE ||
+	       str_contains(headers_value(request, STR("Accept")), STR("/vnd."));
+}
+
 void problem_answer(struct exchange *exchange, const struct problem_facts *facts,
 		    struct str more_headers, struct metrics *metrics)
 {
@@ -131,6 +142,7 @@ void problem_answer(struct exchange *exchange, const struct problem_facts *facts
 		if (problem_status(facts) < 400)
 			shown.status = 409;
 	}
+	shown.is_for_sdk = facts->summary && shows_only_message(&exchange->request);
 	write_headers(&headers, &shown, format);
 	buf_append_str(&headers, more_headers);
 	write_body(&body, &shown, format);

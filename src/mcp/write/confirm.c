@@ -180,7 +180,7 @@ static const char *why_unconfirmable(struct mcp_call *call, const struct store_c
 		       "Use the tool and the id that the held call's response asks for.";
 	if (find->operation.state == STATE_UNKNOWN)
 		return "That call cannot be confirmed: its outcome is unknown. Ask a person to "
-		       "check whether it happened, and to run `counterfoil op resolve`.";
+		       "check whether it happened, and to record that with op resolve.";
 	if (operation_is_open(find->operation.state))
 		return "That call cannot be confirmed: it has not ended. Get its result first.";
 	return NULL;

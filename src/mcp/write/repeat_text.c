@@ -1,6 +1,7 @@
 /* What the model reads about a held or replayed call. Each text starts with whether it ran. */
 #include "mcp/tools/tools.h"
 
+#include "base/shell_word.h"
 #include "gate/http/keyless.h"
 
 #define NOTICE_FIELD "counterfoil_notice"
@@ -82,12 +83,13 @@ void mcp_repeat_write_block(struct buf *out, const struct mcp_call *call)
 	time_format(until_ms, until);
 	if (until_ms)
 		buf_printf(out,
-			   "The same call is blocked until %s, unless it is resolved sooner. "
+			   "The same call is held until %s, unless it is resolved sooner. "
 			   "After that it runs again. ",
 			   until);
 	else
-		buf_printf(out, "The same call is blocked until it is resolved. ");
-	if (!call->own && keyless_suggests_idempotent(call->request))
+		buf_printf(out, "The same call is held until it is resolved. ");
+	if (!call->own && keyless_suggests_idempotent(call->request) &&
+	    !str_contains(call->tool, STR("'")))
 		buf_printf(out,
 			   "To let a retry run, and only if running it twice is harmless, a person "
 			   "can add --idempotent '%s%.*s' to the counterfoil command. ",
@@ -119,9 +121,9 @@ void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *i
 	if (call->envelope && request->result.state == STATE_QUEUED)
 		buf_printf(out,
 			   " That call waits to be sent with its own credential. If that has "
-			   "expired, have a person run `counterfoil op cancel %s --why expired` "
-			   "first.",
-			   id);
+			   "expired, have a person run `counterfoil op cancel %s --why expired "
+			   "--data %s` first.",
+			   id, SHELL_WORD(call->session->hub->attach->data));
 	mcp_repeat_write_advice(out, call, id);
 	write_hold_end(out, request);
 	buf_printf(out, "\nThe earlier call was made at %s", when);

@@ -51,6 +51,7 @@ void mcp_report_claim(struct mcp_call *call)
 	if (!call->envelope)
 		return;
 	item = call_item(call, REPORT_IN_FLIGHT);
+	intercepted_retract_hold(call->request, &item.place, call->session->run->report);
 	run_report_remove_unsent(call->session->run->report, &item, true);
 	run_report_add(call->session->run->report, &item);
 }
@@ -131,6 +132,7 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 		mcp_report_duplicate(call, &item.place, run->report);
 		if (keyless_suggests_idempotent(call->request))
 			add(call, REPORT_BLOCKED, 0);
+		intercepted_report_hold(call->request, &item.place, run->report);
 		task_report(call->request, &item.place, run->report);
 		task_scan_end(call->request, run->scans, &item.place);
 	}

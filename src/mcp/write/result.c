@@ -2,6 +2,7 @@
  * Presents the outcome of a write as a tool result. Programs read its _meta. Models see only its
  * content, so the text always says whether anything ran and what to do next.
  */
+#include "base/shell_word.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/tools/tools.h"
 #include "mcp/write/quote.h"
@@ -98,10 +99,7 @@ static void write_last_error(struct buf *out, struct mcp_call *call)
 
 static void write_data_option(struct buf *out, const struct mcp_call *call)
 {
-	buf_printf(out, " --data '");
-	for (const char *c = call->session->hub->attach->data; *c; c++)
-		buf_append_str(out, *c == '\'' ? STR("'\\''") : str_of(c, 1));
-	buf_append_byte(out, '\'');
+	buf_printf(out, " --data %s", SHELL_WORD(call->session->hub->attach->data));
 }
 
 /* What a probe, a lookup or a person found is no tool result, unless the person gave one. */
@@ -316,7 +314,10 @@ static struct str describe(struct mcp_call *call, const struct request_result *r
 	struct buf out;
 
 	buf_init(&out, TEXT_MAX);
-	buf_printf(&out, "Counterfoil: %s", outcome_text(result));
+	if (!outcome || outcome == OUTCOME_REFUSED)
+		buf_printf(&out, "Counterfoil: %s", is_repeat ? "held" : "rejected");
+	else
+		buf_printf(&out, "Counterfoil: %s", outcome_name(outcome));
 	if (result->has_operation && !is_repeat)
 		buf_printf(&out, " (operation %s)", id);
 	buf_printf(&out, ". ");

@@ -60,13 +60,12 @@ void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id)
 	const struct request *request = call->request;
 
 	buf_printf(out, "This call was not run. ");
-	request_task_explain(request, "call", out);
+	request_task_explain(request, "call", call->session->hub->attach->data, out);
 	request_task_quote(request, out);
 	if (operation_is_terminal(request->result.state))
 		mcp_repeat_write_advice(out, call, id);
 	else
-		buf_printf(out,
-			   " That call has no result yet, so this one is blocked until it has.");
+		buf_printf(out, " That call has no result yet, so this one is held until it has.");
 }
 
 void mcp_task_report(const struct mcp_call *call)

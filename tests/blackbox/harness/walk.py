@@ -11,6 +11,7 @@ import subprocess
 BLOCK = re.compile(r'^```(\w+) (try|config)\n(.*?)^```$', re.MULTILINE | re.DOTALL)
 OPERATION = re.compile(r'op_[0-9A-HJKMNP-TV-Z]{26}')
 TIME = re.compile(r'\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z')
+EARLY_LINE = re.compile(r'counterfoil: during run_.*\n')  # of a run's report, on a slow machine
 
 
 def blocks(document, kind):
@@ -44,7 +45,7 @@ def shell(command, folder=None):
     done = subprocess.run(['bash', '-c', command], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                           text=True, timeout=30, cwd=folder, env={**os.environ, **path})
     assert done.returncode == 0, (command, done.stderr)
-    return done.stdout.replace('\r\n', '\n') + '\n'
+    return EARLY_LINE.sub('', done.stdout.replace('\r\n', '\n')) + '\n'
 
 
 def walk(document, localised, folder=None):

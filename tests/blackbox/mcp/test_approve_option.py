@@ -61,7 +61,7 @@ def test_reads_and_other_spellings_also_need_approval(host, tool):
 
 def test_the_model_learns_how_a_person_signs_in_but_gets_no_link(host):
     message = text(connect(host, '--approve', '*').call())
-    assert f"counterfoil console --data '{host.data}'" in message and '#/link/' not in message
+    assert f'counterfoil console --data {host.data}\n' in message and '#/link/' not in message
 
 
 def test_an_approval_survives_a_crash_and_waits_for_its_server(host):

@@ -71,7 +71,7 @@ def test_the_printed_command_shows_what_to_look_for(host, client):
 def test_a_held_repeat_quotes_briefly(host, client, result, quoted):
     assert client.call(reply={'result': result})['content'] == result['content']
     held = client.call(reply={'result': result})
-    assert text(held).startswith('Counterfoil: refused. This call was not run') and quoted in text(held)
+    assert text(held).startswith('Counterfoil: held. This call was not run') and quoted in text(held)
     assert len(text(held)) < 3000 and ENCODED[:16] not in json.dumps(held) and host.effects() == 1
 
 

@@ -640,7 +640,9 @@ def test_summary_counts_only_write_calls(connect):
     lose_result(client)
     client.call()
     client.call()
-    assert client.run.end().endswith(': 3 writes, 1 replayed, 1 stopped as a repeat') and client.run.report == []
+    assert client.run.end().endswith(': 3 writes, 1 replayed, 1 stopped as a repeat')
+    [line] = client.run.report
+    assert ': held, because' in line
 
 
 def test_report_lists_a_result_that_no_client_got(connect):

@@ -167,7 +167,8 @@ def test_repeat_after_the_window_or_a_confirmation(shell, clock, api):
     run.curl(*REWORDED, api.url + '/x')
     assert shell.run('op', 'repeat', shell.ask('op', 'list')['operations'][0]['id']).returncode == 0
     assert run.curl(*REWORDED, api.url + '/x')[0] == 201
-    _, late, confirmed = report_of(run)
+    _, late, confirmed, repeat = report_of(run)
+    assert ': held, because' in repeat
     assert 'after repeat_window' in late and 'as op repeat allowed' in confirmed
     assert late.endswith('To stop it, raise repeat_window')
 

@@ -51,7 +51,7 @@ class Attempt:
     def held(self, *arguments, **headers):
         status, problem = self.send(*arguments, **headers)
         assert status == 409 and problem['type'].endswith('possible-repeat'), problem
-        return problem['detail']
+        return problem['detail'] + problem.get('earlier_response', {}).get('body', '')
 
 
 @pytest.fixture(scope='module')
@@ -73,7 +73,7 @@ def start(shared, plain, request):
 
 
 def permit(shell, detail):
-    ran = shell.run('op', 'repeat', re.search('op repeat (\\w+)`', detail)[1], '--data', shell.data)
+    ran = shell.run('op', 'repeat', re.search('op repeat (\\w+)', detail)[1], '--data', shell.data)
     assert ran.returncode == 0 and 'will run' in ran.stdout, ran.stderr
 
 

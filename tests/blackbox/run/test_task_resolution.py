@@ -57,7 +57,7 @@ def test_report_says_whether_the_task_is_known_and_what_it_needs(shell, plain):
     def report(task, path='/rows'):
         run = Attempt(shell, plain, task)
         run.send(path)
-        return shell.finish(run.run.process, '\n').stderr.splitlines()[1:]
+        return shell.finish(run.run.process, '\n').stderr.partition('counterfoil: run_')[2].splitlines()[1:]
 
     assert report('a') == ['  Task a is new to this store.']
     assert report('a')[0] == '  Task a is resumed.'

@@ -378,7 +378,7 @@ def test_permit_for_a_held_user_does_not_repeat_the_lost_one(start, plain, share
     first, second = start('--exact'), start('--exact')
     assert [send_as(first, user)[0] for user in 'abc'] == [201, 504, 409]
     lost = re.search(r'Resolve that unknown .* op repeat (op_\w+)', report(first))[1]
-    assert 'stays blocked' in operate(shared, 'repeat', lost)
+    assert 'stays held' in operate(shared, 'repeat', lost)
     assert [send_as(second, user)[0] for user in 'abc'] == [201, 409, 201] and posts(plain) == 3
 
 

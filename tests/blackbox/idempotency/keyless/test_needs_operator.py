@@ -56,7 +56,7 @@ def test_each_kind(start):
     eventually(lambda: op_json(gate, 'show', brief)['unblocked_by'] == 'repeat_window')
     assert [op_json(gate, 'show', id)['unblocked_by'] for id in idempotent] == ['idempotent'] * 2
     assert [op_json(gate, 'show', id)['blocks_until'] for id in lasting] == [None] * 3
-    assert f'blocked until {op_json(gate, "show", repeatable)["blocks_until"]}' in op(gate, 'show', repeatable).stdout
+    assert f'held until {op_json(gate, "show", repeatable)["blocks_until"]}' in op(gate, 'show', repeatable).stdout
     assert_to_resolve(gate, [repeatable, *lasting], unblocked=3)
     assert 'Unknown      4 to resolve (3 more need no action)\n' in command('status', '--data', gate.data).stdout
 

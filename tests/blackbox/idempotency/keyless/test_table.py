@@ -54,8 +54,8 @@ def test_only_a_guarded_block_outlasts_the_window(start_gate, clock, upstream, a
                         for kind in ('guarded', 'repeatable', 'x'))
     for client in guarded, *others:
         upstream.plan(client.path, drop())
-        until = 'until that operation is resolved' if client is guarded else 'blocked until 20'
-        assert until in client.write().json()['message']
+        until = 'until that operation is resolved' if client is guarded else 'held until 20'
+        assert until in client.write().json()['detail']
     clock.advance_stored(window)
     for client in others:
         eventually(lambda: client.write().status == 201)
@@ -175,7 +175,7 @@ def test_running_write_is_judged_by_its_result(client, result):
         response = retry.read_response()
     if result == 'success':
         assert_stopped(response, 'possible-repeat')
-        assert response.json()['retry']['advice'] == 'stop' and 'blocked until 20' in response.json()['message']
+        assert response.json()['retry']['advice'] == 'stop' and 'held until 20' in response.json()['detail']
     elif result == 'lost':
         assert_stopped(response, 'outcome-unknown')
     else:
@@ -212,7 +212,7 @@ def test_recovered_result_outlasts_the_window(start_gate, upstream, account, num
         client = Keyless(gate, upstream, account, f'/{kind}/{number}')
         upstream.plan(client.path, drop())
         lost = client.write()
-        assert ('again is safe until 20' if kind == 'guarded' else 'blocked until 20') in lost.json()['message']
+        assert ('again is safe until 20' if kind == 'guarded' else 'held until 20') in lost.json()['detail']
         gate.wait_state(lost.operation, 'completed', account=account)
         assert (client.write().outcome, client.effects) == (outcome, 1)
         assert_ran(client.write())

@@ -63,9 +63,9 @@ def test_unknown_outcome_blocks_for_the_window_or_until_resolved(host, client):
     host.release()
     client = host.connect()
     repeatable, guarded = (client.call(tool, hold=1) for tool in BOTH)
-    until_time = datetime.fromisoformat(re.search(r'blocked until (\S+),', text(repeatable))[1])
+    until_time = datetime.fromisoformat(re.search(r'held until (\S+),', text(repeatable))[1])
     changed = datetime.fromisoformat(json.loads(host.run('op', 'show', ids[0], '--json').stdout)['updated'])
-    assert until_time - changed == timedelta(minutes=10) and 'blocked until it is resolved' in text(guarded)
+    assert until_time - changed == timedelta(minutes=10) and 'held until it is resolved' in text(guarded)
     assert outcome(host.connect('--repeat-window', '0s').call(GUARDED, hold=1)) == 'unknown'
     assert host.run('op', 'resolve', ids[1], '--did-not', '--why', 'checked').returncode == 0
     assert (outcome(client.call(GUARDED, hold=1)), host.effects()) == ('created', 3)

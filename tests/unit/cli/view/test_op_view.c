@@ -70,7 +70,7 @@ static void the_time_line_is_in_order(void **state)
 		       "\"delivered\":false},"
 		       "{\"at\":\"2026-01-02\",\"outcome\":\"unknown\",\"agent\":\"ci\"}]}");
 
-	op_view_show(operation, &view.mem, &view.out);
+	op_view_show(operation, STR(""), &view.mem, &view.out);
 	buf_append_byte(&view.out, '\0');
 	assert_string_equal(view.out.at,
 			    "Operation    op_1\n"
@@ -90,7 +90,7 @@ static void assert_shown(const char *operation, const char *expected)
 {
 	struct view view;
 
-	op_view_show(read_json(&view, operation), &view.mem, &view.out);
+	op_view_show(read_json(&view, operation), STR(""), &view.mem, &view.out);
 	buf_append_byte(&view.out, '\0');
 	assert_false(view.out.is_spoiled);
 	assert_string_equal(view.out.at, expected);
@@ -209,7 +209,7 @@ static void a_strange_answer_is_shown_all_the_same(void **state)
 	struct json_value *operation = read_json(
 		&view, "{\"id\":7,\"reason\":{\"a\":[1]},\"response\":\"?\",\"attempts\":{}}");
 
-	op_view_show(operation, &view.mem, &view.out);
+	op_view_show(operation, STR(""), &view.mem, &view.out);
 	buf_append_byte(&view.out, '\0');
 	assert_string_equal(view.out.at, "Operation    7\n"
 					 "Reason       {\"a\":[1]}\n"

@@ -1,0 +1,168 @@
+"""What a run and its errors tell the user, with each printed command pasted into a shell."""
+import json
+import os
+import pty
+import re
+import select
+import socket
+import subprocess
+import time
+import urllib.parse
+
+import pytest
+
+from harness.mcp import is_alive, outcome
+from harness.postgres import ON_POSTGRES
+from harness.run import PRINT_AND_WAIT, Run, read_summary
+from harness.upstream import drop
+from harness.waiting import WAIT_SECONDS, eventually
+
+from .test_writes import WRITE
+
+LOOPBACK = ('--host', '127.0.0.1')
+GUARDED = (*LOOPBACK, '--guard', 'POST /x')
+AWKWARD = "it's $HOME"
+
+
+def paste(shell, text, folder='tmp'):
+    """Runs the first command in `text` outside the run, by default from another directory."""
+    command = re.search('`(counterfoil .*?)`', text)[1]
+    ran = subprocess.run(['sh', '-c', 'counterfoil() { "$0" "$@"; }; ' + command, shell.binary], env=shell.variables,
+                         cwd=shell.home / folder, capture_output=True, text=True, timeout=WAIT_SECONDS)
+    assert ran.returncode == 0, (command, ran.stderr)
+    return ran.stdout
+
+
+def post(run, server, *arguments):
+    return json.loads(run.curl(*WRITE, *arguments, server.url + '/x')[1])
+
+
+@pytest.mark.parametrize('named_by, source', [('option', 'report'), ('variable', 'report'), ('config', 'message'),
+                                              ('option', 'detail'), ('option', 'show')])
+def test_held_write_is_allowed_after_the_gateway_has_exited(shell, plain, named_by, source):
+    shell.data = shell.home / AWKWARD
+    options = {'option': ('--data', AWKWARD), 'config': shell.configure(), 'variable': ()}[named_by]
+    env = {'COUNTERFOIL_DATA': AWKWARD} if named_by == 'variable' else {}
+    run = shell.open(*options, *GUARDED, env=env)
+    *_, error = [post(run, plain) for _ in range(3)]
+    run.end()
+    [line] = run.report
+    assert '/x: held, because it may repeat a write (2 times)' in line and plain.effects() == 1
+    shell.stop_gateway()
+    texts = {**error, 'report': line}
+    paste(shell, texts.get(source) or paste(shell, line.replace('op repeat', 'op show')))
+    run = shell.open(*options, *GUARDED, env=env)
+    assert [run.curl(*WRITE, plain.url + '/x')[0] for _ in range(2)] == [201, 409] and plain.effects() == 2
+
+
+def test_allowed_write_is_no_longer_reported_as_held(file_shell, plain):
+    run = file_shell.open(*GUARDED)
+    post(run, plain)
+    paste(file_shell, post(run, plain)['message'])
+    post(run, plain)
+    run.end()
+    [line] = run.report
+    assert 'as op repeat allowed' in line and plain.effects() == 2
+
+
+def test_held_tool_call_is_allowed_by_the_reported_command(file_shell, connect):
+    client = connect('--guard', 'tool:*')
+    assert [outcome(client.call()) for _ in range(2)] == ['created', 'possible-repeat']
+    client.run.end()
+    paste(file_shell, client.run.report[0])
+    assert outcome(connect('--guard', 'tool:*').call()) == 'created'
+
+
+def test_error_explains_once_and_quotes_once(file_shell, plain):
+    run = file_shell.open(*GUARDED)
+    first, error = post(run, plain), post(run, plain)
+    assert json.loads(error['earlier_response']['body']) == first
+    assert 'op repeat' in error['message'] and error['message'] == error['error']['message']
+    texts = [json.dumps(error), post(run, plain, '-A', 'Stripe/v1 NodeBindings/23.4.0')['error']['message']]
+    texts += [run.curl(*WRITE, '-H', f'Accept: {media}', plain.url + '/x')[1] for media in ('text/plain', 'text/xml')]
+    for text in texts:
+        assert (text.count('The earlier one was made'), text.count('obj_1')) == (1, 1), text
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason='a task needs an API key there, and its errors then name no directory')
+def test_commands_for_an_unknown_write_of_a_task(shell, plain):
+    shell.data = shell.home / AWKWARD
+    options = (*shell.configure(), '--task', 'job', *LOOPBACK)
+    run = shell.open(*options)
+    plain.plan('/x', drop())
+    error = post(run, plain)
+    run.end()
+    assert 'unknown' in paste(shell, error['message'])
+    (shell.home / 'tmp' / 'FILE').write_text('{"id": "found"}')
+    paste(shell, error['detail'])
+    assert post(shell.open(*options), plain) == {'id': 'found'} and len(plain.seen()) == 1
+
+
+@pytest.mark.parametrize('key', [(), ('-H', 'Idempotency-Key: k')])
+def test_retry_of_a_resolved_write_is_told_its_reference(file_shell, plain, key):
+    run = file_shell.open(*LOOPBACK)
+    plain.plan('/x', drop())
+    lost = post(run, plain, *key)['operation']['id']
+    file_shell.ask('op', 'resolve', lost, '--happened', '--reference', 'tkt_2', '--why', 'seen')
+    error = post(run, plain, *key)
+    assert error['status'] == 410 and 'tkt_2' in error['message'] and len(plain.seen()) == 1
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason='the directory of a PostgreSQL store is never skipped')
+def test_serve_in_the_same_directory_does_not_hide_the_run(shell, start_gate, plain):
+    gate = start_gate(plain, data=shell.home / 'counterfoil-data')
+    run = shell.open(*LOOPBACK)
+    plain.plan('/x', drop())
+    lost = post(run, plain)['operation']['id']
+    run.end()
+    assert lost in paste(shell, run.report[0], '.') and shell.ask('op', 'list')['operations'] == []
+    gate.stop()
+    assert lost in shell.run('op', 'list').stdout
+    shell.stop_gateway()
+    assert '/#/link/' in shell.run('console').stdout
+    assert str(gate.data) in shell.run('backup', 'copy.tar').stderr
+
+
+def test_worker_hears_of_duplicates_before_it_exits(file_shell, plain):
+    """One line for three paths, and none on a terminal. The report at the end is complete."""
+    screen, terminal = pty.openpty()
+    interactive = Run(file_shell, file_shell.start(LOOPBACK, PRINT_AND_WAIT, stderr=terminal))
+    for _ in range(2):
+        post(interactive, plain)
+    worker = file_shell.open(*LOOPBACK)
+    worker.curl(*WRITE, *(f'{plain.url}/{path}' for path in 'aabbcc'))
+    assert select.select([worker.process.stderr], [], [], WAIT_SECONDS)[0]
+    stderr = file_shell.finish(worker.process, '\n').stderr
+    summary, report = read_summary(stderr)
+    assert stderr.splitlines()[:2] == [f'counterfoil: during {worker.id}: {report[0]}', summary] and len(report) == 3
+    assert not select.select([screen], [], [], 0)[0]
+    os.close(screen)
+    os.close(terminal)
+
+
+def test_stop_does_not_wait_for_the_console(shell):
+    shell.open(*LOOPBACK).end()
+    shell.console()
+    link = urllib.parse.urlsplit(shell.run('console').stdout)
+    with socket.create_connection((link.hostname, link.port)):
+        assert shell.run('stop').returncode == 0 and not (shell.data / 'gate.json').exists()
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason='the clock would outrun the lease')
+def test_gateway_stays_up_for_a_console_link(shell, clock):
+    shell.use(clock)
+    assert shell.run('console').returncode == 0
+    pid = shell.gateway_pid()
+    clock.advance(3000)
+    time.sleep(1)  # an idle gateway would exit
+    assert is_alive(pid)
+    eventually(lambda: clock.advance(600) or not is_alive(pid))
+
+
+def test_mistakes_name_their_cause(shell):
+    assert 'put -- before' in shell.run('run', *LOOPBACK, 'true').stderr
+    file = shell.configure(actions={'pay': {'route': 'POST /x', 'fields': {'n': {'type': 'integer', 'max': 1}}}})[1]
+    assert 'did you mean maximum?' in shell.run('config', 'check', file).stderr
+    shell.env['HOME'] = str(file)
+    error = shell.run('run', '--', 'true').stderr
+    assert f'cannot create {file}/.local: Not a directory' in error and '--data' in error
