@@ -34,18 +34,20 @@ struct reading {
 /* Every name of a CSRF token has one of these words. `access_token` and `max_tokens` have none. */
 bool intent_may_be_adjustable(struct str text)
 {
-	static const struct str words[256] = {
-		['a'] = STR("authenticity"), ['c'] = STR("crumb"),
-		['d'] = STR("digest"),	     ['f'] = STR("forgery"),
-		['n'] = STR("nonce"),	     ['p'] = STR("persistedQuery"),
-		['s'] = STR("srf"),	     ['v'] = STR("verification"),
-		['%'] = STR("%5B_token"),    ['_'] = STR("_token"),
+	/* Indexed by the low five bits of the first byte, which are the same in either case. */
+	static const char words[32][16] = {
+		['a' % 32] = "authenticity", ['c' % 32] = "crumb",
+		['d' % 32] = "digest",	     ['f' % 32] = "forgery",
+		['n' % 32] = "nonce",	     ['p' % 32] = "persistedQuery",
+		['s' % 32] = "srf",	     ['v' % 32] = "verification",
+		['%' % 32] = "%5B_token",    ['_' % 32] = "_token",
 	};
 
-	for (size_t i = 0; i < text.len; i++) {
-		struct str word = words[(unsigned char)ascii_lower(text.at[i])];
+	for (size_t i = 0; i + 1 < text.len; i++) {
+		const char *word = words[(unsigned char)text.at[i] % 32];
 
-		if (word.len && str_starts_with_nocase(str_from_index(text, i), word) &&
+		if (word[1] == (text.at[i + 1] | ('a' - 'A')) &&
+		    str_starts_with_nocase(str_from_index(text, i), str_from(word)) &&
 		    (text.at[i] != '_' || !i || !isalnum((unsigned char)text.at[i - 1])))
 			return true;
 	}

@@ -12,57 +12,57 @@ enum {
 	FIELDS_MAX = 20000, /* examined; a body with more counts as having a credential */
 };
 
-struct scan {
-	struct str body;
-	size_t at;
-	char name[NAME_SIZE];
-	size_t name_len;
+enum {
+	IN_NAME = 1,
+	CLOSES = 2,	/* may stand between a name and its ':' or '=' */
+	INTRODUCES = 4, /* may stand between `name` or a tag's prefix and the name it announces */
 };
 
-/* The byte at the position, with %XX and \u00XX decoded. 0 at the end. */
-static char peek(const struct scan *scan, size_t *out_size)
-{
-	struct str rest = str_from_index(scan->body, scan->at);
-	size_t prefix = str_starts_with(rest, STR("%"))	      ? 1
-			: str_starts_with(rest, STR("\\u00")) ? 4
-							      : 0;
-	uint8_t byte = rest.len ? (uint8_t)rest.at[0] : 0;
+static const uint8_t roles[256] = {
+	['a' ... 'z'] = IN_NAME,
+	['A' ... 'Z'] = IN_NAME,
+	['0' ... '9'] = IN_NAME,
+	['_'] = IN_NAME,
+	['-'] = IN_NAME,
+	['"'] = CLOSES | INTRODUCES,
+	['\''] = CLOSES | INTRODUCES,
+	['\\'] = CLOSES | INTRODUCES,
+	['['] = CLOSES,
+	[']'] = CLOSES,
+	[' '] = CLOSES,
+	['\t'] = CLOSES,
+	['\r'] = CLOSES,
+	['\n'] = CLOSES,
+	[':'] = INTRODUCES,
+	['='] = INTRODUCES,
+};
 
-	*out_size = 1;
-	if (prefix && rest.len >= prefix + 2 && hex_digit(rest.at[prefix]) >= 0 &&
-	    hex_digit(rest.at[prefix + 1]) >= 0) {
-		byte = (uint8_t)(hex_digit(rest.at[prefix]) * 16 + hex_digit(rest.at[prefix + 1]));
-		*out_size = prefix + 2;
+/* The length of the %XX or \u00XX that starts `text`; or 0. */
+static size_t escape_length(struct str text)
+{
+	size_t len = text.at[0] == '%' ? 3 : str_starts_with(text, STR("\\u00")) ? 6 : 0;
+
+	if (!len || text.len < len)
+		return 0;
+	return hex_digit(text.at[len - 2]) >= 0 && hex_digit(text.at[len - 1]) >= 0 ? len : 0;
+}
+
+/* Decodes the byte at `*at` and moves past it. 0 at the end. */
+static inline uint8_t next_byte(struct str body, size_t *at)
+{
+	size_t len;
+	char byte;
+
+	if (*at == body.len)
+		return 0;
+	byte = body.at[*at];
+	len = byte == '%' || byte == '\\' ? escape_length(str_from_index(body, *at)) : 0;
+	if (!len) {
+		++*at;
+		return (uint8_t)byte;
 	}
-	return (char)byte;
-}
-
-static bool is_name_byte(char c)
-{
-	return (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z') || (c >= '0' && c <= '9') ||
-	       c == '_' || c == '-';
-}
-
-static void read_name(struct scan *scan)
-{
-	size_t size;
-
-	scan->name_len = 0;
-	for (char c; is_name_byte(c = peek(scan, &size)); scan->at += size) {
-		if (scan->name_len < NAME_SIZE)
-			scan->name[scan->name_len++] = c;
-	}
-}
-
-/* Skips what may stand between a name and its ':' or '=', and returns the next byte. */
-static char skip_closers(struct scan *scan)
-{
-	size_t size;
-	char c;
-
-	while ((c = peek(scan, &size)) && strchr("\"'\\[] \t\r\n", c))
-		scan->at += size;
-	return c;
+	*at += len;
+	return (uint8_t)(hex_digit(body.at[*at - 2]) * 16 + hex_digit(body.at[*at - 1]));
 }
 
 static uint8_t classify(struct str name)
@@ -73,30 +73,33 @@ static uint8_t classify(struct str name)
 bool body_has_credential(struct str body, struct str except)
 {
 	static _Thread_local struct name_cache cache;
-	struct scan scan = {.body = body};
 	bool is_announced = false; /* by '<', a tag's prefix or `name=` */
-	size_t fields = 0, size;
+	size_t fields = 0, at = 0;
+	uint8_t c = next_byte(body, &at);
 
-	while (scan.at < body.len) {
-		char c = peek(&scan, &size);
-		struct str name;
+	while (c || at < body.len) {
+		char decoded[NAME_SIZE];
+		struct str name = {decoded, 0};
 		bool has_members; /* as in auth[user]=, where the parent names the credential */
 
-		if (!is_name_byte(c)) {
-			is_announced = c == '<' || (is_announced && c && strchr(":=\"'\\", c));
-			scan.at += size;
+		if (!(roles[c] & IN_NAME)) {
+			is_announced = c == '<' || (is_announced && roles[c] & INTRODUCES);
+			c = next_byte(body, &at);
 			continue;
 		}
-		read_name(&scan);
-		name = str_of(scan.name, scan.name_len);
-		has_members = peek(&scan, &size) == '[';
-		c = skip_closers(&scan);
+		for (; roles[c] & IN_NAME; c = next_byte(body, &at)) {
+			if (name.len < NAME_SIZE)
+				decoded[name.len++] = (char)c;
+		}
+		has_members = c == '[';
+		while (roles[c] & CLOSES)
+			c = next_byte(body, &at);
 		if ((is_announced || has_members || c == ':' || c == '=') &&
 		    !str_equal(name, except) &&
 		    (++fields > FIELDS_MAX || name_cache_get(&cache, name, classify)))
 			return true;
 		/* name="user[password]" announces both. */
-		is_announced = (is_announced && (c == ':' || is_name_byte(c))) ||
+		is_announced = (is_announced && (c == ':' || roles[c] & IN_NAME)) ||
 			       (c == '=' && str_equal_nocase(name, STR("name")));
 	}
 	return false;

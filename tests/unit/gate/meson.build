@@ -4,6 +4,7 @@ foreach file : [
     'background/test_steps.c',
     'caller/test_account.c',
     'caller/test_attempt_headers.c',
+    'caller/test_body_fields.c',
     'caller/test_name_cache.c',
     'flow/test_face.c',
     'flow/test_repeat.c',
