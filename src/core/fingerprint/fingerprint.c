@@ -30,7 +30,8 @@ struct making {
 	const struct fingerprint_request *request;
 	struct arena *mem;
 	struct hasher hasher;
-	struct hasher unscoped; /* used only with request->out_unscoped */
+	struct hasher unscoped;
+	bool has_unscoped; /* it is asked for, and differs from `hasher` */
 	struct media_type media_type;
 	struct str body; /* without its content coding; may be in `decoded` */
 	struct buf decoded;
@@ -54,20 +55,25 @@ int fingerprint_of(const struct fingerprint_request *request, struct arena *mem,
 	making.mem = mem;
 	making.error = out_error;
 	making.command = out_command;
+	making.has_unscoped =
+		request->out_unscoped && !str_equal(request->account, request->unscoped_account);
 	hasher_init(&making.hasher);
 	buf_init(&making.decoded, 0);
 	buf_init(&making.canonical, SIZE_MAX / 4);
 	hasher_add(&making.hasher, version, sizeof(version));
 	making.unscoped = making.hasher;
 	hasher_add_part(&making.hasher, request->account);
-	hasher_add_part(&making.unscoped, request->unscoped_account);
+	if (making.has_unscoped)
+		hasher_add_part(&making.unscoped, request->unscoped_account);
 	r = add_target(&making);
 	if (r == 0)
 		r = add_content(&making);
 	if (r == 0)
 		hasher_end(&making.hasher, out_fingerprint);
-	if (r == 0 && request->out_unscoped)
+	if (r == 0 && making.has_unscoped)
 		hasher_end(&making.unscoped, request->out_unscoped);
+	else if (r == 0 && request->out_unscoped)
+		*request->out_unscoped = *out_fingerprint;
 	buf_fini(&making.decoded);
 	buf_fini(&making.canonical);
 	return r;
@@ -91,14 +97,14 @@ int fingerprint_digest(const struct fingerprint_request *request, size_t memory_
 static void add_bytes(struct making *making, const void *bytes, size_t len)
 {
 	hasher_add(&making->hasher, bytes, len);
-	if (making->request->out_unscoped)
+	if (making->has_unscoped)
 		hasher_add(&making->unscoped, bytes, len);
 }
 
 static void add_part(struct making *making, struct str part)
 {
 	hasher_add_part(&making->hasher, part);
-	if (making->request->out_unscoped)
+	if (making->has_unscoped)
 		hasher_add_part(&making->unscoped, part);
 }
 

@@ -324,9 +324,26 @@ static void test_memory_runs_out(void **state)
 	assert_true(failures > 1);
 }
 
+static void the_unscoped_fingerprint_is_that_of_its_account(void **state)
+{
+	const struct str accounts[] = {STR("acme"), STR("acmf"), STR("")};
+
+	for (size_t i = 0; i < sizeof(accounts) / sizeof(accounts[0]); i++) {
+		struct fingerprint_request both = example(), own = example(), other = example();
+		struct hash unscoped = {0}, expected;
+
+		both.out_unscoped = &unscoped;
+		both.unscoped_account = other.account = accounts[i];
+		check_equal(&both, &own, true);
+		expected = hash_of(&other);
+		assert_true(hash_equal(&unscoped, &expected));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(the_unscoped_fingerprint_is_that_of_its_account),
 		cmocka_unit_test(test_known_values),
 		cmocka_unit_test(test_every_part_counts),
 		cmocka_unit_test(test_parts_do_not_run_together),
