@@ -200,7 +200,8 @@ bool text_is_ascii(struct str text)
 bool text_contains_nocase(struct str text, struct str part)
 {
 	for (size_t i = 0; i + part.len <= text.len; i++) {
-		if (str_starts_with_nocase(str_from_index(text, i), part))
+		if (!part.len || (ascii_lower(text.at[i]) == ascii_lower(part.at[0]) &&
+				  str_equal_nocase(str_of(text.at + i, part.len), part)))
 			return true;
 	}
 	return false;

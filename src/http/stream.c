@@ -25,9 +25,10 @@ static enum stream_format format_of(struct str headers, int64_t length)
 	static const char *const sequences[] = {"ndjson", "jsonl", "json-seq", "stream+json"};
 	struct str type = http_line_value(headers, STR("Content-Type"));
 
-	if (length >= 0 && coding_of(headers) != STREAM_PLAIN)
-		return STREAM_NONE;
 	type.len = str_find(type, ';');
+	if (length >= 0 &&
+	    (str_equal(type, STR("application/json")) || coding_of(headers) != STREAM_PLAIN))
+		return STREAM_NONE;
 	if (str_equal_nocase(str_trim(type), STR("text/event-stream")))
 		return STREAM_EVENTS;
 	for (size_t i = 0; i < sizeof(sequences) / sizeof(sequences[0]); i++) {

@@ -18,7 +18,7 @@ void json_writer_init(struct json_writer *writer, struct buf *out)
 
 static bool is_plain(struct str text)
 {
-	return !text.len || json_skip_plain(text.at, text.at + text.len) == text.at + text.len;
+	return str_plain_prefix(text) == text.len;
 }
 
 /* The comma that is due; `is_whole` when what is written now is a whole value. */

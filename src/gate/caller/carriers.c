@@ -189,7 +189,7 @@ static size_t count_parts(struct str text, char separator)
 {
 	size_t count = 1;
 
-	for (size_t i = 0; i < text.len; i++)
+	for (size_t i = str_find(text, separator); i < text.len; i++)
 		count += text.at[i] == separator;
 	return count;
 }

@@ -95,13 +95,14 @@ int intercepted_before_claim(struct request *request)
 {
 	const struct interception *interception = interception_of(request->owner);
 	const struct settings_upstream *upstream = policy_upstream(&request->policy);
-	const struct host server = host_of_url(&upstream->url);
+	struct host server;
 	char text[HOST_TEXT_SIZE];
 	struct hasher hasher;
 	struct str name;
 
 	if (!interception)
 		return 0;
+	server = host_of_url(&upstream->url);
 	name = str_from(host_write(&server, 0, text));
 	if (str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX)))
 		return add_lost(request, name, false);

@@ -145,10 +145,12 @@ static void classify(struct forward *forward)
 {
 	const struct policy *policy = forward->policy;
 	const struct http_answer *head = &forward->call.answer;
-	struct outcome_response response =
-		read_response(head->status, buf_str(&head->fields), buf_str(&forward->answer_body));
+	struct outcome_response response = {.status = head->status};
 	bool is_natural = policy->action && policy->action->is_natural;
 
+	if (head->status >= 400 || forward->was_uncertain) /* else its headers change nothing */
+		response = read_response(head->status, buf_str(&head->fields),
+					 buf_str(&forward->answer_body));
 	response.rpc = forward->rpc;
 	response.shows_result = response.status == 303 && shows_result(forward);
 	forward->shows_result = response.shows_result;
