@@ -92,15 +92,16 @@ static bool is_of_the_moment(struct str name)
 void headers_from_upstream(struct str lines, struct buf *kept, struct buf *first_only)
 {
 	struct http_field fields[HTTP_ANSWER_FIELDS_MAX];
-	size_t count = 0;
+	size_t count = 0, searched;
 
 	while (count < HTTP_ANSWER_FIELDS_MAX && http_next_line(&lines, &fields[count]))
 		count++;
+	searched = http_connection_span(fields, count);
 	for (size_t i = 0; i < count; i++) {
-		if (http_is_hop_by_hop(fields, count, fields[i].name) || is_ours(fields[i].name))
-			continue;
-		http_write_field(is_of_the_moment(fields[i].name) ? first_only : kept,
-				 fields[i].name, fields[i].value);
+		if (!http_is_hop_by_hop(fields, searched, fields[i].name) &&
+		    !is_ours(fields[i].name))
+			http_copy_field(is_of_the_moment(fields[i].name) ? first_only : kept,
+					&fields[i]);
 	}
 }
 

@@ -121,7 +121,7 @@ static void take_field(struct http_answer *answer, struct str line)
 		take_length(answer, value);
 	else if (str_equal_nocase(name, STR("Transfer-Encoding")))
 		take_coding(answer, value);
-	http_write_field(&answer->fields, name, value);
+	http_copy_field(&answer->fields, &(struct http_field){name, value});
 }
 
 /* The upstream has already acted, so a bad trailer does not invalidate its response. */

@@ -64,6 +64,14 @@ bool http_is_hop_by_hop(const struct http_field *fields, size_t count, struct st
 	return http_field_lists(fields, count, STR("connection"), name);
 }
 
+size_t http_connection_span(const struct http_field *fields, size_t count)
+{
+	while (count && (!str_equal_nocase(fields[count - 1].name, STR("Connection")) ||
+			 str_equal_nocase(fields[count - 1].value, STR("keep-alive"))))
+		count--;
+	return count;
+}
+
 /* The index of the comma that ends the first member; the length when none does. */
 static size_t member_end(struct str list)
 {
@@ -100,20 +108,23 @@ bool http_next_member(struct str *rest, struct str *out_member)
 bool http_next_line(struct str *headers, struct http_field *out_field)
 {
 	while (headers->len > 0) {
-		size_t end = str_find(*headers, '\n');
-		struct str line = str_of(headers->at, end);
-		size_t colon = 0;
+		const struct str line = *headers;
+		size_t colon = 0, end = str_plain_prefix(line), newline;
 
-		*headers = str_from_index(*headers, end + 1);
-		if (line.len > 0 && line.at[line.len - 1] == '\r')
-			line.len--;
-		while (colon < line.len && http_is_in(line.at[colon], CLASS_TOKEN))
+		while (end < line.len && http_is_in(line.at[end], CLASS_VALUE))
+			end += 1 + str_plain_prefix(str_from_index(line, end + 1));
+		newline = end + (end < line.len && line.at[end] == '\r');
+		if (newline < line.len && line.at[newline] != '\n') {
+			*headers = str_after(line, STR("\n"));
+			continue;
+		}
+		*headers = str_from_index(line, newline + 1);
+		while (colon < end && http_is_in(line.at[colon], CLASS_TOKEN))
 			colon++;
-		if (!colon || colon == line.len || line.at[colon] != ':' ||
-		    !http_is_field_value(str_from_index(line, colon + 1)))
+		if (!colon || colon == end || line.at[colon] != ':')
 			continue;
 		out_field->name = str_of(line.at, colon);
-		out_field->value = str_trim(str_from_index(line, colon + 1));
+		out_field->value = str_trim(str_of(line.at + colon + 1, end - colon - 1));
 		return true;
 	}
 	return false;

@@ -91,16 +91,22 @@ void http_write_status(struct buf *out, int status)
 
 void http_write_field(struct buf *out, struct str name, struct str value)
 {
-	size_t len = name.len + value.len + 4;
+	if (http_is_token(name) && http_is_field_value(value))
+		http_copy_field(out, &(struct http_field){name, value});
+	else
+		out->is_spoiled = true;
+}
+
+void http_copy_field(struct buf *out, const struct http_field *field)
+{
+	size_t len = field->name.len + field->value.len + 4;
 	char *at = buf_reserve(out, len);
 
-	if (!at || !http_is_token(name) || !http_is_field_value(value)) {
-		out->is_spoiled = true;
+	if (!at)
 		return;
-	}
-	at = mempcpy(mempcpy(at, name.at, name.len), ": ", 2);
-	if (value.len)
-		at = mempcpy(at, value.at, value.len);
+	at = mempcpy(mempcpy(at, field->name.at, field->name.len), ": ", 2);
+	if (field->value.len)
+		at = mempcpy(at, field->value.at, field->value.len);
 	at[0] = '\r';
 	at[1] = '\n';
 	buf_commit(out, len);

@@ -125,6 +125,9 @@ bool http_field_lists(const struct http_field *fields, size_t count, struct str 
  */
 bool http_is_hop_by_hop(const struct http_field *fields, size_t count, struct str name);
 
+/* How many of the first fields http_is_hop_by_hop() needs: none unless Connection names others. */
+size_t http_connection_span(const struct http_field *fields, size_t count);
+
 /* Is it a field name, a field value that can be written without harm? */
 bool http_is_token(struct str text);	   /* RFC 9110 § 5.6.2 */
 bool http_is_field_value(struct str text); /* no CR, LF, NUL, no other control but TAB */
@@ -138,6 +141,8 @@ const char *http_reason(int status);
  */
 void http_write_status(struct buf *out, int status); /* HTTP/1.1 200 OK\r\n; 100–999 */
 void http_write_field(struct buf *out, struct str name, struct str value);
+/* The same without the check, for a field that was parsed or holds no outside text. */
+void http_copy_field(struct buf *out, const struct http_field *field);
 void http_write_field_u64(struct buf *out, struct str name, uint64_t value);
 void http_write_head_end(struct buf *out); /* \r\n */
 void http_write_chunk_start(struct buf *out,

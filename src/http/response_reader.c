@@ -49,7 +49,7 @@ static enum response_step read_head_line(struct response_reader *reader, struct 
 {
 	if (!head->is_in_head)
 		reader->keeps_alive = str_starts_with(line, STR("HTTP/1.1"));
-	else if (asks_to_close(line))
+	else if (str_starts_with_nocase(line, STR("Connection:")) && asks_to_close(line))
 		reader->keeps_alive = false;
 	switch (http_answer_line(head, line)) {
 	case 0:

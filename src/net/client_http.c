@@ -61,10 +61,10 @@ static bool write_fields(struct call *call)
 		call->transfer.asks_to_close |= str_equal_nocase(field.name, STR("Connection")) &&
 						str_equal_nocase(field.value, STR("close"));
 		call->transfer.authenticates_connection |= connection_auth_is_used(&field);
-		buf_append_str(out, field.name);
-		buf_append_str(out, field.value.len ? STR(": ") : STR(":"));
-		buf_append_str(out, field.value);
-		buf_append_str(out, STR("\r\n"));
+		if (field.value.len)
+			http_copy_field(out, &field);
+		else
+			buf_printf(out, "%.*s:\r\n", STR_ARG(field.name));
 	}
 	if (call->upgrade.len) {
 		http_write_field(out, STR("Connection"), STR("Upgrade"));

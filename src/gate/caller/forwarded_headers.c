@@ -99,13 +99,13 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 			 bool asks_identity, struct buf *out)
 {
 	const struct http_request *request = &exchange->request;
+	size_t searched = http_connection_span(request->fields, request->field_count);
 	bool adds_via = true, adds_request_id = true;
 
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
-		bool is_changed =
-			is_rewritten(field->name, asks_identity) ||
-			http_is_hop_by_hop(request->fields, request->field_count, field->name);
+		bool is_changed = is_rewritten(field->name, asks_identity) ||
+				  http_is_hop_by_hop(request->fields, searched, field->name);
 
 		if ((is_changed && !is_kept_as_signed(request, upstream, field)) ||
 		    (!exchange->adoption && is_forwarding(field->name)) ||

@@ -26,22 +26,25 @@ static const struct http_request *http_of(const struct request *request)
 	return &((const struct exchange *)request->owner)->request;
 }
 
+static void write_own(struct buf *out, struct str name, const char *value)
+{
+	http_copy_field(out, &(struct http_field){name, str_from(value)});
+}
+
 static void operation_headers(const struct request *request, struct buf *out)
 {
 	char text[OPERATION_ID_TEXT + 1];
 
 	if (request->result.has_operation) {
 		operation_id_write(&request->result.id, text);
-		http_write_field(out, STR("Operation-Id"), str_from(text));
-		http_write_field(out, STR("Operation-State"),
-				 str_from(operation_state_name(request->result.state)));
+		write_own(out, STR("Operation-Id"), text);
+		write_own(out, STR("Operation-State"), operation_state_name(request->result.state));
 	}
 	if (request->result.outcome)
-		http_write_field(out, STR("Operation-Outcome"),
-				 str_from(outcome_name(request->result.outcome)));
+		write_own(out, STR("Operation-Outcome"), outcome_name(request->result.outcome));
 	if (request->result.has_operation) {
 		time_format(request->result.expires_ms, text);
-		http_write_field(out, STR("Operation-Expires"), str_from(text));
+		write_own(out, STR("Operation-Expires"), text);
 	}
 	if (request->result.is_replay)
 		buf_append_str(out, STR("Idempotent-Replayed: true\r\n"));

@@ -249,6 +249,9 @@ static void what_belongs_to_the_services_connection_stays_here(void **state)
 			"Keep-Alive: 1\r\nTrailer: X\r\nUpgrade: h2\r\nProxy-Authenticate: x\r\n"
 			"Stays: 1\r\nConnection: close, x-hop\r\n"),
 		    "Stays: 1\r\n", "");
+	assert_back(STR("Connection: a\r\nA: 1\r\nConnection: keep-alive, b\r\n"
+			"Connection: keep-alive\r\nB: 1\r\nKeep-Alive: 1\r\nStays: 1\r\n"),
+		    "Stays: 1\r\n", "");
 }
 
 static void malformed_lines_do_not_come_back(void **state)

@@ -84,9 +84,10 @@ static void hops_keep_their_own(void **state)
 static void lines_are_told_one_by_one(void **state)
 {
 	struct str headers = STR("HTTP/1.1 200 OK\r\nA: 1\r\n: none\r\nB:2 \r\nC d: 3\r\n"
+				 "H: 1\rI: 2\r\nJ: 1\r\r\nK:\t\"\xe9\\\"\n"
 				 "E: \x01\r\nF:\r\n\r\nG: end");
-	static const struct http_field expected[] = {F("A", "1"), F("B", "2"), F("F", ""),
-						     F("G", "end")};
+	static const struct http_field expected[] = {F("A", "1"), F("B", "2"), F("K", "\"\xe9\\\""),
+						     F("F", ""), F("G", "end")};
 	struct http_field field;
 
 	(void)state;
