@@ -19,6 +19,7 @@ struct store_task {
 	int64_t target;		    /* narrows the route, as a channel does; or 0 */
 	int64_t key;		    /* of the idempotency key that its client chose; or 0 */
 	bool is_key_random;	    /* a UUID, which a restart may draw again */
+	bool is_key_hex;	    /* a UUID without hyphens, or a digest */
 	int64_t credential; /* the only digest that covers it; TASK_NO_CREDENTIAL or less: unknown
 			     */
 

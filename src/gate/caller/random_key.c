@@ -97,6 +97,12 @@ struct str key_find_in_body(struct str body, struct str key, bool is_aws)
 	return STR("");
 }
 
+bool key_is_hex(struct str key)
+{
+	return key.len == UUID_DIGITS &&
+	       begins_with_shape(key, STR("xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"));
+}
+
 bool key_has_uuid_form(struct str key)
 {
 	const struct str form = STR("xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx");

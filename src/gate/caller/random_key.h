@@ -18,6 +18,9 @@ struct keyed_request {
 /* Is the key a random (version 4 or 7) UUID, alone or after a known SDK's prefix? */
 bool key_is_uuid(struct str key);
 
+/* Is it 32 hexadecimal digits? One MD5 digest in 32 looks like a random UUID without hyphens. */
+bool key_is_hex(struct str key);
+
 /* Is it written like a UUID, whatever its version? */
 bool key_has_uuid_form(struct str key);
 

@@ -12,6 +12,7 @@
 #include "gate/http/recent_writes.h"
 #include "gate/http/request_key.h"
 #include "gate/http/request_kind.h"
+#include "gate/http/task_exception.h"
 #include "gate/http/unreachable.h"
 #include "gate/interception.h"
 #include "gate/profile_key.h"
@@ -267,6 +268,8 @@ static void report_duplicate(const struct request *request)
 	struct intercepted *own = request->input.intercepted;
 	bool is_matched = own->duplicate != REPORT_SIMILAR && own->duplicate != REPORT_NEW_KEY;
 
+	if (task_exception_runs_again(request))
+		return;
 	if (request->result.state == STATE_AWAITING_APPROVAL) {
 		add(own, REPORT_REPEAT_UNAPPROVED);
 	} else if (keyless_may_take_effect(request)) {

@@ -17,12 +17,14 @@
 #include "core/query.h"
 #include "core/text.h"
 #include "gate/caller/names.h"
+#include "gate/caller/random_key.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/action_intent.h"
 #include "gate/headers.h"
 #include "gate/http/former_digests.h"
 #include "gate/http/request_key.h"
 #include "gate/http/request_kind.h"
+#include "gate/http/task_exception.h"
 #include "gate/interception.h"
 
 enum { EXACT, VARIANT, STRICTNESSES };
@@ -238,13 +240,16 @@ static void add_run_context(const struct request *request, int strictness, struc
 
 	request_digests_add_tenant(request, hasher);
 	request_digests_add_host(request, hasher);
+	if (task_exception_runs_again(request)) /* also if an earlier run was killed during it */
+		hasher_add_number(hasher, (uint64_t)request->input.tasks[TASK_OF_RUN].run);
 	if (strictness == VARIANT) {
 		header_digests_hash(&request->headers,
 				    1u << HEADER_UNKNOWN | 1u << HEADER_CREDENTIAL, hasher);
 		return;
 	}
 	key = is_remembered ? request_key_in_other_header(request) : STR("");
-	if (key.len) /* it tells two intended writes apart, but its header is not compared */
+	/* It tells two intended writes apart, but its header is not compared. */
+	if (key.len && !key_is_uuid(key))
 		hasher_add_part(hasher, key);
 	hasher_add_number(hasher, signer);
 	hasher_add_part(hasher, signer ? STR("") : request->account);

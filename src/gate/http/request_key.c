@@ -42,7 +42,6 @@ struct str request_key_in_other_header(const struct request *request)
 
 		if (name_has_ending(field->name,
 				    "*idempotencykey idempotencytoken idempotencyid") &&
-		    !key_is_uuid(field->value) &&
 		    !str_equal_nocase(field->name, request->policy.settings->tokens.header))
 			return field->value;
 	}

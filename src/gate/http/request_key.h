@@ -10,7 +10,7 @@ struct str request_key_unscoped(const struct request *request, struct str token)
 /* A random UUID that is the key in the body or query, and occurs nowhere else in them; or empty. */
 struct str request_key_in_field(const struct request *request);
 
-/* A key that is no random UUID, in a header such as X-Idempotency-Key; or empty. */
+/* A key in a header such as X-Idempotency-Key; or empty. */
 struct str request_key_in_other_header(const struct request *request);
 
 #endif

@@ -4,12 +4,12 @@
 
 #include "base/str.h"
 
-struct exchange;
+struct request;
 
 /* Is its old response useless to a restart, while sending it again duplicates nothing? */
-bool task_exception_runs_again(const struct exchange *exchange);
+bool task_exception_runs_again(const struct request *request);
 
-/* For a profile's edit: is it one that nothing undoes, and that may be refused a second time? */
-bool task_exception_is_final_edit(struct str path);
+/* For a profile's edit: may the upstream refuse it when a restarted job sends it again? */
+bool task_exception_is_final_edit(struct str method, struct str path);
 
 #endif

@@ -117,13 +117,13 @@ static int64_t target_of(const struct request *request)
 	return value.len ? hash_to_int(value) : 0;
 }
 
-/* Is it a POST in a run's task that only a profile can make idempotent? */
+/* Is it a POST or PATCH in a run's task that only a profile can make idempotent? */
 static bool may_be_profile_edit(const struct policy *policy, struct exchange *exchange)
 {
 	const struct interception *run = interception_of(exchange);
 
 	return run && run->task_run.run && !policy->action &&
-	       str_equal(exchange->request.method, STR("POST")) &&
+	       name_is_among(exchange->request.method, "POST PATCH") &&
 	       policy_upstream(policy)->profile.len && !request_kind_matches_idempotent(exchange);
 }
 
@@ -143,7 +143,7 @@ static bool is_replayed_edit(const struct request *request)
 
 	if (!request->input.repeat.match || !may_be_profile_edit(&request->policy, exchange))
 		return false;
-	if (is_asset_path(path) || task_exception_is_final_edit(path))
+	if (is_asset_path(path) || task_exception_is_final_edit(request->input.method, path))
 		return true;
 	arena_init(&mem, request->policy.settings->limits.request_memory);
 	mutation = mutations_of(request, &mem);
@@ -151,13 +151,6 @@ static bool is_replayed_edit(const struct request *request)
 		mutation && !mutation->next && str_equal(mutation->name, STR("mergePullRequest"));
 	arena_fini(&mem);
 	return is_merge;
-}
-
-static bool runs_again(const struct request *request)
-{
-	return request->input.tasks[TASK_OF_RUN].run && !request->policy.action &&
-	       !pattern_protects(request_kind_pattern(request->owner)) &&
-	       task_exception_runs_again(request->owner);
 }
 
 /*
@@ -215,17 +208,20 @@ static void read_key(const struct request *request, struct store_task *task)
 {
 	bool is_drawn = keyless_is_drawn(request, request->token);
 	bool is_chosen = !is_drawn && !str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX));
+	bool counts_drawn = task->runs[TASK_OF_RUN].is_exact && !task->runs[TASK_OF_CALL].run;
+	struct str key = request_key_unscoped(request, request->token);
 	struct str other = request_key_in_other_header(request);
 
-	if (!is_chosen && other.len) {
-		task->key = hash_to_int(other);
+	if (!is_chosen && other.len && (!key_is_uuid(other) || (counts_drawn && !is_drawn))) {
+		key = other;
+		is_chosen = !key_is_uuid(key);
+		task->key = hash_to_int(key);
 		task->is_key_in_other_header = true;
-		return;
-	}
-	if (is_chosen ||
-	    (is_drawn && task->runs[TASK_OF_RUN].is_exact && !task->runs[TASK_OF_CALL].run))
+	} else if (is_chosen || (is_drawn && counts_drawn)) {
 		task->key = hash_to_int(request->token);
-	task->is_key_random = key_is_uuid(request_key_unscoped(request, request->token));
+	}
+	task->is_key_random = key_is_uuid(key);
+	task->is_key_hex = task->key && key_is_hex(key);
 	task->is_guarded = !is_chosen && (request_kind_matches_guard(request) ||
 					  (request_kind_of(request) == REPEAT_GUARDED &&
 					   !is_drawn && !request->input.caller.evidence.signer));
@@ -310,7 +306,8 @@ int task_write_before_claim(struct request *request)
 	if (!request_has_task(request) || request->input.repeat.task)
 		return 0;
 	may_create = request_kind_of(request) != REPEAT_IDEMPOTENT;
-	if (may_create ? runs_again(request) : !is_delete && !is_replayed_edit(request))
+	if (may_create ? task_exception_runs_again(request)
+		       : !is_delete && !is_replayed_edit(request))
 		return 0;
 	task = request_task_new(request);
 	if (!task)

@@ -51,6 +51,7 @@ int mcp_task_before_claim(struct request *request)
 	task->key = key.len ? hash_to_int(key) : 0;
 	task->is_guarded = !task->key && request->input.repeat_kind == REPEAT_GUARDED;
 	task->is_key_random = key_is_uuid(key);
+	task->is_key_hex = key_is_hex(key);
 	task->credential = mcp_call_scope(call) & INT64_MAX;
 	return 0;
 }

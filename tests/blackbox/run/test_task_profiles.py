@@ -143,6 +143,7 @@ MERGE = mutation('mergePullRequest', 'pullRequestId')('A', 'Fix')
     ('github', '/graphql', '/graphql', MERGE),
     ('slack', '/api/chat.delete', '/api/reactions.add', {}),
     ('paypal', '/v1/billing/subscriptions/1/cancel', '/v1/billing/subscriptions/1/suspend', {}),
+    ('square', '/v2/terminals/checkouts/1/cancel', '/v2/cards/1/disable', {}),
     ('square', '/v2/payments/1/complete', '/v2/subscriptions/1/cancel', {})])
 def test_edit_is_replayed_only_if_nothing_undoes_it(start, plain, name, final, other, body):
     """A 5xx does not block it."""
@@ -187,6 +188,8 @@ def test_upload_sessions_and_aws_reads_run_again_unless_guarded(start, plain):
             ('/upload/drive/v3/files?uploadType=resumable', data, 1),
             ('/upload/drive/v3/files/7?uploadType=resumable', ('-X', 'PATCH', *data), 2),
             ('/drive/root:/a.zip:/createUploadSession', data, 2),
+            ('/drive/items/7/createUploadSession', data, 2), ('/messages/7/attachments/createUploadSession', data, 1),
+            ('/auth/v1/logout', empty, 2), ('/api/auth/sign-out', empty, 2), ('/tools/7/signout', empty, 1),
             ('/1', aws('sqs', '-H', 'X-Amz-Target: AmazonSQS.ReceiveMessage', *data), 2),
             ('/2', aws('sqs', '-H', 'X-Amz-Target: AmazonSQS.SendMessage', *data), 1),
             ('/3', aws('sqs', '-d', 'Action=ReceiveMessage'), 2), ('/4', ('-d', 'Action=ReceivePayment'), 1)]:
@@ -194,3 +197,18 @@ def test_upload_sessions_and_aws_reads_run_again_unless_guarded(start, plain):
         plain.always(path, answer(200))
         assert [each.run.curl(plain.url + target, *arguments)[0] for each in runs] == [200, 200], target
         assert plain.effects(path) == times, target
+
+
+def test_unknown_start_of_an_upload_holds_only_its_own_run(start, plain):
+    path, first, second = '/drive/items/7/createUploadSession', start(), start()
+    plain.plan(path, answer(503))
+    assert [each.send(path)[0] for each in (first, first, second, second)] == [503, 409, 201, 201]
+    second.run.end()
+    assert len(plain.seen(path)) == 3 and '--once' not in str(second.run.report)
+
+
+@pytest.mark.parametrize('name, path, times', [
+    ('paypal', '/v2/checkout/orders/1', 1), ('resend', '/emails/1', 1), ('github', '/repos/o/emails/issues/1', 2)])
+def test_update_that_a_later_step_forbids_is_replayed(start, plain, name, path, times):
+    assert all(start(*profile(name, plain)).send(path, method='PATCH')[0] < 300 for _ in range(2))
+    assert len(plain.seen(path)) == times

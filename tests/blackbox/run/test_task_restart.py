@@ -202,6 +202,20 @@ def test_another_chosen_key_is_sent_and_reported(start, plain, mode, status, hea
     assert 'new idempotency key' in report(second)
 
 
+def test_digest_that_looks_like_a_uuid_is_a_chosen_key_among_digests(start, plain):
+    digest, lookalike = '0' * 16 + uuid.uuid4().hex[16:], uuid.uuid4().hex
+    results = [start('--exact').send('/x', Idempotency_Key=key) for key in (digest, lookalike, lookalike)]
+    assert results[0] != results[1] == results[2] and posts(plain) == 2
+    first, second = (start('--exact').send('/y', Idempotency_Key=uuid.uuid4().hex) for _ in range(2))
+    assert first == second and posts(plain) == 3
+
+
+def test_kept_uuid_in_another_header_finds_its_own_result(start, plain):
+    first, second, keys = start('--exact'), start('--exact'), [str(uuid.uuid4()) for _ in range(3)]
+    results = [first.send('/x', X_Idempotency_Key=key) for key in keys[:2]]
+    assert [second.send('/x', X_Idempotency_Key=key) for key in keys[1:]] == results[::-1] and posts(plain) == 2
+
+
 def test_header_about_idempotency_is_no_key(start, plain):
     result, second = start().send('/x', Idempotency_TTL='60'), start('--exact')
     assert second.send('/x', Idempotency_TTL='60') == result != second.send('/x', Idempotency_TTL='60')
@@ -275,6 +289,7 @@ def test_credential_that_failed_does_not_count(start, plain, statuses):
     ({'id': 5}, '/p/1/orders/5', [500], 'held'), ({'id': 5}, '/p/1/orders/5', [404], 'held'),
     ({'id': 'job-5'}, '/queue/job-5', [204], 'held'), ({}, '/p/1/orders/5', [204], 'reported'),
     ({'id': 5}, '/p/1/orders?id=5', [204], 'sent'), ([{'id': 5}], '/p/1/orders?id=eq.5', [204], 'sent'),
+    ([{'id': 5}], '/p/1/orders?id=eq.5&select=*', [204], 'sent'),
     ({'id': 5}, '/p/1/orders?id=6', [204], 'replayed'), ({'id': 5}, '/p/1/orders?id=gt.4', [204], 'reported'),
     ({'id': 5}, '/p/1/orders?old=1', [204], 'reported'), ({'id': 5}, '/p/1/orders', [204], 'sent'),
     ({'id': 5}, '/p/1/orders/5?force=1', [204], 'sent'), ({'id': 5}, '/p/1?force=1', [204], 'sent'),
@@ -297,6 +312,18 @@ def test_only_a_certain_deletion_lets_a_write_run_again(start, plain, created, d
     assert result == {'sent': (201, 2), 'replayed': (201, 1), 'reported': (201, 1), 'held': (409, 1)}[expected]
     lines = report(second)
     assert ('deleted its item' in lines, 'related DELETE' in lines) == (expected == 'sent', expected == 'reported')
+
+
+@pytest.mark.parametrize('patched, query, expected', [
+    ('/rows/5', 'state=new', (409, 1)), ('/rows?id=5', 'state=done', (409, 1)),
+    ('/rows/5', 'id=5', (201, 2)), ('/others/5', 'state=new', (201, 2))])
+def test_filter_is_not_compared_with_a_field_that_may_have_changed(start, plain, patched, query, expected):
+    plain.always('/rows', json_answer(201, {'id': 5, 'state': 'new'}))
+    first, second = start('--exact'), start('--exact')
+    first.send('/rows')
+    first.send(patched, {'state': 'done'}, method='PATCH')
+    second.send(f'/rows?{query}', method='DELETE')
+    assert (second.send('/rows')[0], posts(plain)) == expected
 
 
 def test_deleting_a_cart_removes_its_items_but_not_its_order(start, plain):

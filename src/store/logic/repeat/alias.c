@@ -307,7 +307,7 @@ struct alias alias_task_delete(const struct store_task *task, enum task_kind of,
 			       enum deleted_part part, struct str text, struct task_delete *record)
 {
 	static const char *const kinds[DELETED_PARTS] = {"deleted host", "deleted path",
-							 "deleted name", "deleted in"};
+							 "deleted name", "deleted in", "patched"};
 	struct hasher hasher;
 	struct hash name;
 

@@ -144,7 +144,14 @@ struct task_delete {
 	int64_t op, previous; /* the one before it to its path; or 0 */
 	int64_t run, field;   /* that sent it; a digest of the name in a query such as ?id=7 */
 };
-enum deleted_part { DELETED_HOST, DELETED_PATH, DELETED_NAME, DELETED_COLLECTION, DELETED_PARTS };
+enum deleted_part {
+	DELETED_HOST,
+	DELETED_PATH,
+	DELETED_NAME,
+	DELETED_COLLECTION,
+	PATCHED_PATH, /* not a DELETE: the newest PATCH to a path or its items */
+	DELETED_PARTS,
+};
 struct alias alias_task_delete(const struct store_task *task, enum task_kind of,
 			       enum deleted_part part, struct str text, struct task_delete *record);
 /* The same by its operation, if it has a `previous`. */

@@ -62,14 +62,27 @@ void task_read_facts(const struct store_earlier *earlier, const struct store_ope
 		it->task.obstacle = TASK_NOT_STORED;
 }
 
+/* 1: the key is random. Among digests, one that looks like a UUID is a digest too. */
+static int is_key_drawn(const struct task_walk *content, const struct store_task *task)
+{
+	struct task_entry digest = {0};
+	int r = 0;
+
+	if (task->is_key_random && task->is_key_hex)
+		r = alias_read(content->ledger,
+			       alias_task_key(&content->list, TASK_DIGEST_KEY, &digest));
+	return r < 0 ? r : task->is_key_random && !digest.op;
+}
+
 /* Without --exact, a creation holds a write with another key, and any success a random one. */
 static int meets_other_key(const struct task_walk *content, const struct store_task *task)
 {
 	struct task_walk route = *content;
+	int r = is_key_drawn(content, task);
 
 	route.kind = LIST_ROUTE;
-	if (task->is_key_random || content->is_exact)
-		return task->is_key_random;
+	if (r != 0 || content->is_exact)
+		return r;
 	return task_walk_counts(&route, content->entry.op);
 }
 

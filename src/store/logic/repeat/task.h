@@ -55,6 +55,7 @@ size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_
 int task_import(struct ledger *ledger, struct store_command *command);
 
 /* task_delete_add.c and task_delete.c */
+int task_add_patch(struct ledger *ledger, const struct store_task *task, int64_t op);
 int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_t op);
 enum task_deletion {
 	DELETION_NONE,

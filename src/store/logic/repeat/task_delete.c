@@ -7,6 +7,7 @@
 
 #include "core/creation.h"
 #include "core/fingerprint/coding.h"
+#include "core/name_words.h"
 #include "core/text.h"
 #include "store/call_writes.h"
 
@@ -238,17 +239,18 @@ static void find_names(struct search *search)
 	}
 }
 
-/* A DELETE of /orders?id=7 concerns the item if that is its `id`. */
+/* A DELETE of /orders?id=7 concerns the item if that is its `id`. A PATCH may change others. */
 static void find_by_filter(struct search *search)
 {
 	const struct json_value *item = search->created;
 	struct str path = search->task->path;
-	bool is_compared = false;
+	bool is_compared = false, is_patched;
 	int64_t field;
 
 	if (!find_filtered(search, path, STR("")))
 		return;
 	field = search->found.field;
+	is_patched = find(search, PATCHED_PATH, path);
 	if (item && item->type == JSON_ARRAY && item->array.count)
 		item = item->array.items[0];
 	for (size_t i = 0;
@@ -257,6 +259,8 @@ static void find_by_filter(struct search *search)
 		struct str name = item->object.members[i].name;
 		struct str filter = creation_filter(search->created, name, &search->mem);
 
+		if (is_patched && !name_has_ending(name, "id"))
+			continue;
 		is_compared |= filter.len && hash_to_int(name) == field;
 		if (filter.len && find_filtered(search, path, filter))
 			weigh(search, DELETION_CERTAIN);

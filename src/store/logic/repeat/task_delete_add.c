@@ -28,6 +28,13 @@ struct str task_filtered_path(struct str path, struct str query, struct arena *m
 	return arena_printf(mem, "%.*s?%.*s", STR_ARG(path), STR_ARG(query));
 }
 
+/* PostgREST's `select` only chooses the fields of the response. */
+static bool is_projection(struct str query)
+{
+	return !query.len ||
+	       (str_starts_with(query, STR("select=")) && !str_contains(query, STR("&")));
+}
+
 /* A query such as id=7 or PostgREST's id=eq.7, decoded. Any other has only its `text`. */
 static struct query_pair filter_of(struct str query, struct arena *mem)
 {
@@ -35,7 +42,8 @@ static struct query_pair filter_of(struct str query, struct arena *mem)
 	struct query_pair pair;
 	bool is_equality;
 
-	if (!query_pair_next(&rest, &pair) || rest.len || !query_decode(&pair.value, true, mem))
+	if (!query_pair_next(&rest, &pair) || !is_projection(rest) ||
+	    !query_decode(&pair.value, true, mem))
 		return (struct query_pair){.text = query};
 	is_equality = str_starts_with(pair.value, STR("eq."));
 	if (is_equality)
@@ -97,7 +105,7 @@ static int add_delete(struct ledger *ledger, const struct store_task *task, int6
 				      filter.name.len ? hash_to_int(filter.name) : NO_FIELD};
 	if (r == 0 && delete.previous)
 		r = alias_write(ledger, alias_task_delete_of(op, &delete));
-	for (enum deleted_part part = 0; r == 0 && part < DELETED_PARTS; part++)
+	for (enum deleted_part part = 0; r == 0 && part <= DELETED_COLLECTION; part++)
 		r = add_alias(ledger, task, part, texts[part], delete);
 	return r == 0 && filter.text.len ? add_any_filter(ledger, task, delete, mem) : r;
 }
@@ -111,4 +119,13 @@ int task_add_delete(struct ledger *ledger, const struct store_task *task, int64_
 	r = add_delete(ledger, task, op, &mem);
 	arena_fini(&mem);
 	return r;
+}
+
+int task_add_patch(struct ledger *ledger, const struct store_task *task, int64_t op)
+{
+	const struct task_delete patch = {op, .field = NO_FIELD};
+	int r = add_alias(ledger, task, PATCHED_PATH, task->path, patch);
+
+	return r == 0 ? add_alias(ledger, task, PATCHED_PATH, task_collection_of(task->path), patch)
+		      : r;
 }

@@ -263,6 +263,8 @@ static int append(struct task_walk *walk, const struct store_command *claim)
 				alias_task_entry(&walk->list, head->length++, &entry));
 	if (r == 0 && entry.key && walk->kind != LIST_ROUTE)
 		r = alias_write(walk->ledger, alias_task_key(&walk->list, entry.key, &entry));
+	if (r == 0 && task->is_key_hex && !task->is_key_random && walk->kind != LIST_ROUTE)
+		r = alias_write(walk->ledger, alias_task_key(&walk->list, TASK_DIGEST_KEY, &entry));
 	return r == 0 ? alias_write(walk->ledger, alias_task_head(&walk->list, head)) : r;
 }
 
@@ -297,6 +299,8 @@ int task_add(struct ledger *ledger, const struct store_command *command)
 	}
 	if (r == 0 && command->claim.marker.len)
 		r = alias_write(ledger, alias_task_marked(command->claim.marker, &marked));
+	if (r == 0 && str_equal(record->method, STR("PATCH")))
+		r = task_add_patch(ledger, task, id_op(&record->id));
 	if (r == 0 && task->is_delete)
 		r = task_add_delete(ledger, task, id_op(&record->id));
 	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++)

@@ -19,6 +19,9 @@
 /* How many of a list's last entries are searched for a write that did not match. */
 enum { TASK_RECENT_ENTRIES = 4 };
 
+/* A list has an alias for this key once a write of it has had a digest as its key. */
+enum { TASK_DIGEST_KEY = 0 };
+
 /* One run's way through one list. */
 struct task_walk {
 	struct ledger *ledger;
