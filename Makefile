@@ -122,7 +122,8 @@ test-postgres: build-tests ## store, multi-gateway and black-box tests on Postgr
 	@tools/setup test postgres
 	tests/store/on-postgres $(BUILD)
 	tests/simulation/on-postgres $(BUILD) --count $(call sampled,30,300)
-	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) -n 4 tests/cluster $(call sampled,--one-in=2)
+	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) -n 4 tests/cluster \
+		$(call sampled,--one-in=2)
 	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(call sampled,--one-in=5) \
 		$(POSTGRES_TESTS:%=tests/blackbox/%)
 
