@@ -36,6 +36,7 @@
 #include "store/sqlite/ledger_audit.h"
 #include "store/sqlite/runs.h"
 #include "store/sqlite/tokens.h"
+#include "store/sqlite/write_buffer.h"
 
 #include <sqlite3.h>
 #include <sys/types.h>
@@ -234,6 +235,7 @@ struct sqlite_ledger {
 	int wal_pages;	   /* in the write-ahead log */
 	int wal_pages_due; /* checkpoint from here on */
 	int64_t revive_ms; /* a broken file is not opened again before (monotonic) */
+	struct write_buffer writes;
 };
 
 static inline struct sqlite_ledger *sqlite_of(struct ledger *ledger)

@@ -18,4 +18,5 @@ sources += files(
   'search.c',
   'snapshot.c',
   'store_sqlite.c',
-  'tokens.c')
+  'tokens.c',
+  'write_buffer.c')

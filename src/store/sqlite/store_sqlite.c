@@ -337,7 +337,10 @@ static int engine_commit(struct engine *engine)
 		engine_rollback(engine);
 		return r;
 	}
+	if (ledger->wal_pages) /* so the journal is a write-ahead log, and open */
+		write_buffer_attach(&ledger->writes, ledger->db, SQLITE_FCNTL_JOURNAL_POINTER);
 	rc = sqlite3_step(commit);
+	rc = write_buffer_detach(&ledger->writes, rc);
 	sqlite3_reset(commit);
 	if (rc == SQLITE_DONE) {
 		ledger->batch++;
@@ -387,7 +390,9 @@ static void engine_tidy(struct engine *engine)
 		ledger_audit_tidy(ledger);
 	if (!ledger->db || ledger->wal_pages < ledger->wal_pages_due)
 		return;
+	write_buffer_attach(&ledger->writes, ledger->db, SQLITE_FCNTL_FILE_POINTER);
 	rc = sqlite3_wal_checkpoint_v2(ledger->db, NULL, SQLITE_CHECKPOINT_PASSIVE, NULL, NULL);
+	rc = write_buffer_detach(&ledger->writes, rc);
 	if (rc == SQLITE_OK) {
 		ledger->wal_pages = 0;
 		ledger->wal_pages_due = CHECKPOINT_PAGES;
