@@ -18,16 +18,20 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { CACHE_KIB = 8192 };
-
 static int load(struct sqlite_ledger *ledger);
 static int load_numbers(struct sqlite_ledger *ledger);
 static int query_number(struct sqlite_ledger *ledger, const char *sql, int64_t *out);
 
+/*
+ * The page cache is small, because SQLite scans all of it after a commit that has renumbered pages,
+ * as most do under load. A large transaction may exceed it, up to `cache_spill` pages.
+ */
 static const char pragmas[] = "PRAGMA page_size = 4096;"
 			      "PRAGMA locking_mode = EXCLUSIVE;"
 			      "PRAGMA journal_mode = WAL;"
 			      "PRAGMA synchronous = FULL;"
+			      "PRAGMA cache_size = 500;"
+			      "PRAGMA cache_spill = 2000;"
 			      "PRAGMA temp_store = MEMORY;"
 			      "PRAGMA journal_size_limit = 16777216;"
 			      "PRAGMA secure_delete = FAST;"
@@ -87,7 +91,6 @@ static int find_file(struct sqlite_ledger *ledger)
 
 static int open_file(struct sqlite_ledger *ledger)
 {
-	char cache[48];
 	int rc = find_file(ledger);
 
 	if (rc != SQLITE_OK)
@@ -98,11 +101,7 @@ static int open_file(struct sqlite_ledger *ledger)
 		return rc;
 	sqlite3_extended_result_codes(ledger->db, 1);
 	sqlite3_wal_hook(ledger->db, see_wal, ledger);
-	snprintf(cache, sizeof(cache), "PRAGMA cache_size = -%d", (int)CACHE_KIB);
-	rc = sqlite3_exec(ledger->db, pragmas, NULL, NULL, NULL);
-	if (rc == SQLITE_OK)
-		rc = sqlite3_exec(ledger->db, cache, NULL, NULL, NULL);
-	return rc;
+	return sqlite3_exec(ledger->db, pragmas, NULL, NULL, NULL);
 }
 
 int ledger_connect(struct sqlite_ledger *ledger, char *why, size_t why_size)
