@@ -24,6 +24,7 @@ static void origins_survive_restart_and_purge(void **state)
 	first = ruled_done(&world, tracked(&world, "ann", 1));
 	ruled_settled(&world, &first, EVENT_SUCCEEDED);
 	ruled_done(&world, tracked(&world, "bob", 2));
+	assert_int_equal(world_do(&world, tracked(&world, "bob2", 2)), STORE_CREDENTIAL_CHANGED);
 	world_close(&world);
 	assert_int_equal(world_open(&world, directory), 0);
 	assert_int_equal(world_do(&world, tracked(&world, "ann2", 1)), STORE_CREDENTIAL_CHANGED);

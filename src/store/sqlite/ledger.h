@@ -216,8 +216,9 @@ struct sqlite_ledger {
 	struct running running[RUNNING_SETS][RUNNING_WAYS];
 	struct tokens tokens;
 	struct runs runs;
-	size_t added;	      /* tokens in this transaction */
-	bool has_written_run; /* in this transaction */
+	size_t added;	       /* tokens in this transaction */
+	bool has_written_run;  /* in this transaction */
+	bool may_have_repeats; /* false: no operation is ORIGIN_REPEATED */
 
 	struct token_entry forgotten[5 * STORE_PURGE_MAX]; /* by this transaction's purge */
 	size_t forgotten_count;

@@ -153,7 +153,7 @@ void ledger_free(struct sqlite_ledger *ledger)
 
 static int load(struct sqlite_ledger *ledger)
 {
-	int64_t merged = 0;
+	int64_t merged = 0, has_repeats = 1;
 	int r;
 
 	r = load_numbers(ledger);
@@ -163,6 +163,12 @@ static int load(struct sqlite_ledger *ledger)
 		r = query_number(ledger, "SELECT value FROM counter WHERE id = 8", &merged);
 	if (r == 0)
 		r = index_load(ledger, merged);
+	if (r == 0)
+		r = query_number(ledger,
+				 "SELECT 1 FROM operation INDEXED BY operation_repeated"
+				 " WHERE origin_flags & 16", /* ORIGIN_REPEATED */
+				 &has_repeats);
+	ledger->may_have_repeats = has_repeats != 0;
 	return r;
 }
 

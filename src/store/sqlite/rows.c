@@ -112,7 +112,9 @@ static int operation_insert(struct ledger *ledger, const struct store_operation 
 
 	tokens_hash(sqlite_of(ledger)->key, record->account, record->token, &hash);
 	index_add(ledger, &hash, op);
-	if (origin_is_set(origin) && !(origin->flags & ORIGIN_REPEATED))
+	if (origin->flags & ORIGIN_REPEATED)
+		sqlite_of(ledger)->may_have_repeats = true;
+	else if (origin_is_set(origin))
 		index_add_hash(ledger, KIND_ORIGIN, &origin->request, op);
 	remember(ledger, op, record);
 	sqlite_of(ledger)->unsearchable++;
@@ -475,12 +477,14 @@ static int audit_append(struct ledger *ledger, enum entry_type type)
 static int scan_rows(struct ledger *ledger, const struct row_scan *scan, struct row_hit *out_hits,
 		     int limit)
 {
-	sqlite3_stmt *list =
-		sql_bind(ledger, (enum ledger_statement)(SQL_SCAN + (int)scan->kind),
-			 CELLS(COL(scan->from), COL(scan->to), COL(scan->origin), COL(scan->of),
-			       COL(scan->upstream), COL(scan->account)));
+	sqlite3_stmt *list;
 	int count = 0, r = 0;
 
+	if (scan->kind == SCAN_REPEATS && !sqlite_of(ledger)->may_have_repeats)
+		return 0;
+	list = sql_bind(ledger, (enum ledger_statement)(SQL_SCAN + (int)scan->kind),
+			CELLS(COL(scan->from), COL(scan->to), COL(scan->origin), COL(scan->of),
+			      COL(scan->upstream), COL(scan->account)));
 	for (; count < limit && (r = ledger_step(ledger, list)) > 0; count++)
 		sql_read(list, NULL, CELLS(COL(out_hits[count].key), COL(out_hits[count].value)));
 	if (r > 0)
