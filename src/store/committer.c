@@ -4,7 +4,7 @@
  * The thread takes everything that waits, up to STORE_BATCH_MAX. What can be answered from
  * durable state is answered first, without waiting for anybody's fsync. The rest becomes
  * one transaction; while its fsync runs, the next batch gathers, so the batch grows with
- * the load by itself and nobody waits for a timer. Purges follow, each in a transaction of
+ * the load by itself; see also plan_gathering(). Purges follow, each in a transaction of
  * its own, after the others have their answers, and at most PURGES_PER_BATCH in a row.
  *
  * History that no client waits for joins the batches from deferred.c; stats.c counts them.
@@ -19,9 +19,13 @@
 #include "base/err.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
-	DELIVERY_WAIT_MS = 2,
+	DELIVERY_WAIT_US = 2000,
+	GATHER_MIN = 16, /* with fewer writers, a batch starts at once */
+	GATHER_MAX = 64, /* a larger batch saves little more */
+	GATHER_WAIT_MAX_US = 4000,
 	BUSY_DEADLINE_US = 10000000, /* longer than a stopped gateway can keep its locks */
 	BUSY_PAUSE_MAX_US = 200000,
 	PURGES_PER_BATCH = 2, /* they delete more than a full batch creates */
@@ -131,7 +135,8 @@ void store_submit(struct store *store, struct store_command *command)
 		chain_append(&store->queue, command);
 	else
 		chain_append(&store->refused, command);
-	committer_wake(store);
+	if (store->queue.count >= store->gather_count)
+		committer_wake(store);
 	pthread_mutex_unlock(&store->lock);
 }
 
@@ -277,18 +282,18 @@ static bool has_only_deliveries(const struct store *store)
 	return store->queue.count && !store->engine->is_shared;
 }
 
-/* Sleep until something arrives, or for `ms` unless that is -1. Under the lock. */
-static void wait_for_work(struct store *store, int64_t ms)
+/* Sleep until something arrives, or for `us` unless that is negative. Under the lock. */
+static void wait_for_work(struct store *store, int64_t us)
 {
 	struct timespec until;
 
 	store->is_waiting = true;
-	if (ms < 0) {
+	if (us < 0) {
 		pthread_cond_wait(&store->arrived, &store->lock);
 	} else {
 		clock_gettime(CLOCK_MONOTONIC, &until);
-		until.tv_sec += ms / 1000;
-		until.tv_nsec += (long)(ms % 1000) * 1000000;
+		until.tv_sec += us / 1000000;
+		until.tv_nsec += (long)(us % 1000000) * 1000;
 		if (until.tv_nsec >= 1000000000) {
 			until.tv_sec++;
 			until.tv_nsec -= 1000000000;
@@ -296,6 +301,38 @@ static void wait_for_work(struct store *store, int64_t ms)
 		pthread_cond_timedwait(&store->arrived, &store->lock, &until);
 	}
 	store->is_waiting = false;
+}
+
+/*
+ * The writers that a commit releases soon return, with an outcome or their next claim. If the next
+ * batch started at once, they would miss it, and two groups would take turns at twice the number of
+ * commits. So it waits for them, but no longer than this transaction took.
+ */
+static void plan_gathering(struct store *store, const struct chain *changes, int64_t started_us)
+{
+	int64_t now_us = env_monotonic_us(store->env);
+	size_t writers = 0;
+
+	if (store->engine->is_shared)
+		return;
+	for (const struct store_command *command = changes->first; command; command = command->next)
+		writers += command->kind == STORE_CLAIM || command->kind == STORE_SETTLE;
+	pthread_mutex_lock(&store->lock);
+	store->gather_count = MIN(store->queue.count + writers, GATHER_MAX);
+	pthread_mutex_unlock(&store->lock);
+	store->gather_until_us = now_us + MIN(now_us - started_us, GATHER_WAIT_MAX_US);
+}
+
+/* Under the lock. */
+static void gather(struct store *store)
+{
+	if (store->gather_count >= GATHER_MIN && store->queue.count < store->gather_count) {
+		int64_t left_us = store->gather_until_us - env_monotonic_us(store->env);
+
+		if (left_us > 0)
+			wait_for_work(store, left_us);
+	}
+	store->gather_count = 0;
 }
 
 /* The next batch, which may be empty when notes or tidying are due. False: closed, and nothing
@@ -310,10 +347,11 @@ static bool take(struct store *store, struct chain *out_batch, struct chain *out
 	pthread_mutex_lock(&store->lock);
 	if (store->engine->is_shared) /* other gateways change the counts too */
 		store->engine->kind->count(store->engine, store->stats.open);
+	gather(store);
 	while ((!store->is_closing || store->busy.count) && committer_due_ms(store) != 0)
-		wait_for_work(store, committer_due_ms(store));
+		wait_for_work(store, MIN(committer_due_ms(store), INT32_MAX) * 1000);
 	if (has_only_deliveries(store))
-		wait_for_work(store, DELIVERY_WAIT_MS);
+		wait_for_work(store, DELIVERY_WAIT_US);
 	chain_move(out_refused, &store->refused);
 	take_batch(store, &store->queue, out_batch);
 	notes = store->new_notes;
@@ -420,6 +458,7 @@ static void commit_changes(struct store *store, struct chain *changes)
 			commit_alone(store, command);
 		return;
 	}
+	plan_gathering(store, changes, started_us);
 	settle_results(store, changes, r == FAIL_UNPLANNED ? FAIL_STORE : r);
 	wake_inboxes(store);
 }

@@ -34,6 +34,7 @@ struct store {
 	struct note_list new_notes;
 	struct chain refused; /* came when the queue was full */
 	bool is_waiting;      /* the thread sleeps on `arrived` */
+	size_t gather_count;  /* it waits for a queue of this length, until gather_until_us */
 	bool is_closing;
 	struct store_stats stats;
 
@@ -44,6 +45,7 @@ struct store {
 	/* The thread's own. */
 	struct chain busy; /* deferred until busy_due_us */
 	int64_t busy_due_us;
+	int64_t gather_until_us;
 	struct chain purges;
 	struct note_backlog notes; /* and amendments */
 	int64_t notes_since_us;
