@@ -3,7 +3,7 @@
  * hint in it is found.
  */
 #include "base/err.h"
-#include "store/sqlite/ledger.h"
+#include "store/sqlite/row_queue.h"
 
 #include <endian.h>
 
@@ -15,6 +15,8 @@ static struct sqlite_ledger ledger;
 
 static void open_table(void)
 {
+	ledger.queue = row_queue_new();
+	require(ledger.queue);
 	require(sqlite3_open(":memory:", &ledger.db) == SQLITE_OK);
 	require(sqlite3_exec(ledger.db, "CREATE TABLE token_run(id INTEGER PRIMARY KEY, hints)",
 			     NULL, NULL, NULL) == SQLITE_OK);

@@ -57,6 +57,9 @@ test('store documents', executable('test_store_documents', 'test_documents.c',
 test('store committer', executable('test_store_committer', 'test_committer.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
+test('store batches', executable('test_store_batches', 'test_batches.c', 'logged.c',
+  dependencies: store_dep), suite: 'store', timeout: 60)
+
 test('store sealed', executable('test_store_sealed', 'test_sealed.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 

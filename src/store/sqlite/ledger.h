@@ -46,6 +46,7 @@ enum ledger_statement {
 	SQL_COMMIT,
 	SQL_ROLLBACK,
 	SQL_OPERATION_INSERT,
+	SQL_OPERATIONS_INSERT,
 	SQL_OPERATION_GET,
 	SQL_OPERATION_SETTLE,
 	SQL_OPERATION_MOVE,
@@ -77,11 +78,13 @@ enum ledger_statement {
 	SQL_REQUEST_GET,
 	SQL_REQUEST_DELETE,
 	SQL_ANSWER_PUT,
+	SQL_ANSWERS_PUT,
 	SQL_ANSWER_GET,
 	SQL_ANSWER_DELETE,
 	SQL_ATTEMPT_LAST,
 	SQL_ATTEMPT_RUN,
 	SQL_ATTEMPT_INSERT,
+	SQL_ATTEMPTS_INSERT,
 	SQL_ATTEMPT_REMARK,
 	SQL_ATTEMPT_END,
 	SQL_ATTEMPT_AMEND,
@@ -226,6 +229,9 @@ struct sqlite_ledger {
 	size_t unsearchable;		 /* about how many operations are in no search block yet */
 	int64_t purged[STORE_PURGE_MAX]; /* keys of the operations that this transaction deleted */
 	size_t purged_count;
+
+	struct row_queue *queue;
+	int queue_failure; /* see row_queue.h */
 
 	struct ledger_audit audit;
 

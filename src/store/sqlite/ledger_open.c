@@ -147,6 +147,7 @@ void ledger_free(struct sqlite_ledger *ledger)
 	buf_fini(&ledger->base.sealed);
 	if (ledger->lock_fd >= 0)
 		close(ledger->lock_fd);
+	free(ledger->queue);
 	free(ledger->path);
 	free(ledger);
 }

@@ -2,10 +2,12 @@
 #include "store/sqlite/ledger.h"
 
 #include "base/err.h"
+#include "store/sqlite/row_queue.h"
 
 sqlite3_stmt *ledger_statement(struct ledger *ledger, enum ledger_statement which)
 {
 	sql_release(ledger);
+	row_queue_write(sqlite_of(ledger));
 	return sqlite_of(ledger)->statements[which];
 }
 
@@ -33,8 +35,13 @@ static int failure_of(struct ledger *ledger, int rc)
 
 int ledger_step(struct ledger *ledger, sqlite3_stmt *statement)
 {
-	int rc = sqlite3_step(statement);
+	int rc;
 
+	if (sqlite_of(ledger)->queue_failure) {
+		sqlite3_reset(statement);
+		return sqlite_of(ledger)->queue_failure;
+	}
+	rc = sqlite3_step(statement);
 	if (rc == SQLITE_ROW)
 		return 1;
 	if (rc == SQLITE_DONE) {

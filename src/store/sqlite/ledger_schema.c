@@ -170,6 +170,17 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 	"created_ms, tenant, origin_flags, principal, state, epoch, updated_ms, expires_ms, "      \
 	"tries, reference, reason, decided_by, resource"
 
+/* See row_queue.h. OR FAIL needs no statement journal; a failure ends the transaction anyway. */
+#define ONE(row)	 row
+#define EIGHT(row)	 row "," row "," row "," row "," row "," row "," row "," row
+#define OPERATION_VALUES "(?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,'','','','',?,?,?,?,?,?)"
+#define ATTEMPT_VALUES	 "(?,?,?,?,?,?,?,?,?,'',?,?,?,?,?)"
+#define INSERT_OPERATIONS(times)                                                                   \
+	"INSERT OR FAIL INTO operation(" ROW ", due, scheduled, hash, origin, summary,"            \
+	" header_digests) VALUES" times(OPERATION_VALUES)
+#define INSERT_ATTEMPTS(times) "INSERT OR FAIL INTO attempt VALUES" times(ATTEMPT_VALUES)
+#define PUT_ANSWERS(times)     "INSERT OR REPLACE INTO answer VALUES" times("(?,?,?,?,?,?,?)")
+
 #define UPDATE_ROW                                                                                 \
 	"UPDATE operation SET state = ?2, epoch = ?3, updated_ms = ?4, expires_ms = ?5, tries = "  \
 	"?6, reference = ?7, reason = ?8, decided_by = ?9, resource = ?10,"                        \
@@ -205,10 +216,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_BEGIN] = "BEGIN IMMEDIATE",
 	[SQL_COMMIT] = "COMMIT",
 	[SQL_ROLLBACK] = "ROLLBACK",
-	[SQL_OPERATION_INSERT] = "INSERT INTO operation(" ROW
-				 ", due, scheduled, hash, origin, summary, header_digests)"
-				 " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?,"
-				 " '', '', '', '', ?, ?, ?, ?, ?, ?)",
+	[SQL_OPERATION_INSERT] = INSERT_OPERATIONS(ONE),
+	[SQL_OPERATIONS_INSERT] = INSERT_OPERATIONS(EIGHT),
 	[SQL_OPERATION_GET] = "SELECT " ROW ", uncertain, accepted_ms, job_state, abs(due), origin,"
 			      " header_digests, refusal FROM operation WHERE op = ?1",
 	[SQL_OPERATION_SETTLE] = UPDATE_ROW " WHERE op = ?1", /* leaves the due indexes alone */
@@ -275,15 +284,15 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_REQUEST_GET] = "SELECT method, target, headers, has_body, body, lookup, key_place"
 			    " FROM request WHERE op = ?1",
 	[SQL_REQUEST_DELETE] = "DELETE FROM request WHERE op = ?1",
-	[SQL_ANSWER_PUT] = "INSERT OR REPLACE INTO answer VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7)",
+	[SQL_ANSWER_PUT] = PUT_ANSWERS(ONE),
+	[SQL_ANSWERS_PUT] = PUT_ANSWERS(EIGHT),
 	[SQL_ANSWER_GET] =
 		"SELECT status, is_kept, length, digest, headers, body FROM answer WHERE op = ?1",
 	[SQL_ANSWER_DELETE] = "DELETE FROM answer WHERE op = ?1",
 	[SQL_ATTEMPT_LAST] = "SELECT n FROM attempt WHERE op = ?1 ORDER BY n DESC LIMIT 1",
 	[SQL_ATTEMPT_RUN] = "SELECT run FROM attempt WHERE op = ?1 AND n = 1",
-	[SQL_ATTEMPT_INSERT] =
-		"INSERT INTO attempt"
-		" VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, '', ?10, ?11, ?12, ?13, ?14)",
+	[SQL_ATTEMPT_INSERT] = INSERT_ATTEMPTS(ONE),
+	[SQL_ATTEMPTS_INSERT] = INSERT_ATTEMPTS(EIGHT),
 	[SQL_ATTEMPT_REMARK] = "UPDATE attempt SET remark = ?3 || ?4 WHERE op = ?1 AND n = ?2",
 	[SQL_ATTEMPT_END] = "UPDATE attempt SET outcome = ?3 WHERE op = ?1 AND n = ?2",
 	[SQL_ATTEMPT_AMEND] = "UPDATE attempt SET delivered = ?4 WHERE op = ?1 AND n = ?3"

@@ -13,6 +13,7 @@ sources += files(
   'list_rules.c',
   'look.c',
   'purge.c',
+  'row_queue.c',
   'rows.c',
   'runs.c',
   'search.c',

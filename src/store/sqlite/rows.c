@@ -6,6 +6,7 @@
 #include "store/sqlite/ledger.h"
 
 #include "base/err.h"
+#include "store/sqlite/row_queue.h"
 
 #define REQUEST_COLUMNS(o)                                                                         \
 	COL((o)->id), COL((o)->account), COL((o)->token), COL((o)->fingerprint), COL((o)->method), \
@@ -118,10 +119,12 @@ static int operation_insert(struct ledger *ledger, const struct store_operation 
 		index_add_hash(ledger, KIND_ORIGIN, &origin->request, op);
 	remember(ledger, op, record);
 	sqlite_of(ledger)->unsearchable++;
-	return RUN(ledger, SQL_OPERATION_INSERT, REQUEST_COLUMNS(record), STATE_COLUMNS(record),
-		   DUE_COLUMNS(record->state, record->due_ms), BLOB(&hash, TOKEN_HASH),
-		   BLOB(&origin->request, origin_is_set(origin) ? HASH_SIZE : 0), COL(summary),
-		   BLOB(record->header_digests.at, record->header_digests.len));
+	return row_queue_add(
+		ledger, QUEUED_OPERATION,
+		CELLS(REQUEST_COLUMNS(record), STATE_COLUMNS(record),
+		      DUE_COLUMNS(record->state, record->due_ms), BLOB(&hash, TOKEN_HASH),
+		      BLOB(&origin->request, origin_is_set(origin) ? HASH_SIZE : 0), COL(summary),
+		      BLOB(record->header_digests.at, record->header_digests.len)));
 }
 
 static int term_insert(struct ledger *ledger, int64_t op, int64_t term)
@@ -159,9 +162,13 @@ static int operation_put(struct ledger *ledger, const struct store_operation *re
 
 	if (slot)
 		slot->op = 0;
-	return RUN(ledger, is_plain ? SQL_OPERATION_SETTLE : SQL_OPERATION_MOVE, COL(op),
-		   STATE_COLUMNS(record), RESULT_COLUMNS(record), COL(record->first_created),
-		   COL(job_state), DUE_COLUMNS(record->state, record->due_ms),
+	if (is_plain)
+		return row_queue_add(ledger, QUEUED_SETTLEMENT,
+				     CELLS(COL(op), STATE_COLUMNS(record), RESULT_COLUMNS(record),
+					   COL(record->first_created)));
+	return RUN(ledger, SQL_OPERATION_MOVE, COL(op), STATE_COLUMNS(record),
+		   RESULT_COLUMNS(record), COL(record->first_created), COL(job_state),
+		   DUE_COLUMNS(record->state, record->due_ms),
 		   BLOB(record->refusal.at, record->refusal.len));
 }
 
@@ -227,9 +234,10 @@ static int answer_put(struct ledger *ledger, int64_t op, const struct store_answ
 {
 	struct stored_text headers = {answer->headers, is_sealed};
 
-	return RUN(ledger, SQL_ANSWER_PUT, COL(op), COL(answer->status), COL(answer->is_kept),
-		   COL(answer->length), COL(answer->digest), COL(headers),
-		   BLOB(answer->body.at, answer->body.len));
+	return row_queue_add(ledger, QUEUED_ANSWER,
+			     CELLS(COL(op), COL(answer->status), COL(answer->is_kept),
+				   COL(answer->length), COL(answer->digest), COL(headers),
+				   BLOB(answer->body.at, answer->body.len)));
 }
 
 static int answer_get(struct ledger *ledger, int64_t op, struct store_answer *out,
@@ -253,7 +261,10 @@ static int changed_row(struct ledger *ledger, int r)
 static int attempt_insert(struct ledger *ledger, int64_t op, uint32_t n,
 			  const struct store_attempt *attempt)
 {
-	int r = RUN(ledger, SQL_ATTEMPT_INSERT, COL(op), COL(n), ATTEMPT_COLUMNS(attempt));
+	const struct cell *cells = CELLS(COL(op), COL(n), ATTEMPT_COLUMNS(attempt));
+	/* Later attempts alternate with reads, so they would never form a group. */
+	int r = n == 1 ? row_queue_add(ledger, QUEUED_ATTEMPT, cells)
+		       : ledger_run(ledger, sql_bind(ledger, SQL_ATTEMPT_INSERT, cells));
 
 	if (r == 0 && (attempt->by || attempt->note.len))
 		r = RUN(ledger, SQL_ATTEMPT_REMARK, COL(op), COL(n), COL(attempt->by),

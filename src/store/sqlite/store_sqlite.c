@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "store/directory.h"
 #include "store/protection.h"
+#include "store/sqlite/row_queue.h"
 #include "store/sqlite/search.h"
 #include "store/sqlite/snapshot.h"
 
@@ -84,8 +85,10 @@ struct sqlite_ledger *ledger_new(const char *path, const struct env *env, struct
 	ledger->wal_pages_due = CHECKPOINT_PAGES;
 	if (asprintf(&ledger->path, "%s/counterfoil.db", path) < 0)
 		ledger->path = NULL;
-	if (ledger->path && tokens_init(&ledger->tokens) == 0)
+	ledger->queue = row_queue_new();
+	if (ledger->path && ledger->queue && tokens_init(&ledger->tokens) == 0)
 		return ledger;
+	free(ledger->queue);
 	free(ledger->path);
 	free(ledger);
 	return NULL;
@@ -371,6 +374,7 @@ static void engine_rollback(struct engine *engine)
 	struct sqlite_ledger *ledger = ledger_of(engine);
 
 	sql_release(&ledger->base);
+	row_queue_discard(ledger);
 	memset(ledger->running, 0, sizeof(ledger->running));
 	if (!sqlite3_get_autocommit(ledger->db)) /* SQLite may have done it by itself */
 		ledger_run(&ledger->base, ledger_statement(&ledger->base, SQL_ROLLBACK));
