@@ -2,17 +2,17 @@
  * The operations page: one search box, and filters that fold away.
  *
  * It finds what `op explain` finds: exact matches in the store, then in the audit log, which also
- * knows purged operations and the other keys of a business key. Failing that, it shows partial
- * matches among the newest operations.
+ * knows purged operations and the other keys of a business key. Failing that, an operator's search
+ * reads the newest stored responses. The last resort is a partial match among the newest operations.
  */
 import {h, replace, stateName, emptyPlace, field} from './dom.js';
 import {get, query} from './api.js';
-import {fetchPage, filterForm, foldedFilter, pager, refresher} from './list.js';
+import {fetchPage, filterForm, foldedFilter, formatted, pager, refresher} from './list.js';
 import {operationTable} from './operations.js';
 import {otherKeys, proofButton} from './proof.js';
 
 const ROUTE = '#/operations', PATH = '/api/operations';
-const PAGE = 50, SCANNED = 2000, EXPLAINED = 5;
+const PAGE = 50, SCANNED = 2000, EXPLAINED = 5, IDENTICAL_PAGES = 8;
 const STATES = ['awaiting_approval', 'queued', 'running', 'unknown', 'completed', 'failed', 'cancelled'];
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['task', 'Task'], ['run', 'Agent run'], ['action', 'Action'], ['reference', 'Reference'], ['account', 'Account']];
 
@@ -23,11 +23,15 @@ function purged(id, entries) {
 	return {...entries[0], id, state: to, updated: time, purged: true};
 }
 
+async function byId(id, isRefresh) {
+	return (await get(query(PATH, {search: id}), isRefresh)).operations[0];
+}
+
 async function fromAuditLog(search, known, isRefresh) {
 	const {items} = await fetchPage('/api/audit', 'entries', {search}, SCANNED, isRefresh);
 	const ids = [...new Set(items.map((entry) => entry.operation))].filter((id) => id && !known.some((operation) => operation.id === id));
 
-	return Promise.all(ids.slice(0, PAGE).map(async (id) => (await get(query(PATH, {search: id}), isRefresh)).operations[0] ??
+	return Promise.all(ids.slice(0, PAGE).map(async (id) => await byId(id, isRefresh) ??
 		purged(id, items.filter((entry) => entry.operation === id))));
 }
 
@@ -41,10 +45,26 @@ async function partialMatches({search, ...values}, isRefresh) {
 	return {items: items.slice(0, PAGE), next: items.length > PAGE ? items[PAGE - 1].id : page.next, isPartial: true};
 }
 
+/* A duplicate has its own key and reference, so only its fingerprint leads to it. */
+async function identicalTo({id, fingerprint, upstream}, isRefresh) {
+	const items = [];
+	let next = null;
+
+	for (let i = 0; i < IDENTICAL_PAGES && items.length < PAGE && (i === 0 || next); i++) {
+		const page = await get(query(PATH, {fingerprint, cursor: next}), isRefresh);
+
+		items.push(...page.operations.filter((other) => other.id !== id && other.upstream === upstream));
+		({next} = page);
+	}
+	return {items, next};
+}
+
+function isNamedBy(search, operation) {
+	return ['id', 'token', 'reference', 'downstream_key'].some((name) => operation[name]?.toLowerCase() === search.toLowerCase());
+}
+
 /* Calls `show` with the store's matches first, because the audit log takes longer. */
-async function find(values, context, isRefresh, show) {
-	if (values.partial)
-		return partialMatches(values, isRefresh);
+async function findInIndexes(values, context, isRefresh, show) {
 	const page = await fetchPage(PATH, 'operations', values, PAGE, isRefresh);
 
 	if (!values.search || page.next || values.cursor)
@@ -55,26 +75,68 @@ async function find(values, context, isRefresh, show) {
 		page.items.push(...await fromAuditLog(values.search, page.items, isRefresh));
 	if (context.may('audit') && page.items.length <= EXPLAINED)
 		await Promise.all(page.items.map(async (operation) => { operation.otherKeys = await otherKeys(operation, isRefresh); }));
-	return page.items.length ? page : partialMatches(values, isRefresh);
+	return page;
+}
+
+/* Each search of the responses is audited, so `cache` keeps its result for the page's refreshes. */
+async function find(values, context, isRefresh, show, cache) {
+	if (values.partial)
+		return partialMatches(values, isRefresh);
+	const page = values.responses ? {items: []} : await findInIndexes(values, context, isRefresh, show);
+
+	if (!values.responses && (!values.search || page.next || values.cursor))
+		return page;
+	if (!page.items.length && context.may('operate')) {
+		cache.responses ??= await get(query('/api/responses', {...values, responses: null, limit: PAGE}), isRefresh);
+		page.responses = cache.responses;
+		page.items = (await Promise.all(page.responses.matches.map((id) => byId(id, isRefresh)))).filter(Boolean);
+	}
+	if (page.items.length === 1 && !page.items[0].purged && (page.responses || isNamedBy(values.search, page.items[0])))
+		page.identical = await identicalTo(page.items[0], isRefresh);
+	return page.items.length || values.responses ? page : {...page, ...await partialMatches(values, isRefresh)};
+}
+
+function repeatNotice({items, responses, identical, isPartial}) {
+	const executed = [...items, ...identical?.items ?? []].filter(({state, forwarded}) => state === 'completed' && forwarded > 0);
+	const most = Math.max(...executed.map((one) => executed.filter((other) => other.fingerprint === one.fingerprint && other.upstream === one.upstream).length));
+
+	if (most < 2 || isPartial || !(responses || identical))
+		return null;
+	return h('p', {class: 'notice'}, `The same request was executed ${most === 2 ? 'twice' : `${most} times`}.`);
+}
+
+function responsesRead(values, {read, unreadable, next}) {
+	return [`Searched ${formatted(read)} stored response${read === 1 ? '' : 's'}, except for masked values. `,
+		unreadable ? `Writes that may have executed, but have no result to search: ${formatted(unreadable)}. ` : null,
+		next ? ['Older ones were not searched. ', h('a', {href: query(ROUTE, {...values, responses: 1, cursor: next})}, 'Search older responses')] : null];
 }
 
 /* One result, or none, must not be mistaken for proof that there is no duplicate. */
-function searchLimit(search, items, isPartial) {
-	const namesOne = items.length === 1 && ['id', 'token', 'reference', 'downstream_key'].some((name) => items[0][name]?.toLowerCase() === search.toLowerCase());
+function searchLimit(values, {items, responses, identical, isPartial}, context) {
+	const mayMiss = isPartial || (!responses && items.some((operation) => isNamedBy(values.search, operation)));
+	const offer = context.may('operate') ? h('a', {href: query(ROUTE, {...values, responses: 1, cursor: null, partial: null})}, 'Search stored responses') :
+		'Only an operator can search stored responses.';
 
-	if (items.length && !isPartial && !namesOne)
+	if (items.length && !mayMiss && !responses)
 		return null;
-	return h('p', {class: 'hint'}, items.length ? 'A duplicate under another idempotency key may be missing here. ' : null,
-		'An invoice, customer or payment ID is found only if an action declared its field before the write was sent. Otherwise, clear the search and look by time.');
+	return h('p', {class: 'hint'},
+		items.length && mayMiss ? 'A duplicate under another idempotency key may be missing here. ' : null,
+		items.length ? null : 'The write may still exist, so also look by time. ',
+		identical?.next ? 'Only the newest operations were checked for the same request. ' : null,
+		responses ? responsesRead(values, responses) : offer);
 }
 
-function searchForm(search, filter) {
+function searchForm(search, filter, searchAgain) {
 	const input = h('input', {type: 'search', name: 'search', value: search, spellcheck: 'false', autocomplete: 'off',
 		autocapitalize: 'off', 'aria-label': 'Search operations', placeholder: 'Invoice, customer, key or ID'});
 
 	return h('form', {class: 'search', role: 'search', onsubmit: (event) => {
+		const before = location.hash;
+
 		event.preventDefault();
 		location.hash = query(ROUTE, {search: input.value.trim(), ...filter});
+		if (location.hash === before)
+			searchAgain();
 	}}, input, h('button', {type: 'submit', class: 'primary'}, 'Find'));
 }
 
@@ -82,26 +144,33 @@ export const operations = {
 	title: 'Operations',
 	show(root, context) {
 		const values = Object.fromEntries(context.search);
-		const filter = Object.fromEntries([...context.search].filter(([name]) => !['search', 'cursor', 'partial'].includes(name)));
+		const filter = Object.fromEntries([...context.search].filter(([name]) => !['search', 'cursor', 'partial', 'responses'].includes(name)));
 		const alert = h('p', {class: 'alert', role: 'alert'});
 		const list = h('div'), pages = h('div');
 		const select = h('select', {name: 'state'}, h('option', {value: ''}, 'any'),
 			STATES.map((name) => h('option', {value: name, selected: values.state === name}, stateName(name))));
-		let shown = [];
+		let shown = [], cache = {};
 		const proof = proofButton(() => shown.map((operation) => operation.id));
 		const refresh = refresher(alert, async (isRefresh) => {
-			show(await find(values, context, isRefresh, show));
+			show(await find(values, context, isRefresh, show, cache));
 		});
 
-		function show({items, next, isPartial}) {
+		function searchAgain() {
+			cache = {};
+			refresh(false);
+		}
+
+		function show(page) {
+			const {items, next, identical, isPartial} = page;
 			const paging = pager(ROUTE, {...values, partial: isPartial ? 1 : null});
 
 			shown = items;
-			replace(list, isPartial && items.length ? h('p', {class: 'hint'}, 'Nothing matches exactly. These contain the text:') : null,
+			replace(list, repeatNotice(page), isPartial && items.length ? h('p', {class: 'hint'}, 'Nothing matches exactly. These contain the text:') : null,
 				items.length ? operationTable(items, 'Operations') :
 					emptyPlace('No results', next ? 'No matches on this page. Older operations may match.' : 'No operations match.'),
-				values.search ? searchLimit(values.search, items, isPartial) : null);
-			proof.hidden = !(context.may('audit') && values.search && items.length && !isPartial && !next && !values.cursor);
+				identical?.items.length ? [h('h2', null, 'Other operations with this request'), operationTable(identical.items, 'Identical requests')] : null,
+				values.search ? searchLimit(values, page, context) : null);
+			proof.hidden = !(context.may('audit') && values.search && items.length && !isPartial && !next && !page.responses?.next && !values.cursor);
 			paging.show(next);
 			if (pages.dataset.next !== String(next))
 				replace(pages, paging.element);
@@ -109,7 +178,7 @@ export const operations = {
 		}
 
 		proof.hidden = true;
-		replace(root, h('h1', null, 'Operations'), searchForm(values.search, filter),
+		replace(root, h('h1', null, 'Operations'), searchForm(values.search, filter, searchAgain),
 			foldedFilter(filter, filterForm(ROUTE, 'Operations', context, FILTERS, field('State', select),
 				h('input', {type: 'hidden', name: 'search', value: values.search ?? ''}))),
 			alert, list, pages, proof);

@@ -285,7 +285,8 @@ struct store_page {
  */
 struct store_list {
 	struct str filter_token, filter_task, filter_run, filter_action;
-	struct str filter_reference; /* upstream resource ID or upstream idempotency key */
+	struct str filter_reference;   /* upstream resource ID or upstream idempotency key */
+	struct str filter_fingerprint; /* its bytes; no index has it */
 	const struct business_key *filter_business; /* any key of this list */
 	int64_t filter_term;			    /* one of store_claim.terms */
 	int64_t filter_from_ms, filter_to_ms;	    /* created in [from, to) */
@@ -293,9 +294,12 @@ struct store_list {
 	bool filter_blocking; /* only unknown operations that need an operator */
 	bool filter_held;     /* only those that held a request; needs with_repeats */
 	bool is_past;	      /* approvals, in and out: the page starts among the decided ones */
+	/* For operators: only id, state, action, upstream and answer are filled. The page ends
+	 * early after STORE_PAGE_BYTES, and a damaged response counts as not kept. */
+	bool with_responses;
 
 	/* out */
-	struct store_operation *found;	  /* without responses */
+	struct store_operation *found;	  /* without responses, unless they were asked for */
 	struct store_approval *approvals; /* one for each of `found`; in a list without `shown` */
 	size_t found_count;
 	size_t withheld_count; /* left out for the caller's headers */

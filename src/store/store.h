@@ -43,16 +43,17 @@
 #include <stdint.h>
 
 enum {
-	STORE_QUEUE_MAX = 65536, /* commands waiting; one more gets FAIL_LIMIT */
-	STORE_BATCH_MAX = 512,	 /* commands in one transaction */
-	STORE_HISTORY_MAX = 64,	 /* attempts kept an operation: the first one and the newest */
-	STORE_NOTE_MAX = 4096,	 /* notes that may wait; then they are written at once */
-	STORE_LIST_MAX = 200,	 /* operations in one page */
-	STORE_SCAN_MAX = 8192,	 /* operations looked at for one page */
-	STORE_PURGE_MAX = 256,	 /* records, and tombstones, forgotten by one command */
-	STORE_SURVEY_MAX = 1024, /* unknown operations in one page of a survey */
-	STORE_ERRANDS_MAX = 64,	 /* operations in one take or look */
-	STORE_LEASE_MS = 60000,	 /* one that a look has handed out is left alone so long */
+	STORE_QUEUE_MAX = 65536,    /* commands waiting; one more gets FAIL_LIMIT */
+	STORE_BATCH_MAX = 512,	    /* commands in one transaction */
+	STORE_HISTORY_MAX = 64,	    /* attempts kept an operation: the first one and the newest */
+	STORE_NOTE_MAX = 4096,	    /* notes that may wait; then they are written at once */
+	STORE_LIST_MAX = 200,	    /* operations in one page */
+	STORE_PAGE_BYTES = 1 << 20, /* of responses in one page, plus the last one */
+	STORE_SCAN_MAX = 8192,	    /* operations looked at for one page */
+	STORE_PURGE_MAX = 256,	    /* records, and tombstones, forgotten by one command */
+	STORE_SURVEY_MAX = 1024,    /* unknown operations in one page of a survey */
+	STORE_ERRANDS_MAX = 64,	    /* operations in one take or look */
+	STORE_LEASE_MS = 60000,	    /* one that a look has handed out is left alone so long */
 	STORE_WAITERS_LISTED = 20,
 	STORE_CORRECTIONS_MAX = 20, /* corrected retries of one key; browsers follow 20 redirects */
 	STORE_SHOWN_MAX = 1024 * 1024,	  /* bytes of `shown` that end a page of questions */

@@ -27,7 +27,8 @@ DELAY_POSTS = """
 
 @pytest.fixture
 def gate(upstream, tmp_path):
-    running = Gate(tmp_path / 'gate', None, ruled(upstream, ACTIONS, audit={'checkpoint_interval': '1s'})).start()
+    config = ruled(upstream, ACTIONS, undeclared='protect', audit={'checkpoint_interval': '1s'})
+    running = Gate(tmp_path / 'gate', None, config).start()
     yield running
     running.stop()
 
@@ -80,6 +81,24 @@ def test_one_box_finds_by_every_name_on_a_phone(page, gate, upstream, tmp_path):
     page.open(f'operations/{id}')
     page.wait_text('second-key')
     page.shot('operation-keys')
+
+
+def test_a_payment_without_an_action_is_found_by_its_invoice_and_its_id(page, gate, upstream):
+    upstream.plan('/charges', *(said({'id': f'pay_{n}', 'invoice': 'INV-7'}, 201) for n in (1, 2)))
+    first, second = (gate.post('/charges', key, json={'invoice': 'INV-7'}).operation for key in ('one', 'two'))
+    page.use_link()
+    find(page, 'INV-7', second, first)
+    assert 'The same request was executed twice' in page.text and 'Searched 2 stored responses' in page.text
+    assert 'pay_2' in page.text_of('tbody') and f'127.0.0.1:{upstream.port}' in page.text_of('tbody')
+    page.shot('search-responses')
+    gate.post('/charges', 'three', json={})
+    page.press('Find')
+    page.wait_text('Searched 3 stored responses')
+    find(page, 'pay_1', first, second)
+    assert 'The same request was executed twice' in page.text and 'Searched' not in page.text
+    page.shot('search-identical')
+    page.wait_for('.hint a').click()
+    page.wait_text('Searched 3 stored responses')
 
 
 def test_a_purged_operation_is_found_in_the_audit_log(page, gate):

@@ -208,6 +208,7 @@ void api_outcomes(struct api_call *call);
 void api_list_operations(struct api_call *call);
 void api_show_operation(struct api_call *call);
 void api_show_response(struct api_call *call);
+void api_search_responses(struct api_call *call);
 void api_cancel(struct api_call *call);
 void api_resolve(struct api_call *call);
 void api_add_reference(struct api_call *call);

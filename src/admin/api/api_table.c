@@ -144,6 +144,13 @@ static const struct api_endpoint endpoints[] = {
 		.summary = "count pending operations",
 	},
 	{
+		.method = "GET",
+		.path = "/api/responses",
+		.power = POWER_OPERATE,
+		.handler = api_search_responses,
+		.summary = "search the newest stored responses for a value",
+	},
+	{
 		.method = "POST",
 		.path = "/api/operations/resolve",
 		.power = POWER_OPERATE,

@@ -97,6 +97,16 @@ static const char *read_needs_operator(struct str text, struct arena *mem, struc
 	return NULL;
 }
 
+static const char *read_fingerprint(struct str text, struct arena *mem, struct store_list *list)
+{
+	struct hash fingerprint;
+
+	if (hex_read(text, fingerprint.bytes, HASH_SIZE))
+		list->filter_fingerprint =
+			arena_str(mem, str_of((char *)fingerprint.bytes, HASH_SIZE));
+	return list->filter_fingerprint.len ? NULL : "fingerprint must be 64 hexadecimal digits.";
+}
+
 bool api_read_filter(struct api_call *call, struct str query)
 {
 	struct arena *mem = &call->exchange->mem;
@@ -118,6 +128,8 @@ bool api_read_filter(struct api_call *call, struct str query)
 	list->list.filter_held = query_find(query, STR("held"), &text);
 	if (list->list.filter_held && !str_equal(text, STR("true")))
 		wrong = "held must be true, or left out.";
+	if (!wrong && query_find(query, STR("fingerprint"), &text))
+		wrong = read_fingerprint(text, mem, &list->list);
 	if (wrong)
 		api_problem(call, PROBLEM_QUERY_MALFORMED, wrong);
 	return !wrong && api_keep_to_scope(call);

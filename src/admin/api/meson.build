@@ -13,6 +13,7 @@ sources += files(
   'api_probe.c',
   'api_repeat.c',
   'api_resolve.c',
+  'api_response_search.c',
   'api_runs.c',
   'api_secrets.c',
   'api_table.c',

@@ -4,6 +4,7 @@
 #include "audit/search/evidence.h"
 #include "base/shell_word.h"
 #include "cli/admin/admin_call.h"
+#include "cli/op/explain_summary.h"
 #include "cli/op/explanation.h"
 
 #include <errno.h>
@@ -11,9 +12,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { OPT_ACCOUNT, OPT_PROOF };
+enum { OPT_ACCOUNT, OPT_PROOF, OPT_RESPONSES };
 enum {
 	MATCHES_MAX = 200,
+	IDENTICAL_PAGES_MAX = 8, /* each covers thousands of operations */
 	QUERY_MAX = 4096,
 	POLL_US = 100000,
 	POLLS_MAX = 600,
@@ -25,6 +27,7 @@ enum {
 static const struct command_option options[] = {
 	{"--account", "ACCOUNT", "search only this account"},
 	{"--proof", "FILE", "write the audit entries as evidence that verifies offline"},
+	{"--responses", NULL, "search all stored responses, even if an index matches"},
 	ADMIN_OPTIONS,
 };
 
@@ -44,6 +47,7 @@ struct inquiry {
 			   */
 	struct json_value rejected; /* entries of requests with the key that created no operation */
 	struct json_value entries;  /* of all matches */
+	struct explain_coverage coverage;
 };
 
 /* Appends to an array whose capacity is the next power of two. */
@@ -81,40 +85,50 @@ static void sort_entries(struct json_value *entries)
 		      compare_entries);
 }
 
+/* The target for one page of a list; empty without memory. */
+static struct str page_target(struct inquiry *inquiry, const char *list, const char *filter,
+			      struct str value, struct str cursor)
+{
+	const char *account = inquiry->call->options[OPT_ACCOUNT];
+	struct buf target;
+	struct str copy;
+
+	buf_init(&target, ADMIN_ANSWER_MAX);
+	buf_printf(&target, "/api/%s?limit=200&%s=", list, filter);
+	admin_append_encoded(&target, value);
+	buf_append_str(&target, account ? STR("&account=") : STR(""));
+	admin_append_encoded(&target, str_from(account));
+	buf_append_str(&target, cursor.len ? STR("&cursor=") : STR(""));
+	admin_append_encoded(&target, cursor);
+	if (strcmp(list, "audit") == 0 && inquiry->call->options[OPT_PROOF])
+		buf_append_str(&target, STR("&evidence=true"));
+	copy = arena_str(&inquiry->client.mem, buf_str(&target));
+	buf_fini(&target);
+	return copy;
+}
+
 /* All pages of the audit entries, or of the operations, that match one filter. */
 static int search(struct inquiry *inquiry, bool in_log, const char *filter, struct str value,
 		  struct json_value *out)
 {
-	const char *account = inquiry->call->options[OPT_ACCOUNT];
+	const char *list = in_log ? "audit" : "operations";
 	struct admin_client *client = &inquiry->client;
 	struct str cursor = STR("");
-	struct buf target;
 	int r = EXIT_DONE;
 
 	*out = (struct json_value){.type = JSON_ARRAY};
 	if (in_log && !inquiry->log)
 		return r;
-	buf_init(&target, ADMIN_ANSWER_MAX);
 	do {
 		const struct json_value *page;
 
-		buf_clear(&target);
-		buf_printf(&target, "/api/%s?limit=200&%s=", in_log ? "audit" : "operations",
-			   filter);
-		admin_append_encoded(&target, value);
-		buf_append_str(&target, account ? STR("&account=") : STR(""));
-		admin_append_encoded(&target, str_from(account));
-		buf_append_str(&target, cursor.len ? STR("&cursor=") : STR(""));
-		admin_append_encoded(&target, cursor);
-		if (in_log && inquiry->call->options[OPT_PROOF])
-			buf_append_str(&target, STR("&evidence=true"));
-		r = admin_ask_kept(client, "GET", buf_str(&target), STR(""));
+		r = admin_ask_kept(client, "GET", page_target(inquiry, list, filter, value, cursor),
+				   STR(""));
 		page = op_member(client->json, in_log ? "entries" : "operations");
 		for (size_t i = 0; r == EXIT_DONE && i < op_count(page); i++)
 			r = append(out, page->array.items[i], &client->mem);
 		cursor = op_member_text(client->json, "next", &client->mem);
 	} while (r == EXIT_DONE && cursor.len && (in_log || out->array.count <= MATCHES_MAX));
-	buf_fini(&target);
 	return r;
 }
 
@@ -170,7 +184,7 @@ static int find_by(struct inquiry *inquiry, bool in_log, struct str value)
 	return r;
 }
 
-static int find_all(struct inquiry *inquiry)
+static int find_in_indexes(struct inquiry *inquiry)
 {
 	struct str query = str_from(inquiry->call->operands[0]);
 	char text[OPERATION_ID_TEXT + 1];
@@ -183,6 +197,98 @@ static int find_all(struct inquiry *inquiry)
 		return r == EXIT_DONE ? find_by(inquiry, true, query) : r;
 	operation_id_write(&id, text);
 	return inquiry->count ? r : find_by(inquiry, true, str_from(text));
+}
+
+static int find_in_responses(struct inquiry *inquiry, struct str query)
+{
+	struct explain_coverage *coverage = &inquiry->coverage;
+	bool reads_all = inquiry->call->options[OPT_RESPONSES] != NULL;
+	struct str cursor = STR("");
+	int r;
+
+	do {
+		const struct json_value *page, *ids;
+
+		r = fetch(inquiry, page_target(inquiry, "responses", "search", query, cursor), 404,
+			  &page);
+		if (!page) {
+			if (r != EXIT_DONE && inquiry->client.status != 403)
+				return r;
+			command_message(
+				"stored responses were not searched: that needs the operator "
+				"role and a gateway of release 0.5.0 or later");
+			return reads_all ? EXIT_NOT_SO : EXIT_DONE;
+		}
+		ids = op_member(page, "matches");
+		for (size_t i = 0; r == EXIT_DONE && i < op_count(ids); i++)
+			r = add_match(inquiry, ids->array.items[i]->string);
+		coverage->read_count += op_member_number(page, "read");
+		coverage->unreadable_count += op_member_number(page, "unreadable");
+		cursor = audit_member(page, "next");
+	} while (r == EXIT_DONE && cursor.len && reads_all);
+	coverage->has_read_responses = true;
+	coverage->has_older_responses = cursor.len > 0;
+	return r;
+}
+
+/* A duplicate has its own key and reference, so only its fingerprint leads to it. */
+static int find_identical(struct inquiry *inquiry, const struct match *match)
+{
+	struct str fingerprint = audit_member(match->stored, "fingerprint"), cursor = STR("");
+	struct json_value *identical = &inquiry->coverage.identical;
+	struct admin_client *client = &inquiry->client;
+	int r, pages = 0;
+
+	*identical = (struct json_value){.type = JSON_ARRAY};
+	do {
+		const struct json_value *page;
+
+		r = admin_ask_kept(
+			client, "GET",
+			page_target(inquiry, "operations", "fingerprint", fingerprint, cursor),
+			STR(""));
+		page = op_member(client->json, "operations");
+		for (size_t i = 0; r == EXIT_DONE && i < op_count(page); i++) {
+			struct json_value *other = page->array.items[i];
+
+			if (explain_is_same_request(other, match->stored) &&
+			    !str_equal(audit_member(other, "id"), match->id))
+				r = append(identical, other, &client->mem);
+		}
+		cursor = op_member_text(client->json, "next", &client->mem);
+	} while (r == EXIT_DONE && cursor.len && ++pages < IDENTICAL_PAGES_MAX &&
+		 op_count(identical) < MATCHES_MAX);
+	inquiry->coverage.has_older_operations = cursor.len > 0;
+	return r;
+}
+
+/* A purged operation can be found in no other way. */
+static bool is_named_by(const struct match *match, struct str query)
+{
+	static const char *const names[] = {"id", "token", "reference", "downstream_key"};
+
+	for (size_t i = 0; match->stored && i < sizeof(names) / sizeof(names[0]); i++) {
+		if (str_equal_nocase(query, audit_member(match->stored, names[i])))
+			return true;
+	}
+	return !match->stored;
+}
+
+static int find_all(struct inquiry *inquiry)
+{
+	struct str query = str_from(inquiry->call->operands[0]);
+	struct explain_coverage *coverage = &inquiry->coverage;
+	int r = find_in_indexes(inquiry);
+
+	for (size_t i = 0; i < inquiry->count; i++)
+		coverage->is_by_name |= is_named_by(&inquiry->matches[i], query);
+	if (r == EXIT_DONE && ((!inquiry->count && !inquiry->rejected.array.count) ||
+			       inquiry->call->options[OPT_RESPONSES]))
+		r = find_in_responses(inquiry, query);
+	if (r == EXIT_DONE && inquiry->count == 1 && inquiry->matches[0].stored &&
+	    (coverage->is_by_name || coverage->has_read_responses))
+		r = find_identical(inquiry, &inquiry->matches[0]);
+	return r;
 }
 
 static int read_log_status(struct inquiry *inquiry)
@@ -246,42 +352,11 @@ static int write_report(struct inquiry *inquiry, struct buf *out)
 	json_close_array(&json);
 	json_name(&json, "rejected");
 	json_integer(&json, (int64_t)inquiry->rejected.array.count);
+	explain_coverage_write(&inquiry->coverage, &json);
 	json_close_object(&json);
 	for (size_t e = 0; r == EXIT_DONE && e < inquiry->rejected.array.count; e++)
 		r = append(&inquiry->entries, inquiry->rejected.array.items[e], mem);
 	return r;
-}
-
-static void view_totals(const struct json_value *operations, struct buf *out)
-{
-	long long forwarded = 0, replayed = 0, completed = 0, unknown = 0;
-	size_t count = op_count(operations);
-
-	for (size_t i = 0; i < count; i++) {
-		const struct json_value *operation = operations->array.items[i];
-
-		forwarded += op_member_number(operation, "forwarded");
-		replayed += op_member_number(operation, "replayed");
-		completed += str_equal(audit_member(operation, "state"), STR("completed"));
-		unknown += str_equal(audit_member(operation, "state"), STR("unknown"));
-	}
-	buf_printf(out, "%zu operation%s, %lld completed", count, count == 1 ? "" : "s", completed);
-	if (unknown)
-		buf_printf(out, ", %lld with an unknown outcome", unknown);
-	buf_printf(out, ": forwarded %lld time%s, replayed %lld time%s.\n", forwarded,
-		   forwarded == 1 ? "" : "s", replayed, replayed == 1 ? "" : "s");
-}
-
-/* Such a search finds one operation even if the client repeated the write under another key. */
-static bool names_one_operation(struct str query, const struct json_value *operations)
-{
-	static const char *const names[] = {"id", "token", "reference", "downstream_key"};
-
-	for (size_t i = 0; op_count(operations) == 1 && i < sizeof(names) / sizeof(names[0]); i++) {
-		if (str_equal_nocase(query, audit_member(operations->array.items[0], names[i])))
-			return true;
-	}
-	return false;
 }
 
 static int print_report(struct inquiry *inquiry, const struct buf *report)
@@ -299,10 +374,7 @@ static int print_report(struct inquiry *inquiry, const struct buf *report)
 		return admin_print_document(report);
 	operations = op_member(root, "operations");
 	buf_init(&out, MEMORY_MAX);
-	view_totals(operations, &out);
-	if (names_one_operation(str_from(inquiry->call->operands[0]), operations))
-		buf_printf(&out, "A search by key or ID misses a duplicate under another key. Also "
-				 "search by a\ndeclared field, or by time with op list --since.\n");
+	explain_summary_view(operations, &inquiry->coverage, &out);
 	if (inquiry->rejected.array.count)
 		buf_printf(&out,
 			   "Requests with this key that were rejected without an operation: %zu "
@@ -367,6 +439,27 @@ static int write_proof(struct inquiry *inquiry, const char *path)
 	return r;
 }
 
+static int report_no_match(const struct inquiry *inquiry)
+{
+	struct str lines, line;
+	struct buf text;
+
+	command_message("no operation has this ID, idempotency key, upstream reference, business "
+			"key or searchable value (audit entries after the latest checkpoint were "
+			"not searched)");
+	buf_init(&text, MEMORY_MAX);
+	explain_responses_view(&inquiry->coverage, &text);
+	lines = buf_str(&text);
+	while (str_split(&lines, '\n', &line) && line.len)
+		command_message("%.*s", STR_ARG(line));
+	buf_fini(&text);
+	command_message("the write may still exist, if its response lacks this value or has "
+			"expired: look for it by time with counterfoil op list --since 24h, or "
+			"search another gateway with --data DIR");
+	command_message("to index a field of later requests, declare it with searchable: true");
+	return EXIT_NOT_SO;
+}
+
 static int explain(struct inquiry *inquiry, struct buf *report)
 {
 	const char *proof = inquiry->call->options[OPT_PROOF];
@@ -377,18 +470,8 @@ static int explain(struct inquiry *inquiry, struct buf *report)
 			"your role cannot read the audit log, so only the store is searched");
 	if (r == EXIT_DONE)
 		r = find_all(inquiry);
-	if (r == EXIT_DONE && !inquiry->count && !inquiry->rejected.array.count) {
-		command_message("no operation has this ID, idempotency key, upstream reference, "
-				"business key "
-				"or searchable value (audit entries after the latest checkpoint "
-				"were not searched)");
-		command_message("the write may still exist: an invoice, customer or payment ID is "
-				"found only if an action declared its field before the write, with "
-				"searchable: true, unique.by or response.reference");
-		command_message("otherwise, look for it by time with counterfoil op list --since "
-				"24h, or search another gateway with --data DIR");
-		return EXIT_NOT_SO;
-	}
+	if (r == EXIT_DONE && !inquiry->count && !inquiry->rejected.array.count)
+		return report_no_match(inquiry);
 	if (r == EXIT_DONE)
 		r = write_report(inquiry, report);
 	if (r == EXIT_DONE)
@@ -419,15 +502,16 @@ static int run_explain(const struct command_call *call)
 const struct command command_op_explain = {
 	.name = "op explain",
 	.summary = "shows who requested a write and how often it was forwarded",
-	.usage = "QUERY [--account ACCOUNT] [--proof FILE] [--json]",
+	.usage = "QUERY [--account ACCOUNT] [--responses] [--proof FILE] [--json]",
 	.text = "QUERY is an operation ID, idempotency key, upstream resource ID, upstream\n"
 		"idempotency key, business key (separate its parts with commas) or the value\n"
 		"of a searchable field. For each match, shows every request and its sender,\n"
 		"the key, fingerprint, approvals and the upstream's result. Purged operations\n"
 		"are found in the audit log, by ID, idempotency key or resource ID. The exit\n"
 		"status is 1 if nothing matches.\n\n"
-		"Bodies are not searched. An invoice, customer or payment ID is found only if an\n"
-		"action declared its field before the write was sent.\n\n"
+		"If none of these matches, an operator's search reads the newest 10,000 stored\n"
+		"responses for QUERY as a whole word, such as an invoice number. Masked values\n"
+		"never match. A search by key or ID also lists identical requests.\n\n"
 		"--proof waits for the next checkpoint and writes the decrypted audit entries\n"
 		"with their inclusion proofs, and each operation's summary, amount and business\n"
 		"key. It discloses no other entry. Check the file with\n"

@@ -266,6 +266,8 @@ static void view_attempt(const struct json_value *attempt, struct arena *mem, st
 	/* The JSON value is fixed, but to a reader "held" means a possible repeat. */
 	if (str_equal(handling, STR("held")))
 		handling = STR("waited");
+	if (op_member(attempt, "held"))
+		handling = STR("held");
 	append_word(out, "  ", audit_member(attempt, "at"));
 	append_word(out, "  ", arena_printf(mem, "%-12.*s", STR_ARG(handling)));
 	append_word(out, " ", op_view_attempt(attempt, mem));
@@ -279,6 +281,8 @@ void explanation_view(const struct json_value *explained, struct arena *mem, str
 {
 	const struct json_value *attempts = op_member(explained, "attempts");
 	long long unlisted = op_member_number(explained, "unlisted");
+	long long held = op_member_number(explained, "held");
+	long long blocked = op_member_number(explained, "blocked") - held;
 
 	op_view_facts(explained, mem, out);
 	if (op_member(explained, "purged")->type == JSON_TRUE)
@@ -290,7 +294,10 @@ void explanation_view(const struct json_value *explained, struct arena *mem, str
 	if (op_member_number(explained, "not_executed"))
 		op_append_fact(out, "Not executed", op_member_text(explained, "not_executed", mem));
 	op_append_fact(out, "Replayed", op_member_text(explained, "replayed", mem));
-	op_append_fact(out, "Blocked", op_member_text(explained, "blocked", mem));
+	if (held)
+		op_append_fact(out, "Held", arena_printf(mem, "%lld", held));
+	if (blocked > 0)
+		op_append_fact(out, "Blocked", arena_printf(mem, "%lld", blocked));
 	buf_append_str(out, STR("\nTimeline\n"));
 	for (size_t i = 0; i < op_count(attempts); i++)
 		view_attempt(attempts->array.items[i], mem, out);

@@ -5,4 +5,5 @@ cli_sources += files(
   'cmd_op_probe.c',
   'cmd_op_repeat.c',
   'cmd_op_resolve.c',
+  'explain_summary.c',
   'explanation.c')

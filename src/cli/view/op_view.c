@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 enum {
-	COLUMNS = 11,	  /* of the table */
+	COLUMNS = 12,	  /* of the table */
 	TASK_COLUMNS = 2, /* before the last one */
 	FACT_WIDTH = 13,  /* of the names on a page */
 };
@@ -24,8 +24,8 @@ enum {
 
 static const struct table_column columns[COLUMNS] = {
 	{"OPERATION", 29}, {"STATE", 17}, {"CREATED", 24}, {"FORWARDED", 9},
-	{"REQUEST", 44},   {"KEY", 36},	  {"ACCOUNT", 24}, {"HOST", 48},
-	{"RUN", 24},	   {"TASK", 64},  {"REPEATS", 80},
+	{"REQUEST", 44},   {"KEY", 36},	  {"ACCOUNT", 24}, {"REFERENCE", 48},
+	{"HOST", 48},	   {"RUN", 24},	  {"TASK", 64},	   {"REPEATS", 80},
 };
 
 const struct json_value *op_member(const struct json_value *object, const char *name)
@@ -172,6 +172,7 @@ static void add_row(const struct json_value *operation, struct arena *mem, struc
 		op_member_text(operation, "token", mem),
 		is_anonymous(operation, mem) ? STR("(anonymous)")
 					     : op_member_text(operation, "account", mem),
+		op_member_text(operation, "reference", mem),
 		host_text(operation, mem),
 		op_member_text(operation, "run", mem),
 		op_member_text(operation, "task", mem),

@@ -32,7 +32,7 @@ static bool stops(struct body_preview *preview)
 }
 
 /* Text may be in another encoding than UTF-8; its other bytes are shown as U+FFFD. */
-static bool is_text(struct str bytes)
+bool body_is_text(struct str bytes)
 {
 	for (size_t i = 0; i < bytes.len; i++) {
 		if ((unsigned char)bytes.at[i] < '\t')
@@ -144,11 +144,11 @@ static void write_field(struct body_preview *preview, struct str name, struct st
 {
 	if (preview->text.len)
 		buf_append_byte(&preview->text, '\n');
-	write_masked(preview, is_text(name) ? name : STR("(binary)"), NAME_SHOWN);
+	write_masked(preview, body_is_text(name) ? name : STR("(binary)"), NAME_SHOWN);
 	buf_append_byte(&preview->text, '=');
 	if (mask_hides_parameter(preview->action, name))
 		buf_append_str(&preview->text, STR(APPROVAL_MASK));
-	else if (is_text(value))
+	else if (body_is_text(value))
 		write_masked(preview, value, preview->max / 4);
 	else
 		buf_printf(&preview->text, "(%zu bytes of binary data)", value.len);
@@ -235,7 +235,7 @@ static void write_body(struct body_preview *preview, struct str body, struct are
 		return;
 	}
 	arena_fini(mem);
-	if (!is_text(body))
+	if (!body_is_text(body))
 		preview->omitted = "binary data";
 	else if (kind == BODY_FORM && !strchr("{[<", body.at[0]))
 		write_form(preview, body, mem);

@@ -22,4 +22,7 @@ struct body_preview {
  */
 void body_preview(struct body_preview *preview);
 
+/* False for binary data. */
+bool body_is_text(struct str bytes);
+
 #endif

@@ -1,3 +1,4 @@
 sources += files(
   'body.c',
-  'preview.c')
+  'preview.c',
+  'search.c')

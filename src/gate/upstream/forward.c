@@ -8,6 +8,7 @@
 
 #include "core/fingerprint/coding.h"
 #include "gate/upstream/correctable.h"
+#include "gate/upstream/default_reference.h"
 #include "gate/upstream/marking.h"
 
 enum {
@@ -255,6 +256,8 @@ void forward_done(struct forward *forward, enum sending sending)
 		forward->facts = (struct response_facts){0};
 		write_error_headers(forward);
 	}
+	if (forward->event == EVENT_SUCCEEDED && !forward->policy->action)
+		forward->facts.reference = default_reference(forward);
 	warn_of_unfollowed_job(forward);
 	if (forward->transport == &transport_http)
 		forward->refusal = correctable_write(forward);

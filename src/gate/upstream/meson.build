@@ -6,6 +6,7 @@ sources += files(
   'ask_scope.c',
   'backpressure.c',
   'correctable.c',
+  'default_reference.c',
   'error_classes.c',
   'filtered_body.c',
   'forward.c',

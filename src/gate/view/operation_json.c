@@ -598,32 +598,11 @@ const char *operation_reference_warning(const struct store_command *find,
 	return warning;
 }
 
-void operation_found_json(struct json_writer *json, const struct store_command *find,
-			  const struct settings *settings, bool is_for_caller)
-{
-	static const struct store_attempt none;
-	const struct telling telling = {
-		.operation = &find->operation,
-		.attempts = store_found(find)->attempts ? store_found(find)->attempts : &none,
-		.attempt_count = store_found(find)->attempt_count,
-		.find = find,
-		.action = settings_action(settings, find->operation.action),
-		.has_downstream_key = has_downstream_key(&find->operation, settings),
-		.reference_warning =
-			is_for_caller ? NULL : operation_reference_warning(find, settings),
-		.is_natural = is_natural(find, settings),
-		.is_for_caller = is_for_caller,
-	};
-
-	tell(json, &telling);
-}
-
 /* NULL if it is not known, or the upstream has no URL. */
-static const char *host_of(const struct gate *gate, const struct store_operation *operation,
+static const char *host_of(const struct settings *settings, const struct store_operation *operation,
 			   char out[HOST_TEXT_SIZE])
 {
-	const struct settings_upstream *upstream =
-		settings_upstream(gate_settings_of(gate, operation), operation->upstream);
+	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
 	struct str stored = settings_stored_host(operation->upstream);
 	struct host host;
 
@@ -634,6 +613,28 @@ static const char *host_of(const struct gate *gate, const struct store_operation
 	host = host_of_url(&upstream->url);
 	return host_write(&host, str_starts_with(upstream->url.text, STR("https:")) ? 443 : 80,
 			  out);
+}
+
+void operation_found_json(struct json_writer *json, const struct store_command *find,
+			  const struct settings *settings, bool is_for_caller)
+{
+	static const struct store_attempt none;
+	char host[HOST_TEXT_SIZE];
+	const struct telling telling = {
+		.operation = &find->operation,
+		.attempts = store_found(find)->attempts ? store_found(find)->attempts : &none,
+		.attempt_count = store_found(find)->attempt_count,
+		.find = find,
+		.action = settings_action(settings, find->operation.action),
+		.has_downstream_key = has_downstream_key(&find->operation, settings),
+		.reference_warning =
+			is_for_caller ? NULL : operation_reference_warning(find, settings),
+		.host = is_for_caller ? NULL : host_of(settings, &find->operation, host),
+		.is_natural = is_natural(find, settings),
+		.is_for_caller = is_for_caller,
+	};
+
+	tell(json, &telling);
 }
 
 /* `gate` is NULL for a caller, who is not shown the upstream's address. */
@@ -651,7 +652,8 @@ static void write_list(struct json_writer *json, const struct store_command *lis
 			.action = gate ? settings_action(gate_settings_of(gate, operation),
 							 operation->action)
 				       : NULL,
-			.host = gate ? host_of(gate, operation, host) : NULL,
+			.host = gate ? host_of(gate_settings_of(gate, operation), operation, host)
+				     : NULL,
 			.is_for_caller = is_for_caller,
 		};
 

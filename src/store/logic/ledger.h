@@ -309,6 +309,9 @@ int ledger_update(struct ledger *ledger, const struct store_operation *record);
 
 /* ledger_find.c */
 struct vault_place summary_place(int64_t op);
+/* Appends a row, whose response is still as stored, to a STORE_LIST with responses. */
+int ledger_list_response(struct ledger *ledger, struct store_command *command,
+			 struct store_operation *row, bool is_sealed);
 /* Appends an operation to the page of a STORE_LIST, unless it is gone. */
 int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_t op);
 /* `out_changes`: as in ledger_renew_credentials(). */

@@ -246,7 +246,8 @@ static int amend(struct ledger *ledger, struct store_command *command,
 	if (record->state != STATE_COMPLETED || !lacks_amendment(record, command))
 		return STORE_LOST;
 	if (!had_reference && command->operation.reference.len) {
-		r = check_reference(ledger, command, record);
+		/* Without an action, every edit of a resource has its ID as the reference. */
+		r = record->action.len ? check_reference(ledger, command, record) : 0;
 		if (r != 0)
 			return r;
 		record->reference = command->operation.reference;

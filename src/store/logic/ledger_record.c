@@ -135,22 +135,40 @@ static int unseal_answer(struct ledger *ledger, int64_t op, struct str sealed, s
 	return r;
 }
 
-int ledger_read_answer(struct ledger *ledger, struct arena *mem, struct store_operation *record)
+/* Replaces the stored form of its response with a decrypted copy in `mem`. */
+static int open_answer(struct ledger *ledger, bool is_sealed, struct arena *mem,
+		       struct store_operation *record)
 {
 	struct store_answer *answer = &record->answer;
-	struct str body;
-	bool is_sealed;
-	int r = ledger->rows->answer_get(ledger, id_op(&record->id), answer, &is_sealed);
+	struct str body = answer->body;
 
-	if (r != 0)
-		return r < 0 ? r : 0;
-	body = answer->body;
 	answer->body = STR("");
 	if (is_sealed)
 		return unseal_answer(ledger, id_op(&record->id), body, mem, answer);
 	answer->headers = arena_str(mem, answer->headers);
 	read_body(body, mem, answer);
 	return answer->headers.at ? 0 : FAIL_MEMORY;
+}
+
+int ledger_read_answer(struct ledger *ledger, struct arena *mem, struct store_operation *record)
+{
+	bool is_sealed;
+	int r = ledger->rows->answer_get(ledger, id_op(&record->id), &record->answer, &is_sealed);
+
+	if (r != 0)
+		return r < 0 ? r : 0;
+	return open_answer(ledger, is_sealed, mem, record);
+}
+
+int ledger_list_response(struct ledger *ledger, struct store_command *command,
+			 struct store_operation *row, bool is_sealed)
+{
+	int r = row->answer.status ? open_answer(ledger, is_sealed, command->mem, row) : 0;
+
+	if (r != 0) /* a damaged response is logged, and hides no other */
+		row->answer = (struct store_answer){0};
+	command->list.found[command->list.found_count++] = *row;
+	return r == FAIL_MEMORY ? r : 0;
 }
 
 int ledger_first(struct ledger *ledger, const struct row_scan *scan, struct row_hit *out_hit)

@@ -4,7 +4,7 @@
 /*
  * $1, $2 key range; $3 candidates at most; $4 page size; $5 account; $6 idempotency key; $7 state;
  * $8 action; $9, $10 time range; $11 reference; $12 task; $13 run; $14 business key hashes;
- * $15 term; $16 the time, if only operations that block are wanted.
+ * $15 term; $16 the time, if only operations that block are wanted; $17 fingerprint.
  */
 /* clang-format off */
 #define NEWEST(table, filter) \
@@ -27,7 +27,7 @@
 	"SELECT op, n FROM (SELECT op, row_number() OVER (ORDER BY op DESC ROWS CURRENT ROW) AS n" \
 	" FROM (" candidates ") c) c WHERE n > $3 OR (SELECT $5 IN ('', account)" \
 	" AND $6 IN ('', token) AND $7 IN (0, state) AND $8 IN ('', action)" \
-	" AND created_ms >= $9 AND ($10 = 0 OR created_ms < $10)" \
+	" AND created_ms >= $9 AND ($10 = 0 OR created_ms < $10) AND $17 IN ('', fingerprint)" \
 	" AND $11 IN ('', reference, downstream) AND ($16 = 0 OR NOT " BLOCKS_NOTHING ")" \
 	HAS_ATTEMPT("task", "$12") HAS_ATTEMPT("run", "$13") \
 	" AND (cardinality($14) = 0" \
@@ -135,6 +135,48 @@ static int add_operation(struct ledger *ledger, struct store_command *command, i
 	return r ? r : pg_copy(*PG_VALUES(PG(added->run)), &row->first.run, command->mem);
 }
 
+/* $1 keys; $2 bytes after which the page ends. Large responses are in a table of their own. */
+static const char responses_sql[] =
+	"SELECT op, random, state, action, upstream, status, is_kept, is_sealed,"
+	" coalesce(a.headers, o.headers), coalesce(a.body, o.body)"
+	" FROM (SELECT *, sum(overflow_bytes) OVER (ORDER BY op DESC) AS total"
+	"  FROM counterfoil.operation WHERE op = ANY($1)) o"
+	" LEFT JOIN LATERAL (SELECT headers, body FROM counterfoil.answer"
+	"  WHERE op = o.op AND o.overflow_bytes > 0 LIMIT 1) a ON true"
+	" WHERE total - overflow_bytes < $2 ORDER BY op DESC";
+
+/* One query for the page: the row cache would need a round trip for each large response. */
+static int add_responses(struct pg_ledger *pg, struct store_command *command,
+			 const struct row_hit *hits, int hit_count)
+{
+	struct pg_connection *db = &pg->writer.db;
+	struct pg_array keys = {0};
+	int count, r = 0;
+
+	pg_array_reset(&keys, PG_INT64);
+	for (int i = 0; i < hit_count; i++)
+		pg_array_add(&keys, &hits[i].key);
+	count = pg_query(db, responses_sql, PG_VALUES(PG(keys), PG_NUM(STORE_PAGE_BYTES)));
+	buf_fini(&keys.bytes);
+	for (int i = 0; r == 0 && i < count; i++) {
+		struct store_operation row = {0};
+		bool is_sealed = false;
+
+		r = pg_read(db->rows, i, command->mem,
+			    PG_VALUES(PG_ID(row.id), PG(row.state), PG(row.action),
+				      PG(row.upstream), PG(row.answer.status),
+				      PG(row.answer.is_kept), PG(is_sealed), PG(row.answer.headers),
+				      PG(row.answer.body)));
+		if (r == 0)
+			r = ledger_list_response(&pg->base, command, &row, is_sealed);
+		if (count < hit_count) {
+			command->page.has_more = true;
+			command->page.next_before = row.id;
+		}
+	}
+	return count < 0 ? count : r;
+}
+
 static int fill_page(struct pg_ledger *pg, struct store_command *command, struct search *search)
 {
 	struct row_hit hits[STORE_LIST_MAX + 1];
@@ -147,21 +189,26 @@ static int fill_page(struct pg_ledger *pg, struct store_command *command, struct
 			  PG(command->list.filter_to_ms), PG(command->list.filter_reference),
 			  PG(command->list.filter_task), PG(command->list.filter_run),
 			  PG(search->hashes), PG(command->list.filter_term),
-			  PG_NUM(command->list.filter_blocking ? pg->base.now_ms : 0)),
+			  PG_NUM(command->list.filter_blocking ? pg->base.now_ms : 0),
+			  PG(command->list.filter_fingerprint)),
 		hits, STORE_LIST_MAX + 1);
-	int r;
+	int taken = 0, r;
 
-	for (int i = 0; command->with_repeats && i < count; i++)
+	if (count < 0)
+		return count;
+	while (taken < count && (size_t)taken < command->page.limit &&
+	       hits[taken].value <= STORE_SCAN_MAX)
+		taken++;
+	command->page.has_more = taken < count;
+	if (command->page.has_more)
+		id_make(hits[taken].key + 1, 0, &command->page.next_before);
+	if (command->list.with_responses)
+		return add_responses(pg, command, hits, taken);
+	for (int i = 0; command->with_repeats && i < taken; i++)
 		pg_want_link(pg, hits[i].key);
-	r = pg_load_hits(pg, hits, count);
-	for (int i = 0; r == 0 && i < count && !command->page.has_more; i++) {
-		command->page.has_more =
-			(size_t)i == command->page.limit || hits[i].value > STORE_SCAN_MAX;
-		if (command->page.has_more)
-			id_make(hits[i].key + 1, 0, &command->page.next_before);
-		else
-			r = add_operation(&pg->base, command, hits[i].key);
-	}
+	r = pg_load_hits(pg, hits, taken);
+	for (int i = 0; r == 0 && i < taken; i++)
+		r = add_operation(&pg->base, command, hits[i].key);
 	return r;
 }
 

@@ -200,7 +200,8 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 
 /* A candidate for a list: what filters look at. */
 #define CANDIDATE                                                                                  \
-	"o.op, o.account, o.token, o.state, o.reference, o.random, o.action, o.created_ms "
+	"o.op, o.account, o.token, o.state, o.reference, o.random, o.action, o.created_ms,"        \
+	" o.fingerprint "
 
 /* Clients' attempts (ACTOR_CALLER) before operation ?1 and number ?2. */
 #define REQUESTS(index, filter)                                                                    \

@@ -41,6 +41,7 @@ static bool candidate_matches(sqlite3_stmt *row, const struct listing *listing)
 	       (!command->list.filter_state ||
 		sqlite3_column_int(row, 3) == (int)command->list.filter_state) &&
 	       column_is(row, 6, command->list.filter_action) &&
+	       column_is(row, 8, command->list.filter_fingerprint) &&
 	       created_ms >= command->list.filter_from_ms &&
 	       (!command->list.filter_to_ms || created_ms < command->list.filter_to_ms) &&
 	       is_candidate_referred_to(row, command->list.filter_reference);
@@ -86,6 +87,18 @@ static int add_operation(struct ledger *ledger, struct store_command *command, i
 		       CELLS(COL(added->task), COL(added->run)));
 }
 
+static int add_response(struct ledger *ledger, struct store_command *command, int64_t op)
+{
+	struct store_operation row = {0};
+	bool is_sealed = false;
+	int r = ledger->rows->operation_get(ledger, op, command->mem, &row);
+
+	if (r != 0 || (command->list.filter_blocking && ledger_blocks_nothing(ledger, &row)))
+		return r;
+	r = ledger->rows->answer_get(ledger, op, &row.answer, &is_sealed);
+	return r < 0 ? r : ledger_list_response(ledger, command, &row, is_sealed);
+}
+
 static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 {
 	struct store_command *command = listing->command;
@@ -111,7 +124,8 @@ static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 		matches = found == op;
 	}
 	if (r == 0 && matches)
-		r = add_operation(ledger, command, op);
+		r = command->list.with_responses ? add_response(ledger, command, op)
+						 : add_operation(ledger, command, op);
 	return r < 0 ? r : 0;
 }
 
@@ -122,8 +136,10 @@ static bool advance(struct listing *listing, int64_t op)
 
 	if (!op || op < listing->from)
 		return false;
-	command->page.has_more = command->list.found_count == command->page.limit ||
-				 listing->scanned++ == STORE_SCAN_MAX;
+	command->page.has_more =
+		command->list.found_count == command->page.limit ||
+		(command->list.with_responses && command->mem->used > STORE_PAGE_BYTES) ||
+		listing->scanned++ == STORE_SCAN_MAX;
 	if (command->page.has_more)
 		id_make(listing->before, 0, &command->page.next_before);
 	listing->before = op;

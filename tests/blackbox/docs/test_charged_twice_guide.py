@@ -37,17 +37,17 @@ def found(folder, *queries):
 
 def test_the_commands(serve, config, sandbox, tmp_path):
     # Shows that the commands print what is shown, and that the sandbox agrees with each answer.
-    assert walk(GUIDE, serve(config), tmp_path) == 7
+    assert walk(GUIDE, serve(config), tmp_path) == 6
     assert found(tmp_path, 'key-a', 'pay_1') == ['key-a', 'pay_1']
     assert sandbox.effects()['keys'] == {'key-a': 1, 'key-b': 1, 'key-c': 1, 'key-d': 1}
     assert sandbox.kinds()['payments'] == 4
 
 
 def test_without_an_action(serve, config, sandbox, tmp_path):
-    # Shows that invoice and payment IDs need a declaration, and that the search by time does not.
+    # Shows that invoice and payment IDs need no declaration, unless the response was lost.
     del config['actions']
-    assert walk(PAYMENTS + section(GUIDE, 'Without a declared field'), serve(config), tmp_path) == 3
-    assert found(tmp_path, 'key-a', 'INV-1', 'pay_1') == ['key-a']
+    assert walk(PAYMENTS + section(GUIDE, 'Without a declared field'), serve(config), tmp_path) == 2
+    assert found(tmp_path, 'key-a', 'INV-1', 'pay_1', 'INV-3') == ['key-a', 'INV-1', 'pay_1']
     assert 'INV-3' in shell("counterfoil op show $(counterfoil op list --state unknown | grep -o '^op_[0-9A-Z]*')",
                             tmp_path)
     assert sandbox.kinds()['payments'] == 4

@@ -57,6 +57,12 @@ static bool add_json_names(struct search *search, struct str body)
 	return true;
 }
 
+/* A default reference is a guess: of a response's `id` and `number`, either may be the address. */
+static bool has_default_reference(const struct store_operation *record)
+{
+	return !record->action.len && !record->decided_by.len;
+}
+
 /* False if the names may lack the ID, as with XML, Protocol Buffers or an empty response. */
 static bool read_names(struct search *search, struct buf *decoded)
 {
@@ -68,7 +74,8 @@ static bool read_names(struct search *search, struct buf *decoded)
 
 	creation_add_name(names, header_value(answer->headers, STR("Location")), CREATION_OWN,
 			  &search->mem);
-	creation_add_name(names, search->record->reference, CREATION_OWN, &search->mem);
+	if (!has_default_reference(search->record))
+		creation_add_name(names, search->record->reference, CREATION_OWN, &search->mem);
 	creation_add_name(names, search->record->resource, CREATION_VALUE, &search->mem);
 	has_id = names->count > 0;
 	if (coding_decode(header_value(answer->headers, STR("Content-Encoding")), answer->body,

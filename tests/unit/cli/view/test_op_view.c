@@ -36,16 +36,17 @@ static void a_table_has_aligned_columns(void **state)
 		       "\"forwarded\":12,\"method\":\"POST\",\"path\":\"/v1\",\"action\":null,"
 		       "\"token\":\"\xc3\xa9\",\"account\":\"a\",\"upstream\":\"https://h\"},"
 		       "{\"id\":\"op_22\",\"state\":\"failed\",\"forwarded\":1,"
-		       "\"action\":\"pay\",\"token\":\"t\\n\"}]");
+		       "\"action\":\"pay\",\"reference\":\"p_1\",\"token\":\"t\\n\"}]");
 
 	assert_int_equal(op_view_list(operations, &view.mem, &view.out), 2);
 	assert_false(view.out.is_spoiled);
 	buf_append_byte(&view.out, '\0');
 	assert_string_equal(
 		view.out.at,
-		"OPERATION  STATE    CREATED  FORWARDED  REQUEST   KEY  ACCOUNT  HOST\n"
-		"op_1       unknown  2026     12         POST /v1  \xc3\xa9    a        h\n"
-		"op_22      failed            1          pay       t\\n           \n");
+		"OPERATION  STATE    CREATED  FORWARDED  REQUEST   KEY  ACCOUNT  REFERENCE  HOST\n"
+		"op_1       unknown  2026     12         POST /v1  \xc3\xa9    a                   "
+		"h\n"
+		"op_22      failed            1          pay       t\\n           p_1        \n");
 	end_view(&view);
 }
 

@@ -1,0 +1,145 @@
+/*
+ * Searches the newest stored responses for a value that no index has.
+ *
+ * The store reads one small page per command, so writes commit in between. The audit entry leaves
+ * the value out, because an operator may have typed a secret.
+ */
+#include "admin/api/api.h"
+
+#include "gate/preview/search.h"
+#include "gate/project.h"
+#include "gate/query.h"
+#include "gate/view/operation_json.h"
+
+/* A request ends at the first of these limits, and returns a cursor. */
+enum { RESPONSES_MAX = 10000, BYTES_MAX = 256 << 20, PAGES_MAX = 512, DURATION_MAX_US = 10000000 };
+
+struct response_search {
+	struct str value;
+	size_t limit; /* of matches */
+	int64_t deadline_us;
+	struct arena page;
+	struct operation_id matches[STORE_LIST_MAX];
+	size_t match_count, read_count, read_bytes, page_count;
+	size_t unreadable_count; /* writes that may have executed, but have no response to search */
+};
+
+static void ask(struct api_call *call);
+
+static void audit_search(struct api_call *call, const struct response_search *search)
+{
+	const struct store_administration entry = {
+		.event = "responses_searched",
+		.account = call->command.page.filter_account,
+		.by = call->caller.credential,
+		.why = arena_printf(&call->exchange->mem, "%zu read, %zu matched",
+				    search->read_count, search->match_count),
+		.agent = call->caller.agent,
+		.role = call->caller.role,
+	};
+
+	store_tell_administration(call->admin->gate->store, &entry);
+}
+
+static void respond(struct api_call *call, const struct response_search *search)
+{
+	const struct store_page *page = &call->command.page;
+	char id[OPERATION_ID_TEXT + 1];
+	struct json_writer json;
+	struct buf body;
+
+	api_json_begin(&json, &body);
+	json_open_object(&json);
+	json_name(&json, "matches");
+	json_open_array(&json);
+	for (size_t i = 0; i < search->match_count; i++) {
+		operation_id_write(&search->matches[i], id);
+		json_text(&json, id);
+	}
+	json_close_array(&json);
+	json_name(&json, "read");
+	json_integer(&json, (int64_t)search->read_count);
+	json_name(&json, "unreadable");
+	json_integer(&json, (int64_t)search->unreadable_count);
+	list_next_json(&json, page->has_more ? &page->next_before : NULL, "");
+	json_close_object(&json);
+	api_json_end(call, 200, &body);
+}
+
+static void examine(struct response_search *search, const struct gate *gate,
+		    const struct store_operation *operation)
+{
+	const struct action *action =
+		settings_action(gate_settings_of(gate, operation), operation->action);
+	enum preview_match match =
+		preview_search(action, &operation->answer, search->value, &search->read_bytes);
+
+	search->read_count += match != PREVIEW_UNREADABLE;
+	if (match == PREVIEW_FOUND)
+		search->matches[search->match_count++] = operation->id;
+	else if (operation->state == STATE_UNKNOWN || operation->state == STATE_RUNNING ||
+		 (operation->state == STATE_COMPLETED && match == PREVIEW_UNREADABLE))
+		search->unreadable_count++;
+}
+
+static bool is_at_limit(const struct response_search *search, const struct gate *gate)
+{
+	return search->match_count == search->limit || search->read_count == RESPONSES_MAX ||
+	       search->read_bytes >= BYTES_MAX || search->page_count == PAGES_MAX ||
+	       env_monotonic_us(gate->env) >= search->deadline_us;
+}
+
+static void listed(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	struct response_search *search = call->state;
+	const struct gate *gate = call->admin->gate;
+
+	for (size_t i = 0; command->result == 0 && i < command->list.found_count; i++) {
+		if (i > 0 && is_at_limit(search, gate)) {
+			command->page.has_more = true;
+			command->page.next_before = command->list.found[i - 1].id;
+			break;
+		}
+		examine(search, gate, &command->list.found[i]);
+	}
+	search->page_count++;
+	arena_fini(&search->page);
+	if (api_operation_failed(call))
+		return;
+	if (command->page.has_more && !is_at_limit(search, gate)) {
+		command->page.before = command->page.next_before;
+		ask(call);
+		return;
+	}
+	audit_search(call, search);
+	respond(call, search);
+}
+
+static void ask(struct api_call *call)
+{
+	struct response_search *search = call->state;
+
+	arena_init(&search->page, INT32_MAX); /* the store limits the page */
+	api_ask_in(call, &search->page, listed);
+}
+
+void api_search_responses(struct api_call *call)
+{
+	struct response_search *search = api_state_new(call, sizeof(*search));
+	struct str query = call->exchange->request.parts.query;
+
+	if (!search || !api_read_filter(call, query))
+		return;
+	if (!query_value(query, STR("search"), &call->exchange->mem, &search->value) ||
+	    !search->value.len) {
+		api_problem(call, PROBLEM_QUERY_MALFORMED,
+			    "search must be the percent-encoded value to look for.");
+		return;
+	}
+	search->limit = call->command.page.limit;
+	search->deadline_us = env_monotonic_us(call->admin->gate->env) + DURATION_MAX_US;
+	call->command.page.limit = STORE_LIST_MAX;
+	call->command.list.with_responses = true;
+	ask(call);
+}

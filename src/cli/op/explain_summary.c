@@ -1,0 +1,137 @@
+/* Summarises the matches of op explain (see explain_summary.h). */
+#include "cli/op/explain_summary.h"
+
+#include "audit/search/audit_read.h"
+#include "base/terminal.h"
+#include "cli/view/op_view.h"
+
+void explain_coverage_write(const struct explain_coverage *coverage, struct json_writer *json)
+{
+	if (coverage->identical.type == JSON_ARRAY) {
+		json_name(json, "identical");
+		json_open_array(json);
+		for (size_t i = 0; i < op_count(&coverage->identical); i++)
+			json_string(json, audit_member(coverage->identical.array.items[i], "id"));
+		json_close_array(json);
+		json_name(json, "identical_partial");
+		json_boolean(json, coverage->has_older_operations);
+	}
+	if (!coverage->has_read_responses)
+		return;
+	json_name(json, "responses");
+	json_open_object(json);
+	json_name(json, "read");
+	json_integer(json, coverage->read_count);
+	json_name(json, "unreadable");
+	json_integer(json, coverage->unreadable_count);
+	json_name(json, "partial");
+	json_boolean(json, coverage->has_older_responses);
+	json_close_object(json);
+}
+
+bool explain_is_same_request(const struct json_value *one, const struct json_value *other)
+{
+	return str_equal(audit_member(one, "fingerprint"), audit_member(other, "fingerprint")) &&
+	       str_equal(audit_member(one, "upstream"), audit_member(other, "upstream"));
+}
+
+/* One that a lookup completed was never forwarded. */
+static size_t count_executions(const struct json_value *operations, const struct json_value *like)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < op_count(operations); i++) {
+		const struct json_value *operation = operations->array.items[i];
+
+		count += explain_is_same_request(operation, like) &&
+			 str_equal(audit_member(operation, "state"), STR("completed")) &&
+			 op_member_number(operation, "forwarded") > 0;
+	}
+	return count;
+}
+
+static void view_repeats(const struct json_value *operations, const struct json_value *identical,
+			 struct buf *out)
+{
+	size_t most = 0;
+
+	for (size_t i = 0; i < op_count(operations); i++) {
+		const struct json_value *like = operations->array.items[i];
+		size_t count =
+			count_executions(operations, like) + count_executions(identical, like);
+
+		most = count > most ? count : most;
+	}
+	if (most == 2)
+		buf_printf(out, "The same request was executed twice.\n");
+	else if (most > 2)
+		buf_printf(out, "The same request was executed %zu times.\n", most);
+	if (!op_count(identical))
+		return;
+	buf_printf(out, "Other operations with this request:\n");
+	for (size_t i = 0; i < op_count(identical); i++) {
+		static const char *const names[] = {"id", "state", "created", "reference"};
+
+		for (size_t n = 0; n < sizeof(names) / sizeof(names[0]); n++) {
+			buf_append_str(out, STR("  "));
+			terminal_append(out, audit_member(identical->array.items[i], names[n]));
+		}
+		buf_append_byte(out, '\n');
+	}
+	buf_printf(out, "\nThe query itself matches ");
+}
+
+static void view_totals(const struct json_value *operations, struct buf *out)
+{
+	long long forwarded = 0, replayed = 0, completed = 0, unknown = 0;
+	size_t count = op_count(operations);
+
+	for (size_t i = 0; i < count; i++) {
+		const struct json_value *operation = operations->array.items[i];
+
+		forwarded += op_member_number(operation, "forwarded");
+		replayed += op_member_number(operation, "replayed");
+		completed += str_equal(audit_member(operation, "state"), STR("completed"));
+		unknown += str_equal(audit_member(operation, "state"), STR("unknown"));
+	}
+	buf_printf(out, "%zu operation%s, %lld completed", count, count == 1 ? "" : "s", completed);
+	if (unknown)
+		buf_printf(out, ", %lld with an unknown outcome", unknown);
+	buf_printf(out, ": forwarded %lld time%s, replayed %lld time%s.\n", forwarded,
+		   forwarded == 1 ? "" : "s", replayed, replayed == 1 ? "" : "s");
+}
+
+void explain_responses_view(const struct explain_coverage *coverage, struct buf *out)
+{
+	if (!coverage->has_read_responses)
+		return;
+	buf_printf(out, "Searched %lld stored response%s, except for masked values.\n",
+		   (long long)coverage->read_count, coverage->read_count == 1 ? "" : "s");
+	if (coverage->has_older_responses)
+		buf_printf(
+			out,
+			"Older responses were not searched; add --responses to read them all.\n");
+	if (coverage->unreadable_count)
+		buf_printf(out,
+			   "Writes that may have executed, but have no result to search: %lld "
+			   "(see op list).\n",
+			   (long long)coverage->unreadable_count);
+}
+
+void explain_summary_view(const struct json_value *operations,
+			  const struct explain_coverage *coverage, struct buf *out)
+{
+	if (coverage->has_read_responses || op_count(&coverage->identical))
+		view_repeats(operations, &coverage->identical, out);
+	view_totals(operations, out);
+	explain_responses_view(coverage, out);
+	if (coverage->has_older_operations)
+		buf_printf(out, "Only the newest operations were checked for the same request.\n");
+	if (coverage->is_by_name && !coverage->has_read_responses)
+		buf_printf(out,
+			   "A search by key or ID misses a duplicate %s.\n"
+			   "Also search by invoice or customer, or add --responses.\n",
+			   coverage->identical.type == JSON_ARRAY
+				   ? "with other content or credentials"
+				   : "under another key");
+}
