@@ -47,10 +47,13 @@ export function taskLink(task) {
 	return task ? h('a', {href: query('#/operations', {task})}, said(task)) : null;
 }
 
+/* An upstream that is not declared is named by its origin. */
+export const hostOf = ({host, upstream}) => host ?? upstream?.match(/^https?:\/\/(.+)/)?.[1];
+
 export function requestCell(operation, relation) {
 	return h('td', {class: 'request'},
 		h('div', {class: 'request-title'}, title(operation), operation.reference ? [' → ', said(operation.reference)] : null), httpWrites(operation),
-		h('div', {class: 'quiet'}, operation.host ? [said(operation.host), ' · '] : null, relation,
+		h('div', {class: 'quiet'}, hostOf(operation) ? [said(hostOf(operation)), ' · '] : null, relation,
 			operation.purged ? h('a', {class: 'id', href: query('#/audit', {operation: operation.id})}, operation.id) : operationLink(operation.id)),
 		operation.task ? h('div', {class: 'quiet'}, 'task ', taskLink(operation.task), operation.run ? [' · ', runLink(operation.run)] : null) : null);
 }
@@ -201,7 +204,7 @@ export function allFacts(operation) {
 		['Retried by', operation.retried_by?.length ? operation.retried_by.map((id) => [operationLink(id), ' ']) : null],
 		['Created', [moment(operation.created), ' (', when(operation.created), ')']],
 		['Retention ends', ['completed', 'failed', 'cancelled'].includes(operation.state) ? when(operation.expires) : null],
-		['Fingerprint', fingerprint(operation.fingerprint)],
+		['Fingerprint', [fingerprint(operation.fingerprint), ' ', h('a', {href: query('#/operations', {search: operation.id})}, 'Find identical requests')]],
 	]);
 }
 

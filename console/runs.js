@@ -18,9 +18,9 @@ const attentionBadge = (run) => (run.attention ? badge('needs attention', 'warn'
 
 function runRow(run) {
 	return h('tr', null, h('td', null, runLink(run.id)),
-		h('td', null, said(run.client), ' ', said(run.client_version, 'quiet'), run.task ? h('div', {class: 'quiet'}, 'task ', taskLink(run.task)) : null),
+		h('td', {class: 'name'}, said(run.client), ' ', said(run.client_version, 'quiet'), run.task ? h('div', {class: 'quiet'}, 'task ', taskLink(run.task)) : null),
 		h('td', null, h('div', null, totals(run.counts)), attentionBadge(run)),
-		h('td', null, run.server ? said(run.server) : h('span', {class: 'quiet'}, 'own tools')), h('td', null, who(run.account)),
+		h('td', {class: 'name'}, run.server ? said(run.server) : h('span', {class: 'quiet'}, 'own tools')), h('td', null, who(run.account)),
 		h('td', {class: 'updated'}, when(run.started)), h('td', {class: 'updated'}, run.ended ? when(run.ended) : run.state));
 }
 

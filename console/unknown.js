@@ -6,7 +6,7 @@ import {get, post, query} from './api.js';
 import {bulkResolver} from './bulk.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {TO_RESOLVE, countOf, fetchPage, filterForm, foldedFilter, pager, refresher} from './list.js';
-import {allFacts, blocking, responseInput, summaryFields, title} from './operations.js';
+import {allFacts, blocking, hostOf, responseInput, summaryFields, title} from './operations.js';
 
 const SHOWN = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
@@ -16,7 +16,7 @@ function known(operation) {
 	const last = notes[notes.length - 1];
 
 	return [
-		h('p', null, 'Sent ', operation.host ? ['to ', said(operation.host), ' '] : null, when(operation.created), '; no definitive response was received. ',
+		h('p', null, 'Sent ', hostOf(operation) ? ['to ', said(hostOf(operation)), ' '] : null, when(operation.created), '; no definitive response was received. ',
 			operation.due ? ['Next reconciliation attempt: ', when(operation.due), '.'] : 'No automatic reconciliation is scheduled.'),
 		blocking(operation) ? h('p', null, blocking(operation)) : null,
 		last ? h('p', {class: 'consequence'}, said(last.note), ' (', when(last.at), ')') : null,

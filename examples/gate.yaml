@@ -390,7 +390,7 @@ notify:
   # url: https://gate.example.com:8081
 
 preview:
-  # Show operators the request of an operation whose outcome is unknown. The preview is
+  # Show operators a request that was held, or whose outcome is unknown. The preview is
   # bounded, has credential-like values masked, is encrypted at rest and is purged with the
   # operation.
   requests: true

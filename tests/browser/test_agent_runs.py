@@ -57,6 +57,7 @@ def test_command_under_run_is_listed_with_its_writes(page, gate, upstream, tmp_p
     page.shot('runs')
     page.driver.execute_script("document.querySelector('main tbody a').click()")
     page.wait_text('/notes')
+    assert f'127.0.0.1:{upstream.port}' in page.text_of('td.request')
 
 
 @pytest.mark.slow

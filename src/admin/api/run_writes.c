@@ -50,7 +50,7 @@ static int64_t number_at(const struct json_value *object, const char *name)
 static bool is_settled(const struct store_requests *writes, bool is_open,
 		       const struct json_value *item)
 {
-	bool is_hold = str_ends_with(json_member_str(item, "kind"), STR("held"));
+	bool is_hold = has_kind(item, REPORT_HELD) || has_kind(item, REPORT_TASK_HELD);
 	bool is_whole = writes->count < STORE_REQUESTS_MAX;
 	bool is_one = number_at(item, "count") == 1; /* a line names only its newest operation */
 	const struct store_request_row *row;
@@ -61,6 +61,8 @@ static bool is_settled(const struct store_requests *writes, bool is_open,
 	row = last_attempt(writes, &id, is_hold);
 	if (is_hold)
 		return row && row->is_allowed;
+	if (has_kind(item, REPORT_BLOCKED))
+		return is_one && row && row->is_allowed;
 	if (has_kind(item, REPORT_NOT_SENT))
 		return is_one && row && operation_is_terminal(row->state);
 	if (is_open) /* its gateway follows up its unknown writes, whose client may still retry */

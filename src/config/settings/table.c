@@ -504,7 +504,7 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN(preview.requests),
 	 .default_value = "true",
-	 .help = "Show operators the request of an operation whose outcome is unknown. The preview "
+	 .help = "Show operators a request that was held, or whose outcome is unknown. The preview "
 		 "is bounded, has credential-like values masked, is encrypted at rest and is "
 		 "purged with the operation."},
 

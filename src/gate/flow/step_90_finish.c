@@ -42,6 +42,8 @@ static bool holds_record(const struct request *request)
 void request_note(struct request *request, enum delivery delivery)
 {
 	struct store_attempt *attempt = &request->noted;
+	enum repeat_verdict verdict = request->repeat.decision.verdict;
+	bool is_held = verdict == REPEAT_HOLD || verdict == REPEAT_BUSY;
 
 	if (attempt->outcome || !request->result.outcome || request->is_claimed ||
 	    request->is_maker)
@@ -49,10 +51,10 @@ void request_note(struct request *request, enum delivery delivery)
 	*attempt = request_attempt(request);
 	attempt->outcome = request->result.outcome;
 	attempt->delivered = delivery;
-	if (request->repeat.decision.verdict == REPEAT_HOLD)
+	if (is_held)
 		attempt->note = arena_printf(request->mem, ATTEMPT_HELD_NOTE "%s",
 					     repeat_reason_name(request->repeat.decision.reason));
-	if (request->repeat.decision.verdict == REPEAT_HOLD && request->result.has_operation)
+	if (is_held && request->result.has_operation)
 		request_preview_held(request);
 	if (request->result.has_operation &&
 	    !str_equal(request->token, request->command.operation.token))

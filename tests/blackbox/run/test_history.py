@@ -8,7 +8,7 @@ from harness.gate import config, files_of
 from harness.mcp import operation, outcome
 from harness.people import person
 from harness.rules import op, resolve
-from harness.upstream import answer, drop
+from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
 
 GUARD = ('--guard', 'POST /pay')
@@ -82,6 +82,16 @@ def test_held_write_is_found_read_and_allowed_from_the_command_line(start, plain
     assert agent.show(earlier)['executed_twice'] == ([allowed] if options == GUARD else [])
 
 
+def test_write_that_meets_a_running_one_counts_as_held(start, shell, plain):
+    agent, hold = start(), Hold()
+    plain.plan('/pay', held(hold))
+    shell.open('--data', agent.gate.data, '--host', '127.0.0.1').curl('-d', 'a', plain.url + '/pay', wait=False)
+    hold.wait_entered()
+    run = agent.run('a', options=GUARD)
+    hold.release()
+    assert run['counts']['held'] == len(agent.show(ids(run)[0])['held_requests']) == plain.effects('/pay') == 1
+
+
 def test_allowing_a_different_write_again_does_not_repeat_the_earlier_one(start, plain):
     agent = start()
     earlier, = ids(agent.run('a', options=TASK))
@@ -96,7 +106,7 @@ def test_held_requests_are_bounded_encrypted_and_only_for_operators(start):
     agent = start()
     earlier, = ids(agent.run('needle=1', options=GUARD))
     runs = [agent.run('needle=1', options=GUARD)['id'] for _ in range(17)]
-    assert [held['run'] for held in agent.show(earlier)['held_requests']] == runs[:0:-1]
+    assert [each['run'] for each in agent.show(earlier)['held_requests']] == runs[:0:-1]
     auditor = person(agent.gate, 'ann', 'auditor', account=agent.show(earlier)['account'])
     seen = auditor.ask('/api/operations/' + earlier)
     assert seen.json()['held'] == 17 and b'needle' not in seen.body
@@ -109,8 +119,8 @@ def test_tool_call_is_held_with_its_arguments_and_marked_once_repeated(start, sh
     client = shell.connect('--name', 'mail', '--data', agent.gate.data)
     earlier = operation(client.call('create_issue', title='Leak'))['id']
     assert outcome(client.call('create_issue', title='Leak')) == 'possible-repeat'
-    held, = agent.show(earlier)['held_requests']
-    assert json.loads(held['request']['body']) == {'title': 'Leak'} and agent.newest()['counts']['held'] == 1
+    call, = agent.show(earlier)['held_requests']
+    assert json.loads(call['request']['body']) == {'title': 'Leak'} and agent.newest()['counts']['held'] == 1
     op(agent.gate, 'repeat', earlier)
     second = operation(client.call('create_issue', title='Leak'))['id']
     assert agent.show(second)['executed_twice'] == [earlier]
