@@ -248,9 +248,13 @@ static void begin_write(struct request *request)
 static void add_duplicate(const struct request *request)
 {
 	const struct intercepted *own = request->input.intercepted;
+	const struct store_task *task = request->input.repeat.task;
 	struct report_item item = own->item;
 
 	item.kind = own->duplicate;
+	if (item.kind == REPORT_VARIANT && task && task->is_key_in_other_header &&
+	    !task->is_key_random)
+		item.kind = REPORT_REKEYED;
 	if (request_kind_matches_guard(request) ||
 	    (request_kind_of(request) == REPEAT_GUARDED && !request->repeat.facts.is_renewed))
 		item.detail = DETAIL_GUARDED;

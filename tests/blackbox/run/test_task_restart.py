@@ -216,6 +216,12 @@ def test_kept_uuid_in_another_header_finds_its_own_result(start, plain):
     assert [second.send('/x', X_Idempotency_Key=key) for key in keys[1:]] == results[::-1] and posts(plain) == 2
 
 
+def test_report_does_not_advise_ignoring_a_key(start, plain):
+    attempt = start('--exact')
+    assert attempt.send('/x', X_Idempotency_Key='a') != attempt.send('/x', X_Idempotency_Key='b')
+    assert 'new idempotency key' in report(attempt) and posts(plain) == 2
+
+
 def test_header_about_idempotency_is_no_key(start, plain):
     result, second = start().send('/x', Idempotency_TTL='60'), start('--exact')
     assert second.send('/x', Idempotency_TTL='60') == result != second.send('/x', Idempotency_TTL='60')
