@@ -16,9 +16,12 @@ struct str account_of(struct exchange *exchange)
 {
 	const struct http_request *request = &exchange->request;
 	struct str credential = headers_value(request, STR("Authorization"));
-	char *text = arena_alloc(&exchange->mem, 2 * HASH_SIZE);
 	struct hash hash;
+	char *text;
 
+	if (!credential.len)
+		return arena_str(&exchange->mem, STR(ACCOUNT_ANONYMOUS));
+	text = arena_alloc(&exchange->mem, 2 * HASH_SIZE);
 	if (!text)
 		return str_of(NULL, 0);
 	hash_bytes(credential.at, credential.len, &hash);

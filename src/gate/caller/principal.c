@@ -86,6 +86,8 @@ static size_t find_any(struct str text, const char *bytes)
 /* The unquoted value of the first parameter with one of `names`; empty without one. */
 static struct str parameter(struct str rest, const char *names)
 {
+	if (str_find(rest, '=') == rest.len) /* as in most tokens */
+		return STR("");
 	while (rest.len) {
 		struct str part = str_cut(rest, find_any(rest, ",;&"));
 		size_t equals = str_find(part, '=');
