@@ -46,7 +46,8 @@ static size_t find_marker(struct str text, const struct marker *markers, size_t 
 	return i;
 }
 
-static enum sdk detect_by_user_agent(struct str agent)
+/* Returns an enum sdk, as name_cache_get() stores it. */
+static uint8_t detect_by_user_agent(struct str agent)
 {
 	size_t count = sizeof(products) / sizeof(products[0]), best = count;
 
@@ -54,7 +55,7 @@ static enum sdk detect_by_user_agent(struct str agent)
 		if (at == 0 || !isalnum((unsigned char)agent.at[at - 1]))
 			best = find_marker(str_from_index(agent, at), products, best);
 	}
-	return best < count ? products[best].sdk : SDK_NONE;
+	return best < count ? (uint8_t)products[best].sdk : SDK_NONE;
 }
 
 enum {
@@ -141,7 +142,7 @@ static bool is_sdk_comment(unsigned traits, unsigned product)
 				     product == WORD_VENDOR);
 }
 
-static bool names_an_sdk(struct str agent)
+static uint8_t names_an_sdk(struct str agent)
 {
 	unsigned traits = 0, product = 0; /* of the current part, and of the last named product */
 	bool is_comment = false;
@@ -206,15 +207,19 @@ static enum sdk detect_soap(const struct http_request *request, struct str agent
 
 enum sdk sdk_detect(const struct http_request *request)
 {
+	static _Thread_local struct name_cache by_product, by_words;
 	struct str agent = headers_value(request, STR("User-Agent"));
-	enum sdk sdk = detect_by_user_agent(agent);
+	enum sdk sdk = name_cache_get(&by_product, agent, detect_by_user_agent);
 	enum sdk soap = sdk == SDK_AWS ? SDK_NONE : detect_soap(request, agent);
 
 	if (soap != SDK_NONE)
 		return soap;
 	if (sdk == SDK_NONE)
 		sdk = detect_by_header(request);
-	return sdk == SDK_NONE && (names_an_sdk(agent) || is_gitbeaker(request)) ? SDK_OTHER : sdk;
+	if (sdk == SDK_NONE &&
+	    (name_cache_get(&by_words, agent, names_an_sdk) || is_gitbeaker(request)))
+		return SDK_OTHER;
+	return sdk;
 }
 
 bool sdk_is_transparent(enum client_mode mode, const struct http_request *request)
