@@ -4,7 +4,7 @@
 
 #include "store/record.h"
 
-/* Starts the note of an attempt that the repeat rule held. Released versions stored it too. */
+/* Starts the note of an attempt that the repeat rule held. It is stored, so it never changes. */
 #define ATTEMPT_HELD_NOTE "held by the repeat rule: "
 
 enum {
