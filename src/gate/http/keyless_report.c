@@ -205,6 +205,14 @@ static const char *hold_reason(const struct request *request)
 	return "Its client may not have received the response.";
 }
 
+static void name_reference(const struct request *request, struct buf *out)
+{
+	struct str reference = request->command.operation.reference;
+
+	if (reference.len)
+		buf_printf(out, " Its reference is %.*s.", STR_ARG(reference));
+}
+
 static void explain_hold(struct request *request, const char *id, struct buf *out)
 {
 	char when[25];
@@ -229,6 +237,8 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 	time_format(request->command.operation.created_ms, when);
 	buf_printf(out, "The earlier one was made at %s (operation %s, %s). %s", when, id,
 		   operation_state_name(request->result.state), hold_reason(request));
+	if (!request->command.operation.answer.is_kept) /* otherwise the response is quoted */
+		name_reference(request, out);
 	advise_held(request, out);
 	advise_repeat(request, id, out);
 	attach_earlier(request);
@@ -329,9 +339,7 @@ static void explain(struct request *request, const char *id, struct buf *out)
 			   "This request was not sent. An identical one has finished (operation "
 			   "%s), so check the upstream for its result.",
 			   id);
-		if (request->command.operation.reference.len)
-			buf_printf(out, " Its reference is %.*s.",
-				   STR_ARG(request->command.operation.reference));
+		name_reference(request, out);
 		explain_block(request, out);
 		advise_repeat(request, id, out);
 		break;

@@ -108,6 +108,16 @@ def test_retry_of_a_resolved_write_is_told_its_reference(file_shell, plain, key)
     assert error['status'] == 410 and 'tkt_2' in error['message'] and len(plain.seen()) == 1
 
 
+def test_held_retry_of_a_resolved_write_is_told_its_reference(file_shell, plain):
+    run = file_shell.open(*LOOPBACK)
+    plain.plan('/x', drop())
+    lost = post(run, plain)['operation']['id']
+    run.curl('-d', 'later', plain.url + '/other')
+    file_shell.ask('op', 'resolve', lost, '--happened', '--reference', 'tkt_2', '--why', 'seen')
+    error = post(run, plain)
+    assert error['status'] == 409 and 'tkt_2' in error['detail'] and plain.effects('/x') == 1
+
+
 @pytest.mark.skipif(ON_POSTGRES, reason='the directory of a PostgreSQL store is never skipped')
 def test_serve_in_the_same_directory_does_not_hide_the_run(shell, start_gate, plain):
     gate = start_gate(plain, data=shell.home / 'counterfoil-data')
