@@ -14,7 +14,7 @@ export const isAllowed = (operation, attempt) => operation.repeat_allowed?.at >=
 function heldRequests(requests, context) {
 	if (!requests.length) {
 		return h('p', {class: 'hint'}, context.may('operate') ?
-			'The request was not stored: previews are turned off, or newer held requests have replaced it.' : 'Only operators can see the request.');
+			'The request is not available: previews are turned off, it belongs to another account, or newer held requests have replaced it.' : 'Only operators can see the request.');
 	}
 	return requests.map(({at, run, request}) => [requestContents(request), h('p', {class: 'hint'}, 'Held ', when(at), run ? [' in ', runLink(run)] : null)]);
 }

@@ -45,15 +45,20 @@ async function partialMatches({search, ...values}, isRefresh) {
 	return {items: items.slice(0, PAGE), next: items.length > PAGE ? items[PAGE - 1].id : page.next, isPartial: true};
 }
 
+const isSameRequest = (one, other) => ['fingerprint', 'upstream', 'tenant_digest'].every((name) => one[name] === other[name]);
+
+/* A repeated PUT or DELETE is no duplicate, unless it has an action or the store has marked it. */
+const isIdempotent = (operation) => ['PUT', 'DELETE'].includes(operation.method) && !operation.action && !operation.executed_twice?.length;
+
 /* A duplicate has its own key and reference, so only its fingerprint leads to it. */
-async function identicalTo({id, fingerprint, upstream}, isRefresh) {
+async function identicalTo(operation, isRefresh) {
 	const items = [];
 	let next = null;
 
 	for (let i = 0; i < IDENTICAL_PAGES && items.length < PAGE && (i === 0 || next); i++) {
-		const page = await get(query(PATH, {fingerprint, cursor: next}), isRefresh);
+		const page = await get(query(PATH, {fingerprint: operation.fingerprint, cursor: next}), isRefresh);
 
-		items.push(...page.operations.filter((other) => other.id !== id && other.upstream === upstream));
+		items.push(...page.operations.filter((other) => other.id !== operation.id && isSameRequest(other, operation)));
 		({next} = page);
 	}
 	return {items, next};
@@ -97,8 +102,8 @@ async function find(values, context, isRefresh, show, cache) {
 }
 
 function repeatNotice({items, responses, identical, isPartial}) {
-	const executed = [...items, ...identical?.items ?? []].filter(({state, forwarded}) => state === 'completed' && forwarded > 0);
-	const most = Math.max(...executed.map((one) => executed.filter((other) => other.fingerprint === one.fingerprint && other.upstream === one.upstream).length));
+	const executed = [...items, ...identical?.items ?? []].filter((one) => one.state === 'completed' && one.forwarded > 0 && !isIdempotent(one));
+	const most = Math.max(...executed.map((one) => executed.filter((other) => isSameRequest(one, other)).length));
 
 	if (most < 2 || isPartial || !(responses || identical))
 		return null;

@@ -101,6 +101,14 @@ def test_a_payment_without_an_action_is_found_by_its_invoice_and_its_id(page, ga
     page.wait_text('Searched 3 stored responses')
 
 
+def test_one_request_for_two_tenants_is_no_duplicate(page, gate, upstream):
+    upstream.plan('/charges', *[said({'invoice': 'INV-7'})] * 2)
+    first, second = (gate.post('/charges', name, headers=[('Stripe-Account', name)]).operation for name in 'ab')
+    page.use_link()
+    find(page, 'INV-7', second, first)
+    assert 'twice' not in page.text
+
+
 def test_a_purged_operation_is_found_in_the_audit_log(page, gate):
     id = gate.post('/ping', 'brief-key').operation
     eventually(lambda: gate.operator(f'/api/operations/{id}').status == 404)

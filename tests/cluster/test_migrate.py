@@ -139,7 +139,11 @@ def test_mcp_repeats_are_still_detected(cluster, upstream):
     eventually(lambda: outcome(HttpClient(old, '', MODERN).call(name='a')) == 'possible-repeat')
     old.stop()
     migrate(cluster, old)
-    client = HttpClient(cluster.start(), '', MODERN)
+    new = cluster.start()
+    first, = new.operator('/api/operations').json()['operations']
+    held = new.operator('/api/operations/' + first['id']).json()['held_requests'][0]
+    assert json.loads(held['request']['body']) == {'name': 'a'}
+    client = HttpClient(new, '', MODERN)
     assert [outcome(client.call(name=name)) for name in 'ab'] == ['possible-repeat', 'created']
     assert upstream.effects() == 2
 

@@ -40,6 +40,29 @@ void api_find_with_preview(struct api_call *call, const struct operation_id *id,
 	api_ask(call, done);
 }
 
+/* A task can hold a request with another credential, and so of another account. */
+static struct str visible_held_previews(struct api_call *call)
+{
+	struct str lines = call->command.find.held_previews, line, visible;
+	struct arena scratch;
+	struct buf out;
+
+	arena_init(&scratch, INT32_MAX); /* the store limits the lines */
+	buf_init(&out, STORE_HELD_BYTES_MAX);
+	while (str_split(&lines, '\n', &line)) {
+		struct json_error unused;
+		struct json_value *held;
+
+		if (json_read(line, &json_limits_lenient, &scratch, &held, &unused) == 0 &&
+		    caller_may_see(&call->caller, json_member_str(held, "account")))
+			buf_printf(&out, "%s%.*s", out.len ? "\n" : "", STR_ARG(line));
+	}
+	visible = out.is_spoiled ? STR("") : arena_str(&call->exchange->mem, buf_str(&out));
+	buf_fini(&out);
+	arena_fini(&scratch);
+	return visible;
+}
+
 void api_complete_preview(struct api_call *call)
 {
 	struct store_find *find = &call->command.find;
@@ -48,6 +71,8 @@ void api_complete_preview(struct api_call *call)
 		find->preview = find->held_previews = STR("");
 	else if (find->with_preview && !find->preview.len)
 		find->preview = preview_stored_request(call);
+	if (find->held_previews.len && api_scope(call).len)
+		find->held_previews = visible_held_previews(call);
 }
 
 static void audit_read(struct api_call *call)

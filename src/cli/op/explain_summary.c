@@ -32,7 +32,18 @@ void explain_coverage_write(const struct explain_coverage *coverage, struct json
 bool explain_is_same_request(const struct json_value *one, const struct json_value *other)
 {
 	return str_equal(audit_member(one, "fingerprint"), audit_member(other, "fingerprint")) &&
-	       str_equal(audit_member(one, "upstream"), audit_member(other, "upstream"));
+	       str_equal(audit_member(one, "upstream"), audit_member(other, "upstream")) &&
+	       op_member_number(one, "tenant_digest") == op_member_number(other, "tenant_digest");
+}
+
+/* A repeated PUT or DELETE is no duplicate, unless it has an action or the store has marked it. */
+static bool is_idempotent(const struct json_value *operation)
+{
+	struct str method = audit_member(operation, "method");
+
+	return (str_equal(method, STR("PUT")) || str_equal(method, STR("DELETE"))) &&
+	       !audit_member(operation, "action").len &&
+	       !op_count(op_member(operation, "executed_twice"));
 }
 
 /* One that a lookup completed was never forwarded. */
@@ -43,7 +54,7 @@ static size_t count_executions(const struct json_value *operations, const struct
 	for (size_t i = 0; i < op_count(operations); i++) {
 		const struct json_value *operation = operations->array.items[i];
 
-		count += explain_is_same_request(operation, like) &&
+		count += explain_is_same_request(operation, like) && !is_idempotent(operation) &&
 			 str_equal(audit_member(operation, "state"), STR("completed")) &&
 			 op_member_number(operation, "forwarded") > 0;
 	}

@@ -72,6 +72,7 @@ void request_preview_held(struct request *request)
 	json_open_object(&json);
 	json_pair(&json, "id", str_of(id, sizeof(id)));
 	json_put_time(&json, "at", request->noted.at_ms);
+	json_pair(&json, "account", request->input.caller.account);
 	json_put_text(&json, "run", request->input.run);
 	json_name(&json, "differs");
 	json_boolean(&json, request->repeat.facts.task.obstacle == TASK_DIFFERS);

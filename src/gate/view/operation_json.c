@@ -512,8 +512,11 @@ static void tell(struct json_writer *json, const struct telling *telling)
 		write_retries(json, telling->find);
 		write_previews(json, store_found(telling->find));
 	}
-	if (operation->repeats)
+	if (operation->repeats) {
 		write_repeats(json, operation->repeats);
+		json_name(json, "tenant_digest"); /* 31 bits: enough to tell two requests apart */
+		json_integer(json, operation->tenant >> 32);
+	}
 	if (telling->attempts)
 		write_attempts(json, telling);
 	if (telling->host)

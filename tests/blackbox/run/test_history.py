@@ -114,6 +114,17 @@ def test_held_requests_are_bounded_encrypted_and_only_for_operators(start):
     assert not any(b'needle' in content for _, content in files_of(agent.gate.data))
 
 
+def test_operator_of_one_account_does_not_see_the_held_request_of_another(start):
+    agent = start()
+    earlier, = ids(agent.run('first', options=TASK, curl=('-u', 'ann:secret')))
+    for body, user in (('n=1', 'ann'), ('n=2', 'bob'), ('n=3', 'ann')):
+        agent.run(body, options=TASK, curl=('-u', f'{user}:secret'))
+    whole = agent.show(earlier)
+    scoped = person(agent.gate, 'ann', 'operator', account=whole['account']).ask('/api/operations/' + earlier).json()
+    assert [each['request']['body'] for each in whole['held_requests']] == ['n=3', 'n=2', 'n=1']
+    assert [each['request']['body'] for each in scoped['held_requests']] == ['n=3', 'n=1']
+
+
 def test_tool_call_is_held_with_its_arguments_and_marked_once_repeated(start, shell):
     agent = start()
     client = shell.connect('--name', 'mail', '--data', agent.gate.data)
@@ -139,6 +150,19 @@ def test_only_identical_writes_that_executed_are_marked(start, plain):
                      **{id: set() for id in (failed, other, *idempotent, *other_account)}}
     assert op(agent.gate, 'list').stdout.count('executed 3 times') == 3
     assert all(f'Identical to {second}, {third}' in op(agent.gate, verb, first).stdout for verb in ('show', 'explain'))
+
+
+@pytest.mark.parametrize('options, first, second, is_duplicate', [
+    ((), '-XPUT', '-XPUT', False),
+    (('--repeatable', 'PUT /pay'), '-XPUT', '-XPUT', True),
+    ((), '-HStripe-Account: a', '-HStripe-Account: b', False),
+    ((), '-HX-Amz-Target: Jobs.Start', '-HX-Amz-Target: Jobs.Stop', False),
+])
+def test_explain_agrees_with_the_marks(start, plain, options, first, second, is_duplicate):
+    agent = start()
+    made = [ids(agent.run('a', options=options, curl=(word,)))[0] for word in (first, second)]
+    assert plain.effects('/pay') == 2 and bool(agent.show(made[0])['executed_twice']) == is_duplicate
+    assert ('was executed twice' in op(agent.gate, 'explain', made[0]).stdout) == is_duplicate
 
 
 def test_late_repeat_is_marked_once_the_first_is_known_to_have_executed(start, plain):
