@@ -5,6 +5,7 @@
 #include "base/terminal.h"
 #include "cli/view/op_view.h"
 #include "gate/view/handling.h"
+#include "store/history.h"
 
 static const char *const handlings[] = {"forwarded", "not_executed", "replayed", "blocked"};
 enum { HANDLINGS = sizeof(handlings) / sizeof(handlings[0]) };
@@ -139,6 +140,7 @@ static struct str write_logged_attempt(struct merge *merge, const struct sources
 			is(sources->began, "to", "running") &&
 			(is(sources->began, "type", "claim") || is(sources->began, "type", "send")),
 		.by = is(sources->began, "by", "caller") ? ACTOR_CALLER : ACTOR_OPERATOR,
+		.note = audit_member(sources->began, "note"),
 	};
 	const char *field =
 		op_member(sources->ended, "outcome") || attempt.sends ? "outcome" : "to";
@@ -152,6 +154,10 @@ static struct str write_logged_attempt(struct merge *merge, const struct sources
 	     "at=time by agent credential task step request_id=request trace_id run client note");
 	json_pair(merge->json, "outcome", str_from(outcome_name(attempt.outcome)));
 	json_put_text(merge->json, "handling", handling);
+	if (!is_first && attempt_is_held(&attempt)) {
+		json_name(merge->json, "held");
+		json_boolean(merge->json, true);
+	}
 	return handling;
 }
 
@@ -259,15 +265,37 @@ static void view_approval(const struct json_value *approval, struct arena *mem, 
 	}
 }
 
+/* The JSON values are fixed: its "held" is a first request that waited, and "blocked" any retry. */
+static struct str handling_text(const struct json_value *attempt)
+{
+	if (op_member(attempt, "held"))
+		return STR("held");
+	if (is(attempt, "handling", "held"))
+		return STR("waited");
+	if (!is(attempt, "handling", "blocked"))
+		return audit_member(attempt, "handling");
+	if (is(attempt, "outcome", "running") || is(attempt, "outcome", "queued") ||
+	    is(attempt, "outcome", "awaiting_approval"))
+		return STR("pending");
+	return STR("rejected");
+}
+
+/* Prints how many attempts have `name` as their handling, if any do. */
+static void view_count(const struct json_value *attempts, const char *name, struct arena *mem,
+		       struct buf *out)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < op_count(attempts); i++)
+		count += str_equal_nocase(handling_text(attempts->array.items[i]), str_from(name));
+	if (count)
+		op_append_fact(out, name, arena_printf(mem, "%zu", count));
+}
+
 static void view_attempt(const struct json_value *attempt, struct arena *mem, struct buf *out)
 {
-	struct str handling = audit_member(attempt, "handling");
+	struct str handling = handling_text(attempt);
 
-	/* The JSON value is fixed, but to a reader "held" means a possible repeat. */
-	if (str_equal(handling, STR("held")))
-		handling = STR("waited");
-	if (op_member(attempt, "held"))
-		handling = STR("held");
 	append_word(out, "  ", audit_member(attempt, "at"));
 	append_word(out, "  ", arena_printf(mem, "%-12.*s", STR_ARG(handling)));
 	append_word(out, " ", op_view_attempt(attempt, mem));
@@ -281,8 +309,6 @@ void explanation_view(const struct json_value *explained, struct arena *mem, str
 {
 	const struct json_value *attempts = op_member(explained, "attempts");
 	long long unlisted = op_member_number(explained, "unlisted");
-	long long held = op_member_number(explained, "held");
-	long long blocked = op_member_number(explained, "blocked") - held;
 
 	op_view_facts(explained, mem, out);
 	if (op_member(explained, "purged")->type == JSON_TRUE)
@@ -294,10 +320,9 @@ void explanation_view(const struct json_value *explained, struct arena *mem, str
 	if (op_member_number(explained, "not_executed"))
 		op_append_fact(out, "Not executed", op_member_text(explained, "not_executed", mem));
 	op_append_fact(out, "Replayed", op_member_text(explained, "replayed", mem));
-	if (held)
-		op_append_fact(out, "Held", arena_printf(mem, "%lld", held));
-	if (blocked > 0)
-		op_append_fact(out, "Blocked", arena_printf(mem, "%lld", blocked));
+	view_count(attempts, "Held", mem, out);
+	view_count(attempts, "Pending", mem, out);
+	view_count(attempts, "Rejected", mem, out);
 	buf_append_str(out, STR("\nTimeline\n"));
 	for (size_t i = 0; i < op_count(attempts); i++)
 		view_attempt(attempts->array.items[i], mem, out);

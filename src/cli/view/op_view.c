@@ -14,18 +14,21 @@
 #include <stdlib.h>
 
 enum {
-	COLUMNS = 12,	  /* of the table */
-	TASK_COLUMNS = 2, /* before the last one */
-	FACT_WIDTH = 13,  /* of the names on a page */
+	UP_TO_HOST = 8,
+	UP_TO_TASK = 10,
+	UP_TO_REFERENCE = 11,
+	COLUMNS = 12,	 /* of the table */
+	FACT_WIDTH = 13, /* of the names on a page */
 };
 
 /* Times from then on are `forever`: the gate counts that as a thousand years from now. */
 #define FOREVER "2900-"
 
+/* Scripts read columns by position, so new ones go last. */
 static const struct table_column columns[COLUMNS] = {
-	{"OPERATION", 29}, {"STATE", 17}, {"CREATED", 24}, {"FORWARDED", 9},
-	{"REQUEST", 44},   {"KEY", 36},	  {"ACCOUNT", 24}, {"REFERENCE", 48},
-	{"HOST", 48},	   {"RUN", 24},	  {"TASK", 64},	   {"REPEATS", 80},
+	{"OPERATION", 29}, {"STATE", 17}, {"CREATED", 24},   {"FORWARDED", 9},
+	{"REQUEST", 44},   {"KEY", 36},	  {"ACCOUNT", 24},   {"HOST", 48},
+	{"RUN", 24},	   {"TASK", 64},  {"REFERENCE", 48}, {"REPEATS", 80},
 };
 
 const struct json_value *op_member(const struct json_value *object, const char *name)
@@ -172,10 +175,10 @@ static void add_row(const struct json_value *operation, struct arena *mem, struc
 		op_member_text(operation, "token", mem),
 		is_anonymous(operation, mem) ? STR("(anonymous)")
 					     : op_member_text(operation, "account", mem),
-		op_member_text(operation, "reference", mem),
 		host_text(operation, mem),
 		op_member_text(operation, "run", mem),
 		op_member_text(operation, "task", mem),
+		op_member_text(operation, "reference", mem),
 		repeats_text(operation, mem),
 	};
 
@@ -199,8 +202,10 @@ size_t op_list_table(const struct json_value *list, const struct table_column *l
 
 size_t op_view_list(const struct json_value *operations, struct arena *mem, struct buf *out)
 {
-	size_t count = COLUMNS - 1 - (op_any_has(operations, "task") ? 0 : TASK_COLUMNS);
+	size_t count = op_any_has(operations, "task") ? UP_TO_TASK : UP_TO_HOST;
 
+	if (op_any_has(operations, "reference"))
+		count = UP_TO_REFERENCE;
 	for (size_t i = 0; i < op_count(operations); i++) {
 		if (repeats_text(operations->array.items[i], mem).len)
 			count = COLUMNS;
@@ -491,6 +496,8 @@ static struct str deed_text(const struct json_value *attempt, struct arena *mem)
 
 	if (op_member(attempt, "held"))
 		return STR("held");
+	if (str_equal(deed, STR("refused")))
+		return STR("rejected");
 	return only_asked && str_equal(deed, STR("created")) ? STR("found") : deed;
 }
 

@@ -156,4 +156,5 @@ def test_a_payment_made_twice_under_run_is_found_after_the_gateway_has_exited(up
         assert shown.startswith('The same request was executed twice.') and 'pay_1' in shown and 'pay_2' in shown
         assert 'pay_3' not in shown and ('Searched 3 stored responses' in shown) == (value == 'INV-7')
     assert shell.run('op', 'explain', 'pay_3').stdout.startswith('1 operation, 1 completed')
-    assert f'pay_3      127.0.0.1:{upstream.port}' in shell.run('op', 'list').stdout
+    newest = shell.run('op', 'list').stdout.splitlines()[1].split()
+    assert (newest[8], newest[-1]) == (f'127.0.0.1:{upstream.port}', 'pay_3')

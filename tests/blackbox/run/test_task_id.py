@@ -51,7 +51,7 @@ def test_task_and_run_are_shown_everywhere(shell, plain):
     assert [(each.get('task'), each['run']) for each in listed(shell)] == [(task, run.id)] * 2 + [(None, other.id)]
     first, _ = listed(shell, '--task', task)
     head, row, _ = shell.run('op', 'list', '--task', task).stdout.splitlines()
-    assert head.split()[-3:] == ['HOST', 'RUN', 'TASK'] and row.endswith(f'{run.id}  {task}')
+    assert head.split()[7:10] == ['HOST', 'RUN', 'TASK'] and row[head.index('RUN'):].startswith(f'{run.id}  {task}  ')
     for verb in ('show', 'explain'):
         facts = dict(line.partition(' ')[::2] for line in shell.run('op', verb, first['id']).stdout.splitlines())
         assert (facts['Task'].strip(), facts['Run'].strip()) == (task, run.id)

@@ -43,10 +43,12 @@ static void a_table_has_aligned_columns(void **state)
 	buf_append_byte(&view.out, '\0');
 	assert_string_equal(
 		view.out.at,
-		"OPERATION  STATE    CREATED  FORWARDED  REQUEST   KEY  ACCOUNT  REFERENCE  HOST\n"
-		"op_1       unknown  2026     12         POST /v1  \xc3\xa9    a                   "
-		"h\n"
-		"op_22      failed            1          pay       t\\n           p_1        \n");
+		"OPERATION  STATE    CREATED  FORWARDED  REQUEST   KEY  ACCOUNT  "
+		"HOST  RUN  TASK  REFERENCE\n"
+		"op_1       unknown  2026     12         POST /v1  \xc3\xa9    a        "
+		"h                \n"
+		"op_22      failed            1          pay       t\\n           "
+		"                 p_1\n");
 	end_view(&view);
 }
 
@@ -188,7 +190,7 @@ static void the_time_line_says_whose_doing_it_was(void **state)
 		     "  2  dispatcher: not_sent\n"
 		     "  3  operator: released its lock; the host\\nis gone\n"
 		     "  4  operator: resolved: it happened; seen\n"
-		     "  5  operator: refused\n");
+		     "  5  operator: rejected\n");
 }
 
 /* `forever` is a time a thousand years from now, which nobody reads as that. */
