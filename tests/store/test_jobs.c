@@ -118,6 +118,29 @@ static void reference_belongs_to_one_operation(void **state)
 	assert_int_equal(probe_finds(world, "k4", "/c", EVENT_FOUND_FAILED), STORE_REUSED);
 }
 
+static void reference_lists_operations_with_and_without_an_action(void **state)
+{
+	static const char *const keys[] = {"k0", "k1", "k2", "k3", "k4"};
+	struct world *world = world_of(state);
+	struct store_command *list = world_command(world, STORE_LIST);
+
+	for (int i = 0; i < 5; i++) {
+		struct store_command *command = world_claim(world, "acme", keys[i], 'a');
+
+		command->operation.action = i % 2 ? STR("tickets.create") : STR("");
+		assert_int_equal(world_do(world, command), 0);
+		command = world_settle(world, &command->operation, EVENT_SUCCEEDED);
+		command->operation.reference = i < 4 ? STR("wanted") : STR("other");
+		assert_int_equal(world_do(world, command), 0);
+	}
+	list->page.limit = 10;
+	list->list.filter_reference = STR("wanted");
+	assert_int_equal(world_do(world, list), 0);
+	assert_int_equal(list->list.found_count, 4);
+	for (int i = 0; i < 4; i++)
+		assert_str(list->list.found[i].token, keys[3 - i]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -126,6 +149,7 @@ int main(void)
 		WORLD_TEST(only_a_successful_job_keeps_its_response),
 		WORLD_TEST(only_an_operator_clears_uncertainty),
 		WORLD_TEST(reference_belongs_to_one_operation),
+		WORLD_TEST(reference_lists_operations_with_and_without_an_action),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

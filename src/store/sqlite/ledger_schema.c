@@ -186,6 +186,18 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 	"?6, reference = ?7, reason = ?8, decided_by = ?9, resource = ?10,"                        \
 	" first_created = first_created | ?13"
 
+/*
+ * The first column of operation_reference. Nearly every write without an action has a reference,
+ * often a random one, which would dirty a page of its own. Those are appended instead, and scanned.
+ */
+#define REFERENCE_ORDER "CASE action WHEN '' THEN op ELSE 0 END"
+#define WITH_REFERENCE                                                                             \
+	"SELECT op FROM operation INDEXED BY operation_reference"                                  \
+	" WHERE reference = ?2 AND reference <> '' AND " REFERENCE_ORDER
+#define OF_SAME_ACTION                                                                             \
+	" AND op <> ?1 AND account = ?3 AND action = ?4 AND (?5 = '' OR path = ?5 COLLATE NOCASE)"
+#define NEWEST_OF_ACTIONS "coalesce((" WITH_REFERENCE " = 0 AND op < ?1 ORDER BY op DESC), 0)"
+
 #define RULE                                                                                       \
 	"flags, plain_ms, until_ms, lock, fence, version, budget, spends, currency, opens, "       \
 	"opens_currency, budget_ms, sent_ms, probe, retries, identity"
@@ -225,10 +237,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_OPERATION_MOVE] =
 		UPDATE_ROW ", uncertain = ?11, accepted_ms = ?12, job_state = ?14,"
 			   " due = ?15, scheduled = ?16, refusal = ?17 WHERE op = ?1",
-	[SQL_OPERATION_REFERENCED] = "SELECT op FROM operation INDEXED BY operation_reference"
-				     " WHERE reference = ?2 AND reference <> '' AND op <> ?1"
-				     " AND account = ?3 AND action = ?4"
-				     " AND (?5 = '' OR path = ?5 COLLATE NOCASE) LIMIT 1",
+	[SQL_OPERATION_REFERENCED] = WITH_REFERENCE
+	" = 0" OF_SAME_ACTION " UNION ALL " WITH_REFERENCE " > 0 AND ?4 = ''" OF_SAME_ACTION,
 	[SQL_OPERATION_FAILED_ALIKE] =
 		"SELECT o.op FROM operation o INDEXED BY operation_failed CROSS JOIN rule r ON "
 		"r.op = o.op"
@@ -349,8 +359,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 			 " CROSS JOIN operation o ON o.op = a.op"
 			 " WHERE a.run = ?2 AND a.run <> '' AND a.op < ?1 ORDER BY a.op DESC",
 	[SQL_LIST_REFERENCE] =
-		"SELECT op FROM operation INDEXED BY operation_reference"
-		" WHERE reference = ?2 AND reference <> '' AND op < ?1 ORDER BY op DESC",
+		"SELECT coalesce((" WITH_REFERENCE " BETWEEN " NEWEST_OF_ACTIONS " + 1 AND ?1 - 1"
+		" ORDER BY " REFERENCE_ORDER " DESC), " NEWEST_OF_ACTIONS ")",
 	[SQL_LIST_TERM] = "SELECT op FROM term WHERE hash = ?2 AND op < ?1 ORDER BY op DESC",
 	[SQL_REQUESTS] = REQUESTS("", ""),
 	[SQL_REQUESTS_OF_RUN] =
@@ -510,6 +520,27 @@ static int run_migration(sqlite3 *db, int version)
 	return rc;
 }
 
+/*
+ * The queries of every release are correct with either order of this index, only slower with the
+ * other. So this needs no new schema version, and is left to the next start if the disk is full.
+ */
+static void reorder_references(sqlite3 *db)
+{
+	static const char find[] = "SELECT 1 FROM pragma_index_info('operation_reference')"
+				   " WHERE seqno = 0 AND name = 'reference'";
+	static const char rebuild[] =
+		"BEGIN IMMEDIATE; DROP INDEX operation_reference;"
+		"CREATE INDEX operation_reference ON operation(" REFERENCE_ORDER
+		", reference) WHERE reference <> ''; COMMIT";
+	sqlite3_stmt *statement = NULL;
+	bool has_old_order = sqlite3_prepare_v2(db, find, -1, &statement, NULL) == SQLITE_OK &&
+			     sqlite3_step(statement) == SQLITE_ROW;
+
+	sqlite3_finalize(statement);
+	if (has_old_order && sqlite3_exec(db, rebuild, NULL, NULL, NULL) != SQLITE_OK)
+		(void)sqlite3_exec(db, "ROLLBACK", NULL, NULL, NULL);
+}
+
 int ledger_migrate(sqlite3 *db, const char *path, char *why, size_t why_size)
 {
 	int version, rc = schema_version(db, &version);
@@ -523,8 +554,10 @@ int ledger_migrate(sqlite3 *db, const char *path, char *why, size_t why_size)
 	}
 	for (; rc == SQLITE_OK && version < MIGRATIONS; version++)
 		rc = run_migration(db, version);
-	if (rc == SQLITE_OK)
+	if (rc == SQLITE_OK) {
+		reorder_references(db);
 		return 0;
+	}
 	snprintf(why, why_size, "%s cannot be read or written: %s", path, sqlite3_errmsg(db));
 	return fail(FAIL_STORE);
 }
