@@ -313,8 +313,6 @@ static void plan_gathering(struct store *store, const struct chain *changes, int
 	int64_t now_us = env_monotonic_us(store->env);
 	size_t writers = 0;
 
-	if (store->engine->is_shared)
-		return;
 	for (const struct store_command *command = changes->first; command; command = command->next)
 		writers += command->kind == STORE_CLAIM || command->kind == STORE_SETTLE;
 	pthread_mutex_lock(&store->lock);
