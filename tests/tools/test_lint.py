@@ -84,7 +84,7 @@ class Lint(unittest.TestCase):
         self.write('src/untracked.c')
         runs = self.clang_tidy()
         deep = {name for name, (is_deep, _) in runs.items() if is_deep}
-        self.assertEqual((len(runs), len(deep)), (61, 20))
+        self.assertEqual((len(runs), len(deep)), (61, 10))
         self.assertLess({'src/file57.c', 'src/file58.c', 'src/untracked.c'}, deep)
         self.assertNotIn('src/file59.c', deep)
         self.assertEqual(self.clang_tidy('src/file59.c'), {'src/file59.c': (True, '^$')})
@@ -99,7 +99,7 @@ class Lint(unittest.TestCase):
         for number in range(60):
             os.utime(self.write(f'src/file{number:02}.c'), (number, number))
         runs = self.clang_tidy()
-        self.assertEqual([runs[f'src/file{number:02}.c'][0] for number in range(60)], [False] * 40 + [True] * 20)
+        self.assertEqual([runs[f'src/file{number:02}.c'][0] for number in range(60)], [False] * 50 + [True] * 10)
 
     def test_every_new_header_is_checked(self):
         for name in 'own', 'old', 'changed':

@@ -55,10 +55,10 @@ class Setup(unittest.TestCase):
         self.assertEqual(self.called(), [])
 
     def test_only_the_missing_are_installed_after_an_update(self):
-        done = self.setup('build', 'test', 'bench', ABSENT='libuv1-dev nginx-light valgrind')
+        done = self.setup('build', 'test', 'bench', ABSENT='libuv1-dev nginx-light mold')
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stderr, r'libuv1-dev +event loops')
-        self.assertNotIn('valgrind', done.stderr)
+        self.assertNotIn('mold', done.stderr)
         update, install = self.called()
         self.assertIn(' update ', update)
         self.assertIn('--no-install-recommends libuv1-dev nginx-light policy=quiet', install)

@@ -63,9 +63,10 @@ def test_a_reference_edited_in_the_database(gate, make):
     assert differing(gate) == [(second, 'resource', '/v1/obj/b', '/v1/obj/c')]
 
 
-def test_a_reference_removed_or_added(gate, make, number):
+def test_a_reference_removed_or_added(gate, upstream, make, number):
     # Shows that one that is gone, or that no service gave, is named too.
     made = make('a')
+    upstream.plan(f'/elsewhere/{number}', said({}, 201))
     other = gate.post(f'/elsewhere/{number}', f'state-{number}-none').operation
     close(gate)
     change(gate, f"UPDATE operation SET reference = '' WHERE token = 'state-{number}-a'")

@@ -187,7 +187,7 @@ def test_a_second_run_adds_options_and_follows_the_program(mcp, home):
     write(file, file.read_text().replace(PROGRAM, '/old/counterfoil'))
     config = write(home / 'project' / 'gate.yaml', 'mcp: {wait: 1s}')
     ran = mcp('install', '--approve', 'send_*', '--approve', 'pay', '--config', 'gate.yaml', file)
-    assert f'--data {config.parent}/' in ran.stdout and servers(file)['a']['command'] == PROGRAM
+    assert f"--data '{config.parent}/" in ran.stdout and servers(file)['a']['command'] == PROGRAM
     assert servers(file)['a']['args'][:9] == [
         'mcp', '--config', str(config), '--approve', 'pay', '--name', 'a', '--approve', 'send_*']
     mcp('install', '--config', write(home / 'bad.yaml', 'mpc: {}'), file, status=2)
