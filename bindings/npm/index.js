@@ -14,7 +14,7 @@ import {Store} from './lib/journal.js';
 
 export {Refused} from './lib/identity.js';
 export {Unrecorded} from './lib/calls.js';
-export const version = '0.4.0';
+export const version = '0.5.0';
 
 const OURS = ['idempotency-key', 'counterfoil-task', 'counterfoil-step', 'counterfoil-retry-of', 'content-length',
 	'transfer-encoding', 'host', 'connection'];

@@ -23,7 +23,7 @@ from .result import Result
 from .wire import Route
 
 __all__ = ['Journal', 'Refused', 'Result', 'Unrecorded', 'token', 'send', 'resolve']
-__version__ = '0.4.0'
+__version__ = '0.5.0'
 
 _OURS = {'idempotency-key', 'counterfoil-task', 'counterfoil-step', 'counterfoil-retry-of', 'content-length',
          'transfer-encoding', 'host', 'connection'}
