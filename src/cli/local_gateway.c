@@ -117,12 +117,16 @@ static bool is_stopped_serve(const char *data)
 	       !cluster_owns_directory(data) && store_rests(data);
 }
 
+const char *local_hidden_directory(void)
+{
+	const char *user = local_named_directory() ? NULL : local_user_directory();
+
+	return user && !is_absent(user, ".") && is_stopped_serve(LOCAL_DIRECTORY) ? user : NULL;
+}
+
 const char *local_gateway_directory(const char **out_config)
 {
-	const char *user = local_user_directory();
-
-	return find_directory(user && !is_absent(user, ".") && is_stopped_serve(LOCAL_DIRECTORY),
-			      out_config);
+	return find_directory(local_hidden_directory() != NULL, out_config);
 }
 
 bool local_is_only_default(const char *data)

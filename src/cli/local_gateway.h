@@ -19,8 +19,11 @@ const char *local_user_directory(void);
  */
 const char *local_default_directory(const char **out_config);
 
-/* The same for a command that needs a gateway. It skips LOCAL_DIRECTORY of a stopped `serve`. */
+/* The same, but skips LOCAL_DIRECTORY of a stopped `serve`. Not for what a script may ask. */
 const char *local_gateway_directory(const char **out_config);
+
+/* The per-user directory, if it exists and a stopped `serve` has LOCAL_DIRECTORY; or NULL. */
+const char *local_hidden_directory(void);
 
 /* Whether a command finds `data` without --data or COUNTERFOIL_DATA, whichever gateways run. */
 bool local_is_only_default(const char *data);

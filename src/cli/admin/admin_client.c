@@ -12,6 +12,7 @@
 #include "base/text_file.h"
 #include "cli/data_place.h"
 #include "cli/local_gateway.h"
+#include "core/operation.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -67,6 +68,9 @@ static int no_gate_here(const char *data, bool is_named)
 			"no gateway is running on %s%s%s; start it with counterfoil serve, or name "
 			"another with --data DIR, COUNTERFOIL_DATA, --config FILE or --admin URL",
 			data, user ? " or " : "", user ? user : "");
+	if (strcmp(data, LOCAL_DIRECTORY) == 0 && local_hidden_directory())
+		command_message("for the writes of run and mcp, pass --data %s",
+				SHELL_WORD(local_hidden_directory()));
 	return EXIT_NOT_SO;
 }
 
@@ -257,6 +261,24 @@ static int check_url(struct admin_client *client, const struct command *command)
 		STR_ARG(url));
 }
 
+/*
+ * A script must fail beside a stopped `serve`, instead of reading or changing another store. But an
+ * operation's ID exists in only one store, and a person at a terminal sees which one was chosen.
+ */
+static const char *default_directory(const struct command_call *call, const char **out_config)
+{
+	const char *name = call->command->name;
+	struct operation_id id;
+	bool is_search = strcmp(name, "op list") == 0 || strcmp(name, "op runs") == 0 ||
+			 strcmp(name, "op explain") == 0;
+	bool may_skip = is_search ? isatty(STDOUT_FILENO) && isatty(STDERR_FILENO)
+				  : call->operand_count &&
+					    operation_id_read(str_from(call->operands[0]), &id);
+
+	return may_skip && !admin_wants_json(call) ? local_gateway_directory(out_config)
+						   : local_default_directory(out_config);
+}
+
 int admin_client_open(struct admin_client *client, const struct command_call *call)
 {
 	struct str data = str_from(option(call, OPTION_DATA));
@@ -273,7 +295,7 @@ int admin_client_open(struct admin_client *client, const struct command_call *ca
 	/* The admin token of a gateway that was only found must not be sent to another one. */
 	if (!config && !data.at)
 		data = str_from(client->url.at ? local_named_directory()
-					       : local_gateway_directory(&config));
+					       : default_directory(call, &config));
 	if (config)
 		r = read_settings(client, config, &data);
 	is_named = data.at != NULL;
