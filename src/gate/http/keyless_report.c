@@ -170,20 +170,23 @@ static void explain_block(const struct request *request, struct buf *out)
 }
 
 /* Only a write that has executed makes its retry unnecessary. */
-static void advise_held(const struct request *request, struct buf *out)
+static const char *retry_advice(const struct request *request)
 {
 	switch (problem_advice(&request->result.problem)) {
 	case ADVICE_WAIT:
-		buf_printf(out, " It has not finished, and may still fail. Send this request again "
-				"later.");
-		return;
+		return "It has not finished, and may still fail. Send this request again later.";
 	case ADVICE_STOP:
-		buf_printf(out, " If this is a retry, do not send it again.");
-		break;
+		return "If this is a retry, do not send it again.";
 	default:
-		buf_printf(out, " It may or may not have taken effect, so check the upstream.");
+		return "It may or may not have taken effect, so check the upstream.";
 	}
-	explain_block(request, out);
+}
+
+static void advise_held(const struct request *request, struct buf *out)
+{
+	buf_printf(out, " %s", retry_advice(request));
+	if (problem_advice(&request->result.problem) != ADVICE_WAIT)
+		explain_block(request, out);
 }
 
 static const char *hold_reason(const struct request *request)
@@ -213,6 +216,15 @@ static void name_reference(const struct request *request, struct buf *out)
 		buf_printf(out, " Its reference is %.*s.", STR_ARG(reference));
 }
 
+/* The reference replaces a response that the client may see, but that was not stored. */
+static bool hold_names_reference(const struct request *request)
+{
+	if (request_is_decided_by_task(request))
+		return request->repeat.facts.task.obstacle == TASK_NOT_STORED;
+	return request->repeat.decision.reason != REASON_OTHER_CALLER &&
+	       !request->command.operation.answer.is_kept;
+}
+
 static void explain_hold(struct request *request, const char *id, struct buf *out)
 {
 	char when[25];
@@ -237,7 +249,7 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 	time_format(request->command.operation.created_ms, when);
 	buf_printf(out, "The earlier one was made at %s (operation %s, %s). %s", when, id,
 		   operation_state_name(request->result.state), hold_reason(request));
-	if (!request->command.operation.answer.is_kept) /* otherwise the response is quoted */
+	if (hold_names_reference(request))
 		name_reference(request, out);
 	advise_held(request, out);
 	advise_repeat(request, id, out);
@@ -364,27 +376,56 @@ static void explain(struct request *request, const char *id, struct buf *out)
 	}
 }
 
-/* The next step alone. Leaves `out` empty if the client needs the whole explanation. */
+/* One way to repeat the write on purpose, preferably one that the client can take itself. */
+static void summarise_repeat(const struct request *request, const char *id, struct buf *out)
+{
+	const struct request_result *result = &request->result;
+
+	if (request_is_decided_by_task(request) ||
+	    (is_operator(request) && !request->rules.has_unique && result->has_operation &&
+	     operation_is_terminal(result->state))) {
+		buf_printf(out, " Only for an intended new write, ");
+		advise_command(request, "repeat", id, out);
+		buf_printf(out, " and resend it.");
+	} else if (!request->rules.has_unique) {
+		advise_key(request, out);
+		buf_append_byte(out, '.');
+	}
+}
+
+/*
+ * What happened and the next step, for a reader who may see no other field. Leaves `out` empty if
+ * the client needs the whole explanation.
+ */
 static void summarise(const struct request *request, const char *id, struct buf *out)
 {
 	const struct request_result *result = &request->result;
-	bool is_of_call =
-		request_is_decided_by_task(request) && request->repeat.task.kind == TASK_OF_CALL;
+	bool is_hold = result->problem.problem == PROBLEM_POSSIBLE_REPEAT;
+	bool is_of_task = request_is_decided_by_task(request);
+	bool has_ended = result->has_operation && operation_is_terminal(result->state);
 
-	if (!result->has_operation || is_of_call || request->input.repeat_kind == REPEAT_IDEMPOTENT)
+	if ((is_of_task && request->repeat.task.kind == TASK_OF_CALL) ||
+	    request->input.repeat_kind == REPEAT_IDEMPOTENT)
 		return;
-	if (result->state == STATE_UNKNOWN) {
-		buf_printf(out, "%s may have executed. Check the upstream, and ",
-			   request->is_claimed ? "It" : "Not sent, but an earlier write");
+	if (result->has_operation && result->state == STATE_UNKNOWN) {
+		buf_printf(out, "%s may have executed. Before any retry, check the upstream, and ",
+			   request->is_claimed ? "The write" : "Not sent, but an earlier write");
 		advise_command(request, "show", id, out);
 		buf_append_byte(out, '.');
-	} else if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT &&
-		   operation_is_terminal(result->state) && !request->rules.has_unique) {
-		buf_printf(out, "Held, not sent. Only for an intended new write, ");
-		advise_command(request, "repeat", id, out);
-		buf_printf(out, " and resend it.");
-	} else if (request->repeat.decision.verdict == REPEAT_BUSY) {
+	} else if (is_hold ? has_ended || !is_of_task
+			   : has_ended &&
+				     result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED) {
+		buf_printf(out, is_hold ? "Held, not sent, because of an earlier write."
+					: "Not sent: an identical write has finished.");
+		if (!is_hold || hold_names_reference(request))
+			name_reference(request, out);
+		buf_printf(out, " %s",
+			   is_hold ? retry_advice(request) : "Check the upstream for its result.");
+		summarise_repeat(request, id, out);
+	} else if (result->has_operation && request->repeat.decision.verdict == REPEAT_BUSY) {
 		buf_printf(out, "Held, not sent. Wait for the response to the earlier request.");
+		if (!is_of_task)
+			summarise_repeat(request, id, out);
 	}
 }
 

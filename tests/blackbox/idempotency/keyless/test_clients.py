@@ -246,7 +246,7 @@ def test_blocked_retry_is_told_why(on):
     assert client.write().body == b'oops'
     retry = client.write()
     assert_stopped(retry, 'outcome-unknown')
-    assert 'was not sent' in retry.json()['detail']
+    assert 'was not sent' in retry.json()['detail'] and 'status 500: oops' in retry.json()['message']
     assert retry.json()['earlier_response'] == {'status': 500, 'body': 'oops'}
     assert client.effects == 1
 
@@ -256,5 +256,6 @@ def test_result_that_was_not_stored_never_counts_as_delivered(on):
     client.lose(then=answer(201, body=bytes(16 << 20)))
     for _ in range(2):
         refusal = client.write()
-        assert refusal.slug == 'response-not-retained' and 'held until 20' in refusal.json()['message']
+        assert refusal.slug == 'response-not-retained' and 'held until 20' in refusal.json()['detail']
+        assert 'Check the upstream' in refusal.json()['message'] and 'Idempotency-Key' in refusal.json()['message']
     assert client.effects == 1
