@@ -4,9 +4,17 @@
 import {h, said, operationLink} from './dom.js';
 import {table} from './list.js';
 
-/* A command is in backticks, and a --guard option ends the text. */
+/* A user with an API key is not told the data directory. */
+function command(text) {
+	return text.includes(' --data ') ? h('code', null, said(text))
+		: h('span', null, h('code', null, said(`${text} --admin '${location.origin}'`)), ' (with your API key in COUNTERFOIL_KEY)');
+}
+
+/* A command is in backticks, which its quoted path may contain too. A --guard option ends the text. */
 function nextStep(text) {
-	return text.split(/`(.*)`|(--guard .*)/).map((part, i) => part && i % 3 ? h('code', null, said(part)) : part);
+	const forms = [(part) => part, command, (part) => h('code', null, said(part))];
+
+	return text.split(/`(counterfoil (?:'[^']*'|\\.|[^`'\\])*)`|(--guard .*)/).map((part, i) => part && forms[i % 3](part));
 }
 
 function itemRow(item) {

@@ -74,6 +74,7 @@ def test_page_of_a_run_shows_its_report(page, gate, upstream, tmp_path):
     shown = page.text_of('.run-report')
     assert "--guard 'POST /%3Cb%3Enotes'" in shown and "--guard 'POST /%3Cb%3Enotes'" in ran.stderr
     assert f'POST 127.0.0.1:{upstream.port}/charges' in shown and 'may have happened' in shown
+    assert page.text_of('.run-report td:nth-child(3) code').endswith(f' --data {gate.data}')
     page.shot('run-report')
     page.driver.execute_script("document.querySelector('.run-report tbody a').click()")
     page.wait_text('The outcome of this write is unknown')

@@ -2,11 +2,13 @@
 #include "admin/api/api.h"
 
 #include "admin/api/run_writes.h"
+#include "base/shell_word.h"
 #include "gate/peers/peers.h"
 #include "gate/query.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 struct listed_run {
 	struct str id;
@@ -21,6 +23,7 @@ struct listing {
 	struct listed_run runs[STORE_LIST_MAX];
 	size_t count, counted;
 	bool has_more;
+	char data[PATH_MAX]; /* the data directory; empty if the caller must not learn it */
 	struct store_request_row rows[STORE_REQUESTS_MAX]; /* of one run at a time */
 };
 
@@ -112,6 +115,40 @@ static void answer(struct api_call *call)
 	api_json_end(call, 200, &body);
 }
 
+/* Commands are in backticks. Returns `text` unchanged if memory runs out. */
+static struct str with_data_option(struct str text, const char *data, struct arena *mem)
+{
+	struct str rest = text, done = {0}, part;
+	struct buf out;
+
+	buf_init(&out, STORE_DOCUMENT_VALUE_MAX);
+	for (size_t i = 0; str_split(&rest, '`', &part); i++) {
+		buf_printf(&out, "%s%.*s", i ? "`" : "", STR_ARG(part));
+		if (str_starts_with(part, STR("counterfoil op ")))
+			buf_printf(&out, " --data %s", SHELL_WORD(data));
+	}
+	if (!out.is_spoiled && out.len > text.len)
+		done = arena_str(mem, buf_str(&out));
+	buf_fini(&out);
+	return done.at ? done : text;
+}
+
+/* A stored report has no path: other roles read it too, and the directory may have moved. */
+static void complete_commands(struct api_call *call, const struct json_value *lines)
+{
+	const struct listing *listing = call->state;
+
+	if (!listing->data[0] || !lines || lines->type != JSON_ARRAY)
+		return;
+	for (size_t i = 0; i < lines->array.count; i++) {
+		struct json_value *next = json_member(lines->array.items[i], STR("next"));
+
+		if (next && next->type == JSON_STRING)
+			next->string =
+				with_data_option(next->string, listing->data, call->command.mem);
+	}
+}
+
 static void count_next(struct api_call *call);
 
 static void counted(struct store_command *command)
@@ -119,13 +156,15 @@ static void counted(struct store_command *command)
 	struct api_call *call = api_call_of(command);
 	struct listing *listing = call->state;
 	struct listed_run *run = &listing->runs[listing->counted++];
+	struct json_value *attention = json_member(run->document, STR("attention"));
 	bool is_open = strcmp(state_of(call, run->document), "open") == 0;
 
 	if (api_failed(call, NULL))
 		return;
 	run->totals = run_writes_count(&command->requests);
-	run_writes_update_report(&command->requests, is_open,
-				 json_member(run->document, STR("attention")));
+	run_writes_update_report(&command->requests, is_open, attention);
+	complete_commands(call, json_member(attention, STR("items")));
+	complete_commands(call, json_member(run->document, STR("replayed")));
 	count_next(call);
 }
 
@@ -204,12 +243,18 @@ static const char *read_parameter(void *state, struct str name, struct str value
 
 void api_list_runs(struct api_call *call)
 {
+	struct listing *listing;
 	const char *wrong;
 
 	if (!api_state_new(call, sizeof(struct listing)))
 		return;
 	call->command = (struct store_command){.kind = STORE_KEPT, .kept.kind = DOCUMENT_RUN};
-	((struct listing *)call->state)->limit = STORE_LIST_MAX;
+	listing = call->state;
+	listing->limit = STORE_LIST_MAX;
+	/* The admin token and console links come from that directory. */
+	if (!str_equal(call->caller.credential, api_operator.credential) ||
+	    !realpath(gate_settings(call->admin->gate)->data.at, listing->data))
+		listing->data[0] = '\0';
 	wrong = query_read_all(call->exchange->request.parts.query, &call->exchange->mem,
 			       read_parameter, call);
 	if (wrong)

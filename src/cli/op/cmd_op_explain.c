@@ -439,8 +439,9 @@ static int write_proof(struct inquiry *inquiry, const char *path)
 	return r;
 }
 
-static int report_no_match(const struct inquiry *inquiry)
+static int report_no_match(struct inquiry *inquiry)
 {
+	struct str gateway = admin_gateway_options(inquiry->call, &inquiry->client.mem);
 	struct str lines, line;
 	struct buf text;
 
@@ -454,8 +455,9 @@ static int report_no_match(const struct inquiry *inquiry)
 		command_message("%.*s", STR_ARG(line));
 	buf_fini(&text);
 	command_message("the write may still exist, if its response lacks this value or has "
-			"expired: look for it by time with counterfoil op list --since 24h, or "
-			"search another gateway with --data DIR");
+			"expired: look for it by time with `counterfoil op list --since 24h%s`, "
+			"or search another gateway with --data DIR",
+			gateway.at);
 	command_message("to index a field of later requests, declare it with searchable: true");
 	return EXIT_NOT_SO;
 }

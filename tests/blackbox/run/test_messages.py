@@ -12,6 +12,7 @@ import urllib.parse
 import pytest
 
 from harness.mcp import is_alive, outcome
+from harness.people import person
 from harness.postgres import ON_POSTGRES
 from harness.run import PRINT_AND_WAIT, Run, read_summary
 from harness.upstream import drop
@@ -38,7 +39,7 @@ def post(run, server, *arguments):
 
 
 @pytest.mark.parametrize('named_by, source', [('option', 'report'), ('variable', 'report'), ('config', 'message'),
-                                              ('option', 'detail'), ('option', 'show')])
+                                              ('option', 'detail'), ('option', 'show'), ('option', 'api')])
 def test_held_write_is_allowed_after_the_gateway_has_exited(shell, plain, named_by, source):
     shell.data = shell.home / AWKWARD
     options = {'option': ('--data', AWKWARD), 'config': shell.configure(), 'variable': ()}[named_by]
@@ -48,11 +49,22 @@ def test_held_write_is_allowed_after_the_gateway_has_exited(shell, plain, named_
     run.end()
     [line] = run.report
     assert '/x: held, because it may repeat a write (2 times)' in line and plain.effects() == 1
+    [item] = eventually(lambda: shell.ask('op', 'runs', '--data', shell.data)['runs'][0]['attention'])['items']
     shell.stop_gateway()
-    texts = {**error, 'report': line}
+    texts = {**error, 'report': line, 'api': item['next']}
     paste(shell, texts.get(source) or paste(shell, line.replace('op repeat', 'op show')))
     run = shell.open(*options, *GUARDED, env=env)
     assert [run.curl(*WRITE, plain.url + '/x')[0] for _ in range(2)] == [201, 409] and plain.effects() == 2
+
+
+def test_only_the_admin_token_is_told_the_data_directory(shell, start_gate, plain):
+    gate = start_gate(plain)
+    shell.under(('--data', gate.data, *GUARDED), ('curl', '-sd', 'a', *[plain.url + '/x'] * 2))
+    eventually(lambda: f' --data {gate.data}`'.encode() in gate.operator('/api/runs').body)
+    for role in 'operator', 'approver', 'auditor':
+        body = person(gate, role, role, all_accounts=True).ask('/api/runs').body
+        assert b'op repeat' in body and b'--data' not in body
+    assert plain.effects() == 1
 
 
 def test_allowed_write_is_no_longer_reported_as_held(file_shell, plain):
@@ -78,7 +90,11 @@ def test_error_explains_once_and_quotes_once(file_shell, plain):
     first, error = post(run, plain), post(run, plain)
     assert json.loads(error['earlier_response']['body']) == first
     assert 'op repeat' in error['message'] and error['message'] == error['error']['message']
-    texts = [json.dumps(error), post(run, plain, '-A', 'Stripe/v1 NodeBindings/23.4.0')['error']['message']]
+    for_sdk = post(run, plain, '-A', 'Stripe/v1 NodeBindings/23.4.0')
+    for alone in error['message'], error['detail'], for_sdk['message'], for_sdk['detail']:
+        assert all(part in alone for part in ('not sent', 'do not send it again', 'op repeat')), alone
+    assert 'obj_1' in error['message'] and plain.effects() == 1
+    texts = [error['detail'] + error['message'], for_sdk['detail'] + for_sdk['error']['message']]
     texts += [run.curl(*WRITE, '-H', f'Accept: {media}', plain.url + '/x')[1] for media in ('text/plain', 'text/xml')]
     for text in texts:
         assert (text.count('The earlier one was made'), text.count('obj_1')) == (1, 1), text
@@ -115,7 +131,8 @@ def test_held_retry_of_a_resolved_write_is_told_its_reference(file_shell, plain)
     run.curl('-d', 'later', plain.url + '/other')
     file_shell.ask('op', 'resolve', lost, '--happened', '--reference', 'tkt_2', '--why', 'seen')
     error = post(run, plain)
-    assert error['status'] == 409 and 'tkt_2' in error['detail'] and plain.effects('/x') == 1
+    assert error['status'] == 409 and plain.effects('/x') == 1
+    assert 'tkt_2' in error['detail'] and 'tkt_2' in error['message']
 
 
 @pytest.mark.skipif(ON_POSTGRES, reason='the directory of a PostgreSQL store is never skipped')
@@ -127,7 +144,16 @@ def test_serve_in_the_same_directory_does_not_hide_the_run(shell, start_gate, pl
     run.end()
     assert lost in paste(shell, run.report[0], '.') and shell.ask('op', 'list')['operations'] == []
     gate.stop()
-    assert lost in shell.run('op', 'list').stdout
+    assert lost in shell.run('op', 'show', lost).stdout
+    screen, terminal = pty.openpty()
+    for words, status in (('op', 'list'), 0), (('status',), 1), (('op', 'list', '--json'), 1):
+        assert subprocess.run([shell.binary, *words], env=shell.variables, cwd=shell.home, stdout=terminal,
+                              stderr=terminal, timeout=WAIT_SECONDS).returncode == status
+    os.close(screen)
+    os.close(terminal)
+    for script in 'status', 'op list', 'op explain x', 'key create --account a --agent b':
+        ran = shell.run(*script.split())
+        assert (ran.returncode, ran.stdout) == (1, '') and f'pass --data {shell.data}' in ran.stderr, script
     shell.stop_gateway()
     assert '/#/link/' in shell.run('console').stdout
     assert str(gate.data) in shell.run('backup', 'copy.tar').stderr
