@@ -57,7 +57,7 @@ static void print_counts(const struct link *link, size_t suggested_count)
 	buf_printf(&line, "%llu write%s", writes, writes == 1 ? "" : "s");
 	add_count(&line, counters->replayed, "replayed");
 	add_count(&line, counters->unapproved, "awaiting approval");
-	add_count(&line, stopped, "stopped as a repeat");
+	add_count(&line, stopped, "held");
 	add_count(&line, failed > stopped ? failed - stopped : 0, "with a gateway error");
 	add_count(&line, writes - answered,
 		  link->attach.fd < 0 || attach_await(link->attach.fd, 0) || link->attach_count > 1

@@ -43,7 +43,7 @@ def test_retry_after_a_timeout(shell, api):
     for status, body in (early, send(run, api, 'newer')):
         assert status == 409 and 'credential-changed' in body and 'op_' not in body
     assert send(run, api, 'old')[0] == 201 and api.effects('/x') == 1
-    assert run.end().endswith(': 4 writes, 1 replayed, 2 stopped as a repeat')
+    assert run.end().endswith(': 4 writes, 1 replayed, 2 held')
 
 
 @pytest.mark.parametrize('token', ['old', 'new'])
@@ -55,7 +55,7 @@ def test_retry_of_an_unknown_write_in_a_later_run(shell, api, token):
     shell.stop_gateway()
     run = shell.open(*HOST)
     assert send(run, api, token)[0] == 409 and api.effects('/x') == 1
-    assert run.end().endswith(': 1 write, 1 stopped as a repeat')
+    assert run.end().endswith(': 1 write, 1 held')
 
 
 def test_several_accounts_may_use_one_key(shell, api):

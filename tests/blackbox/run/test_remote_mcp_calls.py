@@ -640,7 +640,7 @@ def test_summary_counts_only_write_calls(connect):
     lose_result(client)
     client.call()
     client.call()
-    assert client.run.end().endswith(': 3 writes, 1 replayed, 1 stopped as a repeat')
+    assert client.run.end().endswith(': 3 writes, 1 replayed, 1 held')
     [line] = client.run.report
     assert ': held, because' in line
 

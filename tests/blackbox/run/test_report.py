@@ -138,7 +138,7 @@ def test_suggested_guard_stops_the_repeat_of_a_later_run(shell, api, path, shown
     stderr = shell.under(HOST, command).stderr
     [line] = read_summary(stderr)[1]
     assert shown + ': possible duplicate' in line and 'AAHdq' not in stderr and '\x1b' not in stderr
-    assert '1 stopped as a repeat' in shell.under((*HOST, *guard_of(line)), command).stderr and api.effects() == 2
+    assert '1 held' in shell.under((*HOST, *guard_of(line)), command).stderr and api.effects() == 2
 
 
 def test_repeat_under_a_new_sdk_key_or_credential(shell, api):

@@ -95,7 +95,7 @@ def test_report_names_replays_and_the_command_that_releases_a_hold(shell, plain)
     assert [post(second, plain.url + '/x') for _ in range(2)] == [201] * 2
     assert post(second, plain.url + '/y', 'reworded') == 409
     wrapper(shell, second.env, '--name', 'mail').call(text='a')
-    assert second.end().endswith('3 writes, 2 replayed, 1 stopped as a repeat')
+    assert second.end().endswith('3 writes, 2 replayed, 1 held')
     *_, held, call = listed(shell)
     host = f'127.0.0.1:{plain.port}'
     assert second.report == [

@@ -60,7 +60,7 @@ def test_both_layers_use_one_gateway_and_the_runs_options(shell, api, way):
     assert (api.effects('/x'), len(operations(shell)), default.exists()) == (1, 3, False)
     files = files_of(client)
     assert client.close() == 0
-    eventually(lambda: ': 2 writes, 1 stopped as a repeat' in shell.wrapper_log.read_text())
+    eventually(lambda: ': 2 writes, 1 held' in shell.wrapper_log.read_text())
     eventually(lambda: not files.exists())
 
 

@@ -60,7 +60,7 @@ def test_repeat_after_another_write_is_stopped_until_confirmed(shell, api):
     assert status == 409 and 'possible-repeat' in body and api.effects('/x') == 1
     subprocess.run(['sh', '-c', re.search('or run `(.*?)`', body)[1]], env=run.env, check=True)
     assert run.curl(*WRITE, api.url + '/x')[0] == 201 and api.effects('/x') == 2
-    assert run.end().endswith(': 4 writes, 1 stopped as a repeat')
+    assert run.end().endswith(': 4 writes, 1 held')
 
 
 def test_observe_reports_repeats_and_still_honours_keys(shell, api):
