@@ -263,7 +263,7 @@ static int check_url(struct admin_client *client, const struct command *command)
 
 /*
  * A script must fail beside a stopped `serve`, instead of reading or changing another store. But an
- * operation's ID exists in only one store, and a person at a terminal sees which one was chosen.
+ * operation's ID exists in only one store, and a person who searches is told which one was chosen.
  */
 static const char *default_directory(const struct command_call *call, const char **out_config)
 {
@@ -271,9 +271,8 @@ static const char *default_directory(const struct command_call *call, const char
 	struct operation_id id;
 	bool is_search = strcmp(name, "op list") == 0 || strcmp(name, "op runs") == 0 ||
 			 strcmp(name, "op explain") == 0;
-	bool may_skip = is_search ? isatty(STDOUT_FILENO) && isatty(STDERR_FILENO)
-				  : call->operand_count &&
-					    operation_id_read(str_from(call->operands[0]), &id);
+	bool may_skip = is_search || (call->operand_count &&
+				      operation_id_read(str_from(call->operands[0]), &id));
 
 	return may_skip && !admin_wants_json(call) ? local_gateway_directory(out_config)
 						   : local_default_directory(out_config);

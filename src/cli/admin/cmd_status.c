@@ -147,7 +147,7 @@ const struct command command_status = {
 		"  2. the system service's, from /etc/counterfoil/gate.yaml\n"
 		"  3. ~/.local/state/counterfoil/gate, which mcp and run use\n\n"
 		"If the service is stopped, 3 comes before 2. If serve has stopped on 1 and 3\n"
-		"exists, console and commands on one operation's ID skip 1. On a terminal, so do\n"
+		"exists, console and commands on one operation's ID skip 1. So do\n"
 		"op list, op runs and op explain. With --json, no command does.\n\n"
 		"An unknown write that blocks nothing needs no action. With --json, unknown\n"
 		"counts all unknown operations, and unblocked, if any, those that need none.\n"
