@@ -473,15 +473,12 @@ static void write_sdk_fields(struct json_writer *json, const struct problem_fact
 	struct buf message;
 
 	buf_init(&message, MESSAGE_MAX);
-	if (facts->summary && !facts->is_for_sdk) {
-		buf_printf(&message, "%s: %s See `detail`.",
+	if (facts->summary && !facts->is_for_sdk)
+		buf_printf(&message, "%s: %s See `detail`%s.",
 			   facts->title ? facts->title : problem_kind(facts->problem)->title,
-			   facts->summary);
-		if (facts->earlier_status) /* an unrecognised client may show only this field */
-			quote_earlier(&message, facts);
-	} else {
+			   facts->summary, facts->earlier_status ? " and `earlier_response`" : "");
+	else
 		problem_message(&message, facts); /* parts that do not fit are left out */
-	}
 	json_pair(json, "message", buf_str(&message));
 	json_name(json, "error");
 	json_open_object(json);

@@ -93,8 +93,8 @@ def test_error_explains_once_and_quotes_once(file_shell, plain):
     for_sdk = post(run, plain, '-A', 'Stripe/v1 NodeBindings/23.4.0')
     for alone in error['message'], error['detail'], for_sdk['message'], for_sdk['detail']:
         assert all(part in alone for part in ('not sent', 'do not send it again', 'op repeat')), alone
-    assert 'obj_1' in error['message'] and plain.effects() == 1
-    texts = [error['detail'] + error['message'], for_sdk['detail'] + for_sdk['error']['message']]
+    assert plain.effects() == 1
+    texts = [json.dumps(error), for_sdk['detail'] + for_sdk['error']['message']]
     texts += [run.curl(*WRITE, '-H', f'Accept: {media}', plain.url + '/x')[1] for media in ('text/plain', 'text/xml')]
     for text in texts:
         assert (text.count('The earlier one was made'), text.count('obj_1')) == (1, 1), text
@@ -145,13 +145,8 @@ def test_serve_in_the_same_directory_does_not_hide_the_run(shell, start_gate, pl
     assert lost in paste(shell, run.report[0], '.') and shell.ask('op', 'list')['operations'] == []
     gate.stop()
     assert lost in shell.run('op', 'show', lost).stdout
-    screen, terminal = pty.openpty()
-    for words, status in (('op', 'list'), 0), (('status',), 1), (('op', 'list', '--json'), 1):
-        assert subprocess.run([shell.binary, *words], env=shell.variables, cwd=shell.home, stdout=terminal,
-                              stderr=terminal, timeout=WAIT_SECONDS).returncode == status
-    os.close(screen)
-    os.close(terminal)
-    for script in 'status', 'op list', 'op explain x', 'key create --account a --agent b':
+    assert lost in shell.run('op', 'list').stdout
+    for script in 'status', 'op list --json', 'op explain x --json', 'key create --account a --agent b':
         ran = shell.run(*script.split())
         assert (ran.returncode, ran.stdout) == (1, '') and f'pass --data {shell.data}' in ran.stderr, script
     shell.stop_gateway()

@@ -246,7 +246,7 @@ def test_blocked_retry_is_told_why(on):
     assert client.write().body == b'oops'
     retry = client.write()
     assert_stopped(retry, 'outcome-unknown')
-    assert 'was not sent' in retry.json()['detail'] and 'status 500: oops' in retry.json()['message']
+    assert 'was not sent' in retry.json()['detail'] and '`earlier_response`' in retry.json()['message']
     assert retry.json()['earlier_response'] == {'status': 500, 'body': 'oops'}
     assert client.effects == 1
 
