@@ -65,13 +65,14 @@ function executions({length}) {
 }
 
 /* Leads to the nearest identical operation. */
-export function duplicateMark({executed_twice: others}) {
+export function duplicateMark({executed_twice: others, credential_differs: differs}) {
 	return others?.length ? h('div', {class: 'duplicate'},
-		h('a', {class: 'badge bad', href: '#/operations/' + others[0], title: 'Identical to ' + others[0]}, executions(others))) : null;
+		h('a', {class: 'badge bad', href: '#/operations/' + others[0], title: 'Identical to ' + others[0]}, executions(others)),
+		differs ? h('div', {class: 'quiet'}, 'with different credentials') : null) : null;
 }
 
-function duplicateNotice({executed_twice: others}) {
-	return others.length ? h('p', {class: 'notice'}, h('b', null, executions(others), '.'), ' The upstream also executed an identical request as ',
+function duplicateNotice({executed_twice: others, credential_differs: differs}) {
+	return others.length ? h('p', {class: 'notice'}, h('b', null, executions(others), differs ? ' with different credentials.' : '.'), ' The upstream also executed an identical request as ',
 		others.map((id, i) => [i ? ', ' : null, operationLink(id)]), '.') : null;
 }
 

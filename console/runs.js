@@ -72,7 +72,9 @@ function writeList(run, skip, operations) {
 	return [h('h2', null, 'Writes'),
 		rows.length ? table('Writes', ['Time', 'Request', 'Result', 'State now'], rows) : emptyPlace('No stored writes', 'This run made none, or they have been purged.'),
 		h('div', {class: 'buttons pager'}, skip ? link('Earlier', skip - PAGE) : null, skip + PAGE < run.writes.length ? link('Later', skip + PAGE) : null),
-		h('p', {class: 'hint'}, run.counts.truncated ? 'Only the newest writes are counted and listed here. ' : null,
+		h('p', {class: 'hint'}, run.counts.truncated ? 'Older writes or retries may be missing from the counts. ' : null,
+			run.counts.writes > run.writes.length ? `Only ${formatted(run.writes.length)} of the writes are listed. ` : null,
+			'Rejected, unprotected and purged writes may not be counted. ',
 			h('a', {href: query('#/operations', {run: run.id})}, 'Search this run’s operations'))];
 }
 

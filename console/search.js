@@ -47,8 +47,8 @@ async function partialMatches({search, ...values}, isRefresh) {
 
 const isSameRequest = (one, other) => ['fingerprint', 'upstream', 'tenant_digest'].every((name) => one[name] === other[name]);
 
-/* A repeated PUT or DELETE is no duplicate, unless it has an action or the store has marked it. */
-const isIdempotent = (operation) => ['PUT', 'DELETE'].includes(operation.method) && !operation.action && !operation.executed_twice?.length;
+/* A PUT or DELETE without an action is idempotent by default. A duplicate mark overrides both. */
+const isIdempotent = (operation) => (operation.idempotent || (['PUT', 'DELETE'].includes(operation.method) && !operation.action)) && !operation.executed_twice?.length;
 
 /* A duplicate has its own key and reference, so only its fingerprint leads to it. */
 async function identicalTo(operation, isRefresh) {
@@ -103,11 +103,12 @@ async function find(values, context, isRefresh, show, cache) {
 
 function repeatNotice({items, responses, identical, isPartial}) {
 	const executed = [...items, ...identical?.items ?? []].filter((one) => one.state === 'completed' && one.forwarded > 0 && !isIdempotent(one));
-	const most = Math.max(...executed.map((one) => executed.filter((other) => isSameRequest(one, other)).length));
+	const times = executed.map((one) => Math.max(executed.filter((other) => isSameRequest(one, other)).length, (one.executed_twice?.length ?? 0) + 1));
+	const most = Math.max(...times), how = executed[times.indexOf(most)]?.credential_differs ? ' with different credentials' : '';
 
 	if (most < 2 || isPartial || !(responses || identical))
 		return null;
-	return h('p', {class: 'notice'}, `The same request was executed ${most === 2 ? 'twice' : `${most} times`}.`);
+	return h('p', {class: 'notice'}, `The same request was executed ${most === 2 ? 'twice' : `${most} times`}${how}.`);
 }
 
 function responsesRead(values, {read, unreadable, next}) {

@@ -43,7 +43,8 @@ export const overview = {
 			const columns = columnsOf(document, COLUMNS);
 			replace(chart, h('section', {class: 'panel', 'aria-labelledby': 'chart-title'}, h('h2', {id: 'chart-title'}, 'Request outcomes'),
 				outcomeChart(columns), legend(columns), h('p', {class: 'hint'}, 'Last 24 hours.',
-					document.since > document.from ? [' Requests from before ', moment(document.since), ' are not counted.'] : null)));
+					document.since > document.from ? [' Requests from before ', moment(document.since), ' are not counted.'] : null,
+					document.local_since ? [' Since ', moment(document.local_since), ', only this gateway’s requests are counted, not those of others on its database.'] : null)));
 		}
 
 		async function refresh() {

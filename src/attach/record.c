@@ -130,6 +130,12 @@ static void save_document(const struct run_record *run, const struct store_admin
 	json_put_time(&json, "started", run->started_ms);
 	if (ended_ms)
 		json_put_time(&json, "ended", ended_ms);
+	if (run->write_count) {
+		json_name(&json, "write_count");
+		json_integer(&json, run->write_count);
+		json_name(&json, "replay_count");
+		json_integer(&json, run->replay_count);
+	}
 	if (run->report.len) {
 		json_name(&json, "attention");
 		json_raw(&json, buf_str(&run->report));

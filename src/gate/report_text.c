@@ -64,6 +64,16 @@ static const struct {
 		 "possible duplicate: sent again with the same idempotency key and "
 		 "another credential",
 		 NEXT_TEXT, "To stop it, make the client use random UUIDs as keys"},
+	[REPORT_KEY_REUSED] =
+		{"key_reused",
+		 "was not sent, because a different request had used its idempotency key",
+		 NEXT_TEXT, "If it is a new write, give it a new key. A retry must be unchanged"},
+	[REPORT_CREDENTIAL_CHANGED] = {"credential_changed",
+				       "was not sent, because it may have executed with the same "
+				       "idempotency key and another credential",
+				       NEXT_TEXT,
+				       "Retry with the first credential, or check the upstream and "
+				       "use a new key if it must be sent"},
 	[REPORT_OVERSIZED] = {"oversized", "passed unprotected, because its body is too large",
 			      NEXT_TEXT, "To protect it, raise limits.max_body in a --config file"},
 	[REPORT_BYPASSED] = {"bypassed", "passed unprotected", NEXT_TEXT,
@@ -339,6 +349,10 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 		step = is_identical ? NEXT_TEXT : NEXT_SHOW;
 		advice = is_identical ? "To stop it, raise repeat_window"
 				      : "Check the upstream, and see";
+	}
+	if (line->detail == DETAIL_NEEDS_TASK) {
+		step = NEXT_SHOW;
+		advice = "If a restart sent it, use --task next time. Check the upstream, and see";
 	}
 	if (line->detail == DETAIL_IN_TASK) {
 		step = NEXT_SHOW;

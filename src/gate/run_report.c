@@ -38,8 +38,10 @@ static bool has_operation(const struct report_item *item, const struct operation
 bool report_is_same_line(const struct report_item *a, const struct report_item *b)
 {
 	bool is_held = a->kind == REPORT_TASK_HELD || a->kind == REPORT_HELD;
+	bool is_conflict = a->kind == REPORT_KEY_REUSED || a->kind == REPORT_CREDENTIAL_CHANGED;
 
 	return a->kind == b->kind && (a->kind != REPORT_NOT_SENT || a->detail == b->detail) &&
+	       (!is_conflict || a->content == b->content) &&
 	       (!is_held || operation_id_equal(&a->id, &b->id)) &&
 	       (!report_is_direct(a->kind) ||
 		strncmp(a->program, b->program, sizeof(a->program)) == 0) &&

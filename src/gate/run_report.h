@@ -89,12 +89,17 @@ enum report_kind {
 
 	REPORT_HELD, /* like REPORT_TASK_HELD, outside a task */
 
+	/* Rejected because of its idempotency key. One item for each write, until it is sent. */
+	REPORT_KEY_REUSED,
+	REPORT_CREDENTIAL_CHANGED,
+
 	REPORT_KINDS,
 };
 
 #define TASK_EXACT_ADVICE "For a script, or an agent that resumes, add --exact to the run"
 
 enum report_detail {
+	DETAIL_NEEDS_TASK = -14, /* a variant that differs only in its credential */
 	DETAIL_NEEDS_EXACT_OR_OUTCOME = -12,
 	DETAIL_NEEDS_OUTCOME = -10, /* a write that an unknown one holds */
 	DETAIL_NEEDS_RESPONSE = -8, /* a write that is held because no response is stored */

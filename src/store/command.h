@@ -441,8 +441,9 @@ struct store_command {
 	uint64_t fence;			  /* out: the fencing token to send it with */
 	enum permit_use permit;		  /* out: of a STORE_PERMIT */
 	bool spares_replay;		  /* permit: STORE_EXISTS instead of PERMIT_REPLACEMENT */
-	bool with_repeats;		  /* find, list: read operation.repeats */
-	bool makes_due; /* out: something has become due, so wake the background thread */
+	bool spans_accounts; /* STORE_LINK, with_repeats: a duplicate may be of another account */
+	bool with_repeats;   /* find, list: read operation.repeats */
+	bool makes_due;	     /* out: something has become due, so wake the background thread */
 
 	union {
 		struct store_claim claim;

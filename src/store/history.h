@@ -36,6 +36,8 @@ struct store_repeats {
 	struct operation_id
 		duplicates[2 * STORE_DUPLICATE_STEPS]; /* identical, and also executed */
 	size_t duplicate_count;
+	bool spans_accounts; /* one of those had another credential */
+	bool is_idempotent;  /* it was sent as a write that is harmless to repeat */
 };
 
 /* One attempt of a client, with the present state of its operation. */

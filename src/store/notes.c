@@ -215,7 +215,7 @@ void store_held_preview(struct store *store, const struct operation_id *id, stru
 }
 
 void store_link(struct store *store, const struct operation_id *id,
-		const struct operation_id *earlier)
+		const struct operation_id *earlier, bool spans_accounts)
 {
 	struct store_command *command = calloc(1, sizeof(*command));
 
@@ -224,5 +224,6 @@ void store_link(struct store *store, const struct operation_id *id,
 	command->kind = STORE_LINK;
 	command->operation.id = *id;
 	command->earlier = *earlier;
+	command->spans_accounts = spans_accounts;
 	store_submit(store, command);
 }

@@ -160,7 +160,8 @@ struct store_earlier {
 	bool is_late; /* a successful claim: it passed a completed one after the window */
 	enum repeat_again again;    /* a successful claim: how it repeats a write of another run */
 	struct operation_id passed; /* a successful claim: it was late for this one, or permitted */
-	struct operation_id lost;   /* STORE_REUSED: identical, and no client has its result */
+	struct operation_id other_account; /* like `passed`, but it had another credential */
+	struct operation_id lost;     /* STORE_REUSED: identical, and no client has its result */
 	struct store_task_match task; /* with FOUND_IN_TASK or TASK_JOINS, in place of the above */
 };
 

@@ -240,9 +240,12 @@ void store_preview(struct store *store, const struct operation_id *id, struct st
  */
 void store_held_preview(struct store *store, const struct operation_id *id, struct str line);
 
-/* Marks two operations as duplicates if their requests are identical. Lazy; any thread. */
+/*
+ * Marks two operations as duplicates if their requests are identical. With `spans_accounts`, the
+ * caller has compared them. An operation that is linked to itself is idempotent. Lazy; any thread.
+ */
 void store_link(struct store *store, const struct operation_id *id,
-		const struct operation_id *earlier);
+		const struct operation_id *earlier, bool spans_accounts);
 
 /* store_note() with the record as a claim returned it. A completed one is not read again. */
 void store_note_replay(struct store *store, const struct store_operation *operation,

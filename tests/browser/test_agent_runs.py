@@ -87,6 +87,33 @@ def test_page_of_a_run_shows_its_report(page, gate, upstream, tmp_path):
     page.shot('executed-twice')
 
 
+def test_refreshed_token_is_held_allowed_and_marked(page, gate, upstream, tmp_path):
+    shell = Shell(tmp_path)
+
+    def job(token, path='/notes'):
+        shell.under(('--data', gate.data, '--host', '127.0.0.1', '--idempotent', 'POST /sync'),
+                    ('curl', '-sd', 'n=1', '--oauth2-bearer', token, upstream.url + path))
+        return gate.operator('/api/operations').json()['operations'][0]['id']
+
+    upstream.plan('/notes', drop())
+    lost = job('old')
+    job('new')
+    page.use_link()
+    page.open('runs')
+    page.wait_text('1 write, 1 held')
+    page.click(lambda: page.wait_for('main tbody a'), 'the newest run')
+    page.press('Allow once')
+    page.wait_text('Nothing was sent yet')
+    job('new')
+    resolve(gate, lost, 'happened')
+    page.open('operations?search=' + lost)
+    page.wait_text('The same request was executed twice with different credentials.')
+    job('new', '/sync')
+    page.open('operations?search=' + job('new', '/sync'))
+    page.wait_text('Other operations with this request')
+    assert 'twice' not in page.text and upstream.effects('/notes') == upstream.effects('/sync') == 2
+
+
 def test_held_write_is_read_and_allowed_on_the_page_of_its_run(page, gate, upstream, tmp_path):
     shell, agent = Shell(tmp_path), {'COUNTERFOIL_KEY': gate.key('acme', 'agent')['key']}
 

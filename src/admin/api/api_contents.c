@@ -33,6 +33,7 @@ void api_find_with_preview(struct api_call *call, const struct operation_id *id,
 	call->command = (struct store_command){
 		.kind = STORE_FIND,
 		.with_repeats = true,
+		.spans_accounts = call->caller.has_all_accounts,
 		.find.by_id = true,
 		.find.with_preview = role_may(call->caller.role, POWER_OPERATE),
 		.operation = {.id = *id, .account = api_scope(call)},

@@ -10,6 +10,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+enum {
+	FURTHER_PAGES_MAX = 63, /* in one call, beyond the first page of each run */
+	LISTED_MAX = STORE_REQUESTS_MAX + 512,
+};
+
 struct listed_run {
 	struct str id;
 	struct json_value *document;
@@ -24,7 +29,9 @@ struct listing {
 	size_t count, counted;
 	bool has_more;
 	char data[PATH_MAX]; /* the data directory; empty if the caller must not learn it */
-	struct store_request_row rows[STORE_REQUESTS_MAX]; /* of one run at a time */
+	int further_pages;
+	struct store_requests listed;					/* of one run at a time */
+	struct store_request_row rows[LISTED_MAX + STORE_REQUESTS_MAX]; /* those, then a page */
 };
 
 /* A gateway that died could not record the end of its runs. */
@@ -70,7 +77,7 @@ static void write_totals(struct json_writer *json, const struct run_totals *tota
 	json_name(json, "unknown");
 	json_integer(json, totals->unknown);
 	json_name(json, "truncated");
-	json_boolean(json, totals->writes == STORE_REQUESTS_MAX);
+	json_boolean(json, totals->has_more || totals->is_trimmed);
 	json_close_object(json);
 }
 
@@ -80,6 +87,7 @@ static void write_run(struct json_writer *json, struct api_call *call,
 	static const char *const names[] = {"client", "client_version", "server", "account",
 					    "agent",  "started",	"ended",  "task"};
 	const struct json_value *run = listed->document;
+	struct listing *listing = call->state;
 
 	json_open_object(json);
 	json_pair(json, "id", listed->id);
@@ -89,9 +97,9 @@ static void write_run(struct json_writer *json, struct api_call *call,
 	copy_member(json, run, "attention", call->command.mem);
 	copy_member(json, run, "replayed", call->command.mem);
 	write_totals(json, &listed->totals);
-	if (((const struct listing *)call->state)->id.len) {
+	if (listing->id.len) {
 		json_name(json, "writes");
-		run_writes_json(json, &call->command.requests);
+		run_writes_json(json, &listing->listed);
 	}
 	json_close_object(json);
 }
@@ -151,24 +159,46 @@ static void complete_commands(struct api_call *call, const struct json_value *li
 
 static void count_next(struct api_call *call);
 
+/* The first page, and the older rows that may need an operator. */
+static void keep_rows(struct store_requests *listed, const struct store_requests *page)
+{
+	for (size_t i = 0; i < page->count && listed->count < LISTED_MAX; i++) {
+		const struct store_request_row row = page->rows[i];
+
+		if (listed->count < STORE_REQUESTS_MAX || row.is_held || row.state == STATE_UNKNOWN)
+			listed->rows[listed->count++] = row;
+	}
+}
+
 static void counted(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
 	struct listing *listing = call->state;
-	struct listed_run *run = &listing->runs[listing->counted++];
+	struct listed_run *run = &listing->runs[listing->counted];
 	struct json_value *attention = json_member(run->document, STR("attention"));
 	bool is_open = strcmp(state_of(call, run->document), "open") == 0;
 
 	if (api_failed(call, NULL))
 		return;
-	run->totals = run_writes_count(&command->requests);
-	run_writes_update_report(&command->requests, is_open, attention);
+	run_writes_count(&command->requests, &run->totals);
+	keep_rows(&listing->listed, &command->requests);
+	if (run->totals.has_more && listing->further_pages++ < FURTHER_PAGES_MAX) {
+		struct store_requests next = command->requests;
+
+		next.after = next.rows[next.count - 1];
+		call->command = (struct store_command){.kind = STORE_REQUESTS, .requests = next};
+		api_ask(call, counted);
+		return;
+	}
+	listing->counted++;
+	run_writes_add_trimmed(run->document, &run->totals);
+	run_writes_update_report(&listing->listed, &run->totals, is_open, attention);
 	complete_commands(call, json_member(attention, STR("items")));
 	complete_commands(call, json_member(run->document, STR("replayed")));
 	count_next(call);
 }
 
-/* One command for each run, so that writes never wait for more than one. */
+/* One command for each page, so that writes never wait for more than one. */
 static void count_next(struct api_call *call)
 {
 	struct listing *listing = call->state;
@@ -177,9 +207,11 @@ static void count_next(struct api_call *call)
 		answer(call);
 		return;
 	}
+	listing->listed = (struct store_requests){.rows = listing->rows};
 	call->command = (struct store_command){
 		.kind = STORE_REQUESTS,
-		.requests = {.run = listing->runs[listing->counted].id, .rows = listing->rows},
+		.requests = {.run = listing->runs[listing->counted].id,
+			     .rows = listing->rows + LISTED_MAX},
 	};
 	api_ask(call, counted);
 }

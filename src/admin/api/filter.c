@@ -114,7 +114,9 @@ bool api_read_filter(struct api_call *call, struct str query)
 	const char *wrong;
 	struct str text;
 
-	*list = (struct store_command){.kind = STORE_LIST, .with_repeats = true};
+	*list = (struct store_command){.kind = STORE_LIST,
+				       .with_repeats = true,
+				       .spans_accounts = call->caller.has_all_accounts};
 	wrong = query_list(query, true, mem, list);
 	if (!wrong && query_find(query, STR("business_key"), &text)) {
 		if (query_unescape(text, true, mem, &text) && text.len)

@@ -2,22 +2,23 @@
 #include "admin/api/run_writes.h"
 
 #include "gate/run_report.h"
+#include "store/store.h"
 
 #include <stdlib.h>
 
-struct run_totals run_writes_count(const struct store_requests *writes)
+void run_writes_count(const struct store_requests *page, struct run_totals *totals)
 {
-	struct run_totals totals = {.writes = (int64_t)writes->count};
+	totals->writes += (int64_t)page->count;
+	totals->has_more = page->count == STORE_REQUESTS_MAX;
+	for (size_t i = 0; i < page->count; i++) {
+		const struct store_request_row *row = &page->rows[i];
 
-	for (size_t i = 0; i < writes->count; i++) {
-		const struct store_request_row *row = &writes->rows[i];
-
-		totals.replayed += outcome_is_replay(row->outcome);
-		totals.held += row->is_held;
-		if (i == 0 || !operation_id_equal(&row->id, &row[-1].id))
-			totals.unknown += row->state == STATE_UNKNOWN;
+		totals->replayed += outcome_is_replay(row->outcome);
+		totals->held += row->is_held;
+		totals->is_trimmed |= row->number > STORE_HISTORY_MAX;
+		if (!operation_id_equal(&row->id, i ? &row[-1].id : &page->after.id))
+			totals->unknown += row->state == STATE_UNKNOWN;
 	}
-	return totals;
 }
 
 static bool has_kind(const struct json_value *item, enum report_kind kind)
@@ -47,11 +48,22 @@ static int64_t number_at(const struct json_value *object, const char *name)
 		       : 0;
 }
 
-static bool is_settled(const struct store_requests *writes, bool is_open,
-		       const struct json_value *item)
+void run_writes_add_trimmed(const struct json_value *run, struct run_totals *totals)
+{
+	int64_t writes = number_at(run, "write_count");
+	int64_t missing = number_at(run, "replay_count") - totals->replayed;
+
+	if (missing > 0 && totals->writes + missing <= writes) {
+		totals->writes += missing;
+		totals->replayed += missing;
+	}
+	totals->is_trimmed &= totals->writes != writes;
+}
+
+static bool is_settled(const struct store_requests *writes, const struct run_totals *totals,
+		       bool is_open, const struct json_value *item)
 {
 	bool is_hold = has_kind(item, REPORT_HELD) || has_kind(item, REPORT_TASK_HELD);
-	bool is_whole = writes->count < STORE_REQUESTS_MAX;
 	bool is_one = number_at(item, "count") == 1; /* a line names only its newest operation */
 	const struct store_request_row *row;
 	struct operation_id id;
@@ -73,11 +85,11 @@ static bool is_settled(const struct store_requests *writes, bool is_open,
 		return false;
 	if (row && (row->state == STATE_UNKNOWN || row->state == STATE_RUNNING))
 		return false;
-	return (row && is_one) || (is_whole && !run_writes_count(writes).unknown);
+	return (row && is_one) || (!totals->has_more && !totals->unknown);
 }
 
-void run_writes_update_report(const struct store_requests *writes, bool is_open,
-			      struct json_value *attention)
+void run_writes_update_report(const struct store_requests *writes, const struct run_totals *totals,
+			      bool is_open, struct json_value *attention)
 {
 	struct json_value *items = json_member(attention, STR("items"));
 	size_t kept = 0;
@@ -85,7 +97,7 @@ void run_writes_update_report(const struct store_requests *writes, bool is_open,
 	if (!items || items->type != JSON_ARRAY)
 		return;
 	for (size_t i = 0; i < items->array.count; i++) {
-		if (!is_settled(writes, is_open, items->array.items[i]))
+		if (!is_settled(writes, totals, is_open, items->array.items[i]))
 			items->array.items[kept++] = items->array.items[i];
 	}
 	items->array.count = kept;

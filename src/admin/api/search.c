@@ -145,6 +145,7 @@ void api_search(struct api_call *call, struct str text, store_done done)
 		call->command = (struct store_command){
 			.kind = STORE_FIND,
 			.with_repeats = true,
+			.spans_accounts = call->caller.has_all_accounts,
 			.find.by_id = true,
 			.operation = {.id = id, .account = search->list.page.filter_account},
 		};

@@ -145,6 +145,8 @@ static void answer(struct api_call *call, struct outcomes *outcomes, int64_t hou
 	json_time(&json, outcomes->since_ms);
 	json_name(&json, "from");
 	json_time(&json, first * BUCKET_S * 1000);
+	if (outcomes->gate->peers)
+		json_put_time(&json, "local_since", outcomes->started_ms);
 	json_name(&json, "bucket_seconds");
 	json_integer(&json, BUCKET_S);
 	json_name(&json, "buckets");

@@ -5,6 +5,8 @@
 #include "base/terminal.h"
 #include "cli/view/op_view.h"
 
+#include <sys/param.h>
+
 void explain_coverage_write(const struct explain_coverage *coverage, struct json_writer *json)
 {
 	if (coverage->identical.type == JSON_ARRAY) {
@@ -36,13 +38,14 @@ bool explain_is_same_request(const struct json_value *one, const struct json_val
 	       op_member_number(one, "tenant_digest") == op_member_number(other, "tenant_digest");
 }
 
-/* A repeated PUT or DELETE is no duplicate, unless it has an action or the store has marked it. */
+/* A PUT or DELETE without an action is idempotent by default. A duplicate mark overrides both. */
 static bool is_idempotent(const struct json_value *operation)
 {
 	struct str method = audit_member(operation, "method");
+	bool is_by_default = (str_equal(method, STR("PUT")) || str_equal(method, STR("DELETE"))) &&
+			     !audit_member(operation, "action").len;
 
-	return (str_equal(method, STR("PUT")) || str_equal(method, STR("DELETE"))) &&
-	       !audit_member(operation, "action").len &&
+	return (is_by_default || json_member(operation, STR("idempotent"))) &&
 	       !op_count(op_member(operation, "executed_twice"));
 }
 
@@ -65,18 +68,24 @@ static void view_repeats(const struct json_value *operations, const struct json_
 			 struct buf *out)
 {
 	size_t most = 0;
+	const char *how = "";
 
 	for (size_t i = 0; i < op_count(operations); i++) {
 		const struct json_value *like = operations->array.items[i];
 		size_t count =
 			count_executions(operations, like) + count_executions(identical, like);
+		size_t marked = op_count(op_member(like, "executed_twice")) + 1;
 
-		most = count > most ? count : most;
+		if (MAX(count, marked) <= most)
+			continue;
+		most = MAX(count, marked);
+		how = json_member(like, STR("credential_differs")) ? " with different credentials"
+								   : "";
 	}
 	if (most == 2)
-		buf_printf(out, "The same request was executed twice.\n");
+		buf_printf(out, "The same request was executed twice%s.\n", how);
 	else if (most > 2)
-		buf_printf(out, "The same request was executed %zu times.\n", most);
+		buf_printf(out, "The same request was executed %zu times%s.\n", most, how);
 	if (!op_count(identical))
 		return;
 	buf_printf(out, "Other operations with this request:\n");
@@ -132,7 +141,11 @@ void explain_responses_view(const struct explain_coverage *coverage, struct buf 
 void explain_summary_view(const struct json_value *operations,
 			  const struct explain_coverage *coverage, struct buf *out)
 {
-	if (coverage->has_read_responses || op_count(&coverage->identical))
+	bool is_marked = false;
+
+	for (size_t i = 0; i < op_count(operations); i++)
+		is_marked |= op_count(op_member(operations->array.items[i], "executed_twice")) > 0;
+	if (is_marked || coverage->has_read_responses || op_count(&coverage->identical))
 		view_repeats(operations, &coverage->identical, out);
 	view_totals(operations, out);
 	explain_responses_view(coverage, out);

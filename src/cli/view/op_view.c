@@ -145,11 +145,14 @@ static struct str row_request(const struct json_value *operation, struct arena *
 static struct str executions_text(const struct json_value *operation, struct arena *mem)
 {
 	size_t others = op_count(op_member(operation, "executed_twice"));
+	const char *how = json_member(operation, STR("credential_differs"))
+				  ? " with different credentials"
+				  : "";
 
 	if (others < 2)
-		return others ? STR("executed twice") : STR("");
-	return arena_printf(mem, "executed %s%zu times",
-			    others >= STORE_DUPLICATE_STEPS ? "at least " : "", others + 1);
+		return others ? arena_printf(mem, "executed twice%s", how) : STR("");
+	return arena_printf(mem, "executed %s%zu times%s",
+			    others >= STORE_DUPLICATE_STEPS ? "at least " : "", others + 1, how);
 }
 
 static struct str repeats_text(const struct json_value *operation, struct arena *mem)

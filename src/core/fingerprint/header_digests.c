@@ -161,6 +161,21 @@ struct str header_digests_with_flag(struct str digests, enum header_flag flag, s
 	return str_of(copy, digests.len);
 }
 
+bool header_digests_match_but_credentials(struct str stored, const struct header_check *check)
+{
+	struct header_check earlier = *check;
+	struct hasher one, other;
+
+	if (!stored.len || !check->digests.len)
+		return false;
+	earlier.digests = stored;
+	hasher_init(&one);
+	hasher_init(&other);
+	header_digests_hash(check, 1u << HEADER_CREDENTIAL, &one);
+	header_digests_hash(&earlier, 1u << HEADER_CREDENTIAL, &other);
+	return hasher_end_number(&one) == hasher_end_number(&other);
+}
+
 bool header_digests_are_private(struct str stored, const struct header_check *check)
 {
 	return check->is_all_private ||

@@ -55,7 +55,7 @@ void request_preview_retry(struct request *request)
 }
 
 /* The ID makes a run's retries of one request replace each other. */
-void request_preview_held(struct request *request)
+void request_preview_held(struct request *request, const struct operation_id *holder)
 {
 	struct str fingerprint = str_of((const char *)request->fingerprint.bytes, HASH_SIZE);
 	int64_t digest = hash_to_int(fingerprint) ^ hash_to_int(request->input.run);
@@ -80,7 +80,6 @@ void request_preview_held(struct request *request)
 	json_raw(&json, preview);
 	json_close_object(&json);
 	if (!line.is_spoiled)
-		store_held_preview(request->worker->gate->store, &request->result.id,
-				   buf_str(&line));
+		store_held_preview(request->worker->gate->store, holder, buf_str(&line));
 	buf_fini(&line);
 }

@@ -4,6 +4,7 @@
 
 #include "base/str.h"
 
+struct operation_id;
 struct request;
 
 /* For the settlement of a write whose outcome is unknown; in request->mem. Empty: none is taken. */
@@ -13,6 +14,6 @@ struct str request_preview(struct request *request);
 void request_preview_retry(struct request *request);
 
 /* Stores the preview of a request that the repeat rule held, with the earlier operation. */
-void request_preview_held(struct request *request);
+void request_preview_held(struct request *request, const struct operation_id *holder);
 
 #endif

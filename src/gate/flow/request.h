@@ -35,11 +35,12 @@ struct request_repeat {
 	struct operation_id parallel; /* the latest that was open and awaited */
 	int64_t paused_ms;	      /* waiting for news of its client */
 	struct request_identity own;
-	struct store_task_match task;	 /* with facts.task.matches */
-	enum repeat_again again;	 /* the closest match that it has passed */
-	struct operation_id again_of;	 /* that operation; zero if the store passed it */
-	struct repeat_decision of_key;	 /* see store_one_user */
-	struct repeat_decision observed; /* the first whose verdict was withheld */
+	struct store_task_match task;	   /* with facts.task.matches */
+	enum repeat_again again;	   /* the closest match that it has passed */
+	struct operation_id again_of;	   /* that operation; zero if the store passed it */
+	struct operation_id other_account; /* a match that differed only in its credential */
+	struct repeat_decision of_key;	   /* see store_one_user */
+	struct repeat_decision observed;   /* the first whose verdict was withheld */
 	struct operation_id observed_id;
 };
 

@@ -235,6 +235,16 @@ static void note_again(struct request_repeat *repeat)
 	repeat->again_of = repeat->earlier;
 }
 
+static bool differs_only_in_account(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+	const struct store_digests *digests = request->input.repeat.digests;
+
+	return digests && digests->is_one_user && !request->repeat.facts.task.matches &&
+	       !str_equal(operation->account, request->account) &&
+	       header_digests_match_but_credentials(operation->header_digests, &request->headers);
+}
+
 static enum step run(struct request *request)
 {
 	const struct store_command *command = &request->command;
@@ -254,6 +264,8 @@ static enum step run(struct request *request)
 	/* A write that is no creation may still have executed, so the ordinary rule must see it. */
 	if (repeat->decision.reason != REASON_TASK_NO_CREATION) {
 		note_again(repeat);
+		if (differs_only_in_account(request))
+			repeat->other_account = repeat->earlier;
 		request->input.repeat.passed[command->claim.earlier.candidate] =
 			(struct store_pass){repeat->earlier,
 					    record_awaits_retry(&command->operation),

@@ -39,6 +39,20 @@ static bool holds_record(const struct request *request)
 		       0;
 }
 
+/* The operation's own caller can read its attempts, so this one names only the run. */
+static void note_foreign_hold(struct request *request)
+{
+	const struct store_attempt *noted = &request->noted;
+	const struct store_attempt attempt = {.at_ms = noted->at_ms,
+					      .outcome = noted->outcome,
+					      .run = noted->run,
+					      .delivered = -1,
+					      .note = noted->note};
+
+	request_preview_held(request, &request->repeat.earlier);
+	store_note(request->worker->gate->store, &request->repeat.earlier, &attempt);
+}
+
 void request_note(struct request *request, enum delivery delivery)
 {
 	struct store_attempt *attempt = &request->noted;
@@ -55,7 +69,10 @@ void request_note(struct request *request, enum delivery delivery)
 		attempt->note = arena_printf(request->mem, ATTEMPT_HELD_NOTE "%s",
 					     repeat_reason_name(request->repeat.decision.reason));
 	if (is_held && request->result.has_operation)
-		request_preview_held(request);
+		request_preview_held(request, &request->result.id);
+	else if (is_held && request->input.intercepted &&
+		 request->repeat.decision.reason == REASON_OTHER_CALLER)
+		note_foreign_hold(request);
 	if (request->result.has_operation &&
 	    !str_equal(request->token, request->command.operation.token))
 		attempt->token = request->token;

@@ -31,6 +31,7 @@ struct intercepted {
 	bool is_idempotent;
 
 	enum report_kind duplicate; /* what it is if it takes effect */
+	bool has_new_credential;    /* and otherwise repeats an earlier write */
 	bool has_begun, has_result;
 	bool was_unsent;      /* the report listed an earlier attempt as never sent */
 	bool awaits_delivery; /* its write happened, and no earlier client has the result */
@@ -215,9 +216,34 @@ static void remember_keyed(const struct request *request)
 	const struct recent_write *earlier =
 		own->duplicate ? recent_find(ring, &write, env_wall_ms(request->loop->env)) : NULL;
 
-	if (earlier)
-		store_link(request->worker->gate->store, &write.id, &earlier->id);
+	if (earlier && !operation_id_equal(&earlier->id, &write.id))
+		store_link(request->worker->gate->store, &write.id, &earlier->id, false);
 	remember(request, ring, write);
+}
+
+/* The marks that only a run can set, because all its credentials are one user's. */
+static void mark(const struct request *request)
+{
+	struct intercepted *own = request->input.intercepted;
+	struct store *store = request->worker->gate->store;
+	const struct store_claim *claim = &request->command.claim;
+	struct operation_id none = {0}, other = request->repeat.other_account;
+
+	if (own->is_idempotent && (request->input.repeat.match <= MATCH_KEY || request->is_maker))
+		store_link(store, &own->item.id, &own->item.id, false);
+	if (own->is_idempotent || profile_key_is_shared(&request->command.operation))
+		return;
+	if (request->repeat.of_key.reason == REASON_SAME_USER)
+		other = claim->one_user.other;
+	else if (operation_id_equal(&other, &none))
+		other = claim->earlier.other_account;
+	if (operation_id_equal(&other, &none))
+		return;
+	store_link(store, &own->item.id, &other, true);
+	own->has_new_credential = true;
+	if (own->duplicate == REPORT_LATE && operation_id_equal(&claim->earlier.passed, &none) &&
+	    operation_id_equal(&request->repeat.again_of, &none))
+		own->duplicate = REPORT_VARIANT; /* no longer window would have stopped it */
 }
 
 static void begin_write(struct request *request)
@@ -236,6 +262,7 @@ static void begin_write(struct request *request)
 	own->duplicate = duplicate_kind(request);
 	if (has_own_key(request))
 		remember_keyed(request);
+	mark(request);
 	if (!request->is_claimed)
 		return;
 	/* The store has prefixed the key, so the outcome must be recorded as the store has it. */
@@ -258,6 +285,8 @@ static void add_duplicate(const struct request *request)
 	if (request_kind_matches_guard(request) ||
 	    (request_kind_of(request) == REPEAT_GUARDED && !request->repeat.facts.is_renewed))
 		item.detail = DETAIL_GUARDED;
+	if (item.kind == REPORT_VARIANT)
+		item.detail = own->has_new_credential ? DETAIL_NEEDS_TASK : DETAIL_GUARDED;
 	if (item.kind == REPORT_VARIANT && own->interception->task_run.run)
 		item.detail = DETAIL_IN_TASK;
 	if (!request_kind_matches_once(request) && !request->rules.has_unique &&
@@ -371,6 +400,38 @@ void intercepted_count(const struct request *request, struct run_counters *count
 	atomic_fetch_add(&counters->answered, 1);
 }
 
+static enum report_kind conflict_kind(const struct request *request)
+{
+	if (request->result.problem.problem == PROBLEM_KEY_REUSED)
+		return REPORT_KEY_REUSED;
+	return request->result.problem.problem == PROBLEM_CREDENTIAL_CHANGED &&
+			       !request->input.is_tool_call
+		       ? REPORT_CREDENTIAL_CHANGED
+		       : REPORT_NONE;
+}
+
+/* Once the write is sent or replayed, "was not sent" would invite a duplicate. */
+static void report_conflict(const struct request *request, const struct report_place *place,
+			    struct run_report *report)
+{
+	const struct hash *content = hash_equal(&request->unscoped_fingerprint, &(struct hash){0})
+					     ? &request->fingerprint
+					     : &request->unscoped_fingerprint;
+	struct report_item item = {.kind = conflict_kind(request), .place = *place};
+
+	memcpy(&item.content, content->bytes, sizeof(item.content));
+	item.content |= 1;
+	if (request->result.has_operation)
+		item.id = request->result.id;
+	if (item.kind) {
+		run_report_add(report, &item);
+	} else if (request->is_claimed || request->is_maker || request->result.is_replay) {
+		for (item.kind = REPORT_KEY_REUSED; item.kind <= REPORT_CREDENTIAL_CHANGED;
+		     item.kind++)
+			run_report_retract(report, &item, UINT64_MAX);
+	}
+}
+
 void intercepted_report_hold(const struct request *request, const struct report_place *place,
 			     struct run_report *report)
 {
@@ -379,6 +440,7 @@ void intercepted_report_hold(const struct request *request, const struct report_
 	bool is_held = verdict == REPEAT_BUSY ||
 		       (verdict == REPEAT_HOLD && !request->input.tasks[TASK_OF_RUN].run);
 
+	report_conflict(request, place, report);
 	if (!is_held || request->rules.has_unique || request_is_decided_by_task(request) ||
 	    operation_id_equal(earlier, &(struct operation_id){0}) ||
 	    keyless_suggests_idempotent(request))
@@ -461,7 +523,7 @@ void intercepted_answer(struct request *request)
 		report_unsent(request);
 		if (keyless_suggests_idempotent(request))
 			add(own, REPORT_BLOCKED);
-	} else if (request->repeat.decision.verdict == REPEAT_HOLD) {
+	} else if (request->repeat.decision.verdict == REPEAT_HOLD || conflict_kind(request)) {
 		describe(request);
 	}
 	intercepted_report_hold(request, &own->item.place, own->interception->report);

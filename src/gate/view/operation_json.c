@@ -454,6 +454,14 @@ static void write_repeats(struct json_writer *json, const struct store_repeats *
 		json_text(json, id);
 	}
 	json_close_array(json);
+	if (repeats->spans_accounts) {
+		json_name(json, "credential_differs");
+		json_boolean(json, true);
+	}
+	if (repeats->is_idempotent) {
+		json_name(json, "idempotent");
+		json_boolean(json, true);
+	}
 	if (!repeats->allowed_ms)
 		return;
 	json_name(json, "repeat_allowed");

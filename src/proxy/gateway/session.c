@@ -297,8 +297,11 @@ static void record_end(struct loop_post *post)
 	session->has_ended = true;
 	remember_unfinished(session);
 	save_report(session);
-	if (session->record)
+	if (session->record) {
+		session->record->write_count = (uint32_t)session->shared->counters.writes;
+		session->record->replay_count = (uint32_t)session->shared->counters.replayed;
 		run_record_end(session->record, env_wall_ms(session->hub->worker->gate->env));
+	}
 	session_drop(session);
 }
 

@@ -214,8 +214,9 @@ int ledger_check_preview(struct ledger *ledger, struct store_command *claim, int
 /* ledger_history.c */
 int ledger_link(struct ledger *ledger, const struct store_command *command);
 int ledger_requests(struct ledger *ledger, struct store_command *command);
-/* Sets record->repeats, in `mem`. The totals of its attempts must be set. */
-int ledger_read_repeats(struct ledger *ledger, struct arena *mem, struct store_operation *record);
+/* Sets record->repeats, in command->mem. The totals of its attempts must be set. */
+int ledger_read_repeats(struct ledger *ledger, const struct store_command *command,
+			struct store_operation *record);
 
 /* repeat/match.c */
 /* May it match an operation by content? */

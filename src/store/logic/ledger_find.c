@@ -115,7 +115,7 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 	if (r == 0)
 		r = count_attempts(ledger, record);
 	if (r == 0 && command->with_repeats)
-		r = ledger_read_repeats(ledger, command->mem, record);
+		r = ledger_read_repeats(ledger, command, record);
 	if (r == 0 && command->list.filter_held && !record->repeats->held)
 		return 0;
 	if (r == 0)
@@ -156,7 +156,7 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 	if (r == 0)
 		r = count_attempts(ledger, record);
 	if (r == 0 && command->with_repeats)
-		r = ledger_read_repeats(ledger, command->mem, record);
+		r = ledger_read_repeats(ledger, command, record);
 	if (r == 0)
 		r = ledger_read_is_corrected(ledger, record);
 	if (r == 0)

@@ -3,6 +3,7 @@
  *
  * Identical operations form a doubly linked list of aliases, whatever their outcomes. Which of them
  * executed is worked out on reading, so resolving one changes the marks of all.
+ * A list of one marks an idempotent write whose record does not show that.
  */
 #include "store/logic/ledger.h"
 
@@ -26,11 +27,14 @@ int ledger_link(struct ledger *ledger, const struct store_command *command)
 
 	if (r == 0)
 		r = ledger->rows->operation_get(ledger, earlier_op, NULL, &earlier);
-	/* The fingerprint covers the account, so no link leads out of it. */
-	if (r != 0 || op == earlier_op || own.tenant != earlier.tenant ||
-	    !hash_equal(&own.fingerprint, &earlier.fingerprint))
+	if (r != 0 || own.tenant != earlier.tenant ||
+	    !(command->spans_accounts || hash_equal(&own.fingerprint, &earlier.fingerprint)))
 		return r;
 	r = alias_read(ledger, alias_duplicate(op, &link));
+	if (r == 0 && op == earlier_op) {
+		link.op = op;
+		return alias_write(ledger, alias_duplicate(op, &link));
+	}
 	if (r == 0)
 		r = alias_read(ledger, alias_duplicate(earlier_op, &before));
 	if (r != 0 || link.op || (!before.op && claim_may_retry(&earlier)))
@@ -50,16 +54,21 @@ static bool has_executed(const struct store_operation *record)
 	return record->state == STATE_COMPLETED && record->forwarded;
 }
 
-static int add_duplicates(struct ledger *ledger, int64_t op, bool is_later,
+/* The fingerprint covers the account, so a duplicate with another one is another account's. */
+static int add_duplicates(struct ledger *ledger, const struct store_command *command,
+			  const struct store_operation *record, bool is_later,
 			  struct store_repeats *repeats)
 {
+	int64_t op = id_op(&record->id);
 	int r = 0;
 
 	for (int step = 0; r == 0 && step < STORE_DUPLICATE_STEPS; step++) {
 		struct store_operation other = {0};
-		struct duplicate_link link;
+		struct duplicate_link link = {0};
+		bool is_foreign;
 
 		r = alias_read(ledger, alias_duplicate(op, &link));
+		repeats->is_idempotent |= link.op && !link.earlier && !link.later;
 		op = is_later ? link.later : link.earlier;
 		if (r != 0 || !op)
 			break;
@@ -68,8 +77,11 @@ static int add_duplicates(struct ledger *ledger, int64_t op, bool is_later,
 			r = ledger_count_attempts(ledger, &other);
 		if (r == 0)
 			r = ledger->rows->attempt_totals(ledger, &other);
-		if (r == 0 && has_executed(&other))
-			repeats->duplicates[repeats->duplicate_count++] = other.id;
+		is_foreign = !hash_equal(&other.fingerprint, &record->fingerprint);
+		if (r != 0 || !has_executed(&other) || (is_foreign && !command->spans_accounts))
+			continue;
+		repeats->duplicates[repeats->duplicate_count++] = other.id;
+		repeats->spans_accounts |= is_foreign;
 	}
 	return r < 0 ? r : 0;
 }
@@ -94,9 +106,10 @@ static int count_retries(struct ledger *ledger, const struct store_operation *re
 	return r;
 }
 
-int ledger_read_repeats(struct ledger *ledger, struct arena *mem, struct store_operation *record)
+int ledger_read_repeats(struct ledger *ledger, const struct store_command *command,
+			struct store_operation *record)
 {
-	struct store_repeats *repeats = arena_zalloc(mem, sizeof(*repeats));
+	struct store_repeats *repeats = arena_zalloc(command->mem, sizeof(*repeats));
 	struct repeat_permit permit = {0};
 	int r;
 
@@ -110,8 +123,9 @@ int ledger_read_repeats(struct ledger *ledger, struct arena *mem, struct store_o
 	repeats->is_permit_used = permit.taken_by != 0;
 	if (r != 0 || !has_executed(record))
 		return r;
-	r = add_duplicates(ledger, id_op(&record->id), false, repeats);
-	return r == 0 ? add_duplicates(ledger, id_op(&record->id), true, repeats) : r;
+	repeats->is_idempotent = blocking_of(record).kind == BLOCKING_IDEMPOTENT;
+	r = add_duplicates(ledger, command, record, false, repeats);
+	return r == 0 ? add_duplicates(ledger, command, record, true, repeats) : r;
 }
 
 int ledger_requests(struct ledger *ledger, struct store_command *command)

@@ -22,11 +22,11 @@ class Agent:
         self.shell, self.gate, self.upstream = shell, gate, upstream
         self.key = gate.key('acme', 'agent')['key']  # a task on PostgreSQL needs one
 
-    def run(self, *bodies, options=(), curl=(), path='/pay'):
+    def run(self, *bodies, options=(), curl=(), path='/pay', **limits):
         """Returns the run as the admin API shows it."""
         requests = [word for body in bodies for word in ('--next', '-s', '-d', body, *curl, self.upstream.url + path)]
         self.shell.under(('--data', self.gate.data, '--host', '127.0.0.1', *options), ('curl', *requests[1:]),
-                         env={'COUNTERFOIL_KEY': self.key} if options == TASK else None)
+                         env={'COUNTERFOIL_KEY': self.key} if options == TASK else None, **limits)
         return eventually(lambda: (run := self.newest())['ended'] and run)
 
     def newest(self):
@@ -143,7 +143,7 @@ def test_only_identical_writes_that_executed_are_marked(start, plain):
     first, failed, other, second = ids(agent.run('a', 'a', 'b', 'a'))
     third, = ids(agent.run('a'))
     idempotent = ids(agent.run('a', 'a', curl=('-X', 'PUT')))
-    other_account = ids(agent.run('a', curl=('-u', 'ann:secret')))
+    other_account = ids(agent.run('a', curl=('-u', 'ann:secret', '-HX-Shop: 2')))
     listed = agent.gate.operator('/api/operations').json()['operations']
     marks = {found['id']: set(found['executed_twice']) for found in listed}
     assert marks == {first: {second, third}, second: {first, third}, third: {first, second},
@@ -155,6 +155,10 @@ def test_only_identical_writes_that_executed_are_marked(start, plain):
 @pytest.mark.parametrize('options, first, second, is_duplicate', [
     ((), '-XPUT', '-XPUT', False),
     (('--repeatable', 'PUT /pay'), '-XPUT', '-XPUT', True),
+    (('--idempotent', 'POST /pay'), '-XPOST', '-XPOST', False),
+    (('--idempotent', 'POST /pay'), '-HIdempotency-Key: a', '-HIdempotency-Key: b', False),
+    (('--idempotent', 'POST /pay'), '-uann:old', '-uann:new', False),
+    ((), '-uann:old', '-uann:new', True),
     ((), '-HStripe-Account: a', '-HStripe-Account: b', False),
     ((), '-HX-Amz-Target: Jobs.Start', '-HX-Amz-Target: Jobs.Stop', False),
 ])
@@ -163,6 +167,68 @@ def test_explain_agrees_with_the_marks(start, plain, options, first, second, is_
     made = [ids(agent.run('a', options=options, curl=(word,)))[0] for word in (first, second)]
     assert plain.effects('/pay') == 2 and bool(agent.show(made[0])['executed_twice']) == is_duplicate
     assert ('was executed twice' in op(agent.gate, 'explain', made[0]).stdout) == is_duplicate
+
+
+def token(name):
+    return '-H', f'Authorization: Bearer {name}'
+
+
+@pytest.mark.parametrize('options, key, window', [
+    ((), (), '1m'), (GUARD, (), '1m'), ((), (), '1ms'), ((), ('-HIdempotency-Key: order-7',), '1m')])
+def test_repeat_with_a_refreshed_token_is_marked(start, plain, options, key, window):
+    agent = start(repeat_window=window)
+    first, second = (ids(agent.run('a', options=options, curl=token(name) + key))[0] for name in ('old', 'new'))
+    line, = agent.newest()['attention']['items']
+    assert plain.effects('/pay') == 2 and '--guard' not in line['next'] and ('--task' in line['next']) == (not key)
+    assert f'executed twice with different credentials ({first})' in op(agent.gate, 'list').stdout
+    assert f'Identical to {second}' in op(agent.gate, 'show', first).stdout
+    scoped = person(agent.gate, 'ann', 'operator', account=agent.show(first)['account'])
+    for path in ('', '/' + first, '?search=' + first):
+        seen = scoped.ask('/api/operations' + path).body.decode()
+        assert first in seen and second not in seen and 'credential_differs' not in seen
+
+
+def test_mark_leads_past_the_attempt_with_the_expired_token(start, plain):
+    agent = start()
+    plain.plan('/pay', answer(201), answer(401, works=False))
+    first, _, second = (ids(agent.run('a', curl=token(name)))[0] for name in ('old', 'old', 'new'))
+    assert plain.effects('/pay') == 2 and agent.show(first)['executed_twice'] == [second]
+
+
+def test_write_held_for_another_credential_is_listed_and_allowed(start, plain):
+    agent = start()
+    plain.plan('/pay', drop())
+    earlier, = ids(agent.run('n=1', curl=token('old')))
+    run = agent.run('n=1', curl=token('new'))
+    assert ids(run) == [earlier] and run['counts']['held'] == plain.effects('/pay') == 1
+    whole = agent.show(earlier)
+    assert len(whole['held_requests']) == 1 and earlier in op(agent.gate, 'list', '--held').stdout
+    scoped = person(agent.gate, 'ann', 'operator', account=whole['account']).ask('/api/operations/' + earlier).json()
+    assert 'held_requests' not in scoped and not scoped['attempts'][-1]['client']
+    assert op(agent.gate, 'repeat', earlier).returncode == 0 and agent.newest()['attention'] is None
+    agent.run('n=1', curl=token('new'))
+    assert plain.effects('/pay') == 2
+
+
+@pytest.mark.parametrize('body, name, kind', [('b', 'old', 'key_reused'), ('a', 'new', 'credential_changed')])
+def test_write_rejected_for_its_key_is_reported(start, plain, body, name, kind):
+    agent = start()
+    plain.plan('/pay', drop())
+    agent.run('a', curl=(*token('old'), '-HIdempotency-Key: one'))
+    lines = agent.run(body, curl=(*token(name), '-HIdempotency-Key: one'))['attention']['items']
+    assert (lines[-1]['kind'], lines[-1]['path']) == (kind, '/pay') and plain.effects('/pay') == 1
+    run = agent.run(body, curl=(*token(name), '-HIdempotency-Key: one', plain.url + '/pay',
+                                '--next', '-sd', body, *token(name), '-HIdempotency-Key: two'))
+    assert plain.effects('/pay') == 2 and kind not in str(run['attention'])
+
+
+@pytest.mark.parametrize('path, writes, replayed', [
+    ('/pay#[1-100]', 100, 99),
+    pytest.param('/pay?n=[1-4200]', 4200, 0, marks=pytest.mark.slow)])
+def test_long_run_is_counted_in_full(start, plain, path, writes, replayed):
+    run = start().run('a', path=path, options=('--once', 'POST /pay'), seconds=200)
+    assert run['counts'] == {'writes': writes, 'replayed': replayed, 'held': 0, 'unknown': 0, 'truncated': False}
+    assert plain.effects() == writes - replayed
 
 
 def test_late_repeat_is_marked_once_the_first_is_known_to_have_executed(start, plain):

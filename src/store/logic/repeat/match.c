@@ -79,6 +79,21 @@ static int is_past_window(struct ledger *ledger, const struct store_command *com
 	return r < 0 ? r : lapse_now(&ledger->lapse, ledger->env) - start_ms >= repeat->window_ms;
 }
 
+/* For the duplicate marks and the run's report. */
+static void note_passed(struct store_command *command, const struct store_operation *record,
+			enum store_candidate candidate, enum repeat_reason reason)
+{
+	const struct store_digests *digests = command->claim.repeat.digests;
+	bool is_in_run = digests && digests->is_one_user;
+
+	if (candidate == CANDIDATE_IN_SCOPE ||
+	    (is_in_run && (reason == REASON_PERMITTED || claim_repeats(command, record))))
+		command->claim.earlier.passed = record->id;
+	if (is_in_run && !str_equal(record->account, command->operation.account) &&
+	    header_digests_match_but_credentials(record->header_digests, &command->caller.headers))
+		command->claim.earlier.other_account = record->id;
+}
+
 int match_alias(struct ledger *ledger, struct store_command *command,
 		const struct request_alias *alias, enum store_candidate candidate,
 		struct store_operation **out_record)
@@ -103,10 +118,8 @@ int match_alias(struct ledger *ledger, struct store_command *command,
 	if (r < 0)
 		return r;
 	decision = repeat_decide(&it);
-	if (decision.verdict == REPEAT_RUN && !it.task.is_dismissed &&
-	    (candidate == CANDIDATE_IN_SCOPE ||
-	     (repeat->digests && repeat->digests->is_one_user && claim_repeats(command, record))))
-		earlier->passed = record->id;
+	if (decision.verdict == REPEAT_RUN && !it.task.is_dismissed)
+		note_passed(command, record, candidate, decision.reason);
 	if (decision.verdict != REPEAT_RUN) { /* the flow has the other facts */
 		earlier->found_by =
 			candidate == CANDIDATE_IN_SCOPE ? FOUND_IN_SCOPE : FOUND_ANYWHERE;
