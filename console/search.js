@@ -61,6 +61,11 @@ async function identicalTo(operation, isRefresh) {
 		items.push(...page.operations.filter((other) => other.id !== operation.id && isSameRequest(other, operation)));
 		({next} = page);
 	}
+	if (operation.credential_differs) { /* such a duplicate has another fingerprint */
+		const marked = await Promise.all(operation.executed_twice.map((id) => byId(id, isRefresh)));
+
+		items.push(...marked.filter((other) => other && !isSameRequest(other, operation)));
+	}
 	return {items, next};
 }
 

@@ -108,6 +108,7 @@ def test_refreshed_token_is_held_allowed_and_marked(page, gate, upstream, tmp_pa
     resolve(gate, lost, 'happened')
     page.open('operations?search=' + lost)
     page.wait_text('The same request was executed twice with different credentials.')
+    page.wait_text('Other operations with this request')
     job('new', '/sync')
     page.open('operations?search=' + job('new', '/sync'))
     page.wait_text('Other operations with this request')

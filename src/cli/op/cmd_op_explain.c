@@ -231,6 +231,25 @@ static int find_in_responses(struct inquiry *inquiry, struct str query)
 	return r;
 }
 
+/* A duplicate with another credential has another fingerprint, so only its mark leads to it. */
+static int find_marked(struct inquiry *inquiry, const struct match *match)
+{
+	const struct json_value *ids = op_member(match->stored, "executed_twice"), *other;
+	struct admin_client *client = &inquiry->client;
+	int r = EXIT_DONE;
+
+	for (size_t i = 0; r == EXIT_DONE && i < op_count(ids); i++) {
+		r = fetch(inquiry,
+			  arena_printf(&client->mem, "/api/operations/%.*s",
+				       STR_ARG(ids->array.items[i]->string)),
+			  404, &other);
+		if (other && !explain_is_same_request(other, match->stored))
+			r = append(&inquiry->coverage.identical, (struct json_value *)other,
+				   &client->mem);
+	}
+	return r;
+}
+
 /* A duplicate has its own key and reference, so only its fingerprint leads to it. */
 static int find_identical(struct inquiry *inquiry, const struct match *match)
 {
@@ -259,7 +278,7 @@ static int find_identical(struct inquiry *inquiry, const struct match *match)
 	} while (r == EXIT_DONE && cursor.len && ++pages < IDENTICAL_PAGES_MAX &&
 		 op_count(identical) < MATCHES_MAX);
 	inquiry->coverage.has_older_operations = cursor.len > 0;
-	return r;
+	return r == EXIT_DONE ? find_marked(inquiry, match) : r;
 }
 
 /* A purged operation can be found in no other way. */
