@@ -152,7 +152,8 @@ static const struct {
 	[REPORT_DIRECT_NO_PROXY] = {"direct", "it ignores the proxy or lost its start-up hook",
 				    NEXT_TEXT,
 				    "To protect it, make it use HTTPS_PROXY, or add to "
-				    "NODE_OPTIONS and PYTHONPATH instead of replacing them",
+				    "NODE_OPTIONS and PYTHONPATH instead of replacing them. "
+				    "For other runtimes, see docs/reference/programs.md",
 				    "no_proxy"},
 	[REPORT_NOT_SENT] = {"not_sent", "was never sent", NEXT_TEXT,
 			     "It is safe to send it again"},
@@ -342,8 +343,8 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 	char id[OPERATION_ID_TEXT + 1];
 
 	operation_id_write(&line->id, id);
-	if ((is_identical || line->kind == REPORT_REKEYED) && line->once_ms > 0 &&
-	    line->once_ms % 2 == 0)
+	if ((is_identical || line->kind == REPORT_REKEYED || line->kind == REPORT_BLOCKED) &&
+	    line->once_ms > 0 && line->once_ms % 2 == 0)
 		advise_once(line, out);
 	if (step == NEXT_GUARD && line->detail == DETAIL_GUARDED) {
 		step = is_identical ? NEXT_TEXT : NEXT_SHOW;

@@ -89,7 +89,7 @@ void preview_view_held(const struct json_value *operation, struct str options, s
 		buf_printf(out,
 			   "\nTo compare the held request with this operation's result, add "
 			   "--response.\n"
-			   "If it is a new write, allow it once with "
+			   "If it is a new write, an operator can allow it once with "
 			   "`counterfoil op repeat %.*s%.*s`\n",
 			   STR_ARG(id), STR_ARG(options));
 	else if (str_equal(op_member_text(allowed, "used", mem), STR("true")))

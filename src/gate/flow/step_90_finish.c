@@ -40,7 +40,7 @@ static bool holds_record(const struct request *request)
 }
 
 /* The operation's own caller can read its attempts, so this one names only the run. */
-static void note_foreign_hold(struct request *request)
+static void note_foreign(struct request *request, const struct operation_id *id)
 {
 	const struct store_attempt *noted = &request->noted;
 	const struct store_attempt attempt = {.at_ms = noted->at_ms,
@@ -49,8 +49,9 @@ static void note_foreign_hold(struct request *request)
 					      .delivered = -1,
 					      .note = noted->note};
 
-	request_preview_held(request, &request->repeat.earlier);
-	store_note(request->worker->gate->store, &request->repeat.earlier, &attempt);
+	if (attempt_is_held(&attempt))
+		request_preview_held(request, id);
+	store_note(request->worker->gate->store, id, &attempt);
 }
 
 void request_note(struct request *request, enum delivery delivery)
@@ -72,7 +73,11 @@ void request_note(struct request *request, enum delivery delivery)
 		request_preview_held(request, &request->result.id);
 	else if (is_held && request->input.intercepted &&
 		 request->repeat.decision.reason == REASON_OTHER_CALLER)
-		note_foreign_hold(request);
+		note_foreign(request, &request->repeat.earlier);
+	else if (request->result.problem.problem == PROBLEM_CREDENTIAL_CHANGED &&
+		 request->command.kind == STORE_CLAIM &&
+		 request->repeat.of_key.reason == REASON_SAME_USER)
+		note_foreign(request, &request->command.claim.one_user.other);
 	if (request->result.has_operation &&
 	    !str_equal(request->token, request->command.operation.token))
 		attempt->token = request->token;

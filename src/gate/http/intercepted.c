@@ -508,6 +508,20 @@ static void report_store_outage(const struct request *request,
 	run_report_add(interception->report, &item);
 }
 
+/* --once gives the retry its result, which is safe even if --idempotent is not. */
+static void report_blocked(const struct request *request)
+{
+	const struct intercepted *own = request->input.intercepted;
+	struct report_item item = own->item;
+
+	item.kind = REPORT_BLOCKED;
+	if (request->repeat.decision.verdict == REPEAT_HOLD &&
+	    request->repeat.decision.reason != REASON_SIMILAR &&
+	    request->result.state == STATE_COMPLETED && request->command.operation.answer.is_kept)
+		item.once_ms = request->policy.retention_ms & ~INT64_C(1);
+	run_report_add(own->interception->report, &item);
+}
+
 void intercepted_answer(struct request *request)
 {
 	struct intercepted *own = request->input.intercepted;
@@ -522,7 +536,7 @@ void intercepted_answer(struct request *request)
 		report_outcome(request);
 		report_unsent(request);
 		if (keyless_suggests_idempotent(request))
-			add(own, REPORT_BLOCKED);
+			report_blocked(request);
 	} else if (request->repeat.decision.verdict == REPEAT_HOLD || conflict_kind(request)) {
 		describe(request);
 	}

@@ -141,9 +141,9 @@ static void advise_repeat(const struct request *request, const char *id, struct 
 	if ((state == STATE_UNKNOWN || operation_is_terminal(state)) &&
 	    (id || is_operator(request))) {
 		buf_printf(out, ", or ");
-		advise_command(request, "repeat", id ? id : "ID", out);
+		advise_command(request, id ? "repeat" : "list", id ? id : "--held", out);
 		buf_printf(out, "%s and then send it again",
-			   id ? "" : " with the ID from op list,");
+			   id ? "" : ", pass its ID to op repeat,");
 	}
 	buf_append_byte(out, '.');
 }
@@ -203,7 +203,7 @@ static const char *hold_reason(const struct request *request)
 	if (reason == REASON_DELIVERED)
 		return "Its response was delivered.";
 	if (reason == REASON_FOLLOWED)
-		return "Its client left before the response, and another write followed, so its "
+		return "No client got its response, and another write followed, so its "
 		       "result may be out of date.";
 	return "Its client may not have received the response.";
 }

@@ -182,6 +182,7 @@ def test_repeat_with_a_refreshed_token_is_marked(start, plain, options, key, win
     assert plain.effects('/pay') == 2 and '--guard' not in line['next'] and ('--task' in line['next']) == (not key)
     assert f'executed twice with different credentials ({first})' in op(agent.gate, 'list').stdout
     assert f'Identical to {second}' in op(agent.gate, 'show', first).stdout
+    assert f'with this request:\n  {second}' in op(agent.gate, 'explain', first).stdout
     scoped = person(agent.gate, 'ann', 'operator', account=agent.show(first)['account'])
     for path in ('', '/' + first, '?search=' + first):
         seen = scoped.ask('/api/operations' + path).body.decode()
@@ -217,6 +218,7 @@ def test_write_rejected_for_its_key_is_reported(start, plain, body, name, kind):
     agent.run('a', curl=(*token('old'), '-HIdempotency-Key: one'))
     lines = agent.run(body, curl=(*token(name), '-HIdempotency-Key: one'))['attention']['items']
     assert (lines[-1]['kind'], lines[-1]['path']) == (kind, '/pay') and plain.effects('/pay') == 1
+    assert [(write['outcome'], write['held']) for write in agent.newest()['writes']] == [('conflict', False)]
     run = agent.run(body, curl=(*token(name), '-HIdempotency-Key: one', plain.url + '/pay',
                                 '--next', '-sd', body, *token(name), '-HIdempotency-Key: two'))
     assert plain.effects('/pay') == 2 and kind not in str(run['attention'])
@@ -255,3 +257,14 @@ def test_run_needs_attention_until_its_last_unknown_write_is_resolved(start, pla
         run = agent.newest()
         kinds = [item['kind'] for item in (run['attention'] or {}).get('items', [])]
         assert run['counts']['unknown'] == kinds.count('unknown') == left
+
+
+def test_retry_behind_a_later_write_is_told_how_to_get_its_result(start, plain, tmp_path):
+    agent = start()
+    plain.plan('/pay', drop())
+    lost, _ = ids(agent.run('a', 'b'))
+    (tmp_path / 'found').write_text('{"id": "pay_1"}')
+    op(agent.gate, 'resolve', lost, '--happened', '--response', tmp_path / 'found', '--why', 'seen')
+    line, = agent.run('a')['attention']['items']
+    assert line['next'].index("--once 'POST /pay'") < line['next'].index('--idempotent')
+    assert agent.run('a', options=('--once', 'POST /pay'))['counts']['replayed'] == 1 and plain.effects('/pay') == 2

@@ -197,3 +197,11 @@ def test_mistakes_name_their_cause(shell):
     shell.env['HOME'] = str(file)
     error = shell.run('run', '--', 'true').stderr
     assert f'cannot create {file}/.local: Not a directory' in error and '--data' in error
+
+
+def test_write_held_for_another_credential_is_found_with_the_printed_command(file_shell, plain):
+    plain.plan('/x', drop())
+    run = file_shell.open(*LOOPBACK)
+    lost = post(run, plain, '-H', 'Authorization: Bearer old')['operation']['id']
+    error = post(run, plain, '-H', 'Authorization: Bearer new')
+    assert lost not in json.dumps(error) and lost in paste(file_shell, error['detail']) and plain.effects() == 1
