@@ -202,6 +202,7 @@ def test_mistakes_name_their_cause(shell):
 def test_write_held_for_another_credential_is_found_with_the_printed_command(file_shell, plain):
     plain.plan('/x', drop())
     run = file_shell.open(*LOOPBACK)
-    lost = post(run, plain, '-H', 'Authorization: Bearer old')['operation']['id']
-    error = post(run, plain, '-H', 'Authorization: Bearer new')
+    first, error = (json.loads(run.curl('-d', 'n=1', '-H', f'Authorization: Bearer {token}', plain.url + '/x')[1])
+                    for token in ('old', 'new'))
+    lost = first['operation']['id']
     assert lost not in json.dumps(error) and lost in paste(file_shell, error['detail']) and plain.effects() == 1
