@@ -62,7 +62,8 @@ def test_answers_have_the_members_that_are_promised(gate, path, token):
     listed = gate.operator('/api/operations').json()['operations'][0]
     assert set(schemas['Operation']['required']) <= set(listed)
     optional = {'attempts', 'job', 'rules', 'upstream_status', 'reference_warning', 'request_preview', 'marker',
-                'needs_operator', 'blocks_until', 'unblocked_by', 'task', 'run', 'repeat_allowed', 'held_requests'}
+                'needs_operator', 'blocks_until', 'unblocked_by', 'task', 'run', 'repeat_allowed', 'held_requests',
+                'credential_differs', 'idempotent'}
     assert set(schemas['Operation']['properties']) - optional <= set(listed)
     problem = gate.operator('/api/nothing').json()
     assert set(schemas['Problem']['required']) <= set(problem)
