@@ -15,6 +15,7 @@ import urllib.parse
 from harness.mcp import Host, check_sanitizers
 from harness.postgres import ON_POSTGRES
 from harness.waiting import WAIT_SECONDS, eventually
+from harness.walk import EARLY_LINE
 
 INHERITED = ('PATH', 'LD_PRELOAD', 'ASAN_OPTIONS', 'UBSAN_OPTIONS', 'TSAN_OPTIONS')
 PRINT_AND_WAIT = ('sh', '-c', 'env; echo; read -r line; exit 0')
@@ -51,7 +52,8 @@ class Shell(Host):
     def finish(self, process, stdin=None, seconds=WAIT_SECONDS):
         stdout, stderr = process.communicate(stdin, timeout=seconds)
         check_sanitizers(stderr)
-        return subprocess.CompletedProcess(process.args, process.returncode, stdout, stderr)
+        return subprocess.CompletedProcess(process.args, process.returncode, stdout,
+                                           stderr and EARLY_LINE.sub('', stderr))
 
     def under(self, options, command, env=None, stdin=None, seconds=WAIT_SECONDS):
         return self.finish(self.start(options, command, env), stdin, seconds)

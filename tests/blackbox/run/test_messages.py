@@ -163,7 +163,7 @@ def test_worker_hears_of_duplicates_before_it_exits(file_shell, plain):
     worker = file_shell.open(*LOOPBACK)
     worker.curl(*WRITE, *(f'{plain.url}/{path}' for path in 'aabbcc'))
     assert select.select([worker.process.stderr], [], [], WAIT_SECONDS)[0]
-    stderr = file_shell.finish(worker.process, '\n').stderr
+    stderr = worker.process.communicate('\n', timeout=WAIT_SECONDS)[1]
     summary, report = read_summary(stderr)
     assert stderr.splitlines()[:2] == [f'counterfoil: during {worker.id}: {report[0]}', summary] and len(report) == 3
     assert not select.select([screen], [], [], 0)[0]
