@@ -12,6 +12,7 @@
 #include "audit/publish/publisher.h"
 #include "base/err.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -124,6 +125,15 @@ static int remove_bundle(struct publisher *publisher, uint64_t index)
 	return r;
 }
 
+static bool is_removed(const struct publisher *publisher, uint64_t index)
+{
+	char path[PATH_SIZE];
+
+	return (index + 1) * TILE_WIDTH <= publisher->published &&
+	       faccessat(publisher->folder.fd, path_of(index, "", path), F_OK, 0) != 0 &&
+	       errno == ENOENT;
+}
+
 /* Continues after a failure: on a full disk, most bundles can still be deleted. */
 int publisher_prune(struct publisher *publisher, uint64_t from, uint64_t to)
 {
@@ -132,7 +142,7 @@ int publisher_prune(struct publisher *publisher, uint64_t from, uint64_t to)
 	if (to > publisher->published)
 		to = publisher->published;
 	for (uint64_t index = from / TILE_WIDTH; from < to && index * TILE_WIDTH < to; index++) {
-		int r = mark_expired(publisher, index, from, to);
+		int r = is_removed(publisher, index) ? 0 : mark_expired(publisher, index, from, to);
 
 		if (r > 0)
 			r = remove_bundle(publisher, index);

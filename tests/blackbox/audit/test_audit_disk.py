@@ -32,7 +32,7 @@ def test_bundles_shared_by_epochs_are_pruned(start_gate, upstream, path):
     close(gate)
     gate.restart()
     close(gate)
-    assert verify(gate) == ('ok', 0)
+    assert verify(gate) == ('ok', 0) and not marks.exists()
     assert [report(gate)[name] for name in ('pruned', 'epochs', 'seals')] == [256, 4, 3]
     assert [entry['type'] for entry in shown(gate)].count('certificate') == 3
     assert audit(gate, 'prove', last.operation, '--out', gate.directory).returncode == 0
