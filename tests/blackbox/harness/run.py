@@ -78,7 +78,10 @@ class Shell(Host):
 class Run:
     """A run whose command waits. The test acts as that command, with its environment."""
 
+    opened = []
+
     def __init__(self, shell, process):
+        Run.opened.append(process)
         self.shell, self.process, self.env = shell, process, {}
         while line := process.stdout.readline().rstrip('\n'):
             name, _, self.env[name] = line.partition('=')

@@ -1,8 +1,18 @@
 import pytest
 
 from harness.remote_mcp import RemoteClient, RemoteServer
-from harness.run import Shell, UserProxy
+from harness.run import Run, Shell, UserProxy
 from harness.upstream import Upstream
+
+
+@pytest.fixture(autouse=True)
+def end_runs():
+    """Each open run samples its processes, so hundreds of them in a file's shared shell would starve the tests."""
+    Run.opened.clear()  # those of a module's fixtures stay open
+    yield
+    for process in Run.opened:
+        if process.stdin:
+            process.stdin.close()
 
 
 @pytest.fixture
