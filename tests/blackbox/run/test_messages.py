@@ -11,7 +11,7 @@ import urllib.parse
 
 import pytest
 
-from harness.mcp import is_alive, outcome
+from harness.mcp import check_sanitizers, is_alive, outcome
 from harness.people import person
 from harness.postgres import ON_POSTGRES
 from harness.run import PRINT_AND_WAIT, Run, read_summary
@@ -164,6 +164,7 @@ def test_worker_hears_of_duplicates_before_it_exits(file_shell, plain):
     worker.curl(*WRITE, *(f'{plain.url}/{path}' for path in 'aabbcc'))
     assert select.select([worker.process.stderr], [], [], WAIT_SECONDS)[0]
     stderr = worker.process.communicate('\n', timeout=WAIT_SECONDS)[1]
+    check_sanitizers(stderr)
     summary, report = read_summary(stderr)
     assert stderr.splitlines()[:2] == [f'counterfoil: during {worker.id}: {report[0]}', summary] and len(report) == 3
     assert not select.select([screen], [], [], 0)[0]

@@ -356,9 +356,9 @@ def test_client_that_rejects_the_certificate(shell, api, certs, client):
     }[client]
     [line] = read_summary(shell.under(HOST, (*command, api.url + '/x')).stderr)[1]
     if client == 'pinned' and 'a client connected' in line:  # newer curl closes without a TLS alert
-        assert line.startswith(f'localhost:{api.port}: ') and "pins the server's key" in line and not api.effects()
-        return
-    assert line.startswith(f'localhost:{api.port}: the client ') and "rejected the run's certificate" in line
+        assert line.startswith(f'localhost:{api.port}: ') and "pins the server's key" in line
+    else:
+        assert line.startswith(f'localhost:{api.port}: the client ') and "rejected the run's certificate" in line
     assert not api.seen()
 
 
