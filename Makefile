@@ -117,7 +117,8 @@ test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamb
 
 # POSTGRES_TESTS=. runs every black-box test that does not depend on SQLite's files.
 POSTGRES_TESTS ?= $(call sampled,$(file <tests/blackbox/store-dependent.txt),accounts admin \
-	approvals audit idempotency mcp recovery rules run/test_task.py run/test_refreshed_token.py)
+	approvals audit idempotency mcp recovery rules \
+	$(patsubst %,run/test_%.py,history messages refreshed_token task))
 test-postgres: build-tests ## store, multi-gateway and black-box tests on PostgreSQL; takes SAMPLE
 	@tools/setup test postgres
 	tests/store/on-postgres $(BUILD)

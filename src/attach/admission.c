@@ -1,6 +1,7 @@
 /* Decides whether a command on the control socket gets a session, and tells it why not. */
 #include "attach/listener.h"
 #include "attach/settings.h"
+#include "base/shell_word.h"
 #include "config/mcp.h"
 #include "gate/caller/caller.h"
 #include "store/outage.h"
@@ -56,14 +57,19 @@ static void admit_run(struct attach_listener *listener, struct attach_guest *gue
 }
 
 /* The socket moves with its directory, but only a new gateway can open the store there. */
-static bool can_record(struct gate *gate, const struct attach_hello *hello,
+static bool can_record(const struct attach_listener *listener, const struct attach_hello *hello,
 		       struct attach_reply *reply)
 {
+	struct gate *gate = listener->gate;
+
 	if (hello->task.id[0] && !hello->key[0] && gate->peers) {
 		attach_reply_set(
 			reply, ATTACH_MISCONFIGURED,
 			"on PostgreSQL a task belongs to an account, so --task needs an API "
-			"key; create one with counterfoil key create, and set COUNTERFOIL_KEY");
+			"key; create one with `counterfoil key create --account ACCOUNT --agent "
+			"NAME "
+			"--data %s`, and set COUNTERFOIL_KEY",
+			SHELL_WORD(listener->hub.data));
 		return false;
 	}
 	if (!gate->overrides.is_background ||
@@ -90,7 +96,7 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 		return false;
 	}
 	if ((guest->hello.purpose == ATTACH_RUN || attach_is_session(&guest->hello)) &&
-	    !can_record(listener->gate, &guest->hello, reply))
+	    !can_record(listener, &guest->hello, reply))
 		return false;
 	if (guest->hello.purpose == ATTACH_RETIRE) {
 		why = attach_idle_stop(listener, guest->hello.is_stop);

@@ -67,6 +67,17 @@ static inline const struct interception *interception_of(const struct exchange *
 				  : NULL;
 }
 
+/*
+ * The data directory, for the commands in an error. NULL unless the client is in a run that uses
+ * the admin token: others must not learn the path.
+ */
+static inline const char *exchange_shown_data(const struct exchange *exchange)
+{
+	const struct interception *interception = interception_of(exchange);
+
+	return interception && !interception->key.len ? interception->data : NULL;
+}
+
 /* What a new request is served with: its run's settings, or else the gateway's. */
 static inline struct generation *exchange_generation(const struct worker *worker,
 						     const struct exchange *exchange)

@@ -437,6 +437,13 @@ static void quote_earlier(struct buf *out, const struct problem_facts *facts)
 		buf_append_byte(out, '.');
 }
 
+bool problem_ends_with_command(const struct problem_facts *facts)
+{
+	const char *last_clause = facts->detail ? strrchr(facts->detail, ':') : NULL;
+
+	return last_clause && str_starts_with(str_from(last_clause), STR(": counterfoil "));
+}
+
 void problem_message(struct buf *out, const struct problem_facts *facts)
 {
 	const struct problem_kind *kind =

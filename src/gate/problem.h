@@ -122,6 +122,9 @@ int problem_status(const struct problem_facts *facts);
 enum advice problem_advice(const struct problem_facts *facts);
 int problem_retry_after(const struct problem_facts *facts); /* seconds; 0: no Retry-After */
 
+/* Whether the detail ends with an operator's command, to which options can be appended. */
+bool problem_ends_with_command(const struct problem_facts *facts);
+
 /* Appends a description that stands alone, because SDKs often show nothing else. */
 void problem_message(struct buf *out, const struct problem_facts *facts);
 

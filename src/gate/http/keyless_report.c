@@ -77,18 +77,9 @@ static void advise_key(const struct request *request, struct buf *out)
 		buf_printf(out, " that is not a bare UUID");
 }
 
-/* The command of a run uses the admin token, unless it was given an agent's API key. */
 static bool is_operator(const struct request *request)
 {
-	const struct interception *interception = interception_of(request->owner);
-
-	return interception && !interception->key.len;
-}
-
-/* Other clients must not learn the data directory's path. */
-static const char *shown_data(const struct request *request)
-{
-	return is_operator(request) ? interception_of(request->owner)->data : NULL;
+	return exchange_shown_data(request->owner) != NULL;
 }
 
 static void advise_command(const struct request *request, const char *verb, const char *id,
@@ -96,7 +87,7 @@ static void advise_command(const struct request *request, const char *verb, cons
 {
 	buf_printf(out, "%srun `counterfoil op %s %s",
 		   is_operator(request) ? "" : "ask the gateway's operator to ", verb, id);
-	report_end_command(shown_data(request), out);
+	report_end_command(exchange_shown_data(request->owner), out);
 }
 
 /* A new idempotency key does not get a write past its task. */
@@ -231,7 +222,7 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 
 	buf_printf(out, "This request was not sent. It is held as a possible repeat. ");
 	if (request_is_decided_by_task(request)) {
-		request_task_explain(request, "write", shown_data(request), out);
+		request_task_explain(request, "write", exchange_shown_data(request->owner), out);
 		advise_task(request, id, out);
 		attach_earlier(request);
 		request_task_quote(request, out);
@@ -296,7 +287,7 @@ static void explain_unknown(struct request *request, const char *id, struct buf 
 		buf_printf(out, " Check the upstream for its result before you do anything else.");
 		if (request->input.tasks[TASK_OF_RUN].run) {
 			buf_printf(out, " If it took effect, an operator can ");
-			report_advise_response(id, shown_data(request), out);
+			report_advise_response(id, exchange_shown_data(request->owner), out);
 		}
 		if (is_blocked_by_key(request)) {
 			buf_printf(

@@ -2,6 +2,7 @@
  * Sends a problem as an HTTP response. In transparent mode it always has an error status, uses a
  * format the client can parse, and tells SDKs whether an automatic retry can help.
  */
+#include "base/shell_word.h"
 #include "gate/headers.h"
 #include "gate/http/problem_format.h"
 #include "gate/http/sdk.h"
@@ -126,15 +127,28 @@ static bool shows_only_message(const struct http_request *request)
 	       str_contains(headers_value(request, STR("Accept")), STR("/vnd."));
 }
 
+/* The new detail is kept in `text`. */
+static void complete_command(struct problem_facts *facts, const char *data, struct buf *text)
+{
+	if (!data || !problem_ends_with_command(facts))
+		return;
+	buf_printf(text, "%s --data %s", facts->detail, SHELL_WORD(data));
+	buf_append_byte(text, '\0');
+	if (!text->is_spoiled)
+		facts->detail = buf_str(text).at;
+}
+
 void problem_answer(struct exchange *exchange, const struct problem_facts *facts,
 		    struct str more_headers, struct metrics *metrics)
 {
 	const struct problem_format *format = &problem_format_native;
 	struct problem_facts shown = *facts;
-	struct buf headers, body;
+	struct buf headers, body, detail;
 
 	buf_init(&headers, RESPONSE_PART_MAX);
 	buf_init(&body, RESPONSE_PART_MAX);
+	buf_init(&detail, RESPONSE_PART_MAX);
+	complete_command(&shown, exchange_shown_data(exchange), &detail);
 	if (sdk_is_transparent(interception_client_mode(exchange, facts->client_mode),
 			       &exchange->request)) {
 		format = problem_format_for(&exchange->request);
@@ -155,4 +169,5 @@ void problem_answer(struct exchange *exchange, const struct problem_facts *facts
 				buf_str(&body));
 	buf_fini(&headers);
 	buf_fini(&body);
+	buf_fini(&detail);
 }

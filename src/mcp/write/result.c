@@ -288,6 +288,8 @@ static void describe_refusal(struct buf *out, struct mcp_call *call,
 
 	buf_printf(out, "This call was not run. ");
 	problem_message(out, problem);
+	if (problem_ends_with_command(problem))
+		write_data_option(out, call);
 	if (problem->problem == PROBLEM_LOCK_HELD && problem->view) {
 		operation_id_write(&problem->view->holder, holder);
 		write_detail(out, "Locked by", str_from(holder));

@@ -7,6 +7,7 @@ import pytest
 from harness.gate import config, files_of
 from harness.mcp import operation, outcome
 from harness.people import person
+from harness.postgres import ON_POSTGRES
 from harness.rules import op, resolve
 from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
@@ -61,7 +62,7 @@ def test_counts_and_order_survive_a_crash(start):
     for chart in charts:
         totals = [sum(bucket[part].get(name, 0) for bucket in chart.json()['buckets'])
                   for part, name in (('counts', 'created'), ('counts', 'replayed'), ('held', 'refused'))]
-        assert totals == [3, 2, 1]
+        assert totals == [3, 2, 1] and ('local_since' in chart.json()) == ON_POSTGRES
 
 
 @pytest.mark.parametrize('options, body', [(GUARD, 'n=1&password=hunter2'), (TASK, 'n=2&password=hunter2')])

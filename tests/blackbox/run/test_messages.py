@@ -25,11 +25,11 @@ GUARDED = (*LOOPBACK, '--guard', 'POST /x')
 AWKWARD = "it's $HOME"
 
 
-def paste(shell, text, folder='tmp'):
+def paste(shell, text, folder='tmp', stdin=''):
     """Runs the first command in `text` outside the run, by default from another directory."""
-    command = re.search('`(counterfoil .*?)`', text)[1]
+    command = re.search('(?:`|: )(counterfoil [^`\n]*)', text)[1]
     ran = subprocess.run(['sh', '-c', 'counterfoil() { "$0" "$@"; }; ' + command, shell.binary], env=shell.variables,
-                         cwd=shell.home / folder, capture_output=True, text=True, timeout=WAIT_SECONDS)
+                         cwd=shell.home / folder, input=stdin, capture_output=True, text=True, timeout=WAIT_SECONDS)
     assert ran.returncode == 0, (command, ran.stderr)
     return ran.stdout
 
@@ -65,6 +65,41 @@ def test_only_the_admin_token_is_told_the_data_directory(shell, start_gate, plai
         body = person(gate, role, role, all_accounts=True).ask('/api/runs').body
         assert b'op repeat' in body and b'--data' not in body
     assert plain.effects() == 1
+
+
+@pytest.mark.parametrize('arguments', [WRITE, ()], ids=['write', 'read'])
+def test_missing_secret_is_set_with_the_printed_command(shell, plain, arguments):
+    shell.data = shell.home / AWKWARD
+    options = shell.configure(upstreams={'api': {'url': plain.url, 'hosts': ['127.0.0.1'],
+                                                 'credential': {'secret': 'token', 'allow_unauthenticated': True}}})
+    run = shell.open(*options)
+    key = shell.ask('key', 'create', '--account', 'a', '--agent', 'b', '--data', shell.data)['key']
+    for_agent = shell.open(*options, env={'COUNTERFOIL_KEY': key}).curl(*arguments, plain.url + '/other')[1]
+    assert 'secret set' in for_agent and '--data' not in for_agent
+    paste(shell, json.loads(run.curl(*arguments, plain.url + '/x')[1])['message'], stdin='real-token')
+    assert run.curl(*arguments, plain.url + '/x')[0] < 300
+    assert [seen.get('Authorization') for seen in plain.seen()] == ['Bearer real-token']
+
+
+@pytest.mark.parametrize('is_tool_call', [False, True])
+def test_restore_is_acknowledged_with_the_printed_command(shell, plain, is_tool_call):
+    shell.data = shell.home / AWKWARD
+    options = shell.configure()
+    shell.open(*options, *LOOPBACK).end()
+    shell.stop_gateway()
+    assert shell.run('restore', '--in-place', *options).returncode == 0
+    run = shell.open(*options, *LOOPBACK)
+    paste(shell, shell.connect(*options).call()['content'][0]['text'] if is_tool_call else post(run, plain)['message'])
+    assert run.curl(*WRITE, plain.url + '/x')[0] == 201 and plain.effects() == 1
+
+
+@pytest.mark.skipif(not ON_POSTGRES, reason='a task needs an API key only on PostgreSQL')
+def test_key_for_a_task_is_created_with_the_printed_command(shell, plain):
+    shell.data = shell.home / AWKWARD
+    options = (*shell.configure(), '--task', 'job', *LOOPBACK)
+    key = paste(shell, shell.run('run', *options, '--', 'true').stderr).strip()
+    first, second = (post(shell.open(*options, env={'COUNTERFOIL_KEY': key}), plain) for _ in range(2))
+    assert first == second and plain.effects() == 1
 
 
 def test_allowed_write_is_no_longer_reported_as_held(file_shell, plain):
