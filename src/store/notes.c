@@ -214,8 +214,8 @@ void store_held_preview(struct store *store, const struct operation_id *id, stru
 		submit_preview(store, STORE_HELD_PREVIEW, id, line);
 }
 
-void store_link(struct store *store, const struct operation_id *id,
-		const struct operation_id *earlier, bool spans_accounts)
+static void submit_link(struct store *store, const struct operation_id *id,
+			const struct operation_id *earlier, bool spans_accounts)
 {
 	struct store_command *command = calloc(1, sizeof(*command));
 
@@ -226,4 +226,17 @@ void store_link(struct store *store, const struct operation_id *id,
 	command->earlier = *earlier;
 	command->spans_accounts = spans_accounts;
 	store_submit(store, command);
+}
+
+void store_link(struct store *store, const struct operation_id *id,
+		const struct operation_id *earlier, bool spans_accounts)
+{
+	if (!operation_id_equal(id, earlier))
+		submit_link(store, id, earlier, spans_accounts);
+}
+
+/* The mark is stored as a link from the operation to itself. */
+void store_mark_idempotent(struct store *store, const struct operation_id *id)
+{
+	submit_link(store, id, id, false);
 }

@@ -242,10 +242,13 @@ void store_held_preview(struct store *store, const struct operation_id *id, stru
 
 /*
  * Marks two operations as duplicates if their requests are identical. With `spans_accounts`, the
- * caller has compared them. An operation that is linked to itself is idempotent. Lazy; any thread.
+ * caller has compared them. Does nothing if they are the same operation. Lazy; any thread.
  */
 void store_link(struct store *store, const struct operation_id *id,
 		const struct operation_id *earlier, bool spans_accounts);
+
+/* Records that repeats of the operation are not duplicates. Lazy; any thread. */
+void store_mark_idempotent(struct store *store, const struct operation_id *id);
 
 /* store_note() with the record as a claim returned it. A completed one is not read again. */
 void store_note_replay(struct store *store, const struct store_operation *operation,

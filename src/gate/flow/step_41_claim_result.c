@@ -334,8 +334,7 @@ static void link_duplicate(const struct request *request)
 				  };
 
 	for (size_t i = 0; i < sizeof(matches) / sizeof(matches[0]); i++) {
-		if (!operation_id_equal(&matches[i], &none) &&
-		    !operation_id_equal(&matches[i], &request->result.id))
+		if (!operation_id_equal(&matches[i], &none))
 			store_link(request->worker->gate->store, &request->result.id, &matches[i],
 				   false);
 	}

@@ -216,7 +216,7 @@ static void remember_keyed(const struct request *request)
 	const struct recent_write *earlier =
 		own->duplicate ? recent_find(ring, &write, env_wall_ms(request->loop->env)) : NULL;
 
-	if (earlier && !operation_id_equal(&earlier->id, &write.id))
+	if (earlier)
 		store_link(request->worker->gate->store, &write.id, &earlier->id, false);
 	remember(request, ring, write);
 }
@@ -230,7 +230,7 @@ static void mark(const struct request *request)
 	struct operation_id none = {0}, other = request->repeat.other_account;
 
 	if (own->is_idempotent && (request->input.repeat.match <= MATCH_KEY || request->is_maker))
-		store_link(store, &own->item.id, &own->item.id, false);
+		store_mark_idempotent(store, &own->item.id);
 	if (own->is_idempotent || profile_key_is_shared(&request->command.operation))
 		return;
 	if (request->repeat.of_key.reason == REASON_SAME_USER)
@@ -271,6 +271,12 @@ static void begin_write(struct request *request)
 	add(own, REPORT_IN_FLIGHT);
 }
 
+/* For report_item.once_ms, which must be even. */
+static int64_t suggested_once_ms(const struct request *request)
+{
+	return request->policy.retention_ms & ~INT64_C(1);
+}
+
 /* A pattern also stops a repeat with a new signature, which a guarded action lets through. */
 static void add_duplicate(const struct request *request)
 {
@@ -292,7 +298,7 @@ static void add_duplicate(const struct request *request)
 	if (!request_kind_matches_once(request) && !request->rules.has_unique &&
 	    (item.kind != REPORT_REKEYED ||
 	     key_is_uuid(request_key_unscoped(request, request->token))))
-		item.once_ms = request->policy.retention_ms & ~INT64_C(1);
+		item.once_ms = suggested_once_ms(request);
 	run_report_add(own->interception->report, &item);
 }
 
@@ -518,7 +524,7 @@ static void report_blocked(const struct request *request)
 	if (request->repeat.decision.verdict == REPEAT_HOLD &&
 	    request->repeat.decision.reason != REASON_SIMILAR &&
 	    request->result.state == STATE_COMPLETED && request->command.operation.answer.is_kept)
-		item.once_ms = request->policy.retention_ms & ~INT64_C(1);
+		item.once_ms = suggested_once_ms(request);
 	run_report_add(own->interception->report, &item);
 }
 

@@ -403,15 +403,16 @@ static void summarise(const struct request *request, const char *id, struct buf 
 			   request->is_claimed ? "The write" : "Not sent, but an earlier write");
 		advise_command(request, "show", id, out);
 		buf_append_byte(out, '.');
-	} else if (is_hold ? has_ended || !is_of_task
-			   : has_ended &&
-				     result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED) {
-		buf_printf(out, is_hold ? "Held, not sent, because of an earlier write."
-					: "Not sent: an identical write has finished.");
-		if (!is_hold || hold_names_reference(request))
+	} else if (is_hold && (has_ended || !is_of_task)) {
+		buf_printf(out, "Held, not sent, because of an earlier write.");
+		if (hold_names_reference(request))
 			name_reference(request, out);
-		buf_printf(out, " %s",
-			   is_hold ? retry_advice(request) : "Check the upstream for its result.");
+		buf_printf(out, " %s", retry_advice(request));
+		summarise_repeat(request, id, out);
+	} else if (has_ended && result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED) {
+		buf_printf(out, "Not sent: an identical write has finished.");
+		name_reference(request, out);
+		buf_printf(out, " Check the upstream for its result.");
 		summarise_repeat(request, id, out);
 	} else if (result->has_operation && request->repeat.decision.verdict == REPEAT_BUSY) {
 		buf_printf(out, "Held, not sent. Wait for the response to the earlier request.");
