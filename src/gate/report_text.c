@@ -15,6 +15,7 @@ enum next_step {
 	NEXT_GUARD,
 	NEXT_REPEAT,
 	NEXT_TEXT,
+	NEXT_COMMAND, /* the advice ends with an unclosed command, which gets --data */
 };
 
 static const struct {
@@ -101,6 +102,12 @@ static const struct {
 		{"disk_full",
 		 "writes were rejected, because the disk of the gateway's data directory was full",
 		 NEXT_TEXT, "Free some space, and send them again"},
+	[REPORT_RESTORE_HOLD] =
+		{"restore_hold",
+		 "writes were rejected, because the gateway was restored from a backup",
+		 NEXT_COMMAND,
+		 "Writes made since the backup would execute again. Reconcile them, then run "
+		 "`counterfoil restore --acknowledge"},
 	[REPORT_TASK_CREDENTIAL] = {"task_resent",
 				    "possible duplicate: sent again, because the task made it "
 				    "under several credentials, but not this one",
@@ -195,6 +202,7 @@ static const struct cause {
 	[DETAIL_UNVERIFIED] = {"unverified", "the host's certificate failed verification"},
 	[DETAIL_PROXY] = {"proxy", "connecting through your proxy failed"},
 	[DETAIL_TOKEN_ENDPOINT] = {"token_endpoint", "the token endpoint could not be reached"},
+	[DETAIL_NO_SECRET] = {"no_secret", "the secret for its upstream is not set"},
 };
 
 static const struct cause *cause_of(const struct report_item *line)
@@ -360,6 +368,11 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 		advice = "If a header changes with each run, list it in tokens.ignore_headers "
 			 "before the next task. Check the upstream, and see";
 	}
+	if (line->kind == REPORT_NOT_SENT && line->detail == DETAIL_NO_SECRET) {
+		step = NEXT_COMMAND;
+		advice = "Store it with secret set, and send the write again. For its name, see "
+			 "`counterfoil secret list";
+	}
 	if (line->kind == REPORT_TASK_HELD)
 		advise_on_hold(line->detail, id, data, out);
 	buf_append_str(out, str_from(advice));
@@ -369,10 +382,10 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 		write_option("--idempotent", &line->place, out);
 	else if (step == NEXT_REPEAT)
 		buf_printf(out, " `counterfoil op repeat %s", id);
-	else if (step != NEXT_TEXT && line->count > 1)
+	else if ((step == NEXT_SHOW || step == NEXT_RESPONSE) && line->count > 1)
 		buf_printf(out, " `counterfoil op list --run %.*s",
 			   STR_ARG(line->run[0] ? str_from(line->run) : run));
-	else if (step != NEXT_TEXT)
+	else if (step == NEXT_SHOW || step == NEXT_RESPONSE)
 		buf_printf(out, " `counterfoil op show %s%s", id,
 			   step == NEXT_RESPONSE ? " --response" : "");
 	if (step != NEXT_GUARD && step != NEXT_TEXT)

@@ -93,6 +93,8 @@ enum report_kind {
 	REPORT_KEY_REUSED,
 	REPORT_CREDENTIAL_CHANGED,
 
+	REPORT_RESTORE_HOLD, /* one item for each host */
+
 	REPORT_KINDS,
 };
 
@@ -117,6 +119,7 @@ enum report_detail {
 	DETAIL_UNVERIFIED,
 	DETAIL_PROXY,
 	DETAIL_TOKEN_ENDPOINT,
+	DETAIL_NO_SECRET,
 	DETAILS,
 };
 

@@ -132,7 +132,7 @@ static struct str with_data_option(struct str text, const char *data, struct are
 	buf_init(&out, STORE_DOCUMENT_VALUE_MAX);
 	for (size_t i = 0; str_split(&rest, '`', &part); i++) {
 		buf_printf(&out, "%s%.*s", i ? "`" : "", STR_ARG(part));
-		if (str_starts_with(part, STR("counterfoil op ")))
+		if (str_starts_with(part, STR("counterfoil ")))
 			buf_printf(&out, " --data %s", SHELL_WORD(data));
 	}
 	if (!out.is_spoiled && out.len > text.len)

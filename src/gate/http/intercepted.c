@@ -493,7 +493,8 @@ static void report_unsent(const struct request *request)
 
 	if (request->result.outcome == OUTCOME_NOT_SENT && !request->forward.status) {
 		item.kind = REPORT_NOT_SENT;
-		item.detail = unreachable_cause(last_call(request));
+		item.detail = request->forward.lacks_secret ? DETAIL_NO_SECRET
+							    : unreachable_cause(last_call(request));
 		run_report_remove_unsent(report, &item, false);
 		run_report_add(report, &item);
 	} else if (request->result.is_replay || (own->has_begun && !own->was_unsent)) {
@@ -501,14 +502,26 @@ static void report_unsent(const struct request *request)
 	}
 }
 
+static enum report_kind outage_kind(const struct request *request)
+{
+	enum store_outage fault;
+
+	if (request->result.problem.problem == PROBLEM_RESTORE_HOLD)
+		return REPORT_RESTORE_HOLD;
+	if (request->result.problem.problem != PROBLEM_STORE_UNAVAILABLE)
+		return REPORT_NONE;
+	fault = store_find_outage(request->worker->gate->store);
+	if (fault == STORE_OUTAGE_NONE)
+		return REPORT_NONE;
+	return fault == STORE_OUTAGE_DELETED ? REPORT_DATA_DELETED : REPORT_DISK_FULL;
+}
+
 static void report_store_outage(const struct request *request,
 				const struct interception *interception)
 {
-	enum store_outage fault = store_find_outage(request->worker->gate->store);
-	struct report_item item = {.kind = fault == STORE_OUTAGE_DELETED ? REPORT_DATA_DELETED
-									 : REPORT_DISK_FULL};
+	struct report_item item = {.kind = outage_kind(request)};
 
-	if (fault == STORE_OUTAGE_NONE)
+	if (!item.kind)
 		return;
 	interception_write_host(interception, &item.place);
 	run_report_add(interception->report, &item);
@@ -555,7 +568,7 @@ void intercepted_answer(struct request *request)
 		report_duplicate(request);
 	unreachable_report_host(request->owner, last_call(request),
 				last_call(request)->lacked_certificate);
-	if (request->result.problem.problem == PROBLEM_STORE_UNAVAILABLE)
+	if (request->result.problem.problem)
 		report_store_outage(request, own->interception);
 	intercepted_count(request, own->interception->counters);
 }

@@ -67,11 +67,26 @@ def test_only_the_admin_token_is_told_the_data_directory(shell, start_gate, plai
     assert plain.effects() == 1
 
 
+def configure_missing_secret(shell, server):
+    shell.data = shell.home / AWKWARD
+    return shell.configure(upstreams={'api': {'url': server.url, 'hosts': ['127.0.0.1'],
+                                              'credential': {'secret': 'api-token', 'allow_unauthenticated': True}}})
+
+
+def test_report_leads_to_the_missing_secret(shell, plain):
+    run = shell.open(*configure_missing_secret(shell, plain))
+    post(run, plain)
+    run.end()
+    [line] = run.report
+    assert 'secret for its upstream is not set' in line and not plain.seen()
+    assert 'api-token' in paste(shell, line)
+    shell.stop_gateway()
+    assert 'api-token' in paste(shell, line)
+
+
 @pytest.mark.parametrize('arguments', [WRITE, ()], ids=['write', 'read'])
 def test_missing_secret_is_set_with_the_printed_command(shell, plain, arguments):
-    shell.data = shell.home / AWKWARD
-    options = shell.configure(upstreams={'api': {'url': plain.url, 'hosts': ['127.0.0.1'],
-                                                 'credential': {'secret': 'token', 'allow_unauthenticated': True}}})
+    options = configure_missing_secret(shell, plain)
     run = shell.open(*options)
     key = shell.ask('key', 'create', '--account', 'a', '--agent', 'b', '--data', shell.data)['key']
     for_agent = shell.open(*options, env={'COUNTERFOIL_KEY': key}).curl(*arguments, plain.url + '/other')[1]
@@ -81,16 +96,22 @@ def test_missing_secret_is_set_with_the_printed_command(shell, plain, arguments)
     assert [seen.get('Authorization') for seen in plain.seen()] == ['Bearer real-token']
 
 
-@pytest.mark.parametrize('is_tool_call', [False, True])
-def test_restore_is_acknowledged_with_the_printed_command(shell, plain, is_tool_call):
+@pytest.mark.parametrize('source', ['error', 'tool', 'report', 'api'])
+def test_restore_is_acknowledged_with_the_printed_command(shell, plain, source):
     shell.data = shell.home / AWKWARD
     options = shell.configure()
     shell.open(*options, *LOOPBACK).end()
     shell.stop_gateway()
     assert shell.run('restore', '--in-place', *options).returncode == 0
+    [block] = shell.connect(*options).call()['content']
     run = shell.open(*options, *LOOPBACK)
-    paste(shell, shell.connect(*options).call()['content'][0]['text'] if is_tool_call else post(run, plain)['message'])
-    assert run.curl(*WRITE, plain.url + '/x')[0] == 201 and plain.effects() == 1
+    error = post(run, plain)
+    run.end()
+    [item] = eventually(lambda: shell.ask('op', 'runs', '--data', shell.data)['runs'][0]['attention'])['items']
+    shell.stop_gateway()
+    texts = {'error': error['message'], 'tool': block['text'], 'report': run.report[0], 'api': item['next']}
+    paste(shell, texts[source])
+    assert shell.open(*options, *LOOPBACK).curl(*WRITE, plain.url + '/x')[0] == 201 and plain.effects() == 1
 
 
 @pytest.mark.skipif(not ON_POSTGRES, reason='a task needs an API key only on PostgreSQL')
