@@ -301,10 +301,11 @@ check-simulator: ## check that the fixed seeds find earlier races when their fix
 	@tools/setup build test
 	tests/simulation/find-undone-fixes $(FIXED_SEEDS)
 
+soak: JOBS = 3
 soak: ## run the long tests, such as repeated crash recovery
 	@tools/setup build test
 	$(call build,$(BUILD))
-	$(BLACKBOX) tests/blackbox -m long
+	$(BLACKBOX) -n $(JOBS) tests/blackbox -m long
 
 install: build ## install into $(DESTDIR)$(prefix); prefix=/usr/local
 	@meson configure $(BUILD) -Dprefix=$(prefix) >/dev/null

@@ -61,7 +61,7 @@ def named(status=201, size=0, keep=True):
 
 FAULTS = [
     (60, named()), (4, named(422)), (1, named(500)), (3, named(keep=False)), (2, named(size=200_000)),
-    (4, answer(429, [('Retry-After', '0')], b'', works=False)), (2, answer(429, (), b'')),
+    (4, answer(429, [('Retry-After', '0')], b'', works=False)), (2, answer(503, (), b'')),
     (1, drop()), (1, reset()), (1, reset_at_head()), (1, half()), (0.5, half(framing='chunked')),
     (0.5, half(framing='head')), (6, delayed(0.05, named())), (2, delayed(0.3, named())),
     (0.5, delayed(1.2, named())), (0.1, hang()), (0.5, raw(b'HTTP/1.1 101 No\r\n\r\nno')),
@@ -223,7 +223,10 @@ def test_a_soak(start_gate):
     assert soak.log_peak < 32 * MIB
     if not is_sanitized():
         quarter = len(soak.sizes) // 4
-        assert max(soak.sizes[-quarter:]) < max(soak.sizes[quarter:2 * quarter]) + 6 * MIB
+        # When the key index first fills its hash table, it takes 6 MiB of Bloom filters in one step.
+        later = soak.sizes[2 * quarter - 1:]
+        filters = min(max(after - before for before, after in zip(later, later[2:])), 6 * MIB)
+        assert max(soak.sizes[-quarter:]) < max(soak.sizes[quarter:2 * quarter]) + filters + 6 * MIB
     is_idle(gate, service, files)
     service.stop()
     gate.terminate()
