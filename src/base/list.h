@@ -53,10 +53,12 @@ static inline void list_remove(struct list *link)
 	((link) == (head) ? NULL : list_entry(link, type, member))
 
 /* Declares `item` as each entry in turn. The body may remove that entry. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): the arguments are a type and a new name */
 #define list_for_each_entry(type, item, head, member)                                              \
 	for (type * item##_next, *item = list_entry_or_null((head)->next, head, type, member);     \
 	     item &&                                                                               \
 	     (item##_next = list_entry_or_null(item->member.next, head, type, member), true);      \
 	     item = item##_next)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 #endif
