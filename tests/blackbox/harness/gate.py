@@ -170,8 +170,10 @@ class Gate:
         text = '\n'.join(self.log)
         for word in SANITIZERS:
             assert word not in text, text[-6000:]
+        # A long test has a large log and many keys with one prefix, so search for the prefixes first.
+        found = {prefix for prefix in {secret[:12] for secret in self.secrets} if prefix in text}
         for secret in self.secrets:
-            assert secret not in text, f'a secret is in the log: {secret}'
+            assert secret[:12] not in found or secret not in text, f'a secret is in the log: {secret}'
 
     # -- talking ---------------------------------------------------------------------
 
