@@ -67,8 +67,7 @@ static bool can_record(const struct attach_listener *listener, const struct atta
 			reply, ATTACH_MISCONFIGURED,
 			"on PostgreSQL a task belongs to an account, so --task needs an API "
 			"key; create one with `counterfoil key create --account ACCOUNT --agent "
-			"NAME "
-			"--data %s`, and set COUNTERFOIL_KEY",
+			"NAME --data %s`, and set COUNTERFOIL_KEY",
 			SHELL_WORD(listener->hub.data));
 		return false;
 	}
