@@ -27,7 +27,7 @@ AWKWARD = "it's $HOME"
 
 def paste(shell, text, folder='tmp', stdin=''):
     """Runs the first command in `text` outside the run, by default from another directory."""
-    command = re.search('(?:`|: )(counterfoil [^`\n]*)', text)[1]
+    command = (re.search('`(counterfoil .*?)`', text) or re.search(': (counterfoil .*)', text))[1]
     ran = subprocess.run(['sh', '-c', 'counterfoil() { "$0" "$@"; }; ' + command, shell.binary], env=shell.variables,
                          cwd=shell.home / folder, input=stdin, capture_output=True, text=True, timeout=WAIT_SECONDS)
     assert ran.returncode == 0, (command, ran.stderr)
