@@ -3,7 +3,7 @@ foreach subject : ['block', 'buf', 'env', 'err', 'hash', 'list', 'log', 'malloc_
   test('base-' + subject,
     executable('test_base_' + subject, 'test_' + subject + '.c',
       dependencies: unit_dep),
-    suite: 'unit')
+    suite: ['unit', 'pure'])
 endforeach
 
 # Both arenas keep the same promises, whichever the library was built with.
@@ -16,5 +16,5 @@ foreach twin : ['arena', 'arena_malloc']
       meson.project_source_root() / 'src/base/block.c',
       dependencies: cmocka,
       include_directories: include),
-    suite: 'unit')
+    suite: ['unit', 'pure'])
 endforeach

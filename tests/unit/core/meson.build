@@ -35,7 +35,7 @@ foreach file : [
   subject = fs.stem(file).substring(5)
   test('core ' + subject, executable('test_core_' + subject, file,
       dependencies: unit_dep),
-    suite: 'unit')
+    suite: ['unit', 'pure'])
 endforeach
 
 # Commands and answers, of actions and values that a test declares in JSON.
@@ -49,7 +49,7 @@ foreach file : [
   subject = fs.stem(file).substring(5)
   test('core ' + subject, executable('test_core_' + subject, file, 'declare.c',
       dependencies: unit_dep),
-    suite: 'unit')
+    suite: ['unit', 'pure'])
 endforeach
 
 # The library that folds names is watched, and made to fail.
@@ -57,21 +57,21 @@ test('core rule_facts',
   executable('test_core_rule_facts', 'rules/test_rule_facts.c', 'declare.c',
     dependencies: unit_dep,
     link_args: '-Wl,--wrap=u8_casefold'),
-  suite: 'unit')
+  suite: ['unit', 'pure'])
 
 test('core vectors',
   executable('test_core_fingerprint_vectors', 'fingerprint/test_fingerprint_vectors.c',
     dependencies: unit_dep),
   args: files('../../vectors/fingerprint.json'),
-  suite: 'unit')
+  suite: ['unit', 'pure'])
 
 test('core command vectors',
   executable('test_core_command_vectors', 'command/test_command_vectors.c', 'declare.c',
     dependencies: unit_dep),
   args: files('../../vectors/fingerprint.json'),
-  suite: 'unit')
+  suite: ['unit', 'pure'])
 
 test('core name',
   executable('test_core_name', 'test_name.c', dependencies: unit_dep),
   args: files('../../vectors/names.json', '../../vectors/secret-names.json'),
-  suite: 'unit')
+  suite: ['unit', 'pure'])

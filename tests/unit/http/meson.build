@@ -2,5 +2,5 @@ foreach subject : ['answer_read', 'body_read', 'cut_check', 'date', 'fields', 'h
                    'head_write']
   test('http ' + subject,
     executable('test_http_' + subject, 'test_' + subject + '.c', dependencies: unit_dep),
-    suite: 'unit')
+    suite: ['unit', 'pure'])
 endforeach

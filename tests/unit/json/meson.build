@@ -2,5 +2,5 @@ foreach subject : ['canonical', 'number', 'pointer', 'read', 'scan', 'vectors', 
   test('json ' + subject,
     executable('test_json_' + subject, 'test_' + subject + '.c', dependencies: unit_dep),
     env: {'COUNTERFOIL_SOURCE': meson.project_source_root()},
-    suite: 'unit')
+    suite: ['unit', 'pure'])
 endforeach
