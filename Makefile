@@ -212,12 +212,14 @@ check-tsan: ## unit and store tests under ThreadSanitizer
 	$(call build,build-tsan,$(QUICK_CLANG),-Db_sanitize=thread $(SANITIZED))
 	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-tsan --no-suite tools
 
+VALGRIND = valgrind -q --error-exitcode=99 --leak-check=full --trace-children=no \
+	--suppressions="$(CURDIR)/tests/unit/valgrind.supp"
+
 # The suite `pure` tests base, json, core and http; the rest is left to the sanitizers.
 check-valgrind: ## unit tests of the modules without I/O under valgrind
 	@tools/setup build test check
 	$(call build,build-gcc,CC=gcc,-Dwerror=true)
-	$(MESON_TEST) -C build-gcc --suite pure -t 30 \
-		--wrapper 'valgrind -q --error-exitcode=99 --leak-check=full --trace-children=no'
+	$(MESON_TEST) -C build-gcc --suite pure --wrapper '$(VALGRIND)'
 
 # Node's own SQLite is newer than many distributions' Node: npm brings one for this alone.
 check-bindings: build ## test the client libraries on a Node.js with built-in SQLite
