@@ -130,6 +130,7 @@ bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH
 	memset(out->idempotent_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->guard_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->approve_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
+	memset(out->only_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	return len > 0;
 }
 

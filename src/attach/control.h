@@ -33,7 +33,8 @@ enum {
 	ATTACH_PROTOCOL_1 = 1,
 	ATTACH_PROTOCOL_2,
 	ATTACH_PROTOCOL_3,
-	ATTACH_PROTOCOL = ATTACH_PROTOCOL_3
+	ATTACH_PROTOCOL_4,
+	ATTACH_PROTOCOL = ATTACH_PROTOCOL_4
 };
 #define ATTACH_RELEASE_1 "0.3.0"
 
@@ -94,6 +95,9 @@ struct attach_hello {
 	char previous_file[PATH_MAX]; /* the directory's last file, unless it is `config` */
 	char idempotent_patterns[MCP_PATTERNS_SIZE];
 	int64_t is_stop; /* ATTACH_RETIRE: nonzero if approvals and the console are not use */
+
+	/* Protocol 4 */
+	char only_patterns[MCP_PATTERNS_SIZE]; /* see named_list_add() */
 };
 
 #define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)

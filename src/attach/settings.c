@@ -9,6 +9,7 @@
 #include "attach/client.h"
 #include "attach/used_hosts.h"
 #include "config/mcp.h"
+#include "config/named.h"
 #include "gate/project.h"
 #include "gate/server/realms.h"
 
@@ -116,7 +117,8 @@ static bool open_in_serve(struct attach_listener *listener, struct attach_guest 
 	if (names_file(&guest->hello))
 		return open_project(listener, guest, source, reply);
 	source->environment = str_of(NULL, 0);
-	return !source->extension || open_project(listener, guest, source, reply);
+	return (!source->extension && !source->only.len) ||
+	       open_project(listener, guest, source, reply);
 }
 
 /* Release 0.3.0 sends no environment, and leaves the remembered file to the gateway. */
@@ -147,6 +149,7 @@ bool attach_settings_open(struct attach_listener *listener, struct attach_guest 
 		.wrapped_digest = hello->server,
 		.is_remembered = hello->is_remembered,
 		.previous_file = hello->previous_file[0] ? hello->previous_file : NULL,
+		.only = named_list_text(hello->only_patterns),
 		.extension = extension,
 	};
 

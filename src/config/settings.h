@@ -205,13 +205,15 @@ enum settings_accounts {
 	SETTINGS_ACCOUNTS_CREDENTIAL,
 	SETTINGS_ACCOUNTS_KEY,
 	SETTINGS_ACCOUNTS_JWT,
-	SETTINGS_ACCOUNTS_HEADER
+	SETTINGS_ACCOUNTS_HEADER,
+	SETTINGS_ACCOUNTS_PROJECT /* only while the file is read; see accounts.is_project */
 };
 enum settings_old_keys { SETTINGS_OLD_KEYS_CHECK, SETTINGS_OLD_KEYS_OWN, SETTINGS_OLD_KEYS_IGNORE };
 enum settings_undeclared {
 	SETTINGS_UNDECLARED_PROTECT,
 	SETTINGS_UNDECLARED_PASS,
-	SETTINGS_UNDECLARED_DENY
+	SETTINGS_UNDECLARED_DENY,
+	SETTINGS_UNDECLARED_RECORD
 };
 
 /* A compiled regular expression, which holds memory of its own. */
@@ -280,7 +282,8 @@ struct settings {
 	struct settings_pattern *patterns; /* of their fields; settings_free() frees them */
 
 	struct {
-		int from; /* enum settings_accounts: where a caller's account comes from */
+		int from;	 /* enum settings_accounts: where a caller's account comes from */
+		bool is_project; /* from: project, which keeps the accounts of `credential` */
 		struct settings_jwt jwt;
 		struct settings_caller_headers header;
 		struct text_list credential_headers; /* empty: the usual carriers */
@@ -406,6 +409,12 @@ struct settings {
 		uint32_t max_sessions;
 		int64_t session_idle_ms;
 	} mcp;
+
+	struct {
+		const struct named_pattern *patterns; /* of --only */
+		size_t count;
+		bool has_keys; /* `unique` follows the rules for named writes, also if remembered */
+	} named;	       /* see config/named.h */
 
 	struct network_list trusted_proxies; /* whose X-Forwarded-* are kept */
 

@@ -20,6 +20,7 @@ sources += files(
   'outcome.c',
   'path.c',
   'path_mask.c',
+  'payload.c',
   'query.c',
   'redirect.c',
   'refusal.c',

@@ -6,12 +6,9 @@
 #include "core/text.h"
 
 #include <fnmatch.h>
+#include <stdio.h>
 
-/* A request's path in the forms that globs are compared with. NULL: it has none. */
-struct spellings {
-	const char *plain; /* decoded, except for %2F */
-	const char *loose; /* see loosen() */
-};
+enum { NAME_SIZE = 1024 };
 
 /* If several kinds match a request, the first one wins. */
 static const enum pattern_kind precedence[PATTERN_NONE] = {
@@ -66,19 +63,22 @@ static char *loosen(const char *plain, char *out)
 	return out;
 }
 
-static struct spellings spell(struct str path, struct arena *mem)
+static void spell(struct pattern_subject *subject)
 {
 	struct fingerprint_error unused;
 	struct str normal;
 	char *room;
 
-	if (path_normalise_unrouted(path, mem, &normal, &unused) != 0)
-		return (struct spellings){0};
-	room = arena_alloc(mem, 2 * (normal.len + 1));
+	if (subject->is_spelled)
+		return;
+	subject->is_spelled = true;
+	if (path_normalise_unrouted(subject->path, subject->mem, &normal, &unused) != 0)
+		return;
+	room = arena_alloc(subject->mem, 2 * (normal.len + 1));
 	if (!room)
-		return (struct spellings){0};
-	decode(normal, false, room);
-	return (struct spellings){room, loosen(room, room + normal.len + 1)};
+		return;
+	subject->plain = decode(normal, false, room);
+	subject->loose = loosen(room, room + normal.len + 1);
 }
 
 bool request_method_is_safe(struct str method)
@@ -92,7 +92,8 @@ static bool method_matches(const char *named, struct str method)
 				       : str_equal_nocase(str_from(named), method);
 }
 
-static bool path_matches(enum pattern_kind kind, const char *glob, const struct spellings *path)
+static bool path_matches(enum pattern_kind kind, const char *glob,
+			 const struct pattern_subject *path)
 {
 	char loose[REQUEST_PATTERNS_SIZE];
 
@@ -103,39 +104,112 @@ static bool path_matches(enum pattern_kind kind, const char *glob, const struct 
 	       fnmatch(loosen(glob, loose), path->loose, FNM_CASEFOLD) == 0;
 }
 
-static const char *after(const char *text)
+static bool name_matches(const char *glob, struct str name, int flags)
 {
-	return text + strlen(text) + 1;
+	char text[NAME_SIZE];
+
+	snprintf(text, sizeof(text), "%.*s", STR_ARG(str_cut(name, sizeof(text) - 1)));
+	return fnmatch(glob, text, flags) == 0;
 }
 
-enum pattern_kind request_patterns_match(const struct request_patterns *patterns, struct str method,
-					 struct str path, struct arena *mem)
+static bool operations_match(const char *glob, struct operation_names names, bool protects)
 {
-	struct spellings spellings = {0};
-	bool is_spelled = false;
+	struct str name;
 
+	if (!names.kind || (names.kind >= OPERATIONS_UNPARSED && !protects))
+		return false;
+	while (names.kind != OPERATIONS_HIDDEN && operation_names_next(&names, &name)) {
+		if (name_matches(glob, name, protects ? FNM_CASEFOLD : 0) == protects)
+			return protects;
+	}
+	return names.kind == OPERATIONS_HIDDEN || !protects;
+}
+
+bool pattern_matches(const char *pattern, enum pattern_kind kind, struct pattern_subject *subject)
+{
+	const char *glob = pattern_glob(pattern);
+
+	if (str_equal(subject->method, STR(PATTERN_TOOL)))
+		return strcmp(pattern, PATTERN_TOOL) == 0 && name_matches(glob, subject->path, 0);
+	if (strcmp(pattern, PATTERN_OPERATION) == 0)
+		return operations_match(glob, subject->operations, pattern_protects(kind));
+	if (!method_matches(pattern, subject->method))
+		return false;
+	spell(subject);
+	return path_matches(kind, glob, subject);
+}
+
+/* Like an action's route, a glob is resembled by a path that adds a format such as .json. */
+static enum pattern_fit path_fit(const char *glob, const struct pattern_subject *path)
+{
+	char loose[REQUEST_PATTERNS_SIZE];
+	const char *dot;
+
+	if (!path->plain)
+		return FIT_RESEMBLES;
+	if (fnmatch(glob, path->plain, 0) == 0 ||
+	    (fnmatch(loosen(glob, loose), path->loose, 0) == 0 && !strpbrk(path->plain, ";%")))
+		return FIT_EXACT;
+	dot = strrchr(path->loose, '.');
+	if (dot && !strchr(dot, '/') &&
+	    name_matches(loose, str_of(path->loose, (size_t)(dot - path->loose)), FNM_CASEFOLD))
+		return FIT_RESEMBLES;
+	return fnmatch(loose, path->loose, FNM_CASEFOLD) == 0 ? FIT_RESEMBLES : FIT_NONE;
+}
+
+enum pattern_fit pattern_fit(const char *pattern, struct pattern_subject *subject)
+{
+	const struct operation_names *names = &subject->operations;
+	const char *glob = pattern_glob(pattern);
+
+	if (str_equal(subject->method, STR(PATTERN_TOOL))) {
+		if (strcmp(pattern, PATTERN_TOOL) != 0)
+			return FIT_NONE;
+		if (name_matches(glob, subject->path, 0))
+			return FIT_EXACT;
+		return name_matches(glob, str_trim(subject->path), FNM_CASEFOLD) ? FIT_RESEMBLES
+										 : FIT_NONE;
+	}
+	if (strcmp(pattern, PATTERN_OPERATION) == 0) {
+		if (names->kind == OPERATIONS_ONE && name_matches(glob, names->text, 0))
+			return FIT_EXACT;
+		return operations_match(glob, *names, true) ? FIT_RESEMBLES : FIT_NONE;
+	}
+	if (!method_matches(pattern, subject->method))
+		return FIT_NONE;
+	spell(subject);
+	return path_fit(glob, subject);
+}
+
+enum pattern_kind request_patterns_match(const struct request_patterns *patterns,
+					 struct pattern_subject *subject)
+{
 	for (size_t i = 0; i < PATTERN_NONE; i++) {
-		enum pattern_kind kind = precedence[i];
-
-		for (const char *at = patterns->lists[kind]; *at; at = after(after(at))) {
-			if (!method_matches(at, method))
-				continue;
-			if (!is_spelled)
-				spellings = spell(path, mem);
-			is_spelled = true;
-			if (path_matches(kind, after(at), &spellings))
-				return kind;
+		for (const char *at = patterns->lists[precedence[i]]; *at; at = pattern_next(at)) {
+			if (pattern_matches(at, precedence[i], subject))
+				return precedence[i];
 		}
 	}
 	return PATTERN_NONE;
 }
 
+bool request_patterns_name_operations(const struct request_patterns *patterns)
+{
+	for (enum pattern_kind kind = 0; kind < PATTERN_NONE; kind++) {
+		for (const char *at = patterns->lists[kind]; *at; at = pattern_next(at)) {
+			if (strcmp(at, PATTERN_OPERATION) == 0)
+				return true;
+		}
+	}
+	return false;
+}
+
 void request_patterns_of_tools(const struct request_patterns *patterns, enum pattern_kind kind,
 			       char out[REQUEST_PATTERNS_SIZE])
 {
-	for (const char *at = patterns->lists[kind]; *at; at = after(after(at))) {
+	for (const char *at = patterns->lists[kind]; *at; at = pattern_next(at)) {
 		if (strcmp(at, PATTERN_TOOL) == 0)
-			out = mempcpy(out, after(at), strlen(after(at)) + 1);
+			out = mempcpy(out, pattern_glob(at), strlen(pattern_glob(at)) + 1);
 	}
 	*out = '\0';
 }
@@ -143,8 +217,8 @@ void request_patterns_of_tools(const struct request_patterns *patterns, enum pat
 bool request_patterns_match_tool(const struct request_patterns *patterns, enum pattern_kind kind,
 				 const char *tool)
 {
-	for (const char *at = patterns->lists[kind]; *at; at = after(after(at))) {
-		if (strcmp(at, PATTERN_TOOL) == 0 && fnmatch(after(at), tool, 0) == 0)
+	for (const char *at = patterns->lists[kind]; *at; at = pattern_next(at)) {
+		if (strcmp(at, PATTERN_TOOL) == 0 && fnmatch(pattern_glob(at), tool, 0) == 0)
 			return true;
 	}
 	return false;
@@ -181,15 +255,17 @@ static const char *split(enum pattern_kind kind, struct str text, struct str *me
 			 struct str *path)
 {
 	bool is_tool = str_starts_with(text, STR(PATTERN_TOOL));
+	bool is_name = is_tool || str_starts_with(text, STR(PATTERN_OPERATION));
 	const char *wrong;
 
-	*method = is_tool ? STR(PATTERN_TOOL) : str_of(text.at, str_find(text, ' '));
+	*method = str_of(text.at, is_name ? str_find(text, ':') + 1 : str_find(text, ' '));
 	*path = str_trim(str_from_index(text, method->len));
-	if (is_tool)
-		return path->len && !memchr(path->at, ' ', path->len) &&
-				       !memchr(path->at, '\0', path->len)
-			       ? NULL
-			       : "give one tool's name or a glob, such as 'tool:create_*'";
+	if (is_name && path->len && !memchr(path->at, ' ', path->len) &&
+	    !memchr(path->at, '\0', path->len))
+		return NULL;
+	if (is_name)
+		return is_tool ? "give one tool's name or a glob, such as 'tool:create_*'"
+			       : "give one operation's name or a glob, such as 'op:SendMessage'";
 	if (!path->len)
 		return "give a method and a path, such as 'POST /repos/*/issues', or an MCP tool, "
 		       "such as 'tool:create_issue'";
@@ -200,7 +276,12 @@ static const char *split(enum pattern_kind kind, struct str text, struct str *me
 const char *request_patterns_add(struct request_patterns *patterns, enum pattern_kind kind,
 				 struct str text)
 {
-	char *list = patterns->lists[kind];
+	return pattern_list_add(patterns->lists[kind], kind, text);
+}
+
+const char *pattern_list_add(char list[REQUEST_PATTERNS_SIZE], enum pattern_kind kind,
+			     struct str text)
+{
 	struct str method, path;
 	const char *wrong;
 	size_t used = 0;

@@ -9,11 +9,14 @@
 
 #include "base/arena.h"
 #include "base/str.h"
+#include "core/payload.h"
 
 enum { REQUEST_PATTERNS_SIZE = 8192 };
 
 /* Starts a glob for the names of MCP tools. It is stored as a method, which no request has. */
-#define PATTERN_TOOL "tool:"
+#define PATTERN_TOOL	  "tool:"
+/* Likewise for the names of operations; see core/payload.h. */
+#define PATTERN_OPERATION "op:"
 
 /* Other releases share these numbers. */
 enum pattern_kind {
@@ -41,16 +44,58 @@ struct request_patterns {
 const char *request_patterns_add(struct request_patterns *patterns, enum pattern_kind kind,
 				 struct str text);
 
+/* The same for one list. */
+const char *pattern_list_add(char list[REQUEST_PATTERNS_SIZE], enum pattern_kind kind,
+			     struct str text);
+
+/* A pattern is a list's entry: its method, a NUL, its glob and a NUL. The last is empty. */
+static inline const char *pattern_glob(const char *pattern)
+{
+	return pattern + strlen(pattern) + 1;
+}
+
+static inline const char *pattern_next(const char *pattern)
+{
+	return pattern_glob(pattern_glob(pattern));
+}
+
+/* What patterns are compared with. A tool call has the method PATTERN_TOOL and its name as path. */
+struct pattern_subject {
+	struct str method;
+	struct str path; /* as the client sent it, without the query */
+	struct operation_names operations;
+	struct arena *mem;
+
+	/* The matcher's forms of the path. NULL: it has none. */
+	bool is_spelled;
+	const char *plain; /* decoded, except for %2F */
+	const char *loose; /* as the most lenient router reads it */
+};
+
+/*
+ * A safe method such as GET matches only a pattern that names it. Without memory, or if the path
+ * has no canonical form, a pattern that adds protection matches by its method alone. Such a pattern
+ * matches a batch by any of its operations, and another pattern only by all of them.
+ */
+bool pattern_matches(const char *pattern, enum pattern_kind kind, struct pattern_subject *subject);
+
+enum pattern_fit {
+	FIT_NONE,
+	FIT_RESEMBLES, /* the upstream may take the request for one that matches */
+	FIT_EXACT,     /* apart from doubled and final slashes */
+};
+
+enum pattern_fit pattern_fit(const char *pattern, struct pattern_subject *subject);
+
+/* Is any of them an op: pattern? */
+bool request_patterns_name_operations(const struct request_patterns *patterns);
+
 /* Terminates the lists in a copy of what another process wrote. */
 void request_patterns_terminate(struct request_patterns *patterns);
 
-/*
- * `path` is as the client sent it, without the query. A safe method such as GET matches only a
- * pattern that names it. Without memory, or if the path has no canonical form, a pattern that adds
- * protection matches by its method alone.
- */
-enum pattern_kind request_patterns_match(const struct request_patterns *patterns, struct str method,
-					 struct str path, struct arena *mem);
+/* The strongest kind that matches. */
+enum pattern_kind request_patterns_match(const struct request_patterns *patterns,
+					 struct pattern_subject *subject);
 
 /* Writes the globs for tools: NUL-terminated strings, then an empty one. */
 void request_patterns_of_tools(const struct request_patterns *patterns, enum pattern_kind kind,

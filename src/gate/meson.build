@@ -4,6 +4,7 @@ sources += files(
   'edits.c',
   'headers.c',
   'mutations.c',
+  'operations.c',
   'policy.c',
   'problem.c',
   'profile_key.c',

@@ -9,11 +9,13 @@
  */
 #include "gate/policy.h"
 
+#include "config/named.h"
 #include "config/project.h"
 #include "core/fingerprint/fingerprint.h"
 #include "gate/edits.h"
 #include "gate/headers.h"
 #include "gate/mutations.h"
+#include "gate/operations.h"
 #include "gate/query.h"
 
 enum { FIRST_LOOK_MS = 1000 }; /* a service that was just lost sight of has a moment */
@@ -49,7 +51,7 @@ static const struct action *find(const struct settings *settings,
 		const struct action *action = &settings->actions[i];
 
 		if (str_equal(action->method, method) && !action->mutation.len &&
-		    route_matches(&action->route, path, NULL) &&
+		    !action->operation.len && route_matches(&action->route, path, NULL) &&
 		    reads_action_applies(settings, routed, action) &&
 		    is_better(action, best, routed->upstream))
 			best = action;
@@ -206,6 +208,8 @@ enum problem policy_route(const struct settings *settings, const struct routed_r
 	*out_access = reads_classify(settings, routed, path, action);
 	problem = mutations_route(settings, routed, path, &action, out_access);
 	if (problem == PROBLEM_NONE)
+		problem = operations_route(settings, routed, path, &action, out_access);
+	if (problem == PROBLEM_NONE)
 		problem = check_access(settings, routed, path, action, *out_access);
 	if (problem == PROBLEM_NONE)
 		*out_action = action;
@@ -225,12 +229,30 @@ static struct routed_request routed_of(struct exchange *exchange)
 	};
 }
 
+static bool has_actions(const struct settings *settings, const struct routed_request *routed)
+{
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (!settings->actions[i].tool.len &&
+		    reads_action_applies(settings, routed, &settings->actions[i]))
+			return true;
+	}
+	return false;
+}
+
 enum problem policy_find(const struct settings *settings, struct exchange *exchange,
 			 const struct action **out_action, enum access *out_access)
 {
 	const struct routed_request routed = routed_of(exchange);
+	enum problem problem = policy_route(settings, &routed, out_action, out_access);
 
-	return policy_route(settings, &routed, out_action, out_access);
+	/* A write that is only recorded is rejected only if there is an action to evade. */
+	if ((problem == PROBLEM_REQUEST_MALFORMED || problem == PROBLEM_METHOD_OVERRIDE) &&
+	    settings_only_records(settings, reads_upstream(settings, routed.upstream)) &&
+	    !has_actions(settings, &routed)) {
+		*out_access = ACCESS_WRITE;
+		return PROBLEM_NONE;
+	}
+	return problem;
 }
 
 const struct action *policy_find_redirected(const struct settings *settings,
@@ -309,6 +331,7 @@ struct policy policy_of(const struct settings *settings, const struct action *ac
 	}
 	policy.upstream = action->upstream;
 	policy.timeout_ms = action->timeout_ms;
+	policy.is_named = settings_names_action(settings, action);
 	if (action->max_body)
 		policy.max_body = action->max_body;
 	else if (action->tool.len)
@@ -333,6 +356,7 @@ struct policy policy_of_exchange(const struct settings *settings, const struct e
 
 	if (!action && exchange->upstream)
 		policy_use_upstream(&policy, exchange->upstream);
+	policy_use_pattern(&policy, exchange->named);
 	if (exchange->is_large_asset) {
 		policy.max_body = exchange->request.length;
 		policy.timeout_ms = settings->limits.stream_timeout_ms;
@@ -340,10 +364,26 @@ struct policy policy_of_exchange(const struct settings *settings, const struct e
 	return policy;
 }
 
+void policy_use_pattern(struct policy *policy, const struct named_pattern *named)
+{
+	policy->is_named |= named != NULL;
+	if (!named || !named->unique.count)
+		return;
+	policy->named_by = &named->unique;
+	if (named->unique.for_ms > policy->retention_ms)
+		policy->retention_ms = named->unique.for_ms;
+}
+
+bool policy_has_named_key(const struct policy *policy)
+{
+	return policy->named_by ||
+	       (policy->is_named && policy->action && policy->action->unique.count);
+}
+
 void policy_detect_edit(struct policy *policy, const struct exchange *exchange, bool is_listed)
 {
 	policy->may_be_edit =
-		!policy->action &&
+		!policy->action && !policy->is_named &&
 		headers_value(&exchange->request, policy->settings->tokens.header).len &&
 		edits_classify_exchange(policy, exchange, is_listed) == EDIT_PLAIN;
 	if (policy->may_be_edit && !policy_has_downstream_key(policy))

@@ -23,6 +23,9 @@ struct policy {
 	bool may_be_edit; /* an undeclared write with a key, which its upstream's `edits` may list
 			   */
 
+	bool is_named;			    /* see config/named.h */
+	const struct rule_unique *named_by; /* of its --only pattern; or NULL */
+
 	/* For a tool call, these two replace `upstream`. */
 	const struct transport *transport;
 	struct str server;
@@ -75,6 +78,12 @@ struct policy policy_of(const struct settings *settings, const struct action *ac
 /* The same for an HTTP request, whose host may select the upstream. */
 struct policy policy_of_exchange(const struct settings *settings, const struct exchange *exchange,
 				 const struct action *action);
+
+/* Makes it a named write, unless `named` is NULL. */
+void policy_use_pattern(struct policy *policy, const struct named_pattern *named);
+
+/* Is it a named write with a business key? */
+bool policy_has_named_key(const struct policy *policy);
 
 /* Sets may_be_edit. For `is_listed`, see struct edit_request. */
 void policy_detect_edit(struct policy *policy, const struct exchange *exchange, bool is_listed);

@@ -266,6 +266,17 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "Another account or tenant has an operation with the same business key, and its "
 		 "result cannot be shown to you. Or the store cannot tell which server an old "
 		 "business key or budget belongs to. This request was not sent."},
+	[PROBLEM_BUSINESS_KEY_MISSING] =
+		{"business-key-missing", 422, "A field of the business key is missing", ADVICE_FIX,
+		 0,
+		 "A named write must have each field of its business key in a JSON or URL-encoded "
+		 "form body, the query or a tool's arguments. This request was not sent."},
+	[PROBLEM_OPERATION_AMBIGUOUS] =
+		{"operation-ambiguous", 400, "Request cannot be matched to one operation",
+		 ADVICE_FIX, 0,
+		 "This request may run an operation that has rules. Send it alone, spelled as it "
+		 "is declared, in valid JSON or a form within limits.max_body, and not in a batch "
+		 "or as a persisted query. This request was not sent."},
 	[PROBLEM_SIGNATURE_CONFLICT] =
 		{"signature-conflict", 400, "Forwarding would invalidate the request signature",
 		 ADVICE_FIX, 0,

@@ -134,6 +134,11 @@ struct exchange {
 	struct str full_target; /* if it was intercepted: the target as it was sent */
 	bool has_base_path;	/* which began with that upstream's base path */
 
+	/* Set by named_route_match(). */
+	struct operation_names operations;
+	const struct named_pattern *named; /* in the settings that route it; or NULL */
+	bool only_resembles_named;
+
 	/* request_kind_pattern()'s result, once it is known */
 	bool has_pattern;
 	enum pattern_kind pattern;

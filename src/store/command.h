@@ -13,6 +13,7 @@
 #include "core/rules/rule_facts.h"
 #include "store/blocking.h"
 #include "store/history.h"
+#include "store/named.h"
 #include "store/record.h"
 #include "store/repeat.h"
 
@@ -171,6 +172,7 @@ struct store_one_user {
 struct store_claim {
 	struct rule_facts rules;
 	const struct rule_facts *legacy_rules; /* under caller.legacy_account; or NULL */
+	const struct store_named *named;       /* or NULL */
 	const struct old_keys *old_keys;       /* see logic/old_keys.h; or NULL */
 	struct store_request request;	       /* if it is to be stored */
 	struct store_repeat repeat;
@@ -199,10 +201,11 @@ struct store_claim {
 	int64_t tombstone_ms;	    /* how long a purged key is STORE_EXPIRED; 0: it is free */
 
 	/* out */
-	bool did_pick_up;     /* it existed, and is now the caller's */
-	bool lacks_preview;   /* STORE_EXISTS: it is unknown, and has no request preview */
-	int64_t permitted;    /* the key of the operation whose STORE_PERMIT it used; or 0 */
-	bool has_own_old_key; /* its idempotency key leads to a KEY_OWN operation */
+	bool did_pick_up;   /* it existed, and is now the caller's */
+	bool lacks_preview; /* STORE_EXISTS: it is unknown, and has no request preview */
+	int64_t permitted;  /* the key of the operation whose STORE_PERMIT it used; or 0 */
+	enum named_relation relation; /* with STORE_REUSED or STORE_FOREIGN */
+	bool has_own_old_key;	      /* its idempotency key leads to a KEY_OWN operation */
 	struct store_earlier earlier;
 	/* With STORE_EXISTS, unless it is a plain retry: the refused operations that had the key
 	 * before, newest first and with their responses. */

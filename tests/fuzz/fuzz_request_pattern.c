@@ -15,7 +15,8 @@ static bool matches_as(enum pattern_kind kind, struct str glob, struct str path)
 	if (request_patterns_add(&patterns, kind, glob))
 		return false;
 	arena_init(&mem, MEM_MAX);
-	matches = request_patterns_match(&patterns, STR("POST"), path, &mem) == kind;
+	matches = request_patterns_match(&patterns, &(struct pattern_subject){STR("POST"), path,
+									      .mem = &mem}) == kind;
 	arena_fini(&mem);
 	return matches;
 }

@@ -7,6 +7,7 @@
 #include "cli/serve/run_summary.h"
 #include "cli/serve/run_targets.h"
 #include "cli/serve/run_task.h"
+#include "config/named.h"
 #include "proxy/process/certificate.h"
 #include "proxy/process/child.h"
 #include "proxy/process/enclosing.h"
@@ -21,6 +22,7 @@
 enum {
 	OPTION_HOST,
 	OPTION_PROFILE,
+	OPTION_ONLY,
 	OPTION_TASK,
 	OPTION_EXACT,
 	OPTION_ONCE,
@@ -40,6 +42,10 @@ static const struct command_option options[] = {
 	{"--profile", "NAME",
 	 "intercept an API and apply its profile; give a\n"
 	 "self-hosted one as NAME=HOST",
+	 .is_list = true},
+	{"--only", "PATTERN",
+	 "protect these writes and only record the others,\n"
+	 "as in 'POST /v1/payments by invoice_id'",
 	 .is_list = true},
 	{"--task", "ID",
 	 "name the work, such as issue-49: a later run with\n"
@@ -100,11 +106,29 @@ static bool read_patterns(const struct command_call *call, enum pattern_kind kin
 		wrong = request_patterns_add(&run->link.shared->patterns, kind, str_from(text));
 		if (str_starts_with(str_trim(str_from(text)), STR(PATTERN_TOOL)))
 			attach_require(&run->link.attach, ATTACH_PROTOCOL_3, "a tool: pattern");
+		else if (str_starts_with(str_trim(str_from(text)), STR(PATTERN_OPERATION)))
+			attach_require(&run->link.attach, ATTACH_PROTOCOL_4, "an op: pattern");
 		else
 			attach_require(&run->link.attach, protocol, options[option].name);
 	}
 	if (wrong)
 		command_misused(call->command, "%s `%.*s`: %s", options[option].name,
+				STR_ARG(str_cut(str_from(text), PATTERN_SHOWN_MAX)), wrong);
+	return !wrong;
+}
+
+/* False after a message. */
+static bool read_named(const struct command_call *call, struct attach_client *attach)
+{
+	const char *text, *wrong = NULL;
+	size_t at = 0;
+
+	while (!wrong && (text = command_next_value(call, OPTION_ONLY, &at))) {
+		wrong = named_list_add(attach->hello.only_patterns, str_from(text));
+		attach_require(attach, ATTACH_PROTOCOL_4, "--only");
+	}
+	if (wrong)
+		command_misused(call->command, "--only `%.*s`: %s",
 				STR_ARG(str_cut(str_from(text), PATTERN_SHOWN_MAX)), wrong);
 	return !wrong;
 }
@@ -130,6 +154,8 @@ static int describe(const struct command_call *call, struct supervision *run)
 		if (!read_patterns(call, kind, run))
 			return EXIT_USAGE;
 	}
+	if (!read_named(call, &run->link.attach))
+		return EXIT_USAGE;
 	memcpy(shared->patterns_2, shared->patterns.lists, sizeof(shared->patterns_2));
 	return run_targets_read(call, OPTION_HOST, OPTION_PROFILE, shared);
 }
@@ -334,6 +360,9 @@ const struct command command_run_agent = {
 		"passes unchanged. A program that pins certificates, or that has no hook and\n"
 		"ignores these variables, is not protected. Without a host, nothing is decrypted,\n"
 		"and the run lists the hosts that the command contacted.\n"
+		"--only 'PATTERN by FIELD[,FIELD...] [for DURATION]' sends one write for each\n"
+		"value of those fields, and gives repeats its result, for 30 days by default.\n"
+		"Without by, an identical repeat is held. Other writes are sent unchanged.\n"
 		"With --task, a write that already succeeded gets its first response again, even\n"
 		"with a new credential. A different write to a route where the task created\n"
 		"something may be held, unless you pass --exact. The ID must name the project\n"
@@ -342,6 +371,7 @@ const struct command command_run_agent = {
 		"profile marked in its runs on other machines.\n"
 		"A PATTERN is a method or *, a space, and a glob for the path without its query.\n"
 		"For the tools of a remote MCP server, it is tool: and a glob for their names.\n"
+		"For a GraphQL mutation, AWS operation or JSON-RPC method, it is op: and a glob.\n"
 		"Runs and MCP servers with the same data directory share one gateway, which is\n"
 		"started in the background if needed. Prints a summary line to stderr, and below\n"
 		"it the writes that need attention. Exits as the command does: 126 if it cannot\n"

@@ -256,6 +256,7 @@ static void check_routes(struct reading *reading, const struct action_draft *lat
 		if (other->route.pattern.len == 0 || !str_equal(other->method, action->method) ||
 		    !route_overlaps(&other->route, &action->route) ||
 		    !str_equal(other->mutation, action->mutation) ||
+		    !str_equal(other->operation, action->operation) ||
 		    are_kept_apart(reading->settings, other, action))
 			continue;
 		place = draft_place(draft, "route");

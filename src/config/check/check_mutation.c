@@ -47,6 +47,22 @@ static int add_endpoints(struct settings *settings, const struct action *action)
 	return r;
 }
 
+static void check_operation(struct reading *reading, struct action_draft *draft)
+{
+	static const char *const excluded[] = {"mutation", "tool", "inbox"};
+
+	draft->action.own_tool = STR(""); /* its fields may not name the operation */
+	for (size_t i = 0; i < sizeof(excluded) / sizeof(excluded[0]); i++) {
+		if (draft_gives(draft, excluded[i]))
+			report_add(reading->report, draft_place(draft, excluded[i]), "remove it",
+				   "%s cannot be combined with operation", excluded[i]);
+	}
+	if (strpbrk(draft->action.operation.at, "*? "))
+		report_add(reading->report, draft_place(draft, "operation"),
+			   "name one operation, such as SendMessage",
+			   "operation has a wildcard or a space");
+}
+
 int check_mutation(struct reading *reading, struct action_draft *draft)
 {
 	static const char *const excluded[] = {"tool", "inbox", "natural", "token.pointer",
@@ -55,6 +71,8 @@ int check_mutation(struct reading *reading, struct action_draft *draft)
 	struct action *action = &draft->action;
 	char shown[QUOTE_SIZE];
 
+	if (action->operation.len)
+		check_operation(reading, draft);
 	if (!action->mutation.len)
 		return 0;
 	action->own_tool = STR(""); /* its fields alone do not make a GraphQL request */

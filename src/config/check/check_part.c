@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "core/nearest.h"
+#include "core/payload.h"
 
 #include <stdarg.h>
 
@@ -30,6 +31,20 @@ static void take_field(struct naming *naming, const struct action_field *field)
 			  (field->is_required || (field->default_value && !field->is_nullable));
 }
 
+/* A named write's key is read from the request itself, which is refused if it lacks the field. */
+static bool may_be_undeclared(const struct naming *naming)
+{
+	const struct action *action = &naming->draft->action;
+	const struct action_field *parent = naming->field;
+
+	if (!naming->reading->settings->named.has_keys ||
+	    strncmp(naming->key, "unique.", strlen("unique.")) != 0 ||
+	    draft_gives(naming->draft, "inbox"))
+		return false;
+	return parent ? !parent->fields || parent->keeps_unknown
+		      : !action->has_fields || action->keeps_unknown;
+}
+
 /* Along a pointer. False, and reported: it does not lead to a declared field. */
 static bool follow_pointer(struct naming *naming)
 {
@@ -40,6 +55,8 @@ static bool follow_pointer(struct naming *naming)
 	do {
 		const struct action_field *field = action_field_enter(fields, count, &rest);
 
+		if (!field && may_be_undeclared(naming))
+			break;
 		if (!field) {
 			naming_complain(naming, "declare every field along the pointer",
 					"which points to an undeclared field");
@@ -111,6 +128,11 @@ static int find_part(struct naming *naming)
 	}
 	if (route_parameter(&action->route, naming->name, &naming->part.parameter))
 		return 0;
+	if (may_be_undeclared(naming)) {
+		naming->part.pointer =
+			payload_pointer(naming->name, &naming->reading->settings->mem);
+		return naming->part.pointer.at ? 0 : fail(FAIL_MEMORY);
+	}
 	complain_of_undeclared(naming);
 	return PART_WRONG;
 }

@@ -21,6 +21,9 @@ static bool would_shadow(const struct action *inherited, const struct action *ow
 	if (own->mutation.len && inherited->mutation.len &&
 	    !str_equal(own->mutation, inherited->mutation))
 		return false;
+	if (own->operation.len && !str_equal(own->operation, inherited->operation) &&
+	    !str_equal(own->operation, inherited->mutation))
+		return false;
 	return own->route.pattern.len && inherited->route.pattern.len &&
 	       str_equal(own->method, inherited->method) &&
 	       route_intersects(&own->route, &inherited->route) &&

@@ -248,6 +248,7 @@ static int make_tree(const struct source *source, struct surroundings *surroundi
 
 static int fill(struct reading *reading)
 {
+	struct settings *settings = reading->settings;
 	struct node *actions = node_at(reading->root, "actions");
 	int r = read_defaults(reading, reading->settings, OWNER_SETTINGS);
 
@@ -256,6 +257,11 @@ static int fill(struct reading *reading)
 			   "write one `name: value` setting per line", "the file is not a mapping");
 	else if (r == 0)
 		r = read_map(reading, "", reading->settings, reading->root);
+	settings->named.has_keys = settings->undeclared == SETTINGS_UNDECLARED_RECORD;
+	settings->accounts.is_project = settings->accounts.from == SETTINGS_ACCOUNTS_PROJECT;
+	if (settings->accounts.is_project)
+		settings->accounts.from = SETTINGS_ACCOUNTS_CREDENTIAL;
+	settings->named.has_keys |= settings->accounts.is_project;
 	if (r == 0)
 		r = upstreams_inherit(reading);
 	if (r == 0)

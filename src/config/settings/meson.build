@@ -9,6 +9,7 @@ sources += files(
   'hosts.c',
   'inherit.c',
   'mcp.c',
+  'named.c',
   'pattern.c',
   'project.c',
   'quantity.c',

@@ -112,12 +112,15 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_CHOICE,
 	 .at = IN(accounts.from),
 	 .default_value = "credential",
-	 .range = "credential | key | jwt | header",
+	 .range = "credential | key | jwt | header | project",
 	 .help = "How a request's account is determined. `credential` makes each distinct "
 		 "credential an account, without verifying it. `key` uses gateway API keys "
 		 "(counterfoil key create), sent as a bearer token or in Counterfoil-Key and "
 		 "never forwarded. `jwt` uses a claim of a verified JWT, so a renewed token "
-		 "keeps its account. `header` uses a header set by a trusted proxy."},
+		 "keeps its account. `header` uses a header set by a trusted proxy. "
+		 "`project` is like `credential`, but the file's runs and wrappers are one caller: "
+		 "a new access token gets the first result of a business key. Test and live "
+		 "credentials then need separate data directories."},
 	{.name = "accounts.credential_headers",
 	 .kind = KIND_HEADER_NAMES,
 	 .at = IN(accounts.credential_headers),
@@ -313,9 +316,11 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_CHOICE,
 	 .at = IN(undeclared),
 	 .default_value = "protect",
-	 .range = "protect | pass | deny",
+	 .range = "protect | pass | deny | record",
 	 .help = "How to handle writes that match no action. `protect` deduplicates them, `pass` "
-		 "forwards them without any protection, and `deny` rejects them."},
+		 "forwards them without any protection, and `deny` rejects them. "
+		 "`record` forwards them unchanged and records them, and makes the actions named "
+		 "writes. An upstream with a profile keeps its protection under `record`."},
 	{.name = "old_keys",
 	 .kind = KIND_CHOICE,
 	 .at = IN(old_keys),

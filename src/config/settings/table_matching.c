@@ -14,6 +14,13 @@ const struct setting setting_matching_rows[] = {
 	 .help = "GraphQL mutation that the action matches on its route, under any alias. Fields "
 		 "and rules then refer to the mutation's arguments. A request that might run it "
 		 "in a batch, beside another mutation or as a persisted query is rejected."},
+	{.name = ACTION_PREFIX "operation",
+	 .kind = KIND_TEXT,
+	 .at = IN_ACTION(action.operation),
+	 .example = "SendMessage",
+	 .help = "AWS operation, without its service prefix, or JSON-RPC method that the action "
+		 "matches on its route. `fields` describe the whole body. A batch that contains "
+		 "the operation is rejected."},
 	{.name = ACTION_PREFIX "if_invalid",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(if_invalid),

@@ -99,8 +99,9 @@ struct action {
 	struct str summary; /* with {field} in it, for people */
 	struct str method;
 	struct route route;
-	struct str mutation; /* the GraphQL mutation that it matches on that route; or empty */
-	size_t upstream;     /* index into the settings' upstreams */
+	struct str mutation;  /* the GraphQL mutation that it matches on that route; or empty */
+	struct str operation; /* likewise, an AWS operation or JSON-RPC method */
+	size_t upstream;      /* index into the settings' upstreams */
 	struct currency_digits currency_digits; /* of that upstream */
 	int client_mode; /* enum client_mode; already resolved against the top level */
 

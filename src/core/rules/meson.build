@@ -11,6 +11,7 @@ sources += files(
   'marker_filter.c',
   'mask.c',
   'match.c',
+  'named_key.c',
   'paging.c',
   'partial.c',
   'recovery_record.c',

@@ -303,3 +303,11 @@ bool condition_holds(const struct rule_condition *condition, const struct json_v
 	}
 	return false;
 }
+
+bool response_denies_success(const struct json_value *response)
+{
+	const struct json_value *ok = json_member(response, STR("ok"));
+	const struct json_value *success = json_member(response, STR("success"));
+
+	return (ok && ok->type == JSON_FALSE) || (success && success->type == JSON_FALSE);
+}

@@ -67,4 +67,7 @@ bool condition_holds(const struct rule_condition *condition, const struct json_v
 bool condition_is_undecidable(const struct rule_condition *condition,
 			      const struct json_value *value);
 
+/* Does a JSON response have a top-level `ok` or `success` of false? */
+bool response_denies_success(const struct json_value *response);
+
 #endif

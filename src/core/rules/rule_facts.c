@@ -166,8 +166,6 @@ static void begin(struct hasher *hasher, struct str tag, struct str account)
 
 /* Identities */
 
-static int add_folded(struct hasher *hasher, struct str text);
-
 /* With `is_plain`, the rule's `scope` and `ignore_case` are disregarded. */
 static int hash_unique(const struct business_key *key, struct str account, bool is_plain,
 		       struct hash *out_hash)
@@ -184,7 +182,7 @@ static int hash_unique(const struct business_key *key, struct str account, bool 
 	hasher_add_part(&hasher, key->action);
 	for (size_t i = 0; i < key->count && r == 0; i++) {
 		if (key->ignores_case[i] && !is_plain)
-			r = add_folded(&hasher, key->parts[i]);
+			r = rule_add_folded(&hasher, key->parts[i]);
 		else
 			hasher_add_part(&hasher, key->parts[i]);
 	}
@@ -280,7 +278,7 @@ static int add_lower(struct hasher *hasher, struct str text)
 	return 0;
 }
 
-static int add_folded(struct hasher *hasher, struct str text)
+int rule_add_folded(struct hasher *hasher, struct str text)
 {
 	const uint8_t *bytes = (const uint8_t *)text.at;
 	uint8_t small[FOLDED_SIZE], *folded;
@@ -405,7 +403,7 @@ static struct str name_of_part(const struct rule_part *part)
  */
 static int add_kind(struct hasher *hasher, const struct rule_lock *lock)
 {
-	int r = add_folded(hasher, lock->resource);
+	int r = rule_add_folded(hasher, lock->resource);
 
 	for (size_t i = 0; i < lock->count && r == 0 && !lock->resource.len; i++)
 		hasher_add_part(hasher, name_of_part(&lock->on[i]));
@@ -425,7 +423,7 @@ static int hash_lock(struct looking *looking, const struct part_text *parts, boo
 		begin(&hasher, STR("counterfoil/lock/1"), looking->lock_account);
 	r = add_kind(&hasher, lock);
 	for (size_t i = 0; i < lock->count && r == 0; i++)
-		r = add_folded(&hasher, parts[i].text);
+		r = rule_add_folded(&hasher, parts[i].text);
 	hasher_end(&hasher, out_hash);
 	return r;
 }

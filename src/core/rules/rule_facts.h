@@ -94,4 +94,7 @@ void budget_hash(struct str account, struct str upstream, struct str id, struct 
  */
 struct str realm_account(struct str account, struct str realm, struct arena *mem);
 
+/* Adds `text` as one part, in a form that does not depend on its case. 0, FAIL_MEMORY. */
+int rule_add_folded(struct hasher *hasher, struct str text);
+
 #endif

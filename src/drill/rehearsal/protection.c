@@ -57,6 +57,8 @@ const char *protection_undeclared(const struct settings *settings)
 	switch (settings->undeclared) {
 	case SETTINGS_UNDECLARED_PASS:
 		return "Undeclared writes pass unprotected: a retry may execute twice.";
+	case SETTINGS_UNDECLARED_RECORD:
+		return "Undeclared writes are only recorded: a retry may execute twice.";
 	case SETTINGS_UNDECLARED_DENY:
 		return "Undeclared writes are rejected.";
 	default:

@@ -134,6 +134,8 @@ static const char *prepare(struct scene *scene, struct drill_case_result *aside)
 		return "another upstream has the same route, and the drill names no host";
 	if (action->mutation.len)
 		return "the drill cannot compose a GraphQL document";
+	if (action->operation.len)
+		return "the drill cannot compose an AWS or JSON-RPC request";
 	scene_behave(scene, action);
 	if (scene_open(scene, SCENE_ENOUGH, &scene->opened))
 		return NULL;

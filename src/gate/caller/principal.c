@@ -7,6 +7,7 @@
 #include "gate/caller/principal.h"
 
 #include "base/base64.h"
+#include "core/token_shape.h"
 #include "gate/caller/names.h"
 #include "json/json.h"
 
@@ -18,6 +19,7 @@ enum {
 struct principal {
 	struct str scope; /* keeps the kinds, and issuers, apart; empty for a secret */
 	struct str name;
+	struct str user; /* of Basic authentication, unless it stands in for the secret */
 	bool is_password;
 };
 
@@ -40,6 +42,7 @@ static void read_basic(struct principal *principal, struct arena *mem)
 		return;
 	}
 	principal->name = password;
+	principal->user = str_of(pair.at, str_find(pair, ':'));
 	principal->is_password =
 		password.len <= PASSWORD_MAX && pair.at[0] != ':' &&
 		!name_is_among(str_of(pair.at, str_find(pair, ':')), "api apikey oauth2 *token");
@@ -169,4 +172,27 @@ int principal_of(struct str credential, struct hash *out_principal, bool *out_is
 	*out_is_password = principal.is_password && str_equal(scheme, STR("Basic"));
 	arena_fini(&mem);
 	return r;
+}
+
+uint64_t principal_user(struct str credential)
+{
+	struct str scheme = str_cut(credential, find_any(credential, " \t"));
+	struct principal principal = {.name = credential};
+	struct hasher hasher;
+	struct arena mem;
+
+	arena_init(&mem, PRINCIPAL_MEMORY);
+	if (scheme.len < credential.len)
+		principal.name = str_trim(str_from_index(credential, scheme.len));
+	if (str_equal_nocase(scheme, STR("Basic")))
+		read_basic(&principal, &mem);
+	if (read_jwt(&principal, &mem) != 0 || principal.scope.len)
+		principal.user = principal.name;
+	else if (token_shape_has_vendor_token(principal.user))
+		principal.user = STR("");
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, principal.scope);
+	hasher_add_part(&hasher, principal.user);
+	arena_fini(&mem);
+	return principal.user.len ? (uint64_t)hasher_end_number(&hasher) : 0;
 }

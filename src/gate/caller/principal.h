@@ -19,4 +19,7 @@ int principal_of(struct str credential, struct hash *out_principal, bool *out_is
  */
 uint64_t principal_signer(struct str credential);
 
+/* A digest of the user that Basic authentication or a JWT's subject names; or 0. Unverified. */
+uint64_t principal_user(struct str credential);
+
 #endif

@@ -130,12 +130,10 @@ static struct str without_port(struct str host)
 	return str_of(host.at, str_find(host, str_starts_with(host, STR("[")) ? ']' : ':'));
 }
 
-void tenant_identify(const struct settings *settings, const struct settings_upstream *upstream,
-		     const struct http_request *request, struct caller *caller)
+struct tenant_digests tenant_digests_of(const struct settings *settings,
+					const struct http_request *request)
 {
-	uint64_t sum =
-		upstream->preserve_host ? digest_of(without_port(request->host), STR(""), 0) : 0;
-	uint64_t secrets = 0;
+	uint64_t sum = 0, secrets = 0;
 
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
@@ -151,6 +149,16 @@ void tenant_identify(const struct settings *settings, const struct settings_upst
 		else
 			sum += digest;
 	}
-	caller->tenant = (int64_t)((sum + secrets) >> 1 | 1);
-	caller->evidence.tenant = sum;
+	return (struct tenant_digests){sum, secrets};
+}
+
+void tenant_identify(const struct settings *settings, const struct settings_upstream *upstream,
+		     const struct http_request *request, struct caller *caller)
+{
+	struct tenant_digests digests = tenant_digests_of(settings, request);
+
+	if (upstream->preserve_host)
+		digests.plain += digest_of(without_port(request->host), STR(""), 0);
+	caller->tenant = (int64_t)((digests.plain + digests.secret) >> 1 | 1);
+	caller->evidence.tenant = digests.plain;
 }

@@ -25,4 +25,12 @@ bool tenant_is_header(const struct settings *settings, struct str name);
 void tenant_identify(const struct settings *settings, const struct settings_upstream *upstream,
 		     const struct http_request *request, struct caller *caller);
 
+/* Of the tenant headers alone. A secret one, such as X-Account-Token, may also be renewed. */
+struct tenant_digests {
+	uint64_t plain, secret;
+};
+
+struct tenant_digests tenant_digests_of(const struct settings *settings,
+					const struct http_request *request);
+
 #endif

@@ -221,7 +221,7 @@ bool claim_adopt_legacy(struct request *request)
 	request->account = STR(ACCOUNT_ANONYMOUS);
 	request->fingerprint = request->unscoped_fingerprint;
 	request->input.caller.evidence.legacy_account = STR("");
-	if (request->command.claim.legacy_rules)
+	if (request->command.claim.legacy_rules && !request->named)
 		request->rules = *request->command.claim.legacy_rules;
 	return true;
 }

@@ -69,6 +69,17 @@ static bool is_refused(const struct request *request, bool is_altered)
 	       (is_altered || !operation->is_dispatched);
 }
 
+/* A definite failure takes no key, so the unchanged retry of a named write is sent. */
+static bool retries_named_failure(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+
+	return request->policy.is_named && request->input.intercepted &&
+	       operation->state == STATE_FAILED && !operation->is_dispatched &&
+	       !operation->decided_by.len && !outcome_is_inconclusive(operation->answer.status) &&
+	       hash_equal(&operation->fingerprint, &request->fingerprint);
+}
+
 bool client_key_starts_anew(const struct request *request)
 {
 	const struct store_operation *operation = &request->command.operation;
@@ -76,11 +87,13 @@ bool client_key_starts_anew(const struct request *request)
 	bool is_altered = !hash_equal(&operation->fingerprint, &request->fingerprint);
 
 	/* A request that has waited for this operation gets its result. */
-	if (recovery.key_source != RECOVERY_KEY_CLIENTS || request->is_reuse ||
-	    request->result.has_operation ||
+	if (request->is_reuse || request->result.has_operation ||
 	    !operation_id_equal(&request->replaces, &(struct operation_id){0}) ||
-	    request->input.repeat.match || request->command.claim.earlier.found_by ||
-	    !str_equal(recovery.key, client_key_of(request)) ||
+	    request->input.repeat.match || request->command.claim.earlier.found_by)
+		return false;
+	if (recovery.key_source != RECOVERY_KEY_CLIENTS)
+		return retries_named_failure(request);
+	if (!str_equal(recovery.key, client_key_of(request)) ||
 	    time_add(operation->sent_ms, profile_key_usable_ms(&request->policy)) <=
 		    env_wall_ms(request->loop->env))
 		return false;

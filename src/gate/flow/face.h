@@ -9,10 +9,12 @@
 #ifndef GATE_FACE_H
 #define GATE_FACE_H
 
+#include "core/rules/named_key.h"
 #include "core/task.h"
 #include "gate/caller/credential_check.h"
 #include "gate/problem.h"
 #include "store/logic/repeat/rule.h"
+#include "store/named.h"
 
 struct intercepted;
 struct keyless;
@@ -51,6 +53,14 @@ struct request_input {
 	int64_t intake; /* see store_command */
 	struct task_run tasks[TASK_KINDS]; /* set before the first claim */
 	int64_t confirmed_ms; /* Unix time: it is confirmed as a repeat of older writes; or 0 */
+
+	/* With policy_has_named_key(); see gate/flow/named.h. */
+	struct {
+		struct named_target target; /* for HTTP, only its account and tenant */
+		int64_t credential,
+			user;	  /* see named_caller; a credential of 0 means the account */
+		bool is_attached; /* otherwise target.account is ignored */
+	} named;
 
 	/* the write, as it is fingerprinted and sent upstream */
 	struct str method, target;

@@ -7,6 +7,7 @@ sources += files(
   'flow.c',
   'inbox.c',
   'inquiry.c',
+  'named.c',
   'parse.c',
   'preview.c',
   'relay.c',

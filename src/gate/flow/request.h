@@ -86,6 +86,8 @@ struct request {
 	struct fingerprint_command *reading; /* its body, and what is wrong with it */
 	bool is_body_opaque;		     /* compared by its bytes: it could not be parsed */
 	struct rule_facts rules;	     /* what the rules of its action say of it */
+	struct store_named *named;	     /* see named.h; or NULL */
+	struct str rpc_id; /* with `named`: of a JSON-RPC call, as JSON; or empty */
 
 	/* step_40_claim */
 	struct store_command command;

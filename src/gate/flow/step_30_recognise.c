@@ -13,6 +13,7 @@
 #include "core/rules/mask.h"
 #include "core/token.h"
 #include "gate/flow/inbox.h"
+#include "gate/flow/named.h"
 #include "gate/profile_key.h"
 
 #include <stdio.h>
@@ -173,6 +174,20 @@ int recognise_with_body(struct request *request, struct str body, struct hash *o
 
 	facts.body = body;
 	return r == 0 ? fingerprint_digest(&facts, request->mem->ceiling, out) : r;
+}
+
+bool recognise_has_content_of(struct request *request, const struct store_operation *operation)
+{
+	struct fingerprint_request facts;
+	struct hash fingerprint;
+
+	if (str_equal(request->account, operation->account))
+		return hash_equal(&request->fingerprint, &operation->fingerprint);
+	if (describe(request, &facts) != 0)
+		return false;
+	facts.account = realm_account(operation->account, realm_of(&request->policy), request->mem);
+	return fingerprint_digest(&facts, request->mem->ceiling, &fingerprint) == 0 &&
+	       hash_equal(&fingerprint, &operation->fingerprint);
 }
 
 bool request_matches_without_rules(const struct request *request,
@@ -438,10 +453,13 @@ enum step step_recognise_finish(struct request *request)
 	if (wrong)
 		return request_problem(request, PROBLEM_SIGNATURE_INVALID, wrong);
 	step = recognise(request);
-	if (step != STEP_ANSWER || !drop_action(request))
-		return step;
-	request->result = before;
-	return recognise(request);
+	if (step == STEP_ANSWER && drop_action(request)) {
+		request->result = before;
+		step = recognise(request);
+	}
+	return step == STEP_CLAIM && policy_has_named_key(&request->policy)
+		       ? named_read_keys(request)
+		       : step;
 }
 
 struct store_operation request_subject(const struct request *request)

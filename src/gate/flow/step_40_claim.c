@@ -119,9 +119,11 @@ static int add_rules(struct request *request, struct store_command *command)
 	const struct action *action = request->policy.action;
 	int r = pin_recovery(request, command);
 
+	if (action || request->named)
+		command->claim.rules = request->rules;
+	command->claim.named = request->named;
 	if (r != 0 || !action)
 		return r != 0 ? r : keep_request(request, command);
-	command->claim.rules = request->rules;
 	command->claim.needs_key = policy_is_redirected(&request->policy, request->reading->path);
 	request->is_dispatched =
 		action->is_outbox || (request->rules.has_lock && request->rules.lock_queues);

@@ -18,6 +18,7 @@
 #include "gate/flow/claim_server.h"
 #include "gate/flow/client_key.h"
 #include "gate/flow/inbox.h"
+#include "gate/flow/named.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/recognise.h"
 #include "gate/profile_key.h"
@@ -198,7 +199,7 @@ static enum step queued(struct request *request)
 		return STEP_CLAIM;
 	if (!request->is_reuse || !hash_equal(&operation->fingerprint, &request->fingerprint) ||
 	    headers_differ(request, HEADERS_FOR_REPEAT, NULL))
-		return record_is_dormant(operation)
+		return named_may_replace(request)
 			       ? STEP_REPLACE
 			       : open_problem(request, OUTCOME_UNKNOWN, PROBLEM_OUTCOME_UNKNOWN);
 	request->token = operation->token;
@@ -269,7 +270,8 @@ static enum step met_operation(struct request *request)
 
 	if (!request->input.is_tool_call && step_repeat_is_due(request))
 		return STEP_REPEAT; /* other headers may make it another write */
-	if (operation->tenant && operation->tenant != request->input.caller.tenant)
+	if (operation->tenant && operation->tenant != request->input.caller.tenant &&
+	    !(request->is_reuse && request->named))
 		return other_tenant(request);
 	if (request->is_reuse)
 		step_repeat_allow_wait(request);
@@ -395,11 +397,12 @@ static enum step business_key_taken(struct request *request)
 	const struct store_operation *holder = &request->command.operation;
 	struct header_difference difference;
 
-	request->is_reuse = record_is_dormant(holder);
+	request->is_reuse = named_may_replace(request);
 	if (request->is_reuse)
 		return STEP_REPLACE;
 	blocked(request, OUTCOME_REFUSED, PROBLEM_BUSINESS_KEY_TAKEN);
-	if (!str_equal(holder->account, request->account))
+	request->result.problem.detail = named_explain_refusal(request);
+	if (request->result.problem.detail || !str_equal(holder->account, request->account))
 		return STEP_ANSWER;
 	if (holder->tenant && holder->tenant != request->input.caller.tenant)
 		return STEP_ANSWER; /* no setting lifts this */

@@ -23,10 +23,15 @@ enum step step_queued_or_wait(struct request *request)
 
 enum step request_look(struct request *request)
 {
+	/* A named key may have led to the operation of another credential. */
+	struct str account = request->named && request->is_reuse
+				     ? request->command.operation.account
+				     : request->account;
+
 	request->command = (struct store_command){
 		.kind = STORE_FIND,
 		.find.by_id = true,
-		.operation = {.id = request->result.id, .account = request->account},
+		.operation = {.id = request->result.id, .account = account},
 		.caller.headers = request->headers,
 	};
 	return request_ask(request);

@@ -4,6 +4,7 @@
 #include "core/creation.h"
 #include "core/fingerprint/coding.h"
 #include "core/name.h"
+#include "core/rules/response.h"
 #include "core/sign_in.h"
 #include "gate/caller/header_roles.h"
 
@@ -32,14 +33,6 @@ static bool lines_have_credential(const struct settings *settings, struct str li
 	return false;
 }
 
-static bool is_false(const struct json_value *response, struct str name)
-{
-	const struct json_value *value =
-		response->type == JSON_OBJECT ? json_member(response, name) : NULL;
-
-	return value && value->type == JSON_FALSE;
-}
-
 static struct body_facts read_body(const struct request *request, const struct store_answer *answer)
 {
 	const struct store_task *task = request->input.repeat.task;
@@ -63,8 +56,7 @@ static struct body_facts read_body(const struct request *request, const struct s
 		facts.has_credential = creation_has_credential(response, request->input.body) ||
 				       (data && answer->status == 200 &&
 					creation_has_credential(data, request->input.body));
-		facts.reports_failure =
-			is_false(response, STR("ok")) || is_false(response, STR("success"));
+		facts.reports_failure = response_denies_success(response);
 	} else {
 		facts.has_credential = creation_text_has_credential(body, request->input.body);
 		text.string = str_trim(body);

@@ -8,9 +8,11 @@
 #include "gate/caller/carriers.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/tenant.h"
+#include "gate/flow/named.h"
 #include "gate/flow/request.h"
 #include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
+#include "gate/http/named_write.h"
 #include "gate/http/request_kind.h"
 #include "gate/http/request_line.h"
 #include "gate/http/sdk.h"
@@ -134,6 +136,8 @@ static void identify(struct request *request, struct exchange *exchange)
 		return;
 	tenant_identify(settings, upstream, &exchange->request, caller);
 	intercepted_identify(request);
+	if (policy_has_named_key(&request->policy))
+		named_write_identify(request);
 	if (policy_keeps_request(&request->policy) || request->policy.action)
 		caller->credential_lines = carriers_renewal(settings, upstream, exchange);
 	if (!policy_token_in_body(&request->policy))
@@ -158,6 +162,7 @@ static int before_claim(struct request *request)
 {
 	int r = secret_path_before_claim(request);
 
+	named_write_before_claim(request);
 	if (r == 0)
 		r = intercepted_before_claim(request);
 	if (r == 0)
@@ -222,6 +227,8 @@ static void body_collected(struct exchange *exchange, const struct http_refusal 
 
 	if (refusal)
 		request->result.problem = problem_of_refusal(refusal);
+	if (request->result.problem.problem == PROBLEM_BODY_TOO_LARGE && request->policy.is_named)
+		request->result.problem.detail = NAMED_TOO_LARGE;
 	request->input.body = exchange->body_text;
 	request->input.has_body |= exchange->body_text.len > 0;
 	flow_wake(request);

@@ -10,6 +10,7 @@
 #include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
 #include "gate/http/links.h"
+#include "gate/http/named_write.h"
 #include "gate/http/request_kind.h"
 #include "gate/http/sdk.h"
 #include "gate/trailers.h"
@@ -271,6 +272,7 @@ void http_face_answer(struct request *request)
 	}
 	replace_failed_redirect(request);
 	keyless_explain(request);
+	named_write_adapt_replay(request);
 	intercepted_answer(request);
 	if (intercepted_is_unreachable(request))
 		exchange_reset(request->owner);

@@ -48,6 +48,8 @@ void intercepted_begin(struct request *request)
 	request->input.run = interception->run;
 	request->input.client = interception->client;
 	request->input.tasks[TASK_OF_RUN] = interception->task_run;
+	request->input.tasks[TASK_OF_RUN].is_exact |=
+		interception->task_run.run && request_kind_is_exact(request);
 	if (interception->task.len)
 		request->input.task = interception->task;
 	own = arena_zalloc(request->mem, sizeof(*own));
@@ -184,6 +186,8 @@ static enum report_kind duplicate_kind(const struct request *request)
 	struct operation_id lost;
 	int64_t now_ms = env_wall_ms(request->loop->env);
 
+	if (request->named) /* its key was free, so it is no duplicate */
+		return REPORT_NONE;
 	if (task && task->is_final_edit &&
 	    (request->repeat.again == AGAIN_CONFIRMED || request->repeat.again >= AGAIN_DELETED))
 		return intercepted_repeat_kind(request->repeat.again);

@@ -169,7 +169,9 @@ static enum handling handle_undecided(const struct policy *policy, struct exchan
 	    !str_equal(exchange->request.method, STR("POST")))
 		return HANDLE_COLLECT;
 	for (size_t i = 0; i < settings->action_count; i++) {
-		if (settings->actions[i].mutation.len && !settings->actions[i].forwards_invalid)
+		const struct action *action = &settings->actions[i];
+
+		if ((action->mutation.len || action->operation.len) && !action->forwards_invalid)
 			return HANDLE_COLLECT;
 	}
 	return handle_by_size(policy, exchange, HANDLE_COLLECT);

@@ -11,6 +11,8 @@ sources += files(
   'intercepted.c',
   'intercepted_claim.c',
   'links.c',
+  'named_route.c',
+  'named_write.c',
   'pass.c',
   'pass_report.c',
   'problem_format.c',

@@ -19,6 +19,7 @@ static struct str undeclared_rule(const struct settings *settings)
 {
 	switch (settings->undeclared) {
 	case SETTINGS_UNDECLARED_PASS:
+	case SETTINGS_UNDECLARED_RECORD:
 		return STR("Writes that match no action are forwarded without protection.\n");
 	case SETTINGS_UNDECLARED_DENY:
 		return STR("Writes that match no action are rejected.\n");

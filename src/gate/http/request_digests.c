@@ -270,6 +270,10 @@ static struct hash context_of(const struct request *request, int strictness)
 		add_run_context(request, strictness, &hasher);
 	else
 		add_serve_context(request, strictness, &hasher);
+	/* Another task's identical write is a new one. */
+	if (request->input.tasks[TASK_OF_RUN].run && !policy_has_named_key(&request->policy) &&
+	    request_kind_is_exact(request))
+		hasher_add(&hasher, &request->input.tasks[TASK_OF_RUN].task, HASH_SIZE);
 	hasher_end(&hasher, &context);
 	return context;
 }

@@ -14,6 +14,7 @@
 #include "gate/flow/request.h"
 #include "gate/headers.h"
 #include "gate/http/call_trace.h"
+#include "gate/http/named_route.h"
 #include "gate/http/sigv4.h"
 #include "gate/interception.h"
 
@@ -26,6 +27,8 @@ enum repeat_kind request_kind_of(const struct request *request)
 
 	if (pattern == PATTERN_ONCE || pattern == PATTERN_GUARD)
 		return REPEAT_GUARDED;
+	if (pattern == PATTERN_REPEATABLE && request->policy.is_named)
+		return REPEAT_FREE;
 	if (action && action->is_natural)
 		return REPEAT_IDEMPOTENT;
 	if (action)
@@ -45,6 +48,16 @@ bool request_kind_matches_once(const struct request *request)
 	return request_kind_pattern(request->owner) == PATTERN_ONCE;
 }
 
+bool request_kind_is_exact(const struct request *request)
+{
+	const struct exchange *exchange = request->owner;
+
+	if (!request->policy.is_named || policy_has_named_key(&request->policy))
+		return request->policy.is_named;
+	return request_kind_pattern(request->owner) != PATTERN_ONCE &&
+	       exchange->pattern != PATTERN_GUARD;
+}
+
 /* With the upstream's base path. */
 static struct str sent_path(const struct exchange *exchange)
 {
@@ -60,12 +73,14 @@ static enum pattern_kind matching_pattern(struct exchange *exchange)
 
 	if (!interception)
 		return PATTERN_NONE;
-	if (!exchange->has_pattern)
-		exchange->pattern =
-			request_patterns_match(interception->patterns, exchange->request.method,
-					       sent_path(exchange), &exchange->mem);
+	if (!exchange->has_pattern) {
+		struct pattern_subject subject = named_route_subject(exchange);
+
+		exchange->pattern = request_patterns_match(interception->patterns, &subject);
+	}
 	exchange->has_pattern = true;
-	return exchange->pattern;
+	return exchange->named && !pattern_protects(exchange->pattern) ? PATTERN_GUARD
+								       : exchange->pattern;
 }
 
 enum pattern_kind request_kind_pattern(struct exchange *exchange)

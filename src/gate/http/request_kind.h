@@ -18,6 +18,9 @@ enum repeat_kind request_kind_of(const struct request *request);
 /* Does a --guard or --once pattern of its run match it? */
 bool request_kind_matches_guard(const struct request *request);
 
+/* In a run: is it a named write that neither --guard nor --once gives other rules? */
+bool request_kind_is_exact(const struct request *request);
+
 /* Does a --once pattern of its run match it? */
 bool request_kind_matches_once(const struct request *request);
 

@@ -256,8 +256,8 @@ static int describe(struct request *request, struct store_task *task)
 		return FAIL_MEMORY;
 	if (!task->may_create)
 		return 0;
-	task->is_declared =
-		request->policy.action || request_kind_pattern(request->owner) == PATTERN_GUARD;
+	task->is_declared = request->policy.action || request->policy.is_named ||
+			    request_kind_pattern(request->owner) == PATTERN_GUARD;
 	task->may_sign_in = names_sign_in(request, task->path);
 	task->is_read = !task->is_declared &&
 			!str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX)) &&

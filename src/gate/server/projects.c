@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "config/mcp.h"
+#include "config/named.h"
 #include "config/project.h"
 #include "gate/background/background.h"
 #include "gate/credential/credential.h"
@@ -87,6 +88,8 @@ static int complete(struct project *project, struct settings *settings, char why
 		project->digest = settings->project.digest;
 	if (source->is_remembered)
 		r = settings_keep_protection(settings);
+	if (r == 0)
+		r = settings_name_writes(settings, source->only);
 	if (r == 0)
 		r = settings_add_implicit_servers(settings, settings, source->server);
 	if (r == 0 && source->extension)
@@ -239,8 +242,9 @@ static bool take_source(struct project *project, const struct project_source *gi
 	}
 	source->server = given->server.len ? arena_str(&project->mem, given->server) : STR("");
 	source->wrapped = given->wrapped.len ? arena_str(&project->mem, given->wrapped) : STR("");
-	return source->server.at && source->wrapped.at && copy(&project->mem, &source->file) &&
-	       copy(&project->mem, &source->upstream) &&
+	source->only = given->only.len ? arena_str(&project->mem, given->only) : STR("");
+	return source->only.at && source->server.at && source->wrapped.at &&
+	       copy(&project->mem, &source->file) && copy(&project->mem, &source->upstream) &&
 	       copy(&project->mem, &source->previous_file);
 }
 

@@ -8,6 +8,7 @@
 #include "gate/http/call_trace.h"
 #include "gate/http/face.h"
 #include "gate/http/keyless.h"
+#include "gate/http/named_route.h"
 #include "gate/http/pass.h"
 #include "gate/http/status.h"
 #include "gate/http/tunnel.h"
@@ -82,6 +83,8 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		status_begin(worker, exchange);
 		return;
 	}
+	if (exchange->adoption && !named_route_match(worker, exchange, serve))
+		return;
 	problem = policy_find(settings, exchange, &action, &access);
 	if (serve_redirected(worker, exchange, problem))
 		return;
@@ -95,6 +98,10 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		problem = PROBLEM_UPGRADE_UNSUPPORTED;
 	if (problem != PROBLEM_NONE)
 		status_refuse(worker, exchange, problem);
+	else if (exchange->named && access != ACCESS_NEEDS_BODY)
+		named_route_begin(worker, exchange, action);
+	else if (exchange->named)
+		pass_collect(worker, exchange, action, serve);
 	else if (has_token(settings, request)
 			 ? exchange->adoption && !action &&
 				   keyless_route_oversized(worker, exchange, access, serve)

@@ -140,6 +140,29 @@ static bool shows_result(const struct forward *forward)
 	return redirect_shows_result(&redirect);
 }
 
+static bool named_write_has_failed(const struct forward *forward)
+{
+	const struct policy *policy = forward->policy;
+	struct str body = buf_str(&forward->answer_body);
+	struct json_value *response;
+	struct json_error unused;
+	struct arena mem;
+	bool has_failed;
+
+	/* A 202 says that the work goes on. */
+	if (!policy->is_named || forward->status / 100 != 2 || forward->status == 202 ||
+	    forward->is_over || !body.len)
+		return false;
+	arena_init(&mem, policy->settings->limits.request_memory);
+	(void)forward_decode(buf_str(&forward->answer_headers), body, policy->max_response, &mem,
+			     &body);
+	has_failed = str_contains(body, STR("false")) &&
+		     json_read(body, &json_limits_default, &mem, &response, &unused) == 0 &&
+		     response_denies_success(response);
+	arena_fini(&mem);
+	return has_failed;
+}
+
 /* Runs when the headers arrive, and again once the body has been read. */
 static void classify(struct forward *forward)
 {
@@ -154,9 +177,9 @@ static void classify(struct forward *forward)
 	response.rpc = forward->rpc;
 	response.shows_result = response.status == 303 && shows_result(forward);
 	forward->shows_result = response.shows_result;
-	response.has_failed = forward->facts.has_failed;
+	response.has_failed = forward->facts.has_failed || named_write_has_failed(forward);
 	response.names_failure = forward->facts.names_failure && !is_natural;
-	response.has_rules = has_rules(policy->action);
+	response.has_rules = has_rules(policy->action) || policy->named_by;
 	response.has_key = policy_has_downstream_key(policy) && !is_natural;
 	response.was_uncertain = forward->was_uncertain;
 	forward->event = outcome_of_response(policy->statuses, &response);

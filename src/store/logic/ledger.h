@@ -393,4 +393,9 @@ int ledger_say_administration(struct ledger *ledger,
 /* What was running when the last owner stopped: one entry an operation. */
 int ledger_say_lost(struct ledger *ledger, const struct store_operation *record);
 
+/* Reads `op` if it still has its business key, which must be `identity` unless that is NULL.
+ * 0; STORE_ABSENT; a failure. */
+int ledger_read_owner(struct ledger *ledger, const struct store_command *command, int64_t op,
+		      const struct hash *identity, struct store_operation **out_record);
+
 #endif

@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "core/rules/recovery_record.h"
+#include "store/logic/named_keys.h"
 #include "store/logic/repeat/task.h"
 #include "store/logic/rules.h"
 
@@ -56,6 +57,11 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	case CLAIM_IS_EXPIRED:
 		return STORE_EXPIRED;
 	case CLAIM_IS_TAKEN:
+		r = named_is_same_write(ledger, command, record);
+		if (r != 0)
+			return r < 0 ? r
+				     : ledger_judge_identity(ledger, command,
+							     &(struct ledger_plan){0});
 		r = claim_taken(ledger, command, record);
 		if (r == STORE_EXISTS && claim_repeats(command, record))
 			r = ledger_renew_credentials(ledger, command, record,
@@ -63,6 +69,25 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 		return r < 0 ? r : STORE_EXISTS;
 	}
 	unreachable("a claim goes one of four ways");
+}
+
+/* The first write's token may have expired, and its probe needs a valid one. */
+static bool renews_credential(const struct store_command *command, int result)
+{
+	return result == STORE_REUSED && command->claim.named &&
+	       command->claim.named->is_attached && command->record->state == STATE_UNKNOWN &&
+	       !command->record->is_dispatched;
+}
+
+/* A named key decides before an idempotency key that another credential has used. */
+static int check_named_key(struct ledger *ledger, struct store_command *command)
+{
+	int r = ledger_judge_identity(ledger, command, &(struct ledger_plan){0});
+
+	if (!renews_credential(command, r))
+		return r;
+	r = ledger_renew_credentials(ledger, command, command->record, NULL);
+	return r < 0 ? r : STORE_REUSED;
 }
 
 /* A new token of a business that has had its effect: told without waiting for anybody's fsync. */
@@ -75,6 +100,7 @@ static int look_for_twin(struct ledger *ledger, struct store_command *command, b
 		return 0; /* judged first, and inside the transaction */
 	r = ledger_judge_identity(ledger, command, &unused);
 	*out_changes = r == 0 || r == STORE_FOREIGN; /* a changed credential is reported first */
+	*out_changes |= renews_credential(command, r);
 	return r;
 }
 
@@ -205,6 +231,9 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 	bool is_repeated;
 	int r;
 
+	r = command->claim.named ? check_named_key(ledger, command) : 0;
+	if (r != 0)
+		return r;
 	key_sharing_begin(command, NULL);
 	r = ledger_check_origin(ledger, command, &is_repeated);
 	if (r == 0)

@@ -13,6 +13,7 @@
 
 #include "base/err.h"
 #include "store/logic/hold.h"
+#include "store/logic/named_keys.h"
 #include "store/logic/old_keys.h"
 #include "store/logic/sharing.h"
 
@@ -57,22 +58,16 @@ int ledger_judge(struct ledger *ledger, struct store_command *command, struct le
 	return r;
 }
 
-/* The operation that has the identity: 0 and *out_record; STORE_ABSENT: it is free. */
-static int find_owner(struct ledger *ledger, struct store_command *command,
-		      const struct hash *identity, int64_t newest_op,
-		      struct store_operation **out_record)
+int ledger_read_owner(struct ledger *ledger, const struct store_command *command, int64_t op,
+		      const struct hash *identity, struct store_operation **out_record)
 {
-	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env), op;
+	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
 	struct store_operation *record;
 	struct ledger_rule rule;
-	int r;
+	int r = ledger_read_rule(ledger, op, &rule);
 
-	r = ledger->rows->find_hash(ledger, KIND_IDENTITY, identity, &op);
-	if (r == 0 && op > newest_op)
-		return STORE_ABSENT;
-	if (r == 0)
-		r = ledger_read_rule(ledger, op, &rule);
-	if (r == 0 && (!(rule.flags & RULE_IDENTITY) || !hash_equal(&rule.identity, identity)))
+	if (r == 0 &&
+	    (!(rule.flags & RULE_IDENTITY) || (identity && !hash_equal(&rule.identity, identity))))
 		return STORE_ABSENT;
 	if (r == 0)
 		r = ledger_read(ledger, op, command->mem, &record);
@@ -81,6 +76,19 @@ static int find_owner(struct ledger *ledger, struct store_command *command,
 	if (r == 0)
 		*out_record = record;
 	return r;
+}
+
+/* The operation that has the identity: 0 and *out_record; STORE_ABSENT: it is free. */
+static int find_owner(struct ledger *ledger, struct store_command *command,
+		      const struct hash *identity, int64_t newest_op,
+		      struct store_operation **out_record)
+{
+	int64_t op;
+	int r = ledger->rows->find_hash(ledger, KIND_IDENTITY, identity, &op);
+
+	if (r == 0 && op > newest_op)
+		return STORE_ABSENT;
+	return r == 0 ? ledger_read_owner(ledger, command, op, identity, out_record) : r;
 }
 
 /* Also under the hashes it had before `scope`, `ignore_case` or the caller's account changed. */
@@ -143,12 +151,18 @@ int ledger_judge_identity(struct ledger *ledger, struct store_command *command,
 
 	if (!command->claim.rules.has_unique)
 		return 0;
-	r = find_servers_owner(ledger, command, plan, &record);
+	r = named_find_owner(ledger, command, &record);
+	if (r == STORE_ABSENT) {
+		r = find_servers_owner(ledger, command, plan, &record);
+		if (r == 0)
+			r = named_check_declared_owner(ledger, command, record);
+	}
 	if (r == STORE_SERVER_UNCLEAR)
 		return r;
 	if (r == STORE_ABSENT)
 		return 0;
-	if (r == 0 && !claim_may_reuse(command, record)) {
+	if (r == 0 && command->claim.relation != NAMED_SAME_CALLER &&
+	    command->claim.relation != NAMED_NEW_CREDENTIAL) {
 		command->record = record;
 		return STORE_FOREIGN;
 	}
@@ -362,6 +376,8 @@ static unsigned flags_of(const struct store_command *command)
 	const struct rule_facts *rules = &command->claim.rules;
 
 	return (rules->has_unique || rules->has_once ? RULE_IDENTITY : 0u) |
+	       (command->claim.named ? RULE_NAMED : 0u) |
+	       (command->claim.named && command->claim.named->is_attached ? RULE_ATTACHED : 0u) |
 	       (rules->has_lock ? RULE_LOCK : 0u) |
 	       (rules->has_lock && rules->has_version ? RULE_VERSION : 0u) |
 	       (rules->has_budget ? RULE_BUDGET : 0u) | (rules->opens_budget ? RULE_OPENS : 0u) |
@@ -430,6 +446,8 @@ int ledger_begin_rules(struct ledger *ledger, struct store_command *command,
 		r = ledger_put_request(ledger, op, &command->claim.request);
 	if (r == 0)
 		r = insert_rule(ledger, command, &rule);
+	if (r == 0 && rule.flags & RULE_NAMED)
+		r = named_take_keys(ledger, command);
 	if (r == 0 && rule.flags & RULE_APPROVAL)
 		r = ledger_begin_approval(ledger, command);
 	if (r < 0)

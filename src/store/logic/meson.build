@@ -25,6 +25,7 @@ sources += files(
   'ledger_server.c',
   'ledger_shared_key.c',
   'ledger_sweep.c',
+  'named_keys.c',
   'old_keys.c',
   'repeat/alias.c',
   'repeat/match.c',

@@ -91,6 +91,8 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 		want_alias(pg, command->claim.repeat.digests->upstream);
 	want_digests(pg, command->claim.repeat.digests);
 	want_task(pg, command->claim.repeat.task);
+	for (size_t i = 0; command->claim.named && i < command->claim.named->count; i++)
+		want_alias(pg, command->claim.named->keys[i]);
 }
 
 static void want_receipt(struct pg_ledger *pg, const struct store_receipt *receipt, int64_t op)

@@ -18,7 +18,8 @@ static enum pattern_kind match(const struct request_patterns *patterns, const ch
 	copy = *patterns;
 	request_patterns_terminate(&copy);
 	arena_init(&mem, 1024 * 1024);
-	kind = request_patterns_match(&copy, str_from(method), str_from(path), &mem);
+	kind = request_patterns_match(
+		&copy, &(struct pattern_subject){str_from(method), str_from(path), .mem = &mem});
 	arena_fini(&mem);
 	return kind;
 }

@@ -192,6 +192,13 @@ struct alias alias_duplicate(int64_t op, struct duplicate_link *record)
 		{&record->op, .scope = &record->earlier, .connection = &record->later}};
 }
 
+struct alias alias_named_key(const struct hash *key, struct named_holder *record)
+{
+	return (struct alias){*key,
+			      {&record->op, .delivered_ms = &record->caller.credential,
+			       .scope = &record->caller.work, .connection = &record->caller.user}};
+}
+
 struct alias alias_place(int64_t op, struct store_place *record)
 {
 	return (struct alias){operation_name(STR("server"), op),

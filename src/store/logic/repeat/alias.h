@@ -90,6 +90,13 @@ struct store_place {
 };
 struct alias alias_place(int64_t op, struct store_place *record);
 
+/* The newest named write with a business key, and who made it. */
+struct named_holder {
+	int64_t op;
+	struct named_caller caller;
+};
+struct alias alias_named_key(const struct hash *key, struct named_holder *record);
+
 /* The lists of a task (task_list.h). The `op` of a head or cursor outlives the other entries. */
 struct task_head {
 	int64_t op, length;

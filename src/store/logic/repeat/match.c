@@ -36,6 +36,8 @@ int ledger_has_business_key(struct ledger *ledger, const struct store_command *c
 
 	if (r != 0 || !(rule.flags & RULE_IDENTITY))
 		return r < 0 ? r : 0;
+	if (command->claim.named && rule.flags & RULE_NAMED)
+		return 1; /* or another key, which decides just as well */
 	second = old_keys_second_hash(&command->claim.rules.unique);
 	if (hash_equal(&rule.identity, &command->claim.rules.unique) ||
 	    hash_equal(&rule.identity, &second))

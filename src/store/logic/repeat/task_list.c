@@ -1,6 +1,7 @@
 /* Reads and extends the lists of a task (see task_list.h). */
 #include "store/logic/repeat/task_list.h"
 
+#include "store/logic/named_keys.h"
 #include "store/logic/rules.h"
 
 #include <sys/param.h>
@@ -151,8 +152,10 @@ int task_walk_counts(const struct task_walk *walk, int64_t op)
 {
 	struct store_operation *record;
 	struct arena mem;
-	int r;
+	int r = named_keys_decide(walk->ledger, walk->claim, op);
 
+	if (r != 0)
+		return r < 0 ? r : 0;
 	arena_init(&mem, INT32_MAX);
 	r = ledger_read(walk->ledger, op, &mem, &record);
 	if (r != 0)

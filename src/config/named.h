@@ -1,0 +1,49 @@
+/*
+ * Named writes: the patterns of --only, and under `undeclared: record` the actions of the file.
+ *
+ * A pattern stands for an action that has only a route and perhaps a business key. It has no name,
+ * so the fingerprints of its requests stay the same when it is added, changed or removed.
+ */
+#ifndef CONFIG_NAMED_H
+#define CONFIG_NAMED_H
+
+#include "config/settings.h"
+#include "core/request_pattern.h"
+
+enum { NAMED_PATTERNS_MAX = 64 };
+
+/* PATTERN [by FIELD[,FIELD…] [for DURATION]] */
+struct named_pattern {
+	struct str text;	   /* as it was given */
+	const char *pattern;	   /* see core/request_pattern.h */
+	struct rule_unique unique; /* count 0: it has no `by` */
+};
+
+/* Returns NULL, or a phrase that says what is wrong and how to fix it. Results live in `mem`. */
+const char *named_pattern_read(struct str text, struct arena *mem, struct named_pattern *out);
+
+/* Checks `text` and appends it to a list of NUL-terminated strings. Returns likewise. */
+const char *named_list_add(char list[REQUEST_PATTERNS_SIZE], struct str text);
+
+/* The used part of such a list. */
+struct str named_list_text(const char *list);
+
+/* Applies such a list, which implies `undeclared: record`. 0, or a failure. */
+int settings_name_writes(struct settings *settings, struct str list);
+
+/* The first pattern that fits best, preferring those with `by`. NULL with FIT_NONE. */
+const struct named_pattern *settings_named_pattern(const struct settings *settings,
+						   struct pattern_subject *subject,
+						   enum pattern_fit *out_fit);
+
+/* Does this action follow the rules for named writes? It may be NULL. */
+bool settings_names_action(const struct settings *settings, const struct action *action);
+
+/* Are this upstream's unnamed writes only recorded? A profile keeps its protection. */
+static inline bool settings_only_records(const struct settings *settings,
+					 const struct settings_upstream *upstream)
+{
+	return settings->undeclared == SETTINGS_UNDECLARED_RECORD && !upstream->profile.len;
+}
+
+#endif

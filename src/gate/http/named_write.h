@@ -1,0 +1,19 @@
+/* The HTTP face's part of a named write with a business key (see gate/flow/named.h). */
+#ifndef GATE_HTTP_NAMED_WRITE_H
+#define GATE_HTTP_NAMED_WRITE_H
+
+#include "gate/flow/request.h"
+
+/* Once the caller is known: fills input.named. */
+void named_write_identify(struct request *request);
+
+/* Offers its credential to the probe of an unknown write that has its key. */
+void named_write_before_claim(struct request *request);
+
+/* For named_caller.user. */
+int64_t named_write_user(const struct settings *settings, const struct http_request *http);
+
+/* A JSON-RPC client accepts only a response with its own `id`, so a replay gets that one. */
+void named_write_adapt_replay(struct request *request);
+
+#endif

@@ -1,0 +1,112 @@
+/*
+ * Routes AWS operations and JSON-RPC methods (see operations.h).
+ *
+ * A request belongs to an operation's action only if it runs that operation and no other. Any other
+ * request goes on as if the action did not exist, unless it might run the operation.
+ */
+#include "gate/operations.h"
+
+#include "core/fingerprint/coding.h"
+#include "core/text.h"
+#include "gate/headers.h"
+
+struct payload operations_read(const struct settings *settings, const struct http_request *head,
+			       struct str body, struct arena *mem)
+{
+	struct payload payload = {
+		.query = head->parts.query,
+		.aws_target = headers_value(head, STR("X-Amz-Target")),
+		.is_graphql = text_contains_nocase(head->parts.path, STR("graphql")),
+	};
+	struct str coding = headers_value(head, STR("Content-Encoding"));
+	struct fingerprint_error unused;
+	struct media_type type;
+	struct buf decoded = {0};
+
+	payload.is_form = reads_media_type(head, &type) &&
+			  (!type.type.len || media_type_kind(&type) == BODY_FORM);
+	if (!coding.len)
+		payload.body = body;
+	else if (coding_decode(coding, body, settings->limits.max_arguments, &decoded,
+			       &payload.body, &unused) == 0)
+		payload.body = arena_str(mem, payload.body);
+	else
+		payload.body = str_of(NULL, 0);
+	buf_fini(&decoded);
+	payload_read(&payload, mem);
+	payload.is_unreadable |= body.len && !payload.body.at;
+	return payload;
+}
+
+static bool is_on_route(const struct settings *settings, const struct routed_request *routed,
+			struct str path, const struct action *action)
+{
+	return action->operation.len && route_matches(&action->route, path, NULL) &&
+	       reads_action_applies(settings, routed, action);
+}
+
+static bool may_run(const struct payload *payload, const struct action *action)
+{
+	struct operation_names rest = payload->operations;
+	struct str name;
+
+	/* An approval must also hold against a request that hides its operation on purpose. */
+	if (rest.kind == OPERATIONS_HIDDEN || (payload->is_unreadable && !rest.kind) ||
+	    (action->approval.is_declared && payload->body.len &&
+	     (payload->is_unreadable || !rest.kind || rest.kind == OPERATIONS_UNPARSED)))
+		return true;
+	while (operation_names_next(&rest, &name)) {
+		if (str_equal_nocase(name, action->operation))
+			return true;
+	}
+	return false;
+}
+
+static enum problem route_payload(const struct settings *settings,
+				  const struct routed_request *routed, struct str path,
+				  const struct payload *payload, const struct action **out_action)
+{
+	const struct operation_names *names = &payload->operations;
+	bool is_ambiguous = false;
+
+	for (size_t i = 0; i < settings->action_count; i++) {
+		const struct action *action = &settings->actions[i];
+
+		if (!is_on_route(settings, routed, path, action) || !may_run(payload, action))
+			continue;
+		if (names->kind != OPERATIONS_ONE || !str_equal(names->text, action->operation) ||
+		    !str_equal(routed->head->method, action->method))
+			is_ambiguous |= !action->forwards_invalid;
+		else if (!*out_action || route_compare(&action->route, &(*out_action)->route) < 0)
+			*out_action = action;
+	}
+	return is_ambiguous ? PROBLEM_OPERATION_AMBIGUOUS : PROBLEM_NONE;
+}
+
+enum problem operations_route(const struct settings *settings, const struct routed_request *routed,
+			      struct str path, const struct action **action, enum access *access)
+{
+	const struct action *found = NULL;
+	bool has_operations = false;
+	struct payload payload;
+	enum problem problem;
+	struct arena mem;
+
+	for (size_t i = 0; path.len && i < settings->action_count && !has_operations; i++)
+		has_operations = is_on_route(settings, routed, path, &settings->actions[i]);
+	if (!has_operations || *access == ACCESS_OVERRIDE)
+		return PROBLEM_NONE;
+	if (routed->has_body && !routed->is_collected) {
+		*access = ACCESS_NEEDS_BODY;
+		return PROBLEM_NONE;
+	}
+	arena_init(&mem, settings->limits.request_memory);
+	payload = operations_read(settings, routed->head, routed->body, &mem);
+	problem = route_payload(settings, routed, path, &payload, &found);
+	arena_fini(&mem);
+	if (found && !(*action && (*action)->mutation.len && !(*action)->is_inherited)) {
+		*action = found;
+		*access = ACCESS_WRITE;
+	}
+	return problem;
+}

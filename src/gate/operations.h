@@ -1,0 +1,19 @@
+/* Reads the operation of a request on a shared endpoint, and routes it to that operation's action.
+ */
+#ifndef GATE_OPERATIONS_H
+#define GATE_OPERATIONS_H
+
+#include "core/payload.h"
+#include "gate/problem.h"
+#include "gate/reads.h"
+
+/* Decodes and reads `body`, which may be only its start. The result lives in `mem` or the request.
+ */
+struct payload operations_read(const struct settings *settings, const struct http_request *head,
+			       struct str body, struct arena *mem);
+
+/* Like mutations_route(), for the actions that have an `operation`. */
+enum problem operations_route(const struct settings *settings, const struct routed_request *routed,
+			      struct str path, const struct action **action, enum access *access);
+
+#endif

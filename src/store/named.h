@@ -1,0 +1,34 @@
+/* What a claim carries if it is a named write with a business key (see core/rules/named_key.h). */
+#ifndef STORE_NAMED_H
+#define STORE_NAMED_H
+
+#include "base/hash.h"
+
+enum { STORE_NAMED_KEYS_MAX = 3 };
+
+/* Who makes a write. All are digests. */
+struct named_caller {
+	int64_t work;	    /* its task, or else its run; or 0 */
+	int64_t credential; /* never 0 */
+	int64_t user;	    /* that its credential names; or 0 */
+};
+
+struct store_named {
+	struct hash keys[STORE_NAMED_KEYS_MAX];
+	size_t count;
+	size_t stored_count; /* the others only find writes that were declared differently */
+	struct named_caller caller;
+	bool is_attached;   /* from a run or wrapper, so the keys hold across credentials */
+	bool is_one_caller; /* accounts.from: project */
+};
+
+/* How a claim's caller relates to that of the write that has its business key. */
+enum named_relation {
+	NAMED_UNRELATED, /* another account or tenant */
+	NAMED_SAME_CALLER,
+	NAMED_NEW_CREDENTIAL,	/* in the same run, task or project, so it gets the result too */
+	NAMED_OTHER_CREDENTIAL, /* anywhere else */
+	NAMED_OTHER_USER,
+};
+
+#endif
