@@ -6,6 +6,8 @@
 #include "core/query.h"
 #include "json/scan.h"
 
+#define BOM "\xEF\xBB\xBF"
+
 enum { NAMES_SIZE_MAX = 4096 };
 
 static void read_parameters(struct payload *payload, struct str text, struct arena *mem);
@@ -15,7 +17,9 @@ static void add_unparsed(struct payload *payload, struct str text);
 
 void payload_read(struct payload *payload, struct arena *mem)
 {
-	struct str start = json_skip_space(payload->body), target = payload->aws_target, name = {0};
+	struct str start = json_skip_space(str_from_index(
+		payload->body, str_starts_with(payload->body, STR(BOM)) ? strlen(BOM) : 0));
+	struct str target = payload->aws_target, name = {0};
 	bool is_json = str_starts_with(start, STR("{")) || str_starts_with(start, STR("["));
 
 	while (target.len)

@@ -20,7 +20,7 @@ struct payload operations_read(const struct settings *settings, const struct htt
 	};
 	struct str coding = headers_value(head, STR("Content-Encoding"));
 	struct fingerprint_error unused;
-	struct media_type type;
+	struct media_type type = {0};
 	struct buf decoded = {0};
 
 	payload.is_form = reads_media_type(head, &type) &&
@@ -34,7 +34,11 @@ struct payload operations_read(const struct settings *settings, const struct htt
 		payload.body = str_of(NULL, 0);
 	buf_fini(&decoded);
 	payload_read(&payload, mem);
-	payload.is_unreadable |= body.len && !payload.body.at;
+	if (!body.len || payload.body.at)
+		return payload;
+	payload.is_unreadable = true;
+	if (!payload.operations.kind && media_type_kind(&type) == BODY_JSON)
+		payload.operations.kind = OPERATIONS_HIDDEN;
 	return payload;
 }
 

@@ -42,6 +42,7 @@ fuzz_targets = [
   'reference',
   'refusal',
   'request_pattern',
+  'named_write',
   'response',
   'route',
   'rpc',

@@ -103,12 +103,13 @@ static void match(const struct settings *settings, struct exchange *exchange)
 	}
 }
 
-/* A JSON body may name its operation at its end, so even a large one is read. */
+/* JSON or a form may name its operation at its end, so even a large one is read. */
 static size_t peek_size(const struct settings *settings, const struct http_request *http)
 {
 	struct media_type type;
 
-	return reads_media_type(http, &type) && media_type_kind(&type) == BODY_JSON
+	return reads_media_type(http, &type) && (media_type_kind(&type) == BODY_JSON ||
+						 media_type_kind(&type) == BODY_FORM)
 		       ? settings->limits.max_arguments
 		       : 0;
 }

@@ -9,6 +9,7 @@ foreach file : [
     'openapi/test_import.c',
     'settings/test_actions.c',
     'settings/test_indexes.c',
+    'settings/test_named.c',
     'settings/test_patterns.c',
     'settings/test_schema.c',
     'settings/test_settings.c',
