@@ -279,7 +279,8 @@ def test_only_lifts_neither_deny_nor_an_approval(start, file, plain):
     options = file({'route': 'POST /pay', 'approval': {'when': 'always'}}, undeclared='deny')
     agent = start(*options, '--only', 'POST /* by invoice')
     assert agent.result('/other', {'invoice': 1}) == 'undeclared'
-    assert [agent.pay('A', {'Authorization': 'Bearer ' + t, 'Prefer': 'wait=0'}) for t in 'ab'] == ['approval-pending'] * 2
+    assert [agent.pay('A', {'Authorization': 'Bearer ' + t, 'Prefer': 'wait=0'}) for t in 'ab'
+            ] == ['approval-pending'] * 2
     assert plain.effects() == 0
 
 
@@ -319,7 +320,8 @@ def json_rpc(name, order, n):
 
 
 def graphql(name, order, n):
-    return '/graphql', {'query': f'mutation($o: ID) {{ {name}(order: $o, n: {n}) {{ id }} }}', 'variables': {'o': order}}
+    return '/graphql', {'query': f'mutation($o: ID) {{ {name}(order: $o, n: {n}) {{ id }} }}',
+                        'variables': {'o': order}}
 
 
 @pytest.mark.parametrize('call', [aws_json, aws_query, json_rpc, graphql])
@@ -331,7 +333,7 @@ def test_operation_is_named_by_a_pattern_or_an_action(start, file, plain, call):
     assert plain.effects() == 5
     assert [agent.result(*call('Stop', 'a', 0)) for _ in 'ab'] == [200, 'possible-repeat']
 
-    action = {'route': 'POST /graphql', 'mutation': 'Send'} if call is graphql else {'route': 'POST /', 'operation': 'Send'}
+    action = {'route': 'POST ' + call('', '', 0)[0], 'mutation' if call is graphql else 'operation': 'Send'}
     agent = start(*file({**action, 'unique': {'by': ['order']}}), token='Bearer ann')
     for n, (name, order) in enumerate([('Send', 'a'), ('Send', 'c'), ('Lock', 'a')] * 2, 10):
         assert agent.result(*call(name, order, n)) == 200
@@ -346,7 +348,8 @@ def test_operation_is_exempted_by_its_name(start, plain):
 
 
 def test_replayed_rpc_response_has_the_id_of_its_request(start, plain):
-    plain.plan('/', answer(200, [*JSON, ('Content-Encoding', 'gzip')], gzip.compress(b'{"id": 1, "result": {"id": 7}}')))
+    plain.plan('/', answer(200, [*JSON, ('Content-Encoding', 'gzip')],
+                           gzip.compress(b'{"id": 1, "result": {"id": 7}}')))
     agent = start('--only', 'op:pay by /params/order')
     agent.send(*json_rpc('pay', 'a', 1), Accept_Encoding='gzip')
     agent.result(*json_rpc('pay', 'a', 'second'), headers={'Accept-Encoding': 'gzip'})
