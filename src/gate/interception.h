@@ -5,6 +5,7 @@
 #include "config/hosts.h"
 #include "core/request_pattern.h"
 #include "core/task.h"
+#include "gate/coverage.h"
 #include "gate/problem.h"
 #include "gate/project.h"
 #include "gate/run_report.h"
@@ -17,7 +18,7 @@ struct recent_writes;
 /* For the run's summary. Only the worker that serves the run writes them. */
 struct run_counters {
 	atomic_ullong requests;
-	atomic_ullong writes, answered; /* of the protected requests */
+	atomic_ullong writes, answered; /* of the protected or recorded requests */
 	atomic_ullong replayed, failed; /* of the answered ones; failed: with a gateway error */
 	atomic_ullong unapproved;	/* of the answered ones: they await approval */
 	atomic_ullong stopped;		/* of the failed ones: held or blocked retries */
@@ -51,6 +52,7 @@ struct interception {
 	const struct request_patterns *patterns;
 	struct run_counters *counters;
 	struct run_report *report;
+	struct run_coverage *coverage;
 	struct recent_writes *recent;
 	uint64_t server; /* the wrapped MCP server that opened it; or 0 */
 	struct call_traces *traces;

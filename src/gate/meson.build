@@ -1,6 +1,7 @@
 # In layer order: each part may include headers only from the parts above it.
 sources += files(
   'gate.h',
+  'coverage.c',
   'edits.c',
   'headers.c',
   'mutations.c',
@@ -11,6 +12,7 @@ sources += files(
   'project.c',
   'query.c',
   'reads.c',
+  'report_place.c',
   'report_text.c',
   'resource_limits.c',
   'restore_hold.c',

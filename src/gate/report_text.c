@@ -189,6 +189,28 @@ static const struct {
 		{"task_unmarked",
 		 "carries no marker of the task, so a run on another machine would send it again",
 		 NEXT_TEXT, "To remember it, keep the data directory or use PostgreSQL"},
+	[REPORT_REJECTED] = {"rejected", "was rejected", NEXT_TEXT,
+			     "See the error that its client got"},
+	[REPORT_OTHER_FIELDS] =
+		{"first_result",
+		 "got the first result of its business key, although other fields differed",
+		 NEXT_SHOW, "If it is another write, add a field to that key. See", "fields"},
+	[REPORT_OTHER_CREDENTIAL] =
+		{"first_result",
+		 "got the first result of its business key, although its credential differed",
+		 NEXT_SHOW, "See", "credential"},
+	[REPORT_UNNAMED] = {"repeated", "possible duplicate: sent again, because it is not named",
+			    NEXT_TEXT, "To stop it, add", "unnamed"},
+	[REPORT_UNRECORDED] =
+		{"unrecorded", "was sent, but the store could not record it", NEXT_TEXT,
+		 "Check the gateway's log for a failing store or a pause after a restore"},
+	[REPORT_UNMATCHED_HOST] = {"unmatched", "matched nothing", NEXT_TEXT,
+				   "If the command should use this host, check its name and port",
+				   "host"},
+	[REPORT_UNMATCHED_PATTERN] =
+		{"unmatched", "matched nothing", NEXT_TEXT,
+		 "If the command made this write, it was not protected: correct the pattern",
+		 "pattern"},
 };
 
 static const struct cause {
@@ -219,13 +241,19 @@ const char *report_kind_name(enum report_kind kind)
 
 void report_write_event(const struct report_item *line, struct buf *out)
 {
+	struct str operation = report_place_operation(&line->place);
+
 	if (report_is_direct(line->kind)) {
 		buf_printf(out, "%s connected directly and was not protected, because %s",
 			   line->program[0] ? line->program : "a client", kinds[line->kind].event);
 		return;
 	}
+	if (line->kind >= REPORT_REJECTED && line->kind != REPORT_UNNAMED && operation.len)
+		buf_printf(out, "%.*s ", STR_ARG(operation));
 	buf_append_str(out, str_from(kinds[line->kind].event));
-	if (line->kind == REPORT_NOT_SENT)
+	if (line->kind == REPORT_REJECTED)
+		buf_printf(out, " with %s", line->problem);
+	else if (line->kind == REPORT_NOT_SENT)
 		buf_printf(out, ", because %s", cause_of(line)->text);
 	else if (line->kind == REPORT_CONFIRMED &&
 		 strcmp(line->place.method, TOOL_CALL_METHOD) == 0)
@@ -259,6 +287,7 @@ void report_place_set_path(struct report_place *place, struct str masked)
 	const size_t limit = sizeof(place->path) - sizeof(PATH_MASK) - sizeof(MASK_CUT) - 3;
 	size_t len = 0;
 
+	memset(place->path, 0, sizeof(place->path));
 	while (masked.len && len < limit) {
 		size_t taken = is_plain(masked.at[0], "/-._~:@!$&()+,;=%") ? 1 : marker_at(masked);
 
@@ -273,24 +302,40 @@ void report_place_set_path(struct report_place *place, struct str masked)
 }
 
 /* An encoded path has no quote. An unusual method may, so the wildcard stands for it. */
-static void write_option(const char *option, const struct report_place *place, struct buf *out)
+void report_write_pattern(const struct report_place *place, const char *ending, struct buf *out)
 {
-	struct str path = str_from(place->path);
+	struct str operation = report_place_operation(place);
+	struct str path = operation.len ? operation : str_from(place->path);
 	bool is_usual = true;
 
 	for (const char *at = place->method; *at; at++)
 		is_usual &= is_plain(*at, "-_");
 	if (strcmp(place->method, TOOL_CALL_METHOD) == 0)
-		buf_printf(out, " %s '" PATTERN_TOOL, option);
+		buf_printf(out, "'" PATTERN_TOOL);
+	else if (operation.len)
+		buf_printf(out, "'" PATTERN_OPERATION);
 	else
-		buf_printf(out, " %s '%s ", option, is_usual ? place->method : "*");
+		buf_printf(out, "'%s ", is_usual ? place->method : "*");
 	while (path.len) {
 		size_t marker = marker_at(path);
 
 		buf_append_str(out, marker ? STR("*") : str_cut(path, 1));
 		path = str_from_index(path, marker ? marker : 1);
 	}
-	buf_append_byte(out, '\'');
+	buf_printf(out, "%s'", ending);
+}
+
+static void write_option(const char *option, const struct report_place *place, struct buf *out)
+{
+	buf_printf(out, " %s ", option);
+	report_write_pattern(place, "", out);
+}
+
+static void advise_only(const struct report_item *line, struct buf *out)
+{
+	buf_printf(out, "To stop it, %s --only ",
+		   line->detail ? "choose a field that identifies the write, and use" : "add");
+	report_write_pattern(&line->place, line->detail ? " by FIELD" : "", out);
 }
 
 void report_advise_idempotent(const struct report_place *place, struct buf *out)
@@ -342,8 +387,8 @@ static void advise_on_hold(int64_t detail, const char *id, const char *data, str
 	}
 }
 
-void report_write_next(const struct report_item *line, struct str run, const char *data,
-		       struct buf *out)
+static void advise(const struct report_item *line, struct str run, const char *data,
+		   struct buf *out)
 {
 	bool is_identical = line->kind == REPORT_REPEATED || line->kind == REPORT_LATE;
 	enum next_step step = kinds[line->kind].step;
@@ -396,6 +441,17 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 	}
 }
 
+void report_write_next(const struct report_item *line, struct str run, const char *data,
+		       struct buf *out)
+{
+	if (line->kind == REPORT_UNNAMED || line->detail == DETAIL_NAMED)
+		advise_only(line, out);
+	else if (line->kind == REPORT_REJECTED && report_place_note(&line->place).len)
+		buf_append_str(out, report_place_note(&line->place));
+	else
+		advise(line, run, data, out);
+}
+
 enum { TEXT_MAX = 2048 };
 
 static void write_line(struct json_writer *json, const struct report_item *line, struct str run)
@@ -413,7 +469,9 @@ static void write_line(struct json_writer *json, const struct report_item *line,
 	json_pair(json, "host", str_from(line->place.host));
 	json_put_text(json, "path", str_from(line->place.path));
 	json_put_text(json, "operation", str_from(id));
-	if (line->run[0])
+	if (line->kind == REPORT_REJECTED)
+		json_pair(json, "reason", str_from(line->problem));
+	else if (line->run[0])
 		json_pair(json, report_is_direct(line->kind) ? "program" : "run",
 			  str_from(line->run));
 	if (line->kind == REPORT_NOT_SENT)

@@ -40,11 +40,19 @@ bool report_is_same_line(const struct report_item *a, const struct report_item *
 	bool is_held = a->kind == REPORT_TASK_HELD || a->kind == REPORT_HELD;
 	bool is_conflict = a->kind == REPORT_KEY_REUSED || a->kind == REPORT_CREDENTIAL_CHANGED;
 
+	if (a->kind == REPORT_UNNAMED && b->kind == a->kind) {
+		struct report_place route = a->place;
+
+		return report_place_widen(&route, &b->place);
+	}
 	return a->kind == b->kind && (a->kind != REPORT_NOT_SENT || a->detail == b->detail) &&
 	       (!is_conflict || a->content == b->content) &&
 	       (!is_held || operation_id_equal(&a->id, &b->id)) &&
-	       (!report_is_direct(a->kind) ||
+	       ((!report_is_direct(a->kind) && a->kind != REPORT_REJECTED) ||
 		strncmp(a->program, b->program, sizeof(a->program)) == 0) &&
+	       str_equal(report_place_operation(&a->place), report_place_operation(&b->place)) &&
+	       (a->kind != REPORT_REJECTED ||
+		str_equal(report_place_note(&a->place), report_place_note(&b->place))) &&
 	       strncmp(a->place.path, b->place.path, REPORT_PATH_SIZE) == 0 &&
 	       strncmp(a->place.host, b->place.host, HOST_TEXT_SIZE) == 0 &&
 	       strncmp(a->place.method, b->place.method, REPORT_METHOD_SIZE) == 0;
@@ -73,6 +81,7 @@ static size_t find_slot(const struct run_report *report, const struct report_ite
 void run_report_add(struct run_report *report, const struct report_item *item)
 {
 	size_t slot = find_slot(report, item);
+	struct report_item line = *item;
 	uint64_t count = 1;
 
 	if (slot == REPORT_ITEMS_MAX) {
@@ -81,8 +90,12 @@ void run_report_add(struct run_report *report, const struct report_item *item)
 	}
 	if (!is_of_operation(item->kind) && report->items[slot].kind)
 		count += report->items[slot].count;
+	if (item->kind == REPORT_UNNAMED && count > 1) { /* its advice must stop them all */
+		(void)report_place_widen(&line.place, &report->items[slot].place);
+		line.detail |= report->items[slot].detail;
+	}
 	report->version++;
-	report->items[slot] = *item;
+	report->items[slot] = line;
 	report->items[slot].count = count;
 	if (slot >= used_of(report))
 		report->used = slot + 1;
@@ -124,12 +137,10 @@ bool run_report_remove_unsent(struct run_report *report, const struct report_ite
 	return has_removed;
 }
 
-/* Two threads may add the same item at once. group() merges them. */
 void run_report_add_direct(struct run_report *report, enum report_kind reason,
 			   const struct host *host, const char *program)
 {
 	struct report_item item = {.kind = reason, .count = 1};
-	unsigned slot;
 
 	host_write(host, host->port == 80 ? 80 : 443, item.place.host);
 	snprintf(item.program, sizeof(item.program), "%s", program ? program : "");
@@ -137,9 +148,17 @@ void run_report_add_direct(struct run_report *report, enum report_kind reason,
 		if (*at < ' ' || *at > '~')
 			*at = '?';
 	}
+	run_report_add_own(report, &item);
+}
+
+/* Two threads may add the same item at once. group() merges them. */
+void run_report_add_own(struct run_report *report, const struct report_item *item)
+{
+	unsigned slot;
+
 	for (size_t i = 0; i < REPORT_DIRECT_MAX; i++) {
 		if (report->direct[i].is_ready &&
-		    report_is_same_line(&report->direct[i].item, &item))
+		    report_is_same_line(&report->direct[i].item, item))
 			return;
 	}
 	slot = atomic_fetch_add(&report->direct_used, 1);
@@ -147,7 +166,7 @@ void run_report_add_direct(struct run_report *report, enum report_kind reason,
 		report->dropped++;
 		return;
 	}
-	report->direct[slot].item = item;
+	report->direct[slot].item = *item;
 	report->direct[slot].is_ready = true;
 }
 

@@ -95,13 +95,26 @@ enum report_kind {
 
 	REPORT_RESTORE_HOLD, /* one item for each host */
 
+	/* One item for each place. */
+	REPORT_REJECTED,     /* and for each problem and note */
+	REPORT_OTHER_FIELDS, /* this and the next: its business key gave it the first result */
+	REPORT_OTHER_CREDENTIAL,
+	REPORT_UNNAMED, /* a recorded write that repeats another */
+	REPORT_UNRECORDED,
+
+	/* The run's process adds these at its end. */
+	REPORT_UNMATCHED_HOST,
+	REPORT_UNMATCHED_PATTERN, /* the option takes the place of the host */
+
 	REPORT_KINDS,
 };
 
 #define TASK_EXACT_ADVICE "For a script, or an agent that resumes, add --exact to the run"
 
 enum report_detail {
-	DETAIL_NEEDS_TASK = -14, /* a variant that differs only in its credential */
+	DETAIL_NAMED = -18,	  /* a named write, for which --guard and --exact do nothing */
+	DETAIL_NEEDS_FIELD = -16, /* a repeat that only a business key would stop */
+	DETAIL_NEEDS_TASK = -14,  /* a variant that differs only in its credential */
 	DETAIL_NEEDS_EXACT_OR_OUTCOME = -12,
 	DETAIL_NEEDS_OUTCOME = -10, /* a write that an unknown one holds */
 	DETAIL_NEEDS_RESPONSE = -8, /* a write that is held because no response is stored */
@@ -143,6 +156,7 @@ struct report_item {
 	union {
 		char run[REPORT_RUN_SIZE];     /* the task's other run, which made `id`; or empty */
 		char program[REPORT_RUN_SIZE]; /* of a direct connection; or empty */
+		char problem[REPORT_RUN_SIZE]; /* the slug of a rejection */
 	};
 	struct report_place place;
 };
@@ -178,6 +192,21 @@ static inline bool report_is_direct(enum report_kind kind)
  */
 void run_report_add_direct(struct run_report *report, enum report_kind reason,
 			   const struct host *host, const char *program);
+
+/* The same for any item. */
+void run_report_add_own(struct run_report *report, const struct report_item *item);
+
+/* The operation on a shared endpoint. Set it after the path; a name that needs quoting is left out.
+ */
+struct str report_place_operation(const struct report_place *place);
+void report_place_set_operation(struct report_place *place, struct str name);
+
+/* The cause of a rejection. Set it after the host; the sentences that do not fit are left out. */
+struct str report_place_note(const struct report_place *place);
+void report_place_set_note(struct report_place *place, struct str sentences);
+
+/* Is `place` on this route, apart from IDs in its path? Then masks those in `route`. */
+bool report_place_widen(struct report_place *route, const struct report_place *place);
 
 /* Takes a masked path. Encodes what a terminal, a shell or a glob would interpret. */
 void report_place_set_path(struct report_place *place, struct str masked);
@@ -236,6 +265,9 @@ const char *report_kind_name(enum report_kind kind);
 
 /* What happened, as a phrase that follows the request. */
 void report_write_event(const struct report_item *line, struct buf *out);
+
+/* The pattern for a place, in quotes, with `ending` before the last. */
+void report_write_pattern(const struct report_place *place, const char *ending, struct buf *out);
 
 /* How to let a blocked retry to this place run, as a sentence without its full stop. */
 void report_advise_idempotent(const struct report_place *place, struct buf *out);

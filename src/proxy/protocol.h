@@ -68,6 +68,8 @@ struct run_shared {
 
 	struct request_patterns patterns; /* protocol 3 */
 	_Atomic enum task_age task_age;	  /* the first gateway sets it */
+
+	struct run_coverage coverage; /* protocol 4; the gateway writes it */
 };
 
 #define RUN_SHARED_SIZE_1 (offsetof(struct run_shared, counters.observed) + sizeof(atomic_ullong))

@@ -58,6 +58,18 @@ static inline int64_t store_waiter_id(int64_t until_ms, uint32_t random)
 	       (random & ((1u << WAITER_TIME_SHIFT) - 2));
 }
 
+/*
+ * A write that is only recorded. It repeats one with the same content in its task, or without a
+ * task in its run or within window_ms. The claim then sets earlier.again and earlier.passed.
+ */
+struct store_recorded {
+	struct hash content; /* of the server and the request, without credential or random key */
+	struct task_run task;
+	int64_t run;	  /* digest; 0: none */
+	uint32_t sender;  /* digest of the credential and a random key */
+	uint32_t headers; /* digest of what else an identical request must share */
+};
+
 struct store_repeat {
 	enum store_match match;
 	int64_t window_ms;
@@ -86,6 +98,8 @@ struct store_repeat {
 	bool matches_new_key; /* with MATCH_UNTRACKED: a key that is not stored is matched too */
 	bool matches_refused_key; /* and so is one whose write would be sent again */
 	int64_t waiter; /* becomes the operation's if that has none; 0: the client has left */
+
+	const struct store_recorded *recorded; /* or NULL */
 
 	const struct store_task *task; /* or NULL */
 	enum task_use {

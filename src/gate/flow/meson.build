@@ -10,6 +10,8 @@ sources += files(
   'named.c',
   'parse.c',
   'preview.c',
+  'recorder.c',
+  'rejection.c',
   'relay.c',
   'repeat_facts.c',
   'step_10_receive.c',

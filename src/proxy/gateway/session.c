@@ -260,6 +260,7 @@ struct run_session *run_session_start(struct attach_hub *hub, struct recent_writ
 		.hub = hub, .shared = shared, .project = project, .recent = recent, .holders = 1};
 	shared->report.is_kept = true;
 	shared->report.connecting = 0;
+	shared->coverage.gateways++;
 	mem = &session->mem;
 	arena_init(mem, SESSION_MEMORY);
 	snprintf(session->key, sizeof(session->key), "%s", hello->key);
@@ -410,6 +411,7 @@ struct run_connection *run_connection_new(struct run_session *session,
 		.patterns = &session->patterns,
 		.counters = &session->shared->counters,
 		.report = &session->shared->report,
+		.coverage = &session->shared->coverage,
 		.recent = session->recent,
 		.server = handover->server,
 		.traces = session->hub->traces,

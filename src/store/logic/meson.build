@@ -33,6 +33,7 @@ sources += files(
   'repeat/match_key.c',
   'repeat/match_mcp.c',
   'repeat/receipts.c',
+  'repeat/recorded.c',
   'repeat/rule.c',
   'repeat/task.c',
   'repeat/task_credential.c',

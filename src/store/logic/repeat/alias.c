@@ -199,6 +199,21 @@ struct alias alias_named_key(const struct hash *key, struct named_holder *record
 			       .scope = &record->caller.work, .connection = &record->caller.user}};
 }
 
+struct alias alias_recorded(const struct store_recorded *write, struct recorded_alias *record)
+{
+	struct hasher hasher;
+	struct hash name;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, STR("recorded"));
+	hasher_add(&hasher, &write->content, HASH_SIZE);
+	hasher_add(&hasher, &write->task.task, HASH_SIZE);
+	hasher_end(&hasher, &name);
+	return (struct alias){name,
+			      {&record->op, .delivered_ms = &record->form, .scope = &record->run,
+			       .connection = &record->repeated}};
+}
+
 struct alias alias_place(int64_t op, struct store_place *record)
 {
 	return (struct alias){operation_name(STR("server"), op),

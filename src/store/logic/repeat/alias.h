@@ -97,6 +97,13 @@ struct named_holder {
 };
 struct alias alias_named_key(const struct hash *key, struct named_holder *record);
 
+/* The newest recorded write with some content. */
+struct recorded_alias {
+	int64_t op, repeated; /* the operation that it repeats; or 0 */
+	int64_t run, form;    /* store_recorded's sender and headers */
+};
+struct alias alias_recorded(const struct store_recorded *write, struct recorded_alias *record);
+
 /* The lists of a task (task_list.h). The `op` of a head or cursor outlives the other entries. */
 struct task_head {
 	int64_t op, length;

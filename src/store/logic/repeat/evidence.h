@@ -62,4 +62,7 @@ int receipts_find_permit(struct ledger *ledger, const struct store_command *clai
 enum { PERMIT_USED = 2 }; /* the digest of a run is odd */
 int receipts_take_permit(struct ledger *ledger, int64_t op, int64_t run);
 
+/* recorded.c: after a claim that has repeat.recorded. */
+int match_recorded(struct ledger *ledger, struct store_command *command);
+
 #endif

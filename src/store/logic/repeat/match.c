@@ -237,6 +237,8 @@ int ledger_track(struct ledger *ledger, struct store_command *command, bool is_c
 		return r == 0 && repeat->binds_call_id ? put_alias(ledger, command, ALIAS_CALL) : r;
 	}
 	r = ledger_put_server(ledger, command);
+	if (r == 0 && repeat->recorded)
+		r = match_recorded(ledger, command);
 	if (r == 0 && repeat->digests)
 		return receipts_begin(ledger, command);
 	if (r == 0)

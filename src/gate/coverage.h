@@ -1,0 +1,31 @@
+/*
+ * Which of a run's patterns matched a request, and which routes were written.
+ *
+ * Like the report, it is in memory that the run shares with its gateway, so its layout is part of
+ * the attach protocol. One worker writes it, and only appends.
+ */
+#ifndef GATE_COVERAGE_H
+#define GATE_COVERAGE_H
+
+#include "config/named.h"
+#include "gate/run_report.h"
+
+enum { COVERAGE_PATTERNS_MAX = 256, COVERAGE_ROUTES_MAX = 12 };
+
+struct run_coverage {
+	atomic_uint gateways;			/* that have kept it; an older release does not */
+	atomic_uint matched_count, route_count; /* may exceed the room by one */
+	int64_t matched[COVERAGE_PATTERNS_MAX]; /* digests of patterns */
+	struct report_place routes[COVERAGE_ROUTES_MAX];
+};
+
+/* Notes each --only, --guard and --once pattern that matches a request or a tool call. */
+void coverage_match(struct run_coverage *coverage, const struct settings *settings,
+		    const struct request_patterns *patterns, struct pattern_subject *subject);
+
+/* Also true if there was no room to tell. */
+bool coverage_has_matched(const struct run_coverage *coverage, const char *pattern);
+
+void coverage_add_route(struct run_coverage *coverage, const struct report_place *place);
+
+#endif

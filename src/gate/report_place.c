@@ -1,0 +1,104 @@
+/*
+ * Compares the places of a report, and keeps their further texts (see run_report.h).
+ *
+ * The layout of an item is fixed. So an operation's name follows the NUL of the path, and a note
+ * that of the host, where an older release does not look.
+ */
+#include "gate/run_report.h"
+
+#include "core/path_mask.h"
+
+static struct str text_of(const char *field, size_t size)
+{
+	return str_of(field, strnlen(field, size - 1));
+}
+
+static struct str second_text(const char *field, size_t size)
+{
+	size_t start = text_of(field, size).len + 1;
+
+	return start < size ? text_of(field + start, size - start) : STR("");
+}
+
+/* False: it does not fit. */
+static bool set_second_text(char *field, size_t size, struct str text)
+{
+	size_t start = text_of(field, size).len + 1;
+
+	if (start + text.len >= size)
+		return false;
+	snprintf(field + start, size - start, "%.*s", STR_ARG(text));
+	return true;
+}
+
+struct str report_place_operation(const struct report_place *place)
+{
+	return second_text(place->path, sizeof(place->path));
+}
+
+void report_place_set_operation(struct report_place *place, struct str name)
+{
+	for (size_t i = 0; i < name.len; i++) {
+		if (name.at[i] <= ' ' || name.at[i] > '~' || strchr("'`\\*?[", name.at[i]))
+			return;
+	}
+	if (name.len)
+		(void)set_second_text(place->path, sizeof(place->path), name);
+}
+
+struct str report_place_note(const struct report_place *place)
+{
+	return second_text(place->host, sizeof(place->host));
+}
+
+void report_place_set_note(struct report_place *place, struct str sentences)
+{
+	sentences.len -= str_ends_with(sentences, STR("."));
+	while (sentences.len && !set_second_text(place->host, sizeof(place->host), sentences)) {
+		while (sentences.len && !str_ends_with(sentences, STR(". ")))
+			sentences.len--;
+		sentences.len -= sentences.len ? 2 : 0;
+	}
+}
+
+/* Unlike a version such as v2. */
+static bool may_be_id(struct str segment)
+{
+	for (size_t i = 0; i < segment.len; i++) {
+		if (ascii_is_digit(segment.at[i]))
+			return i != 1 || segment.at[0] != 'v';
+	}
+	return str_equal(segment, STR(PATH_MASK));
+}
+
+bool report_place_widen(struct report_place *route, const struct report_place *place)
+{
+	struct str left = text_of(route->path, REPORT_PATH_SIZE),
+		   right = text_of(place->path, REPORT_PATH_SIZE);
+	char path[REPORT_PATH_SIZE] = "";
+	size_t len = 0;
+
+	if (strncmp(route->method, place->method, REPORT_METHOD_SIZE) != 0 ||
+	    strncmp(route->host, place->host, HOST_TEXT_SIZE) != 0 ||
+	    !str_equal(report_place_operation(route), report_place_operation(place)))
+		return false;
+	if (str_equal(left, right))
+		return true;
+	while (str_starts_with(left, STR("/")) && str_starts_with(right, STR("/"))) {
+		struct str one = str_of(left.at + 1, str_find(str_from_index(left, 1), '/'));
+		struct str other = str_of(right.at + 1, str_find(str_from_index(right, 1), '/'));
+		struct str shown = str_equal(one, other) ? one : STR(PATH_MASK);
+
+		if ((!str_equal(one, other) && !(may_be_id(one) && may_be_id(other))) ||
+		    len + shown.len + 1 >= sizeof(path))
+			return false;
+		len += (size_t)snprintf(path + len, sizeof(path) - len, "/%.*s", STR_ARG(shown));
+		left = str_from_index(left, one.len + 1);
+		right = str_from_index(right, other.len + 1);
+	}
+	if (left.len || right.len)
+		return false;
+	memcpy(route->path, path, sizeof(path));
+	report_place_set_operation(route, report_place_operation(place));
+	return true;
+}
