@@ -55,6 +55,9 @@ enum attach_purpose {
 	ATTACH_RETIRE, /* protocol 2: stop if nothing uses you; ATTACH_FAILED otherwise */
 };
 
+/* A wrapper with --only may get one more message, with lines for its stderr. */
+enum { MCP_NOTICE_SIZE = 2 * MCP_PATTERNS_SIZE };
+
 /* The pipes that come with a session. ATTACH_TOOLS leaves those of the server unused. */
 enum { MCP_FROM_CLIENT, MCP_TO_CLIENT, MCP_FROM_SERVER, MCP_TO_SERVER, ATTACH_PIPES };
 
@@ -98,6 +101,9 @@ struct attach_hello {
 
 	/* Protocol 4 */
 	char only_patterns[MCP_PATTERNS_SIZE]; /* see named_list_add() */
+	int64_t command,
+		destination; /* digests of a server's command and variables, without secrets */
+	int64_t is_nameless; /* `name` is a digest of the whole command */
 };
 
 #define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)

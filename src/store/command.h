@@ -205,6 +205,7 @@ struct store_claim {
 	bool lacks_preview; /* STORE_EXISTS: it is unknown, and has no request preview */
 	int64_t permitted;  /* the key of the operation whose STORE_PERMIT it used; or 0 */
 	enum named_relation relation; /* with STORE_REUSED or STORE_FOREIGN */
+	bool has_named_owner;	      /* a named key decided `relation`, and not only the account */
 	bool has_own_old_key;	      /* its idempotency key leads to a KEY_OWN operation */
 	struct store_earlier earlier;
 	/* With STORE_EXISTS, unless it is a plain retry: the refused operations that had the key

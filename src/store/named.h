@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 
-enum { STORE_NAMED_KEYS_MAX = 3 };
+enum { STORE_NAMED_KEYS_MAX = 4 };
 
 /* Who makes a write. All are digests. */
 struct named_caller {

@@ -71,6 +71,7 @@ struct store_recorded {
 };
 
 struct store_repeat {
+	int64_t within; /* a tool call matches by content only those with the same value */
 	enum store_match match;
 	int64_t window_ms;
 	bool is_sliding;	   /* the window restarts at each STORE_RECEIPT_HELD */

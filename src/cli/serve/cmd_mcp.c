@@ -9,6 +9,7 @@
 #include "cli/serve/server_proxy.h"
 #include "cli/view/table.h"
 #include "config/mcp.h"
+#include "config/project.h"
 #include "config/settings.h"
 #include "config/settings/values.h"
 #include "mcp/install/rewrite.h"
@@ -25,6 +26,7 @@ enum {
 	OPTION_NAME,
 	OPTION_PROFILE,
 	OPTION_HOST,
+	OPTION_ONLY,
 	OPTION_READ,
 	OPTION_REPEATABLE,
 	OPTION_IDEMPOTENT,
@@ -47,6 +49,10 @@ static const struct command_option options[] = {
 	{"--host", "NAME",
 	 "intercept the server's requests to this host, on\n"
 	 "every port or as NAME:PORT",
+	 .is_list = true},
+	{"--only", "PATTERN",
+	 "protect these writes and only record the others,\n"
+	 "as in 'pay_invoice by invoice_id'",
 	 .is_list = true},
 	{"--read", "PATTERN", "treat tools that match this glob as reads", .is_list = true},
 	{"--repeatable", "PATTERN",
@@ -91,8 +97,12 @@ static bool read_patterns(const struct command_call *call, size_t option,
 	const char *pattern;
 
 	while ((pattern = command_next_value(call, option, &at))) {
-		size_t size = strlen(pattern) + 1;
+		size_t size;
 
+		if (str_starts_with(str_from(pattern), STR(PATTERN_TOOL)) &&
+		    pattern[strlen(PATTERN_TOOL)])
+			pattern += strlen(PATTERN_TOOL);
+		size = strlen(pattern) + 1;
 		if (used + size >= MCP_PATTERNS_SIZE)
 			return false;
 		memcpy(out + used, pattern, size);
@@ -155,9 +165,48 @@ static const char *read_options(const struct command_call *call, bool wraps,
 		snprintf(hello->name, sizeof(hello->name), "%s", name);
 	else if (wraps)
 		name_by_digest(call->program, hello->name);
+	hello->is_nameless = !name;
 	hello->purpose = wraps ? ATTACH_WRAP : ATTACH_TOOLS;
 	snprintf(hello->upstream, sizeof(hello->upstream), "%s", upstream ? upstream : "");
 	return NULL;
+}
+
+/* As in the other options, a single word is a glob for tools. */
+static bool is_bare_glob(struct str text)
+{
+	struct str rest = str_trim(str_from_index(text, str_find(text, ' ')));
+
+	return !str_starts_with(text, STR(PATTERN_TOOL)) &&
+	       !str_starts_with(text, STR(PATTERN_OPERATION)) && !str_starts_with(text, STR("/")) &&
+	       (!rest.len || str_starts_with(rest, STR("by")));
+}
+
+/* `command` has the options of `call`. False after a message. */
+static bool read_named(const struct command *command, const struct command_call *call,
+		       bool sees_http, struct attach_hello *hello)
+{
+	for (size_t i = 0; i < call->value_count; i++) {
+		char text[MCP_PATTERNS_SIZE];
+		const char *wrong;
+		struct str given;
+
+		if (strcmp(command->options[call->values[i].option].name, "--only") != 0)
+			continue;
+		given = str_trim(str_from(call->values[i].value));
+		snprintf(text, sizeof(text), "%s%.*s",
+			 command != &command_run_agent && is_bare_glob(given) ? PATTERN_TOOL : "",
+			 STR_ARG(given));
+		wrong = named_list_add(hello->only_patterns, str_from(text));
+		if (!wrong && !sees_http && !str_starts_with(str_from(text), STR(PATTERN_TOOL)))
+			wrong = "it names the server's HTTP requests, so add --host or --profile, "
+				"or name a tool";
+		if (wrong) {
+			command_misused(call->command, "--only `%.*s`: %s",
+					STR_ARG(str_cut(given, MCP_TOOL_NAME_MAX)), wrong);
+			return false;
+		}
+	}
+	return true;
 }
 
 static int read_call(const struct command_call *call, bool wraps, struct server_proxy *proxy,
@@ -171,7 +220,12 @@ static int read_call(const struct command_call *call, bool wraps, struct server_
 		return EXIT_USAGE;
 	if (!wrong)
 		wrong = read_options(call, wraps, hello);
-	return wrong ? command_misused(call->command, "%s", wrong) : EXIT_DONE;
+	if (wrong)
+		return command_misused(call->command, "%s", wrong);
+	if (!read_named(call->command, call, !wraps || proxy->is_wanted, hello) ||
+	    !read_named(&command_run_agent, &proxy->call, true, hello))
+		return EXIT_USAGE;
+	return EXIT_DONE;
 }
 
 static int run(const struct command_call *call)
@@ -189,6 +243,8 @@ static int run(const struct command_call *call)
 		return EXIT_NOT_SO;
 	if (call->options[OPTION_IDEMPOTENT])
 		attach_require(&attach, ATTACH_PROTOCOL_3, "--idempotent");
+	if (attach.hello.only_patterns[0])
+		attach_require(&attach, ATTACH_PROTOCOL_4, "--only");
 	mcp_wrap_prepare(&attach, proxy.command ? call->program : NULL);
 	attach.data = proxy.data;
 	status = mcp_config_prepare(call->command, proxy.config, NULL, &attach, configured);
@@ -210,12 +266,27 @@ static const char *const write_kinds[] = {
 	[REPEAT_IDEMPOTENT] = "repeatable", /* programs know this word; the reason names the hint */
 };
 
+static void add_row(const struct settings *settings, struct str name, struct mcp_kind kind,
+		    struct table *table)
+{
+	const char *label = kind.is_read ? "read" : write_kinds[kind.repeat];
+
+	if (settings->undeclared == SETTINGS_UNDECLARED_RECORD && !kind.is_read &&
+	    !kind.is_chosen) {
+		label = "recorded";
+		kind.reason = "it is not named, so every call runs";
+	}
+	table_add(table, (struct str[]){name, str_from(label), str_from(kind.reason)});
+}
+
 static void write_table(const struct settings *settings, const struct attach_hello *hello,
 			struct str definitions, struct buf *out)
 {
 	struct str definition;
 	struct editor editor;
 	struct table table;
+	uint64_t matched = 0;
+	struct buf notice;
 	size_t count = 0;
 
 	for (size_t i = 0; i < definitions.len; i++)
@@ -229,13 +300,12 @@ static void write_table(const struct settings *settings, const struct attach_hel
 		if (!name.len)
 			continue;
 		kind = mcp_tool_kind(settings, hello, name, mcp_tool_flags(definition));
-		table_add(&table,
-			  (struct str[]){
-				  name,
-				  str_from(kind.is_read ? "read" : write_kinds[kind.repeat]),
-				  str_from(kind.reason),
-			  });
+		add_row(settings, name, kind, &table);
+		matched |= mcp_tool_matches(settings, name);
 	}
+	buf_init(&notice, MCP_NOTICE_SIZE);
+	mcp_write_unmatched(settings, matched, &notice);
+	fputs(editor_take(&editor, &notice).at, stderr);
 	if (!out->is_spoiled)
 		table_write(&table, out);
 	out->is_spoiled |= editor.has_failed;
@@ -281,6 +351,12 @@ static int run_tools(const struct command_call *call)
 	if (!config && data && attach_background_config(data, &last) && last.config[0])
 		config = last.config;
 	status = mcp_config_load(config, &hello, &settings);
+	if (status == EXIT_DONE &&
+	    ((!proxy.config && settings_keep_protection(settings) != 0) ||
+	     settings_name_writes(settings, named_list_text(hello.only_patterns)) != 0)) {
+		command_message("there are too many --only patterns, or not enough memory");
+		status = EXIT_USAGE;
+	}
 	if (status == EXIT_DONE)
 		status = print_kinds(settings, &hello, proxy.command);
 	settings_free(settings);
@@ -313,6 +389,8 @@ const struct command command_mcp = {
 		"delivered, an identical call runs again if the tool is repeatable, and is held "
 		"if\n"
 		"it is guarded. counterfoil mcp tools shows the kind of each tool.\n"
+		"--only 'TOOL by FIELD[,FIELD...] [for DURATION]' runs one call for each value of\n"
+		"those arguments, and gives repeats its result. Other calls then run unchanged.\n"
 		"With --profile or --host, the server's HTTP requests go through the proxy of\n"
 		"counterfoil run, so the retry of a failed call can recover a lost response.\n"
 		"A PATTERN such as 'POST /issues' then applies to those requests.\n"

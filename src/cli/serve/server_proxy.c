@@ -62,7 +62,8 @@ static bool is_for_run(const char *option, const char *value)
 			  strcmp(option, "--repeatable") == 0 ||
 			  strcmp(option, "--idempotent") == 0;
 
-	return is_pattern ? strchr(value, ' ') != NULL
+	return is_pattern ? strchr(value, ' ') ||
+				    str_starts_with(str_from(value), STR(PATTERN_OPERATION))
 			  : strcmp(option, "--host") == 0 || strcmp(option, "--profile") == 0;
 }
 
@@ -193,6 +194,9 @@ int server_proxy_attach(struct server_proxy *proxy, struct attach_client *wrappe
 	if (status != EXIT_DONE)
 		return status;
 	mcp_config_share(wrapper, attach);
+	memcpy(attach->hello.only_patterns, wrapper->hello.only_patterns, MCP_PATTERNS_SIZE);
+	if (attach->hello.only_patterns[0])
+		attach_require(attach, ATTACH_PROTOCOL_4, "--only");
 	if (!attach->hello.task.id[0])
 		attach->hello.task = wrapper->hello.task;
 	attach->hello.task.key = wrapper->hello.task.key;

@@ -13,6 +13,7 @@
 static int describe(struct request *request, struct arena *mem, struct named_request *out);
 static int add_keys(struct request *request, struct named_request *subject, struct arena *mem,
 		    struct str *out_missing);
+static int add_former_key(struct request *request, struct named_request subject, struct arena *mem);
 static void add_rule(struct request *request);
 static enum step refuse(struct request *request, const struct payload *payload, struct str missing);
 
@@ -36,6 +37,8 @@ enum step named_read_keys(struct request *request)
 						     : describe(request, &mem, &subject);
 	if (r == 0)
 		r = add_keys(request, &subject, &mem, &missing);
+	if (r == 0 && input->named.former_server.len)
+		r = add_former_key(request, subject, &mem);
 	if (r == 0 && payload.is_rpc && json_member(payload.json, STR("id")))
 		request->rpc_id = arena_str(
 			request->mem,
@@ -120,6 +123,19 @@ static int add_keys(struct request *request, struct named_request *subject, stru
 	subject->command = NULL;
 	subject->is_plain = true;
 	r = add_key(named, &action->unique, subject, mem, out_missing);
+	return MIN(r, 0);
+}
+
+/* An MCP server needs a name for an action, and may have had none under a pattern. */
+static int add_former_key(struct request *request, struct named_request subject, struct arena *mem)
+{
+	const struct policy *policy = &request->policy;
+	struct str unused;
+	int r;
+
+	subject.target.server = request->input.named.former_server;
+	r = add_key(request->named, policy->named_by ? policy->named_by : &policy->action->unique,
+		    &subject, mem, &unused);
 	return MIN(r, 0);
 }
 

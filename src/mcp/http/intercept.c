@@ -9,13 +9,16 @@
 #include "core/text.h"
 #include "gate/headers.h"
 #include "gate/http/keyless.h"
+#include "gate/http/named_route.h"
 #include "gate/http/pass.h"
 #include "gate/http/request_kind.h"
 #include "gate/http/status.h"
 #include "gate/http/tunnel.h"
+#include "http/inflater.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/protocol/recognise.h"
 #include "mcp/session/intercepted.h"
+#include "mcp/session/named.h"
 
 #define UNSUPPORTED                                                                                \
 	"Counterfoil did not send this request, because it cannot apply the server's rules to "    \
@@ -67,6 +70,48 @@ static void find_tool_actions(struct arrival *it)
 	}
 }
 
+static bool names_tools(const struct settings *settings)
+{
+	for (size_t i = 0; i < settings->named.count; i++) {
+		if (strcmp(settings->named.patterns[i].pattern, PATTERN_TOOL) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* A tool: pattern applies to every host, but must not delay or reject their other uploads. */
+static bool may_be_named_call(const struct arrival *it)
+{
+	const struct http_request *http = &it->exchange->request;
+	struct str coding = header(it, "Content-Encoding");
+
+	if (it->body.is_expected)
+		return it->exchange->named || names_tools(it->settings);
+	return names_tools(it->settings) && (!coding.len || inflater_reads(coding)) &&
+	       (text_contains_nocase(header(it, "Content-Type"), STR("json")) ||
+		(http->framing == HTTP_LENGTH && http->length <= it->settings->limits.max_body));
+}
+
+static bool tool_has_rules(void *owner, struct str tool)
+{
+	const struct arrival *it = owner;
+	enum pattern_fit unused;
+
+	return tool.len && (it->exchange->named || mcp_tool_pattern(it->settings, tool, &unused) ||
+			    !settings_admits_tool(it->settings, STR(""), tool));
+}
+
+/* Under `undeclared: record`, only a body that may call a named tool has rules to evade. */
+static void narrow_rules(struct arrival *it)
+{
+	bool is_mcp = it->body.kind == MCP_BODY_MESSAGE || it->body.kind == MCP_BODY_UNSUPPORTED;
+
+	if (it->settings->undeclared == SETTINGS_UNDECLARED_RECORD &&
+	    (it->has_rules || (is_mcp && it->exchange->named)))
+		it->has_rules = tool_has_rules(it, header(it, "Mcp-Name")) ||
+				mcp_may_call(it->body.text, tool_has_rules, it);
+}
+
 /* False: the settings leave the request to the rules for HTTP. */
 static bool read_settings(struct arrival *it, bool is_classified)
 {
@@ -75,7 +120,8 @@ static bool read_settings(struct arrival *it, bool is_classified)
 
 	it->declared = settings_remote_server(it->settings, it->exchange->upstream);
 	it->is_declared_url = it->declared && it->exchange->request.parts.path.len <= 1;
-	it->has_rules = denies;
+	it->body.is_expected |= it->declared != NULL;
+	it->has_rules = denies || may_be_named_call(it);
 	find_tool_actions(it);
 	it->mode = keyless_mode(&policy, it->exchange->keyless);
 	if (denies || it->is_declared_url)
@@ -124,6 +170,19 @@ static struct mcp_session *find_session(struct arrival *it, struct str account)
 	return mcp_intercepted_find(it->worker->gate->mcp, it->run, it->url, account);
 }
 
+static void read_route(const struct arrival *it, struct mcp_session *session)
+{
+	struct pattern_subject subject = named_route_subject(it->exchange);
+	enum pattern_kind kind = request_patterns_match(it->run->patterns, &subject);
+	const struct named_pattern *named = it->exchange->named;
+
+	session->has_rules = it->has_rules;
+	session->has_profile = it->settings->upstreams[it->exchange->upstream].profile.len > 0;
+	session->is_route_guarded = kind == PATTERN_GUARD || kind == PATTERN_ONCE;
+	session->is_route_repeatable = kind == PATTERN_REPEATABLE;
+	session->named_route = named ? (size_t)(named - it->settings->named.patterns) + 1 : 0;
+}
+
 /*
  * A credential for the server selects the scope and not the account, as a local server's does. So a
  * lost call is still found after a token change. False: the request has been rejected.
@@ -148,7 +207,7 @@ static bool join_session(struct arrival *it)
 		       "The gateway is stopping or has too many sessions. Nothing was sent.");
 		return false;
 	}
-	call->session->has_rules = it->has_rules;
+	read_route(it, call->session);
 	call->session->used_ms = call->session->loop->now_ms;
 	return true;
 }
@@ -287,7 +346,7 @@ static bool route_message(struct arrival *it)
 	bool shows_client = it->is_declared_url || is_handshake;
 
 	if (it->body.is_extension && !it->has_rules &&
-	    (!it->has_mcp_header || call->has_header_key))
+	    (!it->has_mcp_header || call->has_header_key || it->exchange->named))
 		return false; /* another JSON-RPC API may share the URL */
 	call->message = it->body.message;
 	if (!join_session(it))
@@ -361,6 +420,8 @@ static bool route_body(struct arrival *it)
 	it->call.has_header_key = header(it, it->settings->tokens.header.at).len > 0;
 	it->body.text = is_readable ? text : STR("");
 	mcp_recognise(&it->call.editor, &it->body);
+	if (is_post && is_readable)
+		narrow_rules(it);
 	if (it->body.kind == MCP_BODY_MESSAGE || it->body.kind == MCP_BODY_UNSUPPORTED)
 		return route_message(it);
 	if (it->has_rules && (it->is_declared_url || (is_post && may_hide_call(it, text)))) {
@@ -428,12 +489,14 @@ bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_cla
 	};
 	bool is_taken = true;
 
-	if (tunnel_is_requested(&exchange->request) || !read_settings(&it, is_classified))
-		return false;
 	it.body.version = header(&it, MCP_HEADER_VERSION);
 	it.has_mcp_header = header(&it, MCP_HEADER_SESSION).len || it.body.version.len;
-	it.body.is_expected = it.declared || it.has_mcp_header ||
-			      (worker->mcp_sessions && find_session(&it, STR("")));
+	it.body.is_expected =
+		it.has_mcp_header || (worker->mcp_sessions && find_session(&it, STR("")));
+	if (tunnel_is_requested(&exchange->request) ||
+	    (exchange->named && exchange->only_resembles_named) ||
+	    !read_settings(&it, is_classified))
+		return false;
 	editor_init(&it.call.editor);
 	if (!exchange_has_body(exchange))
 		is_taken = route_bodiless(&it);

@@ -192,7 +192,9 @@ void mcp_scope_identify(char *const *command, struct attach_hello *hello)
 	char directory[PATH_MAX];
 	struct hasher hasher, of_server;
 
+	hello->command = (int64_t)server;
 	add_environment(&environment, &server);
+	hello->destination = (int64_t)((server - (uint64_t)hello->command) | 1);
 	if (!getcwd(directory, sizeof(directory))) { /* deleted, or too deep */
 		stat(".", &status);
 		snprintf(directory, sizeof(directory), "%ju:%ju", (uintmax_t)status.st_dev,

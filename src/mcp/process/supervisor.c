@@ -80,6 +80,12 @@ static void close_streams(int in_fd, int out_fd)
 	close(out_fd);
 }
 
+static void keep_control_and_stderr(void)
+{
+	close(STDOUT_FILENO);
+	exec_close_from(STDERR_FILENO + 1);
+}
+
 _Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int control_fd,
 			     struct mcp_companion *companion)
 {
@@ -100,11 +106,13 @@ _Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int co
 	if (companion)
 		close_streams(in_fd, out_fd);
 	else
-		exec_close_from(control.fd + 1);
+		keep_control_and_stderr();
 	if (companion && !companion->start(companion))
 		kill(server, SIGKILL);
 	sigdelset(&blocked, SIGCHLD);
-	while (!has_exited(server) && ppoll(&control, 1, NULL, &blocked) < 0 && errno == EINTR)
+	while (!has_exited(server) &&
+	       (ppoll(&control, 1, NULL, &blocked) < 0 ? errno == EINTR
+						       : mcp_print_notice(control.fd)))
 		continue;
 	await_exit(server); /* its input has ended */
 	kill(-server, SIGTERM);

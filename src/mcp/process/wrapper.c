@@ -94,6 +94,23 @@ static void copy_output(int from)
 	}
 }
 
+bool mcp_print_notice(int control_fd)
+{
+	char text[MCP_NOTICE_SIZE];
+	ssize_t len = attach_await(control_fd, -1) ? read(control_fd, text, sizeof(text)) : 0;
+
+	if (len > 0)
+		write_all(STDERR_FILENO, text, (size_t)len);
+	return len > 0;
+}
+
+/* With a server, its supervisor has the connection. */
+static void *print_notice(void *attach)
+{
+	mcp_print_notice(((const struct attach_client *)attach)->fd);
+	return NULL;
+}
+
 static void on_signal(int number)
 {
 	_exit(0);
@@ -181,6 +198,9 @@ enum attach_status mcp_wrap(struct attach_client *attach, char *const *command,
 	if (error)
 		return cannot_start(attach, error);
 	pthread_detach(thread);
+	if (!command && attach->hello.only_patterns[0] &&
+	    pthread_create(&thread, NULL, print_notice, attach) == 0)
+		pthread_detach(thread);
 	copy_output(ours[MCP_TO_CLIENT]);
 	return attach_reply_set(&attach->reply, ATTACH_FAILED,
 				"the MCP server or the gateway in %s has stopped", attach->data);

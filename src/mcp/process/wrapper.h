@@ -25,6 +25,9 @@ void mcp_wrap_prepare(struct attach_client *attach, char *const *command);
 enum attach_status mcp_wrap(struct attach_client *attach, char *const *command,
 			    struct mcp_companion *companion);
 
+/* Waits for a message of the gateway, and prints it. False: the connection has ended. */
+bool mcp_print_notice(int control_fd);
+
 /*
  * supervisor.c, in a forked process: runs `command` on the two pipes until it exits or the gateway
  * closes `control_fd`. With a companion, other descriptors stay open.

@@ -97,6 +97,39 @@ bool mcp_may_be_request(struct editor *editor, struct str text)
 	return false;
 }
 
+/* Whatever is wrong inside the arguments, it cannot change the tool. */
+static bool message_may_call(struct str text, bool (*matches)(void *owner, struct str tool),
+			     void *owner)
+{
+	struct editor scratch;
+	bool may_call;
+
+	editor_init(&scratch);
+	if (span_is_object(text) &&
+	    is_unambiguous(span_put(&scratch, text, SPAN_PATH("params", "arguments"), STR(""))))
+		may_call = span_is(SPAN_AT(text, "method"), "tools/call") &&
+			   matches(owner, span_text(&scratch, SPAN_AT(text, "params", "name")));
+	else
+		may_call = mcp_search_call(&(struct mcp_call_search){0}, text) &&
+			   mcp_may_be_request(&scratch, text);
+	may_call |= scratch.has_failed;
+	editor_fini(&scratch);
+	return may_call;
+}
+
+bool mcp_may_call(struct str text, bool (*matches)(void *owner, struct str tool), void *owner)
+{
+	struct span_cursor item = {.rest = trim_json(text)};
+
+	if (!span_opens(item.rest, '['))
+		return message_may_call(item.rest, matches, owner);
+	while (span_next(&item)) {
+		if (message_may_call(item.value, matches, owner))
+			return true;
+	}
+	return !str_equal(item.rest, STR("]")) && message_may_call(text, matches, owner);
+}
+
 static void add_unescaped(struct mcp_call_search *search, char next)
 {
 	enum { ESCAPE = sizeof("\\u00XX") - 1, KEPT = sizeof("tools/call") + ESCAPE };

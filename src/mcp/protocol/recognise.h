@@ -29,6 +29,9 @@ void mcp_recognise(struct editor *editor, struct mcp_body *body);
 /* False only if no server could read a JSON-RPC request in this text. */
 bool mcp_may_be_request(struct editor *editor, struct str text);
 
+/* Whether a server could find in this message or batch a call of a tool that `matches`. */
+bool mcp_may_call(struct str text, bool (*matches)(void *owner, struct str tool), void *owner);
+
 /* Zeroed at first. */
 struct mcp_call_search {
 	char seen[256]; /* the latest visible ASCII, unescaped and in lower case */

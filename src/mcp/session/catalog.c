@@ -5,6 +5,7 @@
 #include "mcp/protocol/headers.h"
 #include "mcp/protocol/similar.h"
 #include "mcp/session/intercepted.h"
+#include "mcp/session/named.h"
 
 enum { TOOLS_MAX = 16384, PAGES_MAX = 256, LIST_TIMEOUT_MS = 10000 };
 
@@ -37,7 +38,8 @@ bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigne
 		return true;
 	kind = mcp_tool_kind(settings, &call->session->hello, name, flags);
 	if (flags & TOOL_WRITES && mcp_once_matches(call->session, name))
-		kind.is_read = false;
+		kind = (struct mcp_kind){.is_chosen = true};
+	is_unprotected |= !kind.is_chosen && mcp_only_records(call->session);
 	if (kind.is_read && !kind.is_by_name)
 		return false;
 	if (kind.is_read && settings->undeclared != SETTINGS_UNDECLARED_DENY &&
@@ -173,6 +175,7 @@ void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struc
 	struct mcp_catalog *catalog = &session->catalog;
 
 	mcp_confirm_avoid(session, item.rest);
+	mcp_named_check_tools(session, editor, result);
 	while (!catalog->tools.is_spoiled && span_next(&item)) {
 		struct str name = span_text(editor, SPAN_AT(item.value, "name"));
 		uint64_t digest = (uint64_t)hash_to_int(name);

@@ -8,6 +8,7 @@
 #include "gate/caller/header_check.h"
 #include "gate/caller/tenant.h"
 #include "gate/http/keyless.h"
+#include "gate/http/named_write.h"
 #include "gate/http/request_kind.h"
 #include "mcp/protocol/headers.h"
 
@@ -63,6 +64,22 @@ int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchang
 	return hasher_end_number(&hasher);
 }
 
+static void read_named(struct mcp_envelope *envelope, const struct header_request *subject,
+		       const struct http_request *http, const struct header_check *headers)
+{
+	const struct caller *caller = subject->caller;
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add_number(&hasher, caller->evidence.signer);
+	hasher_add_part(&hasher, caller->evidence.signer ? STR("") : caller->account);
+	header_digests_hash(headers, 0, &hasher);
+	envelope->named.credential = hasher_end_number(&hasher);
+	envelope->named.tenant = tenant_digests_of(subject->settings, http).plain;
+	if (subject->settings->accounts.from != SETTINGS_ACCOUNTS_JWT)
+		envelope->named.user = named_write_user(subject->settings, http);
+}
+
 /* Compares the headers that the exact digest of an HTTP write compares. False: out of memory. */
 static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *session,
 		       struct exchange *exchange)
@@ -94,6 +111,8 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 	hasher_add_part(&hasher, caller.evidence.signer ? STR("") : caller.account);
 	header_digests_hash(&headers, 0, &hasher);
 	envelope->scope = hasher_end_number(&hasher) & INT64_MAX;
+	if (settings->named.has_keys)
+		read_named(envelope, &subject, &exchange->request, &headers);
 	return true;
 }
 
@@ -134,7 +153,8 @@ struct mcp_envelope *mcp_envelope_new(struct mcp_session *session, struct exchan
 	envelope->holders = 1;
 	envelope->arrived_ms = env_wall_ms(session->loop->env);
 	arena_init(&envelope->mem, ENVELOPE_MEMORY);
-	envelope->is_guarded = request_kind_pattern(exchange) == PATTERN_GUARD;
+	envelope->is_guarded =
+		request_kind_pattern(exchange) == PATTERN_GUARD && session->is_route_guarded;
 	envelope->is_once = request_kind_pattern(exchange) == PATTERN_ONCE;
 	envelope->is_observed = keyless_mode(&policy, exchange->keyless) == WITHOUT_TOKEN_OBSERVE;
 	is_complete = hide_headers(exchange, "Content-Encoding") && /* a write is sent decoded */

@@ -27,6 +27,10 @@ struct mcp_envelope {
 	bool is_observed, is_modern;
 	bool is_signed;	  /* so it is valid for no other body */
 	struct list link; /* in session->deletes */
+	struct {
+		uint64_t tenant;
+		int64_t credential, user;
+	} named; /* see request_input; the same whether or not the server is declared */
 };
 
 /* envelope.c. New: NULL without memory. Hold and drop accept NULL. */

@@ -78,6 +78,11 @@ static struct mcp_kind write_kind(enum repeat_kind repeat, const char *reason)
 	return (struct mcp_kind){.repeat = repeat, .reason = reason};
 }
 
+static struct mcp_kind chosen_kind(const char *reason)
+{
+	return (struct mcp_kind){.is_chosen = true, .repeat = REPEAT_GUARDED, .reason = reason};
+}
+
 static struct mcp_kind infer(enum mcp_name_meaning meaning, unsigned flags)
 {
 	/* Some servers give every tool the same hints. */
@@ -113,6 +118,9 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 	static const struct settings_mcp_server unlisted;
 	const struct settings_mcp_server *server =
 		settings_mcp_server(settings, str_from(hello->name));
+	const struct action *action = settings_tool_action(settings, str_from(hello->name), name);
+	enum pattern_fit unused;
+	const struct named_pattern *named = mcp_tool_pattern(settings, name, &unused);
 	bool has_window, is_repeatable;
 	struct mcp_write_name by_name;
 	struct mcp_kind kind;
@@ -121,16 +129,19 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 		server = &unlisted;
 	if (server->annotations == SETTINGS_ANNOTATIONS_IGNORE)
 		flags |= TOOL_UNLISTED | TOOL_CLAIMS_WRITE; /* only a read pattern makes a read */
-	if (settings_tool_action(settings, str_from(hello->name), name))
-		return write_kind(REPEAT_GUARDED, "it has an action");
+	if (action)
+		return chosen_kind("it has an action");
 	if (mcp_approve_matches(hello, name))
-		return write_kind(REPEAT_GUARDED, "it needs approval");
+		return chosen_kind("it needs approval");
+	if (named)
+		return named->unique.count ? chosen_kind("--only gives it a business key")
+					   : mcp_named_kind(settings, hello, name);
 	if (matches(name, hello->read_patterns, server->read))
 		return (struct mcp_kind){.is_read = true, .reason = "it matches a read pattern"};
 	if (!(flags & TOOL_WRITES))
 		return (struct mcp_kind){.is_read = true, .reason = "it has readOnlyHint"};
 	if (matches(name, hello->guard_patterns, server->guard))
-		return write_kind(REPEAT_GUARDED, "it matches a guard pattern");
+		return chosen_kind("it matches a guard pattern");
 	has_window = hello->repeat_window_ms >= 0 || server->has_repeat_window ||
 		     settings->mcp.has_repeat_window;
 	is_repeatable = matches(name, hello->repeatable_patterns, server->repeatable);
@@ -150,6 +161,56 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 	kind.may_create = kind.repeat != REPEAT_GUARDED &&
 			  infer(by_name.cautious, flags).repeat == REPEAT_GUARDED;
 	return kind;
+}
+
+struct mcp_kind mcp_named_kind(const struct settings *settings, const struct attach_hello *hello,
+			       struct str name)
+{
+	const struct settings_mcp_server *server =
+		settings_mcp_server(settings, str_from(hello->name));
+	struct mcp_kind kind = chosen_kind("it matches an --only pattern");
+	const struct text_list none = {0};
+
+	kind.may_create = true;
+	if (matches(name, hello->repeatable_patterns, server ? server->repeatable : none) &&
+	    !matches(name, hello->guard_patterns, server ? server->guard : none) &&
+	    !mcp_approve_matches(hello, name))
+		kind.repeat = REPEAT_FREE;
+	return kind;
+}
+
+const struct named_pattern *mcp_tool_pattern(const struct settings *settings, struct str tool,
+					     enum pattern_fit *out_fit)
+{
+	struct pattern_subject subject = {.method = STR(PATTERN_TOOL), .path = tool};
+
+	return settings_named_pattern(settings, &subject, out_fit);
+}
+
+uint64_t mcp_tool_matches(const struct settings *settings, struct str tool)
+{
+	struct pattern_subject subject = {.method = STR(PATTERN_TOOL), .path = tool};
+	uint64_t matched = 0;
+
+	_Static_assert(NAMED_PATTERNS_MAX <= 64, "each pattern needs a bit");
+	for (size_t i = 0; i < settings->named.count; i++) {
+		if (pattern_fit(settings->named.patterns[i].pattern, &subject) == FIT_EXACT)
+			matched |= UINT64_C(1) << i;
+	}
+	return matched;
+}
+
+void mcp_write_unmatched(const struct settings *settings, uint64_t matched, struct buf *out)
+{
+	for (size_t i = 0; i < settings->named.count; i++) {
+		const struct named_pattern *named = &settings->named.patterns[i];
+
+		if (!(matched >> i & 1) && strcmp(named->pattern, PATTERN_TOOL) == 0)
+			buf_printf(out,
+				   "counterfoil: --only '%s' matches none of the server's tools, "
+				   "so it protects nothing\n",
+				   named->text.at);
+	}
 }
 
 bool mcp_guard_matches(const struct attach_hello *hello, struct str tool)

@@ -5,6 +5,7 @@
 #include "attach/control.h"
 #include "base/str.h"
 #include "config/mcp.h"
+#include "config/named.h"
 #include "store/logic/repeat/rule.h"
 
 /* What a tool's definition says. Merging two definitions with | never makes a tool less guarded. */
@@ -22,6 +23,8 @@ struct mcp_kind {
 	bool is_read;
 	bool is_by_name; /* it is a read only by its name, which exempts it from no rule */
 	bool may_create; /* only its verb makes it repeatable, so a task still remembers it */
+	bool is_chosen;	 /* the user has asked for its protection, so `undeclared: record` keeps it
+			  */
 	enum repeat_kind repeat; /* of a write, and of such a read if it is recorded */
 	const char *reason;	 /* a constant */
 };
@@ -31,6 +34,20 @@ unsigned mcp_tool_flags(struct str definition);
 /* `name` is NUL-terminated. */
 struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct attach_hello *hello,
 			      struct str name, unsigned flags);
+
+/* The kind of a named write without a business key. */
+struct mcp_kind mcp_named_kind(const struct settings *settings, const struct attach_hello *hello,
+			       struct str name);
+
+/* Its tool: pattern of --only; or NULL. */
+const struct named_pattern *mcp_tool_pattern(const struct settings *settings, struct str tool,
+					     enum pattern_fit *out_fit);
+
+/* A bit for each pattern of --only that matches it. */
+uint64_t mcp_tool_matches(const struct settings *settings, struct str tool);
+
+/* Appends a warning line for each tool: pattern whose bit is not set. */
+void mcp_write_unmatched(const struct settings *settings, uint64_t matched, struct buf *out);
 
 /* Whether a --guard pattern matches it. `tool` ends in a NUL. */
 bool mcp_guard_matches(const struct attach_hello *hello, struct str tool);

@@ -9,6 +9,7 @@ sources += files(
   'intercepted.c',
   'kind.c',
   'mask.c',
+  'named.c',
   'negotiate.c',
   'pool.c',
   'remote.c',

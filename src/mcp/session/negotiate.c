@@ -3,7 +3,7 @@
  * because a write could complete outside its response. A server with write tools gains the
  * confirmation tool, or each of them the two retry arguments.
  */
-#include "mcp/session/session.h"
+#include "mcp/session/named.h"
 
 static const char operation_schema[] =
 	"{\"type\":\"string\",\"description\":\"Normally omit this. To retry or repeat an earlier "
@@ -76,7 +76,7 @@ static struct str adapt_tool(struct mcp_call *call, struct str tool)
 		return mcp_passes_extensions(call->session) ? tool : STR("");
 	if (!name.len || !mcp_tool_is_protected(call, name, mcp_tool_flags(tool)))
 		return tool;
-	call->session->repeats.has_write_tool = true;
+	call->session->repeats.has_write_tool |= !mcp_named_has_key(call->session, name);
 	return mcp_confirm_is_by_tool(call) ? tool : mcp_add_retry_arguments(editor, tool);
 }
 
@@ -105,6 +105,7 @@ static struct str adapt_items(struct mcp_call *call, struct str result, const ch
 
 struct str mcp_adapt_tools(struct mcp_call *call, struct str result)
 {
+	mcp_named_check_tools(call->session, &call->editor, result);
 	return mcp_confirm_offer(call, adapt_items(call, result, "tools", adapt_tool));
 }
 

@@ -95,6 +95,7 @@ struct mcp_session {
 	struct mcp_repeats repeats;
 	struct list calls;
 	struct mcp_run *runs;
+	uint64_t matched_patterns; /* see mcp_tool_matches() */
 	size_t call_count, call_bytes;
 	char version[MCP_VERSION_SIZE]; /* negotiated by initialize; or empty */
 	bool is_ready, is_modern;	/* the server takes calls; they need the _meta fields */
@@ -129,6 +130,9 @@ struct mcp_session {
 	int64_t url;		  /* digest */
 	bool has_rules;		  /* tool actions, or undeclared: deny */
 	bool has_old_transport;
+	bool has_profile;
+	bool is_route_guarded, is_route_repeatable; /* by the run's patterns; --once guards too */
+	size_t named_route; /* the --only pattern of its URL, counted from 1; or 0 */
 	struct mcp_client clients[MCP_CLIENTS_MAX]; /* a ring */
 	unsigned client_count;
 	struct mcp_duplicate {
@@ -375,7 +379,8 @@ static inline const struct settings *mcp_settings(const struct mcp_session *sess
 
 static inline bool mcp_passes_extensions(const struct mcp_session *session)
 {
-	return session->run && !session->has_rules;
+	return session->run && (!session->has_rules ||
+				mcp_settings(session)->undeclared == SETTINGS_UNDECLARED_RECORD);
 }
 
 static inline bool mcp_is_given(struct str value)

@@ -2,6 +2,7 @@
 #include "mcp/tools/tools.h"
 
 #include "gate/caller/caller.h"
+#include "mcp/session/named.h"
 
 #include <stdlib.h>
 
@@ -114,6 +115,7 @@ static struct str result_of(struct mcp_call *call, bool is_modern)
 
 	if (span_is(method, "tools/list")) {
 		result = mcp_tools_list(call);
+		mcp_named_check_tools(call->session, editor, result);
 		return is_modern ? add_caching(editor, result) : result;
 	}
 	if (span_is(method, "server/discover")) {

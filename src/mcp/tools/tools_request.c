@@ -7,6 +7,7 @@
 #include "core/text.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/names.h"
+#include "gate/operations.h"
 #include "mcp/tools/tools.h"
 
 #include <ctype.h>
@@ -26,6 +27,11 @@ struct builder {
 	struct str arguments;
 	struct buf head;
 	struct mcp_request *request;
+};
+
+struct match {
+	const struct named_pattern *named;
+	enum pattern_fit fit;
 };
 
 static const char *complain(struct builder *b, const char *before, struct str name,
@@ -257,6 +263,57 @@ static const char *select_upstream(struct builder *b)
 	return NULL;
 }
 
+/* Keeps the better of two patterns in *best, as settings_named_pattern() would. */
+static void match(struct builder *b, struct pattern_subject subject, struct match *best)
+{
+	enum pattern_fit fit;
+	const struct named_pattern *named = settings_named_pattern(b->settings, &subject, &fit);
+
+	if (named && (!best->named || (named->unique.count && !best->named->unique.count)))
+		*best = (struct match){named, fit};
+}
+
+/* A pattern may give the path as the model does, or with the upstream's base path. */
+static void match_paths(struct builder *b, struct pattern_subject subject, struct match *best)
+{
+	struct str base = policy_upstream(&b->request->policy)->url.base_path;
+
+	match(b, subject, best);
+	subject.path = arena_printf(subject.mem, "%.*s%.*s", STR_ARG(base), STR_ARG(subject.path));
+	match(b, subject, best);
+}
+
+static const char *apply_pattern(struct builder *b)
+{
+	struct mcp_request *request = b->request;
+	struct arena *mem = &b->editor->mem;
+	const struct payload payload =
+		operations_read(b->settings, &request->head, request->body, mem);
+	struct pattern_subject subject = {.method = request->head.method,
+					  .path = request->head.parts.path,
+					  .operations = payload.operations,
+					  .mem = mem};
+	bool has_override = reads_has_override(&request->head, mem);
+	struct str methods = STR("POST PUT PATCH DELETE");
+	struct match best = {0};
+
+	if (payload.is_graphql && payload.json && !payload.operations.kind)
+		return NULL; /* a query */
+	match_paths(b, subject, &best);
+	while (has_override && str_split(&methods, ' ', &subject.method))
+		match_paths(b, subject, &best);
+	if (!request->is_read || request->policy.action)
+		match(b,
+		      (struct pattern_subject){.method = STR(PATTERN_TOOL), .path = b->call->tool},
+		      &best);
+	if (best.named && (has_override || best.fit != FIT_EXACT))
+		return complain(b, "This request could get around --only", best.named->text,
+				"(spell it alike, with one operation and no method override).");
+	policy_use_pattern(&request->policy, best.named);
+	request->is_read &= !best.named;
+	return NULL;
+}
+
 static enum problem route(struct builder *b, const struct action *called, const char **out_why)
 {
 	struct mcp_request *request = b->request;
@@ -281,6 +338,8 @@ static enum problem route(struct builder *b, const struct action *called, const 
 		*out_why = select_upstream(b);
 	else if (action != called)
 		*out_why = "With these route parameters, the path is not that of this tool.";
+	if (!*out_why && b->settings->named.count)
+		*out_why = apply_pattern(b);
 	return *out_why ? PROBLEM_REQUEST_MALFORMED : PROBLEM_NONE;
 }
 

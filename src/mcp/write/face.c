@@ -9,6 +9,7 @@
 #include "gate/flow/delivery.h"
 #include "gate/flow/task.h"
 #include "mcp/session/intercepted.h"
+#include "mcp/session/named.h"
 
 enum { FIXED_MEMORY = 256 * 1024 };
 
@@ -93,6 +94,12 @@ static enum problem problem_of(enum outcome outcome)
 	}
 }
 
+/* A key from before `undeclared: record` has no caller, so only its scope can decide. */
+static bool has_named_caller(const struct request *request)
+{
+	return request->command.claim.has_named_owner || request->named->is_one_caller;
+}
+
 /*
  * An account's calls to an intercepted server may carry different credentials. An idempotency key
  * or an operation id finds an operation of any of them, but must not reveal its response.
@@ -106,6 +113,8 @@ static void hide_foreign_result(struct mcp_call *call)
 	if (!scope || scope == mcp_call_scope(call) || request->is_claimed || call->answers_round ||
 	    request_is_decided_by_task(request))
 		return;
+	if (request->named && request->is_reuse && has_named_caller(request))
+		return;
 	operation->answer = (struct store_answer){0};
 	operation->reference = request->result.body = STR("");
 	request->repeat.facts.is_elsewhere = true;
@@ -118,6 +127,26 @@ static void hide_foreign_result(struct mcp_call *call)
 		"Check the server, and use a new idempotency key only if it must run again.");
 }
 
+static void explain_wrapped_refusal(struct mcp_call *call)
+{
+	struct request *request = call->request;
+	struct problem_facts *problem = &request->result.problem;
+
+	if (problem->problem != PROBLEM_BUSINESS_KEY_TAKEN ||
+	    call->session->kind != MCP_SERVER_ATTACHED)
+		return;
+	if (request->command.claim.relation == NAMED_OTHER_USER)
+		problem->detail = "This server made the write while a variable that names a "
+				  "destination, such as API_URL, had another value. If these are "
+				  "two servers, give each its own --name or --data directory.";
+	else if (request->command.claim.relation == NAMED_OTHER_CREDENTIAL)
+		problem->detail = arena_printf(request->mem,
+					       "%s A wrapped server's command, directory and "
+					       "environment count as its credential.",
+					       problem->detail)
+					  .at;
+}
+
 static void answer(struct request *request)
 {
 	struct mcp_call *call = request->owner;
@@ -125,6 +154,7 @@ static void answer(struct request *request)
 	bool is_sent;
 
 	hide_foreign_result(call);
+	explain_wrapped_refusal(call);
 	if (!result->problem.problem)
 		result->problem.problem = problem_of(result->outcome);
 	if (result->outcome == OUTCOME_CREATED && request->is_claimed && !call->own) {
@@ -198,6 +228,7 @@ static int before_claim(struct request *request)
 
 	if (r != 0)
 		return r;
+	mcp_named_before_claim(call);
 	if (call->envelope && request->repeat.own.match == MATCH_CONTENT)
 		step_repeat_guard_resume(request);
 	if (request->input.repeat_kind != REPEAT_IDEMPOTENT)
@@ -233,6 +264,9 @@ static void write_lines(const struct request *request, struct buf *out)
 	if (!call->own) {
 		buf_append_str(out, STR("Content-Type: application/json\r\n"));
 		buf_printf(out, MCP_SCOPE_HEADER "%lld\r\n", (long long)mcp_call_scope(call));
+		if (request->policy.is_named)
+			buf_printf(out, MCP_NAMED_HEADER ": %s\r\n",
+				   policy_has_named_key(&request->policy) ? "key" : "1");
 		if (mcp_write_is_confirmed(call))
 			buf_append_str(out, STR(MCP_CONFIRMED_HEADER ": 1\r\n"));
 		return;

@@ -8,6 +8,7 @@
 #include "gate/http/trace.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/kind.h"
+#include "mcp/session/named.h"
 #include "mcp/tools/tools.h"
 
 static const char one_key[] = "Send one idempotency key of 1 to 255 visible ASCII characters.";
@@ -216,8 +217,11 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 	const char *refusal;
 	const struct action *action = action_with_approval(call, declared, &refusal);
 	struct request *request = call->request;
+	enum pattern_fit fit;
 
 	request->policy = policy_of_tool(settings, action, &mcp_transport, upstream);
+	request->policy.is_named &= declared != NULL;
+	policy_use_pattern(&request->policy, mcp_named_pattern(call->session, call->tool, &fit));
 	request->policy.account = call->caller.account;
 	call->outgoing =
 		span_put(editor, call->message.text, SPAN_PATH("params", "arguments"), body);
@@ -238,6 +242,9 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 	else if (action && !str_equal(action->tool, call->tool))
 		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
 				 "Spell the tool's name exactly as its action does.");
+	else if (fit == FIT_RESEMBLES)
+		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
+				 "Spell the tool's name exactly as --only does.");
 	else if (!declared && settings->undeclared == SETTINGS_UNDECLARED_DENY)
 		mcp_write_refuse(request, PROBLEM_UNDECLARED,
 				 "The gateway runs with undeclared: deny.");
@@ -277,8 +284,12 @@ static void check_limits(struct mcp_call *call)
 	else if (why)
 		mcp_write_refuse(request, PROBLEM_UNAUTHENTICATED, why);
 	else if (request->input.body.len > request->policy.max_body)
-		mcp_write_refuse(request, PROBLEM_BODY_TOO_LARGE,
-				 "The arguments exceed limits.max_body.");
+		mcp_write_refuse(
+			request, PROBLEM_BODY_TOO_LARGE,
+			request->policy.is_named
+				? "The arguments are too large to protect. Raise limits.max_body, "
+				  "or the action's max_body, in a --config file."
+				: "The arguments exceed limits.max_body.");
 }
 
 void mcp_write_read(struct mcp_call *call)
@@ -315,6 +326,7 @@ void mcp_write_read(struct mcp_call *call)
 	if (call->envelope)
 		read_intercepted(call, input);
 	mcp_repeat_read(call);
+	mcp_named_read(call);
 	read_identity(call, meta, SPAN_AT(call->message.params, "arguments"));
 	mcp_write_set_key(call, input->token);
 	call->progress_token = SPAN_AT(meta, "progressToken");

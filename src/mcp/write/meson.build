@@ -5,6 +5,7 @@ sources += files(
   'dispatch.c',
   'face.c',
   'input.c',
+  'named.c',
   'quote.c',
   'repeat.c',
   'repeat_text.c',

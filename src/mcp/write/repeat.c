@@ -7,6 +7,7 @@
 #include "gate/flow/recognise.h"
 #include "mcp/protocol/similar.h"
 #include "mcp/session/intercepted.h"
+#include "mcp/session/named.h"
 #include "net/receipt.h"
 
 #include <stdlib.h>
@@ -66,7 +67,7 @@ static void read_similar(const struct mcp_call *call, struct store_repeat *out)
 	struct hash released;
 
 	/* A business key recognises any rewording, but not a call that was made without one. */
-	if (action && action->unique.count) {
+	if ((action && action->unique.count) || request->policy.named_by) {
 		out->also_similar = similar;
 		return;
 	}
@@ -185,6 +186,11 @@ void mcp_repeat_read(struct mcp_call *call)
 	request->input.rejection_status = action ? 0 : MCP_STORED_REJECTION;
 	call->kind = mcp_tool_kind(request->policy.settings, &session->hello, call->tool,
 				   call->tool_flags);
+	if (request->policy.is_named)
+		call->kind = mcp_named_kind(request->policy.settings, &session->hello, call->tool);
+	if (request->policy.is_named && session->is_route_repeatable &&
+	    !mcp_guard_matches(&session->hello, call->tool))
+		call->kind.repeat = REPEAT_FREE;
 	if (is_once(call))
 		call->kind = (struct mcp_kind){.repeat = REPEAT_GUARDED};
 	request->input.repeat_kind = call->kind.repeat;
@@ -331,6 +337,21 @@ static bool may_be_renewed_retry(const struct mcp_call *call, const struct repea
 	       (unread_has(&hub->cancelled, id) || unread_has(&hub->reset, id));
 }
 
+/* With a business key, an error that leaves doubt makes the call unknown, and not failed. */
+static bool is_named_failure(const struct mcp_call *call)
+{
+	const struct request *request = call->request;
+	const struct store_operation *earlier = &request->command.operation;
+
+	if (!request->policy.is_named || earlier->state != STATE_FAILED ||
+	    (earlier->is_dispatched && !request->command.claim.earlier.is_delivered))
+		return false;
+	if (call->own)
+		return !outcome_is_inconclusive(earlier->answer.status);
+	return earlier->answer.status == MCP_STORED_RESULT ||
+	       mcp_named_lines_have_key(earlier->answer.headers);
+}
+
 void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 {
 	const struct store_command *command = &request->command;
@@ -347,6 +368,7 @@ void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 	it->may_be_unread |= it->is_delivered && may_be_unread(call, &command->operation);
 	if (!it->request.is_retry && !it->is_awaited && !it->may_be_unread)
 		it->had_no_effect |= was_declined(call);
+	it->had_no_effect |= !it->request.is_retry && is_named_failure(call);
 	it->is_connected = !call->envelope &&
 			   is_connected(call->session->hub, command->claim.earlier.connection);
 	read_server(request, it);

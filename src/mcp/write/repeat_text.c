@@ -88,8 +88,8 @@ void mcp_repeat_write_block(struct buf *out, const struct mcp_call *call)
 			   until);
 	else
 		buf_printf(out, "The same call is held until it is resolved. ");
-	if (!call->own && keyless_suggests_idempotent(call->request) &&
-	    !str_contains(call->tool, STR("'")))
+	if (!call->own && !call->request->policy.is_named &&
+	    keyless_suggests_idempotent(call->request) && !str_contains(call->tool, STR("'")))
 		buf_printf(out,
 			   "To let a retry run, and only if running it twice is harmless, a person "
 			   "can add --idempotent '%s%.*s' to the counterfoil command. ",
@@ -98,7 +98,8 @@ void mcp_repeat_write_block(struct buf *out, const struct mcp_call *call)
 
 void mcp_repeat_write_window(struct buf *out, const struct mcp_call *call, const char *subject)
 {
-	if (call->is_keyless && call->request->input.repeat_kind != REPEAT_IDEMPOTENT)
+	if (call->is_keyless && !call->request->named &&
+	    call->request->input.repeat_kind != REPEAT_IDEMPOTENT)
 		buf_printf(out, " That is safe until %lld seconds after %s has ended.",
 			   (long long)(call->request->input.repeat.window_ms / 1000), subject);
 }
@@ -133,6 +134,8 @@ void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *i
 
 void mcp_repeat_write_advice(struct buf *out, struct mcp_call *call, const char *id)
 {
+	if (call->request->named) /* no confirmation gets past its key */
+		return;
 	buf_printf(out, "\nOnly if you intend to run it a second time, ");
 	if (mcp_confirm_is_by_tool(call))
 		buf_printf(out,

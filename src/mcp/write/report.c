@@ -82,6 +82,8 @@ static enum report_kind duplicate_kind(const struct request *request)
 	enum repeat_kind kind = request->input.repeat_kind;
 	enum repeat_again again = request->repeat.again;
 
+	if (request->named) /* its key was free */
+		return REPORT_NONE;
 	if (request->repeat.observed.withheld)
 		return REPORT_OBSERVED;
 	if (request->input.tasks[TASK_OF_RUN].run &&
@@ -130,7 +132,7 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 		item = call_item(call, REPORT_NONE);
 		report_outcome(call, is_delivered);
 		mcp_report_duplicate(call, &item.place, run->report);
-		if (keyless_suggests_idempotent(call->request))
+		if (!call->request->policy.is_named && keyless_suggests_idempotent(call->request))
 			add(call, REPORT_BLOCKED, 0);
 		intercepted_report_hold(call->request, &item.place, run->report);
 		task_report(call->request, &item.place, run->report);

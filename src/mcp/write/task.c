@@ -34,7 +34,8 @@ int mcp_task_before_claim(struct request *request)
 	struct store_task *task;
 	struct hash unkeyed;
 
-	if (!request->input.tasks[TASK_OF_RUN].run || request->input.repeat.task || call->own ||
+	if (!request->input.tasks[TASK_OF_RUN].run || request->input.repeat.task ||
+	    (call->own && !request->policy.is_named) ||
 	    (request->input.repeat_kind != REPEAT_GUARDED && !call->kind.may_create) ||
 	    !is_new_call(call) || (request->policy.action && request->policy.action->is_natural))
 		return 0;

@@ -10,6 +10,7 @@
 #include "core/name_words.h"
 #include "core/text.h"
 #include "mcp/session/kind.h"
+#include "mcp/session/named.h"
 #include "proxy/server_link.h"
 
 #include <stdio.h>
@@ -32,7 +33,7 @@ static bool may_be_retry(const struct mcp_call *call)
 {
 	const struct request *request = call->request;
 
-	return call->is_keyless && !call->own && !request->policy.action &&
+	return call->is_keyless && !call->own && !request->policy.action && !request->named &&
 	       !request->repeat.is_confirmed &&
 	       !operation_id_equal(&request->input.repeat.named, &request->command.operation.id);
 }
@@ -217,6 +218,10 @@ int mcp_trace_complete(struct mcp_call *call, int status)
 	bool has_run = status == MCP_STORED_RESULT || status == MCP_STORED_TOOL_ERROR ||
 		       status == MCP_STORED_RPC_ERROR;
 
+	/* A server may report a lost response as a failure, which must not free a key. */
+	if (call->trace && call->request->named && call->trace->is_last_lost &&
+	    call->trace->last_status / 100 != 4 && mcp_named_has_failed(call->response))
+		return MCP_STORED_UNCLEAR;
 	/* A retry that fails before its first write leaves everything as it was. */
 	if (call->trace && call->trace->is_retry && !call->trace->count)
 		call->trace->is_last_lost = status != MCP_STORED_RESULT;

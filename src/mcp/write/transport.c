@@ -1,7 +1,7 @@
 /* Sends a claimed write to the session's server, and classifies the response. */
 #include "gate/upstream/transport.h"
 #include "core/text.h"
-#include "mcp/session/session.h"
+#include "mcp/session/named.h"
 
 enum { ROUNDS_MAX = 100, ERROR_SCAN_MAX = 1024, RETRY_WAIT_MS = 3000, RETRY_POLL_MS = 10 };
 
@@ -86,6 +86,8 @@ bool mcp_forward_response(struct forward *forward, const struct mcp_rpc *rpc, in
 	if (rpc->scope)
 		buf_printf(&forward->answer_headers, MCP_SCOPE_HEADER "%lld\r\n",
 			   (long long)rpc->scope);
+	if (mcp_named_lines_have_key(forward->headers))
+		buf_append_str(&forward->answer_headers, STR(MCP_NAMED_HEADER ": key\r\n"));
 	forward_head(forward);
 	for (; body.len; body = str_from_index(body, CALL_PIECE_MAX)) {
 		size_t len = body.len < CALL_PIECE_MAX ? body.len : CALL_PIECE_MAX;
@@ -142,6 +144,11 @@ static void retry_was_not_sent(struct mcp_call *write)
 		 str_from(write->retried->is_unproven ? retry_lapsed : retry_not_sent));
 }
 
+static bool has_rules(const struct mcp_call *write)
+{
+	return write->request->policy.action || write->request->named;
+}
+
 static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response)
 {
 	struct mcp_call *write = list_entry(rpc, struct mcp_call, rpc), *client = rpc->call;
@@ -153,8 +160,7 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 			round_not_sent(write, client);
 		else if (write->retried && sending == SENDING_NEVER_LEFT)
 			retry_was_not_sent(write);
-		else if (rpc->is_stopped && sending == SENDING_UNCLEAR &&
-			 !write->request->policy.action)
+		else if (rpc->is_stopped && sending == SENDING_UNCLEAR && !has_rules(write))
 			complete(write, MCP_STORED_TOOL_ERROR, str_from(stopped));
 		else
 			finish(write, sending, rpc->failure);
@@ -166,18 +172,18 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 		mcp_continuation_ask(write, response->result);
 		return;
 	}
-	if (mcp_passes_extensions(write->session) && !response->error.len &&
+	if (mcp_passes_extensions(write->session) && !has_rules(write) && !response->error.len &&
 	    mcp_is_extension_result(body))
 		status = MCP_STORED_RESULT; /* such as a task's handle, which a retry needs too */
 	if (status == MCP_STORED_SIGN_IN && write->round)
 		status = MCP_STORED_RPC_ERROR; /* its earlier rounds did run */
 	if ((status == MCP_STORED_SIGN_IN || status == MCP_STORED_REJECTION) && write->retried)
 		status = MCP_STORED_RPC_ERROR; /* and so did the call that it retries */
-	if (status == MCP_STORED_REJECTION && !write->request->policy.action &&
+	if (status == MCP_STORED_REJECTION && !has_rules(write) &&
 	    mcp_error_code(&write->editor, body) == RPC_INVALID_PARAMS)
 		status = MCP_STORED_RPC_ERROR; /* tools also raise it halfway through their work */
 	if (client && client != write && status != MCP_STORED_UNCLEAR &&
-	    !(status == MCP_STORED_RPC_ERROR && write->request->policy.action))
+	    !(status == MCP_STORED_RPC_ERROR && has_rules(write)))
 		client->response = editor_copy(&client->editor, body);
 	if (!write->retried)
 		mcp_decline_note_result(rpc);
@@ -292,23 +298,28 @@ static void start(struct generation *generation, struct forward *forward)
 }
 
 /* An error may come after the effect, which matters to the rules of an action. */
-static bool leaves_doubt(const struct forward *forward)
+static bool leaves_doubt(const struct forward *forward, bool has_key)
 {
 	const struct action *action = forward->policy->action;
 
 	if (forward->status == MCP_STORED_TOOL_ERROR)
-		return action && action->errors == TOOL_ERRORS_UNKNOWN &&
+		return ((action && action->errors == TOOL_ERRORS_UNKNOWN) ||
+			(has_key && !(action && action->unique.count))) &&
 		       !forward->facts.names_failure;
 	return forward->status == MCP_STORED_UNCLEAR ||
-	       (forward->status == MCP_STORED_RPC_ERROR && action);
+	       (forward->status == MCP_STORED_RPC_ERROR && (action || has_key));
 }
 
 void mcp_classify(struct forward *forward)
 {
-	bool is_unclear = leaves_doubt(forward);
+	struct str named = http_line_value(forward->headers, STR(MCP_NAMED_HEADER));
+	bool has_failed = named.len && !forward->is_over && forward->status != MCP_STORED_UNCLEAR &&
+			  mcp_named_has_failed(buf_str(&forward->answer_body));
+	bool is_unclear =
+		!has_failed && leaves_doubt(forward, mcp_named_lines_have_key(forward->headers));
 
 	forward->invites_retry = forward->status == MCP_STORED_SIGN_IN;
-	if (forward->status == MCP_STORED_RESULT && !forward->facts.has_failed)
+	if (forward->status == MCP_STORED_RESULT && !forward->facts.has_failed && !has_failed)
 		forward->event = EVENT_SUCCEEDED;
 	else if (forward->invites_retry)
 		forward->event = EVENT_NOT_SENT;

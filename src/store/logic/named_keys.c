@@ -47,6 +47,7 @@ int named_find_owner(struct ledger *ledger, struct store_command *command,
 		if (r == 0)
 			command->claim.relation = relation_of(command, &holder.caller, *out_record);
 	}
+	command->claim.has_named_owner = r == 0;
 	return r;
 }
 
@@ -95,9 +96,13 @@ int named_is_same_write(struct ledger *ledger, struct store_command *command,
 	struct store_operation *owner;
 	int r;
 
-	if (!command->claim.named || command->claim.earlier.found_by ||
-	    record_awaits_retry(record) || claim_repeats(command, record))
+	if (!command->claim.named || command->claim.earlier.found_by || record_awaits_retry(record))
 		return 0;
+	if (claim_repeats(command, record)) { /* tool calls of all credentials share an account */
+		r = command->claim.repeat.server ? named_find_owner(ledger, command, &owner)
+						 : STORE_ABSENT;
+		return r < 0 ? r : r == 0 && command->claim.relation > NAMED_SAME_CALLER;
+	}
 	if (!hash_equal(&claimed->fingerprint, &record->fingerprint) &&
 	    str_equal(claimed->action, record->action) &&
 	    str_equal(upstream_plain_name(claimed->upstream),

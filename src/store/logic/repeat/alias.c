@@ -68,7 +68,7 @@ static struct hash name_by_content(const struct store_command *claim, enum alias
 		hasher_add(&hasher, &repeat->digests->of_request[0].hash, HASH_SIZE);
 	} else {
 		hasher_add(&hasher, &claim->operation.fingerprint, HASH_SIZE);
-		hasher_add_number(&hasher, (uint64_t)claim->operation.tenant);
+		hasher_add_number(&hasher, (uint64_t)(claim->operation.tenant ^ repeat->within));
 	}
 	hasher_add_part(&hasher, kind == ALIAS_CALL ? repeat->call_id : STR(""));
 	hasher_end(&hasher, &name);
@@ -93,7 +93,7 @@ static struct hash name_in_scope(const struct store_command *claim, enum alias_k
 	hasher_add_part(&hasher, is_group ? STR("") : upstream_plain_name(operation->upstream));
 	if (is_similar) {
 		hasher_add(&hasher, is_set(similar) ? similar : &operation->fingerprint, HASH_SIZE);
-		hasher_add_number(&hasher, (uint64_t)operation->tenant);
+		hasher_add_number(&hasher, (uint64_t)(operation->tenant ^ repeat->within));
 	}
 	hasher_end(&hasher, &name);
 	return name;

@@ -1,0 +1,113 @@
+/* Describes the server and the caller of a named tool call (see gate/flow/named.h). */
+#include "mcp/session/named.h"
+
+#include "core/rules/response.h"
+#include "gate/caller/tenant.h"
+#include "mcp/session/intercepted.h"
+#include "mcp/tools/tools.h"
+
+static struct str digest_text(struct mcp_call *call, int64_t digest)
+{
+	struct str text = arena_printf(&call->editor.mem, "mcp#%llx", (unsigned long long)digest);
+
+	call->editor.has_failed |= !text.at;
+	return text;
+}
+
+/*
+ * A wrapped server is its --name, or else its command without secrets. Its directory and variables
+ * change for many reasons, so they free no key. But another destination never gets the result.
+ */
+static void identify_wrapped(struct mcp_call *call, struct request_input *input)
+{
+	const struct attach_hello *hello = &call->session->hello;
+
+	if (hello->is_nameless)
+		input->named.target.server = digest_text(call, hello->command);
+	else
+		input->named.former_server = digest_text(call, hello->command);
+	input->named.credential = hello->scope;
+	input->named.user = hello->destination;
+}
+
+static void identify(struct mcp_call *call, struct request_input *input)
+{
+	const struct mcp_session *session = call->session;
+
+	input->named.is_attached = session->run || !session->is_pooled;
+	input->named.target.account = call->caller.account;
+	if (call->own) {
+		input->named.target.tenant =
+			input->named.is_attached
+				? tenant_digests_of(mcp_settings(session), &call->own->head).plain
+				: input->caller.evidence.tenant;
+		return;
+	}
+	input->named.target.tool = call->tool;
+	if (call->envelope) {
+		input->named.target.server = digest_text(call, session->url);
+		input->named.target.tenant = call->envelope->named.tenant;
+		input->named.credential = call->envelope->named.credential;
+		input->named.user = call->envelope->named.user;
+	} else if (input->named.is_attached) {
+		identify_wrapped(call, input);
+	}
+}
+
+static bool has_other_rules(const struct mcp_call *call)
+{
+	const struct mcp_session *session = call->session;
+
+	return session->is_route_guarded || mcp_guard_matches(&session->hello, call->tool) ||
+	       mcp_once_matches(session, call->tool);
+}
+
+void mcp_named_read(struct mcp_call *call)
+{
+	struct request_input *input = &call->request->input;
+	struct task_run *task = &input->tasks[TASK_OF_RUN];
+
+	if (policy_has_named_key(&call->request->policy)) {
+		identify(call, input);
+		input->repeat_kind = REPEAT_GUARDED;
+		task->is_exact = task->run != 0;
+	} else if (call->request->policy.is_named && task->run && !has_other_rules(call)) {
+		task->is_exact = true;
+		input->repeat.within =
+			hash_to_int(str_of((const char *)task->task.bytes, HASH_SIZE));
+	}
+}
+
+void mcp_named_before_claim(struct mcp_call *call)
+{
+	struct request *request = call->request;
+
+	if (request->named && request->named->is_attached && !call->own && !request->has_looked &&
+	    policy_first_look_ms(&request->policy))
+		request->command.caller.credentials = arena_printf(
+			request->mem, MCP_SCOPE_HEADER "%lld\r\n", (long long)mcp_call_scope(call));
+}
+
+static bool denies_success(struct editor *editor, struct str text)
+{
+	const struct json_value *value = span_parse(editor, text);
+
+	return value && response_denies_success(value);
+}
+
+bool mcp_named_has_failed(struct str result)
+{
+	struct span_cursor block = {.rest = SPAN_AT(result, "content")};
+	struct editor scratch;
+	bool has_failed;
+
+	if (!str_contains(result, STR("false")))
+		return false;
+	editor_init(&scratch);
+	has_failed = denies_success(&scratch, SPAN_AT(result, "structuredContent")) ||
+		     (span_next(&block) &&
+		      denies_success(&scratch, span_text(&scratch, SPAN_AT(block.value, "text"))) &&
+		      !span_next(&block));
+	editor_fini(&scratch);
+	return has_failed;
+}
