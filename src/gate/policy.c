@@ -308,6 +308,8 @@ bool policy_would_protect(const struct settings *settings, struct str method, st
 	if (path_normalise(path, mem, &normal, &unused) != 0)
 		return false;
 	action = find(settings, &(struct routed_request){0}, normal, method);
+	if (!action && settings_only_records(settings, reads_upstream(settings, 0)))
+		return false; /* its record is not found by its key */
 	return (action || !reads_lists(reads_upstream(settings, 0), method, normal)) &&
 	       policy_protects(settings, action, method, true);
 }

@@ -16,6 +16,7 @@ cli_sources += files(
   'cmd_stop.c',
   'live_report.c',
   'mcp_config.c',
+  'run_coverage.c',
   'run_summary.c',
   'run_targets.c',
   'run_task.c',

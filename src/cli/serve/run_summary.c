@@ -9,6 +9,7 @@
 #include "base/shell_word.h"
 #include "base/terminal.h"
 #include "cli/command.h"
+#include "cli/serve/run_coverage.h"
 #include "cli/serve/run_targets.h"
 #include "config/profiles.h"
 #include "core/name_words.h"
@@ -21,19 +22,23 @@ enum { HOSTS_SHOWN = 40 };
 
 static void print_counts(const struct link *link, size_t suggested_count);
 static void print_report(const struct link *link, const char *data);
+static void print_coverage(struct proxy_listener *listener, bool has_unmatched);
 static void print_hosts(struct contacts *contacts, bool has_targets);
 
 void run_summary_print(struct proxy_listener *listener, size_t suggested_count, const char *data)
 {
 	const struct link *link = listener->link;
 	const struct attach_task *task = &link->attach.hello.task;
+	bool has_unmatched = run_coverage_report(listener, suggested_count);
 
 	print_counts(link, suggested_count);
 	if (strcmp(task->run, link->shared->id) == 0 && link->shared->task_age) /* not nested */
 		fprintf(stderr, "  Task %s is %s.\n", task->id,
 			link->shared->task_age == TASK_AGE_NEW ? "new to this store" : "resumed");
 	print_report(link, data);
-	if (!link->shared->counters.requests)
+	if (link->shared->counters.requests)
+		print_coverage(listener, has_unmatched);
+	else
 		print_hosts(&listener->contacts, link->shared->target_count != 0);
 }
 
@@ -136,6 +141,22 @@ static void print_report(const struct link *link, const char *data)
 		report_end_command(data, &line);
 		print_line(INDENT, &line);
 	}
+	buf_fini(&line);
+}
+
+static void print_coverage(struct proxy_listener *listener, bool has_unmatched)
+{
+	struct buf line;
+
+	buf_init(&line, LINE_MAX_BYTES);
+	if (has_unmatched)
+		run_coverage_write_routes(&listener->link->shared->coverage, &line);
+	if (line.len)
+		print_line(INDENT, &line);
+	if (listener->link->attach.hello.only_patterns[0])
+		run_coverage_write_hosts(&listener->contacts, &line);
+	if (line.len)
+		print_line(INDENT, &line);
 	buf_fini(&line);
 }
 

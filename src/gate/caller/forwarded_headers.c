@@ -1,6 +1,7 @@
 /* The headers of a client's request as the upstream receives them (RFC 9110 § 7.6). */
 #include "gate/caller/forwarded_headers.h"
 
+#include "core/name_words.h"
 #include "gate/caller/caller_jwt.h"
 #include "gate/caller/signed_headers.h"
 #include "gate/credential/credential.h"
@@ -100,13 +101,14 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 {
 	const struct http_request *request = &exchange->request;
 	size_t searched = http_connection_span(request->fields, request->field_count);
-	bool adds_via = true, adds_request_id = true;
+	bool adds_via = request_id.len > 0, adds_request_id = adds_via;
 
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
 		bool is_changed = is_rewritten(field->name, asks_identity) ||
 				  http_is_hop_by_hop(request->fields, searched, field->name);
 
+		is_changed &= request_id.len || !name_is_among(field->name, "Via X-Request-Id");
 		if ((is_changed && !is_kept_as_signed(request, upstream, field)) ||
 		    (!exchange->adoption && is_forwarding(field->name)) ||
 		    caller_is_own_credential(settings, field) ||

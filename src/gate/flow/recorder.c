@@ -2,6 +2,7 @@
 #include "gate/flow/recorder.h"
 
 #include "base/err.h"
+#include "core/name_words.h"
 #include "core/token.h"
 
 #include <stdlib.h>
@@ -142,6 +143,7 @@ static void on_claimed(struct store_command *command)
 	} else if (earlier->again) {
 		line->kind = REPORT_UNNAMED;
 		line->detail = earlier->again == AGAIN_IDENTICAL ? 0 : DETAIL_NEEDS_FIELD;
+		if (!name_is_among(recording->operation.method, "PUT DELETE"))
 		store_link(recording->worker->gate->store, &line->id, &earlier->passed, true);
 	}
 	if (recording->run && line->kind)

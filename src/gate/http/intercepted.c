@@ -5,6 +5,7 @@
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
 #include "gate/caller/random_key.h"
+#include "gate/flow/rejection.h"
 #include "gate/flow/task.h"
 #include "gate/flow/task_scan.h"
 #include "gate/http/call_trace.h"
@@ -12,9 +13,11 @@
 #include "gate/http/recent_writes.h"
 #include "gate/http/request_key.h"
 #include "gate/http/request_kind.h"
+#include "gate/http/secret_path.h"
 #include "gate/http/task_exception.h"
 #include "gate/http/unreachable.h"
 #include "gate/interception.h"
+#include "gate/operations.h"
 #include "gate/profile_key.h"
 #include "net/receipt.h"
 #include "store/outage.h"
@@ -89,6 +92,48 @@ void intercepted_describe_place(struct exchange *exchange, const struct action *
 						    &room));
 	snprintf(out->method, sizeof(out->method), "%.*s", STR_ARG(http->method));
 	interception_write_host(interception_of(exchange), out);
+	intercepted_name_operation(exchange, exchange->body_text, out);
+}
+
+/* Most bodies name none, and are not parsed for it. */
+void intercepted_name_operation(const struct exchange *exchange, struct str body,
+				struct report_place *place)
+{
+	const struct generation *generation = interception_of(exchange)->project->generation;
+	struct operation_names names = exchange->operations;
+	struct arena mem;
+
+	if (!generation || !str_equal(exchange->request.method, STR("POST")))
+		return;
+	if (!body.len ||
+	    !(str_contains(body, STR("Action=")) || str_contains(body, STR("mutation")) ||
+	      str_contains(body, STR("\"method\""))))
+		body = STR("");
+	arena_init(&mem, generation->settings->limits.request_memory);
+	if (!names.kind)
+		names = operations_read(generation->settings, &exchange->request, body, &mem)
+				.operations;
+	if (names.kind == OPERATIONS_ONE)
+		report_place_set_operation(place, names.text);
+	arena_fini(&mem);
+}
+
+/* It has no action, but its path may resemble one whose parameters are secret. */
+void intercepted_reject(struct exchange *exchange, const struct problem_facts *problem)
+{
+	const struct interception *interception = interception_of(exchange);
+	const struct http_request *http = &exchange->request;
+	struct report_place place = {0};
+
+	if (!interception || !interception->project->generation ||
+	    (request_method_is_safe(http->method) && !exchange->named &&
+	     problem->problem != PROBLEM_UNDECLARED && !reads_has_override(http, &exchange->mem)))
+		return;
+	intercepted_describe_place(
+		exchange,
+		secret_path_action(interception->project->generation->settings, http->parts.path),
+		&place);
+	rejection_report(problem, &place, interception->report);
 }
 
 /* Without a key, it stays the same under a new signature. */
@@ -256,6 +301,7 @@ static void begin_write(struct request *request)
 
 	describe(request);
 	own->has_begun = true;
+	coverage_add_route(own->interception->coverage, &own->item.place);
 	own->was_unsent = run_report_remove_unsent(own->interception->report, &own->item, false);
 	if (!has_own_key(request))
 		run_report_remove_unsent(own->interception->report, &own->item, true);
@@ -303,6 +349,9 @@ static void add_duplicate(const struct request *request)
 	    (item.kind != REPORT_REKEYED ||
 	     key_is_uuid(request_key_unscoped(request, request->token))))
 		item.once_ms = suggested_once_ms(request);
+	if (request->policy.is_named && !request->repeat.observed.withheld &&
+	    item.kind != REPORT_CONFIRMED && item.kind != REPORT_TASK_FAILURE)
+		item.detail = DETAIL_NAMED;
 	run_report_add(own->interception->report, &item);
 }
 
@@ -560,9 +609,12 @@ void intercepted_answer(struct request *request)
 		report_unsent(request);
 		if (keyless_suggests_idempotent(request))
 			report_blocked(request);
-	} else if (request->repeat.decision.verdict == REPEAT_HOLD || conflict_kind(request)) {
+	} else {
 		describe(request);
 	}
+	if (!own->has_begun)
+		coverage_add_route(own->interception->coverage, &own->item.place);
+	rejection_report_result(request, &own->item.place, own->interception->report);
 	intercepted_report_hold(request, &own->item.place, own->interception->report);
 	task_report(request, &own->item.place, own->interception->report);
 	task_scan_end(request, own->interception->scans, &own->item.place);

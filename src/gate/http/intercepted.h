@@ -49,9 +49,16 @@ enum report_kind intercepted_repeat_kind(enum repeat_again again);
 
 /* Any intercepted request */
 
-/* Its method, host and masked path. `action` may be NULL. */
+/* Its method, host, masked path and operation. `action` may be NULL. */
 void intercepted_describe_place(struct exchange *exchange, const struct action *action,
 				struct report_place *out);
+
+/* Adds the operation on a shared endpoint, from a body that was not collected. */
+void intercepted_name_operation(const struct exchange *exchange, struct str body,
+				struct report_place *place);
+
+/* Lists a write that is rejected outside the flow. Any other request is ignored. */
+void intercepted_reject(struct exchange *exchange, const struct problem_facts *problem);
 
 /* Lists a held write that `op repeat` would allow, unless another kind of line covers it. */
 void intercepted_report_hold(const struct request *request, const struct report_place *place,

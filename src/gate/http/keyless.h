@@ -68,6 +68,11 @@ bool keyless_route(struct worker *worker, struct exchange *exchange, const struc
 bool keyless_route_oversized(struct worker *worker, struct exchange *exchange, enum access access,
 			     void (*route)(struct worker *, struct exchange *));
 
+/* The same for a request that `undeclared: record` leaves alone, with or without a key. */
+bool keyless_route_recorded(struct worker *worker, struct exchange *exchange,
+			    const struct action *action, enum access access,
+			    void (*route)(struct worker *, struct exchange *));
+
 /* A push names the commit that each ref must be at, so it cannot take effect twice. */
 bool keyless_is_git_push(const struct http_request *request);
 

@@ -490,7 +490,7 @@ bool keyless_suggests_idempotent(const struct request *request)
 	enum repeat_kind kind = request->input.repeat_kind;
 	struct keyless_repeat repeat;
 
-	if (request->policy.action)
+	if (request->policy.action || request->policy.is_named)
 		return false;
 	if (is_blocked_by_key(request))
 		return edits_classify_exchange(&request->policy, request->owner, true) ==

@@ -10,9 +10,11 @@
  */
 #include "gate/http/keyless.h"
 
+#include "core/named_read.h"
 #include "core/text.h"
 #include "gate/headers.h"
 #include "gate/http/face.h"
+#include "gate/http/named_route.h"
 #include "gate/http/pass.h"
 #include "gate/http/request_kind.h"
 #include "gate/http/task_write.h"
@@ -28,6 +30,7 @@ enum handling {
 	HANDLE_PRESUMED_READ,
 	HANDLE_BYPASS,
 	HANDLE_OVERSIZED,
+	HANDLE_RECORD,
 };
 
 static enum without_token upstream_mode(const struct policy *policy,
@@ -225,21 +228,13 @@ static void stop_model_on_eof(struct exchange *exchange)
 		exchange_end_on_eof(exchange);
 }
 
-bool keyless_route(struct worker *worker, struct exchange *exchange, const struct action *action,
-		   enum access access, void (*route)(struct worker *, struct exchange *))
+static bool start(struct worker *worker, struct exchange *exchange, const struct policy *policy,
+		  enum handling handling, void (*route)(struct worker *, struct exchange *))
 {
-	const struct settings *settings = exchange_generation(worker, exchange)->settings;
-	const struct policy policy = policy_of_exchange(settings, exchange, action);
-	enum pattern_kind pattern = pattern_of(&policy, exchange);
-	struct str method = exchange->request.method;
+	const struct settings *settings = policy->settings;
+	const struct action *action = policy->action;
 
-	if (access == ACCESS_READ ||
-	    (access != ACCESS_WRITE && reads_is_safe_method(method) && !action &&
-	     !settings_protects(settings, method) && !pattern_protects(pattern)) ||
-	    (keyless_mode(&policy, exchange->keyless) == WITHOUT_TOKEN_AUTO &&
-	     !keyless_counts_writes(&policy, exchange)))
-		return false;
-	switch (choose(&policy, exchange, access, pattern)) {
+	switch (handling) {
 	case HANDLE_PROTECT:
 		http_face_begin(worker, exchange, action);
 		break;
@@ -260,17 +255,37 @@ bool keyless_route(struct worker *worker, struct exchange *exchange, const struc
 		stop_model_on_eof(exchange);
 		break;
 	case HANDLE_OVERSIZED:
-		task_write_admit_asset(&worker->gate->memory, &policy, exchange);
+		task_write_admit_asset(&worker->gate->memory, policy, exchange);
 		if (exchange->is_large_asset)
 			http_face_begin(worker, exchange, action);
 		else
 			pass_oversized(worker, exchange);
+		break;
+	case HANDLE_RECORD:
+		pass_recorded(worker, exchange, action);
 		break;
 	case HANDLE_BYPASS:
 		pass_begin(worker, exchange, action, ACCESS_WRITE);
 		break;
 	}
 	return true;
+}
+
+bool keyless_route(struct worker *worker, struct exchange *exchange, const struct action *action,
+		   enum access access, void (*route)(struct worker *, struct exchange *))
+{
+	const struct settings *settings = exchange_generation(worker, exchange)->settings;
+	const struct policy policy = policy_of_exchange(settings, exchange, action);
+	enum pattern_kind pattern = pattern_of(&policy, exchange);
+	struct str method = exchange->request.method;
+
+	if (access == ACCESS_READ ||
+	    (access != ACCESS_WRITE && reads_is_safe_method(method) && !action &&
+	     !settings_protects(settings, method) && !pattern_protects(pattern)) ||
+	    (keyless_mode(&policy, exchange->keyless) == WITHOUT_TOKEN_AUTO &&
+	     !keyless_counts_writes(&policy, exchange)))
+		return false;
+	return start(worker, exchange, &policy, choose(&policy, exchange, access, pattern), route);
 }
 
 bool keyless_route_oversized(struct worker *worker, struct exchange *exchange, enum access access,
@@ -291,4 +306,90 @@ bool keyless_route_oversized(struct worker *worker, struct exchange *exchange, e
 	else if (handling == HANDLE_OVERSIZED)
 		pass_oversized(worker, exchange);
 	return handling == HANDLE_PEEK || handling == HANDLE_OVERSIZED;
+}
+
+/* Does --guard or --once match it, by its own method or by one that a header asks for? */
+static bool is_guarded(struct exchange *exchange)
+{
+	const struct http_request *http = &exchange->request;
+	enum pattern_kind kind = request_kind_pattern(exchange);
+
+	for (size_t i = 0; kind != PATTERN_GUARD && kind != PATTERN_ONCE; i++) {
+		struct pattern_subject subject;
+
+		if (!exchange->adoption || i == http->field_count)
+			return false;
+		if (!headers_is_override(&http->fields[i]))
+			continue;
+		subject = named_route_subject(exchange);
+		subject.method = http->fields[i].value;
+		kind = request_patterns_match(interception_of(exchange)->patterns, &subject);
+	}
+	return true;
+}
+
+/* Could a body that is not read hide the mutation or operation of an action? */
+static bool may_hide_action(const struct policy *policy, const struct exchange *exchange)
+{
+	const struct routed_request routed = {.upstream = exchange->upstream,
+					      .is_by_host = exchange->adoption != NULL};
+
+	for (size_t i = 0; i < policy->settings->action_count; i++) {
+		const struct action *action = &policy->settings->actions[i];
+
+		if ((action->mutation.len || action->operation.len) && !action->forwards_invalid &&
+		    reads_action_applies(policy->settings, &routed, action))
+			return true;
+	}
+	return false;
+}
+
+/* A chunked body may wait for the response, so it is read first only if the path suggests a read.
+ */
+static enum handling handle_recorded(const struct policy *policy, struct exchange *exchange,
+				     enum access access)
+{
+	const struct http_request *http = &exchange->request;
+	enum handling handling;
+
+	if (access == ACCESS_NEEDS_BODY && (policy->action || may_hide_action(policy, exchange) ||
+					    reads_is_safe_method(http->method)))
+		return HANDLE_COLLECT;
+	if (access == ACCESS_NEEDS_BODY)
+		return handle_by_size(policy, exchange, HANDLE_PEEK) == HANDLE_PEEK ? HANDLE_PEEK
+										    : HANDLE_RECORD;
+	if (access == ACCESS_WRITE || policy->action || reads_has_override(http, &exchange->mem))
+		return HANDLE_RECORD;
+	if (request_method_is_safe(http->method))
+		return HANDLE_READ;
+	handling = handle_undeclared(policy, exchange, access, request_kind_pattern(exchange));
+	if (handling == HANDLE_PEEK && http->framing == HTTP_CHUNKED &&
+	    request_kind_pattern(exchange) != PATTERN_READ &&
+	    naming_of_path(http->method, http->parts.path) != NAMING_READ &&
+	    !text_contains_nocase(http->parts.path, STR("graphql")))
+		return HANDLE_RECORD;
+	return handling == HANDLE_PROTECT || handling == HANDLE_OVERSIZED ||
+			       handling == HANDLE_BYPASS
+		       ? HANDLE_RECORD
+		       : handling;
+}
+
+/* Without a key, the write of a natural action passes in any case, so it is recorded too. */
+bool keyless_route_recorded(struct worker *worker, struct exchange *exchange,
+			    const struct action *action, enum access access,
+			    void (*route)(struct worker *, struct exchange *))
+{
+	const struct settings *settings = exchange_generation(worker, exchange)->settings;
+	const struct http_request *http = &exchange->request;
+	struct policy policy;
+
+	if (!settings_only_records(
+		    settings,
+		    reads_upstream(settings, action ? action->upstream : exchange->upstream)) ||
+	    access == ACCESS_READ || tunnel_is_requested(http) || is_guarded(exchange) ||
+	    (action && (!action->is_natural ||
+			http_field_find(http->fields, http->field_count, settings->tokens.header))))
+		return false;
+	policy = policy_of_exchange(settings, exchange, action);
+	return start(worker, exchange, &policy, handle_recorded(&policy, exchange, access), route);
 }

@@ -3,7 +3,9 @@
  *
  * Four speeds meet here: the client's upload, the service's reading, the service's answer,
  * the client's download. Each pair shares one bounded buffer; the faster side is paused when
- * it is full and resumed when it has room. Nothing is kept, and nothing is promised.
+ * it is full and resumed when it has room. Nothing is promised.
+ *
+ * The response to a recorded write is completed once its outcome is stored (pass_record.h).
  *
  * A WebSocket is the same relay: after the upstream's 101, upload and download are raw bytes.
  *
@@ -17,8 +19,10 @@
 #include "gate/caller/forwarded_headers.h"
 #include "gate/credential/credential.h"
 #include "gate/http/cors.h"
+#include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
 #include "gate/http/links.h"
+#include "gate/http/pass_record.h"
 #include "gate/http/pass_report.h"
 #include "gate/http/request_line.h"
 #include "gate/http/sigv4.h"
@@ -28,6 +32,9 @@
 #include "gate/problem.h"
 #include "gate/trailers.h"
 #include "gate/upstream/unmarking.h"
+#include "net/receipt.h"
+
+#include <sys/param.h>
 
 enum {
 	PASS_UPLOAD_MAX = 256 * 1024,  /* bytes from the client that wait for the service */
@@ -35,6 +42,7 @@ enum {
 	PASS_LINES_MAX = 256 * 1024,
 	TUNNEL_MEMORY = 64 * 1024, /* charged for a tunnel, whose buffers are usually empty */
 	TUNNEL_CHECK_MS = 1000,
+	ABANDONED_MS = 1000, /* for the body of a response that is only recorded */
 	FILTERED_MAX = 64 * 1024 * 1024,
 	KEY_CHECK_MEMORY = 64 * 1024 * 1024,
 };
@@ -65,6 +73,12 @@ struct pass {
 	bool is_checking_key;
 	struct pass_filter *filter; /* or NULL */
 	bool is_filtered;
+
+	struct pass_record *record; /* or NULL */
+	bool is_recording;	    /* the call is done, and its outcome is being stored */
+	bool is_head_due;	    /* the head is the whole response, and waits for that */
+	struct str last_piece;	    /* likewise */
+	enum sending sending;
 };
 
 /* Asks whether the idempotency key of a request belongs to an operation. */
@@ -72,6 +86,13 @@ struct key_check {
 	struct store_command command;
 	struct arena mem;
 };
+
+/* In a run that only records, the gateway adds no header in either direction. */
+static bool is_invisible(const struct pass *pass)
+{
+	return pass->exchange->adoption &&
+	       settings_only_records(pass->policy.settings, policy_upstream(&pass->policy));
+}
 
 static void log_pass(const struct pass *pass)
 {
@@ -93,7 +114,7 @@ static void end_if_over(struct pass *pass)
 	struct metrics *metrics = &pass->worker->metrics;
 	int class = pass->exchange->status / 100; /* 0: none was sent */
 
-	if (pass->is_call_open || pass->is_checking_key || !pass->is_finished)
+	if (pass->is_call_open || pass->is_checking_key || pass->is_recording || !pass->is_finished)
 		return;
 	metrics_add(&metrics->passed[class < METRICS_CLASSES ? class : 0], 1);
 	if (pass->delivery == DELIVERY_FAILED)
@@ -111,6 +132,8 @@ static void end_if_over(struct pass *pass)
 
 static void send_problem(struct pass *pass, struct problem_facts facts, struct str headers)
 {
+	if (!pass->call.events)
+		intercepted_reject(pass->exchange, &facts);
 	facts.client_mode = policy_client_mode(&pass->policy);
 	cors_answer_problem(pass->worker, pass->exchange, &facts, headers);
 }
@@ -133,6 +156,8 @@ static void upload_data(struct exchange *exchange, struct str piece)
 	struct pass *pass = exchange->owner;
 
 	pass_report_body(&pass->report, piece);
+	if (pass->record)
+		pass_record_upload(pass->record, piece);
 	if (buf_append_str(&pass->upload, piece) != 0)
 		pass->is_upload_broken = true;
 	if (pass->upload.len > PASS_UPLOAD_HIGH)
@@ -148,6 +173,8 @@ static void upload_end(struct exchange *exchange, const struct http_refusal *ref
 	pass->is_upload_over = true;
 	if (refusal)
 		pass->is_upload_broken = true;
+	if (pass->record)
+		pass_record_begin(pass->record);
 	if (exchange->is_switched) /* half-closed: only the upstream's last words are awaited */
 		pass->call.timeout_ms = policy_timeout_ms(&pass->policy);
 	if (pass->is_call_open)
@@ -167,6 +194,10 @@ static void client_gone(struct exchange *exchange)
 {
 	struct pass *pass = exchange->owner;
 
+	/* Directly, a whole request reaches the upstream even if its client does not wait. */
+	if (pass->record && pass->is_call_open && !pass->call.answer.status &&
+	    (!pass->call.is_streamed || exchange->body_mode == BODY_OVER))
+		return;
 	if (pass->is_call_open)
 		call_cancel(&pass->call);
 	else if (!exchange->is_ended)
@@ -233,6 +264,8 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 
 	if (now_ms < pass->due_ms && !(is_tunnel && pass->worker->is_draining))
 		return;
+	if (!pass->call.answer.status && !receipt_has_left(pass->exchange))
+		return; /* see pass_recorded() */
 	if (is_tunnel && !pass->worker->is_draining && may_keep_tunnel(pass))
 		pass->due_ms = now_ms + TUNNEL_CHECK_MS;
 	else
@@ -254,18 +287,12 @@ static void open_tunnel(struct pass *pass, struct buf *lines)
 	exchange_switch(pass->exchange, 101, buf_str(lines));
 }
 
-static void call_head(struct call *call)
+static void send_head(struct pass *pass)
 {
-	struct pass *pass = call->owner;
+	const struct call *call = &pass->call;
 	const struct unmarking_request origin = unmarking_request_of(&pass->policy, pass->exchange);
 	struct buf received, lines;
 
-	if (pass->exchange->is_ended)
-		return;
-	pass_report_head(&pass->report, call);
-	pass->due_ms =
-		pass->exchange->loop->now_ms + pass->policy.settings->limits.stream_timeout_ms;
-	loop_add_sweeper(pass->exchange->loop, &pass->sweeper);
 	buf_init(&lines, PASS_LINES_MAX);
 	buf_init(&received, PASS_LINES_MAX);
 	headers_from_upstream(buf_str(&call->answer.fields), &received, &received);
@@ -273,11 +300,14 @@ static void call_head(struct call *call)
 		      buf_str(&received), &lines);
 	lines.is_spoiled |= received.is_spoiled;
 	buf_fini(&received);
-	buf_append_str(&lines, STR("Via: 1.1 counterfoil\r\n"));
-	http_write_field(&lines, STR("X-Request-Id"), pass->request_id);
+	if (!is_invisible(pass)) {
+		buf_append_str(&lines, STR("Via: 1.1 counterfoil\r\n"));
+		http_write_field(&lines, STR("X-Request-Id"), pass->request_id);
+	}
 	cors_relay(pass->worker->gate, pass->policy.settings, &pass->exchange->request,
 		   call->answer.status, &lines);
-	headers_expose(buf_str(&lines), &lines);
+	if (!is_invisible(pass))
+		headers_expose(buf_str(&lines), &lines);
 	if (call->answer.length < 0)
 		trailers_announce(pass->exchange, buf_str(&call->answer.fields), &lines);
 	pass->is_filtered = pass->filter &&
@@ -290,6 +320,25 @@ static void call_head(struct call *call)
 		unmarking_start(&origin, pass->exchange, call->answer.status, &lines,
 				pass->is_filtered ? EXCHANGE_UNKNOWN_LENGTH : call->answer.length);
 	buf_fini(&lines);
+}
+
+static void call_head(struct call *call)
+{
+	struct pass *pass = call->owner;
+	struct exchange *exchange = pass->exchange;
+
+	if (exchange->is_ended)
+		return;
+	pass_report_head(&pass->report, call);
+	pass->due_ms = exchange->loop->now_ms +
+		       (exchange->is_gone ? ABANDONED_MS
+					  : pass->policy.settings->limits.stream_timeout_ms);
+	list_remove(&pass->sweeper.link);
+	loop_add_sweeper(exchange->loop, &pass->sweeper);
+	pass->is_head_due = pass->record && (!call->answer.length || call->answer.status == 204 ||
+					     exchange->is_gone);
+	if (!pass->is_head_due)
+		send_head(pass);
 }
 
 static void write_filtered(struct pass *pass, struct str piece)
@@ -311,7 +360,10 @@ static bool call_data(struct call *call, struct str piece)
 
 	if (pass->is_full)
 		return false;
-	if (pass->exchange->is_ended || !piece.len)
+	if (pass->record && piece.len &&
+	    pass_record_download(pass->record, piece) == (uint64_t)call->answer.length)
+		pass->last_piece = arena_str(&pass->exchange->mem, piece);
+	if (pass->exchange->is_ended || !piece.len || pass->last_piece.at || pass->is_head_due)
 		return true;
 	if (pass->is_filtered)
 		write_filtered(pass, piece);
@@ -372,20 +424,16 @@ static void end_response(struct pass *pass)
 /* Many clients repeat a request after a closed connection, but not after a 502. */
 static bool relays_close(const struct pass *pass, enum sending sending)
 {
-	return pass->exchange->adoption && sending != SENDING_NEVER_LEFT && pass->call.is_dropped &&
-	       !pass->failure;
+	return (pass->exchange->adoption || pass->record) && sending != SENDING_NEVER_LEFT &&
+	       pass->call.is_dropped && !pass->failure;
 }
 
-static void call_done(struct call *call, enum sending sending)
+static void end_exchange(struct pass *pass, enum sending sending)
 {
-	struct pass *pass = call->owner;
+	const struct call *call = &pass->call;
 	struct exchange *exchange = pass->exchange;
 	bool has_head = exchange->is_started || exchange->unmarking;
 
-	pass_report_end(&pass->report, call, sending);
-	credential_end(&pass->credential);
-	pass->is_call_open = false;
-	list_remove(&pass->sweeper.link);
 	if (exchange->is_ended)
 		end_if_over(pass);
 	else if (sending == SENDING_ANSWERED && has_head)
@@ -399,6 +447,34 @@ static void call_done(struct call *call, enum sending sending)
 	else
 		answer_problem(pass, problem_of(pass, sending),
 			       pass->failure ? pass->failure : call->reason);
+}
+
+static void on_recorded(void *owner, const struct report_item *line)
+{
+	struct pass *pass = owner;
+	struct exchange *exchange = pass->exchange;
+
+	pass->is_recording = false;
+	if (pass->is_head_due && !exchange->is_ended && !exchange->is_gone)
+		send_head(pass);
+	if (pass->last_piece.at && !exchange->is_ended && !exchange->is_gone)
+		(void)unmarking_write(exchange, pass->last_piece);
+	end_exchange(pass, pass->sending);
+}
+
+static void call_done(struct call *call, enum sending sending)
+{
+	struct pass *pass = call->owner;
+
+	pass_report_end(&pass->report, call, sending);
+	pass->is_recording =
+		pass->record && pass_record_end(pass->record, call, sending, on_recorded, pass);
+	credential_end(&pass->credential);
+	pass->is_call_open = false;
+	pass->sending = sending;
+	list_remove(&pass->sweeper.link);
+	if (!pass->is_recording)
+		on_recorded(pass, NULL);
 }
 
 static const struct call_events call_events = {
@@ -510,8 +586,6 @@ static bool is_let_in(struct pass *pass, const struct action *action)
 		caller.action_count = 0;
 	if (problem == PROBLEM_NONE)
 		problem = caller_permit(&caller, action ? action->name : STR(""), &refusal);
-	if (problem == PROBLEM_NONE && pass->access == ACCESS_WRITE)
-		keyless_count_write(pass->worker, &pass->policy, pass->exchange, caller.account);
 	if (problem == PROBLEM_NONE)
 		return reserve_memory(pass, caller.account);
 	send_problem(pass, refusal, STR(""));
@@ -526,7 +600,8 @@ static void start_call(struct pass *pass)
 	const char *conflict;
 
 	headers_to_upstream(exchange, pass->generation->settings, policy_upstream(&pass->policy),
-			    pass->request_id, pass->filter != NULL, &pass->call_headers);
+			    is_invisible(pass) ? STR("") : pass->request_id, pass->filter != NULL,
+			    &pass->call_headers);
 	unmarking_prepare(&origin, request, &pass->call_headers);
 	cors_prepare_preflight(pass->policy.settings, request, &pass->call_headers);
 	conflict = sigv4_conflict(exchange, &pass->policy, buf_str(&pass->call_headers), false);
@@ -553,6 +628,11 @@ static void start_call(struct pass *pass)
 		pass->peeked = exchange->body_text;
 		pass->call.body = STR("");
 	}
+	if (pass->report.is_recorded)
+		pass->record = pass_record_new(pass->worker, exchange, &pass->policy, &pass->caller,
+					       pass->request_id);
+	if (pass->access == ACCESS_WRITE && !pass->record)
+		keyless_count_write(pass->worker, &pass->policy, exchange, pass->caller.account);
 	pass->report.account = pass->caller.account;
 	pass_report_begin(&pass->report);
 	pass->is_call_open = true;
@@ -560,6 +640,8 @@ static void start_call(struct pass *pass)
 			 &pass->call_headers);
 	if (pass->call.is_streamed)
 		exchange_stream(exchange);
+	else if (pass->record)
+		pass_record_begin(pass->record);
 }
 
 /* NULL if the request was rejected. */
@@ -636,6 +718,25 @@ void pass_begin(struct worker *worker, struct exchange *exchange, const struct a
 			headers_value(&exchange->request, pass->policy.settings->tokens.header)
 				.len > 0;
 	start_unless_overridden(pass);
+}
+
+/* In a run, the upstream's timeout ends the call only once its client has stopped waiting. */
+void pass_recorded(struct worker *worker, struct exchange *exchange, const struct action *action)
+{
+	struct pass *pass = admit(worker, exchange, action, ACCESS_WRITE);
+	int64_t timeout_ms;
+
+	if (!pass)
+		return;
+	timeout_ms = policy_timeout_ms(&pass->policy);
+	pass->report.is_recorded = true;
+	if (exchange->adoption && !action)
+		pass->policy.timeout_ms =
+			MAX(timeout_ms, pass->policy.settings->limits.stream_timeout_ms);
+	start_call(pass);
+	pass->due_ms = exchange->loop->now_ms + timeout_ms;
+	if (pass->is_call_open)
+		loop_add_sweeper(exchange->loop, &pass->sweeper);
 }
 
 void pass_presumed_read(struct worker *worker, struct exchange *exchange)

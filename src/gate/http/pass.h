@@ -14,6 +14,9 @@ void pass_begin(struct worker *worker, struct exchange *exchange, const struct a
 /* A request that counts as a read only because of its name; see pass_report.h. */
 void pass_presumed_read(struct worker *worker, struct exchange *exchange);
 
+/* A write that is only recorded; see pass_record.h. `action` is a natural one, or NULL. */
+void pass_recorded(struct worker *worker, struct exchange *exchange, const struct action *action);
+
 /* A write that is too large to protect. It is rejected if an operation has its idempotency key. */
 void pass_oversized(struct worker *worker, struct exchange *exchange);
 

@@ -36,7 +36,8 @@ static enum report_kind why_unprotected(const struct pass_report *report)
 	const struct http_request *http = &report->exchange->request;
 	const struct policy *policy = report->policy;
 
-	if ((policy->action && policy->action->is_natural) || keyless_is_git_push(http))
+	if (report->is_recorded || (policy->action && policy->action->is_natural) ||
+	    keyless_is_git_push(http))
 		return REPORT_NONE;
 	if ((http->framing == HTTP_LENGTH && http->length > policy->max_body) ||
 	    report->exchange->body_text.len > policy->max_body)
@@ -59,6 +60,8 @@ static void begin_write(struct pass_report *report, struct run_report *lines)
 	run_report_remove_unsent(lines, &item, true);
 	if (item.kind)
 		run_report_add(lines, &item);
+	if (!report->is_recorded)
+		coverage_add_route(interception_of(report->exchange)->coverage, &item.place);
 }
 
 void pass_report_begin(struct pass_report *report)
@@ -125,13 +128,18 @@ static enum report_kind find_duplicate(const struct recent_write *write,
 static void count_creation(const struct pass_report *report, enum report_kind duplicate)
 {
 	const struct interception *interception = interception_of(report->exchange);
-	const struct report_item item = item_of(report, duplicate);
+	struct report_item item = item_of(report, duplicate);
 
+	coverage_add_route(interception->coverage, &item.place);
 	traced_pass(report->exchange);
 	atomic_fetch_add(&interception->counters->writes, 1);
 	atomic_fetch_add(&interception->counters->answered, 1);
 	if (!duplicate)
 		return;
+	if (settings_only_records(report->policy->settings, policy_upstream(report->policy))) {
+		item.kind = REPORT_UNNAMED;
+		item.detail = duplicate == REPORT_VARIANT ? DETAIL_NEEDS_FIELD : 0;
+	}
 	run_report_add(interception->report, &item);
 	atomic_fetch_add(&interception->report->repeats, 1);
 }

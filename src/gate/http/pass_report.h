@@ -17,7 +17,7 @@ struct pass_report {
 	struct exchange *exchange;
 	const struct policy *policy;
 	struct str account;
-	bool is_write, is_presumed_read;
+	bool is_write, is_presumed_read, is_recorded;
 
 	struct hasher content;	 /* the request's head, and the body of a presumed read so far */
 	enum report_kind listed; /* why the report calls the write unprotected */

@@ -47,22 +47,29 @@ int secret_path_before_claim(struct request *request)
 	return 0;
 }
 
-void secret_path_log(struct log_line *line, const struct policy *policy, struct str target)
+const struct action *secret_path_action(const struct settings *settings, struct str path)
 {
-	const struct settings *settings = policy->settings;
-	struct str path = path_of(target), values[ROUTE_SEGMENTS_MAX];
+	struct str values[ROUTE_SEGMENTS_MAX];
 	struct masked_path room;
-	struct str shown = path;
 
-	if (policy->action) {
-		log_str(line, "path", mask_path(policy->action, path, STR(PATH_MASK_LOG), &room));
-		return;
-	}
-	for (size_t i = 0; shown.at == path.at && i < settings->action_count; i++) {
+	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];
 
-		if (action->route.parameter_count && route_values(&action->route, path, values))
-			shown = mask_route(action, path, STR(PATH_MASK_LOG), &room);
+		if (action->route.parameter_count && route_values(&action->route, path, values) &&
+		    mask_route(action, path, STR(PATH_MASK_LOG), &room).at != path.at)
+			return action;
 	}
-	path_mask_log(line, shown);
+	return NULL;
+}
+
+void secret_path_log(struct log_line *line, const struct policy *policy, struct str target)
+{
+	struct str path = path_of(target);
+	struct masked_path room;
+
+	if (policy->action)
+		log_str(line, "path", mask_path(policy->action, path, STR(PATH_MASK_LOG), &room));
+	else
+		path_mask_log(line, mask_route(secret_path_action(policy->settings, path), path,
+					       STR(PATH_MASK_LOG), &room));
 }

@@ -18,4 +18,7 @@ int secret_path_before_claim(struct request *request);
 /* As path_mask_log(), for a target. Without an action, any route that has its path counts. */
 void secret_path_log(struct log_line *line, const struct policy *policy, struct str target);
 
+/* For a request without an action: one whose route would hide a part of this path; or NULL. */
+const struct action *secret_path_action(const struct settings *settings, struct str path);
+
 #endif

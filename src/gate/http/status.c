@@ -9,6 +9,7 @@
 #include "gate/flow/inquiry.h"
 #include "gate/headers.h"
 #include "gate/http/cors.h"
+#include "gate/http/intercepted.h"
 #include "gate/http/links.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
@@ -412,6 +413,7 @@ void status_begin(struct worker *worker, struct exchange *exchange)
 void status_refuse_with(struct worker *worker, struct exchange *exchange,
 			const struct problem_facts *facts)
 {
+	intercepted_reject(exchange, facts);
 	if (inquiry_new(worker, exchange))
 		problem_answer(exchange, facts, STR(""), &worker->metrics);
 }
@@ -423,6 +425,7 @@ void status_refuse(struct worker *worker, struct exchange *exchange, enum proble
 
 	if (problem == PROBLEM_MUTATION_AMBIGUOUS)
 		detail = mutations_explain(exchange->body_text, &exchange->mem);
+	intercepted_reject(exchange, &(struct problem_facts){.problem = problem, .detail = detail});
 	if (inquiry && identify(inquiry))
 		answer_problem(inquiry, problem, detail);
 }

@@ -321,6 +321,20 @@ int task_write_before_claim(struct request *request)
 	return describe(request, task) == 0 ? prepare_scan(request, *task) : FAIL_MEMORY;
 }
 
+const struct store_task *task_write_of_recorded(struct request *request)
+{
+	bool is_noted =
+		request_has_task(request) && name_is_among(request->input.method, "DELETE PATCH");
+	struct store_task *task = is_noted ? request_task_new(request) : NULL;
+
+	if (!task)
+		return NULL;
+	task->is_delete = str_equal(request->input.method, STR("DELETE"));
+	task->query = request->input.parts.query;
+	task->body = task->is_delete ? request->input.body : STR("");
+	return describe(request, task) == 0 ? task : NULL;
+}
+
 void task_write_before_step(struct request *request)
 {
 	const struct store_task *task = request->input.repeat.task;

@@ -17,4 +17,7 @@ void task_write_before_step(struct request *request);
 void task_write_admit_asset(struct memory_budget *budget, const struct policy *policy,
 			    struct exchange *exchange);
 
+/* What its task notes of a write that is only recorded, to follow deletions; or NULL. */
+const struct store_task *task_write_of_recorded(struct request *request);
+
 #endif

@@ -64,6 +64,27 @@ static void pass(struct worker *worker, struct exchange *exchange, const struct 
 	pass_begin(worker, exchange, action, access);
 }
 
+static void note_patterns(const struct settings *settings, struct exchange *exchange)
+{
+	const struct interception *run = interception_of(exchange);
+	struct pattern_subject subject = named_route_subject(exchange);
+
+	coverage_match(run->coverage, settings, run->patterns, &subject);
+}
+
+/* False: neither `undeclared: record` nor without_token affects the request. */
+static bool route_unnamed(struct worker *worker, struct exchange *exchange,
+			  const struct action *action, enum access access,
+			  void (*route)(struct worker *, struct exchange *))
+{
+	if (keyless_route_recorded(worker, exchange, action, access, route))
+		return true;
+	if (!has_token(exchange_generation(worker, exchange)->settings, &exchange->request))
+		return keyless_route(worker, exchange, action, access, route);
+	return exchange->adoption && !action &&
+	       keyless_route_oversized(worker, exchange, access, route);
+}
+
 static void serve(struct worker *worker, struct exchange *exchange)
 {
 	const struct settings *settings = exchange_generation(worker, exchange)->settings;
@@ -85,6 +106,8 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	}
 	if (exchange->adoption && !named_route_match(worker, exchange, serve))
 		return;
+	if (exchange->adoption)
+		note_patterns(settings, exchange);
 	problem = policy_find(settings, exchange, &action, &access);
 	if (serve_redirected(worker, exchange, problem))
 		return;
@@ -102,10 +125,7 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		named_route_begin(worker, exchange, action);
 	else if (exchange->named)
 		pass_collect(worker, exchange, action, serve);
-	else if (has_token(settings, request)
-			 ? exchange->adoption && !action &&
-				   keyless_route_oversized(worker, exchange, access, serve)
-			 : keyless_route(worker, exchange, action, access, serve))
+	else if (route_unnamed(worker, exchange, action, access, serve))
 		return;
 	else if (access == ACCESS_NEEDS_BODY)
 		pass_collect(worker, exchange, action, serve);

@@ -1,0 +1,17 @@
+/* Shows what a run's options left unprotected, so that a mistake does not look like protection. */
+#ifndef CLI_RUN_COVERAGE_H
+#define CLI_RUN_COVERAGE_H
+
+#include "proxy/process/listener.h"
+
+/*
+ * Once the command has exited: adds the hosts and patterns that matched nothing to the report, and
+ * returns whether there are any. Unless the run names a file, it gave only `given_count` targets.
+ */
+bool run_coverage_report(struct proxy_listener *listener, size_t given_count);
+
+/* These append a line of the summary, or nothing. */
+void run_coverage_write_routes(const struct run_coverage *coverage, struct buf *out);
+void run_coverage_write_hosts(struct contacts *contacts, struct buf *out);
+
+#endif

@@ -1,0 +1,314 @@
+/* Describes a write that passes through, and its outcome (see pass_record.h). */
+#include "gate/http/pass_record.h"
+
+#include "core/path_mask.h"
+#include "core/rules/mask.h"
+#include "gate/caller/header_check.h"
+#include "gate/caller/random_key.h"
+#include "gate/caller/tenant.h"
+#include "gate/flow/action_intent.h"
+#include "gate/flow/request.h"
+#include "gate/headers.h"
+#include "gate/http/intercepted.h"
+#include "gate/http/keyless.h"
+#include "gate/http/request_digests.h"
+#include "gate/http/request_key.h"
+#include "gate/http/request_kind.h"
+#include "gate/http/task_write.h"
+#include "gate/http/trace.h"
+#include "gate/operations.h"
+#include "gate/upstream/default_reference.h"
+#include "gate/upstream/rpc.h"
+#include "gate/upstream/transport.h"
+#include "json/scan.h"
+
+struct pass_record {
+	/* It never enters the flow, but lets the flow's functions read the write and its response.
+	 */
+	struct request request;
+	struct buf upload;   /* a streamed body, unless it is large */
+	struct hasher bytes; /* of a streamed or large body */
+	bool is_large, has_begun;
+	struct recording *recording; /* or NULL */
+};
+
+struct pass_record *pass_record_new(struct worker *worker, struct exchange *exchange,
+				    const struct policy *policy, const struct caller *caller,
+				    struct str request_id)
+{
+	struct pass_record *record = arena_zalloc(&exchange->mem, sizeof(*record));
+	const struct http_request *http = &exchange->request;
+	struct request *request;
+
+	if (!record)
+		return NULL;
+	request = &record->request;
+	request->worker = worker;
+	request->owner = exchange;
+	request->mem = &exchange->mem;
+	request->policy = *policy;
+	request->input = (struct request_input){.caller = *caller,
+						.request_id = request_id,
+						.method = http->method,
+						.target = http->target,
+						.parts = http->parts,
+						.fields = http->fields,
+						.field_count = http->field_count,
+						.body = STR("")};
+	buf_init(&record->upload, policy->max_body);
+	hasher_init(&record->bytes);
+	buf_init(&request->forward.answer_body, policy->max_response);
+	hasher_init(&request->forward.digest);
+	if (exchange_is_collected(exchange) && exchange->body_text.len <= policy->max_body)
+		request->input.body = exchange->body_text;
+	else if (exchange->body_text.len)
+		pass_record_upload(record, exchange->body_text);
+	return record;
+}
+
+/* False: the copy is incomplete. */
+static bool keep(struct buf *copy, struct str piece, struct arena *charged)
+{
+	return piece.len <= copy->max - copy->len && memory_reserve(charged, piece.len) &&
+	       buf_append_str(copy, piece) == 0;
+}
+
+void pass_record_upload(struct pass_record *record, struct str piece)
+{
+	if (record->has_begun)
+		return;
+	hasher_add(&record->bytes, piece.at, piece.len);
+	record->is_large = record->is_large || !keep(&record->upload, piece, record->request.mem);
+	record->request.input.body = buf_str(&record->upload);
+}
+
+/* The `id` of a JSON-RPC call, within its body; or empty. */
+static struct str rpc_id(const struct request *request, struct arena *mem)
+{
+	const struct exchange *exchange = request->owner;
+	struct str body = request->input.body;
+	const struct json_value *id;
+	struct payload payload;
+
+	if (!str_contains(body, STR("\"jsonrpc\"")))
+		return STR("");
+	payload = operations_read(request->policy.settings, &exchange->request, body, mem);
+	id = payload.is_rpc && payload.body.at == body.at ? json_member(payload.json, STR("id"))
+							  : NULL;
+	return id ? json_source_of(body, id) : STR("");
+}
+
+/* Leaves out the query's credentials, and returns an RPC's ID, which it also leaves out. */
+static struct str add_content(const struct pass_record *record, struct str field_key,
+			      struct hasher *content)
+{
+	const struct request *request = &record->request;
+	const struct caller_evidence *evidence = &request->input.caller.evidence;
+	struct intent_request sent = request_as_sent(request, request->input.target);
+	struct hasher bytes = record->bytes;
+	struct intent intent = {0};
+	struct str id = STR("");
+	struct arena mem;
+
+	arena_init(&mem, request->policy.settings->limits.request_memory);
+	if (evidence->is_in_query)
+		sent.target = arena_printf(&mem, "%.*s?%.*s", STR_ARG(request->input.parts.path),
+					   STR_ARG(evidence->query));
+	if (record->is_large) {
+		hasher_add_number(content, (uint64_t)hasher_end_number(&bytes));
+		sent.body = STR("");
+	} else {
+		id = rpc_id(request, &mem);
+	}
+	if (id.len) {
+		size_t start = (size_t)(id.at - sent.body.at);
+
+		hasher_add_part(content, str_from_index(sent.body, start + id.len));
+		sent.body.len = start;
+	}
+	sent.omitted = field_key;
+	if (!sent.target.at || intent_of(&sent, &intent) != 0)
+		hasher_add_part(content, request->input.request_id); /* it then repeats nothing */
+	hasher_add(content, &intent.target, HASH_SIZE);
+	hasher_add(content, &intent.content, HASH_SIZE);
+	arena_fini(&mem);
+	return id;
+}
+
+/* A key that is not random tells two intended writes apart. A run's credentials are one user's. */
+static void add_digests(const struct pass_record *record, struct recorded_write *write)
+{
+	const struct request *request = &record->request;
+	const struct caller *caller = &request->input.caller;
+	struct str key = request_header(request, request->policy.settings->tokens.header);
+	struct str field_key = record->is_large ? STR("") : request_key_in_field(request), id;
+	bool is_one_user = write->run &&
+			   request->policy.settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL;
+	struct hasher hasher;
+
+	if (!key.len)
+		key = request_key_in_other_header(request);
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, is_one_user ? write->run->account : caller->account);
+	hasher_add_part(&hasher, policy_upstream(&request->policy)->url.text);
+	hasher_add_number(&hasher, (uint64_t)caller->tenant);
+	hasher_add_part(&hasher, key_is_uuid(key) || key_is_hex(key) ? STR("") : key);
+	header_digests_hash(&request->headers, 1u << HEADER_UNKNOWN | 1u << HEADER_CREDENTIAL,
+			    &hasher);
+	id = add_content(record, field_key, &hasher);
+	hasher_end(&hasher, &write->content);
+
+	hasher_init(&hasher);
+	header_digests_hash(&request->headers, 1u << HEADER_CREDENTIAL, &hasher);
+	hasher_add_part(&hasher, id);
+	hasher_add_part(&hasher, key_is_uuid(key) ? STR("") : key);
+	write->headers = (uint32_t)hasher_end_number(&hasher);
+
+	hasher_init(&hasher);
+	header_digests_hash(&request->headers, ~(1u << HEADER_CREDENTIAL), &hasher);
+	hasher_add_number(&hasher, caller->evidence.signer);
+	hasher_add_part(&hasher, caller->evidence.signer ? STR("") : caller->account);
+	hasher_add_part(&hasher, key_is_automatic(key) ? STR("") : key);
+	hasher_add_part(&hasher, field_key);
+	write->sender = (uint32_t)hasher_end_number(&hasher);
+}
+
+/* An anonymous body may hold a credential, so no client can ask for that response. 0, FAIL_MEMORY.
+ */
+static int identify(struct request *request, const struct exchange *exchange)
+{
+	const struct settings *settings = request->policy.settings;
+	struct request_input *input = &request->input;
+	const struct header_request subject = {
+		.settings = settings,
+		.vault = request->worker->gate->vault,
+		.caller = &input->caller,
+		.fields = input->fields,
+		.field_count = input->field_count,
+		.target = input->target,
+		.flags = HEADERS_RECORDED |
+			 (input->caller.evidence.is_anonymous ? HEADERS_PRIVATE : 0u),
+	};
+
+	if (exchange->adoption)
+		input->tasks[TASK_OF_RUN] = interception_of(exchange)->task_run;
+	tenant_identify(settings, policy_upstream(&request->policy), &exchange->request,
+			&input->caller);
+	intercepted_identify(request);
+	return header_check_make(&subject, request->mem, &request->headers);
+}
+
+static void add_run(struct request *request, struct recorded_write *write)
+{
+	write->attempt.run = write->run->run;
+	write->attempt.client = write->run->client;
+	if (write->run->task.len)
+		write->attempt.task = write->run->task;
+	write->task = request->input.tasks[TASK_OF_RUN];
+	write->repeat.task = task_write_of_recorded(request);
+	intercepted_describe_place(request->owner, request->policy.action, &write->place);
+	if (!exchange_is_collected(request->owner))
+		intercepted_name_operation(request->owner, request->input.body, &write->place);
+}
+
+void pass_record_begin(struct pass_record *record)
+{
+	struct request *request = &record->request;
+	struct exchange *exchange = request->owner;
+	const struct action *action = request->policy.action;
+	struct store_digests digests = {0};
+	struct masked_path room;
+	struct recorded_write write;
+	bool has_begun = record->has_begun;
+
+	record->has_begun = true;
+	if (has_begun || identify(request, exchange) != 0)
+		return;
+	write = (struct recorded_write){
+		.policy = &request->policy,
+		.caller = &request->input.caller,
+		.method = request->input.method,
+		.path = mask_route(action, request->input.parts.path, STR(PATH_MASK), &room),
+		.header_digests = request->headers.digests,
+		.attempt.task = request_header(request, STR("Counterfoil-Task")),
+		.attempt.step = request_header(request, STR("Counterfoil-Step")),
+		.attempt.request_id = request->input.request_id,
+		.attempt.trace = trace_id_of(&exchange->request),
+		.is_idempotent =
+			(action && action->is_natural) || request_kind_matches_idempotent(exchange),
+		.run = interception_of(exchange),
+	};
+	if (keyless_counts_writes(&request->policy, exchange)) {
+		request_digests_of_upstream(&request->policy, exchange, write.caller->account,
+					    &digests);
+		write.repeat.digests = &digests;
+	}
+	if (write.run)
+		add_run(request, &write);
+	add_digests(record, &write);
+	record->recording = recording_begin(request->worker, &write);
+}
+
+uint64_t pass_record_download(struct pass_record *record, struct str piece)
+{
+	struct forward *response = &record->request.forward;
+
+	hasher_add(&response->digest, piece.at, piece.len);
+	response->is_over =
+		response->is_over || !keep(&response->answer_body, piece, record->request.mem);
+	response->answer_length += piece.len;
+	return response->answer_length;
+}
+
+/* A response that invites a retry ends the operation too, since that retry is another one. */
+static struct recorded_result read_response(struct request *request, const struct call *call)
+{
+	struct forward *response = &request->forward;
+	struct outcome_response facts = {.status = call->answer.status};
+	struct recorded_result result = {.answer.status = facts.status};
+
+	buf_init(&response->answer_headers, FORWARD_LINES_MAX);
+	buf_init(&response->first_headers, FORWARD_LINES_MAX);
+	headers_from_upstream(buf_str(&call->answer.fields), &response->answer_headers,
+			      &response->first_headers);
+	response->policy = &request->policy;
+	response->mem = request->mem;
+	response->method = call->method;
+	response->target = call->target;
+	response->headers = call->headers;
+	response->body = request->input.body;
+	response->status = facts.status;
+	response->call.answer = call->answer;
+	facts.rpc = rpc_result_of(response);
+	facts.has_retry_after =
+		http_line_value(buf_str(&response->first_headers), STR("Retry-After")).len > 0;
+	result.event = outcome_of_response(request->policy.statuses, &facts);
+	if (result.event == EVENT_NOT_SENT)
+		result.event = EVENT_REFUSED;
+	if (result.event == EVENT_SUCCEEDED)
+		result.reference = default_reference(response);
+	result.answer.is_kept = !response->is_over;
+	result.answer.headers = buf_str(&response->answer_headers);
+	result.answer.body = buf_str(&response->answer_body);
+	result.answer.length = response->answer_length;
+	hasher_end(&response->digest, &result.answer.digest);
+	return result;
+}
+
+bool pass_record_end(struct pass_record *record, const struct call *call, enum sending sending,
+		     recording_done done, void *owner)
+{
+	struct recorded_result result = {
+		.event = sending == SENDING_NEVER_LEFT ? EVENT_NOT_SENT : EVENT_LOST_SIGHT,
+		.reason = str_from(call->reason),
+	};
+
+	pass_record_begin(record);
+	if (sending == SENDING_ANSWERED && call->answer.status <= 599)
+		result = read_response(&record->request, call);
+	if (record->recording)
+		recording_end(record->recording, &result, done, owner);
+	forward_fini(&record->request.forward);
+	buf_fini(&record->upload);
+	return record->recording != NULL;
+}
