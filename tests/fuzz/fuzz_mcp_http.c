@@ -58,6 +58,11 @@ static void check_copy(struct str input, const struct hash *original)
 	buf_fini(&copy);
 }
 
+static bool is_any_tool(void *owner, struct str tool)
+{
+	return true;
+}
+
 static void check_recognition(struct str input)
 {
 	struct mcp_body plain = {.text = input}, expected = {.text = input, .is_expected = true};
@@ -72,6 +77,8 @@ static void check_recognition(struct str input)
 	require(names_call == (mcp_search_call(&halves, str_cut(input, input.len / 2)) ||
 			       mcp_search_call(&halves, str_from_index(input, input.len / 2))));
 	require(mcp_may_be_request(&editor, input) || !expected.message.method.len);
+	require(mcp_may_call(input, is_any_tool, NULL) || expected.kind != MCP_BODY_MESSAGE ||
+		!span_is(expected.message.method, "tools/call"));
 	if (expected.kind == MCP_BODY_MESSAGE) {
 		const struct json_value *method =
 			json_member(span_parse(&editor, expected.text), STR("method"));

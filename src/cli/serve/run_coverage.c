@@ -87,7 +87,8 @@ static bool report_pattern(struct run_shared *shared, const char *option, const 
 	return true;
 }
 
-static bool report_patterns(struct run_shared *shared, const char *only)
+/* In the run of a wrapped server, the wrapper checks the patterns for tools. */
+static bool report_patterns(struct run_shared *shared, const char *only, bool is_wrapped)
 {
 	struct named_pattern named;
 	bool has_any = false;
@@ -95,7 +96,8 @@ static bool report_patterns(struct run_shared *shared, const char *only)
 
 	arena_init(&mem, PATTERN_MEMORY);
 	for (; *only; only += strlen(only) + 1) {
-		if (!named_pattern_read(str_from(only), &mem, &named))
+		if (!named_pattern_read(str_from(only), &mem, &named) &&
+		    !(is_wrapped && strcmp(named.pattern, PATTERN_TOOL) == 0))
 			has_any |= report_pattern(shared, "--only", named.pattern, only);
 	}
 	arena_fini(&mem);
@@ -113,7 +115,7 @@ bool run_coverage_report(struct proxy_listener *listener, size_t given_count)
 	bool has_any = false;
 
 	if (link->shared->coverage.gateways >= link->attach_count) /* none was an older release */
-		has_any = report_patterns(link->shared, hello->only_patterns);
+		has_any = report_patterns(link->shared, hello->only_patterns, hello->command != 0);
 	if (hello->config[0] && !hello->is_remembered)
 		given_count = link->shared->target_count;
 	for (size_t i = 0; i < given_count; i++)

@@ -194,6 +194,7 @@ int server_proxy_attach(struct server_proxy *proxy, struct attach_client *wrappe
 	if (status != EXIT_DONE)
 		return status;
 	mcp_config_share(wrapper, attach);
+	attach->hello.command = wrapper->hello.command;
 	memcpy(attach->hello.only_patterns, wrapper->hello.only_patterns, MCP_PATTERNS_SIZE);
 	if (attach->hello.only_patterns[0])
 		attach_require(attach, ATTACH_PROTOCOL_4, "--only");

@@ -462,6 +462,14 @@ static void on_recorded(void *owner, const struct report_item *line)
 	end_exchange(pass, pass->sending);
 }
 
+void pass_filter_done(struct exchange *exchange)
+{
+	struct pass *pass = exchange->owner;
+
+	if (pass->is_recording)
+		on_recorded(pass, NULL);
+}
+
 static void call_done(struct call *call, enum sending sending)
 {
 	struct pass *pass = call->owner;
@@ -469,6 +477,10 @@ static void call_done(struct call *call, enum sending sending)
 	pass_report_end(&pass->report, call, sending);
 	pass->is_recording =
 		pass->record && pass_record_end(pass->record, call, sending, on_recorded, pass);
+	if (pass->filter && pass->filter->end) {
+		pass->filter->end(pass->filter, sending);
+		pass->is_recording = pass->filter->pending > 0;
+	}
 	credential_end(&pass->credential);
 	pass->is_call_open = false;
 	pass->sending = sending;

@@ -41,12 +41,18 @@ struct pass_filter {
 	bool (*head)(struct pass_filter *filter, int status, struct str lines);
 	/* Appends what the client gets. The last piece is empty. Spoiling `out` aborts it. */
 	void (*data)(struct pass_filter *filter, struct str piece, struct buf *out);
+	/* Optional: the upstream call has ended. The last piece follows if it was answered. */
+	void (*end)(struct pass_filter *filter, enum sending sending);
 	void (*release)(struct pass_filter *filter);
+	unsigned pending; /* while it is not 0, the response does not end */
 };
 
+/* The `pending` of the exchange's filter has fallen to 0. This may release the filter. */
+void pass_filter_done(struct exchange *exchange);
+
 /*
- * An MCP request that is no write. It is never reported, may be silent for as long as its client
- * waits, and ends when that client closes. Takes `filter`, which may be NULL.
+ * An MCP request that is not protected. It is never reported, may be silent for as long as its
+ * client waits, and ends when that client closes. Takes `filter`, which may be NULL.
  */
 void pass_message(struct worker *worker, struct exchange *exchange, enum access access,
 		  struct pass_filter *filter);

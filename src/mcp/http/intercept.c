@@ -8,6 +8,7 @@
 #include "core/fingerprint/coding.h"
 #include "core/text.h"
 #include "gate/headers.h"
+#include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
 #include "gate/http/named_route.h"
 #include "gate/http/pass.h"
@@ -18,7 +19,7 @@
 #include "mcp/protocol/headers.h"
 #include "mcp/protocol/recognise.h"
 #include "mcp/session/intercepted.h"
-#include "mcp/session/named.h"
+#include "mcp/session/record.h"
 
 #define UNSUPPORTED                                                                                \
 	"Counterfoil did not send this request, because it cannot apply the server's rules to "    \
@@ -149,7 +150,18 @@ static void respond(struct arrival *it, int status, struct str error)
 
 static void refuse(struct arrival *it, int status, int code, const char *why)
 {
+	const struct problem_facts problem = {.problem = status == 400 ? PROBLEM_REQUEST_MALFORMED
+								       : PROBLEM_OVERLOADED,
+					      .detail = why};
+
+	intercepted_reject(it->exchange, &problem);
 	respond(it, status, mcp_error(&it->call.editor, code, why));
+}
+
+static struct pass_filter *watch(struct arrival *it, enum mcp_list_use list)
+{
+	return mcp_record_response(&it->call, it->exchange, it->body.text,
+				   mcp_watch_response(&it->call, it->exchange, list));
 }
 
 /* Looking like MCP must not widen what an API key may do. */
@@ -159,8 +171,7 @@ static void pass(struct arrival *it, bool may_list_tools)
 	enum mcp_list_use list = offers_tool ? MCP_LIST_EXTENDED : MCP_LIST_LEARNED;
 
 	pass_message(it->worker, it->exchange, it->is_declared_url ? ACCESS_READ : ACCESS_BY_METHOD,
-		     mcp_watch_response(&it->call, it->exchange,
-					may_list_tools ? list : MCP_LIST_IGNORED));
+		     watch(it, may_list_tools ? list : MCP_LIST_IGNORED));
 }
 
 static struct mcp_session *find_session(struct arrival *it, struct str account)
@@ -263,7 +274,8 @@ static void pass_unsupported(struct arrival *it)
 	enum mcp_list_use list =
 		str_equal(method, STR("tools/list")) ? MCP_LIST_LEARNED : MCP_LIST_IGNORED;
 
-	if (it->settings->mcp.without_token == SETTINGS_WITHOUT_TOKEN_REFUSE ||
+	if ((it->settings->mcp.without_token == SETTINGS_WITHOUT_TOKEN_REFUSE &&
+	     (is_guarded || !mcp_only_records(call->session))) ||
 	    (is_guarded && !it->body.text.len && it->mode != WITHOUT_TOKEN_OBSERVE)) {
 		refuse(it, 400, RPC_INVALID_REQUEST, UNSUPPORTED);
 		return;
@@ -279,8 +291,7 @@ static void pass_unsupported(struct arrival *it)
 			mcp_report_unprotected(call->session, call->tool);
 	}
 	traced_pass(it->exchange);
-	pass_message(it->worker, it->exchange, ACCESS_BY_METHOD,
-		     mcp_watch_response(call, it->exchange, list));
+	pass_message(it->worker, it->exchange, ACCESS_BY_METHOD, watch(it, list));
 }
 
 /* An answer to a question, or a cancellation. */
@@ -334,9 +345,28 @@ static bool check_rules(struct arrival *it, bool is_supported)
  */
 static bool is_http_write(const struct arrival *it, bool is_supported)
 {
-	return !it->has_rules && !it->declared &&
+	return !it->has_rules && !it->declared && !mcp_only_records(it->call.session) &&
 	       (it->run->server || it->exchange->key_use == KEY_OF_HTTP_WRITE ||
 		(it->call.has_header_key && !is_supported));
+}
+
+static void note_pattern(struct arrival *it, struct str message)
+{
+	struct pattern_subject subject = {.method = STR(PATTERN_TOOL)};
+
+	if (!span_is(SPAN_AT(message, "method"), "tools/call"))
+		return;
+	subject.path = span_text(&it->call.editor, SPAN_AT(message, "params", "name"));
+	coverage_match(it->run->coverage, it->settings, it->run->patterns, &subject);
+}
+
+static void note_patterns(struct arrival *it)
+{
+	struct span_cursor item = {.rest = it->body.text};
+
+	note_pattern(it, it->body.text);
+	while (it->body.is_batch && span_next(&item))
+		note_pattern(it, item.value);
 }
 
 static bool route_message(struct arrival *it)
@@ -349,6 +379,7 @@ static bool route_message(struct arrival *it)
 	    (!it->has_mcp_header || call->has_header_key || it->exchange->named))
 		return false; /* another JSON-RPC API may share the URL */
 	call->message = it->body.message;
+	note_patterns(it);
 	if (!join_session(it))
 		return true;
 	is_supported = it->body.kind == MCP_BODY_MESSAGE &&
@@ -358,7 +389,8 @@ static bool route_message(struct arrival *it)
 	writes = is_write(call);
 	if (writes && is_http_write(it, is_supported))
 		return false;
-	if ((writes || !is_supported || shows_client || refers_to_call(&call->message)) &&
+	if ((writes || !is_supported || shows_client || refers_to_call(&call->message) ||
+	     mcp_record_is_due(call)) &&
 	    !add_envelope(it))
 		return true;
 	if (is_supported && shows_client)

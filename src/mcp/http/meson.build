@@ -3,5 +3,6 @@ sources += files(
   'http_endpoint.c',
   'http_session.c',
   'intercept.c',
+  'intercept_record.c',
   'intercept_response.c',
   'intercept_scan.c')

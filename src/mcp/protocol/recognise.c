@@ -2,6 +2,7 @@
 #include "mcp/protocol/recognise.h"
 
 #include "core/name_words.h"
+#include "core/text.h"
 
 static bool is_core_method(struct editor *editor, struct str method)
 {
@@ -97,7 +98,16 @@ bool mcp_may_be_request(struct editor *editor, struct str text)
 	return false;
 }
 
-/* Whatever is wrong inside the arguments, it cannot change the tool. */
+/* Invalid arguments cannot change the tool, unless a lenient parser finds a second name there. */
+static bool has_clear_tool(struct editor *editor, struct str text)
+{
+	struct str arguments = SPAN_AT(text, "params", "arguments");
+
+	if (!text_contains_nocase(arguments, STR("name")) && !str_contains(arguments, STR("\\u00")))
+		text = span_put(editor, text, SPAN_PATH("params", "arguments"), STR(""));
+	return is_unambiguous(text);
+}
+
 static bool message_may_call(struct str text, bool (*matches)(void *owner, struct str tool),
 			     void *owner)
 {
@@ -105,8 +115,7 @@ static bool message_may_call(struct str text, bool (*matches)(void *owner, struc
 	bool may_call;
 
 	editor_init(&scratch);
-	if (span_is_object(text) &&
-	    is_unambiguous(span_put(&scratch, text, SPAN_PATH("params", "arguments"), STR(""))))
+	if (span_is_object(text) && has_clear_tool(&scratch, text))
 		may_call = span_is(SPAN_AT(text, "method"), "tools/call") &&
 			   matches(owner, span_text(&scratch, SPAN_AT(text, "params", "name")));
 	else

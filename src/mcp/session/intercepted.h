@@ -91,6 +91,13 @@ enum mcp_list_use { MCP_LIST_IGNORED, MCP_LIST_LEARNED, MCP_LIST_EXTENDED };
 struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct exchange *exchange,
 				       enum mcp_list_use list);
 
+/* intercept_record.c: records the unnamed calls in `body`. Takes `inner`, which may be NULL. */
+struct pass_filter *mcp_record_response(struct mcp_call *request, struct exchange *exchange,
+					struct str body, struct pass_filter *inner);
+
+/* report.c: where a report shows a tool of any server. */
+struct report_place mcp_report_place(const struct mcp_session *session, struct str tool);
+
 /* report.c: the run's report. These ignore the calls of other servers. */
 void mcp_report_claim(struct mcp_call *call);
 /* Before the response is sent, because the run may end as soon as its client has that. */

@@ -12,6 +12,7 @@ sources += files(
   'named.c',
   'negotiate.c',
   'pool.c',
+  'record.c',
   'remote.c',
   'routing.c',
   'rpc.c',

@@ -7,6 +7,7 @@
 #include "mcp/protocol/span.h"
 #include "mcp/session/kind.h"
 
+struct hub_report;
 struct mcp_call;
 struct mcp_session;
 struct request;
@@ -112,6 +113,8 @@ void mcp_confirm_fini(struct mcp_session *session);
 /* task.c: for `counterfoil run --task`. */
 int mcp_task_before_claim(struct request *request);
 void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id);
+/* The run that a wrapper inherited its task from; or NULL. */
+const struct hub_report *mcp_task_find_run(const struct mcp_session *session);
 /* Before its result is sent: adds it to the report of the run that it inherited its task from. */
 void mcp_task_report(const struct mcp_call *call);
 

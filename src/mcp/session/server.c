@@ -117,6 +117,9 @@ static void on_line(void *owner, struct str line, bool is_cut)
 		masked = mcp_mask_child(&editor, session, line, MASK_JSON_STRINGS);
 	if (is_cut || editor.has_failed) {
 		on_cut_line(session);
+	} else if (session->has_batches && span_opens(line, '[') &&
+		   str_contains(line, STR("\"jsonrpc\""))) {
+		mcp_session_send(session, &editor, line);
 	} else if (!mcp_message_split(masked, &message)) {
 		log_junk(session, line);
 	} else if (message.method.len) {

@@ -9,6 +9,7 @@
 
 #include "mcp/protocol/headers.h"
 #include "mcp/session/intercepted.h"
+#include "mcp/session/record.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -86,6 +87,14 @@ void mcp_call_free(struct mcp_call *call)
 	struct mcp_session *session = call->session;
 
 	mcp_rpc_drop(&call->rpc);
+	if (call->recording) {
+		const struct recorded_result left = mcp_record_result(
+			session, NULL, NULL,
+			call->rpc.ticket.has_left ? SENDING_UNCLEAR : SENDING_NEVER_LEFT,
+			"Its client cancelled it or left.");
+
+		recording_end(call->recording, &left, NULL, NULL);
+	}
 	list_for_each_entry (struct mcp_rpc, rpc, &session->rpcs, link) {
 		if (rpc->call == call)
 			rpc->call = NULL;
@@ -147,6 +156,32 @@ static void on_relayed(struct mcp_rpc *rpc, enum sending sending,
 	mcp_call_free(call);
 }
 
+static void on_recorded(void *owner, const struct report_item *line)
+{
+	struct mcp_call *call = owner;
+	struct mcp_message response;
+
+	mcp_record_report(call->session, line);
+	on_relayed(&call->rpc, SENDING_ANSWERED,
+		   mcp_message_split(call->response, &response) ? &response : NULL);
+}
+
+/* The response waits for its record, so that whatever the client does next finds that. */
+static void record_response(struct mcp_rpc *rpc, enum sending sending,
+			    const struct mcp_message *response)
+{
+	struct mcp_call *call = rpc->call;
+	const struct recorded_result result =
+		mcp_record_result(call->session, &call->editor, response, sending, rpc->failure);
+
+	call->state = CALL_IN_FLOW;
+	call->response = response ? editor_copy(&call->editor, response->text) : STR("");
+	if (call->editor.has_failed)
+		rpc->failure = MCP_RESPONSE_DROPPED;
+	recording_end(call->recording, &result, on_recorded, call);
+	call->recording = NULL;
+}
+
 static bool is_subscription(const struct mcp_call *call)
 {
 	return span_is(call->message.method, "subscriptions/listen");
@@ -166,6 +201,9 @@ static void relay(struct mcp_call *call)
 	if (!session->is_shared)
 		call->rpc.id_key = call->id_key;
 	mcp_rpc_write(&call->rpc, call->message.text);
+	call->recording = mcp_record_call(call);
+	if (call->recording)
+		call->rpc.done = record_response;
 }
 
 static void classify(struct mcp_call *call)
@@ -340,11 +378,16 @@ static void on_client_line(void *owner, struct str line, bool is_cut)
 		mcp_message_split_cut(&session->client.framer, &message);
 	else
 		code = mcp_message_read(&editor, line, &message, &why);
+	if (code && !is_cut && (span_opens(line, '[') || span_is(message.method, "tools/call")) &&
+	    mcp_record_admits(session, line))
+		code = 0;
 	if (code ? session->client.framer.is_refused
 		 : message.method.len && message.id.len && !mcp_buffers_admit(session))
 		error = mcp_error(&editor, RPC_INTERNAL_ERROR, MEMORY_EXHAUSTED);
 	else if (code)
 		error = mcp_error(&editor, code, why);
+	else if (span_opens(line, '['))
+		mcp_record_pass_batch(session, line);
 	else if (message.method.len && message.id.len)
 		error = mcp_session_request(session, &editor, &message, NULL);
 	else

@@ -109,6 +109,7 @@ struct mcp_session {
 
 	/* the server side */
 	struct list rpcs;
+	bool has_batches;    /* so it may respond with one */
 	struct buf open_ids; /* of its requests that the client has yet to answer, one per line */
 	struct mcp_rpc handshake;	   /* the gateway's own */
 	unsigned junk_lines, recent_lines; /* the latter since the last sweep */
@@ -169,6 +170,7 @@ struct mcp_call {
 	bool may_be_abandoned; /* its client closed its input, or may have cancelled it */
 
 	struct str run, client_name;
+	struct recording *recording; /* see record.h; or NULL */
 
 	/* own tools only */
 	struct mcp_request *own;
@@ -307,6 +309,8 @@ struct str mcp_adapt_result(struct mcp_call *call, struct str result);
 
 /* input.c: whether the call has an idempotency key, or names or continues an operation. */
 bool mcp_write_is_identified(const struct mcp_call *call);
+/* The idempotency key that its client gave, outside the arguments; or empty. */
+struct str mcp_write_given_key(struct mcp_call *call);
 
 /* decline.c: the server's request and the client's response, a continuation, and the result. */
 void mcp_decline_note_request(struct mcp_session *session, struct editor *editor,

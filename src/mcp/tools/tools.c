@@ -79,8 +79,17 @@ static void call_tool(struct mcp_call *call)
 	} else if (!action && !is_request) {
 		mcp_call_reject(call, RPC_INVALID_PARAMS, "Unknown tool. See tools/list.");
 	} else if (mcp_request_build(call, action)) {
-		(call->own->is_read ? mcp_read_begin : mcp_write_begin)(call);
+		(call->own->is_read || call->own->is_recorded ? mcp_read_begin
+							      : mcp_write_begin)(call);
 	}
+}
+
+static struct str offer_of(struct mcp_call *call)
+{
+	if (!mcp_only_records(call->session))
+		return str_from(offer);
+	return span_put(&call->editor, str_from(offer), SPAN_PATH("instructions"),
+			STR("\"" MCP_ONLY_NAMED "\""));
 }
 
 static struct str server_info(struct mcp_call *call)
@@ -94,7 +103,7 @@ static struct str initialize(struct mcp_call *call)
 {
 	struct str asked = SPAN_AT(call->message.params, "protocolVersion");
 	struct str result =
-		span_put(&call->editor, str_from(offer), SPAN_PATH("protocolVersion"),
+		span_put(&call->editor, offer_of(call), SPAN_PATH("protocolVersion"),
 			 span_is(asked, "2025-06-18") ? asked : STR("\"" MCP_LEGACY "\""));
 
 	return span_put(&call->editor, result, SPAN_PATH("serverInfo"), server_info(call));
@@ -119,7 +128,7 @@ static struct str result_of(struct mcp_call *call, bool is_modern)
 		return is_modern ? add_caching(editor, result) : result;
 	}
 	if (span_is(method, "server/discover")) {
-		result = span_put(editor, str_from(offer), SPAN_PATH("supportedVersions"),
+		result = span_put(editor, offer_of(call), SPAN_PATH("supportedVersions"),
 				  STR(MCP_VERSIONS));
 		return span_put(editor, add_caching(editor, result),
 				SPAN_PATH("_meta", "io.modelcontextprotocol/serverInfo"),

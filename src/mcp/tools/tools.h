@@ -9,6 +9,10 @@
 #define MCP_TOOL_STATUS	 "counterfoil_status"
 #define MCP_TOOL_CANCEL	 "counterfoil_cancel"
 
+#define MCP_ONLY_NAMED                                                                             \
+	"Only some writes are protected from running twice, so check whether one took effect "     \
+	"before you repeat it."
+
 /* The HTTP request that a call of an own tool stands for. */
 struct mcp_request {
 	struct http_request head;
@@ -16,6 +20,7 @@ struct mcp_request {
 	bool has_body;
 	struct policy policy;
 	bool is_read;
+	bool is_recorded; /* an unnamed write, which passes like a read */
 };
 
 /* tools.c */

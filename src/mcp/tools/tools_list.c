@@ -169,14 +169,17 @@ static struct str request_definition(struct mcp_call *call)
 {
 	const struct settings *settings = mcp_settings(call->session);
 	struct editor *editor = &call->editor;
-	struct str names = STR("");
+	struct str names = STR(""), tool = str_from(request_tool);
 
+	if (settings->undeclared == SETTINGS_UNDECLARED_RECORD)
+		tool = span_put(editor, tool, SPAN_PATH("description"),
+				STR("\"Sends an HTTP request to the API. " MCP_ONLY_NAMED "\""));
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		if (mcp_tools_may_request(call->session, settings->upstreams[i].name))
 			names = span_push(editor, names,
 					  span_quote(editor, settings->upstreams[i].name));
 	}
-	return span_put(editor, mcp_add_retry_arguments(editor, str_from(request_tool)),
+	return span_put(editor, mcp_add_retry_arguments(editor, tool),
 			SPAN_PATH("inputSchema", "properties", "upstream", "enum"), names);
 }
 

@@ -1,6 +1,10 @@
-/* Passes a request that only reads to its upstream. Nothing is stored. */
+/* Passes a read to its upstream and stores nothing, or an unnamed write and records it. */
+#include "core/path_mask.h"
+#include "core/rules/mask.h"
+#include "core/token.h"
 #include "gate/caller/caller.h"
 #include "gate/upstream/transport.h"
+#include "mcp/session/record.h"
 #include "mcp/tools/tools.h"
 
 struct reader {
@@ -10,18 +14,25 @@ struct reader {
 	struct forward forward;
 	struct buf lines;
 	struct loop_task stop;
+	struct recording *recording; /* or NULL */
 };
 
-static struct str result_of(struct reader *reader)
+static struct store_answer answer_of(const struct forward *forward)
 {
-	const struct forward *forward = &reader->forward;
-	struct editor *editor = &reader->call->editor;
-	const struct store_answer answer = {
+	return (struct store_answer){
 		.status = forward->status,
 		.is_kept = !forward->is_over,
 		.headers = buf_str(&forward->answer_headers),
 		.body = buf_str(&forward->answer_body),
 	};
+}
+
+static struct str result_of(struct reader *reader)
+{
+	const struct forward *forward = &reader->forward;
+	struct editor *editor = &reader->call->editor;
+	const struct store_answer answer = answer_of(forward);
+	bool is_read = reader->call->own->is_read;
 	const struct unmarking_request origin = {
 		reader->policy.settings, reader->policy.upstream,
 		str_of(forward->target.at, str_find(forward->target, '?')), forward->body};
@@ -29,33 +40,67 @@ static struct str result_of(struct reader *reader)
 
 	if (forward->sending != SENDING_ANSWERED && !forward->is_over) {
 		result = mcp_result_add_text(
-			editor, result, STR("Counterfoil: the read failed, and is safe to retry."));
+			editor, result,
+			is_read ? STR("Counterfoil: the read failed, and is safe to retry.")
+				: STR("Counterfoil: the request failed, and may have taken effect. "
+				      "Sending it again runs it again."));
 		return forward->failure
 			       ? mcp_result_add_text(editor, result, str_from(forward->failure))
 			       : result;
 	}
 	result =
 		mcp_result_of(editor, mcp_http_result(editor, reader->generation, &origin, &answer),
-			      forward->status >= 400 || forward->is_over);
-	if (forward->is_over)
+			      forward->status >= 400 || (is_read && forward->is_over));
+	if (is_read && forward->is_over)
 		result = mcp_result_add_text(editor, result,
 					     STR("Counterfoil: the body exceeds "
 						 "limits.max_response. Request less data."));
 	return result;
 }
 
-static void on_done(struct forward *forward)
+static void respond(void *owner, const struct report_item *line)
 {
-	struct reader *reader = forward->owner;
+	struct reader *reader = owner;
 	struct generation *generation = reader->generation;
 
-	loop_task_cancel(&reader->stop);
-	reader->call->on_gone = NULL;
+	mcp_record_report(reader->call->session, line);
 	mcp_result_respond(reader->call, result_of(reader));
-	forward_fini(forward);
+	forward_fini(&reader->forward);
 	buf_fini(&reader->lines);
 	mcp_call_free(reader->call);
 	generation_drop(generation);
+}
+
+static void on_done(struct forward *forward)
+{
+	struct reader *reader = forward->owner;
+	struct recorded_result result = {
+		.event = forward->event,
+		.reason = str_from(forward->failure ? forward->failure : "")};
+
+	loop_task_cancel(&reader->stop);
+	reader->call->on_gone = NULL;
+	if (forward->sending == SENDING_ANSWERED)
+		result.answer = answer_of(forward);
+	if (reader->recording)
+		recording_end(reader->recording, &result, respond, reader);
+	else
+		respond(reader, NULL);
+}
+
+static void record(struct reader *reader)
+{
+	const struct http_request *head = &reader->call->own->head;
+	struct str key = mcp_write_given_key(reader->call);
+	struct masked_path room;
+	struct recorded_write write = {
+		.policy = &reader->policy,
+		.method = head->method,
+		.path = mask_route(NULL, head->parts.path, STR(PATH_MASK), &room)};
+
+	if (token_is_fine(key))
+		http_write_field(&reader->lines, reader->policy.settings->tokens.header, key);
+	reader->recording = mcp_record_begin(reader->call, &write);
 }
 
 static void stop(struct loop_task *task)
@@ -83,7 +128,8 @@ void mcp_read_begin(struct mcp_call *call)
 	const struct action *action = request->policy.action;
 	uint64_t account = fair_account(call->caller.account);
 
-	if (!reader || (action && !caller_may_call(&call->caller, action->name))) {
+	if (!reader || ((action || request->is_recorded) &&
+			!caller_may_call(&call->caller, policy_action_name(&request->policy)))) {
 		mcp_tools_refuse(call, reader ? PROBLEM_ACTION_FORBIDDEN : PROBLEM_OVERLOADED,
 				 NULL);
 		return;
@@ -101,6 +147,8 @@ void mcp_read_begin(struct mcp_call *call)
 	loop_task_init(&reader->stop, stop);
 	buf_init(&reader->lines, FORWARD_LINES_MAX);
 	mcp_request_lines(call, &reader->lines);
+	if (request->is_recorded)
+		record(reader);
 	reader->forward = (struct forward){
 		.policy = &reader->policy,
 		.method = request->head.method,
@@ -114,7 +162,7 @@ void mcp_read_begin(struct mcp_call *call)
 		.account = account,
 		.owner = reader,
 		.done = on_done,
-		.overflow = on_overflow,
+		.overflow = request->is_read ? on_overflow : NULL,
 	};
 	call->tool_state = reader;
 	call->on_gone = stop_soon;

@@ -314,6 +314,14 @@ static const char *apply_pattern(struct builder *b)
 	return NULL;
 }
 
+/* Such a call asks for an earlier result, and must not run as a new write. */
+static bool names_operation(struct mcp_call *call)
+{
+	struct str id = SPAN_AT(call->message.params, "arguments", MCP_ARGUMENT_OPERATION);
+
+	return operation_id_read(span_text(&call->editor, id), &(struct operation_id){0});
+}
+
 static enum problem route(struct builder *b, const struct action *called, const char **out_why)
 {
 	struct mcp_request *request = b->request;
@@ -340,6 +348,10 @@ static enum problem route(struct builder *b, const struct action *called, const 
 		*out_why = "With these route parameters, the path is not that of this tool.";
 	if (!*out_why && b->settings->named.count)
 		*out_why = apply_pattern(b);
+	request->is_recorded =
+		!*out_why && !request->is_read && !action && !request->policy.is_named &&
+		!names_operation(b->call) &&
+		settings_only_records(b->settings, policy_upstream(&request->policy));
 	return *out_why ? PROBLEM_REQUEST_MALFORMED : PROBLEM_NONE;
 }
 

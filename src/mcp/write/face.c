@@ -94,10 +94,11 @@ static enum problem problem_of(enum outcome outcome)
 	}
 }
 
-/* A key from before `undeclared: record` has no caller, so only its scope can decide. */
+/* A key from before `undeclared: record` has no caller, and may be another user's. */
 static bool has_named_caller(const struct request *request)
 {
-	return request->command.claim.has_named_owner || request->named->is_one_caller;
+	return request->command.claim.has_named_owner ||
+	       (request->named->is_one_caller && !request->named->caller.user);
 }
 
 /*

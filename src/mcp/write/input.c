@@ -93,6 +93,15 @@ static bool read_retry(struct mcp_call *call, struct str arguments)
 	return true;
 }
 
+struct str mcp_write_given_key(struct mcp_call *call)
+{
+	struct str key = SPAN_AT(call->message.params, "_meta", "io.counterfoil/token");
+
+	if (!mcp_is_given(key))
+		key = SPAN_AT(call->message.params, "idempotencyKey");
+	return call->header_key.len ? call->header_key : span_text(&call->editor, key);
+}
+
 bool mcp_write_is_identified(const struct mcp_call *call)
 {
 	struct str params = call->message.params;

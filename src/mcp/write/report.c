@@ -1,4 +1,5 @@
 /* Adds the calls of an intercepted server to its run's report and counters. */
+#include "gate/flow/rejection.h"
 #include "gate/flow/task.h"
 #include "gate/flow/task_scan.h"
 #include "gate/http/intercepted.h"
@@ -10,11 +11,19 @@ static struct report_item item_of(const struct mcp_session *session, struct str 
 	struct report_item item = {.place.method = TOOL_CALL_METHOD};
 	size_t len;
 
-	interception_write_host(session->run, &item.place);
+	if (session->run)
+		interception_write_host(session->run, &item.place);
+	else
+		snprintf(item.place.host, sizeof(item.place.host), "%s", session->hello.name);
 	len = strlen(item.place.host);
 	snprintf(item.place.host + len, sizeof(item.place.host) - len, "/");
 	report_place_set_path(&item.place, tool);
 	return item;
+}
+
+struct report_place mcp_report_place(const struct mcp_session *session, struct str tool)
+{
+	return item_of(session, tool).place;
 }
 
 static struct report_item call_item(const struct mcp_call *call, enum report_kind kind)
@@ -116,6 +125,8 @@ void mcp_report_duplicate(const struct mcp_call *call, const struct report_place
 	item.kind = kind;
 	if (is_guarded && kind != REPORT_OBSERVED && kind != REPORT_VARIANT)
 		item.detail = DETAIL_GUARDED;
+	if (request->policy.is_named && kind != REPORT_OBSERVED && kind != REPORT_CONFIRMED)
+		item.detail = DETAIL_NAMED;
 	run_report_add(report, &item);
 	atomic_fetch_add(&report->repeats, kind != REPORT_OBSERVED);
 }
@@ -128,8 +139,10 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 
 	if (!call->envelope)
 		return;
+	item = call_item(call, REPORT_NONE);
+	coverage_add_route(run->coverage, &item.place);
+	rejection_report_result(call->request, &item.place, run->report);
 	if (call->request->result.has_operation) {
-		item = call_item(call, REPORT_NONE);
 		report_outcome(call, is_delivered);
 		mcp_report_duplicate(call, &item.place, run->report);
 		if (!call->request->policy.is_named && keyless_suggests_idempotent(call->request))

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
+#include "gate/flow/rejection.h"
 #include "gate/flow/task.h"
 #include "gate/flow/task_scan.h"
 #include "mcp/session/intercepted.h"
@@ -70,24 +71,29 @@ void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id)
 		buf_printf(out, " That call has no result yet, so this one is held until it has.");
 }
 
+const struct hub_report *mcp_task_find_run(const struct mcp_session *session)
+{
+	list_for_each_entry (const struct hub_report, run, &session->hub->attach->reports, link) {
+		if (session->hello.task.run[0] &&
+		    str_equal(run->run, str_from(session->hello.task.run)))
+			return run;
+	}
+	return NULL;
+}
+
 void mcp_task_report(const struct mcp_call *call)
 {
-	const struct attach_hello *hello = &call->session->hello;
-	struct report_place place = {.method = TOOL_CALL_METHOD};
+	const struct hub_report *run = mcp_task_find_run(call->session);
+	struct report_place place;
 
-	if (call->envelope || !hello->task.run[0])
+	if (!run)
 		return;
-	snprintf(place.host, sizeof(place.host), "%s/", hello->name);
-	report_place_set_path(&place, call->tool);
-	list_for_each_entry (const struct hub_report, run, &call->session->hub->attach->reports,
-			     link) {
-		if (!str_equal(run->run, str_from(hello->task.run)))
-			continue;
-		if (request_has_other_runs_result(call->request))
-			task_report(call->request, &place, run->report);
-		else if (call->request->input.repeat.task)
-			mcp_report_duplicate(call, &place, run->report);
-		if (!call->trace || !call->trace->count) /* or its HTTP writes stand for it */
-			task_scan_end(call->request, run->scans, &place);
-	}
+	place = mcp_report_place(call->session, call->tool);
+	rejection_report_result(call->request, &place, run->report);
+	if (request_has_other_runs_result(call->request))
+		task_report(call->request, &place, run->report);
+	else if (call->request->input.repeat.task)
+		mcp_report_duplicate(call, &place, run->report);
+	if (!call->trace || !call->trace->count) /* or its HTTP writes stand for it */
+		task_scan_end(call->request, run->scans, &place);
 }

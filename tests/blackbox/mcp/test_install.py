@@ -353,3 +353,13 @@ def test_an_edited_file_counts_once_in_the_home_directory(mcp, home):
     """There it is both the user's file and the project's."""
     write(home / '.cursor/mcp.json')
     assert '1 of 1 servers protected' in mcp('install', '--yes', cwd=home).stdout
+
+
+def test_entry_keeps_its_only_option_until_it_is_unwrapped(mcp, home):
+    """A user adds the option by hand."""
+    entry = {'command': 'x', 'args': ['y']}
+    file = write_servers(home, a=wrapped(entry, 'a', '--only', 'pay by id'))
+    mcp('install', '--approve', 'wipe', file)
+    assert {'--only', 'pay by id', 'wipe'} <= set(servers(file)['a']['args'])
+    mcp('uninstall', file)
+    assert servers(file) == {'a': entry}

@@ -6,9 +6,9 @@ import sys
 import pytest
 
 from harness.mcp import SERVER, Client, operation, outcome, text
-from harness.remote_mcp import RemoteClient, message, returns, tool
-from harness.upstream import answer, drop
-from harness.waiting import eventually
+from harness.remote_mcp import JSON, SSE, RemoteClient, event, message, open_stream, returns, send_chunks, tool
+from harness.upstream import Hold, answer, drop, held
+from harness.waiting import WAIT_SECONDS, eventually
 
 from .test_isolation import approve
 from .test_task import without_key
@@ -227,4 +227,97 @@ def test_own_request_tool(shell, plain):
     assert [outcome(post('/mail')) for _ in range(2)] == ['created', 'possible-repeat']
     shell.open('--host', plain.url.removeprefix('http://'), '--only', 'POST /v1/pay by id').curl(
         plain.url + '/v1/pay', '-d', 'id=1')
-    assert plain.effects('/v1/pay') == 1
+    plain.plan('/v1/log', drop())
+    assert [post('/log')['isError'] for _ in range(3)] == [True, False, False]
+    assert (plain.effects('/v1/pay'), plain.effects('/v1/log')) == (1, 3) and states(shell).count('unknown') == 1
+
+
+def test_own_write_without_a_key_belongs_to_its_task(shell, plain):
+    """A restart gets its result, and another task sends it."""
+    for task, expected in (('t', 'created'), ('t', 'replayed'), ('u', 'created')):
+        client = Client([shell.binary, 'mcp', '--upstream', plain.url, '--only', 'POST /mail'], cwd=shell.home,
+                        env=shell.open('--task', task, '--host', '127.0.0.1:1').env)
+        shell.clients.append(client)
+        assert outcome(client.call('counterfoil_request', method='POST', path='/mail', body={})) == expected
+    assert plain.effects('/mail') == 2
+
+
+def test_retry_with_a_new_token_waits_for_the_running_call(shell, remote):
+    """The first client has timed out."""
+    client = Remote(shell, remote).start('--only', 'tool:write by title').client
+    hold = client.abandon('write')
+    client.headers['Authorization'] = 'Bearer two'
+    retry = client.begin('write')
+    client.ask('ping').result()
+    hold.release()
+    assert retry.result()['content'][0]['text'] == 'result 1' and remote.calls() == 1
+
+
+def test_unnamed_calls_run_unchanged_and_are_recorded(bank, shell):
+    """With a key and in a restarted task too. --guard keeps its rule."""
+    for _ in range(2):
+        bank.start('--only', 'tool:pay by invoice', '--guard', 'tool:typed', task='t')
+        for meta in ({}, {'io.counterfoil/token': 'k'}):
+            assert bank.call(meta=meta, reply={'result': {'content': []}}) == {'content': []}
+        assert bank.call(reply=ERROR) == ERROR['result']
+    bank.call('look')
+    assert sorted(states(shell)) == ['completed'] * 4 + ['failed'] * 2
+    assert [outcome(bank.call('typed')) for _ in range(2)] == ['created', 'possible-repeat'] and bank.effects() == 8
+
+
+@pytest.mark.parametrize('media_type', [JSON, SSE])
+def test_report_of_tool_calls(shell, remote, media_type):
+    """It lists repeats, rejections, changed fields and only the pattern that matched nothing."""
+    remote.media_type = media_type
+    bank = Remote(shell, remote).start(*BY, '--only', 'tool:wirte by invoice')
+    assert bank.tools == remote.pages[0]
+    for arguments in ({'invoice': 'a'}, {'invoice': 'a', 'note': 'again'}, {}):
+        bank.call(**arguments)
+    remote.on('tools/call', drop())
+    with pytest.raises(ConnectionError):
+        bank.call('typed')
+    bank.call('typed')
+    summary, report = bank.run.end(), '\n'.join(bank.run.report)
+    assert '5 writes' in summary and report.count('matched nothing') == 1
+    assert all(part in report for part in ("--only 'tool:typed'", 'tool:wirte', 'business-key-missing', 'fields'))
+
+
+def test_recorded_result_does_not_wait_for_its_streams_end(shell, remote):
+    """Some servers keep the stream open."""
+    client, hold = Remote(shell, remote).start(*BY).client, Hold()
+
+    def linger(exchange):
+        open_stream(exchange)
+        send_chunks(exchange, event(remote.response_to(exchange.request.json())))
+        held(hold, drop())(exchange)
+    remote.on('tools/call', linger)
+    assert 'result' in next(client.begin('typed').messages()) and states(shell) == ['completed']
+    hold.release()
+
+
+def test_cancellation_of_an_unnamed_call_reaches_the_server(shell, remote):
+    """The retry runs."""
+    client, hold = Remote(shell, remote).start(*BY).client, remote.hold()
+    pending = client.begin('typed')
+    hold.wait_entered()
+    assert client.send(message(method='notifications/cancelled', params={'requestId': pending.content['id']})).status
+    pending.close()
+    assert client.call('typed') and remote.received('notifications/cancelled')
+    wrapped = shell.connect(*BY)
+    id = wrapped.begin('typed', hold=1)
+    eventually(shell.effects)
+    wrapped.send(method='notifications/cancelled', params={'requestId': id})
+    eventually(lambda: shell.received('cancelled') and states(shell).count('unknown') == 2)
+    hold.release()
+
+
+def test_wrapper_passes_unsupported_forms_of_unnamed_calls(shell):
+    """Those of a named tool, or of one that needs approval, are refused."""
+    client = shell.connect(*BY, '--approve', 'look')
+    for name in ('write', 'look', 'typed'):
+        client.send_line(json.dumps([message(id='b', method='tools/call', params={'name': name})]).encode())
+        assert ('result' in client.receive(client.begin(name, invoice='\ud83d'))) == (name == 'typed')
+    assert shell.effects() == len(states(shell)) == 2
+    response = json.dumps([message(id='b', result={})])
+    client.begin('typed', print=[response])
+    assert client.lines.get(timeout=WAIT_SECONDS).decode().strip() == response

@@ -1,0 +1,161 @@
+/* Describes an unprotected tool call and its outcome (see record.h). */
+#include "mcp/session/record.h"
+
+#include "gate/caller/random_key.h"
+#include "gate/http/trace.h"
+#include "mcp/protocol/recognise.h"
+#include "mcp/protocol/similar.h"
+#include "mcp/session/intercepted.h"
+
+static struct mcp_kind kind_of(const struct mcp_call *call)
+{
+	const struct mcp_session *session = call->session;
+
+	return mcp_tool_kind(mcp_settings(session), &session->hello, call->tool,
+			     mcp_catalog_flags(session, call->tool));
+}
+
+bool mcp_record_is_due(const struct mcp_call *call)
+{
+	return mcp_only_records(call->session) && span_is(call->message.method, "tools/call") &&
+	       call->tool.len && !kind_of(call).is_read;
+}
+
+struct recording *mcp_record_call(struct mcp_call *call)
+{
+	const struct settings *settings = mcp_settings(call->session);
+	const char *server = call->session->hello.name;
+	struct arena *mem = &call->editor.mem;
+	struct policy policy;
+	struct recorded_write write = {.policy = &policy, .method = STR(TOOL_CALL_METHOD)};
+
+	if (!mcp_record_is_due(call))
+		return NULL;
+	policy = policy_of_tool(settings, NULL, &mcp_transport,
+				arena_printf(mem, SETTINGS_MCP_PREFIX "%s", server));
+	write.path = tool_call_path(str_from(server), call->tool, mem);
+	write.is_idempotent = kind_of(call).repeat == REPEAT_IDEMPOTENT;
+	if (settings->preview.requests)
+		write.summary = mcp_write_summary(&call->editor,
+						  SPAN_AT(call->message.params, "arguments"));
+	return policy.server.at && write.path.at ? mcp_record_begin(call, &write) : NULL;
+}
+
+/* A key that is not random tells two intended calls apart. */
+static void add_digests(struct mcp_call *call, struct recorded_write *write)
+{
+	struct str arguments = SPAN_AT(call->message.params, "arguments");
+	struct str key = mcp_write_given_key(call);
+	struct editor scratch;
+	struct hasher hasher;
+
+	editor_init(&scratch);
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, call->caller.account);
+	hasher_add_part(&hasher, write->path);
+	hasher_add_part(&hasher, key_is_uuid(key) || key_is_hex(key) ? STR("") : key);
+	hasher_add_number(&hasher, (uint64_t)(call->envelope ? call->envelope->tenant
+							     : call->session->hello.server));
+	hasher_add_number(&hasher, mcp_similar_digest(&scratch, arguments, STR("")));
+	hasher_end(&hasher, &write->content);
+	editor_fini(&scratch);
+	write->headers = (uint32_t)hash_to_int(arguments);
+	write->sender = (uint32_t)(mcp_call_scope(call) ^ hash_to_int(key));
+}
+
+struct recording *mcp_record_begin(struct mcp_call *call, struct recorded_write *write)
+{
+	const struct mcp_session *session = call->session;
+	const struct interception *run = session->run;
+	struct str task = run ? run->task : str_from(session->hello.task.id);
+	struct str meta = SPAN_AT(call->message.params, "_meta");
+	struct editor *editor = &call->editor;
+
+	write->caller = &call->caller;
+	write->run = run;
+	write->place = mcp_report_place(session, call->tool);
+	write->task = run ? run->task_run : attach_task_run(&session->hello, call->caller.account);
+	write->attempt = (struct store_attempt){
+		.run = run ? run->run : call->run,
+		.client = run ? run->client : call->client_name,
+		.task = task.len ? task : span_text(editor, SPAN_AT(meta, "io.counterfoil/task")),
+		.step = span_text(editor, SPAN_AT(meta, "io.counterfoil/step")),
+		.trace = trace_id_read(span_text(editor, SPAN_AT(meta, "traceparent"))),
+	};
+	write->repeat = (struct store_repeat){.match = MATCH_KEY,
+					      .scope = mcp_call_scope(call),
+					      .group = session->hello.directory};
+	add_digests(call, write);
+	return recording_begin(session->hub->worker, write);
+}
+
+struct recorded_result mcp_record_result(const struct mcp_session *session, struct editor *editor,
+					 const struct mcp_message *response, enum sending sending,
+					 const char *reason)
+{
+	struct recorded_result result = {.event = sending == SENDING_NEVER_LEFT ? EVENT_NOT_SENT
+										: EVENT_LOST_SIGHT};
+	struct store_answer *answer = &result.answer;
+
+	if (!response) {
+		result.reason = str_from(reason ? reason : "");
+		return result;
+	}
+	answer->status = mcp_response_status(editor, response, &answer->body);
+	answer->headers = STR("Content-Type: application/json\r\n");
+	answer->length = answer->body.len;
+	answer->is_kept = answer->length <= mcp_settings(session)->limits.max_response;
+	if (!answer->is_kept)
+		hash_bytes(answer->body.at, answer->body.len, &answer->digest);
+	if (answer->status != MCP_STORED_UNCLEAR)
+		result.event =
+			answer->status == MCP_STORED_RESULT ? EVENT_SUCCEEDED : EVENT_REFUSED;
+	return result;
+}
+
+void mcp_record_report(const struct mcp_session *session, const struct report_item *line)
+{
+	const struct hub_report *run = line ? mcp_task_find_run(session) : NULL;
+
+	if (!run)
+		return;
+	run_report_add(run->report, line);
+	atomic_fetch_add(&run->report->repeats, line->kind == REPORT_UNNAMED);
+}
+
+static bool is_protected(void *owner, struct str tool)
+{
+	struct mcp_session *session = owner;
+	const struct mcp_call call = {.session = session, .caller = session->caller};
+
+	return mcp_tool_is_protected(&call, tool, TOOL_UNLISTED);
+}
+
+/* A server may take a carriage return for the end of a line. */
+bool mcp_record_admits(struct mcp_session *session, struct str line)
+{
+	return session->kind == MCP_SERVER_ATTACHED && mcp_only_records(session) &&
+	       !memchr(line.at, '\r', line.len) && !mcp_may_call(line, is_protected, session);
+}
+
+void mcp_record_pass_batch(struct mcp_session *session, struct str line)
+{
+	enum sending sending =
+		mcp_server_send(session, line, NULL) ? SENDING_UNCLEAR : SENDING_NEVER_LEFT;
+	const struct recorded_result result =
+		mcp_record_result(session, NULL, NULL, sending, "It was part of a batch.");
+	struct mcp_call call = {.session = session, .caller = session->caller};
+	struct span_cursor item = {.rest = line};
+
+	session->has_batches = true;
+	editor_init(&call.editor);
+	for (size_t i = 0; i < MCP_BATCH_RECORDED_MAX && span_next(&item); i++) {
+		mcp_message_split(item.value, &call.message);
+		call.tool = span_text(&call.editor, SPAN_AT(call.message.params, "name"));
+		mcp_run_observe(&call);
+		call.recording = mcp_record_call(&call);
+		if (call.recording)
+			recording_end(call.recording, &result, NULL, NULL);
+	}
+	editor_fini(&call.editor);
+}
