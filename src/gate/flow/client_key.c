@@ -69,15 +69,19 @@ static bool is_refused(const struct request *request, bool is_altered)
 	       (is_altered || !operation->is_dispatched);
 }
 
-/* A definite failure takes no key, so the unchanged retry of a named write is sent. */
+/* After a definite failure or a replacement, the unchanged retry of a named write is a new claim.
+ */
 static bool retries_named_failure(const struct request *request)
 {
 	const struct store_operation *operation = &request->command.operation;
 
-	return request->policy.is_named && request->input.intercepted &&
-	       operation->state == STATE_FAILED && !operation->is_dispatched &&
-	       !operation->decided_by.len && !outcome_is_inconclusive(operation->answer.status) &&
-	       hash_equal(&operation->fingerprint, &request->fingerprint);
+	if (!request->policy.is_named || !request->input.intercepted || operation->is_dispatched ||
+	    !hash_equal(&operation->fingerprint, &request->fingerprint))
+		return false;
+	if (operation->state == STATE_CANCELLED)
+		return request->named && str_equal(operation->decided_by, STR("gate"));
+	return operation->state == STATE_FAILED && !operation->decided_by.len &&
+	       !outcome_is_inconclusive(operation->answer.status);
 }
 
 bool client_key_starts_anew(const struct request *request)

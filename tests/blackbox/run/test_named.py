@@ -150,6 +150,13 @@ def test_definite_failure_takes_no_key(start, plain, has_key):
     assert len(plain.seen('/pay')) == 4
 
 
+def test_key_of_a_replaced_write_gets_the_result_of_its_replacement(start, plain):
+    agent = start(*BY_INVOICE)
+    plain.plan('/pay', answer(429, works=False), json_answer(201, {'id': 'paid'}))
+    assert [agent.pay('A', {'Idempotency-Key': memo}, memo=memo) for memo in 'aba'] == [429, 'paid', 'paid']
+    assert plain.effects() == 1
+
+
 @pytest.mark.parametrize('status', [307, 308])
 def test_redirect_to_a_final_slash_is_followed(start, plain, status):
     agent = start(*BY_INVOICE)
