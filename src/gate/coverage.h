@@ -14,6 +14,7 @@ enum { COVERAGE_PATTERNS_MAX = 256, COVERAGE_ROUTES_MAX = 12 };
 
 struct run_coverage {
 	atomic_uint gateways;			/* that have kept it; an older release does not */
+	atomic_bool has_nested_run;		/* which may have taken the requests to a host */
 	atomic_uint matched_count, route_count; /* may exceed the room by one */
 	int64_t matched[COVERAGE_PATTERNS_MAX]; /* digests of patterns */
 	struct report_place routes[COVERAGE_ROUTES_MAX];

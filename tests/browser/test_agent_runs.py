@@ -183,3 +183,18 @@ def test_tool_call_is_shown_with_its_http_writes(page, gate, upstream, tmp_path)
     page.open('operations/' + operation(call)['id'])
     page.wait_text('HTTP writes')
     assert all(part in page.text for part in ('The tool returned an error', 'POST /issues', 'POST /labels'))
+
+
+@pytest.mark.slow
+def test_page_of_a_run_shows_what_was_not_protected(page, gate, upstream, tmp_path):
+    """An unnamed repeat, a rejected write and a pattern that matched nothing."""
+    urls = [upstream.url + path for path in ('/notes', '/notes', '/pay')]
+    options = ('--data', gate.data, '--host', '127.0.0.1', '--only', 'POST /pay by invoice', '--only', 'POST /typo')
+    Shell(tmp_path).under(options, ('curl', '-sd', 'a', *urls))
+    page.use_link()
+    page.open('runs')
+    page.wait_text('needs attention')
+    page.driver.execute_script("document.querySelector('main tbody a').click()")
+    page.wait_text('matched nothing')
+    for text in ("--only 'POST /notes'", "--only 'POST /typo'", 'needs the field invoice'):
+        assert text in page.text_of('.run-report')

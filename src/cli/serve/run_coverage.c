@@ -5,63 +5,49 @@
 
 enum { PATTERN_MEMORY = 4 * 1024 * 1024, HOSTS_SHOWN = 20 };
 
-static bool is_contact(const struct host *target, const struct host *contact)
-{
-	return strcmp(target->name, contact->name) == 0 &&
-	       (!target->port || target->port == contact->port ||
-		(!contact->port && (target->port == 80 || target->port == 443)));
-}
-
 /* A connection that went direct has a line of its own. */
-static bool was_contacted(struct proxy_listener *listener, const struct host *target)
+static bool was_contacted(const struct proxy_listener *listener, size_t target)
 {
-	const struct run_report *report = &listener->link->shared->report;
-	struct contacts *contacts = &listener->intercepted;
+	const struct run_shared *shared = listener->link->shared;
 	struct host direct;
-	bool is_found;
 
-	pthread_mutex_lock(&contacts->lock);
-	is_found = contacts->has_more;
-	for (size_t i = 0; i < contacts->count; i++)
-		is_found |= is_contact(target, &contacts->hosts[i]);
-	pthread_mutex_unlock(&contacts->lock);
 	for (size_t i = 0; i < REPORT_DIRECT_MAX; i++) {
-		const struct report_item *item = &report->direct[i].item;
+		const struct report_item *item = &shared->report.direct[i].item;
 
-		is_found |= report->direct[i].is_ready && item->kind < REPORT_UNMATCHED_HOST &&
-			    host_read(str_from(item->place.host), &direct) &&
-			    is_contact(target, &direct);
+		if (shared->report.direct[i].is_ready && item->kind < REPORT_UNMATCHED_HOST &&
+		    host_read(str_from(item->place.host), &direct) &&
+		    strcmp(direct.name, shared->targets[target].host.name) == 0)
+			return true;
 	}
-	return is_found;
+	return listener->is_contacted[target];
 }
 
-/* A profile brings all its vendor's hosts, and a file's alias both default ports. */
+/* A profile brings all its vendor's hosts, and a file's alias the default ports. */
 static bool is_same_api(const struct host *one, const struct host *other)
 {
 	struct profile first, second;
 
 	if (strcmp(one->name, other->name) == 0)
-		return one->port == other->port || one->port + other->port == 80 + 443;
+		return !one->port || one->port == 80 || one->port == 443 || other->port == 80 ||
+		       other->port == 443;
 	return profile_for_host(str_from(one->name), &first) &&
 	       profile_for_host(str_from(other->name), &second) &&
 	       str_equal(first.name, second.name);
 }
 
-static bool report_host(struct proxy_listener *listener, size_t index)
+/* Only the first target of an API stands for it. */
+static bool is_unmatched(const struct proxy_listener *listener, size_t target)
 {
-	struct run_shared *shared = listener->link->shared;
-	const struct host *host = &shared->targets[index].host;
-	struct report_item item = {.kind = REPORT_UNMATCHED_HOST, .count = 1};
+	const struct run_shared *shared = listener->link->shared;
 
-	if (was_contacted(listener, host))
+	if (shared->coverage.has_nested_run || was_contacted(listener, target))
 		return false;
 	for (size_t i = 0; i < shared->target_count; i++) {
-		if (is_same_api(host, &shared->targets[i].host) &&
-		    (i < index || was_contacted(listener, &shared->targets[i].host)))
+		if (i != target &&
+		    is_same_api(&shared->targets[target].host, &shared->targets[i].host) &&
+		    (i < target || was_contacted(listener, i)))
 			return false;
 	}
-	host_write(host, host->port == 80 ? 80 : 443, item.place.host);
-	run_report_add_own(&shared->report, &item);
 	return true;
 }
 
@@ -108,7 +94,7 @@ static bool report_patterns(struct run_shared *shared, const char *only, bool is
 	return has_any;
 }
 
-bool run_coverage_report(struct proxy_listener *listener, size_t given_count)
+bool run_coverage_report(struct proxy_listener *listener, size_t given_count, struct buf *out_brief)
 {
 	const struct link *link = listener->link;
 	const struct attach_hello *hello = &link->attach.hello;
@@ -118,8 +104,19 @@ bool run_coverage_report(struct proxy_listener *listener, size_t given_count)
 		has_any = report_patterns(link->shared, hello->only_patterns, hello->command != 0);
 	if (hello->config[0] && !hello->is_remembered)
 		given_count = link->shared->target_count;
-	for (size_t i = 0; i < given_count; i++)
-		has_any |= report_host(listener, i);
+	for (size_t i = 0; i < given_count; i++) {
+		const struct host *host = &link->shared->targets[i].host;
+		struct report_item item = {.kind = REPORT_UNMATCHED_HOST, .count = 1};
+
+		if (!is_unmatched(listener, i))
+			continue;
+		host_write(host, host->port == 80 ? 80 : 443, item.place.host);
+		has_any |= link->shared->counters.requests > 0;
+		if (has_any)
+			run_report_add_own(&link->shared->report, &item);
+		else
+			buf_printf(out_brief, "%s matched nothing. ", item.place.host);
+	}
 	return has_any;
 }
 

@@ -7,8 +7,11 @@
 /*
  * Once the command has exited: adds the hosts and patterns that matched nothing to the report, and
  * returns whether there are any. Unless the run names a file, it gave only `given_count` targets.
+ * If it has neither patterns nor requests, the summary line says enough, and the hosts go to
+ * `out_brief` as sentences instead.
  */
-bool run_coverage_report(struct proxy_listener *listener, size_t given_count);
+bool run_coverage_report(struct proxy_listener *listener, size_t given_count,
+			 struct buf *out_brief);
 
 /* These append a line of the summary, or nothing. */
 void run_coverage_write_routes(const struct run_coverage *coverage, struct buf *out);

@@ -23,14 +23,17 @@ enum { HOSTS_SHOWN = 40 };
 static void print_counts(const struct link *link, size_t suggested_count);
 static void print_report(const struct link *link, const char *data);
 static void print_coverage(struct proxy_listener *listener, bool has_unmatched);
-static void print_hosts(struct contacts *contacts, bool has_targets);
+static void print_hosts(struct contacts *contacts, bool has_targets, struct str unmatched);
 
 void run_summary_print(struct proxy_listener *listener, size_t suggested_count, const char *data)
 {
 	const struct link *link = listener->link;
 	const struct attach_task *task = &link->attach.hello.task;
-	bool has_unmatched = run_coverage_report(listener, suggested_count);
+	struct buf brief;
+	bool has_unmatched;
 
+	buf_init(&brief, SUMMARY_MAX);
+	has_unmatched = run_coverage_report(listener, suggested_count, &brief);
 	print_counts(link, suggested_count);
 	if (strcmp(task->run, link->shared->id) == 0 && link->shared->task_age) /* not nested */
 		fprintf(stderr, "  Task %s is %s.\n", task->id,
@@ -39,7 +42,8 @@ void run_summary_print(struct proxy_listener *listener, size_t suggested_count, 
 	if (link->shared->counters.requests)
 		print_coverage(listener, has_unmatched);
 	else
-		print_hosts(&listener->contacts, link->shared->target_count != 0);
+		print_hosts(&listener->contacts, link->shared->target_count != 0, buf_str(&brief));
+	buf_fini(&brief);
 }
 
 static void add_count(struct buf *line, unsigned long long count, const char *what)
@@ -176,7 +180,7 @@ static void append_flag(const struct host *host, struct buf *out)
 	}
 }
 
-static void print_hosts(struct contacts *contacts, bool has_targets)
+static void print_hosts(struct contacts *contacts, bool has_targets, struct str unmatched)
 {
 	char text[HOST_TEXT_SIZE];
 	const struct host *hosts[CONTACTS_MAX];
@@ -190,11 +194,14 @@ static void print_hosts(struct contacts *contacts, bool has_targets)
 	}
 	count = total < HOSTS_SHOWN ? total : HOSTS_SHOWN;
 	if (count)
-		fputs("  The command contacted these hosts. To protect the writes to one, add its "
-		      "option:\n",
-		      stderr);
+		fprintf(stderr,
+			"  %.*sThe command contacted these hosts. To protect the writes to one, "
+			"add its "
+			"option:\n",
+			STR_ARG(unmatched));
 	else if (contacts->count)
-		fputs("  The command contacted only the hosts of model APIs.\n", stderr);
+		fprintf(stderr, "  %.*sThe command contacted only the hosts of model APIs.\n",
+			STR_ARG(unmatched));
 	else if (!has_targets)
 		fputs("  The command contacted no host, or it ignores HTTPS_PROXY and cannot be "
 		      "protected.\n",

@@ -94,6 +94,12 @@ static bool is_invisible(const struct pass *pass)
 	       settings_only_records(pass->policy.settings, policy_upstream(&pass->policy));
 }
 
+/* Is it a recorded write whose client has sent all of it? */
+static bool has_recorded_request(const struct pass *pass)
+{
+	return pass->record && (!pass->call.is_streamed || pass->exchange->body_mode == BODY_OVER);
+}
+
 static void log_pass(const struct pass *pass)
 {
 	const struct gate *gate = pass->worker->gate;
@@ -195,8 +201,7 @@ static void client_gone(struct exchange *exchange)
 	struct pass *pass = exchange->owner;
 
 	/* Directly, a whole request reaches the upstream even if its client does not wait. */
-	if (pass->record && pass->is_call_open && !pass->call.answer.status &&
-	    (!pass->call.is_streamed || exchange->body_mode == BODY_OVER))
+	if (has_recorded_request(pass) && pass->is_call_open && !pass->call.answer.status)
 		return;
 	if (pass->is_call_open)
 		call_cancel(&pass->call);
@@ -335,8 +340,9 @@ static void call_head(struct call *call)
 					  : pass->policy.settings->limits.stream_timeout_ms);
 	list_remove(&pass->sweeper.link);
 	loop_add_sweeper(exchange->loop, &pass->sweeper);
-	pass->is_head_due = pass->record && (!call->answer.length || call->answer.status == 204 ||
-					     exchange->is_gone);
+	pass->is_head_due =
+		has_recorded_request(pass) &&
+		(!call->answer.length || call->answer.status == 204 || exchange->is_gone);
 	if (!pass->is_head_due)
 		send_head(pass);
 }
@@ -361,7 +367,8 @@ static bool call_data(struct call *call, struct str piece)
 	if (pass->is_full)
 		return false;
 	if (pass->record && piece.len &&
-	    pass_record_download(pass->record, piece) == (uint64_t)call->answer.length)
+	    pass_record_download(pass->record, piece) == (uint64_t)call->answer.length &&
+	    has_recorded_request(pass))
 		pass->last_piece = arena_str(&pass->exchange->mem, piece);
 	if (pass->exchange->is_ended || !piece.len || pass->last_piece.at || pass->is_head_due)
 		return true;
@@ -614,6 +621,8 @@ static void start_call(struct pass *pass)
 	headers_to_upstream(exchange, pass->generation->settings, policy_upstream(&pass->policy),
 			    is_invisible(pass) ? STR("") : pass->request_id, pass->filter != NULL,
 			    &pass->call_headers);
+	if (pass->report.is_recorded && (!exchange->adoption || interception_of(exchange)->key.len))
+		pass_record_scope_key(&pass->policy, pass->caller.account, &pass->call_headers);
 	unmarking_prepare(&origin, request, &pass->call_headers);
 	cors_prepare_preflight(pass->policy.settings, request, &pass->call_headers);
 	conflict = sigv4_conflict(exchange, &pass->policy, buf_str(&pass->call_headers), false);

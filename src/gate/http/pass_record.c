@@ -3,6 +3,7 @@
 
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
+#include "core/text.h"
 #include "gate/caller/header_check.h"
 #include "gate/caller/random_key.h"
 #include "gate/caller/tenant.h"
@@ -64,6 +65,34 @@ struct pass_record *pass_record_new(struct worker *worker, struct exchange *exch
 	else if (exchange->body_text.len)
 		pass_record_upload(record, exchange->body_text);
 	return record;
+}
+
+void pass_record_scope_key(const struct policy *policy, struct str account, struct buf *lines)
+{
+	struct buf sent = *lines;
+	struct str rest = buf_str(&sent);
+	struct http_field field;
+
+	if (!policy_upstream(policy)->credential.secret.len || sent.is_spoiled)
+		return;
+	buf_init(lines, sent.max);
+	while (http_next_line(&rest, &field)) {
+		char key[HASH_SIZE];
+		struct hasher hasher;
+		struct hash digest;
+
+		if (text_names_header(field.name, policy->settings->tokens.header) &&
+		    field.value.len && !key_has_random_uuid(field.value)) {
+			hasher_init(&hasher);
+			hasher_add_part(&hasher, account);
+			hasher_add_part(&hasher, field.value);
+			hasher_end(&hasher, &digest);
+			hex_write(digest.bytes, sizeof(key) / 2, key);
+			field.value = str_of(key, sizeof(key));
+		}
+		http_write_field(lines, field.name, field.value);
+	}
+	buf_fini_wiped(&sent);
 }
 
 /* False: the copy is incomplete. */
@@ -161,6 +190,9 @@ static void add_digests(const struct pass_record *record, struct recorded_write 
 	hasher_init(&hasher);
 	header_digests_hash(&request->headers, 1u << HEADER_CREDENTIAL, &hasher);
 	hasher_add_part(&hasher, id);
+	if (request_kind_pattern(request->owner) ==
+	    PATTERN_REPEATABLE) /* only `by` would stop it */
+		hasher_add_part(&hasher, request->input.request_id);
 	hasher_add_part(&hasher, key_is_uuid(key) ? STR("") : key);
 	write->headers = (uint32_t)hasher_end_number(&hasher);
 

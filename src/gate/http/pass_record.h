@@ -16,6 +16,12 @@ struct pass_record *pass_record_new(struct worker *worker, struct exchange *exch
 				    const struct policy *policy, const struct caller *caller,
 				    struct str request_id);
 
+/*
+ * Under the gateway's credential all accounts are one to the upstream, which could replay one's
+ * response to another. So this binds a key in `lines` that is not random to its account.
+ */
+void pass_record_scope_key(const struct policy *policy, struct str account, struct buf *lines);
+
 /* A further piece of a streamed request, and the end of any request. */
 void pass_record_upload(struct pass_record *record, struct str piece);
 void pass_record_begin(struct pass_record *record);

@@ -21,6 +21,7 @@
 #define TERMINATE(text) ((text)[sizeof(text) - 1] = '\0')
 
 struct run {
+	struct run_coverage *coverage;
 	struct list link;
 	struct proxy_runs *runs;
 	struct run_session *session; /* NULL before it is admitted */
@@ -140,6 +141,7 @@ static struct run_upstreams *take_egress(struct proxy_runs *runs, const struct r
 	TERMINATE(egress.no_proxy);
 	list_for_each_entry (const struct run, outer, &runs->list, link) {
 		if (egress_is_run(&egress, outer->port)) {
+			outer->coverage->has_nested_run = true;
 			egress = outer->upstreams->egress;
 			roots_fd = outer->upstreams->roots_fd;
 			break;
@@ -195,6 +197,7 @@ static enum attach_status configure(struct run *run, struct run_shared *shared,
 		shared->is_background = gate->overrides.is_background;
 	shared->upstream_egress = run->upstreams->egress;
 	shared->has_attached = true;
+	run->coverage = &shared->coverage;
 	return ATTACH_OK;
 }
 

@@ -227,8 +227,10 @@ static void intercept(struct client *client, const struct run_target *target)
 					.is_tunnel = client->request.is_connect,
 					.server = client->server};
 	struct attach_reply reply;
-	bool is_done = link_ensure(listener->link, &reply);
+	bool is_done;
 
+	listener->is_contacted[target - listener->link->shared->targets] = true;
+	is_done = link_ensure(listener->link, &reply);
 	handover.target.host = client->request.host;
 	if (is_done && handover.is_tunnel && !begin_tunnel(client, &handover))
 		return;

@@ -35,6 +35,7 @@ struct proxy_listener {
 	atomic_bool has_reported;
 	struct contacts contacts; /* without being intercepted */
 	struct contacts intercepted;
+	atomic_bool is_contacted[RUN_TARGETS_MAX]; /* by target, even if that failed */
 	struct direct direct;
 };
 

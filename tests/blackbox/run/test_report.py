@@ -400,6 +400,7 @@ def test_run_that_intercepted_nothing_lists_the_hosts(shell, user_proxy):
     refusing = user_proxy.url.replace('ann', 'bob')
     ran = shell.under(('--host', 'example.test'), ('curl', '-s', 'https://api.example.test', 'https://api.github.com'),
                       env={'HTTPS_PROXY': refusing})
+    assert '  example.test matched nothing. ' in ran.stderr
     assert read_summary(ran.stderr)[1][1:] == ['api.example.test  --host api.example.test',
                                                'api.github.com    --profile github']
 

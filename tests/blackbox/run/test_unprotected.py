@@ -24,7 +24,8 @@ def test_oversized_write_with_a_key(shell: Shell, plain: Upstream, framing: tupl
     assert plain.last('/x').get('Idempotency-Key') == 'large' and plain.last('/x').body == b'a' * 100000
     assert [send('/y', 'small', size) for size in (1, 1, 2000)] == [201, 201, 413]
     assert send('/declared', 'other', 2000) == 413 and plain.effects() == 2
-    [line] = report_of(run)
+    line, *rejected = report_of(run)
+    assert len(rejected) == 2 and all('rejected with body-too-large' in each for each in rejected)
     assert '/x: passed unprotected, because its body is too large' in line
 
 
