@@ -30,7 +30,7 @@ def operations(shell, agent):
 
 
 def states(gate):
-    return [each['state'] for each in gate.operator('/api/operations').json()['operations']]
+    return [each['state'] for each in gate.operator('/api/operations').json().get('operations', [])]
 
 
 def send_head(agent, path, *lines):
