@@ -14,6 +14,7 @@ sources += files(
   'named_route.c',
   'named_write.c',
   'pass.c',
+  'pass_admission.c',
   'pass_record.c',
   'pass_report.c',
   'problem_format.c',

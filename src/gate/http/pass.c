@@ -13,17 +13,14 @@
  */
 #include "gate/http/pass.h"
 
-#include "core/path.h"
 #include "core/token.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/credential/credential.h"
 #include "gate/http/cors.h"
-#include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
 #include "gate/http/links.h"
-#include "gate/http/pass_record.h"
-#include "gate/http/pass_report.h"
+#include "gate/http/pass_internal.h"
 #include "gate/http/request_line.h"
 #include "gate/http/sigv4.h"
 #include "gate/http/tunnel.h"
@@ -35,51 +32,6 @@
 #include "net/receipt.h"
 
 #include <sys/param.h>
-
-enum {
-	PASS_UPLOAD_MAX = 256 * 1024,  /* bytes from the client that wait for the service */
-	PASS_UPLOAD_HIGH = 128 * 1024, /* over it, the client is paused */
-	PASS_LINES_MAX = 256 * 1024,
-	TUNNEL_MEMORY = 64 * 1024, /* charged for a tunnel, whose buffers are usually empty */
-	TUNNEL_CHECK_MS = 1000,
-	ABANDONED_MS = 1000, /* for the body of a response that is only recorded */
-	FILTERED_MAX = 64 * 1024 * 1024,
-	KEY_CHECK_MEMORY = 64 * 1024 * 1024,
-};
-
-struct pass {
-	struct worker *worker;
-	struct generation *generation;
-	struct policy policy;
-	enum access access;
-	void (*route)(struct worker *worker, struct exchange *exchange); /* see pass_collect() */
-	struct exchange *exchange;
-	struct str request_id;
-	uint64_t account; /* fair_account() of the caller */
-	struct call call;
-	struct credential_use credential;
-	struct buf call_headers;
-	struct buf upload;
-	struct str peeked; /* the part of a streamed body that goes before `upload` */
-	bool is_upload_over, is_upload_broken, is_full, is_call_open, is_finished;
-	enum delivery delivery;
-	struct caller caller;
-	struct loop_sweeper sweeper; /* from the response's head until the call is done */
-	int64_t due_ms;		     /* monotonic: a stream's end, or a tunnel's next check */
-	const char *failure;	     /* why the response was rejected; or NULL */
-	bool wants_tunnel;	     /* it counts in worker->tunnels */
-	struct str path;	     /* of a tunnel; normalised, or empty if it cannot be */
-	struct pass_report report;
-	bool is_checking_key;
-	struct pass_filter *filter; /* or NULL */
-	bool is_filtered;
-
-	struct pass_record *record; /* or NULL */
-	bool is_recording;	    /* the call is done, and its outcome is being stored */
-	bool is_head_due;	    /* the head is the whole response, and waits for that */
-	struct str last_piece;	    /* likewise */
-	enum sending sending;
-};
 
 /* Asks whether the idempotency key of a request belongs to an operation. */
 struct key_check {
@@ -134,25 +86,6 @@ static void end_if_over(struct pass *pass)
 	buf_fini(&pass->upload);
 	exchange_release(pass->exchange);
 	generation_drop(generation);
-}
-
-static void send_problem(struct pass *pass, struct problem_facts facts, struct str headers)
-{
-	if (!pass->call.events)
-		intercepted_reject(pass->exchange, &facts);
-	facts.client_mode = policy_client_mode(&pass->policy);
-	cors_answer_problem(pass->worker, pass->exchange, &facts, headers);
-}
-
-static void answer_problem(struct pass *pass, enum problem problem, const char *detail)
-{
-	const struct problem_facts facts = {.problem = problem, .detail = detail, .after_s = -1};
-	struct buf lines;
-
-	buf_init(&lines, PASS_LINES_MAX);
-	http_write_field(&lines, STR("X-Request-Id"), pass->request_id);
-	send_problem(pass, facts, buf_str(&lines));
-	buf_fini(&lines);
 }
 
 /* The client's side. */
@@ -228,7 +161,7 @@ static void collected(struct exchange *exchange, const struct http_refusal *refu
 	if (exchange->is_ended)
 		return;
 	if (refusal) {
-		send_problem(pass, problem_of_refusal(refusal), STR(""));
+		pass_send_problem(pass, problem_of_refusal(refusal), STR(""));
 		return;
 	}
 	exchange->owner = NULL;
@@ -450,10 +383,10 @@ static void end_exchange(struct pass *pass, enum sending sending)
 	else if (exchange->adoption && call->is_unreachable)
 		exchange_reset(exchange); /* clients treat it most like a refused connection */
 	else if (pass->is_upload_broken)
-		answer_problem(pass, PROBLEM_REQUEST_MALFORMED, exchange->body_refusal.detail);
+		pass_answer_problem(pass, PROBLEM_REQUEST_MALFORMED, exchange->body_refusal.detail);
 	else
-		answer_problem(pass, problem_of(pass, sending),
-			       pass->failure ? pass->failure : call->reason);
+		pass_answer_problem(pass, problem_of(pass, sending),
+				    pass->failure ? pass->failure : call->reason);
 }
 
 static void on_recorded(void *owner, const struct report_item *line)
@@ -503,114 +436,6 @@ static const struct call_events call_events = {
 	.done = call_done,
 };
 
-static bool protects_nocase(const struct settings *settings, struct str method)
-{
-	for (size_t i = 0; i < settings->protect.count; i++) {
-		if (str_equal_nocase(settings->protect.methods[i], method))
-			return true;
-	}
-	return false;
-}
-
-/* Would the service take this for a protected write, on the word of a header? */
-static bool overrides_method(const struct pass *pass)
-{
-	const struct http_request *request = &pass->exchange->request;
-
-	for (size_t i = 0; i < request->field_count; i++) {
-		const struct http_field *field = &request->fields[i];
-
-		if (headers_is_override(field) &&
-		    protects_nocase(pass->generation->settings, field->value))
-			return true;
-	}
-	return false;
-}
-
-/* Does it read for every service, also for one that lets a request name another method? */
-static bool only_reads(const struct pass *pass)
-{
-	const struct http_request *request = &pass->exchange->request;
-
-	if (pass->access !=
-	    ACCESS_BY_METHOD) /* an undecided request is checked again with its body */
-		return pass->access == ACCESS_READ || pass->access == ACCESS_NEEDS_BODY;
-	return reads_is_safe_method(request->method) &&
-	       !reads_has_override(request, &pass->exchange->mem);
-}
-
-/* False: the request was rejected. A streamed upload can fill our buffer and the connection's. */
-static bool reserve_memory(struct pass *pass, struct str account)
-{
-	struct exchange *exchange = pass->exchange;
-	size_t buffers = (size_t)2 * PASS_UPLOAD_MAX;
-
-	if (!exchange_has_body(exchange) || exchange_is_collected(exchange) ||
-	    pass->access == ACCESS_NEEDS_BODY)
-		buffers = 0;
-	else if (exchange->request.framing == HTTP_LENGTH && exchange->request.length < buffers)
-		buffers = (size_t)exchange->request.length;
-	if (pass->wants_tunnel)
-		buffers = TUNNEL_MEMORY;
-	pass->account = fair_account(account);
-	if (memory_admit(&pass->worker->gate->memory, &exchange->mem, pass->account) &&
-	    memory_reserve(&exchange->mem, buffers))
-		return true;
-	answer_problem(pass, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
-	return false;
-}
-
-/* False: the request asks for a tunnel, and was rejected. */
-static bool admits_tunnel(struct pass *pass)
-{
-	struct exchange *exchange = pass->exchange;
-	const struct settings_upstream *upstream = policy_upstream(&pass->policy);
-	struct fingerprint_error unused;
-	const char *refusal;
-
-	if (!tunnel_is_websocket(exchange))
-		return true;
-	(void)path_normalise(exchange->request.parts.path, &exchange->mem, &pass->path, &unused);
-	refusal = tunnel_refusal(pass->policy.settings, upstream, &pass->caller, pass->path);
-	if (refusal)
-		answer_problem(pass, PROBLEM_UPGRADE_UNSUPPORTED, refusal);
-	else if (!tunnel_has_room(pass->worker, pass->generation, upstream))
-		answer_problem(pass, PROBLEM_OVERLOADED,
-			       "WebSockets may use only half of the upstream's max_connections.");
-	else
-		pass->wants_tunnel = true;
-	pass->worker->tunnels += pass->wants_tunnel;
-	return pass->wants_tunnel;
-}
-
-/*
- * False: its caller is not let in, and has been told so. Patterns of actions limit writes; what
- * only reads is let through.
- */
-static bool is_let_in(struct pass *pass, const struct action *action)
-{
-	bool is_read = !action && only_reads(pass);
-	struct caller caller;
-	struct problem_facts refusal;
-	enum problem problem;
-
-	if (is_read && cors_needs_no_credential(&pass->policy, pass->exchange))
-		return reserve_memory(pass, STR(""));
-	problem = caller_identify(pass->worker, pass->exchange, &caller, &refusal);
-	if (problem == PROBLEM_NONE)
-		pass->caller = caller;
-	if (problem == PROBLEM_NONE && !admits_tunnel(pass))
-		return false;
-	if (problem == PROBLEM_NONE && is_read)
-		caller.action_count = 0;
-	if (problem == PROBLEM_NONE)
-		problem = caller_permit(&caller, action ? action->name : STR(""), &refusal);
-	if (problem == PROBLEM_NONE)
-		return reserve_memory(pass, caller.account);
-	send_problem(pass, refusal, STR(""));
-	return false;
-}
-
 static void start_call(struct pass *pass)
 {
 	struct exchange *exchange = pass->exchange;
@@ -627,7 +452,7 @@ static void start_call(struct pass *pass)
 	cors_prepare_preflight(pass->policy.settings, request, &pass->call_headers);
 	conflict = sigv4_conflict(exchange, &pass->policy, buf_str(&pass->call_headers), false);
 	if (conflict) {
-		answer_problem(pass, PROBLEM_SIGNATURE_CONFLICT, conflict);
+		pass_answer_problem(pass, PROBLEM_SIGNATURE_CONFLICT, conflict);
 		return;
 	}
 	pass->call = (struct call){
@@ -692,7 +517,7 @@ static struct pass *admit(struct worker *worker, struct exchange *exchange,
 	exchange->owner = pass;
 	exchange->events = &exchange_events;
 	pass->request_id = headers_request_id(exchange, worker->gate->env, &exchange->mem);
-	return is_let_in(pass, action) ? pass : NULL;
+	return pass_is_let_in(pass, action) ? pass : NULL;
 }
 
 void pass_collect(struct worker *worker, struct exchange *exchange, const struct action *action,
@@ -719,8 +544,8 @@ void pass_peek(struct worker *worker, struct exchange *exchange, const struct ac
 
 static void start_unless_overridden(struct pass *pass)
 {
-	if (overrides_method(pass))
-		answer_problem(pass, PROBLEM_METHOD_OVERRIDE, NULL);
+	if (pass_overrides_method(pass))
+		pass_answer_problem(pass, PROBLEM_METHOD_OVERRIDE, NULL);
 	else
 		start_call(pass);
 }
@@ -815,12 +640,13 @@ static void key_checked(struct store_command *command)
 	else if (command->result == STORE_ABSENT)
 		start_oversized(pass);
 	else if (command->result < 0)
-		answer_problem(pass, PROBLEM_STORE_UNAVAILABLE, NULL);
+		pass_answer_problem(pass, PROBLEM_STORE_UNAVAILABLE, NULL);
 	else
-		answer_problem(pass, PROBLEM_BODY_TOO_LARGE,
-			       "An earlier request used this idempotency key, and this body is too "
-			       "large to compare with it. Raise limits.max_body, or use a new key "
-			       "for a new write.");
+		pass_answer_problem(
+			pass, PROBLEM_BODY_TOO_LARGE,
+			"An earlier request used this idempotency key, and this body is too "
+			"large to compare with it. Raise limits.max_body, or use a new key "
+			"for a new write.");
 }
 
 /* A key that is not valid here can have been claimed only under a profile, which scopes it. */
@@ -834,7 +660,7 @@ static void check_key(struct pass *pass, struct str value)
 	if (token_read(value, mem, &key, &unused) == TOKEN_MALFORMED)
 		key = token_scoped(STR("key"), value, mem);
 	if (!check || !key.at) {
-		answer_problem(pass, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
+		pass_answer_problem(pass, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 		return;
 	}
 	arena_init(&check->mem, KEY_CHECK_MEMORY);
