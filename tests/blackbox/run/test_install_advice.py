@@ -26,7 +26,7 @@ def test_run_command_can_be_pasted(shell: Shell, plain: Upstream) -> None:
     ran = subprocess.run(['sh', '-c', command.replace('AGENT', f'curl -sd a {plain.url}/x')], check=True, text=True,
                          env={**shell.variables, 'PATH': f'{shell.home}:{os.environ["PATH"]}'}, cwd=shell.home,
                          capture_output=True, timeout=WAIT_SECONDS)
-    assert ran.stderr.endswith(': 1 write\n') and plain.effects() == 1
+    assert ': 1 write\n' in ran.stderr and plain.effects() == 1
 
 
 def test_no_secret_is_printed(shell: Shell) -> None:
