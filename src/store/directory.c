@@ -5,6 +5,7 @@
 #include "base/shell_word.h"
 #include "store/store.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -55,11 +56,47 @@ static int check_mode(const char *path, char *why, size_t why_size)
 	return FAIL_CONFIG;
 }
 
+static bool is_empty(DIR *listing)
+{
+	const struct dirent *child;
+
+	while ((child = readdir(listing))) {
+		if (strcmp(child->d_name, ".") != 0 && strcmp(child->d_name, "..") != 0 &&
+		    strcmp(child->d_name, "lost+found") != 0)
+			return false;
+	}
+	return true;
+}
+
+/*
+ * Keeps `git add` from staging the keys. A directory with other files may be the user's project.
+ * A failure is left for the store's own files to report.
+ */
+static void hide_from_git(const char *path)
+{
+	DIR *listing = opendir(path);
+	int fd = -1;
+
+	if (!listing)
+		return;
+	if (is_empty(listing))
+		fd = openat(dirfd(listing), ".gitignore", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+			    0600);
+	if (fd >= 0 && write(fd, "*\n", 2) != 2)
+		unlinkat(dirfd(listing), ".gitignore", 0);
+	if (fd >= 0)
+		close(fd);
+	closedir(listing);
+}
+
 int store_make_directory(const char *path, char *why, size_t why_size)
 {
 	if (mkdir(path, 0700) != 0 && errno != EEXIST)
 		return refuse(why, why_size, path, errno);
-	return check_mode(path, why, why_size);
+	if (check_mode(path, why, why_size) != 0)
+		return FAIL_CONFIG;
+	hide_from_git(path);
+	return 0;
 }
 
 int store_lock_directory(const char *path, int *out_fd, char *why, size_t why_size)

@@ -46,7 +46,8 @@ static bool is_empty(const char *path)
 		return errno != EACCES; /* creating it reports other errors */
 	while (empty && (child = readdir(listing)))
 		empty = !strcmp(child->d_name, ".") || !strcmp(child->d_name, "..") ||
-			!strcmp(child->d_name, "lock") || !strcmp(child->d_name, "lost+found");
+			!strcmp(child->d_name, "lock") || !strcmp(child->d_name, "lost+found") ||
+			!strcmp(child->d_name, ".gitignore");
 	closedir(listing);
 	return empty;
 }
