@@ -122,8 +122,9 @@ static bool is_mistakable(const struct settings *settings, const struct routed_r
 
 		if (other->forwards_invalid)
 			continue;
-		/* Neither has a rule to evade, and both need an idempotency key. */
-		if (action && action->is_lenient && !action->is_natural && other->is_lenient)
+		/* Neither has a rule to evade, nor a need for a key that the request would lose. */
+		if (action && action->is_lenient && other->is_lenient &&
+		    (!action->is_natural || other->is_natural))
 			continue;
 		if ((other->route.count == segments || other->route.base_count) &&
 		    reads_action_applies(settings, routed, other) &&

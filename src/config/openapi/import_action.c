@@ -3,6 +3,9 @@
  */
 #include "config/openapi/import_parts.h"
 
+#include "core/named_read.h"
+#include "core/text.h"
+
 enum { NAME_ROOM = 8 }; /* bytes of a name that are kept for _2, _3, … */
 
 static bool is_name_char(char c)
@@ -135,17 +138,44 @@ static void write_header_hint(struct import *import, const struct node *list)
 	}
 }
 
+/* By its name, unless the document says that it creates something. */
+static bool is_read(const struct import *import, const struct import_write *write)
+{
+	struct str path = write->route.pattern;
+
+	if (write->is_shared || !write->route.count || str_ends_with(path, STR("}")) ||
+	    str_ends_with(path, STR("}/")))
+		return false;
+	return naming_of_path(write->method, path) == NAMING_READ &&
+	       (naming_is_access_check(path) ||
+		!import_get(import, import_get(import, write->node, "responses"), "201"));
+}
+
+/* Without a file, such a request may be repeated. An ordinary action would guard it. */
+static bool is_harmless(const struct import *import, const struct import_write *write)
+{
+	return str_equal(write->method, STR("PUT")) || str_equal(write->method, STR("DELETE")) ||
+	       is_read(import, write);
+}
+
+/* Only each request shows whether it reads, or sets a state. */
+static bool may_be_harmless(const struct import *import, const struct import_write *write)
+{
+	const struct node *body =
+		import_resolve(import, import_get(import, write->node, "requestBody"));
+
+	return write->is_shared || naming_is_model_path(write->route.pattern) ||
+	       text_contains_nocase(write->route.pattern, STR("graphql")) ||
+	       import_get(import, import_get(import, body, "content"),
+			  "application/merge-patch+json");
+}
+
 static void write_hints(struct import *import, const struct import_write *write)
 {
-	struct str route = write->route.pattern;
-	bool is_put = str_equal(write->method, STR("PUT"));
-	bool is_delete = str_equal(write->method, STR("DELETE"));
-
-	if ((is_put || is_delete) && route.at[route.len - 1] == '}')
-		buf_append_str(import->out,
-			       STR("    # Decide: does the id in the path make it idempotent? Then "
-				   "natural: true\n"));
-	if (!is_delete && write->route.parameter_count > 0)
+	if (is_harmless(import, write))
+		buf_append_str(import->out, STR("    # Decide: can a repeat do harm, or does it "
+						"need a rule? Then remove natural\n"));
+	else if (write->route.parameter_count > 0)
 		buf_append_str(import->out,
 			       STR("    # Decide: must changes run one at a time? Then lock: {on: "
 				   "[ROUTE_PARAMETER]}\n"));
@@ -192,7 +222,7 @@ static void write_rule_hints(struct import *import, const struct import_write *w
 		find_member(import, view, amounts, sizeof(amounts) / sizeof(amounts[0]));
 	struct buf *out = import->out;
 
-	if (!str_equal(write->method, STR("POST")) || id.len == 0)
+	if (!str_equal(write->method, STR("POST")) || id.len == 0 || is_read(import, write))
 		return;
 	buf_printf(out,
 		   "    # Decide: should this run only once per business key, whatever the "
@@ -242,6 +272,10 @@ void import_action(struct import *import, struct import_write *write)
 	buf_printf(import->out, "  %s:\n    route: ", write->name);
 	import_literal(import->out, str_from(route));
 	buf_append_str(import->out, STR("\n    lenient: true\n"));
+	if (is_harmless(import, write))
+		buf_append_str(import->out, STR("    natural: true\n"));
+	else if (may_be_harmless(import, write))
+		buf_append_str(import->out, STR("    repeatable: true\n"));
 	if (!write->is_shared)
 		write_summary(import, write);
 	if (write->detail.has_comments)

@@ -1,0 +1,55 @@
+"""An imported OpenAPI document leaves PUT, DELETE and reads as harmless as they are without it."""
+import json
+
+import pytest
+
+from harness.postgres import with_store
+from harness.upstream import drop
+
+from . import test_named as named
+
+start = named.start
+PATHS = {
+    '/accounts/{id}': {'put': {}, 'delete': {}, 'post': {}},
+    '/accounts/{id}.json': {'put': {}},
+    '/accounts/search': {'post': {}},
+    '/asset/getUserAsset': {'post': {}},
+    '/keepalive': {'put': {}},
+    '/graphql': {'post': {}},
+    '/saved/search': {'post': {'responses': {'201': {}}}},
+    '/run/{query}': {'post': {}},
+}
+
+
+@pytest.fixture
+def imported(shell, plain):
+    def write(undeclared='protect'):
+        (shell.home / 'api.json').write_text(json.dumps({'openapi': '3.0.3', 'servers': [{'url': plain.url}], 'paths': PATHS}))
+        text = shell.run('config', 'import-openapi', 'api.json').stdout
+        (shell.home / 'api.yaml').write_text(with_store(f'{text}undeclared: {undeclared}\ndata: {shell.data}\n', shell.data))
+        return '--config', 'api.yaml'
+    return write
+
+
+@pytest.mark.parametrize('undeclared', ['protect', 'record', 'deny'])
+def test_only_other_writes_are_guarded(start, imported, plain, undeclared):
+    agent = start(*imported(undeclared))
+    for route in ('PUT /accounts/1', 'PUT /accounts/1.json', 'PUT /keepalive', 'DELETE /accounts/1',
+                  'POST /accounts/search', 'POST /asset/getUserAsset', 'POST /graphql'):
+        method, path = route.split()
+        before = plain.effects()
+        for field in 'abaa':
+            agent.result(path, {'query': '{ %s }' % field}, method)
+        assert plain.effects() == before + 4, route
+    for path in ('/accounts/1', '/saved/search', '/run/1'):
+        assert [agent.result(path, {}) for _ in range(2)][1] == 'possible-repeat', path
+
+
+@pytest.mark.parametrize('options, effects', [((), 2), (('--only', 'PUT /accounts/*'), 1),
+                                              (('--only', 'PUT /accounts/* by n'), 1), (('--guard', 'PUT /accounts/*'), 1)])
+def test_lost_put_is_sent_again_unless_it_is_named(start, imported, plain, options, effects):
+    agent = start(*imported(), *options)
+    plain.plan('/accounts/1', drop())
+    for _ in range(2):
+        agent.run.curl('-X', 'PUT', '--json', '{"n": 1}', plain.url + '/accounts/1')
+    assert plain.effects() == effects
