@@ -151,7 +151,9 @@ function lockText(lock) {
 }
 
 // The API reports "forever" as a date a thousand years ahead.
-function reservation(until) {
+function reservation({until, freed}) {
+	if (freed)
+		return `freed by an operator at ${moment(freed)}`;
 	if (!until)
 		return 'reserved';
 	return Date.parse(until) - Date.now() > PERMANENT_MS ? 'reserved permanently' : `reserved until ${moment(until)}`;
@@ -161,7 +163,7 @@ function ruleFacts(rules) {
 	return [
 		['Lock', rules?.lock ? lockText(rules.lock) : null],
 		['Budget', rules?.budget ? `spends ${rules.budget.spends} of ${rules.budget.total} ${rules.budget.currency} (${rules.budget.left} left, minor units)` : null],
-		['Business key', rules?.unique ? reservation(rules.unique.until) : null],
+		['Business key', rules?.unique ? reservation(rules.unique) : null],
 	];
 }
 

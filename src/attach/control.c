@@ -154,6 +154,7 @@ bool attach_reply_receive(int fd, int timeout_ms, struct attach_reply *out)
 	    attach_message_receive(fd, out, sizeof(*out), &unused, 0) < ATTACH_REPLY_SIZE_1)
 		return false;
 	TERMINATE(out->text);
+	TERMINATE(out->warnings);
 	TERMINATE(out->version);
 	if (!out->protocol)
 		out->protocol = ATTACH_PROTOCOL_1;

@@ -131,6 +131,9 @@ struct attach_reply {
 	int protocol; /* the gateway's */
 	char version[ATTACH_VERSION_SIZE];
 	bool needs_restart; /* a gateway that this command started would accept the hello */
+
+	/* Protocol 4 */
+	char warnings[4096]; /* lines to show before the command starts */
 };
 
 #define ATTACH_REPLY_SIZE_1 offsetof(struct attach_reply, protocol)

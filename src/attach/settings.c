@@ -11,6 +11,8 @@
 #include "config/mcp.h"
 #include "config/named.h"
 #include "gate/project.h"
+#include "gate/server/former_accounts.h"
+#include "gate/server/key_changes.h"
 #include "gate/server/realms.h"
 
 #include <fcntl.h>
@@ -83,6 +85,24 @@ static bool refuse_conflict(struct attach_listener *listener, const char *settin
 	return false;
 }
 
+static void add_notices(struct gate *gate, const struct attach_guest *guest,
+			struct attach_reply *reply)
+{
+	const struct settings *settings = guest->project->hold->settings;
+	struct buf lines;
+
+	buf_init(&lines, sizeof(reply->warnings) - 1);
+	if (guest->hello.purpose == ATTACH_RUN) {
+		realms_announce(gate, settings, reply->text, sizeof(reply->text));
+		former_accounts_warn(settings, &lines);
+	}
+	if (guest->hello.protocol >= ATTACH_PROTOCOL_4)
+		key_changes_announce(gate, settings, &lines);
+	if (lines.len)
+		memcpy(reply->warnings, lines.at, lines.len);
+	buf_fini(&lines);
+}
+
 static bool open_project(struct attach_listener *listener, struct attach_guest *guest,
 			 const struct project_source *source, struct attach_reply *reply)
 {
@@ -94,9 +114,8 @@ static bool open_project(struct attach_listener *listener, struct attach_guest *
 	if (r != 0)
 		attach_reply_set(reply, r == SETTINGS_WRONG ? ATTACH_MISCONFIGURED : ATTACH_FAILED,
 				 "%s", why);
-	else if (guest->hello.purpose == ATTACH_RUN)
-		realms_announce(listener->gate, guest->project->hold->settings, reply->text,
-				sizeof(reply->text));
+	else
+		add_notices(listener->gate, guest, reply);
 	return r == 0;
 }
 

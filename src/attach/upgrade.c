@@ -57,6 +57,9 @@ static bool send_hello(const struct upgrade *upgrade, int protocol)
 		return false;
 	if (attach->reply.status == ATTACH_OK) {
 		attach->fd = fd;
+		if (attach->warn)
+			attach->warn(str_from(attach->reply.warnings));
+		attach->warn = NULL;
 		return true;
 	}
 	close(fd);

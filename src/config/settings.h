@@ -414,7 +414,12 @@ struct settings {
 		const struct named_pattern *patterns; /* of --only */
 		size_t count;
 		bool has_keys; /* `unique` follows the rules for named writes, also if remembered */
-	} named;	       /* see config/named.h */
+
+		/* See gate/server/former_accounts.h. */
+		const struct former_account *former;
+		size_t former_count;
+		const char *former_gap; /* why some are missing, and what to do; or NULL */
+	} named;			/* see config/named.h */
 
 	struct network_list trusted_proxies; /* whose X-Forwarded-* are kept */
 

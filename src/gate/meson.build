@@ -4,6 +4,7 @@ sources += files(
   'coverage.c',
   'edits.c',
   'headers.c',
+  'key_declaration.c',
   'mutations.c',
   'operations.c',
   'policy.c',

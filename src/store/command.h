@@ -295,6 +295,8 @@ struct store_list {
 	int64_t filter_term;			    /* one of store_claim.terms */
 	int64_t filter_from_ms, filter_to_ms;	    /* created in [from, to) */
 	enum operation_state filter_state;
+	/* Only those that have a business key: one that was not freed, or one that is not named. */
+	enum { KEYS_ANY, KEYS_HELD, KEYS_UNNAMED } filter_keys;
 	bool filter_blocking; /* only unknown operations that need an operator */
 	bool filter_held;     /* only those that held a request; needs with_repeats */
 	bool is_past;	      /* approvals, in and out: the page starts among the decided ones */
@@ -445,6 +447,7 @@ struct store_command {
 	uint64_t fence;			  /* out: the fencing token to send it with */
 	enum permit_use permit;		  /* out: of a STORE_PERMIT */
 	bool spares_replay;		  /* permit: STORE_EXISTS instead of PERMIT_REPLACEMENT */
+	bool frees_key; /* permit: free its business key instead. STORE_EXISTS: it holds none */
 	bool spans_accounts; /* STORE_LINK, with_repeats: a duplicate may be of another account */
 	bool with_repeats;   /* find, list: read operation.repeats */
 	bool makes_due;	     /* out: something has become due, so wake the background thread */

@@ -13,7 +13,29 @@ struct named_caller {
 	int64_t user;	    /* that its credential names; or 0 */
 };
 
+/* An account under which runs stored an action's keys before it was named. Little-endian. */
+struct former_account {
+	uint64_t action; /* a digest of its name */
+	uint64_t until_ms;
+	struct hash account;
+};
+
+/* False: it is not the digest of a credential, but one of the gateway's own accounts. */
+static inline bool former_account_read(struct str account, struct hash *out)
+{
+	return account.len == 2 * sizeof(out->bytes) && hex_read(account, out->bytes, HASH_SIZE);
+}
+
+/* See logic/former_keys.h. */
+struct store_former {
+	struct hash *keys; /* rule_facts.unique under each former account */
+	size_t count;
+	struct hash subject; /* the caller's principal, if that identifies its user; or zero */
+	bool is_in_task;
+};
+
 struct store_named {
+	const struct store_former *former; /* NULL: no other account's ordinary key applies */
 	struct hash keys[STORE_NAMED_KEYS_MAX];
 	size_t count;
 	size_t stored_count; /* the others only find writes that were declared differently */

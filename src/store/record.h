@@ -63,6 +63,18 @@ static inline bool origin_is_set(const struct store_origin *origin)
 	return (origin->flags & (ORIGIN_TASK - 1)) != 0;
 }
 
+/* Salted with origin->request, so that stored principals cannot be correlated. */
+static inline int64_t origin_principal(const struct store_origin *origin,
+				       const struct hash *principal)
+{
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, &origin->request, HASH_SIZE);
+	hasher_add(&hasher, principal, HASH_SIZE);
+	return hasher_end_number(&hasher);
+}
+
 static inline uint32_t origin_path_ids(const struct store_origin *origin)
 {
 	return (uint32_t)origin->flags >> ORIGIN_PATH_IDS_SHIFT;
@@ -208,6 +220,7 @@ struct store_budget {
 struct store_rule_view {
 	bool has_unique, has_lock, has_budget, opens_budget;
 	int64_t unique_until_ms;
+	int64_t unique_freed_ms; /* by an operator; or 0. Only after a find */
 	struct str lock_name;
 	bool holds_lock;
 	bool waits_for_lock;

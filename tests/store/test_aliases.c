@@ -202,6 +202,36 @@ static void a_permit_that_a_run_has_used(void **state)
 				    3 /* PERMIT_REPLACEMENT */});
 }
 
+/* An operation with a rule has an odd key. */
+static void a_named_key_that_was_freed(void **state)
+{
+	static const struct row rows[] = {
+		{"named key", "0700000000000000", OP + 1, 33, 31, 35},
+		{"freed", "7f655be2eef012bf", OP + 1, 1, NOW_MS, 0},
+	};
+	const struct store_named named = {.keys = {{{7}}, {{8}}},
+					  .count = 2,
+					  .stored_count = 1,
+					  .caller = {.work = 31, .credential = 33, .user = 35}};
+	struct store_command *first, *permit;
+
+	open_world();
+	first = world_claim(&world, "acme", "a", 'a');
+	first->claim.named = &named;
+	first->claim.rules =
+		(struct rule_facts){.has_unique = true, .unique = {{7}}, .unique_ms = 1000};
+	assert_int_equal(world_do(&world, first), 0);
+	assert_int_equal(world_do(&world, world_settle(&world, &first->operation, EVENT_SUCCEEDED)),
+			 0);
+	deliver(first->operation.id, (struct store_receipt){0});
+	permit = world_command(&world, STORE_PERMIT);
+	permit->operation.id = first->operation.id;
+	permit->frees_key = true;
+	permit->administration.event = "business_key_freed";
+	assert_int_equal(world_do(&world, permit), 0);
+	assert_table(rows, COUNT(rows));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -210,6 +240,7 @@ int main(void)
 		LOGGED_ROW(a_creation_replayed_to_the_next_run),
 		LOGGED_ROW(a_delete_in_a_task),
 		LOGGED_ROW(a_permit_that_a_run_has_used),
+		LOGGED_ROW(a_named_key_that_was_freed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
 /*
  * Lets a write without an idempotency key be repeated on purpose. Nothing is sent from here: the
  * next identical request runs as a new operation. The permission and its audit entry commit
- * together.
+ * together. With free_key, the next write with the operation's business key runs instead.
  */
 #include "admin/api/api.h"
 
@@ -19,6 +19,17 @@ static bool has_http_client_key(const struct store_operation *operation)
 	       !str_starts_with(operation->upstream, STR(SETTINGS_MCP_PREFIX));
 }
 
+static const char *why_key_stays(const struct store_command *command)
+{
+	if (command->result == STORE_EXISTS)
+		return "The operation holds no business key: it had none, it failed, or its key "
+		       "has expired or was already freed.";
+	if (command->operation.state == STATE_UNKNOWN)
+		return "The operation's outcome is unknown, so it keeps its business key. Check "
+		       "the upstream, and record the outcome with op resolve.";
+	return NULL;
+}
+
 static void permitted(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
@@ -28,6 +39,10 @@ static void permitted(struct store_command *command)
 
 	if (api_operation_failed(call))
 		return;
+	if (command->frees_key && why_key_stays(command)) {
+		api_problem(call, PROBLEM_NOT_REPEATABLE, why_key_stays(command));
+		return;
+	}
 	if (command->result == STORE_LOST) {
 		api_problem(
 			call, PROBLEM_NOT_REPEATABLE,
@@ -48,7 +63,9 @@ static void permitted(struct store_command *command)
 		  path_mask_with_ids(command->operation.path,
 				     origin_path_ids(&command->operation.origin), &room));
 	json_pair(&json, "state", str_from(operation_state_name(command->operation.state)));
-	if (command->operation.origin.flags & ORIGIN_TASK)
+	if (command->frees_key)
+		json_pair(&json, "allows", STR("business_key"));
+	else if (command->operation.origin.flags & ORIGIN_TASK)
 		json_pair(&json, "scope", STR("task"));
 	if (command->permit)
 		json_pair(&json, "allows",
@@ -83,9 +100,12 @@ static const char *why_not(const struct store_command *found)
 	if (has_http_client_key(operation) && !may_have_sdk_key(found))
 		return "The gateway did not generate this operation's idempotency key. To repeat "
 		       "the write, send it with a new key.";
+	if (found->view.unique_freed_ms)
+		return "The operation's business key was freed, so it stops no other write.";
 	if (found->view.has_unique && operation->state != STATE_FAILED &&
 	    operation->state != STATE_CANCELLED)
-		return "The operation has a business key, which allows only one such write.";
+		return "The operation has a business key, which allows only one such write. If its "
+		       "effect was undone, free the key with --free-key.";
 	return NULL;
 }
 
@@ -94,13 +114,15 @@ static void found(struct store_command *command)
 	struct api_call *call = api_call_of(command);
 	struct arena *mem = &call->exchange->mem;
 	const struct store_operation operation = command->operation;
+	const struct json_value *free_key = json_member(call->body, STR("free_key"));
+	bool frees_key = free_key && free_key->type == JSON_TRUE;
 	struct decision decision = {0};
 	char id[OPERATION_ID_TEXT + 1];
 	struct str subject;
 
 	if (api_operation_failed(call))
 		return;
-	if (why_not(command)) {
+	if (!frees_key && why_not(command)) {
 		api_problem(call, PROBLEM_NOT_REPEATABLE, why_not(command));
 		return;
 	}
@@ -112,9 +134,10 @@ static void found(struct store_command *command)
 	}
 	call->command = (struct store_command){
 		.kind = STORE_PERMIT,
+		.frees_key = frees_key,
 		.spares_replay = api_text(call, "allows").len > 0,
 		.operation = {.id = operation.id, .account = operation.account},
-		.administration = {.event = "repeat_permitted",
+		.administration = {.event = frees_key ? "business_key_freed" : "repeat_permitted",
 				   .subject = subject,
 				   .account = operation.account,
 				   .by = decision.by,
@@ -125,6 +148,7 @@ static void found(struct store_command *command)
 
 void api_permit_repeat(struct api_call *call)
 {
+	const struct json_value *free_key = json_member(call->body, STR("free_key"));
 	struct str allows = api_text(call, "allows");
 	struct operation_id id;
 
@@ -133,6 +157,8 @@ void api_permit_repeat(struct api_call *call)
 	else if (allows.len && !str_equal(allows, STR("different")))
 		api_problem(call, PROBLEM_BODY_MALFORMED,
 			    "\"allows\" must be \"different\", or left out.");
+	else if (free_key && free_key->type != JSON_TRUE && free_key->type != JSON_FALSE)
+		api_problem(call, PROBLEM_BODY_MALFORMED, "\"free_key\" must be true or false.");
 	else if (api_operation_id(call, &id))
 		api_find_operation(call, &id, found);
 }

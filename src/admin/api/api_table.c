@@ -11,7 +11,8 @@
 #define APPROVAL  "/api/approvals/{operation}"
 
 static const struct api_member why[] = {{"why", true}, {0}};
-static const struct api_member repeat[] = {{"why", true}, {"allows", true}, {0}};
+static const struct api_member repeat[] = {
+	{"why", true}, {"allows", true}, {"free_key", false}, {0}};
 static const struct api_member snapshot[] = {{"step", true}, {0}};
 static const struct api_member sign_in[] = {{"key", true}, {"link", true}, {0}};
 static const struct api_member resolve[] = {

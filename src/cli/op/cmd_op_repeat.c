@@ -2,10 +2,11 @@
 #include "cli/admin/admin_call.h"
 
 enum { BODY_MAX = 64 * 1024 };
-enum { OPT_WHY };
+enum { OPT_WHY, OPT_FREE_KEY };
 
 static const struct command_option repeat_options[] = {
 	{"--why", "TEXT", "the reason, stored in the audit log"},
+	{"--free-key", NULL, "free the business key of a finished operation"},
 	ADMIN_OPTIONS,
 };
 
@@ -15,8 +16,12 @@ static void print_permitted(const struct command_call *call, struct admin_client
 	struct str state = op_member_text(client->json, "state", &client->mem);
 	struct str allows = op_member_text(client->json, "allows", &client->mem);
 
-	if (op_member_text(client->json, "scope", &client->mem).len &&
-	    !str_equal(allows, STR("identical")))
+	if (call->options[OPT_FREE_KEY])
+		printf("The business key of %.*s is free. The next write with it will run once.\n"
+		       "A retry with that operation's idempotency key still gets its response.\n",
+		       STR_ARG(id));
+	else if (op_member_text(client->json, "scope", &client->mem).len &&
+		 !str_equal(allows, STR("identical")))
 		printf("The next write that is held because of %.*s will run, as a new operation.\n"
 		       "Its run may then send other writes to that route too.\n",
 		       STR_ARG(id));
@@ -47,6 +52,10 @@ static int run_repeat(const struct command_call *call)
 	json_open_object(&json);
 	if (call->options[OPT_WHY])
 		json_pair(&json, "why", str_from(call->options[OPT_WHY]));
+	if (call->options[OPT_FREE_KEY]) {
+		json_name(&json, "free_key");
+		json_boolean(&json, true);
+	}
 	json_close_object(&json);
 	snprintf(path, sizeof(path), "/api/operations/%s/repeat", id);
 	return admin_call_take_body(call, str_from(path), &body, print_permitted);
@@ -55,14 +64,16 @@ static int run_repeat(const struct command_call *call)
 const struct command command_op_repeat = {
 	.name = "op repeat",
 	.summary = "lets a write without an idempotency key run again",
-	.usage = "OP [--why TEXT] [--json]",
+	.usage = "OP [--free-key] [--why TEXT] [--json]",
 	.text = "Use it when the gateway took an intended repeat for a retry. It sends nothing. "
 		"The\n"
 		"next request that is identical to OP runs once, as a new operation. If the "
 		"outcome\n"
 		"of OP is unknown, check the upstream first, because both may take effect.\n"
 		"If a task held a write because of OP, that write runs instead, even if it "
-		"differs.\n",
+		"differs.\n\n"
+		"Use --free-key when the effect of OP was undone, as with a voided payment. The\n"
+		"next write with its business key then runs, and takes the key.\n",
 	.options = repeat_options,
 	.option_count = sizeof(repeat_options) / sizeof(repeat_options[0]),
 	.operands_min = 1,

@@ -83,8 +83,22 @@ int mcp_config_load(const char *file, struct attach_hello *hello, struct setting
 	return status;
 }
 
-int mcp_config_read(const char *file, struct attach_hello *hello,
-		    char out_data[MCP_CONFIG_DATA_SIZE])
+/* An older gateway would report these as mistakes in the file. */
+static void require_protocol(struct attach_client *attach, const struct settings *settings)
+{
+	if (settings->named.has_keys)
+		attach_require(attach, ATTACH_PROTOCOL_4,
+			       settings->accounts.is_project ? "accounts.from: project"
+							     : "undeclared: record");
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (settings->actions[i].operation.len)
+			attach_require(attach, ATTACH_PROTOCOL_4, "an action's `operation`");
+	}
+}
+
+/* `attach` may be NULL. */
+static int read_file(const char *file, struct attach_hello *hello, struct attach_client *attach,
+		     char out_data[MCP_CONFIG_DATA_SIZE])
 {
 	struct settings *settings = NULL;
 	int status = mcp_config_load(file, hello, &settings);
@@ -95,8 +109,24 @@ int mcp_config_read(const char *file, struct attach_hello *hello,
 	else if (status == EXIT_DONE)
 		snprintf(out_data, MCP_CONFIG_DATA_SIZE, "%s/%s",
 			 dirname(memcpy(path, hello->config, sizeof(path))), settings->data.at);
+	if (status == EXIT_DONE && attach)
+		require_protocol(attach, settings);
 	settings_free(settings);
 	return status;
+}
+
+int mcp_config_read(const char *file, struct attach_hello *hello,
+		    char out_data[MCP_CONFIG_DATA_SIZE])
+{
+	return read_file(file, hello, NULL, out_data);
+}
+
+static void warn(struct str lines)
+{
+	struct str line;
+
+	while (lines.len && str_split(&lines, '\n', &line))
+		command_message("warning: %.*s", STR_ARG(line));
 }
 
 static void notify(const char *text)
@@ -126,6 +156,8 @@ static int use_remembered(struct attach_client *attach, struct attach_hello *las
 	memcpy(hello->config, last->config, sizeof(hello->config));
 	hello->is_remembered = true;
 	attach->remembers_lax_file = status == EXIT_DONE && settings_relax_protection(settings);
+	if (status == EXIT_DONE)
+		require_protocol(attach, settings);
 	settings_free(settings);
 	hello->environment_len = 0;
 	add_variables(hello, str_of(last->environment, last->environment_len));
@@ -163,9 +195,10 @@ int mcp_config_prepare(const struct command *command, const char *file,
 	const char *key = getenv("COUNTERFOIL_KEY");
 
 	attach->notify = notify;
+	attach->warn = warn;
 	snprintf(hello->version, sizeof(hello->version), "%s", command_version);
 	snprintf(hello->key, sizeof(hello->key), "%s", key ? key : "");
-	if ((file || hello->upstream[0]) && mcp_config_read(file, hello, configured) != EXIT_DONE)
+	if ((file || hello->upstream[0]) && read_file(file, hello, attach, configured) != EXIT_DONE)
 		return EXIT_USAGE;
 	if (!attach->data)
 		attach->data = file ? configured : local_user_directory();
@@ -180,6 +213,9 @@ void mcp_config_share(const struct attach_client *from, struct attach_client *to
 	struct attach_hello *hello = &to->hello;
 
 	to->data = from->data;
+	to->warn = warn;
+	if (from->options[ATTACH_PROTOCOL_4])
+		attach_require(to, ATTACH_PROTOCOL_4, from->options[ATTACH_PROTOCOL_4]);
 	to->remembers_lax_file = from->remembers_lax_file;
 	memcpy(hello->version, prepared->version, sizeof(hello->version));
 	memcpy(hello->key, prepared->key, sizeof(hello->key));

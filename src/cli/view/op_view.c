@@ -375,6 +375,9 @@ static void append_rules(const struct json_value *rules, struct arena *mem, stru
 
 	if (until.len && until.at[0] != 'p')
 		until = arena_printf(mem, "until %.*s", STR_ARG(until));
+	if (op_member(op_member(rules, "unique"), "freed"))
+		until = arena_printf(mem, "%.*s, when an operator freed the business key",
+				     STR_ARG(until));
 	op_append_fact(out, "Reserved", until);
 	append_lock(op_member(rules, "lock"), mem, out);
 	append_budget(op_member(rules, "budget"), mem, out);

@@ -147,10 +147,7 @@ static void describe_origin(const struct request *request, const struct hash *co
 	hasher_add_part(&hasher, request->token);
 	hasher_end(&hasher, &origin->request);
 
-	hasher_init(&hasher); /* salted, so that stored principals cannot be correlated */
-	hasher_add(&hasher, &origin->request, HASH_SIZE);
-	hasher_add(&hasher, &evidence->principal, HASH_SIZE);
-	origin->principal = hasher_end_number(&hasher);
+	origin->principal = origin_principal(origin, &evidence->principal);
 	origin->flags |= ORIGIN_TRACKED | (evidence->is_implicit ? ORIGIN_IMPLICIT : 0u) |
 			 (evidence->is_password ? ORIGIN_PASSWORD : 0u) |
 			 (key_has_random_uuid(request->token) ? ORIGIN_RANDOM_KEY : 0u);

@@ -7,6 +7,7 @@ sources += files(
   'flow.c',
   'inbox.c',
   'inquiry.c',
+  'key_history.c',
   'named.c',
   'parse.c',
   'preview.c',

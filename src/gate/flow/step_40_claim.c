@@ -15,6 +15,7 @@
 #include "gate/flow/claim_server.h"
 #include "gate/flow/client_key.h"
 #include "gate/flow/inbox.h"
+#include "gate/flow/key_history.h"
 #include "gate/flow/task.h"
 #include "gate/flow/task_scan.h"
 #include "gate/upstream/marking.h"
@@ -230,6 +231,7 @@ enum step step_claim_start(struct request *request)
 	if (!request->command.operation.upstream.at || add_rules(request, &request->command) != 0 ||
 	    claim_add_caller(request, &request->command) != 0 ||
 	    claim_add_server(request, &request->command) != 0 ||
+	    key_history_add(request, &request->command.claim) != 0 ||
 	    (request->face->before_claim && request->face->before_claim(request) != 0))
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);
 	request_task_claim(request, &request->command.claim);

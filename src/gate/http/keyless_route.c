@@ -148,6 +148,9 @@ static bool is_delete_of_task(const struct exchange *exchange)
 static enum handling handle_declared(const struct policy *policy, struct exchange *exchange,
 				     enum without_token mode, enum pattern_kind pattern)
 {
+	if (policy->action->is_natural && policy->action->is_lenient && pattern == PATTERN_NONE &&
+	    naming_of_path(exchange->request.method, policy->action->route.pattern) == NAMING_READ)
+		return HANDLE_READ; /* an imported read */
 	if (policy->action->is_natural)
 		return pattern == PATTERN_GUARD || pattern == PATTERN_ONCE ||
 				       (keyless_generates(mode) && is_delete_of_task(exchange))
@@ -236,6 +239,10 @@ static bool start(struct worker *worker, struct exchange *exchange, const struct
 
 	switch (handling) {
 	case HANDLE_PROTECT:
+		/* An import only presumes that it is natural, so the user's pattern wins. */
+		if (action && action->is_natural && action->is_lenient &&
+		    pattern_protects(pattern_of(policy, exchange)))
+			action = NULL;
 		http_face_begin(worker, exchange, action);
 		break;
 	case HANDLE_PEEK:

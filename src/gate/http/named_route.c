@@ -154,7 +154,8 @@ void named_route_begin(struct worker *worker, struct exchange *exchange,
 		refusal.problem = PROBLEM_BODY_TOO_LARGE;
 		refusal.detail = NAMED_TOO_LARGE;
 	} else if (!exchange->only_resembles_named) {
-		http_face_begin(worker, exchange, action);
+		/* A natural action would resend it after a lost response. */
+		http_face_begin(worker, exchange, action && action->is_natural ? NULL : action);
 		return;
 	} else if (is_operation(exchange->named)) {
 		refusal.problem = PROBLEM_OPERATION_AMBIGUOUS;

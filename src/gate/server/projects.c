@@ -13,6 +13,8 @@
 #include "gate/background/background.h"
 #include "gate/credential/credential.h"
 #include "gate/resource_limits.h"
+#include "gate/server/former_accounts.h"
+#include "gate/server/key_changes.h"
 #include "gate/server/realms.h"
 
 #include <sodium.h>
@@ -98,7 +100,11 @@ static int complete(struct project *project, struct settings *settings, char why
 		r = realms_assign(project->gate, settings, project->digest, source);
 	if (r == 0)
 		r = settings_qualify(settings, project->digest, is_serves);
-	if (r != 0)
+	if (r == 0)
+		r = former_accounts_load(project->gate, settings);
+	if (r == 0)
+		key_changes_record(project->gate, settings);
+	else
 		snprintf(why, PROJECT_WHY_SIZE, "the gateway cannot prepare the settings: %s",
 			 fail_text(r));
 	return r;

@@ -17,6 +17,7 @@
 #include "config/mcp.h"
 #include "core/path_mask.h"
 #include "gate/caller/names.h"
+#include "gate/server/documents.h"
 
 #include <endian.h>
 #include <inttypes.h>
@@ -308,30 +309,6 @@ static void read_served(const struct settings *served, struct buf *uses)
 	}
 }
 
-static int read_stored(struct gate *gate, struct arena *mem, struct buf *uses)
-{
-	struct store_command kept = {.kind = STORE_KEPT, .mem = mem, .kept.kind = DOCUMENT_SETTING};
-
-	gate_ask_now(gate->store, &kept);
-	for (size_t i = 0; kept.result == 0 && i < kept.kept.document_count; i++) {
-		if (str_equal(kept.kept.documents[i].name, STR(DOCUMENT)))
-			buf_append_str(uses, kept.kept.documents[i].value);
-	}
-	return kept.result;
-}
-
-/* A failure stops no gateway: such a store takes no operation, and the next load tries again. */
-static void store_uses(struct gate *gate, struct arena *mem, const struct buf *uses)
-{
-	struct store_command keep = {
-		.kind = STORE_KEEP,
-		.mem = mem,
-		.keep.document = {DOCUMENT_SETTING, STR(DOCUMENT), buf_str(uses)},
-	};
-
-	gate_ask_now(gate->store, &keep);
-}
-
 static bool declares_names(const struct settings *settings)
 {
 	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++) {
@@ -348,16 +325,14 @@ int realms_assign(struct gate *gate, struct settings *settings, int64_t project,
 					.project = project,
 					.wrapped = source->wrapped,
 					.wrapped_digest = source->wrapped_digest};
-	struct arena mem;
 	size_t known;
 	int r = 0;
 
 	if (!declares_names(settings))
 		return 0;
-	arena_init(&mem, DOCUMENTS_MEMORY);
 	buf_init(&assignment.uses, 2 * STORE_DOCUMENT_VALUE_MAX);
 	if (gate->overrides.is_background)
-		r = read_stored(gate, &mem, &assignment.uses);
+		r = documents_read(gate, DOCUMENT, &assignment.uses);
 	else
 		read_served(gate_settings(gate), &assignment.uses);
 	known = assignment.uses.len;
@@ -366,9 +341,8 @@ int realms_assign(struct gate *gate, struct settings *settings, int64_t project,
 	if (r == 0 && gate->overrides.is_background)
 		r = describe_servers(&assignment, source);
 	if (r == 0 && gate->overrides.is_background && assignment.uses.len > known)
-		store_uses(gate, &mem, &assignment.uses);
+		documents_write(gate, DOCUMENT, buf_str(&assignment.uses));
 	buf_fini(&assignment.uses);
-	arena_fini(&mem);
 	return r;
 }
 
@@ -404,7 +378,7 @@ void realms_announce(struct gate *gate, const struct settings *settings, char *o
 		struct str url;
 
 		if (!has_separate_keys(action) || !action->keys.shares_name ||
-		    (!uses.len && read_stored(gate, &mem, &uses) != 0) ||
+		    (!uses.len && documents_read(gate, DOCUMENT, &uses) != 0) ||
 		    !record_fact(&uses,
 				 digest_of(STR(ANNOUNCED)) + digest_of(action->realm) +
 					 digest_of(action->name),
@@ -422,7 +396,7 @@ void realms_announce(struct gate *gate, const struct settings *settings, char *o
 				 settings->upstreams[action->upstream].name.at);
 	}
 	if (has_news && !uses.is_spoiled)
-		store_uses(gate, &mem, &uses);
+		documents_write(gate, DOCUMENT, buf_str(&uses));
 	buf_fini(&uses);
 	arena_fini(&mem);
 }

@@ -2,6 +2,7 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
+#include "store/logic/freed_keys.h"
 #include "store/logic/hold.h"
 #include "store/logic/repeat/evidence.h"
 #include "store/logic/repeat/task.h"
@@ -98,7 +99,8 @@ int ledger_carry_out(struct ledger *ledger, struct store_command *command)
 	case STORE_DELIVERED:
 		return receipts_store(ledger, command);
 	case STORE_PERMIT:
-		return receipts_permit(ledger, command);
+		return command->frees_key ? freed_keys_add(ledger, command)
+					  : receipts_permit(ledger, command);
 	case STORE_FIND:
 		return ledger_find(ledger, command, NULL);
 	case STORE_SETTLE:

@@ -3,6 +3,7 @@
 
 #include "core/rules/tool_call.h"
 #include "store/call_writes.h"
+#include "store/logic/freed_keys.h"
 
 #include "base/err.h"
 
@@ -96,12 +97,33 @@ static int compare_headers(struct store_command *command, const struct store_ope
 	return STORE_WITHHELD;
 }
 
+/* For list.filter_keys, which needs neither attempts nor summaries. */
+static int add_key_holder(struct ledger *ledger, struct store_command *command, int64_t op)
+{
+	struct store_operation *record = NULL;
+	struct ledger_rule rule;
+	int r = ledger_read_rule(ledger, op, &rule);
+
+	if (r != 0 || rule.until_ms <= lapse_now(&ledger->lapse, ledger->env))
+		return r < 0 ? r : 0;
+	if (command->list.filter_keys == KEYS_HELD)
+		r = ledger_read_owner(ledger, command, op, NULL, &record);
+	else if (!(rule.flags & RULE_NAMED))
+		r = ledger_read(ledger, op, command->mem, &record);
+	if (record && !claim_may_retry(record))
+		command->list.found[command->list.found_count++] = *record;
+	return r < 0 ? r : 0;
+}
+
 int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_t op)
 {
 	struct store_operation *record;
 	struct hash unused;
-	int r = ledger_read(ledger, op, command->mem, &record);
+	int r;
 
+	if (command->list.filter_keys)
+		return add_key_holder(ledger, command, op);
+	r = ledger_read(ledger, op, command->mem, &record);
 	if (r == 0 && command->list.filter_blocking && record->blocks_nothing)
 		return 0;
 	if (r == 0)
@@ -205,8 +227,12 @@ static int read_rules(struct ledger *ledger, struct store_command *command,
 	if (r != 0)
 		return r < 0 ? r : 0;
 	r = ledger_view(ledger, record, &rule, command);
-	if (r == 0 && command->find.by_id)
+	if (r == 0 && command->view.has_unique && record->state == STATE_COMPLETED)
+		r = freed_keys_find(ledger, id_op(&record->id), &command->view.unique_freed_ms);
+	if (r >= 0 && command->find.by_id)
 		r = ledger_read_request(ledger, id_op(&record->id), command->mem,
 					&command->find.request);
+	else if (r > 0)
+		r = 0;
 	return r;
 }

@@ -12,6 +12,8 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
+#include "store/logic/former_keys.h"
+#include "store/logic/freed_keys.h"
 #include "store/logic/hold.h"
 #include "store/logic/named_keys.h"
 #include "store/logic/old_keys.h"
@@ -73,9 +75,11 @@ int ledger_read_owner(struct ledger *ledger, const struct store_command *command
 		r = ledger_read(ledger, op, command->mem, &record);
 	if (r == 0 && !identity_is_taken(record, rule.until_ms, now_ms))
 		return STORE_ABSENT;
+	if (r == 0 && record->state == STATE_COMPLETED)
+		r = freed_keys_find(ledger, op, NULL);
 	if (r == 0)
 		*out_record = record;
-	return r;
+	return r > 0 ? STORE_ABSENT : r;
 }
 
 /* The operation that has the identity: 0 and *out_record; STORE_ABSENT: it is free. */
@@ -157,6 +161,8 @@ int ledger_judge_identity(struct ledger *ledger, struct store_command *command,
 		if (r == 0)
 			r = named_check_declared_owner(ledger, command, record);
 	}
+	if (r == STORE_ABSENT)
+		r = former_keys_find_owner(ledger, command, &record);
 	if (r == STORE_SERVER_UNCLEAR)
 		return r;
 	if (r == STORE_ABSENT)

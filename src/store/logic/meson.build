@@ -1,5 +1,7 @@
 sources += files(
   'approvals.c',
+  'former_keys.c',
+  'freed_keys.c',
   'hold.c',
   'ledger.c',
   'ledger_approval.c',

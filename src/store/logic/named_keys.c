@@ -1,6 +1,7 @@
 /* Finds the write that has a named business key, and decides who gets its result. */
 #include "store/logic/named_keys.h"
 
+#include "store/logic/former_keys.h"
 #include "store/logic/rules.h"
 
 /* A header that the gateway does not know may be a credential, and so may an anonymous body. */
@@ -61,6 +62,12 @@ int named_check_declared_owner(struct ledger *ledger, struct store_command *comm
 
 	command->claim.relation =
 		claim_may_reuse(command, record) ? NAMED_SAME_CALLER : NAMED_UNRELATED;
+	if (named && command->claim.relation == NAMED_UNRELATED) {
+		r = former_keys_relation(ledger, command, record);
+		if (r < 0)
+			return r;
+		command->claim.relation = (enum named_relation)r;
+	}
 	if (!named || !str_equal(record->account, command->operation.account))
 		return 0;
 	r = ledger_read_rule(ledger, id_op(&record->id), &rule);
@@ -86,7 +93,9 @@ int named_keys_decide(struct ledger *ledger, const struct store_command *command
 	struct ledger_rule rule = {0};
 	int r = command && command->claim.named ? ledger_read_rule(ledger, op, &rule) : 0;
 
-	return r < 0 ? r : (rule.flags & RULE_NAMED) != 0;
+	if (r < 0 || !(rule.flags & RULE_IDENTITY))
+		return r < 0 ? r : 0;
+	return rule.flags & RULE_NAMED || former_keys_include(&command->claim, &rule.identity);
 }
 
 int named_is_same_write(struct ledger *ledger, struct store_command *command,

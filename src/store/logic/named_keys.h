@@ -21,7 +21,7 @@ int named_check_declared_owner(struct ledger *ledger, struct store_command *comm
 /* Gives the keys to the claim's new operation. 0, or a failure. */
 int named_take_keys(struct ledger *ledger, const struct store_command *command);
 
-/* 1: the claim and `op` are both named, so only their keys relate them. 0, or a failure. */
+/* 1: the claim is named, and only business keys relate it to `op`. 0, or a failure. */
 int named_keys_decide(struct ledger *ledger, const struct store_command *command, int64_t op);
 
 /*

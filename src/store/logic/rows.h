@@ -133,6 +133,8 @@ struct row_ops {
 			  int64_t *out_op);
 	int (*find_hash)(struct ledger *ledger, enum token_kind kind, const struct hash *hash,
 			 int64_t *out_key);
+	/* Optional. Whether a business key is stored, without keeping other writers off it. */
+	int (*peek_identity)(struct ledger *ledger, const struct hash *hash);
 	/* Another operation of the account and action with `reference`, on `path` (empty: any). */
 	int (*find_reference)(struct ledger *ledger, const struct store_operation *record,
 			      struct str reference, struct str path);

@@ -58,6 +58,16 @@ static int find_hash(struct ledger *ledger, enum token_kind kind, const struct h
 	return find_name(pg_of(ledger), pg_hash_name(pg_of(ledger), kind, hash), out_key);
 }
 
+static int peek_identity(struct ledger *ledger, const struct hash *hash)
+{
+	struct pg_ledger *pg = pg_of(ledger);
+	const union pg_key key = pg_hash_name(pg, KIND_IDENTITY, hash);
+	int r = pg_want(pg, TABLE_NAME, key, false) ? pg_load(pg) : pg->writer.db.failure;
+	const struct pg_row *row = r < 0 ? NULL : pg_cached(pg, TABLE_NAME, key);
+
+	return row && !row->exists ? STORE_ABSENT : r;
+}
+
 /* The locked entry of a row that need not exist. */
 static void *reserve(struct pg_ledger *pg, enum pg_table table, union pg_key key, int *r)
 {
@@ -129,6 +139,7 @@ void pg_name_rows(struct row_ops *rows)
 	rows->new_id = new_id;
 	rows->find_token = find_token;
 	rows->find_hash = find_hash;
+	rows->peek_identity = peek_identity;
 	rows->alias_put = alias_put;
 	rows->alias_get = alias_get;
 	rows->alias_deliver = alias_deliver;

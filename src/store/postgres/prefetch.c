@@ -67,6 +67,12 @@ static void want_task(struct pg_ledger *pg, const struct store_task *task)
 		want_alias(pg, aliases[i]);
 }
 
+static void want_former(struct pg_ledger *pg, const struct store_former *former)
+{
+	for (size_t i = 0; former && i < former->count; i++)
+		pg_want(pg, TABLE_NAME, pg_hash_name(pg, KIND_IDENTITY, &former->keys[i]), false);
+}
+
 static void want_claim(struct pg_ledger *pg, const struct store_command *command)
 {
 	const struct store_operation *operation = &command->operation;
@@ -93,6 +99,8 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 	want_task(pg, command->claim.repeat.task);
 	for (size_t i = 0; command->claim.named && i < command->claim.named->count; i++)
 		want_alias(pg, command->claim.named->keys[i]);
+	if (command->claim.named)
+		want_former(pg, command->claim.named->former);
 }
 
 static void want_receipt(struct pg_ledger *pg, const struct store_receipt *receipt, int64_t op)

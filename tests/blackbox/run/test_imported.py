@@ -24,9 +24,11 @@ PATHS = {
 @pytest.fixture
 def imported(shell, plain):
     def write(undeclared='protect'):
-        (shell.home / 'api.json').write_text(json.dumps({'openapi': '3.0.3', 'servers': [{'url': plain.url}], 'paths': PATHS}))
+        document = {'openapi': '3.0.3', 'servers': [{'url': plain.url}], 'paths': PATHS}
+        (shell.home / 'api.json').write_text(json.dumps(document))
         text = shell.run('config', 'import-openapi', 'api.json').stdout
-        (shell.home / 'api.yaml').write_text(with_store(f'{text}undeclared: {undeclared}\ndata: {shell.data}\n', shell.data))
+        (shell.home / 'api.yaml').write_text(
+            with_store(f'{text}undeclared: {undeclared}\ndata: {shell.data}\n', shell.data))
         return '--config', 'api.yaml'
     return write
 
@@ -46,10 +48,19 @@ def test_only_other_writes_are_guarded(start, imported, plain, undeclared):
 
 
 @pytest.mark.parametrize('options, effects', [((), 2), (('--only', 'PUT /accounts/*'), 1),
-                                              (('--only', 'PUT /accounts/* by n'), 1), (('--guard', 'PUT /accounts/*'), 1)])
+                                              (('--only', 'PUT /accounts/* by n'), 1),
+                                              (('--guard', 'PUT /accounts/*'), 1)])
 def test_lost_put_is_sent_again_unless_it_is_named(start, imported, plain, options, effects):
     agent = start(*imported(), *options)
     plain.plan('/accounts/1', drop())
     for _ in range(2):
         agent.run.curl('-X', 'PUT', '--json', '{"n": 1}', plain.url + '/accounts/1')
     assert plain.effects() == effects
+
+
+@pytest.mark.parametrize('undeclared', ['protect', 'record'])
+def test_read_is_not_reported_as_a_write(start, imported, undeclared):
+    agent = start(*imported(undeclared))
+    for path in ('/accounts/search', '/accounts/search', '/accounts/1'):
+        agent.result(path, {})
+    assert ' 1 write' in agent.run.end() and not agent.run.report

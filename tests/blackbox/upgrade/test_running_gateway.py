@@ -160,13 +160,15 @@ def test_run_moves_on_when_the_old_gateway_stops(shell, api, released):
 
 
 @slow
-@pytest.mark.parametrize('case', ['option', 'task', 'profile', 'variable', 'file', 'remembered observe'])
+@pytest.mark.parametrize('case', ['option', 'task', 'profile', 'variable', 'file', 'record', 'remembered observe'])
 def test_busy_old_gateway_is_refused_if_it_cannot_honour_the_settings(shell, api, released, case):
     """Once it is idle, the same command starts."""
     settings = {'variable': {'upstreams': {'api': {'url': '${API}', 'hosts': ['api.example.com']}}},
                 'remembered observe': {'without_token': 'observe'}}.get(case, {})
     named, other = shell.configure(**settings), shell.home / 'other.yaml'
     shutil.copy(named[1], other)
+    if case == 'record':
+        other.write_text(json.dumps({**json.loads(other.read_text()), 'undeclared': 'record'}))
     shell.binary = released
     old = shell.open(*named, *HOST, env={'API': api.url + '/production'})
     shell.binary = BINARY
@@ -175,6 +177,7 @@ def test_busy_old_gateway_is_refused_if_it_cannot_honour_the_settings(shell, api
                       'profile': (('--profile', 'gitea'), "another run's proxy"),
                       'variable': (named, 'its own value of API'),
                       'file': (('--config', other), 'not started with this configuration file'),
+                      'record': (('--config', other), 'does not support undeclared: record'),
                       'remembered observe': ((), 'turn protection off')}[case]
 
     def start():

@@ -214,6 +214,12 @@ struct alias alias_recorded(const struct store_recorded *write, struct recorded_
 			       .connection = &record->repeated}};
 }
 
+struct alias alias_freed_key(int64_t op, struct freed_key *record)
+{
+	return (struct alias){operation_name(STR("freed"), op),
+			      {&record->op, .scope = &record->at_ms}};
+}
+
 struct alias alias_place(int64_t op, struct store_place *record)
 {
 	return (struct alias){operation_name(STR("server"), op),

@@ -104,6 +104,12 @@ struct recorded_alias {
 };
 struct alias alias_recorded(const struct store_recorded *write, struct recorded_alias *record);
 
+/* When an operator freed an operation's business key. */
+struct freed_key {
+	int64_t op, at_ms;
+};
+struct alias alias_freed_key(int64_t op, struct freed_key *record);
+
 /* The lists of a task (task_list.h). The `op` of a head or cursor outlives the other entries. */
 struct task_head {
 	int64_t op, length;

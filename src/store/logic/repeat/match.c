@@ -4,6 +4,7 @@
  */
 #include "store/logic/repeat/evidence.h"
 
+#include "store/logic/former_keys.h"
 #include "store/logic/old_keys.h"
 #include "store/logic/repeat/task.h"
 
@@ -36,7 +37,8 @@ int ledger_has_business_key(struct ledger *ledger, const struct store_command *c
 
 	if (r != 0 || !(rule.flags & RULE_IDENTITY))
 		return r < 0 ? r : 0;
-	if (command->claim.named && rule.flags & RULE_NAMED)
+	if (command->claim.named &&
+	    (rule.flags & RULE_NAMED || former_keys_include(&command->claim, &rule.identity)))
 		return 1; /* or another key, which decides just as well */
 	second = old_keys_second_hash(&command->claim.rules.unique);
 	if (hash_equal(&rule.identity, &command->claim.rules.unique) ||

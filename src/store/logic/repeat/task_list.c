@@ -1,6 +1,7 @@
 /* Reads and extends the lists of a task (see task_list.h). */
 #include "store/logic/repeat/task_list.h"
 
+#include "store/logic/freed_keys.h"
 #include "store/logic/named_keys.h"
 #include "store/logic/rules.h"
 
@@ -154,6 +155,8 @@ int task_walk_counts(const struct task_walk *walk, int64_t op)
 	struct arena mem;
 	int r = named_keys_decide(walk->ledger, walk->claim, op);
 
+	if (r == 0 && walk->claim && walk->claim->claim.rules.has_unique)
+		r = freed_keys_find(walk->ledger, op, NULL);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	arena_init(&mem, INT32_MAX);

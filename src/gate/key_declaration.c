@@ -1,0 +1,44 @@
+/* Digests the declaration of a business key (see key_declaration.h). */
+#include "gate/key_declaration.h"
+
+#include "base/hash.h"
+
+struct str key_declaration_operation(const struct key_declaration *it)
+{
+	if (it->pattern)
+		return str_from(strcmp(it->pattern->pattern, PATTERN_OPERATION) == 0
+					? pattern_glob(it->pattern->pattern)
+					: "");
+	return it->action->mutation.len ? it->action->mutation : it->action->operation;
+}
+
+/* A pattern counts the whole path, so only the parameters that an action leaves out differ. */
+uint64_t key_declaration_fields(const struct key_declaration *it)
+{
+	const struct rule_unique *unique = key_declaration_rule(it);
+	uint64_t sum = UINT64_C(1) << (it->pattern ? 0 : it->action->route.parameter_count);
+
+	for (size_t i = 0; i < unique->count; i++) {
+		struct str pointer = unique->by[i].pointer;
+
+		if (key_declaration_operation(it).len && str_starts_with(pointer, STR("/params/")))
+			pointer = str_from_index(pointer, strlen("/params"));
+		if (pointer.len)
+			sum += (uint64_t)hash_to_int(pointer);
+		else
+			sum -= UINT64_C(1) << unique->by[i].parameter;
+	}
+	return unique->count ? sum : 0;
+}
+
+int64_t key_declaration_term(const struct key_declaration *it)
+{
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, it->pattern ? it->pattern->text : it->action->name);
+	hasher_add_part(&hasher, key_declaration_operation(it));
+	hasher_add_part(&hasher, it->upstream ? upstream_first_url(it->upstream)->text : STR(""));
+	hasher_add_number(&hasher, key_declaration_fields(it));
+	return hasher_end_number(&hasher) | 1;
+}

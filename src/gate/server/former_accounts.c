@@ -1,0 +1,175 @@
+/*
+ * The digest of an ordinary business key covers its account, and its values are not stored, so it
+ * cannot be converted. A named write is instead also looked up under each account that has any.
+ *
+ * A document lists those accounts and how far the store was searched, so each load reads only new
+ * operations, and a bounded number of them.
+ */
+#include "gate/server/former_accounts.h"
+
+#include "base/err.h"
+#include "config/mcp.h"
+#include "config/named.h"
+#include "gate/server/documents.h"
+
+#include <endian.h>
+
+#define DOCUMENT "former-accounts"
+
+enum {
+	ACCOUNTS_MAX = 1024,
+	PAGES_MAX = 256,	/* in one load */
+	OVERLAP_MS = 60 * 1000, /* for claims that commit late, and other gateways' clocks */
+	SAVE_MS = 3600 * 1000,	/* a short search is repeated, to spare the start a commit */
+	PAGE_MEMORY = 64 * 1024 * 1024,
+};
+
+/* The document, which ends after its last account. Times are little-endian. */
+struct account_survey {
+	uint64_t done_ms;	    /* older operations have been searched */
+	uint64_t started_ms;	    /* of the search of newer ones; 0: it has finished */
+	struct operation_id before; /* where that continues */
+	uint64_t overflow_ms;	    /* until when an account that found no room has keys */
+	struct former_account accounts[ACCOUNTS_MAX];
+};
+
+static void add_account(struct account_survey *survey, size_t *count,
+			const struct store_operation *record)
+{
+	struct former_account own = {.action = htole64((uint64_t)hash_to_int(record->action))};
+	uint64_t *until_ms;
+	size_t i = 0;
+
+	if (!record->run.len || !former_account_read(record->account, &own.account))
+		return;
+	while (i < *count && (survey->accounts[i].action != own.action ||
+			      !hash_equal(&survey->accounts[i].account, &own.account)))
+		i++;
+	if (i == *count && i < ACCOUNTS_MAX)
+		survey->accounts[(*count)++] = own;
+	until_ms = i < ACCOUNTS_MAX ? &survey->accounts[i].until_ms : &survey->overflow_ms;
+	if (le64toh(*until_ms) < (uint64_t)record->expires_ms)
+		*until_ms = htole64((uint64_t)record->expires_ms);
+}
+
+static int search_page(struct gate *gate, struct account_survey *survey, size_t *count)
+{
+	struct arena mem;
+	struct store_command list = {.kind = STORE_LIST,
+				     .mem = &mem,
+				     .page = {.before = survey->before, .limit = STORE_LIST_MAX},
+				     .list = {.filter_from_ms = (int64_t)le64toh(survey->done_ms),
+					      .filter_keys = KEYS_UNNAMED}};
+
+	arena_init(&mem, PAGE_MEMORY);
+	gate_ask_now(gate->store, &list);
+	for (size_t i = 0; list.result == 0 && i < list.list.found_count; i++)
+		add_account(survey, count, &list.list.found[i]);
+	arena_fini(&mem);
+	survey->before = list.page.has_more ? list.page.next_before : (struct operation_id){0};
+	if (!list.page.has_more) {
+		survey->done_ms = survey->started_ms;
+		survey->started_ms = 0;
+	}
+	return list.result;
+}
+
+/* A search that an earlier load began is followed by one of the operations since. */
+static int search(struct gate *gate, struct account_survey *survey, size_t *count, uint64_t now_ms)
+{
+	uint64_t goal_ms = htole64(now_ms - OVERLAP_MS), age_ms = now_ms - le64toh(survey->done_ms);
+	int r = 0, pages = 0;
+
+	if (le64toh(survey->done_ms) > now_ms) /* the clock was set back */
+		survey->done_ms = 0;
+	do {
+		if (!survey->started_ms)
+			survey->started_ms = goal_ms;
+		r = search_page(gate, survey, count);
+	} while (++pages < PAGES_MAX && r == 0 && survey->done_ms != goal_ms);
+	if (r == 0 && (pages > 1 || age_ms > SAVE_MS))
+		documents_write(
+			gate, DOCUMENT,
+			str_of((const char *)survey, offsetof(struct account_survey, accounts) +
+							     *count * sizeof(*survey->accounts)));
+	return r;
+}
+
+static bool needs_accounts(const struct settings *settings)
+{
+	for (size_t i = 0; settings->named.has_keys && i < settings->action_count; i++) {
+		if (settings->actions[i].unique.count &&
+		    settings_names_action(settings, &settings->actions[i]))
+			return settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL;
+	}
+	return false;
+}
+
+int former_accounts_load(struct gate *gate, struct settings *settings)
+{
+	uint64_t now_ms = (uint64_t)env_wall_ms(gate->env);
+	size_t *count = &settings->named.former_count;
+	struct account_survey *survey;
+	struct buf stored;
+	int r;
+
+	if (!needs_accounts(settings))
+		return 0;
+	survey = arena_zalloc(&settings->mem, sizeof(*survey));
+	if (!survey)
+		return fail(FAIL_MEMORY);
+	buf_init(&stored, sizeof(*survey));
+	r = documents_read(gate, DOCUMENT, &stored);
+	if (stored.len)
+		memcpy(survey, stored.at, stored.len);
+	buf_fini(&stored);
+	for (size_t i = 0; i < ACCOUNTS_MAX; i++) {
+		if (le64toh(survey->accounts[i].until_ms) > now_ms)
+			survey->accounts[(*count)++] = survey->accounts[i];
+	}
+	if (r == 0)
+		r = search(gate, survey, count, now_ms);
+	settings->named.former = survey->accounts;
+	if (le64toh(survey->overflow_ms) > now_ms)
+		settings->named.former_gap = "more than 1024 credentials have stored some; check "
+					     "the upstream before you repeat older work";
+	else if (survey->started_ms)
+		settings->named.former_gap =
+			"this store is too large to search in one start; start `true` with the "
+			"same options until this notice ends";
+	return r;
+}
+
+/* A wrapped server's calls carry no credential. */
+static bool is_per_credential(const struct settings *settings, const struct action *action)
+{
+	const struct settings_mcp_server *server =
+		action->tool.len ? settings_mcp_server(settings, action->server) : NULL;
+
+	return action->unique.count && !action->unique.is_global && !action->is_inherited &&
+	       !action->inbox.is_declared && !settings_names_action(settings, action) &&
+	       (!action->tool.len || (server && server->is_remote));
+}
+
+void former_accounts_warn(const struct settings *settings, struct buf *out)
+{
+	const struct action *first = NULL;
+	size_t count = 0;
+
+	if (settings->named.former_gap)
+		buf_printf(out,
+			   "a new access token may get past business keys from before `undeclared: "
+			   "record`, because %s\n",
+			   settings->named.former_gap);
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (is_per_credential(settings, &settings->actions[i]) && count++ == 0)
+			first = &settings->actions[i];
+	}
+	if (first && settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
+		buf_printf(out,
+			   "a new access token would get past the business key of %s%s, which "
+			   "holds per credential; "
+			   "set `accounts: {from: project}` if the file's runs are one caller, or "
+			   "`undeclared: record`\n",
+			   first->name.at, count > 1 ? " (and of other actions)" : "");
+}

@@ -1,0 +1,13 @@
+/* Finds the accounts under which runs stored business keys before their actions were named. */
+#ifndef GATE_SERVER_FORMER_ACCOUNTS_H
+#define GATE_SERVER_FORMER_ACCOUNTS_H
+
+#include "gate/gate.h"
+
+/* Control thread; waits for the store. Sets settings->named.former. 0, or a failure. */
+int former_accounts_load(struct gate *gate, struct settings *settings);
+
+/* Appends a line for each way in which a new credential would get past a run's business keys. */
+void former_accounts_warn(const struct settings *settings, struct buf *out);
+
+#endif
