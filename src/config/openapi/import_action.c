@@ -243,7 +243,8 @@ static bool write_fields(struct import *import, const struct import_write *write
 	struct schema_path path = {0};
 	struct schema_view view;
 
-	if (!body->schema || body->has_conflict || write->is_shared || write->detail.depth == 0)
+	if (!body->schema || body->has_conflict || write->is_shared || write->is_graphql ||
+	    write->detail.depth == 0)
 		return false;
 	import->visits = 0;
 	import_view(import, body->schema, NULL, &view);

@@ -229,6 +229,8 @@ static const char *why_no_fields(const struct import_write *write)
 {
 	if (write->is_shared)
 		return "several operations share its route";
+	if (write->is_graphql)
+		return "it is a GraphQL endpoint";
 	if (!write->body.schema)
 		return "the document describes no JSON object or form";
 	if (write->body.has_conflict)
@@ -338,6 +340,28 @@ static int summarise(const struct import *import, struct buf *out)
 			      : "widen --tag or --path, which must both match");
 }
 
+/* Lists the first GraphQL endpoint, so that its queries stay reads. */
+static int write_graphql(struct import *import, struct buf *out)
+{
+	struct import_write *write = import->writes;
+	size_t start = out->len;
+	int r;
+
+	while (write && !(write->has_action && str_equal(write->method, STR("POST")) &&
+			  str_ends_with(write->route.pattern, STR("/graphql"))))
+		write = write->next;
+	if (!write)
+		return 0;
+	buf_append_str(out, STR("    graphql: ["));
+	import_literal(out, write->route.pattern);
+	buf_append_str(out, STR("]\n"));
+	r = passes(buf_str(out), STR(""));
+	write->is_graphql = r == 0;
+	if (r != 0)
+		out->len = start;
+	return r == SETTINGS_WRONG ? 0 : r;
+}
+
 static int write_document(struct import *import, struct buf *out)
 {
 	int r = check_version(import);
@@ -349,6 +373,8 @@ static int write_document(struct import *import, struct buf *out)
 		r = write_upstream(import, out);
 	if (r == 0)
 		r = import_select_writes(import);
+	if (r == 0)
+		r = write_graphql(import, out);
 	for (struct import_write *write = import->writes; r == 0 && write; write = write->next) {
 		if (write->has_action)
 			import_name(import, write);

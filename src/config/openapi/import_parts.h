@@ -64,7 +64,8 @@ struct import_write {
 	const char *error; /* why it cannot be imported; or NULL */
 	struct str method;
 	bool is_selected, has_action, has_fields;
-	bool is_shared; /* its action also receives another operation's requests */
+	bool is_graphql; /* listed in `graphql`, so it has no fields */
+	bool is_shared;	 /* its action also receives another operation's requests */
 	struct route route;
 	const struct import_write *shares; /* the write whose action receives its requests */
 	const struct node *path;	   /* its key */

@@ -144,13 +144,19 @@ static bool is_delete_of_task(const struct exchange *exchange)
 	       str_equal(exchange->request.method, STR("DELETE"));
 }
 
+/* It passes like any natural action, but is not counted as a write. */
+static bool is_imported_read(const struct action *action)
+{
+	return action && action->is_natural && action->is_lenient &&
+	       naming_of_path(action->method, action->route.pattern) == NAMING_READ;
+}
+
 /* Forwarding must neither reach another upstream nor lift a lower size limit. */
 static enum handling handle_declared(const struct policy *policy, struct exchange *exchange,
 				     enum without_token mode, enum pattern_kind pattern)
 {
-	if (policy->action->is_natural && policy->action->is_lenient && pattern == PATTERN_NONE &&
-	    naming_of_path(exchange->request.method, policy->action->route.pattern) == NAMING_READ)
-		return HANDLE_READ; /* an imported read */
+	if (pattern == PATTERN_NONE && is_imported_read(policy->action))
+		return HANDLE_READ;
 	if (policy->action->is_natural)
 		return pattern == PATTERN_GUARD || pattern == PATTERN_ONCE ||
 				       (keyless_generates(mode) && is_delete_of_task(exchange))
@@ -365,6 +371,8 @@ static enum handling handle_recorded(const struct policy *policy, struct exchang
 	if (access == ACCESS_NEEDS_BODY)
 		return handle_by_size(policy, exchange, HANDLE_PEEK) == HANDLE_PEEK ? HANDLE_PEEK
 										    : HANDLE_RECORD;
+	if (is_imported_read(policy->action))
+		return HANDLE_READ;
 	if (access == ACCESS_WRITE || policy->action || reads_has_override(http, &exchange->mem))
 		return HANDLE_RECORD;
 	if (request_method_is_safe(http->method))

@@ -61,6 +61,6 @@ def test_lost_put_is_sent_again_unless_it_is_named(start, imported, plain, optio
 @pytest.mark.parametrize('undeclared', ['protect', 'record'])
 def test_read_is_not_reported_as_a_write(start, imported, undeclared):
     agent = start(*imported(undeclared))
-    for path in ('/accounts/search', '/accounts/search', '/accounts/1'):
-        agent.result(path, {})
+    for path in ('/accounts/search', '/accounts/search', '/graphql', '/accounts/1'):
+        agent.result(path, {'query': '{ a }'})
     assert ' 1 write' in agent.run.end() and not agent.run.report
