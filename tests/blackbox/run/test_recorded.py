@@ -34,7 +34,8 @@ def states(gate):
 
 
 def send_head(agent, path, *lines):
-    return agent.run.send('\r\n'.join([f'POST {agent.server.url}{path} HTTP/1.1', f'Host: 127.0.0.1:{agent.server.port}',
+    return agent.run.send('\r\n'.join([f'POST {agent.server.url}{path} HTTP/1.1',
+                                       f'Host: 127.0.0.1:{agent.server.port}',
                                        f'Proxy-Authorization: {agent.run.authorization}', *lines, '', '']).encode())
 
 
@@ -102,7 +103,8 @@ def test_a_recorded_delete_lets_a_task_create_its_item_again(start, plain):
 
 def test_guard_and_once_keep_their_rules(start, plain):
     agent = start('--guard', 'POST /a', '--once', 'POST /b')
-    assert [agent.result(path, {}) for path in ('/a', '/a', '/b', '/b')] == ['obj_1', 'possible-repeat', 'obj_2', 'obj_2']
+    assert [agent.result(path, {}) for path in ('/a', '/a', '/b', '/b')] == [
+        'obj_1', 'possible-repeat', 'obj_2', 'obj_2']
     assert agent.result('/a', method='GET', headers={'X-HTTP-Method-Override': 'POST'}) == 'method-override'
 
 
