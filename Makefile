@@ -249,9 +249,11 @@ bench-mcp: build ## measure MCP calls beside mcp-proxy; needs micromamba
 	@tests/interop/setup
 	$(PYTHON) bench/mcp/run.py
 
-bench-run: build ## measure the intercepting proxy of counterfoil run
+bench-run: build ## measure the intercepting proxy of counterfoil run; takes BASELINE=PROGRAM
 	@tools/setup test
 	$(PYTHON) bench/intercept.py --binary $(BUILD)/counterfoil --directory $(BUILD)
+	$(PYTHON) bench/named.py --binary $(BUILD)/counterfoil --directory $(BUILD) \
+		$(BASELINE:%=--baseline %)
 	$(PYTHON) bench/tokens.py --binary $(BUILD)/counterfoil
 
 bench-task: build ## measure the restart of a task of 1,000 and of 10,000 writes
