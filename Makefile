@@ -121,6 +121,7 @@ test-postgres: build-tests ## store, multi-gateway and black-box tests on Postgr
 	@tools/setup test postgres
 	tests/store/on-postgres $(BUILD)
 	tests/simulation/on-postgres $(BUILD) --count $(call sampled,30,300)
+	tests/simulation/on-postgres $(BUILD) --named --count $(call sampled,10,100)
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) -n 4 tests/cluster \
 		$(call sampled,--one-in=2)
 	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(call sampled,--one-in=5) \
@@ -280,18 +281,21 @@ SIMULATOR = tests/simulation/simulate
 given = $(filter-out file,$(origin $(1)))
 FIRST_SEED = $(or $(SEED),$(if $(SEEDS),1,$(shell date +%s)000))
 IS_TIMED = $(if $(SEED)$(SEEDS),$(call given,SECONDS),yes)
-simulate: ## simulate one SEED, a number of SEEDS, or for SECONDS=60; takes JOBS, SCRIPT, RESTARTS
+simulate: ## simulate one SEED, many SEEDS, or for SECONDS=60; takes JOBS, SCRIPT, RESTARTS, NAMED
 	@tools/setup build test
 	$(call build,$(BUILD),,,$(SIMULATOR))
 	$(BUILD)/$(SIMULATOR) $(strip --seed '$(FIRST_SEED)' $(SEEDS:%=--count '%') \
 		$(if $(IS_TIMED),--seconds '$(SECONDS)') $(SCRIPT:%=--script '%') \
-		$(if $(call given,JOBS),--jobs '$(JOBS)') $(if $(RESTARTS),--restarts))
+		$(if $(call given,JOBS),--jobs '$(JOBS)') $(if $(RESTARTS),--restarts) \
+		$(if $(NAMED),--named))
 
 FIXED_SEEDS = 8000
 check-simulation: build-sanitized ## the simulator's fixed seeds under ASan and UBSan; takes SAMPLE
 	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \
 		--count $(call sampled,3000,$(FIXED_SEEDS))
 	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 --restarts \
+		--count $(call sampled,400,3000)
+	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 --named \
 		--count $(call sampled,400,3000)
 
 check-simulator: ## check that the fixed seeds find earlier races when their fixes are undone

@@ -62,9 +62,13 @@ static struct write *find_write(struct client *client)
 			return write;
 	}
 	world.write_count++;
-	*write = (struct write){client, route, item,
+	*write = (struct write){client,
+				route,
+				item,
 				text_of("%s's %s(%d)", client->name, route->name, item).at,
-				client->account};
+				client->account,
+				.began = now(),
+				.arrivals = STR("")};
 	return write;
 }
 
@@ -225,6 +229,12 @@ void client_send(void *argument)
 		client->kind->send(client);
 }
 
+void client_skip_step(struct client *client)
+{
+	trace(client->name, "gives up");
+	go_to(client, line_skip(client->step));
+}
+
 void client_retry(struct client *client, int64_t delay)
 {
 	if (world.is_job) {
@@ -233,8 +243,7 @@ void client_retry(struct client *client, int64_t delay)
 	}
 	client->is_querying = false;
 	if (client->step->option[GIVE_UP] && client->step->route->kind == IDEMPOTENT) {
-		trace(client->name, "gives up");
-		go_to(client, line_skip(client->step));
+		client_skip_step(client);
 		return;
 	}
 	delay += (int64_t)MAX(client->tries - QUICK_TRIES, 0) * SLOWDOWN_MS * MS;
@@ -359,6 +368,10 @@ void client_receive(struct client *client, const struct reply *reply)
 	client->reply = *reply;
 	if (world.is_job) {
 		job_receive(client, reply);
+		return;
+	}
+	if (world.names_writes) {
+		named_receive(client, reply);
 		return;
 	}
 	check_reply(client, reply);

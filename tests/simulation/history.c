@@ -80,6 +80,8 @@ void history_inject(struct client *client)
 		event_after(option[TIMEOUT] * MS, client_leave, client);
 	if (option[NEW_TOKEN] && client->kind != &mcp_client)
 		client_change_token(client);
+	if (option[REWORD])
+		world.steps[step_number(client->step)].key_version++;
 	if (!world.has_gateway)
 		return;
 	if (option[CRASH])
@@ -113,6 +115,7 @@ static void play(const struct script *script, uint64_t seed, bool has_gateway,
 {
 	world = (struct world){.script = script,
 			       .is_job = script->lines->option[JOB],
+			       .names_writes = script->lines->option[ONLY],
 			       .has_gateway = has_gateway,
 			       .deletions = STR(""),
 			       .counters = counters};
@@ -149,7 +152,7 @@ const char *history_run(const struct script *script, uint64_t seed, enum verbosi
 {
 	static struct write direct[LINES_MAX];
 
-	if (script->lines->option[JOB]) {
+	if (script->lines->option[JOB] || script->lines->option[ONLY]) {
 		trace_reset(verbosity);
 		play(script, seed, true, counters);
 		return world.violation;

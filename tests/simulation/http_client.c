@@ -114,6 +114,8 @@ void http_send_body(struct client *client, struct str body)
 
 static struct str body_of(const struct write *write, struct str key)
 {
+	if (world.names_writes)
+		return text_of("{%s}", named_fields(write->client).at);
 	if (write->route->has_timestamp)
 		return text_of("{\"item\":%d,\"at\":%d}", write->item, write->attempts % 2);
 	if (write->route->has_marker)

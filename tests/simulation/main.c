@@ -29,6 +29,7 @@ static const char usage[] =
 	"  --jobs N        use N processes\n"
 	"  --script FILE   run this script; the seed then decides only the schedule\n"
 	"  --restarts      generate jobs that are killed and restarted, instead of clients\n"
+	"  --named         generate clients whose runs name some writes with --only\n"
 	"  --clients KIND  run only the seeds with such clients: http, run, mcp or remote\n"
 	"  --postgres URL  use this database, and DELETE its schema 'counterfoil'\n"
 	"  --keep-going    list every failing seed, without its history\n"
@@ -38,7 +39,7 @@ static struct {
 	uint64_t seed, count, seconds, jobs;
 	const char *script, *postgres;
 	const struct client_kind *clients;
-	bool generates_jobs, keeps_going, prints_bytes, is_single;
+	bool generates_jobs, generates_named, keeps_going, prints_bytes, is_single;
 } options = {.seed = 1, .jobs = 1};
 
 static struct {
@@ -101,6 +102,8 @@ static void read_options(char **argument)
 			options.postgres = value_of(argument++);
 		else if (strcmp(*argument, "--restarts") == 0)
 			options.generates_jobs = true;
+		else if (strcmp(*argument, "--named") == 0)
+			options.generates_named = true;
 		else if (strcmp(*argument, "--keep-going") == 0)
 			options.keeps_going = true;
 		else if (strcmp(*argument, "--bytes") == 0)
@@ -110,6 +113,8 @@ static void read_options(char **argument)
 	}
 	if (options.postgres && options.jobs > 1)
 		die("--postgres takes only one job, because each history empties the database");
+	if (options.generates_jobs && options.generates_named)
+		die("use either --restarts or --named");
 	options.is_single = !options.count && !options.seconds;
 	if (!options.count)
 		options.count = options.is_single ? 1 : UINT64_MAX;
@@ -131,6 +136,8 @@ static void run_seed(struct job *job)
 	alarm(HANG_S);
 	if (!options.script && options.generates_jobs)
 		job_generate(job->seed, &script);
+	else if (!options.script && options.generates_named)
+		named_generate(job->seed, &script);
 	else if (!options.script)
 		script_generate(job->seed, &script);
 	if (options.clients && script.lines->kind != options.clients)

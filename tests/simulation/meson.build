@@ -11,9 +11,9 @@ simulated_symbols = [
 
 simulate = executable('simulate',
   files(
-    'client.c', 'history.c', 'http_client.c', 'main.c', 'mcp_client.c', 'messages.c', 'operator.c',
-    'properties.c', 'remote_client.c', 'routes.c', 'run.c', 'script.c', 'tool_calls.c',
-    'tool_server.c', 'upstream.c',
+    'client.c', 'history.c', 'http_client.c', 'main.c', 'mcp_client.c', 'messages.c', 'named.c',
+    'operator.c', 'properties.c', 'remote_client.c', 'routes.c', 'run.c', 'script.c',
+    'tool_calls.c', 'tool_server.c', 'upstream.c',
     'jobs/checks.c', 'jobs/generate.c', 'jobs/job.c', 'jobs/recovery.c',
     'machine/database.c', 'machine/events.c', 'machine/gateway.c', 'machine/libuv.c',
     'machine/resources.c', 'machine/settings.c', 'machine/sockets.c', 'machine/store.c',

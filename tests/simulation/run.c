@@ -69,6 +69,8 @@ static void attach(struct client *client)
 	files[RUN_FD_SHARED] = dup(client->run_file);
 	files[RUN_FD_ROOTS] = dup(client->run_file); /* unread without TLS */
 	run_describe_task(client, &hello);
+	if (world.names_writes)
+		named_describe(&hello);
 	client->control = gateway_attach(&hello, files, COUNT_OF(files));
 }
 

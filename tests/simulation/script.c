@@ -26,6 +26,7 @@ static const struct {
 	[MODERN] = {"modern", LEVEL_CLIENT, 50, .only_for = &remote_client},
 	[SESSIONS] = {"sessions", LEVEL_CLIENT, 100, .only_for = &remote_client},
 	[STREAMS] = {"streams", LEVEL_CLIENT, 100, .only_for = &remote_client},
+	[ONLY] = {"only", LEVEL_CLIENT},
 	[JOB] = {"job", LEVEL_CLIENT},
 	[QUEUE] = {"queue", LEVEL_CLIENT},
 	[THREADS] = {"threads", LEVEL_CLIENT},
@@ -55,6 +56,7 @@ static const struct {
 	[SLOW_UPLOAD] = {"slow_upload", LEVEL_ATTEMPT, 25, {10, 200, 500, 800}},
 	[BACKOFF] = {"backoff", LEVEL_ATTEMPT, 50, {3, 50, 300, 600}},
 	[NEW_TOKEN] = {"new_token", LEVEL_ATTEMPT, 10},
+	[REWORD] = {"reword", LEVEL_ATTEMPT},
 	[LATENCY] = {"latency", LEVEL_ATTEMPT, 70, {20, 250, 400, 1200}},
 	[UNREACHABLE] = {"unreachable", LEVEL_ATTEMPT, 5},
 	[RATE_LIMIT] = {"rate_limit", LEVEL_ATTEMPT, 5},
@@ -208,6 +210,8 @@ static void check_structure(const char *path, const struct script *script)
 		if (!kind || (line->level == LEVEL_STEP &&
 			      !(line->route && client_can_use(kind, line->route))))
 			die("%s: a client needs a kind, and a step a route of that kind", path);
+		if (script->lines->option[ONLY] && (!kind->is_intercepted || line->option[JOB]))
+			die("%s: 'only' needs clients of kind run or remote, and no job", path);
 	}
 	if (!clients || clients > CLIENTS_MAX)
 		die("%s: a script needs 1 to %d clients", path, CLIENTS_MAX);

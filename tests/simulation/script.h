@@ -29,6 +29,7 @@ enum option {
 	MODERN,	       /* a remote client uses revision 2026-07-28, without handshake or session */
 	SESSIONS,      /* of the first client: the remote server has sessions */
 	STREAMS,       /* likewise: it responds with SSE */
+	ONLY,	       /* likewise: every run names some writes with --only (see named.c) */
 
 	/* of a job, which is the only client of its script (see jobs/job.h) */
 	JOB,
@@ -65,6 +66,7 @@ enum option {
 	SLOW_UPLOAD, /* the body trails the headers */
 	BACKOFF,     /* before the next attempt */
 	NEW_TOKEN,   /* from this attempt on */
+	REWORD,	     /* likewise, under ONLY: another memo, and so another idempotency key */
 	/* the upstream */
 	LATENCY,
 	UNREACHABLE,

@@ -46,6 +46,12 @@ class Simulation(unittest.TestCase):
                      'allows a repeat', 'several users', 'redelivery is refused', 'response: reused', 'empty store'):
             self.assertIn(part, summary)
 
+    def test_named_and_unnamed_writes_keep_the_properties(self):
+        summary = self.assert_passes('--named', '--count', 200)
+        for part in ('response: reused', 'a new token gets the first result', 'business-key-taken', 'outcome-unknown',
+                     'probe: absent', 'unnamed: executes again', 'fault: crash', 'restarts its task', 'kind remote'):
+            self.assertIn(part, summary)
+
     def test_job_needs_its_task_and_exact(self):
         for options, violated in [('', 5), ('task skips_existing', 7)]:
             with tempfile.NamedTemporaryFile('w') as script:

@@ -53,6 +53,8 @@ void tool_call(struct client *client)
 	struct str arguments = text_of("\"item\":%d", client->write->item);
 	struct str key = client_key(client);
 
+	if (world.names_writes)
+		arguments = named_fields(client);
 	if (key.len && world.is_job && client->write->item % 2) {
 		arguments = text_of("%s,\"idempotency_key\":\"%s\"", arguments.at, key.at);
 		key = STR("");

@@ -122,6 +122,8 @@ static struct effect *add_effect(const struct work *work)
 	write->effects++;
 	if (world.is_job)
 		job_check_effect(effect);
+	else if (world.names_writes)
+		named_check_effect(effect);
 	else
 		check_effect(effect);
 	write->last_effect = effect;
@@ -177,6 +179,8 @@ struct work *upstream_begin(struct socket *socket, int account, struct str route
 	if (work->fault[LOSE_REQUEST] || work->fault[LOSE_RESPONSE] || work->fault[FAIL_BEFORE] ||
 	    work->fault[FAIL_AFTER] || work->fault[LATENCY] > UPSTREAM_TIMEOUT_MS * 9 / 10)
 		note_incident(write, OUTCOME_LOST);
+	if (world.names_writes)
+		named_check_arrival(work);
 	write->faults = NULL;
 	write->arrived = now();
 	write->at_upstream++;
@@ -243,6 +247,7 @@ bool upstream_accept(struct socket *socket)
 	socket->on_ready = on_request;
 	if (refused) {
 		refused->rejected++;
+		world.refused = now();
 		trace("upstream", "refuses a connection");
 		socket_close(socket);
 	}

@@ -28,6 +28,7 @@ struct endpoint {
 	bool deduplicates;  /* the upstream honours Idempotency-Key */
 	bool has_probe, has_marker;
 	bool has_pattern; /* an option of `run` gives it its kind */
+	bool is_named;	  /* under --only, by its item */
 	int status;	  /* of a success; 0: the usual one */
 };
 
@@ -62,6 +63,10 @@ struct write {
 	int64_t closed_at_once[EXCUSES_MAX];  /* when each such request was sent */
 	int closed_count;
 	const struct write *permit_for; /* what that permit was meant for */
+
+	/* named.c */
+	int64_t began;
+	struct str arrivals; /* when each request that reached the upstream was sent */
 };
 
 /* One execution at the upstream. */
@@ -155,7 +160,7 @@ struct counters {
 
 extern struct world {
 	const struct script *script;
-	bool is_job, has_gateway, is_gateway_down;
+	bool is_job, names_writes, has_gateway, is_gateway_down;
 	bool has_lost_receipts; /* in the last crash */
 	struct client clients[CLIENTS_MAX];
 	struct step_state steps[LINES_MAX];
@@ -164,6 +169,7 @@ extern struct world {
 	struct str deletions; /* the labels of the executed DELETE requests, each in quotes */
 	int client_count, write_count, effect_count;
 	struct write *unreachable_for; /* the upstream refuses the next connection; or NULL */
+	int64_t refused;	       /* when it last did */
 	bool fails_handshake;	       /* the remote server, once */
 	int64_t clock_offset_ms, clock_advanced, clock_set_back, crashed;
 	int pending;	       /* clients, restarts and messages that the history waits for */
@@ -252,6 +258,7 @@ void client_lose(struct client *client);
 void client_leave(void *argument);
 void client_retry(struct client *client, int64_t delay);
 void client_finish_step(struct client *client, struct effect *effect);
+void client_skip_step(struct client *client);
 /* Whether the effect can be the result of the current step, and is not that of an earlier one. */
 bool client_lacks(const struct client *client, const struct effect *effect);
 void client_disconnect(struct client *client);
@@ -291,6 +298,17 @@ void remote_end(struct client *client);
 void run_hand_over(struct client *client, struct socket *socket);
 void run_describe_task(const struct client *client, struct attach_hello *hello);
 void run_end(struct client *client);
+
+/* named.c */
+
+void named_generate(uint64_t seed, struct script *out);
+/* Adds the patterns of --only. */
+void named_describe(struct attach_hello *hello);
+/* The members of the current attempt's body or arguments. */
+struct str named_fields(const struct client *client);
+void named_check_arrival(const struct work *work);
+void named_check_effect(const struct effect *effect);
+void named_receive(struct client *client, const struct reply *reply);
 
 /* operator.c */
 
