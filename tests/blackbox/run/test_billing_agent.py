@@ -67,6 +67,7 @@ class Trial(MOCKS['Billing']):
             timeout=3 * WAIT_SECONDS)
         print(ran.stdout, ran.stderr)
         assert 'Traceback' not in ran.stderr
+        assert ran.returncode or 'matched nothing' not in ran.stderr
         assert self.paid_by.items() <= {(payment['invoice_id'], payment['id']) for payment in self.payments}
         return ran.returncode, self.count(self.payments), self.count(self.receipts), len(self.paid_by)
 
