@@ -19,7 +19,6 @@ static const char held[] = "11. An unnamed write is never held";
 static const char resent[] = "11. An unnamed write is never resent";
 
 static const char unknown[] = "limit: a business key with an unknown outcome (named-writes.md)";
-static const char cancelled[] = "limit: a cancelled write needs a new idempotency key (errors.md)";
 static const char other_caller[] =
 	"limit: a business key of another run's credential (named-writes.md)";
 
@@ -157,9 +156,6 @@ static void give_up(struct client *client)
 		violate(held, text_of("%s never succeeds", write->name));
 	else if (has_rival(write))
 		allow(other_caller);
-	else if (client->step->option[KEY] &&
-		 str_equal(client->reply.problem, STR("operation-cancelled")))
-		allow(cancelled);
 	else if (may_be_unknown(write) && !route->has_probe && !route->deduplicates)
 		allow(unknown);
 	else
