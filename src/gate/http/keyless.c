@@ -132,7 +132,9 @@ static void on_sent(struct receipt_watch *watch, enum receipt receipt)
 	if (has_result)
 		keyless->id = request->result.id;
 	mark(keyless, has_result ? kind_of(keyless, receipt) : STORE_RECEIPT_MISSED);
-	intercepted_receipt(request, keyless->receipt.kind == STORE_RECEIPT_MISSED);
+	has_result |= request->named && request->result.is_replay; /* also for a reworded retry */
+	intercepted_receipt(request,
+			    !has_result || kind_of(keyless, receipt) == STORE_RECEIPT_MISSED);
 	keyless_report(request);
 }
 

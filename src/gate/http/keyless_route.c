@@ -245,10 +245,6 @@ static bool start(struct worker *worker, struct exchange *exchange, const struct
 
 	switch (handling) {
 	case HANDLE_PROTECT:
-		/* An import only presumes that it is natural, so the user's pattern wins. */
-		if (action && action->is_natural && action->is_lenient &&
-		    pattern_protects(pattern_of(policy, exchange)))
-			action = NULL;
 		http_face_begin(worker, exchange, action);
 		break;
 	case HANDLE_PEEK:

@@ -3,6 +3,7 @@
 
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
+#include "core/sign_in.h"
 #include "core/text.h"
 #include "gate/caller/header_check.h"
 #include "gate/caller/random_key.h"
@@ -243,6 +244,15 @@ static void add_run(struct request *request, struct recorded_write *write)
 		intercepted_name_operation(request->owner, request->input.body, &write->place);
 }
 
+/* Naming an OAuth token request would hand out an expired token, so its repeats are not listed. */
+static bool is_token_request(const struct request *request)
+{
+	const struct request_input *input = &request->input;
+
+	return str_contains(input->body, STR("\"grant_type\"")) &&
+	       sign_in_is_request(input->parts.path, input->parts.query, input->body, request->mem);
+}
+
 void pass_record_begin(struct pass_record *record)
 {
 	struct request *request = &record->request;
@@ -266,8 +276,9 @@ void pass_record_begin(struct pass_record *record)
 		.attempt.step = request_header(request, STR("Counterfoil-Step")),
 		.attempt.request_id = request->input.request_id,
 		.attempt.trace = trace_id_of(&exchange->request),
-		.is_idempotent =
-			(action && action->is_natural) || request_kind_matches_idempotent(exchange),
+		.is_idempotent = (action && action->is_natural) ||
+				 request_kind_matches_idempotent(exchange) ||
+				 is_token_request(request),
 		.run = interception_of(exchange),
 	};
 	if (keyless_counts_writes(&request->policy, exchange)) {

@@ -150,6 +150,20 @@ def test_definite_failure_takes_no_key(start, plain, has_key):
     assert len(plain.seen('/pay')) == 4
 
 
+def test_report_blames_neither_a_fetched_result_nor_a_token_request(start, plain):
+    hold, agent = Hold(), start(*BY_INVOICE)
+    plain.plan('/pay', held(hold))
+    impatient = agent.begin('/pay', {'invoice': 'A'})
+    hold.wait_entered()
+    impatient.close()
+    hold.release()
+    assert agent.pay(memo='again') == 'obj_1'
+    assert [agent.result('/oauth/token', {'grant_type': 'client_credentials'}) for _ in 'ab'] == ['obj_2', 'obj_3']
+    agent.run.end()
+    [line] = agent.run.report
+    assert 'other fields differed' in line
+
+
 def test_key_of_a_replaced_write_gets_the_result_of_its_replacement(start, plain):
     agent = start(*BY_INVOICE)
     plain.plan('/pay', answer(429, works=False), json_answer(201, {'id': 'paid'}))
