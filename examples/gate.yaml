@@ -192,7 +192,10 @@ accounts:
   # account, without verifying it. `key` uses gateway API keys (counterfoil key create),
   # sent as a bearer token or in Counterfoil-Key and never forwarded. `jwt` uses a claim of
   # a verified JWT, so a renewed token keeps its account. `header` uses a header set by a
-  # trusted proxy. One of: credential | key | jwt | header.
+  # trusted proxy. `project` is like `credential`, but the file's runs and wrappers are one
+  # caller: a new access token gets the first result of a business key. Test and live
+  # credentials then need separate data directories. One of: credential | key | jwt | header
+  # | project.
   from: credential
   # Headers that carry the caller's credential, in addition to Authorization, when
   # accounts.from is `credential`. A request with none of them is identified by the usual
@@ -292,7 +295,9 @@ tokens:
 # they carry an idempotency key.
 protect: [POST, PATCH]
 # How to handle writes that match no action. `protect` deduplicates them, `pass` forwards
-# them without any protection, and `deny` rejects them. One of: protect | pass | deny.
+# them without any protection, and `deny` rejects them. `record` forwards them unchanged and
+# records them, and makes the actions named writes. An upstream with a profile keeps its
+# protection under `record`. One of: protect | pass | deny | record.
 undeclared: protect
 # Whether the business keys, locks and budgets that release 0.3.0 or earlier, or `serve`,
 # stored belong to this project's servers. `check` looks at where each write went, and
@@ -1084,6 +1089,12 @@ mcp:
     # Marks the action as inherently idempotent, such as a PUT to an ID. It needs no
     # idempotency key and can be resent.
     # natural: true
+  # messages.send:
+    # route: POST /
+    # AWS operation, without its service prefix, or JSON-RPC method that the action matches
+    # on its route. `fields` describe the whole body. A batch that contains the operation is
+    # rejected.
+    # operation: SendMessage
   # labels.create:
     # route: POST /graphql
     # GraphQL mutation that the action matches on its route, under any alias. Fields and
