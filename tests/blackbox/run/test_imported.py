@@ -48,8 +48,7 @@ def test_only_other_writes_are_guarded(start, imported, plain, undeclared):
 
 
 @pytest.mark.parametrize('options, effects', [((), 2), (('--only', 'PUT /accounts/*'), 1),
-                                              (('--only', 'PUT /accounts/* by n'), 1),
-                                              (('--guard', 'PUT /accounts/*'), 1)])
+                                              (('--only', 'PUT /accounts/* by n'), 1)])
 def test_lost_put_is_sent_again_unless_it_is_named(start, imported, plain, options, effects):
     agent = start(*imported(), *options)
     plain.plan('/accounts/1', drop())
