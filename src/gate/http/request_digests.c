@@ -71,10 +71,12 @@ int request_digests_add(const struct request *request, struct str field_key,
 		return FAIL_MEMORY;
 	for (int strictness = EXACT; strictness <= VARIANT; strictness++) {
 		const struct hash context = context_of(request, strictness);
+		bool is_needed =
+			strictness == EXACT || !request->named; /* its key finds a variant */
 
 		for (size_t i = 0; i < form_count; i++)
 			add(digests, digest_of(request, &context, &forms[i], strictness),
-			    strictness, forms[i].is_stored);
+			    strictness, forms[i].is_stored && is_needed);
 		add(digests, strictness == EXACT ? former.exact : former.variant, strictness,
 		    false);
 		add(digests, former.undeclared, EXACT, false);
