@@ -144,7 +144,8 @@ static void on_claimed(struct store_command *command)
 		line->kind = REPORT_UNNAMED;
 		line->detail = earlier->again == AGAIN_IDENTICAL ? 0 : DETAIL_NEEDS_FIELD;
 		if (!name_is_among(recording->operation.method, "PUT DELETE"))
-		store_link(recording->worker->gate->store, &line->id, &earlier->passed, true);
+			store_link(recording->worker->gate->store, &line->id, &earlier->passed,
+				   true);
 	}
 	if (recording->run && line->kind)
 		run_report_add(recording->run->report, line);
