@@ -127,7 +127,7 @@ static int add_path(struct hasher *hasher, const struct rule_unique *unique,
 			r = add_segments(hasher, values[i], true, mem);
 		else
 			hasher_add_part(hasher, STR(""));
-		rest = str_after(rest, values[i]);
+		rest = str_from_index(rest, (size_t)(values[i].at - rest.at) + values[i].len);
 	}
 	return r == 0 ? add_segments(hasher, rest, false, mem) : r;
 }

@@ -237,8 +237,8 @@ def test_key_survives_switching_record_on_and_off(start, file, plain):
 
 
 def test_file_leaves_a_generated_id_out_of_the_path(start, file, plain):
-    agent = start(*file({'route': 'PUT /rooms/{room}/send/{txn}', 'unique': {'by': ['room', 'text']}}))
-    assert [agent.result(f'/rooms/{room}/send/{txn}', {'text': 'hi'}, 'PUT')
+    agent = start(*file({'route': 'PUT /v1/rooms/{room}/send/{txn}', 'unique': {'by': ['room', 'text']}}))
+    assert [agent.result(f'/v1/rooms/{room}/send/{txn}', {'text': 'hi'}, 'PUT')
             for txn, room in enumerate('aab')] == ['obj_1', 'obj_1', 'obj_2']
 
 
@@ -370,11 +370,11 @@ def test_operation_is_exempted_by_its_name(start, plain):
 
 def test_replayed_rpc_response_has_the_id_of_its_request(start, plain):
     plain.plan('/', answer(200, [*JSON, ('Content-Encoding', 'gzip')],
-                           gzip.compress(b'{"id": 1, "result": {"id": 7}}')))
+                           gzip.compress(b'{"result": {"id": 1}, "id": 1}')))
     agent = start('--only', 'op:pay by /params/order')
     agent.send(*json_rpc('pay', 'a', 1), Accept_Encoding='gzip')
     agent.result(*json_rpc('pay', 'a', 'second'), headers={'Accept-Encoding': 'gzip'})
-    assert agent.last == {'id': 'second', 'result': {'id': 7}} and plain.effects() == 1
+    assert agent.last == {'id': 'second', 'result': {'id': 1}} and plain.effects() == 1
 
 
 @pytest.mark.parametrize('declared', [False, True])
