@@ -204,12 +204,18 @@ static const struct {
 	[REPORT_UNRECORDED] =
 		{"unrecorded", "was sent, but the store could not record it", NEXT_TEXT,
 		 "Check the gateway's log for a failing store or a pause after a restore"},
+	[REPORT_UNMATCHED_ACTION] =
+		{"unmatched", "matched nothing", NEXT_TEXT,
+		 "If the command made such a write, it was not protected: check the action's route "
+		 "or tool, and its upstream's url and hosts",
+		 "action"},
 	[REPORT_UNMATCHED_HOST] = {"unmatched", "matched nothing", NEXT_TEXT,
 				   "If the command should use this host, check its name and port",
 				   "host"},
 	[REPORT_UNMATCHED_PATTERN] =
 		{"unmatched", "matched nothing", NEXT_TEXT,
-		 "If the command made this write, it was not protected: correct the pattern",
+		 "If the command made this write, it was not protected: correct the pattern, and "
+		 "expect that write to be sent once more",
 		 "pattern"},
 };
 

@@ -105,6 +105,7 @@ enum report_kind {
 	/* The run's process adds these at its end. */
 	REPORT_UNMATCHED_HOST,
 	REPORT_UNMATCHED_PATTERN, /* the option takes the place of the host */
+	REPORT_UNMATCHED_ACTION,  /* likewise their names */
 
 	REPORT_KINDS,
 };

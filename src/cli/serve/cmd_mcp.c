@@ -301,10 +301,10 @@ static void write_table(const struct settings *settings, const struct attach_hel
 			continue;
 		kind = mcp_tool_kind(settings, hello, name, mcp_tool_flags(definition));
 		add_row(settings, name, kind, &table);
-		matched |= mcp_tool_matches(settings, name);
+		matched |= mcp_tool_matches(settings, hello->name, name);
 	}
 	buf_init(&notice, MCP_NOTICE_SIZE);
-	mcp_write_unmatched(settings, matched, &notice);
+	mcp_write_unmatched(settings, hello->name, matched, &notice);
 	fputs(editor_take(&editor, &notice).at, stderr);
 	if (!out->is_spoiled)
 		table_write(&table, out);

@@ -94,6 +94,23 @@ static bool report_patterns(struct run_shared *shared, const char *only, bool is
 	return has_any;
 }
 
+/* One line, because a file may well have actions that this command never needs. */
+static bool report_actions(struct run_shared *shared)
+{
+	struct report_item item = {.kind = REPORT_UNMATCHED_ACTION, .count = 1};
+	char *names = item.place.host;
+
+	for (size_t i = 0, len = 0; i < COVERAGE_ACTIONS_MAX; i++, len = strlen(names)) {
+		if (shared->coverage.unused_actions[i][0])
+			snprintf(names + len, sizeof(item.place.host) - len, "%s%.*s",
+				 len ? ", " : "action ", COVERAGE_NAME_SIZE,
+				 shared->coverage.unused_actions[i]);
+	}
+	if (names[0])
+		run_report_add_own(&shared->report, &item);
+	return names[0];
+}
+
 bool run_coverage_report(struct proxy_listener *listener, size_t given_count, struct buf *out_brief)
 {
 	const struct link *link = listener->link;
@@ -102,6 +119,8 @@ bool run_coverage_report(struct proxy_listener *listener, size_t given_count, st
 
 	if (link->shared->coverage.gateways >= link->attach_count) /* none was an older release */
 		has_any = report_patterns(link->shared, hello->only_patterns, hello->command != 0);
+	if (link->shared->counters.requests)
+		has_any |= report_actions(link->shared);
 	if (hello->config[0] && !hello->is_remembered)
 		given_count = link->shared->target_count;
 	for (size_t i = 0; i < given_count; i++) {

@@ -197,11 +197,11 @@ const char *named_explain_refusal(const struct request *request)
 	switch (request->command.claim.relation) {
 	case NAMED_OTHER_CREDENTIAL:
 		return "This write was not sent, because an earlier run made it with another "
-		       "credential or other headers. "
-		       "If both are one caller, set `accounts: {from: project}` in a --config file "
-		       "with the same --data to get the first result, or give "
-		       "such runs one --task from their first start. If they are two, as test and "
-		       "live credentials are, give each its own --data directory.";
+		       "credential or other headers. If both are one caller, set `accounts: {from: "
+		       "project}` in a --config file, and keep the same --data. For future work, "
+		       "runs that share a `counterfoil run --task` need no file. If they are two "
+		       "callers, as test and live credentials are, give each its own --data "
+		       "directory.";
 	case NAMED_OTHER_USER:
 		return "This write was not sent, because another user made it with the same "
 		       "business key. "

@@ -16,7 +16,7 @@ int recognise_with_body(struct request *request, struct str body, struct hash *o
 /* Its fingerprint without a realm, as release 0.3.0 made it. Not 0 on failure. */
 int recognise_plain_fingerprint(const struct request *request, struct hash *out);
 
-/* Would the request have the operation's fingerprint in that operation's account? */
+/* Would the request have the operation's fingerprint under its account and declaration? */
 bool recognise_has_content_of(struct request *request, const struct store_operation *operation);
 
 #endif

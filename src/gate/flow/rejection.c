@@ -68,10 +68,15 @@ void rejection_report_result(struct request *request, const struct report_place 
 	/* The error's own text is too long for an item. */
 	if (problem.problem == PROBLEM_BUSINESS_KEY_TAKEN && request->named &&
 	    request->command.claim.relation == NAMED_OTHER_CREDENTIAL)
-		problem.detail =
-			"An earlier run made it with another credential. For one caller, use "
-			"one --task, or accounts: {from: project} in a --config file. For "
-			"two, give each its own --data";
+		problem.detail = "An earlier run made it with another credential or header. For "
+				 "one caller, set accounts: {from: project} in a --config file, or "
+				 "start new work with --task. For two, give each its own --data";
+	if (problem.problem == PROBLEM_RESPONSE_NOT_RETAINED && request->named &&
+	    request->result.is_replay) {
+		problem.detail = "It took effect earlier, but no response is stored. Supply one "
+				 "with op resolve OP --happened --response FILE --why TEXT";
+		rejection_report(&problem, place, report);
+	}
 	if (is_rejection(request))
 		rejection_report(&problem, place, report);
 }

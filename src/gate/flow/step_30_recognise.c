@@ -91,16 +91,22 @@ static const struct str *selected_headers(struct request *request, size_t *out_c
 }
 
 /* Only MCP sends undeclared writes to other upstreams, where the same path is another write. */
+static struct str undeclared_subject(struct request *request, struct str upstream)
+{
+	if (request->policy.transport || str_equal(upstream, STR("default")))
+		return request->input.method;
+	return arena_printf(request->mem, "%.*s %.*s", STR_ARG(request->input.method),
+			    STR_ARG(upstream));
+}
+
 static struct str subject_of(struct request *request)
 {
 	const struct policy *policy = &request->policy;
 
 	if (policy->action)
 		return policy->action->name;
-	if (policy->transport || str_equal(policy_upstream(policy)->name, STR("default")))
-		return request->input.method;
-	return arena_printf(request->mem, "%.*s %s", STR_ARG(request->input.method),
-			    policy_upstream(policy)->name.at);
+	return undeclared_subject(request, policy->transport ? policy->server
+							     : policy_upstream(policy)->name);
 }
 
 /* Tool calls and the routes in `reads` and `graphql` are classified by what their body says. */
@@ -181,11 +187,20 @@ bool recognise_has_content_of(struct request *request, const struct store_operat
 	struct fingerprint_request facts;
 	struct hash fingerprint;
 
-	if (str_equal(request->account, operation->account))
-		return hash_equal(&request->fingerprint, &operation->fingerprint);
+	if (hash_equal(&request->fingerprint, &operation->fingerprint))
+		return true;
 	if (describe(request, &facts) != 0)
 		return false;
 	facts.account = realm_account(operation->account, realm_of(&request->policy), request->mem);
+	if (!str_equal(operation->action, policy_action_name(&request->policy))) {
+		facts.method = operation->action;
+		facts.action = operation->action.len ? facts.action : NULL;
+	}
+	if (!facts.action)
+		facts.path = operation->path;
+	if (!operation->action.len)
+		facts.method =
+			undeclared_subject(request, upstream_plain_name(operation->upstream));
 	return fingerprint_digest(&facts, request->mem->ceiling, &fingerprint) == 0 &&
 	       hash_equal(&fingerprint, &operation->fingerprint);
 }

@@ -66,6 +66,7 @@ void intercepted_begin(struct request *request)
 	own->interception = interception;
 	request->input.intercepted = own;
 	traced_write_begin(&own->traced, request);
+	coverage_use_action(interception->coverage, request->policy.action);
 	atomic_fetch_add(&interception->counters->writes, 1);
 }
 

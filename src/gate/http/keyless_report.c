@@ -276,9 +276,9 @@ static void explain_unknown(struct request *request, const char *id, struct buf 
 	if (request->is_claimed)
 		buf_printf(out, "The request was sent (operation %s)", id);
 	else
-		buf_printf(out,
-			   "This request was not sent. An identical one was sent earlier "
-			   "(operation %s)",
+		buf_printf(out, "This request was not sent. %s was sent earlier (operation %s)",
+			   request->named && request->is_reuse ? "One with its business key"
+							       : "An identical one",
 			   id);
 	buf_printf(out, ", and may or may not have taken effect.");
 	if (request->input.repeat_kind == REPEAT_IDEMPOTENT) {

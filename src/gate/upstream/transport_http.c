@@ -140,6 +140,17 @@ static bool shows_result(const struct forward *forward)
 	return redirect_shows_result(&redirect);
 }
 
+/* JSON-RPC 2.0 § 5.1: a parse error, an invalid request, an unknown method or invalid params. */
+static bool is_rpc_rejection(const struct json_value *response)
+{
+	const struct json_value *value = json_at(response, STR("/error/code"));
+	int64_t code;
+
+	return json_member(response, STR("jsonrpc")) && value && value->type == JSON_NUMBER &&
+	       json_number_to_i64(&value->number, &code) &&
+	       (code == -32700 || (code >= -32602 && code <= -32600));
+}
+
 static bool named_write_has_failed(const struct forward *forward)
 {
 	const struct policy *policy = forward->policy;
@@ -156,9 +167,9 @@ static bool named_write_has_failed(const struct forward *forward)
 	arena_init(&mem, policy->settings->limits.request_memory);
 	(void)forward_decode(buf_str(&forward->answer_headers), body, policy->max_response, &mem,
 			     &body);
-	has_failed = str_contains(body, STR("false")) &&
+	has_failed = (str_contains(body, STR("false")) || str_contains(body, STR("jsonrpc"))) &&
 		     json_read(body, &json_limits_default, &mem, &response, &unused) == 0 &&
-		     response_denies_success(response);
+		     (response_denies_success(response) || is_rpc_rejection(response));
 	arena_fini(&mem);
 	return has_failed;
 }

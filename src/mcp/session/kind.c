@@ -187,7 +187,14 @@ const struct named_pattern *mcp_tool_pattern(const struct settings *settings, st
 	return settings_named_pattern(settings, &subject, out_fit);
 }
 
-uint64_t mcp_tool_matches(const struct settings *settings, struct str tool)
+static bool is_named_on(const struct settings *settings, const char *server,
+			const struct action *action)
+{
+	return action->tool.len && str_equal(action->server, str_from(server)) &&
+	       settings_names_action(settings, action);
+}
+
+uint64_t mcp_tool_matches(const struct settings *settings, const char *server, struct str tool)
 {
 	struct pattern_subject subject = {.method = STR(PATTERN_TOOL), .path = tool};
 	uint64_t matched = 0;
@@ -197,10 +204,18 @@ uint64_t mcp_tool_matches(const struct settings *settings, struct str tool)
 		if (pattern_fit(settings->named.patterns[i].pattern, &subject) == FIT_EXACT)
 			matched |= UINT64_C(1) << i;
 	}
+	for (size_t i = 0, bit = settings->named.count; i < settings->action_count && bit < 64;
+	     i++) {
+		const struct action *action = &settings->actions[i];
+
+		if (is_named_on(settings, server, action))
+			matched |= (uint64_t)str_equal(action->tool, tool) << bit++;
+	}
 	return matched;
 }
 
-void mcp_write_unmatched(const struct settings *settings, uint64_t matched, struct buf *out)
+void mcp_write_unmatched(const struct settings *settings, const char *server, uint64_t matched,
+			 struct buf *out)
 {
 	for (size_t i = 0; i < settings->named.count; i++) {
 		const struct named_pattern *named = &settings->named.patterns[i];
@@ -210,6 +225,16 @@ void mcp_write_unmatched(const struct settings *settings, uint64_t matched, stru
 				   "counterfoil: --only '%s' matches none of the server's tools, "
 				   "so it protects nothing\n",
 				   named->text.at);
+	}
+	for (size_t i = 0, bit = settings->named.count; i < settings->action_count && bit < 64;
+	     i++) {
+		const struct action *action = &settings->actions[i];
+
+		if (is_named_on(settings, server, action) && !(matched >> bit++ & 1))
+			buf_printf(out,
+				   "counterfoil: the action %s matches none of the server's tools, "
+				   "so it protects nothing\n",
+				   action->name.at);
 	}
 }
 

@@ -43,11 +43,12 @@ struct mcp_kind mcp_named_kind(const struct settings *settings, const struct att
 const struct named_pattern *mcp_tool_pattern(const struct settings *settings, struct str tool,
 					     enum pattern_fit *out_fit);
 
-/* A bit for each pattern of --only that matches it. */
-uint64_t mcp_tool_matches(const struct settings *settings, struct str tool);
+/* A bit for each pattern of --only, and then each named action of the server, that matches it. */
+uint64_t mcp_tool_matches(const struct settings *settings, const char *server, struct str tool);
 
-/* Appends a warning line for each tool: pattern whose bit is not set. */
-void mcp_write_unmatched(const struct settings *settings, uint64_t matched, struct buf *out);
+/* Appends a warning line for each tool: pattern or action whose bit is not set. */
+void mcp_write_unmatched(const struct settings *settings, const char *server, uint64_t matched,
+			 struct buf *out);
 
 /* Whether a --guard pattern matches it. `tool` ends in a NUL. */
 bool mcp_guard_matches(const struct attach_hello *hello, struct str tool);

@@ -39,15 +39,17 @@ void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, s
 	const struct settings *settings = mcp_settings(session);
 	struct buf notice;
 
-	if (!session->hello.only_patterns[0] || !span_opens(tool.rest, '['))
+	if (!settings->named.has_keys || session->is_pooled ||
+	    session->hello.protocol < ATTACH_PROTOCOL_4 || !span_opens(tool.rest, '['))
 		return;
 	while (span_next(&tool))
 		session->matched_patterns |=
-			mcp_tool_matches(settings, span_text(editor, SPAN_AT(tool.value, "name")));
+			mcp_tool_matches(settings, session->hello.name,
+					 span_text(editor, SPAN_AT(tool.value, "name")));
 	if (span_text(editor, SPAN_AT(result, "nextCursor")).len)
 		return;
 	buf_init(&notice, MCP_NOTICE_SIZE);
-	mcp_write_unmatched(settings, session->matched_patterns, &notice);
+	mcp_write_unmatched(settings, session->hello.name, session->matched_patterns, &notice);
 	if (notice.len)
 		send(session->control_fd, notice.at, notice.len, MSG_NOSIGNAL | MSG_DONTWAIT);
 	buf_fini(&notice);

@@ -270,6 +270,7 @@ static void read_intercepted(struct mcp_call *call, struct request_input *input)
 	if (run->task.len)
 		input->task = run->task;
 	intercepted_scope_task(call->request, run);
+	coverage_use_action(run->coverage, call->request->policy.action);
 	input->caller.tenant = call->envelope->tenant;
 	input->observes_repeats = call->envelope->is_observed;
 	/* Retry arguments may be resent with a new token. The tool confirms for one credential. */

@@ -195,6 +195,8 @@ static enum attach_status configure(struct run *run, struct run_shared *shared,
 					RUN_TARGETS_MAX);
 	if (!shared->has_attached)
 		shared->is_background = gate->overrides.is_background;
+	if (!shared->has_attached && !run->project->source.is_remembered)
+		coverage_expect_actions(&shared->coverage, run->project->hold->settings);
 	shared->upstream_egress = run->upstreams->egress;
 	shared->has_attached = true;
 	run->coverage = &shared->coverage;

@@ -229,6 +229,31 @@ def test_key_survives_other_declarations(start, file, plain):
     assert pay(*file(action, '/v1')) == 'obj_1' and plain.effects() == 1
 
 
+def test_move_to_a_file_is_no_difference_in_fields(start, file):
+    start(*BY_INVOICE, token='Bearer ann').pay()
+    agent = start(*file({**PAY, **INVOICE}), token='Bearer ann')
+    assert agent.pay() == 'obj_1' and agent.run.end().endswith('1 replayed') and agent.run.report == []
+
+
+def test_action_with_a_wrong_route_is_reported(start, file):
+    agent = start(*file({**PAY, 'route': 'POST /v1/pay'}))
+    agent.pay()
+    agent.run.end()
+    assert agent.run.report[0].startswith('action pay: matched nothing')
+
+
+def test_resolved_write_without_a_response_is_reported(start, shell, plain):
+    agent = start(*BY_INVOICE)
+    plain.plan('/pay', answer(503))
+    agent.pay()
+    resolve = ('op', 'resolve', shell.ask('op', 'list')['operations'][0]['id'], '--happened', '--why', 'seen')
+    shell.ask(*resolve)
+    assert agent.pay() == 'response-not-retained'
+    (shell.home / 'response').write_text('{"id": "paid"}')
+    shell.ask(*resolve, '--response', shell.home / 'response')
+    assert agent.pay() == 'paid' and agent.run.end() and '--response FILE' in str(agent.run.report)
+
+
 def test_key_survives_switching_record_on_and_off(start, file, plain):
     for n, mode in enumerate(('protect', 'record', 'protect'), 1):
         agent = start(*file({**PAY, **INVOICE}, undeclared=mode), token='Bearer ann')
@@ -366,6 +391,15 @@ def test_operation_is_exempted_by_its_name(start, plain):
     plain.default = answer(503)
     assert [agent.result(*aws_query(name, 'a', 0)) for name in ('Lock', 'Poll', 'Send') * 2
             ] == [503] * 5 + ['outcome-unknown']
+
+
+@pytest.mark.parametrize('code, requests', [(-32602, 2), (-32603, 1), (-32000, 1)])
+def test_only_an_rpc_call_that_was_invalid_takes_no_key(start, plain, code, requests):
+    plain.plan('/', json_answer(200, {'jsonrpc': '2.0', 'id': 0, 'error': {'code': code}}))
+    agent = start('--only', 'op:pay by order')
+    for n in range(2):
+        agent.result(*json_rpc('pay', 'a', n))
+    assert len(plain.seen('/')) == requests
 
 
 def test_replayed_rpc_response_has_the_id_of_its_request(start, plain):

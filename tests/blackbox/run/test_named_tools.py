@@ -321,3 +321,16 @@ def test_wrapper_passes_unsupported_forms_of_unnamed_calls(shell):
     response = json.dumps([message(id='b', result={})])
     client.begin('typed', print=[response])
     assert client.lines.get(timeout=WAIT_SECONDS).decode().strip() == response
+
+
+def test_action_declares_a_validation_error_and_a_misspelt_tool_is_reported(shell):
+    invalid = 'Input validation error'
+    action = {'tool': 'bank/write', 'unique': {'by': ['invoice']},
+              'failed_when': [{'at': '/content/0/text', 'contains': invalid}]}
+    client = shell.connect('--name', 'bank', *shell.configure(
+        mcp_servers={'bank': {}}, undeclared='record', actions={'pay': action, 'typo': {'tool': 'bank/wirte'}}))
+    refusal = {'result': {'isError': True, 'content': [{'type': 'text', 'text': invalid}]}}
+    assert client.call(invoice='a', reply=refusal)['isError']
+    assert [outcome(client.call(invoice='a')) for _ in 'ab'] == ['created', 'reused']
+    eventually(lambda: 'the action typo matches none' in shell.wrapper_log.read_text())
+    assert 'action pay' not in shell.wrapper_log.read_text()
