@@ -355,6 +355,8 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 		r = ledger_put_sending(ledger, op, command->fence, record->sent_ms);
 	if (r == 0)
 		r = keep_key_place(ledger, command, record);
+	if (r == 0)
+		r = named_take_over(ledger, command, op);
 	if (r == 0 && rule.flags & RULE_REQUEST) /* what is sent now, maybe in other bytes */
 		r = ledger_put_request(ledger, op, &command->claim.request);
 	if (r == 0)

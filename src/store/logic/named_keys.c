@@ -88,6 +88,21 @@ int named_take_keys(struct ledger *ledger, const struct store_command *command)
 	return r;
 }
 
+int named_take_over(struct ledger *ledger, const struct store_command *command, int64_t op)
+{
+	const struct store_named *named = command->claim.named;
+	struct named_holder holder = {0};
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && named && i < named->count; i++) {
+		r = alias_read(ledger, alias_named_key(&named->keys[i], &holder));
+		holder.caller = named->caller;
+		if (r == 0 && holder.op == op)
+			r = alias_write(ledger, alias_named_key(&named->keys[i], &holder));
+	}
+	return r;
+}
+
 int named_keys_decide(struct ledger *ledger, const struct store_command *command, int64_t op)
 {
 	struct ledger_rule rule = {0};

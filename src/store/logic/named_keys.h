@@ -21,6 +21,10 @@ int named_check_declared_owner(struct ledger *ledger, struct store_command *comm
 /* Gives the keys to the claim's new operation. 0, or a failure. */
 int named_take_keys(struct ledger *ledger, const struct store_command *command);
 
+/* The claim is about to send the unsent `op`, so its caller will own the result. 0, or a failure.
+ */
+int named_take_over(struct ledger *ledger, const struct store_command *command, int64_t op);
+
 /* 1: the claim is named, and only business keys relate it to `op`. 0, or a failure. */
 int named_keys_decide(struct ledger *ledger, const struct store_command *command, int64_t op);
 
