@@ -334,3 +334,16 @@ def test_action_declares_a_validation_error_and_a_misspelt_tool_is_reported(shel
     assert [outcome(client.call(invoice='a')) for _ in 'ab'] == ['created', 'reused']
     eventually(lambda: 'the action typo matches none' in shell.wrapper_log.read_text())
     assert 'action pay' not in shell.wrapper_log.read_text()
+
+
+def test_oversized_named_call_is_refused(bank, shell):
+    bank.start(*BY, *shell.configure(limits={'max_body': '4KiB'}))
+    assert 'Raise limits.max_body' in text(bank.call(invoice='a', memo='x' * 8192)) and bank.effects() == 0
+
+
+def test_own_request_tool_names_an_operation(shell, plain):
+    client = shell.attach('--upstream', plain.url, '--only', 'op:pay by order')
+    for n, method in enumerate(('pay', 'lock') * 2):
+        body = {'jsonrpc': '2.0', 'id': n, 'method': method, 'params': {'order': 1}}
+        assert not client.call('counterfoil_request', method='POST', path='/rpc', body=body)['isError']
+    assert plain.by(lambda request: request.json()['method']) == {'pay': 1, 'lock': 2}
