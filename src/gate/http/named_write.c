@@ -106,7 +106,8 @@ void named_write_adapt_replay(struct request *request)
 		return;
 	id = json_source_of(body, json_member(response, STR("id")));
 	body = arena_printf(request->mem, "%.*s%.*s%.*s", (int)(id.at - body.at), body.at,
-			    STR_ARG(request->rpc_id), STR_ARG(str_from_index(body, (size_t)(id.at - body.at) + id.len)));
+			    STR_ARG(request->rpc_id),
+			    STR_ARG(str_from_index(body, (size_t)(id.at - body.at) + id.len)));
 	headers = without_body_headers(result->headers, request->mem);
 	if (body.at && headers.at) {
 		result->body = body;
