@@ -195,6 +195,14 @@ struct str payload_pointer(struct str name, struct arena *mem)
 	return str_of(out, len);
 }
 
+struct str payload_rpc_id(const struct payload *payload)
+{
+	const struct json_value *id =
+		payload->is_rpc ? json_member(payload->json, STR("id")) : NULL;
+
+	return id ? json_source_of(payload->body, id) : STR("");
+}
+
 int payload_value_text(const struct json_value *value, struct arena *mem, struct str *out_text)
 {
 	if (!value || value->type == JSON_NULL ||

@@ -48,6 +48,9 @@ void payload_read(struct payload *payload, struct arena *mem);
 int payload_field(const struct payload *payload, struct str pointer, struct arena *mem,
 		  struct str *out_text);
 
+/* The `id` of its only JSON-RPC call, as it is written in `body`; or empty. */
+struct str payload_rpc_id(const struct payload *payload);
+
 /* A string as it is, and another value in canonical form. `value` may be NULL. Returns likewise. */
 int payload_value_text(const struct json_value *value, struct arena *mem, struct str *out_text);
 

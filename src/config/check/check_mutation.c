@@ -47,16 +47,23 @@ static int add_endpoints(struct settings *settings, const struct action *action)
 	return r;
 }
 
+static void reject_settings(struct reading *reading, const struct action_draft *draft,
+			    const char *const *names, size_t count, const char *beside)
+{
+	for (size_t i = 0; i < count; i++) {
+		if (draft_gives(draft, names[i]))
+			report_add(reading->report, draft_place(draft, names[i]), "remove it",
+				   "%s cannot be combined with %s", names[i], beside);
+	}
+}
+
 static void check_operation(struct reading *reading, struct action_draft *draft)
 {
 	static const char *const excluded[] = {"mutation", "tool", "inbox"};
 
 	draft->action.own_tool = STR(""); /* its fields may not name the operation */
-	for (size_t i = 0; i < sizeof(excluded) / sizeof(excluded[0]); i++) {
-		if (draft_gives(draft, excluded[i]))
-			report_add(reading->report, draft_place(draft, excluded[i]), "remove it",
-				   "%s cannot be combined with operation", excluded[i]);
-	}
+	reject_settings(reading, draft, excluded, sizeof(excluded) / sizeof(excluded[0]),
+			"operation");
 	if (strpbrk(draft->action.operation.at, "*? "))
 		report_add(reading->report, draft_place(draft, "operation"),
 			   "name one operation, such as SendMessage",
@@ -81,11 +88,8 @@ int check_mutation(struct reading *reading, struct action_draft *draft)
 			   "use one field of the schema's Mutation type, such as issueCreate",
 			   "mutation is `%s`, which is not a GraphQL name",
 			   quote(shown, action->mutation));
-	for (size_t i = 0; i < sizeof(excluded) / sizeof(excluded[0]); i++) {
-		if (draft_gives(draft, excluded[i]))
-			report_add(reading->report, draft_place(draft, excluded[i]), "remove it",
-				   "%s cannot be combined with mutation", excluded[i]);
-	}
+	reject_settings(reading, draft, excluded, sizeof(excluded) / sizeof(excluded[0]),
+			"mutation");
 	if (!action->method.len || action->upstream >= settings->upstream_count)
 		return 0;
 	if (!str_equal(action->method, STR("POST")))

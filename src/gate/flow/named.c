@@ -39,10 +39,8 @@ enum step named_read_keys(struct request *request)
 		r = add_keys(request, &subject, &mem, &missing);
 	if (r == 0 && input->named.former_server.len)
 		r = add_former_key(request, subject, &mem);
-	if (r == 0 && payload.is_rpc && json_member(payload.json, STR("id")))
-		request->rpc_id = arena_str(
-			request->mem,
-			json_source_of(payload.body, json_member(payload.json, STR("id"))));
+	if (r == 0 && payload.is_rpc)
+		request->rpc_id = arena_str(request->mem, payload_rpc_id(&payload));
 	arena_fini(&mem);
 	if (r < 0)
 		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);

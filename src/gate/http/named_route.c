@@ -93,8 +93,8 @@ static void match(const struct settings *settings, struct exchange *exchange)
 		if (str_equal(name, STR("_method")))
 			match_override(settings, exchange, value);
 	}
-	if (exchange->only_resembles_named) { /* the user may have said that it is another request
-					       */
+	/* The user may have said that it is another request. */
+	if (exchange->only_resembles_named) {
 		enum pattern_kind kind =
 			request_patterns_match(interception_of(exchange)->patterns, &subject);
 

@@ -117,15 +117,12 @@ static struct str rpc_id(const struct request *request, struct arena *mem)
 {
 	const struct exchange *exchange = request->owner;
 	struct str body = request->input.body;
-	const struct json_value *id;
 	struct payload payload;
 
 	if (!str_contains(body, STR("\"jsonrpc\"")))
 		return STR("");
 	payload = operations_read(request->policy.settings, &exchange->request, body, mem);
-	id = payload.is_rpc && payload.body.at == body.at ? json_member(payload.json, STR("id"))
-							  : NULL;
-	return id ? json_source_of(body, id) : STR("");
+	return payload.body.at == body.at ? payload_rpc_id(&payload) : STR("");
 }
 
 /* Leaves out the query's credentials, and returns an RPC's ID, which it also leaves out. */

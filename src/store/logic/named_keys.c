@@ -4,16 +4,6 @@
 #include "store/logic/former_keys.h"
 #include "store/logic/rules.h"
 
-/* A header that the gateway does not know may be a credential, and so may an anonymous body. */
-static bool has_same_headers(const struct store_command *claim,
-			     const struct store_operation *record)
-{
-	return !header_digests_differ(record->header_digests, &claim->caller.headers,
-				      HEADERS_FOR_REUSE, NULL) &&
-	       (!header_digests_are_private(record->header_digests, &claim->caller.headers) ||
-		hash_equal(&claim->operation.fingerprint, &record->fingerprint));
-}
-
 static enum named_relation relation_of(const struct store_command *claim,
 				       const struct named_caller *first,
 				       const struct store_operation *record)
@@ -25,7 +15,7 @@ static enum named_relation relation_of(const struct store_command *claim,
 		return claim_may_reuse(claim, record) ? NAMED_SAME_CALLER : NAMED_UNRELATED;
 	if (caller->user && caller->user != first->user)
 		return NAMED_OTHER_USER;
-	if (caller->credential == first->credential && has_same_headers(claim, record))
+	if (caller->credential == first->credential && claim_has_same_headers(claim, record))
 		return NAMED_SAME_CALLER;
 	if (named->is_one_caller || (caller->work && caller->work == first->work))
 		return NAMED_NEW_CREDENTIAL;

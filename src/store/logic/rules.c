@@ -44,14 +44,19 @@ bool claim_repeats(const struct store_command *claim, const struct store_operati
 				      HEADERS_FOR_RETRY, NULL);
 }
 
-bool claim_may_reuse(const struct store_command *claim, const struct store_operation *record)
+/* A header that the gateway does not know may be a credential, and so may an anonymous body. */
+bool claim_has_same_headers(const struct store_command *claim, const struct store_operation *record)
 {
-	return str_equal(record->account, claim->operation.account) &&
-	       claim_has_tenant(claim, record) &&
-	       !header_digests_differ(record->header_digests, &claim->caller.headers,
+	return !header_digests_differ(record->header_digests, &claim->caller.headers,
 				      HEADERS_FOR_REUSE, NULL) &&
 	       (!header_digests_are_private(record->header_digests, &claim->caller.headers) ||
 		hash_equal(&claim->operation.fingerprint, &record->fingerprint));
+}
+
+bool claim_may_reuse(const struct store_command *claim, const struct store_operation *record)
+{
+	return str_equal(record->account, claim->operation.account) &&
+	       claim_has_tenant(claim, record) && claim_has_same_headers(claim, record);
 }
 
 bool record_is_dormant(const struct store_operation *record)

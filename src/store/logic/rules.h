@@ -30,6 +30,10 @@ bool claim_repeats(const struct store_command *claim, const struct store_operati
 /* The record holds the claim's business key. May the claim be given its result? */
 bool claim_may_reuse(const struct store_command *claim, const struct store_operation *record);
 
+/* The same test without the account and the tenant. */
+bool claim_has_same_headers(const struct store_command *claim,
+			    const struct store_operation *record);
+
 /* `other` has the claim's key and request. Is it another account's, and may it take effect? */
 bool claim_may_duplicate(const struct store_command *claim, const struct store_operation *other,
 			 int64_t now_ms);
