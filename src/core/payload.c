@@ -69,15 +69,17 @@ static void read_parameters(struct payload *payload, struct str text, struct are
 {
 	struct str unused;
 	bool is_aws = query_find(text, STR("Version"), &unused);
+	bool may_be_graphql = payload->is_graphql || query_find(text, STR("query"), &unused);
 	struct query_pair pair;
 
-	while ((is_aws || payload->is_graphql) && query_pair_next(&text, &pair)) {
+	while ((is_aws || may_be_graphql) && query_pair_next(&text, &pair)) {
 		(void)query_decode(&pair.name, true, mem);
 		(void)query_decode(&pair.value, true, mem);
 		if (is_aws && str_equal(pair.name, STR("Action")))
 			add_name(payload, pair.value, mem);
 		else if (str_equal(pair.name, STR("query")) &&
-			 str_contains(pair.value, STR("mutation")))
+			 str_contains(pair.value, STR("mutation")) &&
+			 str_contains(pair.value, STR("{")))
 			add_unparsed(payload, pair.value);
 	}
 }

@@ -26,7 +26,7 @@ struct payload {
 	struct str body;       /* decoded; may be only its start */
 	struct str aws_target; /* the X-Amz-Target header; or empty */
 	bool is_form;	       /* by its Content-Type; JSON is recognised under any type */
-	bool is_graphql;       /* by its path */
+	bool is_graphql;       /* it goes to a GraphQL endpoint */
 
 	/* Set by payload_read(). */
 	const struct json_value *json;	    /* or NULL */

@@ -7,16 +7,29 @@
 #include "gate/operations.h"
 
 #include "core/fingerprint/coding.h"
-#include "core/text.h"
 #include "gate/headers.h"
 
-struct payload operations_read(const struct settings *settings, const struct http_request *head,
-			       struct str body, struct arena *mem)
+/* Elsewhere in a path, "graphql" may be the name of a repository or a project. */
+static bool is_graphql(const struct settings_upstream *upstream, const struct http_request *head)
+{
+	struct str rest = head->parts.path, segment, last = {0}, name = {0};
+
+	while (rest.len && str_split(&rest, '/', &segment))
+		last = segment.len ? segment : last;
+	str_split(&last, '.', &name);
+	return reads_is_graphql(upstream, head->parts.path) ||
+	       (str_equal(head->method, STR("POST")) && str_equal_nocase(name, STR("graphql"))) ||
+	       str_starts_with_nocase(headers_value(head, STR("Content-Type")),
+				      STR("application/graphql"));
+}
+
+struct payload operations_read(const struct settings *settings, size_t upstream,
+			       const struct http_request *head, struct str body, struct arena *mem)
 {
 	struct payload payload = {
 		.query = head->parts.query,
 		.aws_target = headers_value(head, STR("X-Amz-Target")),
-		.is_graphql = text_contains_nocase(head->parts.path, STR("graphql")),
+		.is_graphql = is_graphql(reads_upstream(settings, upstream), head),
 	};
 	struct str coding = headers_value(head, STR("Content-Encoding"));
 	struct fingerprint_error unused;
@@ -105,7 +118,7 @@ enum problem operations_route(const struct settings *settings, const struct rout
 		return PROBLEM_NONE;
 	}
 	arena_init(&mem, settings->limits.request_memory);
-	payload = operations_read(settings, routed->head, routed->body, &mem);
+	payload = operations_read(settings, routed->upstream, routed->head, routed->body, &mem);
 	problem = route_payload(settings, routed, path, &payload, &found);
 	arena_fini(&mem);
 	if (found && !(*action && (*action)->mutation.len && !(*action)->is_inherited)) {

@@ -9,8 +9,8 @@
 
 /* Decodes and reads `body`, which may be only its start. The result lives in `mem` or the request.
  */
-struct payload operations_read(const struct settings *settings, const struct http_request *head,
-			       struct str body, struct arena *mem);
+struct payload operations_read(const struct settings *settings, size_t upstream,
+			       const struct http_request *head, struct str body, struct arena *mem);
 
 /* Like mutations_route(), for the actions that have an `operation`. */
 enum problem operations_route(const struct settings *settings, const struct routed_request *routed,

@@ -20,7 +20,8 @@ static enum step refuse(struct request *request, const struct payload *payload, 
 enum step named_read_keys(struct request *request)
 {
 	const struct request_input *input = &request->input;
-	const struct http_request head = {.parts = input->parts,
+	const struct http_request head = {.method = input->method,
+					  .parts = input->parts,
 					  .fields = (struct http_field *)input->fields,
 					  .field_count = input->field_count};
 	struct payload payload;
@@ -30,7 +31,8 @@ enum step named_read_keys(struct request *request)
 	int r;
 
 	arena_init(&mem, request->mem->ceiling);
-	payload = operations_read(request->policy.settings, &head, input->body, &mem);
+	payload = operations_read(request->policy.settings, request->policy.upstream, &head,
+				  input->body, &mem);
 	if (request->policy.transport) /* a tool's arguments are data, whatever they resemble */
 		payload = (struct payload){.json = payload.json, .is_unreadable = !payload.json};
 	r = payload.operations.kind > OPERATIONS_ONE ? PAYLOAD_ABSENT

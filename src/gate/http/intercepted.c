@@ -112,7 +112,8 @@ void intercepted_name_operation(const struct exchange *exchange, struct str body
 		body = STR("");
 	arena_init(&mem, generation->settings->limits.request_memory);
 	if (!names.kind)
-		names = operations_read(generation->settings, &exchange->request, body, &mem)
+		names = operations_read(generation->settings, exchange->upstream,
+					&exchange->request, body, &mem)
 				.operations;
 	if (names.kind == OPERATIONS_ONE)
 		report_place_set_operation(place, names.text);

@@ -53,7 +53,8 @@ static void read_operations(const struct settings *settings, struct exchange *ex
 	struct arena mem;
 
 	arena_init(&mem, settings->limits.request_memory);
-	*names = operations_read(settings, &exchange->request, body, &mem).operations;
+	*names = operations_read(settings, exchange->upstream, &exchange->request, body, &mem)
+			 .operations;
 	if (names->text.len && names->text.at != body.at) {
 		names->text = arena_str(&exchange->mem, names->text);
 		names->kind = names->text.at ? names->kind : OPERATIONS_HIDDEN;
@@ -121,8 +122,10 @@ bool named_route_match(struct worker *worker, struct exchange *exchange,
 	const struct http_request *http = &exchange->request;
 	bool has_operations = names_operations(settings, exchange);
 	bool is_post = str_equal(http->method, STR("POST")) && exchange_has_body(exchange);
-	bool is_graphql = is_post && settings->named.count &&
-			  text_contains_nocase(http->parts.path, STR("graphql"));
+	bool is_graphql =
+		is_post && settings->named.count &&
+		(text_contains_nocase(http->parts.path, STR("graphql")) ||
+		 reads_is_graphql(reads_upstream(settings, exchange->upstream), http->parts.path));
 
 	exchange->named = NULL;
 	if (tunnel_is_requested(http))

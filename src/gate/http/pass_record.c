@@ -121,7 +121,8 @@ static struct str rpc_id(const struct request *request, struct arena *mem)
 
 	if (!str_contains(body, STR("\"jsonrpc\"")))
 		return STR("");
-	payload = operations_read(request->policy.settings, &exchange->request, body, mem);
+	payload = operations_read(request->policy.settings, request->policy.upstream,
+				  &exchange->request, body, mem);
 	return payload.body.at == body.at ? payload_rpc_id(&payload) : STR("");
 }
 

@@ -287,8 +287,8 @@ static const char *apply_pattern(struct builder *b)
 {
 	struct mcp_request *request = b->request;
 	struct arena *mem = &b->editor->mem;
-	const struct payload payload =
-		operations_read(b->settings, &request->head, request->body, mem);
+	const struct payload payload = operations_read(b->settings, request->policy.upstream,
+						       &request->head, request->body, mem);
 	struct pattern_subject subject = {.method = request->head.method,
 					  .path = request->head.parts.path,
 					  .operations = payload.operations,

@@ -426,3 +426,22 @@ def test_named_operation_cannot_hide_in_a_batch_or_a_large_body(start, file, pla
 def test_graphql_query_passes_a_named_endpoint(start, plain):
     agent = start('--only', 'POST /graphql by order')
     assert [agent.result('/graphql', {'query': '{ me }'}) for _ in 'ab'] == ['obj_1', 'obj_2']
+
+
+@pytest.mark.parametrize('pattern, effects', [('* /repos/* by title', 3), ('op:pay by id', 6)])
+def test_repository_named_graphql_is_no_endpoint(start, plain, pattern, effects):
+    agent = start('--only', pattern)
+    for route in ('POST /repos/a/graphql-server/issues', 'POST /repos/graphql/b/issues', 'PATCH /repos/a/graphql') * 2:
+        method, path = route.split()
+        assert agent.result(path, {'title': 'A mutation fails'}, method).startswith('obj_')
+    assert plain.effects() == effects
+
+
+def test_graphql_request_that_may_hide_a_named_operation_is_refused(start, file, plain):
+    agent = start(*file(graphql=['/api']), '--only', 'op:pay by id')
+    document = b'mutation{pay(id:1)}'
+    for path in ('/graphql', '/v1/GraphQL/', '/admin/graphql.json', '/api'):
+        assert agent.result(path, {'documentId': 'a1', 'variables': {'id': 1}}) == 'operation-ambiguous', path
+    assert agent.result('/other', b'query=' + document, headers=FORM) == 'operation-ambiguous'
+    assert agent.result('/other', document, headers={'Content-Type': 'application/graphql'}) == 'operation-ambiguous'
+    assert plain.effects() == 0
