@@ -124,7 +124,7 @@ static bool is_mistakable(const struct settings *settings, const struct routed_r
 			continue;
 		/* Neither has a rule to evade, nor a need for a key that the request would lose. */
 		if (action && action->is_lenient && other->is_lenient &&
-		    (!action->is_natural || other->is_natural))
+		    (!action->is_natural || (action->assumes_natural && other->is_natural)))
 			continue;
 		if ((other->route.count == segments || other->route.base_count) &&
 		    reads_action_applies(settings, routed, other) &&
@@ -360,6 +360,7 @@ struct policy policy_of_exchange(const struct settings *settings, const struct e
 	if (!action && exchange->upstream)
 		policy_use_upstream(&policy, exchange->upstream);
 	policy_use_pattern(&policy, exchange->named);
+	policy.is_guarded = exchange->pattern == PATTERN_GUARD || exchange->pattern == PATTERN_ONCE;
 	if (exchange->is_large_asset) {
 		policy.max_body = exchange->request.length;
 		policy.timeout_ms = settings->limits.stream_timeout_ms;
@@ -381,6 +382,17 @@ bool policy_has_named_key(const struct policy *policy)
 {
 	return policy->named_by ||
 	       (policy->is_named && policy->action && policy->action->unique.count);
+}
+
+static bool overrides_natural(const struct policy *policy)
+{
+	return policy->action && policy->action->is_natural &&
+	       (policy->is_named || (policy->is_guarded && policy->action->assumes_natural));
+}
+
+bool policy_is_natural(const struct policy *policy)
+{
+	return policy->action && policy->action->is_natural && !overrides_natural(policy);
 }
 
 void policy_detect_edit(struct policy *policy, const struct exchange *exchange, bool is_listed)
@@ -464,6 +476,9 @@ static bool may_resend_undeclared(const struct policy *policy)
 
 bool policy_keeps_request(const struct policy *policy)
 {
+	/* Without its request, not even a run with other options can send it again. */
+	if (overrides_natural(policy))
+		return false;
 	return policy->action ? action_keeps_request(policy->action)
 			      : may_resend_undeclared(policy);
 }
@@ -479,7 +494,7 @@ int64_t policy_first_look_ms(const struct policy *policy)
 		return action->probe.every_ms;
 	if (action && action->probe.get.len)
 		return action->probe.settle_ms > 0 ? action->probe.settle_ms : 1;
-	return may_resend ? FIRST_LOOK_MS : 0;
+	return may_resend && !overrides_natural(policy) ? FIRST_LOOK_MS : 0;
 }
 
 int64_t policy_timeout_ms(const struct policy *policy)

@@ -24,6 +24,7 @@ struct policy {
 			   */
 
 	bool is_named;			    /* see config/named.h */
+	bool is_guarded;		    /* it matches --guard or --once */
 	const struct rule_unique *named_by; /* of its --only pattern; or NULL */
 
 	/* For a tool call, these two replace `upstream`. */
@@ -84,6 +85,9 @@ void policy_use_pattern(struct policy *policy, const struct named_pattern *named
 
 /* Is it a named write with a business key? */
 bool policy_has_named_key(const struct policy *policy);
+
+/* Is its action natural, and does no pattern of the run override that? */
+bool policy_is_natural(const struct policy *policy);
 
 /* Sets may_be_edit. For `is_listed`, see struct edit_request. */
 void policy_detect_edit(struct policy *policy, const struct exchange *exchange, bool is_listed);

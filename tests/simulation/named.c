@@ -31,6 +31,8 @@ static const struct endpoint *draw_route(uint64_t *state, bool is_tool, bool is_
 		{{"run_command", "run_command", "run_command", "set_title"},
 		 {"create_issue", "create_issue", "create_issue", "create_issue"}}};
 
+	if (is_named && !is_tool && !random_below(state, 5))
+		return route_named(STR("transfers"));
 	return route_named(str_from(names[is_tool][is_named][random_below(state, 4)]));
 }
 

@@ -20,6 +20,7 @@ const struct endpoint routes[] = {
 	{"invoices", ONCE, "POST", .has_pattern = true},
 	{"notes", REPEATABLE, "POST", .has_probe = true, .has_marker = true},
 	{"state", IDEMPOTENT, "POST", .has_pattern = true},
+	{"transfers", GUARDED, "POST", .is_named = true}, /* --only overrides its action */
 };
 const int route_count = COUNT_OF(routes);
 
@@ -36,6 +37,7 @@ const char gateway_configuration[] =
 	"  default: {url: 'http://" UPSTREAM_HOST "', timeout: 1s}\n"
 	"actions:\n"
 	"  issues.create: {route: POST /issues}\n"
+	"  transfers.create: {route: POST /transfers, natural: true}\n"
 	"  silences.create:\n"
 	"    route: POST /silences\n"
 	"    fields: {item: {type: integer}, at: {type: integer, server_assigned: true}}\n"

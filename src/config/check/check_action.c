@@ -164,9 +164,12 @@ static void check_token(struct reading *reading, struct action_draft *draft)
 	const struct action *action = &draft->action;
 
 	if (action->is_natural && draft_gives(draft, "token")) {
-		report_add(reading->report, draft_place(draft, "natural"), "remove one of them",
-			   "natural: true cannot be combined with token, because a natural action "
-			   "needs no idempotency key");
+		const char *natural = action->assumes_natural ? "assume_natural" : "natural";
+
+		report_add(reading->report, draft_place(draft, natural), "remove one of them",
+			   "%s: true cannot be combined with token, because a natural action needs "
+			   "no idempotency key",
+			   natural);
 		return;
 	}
 	if (draft_is_refused(draft, "token.from") || draft_is_refused(draft, "token"))
@@ -319,6 +322,7 @@ static void put_together(struct action_draft *draft)
 	action->has_fields = draft_gives(draft, "fields");
 	action->keeps_unknown = draft->unknown_fields == DRAFT_KEEP;
 	action->is_token_scoped = draft->token_scope == DRAFT_PER_ACTION;
+	action->is_natural |= action->assumes_natural;
 	action->has_rules = has_rules(draft);
 	/* A rule holds only if the gateway and the upstream read the same values. */
 	if (action->has_rules)

@@ -72,8 +72,9 @@ static void check_operation(struct reading *reading, struct action_draft *draft)
 
 int check_mutation(struct reading *reading, struct action_draft *draft)
 {
-	static const char *const excluded[] = {"tool", "inbox", "natural", "token.pointer",
-					       "downstream_key.field"};
+	static const char *const excluded[] = {"tool",		"inbox",
+					       "natural",	"assume_natural",
+					       "token.pointer", "downstream_key.field"};
 	struct settings *settings = reading->settings;
 	struct action *action = &draft->action;
 	char shown[QUOTE_SIZE];

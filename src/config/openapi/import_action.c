@@ -174,7 +174,7 @@ static void write_hints(struct import *import, const struct import_write *write)
 {
 	if (is_harmless(import, write))
 		buf_append_str(import->out, STR("    # Decide: can a repeat do harm, or does it "
-						"need a rule? Then remove natural\n"));
+						"need a rule? Then remove assume_natural\n"));
 	else if (write->route.parameter_count > 0)
 		buf_append_str(import->out,
 			       STR("    # Decide: must changes run one at a time? Then lock: {on: "
@@ -274,7 +274,7 @@ void import_action(struct import *import, struct import_write *write)
 	import_literal(import->out, str_from(route));
 	buf_append_str(import->out, STR("\n    lenient: true\n"));
 	if (is_harmless(import, write))
-		buf_append_str(import->out, STR("    natural: true\n"));
+		buf_append_str(import->out, STR("    assume_natural: true\n"));
 	else if (may_be_harmless(import, write))
 		buf_append_str(import->out, STR("    repeatable: true\n"));
 	if (!write->is_shared)

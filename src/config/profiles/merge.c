@@ -485,7 +485,8 @@ static void keep_own_recovery(const struct merge *merge, struct str name, const 
 	if (!merge->built_in.name.len ||
 	    profile_baseline_has(merge->built_in.name, str_from(entry)) ||
 	    !(node_at(own, "probe.get") || node_at(own, "probe.post") ||
-	      node_at(own, "marker.at") || node_at(own, "natural")))
+	      node_at(own, "marker.at") || node_at(own, "natural") ||
+	      node_at(own, "assume_natural")))
 		return;
 	for (size_t i = 0; i < sizeof(sections) / sizeof(sections[0]); i++) {
 		const struct node *key = node_key(inherited, str_from(sections[i]));

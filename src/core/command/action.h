@@ -120,9 +120,10 @@ struct action {
 	bool is_token_scoped;	  /* a key from either place is prefixed with the action's name */
 	struct str *headers;	  /* names that are part of the fingerprint */
 	size_t header_count;
-	bool is_natural;    /* the service's own id makes it idempotent: no token needed */
-	int without_token;  /* enum without_token */
-	bool is_repeatable; /* without a key, an identical request that was answered runs again */
+	bool is_natural;      /* the service's own id makes it idempotent: no token needed */
+	bool assumes_natural; /* is_natural, but only because of its method or path */
+	int without_token;    /* enum without_token */
+	bool is_repeatable;   /* without a key, an identical request that was answered runs again */
 
 	bool has_statuses; /* else the settings' own */
 	struct status_classes statuses;

@@ -138,7 +138,7 @@ bool plan_may_resend(const struct plan_facts *facts)
 
 	if (!facts->request->method.len)
 		return false;
-	if (policy->action && policy->action->is_natural)
+	if (policy_is_natural(policy))
 		return facts->is_wished && !plan_has_other_profile(policy, facts->operation) &&
 		       downstream_key_is_for(facts->request->key_place, policy_service(policy));
 	profile_key_limit(&limited, facts->request->method);

@@ -147,7 +147,7 @@ static bool is_delete_of_task(const struct exchange *exchange)
 /* It passes like any natural action, but is not counted as a write. */
 static bool is_imported_read(const struct action *action)
 {
-	return action && action->is_natural && action->is_lenient &&
+	return action && action->assumes_natural &&
 	       naming_of_path(action->method, action->route.pattern) == NAMING_READ;
 }
 

@@ -157,8 +157,7 @@ void named_route_begin(struct worker *worker, struct exchange *exchange,
 		refusal.problem = PROBLEM_BODY_TOO_LARGE;
 		refusal.detail = NAMED_TOO_LARGE;
 	} else if (!exchange->only_resembles_named) {
-		/* A natural action would resend it after a lost response. */
-		http_face_begin(worker, exchange, action && action->is_natural ? NULL : action);
+		http_face_begin(worker, exchange, action);
 		return;
 	} else if (is_operation(exchange->named)) {
 		refusal.problem = PROBLEM_OPERATION_AMBIGUOUS;

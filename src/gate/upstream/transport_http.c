@@ -180,7 +180,7 @@ static void classify(struct forward *forward)
 	const struct policy *policy = forward->policy;
 	const struct http_answer *head = &forward->call.answer;
 	struct outcome_response response = {.status = head->status};
-	bool is_natural = policy->action && policy->action->is_natural;
+	bool is_natural = policy_is_natural(policy);
 
 	if (head->status >= 400 || forward->was_uncertain) /* else its headers change nothing */
 		response = read_response(head->status, buf_str(&head->fields),

@@ -38,7 +38,7 @@ int mcp_task_before_claim(struct request *request)
 	if (!request->input.tasks[TASK_OF_RUN].run || request->input.repeat.task ||
 	    (call->own && !request->policy.is_named) ||
 	    (request->input.repeat_kind != REPEAT_GUARDED && !call->kind.may_create) ||
-	    !is_new_call(call) || (request->policy.action && request->policy.action->is_natural))
+	    !is_new_call(call) || policy_is_natural(&request->policy))
 		return 0;
 	task = request_task_new(request);
 	if (!task || mcp_unkeyed_fingerprint(call, &unkeyed) != 0)

@@ -48,7 +48,8 @@ def test_only_other_writes_are_guarded(start, imported, plain, undeclared):
 
 
 @pytest.mark.parametrize('options, effects', [((), 2), (('--only', 'PUT /accounts/*'), 1),
-                                              (('--only', 'PUT /accounts/* by n'), 1)])
+                                              (('--only', 'PUT /accounts/* by n'), 1),
+                                              (('--guard', 'PUT /accounts/*'), 1), (('--once', 'PUT /accounts/*'), 1)])
 def test_lost_put_is_sent_again_unless_it_is_named(start, imported, plain, options, effects):
     agent = start(*imported(), *options)
     plain.plan('/accounts/1', drop())
@@ -63,3 +64,14 @@ def test_read_is_not_reported_as_a_write(start, imported, undeclared):
     for path in ('/accounts/search', '/accounts/search', '/graphql', '/accounts/1'):
         agent.result(path, {'query': '{ a }'})
     assert ' 1 write' in agent.run.end() and not agent.run.report
+
+
+@pytest.mark.parametrize('setting, results, summary', [
+    ('natural', ['obj_1', 'obj_2', 'request-malformed'], ' 2 writes'),
+    ('assume_natural', ['obj_1', 'obj_2', 'obj_3'], ' 1 write')])
+def test_only_an_assumed_action_has_the_imports_exceptions(start, shell, plain, setting, results, summary):
+    routes = {'search': 'POST /search', 'me': 'PUT /users/me', 'user': 'PUT /users/{name}'}
+    agent = start(*shell.configure(undeclared='record', upstreams={'default': {'url': plain.url}}, actions={
+        name: {'route': route, 'lenient': True, setting: True} for name, route in routes.items()}))
+    assert [agent.result('/search', {'n': n}) for n in (1, 2)] + [agent.result('/users/Me', {}, 'PUT')] == results
+    assert summary in agent.run.end()

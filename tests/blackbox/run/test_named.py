@@ -445,3 +445,13 @@ def test_graphql_request_that_may_hide_a_named_operation_is_refused(start, file,
     assert agent.result('/other', b'query=' + document, headers=FORM) == 'operation-ambiguous'
     assert agent.result('/other', document, headers={'Content-Type': 'application/graphql'}) == 'operation-ambiguous'
     assert plain.effects() == 0
+
+
+@pytest.mark.parametrize('by', ['', ' by invoice'])
+def test_named_natural_action_keeps_its_fields_and_is_not_resent(start, file, plain, by):
+    agent = start(*file({'route': 'POST /pay', 'natural': True, **INVOICE}), '--only', 'POST /pay' + by)
+    assert agent.pay(7) == 'command-invalid'
+    plain.plan('/pay', drop())
+    for _ in range(3):
+        assert not agent.pay().startswith('obj_')
+    assert agent.last['retry']['advice'] == 'query' and plain.effects() == 1

@@ -347,3 +347,16 @@ def test_own_request_tool_names_an_operation(shell, plain):
         body = {'jsonrpc': '2.0', 'id': n, 'method': method, 'params': {'order': 1}}
         assert not client.call('counterfoil_request', method='POST', path='/rpc', body=body)['isError']
     assert plain.by(lambda request: request.json()['method']) == {'pay': 1, 'lock': 2}
+
+
+@pytest.mark.parametrize('by', ['', ' by id'])
+def test_own_request_tool_does_not_resend_a_named_natural_action(shell, plain, by):
+    client = shell.attach('--only', 'PUT /pay' + by, *shell.configure(
+        upstreams={'default': {'url': plain.url}}, mcp={'request': ['default']},
+        actions={'put': {'route': 'PUT /pay', 'natural': True}}))
+    plain.plan('/pay', drop())
+    for _ in range(3):
+        assert client.call('counterfoil_request', method='PUT', path='/pay', body={'id': 1})['isError']
+    for _ in range(2):
+        client.call('counterfoil_request', method='PUT', path='/pay', body={'id': 2})
+    assert plain.by(lambda request: request.json()['id']) == {1: 1, 2: 1}

@@ -113,7 +113,7 @@ static void writes_become_actions(void **state)
 	assert_true(route_matches(&action->route, STR("/orders/7"), NULL));
 	assert_true(str_equal(action->route.segments[1].text, STR("order_id")));
 	assert_non_null(settings_action(imported.settings, STR("delete.orders.order-id")));
-	assert_true(says(&imported, "    natural: true"));
+	assert_true(says(&imported, "    assume_natural: true"));
 	assert_false(says(&imported, "approve")); /* what is not built is no question */
 	assert_true(says(&imported, "lost response be reconciled"));
 	assert_true(says(&imported, "Then lock: {on:"));
