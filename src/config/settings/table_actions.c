@@ -89,12 +89,6 @@ const struct setting setting_action_rows[] = {
 	 .example = "false",
 	 .help = "Marks the action as inherently idempotent, such as a PUT to an ID. It needs no "
 		 "idempotency key and can be resent."},
-	{.name = ACTION_PREFIX "assume_natural",
-	 .kind = KIND_BOOL,
-	 .at = IN_ACTION(action.assumes_natural),
-	 .example = "false",
-	 .help = "Like natural, but --guard and --once override it, and a POST whose path names a "
-		 "read counts as one. config import-openapi writes it."},
 	{.name = ACTION_PREFIX "client_mode",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(action.client_mode),

@@ -21,6 +21,12 @@ const struct setting setting_matching_rows[] = {
 	 .help = "AWS operation, without its service prefix, or JSON-RPC method that the action "
 		 "matches on its route. `fields` describe the whole body. A batch that contains "
 		 "the operation is rejected."},
+	{.name = ACTION_PREFIX "assume_natural",
+	 .kind = KIND_BOOL,
+	 .at = IN_ACTION(action.assumes_natural),
+	 .example = "false",
+	 .help = "Like natural, but --guard and --once override it, and a POST whose path names a "
+		 "read counts as one. config import-openapi writes it."},
 	{.name = ACTION_PREFIX "if_invalid",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(if_invalid),
