@@ -151,5 +151,6 @@ bool name_is_read_aws(struct str target)
 
 	while (str_split(&target, '.', &part))
 		operation = part;
-	return name_is_exactly_among(operation, "Query Scan") || reads(operation, false);
+	return name_is_exactly_among(operation, "Query Scan") ||
+	       str_starts_with(operation, STR("AssumeRole")) || reads(operation, false);
 }

@@ -59,6 +59,13 @@ static struct str last_segment(struct str path)
 	return last;
 }
 
+bool sign_in_is_path(struct str path)
+{
+	return sign_in_is_name(last_segment(path)) ||
+	       name_has_ending(path,
+			       "authtokencreate jwtcreate tokenrenew tokenrenewself oauthexchange");
+}
+
 /* A sign-up has a password too, so only a known method may follow the name, as in /auth/local. */
 static bool is_password_path(struct str path)
 {
@@ -88,11 +95,7 @@ static bool has_rpc_method(struct str body, struct arena *mem)
 
 bool sign_in_is_request(struct str path, struct str query, struct str body, struct arena *mem)
 {
-	struct str last = last_segment(path);
-
-	if (sign_in_is_name(last) || (!last.len && has_action(body, STR("Action"))) ||
-	    name_has_ending(path,
-			    "authtokencreate jwtcreate tokenrenew tokenrenewself oauthexchange"))
+	if (sign_in_is_path(path) || (!last_segment(path).len && has_action(body, STR("Action"))))
 		return true;
 	if (body.len > BODY_MAX)
 		return false;

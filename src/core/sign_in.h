@@ -11,6 +11,9 @@
 /* Does this path segment or operation name a token, a session or authentication? */
 bool sign_in_is_name(struct str name);
 
+/* Does the end of this path? */
+bool sign_in_is_path(struct str path);
+
 /* Does the end of this request's path, or the operation in its query or body? */
 bool sign_in_is_request(struct str path, struct str query, struct str body, struct arena *mem);
 

@@ -48,7 +48,10 @@ enum origin_flag {
 		128, /* a creation once it completes, or a DELETE: its task remembers it */
 };
 
-/* From this bit of origin.flags, the lower half has the result of mask_random_ids(). */
+/* Its key is meant for the API, so a refusal does not use it up, and leaves no tombstone. */
+#define ORIGIN_REUSABLE_KEY (UINT64_C(1) << 31)
+
+/* From this bit of origin.flags up to that one is the result of mask_random_ids(). */
 enum { ORIGIN_PATH_IDS_SHIFT = 8 };
 
 /* What recognises a retry under another credential. Unverified: it may block, never grant. */
@@ -77,7 +80,7 @@ static inline int64_t origin_principal(const struct store_origin *origin,
 
 static inline uint32_t origin_path_ids(const struct store_origin *origin)
 {
-	return (uint32_t)origin->flags >> ORIGIN_PATH_IDS_SHIFT;
+	return (uint32_t)(origin->flags & ~ORIGIN_REUSABLE_KEY) >> ORIGIN_PATH_IDS_SHIFT;
 }
 
 /* One operation as the ledger has it. */

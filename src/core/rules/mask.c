@@ -452,7 +452,7 @@ struct str mask_route(const struct action *action, struct str path, struct str m
 /* A {key} or {code} may be either an ID or a secret, so its shape decides. */
 uint32_t mask_random_ids(const struct action *action, struct str path)
 {
-	enum { SEGMENTS_MAX = 24 };
+	enum { SEGMENTS_MAX = 23 };
 	size_t parameter = 0, first = 0;
 	struct masked_path room;
 	struct str base, segment;

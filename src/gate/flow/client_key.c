@@ -14,6 +14,8 @@
 
 #include "core/rules/template.h"
 #include "gate/caller/account.h"
+#include "gate/flow/action_intent.h"
+#include "gate/flow/recognise.h"
 #include "gate/profile_key.h"
 #include "store/logic/rules.h"
 
@@ -84,16 +86,34 @@ static bool retries_named_failure(const struct request *request)
 	       !outcome_is_inconclusive(operation->answer.status);
 }
 
+/* A request that has waited for this operation gets its result. */
+static bool may_take_key(const struct request *request)
+{
+	return !request->is_reuse && !request->result.has_operation &&
+	       operation_id_equal(&request->replaces, &(struct operation_id){0}) &&
+	       !request->input.repeat.match && !request->command.claim.earlier.found_by;
+}
+
+bool client_key_is_reusable(const struct request *request)
+{
+	return request->input.intercepted && !request->input.repeat.match &&
+	       (!request->policy.action || request->policy.is_named);
+}
+
+bool client_key_retries_refusal(const struct request *request)
+{
+	return client_key_is_reusable(request) && may_take_key(request) &&
+	       record_is_refusal(&request->command.operation) &&
+	       !operation_id_equal(&request->command.operation.id, &request->input.missed_refusal);
+}
+
 bool client_key_starts_anew(const struct request *request)
 {
 	const struct store_operation *operation = &request->command.operation;
 	const struct recovery_record recovery = recovery_record_read(operation->probe);
 	bool is_altered = !hash_equal(&operation->fingerprint, &request->fingerprint);
 
-	/* A request that has waited for this operation gets its result. */
-	if (request->is_reuse || request->result.has_operation ||
-	    !operation_id_equal(&request->replaces, &(struct operation_id){0}) ||
-	    request->input.repeat.match || request->command.claim.earlier.found_by)
+	if (!may_take_key(request))
 		return false;
 	if (recovery.key_source != RECOVERY_KEY_CLIENTS)
 		return retries_named_failure(request);
@@ -110,4 +130,18 @@ bool client_key_was_passed_on(const struct request *request)
 	       !request->input.repeat.match && !request->is_reuse &&
 	       (request->is_claimed ||
 		(request->has_looked && request->epoch != request->looked_epoch));
+}
+
+/* An action's `fields` may leave the token out of the fingerprint. */
+bool client_key_has_same_token(struct request *request)
+{
+	enum { TOKEN_LIFETIME_MS = 5 * 60 * 1000 }; /* some services forget a token this soon */
+	const struct store_operation *earlier = &request->command.operation;
+
+	return request->input.has_client_token && !action_intent_uses_fields(request) &&
+	       !request->rules.has_lock && !earlier->is_dispatched && !earlier->job.accepted_ms &&
+	       str_equal(earlier->action, policy_action_name(&request->policy)) &&
+	       env_wall_ms(request->loop->env) - earlier->sent_ms < TOKEN_LIFETIME_MS &&
+	       header_digests_match_but_credentials(earlier->header_digests, &request->headers) &&
+	       recognise_has_content_of(request, earlier);
 }

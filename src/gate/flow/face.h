@@ -51,7 +51,9 @@ struct request_input {
 	struct intercepted *intercepted; /* the HTTP face's; NULL outside a run */
 	int64_t route;	/* in a run, from the first claim on: see recent_writes.lost */
 	int64_t intake; /* see store_command */
-	struct task_run tasks[TASK_KINDS]; /* set before the first claim */
+	struct operation_id missed_refusal; /* of this request, which no client of its run got */
+	bool has_client_token;		    /* see sigv4_has_client_token() */
+	struct task_run tasks[TASK_KINDS];  /* set before the first claim */
 	int64_t confirmed_ms; /* Unix time: it is confirmed as a repeat of older writes; or 0 */
 
 	/* With policy_has_named_key(); see gate/flow/named.h. */

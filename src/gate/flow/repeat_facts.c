@@ -80,6 +80,9 @@ static bool had_no_effect(const struct request *request)
 	/* A client that was told to come back first learns why its write was cancelled. */
 	if (operation->state == STATE_CANCELLED)
 		return !operation->is_dispatched || earlier->is_delivered ||
+		       (str_equal(operation->decided_by, STR("gate")) &&
+			request->repeat.match.is_similar &&
+			!str_equal(operation->account, request->account)) ||
 		       earlier->age_ms >= request->input.repeat.window_ms;
 	if (request->input.is_tool_call)
 		return record_is_dormant(operation);

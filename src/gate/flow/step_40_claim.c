@@ -149,6 +149,7 @@ static struct store_operation operation_of(const struct request *request)
 
 	operation.upstream = policy_stored_upstream(&request->policy, request->mem);
 	operation.retry_of = request->input.retry_of;
+	operation.origin.flags |= client_key_is_reusable(request) ? ORIGIN_REUSABLE_KEY : 0;
 	return operation;
 }
 
@@ -190,6 +191,9 @@ void claim_add_once(struct request *request, const struct hash *content)
 		request->rules.unique = *content;
 	request->rules.has_once = true;
 	request->command.claim.rules = request->rules;
+	if (request->command.claim.blocking.kind == BLOCKING_GUARDED)
+		request->command.claim.blocking = (struct store_blocking){
+			BLOCKING_WINDOW, request->policy.plain_retention_ms};
 }
 
 /* Revoked while its body came in, or while it waited: it is told nothing of any record. */
@@ -217,6 +221,7 @@ enum step step_claim_start(struct request *request)
 		.claim.blocking = blocking_for(&request->input),
 		.claim.is_correction = request->correction.note.len > 0,
 		.claim.marker = request->scan ? request->scan->marker.value : STR(""),
+		.claim.resends = request->resends,
 		.claim.replaces = request->replaces,
 		.claim.former_token = inbox_former_id(request),
 		.claim.retention_ms = request->policy.retention_ms,

@@ -164,9 +164,25 @@ static bool may_be_resent_only_on_retry(const struct request *request)
 	       profile_key_applies(policy) || (policy->action && policy->action->rejects_repeat);
 }
 
+/* The request becomes another attempt of the operation, with its own signature. */
+static enum step resend(struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+
+	request->token = operation->token;
+	request->account = operation->account;
+	request->fingerprint = operation->fingerprint;
+	request->headers.digests = operation->header_digests;
+	request->input.repeat.match = MATCH_KEY;
+	request->resends = true;
+	return STEP_CLAIM;
+}
+
 /* Nobody knows what became of it: find out, where that is possible and not done already. */
 static enum step unknown(struct request *request)
 {
+	if (request->has_same_token && !request->command.claim.resends)
+		return resend(request);
 	/* It may have joined a background look, which does not resend such a write. */
 	if (request->has_looked && !request->has_looked_twice &&
 	    request->epoch == request->looked_epoch && may_be_resent_only_on_retry(request)) {
@@ -293,7 +309,38 @@ static enum step met_operation(struct request *request)
 static enum step start_anew(struct request *request)
 {
 	request->replaces = request->command.operation.id;
+	request->input.retry_of = request->command.operation.retry_of; /* keeps corrected forms */
 	return request->command.operation.state == STATE_QUEUED ? STEP_REPLACE : STEP_CLAIM;
+}
+
+/* A correction comes first, because it keeps the refused form of the request recognisable. */
+static enum step met_key(struct request *request)
+{
+	const struct operation_id newest = request->command.operation.id;
+
+	if (step_correct_review(request))
+		return STEP_CORRECT;
+	if (operation_id_equal(&newest, &request->command.operation.id) &&
+	    client_key_retries_refusal(request))
+		return start_anew(request);
+	return met_operation(request);
+}
+
+/*
+ * The dispatcher's write got 401, and this retry of it has a credential that is another account.
+ * It cannot inherit the approval, so it replaces the write.
+ */
+static bool renews_credential(const struct request *request)
+{
+	const struct store_operation *queued = &request->command.operation;
+
+	return request->command.result > 0 && request->command.result != STORE_LOCKED &&
+	       queued->state == STATE_QUEUED && queued->answer.status == 401 &&
+	       queued->is_dispatched && !queued->was_uncertain && !request->policy.transport &&
+	       request->policy.settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL &&
+	       !str_equal(queued->account, request->account) &&
+	       request->command.claim.earlier.task.obstacle != TASK_DIFFERS &&
+	       !policy_upstream(&request->policy)->credential.secret.len;
 }
 
 static enum step store_unavailable(struct request *request)
@@ -512,6 +559,9 @@ enum step step_claim_finish(struct request *request)
 	    request->command.result != FAIL_UNCERTAIN)
 		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 	request->is_reuse = request->command.result == STORE_REUSED;
+	request->resends &= request->command.result <= 0;
+	if (renews_credential(request))
+		return STEP_REPLACE;
 	switch (request->command.result) {
 	case 0:
 		return claimed(request);
@@ -519,6 +569,8 @@ enum step step_claim_finish(struct request *request)
 	case STORE_EXISTS:
 		if (request->command.makes_due)
 			background_poke(request->worker->gate);
+		if (!request->repeat.own.token.len)
+			request->has_same_token = client_key_has_same_token(request);
 		if (step_repeat_is_due_for_task(request))
 			return step_check_is_due(request) ? STEP_CHECK : STEP_REPEAT;
 		if (inbox_adopt_fingerprint(request) || recognise_adopt_fingerprint(request))
@@ -528,7 +580,7 @@ enum step step_claim_finish(struct request *request)
 		if (client_key_starts_anew(request))
 			return start_anew(request);
 		request_preview_retry(request);
-		return step_correct_review(request) ? STEP_CORRECT : met_operation(request);
+		return met_key(request);
 	case STORE_MORE:
 		return STEP_CLAIM;
 	case STORE_EXPIRED:

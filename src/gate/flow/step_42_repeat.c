@@ -17,6 +17,7 @@
 #include "gate/caller/header_check.h"
 #include "gate/flow/delivery.h"
 #include "gate/flow/task.h"
+#include "store/logic/rules.h"
 
 #include <sys/param.h>
 
@@ -431,6 +432,12 @@ int64_t step_repeat_until_ms(const struct request *request)
 	if (restarts_window(request))
 		return time_add(since_ms, request->input.repeat.window_ms);
 	if (command->kind != STORE_CLAIM || command->operation.state == STATE_UNKNOWN) {
+		int64_t once_ms = request->policy.plain_retention_ms;
+
+		if (request->rules.has_once && !request->input.repeat.task)
+			return command->kind == STORE_CLAIM
+				       ? record_once_end_ms(&command->operation, once_ms)
+				       : time_add(since_ms, once_ms);
 		if (request->input.repeat_kind == REPEAT_GUARDED ||
 		    request->input.repeat_kind == REPEAT_AFTER_WRITE || request->rules.has_unique)
 			return 0;

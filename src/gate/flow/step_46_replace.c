@@ -17,6 +17,8 @@
 
 static struct str reason_of(const struct request *request)
 {
+	if (request->command.operation.is_dispatched)
+		return STR("replaced by a retry with another credential after the upstream's 401");
 	if (request->is_reuse)
 		return STR("replaced by another request with the same business key before it was "
 			   "sent");

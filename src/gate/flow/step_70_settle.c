@@ -97,6 +97,9 @@ static void note_omitted_cookie(struct request *request, struct store_answer *an
 
 enum step step_settle_start(struct request *request)
 {
+	if (request->resends &&
+	    request->event == EVENT_NOT_SENT) /* the first attempt may have run */
+		request->event = request->forward.event = EVENT_LOST_SIGHT;
 	give_up_if_last(request);
 	request->command = (struct store_command){
 		.kind = STORE_SETTLE,

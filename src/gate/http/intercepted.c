@@ -641,6 +641,27 @@ void intercepted_receipt(struct request *request, bool is_missed)
 	own->is_missed = is_missed;
 }
 
+/* The first retry gets a refusal that its client missed. Later ones are sent. */
+static void track_refusal(struct request *request)
+{
+	const struct intercepted *own = request->input.intercepted;
+	struct recent_ring *ring = &own->interception->recent->missed;
+	const struct recent_write write = {
+		(hash_to_int(request->token) ^
+		 hash_to_int(str_of((const char *)&request->fingerprint, HASH_SIZE))) |
+			1,
+		request->result.id, hash_to_int(request->input.run)};
+	const struct recent_write *missed = recent_find(ring, &write, INT64_MAX);
+
+	if (request->step == STEP_CLAIM && missed)
+		request->input.missed_refusal = missed->id;
+	if (request->step != STEP_ANSWER || request->result.state != STATE_FAILED)
+		return;
+	recent_remove(ring, &write.id);
+	if (request->is_claimed && (request->is_gone || receipt_has_left(request->owner)))
+		recent_add(ring, &write);
+}
+
 static void finish(struct request *request)
 {
 	struct intercepted *own = request->input.intercepted;
@@ -662,6 +683,9 @@ void intercepted_before_step(struct request *request)
 		return;
 	if (!own->has_begun && (request->is_claimed || request->is_maker))
 		begin_write(request);
+	if (!request->input.repeat.match &&
+	    (request->step == STEP_CLAIM || request->step == STEP_ANSWER))
+		track_refusal(request);
 	if (request->step == STEP_ANSWER && (request->is_piped || request->is_answered))
 		intercepted_answer(request);
 	else if (request->step == STEP_FINISH)

@@ -20,6 +20,7 @@
 #include "gate/http/request_digests.h"
 #include "gate/http/request_key.h"
 #include "gate/http/request_kind.h"
+#include "gate/http/sigv4.h"
 #include "gate/interception.h"
 #include "net/receipt.h"
 
@@ -300,6 +301,7 @@ static void start_detection(struct request *request)
 	request->input.repeat_kind = request_kind_of(request);
 	if (str_equal(request->token, keyless->generated)) {
 		repeat->match = MATCH_CONTENT;
+		request->input.has_client_token = sigv4_has_client_token(request->owner, policy);
 		choose_transparent_mode(request);
 	} else {
 		repeat->matches_new_key = true;
@@ -435,6 +437,9 @@ void keyless_repeat_facts(const struct request *request, struct repeat_facts *it
 			 http_line_value(earlier->answer.headers, STR(REPEAT_OMITTED_HEADER)).len;
 	it->request.is_overdue |= earlier->attempts > earlier->epoch; /* a retry sent nothing */
 	read_overtaken(request, it);
+	it->request.is_retry = request->has_same_token && !it->had_no_effect &&
+			       (!it->is_delivered || it->request.is_parallel);
+	it->key.matches = it->key.is_shared = it->request.is_retry && it->is_similar;
 }
 
 void keyless_count_write(struct worker *worker, const struct policy *policy,

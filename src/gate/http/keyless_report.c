@@ -148,6 +148,7 @@ static void explain_block(const struct request *request, struct buf *out)
 	if (!until_ms || request->repeat.facts.is_pending)
 		buf_printf(out, " A retry is held until that operation is resolved.");
 	else if (request->input.repeat_kind == REPEAT_GUARDED &&
+		 request->result.state != STATE_UNKNOWN &&
 		 request->repeat.decision.reason != REASON_ONCE)
 		buf_printf(out, " A retry is held until %s, and each one extends that.", until);
 	else if (request->repeat.facts.is_stale && !request->repeat.facts.is_delivered &&

@@ -39,6 +39,7 @@ struct recent_writes {
 	struct recent_ring lost;   /* by method, host and path: no client has their results */
 	struct recent_ring failed; /* by content: repeats that had no effect */
 	struct recent_ring keyed;  /* by content: writes whose client chose the key */
+	struct recent_ring missed; /* by key and content: refusals that reached no client */
 
 	/* See pass_report.h. */
 	struct list presuming;	     /* presumed reads that await their response */

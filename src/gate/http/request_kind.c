@@ -9,6 +9,7 @@
 #include "core/fingerprint/coding.h"
 #include "core/named_read.h"
 #include "core/query.h"
+#include "core/sign_in.h"
 #include "core/text.h"
 #include "gate/edits.h"
 #include "gate/flow/request.h"
@@ -213,10 +214,13 @@ static enum access access_by_name(const struct settings *settings, struct exchan
 {
 	const struct http_request *http = &exchange->request;
 	enum naming naming = naming_of_head(exchange);
+	bool is_post = str_equal(http->method, STR("POST"));
 	struct media_type type;
 	enum body_kind kind;
 	struct str body;
 
+	if (is_post && sigv4_is_read(http, STR("")))
+		return ACCESS_READ;
 	if (naming == NAMING_WRITE || !reads_media_type(http, &type))
 		return ACCESS_WRITE;
 	kind = type.type.len ? media_type_kind(&type) : BODY_FORM;
@@ -224,6 +228,10 @@ static enum access access_by_name(const struct settings *settings, struct exchan
 	    (naming == NAMING_READ || !headers_value(http, STR("Content-Encoding")).len)) {
 		if (!exchange_view_body(exchange, &body))
 			return ACCESS_NEEDS_BODY;
+		if (is_post &&
+		    (sigv4_is_read(http, body) || (str_contains(body, STR("\"grant_type\"")) &&
+						   sign_in_is_path(sent_path(exchange)))))
+			return ACCESS_READ;
 		naming = naming_join(naming, inspect_body(settings, http, kind, body, naming));
 	}
 	return naming == NAMING_READ ? ACCESS_READ : ACCESS_WRITE;
@@ -300,5 +308,5 @@ bool request_kind_may_create(const struct exchange *exchange)
 	if (naming_of_head(exchange) == NAMING_READ)
 		return !naming_is_access_check(sent_path(exchange));
 	return reads_media_type(&exchange->request, &type) && type.type.len &&
-	       media_type_kind(&type) == BODY_JSON;
+	       media_type_kind(&type) == BODY_JSON && !sign_in_is_path(sent_path(exchange));
 }

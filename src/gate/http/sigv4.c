@@ -1,13 +1,16 @@
 /*
- * Detects requests whose SigV4 signature would not survive forwarding.
+ * Reads signed AWS requests, and detects those whose signature would not survive forwarding.
  *
  * Emulators and mocks accept any signature, so a conflict is reported only if the operator set
  * preserve_host, or if an AWS SDK is calling AWS itself.
  */
 #include "gate/http/sigv4.h"
 
+#include "core/name_words.h"
+#include "core/query.h"
 #include "gate/headers.h"
 #include "gate/http/sdk.h"
+#include "gate/operations.h"
 
 /* The value after `prefix` in "AWS4-HMAC-SHA256 Credential=..., SignedHeaders=..., ...". */
 static struct str parameter(const struct http_request *request, struct str prefix)
@@ -35,6 +38,56 @@ struct str sigv4_service(const struct http_request *request)
 		previous = part;
 	}
 	return STR("");
+}
+
+/* Without X-Amz-Target, these services pass the body on to their customer's code or data. */
+static bool calls_aws_api(const struct http_request *request)
+{
+	struct str service = sigv4_service(request);
+
+	return service.len &&
+	       (headers_value(request, STR("X-Amz-Target")).len ||
+		!name_is_among(service,
+			       "execute-api lambda vpc-lattice-svcs sagemaker bedrock-agentcore "
+			       "appsync es aoss osis s3 iotdata iotdevicegateway"));
+}
+
+/* The name of an AWS operation starts with its verb. */
+bool sigv4_is_read(const struct http_request *request, struct str body)
+{
+	struct str target = headers_value(request, STR("X-Amz-Target"));
+	struct str operation = STR(""), part, verb;
+
+	if (str_equal(sigv4_service(request), STR("s3")))
+		return query_find(request->parts.query, STR("select"), &part);
+	while (str_split(&target, '.', &part))
+		operation = part;
+	if (!operation.len && calls_aws_api(request) && !str_starts_with(body, STR("{")))
+		(void)query_find(body.len ? body : request->parts.query, STR("Action"), &operation);
+	return name_next_word(&operation, NAME_CASE_SPLITS, &verb) &&
+	       name_is_among(verb,
+			     "get list describe search query select filter lookup receive poll");
+}
+
+bool sigv4_has_client_token(const struct exchange *exchange, const struct policy *policy)
+{
+	const struct http_request *request = &exchange->request;
+	struct str names = STR("/ClientToken /clientToken /ClientRequestToken /clientRequestToken "
+			       "/IdempotencyToken /idempotencyToken"),
+		   name, token;
+	bool has_token = false;
+	struct payload payload;
+	struct arena mem;
+
+	if (!calls_aws_api(request))
+		return false;
+	arena_init(&mem, policy->settings->limits.request_memory);
+	payload = operations_read(policy->settings, policy->upstream, request, exchange->body_text,
+				  &mem);
+	while (!has_token && str_split(&names, ' ', &name))
+		has_token = payload_field(&payload, name, &mem, &token) == 0;
+	arena_fini(&mem);
+	return has_token;
 }
 
 static bool is_aws(struct str host)

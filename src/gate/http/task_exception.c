@@ -4,7 +4,6 @@
 #include "core/name_words.h"
 #include "core/query.h"
 #include "gate/flow/request.h"
-#include "gate/headers.h"
 #include "gate/http/request_kind.h"
 #include "gate/http/sigv4.h"
 #include "net/server.h"
@@ -29,21 +28,6 @@ static bool starts_upload(const struct exchange *exchange)
 		str_ends_with(http->parts.path, STR("/createUploadSession")));
 }
 
-/* The name of an AWS operation starts with its verb. */
-static bool is_aws_read(const struct exchange *exchange)
-{
-	struct str target = headers_value(&exchange->request, STR("X-Amz-Target"));
-	struct str operation = STR(""), part, verb;
-
-	while (str_split(&target, '.', &part))
-		operation = part;
-	if (!operation.len && sigv4_service(&exchange->request).len)
-		(void)query_find(exchange->body_text, STR("Action"), &operation);
-	return name_next_word(&operation, NAME_CASE_SPLITS, &verb) &&
-	       name_is_among(verb,
-			     "get list describe search query select filter lookup receive poll");
-}
-
 /* The sign-in runs again, so its session must end again. A bare "signout" may lend an item. */
 static bool signs_out(struct str path)
 {
@@ -58,10 +42,9 @@ bool task_exception_runs_again(const struct request *request)
 	if (!request->input.tasks[TASK_OF_RUN].run || request->policy.action ||
 	    pattern_protects(request_kind_pattern(exchange)))
 		return false;
-	return starts_upload(exchange) || is_aws_read(exchange) || signs_out(http->parts.path) ||
+	return starts_upload(exchange) || signs_out(http->parts.path) ||
 	       (str_equal(sigv4_service(http), STR("s3")) &&
-		(has_parameter(http, STR("delete"), STR("")) ||
-		 has_parameter(http, STR("select"), STR(""))));
+		has_parameter(http, STR("delete"), STR("")));
 }
 
 bool task_exception_is_final_edit(struct str method, struct str path)

@@ -271,6 +271,9 @@ bool ledger_has_same_client_key(const struct ledger *ledger, const struct store_
 int key_sharing_apply(const struct store_command *claim, struct store_operation *record);
 
 /* repeat/match_key.c and ledger_credential.c */
+/* Sets only answer.status, and only of a failed or queued operation. */
+int ledger_read_status(struct ledger *ledger, struct store_operation *record);
+
 /* 0; STORE_CREDENTIAL_CHANGED. *out_is_repeated: an older operation has this origin. */
 int ledger_check_origin(struct ledger *ledger, struct store_command *claim, bool *out_is_repeated);
 /* What `token` stands for under command->legacy_account: 0 and *out_op; STORE_ABSENT. */

@@ -119,6 +119,8 @@ static int way_at(struct ledger *ledger, struct store_command *command, int64_t 
 	int r;
 
 	r = ledger_read(ledger, op, command->mem, out_record);
+	if (r == 0 && command->operation.origin.flags & ORIGIN_REUSABLE_KEY)
+		r = ledger_read_status(ledger, *out_record);
 	if (r < 0)
 		return r;
 	if (r == 0) {
@@ -170,8 +172,8 @@ static int check_retry(struct ledger *ledger, struct store_command *command)
 	struct operation_id id;
 	int r = STORE_ABSENT;
 
-	if (!command->operation.retry_of.len)
-		return 0;
+	if (!command->operation.retry_of.len || id_op(&command->claim.replaces))
+		return 0; /* a replacement inherits the checked retry_of of its predecessor */
 	if (operation_id_read(command->operation.retry_of, &id))
 		r = ledger_read_own(ledger, command, &id, &named);
 	if (r == 0)
@@ -334,7 +336,8 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 	int64_t op = id_op(&record->id);
 	int r;
 
-	if (operation_move(before, EVENT_PICKED_UP, &next) != 0)
+	if (operation_move(before, before == STATE_UNKNOWN ? EVENT_RESENT : EVENT_PICKED_UP,
+			   &next) != 0)
 		return claim_taken(ledger, command, record);
 	key_sharing_begin(command, record);
 	r = ledger_read_rule(ledger, op, &rule);
@@ -378,10 +381,10 @@ static int claim_taken(struct ledger *ledger, struct store_command *command,
 	int r = ledger_count_attempts(ledger, record);
 
 	/* The status of a failure decides whether another request may take over a client's key. */
-	if (r == 0 && (claim_repeats(command, record) ||
-		       (record->state == STATE_FAILED &&
-			recovery_record_read(record->probe).key_source == RECOVERY_KEY_CLIENTS)))
-		r = ledger_read_answer(ledger, command->mem, record);
+	if (r == 0)
+		r = claim_repeats(command, record)
+			    ? ledger_read_answer(ledger, command->mem, record)
+			    : ledger_read_status(ledger, record);
 	if (r == 0)
 		r = ledger_read_corrected(ledger, command, record);
 	if (r == 0)

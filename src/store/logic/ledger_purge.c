@@ -31,19 +31,36 @@ static int forget_rule(struct ledger *ledger, int64_t op)
 	return r < 0 ? r : 0;
 }
 
+static int omit_refusals_tombstone(struct ledger *ledger, struct row_hit *hit)
+{
+	struct store_operation *record;
+	struct arena mem;
+	int r;
+
+	arena_init(&mem, INT32_MAX);
+	r = ledger_read(ledger, hit->key, &mem, &record);
+	if (r == 0 && record->origin.flags & ORIGIN_REUSABLE_KEY) {
+		r = ledger_read_status(ledger, record);
+		hit->value = record_is_refusal(record) ? 0 : hit->value;
+	}
+	arena_fini(&mem);
+	return r;
+}
+
 /* Everything that operations_delete() leaves to its caller. */
-static int forget_operation(struct ledger *ledger, int64_t op, int64_t *total_bytes)
+static int forget_operation(struct ledger *ledger, struct row_hit *hit, int64_t *total_bytes)
 {
 	enum operation_state state;
 	int64_t bytes;
-	int r = ledger->rows->expired_get(ledger, op, &state, &bytes);
+	int r = ledger->rows->expired_get(ledger, hit->key, &state, &bytes);
 
 	if (r != 0)
 		return r < 0 ? r : fail(FAIL_UNPLANNED);
 	require(operation_is_terminal(state));
 	ledger->counts[state]--;
 	*total_bytes += bytes;
-	return forget_rule(ledger, op);
+	r = state == STATE_FAILED ? omit_refusals_tombstone(ledger, hit) : 0;
+	return r < 0 ? r : forget_rule(ledger, hit->key);
 }
 
 /* Returns the number of hits to delete. `hits` has room for one more. */
@@ -69,7 +86,7 @@ static int forget_expired(struct ledger *ledger, struct store_command *command, 
 		int64_t until_ms = time_add(hits[i].value, command->purge.tombstone_ms);
 
 		hits[i].value = until_ms > now_ms ? until_ms : 0;
-		r = forget_operation(ledger, hits[i].key, &total);
+		r = forget_operation(ledger, &hits[i], &total);
 	}
 	command->purge.purged = (uint64_t)i;
 	command->purge.has_more = command->purge.has_more || i < count;

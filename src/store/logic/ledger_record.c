@@ -59,6 +59,19 @@ int ledger_read(struct ledger *ledger, int64_t op, struct arena *mem,
 	return 0;
 }
 
+int ledger_read_status(struct ledger *ledger, struct store_operation *record)
+{
+	struct store_answer answer = {0};
+	bool is_sealed;
+	int r;
+
+	if (record->state != STATE_FAILED && record->state != STATE_QUEUED)
+		return 0;
+	r = ledger->rows->answer_get(ledger, id_op(&record->id), &answer, &is_sealed);
+	record->answer.status = answer.status;
+	return r < 0 ? r : 0;
+}
+
 int ledger_id_of(struct ledger *ledger, int64_t op, struct str account, struct operation_id *out_id)
 {
 	struct store_operation row;

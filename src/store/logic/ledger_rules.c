@@ -170,7 +170,8 @@ int ledger_judge_identity(struct ledger *ledger, struct store_command *command,
 	if (r == 0 && command->claim.relation != NAMED_SAME_CALLER &&
 	    command->claim.relation != NAMED_NEW_CREDENTIAL) {
 		command->record = record;
-		return STORE_FOREIGN;
+		r = ledger_read_status(ledger, record);
+		return r < 0 ? r : STORE_FOREIGN;
 	}
 	if (r == 0)
 		r = ledger_count_attempts(ledger, record);

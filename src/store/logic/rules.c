@@ -14,13 +14,16 @@ static bool must_be_asked(const struct store_command *claim)
 enum claim_way claim_way(const struct store_command *claim, const struct store_operation *record,
 			 int64_t now_ms)
 {
-	if (operation_is_terminal(record->state) && record->expires_ms <= now_ms)
+	if (operation_is_terminal(record->state) && record->expires_ms <= now_ms &&
+	    !(claim->operation.origin.flags & ORIGIN_REUSABLE_KEY && record_is_refusal(record)))
 		return claim_way_tombstone(
 			claim, time_add(record->expires_ms, claim->claim.tombstone_ms), now_ms);
 	if (claim_may_retry(record) && operation_id_equal(&record->id, &claim->claim.replaces))
 		return CLAIM_IS_NEW;
-	if (claim->claim.may_pick_up && !must_be_asked(claim) && record->state == STATE_QUEUED &&
-	    !record->is_dispatched && claim_repeats(claim, record))
+	if ((record->state == STATE_UNKNOWN
+		     ? claim->claim.resends
+		     : record->state == STATE_QUEUED && claim->claim.may_pick_up) &&
+	    !must_be_asked(claim) && !record->is_dispatched && claim_repeats(claim, record))
 		return CLAIM_PICKS_UP;
 	return CLAIM_IS_TAKEN;
 }
@@ -62,6 +65,19 @@ bool claim_may_reuse(const struct store_command *claim, const struct store_opera
 bool record_is_dormant(const struct store_operation *record)
 {
 	return record_awaits_retry(record) && !record->was_uncertain;
+}
+
+/* After a crash, an operation becomes unknown only when the next gateway starts. */
+int64_t record_once_end_ms(const struct store_operation *record, int64_t retention_ms)
+{
+	return time_add(record->epoch == 1 ? record->sent_ms : record->updated_ms, retention_ms);
+}
+
+bool record_is_refusal(const struct store_operation *record)
+{
+	return record->state == STATE_FAILED && !record->decided_by.len && !record->was_uncertain &&
+	       !record->is_dispatched && record->answer.status &&
+	       !outcome_is_inconclusive(record->answer.status);
 }
 
 /* Without rules a status such as 499 ends an operation as failed, although it proves nothing. */

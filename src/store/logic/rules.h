@@ -45,6 +45,12 @@ bool claim_changes_credential(const struct store_command *claim,
 /* Is it certain that the operation has not executed, and that only a retry would send it? */
 bool record_is_dormant(const struct store_operation *record);
 
+/* When a doubtful write stops blocking under --once, as its success would have. */
+int64_t record_once_end_ms(const struct store_operation *record, int64_t retention_ms);
+
+/* Did the upstream definitely refuse its client's own attempt? Needs answer.status. */
+bool record_is_refusal(const struct store_operation *record);
+
 /* May a business retry name this record? Only one that ended without an effect. */
 bool claim_may_retry(const struct store_operation *record);
 

@@ -74,6 +74,11 @@ static int is_past_window(struct ledger *ledger, const struct store_command *com
 	int64_t start_ms = delivered_ms;
 	int r;
 
+	if (command->claim.rules.has_once &&
+	    (record->state == STATE_UNKNOWN || record->state == STATE_FAILED) &&
+	    record_once_end_ms(record, command->claim.plain_retention_ms) <=
+		    lapse_now(&ledger->lapse, ledger->env))
+		return 1;
 	if (!delivered_ms || !operation_is_terminal(record->state) ||
 	    (command->claim.rules.has_once && record->state == STATE_COMPLETED))
 		return 0;

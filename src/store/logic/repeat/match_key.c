@@ -12,17 +12,6 @@ enum {
 	RECORD_MEMORY = 16 * 1024 * 1024,
 };
 
-/* A failure's status tells whether it may have executed. Nothing else of the response is needed. */
-static int read_status(struct ledger *ledger, int64_t op, struct store_operation *record)
-{
-	struct store_answer answer = {0};
-	bool is_sealed;
-	int r = ledger->rows->answer_get(ledger, op, &answer, &is_sealed);
-
-	record->answer.status = answer.status;
-	return r < 0 ? r : 0;
-}
-
 /* An unknown write stays lost if a probe or an operator completes it. A job's client has a 202. */
 static bool is_lost(const struct store_one_user *user, const struct store_operation *other)
 {
@@ -74,10 +63,13 @@ static int check_other(struct ledger *ledger, struct store_command *claim, int64
 	r = ledger_read(ledger, op, &mem, &other);
 	if (r == 0 && other->refusal.len && !str_equal(other->account, claim->operation.account))
 		r = ledger_read_successor(ledger, &mem, &other);
-	if (r == 0 && other->state == STATE_FAILED)
-		r = read_status(ledger, id_op(&other->id), other);
+	if (r == 0)
+		r = ledger_read_status(ledger, other);
 	if (r == 0)
 		r = judge_other(ledger, claim, other);
+	if (r == STORE_CREDENTIAL_CHANGED && other->state == STATE_QUEUED &&
+	    ledger_read(ledger, id_op(&other->id), claim->mem, &claim->record) == 0)
+		claim->record->answer.status = other->answer.status; /* a 401 lets it be replaced */
 	arena_fini(&mem);
 	return r == STORE_ABSENT ? 0 : r;
 }
@@ -122,7 +114,8 @@ static int check_origin(struct ledger *ledger, struct store_command *claim, bool
 	if (!origin_is_set(origin))
 		return 0;
 	r = ledger->rows->find_hash(ledger, KIND_ORIGIN, &origin->request, &first);
-	*out_is_repeated = r == 0;
+	/* Otherwise every retry of a refused write would add to the scan. */
+	*out_is_repeated = r == 0 && first != id_op(&claim->claim.replaces);
 	if (r == 0)
 		r = check_other(ledger, claim, first);
 	return r == 0 || r == STORE_ABSENT ? check_repeats(ledger, claim) : r;
