@@ -93,7 +93,9 @@ static enum naming naming_of_field(struct str value)
 
 	while (name_next_word(&rest, NAME_CASE_SPLITS, &word)) {
 		if (word_may_act(word))
-			return name_is_read(value) ? NAMING_NONE : NAMING_WRITE;
+			return name_is_read(value) || str_starts_with(value, STR("AssumeRole"))
+				       ? NAMING_NONE
+				       : NAMING_WRITE;
 	}
 	return NAMING_NONE;
 }

@@ -14,7 +14,7 @@ from harness.certs import Certificates
 from harness.gate import ROOT
 from harness.ports import reserve
 from harness.run import Shell, UserProxy
-from harness.upstream import Upstream
+from harness.upstream import Upstream, answer
 from line_client import CLIENTS, SECONDS, LineClient, in_parallel
 
 OLDEST, NEWEST = (ROOT / 'build-interop' / f'python-{version}' / 'bin' / 'python' for version in ('3.9', '3.15'))
@@ -115,6 +115,21 @@ def test_ca_variables_do_not_override_a_clients_own_roots(tmp_path):
                           env, seconds=SECONDS)
         assert ran.stdout.split() == ['trusted'] * 4 + ['rejected'] * 2, ran.stderr
         assert (len(api.seen()), len(other.seen())) == (4, 0)
+
+
+def test_boto3_retries_client_tokens_and_reads(tmp_path):
+    """Each call first gets 503."""
+    role = b'<R><AssumeRoleResult/><AssumeRoleWithWebIdentityResult/></R>'
+    with contextlib.ExitStack() as cleanup:
+        shell, api = Shell(tmp_path), Upstream()
+        for each in (shell, api):
+            cleanup.callback(each.stop)
+        for path, bodies in [('/', [b'<R/>', b'{}', b'{}', role, role]), ('/clusters/a/addons', [b'{}'])]:
+            api.plan(path, *(each for body in bodies for each in (answer(503, [], b''), answer(200, [], body))))
+        ran = shell.under(('--host', f'127.0.0.1:{api.port}'), (NEWEST, CLIENTS / 'aws_retries.py', api.url),
+                          {'AWS_EC2_METADATA_DISABLED': 'true'}, seconds=SECONDS)
+        assert ran.returncode == 0 and ran.stderr.strip().endswith(': 6 writes'), ran.stderr
+        assert len(api.seen()) == 12
 
 
 def slow(*values):

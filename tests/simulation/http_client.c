@@ -72,6 +72,12 @@ struct socket *http_connect(struct client *client, event_fn *on_ready)
 struct str http_head(const struct client *client, const char *method, const char *path,
 		     const char *headers)
 {
+	if (client->line->option[CLIENT_TOKENS])
+		return text_of("%s /%s HTTP/1.1\r\nHost: " UPSTREAM_HOST "\r\n"
+			       "Authorization: AWS4-HMAC-SHA256 Credential=account-%d-token-%d/"
+			       "20260101/r/ecs/aws4_request, Signature=%d\r\n%s\r\n",
+			       method, path, client->account, client->token,
+			       client->write->attempts, headers);
 	return text_of("%s /%s HTTP/1.1\r\nHost: " UPSTREAM_HOST "\r\n"
 		       "Authorization: Bearer account-%d-token-%d\r\n%s\r\n",
 		       method, path, client->account, client->token, headers);
@@ -116,6 +122,8 @@ static struct str body_of(const struct write *write, struct str key)
 {
 	if (world.names_writes)
 		return text_of("{%s}", named_fields(write->client).at);
+	if (world.script->lines->option[CLIENT_TOKENS])
+		return text_of("{\"item\":%d,\"ClientToken\":\"%s\"}", write->item, key.at);
 	if (write->route->has_timestamp)
 		return text_of("{\"item\":%d,\"at\":%d}", write->item, write->attempts % 2);
 	if (write->route->has_marker)
@@ -135,7 +143,9 @@ static void send_request(struct client *client)
 	struct str headers = text_of("Content-Type: application/json\r\nContent-Length: %zu\r\n"
 				     "X-Request-Id: %s\r\nCounterfoil-Step: %d\r\n%s",
 				     body.len, client_request_id(client), client->label,
-				     key.len ? text_of("%s%s\r\n", before_key, key.at).at : "");
+				     key.len && !client->line->option[CLIENT_TOKENS]
+					     ? text_of("%s%s\r\n", before_key, key.at).at
+					     : "");
 
 	if (client->deleting)
 		send_head(client, "DELETE",

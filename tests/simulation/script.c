@@ -41,6 +41,8 @@ static const struct {
 	[SDK_KEYS] = {"sdk_keys", LEVEL_CLIENT},
 	[OTHER_HEADER] = {"other_header", LEVEL_CLIENT},
 	[ADDS_IDEMPOTENT] = {"adds_idempotent", LEVEL_CLIENT},
+	[CLIENT_TOKENS] = {"client_tokens", LEVEL_CLIENT},
+	[DECLINED] = {"declined", LEVEL_CLIENT},
 	[ITEM] = {"item", LEVEL_STEP, 50, {1, 1, 1, 2}},
 	[KEY] = {"key", LEVEL_STEP, 40},
 	[PAUSE] = {"pause", LEVEL_STEP, 30, {2, 10, 100, 500}},

@@ -46,6 +46,8 @@ enum option {
 	SDK_KEYS,	 /* its keys have an SDK's prefix */
 	OTHER_HEADER,	 /* they have its own prefix, and go in X-Idempotency-Key */
 	ADDS_IDEMPOTENT, /* its first run lacks --idempotent */
+	CLIENT_TOKENS,	 /* it signs for AWS, and its keys are client tokens */
+	DECLINED,	 /* RATE_LIMIT gives 402, which is final */
 
 	/* of a step */
 	ITEM,	 /* the content of the request */

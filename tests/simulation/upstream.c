@@ -45,7 +45,9 @@ int upstream_refusal(const struct work *work)
 		return 401;
 	if (work->fault[EXPIRED_SESSION] && http_header(work->request, "Mcp-Session-Id").len)
 		return 404;
-	return work->fault[RATE_LIMIT] ? 429 : 0;
+	if (!work->fault[RATE_LIMIT])
+		return 0;
+	return world.script->lines->option[DECLINED] ? 402 : 429;
 }
 
 static bool is_delete(const struct work *work)
@@ -56,7 +58,8 @@ static bool is_delete(const struct work *work)
 static void respond_as_api(const struct work *work, bool is_error)
 {
 	if (is_error)
-		upstream_send(work->socket, work->fault[RATE_LIMIT] ? 429 : 500, "", "{}");
+		upstream_send(work->socket, work->fault[RATE_LIMIT] ? upstream_refusal(work) : 500,
+			      "", "{}");
 	else
 		upstream_send(work->socket,
 			      is_delete(work) ? 200 : route_status(work->write->route), "",
@@ -154,7 +157,7 @@ static void execute(void *argument)
 	}
 	if (is_delete(work))
 		work->effect = delete_item(work->request);
-	else if (work->write->route->deduplicates)
+	else if (work->write->route->deduplicates || world.script->lines->option[CLIENT_TOKENS])
 		work->effect = effect_with_key(work->key);
 	if (!work->effect)
 		work->effect = add_effect(work);
@@ -225,9 +228,11 @@ static void on_request(void *socket)
 	else if (str_equal(target, STR(REMOTE_PATH)))
 		tools_serve_post(socket, request);
 	else if (request.len)
-		upstream_begin(socket, number_after(request, "Bearer account-"),
+		upstream_begin(socket, number_after(request, "account-"),
 			       str_cut(target, str_find(target, '/')), request)
-			->key = http_header(request, "Idempotency-Key");
+			->key = world.script->lines->option[CLIENT_TOKENS]
+					? unquoted(SPAN_AT(http_body(request), "ClientToken"))
+					: http_header(request, "Idempotency-Key");
 }
 
 bool upstream_is_idle(void)

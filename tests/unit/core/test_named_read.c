@@ -68,6 +68,7 @@ static void parameters_mean_the_same_in_a_url_and_a_form(void **state)
 		{"Action=DescribeInstances&Version=2016-11-15", NAMING_READ},
 		{"Version=2011-06-15&Action=GetCallerIdentity", NAMING_READ},
 		{"Action=RunInstances&Version=2016-11-15", NAMING_WRITE},
+		{"Action=AssumeRoleWithSAML&Version=2011-06-15", NAMING_READ},
 		{"Action=AssumeRole&Version=2011-06-15", NAMING_READ},
 		{"Action=ListUsers&Version=1&%41ction=CreateUser", NAMING_WRITE},
 		{"Action=ListUsers", NAMING_NONE},
