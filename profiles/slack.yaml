@@ -110,9 +110,10 @@ actions:
       defaults: {/metadata/event_type: counterfoil_write}
     # Needs the channel's ID and a history scope. The history has no replies in threads.
     # Those are listed oldest first, which the scan notices, so it reads them all.
+    # The history is read without `oldest`, which would make it start at its oldest page.
     probe:
       prefer: "/api/conversations.replies?channel={channel}&ts={/thread_ts}&oldest={since_unix}&include_all_metadata=true&limit=100"
-      get: "/api/conversations.history?channel={channel}&oldest={since_unix}&include_all_metadata=true&limit=100"
+      get: "/api/conversations.history?channel={channel}&include_all_metadata=true&limit=100"
       found:
         status: 200
         body: {ok: true, channel: "{request/channel}", ts: "{result/ts}", message: "{result}"}

@@ -1,6 +1,7 @@
 """With a task's secret, each marked write of an SDK or of gh is replayed on a machine that has never seen it."""
 import json
 import pathlib
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -45,14 +46,16 @@ def machines(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Shell]]:
         shell.stop()
 
 
-def call_all(shell: Shell, relay: Relay, profile: str, calls: list[tuple[Write, Account]]) -> Any:
+def call_all(shell: Shell, relay: Relay, profile: str, calls: list[tuple[Write, Account]],
+             is_complete: bool = True) -> Any:
     listed = [(write.function, f'{account.name}-{shell.home.name}', {'text': write.texts[0]})
               for write, account in calls]
     client = pathlib.Path(__file__).with_name('clients') / f'{profile}.mjs'
     ran = shell.under(('--task', 'job', '--profile', f'{profile}=127.0.0.1:{relay.port}'),
                       (installed('node'), '--input-type=module', '-e', CALL_ALL, client, relay.url, json.dumps(listed)),
                       VARIABLES, seconds=SECONDS)
-    assert ran.returncode == 0 and 'not checked' not in ran.stderr and 'no marker' not in ran.stderr, ran.stderr
+    assert ran.returncode == 0 and 'no marker' not in ran.stderr, ran.stderr
+    assert not is_complete or 'not checked' not in ran.stderr, ran.stderr
     return [(result.get('id'), result.get('text')) for result in json.loads(ran.stdout)]
 
 
@@ -65,6 +68,14 @@ def test_sdk_gets_its_first_results_for_one_more_request_each(machines: list[She
     assert first and first == second
     for _, account in calls:
         assert (len(account.api.effects), len(account.log)) == (1, 3), account.log
+
+
+def test_message_is_found_in_a_channel_that_is_too_busy_to_read(machines: list[Shell], relay: Relay) -> None:
+    write = next(write for write in WRITES if write.profile == 'slack' and write.recovers)
+    account = relay.open_account(write.api())
+    account.api.lists['channel'] += [{'id': f'{time.time() - age:.6f}', 'text': 'Hi'} for age in range(5000, 0, -2)]
+    first, second = (call_all(shell, relay, 'slack', [(write, account)], is_complete=False) for shell in machines)
+    assert first == second and len(account.api.effects) == 1
 
 
 def test_gh_gets_its_first_results_and_a_reworded_issue_is_held(machines: list[Shell], relay: Relay) -> None:

@@ -42,11 +42,13 @@ class Slack(Api):
     @route('(?:GET|POST) /api/conversations.(history|replies)')
     def read_list(self, request, method):
         """The history is newest first, and has no replies. A thread is oldest first, after its parent. Metadata is
-        returned only on request [2]."""
+        returned only on request [2]. With `oldest` and no `latest`, the history starts at its oldest page."""
         arguments = parameters_of(request)
         items = self.lists[arguments['ts']] if method == 'replies' else [*self.lists['channel'][::-1], PARENT]
         items = [item for item in items if float(item['id']) > float(arguments.get('oldest', 0))]
-        page, cursor = cursor_page(items, arguments.get('cursor'), arguments.get('limit', 100))
+        step = -1 if method == 'history' and 'oldest' in arguments and 'latest' not in arguments else 1
+        page, cursor = cursor_page(items[::step], arguments.get('cursor'), arguments.get('limit', 100))
+        page = page[::step]
         has_metadata = arguments.get('include_all_metadata') in ('true', '1')
         messages = [present(item, has_metadata) for item in ([PARENT, *page] if method == 'replies' else page)]
         return Reply(200, {'ok': True, 'messages': messages, 'has_more': bool(cursor),
