@@ -36,7 +36,9 @@ export class Journal {
 
 	/** The token of a step, committed to the journal. `isNew`: a deliberate new action begins. */
 	token(task, step, method, url, isNew = false) {
-		return this.#store.entryOf(readStep({task, step, method, url}), isNew).entry.token;
+		const {entry} = this.#store.entryOf(readStep({task, step, method, url}), isNew);
+		this.#store.export(entry.id);
+		return entry.token;
 	}
 
 	/** Send a write so that it happens once; index.d.ts has the options. */

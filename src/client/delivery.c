@@ -216,6 +216,14 @@ static int begin(struct delivery *delivery)
 					 str_equal(delivery->entry.advice, STR("human"));
 		delivery->move = delivery->is_certain ? MOVE_SEND : MOVE_ASK;
 		return 0;
+	case JOURNAL_NONE:
+		if (delivery->may_send ||
+		    (delivery->entry.attempts && !delivery->entry.is_exported))
+			return r;
+		delivery->entry.operation = STR("");
+		delivery->is_unclaimed = true;
+		delivery->move = MOVE_ASK;
+		return 0;
 	case JOURNAL_ENDED:
 		if (delivery_url_changed(delivery))
 			return tell_conflict(delivery, "the URL differs", DELIVERY_URL_CHANGED);

@@ -35,6 +35,7 @@ struct delivery {
 	bool is_recorded;  /* the sending that comes next is in the journal already */
 	uint32_t tries;	   /* in a row, for the pauses between them */
 	bool may_send;	   /* it is a delivery, not only a look */
+	bool is_unclaimed; /* it looks up another client's attempt, and stores nothing */
 	bool is_certain;   /* nothing that was sent under this token is uncertain now */
 	bool is_past_gate; /* what is uncertain was answered past a gate: one that has no record of
 			    * it proves nothing */

@@ -117,7 +117,13 @@ int delivery_settle(struct delivery *delivery, const struct lesson *lesson)
 	}
 	if (!settlement.is_still_ours)
 		delivery->move = MOVE_STOP;
-	r = journal_settle(delivery->journal, delivery->entry.id, &settlement, delivery->err);
+	if (delivery->is_unclaimed && !delivery->entry.is_exported && !result->operation.len &&
+	    lesson->meaning != MEANS_LOST)
+		return journal_say(delivery->err, JOURNAL_NONE,
+				   "nothing was sent with this idempotency key yet");
+	if (!delivery->is_unclaimed)
+		r = journal_settle(delivery->journal, delivery->entry.id, &settlement,
+				   delivery->err);
 	return r != 0 && has_ended ? say_unkept(delivery) : r;
 }
 

@@ -70,6 +70,12 @@ int journal_token(struct journal *journal, const struct step *step, bool is_new,
 	return journal_end(journal, r, err);
 }
 
+int journal_export(struct journal *journal, const struct journal_entry *entry,
+		   struct journal_error *err)
+{
+	return entry->is_exported ? 0 : journal_event(journal, entry->id, "exported", STR(""), err);
+}
+
 static void bind_step(sqlite3_stmt *statement, const struct step *step)
 {
 	journal_bind_text(statement, 1, step->task);

@@ -71,6 +71,7 @@ struct journal_entry {
 	int64_t id;
 	struct step step; /* its token is the entry's, always */
 	bool is_current;
+	bool is_exported; /* see journal_export(); not set in a list */
 	enum entry_state state;
 	struct str owner;
 	bool is_owner_alive; /* at the time it was read */
@@ -122,6 +123,10 @@ const struct env *journal_env(const struct journal *journal);
  */
 int journal_token(struct journal *journal, const struct step *step, bool is_new, struct arena *mem,
 		  struct journal_entry *out_entry, struct journal_error *err);
+
+/* Records that another client gets the entry's key, and may send it. 0, FAIL_STORE. */
+int journal_export(struct journal *journal, const struct journal_entry *entry,
+		   struct journal_error *err);
 
 /*
  * Become the owner of an entry, to send or to find out; `payload` NULL: to find out only. What

@@ -61,7 +61,8 @@ bool journal_answers(const struct journal *journal, char out_folder[JOURNAL_PATH
 #define JOURNAL_COLUMNS                                                                            \
 	"id, task, step, method, url, token, is_current, state, owner, payload, members, "         \
 	"credential, is_gate, outcome, operation, status, headers, body, body_file, advice, "      \
-	"after_s, reason, attempts, created_ms, changed_ms"
+	"after_s, reason, attempts, created_ms, changed_ms, "                                      \
+	"EXISTS (SELECT 1 FROM event WHERE event.entry = entry.id AND what = 'exported')"
 
 /* The row that a statement stands on, without its body where that is NULL. 0, FAIL_MEMORY. */
 int journal_row(sqlite3_stmt *statement, struct arena *mem, struct journal_entry *out_entry);

@@ -58,7 +58,7 @@ int journal_list(struct journal *journal, const struct journal_filter *filter, s
 		journal,
 		"SELECT id, task, step, method, url, token, is_current, state, owner, "
 		"payload, NULL, credential, is_gate, outcome, operation, status, NULL, NULL, "
-		"body_file, advice, after_s, reason, attempts, created_ms, changed_ms "
+		"body_file, advice, after_s, reason, attempts, created_ms, changed_ms, 0 "
 		"FROM entry WHERE (?1 IS NULL OR task = ?1) AND (?2 IS NULL OR step = ?2) "
 		"AND (?3 IS NULL OR token = ?3) AND (NOT ?4 OR state NOT IN ('done', 'failed')) "
 		"AND (NOT ?5 OR is_current) ORDER BY id DESC LIMIT ?6");

@@ -210,6 +210,7 @@ int journal_row(sqlite3_stmt *statement, struct arena *mem, struct journal_entry
 	entry.attempts = next_int(&columns);
 	entry.created_ms = next_int(&columns);
 	entry.changed_ms = next_int(&columns);
+	entry.is_exported = next_int(&columns) != 0;
 	entry.is_owner_alive = entry.owner.len && owner_standing(entry.owner) == OWNER_ALIVE;
 	*out_entry = entry;
 	return columns.is_short ? FAIL_MEMORY : 0;

@@ -433,6 +433,8 @@ int counterfoil_token(counterfoil_journal *journal, const counterfoil_request *r
 		r = explain(journal_token(journal->open, &wish.step, wish.is_new, &mem, &entry,
 					  &last_error));
 	if (r == COUNTERFOIL_OK)
+		r = explain(journal_export(journal->open, &entry, &last_error));
+	if (r == COUNTERFOIL_OK)
 		snprintf(out_token, size, "%.*s", STR_ARG(entry.step.token));
 	arena_fini(&mem);
 	return r;

@@ -62,6 +62,8 @@ export async function send(store, request, isNew) {
 export async function resolve(store, request) {
 	const call = new Call(store, request, store.entryOf(request.step).entry, {retryOf: null, maySend: false});
 	const {verdict} = await call.claim(null);
+	if (verdict === 'new')
+		return call.lookUp();
 	if (verdict === 'ended' && call.hasUrlChanged())
 		return urlConflict(call.entry);
 	return verdict === 'ours' ? call.run() : ofJournal(call.entry, verdict);
@@ -98,6 +100,7 @@ class Call {
 		this.deadline = performance.now() + request.wait * 1000;
 		this.mark = requestMark(entry.token, request.headers, request.step.url, entry.url);
 		this.hasSent = false;
+		this.isClaimed = true;
 	}
 
 	/* A parameter such as ?token= may name a resource, so the entry may be a different request's. */
@@ -140,6 +143,18 @@ class Call {
 			if (!this.isLetGo)
 				this.store.leave(this.entry.id);
 		}
+	}
+
+	/* Ask about another client's attempt. Its payload is not known, so the journal stores nothing. */
+	async lookUp() {
+		const {entry} = this, isExported = this.store.isExported(entry.id);
+		Object.assign(this, {isClaimed: false, isPastGate: false, sentMark: this.mark});
+		this.finding = finding('unknown', 'unknown', {source: 'status', advice: 'query'});
+		if (!isExported && !entry.attempts) // the key may come from a journal that was lost
+			this.learn(await this.ask());
+		if (isExported || this.finding.operation || this.finding.outcome === 'expired')
+			return this.goOn('ask');
+		return ofJournal(entry, 'new');
 	}
 
 	async goOn(first) {
@@ -262,6 +277,8 @@ class Call {
 		if (found.isGate)
 			return {...found, next: 'ask', reason: 'the status lookup got a response that is not from the gateway'};
 		const unknown = {...found, state: 'unknown', outcome: 'unknown', next: '', advice: 'human', reason: NO_PROMISE};
+		if (!this.isClaimed)
+			return {...unknown, reason: 'there is no gateway to look up the outcome'};
 		if (this.request.honoursKey && this.mayBeOtherAccount())
 			return {...unknown, reason: OTHER_ACCOUNT};
 		return this.request.honoursKey ? {...unknown, next: 'send', reason: null} : unknown;
@@ -277,6 +294,10 @@ class Call {
 			...(isKept ? this.kept(found.answer) : {status: null, headers: null, body: null, body_file: null})};
 		if (found.isCredentialForeign)
 			columns.credential = FOREIGN_MARK;
+		if (!this.isClaimed) {
+			this.entry = {...this.entry, ...columns};
+			return;
+		}
 		try {
 			this.entry = this.store.settle(this.entry.id, columns,
 				{what: found.what, note: columns.reason ?? '', isStillOurs, isForgotten: found.isForgotten});

@@ -119,6 +119,16 @@ export class Store {
 		throw new Refused('too many concurrent changes to the journal: try again');
 	}
 
+	/** Record that another client gets the entry's key, and may send it. */
+	export(id) {
+		if (!this.isExported(id))
+			this.transact(["INSERT INTO event (entry, at_ms, what) VALUES (?, ?, 'exported')", id, Date.now()]);
+	}
+
+	isExported(id) {
+		return this.transact(["SELECT 1 AS found FROM event WHERE entry = ? AND what = 'exported'", id])[0].length > 0;
+	}
+
 	/**
 	 * Become the owner of an entry, to send or (payload null) to find out; {verdict, entry, differs}.
 	 * 'ours': entry is as it was; where it was "new" it is now "sending" and may be sent, else ask first.

@@ -48,7 +48,9 @@ class Journal:
 
     def token(self, task: str, step: str, method: str, url: str, new: bool = False) -> str:
         """The token of a step, committed to the journal. `new`: a deliberate new action begins."""
-        return self._store.entry_of(read_step(task, step, method, url), new)[0].token
+        entry = self._store.entry_of(read_step(task, step, method, url), new)[0]
+        self._store.export(entry.id)
+        return entry.token
 
     def send(self, method: str, url: str, *, task: Optional[str] = None, step: Optional[str] = None,
              key: Optional[str] = None, new: bool = False, headers: Optional[Mapping[str, str]] = None,

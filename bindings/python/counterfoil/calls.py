@@ -85,6 +85,8 @@ def resolve(store: Store, request: Request) -> Result:
     """Find out what became of it; the write itself is never sent."""
     call = _Call(store, request, store.entry_of(request.step)[0], None, may_send=False)
     verdict, _ = call.claim(None)
+    if verdict == 'new':
+        return call.look_up()
     if verdict == 'ended' and call.has_url_changed():
         return _url_conflict(call.entry)
     return call.run() if verdict == 'ours' else _of_journal(call.entry, verdict)
@@ -115,6 +117,7 @@ class _Call:
                  may_send: bool) -> None:
         self.store, self.request, self.entry, self.retry_of = store, request, entry, retry_of
         self.may_send, self.is_out, self.has_sent = may_send, False, False
+        self.is_claimed = True
         self.lost_body: Optional[bytes] = None  # a large one that could be written nowhere
         self.deadline = time.monotonic() + request.wait
         self.mark = request_mark(entry.token, request.headers, request.step.url, entry.url)
@@ -163,6 +166,17 @@ class _Call:
         finally:
             if not self.is_let_go:
                 self.store.leave(self.entry.id)
+
+    def look_up(self) -> Result:
+        """Ask about another client's attempt. Its payload is not known, so the journal stores nothing."""
+        entry, is_exported = self.entry, self.store.is_exported(self.entry.id)
+        self.is_claimed, self.is_past_gate, self.sent_mark = False, False, self.mark
+        self.finding = Finding('unknown', 'unknown', source='status', advice='query')
+        if not is_exported and not entry.attempts:  # the key may come from a journal that was lost
+            self._learn(self._ask())
+        if is_exported or self.finding.operation or self.finding.outcome == 'expired':
+            return self._go_on('ask')
+        return _of_journal(entry, 'new')
 
     def _go_on(self, doing: str) -> Result:
         pause = PAUSE_FIRST_S
@@ -275,6 +289,8 @@ class _Call:
         if found.is_gate:
             return found._replace(next='ask', reason='the status lookup got a response that is not from the gateway')
         unknown = found._replace(state='unknown', outcome='unknown', next='', advice='human', reason=NO_PROMISE)
+        if not self.is_claimed:
+            return unknown._replace(reason='there is no gateway to look up the outcome')
         if self.request.honours_key and self._may_be_other_account():
             return unknown._replace(reason=OTHER_ACCOUNT)
         if self.request.honours_key:
@@ -293,6 +309,9 @@ class _Call:
         has_ended = found.state in ('done', 'failed')
         if found.answer and has_ended:
             columns.update(self._kept(found.answer))
+        if not self.is_claimed:
+            self.entry = self.entry._replace(**columns)
+            return
         try:
             self.entry = self.store.settle(self.entry.id, columns, found.what, columns['reason'] or '', is_still_ours,
                                            found.is_forgotten)

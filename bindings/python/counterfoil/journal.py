@@ -164,6 +164,17 @@ class Store:
             failed = before.operation if before and before.state == 'failed' else None
             return self._entry(made), failed
 
+    def export(self, entry_id: int) -> None:
+        """Record that another client gets the entry's key, and may send it."""
+        if not self.is_exported(entry_id):
+            with self._transaction():
+                self._add_event(entry_id, 'exported')
+
+    def is_exported(self, entry_id: int) -> bool:
+        with self._transaction():
+            return bool(self._db.execute("SELECT 1 FROM event WHERE entry = ? AND what = 'exported'",
+                                         (entry_id,)).fetchone())
+
     def claim(self, entry_id: int, payload: Optional[Payload], mark: Optional[str]) -> Tuple[str, Entry, str]:
         """Become the owner of an entry, to send or (payload None) to find out.
 

@@ -133,6 +133,8 @@ static int run_token(const struct command_call *call)
 		r = journal_token(journal, &step, call->options[TOKEN_NEW] != NULL, &mem, &entry,
 				  &err);
 		if (r == 0)
+			r = journal_export(journal, &entry, &err);
+		if (r == 0)
 			printf("%.*s\n", STR_ARG(entry.step.token));
 		else
 			r = explain(r, &err);

@@ -6,8 +6,10 @@ import subprocess
 
 import pytest
 
+from clients.test_exported_keys import pay, step_at
 from harness.caller import Caller
 from harness.gate import BINARY, ROOT, is_sanitized
+from harness.speakers import PROGRAM
 from harness.upstream import Hold, answer, drop, held
 
 BUILD = BINARY.parent
@@ -211,3 +213,17 @@ int main(int argc, char **argv)
     done = run(program, *(tmp_path / name / 'journal.db' for name in 'abc'))
     tokens = done.stdout.split()
     assert done.returncode == 0 and len(tokens) == 3 == len(set(tokens)), done.stdout
+
+
+def test_resolve_asks_about_an_exported_key(compile_with, gate, upstream, path, tmp_path):
+    # Shows that another client's write is found at a gateway, and is unknown without one.
+    source = tmp_path / 'resolve.c'
+    example = (ROOT / 'examples' / 'library' / 'pay.c').read_text()
+    source.write_text(example.replace('counterfoil_send', 'counterfoil_resolve'))
+    program = compile_with(source)
+    for port, line in ((gate.port, 'replayed 201'), (upstream.port, 'unknown 0')):
+        step = step_at(port, path, tmp_path)
+        pay(port, path, PROGRAM.ask('token', **step))
+        done = run(program, step['url'], step['task'], step['step'],
+                   env={**os.environ, 'COUNTERFOIL_JOURNAL': step['journal']})
+        assert done.stdout.startswith(f'send {line}'), done
