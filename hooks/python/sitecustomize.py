@@ -1,5 +1,7 @@
 """Loads the start-up hook of `counterfoil run`, and then the user's own sitecustomize.
 
+A copy is installed as usercustomize, which Python finds only if another sitecustomize has taken this one's place.
+
 Every Python on the machine loads this file, and one that cannot parse it would print an error. So it is also valid
 Python 2.
 
@@ -9,6 +11,7 @@ the files may be out of reach later.
 import os
 import sys
 
+NAME = 'usercustomize' if __name__ == 'usercustomize' else 'sitecustomize'
 DIRECTORY = os.path.dirname(os.path.abspath(__file__))
 # Each imports only earlier ones.
 MODULES = ('patching', 'hosts', 'variables', 'children', 'bundles', 'elsewhere', 'clients', 'sockets', 'resolvers',
@@ -39,14 +42,14 @@ if DIRECTORY in sys.path:
     POSITION = sys.path.index(DIRECTORY)
     while DIRECTORY in sys.path:
         sys.path.remove(DIRECTORY)
-    if IMPORTLIB and POSITION and IMPORTLIB.PathFinder.find_spec('sitecustomize', sys.path[:POSITION]):
+    if IMPORTLIB and POSITION and IMPORTLIB.PathFinder.find_spec(NAME, sys.path[:POSITION]):
         # A tracing agent's sitecustomize came first and runs this one. An import would start the agent again.
-        SPEC = IMPORTLIB.PathFinder.find_spec('sitecustomize', sys.path[POSITION:])
+        SPEC = IMPORTLIB.PathFinder.find_spec(NAME, sys.path[POSITION:])
         if SPEC and SPEC.loader:
             SPEC.loader.exec_module(__import__('importlib.util').util.module_from_spec(SPEC))
     else:
         # The user's sitecustomize takes this one's place. If there is none, the importer expects the ImportError.
         IS_IMPORTED = not IMPORTLIB or getattr(globals().get('__spec__'), '_initializing', False)
-        if IS_IMPORTED or IMPORTLIB and IMPORTLIB.PathFinder.find_spec('sitecustomize'):
-            THIS = sys.modules.pop('sitecustomize', None)  # Python 2 clears a module that has no reference
-            __import__('sitecustomize')
+        if IS_IMPORTED or IMPORTLIB and IMPORTLIB.PathFinder.find_spec(NAME):
+            THIS = sys.modules.pop(NAME, None)  # Python 2 clears a module that has no reference
+            __import__(NAME)

@@ -158,7 +158,7 @@ static const struct {
 				     "own_proxy"},
 	[REPORT_DIRECT_NO_PROXY] = {"direct", "it ignores the proxy or lost its start-up hook",
 				    NEXT_TEXT,
-				    "To protect it, make it use HTTPS_PROXY, or add to "
+				    "To protect it, make it use HTTPS_PROXY, or append to "
 				    "NODE_OPTIONS and PYTHONPATH instead of replacing them. "
 				    "For other runtimes, see docs/reference/programs.md",
 				    "no_proxy"},

@@ -32,11 +32,22 @@ static const char *const texts[] = {
 
 static const char *const hook_files[] = {
 	"node_modules/hook.cjs", /* coverage tools skip that directory */
-	"sitecustomize.py",	     "_counterfoil/__init__.py",  "_counterfoil/bundles.py",
-	"_counterfoil/children.py",  "_counterfoil/clients.py",	  "_counterfoil/connections.py",
-	"_counterfoil/deferred.py",  "_counterfoil/elsewhere.py", "_counterfoil/event_loops.py",
-	"_counterfoil/hosts.py",     "_counterfoil/patching.py",  "_counterfoil/resolvers.py",
-	"_counterfoil/sockets.py",   "_counterfoil/trust.py",	  "_counterfoil/tunnels.py",
+	"sitecustomize.py",
+	"usercustomize.py",
+	"_counterfoil/__init__.py",
+	"_counterfoil/bundles.py",
+	"_counterfoil/children.py",
+	"_counterfoil/clients.py",
+	"_counterfoil/connections.py",
+	"_counterfoil/deferred.py",
+	"_counterfoil/elsewhere.py",
+	"_counterfoil/event_loops.py",
+	"_counterfoil/hosts.py",
+	"_counterfoil/patching.py",
+	"_counterfoil/resolvers.py",
+	"_counterfoil/sockets.py",
+	"_counterfoil/trust.py",
+	"_counterfoil/tunnels.py",
 	"_counterfoil/variables.py",
 };
 

@@ -3,6 +3,7 @@ sources += custom_target('hooks',
   input: files(
     '../../../hooks/node/hook.cjs',
     '../../../hooks/python/sitecustomize.py',
+    '../../../hooks/python/sitecustomize.py', # also as usercustomize.py
     '../../../hooks/python/_counterfoil/__init__.py',
     '../../../hooks/python/_counterfoil/bundles.py',
     '../../../hooks/python/_counterfoil/children.py',

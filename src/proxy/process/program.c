@@ -3,7 +3,6 @@
 
 #include "proxy/process/procfs.h"
 
-#define HOOKS "/counterfoil-hooks-"
 #define AUTHORITY_CHARACTERS                                                                       \
 	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]@%"
 
@@ -29,8 +28,8 @@ static bool is_isolated_python(struct str arguments)
 static bool has_hook(const struct program *program, const char *variable)
 {
 	return procfs_variable(program->environment, "COUNTERFOIL_HOOK").len &&
-	       (str_contains(procfs_variable(program->environment, variable), STR(HOOKS)) ||
-		str_contains(program->arguments, STR(HOOKS)));
+	       (str_contains(procfs_variable(program->environment, variable), STR(PROGRAM_HOOKS)) ||
+		str_contains(program->arguments, STR(PROGRAM_HOOKS)));
 }
 
 /* A program that sets its title, as gunicorn does, overwrites the environment in /proc. */
@@ -50,7 +49,8 @@ enum program_route program_route(const struct program *program)
 	if (str_starts_with(name, STR("node")))
 		return has_hook(program, "NODE_OPTIONS") ? PROGRAM_UNWATCHED : PROGRAM_DIRECT;
 	if (str_starts_with(name, STR("python")) || str_starts_with(name, STR("pypy")))
-		return has_hook(program, "PYTHONPATH") && !is_isolated_python(program->arguments)
+		return has_hook(program, "PYTHONPATH") && !program->is_shadowed &&
+				       !is_isolated_python(program->arguments)
 			       ? PROGRAM_UNWATCHED
 			       : PROGRAM_DIRECT;
 	return str_equal(name, STR("java")) ||

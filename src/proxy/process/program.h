@@ -4,10 +4,13 @@
 
 #include "config/hosts.h"
 
+#define PROGRAM_HOOKS "/counterfoil-hooks-"
+
 struct program {
 	struct str name;		   /* of its executable file */
 	struct str arguments, environment; /* each entry ends in a NUL */
 	struct str script; /* the start of the file that program_script() names; or empty */
+	bool is_shadowed;  /* another sitecustomize precedes the hook in its PYTHONPATH */
 };
 
 enum program_route {

@@ -70,6 +70,24 @@ static struct str copy_to(char **at, struct str text)
 	return str_of(*at - text.len, text.len);
 }
 
+static bool is_shadowed(pid_t pid, struct str path)
+{
+	static const char *const modules[] = {"sitecustomize.py", "sitecustomize/__init__.py"};
+	struct str directory;
+	char file[PATH_MAX];
+
+	while (str_split(&path, ':', &directory) && !str_contains(directory, STR(PROGRAM_HOOKS))) {
+		for (size_t i = 0; i < sizeof(modules) / sizeof(modules[0]); i++) {
+			snprintf(file, sizeof(file), "/proc/%d/%s/%.*s/%s", (int)pid,
+				 str_starts_with(directory, STR("/")) ? "root" : "cwd",
+				 STR_ARG(directory), modules[i]);
+			if (access(file, F_OK) == 0)
+				return true;
+		}
+	}
+	return false;
+}
+
 /* False: it has exited or started another program meanwhile, so what was read may be incomplete. */
 static bool read_program(struct sampler *sampler, struct process *process)
 {
@@ -83,6 +101,8 @@ static bool read_program(struct sampler *sampler, struct process *process)
 	program.name = str_from(strrchr(file, '/') + 1);
 	program.arguments = procfs_read(process->pid, "cmdline", sampler->arguments, TEXT_SIZE);
 	program.environment = procfs_read(process->pid, "environ", sampler->environment, TEXT_SIZE);
+	program.is_shadowed =
+		is_shadowed(process->pid, procfs_variable(program.environment, "PYTHONPATH"));
 	if (!procfs_status(process->pid, &after) || after.image != process->image)
 		return false;
 	if (program.environment.len < TEXT_SIZE - 1)

@@ -68,6 +68,30 @@ def test_process_without_its_hook_is_reported(shell, gate, ports):
         f'localhost:{ports[3]}: {name}', f'localhost:{ports[4]}: {name}'}
 
 
+def test_hook_behind_another_sitecustomize_still_protects(shell, plain):
+    """It loads as usercustomize, and the project's own modules run once."""
+    (shell.home / 'lib').mkdir()
+    for file in ('sitecustomize.py', 'lib/usercustomize.py'):
+        (shell.home / file).write_text('print(__name__)')
+    (shell.home / 'pay.py').write_text(f"""import http.client
+connection = http.client.HTTPConnection('127.0.0.1', {plain.port})
+connection.request('POST', '/pay', 'a')
+connection.getresponse().read()""")
+    ran = shell.under(('--host', f'127.0.0.1:{plain.port}', '--guard', 'POST /pay'),
+                      ('sh', '-c', 'PYTHONPATH=.:$PYTHONPATH:lib /usr/bin/python3 pay.py;' * 2))
+    assert plain.effects('/pay') == 1 and 'directly' not in ran.stderr
+    assert ran.stdout.split() == ['sitecustomize', 'usercustomize'] * 2
+
+
+def test_hook_that_another_sitecustomize_hides_is_reported(shell, gate, ports):
+    """Like a virtual environment, -s turns usercustomize off."""
+    (shell.home / 'sitecustomize.py').touch()
+    process = start_all(shell, ('--data', gate.data, '--host', f'127.0.0.1:{ports[0]}'),
+                        ['PYTHONPATH=lib:.:$PYTHONPATH ' + python('127.0.0.1', ports[0], '-s')])
+    wait_for_lines(gate, 1)
+    assert 'append to' in shell.finish(process).stderr
+
+
 def test_other_connections_are_not_reported(shell, gate, ports):
     """A database, a proxy, a port check, two other names and an unrelated process. A real bypass follows them."""
     named = [word for port in ports[1:] for word in ('--host', f'localhost:{port}')]
