@@ -32,6 +32,7 @@ struct exchange *exchange_new(struct connection *connection)
 	exchange->loop = connection->loop;
 	exchange->adoption = adoption_hold(connection->adoption);
 	exchange->is_tls = connection->tls != NULL;
+	exchange->has_certificate = connection->tls && tls_has_peer_certificate(connection->tls);
 	exchange->began_us = env_monotonic_us(connection->loop->env);
 	exchange->began_wall_ms = env_wall_ms(connection->loop->env);
 	memcpy(exchange->peer, connection->peer, sizeof(exchange->peer));

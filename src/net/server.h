@@ -119,6 +119,7 @@ struct exchange {
 	char peer[46];		   /* the client's address, text */
 	struct adoption *adoption; /* NULL: the connection came from the listener */
 	bool is_tls;
+	bool has_certificate;  /* an intercepted client offered one; it is not verified */
 	bool is_gone;	       /* the client will not see an answer */
 	int status;	       /* of the answer, once it has started */
 	uint64_t answer_bytes; /* of its body */

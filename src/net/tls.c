@@ -94,6 +94,12 @@ int tls_context_new(const char *certificate_file, const char *key_file, struct t
 	return 0;
 }
 
+/* A run asks for its client's certificate only to report that the upstream did not get it. */
+static int accept_any(X509_STORE_CTX *chain, void *unused)
+{
+	return 1;
+}
+
 int tls_context_from_der(struct str certificate, struct str key, struct tls_context **out)
 {
 	struct tls_context *context = context_new();
@@ -108,6 +114,10 @@ int tls_context_from_der(struct str certificate, struct str key, struct tls_cont
 		tls_context_free(context);
 		return fail(FAIL_CONFIG);
 	}
+	SSL_CTX_set_verify(context->openssl, SSL_VERIFY_PEER, NULL);
+	SSL_CTX_set_cert_verify_callback(context->openssl, accept_any, NULL);
+	/* Without this, a server that asks for a certificate fails every resumption. */
+	SSL_CTX_set_session_id_context(context->openssl, (const unsigned char *)"run", 3);
 	*out = context;
 	return 0;
 }
@@ -147,6 +157,11 @@ void tls_free(struct tls *tls)
 		return;
 	SSL_free(tls->ssl);
 	free(tls);
+}
+
+bool tls_has_peer_certificate(const struct tls *tls)
+{
+	return SSL_get0_peer_certificate(tls->ssl) != NULL;
 }
 
 /* Move what OpenSSL wants sent to `wire`. */

@@ -15,6 +15,7 @@ struct tls;
 /* NULL without memory. */
 struct tls *tls_new(struct tls_context *context);
 void tls_free(struct tls *tls);
+bool tls_has_peer_certificate(const struct tls *tls);
 
 /*
  * Bytes came from the socket. Plain text is appended to `plain`, what must be sent (handshake,

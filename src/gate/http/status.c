@@ -102,6 +102,7 @@ static void answer_response(struct inquiry *inquiry)
 	const struct unmarking_request origin = {
 		.settings = settings,
 		.upstream = upstream ? (size_t)(upstream - settings->upstreams) : SIZE_MAX};
+	const struct interception *run = interception_of(exchange_of(inquiry));
 	struct str lines = operation->answer.headers, body = operation->answer.body;
 	char id[OPERATION_ID_TEXT + 1];
 	struct buf headers;
@@ -126,6 +127,8 @@ static void answer_response(struct inquiry *inquiry)
 		answer_problem(inquiry, PROBLEM_RESPONSE_WITHHELD, NULL);
 		return;
 	}
+	if (run)
+		run_report_settle(run->report, &operation->id);
 	stored_encoding_adapt(&exchange_of(inquiry)->request, settings->limits.max_response,
 			      inquiry->mem, &lines, &body);
 	unmarking_whole(&origin, inquiry->mem, &lines, &body);

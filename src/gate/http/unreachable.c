@@ -36,6 +36,8 @@ static bool may_need_certificate(const struct exchange *exchange, const struct c
 	struct str type = http_line_value(buf_str(&call->answer.fields), STR("Content-Type"));
 	int status = call->answer.status;
 
+	if (exchange->has_certificate)
+		return true;
 	if (status == 401 || status == 403)
 		return !headers_value(&exchange->request, STR("Authorization")).len;
 	if (status)

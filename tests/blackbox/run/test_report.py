@@ -382,6 +382,36 @@ def test_upstream_that_asks_for_a_client_certificate(shell, certs, mode):
         server.stop()
 
 
+@pytest.mark.parametrize('mode', [ssl.CERT_OPTIONAL, ssl.CERT_NONE], ids=['asks', 'does not ask'])
+def test_client_certificate_that_is_not_passed_on(shell, certs, mode):
+    """It is reported if the server would have got it. The second connection resumes the TLS session."""
+    context = certs.server()
+    context.verify_mode = mode
+    server = Upstream(tls=context)
+    try:
+        ran = shell.under(HOST, ('curl', '-sSf', '--cert', certs.certificate, '--key', certs.key, *WRITE,
+                                 '-H', 'Connection: close', server.url + '/x', server.url + '/y'))
+        assert len(server.seen()) == 2 and ('client certificate' in ran.stderr) == (mode == ssl.CERT_OPTIONAL)
+    finally:
+        server.stop()
+
+
+def test_result_that_is_fetched_by_its_key_was_seen(shell, plain):
+    """The client libraries do that after a timeout."""
+    run, hold = shell.open('--host', '127.0.0.1'), Hold()
+    plain.plan('/x', held(hold))
+    with run.tunnel(f'127.0.0.1:{plain.port}') as sock:
+        sock.sendall(b'POST /x HTTP/1.1\r\nHost: 127.0.0.1:%d\r\nIdempotency-Key: k\r\nContent-Length: 0\r\n\r\n'
+                     % plain.port)
+        hold.wait_entered()
+    [operation] = shell.ask('op', 'list')['operations']
+    hold.release()
+    for ending in ('?wait=20', '/response'):
+        run.curl(f'{plain.url}/.counterfoil/operations/{operation["id"]}{ending}')
+    run.end()
+    assert run.report == []
+
+
 def test_run_without_a_host_lists_the_hosts(shell, api, plain, user_proxy):
     """Nothing is decrypted, and the printed option works. The user's proxy sends every host to this machine."""
     urls = (api.url + '/x', api.url + '/y', f'http://api.github.com:{plain.port}/x')
