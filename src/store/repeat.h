@@ -87,6 +87,7 @@ struct store_repeat {
 	int64_t connection;  /* of the client */
 	struct hash similar; /* of the request without what a retry may adjust; zero: as it is */
 	struct hash also_similar; /* another claim's `similar`, which is only looked up; or zero */
+	struct hash unkeyed;	  /* `similar` without the arguments' idempotency keys; or zero */
 
 	struct store_pass {
 		struct operation_id id;
@@ -170,6 +171,7 @@ struct store_earlier {
 	bool is_overlapped;	   /* a write that was claimed before it ended after that claim */
 	bool is_awaited;	   /* by another waiter */
 	bool may_be_orphaned;	   /* that waiter is in another process, which may have stopped */
+	bool has_other_key;	   /* only store_repeat.unkeyed led to it */
 	bool has_waiter;	   /* the alias that led to it names one */
 	bool is_unsure;		   /* see STORE_RECEIPT_UNSURE */
 	bool is_late; /* a successful claim: it passed a completed one after the window */

@@ -26,6 +26,7 @@ static void check_line(struct editor *editor, struct str line)
 
 	require(mcp_quote(editor, line).len < 2 * MCP_QUOTE_MAX);
 	mcp_similar_digest(editor, line, line);
+	mcp_without_keys(editor, line);
 	mcp_similar_digest(editor, SPAN_AT(line, "params", "arguments"), SPAN_AT(line, "schema"));
 	if (mcp_message_read(editor, line, &message, &why) != 0) {
 		require(span_parse(editor, mcp_error(editor, RPC_PARSE_ERROR, why)));

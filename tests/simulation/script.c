@@ -26,6 +26,7 @@ static const struct {
 	[MODERN] = {"modern", LEVEL_CLIENT, 50, .only_for = &remote_client},
 	[SESSIONS] = {"sessions", LEVEL_CLIENT, 100, .only_for = &remote_client},
 	[STREAMS] = {"streams", LEVEL_CLIENT, 100, .only_for = &remote_client},
+	[NEW_KEYS] = {"new_keys", LEVEL_CLIENT},
 	[ONLY] = {"only", LEVEL_CLIENT},
 	[JOB] = {"job", LEVEL_CLIENT},
 	[QUEUE] = {"queue", LEVEL_CLIENT},

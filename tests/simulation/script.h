@@ -29,6 +29,7 @@ enum option {
 	MODERN,	       /* a remote client uses revision 2026-07-28, without handshake or session */
 	SESSIONS,      /* of the first client: the remote server has sessions */
 	STREAMS,       /* likewise: it responds with SSE */
+	NEW_KEYS,      /* each attempt of a tool call has a new key in its arguments */
 	ONLY,	       /* likewise: every run names some writes with --only (see named.c) */
 
 	/* of a job, which is the only client of its script (see jobs/job.h) */

@@ -55,6 +55,9 @@ void tool_call(struct client *client)
 
 	if (world.names_writes)
 		arguments = named_fields(client);
+	if (client->line->option[NEW_KEYS])
+		arguments = text_of("%s,\"idempotency_key\":\"try-%d\"", arguments.at,
+				    client->write->attempts);
 	if (key.len && world.is_job && client->write->item % 2) {
 		arguments = text_of("%s,\"idempotency_key\":\"%s\"", arguments.at, key.at);
 		key = STR("");

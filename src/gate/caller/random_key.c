@@ -72,7 +72,7 @@ bool key_is_uuid(struct str key)
 }
 
 /* Outside AWS, a client token may be data, such as the device that a message goes to. */
-static bool names_key(struct str name, bool is_aws)
+bool key_is_field_name(struct str name, bool is_aws)
 {
 	return name_has_ending(name, "idempotencykey idempotencytoken") ||
 	       (is_aws && name_has_ending(name, "clienttoken clientrequesttoken"));
@@ -91,7 +91,8 @@ struct str key_find_in_body(struct str body, struct str key, bool is_aws)
 			continue;
 		value = str_cut(value, sizeof(HYPHENATED));
 		value.len = str_find(value, body.at[at - 1] == '"' ? '"' : '&');
-		if (key_is_uuid(value) && (str_equal(value, key) || names_key(name, is_aws)))
+		if (key_is_uuid(value) &&
+		    (str_equal(value, key) || key_is_field_name(name, is_aws)))
 			return value;
 	}
 	return STR("");

@@ -27,6 +27,7 @@ static void read_tool_match(const struct request *request, struct repeat_facts *
 			!str_equal(operation->action, policy_action_name(&request->policy)) &&
 			request_matches_without_rules(request, operation);
 		it->is_similar = !it->is_foreign;
+		it->has_other_key = earlier->has_other_key;
 	}
 	/* A business key identifies the write in every scope, whatever has happened since. */
 	if (request->rules.has_unique && !it->is_foreign) {

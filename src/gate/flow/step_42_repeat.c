@@ -175,6 +175,8 @@ static bool expects_news(const struct request *request)
 
 	if (earlier->found_by == FOUND_IN_TASK)
 		return earlier->is_awaited || earlier->task.obstacle == TASK_DIFFERS;
+	if (request->repeat.facts.is_separate) /* a cancellation may trail the retry */
+		return !earlier->is_delivered;
 	if (request->repeat.facts.request.is_once && !request->repeat.facts.is_similar)
 		return false;
 	return earlier->is_awaited && !request->repeat.facts.had_no_effect &&
@@ -230,7 +232,8 @@ static void note_again(struct request_repeat *repeat)
 		again = AGAIN_VARIANT;
 	else if (repeat->facts.is_stale && !repeat->facts.is_delivered)
 		again = AGAIN_LATE;
-	if (repeat->facts.had_no_effect || again <= repeat->again)
+	if (repeat->facts.had_no_effect || again <= repeat->again ||
+	    (repeat->facts.has_other_key && repeat->facts.is_separate))
 		return;
 	repeat->again = again;
 	repeat->again_of = repeat->earlier;

@@ -7,6 +7,8 @@
 #include "mcp/protocol/similar.h"
 
 #include "gate/caller/names.h"
+#include "gate/caller/random_key.h"
+#include "json/scan.h"
 
 enum {
 	DEPTH_MAX = 4,		/* deeper values are compared as text; each level is another scan */
@@ -208,4 +210,26 @@ uint64_t mcp_similar_digest(struct editor *editor, struct str arguments, struct 
 uint64_t mcp_similar_digest_released(struct str arguments)
 {
 	return value_digest(&(struct walk){0}, STR(""), arguments, STR(""), 0);
+}
+
+struct str mcp_without_keys(struct editor *editor, struct str arguments)
+{
+	struct str rest = arguments;
+	struct buf out;
+
+	buf_init(&out, 2 * arguments.len);
+	while ((rest = str_from_index(rest, str_find(rest, '"'))).len) {
+		struct str name = json_first_string(rest);
+
+		rest = json_skip_space(str_from_index(rest, name.len));
+		if (!span_opens(rest, ':') || !key_is_field_name(name, false))
+			continue;
+		buf_append(&out, arguments.at, arguments.len - rest.len);
+		buf_append_str(&out, STR(":null"));
+		rest = json_skip_space(str_from_index(rest, 1));
+		arguments = rest = str_from_index(rest, json_first_value(rest).len);
+	}
+	if (out.len)
+		buf_append_str(&out, arguments);
+	return editor_take(editor, &out);
 }

@@ -15,4 +15,7 @@ uint64_t mcp_similar_digest(struct editor *editor, struct str arguments, struct 
 /* The digest that release 0.3.0 stored, which ignores only the first three. */
 uint64_t mcp_similar_digest_released(struct str arguments);
 
+/* The arguments with null for each idempotency key, at any depth; empty if they have none. */
+struct str mcp_without_keys(struct editor *editor, struct str arguments);
+
 #endif

@@ -60,7 +60,6 @@ struct mcp_warnings {
 /* What a session remembers. Zeroed at first. */
 struct mcp_repeats {
 	int64_t connection;
-	int64_t first_call_ms;				/* of an intercepted write tool; or 0 */
 	struct mcp_answered answered[MCP_ANSWERED_MAX]; /* all four are rings */
 	struct mcp_cancelled cancelled[MCP_CANCELLED_MAX];
 	struct mcp_held held[MCP_HELD_MAX];

@@ -11,7 +11,8 @@
 #include "net/receipt.h"
 
 #include <stdlib.h>
-#include <sys/param.h>
+
+enum { TIMEOUT_MIN_US = 1000000 };
 
 struct result_watch {
 	struct receipt_watch receipt;
@@ -46,25 +47,27 @@ static struct hash similar_of(const struct request *request, struct str action, 
 	return similar;
 }
 
-static uint64_t loose_digest(const struct mcp_call *call)
+static uint64_t loose_digest(const struct mcp_call *call, struct str arguments)
 {
 	struct editor scratch;
 	uint64_t digest;
 
 	editor_init(&scratch);
-	digest = mcp_similar_digest(&scratch, call->request->input.body,
+	digest = mcp_similar_digest(&scratch, arguments,
 				    mcp_catalog_schema(call->session, call->tool));
 	editor_fini(&scratch);
 	return digest;
 }
 
 /* The digest leaves out the action, so that new settings do not turn a retry into a new call. */
-static void read_similar(const struct mcp_call *call, struct store_repeat *out)
+static void read_similar(struct mcp_call *call, struct store_repeat *out)
 {
 	const struct request *request = call->request;
 	const struct action *action = request->policy.action;
-	const struct hash similar = similar_of(request, STR(""), loose_digest(call));
+	const struct hash similar =
+		similar_of(request, STR(""), loose_digest(call, request->input.body));
 	struct hash released;
+	struct str unkeyed;
 
 	/* A business key recognises any rewording, but not a call that was made without one. */
 	if ((action && action->unique.count) || request->policy.named_by) {
@@ -76,6 +79,9 @@ static void read_similar(const struct mcp_call *call, struct store_repeat *out)
 	out->similar = similar;
 	if (!hash_equal(&released, &similar))
 		out->also_similar = released;
+	unkeyed = mcp_without_keys(&call->editor, request->input.body);
+	if (unkeyed.len && !policy_token_in_body(&request->policy))
+		out->unkeyed = similar_of(request, STR(""), loose_digest(call, unkeyed));
 }
 
 static int64_t window_ms(const struct mcp_call *call)
@@ -173,8 +179,6 @@ void mcp_repeat_read(struct mcp_call *call)
 	/* A shared session has many clients, so it is not a connection. A run counts as one. */
 	if (!session->repeats.connection && (!session->is_shared || session->run))
 		env_random(session->loop->env, &session->repeats.connection, sizeof(int64_t));
-	if (call->envelope && !session->repeats.first_call_ms)
-		session->repeats.first_call_ms = call->envelope->arrived_ms;
 	call->may_be_abandoned |= call->http && was_cancelled_early(call);
 	repeat->window_ms = window_ms(call);
 	repeat->scope = mcp_call_scope(call);
@@ -292,21 +296,33 @@ static void read_server(const struct request *request, struct repeat_facts *it)
 		settings_fit(request->policy.settings, true, upstream) == PROJECT_FOREIGN;
 }
 
-static bool is_other_client(const struct mcp_call *call, const struct repeat_facts *it)
+/* Some clients time out without cancelling or disconnecting, and so still seem to wait. */
+static bool may_have_timed_out(const struct mcp_call *first, const struct mcp_call *call)
+{
+	if (mcp_call_scope(first) == mcp_call_scope(call))
+		return call->request->input.repeat_kind != REPEAT_FREE &&
+		       call->began_us - first->began_us >= TIMEOUT_MIN_US;
+	return call->envelope && first->envelope && call->envelope->session_id.len &&
+	       str_equal(call->envelope->session_id, first->envelope->session_id);
+}
+
+/* Another key or credential makes another write, unless the first client has a reason to retry. */
+static bool is_separate(const struct mcp_call *call, const struct repeat_facts *it)
 {
 	const struct store_operation *earlier = &call->request->command.operation;
-	int64_t called_ms = earlier->created_ms;
 
-	if (!call->envelope || !it->is_elsewhere || !it->is_delivered || it->may_be_unread ||
-	    earlier->state != STATE_COMPLETED)
+	if (it->may_be_unread || it->is_unknown ||
+	    !(it->has_other_key || (call->envelope && it->is_elsewhere)))
 		return false;
-	if (is_once(call))
-		return true;
-	/* If this run has resent or replayed an older operation, that call counts instead. */
-	if (it->is_same_connection || call->request->command.claim.earlier.replayed_ms)
-		called_ms = MAX(called_ms, call->session->repeats.first_call_ms);
-	return mcp_intercepted_knew(call->session, call->envelope->scope, called_ms) &&
-	       !call->envelope->is_guarded && !mcp_guard_matches(&call->session->hello, call->tool);
+	if (it->is_delivered)
+		return earlier->state == STATE_COMPLETED || it->request.is_parallel;
+	list_for_each_entry (const struct mcp_call, first, &call->session->hub->writes,
+			     write_link) {
+		if ((first->request->is_claimed || first->request->is_maker) &&
+		    operation_id_equal(&first->request->result.id, &earlier->id))
+			return !mcp_call_is_abandoned(first) && !may_have_timed_out(first, call);
+	}
+	return false;
 }
 
 /* A call that ran in parallel with the failed one is no retry of it. */
@@ -325,7 +341,7 @@ bool mcp_call_is_abandoned(const struct mcp_call *call)
 	       (call->envelope && receipt_poll_left(call->http->exchange));
 }
 
-/* A reset counts only across credentials, because some clients end every stream with one. */
+/* Some clients end every stream with a reset, so it counts only across credentials and keys. */
 static bool may_be_renewed_retry(const struct mcp_call *call, const struct repeat_facts *it)
 {
 	const struct operation_id *id = &call->request->command.operation.id;
@@ -333,7 +349,7 @@ static bool may_be_renewed_retry(const struct mcp_call *call, const struct repea
 
 	if (call->request->command.claim.earlier.replayed_ms && !it->is_same_connection)
 		return false; /* the run that left it unread is not this one */
-	return call->envelope && it->is_elsewhere &&
+	return call->envelope && (it->is_elsewhere || it->has_other_key) &&
 	       (unread_has(&hub->cancelled, id) || unread_has(&hub->reset, id));
 }
 
@@ -373,7 +389,7 @@ void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 			   is_connected(call->session->hub, command->claim.earlier.connection);
 	read_server(request, it);
 	it->is_delivered &= !may_be_renewed_retry(call, it);
-	it->is_other_client = is_other_client(call, it);
+	it->is_separate = is_separate(call, it);
 	it->is_resumable = is_resumable(call, it);
 	it->has_new_error = has_unseen_error(call);
 }

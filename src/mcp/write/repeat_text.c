@@ -14,6 +14,8 @@ static const char *hold_reason(const struct mcp_call *call)
 		return "an identical call was made with another credential or other headers";
 	if (reason == REASON_ELSEWHERE)
 		return "an identical call was made in another directory or environment";
+	if (call->request->repeat.facts.has_other_key)
+		return "the same call was already made with another idempotency key";
 	if (reason == REASON_SIMILAR)
 		return "it differs from an earlier call only in details such as a timeout, white "
 		       "space or a default value";

@@ -2,6 +2,7 @@
 import gzip
 import json
 import signal
+import uuid
 
 import pytest
 
@@ -386,26 +387,79 @@ def test_two_accounts_never_see_each_others_result(file_shell, remote, header, r
 
 
 @both_eras
-def test_silent_timeout_and_a_token_refresh_do_not_repeat_a_guarded_call(connect, remote, revision):
-    """Some clients neither cancel nor disconnect, so the result counts as delivered."""
-    client = connect(revision=revision)
-    client.call()
-    remote.on('tools/call', answer(401, works=False))
-    assert client.begin('get_issue').status == 401
-    client.headers['Authorization'] = 'Bearer refreshed'
-    assert is_held(client.call()) and remote.calls() == 1
+@pytest.mark.parametrize('options', [(), ('--guard', 'tool:*'), pytest.param(('--task', 'five', '--exact'),
+                                                                             marks=without_key)])
+def test_five_users_have_five_effects(connect, remote, revision, options):
+    """They connect in turn. The report lists the repeats, and a user's own is still held."""
+    run = connect(*options).run
+    for number in range(1, 6):
+        client = RemoteClient(run, remote, revision, f'user{number}').connect()
+        assert text(client.call()) == f'result {number}'
+    assert is_held(client.call()) and remote.calls() == 5
+    run.end()
+    assert any('4 times' in line for line in run.report), run.report
 
 
-def test_silent_timeout_and_a_new_token_in_another_run_or_gateway(shell, remote):
-    """Nothing shows that the first client read its result."""
-    for token in ('ann', 'refreshed', 'restarted'):
-        if token == 'restarted':
-            shell.stop_gateway()
-        client = RemoteClient(shell.open('--host', remote.host), remote, token=token).connect()
-        result = client.call()
-        assert token == 'ann' or is_held(result) and 'result 1' not in json.dumps(result)
+def test_five_users_in_five_runs_have_five_effects(connect):
+    for number in range(1, 6):
+        client = connect(token=f'user{number}')
+        assert text(client.call()) == f'result {number}'
         client.run.end()
-    assert remote.calls() == 1
+
+
+@both_eras
+@pytest.mark.parametrize('is_slow', [True, False])
+def test_users_call_in_parallel(connect, remote, revision, is_slow):
+    run = connect().run
+    clients = [RemoteClient(run, remote, revision, f'user{number}').connect() for number in range(12)]
+    holds = [remote.hold() for _ in clients if is_slow]
+    calls = [client.begin() for client in clients]
+    eventually(lambda: remote.calls() == len(clients))
+    for hold in holds:
+        hold.release()
+    assert {text(call.result()) for call in calls} == {f'result {number + 1}' for number in range(12)}
+
+
+def test_new_token_in_the_session_of_a_running_call_is_held(connect, remote):
+    """Some clients time out without cancelling or disconnecting."""
+    client, hold = connect(), remote.hold()
+    pending = client.begin()
+    hold.wait_entered()
+    client.headers['Authorization'] = 'Bearer refreshed'
+    assert is_held(client.call())
+    hold.release()
+    assert text(pending.result()) == 'result 1' and remote.calls() == 1
+
+
+def pay(client, key):
+    return client.ask('tools/call', name='send_payment', arguments={'request': {'idempotency_key': key}}).result()
+
+
+@without_key
+@pytest.mark.parametrize('token', ['ann', 'refreshed'])
+@pytest.mark.parametrize('draw', [uuid.uuid4, lambda: uuid.uuid4().hex[:9]], ids=['uuid', 'text'])
+def test_new_key_after_an_error_is_held_in_a_retry_and_a_restart(connect, remote, token, draw, request):
+    """Another credential does not see the error. An operator can let the call run."""
+    task = ('--task', request.node.name, '--exact')
+    first = connect(*task)
+    remote.on('tools/call', returns(result={'isError': True, 'content': [{'type': 'text', 'text': 'bank is slow'}]}))
+    pay(first, str(draw()))
+    assert is_held(pay(first, str(draw())))
+    first.run.end()
+    second = connect(*task, token=token)
+    refusal = pay(second, str(draw()))
+    assert is_held(refusal) and remote.calls() == 1 and ('bank is slow' in json.dumps(refusal)) == (token == 'ann')
+    assert second.run.shell.run('op', 'repeat', operation(refusal)['id'], '--why', 'unpaid').returncode == 0
+    assert outcome(pay(second, str(draw()))) == 'created' and remote.calls() == 2
+
+
+def test_new_key_is_blocked_only_by_a_doubtful_call(connect, remote):
+    client = connect()
+    remote.on('tools/call', returns(error={'code': -32600, 'message': 'Invalid request'}))
+    client.ask('tools/call', name='send_payment', arguments={'request': {'idempotency_key': 'a'}}).reply()
+    assert [outcome(pay(client, key)) for key in 'bc'] == ['created'] * 2
+    remote.on('tools/call', answer(500))
+    assert is_unknown(pay(client, 'd')) and is_unknown(pay(client, 'e')) and remote.calls() == 4
 
 
 @pytest.mark.parametrize('token, forwarded, effects', [('bob', 1, 2), ('refreshed', 0, 1)])
@@ -474,17 +528,6 @@ def test_lost_confirmation_is_not_repeated_with_a_new_token(connect, remote):
     assert is_unknown(ann.confirm(refusal))
     bob.confirm(bob.call('update_issue'))
     assert again.confirm(refusal)['isError'] and is_held(again.call('update_issue')) and remote.calls() == 3
-
-
-def test_separate_client_does_not_hide_a_silent_timeout(connect, remote):
-    """Ann's new token is older than Bob's call, but not than her own."""
-    ann = connect()
-    bob = RemoteClient(ann.run, remote, token='bob').connect()
-    ann.call()
-    eventually(lambda: states(ann) == ['completed'])
-    refreshed = RemoteClient(ann.run, remote, token='refreshed').connect()
-    assert text(bob.call()) == 'result 2'
-    assert is_held(refreshed.call()) and remote.calls() == 2
 
 
 def test_wrong_token_neither_ends_nor_stops_a_call(connect, remote):

@@ -44,10 +44,17 @@ static bool is_set(const struct hash *hash)
 	return !hash_equal(hash, &(struct hash){0});
 }
 
+static bool is_unkeyed(enum alias_kind kind)
+{
+	return kind == ALIAS_UNKEYED || kind == ALIAS_UNKEYED_ANYWHERE;
+}
+
 bool claim_has_alias(const struct store_command *claim, enum alias_kind kind)
 {
 	const struct store_repeat *repeat = &claim->claim.repeat;
 
+	if (is_unkeyed(kind) && !is_set(&repeat->unkeyed))
+		return false;
 	if (kind == ALIAS_CALL)
 		return claim_is_tracked(claim) && repeat->call_id.len;
 	return claim_is_tracked(claim) && !repeat->digests &&
@@ -79,9 +86,11 @@ static struct hash name_in_scope(const struct store_command *claim, enum alias_k
 {
 	const struct store_operation *operation = &claim->operation;
 	const struct store_repeat *repeat = &claim->claim.repeat;
-	const struct hash *similar =
-		kind == ALIAS_SIMILAR ? &repeat->similar : &repeat->also_similar;
-	bool is_similar = kind == ALIAS_SIMILAR || kind == ALIAS_ALSO_SIMILAR;
+	const struct hash *similar = kind == ALIAS_SIMILAR ? &repeat->similar
+				     : is_unkeyed(kind)	   ? &repeat->unkeyed
+							   : &repeat->also_similar;
+	bool is_similar = kind == ALIAS_SIMILAR || kind == ALIAS_ALSO_SIMILAR || is_unkeyed(kind);
+	int64_t scope = kind == ALIAS_UNKEYED_ANYWHERE ? repeat->server : repeat->scope;
 	bool is_group = kind == ALIAS_GROUP;
 	struct hasher hasher;
 	struct hash name;
@@ -89,7 +98,7 @@ static struct hash name_in_scope(const struct store_command *claim, enum alias_k
 	hasher_init(&hasher);
 	hasher_add_number(&hasher, is_similar ? ALIAS_SIMILAR : kind);
 	hasher_add_part(&hasher, operation->account);
-	hasher_add_number(&hasher, (uint64_t)(is_group ? repeat->group : repeat->scope));
+	hasher_add_number(&hasher, (uint64_t)(is_group ? repeat->group : scope));
 	hasher_add_part(&hasher, is_group ? STR("") : upstream_plain_name(operation->upstream));
 	if (is_similar) {
 		hasher_add(&hasher, is_set(similar) ? similar : &operation->fingerprint, HASH_SIZE);

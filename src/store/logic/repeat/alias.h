@@ -41,6 +41,8 @@ enum alias_kind {
 	ALIAS_SCOPE,	 /* any write to one upstream, in one scope */
 	ALIAS_GROUP,	 /* any write of one group */
 	ALIAS_SERVER,	 /* the fingerprint, at one server */
+	ALIAS_UNKEYED,	 /* ALIAS_SIMILAR of repeat.unkeyed */
+	ALIAS_UNKEYED_ANYWHERE, /* the same in any scope of one server */
 	ALIAS_STORED_KINDS,
 	ALIAS_ALSO_SIMILAR = ALIAS_STORED_KINDS, /* ALIAS_SIMILAR of repeat.also_similar */
 	ALIAS_KINDS,

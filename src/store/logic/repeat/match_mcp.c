@@ -36,8 +36,9 @@ static int find_alias(struct ledger *ledger, const struct store_command *command
 
 	if (r == 0 && out->op != id_op(&record->id))
 		r = match_read(ledger, command, ALIAS_IDENTICAL, out);
-	if (r == 0 && out->op != id_op(&record->id))
-		r = match_read(ledger, command, ALIAS_SERVER, out);
+	for (enum alias_kind kind = ALIAS_SERVER;
+	     r == 0 && out->op != id_op(&record->id) && kind < ALIAS_STORED_KINDS; kind++)
+		r = match_read(ledger, command, kind, out);
 	for (unsigned slot = 0;
 	     r == 0 && out->op != id_op(&record->id) && slot < STORE_DISPLACED_MAX; slot++)
 		r = alias_read(ledger, alias_displaced(command, slot, out));
@@ -133,6 +134,24 @@ static int match_displaced(struct ledger *ledger, struct store_command *command,
 	return r;
 }
 
+/* A key that is new may be a retry's. Once a call has run under it, the key names that call. */
+static int match_other_key(struct ledger *ledger, struct store_command *command,
+			   struct store_operation **out_record)
+{
+	struct request_alias own, newest = {0};
+	int r = match_read(ledger, command, ALIAS_UNKEYED, &own);
+
+	if (r == 0)
+		r = match_alias(ledger, command, &own, CANDIDATE_IN_SCOPE, out_record);
+	if (r == 0 && !*out_record)
+		r = match_read(ledger, command, ALIAS_UNKEYED_ANYWHERE, &newest);
+	if (r == 0 && newest.op > own.op)
+		r = match_alias(ledger, command, &newest, CANDIDATE_ANYWHERE, out_record);
+	command->claim.earlier.has_other_key = *out_record != NULL;
+	command->claim.earlier.is_late = false;
+	return r;
+}
+
 int match_mcp(struct ledger *ledger, struct store_command *command,
 	      struct store_operation **out_record)
 {
@@ -158,6 +177,8 @@ int match_mcp(struct ledger *ledger, struct store_command *command,
 		return r;
 	/* An unsent call must not hide its retry, which may have run with another credential. */
 	r = read_identical(ledger, command, &identical);
+	if (r == 0 && !identical.op && !similar.op && !repeat->resumes)
+		return match_other_key(ledger, command, out_record);
 	if (r != 0 || identical.op == similar.op ||
 	    ((*out_record || repeat->resumes) && identical.op < similar.op))
 		return r;
@@ -226,7 +247,8 @@ int match_mcp_describe(struct ledger *ledger, struct store_command *command)
 	r = check_followed(ledger, command, ALIAS_SCOPE);
 	if (r == 0 && !earlier->is_followed && command->claim.repeat.group)
 		r = check_followed(ledger, command, ALIAS_GROUP);
-	if (r == 0 && !earlier->is_delivered && !claim_repeats(command, command->record))
+	if (r == 0 && (!earlier->is_delivered || earlier->has_other_key) &&
+	    !claim_repeats(command, command->record))
 		r = ledger_read_answer(ledger, command->mem, command->record);
 	return r;
 }

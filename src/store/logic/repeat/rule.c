@@ -52,8 +52,10 @@ static enum repeat_verdict similar_verdict(const struct repeat_facts *it)
 {
 	bool has_moved_on = it->is_followed && it->request.kind != REPEAT_GUARDED;
 
-	if (it->is_awaited && !it->may_be_orphaned && !it->request.is_tool_call)
+	if (it->request.is_tool_call ? it->is_separate : it->is_awaited && !it->may_be_orphaned)
 		return REPEAT_RUN;
+	if (it->is_delivered && it->has_other_key && it->request.kind != REPEAT_FREE)
+		return REPEAT_HOLD; /* an error may have come after the effect */
 	if (it->is_delivered)
 		return it->may_be_unread && !has_moved_on ? REPEAT_HOLD : REPEAT_RUN;
 	return it->is_unknown && it->request.is_tool_call ? REPEAT_BLOCK : REPEAT_HOLD;
@@ -142,9 +144,9 @@ static struct repeat_decision same_content(const struct repeat_facts *it)
 	if (it->is_similar)
 		return row(REASON_SIMILAR, similar_verdict(it));
 	if (it->is_elsewhere) /* a host that lost a result may restart with another environment */
-		return row(REASON_ELSEWHERE,
-			   (is_repeatable(it) && has_client) || it->is_other_client ? REPEAT_RUN
-										    : REPEAT_HOLD);
+		return row(REASON_ELSEWHERE, (is_repeatable(it) && has_client) || it->is_separate
+						     ? REPEAT_RUN
+						     : REPEAT_HOLD);
 	if (it->is_unknown) /* joining reconciles it, or ends in outcome-unknown */
 		return row(REASON_UNKNOWN, REPEAT_JOIN);
 	if (it->is_open)
