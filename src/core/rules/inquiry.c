@@ -402,6 +402,16 @@ static void hash_scan(struct hasher *hasher, const struct rule_scan *scan)
 		hasher_add_part(hasher, scan->same->array.items[i]->string);
 }
 
+#define SLACK_HISTORY(filter)                                                                      \
+	STR("/api/conversations.history?channel={channel}" filter                                  \
+	    "&include_all_metadata=true&limit=100")
+
+/* Up to release 0.5.0 this probe had a filter. Its mark stays, for the operations stored then. */
+static struct str marked_target(struct str get)
+{
+	return str_equal(get, SLACK_HISTORY("")) ? SLACK_HISTORY("&oldest={since_unix}") : get;
+}
+
 /* Of all that an answer is judged by; not of when one asks. */
 static void write_mark(const struct rule_inquiry *inquiry, struct str service, char out[MARK_TEXT])
 {
@@ -412,7 +422,7 @@ static void write_mark(const struct rule_inquiry *inquiry, struct str service, c
 
 	hasher_init(&hasher);
 	hasher_add_part(&hasher, service);
-	hasher_add_part(&hasher, inquiry->get);
+	hasher_add_part(&hasher, marked_target(inquiry->get));
 	hasher_add_part(&hasher, inquiry->found_at);
 	hasher_add_part(&hasher, inquiry->absent_empty);
 	hasher_add(&hasher, how, sizeof(how));
