@@ -52,6 +52,7 @@ struct interception {
 	const struct request_patterns *patterns;
 	struct run_counters *counters;
 	struct run_report *report;
+	struct task_history *history;
 	struct run_coverage *coverage;
 	struct recent_writes *recent;
 	uint64_t server; /* the wrapped MCP server that opened it; or 0 */

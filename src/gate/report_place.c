@@ -33,7 +33,13 @@ static bool set_second_text(char *field, size_t size, struct str text)
 
 struct str report_place_operation(const struct report_place *place)
 {
-	return second_text(place->path, sizeof(place->path));
+	return report_place_is_shared(place) ? STR("")
+					     : second_text(place->path, sizeof(place->path));
+}
+
+bool report_place_is_shared(const struct report_place *place)
+{
+	return str_equal(second_text(place->path, sizeof(place->path)), STR(REPORT_ANY_OPERATION));
 }
 
 void report_place_set_operation(struct report_place *place, struct str name)
@@ -61,8 +67,7 @@ void report_place_set_note(struct report_place *place, struct str sentences)
 	}
 }
 
-/* Unlike a version such as v2. */
-static bool may_be_id(struct str segment)
+bool report_may_be_id(struct str segment)
 {
 	for (size_t i = 0; i < segment.len; i++) {
 		if (ascii_is_digit(segment.at[i]))
@@ -89,7 +94,8 @@ bool report_place_widen(struct report_place *route, const struct report_place *p
 		struct str other = str_of(right.at + 1, str_find(str_from_index(right, 1), '/'));
 		struct str shown = str_equal(one, other) ? one : STR(PATH_MASK);
 
-		if ((!str_equal(one, other) && !(may_be_id(one) && may_be_id(other))) ||
+		if ((!str_equal(one, other) &&
+		     !(report_may_be_id(one) && report_may_be_id(other))) ||
 		    len + shown.len + 1 >= sizeof(path))
 			return false;
 		len += (size_t)snprintf(path + len, sizeof(path) - len, "/%.*s", STR_ARG(shown));

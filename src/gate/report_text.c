@@ -9,6 +9,9 @@
 #include "core/text.h"
 #include "json/json.h"
 
+#define ONLY_COST "other writes then lose their protection"
+#define NOT_SENT  "warning: not sent, "
+
 enum next_step {
 	NEXT_SHOW,
 	NEXT_RESPONSE,
@@ -35,7 +38,7 @@ static const struct {
 	[REPORT_HELD] = {"held", "held, because it may repeat a write", NEXT_REPEAT,
 			 "If it is a new write, allow it with"},
 	[REPORT_REPEATED] = {"repeated", "possible duplicate: sent again unchanged", NEXT_GUARD,
-			     "To stop it, add"},
+			     "To hold it and still protect other writes, add"},
 	[REPORT_OBSERVED] = {"observed", "possible duplicate: sent again unchanged", NEXT_TEXT,
 			     "To stop it, run without --observe"},
 	[REPORT_OBSERVED_REWORDED] =
@@ -49,9 +52,9 @@ static const struct {
 	[REPORT_VARIANT] = {"variant",
 			    "possible duplicate: sent again with other credentials, headers or "
 			    "white space",
-			    NEXT_GUARD, "To stop an identical one, add"},
+			    NEXT_SHOW, "Check the upstream, and see"},
 	[REPORT_SIMILAR] = {"similar", "possible duplicate: a similar write followed a lost one",
-			    NEXT_GUARD, "To stop an identical one, add"},
+			    NEXT_SHOW, "Check the upstream, and see"},
 	[REPORT_NEW_KEY] = {"new_key",
 			    "possible duplicate: a similar write with a new idempotency key or "
 			    "credential followed a lost one",
@@ -134,6 +137,27 @@ static const struct {
 		 "The task now tells them apart: if they are two users, run it again",
 		 "credential"},
 	[REPORT_TASK_REPLAYED] = {"task_replayed", "replayed", NEXT_SHOW, "See"},
+	[REPORT_TASK_SENT] = {"task_sent", "sent again", NEXT_SHOW, "See"},
+	[REPORT_TASK_UNDONE] =
+		{"task_doubtful",
+		 NOT_SENT "and may have been undone by a later write that this run did not repeat",
+		 NEXT_SHOW, "See", "undone"},
+	[REPORT_TASK_OVERTAKEN] = {"task_doubtful",
+				   NOT_SENT
+				   "and may have been undone by a write that this run sent first",
+				   NEXT_SHOW, "See", "overtaken"},
+	[REPORT_TASK_OTHER_CREDENTIAL] =
+		{"task_doubtful", NOT_SENT "and got the result of another credential", NEXT_REPEAT,
+		 "If that was another user, send it under its own --task, or after",
+		 "other_credential"},
+	[REPORT_TASK_OTHER_KEY] = {"task_doubtful",
+				   NOT_SENT "and got the result of another idempotency key",
+				   NEXT_REPEAT,
+				   "If it is a new write, send it under a new --task, or after",
+				   "other_key"},
+	[REPORT_WITHHELD] = {"withheld",
+			     NOT_SENT "because --once gave it an earlier write's response",
+			     NEXT_REPEAT, "If it is a new write, send it without --once, or after"},
 	[REPORT_DIRECT_UNVERIFIED] =
 		{"direct", "the gateway cannot verify the server's certificate", NEXT_TEXT,
 		 "To protect it, name the server's CA in SSL_CERT_FILE when you start the run",
@@ -254,8 +278,10 @@ void report_write_event(const struct report_item *line, struct buf *out)
 			   line->program[0] ? line->program : "a client", kinds[line->kind].event);
 		return;
 	}
-	if (line->kind >= REPORT_REJECTED && line->kind != REPORT_UNNAMED && operation.len)
-		buf_printf(out, "%.*s ", STR_ARG(operation));
+	if ((line->kind >= REPORT_REJECTED || line->kind == REPORT_TASK_REPLAYED) &&
+	    line->kind != REPORT_UNNAMED && operation.len)
+		buf_printf(out, "%.*s%s ", STR_ARG(operation),
+			   line->kind > REPORT_TASK_SENT ? ":" : "");
 	buf_append_str(out, str_from(kinds[line->kind].event));
 	if (line->kind == REPORT_REJECTED)
 		buf_printf(out, " with %s", line->problem);
@@ -337,11 +363,11 @@ static void write_option(const char *option, const struct report_place *place, s
 	report_write_pattern(place, "", out);
 }
 
-static void advise_only(const struct report_item *line, struct buf *out)
+static void advise_only(const struct report_item *line, bool needs_field, struct buf *out)
 {
 	buf_printf(out, "To stop it, %s --only ",
-		   line->detail ? "choose a field that identifies the write, and use" : "add");
-	report_write_pattern(&line->place, line->detail ? " by FIELD" : "", out);
+		   needs_field ? "choose a field that identifies the write, and use" : "add");
+	report_write_pattern(&line->place, needs_field ? " by FIELD" : "", out);
 }
 
 void report_advise_idempotent(const struct report_place *place, struct buf *out)
@@ -352,14 +378,52 @@ void report_advise_idempotent(const struct report_place *place, struct buf *out)
 
 static void advise_once(const struct report_item *line, struct buf *out)
 {
-	buf_printf(out, "To return the first response instead, for ");
+	buf_printf(out, "To return the first response instead, add");
+	write_option("--once", &line->place, out);
+	buf_printf(out, ", which also drops intended repeats for ");
 	if (line->once_ms >= SETTINGS_FOREVER_MS - 1)
 		buf_printf(out, "ever");
 	else
 		buf_append_duration(out, line->once_ms);
-	buf_printf(out, " (the retention period), add");
-	write_option("--once", &line->place, out);
 	buf_printf(out, ". ");
+}
+
+/* The options that come before the advice of the line's kind. */
+static void advise_on_duplicate(const struct report_item *line, struct buf *out)
+{
+	enum report_kind kind = line->kind;
+	bool is_unchanged =
+		kind == REPORT_REPEATED || kind == REPORT_LATE || kind == REPORT_REKEYED;
+
+	if (is_unchanged || kind == REPORT_SIMILAR || kind == REPORT_NEW_KEY) {
+		advise_only(line,
+			    kind != REPORT_REPEATED || line->detail == DETAIL_GUARDED ||
+				    line->detail == DETAIL_NEEDS_FIELD,
+			    out);
+		buf_printf(out, "; " ONLY_COST ". ");
+	}
+	if ((is_unchanged || kind == REPORT_BLOCKED) && line->once_ms > 0 && line->once_ms % 2 == 0)
+		advise_once(line, out);
+}
+
+/* Only the user knows which replays are wrong, so each line has the option for either case. */
+static void advise_on_replay(const struct report_item *line, const char *id, const char *data,
+			     struct buf *out)
+{
+	if (line->detail == DETAIL_NEEDS_PERMIT || report_place_is_shared(&line->place)) {
+		buf_printf(out, ". If it must run again, use `counterfoil op repeat %s", id);
+		report_end_command(data, out);
+		return;
+	}
+	buf_printf(out, ". If it must not repeat, name it with");
+	write_option("--only", &line->place, out);
+	buf_printf(out, "; " ONLY_COST " and are sent");
+	/* A final wildcard would also exempt the routes below it. */
+	if (line->detail == DETAIL_NEEDS_PATTERN &&
+	    !str_ends_with(str_from(line->place.path), STR(PATH_MASK))) {
+		buf_printf(out, ". If it must run again, and twice is harmless, add");
+		write_option("--idempotent", &line->place, out);
+	}
 }
 
 void report_end_command(const char *data, struct buf *out)
@@ -396,16 +460,17 @@ static void advise_on_hold(int64_t detail, const char *id, const char *data, str
 static void advise(const struct report_item *line, struct str run, const char *data,
 		   struct buf *out)
 {
-	bool is_identical = line->kind == REPORT_REPEATED || line->kind == REPORT_LATE;
+	bool is_shared = report_place_is_shared(&line->place);
+	bool is_identical =
+		!is_shared && (line->kind == REPORT_REPEATED || line->kind == REPORT_LATE);
 	enum next_step step = kinds[line->kind].step;
 	const char *advice = kinds[line->kind].advice;
 	char id[OPERATION_ID_TEXT + 1];
 
 	operation_id_write(&line->id, id);
-	if ((is_identical || line->kind == REPORT_REKEYED || line->kind == REPORT_BLOCKED) &&
-	    line->once_ms > 0 && line->once_ms % 2 == 0)
-		advise_once(line, out);
-	if (step == NEXT_GUARD && line->detail == DETAIL_GUARDED) {
+	if (!is_shared)
+		advise_on_duplicate(line, out);
+	if (step == NEXT_GUARD && (line->detail == DETAIL_GUARDED || is_shared)) {
 		step = is_identical ? NEXT_TEXT : NEXT_SHOW;
 		advice = is_identical ? "To stop it, raise repeat_window"
 				      : "Check the upstream, and see";
@@ -441,6 +506,11 @@ static void advise(const struct report_item *line, struct str run, const char *d
 			   step == NEXT_RESPONSE ? " --response" : "");
 	if (step != NEXT_GUARD && step != NEXT_TEXT)
 		report_end_command(data, out);
+	if (step == NEXT_REPEAT && line->kind > REPORT_TASK_SENT && line->count > 1)
+		buf_printf(out, ", which allows one of them");
+	if (step == NEXT_SHOW && line->detail &&
+	    (line->kind == REPORT_TASK_REPLAYED || line->kind > REPORT_TASK_SENT))
+		advise_on_replay(line, id, data, out);
 	if (line->detail == DETAIL_BLOCKED) {
 		buf_append_str(out, STR(". "));
 		report_advise_idempotent(&line->place, out);
@@ -451,7 +521,7 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 		       struct buf *out)
 {
 	if (line->kind == REPORT_UNNAMED || line->detail == DETAIL_NAMED)
-		advise_only(line, out);
+		advise_only(line, line->detail != 0, out);
 	else if (line->kind == REPORT_REJECTED && report_place_note(&line->place).len)
 		buf_append_str(out, report_place_note(&line->place));
 	else

@@ -13,7 +13,6 @@
 enum {
 	PLACES_PER_KIND = 48, /* leaves about half of the items for operations */
 	UNSENT_MAX = 256,
-	REPLAY_PLACES = 6,
 	READ_TRIES = 20,
 	READ_PAUSE_US = 1000,
 };
@@ -35,15 +34,23 @@ static bool has_operation(const struct report_item *item, const struct operation
 	return is_of_operation(item->kind) && operation_id_equal(&item->id, id);
 }
 
+static bool is_about_replays(enum report_kind kind)
+{
+	return kind == REPORT_TASK_REPLAYED ||
+	       (kind >= REPORT_TASK_SENT && kind <= REPORT_WITHHELD);
+}
+
 bool report_is_same_line(const struct report_item *a, const struct report_item *b)
 {
 	bool is_held = a->kind == REPORT_TASK_HELD || a->kind == REPORT_HELD;
 	bool is_conflict = a->kind == REPORT_KEY_REUSED || a->kind == REPORT_CREDENTIAL_CHANGED;
 
-	if (a->kind == REPORT_UNNAMED && b->kind == a->kind) {
+	if ((a->kind == REPORT_UNNAMED || is_about_replays(a->kind)) && b->kind == a->kind) {
 		struct report_place route = a->place;
 
-		return report_place_widen(&route, &b->place);
+		return (a->kind == REPORT_UNNAMED ||
+			(a->detail == b->detail && strncmp(a->run, b->run, sizeof(a->run)) == 0)) &&
+		       report_place_widen(&route, &b->place);
 	}
 	return a->kind == b->kind && (a->kind != REPORT_NOT_SENT || a->detail == b->detail) &&
 	       (!is_conflict || a->content == b->content) &&
@@ -62,6 +69,7 @@ bool report_is_same_line(const struct report_item *a, const struct report_item *
 static size_t find_slot(const struct run_report *report, const struct report_item *item)
 {
 	size_t used = used_of(report), slot = used, of_kind = 0;
+	size_t places = is_about_replays(item->kind) ? REPORT_ROUTES_MAX : PLACES_PER_KIND;
 	bool is_single = is_of_operation(item->kind), is_unsent = item->kind == REPORT_NOT_SENT;
 
 	for (size_t i = 0; i < used; i++) {
@@ -74,23 +82,27 @@ static size_t find_slot(const struct run_report *report, const struct report_ite
 			slot = i;
 		of_kind += other->kind == item->kind;
 	}
-	return is_single || of_kind < (is_unsent ? UNSENT_MAX : PLACES_PER_KIND) ? slot
-										 : REPORT_ITEMS_MAX;
+	return is_single || of_kind < (is_unsent ? UNSENT_MAX : places) ? slot : REPORT_ITEMS_MAX;
 }
 
-void run_report_add(struct run_report *report, const struct report_item *item)
+struct report_item *run_report_add(struct run_report *report, const struct report_item *item)
 {
 	size_t slot = find_slot(report, item);
 	struct report_item line = *item;
 	uint64_t count = 1;
 
 	if (slot == REPORT_ITEMS_MAX) {
-		report->dropped += item->kind != REPORT_IN_FLIGHT && item->place.method[0];
-		return;
+		report->dropped += item->kind != REPORT_IN_FLIGHT && item->place.method[0] &&
+				   item->kind != REPORT_TASK_REPLAYED &&
+				   item->kind != REPORT_TASK_SENT &&
+				   item->kind != REPORT_TASK_UNDONE;
+		return NULL;
 	}
 	if (!is_of_operation(item->kind) && report->items[slot].kind)
 		count += report->items[slot].count;
-	if (item->kind == REPORT_UNNAMED && count > 1) { /* its advice must stop them all */
+	if (item->kind == REPORT_TASK_UNDONE && count > 1) /* later ones are withdrawn first */
+		line.id = report->items[slot].id;
+	if ((item->kind == REPORT_UNNAMED || is_about_replays(item->kind)) && count > 1) {
 		(void)report_place_widen(&line.place, &report->items[slot].place);
 		line.detail |= report->items[slot].detail;
 	}
@@ -100,6 +112,7 @@ void run_report_add(struct run_report *report, const struct report_item *item)
 	if (slot >= used_of(report))
 		report->used = slot + 1;
 	report->version++;
+	return &report->items[slot];
 }
 
 void run_report_retract(struct run_report *report, const struct report_item *item, uint64_t count)
@@ -168,30 +181,6 @@ void run_report_add_own(struct run_report *report, const struct report_item *ite
 	}
 	report->direct[slot].item = *item;
 	report->direct[slot].is_ready = true;
-}
-
-static bool counts_replay(const struct run_report *report, size_t slot,
-			  const struct report_item *item)
-{
-	const struct report_item *other = &report->replays[slot];
-
-	return !other->count || (strncmp(other->run, item->run, sizeof(item->run)) == 0 &&
-				 (slot >= REPLAY_PLACES || report_is_same_line(other, item)));
-}
-
-void run_report_add_replay(struct run_report *report, const struct report_item *item)
-{
-	struct report_item line = *item;
-	size_t slot = 0;
-
-	while (slot < REPORT_REPLAYS_MAX - 1 && !counts_replay(report, slot, item))
-		slot++;
-	if (slot >= REPLAY_PLACES)
-		line.place = (struct report_place){0};
-	if (slot == REPORT_REPLAYS_MAX - 1)
-		line.run[0] = '\0';
-	line.count = report->replays[slot].count + 1;
-	report->replays[slot] = line;
 }
 
 enum report_kind run_report_settle(struct run_report *report, const struct operation_id *id)
@@ -280,14 +269,36 @@ static void terminate(struct report_item *item)
 	TERMINATE(item->place.path);
 }
 
-static void read_replays(const struct run_report *report, struct report_lines *out)
+/* Moves the items of a kind that needs no attention to `out`, and returns their number. */
+static size_t take_routes(struct report_item *items, size_t count, enum report_kind kind,
+			  struct report_item *out)
 {
-	out->replay_count = 0;
-	for (size_t i = 0; i < REPORT_REPLAYS_MAX && report->replays[i].count; i++) {
-		out->replays[out->replay_count++] = report->replays[i];
-		out->replays[i].kind = REPORT_TASK_REPLAYED;
-		terminate(&out->replays[i]);
+	size_t taken = 0;
+
+	for (size_t i = 0; i < count && taken < REPORT_ROUTES_MAX; i++) {
+		if (items[i].kind == kind) {
+			terminate(&items[i]);
+			out[taken++] = items[i];
+			items[i].kind = REPORT_NONE;
+		}
 	}
+	return taken;
+}
+
+static void read_replays(const struct run_report *report, struct report_item *items, size_t count,
+			 struct report_lines *out)
+{
+	out->replay_count = take_routes(items, count, REPORT_TASK_REPLAYED, out->replays);
+	for (size_t i = 0; i < REPORT_REPLAYS_MAX; i++) {
+		struct report_item *line = &out->replays[out->replay_count];
+
+		*line = report->replays[i];
+		line->kind = REPORT_TASK_REPLAYED;
+		terminate(line);
+		out->replay_count += line->count != 0;
+	}
+	out->sent_count =
+		take_routes(items, count, REPORT_TASK_SENT, out->replays + out->replay_count);
 }
 
 /* A blocked retry needs no line of its own if the write that blocked it has one. */
@@ -313,7 +324,8 @@ static void group(struct report_item *items, size_t count, bool has_ended, bool 
 		bool may_be_spare = item->kind == REPORT_NO_REQUEST || item->kind == REPORT_UNUSED;
 
 		if ((unsigned)item->kind >= REPORT_KINDS || (may_be_spare && !may_have_failed) ||
-		    (item->kind == REPORT_IN_FLIGHT && !has_ended))
+		    ((item->kind == REPORT_IN_FLIGHT || item->kind == REPORT_TASK_UNDONE) &&
+		     !has_ended))
 			item->kind = REPORT_NONE;
 		for (size_t later = i + 1; item->kind && later < count; later++) {
 			if (report_is_same_line(item, &items[later])) {
@@ -360,7 +372,7 @@ void run_report_read(const struct run_report *report, bool has_ended, struct rep
 	size_t count = items ? copy_items(report, items) : 0;
 	size_t of_kind[REPORT_KINDS] = {0}, shares[REPORT_KINDS] = {0};
 
-	read_replays(report, out);
+	read_replays(report, items, count, out);
 	out->count = 0;
 	out->omitted = report->dropped + (items ? 0 : used_of(report));
 	merge_blocked(items, count);

@@ -17,6 +17,7 @@ enum {
 	REPORT_ITEMS_MAX = 1024,
 	REPORT_LINES_MAX = 20,
 	REPORT_REPLAYS_MAX = 10,
+	REPORT_ROUTES_MAX = 24, /* of each kind that is about replays */
 	REPORT_DIRECT_MAX = 32,
 	REPORT_RUN_SIZE = 32,
 	REPORT_METHOD_SIZE = 24,
@@ -56,7 +57,7 @@ enum report_kind {
 	REPORT_DATA_DELETED,
 	REPORT_DISK_FULL,
 
-	REPORT_TASK_REPLAYED, /* needs no attention; see run_report.replays */
+	REPORT_TASK_REPLAYED, /* needs no attention; one item for each route and run */
 
 	/* Why a connection to a named host went direct. One item for each host and program. */
 	REPORT_DIRECT_UNVERIFIED, /* the gateway cannot verify the server */
@@ -107,12 +108,26 @@ enum report_kind {
 	REPORT_UNMATCHED_PATTERN, /* the option takes the place of the host */
 	REPORT_UNMATCHED_ACTION,  /* likewise their names */
 
+	/* One item for each route; see gate/flow/replay_report.h. */
+	REPORT_TASK_SENT,   /* needs no attention */
+	REPORT_TASK_UNDONE, /* counts only once the run has ended */
+	REPORT_TASK_OVERTAKEN,
+	REPORT_TASK_OTHER_CREDENTIAL,
+	REPORT_TASK_OTHER_KEY,
+	REPORT_WITHHELD,
+
 	REPORT_KINDS,
 };
 
 #define TASK_EXACT_ADVICE "For a script, or an agent that resumes, add --exact to the run"
 
 enum report_detail {
+	/* What would send a replayed write. */
+	DETAIL_NO_REMEDY = 0,  /* it is named */
+	DETAIL_SAME_KEY = -24, /* only leaving it unnamed, because its key replays it too */
+	DETAIL_NEEDS_PERMIT = -22,
+	DETAIL_NEEDS_PATTERN = -20,
+
 	DETAIL_NAMED = -18,	  /* a named write, for which --guard and --exact do nothing */
 	DETAIL_NEEDS_FIELD = -16, /* a repeat that only a business key would stop */
 	DETAIL_NEEDS_TASK = -14,  /* a variant that differs only in its credential */
@@ -170,7 +185,7 @@ struct run_report {
 	atomic_ullong repeats; /* writes that were sent again, and would not have been stopped */
 	size_t used;	       /* items from here on are free */
 	struct report_item items[REPORT_ITEMS_MAX];
-	/* The first have a run and a place, later ones only a run, and the last has neither. */
+	/* The last counts the replays that have no item. Releases up to 0.5.0 use all of them. */
 	struct report_item replays[REPORT_REPLAYS_MAX];
 
 	/* Releases up to 0.4.0 neither write nor read what follows. */
@@ -202,6 +217,13 @@ void run_report_add_own(struct run_report *report, const struct report_item *ite
 struct str report_place_operation(const struct report_place *place);
 void report_place_set_operation(struct report_place *place, struct str name);
 
+/* As for a batch or a persisted query: its pattern would also match other operations. */
+#define REPORT_ANY_OPERATION "+"
+bool report_place_is_shared(const struct report_place *place);
+
+/* Of a path's segment. A version such as v2 is none. */
+bool report_may_be_id(struct str segment);
+
 /* The cause of a rejection. Set it after the host; the sentences that do not fit are left out. */
 struct str report_place_note(const struct report_place *place);
 void report_place_set_note(struct report_place *place, struct str sentences);
@@ -215,8 +237,8 @@ void report_place_set_path(struct report_place *place, struct str masked);
 /* Whether one line of the report counts both. */
 bool report_is_same_line(const struct report_item *a, const struct report_item *b);
 
-/* Replaces the item of the same operation, or counts one more of the same kind and place. */
-void run_report_add(struct run_report *report, const struct report_item *item);
+/* Replaces the item of the same operation, or counts one more of its line. NULL: no room. */
+struct report_item *run_report_add(struct run_report *report, const struct report_item *item);
 
 /* Takes back up to `count` events of this kind and place. */
 void run_report_retract(struct run_report *report, const struct report_item *item, uint64_t count);
@@ -224,9 +246,6 @@ void run_report_retract(struct run_report *report, const struct report_item *ite
 /* Removes the unsent writes with the operation of `write`, or with its content. False: none. */
 bool run_report_remove_unsent(struct run_report *report, const struct report_item *write,
 			      bool by_content);
-
-/* Counts a result that came from another run of the task, in constant time. */
-void run_report_add_replay(struct run_report *report, const struct report_item *item);
 
 /* Removes the item of an operation, and returns its kind; REPORT_NONE if it had none. */
 enum report_kind run_report_settle(struct run_report *report, const struct operation_id *id);
@@ -253,8 +272,8 @@ struct report_lines {
 	struct report_item lines[REPORT_LINES_MAX];
 	size_t count;
 	uint64_t omitted; /* events that no line counts */
-	struct report_item replays[REPORT_REPLAYS_MAX];
-	size_t replay_count;
+	struct report_item replays[REPORT_REPLAYS_MAX + 2 * REPORT_ROUTES_MAX];
+	size_t replay_count, sent_count; /* the writes that were sent again come second */
 };
 
 /* Any thread or process. Leaves out writes in flight unless `has_ended`. */

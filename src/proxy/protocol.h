@@ -70,6 +70,7 @@ struct run_shared {
 	_Atomic enum task_age task_age;	  /* the first gateway sets it */
 
 	struct run_coverage coverage; /* protocol 4; the gateway writes it */
+	atomic_bool is_reading_task;  /* likewise; a write that came now could not be compared */
 };
 
 #define RUN_SHARED_SIZE_1 (offsetof(struct run_shared, counters.observed) + sizeof(atomic_ullong))

@@ -56,7 +56,8 @@ struct store_task_match {
 	bool may_resume;      /* the claim may send that operation if it did not execute */
 	bool may_be_deleted;  /* but not so probably that the claim is held */
 	bool was_misdirected; /* this run also gave its result to another credential */
-	struct str run;	      /* that made it */
+	bool has_other_credential, has_other_key; /* than the claim */
+	struct str run;				  /* that made it */
 
 	/* With TASK_DIFFERS: the next creations on the route. */
 	struct store_quote *quotes;

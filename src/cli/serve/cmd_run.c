@@ -250,10 +250,13 @@ int supervision_build_environment(struct supervision *run, pid_t pid)
 
 int supervision_start(struct supervision *run)
 {
+	enum { TASK_READ_MS_MAX = 5000 };
 	int error = monitor_start(&run->monitor, &run->environment, &run->listener);
 
 	if (!local_is_only_default(run->link.attach.data))
 		run->shown_data = run->listener.data;
+	for (int i = 0; run->link.shared->is_reading_task && i < TASK_READ_MS_MAX; i++)
+		usleep(1000);
 	if (!error)
 		error = live_report_start(&run->live, &run->link, run->shown_data);
 	if (!error)

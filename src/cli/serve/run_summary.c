@@ -131,7 +131,7 @@ static void print_report(const struct link *link, const char *data)
 
 	buf_init(&line, LINE_MAX_BYTES);
 	run_report_read(&link->shared->report, true, &shown);
-	for (size_t i = 0; i < shown.replay_count; i++)
+	for (size_t i = 0; i < shown.replay_count + shown.sent_count; i++)
 		print_item(INDENT, &shown.replays[i], link, data);
 	for (size_t i = 0; i < shown.count; i++)
 		print_item(INDENT, &shown.lines[i], link, data);

@@ -15,6 +15,7 @@ sources += files(
   'rejection.c',
   'relay.c',
   'repeat_facts.c',
+  'replay_report.c',
   'step_10_receive.c',
   'step_20_identify.c',
   'step_30_recognise.c',

@@ -352,6 +352,10 @@ static void pass_for_operation(struct request *request)
  */
 static enum step retry(struct request *request)
 {
+	/* Its task remembers the key. Elsewhere, or after a permit, the key must still be free. */
+	bool is_lent = request_is_decided_by_task(request) &&
+		       request->input.repeat.matches_new_key && request->input.repeat.task->key;
+
 	if (!request->repeat.own.token.len)
 		request->repeat.own = (struct request_identity){
 			.token = request->token,
@@ -368,8 +372,8 @@ static enum step retry(struct request *request)
 		pass_for_operation(request);
 	else if (request->repeat.facts.is_foreign)
 		request->fingerprint = request->command.operation.fingerprint;
-	request->input.repeat.binds_call_id =
-		request->repeat.decision.verdict == REPEAT_REPLAY && !request->rules.has_once;
+	request->input.repeat.binds_call_id = request->repeat.decision.verdict == REPEAT_REPLAY &&
+					      !request->rules.has_once && !is_lent;
 	return STEP_CLAIM;
 }
 

@@ -128,25 +128,9 @@ static int64_t detail_of_hold(const struct request *request)
 	return needs_exact(request) ? DETAIL_NEEDS_EXACT : 0;
 }
 
-static void report_doubt(const struct request *request, const struct report_place *place,
-			 struct run_report *report)
-{
-	const struct store_task_match *match = &request->repeat.task;
-	const struct report_item item = {
-		.kind = match->was_misdirected ? REPORT_TASK_MISDIRECTED
-					       : REPORT_TASK_MAYBE_DELETED,
-		.id = request->repeat.earlier,
-		.place = *place,
-	};
-
-	if (match->was_misdirected || match->may_be_deleted)
-		run_report_add(report, &item);
-}
-
 void task_report(const struct request *request, const struct report_place *place,
 		 struct run_report *report)
 {
-	const struct request_result *result = &request->result;
 	struct report_item item = {.id = request->repeat.earlier, .place = *place};
 	struct str run = request->repeat.task.run;
 	/* The retry of a tool call is a task too, but its writes belong to one run. */
@@ -162,9 +146,5 @@ void task_report(const struct request *request, const struct report_place *place
 		item.kind = REPORT_TASK_HELD;
 		item.detail = detail_of_hold(request);
 		run_report_add(report, &item);
-	} else if (is_from_other_run && result->is_replay && !result->problem.problem) {
-		item.kind = REPORT_TASK_REPLAYED;
-		run_report_add_replay(report, &item);
-		report_doubt(request, place, report);
 	}
 }

@@ -51,7 +51,7 @@ void request_task_new_path(struct request *request);
 /* The further creations that hold it, if any. */
 void request_task_quote(const struct request *request, struct buf *out);
 
-/* Once its result is final, on the report's worker. Adds nothing for any other write. */
+/* Once its result is final, on the report's worker. Adds nothing unless it was held. */
 void task_report(const struct request *request, const struct report_place *place,
 		 struct run_report *report);
 

@@ -4,8 +4,11 @@
 #include "core/path.h"
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
+#include "core/sign_in.h"
 #include "gate/caller/random_key.h"
+#include "gate/edits.h"
 #include "gate/flow/rejection.h"
+#include "gate/flow/replay_report.h"
 #include "gate/flow/task.h"
 #include "gate/flow/task_scan.h"
 #include "gate/http/call_trace.h"
@@ -108,15 +111,17 @@ void intercepted_name_operation(const struct exchange *exchange, struct str body
 		return;
 	if (!body.len ||
 	    !(str_contains(body, STR("Action=")) || str_contains(body, STR("mutation")) ||
-	      str_contains(body, STR("\"method\""))))
+	      str_contains(body, STR("persistedQuery")) || str_contains(body, STR("\"method\""))))
 		body = STR("");
 	arena_init(&mem, generation->settings->limits.request_memory);
 	if (!names.kind)
 		names = operations_read(generation->settings, exchange->upstream,
 					&exchange->request, body, &mem)
 				.operations;
-	if (names.kind == OPERATIONS_ONE)
-		report_place_set_operation(place, names.text);
+	if (names.kind)
+		report_place_set_operation(place, names.kind == OPERATIONS_ONE
+							  ? names.text
+							  : STR(REPORT_ANY_OPERATION));
 	arena_fini(&mem);
 }
 
@@ -323,9 +328,14 @@ static void begin_write(struct request *request)
 	add(own, REPORT_IN_FLIGHT);
 }
 
-/* For report_item.once_ms, which must be even. */
+/* For report_item.once_ms, which must be even. A replayed token may have expired. */
 static int64_t suggested_once_ms(const struct request *request)
 {
+	const struct request_input *input = &request->input;
+
+	if (sign_in_is_name(report_place_operation(&input->intercepted->item.place)) ||
+	    sign_in_is_request(input->parts.path, input->parts.query, input->body, request->mem))
+		return 0;
 	return request->policy.retention_ms & ~INT64_C(1);
 }
 
@@ -343,6 +353,8 @@ static void add_duplicate(const struct request *request)
 	if (request_kind_matches_guard(request) ||
 	    (request_kind_of(request) == REPEAT_GUARDED && !request->repeat.facts.is_renewed))
 		item.detail = DETAIL_GUARDED;
+	if (request_kind_pattern(request->owner) == PATTERN_REPEATABLE)
+		item.detail = DETAIL_NEEDS_FIELD;
 	if (item.kind == REPORT_VARIANT)
 		item.detail = own->has_new_credential ? DETAIL_NEEDS_TASK : DETAIL_GUARDED;
 	if (item.kind == REPORT_VARIANT && own->interception->task_run.run)
@@ -596,6 +608,15 @@ static void report_blocked(const struct request *request)
 	run_report_add(own->interception->report, &item);
 }
 
+/* --only would leave a profile's host as it is. */
+static bool may_exempt(const struct request *request)
+{
+	return request_has_other_runs_result(request) &&
+	       !policy_upstream(&request->policy)->profile.len &&
+	       !pattern_protects(request_kind_pattern(request->owner)) &&
+	       edits_classify_exchange(&request->policy, request->owner, true) == EDIT_PLAIN;
+}
+
 void intercepted_answer(struct request *request)
 {
 	struct intercepted *own = request->input.intercepted;
@@ -619,6 +640,7 @@ void intercepted_answer(struct request *request)
 	rejection_report_result(request, &own->item.place, own->interception->report);
 	intercepted_report_hold(request, &own->item.place, own->interception->report);
 	task_report(request, &own->item.place, own->interception->report);
+	replay_report(request, &own->item.place, may_exempt(request), own->interception->history);
 	task_scan_end(request, own->interception->scans, &own->item.place);
 	if (own->has_begun && !keyless_may_take_effect(request))
 		recent_remove(&own->interception->recent->keyed, &own->item.id);

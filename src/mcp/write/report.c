@@ -1,5 +1,6 @@
 /* Adds the calls of an intercepted server to its run's report and counters. */
 #include "gate/flow/rejection.h"
+#include "gate/flow/replay_report.h"
 #include "gate/flow/task.h"
 #include "gate/flow/task_scan.h"
 #include "gate/http/intercepted.h"
@@ -123,7 +124,8 @@ void mcp_report_duplicate(const struct mcp_call *call, const struct report_place
 	    !keyless_may_take_effect(request))
 		return;
 	item.kind = kind;
-	if (is_guarded && kind != REPORT_OBSERVED && kind != REPORT_VARIANT)
+	item.detail = DETAIL_NEEDS_FIELD; /* --repeatable outweighs an --only without one */
+	if ((is_guarded && kind != REPORT_OBSERVED) || kind == REPORT_VARIANT)
 		item.detail = DETAIL_GUARDED;
 	if (request->policy.is_named && kind != REPORT_OBSERVED && kind != REPORT_CONFIRMED)
 		item.detail = DETAIL_NAMED;
@@ -149,6 +151,10 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 			add(call, REPORT_BLOCKED, 0);
 		intercepted_report_hold(call->request, &item.place, run->report);
 		task_report(call->request, &item.place, run->report);
+		replay_report(call->request, &item.place,
+			      !call->kind.is_chosen && !call->request->rules.has_once &&
+				      !call->session->is_route_guarded,
+			      run->history);
 		task_scan_end(call->request, run->scans, &item.place);
 	}
 	if (call->answers_round) /* its first round was counted */

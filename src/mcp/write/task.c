@@ -6,6 +6,7 @@
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
 #include "gate/flow/rejection.h"
+#include "gate/flow/replay_report.h"
 #include "gate/flow/task.h"
 #include "gate/flow/task_scan.h"
 #include "mcp/session/intercepted.h"
@@ -90,6 +91,7 @@ void mcp_task_report(const struct mcp_call *call)
 		return;
 	place = mcp_report_place(call->session, call->tool);
 	rejection_report_result(call->request, &place, run->report);
+	replay_report(call->request, &place, false, run->history);
 	if (request_has_other_runs_result(call->request))
 		task_report(call->request, &place, run->report);
 	else if (call->request->input.repeat.task)

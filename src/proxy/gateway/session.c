@@ -2,6 +2,7 @@
 #include "proxy/gateway/session.h"
 
 #include "gate/caller/names.h"
+#include "gate/flow/replay_report.h"
 #include "gate/flow/task_scan.h"
 #include "gate/http/keyless.h"
 #include "gate/run_report.h"
@@ -25,6 +26,7 @@ struct run_session {
 	struct run_facts facts;
 	struct task_run task_run;
 	struct task_scans scans;
+	struct task_history history;
 	char key[sizeof(((struct attach_hello *)NULL)->key)];
 	struct request_patterns patterns;
 	struct loop_post start, end;
@@ -59,6 +61,7 @@ struct lookup {
 };
 
 static void session_drop(struct run_session *session);
+static void look_up_task(struct run_session *session, struct operation_id before);
 
 static void save_report(struct run_session *session)
 {
@@ -114,8 +117,14 @@ static void on_found(struct store_command *command)
 	struct run_session *session = lookup->session;
 	struct generation *generation = lookup->generation;
 
-	if (command->result == 0 && command->kind == STORE_LIST) {
-		session->shared->task_age = age_of(&command->list, session->facts.id);
+	if (command->kind == STORE_LIST) {
+		if (command->result == 0 && !session->shared->task_age)
+			session->shared->task_age = age_of(&command->list, session->facts.id);
+		if (command->result == 0 && task_history_add(&session->history, &command->list) &&
+		    command->page.has_more)
+			look_up_task(session, command->page.next_before);
+		else
+			session->shared->is_reading_task = false;
 	} else if (command->result == 0 && command->operation.state == STATE_COMPLETED) {
 		run_report_resolve(&session->shared->report, &command->operation.id, REPORT_UNSEEN);
 	} else if (command->result == 0 && had_no_effect(&command->operation)) {
@@ -156,17 +165,32 @@ static void look_up(struct run_session *session, const struct operation_id *id)
 }
 
 /* Other kinds of account come from the upstream credential, which a task ignores. */
-static void look_up_task(struct run_session *session)
+static void look_up_task(struct run_session *session, struct operation_id before)
 {
 	const struct generation *generation = session->project->generation;
 	struct store_command command = {.kind = STORE_LIST, .page.limit = STORE_LIST_MAX};
 
+	command.page.before = before;
 	command.list.filter_task = session->facts.task;
 	if (session->key[0] && generation &&
 	    generation->settings->accounts.from == SETTINGS_ACCOUNTS_KEY)
 		command.page.filter_account = session->caller.account;
-	if (session->task_run.run && !session->shared->task_age)
-		ask_store(session, &command);
+	ask_store(session, &command);
+}
+
+/* A nested run continues the writes of the outer one, and holds its session for that. */
+static void open_history(struct run_session *session)
+{
+	list_for_each_entry (struct run_session, outer, &session->hub->reports, listed.link) {
+		if (outer->task_run.run == session->task_run.run &&
+		    hash_equal(&outer->task_run.task, &session->task_run.task)) {
+			outer->holders++;
+			session->history.outer = &outer->history;
+			session->shared->is_reading_task = false;
+			return;
+		}
+	}
+	look_up_task(session, (struct operation_id){0});
 }
 
 static void look_up_unknown(struct run_session *session)
@@ -197,6 +221,7 @@ static void session_free(struct run_session *session)
 	arena_fini(&session->scans.mem);
 	sodium_memzero(&session->scans.key, HASH_SIZE);
 	sodium_memzero(session->key, sizeof(session->key));
+	free(session->history.writes);
 	free(session);
 }
 
@@ -209,6 +234,8 @@ static void session_drop(struct run_session *session)
 	save_report(session);
 	run_record_free(session->record);
 	project_leave(session->project);
+	if (session->history.outer)
+		session_drop(list_entry(session->history.outer, struct run_session, history));
 	munmap(session->shared, sizeof(*session->shared));
 	session_free(session);
 }
@@ -235,12 +262,14 @@ static void record_start(struct loop_post *post)
 	struct run_session *session = list_entry(post, struct run_session, start);
 
 	remember_unfinished(session);
-	look_up_task(session);
+	if (session->shared->is_reading_task)
+		open_history(session);
 	run_report_resume(&session->shared->report);
 	session->record = run_record_open(session->hub, &session->facts);
 	session->listed =
 		(struct hub_report){.run = session->facts.id,
 				    .report = &session->shared->report,
+				    .history = &session->history,
 				    .scans = session->scans.report ? &session->scans : NULL};
 	list_append(&session->hub->reports, &session->listed.link);
 	loop_timer_init(&session->saving, save_again);
@@ -286,6 +315,8 @@ struct run_session *run_session_start(struct attach_hub *hub, struct recent_writ
 		session_free(session);
 		return NULL;
 	}
+	session->history = (struct task_history){&shared->report, .sent_position = SIZE_MAX};
+	shared->is_reading_task = session->task_run.run && !shared->task_age;
 	session->start.run = record_start;
 	loop_post(&hub->worker->station.loop, &session->start);
 	return session;
@@ -411,6 +442,7 @@ struct run_connection *run_connection_new(struct run_session *session,
 		.patterns = &session->patterns,
 		.counters = &session->shared->counters,
 		.report = &session->shared->report,
+		.history = &session->history,
 		.coverage = &session->shared->coverage,
 		.recent = session->recent,
 		.server = handover->server,

@@ -71,7 +71,9 @@ def test_repeat_gets_the_first_response(start, plain, other):
     client = start(other, 'POST /x', *ONCE)
     assert [created_id(client, {'name': name}) for name in 'aaba'] == ['obj_1', 'obj_1', 'obj_2', 'obj_1']
     assert client.begin('/x', {'name': 'b'}).getresponse().getheader('Operation-Outcome') == 'reused'
-    assert client.run.end().endswith(': 5 writes, 3 replayed') and client.run.report == []
+    assert client.run.end().endswith(': 5 writes, 3 replayed')
+    [line] = client.run.report
+    assert 'not sent, because --once' in line and '(3 times)' in line
     assert plain.effects() == 2
 
 
@@ -308,7 +310,7 @@ def test_another_credential_is_sent_and_reported(shell, plain, clock):
     clock.advance_stored(1.1)
     assert [created_id(each) for each in (bob, ann, bob)] == ['obj_2', 'obj_1', 'obj_2']
     bob.run.end()
-    [line] = bob.run.report
+    line, _ = bob.run.report
     assert 'with other credentials' in line and '--guard' not in line
 
 

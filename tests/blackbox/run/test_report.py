@@ -120,8 +120,10 @@ def test_repeats_are_grouped_logged_and_counted(shell, start_gate, plain):
     assert [run.curl(*WRITE, plain.url + '/x')[0] for _ in range(4)] == [201, 201, 429, 201]
     assert run.end().endswith(': 4 writes')
     assert run.report == [f"POST 127.0.0.1:{plain.port}/x: possible duplicate: sent again unchanged (2 times). "
-                          "To return the first response instead, for 24h (the retention period), add --once 'POST /x'. "
-                          "To stop it, add --guard 'POST /x'"]
+                          "To stop it, add --only 'POST /x'; other writes then lose their protection. "
+                          "To return the first response instead, add --once 'POST /x', "
+                          "which also drops intended repeats for 24h. "
+                          "To hold it and still protect other writes, add --guard 'POST /x'"]
     eventually(lambda: b'repeats_sent_total 2\n' in gate.operator('/metrics').body)
     gate.wait_log('repeat-sent')
 
@@ -201,7 +203,7 @@ def test_similar_write_after_a_lost_one(shell, api, when):
     *lost, similar = report_of(run)
     assert len(lost) == (not when.startswith('later')) and api.effects('/x') == 2
     assert '/x: possible duplicate: a similar write followed a lost one' in similar
-    assert guard_of(similar) == ['--guard', 'POST /x']
+    assert "--only 'POST /x by FIELD'" in similar and '--guard' not in similar
 
 
 def test_delivered_write_repeated_under_a_new_key(shell, api):

@@ -98,7 +98,9 @@ def test_report_names_replays_and_the_command_that_releases_a_hold(shell, plain)
     assert second.end().endswith('3 writes, 2 replayed, 1 held')
     *_, held, call = listed(shell)
     host = f'127.0.0.1:{plain.port}'
-    assert second.report == [
+    *lines, warning = second.report
+    assert warning.startswith(f'POST {host}/x: warning: not sent, and got the result of another credential (2 times)')
+    assert [line.partition('. If it must')[0] for line in lines] == [
         f'POST {host}/x: replayed from {first.id} (2 times). See `counterfoil op list --run {first.id}`',
         f'tools/call mail/write: replayed from {call["run"]}. See `counterfoil op show {call["id"]}`',
         f'POST {host}/y: held, because it may repeat a write from {first.id}. '
@@ -107,7 +109,8 @@ def test_report_names_replays_and_the_command_that_releases_a_hold(shell, plain)
     [record] = eventually(lambda: [each for each in shell.ask('op', 'runs')['runs']
                                    if each['id'] == second.id and each['ended']])
     assert [(each['run'], each['count']) for each in record['replayed']] == [(first.id, 2), (call['run'], 1)]
-    assert [(each['kind'], each['operation']) for each in record['attention']['items']] == [('task_held', held['id'])]
+    hold, doubt = record['attention']['items']
+    assert (hold['kind'], hold['operation'], doubt['reason']) == ('task_held', held['id'], 'other_credential')
     assert shell.run('op', 'repeat', held['id']).returncode == 0
     assert post(shell.open('--task', 'a', *HOST), plain.url + '/y', 'reworded') == 201
     assert (plain.effects('/x'), plain.effects('/y'), shell.effects()) == (2, 2, 1)
@@ -116,9 +119,9 @@ def test_report_names_replays_and_the_command_that_releases_a_hold(shell, plain)
 def test_report_of_many_replays_is_short_and_needs_no_attention(shell, plain):
     first, second = (shell.open('--task', 'a', *HOST) for _ in range(2))
     for run in (first, second):
-        post(run, plain.url + '/x/[1-30]')
+        run.curl('-d', 'a', plain.url + '/[a-e]/[a-f]')
     assert second.end().endswith('30 writes, 30 replayed') and plain.effects() == 30
-    assert len(second.report) == 7 and second.report[-1].startswith(f'Other writes: replayed from {first.id} (24 ')
+    assert len(second.report) == 25 and second.report[-1].startswith('Other writes: replayed from other runs (6 ')
     record = eventually(lambda: [each for each in shell.ask('op', 'runs')['runs'] if each['ended']])[0]
     assert record['attention'] is None and sum(each['count'] for each in record['replayed']) == 30
 

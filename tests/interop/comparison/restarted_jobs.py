@@ -4,7 +4,7 @@
     restarted_jobs.py                          reads lines of `JOB NAME METHOD`, and prints each result as JSON
 
 The second form never runs under the gateway. It prepares the resources, acts as other clients and reads the state.
-The variables ETCD, VAULT, MOTO and SHOP have the servers' URLs.
+The variables ETCD, VAULT, MOTO and SHOP have the servers' URLs. SEED fixes the credentials and the memo.
 """
 import base64
 import concurrent.futures
@@ -16,7 +16,7 @@ import sys
 import urllib.request
 
 FAILED, LOCKED = 3, 4  # exit statuses
-ACCESS_TOKEN = secrets.token_hex(16)
+ACCESS_TOKEN = os.environ.get('SEED') or secrets.token_hex(16)
 
 
 def call(server, path, body=None, headers=()):
@@ -65,7 +65,7 @@ class Job:
         pass
 
     def charge(self):
-        shop('/charges', order=self.name, memo=secrets.token_hex(4))
+        shop('/charges', order=self.name, memo=ACCESS_TOKEN[-8:])
 
     def work(self):
         self.charge()

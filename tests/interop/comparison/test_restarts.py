@@ -5,6 +5,7 @@ etcd and Vault are real, AWS is boto3 with moto, and the shop that takes the cha
 import contextlib
 import json
 import pathlib
+import re
 import subprocess
 import uuid
 
@@ -40,6 +41,17 @@ ENDINGS = {
     'RpcError': (0, 'published', None),
     'LargeResult': (0, str(ROWS), None),
 }
+# The line that names what a restart without --only did not send.
+WITHHELD = {
+    'VaultRollback': '/secret/data/.*undone',
+    'VaultSecretId': '/secret-id: replayed',
+    'EtcdValue': '/kv/range: replayed',
+    'EtcdLease': '/lease/grant: replayed',
+    'SsmRollback': 'PutParameter.*undone',
+    'DynamoLockTaken': 'PutItem replayed',
+    'Ec2Stop': 'StopInstances replayed',
+    'SqsQueue': 'CreateQueue.*undone',
+}
 
 
 class Shop(Upstream):
@@ -69,9 +81,9 @@ class Shop(Upstream):
 
 
 class Trial:
-    """One job with resources of its own: under `run` if it has patterns, and otherwise directly."""
+    """One job with resources of its own: under `run` if it has a list of patterns, and otherwise directly."""
 
-    def __init__(self, shell, observer, job, patterns=()):
+    def __init__(self, shell, observer, job, patterns=None):
         self.shell, self.observer, self.job, self.patterns = shell, observer, job, patterns
         self.name = f't{uuid.uuid4().hex[:12]}'
 
@@ -81,11 +93,13 @@ class Trial:
 
     def start(self, which):
         command = (*PROGRAM, self.job, self.name, which)
-        if self.patterns:
+        if self.patterns is not None:
             only = [word for pattern in self.patterns for word in ('--only', pattern)]
-            command = self.shell.argv(('--host', '127.0.0.1', '--task', self.name, *only), command)
+            command = self.shell.argv(('--host', '127.0.0.1', '--task', self.name, *(only or ['--exact'])), command)
         ran = subprocess.run(command, cwd=self.shell.home, env=self.shell.variables, stdin=subprocess.DEVNULL,
-                             stdout=subprocess.PIPE, text=True, timeout=SECONDS)
+                             capture_output=True, text=True, timeout=SECONDS)
+        self.report = ran.stderr
+        print(ran.stderr)
         return ran.returncode, ran.stdout.strip()
 
     def fail_and_restart(self):
@@ -130,6 +144,18 @@ def test_restart_ends_as_directly_but_charges_once(shell, observer, shop, job):
     assert named.fail_and_restart() == ENDINGS[job]
     assert shop.charges.count(direct.name) == (1 if ENDINGS[job][0] == LOCKED else 2)
     assert shop.charges.count(named.name) == 1
+
+
+@pytest.mark.parametrize('job', sweep(WITHHELD, quick=['VaultRollback']))
+def test_report_of_an_unnamed_restart_has_a_remedy(shell, observer, shop, job, monkeypatch):
+    """The charge is identical here. A job that fails before its charge gets that pattern from its user."""
+    monkeypatch.setitem(shell.variables, 'SEED', uuid.uuid4().hex)
+    trial = Trial(shell, observer, job, [])
+    trial.fail_and_restart()
+    assert re.search(WITHHELD[job] + '.*--only', trial.report)
+    trial.patterns = re.findall("/charges: .*--only '(.*?)'", trial.report)[:1] or ['POST /charges']
+    assert (*trial.start('restart'), trial.observe('state')) == ENDINGS[job]
+    assert shop.charges.count(trial.name) == 1
 
 
 @pytest.mark.parametrize('pattern', ['op:SendMessage by QueueUrl,MessageBody',

@@ -318,6 +318,10 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 			      (struct task_mark){entry->op, .at_ms = 1});
 		return r < 0 ? r : STORE_MORE;
 	}
+	command->claim.earlier.task.has_other_key =
+		task->key && entry->key && task->key != entry->key;
+	command->claim.earlier.task.has_other_credential =
+		task_is_other_credential(task, entry->credential);
 	if (r == 0)
 		r = pass_identical(content, route, command, *out_record);
 	if (r == 0)
