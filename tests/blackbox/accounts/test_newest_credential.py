@@ -52,3 +52,24 @@ def test_a_renewed_credential_ends_the_backoff(gate, upstream, path, token, key)
     assert pay(gate, path, token, key, 'new').status in (201, 202, 409)
     gate.wait_state(operation, 'completed', account=f'Bearer {key}')
     assert upstream.last(path).get('Authorization') == 'Bearer new' and upstream.effects(path) == 1
+
+
+@pytest.mark.parametrize('status', [401, 429])
+def test_another_account_replaces_an_approved_write_only_after_401(start_gate, upstream, path, status):
+    # With the default accounts, a new token is a new account, which needs its own approval.
+    def send(credential):
+        return gate.post(path, '7f1c9a52-3b0e-4d68-9a41-5c2e8d7b6f03', account=credential, json={'to': 'a'})
+    action = {'route': 'POST /v1/{name}', 'approval': {'when': 'always'}}
+    gate = start_gate(upstream, ruled(upstream, {'pay': action}, outbox={'first_pause': '1m', 'max_pause': '1m'}))
+    upstream.plan(path, answer(status, works=False))
+    approver, first = Person(gate), send('Bearer old').operation
+    approver.approve(first)
+    upstream.wait_seen(path)
+    gate.wait_state(first, 'queued', account='Bearer old')
+    retry = send('Bearer new')
+    assert (retry.status, upstream.effects(path)) == (202 if status == 401 else 409, 0)
+    if status == 401:
+        gate.wait_state(first, 'cancelled', account='Bearer old')
+        approver.approve(retry.operation)
+        gate.wait_state(retry.operation, 'completed', account='Bearer new')
+        assert send('Bearer new').status == 201 and upstream.effects(path) == 1

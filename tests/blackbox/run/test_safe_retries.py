@@ -1,4 +1,4 @@
-"""Retries that are safe, and so reach the API: refused keys, AWS's tokens and reads, old doubts, renewed credentials."""
+"""Safe retries reach the API: refused keys, AWS's tokens and reads, old doubts, renewed credentials."""
 import signal
 import uuid
 
@@ -9,10 +9,12 @@ from harness.remote_mcp import RemoteClient
 from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
 
+from . import test_once
 from .test_isolation import approve, operations, states
-from .test_once import ONCE, client_of, start  # noqa: F401
+from .test_once import ONCE, client_of
 from .test_task import without_key
 
+start = test_once.start
 KEY = {'Idempotency_Key': 'order-41'}
 
 
@@ -30,7 +32,8 @@ def declare(shell, server, action, **settings):
 
 
 @pytest.mark.parametrize('key', ['order-41', str(uuid.UUID(int=7, version=4))])
-@pytest.mark.parametrize('options, task', [((), None), (ONCE, None), pytest.param(('--exact',), 't', marks=without_key)])
+@pytest.mark.parametrize('options, task', [
+    ((), None), (ONCE, None), pytest.param(('--exact',), 't', marks=without_key)])
 def test_refused_key_is_sent_until_it_succeeds(start, plain, options, task, key):
     """In the same run and in the next."""
     plain.plan('/x', refuse(402), refuse(400))
