@@ -95,6 +95,11 @@ def test_restarts_in_order_get_no_warning_and_list_every_route(job, plain):
     assert warnings(job(writes[:3]))
 
 
+def test_aws_reads_undo_nothing(job):
+    job([SET, aws('ReceiveMessage'), aws('DescribeJob')])
+    assert not warnings(job([aws('ListJobs'), aws('PollForTask'), SET]))
+
+
 def test_item_that_is_created_and_deleted_again_gets_no_warning(job, plain):
     plain.plan('/items', json_answer(201, {'id': 71}), json_answer(201, {'id': 72}))
     for number in (71, 72):
@@ -178,7 +183,7 @@ def test_advice_on_duplicates(job, start, plain):
     assert re.search('--only .*lose their protection.*--once .*drops intended repeats', charge)
     assert '--once' not in sign_in and "'POST" not in several
     client = start(*advised([charge], '/charges', '--only'), task=None)
-    assert [client.send(*CHARGE)[0] for _ in range(2)] == [201, 409]
+    assert [client.send('/charges', {'order': 2})[0] for _ in range(2)] == [201, 409]
     assert 'by FIELD' in job([SET, SET], '--repeatable', 'POST /value', task=False)[0]
 
 
