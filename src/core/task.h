@@ -63,6 +63,7 @@ enum task_obstacle {
 	TASK_DELETED,
 	TASK_REPLAYED,	 /* this run has just had its result, and the write is guarded */
 	TASK_NOT_STORED, /* its response */
+	TASK_ERROR,	 /* its protocol calls its result an error, but it may have taken effect */
 	TASK_NEW_PATH,	 /* a retried tool call writes elsewhere before it has reached it */
 };
 

@@ -246,6 +246,8 @@ struct store_move {
 	bool only_amends;
 	bool is_untried; /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
 	enum task_memory task_memory; /* settle: by the response of a task's write */
+	bool has_error, is_named;     /* settle: see TASK_ERROR and store_task */
+	int64_t handle;		      /* settle: the result is this store_handle_of(); or 0 */
 };
 
 /* STORE_FIND. Out: also all of `operation`, `approval` and `view`. */

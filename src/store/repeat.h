@@ -70,6 +70,12 @@ struct store_recorded {
 	uint32_t headers; /* digest of what else an identical request must share */
 };
 
+/* Identifies an MCP task, whose failure only a later poll shows. */
+static inline int64_t store_handle_of(struct str account, int64_t server, struct str task_id)
+{
+	return (hash_to_int(task_id) ^ server ^ hash_to_int(account) / 2) | 1;
+}
+
 struct store_repeat {
 	int64_t within; /* a tool call matches by content only those with the same value */
 	enum store_match match;
@@ -101,6 +107,8 @@ struct store_repeat {
 	bool matches_refused_key; /* and so is one whose write would be sent again */
 	int64_t waiter; /* becomes the operation's if that has none; 0: the client has left */
 
+	int64_t once_route; /* of a --once write with a UUID or digest in its key header; or 0 */
+	bool is_key_hex;    /* with once_route */
 	const struct store_recorded *recorded; /* or NULL */
 
 	const struct store_task *task; /* or NULL */
@@ -121,12 +129,14 @@ struct store_receipt {
 		STORE_RECEIPT_MISSED, /* it has not, and no longer waits */
 		STORE_RECEIPT_BYPASS, /* a write went to the upstream without a claim */
 		STORE_RECEIPT_HELD,   /* a guarded retry of `held` was refused */
+		STORE_RECEIPT_FAILED, /* the work that `handle` stands for has failed */
 	} kind;
 	const struct store_digests *digests; /* lives as long as the command */
 	int64_t waiter;
 	int64_t at_ms; /* Unix time of the event, which the store learns later; never 0 */
 	struct operation_id sent; /* what it sent or joined, if that may have run; or 0 */
 	struct operation_id held;
+	int64_t handle;
 	int64_t window_ms;	       /* that `held` starts again */
 	const struct store_task *task; /* lives as long as the command; or NULL */
 	bool is_task_only;	       /* it says nothing about the operation's own client */
@@ -174,6 +184,7 @@ struct store_earlier {
 	bool has_other_key;	   /* only store_repeat.unkeyed led to it */
 	bool has_waiter;	   /* the alias that led to it names one */
 	bool is_unsure;		   /* see STORE_RECEIPT_UNSURE */
+	bool has_new_kept_key;	   /* the claim has, so it repeats no other write */
 	bool is_late; /* a successful claim: it passed a completed one after the window */
 	enum repeat_again again;    /* a successful claim: how it repeats a write of another run */
 	struct operation_id passed; /* a successful claim: it was late for this one, or permitted */

@@ -7,19 +7,25 @@
 
 enum { STORE_QUOTES_MAX = 4, STORE_QUOTE_SIZE = 512, TASK_NO_CREDENTIAL = 1 };
 
+/* Where a client puts a UUID that it may keep or draw again. The numbers are stored. */
+enum key_place { KEY_NOWHERE, KEY_IN_HEADER, KEY_IN_OTHER_HEADER, KEY_IN_FIELD };
+
 /* A write that belongs to a task. */
 struct store_task {
 	struct task_run runs[TASK_KINDS];
 
-	bool may_create;	    /* the task may remember it; otherwise it is only a DELETE */
-	bool is_final_edit;	    /* such as a merge or asset; remembered only if it succeeds */
-	bool is_declared;	    /* it is a creation if it succeeds */
-	bool is_guarded;	    /* the ordinary rule would hold it after an identical write */
+	bool may_create;    /* the task may remember it; otherwise it is only a DELETE */
+	bool is_final_edit; /* such as a merge or asset; remembered only if it succeeds */
+	bool is_declared;   /* it is a creation if it succeeds */
+	bool is_guarded;    /* the ordinary rule would hold it after an identical write */
+	bool is_named;	    /* by a pattern or a guarded action, so no guess sends it again */
 	struct hash route, content; /* of its method and path or mutation; of all of it */
 	int64_t target;		    /* narrows the route, as a channel does; or 0 */
 	int64_t key;		    /* of the idempotency key that its client chose; or 0 */
 	bool is_key_random;	    /* a UUID, which a restart may draw again */
 	bool is_key_hex;	    /* a UUID without hyphens, or a digest */
+	enum key_place key_place;
+	int64_t user;	    /* that its credential names; or 0 */
 	int64_t credential; /* the only digest that covers it; TASK_NO_CREDENTIAL or less: unknown
 			     */
 

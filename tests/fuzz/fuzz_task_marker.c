@@ -36,7 +36,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	if (size < 2 || size > INPUT_MAX)
 		return 0;
 	hash_bytes(bytes, size, &key); /* so the input cannot contain a valid marker */
-	marker = task_marker_of(&key, &key, &key, number >> (63 - TIME_BITS), (uint32_t)number);
+	marker = task_marker_of(&key, &key, &key, number % 3, number >> (63 - TIME_BITS),
+				(uint32_t)number);
 	check_found_after(input, &key, &marker);
 	require(!task_marker_next(&input, &key, &found));
 

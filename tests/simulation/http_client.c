@@ -16,7 +16,7 @@ static void read_reply(const struct client *client, struct str response, struct 
 	*out = (struct reply){
 		.text = response,
 		.status = text_of("%d", status).at,
-		.is_success = !client->is_querying &&
+		.is_success = !client->is_querying && !SPAN_AT(body, "jsonrpc").len &&
 			      (status == 200 || status == route_status(client->write->route)),
 		.effect = effect_next_in(&rest),
 		.outcome = http_header(response, "Operation-Outcome"),
@@ -72,6 +72,10 @@ struct socket *http_connect(struct client *client, event_fn *on_ready)
 struct str http_head(const struct client *client, const char *method, const char *path,
 		     const char *headers)
 {
+	/* {"sub":0} and so on */
+	static const char *const claims[] = {".eyJzdWIiOjB9.x", ".eyJzdWIiOjF9.x",
+					     ".eyJzdWIiOjJ9.x"};
+
 	if (client->line->option[CLIENT_TOKENS])
 		return text_of("%s /%s HTTP/1.1\r\nHost: " UPSTREAM_HOST "\r\n"
 			       "Authorization: AWS4-HMAC-SHA256 Credential=account-%d-token-%d/"
@@ -79,8 +83,9 @@ struct str http_head(const struct client *client, const char *method, const char
 			       method, path, client->account, client->token,
 			       client->write->attempts, headers);
 	return text_of("%s /%s HTTP/1.1\r\nHost: " UPSTREAM_HOST "\r\n"
-		       "Authorization: Bearer account-%d-token-%d\r\n%s\r\n",
-		       method, path, client->account, client->token, headers);
+		       "Authorization: Bearer account-%d-token-%d%s\r\n%s\r\n",
+		       method, path, client->account, client->token,
+		       client->line->option[NAMED_USERS] ? claims[client->account] : "", headers);
 }
 
 static void send_head(struct client *client, const char *method, const char *path,
@@ -147,6 +152,11 @@ static void send_request(struct client *client)
 					     ? text_of("%s%s\r\n", before_key, key.at).at
 					     : "");
 
+	if (client->deleting && client->step->option[IN_VAIN]) {
+		send_head(client, "DELETE", write->route->name,
+			  text_of("X-Keeps: effect-%d %s\r\n", client->deleting->id, body.at).at);
+		return;
+	}
 	if (client->deleting)
 		send_head(client, "DELETE",
 			  text_of("%s/effect-%d", write->route->name, client->deleting->id).at,

@@ -49,6 +49,8 @@ enum option {
 	ADDS_IDEMPOTENT, /* its first run lacks --idempotent */
 	CLIENT_TOKENS,	 /* it signs for AWS, and its keys are client tokens */
 	DECLINED,	 /* RATE_LIMIT gives 402, which is final */
+	NAMED_USERS,	 /* its tokens are JWTs with a subject */
+	STOPS_IF_HELD,	 /* which is then its right end */
 
 	/* of a step */
 	ITEM,	 /* the content of the request */
@@ -57,9 +59,10 @@ enum option {
 	GIVE_UP, /* after one attempt; only for an idempotent write */
 	RESTART, /* the task is killed this long after the step began, and starts again */
 	/* of a job's step */
-	USER,	/* whose credential it has */
-	DELETE, /* the item that the step before it created */
-	REDO,	/* when the job has finished, the operator asks for this write once more */
+	USER,	 /* whose credential it has */
+	DELETE,	 /* the item that the step before it created */
+	IN_VAIN, /* with DELETE: of the whole route, but the upstream keeps the item */
+	REDO,	 /* when the job has finished, the operator asks for this write once more */
 
 	/* of an attempt: the client */
 	TIMEOUT,
@@ -78,6 +81,7 @@ enum option {
 	LOSE_RESPONSE,
 	FAIL_BEFORE, /* with an error that leaves the outcome open */
 	FAIL_AFTER,
+	RPC_ERROR, /* either is a JSON-RPC error with status 200 */
 	/* a remote MCP server */
 	HTTP_ERROR, /* it fails with 502 or by ending its stream, and not with a tool's error */
 	EXPIRED_TOKEN,

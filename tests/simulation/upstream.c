@@ -57,7 +57,10 @@ static bool is_delete(const struct work *work)
 
 static void respond_as_api(const struct work *work, bool is_error)
 {
-	if (is_error)
+	if (is_error && work->fault[RPC_ERROR])
+		upstream_send(work->socket, 200, "",
+			      "{\"jsonrpc\":\"2.0\",\"error\":{\"code\":1}}");
+	else if (is_error)
 		upstream_send(work->socket, work->fault[RATE_LIMIT] ? upstream_refusal(work) : 500,
 			      "", "{}");
 	else
@@ -135,8 +138,11 @@ static struct effect *add_effect(const struct work *work)
 
 static struct effect *delete_item(struct str request)
 {
+	bool is_kept = http_header(request, "X-Keeps").len > 0;
 	struct effect *effect = effect_next_in(&request);
 
+	if (is_kept)
+		return effect;
 	world.deletions =
 		text_of("%.*s\"%d\"", STR_ARG(world.deletions), number_after(request, "-label-"));
 	trace("upstream", "DELETES effect %d", effect->id);

@@ -17,6 +17,8 @@
 #include "core/fingerprint/media_type.h"
 #include "core/text.h"
 
+#include <sys/param.h>
+
 static bool has_conditions(const struct rule_response *response)
 {
 	return response->failed_when.count || response->unknown_when.count ||
@@ -310,4 +312,42 @@ bool response_denies_success(const struct json_value *response)
 	const struct json_value *success = json_member(response, STR("success"));
 
 	return (ok && ok->type == JSON_FALSE) || (success && success->type == JSON_FALSE);
+}
+
+/* JSON-RPC 2.0 § 5.1: a parse error, an invalid request, an unknown method or invalid params. */
+static bool is_rpc_rejection(const struct json_value *response)
+{
+	const struct json_value *value = json_at(response, STR("/error/code"));
+	int64_t code;
+
+	return json_member(response, STR("jsonrpc")) && value && value->type == JSON_NUMBER &&
+	       json_number_to_i64(&value->number, &code) &&
+	       (code == -32700 || (code >= -32602 && code <= -32600));
+}
+
+/* Version 1.0 has no `jsonrpc`, but always both `result` and `error`. */
+static enum response_error rpc_error_of(const struct json_value *response)
+{
+	const struct json_value *result = json_member(response, STR("result"));
+	const struct json_value *error = json_member(response, STR("error"));
+
+	if (!response_is_set(error) || is_zero(error) || (result && result->type != JSON_NULL) ||
+	    !json_member(response, result ? STR("id") : STR("jsonrpc")))
+		return RESPONSE_NO_ERROR;
+	return is_rpc_rejection(response) ? RESPONSE_REFUSAL : RESPONSE_ERROR;
+}
+
+enum response_error response_error_of(const struct json_value *response, struct str function_error)
+{
+	enum response_error error = RESPONSE_REFUSAL;
+
+	if (function_error.len || !response)
+		return function_error.len ? RESPONSE_ERROR : RESPONSE_NO_ERROR;
+	if (response->type != JSON_ARRAY || !response->array.count)
+		return response_denies_success(response) ? RESPONSE_REFUSAL
+							 : rpc_error_of(response);
+	/* Sending a batch again would repeat any call that succeeded. */
+	for (size_t i = 0; error && i < response->array.count; i++)
+		error = MIN(error, rpc_error_of(response->array.items[i]));
+	return error;
 }

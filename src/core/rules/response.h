@@ -70,4 +70,11 @@ bool condition_is_undecidable(const struct rule_condition *condition,
 /* Does a JSON response have a top-level `ok` or `success` of false? */
 bool response_denies_success(const struct json_value *response);
 
+#define FUNCTION_ERROR_HEADER "X-Amz-Function-Error"
+/* Under a success status. A refusal had no effect, but any other error may have. */
+enum response_error { RESPONSE_NO_ERROR, RESPONSE_ERROR, RESPONSE_REFUSAL };
+
+/* `response` is NULL unless the body is JSON. `function_error` is that header's value. */
+enum response_error response_error_of(const struct json_value *response, struct str function_error);
+
 #endif

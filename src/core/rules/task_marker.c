@@ -24,38 +24,49 @@ struct hash task_marker_mac(const struct hash *key, const char *use, const void 
 
 static void sign(struct task_marker *marker, const struct hash *key)
 {
-	const struct hash mac = task_marker_mac(key, "marker", marker->text, TASK_MARKER_MAC_AT);
+	const char *use = marker->has_user ? "marker with user" : "marker";
+	const struct hash mac = task_marker_mac(key, use, marker->text, TASK_MARKER_MAC_AT);
 
 	base32_write(mac.bytes, MAC_SIZE, marker->text + TASK_MARKER_MAC_AT);
 }
 
 struct task_marker task_marker_of(const struct hash *key, const struct hash *content,
-				  const struct hash *credential, int64_t at_ms, uint32_t nonce)
+				  const struct hash *credential, int64_t user, int64_t at_ms,
+				  uint32_t nonce)
 {
 	const uint64_t head[] = {
 		htobe64((uint64_t)at_ms << TIME_SHIFT | nonce >> (32 - TIME_SHIFT)),
 		htole64(nonce)};
 	const struct hash digest = task_marker_mac(key, "content", content, HASH_SIZE);
-	const struct hash user = task_marker_mac(&digest, "credential", credential, HASH_SIZE);
-	struct task_marker marker = {.at_ms = at_ms};
+	const struct hash sender = task_marker_mac(&digest, "credential", credential, HASH_SIZE);
+	const struct hash name =
+		task_marker_mac(key, "user", &(uint64_t){htobe64((uint64_t)user)}, sizeof(user));
+	struct task_marker marker = {.at_ms = at_ms, .has_user = user != 0};
 
 	base32_write((const uint8_t *)head, HEAD_SIZE, marker.text);
 	base32_write(digest.bytes, CONTENT_SIZE, marker.text + TASK_MARKER_CONTENT_AT);
-	base32_write(user.bytes, CREDENTIAL_SIZE, marker.text + TASK_MARKER_CREDENTIAL_AT);
+	base32_write(sender.bytes, CREDENTIAL_SIZE, marker.text + TASK_MARKER_CREDENTIAL_AT);
+	if (user) /* the MAC overwrites its end */
+		base32_write(name.bytes, CREDENTIAL_SIZE, marker.text + TASK_MARKER_USER_AT);
 	sign(&marker, key);
 	return marker;
 }
 
 enum task_likeness task_marker_compare(const struct task_marker *a, const struct task_marker *b)
 {
-	for (size_t i = TASK_MARKER_CONTENT_AT; i < TASK_MARKER_MAC_AT; i++) {
+	size_t end = a->has_user || b->has_user ? TASK_MARKER_USER_AT : TASK_MARKER_MAC_AT;
+
+	if (a->has_user && b->has_user &&
+	    memcmp(a->text + end, b->text + end, TASK_MARKER_MAC_AT - end) != 0)
+		return LIKE_IN_NOTHING;
+	for (size_t i = TASK_MARKER_CONTENT_AT; i < end; i++) {
 		if (a->text[i] != b->text[i])
 			return i < TASK_MARKER_CREDENTIAL_AT ? LIKE_IN_ROUTE : LIKE_IN_CONTENT;
 	}
 	return LIKE_IN_CREDENTIAL;
 }
 
-/* Only whole words count, so a long text costs at most one MAC for each 64 bytes. */
+/* Only whole words count, so a long text costs at most two MACs for each 64 bytes. */
 bool task_marker_next(struct str *text, const struct hash *key, struct task_marker *out)
 {
 	while (text->len) {
@@ -69,9 +80,12 @@ bool task_marker_next(struct str *text, const struct hash *key, struct task_mark
 			out->at_ms =
 				out->at_ms * 32 + (int)str_find(STR(BASE32_DIGITS), word.at[i]);
 		memcpy(out->text, word.at, TASK_MARKER_MAC_AT);
-		sign(out, key);
-		if (sodium_memcmp(out->text, word.at, TASK_MARKER_LENGTH) == 0)
-			return true;
+		for (int has_user = 0; has_user <= 1; has_user++) {
+			out->has_user = has_user;
+			sign(out, key);
+			if (sodium_memcmp(out->text, word.at, TASK_MARKER_LENGTH) == 0)
+				return true;
+		}
 	}
 	return false;
 }

@@ -21,6 +21,7 @@ struct principal {
 	struct str name;
 	struct str user; /* of Basic authentication, unless it stands in for the secret */
 	bool is_password;
+	bool is_job; /* a JWT that a CI system issues to one job, and so to no user */
 };
 
 /* Padding is optional. Empty if `text` is not base64. */
@@ -42,10 +43,9 @@ static void read_basic(struct principal *principal, struct arena *mem)
 		return;
 	}
 	principal->name = password;
-	principal->user = str_of(pair.at, str_find(pair, ':'));
-	principal->is_password =
-		password.len <= PASSWORD_MAX && pair.at[0] != ':' &&
-		!name_is_among(str_of(pair.at, str_find(pair, ':')), "api apikey oauth2 *token");
+	if (!name_is_among(str_of(pair.at, str_find(pair, ':')), "api apikey oauth2 *token"))
+		principal->user = str_of(pair.at, str_find(pair, ':'));
+	principal->is_password = password.len <= PASSWORD_MAX && principal->user.len;
 }
 
 static int read_claim(const struct json_value *claims, const char *name, struct arena *mem,
@@ -74,6 +74,10 @@ static int read_jwt(struct principal *principal, struct arena *mem)
 	if (r != 0 || !subject.len)
 		return r;
 	*principal = (struct principal){.scope = STR("jwt"), .name = subject};
+	principal->is_job = json_member(claims, STR("job_id")) ||
+			    json_member(claims, STR("stepUuid")) ||
+			    name_is_among(str_from_index(subject, 1),
+					  "repo:* project_path:* job_* gid://gitlab/Ci::Build/*");
 	return read_claim(claims, "iss", mem, &principal->scope);
 }
 
@@ -174,6 +178,16 @@ int principal_of(struct str credential, struct hash *out_principal, bool *out_is
 	return r;
 }
 
+/* An address, or a long name that ends in a number, only looks random. */
+static bool is_token(struct str name)
+{
+	struct str rest = str_from_index(name, str_span(name, "abcdefghijklmnopqrstuvwxyz"));
+
+	return token_shape_has_vendor_token(name) ||
+	       (token_shape_matches(name) && !str_contains(name, STR("@")) &&
+		str_span(rest, "0123456789") < rest.len);
+}
+
 uint64_t principal_user(struct str credential)
 {
 	struct str scheme = str_cut(credential, find_any(credential, " \t"));
@@ -187,8 +201,8 @@ uint64_t principal_user(struct str credential)
 	if (str_equal_nocase(scheme, STR("Basic")))
 		read_basic(&principal, &mem);
 	if (read_jwt(&principal, &mem) != 0 || principal.scope.len)
-		principal.user = principal.name;
-	else if (token_shape_has_vendor_token(principal.user))
+		principal.user = principal.is_job ? STR("") : principal.name;
+	else if (is_token(principal.user))
 		principal.user = STR("");
 	hasher_init(&hasher);
 	hasher_add_part(&hasher, principal.scope);

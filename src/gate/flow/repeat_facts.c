@@ -174,7 +174,8 @@ void step_repeat_read_facts(struct request *request)
 		repeat->match.request.is_parallel = true;
 	*it = repeat->match;
 	it->request.kind = repeat->is_confirmed ? REPEAT_GUARDED : input->repeat_kind;
-	it->request.is_once = request->rules.has_once && !claim_may_retry(operation);
+	it->request.is_once = request->rules.has_once && !claim_may_retry(operation) &&
+			      earlier->task.obstacle != TASK_ERROR;
 	it->request.is_tool_call = input->is_tool_call;
 	it->request.is_overdue = step_repeat_is_overdue(request);
 	it->request.is_observed = input->observes_repeats && earlier->found_by;

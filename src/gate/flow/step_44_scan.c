@@ -112,7 +112,8 @@ static struct task_item *next_unstored(const struct task_scan *scan)
 {
 	struct task_item *item = scan->list->items.first;
 
-	while (item && !(item->oldest.body.len && item->state == ITEM_FOUND))
+	while (item && !(item->oldest.body.len && item->state == ITEM_FOUND &&
+			 task_marker_compare(&item->marker, &scan->own) != LIKE_IN_NOTHING))
 		item = item->next;
 	return item;
 }

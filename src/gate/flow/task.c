@@ -41,6 +41,8 @@ static const char *reason_of(const struct request *request)
 	case TASK_DELETED:
 		return "It was identical, but the task sent a DELETE afterwards, so what it "
 		       "created may be gone.";
+	case TASK_ERROR:
+		return "It was identical and ended in an error, but may have taken effect.";
 	case TASK_REPLAYED:
 		return "It was identical, and its response has already been replayed.";
 	default:
@@ -55,7 +57,8 @@ static bool needs_exact(const struct request *request)
 
 	return request->repeat.task.kind == TASK_OF_RUN &&
 	       !request->input.tasks[TASK_OF_RUN].is_exact &&
-	       (obstacle == TASK_DIFFERS || obstacle == TASK_OTHER_KEY || obstacle == TASK_DELETED);
+	       (obstacle == TASK_DIFFERS || obstacle == TASK_OTHER_KEY ||
+		(obstacle == TASK_DELETED && !request->input.repeat.task->is_named));
 }
 
 void request_task_explain(const struct request *request, const char *subject, const char *data,

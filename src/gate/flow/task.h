@@ -31,11 +31,10 @@ struct store_task *request_task_new(struct request *request);
 /* After the face's part: completes the claim of a request that has a description. */
 void request_task_claim(const struct request *request, struct store_claim *claim);
 
-/* If its attempt completes it with this response. */
-enum task_memory request_task_memory(const struct request *request,
-				     const struct store_answer *answer);
+/* Adds what a task or --once must know, should move->answer complete the write. */
+void request_task_settle(const struct request *request, struct store_move *move);
 
-/* Is a top-level `ok` or `success` false? */
+/* Is it a RESPONSE_REFUSAL? */
 bool response_reports_failure(const struct request *request, const struct store_answer *answer);
 
 /*

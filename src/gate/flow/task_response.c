@@ -1,4 +1,4 @@
-/* Decides from its response how a task remembers an HTTP write. */
+/* Decides from its response how a task remembers a write. */
 #include "gate/flow/task.h"
 
 #include "core/creation.h"
@@ -9,7 +9,8 @@
 #include "gate/caller/header_roles.h"
 
 struct body_facts {
-	bool has_credential, reports_failure;
+	enum response_error error;
+	bool has_credential;
 	bool has_token; /* by the wider test for a request that names a sign-in */
 };
 
@@ -56,12 +57,13 @@ static struct body_facts read_body(const struct request *request, const struct s
 		facts.has_credential = creation_has_credential(response, request->input.body) ||
 				       (data && answer->status == 200 &&
 					creation_has_credential(data, request->input.body));
-		facts.reports_failure = response_denies_success(response);
 	} else {
 		facts.has_credential = creation_text_has_credential(body, request->input.body);
 		text.string = str_trim(body);
 		response = &text;
 	}
+	facts.error = response_error_of(
+		response, http_line_value(answer->headers, STR(FUNCTION_ERROR_HEADER)));
 	facts.has_token = task && task->may_sign_in &&
 			  sign_in_has_token(response, task->path, request->input.body);
 	arena_fini(&mem);
@@ -71,23 +73,17 @@ static struct body_facts read_body(const struct request *request, const struct s
 
 bool response_reports_failure(const struct request *request, const struct store_answer *answer)
 {
-	return answer->is_kept && read_body(request, answer).reports_failure;
+	return answer->is_kept && read_body(request, answer).error == RESPONSE_REFUSAL;
 }
 
-enum task_memory request_task_memory(const struct request *request,
-				     const struct store_answer *answer)
+static enum task_memory memory_of(const struct request *request, const struct store_answer *answer,
+				  struct body_facts body)
 {
 	const struct store_task *task = request->input.repeat.task;
 	const struct settings *settings = request->policy.settings;
-	struct body_facts body;
 	bool has_credential;
 
-	if (!task || !task->may_create)
-		return TASK_UNCLEAR;
-	if (request->input.is_tool_call)
-		return TASK_CREATION;
-	body = read_body(request, answer);
-	if (body.reports_failure)
+	if (body.error == RESPONSE_REFUSAL || (body.error && !task->is_named))
 		return TASK_FAILURE;
 	if (task->is_declared)
 		return TASK_CREATION;
@@ -104,4 +100,34 @@ enum task_memory request_task_memory(const struct request *request,
 	    status_class_has(request->policy.statuses->completed, answer->status))
 		return TASK_SUCCESS;
 	return TASK_UNCLEAR;
+}
+
+/* An MCP server may return a task in place of the tool's result. */
+static int64_t handle_of(const struct request *request, struct str body)
+{
+	struct json_value *result;
+	struct json_error unused;
+
+	if (!str_contains(body, STR("\"taskId\"")) ||
+	    json_read(body, &json_limits_lenient, request->mem, &result, &unused) != 0)
+		return 0;
+	return store_handle_of(request->account, request->input.repeat.server,
+			       json_member_str(result, "taskId"));
+}
+
+void request_task_settle(const struct request *request, struct store_move *move)
+{
+	const struct store_task *task = request->input.repeat.task;
+	bool is_listed = task && task->may_create;
+	struct body_facts body = {0};
+
+	if (!is_listed && !request->rules.has_once)
+		return;
+	if (request->input.is_tool_call)
+		move->handle = handle_of(request, move->answer.body);
+	else
+		body = read_body(request, &move->answer);
+	move->has_error = body.error == RESPONSE_ERROR;
+	move->is_named = !is_listed || task->is_named;
+	move->task_memory = is_listed ? memory_of(request, &move->answer, body) : TASK_UNCLEAR;
 }

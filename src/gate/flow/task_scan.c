@@ -49,7 +49,7 @@ static bool make_marker(struct task_scan *scan, const struct store_task *portabl
 	if (portable->key && !portable->is_key_random)
 		content = task_marker_mac(&content, "key", request->token.at, request->token.len);
 	env_random(request->loop->env, &nonce, sizeof(nonce));
-	scan->own = task_marker_of(key, &content, &scan->credential,
+	scan->own = task_marker_of(key, &content, &scan->credential, portable->user,
 				   env_wall_ms(request->loop->env), nonce);
 	scan->marker.value = str_from(scan->own.text);
 	arena_init(&scratch, MARKER_MEMORY);

@@ -387,6 +387,12 @@ int keyless_before_claim(struct request *request)
 	request->command.claim.is_edit = !repeat->match && request_kind_is_keyed_edit(request);
 	if (repeat->digests->count && request_kind_matches_once(request))
 		claim_add_once(request, request_digests_exact(repeat->digests));
+	repeat->is_key_hex = key_is_hex(request->input.token);
+	if (has_key_in_run(request) && request_kind_matches_once(request) &&
+	    (repeat->is_key_hex || key_has_uuid_form(request->input.token)))
+		repeat->once_route = hash_to_int(request->input.parts.path) ^
+				     hash_to_int(request->input.method) ^
+				     hash_to_int(request->account);
 	step_repeat_guard_resume(request);
 	return 0;
 }

@@ -28,8 +28,7 @@ void named_write_identify(struct request *request)
 	input->named.is_attached = true;
 	input->named.target.account = run->account;
 	input->named.credential = (int64_t)input->caller.evidence.signer;
-	if (settings->accounts.from != SETTINGS_ACCOUNTS_JWT) /* its subjects share an account */
-		input->named.user = named_write_user(settings, &exchange->request);
+	input->named.user = named_write_user(settings, &exchange->request);
 }
 
 static uint64_t user_of_cookies(const struct settings *settings, struct str cookies)
@@ -53,6 +52,8 @@ int64_t named_write_user(const struct settings *settings, const struct http_requ
 {
 	uint64_t sum = tenant_digests_of(settings, http).secret;
 
+	if (settings->accounts.from == SETTINGS_ACCOUNTS_JWT) /* its subjects share an account */
+		return 0;
 	for (size_t i = 0; i < http->field_count; i++) {
 		const struct http_field *field = &http->fields[i];
 

@@ -15,6 +15,7 @@
 #include "gate/flow/task.h"
 #include "gate/flow/task_scan.h"
 #include "gate/http/keyless.h"
+#include "gate/http/named_write.h"
 #include "gate/http/request_digests.h"
 #include "gate/http/request_key.h"
 #include "gate/http/request_kind.h"
@@ -189,6 +190,7 @@ static bool names_sign_in(const struct request *request, struct str path)
 /* The upstream's credential, also where an API key of the gateway gives the account. */
 static int read_credential(const struct request *request, struct store_task *task)
 {
+	const struct exchange *exchange = request->owner;
 	struct caller caller = request->input.caller;
 	struct hasher hasher;
 
@@ -200,6 +202,7 @@ static int read_credential(const struct request *request, struct store_task *tas
 	hasher_add_part(&hasher, caller.evidence.signer ? STR("") : caller.account);
 	header_digests_hash(&request->headers, ~(1u << HEADER_CREDENTIAL), &hasher);
 	task->credential = hasher_end_number(&hasher) & INT64_MAX;
+	task->user = named_write_user(request->policy.settings, &exchange->request);
 	return 0;
 }
 
@@ -221,6 +224,8 @@ static void read_key(const struct request *request, struct store_task *task)
 		task->key = hash_to_int(request->token);
 	}
 	task->is_key_random = key_is_uuid(key);
+	if (task->key && task->is_key_random && !key_is_automatic(key))
+		task->key_place = key.at == other.at ? KEY_IN_OTHER_HEADER : KEY_IN_HEADER;
 	task->is_key_hex = task->key && key_is_hex(key);
 	task->is_guarded = !is_chosen && (request_kind_matches_guard(request) ||
 					  (request_kind_of(request) == REPEAT_GUARDED &&
@@ -239,6 +244,7 @@ static int read_content(const struct request *request, struct store_task *task)
 	if (!task->key) {
 		task->key = hash_to_int(key);
 		task->is_key_random = true;
+		task->key_place = KEY_IN_FIELD;
 		task->is_guarded = request_kind_matches_once(request);
 	}
 	return request_digests_of_task(request, key, &task->content);
@@ -258,6 +264,8 @@ static int describe(struct request *request, struct store_task *task)
 		return 0;
 	task->is_declared = request->policy.action || request->policy.is_named ||
 			    request_kind_pattern(request->owner) == PATTERN_GUARD;
+	task->is_named = request->policy.is_named || request_kind_matches_guard(request) ||
+			 request_kind_of(request) == REPEAT_GUARDED;
 	task->may_sign_in = names_sign_in(request, task->path);
 	task->is_read = !task->is_declared &&
 			!str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX)) &&

@@ -140,38 +140,28 @@ static bool shows_result(const struct forward *forward)
 	return redirect_shows_result(&redirect);
 }
 
-/* JSON-RPC 2.0 § 5.1: a parse error, an invalid request, an unknown method or invalid params. */
-static bool is_rpc_rejection(const struct json_value *response)
-{
-	const struct json_value *value = json_at(response, STR("/error/code"));
-	int64_t code;
-
-	return json_member(response, STR("jsonrpc")) && value && value->type == JSON_NUMBER &&
-	       json_number_to_i64(&value->number, &code) &&
-	       (code == -32700 || (code >= -32602 && code <= -32600));
-}
-
-static bool named_write_has_failed(const struct forward *forward)
+static enum response_error error_of_named_write(const struct forward *forward)
 {
 	const struct policy *policy = forward->policy;
 	struct str body = buf_str(&forward->answer_body);
 	struct json_value *response;
 	struct json_error unused;
+	enum response_error error;
 	struct arena mem;
-	bool has_failed;
 
 	/* A 202 says that the work goes on. */
-	if (!policy->is_named || forward->status / 100 != 2 || forward->status == 202 ||
-	    forward->is_over || !body.len)
-		return false;
+	if (!policy->is_named || forward->status / 100 != 2 || forward->status == 202)
+		return RESPONSE_NO_ERROR;
 	arena_init(&mem, policy->settings->limits.request_memory);
 	(void)forward_decode(buf_str(&forward->answer_headers), body, policy->max_response, &mem,
 			     &body);
-	has_failed = (str_contains(body, STR("false")) || str_contains(body, STR("jsonrpc"))) &&
-		     json_read(body, &json_limits_default, &mem, &response, &unused) == 0 &&
-		     (response_denies_success(response) || is_rpc_rejection(response));
+	if (!(str_contains(body, STR("false")) || str_contains(body, STR("error"))) ||
+	    json_read(body, &json_limits_default, &mem, &response, &unused) != 0)
+		response = NULL;
+	error = response_error_of(response, http_line_value(buf_str(&forward->call.answer.fields),
+							    STR(FUNCTION_ERROR_HEADER)));
 	arena_fini(&mem);
-	return has_failed;
+	return error;
 }
 
 /* Runs when the headers arrive, and again once the body has been read. */
@@ -181,6 +171,7 @@ static void classify(struct forward *forward)
 	const struct http_answer *head = &forward->call.answer;
 	struct outcome_response response = {.status = head->status};
 	bool is_natural = policy_is_natural(policy);
+	enum response_error error = error_of_named_write(forward);
 
 	if (head->status >= 400 || forward->was_uncertain) /* else its headers change nothing */
 		response = read_response(head->status, buf_str(&head->fields),
@@ -188,7 +179,9 @@ static void classify(struct forward *forward)
 	response.rpc = forward->rpc;
 	response.shows_result = response.status == 303 && shows_result(forward);
 	forward->shows_result = response.shows_result;
-	response.has_failed = forward->facts.has_failed || named_write_has_failed(forward);
+	response.has_failed = forward->facts.has_failed || error == RESPONSE_REFUSAL;
+	if (error == RESPONSE_ERROR && !response.has_failed && policy_has_named_key(policy))
+		response.rpc = forward->rpc = RPC_UNKNOWN; /* its key is neither done nor free */
 	response.names_failure = forward->facts.names_failure && !is_natural;
 	response.has_rules = has_rules(policy->action) || policy->named_by;
 	response.has_key = policy_has_downstream_key(policy) && !is_natural;

@@ -1,7 +1,9 @@
 /*
  * Watches the response to an intercepted message that passes. A tools/list result teaches the
- * session its tools, and gains the confirmation tool. The gateway's credential is masked.
+ * session its tools, and gains the confirmation tool. The gateway's credential is masked. A poll
+ * may show that the MCP task of an earlier call has failed.
  */
+#include "gate/flow/delivery.h"
 #include "gate/http/pass.h"
 #include "mcp/protocol/events.h"
 #include "mcp/session/intercepted.h"
@@ -13,6 +15,7 @@ struct watch {
 	size_t upstream;
 	enum mcp_list_use list;
 	enum mcp_mask_scope scope;
+	int64_t handle; /* of the task that it polls; or 0 */
 	bool masks, shows_transport, is_stream, has_failed;
 	struct mcp_events events;
 	struct buf json;
@@ -22,12 +25,15 @@ struct watch {
 static struct str adapt(struct watch *watch, struct str text)
 {
 	struct mcp_call *call = &watch->call;
+	const struct store_receipt failure = {STORE_RECEIPT_FAILED, .handle = watch->handle};
 	struct str result, adapted;
 
 	editor_fini(&call->editor);
 	editor_init(&call->editor);
 	text = mcp_mask(&call->editor, watch->generation, watch->upstream, text, watch->scope);
 	watch->has_failed |= call->editor.has_failed;
+	if (watch->handle && span_is(SPAN_AT(text, "result", "status"), "failed"))
+		delivery_store(call->session->hub->worker, &failure, &(struct operation_id){0});
 	if (watch->list == MCP_LIST_IGNORED)
 		return text;
 	result = SPAN_AT(text, "result");
@@ -58,7 +64,8 @@ static bool on_head(struct pass_filter *filter, int status, struct str lines)
 	watch->scope = status == 200 ? MASK_JSON_STRINGS : MASK_ANYWHERE;
 	watch->has_failed = http_line_value(lines, STR("Content-Encoding")).len > 0;
 	return watch->masks ||
-	       (status == 200 && watch->list != MCP_LIST_IGNORED && !watch->has_failed);
+	       (status == 200 && (watch->list != MCP_LIST_IGNORED || watch->handle) &&
+		!watch->has_failed);
 }
 
 static void on_data(struct pass_filter *filter, struct str piece, struct buf *out)
@@ -93,7 +100,9 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct ex
 		exchange_generation(request->session->hub->worker, exchange);
 	bool masks = generation->settings->upstreams[exchange->upstream].credential.secret.len > 0;
 	bool learns = list != MCP_LIST_IGNORED || span_is(request->message.method, "initialize");
-	struct watch *watch = masks || learns ? arena_alloc(&exchange->mem, sizeof(*watch)) : NULL;
+	bool polls = request->envelope && span_is(request->message.method, "tasks/get");
+	struct watch *watch =
+		masks || learns || polls ? arena_alloc(&exchange->mem, sizeof(*watch)) : NULL;
 
 	if (!watch)
 		return NULL;
@@ -111,6 +120,10 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct ex
 	};
 	request->session->call_count++;
 	editor_init(&watch->call.editor);
+	if (polls)
+		watch->handle = store_handle_of(
+			request->caller.account, request->envelope->tenant,
+			span_text(&watch->call.editor, SPAN_AT(request->message.params, "taskId")));
 	mcp_events_begin(&watch->events, MCP_MESSAGE_MAX);
 	buf_init(&watch->json, MCP_MESSAGE_MAX);
 	return &watch->filter;

@@ -76,8 +76,6 @@ static void read_named(struct mcp_envelope *envelope, const struct header_reques
 	header_digests_hash(headers, 0, &hasher);
 	envelope->named.credential = hasher_end_number(&hasher);
 	envelope->named.tenant = tenant_digests_of(subject->settings, http).plain;
-	if (subject->settings->accounts.from != SETTINGS_ACCOUNTS_JWT)
-		envelope->named.user = named_write_user(subject->settings, http);
 }
 
 /* Compares the headers that the exact digest of an HTTP write compares. False: out of memory. */
@@ -111,6 +109,7 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 	hasher_add_part(&hasher, caller.evidence.signer ? STR("") : caller.account);
 	header_digests_hash(&headers, 0, &hasher);
 	envelope->scope = hasher_end_number(&hasher) & INT64_MAX;
+	envelope->named.user = named_write_user(settings, &exchange->request);
 	if (settings->named.has_keys)
 		read_named(envelope, &subject, &exchange->request, &headers);
 	return true;

@@ -33,4 +33,7 @@ void mcp_named_before_claim(struct mcp_call *call);
 /* Does a tool result have `"ok": false` in its structured content, or as its only text? */
 bool mcp_named_has_failed(struct str result);
 
+/* Does --guard or --once match its tool or route? */
+bool mcp_has_guard(const struct mcp_call *call);
+
 #endif

@@ -54,7 +54,7 @@ static void identify(struct mcp_call *call, struct request_input *input)
 	}
 }
 
-static bool has_other_rules(const struct mcp_call *call)
+bool mcp_has_guard(const struct mcp_call *call)
 {
 	const struct mcp_session *session = call->session;
 
@@ -71,7 +71,7 @@ void mcp_named_read(struct mcp_call *call)
 		identify(call, input);
 		input->repeat_kind = REPEAT_GUARDED;
 		task->is_exact = task->run != 0;
-	} else if (call->request->policy.is_named && task->run && !has_other_rules(call)) {
+	} else if (call->request->policy.is_named && task->run && !mcp_has_guard(call)) {
 		task->is_exact = true;
 		input->repeat.within =
 			hash_to_int(str_of((const char *)task->task.bytes, HASH_SIZE));

@@ -10,6 +10,7 @@
 #include "gate/flow/task.h"
 #include "gate/flow/task_scan.h"
 #include "mcp/session/intercepted.h"
+#include "mcp/session/named.h"
 
 /* A retry by name, or a further round of a call, belongs to an operation already. */
 static bool is_new_call(const struct mcp_call *call)
@@ -55,6 +56,10 @@ int mcp_task_before_claim(struct request *request)
 	task->is_guarded = !task->key && request->input.repeat_kind == REPEAT_GUARDED;
 	task->is_key_random = key_is_uuid(key);
 	task->is_key_hex = key_is_hex(key);
+	if (task->is_key_random)
+		task->key_place = str_equal(key, request->token) ? KEY_IN_HEADER : KEY_IN_FIELD;
+	task->is_named = request->policy.is_named || mcp_has_guard(call);
+	task->user = call->envelope ? call->envelope->named.user : 0;
 	task->credential = mcp_call_scope(call) & INT64_MAX;
 	return 0;
 }

@@ -30,6 +30,7 @@ sources += files(
   'named_keys.c',
   'old_keys.c',
   'repeat/alias.c',
+  'repeat/kept_keys.c',
   'repeat/match.c',
   'repeat/match_http.c',
   'repeat/match_key.c',

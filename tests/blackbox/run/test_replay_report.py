@@ -154,7 +154,7 @@ def test_once_names_what_it_withheld(job, plain, shared, writes, task):
     once = ('--once', 'POST /*')
     [line] = warnings(job(writes, *once, task=task))
     assert writes[-1][0] in line and plain.effects() == len(writes) - 1
-    if task:
+    if task and 'Idempotency_Key' not in str(writes):  # or a restart would show that it keeps its keys
         assert any('--once' in each for each in warnings(job(writes, *once)))
     permit(shared, line)
     job(writes[-1:], *once, task=task)

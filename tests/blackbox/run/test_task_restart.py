@@ -213,7 +213,8 @@ def test_digest_that_looks_like_a_uuid_is_a_chosen_key_among_digests(start, plai
 def test_kept_uuid_in_another_header_finds_its_own_result(start, plain):
     first, second, keys = start('--exact'), start('--exact'), [str(uuid.uuid4()) for _ in range(3)]
     results = [first.send('/x', X_Idempotency_Key=key) for key in keys[:2]]
-    assert [second.send('/x', X_Idempotency_Key=key) for key in keys[1:]] == results[::-1] and posts(plain) == 2
+    assert second.send('/x', X_Idempotency_Key=keys[1]) == results[1]
+    assert second.send('/x', X_Idempotency_Key=keys[2]) not in results and posts(plain) == 3
 
 
 def test_report_does_not_advise_ignoring_a_key(start, plain):

@@ -24,6 +24,7 @@ from harness.upstream import Exchange, Hold, Upstream, answer, behaviour, held
 from harness.waiting import WAIT_SECONDS, eventually
 from upgrade.scenario import start_upstream
 
+from .test_task_evidence import basic
 from .test_wrapped_servers import POSTING
 
 VARIABLE, SECRET = 'COUNTERFOIL_TASK_SECRET', 'sixteen-bytes-ok'
@@ -157,14 +158,16 @@ def test_each_identical_write_gets_its_own_item(start: Start, forge: Forge) -> N
 
 
 @pytest.mark.skipif(ON_POSTGRES, reason='a task needs an API key on PostgreSQL')
-def test_a_recorded_marker_is_still_valid(shell: Shell) -> None:
+@pytest.mark.parametrize('headers', [{}, {'Authorization': basic('ann')}])
+def test_a_recorded_marker_is_still_valid(shell: Shell, headers: Item) -> None:
     """A rerun may install a newer release, so neither the format nor the digests may change. They cover the port."""
     forge = Forge(start_upstream())
     try:
         item = forge.add(ISSUES, title='a', body=f'b\n\n<!-- counterfoil:{RECORDED} -->', created_at=None)
         options = ('--task', 'a', '--profile', f'github=127.0.0.1:{forge.server.port}',
                    *shell.configure(tokens={'retention': 'forever'}))
-        assert Runner(shell, forge, options, SECRET).send(ISSUES, title='a', body='b')['id'] == item['id']
+        found = Runner(shell, forge, options, SECRET).send(ISSUES, headers=headers, title='a', body='b')
+        assert found['id'] == item['id']
     finally:
         forge.server.stop()
 
@@ -492,3 +495,10 @@ def test_a_short_secret_is_refused(machines: list[Shell], secret: str) -> None:
 def test_without_a_task_the_secret_is_only_removed(machines: list[Shell]) -> None:
     ran = machines[0].under((), ('env',), {VARIABLE: SECRET})
     assert ran.returncode == 0 and VARIABLE not in ran.stdout and 'no effect without --task' in ran.stderr
+
+
+def test_named_users_find_only_their_own_items(start: Start, forge: Forge) -> None:
+    """They share a list, and each has a new password on each runner."""
+    ids = [start(machine).send(COMMENTS, body='ok', headers={'Authorization': basic(user)})['id']
+           for machine, user in ((0, 'ann'), (1, 'bob'), (0, 'bob'), (1, 'ann'))]
+    assert ids == ids[::-1] and forge.writes == 2

@@ -247,7 +247,8 @@ bool job_check_reply(const struct job_run *run, const struct client *thread,
 	if (strcmp(reply->status, "429") == 0)
 		note_refused_user(run, write);
 	if (effect && effect->write->account != write->account) {
-		if (job_option(TASK) && have_same_content(effect->write, write) &&
+		if (job_option(TASK) && !job_option(NAMED_USERS) &&
+		    have_same_content(effect->write, write) &&
 		    (!second_user || second_user > thread->sent) &&
 		    (!known_user || known_user > thread->sent))
 			stop_at(one_user);

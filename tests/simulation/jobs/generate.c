@@ -126,6 +126,10 @@ void job_generate(uint64_t seed, struct script *out)
 		generator.next = out->lines;
 		add_job(&generator);
 	} while (!job_is_supported(out));
+	if (generator.theme == SEVERAL_USERS && out->lines->option[TASK] && one_in(&generator, 2)) {
+		out->lines->option[NAMED_USERS] = 1;
+		out->lines->option[SAME_TOKEN] = one_in(&generator, 2);
+	}
 }
 
 static bool are_identical(const struct line *a, const struct line *b)
@@ -147,15 +151,16 @@ static bool is_supported_step(const struct line *job, const struct line *previou
 		    other->option[KEY] != step->option[KEY])
 			return false;
 	}
-	/* Under --exact, a fixed UUID that the gateway has not seen looks like a random one. */
-	if (repeats && step->option[KEY] && !has[RANDOM_KEYS] && has[CARRIES_ON])
+	/* Under --exact or --once, fixed UUIDs look random until two runs have sent one. */
+	if (repeats && step->option[KEY] && !has[RANDOM_KEYS] && (has[CARRIES_ON] || kind == ONCE))
 		return false;
 	/* The gateway replays a key that the client keeps, whatever else it knows. */
 	if (step->option[KEY] &&
 	    (kind == IDEMPOTENT || has[QUEUE] || (step->option[REDO] && !has[RANDOM_KEYS])))
 		return false;
-	if (step->option[USER] && (job->kind == &mcp_client || !has[SAME_TOKEN] ||
-				   (has[QUEUE] ? kind != ONCE : !has[EXACT])))
+	if (step->option[USER] &&
+	    (job->kind == &mcp_client || !(has[SAME_TOKEN] || has[NAMED_USERS]) ||
+	     (has[QUEUE] ? kind != ONCE : !has[EXACT])))
 		return false;
 	if (has[FRESH_RUNNERS] &&
 	    (!step->route->has_marker || step->option[REDO] || has[TWO_COPIES] || has[QUEUE]))

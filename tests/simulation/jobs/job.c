@@ -57,7 +57,7 @@ void job_start(void)
 		world.steps[step_number(step)].write = write;
 		if (step->route->kind == ONCE)
 			write->intended = 1;
-		else
+		else if (!step->option[IN_VAIN])
 			write->intended += step->option[DELETE] ? -1 : 1;
 		job.has_users |= write->account != 0;
 		if (step->option[REDO])
@@ -276,6 +276,11 @@ void job_receive(struct client *thread, const struct reply *reply)
 
 	if (!job_check_reply(run, thread, reply))
 		return;
+	if (job_option(STOPS_IF_HELD) && str_equal(reply->problem, STR("possible-repeat"))) {
+		job_check_finished();
+		job_stop();
+		return;
+	}
 	/* The next permit would be for the write that was held, and not for a replay. */
 	if (!job_option(EXACT) && str_equal(reply->problem, STR("possible-repeat")))
 		job.redo = NULL;

@@ -277,6 +277,15 @@ struct hash alias_list_name(const struct store_task *task, enum task_kind of, en
 	return name;
 }
 
+struct alias alias_proof(enum proof_kind kind, const struct hash *of, int64_t by,
+			 struct proof *record)
+{
+	const struct hash of_kind = task_name("proof", of ? of : &(struct hash){0}, kind);
+
+	return (struct alias){task_name("by", &of_kind, by),
+			      {&record->op, .scope = &record->value, .connection = &record->key}};
+}
+
 struct alias alias_task_head(const struct hash *list, struct task_head *record)
 {
 	return (struct alias){task_name("head", list, 0),

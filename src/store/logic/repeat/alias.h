@@ -152,6 +152,21 @@ struct alias alias_task_mark(int64_t run, int64_t op, struct task_mark *record);
 struct alias alias_task_user(const struct hash *list, int64_t credential, struct task_user *record);
 struct alias alias_task_holds(int64_t op, enum permit_use use, struct task_holds *record);
 
+/* Evidence that overrides a guess. The numbers are part of stored names. */
+enum proof_kind {
+	PROOF_USER,   /* by operation; `value` is its user. By list and user: names their list. */
+	PROOF_ERROR,  /* by operation: see store_move.has_error */
+	PROOF_HANDLE, /* by store_handle_of(); `value` is store_task.is_named */
+	PROOF_LENT,   /* by route and key: run `value` got the result of `op`, which had `key` */
+	PROOF_KEPT_KEYS,   /* by route and enum key_place, or by host and once_route */
+	PROOF_DIGEST_KEYS, /* likewise */
+};
+struct proof {
+	int64_t op, value, key;
+};
+struct alias alias_proof(enum proof_kind kind, const struct hash *of, int64_t by,
+			 struct proof *record);
+
 enum task_list { LIST_CONTENT, LIST_ROUTE, LIST_CREDENTIAL, LIST_KINDS };
 struct hash alias_list_name(const struct store_task *task, enum task_kind of, enum task_list kind);
 

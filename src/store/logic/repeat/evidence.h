@@ -32,6 +32,8 @@ int match_alias(struct ledger *ledger, struct store_command *command,
  */
 int match_once(struct ledger *ledger, struct store_command *command,
 	       struct store_operation **out_record);
+/* 1: the key of a --once write was not drawn. `op` has that key, and may prove it; or is 0. */
+int match_once_keeps_key(struct ledger *ledger, const struct store_command *command, int64_t op);
 /* Sets is_followed if `op`, the newest write of the scope or group, came after command->record. */
 int match_followed(struct ledger *ledger, struct store_command *command, enum alias_kind kind,
 		   int64_t op);

@@ -178,6 +178,8 @@ int ledger_match(struct ledger *ledger, struct store_command *command,
 	*out_record = NULL;
 	r = task_match(ledger, command, out_record);
 	if (r != 0 || *out_record ||
+	    (command->claim.earlier.has_new_kept_key &&
+	     command->claim.repeat.match <= MATCH_CONTENT) ||
 	    (command->claim.permitted && command->claim.repeat.match == MATCH_AGAIN))
 		return r;
 	return command->claim.repeat.digests ? match_http(ledger, command, out_record)
@@ -237,13 +239,18 @@ int ledger_track(struct ledger *ledger, struct store_command *command, bool is_c
 		r = receipts_restart_window(ledger, command, id_op(&command->record->id),
 					    &start_ms);
 		command->claim.earlier.age_ms = ledger->now_ms - start_ms;
+		if (r == 0 && command->claim.rules.has_once)
+			r = task_find_error(ledger, id_op(&command->record->id),
+					    &command->claim.earlier.task.obstacle);
 		if (r == 0 && repeat->task_use != TASK_JOINS &&
 		    command->claim.earlier.found_by != FOUND_IN_TASK)
 			r = repeat->digests ? match_http_describe(ledger, command)
 					    : match_mcp_describe(ledger, command);
 		return r == 0 && repeat->binds_call_id ? put_alias(ledger, command, ALIAS_CALL) : r;
 	}
-	r = ledger_put_server(ledger, command);
+	if (repeat->once_route && repeat->is_key_hex)
+		r = match_once_keeps_key(ledger, command, id_op(&command->record->id));
+	r = r < 0 ? r : ledger_put_server(ledger, command);
 	if (r == 0 && repeat->recorded)
 		r = match_recorded(ledger, command);
 	if (r == 0 && repeat->digests)

@@ -66,13 +66,17 @@ int match_http(struct ledger *ledger, struct store_command *command,
 {
 	struct repeat_facts it = {0};
 	int64_t op = 0;
-	int r;
+	int r, keeps_key = 0;
 
 	if (command->claim.repeat.match == MATCH_CONTENT || command->claim.repeat.resumes)
 		return match_content(ledger, command, out_record);
 	if (command->claim.repeat.match || !command->claim.repeat.matches_new_key)
 		return 0;
 	r = ledger_find_key(ledger, command, &op);
+	if (r >= 0 && command->claim.repeat.once_route)
+		keeps_key = match_once_keeps_key(ledger, command, r == 0 ? op : 0);
+	if (keeps_key != 0)
+		return keeps_key < 0 ? keeps_key : 0;
 	if (r == 0)
 		r = must_match_again(ledger, &command->claim, op);
 	if (r <= 0)

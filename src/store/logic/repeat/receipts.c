@@ -230,6 +230,8 @@ int receipts_store(struct ledger *ledger, const struct store_command *command)
 
 	if (r != 0 || receipt->is_task_only)
 		return r;
+	if (receipt->kind == STORE_RECEIPT_FAILED)
+		return task_fail_handle(ledger, receipt->handle);
 	if (receipt->kind == STORE_RECEIPT_HELD)
 		return note_hold(ledger, receipt);
 	if (receipt->kind == STORE_RECEIPT_BYPASS) {

@@ -46,7 +46,7 @@ static int meet(const struct task_walk *walk, struct store_command *command, int
 		.may_be_deleted = r == DELETION_DOUBTFUL,
 		.may_resume = task_may_resume(walk, *out_record),
 	};
-	return 0;
+	return task_find_error(ledger, op, &command->claim.earlier.task.obstacle);
 }
 
 void task_read_facts(const struct store_earlier *earlier, const struct store_operation *record,
@@ -68,6 +68,8 @@ static int is_key_drawn(const struct task_walk *content, const struct store_task
 	struct task_entry digest = {0};
 	int r = 0;
 
+	if (content->keeps_keys && content->entry.key)
+		return 0;
 	if (task->is_key_random && task->is_key_hex)
 		r = alias_read(content->ledger,
 			       alias_task_key(&content->list, TASK_DIGEST_KEY, &digest));
@@ -123,15 +125,19 @@ static bool lacks_key(const struct task_entry *entry, const struct store_task *t
 }
 
 /* A key names its write, whatever the order of the writes. Leaves entry.op 0 without a match. */
-static int find_identical(struct task_walk *content, const struct store_task *task)
+static int find_identical(struct task_walk *content, struct store_claim *claim)
 {
+	const struct store_task *task = claim->repeat.task;
 	struct task_entry *entry = &content->entry;
 	int r = 0;
 
 	*entry = (struct task_entry){0};
 	if (task->key && content->head.op)
 		r = read_key(content, task);
-	if (entry->op && content->is_exact && task->is_key_random)
+	if (r == 0 && task->key_place && content->head.op)
+		r = task_walk_judge_key(content, task);
+	claim->earlier.has_new_kept_key = content->keeps_keys && !entry->op;
+	if (r == 0 && entry->op && content->is_exact && task->is_key_random && !content->keeps_keys)
 		r = is_key_unused(content);
 	if (r != 0) {
 		content->skipped = entry->op;
@@ -139,6 +145,8 @@ static int find_identical(struct task_walk *content, const struct store_task *ta
 	}
 	if (entry->op && (!content->credential || entry->credential == content->credential)) {
 		r = task_is_marked(content->ledger, TASK_EVERY_RUN, entry->op);
+		if (r == 0)
+			r = task_names_other_user(content->ledger, task->user, entry->op);
 		r = r == 0 ? task_walk_counts(content, entry->op) : MIN(r, 0);
 	} else {
 		r = task_walk_to_first(content);
@@ -237,7 +245,8 @@ static int pass_identical(const struct task_walk *content, struct task_walk *rou
 	it.is_permitted = r > 0 || (is_deleted && route->position == INT64_MAX);
 	if (r < 0 || !repeat_runs(&it))
 		return r < 0 ? r : 0;
-	is_replaced = is_deleted || it.task.obstacle == TASK_NOT_STORED;
+	is_replaced =
+		is_deleted || it.task.obstacle == TASK_NOT_STORED || it.task.obstacle == TASK_ERROR;
 	r = task_mark(route->ledger, is_replaced ? TASK_EVERY_RUN : route->run,
 		      (struct task_mark){op, .at_ms = now_of(route)});
 	return r < 0 ? r : 1;
@@ -265,6 +274,8 @@ static int reserve(struct task_walk *content, struct store_command *command,
 		repeat->matches_new_key || (repeat->match == MATCH_CONTENT && repeat->digests);
 	int64_t key = repeat->task->key;
 	struct task_mark mark = {content->entry.op, now_of(content), repeat->task->credential};
+	const struct hash route = alias_list_name(repeat->task, content->of, LIST_ROUTE);
+	struct proof lent = {content->entry.op, content->run, content->entry.key};
 	int r;
 
 	if (command->claim.earlier.task.obstacle)
@@ -282,6 +293,8 @@ static int reserve(struct task_walk *content, struct store_command *command,
 	command->claim.earlier.is_awaited = r > 0;
 	if (r == 0 && key && !tracks_client && record->state == STATE_COMPLETED)
 		r = task_mark(content->ledger, content->run, mark);
+	if (r == 0 && repeat->task->key_place)
+		r = alias_write(content->ledger, alias_proof(PROOF_LENT, &route, key, &lent));
 	if (r != 0 || !key)
 		return MIN(r, 0);
 	content->entry.key = key;
@@ -294,7 +307,7 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 {
 	const struct store_task *task = command->claim.repeat.task;
 	const struct task_entry *entry = &content->entry;
-	int r = find_identical(content, task);
+	int r = find_identical(content, &command->claim);
 	bool is_retry = task->key && task->key == entry->key && task->is_key_random;
 	bool has_other_key = task->key && task->key != entry->key && !content->is_exact &&
 			     !content->has_key && !lacks_key(entry, task);
@@ -306,7 +319,7 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 	if (r != 0)
 		return r;
 	if (!entry->op)
-		return task->is_guarded && content->head.op
+		return task->is_guarded && content->head.op && !content->keeps_keys
 			       ? match_replayed(content, route, command, out_record)
 			       : 0;
 	if (entry->run == content->run)

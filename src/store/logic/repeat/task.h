@@ -31,6 +31,10 @@ int task_match(struct ledger *ledger, struct store_command *command,
 int task_dismisses(struct ledger *ledger, const struct store_command *command,
 		   struct store_operation *record);
 
+/* Sets an *obstacle that is 0 to TASK_ERROR, if `op` ended so. Also under --once. */
+int task_find_error(struct ledger *ledger, int64_t op, enum task_obstacle *obstacle);
+int task_fail_handle(struct ledger *ledger, int64_t handle); /* STORE_RECEIPT_FAILED */
+
 /* The enum permit_use of a new permit for `record`, or a failure. */
 int task_choose_permit(struct ledger *ledger, const struct store_operation *record);
 

@@ -1,6 +1,6 @@
 /*
  * Tells a task's users apart. A new credential is normally the same user's new token, so it gets
- * the earlier result. Only a run that uses several for one write shows that it may be another user.
+ * the earlier result. It may be another user's if it names one, or a run uses several for a write.
  */
 #include "store/logic/repeat/task_list.h"
 
@@ -26,6 +26,30 @@ static int has_several_credentials(const struct task_walk *content)
 	int64_t second = content->head.second;
 
 	return second > 0 ? task_walk_counts(content, second) : second == SECOND_CERTAIN;
+}
+
+int task_names_other_user(struct ledger *ledger, int64_t user, int64_t op)
+{
+	struct proof made = {0};
+	int r = user && op ? alias_read(ledger, alias_proof(PROOF_USER, NULL, op, &made)) : 0;
+
+	return r < 0 ? r : made.op && made.value != user;
+}
+
+int task_walk_choose_user(struct task_walk *walk)
+{
+	struct hash own = alias_proof(PROOF_USER, &walk->list, walk->user, &(struct proof){0}).name;
+	struct task_head head;
+	int r = alias_read(walk->ledger, alias_task_head(&own, &head));
+
+	/* A list that is split by credential may have the user's writes from an earlier release. */
+	if (r == 0 && !head.op && !walk->head.second)
+		r = task_names_other_user(walk->ledger, walk->user, walk->head.op);
+	if (r > 0 || head.op) {
+		walk->list = own;
+		walk->head = head;
+	}
+	return MIN(r, 0);
 }
 
 int task_walk_narrow(struct task_walk *content)

@@ -35,7 +35,8 @@ struct search {
 	const struct store_task *task;
 	enum task_kind of;
 	const struct store_operation *record;
-	int64_t after; /* only later operations count */
+	int64_t after;		  /* only later operations count */
+	enum task_deletion guess; /* by a DELETE without its ID: a cancelled order keeps refunds */
 	struct arena mem;
 	struct creation_names names;
 	const struct json_value *created; /* the response, or else the request; or NULL */
@@ -270,7 +271,7 @@ static void find_by_filter(struct search *search)
 			continue;
 		is_compared |= filter.len && hash_to_int(name) == field;
 		if (filter.len && find_filtered(search, path, filter))
-			weigh(search, DELETION_CERTAIN);
+			weigh(search, name_is_among(name, "id") ? DELETION_CERTAIN : search->guess);
 	}
 	if (!is_compared && find_filtered(search, path, STR("")))
 		weigh(search, doubt(search));
@@ -297,14 +298,13 @@ static void find_parents(struct search *search, bool has_id)
 		is_below |= str_contains(search->names.names[i].url, path);
 	for (int i = 0; i < PARENTS_MAX && (path = task_collection_of(path)).len; i++) {
 		if (find_whole(search, path))
-			weigh(search, is_below ? DELETION_CERTAIN : doubt(search));
+			weigh(search, is_below ? search->guess : doubt(search));
 		if (!find_filtered(search, path, STR("")))
 			continue;
 		if (is_collection(search, path))
 			weigh(search, DELETION_DOUBTFUL);
 		else
-			weigh(search,
-			      i == 0 && is_in_collection ? DELETION_CERTAIN : doubt(search));
+			weigh(search, i == 0 && is_in_collection ? search->guess : doubt(search));
 	}
 }
 
@@ -327,7 +327,8 @@ static void find_item(struct search *search)
 	bool is_unreadable = !search->created && search->record->answer.body.len;
 
 	if (find_whole(search, search->task->path))
-		weigh(search, DELETION_CERTAIN);
+		weigh(search, str_equal(search->record->method, STR("PUT")) ? DELETION_CERTAIN
+									    : search->guess);
 	find_parents(search, has_id);
 	if (!has_id && find(search, DELETED_COLLECTION, search->task->path)) {
 		bool has_names = add_json_names(search, search->task->body);
@@ -351,6 +352,7 @@ static int find_in(struct ledger *ledger, const struct store_task *task, enum ta
 {
 	struct search search = {ledger, task, of, record, .after = after};
 
+	search.guess = task->is_named ? DELETION_POSSIBLE : DELETION_CERTAIN;
 	arena_init(&search.mem, SCRATCH_MAX);
 	if (find(&search, DELETED_HOST, STR("")))
 		find_item(&search);

@@ -27,8 +27,10 @@ int task_dismisses(struct ledger *ledger, const struct store_command *command,
 	const struct store_task *task = command->claim.repeat.task;
 	enum task_memory memory = task_memory_of(record);
 	struct str run;
-	int r;
+	int r = task ? task_names_other_user(ledger, task->user, id_op(&record->id)) : 0;
 
+	if (r != 0)
+		return r;
 	if (!task || !task_is_listed(task, TASK_OF_RUN) || record->state != STATE_COMPLETED ||
 	    !(record->origin.flags & ORIGIN_TASK))
 		return 0;
@@ -49,10 +51,11 @@ int task_dismisses(struct ledger *ledger, const struct store_command *command,
 /* A replay leaves no alias, and the newest variant may be another client's write. */
 static int read_last_replay(struct ledger *ledger, const struct store_task *task, int64_t *out_ms)
 {
-	const struct hash list = alias_list_name(task, TASK_OF_RUN, LIST_CONTENT);
-	struct task_reader reader;
-	int r = alias_read(ledger, alias_task_reader(&list, task->runs[TASK_OF_RUN].run, &reader));
+	struct task_reader reader = {0};
+	struct task_walk walk;
+	int r = task_walk_open(&walk, ledger, task, TASK_OF_RUN, LIST_CONTENT);
 
+	r = r < 0 ? r : alias_read(ledger, alias_task_reader(&walk.list, walk.run, &reader));
 	return reader.op ? task_read_delivery(ledger, task, reader.op, out_ms) : r;
 }
 
@@ -98,6 +101,7 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 			repeat->task->runs[TASK_OF_RUN].run ? TASK_OF_RUN : TASK_OF_CALL;
 		r = task_find_deletion(ledger, repeat->task, earlier->task.kind, command->record);
 		earlier->task.obstacle = r >= DELETION_POSSIBLE ? TASK_DELETED : TASK_REPLAYABLE;
+		r = r < 0 ? r : task_find_error(ledger, op, &earlier->task.obstacle);
 	} else {
 		/* A replay to another run leaves the operation's own receipts as they were. */
 		r = task_read_delivery(ledger, repeat->task, op, &earlier->delivered_ms);

@@ -93,13 +93,16 @@ int task_walk_open(struct task_walk *walk, struct ledger *ledger, const struct s
 				   .kind = kind,
 				   .list = alias_list_name(task, of, kind),
 				   .run = task->runs[of].run,
+				   .user = task->user,
 				   .is_exact = task->runs[of].is_exact,
 				   .steps = RECEIPT_STEPS_MAX};
 	r = alias_read(ledger, alias_task_head(&walk->list, &walk->head));
 	if (r == 0 && !walk->head.op && kind != LIST_CREDENTIAL)
 		r = find_former_list(walk, *task);
+	if (r == 0 && task->user && kind != LIST_CREDENTIAL)
+		r = task_walk_choose_user(walk);
 	/* The first credential may skip the entries of others, who must not lose their place. */
-	walk->cursor_owner = walk->run;
+	walk->cursor_owner = walk->run ^ task->user;
 	if (walk->head.second && task->credential == walk->head.credential)
 		walk->cursor_owner ^= task->credential;
 	if (r == 0 && walk->head.op)
@@ -194,6 +197,8 @@ int task_walk_on(struct task_walk *walk)
 		r = task_is_marked(walk->ledger, walk->run, walk->entry.op);
 		if (r == 0)
 			r = task_is_marked(walk->ledger, TASK_EVERY_RUN, walk->entry.op);
+		if (r == 0)
+			r = task_names_other_user(walk->ledger, walk->user, walk->entry.op);
 		if (r == 0)
 			r = task_walk_counts(walk, walk->entry.op);
 		else if (r > 0)
@@ -296,6 +301,7 @@ int task_add(struct ledger *ledger, const struct store_command *command)
 	const struct store_task *task = command->claim.repeat.task;
 	struct store_operation *record = command->record;
 	struct task_marked marked = {id_op(&record->id), command->claim.is_provisional};
+	struct proof made = {marked.op, .value = task->user};
 	int r = 0;
 
 	if (command->claim.did_pick_up) {
@@ -303,6 +309,8 @@ int task_add(struct ledger *ledger, const struct store_command *command)
 		r = ledger->rows->origin_flags_put(ledger, id_op(&record->id),
 						   record->origin.flags);
 	}
+	if (r == 0 && task->user)
+		r = alias_write(ledger, alias_proof(PROOF_USER, NULL, made.op, &made));
 	if (r == 0 && command->claim.marker.len)
 		r = alias_write(ledger, alias_task_marked(command->claim.marker, &marked));
 	if (r == 0 && str_equal(record->method, STR("PATCH")))

@@ -8,6 +8,7 @@
  *
  * A write with another credential than the first of its content also enters a list for that
  * credential. Those lists are read only once one run has made the write under several credentials.
+ * If credentials name their users, each further user has lists of their own.
  *
  * All of this is aliases (alias.h), which are purged with their operation.
  */
@@ -35,7 +36,9 @@ struct task_walk {
 	int64_t cursor_owner; /* usually `run` */
 	int64_t cursor, position;
 	int64_t credential; /* only its entries count; 0: all do */
+	int64_t user;	    /* entries that name another one do not count */
 	bool is_exact;
+	bool keeps_keys; /* the job does, where the claim has its key */
 	bool has_key;	 /* the list's name covers the claim's idempotency key */
 	int64_t skipped; /* an operation whose entries do not count; or 0 */
 	int steps;
@@ -81,6 +84,12 @@ int task_walk_read_last(const struct task_walk *walk, int64_t skipped, struct ta
 
 bool task_is_other_credential(const struct store_task *task, int64_t credential);
 
+/* 1: the credential of `op` named a user, and not this one. A `user` of 0 may be anybody. */
+int task_names_other_user(struct ledger *ledger, int64_t user, int64_t op);
+
+/* Changes to the user's own list, unless the one whose head the walk has just read is theirs. */
+int task_walk_choose_user(struct task_walk *walk);
+
 /* Does the write also belong in a LIST_CREDENTIAL? */
 bool task_has_own_list(const struct task_walk *content, const struct store_task *task);
 
@@ -95,6 +104,9 @@ int task_is_for_other_user(const struct task_walk *content, const struct store_t
 
 /* 1: the run gave the claim's own result to another credential. The walk can now find it again. */
 int task_reclaim(struct task_walk *content);
+
+/* kept_keys.c: once the entry of the claim's key is read. Drops one that was a wrong guess. */
+int task_walk_judge_key(struct task_walk *content, const struct store_task *task);
 
 /* task_delete_add.c */
 

@@ -73,13 +73,46 @@ int task_end(struct ledger *ledger, const struct store_command *command,
 	     struct store_operation *record, int64_t claimed_ms)
 {
 	bool is_delete = str_equal(record->method, STR("DELETE"));
+	struct proof proof = {id_op(&record->id), .value = command->move.is_named};
+	int r = 0;
 
-	if (!(record->origin.flags & ORIGIN_TASK) || !operation_is_terminal(record->state))
-		return 0;
+	if (record->state == STATE_COMPLETED && command->move.has_error)
+		r = alias_write(ledger, alias_proof(PROOF_ERROR, NULL, proof.op, &proof));
+	else if (command->move.handle)
+		r = alias_write(ledger,
+				alias_proof(PROOF_HANDLE, NULL, command->move.handle, &proof));
+	if (r < 0 || !(record->origin.flags & ORIGIN_TASK) || !operation_is_terminal(record->state))
+		return r;
 	if (record->state == STATE_COMPLETED)
 		set_memory(&record->origin.flags, memory_at_end(command, record));
 	if (is_delete || task_remembers(TASK_OF_RUN, record))
 		record->expires_ms =
 			MAX(record->expires_ms, time_add(record->updated_ms, claimed_ms));
 	return ledger->rows->origin_flags_put(ledger, id_op(&record->id), record->origin.flags);
+}
+
+int task_find_error(struct ledger *ledger, int64_t op, enum task_obstacle *obstacle)
+{
+	struct proof error;
+	int r = alias_read(ledger, alias_proof(PROOF_ERROR, NULL, op, &error));
+
+	if (error.op && !*obstacle)
+		*obstacle = TASK_ERROR;
+	return r;
+}
+
+int task_fail_handle(struct ledger *ledger, int64_t handle)
+{
+	struct store_operation record = {0};
+	struct proof call;
+	int r = alias_read(ledger, alias_proof(PROOF_HANDLE, NULL, handle, &call));
+
+	if (r != 0 || !call.op)
+		return r;
+	if (call.value)
+		return alias_write(ledger, alias_proof(PROOF_ERROR, NULL, call.op, &call));
+	r = ledger->rows->operation_get(ledger, call.op, NULL, &record);
+	set_memory(&record.origin.flags, TASK_FAILURE);
+	return r != 0 ? MIN(r, 0)
+		      : ledger->rows->origin_flags_put(ledger, call.op, record.origin.flags);
 }

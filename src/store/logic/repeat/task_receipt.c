@@ -22,11 +22,12 @@ int task_walk_reserve(const struct task_walk *content)
 static int release(struct ledger *ledger, const struct store_receipt *receipt, enum task_kind of,
 		   enum task_list kind)
 {
-	const struct hash list = alias_list_name(receipt->task, of, kind);
-	struct task_reader reader;
-	const struct alias alias = alias_task_reader(&list, receipt->task->runs[of].run, &reader);
-	int r = alias_read(ledger, alias);
+	struct task_reader reader = {0};
+	struct task_walk walk;
+	int r = task_walk_open(&walk, ledger, receipt->task, of, kind);
+	const struct alias alias = alias_task_reader(&walk.list, walk.run, &reader);
 
+	r = r < 0 ? r : alias_read(ledger, alias);
 	if (!reader.op || reader.waiter != receipt->waiter)
 		return r;
 	reader.waiter = 0;
