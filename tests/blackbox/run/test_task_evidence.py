@@ -13,7 +13,7 @@ from harness.remote_mcp import JSON, SSE, RemoteClient, returns
 from harness.upstream import drop
 
 from . import test_task
-from .test_task import json_answer, permit, without_key
+from .test_task import json_answer, permit
 from .test_task_restart import MODES, operate, posts, report
 
 shared, start = test_task.shared, test_task.start
@@ -63,7 +63,6 @@ def test_each_named_user_has_their_own_result_across_renewals(start, plain, mode
     assert {user: send_with(third, sign(user)) for user in reversed(results)} == results and posts(plain) == 3
 
 
-@without_key
 def test_unknown_write_holds_only_its_own_user(start, plain):
     plain.plan('/repos', drop())
     send_with(start(), basic('ann'))
@@ -81,12 +80,11 @@ def test_tokens_and_ci_jobs_name_no_user(start, plain):
         assert plain.effects(f'/{number}') == 1
 
 
-@without_key
 @pytest.mark.parametrize('meta, bob', [({}, ['result 2']), ({'io.counterfoil/token': 'order-1'}, [])])
 def test_remote_tool_serves_each_named_user(shared, remote, meta, bob):
     """A second user of one idempotency key is refused."""
     def call(user):
-        run = shared.open('--task', 'users', '--host', remote.host)
+        run = shared.open('--data', shared.data, '--task', 'users', '--host', remote.host)
         result = RemoteClient(run, remote, token=jwt(user).split()[1]).connect().call(_meta=meta)
         return re.findall(r'result \d', json.dumps(result))
     results = [call(user) for user in ('ann', 'bob', 'bob', 'ann')]
@@ -179,7 +177,6 @@ def test_error_leaves_a_business_key_unknown(start, plain, shared):
         assert attempt.send(path, {'n': 1})[0] == 201
 
 
-@without_key
 @pytest.mark.parametrize('options, status, media_type, expected', [
     ('--task a', 'failed', JSON, 'created'), ('--task b', 'failed', SSE, 'created'),
     ('--task c', 'completed', JSON, 't1'),
@@ -187,7 +184,7 @@ def test_error_leaves_a_business_key_unknown(start, plain, shared):
     ('--once tool:create_issue', 'failed', JSON, 'possible-repeat')])
 def test_handle_of_a_failed_mcp_task_is_not_replayed(shared, remote, options, status, media_type, expected):
     remote.media_type = media_type
-    first, second = (RemoteClient(shared.open('--host', remote.host, *options.split()), remote,
+    first, second = (RemoteClient(shared.open('--data', shared.data, '--host', remote.host, *options.split()), remote,
                                   revision=MODERN).connect() for _ in range(2))
     remote.on('tools/call', returns(result={'resultType': 'task', 'taskId': 't1', 'status': 'working'}))
     remote.on('tasks/get', returns(result={'taskId': 't1', 'status': status}))
