@@ -339,6 +339,7 @@ static bool renews_credential(const struct request *request)
 	       queued->is_dispatched && !queued->was_uncertain && !request->policy.transport &&
 	       request->policy.settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL &&
 	       !str_equal(queued->account, request->account) &&
+	       request->command.claim.relation != NAMED_OTHER_USER &&
 	       request->command.claim.earlier.task.obstacle != TASK_DIFFERS &&
 	       !policy_upstream(&request->policy)->credential.secret.len;
 }

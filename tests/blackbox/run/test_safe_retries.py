@@ -11,6 +11,7 @@ from harness.waiting import eventually
 
 from . import test_once
 from .test_isolation import approve, operations, states
+from .test_named import basic
 from .test_once import ONCE, client_of
 from .test_task import without_key
 
@@ -216,3 +217,17 @@ def test_approved_write_is_finished_with_a_new_token(shell, plain, headers, rule
     approve(shell, operations(shell)[1])
     assert eventually(lambda: states(shell)[1] == 'completed')
     assert send('new') == 201 and plain.effects() == 1 and plain.last('/x').get('Authorization') == 'Bearer new'
+
+
+def test_another_user_does_not_cancel_an_approved_write_that_got_401(shell, plain):
+    def send(user):
+        client = client_of(shell, plain, *options)
+        client.token = basic(user, 'secret')
+        return client.send('/x', {'name': 'a'})[0]
+    options = declare(shell, plain, {'approval': {'when': 'always'}, 'unique': {'by': ['name']}},
+                      outbox={'first_pause': '1m'}, undeclared='record')
+    plain.plan('/x', refuse(401))
+    send('ann')
+    approve(shell, operations(shell)[0])
+    assert eventually(lambda: plain.seen() and states(shell) == ['queued'])
+    assert send('bob') == 409 and states(shell) == ['queued']
