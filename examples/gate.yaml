@@ -1089,6 +1089,11 @@ mcp:
     # Marks the action as inherently idempotent, such as a PUT to an ID. It needs no
     # idempotency key and can be resent.
     # natural: true
+  # orders.search:
+    # route: POST /v1/orders/search
+    # Like natural, but --guard and --once override it, and a POST whose path names a read
+    # counts as one. config import-openapi writes it.
+    # assume_natural: true
   # messages.send:
     # route: POST /
     # AWS operation, without its service prefix, or JSON-RPC method that the action matches

@@ -5,6 +5,9 @@
  * each page of a checkpoint. The buffer is written before the file is read, measured, truncated or
  * synced, so the same bytes reach the file in the same order. A write error therefore comes from a
  * later call, at the latest from the sync, and fails the same commit or checkpoint.
+ *
+ * This relies on exclusive locking, so that no other connection reads the file meanwhile, and on
+ * `synchronous = FULL`, so that every commit ends with a sync.
  */
 #ifndef STORE_SQLITE_WRITE_BUFFER_H
 #define STORE_SQLITE_WRITE_BUFFER_H
