@@ -12,13 +12,15 @@
 /* Elsewhere in a path, "graphql" may be the name of a repository or a project. */
 static bool is_graphql(const struct settings_upstream *upstream, const struct http_request *head)
 {
-	struct str rest = head->parts.path, segment, last = {0}, name = {0};
+	struct str rest = head->parts.path, segment, last = {0};
 
 	while (rest.len && str_split(&rest, '/', &segment))
 		last = segment.len ? segment : last;
-	str_split(&last, '.', &name);
+
 	return reads_is_graphql(upstream, head->parts.path) ||
-	       (str_equal(head->method, STR("POST")) && str_equal_nocase(name, STR("graphql"))) ||
+	       (str_equal(head->method, STR("POST")) &&
+		(str_equal_nocase(last, STR("graphql")) ||
+		 str_equal_nocase(last, STR("graphql.json")))) ||
 	       str_starts_with_nocase(headers_value(head, STR("Content-Type")),
 				      STR("application/graphql"));
 }

@@ -431,7 +431,7 @@ def test_graphql_query_passes_a_named_endpoint(start, plain):
 @pytest.mark.parametrize('pattern, effects', [('* /repos/* by title', 3), ('op:pay by id', 6)])
 def test_repository_named_graphql_is_no_endpoint(start, plain, pattern, effects):
     agent = start('--only', pattern)
-    for route in ('POST /repos/a/graphql-server/issues', 'POST /repos/graphql/b/issues', 'PATCH /repos/a/graphql') * 2:
+    for route in ('POST /repos/a/graphql-js/issues', 'POST /repos/graphql/graphql.md', 'PATCH /repos/a/graphql') * 2:
         method, path = route.split()
         assert agent.result(path, {'title': 'A mutation fails'}, method).startswith('obj_')
     assert plain.effects() == effects
