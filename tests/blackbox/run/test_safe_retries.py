@@ -198,6 +198,7 @@ def test_unknown_tool_call_under_once_ends_with_the_retention(shell, remote, clo
     ({}, {}, {}, None),
     pytest.param({}, {}, {}, 't', marks=without_key),
     ({'Idempotency_Key': str(uuid.uuid4())}, {}, {}, None),
+    (KEY, {}, {}, None),
     (KEY, {'unique': {'by': ['name'], 'scope': 'global'}}, {}, None),
     (KEY, {'unique': {'by': ['name']}}, {'undeclared': 'record'}, None),
     ({}, {'unique': {'by': ['name']}}, {'undeclared': 'record', 'accounts': {'from': 'project'}}, None),

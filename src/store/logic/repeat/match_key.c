@@ -21,6 +21,9 @@ static bool is_lost(const struct store_one_user *user, const struct store_operat
 	}
 	if (other->job.accepted_ms || record_awaits_retry(other))
 		return false;
+	/* Or the dispatcher could send it after its retry, once the old token works again. */
+	if (other->state == STATE_QUEUED && other->answer.status == 401)
+		return true;
 	return operation_is_open(other->state) ? other->was_uncertain : other->decided_by.len > 0;
 }
 
