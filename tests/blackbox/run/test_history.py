@@ -117,9 +117,9 @@ def test_held_requests_are_bounded_encrypted_and_only_for_operators(start):
 
 def test_operator_of_one_account_does_not_see_the_held_request_of_another(start):
     agent = start()
-    earlier, = ids(agent.run('first', options=TASK, curl=('-u', 'ann:secret')))
+    earlier, = ids(agent.run('first', options=TASK, curl=('--oauth2-bearer', 'ann')))
     for body, user in (('n=1', 'ann'), ('n=2', 'bob'), ('n=3', 'ann')):
-        agent.run(body, options=TASK, curl=('-u', f'{user}:secret'))
+        agent.run(body, options=TASK, curl=('--oauth2-bearer', user))
     whole = agent.show(earlier)
     scoped = person(agent.gate, 'ann', 'operator', account=whole['account']).ask('/api/operations/' + earlier).json()
     assert [each['request']['body'] for each in whole['held_requests']] == ['n=3', 'n=2', 'n=1']

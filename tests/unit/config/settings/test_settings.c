@@ -400,7 +400,7 @@ static void the_examples_actions_are_right(void **state)
 	buf_append_str(&actions, STR("upstreams: {crm: {url: 'http://127.0.0.1:9/mcp'}}\n"));
 	buf_append_byte(&actions, '\0');
 	settings = parse(actions.at);
-	assert_int_equal(settings->action_count, 12);
+	assert_int_equal(settings->action_count, 13);
 	assert_int_equal(settings->mcp.server_count, 2);
 	assert_int_equal(settings->actions[0].field_count, 8);
 	assert_int_equal(settings->actions[1].response.failed_when.count, 2);
