@@ -155,6 +155,10 @@ static const struct {
 				   NEXT_REPEAT,
 				   "If it is a new write, send it under a new --task, or after",
 				   "other_key"},
+	[REPORT_TASK_UNNAMED] = {"task_resent",
+				 "possible duplicate: sent because it is not named, although the "
+				 "task had protected a write there",
+				 NEXT_TEXT, "To stop it, add", "unnamed"},
 	[REPORT_WITHHELD] = {"withheld",
 			     NOT_SENT "because --once gave it an earlier write's response",
 			     NEXT_REPEAT, "If it is a new write, send it without --once, or after"},
@@ -410,19 +414,26 @@ static void advise_on_duplicate(const struct report_item *line, struct buf *out)
 static void advise_on_replay(const struct report_item *line, const char *id, const char *data,
 			     struct buf *out)
 {
-	if (line->detail == DETAIL_NEEDS_PERMIT || report_place_is_shared(&line->place)) {
-		buf_printf(out, ". If it must run again, use `counterfoil op repeat %s", id);
-		report_end_command(data, out);
-		return;
+	/* A final wildcard would also exempt the routes below it, where a POST may create. */
+	bool is_too_wide = str_ends_with(str_from(line->place.path), STR(PATH_MASK)) &&
+			   strcmp(line->place.method, "POST") == 0;
+	bool has_pattern =
+		line->detail != DETAIL_NEEDS_PERMIT && !report_place_is_shared(&line->place);
+
+	if (has_pattern) {
+		buf_printf(out, ". If it must not repeat, name it with");
+		write_option("--only", &line->place, out);
+		buf_printf(out, "; " ONLY_COST " and are sent");
 	}
-	buf_printf(out, ". If it must not repeat, name it with");
-	write_option("--only", &line->place, out);
-	buf_printf(out, "; " ONLY_COST " and are sent");
-	/* A final wildcard would also exempt the routes below it. */
-	if (line->detail == DETAIL_NEEDS_PATTERN &&
-	    !str_ends_with(str_from(line->place.path), STR(PATH_MASK))) {
+	if (line->detail == DETAIL_SAME_KEY) {
+		buf_printf(out, ". If it must run again, name only other writes, or change its "
+				"idempotency key");
+	} else if (has_pattern && !is_too_wide) {
 		buf_printf(out, ". If it must run again, and twice is harmless, add");
 		write_option("--idempotent", &line->place, out);
+	} else {
+		buf_printf(out, ". If it must run again, use `counterfoil op repeat %s", id);
+		report_end_command(data, out);
 	}
 }
 
@@ -520,7 +531,8 @@ static void advise(const struct report_item *line, struct str run, const char *d
 void report_write_next(const struct report_item *line, struct str run, const char *data,
 		       struct buf *out)
 {
-	if (line->kind == REPORT_UNNAMED || line->detail == DETAIL_NAMED)
+	if (line->kind == REPORT_UNNAMED || line->kind == REPORT_TASK_UNNAMED ||
+	    line->detail == DETAIL_NAMED)
 		advise_only(line, line->detail != 0, out);
 	else if (line->kind == REPORT_REJECTED && report_place_note(&line->place).len)
 		buf_append_str(out, report_place_note(&line->place));

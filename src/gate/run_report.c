@@ -183,6 +183,16 @@ void run_report_add_own(struct run_report *report, const struct report_item *ite
 	report->direct[slot].is_ready = true;
 }
 
+void run_report_widen_replays(struct run_report *report, const struct report_place *sent)
+{
+	report->version++;
+	for (size_t i = 0; i < used_of(report); i++) {
+		if (is_about_replays(report->items[i].kind) && report->items[i].detail)
+			(void)report_place_widen(&report->items[i].place, sent);
+	}
+	report->version++;
+}
+
 enum report_kind run_report_settle(struct run_report *report, const struct operation_id *id)
 {
 	for (size_t i = 0; i < used_of(report); i++) {

@@ -114,6 +114,7 @@ enum report_kind {
 	REPORT_TASK_OVERTAKEN,
 	REPORT_TASK_OTHER_CREDENTIAL,
 	REPORT_TASK_OTHER_KEY,
+	REPORT_TASK_UNNAMED,
 	REPORT_WITHHELD,
 
 	REPORT_KINDS,
@@ -239,6 +240,9 @@ bool report_is_same_line(const struct report_item *a, const struct report_item *
 
 /* Replaces the item of the same operation, or counts one more of its line. NULL: no room. */
 struct report_item *run_report_add(struct run_report *report, const struct report_item *item);
+
+/* Makes the advice on a route's replays cover a write that was sent there under another ID. */
+void run_report_widen_replays(struct run_report *report, const struct report_place *sent);
 
 /* Takes back up to `count` events of this kind and place. */
 void run_report_retract(struct run_report *report, const struct report_item *item, uint64_t count);

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "core/name_words.h"
 #include "core/token.h"
+#include "gate/flow/replay_report.h"
 
 #include <stdlib.h>
 
@@ -146,6 +147,9 @@ static void on_claimed(struct store_command *command)
 		if (!name_is_among(recording->operation.method, "PUT DELETE"))
 			store_link(recording->worker->gate->store, &line->id, &earlier->passed,
 				   true);
+	} else if (recording->run && command->claim.repeat.recorded &&
+		   task_history_has_route(recording->run->history, &recording->operation)) {
+		line->kind = REPORT_TASK_UNNAMED;
 	}
 	if (recording->run && line->kind)
 		run_report_add(recording->run->report, line);

@@ -90,6 +90,19 @@ bool task_history_add(struct task_history *history, const struct store_list *pag
 	return history->count < HISTORY_MAX;
 }
 
+bool task_history_has_route(const struct task_history *history, const struct store_operation *write)
+{
+	int64_t route;
+
+	history = history->outer ? history->outer : history;
+	route = history->count ? describe(write, write->header_digests).route : 0;
+	for (size_t i = 0; i < history->count; i++) {
+		if (history->writes[i].route == route && history->writes[i].is_remembered)
+			return true;
+	}
+	return false;
+}
+
 /* A fingerprint covers the account, so under a new token or signature only the route is left. */
 static bool repeats(const struct request *request, const struct earlier_write *own,
 		    const struct earlier_write *earlier)
@@ -171,9 +184,10 @@ static bool has_other_key(const struct request *request)
 {
 	struct str key = request->repeat.own.token;
 
-	return !key_is_automatic(key) && (request->repeat.task.has_other_key ||
-					  (request->input.repeat.task->key && key_is_uuid(key) &&
-					   !str_ends_with(request->token, key)));
+	return request_is_decided_by_task(request) && !key_is_automatic(key) &&
+	       (request->repeat.task.has_other_key ||
+		(request->input.repeat.task->key && key_is_uuid(key) &&
+		 !str_ends_with(request->token, key)));
 }
 
 /* Only the retry of a lost response is certainly no new write. */
@@ -188,11 +202,25 @@ static bool is_withheld_by_once(const struct request *request, bool was_replayed
 		(it->is_delivered || it->may_be_unread || it->is_awaited || it->is_followed));
 }
 
+/* By its idempotency or business key, as after a DELETE that made its task forget it. */
+static bool is_replayed_by_key(const struct request *request)
+{
+	return !request->repeat.own.token.len;
+}
+
+static bool is_from_earlier_run(const struct request *request, bool is_in_history)
+{
+	if (!request_is_decided_by_task(request))
+		return is_in_history && is_replayed_by_key(request);
+	return request->input.tasks[TASK_OF_RUN].run &&
+	       !str_equal(request->repeat.task.run, request->input.run);
+}
+
 static enum report_detail remedy_of(const struct request *request, bool may_exempt)
 {
 	if (request->policy.is_named || request->policy.action)
 		return DETAIL_NO_REMEDY;
-	if (str_equal(request->repeat.own.token, request->token))
+	if (is_replayed_by_key(request) || str_equal(request->repeat.own.token, request->token))
 		return DETAIL_SAME_KEY;
 	return may_exempt ? DETAIL_NEEDS_PATTERN : DETAIL_NEEDS_PERMIT;
 }
@@ -230,21 +258,22 @@ void replay_report(const struct request *request, const struct report_place *pla
 	position = position_of(history, &result->id);
 	was_replayed = position < history->count && history->writes[position].is_repeated;
 	if (request->is_claimed || request->is_maker) {
+		if (history->count)
+			run_report_widen_replays(report, place);
 		/* A possible duplicate has a line of its own. */
 		if (result->outcome != OUTCOME_NOT_SENT && note_sent(request, history) &&
 		    (!request->repeat.again || request->input.repeat_kind == REPEAT_IDEMPOTENT))
 			run_report_add(report, &item);
 	} else if (is_replay && is_withheld_by_once(request, was_replayed)) {
 		warn(report, REPORT_WITHHELD, item);
-	} else if (is_replay && request_is_decided_by_task(request) &&
-		   request->input.tasks[TASK_OF_RUN].run &&
-		   !str_equal(request->repeat.task.run, request->input.run)) {
+	} else if (is_replay && is_from_earlier_run(request, position < history->count)) {
 		if (request->repeat.task.was_misdirected)
 			warn(report, REPORT_TASK_MISDIRECTED, item);
 		else if (request->repeat.task.may_be_deleted)
 			warn(report, REPORT_TASK_MAYBE_DELETED, item);
 		item.detail = remedy_of(request, may_exempt);
-		if (!was_replayed && request->repeat.task.kind == TASK_OF_RUN)
+		if (!was_replayed &&
+		    (request->repeat.task.kind == TASK_OF_RUN || is_replayed_by_key(request)))
 			report_task_replay(request, item, history, position);
 		item.kind = REPORT_TASK_REPLAYED;
 		snprintf(item.run, sizeof(item.run), "%.*s", STR_ARG(request->repeat.task.run));

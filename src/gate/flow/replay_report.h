@@ -21,6 +21,10 @@ struct task_history {
 /* Appends a page of the task's operations. False: it takes no more. */
 bool task_history_add(struct task_history *history, const struct store_list *page);
 
+/* Does the task remember a write with the same method, path and AWS operation? */
+bool task_history_has_route(const struct task_history *history,
+			    const struct store_operation *write);
+
 /* For every write, once its result is final. `may_exempt`: --idempotent would apply to it. */
 void replay_report(const struct request *request, const struct report_place *place, bool may_exempt,
 		   struct task_history *history);

@@ -71,6 +71,44 @@ def test_advice_names_one_operation_of_an_endpoint(job, plain):
     assert option[1] == 'op:CreateQueue' and plain.effects() == 5
 
 
+def test_advice_covers_the_ids_that_the_restart_sent(job, plain):
+    charges = [(f'/customers/{n}/charges', {}) for n in (101, 102, 103)]
+    job(charges[:1])
+    job(charges, *advised(job(charges), '/charges', '--only'))
+    assert plain.effects() == 3
+
+
+def test_forgotten_name_makes_a_reported_duplicate(job, plain):
+    job([SET, CHARGE])
+    only = ('--only', 'POST /value')
+    report = [line for line in job([SET, CHARGE, ('/new', {})], *only) if 'possible duplicate' in line]
+    job([SET, CHARGE], *only, *advised(report, '/charges', '--only'))
+    assert len(report) == 1 and plain.effects('/charges') == 2
+
+
+def test_undone_edits_of_several_items_have_one_remedy(job, plain):
+    def edits(value):
+        return [(f'/vms/{n}', {'to': value}, 'PATCH') for n in (101, 102)]
+    job(edits(2) + edits(1))
+    job(edits(2), *advised(warnings(job(edits(2))), '/vms', '--idempotent'))
+    assert plain.effects() == 6
+
+
+def test_deleted_item_that_its_own_key_replays_is_reported(job, plain):
+    job([keyed('item-1'), ('/charges/obj_1', {}, 'DELETE')])
+    [line] = warnings(job([keyed('item-1')]))
+    assert '/charges' in line and 'name only other writes' in line and plain.effects('/charges') == 1
+    job([keyed('item-1')], '--only', 'POST /other')
+    assert plain.effects('/charges') == 2
+
+
+def test_replay_by_a_business_key_is_listed(job):
+    only = ('--only', 'POST /charges by order')
+    job([CHARGE], *only)
+    [line] = job([CHARGE], *only)
+    assert '/charges: replayed' in line
+
+
 def test_replay_after_a_new_write_is_reported(job):
     drop, rows = ('/drop', {}), [('/rows', {'n': n}) for n in range(3)]
     job(rows[:2])
