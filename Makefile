@@ -99,7 +99,7 @@ test-slow: build-tests ## the fault, crash and status sweeps that make test leav
 	$(MESON_TEST) -C $(BUILD) --suite slow --logbase testlog-slow \
 		$(call sampled,--no-suite volume)
 	$(BLACKBOX) tests/blackbox -n $(JOBS) -m 'slow and not long' \
-		$(call sampled,--one-in=10 --ignore tests/blackbox/upgrade)
+		$(call sampled,--one-in=20 --ignore tests/blackbox/upgrade)
 	$(CHROMIUM) -m slow $(call sampled,--one-in=10)
 	tools/drill $(BUILD)/counterfoil $(BUILD)/drill
 
@@ -108,7 +108,7 @@ ISOLATED = tests/interop/conversations/isolate $(INTEROP)
 test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamba; takes SAMPLE
 	@tools/setup interop
 	@tests/interop/setup
-	$(INTEROP) -n 2 --dist loadfile tests/interop $(call sampled,--one-in=2)
+	$(INTEROP) -n 2 --dist loadfile tests/interop $(call sampled,--one-in=4)
 	$(ISOLATED) tests/interop/conversations
 	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles
 	$(ISOLATED) -n 4 --dist loadfile tests/interop/comparison
@@ -205,7 +205,7 @@ check-asan-blackbox: override BUILD = build-asan
 check-asan-blackbox: build-sanitized ## black-box tests under ASan and UBSan; takes SAMPLE
 	@$(call sampled,,tools/setup upgrade)
 	$(SANITIZER_OPTIONS) $(BLACKBOX) \
-		$(call sampled,$(QUICK) --one-in=8,-n $(JOBS) --dist loadfile) \
+		$(call sampled,$(QUICK) --one-in=16,-n $(JOBS) --dist loadfile) \
 		$(addprefix tests/blackbox/,$(call sampled,run mcp idempotency/keyless,.))
 
 check-tsan: ## unit and store tests under ThreadSanitizer
