@@ -8,6 +8,7 @@
 #include "core/graphql.h"
 #include "core/name.h"
 #include "core/name_words.h"
+#include "core/path.h"
 #include "core/query.h"
 #include "core/text.h"
 
@@ -46,11 +47,8 @@ static bool is_kubernetes_review(struct str path, struct str last)
 /* Decoded; empty if it is ambiguous. */
 static struct str last_segment(struct str path, char room[NAME_SIZE])
 {
-	struct str last = STR(""), segment;
+	struct str last = decode(path_last_segment(path), false, room);
 
-	while (str_split(&path, '/', &segment))
-		last = segment.len ? segment : last;
-	last = decode(last, false, room);
 	/* Some servers end the segment there, and for others it is part of an ID. */
 	for (size_t i = 0; i < last.len; i++) {
 		if (strchr("/\\;?#%", last.at[i]))

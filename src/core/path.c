@@ -157,3 +157,12 @@ int fingerprint_refuse(struct fingerprint_error *out_error, const char *format, 
 	va_end(arguments);
 	return FINGERPRINT_REFUSED;
 }
+
+struct str path_last_segment(struct str path)
+{
+	struct str last = STR(""), segment;
+
+	while (str_split(&path, '/', &segment))
+		last = segment.len ? segment : last;
+	return last;
+}

@@ -31,6 +31,9 @@ int path_normalise(struct str path, struct arena *mem, struct str *out_path,
 int path_normalise_unrouted(struct str path, struct arena *mem, struct str *out_path,
 			    struct fingerprint_error *out_error);
 
+/* The last segment that is not empty; or an empty text. */
+struct str path_last_segment(struct str path);
+
 /* Write the sentence and return FINGERPRINT_REFUSED: `return fingerprint_refuse(…);`. */
 int fingerprint_refuse(struct fingerprint_error *out_error, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

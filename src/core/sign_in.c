@@ -3,6 +3,7 @@
 
 #include "core/name.h"
 #include "core/name_words.h"
+#include "core/path.h"
 #include "core/query.h"
 
 enum { DEPTH_MAX = 4, BODY_MAX = 8192, BARE_TOKEN_MIN = 10 };
@@ -50,18 +51,9 @@ bool sign_in_is_name(struct str name)
 	       name_has_ending(thing, "*token *tokens *session *sessions jwt refresh");
 }
 
-static struct str last_segment(struct str path)
-{
-	struct str last = STR(""), segment;
-
-	while (str_split(&path, '/', &segment))
-		last = segment.len ? segment : last;
-	return last;
-}
-
 bool sign_in_is_path(struct str path)
 {
-	return sign_in_is_name(last_segment(path)) ||
+	return sign_in_is_name(path_last_segment(path)) ||
 	       name_has_ending(path,
 			       "authtokencreate jwtcreate tokenrenew tokenrenewself oauthexchange");
 }
@@ -69,7 +61,7 @@ bool sign_in_is_path(struct str path)
 /* A sign-up has a password too, so only a known method may follow the name, as in /auth/local. */
 static bool is_password_path(struct str path)
 {
-	struct str name = last_segment(name_without_ending(
+	struct str name = path_last_segment(name_without_ending(
 		path, "local ldap email username internal callbackcredentials"));
 
 	return sign_in_is_name(name) || name_has_word(name, "login logon signin") ||
@@ -95,7 +87,8 @@ static bool has_rpc_method(struct str body, struct arena *mem)
 
 bool sign_in_is_request(struct str path, struct str query, struct str body, struct arena *mem)
 {
-	if (sign_in_is_path(path) || (!last_segment(path).len && has_action(body, STR("Action"))))
+	if (sign_in_is_path(path) ||
+	    (!path_last_segment(path).len && has_action(body, STR("Action"))))
 		return true;
 	if (body.len > BODY_MAX)
 		return false;

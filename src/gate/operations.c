@@ -7,15 +7,13 @@
 #include "gate/operations.h"
 
 #include "core/fingerprint/coding.h"
+#include "core/path.h"
 #include "gate/headers.h"
 
 /* Elsewhere in a path, "graphql" may be the name of a repository or a project. */
 static bool is_graphql(const struct settings_upstream *upstream, const struct http_request *head)
 {
-	struct str rest = head->parts.path, segment, last = {0};
-
-	while (rest.len && str_split(&rest, '/', &segment))
-		last = segment.len ? segment : last;
+	struct str last = path_last_segment(head->parts.path);
 
 	return reads_is_graphql(upstream, head->parts.path) ||
 	       (str_equal(head->method, STR("POST")) &&
