@@ -677,7 +677,7 @@ static void track_refusal(struct request *request)
 
 	if (request->step == STEP_CLAIM && missed)
 		request->input.missed_refusal = missed->id;
-	if (request->step != STEP_ANSWER || request->result.state != STATE_FAILED)
+	if (request->step != STEP_ANSWER)
 		return;
 	recent_remove(ring, &write.id);
 	if (request->is_claimed && (request->is_gone || receipt_has_left(request->owner)))
@@ -706,7 +706,8 @@ void intercepted_before_step(struct request *request)
 	if (!own->has_begun && (request->is_claimed || request->is_maker))
 		begin_write(request);
 	if (!request->input.repeat.match &&
-	    (request->step == STEP_CLAIM || request->step == STEP_ANSWER))
+	    (request->step == STEP_CLAIM ||
+	     (request->step == STEP_ANSWER && request->result.state == STATE_FAILED)))
 		track_refusal(request);
 	if (request->step == STEP_ANSWER && (request->is_piped || request->is_answered))
 		intercepted_answer(request);
