@@ -18,17 +18,18 @@
 #include <poll.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 enum { EXIT_SIGNALLED = 128, DESCENDANTS_CHECK_MS = 2000 };
 
+static const int passed[] = {SIGHUP,  SIGINT,  SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM,
+			     SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT, SIGCHLD, SIGWINCH};
+static int signal_pipe[2]; /* each process has its own; a handler takes no argument */
+
 bool child_fork_supervisor(struct child *child)
 {
-	static const int passed[] = {SIGHUP,  SIGINT,  SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM,
-				     SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT, SIGCHLD, SIGWINCH};
 	const struct sigaction by_default = {.sa_handler = SIG_DFL};
 	sigset_t blocked;
 	int ends[2];
@@ -36,8 +37,8 @@ bool child_fork_supervisor(struct child *child)
 	sigemptyset(&blocked);
 	for (size_t i = 0; i < sizeof(passed) / sizeof(passed[0]); i++)
 		sigaddset(&blocked, passed[i]);
-	child->signals = signalfd(-1, &blocked, SFD_CLOEXEC | SFD_NONBLOCK);
-	if (child->signals < 0 || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+	child->signals = blocked;
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
 		return false;
 	sigaddset(&blocked, SIGPIPE);
 	sigaddset(&blocked, CHILD_FILE_SIGNAL);
@@ -48,7 +49,7 @@ bool child_fork_supervisor(struct child *child)
 	close(ends[child->supervisor != 0]);
 	if (child->supervisor == 0)
 		prctl(PR_SET_CHILD_SUBREAPER, 1);
-	return child->supervisor >= 0;
+	return child->supervisor >= 0 && pipe2(signal_pipe, O_CLOEXEC | O_NONBLOCK) == 0;
 }
 
 /* They are the command's, and may be a lock or a pipe that another process waits for. */
@@ -126,26 +127,38 @@ static bool is_in_foreground(void)
 	return is_ours;
 }
 
+static void on_signal(int number, siginfo_t *info, void *context)
+{
+	(void)!write(signal_pipe[1], info, sizeof(*info));
+}
+
 /* Returns whether the channel is readable. Without a signal, *out_signal is zero. */
-static bool await_event(const struct child *child, int wait_ms, struct signalfd_siginfo *out_signal)
+static bool await_event(const struct child *child, int wait_ms, siginfo_t *out_signal)
 {
 	struct pollfd watched[] = {{.fd = child->channel, .events = POLLIN},
-				   {.fd = child->signals, .events = POLLIN}};
+				   {.fd = signal_pipe[0], .events = POLLIN}};
+	const struct sigaction action = {
+		.sa_sigaction = on_signal, .sa_mask = child->signals, .sa_flags = SA_SIGINFO};
 
+	/* Set any earlier, the handlers would keep the command from inheriting ignored signals. */
+	for (size_t i = 0; i < sizeof(passed) / sizeof(passed[0]); i++)
+		sigaction(passed[i], &action, NULL);
+	pthread_sigmask(SIG_UNBLOCK, &child->signals, NULL);
 	poll(watched, 2, wait_ms);
-	if (read(child->signals, out_signal, sizeof(*out_signal)) <= 0)
-		*out_signal = (struct signalfd_siginfo){0};
+	pthread_sigmask(SIG_BLOCK, &child->signals, NULL);
+	if (read(signal_pipe[0], out_signal, sizeof(*out_signal)) <= 0)
+		*out_signal = (siginfo_t){0};
 	return watched[0].revents != 0;
 }
 
 _Noreturn void child_follow(struct child *child)
 {
 	for (;;) {
-		struct signalfd_siginfo info;
+		siginfo_t info;
 		bool has_status = await_event(child, -1, &info);
 		int status = SIGKILL;
 
-		if (info.ssi_signo && info.ssi_signo != SIGCHLD)
+		if (info.si_signo && info.si_signo != SIGCHLD)
 			send(child->channel, &info, sizeof(info), MSG_DONTWAIT);
 		if (!has_status)
 			continue;
@@ -159,30 +172,30 @@ _Noreturn void child_follow(struct child *child)
 	}
 }
 
-static bool must_pass_on(const struct child *child, const struct signalfd_siginfo *info)
+static bool must_pass_on(const struct child *child, const siginfo_t *info)
 {
 	pid_t launcher = getppid();
 
-	if (info->ssi_code != SI_KERNEL)
-		return (pid_t)info->ssi_pid != child->pid; /* or it signalled its own group */
+	if (info->si_code != SI_KERNEL)
+		return info->si_pid != child->pid; /* or it signalled its own group */
 	/* `timeout` starts its own group. Run directly, it would have led the job's already. */
 	if (getpgid(launcher) == launcher && getpgid(child->pid) != launcher)
 		return true;
 	/* When the terminal closes, only the leader of its session is told. */
-	return (info->ssi_signo == SIGHUP || info->ssi_signo == SIGCONT) &&
+	return (info->si_signo == SIGHUP || info->si_signo == SIGCONT) &&
 	       getsid(launcher) == launcher;
 }
 
 static void pass_on(struct child *child)
 {
-	struct signalfd_siginfo info;
+	siginfo_t info;
 
 	if (recv(child->channel, &info, sizeof(info), 0) <= 0) {
 		kill(child->pid, SIGKILL);
 		close(child->channel);
 		child->channel = -1;
 	} else if (must_pass_on(child, &info)) {
-		kill(child->pid, (int)info.ssi_signo);
+		kill(child->pid, info.si_signo);
 	}
 }
 
@@ -190,7 +203,7 @@ static void pass_on(struct child *child)
 int child_wait(struct child *child)
 {
 	for (;;) {
-		struct signalfd_siginfo dropped;
+		siginfo_t dropped;
 		int status;
 		pid_t pid;
 
@@ -221,7 +234,7 @@ bool child_has_descendants(void)
 void child_linger(struct child *child, int status)
 {
 	int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-	struct signalfd_siginfo info = {0};
+	siginfo_t info = {0};
 
 	if (null < 0 || chdir("/") != 0)
 		return;
@@ -230,7 +243,7 @@ void child_linger(struct child *child, int status)
 	close(null);
 	send(child->channel, &status, sizeof(status), 0);
 	child->channel = -1;
-	while (info.ssi_signo != SIGTERM && child_has_descendants())
+	while (info.si_signo != SIGTERM && child_has_descendants())
 		await_event(child, DESCENDANTS_CHECK_MS, &info);
 }
 

@@ -18,7 +18,7 @@ struct child {
 	pid_t pid;		   /* of the command */
 	pid_t supervisor;	   /* 0 in the supervisor itself */
 	int channel;		   /* between the two; -1 once the launcher has been killed */
-	int signals;		   /* a signalfd for those that are passed on */
+	sigset_t signals;	   /* those that are passed on; blocked except while it waits */
 	sigset_t inherited_mask;   /* the command gets these two as the launcher did */
 	struct sigaction on_child; /* of SIGCHLD */
 };
