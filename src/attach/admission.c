@@ -3,6 +3,7 @@
 #include "attach/settings.h"
 #include "base/shell_word.h"
 #include "config/mcp.h"
+#include "gate/background/background.h"
 #include "gate/caller/caller.h"
 #include "store/outage.h"
 
@@ -128,6 +129,16 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 	return !why;
 }
 
+/* The store's count includes polled jobs, and the writes of other gateways. */
+static bool is_writing(struct gate *gate)
+{
+	struct store_stats stats;
+
+	store_stats_read(gate->store, &stats);
+	return stats.open[STATE_RUNNING] &&
+	       (gate->workers[0].generations.requests || background_has_requests(gate));
+}
+
 /* True: a session has taken the connection. */
 static bool greet(struct attach_listener *listener, int fd)
 {
@@ -136,6 +147,9 @@ static bool greet(struct attach_listener *listener, int fd)
 	bool is_admitted = false;
 
 	snprintf(reply.version, sizeof(reply.version), "%s", listener->version);
+	reply.has_sessions = listener->hub.session_count;
+	reply.is_writing = is_writing(listener->gate);
+	reply.is_recording = listener->hub.run_updates;
 	arena_init(&guest.mem, CALLER_MEMORY);
 	if (attach_hello_receive(fd, &guest.hello, guest.pipes)) {
 		is_admitted = admit(listener, &guest, &reply);

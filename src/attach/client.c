@@ -35,7 +35,7 @@ static enum attach_status failed(struct attach_client *attach, const char *why)
 				"cannot attach to a gateway in %s: %s", attach->data, why);
 }
 
-static bool is_store_locked(int directory)
+bool attach_is_store_locked(int directory)
 {
 	int fd = openat(directory, "lock", O_RDONLY | O_CLOEXEC);
 	bool is_locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
@@ -178,7 +178,7 @@ static enum attach_status connect_or_start(struct attach_client *attach, int dir
 			return failed(attach,
 				      "the process that locked the directory does not "
 				      "respond; try again, or use another --data directory");
-		if (flock(turn, LOCK_EX | LOCK_NB) == 0 && !is_store_locked(directory)) {
+		if (flock(turn, LOCK_EX | LOCK_NB) == 0 && !attach_is_store_locked(directory)) {
 			if (!attach->may_start)
 				return failed(attach, "none is running; start counterfoil serve");
 			if (++starts > STARTS_MAX)
@@ -199,9 +199,12 @@ static enum attach_status connect_or_start(struct attach_client *attach, int dir
 
 enum attach_status attach_connect(struct attach_client *attach)
 {
-	int directory = open(attach->data, O_PATH | O_DIRECTORY | O_CLOEXEC), turn;
 	enum attach_status status;
+	int directory, turn;
 
+	if (access("/proc/self", F_OK) != 0)
+		return failed(attach, "/proc is missing; mount it in this container or sandbox");
+	directory = open(attach->data, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (directory < 0)
 		return failed(attach, strerror(errno));
 	turn = openat(directory, ATTACH_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -223,7 +226,7 @@ static const char *stop_when_idle(struct upgrade *upgrade, struct attach_reply *
 {
 	int64_t until_ms = env_monotonic_ms(&env_machine) + ATTACH_MS;
 
-	while (is_store_locked(upgrade->directory)) {
+	while (attach_is_store_locked(upgrade->directory)) {
 		if (!upgrade_ask_to_stop(upgrade, reply))
 			return "it is counterfoil serve, or from an older release; send it SIGTERM";
 		if (env_monotonic_ms(&env_machine) >= until_ms)

@@ -42,6 +42,9 @@ enum attach_status attach_connect(struct attach_client *attach);
  */
 enum attach_status attach_stop(struct attach_client *attach);
 
+/* Whether a gateway has the store in this directory open. */
+bool attach_is_store_locked(int directory);
+
 /*
  * Reads the config and upstream of the directory's last background gateway. True if it ran at this
  * very path: a directory that was moved aside or restored on trial must not start by accident.

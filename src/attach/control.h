@@ -133,7 +133,8 @@ struct attach_reply {
 	bool needs_restart; /* a gateway that this command started would accept the hello */
 
 	/* Protocol 4 */
-	char warnings[4096]; /* lines to show before the command starts */
+	char warnings[4096];			     /* lines to show before the command starts */
+	bool has_sessions, is_writing, is_recording; /* the gateway, for any of its commands */
 };
 
 #define ATTACH_REPLY_SIZE_1 offsetof(struct attach_reply, protocol)

@@ -27,7 +27,7 @@ struct attach_hub {
 
 	/* record.c, on the worker */
 	unsigned run_count;
-	unsigned run_updates; /* that wait for the store */
+	atomic_uint run_updates; /* that wait for the worker or the store; any thread */
 	bool is_listing_runs;
 };
 

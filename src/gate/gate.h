@@ -57,9 +57,9 @@ struct settings_hold {
 /* The generations of one loop: a worker's, or the background's. */
 struct generations {
 	struct loop *loop;
-	unsigned workers;  /* of the gate, which share the connections to a service */
-	struct list list;  /* the newest, and those that still have requests */
-	unsigned requests; /* not ended, over all of them */
+	unsigned workers;     /* of the gate, which share the connections to a service */
+	struct list list;     /* the newest, and those that still have requests */
+	atomic_uint requests; /* not ended, over all of them */
 };
 
 /* What a loop serves with, from one reload to the next. */

@@ -104,6 +104,8 @@ static void begin(struct connection *connection, bool has_socket, struct tls_con
 	}
 	enter_idle(connection);
 	connection_set_deadline(connection, connection->server->limits.head_timeout_ms);
+	if (connection->adoption) /* a run's own client may be slow to start */
+		connection->deadline_ms = 0;
 	connection_start_reading(connection);
 }
 

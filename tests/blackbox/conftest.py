@@ -34,6 +34,7 @@ import itertools
 import os
 import shutil
 import sqlite3
+import threading
 
 import pytest
 
@@ -56,6 +57,11 @@ START_FIRST = ('drill/', 'run/', 'upgrade/', 'upstreams/')
 
 def pytest_addoption(parser):
     parser.addoption('--long', action='store_true', help='run the soak tests too')
+
+
+def pytest_configure():
+    """In a container, `run` and `mcp` behave as on a host only below a program with threads."""
+    threading.Thread(target=threading.Event().wait, daemon=True).start()
 
 
 def pytest_runtest_setup(item):

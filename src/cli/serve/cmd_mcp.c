@@ -18,6 +18,7 @@
 #include "mcp/protocol/message.h"
 #include "mcp/session/kind.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 enum {
@@ -228,6 +229,26 @@ static int read_call(const struct command_call *call, bool wraps, struct server_
 	return EXIT_DONE;
 }
 
+/* The wrapper exits abruptly, so in a container it gets a run's supervisor, which then waits. */
+static int fork_wrapper(struct server_proxy *proxy)
+{
+	struct child child = {0};
+	int status;
+
+	if (!child_fork_supervisor(&child) || (!child.supervisor && !child_fork(&child))) {
+		command_message("cannot start a process: %s", strerror(errno));
+		return EXIT_NOT_SO;
+	}
+	if (child.supervisor)
+		child_follow(&child);
+	if (!child.pid)
+		return EXIT_DONE;
+	status = child_wait(&child);
+	proxy->run.container.waits_for_all = !proxy->command;
+	container_leave(&proxy->run.container, &child, NULL);
+	child_exit_like(status);
+}
+
 static int run(const struct command_call *call)
 {
 	static struct server_proxy proxy;
@@ -248,6 +269,8 @@ static int run(const struct command_call *call)
 	mcp_wrap_prepare(&attach, proxy.command ? call->program : NULL);
 	attach.data = proxy.data;
 	status = mcp_config_prepare(call->command, proxy.config, NULL, &attach, configured);
+	if (status == EXIT_DONE && container_detect(&proxy.run.container, attach.data))
+		status = fork_wrapper(&proxy);
 	if (status == EXIT_DONE && proxy.is_wanted)
 		status = server_proxy_attach(&proxy, &attach);
 	if (status != EXIT_DONE)

@@ -9,7 +9,6 @@
 #include "cli/serve/run_task.h"
 #include "config/named.h"
 #include "proxy/process/certificate.h"
-#include "proxy/process/child.h"
 #include "proxy/process/enclosing.h"
 #include "proxy/process/roots.h"
 
@@ -87,11 +86,6 @@ static int cannot(const char *what, int error)
 {
 	command_message("cannot %s: %s", what, strerror(error));
 	return EXIT_NOT_SO;
-}
-
-static void report_gateway(const char *why)
-{
-	command_message("requests to intercepted hosts fail: %s", why);
 }
 
 /* False after a message. */
@@ -197,7 +191,7 @@ int supervision_attach(struct supervision *run)
 	if (run_task_apply_secret(&run->secret, &run->link.attach) != EXIT_DONE)
 		return EXIT_USAGE;
 	run->listener.link = &run->link;
-	run->listener.report = report_gateway;
+	run->listener.report = command_message;
 	if (!proxy_listener_open(&run->listener))
 		return cannot("listen on 127.0.0.1", errno);
 	if (link_ensure(&run->link, &reply))
@@ -303,15 +297,18 @@ static int supervise(char *const *command, struct supervision *run, struct child
 	int status = start(command, run, child, &offer);
 
 	if (status != EXIT_DONE) {
+		container_leave(&run->container, child, &run->link);
 		supervision_end(run);
 		return status;
 	}
 	status = child_wait(child);
 	run->link.shared->report.has_succeeded = status == 0;
+	container_await_writes(&run->container, child, &run->link);
 	if (child->channel >= 0)
 		supervision_report(run);
 	else
 		monitor_end_command(&run->monitor);
+	container_leave(&run->container, child, &run->link);
 	if (child_has_descendants()) {
 		enclosing_offer_end(&offer);
 		run_task_end_offer(&run->task_offer);
@@ -326,7 +323,7 @@ static int run(const struct command_call *call)
 {
 	static struct supervision run;
 	static char configured[MCP_CONFIG_DATA_SIZE];
-	struct child child;
+	struct child child = {0};
 	int status;
 
 	if (!call->program || !call->program[0])
@@ -345,6 +342,7 @@ static int run(const struct command_call *call)
 		status = supervision_attach(&run);
 	if (status != EXIT_DONE)
 		return status;
+	container_detect(&run.container, run.link.attach.data);
 	if (!child_fork_supervisor(&child))
 		return cannot("start a process", errno);
 	if (!child.supervisor)

@@ -3,6 +3,7 @@
 #define CLI_SERVE_CMD_RUN_H
 
 #include "cli/command.h"
+#include "cli/serve/container.h"
 #include "cli/serve/live_report.h"
 #include "cli/serve/run_task.h"
 #include "proxy/process/monitor.h"
@@ -14,6 +15,7 @@ struct supervision {
 	struct environment environment;
 	struct monitor monitor;
 	struct live_report live;
+	struct container container;
 	struct task_offer task_offer;
 	struct task_secret secret; /* taken before the first step */
 	size_t suggested_count;	   /* of the first targets, which may get a profile suggested */

@@ -14,6 +14,7 @@ cli_sources += files(
   'cmd_sandbox.c',
   'cmd_serve.c',
   'cmd_stop.c',
+  'container.c',
   'live_report.c',
   'mcp_config.c',
   'run_coverage.c',

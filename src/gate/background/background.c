@@ -584,6 +584,11 @@ static void run_drain(struct loop_post *post)
 	sweep(&background->sweeper, background->station.loop.now_ms); /* it may be idle already */
 }
 
+bool background_has_requests(const struct gate *gate)
+{
+	return gate->background && gate->background->generations.requests;
+}
+
 void background_drain(struct gate *gate)
 {
 	gate->background->drain.run = run_drain;

@@ -41,6 +41,7 @@ int background_start(struct gate *gate);
 bool background_reload(struct gate *gate, struct settings_hold *hold);
 bool background_is_reloading(struct gate *gate);
 void background_drain(struct gate *gate);
+bool background_has_requests(const struct gate *gate); /* any thread */
 void background_give_up(struct gate *gate);
 void background_stop(struct gate *gate);
 void background_close(struct gate *gate);

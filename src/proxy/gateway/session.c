@@ -334,11 +334,13 @@ static void record_end(struct loop_post *post)
 		session->record->replay_count = (uint32_t)session->shared->counters.replayed;
 		run_record_end(session->record, env_wall_ms(session->hub->worker->gate->env));
 	}
+	session->hub->run_updates--;
 	session_drop(session);
 }
 
 void run_session_end(struct run_session *session)
 {
+	session->hub->run_updates++;
 	session->end.run = record_end;
 	loop_post(&session->hub->worker->station.loop, &session->end);
 }

@@ -70,31 +70,34 @@ static void close_inherited(void)
 }
 
 /* SIGKILL cannot be passed on, so the kernel sends it when this process dies. */
-static void execute(const struct child *child, pid_t parent, char *const *command,
-		    char *const *variables)
+bool child_fork(struct child *child)
 {
+	pid_t parent = getpid();
+
+	child->pid = fork();
+	if (child->pid != 0)
+		return child->pid > 0;
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
-		return;
+		_exit(1);
 	sigaction(SIGCHLD, &child->on_child, NULL);
 	sigprocmask(SIG_SETMASK, &child->inherited_mask, NULL);
-	exec_command(command, variables);
+	close(child->channel);
+	return true;
 }
 
 int child_start(struct child *child, char *const *command, char *const *variables)
 {
-	pid_t parent = getpid();
 	int report[2], error = 0;
 
 	if (pipe2(report, O_CLOEXEC) != 0)
 		return errno;
-	child->pid = fork();
+	if (!child_fork(child))
+		error = errno;
 	if (child->pid == 0) {
-		execute(child, parent, command, variables);
+		exec_command(command, variables);
 		error = errno;
 		_exit(write(report[1], &error, sizeof(error)) < 0 ? 2 : 1);
 	}
-	if (child->pid < 0)
-		error = errno;
 	setsid(); /* whatever stops or kills the job spares the processes that have left it */
 	close_inherited();
 	close(report[1]);
@@ -186,17 +189,29 @@ static bool must_pass_on(const struct child *child, const siginfo_t *info)
 	       getsid(launcher) == launcher;
 }
 
-static void pass_on(struct child *child)
+/* Returns the launcher's signal if the command must get it, and otherwise 0. */
+static int receive(struct child *child)
 {
 	siginfo_t info;
 
 	if (recv(child->channel, &info, sizeof(info), 0) <= 0) {
-		kill(child->pid, SIGKILL);
 		close(child->channel);
 		child->channel = -1;
-	} else if (must_pass_on(child, &info)) {
-		kill(child->pid, info.si_signo);
+		return SIGKILL;
 	}
+	child->end_signals += info.si_signo == SIGTERM || info.si_signo == SIGINT ||
+			      info.si_signo == SIGHUP || info.si_signo == SIGQUIT;
+	return must_pass_on(child, &info) ? info.si_signo : 0;
+}
+
+bool child_await_second_signal(struct child *child, int wait_ms)
+{
+	unsigned before = child->end_signals;
+	siginfo_t dropped;
+
+	if (await_event(child, wait_ms, &dropped))
+		receive(child);
+	return before && child->end_signals > before;
 }
 
 /* The supervisor's own signals are dropped, because `pkill` also sends them to the launcher. */
@@ -208,7 +223,7 @@ int child_wait(struct child *child)
 		pid_t pid;
 
 		if (await_event(child, -1, &dropped))
-			pass_on(child);
+			kill(child->pid, receive(child));
 		while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
 			if (pid == child->pid && !WIFSTOPPED(status))
 				return status;

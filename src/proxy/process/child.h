@@ -21,6 +21,7 @@ struct child {
 	sigset_t signals;	   /* those that are passed on; blocked except while it waits */
 	sigset_t inherited_mask;   /* the command gets these two as the launcher did */
 	struct sigaction on_child; /* of SIGCHLD */
+	unsigned end_signals;	   /* how often the launcher was asked to end */
 };
 
 /* Forks the supervisor, and returns in both. Call it before any thread starts. False: see errno. */
@@ -34,8 +35,14 @@ _Noreturn void child_follow(struct child *child);
 /* 0, or the errno value with which the command could not be executed. */
 int child_start(struct child *child, char *const *command, char *const *variables);
 
+/* Instead of child_start(): forks a command that goes on in this program. False: see errno. */
+bool child_fork(struct child *child);
+
 /* Returns the command's wait status, once it has ended. */
 int child_wait(struct child *child);
+
+/* After child_wait(). True if the launcher is asked to end meanwhile, and was asked before. */
+bool child_await_second_signal(struct child *child, int wait_ms);
 
 /* Whether a process that the command started is still running. */
 bool child_has_descendants(void);

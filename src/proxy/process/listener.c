@@ -71,15 +71,28 @@ static void refuse(struct client *client, int status, const char *detail)
 	hang_up(client);
 }
 
+/* A client may be starved of CPU, so it has until `until_ms` only if others need its place. */
+static bool await_bytes(struct client *client, int64_t until_ms)
+{
+	while (now_ms() < until_ms || client->listener->connections < CONNECTIONS_MAX) {
+		if (attach_await(client->fd, LINGER_MS))
+			return true;
+	}
+	if (!atomic_exchange(&client->listener->has_reported_silence, true))
+		client->listener->report("closing connections that are slow to send a request, "
+					 "because all %d are in use; open fewer at once",
+					 CONNECTIONS_MAX);
+	return false;
+}
+
 /* Waits for more than `seen` unread bytes and copies them. Returns how many there are. */
 static size_t peek(struct client *client, size_t seen, int64_t until_ms)
 {
 	int wanted = (int)seen + 1, one = 1;
-	int64_t left_ms = until_ms - now_ms();
 	ssize_t len = 0;
 
 	setsockopt(client->fd, SOL_SOCKET, SO_RCVLOWAT, &wanted, sizeof(wanted));
-	if (left_ms > 0 && attach_await(client->fd, (int)left_ms))
+	if (await_bytes(client, until_ms))
 		len = recv(client->fd, client->head, sizeof(client->head), MSG_PEEK | MSG_DONTWAIT);
 	setsockopt(client->fd, SOL_SOCKET, SO_RCVLOWAT, &one, sizeof(one));
 	return len > 0 ? (size_t)len : 0;
@@ -237,7 +250,7 @@ static void intercept(struct client *client, const struct run_target *target)
 	contacts_add(&listener->intercepted, &client->request.host);
 	is_done = is_done && link_hand_over(listener->link, &handover, client->fd, &reply);
 	if (!atomic_exchange(&listener->has_reported, !is_done) && !is_done)
-		listener->report(reply.text);
+		listener->report("requests to intercepted hosts fail: %s", reply.text);
 	if (!is_done)
 		refuse(client, 503, reply.text);
 }

@@ -25,14 +25,14 @@ void contacts_add(struct contacts *contacts, const struct host *host);
 
 struct proxy_listener {
 	struct link *link;
-	void (*report)(const char *why); /* the gateway cannot be used; any thread */
+	void (*report)(const char *format, ...); /* tells the user; any thread */
 	int fd;
 	char data[PATH_MAX]; /* canonical; set before the command's environment is built */
 	char secret[2 * PROXY_SECRET_BYTES + 1];
 	char url[128];	       /* for the proxy variables; it holds the secret */
 	char credentials[128]; /* the same secret, as Basic authentication encodes it */
 	atomic_uint connections;
-	atomic_bool has_reported;
+	atomic_bool has_reported, has_reported_silence;
 	struct contacts contacts; /* without being intercepted */
 	struct contacts intercepted;
 	atomic_bool is_contacted[RUN_TARGETS_MAX]; /* by target, even if that failed */

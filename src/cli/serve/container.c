@@ -1,0 +1,120 @@
+/*
+ * Waits before a container ends (see container.h). No process can know whether its parent exits
+ * next. A needless wait costs time, but a missing one costs an operator, so in doubt it waits.
+ */
+#include "cli/serve/container.h"
+
+#include "cli/command.h"
+#include "proxy/process/procfs.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define HOST_NAMESPACE "pid:[4026531836]" /* PROC_PID_INIT_INO in Linux */
+
+enum { WRITES_MS = 24000, RECORDS_MS = 700, ANNOUNCE_MS = 100, CHECK_MS = 10, ANCESTORS_MAX = 64 };
+enum { QUIET_CHECKS = 3, DESCENDANT_CHECKS = 500 }; /* an MCP server gets 4 seconds to exit */
+
+static const char *read_link(const char *path, char out[PATH_MAX])
+{
+	memset(out, 0, PATH_MAX);
+	return readlink(path, out, PATH_MAX - 1) > 0 ? out : "";
+}
+
+bool container_detect(struct container *container, const char *data)
+{
+	const char *outer = getenv("COUNTERFOIL_RUN") ? getenv("COUNTERFOIL_DATA") : NULL;
+	struct process_status above = {.parent = getppid()};
+	char own[PATH_MAX], other[PATH_MAX], path[32];
+
+	if (getpid() != 1 &&
+	    (strcmp(read_link("/proc/self/ns/pid", own), HOST_NAMESPACE) == 0 ||
+	     str_equal(procfs_read(1, "comm", own, sizeof(own)), STR("systemd\n")) ||
+	     (outer && realpath(data, own) && strcmp(outer, own) == 0)))
+		return false;
+	read_link("/proc/self/fd/2", own);
+	for (int i = 0; above.parent > 1 && i < ANCESTORS_MAX; i++) {
+		snprintf(path, sizeof(path), "/proc/%d/fd/2", (int)above.parent);
+		/* A worker, an agent or an editor has threads, takes the output and stays. */
+		if (procfs_status(above.parent, &above) && above.threads > 1 &&
+		    read_link(path, other)[0] && strcmp(own, other) != 0)
+			return false;
+	}
+	container->data = data;
+	container->is_init = getpid() == 1;
+	container->is_entry = container->is_init || above.parent;
+	return true;
+}
+
+/* False: the wait has been over for `extra_ms`. A short wait is not announced. */
+static bool pause_once(struct container *container, struct child *child, int64_t extra_ms)
+{
+	bool is_interrupted = child_await_second_signal(child, CHECK_MS);
+	int64_t now_ms = env_monotonic_ms(&env_machine);
+
+	if (!container->until_ms)
+		container->until_ms = now_ms + WRITES_MS;
+	if (!container->has_announced &&
+	    container->until_ms - now_ms < WRITES_MS - ANNOUNCE_MS - extra_ms) {
+		command_message("waiting up to 25 seconds for writes to finish, because the "
+				"gateway ends with this container; a second signal ends the wait");
+		container->has_announced = true;
+	}
+	if (is_interrupted && now_ms < container->until_ms)
+		container->until_ms = now_ms;
+	return now_ms < container->until_ms + extra_ms;
+}
+
+/* A gateway outside the container has no process ID here. After a restart, the counts are off. */
+void container_await_writes(struct container *container, struct child *child, struct link *link)
+{
+	while (container->data && link->shared->counters.answered < link->shared->counters.writes &&
+	       link->attach_count == 1 && attach_peer(link->attach.fd).pid &&
+	       pause_once(container, child, 0))
+		continue;
+	container->waits_for_all = link->attach_count > 1;
+}
+
+/* The last command to leave also waits for the writes of nested runs and wrappers. */
+static void *leave(void *argument)
+{
+	struct container *container = argument;
+	int directory = open(container->data, O_PATH | O_DIRECTORY | O_CLOEXEC), quiet = 0;
+	const struct sockaddr_un address = attach_socket_address(directory, ATTACH_SOCKET_FILE);
+	struct attach_hello hello = {.purpose = ATTACH_PING, .is_stop = container->is_init};
+	struct attach_reply reply;
+	bool had_sessions = false;
+
+	for (; attach_is_store_locked(directory); usleep(CHECK_MS * 1000)) {
+		int fd = attach_call(&address, &hello, ATTACH_PROTOCOL, NULL, &reply);
+		bool is_outside = !attach_peer(fd).pid, may_own = child_has_descendants();
+
+		if (fd < 0)
+			continue; /* it is busy or stopping */
+		close(fd);
+		if (reply.is_recording || had_sessions > reply.has_sessions ||
+		    (reply.is_writing &&
+		     (may_own || container->waits_for_all || !reply.has_sessions)))
+			quiet = 0;
+		if (is_outside ||
+		    quiet > (may_own && reply.has_sessions ? DESCENDANT_CHECKS : QUIET_CHECKS))
+			break;
+		had_sessions = reply.has_sessions;
+		hello.purpose = quiet++ == 1 && container->is_entry ? ATTACH_RETIRE : ATTACH_PING;
+	}
+	close(directory);
+	container->has_left = true;
+	return NULL;
+}
+
+/* A thread asks, because a gateway that does not respond must not extend the wait. */
+void container_leave(struct container *container, struct child *child, struct link *link)
+{
+	if (container->data && link)
+		link_end(link);
+	if (!container->data || proxy_start_thread(leave, container) != 0)
+		return;
+	while (!container->has_left && pause_once(container, child, RECORDS_MS))
+		continue;
+}

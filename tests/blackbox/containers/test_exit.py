@@ -1,0 +1,162 @@
+"""How `run` and `mcp` end where the gateway ends with them."""
+import signal
+import sys
+
+import pytest
+
+from harness.gate import BINARY
+from harness.mcp import outcome
+from harness.postgres import ON_POSTGRES
+from harness.run import Shell
+from harness.sandboxes import BELOW_INIT, BELOW_SHELL, GVISOR, PID_1, Containers, Namespace
+from harness.sweep import sweep
+from harness.upstream import Hold, held
+from harness.waiting import eventually
+
+WORKER = '''
+import subprocess, sys, threading
+threading.Thread(target=threading.Event().wait, daemon=True).start()
+sys.stderr.write(subprocess.run(sys.argv[1:], capture_output=True, text=True).stderr)
+'''
+# Runs its arguments until it reads a line.
+IMPATIENT = ('sh', '-c', '"$@" & read -r line; kill $!; wait; exit 7', 'sh')
+
+
+@pytest.fixture
+def place():
+    return PID_1
+
+
+@pytest.fixture
+def containers(tmp_path, place):
+    shell = Containers(tmp_path, place)
+    yield shell
+    shell.stop()
+
+
+@pytest.fixture
+def hold(upstream, path):
+    upstream.plan(path, held(hold := Hold()))
+    yield hold
+    hold.release()
+
+
+@pytest.fixture
+def hosts(upstream):
+    return '--host', f'127.0.0.1:{upstream.port}'
+
+
+@pytest.fixture
+def begin(containers, hosts, bare, hold):
+    """begin(*words before curl): a container whose write has reached the upstream."""
+    def start(*before):
+        process = containers.start(hosts, (*before, 'curl', '-sd', 'a=1', bare))
+        hold.wait_entered()
+        return process
+    return start
+
+
+def await_notice(process):
+    assert any('waiting up to 25 seconds' in line for line in process.stderr)
+
+
+def records(containers):
+    """The states of the operations and of the runs."""
+    get = containers.console()
+    return [[each['state'] for each in get(f'/api/{kind}')[kind]] for kind in ('operations', 'runs')]
+
+
+@pytest.mark.parametrize('place', sweep([PID_1, BELOW_INIT, GVISOR], quick=[PID_1, BELOW_INIT]), ids=repr)
+def test_sigterm(containers, place, begin, hold):
+    # The write and the run's record are complete, and the gateway has stopped cleanly.
+    process = begin()
+    place.signal(process, signal.SIGTERM)
+    await_notice(process)
+    hold.release()
+    ran = containers.finish(process)
+    assert ran.returncode == 128 + signal.SIGTERM and 'still in flight' not in ran.stderr
+    assert not (containers.data / 'gate.sock').exists()
+    assert records(containers) == [['completed'], ['ended']]
+
+
+@pytest.mark.parametrize('place', [BELOW_SHELL], ids=repr)
+@pytest.mark.parametrize('is_nested', [False, True])
+def test_shell_entry_point(containers, begin, hold, hosts, is_nested):
+    # A run below a script waits too, and also for the write of a run inside it.
+    process = begin(*((BINARY, 'run', *hosts, '--') if is_nested else ()), *IMPATIENT)
+    print(file=process.stdin, flush=True)
+    await_notice(process)
+    hold.release()
+    assert containers.finish(process).returncode == 7
+    assert records(containers) == [['completed'], ['ended'] * (1 + is_nested)]
+
+
+@pytest.mark.parametrize('end', ['signal', 'limit'])
+def test_wait_is_bounded(containers, place, begin, clock, end):
+    # A second signal or 25 seconds end the wait. The exit status stays, and the report names the write.
+    containers.use(clock)
+    process = begin()
+    place.signal(process, signal.SIGTERM)
+    await_notice(process)
+    if end == 'signal':
+        place.signal(process, signal.SIGINT)
+    else:
+        clock.advance(25)
+    ran = containers.finish(process, seconds=15)
+    assert ran.returncode == 128 + signal.SIGTERM and '1 still in flight' in ran.stderr
+
+
+@pytest.mark.parametrize('place', [Namespace('worker', entry=('tini', '--', sys.executable, '-ISc', WORKER))], ids=repr)
+def test_worker_is_not_delayed(containers, begin):
+    # The gateway lives as long as the worker that started the run.
+    ran = containers.finish(begin(*IMPATIENT), '\n')
+    assert '1 still in flight' in ran.stderr and 'waiting' not in ran.stderr
+
+
+def test_gateway_outside(containers, begin, hosts):
+    # A gateway that outlives the container is neither waited for nor stopped.
+    assert containers.run(*Shell.argv(containers, hosts, ['true'])[1:]).returncode == 0
+    ran = containers.finish(begin(*IMPATIENT), '\n')
+    assert '1 still in flight' in ran.stderr and 'waiting' not in ran.stderr
+    assert (containers.data / 'gate.sock').exists()
+
+
+@pytest.mark.skipif(not ON_POSTGRES, reason='only PostgreSQL is shared')
+def test_write_of_another_gateway(containers, begin, hosts):
+    # A write that another container has in flight on the same database does not delay the exit.
+    begin()
+    other = containers.home / 'other'
+    ran = containers.under((*containers.configure(), '--data', other, *hosts), ['true'], seconds=15)
+    assert ran.returncode == 0, ran.stderr
+
+
+def test_command_is_not_found(containers, hosts):
+    # The run still ends its record.
+    assert containers.under(hosts, ['./missing']).returncode == 127
+    assert records(containers) == [[], ['ended']]
+
+
+@pytest.mark.parametrize('place', [PID_1, BELOW_INIT], ids=repr)
+def test_mcp(containers, place):
+    # A tool call outlasts its wrapper's SIGTERM, and the next container gets its result.
+    parent = place.wrap((), containers.home, {})
+    client = containers.connect(parent=parent)
+    client.begin(hold=True)
+    eventually(containers.effects)
+    place.signal(client.process, signal.SIGTERM)
+    eventually(lambda: 'waiting up to' in containers.wrapper_log.read_text())
+    containers.release()
+    assert client.wait_exit() == 0
+    client = containers.connect(parent=parent)
+    assert outcome(client.call(hold=True)) == 'replayed' and containers.effects() == 1
+    assert client.close() == 0
+    assert records(containers) == [['completed'], ['ended'] * 2]
+
+
+@pytest.mark.parametrize('place', [Namespace('no-proc', '--tmpfs', '/proc')], ids=repr)
+def test_missing_proc(containers, place, hosts):
+    # Both commands name the cause.
+    ran = containers.under(hosts, ['true'])
+    assert ran.returncode == 1 and '/proc is missing' in ran.stderr
+    assert containers.connect(parent=place.wrap((), containers.home, {})).wait_exit() == 1
+    assert '/proc is missing' in containers.wrapper_log.read_text()
