@@ -92,8 +92,14 @@ static size_t peek(struct client *client, size_t seen, int64_t until_ms)
 	ssize_t len = 0;
 
 	setsockopt(client->fd, SOL_SOCKET, SO_RCVLOWAT, &wanted, sizeof(wanted));
-	if (await_bytes(client, until_ms))
+	while (await_bytes(client, until_ms)) {
 		len = recv(client->fd, client->head, sizeof(client->head), MSG_PEEK | MSG_DONTWAIT);
+		/* gVisor ignores SO_RCVLOWAT, so the same bytes need not mean the client's end. */
+		if (len <= 0 || (size_t)len > seen || now_ms() >= until_ms ||
+		    poll(&(struct pollfd){.fd = client->fd, .events = POLLRDHUP}, 1, 0) > 0)
+			break;
+		usleep(10 * PAUSE_US);
+	}
 	setsockopt(client->fd, SOL_SOCKET, SO_RCVLOWAT, &one, sizeof(one));
 	return len > 0 ? (size_t)len : 0;
 }
@@ -147,7 +153,7 @@ static bool take_head(struct client *client)
 	const struct str established = STR("HTTP/1.1 200 Connection established\r\n\r\n");
 	size_t len = client->request.head_len;
 
-	return recv(client->fd, client->head, len, MSG_WAITALL) == (ssize_t)len &&
+	return recv(client->fd, client->head, len, 0) == (ssize_t)len &&
 	       (!client->request.is_connect || client->request.is_silent ||
 		send(client->fd, established.at, established.len, MSG_NOSIGNAL) > 0);
 }

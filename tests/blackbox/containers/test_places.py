@@ -9,13 +9,16 @@ from harness.upstream import Hold, held
 
 # Each word is a path to POST to. After a `!`, the client gives up when it reads a line from its input.
 JOB = '''
-import base64, os, socket, sys
+import base64, os, socket, sys, time
 credentials, _, proxy = os.environ['http_proxy'][len('http://'):].partition('@')
 for word in sys.argv[2:]:
     with socket.socket() as sock:
         sock.connect(('127.0.0.1', int(proxy.split(':')[1])))
-        sock.sendall(f'POST http://{sys.argv[1]}{word.rstrip("!")} HTTP/1.1\\r\\nHost: {sys.argv[1]}\\r\\n'
-                     f'Proxy-Authorization: Basic {base64.b64encode(credentials.encode()).decode()}\\r\\n'
+        sock.sendall(f'CONNECT {sys.argv[1]} HTTP/1.1\\r\\n'.encode())
+        time.sleep(0.05)  # the head arrives in two parts
+        sock.sendall(b'Proxy-Authorization: Basic %s\\r\\n\\r\\n' % base64.b64encode(credentials.encode()))
+        assert b' 200 ' in sock.recv(1000)
+        sock.sendall(f'POST {word.rstrip("!")} HTTP/1.1\\r\\nHost: {sys.argv[1]}\\r\\nConnection: close\\r\\n'
                      'Content-Length: 3\\r\\n\\r\\na=1'.encode())
         result = input() if word.endswith('!') else sock.makefile().read().split()[1]
     print(result, flush=True)
