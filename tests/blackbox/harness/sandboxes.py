@@ -78,11 +78,12 @@ class Gvisor(Place):
             'mounts': [{'type': 'tmpfs', 'source': 'tmpfs', 'destination': '/var/tmp'},
                        {'type': 'bind', 'source': str(volume), 'destination': str(volume), 'options': ['rw']}],
         }))
-        return [shutil.which('runsc') or 'runsc', f'--root={bundle}', '--rootless', '--network=host', '--ignore-cgroups',
-                'run', f'--bundle={bundle}', bundle.name]
+        return [shutil.which('runsc') or 'runsc', f'--root={bundle}', '--rootless', '--network=host',
+                '--ignore-cgroups', 'run', f'--bundle={bundle}', bundle.name]
 
     def signal(self, process, number):
-        subprocess.run([*process.args[:2], 'kill', process.args[-1], str(int(number))], check=True, timeout=WAIT_SECONDS)
+        subprocess.run([*process.args[:2], 'kill', process.args[-1], str(int(number))], check=True,
+                       timeout=WAIT_SECONDS)
 
     def kill(self, process):
         with contextlib.suppress(subprocess.CalledProcessError):
