@@ -2,7 +2,7 @@
 #include "admin/files.h"
 
 #include "base/err.h"
-#include "base/shell_word.h"
+#include "base/permissions.h"
 #include "base/str.h"
 #include "base/text_file.h"
 
@@ -11,7 +11,6 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum { TOKEN_BYTES = 32, TOKEN_TEXT = 64 };
@@ -45,16 +44,13 @@ static bool is_token(struct str text)
 static int read_token(int fd, const char *path, char out_token[TOKEN_TEXT + 1], char *why,
 		      size_t why_size)
 {
-	struct stat facts;
+	const char *problem = permissions_check(fd, path, PERMISSIONS_PRIVATE);
 	char text[4 * TOKEN_TEXT];
 	struct str token = STR("");
 	ssize_t len;
 
-	if (fstat(fd, &facts) != 0)
-		return explain(why, why_size, FAIL_IO, "cannot stat", path);
-	if (facts.st_mode & 077) {
-		snprintf(why, why_size, "other users can read %s; run chmod 600 %s", path,
-			 SHELL_WORD(path));
+	if (problem) {
+		snprintf(why, why_size, "%s %s", path, problem);
 		return FAIL_CONFIG;
 	}
 	len = read(fd, text, sizeof(text));

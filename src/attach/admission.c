@@ -63,6 +63,15 @@ static bool can_record(const struct attach_listener *listener, const struct atta
 {
 	struct gate *gate = listener->gate;
 
+	if (gate->overrides.is_background && hello->protocol >= ATTACH_PROTOCOL_4 &&
+	    hello->network != attach_network()) {
+		attach_reply_set(
+			reply, ATTACH_FAILED,
+			"the data directory's gateway is in another network namespace, and would "
+			"send writes from there; give each container its own --data directory, or "
+			"first end that gateway with `counterfoil stop`");
+		return false;
+	}
 	if (hello->task.id[0] && !hello->key[0] && gate->peers) {
 		attach_reply_set(
 			reply, ATTACH_MISCONFIGURED,

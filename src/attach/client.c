@@ -10,6 +10,8 @@
 #include "attach/upgrade.h"
 #include "base/env.h"
 #include "base/exec.h"
+#include "store/directory.h"
+#include "store/owner.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -137,11 +139,10 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 {
 	struct attach_hello with = attach->hello;
 	char why[512] = "", data[PATH_MAX];
-	struct stat status;
 	int report[2];
 	pid_t pid;
 
-	if (fstat(directory, &status) != 0 || status.st_uid != geteuid())
+	if (store_is_another_users(attach->data))
 		return failed(attach, "none is running, and another user owns the directory");
 	if (choose_settings(attach, &with) != ATTACH_OK)
 		return attach->reply.status;
@@ -183,6 +184,9 @@ static enum attach_status connect_or_start(struct attach_client *attach, int dir
 				return failed(attach, "none is running; start counterfoil serve");
 			if (++starts > STARTS_MAX)
 				return failed(attach, "it exits at start-up; see " LOG_FILE);
+			if (starts == 1 && attach->notify && store_owner_is_elsewhere(directory))
+				attach->notify("waiting up to 15 seconds for the data directory's "
+					       "last gateway, which ran in another sandbox");
 			/* Another gateway may have won the directory; that one will do. */
 			if (start_gateway(attach, directory, turn, starts == STARTS_MAX) !=
 				    ATTACH_OK &&
@@ -233,7 +237,9 @@ static const char *stop_when_idle(struct upgrade *upgrade, struct attach_reply *
 			return reply->text[0] ? reply->text : "it is still in use; send it SIGTERM";
 		usleep(RETRY_US);
 	}
-	return NULL;
+	return store_owner_is_elsewhere(upgrade->directory)
+		       ? "it was running in another sandbox moments ago; stop it there"
+		       : NULL;
 }
 
 enum attach_status attach_stop(struct attach_client *attach)

@@ -6,8 +6,10 @@
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define PIPES_SIZE	(ATTACH_PIPES * sizeof(int))
@@ -100,6 +102,7 @@ static bool hello_send(int fd, const struct attach_hello *hello, int protocol, c
 	size_t size = sizeof(sent);
 
 	sent.protocol = ATTACH_PROTOCOL;
+	sent.network = attach_network();
 	if (protocol == ATTACH_PROTOCOL_1) {
 		snprintf(sent.version, sizeof(sent.version), ATTACH_RELEASE_1);
 		size = ATTACH_HELLO_SIZE_1;
@@ -189,6 +192,18 @@ struct ucred attach_peer(int fd)
 
 	getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size);
 	return peer;
+}
+
+/* Older gVisor invents a number for each process, and the link and its target then disagree. */
+uint64_t attach_network(void)
+{
+	char link[64] = "";
+	struct stat space;
+
+	if (readlink("/proc/self/ns/net", link, sizeof(link) - 1) < 0 ||
+	    stat("/proc/self/ns/net", &space) != 0)
+		return 0;
+	return strtoull(link + strlen("net:["), NULL, 10) == space.st_ino ? space.st_ino : 0;
 }
 
 bool attach_await(int fd, int timeout_ms)

@@ -104,6 +104,7 @@ struct attach_hello {
 	int64_t command,
 		destination; /* digests of a server's command and variables, without secrets */
 	int64_t is_nameless; /* `name` is a digest of the whole command */
+	uint64_t network;    /* filled in transit; see attach_network() */
 };
 
 #define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)
@@ -172,6 +173,9 @@ void attach_pipes_close(const int pipes[ATTACH_PIPES]);
 
 /* The process at the other end of a Unix socket. If it is unknown, pid is 0 and uid is -1. */
 struct ucred attach_peer(int fd);
+
+/* Identifies this process's network namespace. 0 if the system has none. */
+uint64_t attach_network(void);
 
 /* Waits until `fd` is readable or closed. */
 bool attach_await(int fd, int timeout_ms);

@@ -10,12 +10,12 @@
 
 #include "attach/release_1.h"
 #include "base/env.h"
+#include "store/directory.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
@@ -75,11 +75,9 @@ static bool is_older(const struct attach_reply *gateway, const struct attach_hel
 
 static bool may_replace(const struct upgrade *upgrade)
 {
-	struct stat status;
-
 	return upgrade->attach->may_start && upgrade->turn >= 0 && !upgrade->has_retired &&
-	       !upgrade->has_started && fstat(upgrade->directory, &status) == 0 &&
-	       status.st_uid == geteuid() && release_1_is_background(upgrade->directory);
+	       !upgrade->has_started && !store_is_another_users(upgrade->attach->data) &&
+	       release_1_is_background(upgrade->directory);
 }
 
 /* Call it with the turn. False: the gateway stays, and has been in use for `patience_ms`. */

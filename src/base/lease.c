@@ -26,6 +26,8 @@ struct permit lease_permit(const struct lease *lease)
 /* The term is read last, because lease_extend() writes it first. */
 bool permit_is_valid(struct permit permit)
 {
+	if (permit.lease && permit.lease->confirm)
+		permit.lease->confirm(permit.lease);
 	return !permit.lease ||
 	       (lease_clock_ms() < permit.lease->until_ms && permit.lease->term == permit.term);
 }

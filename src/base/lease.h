@@ -11,6 +11,7 @@
 struct lease {
 	_Atomic int64_t until_ms;
 	_Atomic uint64_t term; /* grows whenever the lease is regained after expiring */
+	void (*confirm)(const struct lease *lease); /* optional: called at each check */
 };
 
 /* Valid while the lease is held without interruption. A zeroed permit is always valid. */

@@ -16,6 +16,7 @@ sources += files(
   'log.c',
   'malloc_cache.c',
   'memory.c',
+  'permissions.c',
   'progress.c',
   'shell_word.c',
   'str.c',

@@ -11,6 +11,7 @@
 #include "client/journal_internal.h"
 
 #include "base/err.h"
+#include "base/permissions.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -18,7 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { APPLICATION_ID = 0x43464a31 /* "CFJ1" */, FORMAT = 1, OTHERS = 077, MODE = 0600 };
+enum { APPLICATION_ID = 0x43464a31 /* "CFJ1" */, FORMAT = 1, MODE = 0600 };
 
 static const char schema[] =
 	"CREATE TABLE entry ("
@@ -185,7 +186,7 @@ static int look_at_folder(const char *path, struct journal_error *err)
 	if (stat(folder, &file) != 0)
 		return journal_say(err, FAIL_STORE, "cannot access the journal directory %s: %s",
 				   folder, strerror(errno));
-	if (file.st_mode & S_IWOTH)
+	if (permissions_check(-1, folder, S_IWOTH | PERMISSIONS_AS_IS))
 		return journal_say(
 			err, JOURNAL_REFUSED,
 			"the journal directory %s is world-writable: use a private directory",
@@ -216,7 +217,7 @@ static int look_at_file(struct journal *journal, struct journal_error *err)
 		return journal_say(
 			err, JOURNAL_REFUSED,
 			"the journal %s belongs to another user: use a file that you own", path);
-	if (file.st_mode & OTHERS)
+	if (permissions_check(-1, path, PERMISSIONS_PRIVATE))
 		return journal_say(err, JOURNAL_REFUSED,
 				   "the journal %s can be read by others: chmod 600 it", path);
 	journal->device = (uint64_t)file.st_dev;

@@ -5,6 +5,7 @@
  * Linked in the place of base/err.c, never beside it.
  */
 #include "base/err.h"
+#include "base/permissions.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,10 @@
 int fail_at(int code, int error_number, const char *file, int line, const char *function)
 {
 	return code;
+}
+
+void permissions_log(const char *event, const char *path)
+{
 }
 
 _Noreturn void broken(const char *what, const char *file, int line, const char *function)

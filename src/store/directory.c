@@ -2,7 +2,7 @@
 #include "store/directory.h"
 
 #include "base/err.h"
-#include "base/shell_word.h"
+#include "base/permissions.h"
 #include "store/store.h"
 
 #include <dirent.h>
@@ -42,18 +42,46 @@ static int lock_is_taken(int fd, const char *path, char *why, size_t why_size)
 	return FAIL_CONFIG;
 }
 
-/* Whoever may write in a directory may replace the files in it, whatever their modes. */
-static int check_mode(const char *path, char *why, size_t why_size)
+static bool is_foreign(const char *directory, const char *name)
 {
-	struct stat facts;
+	char path[4096];
+	struct stat file;
 
-	if (stat(path, &facts) != 0)
-		return refuse(why, why_size, path, errno);
-	if (!(facts.st_mode & (S_IWGRP | S_IWOTH)))
-		return 0;
-	snprintf(why, why_size, "%s is writable by other users; restrict it with: chmod 700 %s",
-		 path, SHELL_WORD(path));
-	return FAIL_CONFIG;
+	snprintf(path, sizeof(path), "%s/%s", directory, name);
+	return lstat(path, &file) == 0 && file.st_uid != geteuid() && file.st_uid != 0;
+}
+
+bool store_is_another_users(const char *path)
+{
+	return is_foreign(path, ".") || is_foreign(path, "lock");
+}
+
+static int check_mode(const char *path, unsigned rule, char *why, size_t why_size)
+{
+	const char *problem = permissions_check(-1, path, rule);
+
+	if (problem)
+		snprintf(why, why_size, "%s %s", path, problem);
+	return problem ? FAIL_CONFIG : 0;
+}
+
+/* A volume's mount opens every file to the group. Keys are checked when they are read. */
+static int check_records(const char *directory, char *why, size_t why_size)
+{
+	struct str name, names = STR("counterfoil.db counterfoil.db-wal audit audit-index attach "
+				     "lock owner clock used-hosts gate.log gate.log.1 .gitignore");
+	char path[4096];
+
+	while (str_split(&names, ' ', &name)) {
+		unsigned rule = str_starts_with(name, STR("counterfoil.db"))
+					? PERMISSIONS_PRIVATE
+					: PERMISSIONS_UNWRITABLE;
+
+		snprintf(path, sizeof(path), "%s/%.*s", directory, STR_ARG(name));
+		if (access(path, F_OK) == 0 && check_mode(path, rule, why, why_size) != 0)
+			return FAIL_CONFIG;
+	}
+	return 0;
 }
 
 static bool is_empty(DIR *listing)
@@ -91,9 +119,12 @@ static void hide_from_git(const char *path)
 
 int store_make_directory(const char *path, char *why, size_t why_size)
 {
+	/* Root must not lock the gateway's user out of a volume. */
+	unsigned flags = store_is_another_users(path) ? PERMISSIONS_AS_IS : 0;
+
 	if (mkdir(path, 0700) != 0 && errno != EEXIST)
 		return refuse(why, why_size, path, errno);
-	if (check_mode(path, why, why_size) != 0)
+	if (check_mode(path, PERMISSIONS_UNWRITABLE | flags, why, why_size) != 0)
 		return FAIL_CONFIG;
 	hide_from_git(path);
 	return 0;
@@ -104,11 +135,12 @@ int store_lock_directory(const char *path, int *out_fd, char *why, size_t why_si
 	char name[4096], pid[24];
 	int len;
 
-	if (store_make_directory(path, why, why_size) != 0)
+	if (store_make_directory(path, why, why_size) != 0 ||
+	    check_records(path, why, why_size) != 0)
 		return FAIL_CONFIG;
 	if (snprintf(name, sizeof(name), "%s/lock", path) >= (int)sizeof(name))
 		return refuse(why, why_size, path, ENAMETOOLONG);
-	*out_fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	*out_fd = open(name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (*out_fd < 0)
 		return refuse(why, why_size, path, errno);
 	if (flock(*out_fd, LOCK_EX | LOCK_NB) != 0)

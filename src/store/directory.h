@@ -2,7 +2,11 @@
 #ifndef STORE_DIRECTORY_H
 #define STORE_DIRECTORY_H
 
+#include <stdbool.h>
 #include <stddef.h>
+
+/* Whether the directory or its lock belongs to neither this user nor root, who owns volumes. */
+bool store_is_another_users(const char *path);
 
 /*
  * Create the directory if needed and lock it. 0; FAIL_CONFIG and `why`. In either case the caller

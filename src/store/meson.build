@@ -7,6 +7,7 @@ sources += files(
   'directory.c',
   'note_backlog.c',
   'notes.c',
+  'owner.c',
   'protection.c')
 
 subdir('publish')

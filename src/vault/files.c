@@ -8,7 +8,7 @@
 #include "vault/files.h"
 
 #include "base/err.h"
-#include "base/shell_word.h"
+#include "base/permissions.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -31,7 +31,8 @@ int reason_put(const struct reason *why, const char *format, ...)
 
 static int refuse_errno(const struct reason *why, const char *shown, int error_number)
 {
-	const char *mend = "give the user that runs counterfoil read and write access";
+	const char *mend =
+		"give the user that runs counterfoil access (in Kubernetes, set fsGroup)";
 
 	if (error_number == ENOENT)
 		mend = "create its parent directory";
@@ -45,7 +46,7 @@ static int refuse_errno(const struct reason *why, const char *shown, int error_n
 
 int files_open_folder(const char *folder, bool may_make, const struct reason *why)
 {
-	struct stat facts;
+	const char *problem;
 	int fd;
 
 	if (may_make && mkdir(folder, 0700) != 0 && errno != EEXIST)
@@ -53,24 +54,20 @@ int files_open_folder(const char *folder, bool may_make, const struct reason *wh
 	fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
 		return refuse_errno(why, folder, errno);
-	if (fstat(fd, &facts) == 0 && !(facts.st_mode & (S_IRWXG | S_IRWXO)))
+	problem = permissions_check(fd, folder, PERMISSIONS_PRIVATE);
+	if (!problem)
 		return fd;
 	close(fd);
-	return reason_put(why, "%s is accessible to other users; run chmod 700 %s", folder,
-			  SHELL_WORD(folder));
+	return reason_put(why, "%s %s", folder, problem);
 }
 
-static int judge(const struct stat *facts, const char *shown, const struct reason *why)
+static int judge(int fd, const struct stat *facts, const char *shown, const struct reason *why)
 {
-	if (!S_ISREG(facts->st_mode))
-		return reason_put(why, "%s is not a regular file: replace it with the correct file",
-				  shown);
-	if (facts->st_mode & (S_IRWXG | S_IRWXO))
-		return reason_put(why,
-				  "%s can be read by others: run chmod 600 on it, and check "
-				  "whether it was exposed",
-				  shown);
-	return 0;
+	const char *problem = S_ISREG(facts->st_mode)
+				      ? permissions_check(fd, shown, PERMISSIONS_PRIVATE)
+				      : "is not a regular file: replace it with the correct file";
+
+	return problem ? reason_put(why, "%s %s", shown, problem) : 0;
 }
 
 static int read_all(int fd, const char *shown, struct buf *out, const struct reason *why)
@@ -101,7 +98,8 @@ int files_read(int folder, const char *name, const char *shown, struct buf *out,
 	}
 	if (fd < 0)
 		return refuse_errno(why, shown, errno);
-	r = fstat(fd, &facts) == 0 ? judge(&facts, shown, why) : refuse_errno(why, shown, errno);
+	r = fstat(fd, &facts) == 0 ? judge(fd, &facts, shown, why)
+				   : refuse_errno(why, shown, errno);
 	if (r == 0)
 		r = read_all(fd, shown, out, why);
 	close(fd);

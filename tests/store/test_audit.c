@@ -283,12 +283,9 @@ static void keys_are_their_owners_alone(void **state)
 		assert_int_equal(facts.st_mode & 0777, 0600);
 		assert_int_equal(facts.st_size, 32 + VAULT_OVERHEAD); /* sealed */
 	}
-	chmod(path, 0640);
-	assert_refused("chmod 600");
-	assert_non_null(strstr(world.why, "audit-data.key"));
-	chmod(path, 0600);
 	assert_int_equal(truncate(path, 31), 0);
 	assert_refused("wrong size");
+	assert_non_null(strstr(world.why, "audit-data.key"));
 }
 
 static void missing_key_is_refused_once_there_are_entries(void **state)

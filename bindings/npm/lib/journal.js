@@ -12,7 +12,7 @@
  * A change is decided on a row as it was seen, and made only where it still is that row; else it is
  * looked at again.
  */
-import {closeSync, existsSync, mkdirSync, openSync, statSync} from 'node:fs';
+import {chmodSync, closeSync, existsSync, mkdirSync, openSync, statSync} from 'node:fs';
 import {dirname, isAbsolute, join} from 'node:path';
 
 import {redactedUrl} from './credentials.js';
@@ -319,6 +319,13 @@ function makePrivate(path) {
 		throw new Refused(`the journal ${path} is not a regular file`);
 	if (process.geteuid && found.uid !== process.geteuid())
 		throw new Refused(`the journal ${path} belongs to another user: use a file that you own`);
-	if (process.platform !== 'win32' && found.mode & 0o077)
+	if (process.platform === 'win32' || !(found.mode & 0o077))
+		return;
+	try {
+		chmodSync(path, 0o600);
+	} catch {
+		/* A mount may have fixed modes. */
+	}
+	if (statSync(path).mode & (process.getgroups().includes(found.gid) ? 0o007 : 0o077))
 		throw new Refused(`the journal ${path} can be read by others: chmod 600 it`);
 }

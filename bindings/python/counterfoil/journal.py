@@ -331,4 +331,7 @@ def _make_private(path: Path) -> None:
     if os.name == 'posix' and found.st_uid != os.geteuid():
         raise Refused(f'the journal {path} belongs to another user: use a file that you own')
     if os.name == 'posix' and found.st_mode & 0o077:
-        raise Refused(f'the journal {path} can be read by others: chmod 600 it')
+        with contextlib.suppress(OSError):  # a mount may have fixed modes
+            path.chmod(0o600)
+        if path.stat().st_mode & (0o007 if found.st_gid in (os.getegid(), *os.getgroups()) else 0o077):
+            raise Refused(f'the journal {path} can be read by others: chmod 600 it')

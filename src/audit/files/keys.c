@@ -8,7 +8,7 @@
 
 #include "audit/files/disk.h"
 #include "base/err.h"
-#include "base/shell_word.h"
+#include "base/permissions.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -59,16 +59,13 @@ static int refuse_errno(char *why, size_t why_size, const char *folder, const ch
 }
 
 /* NULL, or what is wrong with a file of that kind. */
-static const char *look_at(const struct stat *facts)
+static const char *look_at(int fd, const char *path, const struct stat *facts)
 {
 	if (!S_ISREG(facts->st_mode))
 		return "is not a regular file: restore the key from a backup";
-	if (facts->st_mode & (S_IRWXG | S_IRWXO))
-		return "is readable by other users: run chmod 600 on it, and check whether it has "
-		       "leaked";
 	if (facts->st_size != KEY_SIZE && facts->st_size != SEALED_SIZE)
 		return "has the wrong size for a key: restore it from a backup";
-	return NULL;
+	return permissions_check(fd, path, PERMISSIONS_PRIVATE);
 }
 
 /* The bytes of a key's file, sealed or not. */
@@ -91,7 +88,7 @@ static int read_file(const char *folder, const char *name, uint8_t out[SEALED_SI
 		return refuse_errno(why, why_size, folder, name, errno);
 	if (fstat(fd, &facts) != 0)
 		r = refuse_errno(why, why_size, folder, name, errno);
-	fault = r == 0 ? look_at(&facts) : NULL;
+	fault = r == 0 ? look_at(fd, path, &facts) : NULL;
 	if (fault)
 		r = refuse(why, why_size, folder, name, fault);
 	*out_size = r == 0 ? (size_t)facts.st_size : 0;
@@ -147,12 +144,11 @@ static int read_key(const char *folder, struct vault *vault, enum key_kind kind,
 
 static int check_folder(const char *folder, char *why, size_t why_size)
 {
-	struct stat facts;
+	const char *problem = permissions_check(-1, folder, PERMISSIONS_PRIVATE);
 
-	if (stat(folder, &facts) != 0 || !(facts.st_mode & (S_IRWXG | S_IRWXO)))
+	if (!problem || access(folder, F_OK) != 0)
 		return 0; /* reading a key in it says what is wrong */
-	snprintf(why, why_size, "other users can access %s; run chmod 700 %s", folder,
-		 SHELL_WORD(folder));
+	snprintf(why, why_size, "%s %s", folder, problem);
 	return FAIL_CONFIG;
 }
 

@@ -7,6 +7,7 @@
 #include "cli/admin/admin_client.h"
 
 #include "base/curl_exchange.h"
+#include "base/permissions.h"
 #include "base/shell_word.h"
 #include "base/terminal.h"
 #include "base/text_file.h"
@@ -77,20 +78,14 @@ static int no_gate_here(const char *data, bool is_named)
 /* Is the open file for its owner alone? Says why not. */
 static bool is_private(int fd, const char *file)
 {
+	const char *problem = "is not a file";
 	struct stat status;
 
-	if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
-		command_message("%s is not a file", file);
-		return false;
-	}
-	if (status.st_mode & (S_IRWXG | S_IRWXO)) {
-		command_message("%s is accessible to other users (mode %04o); run chmod 600 on it. "
-				"If it may have leaked, replace it: delete admin-token and "
-				"restart, or use key revoke and key create for an API key",
-				file, (unsigned)(status.st_mode & 07777));
-		return false;
-	}
-	return true;
+	if (fstat(fd, &status) == 0 && S_ISREG(status.st_mode))
+		problem = permissions_check(fd, file, PERMISSIONS_PRIVATE);
+	if (problem)
+		command_message("%s %s", file, problem);
+	return !problem;
 }
 
 /* All of an open file into `mem`; false when it is too long or cannot be read. */
@@ -116,14 +111,14 @@ static bool read_whole(int fd, struct arena *mem, struct str *out_text)
 }
 
 /*
- * A private file of the data directory.
+ * A private file. Only one that the user named may be a link, as a mounted Secret is.
  *   EXIT_DONE    *out_text
  *   ENOENT       it is not there
  *   EXIT_NOT_SO  another reason, which has been said
  */
-static int read_private(const char *file, struct arena *mem, struct str *out_text)
+static int read_private(const char *file, bool is_named, struct arena *mem, struct str *out_text)
 {
-	int fd = open(file, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK | (is_named ? 0 : O_NOFOLLOW));
 	bool is_read;
 
 	if (fd < 0 && (errno == ENOENT || errno == ENOTDIR))
@@ -171,10 +166,10 @@ static int take_token(struct admin_client *client, struct str text)
 	return EXIT_DONE;
 }
 
-static int read_token_file(struct admin_client *client, const char *otherwise)
+static int read_token_file(struct admin_client *client, bool is_named, const char *otherwise)
 {
 	struct str text = {0};
-	int r = read_private(client->token_file.at, &client->mem, &text);
+	int r = read_private(client->token_file.at, is_named, &client->mem, &text);
 
 	if (r == ENOENT) {
 		command_message("there is no %s%s", client->token_file.at, otherwise);
@@ -190,7 +185,7 @@ static int read_token(struct admin_client *client, const char *key_file, const c
 
 	if (key_file) {
 		client->token_file = str_from(key_file);
-		return read_token_file(client,
+		return read_token_file(client, true,
 				       "; --key-file takes a file that contains an API key");
 	}
 	if (key && key[0]) {
@@ -201,8 +196,9 @@ static int read_token(struct admin_client *client, const char *key_file, const c
 	if (!client->token_file.at)
 		return EXIT_NOT_SO;
 	return read_token_file(
-		client, ", which the gateway creates at start-up; specify its data directory with "
-			"--data DIR or --config FILE, or an API key with --key-file FILE");
+		client, false,
+		", which the gateway creates at start-up; specify its data directory with "
+		"--data DIR or --config FILE, or an API key with --key-file FILE");
 }
 
 /* Where the gate's own file says that its admin listener is. */
@@ -216,7 +212,7 @@ static int read_place(struct admin_client *client, const char *data, bool is_nam
 
 	if (!file.at)
 		return EXIT_NOT_SO;
-	r = read_private(file.at, &client->mem, &text);
+	r = read_private(file.at, false, &client->mem, &text);
 	if (r == ENOENT)
 		return no_gate_here(data, is_named);
 	if (r != EXIT_DONE)

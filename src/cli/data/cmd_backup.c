@@ -4,6 +4,7 @@
 #include "cli/data_place.h"
 #include "store/backup/archive.h"
 #include "store/cluster/cluster.h"
+#include "store/owner.h"
 #include "store/sqlite/snapshot.h"
 
 #include <errno.h>
@@ -156,15 +157,20 @@ static int copy_running(struct archive *archive, int directory, struct admin_cli
 }
 
 /* Holding the gateway's lock keeps a stopped one from starting during the copy. */
-static int copy(const struct command_call *call, struct archive *archive, int directory)
+static int copy(const struct command_call *call, struct archive *archive, const char *data,
+		int directory)
 {
 	int lock = openat(directory, "lock", O_RDONLY | O_CREAT | O_CLOEXEC, 0600), r = FAIL_IO;
+	struct store_owner *owner = NULL;
 	struct admin_client client;
 
 	if (lock < 0)
 		return reason_put(&archive->why, "cannot open the lock file: %s", strerror(errno));
 	if (flock(lock, LOCK_EX | LOCK_NB) == 0) {
-		r = copy_stopped(archive, directory);
+		r = store_owner_take(data, &owner, archive->why.text, archive->why.size);
+		if (r != FAIL_CONFIG) /* a read-only or full disk can still be copied */
+			r = copy_stopped(archive, directory);
+		store_owner_release(owner);
 	} else {
 		if (admin_client_open(&client, call) == EXIT_DONE)
 			r = copy_running(archive, directory, &client);
@@ -193,7 +199,7 @@ static int back_up(const struct command_call *call, const struct data_place *pla
 	else
 		r = archive_create(archive);
 	if (r == 0)
-		r = copy(call, archive, directory);
+		r = copy(call, archive, place->data, directory);
 	if (r == 0)
 		r = archive_add_path(archive, directory, ARCHIVE_ATTACH);
 	if (directory >= 0)

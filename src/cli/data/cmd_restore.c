@@ -7,6 +7,7 @@
 #include "store/backup/mark.h"
 #include "store/cluster/cluster.h"
 #include "store/directory.h"
+#include "store/owner.h"
 #include "store/sqlite/look.h"
 
 #include <dirent.h>
@@ -54,9 +55,7 @@ static bool is_empty(const char *path)
 
 static int check_target(const char *data, const struct reason *why)
 {
-	struct stat directory;
-
-	if (stat(data, &directory) == 0 && directory.st_uid != geteuid())
+	if (store_is_another_users(data))
 		return reason_put(why, "%s belongs to another user: run this command as that user",
 				  data);
 	if (!is_empty(data))
@@ -139,6 +138,7 @@ static int restore_file(struct archive *archive, const char *data)
 
 static int mark_directory(const char *data, const struct reason *why)
 {
+	struct store_owner *owner = NULL;
 	char database[PATH_MAX];
 	int lock = -1, r;
 
@@ -150,7 +150,10 @@ static int mark_directory(const char *data, const struct reason *why)
 			data);
 	r = store_lock_directory(data, &lock, why->text, why->size);
 	if (r == 0)
+		r = store_owner_take(data, &owner, why->text, why->size);
+	if (r == 0)
 		r = mark_sqlite(database, why);
+	store_owner_release(owner);
 	if (lock >= 0)
 		close(lock);
 	return r;

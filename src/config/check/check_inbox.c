@@ -8,7 +8,7 @@
 #include "config/settings/table.h"
 
 #include "base/err.h"
-#include "base/shell_word.h"
+#include "base/permissions.h"
 #include "base/text_file.h"
 #include "core/webhook.h"
 
@@ -47,15 +47,14 @@ static void complain_of_error(const struct secret_file *file, int error_number)
 static bool is_private(const struct secret_file *file, int fd)
 {
 	struct stat status;
-	char mend[MEND_MAX];
 
 	if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
 		complain(file, "is not a regular file", "use a file with one secret per line");
 		return false;
 	}
-	if (status.st_mode & 077) {
-		snprintf(mend, sizeof(mend), "run chmod 600 %s", SHELL_WORD(file->path));
-		complain(file, "is accessible to other users", mend);
+	if (permissions_check(fd, file->path, PERMISSIONS_PRIVATE)) {
+		complain(file, "is accessible to other users",
+			 "make the gateway's user its owner, or mount it read-only");
 		return false;
 	}
 	if (status.st_size > SECRET_FILE_MAX) {

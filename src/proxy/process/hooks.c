@@ -9,6 +9,7 @@
  */
 #include "proxy/process/hooks.h"
 
+#include "base/permissions.h"
 #include "gate/caller/names.h"
 #include "proxy/process/roots.h"
 #include "proxy/process/run_files.h"
@@ -187,7 +188,8 @@ static bool is_usable_parent(const char *path)
 
 	return path && path[0] == '/' && strlen(path) < HOOKS_DIRECTORY_SIZE / 2 &&
 	       !path[strspn(path, PLAIN_CHARACTERS)] && stat(path, &status) == 0 &&
-	       ((status.st_mode & S_ISVTX) || !(status.st_mode & (S_IWGRP | S_IWOTH)));
+	       ((status.st_mode & S_ISVTX) ||
+		!permissions_check(-1, path, PERMISSIONS_UNWRITABLE | PERMISSIONS_AS_IS));
 }
 
 /* If another user has taken the usual name, a random one serves this run. */

@@ -121,7 +121,10 @@ static int open_source(struct migration *migration)
 	migration->source = ledger_new(options->directory, &env_machine, options->log);
 	if (!migration->source)
 		return reason_put(&migration->why, "out of memory");
-	r = ledger_connect(migration->source, migration->why.text, migration->why.size);
+	r = store_owner_take(options->directory, &migration->source->owner, migration->why.text,
+			     migration->why.size);
+	if (r == 0)
+		r = ledger_connect(migration->source, migration->why.text, migration->why.size);
 	if (r == 0)
 		r = migrate_each(migration, "PRAGMA quick_check(1)", check_integrity, migration);
 	return r == 0 ? migrate_check_audit_log(migration) : r;

@@ -11,6 +11,7 @@
 
 #include "audit/publish/remote.h"
 #include "base/err.h"
+#include "store/owner.h"
 #include "store/publish/courier.h"
 
 #include <errno.h>
@@ -31,6 +32,7 @@ struct sealer {
 	bool is_restored;
 	struct courier *courier; /* NULL: nothing is to be carried */
 	struct log *log;
+	const struct store_owner *owner;
 	struct note_verifier *verifiers; /* the last one: of the epoch that ended last here */
 	size_t verifier_count;
 
@@ -80,6 +82,7 @@ static const char *prepare_anchor(const struct sealer *sealer, size_t index)
 static int copy_order(struct sealer *sealer, const struct sealer_order *order)
 {
 	sealer->log = order->log;
+	sealer->owner = order->owner;
 	sealer->is_restored = order->restored_ms != 0;
 	sealer->signer = *order->signer;
 	if (order->turn)
@@ -622,6 +625,7 @@ static void *run(void *argument)
 	while (goes_on) {
 		while (!sealer->has_slice && !sealer->prune_to && !sealer->is_closing)
 			pthread_cond_wait(&sealer->given, &sealer->lock);
+		store_owner_confirm(sealer->owner);
 		if (!sealer->has_slice && sealer->prune_to)
 			prune(sealer);
 		else if (!sealer->has_slice)

@@ -37,6 +37,7 @@ struct sealer_order {
 	const struct str *witnesses; /* "URL KEY" */
 	size_t witness_count;
 	struct log *log;
+	const struct store_owner *owner; /* confirmed before files are written; or NULL */
 };
 
 struct sealer;

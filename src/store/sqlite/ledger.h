@@ -33,6 +33,7 @@
 #define STORE_SQLITE_LEDGER_H
 
 #include "store/logic/ledger.h"
+#include "store/owner.h"
 #include "store/sqlite/ledger_audit.h"
 #include "store/sqlite/runs.h"
 #include "store/sqlite/tokens.h"
@@ -203,6 +204,7 @@ struct sqlite_ledger {
 	struct ledger base;
 	char *path; /* of the database */
 	int lock_fd;
+	struct store_owner *owner;
 	dev_t device;	/* of the database file, once it has been opened */
 	ino_t inode;	/* 0: it has not been */
 	bool is_missed; /* it was not there when it was last looked for */

@@ -263,6 +263,7 @@ static int open_sealer(struct sqlite_ledger *ledger, const struct store_audit *s
 		.witnesses = settings->witnesses,
 		.witness_count = settings->witness_count,
 		.log = ledger->base.log,
+		.owner = ledger->owner,
 	};
 	struct note_verifier *verifiers = read_verifiers(audit, &order.verifier_count);
 	struct note_signer old;

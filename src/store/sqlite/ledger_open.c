@@ -141,7 +141,9 @@ void ledger_disconnect(struct sqlite_ledger *ledger)
 void ledger_free(struct sqlite_ledger *ledger)
 {
 	ledger_audit_close(ledger);
+	store_owner_confirm(ledger->owner);
 	ledger_disconnect(ledger);
+	store_owner_release(ledger->owner);
 	tokens_fini(&ledger->tokens);
 	runs_fini(&ledger->runs);
 	buf_fini(&ledger->base.sealed);

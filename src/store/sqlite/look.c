@@ -2,6 +2,7 @@
 #include "store/sqlite/look.h"
 
 #include "base/err.h"
+#include "store/owner.h"
 #include "store/sqlite/ledger.h"
 
 #include <errno.h>
@@ -16,6 +17,7 @@ enum { LOOK_PATH_MAX = 4096 };
 struct store_look {
 	sqlite3 *db;
 	int lock_fd;
+	struct store_owner *owner;
 };
 
 static int take_lock(struct store_look *look, const char *directory, char *why, size_t why_size)
@@ -59,6 +61,8 @@ int store_look_open(const char *directory, struct store_look **out_look, char *w
 		return fail(FAIL_MEMORY);
 	}
 	r = take_lock(look, directory, why, why_size);
+	if (r == 0 && store_owner_take(directory, &look->owner, why, why_size) == FAIL_CONFIG)
+		r = FAIL_STORE;
 	if (r == 0) {
 		snprintf(path, sizeof(path), "%s/counterfoil.db", directory);
 		if (sqlite3_open_v2(path, &look->db, SQLITE_OPEN_READONLY, NULL) != SQLITE_OK) {
@@ -80,6 +84,7 @@ void store_look_close(struct store_look *look)
 	if (!look)
 		return;
 	sqlite3_close(look->db);
+	store_owner_release(look->owner);
 	if (look->lock_fd >= 0)
 		close(look->lock_fd);
 	free(look);

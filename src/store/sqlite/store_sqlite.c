@@ -113,7 +113,10 @@ int store_open_sqlite(const char *path, const struct store_options *options, con
 	options = options ? options : &none;
 	ledger->base.vault = store_is_protected() ? options->vault : NULL;
 	r = store_lock_directory(path, &ledger->lock_fd, why, why_size);
+	if (r == 0)
+		r = store_owner_take(path, &ledger->owner, why, why_size);
 	if (r == 0) {
+		ledger->base.permit = store_owner_permit(ledger->owner);
 		snapshot_remove_stale(path);
 		r = ledger_connect(ledger, why, why_size);
 	}
@@ -226,6 +229,7 @@ static bool is_usable(struct sqlite_ledger *ledger)
 {
 	int64_t now_ms;
 
+	store_owner_confirm(ledger->owner);
 	if (ledger->db)
 		return true;
 	now_ms = env_monotonic_ms(ledger->base.env);
@@ -340,11 +344,13 @@ static int engine_commit(struct engine *engine)
 		engine_rollback(engine);
 		return r;
 	}
+	store_owner_confirm(ledger->owner);
 	if (ledger->wal_pages) /* so the journal is a write-ahead log, and open */
 		write_buffer_attach(&ledger->writes, ledger->db, SQLITE_FCNTL_JOURNAL_POINTER);
 	rc = sqlite3_step(commit);
 	rc = write_buffer_detach(&ledger->writes, rc);
 	sqlite3_reset(commit);
+	store_owner_confirm(ledger->owner);
 	if (rc == SQLITE_DONE) {
 		ledger->batch++;
 		committed(ledger);
@@ -390,6 +396,7 @@ static void engine_tidy(struct engine *engine)
 	struct sqlite_ledger *ledger = ledger_of(engine);
 	int rc;
 
+	store_owner_confirm(ledger->owner);
 	if (!snapshot_advance(ledger))
 		ledger_audit_tidy(ledger);
 	if (!ledger->db || ledger->wal_pages < ledger->wal_pages_due)

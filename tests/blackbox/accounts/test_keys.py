@@ -350,9 +350,7 @@ def test_the_command_line(gate, tmp_path, number):
     file = tmp_path / 'ann.key'
     file.write_text(document['key'] + '\n')
     file.chmod(0o644)
-    assert run('op', 'list', key=file).returncode == 1  # others can read it
-    file.chmod(0o600)
-    assert run('op', 'list', key=file).returncode == 0
+    assert run('op', 'list', key=file).returncode == 0 and file.stat().st_mode & 0o777 == 0o600
     own = run('key', 'create', '--agent', 'bot', '--actions', 'tickets.*, reports.create', '--expires', '30d', key=file)
     gate.secrets.add(own.stdout.strip())
     assert own.returncode == 0 and own.stdout.startswith('cfk_') and own.stdout.count('\n') == 1

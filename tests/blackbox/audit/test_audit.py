@@ -229,10 +229,8 @@ def test_keys(start_gate, upstream, path, token):
     assert gate.wait_exit() != 0 and 'audit.key is missing' in gate.tail() + str(gate.stdout)
     (gate.data / 'kept').rename(keys / 'audit.key')
     (keys / 'audit.key').chmod(0o644)
-    gate.launch()
-    assert gate.wait_exit() != 0 and 'chmod 600' in gate.tail() + str(gate.stdout)
-    (keys / 'audit.key').chmod(0o600)
     gate.restart()
+    assert stat.S_IMODE((keys / 'audit.key').stat().st_mode) == 0o600
 
 
 @pytest.mark.slow

@@ -143,14 +143,13 @@ def test_all_at_once(upstream, start_gate, path, wish, caller_in_memory, has_gat
 
 @by_name
 def test_files_that_are_refused(tmp_path, wish, speaker):
-    # Shows that a journal others can read, another program's database and a newer journal are left alone.
+    # Shows that an open journal is made private. Another program's database and a newer journal are left alone.
     place = tmp_path / 'state'
     assert speaker.ask('token', **step_of(wish)).startswith('cf-')
     file = place / 'journal.db'
     assert (place.stat().st_mode & 0o777, file.stat().st_mode & 0o777) == (0o700, 0o600)
     file.chmod(0o644)
-    assert 'chmod 600' in speaker.ask('token', **step_of(wish))['refused']
-    file.chmod(0o600)
+    assert speaker.ask('token', **step_of(wish)).startswith('cf-') and file.stat().st_mode & 0o777 == 0o600
     with sqlite3.connect(file) as db:
         db.execute('PRAGMA user_version = 2')
     before = file.read_bytes()

@@ -82,14 +82,13 @@ def test_call_token_prints_it_without_sending(caller, gate, upstream, url, path)
 
 
 def test_the_journal_is_private(caller, gate, url):
-    """0600, in folders of 0700; one that others can read is refused, and nothing is sent."""
+    """0600, in folders of 0700; one that others can read is made private."""
     caller.call(url, BODY)
     assert stat.S_IMODE(caller.journal.stat().st_mode) == 0o600
     assert stat.S_IMODE(caller.journal.parent.stat().st_mode) == 0o700
     caller.journal.chmod(0o644)
-    refused = caller.call(url, BODY, step='other')
-    assert refused.status == 1 and refused.stdout == ''
-    assert 'chmod 600' in refused.stderr
+    assert 'permissions-tightened' in caller.call(url, BODY, step='other').stderr
+    assert stat.S_IMODE(caller.journal.stat().st_mode) == 0o600
 
 
 def test_task_and_step_go_along(caller, gate, upstream, url, path):

@@ -8,7 +8,7 @@ import pytest
 
 from harness.client import assert_problem
 from harness.disk import SmallDisk, can_mount, file_size_limit
-from harness.gate import command, files_of
+from harness.gate import files_of
 from harness.upstream import answer
 from harness.waiting import eventually
 
@@ -197,14 +197,13 @@ def test_two_gates_on_two_directories(start_gate, upstream, path, token):
 
 
 @pytest.mark.parametrize('mode', [0o770, 0o702], ids=oct)
-def test_a_directory_that_others_write(tmp_path, upstream, mode):
-    # Shows that a directory whose files others could replace is refused, and how to mend it.
+def test_a_directory_that_others_write(tmp_path, start_gate, upstream, mode):
+    # Shows that a directory whose files others could replace is made private, and that this is logged.
     data = tmp_path / 'data'
     data.mkdir()
     data.chmod(mode)
-    done = command('serve', '--upstream', upstream.url, '--data', data, seconds=10)
-    assert done.returncode == 1 and f'chmod 700 {data}' in done.stderr
-    assert list(data.iterdir()) == []
+    start_gate(upstream, data=data).wait_log('permissions-tightened')
+    assert stat.S_IMODE(data.stat().st_mode) == 0o700
 
 
 def test_a_directory_that_others_list(tmp_path, start_gate, upstream):

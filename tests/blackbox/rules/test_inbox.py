@@ -225,13 +225,14 @@ def checked(tmp_path, inbox):
 
 
 def test_secrets_are_secret(tmp_path):
-    # Shows that a secret that others can read, that is not there or that is none is an error of the
+    # Shows that a secret that others can read is made private. A missing or invalid one is an error of the
     # configuration, which does not repeat it.
     sender = Sender(tmp_path, 'secret')
     assert checked(tmp_path, {'secrets': [str(sender.file)]}).returncode == 0
     sender.file.chmod(0o644)
     done = checked(tmp_path, {'secrets': [str(sender.file)]})
-    assert done.returncode == 2 and sender.text() not in done.stdout + done.stderr
+    assert sender.file.stat().st_mode & 0o777 == 0o600
+    assert done.returncode == 0 and sender.text() not in done.stdout + done.stderr
     assert checked(tmp_path, {'secrets': [str(tmp_path / 'absent')]}).returncode == 2
     sender.file.write_text('whsec_###\n')
     sender.file.chmod(0o600)

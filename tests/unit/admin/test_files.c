@@ -128,7 +128,7 @@ static void a_token_may_be_written_by_hand(void **state)
 	assert_string_equal(place->token, DIGITS);
 }
 
-static void a_token_that_others_can_reach_is_refused(void **state)
+static void a_token_that_others_can_reach_is_tightened(void **state)
 {
 	static const mode_t modes[] = {0640, 0604, 0644, 0620, 0602, 0610, 0601, 0777};
 	struct place *place = *state;
@@ -136,11 +136,8 @@ static void a_token_that_others_can_reach_is_refused(void **state)
 	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
 		write_token(place, DIGITS "\n", 65, modes[i]);
 		place->token[0] = '\0';
-		assert_int_equal(read_token(place), FAIL_CONFIG);
-		assert_non_null(strstr(place->why, "chmod 600"));
-		assert_non_null(strstr(place->why, place->token_file));
-		assert_string_equal(place->token, "");
-		assert_int_equal(mode_of(place->token_file), modes[i]); /* left as it is */
+		assert_int_equal(read_token(place), 0);
+		assert_int_equal(mode_of(place->token_file), modes[i] & 0700);
 	}
 }
 
@@ -252,7 +249,7 @@ int main(void)
 		TEST(a_token_that_was_made_is_read_again),
 		TEST(two_places_have_two_tokens),
 		TEST(a_token_may_be_written_by_hand),
-		TEST(a_token_that_others_can_reach_is_refused),
+		TEST(a_token_that_others_can_reach_is_tightened),
 		TEST(a_file_that_holds_something_else_is_refused_and_left),
 		TEST(a_directory_that_is_not_there_is_named),
 		TEST(a_path_that_is_too_long_is_refused),

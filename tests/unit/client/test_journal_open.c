@@ -56,7 +56,7 @@ static void folders_and_file_are_the_users_alone(void **state)
 	assert_int_equal(mode_of(place->path), 0600);
 }
 
-static void a_file_that_others_can_read_or_write_is_refused(void **state)
+static void a_file_that_others_can_read_or_write_is_tightened(void **state)
 {
 	static const mode_t modes[] = {0640, 0604, 0620, 0602, 0610, 0601, 0666};
 	struct place *place = *state;
@@ -64,11 +64,14 @@ static void a_file_that_others_can_read_or_write_is_refused(void **state)
 	place_open(place);
 	place_close(place);
 	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
+		struct stat status;
+
 		assert_int_equal(chmod(place->path, modes[i]), 0);
-		assert_refused(place, place->path, JOURNAL_REFUSED, "chmod 600");
+		place_open(place);
+		place_close(place);
+		assert_int_equal(stat(place->path, &status), 0);
+		assert_int_equal(status.st_mode & 0777, 0600);
 	}
-	assert_int_equal(chmod(place->path, 0600), 0);
-	place_open(place);
 }
 
 /* Anybody could put a file beside it that SQLite would take for an unfinished change. */
@@ -265,7 +268,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(folders_and_file_are_the_users_alone),
-		TEST(a_file_that_others_can_read_or_write_is_refused),
+		TEST(a_file_that_others_can_read_or_write_is_tightened),
 		TEST(a_folder_that_everybody_can_write_to_is_refused),
 		TEST(what_is_no_file_is_refused),
 		TEST(a_folder_that_is_a_file_is_told),

@@ -306,13 +306,15 @@ static void of_what_was_never_sent_nothing_is_known(void **state)
 	counterfoil_request_free(request);
 }
 
-static void a_journal_that_others_can_read_is_refused(void **state)
+static void a_journal_that_is_no_file_is_refused(void **state)
 {
 	struct scene *scene = *state;
 	counterfoil_journal *journal = scene->journal;
 
-	assert_int_equal(chmod(scene->journal_path, 0644), 0);
-	assert_refused(counterfoil_journal_open(scene->journal_path, &journal), "chmod 600");
+	assert_int_equal(remove(scene->journal_path), 0);
+	assert_int_equal(mkdir(scene->journal_path, 0700), 0);
+	assert_refused(counterfoil_journal_open(scene->journal_path, &journal),
+		       "not a regular file");
 	assert_null(journal);
 }
 
@@ -455,7 +457,7 @@ int main(void)
 		SCENE_TEST(a_result_is_one_json_object),
 		SCENE_TEST(another_body_is_a_conflict_that_is_named),
 		SCENE_TEST(of_what_was_never_sent_nothing_is_known),
-		SCENE_TEST(a_journal_that_others_can_read_is_refused),
+		SCENE_TEST(a_journal_that_is_no_file_is_refused),
 		SCENE_TEST(a_body_goes_into_the_file_that_is_named),
 		SCENE_TEST(a_file_that_cannot_be_written_sends_nothing),
 		SCENE_TEST(a_file_that_fills_up_loses_no_outcome),

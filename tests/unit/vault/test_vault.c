@@ -291,19 +291,18 @@ static void who_only_looks_makes_nothing(void **state)
 	vault_close(vault);
 }
 
-static void files_that_others_can_read_are_refused(void **state)
+static void files_that_others_can_read_are_tightened(void **state)
 {
+	static const char *const names[] = {"master.key", "vault.json", "."};
+	struct stat status;
+
 	vault_close(open_with(&own));
-	assert_int_equal(chmod(in_folder("master.key"), 0640), 0);
-	assert_refused(&own, "master.key can be read by others");
-	assert_int_equal(chmod(in_folder("master.key"), 0600), 0);
-	assert_int_equal(chmod(in_folder("vault.json"), 0604), 0);
-	assert_refused(&own, "vault.json can be read by others");
-	assert_int_equal(chmod(in_folder("vault.json"), 0600), 0);
-	assert_int_equal(chmod(folder, 0750), 0);
-	assert_refused(&own, "accessible to other users");
-	assert_int_equal(chmod(folder, 0700), 0);
-	vault_close(open_with(&own));
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		assert_int_equal(chmod(in_folder(names[i]), 0754), 0);
+		vault_close(open_with(&own));
+		assert_int_equal(stat(in_folder(names[i]), &status), 0);
+		assert_int_equal(status.st_mode & 0777, 0700);
+	}
 }
 
 static void missing_master_key_is_not_made_again(void **state)
@@ -357,7 +356,7 @@ static void master_key_may_be_elsewhere(void **state)
 	credential.credential = STR("../elsewhere");
 	assert_refused(&credential, "a name without slashes");
 	assert_int_equal(chmod(in_folder("elsewhere"), 0444), 0);
-	assert_refused(&file, "elsewhere can be read by others");
+	vault_close(open_with(&file));
 	buf_fini(&sealed);
 }
 
@@ -538,7 +537,7 @@ int main(void)
 		ROW(other_vault_opens_nothing),
 		ROW(opens_again),
 		ROW(who_only_looks_makes_nothing),
-		ROW(files_that_others_can_read_are_refused),
+		ROW(files_that_others_can_read_are_tightened),
 		ROW(missing_master_key_is_not_made_again),
 		ROW(wrong_master_key_is_refused),
 		ROW(changed_wrapping_is_refused),

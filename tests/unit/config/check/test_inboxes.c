@@ -135,12 +135,21 @@ static void expect_refused(const char *text, mode_t mode, const char *what, cons
 	drop_folder(&folder);
 }
 
-static void files_that_others_may_use_are_refused(void **state)
+static void files_that_others_may_use_are_tightened(void **state)
 {
 	static const mode_t modes[] = {0644, 0640, 0604, 0620, 0602};
 
-	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++)
-		expect_refused(SECRET, modes[i], "is accessible to other users", "chmod 600");
+	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++) {
+		struct folder folder;
+		struct stat status;
+
+		make_folder(&folder);
+		write_file(folder.secrets, SECRET, modes[i]);
+		assert_int_equal(load(&folder, ""), 0);
+		assert_int_equal(stat(folder.secrets, &status), 0);
+		assert_int_equal(status.st_mode & 0777, 0600);
+		drop_folder(&folder);
+	}
 }
 
 static void files_without_secrets_are_refused(void **state)
@@ -235,7 +244,7 @@ int main(void)
 		cmocka_unit_test(secrets_are_read_one_a_line),
 		cmocka_unit_test(one_line_without_an_end_is_a_secret),
 		cmocka_unit_test(events_are_kept_for_a_week_at_least),
-		cmocka_unit_test(files_that_others_may_use_are_refused),
+		cmocka_unit_test(files_that_others_may_use_are_tightened),
 		cmocka_unit_test(files_without_secrets_are_refused),
 		cmocka_unit_test(a_folder_is_no_secret),
 		cmocka_unit_test(each_error_of_an_inbox_stands_where_it_is),

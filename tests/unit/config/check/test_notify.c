@@ -92,15 +92,11 @@ static void nobody_is_told_unless_it_is_said(void **state)
 	settings_report_fini(&report);
 }
 
-static void a_secret_that_others_may_read_is_refused(void **state)
+static void an_own_secret_with_an_open_mode_is_accepted(void **state)
 {
 	struct folder folder;
 
-	assert_int_equal(load(&folder, "geheim and long enough\n", 0644), SETTINGS_WRONG);
-	assert_int_equal(folder.report.count, 1);
-	assert_int_equal(folder.report.errors[0].line, 1);
-	assert_non_null(strstr(folder.report.errors[0].mend, "chmod 600"));
-	assert_null(strstr(folder.report.errors[0].what, "geheim"));
+	assert_int_equal(load(&folder, "geheim and long enough\n", 0644), 0);
 	drop(&folder);
 }
 
@@ -140,7 +136,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_secret_is_read_with_the_rest),
 		cmocka_unit_test(nobody_is_told_unless_it_is_said),
-		cmocka_unit_test(a_secret_that_others_may_read_is_refused),
+		cmocka_unit_test(an_own_secret_with_an_open_mode_is_accepted),
 		cmocka_unit_test(a_secret_that_is_none_is_refused),
 		cmocka_unit_test(one_needs_the_other),
 	};
