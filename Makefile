@@ -25,7 +25,7 @@ BLACKBOX = env -u NODE_EXTRA_CA_CERTS COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(
 QUICK    = -n $(JOBS) --dist loadfile -m 'not slow and not long'
 CHROMIUM = COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/browser
 # Timeouts only catch hangs: multiply them for busy machines and sanitizers.
-MESON_TEST = meson test --no-rebuild --print-errorlogs -t 6
+MESON_TEST = meson test --no-rebuild --print-errorlogs -t 20
 
 # The program and what is installed with it; everything else is for tests.
 PRODUCT = counterfoil library docs/man/counterfoil.yaml.5

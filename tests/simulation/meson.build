@@ -21,4 +21,6 @@ simulate = executable('simulate',
   link_args: '-Wl,--wrap=' + ',--wrap='.join(simulated_symbols),
   dependencies: counterfoil_dep)
 
-test('simulation', python, args: [files('test_simulation.py'), simulate], timeout: 60)
+test('simulation', python, args: [files('test_simulation.py'), simulate, '10'], timeout: 60)
+test('simulation cases', python, args: [files('test_simulation.py'), simulate, '200', '-k', 'cases'],
+  suite: ['slow', 'volume'], timeout: 240)

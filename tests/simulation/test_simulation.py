@@ -1,6 +1,6 @@
 """Runs the kept cases and a sample of seeds, and checks that a seed determines its history.
 
-    test_simulation.py SIMULATOR
+    test_simulation.py SIMULATOR SCHEDULES_PER_CASE
 """
 import pathlib
 import subprocess
@@ -10,7 +10,7 @@ import unittest
 
 SIMULATOR = sys.argv.pop(1)
 CASES = pathlib.Path(__file__).parent / 'cases'
-SCHEDULES_PER_CASE = 50
+SCHEDULES_PER_CASE = int(sys.argv.pop(1))
 
 
 def simulate(*arguments):
