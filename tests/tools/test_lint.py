@@ -89,6 +89,14 @@ class Lint(unittest.TestCase):
         self.assertNotIn('src/file59.c', deep)
         self.assertEqual(self.clang_tidy('src/file59.c'), {'src/file59.c': (True, '^$')})
 
+    def test_files_that_changed_long_ago_are_checked_without_the_analyzer(self):
+        self.commit_sixty_files()
+        for number in range(200):
+            self.write(f'src/new{number}.c')
+        self.assertEqual(len(self.clang_tidy()), 260)
+        skipped = {line.split()[-1] for line in self.lint().stdout.splitlines() if '-clang-analyzer-*' in line}
+        self.assertEqual(skipped, {f'src/file{number:02}.c' for number in range(60)})
+
     def test_deep_analyzes_everything_and_adds_the_exempt_sources(self):
         self.commit_sixty_files()
         runs = self.clang_tidy('--deep')
