@@ -40,6 +40,8 @@ endef
 # SAMPLE=1 selects the part of each large suite that CI runs.
 #   $(call sampled,SAMPLE,EVERYTHING)
 sampled = $(if $(SAMPLE),$(1),$(2))
+# Decides which cases of a black-box test are in the sample.
+ROTATION ?= $(shell git rev-parse --short=12 'HEAD^{tree}' 2>/dev/null)
 
 comma := ,
 # A finding ends the program; the first leak too.
@@ -86,9 +88,9 @@ test-unit: build-tests ## unit, store and tool tests, and the fuzz corpora
 	$(MESON_TEST) -C $(BUILD) --no-suite slow --num-processes $(JOBS)
 
 # Collecting first compiles the tests once. With loadfile, the tests of a file share one gateway.
-test-blackbox: build-tests ## tests of the built program
+test-blackbox: build-tests ## tests of the built program; takes SAMPLE and ROTATION
 	@$(BLACKBOX) tests/blackbox --collect-only >/dev/null || true
-	$(BLACKBOX) tests/blackbox $(QUICK)
+	$(BLACKBOX) tests/blackbox $(QUICK) $(call sampled,--cases=3 --rotation='$(ROTATION)')
 
 test-browser: build-tests ## the console and HTML reports in Chromium
 	$(CHROMIUM) -m 'not slow'
@@ -290,9 +292,12 @@ simulate: ## simulate one SEED, many SEEDS, or for SECONDS=60; takes JOBS, SCRIP
 		$(if $(NAMED),--named))
 
 FIXED_SEEDS = 8000
-check-simulation: build-sanitized ## the simulator's fixed seeds under ASan and UBSan; takes SAMPLE
+# The sample leaves most of its seeds to the optimized build, which is three times as fast.
+check-simulation: build-sanitized $(call sampled,build-tests)
+check-simulation: ## the simulator's fixed seeds under ASan and UBSan; takes SAMPLE
 	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \
-		--count $(call sampled,3000,$(FIXED_SEEDS))
+		--count $(call sampled,600,$(FIXED_SEEDS))
+	$(call sampled,$(BUILD)/$(SIMULATOR) --jobs 2 --seed 601 --count 2400)
 	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 --restarts \
 		--count $(call sampled,400,3000)
 	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 --named \

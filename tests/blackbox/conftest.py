@@ -53,6 +53,8 @@ from harness.upstream import Upstream
 numbers = itertools.count(1)
 # Workers take whole files in order. These directories have long files, which must not be left for the end.
 START_FIRST = ('drill/', 'run/', 'upgrade/', 'upstreams/')
+# Here a test's cases are sandboxes, pages or releases, and none stands for another.
+EVERY_CASE = ('containers/', 'docs/', 'upgrade/')
 
 
 def pytest_addoption(parser):
@@ -84,6 +86,9 @@ def skip_at_sqlite_file(monkeypatch):
 
 def pytest_collection_modifyitems(config, items):
     items.sort(key=lambda item: not item.nodeid.startswith(START_FIRST))
+    for item in items:
+        if item.nodeid.startswith(EVERY_CASE):
+            item.add_marker('every_case')
     if config.getoption('--long') or config.getoption('-m'):
         return
     long = [item for item in items if item.get_closest_marker('long')]

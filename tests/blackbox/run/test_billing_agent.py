@@ -80,6 +80,7 @@ def test_table_promises_all_nine_faults_with_the_file():
     assert len(ROWS) == 9 and [column.count('Once') for column in list(zip(*ROWS))[3:]] == [2, 7, 9]
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('setup, fault, flags, ending', [
     pytest.param(setup, fault, flags, ending, id=f'{setup}-{name.lower().replace(" ", "-")}')
     for name, fault, flags, *endings in ROWS for setup, ending in zip(SETUPS, endings)])
