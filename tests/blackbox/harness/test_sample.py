@@ -21,7 +21,8 @@ def test_rotation_changes_only_the_cases_of_a_sweep(tmp_path):
     def sample(rotation):
         output = subprocess.check_output(
             [sys.executable, '-m', 'pytest', '-q', '--collect-only', '-p', 'tests.plugins.sample', '--cases=3',
-             f'--rotation={rotation}', f'--rootdir={tmp_path}', tmp_path], cwd=pathlib.Path(__file__).parents[3], text=True)
+             f'--rotation={rotation}', f'--rootdir={tmp_path}', tmp_path],
+            cwd=pathlib.Path(__file__).parents[3], text=True)
         return [line.partition('::test_')[2] for line in output.splitlines() if '::test_' in line]
 
     first = sample('a')
