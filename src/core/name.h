@@ -17,8 +17,8 @@ bool name_is_read(struct str name);
 /* The same for a tool, where `job_status` and `todo_list` are reads too. */
 bool name_is_read_tool(struct str name);
 
-/* The same for the whole value of X-Amz-Target, where `Query` and `Scan` are reads too. */
-bool name_is_read_aws(struct str target);
+/* The same for an AWS operation or X-Amz-Target. `is_verb_first`: it is certainly one of AWS's. */
+bool name_is_read_aws(struct str target, bool is_verb_first);
 
 /* Could this word be a verb that writes, or make the next word an object? */
 bool word_may_act(struct str word);

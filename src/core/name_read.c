@@ -145,12 +145,17 @@ bool name_is_read_tool(struct str name)
 }
 
 /* The service's name is left out, because it may hold a verb: CodeDeploy_20141006. */
-bool name_is_read_aws(struct str target)
+bool name_is_read_aws(struct str target, bool is_verb_first)
 {
 	struct str operation = target, part;
 
 	while (str_split(&target, '.', &part))
 		operation = part;
+	if (is_verb_first)
+		return name_next_word(&operation, NAME_CASE_SPLITS, &part) &&
+		       name_is_among(
+			       part,
+			       "get list describe search query select filter lookup receive poll");
 	return name_is_exactly_among(operation, "Query Scan") ||
 	       str_starts_with(operation, STR("AssumeRole")) || reads(operation, false);
 }

@@ -95,7 +95,7 @@ static size_t find_ending(struct str name, struct str ending)
 			return at;
 		while (at > 0 && !is_letter(name.at[at - 1]))
 			at--;
-		if (at == 0 || ascii_lower(name.at[--at]) != ending.at[i - 1])
+		if (at == 0 || ascii_lower(name.at[--at]) != ascii_lower(ending.at[i - 1]))
 			return name.len;
 	}
 	return at > 0 && is_letter(name.at[at - 1]) ? name.len : at;

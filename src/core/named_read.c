@@ -81,7 +81,7 @@ enum naming naming_of_target(struct str target)
 {
 	if (!target.len)
 		return NAMING_NONE;
-	return name_is_read_aws(target) ? NAMING_READ : NAMING_WRITE;
+	return name_is_read_aws(target, false) ? NAMING_READ : NAMING_WRITE;
 }
 
 /* A field such as `action` may name the operation or be plain data, so it can only say "write". */
@@ -122,8 +122,8 @@ static enum naming naming_of_parameters(struct str text, bool is_form)
 		value = decode(pair.value, true, value_room);
 		naming = naming_join(naming, naming_of_field(value));
 		if (str_equal(name, STR("Action")))
-			action = naming_join(action,
-					     name_is_read_aws(value) ? NAMING_READ : NAMING_WRITE);
+			action = naming_join(action, name_is_read_aws(value, false) ? NAMING_READ
+										    : NAMING_WRITE);
 	}
 	return has_version ? naming_join(naming, action) : naming;
 }

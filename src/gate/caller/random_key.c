@@ -75,7 +75,7 @@ bool key_is_uuid(struct str key)
 bool key_is_field_name(struct str name, bool is_aws)
 {
 	return name_has_ending(name, "idempotencykey idempotencytoken") ||
-	       (is_aws && name_has_ending(name, "clienttoken clientrequesttoken"));
+	       (is_aws && name_has_ending(name, AWS_TOKEN_FIELDS));
 }
 
 struct str key_find_in_body(struct str body, struct str key, bool is_aws)

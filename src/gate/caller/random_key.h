@@ -39,6 +39,10 @@ bool key_is_random(const struct keyed_request *request);
 /* Does the key contain a random UUID anywhere, with or without hyphens? */
 bool key_has_random_uuid(struct str key);
 
+#define AWS_TOKEN_FIELDS                                                                           \
+	"ClientToken clientToken ClientRequestToken clientRequestToken "                           \
+	"IdempotencyToken idempotencyToken"
+
 /* Does a field of this name hold an idempotency key? */
 bool key_is_field_name(struct str name, bool is_aws);
 

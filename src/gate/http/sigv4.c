@@ -6,8 +6,10 @@
  */
 #include "gate/http/sigv4.h"
 
+#include "core/name.h"
 #include "core/name_words.h"
 #include "core/query.h"
+#include "gate/caller/random_key.h"
 #include "gate/headers.h"
 #include "gate/http/sdk.h"
 #include "gate/operations.h"
@@ -52,29 +54,21 @@ static bool calls_aws_api(const struct http_request *request)
 			       "appsync es aoss osis s3 iotdata iotdevicegateway"));
 }
 
-/* The name of an AWS operation starts with its verb. */
 bool sigv4_is_read(const struct http_request *request, struct str body)
 {
-	struct str target = headers_value(request, STR("X-Amz-Target"));
-	struct str operation = STR(""), part, verb;
+	struct str operation = headers_value(request, STR("X-Amz-Target"));
 
 	if (str_equal(sigv4_service(request), STR("s3")))
-		return query_find(request->parts.query, STR("select"), &part);
-	while (str_split(&target, '.', &part))
-		operation = part;
+		return query_find(request->parts.query, STR("select"), &operation);
 	if (!operation.len && calls_aws_api(request) && !str_starts_with(body, STR("{")))
 		(void)query_find(body.len ? body : request->parts.query, STR("Action"), &operation);
-	return name_next_word(&operation, NAME_CASE_SPLITS, &verb) &&
-	       name_is_among(verb,
-			     "get list describe search query select filter lookup receive poll");
+	return name_is_read_aws(operation, true);
 }
 
 bool sigv4_has_client_token(const struct exchange *exchange, const struct policy *policy)
 {
 	const struct http_request *request = &exchange->request;
-	struct str names = STR("/ClientToken /clientToken /ClientRequestToken /clientRequestToken "
-			       "/IdempotencyToken /idempotencyToken"),
-		   name, token;
+	struct str names = STR(AWS_TOKEN_FIELDS), name, token;
 	bool has_token = false;
 	struct payload payload;
 	struct arena mem;
@@ -84,7 +78,8 @@ bool sigv4_has_client_token(const struct exchange *exchange, const struct policy
 	arena_init(&mem, policy->settings->limits.request_memory);
 	payload = operations_read(policy->settings, policy->upstream, request, exchange->body_text,
 				  &mem);
-	while (!has_token && str_split(&names, ' ', &name))
+	while (!has_token && str_split(&names, ' ', &name) &&
+	       (name = payload_pointer(name, &mem)).at)
 		has_token = payload_field(&payload, name, &mem, &token) == 0;
 	arena_fini(&mem);
 	return has_token;

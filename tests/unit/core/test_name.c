@@ -34,6 +34,11 @@ static void assert_names(const char *section, bool (*has_class)(struct str name)
 	assert_int_equal(wrong, 0);
 }
 
+static bool is_read_aws(struct str name)
+{
+	return name_is_read_aws(name, false);
+}
+
 static void reads_depend_on_where_the_name_stands(void **state)
 {
 	static const char *const sections[] = {"read", "read_tool", "read_aws", "not_read"};
@@ -41,7 +46,7 @@ static void reads_depend_on_where_the_name_stands(void **state)
 	for (size_t i = 0; i < 4; i++) {
 		assert_names(sections[i], name_is_read, i == 0);
 		assert_names(sections[i], name_is_read_tool, i == 0 || i == 1);
-		assert_names(sections[i], name_is_read_aws, i == 0 || i == 2);
+		assert_names(sections[i], is_read_aws, i == 0 || i == 2);
 	}
 }
 
