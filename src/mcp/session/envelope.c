@@ -109,7 +109,8 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 	hasher_add_part(&hasher, caller.evidence.signer ? STR("") : caller.account);
 	header_digests_hash(&headers, 0, &hasher);
 	envelope->scope = hasher_end_number(&hasher) & INT64_MAX;
-	envelope->named.user = named_write_user(settings, &exchange->request);
+	if (settings->named.has_keys || session->run->task_run.run)
+		envelope->named.user = named_write_user(settings, &exchange->request);
 	if (settings->named.has_keys)
 		read_named(envelope, &subject, &exchange->request, &headers);
 	return true;

@@ -1,6 +1,7 @@
 /* Sends a claimed write to the session's server, and classifies the response. */
 #include "gate/upstream/transport.h"
 #include "core/text.h"
+#include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
 
 enum { ROUNDS_MAX = 100, ERROR_SCAN_MAX = 1024, RETRY_WAIT_MS = 3000, RETRY_POLL_MS = 10 };
@@ -199,6 +200,9 @@ void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct 
 	};
 	bool may_send = mcp_trace_send(client->session, &write->trace, &attempt);
 
+	/* Rules need the outcome, so the server must not answer with the handle of an MCP task. */
+	if (has_rules(write) && client->envelope && !client->envelope->is_signed)
+		line = mcp_adapt_request(&client->editor, &(struct mcp_message){.text = line});
 	write->state = CALL_SENT;
 	loop_timer_cancel(&write->timeout);
 	write->rpc = (struct mcp_rpc){
@@ -212,7 +216,7 @@ void mcp_transport_send(struct mcp_call *write, struct mcp_call *client, struct 
 		.trace = write->trace,
 	};
 	mcp_rpc_begin(client->session, &write->rpc, write->request->policy.timeout_ms);
-	if (may_send && !client->is_stopped)
+	if (may_send && !client->is_stopped && !client->editor.has_failed)
 		mcp_rpc_write(&write->rpc, line);
 }
 
