@@ -410,6 +410,19 @@ static void advise_on_duplicate(const struct report_item *line, struct buf *out)
 		advise_once(line, out);
 }
 
+static void advise_permit(const struct report_item *line, const char *id, const char *data,
+			  struct buf *out)
+{
+	bool has_key =
+		line->detail == DETAIL_SAME_KEY && line->kind != REPORT_TASK_OTHER_CREDENTIAL;
+
+	buf_printf(out, " `counterfoil op repeat %s%s", id, has_key ? " --free-key" : "");
+	report_end_command(data, out);
+	if (line->count > 1 &&
+	    (line->kind > REPORT_TASK_SENT || line->kind == REPORT_TASK_REPLAYED))
+		buf_printf(out, ", which allows one of them");
+}
+
 /* Only the user knows which replays are wrong, so each line has the option for either case. */
 static void advise_on_replay(const struct report_item *line, const char *id, const char *data,
 			     struct buf *out)
@@ -425,15 +438,13 @@ static void advise_on_replay(const struct report_item *line, const char *id, con
 		write_option("--only", &line->place, out);
 		buf_printf(out, "; " ONLY_COST " and are sent");
 	}
-	if (line->detail == DETAIL_SAME_KEY) {
-		buf_printf(out, ". If it must run again, name only other writes, or change its "
-				"idempotency key");
-	} else if (has_pattern && !is_too_wide) {
+	if (has_pattern && !is_too_wide && line->detail != DETAIL_SAME_KEY) {
 		buf_printf(out, ". If it must run again, and twice is harmless, add");
 		write_option("--idempotent", &line->place, out);
 	} else {
-		buf_printf(out, ". If it must run again, use `counterfoil op repeat %s", id);
-		report_end_command(data, out);
+		buf_printf(out, ". If it must run again, %suse",
+			   has_pattern ? "name only other writes, or " : "");
+		advise_permit(line, id, data, out);
 	}
 }
 
@@ -500,6 +511,8 @@ static void advise(const struct report_item *line, struct str run, const char *d
 		advice = "Store it with secret set, and send the write again. For its name, see "
 			 "`counterfoil secret list";
 	}
+	if (line->kind == REPORT_WITHHELD && line->detail == DETAIL_SAME_KEY)
+		advice = "If it is a new write with the same idempotency key, send it after";
 	if (line->kind == REPORT_TASK_HELD)
 		advise_on_hold(line->detail, id, data, out);
 	buf_append_str(out, str_from(advice));
@@ -508,17 +521,15 @@ static void advise(const struct report_item *line, struct str run, const char *d
 	else if (line->kind == REPORT_BLOCKED)
 		write_option("--idempotent", &line->place, out);
 	else if (step == NEXT_REPEAT)
-		buf_printf(out, " `counterfoil op repeat %s", id);
+		advise_permit(line, id, data, out);
 	else if ((step == NEXT_SHOW || step == NEXT_RESPONSE) && line->count > 1)
 		buf_printf(out, " `counterfoil op list --run %.*s",
 			   STR_ARG(line->run[0] ? str_from(line->run) : run));
 	else if (step == NEXT_SHOW || step == NEXT_RESPONSE)
 		buf_printf(out, " `counterfoil op show %s%s", id,
 			   step == NEXT_RESPONSE ? " --response" : "");
-	if (step != NEXT_GUARD && step != NEXT_TEXT)
+	if (step != NEXT_GUARD && step != NEXT_TEXT && step != NEXT_REPEAT)
 		report_end_command(data, out);
-	if (step == NEXT_REPEAT && line->kind > REPORT_TASK_SENT && line->count > 1)
-		buf_printf(out, ", which allows one of them");
 	if (step == NEXT_SHOW && line->detail &&
 	    (line->kind == REPORT_TASK_REPLAYED || line->kind > REPORT_TASK_SENT))
 		advise_on_replay(line, id, data, out);

@@ -125,7 +125,7 @@ enum report_kind {
 enum report_detail {
 	/* What would send a replayed write. */
 	DETAIL_NO_REMEDY = 0,  /* it is named */
-	DETAIL_SAME_KEY = -24, /* only leaving it unnamed, because its key replays it too */
+	DETAIL_SAME_KEY = -24, /* --free-key, because its own key replays it too */
 	DETAIL_NEEDS_PERMIT = -22,
 	DETAIL_NEEDS_PATTERN = -20,
 

@@ -448,7 +448,7 @@ struct store_command {
 	struct store_approval approval;	  /* its approval request */
 	struct store_rule_view view;	  /* out: its business key, lock and budget */
 	uint64_t fence;			  /* out: the fencing token to send it with */
-	enum permit_use permit;		  /* out: of a STORE_PERMIT */
+	enum permit_use permit;		  /* of a STORE_PERMIT: out; in for freed_keys_add() */
 	bool spares_replay;		  /* permit: STORE_EXISTS instead of PERMIT_REPLACEMENT */
 	bool frees_key; /* permit: free its business key instead. STORE_EXISTS: it holds none */
 	bool spans_accounts; /* STORE_LINK, with_repeats: a duplicate may be of another account */

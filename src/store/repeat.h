@@ -107,7 +107,7 @@ struct store_repeat {
 	bool matches_refused_key; /* and so is one whose write would be sent again */
 	int64_t waiter; /* becomes the operation's if that has none; 0: the client has left */
 
-	int64_t once_route; /* of a --once write with a UUID or digest in its key header; or 0 */
+	int64_t once_route; /* of a --once write whose key header may be kept; or 0 */
 	bool is_key_hex;    /* with once_route */
 	const struct store_recorded *recorded; /* or NULL */
 

@@ -125,7 +125,7 @@ static bool is_claim_by_key(const struct store_command *command)
 {
 	return command->kind == STORE_CLAIM && !command->claim.repeat.match &&
 	       !command->claim.repeat.matches_new_key && !command->claim.repeat.task &&
-	       command->operation.token.len;
+	       command->operation.token.len && !command->attempt.run.len; /* task_passes_key() */
 }
 
 /* The store leaves out the response after a conflict, and the body when memory is short. */

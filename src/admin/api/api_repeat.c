@@ -63,7 +63,7 @@ static void permitted(struct store_command *command)
 		  path_mask_with_ids(command->operation.path,
 				     origin_path_ids(&command->operation.origin), &room));
 	json_pair(&json, "state", str_from(operation_state_name(command->operation.state)));
-	if (command->frees_key)
+	if (command->frees_key && !command->permit)
 		json_pair(&json, "allows", STR("business_key"));
 	else if (command->operation.origin.flags & ORIGIN_TASK)
 		json_pair(&json, "scope", STR("task"));
@@ -72,22 +72,26 @@ static void permitted(struct store_command *command)
 			  command->permit == PERMIT_DIFFERENT ? STR("different")
 							      : STR("identical"));
 	if (command->permit == PERMIT_REPLACEMENT && has_http_client_key(&command->operation) &&
-	    !key_is_uuid(command->operation.token))
+	    !key_is_uuid(command->operation.token) && !command->frees_key)
 		json_pair(&json, "needs", STR("new_key"));
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
 
+static bool is_from_run(const struct store_command *found)
+{
+	return store_found(found)->attempt_count && store_found(found)->attempts[0].run.len;
+}
+
 /* See keyless_has_doubtful_key(). */
 static bool may_have_sdk_key(const struct store_command *found)
 {
-	const struct store_attempt *attempts = store_found(found)->attempts;
 	struct str token = found->operation.token;
 	struct str unscoped = str_after(token, STR(":")); /* see token_scoped() */
 
 	return key_is_automatic(token) ||
 	       ((key_has_uuid_form(token) || key_is_uuid(token) || key_is_uuid(unscoped)) &&
-		store_found(found)->attempt_count && attempts[0].run.len);
+		is_from_run(found));
 }
 
 /* NULL if a permission would have an effect. */
@@ -116,6 +120,9 @@ static void found(struct store_command *command)
 	const struct store_operation operation = command->operation;
 	const struct json_value *free_key = json_member(call->body, STR("free_key"));
 	bool frees_key = free_key && free_key->type == JSON_TRUE;
+	bool frees_own = frees_key && !command->view.has_unique && is_from_run(command) &&
+			 operation_is_terminal(operation.state) &&
+			 (has_http_client_key(&operation) || operation.origin.flags & ORIGIN_TASK);
 	struct decision decision = {0};
 	char id[OPERATION_ID_TEXT + 1];
 	struct str subject;
@@ -135,9 +142,11 @@ static void found(struct store_command *command)
 	call->command = (struct store_command){
 		.kind = STORE_PERMIT,
 		.frees_key = frees_key,
+		.permit = frees_own ? PERMIT_REPLACEMENT : PERMIT_ORDINARY,
 		.spares_replay = api_text(call, "allows").len > 0,
 		.operation = {.id = operation.id, .account = operation.account},
-		.administration = {.event = frees_key ? "business_key_freed" : "repeat_permitted",
+		.administration = {.event = frees_key && !frees_own ? "business_key_freed"
+								    : "repeat_permitted",
 				   .subject = subject,
 				   .account = operation.account,
 				   .by = decision.by,

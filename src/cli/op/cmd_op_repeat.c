@@ -6,7 +6,7 @@ enum { OPT_WHY, OPT_FREE_KEY };
 
 static const struct command_option repeat_options[] = {
 	{"--why", "TEXT", "the reason, stored in the audit log"},
-	{"--free-key", NULL, "free the business key of a finished operation"},
+	{"--free-key", NULL, "free the business or idempotency key of a finished operation"},
 	ADMIN_OPTIONS,
 };
 
@@ -16,7 +16,7 @@ static void print_permitted(const struct command_call *call, struct admin_client
 	struct str state = op_member_text(client->json, "state", &client->mem);
 	struct str allows = op_member_text(client->json, "allows", &client->mem);
 
-	if (call->options[OPT_FREE_KEY])
+	if (str_equal(allows, STR("business_key")))
 		printf("The business key of %.*s is free. The next write with it will run once.\n"
 		       "A retry with that operation's idempotency key still gets its response.\n",
 		       STR_ARG(id));
@@ -30,7 +30,7 @@ static void print_permitted(const struct command_call *call, struct admin_client
 		       "operation.\n",
 		       STR_ARG(id));
 	if (json_member(client->json, STR("needs")))
-		printf("It needs a new idempotency key: the same key gets the stored response.\n");
+		printf("Unless it was held, it needs a new idempotency key, or --free-key.\n");
 	if (str_equal(allows, STR("different")) && str_equal(state, STR("unknown")))
 		printf("An identical write stays held until op resolve records the outcome.\n");
 	else if (str_equal(allows, STR("different")))
@@ -73,7 +73,8 @@ const struct command command_op_repeat = {
 		"If a task held a write because of OP, that write runs instead, even if it "
 		"differs.\n\n"
 		"Use --free-key when the effect of OP was undone, as with a voided payment. The\n"
-		"next write with its business key then runs, and takes the key.\n",
+		"next write with its business key then runs, and takes the key. If OP has none\n"
+		"and was made in a run, a run may use its idempotency key once more.\n",
 	.options = repeat_options,
 	.option_count = sizeof(repeat_options) / sizeof(repeat_options[0]),
 	.operands_min = 1,

@@ -20,6 +20,7 @@ struct earlier_write {
 	struct operation_id id;
 	int64_t run, account, route, content; /* digests */
 	struct report_item *warning;	      /* counts its replay as undone; or NULL */
+	uint16_t newer[HISTORY_INDEXES];      /* the next in each of its hash chains */
 	bool is_remembered, is_completed, may_undo, is_repeated;
 };
 
@@ -50,14 +51,16 @@ static struct earlier_write describe(const struct store_operation *operation, st
 	return write;
 }
 
+#define CHAIN(history, by, digest) ((history)->chains[by][(uint64_t)(digest) % HISTORY_CHAINS])
+
 /* history->count if it is not there. */
 static size_t position_of(const struct task_history *history, const struct operation_id *id)
 {
-	size_t i = 0;
+	size_t i = CHAIN(history, BY_ID, id_op(id));
 
-	while (i < history->count && memcmp(&history->writes[i].id, id, sizeof(*id)) != 0)
-		i++;
-	return i;
+	while (i && !operation_id_equal(&history->writes[i - 1].id, id))
+		i = history->writes[i - 1].newer[BY_ID];
+	return i ? i - 1 : history->count;
 }
 
 bool task_history_add(struct task_history *history, const struct store_list *page)
@@ -71,6 +74,7 @@ bool task_history_add(struct task_history *history, const struct store_list *pag
 	for (size_t i = 0; i < page->found_count; i++) {
 		const struct store_operation *found = &page->found[i];
 		struct earlier_write write = describe(found, found->header_digests);
+		const int64_t digests[] = {id_op(&write.id), write.route, write.content};
 		struct operation_id parts[CALL_WRITES_MAX];
 		/* Any other POST that a task forgets is a read, a sign-in or a failure. */
 		bool is_edit = !str_equal(found->method, STR("POST")) ||
@@ -85,6 +89,10 @@ bool task_history_add(struct task_history *history, const struct store_list *pag
 				 (write.is_completed || operation_is_open(found->state));
 		for (size_t n = call_writes_read(found, parts); n > 0; n--) /* it stands for them */
 			writes[position_of(history, &parts[n - 1])].may_undo = false;
+		for (enum history_index by = 0; by < HISTORY_INDEXES; by++) {
+			write.newer[by] = CHAIN(history, by, digests[by]);
+			CHAIN(history, by, digests[by]) = (uint16_t)(history->count + 1);
+		}
 		writes[history->count++] = write;
 	}
 	return history->count < HISTORY_MAX;
@@ -92,15 +100,13 @@ bool task_history_add(struct task_history *history, const struct store_list *pag
 
 bool task_history_has_route(const struct task_history *history, const struct store_operation *write)
 {
-	int64_t route;
+	const struct task_history *it = history->outer ? history->outer : history;
+	int64_t route = it->count ? describe(write, write->header_digests).route : 0;
+	size_t i = CHAIN(it, BY_ROUTE, route);
 
-	history = history->outer ? history->outer : history;
-	route = history->count ? describe(write, write->header_digests).route : 0;
-	for (size_t i = 0; i < history->count; i++) {
-		if (history->writes[i].route == route && history->writes[i].is_remembered)
-			return true;
-	}
-	return false;
+	while (i && !(it->writes[i - 1].route == route && it->writes[i - 1].is_remembered))
+		i = it->writes[i - 1].newer[BY_ROUTE];
+	return i != 0;
 }
 
 /* A fingerprint covers the account, so under a new token or signature only the route is left. */
@@ -115,11 +121,14 @@ static bool repeats(const struct request *request, const struct earlier_write *o
 	       (own->account != earlier->account && !request->input.repeat.task);
 }
 
-static bool may_undo(const struct request *request)
+/* A new write may be refused because a replayed one, such as an unlock, is no longer in effect. */
+static bool may_undo(const struct request *request, bool is_new)
 {
 	const struct store_task *task = request->input.repeat.task;
+	enum operation_state state = request->result.state;
 
-	if (request->result.state != STATE_COMPLETED && request->result.state != STATE_UNKNOWN)
+	if (state != STATE_COMPLETED && state != STATE_UNKNOWN &&
+	    !(is_new && state == STATE_FAILED))
 		return false;
 	return task ? !task->may_sign_in && !task->is_read
 		    : request->input.repeat_kind == REPEAT_IDEMPOTENT ||
@@ -132,10 +141,13 @@ static bool note_sent(const struct request *request, struct task_history *histor
 	const struct store_operation subject = request_subject(request);
 	const struct earlier_write own = describe(&subject, request->headers.digests);
 	bool may_poll = !request->input.repeat.task && str_equal(subject.method, STR("POST"));
-	size_t after = 0;
+	bool may_differ = !request->input.repeat.task || request->input.repeat.task->is_delete ||
+			  request->repeat.again >= AGAIN_CONFIRMED; /* see repeats() */
+	enum history_index by = may_differ ? BY_ROUTE : BY_CONTENT;
+	size_t after = 0, i = CHAIN(history, by, may_differ ? own.route : own.content);
 	int64_t matched_run = 0;
 
-	for (size_t i = history->count; i > 0; i--) {
+	for (; i > 0; i = history->writes[i - 1].newer[by]) {
 		struct earlier_write *write = &history->writes[i - 1];
 
 		if ((!may_poll && (write->is_repeated || write->run == matched_run)) ||
@@ -145,7 +157,7 @@ static bool note_sent(const struct request *request, struct task_history *histor
 		matched_run = write->is_completed ? write->run : matched_run;
 		after = MAX(after, i);
 	}
-	if (may_undo(request))
+	if (may_undo(request, !after))
 		history->sent_position = MIN(history->sent_position, after);
 	return after != 0;
 }
@@ -153,11 +165,18 @@ static bool note_sent(const struct request *request, struct task_history *histor
 /* Older identical writes were either replayed already, or replaced by this one. */
 static void note_met(struct task_history *history, size_t position)
 {
-	struct earlier_write *writes = history->writes;
+	const struct earlier_write *met = &history->writes[position];
 
-	for (size_t i = position; i < history->count; i++)
-		writes[i].is_repeated |= writes[i].content == writes[position].content &&
-					 (i == position || writes[i].run != writes[position].run);
+	for (uint16_t *at = &CHAIN(history, BY_CONTENT, met->content); *at > position;) {
+		struct earlier_write *write = &history->writes[*at - 1];
+
+		write->is_repeated |=
+			write == met || (write->content == met->content && write->run != met->run);
+		if (write->is_repeated) /* keeps the chain of many identical writes short */
+			*at = write->newer[BY_CONTENT];
+		else
+			at = &write->newer[BY_CONTENT];
+	}
 }
 
 static void withdraw_warnings(struct task_history *history)
@@ -190,22 +209,27 @@ static bool has_other_key(const struct request *request)
 		 !str_ends_with(request->token, key)));
 }
 
+/* By its idempotency or business key, as after a DELETE that made its task forget it. */
+static bool is_replayed_by_key(const struct request *request)
+{
+	return !request->repeat.own.token.len;
+}
+
 /* Only the retry of a lost response is certainly no new write. */
 static bool is_withheld_by_once(const struct request *request, bool was_replayed)
 {
 	const struct repeat_facts *it = &request->repeat.facts;
+	const struct store_claim *claim = &request->command.claim;
 
+	if (is_replayed_by_key(request) && !request->is_reuse)
+		return request->command.kind == STORE_CLAIM &&
+		       (claim->earlier.is_followed ||
+			(request->rules.has_once && claim->earlier.is_delivered));
 	if (!request->rules.has_once || it->task.matches)
 		return request->rules.has_once && was_replayed;
 	return request->is_reuse ||
 	       (request->repeat.decision.reason == REASON_ONCE &&
 		(it->is_delivered || it->may_be_unread || it->is_awaited || it->is_followed));
-}
-
-/* By its idempotency or business key, as after a DELETE that made its task forget it. */
-static bool is_replayed_by_key(const struct request *request)
-{
-	return !request->repeat.own.token.len;
 }
 
 static bool is_from_earlier_run(const struct request *request, bool is_in_history)
@@ -214,15 +238,6 @@ static bool is_from_earlier_run(const struct request *request, bool is_in_histor
 		return is_in_history && is_replayed_by_key(request);
 	return request->input.tasks[TASK_OF_RUN].run &&
 	       !str_equal(request->repeat.task.run, request->input.run);
-}
-
-static enum report_detail remedy_of(const struct request *request, bool may_exempt)
-{
-	if (request->policy.is_named || request->policy.action)
-		return DETAIL_NO_REMEDY;
-	if (is_replayed_by_key(request) || str_equal(request->repeat.own.token, request->token))
-		return DETAIL_SAME_KEY;
-	return may_exempt ? DETAIL_NEEDS_PATTERN : DETAIL_NEEDS_PERMIT;
 }
 
 static void report_task_replay(const struct request *request, struct report_item item,
@@ -248,7 +263,9 @@ void replay_report(const struct request *request, const struct report_place *pla
 	const struct request_result *result = &request->result;
 	struct report_item item = {.kind = REPORT_TASK_SENT, .id = result->id, .place = *place};
 	struct run_report *report = history->report;
-	bool is_replay = result->is_replay && !result->problem.problem, was_replayed;
+	bool is_replay =
+		result->is_replay && (!result->problem.problem || result->state == STATE_COMPLETED);
+	bool was_replayed;
 	size_t position;
 
 	if (!result->has_operation || (request_has_other_runs_result(request) &&
@@ -257,9 +274,14 @@ void replay_report(const struct request *request, const struct report_place *pla
 	history = history->outer ? history->outer : history;
 	position = position_of(history, &result->id);
 	was_replayed = position < history->count && history->writes[position].is_repeated;
+	if (is_replay && !request->is_reuse && !request->rules.has_unique &&
+	    (is_replayed_by_key(request) ||
+	     str_ends_with(request->token, request->repeat.own.token)))
+		item.detail = DETAIL_SAME_KEY;
 	if (request->is_claimed || request->is_maker) {
-		if (history->count)
-			run_report_widen_replays(report, place);
+		if (!history->count)
+			return;
+		run_report_widen_replays(report, place);
 		/* A possible duplicate has a line of its own. */
 		if (result->outcome != OUTCOME_NOT_SENT && note_sent(request, history) &&
 		    (!request->repeat.again || request->input.repeat_kind == REPEAT_IDEMPOTENT))
@@ -271,7 +293,10 @@ void replay_report(const struct request *request, const struct report_place *pla
 			warn(report, REPORT_TASK_MISDIRECTED, item);
 		else if (request->repeat.task.may_be_deleted)
 			warn(report, REPORT_TASK_MAYBE_DELETED, item);
-		item.detail = remedy_of(request, may_exempt);
+		if (request->policy.is_named || request->policy.action)
+			item.detail = DETAIL_NO_REMEDY;
+		else if (!item.detail)
+			item.detail = may_exempt ? DETAIL_NEEDS_PATTERN : DETAIL_NEEDS_PERMIT;
 		if (!was_replayed &&
 		    (request->repeat.task.kind == TASK_OF_RUN || is_replayed_by_key(request)))
 			report_task_replay(request, item, history, position);
@@ -279,6 +304,7 @@ void replay_report(const struct request *request, const struct report_place *pla
 		snprintf(item.run, sizeof(item.run), "%.*s", STR_ARG(request->repeat.task.run));
 		report->replays[REPORT_REPLAYS_MAX - 1].count += !run_report_add(report, &item);
 	}
-	note_met(history, position);
+	if (position < history->count)
+		note_met(history, position);
 	withdraw_warnings(history);
 }

@@ -8,6 +8,9 @@
 #include "gate/flow/request.h"
 #include "gate/run_report.h"
 
+enum history_index { BY_ID, BY_ROUTE, BY_CONTENT, HISTORY_INDEXES };
+enum { HISTORY_CHAINS = 1021 }; /* a prime, because IDs advance in steps */
+
 /* The writes that a task had when a run of it started, newest first. */
 struct task_history {
 	struct run_report *report;
@@ -16,6 +19,7 @@ struct task_history {
 	size_t count;
 	size_t repeated_count; /* so many of the newest were repeated, or had no effect */
 	size_t sent_position;  /* this run has sent a write that follows this one; or SIZE_MAX */
+	uint16_t chains[HISTORY_INDEXES][HISTORY_CHAINS]; /* the oldest position + 1; or 0 */
 };
 
 /* Appends a page of the task's operations. False: it takes no more. */

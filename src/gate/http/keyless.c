@@ -389,7 +389,7 @@ int keyless_before_claim(struct request *request)
 		claim_add_once(request, request_digests_exact(repeat->digests));
 	repeat->is_key_hex = key_is_hex(request->input.token);
 	if (has_key_in_run(request) && request_kind_matches_once(request) &&
-	    (repeat->is_key_hex || key_has_uuid_form(request->input.token)))
+	    (!keyless || repeat->is_key_hex || key_has_uuid_form(request->input.token)))
 		repeat->once_route = hash_to_int(request->input.parts.path) ^
 				     hash_to_int(request->input.method) ^
 				     hash_to_int(request->account);

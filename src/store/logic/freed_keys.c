@@ -1,6 +1,8 @@
 /* Frees the business key of a finished operation (see freed_keys.h). */
 #include "store/logic/freed_keys.h"
 
+#include "store/logic/repeat/task.h"
+
 int freed_keys_add(struct ledger *ledger, struct store_command *command)
 {
 	const struct operation_id *id = &command->operation.id;
@@ -13,10 +15,11 @@ int freed_keys_add(struct ledger *ledger, struct store_command *command)
 	command->record = record;
 	if (!operation_is_terminal(record->state))
 		return STORE_LOST;
-	r = ledger_read_owner(ledger, command, freed.op, NULL, &record);
+	r = command->permit ? 0 : ledger_read_owner(ledger, command, freed.op, NULL, &record);
 	if (r != 0)
 		return r < 0 ? r : STORE_EXISTS;
-	r = alias_write(ledger, alias_freed_key(freed.op, &freed));
+	r = command->permit ? task_replace(ledger, freed.op, true)
+			    : alias_write(ledger, alias_freed_key(freed.op, &freed));
 	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
 }
 

@@ -219,10 +219,11 @@ int ledger_read_repeats(struct ledger *ledger, const struct store_command *comma
 			struct store_operation *record);
 
 /* repeat/match.c */
-/* May it match an operation by content? */
+/* May it match an operation by content, or does --once report its replay? */
 static inline bool claim_is_tracked(const struct store_command *command)
 {
-	return command->claim.repeat.match || command->claim.repeat.matches_new_key;
+	return command->claim.repeat.match || command->claim.repeat.matches_new_key ||
+	       command->claim.repeat.once_route;
 }
 /* The operation that command->repeat leads to, or NULL. 0, STORE_ABSENT, STORE_MORE or a failure.
  */

@@ -124,10 +124,10 @@ static int way_at(struct ledger *ledger, struct store_command *command, int64_t 
 	if (r < 0)
 		return r;
 	if (r == 0) {
-		*out_way = claim_corrects(command, *out_record) || redoes_edit(command, *out_record)
-				   ? CLAIM_IS_NEW
-				   : claim_way(command, *out_record, now_ms);
-		return 0;
+		r = claim_corrects(command, *out_record) || redoes_edit(command, *out_record);
+		r = r ? r : task_passes_key(ledger, command, *out_record);
+		*out_way = r > 0 ? CLAIM_IS_NEW : claim_way(command, *out_record, now_ms);
+		return r < 0 ? r : 0;
 	}
 	r = ledger->rows->tombstone_get(ledger, op, &until_ms);
 	*out_way = claim_way_tombstone(command, until_ms, now_ms);

@@ -7,6 +7,7 @@ import uuid
 import pytest
 
 from harness.mcp import text
+from harness.remote_mcp import RemoteClient, returns
 from harness.sweep import sweep
 from harness.upstream import Hold, answer, held
 
@@ -15,6 +16,7 @@ from .test_task import json_answer, permit, without_key, wrapper
 
 shared, start = test_task.shared, test_task.start
 SET, CHARGE = ('/value', {'to': 2}), ('/charges', {'order': 1})
+UUID = '3f2b8c1e-7a4d-4e9b-9c55-0d6e1f8a2b37'
 
 
 def aws(operation):
@@ -94,12 +96,67 @@ def test_undone_edits_of_several_items_have_one_remedy(job, plain):
     assert plain.effects() == 6
 
 
-def test_deleted_item_that_its_own_key_replays_is_reported(job, plain):
-    job([keyed('item-1'), ('/charges/obj_1', {}, 'DELETE')])
-    [line] = warnings(job([keyed('item-1')]))
+def paste(shell, line):
+    ran = shell.run(*shlex.split(re.search('`counterfoil (op repeat [^`]*)`', line)[1]), '--data', shell.data)
+    assert ran.returncode == 0 and 'will run' in ran.stdout, ran.stderr
+
+
+def in_field(key):
+    return '/charges', {'idempotency_key': str(key)}
+
+
+@pytest.mark.parametrize('undo', [('/charges/obj_1', {}, 'DELETE'), ('/void', {})], ids=['deleted', 'undone'])
+@pytest.mark.parametrize('key', ['item-1', UUID])
+def test_write_that_its_own_key_replays_is_sent_once_after_the_remedy(job, plain, shared, key, undo):
+    job([keyed(key), undo])
+    [line] = warnings(job([keyed(key)]))
     assert '/charges' in line and 'name only other writes' in line and plain.effects('/charges') == 1
-    job([keyed('item-1')], '--only', 'POST /other')
+    paste(shared, line)
+    for _ in range(2):
+        assert not warnings(job([keyed(key)] * 2)) and plain.effects('/charges') == 2
+    job([keyed(key)], '--only', 'POST /other')
+    assert plain.effects('/charges') == 3
+
+
+@pytest.mark.parametrize('task', [False, True], ids=['alone', 'task'])
+@pytest.mark.parametrize('write', [keyed('item-1'), keyed(UUID), keyed(f'stripe-node-retry-{UUID}'), in_field(UUID)],
+                         ids=['chosen', 'uuid', 'sdk', 'field'])
+def test_once_warns_about_a_deleted_item_that_repeats_its_key(job, plain, shared, write, task):
+    once = ('--once', 'POST /charges')
+    report = warnings(job([write, ('/charges/obj_1', {}, 'DELETE'), write], *once, task=task))
+    if not (task and write == in_field(UUID)):  # which has been sent again
+        [line] = warnings(job([write], *once, task=task))
+        assert report and plain.effects('/charges') == 1
+        paste(shared, line)
+    job([write, write], *once, task=task)
     assert plain.effects('/charges') == 2
+
+
+def test_once_names_a_write_whose_response_was_too_large_to_store(job, plain, shared):
+    once = ('--once', 'POST /*')
+    plain.plan('/charges', json_answer(200, {'text': 'x' * 1500000}))
+    paste(shared, *warnings(job([CHARGE, CHARGE], *once, task=False)))
+    job([CHARGE], *once, task=False)
+    assert plain.effects() == 2
+
+
+@pytest.mark.parametrize('first', [{'error': {'code': -32000, 'message': 'busy'}}, {'result': {'content': []}}])
+def test_tool_call_with_a_key_runs_once_after_the_remedy(shared, remote, request, first):
+    remote.on('tools/call', returns(**first))
+    for number, calls in enumerate([1, 1, 2, 2]):
+        run = shared.open('--data', shared.data, '--host', remote.host, '--task', request.node.name)
+        RemoteClient(run, remote).connect().begin(_meta={'io.counterfoil/token': 'order-1'}).reply()
+        run.end()
+        assert remote.calls() == calls
+        if number == 1:
+            paste(shared, *run.report)
+
+
+def test_permit_for_another_key_does_not_resend_the_first(job, plain, shared):
+    writes, once = [keyed(uuid.uuid4()), keyed(uuid.uuid4())], ('--once', 'POST /*')
+    paste(shared, *warnings(job(writes, *once, task=False)))
+    job(writes, *once, task=False)
+    assert plain.effects() == 2
 
 
 def test_replay_by_a_business_key_is_listed(job):
@@ -114,6 +171,16 @@ def test_replay_after_a_new_write_is_reported(job):
     job(rows[:2])
     [line] = warnings(job([drop, *rows]))
     assert '/rows: ' in line and 'this run sent first (2 times)' in line
+
+
+def test_refused_write_between_two_replays_is_reported(job, plain):
+    """The first run has archived the repository again, so the restart cannot write to it."""
+    opens, closes = (('/repo', {'archived': each}, 'PATCH') for each in (False, True))
+    plain.plan('/charges', answer(423))
+    job([opens, closes])
+    restart = [opens, CHARGE, closes]
+    job(restart, *advised(warnings(job(restart)), '/repo', '--idempotent'))
+    assert plain.effects('/repo') == 4
 
 
 def test_restarts_in_order_get_no_warning_and_list_every_route(job, plain):
@@ -200,16 +267,17 @@ def test_once_names_what_it_withheld(job, plain, shared, writes, task):
 
 
 @pytest.mark.parametrize('is_deleted', [False, True])
-def test_once_warns_after_a_lost_response_only_if_a_write_followed(start, plain, is_deleted):
+@pytest.mark.parametrize('key', [{}, {'Idempotency_Key': 'item-1'}, {'Idempotency_Key': UUID}])
+def test_once_warns_after_a_lost_response_only_if_a_write_followed(start, plain, is_deleted, key):
     client, hold = start('--once', 'POST /items', task=None), Hold()
     plain.plan('/items', held(hold))
-    connection = client.begin('/items')
+    connection = client.begin('/items', **key)
     hold.wait_entered()
     connection.close()
     hold.release()
     if is_deleted:
         client.send('/items/obj_1', method='DELETE')
-    assert client.send('/items')[0] == 201
+    assert client.send('/items', **key)[0] == 201
     client.run.end()
     assert len(warnings(client.run.report)) == is_deleted
 

@@ -63,6 +63,15 @@ def test_each_named_user_has_their_own_result_across_renewals(start, plain, mode
     assert {user: send_with(third, sign(user)) for user in reversed(results)} == results and posts(plain) == 3
 
 
+def test_second_user_of_a_uuid_key_has_their_own_result(start, plain):
+    key, results = *new_keys(1), []
+    for user in 'ann', 'bob', 'ann', 'bob':
+        attempt = start('--exact')
+        attempt.token = jwt(user)
+        results.append(send_key(attempt, 'Idempotency_Key', key)[1].get('id'))
+    assert results == ['obj_1', 'obj_2'] * 2 and posts(plain) == 2
+
+
 def test_unknown_write_holds_only_its_own_user(start, plain):
     plain.plan('/repos', drop())
     send_with(start(), basic('ann'))
@@ -165,6 +174,33 @@ def test_named_write_is_held_after_its_protocols_error(start, plain, shared, opt
     assert re.search('/last: held.*op repeat', report(second))
     plain.plan('/invalid', json_answer(200, {**RPC_ERROR, 'error': {'code': -32602}}))
     assert [each.send('/invalid')[0] for each in (first, third)] == [200, 201]
+
+
+@MODES
+@pytest.mark.parametrize('options', [(), ('--guard', 'POST /*')], ids=['unnamed', 'named'])
+@pytest.mark.parametrize('renews', [False, True])
+def test_write_keeps_its_key_after_its_protocols_error(start, plain, shared, mode, options, renews):
+    """The run that got the error gets it again. A named write needs a permit."""
+    first, second, third = one_caller(*(start(*mode, *options) for _ in range(3)))
+    if renews:
+        first.token, second.token, third.token = (jwt('ann') for _ in range(3))
+    for path, key in ('/rpc', f'order-{plain.port}'), ('/lambda', *new_keys(1)):
+        plain.plan(path, ERRORS[path])
+        assert first.send(path, Idempotency_Key=key) == first.send(path, Idempotency_Key=key)
+        if options:
+            permit(shared, second.held(path, Idempotency_Key=key))
+        results = [each.send(path, Idempotency_Key=key) for each in (second, second, third)]
+        assert results == [(201, results[0][1])] * 3 and plain.effects(path) == 2
+        assert ('Idempotency-Key', key) in plain.seen(path)[-1].headers
+
+
+def test_tool_with_a_business_key_is_not_offered_mcp_tasks(shared, remote):
+    run = shared.open('--data', shared.data, '--host', remote.host, '--only', 'tool:create_issue by title')
+    client = RemoteClient(run, remote, revision=MODERN).connect()
+    offer = {'extensions': {'io.modelcontextprotocol/tasks': {}, 'x/y': {}}}
+    assert outcome(client.call(_meta={'io.modelcontextprotocol/clientCapabilities': offer})) == 'created'
+    [call] = remote.received('tools/call')
+    assert b'x/y' in call.body and b'/tasks' not in call.body
 
 
 def test_error_leaves_a_business_key_unknown(start, plain, shared):

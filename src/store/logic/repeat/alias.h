@@ -160,6 +160,7 @@ enum proof_kind {
 	PROOF_LENT,   /* by route and key: run `value` got the result of `op`, which had `key` */
 	PROOF_KEPT_KEYS,   /* by route and enum key_place, or by host and once_route */
 	PROOF_DIGEST_KEYS, /* likewise */
+	PROOF_FREE_KEY,	   /* by operation: a run may use its idempotency key again */
 };
 struct proof {
 	int64_t op, value, key;

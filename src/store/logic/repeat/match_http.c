@@ -141,10 +141,11 @@ int match_http_describe(struct ledger *ledger, struct store_command *command)
 {
 	int r = receipts_attend(ledger, command);
 
-	if (r < 0 || !command->claim.earlier.found_by)
+	if (r < 0 || !(command->claim.earlier.found_by || command->claim.repeat.once_route ||
+		       command->claim.rules.has_once))
 		return r;
 	r = check_followed(ledger, command);
-	if (r == 0 && !claim_repeats(command, command->record))
+	if (r == 0 && command->claim.earlier.found_by && !claim_repeats(command, command->record))
 		r = ledger_read_answer(ledger, command->mem, command->record);
 	return r;
 }

@@ -6,6 +6,7 @@
  * token index, which costs no random write; the rare later ones are found by a scan.
  */
 #include "store/logic/repeat/evidence.h"
+#include "store/logic/repeat/task_list.h"
 
 enum {
 	REPEATS_MAX = 1024, /* candidates examined; a claim with more is rejected */
@@ -55,6 +56,7 @@ static int judge_other(struct ledger *ledger, struct store_command *claim,
 
 static int check_other(struct ledger *ledger, struct store_command *claim, int64_t op)
 {
+	const struct store_task *task = claim->claim.repeat.task;
 	struct store_operation *other;
 	struct store_place place;
 	struct arena mem;
@@ -70,6 +72,10 @@ static int check_other(struct ledger *ledger, struct store_command *claim, int64
 		r = ledger_read_status(ledger, other);
 	if (r == 0)
 		r = judge_other(ledger, claim, other);
+	if (r == STORE_CREDENTIAL_CHANGED &&
+	    (task_passes_key(ledger, claim, other) > 0 ||
+	     (task && task_names_other_user(ledger, task->user, op) > 0)))
+		r = 0;
 	if (r == STORE_CREDENTIAL_CHANGED && other->state == STATE_QUEUED &&
 	    ledger_read(ledger, id_op(&other->id), claim->mem, &claim->record) == 0)
 		claim->record->answer.status = other->answer.status; /* a 401 lets it be replaced */

@@ -225,7 +225,8 @@ static int pass_identical(const struct task_walk *content, struct task_walk *rou
 	bool is_deleted = command->claim.earlier.task.obstacle == TASK_DELETED;
 	struct repeat_facts it = {.task.matches = true};
 	int64_t op = id_op(&record->id);
-	bool is_replay, is_replaced;
+	struct str key = command->operation.token; /* ledger_find_key() may have prefixed it */
+	bool is_replay;
 	int r;
 
 	task_read_facts(&command->claim.earlier, record, &it);
@@ -245,10 +246,10 @@ static int pass_identical(const struct task_walk *content, struct task_walk *rou
 	it.is_permitted = r > 0 || (is_deleted && route->position == INT64_MAX);
 	if (r < 0 || !repeat_runs(&it))
 		return r < 0 ? r : 0;
-	is_replaced =
-		is_deleted || it.task.obstacle == TASK_NOT_STORED || it.task.obstacle == TASK_ERROR;
-	r = task_mark(route->ledger, is_replaced ? TASK_EVERY_RUN : route->run,
-		      (struct task_mark){op, .at_ms = now_of(route)});
+	if (is_deleted || it.task.obstacle == TASK_NOT_STORED || it.task.obstacle == TASK_ERROR)
+		r = task_replace(route->ledger, op, str_ends_with(record->token, key));
+	else
+		r = task_mark(route->ledger, route->run, (struct task_mark){op, now_of(route)});
 	return r < 0 ? r : 1;
 }
 
@@ -327,8 +328,7 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 	r = meet(content, command, entry->op, has_other_key ? TASK_OTHER_KEY : TASK_REPLAYABLE,
 		 out_record);
 	if (r > 0) { /* a later entry may have created the item again */
-		r = task_mark(content->ledger, TASK_EVERY_RUN,
-			      (struct task_mark){entry->op, .at_ms = 1});
+		r = task_replace(content->ledger, entry->op, false);
 		return r < 0 ? r : STORE_MORE;
 	}
 	command->claim.earlier.task.has_other_key =

@@ -35,6 +35,12 @@ int task_dismisses(struct ledger *ledger, const struct store_command *command,
 int task_find_error(struct ledger *ledger, int64_t op, enum task_obstacle *obstacle);
 int task_fail_handle(struct ledger *ledger, int64_t handle); /* STORE_RECEIPT_FAILED */
 
+/* No run gets the result of `op` any more. With `frees_key`, not by its idempotency key either. */
+int task_replace(struct ledger *ledger, int64_t op, bool frees_key);
+/* 1: the claim may reuse the key of `record`: it was freed, or another run's response failed. */
+int task_passes_key(struct ledger *ledger, struct store_command *command,
+		    struct store_operation *record);
+
 /* The enum permit_use of a new permit for `record`, or a failure. */
 int task_choose_permit(struct ledger *ledger, const struct store_operation *record);
 

@@ -85,7 +85,10 @@ int task_end(struct ledger *ledger, const struct store_command *command,
 		return r;
 	if (record->state == STATE_COMPLETED)
 		set_memory(&record->origin.flags, memory_at_end(command, record));
-	if (is_delete || task_remembers(TASK_OF_RUN, record))
+	/* The tombstone of an error's key would refuse the restart. */
+	if (is_delete || task_remembers(TASK_OF_RUN, record) ||
+	    (record->state == STATE_COMPLETED && record->origin.flags & ORIGIN_REUSABLE_KEY &&
+	     command->move.task_memory == TASK_FAILURE))
 		record->expires_ms =
 			MAX(record->expires_ms, time_add(record->updated_ms, claimed_ms));
 	return ledger->rows->origin_flags_put(ledger, id_op(&record->id), record->origin.flags);

@@ -98,6 +98,32 @@ int task_take_replay_permit(const struct task_walk *content, struct store_comman
 	command->claim.earlier.passed = record->id;
 	r = receipts_take_permit(ledger, permit.op, content->run);
 	if (r >= 0 && permit.use == PERMIT_REPLACEMENT)
-		r = task_mark(ledger, TASK_EVERY_RUN, (struct task_mark){permit.op, .at_ms = 1});
+		r = task_replace(ledger, permit.op, false);
 	return r < 0 ? r : 1;
+}
+
+int task_replace(struct ledger *ledger, int64_t op, bool frees_key)
+{
+	struct proof freed = {.op = op};
+	int r = frees_key ? alias_write(ledger, alias_proof(PROOF_FREE_KEY, NULL, op, &freed)) : 0;
+
+	return r < 0 ? r : task_mark(ledger, TASK_EVERY_RUN, (struct task_mark){op, .at_ms = 1});
+}
+
+int task_passes_key(struct ledger *ledger, struct store_command *command,
+		    struct store_operation *record)
+{
+	struct proof freed;
+	int r;
+
+	if (!operation_is_terminal(record->state) || !command->attempt.run.len ||
+	    command->claim.repeat.task_use != TASK_MATCHES) /* it has joined this operation */
+		return 0;
+	r = alias_read(ledger, alias_proof(PROOF_FREE_KEY, NULL, id_op(&record->id), &freed));
+	if (freed.op)
+		command->claim.earlier.again = AGAIN_CONFIRMED;
+	else if (r == 0 && record->state == STATE_COMPLETED &&
+		 task_memory_of(record) == TASK_FAILURE)
+		return task_dismisses(ledger, command, record);
+	return r < 0 ? r : freed.op != 0;
 }
