@@ -13,7 +13,7 @@
 #include "base/err.h"
 #include "core/rules/recovery_record.h"
 #include "store/logic/named_keys.h"
-#include "store/logic/repeat/task.h"
+#include "store/logic/repeat/task_list.h"
 #include "store/logic/rules.h"
 
 static int claim_new(struct ledger *ledger, struct store_command *command, int64_t now_ms);
@@ -127,7 +127,13 @@ static int way_at(struct ledger *ledger, struct store_command *command, int64_t 
 		r = claim_corrects(command, *out_record) || redoes_edit(command, *out_record);
 		r = r ? r : task_passes_key(ledger, command, *out_record);
 		*out_way = r > 0 ? CLAIM_IS_NEW : claim_way(command, *out_record, now_ms);
-		return r < 0 ? r : 0;
+		if (r != 0 || *out_way != CLAIM_IS_TAKEN || claim_may_retry(*out_record) ||
+		    !command->claim.repeat.task || command->claim.rules.has_unique)
+			return r < 0 ? r : 0;
+		/* Users share an account, and so its keys, if an API key of the gateway gives it.
+		 */
+		r = task_names_other_user(ledger, command->claim.repeat.task->user, op);
+		return r > 0 ? STORE_CREDENTIAL_CHANGED : r;
 	}
 	r = ledger->rows->tombstone_get(ledger, op, &until_ms);
 	*out_way = claim_way_tombstone(command, until_ms, now_ms);

@@ -97,7 +97,7 @@ def test_undone_edits_of_several_items_have_one_remedy(job, plain):
 
 
 def paste(shell, line):
-    ran = shell.run(*shlex.split(re.search('`counterfoil (op repeat [^`]*)`', line)[1]), '--data', shell.data)
+    ran = shell.run(*shlex.split(re.search('`counterfoil (op repeat [^`]*)`', line)[1]))
     assert ran.returncode == 0 and 'will run' in ran.stdout, ran.stderr
 
 

@@ -9,6 +9,7 @@ import pytest
 
 from harness.mcp import outcome
 from harness.mcp_http import MODERN
+from harness.postgres import ON_POSTGRES
 from harness.remote_mcp import JSON, SSE, RemoteClient, returns
 from harness.upstream import drop
 
@@ -63,13 +64,14 @@ def test_each_named_user_has_their_own_result_across_renewals(start, plain, mode
     assert {user: send_with(third, sign(user)) for user in reversed(results)} == results and posts(plain) == 3
 
 
-def test_second_user_of_a_uuid_key_has_their_own_result(start, plain):
+def test_second_user_of_a_uuid_key_never_gets_the_first_result(start, plain):
+    """On PostgreSQL both have the account of one API key, so the second is refused."""
     key, results = *new_keys(1), []
     for user in 'ann', 'bob', 'ann', 'bob':
         attempt = start('--exact')
         attempt.token = jwt(user)
         results.append(send_key(attempt, 'Idempotency_Key', key)[1].get('id'))
-    assert results == ['obj_1', 'obj_2'] * 2 and posts(plain) == 2
+    assert results == ['obj_1', None if ON_POSTGRES else 'obj_2'] * 2 and posts(plain) == 2 - ON_POSTGRES
 
 
 def test_unknown_write_holds_only_its_own_user(start, plain):
