@@ -3,6 +3,7 @@ import pytest
 
 from harness.rules import ruled, said
 from harness.upstream import drop
+from harness.waiting import eventually
 
 RULES = {
     'fields': {'name': {'type': 'string', 'required': True}},
@@ -19,6 +20,12 @@ ACTIONS = {
                'probe': {'get': '/found/{n}?key={downstream_key}', 'found': {'status': 200}, 'every': '100ms'}},
 }
 EXISTS = {'error': 'Entity Already Exists.'}
+
+
+def is_unknown(response):
+    """The operation is `running` during each background resend."""
+    assert response.state in ('unknown', 'running'), response
+    return response.state == 'unknown'
 
 
 @pytest.fixture(scope='module')
@@ -53,8 +60,8 @@ def test_exists_after_a_lost_response_never_fails(upstream, post, number, status
     path = f'/keyed/{number}'
     upstream.plan(path, drop())
     upstream.always(path, said(EXISTS, status))
-    assert [post(path).state, post(path).state, post(path).state] == ['unknown'] * 3
-    assert len(upstream.seen(path)) > 1
+    eventually(lambda: is_unknown(post(path)) and len(upstream.seen(path)) > 1)
+    eventually(lambda: is_unknown(post(path)))
     assert len({request.get('Idempotency-Key') for request in upstream.seen(path)}) == 1
 
 
@@ -64,7 +71,7 @@ def test_the_probe_fetches_what_already_exists(gate, upstream, post, number, tok
     upstream.always(path, said(EXISTS))
     upstream.always(f'/found/{number}', said({}, 503, works=False))
     lost = post(path)
-    assert post(path).state == 'unknown'
+    eventually(lambda: is_unknown(post(path)))
     upstream.always(f'/found/{number}', said({'id': 7, 'name': token}, works=False))
-    assert post(path).json() == {'id': 7, 'name': token}
+    eventually(lambda: post(path).json() == {'id': 7, 'name': token})  # a retry can join an earlier probe
     assert gate.operation(lost.operation, account)['state'] == 'completed'
