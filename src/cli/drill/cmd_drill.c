@@ -39,7 +39,7 @@ static const struct command_option options[] = {
 	{"--kill", "COMMAND", "override server.kill"},
 	{"--start", "COMMAND", "override server.start"},
 	{"--case", "NAME", "run only this case (repeatable)", true},
-	{"--skip", "NAME", "skip this case (repeatable)", true},
+	{"--skip", "NAME", "skip this case or, with --config, action (repeatable)", true},
 	{"--report", "FORM[=FILE]",
 	 "table (default), tap, junit, json or html, written to\n"
 	 "FILE or stdout (repeatable)",
@@ -121,7 +121,7 @@ static int read_names(const struct command_call *call, size_t option, const char
 		if (*count == DRILL_NAMES_MAX)
 			return command_misused(call->command, "more than %d names",
 					       DRILL_NAMES_MAX);
-		if (drill_case_find(str_from(name))) {
+		if (call->options[OPTION_CONFIG] || drill_case_find(str_from(name))) {
 			names[(*count)++] = name;
 			continue;
 		}
@@ -231,7 +231,9 @@ static int run_all(const struct scenario *scenarios, const struct wish *wish, si
 static int rehearse(const struct command_call *call, const struct wish *wish, struct arena *mem)
 {
 	const struct rehearsal_options how = {.config = call->options[OPTION_CONFIG],
-					      .gate = call->options[OPTION_GATE]};
+					      .gate = call->options[OPTION_GATE],
+					      .skip = wish->choice.skip,
+					      .skip_count = wish->choice.skip_count};
 	struct drill_report report = {.program_version = STR(COUNTERFOIL_VERSION),
 				      .began_ms = env_wall_ms(&env_machine)};
 	struct settings_report wrong;
@@ -274,8 +276,7 @@ static int drill_all(const struct command_call *call, const struct wish *wish, s
 static bool has_scenario_options(const struct command_call *call)
 {
 	return call->options[OPTION_TARGET] || call->options[OPTION_KILL] ||
-	       call->options[OPTION_START] || call->options[OPTION_CASE] ||
-	       call->options[OPTION_SKIP];
+	       call->options[OPTION_START] || call->options[OPTION_CASE];
 }
 
 /* Scenarios or a configuration, each with its own options. 0, or the exit status. */
@@ -289,8 +290,8 @@ static int check_line(const struct command_call *call)
 		return command_misused(call->command,
 				       "give either scenario files or one --config FILE");
 	if (has_config && has_scenario_options(call))
-		return command_misused(call->command, "--target, --kill, --start, --case and "
-						      "--skip cannot be used with --config");
+		return command_misused(call->command, "--target, --kill, --start and "
+						      "--case cannot be used with --config");
 	if (!has_config && call->options[OPTION_GATE])
 		return command_misused(call->command, "--gate requires --config");
 	return EXIT_DONE;

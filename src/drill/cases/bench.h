@@ -146,4 +146,10 @@ bool bench_same(struct bench *, const struct target_answer *first,
 bool bench_settled(struct bench *, const struct strand *, const struct target_answer *last,
 		   const struct target_answer *again, const char *story);
 
+/* An error if a gateway's 409 is not an unknown outcome. */
+bool bench_unknown(struct bench *, const struct target_answer *last);
+
+/* No effect proves something only if an ordinary write succeeds and is counted. */
+bool bench_control(struct bench *);
+
 #endif

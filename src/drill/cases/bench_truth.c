@@ -184,6 +184,31 @@ bool bench_resource(struct bench *bench, const struct strand *strand,
 
 /* -- after an answer was lost -------------------------------------------------------- */
 
+bool bench_unknown(struct bench *bench, const struct target_answer *last)
+{
+	struct str outcome =
+		last->label.len ? last->label : target_header(last, STR("Operation-Outcome"));
+
+	if (judge(last) != JUDGED_UNKNOWN || !outcome.len || str_equal(outcome, STR("unknown")))
+		return true;
+	return bench_error(bench, "the retry's outcome was %.*s, not unknown; %s", STR_ARG(outcome),
+			   str_equal(outcome, STR("conflict"))
+				   ? "add slow.headers and failing.headers to tokens.ignore_headers"
+				   : "if the write is slow, raise `settle`");
+}
+
+bool bench_control(struct bench *bench)
+{
+	struct target_answer answer;
+	struct strand strand;
+	int64_t effects = 0;
+
+	return bench_strand(bench, &strand) &&
+	       bench_write(bench, &strand, &(struct attempt){0}, &answer) &&
+	       look(bench, &strand, 1, &effects) &&
+	       (effects > 0 || bench_error(bench, "`effects` does not count an ordinary write"));
+}
+
 static bool settled_success(struct bench *bench, const struct strand *strand,
 			    const struct target_answer *last, const struct target_answer *again,
 			    const char *story)
@@ -212,6 +237,8 @@ bool bench_settled(struct bench *bench, const struct strand *strand,
 	if (judge(last) != JUDGED_UNKNOWN)
 		return bench_fail(bench, "%s; the retry got a final %.*s; effects: %lld", story,
 				  STR_ARG(words), (long long)effects);
+	if (!bench_unknown(bench, last) || (!effects && !bench_control(bench)))
+		return false;
 	bench_pass(bench, "%s; the retry got %s (outcome unknown); effects: %lld", story,
 		   bench_status(bench, last), (long long)effects);
 	return true;

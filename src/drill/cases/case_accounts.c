@@ -37,8 +37,8 @@ static bool judge_other(struct bench *bench, const struct strand *other,
 
 	if (answer->body.len && str_equal(first->body, answer->body))
 		return bench_fail(bench, "the other route returned the first route's response");
-	if (judge(answer) != JUDGED_SUCCESS && judge(answer) != JUDGED_REFUSED &&
-	    judge(answer) != JUDGED_UNKNOWN)
+	if (judge(answer) != JUDGED_SUCCESS && answer->status != 400 && answer->status != 409 &&
+	    answer->status != 412 && answer->status != 422)
 		return bench_error(bench, "the other route returned %.*s", STR_ARG(words));
 	if (!scenario_counts(other->effects))
 		return true;

@@ -80,6 +80,8 @@ static bool judge_moment(struct bench *bench, const struct strand *strand,
 	if (effects > 1)
 		return bench_fail(bench, "killed during the write; effects: %lld",
 				  (long long)effects);
+	if (!bench_unknown(bench, last))
+		return false;
 	if (judge(first) == JUDGED_SUCCESS)
 		return bench_fail(bench,
 				  "the write succeeded before the kill, but the retry got %.*s",
@@ -88,7 +90,7 @@ static bool judge_moment(struct bench *bench, const struct strand *strand,
 		return bench_fail(bench, "after the kill every retry got %.*s; effects: %lld",
 				  STR_ARG(words), (long long)effects);
 	sweep->told_unknown++;
-	return true;
+	return effects || bench_control(bench);
 }
 
 bool case_server_killed(struct bench *bench)

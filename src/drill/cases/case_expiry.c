@@ -59,6 +59,8 @@ bool case_expiry(struct bench *bench)
 		return bench_fail(bench, "the key should have expired but is still replayed");
 	if (is_new ? judge(&late) != JUDGED_SUCCESS : judge(&late) == JUDGED_SUCCESS)
 		return bench_fail(bench, "the expired key got %.*s", STR_ARG(words));
+	if (judge_is_open(judge(&late)) && late.status != 409)
+		return bench_error(bench, "the expired key got %.*s", STR_ARG(words));
 	bench_pass(bench, "the expired key got %.*s, and there %s", STR_ARG(words),
 		   is_new ? "are 2 effects" : "is 1 effect");
 	return true;

@@ -18,6 +18,8 @@ bool case_key_missing(struct bench *bench)
 	if (judge(&answer) != JUDGED_REFUSED)
 		return bench_fail(bench, "a write without a key got %.*s instead of a rejection",
 				  STR_ARG(words));
+	if (!bench_control(bench))
+		return false;
 	bench_pass(bench, "rejected with %s, no effect", words.at);
 	return true;
 }
@@ -59,6 +61,8 @@ static bool judge_two(struct bench *bench, const struct strand *strand, const st
 				  "two separate writes with %s got %.*s and %.*s; accept both or "
 				  "reject both, and never truncate a key",
 				  what, STR_ARG(words), STR_ARG(judge_words(second, &bench->mem)));
+	if (!is_first && !bench_control(bench))
+		return false;
 	bench_pass(bench,
 		   is_first ? "%s was accepted and the writes stayed separate; effects: %d"
 			    : "%s was rejected; effects: %d",

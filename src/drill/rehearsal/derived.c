@@ -148,7 +148,7 @@ static void write_actions(const struct node *actions, struct buf *out)
 	bool has_any = false;
 
 	for (const struct node *name = actions ? actions->first : NULL; name; name = name->next) {
-		if (node_key(name->value, STR("inbox")))
+		if (node_key(name->value, STR("inbox")) || node_key(name->value, STR("tool")))
 			continue;
 		if (!has_any)
 			buf_printf(out, "actions:\n");

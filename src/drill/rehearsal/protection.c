@@ -125,6 +125,14 @@ static const char *list_parts(const struct rule_part *parts, size_t count, char 
 	return out;
 }
 
+/* A declared action ignores tokens.required. */
+static bool needs_key(const struct saying *saying)
+{
+	if (saying->action->tool.len)
+		return saying->settings->mcp.without_token == SETTINGS_WITHOUT_TOKEN_REFUSE;
+	return !keyless_generates(keyless_mode_of(saying->settings, saying->action));
+}
+
 static void say_token(struct saying *saying)
 {
 	enum without_token mode = keyless_mode_of(saying->settings, saying->action);
@@ -132,11 +140,10 @@ static void say_token(struct saying *saying)
 	if (saying->action->is_natural)
 		holds(saying,
 		      "No idempotency key is needed: the request is inherently idempotent.");
-	else if (mode == WITHOUT_TOKEN_GENERATE)
+	else if (!needs_key(saying) && mode != WITHOUT_TOKEN_OBSERVE)
 		holds(saying, "Each idempotency key executes at most once. Without a key, only an "
 			      "identical request is recognised as a retry.");
-	else if ((saying->settings->tokens.required && mode != WITHOUT_TOKEN_OBSERVE) ||
-		 saying->action->inbox.is_declared)
+	else if (needs_key(saying))
 		holds(saying,
 		      "An idempotency key is required, and each key executes at most once.");
 	else
@@ -231,11 +238,9 @@ static void summarise(struct saying *saying)
 	saying->out->summary = arena_printf(
 		saying->mem,
 		"idempotency key %s, business key %s, lock %s, budget %.*s, approval %s",
-		action->is_natural ? "not needed"
-		: saying->settings->tokens.required &&
-				!keyless_generates(keyless_mode_of(saying->settings, action))
-			? "yes"
-			: "optional",
+		action->is_natural  ? "not needed"
+		: needs_key(saying) ? "yes"
+				    : "optional",
 		action->unique.count ? list_parts(action->unique.by, action->unique.count, unique)
 				     : "none",
 		action->lock.count ? list_parts(action->lock.on, action->lock.count, lock) : "none",

@@ -108,11 +108,24 @@ static int read_tree(const char *file, struct arena *mem, struct settings_report
 
 /* -- one action ---------------------------------------------------------------------- */
 
-static void run_case(struct scene *scene, const struct rehearsal_case *row, const char *cannot)
+static bool is_skipped(const struct rehearsal_options *options, const char *name)
 {
+	for (size_t i = 0; i < options->skip_count; i++) {
+		if (strcmp(options->skip[i], name) == 0)
+			return true;
+	}
+	return false;
+}
+
+static void run_case(struct scene *scene, const struct rehearsal_case *row, const char *cannot,
+		     struct str failure)
+{
+	bool sends = row != rehearsal_case_at(0) && row != rehearsal_case_at(1);
+
 	scene->began_us = env_monotonic_us(&env_machine);
-	if (cannot && scene->result->effects_wanted == -1 && row != rehearsal_case_at(0) &&
-	    row != rehearsal_case_at(1))
+	if (sends && failure.len)
+		scene_error(scene, "%s", failure.at);
+	else if (sends && cannot)
 		scene_skip(scene, "%s", cannot);
 	else
 		row->run(scene);
@@ -121,7 +134,7 @@ static void run_case(struct scene *scene, const struct rehearsal_case *row, cons
 	scene->result->duration_us = env_monotonic_us(&env_machine) - scene->began_us;
 }
 
-/* Why none of an action's cases can be tried; NULL: they can. Opens the budget they live of. */
+/* Why the drill does not cover the action, or NULL. `aside` says if its budget did not open. */
 static const char *prepare(struct scene *scene, struct drill_case_result *aside)
 {
 	const struct action *action = scene->action;
@@ -136,10 +149,9 @@ static const char *prepare(struct scene *scene, struct drill_case_result *aside)
 		return "the drill cannot compose a GraphQL document";
 	if (action->operation.len)
 		return "the drill cannot compose an AWS or JSON-RPC request";
-	scene_behave(scene, action);
-	if (scene_open(scene, SCENE_ENOUGH, &scene->opened))
-		return NULL;
-	return aside->seen.len ? aside->seen.at : "no budget could be opened";
+	scene_behave(scene, action, STR(""));
+	scene_open(scene, SCENE_ENOUGH, &scene->opened);
+	return NULL;
 }
 
 static int rehearse(struct rehearsal *rehearsal, const struct action *action, struct str run,
@@ -160,6 +172,9 @@ static int rehearse(struct rehearsal *rehearsal, const struct action *action, st
 				  : prepare(&scene, &aside);
 	out_result->cases = arena_zalloc(rehearsal->mem, CASES_MAX * sizeof(*out_result->cases));
 	for (size_t i = 0; out_result->cases && (row = rehearsal_case_at(i)); i++) {
+		if (is_skipped(rehearsal->options, row->name) ||
+		    is_skipped(rehearsal->options, action->name.at))
+			continue;
 		scene.result = &out_result->cases[out_result->case_count++];
 		*scene.result = (struct drill_case_result){.name = row->name,
 							   .what = row->what,
@@ -167,7 +182,7 @@ static int rehearse(struct rehearsal *rehearsal, const struct action *action, st
 							   .effects_before = -1,
 							   .effects_after = -1,
 							   .effects_wanted = -1};
-		run_case(&scene, row, cannot);
+		run_case(&scene, row, cannot, aside.seen);
 	}
 	arena_fini(&scene.mem);
 	return out_result->cases ? 0 : fail(FAIL_MEMORY);

@@ -11,8 +11,10 @@
 enum { REHEARSAL_WRONG = 1, REHEARSAL_FAILED = 2, REHEARSAL_WHY_MAX = 512 };
 
 struct rehearsal_options {
-	const char *config; /* the file */
-	const char *gate;   /* the program that is the gate; NULL: this one */
+	const char *config;	 /* the file */
+	const char *gate;	 /* the program that is the gate; NULL: this one */
+	const char *const *skip; /* names of cases and actions */
+	size_t skip_count;
 };
 
 /*

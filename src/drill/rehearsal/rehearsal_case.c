@@ -80,12 +80,9 @@ static void run_key_missing(struct scene *scene)
 		scene_skip(scene, "without_token lets the gateway generate a key");
 		return;
 	}
-	if (!scene->settings->tokens.required || scene->action->token_pointer.len) {
-		scene_skip(scene, "%s",
-			   scene->action->token_pointer.len ? "the key is in the body, so `fields` "
-							      "decides whether it is required"
-							    : "tokens.required is false: requests "
-							      "without a key are not protected");
+	if (scene->action->token_pointer.len) {
+		scene_skip(scene,
+			   "the key is in the body, so `fields` decides whether it is required");
 		return;
 	}
 	if (!scene_act(scene, &act))
@@ -251,14 +248,13 @@ static void run_answer_dropped(struct scene *scene)
 	if (!is_told)
 		return;
 	if (scene_effects(scene, &act) == 0 && judge(&answer) == JUDGED_REFUSED) {
-		scene_skip(scene, "the sample request was rejected: %.*s",
-			   STR_ARG(judge_words(&answer, &scene->mem)));
+		scene_error(scene, "the sample request was rejected: %.*s",
+			    STR_ARG(judge_words(&answer, &scene->mem)));
 		return;
 	}
 	if (mock_failed_probe(scene, &act, &answer)) {
-		scene_skip(scene,
-			   DRILL_NOT_JUDGED ": the mock upstream cannot serve this probe; check it "
-					    "against the real upstream with `op probe`");
+		scene_error(scene, "not judged: the mock upstream cannot serve this probe; check "
+				   "it with `op probe`, and pass --skip answer-dropped");
 		return;
 	}
 	if (!scene_wants(scene, &act, 1, "retried after a lost response"))
@@ -341,10 +337,13 @@ static void run_lock(struct scene *scene)
 	standin_slow(scene->stage->standin, 0);
 	most = standin_most_at_once(scene->stage->standin);
 	if (scene_effects(scene, &acts[0]) == 0)
-		scene_skip(scene, "the sample request was rejected: %.*s",
-			   STR_ARG(judge_words(&last, &scene->mem)));
+		scene_error(scene, "the sample request was rejected: %.*s",
+			    STR_ARG(judge_words(&last, &scene->mem)));
 	else if (most > 1)
 		scene_fail(scene, "%d requests for the same lock ran concurrently", most);
+	else if (scene_effects(scene, &acts[0]) == 1 &&
+		 str_equal(scene_outcome(&last), STR("reused")))
+		scene_skip(scene, "the business key already stops a second request for this lock");
 	else
 		scene_pass(scene, "two requests for the same lock never overlapped; the second %s",
 			   scene->action->lock.is_queue ? "waited" : "was rejected");
@@ -394,7 +393,10 @@ static void run_budget(struct scene *scene)
 		return;
 	}
 	if (!is_comparable(scene)) {
-		scene_skip(scene, "no action opens a budget in the same unit");
+		if (scene->opened.len)
+			scene_error(scene, "no action opens a budget in the same unit");
+		else
+			scene_skip(scene, "no action opens a budget");
 		return;
 	}
 	if (!scene_open(scene, CEILING, &budget) || !spend(scene, budget, &act) ||

@@ -288,7 +288,10 @@ static void write_typed(struct making *making, const struct action_field *field,
 	case FIELD_INTEGER:
 	case FIELD_DECIMAL:
 	case FIELD_MONEY:
-		json_integer(&making->writer, within(field, 10 + number % 80));
+		if (field->type != FIELD_INTEGER || field->maximum)
+			number %= 80;
+		json_integer(&making->writer,
+			     within(field, within(field, 10) % (INT64_MAX / 2) + number));
 		return;
 	case FIELD_BOOLEAN:
 		json_boolean(&making->writer, true);
@@ -327,6 +330,8 @@ static void write_value(struct making *making, const struct action_field *field,
 	else if (making->action->token_pointer.len &&
 		 str_equal(making->action->token_pointer, str_from(pointer)))
 		write_token(making);
+	else if (wish->given && is_part(wish->given, pointer) && field->type == FIELD_INTEGER)
+		json_raw(&making->writer, wish->given_text);
 	else if (wish->given && is_part(wish->given, pointer))
 		json_string(&making->writer, wish->given_text);
 	else if (wish->amount && str_equal(wish->amount_at, str_from(pointer)))

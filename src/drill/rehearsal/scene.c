@@ -89,7 +89,7 @@ static void shape(const struct rule_inquiry *inquiry, struct standin_manner *man
 		manner->is_one = true;
 }
 
-void scene_behave(struct scene *scene, const struct action *action)
+void scene_behave(struct scene *scene, const struct action *action, struct str id)
 {
 	struct standin_manner manner = {.key_header = action->downstream_key.header,
 					.knows_body = action->downstream_key.field.len > 0,
@@ -99,6 +99,7 @@ void scene_behave(struct scene *scene, const struct action *action)
 	manner.has_marker = action->marker.at.len > 0;
 	if (action->opens_budget.is_declared)
 		manner.id_at = action->opens_budget.id;
+	manner.id = id;
 	if (template_has(action->probe.get, STR(TEMPLATE_TOKEN)))
 		manner.token_header = scene->settings->tokens.header;
 	shape(&action->probe, &manner);
@@ -167,7 +168,7 @@ bool scene_act_of(struct scene *scene, const struct action *action, struct sampl
 	out_act->before = standin_count(scene->stage->standin);
 	r = sample_make(action, wish, &scene->mem, &out_act->sample, why);
 	if (r == SAMPLE_IMPOSSIBLE)
-		return scene_skip(scene, "no sample request could be generated: %s", why);
+		return scene_error(scene, "no sample request could be generated: %s", why);
 	return r == 0 || scene_error(scene, "out of memory");
 }
 
@@ -187,6 +188,22 @@ bool scene_act_again(struct scene *scene, unsigned number, const char *token, st
 	return scene_act_of(scene, scene->action, &wish, out_act);
 }
 
+/* An ID, as JSON, that the spending action's field accepts. Empty: any will do. */
+static struct str id_for_spender(struct scene *scene)
+{
+	struct sample_wish wish = {.number = *scene->number};
+	struct str at = scene->action->budget.of.pointer, id = STR("");
+	struct json_error unused;
+	struct json_value *body;
+	struct act act;
+
+	if (at.len && scene_act_of(scene, scene->action, &wish, &act) &&
+	    json_read(act.sample.body, &json_limits_default, &scene->mem, &body, &unused) == 0 &&
+	    json_at(body, at))
+		(void)json_canonical_str(json_at(body, at), &scene->mem, &id);
+	return id;
+}
+
 bool scene_open(struct scene *scene, int64_t amount, struct str *out_id)
 {
 	const struct action *action = opener(scene->settings);
@@ -199,12 +216,12 @@ bool scene_open(struct scene *scene, int64_t amount, struct str *out_id)
 		return true;
 	if (!action)
 		return scene->action->budget.lets_unknown ||
-		       scene_skip(scene, "no action opens a budget, so every request is rejected");
+		       scene_error(scene, "no action opens a budget, so every request is rejected");
 	wish.amount_at = action->opens_budget.amount;
-	scene_behave(scene, action);
+	scene_behave(scene, action, id_for_spender(scene));
 	if (!scene_act_of(scene, action, &wish, &act) || !scene_do(scene, &act, &answer))
 		return false;
-	scene_behave(scene, scene->action);
+	scene_behave(scene, scene->action, STR(""));
 	*out_id = judge_id(&answer, action->opens_budget.id, &scene->mem);
 	return out_id->len || scene_error(scene, "the response that opens a budget has no ID");
 }
@@ -362,16 +379,16 @@ bool scene_do(struct scene *scene, const struct act *act, struct target_answer *
 	if (!scene_complete(scene, act, out_answer))
 		return false;
 	if (str_equal(scene_outcome(out_answer), STR("reused")))
-		return scene_skip(scene,
-				  "the business key has too few possible values to run every case");
+		return scene_error(
+			scene, "the business key has too few possible values to run every case");
 	if (scene_is_success(out_answer))
 		return true;
 	body = out_answer->body;
 	if (body.len > QUOTED_MAX)
 		body.len = QUOTED_MAX;
-	return scene_skip(scene, "the sample request for %.*s was rejected: %.*s %.*s",
-			  STR_ARG(act->action->name), STR_ARG(judge_words(out_answer, &scene->mem)),
-			  STR_ARG(body));
+	return scene_error(scene, "the sample request for %.*s was rejected: %.*s %.*s",
+			   STR_ARG(act->action->name),
+			   STR_ARG(judge_words(out_answer, &scene->mem)), STR_ARG(body));
 }
 
 /* -- counts -------------------------------------------------------------------------- */

@@ -88,6 +88,6 @@ struct str scene_outcome(const struct target_answer *);
 bool scene_is_success(const struct target_answer *);
 
 /* The stand-in behaves as the settings say of the service of `action`. */
-void scene_behave(struct scene *, const struct action *);
+void scene_behave(struct scene *, const struct action *, struct str id);
 
 #endif

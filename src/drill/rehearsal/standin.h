@@ -31,6 +31,7 @@ struct standin_manner {
 	bool has_marker;	 /* searches look for a marker */
 	bool is_one;		 /* the thing itself is there, or a 404 */
 	struct str id_at;	 /* pointer to the id in what a write answers; empty: /id */
+	struct str id;		 /* that id as JSON; empty: the mock chooses */
 	struct str template;	 /* of the GET; its constant parameters filter nothing */
 	const struct rule_inquiry *inquiry; /* that the mock serves; or NULL */
 	const struct rule_job *job;	    /* NULL: writes complete at once */

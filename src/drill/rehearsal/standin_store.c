@@ -110,7 +110,7 @@ void standin_store_show(const struct record *effect, const struct standin_manner
 	size_t count = 1;
 
 	if (manner->id_at.len)
-		values[count++] = (struct placed){manner->id_at, id};
+		values[count++] = (struct placed){manner->id_at, manner->id.len ? manner->id : id};
 	if (effect->reference.len)
 		values[count++] =
 			(struct placed){STR("/idempotency_key"),

@@ -74,7 +74,6 @@ static void put_finding(const struct drill_scenario_result *scenario,
 void report_table(const struct drill_report *report, bool has_colour, struct buf *out)
 {
 	struct report_counts counts = report_count(report);
-	size_t unserved = 0;
 
 	for (size_t i = 0; i < report->scenario_count; i++)
 		put_scenario(&report->scenarios[i], has_colour, out);
@@ -86,11 +85,9 @@ void report_table(const struct drill_report *report, bool has_colour, struct buf
 
 			if (result->verdict == DRILL_FAIL || result->verdict == DRILL_ERROR)
 				put_finding(scenario, result, has_colour, out);
-			unserved += result->verdict == DRILL_NOT_APPLICABLE &&
-				    str_starts_with(result->seen, STR(DRILL_NOT_JUDGED));
 		}
 	}
 	buf_printf(out, "%zu passed, %zu failed, %zu not applicable, %zu not judged\n",
-		   counts.of[DRILL_PASS], counts.of[DRILL_FAIL],
-		   counts.of[DRILL_NOT_APPLICABLE] - unserved, counts.of[DRILL_ERROR] + unserved);
+		   counts.of[DRILL_PASS], counts.of[DRILL_FAIL], counts.of[DRILL_NOT_APPLICABLE],
+		   counts.of[DRILL_ERROR]);
 }

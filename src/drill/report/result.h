@@ -21,9 +21,6 @@ enum drill_verdict {
 };
 const char *drill_verdict_text(enum drill_verdict verdict); /* "pass", … */
 
-/* Starts the `seen` text of a skipped case that applies, but that the mock cannot serve. */
-#define DRILL_NOT_JUDGED "not judged"
-
 enum drill_actor { DRILL_CLIENT, DRILL_WIRE, DRILL_SERVER, DRILL_COUNT, DRILL_ACTORS };
 
 /* What an event is: something at one of them, or on its way from one to another. */

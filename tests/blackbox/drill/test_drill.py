@@ -90,6 +90,24 @@ def test_a_gate_that_cannot_find_out(sandbox, tmp_path):
     assert re.search(r'[1-7] reported an unknown outcome', drilled.cases['server-killed']['seen'])
 
 
+def test_a_conflict_is_not_an_unknown_outcome(start_gate, sandbox, tmp_path):
+    # Shows that a retry which is rejected for its changed headers proves nothing.
+    gate = start_gate(None, config(sandbox.url))
+    text = example(tmp_path, 'ticket-gate', [gate.port, gate.admin_port, sandbox.port]).partition('# The drill st')[0]
+    text += 'slow: {headers: {X-Slow: "1"}}\nfailing: {headers: {X-Fail: "1", Sandbox-Fault: status=500}}\nsettle: 1s\n'
+    drilled = drill(tmp_path, text, '--case', 'answer-delayed', '--case', 'error-not-cached')
+    assert drilled.status == 3 and 'tokens.ignore_headers' in drilled.cases['error-not-cached']['seen'], drilled
+    assert 'outcome unknown' not in drilled.cases['answer-delayed']['seen']
+
+
+def test_a_target_that_rejects_everything(sandbox, tmp_path):
+    # Shows that a rejected key passes only if an ordinary write succeeds.
+    text = example(tmp_path, 'ticket-gate', [sandbox.port, 1, sandbox.port]).partition('# The drill starts')[0]
+    drilled = drill(tmp_path, text.replace('path: /v1/tickets', 'path: /v1/mistyped') + 'settle: 100ms\n',
+                    '--case', 'key-missing', '--case', 'key-empty', '--case', 'key-too-long')
+    assert (drilled.status, len(drilled.of('error'))) == (3, 3), drilled
+
+
 def test_with_keys_of_the_gate(start_gate, sandbox, tmp_path):
     # Shows that a revoked key of the gate's own is told no replay, and that keys tell accounts apart.
     gate = start_gate(None, config(sandbox.url, accounts={'from': 'key'}))

@@ -136,9 +136,53 @@ def test_a_probe_that_the_mock_cannot_serve(tmp_path):
     text = PLAIN + ('    probe: {get: "/v1/search?query=payment:%22{payment_id}%22", settle: 100ms,\n'
                     '            found: {status: 200, at: /data/0}, absent: {status: 200, empty: /data}}\n')
     status, actions = rehearse(written(tmp_path, text), tmp_path)
-    assert status == 0 and actions['refunds.create']['answer-dropped']['seen'].startswith('not judged'), actions
+    assert status == 3 and actions['refunds.create']['answer-dropped']['seen'].startswith('not judged'), actions
     shown = command('drill', '--config', written(tmp_path, text), seconds=SECONDS, env={'TMPDIR': str(tmp_path)})
     assert shown.stdout.endswith(' 1 not judged\n')
+    assert rehearse(written(tmp_path, text), tmp_path, '--skip', 'answer-dropped')[0] == 0
+
+
+def test_an_action_needs_a_key_where_other_writes_do_not(tmp_path):
+    # Shows that tokens.required does not change what is reported for a declared action.
+    status, actions = rehearse(written(tmp_path, PLAIN + 'tokens: {required: false}\n'), tmp_path)
+    cases = actions['refunds.create']
+    assert (status, cases['key-missing']['verdict']) == (0, 'pass')
+    assert 'optional' not in cases['protection']['seen'] + cases['gaps']['seen']
+
+
+@pytest.mark.parametrize('kind', ['integer', 'integer, minimum: 998', 'string, pattern: "^pay_[0-9]+$"'])
+def test_a_budget_with_a_constrained_id(tmp_path, kind):
+    # Shows that the mock returns an ID that the spending action accepts.
+    text = PLAIN.replace('string', kind) + textwrap.indent(textwrap.dedent("""\
+            amount: {type: money, currency: USD, required: true}
+          budget: {of: payment_id, amount: amount}
+        payments.create:
+          route: POST /v1/payments
+          fields: {amount: {type: money, currency: USD, required: true}}
+          opens_budget: {id: /id, amount: amount}
+        """), '  ')
+    status, actions = rehearse(written(tmp_path, text), tmp_path)
+    assert status == 0, actions
+    assert {actions['refunds.create'][name]['verdict'] for name in ('replay', 'budget', 'answer-dropped')} == {'pass'}
+
+
+def test_an_action_without_a_valid_sample(tmp_path):
+    # Shows that cases which could not run are errors, unless the action is skipped.
+    file = written(tmp_path, PLAIN.replace('string', 'string, pattern: "^a{9}$", max_length: 3'))
+    status, actions = rehearse(file, tmp_path)
+    assert (status, actions['refunds.create']['replay']['verdict']) == (3, 'error')
+    reports = [f'--report={form}={form}.out' for form in ('table', 'tap', 'junit', 'html')]
+    assert rehearse(file, tmp_path, '--skip', 'refunds.create', *reports)[0] == 0
+
+
+@pytest.mark.parametrize('start', [PLAIN, 'actions:\n'], ids=['with a route', 'alone'])
+def test_a_tool_action(tmp_path, start):
+    # Shows that a tool's cases do not apply, and do not stop those of other actions.
+    text = start + '  mail.send: {tool: mail/send, approval: {when: always}}\nmcp_servers: {mail: {}}\n'
+    status, actions = rehearse(written(tmp_path, text), tmp_path)
+    assert (status, actions['mail.send']['replay']['verdict']) == (0, 'not_applicable')
+    assert 'key optional' in actions['mail.send']['protection']['seen']
+    assert start != PLAIN or actions['refunds.create']['replay']['verdict'] == 'pass'
 
 
 def test_a_job_with_global_rules(tmp_path):

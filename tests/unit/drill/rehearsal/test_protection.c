@@ -75,7 +75,7 @@ static void test_with_rules(void **state)
 static void test_without_a_token(void **state)
 {
 	struct protection protection =
-		protect(STR(HEAD "tokens: {required: false}\nundeclared: pass\n"
+		protect(STR(HEAD "without_token: observe\nundeclared: pass\n"
 				 "actions: {pay: {route: POST /v1/payments}}\n"));
 
 	assert_true(says(protection.gaps, protection.gap_count, "key is optional"));
