@@ -216,7 +216,7 @@ unsigned named_differences(struct request *request)
 {
 	unsigned differences = 0;
 
-	if (!request->named || !request->is_reuse || !request->result.is_replay)
+	if (!request->is_reuse || !request->result.is_replay)
 		return 0;
 	if (request->command.claim.relation == NAMED_NEW_CREDENTIAL)
 		differences |= NAMED_DIFFERS_IN_CREDENTIAL;

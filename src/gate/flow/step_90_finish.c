@@ -7,6 +7,7 @@
  * the log says it all, without anything secret.
  */
 #include "gate/caller/account.h"
+#include "gate/flow/named.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/request.h"
 
@@ -130,7 +131,7 @@ static void log_operation(struct log_line *line, const struct request *request)
 	log_text(line, "state", operation_state_name(request->result.state));
 }
 
-static void log_request(const struct request *request)
+static void log_request(struct request *request)
 {
 	struct log_line line;
 
@@ -140,6 +141,8 @@ static void log_request(const struct request *request)
 	if (request->policy.action)
 		log_str(&line, "action", request->policy.action->name);
 	log_operation(&line, request);
+	if (named_differences(request) & NAMED_DIFFERS_IN_FIELDS)
+		log_bool(&line, "other_fields", true);
 	if (request->result.problem.problem)
 		log_text(&line, "problem", problem_kind(request->result.problem.problem)->slug);
 	if (request->account.len)

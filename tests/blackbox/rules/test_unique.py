@@ -54,6 +54,14 @@ def assert_reused(response, first):
     assert response.one('Idempotent-Replayed') == 'true'
 
 
+def test_a_duplicate_with_other_fields_is_logged(gate, tickets, token, account):
+    # Shows that only the request whose content was not executed is marked.
+    *_, last = [open_ticket(gate, tickets, f'{token}-{n}', account, number=amount)
+                for n, amount in enumerate((49, 49, 490))]
+    eventually(lambda: sorted(line.get('other_fields', False) for line in gate.log_lines()
+                              if line.get('operation') == last.operation) == [False, False, True])
+
+
 def test_hundreds_of_tokens_are_one_effect(gate, upstream, tickets, token, account):
     # Shows that of hundreds of simultaneous tokens with one identity one is sent, and that the
     # others are told of that one operation.
