@@ -8,6 +8,19 @@
 
 #include <libgen.h>
 #include <stdlib.h>
+#include <unistd.h>
+
+/* `serve` has a relative data directory in its working directory, and `run` beside the file. */
+static bool is_only_beside(const char *file, struct settings *settings)
+{
+	const char *here = arena_printf(&settings->mem, "%s/lock", settings->data.at).at;
+	const char *beside = arena_printf(&settings->mem, "%.*s/%s/" ATTACH_FILE,
+					  (int)(strrchr(file, '/') - file), file, settings->data.at)
+				     .at;
+
+	return here && beside && here[0] != '/' && access(here, F_OK) != 0 &&
+	       access(beside, F_OK) == 0;
+}
 
 /* A file that `serve` cannot use may be for `run`: without upstreams, and with paths beside it. */
 static int load(const char *config, struct data_place *place)
@@ -19,7 +32,9 @@ static int load(const char *config, struct data_place *place)
 
 	settings_report_init(&report);
 	r = settings_load(config, NULL, &place->settings, &report);
-	if (r == SETTINGS_WRONG && realpath(config, path)) {
+	if (r >= 0 && realpath(config, path) && (r != 0 || is_only_beside(path, place->settings))) {
+		settings_free(place->settings);
+		place->settings = NULL;
 		settings_report_fini(&report);
 		settings_report_init(&report);
 		r = settings_load(path, &for_run, &place->settings, &report);
