@@ -30,10 +30,6 @@ struct str settings_stored_host(struct str stored);
 /* Sets each upstream's qualified_name, once all are added. 0, FAIL_MEMORY. */
 int settings_qualify(struct settings *settings, int64_t project, bool stores_plain_names);
 
-/* Always, except under `serve`, where only what a run has added or changed is qualified. */
-bool settings_stores_qualified(const struct settings *settings,
-			       const struct settings_upstream *upstream);
-
 /* What an operation stores for the upstream or MCP server of this name. NULL without memory. */
 struct str settings_stored_name(const struct settings *settings, struct str name,
 				struct arena *mem);

@@ -449,7 +449,6 @@ struct settings_override {
 	const char *data;     /* --data */
 	const char *store;    /* --store */
 	bool is_background;   /* --background: no data listener, so no upstream is needed */
-	bool has_projects;    /* commands have attached, so the store may hold their operations */
 	const struct settings_run_upstream *run_upstreams;
 	size_t run_upstream_count;
 	struct str environment;	    /* NAME=value, each with a NUL; `at` NULL: this process's */

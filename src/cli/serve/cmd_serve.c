@@ -102,14 +102,6 @@ static int serve(struct gate *gate, struct admin *admin, char *why, size_t why_s
 	return 0;
 }
 
-static bool has_had_commands(const char *data)
-{
-	char path[PATH_MAX];
-
-	return snprintf(path, sizeof(path), "%s/" ATTACH_FILE, data) < (int)sizeof(path) &&
-	       access(path, F_OK) == 0;
-}
-
 static int run(const struct command_call *call)
 {
 	struct settings_override overrides = {
@@ -138,7 +130,6 @@ static int run(const struct command_call *call)
 		overrides.admin = "127.0.0.1:0";
 	if (load(call, &overrides, &settings) != 0)
 		return EXIT_USAGE;
-	overrides.has_projects = has_had_commands(settings->data.at);
 	r = gate_open(&gate, call->options[OPTION_CONFIG], &overrides, settings, why, sizeof(why));
 	if (r == 0)
 		r = serve(&gate, &admin, why, sizeof(why));

@@ -66,8 +66,9 @@ int settings_qualify(struct settings *settings, int64_t project, bool stores_pla
 	return 0;
 }
 
-bool settings_stores_qualified(const struct settings *settings,
-			       const struct settings_upstream *upstream)
+/* Always, except under `serve`, where only what a run has added or changed is qualified. */
+static bool stores_qualified(const struct settings *settings,
+			     const struct settings_upstream *upstream)
 {
 	return !settings->project.stores_plain_names || upstream->route ||
 	       (upstream->is_implicit && upstream->profile.len);
@@ -77,7 +78,7 @@ struct str settings_stored_name(const struct settings *settings, struct str name
 {
 	const struct settings_upstream *upstream = settings_upstream(settings, name);
 
-	if (!settings->project.id.len || (upstream ? !settings_stores_qualified(settings, upstream)
+	if (!settings->project.id.len || (upstream ? !stores_qualified(settings, upstream)
 						   : settings->project.stores_plain_names))
 		return name;
 	return upstream ? upstream->qualified_name : qualify(settings, name, 0, mem);

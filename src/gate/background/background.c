@@ -158,14 +158,11 @@ static bool ensure_lane(struct background *background, struct str name)
 /* One for each name that its operations may have. False: no memory; those there are go on. */
 static bool add_lanes(struct background *background, const struct settings *settings)
 {
-	bool has_projects = background->gate->overrides.has_projects;
-
 	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
-		bool is_qualified = settings_stores_qualified(settings, upstream);
 
 		if (!ensure_lane(background, upstream->name) ||
-		    (upstream->qualified_name.len && (is_qualified || has_projects) &&
+		    (upstream->qualified_name.len &&
 		     !ensure_lane(background, upstream->qualified_name)))
 			return false;
 	}

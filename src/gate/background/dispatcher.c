@@ -306,14 +306,15 @@ static void send_agreed(struct dispatch *dispatch, const struct store_approval *
 	}
 }
 
-/* A plain name does not say which project stored it, so the server must be the same. */
+/* `serve` and a run may have read different files, so each checks the other's server. */
 static bool is_for_another_server(const struct errand *errand)
 {
+	const struct settings *settings = errand->generation->settings;
 	struct str name = errand->operation->upstream;
 
-	return !errand->generation->settings->project.stores_plain_names &&
-	       errand->generation->settings->project.id.len &&
-	       upstream_plain_name(name).len == name.len &&
+	return settings->project.id.len &&
+	       settings->project.stores_plain_names !=
+		       (upstream_plain_name(name).len == name.len) &&
 	       !downstream_key_is_for(errand->request->key_place, policy_service(&errand->policy));
 }
 
