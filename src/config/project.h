@@ -3,8 +3,8 @@
  *
  * Projects that share a store may use the same names for different servers and rules. So an
  * operation stores its upstream as NAME@PROJECT or NAME@PROJECT.ROUTE, where ROUTE is a digest of
- * what the run's options and environment added to that upstream. Only settings with the same text
- * may send anything for it. `serve` stores plain names, as earlier releases did. An upstream
+ * what the run's options and environment added to that upstream. Only settings that have or adopt
+ * that text (gate/adoption.h) may send anything for it. `serve` stores plain names. An upstream
  * of `run --profile` is named by a digest, so its text ends in ./HOST.
  */
 #ifndef CONFIG_PROJECT_H
@@ -27,7 +27,7 @@ enum project_fit settings_fit(const struct settings *settings, bool is_gateways,
 /* The host at the end of a stored upstream; or empty. */
 struct str settings_stored_host(struct str stored);
 
-/* Sets each upstream's qualified_name, once all are added. 0, FAIL_MEMORY. */
+/* Sets each upstream's qualified_name and rules, once all are added. 0, FAIL_MEMORY. */
 int settings_qualify(struct settings *settings, int64_t project, bool stores_plain_names);
 
 /* What an operation stores for the upstream or MCP server of this name. NULL without memory. */

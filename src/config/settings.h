@@ -171,6 +171,7 @@ struct settings_upstream {
 	/* see config/project.h */
 	int64_t route; /* digest of what a run or an option added; or 0 */
 	struct str qualified_name;
+	struct str rules; /* digest of the rules and the server, whatever the file's path */
 	struct str realm; /* NAME#DIGEST if another server had this name first; or empty */
 	struct settings_url moved_from; /* its text is empty if there is none */
 };
@@ -424,8 +425,9 @@ struct settings {
 	struct network_list trusted_proxies; /* whose X-Forwarded-* are kept */
 
 	struct {
-		int64_t digest; /* of the file's path and the variables that it used */
-		struct str id;	/* empty until settings_qualify() */
+		int64_t digest;	  /* of the file's path and the variables that it used */
+		uint64_t content; /* digest of its shared sections and their variables */
+		struct str id;	  /* empty until settings_qualify() */
 		bool stores_plain_names;
 		int roots_fd; /* a run's CA file, closed with the settings; or 0 */
 	} project;	      /* see config/project.h */

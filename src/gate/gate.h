@@ -215,6 +215,11 @@ struct gate {
 	uint64_t project_count;
 	struct settings *no_settings; /* for an operation whose project is not attached */
 
+	/* see adoption.h */
+	pthread_mutex_t offers_lock;
+	struct buf offers;	    /* "NAME RULES " for each */
+	atomic_bool has_new_offers; /* the background thread has yet to see them */
+
 	/* the control thread's, draining */
 	struct loop_timer drain_timer;
 	int64_t drain_until_ms; /* monotonic */

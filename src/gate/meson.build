@@ -1,6 +1,7 @@
 # In layer order: each part may include headers only from the parts above it.
 sources += files(
   'gate.h',
+  'adoption.c',
   'coverage.c',
   'edits.c',
   'headers.c',

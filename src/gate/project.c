@@ -2,6 +2,7 @@
 #include "gate/project.h"
 
 #include "config/project.h"
+#include "gate/adoption.h"
 
 const struct settings *gate_settings_of(const struct gate *gate,
 					const struct store_operation *operation)
@@ -20,6 +21,9 @@ const struct settings *gate_settings_of(const struct gate *gate,
 			best_fit = fit;
 		}
 	}
+	if (best_fit == PROJECT_FOREIGN &&
+	    adoption_upstream(gate, gate_settings(gate), operation->upstream))
+		return gate_settings(gate);
 	return best_fit == PROJECT_FOREIGN ? gate->no_settings : best;
 }
 

@@ -10,6 +10,7 @@
 #include "admin/api/api.h"
 
 #include "core/rules/approval.h"
+#include "gate/adoption.h"
 #include "gate/approval/question.h"
 #include "gate/background/background.h"
 #include "gate/caller/account.h"
@@ -370,6 +371,8 @@ static void considered(struct store_command *command)
 	if (api_operation_failed(call) || is_no_question(call))
 		return;
 	seen = *command;
+	if (gate_settings_of(call->admin->gate, &seen.operation) == call->admin->gate->no_settings)
+		adoption_load(call->admin->gate); /* its run may have started a moment ago */
 	if (seen.operation.state != STATE_AWAITING_APPROVAL)
 		answer_over(call);
 	else if (!may_answer(call,

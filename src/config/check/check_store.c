@@ -4,8 +4,7 @@
  */
 #include "config/settings/table.h"
 
-/* Sections that may differ between the gateways of one database. */
-static bool is_local(struct str name)
+bool section_is_local(struct str name)
 {
 	static const char *const names[] = {"listen",	   "admin",	 "data", "store",
 					    "store_lease", "threads",	 "tls",	 "admin_tls",
@@ -17,14 +16,14 @@ static bool is_local(struct str name)
 	return false;
 }
 
-static void hash_node(struct hasher *hasher, const struct node *node, bool is_root)
+void hash_shared(struct hasher *hasher, const struct node *node, bool is_root)
 {
 	hasher_add_part(hasher, node->text);
 	if (node->value)
-		hash_node(hasher, node->value, false);
+		hash_shared(hasher, node->value, false);
 	for (const struct node *child = node->first; child; child = child->next)
-		if (!is_root || !is_local(child->text))
-			hash_node(hasher, child, false);
+		if (!is_root || !section_is_local(child->text))
+			hash_shared(hasher, child, false);
 	hasher_add(hasher, ")", 1);
 }
 
@@ -52,6 +51,6 @@ void check_store(struct reading *reading)
 			   "master_key.file in the configuration",
 			   "a PostgreSQL store needs a master_key that all gateways share");
 	hasher_init(&hasher);
-	hash_node(&hasher, reading->root, true);
+	hash_shared(&hasher, reading->root, true);
 	hasher_end(&hasher, &settings->shared_digest);
 }

@@ -84,6 +84,8 @@ int expand_setting(struct reading *reading, const struct setting *setting, struc
 		expansion.is_placeholder = is_placeholder;
 		expansion.context = reading->drafts[reading->draft_count - 1].key->value;
 	}
+	if (!section_is_local(str_of(setting->name, strcspn(setting->name, "."))))
+		expansion.digest = &reading->settings->project.content;
 	r = variables_expand(&expansion, node);
 	return r == 0 ? place_paths(reading, setting, node) : r;
 }

@@ -220,8 +220,10 @@ static int put_options(struct arena *tree, struct node *root, const struct setti
 }
 
 static int make_tree(const struct source *source, struct surroundings *surroundings,
-		     struct arena *tree, struct settings_report *report, struct node **out_root)
+		     struct arena *tree, struct settings_report *report, struct node **out_root,
+		     uint64_t *out_content)
 {
+	struct hasher hasher;
 	bool has_profile = source->overrides && source->overrides->profile;
 	struct place nowhere = {.source = has_profile ? "--profile" : "--upstream"};
 	struct node *root;
@@ -241,6 +243,9 @@ static int make_tree(const struct source *source, struct surroundings *surroundi
 	if (root->kind == NODE_SCALAR && root->is_plain && root->text.len == 0)
 		root->kind = NODE_MAP; /* `---` and nothing after it */
 	empty_sections_resolve(root);
+	hasher_init(&hasher);
+	hash_shared(&hasher, root, true);
+	*out_content = (uint64_t)hasher_end_number(&hasher);
 	r = put_options(tree, root, source->overrides);
 	*out_root = root;
 	return r == 0 ? profiles_apply(root, source->may_look, surroundings, tree, report) : r;
@@ -338,7 +343,8 @@ static int load_tree(const struct source *source, struct arena *tree,
 	arena_init(&settings->mem, SETTINGS_MEMORY_MAX);
 	reading.warnings_tail = &settings->warnings;
 	surround(source, &surroundings);
-	r = make_tree(source, &surroundings, tree, report, &reading.root);
+	r = make_tree(source, &surroundings, tree, report, &reading.root,
+		      &settings->project.content);
 	if (r == 0)
 		r = fill(&reading);
 	if (r == 0 && reading_errors(&reading) == before)

@@ -45,6 +45,27 @@ static struct str qualify(const struct settings *settings, struct str name, int6
 			    (uint64_t)route);
 }
 
+/* A proxy may lead to another server, and an opened budget belongs to its upstream's realm. */
+static struct str digest_rules(struct settings *settings, size_t index)
+{
+	const struct settings_upstream *upstream = &settings->upstreams[index];
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, upstream->service);
+	hasher_add_part(&hasher, upstream->proxy);
+	for (size_t i = 0; i < settings->action_count; i++) {
+		const struct action *action = &settings->actions[i];
+
+		if (action->upstream == index && action->profile_digest.len)
+			hasher_add_part(&hasher, action->profile_digest);
+		if (action->upstream == index && action->opens_budget.is_declared)
+			hasher_add_part(&hasher, upstream->realm);
+	}
+	return arena_printf(&settings->mem, "%" PRIx64,
+			    settings->project.content + (uint64_t)hasher_end_number(&hasher));
+}
+
 int settings_qualify(struct settings *settings, int64_t project, bool stores_plain_names)
 {
 	settings->project.stores_plain_names = stores_plain_names;
@@ -60,7 +81,8 @@ int settings_qualify(struct settings *settings, int64_t project, bool stores_pla
 			upstream->qualified_name = arena_printf(&settings->mem, "%s./%.*s",
 								upstream->qualified_name.at,
 								STR_ARG(upstream->url.authority));
-		if (!upstream->qualified_name.at)
+		upstream->rules = digest_rules(settings, i);
+		if (!upstream->qualified_name.at || !upstream->rules.at)
 			return fail(FAIL_MEMORY);
 	}
 	return 0;

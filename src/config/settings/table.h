@@ -443,6 +443,9 @@ void check_notify(struct reading *reading);
 int check_notify_secrets(struct reading *reading);
 /* `store`; also selects the engine and computes shared_digest. */
 void check_store(struct reading *reading);
+/* Local sections may differ between the gateways of one store. The hash leaves them out. */
+bool section_is_local(struct str name);
+void hash_shared(struct hasher *hasher, const struct node *node, bool is_root);
 
 /* MCP. Invalid input is reported; functions that return an int return 0 or FAIL_MEMORY. */
 int read_strings(struct reading *reading, const struct setting *setting, struct text_list *member,

@@ -4,6 +4,7 @@
 #include "config/yaml/variables.h"
 
 #include "base/err.h"
+#include "base/hash.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -91,6 +92,8 @@ static void substitute(const struct expansion *expansion, struct node *node,
 	if (value.len == 0 && reference->fallback.at)
 		value = reference->fallback;
 	buf_append_str(out, value);
+	if (expansion->digest && value.len)
+		*expansion->digest += (uint64_t)(hash_to_int(reference->name) ^ hash_to_int(value));
 	if (value.at)
 		return;
 	report_add(expansion->report, node->place,

@@ -24,6 +24,7 @@ struct expansion {
 	/* Optional: is ${name} a dollar sign followed by a template's own {name}? */
 	bool (*is_placeholder)(struct str name, const void *context);
 	const void *context;
+	uint64_t *digest; /* optional: each variable that is used is added to it */
 };
 
 /*

@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "config/project.h"
 #include "core/rules/recovery_record.h"
+#include "gate/adoption.h"
 #include "gate/caller/account.h"
 #include "gate/upstream/transport.h"
 
@@ -147,6 +148,9 @@ struct generation *background_generation_of(struct background *background, struc
 			best_fit = fit;
 		}
 	}
+	if (best_fit == PROJECT_SAME &&
+	    adoption_upstream(background->gate, background->generation->settings, upstream))
+		return background->generation;
 	return best;
 }
 
@@ -158,6 +162,14 @@ static bool ensure_lane(struct background *background, struct str name)
 /* One for each name that its operations may have. False: no memory; those there are go on. */
 static bool add_lanes(struct background *background, const struct settings *settings)
 {
+	struct gate *gate = background->gate;
+	struct str rest, name, unused;
+
+	pthread_mutex_lock(&gate->offers_lock);
+	rest = buf_str(&gate->offers);
+	while (str_split(&rest, ' ', &name) && str_split(&rest, ' ', &unused))
+		ensure_lane(background, name); /* the sweep frees those that are not adopted */
+	pthread_mutex_unlock(&gate->offers_lock);
 	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
 
@@ -178,7 +190,8 @@ static void assign_lanes(struct background *background)
 		struct lane *lane = list_entry(link, struct lane, link);
 		struct generation *owner = background_generation_of(background, lane->name);
 		const struct settings_upstream *upstream =
-			owner ? settings_upstream(owner->settings, lane->name) : NULL;
+			owner ? adoption_upstream(background->gate, owner->settings, lane->name)
+			      : NULL;
 
 		lane->is_declared = upstream != NULL;
 		lane->generation = upstream ? owner : background->generation;
@@ -245,6 +258,9 @@ static void run_poke(struct loop_post *post)
 	struct background *background = list_entry(post, struct background, poke);
 
 	atomic_store(&background->is_poked, false); /* first: what comes now is seen by a new one */
+	if (atomic_exchange(&background->gate->has_new_offers, false) &&
+	    add_lanes(background, background->generation->settings))
+		assign_lanes(background);
 	background_look(background);
 }
 

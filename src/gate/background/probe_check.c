@@ -8,6 +8,7 @@
 
 #include "core/rules/recovery_record.h"
 #include "core/rules/template.h"
+#include "gate/adoption.h"
 #include "gate/background/background_internal.h"
 
 #include <stdlib.h>
@@ -131,7 +132,8 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 	const struct settings *settings = check->generation->settings;
 	const struct store_operation *operation = &check->found.operation;
 	const struct action *action = settings_action(settings, operation->action);
-	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
+	const struct settings_upstream *upstream =
+		adoption_upstream(check->background->gate, settings, operation->upstream);
 	const struct recovery_record recovery = recovery_record_read(operation->probe);
 	struct str question;
 

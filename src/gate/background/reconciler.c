@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/template.h"
+#include "gate/adoption.h"
 
 #include <stdlib.h>
 
@@ -153,7 +154,8 @@ static void begin(struct trial *trial)
 	const struct store_operation *operation = &trial->found.operation;
 	const struct settings *settings = trial->lane->generation->settings;
 	const struct action *action = settings_action(settings, operation->action);
-	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
+	const struct settings_upstream *upstream =
+		adoption_upstream(trial->background->gate, settings, operation->upstream);
 	struct plan_facts facts;
 
 	generation_hold(trial->lane->generation);

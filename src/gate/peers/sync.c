@@ -6,6 +6,7 @@
  */
 #include "gate/peers/internal.h"
 
+#include "gate/adoption.h"
 #include "gate/background/background.h"
 
 #include <time.h>
@@ -171,8 +172,10 @@ int peers_poll(struct poller *poller)
 		return RECONNECT_MS;
 	wake_waiters(peers);
 	peers_touch_sessions(peers);
-	if (is_due(&peers->poked_ms, POKE_MS))
+	if (is_due(&peers->poked_ms, POKE_MS)) {
+		adoption_load(peers->gate);
 		background_poke(peers->gate);
+	}
 	if (is_due(&peers->merged_ms, KEY_USES_MS))
 		peers_merge_key_uses(peers);
 	return intake_poll(peers) || !list_is_empty(&peers->unconfirmed) ? BUSY_POLL_MS : POLL_MS;

@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "config/mcp.h"
 #include "config/project.h"
+#include "gate/adoption.h"
 #include "gate/credential/credential.h"
 #include "gate/http/cors.h"
 #include "gate/peers/peers.h"
@@ -167,6 +168,8 @@ int gate_open(struct gate *gate, const char *config_file, const struct settings_
 		.worker_count = overrides->is_background ? 1 : settings->threads,
 	};
 	list_init(&gate->projects);
+	pthread_mutex_init(&gate->offers_lock, NULL);
+	buf_init(&gate->offers, SETTINGS_FILE_MAX);
 	waiting_room_init(&gate->waiting);
 	memory_init(&gate->memory);
 	limiter_init(&gate->limiter);
@@ -198,6 +201,8 @@ int gate_open(struct gate *gate, const char *config_file, const struct settings_
 		return explain(why, why_size, FAIL_IO, "the secrets in the store cannot be read");
 	if (r == 0)
 		r = keys_load(gate, why, why_size);
+	if (r == 0)
+		adoption_load(gate);
 	if (r == 0 && (load_no_settings(gate) != 0 || qualify_own(gate, settings) != 0 ||
 		       background_open(gate) != 0))
 		return explain(why, why_size, FAIL_MEMORY, "out of memory");
@@ -490,6 +495,7 @@ void gate_close(struct gate *gate)
 	issuer_close(gate->issuer);
 	loop_fini(&gate->control.loop);
 	projects_close(gate);
+	buf_fini(&gate->offers);
 	settings_free(gate->no_settings);
 	settings_hold_drop(gate->hold);
 	secrets_free(gate->secrets);

@@ -10,6 +10,7 @@
 #include "config/mcp.h"
 #include "config/named.h"
 #include "config/project.h"
+#include "gate/adoption.h"
 #include "gate/background/background.h"
 #include "gate/credential/credential.h"
 #include "gate/resource_limits.h"
@@ -100,6 +101,8 @@ static int complete(struct project *project, struct settings *settings, char why
 		r = realms_assign(project->gate, settings, project->digest, source);
 	if (r == 0)
 		r = settings_qualify(settings, project->digest, is_serves);
+	if (r == 0 && !is_serves)
+		adoption_offer(project->gate, settings);
 	if (r == 0)
 		r = former_accounts_load(project->gate, settings);
 	if (r == 0)

@@ -59,23 +59,29 @@ def fleet(shell):
         fleet.gate.stop()
 
 
-def test_an_approved_write_is_sent(fleet, plain):
+@pytest.fixture(params=['ci', 'copy'])
+def folder(request):
+    """Where `serve` has the file."""
+    return request.param
+
+
+def test_an_approved_write_is_sent(fleet, plain, folder):
     # Shows that `serve` needs no sign of the run in its own data directory.
     operation = fleet.run(fleet.write('ci', plain.url), plain.url + '/deploy')
     (fleet.shell.data / 'attach').unlink()
-    fleet.serve(fleet.write('ci', plain.url))
+    fleet.serve(fleet.write(folder, plain.url))
     assert (plain.effects('/deploy'), fleet.approve(operation)) == (0, 200)
     eventually(lambda: fleet.state(operation) == 'completed')
     assert plain.effects('/deploy') == 1
 
 
-def test_an_unknown_write_is_probed(fleet, plain):
+def test_an_unknown_write_is_probed(fleet, plain, folder):
     # Shows that the probe continues, and that the write is not sent again.
     plain.plan('/pay', drop())
     plain.always('/found', said({}, 503, works=False))
     operation = fleet.run(fleet.write('ci', plain.url), plain.url + '/pay')
     plain.always('/found', said({'id': 1, 'invoice': '7'}, works=False))
-    fleet.serve(fleet.write('ci', plain.url))
+    fleet.serve(fleet.write(folder, plain.url))
     eventually(lambda: fleet.state(operation) == 'completed')
     assert plain.effects('/pay') == 1
 
@@ -104,3 +110,26 @@ def test_commands_find_the_gateway_beside_the_file(fleet, shell, plain):
     assert shell.under(config, ('curl', '-sS', '-d', 'a', plain.url + '/notes')).returncode == 0
     assert len(shell.ask('op', 'list', *config)['operations']) == 1
     assert shell.run('stop', *config).returncode == 0
+
+
+def test_a_run_with_its_own_roots(fleet, api):
+    # Shows that a `serve` that is already running takes the write, but trusts only its own roots.
+    file = fleet.write('ci', api.url)
+    if ON_POSTGRES:
+        fleet.serve(file)
+    operation = fleet.run(file, api.url + '/deploy')
+    if not ON_POSTGRES:
+        fleet.serve(file)
+    assert fleet.approve(operation) == 200
+    fleet.gate.wait_log('not_sent')
+    assert api.effects('/deploy') == 0
+
+
+@pytest.mark.parametrize('changed, status', [({'LEVEL': 'debug'}, 200), ({'WINDOW': '2m'}, 409)])
+def test_only_local_variables_may_differ(fleet, plain, changed, status):
+    # Shows that a variable counts as part of the rules unless its section is local to a gateway.
+    file = fleet.write('ci', plain.url, log={'level': '${LEVEL}'}, repeat_window='${WINDOW}')
+    variables = {'LEVEL': 'info', 'WINDOW': '1m'}
+    operation = fleet.run(file, plain.url + '/deploy', variables)
+    fleet.serve(file, {**variables, **changed})
+    assert fleet.approve(operation) == status
