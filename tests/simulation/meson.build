@@ -22,5 +22,6 @@ simulate = executable('simulate',
   dependencies: counterfoil_dep)
 
 test('simulation', python, args: [files('test_simulation.py'), simulate, '10'], timeout: 60)
-test('simulation cases', python, args: [files('test_simulation.py'), simulate, '200', '-k', 'cases'],
+test('simulation cases', python,
+  args: [files('test_simulation.py'), simulate, '200', '-k', 'cases'],
   suite: ['slow', 'volume'], timeout: 240)
