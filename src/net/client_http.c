@@ -307,7 +307,10 @@ static enum call_result receive(struct call *call)
 
 static void timed_out(struct loop_timer *timer)
 {
-	call_finish(list_entry(timer, struct call, patience), CALL_TIMED_OUT);
+	struct call *call = list_entry(timer, struct call, patience);
+
+	if (!call->sends || !loop_timer_extend(call->client->loop, timer))
+		call_finish(call, CALL_TIMED_OUT);
 }
 
 void call_set_timer(struct call *call)

@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-enum { TASKS_A_TURN = 10000 };
+enum { TASKS_A_TURN = 10000, EXTENSION_MAX_MS = 1000 };
 
 static void take_time(uv_check_t *check)
 {
@@ -248,6 +248,7 @@ void loop_timer_start(struct loop *loop, struct loop_timer *timer, int64_t ms)
 
 	list_remove(&timer->link);
 	timer->due_ms = env_monotonic_ms(loop->env) + ms;
+	timer->is_extended = false;
 	place = loop->timers.previous;
 	while (place != &loop->timers &&
 	       list_entry(place, struct loop_timer, link)->due_ms > timer->due_ms)
@@ -255,6 +256,17 @@ void loop_timer_start(struct loop *loop, struct loop_timer *timer, int64_t ms)
 	list_append(place->next, &timer->link);
 	if (loop->timers.next == &timer->link)
 		set_timer(loop);
+}
+
+bool loop_timer_extend(struct loop *loop, struct loop_timer *timer)
+{
+	int64_t late_ms = loop->now_ms - timer->due_ms;
+
+	if (timer->is_extended || late_ms <= 1)
+		return false;
+	loop_timer_start(loop, timer, late_ms < EXTENSION_MAX_MS ? late_ms : EXTENSION_MAX_MS);
+	timer->is_extended = true;
+	return true;
 }
 
 void loop_timer_cancel(struct loop_timer *timer)

@@ -96,11 +96,14 @@ void loop_add_sweeper(struct loop *loop, struct loop_sweeper *sweeper);
 struct loop_timer {
 	struct list link;
 	int64_t due_ms; /* monotonic */
+	bool is_extended;
 	void (*expired)(struct loop_timer *timer);
 };
 void loop_timer_init(struct loop_timer *timer, void (*expired)(struct loop_timer *timer));
 /* Start it, or start it again; it never expires inside this call. */
 void loop_timer_start(struct loop *loop, struct loop_timer *timer, int64_t ms);
+/* Restarts a timeout that ran late, once and briefly: after a freeze, input may be waiting. */
+bool loop_timer_extend(struct loop *loop, struct loop_timer *timer);
 /* Fine for one that is not set. */
 void loop_timer_cancel(struct loop_timer *timer);
 

@@ -35,7 +35,8 @@ static void retry(struct loop_timer *timer)
 
 static void time_out(struct loop_timer *timer)
 {
-	forward_time_out(list_entry(timer, struct forward, backpressure.deadline));
+	if (!loop_timer_extend(list_entry(timer, struct backpressure, deadline)->loop, timer))
+		forward_time_out(list_entry(timer, struct forward, backpressure.deadline));
 }
 
 static void end_pause(struct backpressure *backpressure)

@@ -5,6 +5,8 @@ static void on_timeout(struct loop_timer *timer)
 {
 	struct mcp_rpc *rpc = list_entry(timer, struct mcp_rpc, timeout);
 
+	if (rpc->ticket.has_left && loop_timer_extend(rpc->session->loop, timer))
+		return;
 	if (rpc->fetch && mcp_remote_excuse_timeout(rpc->fetch))
 		return;
 	if (rpc->is_stopped) {
