@@ -18,7 +18,7 @@ enum store_match {
 	MATCH_AGAIN,   /* the same, but by key if that operation can be repeated by this claim */
 };
 
-enum { STORE_DIGESTS_MAX = 7, STORE_DISPLACED_MAX = 8 };
+enum { STORE_DIGESTS_MAX = 9, STORE_DISPLACED_MAX = 8 };
 
 /* The operations that a claim is compared with by content. See alias_displaced(). */
 enum store_candidate {

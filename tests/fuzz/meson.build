@@ -31,6 +31,7 @@ fuzz_targets = [
   'marker_filter',
   'mcp',
   'mcp_http',
+  'mesh_identity',
   'money',
   'multipart',
   'named_read',

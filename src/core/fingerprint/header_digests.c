@@ -93,12 +93,11 @@ static void weigh(const struct header_check *check, struct header_name name,
 		*worst = (struct header_difference){name, role};
 }
 
-bool header_digests_differ(struct str stored, const struct header_check *check,
-			   enum header_purpose purpose, struct header_difference *out)
+static bool differ(struct str stored, struct str given, const struct header_check *check,
+		   enum header_purpose purpose, struct header_difference *out)
 {
 	bool is_random = key_is_evidence(stored, check->digests, purpose);
 	struct header_difference worst = {.role = HEADER_IGNORED};
-	struct str given = check->digests;
 	bool may_omit =
 		purpose == HEADERS_FOR_ID && !(header_digests_flags(stored) & HEADERS_STRICT);
 	struct entry first, now;
@@ -126,6 +125,13 @@ bool header_digests_differ(struct str stored, const struct header_check *check,
 	if (out && worst.role != HEADER_IGNORED)
 		*out = worst;
 	return worst.role != HEADER_IGNORED;
+}
+
+bool header_digests_differ(struct str stored, const struct header_check *check,
+			   enum header_purpose purpose, struct header_difference *out)
+{
+	return (!check->former.len || differ(stored, check->former, check, purpose, NULL)) &&
+	       differ(stored, check->digests, check, purpose, out);
 }
 
 void header_digests_hash(const struct header_check *check, unsigned left_out, struct hasher *hasher)

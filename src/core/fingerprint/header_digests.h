@@ -61,6 +61,7 @@ struct header_check {
 	bool is_all_private; /* treat every operation as HEADERS_PRIVATE */
 	/* Which credentials may change under a random key; NULL: none. */
 	bool (*is_single_use)(const void *context, struct header_name name);
+	struct str former; /* as release 0.5.0 stored them, which match too; empty: the same */
 };
 
 struct header_difference {

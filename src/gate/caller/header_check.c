@@ -153,6 +153,7 @@ struct header_check header_check_as_stored(struct header_check check)
 {
 	if (check.role_of == role_in_force)
 		check.role_of = role_as_stored;
+	check.digests = check.former.len ? check.former : check.digests;
 	return check;
 }
 
@@ -162,7 +163,7 @@ int header_check_make(const struct header_request *request, struct arena *mem,
 	const struct settings *settings = request->settings;
 	struct selection selection = {.settings = settings};
 	uint8_t key[HEADER_DIGEST_KEY_SIZE] = {0};
-	struct str digests;
+	struct str digests, former = STR("");
 	int r;
 
 	if (select_all(request, mem, &selection) != 0)
@@ -176,11 +177,22 @@ int header_check_make(const struct header_request *request, struct arena *mem,
 	}
 	r = header_digests_make(selection.values, selection.count, request->flags, key, mem,
 				&digests);
+	for (size_t i = 0; r == 0 && request->may_be_in_mesh && i < selection.count; i++) {
+		if (!name_is_among(selection.values[i].name.text, "X-Forwarded-Client-Cert"))
+			continue;
+		former = digests;
+		selection.values[i].value = mesh_identity(selection.values[i].value, mem);
+		r = selection.values[i].value.at ? 0 : FAIL_MEMORY;
+	}
+	if (r == 0 && former.len)
+		r = header_digests_make(selection.values, selection.count, request->flags, key, mem,
+					&digests);
 	sodium_memzero(key, sizeof(key));
 	if (r != 0)
 		return r;
 	*out_check = (struct header_check){
 		.digests = digests,
+		.former = former,
 		.role_of = role_in_force,
 		.context = settings,
 		.is_all_private = request->caller->evidence.is_anonymous &&

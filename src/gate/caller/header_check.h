@@ -17,13 +17,17 @@ struct header_request {
 	const struct caller *caller;
 	const struct http_field *fields;
 	size_t field_count;
-	struct str target; /* path and query */
-	unsigned flags;	   /* enum header_flag */
+	struct str target;   /* path and query */
+	unsigned flags;	     /* enum header_flag */
+	bool may_be_in_mesh; /* no sidecar stands between a run and its command */
 };
 
 /* 0 and *out_check, whose digests live in `mem`; FAIL_MEMORY. */
 int header_check_make(const struct header_request *request, struct arena *mem,
 		      struct header_check *out_check);
+
+/* The callers in X-Forwarded-Client-Cert; all of it if a hop names none; NULL without memory. */
+struct str mesh_identity(struct str header, struct arena *mem);
 
 /* PROBLEM_CREDENTIAL_CHANGED or PROBLEM_HEADERS_CHANGED. */
 enum problem header_check_problem(const struct header_difference *difference);

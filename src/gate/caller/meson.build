@@ -11,6 +11,7 @@ sources += files(
   'header_roles.c',
   'issuer.c',
   'keys.c',
+  'mesh_identity.c',
   'names.c',
   'principal.c',
   'random_key.c',

@@ -119,6 +119,7 @@ static int add_headers(struct request *request, struct store_command *command)
 		.field_count = request->input.field_count,
 		.target = request->input.target,
 		.flags = request->policy.transport ? 0 : HEADERS_RECORDED,
+		.may_be_in_mesh = !request->input.intercepted,
 	};
 
 	if (policy_is_inbox(&request->policy))

@@ -36,6 +36,7 @@ static bool digest_headers(struct inquiry *inquiry)
 		.field_count = inquiry->field_count,
 		.target = inquiry->target,
 		.flags = HEADERS_RECORDED,
+		.may_be_in_mesh = true,
 	};
 
 	if (header_check_make(&subject, inquiry->mem, &inquiry->headers) == 0)

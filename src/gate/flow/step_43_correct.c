@@ -114,7 +114,8 @@ static bool is_same_caller(const struct comparison *comparison,
 			   const struct store_operation *operation)
 {
 	const struct header_check check = {comparison->request->headers.digests, unless_asked_for,
-					   comparison, .is_single_use = is_single_use};
+					   comparison, .is_single_use = is_single_use,
+					   .former = comparison->request->headers.former};
 
 	return operation->tenant == comparison->request->input.caller.tenant &&
 	       !header_digests_differ(operation->header_digests, &check, HEADERS_FOR_RETRY, NULL);

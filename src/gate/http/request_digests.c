@@ -39,7 +39,7 @@ static int read_form(const struct request *request, struct form *form);
 static bool selects_other_headers(const struct request *request);
 static struct hash digest_of(const struct request *request, const struct hash *context,
 			     const struct form *form, int strictness);
-static struct hash context_of(const struct request *request, int strictness);
+static struct hash context_of(const struct request *request, int strictness, bool is_former);
 
 /* Exact digests must come first. */
 static void add(struct store_digests *digests, struct hash hash, int strictness, bool is_stored)
@@ -70,13 +70,19 @@ int request_digests_add(const struct request *request, struct str field_key,
 	if (former_digests_of(request, &forms[0].intents[EXACT], &former) != 0)
 		return FAIL_MEMORY;
 	for (int strictness = EXACT; strictness <= VARIANT; strictness++) {
-		const struct hash context = context_of(request, strictness);
+		struct hash context = context_of(request, strictness, false);
 		bool is_needed =
 			strictness == EXACT || !request->named; /* its key finds a variant */
 
 		for (size_t i = 0; i < form_count; i++)
 			add(digests, digest_of(request, &context, &forms[i], strictness),
 			    strictness, forms[i].is_stored && is_needed);
+		if (request->headers.former.len) {
+			context = context_of(request, strictness, true);
+			add(digests,
+			    digest_of(request, &context, &forms[form_count - 1], strictness),
+			    strictness, false);
+		}
 		add(digests, strictness == EXACT ? former.exact : former.variant, strictness,
 		    false);
 		add(digests, former.undeclared, EXACT, false);
@@ -200,15 +206,18 @@ static int read_form(const struct request *request, struct form *form)
 }
 
 /* Anonymous clients share an account, and anyone can guess a request. Their addresses differ. */
-static void add_serve_context(const struct request *request, int strictness, struct hasher *hasher)
+static void add_serve_context(const struct request *request, int strictness, bool is_former,
+			      struct hasher *hasher)
 {
+	struct header_check check = request->headers;
+
+	check.digests = is_former ? check.former : check.digests;
 	hasher_add_number(hasher, (uint64_t)request->input.caller.tenant);
 	hasher_add_part(hasher, request->account);
 	if (strictness == EXACT && request->input.caller.evidence.is_anonymous)
 		hasher_add_part(hasher,
 				headers_client_address(request->owner, request->policy.settings));
-	header_digests_hash(&request->headers, strictness == EXACT ? 0 : 1u << HEADER_UNKNOWN,
-			    hasher);
+	header_digests_hash(&check, strictness == EXACT ? 0 : 1u << HEADER_UNKNOWN, hasher);
 }
 
 void request_digests_add_tenant(const struct request *request, struct hasher *hasher)
@@ -259,7 +268,7 @@ static void add_run_context(const struct request *request, int strictness, struc
 }
 
 /* Everything but the method, target and body. */
-static struct hash context_of(const struct request *request, int strictness)
+static struct hash context_of(const struct request *request, int strictness, bool is_former)
 {
 	bool is_in_run = interception_of(request->owner) != NULL;
 	struct hasher hasher;
@@ -271,7 +280,7 @@ static struct hash context_of(const struct request *request, int strictness)
 	if (is_in_run)
 		add_run_context(request, strictness, &hasher);
 	else
-		add_serve_context(request, strictness, &hasher);
+		add_serve_context(request, strictness, is_former, &hasher);
 	/* Another task's identical write is a new one. */
 	if (request->input.tasks[TASK_OF_RUN].run && !policy_has_named_key(&request->policy) &&
 	    request_kind_is_exact(request))
