@@ -175,6 +175,8 @@ struct gate {
 	struct worker *workers;
 	unsigned worker_count;
 	atomic_bool has_warned_of_anonymous; /* that their responses are readable */
+	atomic_bool is_behind_proxy;	     /* a request had X-Forwarded-For */
+	atomic_int overdue_acks; /* responses that count as missed, but may still arrive */
 	atomic_bool is_draining;
 	atomic_uint drained_workers;
 	struct background *background; /* see background.h */
@@ -221,6 +223,8 @@ struct gate {
 	atomic_bool has_new_offers; /* the background thread has yet to see them */
 
 	/* the control thread's, draining */
+	int64_t stopping_ms, checked_ms; /* the signal, and the last /readyz before it; or 0 */
+	int64_t check_gap_ms;		 /* the longest recent one; 0: unknown */
 	struct loop_timer drain_timer;
 	int64_t drain_until_ms; /* monotonic */
 	bool has_given_up;	/* the time for draining is over */

@@ -66,6 +66,7 @@ static struct connection *connection_new(struct server *server)
 	list_init(&connection->link);
 	loop_task_init(&connection->pump, connection_pump_now);
 	loop_timer_init(&connection->close_delay, on_close_delay);
+	loop_timer_init(&connection->ack_poll, receipt_poll_ack);
 	buf_init(&connection->in, server->limits.head.head_bytes + CONNECTION_IN_MAX);
 	buf_init(&connection->out, SIZE_MAX / 2);
 	buf_init(&connection->flying, SIZE_MAX / 2);
@@ -144,6 +145,8 @@ static void end_connection(struct connection *connection, bool with_reset)
 
 	if (connection->phase == PHASE_CLOSED)
 		return;
+	/* Otherwise the kernel could still deliver a response that counts as missed. */
+	with_reset |= connection->watch && connection->watch->is_overdue;
 	receipt_note_close(connection);
 	if (connection->adoption && connection->tls)
 		connection->adoption->tls_ending =
@@ -287,7 +290,7 @@ void connection_sweep(struct connection *connection, int64_t now_ms)
 	size_t left;
 
 	if (!connection->deadline_ms || now_ms < connection->deadline_ms ||
-	    connection->phase == PHASE_CLOSED)
+	    connection->phase == PHASE_CLOSED || receipt_awaits_ack(connection))
 		return;
 	left = connection_left_to_take(connection);
 	if (is_taken && connection->is_writing && left != connection->queue_seen) {

@@ -64,6 +64,7 @@ struct connection {
 	size_t queue_seen; /* bytes the client had not taken when that was last looked at */
 	struct receipt_watch *watch;   /* of the last response; or NULL */
 	struct loop_timer close_delay; /* of the TLS closure alert, while there is a watch */
+	struct loop_timer ack_poll;    /* runs while the watched response is unacknowledged */
 };
 
 /* connection.c: its life. */

@@ -103,15 +103,6 @@ static int listen_inherited(struct server *server, int inherited)
 	return error;
 }
 
-static bool is_inherited(struct server *server)
-{
-	struct sockaddr_storage address;
-	int size = sizeof(address);
-
-	return uv_tcp_getsockname(&server->listener, (struct sockaddr *)&address, &size) == 0 &&
-	       activation_socket((struct sockaddr *)&address) >= 0;
-}
-
 static void start_sweeping(struct server *server)
 {
 	write_date(server);
@@ -141,18 +132,20 @@ int server_listen(struct server *server, struct loop *loop, struct service *serv
 		return FAIL_IO;
 	error = inherited < 0 ? bind_and_listen(server, address, true)
 			      : listen_inherited(server, inherited);
-	if (error) {
+	/* gVisor may ignore SO_REUSEPORT. The first loop then takes every connection. */
+	if (error && !(reuse_port && error == UV_EADDRINUSE)) {
 		*why = uv_strerror(error);
 		return FAIL_IO;
 	}
-	server->is_listening = true;
+	server->is_listening = !error;
+	server->is_inherited = inherited >= 0;
 	start_sweeping(server);
 	return 0;
 }
 
 void server_drain(struct server *server)
 {
-	bool is_handover = server->is_listening && is_inherited(server);
+	bool is_handover = server->is_listening && server->is_inherited;
 	struct list *link, *after;
 
 	server->is_draining = true;
@@ -164,7 +157,7 @@ void server_drain(struct server *server)
 
 		if (connection->phase != PHASE_IDLE)
 			continue;
-		if (is_handover) /* a request may already be on its way */
+		if (is_handover || receipt_awaits_ack(connection)) /* input may follow */
 			connection_set_deadline(connection, HANDOVER_GRACE_MS);
 		else
 			connection_close(connection);

@@ -19,7 +19,18 @@
 enum {
 	WATCH_MS = 3000, /* later, a reset is more likely a proxy that drops an idle connection */
 	REMOTE_WAIT_MS = 250, /* a remote client that reads until the close waits this long */
+	ACK_POLL_MS = 20,
+	ACK_OVERDUE_MS = 600, /* plus two round trips; RFC 9293 § 3.8.6.3 allows a delay of 500 */
+	ACK_WAIT_MAX_MS = 60 * 1000,
 };
+/* Words of the kernel's struct tcp_info. The C library's ends too soon, and uv.h includes it. */
+enum { INFO_UNACKED = 6, INFO_RTT = 17, INFO_SND_WND = 57, INFO_WORDS };
+
+/* Our own FIN counts as a byte. */
+static bool is_acknowledged(const struct connection *connection)
+{
+	return connection_left_to_take(connection) <= (connection->phase == PHASE_LINGER);
+}
 
 /* Also sees what the loop has not read yet. */
 static enum receipt assess(struct connection *connection)
@@ -35,10 +46,7 @@ static enum receipt assess(struct connection *connection)
 		getsockopt(watched.fd, SOL_SOCKET, SO_ERROR, &error, &size);
 	if (connection->was_reset || error == ECONNRESET)
 		return RECEIPT_RESET;
-	if (!watched.revents && !connection->has_eof)
-		return RECEIPT_READ;
-	/* Our own FIN counts as a byte. */
-	if (connection_left_to_take(connection) <= (connection->phase == PHASE_LINGER))
+	if ((!watched.revents && !connection->has_eof) || is_acknowledged(connection))
 		return RECEIPT_READ;
 	return error ? RECEIPT_MISSED : RECEIPT_CLOSED;
 }
@@ -87,13 +95,59 @@ void receipt_note_sent(struct exchange *exchange)
 		return;
 	exchange->watch = NULL;
 	receipt = assess_sent(exchange);
-	watch->on_sent(watch, receipt);
+	watch->is_pending = receipt == RECEIPT_READ && connection && !connection->adoption &&
+			    !is_acknowledged(connection);
+	watch->on_sent(watch, watch->is_pending ? RECEIPT_PENDING : receipt);
 	if (receipt != RECEIPT_READ || !connection) {
 		watch->on_end(watch, RECEIPT_READ);
 		return;
 	}
 	watch->until_ms = connection->loop->now_ms + WATCH_MS;
 	connection->watch = watch;
+	if (watch->is_pending)
+		loop_timer_start(connection->loop, &connection->ack_poll, ACK_POLL_MS);
+}
+
+static void end_pending(struct connection *connection, enum receipt receipt)
+{
+	connection->watch->is_pending = false;
+	loop_timer_cancel(&connection->ack_poll);
+	connection->watch->on_ack(connection->watch, receipt);
+	connection->watch->is_overdue = false;
+	connection->watch->until_ms = connection->loop->now_ms + WATCH_MS;
+}
+
+void receipt_poll_ack(struct loop_timer *timer)
+{
+	struct connection *connection = list_entry(timer, struct connection, ack_poll);
+	struct receipt_watch *watch = connection->watch;
+	size_t left = connection_left_to_take(connection);
+	uint32_t tcp[INFO_WORDS] = {[INFO_SND_WND] = UINT32_MAX}; /* which old kernels leave out */
+	int fd;
+
+	if (uv_fileno((uv_handle_t *)&connection->tcp, &fd) == 0)
+		getsockopt(fd, IPPROTO_TCP, TCP_INFO, tcp, &(socklen_t){sizeof(tcp)});
+	/* A closed window means that the client is there, but leaves a long body unread. */
+	if (is_acknowledged(connection) ||
+	    !tcp[tcp[INFO_SND_WND] == UINT32_MAX ? INFO_UNACKED : INFO_SND_WND]) {
+		end_pending(connection, RECEIPT_READ);
+		return;
+	}
+	watch->silent_ms = left == connection->queue_seen ? watch->silent_ms + ACK_POLL_MS : 0;
+	connection->queue_seen = left;
+	if (!watch->is_overdue && watch->silent_ms >= ACK_OVERDUE_MS + 2 * tcp[INFO_RTT] / 1000) {
+		watch->is_overdue = true;
+		watch->on_ack(watch, RECEIPT_MISSED);
+	}
+	loop_timer_start(connection->loop, timer, ACK_POLL_MS);
+}
+
+bool receipt_awaits_ack(const struct connection *connection)
+{
+	const struct receipt_watch *watch = connection->watch;
+
+	return watch && watch->is_pending && watch->silent_ms < ACK_WAIT_MAX_MS &&
+	       !(watch->is_overdue && connection->server->is_draining);
 }
 
 enum peer_input {
@@ -184,6 +238,8 @@ int64_t receipt_close_delay_ms(struct connection *connection)
 	enum peer_input input = PEER_INPUT_UNKNOWN;
 	int fd;
 
+	if (receipt_awaits_ack(connection))
+		return ACK_POLL_MS;
 	if (uv_fileno((uv_handle_t *)&connection->tcp, &fd) == 0)
 		input = local_peer_input(fd);
 	if (input == PEER_INPUT_READ || waited_ms >= WATCH_MS)
@@ -197,6 +253,8 @@ static void end_watch(struct connection *connection, enum receipt receipt)
 {
 	struct receipt_watch *watch = connection->watch;
 
+	if (watch->is_pending)
+		end_pending(connection, receipt);
 	connection->watch = NULL;
 	watch->on_end(watch, receipt);
 }
@@ -209,8 +267,13 @@ void receipt_note_next_request(struct connection *connection)
 
 void receipt_note_close(struct connection *connection)
 {
-	if (connection->watch)
-		end_watch(connection, connection->loop->now_ms < connection->watch->until_ms
-					      ? assess(connection)
-					      : RECEIPT_READ);
+	const struct receipt_watch *watch = connection->watch;
+
+	if (watch && watch->is_overdue && !is_acknowledged(connection))
+		end_watch(connection, RECEIPT_MISSED);
+	else if (watch)
+		end_watch(connection,
+			  watch->is_pending || connection->loop->now_ms < watch->until_ms
+				  ? assess(connection)
+				  : RECEIPT_READ);
 }

@@ -45,7 +45,10 @@ static void on_response(void *argument)
 	}
 	response = http_take(socket);
 	if (response.len) {
-		if (!client->line->option[KEEP_ALIVE] || socket->has_eof || socket->holders > 1)
+		if (socket->ack_delay)
+			client->connection = NULL;
+		else if (!client->line->option[KEEP_ALIVE] || socket->has_eof ||
+			 socket->holders > 1)
 			client_disconnect(client);
 		read_reply(client, response, &reply);
 		client_receive(client, &reply);
@@ -93,6 +96,8 @@ static void send_head(struct client *client, const char *method, const char *pat
 {
 	if (!client->connection)
 		client->connection = http_connect(client, on_response);
+	client->connection->ack_delay = client->attempt->option[SLOW_ACK] * MS;
+	client->connection->down_until = now() + client->attempt->option[LINK_DOWN] * MS;
 	socket_write(client->connection, http_head(client, method, path, headers));
 }
 

@@ -57,6 +57,8 @@ static const struct {
 	[REDO] = {"redo", LEVEL_STEP},
 	[TIMEOUT] = {"timeout", LEVEL_ATTEMPT, 70, {4, 100, 100, 200}},
 	[DISCARD] = {"discard", LEVEL_ATTEMPT, 10},
+	[LINK_DOWN] = {"link_down", LEVEL_ATTEMPT},
+	[SLOW_ACK] = {"slow_ack", LEVEL_ATTEMPT},
 	[DISCONNECT] = {"disconnect", LEVEL_ATTEMPT, 40},
 	[ALSO_CLOSE] = {"also_close", LEVEL_ATTEMPT, 60, .only_for = &remote_client},
 	[SLOW_UPLOAD] = {"slow_upload", LEVEL_ATTEMPT, 25, {10, 200, 500, 800}},

@@ -67,6 +67,8 @@ enum option {
 	/* of an attempt: the client */
 	TIMEOUT,
 	DISCARD,     /* it leaves when the response arrives, without reading it */
+	LINK_DOWN,   /* for this long after the request, nothing passes on its connection */
+	SLOW_ACK,    /* its ACK trails the response, and it goes on over another connection */
 	DISCONNECT,  /* an MCP client leaves by closing its connection, not by cancelling */
 	ALSO_CLOSE,  /* a remote client does both */
 	SLOW_UPLOAD, /* the body trails the headers */

@@ -179,6 +179,10 @@ static bool expects_news(const struct request *request)
 		return !earlier->is_delivered;
 	if (request->repeat.facts.request.is_once && !request->repeat.facts.is_similar)
 		return false;
+	if (!earlier->is_delivered && !request->repeat.facts.is_open &&
+	    request->repeat.paused_ms < PAUSE_OPEN_MS &&
+	    atomic_load(&request->worker->gate->overdue_acks))
+		return true; /* a missed response may have arrived just now */
 	return earlier->is_awaited && !request->repeat.facts.had_no_effect &&
 	       !request->repeat.facts.is_unknown;
 }

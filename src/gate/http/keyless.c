@@ -46,7 +46,7 @@ struct keyless {
 	struct store_task task;	      /* likewise */
 	struct operation_id id;	      /* of the operation whose result the response is; or zero */
 	int64_t claimed_ms, left_ms;  /* monotonic; 0: not yet */
-	bool is_stream;
+	bool is_stream, awaits_ack;
 	bool is_key_in_body;	/* by its action, which an invalid request may lose later */
 	bool left_during_claim; /* so its receipt may have been stored before its waiter */
 };
@@ -132,11 +132,24 @@ static void on_sent(struct receipt_watch *watch, enum receipt receipt)
 	keyless->is_stream = request->is_stream;
 	if (has_result)
 		keyless->id = request->result.id;
-	mark(keyless, has_result ? kind_of(keyless, receipt) : STORE_RECEIPT_MISSED);
+	keyless->awaits_ack = has_result && receipt == RECEIPT_PENDING;
+	if (!keyless->awaits_ack)
+		mark(keyless, has_result ? kind_of(keyless, receipt) : STORE_RECEIPT_MISSED);
 	has_result |= request->named && request->result.is_replay; /* also for a reworded retry */
 	intercepted_receipt(request,
 			    !has_result || kind_of(keyless, receipt) == STORE_RECEIPT_MISSED);
 	keyless_report(request);
+}
+
+static void on_ack(struct receipt_watch *watch, enum receipt receipt)
+{
+	struct keyless *keyless = list_entry(watch, struct keyless, watch);
+	bool was_missed = watch->is_overdue && !watch->is_pending;
+
+	if (keyless->awaits_ack && !(was_missed && receipt == RECEIPT_MISSED))
+		mark(keyless, kind_of(keyless, receipt));
+	if (watch->is_overdue)
+		atomic_fetch_add(&keyless->worker->gate->overdue_acks, was_missed ? -1 : 1);
 }
 
 static void on_end(struct receipt_watch *watch, enum receipt receipt)
@@ -249,7 +262,7 @@ void keyless_begin(struct request *request)
 		return;
 	}
 	*keyless = (struct keyless){
-		.watch = {.on_left = on_left, .on_sent = on_sent, .on_end = on_end},
+		.watch = {on_left, on_sent, on_ack, on_end},
 		.worker = request->worker,
 		.request = request,
 		.generated = generates ? input->token : STR(""),

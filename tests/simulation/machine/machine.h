@@ -67,9 +67,11 @@ struct socket {
 
 	struct str input; /* unread */
 	bool has_eof;
-	int error;		     /* as in SO_ERROR */
-	int unacknowledged;	     /* bytes written after the peer closed */
-	int files[SOCKET_FILES_MAX]; /* descriptors that came with the input */
+	int error;		       /* as in SO_ERROR */
+	int unacknowledged;	       /* bytes that it wrote */
+	int64_t ack_delay, down_until; /* of its input */
+	struct str delayed;	       /* input that waits for the link */
+	int files[SOCKET_FILES_MAX];   /* descriptors that came with the input */
 	int file_count;
 };
 

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/tcp.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <sys/ioctl.h>
@@ -121,6 +123,11 @@ int __wrap_getsockopt(int fd, int level, int name, void *out, socklen_t *size)
 
 	if (name == SO_PEERCRED) {
 		*(struct ucred *)out = (struct ucred){.uid = geteuid()};
+		return 0;
+	}
+	if (level == IPPROTO_TCP) {
+		memcpy(out, &(struct tcp_info){.tcpi_snd_wnd = UINT16_MAX},
+		       MIN(*size, sizeof(struct tcp_info)));
 		return 0;
 	}
 	require(name == SO_ERROR);
