@@ -15,6 +15,7 @@ USER 990
 WORKDIR /var/lib/counterfoil
 VOLUME /var/lib/counterfoil
 EXPOSE 8080
-HEALTHCHECK CMD ["curl", "-fsS", "http://127.0.0.1:8081/readyz"]
+# With Authorization, the gateway does not take the check for a load balancer and delay its stop.
+HEALTHCHECK CMD ["curl", "-fsS", "http://127.0.0.1:8081/readyz", "-H", "Authorization: none"]
 ENTRYPOINT ["counterfoil"]
 CMD ["serve", "--config", "/etc/counterfoil/gate.yaml", "--listen", "0.0.0.0:8080"]

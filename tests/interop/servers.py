@@ -1,4 +1,4 @@
-"""Real Gitea, Varnish and nginx as child processes on loopback. A missing program fails the test."""
+"""Real Gitea, Varnish, nginx and Traefik as child processes on loopback. A missing program fails the test."""
 import json
 import os
 import pathlib
@@ -186,3 +186,25 @@ class Nginx(Server):
         before = self.log.read_text().count(until)
         self.process.send_signal(signal.SIGHUP)
         eventually(lambda: self.log.read_text().count(until) > before, 60, 'the reload')
+
+
+class Traefik(Server):
+    """Balances over `gateways`. Each is a service of its own, because its admin port differs."""
+
+    def __init__(self, *gateways):
+        self.gateways = gateways
+
+    def start(self):
+        services = {f'gateway-{each.port}': {'loadBalancer': {
+            'servers': [{'url': f'http://127.0.0.1:{each.port}'}],
+            'healthCheck': {'path': '/readyz', 'port': each.admin_port, 'interval': '1s'}}} for each in self.gateways}
+        services['all'] = {'weighted': {'healthCheck': {}, 'services': [{'name': name} for name in services]}}
+        routers = {'all': {'rule': 'PathPrefix(`/`)', 'service': 'all'}}
+        file = self.directory / 'routes.yaml'
+        file.write_text(json.dumps({'http': {'routers': routers, 'services': services}}))
+        self.spawn(installed('traefik'), '--global.checkNewVersion=false', '--global.sendAnonymousUsage=false',
+                   f'--entryPoints.web.address=127.0.0.1:{self.port}', f'--providers.file.filename={file}', env={})
+
+    def _responds(self):
+        response = super()._responds()
+        return response and response.status == 200

@@ -1,7 +1,12 @@
 /* What machines ask of the gate itself: is it there, would it take work, how is it doing. */
 #include "admin/api/api.h"
+#include "gate/headers.h"
 #include "gate/peers/peers.h"
 #include "store/outage.h"
+
+#include <sys/param.h>
+
+enum { CHECK_MEMORY_MS = 65 * 1000 };
 
 void api_health(struct api_call *call)
 {
@@ -10,10 +15,19 @@ void api_health(struct api_call *call)
 
 void api_ready(struct api_call *call)
 {
-	const struct gate *gate = call->admin->gate;
+	struct gate *gate = call->admin->gate;
 	const char *cause = store_outage_text(store_find_outage(gate->store));
+	int64_t now_ms = env_monotonic_ms(gate->env);
 
-	if (atomic_load(&gate->is_draining))
+	/* The CLI is no balancer. Several interleave, so the estimate falls slowly. */
+	if (!gate->stopping_ms &&
+	    !headers_value(&call->exchange->request, STR("Authorization")).len) {
+		if (gate->checked_ms && now_ms - gate->checked_ms < CHECK_MEMORY_MS)
+			gate->check_gap_ms =
+				MAX(now_ms - gate->checked_ms, gate->check_gap_ms * 7 / 8);
+		gate->checked_ms = now_ms;
+	}
+	if (gate->stopping_ms)
 		admin_answer_text(call->exchange, 503, STR("draining\n"));
 	else if (cause)
 		admin_answer_text(

@@ -27,6 +27,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -34,6 +35,8 @@
 enum {
 	RELOAD_AGAIN_MS = 20,
 	DRAIN_LOOK_MS = 50,
+	CHECK_GAP_MAX_MS = 3000, /* without proxied traffic, rarer checks are no balancer's */
+	CHECK_SPARE_MS = 500,
 	DRAIN_GRACE_MS = 2000, /* for what is given up to be recorded and told */
 	DRAIN_LAST_MS = 1000,  /* for the admin listener's last answers */
 	PATH_SIZE = 4096,
@@ -425,13 +428,16 @@ static void look_if_drained(struct loop_timer *timer)
 	loop_timer_start(&gate->control.loop, timer, DRAIN_LOOK_MS);
 }
 
-static void drain(struct gate *gate)
+static void drain(struct loop_timer *timer)
 {
+	struct gate *gate = list_entry(timer, struct gate, drain_timer);
+
 	if (atomic_exchange(&gate->is_draining, true)) {
 		loop_stop(&gate->control.loop);
 		return;
 	}
 	loop_timer_cancel(&gate->reload_timer);
+	loop_timer_cancel(&gate->drain_timer);
 	log_note(gate->log, LOG_INFO, "draining", "what", "no new connections");
 	gate->drain_until_ms =
 		gate->control.loop.now_ms + gate_settings(gate)->limits.drain_timeout_ms;
@@ -444,12 +450,33 @@ static void drain(struct gate *gate)
 	loop_timer_start(&gate->control.loop, &gate->drain_timer, DRAIN_LOOK_MS);
 }
 
+/* Keeps serving until a balancer has seen /readyz fail: three times, if it checks often. */
+static bool await_balancer(struct gate *gate)
+{
+	int64_t gap_ms = gate->check_gap_ms ? gate->check_gap_ms : CHECK_GAP_MAX_MS + 1;
+	int64_t until_ms =
+		gate->checked_ms + gap_ms + 2 * MIN(gap_ms, CHECK_GAP_MAX_MS) + CHECK_SPARE_MS;
+
+	gate->stopping_ms = env_monotonic_ms(gate->env);
+	loop_timer_init(&gate->drain_timer, drain);
+	if (!gate->checked_ms || until_ms <= gate->stopping_ms ||
+	    gate->workers[0].server.is_inherited ||
+	    (gap_ms > CHECK_GAP_MAX_MS && !atomic_load(&gate->is_behind_proxy)))
+		return false;
+	log_note(gate->log, LOG_INFO, "awaiting-balancer", "what", "not ready, but still serving");
+	loop_timer_start(
+		&gate->control.loop, &gate->drain_timer,
+		MIN(until_ms - gate->stopping_ms, gate_settings(gate)->limits.drain_timeout_ms));
+	return true;
+}
+
 static void on_signal(uv_signal_t *handle, int signal)
 {
 	struct gate *gate = handle->data;
 
 	if (signal != SIGHUP) {
-		drain(gate);
+		if (gate->stopping_ms || !await_balancer(gate))
+			drain(&gate->drain_timer);
 		return;
 	}
 	if (gate->overrides.is_background && !atomic_load(&gate->is_draining))

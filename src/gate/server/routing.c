@@ -135,12 +135,31 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		pass(worker, exchange, action, access);
 }
 
+/* Without these settings, an application behind an edge proxy builds wrong links. */
+static void note_proxy(struct worker *worker, const struct exchange *exchange)
+{
+	const struct settings *settings = worker->generation->settings;
+	struct gate *gate = worker->gate;
+
+	if (!headers_value(&exchange->request, STR("X-Forwarded-For")).len ||
+	    atomic_exchange(&gate->is_behind_proxy, true))
+		return;
+	if (!headers_from_trusted_proxy(exchange, settings))
+		log_note(gate->log, LOG_WARNING, "proxy-setting-missing", "what",
+			 "X-Forwarded-* was replaced; list your edge proxy in trusted_proxies");
+	if (settings->has_default_upstream && !settings->upstreams[0].preserve_host)
+		log_note(gate->log, LOG_WARNING, "proxy-setting-missing", "what",
+			 "Host was replaced; if links or sign-in break, set preserve_host: true");
+}
+
 void routing_begin(struct service *service, struct exchange *exchange)
 {
 	struct worker *worker = list_entry(service, struct worker, service);
 
 	if (exchange->adoption)
 		interception_begin(exchange);
+	else if (!atomic_load(&worker->gate->is_behind_proxy))
+		note_proxy(worker, exchange);
 	if (!caller_waits_for_keys(worker, exchange, serve))
 		serve(worker, exchange);
 }
