@@ -18,7 +18,8 @@ from servers import Gitea, Traefik
 
 def stages():
     guide = (ROOT / 'docs/guide/quickstart.md').read_text().partition('## Roll out')[2]
-    *files, reads, pages = map(yaml.safe_load, re.findall(r'```yaml config\n(.*?)```', guide, re.S))
+    *files, reads = map(yaml.safe_load, re.findall(r'```yaml config\n(.*?)```', guide, re.S))
+    pages = yaml.safe_load(re.search(r'add `(without_token: \w+)`', guide)[1])
     return [*files, {name: value for name, value in files[-1].items() if name != 'tokens'} | reads | pages]
 
 

@@ -28,7 +28,7 @@ def test_another_pod_gets_the_response(gate, upstream, path, token, header):
 
 @pytest.mark.parametrize('header', [
     'Hash=1;URI=spiffe://mesh/#', 'By=spiffe://mesh/gateway;Hash=#;Subject="";URI=', 'Hash=#;Subject="O=mesh"',
-    'Hash=#,Hash=1;URI=spiffe://mesh/edge', 'Subject="CN=a;Hash=#"', 'Hash=#;Cert=";URI=a"', 'URI=a;Hash="#', 'MIIB#=='])
+    'Hash=#,Hash=1;URI=spiffe://mesh/edge', 'Subject="CN=a;Hash=#"', 'Hash=#;Cert=";URI=a"', 'URI=a;Hash="#', 'MII#='])
 def test_another_caller_does_not(gate, upstream, path, token, header):
     assert_ran(gate.post(path, token, headers=pod(1, header)))
     assert_stopped(gate.post(path, token, headers=pod(2, header)), 'credential-changed')

@@ -1,4 +1,4 @@
-"""A response is delivered once the client's machine acknowledges it. A filter on the client's socket plays a dead link."""
+"""A response is delivered once the client's machine acknowledges it. A socket filter plays a dead link."""
 import ctypes
 import socket
 import struct
