@@ -62,6 +62,24 @@ static void remove_unreachable(struct node *actions, const struct settings *sett
 	}
 }
 
+static int check_skips(const struct rehearsal *rehearsal, struct settings_report *wrong)
+{
+	for (size_t i = 0; i < rehearsal->options->skip_count; i++) {
+		const char *name = rehearsal->options->skip[i];
+		size_t row = 0;
+
+		while (rehearsal_case_at(row) && strcmp(rehearsal_case_at(row)->name, name) != 0)
+			row++;
+		if (rehearsal_case_at(row) || settings_action(rehearsal->settings, str_from(name)))
+			continue;
+		report_add(wrong, (struct place){.source = "--skip"},
+			   "use a name from the drill's report", "no case or action is named %s",
+			   name);
+		return REHEARSAL_WRONG;
+	}
+	return 0;
+}
+
 int drill_rehearse(const struct rehearsal_options *options, struct interrupt *interrupt,
 		   struct arena *mem, struct drill_report *out_report,
 		   struct settings_report *wrong, char why[REHEARSAL_WHY_MAX])
@@ -73,7 +91,9 @@ int drill_rehearse(const struct rehearsal_options *options, struct interrupt *in
 
 	if (r != 0)
 		return r == SETTINGS_WRONG ? REHEARSAL_WRONG : r;
-	r = read_tree(options->config, mem, wrong, &root);
+	r = check_skips(&rehearsal, wrong);
+	if (r == 0)
+		r = read_tree(options->config, mem, wrong, &root);
 	if (r == 0) {
 		remove_unreachable(node_at(root, "actions"), rehearsal.settings);
 		r = stage_begin(&rehearsal.stage, root, options->gate, interrupt, mem, why);

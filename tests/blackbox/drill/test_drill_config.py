@@ -173,6 +173,8 @@ def test_an_action_without_a_valid_sample(tmp_path):
     assert (status, actions['refunds.create']['replay']['verdict']) == (3, 'error')
     reports = [f'--report={form}={form}.out' for form in ('table', 'tap', 'junit', 'html')]
     assert rehearse(file, tmp_path, '--skip', 'refunds.create', *reports)[0] == 0
+    mistyped = command('drill', '--config', file, '--skip', 'refund.create')
+    assert mistyped.returncode == 2 and 'no case or action is named refund.create' in mistyped.stderr
 
 
 @pytest.mark.parametrize('start', [PLAIN, 'actions:\n'], ids=['with a route', 'alone'])
