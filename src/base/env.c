@@ -3,6 +3,7 @@
 
 #include <sodium.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 
 enum { RANDOM_POOL = 512 };
@@ -85,4 +86,12 @@ void time_format(int64_t wall_ms, char out[25])
 	*out++ = '.';
 	out = digits(out, millis, 3);
 	memcpy(out, "Z", 2);
+}
+
+bool env_is_host(void)
+{
+	const ino_t first = 0xEFFFFFFC; /* PROC_PID_INIT_INO in Linux */
+	struct stat space;
+
+	return stat("/proc/self/ns/pid", &space) == 0 && space.st_ino == first;
 }

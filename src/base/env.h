@@ -7,6 +7,7 @@
 #ifndef BASE_ENV_H
 #define BASE_ENV_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -53,5 +54,8 @@ static inline void env_random(const struct env *env, void *out, size_t len)
  * characters and a NUL. Times outside the years 0–9999 are clamped.
  */
 void time_format(int64_t wall_ms, char out[25]);
+
+/* Whether this process is in the machine's first PID namespace, and so in no container. */
+bool env_is_host(void);
 
 #endif

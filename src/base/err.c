@@ -7,8 +7,6 @@
 #include "base/err.h"
 
 #include "base/env.h"
-#include "base/log.h"
-#include "base/permissions.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -41,14 +39,6 @@ int fail_at(int code, int error_number, const char *file, int line, const char *
 			  time, fail_text(code), error_number, file, line, function);
 	write_line(text, length < (int)sizeof(text) ? length : (int)sizeof(text) - 1);
 	return code;
-}
-
-void permissions_log(const char *event, const char *path)
-{
-	struct log *log = log_new(&env_machine, STDERR_FILENO, LOG_WARNING);
-
-	log_note(log, LOG_WARNING, event, "path", path);
-	log_free(log);
 }
 
 const char *fail_text(int code)

@@ -349,3 +349,11 @@ void log_note(struct log *log, enum log_level level, const char *event, const ch
 	log_text(&line, name, value);
 	log_end(&line);
 }
+
+void log_to_stderr(enum log_level level, const char *event, const char *name, const char *value)
+{
+	struct log *log = log_new(&env_machine, STDERR_FILENO, level);
+
+	log_note(log, level, event, name, value);
+	log_free(log);
+}

@@ -56,4 +56,7 @@ void log_end(struct log_line *line);
 void log_note(struct log *log, enum log_level level, const char *event, const char *name,
 	      const char *value);
 
+/* log_note() for code that has no log. The C library replaces it, to stay silent. */
+void log_to_stderr(enum log_level level, const char *event, const char *name, const char *value);
+
 #endif

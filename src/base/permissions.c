@@ -1,6 +1,9 @@
 /* Checks and tightens file modes (see permissions.h). */
 #include "base/permissions.h"
 
+#include "base/env.h"
+#include "base/log.h"
+
 #include <stdbool.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -32,7 +35,7 @@ static void tighten(int fd, const char *path, struct stat *file)
 		return;
 	if ((fd < 0 ? chmod(path, mode) : fchmod(fd, mode)) == 0 && read_status(fd, path, file) &&
 	    file->st_mode != before)
-		permissions_log("permissions-tightened", path);
+		log_to_stderr(LOG_WARNING, "permissions-tightened", "path", path);
 }
 
 const char *permissions_check(int fd, const char *path, unsigned rule)
@@ -53,11 +56,11 @@ const char *permissions_check(int fd, const char *path, unsigned rule)
 		return "belongs to another user and is not private; make this user its owner";
 	if (is_own_group(file.st_gid))
 		bits &= S_IRWXO;
-	/* Root provides an emptyDir with fsGroup as 2777, and a Secret as 0644. */
+	/* A Secret is 0644. An emptyDir with fsGroup is 2777, but its whole pod has that group. */
 	if (bits && file.st_uid == 0 && !(rule & PERMISSIONS_AS_IS) &&
-	    (S_ISDIR(file.st_mode) ? bits == S_IWOTH && (file.st_mode & S_ISGID)
+	    (S_ISDIR(file.st_mode) ? bits == S_IWOTH && (file.st_mode & S_ISGID) && !env_is_host()
 				   : geteuid() != 0 && !(bits & PERMISSIONS_UNWRITABLE))) {
-		permissions_log("permissions-open", path);
+		log_to_stderr(LOG_WARNING, "permissions-open", "path", path);
 		return NULL;
 	}
 	if (!bits)

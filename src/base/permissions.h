@@ -17,7 +17,4 @@ enum {
  */
 const char *permissions_check(int fd, const char *path, unsigned rule);
 
-/* A warning on stderr. It is defined in err.c, which the C library replaces to stay silent. */
-void permissions_log(const char *event, const char *path);
-
 #endif

@@ -5,7 +5,7 @@
  * Linked in the place of base/err.c, never beside it.
  */
 #include "base/err.h"
-#include "base/permissions.h"
+#include "base/log.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@ int fail_at(int code, int error_number, const char *file, int line, const char *
 	return code;
 }
 
-void permissions_log(const char *event, const char *path)
+void log_to_stderr(enum log_level level, const char *event, const char *name, const char *value)
 {
 }
 

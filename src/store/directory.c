@@ -78,6 +78,14 @@ static int check_records(const char *directory, char *why, size_t why_size)
 					: PERMISSIONS_UNWRITABLE;
 
 		snprintf(path, sizeof(path), "%s/%.*s", directory, STR_ARG(name));
+		if (is_foreign(directory, strrchr(path, '/') + 1) &&
+		    !store_is_another_users(directory)) {
+			snprintf(why, why_size,
+				 "%s belongs to another user; check it, and make this user its "
+				 "owner",
+				 path);
+			return FAIL_CONFIG;
+		}
 		if (access(path, F_OK) == 0 && check_mode(path, rule, why, why_size) != 0)
 			return FAIL_CONFIG;
 	}

@@ -18,8 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define OWNER_FILE	   "owner"
-#define HOST_PID_NAMESPACE 0xEFFFFFFCU /* PROC_PID_INIT_INO */
+#define OWNER_FILE "owner"
 
 enum {
 	BEAT_MS = 1000,
@@ -65,7 +64,7 @@ static struct record describe_self(int directory)
 	    stat("/proc/uptime", &status) == 0 && status.st_ctim.tv_nsec)
 		snprintf(self.boot, sizeof(self.boot), "%lx.%lx", (long)status.st_ctime,
 			 status.st_ctim.tv_nsec);
-	if (stat("/proc/self/ns/pid", &status) == 0 && status.st_ino == HOST_PID_NAMESPACE)
+	if (env_is_host())
 		read_file(AT_FDCWD, "/etc/machine-id", self.machine, sizeof(self.machine));
 	return self;
 }
@@ -91,19 +90,12 @@ bool store_owner_is_elsewhere(int directory)
 	       found.beat_ms > env_wall_ms(&env_machine) - SILENCE_MS;
 }
 
-static void report(enum log_level level, const char *event, const char *what)
-{
-	struct log *log = log_new(&env_machine, STDERR_FILENO, level);
-
-	log_note(log, level, event, "what", what);
-	log_free(log);
-}
-
 static bool has_heartbeat(int directory, const struct record *first)
 {
 	struct record now;
 
-	report(LOG_WARNING, "store-owner-awaited", "waiting up to 15 seconds for its heartbeat");
+	log_to_stderr(LOG_WARNING, "store-owner-awaited", "what",
+		      "waiting up to 15 seconds for its heartbeat");
 	for (int waited_ms = 0; find_foreign(directory, &now); waited_ms += POLL_MS) {
 		if (now.beat_ms != first->beat_ms)
 			return true;
@@ -126,7 +118,8 @@ void store_owner_confirm(const struct store_owner *owner)
 {
 	if (!owner || !is_replaced(owner))
 		return;
-	report(LOG_ERROR, "store-taken-over", "another process owns the data directory; exiting");
+	log_to_stderr(LOG_ERROR, "store-taken-over", "what",
+		      "another process owns the data directory; exiting");
 	_exit(1); /* even closing the database would write to it */
 }
 

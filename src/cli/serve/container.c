@@ -11,8 +11,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define HOST_NAMESPACE "pid:[4026531836]" /* PROC_PID_INIT_INO in Linux */
-
 enum { WRITES_MS = 24000, RECORDS_MS = 700, ANNOUNCE_MS = 100, CHECK_MS = 10, ANCESTORS_MAX = 64 };
 enum { QUIET_CHECKS = 3, DESCENDANT_CHECKS = 500 }; /* an MCP server gets 4 seconds to exit */
 
@@ -29,7 +27,7 @@ bool container_detect(struct container *container, const char *data)
 	char own[PATH_MAX], other[PATH_MAX], path[32];
 
 	if (getpid() != 1 &&
-	    (strcmp(read_link("/proc/self/ns/pid", own), HOST_NAMESPACE) == 0 ||
+	    (env_is_host() ||
 	     str_equal(procfs_read(1, "comm", own, sizeof(own)), STR("systemd\n")) ||
 	     (outer && realpath(data, own) && strcmp(outer, own) == 0)))
 		return false;

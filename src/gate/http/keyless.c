@@ -262,7 +262,10 @@ void keyless_begin(struct request *request)
 		return;
 	}
 	*keyless = (struct keyless){
-		.watch = {on_left, on_sent, on_ack, on_end},
+		.watch = {.on_left = on_left,
+			  .on_sent = on_sent,
+			  .on_ack = on_ack,
+			  .on_end = on_end},
 		.worker = request->worker,
 		.request = request,
 		.generated = generates ? input->token : STR(""),

@@ -130,8 +130,7 @@ static int way_at(struct ledger *ledger, struct store_command *command, int64_t 
 		if (r != 0 || *out_way != CLAIM_IS_TAKEN || claim_may_retry(*out_record) ||
 		    !command->claim.repeat.task || command->claim.rules.has_unique)
 			return r < 0 ? r : 0;
-		/* Users share an account, and so its keys, if an API key of the gateway gives it.
-		 */
+		/* The users of one gateway API key share its account, and so its keys. */
 		r = task_names_other_user(ledger, command->claim.repeat.task->user, op);
 		return r > 0 ? STORE_CREDENTIAL_CHANGED : r;
 	}

@@ -11,7 +11,7 @@ import pytest
 from harness.gate import BINARY
 from harness.mcp import SERVER, Client, outcome
 from harness.postgres import ON_POSTGRES
-from harness.sandboxes import Containers, Place
+from harness.sandboxes import PID_1, Containers, Place
 from harness.upstream import Hold, held
 from harness.waiting import WAIT_SECONDS
 
@@ -65,7 +65,7 @@ def pod():
         made.stop()
 
 
-@pytest.mark.parametrize('mode, inside', [(0o2770, ''), (0o2777, ''), (0o2770, 'data'), (0o777, 'data')])
+@pytest.mark.parametrize('mode, inside', [(0o2770, ''), (0o2777, 'data'), (0o2770, 'data'), (0o777, 'data')])
 def test_started_twice(pod, upstream, path, mode, inside):
     # In each pod a lost response is replayed and a repeat is sent. The second resumes the task, and all stays private.
     for started in 'first', 'second':
@@ -116,11 +116,23 @@ def test_a_directory_that_others_control(pod, upstream, owner, group, mode):
     assert ran.returncode and 'other user' in ran.stderr and not list(pod.volume.iterdir())
 
 
-def test_another_users_database(pod, upstream):
-    # A record that another user put on the volume is refused.
-    (pod.volume / 'counterfoil.db').touch()
-    os.chown(pod.volume / 'counterfoil.db', STRANGER, -1)
+def test_a_world_writable_empty_dir(pod, upstream):
+    # Only its pod can reach an emptyDir. On a host, any user could replace the files in such a directory.
+    arguments = 'run', '--host', f'127.0.0.1:{upstream.port}', '--', 'true'
     pod.mount(0o2777)
+    if os.readlink('/proc/self/ns/pid') == 'pid:[4026531836]':
+        assert 'use a new directory inside it' in pod.run(*arguments).stderr
+    for _ in range(2):
+        pod.succeed(*arguments, parent=PID_1.require().wrap([], pod.home, {}))
+        pod.mount(0o2777)
+
+
+@pytest.mark.parametrize('name, mode', [('counterfoil.db', 0o660), ('attach', 0o644)])
+def test_another_users_record(pod, upstream, name, mode):
+    # A record that another user put on the volume is refused.
+    pod.mount(0o2770)
+    (pod.volume / name).touch(mode)
+    os.chown(pod.volume / name, STRANGER, -1)
     assert 'belongs to another user' in pod.run('run', '--host', f'127.0.0.1:{upstream.port}', '--', 'true').stderr
 
 
