@@ -153,7 +153,8 @@ const struct command command_serve = {
 		"finishes in-flight requests and exits 0. SIGHUP reloads the configuration, "
 		"keeping\n"
 		"the old one if the new one is invalid. Options override the configuration file;\n"
-		"see counterfoil.yaml(5). Sockets passed by systemd override both.\n",
+		"see counterfoil.yaml(5). Sockets passed by systemd override both.\n"
+		"If a balancer checks /readyz, SIGTERM first gives it time to move its traffic.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.run = run,
