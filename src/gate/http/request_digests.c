@@ -77,11 +77,11 @@ int request_digests_add(const struct request *request, struct str field_key,
 		for (size_t i = 0; i < form_count; i++)
 			add(digests, digest_of(request, &context, &forms[i], strictness),
 			    strictness, forms[i].is_stored && is_needed);
-		if (request->headers.former.len) {
+		if (request->headers.former.len) { /* a gateway of 0.5.0 may get the retry */
 			context = context_of(request, strictness, true);
 			add(digests,
 			    digest_of(request, &context, &forms[form_count - 1], strictness),
-			    strictness, false);
+			    strictness, strictness == EXACT);
 		}
 		add(digests, strictness == EXACT ? former.exact : former.variant, strictness,
 		    false);
