@@ -13,7 +13,7 @@
 /* `serve` has a relative data directory in its working directory, and `run` beside the file. */
 static bool is_only_beside(const char *file, struct settings *settings)
 {
-	const char *here = arena_printf(&settings->mem, "%s/lock", settings->data.at).at;
+	const char *here = arena_printf(&settings->mem, "%s/admin-token", settings->data.at).at;
 	const char *beside = arena_printf(&settings->mem, "%.*s/%s/" ATTACH_FILE,
 					  (int)(strrchr(file, '/') - file), file, settings->data.at)
 				     .at;

@@ -549,6 +549,8 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 		buf_append_str(out, report_place_note(&line->place));
 	else
 		advise(line, run, data, out);
+	if (line->kind == REPORT_TASK_UNNAMED)
+		buf_printf(out, "; writes made before that are still sent once more");
 }
 
 enum { TEXT_MAX = 2048 };
