@@ -542,6 +542,8 @@ static void advise(const struct report_item *line, struct str run, const char *d
 void report_write_next(const struct report_item *line, struct str run, const char *data,
 		       struct buf *out)
 {
+	if (line->kind == REPORT_UNNAMED)
+		buf_printf(out, "Once named, it is still sent one more time. ");
 	if (line->kind == REPORT_UNNAMED || line->kind == REPORT_TASK_UNNAMED ||
 	    line->detail == DETAIL_NAMED)
 		advise_only(line, line->detail != 0, out);
@@ -549,8 +551,6 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 		buf_append_str(out, report_place_note(&line->place));
 	else
 		advise(line, run, data, out);
-	if (line->kind == REPORT_TASK_UNNAMED)
-		buf_printf(out, "; writes made before that are still sent once more");
 }
 
 enum { TEXT_MAX = 2048 };

@@ -72,7 +72,7 @@ def test_a_restarted_task_lists_its_repeats_by_route(start):
         for order in range(3):
             agent.result(f'/v1/orders/{order}/notes', {}, headers={'Idempotency-Key': str(uuid.uuid4())})
         assert advice(agent) == expected
-    assert lines(agent, '(3 times)')
+    assert lines(agent, '(3 times)') and lines(agent, 'still sent one more time')
 
 
 def test_options_that_matched_nothing_are_named_beside_the_routes(start, file_shell, api):
