@@ -127,7 +127,7 @@ def test_a_world_writable_empty_dir(pod, upstream):
         pod.mount(0o2777)
 
 
-@pytest.mark.parametrize('name, mode', [('counterfoil.db', 0o660), ('attach', 0o644)])
+@pytest.mark.parametrize('name, mode', [('counterfoil.db', 0o660), ('clock', 0o644)])
 def test_another_users_record(pod, upstream, name, mode):
     # A record that another user put on the volume is refused.
     pod.mount(0o2770)

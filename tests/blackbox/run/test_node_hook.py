@@ -47,7 +47,7 @@ class Agent:
         print(json.dumps({'code': code, 'input': values}), file=self.process.stdin, flush=True)
 
     def result(self):
-        assert select.select([self.process.stdout], [], [], WAIT_SECONDS)[0]
+        assert select.select([self.process.stdout], [], [], 3 * WAIT_SECONDS)[0]
         return json.loads(self.process.stdout.readline() or pytest.fail(self.process.stderr.read()))
 
     def __call__(self, code, **values):

@@ -34,6 +34,10 @@ struct test_log {
 	struct test_log *model; /* certificates and seals are copied from there, not signed */
 };
 
+/* The library has functions of these names too. */
+#define log_new	 test_log_new
+#define log_free test_log_free
+
 /* An empty log without files; free it with log_free(). */
 struct test_log *log_new(void);
 void log_free(struct test_log *log);
