@@ -10,6 +10,7 @@
  */
 #include "proxy/process/child.h"
 
+#include "base/env.h"
 #include "base/exec.h"
 #include "proxy/process/procfs.h"
 
@@ -85,6 +86,22 @@ bool child_fork(struct child *child)
 	return true;
 }
 
+/*
+ * Whatever stops or kills the job spares the processes that have left it. In older gVisor, setsid()
+ * can freeze the sandbox. Without a terminal, a new process group does as well.
+ */
+static void leave_job(void)
+{
+	int terminal = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	if (terminal >= 0 || env_is_host())
+		setsid();
+	else
+		setpgid(0, 0);
+	if (terminal >= 0)
+		close(terminal);
+}
+
 int child_start(struct child *child, char *const *command, char *const *variables)
 {
 	int report[2], error = 0;
@@ -98,7 +115,7 @@ int child_start(struct child *child, char *const *command, char *const *variable
 		error = errno;
 		_exit(write(report[1], &error, sizeof(error)) < 0 ? 2 : 1);
 	}
-	setsid(); /* whatever stops or kills the job spares the processes that have left it */
+	leave_job();
 	close_inherited();
 	close(report[1]);
 	if (child->pid > 0 && read(report[0], &error, sizeof(error)) > 0)
