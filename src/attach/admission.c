@@ -138,14 +138,19 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 	return !why;
 }
 
-/* The store's count includes polled jobs, and the writes of other gateways. */
-static bool is_writing(struct gate *gate)
+static void describe_work(struct attach_listener *listener, struct attach_reply *reply)
 {
+	struct gate *gate = listener->gate;
 	struct store_stats stats;
 
+	reply->has_sessions = listener->hub.session_count;
+	reply->is_recording = listener->hub.run_updates;
 	store_stats_read(gate->store, &stats);
-	return stats.open[STATE_RUNNING] &&
-	       (gate->workers[0].generations.requests || background_has_requests(gate));
+	reply->has_queued = stats.open[STATE_QUEUED];
+	reply->has_unknown = stats.open[STATE_UNKNOWN];
+	/* The store's count includes polled jobs, and the writes of other gateways. */
+	reply->is_writing = stats.open[STATE_RUNNING] && (gate->workers[0].generations.requests ||
+							  background_has_requests(gate));
 }
 
 /* True: a session has taken the connection. */
@@ -156,9 +161,7 @@ static bool greet(struct attach_listener *listener, int fd)
 	bool is_admitted = false;
 
 	snprintf(reply.version, sizeof(reply.version), "%s", listener->version);
-	reply.has_sessions = listener->hub.session_count;
-	reply.is_writing = is_writing(listener->gate);
-	reply.is_recording = listener->hub.run_updates;
+	describe_work(listener, &reply);
 	arena_init(&guest.mem, CALLER_MEMORY);
 	if (attach_hello_receive(fd, &guest.hello, guest.pipes)) {
 		is_admitted = admit(listener, &guest, &reply);

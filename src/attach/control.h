@@ -136,6 +136,7 @@ struct attach_reply {
 	/* Protocol 4 */
 	char warnings[4096];			     /* lines to show before the command starts */
 	bool has_sessions, is_writing, is_recording; /* the gateway, for any of its commands */
+	bool has_queued, has_unknown;		     /* operations in its store */
 };
 
 #define ATTACH_REPLY_SIZE_1 offsetof(struct attach_reply, protocol)

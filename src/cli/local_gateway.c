@@ -18,6 +18,8 @@
 #define SERVICE_CONFIG	  "/etc/counterfoil/gate.yaml"
 #define SERVICE_DIRECTORY "/var/lib/counterfoil"
 
+static char resumed[PATH_MAX];
+
 const char *local_named_directory(void)
 {
 	const char *named = getenv("COUNTERFOIL_DATA");
@@ -236,7 +238,17 @@ int local_gateway_resume(const char *data)
 {
 	struct attach_client attach = {
 		.data = data, .may_start = true, .hello.purpose = ATTACH_PING};
+	int status;
 
-	return attach_background_config(data, &attach.hello) ? local_gateway_ask(&attach)
-							     : EXIT_DONE;
+	if (!attach_background_config(data, &attach.hello))
+		return EXIT_DONE;
+	status = local_gateway_ask(&attach);
+	if (status == EXIT_DONE)
+		snprintf(resumed, sizeof(resumed), "%s", data);
+	return status;
+}
+
+const char *local_gateway_resumed(void)
+{
+	return resumed[0] ? resumed : NULL;
 }

@@ -38,6 +38,8 @@ int local_gateway_ask(struct attach_client *attach);
 
 /* Restarts the directory's background gateway, if it had one. */
 int local_gateway_resume(const char *data);
+/* The directory whose background gateway that call reached, or NULL. */
+const char *local_gateway_resumed(void);
 
 /* Is the directory gone, while a gateway that was started on it still runs? */
 bool local_is_deleted(const char *data);

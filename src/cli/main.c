@@ -5,7 +5,9 @@
  * its place in the table below.
  */
 #include "cli/command.h"
+#include "cli/local_gateway.h"
 #include "cli/openssl_config.h"
+#include "cli/serve/container.h"
 #include "commit.h"
 #include "mcp/process/supervisor.h"
 
@@ -136,6 +138,9 @@ static bool standard_files_are_open(void)
 
 int main(int count, char **words)
 {
+	static struct container container;
+	int status;
+
 	if (!standard_files_are_open())
 		return EXIT_NOT_SO;
 	if (count > 1 && strcmp(words[0], MCP_SUPERVISOR_NAME) == 0)
@@ -150,5 +155,9 @@ int main(int count, char **words)
 		command_message("cannot initialize libsodium or libcurl");
 		return EXIT_NOT_SO;
 	}
-	return flush(command_run(&root, count - 1, words + 1));
+	status = flush(command_run(&root, count - 1, words + 1));
+	/* An operator's command, such as `approve`, may have started a write. */
+	if (local_gateway_resumed() && container_detect(&container, local_gateway_resumed()))
+		container_leave(&container, NULL, NULL);
+	return status;
 }

@@ -34,7 +34,6 @@ import itertools
 import os
 import shutil
 import sqlite3
-import threading
 
 import pytest
 
@@ -59,11 +58,6 @@ EVERY_CASE = ('containers/', 'docs/', 'upgrade/')
 
 def pytest_addoption(parser):
     parser.addoption('--long', action='store_true', help='run the soak tests too')
-
-
-def pytest_configure():
-    """In a container, `run` and `mcp` behave as on a host only below a program with threads."""
-    threading.Thread(target=threading.Event().wait, daemon=True).start()
 
 
 def pytest_runtest_setup(item):

@@ -12,7 +12,11 @@
 #include <unistd.h>
 
 enum { WRITES_MS = 24000, RECORDS_MS = 700, ANNOUNCE_MS = 100, CHECK_MS = 10, ANCESTORS_MAX = 64 };
-enum { QUIET_CHECKS = 3, DESCENDANT_CHECKS = 500 }; /* an MCP server gets 4 seconds to exit */
+enum {
+	QUIET_CHECKS = 3,
+	QUEUED_CHECKS = 100,	 /* an approved write is about to be sent */
+	DESCENDANT_CHECKS = 500, /* an MCP server gets 4 seconds to exit */
+};
 
 static const char *read_link(const char *path, char out[PATH_MAX])
 {
@@ -20,35 +24,44 @@ static const char *read_link(const char *path, char out[PATH_MAX])
 	return readlink(path, out, PATH_MAX - 1) > 0 ? out : "";
 }
 
-bool container_detect(struct container *container, const char *data)
+/* Not below `docker exec`, or a worker or an editor, which has threads and takes the output. */
+static bool is_entry_point(void)
 {
-	const char *outer = getenv("COUNTERFOIL_RUN") ? getenv("COUNTERFOIL_DATA") : NULL;
 	struct process_status above = {.parent = getppid()};
 	char own[PATH_MAX], other[PATH_MAX], path[32];
 
-	if (getpid() != 1 &&
-	    (env_is_host() ||
-	     str_equal(procfs_read(1, "comm", own, sizeof(own)), STR("systemd\n")) ||
-	     (outer && realpath(data, own) && strcmp(outer, own) == 0)))
-		return false;
 	read_link("/proc/self/fd/2", own);
 	for (int i = 0; above.parent > 1 && i < ANCESTORS_MAX; i++) {
 		snprintf(path, sizeof(path), "/proc/%d/fd/2", (int)above.parent);
-		/* A worker, an agent or an editor has threads, takes the output and stays. */
 		if (procfs_status(above.parent, &above) && above.threads > 1 &&
 		    read_link(path, other)[0] && strcmp(own, other) != 0)
 			return false;
 	}
-	container->data = data;
+	return above.parent != 0;
+}
+
+bool container_detect(struct container *container, const char *data)
+{
+	const char *outer = getenv("COUNTERFOIL_RUN") ? getenv("COUNTERFOIL_DATA") : NULL;
+	const char *keep = getenv("COUNTERFOIL_KEEP_GATEWAY");
+	char text[PATH_MAX];
+
 	container->is_init = getpid() == 1;
-	container->is_entry = container->is_init || above.parent;
+	if (!container->is_init &&
+	    (env_is_host() || (keep && strcmp(keep, "1") == 0) ||
+	     str_equal(procfs_read(1, "comm", text, sizeof(text)), STR("systemd\n")) ||
+	     (outer && realpath(data, text) && strcmp(outer, text) == 0)))
+		return false;
+	container->data = data;
+	container->is_entry = container->is_init || is_entry_point();
 	return true;
 }
 
 /* False: the wait has been over for `extra_ms`. A short wait is not announced. */
 static bool pause_once(struct container *container, struct child *child, int64_t extra_ms)
 {
-	bool is_interrupted = child_await_second_signal(child, CHECK_MS);
+	bool is_interrupted =
+		child ? child_await_second_signal(child, CHECK_MS) : usleep(CHECK_MS * 1000) != 0;
 	int64_t now_ms = env_monotonic_ms(&env_machine);
 
 	if (!container->until_ms)
@@ -74,6 +87,13 @@ void container_await_writes(struct container *container, struct child *child, st
 	container->waits_for_all = link->attach_count > 1;
 }
 
+/* Below process 1, the container may go on, and the gateway then sends and probes. */
+static bool may_stop(const struct container *container, const struct attach_reply *gateway)
+{
+	return container->is_init ||
+	       (container->is_entry && !gateway->has_queued && !gateway->has_unknown);
+}
+
 /* The last command to leave also waits for the writes of nested runs and wrappers. */
 static void *leave(void *argument)
 {
@@ -92,14 +112,16 @@ static void *leave(void *argument)
 			continue; /* it is busy or stopping */
 		close(fd);
 		if (reply.is_recording || had_sessions > reply.has_sessions ||
-		    (reply.is_writing &&
-		     (may_own || container->waits_for_all || !reply.has_sessions)))
+		    (reply.is_writing && (may_own || container->is_init ||
+					  container->waits_for_all || !reply.has_sessions)))
 			quiet = 0;
-		if (is_outside ||
-		    quiet > (may_own && reply.has_sessions ? DESCENDANT_CHECKS : QUIET_CHECKS))
+		if (is_outside || quiet > (may_own && reply.has_sessions ? DESCENDANT_CHECKS
+					   : reply.has_queued		 ? QUEUED_CHECKS
+									 : QUIET_CHECKS))
 			break;
 		had_sessions = reply.has_sessions;
-		hello.purpose = quiet++ == 1 && container->is_entry ? ATTACH_RETIRE : ATTACH_PING;
+		hello.purpose =
+			quiet++ >= 1 && may_stop(container, &reply) ? ATTACH_RETIRE : ATTACH_PING;
 	}
 	close(directory);
 	container->has_left = true;

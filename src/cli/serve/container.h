@@ -1,4 +1,4 @@
-/* Delays the exit of `run` or `mcp` where it would end a container, and with it the gateway. */
+/* Delays the exit of a command where it would end a container, and with it the gateway. */
 #ifndef CLI_SERVE_CONTAINER_H
 #define CLI_SERVE_CONTAINER_H
 
@@ -8,7 +8,7 @@
 /* A thread may use it until the process exits. */
 struct container {
 	const char *data;   /* NULL if the gateway outlives this process */
-	bool is_entry;	    /* this is process 1 or below it, unlike a command of `docker exec` */
+	bool is_entry;	    /* it probably ends the container, so it stops an unused gateway */
 	bool is_init;	    /* this is process 1 */
 	bool waits_for_all; /* set it if the gateway's writes may be this command's */
 	bool has_announced;
@@ -22,7 +22,7 @@ bool container_detect(struct container *container, const char *data);
 /* Once the command has exited. Waits for the run's own writes. */
 void container_await_writes(struct container *container, struct child *child, struct link *link);
 
-/* Ends `link`, if any, waits for the records, and stops an unused background gateway. */
+/* Ends `link`, waits for the records and stops an unused gateway. Only `container` is required. */
 void container_leave(struct container *container, struct child *child, struct link *link);
 
 #endif

@@ -1,5 +1,6 @@
 """How `run` and `mcp` end where the gateway ends with them."""
 import signal
+import subprocess
 import sys
 
 import pytest
@@ -10,14 +11,18 @@ from harness.postgres import ON_POSTGRES
 from harness.run import Shell
 from harness.sandboxes import BELOW_INIT, BELOW_SHELL, GVISOR, PID_1, Containers, Namespace
 from harness.sweep import sweep
-from harness.upstream import Hold, held
+from harness.upstream import Hold, drop, held
 from harness.waiting import eventually
 
 WORKER = '''
 import subprocess, sys, threading
 threading.Thread(target=threading.Event().wait, daemon=True).start()
-sys.stderr.write(subprocess.run(sys.argv[1:], capture_output=True, text=True).stderr)
+run = subprocess.Popen(sys.argv[1:], stderr=subprocess.PIPE, text=True)
+sys.stderr.writelines(run.stderr)
+sys.exit(run.wait())
 '''
+BELOW_WORKER = Namespace('below-worker', entry=('tini', '--', sys.executable, '-ISc', WORKER))
+LONG_LIVED = Namespace('long-lived', entry=('tini', '--', 'env', 'COUNTERFOIL_KEEP_GATEWAY=1'))
 # Runs its arguments until it reads a line.
 IMPATIENT = ('sh', '-c', '"$@" & read -r line; kill $!; wait; exit 7', 'sh')
 
@@ -79,9 +84,9 @@ def test_sigterm(containers, place, begin, hold):
     assert records(containers) == [['completed'], ['ended']]
 
 
-@pytest.mark.parametrize('place', [BELOW_SHELL], ids=repr)
+@pytest.mark.parametrize('place', [BELOW_SHELL, BELOW_WORKER], ids=repr)
 @pytest.mark.parametrize('is_nested', [False, True])
-def test_shell_entry_point(containers, begin, hold, hosts, is_nested):
+def test_script_entry_point(containers, begin, hold, hosts, is_nested):
     # A run below a script waits too, and also for the write of a run inside it.
     process = begin(*((BINARY, 'run', *hosts, '--') if is_nested else ()), *IMPATIENT)
     print(file=process.stdin, flush=True)
@@ -106,9 +111,9 @@ def test_wait_is_bounded(containers, place, begin, clock, end):
     assert ran.returncode == 128 + signal.SIGTERM and '1 still in flight' in ran.stderr
 
 
-@pytest.mark.parametrize('place', [Namespace('worker', entry=('tini', '--', sys.executable, '-ISc', WORKER))], ids=repr)
-def test_worker_is_not_delayed(containers, begin):
-    # The gateway lives as long as the worker that started the run.
+@pytest.mark.parametrize('place', [LONG_LIVED], ids=repr)
+def test_long_lived_container_is_not_delayed(containers, begin):
+    # The user has declared that the gateway outlives the run.
     ran = containers.finish(begin(*IMPATIENT), '\n')
     assert '1 still in flight' in ran.stderr and 'waiting' not in ran.stderr
 
@@ -160,3 +165,41 @@ def test_missing_proc(containers, place, hosts):
     assert ran.returncode == 1 and '/proc is missing' in ran.stderr
     assert containers.connect(parent=place.wrap((), containers.home, {})).wait_exit() == 1
     assert '/proc is missing' in containers.wrapper_log.read_text()
+
+
+def start_in(containers, *argv):
+    containers.processes.append(subprocess.Popen(
+        containers.place.wrap(argv, containers.home, containers.variables), env=containers.variables, text=True,
+        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+    return containers.processes[-1]
+
+
+@pytest.mark.parametrize('place', [BELOW_INIT], ids=repr)
+def test_approval_in_its_own_container(containers, upstream, hosts, path, bare, hold):
+    # The container of `approve` stays until the approved write has its response.
+    options = containers.configure(upstreams={'default': {'url': upstream.url, 'hosts': [hosts[1]]}},
+                                   actions={'deploy': {'route': f'POST {path}', 'approval': {'when': 'always'}}})
+    asked = containers.under(options, ('curl', '-so', '/dev/null', '-w', '%header{operation-id}', '--json', '{}',
+                                       '-H', 'Idempotency-Key: deploy-1', '-H', 'Prefer: respond-async, wait=0', bare))
+    fingerprint = containers.console()(f'/api/approvals/{asked.stdout}')['fingerprint']
+    containers.stop_gateway()
+    process = start_in(containers, BINARY, 'approve', asked.stdout, '--yes', '--fingerprint', fingerprint)
+    await_notice(process)
+    hold.release()
+    assert containers.finish(process).returncode == 0
+    assert records(containers)[0] == ['completed'] and upstream.effects(path) == 1
+
+
+@pytest.mark.parametrize('place', [BELOW_SHELL], ids=repr)
+def test_gateway_stays_for_an_unknown_write(containers, upstream, hosts, path, bare):
+    # The container may go on, and the gateway's probes with it.
+    upstream.plan(path, drop())
+    containers.under(hosts, ('curl', '-sd', 'a=1', bare))
+    assert (containers.data / 'gate.sock').exists()
+
+
+@pytest.mark.parametrize('place', [GVISOR], ids=repr)
+def test_session_leader_in_gvisor(containers, hosts):
+    # An init process such as dumb-init gives its command a new session.
+    process = start_in(containers, 'tini', '--', 'setsid', '-w', *Shell.argv(containers, hosts, ['echo', 'hi']))
+    assert containers.finish(process).stdout == 'hi\n'

@@ -17,7 +17,7 @@ from harness.postgres import ON_POSTGRES
 from harness.waiting import WAIT_SECONDS, eventually
 from harness.walk import EARLY_LINE
 
-INHERITED = ('PATH', 'LD_PRELOAD', 'ASAN_OPTIONS', 'UBSAN_OPTIONS', 'TSAN_OPTIONS')
+INHERITED = ('PATH', 'LD_PRELOAD', 'ASAN_OPTIONS', 'UBSAN_OPTIONS', 'TSAN_OPTIONS', 'COUNTERFOIL_KEEP_GATEWAY')
 PRINT_AND_WAIT = ('sh', '-c', 'env; echo; read -r line; exit 0')
 SYSTEM_ROOTS = pathlib.Path('/etc/ssl/certs/ca-certificates.crt')
 

@@ -59,7 +59,7 @@ class Namespace(Place):
 
     def wrap(self, argv, volume, variables):
         return ['bwrap', '--dev-bind', '/', '/', '--unshare-pid', '--as-pid-1', '--proc', '/proc', '--die-with-parent',
-                *self.options, *self.entry, *argv]
+                '--unsetenv', 'COUNTERFOIL_KEEP_GATEWAY', *self.options, *self.entry, *argv]
 
     def signal(self, process, number):
         os.kill(int(pathlib.Path(f'/proc/{process.pid}/task/{process.pid}/children').read_text()), number)
