@@ -67,7 +67,7 @@ bool receipt_poll_left(const struct exchange *exchange)
 
 void receipt_note_left(struct exchange *exchange)
 {
-	if (exchange && exchange->watch && !exchange->is_ended)
+	if (exchange && exchange->watch && exchange->watch->on_left && !exchange->is_ended)
 		exchange->watch->on_left(exchange->watch);
 }
 

@@ -25,7 +25,7 @@ enum receipt {
 /* Set exchange->watch before answering. The callbacks must not use the exchange. */
 struct receipt_watch {
 	/* The client closed its side before the end of the response. May come more than once. */
-	void (*on_left)(struct receipt_watch *watch);
+	void (*on_left)(struct receipt_watch *watch); /* or NULL */
 	/* Once, just before the exchange's `finished`. */
 	void (*on_sent)(struct receipt_watch *watch, enum receipt receipt);
 	/* After RECEIPT_PENDING, at least once. RECEIPT_READ can still follow if `is_overdue`. */

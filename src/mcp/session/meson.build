@@ -4,6 +4,7 @@ sources += files(
   'child.c',
   'envelope.c',
   'http_response.c',
+  'http_receipt.c',
   'hub_call.c',
   'input_end.c',
   'intercepted.c',

@@ -34,7 +34,9 @@ struct mcp_hub {
 	struct list sessions;
 	struct list writes; /* calls in the flow, oldest first */
 	struct mcp_warnings warnings;
-	struct mcp_unread cancelled, reset; /* what the client did after the response */
+	struct mcp_unread cancelled, reset;		/* what the client did after the response */
+	_Atomic int64_t unacknowledged[MCP_UNREAD_MAX]; /* a ring of operations; any worker */
+	atomic_uint unacknowledged_count;
 	struct call_traces traces;
 	unsigned child_count; /* including those that are stopping */
 	unsigned remote_stream_count;

@@ -9,6 +9,7 @@
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
 #include "net/receipt.h"
+#include "store/logic/ledger.h"
 
 #include <stdlib.h>
 
@@ -233,6 +234,10 @@ static bool may_be_unread(const struct mcp_call *call, const struct store_operat
 
 	if (unread_has(&call->session->hub->cancelled, &earlier->id))
 		return true;
+	for (size_t i = 0; i < MCP_UNREAD_MAX; i++) {
+		if (call->session->hub->unacknowledged[i] == id_op(&earlier->id))
+			return true;
+	}
 	return held && held->stays_held; /* resending a held call does not confirm it */
 }
 
@@ -404,10 +409,6 @@ void mcp_repeat_note_warning(struct mcp_call *call)
 	};
 }
 
-static void ignore_leaving(struct receipt_watch *receipt)
-{
-}
-
 static void on_receipt(struct receipt_watch *receipt, enum receipt outcome)
 {
 	const struct result_watch *watch = list_entry(receipt, struct result_watch, receipt);
@@ -426,15 +427,15 @@ void mcp_repeat_watch(struct mcp_call *call)
 {
 	struct result_watch *watch;
 
+	if (call->http && !call->envelope)
+		call->http->result_op = id_op(&call->request->result.id);
 	if (!call->envelope || !call->http || call->is_closed || call->http->exchange->is_ended)
 		return;
 	watch = malloc(sizeof(*watch));
 	if (!watch)
 		return;
 	*watch = (struct result_watch){
-		.receipt = {.on_left = ignore_leaving,
-			    .on_sent = on_receipt,
-			    .on_end = on_last_receipt},
+		.receipt = {.on_sent = on_receipt, .on_end = on_last_receipt},
 		.reset = &call->session->hub->reset,
 		.id = call->request->result.id,
 	};

@@ -1,17 +1,14 @@
-"""A response is delivered once the client's machine acknowledges it. A socket filter plays a dead link."""
-import ctypes
+"""A response is delivered once the client's machine acknowledges it."""
 import socket
-import struct
 
 import pytest
 
+from harness import dead_link
 from harness.gate import config
 from harness.keyless import Keyless, assert_ran, assert_replayed
 from harness.upstream import answer
 from harness.waiting import eventually
 
-SO_ATTACH_FILTER, SO_DETACH_FILTER, BPF_RET = 26, 27, 6
-DROP_ALL = ctypes.create_string_buffer(struct.pack('HBBI', BPF_RET, 0, 0, 0))
 ENDINGS = pytest.mark.parametrize('ending', ['keep-alive', 'close'])
 
 
@@ -25,7 +22,7 @@ def client(request, start_gate, upstream, certs, account, path):
 
 def vanish(client, ending):
     connection, hold = client.start(headers={'Connection': ending})
-    connection.sock.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, struct.pack('HP', 1, ctypes.addressof(DROP_ALL)))
+    dead_link.cut(connection.sock)
     hold.release()
     client.settled()
     return connection
@@ -56,7 +53,7 @@ def test_retry_is_replayed_after_a_restart(client):
 def test_repeat_is_sent_after_the_link_has_returned(client, ending):
     with vanish(client, ending) as connection:
         assert not connection.is_closed_within(1)
-        connection.sock.setsockopt(socket.SOL_SOCKET, SO_DETACH_FILTER, 0)
+        dead_link.restore(connection.sock)
         assert_ran(connection.read_response())
         assert_ran(client.write())
     assert client.effects == 2

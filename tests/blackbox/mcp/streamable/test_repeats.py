@@ -1,8 +1,12 @@
 """Repeat detection for clients over HTTP."""
+import time
+
 import pytest
 
+from harness import dead_link
 from harness.mcp import outcome
 from harness.mcp_http import LEGACY, MODERN
+from harness.waiting import eventually
 
 from ..repeats.steps import HELD, REPEATABLE, confirm
 
@@ -33,3 +37,18 @@ def test_confirmed_call_can_ask_for_input(site):
     name = client.request('tools/list').result()['tools'][-1]['name']
     result = finish(client.call(name, operation=id), name, operation=id)
     assert (outcome(result), len(result['content']), site.effects()) == ('created', 1, 4)
+
+
+def test_retry_of_an_unacknowledged_result_is_held(site):
+    # Shows that a repeatable tool does not run again for a client whose machine has vanished.
+    client = site.start().client()
+    lost = client.begin(REPEATABLE, hold=True)
+    eventually(site.effects)
+    dead_link.cut(lost.connection.sock)
+    site.release()
+    eventually(lambda: site.operations()[0]['state'] == 'completed')
+    time.sleep(4)  # the gateway counts 600 ms of silence in turns of its loop, so the clock cannot skip them
+    held = client.call(REPEATABLE, hold=True)
+    assert (outcome(held), site.effects()) == (HELD, 1)
+    assert (outcome(confirm(client, held)), site.effects()) == ('created', 2)
+    lost.close()
