@@ -169,6 +169,7 @@ static void begin_step(void *argument)
 
 	client->write = find_write(client);
 	client->step_began = now();
+	client->found_write_running = client->write->at_upstream;
 	client->is_in_step = true;
 	if (client->write->at_upstream || client->write->uploads)
 		client->write->overlapped = now();

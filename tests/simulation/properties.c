@@ -39,6 +39,7 @@ static const char lost_cancel[] = "limit: a restart forgets a late cancellation 
 static const char lost_reset[] = "limit: unread result, restart, new token (remote-mcp.md)";
 static const char rerun_unknown[] = "limit: idempotent, unknown outcome (without-keys.md)";
 static const char rerun_unclear[] = "limit: idempotent, unclear delivery (without-keys.md)";
+static const char joined[] = "limit: idempotent, a restart joins its write (repeat-rule.md)";
 static const char rerun_clock[] = "limit: idempotent, the clock is set back (repeat-rule.md)";
 static const char rerun_followed[] = "limit: idempotent, another write followed (without-keys.md)";
 
@@ -305,7 +306,11 @@ bool check_success(const struct client *client, struct effect *effect)
 	had_lost_receipt = effect->has_lost_receipt;
 	effect->has_lost_receipt = world.is_gateway_down && world.has_lost_receipts;
 	if (client->write->route->kind == IDEMPOTENT) {
-		if (effect->overwritten && effect->overwritten < client->step_began)
+		if (!effect->overwritten || effect->overwritten >= client->step_began)
+			return true;
+		if (client->found_write_running && !delivered && effect->overwritten_by != client)
+			allow(joined);
+		else
 			violate(false_success,
 				STR("that value was overwritten before the step began"));
 		return true;

@@ -121,8 +121,10 @@ static struct effect *add_effect(const struct work *work)
 				  .label = number_after(work->request, "-label-")};
 	for (struct effect *old = world.effects; old < effect; old++) {
 		if (old->write != write && old->write->route == write->route &&
-		    old->write->account == write->account && !old->overwritten)
+		    old->write->account == write->account && !old->overwritten) {
 			old->overwritten = now();
+			old->overwritten_by = write->client;
+		}
 	}
 	trace("upstream", "EXECUTES %s: effect %d", write->name, effect->id);
 	write->effects++;

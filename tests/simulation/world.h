@@ -73,11 +73,12 @@ struct write {
 struct effect {
 	int id;
 	struct write *write;
-	struct str key;		      /* the upstream idempotency key; or empty */
-	int64_t requested;	      /* when its client sent the request */
-	int key_number;		      /* of the client's idempotency key; or 0 */
-	int64_t arrived;	      /* at the upstream */
-	int64_t overwritten;	      /* an idempotent write's, by another value */
+	struct str key;	     /* the upstream idempotency key; or empty */
+	int64_t requested;   /* when its client sent the request */
+	int key_number;	     /* of the client's idempotency key; or 0 */
+	int64_t arrived;     /* at the upstream */
+	int64_t overwritten; /* an idempotent write's, by another value */
+	const struct client *overwritten_by;
 	const struct line *result_of; /* the step that the client finished with it; or NULL */
 	int token;	       /* of its request, and then of the client that finished with it */
 	int run, ordinal;      /* of the client and the step, at that time */
@@ -124,9 +125,10 @@ struct client {
 	const struct line *step; /* NULL: it has finished */
 	struct write *write;
 	int64_t run_began, step_began, sent;
-	int label;		 /* that the gateway records as the request's step */
-	struct effect *deleting; /* or NULL */
-	int tries;		 /* of this step, in this run */
+	bool found_write_running; /* at the upstream, when its step began */
+	int label;		  /* that the gateway records as the request's step */
+	struct effect *deleting;  /* or NULL */
+	int tries;		  /* of this step, in this run */
 	const struct line *attempt;
 	bool is_waiting, is_querying;
 	struct reply reply;   /* the latest */
