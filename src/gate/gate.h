@@ -176,7 +176,8 @@ struct gate {
 	unsigned worker_count;
 	atomic_bool has_warned_of_anonymous; /* that their responses are readable */
 	atomic_bool is_behind_proxy;	     /* a request had X-Forwarded-For */
-	atomic_int overdue_acks; /* responses that count as missed, but may still arrive */
+	atomic_int overdue_acks;     /* responses that count as missed, but may still arrive */
+	_Atomic int64_t late_ack_ms; /* monotonic: when the last of them did; or 0 */
 	atomic_bool is_draining;
 	atomic_uint drained_workers;
 	struct background *background; /* see background.h */

@@ -169,6 +169,16 @@ static int64_t longest_pause_ms(const struct request *request, bool is_open)
 	return is_open ? PAUSE_OPEN_MS : PAUSE_ENDED_MS;
 }
 
+/* A missed response may be arriving, or another worker may have seen that after this claim. */
+static bool may_be_acknowledged_late(const struct request *request)
+{
+	const struct gate *gate = request->worker->gate;
+
+	return (gate->overdue_acks && request->repeat.paused_ms < PAUSE_OPEN_MS) ||
+	       (gate->late_ack_ms &&
+		env_monotonic_ms(gate->env) - gate->late_ack_ms < PAUSE_ENDED_MS);
+}
+
 static bool expects_news(const struct request *request)
 {
 	const struct store_earlier *earlier = &request->command.claim.earlier;
@@ -180,9 +190,8 @@ static bool expects_news(const struct request *request)
 	if (request->repeat.facts.request.is_once && !request->repeat.facts.is_similar)
 		return false;
 	if (!earlier->is_delivered && !request->repeat.facts.is_open &&
-	    request->repeat.paused_ms < PAUSE_OPEN_MS &&
-	    atomic_load(&request->worker->gate->overdue_acks))
-		return true; /* a missed response may have arrived just now */
+	    may_be_acknowledged_late(request))
+		return true;
 	return earlier->is_awaited && !request->repeat.facts.had_no_effect &&
 	       !request->repeat.facts.is_unknown;
 }

@@ -148,6 +148,8 @@ static void on_ack(struct receipt_watch *watch, enum receipt receipt)
 
 	if (keyless->awaits_ack && !(was_missed && receipt == RECEIPT_MISSED))
 		mark(keyless, kind_of(keyless, receipt));
+	if (was_missed && receipt != RECEIPT_MISSED)
+		keyless->worker->gate->late_ack_ms = env_monotonic_ms(keyless->worker->gate->env);
 	if (watch->is_overdue)
 		atomic_fetch_add(&keyless->worker->gate->overdue_acks, was_missed ? -1 : 1);
 }

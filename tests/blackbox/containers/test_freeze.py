@@ -2,6 +2,7 @@
 import contextlib
 import os
 import signal
+import time
 
 import pytest
 
@@ -19,6 +20,7 @@ def frozen(gate, clock):
     os.waitid(os.P_PID, gate.pid, os.WSTOPPED)
     try:
         yield
+        time.sleep(1)  # for the response to arrive
         clock.advance(40)
     finally:
         os.kill(gate.pid, signal.SIGCONT)
