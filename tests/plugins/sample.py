@@ -1,33 +1,42 @@
-"""Selects the samples that CI runs.
+"""Selects a sample of the tests. Another --rotation selects another, and every test is in some.
 
---one-in keeps one test in N. A test's name alone decides, so adding others does not change the sample.
---cases keeps every test function, with at most N of its cases. Another --rotation selects others.
+--cases keeps every test function, with at most N of its cases unless it is marked every_case.
+--one-in keeps every Nth test, so each sample takes the same share of each file and each function.
 """
+import argparse
 import collections
 import hashlib
-import zlib
 
 import pytest
 
 
+def positive(text):
+    if not text.isdecimal() or int(text) == 0:
+        raise argparse.ArgumentTypeError(f'{text!r} is not a positive number')
+    return int(text)
+
+
 def pytest_addoption(parser):
-    parser.addoption('--one-in', type=int, default=1, metavar='N', help='run a fixed sample of one test in N')
-    parser.addoption('--cases', type=int, metavar='N', help='run at most N cases of each test function')
-    parser.addoption('--rotation', default='', metavar='TEXT', help='decides which cases --cases selects')
-
-
-def surplus_cases(items, limit, rotation):
-    functions = collections.defaultdict(list)
-    for item in sorted(items, key=lambda item: hashlib.sha256(f'{rotation} {item.nodeid}'.encode()).digest()):
-        if not item.get_closest_marker('every_case'):
-            functions[item.nodeid.partition('[')[0]].append(item)
-    return {item for cases in functions.values() for item in cases[limit:]}
+    parser.addoption('--one-in', type=positive, default=1, metavar='N', help='run one test in N')
+    parser.addoption('--cases', type=positive, metavar='N', help='run at most N cases of each test function')
+    parser.addoption('--rotation', default='', metavar='HASH', help='selects the sample; see tools/rotation')
 
 
 @pytest.hookimpl(trylast=True)  # after -m and -k
 def pytest_collection_modifyitems(config, items):
-    dropped = {item for item in items if zlib.crc32(item.nodeid.encode()) % config.option.one_in}
-    if config.option.cases:
-        dropped |= surplus_cases(items, config.option.cases, config.option.rotation)
-    config.hook.pytest_deselected(items=list(dropped))
-    items[:] = [item for item in items if item not in dropped]
+    def draw(name):
+        return int.from_bytes(hashlib.sha256(f'{config.option.rotation} {name}'.encode()).digest(), 'big')
+
+    functions = collections.defaultdict(list)
+    for item in sorted(items, key=lambda item: draw(item.nodeid)):
+        functions[item.nodeid.partition('[')[0]].append(item)
+    candidates = [item for name in sorted(functions) for item in first_cases(functions[name], config.option.cases)]
+    step = min(config.option.one_in, len(candidates)) or 1  # pytest fails a run without tests
+    kept = set(candidates[draw('offset') % step::step])
+    config.hook.pytest_deselected(items=[item for item in items if item not in kept])
+    items[:] = [item for item in items if item in kept]
+
+
+def first_cases(cases, limit):
+    required = [item for item in cases if item.get_closest_marker('every_case')]
+    return required + [item for item in cases if not item.get_closest_marker('every_case')][:limit]
