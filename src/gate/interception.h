@@ -5,7 +5,6 @@
 #include "config/hosts.h"
 #include "core/request_pattern.h"
 #include "core/task.h"
-#include "gate/coverage.h"
 #include "gate/problem.h"
 #include "gate/project.h"
 #include "gate/run_report.h"
@@ -95,6 +94,17 @@ static inline void interception_write_host(const struct interception *intercepti
 	const struct destination *destination = &interception->destination;
 
 	host_write(&destination->host, destination->is_https ? 443 : 80, out->host);
+}
+
+/* What the run's patterns are compared with. */
+static inline struct pattern_subject interception_subject(struct exchange *exchange)
+{
+	struct str target = exchange->full_target;
+
+	return (struct pattern_subject){.method = exchange->request.method,
+					.path = str_of(target.at, str_find(target, '?')),
+					.operations = exchange->operations,
+					.mem = &exchange->mem};
 }
 
 /* Once for each intercepted request, before it is routed. */

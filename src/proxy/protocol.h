@@ -13,6 +13,7 @@
 
 #include "attach/control.h"
 #include "attach/record.h"
+#include "gate/coverage.h"
 #include "gate/interception.h"
 #include "net/addresses.h"
 #include "proxy/egress.h"

@@ -10,7 +10,7 @@
 #include "audit/verify/verification.h"
 #include "core/rules/inquiry.h"
 #include "gate/background/background.h"
-#include "gate/http/keyless.h"
+#include "gate/http/keyless_report.h"
 #include "gate/peers/peers.h"
 
 #include <stddef.h>

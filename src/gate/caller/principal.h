@@ -6,6 +6,8 @@
 #define GATE_PRINCIPAL_H
 
 #include "base/hash.h"
+#include "config/settings.h"
+#include "http/http.h"
 
 /*
  * Digest the principal of an Authorization value or a bare secret. *out_is_password: it is a short
@@ -21,5 +23,8 @@ uint64_t principal_signer(struct str credential);
 
 /* A digest of the user that Basic authentication or a JWT's subject names; or 0. Unverified. */
 uint64_t principal_user(struct str credential);
+
+/* The same for all of its credentials and cookies, as named_caller.user. */
+int64_t principal_request_user(const struct settings *settings, const struct http_request *http);
 
 #endif

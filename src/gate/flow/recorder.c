@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "core/name_words.h"
 #include "core/token.h"
+#include "gate/coverage.h"
 #include "gate/flow/replay_report.h"
 
 #include <stdlib.h>

@@ -11,7 +11,9 @@
 #include "gate/flow/named.h"
 #include "gate/flow/request.h"
 #include "gate/http/intercepted.h"
+#include "gate/http/intercepted_claim.h"
 #include "gate/http/keyless.h"
+#include "gate/http/keyless_report.h"
 #include "gate/http/named_write.h"
 #include "gate/http/request_kind.h"
 #include "gate/http/request_line.h"
@@ -145,7 +147,7 @@ static void identify(struct request *request, struct exchange *exchange)
 	else if (request->policy.action->forwards_invalid)
 		request->input.has_fallback_token =
 			read_token(request, &exchange->request) == PROBLEM_NONE;
-	keyless_begin(request);
+	keyless_begin(request, keyless_report_receipt);
 }
 
 /* What the flow asks of the exchange. */

@@ -8,7 +8,7 @@
 #include "gate/http/cors.h"
 #include "gate/http/face.h"
 #include "gate/http/intercepted.h"
-#include "gate/http/keyless.h"
+#include "gate/http/keyless_report.h"
 #include "gate/http/links.h"
 #include "gate/http/named_write.h"
 #include "gate/http/request_kind.h"

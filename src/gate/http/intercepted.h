@@ -17,16 +17,7 @@ struct request;
 /* Names its run, and counts it. */
 void intercepted_begin(struct request *request);
 
-/* After tenant_identify(): makes the host part of the request's identity, and scopes its task. */
-void intercepted_identify(struct request *request);
-
 void intercepted_before_step(struct request *request);
-
-/*
- * Names its server, so that another server can have the same idempotency key, and the lost writes
- * that it may retry. 0, FAIL_MEMORY.
- */
-int intercepted_before_claim(struct request *request);
 
 /* Its result is final, and is about to be sent whole. */
 void intercepted_answer(struct request *request);
@@ -38,9 +29,6 @@ void intercepted_receipt(struct request *request, bool is_missed);
 bool intercepted_is_unreachable(const struct request *request);
 
 /* A protected write, or the call of a remote MCP server's tool */
-
-/* Once its caller is known: limits its run's task to that account. */
-void intercepted_scope_task(struct request *request, const struct interception *interception);
 
 /* Once it has its result. */
 void intercepted_count(const struct request *request, struct run_counters *counters);

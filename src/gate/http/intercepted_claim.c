@@ -1,12 +1,11 @@
 /* What a run adds to a write's claim: its host, its server and the lost writes on its route. */
-#include "gate/http/intercepted.h"
+#include "gate/http/intercepted_claim.h"
 
 #include "base/err.h"
 #include "gate/flow/request.h"
 #include "gate/http/keyless.h"
 #include "gate/http/recent_writes.h"
 #include "gate/http/request_kind.h"
-#include "gate/interception.h"
 
 enum { LOST_MAX = 2 * RECENT_WRITES_MAX }; /* the ring's, and as many that are still in flight */
 

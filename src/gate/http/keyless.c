@@ -16,7 +16,6 @@
 #include "gate/caller/random_key.h"
 #include "gate/flow/delivery.h"
 #include "gate/flow/task.h"
-#include "gate/http/intercepted.h"
 #include "gate/http/request_digests.h"
 #include "gate/http/request_key.h"
 #include "gate/http/request_kind.h"
@@ -36,6 +35,7 @@ enum {
 /* Outlives its request, until the connection's watch ends. */
 struct keyless {
 	struct receipt_watch watch;
+	void (*report)(struct request *request, bool is_missed);
 	struct worker *worker;
 	struct request *request; /* NULL once the response is sent */
 	struct str generated;	 /* in the request's memory; empty: an SDK drew the key */
@@ -136,9 +136,7 @@ static void on_sent(struct receipt_watch *watch, enum receipt receipt)
 	if (!keyless->awaits_ack)
 		mark(keyless, has_result ? kind_of(keyless, receipt) : STORE_RECEIPT_MISSED);
 	has_result |= request->named && request->result.is_replay; /* also for a reworded retry */
-	intercepted_receipt(request,
-			    !has_result || kind_of(keyless, receipt) == STORE_RECEIPT_MISSED);
-	keyless_report(request);
+	keyless->report(request, !has_result || kind_of(keyless, receipt) == STORE_RECEIPT_MISSED);
 }
 
 static void on_ack(struct receipt_watch *watch, enum receipt receipt)
@@ -243,7 +241,7 @@ static bool may_have_drawn_key(const struct request *request)
 	return has_automatic_key(request) || keyless_has_doubtful_key(request);
 }
 
-void keyless_begin(struct request *request)
+void keyless_begin(struct request *request, void (*report)(struct request *, bool is_missed))
 {
 	struct exchange *exchange = request->owner;
 	struct request_input *input = &request->input;
@@ -268,6 +266,7 @@ void keyless_begin(struct request *request)
 			  .on_sent = on_sent,
 			  .on_ack = on_ack,
 			  .on_end = on_end},
+		.report = report,
 		.worker = request->worker,
 		.request = request,
 		.generated = generates ? input->token : STR(""),
@@ -476,4 +475,43 @@ void keyless_count_write(struct worker *worker, const struct policy *policy,
 		return;
 	request_digests_of_upstream(policy, exchange, account, &digests);
 	delivery_store(worker, &receipt, &(struct operation_id){0});
+}
+
+enum without_token keyless_upstream_mode(const struct policy *policy,
+					 const struct keyless_options *options)
+{
+	int mode = policy_upstream(policy)->without_token;
+
+	if (mode == WITHOUT_TOKEN_AUTO)
+		mode = policy->settings->without_token;
+	if (mode == WITHOUT_TOKEN_AUTO && options)
+		mode = WITHOUT_TOKEN_GENERATE;
+	return (enum without_token)mode;
+}
+
+enum without_token keyless_mode(const struct policy *policy, const struct keyless_options *options)
+{
+	enum without_token mode = policy->action && policy->action->without_token
+					  ? (enum without_token)policy->action->without_token
+					  : keyless_upstream_mode(policy, options);
+
+	if (mode == WITHOUT_TOKEN_GENERATE && options && options->observes)
+		return WITHOUT_TOKEN_OBSERVE;
+	return mode;
+}
+
+enum without_token keyless_mode_of(const struct settings *settings, const struct action *action)
+{
+	const struct policy policy = policy_of(settings, action);
+
+	if (policy_is_inbox(&policy) || (action && action->tool.len) || !settings->upstream_count)
+		return WITHOUT_TOKEN_AUTO;
+	return keyless_mode(&policy, NULL);
+}
+
+bool keyless_counts_writes(const struct policy *policy, const struct exchange *exchange)
+{
+	return !policy_is_inbox(policy) &&
+	       (policy->settings->has_keyless_actions ||
+		keyless_generates(keyless_upstream_mode(policy, exchange->keyless)));
 }

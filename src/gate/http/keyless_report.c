@@ -5,7 +5,7 @@
  * the request was sent, what became of the earlier one, and how to repeat it on purpose. A client
  * that prints the whole body gets that text once, and a summary in the other fields.
  */
-#include "gate/http/keyless.h"
+#include "gate/http/keyless_report.h"
 
 #include "core/fingerprint/coding.h"
 #include "gate/caller/account.h"
@@ -596,4 +596,10 @@ void keyless_report(const struct request *request)
 		    1);
 	if (repeat.is_observed || request->policy.settings->log.requests)
 		log_repeat(request, &repeat);
+}
+
+void keyless_report_receipt(struct request *request, bool is_missed)
+{
+	intercepted_receipt(request, is_missed);
+	keyless_report(request);
 }

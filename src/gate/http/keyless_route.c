@@ -8,13 +8,13 @@
  * Actions and `undeclared: deny` were applied before, so neither a name nor a run's pattern can
  * exempt a request from them.
  */
-#include "gate/http/keyless.h"
+#include "gate/http/keyless_route.h"
 
+#include "config/named.h"
 #include "core/named_read.h"
 #include "core/text.h"
 #include "gate/headers.h"
 #include "gate/http/face.h"
-#include "gate/http/named_route.h"
 #include "gate/http/pass.h"
 #include "gate/http/request_kind.h"
 #include "gate/http/task_write.h"
@@ -32,59 +32,6 @@ enum handling {
 	HANDLE_OVERSIZED,
 	HANDLE_RECORD,
 };
-
-static enum without_token upstream_mode(const struct policy *policy,
-					const struct keyless_options *options)
-{
-	int mode = policy_upstream(policy)->without_token;
-
-	if (mode == WITHOUT_TOKEN_AUTO)
-		mode = policy->settings->without_token;
-	if (mode == WITHOUT_TOKEN_AUTO && options)
-		mode = WITHOUT_TOKEN_GENERATE;
-	return (enum without_token)mode;
-}
-
-enum without_token keyless_mode(const struct policy *policy, const struct keyless_options *options)
-{
-	enum without_token mode = policy->action && policy->action->without_token
-					  ? (enum without_token)policy->action->without_token
-					  : upstream_mode(policy, options);
-
-	if (mode == WITHOUT_TOKEN_GENERATE && options && options->observes)
-		return WITHOUT_TOKEN_OBSERVE;
-	return mode;
-}
-
-enum without_token keyless_mode_of(const struct settings *settings, const struct action *action)
-{
-	const struct policy policy = policy_of(settings, action);
-
-	if (policy_is_inbox(&policy) || (action && action->tool.len) || !settings->upstream_count)
-		return WITHOUT_TOKEN_AUTO;
-	return keyless_mode(&policy, NULL);
-}
-
-bool keyless_counts_writes(const struct policy *policy, const struct exchange *exchange)
-{
-	return !policy_is_inbox(policy) &&
-	       (policy->settings->has_keyless_actions ||
-		keyless_generates(upstream_mode(policy, exchange->keyless)));
-}
-
-static bool is_git(const struct http_request *request, const char *media_type, const char *ending)
-{
-	struct str path = request->parts.path;
-
-	return str_starts_with_nocase(headers_value(request, STR("Content-Type")),
-				      str_from(media_type)) &&
-	       str_ends_with(path, str_from(ending));
-}
-
-bool keyless_is_git_push(const struct http_request *request)
-{
-	return is_git(request, "application/x-git-receive-pack-request", "/git-receive-pack");
-}
 
 /* `fitting` is the handling of a body that is known to fit. */
 static enum handling handle_by_size(const struct policy *policy, struct exchange *exchange,
@@ -106,10 +53,9 @@ static enum handling handle_undeclared(const struct policy *policy, struct excha
 	bool may_be_query = access == ACCESS_BY_METHOD && exchange_has_body(exchange) &&
 			    text_contains_nocase(request->parts.path, STR("graphql"));
 
-	if (is_git(request, "application/x-git-upload-pack-request", "/git-upload-pack") ||
-	    is_git(request, "application/vnd.git-lfs+json", "/objects/batch"))
+	if (request_kind_is_git_read(request))
 		return HANDLE_READ;
-	if (keyless_is_git_push(request))
+	if (request_kind_is_git_push(request))
 		return HANDLE_BYPASS;
 	if (access == ACCESS_BY_METHOD && pattern == PATTERN_NONE &&
 	    request_kind_may_be_inference(exchange)) {
@@ -163,7 +109,7 @@ static enum handling handle_declared(const struct policy *policy, struct exchang
 			       ? HANDLE_PROTECT
 			       : HANDLE_BYPASS;
 	if (!policy->action->forwards_invalid || !keyless_generates(mode) ||
-	    !keyless_generates(upstream_mode(policy, exchange->keyless)) ||
+	    !keyless_generates(keyless_upstream_mode(policy, exchange->keyless)) ||
 	    policy->upstream != exchange->upstream ||
 	    policy->max_body < policy->settings->limits.max_body)
 		return HANDLE_PROTECT;
@@ -330,7 +276,7 @@ static bool is_guarded(struct exchange *exchange)
 			return false;
 		if (!headers_is_override(&http->fields[i]))
 			continue;
-		subject = named_route_subject(exchange);
+		subject = interception_subject(exchange);
 		subject.method = http->fields[i].value;
 		kind = request_patterns_match(interception_of(exchange)->patterns, &subject);
 	}

@@ -18,16 +18,6 @@
 #include "gate/policy.h"
 #include "gate/query.h"
 
-struct pattern_subject named_route_subject(struct exchange *exchange)
-{
-	struct str target = exchange->full_target;
-
-	return (struct pattern_subject){.method = exchange->request.method,
-					.path = str_of(target.at, str_find(target, '?')),
-					.operations = exchange->operations,
-					.mem = &exchange->mem};
-}
-
 static bool is_operation(const struct named_pattern *named)
 {
 	return strcmp(named->pattern, PATTERN_OPERATION) == 0;
@@ -66,7 +56,7 @@ static void read_operations(const struct settings *settings, struct exchange *ex
 static void match_override(const struct settings *settings, struct exchange *exchange,
 			   struct str method)
 {
-	struct pattern_subject subject = named_route_subject(exchange);
+	struct pattern_subject subject = interception_subject(exchange);
 	enum pattern_fit unused;
 
 	if (!method.len || str_equal_nocase(method, subject.method))
@@ -79,7 +69,7 @@ static void match_override(const struct settings *settings, struct exchange *exc
 
 static void match(const struct settings *settings, struct exchange *exchange)
 {
-	struct pattern_subject subject = named_route_subject(exchange);
+	struct pattern_subject subject = interception_subject(exchange);
 	const struct http_request *http = &exchange->request;
 	struct str query = http->parts.query, name, value;
 	enum pattern_fit fit;

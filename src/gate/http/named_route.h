@@ -16,7 +16,4 @@ bool named_route_match(struct worker *worker, struct exchange *exchange,
 void named_route_begin(struct worker *worker, struct exchange *exchange,
 		       const struct action *action);
 
-/* What the run's patterns are compared with. */
-struct pattern_subject named_route_subject(struct exchange *exchange);
-
 #endif

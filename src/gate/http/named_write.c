@@ -3,7 +3,6 @@
 
 #include "core/name_words.h"
 #include "gate/caller/carriers.h"
-#include "gate/caller/header_roles.h"
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
 #include "gate/headers.h"
@@ -28,43 +27,7 @@ void named_write_identify(struct request *request)
 	input->named.is_attached = true;
 	input->named.target.account = run->account;
 	input->named.credential = (int64_t)input->caller.evidence.signer;
-	input->named.user = named_write_user(settings, &exchange->request);
-}
-
-static uint64_t user_of_cookies(const struct settings *settings, struct str cookies)
-{
-	struct str cookie;
-	uint64_t sum = 0;
-
-	while (cookies.len && str_split(&cookies, ';', &cookie)) {
-		size_t equals = str_find(cookie, '=');
-		const struct header_name name = {HEADER_COOKIE,
-						 str_trim(str_of(cookie.at, equals))};
-
-		if (header_role_of(settings, name) != HEADER_IGNORED)
-			sum += principal_user(str_from_index(cookie, equals + 1));
-	}
-	return sum;
-}
-
-/* A secret that selects a tenant cannot be in the key, which must survive its renewal. */
-int64_t named_write_user(const struct settings *settings, const struct http_request *http)
-{
-	uint64_t sum = tenant_digests_of(settings, http).secret;
-
-	if (settings->accounts.from == SETTINGS_ACCOUNTS_JWT) /* its subjects share an account */
-		return 0;
-	for (size_t i = 0; i < http->field_count; i++) {
-		const struct http_field *field = &http->fields[i];
-
-		if (str_equal_nocase(field->name, STR("Cookie")))
-			sum += user_of_cookies(settings, field->value);
-		else if (str_equal_nocase(field->name, STR("Authorization")) ||
-			 (str_contains(field->value, STR("eyJ")) && /* as every JWT starts */
-			  !str_equal_nocase(field->name, STR("Proxy-Authorization"))))
-			sum += principal_user(field->value);
-	}
-	return (int64_t)sum;
+	input->named.user = principal_request_user(settings, &exchange->request);
 }
 
 void named_write_before_claim(struct request *request)

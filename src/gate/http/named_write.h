@@ -10,9 +10,6 @@ void named_write_identify(struct request *request);
 /* Offers its credential to the probe of an unknown write that has its key. */
 void named_write_before_claim(struct request *request);
 
-/* For named_caller.user. */
-int64_t named_write_user(const struct settings *settings, const struct http_request *http);
-
 /* A JSON-RPC client accepts only a response with its own `id`, so a replay gets that one. */
 void named_write_adapt_replay(struct request *request);
 

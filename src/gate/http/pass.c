@@ -13,6 +13,7 @@
  */
 #include "gate/http/pass.h"
 
+#include "config/named.h"
 #include "core/token.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/forwarded_headers.h"

@@ -12,6 +12,7 @@
 #include "gate/flow/request.h"
 #include "gate/headers.h"
 #include "gate/http/intercepted.h"
+#include "gate/http/intercepted_claim.h"
 #include "gate/http/keyless.h"
 #include "gate/http/request_digests.h"
 #include "gate/http/request_key.h"

@@ -7,11 +7,13 @@
 #include "gate/http/pass_report.h"
 
 #include "gate/caller/names.h"
+#include "gate/coverage.h"
 #include "gate/headers.h"
 #include "gate/http/call_trace.h"
 #include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
 #include "gate/http/recent_writes.h"
+#include "gate/http/request_kind.h"
 #include "gate/http/secret_path.h"
 #include "gate/http/unreachable.h"
 #include "gate/interception.h"
@@ -37,7 +39,7 @@ static enum report_kind why_unprotected(const struct pass_report *report)
 	const struct policy *policy = report->policy;
 
 	if (report->is_recorded || (policy->action && policy->action->is_natural) ||
-	    keyless_is_git_push(http))
+	    request_kind_is_git_push(http))
 		return REPORT_NONE;
 	if ((http->framing == HTTP_LENGTH && http->length > policy->max_body) ||
 	    report->exchange->body_text.len > policy->max_body)

@@ -15,7 +15,6 @@
 #include "gate/flow/request.h"
 #include "gate/headers.h"
 #include "gate/http/call_trace.h"
-#include "gate/http/named_route.h"
 #include "gate/http/sigv4.h"
 #include "gate/interception.h"
 
@@ -75,7 +74,7 @@ static enum pattern_kind matching_pattern(struct exchange *exchange)
 	if (!interception)
 		return PATTERN_NONE;
 	if (!exchange->has_pattern) {
-		struct pattern_subject subject = named_route_subject(exchange);
+		struct pattern_subject subject = interception_subject(exchange);
 
 		exchange->pattern = request_patterns_match(interception->patterns, &subject);
 	}
@@ -309,4 +308,24 @@ bool request_kind_may_create(const struct exchange *exchange)
 		return !naming_is_access_check(sent_path(exchange));
 	return reads_media_type(&exchange->request, &type) && type.type.len &&
 	       media_type_kind(&type) == BODY_JSON && !sign_in_is_path(sent_path(exchange));
+}
+
+static bool is_git(const struct http_request *request, const char *media_type, const char *ending)
+{
+	struct str path = request->parts.path;
+
+	return str_starts_with_nocase(headers_value(request, STR("Content-Type")),
+				      str_from(media_type)) &&
+	       str_ends_with(path, str_from(ending));
+}
+
+bool request_kind_is_git_push(const struct http_request *request)
+{
+	return is_git(request, "application/x-git-receive-pack-request", "/git-receive-pack");
+}
+
+bool request_kind_is_git_read(const struct http_request *request)
+{
+	return is_git(request, "application/x-git-upload-pack-request", "/git-upload-pack") ||
+	       is_git(request, "application/vnd.git-lfs+json", "/objects/batch");
 }

@@ -10,12 +10,12 @@
 #include "gate/caller/carriers.h"
 #include "gate/caller/header_check.h"
 #include "gate/caller/names.h"
+#include "gate/caller/principal.h"
 #include "gate/caller/random_key.h"
 #include "gate/flow/delivery.h"
 #include "gate/flow/task.h"
 #include "gate/flow/task_scan.h"
 #include "gate/http/keyless.h"
-#include "gate/http/named_write.h"
 #include "gate/http/request_digests.h"
 #include "gate/http/request_key.h"
 #include "gate/http/request_kind.h"
@@ -202,7 +202,7 @@ static int read_credential(const struct request *request, struct store_task *tas
 	hasher_add_part(&hasher, caller.evidence.signer ? STR("") : caller.account);
 	header_digests_hash(&request->headers, ~(1u << HEADER_CREDENTIAL), &hasher);
 	task->credential = hasher_end_number(&hasher) & INT64_MAX;
-	task->user = named_write_user(request->policy.settings, &exchange->request);
+	task->user = principal_request_user(request->policy.settings, &exchange->request);
 	return 0;
 }
 

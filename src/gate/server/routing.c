@@ -4,10 +4,11 @@
 #include "config/mcp.h"
 #include "gate/caller/account.h"
 #include "gate/caller/caller_jwt.h"
+#include "gate/coverage.h"
 #include "gate/headers.h"
 #include "gate/http/call_trace.h"
 #include "gate/http/face.h"
-#include "gate/http/keyless.h"
+#include "gate/http/keyless_route.h"
 #include "gate/http/named_route.h"
 #include "gate/http/pass.h"
 #include "gate/http/status.h"
@@ -67,7 +68,7 @@ static void pass(struct worker *worker, struct exchange *exchange, const struct 
 static void note_patterns(const struct settings *settings, struct exchange *exchange)
 {
 	const struct interception *run = interception_of(exchange);
-	struct pattern_subject subject = named_route_subject(exchange);
+	struct pattern_subject subject = interception_subject(exchange);
 
 	coverage_match(run->coverage, settings, run->patterns, &subject);
 }

@@ -7,10 +7,10 @@
  */
 #include "core/fingerprint/coding.h"
 #include "core/text.h"
+#include "gate/coverage.h"
 #include "gate/headers.h"
 #include "gate/http/intercepted.h"
 #include "gate/http/keyless.h"
-#include "gate/http/named_route.h"
 #include "gate/http/pass.h"
 #include "gate/http/request_kind.h"
 #include "gate/http/status.h"
@@ -183,7 +183,7 @@ static struct mcp_session *find_session(struct arrival *it, struct str account)
 
 static void read_route(const struct arrival *it, struct mcp_session *session)
 {
-	struct pattern_subject subject = named_route_subject(it->exchange);
+	struct pattern_subject subject = interception_subject(it->exchange);
 	enum pattern_kind kind = request_patterns_match(it->run->patterns, &subject);
 	const struct named_pattern *named = it->exchange->named;
 

@@ -6,9 +6,9 @@
 #include "gate/caller/carriers.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/header_check.h"
+#include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
 #include "gate/http/keyless.h"
-#include "gate/http/named_write.h"
 #include "gate/http/request_kind.h"
 #include "mcp/protocol/headers.h"
 
@@ -110,7 +110,7 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 	header_digests_hash(&headers, 0, &hasher);
 	envelope->scope = hasher_end_number(&hasher) & INT64_MAX;
 	if (settings->named.has_keys || session->run->task_run.run)
-		envelope->named.user = named_write_user(settings, &exchange->request);
+		envelope->named.user = principal_request_user(settings, &exchange->request);
 	if (settings->named.has_keys)
 		read_named(envelope, &subject, &exchange->request, &headers);
 	return true;
