@@ -3,7 +3,6 @@ sources += files(
   'access_token.c',
   'backoff.c',
   'caller.c',
-  'creation.c',
   'date_format.c',
   'graphql.c',
   'graphql_arguments.c',
@@ -26,7 +25,6 @@ sources += files(
   'refusal.c',
   'request_pattern.c',
   'secret.c',
-  'sign_in.c',
   'text.c',
   'token.c',
   'token_shape.c')
@@ -37,6 +35,6 @@ subdir('rules')
 
 sources += files(
   'graphql_response.c',
-  'named_read.c',
-  'named_read_model.c',
   'webhook.c')
+
+subdir('guess')

@@ -99,7 +99,7 @@ struct worker {
 	size_t tunnels;		      /* WebSockets, including their handshakes */
 	struct check_cache *checks;   /* credentials that hold; NULL: none is remembered */
 	struct replay_cache *replays; /* NULL until the first replay */
-	struct list receipts;	      /* see flow/delivery.h; zero until the first */
+	struct list receipts;	      /* see flow/repeat/delivery.h; zero until the first */
 
 	/* what the control thread asks for; each may come on the heels of another */
 	struct loop_post reload, drain, give_up, stop;

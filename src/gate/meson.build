@@ -2,7 +2,6 @@
 sources += files(
   'gate.h',
   'adoption.c',
-  'coverage.c',
   'edits.c',
   'headers.c',
   'key_declaration.c',
@@ -14,13 +13,11 @@ sources += files(
   'project.c',
   'query.c',
   'reads.c',
-  'report_place.c',
-  'report_text.c',
   'resource_limits.c',
   'restore_hold.c',
-  'run_report.c',
   'station.c',
   'trailers.c',
+  'tunnel.c',
   'waiting.c')
 
 subdir('view')
@@ -32,6 +29,8 @@ subdir('notify')
 subdir('upstream')
 subdir('background')
 subdir('flow')
+subdir('guess')
+subdir('report')
 subdir('http')
 subdir('peers')
 subdir('server')

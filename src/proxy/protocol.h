@@ -13,8 +13,8 @@
 
 #include "attach/control.h"
 #include "attach/record.h"
-#include "gate/coverage.h"
 #include "gate/interception.h"
+#include "gate/report/coverage.h"
 #include "net/addresses.h"
 #include "proxy/egress.h"
 

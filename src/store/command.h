@@ -173,7 +173,7 @@ struct store_claim {
 	struct rule_facts rules;
 	const struct rule_facts *legacy_rules; /* under caller.legacy_account; or NULL */
 	const struct store_named *named;       /* or NULL */
-	const struct old_keys *old_keys;       /* see logic/old_keys.h; or NULL */
+	const struct old_keys *old_keys;       /* see logic/keys/old_keys.h; or NULL */
 	struct store_request request;	       /* if it is to be stored */
 	struct store_repeat repeat;
 	struct str marker; /* of its task; or empty */

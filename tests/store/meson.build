@@ -15,7 +15,7 @@ test('store contract', executable('test_store_contract', 'test_contract.c',
 test('store lists', executable('test_store_lists', 'test_lists.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
-test('store search', executable('test_store_search', 'test_search.c',
+test('store search', executable('test_store_search', 'logic/test_search.c',
   dependencies: store_dep), suite: 'store', timeout: 120)
 
 test('store attempts', executable('test_store_attempts', 'test_attempts.c',
@@ -39,10 +39,10 @@ test('store audit rows', executable('test_store_audit_rows', 'test_audit_rows.c'
 test('store audit index', executable('test_store_audit_index', 'test_audit_index.c', 'logged.c',
   dependencies: store_dep), suite: 'store', timeout: 240)
 
-test('store purge', executable('test_store_purge', 'test_purge.c', 'logged.c',
+test('store purge', executable('test_store_purge', 'logic/test_purge.c', 'logged.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
-test('store aliases', executable('test_store_aliases', 'test_aliases.c', 'logged.c',
+test('store aliases', executable('test_store_aliases', 'logic/test_aliases.c', 'logged.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
 test('store published', executable('test_store_published', 'test_published.c',
@@ -57,7 +57,7 @@ test('store documents', executable('test_store_documents', 'test_documents.c',
 test('store committer', executable('test_store_committer', 'test_committer.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
-test('store batches', executable('test_store_batches', 'test_batches.c', 'logged.c',
+test('store batches', executable('test_store_batches', 'sqlite/test_batches.c', 'logged.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
 test('store sealed', executable('test_store_sealed', 'test_sealed.c',
@@ -66,7 +66,7 @@ test('store sealed', executable('test_store_sealed', 'test_sealed.c',
 test('store tokens', executable('test_store_tokens', 'test_tokens.c',
   dependencies: store_dep), suite: ['slow', 'volume'], timeout: 480)
 
-test('store index', executable('test_store_index', 'test_index.c',
+test('store index', executable('test_store_index', 'sqlite/test_index.c',
   dependencies: store_dep), suite: ['slow', 'volume'], timeout: 240)
 
 test('store rules', executable('test_store_rules', 'test_rules.c',
@@ -87,7 +87,7 @@ test('store errands', executable('test_store_errands', 'test_errands.c',
 test('store notices', executable('test_store_notices', 'test_notices.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
-test('store blocking', executable('test_store_blocking', 'test_blocking.c',
+test('store blocking', executable('test_store_blocking', 'logic/test_blocking.c',
   dependencies: store_dep), suite: 'store', timeout: 120)
 
 test('store approvals', executable('test_store_approvals', 'test_approvals.c',
@@ -99,16 +99,16 @@ test('store ledger approvals', executable('test_store_ledger_approvals',
 test('store model', executable('test_store_model', 'test_model.c',
   dependencies: store_dep), suite: 'store', timeout: 120)
 
-test('store clock steps', executable('test_store_clock_steps', 'test_clock_steps.c',
+test('store clock steps', executable('test_store_clock_steps', 'logic/test_clock_steps.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
-test('store jobs', executable('test_store_jobs', 'test_jobs.c',
+test('store jobs', executable('test_store_jobs', 'logic/test_jobs.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
-test('store accounts', executable('test_store_accounts', 'test_accounts.c',
+test('store accounts', executable('test_store_accounts', 'logic/test_accounts.c',
   dependencies: store_dep), suite: 'store', timeout: 60)
 
 # Run by on-postgres.
-executable('test_store_postgres', 'test_postgres.c', dependencies: store_dep)
+executable('test_store_postgres', 'postgres/test_postgres.c', dependencies: store_dep)
 
 executable('bench_store', 'bench_store.c', dependencies: counterfoil_dep)

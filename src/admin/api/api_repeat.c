@@ -9,7 +9,7 @@
 #include "config/mcp.h"
 #include "core/path_mask.h"
 #include "gate/caller/random_key.h"
-#include "gate/http/keyless.h"
+#include "gate/guess/keyless.h"
 
 enum { WHY_MAX = 2000 };
 

@@ -10,8 +10,8 @@
 #include "audit/verify/verification.h"
 #include "core/rules/inquiry.h"
 #include "gate/background/background.h"
-#include "gate/http/keyless_report.h"
 #include "gate/peers/peers.h"
+#include "gate/report/keyless_report.h"
 
 #include <stddef.h>
 #include <stdio.h>

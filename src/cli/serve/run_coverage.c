@@ -2,7 +2,7 @@
 #include "cli/serve/run_coverage.h"
 
 #include "config/profiles.h"
-#include "gate/coverage.h"
+#include "gate/report/coverage.h"
 
 enum { PATTERN_MEMORY = 4 * 1024 * 1024, HOSTS_SHOWN = 20 };
 

@@ -3,7 +3,7 @@
  */
 #include "config/openapi/import_parts.h"
 
-#include "core/named_read.h"
+#include "core/guess/named_read.h"
 #include "core/text.h"
 
 enum { NAME_ROOM = 8 }; /* bytes of a name that are kept for _2, _3, … */

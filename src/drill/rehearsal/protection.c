@@ -10,7 +10,7 @@
 #include "drill/rehearsal/protection.h"
 
 #include "base/err.h"
-#include "gate/http/keyless.h"
+#include "gate/guess/keyless.h"
 
 #include <stdarg.h>
 #include <stdio.h>

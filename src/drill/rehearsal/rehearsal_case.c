@@ -11,7 +11,7 @@
 #include "drill/cases/body.h"
 #include "drill/cases/judge.h"
 #include "drill/rehearsal/protection.h"
-#include "gate/http/keyless.h"
+#include "gate/guess/keyless.h"
 
 #include <stdio.h>
 

@@ -56,7 +56,7 @@ struct request_input {
 	struct task_run tasks[TASK_KINDS];  /* set before the first claim */
 	int64_t confirmed_ms; /* Unix time: it is confirmed as a repeat of older writes; or 0 */
 
-	/* With policy_has_named_key(); see gate/flow/named.h. */
+	/* With policy_has_named_key(); see gate/flow/keys/named.h. */
 	struct {
 		struct named_target target; /* for HTTP, only its account and tenant */
 		struct str former_server;   /* whose keys also hold; or empty */

@@ -5,7 +5,7 @@
 #include "gate/flow/request.h"
 
 #include "core/refusal.h"
-#include "gate/flow/client_key.h"
+#include "gate/flow/keys/client_key.h"
 
 static bool is_own_attempt(const struct request *request)
 {

@@ -4,7 +4,7 @@
 #include "core/fingerprint/earlier.h"
 #include "gate/caller/account.h"
 #include "gate/caller/caller.h"
-#include "gate/flow/client_key.h"
+#include "gate/flow/keys/client_key.h"
 #include "gate/flow/parse.h"
 #include "gate/flow/recognise.h"
 #include "gate/flow/request.h"
@@ -13,7 +13,7 @@
 #include "core/rules/mask.h"
 #include "core/token.h"
 #include "gate/flow/inbox.h"
-#include "gate/flow/named.h"
+#include "gate/flow/keys/named.h"
 #include "gate/profile_key.h"
 
 #include <stdio.h>

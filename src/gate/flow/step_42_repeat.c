@@ -15,8 +15,8 @@
 
 #include "base/err.h"
 #include "gate/caller/header_check.h"
-#include "gate/flow/delivery.h"
-#include "gate/flow/task.h"
+#include "gate/flow/repeat/delivery.h"
+#include "gate/flow/repeat/task.h"
 #include "store/logic/rules.h"
 
 #include <sys/param.h>

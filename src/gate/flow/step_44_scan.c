@@ -7,7 +7,7 @@
  * none imports all others provisionally, because they may hold it. Each credential reads the list
  * for itself, because an upstream may show a user only their own items.
  */
-#include "gate/flow/task_scan.h"
+#include "gate/flow/repeat/task_scan.h"
 
 #include "gate/upstream/marking.h"
 

@@ -13,7 +13,7 @@
 #include "gate/background/background.h"
 #include "gate/background/plan.h"
 #include "gate/flow/preview.h"
-#include "gate/flow/task.h"
+#include "gate/flow/repeat/task.h"
 #include "http/response_reader.h"
 
 static enum outcome outcome_of(const struct request *request)

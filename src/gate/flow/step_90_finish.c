@@ -7,7 +7,7 @@
  * the log says it all, without anything secret.
  */
 #include "gate/caller/account.h"
-#include "gate/flow/named.h"
+#include "gate/flow/keys/named.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/request.h"
 

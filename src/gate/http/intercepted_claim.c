@@ -3,9 +3,9 @@
 
 #include "base/err.h"
 #include "gate/flow/request.h"
-#include "gate/http/keyless.h"
-#include "gate/http/recent_writes.h"
-#include "gate/http/request_kind.h"
+#include "gate/guess/keyless.h"
+#include "gate/guess/recent_writes.h"
+#include "gate/guess/request_kind.h"
 
 enum { LOST_MAX = 2 * RECENT_WRITES_MAX }; /* the ring's, and as many that are still in flight */
 

@@ -11,15 +11,15 @@
 #include "gate/http/keyless_route.h"
 
 #include "config/named.h"
-#include "core/named_read.h"
+#include "core/guess/named_read.h"
 #include "core/text.h"
+#include "gate/guess/request_kind.h"
+#include "gate/guess/task_write.h"
 #include "gate/headers.h"
 #include "gate/http/face.h"
 #include "gate/http/pass.h"
-#include "gate/http/request_kind.h"
-#include "gate/http/task_write.h"
-#include "gate/http/tunnel.h"
 #include "gate/interception.h"
+#include "gate/tunnel.h"
 
 enum handling {
 	HANDLE_PROTECT,

@@ -8,15 +8,15 @@
 
 #include "config/named.h"
 #include "core/text.h"
-#include "gate/flow/named.h"
+#include "gate/flow/keys/named.h"
 #include "gate/headers.h"
 #include "gate/http/face.h"
 #include "gate/http/pass.h"
 #include "gate/http/status.h"
-#include "gate/http/tunnel.h"
 #include "gate/operations.h"
 #include "gate/policy.h"
 #include "gate/query.h"
+#include "gate/tunnel.h"
 
 static bool is_operation(const struct named_pattern *named)
 {

@@ -5,8 +5,8 @@
 #include "gate/caller/caller.h"
 #include "gate/headers.h"
 #include "gate/http/cors.h"
-#include "gate/http/intercepted.h"
-#include "gate/http/tunnel.h"
+#include "gate/report/intercepted.h"
+#include "gate/tunnel.h"
 
 void pass_send_problem(struct pass *pass, struct problem_facts facts, struct str headers)
 {

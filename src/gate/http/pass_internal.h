@@ -5,7 +5,7 @@
 #include "gate/credential/credential.h"
 #include "gate/http/pass.h"
 #include "gate/http/pass_record.h"
-#include "gate/http/pass_report.h"
+#include "gate/report/pass_report.h"
 
 enum {
 	PASS_UPLOAD_MAX = 256 * 1024,  /* bytes from the client that wait for the service */

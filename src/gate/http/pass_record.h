@@ -7,7 +7,7 @@
 #ifndef GATE_HTTP_PASS_RECORD_H
 #define GATE_HTTP_PASS_RECORD_H
 
-#include "gate/flow/recorder.h"
+#include "gate/report/recorder.h"
 
 struct pass_record;
 

@@ -4,9 +4,9 @@
  */
 #include "gate/http/problem_format.h"
 
+#include "gate/guess/sdk.h"
+#include "gate/guess/sigv4.h"
 #include "gate/headers.h"
-#include "gate/http/sdk.h"
-#include "gate/http/sigv4.h"
 
 enum { QUALITY_MAX = 1000 };
 enum match { MATCH_NONE, MATCH_ANY, MATCH_TYPE, MATCH_EXACT, MATCH_COUNT };

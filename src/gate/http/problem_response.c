@@ -3,9 +3,9 @@
  * format the client can parse, and tells SDKs whether an automatic retry can help.
  */
 #include "base/shell_word.h"
+#include "gate/guess/sdk.h"
 #include "gate/headers.h"
 #include "gate/http/problem_format.h"
-#include "gate/http/sdk.h"
 #include "gate/interception.h"
 #include "gate/metrics.h"
 #include "gate/problem.h"

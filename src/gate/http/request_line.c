@@ -4,7 +4,7 @@
  */
 #include "gate/http/request_line.h"
 
-#include "gate/http/secret_path.h"
+#include "gate/flow/secret_path.h"
 #include "gate/http/trace.h"
 
 void request_line_begin(struct log_line *line, const struct gate *gate, const struct policy *policy,

@@ -4,7 +4,7 @@
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/request.h"
-#include "gate/http/secret_path.h"
+#include "gate/flow/secret_path.h"
 #include "gate/http/trace.h"
 #include "gate/peers/peers.h"
 

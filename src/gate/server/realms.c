@@ -8,7 +8,7 @@
  * realm named after that server. A realm stays the same while either of the two does. Under
  * `serve`, its own settings take the place of that record.
  *
- * Keys of earlier releases have the plain name, whoever made them; see store/logic/old_keys.h.
+ * Keys of earlier releases have the plain name, whoever made them; see store/logic/keys/old_keys.h.
  */
 #include "gate/server/realms.h"
 

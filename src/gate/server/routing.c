@@ -4,17 +4,17 @@
 #include "config/mcp.h"
 #include "gate/caller/account.h"
 #include "gate/caller/caller_jwt.h"
-#include "gate/coverage.h"
+#include "gate/guess/call_trace.h"
 #include "gate/headers.h"
-#include "gate/http/call_trace.h"
 #include "gate/http/face.h"
 #include "gate/http/keyless_route.h"
 #include "gate/http/named_route.h"
 #include "gate/http/pass.h"
 #include "gate/http/status.h"
-#include "gate/http/tunnel.h"
 #include "gate/interception.h"
 #include "gate/policy.h"
+#include "gate/report/coverage.h"
+#include "gate/tunnel.h"
 
 static bool has_token(const struct settings *settings, const struct http_request *request)
 {

@@ -1,10 +1,10 @@
 /* Finds a write's default reference. This runs for every write, so it builds no JSON tree. */
 #include "gate/upstream/default_reference.h"
 
-#include "core/creation.h"
+#include "core/guess/creation.h"
+#include "core/guess/sign_in.h"
 #include "core/rules/mask.h"
 #include "core/rules/tool_call.h"
-#include "core/sign_in.h"
 #include "json/scan.h"
 
 enum {

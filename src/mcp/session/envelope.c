@@ -8,8 +8,8 @@
 #include "gate/caller/header_check.h"
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
-#include "gate/http/keyless.h"
-#include "gate/http/request_kind.h"
+#include "gate/guess/keyless.h"
+#include "gate/guess/request_kind.h"
 #include "mcp/protocol/headers.h"
 
 #include <sodium.h>

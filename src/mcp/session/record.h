@@ -2,7 +2,7 @@
 #ifndef MCP_SESSION_RECORD_H
 #define MCP_SESSION_RECORD_H
 
-#include "gate/flow/recorder.h"
+#include "gate/report/recorder.h"
 #include "mcp/session/named.h"
 
 enum { MCP_BATCH_RECORDED_MAX = 64 }; /* later messages of a batch pass without a record */

@@ -4,7 +4,7 @@
  * breaks off is resumed with GET, which cannot repeat a write.
  */
 #include "base/fair.h"
-#include "gate/http/unreachable.h"
+#include "gate/report/unreachable.h"
 #include "mcp/protocol/events.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/intercepted.h"

@@ -8,7 +8,7 @@
 #include "attach/control.h"
 #include "attach/hub.h"
 #include "gate/flow/request.h"
-#include "gate/http/call_trace.h"
+#include "gate/guess/call_trace.h"
 #include "gate/project.h"
 #include "mcp/process/scope.h"
 #include "mcp/session/buffers.h"

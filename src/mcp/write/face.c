@@ -6,8 +6,8 @@
 #include "mcp/tools/tools.h"
 
 #include "core/path_mask.h"
-#include "gate/flow/delivery.h"
-#include "gate/flow/task.h"
+#include "gate/flow/repeat/delivery.h"
+#include "gate/flow/repeat/task.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
 

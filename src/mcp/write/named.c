@@ -1,4 +1,4 @@
-/* Describes the server and the caller of a named tool call (see gate/flow/named.h). */
+/* Describes the server and the caller of a named tool call (see gate/flow/keys/named.h). */
 #include "mcp/session/named.h"
 
 #include "core/rules/response.h"

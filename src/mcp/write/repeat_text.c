@@ -2,7 +2,7 @@
 #include "mcp/tools/tools.h"
 
 #include "base/shell_word.h"
-#include "gate/http/keyless_report.h"
+#include "gate/report/keyless_report.h"
 
 #define NOTICE_FIELD "counterfoil_notice"
 

@@ -1,11 +1,11 @@
 /* Adds the calls of an intercepted server to its run's report and counters. */
-#include "gate/coverage.h"
-#include "gate/flow/rejection.h"
-#include "gate/flow/replay_report.h"
-#include "gate/flow/task.h"
-#include "gate/flow/task_scan.h"
-#include "gate/http/intercepted.h"
-#include "gate/http/keyless_report.h"
+#include "gate/flow/repeat/task.h"
+#include "gate/flow/repeat/task_scan.h"
+#include "gate/report/coverage.h"
+#include "gate/report/intercepted.h"
+#include "gate/report/keyless_report.h"
+#include "gate/report/rejection.h"
+#include "gate/report/replay_report.h"
 #include "mcp/session/intercepted.h"
 
 static struct report_item item_of(const struct mcp_session *session, struct str tool)

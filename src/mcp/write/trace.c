@@ -1,6 +1,6 @@
 /*
  * Traces the write calls of a wrapped server whose HTTP traffic is intercepted, and lets the retry
- * of a failed one go to the server if its trace allows that (see gate/http/call_trace.h).
+ * of a failed one go to the server if its trace allows that (see gate/guess/call_trace.h).
  *
  * A retry is an operation of its own. It never ends as "did not run", because the next identical
  * call would then run without the task.

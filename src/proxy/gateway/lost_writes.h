@@ -8,7 +8,7 @@
 
 #include "attach/hub.h"
 #include "gate/gate.h"
-#include "gate/http/recent_writes.h"
+#include "gate/guess/recent_writes.h"
 
 /* Waits for the store. Call it before the worker uses the rings. */
 void lost_writes_load(struct gate *gate, struct recent_writes *recent);

@@ -8,7 +8,7 @@
 #include "proxy/gateway/runs.h"
 
 #include "attach/settings.h"
-#include "gate/coverage.h"
+#include "gate/report/coverage.h"
 #include "proxy/gateway/lost_writes.h"
 #include "proxy/gateway/queries.h"
 #include "proxy/gateway/upstreams.h"

@@ -2,9 +2,9 @@
 #include "proxy/gateway/session.h"
 
 #include "gate/caller/names.h"
-#include "gate/flow/replay_report.h"
-#include "gate/flow/task_scan.h"
-#include "gate/http/keyless.h"
+#include "gate/flow/repeat/task_scan.h"
+#include "gate/guess/keyless.h"
+#include "gate/report/replay_report.h"
 #include "gate/run_report.h"
 #include "proxy/gateway/lost_writes.h"
 

@@ -2,8 +2,8 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
-#include "store/logic/freed_keys.h"
 #include "store/logic/hold.h"
+#include "store/logic/keys/freed_keys.h"
 #include "store/logic/repeat/evidence.h"
 #include "store/logic/repeat/task.h"
 

@@ -12,7 +12,7 @@
 
 #include "base/err.h"
 #include "core/rules/recovery_record.h"
-#include "store/logic/named_keys.h"
+#include "store/logic/keys/named_keys.h"
 #include "store/logic/repeat/task_list.h"
 #include "store/logic/rules.h"
 

@@ -3,7 +3,7 @@
 
 #include "core/rules/tool_call.h"
 #include "store/call_writes.h"
-#include "store/logic/freed_keys.h"
+#include "store/logic/keys/freed_keys.h"
 
 #include "base/err.h"
 

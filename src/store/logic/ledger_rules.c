@@ -12,11 +12,11 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
-#include "store/logic/former_keys.h"
-#include "store/logic/freed_keys.h"
 #include "store/logic/hold.h"
-#include "store/logic/named_keys.h"
-#include "store/logic/old_keys.h"
+#include "store/logic/keys/former_keys.h"
+#include "store/logic/keys/freed_keys.h"
+#include "store/logic/keys/named_keys.h"
+#include "store/logic/keys/old_keys.h"
 #include "store/logic/sharing.h"
 
 static int judge_lock(struct ledger *ledger, struct store_command *command,

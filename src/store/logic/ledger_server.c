@@ -8,7 +8,7 @@
 
 #include "base/err.h"
 #include "core/token.h"
-#include "store/logic/old_keys.h"
+#include "store/logic/keys/old_keys.h"
 #include "store/logic/rules.h"
 
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /*
  * The name and columns of each kind of alias (see alias.h). Both are a stored format, which earlier
- * releases read and write in a shared database. tests/store/test_aliases.c pins them.
+ * releases read and write in a shared database. tests/store/logic/test_aliases.c pins them.
  */
 #include "store/logic/ledger.h"
 

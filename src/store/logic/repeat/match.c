@@ -4,8 +4,8 @@
  */
 #include "store/logic/repeat/evidence.h"
 
-#include "store/logic/former_keys.h"
-#include "store/logic/old_keys.h"
+#include "store/logic/keys/former_keys.h"
+#include "store/logic/keys/old_keys.h"
 #include "store/logic/repeat/task.h"
 
 int match_read(struct ledger *ledger, const struct store_command *command, enum alias_kind kind,

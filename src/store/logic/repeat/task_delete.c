@@ -5,8 +5,8 @@
  */
 #include "store/logic/repeat/task_list.h"
 
-#include "core/creation.h"
 #include "core/fingerprint/coding.h"
+#include "core/guess/creation.h"
 #include "core/name_words.h"
 #include "core/text.h"
 #include "store/call_writes.h"

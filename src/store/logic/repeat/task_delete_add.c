@@ -10,7 +10,7 @@
  */
 #include "store/logic/repeat/task_list.h"
 
-#include "core/creation.h"
+#include "core/guess/creation.h"
 #include "core/query.h"
 
 enum { NO_FIELD = 1 }; /* what release 0.4.0 stores in that column */

@@ -1,8 +1,8 @@
 /* Reads and extends the lists of a task (see task_list.h). */
 #include "store/logic/repeat/task_list.h"
 
-#include "store/logic/freed_keys.h"
-#include "store/logic/named_keys.h"
+#include "store/logic/keys/freed_keys.h"
+#include "store/logic/keys/named_keys.h"
 #include "store/logic/rules.h"
 
 #include <sys/param.h>

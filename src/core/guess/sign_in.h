@@ -1,0 +1,23 @@
+/*
+ * Recognises a sign-in, which a restarted task sends again. Pure.
+ *
+ * Both its name and its response must show it, because a duplicate is worse than an old token.
+ */
+#ifndef CORE_GUESS_SIGN_IN_H
+#define CORE_GUESS_SIGN_IN_H
+
+#include "json/json.h"
+
+/* Does this path segment or operation name a token, a session or authentication? */
+bool sign_in_is_name(struct str name);
+
+/* Does the end of this path? */
+bool sign_in_is_path(struct str path);
+
+/* Does the end of this request's path, or the operation in its query or body? */
+bool sign_in_is_request(struct str path, struct str query, struct str body, struct arena *mem);
+
+/* For such a request: does `response` have a token that creation_has_credential() may miss? */
+bool sign_in_has_token(const struct json_value *response, struct str path, struct str request_body);
+
+#endif

@@ -1,0 +1,147 @@
+/*
+ * What a retry with the client's own key gets, by the state of the key's operation:
+ *
+ *   completed, or failed under a success status   the stored response, which the API also returns
+ *   refused with a 4xx                            a new operation, also with another body
+ *   not sent                                      that operation; with another body, a new one
+ *   unknown                                       the API's response to a resend
+ *   another account's                             a new operation (store/logic/ledger_shared_key.c)
+ *
+ * Under a stored credential all accounts are one to the API, which would return one account's
+ * response for another's equal key. Only the anonymous account's key is forwarded there.
+ */
+#include "gate/flow/keys/client_key.h"
+
+#include "core/rules/template.h"
+#include "gate/caller/account.h"
+#include "gate/flow/recognise.h"
+#include "gate/flow/repeat/action_intent.h"
+#include "gate/profile_key.h"
+#include "store/logic/rules.h"
+
+static bool has_stored_credential(const struct request *request)
+{
+	return policy_upstream(&request->policy)->credential.secret.len > 0;
+}
+
+struct str client_key_of(const struct request *request)
+{
+	const struct rule_downstream_key *rule = &request->policy.downstream_key;
+	const struct json_value *body = request->reading ? request->reading->body : NULL, *member;
+
+	if (!profile_key_applies(&request->policy) || policy_is_inbox(&request->policy) ||
+	    (has_stored_credential(request) &&
+	     !str_equal(request->account, STR(ACCOUNT_ANONYMOUS))))
+		return STR("");
+	if (rule->header.len)
+		return request_header(request, rule->header);
+	member = body && body->type == JSON_OBJECT ? json_member(body, rule->field) : NULL;
+	return member && member->type == JSON_STRING ? member->string : STR("");
+}
+
+void client_key_record(const struct request *request, struct recovery_record *recovery,
+		       struct store_claim *claim)
+{
+	const struct policy *policy = &request->policy;
+
+	if (!profile_key_applies(policy))
+		return;
+	recovery->key = client_key_of(request);
+	recovery->key_source = recovery->key.len ? RECOVERY_KEY_CLIENTS : RECOVERY_KEY_DERIVED;
+	/* A second budget for one payment would double what may be refunded. */
+	if (has_stored_credential(request) || request->rules.opens_budget)
+		return;
+	claim->key_sharing = (struct store_key_sharing){
+		.for_ms = profile_key_usable_ms(policy),
+		/* The probe is stored with the client's key in it. */
+		.may_adopt = !recovery->key.len || !policy->action ||
+			     !template_has(policy->action->probe.get, STR(TEMPLATE_DOWNSTREAM_KEY)),
+		.is_header = policy->downstream_key.header.len > 0,
+	};
+}
+
+/* The client of an approved or queued write retries to fetch its result, and must get it. */
+static bool is_refused(const struct request *request, bool is_altered)
+{
+	const struct store_operation *operation = &request->command.operation;
+	int status = operation->answer.status;
+
+	return operation->state == STATE_FAILED && status / 100 == 4 &&
+	       !outcome_is_inconclusive(status) && !operation->decided_by.len &&
+	       (is_altered || !operation->is_dispatched);
+}
+
+/* After a definite failure or a replacement, the unchanged retry of a named write is a new claim.
+ */
+static bool retries_named_failure(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+
+	if (!request->policy.is_named || !request->input.intercepted || operation->is_dispatched ||
+	    !hash_equal(&operation->fingerprint, &request->fingerprint))
+		return false;
+	if (operation->state == STATE_CANCELLED)
+		return request->named && str_equal(operation->decided_by, STR("gate"));
+	return operation->state == STATE_FAILED && !operation->decided_by.len &&
+	       !outcome_is_inconclusive(operation->answer.status);
+}
+
+/* A request that has waited for this operation gets its result. */
+static bool may_take_key(const struct request *request)
+{
+	return !request->is_reuse && !request->result.has_operation &&
+	       operation_id_equal(&request->replaces, &(struct operation_id){0}) &&
+	       !request->input.repeat.match && !request->command.claim.earlier.found_by;
+}
+
+bool client_key_is_reusable(const struct request *request)
+{
+	return request->input.intercepted && !request->input.repeat.match &&
+	       (!request->policy.action || request->policy.is_named);
+}
+
+bool client_key_retries_refusal(const struct request *request)
+{
+	return client_key_is_reusable(request) && may_take_key(request) &&
+	       record_is_refusal(&request->command.operation) &&
+	       !operation_id_equal(&request->command.operation.id, &request->input.missed_refusal);
+}
+
+bool client_key_starts_anew(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+	const struct recovery_record recovery = recovery_record_read(operation->probe);
+	bool is_altered = !hash_equal(&operation->fingerprint, &request->fingerprint);
+
+	if (!may_take_key(request))
+		return false;
+	if (recovery.key_source != RECOVERY_KEY_CLIENTS)
+		return retries_named_failure(request);
+	if (!str_equal(recovery.key, client_key_of(request)) ||
+	    time_add(operation->sent_ms, profile_key_usable_ms(&request->policy)) <=
+		    env_wall_ms(request->loop->env))
+		return false;
+	return is_refused(request, is_altered) || (is_altered && record_is_dormant(operation));
+}
+
+bool client_key_was_passed_on(const struct request *request)
+{
+	return (profile_key_applies(&request->policy) || request->policy.may_be_edit) &&
+	       !request->input.repeat.match && !request->is_reuse &&
+	       (request->is_claimed ||
+		(request->has_looked && request->epoch != request->looked_epoch));
+}
+
+/* An action's `fields` may leave the token out of the fingerprint. */
+bool client_key_has_same_token(struct request *request)
+{
+	enum { TOKEN_LIFETIME_MS = 5 * 60 * 1000 }; /* some services forget a token this soon */
+	const struct store_operation *earlier = &request->command.operation;
+
+	return request->input.has_client_token && !action_intent_uses_fields(request) &&
+	       !request->rules.has_lock && !earlier->is_dispatched && !earlier->job.accepted_ms &&
+	       str_equal(earlier->action, policy_action_name(&request->policy)) &&
+	       env_wall_ms(request->loop->env) - earlier->sent_ms < TOKEN_LIFETIME_MS &&
+	       header_digests_match_but_credentials(earlier->header_digests, &request->headers) &&
+	       recognise_has_content_of(request, earlier);
+}

@@ -1,0 +1,35 @@
+/*
+ * The client's own key for an API that deduplicates by it (see gate/profile_key.h).
+ */
+#ifndef GATE_FLOW_KEYS_CLIENT_KEY_H
+#define GATE_FLOW_KEYS_CLIENT_KEY_H
+
+#include "core/rules/recovery_record.h"
+#include "gate/flow/request.h"
+
+/* The key to forward, once the body is read. Empty: the gateway derives one, or none applies. */
+struct str client_key_of(const struct request *request);
+
+/* Sets the key in `recovery`, and tells the claim which other accounts may share it. */
+void client_key_record(const struct request *request, struct recovery_record *recovery,
+		       struct store_claim *claim);
+
+/*
+ * Has the request met an operation of its key that did not execute, so that the API would judge the
+ * request anew? It then becomes a new operation, which passes its own rules and approval.
+ */
+bool client_key_starts_anew(const struct request *request);
+
+/* In a run, the key of a write without an action, or of a named one, outlasts a refusal. */
+bool client_key_is_reusable(const struct request *request);
+
+/* Has such a write met a refusal that its client has got? Then it starts anew too. */
+bool client_key_retries_refusal(const struct request *request);
+
+/* Was the request, or the resend that it asked for, sent under a profile's key or as an edit? */
+bool client_key_was_passed_on(const struct request *request);
+
+/* Does it repeat the operation that it has met, with a client token that AWS still knows? */
+bool client_key_has_same_token(struct request *request);
+
+#endif

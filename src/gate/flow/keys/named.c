@@ -1,0 +1,226 @@
+/* Reads the business keys of a named write, and explains what they decided (see named.h). */
+#include "gate/flow/keys/named.h"
+
+#include "base/err.h"
+#include "config/hosts.h"
+#include "gate/flow/recognise.h"
+#include "gate/operations.h"
+#include "store/logic/rules.h"
+#include "json/scan.h"
+
+#include <sys/param.h>
+
+static int describe(struct request *request, struct arena *mem, struct named_request *out);
+static int add_keys(struct request *request, struct named_request *subject, struct arena *mem,
+		    struct str *out_missing);
+static int add_former_key(struct request *request, struct named_request subject, struct arena *mem);
+static void add_rule(struct request *request);
+static enum step refuse(struct request *request, const struct payload *payload, struct str missing);
+
+enum step named_read_keys(struct request *request)
+{
+	const struct request_input *input = &request->input;
+	const struct http_request head = {.method = input->method,
+					  .parts = input->parts,
+					  .fields = (struct http_field *)input->fields,
+					  .field_count = input->field_count};
+	struct payload payload;
+	struct named_request subject = {.payload = &payload};
+	struct str missing = STR("");
+	struct arena mem;
+	int r;
+
+	arena_init(&mem, request->mem->ceiling);
+	payload = operations_read(request->policy.settings, request->policy.upstream, &head,
+				  input->body, &mem);
+	if (request->policy.transport) /* a tool's arguments are data, whatever they resemble */
+		payload = (struct payload){.json = payload.json, .is_unreadable = !payload.json};
+	r = payload.operations.kind > OPERATIONS_ONE ? PAYLOAD_ABSENT
+						     : describe(request, &mem, &subject);
+	if (r == 0)
+		r = add_keys(request, &subject, &mem, &missing);
+	if (r == 0 && input->named.former_server.len)
+		r = add_former_key(request, subject, &mem);
+	if (r == 0 && payload.is_rpc)
+		request->rpc_id = arena_str(request->mem, payload_rpc_id(&payload));
+	arena_fini(&mem);
+	if (r < 0)
+		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
+	if (r != 0)
+		return refuse(request, &payload, missing);
+	add_rule(request);
+	return STEP_CLAIM;
+}
+
+static int describe(struct request *request, struct arena *mem, struct named_request *out)
+{
+	const struct request_input *input = &request->input;
+	const struct settings_url *url;
+	struct fingerprint_error unused;
+	char text[HOST_TEXT_SIZE];
+	struct host host;
+
+	out->method = input->method;
+	out->path = input->parts.path;
+	out->target = input->named.target;
+	if (!input->named.is_attached ||
+	    request->policy.settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL)
+		out->target.account = request->account;
+	if (request->policy.transport) {
+		out->target.server =
+			out->target.server.len ? out->target.server : request->policy.server;
+		return 0;
+	}
+	url = upstream_first_url(policy_upstream(&request->policy));
+	host = host_of_url(url);
+	out->target.base_path = url->base_path;
+	out->target.server = arena_str(mem, str_from(host_write(&host, 0, text)));
+	if (!out->target.server.at ||
+	    path_normalise_unrouted(out->path, mem, &out->path, &unused) < 0)
+		return FAIL_MEMORY;
+	return 0;
+}
+
+static int add_key(struct store_named *named, const struct rule_unique *unique,
+		   const struct named_request *subject, struct arena *mem, struct str *out_missing)
+{
+	struct hash *key = &named->keys[named->count];
+	int r = named_key_of(unique, subject, mem, key, out_missing);
+
+	for (size_t i = 0; r == 0 && i < named->count; i++) {
+		if (hash_equal(&named->keys[i], key))
+			return 0;
+	}
+	named->count += r == 0;
+	return r;
+}
+
+/* If both a pattern and its action give a key, each of them holds. */
+static int add_keys(struct request *request, struct named_request *subject, struct arena *mem,
+		    struct str *out_missing)
+{
+	const struct action *action = request->policy.action;
+	struct store_named *named = arena_zalloc(request->mem, sizeof(*named));
+	int r = 0;
+
+	if (!named)
+		return FAIL_MEMORY;
+	request->named = named;
+	if (request->policy.named_by)
+		r = add_key(named, request->policy.named_by, subject, mem, out_missing);
+	named->stored_count = named->count;
+	if (r != 0 || !action || !action->unique.count)
+		return r;
+
+	subject->route = &action->route;
+	subject->command = request->reading->command;
+	r = add_key(named, &action->unique, subject, mem, out_missing);
+	named->stored_count = named->count;
+	if (r != 0)
+		return r;
+
+	/* An earlier pattern knew neither the fields' types nor ignore_case. */
+	subject->command = NULL;
+	subject->is_plain = true;
+	r = add_key(named, &action->unique, subject, mem, out_missing);
+	return MIN(r, 0);
+}
+
+/* An MCP server needs a name for an action, and may have had none under a pattern. */
+static int add_former_key(struct request *request, struct named_request subject, struct arena *mem)
+{
+	const struct policy *policy = &request->policy;
+	struct str unused;
+	int r;
+
+	subject.target.server = request->input.named.former_server;
+	r = add_key(request->named, policy->named_by ? policy->named_by : &policy->action->unique,
+		    &subject, mem, &unused);
+	return MIN(r, 0);
+}
+
+static void add_rule(struct request *request)
+{
+	const struct request_input *input = &request->input;
+	const struct task_run *task = &input->tasks[TASK_OF_RUN];
+	const struct policy *policy = &request->policy;
+	struct store_named *named = request->named;
+	struct rule_facts *rules = &request->rules;
+	struct str work =
+		task->run ? str_of((const char *)task->task.bytes, HASH_SIZE) : input->run;
+
+	named->caller = (struct named_caller){
+		.work = work.len ? hash_to_int(work) : 0,
+		.credential = (input->named.credential ? input->named.credential
+						       : hash_to_int(request->account)) |
+			      1,
+		.user = input->named.user,
+	};
+	named->is_attached = input->named.is_attached;
+	named->is_one_caller = policy->settings->accounts.is_project;
+	if (!rules->has_unique)
+		rules->unique = named->keys[0];
+	rules->has_unique = true;
+	rules->unique_ms = MAX(policy->named_by ? policy->named_by->for_ms : 0,
+			       policy->action ? policy->action->unique.for_ms : 0);
+}
+
+static enum step refuse(struct request *request, const struct payload *payload, struct str missing)
+{
+	request->result.outcome = OUTCOME_REFUSED;
+	if (!missing.len)
+		return request_problem(request, PROBLEM_OPERATION_AMBIGUOUS, NULL);
+	return request_problem(
+		request, PROBLEM_BUSINESS_KEY_MISSING,
+		arena_printf(request->mem,
+			     "This write was not sent, because its business key needs the field "
+			     "%.*s, %s",
+			     STR_ARG(missing),
+			     payload->is_unreadable
+				     ? "and its body cannot be read. Send valid JSON or a "
+				       "URL-encoded form, or name the write without `by`."
+				     : "which is missing or empty. Send it, or correct `by`; a "
+				       "nested field is written /parent/field.")
+			.at);
+}
+
+bool named_may_replace(const struct request *request)
+{
+	const struct store_operation *holder = &request->command.operation;
+
+	return record_is_dormant(holder) || (request->named && record_awaits_retry(holder) &&
+					     str_equal(holder->decided_by, STR("probe")));
+}
+
+const char *named_explain_refusal(const struct request *request)
+{
+	switch (request->command.claim.relation) {
+	case NAMED_OTHER_CREDENTIAL:
+		return "This write was not sent, because an earlier run made it with another "
+		       "credential or other headers. If both are one caller, set `accounts: {from: "
+		       "project}` in a --config file, and keep the same --data. For future work, "
+		       "runs that share a `counterfoil run --task` need no file. If they are two "
+		       "callers, as test and live credentials are, give each its own --data "
+		       "directory.";
+	case NAMED_OTHER_USER:
+		return "This write was not sent, because another user made it with the same "
+		       "business key. "
+		       "If each user has their own, add a field that tells them apart to `by`, or "
+		       "give each its own --data directory.";
+	default:
+		return NULL;
+	}
+}
+
+unsigned named_differences(struct request *request)
+{
+	unsigned differences = 0;
+
+	if (!request->is_reuse || !request->result.is_replay)
+		return 0;
+	if (request->command.claim.relation == NAMED_NEW_CREDENTIAL)
+		differences |= NAMED_DIFFERS_IN_CREDENTIAL;
+	if (!recognise_has_content_of(request, &request->command.operation))
+		differences |= NAMED_DIFFERS_IN_FIELDS;
+	return differences;
+}

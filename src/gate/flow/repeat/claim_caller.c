@@ -1,0 +1,225 @@
+/*
+ * Describe the caller to the store, so that a retry is recognised when its credential differs,
+ * and another request is not taken for one when its headers do.
+ *
+ * Schema 8 kept every caller without Authorization in the anonymous account. Its keys still replay
+ * for those callers, which reveals nothing: an exact key also finds them without any credential.
+ */
+#include "gate/flow/request.h"
+
+#include "base/err.h"
+#include "core/fingerprint/coding.h"
+#include "gate/caller/account.h"
+#include "gate/caller/body_fields.h"
+#include "gate/caller/header_check.h"
+#include "gate/caller/names.h"
+#include "gate/caller/random_key.h"
+#include "gate/flow/repeat/action_intent.h"
+
+#include <endian.h>
+
+/* The header that carried the idempotency key; empty: the body did. */
+static struct str key_header(const struct request *request)
+{
+	const struct action *action = request->policy.action;
+	struct str header = request->generation->settings->tokens.header;
+
+	if (policy_token_in_body(&request->policy))
+		return STR("");
+	return action && action->token_header.len && !request_header(request, header).len
+		       ? action->token_header
+		       : header;
+}
+
+/* A key from the API's own header may be stored behind the action's name. */
+static struct str key_as_sent(const struct request *request)
+{
+	const struct action *action = request->policy.action;
+
+	return action && action->token_header.len &&
+			       str_equal(key_header(request), action->token_header)
+		       ? request_header(request, action->token_header)
+		       : request->token;
+}
+
+static bool has_random_key(const struct request *request, struct str body)
+{
+	const struct request_input *input = &request->input;
+
+	return key_is_random(&(struct keyed_request){
+		.key = key_as_sent(request),
+		.key_header = key_header(request),
+		.target = input->target,
+		.fields = input->fields,
+		.field_count = input->field_count,
+		.body = body,
+	});
+}
+
+/* The field that carries the idempotency key is often called a token. */
+static struct str key_field(const struct request *request)
+{
+	struct str rest = request->policy.action ? request->policy.action->token_pointer : STR("");
+	struct str name = STR(""), part;
+
+	while (str_split(&rest, '/', &part))
+		name = part;
+	return name;
+}
+
+/* An opaque body may hold anything, such as a credential or the key itself. 0, FAIL_MEMORY. */
+static int read_body_flags(const struct request *request, unsigned *flags)
+{
+	const struct request_input *input = &request->input;
+	bool is_anonymous = input->caller.evidence.is_anonymous;
+	bool is_uuid = input->repeat.match <= MATCH_KEY && key_is_uuid(key_as_sent(request));
+	struct fingerprint_error unused;
+	struct buf room = {0};
+	struct str body;
+	int r;
+
+	if (!is_anonymous && !is_uuid)
+		return 0;
+	r = coding_decode(request_header(request, STR("Content-Encoding")), input->body,
+			  request->policy.max_body, &room, &body, &unused);
+	if (is_uuid && !request->is_body_opaque &&
+	    has_random_key(request, r == 0 ? body : input->body))
+		*flags |= HEADERS_RANDOM_KEY;
+	if (is_anonymous &&
+	    (r != 0 || request->is_body_opaque || body_has_credential(body, key_field(request))))
+		*flags |= HEADERS_PRIVATE;
+	buf_fini(&room);
+	return r < 0 ? r : 0;
+}
+
+static void warn_if_readable(const struct request *request)
+{
+	struct gate *gate = request->worker->gate;
+
+	if (!request->input.caller.evidence.is_anonymous ||
+	    header_digests_are_private(request->headers.digests, &request->headers) ||
+	    atomic_load(&gate->has_warned_of_anonymous) ||
+	    atomic_exchange(&gate->has_warned_of_anonymous, true))
+		return;
+	log_note(gate->log, LOG_WARNING, "anonymous-responses-readable", "what",
+		 "a write has no recognised credential, so anyone who knows its idempotency key or "
+		 "operation id may be able to read its response; list the credential in "
+		 "accounts.credential_headers, or set accounts.anonymous_responses: deny");
+}
+
+/* Digests the headers for the first claim. Claims after a wait reuse them. */
+static int add_headers(struct request *request, struct store_command *command)
+{
+	/* An MCP server never sees its client's headers. */
+	struct header_request subject = {
+		.settings = request->generation->settings,
+		.vault = request->worker->gate->vault,
+		.caller = &request->input.caller,
+		.fields = request->input.fields,
+		.field_count = request->input.field_count,
+		.target = request->input.target,
+		.flags = request->policy.transport ? 0 : HEADERS_RECORDED,
+		.may_be_in_mesh = !request->input.intercepted,
+	};
+
+	if (policy_is_inbox(&request->policy))
+		return 0;
+	if (!request->headers.digests.len) {
+		if (read_body_flags(request, &subject.flags) != 0 ||
+		    header_check_make(&subject, request->mem, &request->headers) != 0)
+			return FAIL_MEMORY;
+		warn_if_readable(request);
+	}
+	command->caller.headers = request->headers;
+	command->operation.header_digests = request->headers.digests;
+	return 0;
+}
+
+static void describe_origin(const struct request *request, const struct hash *content,
+			    struct store_origin *origin)
+{
+	const struct caller_evidence *evidence = &request->input.caller.evidence;
+	uint64_t tenant = htobe64(evidence->tenant);
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, content, HASH_SIZE);
+	hasher_add(&hasher, &tenant, sizeof(tenant));
+	hasher_add_part(&hasher, request->token);
+	hasher_end(&hasher, &origin->request);
+
+	origin->principal = origin_principal(origin, &evidence->principal);
+	origin->flags |= ORIGIN_TRACKED | (evidence->is_implicit ? ORIGIN_IMPLICIT : 0u) |
+			 (evidence->is_password ? ORIGIN_PASSWORD : 0u) |
+			 (key_has_random_uuid(request->token) ? ORIGIN_RANDOM_KEY : 0u);
+	if (header_digests_flags(request->headers.digests) & HEADERS_RANDOM_KEY ||
+	    (request->is_body_opaque && has_random_key(request, request->input.body)))
+		origin->flags |= ORIGIN_ONE_SENDER;
+}
+
+/* A new CSRF cookie makes another account, and comes with a new token in the request. */
+static int add_origin(struct request *request, struct store_command *command)
+{
+	const struct caller_evidence *evidence = &request->input.caller.evidence;
+	struct str query = evidence->is_in_query ? evidence->query : request->input.parts.query;
+	struct hash content = request->unscoped_fingerprint;
+	int r;
+
+	if (evidence->is_in_query && request_unscoped_fingerprint(request, query, &content) != 0)
+		return FAIL_MEMORY;
+	describe_origin(request, &content, &command->operation.origin);
+	r = action_intent_digest(request, query, &content);
+	if (r != 0)
+		return r < 0 ? r : 0;
+	command->claim.former_origin = command->operation.origin;
+	describe_origin(request, &content, &command->operation.origin);
+	return 0;
+}
+
+static int add_legacy_rules(struct request *request, struct store_command *command)
+{
+	struct rule_facts *rules = arena_zalloc(request->mem, sizeof(*rules));
+
+	if (!rules)
+		return FAIL_MEMORY;
+	command->claim.legacy_rules = rules;
+	return rule_facts_of(request->policy.action, command->caller.legacy_account,
+			     upstream_realm(policy_upstream(&request->policy)),
+			     request->reading->path, request->reading->command, request->mem,
+			     rules);
+}
+
+int claim_add_caller(struct request *request, struct store_command *command)
+{
+	const struct settings *settings = request->generation->settings;
+	struct caller *caller = &request->input.caller;
+	int r = add_headers(request, command);
+
+	if (r != 0)
+		return r;
+	command->claim.intake = request->input.intake;
+	command->operation.tenant = caller->tenant;
+	command->caller.credentials = caller->credential_lines;
+	caller->credential_lines = STR(""); /* after a wait they may be outdated */
+	if (settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL ||
+	    policy_is_inbox(&request->policy) || request->policy.transport || command->claim.intake)
+		return 0;
+	command->caller.legacy_account = caller->evidence.legacy_account;
+	if (command->caller.legacy_account.len && request->policy.action)
+		r = add_legacy_rules(request, command);
+	if (r == 0 && settings->accounts.credential_changed == SETTINGS_CREDENTIAL_CHANGED_REJECT)
+		r = add_origin(request, command);
+	return r;
+}
+
+bool claim_adopt_legacy(struct request *request)
+{
+	if (!str_equal(request->input.caller.evidence.legacy_account, STR(ACCOUNT_ANONYMOUS)))
+		return false;
+	request->account = STR(ACCOUNT_ANONYMOUS);
+	request->fingerprint = request->unscoped_fingerprint;
+	request->input.caller.evidence.legacy_account = STR("");
+	if (request->command.claim.legacy_rules && !request->named)
+		request->rules = *request->command.claim.legacy_rules;
+	return true;
+}

@@ -1,0 +1,153 @@
+/* Gives the claim, the repeat step and the settlement what they need for a task (see task.h). */
+#include "gate/flow/repeat/task.h"
+
+enum { QUOTE_SHOWN = 200 }; /* the store returns more, so that a marker can be removed whole */
+
+struct store_task *request_task_new(struct request *request)
+{
+	struct store_task *task = arena_zalloc(request->mem, sizeof(*task));
+
+	if (task)
+		memcpy(task->runs, request->input.tasks, sizeof(task->runs));
+	request->input.repeat.task = task;
+	return task;
+}
+
+/* The store falls back to the usual retention for a write that its task does not remember. */
+void request_task_claim(const struct request *request, struct store_claim *claim)
+{
+	const struct store_task *task = request->input.repeat.task;
+
+	claim->repeat.task = task;
+	claim->repeat.has_paused = request->repeat.paused_ms >= TASK_PAUSE_DIFFERS_MS &&
+				   !request->input.observes_repeats;
+	claim->repeat.confirmed_ms = request->input.confirmed_ms;
+	if (!task || !task->runs[TASK_OF_RUN].run)
+		return;
+	claim->retention_ms = time_add(claim->retention_ms, claim->tombstone_ms);
+	if (task->may_create && !task->is_final_edit && claim->blocking.kind &&
+	    !request->input.observes_repeats)
+		claim->blocking = (struct store_blocking){BLOCKING_GUARDED, 0};
+}
+
+static const char *reason_of(const struct request *request)
+{
+	switch (request->repeat.facts.task.obstacle) {
+	case TASK_DIFFERS:
+		return "It was not identical, but has not been sent again since, so this may be "
+		       "the same write in other words.";
+	case TASK_OTHER_KEY:
+		return "It was identical, except for its idempotency key.";
+	case TASK_DELETED:
+		return "It was identical, but the task sent a DELETE afterwards, so what it "
+		       "created may be gone.";
+	case TASK_ERROR:
+		return "It was identical and ended in an error, but may have taken effect.";
+	case TASK_REPLAYED:
+		return "It was identical, and its response has already been replayed.";
+	default:
+		return "It was identical, but its response was not stored and cannot be replayed.";
+	}
+}
+
+/* Would it have been sent or replayed under --exact? */
+static bool needs_exact(const struct request *request)
+{
+	enum task_obstacle obstacle = request->repeat.facts.task.obstacle;
+
+	return request->repeat.task.kind == TASK_OF_RUN &&
+	       !request->input.tasks[TASK_OF_RUN].is_exact &&
+	       (obstacle == TASK_DIFFERS || obstacle == TASK_OTHER_KEY ||
+		(obstacle == TASK_DELETED && !request->input.repeat.task->is_named));
+}
+
+void request_task_explain(const struct request *request, const char *subject, const char *data,
+			  struct buf *out)
+{
+	const struct store_operation *earlier = &request->command.operation;
+	char id[OPERATION_ID_TEXT + 1], when[25];
+
+	operation_id_write(&earlier->id, id);
+	time_format(earlier->created_ms, when);
+	buf_printf(out, "%s made such a %s at %s (operation %s, %s",
+		   request->repeat.task.kind == TASK_OF_CALL
+			   ? "An earlier attempt of this tool call"
+			   : "Another run of this task",
+		   subject, when, id, operation_state_name(earlier->state));
+	if (request->repeat.task.kind == TASK_OF_RUN && request->repeat.task.run.len)
+		buf_printf(out, ", %.*s", STR_ARG(request->repeat.task.run));
+	buf_printf(out, "). %s", reason_of(request));
+	if (needs_exact(request))
+		buf_printf(out, " " TASK_EXACT_ADVICE ".");
+	if (request->repeat.facts.task.obstacle != TASK_NOT_STORED)
+		return;
+	if (earlier->reference.len)
+		buf_printf(out, " Its reference is %.*s.", STR_ARG(earlier->reference));
+	buf_printf(out, " It took effect, and an operator can ");
+	report_advise_response(id, data, out);
+}
+
+void request_task_new_path(struct request *request)
+{
+	const struct repeat_facts it = {
+		.task = {.matches = true, .is_remembered = true, .obstacle = TASK_NEW_PATH}};
+
+	request->repeat.decision = repeat_decide(&it);
+	if (request->repeat.decision.verdict != REPEAT_HOLD)
+		return;
+	request->result.outcome = OUTCOME_REFUSED;
+	request_problem(request, PROBLEM_POSSIBLE_REPEAT,
+			"This request was not sent. An earlier attempt of this tool call wrote to "
+			"another path, so this may be the same write under another name.");
+	request->result.problem.title = "This may repeat an earlier write";
+}
+
+void request_task_quote(const struct request *request, struct buf *out)
+{
+	const struct store_task_match *match = &request->repeat.task;
+	char id[OPERATION_ID_TEXT + 1];
+
+	for (size_t i = 0; i < match->quote_count; i++) {
+		const struct store_quote *quote = &match->quotes[i];
+		struct str body = str_trim(str_cut(quote->body, QUOTE_SHOWN));
+
+		operation_id_write(&quote->id, id);
+		buf_printf(out, " Also not repeated: operation %s, %s", id,
+			   operation_state_name(quote->state));
+		if (body.len && json_is_utf8(body) && str_find(body, '\0') == body.len)
+			buf_printf(out, ": %.*s%s", STR_ARG(body),
+				   quote->body.len > QUOTE_SHOWN ? "..." : "");
+		else
+			buf_append_byte(out, '.');
+	}
+}
+
+static int64_t detail_of_hold(const struct request *request)
+{
+	if (request->repeat.facts.is_unknown)
+		return needs_exact(request) ? DETAIL_NEEDS_EXACT_OR_OUTCOME : DETAIL_NEEDS_OUTCOME;
+	if (request->repeat.facts.task.obstacle == TASK_NOT_STORED)
+		return DETAIL_NEEDS_RESPONSE;
+	return needs_exact(request) ? DETAIL_NEEDS_EXACT : 0;
+}
+
+void task_report(const struct request *request, const struct report_place *place,
+		 struct run_report *report)
+{
+	struct report_item item = {.id = request->repeat.earlier, .place = *place};
+	struct str run = request->repeat.task.run;
+	/* The retry of a tool call is a task too, but its writes belong to one run. */
+	bool is_from_other_run =
+		request_has_other_runs_result(request) && !str_equal(run, request->input.run);
+
+	if (!request->input.tasks[TASK_OF_RUN].run ||
+	    operation_id_equal(&item.id, &(struct operation_id){0}))
+		return;
+	if (is_from_other_run)
+		snprintf(item.run, sizeof(item.run), "%.*s", STR_ARG(run));
+	if (request->repeat.decision.verdict == REPEAT_HOLD) {
+		item.kind = REPORT_TASK_HELD;
+		item.detail = detail_of_hold(request);
+		run_report_add(report, &item);
+	}
+}

@@ -1,0 +1,57 @@
+/* A write of a task on its way through the flow (see core/task.h), for both protocols. */
+#ifndef GATE_FLOW_REPEAT_TASK_H
+#define GATE_FLOW_REPEAT_TASK_H
+
+#include "gate/flow/request.h"
+#include "gate/run_report.h"
+
+/* In a parallel batch, a new write can overtake the replays. */
+enum { TASK_PAUSE_DIFFERS_MS = 250 };
+
+static inline bool request_has_task(const struct request *request)
+{
+	return request->input.tasks[TASK_OF_CALL].run || request->input.tasks[TASK_OF_RUN].run;
+}
+
+/* Has its task's memory, and not the ordinary rule, decided what it gets? */
+static inline bool request_is_decided_by_task(const struct request *request)
+{
+	return request->repeat.facts.task.matches && request->repeat.decision.verdict != REPEAT_RUN;
+}
+
+/* Does its result come from an operation that only another run has sent? */
+static inline bool request_has_other_runs_result(const struct request *request)
+{
+	return request_is_decided_by_task(request) && !request->is_claimed;
+}
+
+/* For a face, before the first claim: a description to complete, or NULL without memory. */
+struct store_task *request_task_new(struct request *request);
+
+/* After the face's part: completes the claim of a request that has a description. */
+void request_task_claim(const struct request *request, struct store_claim *claim);
+
+/* Adds what a task or --once must know, should move->answer complete the write. */
+void request_task_settle(const struct request *request, struct store_move *move);
+
+/* Is it a RESPONSE_REFUSAL? */
+bool response_reports_failure(const struct request *request, const struct store_answer *answer);
+
+/*
+ * Why its task holds it: sentences about "this `subject`", which leave out the first response.
+ * `data` is as for report_end_command().
+ */
+void request_task_explain(const struct request *request, const char *subject, const char *data,
+			  struct buf *out);
+
+/* Before its first claim: applies the repeat rule to a write with TASK_NEW_PATH. */
+void request_task_new_path(struct request *request);
+
+/* The further creations that hold it, if any. */
+void request_task_quote(const struct request *request, struct buf *out);
+
+/* Once its result is final, on the report's worker. Adds nothing unless it was held. */
+void task_report(const struct request *request, const struct report_place *place,
+		 struct run_report *report);
+
+#endif

@@ -1,0 +1,24 @@
+/*
+ * Keeps a secret that only a route identifies, such as its {token}, out of the store and the logs.
+ * The route's other parameters are shown, even if they look random.
+ * The stored request, the fingerprint and the upstream still get the original path.
+ */
+#ifndef GATE_FLOW_SECRET_PATH_H
+#define GATE_FLOW_SECRET_PATH_H
+
+#include "base/log.h"
+#include "gate/policy.h"
+
+struct request;
+
+/* Hooks of a face. The second returns 0 or FAIL_MEMORY. */
+void secret_path_before_step(struct request *request);
+int secret_path_before_claim(struct request *request);
+
+/* As path_mask_log(), for a target. Without an action, any route that has its path counts. */
+void secret_path_log(struct log_line *line, const struct policy *policy, struct str target);
+
+/* For a request without an action: one whose route would hide a part of this path; or NULL. */
+const struct action *secret_path_action(const struct settings *settings, struct str path);
+
+#endif

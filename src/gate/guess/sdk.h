@@ -1,0 +1,19 @@
+/*
+ * Vendor SDK detection, which decides what `client_mode: auto` means for a request.
+ * The result affects only how a response is presented, never access or execution.
+ */
+#ifndef GATE_GUESS_SDK_H
+#define GATE_GUESS_SDK_H
+
+#include "core/command/action.h"
+#include "http/http.h"
+
+/* SDKs that need special treatment have their own value. */
+enum sdk { SDK_NONE, SDK_OTHER, SDK_AWS, SDK_STRIPE_NODE, SDK_SOAP_11, SDK_SOAP_12 };
+
+enum sdk sdk_detect(const struct http_request *request);
+
+/* Resolves the configured mode for one request. */
+bool sdk_is_transparent(enum client_mode mode, const struct http_request *request);
+
+#endif

@@ -1,0 +1,12 @@
+sources += files(
+  'coverage.c',
+  'intercepted.c',
+  'keyless_report.c',
+  'pass_report.c',
+  'recorder.c',
+  'rejection.c',
+  'replay_report.c',
+  'report_place.c',
+  'report_text.c',
+  'run_report.c',
+  'unreachable.c')

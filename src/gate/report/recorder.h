@@ -1,0 +1,58 @@
+/*
+ * Records a write that the gateway does not protect (`undeclared: record`), beside its traffic.
+ *
+ * The operation has a generated key, so no request ever meets it, and it blocks nothing. The caller
+ * sends the write without waiting. If the store fails or is paused, only the record is lost.
+ * Everything runs on one worker.
+ */
+#ifndef GATE_REPORT_RECORDER_H
+#define GATE_REPORT_RECORDER_H
+
+#include "gate/interception.h"
+#include "gate/policy.h"
+
+struct recording;
+
+/* Everything is copied. */
+struct recorded_write {
+	const struct policy *policy;
+	const struct caller *caller;
+	struct str method, path;
+	struct str summary, header_digests; /* may be empty */
+	struct store_attempt attempt;	    /* its task, step, request_id, trace, run and client */
+
+	/* How it counts as another write: `digests`, or MATCH_KEY with a scope. Also `task`. */
+	struct store_repeat repeat;
+
+	/* To find its repeats; see struct store_recorded. */
+	struct hash content;
+	struct task_run task;
+	uint32_t sender, headers;
+	bool is_idempotent; /* by a pattern, so its repeats are not reported */
+
+	const struct interception *run; /* counts and reports it; or NULL */
+	struct report_place place;
+};
+
+/* Everything is copied. */
+struct recorded_result {
+	/* EVENT_SUCCEEDED, EVENT_REFUSED, EVENT_NOT_SENT or EVENT_LOST_SIGHT */
+	enum operation_event event;
+	struct store_answer answer; /* a kept one needs no length or digest */
+	struct str reference, reason;
+};
+
+/* `line` is what a report should say of the write, or NULL. The write's `run` already has it. */
+typedef void (*recording_done)(void *owner, const struct report_item *line);
+
+/* NULL without memory. Otherwise recording_end() must follow. */
+struct recording *recording_begin(struct worker *worker, const struct recorded_write *write);
+
+/*
+ * Takes the recording. `done`, unless NULL, runs once the outcome is stored, or after half a second
+ * at most. Complete the response then, so that whatever the client does next finds the record.
+ */
+void recording_end(struct recording *recording, const struct recorded_result *result,
+		   recording_done done, void *owner);
+
+#endif

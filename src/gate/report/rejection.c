@@ -1,0 +1,82 @@
+/* Lists rejected writes, and those that got another write's result (see rejection.h). */
+#include "gate/report/rejection.h"
+
+#include "gate/flow/keys/named.h"
+#include "store/outage.h"
+
+void rejection_report(const struct problem_facts *problem, const struct report_place *place,
+		      struct run_report *report)
+{
+	const struct problem_kind *kind = problem_kind(problem->problem);
+	struct report_item item = {.kind = REPORT_REJECTED, .place = *place};
+	char fault[HOST_TEXT_SIZE + sizeof(problem->faults->faults[0].detail)];
+	const char *note = problem->detail ? problem->detail : kind->help;
+
+	if (problem->faults && problem->faults->count) {
+		snprintf(fault, sizeof(fault), "Correct the field %.*s. %s",
+			 STR_ARG(problem->faults->faults[0].pointer),
+			 problem->faults->faults[0].detail);
+		note = fault;
+	}
+	snprintf(item.problem, sizeof(item.problem), "%s", kind->slug);
+	report_place_set_note(&item.place, str_from(note));
+	run_report_add(report, &item);
+}
+
+/* The others have lines of their own, or will still be sent. */
+static bool is_rejection(const struct request *request)
+{
+	switch (request->result.problem.problem) {
+	case PROBLEM_NONE:
+	case PROBLEM_POSSIBLE_REPEAT:
+	case PROBLEM_KEY_REUSED:
+	case PROBLEM_CREDENTIAL_CHANGED:
+	case PROBLEM_OPERATION_RUNNING:
+	case PROBLEM_OPERATION_QUEUED:
+	case PROBLEM_APPROVAL_PENDING:
+	case PROBLEM_OUTCOME_UNKNOWN:
+	case PROBLEM_OUTCOME_UNKNOWN_NOW:
+	case PROBLEM_RESPONSE_NOT_RETAINED:
+	case PROBLEM_NOT_SENT:
+	case PROBLEM_RESTORE_HOLD:
+		return false;
+	case PROBLEM_STORE_UNAVAILABLE:
+		return !request->is_maker &&
+		       store_find_outage(request->worker->gate->store) == STORE_OUTAGE_NONE;
+	default:
+		return !request->is_claimed &&
+		       (!request->is_maker || request->result.state == STATE_CANCELLED);
+	}
+}
+
+void rejection_report_result(struct request *request, const struct report_place *place,
+			     struct run_report *report)
+{
+	struct problem_facts problem = request->result.problem;
+	unsigned differences = named_differences(request);
+
+	if (differences) {
+		struct report_item item = {.id = request->result.id, .place = *place};
+
+		item.kind = REPORT_OTHER_FIELDS;
+		if (differences & NAMED_DIFFERS_IN_FIELDS)
+			run_report_add(report, &item);
+		item.kind = REPORT_OTHER_CREDENTIAL;
+		if (differences & NAMED_DIFFERS_IN_CREDENTIAL)
+			run_report_add(report, &item);
+	}
+	/* The error's own text is too long for an item. */
+	if (problem.problem == PROBLEM_BUSINESS_KEY_TAKEN && request->named &&
+	    request->command.claim.relation == NAMED_OTHER_CREDENTIAL)
+		problem.detail = "An earlier run made it with another credential or header. For "
+				 "one caller, set accounts: {from: project} in a --config file, or "
+				 "start new work with --task. For two, give each its own --data";
+	if (problem.problem == PROBLEM_RESPONSE_NOT_RETAINED && request->named &&
+	    request->result.is_replay) {
+		problem.detail = "It took effect earlier, but no response is stored. Supply one "
+				 "with op resolve OP --happened --response FILE --why TEXT";
+		rejection_report(&problem, place, report);
+	}
+	if (is_rejection(request))
+		rejection_report(&problem, place, report);
+}

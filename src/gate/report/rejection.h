@@ -1,0 +1,20 @@
+/* Tells a run's report of the writes that were not sent as their client wrote them. */
+#ifndef GATE_REPORT_REJECTION_H
+#define GATE_REPORT_REJECTION_H
+
+#include "gate/problem.h"
+#include "gate/run_report.h"
+
+struct request;
+
+void rejection_report(const struct problem_facts *problem, const struct report_place *place,
+		      struct run_report *report);
+
+/*
+ * Once a request has its result, with or without an operation. Lists it if it was rejected and no
+ * other kind of line says so, or if its business key gave it the result of a different write.
+ */
+void rejection_report_result(struct request *request, const struct report_place *place,
+			     struct run_report *report);
+
+#endif

@@ -1,0 +1,27 @@
+/*
+ * Decides which requests may become a WebSocket tunnel. The gateway cannot see what a tunnel
+ * carries, so it must not open one that could bypass a rule.
+ */
+#ifndef GATE_TUNNEL_H
+#define GATE_TUNNEL_H
+
+#include "core/caller.h"
+#include "gate/gate.h"
+#include "gate/policy.h"
+
+/* Does the request ask for an upgrade that it cannot do without? */
+bool tunnel_is_requested(const struct http_request *request);
+
+/* Is it a WebSocket handshake: a GET without a body, in HTTP/1.1? */
+bool tunnel_is_websocket(const struct exchange *exchange);
+
+/* NULL, or why this caller gets no tunnel to this upstream at this normalised path. */
+const char *tunnel_refusal(const struct settings *settings,
+			   const struct settings_upstream *upstream, const struct caller *caller,
+			   struct str path);
+
+/* Whether one more tunnel leaves half of the pool for requests. In the worker's newest settings. */
+bool tunnel_has_room(const struct worker *worker, const struct generation *generation,
+		     const struct settings_upstream *upstream);
+
+#endif

@@ -1,0 +1,16 @@
+/*
+ * Business keys that an operator has freed. The operation keeps its result and its idempotency key;
+ * an alias says that it no longer stands in the way of other writes.
+ */
+#ifndef STORE_LOGIC_KEYS_FREED_KEYS_H
+#define STORE_LOGIC_KEYS_FREED_KEYS_H
+
+#include "store/logic/ledger.h"
+
+/* STORE_PERMIT with frees_key. If its `permit` is set, this frees the idempotency key instead. */
+int freed_keys_add(struct ledger *ledger, struct store_command *command);
+
+/* 1: the key of `op` was freed, at *out_ms unless that is NULL. 0, or a failure. */
+int freed_keys_find(struct ledger *ledger, int64_t op, int64_t *out_ms);
+
+#endif
