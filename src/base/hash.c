@@ -42,6 +42,23 @@ void hasher_add_number(struct hasher *hasher, uint64_t number)
 	hasher_add(hasher, bytes, sizeof(bytes));
 }
 
+struct hasher hasher_of(struct str part)
+{
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add_part(&hasher, part);
+	return hasher;
+}
+
+struct hash hasher_result(struct hasher *hasher)
+{
+	struct hash hash;
+
+	hasher_end(hasher, &hash);
+	return hash;
+}
+
 int64_t hasher_end_number(struct hasher *hasher)
 {
 	struct hash hash;
@@ -52,10 +69,8 @@ int64_t hasher_end_number(struct hasher *hasher)
 
 int64_t hash_to_int(struct str text)
 {
-	struct hasher hasher;
+	struct hasher hasher = hasher_of(text);
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, text);
 	return hasher_end_number(&hasher);
 }
 

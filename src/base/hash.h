@@ -32,6 +32,10 @@ void hasher_add_part(struct hasher *hasher, struct str part);
 /* Eight bytes, big-endian. */
 void hasher_add_number(struct hasher *hasher, uint64_t number);
 
+/* Begin with one part, and finish by value. */
+struct hasher hasher_of(struct str part);
+struct hash hasher_result(struct hasher *hasher);
+
 /* Finish the digest and return its first bits as a positive, odd number. */
 int64_t hasher_end_number(struct hasher *hasher);
 

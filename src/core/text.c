@@ -206,3 +206,15 @@ bool text_contains_nocase(struct str text, struct str part)
 	}
 	return false;
 }
+
+struct str text_header_value(struct str lines, struct str name)
+{
+	struct str line;
+
+	while (str_split(&lines, '\n', &line)) {
+		if (str_equal_nocase(str_cut(line, str_find(line, ':')), name))
+			return str_trim(
+				str_from_index(str_cut(line, str_find(line, '\r')), name.len + 1));
+	}
+	return STR("");
+}

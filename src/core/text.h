@@ -46,6 +46,9 @@ bool text_is_control(char c);
  */
 bool text_names_header(struct str name, struct str wanted);
 
+/* For code below the HTTP codec: the first value in well-formed header lines, or empty. */
+struct str text_header_value(struct str lines, struct str name);
+
 bool text_is_ascii(struct str text);
 
 /* Does `part` occur in `text`, ignoring ASCII case? Meant for a short `part`. */
