@@ -26,7 +26,7 @@ static void go_to(struct client *client, const struct line *step)
 		world.pending--;
 }
 
-void client_start(const struct line *line)
+struct client *client_add(const struct line *line)
 {
 	static const char *const names[CLIENTS_MAX] = {"alice", "bob", "carol"};
 	int index = world.client_count++;
@@ -40,8 +40,13 @@ void client_start(const struct line *line)
 		.process = &world.clients[index],
 		.has_task = line->option[TASK] && line->kind->has_tasks,
 	};
+	return &world.clients[index];
+}
+
+void client_start(const struct line *line)
+{
 	world.pending++;
-	go_to(&world.clients[index], line + 1);
+	go_to(client_add(line), line + 1);
 }
 
 bool client_can_use(const struct client_kind *kind, const struct endpoint *route)
@@ -87,16 +92,22 @@ const char *client_request_id(const struct client *client)
 		.at;
 }
 
-struct str client_key(const struct client *client)
+struct str key_numbered(int number)
 {
-	uint64_t state = (uint64_t)key_number(client);
+	uint64_t state = (uint64_t)number;
 	char key[] = "xxxxxxxx-xxxx-4xxx-axxx-xxxxxxxxxxxx";
 
-	if (!client->step->option[KEY])
-		return STR("");
 	for (char *digit = strchr(key, 'x'); digit; digit = strchr(digit, 'x'))
 		*digit = "0123456789abcdef"[random_below(&state, 16)];
-	return text_of("%s%s", client->line->option[SDK_KEYS] ? "stripe-node-retry-" : "", key);
+	return text_of("%s", key);
+}
+
+struct str client_key(const struct client *client)
+{
+	if (!client->step->option[KEY])
+		return STR("");
+	return text_of("%s%s", client->line->option[SDK_KEYS] ? "stripe-node-retry-" : "",
+		       key_numbered(key_number(client)).at);
 }
 
 static void stop_waiting(struct client *client)

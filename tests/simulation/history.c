@@ -1,4 +1,5 @@
 /* Runs a script without the gateway and then with it, injects its faults, and shrinks failures. */
+#include "declared/declared.h"
 #include "jobs/job.h"
 
 #include <stdio.h>
@@ -82,8 +83,12 @@ void history_inject(struct client *client)
 		client_change_token(client);
 	if (option[REWORD])
 		world.steps[step_number(client->step)].key_version++;
-	if (!world.has_gateway)
-		return;
+	if (world.has_gateway)
+		history_inject_at_gateway(option);
+}
+
+void history_inject_at_gateway(const int *option)
+{
 	if (option[CRASH])
 		event_after(option[CRASH] * MS / 10, crash_gateway, NULL);
 	if (option[CLOCK_FORWARD] != option[CLOCK_BACK])
@@ -110,6 +115,19 @@ static void run_events(void)
 	}
 }
 
+static void start_clients(void)
+{
+	if (world.has_gateway) {
+		gateway_set_up(&(struct gateway_setup){gateway_configuration, upstream_accept});
+		gateway_start();
+	}
+	if (world.is_job)
+		job_start();
+	for (const struct line *line = world.script->lines; line->level && !world.is_job;
+	     line = line_skip(line))
+		client_start(line);
+}
+
 static void play(const struct script *script, uint64_t seed, bool has_gateway,
 		 struct counters *counters)
 {
@@ -125,13 +143,11 @@ static void play(const struct script *script, uint64_t seed, bool has_gateway,
 	if (has_gateway) {
 		database_restore();
 		store_delay_receipts(script->lines->option[LATE_RECEIPTS]);
-		gateway_start();
 	}
-	if (world.is_job)
-		job_start();
-	for (const struct line *line = script->lines; line->level && !world.is_job;
-	     line = line_skip(line))
-		client_start(line);
+	if (script_is_declared(script))
+		declared_start();
+	else
+		start_clients();
 	run_events();
 	if (world.is_job)
 		job_end();
@@ -152,7 +168,8 @@ const char *history_run(const struct script *script, uint64_t seed, enum verbosi
 {
 	static struct write direct[LINES_MAX];
 
-	if (script->lines->option[JOB] || script->lines->option[ONLY]) {
+	if (script->lines->option[JOB] || script->lines->option[ONLY] ||
+	    script_is_declared(script)) {
 		trace_reset(verbosity);
 		play(script, seed, true, counters);
 		return world.violation;

@@ -4,6 +4,7 @@
  * Child processes run the histories in batches and report through shared memory, so the parent can
  * name the seed of one that crashes or hangs.
  */
+#include "declared/declared.h"
 #include "jobs/job.h"
 
 #include <errno.h>
@@ -30,6 +31,7 @@ static const char usage[] =
 	"  --script FILE   run this script; the seed then decides only the schedule\n"
 	"  --restarts      generate jobs that are killed and restarted, instead of clients\n"
 	"  --named         generate clients whose runs name some writes with --only\n"
+	"  --declared      generate clients of business keys, budgets, locks and approvals\n"
 	"  --clients KIND  run only the seeds with such clients: http, run, mcp or remote\n"
 	"  --postgres URL  use this database, and DELETE its schema 'counterfoil'\n"
 	"  --keep-going    list every failing seed, without its history\n"
@@ -39,8 +41,9 @@ static struct {
 	uint64_t seed, count, seconds, jobs;
 	const char *script, *postgres;
 	const struct client_kind *clients;
-	bool generates_jobs, generates_named, keeps_going, prints_bytes, is_single;
-} options = {.seed = 1, .jobs = 1};
+	void (*generate)(uint64_t seed, struct script *out);
+	bool keeps_going, prints_bytes, is_single;
+} options = {.seed = 1, .jobs = 1, .generate = script_generate};
 
 static struct {
 	_Atomic uint64_t started, finished, failed, digest;
@@ -83,6 +86,13 @@ static const struct client_kind *kind_of(char **argument)
 	return kind;
 }
 
+static void choose_generator(void (*generate)(uint64_t seed, struct script *out))
+{
+	if (options.generate != script_generate)
+		die("use only one of --restarts, --named and --declared");
+	options.generate = generate;
+}
+
 static void read_options(char **argument)
 {
 	for (; *argument; argument++) {
@@ -101,9 +111,11 @@ static void read_options(char **argument)
 		else if (strcmp(*argument, "--postgres") == 0)
 			options.postgres = value_of(argument++);
 		else if (strcmp(*argument, "--restarts") == 0)
-			options.generates_jobs = true;
+			choose_generator(job_generate);
 		else if (strcmp(*argument, "--named") == 0)
-			options.generates_named = true;
+			choose_generator(named_generate);
+		else if (strcmp(*argument, "--declared") == 0)
+			choose_generator(declared_generate);
 		else if (strcmp(*argument, "--keep-going") == 0)
 			options.keeps_going = true;
 		else if (strcmp(*argument, "--bytes") == 0)
@@ -113,8 +125,6 @@ static void read_options(char **argument)
 	}
 	if (options.postgres && options.jobs > 1)
 		die("--postgres takes only one job, because each history empties the database");
-	if (options.generates_jobs && options.generates_named)
-		die("use either --restarts or --named");
 	options.is_single = !options.count && !options.seconds;
 	if (!options.count)
 		options.count = options.is_single ? 1 : UINT64_MAX;
@@ -134,12 +144,8 @@ static void run_seed(struct job *job)
 	const char *violation;
 
 	alarm(HANG_S);
-	if (!options.script && options.generates_jobs)
-		job_generate(job->seed, &script);
-	else if (!options.script && options.generates_named)
-		named_generate(job->seed, &script);
-	else if (!options.script)
-		script_generate(job->seed, &script);
+	if (!options.script)
+		options.generate(job->seed, &script);
 	if (options.clients && script.lines->kind != options.clients)
 		return;
 	violation = options.is_single
@@ -169,7 +175,7 @@ static void run_batch(struct job *job)
 
 	require(mkdtemp(directory) && chdir(directory) == 0);
 	database_use_postgres(options.postgres);
-	gateway_install(gateway_configuration, upstream_accept);
+	gateway_install(gateway_configuration);
 	for (int i = 0; i < BATCH && has_work(); i++) {
 		uint64_t index = shared->started++;
 

@@ -39,18 +39,24 @@ static void on_response(void *argument)
 	client_retry(inquiry->client, 0);
 }
 
-struct socket *operator_request(struct str path, struct str body, event_fn *on_ready, void *owner)
+struct socket *admin_request(const char *api_key, struct str path, struct str body,
+			     event_fn *on_ready, void *owner)
 {
 	struct socket *connection = socket_pair(on_ready, owner);
 
 	gateway_accept_admin(connection->peer);
 	socket_write(connection,
-		     text_of("%s /api/operations%s HTTP/1.1\r\nHost: 127.0.0.1:8081\r\n"
+		     text_of("%s /api%s HTTP/1.1\r\nHost: 127.0.0.1:8081\r\n"
 			     "Authorization: Bearer %s\r\nContent-Type: application/json\r\n"
 			     "Content-Length: %zu\r\n\r\n%s",
-			     body.len ? "POST" : "GET", path.at, gateway_admin_token(), body.len,
-			     body.at));
+			     body.len ? "POST" : "GET", path.at, api_key, body.len, body.at));
 	return connection;
+}
+
+struct socket *operator_request(struct str path, struct str body, event_fn *on_ready, void *owner)
+{
+	return admin_request(gateway_admin_token(), text_of("/operations%s", path.at), body,
+			     on_ready, owner);
 }
 
 /* Without `then`, the client tries again afterwards. */

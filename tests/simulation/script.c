@@ -1,5 +1,5 @@
 /* Generates, reads and prints scripts (see script.h). */
-#include "world.h"
+#include "declared/declared.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -46,6 +46,35 @@ static const struct {
 	[DECLINED] = {"declined", LEVEL_CLIENT},
 	[NAMED_USERS] = {"named_users", LEVEL_CLIENT},
 	[STOPS_IF_HELD] = {"stops_if_held", LEVEL_CLIENT},
+	[API_KEYS] = {"api_keys", LEVEL_CLIENT},
+	[RECORD] = {"record", LEVEL_CLIENT},
+	[SDK] = {"sdk", LEVEL_CLIENT},
+	[AMOUNT] = {"amount", LEVEL_STEP},
+	[SHOP] = {"shop", LEVEL_STEP},
+	[SHARED_KEY] = {"shared_key", LEVEL_STEP},
+	[KEYLESS] = {"keyless", LEVEL_STEP},
+	[CHANGE] = {"change", LEVEL_ATTEMPT},
+	[NEW_KEY] = {"new_key", LEVEL_ATTEMPT},
+	[RETRY_OF] = {"retry_of", LEVEL_ATTEMPT},
+	[NEW_RUN] = {"new_run", LEVEL_ATTEMPT},
+	[WAIT] = {"wait", LEVEL_ATTEMPT},
+	[FORBIDDEN] = {"forbidden", LEVEL_ATTEMPT},
+	[FAIL_EARLY] = {"fail_early", LEVEL_ATTEMPT},
+	[OUTAGE] = {"outage", LEVEL_ATTEMPT},
+	[BAD_SEARCH] = {"bad_search", LEVEL_ATTEMPT},
+	[APPROVE] = {"approve", LEVEL_ATTEMPT},
+	[APPROVE_TOO] = {"approve_too", LEVEL_ATTEMPT},
+	[DENY] = {"deny", LEVEL_ATTEMPT},
+	[REVOKE] = {"revoke", LEVEL_ATTEMPT},
+	[NEW_POLICY] = {"new_policy", LEVEL_ATTEMPT},
+	[CANCEL] = {"cancel", LEVEL_ATTEMPT},
+	[RESOLVE] = {"resolve", LEVEL_ATTEMPT},
+	[RELEASE] = {"release", LEVEL_ATTEMPT},
+	[FREE_KEY] = {"free_key", LEVEL_ATTEMPT},
+	[UNDO] = {"undo", LEVEL_ATTEMPT},
+	[PEEK] = {"peek", LEVEL_ATTEMPT},
+	[HESITATE] = {"hesitate", LEVEL_ATTEMPT},
+	[WRONG_FINGERPRINT] = {"wrong_fingerprint", LEVEL_ATTEMPT},
 	[ITEM] = {"item", LEVEL_STEP, 50, {1, 1, 1, 2}},
 	[KEY] = {"key", LEVEL_STEP, 40},
 	[PAUSE] = {"pause", LEVEL_STEP, 30, {2, 10, 100, 500}},
@@ -98,6 +127,11 @@ struct generator {
 	const struct endpoint *routes[2];
 	struct line *next;
 };
+
+const char *option_name(enum option option)
+{
+	return options[option].name;
+}
 
 int option_draw(enum option option, uint64_t *state)
 {
@@ -187,7 +221,7 @@ static bool read_word(struct str word, struct line *line)
 		return true;
 	}
 	if (line->level == LEVEL_STEP && !line->route) {
-		line->route = route_named(word);
+		line->route = route_named(word) ? route_named(word) : declared_route_named(word);
 		return line->route;
 	}
 	if (name.len < word.len && !str_to_u64(str_after(word, STR("=")), VALUE_MAX, &value))
@@ -219,6 +253,12 @@ static void check_structure(const char *path, const struct script *script)
 		if (!kind || (line->level == LEVEL_STEP &&
 			      !(line->route && client_can_use(kind, line->route))))
 			die("%s: a client needs a kind, and a step a route of that kind", path);
+		if (line->route &&
+		    (!route_named(str_from(line->route->name)) != script_is_declared(script) ||
+		     (script_is_declared(script) && kind != script->lines->kind)))
+			die("%s: routes with declared rules need one kind of client, and no other "
+			    "routes",
+			    path);
 		if (script->lines->option[ONLY] && (!kind->is_intercepted || line->option[JOB]))
 			die("%s: 'only' needs clients of kind run or remote, and no job", path);
 	}

@@ -52,6 +52,40 @@ enum option {
 	NAMED_USERS,	 /* its tokens are JWTs with a subject */
 	STOPS_IF_HELD,	 /* which is then its right end */
 
+	/* of a client with declared rules (see declared/declared.h) */
+	API_KEYS, /* of the first client: accounts come from the gateway's API keys */
+	RECORD,	  /* likewise: `undeclared: record` */
+	SDK,	  /* it takes any 2xx for a success */
+	/* of its step */
+	AMOUNT,
+	SHOP,
+	SHARED_KEY, /* with every other such step */
+	KEYLESS,
+	/* of its attempt */
+	CHANGE, /* this part of the request, under the same key and for this attempt only */
+	NEW_KEY,
+	RETRY_OF, /* with a new key, it names the previous operation */
+	NEW_RUN,
+	WAIT,	    /* with `Prefer: wait` */
+	FORBIDDEN,  /* the upstream returns 403 */
+	FAIL_EARLY, /* it returns an error at once, and executes the write later */
+	OUTAGE,	    /* it then refuses connections for this long */
+	BAD_SEARCH,
+	/* after its attempt, from APPROVE to PEEK (see declared/interventions.c) */
+	APPROVE, /* by this person */
+	APPROVE_TOO,
+	DENY,
+	REVOKE, /* this person's API key */
+	NEW_POLICY,
+	CANCEL,
+	RESOLVE, /* 1: a write that did not happen may be retried */
+	RELEASE,
+	FREE_KEY,
+	UNDO,
+	PEEK,	  /* the next client asks for the response */
+	HESITATE, /* between reading the operation and the command */
+	WRONG_FINGERPRINT,
+
 	/* of a step */
 	ITEM,	 /* the content of the request */
 	KEY,	 /* it has an idempotency key */
@@ -112,6 +146,7 @@ struct script {
 void script_generate(uint64_t seed, struct script *out);
 /* A random value that turns the option on. */
 int option_draw(enum option option, uint64_t *state);
+const char *option_name(enum option option);
 /* Exits if the file is invalid. */
 void script_read(const char *path, struct script *out);
 void script_print(const struct script *script);

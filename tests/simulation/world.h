@@ -13,7 +13,7 @@
 #define UPSTREAM_HOST "upstream.invalid"
 #define REMOTE_PATH   "agents"
 
-enum { EFFECTS_MAX = 256, EXCUSES_MAX = 16, COUNTERS_MAX = 96, SIDE_SOCKETS_MAX = 8 };
+enum { EFFECTS_MAX = 256, EXCUSES_MAX = 16, COUNTERS_MAX = 128, SIDE_SOCKETS_MAX = 8 };
 enum { REPEAT_WINDOW_MS = 600000, UPSTREAM_TIMEOUT_MS = 1000 }; /* as configured in routes.c */
 
 struct client;
@@ -193,6 +193,7 @@ const char *history_run(const struct script *script, uint64_t seed, enum verbosi
 uint64_t history_shrink(struct script *script, uint64_t seed);
 /* Sets up the faults of the attempt that the client is about to send. */
 void history_inject(struct client *client);
+void history_inject_at_gateway(const int *option);
 void history_step_clock(int step_ms);
 void count(const char *name);
 void counters_add(struct counters *counters, const char *name, uint64_t value);
@@ -248,10 +249,12 @@ void reply_read_advice(struct str object, struct reply *reply);
 
 /* client.c */
 
+struct client *client_add(const struct line *line);
 void client_start(const struct line *line);
 bool client_can_use(const struct client_kind *kind, const struct endpoint *route);
 /* Tells the upstream which attempt it has got. The gateway does not compare request IDs. */
 const char *client_request_id(const struct client *client);
+struct str key_numbered(int number);
 /* A random UUID; empty if the step has no key. */
 struct str client_key(const struct client *client);
 void client_send(void *argument);
@@ -314,7 +317,10 @@ void named_receive(struct client *client, const struct reply *reply);
 
 /* operator.c */
 
-/* Sends a POST to the admin API or, without a body, a GET. `path` is below /api/operations. */
+/* Sends a POST to the admin API or, without a body, a GET. `path` is below /api. */
+struct socket *admin_request(const char *api_key, struct str path, struct str body,
+			     event_fn *on_ready, void *owner);
+/* The same with the admin token, below /api/operations. */
 struct socket *operator_request(struct str path, struct str body, event_fn *on_ready, void *owner);
 /* Looks into client->reply. Ends with client_retry() or client_finish_step(). */
 void operator_call(struct client *client);

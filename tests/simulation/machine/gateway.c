@@ -6,7 +6,6 @@
 #include "net/client_channel_internal.h"
 #include "proxy/gateway/runs.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define CONFIGURATION_FILE "gate.yaml"
@@ -18,7 +17,17 @@ static struct {
 	struct mcp_service mcp;
 	struct proxy_runs runs;
 } * process; /* NULL while it is down */
-static bool (*accept_upstream)(struct socket *socket);
+static struct gateway_setup current;
+static struct api_key {
+	struct api_key *next;
+	struct key_record record;
+	char text[KEY_TEXT + 1], id[KEY_ID_TEXT + 1];
+} * api_keys;
+
+static void put_key(const struct api_key *key)
+{
+	require(callers_put(process->gate.callers, &key->record) == 0);
+}
 
 void gateway_start(void)
 {
@@ -44,6 +53,8 @@ void gateway_start(void)
 		die("cannot start the gateway: %s", why);
 	mcp_service_start(&process->mcp, &process->listener);
 	proxy_runs_start(&process->runs, &process->listener);
+	for (const struct api_key *key = api_keys; key; key = key->next)
+		put_key(key);
 }
 
 void gateway_crash(void)
@@ -56,13 +67,22 @@ void gateway_crash(void)
 	resources_crash();
 }
 
-void gateway_install(const char *configuration, bool (*accept)(struct socket *socket))
+void gateway_set_up(const struct gateway_setup *setup)
 {
-	FILE *file = fopen(CONFIGURATION_FILE, "w");
+	current = *setup;
+	api_keys = NULL;
+	settings_use(setup->configuration);
+}
 
-	if (!file || fputs(configuration, file) < 0 || fclose(file) != 0)
-		die("cannot write " CONFIGURATION_FILE ": %s", strerror(errno));
-	accept_upstream = accept;
+void gateway_reload(const char *configuration)
+{
+	settings_use(configuration);
+	require(gate_reload(&process->gate));
+}
+
+void gateway_install(const char *configuration)
+{
+	settings_use(configuration);
 	events_reset(0);
 	gateway_start();
 	gateway_crash();
@@ -91,16 +111,35 @@ const char *gateway_admin_token(void)
 	return process->admin.token;
 }
 
+const char *gateway_add_key(const struct key_record *record)
+{
+	struct api_key *key = scratch(sizeof(*key));
+
+	*key = (struct api_key){api_keys, *record};
+	api_keys = key;
+	key_make(process->gate.env, key->text, key->id);
+	key->record.id = str_from(key->id);
+	key_digest(str_from(key->text), &key->record.digest);
+	put_key(key);
+	return key->text;
+}
+
+void gateway_revoke_key(const char *text)
+{
+	struct api_key *key = api_keys;
+
+	while (key->text != text)
+		key = key->next;
+	key->record.revoked_ms = env_wall_ms(process->gate.env);
+	put_key(key);
+}
+
 void gateway_create_key(const char *account, char *out_key)
 {
-	struct key_record record = {
+	const struct key_record record = {
 		.account = str_from(account), .agent = STR("agent"), .role = ROLE_AGENT};
-	char id[KEY_ID_TEXT + 1];
 
-	key_make(process->gate.env, out_key, id);
-	record.id = str_from(id);
-	key_digest(str_from(out_key), &record.digest);
-	require(callers_put(process->gate.callers, &record) == 0);
+	memcpy(out_key, gateway_add_key(&record), KEY_TEXT + 1);
 }
 
 struct socket *gateway_attach(struct attach_hello *hello, const int *files, size_t count)
@@ -127,10 +166,11 @@ int __wrap_pthread_create(pthread_t *out, const pthread_attr_t *attributes, void
 	return 0;
 }
 
-/* Nothing expires within a history, and each purge would cost a transaction. */
 WRAPPED(janitor_start);
 void __wrap_janitor_start(struct gate *gate)
 {
+	if (current.purges)
+		__real_janitor_start(gate);
 }
 
 WRAPPED(server_listen);
@@ -147,7 +187,7 @@ static void finish_connecting(struct loop_task *task)
 	struct channel *channel = list_entry(task, struct channel, wake);
 	struct socket *socket = socket_pair(NULL, NULL);
 
-	if (accept_upstream(socket->peer))
+	if (current.accept(socket->peer))
 		channel_connected(channel, socket->fd);
 	else
 		channel_fail(channel, "could not connect to the upstream", false);

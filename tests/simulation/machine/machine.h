@@ -109,6 +109,8 @@ void heap_restore(const struct snapshot *snapshot);
 
 /* settings.c */
 
+/* The text of the configuration file from now on. */
+void settings_use(const char *configuration);
 void settings_crash(void);
 
 /* database.c */
@@ -152,19 +154,32 @@ int64_t trap_active_since(enum trap trap, int64_t at);
 /* gateway.c */
 
 struct attach_hello;
+struct key_record;
 
-/* Creates the data directory below the working directory. `accept` gets upstream connections. */
-void gateway_install(const char *configuration, bool (*accept)(struct socket *socket));
+struct gateway_setup {
+	const char *configuration;
+	bool (*accept)(struct socket *socket); /* gets upstream connections */
+	bool purges;			       /* which costs a transaction each second */
+};
+
+/* Creates the data directory below the working directory. */
+void gateway_install(const char *configuration);
+/* Once for each history, before the first start. */
+void gateway_set_up(const struct gateway_setup *setup);
 void gateway_start(void);
 /* Like SIGKILL. Only the database and the data directory remain. */
 void gateway_crash(void);
 /* Running, and not in the middle of a reload. The functions below require that. */
 bool gateway_is_ready(void);
+void gateway_reload(const char *configuration);
 void gateway_accept(struct socket *socket);
 void gateway_accept_admin(struct socket *socket);
 const char *gateway_admin_token(void);
-/* An API key that lasts until the next crash. */
+/* An agent's API key. */
 void gateway_create_key(const char *account, char *out_key);
+/* An API key that lasts for the history. */
+const char *gateway_add_key(const struct key_record *record);
+void gateway_revoke_key(const char *text);
 /* Returns the command's end of the control connection. */
 struct socket *gateway_attach(struct attach_hello *hello, const int *files, size_t count);
 

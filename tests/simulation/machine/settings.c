@@ -4,7 +4,10 @@
  */
 #include "machine.h"
 
+#include "base/hash.h"
 #include "config/settings.h"
+
+#include <errno.h>
 
 enum { CACHED_MAX = 256 };
 
@@ -14,12 +17,28 @@ static struct cached {
 	struct snapshot *snapshot;
 	bool is_used;
 } cache[CACHED_MAX];
+static const char *file_text;
+static size_t file_digest;
+
+void settings_use(const char *configuration)
+{
+	file_text = configuration;
+	file_digest = (size_t)hash_to_int(str_from(configuration));
+}
+
+static void write_file(const char *path)
+{
+	FILE *file = fopen(path, "w");
+
+	if (!file || fputs(file_text, file) < 0 || fclose(file) != 0)
+		die("cannot write %s: %s", path, strerror(errno));
+}
 
 WRAPPED(settings_load);
 int __wrap_settings_load(const char *file, const struct settings_override *overrides,
 			 struct settings **out, struct settings_report *report)
 {
-	size_t variant = file ? 1 + overrides->run_upstream_count : 0;
+	size_t variant = file ? file_digest + overrides->run_upstream_count : 0;
 	struct cached *entry = cache;
 
 	while (entry->settings && (entry->is_used || entry->variant != variant))
@@ -28,6 +47,8 @@ int __wrap_settings_load(const char *file, const struct settings_override *overr
 	if (!entry->settings) {
 		size_t mark = heap_mark();
 
+		if (file)
+			write_file(file);
 		if (__real_settings_load(file, overrides, &entry->settings, report) != 0) {
 			settings_report_print(report, stderr);
 			die("the gateway's configuration is invalid");

@@ -1,0 +1,130 @@
+/* The declared actions. The gateway's configuration and the checks both follow from this table. */
+#include "declared.h"
+
+static const struct declared_action actions[] = {
+	{{"post", GUARDED, "POST"}, .is_undeclared = true},
+	{{"send", GUARDED, "POST"}},
+	{{"mail", GUARDED, "POST"}, .has_outbox = true},
+	{{"book", GUARDED, "POST", .has_probe = true}},
+	{{"pay", GUARDED, "POST"}, .unique_ms = 9000, .opens_budget = true},
+	{{"charge", GUARDED, "POST", .deduplicates = true}, .opens_budget = true},
+	{{"order", GUARDED, "POST", .has_probe = true}, .unique_ms = 6000},
+	{{"bill", GUARDED, "POST", .deduplicates = true}, .unique_ms = 6000},
+	{{"ship", GUARDED, "POST"}, .unique_ms = 2000, .is_global = true},
+	{{"refund", GUARDED, "POST"}, .spends_budget = true},
+	{{"rebate", GUARDED, "POST", .has_probe = true}, .spends_budget = true, .has_outbox = true},
+	{{"credit", GUARDED, "POST"}, .spends_budget = true, .approval = OVER_THRESHOLD},
+	{{"deploy", GUARDED, "POST", .has_probe = true},
+	 .lock = "site",
+	 .is_global = true,
+	 .queues = true},
+	{{"revert", GUARDED, "POST"}, .lock = "site", .is_global = true},
+	{{"scale", GUARDED, "POST", .deduplicates = true}, .lock = "site", .is_global = true},
+	{{"promote", GUARDED, "POST"},
+	 .lock = "site",
+	 .is_global = true,
+	 .queues = true,
+	 .approval = ALWAYS_BY_TWO_OPERATORS},
+	{{"configure", GUARDED, "POST"}, .lock = "schema", .has_version = true},
+	{{"migrate", GUARDED, "POST"}, .lock = "schema", .has_version = true, .queues = true},
+	{{"wire", GUARDED, "POST"}, .unique_ms = 6000, .approval = OVER_THRESHOLD},
+	{{"withdraw", GUARDED, "POST", .has_probe = true}, .approval = OVER_THRESHOLD},
+	{{"grant", GUARDED, "POST"}, .approval = ON_FIRST_USE},
+	{{"invite", GUARDED, "POST"}, .approval = ON_FIRST_USE},
+};
+
+const struct endpoint *declared_route_named(struct str name)
+{
+	for (int i = 0; i < COUNT_OF(actions); i++) {
+		if (str_equal(name, str_from(actions[i].route.name)))
+			return &actions[i].route;
+	}
+	return NULL;
+}
+
+bool script_is_declared(const struct script *script)
+{
+	const struct line *line = script->lines;
+
+	while (line->level == LEVEL_CLIENT)
+		line++;
+	return line->route && declared_route_named(str_from(line->route->name));
+}
+
+#define ADD(text, ...) (text = text_of("%s    %s\n", text, text_of(__VA_ARGS__).at).at)
+
+static const char *approval_condition(enum approval_condition approval)
+{
+	if (approval == ALWAYS_BY_TWO_OPERATORS)
+		return "always, approvers: 2, by: {roles: [operator]}";
+	if (approval == ON_FIRST_USE)
+		return "[{first_use: agent}]";
+	return text_of("[{field: amount, over: %d, currency: EUR}, {field: shop, is: south}]",
+		       declared.policy_changed ? NEW_THRESHOLD : THRESHOLD)
+		.at;
+}
+
+static const char *declaration_of(const struct declared_action *action)
+{
+	const char *name = action->route.name, *text = text_of("  %s:\n", name).at;
+	const char *scope = action->is_global ? "global" : "account";
+
+	ADD(text, "route: POST /%s/{shop}", name);
+	ADD(text, "headers: [X-Region]");
+	ADD(text, "unknown_fields: keep");
+	ADD(text, "fields: {amount: {type: money, currency: currency, required: true},");
+	ADD(text, "  currency: {type: string, required: true}, item: {type: integer},");
+	ADD(text, "  version: {type: integer}, payment: {type: string, required: true}}");
+	if (action->has_outbox)
+		ADD(text, "dispatch: outbox");
+	if (action->unique_ms)
+		ADD(text, "unique: {by: [shop, item], ignore_case: [shop], for: %dms, scope: %s}",
+		    action->unique_ms, scope);
+	if (action->opens_budget)
+		ADD(text, "opens_budget: {id: response/id, amount: amount, for: %dms}", BUDGET_MS);
+	if (action->spends_budget)
+		ADD(text, "budget: {of: payment, amount: amount}");
+	if (action->lock)
+		ADD(text,
+		    "lock: {on: [shop], resource: %s, scope: %s, held: %s, fencing: X-Fence%s}",
+		    action->lock, scope, action->queues ? "queue" : "refuse",
+		    action->has_version ? ", version: version" : "");
+	if (action->approval)
+		ADD(text, "approval: {when: %s, expires: %dms, reversible: %s}",
+		    approval_condition(action->approval), APPROVAL_MS,
+		    declared.policy_changed ? "false" : "true");
+	if (action->route.deduplicates)
+		ADD(text, "downstream_key: {header: Upstream-Key, for: %dms}", UPSTREAM_KEY_MS);
+	if (action->route.has_probe) {
+		ADD(text, "retention: forever"); /* a search by key needs keys that are used once */
+		ADD(text, "probe: {get: '/%s?key={token}', settle: %dms, every: 300ms,", name,
+		    SETTLE_MS);
+		ADD(text, "  found: {status: 200, at: /data/0, as: 201},");
+		ADD(text, "  absent: {status: 200, empty: /data}}");
+	}
+	return text;
+}
+
+const char *declared_configuration(void)
+{
+	const char *accounts = declared.is_project ? "project" : "credential";
+	struct str text =
+		text_of("threads: 2\n"
+			"without_token: generate\n"
+			"log: {level: warning}\n"
+			"audit: {checkpoint_interval: 1h}\n"
+			"outbox: {first_pause: 100ms, attempts: 4}\n"
+			"tokens: {max_wait: 1s, retention: %dms, tombstones: %dms}\n"
+			"upstreams: {default: {url: 'http://" UPSTREAM_HOST "', timeout: %dms}}\n"
+			"accounts: {from: %s}\n%s"
+			"actions:\n",
+			RETENTION_MS, TOMBSTONE_MS, ACTION_TIMEOUT_MS,
+			declared.has_api_keys ? "key" : accounts,
+			declared.records ? "undeclared: record\n" : "");
+
+	for (int i = 0; i < COUNT_OF(actions); i++) {
+		if (!actions[i].is_undeclared)
+			text = text_of("%s%s", text.at, declaration_of(&actions[i]));
+	}
+	return text.at;
+}

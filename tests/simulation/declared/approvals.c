@@ -1,0 +1,165 @@
+/* Who may approve what, and the property that only the exact approved request is sent. */
+#include "declared.h"
+
+#include "auth/key.h"
+
+#include <sys/param.h>
+
+enum { IN_TRANSIT_MS = 50 }; /* from the gateway's last check to the upstream, without a fault */
+
+static const char unapproved[] = "14. Only the exact request that was approved is sent";
+static const char misleading[] = "14. An approver sees the request that is sent";
+
+static const struct person {
+	const char *name, *account; /* NULL: all accounts */
+	enum caller_role role;
+} people[PERSON_COUNT] = {
+	{"olga", NULL, ROLE_OPERATOR},	       {"omar", NULL, ROLE_OPERATOR},
+	{"olga", NULL, ROLE_OPERATOR},	       {"abel", NULL, ROLE_APPROVER},
+	{"alice", "account-0", ROLE_OPERATOR}, {"audrey", NULL, ROLE_AUDITOR},
+	{"oscar", "account-1", ROLE_OPERATOR},
+};
+
+static struct approvers {
+	const char *keys[PERSON_COUNT];
+	int64_t revoked[PERSON_COUNT];
+	bool has_revoked;
+	struct vote *votes;
+} approvers;
+
+void approvers_start(void)
+{
+	approvers = (struct approvers){0};
+	for (int i = 0; i < PERSON_COUNT; i++)
+		approvers.keys[i] = gateway_add_key(&(struct key_record){
+			.account = str_from(people[i].account ? people[i].account : ""),
+			.has_all_accounts = !people[i].account,
+			.agent = str_from(people[i].name),
+			.role = people[i].role});
+}
+
+const char *approver_name(int person)
+{
+	return people[person].name;
+}
+
+const char *approver_key(int person)
+{
+	return approvers.keys[person];
+}
+
+void approver_revoke(int person)
+{
+	if (approvers.revoked[person])
+		return;
+	trace("operator", "revokes a key of %s", people[person].name);
+	approvers.revoked[person] = now();
+	approvers.has_revoked = true;
+	gateway_revoke_key(approvers.keys[person]);
+}
+
+static bool may_approve(const struct person *person, const struct sent *request)
+{
+	if (person->account &&
+	    (!declared.has_api_keys || strcmp(person->name, request->client->name) == 0 ||
+	     number_after(str_from(person->account), "-") != request->client->account))
+		return false;
+	return person->role == ROLE_OPERATOR ||
+	       (person->role == ROLE_APPROVER &&
+		request->action->approval != ALWAYS_BY_TWO_OPERATORS);
+}
+
+void vote_cast(struct vote *vote)
+{
+	vote->cast_wall = wall_now();
+	vote->is_void |= approvers.revoked[vote->person] ||
+			 !may_approve(&people[vote->person], vote->request);
+	vote->next = approvers.votes;
+	approvers.votes = vote;
+}
+
+/* An approval request that is reissued gets a new deadline. */
+static bool is_valid(const struct vote *vote)
+{
+	int64_t age = vote->cast_wall - vote->request->seen_wall - declared.lost;
+
+	return !vote->is_void &&
+	       (age <= APPROVAL_MS * MS || declared.policy_changed || approvers.has_revoked);
+}
+
+/* Did it happen so long before `at` that the gateway must have acted on it? */
+static bool is_in_force(int64_t since, int64_t at)
+{
+	return since && MAX(since, traps_active_until()) + IN_TRANSIT_MS * MS < at;
+}
+
+static bool still_counts(const struct vote *vote)
+{
+	return is_valid(vote) && !is_in_force(approvers.revoked[vote->person], now()) &&
+	       !(vote->reviewed < declared.policy_changed &&
+		 is_in_force(declared.policy_changed, now()));
+}
+
+static bool is_known_agent(const struct sent *request)
+{
+	for (const struct vote *vote = approvers.votes; vote; vote = vote->next) {
+		const struct sent *approved = vote->request;
+
+		if (is_valid(vote) && approved->action == request->action &&
+		    approved->owner == request->owner &&
+		    (approved->client == request->client || !declared.has_api_keys))
+			return true;
+	}
+	return false;
+}
+
+static bool needs_approval(const struct sent *request)
+{
+	int threshold =
+		is_in_force(declared.policy_changed, request->at) ? NEW_THRESHOLD : THRESHOLD;
+
+	if (str_equal(request->state, STR("awaiting_approval")))
+		return true;
+	if (request->action->approval == ON_FIRST_USE)
+		return !is_known_agent(request);
+	if (request->action->approval == OVER_THRESHOLD)
+		return request->part[PART_AMOUNT] > threshold || request->part[PART_CURRENCY] ||
+		       request->part[PART_SHOP] == SHOP_COUNT - 1;
+	return request->action->approval == ALWAYS_BY_TWO_OPERATORS;
+}
+
+void check_approved(const struct sent *request)
+{
+	const char *first = NULL;
+	bool has_second = false;
+
+	if (!needs_approval(request))
+		return;
+	for (const struct vote *vote = approvers.votes; vote; vote = vote->next) {
+		if (vote->request != request || !still_counts(vote))
+			continue;
+		first = first ? first : people[vote->person].name;
+		has_second |= strcmp(first, people[vote->person].name) != 0;
+	}
+	if (!first || (request->action->approval == ALWAYS_BY_TWO_OPERATORS && !has_second))
+		violate(unapproved, text_of("#%d lacks an approval", request->number));
+	count(has_second ? "rule: sent with two approvals" : "rule: sent with one approval");
+}
+
+void check_review(const struct sent *request, struct str shown)
+{
+	const int *part = request->part;
+	const struct str expected[] = {
+		text_of("\"%s\"", request->target.at),
+		text_of("wording %d", part[PART_MEMO]),
+		text_of("%d.%02d %s", part[PART_AMOUNT] / 100, part[PART_AMOUNT] % 100,
+			part[PART_CURRENCY] ? "USD" : "EUR"),
+		text_of("\"r%d\"", part[PART_REGION]),
+		part[PART_TENANT] ? STR("acct_1") : request->target,
+	};
+
+	for (int i = 0; i < COUNT_OF(expected); i++) {
+		if (!str_contains(shown, expected[i]))
+			violate(misleading, text_of("it does not show %s", expected[i].at));
+	}
+}

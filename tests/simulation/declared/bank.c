@@ -1,0 +1,223 @@
+/*
+ * The upstream of the declared actions. It executes whatever it gets at the end of its latency,
+ * which can be long after the gateway's timeout. It keeps exactly the promises that are declared:
+ * a search shows a write within SETTLE_MS, and its own idempotency keys last for UPSTREAM_KEY_MS.
+ */
+#include "declared.h"
+
+#include <sys/param.h>
+
+enum { SEARCH_MS = 200, BROKEN_SEARCH_MS = 2 * SETTLE_MS };
+
+struct call {
+	struct socket *socket;
+	struct sent *request;
+	const int *fault;
+};
+
+void bank_reveal(struct sent *effect)
+{
+	if (!effect->revealed)
+		effect->revealed = now();
+}
+
+int bank_version(const struct sent *request)
+{
+	int version = 0;
+
+	for_each_sent (each)
+		version += each->executed && has_same_lock(each, request);
+	return version;
+}
+
+static const char *json_of(const struct sent *effect)
+{
+	return text_of("{\"id\":\"effect-%d\",\"ref\":\"%.*s\",%s", effect->number,
+		       STR_ARG(effect->upstream_key), effect->body.at + 1)
+		.at;
+}
+
+/* `choice` selects a status that leaves the outcome open. */
+static void send_error(const struct call *call, int choice)
+{
+	static const int statuses[] = {408, 500, 502, 503, 504};
+	int status = statuses[choice % COUNT_OF(statuses)];
+
+	trace("upstream", "returns %d for #%d", status, call->request->number);
+	upstream_send(call->socket, status, "", "{}");
+}
+
+static void respond(const struct call *call, struct sent *effect, const char *headers)
+{
+	const int *fault = call->fault;
+
+	if (fault[LOSE_REQUEST] || fault[LOSE_RESPONSE]) {
+		trace("upstream", "drops the connection of #%d", call->request->number);
+		socket_close(call->socket);
+	} else if (fault[FAIL_BEFORE] || fault[FAIL_AFTER]) {
+		send_error(call, fault[FAIL_BEFORE] + fault[FAIL_AFTER]);
+	} else if (call->socket->has_eof) {
+		count("upstream: executes after the gateway has left");
+	} else {
+		bank_reveal(effect);
+		upstream_send(call->socket, 201, headers, json_of(effect));
+	}
+}
+
+static void execute(void *argument)
+{
+	const struct call *call = argument;
+	struct sent *request = call->request;
+
+	world.pending--;
+	request->in_progress--;
+	if (!call->fault[LOSE_REQUEST] && !call->fault[FAIL_BEFORE]) {
+		trace("upstream", "EXECUTES #%d", request->number);
+		count(text_of("upstream: executes %s", request->action->route.name).at);
+		check_key_effect(request);
+		check_rule_effect(request);
+		request->executed = now();
+		check_failures();
+	}
+	if (!call->fault[FAIL_EARLY])
+		respond(call, request, "");
+}
+
+/* A restarted gateway cannot know that its clock was set back, so the upstream then shares it. */
+static struct sent *holder_of_key(const struct sent *request)
+{
+	int64_t lifetime = UPSTREAM_KEY_MS * MS + (world.crashed ? declared.lost : 0);
+
+	for_each_sent (each) {
+		if (request->action->route.deduplicates && request->upstream_key.len &&
+		    str_equal(each->upstream_key, request->upstream_key) &&
+		    (each->in_progress || (each->executed && now() - each->arrived < lifetime)))
+			return each;
+	}
+	return NULL;
+}
+
+/* Each resend meets the faults of one attempt line further down. */
+static const int *faults_of(const struct sent *request)
+{
+	static const struct line no_faults;
+	const struct line *line = request->attempt;
+
+	for (int i = 1; i < request->arrivals && line->level == LEVEL_ATTEMPT; i++)
+		line++;
+	return (line->level == LEVEL_ATTEMPT ? line : &no_faults)->option;
+}
+
+static void begin_write(struct call *call)
+{
+	struct sent *request = call->request, *holder = holder_of_key(request);
+	const int *fault = call->fault;
+
+	if (fault[RATE_LIMIT] || fault[FORBIDDEN]) {
+		trace("upstream", "refuses #%d", request->number);
+		upstream_send(call->socket, fault[RATE_LIMIT] ? 429 : 403, "", "{}");
+	} else if (holder && holder->in_progress) {
+		upstream_send(call->socket, 409, "", "{}");
+	} else if (holder) {
+		count("upstream: deduplicates");
+		respond(call, holder, "Idempotent-Replayed: true\r\n");
+	} else {
+		request->in_progress++;
+		request->searchable = fault[BAD_SEARCH] ? now() + (SETTLE_MS - 10) * MS : 0;
+		world.pending++;
+		event_after(MIN(fault[LATENCY], SETTLE_MS - 10) * MS, execute, call);
+		if (fault[FAIL_EARLY])
+			send_error(call, fault[FAIL_EARLY]);
+	}
+}
+
+static void receive_write(struct socket *socket, struct str message)
+{
+	int number = number_after(str_from_index(http_header(message, "traceparent"), 29), "0");
+	struct call *call = scratch(sizeof(*call));
+	struct sent *request;
+
+	require(number);
+	request = &declared.requests[number - 1];
+	trace("upstream", "receives #%d", number);
+	request->upstream_key = http_header(
+		message, request->action->route.deduplicates ? "Upstream-Key" : "Idempotency-Key");
+	check_key_arrival(request, message);
+	check_approved(request);
+	check_lock(request, number_after(message, "X-Fence: "));
+	request->fence = number_after(message, "X-Fence: ");
+	if (!request->arrivals++)
+		request->arrived = now();
+	*call = (struct call){socket, request, faults_of(request)};
+	declared.outage_until = MAX(declared.outage_until, now() + call->fault[OUTAGE] * MS);
+	begin_write(call);
+}
+
+static void report_absence(void *socket)
+{
+	upstream_send(socket, 200, "", "{\"data\":[]}");
+}
+
+static bool is_searched_for(const struct sent *request, struct str message)
+{
+	int owner =
+		number_after(message, "account-") * TOKEN_COUNT + number_after(message, "token-");
+
+	return (request->owner == owner || declared.is_project) &&
+	       request->part[PART_TENANT] == number_after(message, "acct_") &&
+	       str_starts_with(message, text_of("GET /%s?key=%.*s ", request->action->route.name,
+						STR_ARG(request->upstream_key)));
+}
+
+/* A bad search lags as far as it may, and then fails for a while. */
+static void search(struct socket *socket, struct str message)
+{
+	for_each_sent (each) {
+		if (!each->executed || now() < each->searchable || !is_searched_for(each, message))
+			continue;
+		if (each->searchable && now() < each->arrived + BROKEN_SEARCH_MS * MS) {
+			upstream_send(socket, 503, "", "{\"data\":[]}");
+			return;
+		}
+		trace("upstream", "answers a probe: found #%d", each->number);
+		count("probe: found");
+		bank_reveal(each);
+		upstream_send(socket, 200, "", text_of("{\"data\":[%s]}", json_of(each)).at);
+		return;
+	}
+	trace("upstream", "answers a probe: absent");
+	count("probe: absent");
+	event_after(SEARCH_MS * MS, report_absence, socket);
+}
+
+static void undo(struct socket *socket, struct str message)
+{
+	struct sent *effect = &declared.requests[number_after(message, "effect-") - 1];
+
+	trace("upstream", "UNDOES #%d", effect->number);
+	count("upstream: undoes a write");
+	effect->undone = now();
+	upstream_send(socket, 200, "", "{}");
+}
+
+static void on_request(void *socket)
+{
+	struct str message = http_take(socket);
+
+	if (str_starts_with(message, STR("GET ")))
+		search(socket, message);
+	else if (str_starts_with(message, STR("DELETE ")))
+		undo(socket, message);
+	else if (message.len)
+		receive_write(socket, message);
+}
+
+bool bank_accept(struct socket *socket)
+{
+	socket->on_ready = on_request;
+	if (now() >= declared.outage_until)
+		return true;
+	trace("upstream", "refuses a connection");
+	socket_close(socket);
+	return false;
+}

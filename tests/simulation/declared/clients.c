@@ -1,0 +1,295 @@
+/* Clients that retry, change a request under its key, reword it and renew their credentials. */
+#include "declared.h"
+
+#include "auth/key.h"
+
+enum { RECONNECT_MS = 10, JUMP_MS = 60000 };
+
+struct declared_world declared;
+
+static struct sender {
+	struct client *client;
+	struct sent next; /* what it sends if its attempt changes nothing */
+	struct sent *latest;
+	const char *api_keys[TOKEN_COUNT];
+} senders[CLIENTS_MAX];
+
+static void send_attempt(void *argument);
+
+struct sent *effect_in(struct str text)
+{
+	int number = number_after(text, "\"id\":\"effect-");
+
+	return number ? &declared.requests[number - 1] : NULL;
+}
+
+static struct socket *send_message(struct client *client, struct str method_and_path,
+				   struct str rest, event_fn *on_ready, void *owner)
+{
+	struct socket *socket = http_connect(client, on_ready);
+	const char *api_key = senders[client->index].api_keys[client->token];
+
+	socket->owner = owner;
+	socket_write(socket,
+		     text_of("%s HTTP/1.1\r\nHost: " UPSTREAM_HOST "\r\n"
+			     "Authorization: Bearer account-%d-token-%d\r\n%s%s%s",
+			     method_and_path.at, client->account, api_key ? 0 : client->token,
+			     api_key ? text_of("Counterfoil-Key: %s\r\n", api_key).at : "",
+			     client->line->option[SDK] ? "User-Agent: acme-sdk/2\r\n" : "",
+			     rest.at));
+	return socket;
+}
+
+void declared_ask(struct client *client, struct str method_and_path, event_fn *on_ready,
+		  void *owner)
+{
+	send_message(client, method_and_path, STR("Content-Length: 0\r\n\r\n"), on_ready, owner);
+}
+
+/* The newest payment, even if it is another account's or its response was lost. */
+static int newest_payment(void)
+{
+	int number = 0;
+
+	for_each_sent (each)
+		number = each->action->opens_budget && each->arrived ? each->number : number;
+	return number;
+}
+
+static int owner_of(const struct client *client)
+{
+	return client->account * TOKEN_COUNT + (declared.has_api_keys ? 0 : client->token);
+}
+
+static void begin_step(void *argument)
+{
+	struct sender *sender = argument;
+	struct client *client = sender->client;
+	const int *option = client->step->option;
+	struct sent *next = &sender->next;
+
+	*next = (struct sent){
+		.client = client,
+		.action = (const struct declared_action *)client->step->route,
+		.part = {[PART_AMOUNT] = option[AMOUNT],
+			 [PART_ITEM] = option[ITEM],
+			 [PART_SHOP] = option[SHOP] % SHOP_COUNT},
+		.owner = owner_of(client),
+		.key = option[KEYLESS]
+			       ? STR("")
+			       : key_numbered(option[SHARED_KEY] ? 0 : step_number(client->step))};
+	if (next->action->has_version)
+		next->part[PART_VERSION] = bank_version(next) + (option[ITEM] == 1);
+	if (next->action->spends_budget)
+		next->part[PART_PAYMENT] = newest_payment();
+	client->attempt = client->step + 1;
+	sender->latest = NULL;
+	send_attempt(sender);
+}
+
+static void go_to(struct sender *sender, const struct line *step)
+{
+	sender->client->step = step->level == LEVEL_STEP ? step : NULL;
+	if (sender->client->step)
+		event_after(step->option[PAUSE] * MS + jitter(), begin_step, sender);
+	else
+		world.pending--;
+}
+
+static void end_attempt(void *argument)
+{
+	struct sender *sender = argument;
+	struct client *client = sender->client;
+
+	if (!sender->latest->answered)
+		trace(client->name, "gets no response to #%d", sender->latest->number);
+	event_cancel(end_attempt, sender);
+	client_disconnect(client);
+	interventions_start(sender->latest);
+	if (client->attempt->level == LEVEL_ATTEMPT)
+		event_after(client->attempt++->option[BACKOFF] * MS + jitter(), send_attempt,
+			    sender);
+	else
+		go_to(sender, client->attempt);
+}
+
+static void read_response(struct sent *request, struct str response)
+{
+	struct str body = http_body(response), label;
+	struct sent *effect = effect_in(body);
+	int status = http_status(response);
+
+	request->answered = now();
+	request->operation = http_header(response, "Operation-Id");
+	request->state = http_header(response, "Operation-State");
+	request->outcome = http_header(response, "Operation-Outcome");
+	request->problem = str_after(unquoted(SPAN_AT(body, "type")), STR(":problem:"));
+	request->result = status / 100 == 2 ? effect : NULL;
+	if (request->operation.len && !request->seen_wall)
+		request->seen_wall = wall_now();
+	label = request->problem.len ? request->problem : request->outcome;
+	trace(request->client->name, "gets %d %.*s for #%d%s", status, STR_ARG(label),
+	      request->number, effect ? text_of(", the effect of #%d", effect->number).at : "");
+	if (label.len)
+		count(text_of("response: %.*s", STR_ARG(label)).at);
+	check_reader(request->client, effect);
+	check_response(request, status);
+	check_rule_refusal(request);
+	check_failures();
+	if (request->result && !effect->acknowledged)
+		effect->acknowledged = now();
+}
+
+static void on_response(void *argument)
+{
+	struct socket *socket = argument;
+	struct sender *sender = socket->owner;
+	struct str response = http_take(socket);
+
+	if (response.len)
+		read_response(sender->latest, response);
+	if (response.len || socket->has_eof)
+		end_attempt(sender);
+}
+
+/* These changes last for the rest of the step. */
+static void change_course(struct sender *sender, const int *option)
+{
+	struct client *client = sender->client;
+	struct sent *next = &sender->next;
+
+	next->part[PART_MEMO] += option[REWORD] ? 2 : 0;
+	if ((option[REWORD] || option[NEW_KEY]) && next->key.len) {
+		next->key = key_numbered(step_number(client->attempt));
+		next->retry_of =
+			option[RETRY_OF] && sender->latest ? sender->latest->operation : STR("");
+	}
+	if (option[NEW_TOKEN] && client->token < TOKEN_COUNT - 1) {
+		trace(client->name, "has a new token");
+		count("client: changes its token");
+		client->token++;
+		next->owner = owner_of(client);
+	}
+	if (option[NEW_RUN] && declared.is_project) {
+		trace(client->name, "starts a new run");
+		run_end(client);
+		client->run++;
+	}
+}
+
+static void change_part(struct sent *request, enum part part)
+{
+	const struct declared_action *action = request->action;
+
+	if ((part == PART_TENANT && (action->lock || action->spends_budget)) ||
+	    (part == PART_REGION && action->is_undeclared))
+		part = PART_MEMO;
+	request->part[part]++;
+	request->part[PART_SHOP] %= SHOP_COUNT;
+}
+
+static struct str optional_header(const char *name, struct str value)
+{
+	return value.len ? text_of("%s: %.*s\r\n", name, STR_ARG(value)) : STR("");
+}
+
+/* The trace ID, which a retry may change, tells the upstream and the operator its number. */
+static struct str compose(struct sent *request)
+{
+	static const char *const shops[SHOP_COUNT] = {"north", "North", "south"};
+	const int *part = request->part;
+
+	request->target = text_of("/%s/%s%s", request->action->route.name, shops[part[PART_SHOP]],
+				  part[PART_QUERY] ? "?express=1" : "");
+	request->body =
+		text_of("{\"amount\":%d,\"currency\":\"%s\",\"item\":%d,"
+			"\"memo\":\"wording %d\",\"version\":%d,\"payment\":\"effect-%d\"}",
+			part[PART_AMOUNT], part[PART_CURRENCY] ? "USD" : "EUR", part[PART_ITEM],
+			part[PART_MEMO], part[PART_VERSION], part[PART_PAYMENT]);
+	return text_of("traceparent: 00-%032d-0000000000000001-01\r\nCounterfoil-Step: %d\r\n"
+		       "X-Region: r%d\r\n%s%s%s%s"
+		       "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
+		       request->number, request->number, part[PART_REGION],
+		       part[PART_TENANT] ? "Stripe-Account: acct_1\r\n" : "",
+		       request->attempt->option[WAIT] ? "Prefer: wait=1\r\n" : "",
+		       optional_header("Idempotency-Key", request->key).at,
+		       optional_header("Counterfoil-Retry-Of", request->retry_of).at,
+		       request->body.len, request->body.at);
+}
+
+static void inject_faults(struct sender *sender, const int *option)
+{
+	int step_ms = option[CLOCK_FORWARD] - option[CLOCK_BACK];
+
+	if (option[TIMEOUT])
+		event_after(option[TIMEOUT] * MS, end_attempt, sender);
+	if (step_ms > JUMP_MS)
+		declared.has_jumped = true;
+	else if (step_ms > 0)
+		declared.gained += (int64_t)step_ms * MS;
+	else
+		declared.lost -= (int64_t)step_ms * MS;
+	history_inject_at_gateway(option);
+}
+
+static void send_attempt(void *argument)
+{
+	static const struct line no_faults;
+	struct sender *sender = argument;
+	struct client *client = sender->client;
+	const struct line *attempt =
+		client->attempt->level == LEVEL_ATTEMPT ? client->attempt : &no_faults;
+	struct sent *request = &declared.requests[declared.request_count];
+	struct str rest;
+
+	if (!gateway_is_ready()) {
+		event_after(RECONNECT_MS * MS, send_attempt, sender);
+		return;
+	}
+	change_course(sender, attempt->option);
+	*request = sender->next;
+	request->number = ++declared.request_count;
+	request->attempt = attempt;
+	request->at = now();
+	if (attempt->option[CHANGE])
+		change_part(request, (enum part)((attempt->option[CHANGE] - 1) % PART_VERSION));
+	rest = compose(request);
+	sender->latest = request;
+	inject_faults(sender, attempt->option);
+	trace(client->name, "sends #%d with key '%.4s': %s %s", request->number, request->key.at,
+	      request->target.at, request->body.at);
+	client->connection = send_message(client, text_of("POST %s", request->target.at), rest,
+					  on_response, sender);
+}
+
+static void start_sender(const struct line *line)
+{
+	struct client *client = client_add(line);
+	struct sender *sender = &senders[client->index];
+
+	*sender = (struct sender){client};
+	if (declared.is_project)
+		client->account = 0; /* which declares that it has one caller */
+	for (int i = 0; i < TOKEN_COUNT && declared.has_api_keys; i++)
+		sender->api_keys[i] = gateway_add_key(
+			&(struct key_record){.account = text_of("account-%d", client->account),
+					     .agent = str_from(client->name),
+					     .role = ROLE_AGENT});
+	world.pending++;
+	go_to(sender, line + 1);
+}
+
+void declared_start(void)
+{
+	const struct line *line = world.script->lines;
+	bool is_run = line->kind == &run_client;
+
+	declared = (struct declared_world){.has_api_keys = line->option[API_KEYS] && !is_run,
+					   .is_project = is_run,
+					   .records = line->option[RECORD] || is_run};
+	gateway_set_up(&(struct gateway_setup){declared_configuration(), bank_accept, true});
+	gateway_start();
+	approvers_start();
+	for (; line->level; line = line_skip(line))
+		start_sender(line);
+}

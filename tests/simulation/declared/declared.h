@@ -1,0 +1,168 @@
+/*
+ * Histories with declared rules: business keys, budgets, locks, approvals, expiry and purging.
+ *
+ * These clients follow no advice. Each attempt line of a script sends one request, which may differ
+ * from the last, and a step ends with one more. The upstream enforces no rule. The checks compare
+ * what it executes with what was declared, and have no exceptions.
+ */
+#ifndef SIMULATION_DECLARED_H
+#define SIMULATION_DECLARED_H
+
+#include "world.h"
+
+/* The configuration. Everything can expire within a history. */
+enum {
+	ACTION_TIMEOUT_MS = 300,
+	SETTLE_MS = 1500,
+	APPROVAL_MS = 2000,
+	UPSTREAM_KEY_MS = 2500,
+	RETENTION_MS = 3000,
+	TOMBSTONE_MS = 4000,
+	BUDGET_MS = 10000,
+};
+enum { THRESHOLD = 50, NEW_THRESHOLD = 10 }; /* of an approval, before and after NEW_POLICY */
+enum { SHOP_COUNT = 3, TOKEN_COUNT = 3, PERSON_COUNT = 7 };
+
+enum approval_condition { NO_APPROVAL, OVER_THRESHOLD, ALWAYS_BY_TWO_OPERATORS, ON_FIRST_USE };
+
+struct declared_action {
+	struct endpoint route;
+	bool is_undeclared, has_outbox;
+	int unique_ms;	/* of the business key, which is the shop and the item; 0: it has none */
+	bool is_global; /* its business key or lock */
+	bool opens_budget, spends_budget;
+	const char *lock; /* a resource type, of which each shop has one; or NULL */
+	bool queues, has_version;
+	enum approval_condition approval;
+};
+
+/* What a request asks for. The option CHANGE counts these from 1. */
+enum part {
+	PART_AMOUNT,
+	PART_ITEM,
+	PART_MEMO,
+	PART_CURRENCY,
+	PART_SHOP, /* in the path; 0 and 1 differ only in case */
+	PART_QUERY,
+	PART_TENANT,
+	PART_REGION, /* a declared header */
+	PART_VERSION,
+	PART_PAYMENT, /* the number of the request that made it */
+	PART_COUNT
+};
+
+/* One request of a client, and all that was seen of it. Times are 0 until then. */
+struct sent {
+	int number; /* from 1 */
+	struct client *client;
+	const struct line *attempt;
+	const struct declared_action *action;
+	int part[PART_COUNT];
+	int owner; /* the gateway's account for it */
+	struct str key, target, body;
+	struct str retry_of; /* an operation; or empty */
+	int64_t at;
+
+	/* at the upstream */
+	int arrivals, in_progress, fence;
+	struct str upstream_key;
+	int64_t arrived; /* first */
+	int64_t executed, searchable, undone;
+	int64_t revealed; /* when the gateway could first know that it has executed */
+
+	/* in responses */
+	int64_t answered;
+	struct str operation, state, outcome, problem;
+	const struct sent *result; /* whose effect its client got; or NULL */
+	int64_t acknowledged;	   /* when a client first got its effect */
+	int64_t seen_wall;	   /* on the wall clock, when its operation was first seen */
+	int64_t cancelled;	   /* or denied */
+	bool has_freed_key;
+};
+
+extern struct declared_world {
+	struct sent requests[LINES_MAX];
+	int request_count;
+	bool has_api_keys, is_project, records;
+	int64_t policy_changed, outage_until;
+	int64_t gained, lost; /* by the wall clock's small steps forward, and by its steps back */
+	bool has_jumped;      /* so far forward that only a restarted gateway believes it */
+} declared;
+
+#define for_each_sent(each)                                                                        \
+	for (struct sent * (each) = declared.requests;                                             \
+	     (each) < declared.requests + declared.request_count; (each)++)
+
+/* actions.c */
+
+const struct endpoint *declared_route_named(struct str name); /* or NULL */
+bool script_is_declared(const struct script *script);
+const char *declared_configuration(void);
+
+/* generate.c */
+
+void declared_generate(uint64_t seed, struct script *out);
+
+/* clients.c */
+
+/* Starts the gateway and the clients of world.script. */
+void declared_start(void);
+/* Sends a request without a body to the gateway, with the client's credential. */
+void declared_ask(struct client *client, struct str method_and_path, event_fn *on_ready,
+		  void *owner);
+/* The request whose effect the text names; or NULL. */
+struct sent *effect_in(struct str text);
+
+/* bank.c, the upstream */
+
+bool bank_accept(struct socket *socket);
+void bank_reveal(struct sent *effect);
+/* The number of executed writes under the request's lock. */
+int bank_version(const struct sent *request);
+
+/* interventions.c: approvals, cancellations and an operator's other commands */
+
+void interventions_start(struct sent *request);
+
+/* approvals.c */
+
+struct vote {
+	const struct sent *request;
+	int person;
+	int64_t reviewed, cast_wall;
+	bool is_void; /* it is refused or not allowed, or names another fingerprint */
+	struct vote *next;
+};
+
+void approvers_start(void);
+const char *approver_name(int person);
+const char *approver_key(int person);
+void approver_revoke(int person);
+void vote_cast(struct vote *vote);
+void check_review(const struct sent *request, struct str shown);
+void check_approved(const struct sent *request);
+
+/* keys.c */
+
+int64_t wall_now(void);
+/* Can that long have passed on the gateway's clock? Must it have, between two times? */
+bool may_have_passed(int64_t since, int duration_ms);
+bool has_passed(int64_t since, int64_t until, int duration_ms);
+bool has_same_content(const struct sent *a, const struct sent *b);
+bool is_unnamed(const struct sent *request);
+void check_key_arrival(const struct sent *request, struct str message);
+void check_key_effect(const struct sent *request);
+void check_response(const struct sent *request, int status);
+void check_reader(const struct client *client, const struct sent *effect);
+/* Whatever was reported as refused, failed or cancelled has no effect. */
+void check_failures(void);
+
+/* rules.c */
+
+bool has_same_business_key(const struct sent *a, const struct sent *b);
+bool has_same_lock(const struct sent *a, const struct sent *b);
+void check_lock(const struct sent *request, int fence);
+void check_rule_effect(const struct sent *request);
+void check_rule_refusal(const struct sent *request);
+
+#endif

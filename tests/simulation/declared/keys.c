@@ -1,0 +1,223 @@
+/* The properties of idempotency keys and responses. Each allows for when the gateway can know. */
+#include "declared.h"
+
+#include <sys/param.h>
+
+enum { FOREVER_MS = INT32_MAX / 2, ROUNDING_MS = 2 };
+
+static const char twice[] = "15. An idempotency key has at most one effect";
+static const char changed[] = "15. A changed key never executes or gets a success";
+static const char expired[] = "15. An expired key never gets a success";
+static const char altered[] = "15. A request arrives as it was sent";
+static const char false_success[] = "16. A client that is told of a success has its effect";
+static const char false_failure[] = "16. A write that is reported as not executed has no effect";
+static const char lost[] = "16. A result is replayed for as long as it is retained";
+static const char leaked[] = "16. No result reaches another account";
+static const char not_direct[] = "11. An unnamed write arrives as it does directly";
+
+int64_t wall_now(void)
+{
+	return now() + (world.clock_offset_ms + FOREVER_MS) * MS;
+}
+
+bool may_have_passed(int64_t since, int duration_ms)
+{
+	if (declared.has_jumped && world.crashed)
+		return duration_ms < FOREVER_MS;
+	return now() - since + declared.gained >= (int64_t)(duration_ms - ROUNDING_MS) * MS;
+}
+
+bool has_passed(int64_t since, int64_t until, int duration_ms)
+{
+	return !declared.has_jumped &&
+	       until - since - declared.lost > (int64_t)(duration_ms + ROUNDING_MS) * MS;
+}
+
+bool has_same_content(const struct sent *a, const struct sent *b)
+{
+	return a->action == b->action && memcmp(a->part, b->part, sizeof(a->part)) == 0;
+}
+
+bool is_unnamed(const struct sent *request)
+{
+	return declared.records && request->action->is_undeclared;
+}
+
+static int retention_ms(const struct sent *request)
+{
+	return request->action->route.has_probe ? FOREVER_MS : RETENTION_MS;
+}
+
+static bool has_same_key(const struct sent *a, const struct sent *b)
+{
+	return a->key.len && str_equal(a->key, b->key) && a->owner == b->owner &&
+	       a->part[PART_TENANT] == b->part[PART_TENANT] && !is_unnamed(a) && !is_unnamed(b);
+}
+
+/* An identical request with another key can resume an unsent write, under that write's key. */
+static bool may_have_resumed(const struct sent *request)
+{
+	for_each_sent (each) {
+		if (request->action->unique_ms && has_same_content(each, request) &&
+		    !str_equal(each->key, request->key) && each->at < request->arrived &&
+		    !(each->executed && each->executed < request->at))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Since when is the key certainly taken by this request? 0: perhaps it is not. A run gives the key
+ * of a write that did not execute to the next one.
+ */
+static int64_t key_taken(const struct sent *request)
+{
+	bool is_accepted = str_equal(request->outcome, STR("queued")) ||
+			   str_equal(request->outcome, STR("awaiting_approval"));
+	int64_t pending = request->executed ? request->revealed : request->at;
+
+	if (pending && may_have_passed(pending, retention_ms(request) + TOMBSTONE_MS))
+		return 0;
+	if (may_have_resumed(request))
+		return 0;
+	if (declared.is_project)
+		return request->executed;
+	return is_accepted && !request->action->unique_ms ? request->answered : request->arrived;
+}
+
+static void check_unchanged(const struct sent *request, int64_t claimed_after)
+{
+	for_each_sent (each) {
+		if (has_same_key(each, request) && !has_same_content(each, request) &&
+		    key_taken(each) && key_taken(each) <= claimed_after)
+			violate(changed,
+				text_of("#%d has the key of #%d", request->number, each->number));
+	}
+}
+
+static bool has_failed(const struct sent *request)
+{
+	return str_equal(request->state, STR("failed")) ||
+	       str_equal(request->state, STR("cancelled"));
+}
+
+void check_key_arrival(const struct sent *request, struct str message)
+{
+	if (!str_starts_with(message, text_of("POST %s ", request->target.at)) ||
+	    !str_equal(http_body(message), request->body) ||
+	    number_after(message, "X-Region: r") != request->part[PART_REGION] ||
+	    number_after(message, "acct_") != request->part[PART_TENANT] ||
+	    number_after(message, "Bearer account-") != request->client->account)
+		violate(altered, message);
+	if (is_unnamed(request) &&
+	    (request->arrivals || !str_equal(request->upstream_key, request->key)))
+		violate(not_direct, STR("it is resent, or has another key"));
+	check_unchanged(request, request->at);
+}
+
+/* A renewed credential is another account, which only the retained operation can stop. */
+static bool is_renewed_retry(const struct sent *first, const struct sent *request)
+{
+	return first->key.len && str_equal(first->key, request->key) && !is_unnamed(first) &&
+	       first->client->account == request->client->account &&
+	       has_same_content(first, request) &&
+	       !(first->revealed && may_have_passed(first->revealed, RETENTION_MS));
+}
+
+void check_key_effect(const struct sent *request)
+{
+	if (request->executed)
+		violate(twice, text_of("#%d has executed before", request->number));
+	for_each_sent (each) {
+		if (!key_taken(each) || may_have_resumed(request))
+			continue;
+		if (each->executed &&
+		    (has_same_key(each, request) || is_renewed_retry(each, request)))
+			violate(twice, text_of("#%d had the same key", each->number));
+		if (has_same_key(each, request) && (has_failed(each) || each->cancelled))
+			violate(false_failure,
+				text_of("#%d ended the use of its key", each->number));
+		if (each->executed && request->retry_of.len &&
+		    str_equal(each->operation, request->retry_of) && !is_unnamed(request))
+			violate(twice,
+				text_of("it was only to replace a failed #%d", each->number));
+	}
+}
+
+void check_failures(void)
+{
+	static const char *const refusals[] = {"refused", "locked",  "conflict",
+					       "denied",  "expired", "reused"};
+
+	for_each_sent (effect) {
+		bool is_denied = false;
+
+		if (!effect->executed)
+			continue;
+		for (int i = 0; i < COUNT_OF(refusals); i++)
+			is_denied |= str_equal(effect->outcome, str_from(refusals[i]));
+		for_each_sent (each)
+			is_denied |=
+				has_failed(each) && str_equal(each->operation, effect->operation);
+		if (is_denied || effect->cancelled || str_equal(effect->problem, STR("not-sent")))
+			violate(false_failure, text_of("#%d has executed", effect->number));
+	}
+}
+
+void check_reader(const struct client *client, const struct sent *effect)
+{
+	if (effect && effect->client->account != client->account)
+		violate(leaked, text_of("%s gets the result of #%d", client->name, effect->number));
+}
+
+static void check_result(const struct sent *request, const struct sent *effect)
+{
+	int unique_ms = request->action->unique_ms;
+	int retained_ms = MAX(retention_ms(request), unique_ms);
+	bool is_retry = has_same_content(effect, request) &&
+			(str_equal(effect->key, request->key) || may_have_resumed(effect) ||
+			 declared.is_project);
+	bool is_reuse = has_same_business_key(effect, request) &&
+			!has_passed(effect->arrived, request->at, unique_ms);
+
+	if (!is_retry && !is_reuse)
+		violate(false_success, text_of("#%d is another write", effect->number));
+	if (effect->undone && effect != request && str_equal(request->outcome, STR("created")))
+		violate(false_success, STR("an undone write is passed off as a new one"));
+	if (effect->undone)
+		count("client: is told that an undone write is replayed");
+	check_unchanged(request, request->at);
+	for_each_sent (each) {
+		if (has_same_key(each, request) && each->acknowledged &&
+		    (each == effect || key_taken(each)) &&
+		    has_passed(each->acknowledged, request->at, retained_ms))
+			violate(expired, text_of("the key expired with #%d", each->number));
+	}
+}
+
+static void check_retained(const struct sent *request, int status)
+{
+	for_each_sent (each) {
+		if (each->acknowledged && each->acknowledged < request->at && status != 503 &&
+		    has_same_key(each, request) && has_same_content(each, request) &&
+		    key_taken(each) && !may_have_passed(each->revealed, retention_ms(each)) &&
+		    request->result != each)
+			violate(lost, text_of("the result of #%d is due", each->number));
+	}
+}
+
+void check_response(const struct sent *request, int status)
+{
+	bool is_success =
+		status / 100 == 2 && (status != 202 || request->client->line->option[SDK]);
+
+	if (is_success && !request->result)
+		violate(false_success, STR("the response names no effect"));
+	else if (is_unnamed(request) && is_success && request->result != request)
+		violate(not_direct, STR("it is replayed"));
+	else if (is_unnamed(request) && !request->arrivals && status < 500)
+		violate(not_direct, STR("it is held"));
+	else if (is_success)
+		check_result(request, request->result);
+	check_retained(request, status);
+}
