@@ -188,7 +188,8 @@ static void check_result(const struct sent *request, const struct sent *effect)
 		count("client: is told that an undone write is replayed");
 	check_unchanged(request, request->at);
 	for_each_sent (each) {
-		if (has_same_key(each, request) && each->acknowledged &&
+		/* A task keeps its writes for longer. */
+		if (has_same_key(each, request) && each->acknowledged && !each->client->has_task &&
 		    (each == effect || key_taken(each)) &&
 		    has_passed(each->acknowledged, request->at, retained_ms))
 			violate(expired, text_of("the key expired with #%d", each->number));

@@ -7,6 +7,7 @@
  */
 #include "machine.h"
 
+#include "store/owner.h"
 #include "store/postgres/postgres.h"
 
 #include <libpq-fe.h>
@@ -85,6 +86,12 @@ int __wrap_store_open_sqlite(const char *path, const struct store_options *optio
 					   why_size);
 	return __real_store_open_sqlite(path, options, env, log, out_store, out_interrupted, why,
 					why_size);
+}
+
+/* No other process can take the directory over, and each check would be a system call. */
+WRAPPED(store_owner_confirm);
+void __wrap_store_owner_confirm(const struct store_owner *owner)
+{
 }
 
 void database_use_postgres(const char *url)
