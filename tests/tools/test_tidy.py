@@ -47,6 +47,15 @@ class Tidy(unittest.TestCase):
                                              '#include "commit.h"\n')
         self.assert_clean()
 
+    def test_a_folder_has_at_most_30_c_files(self):
+        for folder in ('src/json', 'tests/store'):
+            for name in [*(f'{number}.c' for number in range(30)), 'header.h', 'below/more.c']:
+                self.write(f'{folder}/{name}', GOOD)
+        self.assert_clean()
+        self.write('src/json/more.c', GOOD)
+        self.write('tests/store/more.c', GOOD)
+        self.assert_finds('src/json: 31 .c files; at most 30', 'tests/store: 31 .c files; at most 30')
+
     def test_a_folder_may_not_use_those_below(self):
         self.write('src/base/bad.c', GOOD + '#include "json/json.h"\n')
         self.write('src/json/bad.h', '#  include "cli/cli.h"\n')
