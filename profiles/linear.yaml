@@ -1,5 +1,6 @@
 # linear: Linear issues and comments: confirms and resends by an ID that the gateway chooses
 # Hosts: api.linear.app
+# Target of commentCreate: {/input/issueId}
 #
 # Both mutations accept a UUID v4 in input.id. Linear does not promise that a query shows a write at
 # once, so a missing ID proves nothing. It rejects a repeated ID [4], so a resend cannot execute twice.

@@ -1,5 +1,7 @@
 # slack: Slack messages: confirms a message by its metadata, never resends
 # Hosts: slack.com, www.slack.com
+# Target of /api/chat.postEphemeral: {channel}
+# Target of /api/chat.scheduleMessage: {channel}
 #
 # Sources:
 #   [1] npm packages @slack/web-api 8.8.0 and @slack/types: methods, metadata, include_all_metadata

@@ -94,24 +94,13 @@ static struct hash route_of(const struct request *request, struct store_task *ta
 	return route;
 }
 
-/*
- * If the path does not name the target, a built-in profile does: in the list that its probe scans,
- * or else in the summary of a message or comment. In other templates, a value may be mere wording.
- */
 static int64_t target_of(const struct request *request)
 {
 	const struct action *action = request->policy.action;
-	struct str text = {0}, value = {0}, literal, name;
+	struct str name = profile_target(policy_upstream(&request->policy)->profile, action);
+	struct str value = {0};
 
-	if (!action || !action->is_inherited || action->route.parameter_count ||
-	    !profile_find(policy_upstream(&request->policy)->profile, &(struct profile){0}))
-		return 0;
-	if (action->probe.scan.is_declared)
-		text = action->probe.get;
-	else if (action->is_repeatable && (str_contains(action->summary, STR(" to {")) ||
-					   str_contains(action->summary, STR(" on {"))))
-		text = action->summary;
-	if (template_next(&text, &literal, &name))
+	if (name.len)
 		(void)template_fill(arena_printf(request->mem, "?{%.*s}", STR_ARG(name)), action,
 				    request->reading->path, STR(""), request->reading->command,
 				    request->mem, &value);

@@ -7,6 +7,7 @@ foreach file : [
     'check/test_reports.c',
     'check/test_rules.c',
     'openapi/test_import.c',
+    'profiles/test_targets.c',
     'settings/test_actions.c',
     'settings/test_indexes.c',
     'settings/test_named.c',
