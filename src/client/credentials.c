@@ -9,7 +9,6 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "client/identity.h"
 #include "core/name.h"
 #include "core/name_table.h"
 #include "core/query.h"

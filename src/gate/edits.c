@@ -7,7 +7,6 @@
 #include "gate/edits.h"
 
 #include "core/fingerprint/coding.h"
-#include "core/fingerprint/fingerprint.h"
 #include "core/graphql_mutation.h"
 #include "core/query.h"
 #include "core/rules/request_marker.h"

@@ -8,7 +8,6 @@
 
 #include "core/fingerprint/coding.h"
 #include "core/fingerprint/form.h"
-#include "core/fingerprint/media_type.h"
 #include "core/graphql.h"
 #include "core/query.h"
 #include "core/text.h"

@@ -6,7 +6,6 @@
 #include "proxy/server_link.h"
 
 #include "base/buf.h"
-#include "gate/caller/names.h"
 #include "proxy/egress.h"
 
 #include <dirent.h>

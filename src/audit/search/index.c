@@ -3,7 +3,6 @@
 
 #include "audit/files/disk.h"
 #include "audit/files/keys.h"
-#include "audit/format/entry.h"
 #include "base/err.h"
 
 #include <endian.h>

@@ -6,7 +6,6 @@
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_summary.h"
 #include "cli/serve/run_targets.h"
-#include "cli/serve/run_task.h"
 #include "config/named.h"
 #include "proxy/process/certificate.h"
 #include "proxy/process/enclosing.h"

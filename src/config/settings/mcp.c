@@ -3,7 +3,6 @@
 
 #include "base/err.h"
 #include "config/settings/table.h"
-#include "config/settings/values.h"
 #include "core/rules/tool_call.h"
 #include "core/secret.h"
 

@@ -1,7 +1,6 @@
 /* The names and tokens of sign-ins (see sign_in.h). */
 #include "core/guess/sign_in.h"
 
-#include "core/name.h"
 #include "core/name_words.h"
 #include "core/path.h"
 #include "core/query.h"

@@ -10,7 +10,6 @@
 
 #include "auth/session.h"
 #include "core/name_table.h"
-#include "core/text.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/names.h"
 #include "gate/caller/tenant.h"

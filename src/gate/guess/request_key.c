@@ -4,7 +4,6 @@
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
 #include "gate/guess/sigv4.h"
-#include "gate/interception.h"
 
 struct str request_key_unscoped(const struct request *request, struct str token)
 {

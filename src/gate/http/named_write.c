@@ -5,7 +5,6 @@
 #include "gate/caller/carriers.h"
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
-#include "gate/headers.h"
 #include "gate/interception.h"
 #include "json/scan.h"
 

@@ -6,7 +6,6 @@
 
 #include "core/fingerprint/coding.h"
 #include "core/fingerprint/media_type.h"
-#include "core/fingerprint/multipart.h"
 #include "core/query.h"
 #include "core/rules/approval.h"
 #include "core/text.h"

@@ -15,7 +15,6 @@
 #include "gate/guess/request_key.h"
 #include "gate/guess/request_kind.h"
 #include "gate/guess/task_exception.h"
-#include "gate/interception.h"
 #include "gate/operations.h"
 #include "gate/profile_key.h"
 #include "gate/report/coverage.h"

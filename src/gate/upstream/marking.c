@@ -7,7 +7,6 @@
 #include "gate/upstream/marking.h"
 
 #include "base/err.h"
-#include "core/rules/request_marker.h"
 #include "core/rules/signed_request.h"
 
 int marking_plan(const struct action *action, const struct marker_request *request,

@@ -4,7 +4,6 @@
  */
 #include "gate/upstream/rpc.h"
 
-#include "core/fingerprint/fingerprint.h"
 #include "core/graphql_mutation.h"
 #include "core/graphql_response.h"
 #include "core/refusal.h"

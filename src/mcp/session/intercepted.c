@@ -4,7 +4,6 @@
 #include "core/name_words.h"
 #include "core/text.h"
 #include "gate/headers.h"
-#include "mcp/protocol/headers.h"
 
 enum { HOST_IN_NAME_MAX = 48, REFUSAL_SCAN_MAX = 1024 };
 

@@ -1,7 +1,6 @@
 /* The MCP server for the gateway's own tools. It keeps no state between requests. */
 #include "mcp/tools/tools.h"
 
-#include "gate/caller/caller.h"
 #include "mcp/session/named.h"
 
 #include <stdlib.h>

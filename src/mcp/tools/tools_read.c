@@ -2,7 +2,6 @@
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
 #include "core/token.h"
-#include "gate/caller/caller.h"
 #include "gate/upstream/transport.h"
 #include "mcp/session/record.h"
 #include "mcp/tools/tools.h"

@@ -7,7 +7,6 @@
 #include "config/mcp.h"
 #include "core/text.h"
 #include "gate/background/background.h"
-#include "mcp/tools/tools.h"
 
 #include <stdlib.h>
 

@@ -7,7 +7,6 @@
 #include "gate/http/intercepted_claim.h"
 #include "gate/http/trace.h"
 #include "gate/report/coverage.h"
-#include "gate/report/intercepted.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/kind.h"
 #include "mcp/session/named.h"

@@ -3,7 +3,6 @@
 
 #include "attach/hub.h"
 #include "base/err.h"
-#include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
 #include "gate/flow/repeat/task.h"
 #include "gate/flow/repeat/task_scan.h"

@@ -6,7 +6,6 @@
  * bounds the write.
  */
 #include "mcp/session/intercepted.h"
-#include "mcp/tools/tools.h"
 
 enum { RENEWALS_PER_WAIT = 4, RENEWAL_MS_MIN = 10, RENEWAL_MS_MAX = 1000 };
 

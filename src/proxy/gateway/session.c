@@ -1,7 +1,6 @@
 /* Serves a run's connections as ordinary connections of the first worker (see session.h). */
 #include "proxy/gateway/session.h"
 
-#include "gate/caller/names.h"
 #include "gate/flow/repeat/task_scan.h"
 #include "gate/guess/keyless.h"
 #include "gate/report/replay_report.h"

@@ -9,7 +9,6 @@
 
 #include "base/err.h"
 #include "config/hosts.h"
-#include "gate/caller/names.h"
 
 #include <fcntl.h>
 #include <sodium.h>

@@ -6,7 +6,6 @@
  */
 #include "proxy/process/direct.h"
 
-#include "gate/caller/names.h"
 #include "proxy/process/request.h"
 
 #include <netdb.h>

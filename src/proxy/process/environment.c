@@ -6,7 +6,6 @@
  */
 #include "proxy/process/environment.h"
 
-#include "gate/caller/names.h"
 #include "proxy/egress.h"
 #include "proxy/process/roots.h"
 #include "proxy/server_link.h"

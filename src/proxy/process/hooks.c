@@ -10,7 +10,6 @@
 #include "proxy/process/hooks.h"
 
 #include "base/permissions.h"
-#include "gate/caller/names.h"
 #include "proxy/process/roots.h"
 #include "proxy/process/run_files.h"
 

@@ -7,7 +7,6 @@
 #include "base/err.h"
 
 #include <poll.h>
-#include <stdio.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 

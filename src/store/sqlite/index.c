@@ -11,7 +11,6 @@
  */
 #include "store/sqlite/ledger.h"
 
-#include "base/err.h"
 
 enum {
 	ENTRIES_PER_KEY = 4,		 /* idempotency key, business key, lock and origin */

@@ -5,7 +5,6 @@
  */
 #include "store/sqlite/ledger.h"
 
-#include "base/err.h"
 #include "store/sqlite/row_queue.h"
 
 #define REQUEST_COLUMNS(o)                                                                         \

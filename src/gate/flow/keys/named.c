@@ -6,7 +6,6 @@
 #include "gate/flow/recognise.h"
 #include "gate/operations.h"
 #include "store/logic/rules.h"
-#include "json/scan.h"
 
 #include <sys/param.h>
 

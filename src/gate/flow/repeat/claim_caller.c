@@ -12,7 +12,6 @@
 #include "gate/caller/account.h"
 #include "gate/caller/body_fields.h"
 #include "gate/caller/header_check.h"
-#include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
 #include "gate/flow/repeat/action_intent.h"
 
