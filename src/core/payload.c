@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "core/graphql_mutation.h"
 #include "core/query.h"
+#include "core/text.h"
 #include "json/scan.h"
 
 #define BOM "\xEF\xBB\xBF"
@@ -258,8 +259,7 @@ int payload_field(const struct payload *payload, struct str pointer, struct aren
 	if (payload->is_form)
 		add_parameters(payload->body, pointer, mem, &values);
 	add_parameters(payload->query, pointer, mem, &values);
-	*out_text = values.is_spoiled ? str_of(NULL, 0) : arena_str(mem, buf_str(&values));
-	buf_fini(&values);
+	*out_text = text_take(&values, mem);
 	if (!out_text->at)
 		return FAIL_MEMORY;
 	return out_text->len ? 0 : PAYLOAD_ABSENT;

@@ -218,3 +218,11 @@ struct str text_header_value(struct str lines, struct str name)
 	}
 	return STR("");
 }
+
+struct str text_take(struct buf *out, struct arena *mem)
+{
+	struct str text = out->is_spoiled ? str_of(NULL, 0) : arena_str(mem, buf_str(out));
+
+	buf_fini(out);
+	return text;
+}

@@ -75,4 +75,7 @@ void text_close(struct buf *out, size_t opened);
  */
 bool text_pointer_enters(struct str pointer, struct str name, struct str *out_rest);
 
+/* Moves its text into `mem`, and frees it. `at` is NULL if it was spoiled, or without memory. */
+struct str text_take(struct buf *out, struct arena *mem);
+
 #endif

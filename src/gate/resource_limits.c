@@ -12,6 +12,7 @@
 
 #include "gate/project.h"
 
+#include <sys/param.h>
 #include <sys/resource.h>
 
 static uint64_t process_limit(void)
@@ -64,11 +65,6 @@ enum {
 	SMALLEST_SHARE = 256,	      /* with many upstreams, few are busy at the same time */
 };
 
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 struct pool_resources pool_resources_read(const struct settings *settings)
 {
 	struct rlimit files = {.rlim_cur = RLIM_INFINITY};
@@ -88,8 +84,8 @@ static uint64_t spare_files(const struct settings *settings, uint64_t files)
 size_t pool_limit(const struct settings *settings, size_t upstream, struct pool_resources resources)
 {
 	const struct settings_upstream *own = &settings->upstreams[upstream];
-	uint64_t total = smaller(spare_files(settings, resources.files),
-				 resources.memory_budget / CONNECTION_BYTES);
+	uint64_t files = spare_files(settings, resources.files);
+	uint64_t total = MIN(files, resources.memory_budget / CONNECTION_BYTES);
 	uint64_t share, sharers = 1;
 
 	if (own->max_connections)
@@ -98,6 +94,6 @@ size_t pool_limit(const struct settings *settings, size_t upstream, struct pool_
 		sharers += i != upstream && !settings->upstreams[i].max_connections;
 	if (str_starts_with_nocase(own->proxy, STR("https:")))
 		total /= HTTPS_PROXY_COST;
-	share = total / sharers < SMALLEST_SHARE ? smaller(total, SMALLEST_SHARE) : total / sharers;
+	share = total / sharers < SMALLEST_SHARE ? MIN(total, SMALLEST_SHARE) : total / sharers;
 	return share ? (size_t)share : 1;
 }

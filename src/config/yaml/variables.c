@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/hash.h"
+#include "core/text.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -142,8 +143,7 @@ static int expand_scalar(const struct expansion *expansion, struct node *node)
 	buf_init(&out, SETTINGS_FILE_MAX);
 	while (rest.len > 0 && !out.is_spoiled)
 		rest = str_from_index(rest, expand_next(expansion, node, rest, &out));
-	expanded = out.is_spoiled ? str_of(NULL, 0) : arena_str(expansion->mem, buf_str(&out));
-	buf_fini(&out);
+	expanded = text_take(&out, expansion->mem);
 	if (!expanded.at)
 		return fail(FAIL_MEMORY);
 	node->unexpanded = node->text;

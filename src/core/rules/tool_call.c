@@ -27,14 +27,6 @@ void tool_call_encode(struct buf *out, struct str text)
 	}
 }
 
-static struct str take(struct buf *out, struct arena *mem)
-{
-	struct str text = out->is_spoiled ? str_of(NULL, 0) : arena_str(mem, buf_str(out));
-
-	buf_fini(out);
-	return text;
-}
-
 struct str tool_call_path(struct str server, struct str tool, struct arena *mem)
 {
 	struct buf out;
@@ -44,7 +36,7 @@ struct str tool_call_path(struct str server, struct str tool, struct arena *mem)
 	tool_call_encode(&out, server);
 	buf_append_byte(&out, '/');
 	tool_call_encode(&out, tool);
-	return take(&out, mem);
+	return text_take(&out, mem);
 }
 
 static void write_pair(struct conversion *c, struct str name, const struct json_value *value)
@@ -88,7 +80,7 @@ struct str tool_call_template(const struct rule_inquiry *inquiry, struct arena *
 	tool_call_encode(&c.out, inquiry->call);
 	buf_append_byte(&c.out, '?');
 	write_pairs(&c, STR(""), inquiry->with);
-	return take(&c.out, mem);
+	return text_take(&c.out, mem);
 }
 
 static bool is_typed_placeholder(const struct action *action, struct str text)
@@ -154,5 +146,5 @@ struct str tool_call_arguments(const struct action *action, const struct rule_in
 	buf_init(&c.out, TEXT_MAX);
 	json_writer_init(&c.json, &c.out);
 	write_value(&c, inquiry->with);
-	return take(&c.out, mem);
+	return text_take(&c.out, mem);
 }

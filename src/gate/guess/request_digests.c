@@ -173,9 +173,7 @@ static struct str without_credentials(const struct request *request, struct str 
 		if (!is_credential && !(is_signed && role_of(request, pair.name) == HEADER_IGNORED))
 			buf_printf(&rest, "%.*s&", STR_ARG(pair.text));
 	}
-	target = rest.is_spoiled ? str_of(NULL, 0) : arena_str(request->mem, buf_str(&rest));
-	buf_fini(&rest);
-	return target;
+	return text_take(&rest, request->mem);
 }
 
 static int read_intent(const struct request *request, const struct intent_request *sent,

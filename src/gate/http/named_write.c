@@ -2,6 +2,7 @@
 #include "gate/http/named_write.h"
 
 #include "core/name_words.h"
+#include "core/text.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
@@ -49,9 +50,7 @@ static struct str without_body_headers(struct str lines, struct arena *mem)
 		if (!name_is_among(field.name, "Content-Encoding Content-MD5 *Digest"))
 			http_write_field(&kept, field.name, field.value);
 	}
-	lines = kept.is_spoiled ? str_of(NULL, 0) : arena_str(mem, buf_str(&kept));
-	buf_fini(&kept);
-	return lines;
+	return text_take(&kept, mem);
 }
 
 void named_write_adapt_replay(struct request *request)

@@ -15,15 +15,6 @@
 
 enum { ASK_LINES_MAX = 256 * 1024 };
 
-static bool is_among(struct str name, const char *const names[], size_t count)
-{
-	for (size_t i = 0; i < count; i++) {
-		if (str_equal_nocase(name, str_from(names[i])))
-			return true;
-	}
-	return false;
-}
-
 /* Of the write's body, of its conditions, of how it was to be done. */
 static bool is_of_the_write(struct str name)
 {
@@ -53,9 +44,12 @@ static bool is_of_the_write(struct str name)
 		"Content-Digest",
 	};
 
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (str_equal_nocase(name, str_from(names[i])))
+			return true;
+	}
 	return str_starts_with_nocase(name, STR("Content-SHA")) ||
-	       str_starts_with_nocase(name, STR("If-")) ||
-	       is_among(name, names, sizeof(names) / sizeof(names[0]));
+	       str_starts_with_nocase(name, STR("If-"));
 }
 
 /* What names this one write to somebody: the caller's token, the service's key, a lock's number. */

@@ -10,20 +10,13 @@
 #include "core/query.h"
 #include "core/rules/json_edit.h"
 #include "core/rules/template.h"
+#include "core/text.h"
 #include "gate/upstream/job.h"
 
 #include <inttypes.h>
 #include <time.h>
 
 enum { TARGET_MAX = 64 * 1024, SINCE_TEXT = sizeof("2026-01-01T00%3A00%3A00Z") };
-
-static struct str take(struct buf *out, struct arena *mem)
-{
-	struct str text = out->is_spoiled ? str_of(NULL, 0) : arena_str(mem, buf_str(out));
-
-	buf_fini(out);
-	return text;
-}
 
 /* Rounded down to whole seconds. */
 static void append_since(struct buf *out, time_t since_s)
@@ -54,7 +47,7 @@ static struct str fill_marker(const struct ask *ask)
 		else if (str_equal(name, STR(TEMPLATE_SINCE_UNIX)))
 			buf_printf(&out, "%" PRId64, since_s);
 	}
-	return take(&out, ask->mem);
+	return text_take(&out, ask->mem);
 }
 
 /* `value` is a JSON string or number; an empty one removes the parameter. */
@@ -85,7 +78,7 @@ static struct str with_parameter(struct str target, struct str name, struct str 
 	} else if (value.len) {
 		out.is_spoiled = true;
 	}
-	return take(&out, mem);
+	return text_take(&out, mem);
 }
 
 static bool set_parameter(struct ask *ask, struct str name, struct str value)
