@@ -7,8 +7,8 @@
 #include "store/logic/repeat/evidence.h"
 
 /* Stores that `op` proves it, or without one looks for an earlier proof. 1: there is one. */
-static int prove(struct ledger *ledger, enum proof_kind kind, const struct hash *of, int64_t by,
-		 int64_t op)
+static int store_or_find_proof(struct ledger *ledger, enum proof_kind kind, const struct hash *of,
+			       int64_t by, int64_t op)
 {
 	struct proof proof = {.op = op};
 	const struct alias alias = alias_proof(kind, of, by, &proof);
@@ -17,7 +17,7 @@ static int prove(struct ledger *ledger, enum proof_kind kind, const struct hash 
 	return r < 0 ? r : proof.op != 0;
 }
 
-int task_walk_judge_key(struct task_walk *content, const struct store_task *task)
+int task_walk_note_key(struct task_walk *content, const struct store_task *task)
 {
 	const struct hash route = alias_list_name(task, content->of, LIST_ROUTE);
 	struct task_entry *entry = &content->entry;
@@ -27,8 +27,8 @@ int task_walk_judge_key(struct task_walk *content, const struct store_task *task
 	bool is_second_run = sender != content->run && (sender & 1); /* an import's is even */
 
 	if (r == 0)
-		r = prove(content->ledger, PROOF_KEPT_KEYS, &route, task->key_place,
-			  is_second_run ? entry->op : 0);
+		r = store_or_find_proof(content->ledger, PROOF_KEPT_KEYS, &route, task->key_place,
+					is_second_run ? entry->op : 0);
 	content->keeps_keys = r > 0;
 	if (r > 0 && lent.op == entry->op && lent.key)
 		*entry = (struct task_entry){0};
@@ -44,10 +44,11 @@ int match_once_keeps_key(struct ledger *ledger, const struct store_command *comm
 	int r = 0;
 
 	if (repeat->is_key_hex) /* among digests, one that looks like a UUID is a digest too */
-		r = prove(ledger, PROOF_DIGEST_KEYS, host, route, repeat->matches_new_key ? 0 : op);
+		r = store_or_find_proof(ledger, PROOF_DIGEST_KEYS, host, route,
+					repeat->matches_new_key ? 0 : op);
 	if (r != 0 || repeat->task) /* which has its own evidence */
 		return r;
 	r = op ? ledger->rows->attempt_run(ledger, op, &run) : 0;
 	op = r == 0 && !str_equal(run, command->attempt.run) ? op : 0;
-	return r < 0 ? r : prove(ledger, PROOF_KEPT_KEYS, host, route, op);
+	return r < 0 ? r : store_or_find_proof(ledger, PROOF_KEPT_KEYS, host, route, op);
 }

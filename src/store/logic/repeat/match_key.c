@@ -28,8 +28,8 @@ static bool is_lost(const struct store_one_user *user, const struct store_operat
 	return operation_is_open(other->state) ? other->was_uncertain : other->decided_by.len > 0;
 }
 
-static int judge_other(struct ledger *ledger, struct store_command *claim,
-		       const struct store_operation *other)
+static int apply_rule(struct ledger *ledger, struct store_command *claim,
+		      const struct store_operation *other)
 {
 	struct store_one_user *user = &claim->claim.one_user;
 	int r = ledger_share_key(ledger, claim, other);
@@ -71,7 +71,7 @@ static int check_other(struct ledger *ledger, struct store_command *claim, int64
 	if (r == 0)
 		r = ledger_read_status(ledger, other);
 	if (r == 0)
-		r = judge_other(ledger, claim, other);
+		r = apply_rule(ledger, claim, other);
 	if (r == STORE_CREDENTIAL_CHANGED &&
 	    (task_passes_key(ledger, claim, other) > 0 ||
 	     (task && task_names_other_user(ledger, task->user, op) > 0)))

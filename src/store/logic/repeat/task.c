@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 /* 1: an operator or the model has allowed a write besides `op`, which clears the route. */
-static int use_permit(struct task_walk *route, struct store_command *command, int64_t op)
+static int take_permit(struct task_walk *route, struct store_command *command, int64_t op)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
 	struct store_operation record = {0};
@@ -25,8 +25,8 @@ static int use_permit(struct task_walk *route, struct store_command *command, in
 }
 
 /* 1: the task has deleted what `op` created, so the claim does not meet it. */
-static int meet(const struct task_walk *walk, struct store_command *command, int64_t op,
-		enum task_obstacle obstacle, struct store_operation **out_record)
+static int set_match(const struct task_walk *walk, struct store_command *command, int64_t op,
+		     enum task_obstacle obstacle, struct store_operation **out_record)
 {
 	struct ledger *ledger = walk->ledger;
 	int r = ledger_read(ledger, op, command->mem, out_record);
@@ -77,7 +77,7 @@ static int is_key_drawn(const struct task_walk *content, const struct store_task
 }
 
 /* Without --exact, a creation holds a write with another key, and any success a random one. */
-static int meets_other_key(const struct task_walk *content, const struct store_task *task)
+static int matches_other_key(const struct task_walk *content, const struct store_task *task)
 {
 	struct task_walk route = *content;
 	int r = is_key_drawn(content, task);
@@ -135,7 +135,7 @@ static int find_identical(struct task_walk *content, struct store_claim *claim)
 	if (task->key && content->head.op)
 		r = read_key(content, task);
 	if (r == 0 && task->key_place && content->head.op)
-		r = task_walk_judge_key(content, task);
+		r = task_walk_note_key(content, task);
 	claim->earlier.has_new_kept_key = content->keeps_keys && !entry->op;
 	if (r == 0 && entry->op && content->is_exact && task->is_key_random && !content->keeps_keys)
 		r = is_key_unused(content);
@@ -152,7 +152,7 @@ static int find_identical(struct task_walk *content, struct store_claim *claim)
 		r = task_walk_to_first(content);
 		if (r != 0 || !entry->op || !task->key || entry->run == content->run)
 			return r;
-		r = lacks_key(entry, task) ? 1 : meets_other_key(content, task);
+		r = lacks_key(entry, task) ? 1 : matches_other_key(content, task);
 	}
 	if (r == 0)
 		entry->op = 0;
@@ -160,13 +160,13 @@ static int find_identical(struct task_walk *content, struct store_claim *claim)
 }
 
 /* 1: `op` is no reason to hold the claim, because a permit or a business key decides. */
-static int gives_way(struct task_walk *route, struct store_command *command, int64_t op)
+static int try_to_pass(struct task_walk *route, struct store_command *command, int64_t op)
 {
 	int r = ledger_has_business_key(route->ledger, command, op);
 	struct repeat_facts it = {.has_business_key = r > 0};
 
 	if (r == 0) {
-		r = use_permit(route, command, op);
+		r = take_permit(route, command, op);
 		it.is_permitted = r > 0;
 	}
 	return r < 0 ? r : repeat_runs(&it);
@@ -203,11 +203,11 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	r = task_walk_counts(content, replay.op);
 	if (r <= 0)
 		return r;
-	r = gives_way(route, command, replay.op);
+	r = try_to_pass(route, command, replay.op);
 	if (r != 0)
 		return r < 0 ? r : note_replay(content, replay.op, 0);
-	r = meet(content, command, replay.op, is_once ? TASK_REPLAYABLE : TASK_REPLAYED,
-		 out_record);
+	r = set_match(content, command, replay.op, is_once ? TASK_REPLAYABLE : TASK_REPLAYED,
+		      out_record);
 	return r < 0 ? r : 1;
 }
 
@@ -219,8 +219,9 @@ static bool confirms(const struct store_repeat *repeat, const struct operation_i
 }
 
 /* 1: a permit lets the claim pass `record`. One that has no result to replay is then replaced. */
-static int pass_identical(const struct task_walk *content, struct task_walk *route,
-			  struct store_command *command, const struct store_operation *record)
+static int try_to_pass_identical(const struct task_walk *content, struct task_walk *route,
+				 struct store_command *command,
+				 const struct store_operation *record)
 {
 	bool is_deleted = command->claim.earlier.task.obstacle == TASK_DELETED;
 	struct repeat_facts it = {.task.matches = true};
@@ -242,7 +243,7 @@ static int pass_identical(const struct task_walk *content, struct task_walk *rou
 	r = it.task.obstacle ? 0 : task_has_permit_for_other(route->ledger, &record->id);
 	if (r != 0)
 		return MIN(r, 0);
-	r = use_permit(route, command, op);
+	r = take_permit(route, command, op);
 	it.is_permitted = r > 0 || (is_deleted && route->position == INT64_MAX);
 	if (r < 0 || !repeat_runs(&it))
 		return r < 0 ? r : 0;
@@ -325,8 +326,8 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 			       : 0;
 	if (entry->run == content->run)
 		return 1;
-	r = meet(content, command, entry->op, has_other_key ? TASK_OTHER_KEY : TASK_REPLAYABLE,
-		 out_record);
+	r = set_match(content, command, entry->op, has_other_key ? TASK_OTHER_KEY : TASK_REPLAYABLE,
+		      out_record);
 	if (r > 0) { /* a later entry may have created the item again */
 		r = task_replace(content->ledger, entry->op, false);
 		return r < 0 ? r : STORE_MORE;
@@ -336,7 +337,7 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 	command->claim.earlier.task.has_other_credential =
 		task_is_other_credential(task, entry->credential);
 	if (r == 0)
-		r = pass_identical(content, route, command, *out_record);
+		r = try_to_pass_identical(content, route, command, *out_record);
 	if (r == 0)
 		r = reserve(content, command, *out_record);
 	if (r <= 0)
@@ -453,13 +454,13 @@ static int match_route(struct task_walk *route, struct store_command *command,
 		return r;
 	for (; r == 0 && route->entry.op && count <= STORE_QUOTES_MAX; r = task_walk_on(route)) {
 		ops[count++] = route->entry.op;
-		r = gives_way(route, command, route->entry.op);
+		r = try_to_pass(route, command, route->entry.op);
 		if (r != 0)
 			return r < 0 ? r : 0;
 		route->position++;
 	}
 	if (r >= 0)
-		r = meet(route, command, ops[0], TASK_DIFFERS, out_record);
+		r = set_match(route, command, ops[0], TASK_DIFFERS, out_record);
 	match->quotes = arena_zalloc(command->mem, STORE_QUOTES_MAX * sizeof(*match->quotes));
 	for (size_t i = 1; r == 0 && match->quotes && i < count; i++)
 		r = quote(route->ledger, ops[i], command->mem,

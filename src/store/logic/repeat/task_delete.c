@@ -90,7 +90,7 @@ static bool read_names(struct search *search, struct buf *decoded)
 }
 
 /* Their states are read only now, because an operator may have resolved them since. */
-static int weigh_previous(struct search *search, struct task_delete delete)
+static int read_previous(struct search *search, struct task_delete delete)
 {
 	int r = 0;
 
@@ -127,7 +127,7 @@ static bool find(struct search *search, enum deleted_part part, struct str text)
 		return false;
 	search->found = found;
 	if (r == 0)
-		r = weigh_previous(search, found);
+		r = read_previous(search, found);
 	if (r == 0)
 		r = ledger_read(search->ledger, found.op, &search->mem, &search->delete);
 	if (r == 0 && search->delete->state == STATE_FAILED)
@@ -153,7 +153,7 @@ static bool find_whole(struct search *search, struct str path)
  * For a DELETE that may as well concern another item. After a replay, the job will send an earlier
  * run's DELETE again. But one of this run may have cleared the way for the write.
  */
-static enum task_deletion doubt(const struct search *search)
+static enum task_deletion if_ambiguous(const struct search *search)
 {
 	bool is_of_this_run = search->found.run == search->task->runs[TASK_OF_RUN].run;
 
@@ -162,7 +162,7 @@ static enum task_deletion doubt(const struct search *search)
 }
 
 /* `if_done` applies if the DELETE that was found succeeded. Its retry then gets 404 or 410. */
-static void weigh(struct search *search, enum task_deletion if_done)
+static void add_evidence(struct search *search, enum task_deletion if_done)
 {
 	const struct store_operation *delete = search->delete;
 	enum task_deletion limit = DELETION_POSSIBLE;
@@ -199,7 +199,7 @@ static enum task_deletion deletion_by_name(struct search *search, const struct c
 		return is_there && name->role == CREATION_NUMBER ? DELETION_POSSIBLE
 								 : DELETION_UNLIKELY;
 	if (name->role == CREATION_OWN && str_contains(search->task->body, name->text))
-		return doubt(search); /* it may name the write's input */
+		return if_ambiguous(search); /* it may name the write's input */
 	return name->role == CREATION_OWN || is_there ? DELETION_POSSIBLE : DELETION_UNLIKELY;
 }
 
@@ -210,11 +210,11 @@ static void find_name(struct search *search, const struct creation_name *name)
 
 	if (!find(search, DELETED_NAME, name->text))
 		return;
-	weigh(search, deletion_by_name(search, name));
+	add_evidence(search, deletion_by_name(search, name));
 	path = arena_printf(&search->mem, "%.*s/%.*s", STR_ARG(search->task->path),
 			    STR_ARG(name->text));
 	if (find(search, DELETED_PATH, path) || find_filtered(search, path, STR("")))
-		weigh(search, deletion_by_name(search, name));
+		add_evidence(search, deletion_by_name(search, name));
 }
 
 /* A response may list old items too, such as all labels. Did the request name only this one? */
@@ -243,7 +243,7 @@ static void find_names(struct search *search)
 		find_name(search, name);
 		if (search->result == DELETION_CERTAIN && --left &&
 		    !is_only_requested(search, name))
-			search->result = MAX(before, (int)doubt(search));
+			search->result = MAX(before, (int)if_ambiguous(search));
 	}
 }
 
@@ -271,10 +271,11 @@ static void find_by_filter(struct search *search)
 			continue;
 		is_compared |= filter.len && hash_to_int(name) == field;
 		if (filter.len && find_filtered(search, path, filter))
-			weigh(search, name_is_among(name, "id") ? DELETION_CERTAIN : search->guess);
+			add_evidence(search,
+				     name_is_among(name, "id") ? DELETION_CERTAIN : search->guess);
 	}
 	if (!is_compared && find_filtered(search, path, STR("")))
-		weigh(search, doubt(search));
+		add_evidence(search, if_ambiguous(search));
 }
 
 /* Such as /issues, or a search index's /_doc. */
@@ -298,13 +299,14 @@ static void find_parents(struct search *search, bool has_id)
 		is_below |= str_contains(search->names.names[i].url, path);
 	for (int i = 0; i < PARENTS_MAX && (path = task_collection_of(path)).len; i++) {
 		if (find_whole(search, path))
-			weigh(search, is_below ? search->guess : doubt(search));
+			add_evidence(search, is_below ? search->guess : if_ambiguous(search));
 		if (!find_filtered(search, path, STR("")))
 			continue;
 		if (is_collection(search, path))
-			weigh(search, DELETION_DOUBTFUL);
+			add_evidence(search, DELETION_DOUBTFUL);
 		else
-			weigh(search, i == 0 && is_in_collection ? search->guess : doubt(search));
+			add_evidence(search, i == 0 && is_in_collection ? search->guess
+									: if_ambiguous(search));
 	}
 }
 
@@ -327,18 +329,19 @@ static void find_item(struct search *search)
 	bool is_unreadable = !search->created && search->record->answer.body.len;
 
 	if (find_whole(search, search->task->path))
-		weigh(search, str_equal(search->record->method, STR("PUT")) ? DELETION_CERTAIN
-									    : search->guess);
+		add_evidence(search, str_equal(search->record->method, STR("PUT"))
+					     ? DELETION_CERTAIN
+					     : search->guess);
 	find_parents(search, has_id);
 	if (!has_id && find(search, DELETED_COLLECTION, search->task->path)) {
 		bool has_names = add_json_names(search, search->task->body);
 
 		if (is_unreadable)
-			weigh(search, DELETION_POSSIBLE);
+			add_evidence(search, DELETION_POSSIBLE);
 		else if (has_names && was_deleted_before(search))
-			weigh(search, DELETION_DOUBTFUL);
+			add_evidence(search, DELETION_DOUBTFUL);
 		else
-			weigh(search, doubt(search));
+			add_evidence(search, if_ambiguous(search));
 	}
 	find_names(search);
 	if (!has_id)

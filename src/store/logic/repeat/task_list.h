@@ -106,7 +106,7 @@ int task_is_for_other_user(const struct task_walk *content, const struct store_t
 int task_reclaim(struct task_walk *content);
 
 /* kept_keys.c: once the entry of the claim's key is read. Drops one that was a wrong guess. */
-int task_walk_judge_key(struct task_walk *content, const struct store_task *task);
+int task_walk_note_key(struct task_walk *content, const struct store_task *task);
 
 /* task_delete_add.c */
 
