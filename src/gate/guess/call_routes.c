@@ -45,15 +45,16 @@ static struct call_route *find(const struct call_routes *routes, struct call_rou
 	return route;
 }
 
-bool call_routes_is_changed(const struct call_routes *routes, const struct exchange *exchange)
+struct repeat_facts call_routes_facts(const struct call_routes *routes,
+				      const struct exchange *exchange)
 {
 	const struct call_route own = route_of(exchange), *route;
+	struct repeat_facts it = {.task.matches = true};
 
-	for (size_t i = 0; (route = route_at(routes, i)); i++) {
-		if (route->is_ahead && route->method == own.method)
-			return !find(routes, own);
-	}
-	return false;
+	for (size_t i = 0; (route = route_at(routes, i)); i++)
+		it.task.is_remembered |= route->is_ahead && route->method == own.method;
+	it.task.obstacle = find(routes, own) ? TASK_REPLAYABLE : TASK_NEW_PATH;
+	return it;
 }
 
 /* A server that reaches a later step has skipped the earlier ones, having found their results. */

@@ -8,6 +8,7 @@
 #define GATE_GUESS_CALL_ROUTES_H
 
 #include "base/buf.h"
+#include "store/logic/repeat/rule.h"
 
 struct exchange;
 
@@ -22,8 +23,9 @@ void call_routes_fini(struct call_routes *routes);
 
 /* Each of these takes an intercepted write. */
 
-/* Is its route new, while the attempt has yet to reach an earlier creation with its method? */
-bool call_routes_is_changed(const struct call_routes *routes, const struct exchange *exchange);
+/* Is its route new, and has the attempt yet to reach an earlier creation with its method? */
+struct repeat_facts call_routes_facts(const struct call_routes *routes,
+				      const struct exchange *exchange);
 
 /* Counts it as an effect. False without memory, or if there are too many routes. */
 bool call_routes_add(struct call_routes *routes, const struct exchange *exchange);

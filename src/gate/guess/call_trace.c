@@ -224,10 +224,10 @@ bool traced_pass_as_read(const struct exchange *exchange)
 
 static void join_task(struct call_trace *trace, struct request *request)
 {
+	const struct repeat_facts it = call_routes_facts(&trace->routes, request->owner);
+
 	request->input.tasks[TASK_OF_CALL] = trace->task;
-	if (call_routes_is_changed(&trace->routes, request->owner))
-		request_task_new_path(request);
-	else
+	if (!request_task_hold_path(request, &it))
 		trace->is_unproven |= !call_routes_add(&trace->routes, request->owner);
 }
 

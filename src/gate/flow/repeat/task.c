@@ -87,19 +87,19 @@ void request_task_explain(const struct request *request, const char *subject, co
 	report_advise_response(id, data, out);
 }
 
-void request_task_new_path(struct request *request)
+bool request_task_hold_path(struct request *request, const struct repeat_facts *it)
 {
-	const struct repeat_facts it = {
-		.task = {.matches = true, .is_remembered = true, .obstacle = TASK_NEW_PATH}};
+	const struct repeat_decision decision = repeat_decide(it);
 
-	request->repeat.decision = repeat_decide(&it);
-	if (request->repeat.decision.verdict != REPEAT_HOLD)
-		return;
+	if (decision.verdict != REPEAT_HOLD)
+		return false;
+	request->repeat.decision = decision;
 	request->result.outcome = OUTCOME_REFUSED;
 	request_problem(request, PROBLEM_POSSIBLE_REPEAT,
 			"This request was not sent. An earlier attempt of this tool call wrote to "
 			"another path, so this may be the same write under another name.");
 	request->result.problem.title = "This may repeat an earlier write";
+	return true;
 }
 
 void request_task_quote(const struct request *request, struct buf *out)

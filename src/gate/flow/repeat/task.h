@@ -44,8 +44,8 @@ bool response_reports_failure(const struct request *request, const struct store_
 void request_task_explain(const struct request *request, const char *subject, const char *data,
 			  struct buf *out);
 
-/* Before its first claim: applies the repeat rule to a write with TASK_NEW_PATH. */
-void request_task_new_path(struct request *request);
+/* Before its first claim: refuses a tool call's write if the rule holds it. True if so. */
+bool request_task_hold_path(struct request *request, const struct repeat_facts *it);
 
 /* The further creations that hold it, if any. */
 void request_task_quote(const struct request *request, struct buf *out);

@@ -1,10 +1,31 @@
-/* The evidence of repeat detection in the store. An int is 0 or a failure, unless noted. */
+/*
+ * The evidence of repeat detection in the store. Any int result may be a negative failure.
+ *
+ * A question, such as is_past_window(), stores nothing and returns true or false. Its result goes
+ * into a variable that is named for it. Other functions return 0, or an outcome that their comment
+ * names. Only such a status goes into `r`.
+ */
 #ifndef STORE_REPEAT_EVIDENCE_H
 #define STORE_REPEAT_EVIDENCE_H
 
+#include "base/err.h"
 #include "store/logic/ledger.h"
 #include "store/logic/repeat/rule.h"
 #include "store/logic/rules.h"
+
+/* Outcomes that never leave this folder. No STORE_ outcome has one of these values. */
+enum {
+	SEARCH_DECIDED = 100, /* by *out_record, or without one by the ordinary rule */
+	EARLIER_DELETED,      /* the task has deleted what the earlier write created */
+	EARLIER_PASSED,	      /* the claim may run in spite of it */
+	EARLIER_RESERVED,     /* another request of this run is getting its result */
+	KEY_IS_KEPT,	      /* the job does not draw a new key for each attempt */
+};
+
+static inline int failure_of(int result)
+{
+	return result < 0 ? result : 0;
+}
 
 /* Each protocol's part of ledger_match(), and of ledger_track() for a claim that met a record. */
 int match_http(struct ledger *ledger, struct store_command *command,
@@ -32,8 +53,8 @@ int match_alias(struct ledger *ledger, struct store_command *command,
  */
 int match_once(struct ledger *ledger, struct store_command *command,
 	       struct store_operation **out_record);
-/* 1: the key of a --once write was not drawn. `op` has that key, and may prove it; or is 0. */
-int match_once_keeps_key(struct ledger *ledger, const struct store_command *command, int64_t op);
+/* For a --once write: 0 or KEY_IS_KEPT. `op` has its key, and may prove that; or is 0. */
+int match_once_note_key(struct ledger *ledger, const struct store_command *command, int64_t op);
 /* Sets is_followed if `op`, the newest write of the scope or group, came after command->record. */
 int match_followed(struct ledger *ledger, struct store_command *command, enum alias_kind kind,
 		   int64_t op);

@@ -4,9 +4,7 @@
  */
 #include "store/logic/repeat/task_list.h"
 
-#include "store/logic/repeat/evidence.h"
-
-/* Stores that `op` proves it, or without one looks for an earlier proof. 1: there is one. */
+/* Stores that `op` proves it, or without one looks for an earlier proof. 0 or KEY_IS_KEPT. */
 static int store_or_find_proof(struct ledger *ledger, enum proof_kind kind, const struct hash *of,
 			       int64_t by, int64_t op)
 {
@@ -14,7 +12,7 @@ static int store_or_find_proof(struct ledger *ledger, enum proof_kind kind, cons
 	const struct alias alias = alias_proof(kind, of, by, &proof);
 	int r = op ? alias_write(ledger, alias) : alias_read(ledger, alias);
 
-	return r < 0 ? r : proof.op != 0;
+	return r == 0 && proof.op ? KEY_IS_KEPT : r;
 }
 
 int task_walk_note_key(struct task_walk *content, const struct store_task *task)
@@ -29,13 +27,13 @@ int task_walk_note_key(struct task_walk *content, const struct store_task *task)
 	if (r == 0)
 		r = store_or_find_proof(content->ledger, PROOF_KEPT_KEYS, &route, task->key_place,
 					is_second_run ? entry->op : 0);
-	content->keeps_keys = r > 0;
-	if (r > 0 && lent.op == entry->op && lent.key)
+	content->keeps_keys = r == KEY_IS_KEPT;
+	if (content->keeps_keys && lent.op == entry->op && lent.key)
 		*entry = (struct task_entry){0};
-	return r < 0 ? r : 0;
+	return failure_of(r);
 }
 
-int match_once_keeps_key(struct ledger *ledger, const struct store_command *command, int64_t op)
+int match_once_note_key(struct ledger *ledger, const struct store_command *command, int64_t op)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
 	const struct hash *host = &repeat->digests->upstream;

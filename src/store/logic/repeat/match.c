@@ -25,48 +25,30 @@ int match_read_kept(struct ledger *ledger, const struct store_command *command, 
 	if (r == 0 && (operation_is_open(record->state) ||
 		       record->expires_ms > lapse_now(&ledger->lapse, ledger->env)))
 		*out_record = record;
-	return r < 0 ? r : 0;
+	return failure_of(r);
 }
 
 int ledger_has_business_key(struct ledger *ledger, const struct store_command *command, int64_t op)
 {
 	struct ledger_rule rule;
 	struct hash second;
+	int owner;
 	int r = command->claim.rules.has_unique ? ledger_read_rule(ledger, op, &rule)
 						: STORE_ABSENT;
 
 	if (r != 0 || !(rule.flags & RULE_IDENTITY))
-		return r < 0 ? r : 0;
+		return failure_of(r);
 	if (command->claim.named &&
 	    (rule.flags & RULE_NAMED || former_keys_include(&command->claim, &rule.identity)))
-		return 1; /* or another key, which decides just as well */
+		return true; /* or another key, which decides just as well */
 	second = old_keys_second_hash(&command->claim.rules.unique);
 	if (hash_equal(&rule.identity, &command->claim.rules.unique) ||
 	    hash_equal(&rule.identity, &second))
-		return 1;
-	r = old_keys_business_owner(ledger, command, op);
-	return r < 0 ? r : r != KEY_OF_PROJECT;
+		return true;
+	owner = old_keys_business_owner(ledger, command, op);
+	return owner < 0 ? owner : owner != KEY_OF_PROJECT;
 }
 
-/* The facts that only the store has. */
-static int read_facts(struct ledger *ledger, const struct store_command *command,
-		      struct store_operation *record, struct repeat_facts *it)
-{
-	bool is_over = record->state == STATE_UNKNOWN || operation_is_terminal(record->state);
-	bool keeps_business_key = !claim_may_retry(record) && !record_is_dormant(record);
-	int r = keeps_business_key ? ledger_has_business_key(ledger, command, id_op(&record->id))
-				   : 0;
-
-	it->has_business_key = r > 0;
-	if (r == 0 && !(is_over && record->created_ms < command->claim.repeat.confirmed_ms))
-		r = receipts_find_permit(ledger, command, &record->id);
-	it->is_permitted = r == 0;
-	r = r < 0 ? r : task_dismisses(ledger, command, record);
-	it->task.is_dismissed = r > 0;
-	return r < 0 ? r : 0;
-}
-
-/* Returns 1, 0 or a failure. */
 static int is_past_window(struct ledger *ledger, const struct store_command *command,
 			  const struct store_operation *record, int64_t delivered_ms)
 {
@@ -78,14 +60,34 @@ static int is_past_window(struct ledger *ledger, const struct store_command *com
 	    (record->state == STATE_UNKNOWN || record->state == STATE_FAILED) &&
 	    record_once_end_ms(record, command->claim.plain_retention_ms) <=
 		    lapse_now(&ledger->lapse, ledger->env))
-		return 1;
+		return true;
 	if (!delivered_ms || !operation_is_terminal(record->state) ||
 	    (command->claim.rules.has_once && record->state == STATE_COMPLETED))
-		return 0;
+		return false;
 	r = task_read_delivery(ledger, repeat->task, id_op(&record->id), &start_ms);
 	if (r >= 0)
 		r = receipts_restart_window(ledger, command, id_op(&record->id), &start_ms);
 	return r < 0 ? r : lapse_now(&ledger->lapse, ledger->env) - start_ms >= repeat->window_ms;
+}
+
+/* The facts that only the store has. */
+static int read_facts(struct ledger *ledger, const struct store_command *command,
+		      struct store_operation *record, int64_t delivered_ms, struct repeat_facts *it)
+{
+	int is_past = is_past_window(ledger, command, record, delivered_ms), has_key = false, r;
+
+	it->is_past_window = is_past > 0;
+	if (is_past)
+		return failure_of(is_past);
+	if (!claim_may_retry(record) && !record_is_dormant(record))
+		has_key = ledger_has_business_key(ledger, command, id_op(&record->id));
+	r = has_key < 0 ? has_key : receipts_find_permit(ledger, command, &record->id);
+	it->has_business_key = has_key > 0;
+	it->has_permit = r == 0;
+	it->is_open = operation_is_open(record->state);
+	it->is_unknown = record->state == STATE_UNKNOWN;
+	it->confirmation.came_later = record->created_ms < command->claim.repeat.confirmed_ms;
+	return r < 0 ? r : task_read_history(ledger, command, record, it);
 }
 
 /* For the duplicate marks and the run's report. */
@@ -112,22 +114,19 @@ int match_alias(struct ledger *ledger, struct store_command *command,
 	struct store_operation *record = NULL;
 	struct repeat_decision decision;
 	struct repeat_facts it = {0};
-	int64_t delivered_ms = alias->delivered_ms;
 	const struct store_pass *pass = &repeat->passed[candidate];
-	bool was_left = pass->was_awaited && alias->waiter <= 0 && !delivered_ms;
+	bool was_left = pass->was_awaited && alias->waiter <= 0 && !alias->delivered_ms;
 	bool is_passed = alias->op == id_op(&pass->id) && !was_left;
 	bool may_count = alias->op && (!is_passed || pass->was_unsent);
 	int r = may_count ? match_read_kept(ledger, command, alias->op, &record) : 0;
 
 	if (!record || (is_passed && record_awaits_retry(record)))
 		return r;
-	r = is_past_window(ledger, command, record, delivered_ms);
-	it.is_past_window = r > 0;
-	r = r < 0 || it.is_past_window ? r : read_facts(ledger, command, record, &it);
+	r = read_facts(ledger, command, record, alias->delivered_ms, &it);
 	if (r < 0)
 		return r;
 	decision = repeat_decide(&it);
-	if (decision.verdict == REPEAT_RUN && !it.task.is_dismissed)
+	if (decision.verdict == REPEAT_RUN && !repeat_is_dismissed(&it))
 		note_passed(command, record, candidate, decision.reason);
 	if (decision.verdict != REPEAT_RUN) { /* the flow has the other facts */
 		earlier->found_by =
@@ -165,7 +164,7 @@ int match_once(struct ledger *ledger, struct store_command *command,
 	if (r == 0)
 		r = ledger->rows->operation_get(ledger, owner.op, NULL, &record);
 	if (r != 0 || claim_may_retry(&record) || record_awaits_retry(&record))
-		return r < 0 ? r : 0;
+		return failure_of(r);
 	return match_alias(ledger, command, &owner, CANDIDATE_IN_SCOPE, out_record);
 }
 
@@ -209,7 +208,7 @@ int match_followed(struct ledger *ledger, struct store_command *command, enum al
 	    str_equal(upstream_plain_name(newest->upstream), upstream_plain_name(record->upstream)))
 		return 0;
 	earlier->is_followed = r != 0 || match_precedes(record, newest->created_ms);
-	return r < 0 ? r : 0;
+	return failure_of(r);
 }
 
 static int put_alias(struct ledger *ledger, const struct store_command *command,
@@ -249,7 +248,7 @@ int ledger_track(struct ledger *ledger, struct store_command *command, bool is_c
 		return r == 0 && repeat->binds_call_id ? put_alias(ledger, command, ALIAS_CALL) : r;
 	}
 	if (repeat->once_route && repeat->is_key_hex)
-		r = match_once_keeps_key(ledger, command, id_op(&command->record->id));
+		r = match_once_note_key(ledger, command, id_op(&command->record->id));
 	r = r < 0 ? r : ledger_put_server(ledger, command);
 	if (r == 0 && repeat->recorded)
 		r = match_recorded(ledger, command);

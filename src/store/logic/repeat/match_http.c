@@ -47,16 +47,16 @@ static int match_content(struct ledger *ledger, struct store_command *command,
 	return match_alias(ledger, command, &variant, CANDIDATE_ANYWHERE, out_record);
 }
 
-/* 1: another key may have succeeded since `op`, which has the claim's key. */
+/* May another key have succeeded since `op`, which has the claim's key? */
 static int must_match_again(struct ledger *ledger, const struct store_claim *claim, int64_t op)
 {
 	struct store_operation record = {0};
 	int r;
 
 	if (!claim->repeat.matches_refused_key)
-		return 0;
+		return false;
 	if (id_op(&claim->replaces) || claim->is_correction)
-		return 1;
+		return true;
 	r = ledger->rows->operation_get(ledger, op, NULL, &record);
 	return r < 0 ? r : r == 0 && record_awaits_retry(&record);
 }
@@ -66,24 +66,24 @@ int match_http(struct ledger *ledger, struct store_command *command,
 {
 	struct repeat_facts it = {0};
 	int64_t op = 0;
-	int r, keeps_key = 0;
+	bool is_known;
+	int must_match, r;
 
 	if (command->claim.repeat.match == MATCH_CONTENT || command->claim.repeat.resumes)
 		return match_content(ledger, command, out_record);
 	if (command->claim.repeat.match || !command->claim.repeat.matches_new_key)
 		return 0;
 	r = ledger_find_key(ledger, command, &op);
+	is_known = r == 0;
 	if (r >= 0 && command->claim.repeat.once_route)
-		keeps_key = match_once_keeps_key(ledger, command, r == 0 ? op : 0);
-	if (keeps_key != 0)
-		return keeps_key < 0 ? keeps_key : 0;
-	if (r == 0)
-		r = must_match_again(ledger, &command->claim, op);
-	if (r <= 0)
-		return r;
+		r = match_once_note_key(ledger, command, is_known ? op : 0);
+	if (r < 0 || r == KEY_IS_KEPT)
+		return failure_of(r);
+	must_match = is_known ? must_match_again(ledger, &command->claim, op) : true;
+	if (must_match <= 0)
+		return failure_of(must_match);
 	r = match_content(ledger, command, out_record);
-	it.key.matches = it.key.is_shared =
-		*out_record && ledger_has_same_client_key(ledger, command, *out_record);
+	it.key.is_shared = *out_record && ledger_has_same_client_key(ledger, command, *out_record);
 	if (repeat_runs(&it) || (*out_record && id_op(&(*out_record)->id) == op)) {
 		command->claim.earlier = (struct store_earlier){0};
 		*out_record = NULL;

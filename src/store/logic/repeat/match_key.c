@@ -32,21 +32,21 @@ static int apply_rule(struct ledger *ledger, struct store_command *claim,
 		      const struct store_operation *other)
 {
 	struct store_one_user *user = &claim->claim.one_user;
-	int r = ledger_share_key(ledger, claim, other);
+	int is_shared = ledger_share_key(ledger, claim, other);
 	const struct repeat_facts it = {
 		.is_unsent = record_awaits_retry(other),
 		.request.is_observed = user->observes,
 		.key.matches =
 			claim_may_duplicate(claim, other, lapse_now(&ledger->lapse, ledger->env)),
-		.key.is_shared = r > 0,
+		.key.is_shared = is_shared > 0,
 		.key.is_same_caller = claim_changes_credential(claim, other),
 		.key.is_same_user = user->decision != NULL,
 		.key.is_lost = is_lost(user, other),
 	};
 	const struct repeat_decision decision = repeat_decide(&it);
 
-	if (r < 0 || !it.key.matches)
-		return r < 0 ? r : 0;
+	if (is_shared < 0 || !it.key.matches)
+		return failure_of(is_shared);
 	if (user->decision && decision.reason == REASON_SAME_USER && !user->decision->withheld) {
 		*user->decision = decision;
 		user->other = other->id;

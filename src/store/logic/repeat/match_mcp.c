@@ -62,17 +62,22 @@ static int match_confirmation(struct ledger *ledger, struct store_command *comma
 		r = match_read_kept(ledger, command, op, out_record);
 	if (*out_record && claim_repeats(command, *out_record))
 		command->claim.earlier.found_by = FOUND_BY_CONFIRMATION;
-	return r < 0 ? r : 0;
+	return failure_of(r);
 }
 
-/* An identical operation that is open in this scope is awaited instead. */
-static bool may_repeat(const struct store_command *command, const struct store_operation *named,
-		       const struct request_alias *alias)
+static bool confirmation_runs(const struct store_command *command,
+			      const struct store_operation *named,
+			      const struct request_alias *alias)
 {
-	if (!claim_repeats(command, named))
-		return alias->op && named->state != STATE_UNKNOWN;
-	return operation_is_terminal(named->state) ||
-	       (is_elsewhere(command, alias) && !command->claim.rules.has_unique);
+	return repeat_runs(&(struct repeat_facts){
+		.is_open = operation_is_open(named->state),
+		.is_unknown = named->state == STATE_UNKNOWN,
+		.is_similar = !claim_repeats(command, named),
+		.is_elsewhere = is_elsewhere(command, alias),
+		.confirmation.names_it = true,
+		.confirmation.is_of_newest = alias->op != 0,
+		.confirmation.has_business_key = command->claim.rules.has_unique,
+	});
 }
 
 static int match_again(struct ledger *ledger, struct store_command *command,
@@ -91,8 +96,7 @@ static int match_again(struct ledger *ledger, struct store_command *command,
 	r = ledger_read_own(ledger, command, &command->claim.repeat.named, out_record);
 	if (r == 0)
 		r = find_alias(ledger, command, *out_record, &alias);
-	if (r == 0 && repeat_runs(&(struct repeat_facts){
-			      .is_permitted = may_repeat(command, *out_record, &alias)}))
+	if (r == 0 && confirmation_runs(command, *out_record, &alias))
 		*out_record = NULL;
 	return r;
 }

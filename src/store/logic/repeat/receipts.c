@@ -259,13 +259,12 @@ int receipts_permit(struct ledger *ledger, struct store_command *command)
 	command->record = record;
 	if (record->state != STATE_UNKNOWN && !operation_is_terminal(record->state))
 		return STORE_LOST;
-	r = task_choose_permit(ledger, record);
-	if (r < 0)
-		return r;
-	if (r == PERMIT_REPLACEMENT && command->spares_replay)
+	permit.use = task_choose_permit(ledger, record);
+	if (permit.use < 0)
+		return (int)permit.use;
+	if (permit.use == PERMIT_REPLACEMENT && command->spares_replay)
 		return STORE_EXISTS;
-	command->permit = (enum permit_use)r;
-	permit.use = r;
+	command->permit = (enum permit_use)permit.use;
 	r = alias_write(ledger, alias_permit(id, &permit));
 	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
 }

@@ -33,6 +33,31 @@ static bool is_late(const struct repeat_facts *it)
 	return !it->is_delivered && !it->is_promised && !it->is_recovered;
 }
 
+/* A confirmed call waits for an identical operation that is open in its scope. */
+static bool is_confirmable(const struct repeat_facts *it)
+{
+	if (it->is_similar)
+		return it->confirmation.is_of_newest && !it->is_unknown;
+	return !it->is_open || (it->is_elsewhere && !it->confirmation.has_business_key);
+}
+
+static bool is_permitted(const struct repeat_facts *it)
+{
+	return it->has_permit || (it->confirmation.names_it && is_confirmable(it)) ||
+	       (it->confirmation.came_later && (!it->is_open || it->is_unknown)) ||
+	       (it->task.is_route_cleared && it->task.obstacle == TASK_DELETED);
+}
+
+bool repeat_is_dismissed(const struct repeat_facts *it)
+{
+	enum task_memory memory = it->task.other_run.memory;
+
+	if (memory == TASK_FAILURE || (memory == TASK_SIGN_IN && !it->task.is_declared))
+		return true;
+	return it->task.names_other_user || it->task.is_deleted || it->task.other_run.is_replaced ||
+	       it->task.other_run.has_other_credential;
+}
+
 static enum repeat_verdict idempotent_verdict(const struct repeat_facts *it)
 {
 	/* Sent this late, such a request could overwrite its client's next write. */
@@ -63,8 +88,6 @@ static enum repeat_verdict similar_verdict(const struct repeat_facts *it)
 
 static struct repeat_decision same_key(const struct repeat_facts *it)
 {
-	if (it->key.is_shared)
-		return row(REASON_SHARED_KEY, REPEAT_RUN);
 	if (it->key.is_same_caller)
 		return row(REASON_SAME_CALLER, REPEAT_CONFLICT);
 	if (it->key.is_same_user && (it->key.is_lost || !it->is_unsent))
@@ -154,17 +177,19 @@ static struct repeat_decision same_content(const struct repeat_facts *it)
 	return !it->is_delivered ? not_delivered(it) : delivered(it);
 }
 
-/* The first four rows need no other fact, so the store can pass such a match by itself. */
+/* The first five rows need no other fact, so the store can pass such a match by itself. */
 static struct repeat_decision any_match(const struct repeat_facts *it)
 {
 	if (it->is_past_window)
 		return row(REASON_WINDOW_PASSED, REPEAT_RUN);
 	if (it->has_business_key)
 		return row(REASON_BUSINESS_KEY, REPEAT_RUN);
-	if (it->is_permitted)
+	if (is_permitted(it))
 		return row(REASON_PERMITTED, REPEAT_RUN);
-	if (it->task.is_dismissed)
+	if (repeat_is_dismissed(it))
 		return row(REASON_TASK_DISMISSED, REPEAT_RUN);
+	if (it->key.is_shared)
+		return row(REASON_SHARED_KEY, REPEAT_RUN);
 	if (it->key.matches)
 		return same_key(it);
 	return it->task.matches ? same_task(it) : same_content(it);

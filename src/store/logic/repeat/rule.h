@@ -40,7 +40,7 @@ struct repeat_facts {
 
 	/* how it relates to this request */
 	bool has_business_key; /* the same as this request */
-	bool is_permitted;     /* an operator or the model has allowed one repeat of it */
+	bool has_permit;       /* an operator or the model has allowed one repeat of it */
 	bool is_followed;      /* another write came after it */
 	bool is_similar;       /* it differs in something that may make it another write */
 	bool is_renewed;       /* it differs in its signature, or in a key that an SDK drew */
@@ -70,10 +70,27 @@ struct repeat_facts {
 	struct {
 		bool matches;	    /* another run of this request's task made it */
 		bool is_remembered; /* or may still succeed */
-		bool is_dismissed; /* it was deleted, was a sign-in or failure, or is another user's
-				    */
 		enum task_obstacle obstacle;
+		bool is_route_cleared; /* this run has used a permit on its route */
+
+		/* for a match by content or key */
+		bool names_other_user; /* its credential does */
+		bool is_deleted;       /* the task has deleted what it created */
+		bool is_declared;      /* as in store_task */
+		struct {
+			enum task_memory memory;
+			bool is_replaced;	   /* after a permit or a deletion */
+			bool has_other_credential; /* and the task uses several for this write */
+		} other_run;			   /* zero unless another run completed it */
 	} task;
+
+	struct {
+		bool names_it;	       /* this tool call confirms a repeat of it */
+		bool is_of_newest;     /* no newer operation has that call's content */
+		bool has_business_key; /* that call has one */
+		bool came_later; /* this write belongs to a call that was confirmed after it began
+				  */
+	} confirmation;
 
 	struct {
 		bool matches;	     /* it has the same key and request, in another account */
@@ -150,6 +167,9 @@ struct repeat_decision {
 
 /* Pure, and never REPEAT_UNDECIDED. Callers carry out the verdict and do not change it. */
 struct repeat_decision repeat_decide(const struct repeat_facts *it);
+
+/* Does the row task_dismissed apply, even if an earlier row decides? */
+bool repeat_is_dismissed(const struct repeat_facts *it);
 
 static inline bool repeat_runs(const struct repeat_facts *it)
 {

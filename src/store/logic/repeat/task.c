@@ -1,13 +1,17 @@
-/* Finds the write of another run that decides a new write. */
+/*
+ * Finds the write of another run that decides a new write (see task_list.h for the lists).
+ *
+ * The content list comes first: the first identical write whose result this run lacks is replayed,
+ * unless it was deleted or a permit passes it. Without one, the route list may have a creation that
+ * this run has not replayed. That holds the write, which may be the same one in other words.
+ */
 #include "store/logic/repeat/task_list.h"
-
-#include "store/logic/repeat/evidence.h"
-#include "store/logic/rules.h"
 
 #include <sys/param.h>
 
-/* 1: an operator or the model has allowed a write besides `op`, which clears the route. */
-static int take_permit(struct task_walk *route, struct store_command *command, int64_t op)
+/* Uses up a permit or confirmation for a write besides `op`, if any. That clears the route. */
+static int take_permit(struct task_walk *route, struct store_command *command, int64_t op,
+		       struct repeat_facts *it)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
 	struct store_operation record = {0};
@@ -17,33 +21,36 @@ static int take_permit(struct task_walk *route, struct store_command *command, i
 			operation_id_equal(&repeat->named, &record.id)))
 		r = receipts_take_permit(route->ledger, op, route->run);
 	if (r != 0)
-		return r < 0 ? r : 0;
+		return failure_of(r);
 	command->claim.permitted = op;
 	route->position = INT64_MAX;
-	r = task_walk_save(route);
-	return r < 0 ? r : 1;
+	it->has_permit = true;
+	return task_walk_save(route);
 }
 
-/* 1: the task has deleted what `op` created, so the claim does not meet it. */
+/* Makes `op`, which the walk has just read, the claim's match. 0 or EARLIER_DELETED. */
 static int set_match(const struct task_walk *walk, struct store_command *command, int64_t op,
 		     enum task_obstacle obstacle, struct store_operation **out_record)
 {
 	struct ledger *ledger = walk->ledger;
-	int r = ledger_read(ledger, op, command->mem, out_record);
+	int r = ledger_read(ledger, op, command->mem, out_record), deletion = DELETION_NONE;
 
 	if (r == 0)
 		r = ledger_read_answer(ledger, command->mem, *out_record);
-	if (r == 0 && obstacle != TASK_DIFFERS)
-		r = task_find_deletion(ledger, command->claim.repeat.task, walk->of, *out_record);
-	if (r < 0 || r == DELETION_CERTAIN) {
+	if (r != 0)
+		return r < 0 ? r : fail(FAIL_UNPLANNED);
+	if (obstacle != TASK_DIFFERS)
+		deletion = task_find_deletion(ledger, command->claim.repeat.task, walk->of,
+					      *out_record);
+	if (deletion < 0 || deletion == DELETION_CERTAIN) {
 		*out_record = NULL;
-		return r < 0 ? r : 1;
+		return deletion < 0 ? deletion : EARLIER_DELETED;
 	}
 	command->claim.earlier.found_by = FOUND_IN_TASK;
 	command->claim.earlier.task = (struct store_task_match){
 		.kind = walk->of,
-		.obstacle = r == DELETION_POSSIBLE && !obstacle ? TASK_DELETED : obstacle,
-		.may_be_deleted = r == DELETION_DOUBTFUL,
+		.obstacle = deletion == DELETION_POSSIBLE && !obstacle ? TASK_DELETED : obstacle,
+		.may_be_deleted = deletion == DELETION_DOUBTFUL,
 		.may_resume = task_may_resume(walk, *out_record),
 	};
 	return task_find_error(ledger, op, &command->claim.earlier.task.obstacle);
@@ -62,14 +69,14 @@ void task_read_facts(const struct store_earlier *earlier, const struct store_ope
 		it->task.obstacle = TASK_NOT_STORED;
 }
 
-/* 1: the key is random. Among digests, one that looks like a UUID is a digest too. */
+/* Is the key random? Among digests, one that looks like a UUID is a digest too. */
 static int is_key_drawn(const struct task_walk *content, const struct store_task *task)
 {
 	struct task_entry digest = {0};
 	int r = 0;
 
 	if (content->keeps_keys && content->entry.key)
-		return 0;
+		return false;
 	if (task->is_key_random && task->is_key_hex)
 		r = alias_read(content->ledger,
 			       alias_task_key(&content->list, TASK_DIGEST_KEY, &digest));
@@ -80,15 +87,15 @@ static int is_key_drawn(const struct task_walk *content, const struct store_task
 static int matches_other_key(const struct task_walk *content, const struct store_task *task)
 {
 	struct task_walk route = *content;
-	int r = is_key_drawn(content, task);
+	int is_drawn = is_key_drawn(content, task);
 
 	route.kind = LIST_ROUTE;
-	if (r != 0 || content->is_exact)
-		return r;
+	if (is_drawn || content->is_exact)
+		return is_drawn;
 	return task_walk_counts(&route, content->entry.op);
 }
 
-/* 1: this run drew the key, and its write had no effect. A parallel run may have sent it since. */
+/* Did this run draw the key, for a write without effect? A parallel run may have sent it since. */
 static int is_key_unused(const struct task_walk *content)
 {
 	const struct store_command *claim = content->claim;
@@ -97,11 +104,11 @@ static int is_key_unused(const struct task_walk *content)
 	int r = ledger_read(content->ledger, content->entry.op, claim->mem, &record);
 
 	if (r != 0 || (task_remembers(content->of, record) && !record_awaits_retry(record)))
-		return MIN(r, 0);
+		return failure_of(r);
 	if (!str_equal(record->token, claim->operation.token))
-		return 1;
+		return true;
 	r = content->ledger->rows->attempt_run(content->ledger, content->entry.op, &run);
-	return r != 0 ? MIN(r, 0) : str_equal(run, claim->attempt.run);
+	return r != 0 ? failure_of(r) : str_equal(run, claim->attempt.run);
 }
 
 /* The key may have been given a result before the list was split by credential. */
@@ -129,7 +136,7 @@ static int find_identical(struct task_walk *content, struct store_claim *claim)
 {
 	const struct store_task *task = claim->repeat.task;
 	struct task_entry *entry = &content->entry;
-	int r = 0;
+	int is_unused = false, counts, r = 0;
 
 	*entry = (struct task_entry){0};
 	if (task->key && content->head.op)
@@ -137,39 +144,35 @@ static int find_identical(struct task_walk *content, struct store_claim *claim)
 	if (r == 0 && task->key_place && content->head.op)
 		r = task_walk_note_key(content, task);
 	claim->earlier.has_new_kept_key = content->keeps_keys && !entry->op;
-	if (r == 0 && entry->op && content->is_exact && task->is_key_random && !content->keeps_keys)
-		r = is_key_unused(content);
-	if (r != 0) {
+	if (r < 0)
+		return r;
+	if (entry->op && content->is_exact && task->is_key_random && !content->keeps_keys)
+		is_unused = is_key_unused(content);
+	if (is_unused) {
 		content->skipped = entry->op;
-		return r < 0 ? r : task_walk_to_first(content);
+		return is_unused < 0 ? is_unused : task_walk_to_first(content);
 	}
 	if (entry->op && (!content->credential || entry->credential == content->credential)) {
-		r = task_is_marked(content->ledger, TASK_EVERY_RUN, entry->op);
-		if (r == 0)
-			r = task_names_other_user(content->ledger, task->user, entry->op);
-		r = r == 0 ? task_walk_counts(content, entry->op) : MIN(r, 0);
+		counts = task_walk_entry_counts(content);
 	} else {
 		r = task_walk_to_first(content);
 		if (r != 0 || !entry->op || !task->key || entry->run == content->run)
 			return r;
-		r = lacks_key(entry, task) ? 1 : matches_other_key(content, task);
+		counts = lacks_key(entry, task) ? true : matches_other_key(content, task);
 	}
-	if (r == 0)
+	if (!counts)
 		entry->op = 0;
-	return MIN(r, 0);
+	return failure_of(counts);
 }
 
-/* 1: `op` is no reason to hold the claim, because a permit or a business key decides. */
+/* For an `op` that would hold the claim. EARLIER_PASSED: a permit or a business key decides. */
 static int try_to_pass(struct task_walk *route, struct store_command *command, int64_t op)
 {
-	int r = ledger_has_business_key(route->ledger, command, op);
-	struct repeat_facts it = {.has_business_key = r > 0};
+	int has_key = ledger_has_business_key(route->ledger, command, op);
+	struct repeat_facts it = {.has_business_key = has_key > 0};
+	int r = has_key ? failure_of(has_key) : take_permit(route, command, op, &it);
 
-	if (r == 0) {
-		r = take_permit(route, command, op);
-		it.is_permitted = r > 0;
-	}
-	return r < 0 ? r : repeat_runs(&it);
+	return r == 0 && repeat_runs(&it) ? EARLIER_PASSED : r;
 }
 
 static int64_t now_of(const struct task_walk *walk)
@@ -193,6 +196,7 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	struct task_replay replay;
 	int r = alias_read(content->ledger,
 			   alias_task_replay(&content->list, content->run, &replay));
+	int counts;
 
 	if (r < 0 || !replay.at_ms || replay.credential != command->claim.repeat.task->credential)
 		return r;
@@ -200,15 +204,16 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	if (r < 0 ||
 	    (!is_once && now_of(content) - replay.at_ms >= command->claim.repeat.window_ms))
 		return r;
-	r = task_walk_counts(content, replay.op);
-	if (r <= 0)
-		return r;
+	counts = task_walk_counts(content, replay.op);
+	if (counts <= 0)
+		return failure_of(counts);
 	r = try_to_pass(route, command, replay.op);
-	if (r != 0)
-		return r < 0 ? r : note_replay(content, replay.op, 0);
-	r = set_match(content, command, replay.op, is_once ? TASK_REPLAYABLE : TASK_REPLAYED,
-		      out_record);
-	return r < 0 ? r : 1;
+	if (r == EARLIER_PASSED)
+		return note_replay(content, replay.op, 0);
+	if (r == 0)
+		r = set_match(content, command, replay.op,
+			      is_once ? TASK_REPLAYABLE : TASK_REPLAYED, out_record);
+	return r < 0 ? r : SEARCH_DECIDED;
 }
 
 /* A key in a tool's arguments still leads to the replayed call when the model confirms a repeat. */
@@ -218,21 +223,22 @@ static bool confirms(const struct store_repeat *repeat, const struct operation_i
 	       operation_id_equal(&repeat->named, id);
 }
 
-/* 1: a permit lets the claim pass `record`. One that has no result to replay is then replaced. */
+/* 0 or EARLIER_PASSED. A passed `record` that has no result to replay is replaced. */
 static int try_to_pass_identical(const struct task_walk *content, struct task_walk *route,
 				 struct store_command *command,
 				 const struct store_operation *record)
 {
-	bool is_deleted = command->claim.earlier.task.obstacle == TASK_DELETED;
-	struct repeat_facts it = {.task.matches = true};
+	struct repeat_facts it = {.task.matches = true,
+				  .task.is_route_cleared = route->position == INT64_MAX,
+				  .confirmation.names_it =
+					  confirms(&command->claim.repeat, &record->id)};
 	int64_t op = id_op(&record->id);
 	struct str key = command->operation.token; /* ledger_find_key() may have prefixed it */
 	bool is_replay;
-	int r;
+	int is_for_other, r;
 
 	task_read_facts(&command->claim.earlier, record, &it);
-	is_replay = repeat_decide(&it).verdict == REPEAT_REPLAY &&
-		    !confirms(&command->claim.repeat, &record->id);
+	is_replay = repeat_decide(&it).verdict == REPEAT_REPLAY;
 	r = is_replay ? task_take_replay_permit(content, command, record) : 0;
 	if (r != 0)
 		return r;
@@ -240,28 +246,19 @@ static int try_to_pass_identical(const struct task_walk *content, struct task_wa
 		return command->claim.repeat.task->is_guarded
 			       ? note_replay(content, op, now_of(content))
 			       : 0;
-	r = it.task.obstacle ? 0 : task_has_permit_for_other(route->ledger, &record->id);
-	if (r != 0)
-		return MIN(r, 0);
-	r = take_permit(route, command, op);
-	it.is_permitted = r > 0 || (is_deleted && route->position == INT64_MAX);
+	is_for_other =
+		it.task.obstacle ? false : task_has_permit_for_other(route->ledger, &record->id);
+	if (is_for_other)
+		return failure_of(is_for_other);
+	r = take_permit(route, command, op, &it);
 	if (r < 0 || !repeat_runs(&it))
-		return r < 0 ? r : 0;
-	if (is_deleted || it.task.obstacle == TASK_NOT_STORED || it.task.obstacle == TASK_ERROR)
+		return r;
+	if (it.task.obstacle == TASK_DELETED || it.task.obstacle == TASK_NOT_STORED ||
+	    it.task.obstacle == TASK_ERROR)
 		r = task_replace(route->ledger, op, str_ends_with(record->token, key));
 	else
 		r = task_mark(route->ledger, route->run, (struct task_mark){op, now_of(route)});
-	return r < 0 ? r : 1;
-}
-
-/* 1: a call without a key has just got the entry's result, and its receipt may be on the way. */
-static int is_being_replayed(const struct task_walk *content)
-{
-	struct task_replay replay;
-	int r = alias_read(content->ledger,
-			   alias_task_replay(&content->list, content->run, &replay));
-
-	return r < 0 ? r : replay.op == content->entry.op;
+	return r < 0 ? r : EARLIER_PASSED;
 }
 
 /*
@@ -278,7 +275,8 @@ static int reserve(struct task_walk *content, struct store_command *command,
 	struct task_mark mark = {content->entry.op, now_of(content), repeat->task->credential};
 	const struct hash route = alias_list_name(repeat->task, content->of, LIST_ROUTE);
 	struct proof lent = {content->entry.op, content->run, content->entry.key};
-	int r;
+	struct task_replay replay = {0};
+	int r = 0;
 
 	if (command->claim.earlier.task.obstacle)
 		return 0;
@@ -288,66 +286,78 @@ static int reserve(struct task_walk *content, struct store_command *command,
 	/* A client that has left reserves nothing, so the result may be another write's. */
 	if ((key && key == content->entry.key) || (tracks_client && !repeat->waiter))
 		return 0;
-	r = key && !tracks_client ? is_being_replayed(content) : 0;
-	if (r != 0)
-		return MIN(r, 0);
+	/* A call without a key may have just got the result, and its receipt may be on the way. */
+	if (key && !tracks_client)
+		r = alias_read(content->ledger,
+			       alias_task_replay(&content->list, content->run, &replay));
+	if (r < 0 || replay.op == content->entry.op)
+		return r;
 	r = task_walk_reserve(content);
-	command->claim.earlier.is_awaited = r > 0;
+	command->claim.earlier.is_awaited = r == EARLIER_RESERVED;
 	if (r == 0 && key && !tracks_client && record->state == STATE_COMPLETED)
 		r = task_mark(content->ledger, content->run, mark);
 	if (r == 0 && repeat->task->key_place)
 		r = alias_write(content->ledger, alias_proof(PROOF_LENT, &route, key, &lent));
 	if (r != 0 || !key)
-		return MIN(r, 0);
+		return failure_of(r);
 	content->entry.key = key;
 	return alias_write(content->ledger, alias_task_key(&content->list, key, &content->entry));
 }
 
-/* 1: this is decided, by *out_record or else by the ordinary rule. */
+/* The walk's entry is another run's identical write. SEARCH_DECIDED or STORE_MORE. */
+static int match_entry(struct task_walk *content, struct task_walk *route,
+		       struct store_command *command, struct store_operation **out_record)
+{
+	const struct store_task *task = command->claim.repeat.task;
+	const struct task_entry *entry = &content->entry;
+	struct store_earlier *earlier = &command->claim.earlier;
+	bool has_new_key = task->key && task->key != entry->key;
+	bool is_held =
+		has_new_key && !content->is_exact && !content->has_key && !lacks_key(entry, task);
+	int r = set_match(content, command, entry->op, is_held ? TASK_OTHER_KEY : TASK_REPLAYABLE,
+			  out_record);
+
+	if (r == EARLIER_DELETED) { /* a later entry may have created the item again */
+		r = task_replace(content->ledger, entry->op, false);
+		return r < 0 ? r : STORE_MORE;
+	}
+	earlier->task.has_other_key = has_new_key && entry->key;
+	earlier->task.has_other_credential = task_is_other_credential(task, entry->credential);
+	if (r == 0)
+		r = try_to_pass_identical(content, route, command, *out_record);
+	if (r == 0)
+		r = reserve(content, command, *out_record);
+	if (r == EARLIER_PASSED) {
+		*out_record = NULL;
+		*earlier = (struct store_earlier){0};
+	}
+	return r < 0 ? r : SEARCH_DECIDED;
+}
+
+/* SEARCH_DECIDED; STORE_MORE; or 0 if the task has no identical write for the claim. */
 static int match_identical(struct task_walk *content, struct task_walk *route,
 			   struct store_command *command, struct store_operation **out_record)
 {
 	const struct store_task *task = command->claim.repeat.task;
 	const struct task_entry *entry = &content->entry;
-	int r = find_identical(content, &command->claim);
+	int r = find_identical(content, &command->claim), is_other_user;
 	bool is_retry = task->key && task->key == entry->key && task->is_key_random;
-	bool has_other_key = task->key && task->key != entry->key && !content->is_exact &&
-			     !content->has_key && !lacks_key(entry, task);
+	bool may_follow_replay = task->is_guarded && content->head.op && !content->keeps_keys;
 
-	if (r == 0 && entry->run != content->run && !is_retry)
-		r = task_is_for_other_user(content, task);
-	if (r == 1)
-		command->claim.earlier.again = AGAIN_OTHER_CREDENTIAL;
 	if (r != 0)
 		return r;
 	if (!entry->op)
-		return task->is_guarded && content->head.op && !content->keeps_keys
-			       ? match_replayed(content, route, command, out_record)
-			       : 0;
+		return may_follow_replay ? match_replayed(content, route, command, out_record) : 0;
 	if (entry->run == content->run)
-		return 1;
-	r = set_match(content, command, entry->op, has_other_key ? TASK_OTHER_KEY : TASK_REPLAYABLE,
-		      out_record);
-	if (r > 0) { /* a later entry may have created the item again */
-		r = task_replace(content->ledger, entry->op, false);
-		return r < 0 ? r : STORE_MORE;
-	}
-	command->claim.earlier.task.has_other_key =
-		task->key && entry->key && task->key != entry->key;
-	command->claim.earlier.task.has_other_credential =
-		task_is_other_credential(task, entry->credential);
-	if (r == 0)
-		r = try_to_pass_identical(content, route, command, *out_record);
-	if (r == 0)
-		r = reserve(content, command, *out_record);
-	if (r <= 0)
-		return r < 0 ? r : 1;
-	*out_record = NULL;
-	command->claim.earlier = (struct store_earlier){0};
-	return 1;
+		return SEARCH_DECIDED; /* a repeat within one run is for the ordinary rule */
+	is_other_user = is_retry ? false : task_is_for_other_user(content, task);
+	if (!is_other_user)
+		return match_entry(content, route, command, out_record);
+	command->claim.earlier.again = AGAIN_OTHER_CREDENTIAL;
+	return is_other_user < 0 ? is_other_user : SEARCH_DECIDED;
 }
 
-/* 1: the task does not remember the entry's write. *out_again says why, if it completed. */
+/* Has the task forgotten the entry's write? *out_again says why, if it completed. */
 static int is_forgotten(const struct task_walk *content, const struct task_entry *entry,
 			enum repeat_again *out_again)
 {
@@ -358,20 +368,19 @@ static int is_forgotten(const struct task_walk *content, const struct task_entry
 						    [TASK_FAILURE] = AGAIN_FAILURE};
 	struct store_operation *record;
 	int r = ledger_read(content->ledger, entry->op, content->claim->mem, &record);
+	int is_gone = true;
 
 	if (r != 0)
-		return MIN(r, 0);
-	if (!task_remembers(content->of, record) || record_awaits_retry(record))
-		r = 1;
-	else
-		r = task_is_marked(content->ledger, TASK_EVERY_RUN, entry->op);
-	if (r > 0 && record->state == STATE_COMPLETED)
+		return failure_of(r);
+	if (task_remembers(content->of, record) && !record_awaits_retry(record))
+		is_gone = task_is_marked(content->ledger, TASK_EVERY_RUN, entry->op);
+	if (is_gone > 0 && record->state == STATE_COMPLETED)
 		*out_again = reasons[task_memory_of(record)];
-	return r;
+	return is_gone;
 }
 
-/* For a write without a match. 1: it was sent before and has no result, so it is no rewording. */
-static int was_tried(const struct task_walk *content, struct store_command *command)
+/* SEARCH_DECIDED: the write was sent before and has no result, so it is no rewording. */
+static int match_forgotten(const struct task_walk *content, struct store_command *command)
 {
 	const struct store_task *task = command->claim.repeat.task;
 	int r = 0;
@@ -380,13 +389,15 @@ static int was_tried(const struct task_walk *content, struct store_command *comm
 		enum repeat_again again =
 			task->key && !task->is_key_random ? AGAIN_OTHER_KEY : AGAIN_NONE;
 		struct task_entry entry;
+		int is_gone;
 
 		r = task_walk_read_last(content, i, &entry);
 		if (!entry.op)
 			continue;
-		r = is_forgotten(content, &entry, &again);
-		if (i == 0 && entry.run != content->run && !(r && again == AGAIN_OTHER_KEY))
+		is_gone = is_forgotten(content, &entry, &again);
+		if (i == 0 && entry.run != content->run && !(is_gone && again == AGAIN_OTHER_KEY))
 			command->claim.earlier.again = again;
+		r = is_gone > 0 ? SEARCH_DECIDED : failure_of(is_gone);
 	}
 	return r;
 }
@@ -396,8 +407,9 @@ static int match_reclaimed(struct task_walk *content, struct task_walk *route,
 {
 	int r = task_reclaim(content);
 
-	if (r > 0)
-		r = match_identical(content, route, command, out_record);
+	if (r != 0)
+		return failure_of(r);
+	r = match_identical(content, route, command, out_record);
 	command->claim.earlier.task.was_misdirected = *out_record != NULL;
 	return r;
 }
@@ -417,11 +429,11 @@ static int match_content(struct task_walk *content, struct task_walk *route,
 	if (r != 0 || content->of != TASK_OF_RUN)
 		return r;
 	if (!content->credential || content->head.op)
-		return was_tried(content, command);
+		return match_forgotten(content, command);
 	r = alias_read(content->ledger, alias_task_entry(&all, 0, &first));
 	if (first.run != content->run)
 		command->claim.earlier.again = AGAIN_OTHER_CREDENTIAL;
-	return r < 0 ? r : 1;
+	return r < 0 ? r : SEARCH_DECIDED;
 }
 
 static int quote(struct ledger *ledger, int64_t op, struct arena *mem, struct store_quote *out)
@@ -439,7 +451,7 @@ static int quote(struct ledger *ledger, int64_t op, struct arena *mem, struct st
 			record->id, record->state, record->answer.status,
 			arena_str(mem, str_cut(record->answer.body, STORE_QUOTE_SIZE))};
 	arena_fini(&scratch);
-	return r < 0 ? r : 0;
+	return failure_of(r);
 }
 
 static int match_route(struct task_walk *route, struct store_command *command,
@@ -455,8 +467,8 @@ static int match_route(struct task_walk *route, struct store_command *command,
 	for (; r == 0 && route->entry.op && count <= STORE_QUOTES_MAX; r = task_walk_on(route)) {
 		ops[count++] = route->entry.op;
 		r = try_to_pass(route, command, route->entry.op);
-		if (r != 0)
-			return r < 0 ? r : 0;
+		if (r < 0 || r == EARLIER_PASSED)
+			return failure_of(r);
 		route->position++;
 	}
 	if (r >= 0)
@@ -497,5 +509,5 @@ int task_match(struct ledger *ledger, struct store_command *command,
 		if (is_searched(repeat, of) && !routes[of].is_exact)
 			r = match_route(&routes[of], command, out_record);
 	}
-	return r == 1 ? 0 : r;
+	return r == SEARCH_DECIDED ? 0 : r;
 }

@@ -2,8 +2,7 @@
 #ifndef STORE_LOGIC_TASK_H
 #define STORE_LOGIC_TASK_H
 
-#include "store/logic/ledger.h"
-#include "store/logic/repeat/rule.h"
+#include "store/logic/repeat/evidence.h"
 
 /* One that may still succeed counts as a creation. Both read only its flags and state. */
 enum task_memory task_memory_of(const struct store_operation *record);
@@ -27,9 +26,9 @@ int task_end(struct ledger *ledger, const struct store_command *command,
 int task_match(struct ledger *ledger, struct store_command *command,
 	       struct store_operation **out_record);
 
-/* 1: the claim's task sends its write although the ordinary rule has matched `record`. */
-int task_dismisses(struct ledger *ledger, const struct store_command *command,
-		   struct store_operation *record);
+/* Adds what the claim's task knows of `record`, which was matched by its content or key. */
+int task_read_history(struct ledger *ledger, const struct store_command *command,
+		      struct store_operation *record, struct repeat_facts *it);
 
 /* Sets an *obstacle that is 0 to TASK_ERROR, if `op` ended so. Also under --once. */
 int task_find_error(struct ledger *ledger, int64_t op, enum task_obstacle *obstacle);
@@ -37,7 +36,7 @@ int task_fail_handle(struct ledger *ledger, int64_t handle); /* STORE_RECEIPT_FA
 
 /* No run gets the result of `op` any more. With `frees_key`, not by its idempotency key either. */
 int task_replace(struct ledger *ledger, int64_t op, bool frees_key);
-/* 1: the claim may reuse the key of `record`: it was freed, or another run's response failed. */
+/* May the claim reuse the key of `record`, which was freed or got another run a failure? */
 int task_passes_key(struct ledger *ledger, struct store_command *command,
 		    struct store_operation *record);
 
@@ -50,7 +49,7 @@ int task_add(struct ledger *ledger, const struct store_command *command);
 /* After a claim that met command->record: fills claim.earlier. */
 int task_describe(struct ledger *ledger, struct store_command *command);
 
-/* 1: a run of `task` (or NULL) got the result of `op`; *delivered_ms is raised to that time. */
+/* Raises *delivered_ms to when a run of `task` (or NULL) got that result; or STORE_ABSENT. */
 int task_read_delivery(struct ledger *ledger, const struct store_task *task, int64_t op,
 		       int64_t *delivered_ms);
 

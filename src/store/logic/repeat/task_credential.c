@@ -40,44 +40,52 @@ int task_walk_choose_user(struct task_walk *walk)
 {
 	struct hash own = alias_proof(PROOF_USER, &walk->list, walk->user, &(struct proof){0}).name;
 	struct task_head head;
-	int r = alias_read(walk->ledger, alias_task_head(&own, &head));
+	int r = alias_read(walk->ledger, alias_task_head(&own, &head)), is_other_user = false;
 
 	/* A list that is split by credential may have the user's writes from an earlier release. */
 	if (r == 0 && !head.op && !walk->head.second)
-		r = task_names_other_user(walk->ledger, walk->user, walk->head.op);
-	if (r > 0 || head.op) {
+		is_other_user = task_names_other_user(walk->ledger, walk->user, walk->head.op);
+	if (is_other_user > 0 || head.op) {
 		walk->list = own;
 		walk->head = head;
 	}
-	return MIN(r, 0);
+	return r < 0 ? r : failure_of(is_other_user);
 }
 
 int task_walk_narrow(struct task_walk *content)
 {
 	const struct store_task *task = content->claim->claim.repeat.task;
-	int r = has_several_credentials(content);
+	int has_several = has_several_credentials(content), r = 0;
 
-	if (r <= 0)
-		return r;
-	r = task_has_own_list(content, task)
-		    ? task_walk_begin(content, content->ledger, content->claim, content->of,
-				      LIST_CREDENTIAL)
-		    : 0;
+	if (has_several <= 0)
+		return failure_of(has_several);
+	if (task_has_own_list(content, task))
+		r = task_walk_begin(content, content->ledger, content->claim, content->of,
+				    LIST_CREDENTIAL);
 	content->credential = task->credential;
 	return r;
 }
 
-/* 1: the write has succeeded, or still may, for a credential that was used beside the claim's. */
+/* Does `op` count, and did this run get its result under another credential than the claim's? */
+static int went_to_other_credential(const struct task_walk *content, int64_t op)
+{
+	const struct store_task *task = content->claim->claim.repeat.task;
+	struct task_mark mark;
+	int r = alias_read(content->ledger, alias_task_mark(content->run, op, &mark));
+
+	if (r < 0 || !mark.at_ms || !task_is_other_credential(task, mark.credential))
+		return failure_of(r);
+	return task_walk_counts(content, op);
+}
+
+/* Has the write succeeded, or may it still, for a credential that was used beside the claim's? */
 static int has_used_other_credential(struct task_walk content, const struct store_task *task,
 				     int64_t op)
 {
-	struct task_mark mark;
-	int r = alias_read(content.ledger, alias_task_mark(content.run, content.head.op, &mark));
+	int has_used = went_to_other_credential(&content, content.head.op), r;
 
-	if (r == 0 && mark.at_ms && task_is_other_credential(task, mark.credential))
-		r = task_walk_counts(&content, mark.op);
-	if (r != 0)
-		return r;
+	if (has_used)
+		return has_used;
 	content.skipped = op; /* its own unsent attempt may have had an expired token */
 	r = task_walk_on(&content);
 	if (r < 0)
@@ -115,20 +123,19 @@ static int note_users(const struct task_walk *content, const struct store_task *
 
 int task_note_credential(struct task_walk *content, const struct store_task *task, int64_t op)
 {
-	int r;
+	int has_other, has_several, r;
 
 	if (task->is_own_item && task_is_other_credential(task, content->head.credential))
 		content->head.second = SECOND_CERTAIN;
 	if (content->head.second == SECOND_CERTAIN)
 		return 0;
 	r = note_users(content, task, op);
-	if (r == 0)
-		r = has_used_other_credential(*content, task, op);
-	if (r <= 0 || content->head.second == op)
-		return r < 0 ? r : 0;
-	r = has_several_credentials(content);
-	content->head.second = r > 0 ? SECOND_CERTAIN : op;
-	return r < 0 ? r : 0;
+	has_other = r < 0 ? r : has_used_other_credential(*content, task, op);
+	if (has_other <= 0 || content->head.second == op)
+		return failure_of(has_other);
+	has_several = has_several_credentials(content);
+	content->head.second = has_several > 0 ? SECOND_CERTAIN : op;
+	return failure_of(has_several);
 }
 
 int task_is_for_other_user(const struct task_walk *content, const struct store_task *task)
@@ -143,34 +150,23 @@ int task_is_for_other_user(const struct task_walk *content, const struct store_t
 	return r < 0 ? r : user.op != 0;
 }
 
-/* 1: `entry` was made with the claim's credential, but this run got it under another. */
-static int is_misdirected(const struct task_walk *content, const struct task_entry *entry)
-{
-	const struct store_task *task = content->claim->claim.repeat.task;
-	struct task_mark mark;
-	int r;
-
-	if (entry->credential != task->credential || entry->run == content->run)
-		return 0;
-	r = alias_read(content->ledger, alias_task_mark(content->run, entry->op, &mark));
-	if (r < 0 || !mark.at_ms || !task_is_other_credential(task, mark.credential))
-		return r;
-	return task_walk_counts(content, entry->op);
-}
-
 int task_reclaim(struct task_walk *content)
 {
 	struct ledger *ledger = content->ledger;
 	struct task_entry entry = {0};
-	int r = 0;
+	int64_t credential = content->claim->claim.repeat.task->credential;
+	int is_misdirected = false, r;
 
-	for (int64_t i = 0; r == 0 && i < MIN(content->head.length, TASK_RECENT_ENTRIES); i++) {
+	for (int64_t i = 0; !is_misdirected && i < MIN(content->head.length, TASK_RECENT_ENTRIES);
+	     i++) {
 		r = task_walk_read_last(content, i, &entry);
-		if (r == 0)
-			r = is_misdirected(content, &entry);
+		if (r < 0)
+			return r;
+		if (entry.credential == credential && entry.run != content->run)
+			is_misdirected = went_to_other_credential(content, entry.op);
 	}
-	if (r <= 0)
-		return r;
+	if (is_misdirected <= 0)
+		return is_misdirected < 0 ? is_misdirected : STORE_ABSENT;
 	content->position = 0;
 	r = task_walk_save(content);
 	if (r == 0)
@@ -184,5 +180,5 @@ int task_reclaim(struct task_walk *content)
 		if (r == 0)
 			r = task_walk_narrow(content);
 	}
-	return r < 0 ? r : 1;
+	return r;
 }

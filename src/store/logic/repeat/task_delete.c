@@ -104,14 +104,14 @@ static int read_previous(struct search *search, struct task_delete delete)
 			search->before = DELETION_CERTAIN;
 			break;
 		}
-		if (r > 0 || i == RETRIES_MAX || previous.state == STATE_UNKNOWN ||
+		if (r == STORE_ABSENT || i == RETRIES_MAX || previous.state == STATE_UNKNOWN ||
 		    previous.state == STATE_RUNNING)
 			search->before = DELETION_POSSIBLE;
 		if (r == 0)
 			r = alias_read(search->ledger,
 				       alias_task_delete_of(delete.previous, &delete));
 	}
-	return MIN(r, 0);
+	return failure_of(r);
 }
 
 static bool find(struct search *search, enum deleted_part part, struct str text)
@@ -378,37 +378,23 @@ static int find_in_call(struct ledger *ledger, const struct store_task *task,
 	for (size_t i = 0; result >= 0 && i < count; i++) {
 		struct store_operation *write;
 		struct arena mem;
-		int r;
+		int deletion, r;
 
 		arena_init(&mem, INT32_MAX);
 		r = ledger_read(ledger, id_op(&ids[i]), &mem, &write);
 		if (r == 0)
 			r = ledger_read_answer(ledger, &mem, write);
+		deletion = r < 0 ? r : DELETION_NONE; /* also if it was purged */
 		if (r == 0 && write->state == STATE_COMPLETED &&
 		    !str_equal(write->method, STR("DELETE"))) {
 			anywhere.path = write->path;
-			r = find_in(ledger, &anywhere, TASK_OF_RUN, write, id_op(&ids[count - 1]));
-		} else if (r > 0) {
-			r = 0; /* purged */
+			deletion = find_in(ledger, &anywhere, TASK_OF_RUN, write,
+					   id_op(&ids[count - 1]));
 		}
 		arena_fini(&mem);
-		result = r < 0 ? r : MAX(result, r);
+		result = deletion < 0 ? deletion : MAX(result, deletion);
 	}
 	return MIN(result, DELETION_POSSIBLE);
-}
-
-static int find_delete(struct ledger *ledger, const struct store_task *task,
-		       const struct store_operation *record)
-{
-	int r = 0;
-
-	if (task->is_delete || record->state != STATE_COMPLETED)
-		return 0;
-	if (!task->path.len)
-		return find_in_call(ledger, task, record);
-	for (enum task_kind of = 0; r == 0 && of < TASK_KINDS; of++)
-		r = task->runs[of].run ? find_in(ledger, task, of, record, id_op(&record->id)) : 0;
-	return r;
 }
 
 /*
@@ -418,11 +404,20 @@ static int find_delete(struct ledger *ledger, const struct store_task *task,
 int task_find_deletion(struct ledger *ledger, const struct store_task *task, enum task_kind of,
 		       const struct store_operation *record)
 {
-	int r = find_delete(ledger, task, record);
+	int deletion = DELETION_NONE;
 
-	if (r >= DELETION_DOUBTFUL && task->is_final_edit)
+	if (task->is_delete || record->state != STATE_COMPLETED)
+		return DELETION_NONE;
+	if (!task->path.len)
+		deletion = find_in_call(ledger, task, record);
+	for (enum task_kind in = 0; deletion == DELETION_NONE && in < TASK_KINDS; in++) {
+		if (task->path.len && task->runs[in].run)
+			deletion = find_in(ledger, task, in, record, id_op(&record->id));
+	}
+	if (deletion >= DELETION_DOUBTFUL && task->is_final_edit)
 		return DELETION_CERTAIN;
-	if (r > 0 && !task->runs[of].is_exact && task_memory_of(record) == TASK_CREATION)
+	if (deletion > DELETION_NONE && !task->runs[of].is_exact &&
+	    task_memory_of(record) == TASK_CREATION)
 		return DELETION_POSSIBLE;
-	return r == DELETION_UNLIKELY ? DELETION_NONE : r;
+	return deletion == DELETION_UNLIKELY ? DELETION_NONE : deletion;
 }

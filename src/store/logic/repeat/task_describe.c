@@ -3,49 +3,52 @@
 
 #include <sys/param.h>
 
-/* 1: the write is matched by credential, and the recent `op` was made with another one. */
+/* Is the write matched by credential, and was the recent `op` made with another one? */
 static int is_of_other_user(struct ledger *ledger, const struct store_command *command, int64_t op)
 {
 	struct task_walk content;
 	int r = task_walk_begin(&content, ledger, command, TASK_OF_RUN, LIST_CONTENT);
 	int64_t count = MIN(content.head.length, TASK_RECENT_ENTRIES), credential;
+	int is_other;
 
 	for (int64_t i = 0; r == 0 && content.entry.op != op && i < count; i++)
 		r = task_walk_read_last(&content, i, &content.entry);
 	if (content.entry.op != op || content.entry.run == content.run)
 		return r;
 	credential = content.entry.credential;
-	r = task_is_for_other_user(&content, command->claim.repeat.task);
-	if (r == 0)
-		r = task_walk_narrow(&content);
-	return r != 0 ? r : content.credential && content.credential != credential;
+	is_other = task_is_for_other_user(&content, command->claim.repeat.task);
+	if (is_other)
+		return is_other;
+	r = task_walk_narrow(&content);
+	return r < 0 ? r : content.credential && content.credential != credential;
 }
 
-int task_dismisses(struct ledger *ledger, const struct store_command *command,
-		   struct store_operation *record)
+int task_read_history(struct ledger *ledger, const struct store_command *command,
+		      struct store_operation *record, struct repeat_facts *it)
 {
 	const struct store_task *task = command->claim.repeat.task;
-	enum task_memory memory = task_memory_of(record);
+	int64_t op = id_op(&record->id);
+	int is_other_user = task ? task_names_other_user(ledger, task->user, op) : false;
+	int deletion, is_replaced, r;
 	struct str run;
-	int r = task ? task_names_other_user(ledger, task->user, id_op(&record->id)) : 0;
 
-	if (r != 0)
-		return r;
-	if (!task || !task_is_listed(task, TASK_OF_RUN) || record->state != STATE_COMPLETED ||
-	    !(record->origin.flags & ORIGIN_TASK))
-		return 0;
+	it->task.names_other_user = is_other_user > 0;
+	if (!task || is_other_user || !task_is_listed(task, TASK_OF_RUN) ||
+	    record->state != STATE_COMPLETED || !(record->origin.flags & ORIGIN_TASK))
+		return failure_of(is_other_user);
 	r = ledger_read_answer(ledger, command->mem, record);
-	if (r == 0)
-		r = task_find_deletion(ledger, task, TASK_OF_RUN, record);
-	if (r < 0 || r == DELETION_CERTAIN)
-		return MIN(r, 1);
-	r = ledger->rows->attempt_run(ledger, id_op(&record->id), &run);
+	deletion = r < 0 ? r : task_find_deletion(ledger, task, TASK_OF_RUN, record);
+	it->task.is_deleted = deletion == DELETION_CERTAIN;
+	it->task.is_declared = task->is_declared;
+	r = deletion < 0 ? deletion : ledger->rows->attempt_run(ledger, op, &run);
 	if (r != 0 || str_equal(run, command->attempt.run))
-		return MIN(r, 0);
-	if (memory == TASK_FAILURE || (memory == TASK_SIGN_IN && !task->is_declared))
-		return 1;
-	r = task_is_marked(ledger, TASK_EVERY_RUN, id_op(&record->id)); /* a permit replaced it */
-	return r != 0 ? r : is_of_other_user(ledger, command, id_op(&record->id));
+		return failure_of(r);
+	is_replaced = task_is_marked(ledger, TASK_EVERY_RUN, op);
+	is_other_user = is_replaced < 0 ? is_replaced : is_of_other_user(ledger, command, op);
+	it->task.other_run.memory = task_memory_of(record);
+	it->task.other_run.is_replaced = is_replaced > 0;
+	it->task.other_run.has_other_credential = is_other_user > 0;
+	return failure_of(is_other_user);
 }
 
 /* A replay leaves no alias, and the newest variant may be another client's write. */
@@ -56,7 +59,7 @@ static int read_last_replay(struct ledger *ledger, const struct store_task *task
 	int r = task_walk_open(&walk, ledger, task, TASK_OF_RUN, LIST_CONTENT);
 
 	r = r < 0 ? r : alias_read(ledger, alias_task_reader(&walk.list, walk.run, &reader));
-	return reader.op ? task_read_delivery(ledger, task, reader.op, out_ms) : r;
+	return reader.op ? failure_of(task_read_delivery(ledger, task, reader.op, out_ms)) : r;
 }
 
 static int count_hold(struct ledger *ledger, const struct store_command *command)
@@ -97,18 +100,21 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 		if (r == 0)
 			earlier->task.run = arena_str(command->mem, run);
 	} else if (repeat->task_use == TASK_JOINS) {
-		earlier->task.kind =
+		enum task_kind of =
 			repeat->task->runs[TASK_OF_RUN].run ? TASK_OF_RUN : TASK_OF_CALL;
-		r = task_find_deletion(ledger, repeat->task, earlier->task.kind, command->record);
-		earlier->task.obstacle = r >= DELETION_POSSIBLE ? TASK_DELETED : TASK_REPLAYABLE;
-		r = r < 0 ? r : task_find_error(ledger, op, &earlier->task.obstacle);
+		int deletion = task_find_deletion(ledger, repeat->task, of, command->record);
+
+		earlier->task.kind = of;
+		earlier->task.obstacle =
+			deletion >= DELETION_POSSIBLE ? TASK_DELETED : TASK_REPLAYABLE;
+		r = deletion < 0 ? deletion : task_find_error(ledger, op, &earlier->task.obstacle);
 	} else {
 		/* A replay to another run leaves the operation's own receipts as they were. */
 		r = task_read_delivery(ledger, repeat->task, op, &earlier->delivered_ms);
-		earlier->is_delivered |= r > 0;
+		earlier->is_delivered |= r == 0;
 		if (r >= 0 && repeat->task && repeat->digests)
 			r = read_last_replay(ledger, repeat->task, &earlier->replayed_ms);
-		else if (r > 0)
+		else if (r == 0)
 			earlier->replayed_ms = earlier->delivered_ms;
 	}
 	return r < 0 ? r : count_hold(ledger, command);

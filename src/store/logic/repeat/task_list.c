@@ -3,7 +3,6 @@
 
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/keys/named_keys.h"
-#include "store/logic/rules.h"
 
 #include <sys/param.h>
 
@@ -35,7 +34,7 @@ int task_read_delivery(struct ledger *ledger, const struct store_task *task, int
 	}
 	if (mark.at_ms > *delivered_ms)
 		*delivered_ms = mark.at_ms;
-	return r < 0 ? r : mark.at_ms != 0;
+	return r == 0 && !mark.at_ms ? STORE_ABSENT : r;
 }
 
 bool task_is_listed(const struct store_task *task, enum task_kind of)
@@ -144,9 +143,9 @@ static int holds_route(struct ledger *ledger, struct store_operation *record, st
 	int r;
 
 	if (task_memory_of(record) != TASK_CREATION)
-		return 0;
+		return false;
 	if (record->state != STATE_COMPLETED || !record->decided_by.len)
-		return 1;
+		return true;
 	r = ledger_read_answer(ledger, mem, record);
 	return r < 0 ? r : record->answer.is_kept;
 }
@@ -156,32 +155,40 @@ int task_walk_counts(const struct task_walk *walk, int64_t op)
 {
 	struct store_operation *record;
 	struct arena mem;
-	int r = named_keys_decide(walk->ledger, walk->claim, op);
+	int is_excluded = named_keys_decide(walk->ledger, walk->claim, op), counts = false, r;
 
-	if (r == 0 && walk->claim && walk->claim->claim.rules.has_unique)
-		r = freed_keys_find(walk->ledger, op, NULL);
-	if (r != 0)
-		return r < 0 ? r : 0;
+	if (!is_excluded && walk->claim && walk->claim->claim.rules.has_unique)
+		is_excluded = freed_keys_find(walk->ledger, op, NULL);
+	if (is_excluded)
+		return failure_of(is_excluded);
 	arena_init(&mem, INT32_MAX);
 	r = ledger_read(walk->ledger, op, &mem, &record);
-	if (r != 0)
-		r = r < 0 ? r : 0;
-	else if (record_awaits_retry(record))
-		r = task_remembers(walk->of, record) && walk->kind != LIST_ROUTE &&
-		    (walk->entry.key || walk->position + 1 >= walk->head.length) &&
-		    task_may_resume(walk, record);
-	else if (operation_is_open(record->state) ||
-		 record->expires_ms > lapse_now(&walk->ledger->lapse, walk->ledger->env))
-		r = walk->kind == LIST_ROUTE ? holds_route(walk->ledger, record, &mem)
-					     : task_remembers(walk->of, record);
+	if (r == 0 && record_awaits_retry(record))
+		counts = task_remembers(walk->of, record) && walk->kind != LIST_ROUTE &&
+			 (walk->entry.key || walk->position + 1 >= walk->head.length) &&
+			 task_may_resume(walk, record);
+	else if (r == 0 &&
+		 (operation_is_open(record->state) ||
+		  record->expires_ms > lapse_now(&walk->ledger->lapse, walk->ledger->env)))
+		counts = walk->kind == LIST_ROUTE ? holds_route(walk->ledger, record, &mem)
+						  : task_remembers(walk->of, record);
 	arena_fini(&mem);
-	return r;
+	return r < 0 ? r : counts;
+}
+
+int task_walk_entry_counts(const struct task_walk *walk)
+{
+	int is_excluded = task_is_marked(walk->ledger, TASK_EVERY_RUN, walk->entry.op);
+
+	if (!is_excluded)
+		is_excluded = task_names_other_user(walk->ledger, walk->user, walk->entry.op);
+	return is_excluded ? failure_of(is_excluded) : task_walk_counts(walk, walk->entry.op);
 }
 
 int task_walk_on(struct task_walk *walk)
 {
 	for (; walk->position < walk->head.length; walk->position++) {
-		int r;
+		int has_result, counts, r;
 
 		walk->entry.op = 0;
 		if (walk->steps-- <= 0)
@@ -194,17 +201,10 @@ int task_walk_on(struct task_walk *walk)
 		    (walk->kind == LIST_ROUTE && walk->entry.run == walk->run) ||
 		    (walk->credential && walk->entry.credential != walk->credential))
 			continue;
-		r = task_is_marked(walk->ledger, walk->run, walk->entry.op);
-		if (r == 0)
-			r = task_is_marked(walk->ledger, TASK_EVERY_RUN, walk->entry.op);
-		if (r == 0)
-			r = task_names_other_user(walk->ledger, walk->user, walk->entry.op);
-		if (r == 0)
-			r = task_walk_counts(walk, walk->entry.op);
-		else if (r > 0)
-			continue;
-		if (r != 0)
-			return r < 0 ? r : 0;
+		has_result = task_is_marked(walk->ledger, walk->run, walk->entry.op);
+		counts = has_result ? failure_of(has_result) : task_walk_entry_counts(walk);
+		if (counts)
+			return failure_of(counts);
 	}
 	walk->entry.op = 0;
 	return 0;
@@ -257,7 +257,7 @@ static int append(struct task_walk *walk, const struct store_command *claim)
 	struct task_entry entry = {id_op(&claim->record->id), walk->run, task->key,
 				   MAX(task->credential, TASK_NO_CREDENTIAL)};
 	struct task_head *head = &walk->head;
-	int r = 0;
+	int head_counts, r = 0;
 
 	if (!head->op)
 		head->credential = entry.credential;
@@ -265,13 +265,12 @@ static int append(struct task_walk *walk, const struct store_command *claim)
 		r = task_note_credential(walk, task, entry.op);
 	if (r == 0 && claim->claim.did_pick_up && walk->kind != LIST_ROUTE)
 		r = take_over(walk, &entry);
-	if (r == 0 && head->op)
-		r = task_walk_counts(walk, head->op);
-	if (r == 0)
+	head_counts = r == 0 && head->op ? task_walk_counts(walk, head->op) : failure_of(r);
+	if (head_counts < 0)
+		return head_counts;
+	if (!head_counts)
 		head->op = entry.op;
-	if (r >= 0)
-		r = alias_write(walk->ledger,
-				alias_task_entry(&walk->list, head->length++, &entry));
+	r = alias_write(walk->ledger, alias_task_entry(&walk->list, head->length++, &entry));
 	if (r == 0 && entry.key && walk->kind != LIST_ROUTE)
 		r = alias_write(walk->ledger, alias_task_key(&walk->list, entry.key, &entry));
 	if (r == 0 && task->is_key_hex && !task->is_key_random && walk->kind != LIST_ROUTE)

@@ -62,8 +62,10 @@ int task_walk_open(struct task_walk *walk, struct ledger *ledger, const struct s
 int task_walk_begin(struct task_walk *walk, struct ledger *ledger,
 		    const struct store_command *command, enum task_kind of, enum task_list kind);
 
-/* Is `op` remembered, as far as this list is concerned? 1, 0 or a failure. */
+/* Is `op` remembered, as far as this list is concerned? */
 int task_walk_counts(const struct task_walk *walk, int64_t op);
+/* The same for the walk's entry, which must also be neither replaced nor another user's. */
+int task_walk_entry_counts(const struct task_walk *walk);
 
 /*
  * Stops at the next write whose result the run lacks; entry.op is 0 if there is none.
@@ -84,7 +86,7 @@ int task_walk_read_last(const struct task_walk *walk, int64_t skipped, struct ta
 
 bool task_is_other_credential(const struct store_task *task, int64_t credential);
 
-/* 1: the credential of `op` named a user, and not this one. A `user` of 0 may be anybody. */
+/* Did the credential of `op` name another user? A `user` of 0 may be anybody. */
 int task_names_other_user(struct ledger *ledger, int64_t user, int64_t op);
 
 /* Changes to the user's own list, unless the one whose head the walk has just read is theirs. */
@@ -99,10 +101,10 @@ int task_note_credential(struct task_walk *content, const struct store_task *tas
 /* Limits a content walk that has just begun to the claim's credential, if the list has several. */
 int task_walk_narrow(struct task_walk *content);
 
-/* 1: the walk's entry has another credential, and a run has used the claim's as one of several. */
+/* Has the walk's entry another credential, and has a run used the claim's as one of several? */
 int task_is_for_other_user(const struct task_walk *content, const struct store_task *task);
 
-/* 1: the run gave the claim's own result to another credential. The walk can now find it again. */
+/* Takes back the claim's own result, which its run gave to another credential; or STORE_ABSENT. */
 int task_reclaim(struct task_walk *content);
 
 /* kept_keys.c: once the entry of the claim's key is read. Drops one that was a wrong guess. */
@@ -118,7 +120,7 @@ struct str task_filtered_path(struct str path, struct str query, struct arena *m
 
 /* task_receipt.c */
 
-/* Reserves the entry's result for the claim's client. 1: another request of its run has it. */
+/* Reserves the entry's result for the claim's client. 0 or EARLIER_RESERVED. */
 int task_walk_reserve(const struct task_walk *content);
 
 /* task_permit.c */
@@ -127,10 +129,10 @@ int task_walk_reserve(const struct task_walk *content);
 int task_count_hold(struct ledger *ledger, const struct store_task *task, int64_t op,
 		    enum permit_use use);
 
-/* 1: its permit is for a different write that it has held. */
+/* Is its permit for a different write that it has held? */
 int task_has_permit_for_other(struct ledger *ledger, const struct operation_id *id);
 
-/* 1: a permit lets the claim run, although `record` would be replayed to it. */
+/* EARLIER_PASSED: a permit lets the claim run, although `record` would be replayed to it. */
 int task_take_replay_permit(const struct task_walk *content, struct store_command *command,
 			    const struct store_operation *record);
 

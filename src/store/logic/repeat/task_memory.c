@@ -1,8 +1,6 @@
 /* Records with an operation whether its task remembers it (see enum task_memory). */
 #include "store/logic/repeat/task.h"
 
-#include "store/logic/rules.h"
-
 #include <sys/param.h>
 
 /* See store_task.is_final_edit. A task's other idempotent writes are DELETE requests, which it
@@ -116,6 +114,6 @@ int task_fail_handle(struct ledger *ledger, int64_t handle)
 		return alias_write(ledger, alias_proof(PROOF_ERROR, NULL, call.op, &call));
 	r = ledger->rows->operation_get(ledger, call.op, NULL, &record);
 	set_memory(&record.origin.flags, TASK_FAILURE);
-	return r != 0 ? MIN(r, 0)
+	return r != 0 ? failure_of(r)
 		      : ledger->rows->origin_flags_put(ledger, call.op, record.origin.flags);
 }

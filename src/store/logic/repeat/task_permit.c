@@ -7,8 +7,6 @@
  */
 #include "store/logic/repeat/task_list.h"
 
-#include "store/logic/repeat/evidence.h"
-
 int task_count_hold(struct ledger *ledger, const struct store_task *task, int64_t op,
 		    enum permit_use use)
 {
@@ -23,7 +21,7 @@ int task_count_hold(struct ledger *ledger, const struct store_task *task, int64_
 	return alias_write(ledger, alias);
 }
 
-/* Takes up to `count` of them away. 1: it had any. */
+/* Takes up to `count` of them away. STORE_ABSENT: it had none. */
 static int answer_holds(struct ledger *ledger, int64_t op, enum permit_use use, int64_t count)
 {
 	struct task_holds holds;
@@ -31,29 +29,27 @@ static int answer_holds(struct ledger *ledger, int64_t op, enum permit_use use, 
 	int r = alias_read(ledger, alias);
 
 	if (r < 0 || !holds.count)
-		return r;
+		return r < 0 ? r : STORE_ABSENT;
 	holds.count = holds.count > count ? holds.count - count : 0;
-	r = alias_write(ledger, alias);
-	return r < 0 ? r : 1;
+	return alias_write(ledger, alias);
 }
 
 int task_choose_permit(struct ledger *ledger, const struct store_operation *record)
 {
 	struct repeat_permit old;
-	int r;
+	int r = STORE_ABSENT;
 
 	if (!task_remembers(TASK_OF_RUN, record))
 		return PERMIT_ORDINARY;
 	/* The error of its own blocked retry advises the permit too. */
-	r = record->state == STATE_UNKNOWN
-		    ? answer_holds(ledger, id_op(&record->id), PERMIT_ORDINARY, INT64_MAX)
-		    : 0;
-	if (r != 0)
+	if (record->state == STATE_UNKNOWN)
+		r = answer_holds(ledger, id_op(&record->id), PERMIT_ORDINARY, INT64_MAX);
+	if (r != STORE_ABSENT)
 		return r < 0 ? r : PERMIT_ORDINARY;
 	r = alias_read(ledger, alias_permit(&record->id, &old));
-	for (enum permit_use use = PERMIT_DIFFERENT; r == 0 && use < PERMIT_REPLACEMENT; use++) {
+	for (enum permit_use use = PERMIT_DIFFERENT; r >= 0 && use < PERMIT_REPLACEMENT; use++) {
 		r = answer_holds(ledger, id_op(&record->id), use, 1);
-		if (r > 0 || (r == 0 && old.use == use && !old.taken_by))
+		if (r == 0 || (r == STORE_ABSENT && old.use == use && !old.taken_by))
 			return (int)use;
 	}
 	if (r < 0)
@@ -76,7 +72,7 @@ static int forget_holds(struct ledger *ledger, const struct operation_id *id,
 	int r = answer_holds(ledger, id_op(id), PERMIT_DIFFERENT, INT64_MAX);
 
 	if (r < 0 || permit->use != PERMIT_DIFFERENT)
-		return r < 0 ? r : 0;
+		return failure_of(r);
 	permit->use = PERMIT_ORDINARY;
 	return alias_write(ledger, alias_permit(id, permit));
 }
@@ -99,7 +95,7 @@ int task_take_replay_permit(const struct task_walk *content, struct store_comman
 	r = receipts_take_permit(ledger, permit.op, content->run);
 	if (r >= 0 && permit.use == PERMIT_REPLACEMENT)
 		r = task_replace(ledger, permit.op, false);
-	return r < 0 ? r : 1;
+	return r < 0 ? r : EARLIER_PASSED;
 }
 
 int task_replace(struct ledger *ledger, int64_t op, bool frees_key)
@@ -113,17 +109,18 @@ int task_replace(struct ledger *ledger, int64_t op, bool frees_key)
 int task_passes_key(struct ledger *ledger, struct store_command *command,
 		    struct store_operation *record)
 {
+	struct repeat_facts it = {0};
 	struct proof freed;
 	int r;
 
 	if (!operation_is_terminal(record->state) || !command->attempt.run.len ||
 	    command->claim.repeat.task_use != TASK_MATCHES) /* it has joined this operation */
-		return 0;
+		return false;
 	r = alias_read(ledger, alias_proof(PROOF_FREE_KEY, NULL, id_op(&record->id), &freed));
 	if (freed.op)
 		command->claim.earlier.again = AGAIN_CONFIRMED;
 	else if (r == 0 && record->state == STATE_COMPLETED &&
 		 task_memory_of(record) == TASK_FAILURE)
-		return task_dismisses(ledger, command, record);
-	return r < 0 ? r : freed.op != 0;
+		r = task_read_history(ledger, command, record, &it);
+	return r < 0 ? r : freed.op || repeat_is_dismissed(&it);
 }

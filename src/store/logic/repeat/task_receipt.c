@@ -14,7 +14,7 @@ int task_walk_reserve(const struct task_walk *content)
 		return r;
 	if (reader.op == own.op && reader.waiter != own.waiter &&
 	    content->ledger->now_ms / 1000 < reader.waiter >> WAITER_TIME_SHIFT)
-		return 1;
+		return EARLIER_RESERVED;
 	reader = own;
 	return alias_write(content->ledger, alias);
 }
@@ -95,7 +95,7 @@ static int mark_call_writes(struct ledger *ledger, int64_t run, const struct sto
 			r = task_mark(ledger, run,
 				      (struct task_mark){id_op(&ids[i]), .at_ms = ledger->now_ms});
 	}
-	return r < 0 ? r : 0;
+	return failure_of(r);
 }
 
 int task_receipt(struct ledger *ledger, const struct store_command *command)
@@ -119,5 +119,5 @@ int task_receipt(struct ledger *ledger, const struct store_command *command)
 		if (r == 0)
 			r = release(ledger, receipt, of, LIST_CREDENTIAL);
 	}
-	return r < 0 ? r : 0;
+	return failure_of(r);
 }

@@ -19,6 +19,9 @@ enum {
 #define CREATION  .task.matches = true, .task.is_remembered = true
 #define SAME_USER .key.matches = true, .key.is_same_user = true
 #define TOOL	  .request.is_tool_call = true
+#define NAMED	  .confirmation.names_it = true
+#define NEWEST	  .confirmation.is_of_newest = true
+#define CLEARED	  .task.is_route_cleared = true
 #define DELIVERED .is_delivered = true
 
 /* `reason` is for the kind in `facts`, which is guarded by default. */
@@ -30,8 +33,18 @@ static const struct {
 	/* clang-format off */
 	{REASON_WINDOW_PASSED, RUN, RUN, RUN, {DELIVERED, .is_past_window = true}},
 	{REASON_BUSINESS_KEY, RUN, RUN, RUN, {.has_business_key = true}},
-	{REASON_PERMITTED, RUN, RUN, RUN, {UNKNOWN, .is_permitted = true}},
-	{REASON_TASK_DISMISSED, RUN, RUN, RUN, {.task.is_dismissed = true}},
+	{REASON_PERMITTED, RUN, RUN, RUN, {UNKNOWN, .has_permit = true}},
+	{REASON_PERMITTED, RUN, RUN, RUN, {NAMED}},
+	{REASON_PERMITTED, RUN, RUN, RUN, {NAMED, UNKNOWN, .is_elsewhere = true}},
+	{REASON_PERMITTED, RUN, RUN, RUN, {NAMED, .is_similar = true, NEWEST}},
+	{REASON_PERMITTED, RUN, RUN, RUN, {UNKNOWN, .confirmation.came_later = true}},
+	{REASON_PERMITTED, RUN, RUN, RUN, {CREATION, CLEARED, .task.obstacle = TASK_DELETED}},
+	{REASON_TASK_DISMISSED, RUN, RUN, RUN, {.task.names_other_user = true}},
+	{REASON_TASK_DISMISSED, RUN, RUN, RUN, {.task.is_deleted = true}},
+	{REASON_TASK_DISMISSED, RUN, RUN, RUN, {.task.other_run.memory = TASK_FAILURE}},
+	{REASON_TASK_DISMISSED, RUN, RUN, RUN, {.task.other_run.memory = TASK_SIGN_IN}},
+	{REASON_TASK_DISMISSED, RUN, RUN, RUN, {.task.other_run.is_replaced = true}},
+	{REASON_TASK_DISMISSED, RUN, RUN, RUN, {.task.other_run.has_other_credential = true}},
 	{REASON_SHARED_KEY, RUN, RUN, RUN, {SAME_USER, .key.is_lost = true, .key.is_shared = true}},
 	{REASON_SAME_CALLER, CONFLICT, CONFLICT, CONFLICT, {SAME_USER, .key.is_same_caller = true}},
 	{REASON_SAME_USER, CONFLICT, CONFLICT, CONFLICT, {SAME_USER, .key.is_lost = true}},
@@ -156,6 +169,23 @@ static void both_protocols_follow_the_manual(void **state)
 		assert_int_equal(verdict_for(late, kind), RUN);
 		assert_int_equal(verdict_for(late_call, kind), kind == REPEAT_GUARDED ? HOLD : RUN);
 	}
+}
+
+static void permits_and_dismissals_have_limits(void **state)
+{
+	const struct repeat_facts stopped[] = {
+		{NAMED, UNKNOWN},
+		{NAMED, UNKNOWN, .is_elsewhere = true, .confirmation.has_business_key = true},
+		{NAMED, UNKNOWN, .is_similar = true, NEWEST},
+		{NAMED, .is_similar = true},
+		{.is_open = true, .confirmation.came_later = true},
+		{CREATION, CLEARED, .task.obstacle = TASK_ERROR},
+		{.task.other_run.memory = TASK_SIGN_IN, .task.is_declared = true},
+		{.task.other_run.memory = TASK_SUCCESS},
+	};
+
+	for (size_t i = 0; i < sizeof(stopped) / sizeof(stopped[0]); i++)
+		assert_false(repeat_runs(&stopped[i]));
 }
 
 /* A match by content, in which each fact holds in one case of four. */
@@ -305,7 +335,7 @@ static void check_task(struct repeat_facts it)
 	assert_true(!repeat_runs(&it) || it.is_unsent);
 	it.task.obstacle = TASK_DELETED;
 	assert_true(repeat_decide(&it).verdict == REPEAT_HOLD || it.is_unsent);
-	it.is_permitted = true;
+	it.has_permit = true;
 	assert_true(repeat_runs(&it));
 }
 
@@ -316,7 +346,7 @@ static void a_creation_of_a_task_runs_again_only_with_a_permit(void **state)
 
 static void check_store_facts(struct repeat_facts it)
 {
-	bool *const facts[] = {&it.is_past_window, &it.has_business_key, &it.is_permitted};
+	bool *const facts[] = {&it.is_past_window, &it.has_business_key, &it.has_permit};
 
 	for (size_t i = 0; i < sizeof(facts) / sizeof(facts[0]); i++) {
 		*facts[i] = true;
@@ -356,6 +386,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_reason_has_the_verdicts_of_the_manual),
 		cmocka_unit_test(both_protocols_follow_the_manual),
+		cmocka_unit_test(permits_and_dismissals_have_limits),
 		cmocka_unit_test(only_a_lost_and_current_result_is_replayed),
 		cmocka_unit_test(a_lost_or_guarded_write_does_not_run_again_within_the_window),
 		cmocka_unit_test(only_the_same_open_write_is_awaited),
