@@ -41,7 +41,7 @@ int match_mcp_displace(struct ledger *ledger, const struct store_command *comman
 int match_read(struct ledger *ledger, const struct store_command *command, enum alias_kind kind,
 	       struct request_alias *out);
 /* Leaves *out_record alone if the operation is gone or has expired. */
-int match_read_kept(struct ledger *ledger, const struct store_command *command, int64_t op,
+int match_read_kept(struct ledger *ledger, int64_t op, struct arena *mem,
 		    struct store_operation **out_record);
 /* The same, and also if the rule lets the claim pass the operation. */
 int match_alias(struct ledger *ledger, struct store_command *command,

@@ -15,18 +15,19 @@ static int store_or_find_proof(struct ledger *ledger, enum proof_kind kind, cons
 	return r == 0 && proof.op ? KEY_IS_KEPT : r;
 }
 
-int task_walk_note_key(struct task_walk *content, const struct store_task *task)
+int task_walk_note_key(struct task_walk *content)
 {
-	const struct hash route = alias_list_name(task, content->of, LIST_ROUTE);
+	const struct hash route = alias_list_name(content->task, content->of, LIST_ROUTE);
 	struct task_entry *entry = &content->entry;
 	struct proof lent;
-	int r = alias_read(content->ledger, alias_proof(PROOF_LENT, &route, task->key, &lent));
+	int r = alias_read(content->ledger,
+			   alias_proof(PROOF_LENT, &route, content->task->key, &lent));
 	int64_t sender = lent.op ? lent.value : entry->run;
 	bool is_second_run = sender != content->run && (sender & 1); /* an import's is even */
 
 	if (r == 0)
-		r = store_or_find_proof(content->ledger, PROOF_KEPT_KEYS, &route, task->key_place,
-					is_second_run ? entry->op : 0);
+		r = store_or_find_proof(content->ledger, PROOF_KEPT_KEYS, &route,
+					content->task->key_place, is_second_run ? entry->op : 0);
 	content->keeps_keys = r == KEY_IS_KEPT;
 	if (content->keeps_keys && lent.op == entry->op && lent.key)
 		*entry = (struct task_entry){0};

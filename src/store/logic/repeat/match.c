@@ -16,11 +16,11 @@ int match_read(struct ledger *ledger, const struct store_command *command, enum 
 					      : 0;
 }
 
-int match_read_kept(struct ledger *ledger, const struct store_command *command, int64_t op,
+int match_read_kept(struct ledger *ledger, int64_t op, struct arena *mem,
 		    struct store_operation **out_record)
 {
 	struct store_operation *record;
-	int r = ledger_read(ledger, op, command->mem, &record);
+	int r = ledger_read(ledger, op, mem, &record);
 
 	if (r == 0 && (operation_is_open(record->state) ||
 		       record->expires_ms > lapse_now(&ledger->lapse, ledger->env)))
@@ -118,7 +118,7 @@ int match_alias(struct ledger *ledger, struct store_command *command,
 	bool was_left = pass->was_awaited && alias->waiter <= 0 && !alias->delivered_ms;
 	bool is_passed = alias->op == id_op(&pass->id) && !was_left;
 	bool may_count = alias->op && (!is_passed || pass->was_unsent);
-	int r = may_count ? match_read_kept(ledger, command, alias->op, &record) : 0;
+	int r = may_count ? match_read_kept(ledger, alias->op, command->mem, &record) : 0;
 
 	if (!record || (is_passed && record_awaits_retry(record)))
 		return r;

@@ -59,7 +59,7 @@ static int match_confirmation(struct ledger *ledger, struct store_command *comma
 	int r = ledger->rows->find_token(ledger, command->operation.account, key, &op);
 
 	if (r == 0)
-		r = match_read_kept(ledger, command, op, out_record);
+		r = match_read_kept(ledger, op, command->mem, out_record);
 	if (*out_record && claim_repeats(command, *out_record))
 		command->claim.earlier.found_by = FOUND_BY_CONFIRMATION;
 	return failure_of(r);

@@ -7,8 +7,6 @@
  */
 #include "store/logic/repeat/task_list.h"
 
-#include <sys/param.h>
-
 /* Uses up a permit or confirmation for a write besides `op`, if any. That clears the route. */
 static int take_permit(struct task_walk *route, struct store_command *command, int64_t op,
 		       struct repeat_facts *it)
@@ -23,7 +21,7 @@ static int take_permit(struct task_walk *route, struct store_command *command, i
 	if (r != 0)
 		return failure_of(r);
 	command->claim.permitted = op;
-	route->position = INT64_MAX;
+	route->position = TASK_ROUTE_CLEARED;
 	it->has_permit = true;
 	return task_walk_save(route);
 }
@@ -40,8 +38,7 @@ static int set_match(const struct task_walk *walk, struct store_command *command
 	if (r != 0)
 		return r < 0 ? r : fail(FAIL_UNPLANNED);
 	if (obstacle != TASK_DIFFERS)
-		deletion = task_find_deletion(ledger, command->claim.repeat.task, walk->of,
-					      *out_record);
+		deletion = task_find_deletion(ledger, walk->task, walk->of, *out_record);
 	if (deletion < 0 || deletion == DELETION_CERTAIN) {
 		*out_record = NULL;
 		return deletion < 0 ? deletion : EARLIER_DELETED;
@@ -70,24 +67,24 @@ void task_read_facts(const struct store_earlier *earlier, const struct store_ope
 }
 
 /* Is the key random? Among digests, one that looks like a UUID is a digest too. */
-static int is_key_drawn(const struct task_walk *content, const struct store_task *task)
+static int is_key_drawn(const struct task_walk *content)
 {
 	struct task_entry digest = {0};
 	int r = 0;
 
 	if (content->keeps_keys && content->entry.key)
 		return false;
-	if (task->is_key_random && task->is_key_hex)
+	if (content->task->is_key_random && content->task->is_key_hex)
 		r = alias_read(content->ledger,
 			       alias_task_key(&content->list, TASK_DIGEST_KEY, &digest));
-	return r < 0 ? r : task->is_key_random && !digest.op;
+	return r < 0 ? r : content->task->is_key_random && !digest.op;
 }
 
 /* Without --exact, a creation holds a write with another key, and any success a random one. */
-static int matches_other_key(const struct task_walk *content, const struct store_task *task)
+static int matches_other_key(const struct task_walk *content)
 {
 	struct task_walk route = *content;
-	int is_drawn = is_key_drawn(content, task);
+	int is_drawn = is_key_drawn(content);
 
 	route.kind = LIST_ROUTE;
 	if (is_drawn || content->is_exact)
@@ -112,16 +109,17 @@ static int is_key_unused(const struct task_walk *content)
 }
 
 /* The key may have been given a result before the list was split by credential. */
-static int read_key(struct task_walk *content, const struct store_task *task)
+static int read_key(struct task_walk *content)
 {
 	int r = alias_read(content->ledger,
-			   alias_task_key(&content->list, task->key, &content->entry));
+			   alias_task_key(&content->list, content->task->key, &content->entry));
 	struct hash all;
 
 	if (r != 0 || content->entry.op || content->kind != LIST_CREDENTIAL)
 		return r;
-	all = alias_list_name(task, content->of, LIST_CONTENT);
-	return alias_read(content->ledger, alias_task_key(&all, task->key, &content->entry));
+	all = alias_list_name(content->task, content->of, LIST_CONTENT);
+	return alias_read(content->ledger,
+			  alias_task_key(&all, content->task->key, &content->entry));
 }
 
 /* Release 0.4.0 stored no credential, and no key from another header: any such key may be its. */
@@ -140,9 +138,9 @@ static int find_identical(struct task_walk *content, struct store_claim *claim)
 
 	*entry = (struct task_entry){0};
 	if (task->key && content->head.op)
-		r = read_key(content, task);
+		r = read_key(content);
 	if (r == 0 && task->key_place && content->head.op)
-		r = task_walk_note_key(content, task);
+		r = task_walk_note_key(content);
 	claim->earlier.has_new_kept_key = content->keeps_keys && !entry->op;
 	if (r < 0)
 		return r;
@@ -158,7 +156,7 @@ static int find_identical(struct task_walk *content, struct store_claim *claim)
 		r = task_walk_to_first(content);
 		if (r != 0 || !entry->op || !task->key || entry->run == content->run)
 			return r;
-		counts = lacks_key(entry, task) ? true : matches_other_key(content, task);
+		counts = lacks_key(entry, task) ? true : matches_other_key(content);
 	}
 	if (!counts)
 		entry->op = 0;
@@ -182,7 +180,7 @@ static int64_t now_of(const struct task_walk *walk)
 
 static int note_replay(const struct task_walk *content, int64_t op, int64_t at_ms)
 {
-	struct task_replay replay = {op, at_ms, content->claim->claim.repeat.task->credential};
+	struct task_replay replay = {op, at_ms, content->task->credential};
 
 	return alias_write(content->ledger,
 			   alias_task_replay(&content->list, content->run, &replay));
@@ -198,7 +196,7 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 			   alias_task_replay(&content->list, content->run, &replay));
 	int counts;
 
-	if (r < 0 || !replay.at_ms || replay.credential != command->claim.repeat.task->credential)
+	if (r < 0 || !replay.at_ms || replay.credential != content->task->credential)
 		return r;
 	r = receipts_restart_window(content->ledger, command, replay.op, &replay.at_ms);
 	if (r < 0 ||
@@ -228,28 +226,25 @@ static int try_to_pass_identical(const struct task_walk *content, struct task_wa
 				 struct store_command *command,
 				 const struct store_operation *record)
 {
-	struct repeat_facts it = {.task.matches = true,
-				  .task.is_route_cleared = route->position == INT64_MAX,
-				  .confirmation.names_it =
-					  confirms(&command->claim.repeat, &record->id)};
+	struct repeat_facts it = {.task.matches = true};
 	int64_t op = id_op(&record->id);
 	struct str key = command->operation.token; /* ledger_find_key() may have prefixed it */
+	struct repeat_permit permit;
+	int r = alias_read(route->ledger, alias_permit(&record->id, &permit));
 	bool is_replay;
-	int is_for_other, r;
 
 	task_read_facts(&command->claim.earlier, record, &it);
+	it.task.is_route_cleared = route->position == TASK_ROUTE_CLEARED;
+	it.confirmation.names_it = confirms(&command->claim.repeat, &record->id);
 	is_replay = repeat_decide(&it).verdict == REPEAT_REPLAY;
-	r = is_replay ? task_take_replay_permit(content, command, record) : 0;
+	if (r == 0 && is_replay)
+		r = task_take_replay_permit(content, command, record, &permit);
 	if (r != 0)
 		return r;
 	if (is_replay || (it.is_open && !it.is_unknown))
-		return command->claim.repeat.task->is_guarded
-			       ? note_replay(content, op, now_of(content))
-			       : 0;
-	is_for_other =
-		it.task.obstacle ? false : task_has_permit_for_other(route->ledger, &record->id);
-	if (is_for_other)
-		return failure_of(is_for_other);
+		return content->task->is_guarded ? note_replay(content, op, now_of(content)) : 0;
+	if (!it.task.obstacle && permit.use == PERMIT_DIFFERENT)
+		return 0; /* the permit is for a write that `record` has held */
 	r = take_permit(route, command, op, &it);
 	if (r < 0 || !repeat_runs(&it))
 		return r;
@@ -308,7 +303,7 @@ static int reserve(struct task_walk *content, struct store_command *command,
 static int match_entry(struct task_walk *content, struct task_walk *route,
 		       struct store_command *command, struct store_operation **out_record)
 {
-	const struct store_task *task = command->claim.repeat.task;
+	const struct store_task *task = content->task;
 	const struct task_entry *entry = &content->entry;
 	struct store_earlier *earlier = &command->claim.earlier;
 	bool has_new_key = task->key && task->key != entry->key;
@@ -322,7 +317,7 @@ static int match_entry(struct task_walk *content, struct task_walk *route,
 		return r < 0 ? r : STORE_MORE;
 	}
 	earlier->task.has_other_key = has_new_key && entry->key;
-	earlier->task.has_other_credential = task_is_other_credential(task, entry->credential);
+	earlier->task.has_other_credential = task_is_other_credential(content, entry->credential);
 	if (r == 0)
 		r = try_to_pass_identical(content, route, command, *out_record);
 	if (r == 0)
@@ -338,7 +333,7 @@ static int match_entry(struct task_walk *content, struct task_walk *route,
 static int match_identical(struct task_walk *content, struct task_walk *route,
 			   struct store_command *command, struct store_operation **out_record)
 {
-	const struct store_task *task = command->claim.repeat.task;
+	const struct store_task *task = content->task;
 	const struct task_entry *entry = &content->entry;
 	int r = find_identical(content, &command->claim), is_other_user;
 	bool is_retry = task->key && task->key == entry->key && task->is_key_random;
@@ -350,7 +345,7 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 		return may_follow_replay ? match_replayed(content, route, command, out_record) : 0;
 	if (entry->run == content->run)
 		return SEARCH_DECIDED; /* a repeat within one run is for the ordinary rule */
-	is_other_user = is_retry ? false : task_is_for_other_user(content, task);
+	is_other_user = is_retry ? false : task_is_for_other_user(content);
 	if (!is_other_user)
 		return match_entry(content, route, command, out_record);
 	command->claim.earlier.again = AGAIN_OTHER_CREDENTIAL;
@@ -382,10 +377,10 @@ static int is_forgotten(const struct task_walk *content, const struct task_entry
 /* SEARCH_DECIDED: the write was sent before and has no result, so it is no rewording. */
 static int match_forgotten(const struct task_walk *content, struct store_command *command)
 {
-	const struct store_task *task = command->claim.repeat.task;
+	const struct store_task *task = content->task;
 	int r = 0;
 
-	for (int64_t i = 0; r == 0 && i < MIN(content->head.length, TASK_RECENT_ENTRIES); i++) {
+	for (int64_t i = 0; r == 0 && i < task_walk_recent(content); i++) {
 		enum repeat_again again =
 			task->key && !task->is_key_random ? AGAIN_OTHER_KEY : AGAIN_NONE;
 		struct task_entry entry;

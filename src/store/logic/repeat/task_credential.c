@@ -9,16 +9,16 @@
 /* As task_head.second: there are several such writes, so the list stays split if one fails. */
 enum { SECOND_CERTAIN = -1 };
 
-bool task_is_other_credential(const struct store_task *task, int64_t credential)
+bool task_is_other_credential(const struct task_walk *walk, int64_t credential)
 {
-	return MIN(credential, task->credential) > TASK_NO_CREDENTIAL &&
-	       credential != task->credential;
+	return MIN(credential, walk->task->credential) > TASK_NO_CREDENTIAL &&
+	       credential != walk->task->credential;
 }
 
-bool task_has_own_list(const struct task_walk *content, const struct store_task *task)
+bool task_has_own_list(const struct task_walk *content)
 {
-	return content->head.op && task->credential > TASK_NO_CREDENTIAL &&
-	       task->credential != content->head.credential;
+	return content->head.op && content->task->credential > TASK_NO_CREDENTIAL &&
+	       content->task->credential != content->head.credential;
 }
 
 static int has_several_credentials(const struct task_walk *content)
@@ -54,33 +54,30 @@ int task_walk_choose_user(struct task_walk *walk)
 
 int task_walk_narrow(struct task_walk *content)
 {
-	const struct store_task *task = content->claim->claim.repeat.task;
 	int has_several = has_several_credentials(content), r = 0;
 
 	if (has_several <= 0)
 		return failure_of(has_several);
-	if (task_has_own_list(content, task))
+	if (task_has_own_list(content))
 		r = task_walk_begin(content, content->ledger, content->claim, content->of,
 				    LIST_CREDENTIAL);
-	content->credential = task->credential;
+	content->credential = content->task->credential;
 	return r;
 }
 
 /* Does `op` count, and did this run get its result under another credential than the claim's? */
 static int went_to_other_credential(const struct task_walk *content, int64_t op)
 {
-	const struct store_task *task = content->claim->claim.repeat.task;
 	struct task_mark mark;
 	int r = alias_read(content->ledger, alias_task_mark(content->run, op, &mark));
 
-	if (r < 0 || !mark.at_ms || !task_is_other_credential(task, mark.credential))
+	if (r < 0 || !mark.at_ms || !task_is_other_credential(content, mark.credential))
 		return failure_of(r);
 	return task_walk_counts(content, op);
 }
 
 /* Has the write succeeded, or may it still, for a credential that was used beside the claim's? */
-static int has_used_other_credential(struct task_walk content, const struct store_task *task,
-				     int64_t op)
+static int has_used_other_credential(struct task_walk content, int64_t op)
 {
 	int has_used = went_to_other_credential(&content, content.head.op), r;
 
@@ -91,19 +88,19 @@ static int has_used_other_credential(struct task_walk content, const struct stor
 	if (r < 0)
 		return r;
 	if (content.entry.run != content.run)
-		return task_is_for_other_user(&content, task);
-	return content.entry.op && task_is_other_credential(task, content.entry.credential);
+		return task_is_for_other_user(&content);
+	return content.entry.op && task_is_other_credential(&content, content.entry.credential);
 }
 
 /* Remembers both credentials if the run's previous attempt had another, even if it failed. */
-static int note_users(const struct task_walk *content, const struct store_task *task, int64_t op)
+static int note_users(const struct task_walk *content, int64_t op)
 {
 	struct task_entry previous = {0};
 	struct task_user user = {op};
-	int64_t count = MIN(content->head.length, TASK_RECENT_ENTRIES);
 	int r = 0;
 
-	for (int64_t i = 0; r == 0 && previous.run != content->run && i < count; i++)
+	for (int64_t i = 0; r == 0 && previous.run != content->run && i < task_walk_recent(content);
+	     i++)
 		r = task_walk_read_last(content, i, &previous);
 	if (r == 0 && previous.run != content->run) {
 		struct task_mark replay;
@@ -112,25 +109,27 @@ static int note_users(const struct task_walk *content, const struct store_task *
 			       alias_task_mark(content->run, content->head.op, &replay));
 		previous.credential = replay.credential;
 	}
-	if (r < 0 || !task_is_other_credential(task, previous.credential))
+	if (r < 0 || !task_is_other_credential(content, previous.credential))
 		return r;
 	r = alias_write(content->ledger,
 			alias_task_user(&content->list, previous.credential, &user));
 	return r < 0 ? r
-		     : alias_write(content->ledger,
-				   alias_task_user(&content->list, task->credential, &user));
+		     : alias_write(
+			       content->ledger,
+			       alias_task_user(&content->list, content->task->credential, &user));
 }
 
-int task_note_credential(struct task_walk *content, const struct store_task *task, int64_t op)
+int task_note_credential(struct task_walk *content, int64_t op)
 {
 	int has_other, has_several, r;
 
-	if (task->is_own_item && task_is_other_credential(task, content->head.credential))
+	if (content->task->is_own_item &&
+	    task_is_other_credential(content, content->head.credential))
 		content->head.second = SECOND_CERTAIN;
 	if (content->head.second == SECOND_CERTAIN)
 		return 0;
-	r = note_users(content, task, op);
-	has_other = r < 0 ? r : has_used_other_credential(*content, task, op);
+	r = note_users(content, op);
+	has_other = r < 0 ? r : has_used_other_credential(*content, op);
 	if (has_other <= 0 || content->head.second == op)
 		return failure_of(has_other);
 	has_several = has_several_credentials(content);
@@ -138,15 +137,15 @@ int task_note_credential(struct task_walk *content, const struct store_task *tas
 	return failure_of(has_several);
 }
 
-int task_is_for_other_user(const struct task_walk *content, const struct store_task *task)
+int task_is_for_other_user(const struct task_walk *content)
 {
 	struct task_user user = {0};
 	int r = 0;
 
 	if (content->entry.op && content->head.length > 1 &&
-	    task_is_other_credential(task, content->entry.credential))
+	    task_is_other_credential(content, content->entry.credential))
 		r = alias_read(content->ledger,
-			       alias_task_user(&content->list, task->credential, &user));
+			       alias_task_user(&content->list, content->task->credential, &user));
 	return r < 0 ? r : user.op != 0;
 }
 
@@ -154,15 +153,13 @@ int task_reclaim(struct task_walk *content)
 {
 	struct ledger *ledger = content->ledger;
 	struct task_entry entry = {0};
-	int64_t credential = content->claim->claim.repeat.task->credential;
 	int is_misdirected = false, r;
 
-	for (int64_t i = 0; !is_misdirected && i < MIN(content->head.length, TASK_RECENT_ENTRIES);
-	     i++) {
+	for (int64_t i = 0; !is_misdirected && i < task_walk_recent(content); i++) {
 		r = task_walk_read_last(content, i, &entry);
 		if (r < 0)
 			return r;
-		if (entry.credential == credential && entry.run != content->run)
+		if (entry.credential == content->task->credential && entry.run != content->run)
 			is_misdirected = went_to_other_credential(content, entry.op);
 	}
 	if (is_misdirected <= 0)

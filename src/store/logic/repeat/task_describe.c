@@ -1,14 +1,12 @@
 /* What a task knows about an operation that a claim has matched. */
 #include "store/logic/repeat/task_list.h"
 
-#include <sys/param.h>
-
 /* Is the write matched by credential, and was the recent `op` made with another one? */
 static int is_of_other_user(struct ledger *ledger, const struct store_command *command, int64_t op)
 {
 	struct task_walk content;
 	int r = task_walk_begin(&content, ledger, command, TASK_OF_RUN, LIST_CONTENT);
-	int64_t count = MIN(content.head.length, TASK_RECENT_ENTRIES), credential;
+	int64_t count = task_walk_recent(&content), credential;
 	int is_other;
 
 	for (int64_t i = 0; r == 0 && content.entry.op != op && i < count; i++)
@@ -16,7 +14,7 @@ static int is_of_other_user(struct ledger *ledger, const struct store_command *c
 	if (content.entry.op != op || content.entry.run == content.run)
 		return r;
 	credential = content.entry.credential;
-	is_other = task_is_for_other_user(&content, command->claim.repeat.task);
+	is_other = task_is_for_other_user(&content);
 	if (is_other)
 		return is_other;
 	r = task_walk_narrow(&content);

@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 /* PostgreSQL takes a lock for each row that a transaction reads. */
-enum { CLAIM_STEPS_MAX = 32, RECEIPT_STEPS_MAX = 3 };
+enum { CLAIM_STEPS_MAX = 32, RECEIPT_STEPS_MAX = 3, RECENT_MAX = 4 };
 
 int task_mark(struct ledger *ledger, int64_t run, struct task_mark mark)
 {
@@ -88,6 +88,7 @@ int task_walk_open(struct task_walk *walk, struct ledger *ledger, const struct s
 	int r;
 
 	*walk = (struct task_walk){.ledger = ledger,
+				   .task = task,
 				   .of = of,
 				   .kind = kind,
 				   .list = alias_list_name(task, of, kind),
@@ -124,10 +125,10 @@ int task_walk_save(struct task_walk *walk)
 bool task_may_resume(const struct task_walk *walk, const struct store_operation *record)
 {
 	const struct store_command *claim = walk->claim;
-	const struct store_task *task = claim->claim.repeat.task;
-	bool has_own_key = claim->claim.repeat.matches_new_key || (task->key && walk->is_exact);
+	bool has_own_key =
+		claim->claim.repeat.matches_new_key || (walk->task->key && walk->is_exact);
 	/* The result would be stored under the first credential, which may be another user's. */
-	bool is_other_user = task_is_other_credential(task, walk->entry.credential) &&
+	bool is_other_user = task_is_other_credential(walk, walk->entry.credential) &&
 			     !claim->claim.rules.has_unique;
 
 	return (str_equal(record->token, claim->operation.token) ||
@@ -153,7 +154,7 @@ static int holds_route(struct ledger *ledger, struct store_operation *record, st
 /* An unsent write is listed again when it is sent. Without a key, a later entry replaces it. */
 int task_walk_counts(const struct task_walk *walk, int64_t op)
 {
-	struct store_operation *record;
+	struct store_operation *record = NULL;
 	struct arena mem;
 	int is_excluded = named_keys_decide(walk->ledger, walk->claim, op), counts = false, r;
 
@@ -162,14 +163,12 @@ int task_walk_counts(const struct task_walk *walk, int64_t op)
 	if (is_excluded)
 		return failure_of(is_excluded);
 	arena_init(&mem, INT32_MAX);
-	r = ledger_read(walk->ledger, op, &mem, &record);
-	if (r == 0 && record_awaits_retry(record))
+	r = match_read_kept(walk->ledger, op, &mem, &record);
+	if (record && record_awaits_retry(record))
 		counts = task_remembers(walk->of, record) && walk->kind != LIST_ROUTE &&
 			 (walk->entry.key || walk->position + 1 >= walk->head.length) &&
 			 task_may_resume(walk, record);
-	else if (r == 0 &&
-		 (operation_is_open(record->state) ||
-		  record->expires_ms > lapse_now(&walk->ledger->lapse, walk->ledger->env)))
+	else if (record)
 		counts = walk->kind == LIST_ROUTE ? holds_route(walk->ledger, record, &mem)
 						  : task_remembers(walk->of, record);
 	arena_fini(&mem);
@@ -208,6 +207,11 @@ int task_walk_on(struct task_walk *walk)
 	}
 	walk->entry.op = 0;
 	return 0;
+}
+
+int64_t task_walk_recent(const struct task_walk *walk)
+{
+	return MIN(walk->head.length, RECENT_MAX);
 }
 
 int task_walk_read_last(const struct task_walk *walk, int64_t skipped, struct task_entry *out)
@@ -262,7 +266,7 @@ static int append(struct task_walk *walk, const struct store_command *claim)
 	if (!head->op)
 		head->credential = entry.credential;
 	else if (walk->kind == LIST_CONTENT)
-		r = task_note_credential(walk, task, entry.op);
+		r = task_note_credential(walk, entry.op);
 	if (r == 0 && claim->claim.did_pick_up && walk->kind != LIST_ROUTE)
 		r = take_over(walk, &entry);
 	head_counts = r == 0 && head->op ? task_walk_counts(walk, head->op) : failure_of(r);
@@ -285,8 +289,7 @@ static int append_to_lists(struct ledger *ledger, const struct store_command *cl
 	int r = 0;
 
 	for (enum task_list kind = 0; r == 0 && kind < LIST_KINDS; kind++) {
-		if (kind == LIST_CREDENTIAL &&
-		    !task_has_own_list(&walks[LIST_CONTENT], claim->claim.repeat.task))
+		if (kind == LIST_CREDENTIAL && !task_has_own_list(&walks[LIST_CONTENT]))
 			break;
 		r = task_walk_begin(&walks[kind], ledger, claim, of, kind);
 		if (r == 0)

@@ -17,15 +17,15 @@
 
 #include "store/logic/repeat/task.h"
 
-/* How many of a list's last entries are searched for a write that did not match. */
-enum { TASK_RECENT_ENTRIES = 4 };
-
 /* A list has an alias for this key once a write of it has had a digest as its key. */
 enum { TASK_DIGEST_KEY = 0 };
+
+#define TASK_ROUTE_CLEARED INT64_MAX /* the position of a run that has used a permit there */
 
 /* One run's way through one list. */
 struct task_walk {
 	struct ledger *ledger;
+	const struct store_task *task;
 	enum task_kind of;
 	enum task_list kind;
 	struct hash list;
@@ -79,12 +79,14 @@ int task_walk_save(struct task_walk *walk);
 /* Both, for a walk that has just begun. */
 int task_walk_to_first(struct task_walk *walk);
 
+/* How many of the list's last entries are searched for a write that did not match. */
+int64_t task_walk_recent(const struct task_walk *walk);
 /* Reads the list's last entry but `skipped`. */
 int task_walk_read_last(const struct task_walk *walk, int64_t skipped, struct task_entry *out);
 
 /* task_credential.c */
 
-bool task_is_other_credential(const struct store_task *task, int64_t credential);
+bool task_is_other_credential(const struct task_walk *walk, int64_t credential);
 
 /* Did the credential of `op` name another user? A `user` of 0 may be anybody. */
 int task_names_other_user(struct ledger *ledger, int64_t user, int64_t op);
@@ -93,22 +95,22 @@ int task_names_other_user(struct ledger *ledger, int64_t user, int64_t op);
 int task_walk_choose_user(struct task_walk *walk);
 
 /* Does the write also belong in a LIST_CREDENTIAL? */
-bool task_has_own_list(const struct task_walk *content, const struct store_task *task);
+bool task_has_own_list(const struct task_walk *content);
 
 /* Before `op` is appended to a content list that has entries. */
-int task_note_credential(struct task_walk *content, const struct store_task *task, int64_t op);
+int task_note_credential(struct task_walk *content, int64_t op);
 
 /* Limits a content walk that has just begun to the claim's credential, if the list has several. */
 int task_walk_narrow(struct task_walk *content);
 
 /* Has the walk's entry another credential, and has a run used the claim's as one of several? */
-int task_is_for_other_user(const struct task_walk *content, const struct store_task *task);
+int task_is_for_other_user(const struct task_walk *content);
 
 /* Takes back the claim's own result, which its run gave to another credential; or STORE_ABSENT. */
 int task_reclaim(struct task_walk *content);
 
 /* kept_keys.c: once the entry of the claim's key is read. Drops one that was a wrong guess. */
-int task_walk_note_key(struct task_walk *content, const struct store_task *task);
+int task_walk_note_key(struct task_walk *content);
 
 /* task_delete_add.c */
 
@@ -129,11 +131,8 @@ int task_walk_reserve(const struct task_walk *content);
 int task_count_hold(struct ledger *ledger, const struct store_task *task, int64_t op,
 		    enum permit_use use);
 
-/* Is its permit for a different write that it has held? */
-int task_has_permit_for_other(struct ledger *ledger, const struct operation_id *id);
-
 /* EARLIER_PASSED: a permit lets the claim run, although `record` would be replayed to it. */
 int task_take_replay_permit(const struct task_walk *content, struct store_command *command,
-			    const struct store_operation *record);
+			    const struct store_operation *record, struct repeat_permit *permit);
 
 #endif

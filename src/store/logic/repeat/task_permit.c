@@ -57,14 +57,6 @@ int task_choose_permit(struct ledger *ledger, const struct store_operation *reco
 	return record->state == STATE_COMPLETED ? PERMIT_REPLACEMENT : PERMIT_ORDINARY;
 }
 
-int task_has_permit_for_other(struct ledger *ledger, const struct operation_id *id)
-{
-	struct repeat_permit permit;
-	int r = alias_read(ledger, alias_permit(id, &permit));
-
-	return r < 0 ? r : permit.use == PERMIT_DIFFERENT;
-}
-
 /* Once it is replayed, it holds no write of that run, so a later permit is for itself. */
 static int forget_holds(struct ledger *ledger, const struct operation_id *id,
 			struct repeat_permit *permit)
@@ -78,23 +70,22 @@ static int forget_holds(struct ledger *ledger, const struct operation_id *id,
 }
 
 int task_take_replay_permit(const struct task_walk *content, struct store_command *command,
-			    const struct store_operation *record)
+			    const struct store_operation *record, struct repeat_permit *permit)
 {
 	struct ledger *ledger = content->ledger;
-	struct repeat_permit permit;
-	int r = alias_read(ledger, alias_permit(&record->id, &permit));
-	bool is_free = !permit.taken_by || permit.taken_by == content->run;
+	bool is_free = !permit->taken_by || permit->taken_by == content->run;
+	int r;
 
-	if (r < 0 || (command->claim.rules.has_unique && record->action.len))
-		return r;
-	if (!is_free || permit.use < PERMIT_SECOND)
-		return permit.op || content->is_exact ? forget_holds(ledger, &record->id, &permit)
-						      : 0;
-	command->claim.permitted = permit.op;
+	if (command->claim.rules.has_unique && record->action.len)
+		return 0;
+	if (!is_free || permit->use < PERMIT_SECOND)
+		return permit->op || content->is_exact ? forget_holds(ledger, &record->id, permit)
+						       : 0;
+	command->claim.permitted = permit->op;
 	command->claim.earlier.passed = record->id;
-	r = receipts_take_permit(ledger, permit.op, content->run);
-	if (r >= 0 && permit.use == PERMIT_REPLACEMENT)
-		r = task_replace(ledger, permit.op, false);
+	r = receipts_take_permit(ledger, permit->op, content->run);
+	if (r >= 0 && permit->use == PERMIT_REPLACEMENT)
+		r = task_replace(ledger, permit->op, false);
 	return r < 0 ? r : EARLIER_PASSED;
 }
 

@@ -53,7 +53,7 @@ static int follow_receipt(struct task_walk *walk, const struct store_operation *
 		r = extend(walk, id_op(&record->id));
 	if (r == 0 && is_read && walk->kind == LIST_ROUTE && !walk->is_exact)
 		r = task_walk_on(walk);
-	if (!is_read && walk->position != INT64_MAX)
+	if (!is_read && walk->position != TASK_ROUTE_CLEARED)
 		walk->position = 0;
 	return r < 0 ? r : task_walk_save(walk);
 }
