@@ -33,10 +33,8 @@ uint64_t key_declaration_fields(const struct key_declaration *it)
 
 int64_t key_declaration_term(const struct key_declaration *it)
 {
-	struct hasher hasher;
+	struct hasher hasher = hasher_of(it->pattern ? it->pattern->text : it->action->name);
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, it->pattern ? it->pattern->text : it->action->name);
 	hasher_add_part(&hasher, key_declaration_operation(it));
 	hasher_add_part(&hasher, it->upstream ? upstream_first_url(it->upstream)->text : STR(""));
 	hasher_add_number(&hasher, key_declaration_fields(it));

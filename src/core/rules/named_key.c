@@ -37,8 +37,7 @@ int named_key_of(const struct rule_unique *unique, const struct named_request *r
 	}
 	qsort(fields, count, sizeof(*fields), compare_digests);
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("counterfoil/named-key/1"));
+	hasher = hasher_of(STR("counterfoil/named-key/1"));
 	hasher_add_part(&hasher, target->account);
 	hasher_add_part(&hasher, target->server);
 	hasher_add_number(&hasher, target->tenant);
@@ -71,8 +70,7 @@ static int digest_field(const struct rule_part *part, const struct named_request
 		  : payload_field(request->payload, pointer, mem, &text);
 	if (r != 0)
 		return r;
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, pointer);
+	hasher = hasher_of(pointer);
 	if (part->ignores_case && !request->is_plain)
 		r = rule_add_folded(&hasher, text);
 	else

@@ -365,27 +365,13 @@ static struct str put_all(struct edit *edit, put_function *put, struct str text)
 	return text;
 }
 
-static struct str header_value(struct str lines, struct str wanted)
-{
-	struct str line;
-
-	while (str_split(&lines, '\n', &line)) {
-		struct str name = str_of(line.at, str_find(line, ':'));
-
-		line.len = str_find(line, '\r');
-		if (str_equal_nocase(name, wanted))
-			return str_trim(str_from_index(line, name.len + 1));
-	}
-	return STR("");
-}
-
 static enum body_kind kind_of(struct str headers, struct str body)
 {
 	struct fingerprint_error unused;
 	struct media_type type;
 	struct str charset, start = json_skip_space(body);
 
-	if (!start.len || media_type_read(header_value(headers, STR("Content-Type")),
+	if (!start.len || media_type_read(text_header_value(headers, STR("Content-Type")),
 					  "Content-Type", &type, &unused) != 0)
 		return BODY_OPAQUE;
 	charset = parameters_value(&type.parameters, STR("charset"));
@@ -482,7 +468,7 @@ struct marker_result request_marker_insert(const struct request_marker *marker,
 					   const struct marker_request *request, struct arena *mem)
 {
 	struct edit edit = {.rule = &marker->rule, .value = marker->value, .mem = mem};
-	struct str coding = header_value(request->headers, STR("Content-Encoding"));
+	struct str coding = text_header_value(request->headers, STR("Content-Encoding"));
 	struct str target = request->target, body;
 	enum body_kind kind;
 

@@ -99,8 +99,7 @@ static uint64_t id_digest(const struct json_value *item, struct str pointer)
 	if (!id || id->is_uncertain || (id->type != JSON_NUMBER && id->type != JSON_STRING) ||
 	    !response_is_set(id))
 		return 0;
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, id->type == JSON_STRING ? id->string : id->number.digits);
+	hasher = hasher_of(id->type == JSON_STRING ? id->string : id->number.digits);
 	if (id->type == JSON_NUMBER) {
 		hasher_add(&hasher, &id->number.point, sizeof(id->number.point));
 		hasher_add(&hasher, &id->number.is_negative, sizeof(id->number.is_negative));

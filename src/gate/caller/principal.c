@@ -147,8 +147,7 @@ uint64_t principal_signer(struct str credential)
 		return 0;
 	str_split(&scope, '/', &skipped); /* the key */
 	str_split(&scope, '/', &skipped); /* the date */
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, scheme);
+	hasher = hasher_of(scheme);
 	hasher_add_part(&hasher, id);
 	hasher_add_part(&hasher, scope);
 	return (uint64_t)hasher_end_number(&hasher);
@@ -170,8 +169,7 @@ int principal_of(struct str credential, struct hash *out_principal, bool *out_is
 	else
 		read_parameters(&principal, scheme);
 	r = read_jwt(&principal, &mem);
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, principal.scope);
+	hasher = hasher_of(principal.scope);
 	hasher_add_part(&hasher, principal.name);
 	hasher_end(&hasher, out_principal);
 	/* Users may share a password, but a respelled scheme could be the same user's retry. */
@@ -206,8 +204,7 @@ uint64_t principal_user(struct str credential)
 		principal.user = principal.is_job ? STR("") : principal.name;
 	else if (is_token(principal.user))
 		principal.user = STR("");
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, principal.scope);
+	hasher = hasher_of(principal.scope);
 	hasher_add_part(&hasher, principal.user);
 	arena_fini(&mem);
 	return principal.user.len ? (uint64_t)hasher_end_number(&hasher) : 0;

@@ -60,7 +60,6 @@ static struct hash digest_of(const struct request *request, const struct declara
 	const struct hash upstream = former_upstream_digest(declaration->upstream_name,
 							    request->owner, request->account);
 	struct hasher hasher;
-	struct hash digest;
 
 	hasher_init(&hasher);
 	hasher_add(&hasher, &upstream, HASH_SIZE);
@@ -71,8 +70,7 @@ static struct hash digest_of(const struct request *request, const struct declara
 		hasher_add_part(&hasher,
 				headers_client_address(request->owner, request->policy.settings));
 	header_digests_hash(&as_stored, is_exact ? 0 : 1u << HEADER_UNKNOWN, &hasher);
-	hasher_end(&hasher, &digest);
-	return digest;
+	return hasher_result(&hasher);
 }
 
 /* In a run, is the upstream more than the bare host that --host would have added? */
@@ -155,8 +153,7 @@ static int undeclare(const struct request *request, const struct intent *sent,
 	}
 	if (!sent->is_adjustable)
 		return fingerprint_undeclared(request, target, declaration);
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, declaration->upstream_name);
+	hasher = hasher_of(declaration->upstream_name);
 	hasher_add(&hasher, &sent->target, HASH_SIZE);
 	hasher_add(&hasher, &sent->content, HASH_SIZE);
 	hasher_end(&hasher, &declaration->content);

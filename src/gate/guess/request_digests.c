@@ -106,8 +106,7 @@ void request_digests_of_upstream(const struct policy *policy, const struct excha
 	struct hasher hasher;
 
 	digests->is_one_user = interception_of(exchange) != NULL;
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("http host"));
+	hasher = hasher_of(STR("http host"));
 	hasher_add_part(&hasher, digests->is_one_user ? STR("") : account);
 	hasher_add_part(&hasher, str_from(host.name));
 	hasher_add_part(&hasher, digests->is_one_user ? STR("") : upstream->url.base_path);
@@ -269,11 +268,8 @@ static void add_run_context(const struct request *request, int strictness, struc
 static struct hash context_of(const struct request *request, int strictness, bool is_former)
 {
 	bool is_in_run = interception_of(request->owner) != NULL;
-	struct hasher hasher;
-	struct hash context;
+	struct hasher hasher = hasher_of(is_in_run ? STR("run") : STR("serve"));
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, is_in_run ? STR("run") : STR("serve"));
 	hasher_add_number(&hasher, (uint64_t)strictness);
 	if (is_in_run)
 		add_run_context(request, strictness, &hasher);
@@ -283,15 +279,13 @@ static struct hash context_of(const struct request *request, int strictness, boo
 	if (request->input.tasks[TASK_OF_RUN].run && !policy_has_named_key(&request->policy) &&
 	    request_kind_is_exact(request))
 		hasher_add(&hasher, &request->input.tasks[TASK_OF_RUN].task, HASH_SIZE);
-	hasher_end(&hasher, &context);
-	return context;
+	return hasher_result(&hasher);
 }
 
 static struct hash digest_of(const struct request *request, const struct hash *context,
 			     const struct form *form, int strictness)
 {
 	struct hasher hasher;
-	struct hash digest;
 
 	hasher_init(&hasher);
 	hasher_add(&hasher, context, HASH_SIZE);
@@ -299,8 +293,7 @@ static struct hash digest_of(const struct request *request, const struct hash *c
 	hasher_add(&hasher, &form->intents[strictness].content, HASH_SIZE);
 	if (form->is_declared)
 		action_intent_add_headers(request, &hasher);
-	hasher_end(&hasher, &digest);
-	return digest;
+	return hasher_result(&hasher);
 }
 
 /* Such as X-Routing-Key. */

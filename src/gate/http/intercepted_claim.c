@@ -45,10 +45,8 @@ static int64_t route_digest(const struct request *request, struct str server)
 {
 	const struct exchange *exchange = request->owner;
 	struct str target = exchange->full_target;
-	struct hasher hasher;
+	struct hasher hasher = hasher_of(interception_of(exchange)->key);
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, interception_of(exchange)->key);
 	hasher_add_part(&hasher, interception_of(exchange)->keyless->host);
 	hasher_add_part(&hasher, server);
 	hasher_add_part(&hasher, exchange->request.method);
@@ -105,8 +103,7 @@ int intercepted_before_claim(struct request *request)
 	name = str_from(host_write(&server, 0, text));
 	if (str_starts_with(request->token, STR(KEYLESS_KEY_PREFIX)))
 		return add_lost(request, name, false);
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, name);
+	hasher = hasher_of(name);
 	if (!destination_is_url(&interception->destination, upstream))
 		hasher_add_part(&hasher, upstream->url.base_path);
 	request->command.claim.repeat.server = hasher_end_number(&hasher);

@@ -85,8 +85,7 @@ void pass_record_scope_key(const struct policy *policy, struct str account, stru
 
 		if (text_names_header(field.name, policy->settings->tokens.header) &&
 		    field.value.len && !key_has_random_uuid(field.value)) {
-			hasher_init(&hasher);
-			hasher_add_part(&hasher, account);
+			hasher = hasher_of(account);
 			hasher_add_part(&hasher, field.value);
 			hasher_end(&hasher, &digest);
 			hex_write(digest.bytes, sizeof(key) / 2, key);
@@ -177,8 +176,7 @@ static void add_digests(const struct pass_record *record, struct recorded_write 
 
 	if (!key.len)
 		key = request_key_in_other_header(request);
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, is_one_user ? write->run->account : caller->account);
+	hasher = hasher_of(is_one_user ? write->run->account : caller->account);
 	hasher_add_part(&hasher, policy_upstream(&request->policy)->url.text);
 	hasher_add_number(&hasher, (uint64_t)caller->tenant);
 	hasher_add_part(&hasher, key_is_uuid(key) || key_is_hex(key) ? STR("") : key);

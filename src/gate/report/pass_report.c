@@ -73,8 +73,7 @@ void pass_report_begin(struct pass_report *report)
 
 	if (!interception || (!report->is_write && !report->is_presumed_read))
 		return;
-	hasher_init(&report->content);
-	hasher_add_part(&report->content, interception->key);
+	report->content = hasher_of(interception->key);
 	hasher_add_part(&report->content, interception->keyless->host);
 	hasher_add_part(&report->content, policy_upstream(report->policy)->url.text);
 	hasher_add_part(&report->content, exchange->request.method);

@@ -178,8 +178,7 @@ static void describe_operation(struct recording *recording, const struct recorde
 		.header_digests = copy(recording, write->header_digests),
 		.summary = copy(recording, write->summary),
 	};
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, write->caller->account);
+	hasher = hasher_of(write->caller->account);
 	hasher_add(&hasher, &write->content, HASH_SIZE);
 	hasher_end(&hasher, &recording->operation.fingerprint);
 }

@@ -35,10 +35,8 @@ static struct earlier_write describe(const struct store_operation *operation, st
 {
 	struct earlier_write write = {operation->id, .account = hash_to_int(operation->account)};
 	struct str path = operation->path, segment;
-	struct hasher hasher;
+	struct hasher hasher = hasher_of(operation->method);
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, operation->method);
 	header_digests_hash(&(struct header_check){.digests = headers, .role_of = role_of}, 0,
 			    &hasher);
 	while (str_split(&path, '/', &segment)) {

@@ -143,10 +143,8 @@ static struct str property_schema(struct walk *walk, struct str schema, struct s
 
 static uint64_t item_digest(struct str name, uint64_t index, uint64_t digest)
 {
-	struct hasher hasher;
+	struct hasher hasher = hasher_of(name);
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, name);
 	if (!name.len)
 		hasher_add(&hasher, &index, sizeof(index));
 	hasher_add(&hasher, &digest, sizeof(digest));

@@ -40,7 +40,6 @@ bool mcp_caller_copy(const struct caller *caller, struct arena *mem, struct call
 static struct hash digest_of(const struct worker *worker, const struct settings_mcp_server *server)
 {
 	struct hasher hasher;
-	struct hash digest;
 
 	hasher_init(&hasher);
 	if (server->is_remote)
@@ -57,8 +56,7 @@ static struct hash digest_of(const struct worker *worker, const struct settings_
 		hasher_add_part(&hasher, variable->secret);
 		hasher_add(&hasher, &version, sizeof(version));
 	}
-	hasher_end(&hasher, &digest);
-	return digest;
+	return hasher_result(&hasher);
 }
 
 const struct settings_mcp_server *mcp_pool_server(const struct mcp_session *session)

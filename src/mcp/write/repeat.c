@@ -37,15 +37,11 @@ static bool unread_has(const struct mcp_unread *unread, const struct operation_i
 
 static struct hash similar_of(const struct request *request, struct str action, uint64_t arguments)
 {
-	struct hasher hasher;
-	struct hash similar;
+	struct hasher hasher = hasher_of(action);
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, action);
 	hasher_add_part(&hasher, request->input.target);
 	hasher_add(&hasher, &arguments, sizeof(arguments));
-	hasher_end(&hasher, &similar);
-	return similar;
+	return hasher_result(&hasher);
 }
 
 static uint64_t loose_digest(const struct mcp_call *call, struct str arguments)

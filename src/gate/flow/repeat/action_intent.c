@@ -99,8 +99,7 @@ int action_intent_digest(const struct request *request, struct str query, struct
 		return FAIL_MEMORY;
 	if (!intent.is_adjustable && !selects_token)
 		return ACTION_INTENT_NONE;
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, policy_upstream(&request->policy)->name);
+	hasher = hasher_of(policy_upstream(&request->policy)->name);
 	hasher_add(&hasher, &intent.target, HASH_SIZE);
 	hasher_add(&hasher, &intent.content, HASH_SIZE);
 	action_intent_add_headers(request, &hasher);

@@ -166,12 +166,8 @@ static int trace_request(struct ledger *ledger, const struct store_command *clai
 
 struct hash old_keys_second_hash(const struct hash *unique)
 {
-	struct hasher hasher;
-	struct hash hash;
+	struct hasher hasher = hasher_of(STR("second server"));
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("second server"));
 	hasher_add(&hasher, unique, HASH_SIZE);
-	hasher_end(&hasher, &hash);
-	return hash;
+	return hasher_result(&hasher);
 }

@@ -66,7 +66,6 @@ static struct hash name_by_content(const struct store_command *claim, enum alias
 {
 	const struct store_repeat *repeat = &claim->claim.repeat;
 	struct hasher hasher;
-	struct hash name;
 
 	hasher_init(&hasher);
 	if (kind == ALIAS_SERVER)
@@ -78,8 +77,7 @@ static struct hash name_by_content(const struct store_command *claim, enum alias
 		hasher_add_number(&hasher, (uint64_t)(claim->operation.tenant ^ repeat->within));
 	}
 	hasher_add_part(&hasher, kind == ALIAS_CALL ? repeat->call_id : STR(""));
-	hasher_end(&hasher, &name);
-	return name;
+	return hasher_result(&hasher);
 }
 
 static struct hash name_in_scope(const struct store_command *claim, enum alias_kind kind)
@@ -93,7 +91,6 @@ static struct hash name_in_scope(const struct store_command *claim, enum alias_k
 	int64_t scope = kind == ALIAS_UNKEYED_ANYWHERE ? repeat->server : repeat->scope;
 	bool is_group = kind == ALIAS_GROUP;
 	struct hasher hasher;
-	struct hash name;
 
 	hasher_init(&hasher);
 	hasher_add_number(&hasher, is_similar ? ALIAS_SIMILAR : kind);
@@ -104,8 +101,7 @@ static struct hash name_in_scope(const struct store_command *claim, enum alias_k
 		hasher_add(&hasher, is_set(similar) ? similar : &operation->fingerprint, HASH_SIZE);
 		hasher_add_number(&hasher, (uint64_t)(operation->tenant ^ repeat->within));
 	}
-	hasher_end(&hasher, &name);
-	return name;
+	return hasher_result(&hasher);
 }
 
 struct alias alias_claim(const struct store_command *claim, enum alias_kind kind,
@@ -124,10 +120,8 @@ struct alias alias_displaced(const struct store_command *claim, unsigned slot,
 			     struct request_alias *record)
 {
 	struct alias alias = alias_claim(claim, ALIAS_SERVER, record);
-	struct hasher hasher;
+	struct hasher hasher = hasher_of(STR("displaced"));
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("displaced"));
 	hasher_add(&hasher, &alias.name, HASH_SIZE);
 	hasher_add_number(&hasher, slot);
 	hasher_end(&hasher, &alias.name);
@@ -150,42 +144,31 @@ struct alias alias_last_write(struct hash upstream, struct last_write *record)
 
 struct hash alias_former_upstream(struct str account, struct str upstream, struct str host)
 {
-	struct hasher hasher;
-	struct hash name;
+	struct hasher hasher = hasher_of(STR("http"));
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("http"));
 	hasher_add_part(&hasher, account);
 	hasher_add_part(&hasher, upstream);
 	hasher_add_part(&hasher, host);
-	hasher_end(&hasher, &name);
-	return name;
+	return hasher_result(&hasher);
 }
 
 /* Operations */
 
 struct alias alias_permit(const struct operation_id *id, struct repeat_permit *record)
 {
-	struct hasher hasher;
-	struct hash name;
+	struct hasher hasher = hasher_of(STR("permit"));
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("permit"));
 	hasher_add(&hasher, id->bytes, OPERATION_ID_SIZE);
-	hasher_end(&hasher, &name);
-	return (struct alias){name, {&record->op, &record->at_ms, &record->taken_by, &record->use}};
+	return (struct alias){hasher_result(&hasher),
+			      {&record->op, &record->at_ms, &record->taken_by, &record->use}};
 }
 
 static struct hash operation_name(struct str kind, int64_t op)
 {
-	struct hasher hasher;
-	struct hash name;
+	struct hasher hasher = hasher_of(kind);
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, kind);
 	hasher_add_number(&hasher, (uint64_t)op);
-	hasher_end(&hasher, &name);
-	return name;
+	return hasher_result(&hasher);
 }
 
 struct alias alias_last_hold(int64_t op, struct last_hold *record)
@@ -210,15 +193,11 @@ struct alias alias_named_key(const struct hash *key, struct named_holder *record
 
 struct alias alias_recorded(const struct store_recorded *write, struct recorded_alias *record)
 {
-	struct hasher hasher;
-	struct hash name;
+	struct hasher hasher = hasher_of(STR("recorded"));
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("recorded"));
 	hasher_add(&hasher, &write->content, HASH_SIZE);
 	hasher_add(&hasher, &write->task.task, HASH_SIZE);
-	hasher_end(&hasher, &name);
-	return (struct alias){name,
+	return (struct alias){hasher_result(&hasher),
 			      {&record->op, .delivered_ms = &record->form, .scope = &record->run,
 			       .connection = &record->repeated}};
 }
@@ -240,16 +219,12 @@ struct alias alias_place(int64_t op, struct store_place *record)
 
 static struct hash task_name(const char *kind, const struct hash *of, int64_t number)
 {
-	struct hasher hasher;
-	struct hash name;
+	struct hasher hasher = hasher_of(STR("task"));
 
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, STR("task"));
 	hasher_add_part(&hasher, str_from(kind));
 	hasher_add(&hasher, of, HASH_SIZE);
 	hasher_add_number(&hasher, (uint64_t)number);
-	hasher_end(&hasher, &name);
-	return name;
+	return hasher_result(&hasher);
 }
 
 struct alias alias_task_marked(struct str marker, struct task_marked *record)
@@ -262,7 +237,6 @@ struct alias alias_task_marked(struct str marker, struct task_marked *record)
 struct hash alias_list_name(const struct store_task *task, enum task_kind of, enum task_list kind)
 {
 	struct hasher hasher;
-	struct hash name;
 
 	hasher_init(&hasher);
 	hasher_add(&hasher, &task->runs[of].task, HASH_SIZE);
@@ -273,8 +247,7 @@ struct hash alias_list_name(const struct store_task *task, enum task_kind of, en
 		hasher_add(&hasher, &task->content, HASH_SIZE);
 	else if (task->target)
 		hasher_add_number(&hasher, (uint64_t)task->target);
-	hasher_end(&hasher, &name);
-	return name;
+	return hasher_result(&hasher);
 }
 
 struct alias alias_proof(enum proof_kind kind, const struct hash *of, int64_t by,

@@ -16,19 +16,6 @@
 enum { RETRIES_MAX = 16 };
 enum { PARENTS_MAX = 16, DECODED_MAX = 16 * 1024 * 1024, SCRATCH_MAX = 64 * 1024 * 1024 };
 
-/* The store is below the HTTP codec, and stored lines are well formed. */
-static struct str header_value(struct str lines, struct str name)
-{
-	struct str line;
-
-	while (str_split(&lines, '\n', &line)) {
-		if (str_equal_nocase(str_cut(line, str_find(line, ':')), name))
-			return str_trim(
-				str_from_index(str_cut(line, str_find(line, '\r')), name.len + 1));
-	}
-	return STR("");
-}
-
 /* The search for the DELETE of what one write created. */
 struct search {
 	struct ledger *ledger;
@@ -73,13 +60,13 @@ static bool read_names(struct search *search, struct buf *decoded)
 	struct str body;
 	bool has_id;
 
-	creation_add_name(names, header_value(answer->headers, STR("Location")), CREATION_OWN,
+	creation_add_name(names, text_header_value(answer->headers, STR("Location")), CREATION_OWN,
 			  &search->mem);
 	if (!has_default_reference(search->record))
 		creation_add_name(names, search->record->reference, CREATION_OWN, &search->mem);
 	creation_add_name(names, search->record->resource, CREATION_VALUE, &search->mem);
 	has_id = names->count > 0;
-	if (coding_decode(header_value(answer->headers, STR("Content-Encoding")), answer->body,
+	if (coding_decode(text_header_value(answer->headers, STR("Content-Encoding")), answer->body,
 			  DECODED_MAX, decoded, &body, &unused) != 0)
 		return has_id;
 	if (add_json_names(search, body))
