@@ -5,7 +5,6 @@
  * found by its origin, a digest of key and request. The first operation of an origin is in the
  * token index, which costs no random write; the rare later ones are found by a scan.
  */
-#include "store/logic/repeat/evidence.h"
 #include "store/logic/repeat/task_list.h"
 
 enum {

@@ -28,21 +28,20 @@ static int read_identical(struct ledger *ledger, const struct store_command *com
 	return r;
 }
 
-/* The alias by content that leads to `record`; out->op is 0 if newer operations have them all. */
-static int find_alias(struct ledger *ledger, const struct store_command *command,
-		      const struct store_operation *record, struct request_alias *out)
+/* The alias by content that leads to `op`; out->op is 0 if newer operations have them all. */
+static int find_alias(struct ledger *ledger, const struct store_command *command, int64_t op,
+		      struct request_alias *out)
 {
 	int r = read_similar(ledger, command, out);
 
-	if (r == 0 && out->op != id_op(&record->id))
+	if (r == 0 && out->op != op)
 		r = match_read(ledger, command, ALIAS_IDENTICAL, out);
 	for (enum alias_kind kind = ALIAS_SERVER;
-	     r == 0 && out->op != id_op(&record->id) && kind < ALIAS_STORED_KINDS; kind++)
+	     r == 0 && out->op != op && kind < ALIAS_STORED_KINDS; kind++)
 		r = match_read(ledger, command, kind, out);
-	for (unsigned slot = 0;
-	     r == 0 && out->op != id_op(&record->id) && slot < STORE_DISPLACED_MAX; slot++)
+	for (unsigned slot = 0; r == 0 && out->op != op && slot < STORE_DISPLACED_MAX; slot++)
 		r = alias_read(ledger, alias_displaced(command, slot, out));
-	if (out->op != id_op(&record->id))
+	if (out->op != op)
 		*out = (struct request_alias){0};
 	return r;
 }
@@ -95,7 +94,7 @@ static int match_again(struct ledger *ledger, struct store_command *command,
 		return r;
 	r = ledger_read_own(ledger, command, &command->claim.repeat.named, out_record);
 	if (r == 0)
-		r = find_alias(ledger, command, *out_record, &alias);
+		r = find_alias(ledger, command, id_op(&(*out_record)->id), &alias);
 	if (r == 0 && confirmation_runs(command, *out_record, &alias))
 		*out_record = NULL;
 	return r;
@@ -235,7 +234,7 @@ int match_mcp_describe(struct ledger *ledger, struct store_command *command)
 	struct store_earlier *earlier = &command->claim.earlier;
 	struct store_place place = {0};
 	struct request_alias alias;
-	int r = find_alias(ledger, command, command->record, &alias);
+	int r = find_alias(ledger, command, id_op(&command->record->id), &alias);
 
 	if (r == 0)
 		r = ledger_read_server(ledger, command, id_op(&command->record->id), &place);

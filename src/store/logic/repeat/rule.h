@@ -50,8 +50,7 @@ struct repeat_facts {
 	bool is_unscoped;      /* it was stored by a release that recorded no scope */
 	bool is_other_caller;  /* its account, address or headers hide it from this request */
 	bool has_other_key;    /* it is a similar tool call, with another key in its arguments */
-	bool is_separate; /* under another key or credential, it is awaited or a delivered success
-			   */
+	bool is_separate;      /* with another key or credential: awaited, or a delivered success */
 	bool is_same_connection;
 	bool is_resumable; /* it is a failed tool call, whose HTTP writes can safely be finished */
 

@@ -397,18 +397,6 @@ static int match_forgotten(const struct task_walk *content, struct store_command
 	return r;
 }
 
-static int match_reclaimed(struct task_walk *content, struct task_walk *route,
-			   struct store_command *command, struct store_operation **out_record)
-{
-	int r = task_reclaim(content);
-
-	if (r != 0)
-		return failure_of(r);
-	r = match_identical(content, route, command, out_record);
-	command->claim.earlier.task.was_misdirected = *out_record != NULL;
-	return r;
-}
-
 /* Like match_identical(), but also decides the writes that no route holds. */
 static int match_content(struct task_walk *content, struct task_walk *route,
 			 struct store_command *command, struct store_operation **out_record)
@@ -419,9 +407,13 @@ static int match_content(struct task_walk *content, struct task_walk *route,
 
 	if (r == 0)
 		r = match_identical(content, route, command, out_record);
-	if (r == 0 && content->of == TASK_OF_RUN)
-		r = match_reclaimed(content, route, command, out_record);
 	if (r != 0 || content->of != TASK_OF_RUN)
+		return r;
+	r = task_reclaim(content);
+	if (r == 0)
+		r = match_identical(content, route, command, out_record);
+	command->claim.earlier.task.was_misdirected = *out_record != NULL;
+	if (r != 0 && r != STORE_ABSENT)
 		return r;
 	if (!content->credential || content->head.op)
 		return match_forgotten(content, command);

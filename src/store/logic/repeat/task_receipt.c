@@ -34,23 +34,18 @@ static int release(struct ledger *ledger, const struct store_receipt *receipt, e
 	return alias_write(ledger, alias);
 }
 
-/* The list must last as long as its newest success. */
-static int extend(struct task_walk *walk, int64_t op)
-{
-	if (!walk->head.op || walk->head.op >= op)
-		return 0;
-	walk->head.op = op;
-	return alias_write(walk->ledger, alias_task_head(&walk->list, &walk->head));
-}
-
 /* A run that replays in order keeps its cursor up to date, so its first new write is as quick. */
 static int follow_receipt(struct task_walk *walk, const struct store_operation *record,
 			  bool is_read)
 {
 	int r = 0;
 
-	if (record->state == STATE_COMPLETED && task_remembers(walk->of, record))
-		r = extend(walk, id_op(&record->id));
+	/* The list must last as long as its newest success. */
+	if (record->state == STATE_COMPLETED && task_remembers(walk->of, record) && walk->head.op &&
+	    walk->head.op < id_op(&record->id)) {
+		walk->head.op = id_op(&record->id);
+		r = alias_write(walk->ledger, alias_task_head(&walk->list, &walk->head));
+	}
 	if (r == 0 && is_read && walk->kind == LIST_ROUTE && !walk->is_exact)
 		r = task_walk_on(walk);
 	if (!is_read && walk->position != TASK_ROUTE_CLEARED)
