@@ -216,6 +216,7 @@ int match_mcp_displace(struct ledger *ledger, const struct store_command *comman
 		    is_dropped_before(&kept[slot], &kept[chosen]))
 			chosen = slot;
 	}
+	require(chosen < STORE_DISPLACED_MAX);
 	return alias_write(ledger, alias_displaced(command, chosen, &newest));
 }
 

@@ -295,6 +295,7 @@ int receipts_take_permit(struct ledger *ledger, int64_t op, int64_t run)
 		r = alias_read(ledger, alias_permit(&id, &permit));
 	if (r != 0 || !permit.op || (permit.taken_by && run != PERMIT_USED))
 		return r != 0 ? r : STORE_ABSENT;
+	require(run != 0);
 	permit.taken_by = run;
 	return alias_write(ledger, alias_permit(&id, &permit));
 }

@@ -9,6 +9,8 @@
  */
 #include "store/logic/repeat/rule.h"
 
+#include "base/err.h"
+
 static struct repeat_decision row(enum repeat_reason reason, enum repeat_verdict verdict)
 {
 	return (struct repeat_decision){.reason = reason, .verdict = verdict};
@@ -206,6 +208,8 @@ struct repeat_decision repeat_decide(const struct repeat_facts *it)
 {
 	const struct repeat_decision found = any_match(it);
 
+	require(found.verdict != REPEAT_REPLAY || !it->is_open);
+	require(found.verdict != REPEAT_REPLAY || it->task.matches || is_same_write(it));
 	if (found.verdict == REPEAT_RUN)
 		return found;
 	if (is_only_observed(it))

@@ -15,6 +15,7 @@ static int take_permit(struct task_walk *route, struct store_command *command, i
 	struct store_operation record = {0};
 	int r = route->ledger->rows->operation_get(route->ledger, op, NULL, &record);
 
+	require(route->kind == LIST_ROUTE);
 	if (r == 0 && !(repeat->match != MATCH_CONTENT && operation_is_terminal(record.state) &&
 			operation_id_equal(&repeat->named, &record.id)))
 		r = receipts_take_permit(route->ledger, op, route->run);
@@ -136,6 +137,7 @@ static int find_identical(struct task_walk *content, struct store_claim *claim)
 	struct task_entry *entry = &content->entry;
 	int is_unused = false, counts, r = 0;
 
+	require(content->kind != LIST_ROUTE);
 	*entry = (struct task_entry){0};
 	if (task->key && content->head.op)
 		r = read_key(content);
@@ -273,6 +275,7 @@ static int reserve(struct task_walk *content, struct store_command *command,
 	struct task_replay replay = {0};
 	int r = 0;
 
+	require(content->entry.op);
 	if (command->claim.earlier.task.obstacle)
 		return 0;
 	/* Its own key will find it again, so no other key may have it. */
@@ -312,6 +315,7 @@ static int match_entry(struct task_walk *content, struct task_walk *route,
 	int r = set_match(content, command, entry->op, is_held ? TASK_OTHER_KEY : TASK_REPLAYABLE,
 			  out_record);
 
+	require(entry->run != content->run);
 	if (r == EARLIER_DELETED) { /* a later entry may have created the item again */
 		r = task_replace(content->ledger, entry->op, false);
 		return r < 0 ? r : STORE_MORE;
@@ -496,5 +500,6 @@ int task_match(struct ledger *ledger, struct store_command *command,
 		if (is_searched(repeat, of) && !routes[of].is_exact)
 			r = match_route(&routes[of], command, out_record);
 	}
+	require(r <= 0 || r == STORE_MORE || r == SEARCH_DECIDED);
 	return r == SEARCH_DECIDED ? 0 : r;
 }

@@ -216,6 +216,7 @@ int64_t task_walk_recent(const struct task_walk *walk)
 
 int task_walk_read_last(const struct task_walk *walk, int64_t skipped, struct task_entry *out)
 {
+	require(skipped < walk->head.length);
 	return alias_read(walk->ledger,
 			  alias_task_entry(&walk->list, walk->head.length - 1 - skipped, out));
 }
@@ -263,6 +264,7 @@ static int append(struct task_walk *walk, const struct store_command *claim)
 	struct task_head *head = &walk->head;
 	int head_counts, r = 0;
 
+	require(walk->run != TASK_EVERY_RUN);
 	if (!head->op)
 		head->credential = entry.credential;
 	else if (walk->kind == LIST_CONTENT)

@@ -15,6 +15,7 @@ int task_count_hold(struct ledger *ledger, const struct store_task *task, int64_
 	const struct alias alias = alias_task_holds(op, use, &holds);
 	int r = alias_read(ledger, alias);
 
+	require(use != PERMIT_REPLACEMENT);
 	if (r < 0 || (holds.count && holds.last == (write ^ task->key)))
 		return r;
 	holds = (struct task_holds){op, holds.count + 1, write ^ task->key};

@@ -62,6 +62,7 @@ static int store_receipt(struct ledger *ledger, const struct store_receipt *rece
 	struct task_walk walks[LIST_KINDS];
 	struct task_mark mark = {op, .credential = receipt->task->credential};
 
+	require(run != TASK_EVERY_RUN);
 	if (was_read < 0)
 		return was_read;
 	is_read |= was_read && !receipt->is_correction; /* another request of the run got it */
