@@ -101,7 +101,7 @@ static int check_running(struct ledger *ledger, struct store_command *command)
 				      .of = STATE_RUNNING};
 	bool *is_overlapped = &command->claim.earlier.is_overlapped;
 	struct row_hit hits[RUNNING_MAX];
-	int count = ledger->rows->scan(ledger, &scan, hits, RUNNING_MAX), r = count;
+	int count = ledger->rows->scan(ledger, &scan, hits, RUNNING_MAX), r = failure_of(count);
 
 	*is_overlapped = count == RUNNING_MAX;
 	for (int i = 0; i < count && r >= 0 && !*is_overlapped; i++) {
@@ -111,7 +111,7 @@ static int check_running(struct ledger *ledger, struct store_command *command)
 				 (command->claim.repeat.digests->is_one_user ||
 				  str_equal(older->account, record->account));
 	}
-	return r;
+	return failure_of(r);
 }
 
 static int check_followed(struct ledger *ledger, struct store_command *command)

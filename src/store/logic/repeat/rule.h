@@ -87,8 +87,7 @@ struct repeat_facts {
 		bool names_it;	       /* this tool call confirms a repeat of it */
 		bool is_of_newest;     /* no newer operation has that call's content */
 		bool has_business_key; /* that call has one */
-		bool came_later; /* this write belongs to a call that was confirmed after it began
-				  */
+		bool came_later;       /* this write's tool call was confirmed after it began */
 	} confirmation;
 
 	struct {

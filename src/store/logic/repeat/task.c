@@ -381,12 +381,11 @@ static int is_forgotten(const struct task_walk *content, const struct task_entry
 /* SEARCH_DECIDED: the write was sent before and has no result, so it is no rewording. */
 static int match_forgotten(const struct task_walk *content, struct store_command *command)
 {
-	const struct store_task *task = content->task;
+	bool has_chosen_key = content->task->key && !content->task->is_key_random;
 	int r = 0;
 
 	for (int64_t i = 0; r == 0 && i < task_walk_recent(content); i++) {
-		enum repeat_again again =
-			task->key && !task->is_key_random ? AGAIN_OTHER_KEY : AGAIN_NONE;
+		enum repeat_again again = has_chosen_key ? AGAIN_OTHER_KEY : AGAIN_NONE;
 		struct task_entry entry;
 		int is_gone;
 

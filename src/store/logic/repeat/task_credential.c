@@ -97,10 +97,10 @@ static int note_users(const struct task_walk *content, int64_t op)
 {
 	struct task_entry previous = {0};
 	struct task_user user = {op};
+	int64_t own = content->task->credential, count = task_walk_recent(content);
 	int r = 0;
 
-	for (int64_t i = 0; r == 0 && previous.run != content->run && i < task_walk_recent(content);
-	     i++)
+	for (int64_t i = 0; r == 0 && previous.run != content->run && i < count; i++)
 		r = task_walk_read_last(content, i, &previous);
 	if (r == 0 && previous.run != content->run) {
 		struct task_mark replay;
@@ -114,9 +114,7 @@ static int note_users(const struct task_walk *content, int64_t op)
 	r = alias_write(content->ledger,
 			alias_task_user(&content->list, previous.credential, &user));
 	return r < 0 ? r
-		     : alias_write(
-			       content->ledger,
-			       alias_task_user(&content->list, content->task->credential, &user));
+		     : alias_write(content->ledger, alias_task_user(&content->list, own, &user));
 }
 
 int task_note_credential(struct task_walk *content, int64_t op)
