@@ -362,7 +362,12 @@ static enum step uncertain(struct request *request)
 	request->must_settle = request->epoch > 0;
 	request->is_untried = true;
 	request->event = EVENT_NOT_SENT;
-	return store_unavailable(request);
+	if (!request->command.operation.is_dispatched && !policy_first_look_ms(&request->policy))
+		return store_unavailable(request);
+	request->result.outcome = OUTCOME_UNKNOWN;
+	return request_problem(request, PROBLEM_STORE_UNAVAILABLE,
+			       "This write may have been stored, and may still be sent. To find "
+			       "out, retry it unchanged.");
 }
 
 /* The store ignores those of the matches that are not identical, and all after the first that is.

@@ -327,6 +327,8 @@ static struct str describe(struct mcp_call *call, const struct request_result *r
 		describe_repeat(&out, call, result, id);
 	else if (result->is_replay || outcome == OUTCOME_CREATED)
 		describe_end(&out, call, result, id);
+	else if (outcome == OUTCOME_UNKNOWN && result->problem.problem == PROBLEM_STORE_UNAVAILABLE)
+		problem_message(&out, &result->problem);
 	else if (outcome == OUTCOME_UNKNOWN && may_simply_run_again(call))
 		describe_idempotent_unknown(&out, call);
 	else if (outcome == OUTCOME_UNKNOWN)
