@@ -48,6 +48,7 @@ static const struct {
 	[STOPS_IF_HELD] = {"stops_if_held", LEVEL_CLIENT},
 	[API_KEYS] = {"api_keys", LEVEL_CLIENT},
 	[RECORD] = {"record", LEVEL_CLIENT},
+	[TOOLS] = {"tools", LEVEL_CLIENT},
 	[SDK] = {"sdk", LEVEL_CLIENT},
 	[AMOUNT] = {"amount", LEVEL_STEP},
 	[SHOP] = {"shop", LEVEL_STEP},

@@ -55,6 +55,7 @@ enum option {
 	/* of a client with declared rules (see declared/declared.h) */
 	API_KEYS, /* of the first client: accounts come from the gateway's API keys */
 	RECORD,	  /* likewise: `undeclared: record` */
+	TOOLS,	  /* likewise, with API keys: an action is an MCP tool if it can be */
 	SDK,	  /* it takes any 2xx for a success */
 	/* of its step */
 	AMOUNT,
@@ -67,7 +68,7 @@ enum option {
 	RETRY_OF, /* with a new key, it names the previous operation */
 	NEW_RUN,
 	WAIT,	    /* with `Prefer: wait` */
-	FORBIDDEN,  /* the upstream returns 403 */
+	FORBIDDEN,  /* the upstream returns 403; 2: it returns 200 with an error */
 	FAIL_EARLY, /* it returns an error at once, and executes the write later */
 	OUTAGE,	    /* it then refuses connections for this long */
 	BAD_SEARCH,

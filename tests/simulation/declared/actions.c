@@ -11,6 +11,7 @@ static const struct declared_action actions[] = {
 	{{"order", GUARDED, "POST", .has_probe = true}, .unique_ms = 6000},
 	{{"bill", GUARDED, "POST", .deduplicates = true}, .unique_ms = 6000},
 	{{"ship", GUARDED, "POST"}, .unique_ms = 2000, .is_global = true},
+	{{"clear", GUARDED, "POST"}, .unique_ms = 6000, .opens_budget = true, .is_job = true},
 	{{"refund", GUARDED, "POST"}, .spends_budget = true},
 	{{"rebate", GUARDED, "POST", .has_probe = true}, .spends_budget = true, .has_outbox = true},
 	{{"credit", GUARDED, "POST"}, .spends_budget = true, .approval = OVER_THRESHOLD},
@@ -20,6 +21,7 @@ static const struct declared_action actions[] = {
 	 .queues = true},
 	{{"revert", GUARDED, "POST"}, .lock = "site", .is_global = true},
 	{{"scale", GUARDED, "POST", .deduplicates = true}, .lock = "site", .is_global = true},
+	{{"roll", GUARDED, "POST"}, .lock = "site", .is_global = true, .is_job = true},
 	{{"promote", GUARDED, "POST"},
 	 .lock = "site",
 	 .is_global = true,
@@ -30,7 +32,9 @@ static const struct declared_action actions[] = {
 	{{"wire", GUARDED, "POST"}, .unique_ms = 6000, .approval = OVER_THRESHOLD},
 	{{"withdraw", GUARDED, "POST", .has_probe = true}, .approval = OVER_THRESHOLD},
 	{{"grant", GUARDED, "POST"}, .approval = ON_FIRST_USE},
-	{{"invite", GUARDED, "POST"}, .approval = ON_FIRST_USE},
+	{{"invite", GUARDED, "POST"}, .approval = ON_FIRST_USE_OR_OVER},
+	{{"export", GUARDED, "POST"}, .approval = AFTER_NEW_POLICY},
+	{{"publish", GUARDED, "POST"}, .approval = AFTER_NEW_POLICY, .has_outbox = true},
 };
 
 const struct endpoint *declared_route_named(struct str name)
@@ -51,45 +55,80 @@ bool script_is_declared(const struct script *script)
 	return line->route && declared_route_named(str_from(line->route->name));
 }
 
+bool is_tool(const struct declared_action *action)
+{
+	return declared.has_tools && !action->route.has_probe && !action->route.deduplicates &&
+	       !action->is_job;
+}
+
 #define ADD(text, ...) (text = text_of("%s    %s\n", text, text_of(__VA_ARGS__).at).at)
 
 static const char *approval_condition(enum approval_condition approval)
 {
 	if (approval == ALWAYS_BY_TWO_OPERATORS)
 		return "always, approvers: 2, by: {roles: [operator]}";
+	if (approval == AFTER_NEW_POLICY)
+		return "always";
 	if (approval == ON_FIRST_USE)
 		return "[{first_use: agent}]";
-	return text_of("[{field: amount, over: %d, currency: EUR}, {field: shop, is: south}]",
-		       declared.policy_changed ? NEW_THRESHOLD : THRESHOLD)
+	return text_of("[{field: amount, over: %d, currency: EUR}, {field: shop, is: south}%s]",
+		       declared.policy_changed ? NEW_THRESHOLD : THRESHOLD,
+		       approval == ON_FIRST_USE_OR_OVER ? ", {first_use: agent}" : "")
 		.at;
+}
+
+/* A queued call loses its trace ID, so an argument outside the fingerprint numbers it. */
+#define TOOL_FIELDS "shop: {type: string}, sent: {type: integer, server_assigned: true}"
+
+static const char *interface_of(const struct declared_action *action)
+{
+	const char *name = action->route.name, *text = text_of("  %s:\n", name).at;
+	const char *result = is_tool(action) ? "/structuredContent" : "";
+
+	if (is_tool(action)) {
+		ADD(text, "tool: bank/%s", name);
+	} else {
+		ADD(text, "route: POST /%s/{shop}", name);
+		ADD(text, "headers: [X-Region]");
+	}
+	ADD(text, "unknown_fields: keep");
+	ADD(text, "fields: {amount: {type: money, currency: currency, required: true},");
+	ADD(text, "  currency: {type: string, required: true}, item: {type: integer},");
+	ADD(text, "  version: {type: integer}, payment: {type: string, required: true}%s}",
+	    is_tool(action) ? ", " TOOL_FIELDS : "");
+	ADD(text, "failed_when: [{at: %s/error, is: declined}]", result);
+	if (!is_tool(action))
+		ADD(text, "unknown_when: [{at: /error, is: internal}]");
+	else if (!action->unique_ms && !action->lock && !action->spends_budget)
+		ADD(text, "errors: unknown");
+	if (action->opens_budget)
+		ADD(text, "opens_budget: {id: response%s/id, amount: amount, for: %dms}", result,
+		    BUDGET_MS);
+	if (action->is_job) {
+		ADD(text, "job: {state: /status, completed: [done], failed: [broken],");
+		ADD(text, "  every: 100ms, give_up: 1s}");
+	}
+	return text;
 }
 
 static const char *declaration_of(const struct declared_action *action)
 {
-	const char *name = action->route.name, *text = text_of("  %s:\n", name).at;
+	const char *name = action->route.name, *text = interface_of(action);
 	const char *scope = action->is_global ? "global" : "account";
 
-	ADD(text, "route: POST /%s/{shop}", name);
-	ADD(text, "headers: [X-Region]");
-	ADD(text, "unknown_fields: keep");
-	ADD(text, "fields: {amount: {type: money, currency: currency, required: true},");
-	ADD(text, "  currency: {type: string, required: true}, item: {type: integer},");
-	ADD(text, "  version: {type: integer}, payment: {type: string, required: true}}");
 	if (action->has_outbox)
 		ADD(text, "dispatch: outbox");
 	if (action->unique_ms)
 		ADD(text, "unique: {by: [shop, item], ignore_case: [shop], for: %dms, scope: %s}",
 		    action->unique_ms, scope);
-	if (action->opens_budget)
-		ADD(text, "opens_budget: {id: response/id, amount: amount, for: %dms}", BUDGET_MS);
 	if (action->spends_budget)
 		ADD(text, "budget: {of: payment, amount: amount}");
 	if (action->lock)
-		ADD(text,
-		    "lock: {on: [shop], resource: %s, scope: %s, held: %s, fencing: X-Fence%s}",
-		    action->lock, scope, action->queues ? "queue" : "refuse",
+		ADD(text, "lock: {on: [shop], resource: %s, scope: %s, held: %s%s%s}", action->lock,
+		    scope, action->queues ? "queue" : "refuse",
+		    is_tool(action) ? "" : ", fencing: X-Fence",
 		    action->has_version ? ", version: version" : "");
-	if (action->approval)
+	if (action->approval && (action->approval != AFTER_NEW_POLICY || declared.policy_changed))
 		ADD(text, "approval: {when: %s, expires: %dms, reversible: %s}",
 		    approval_condition(action->approval), APPROVAL_MS,
 		    declared.policy_changed ? "false" : "true");
@@ -116,11 +155,14 @@ const char *declared_configuration(void)
 			"outbox: {first_pause: 100ms, attempts: 4}\n"
 			"tokens: {max_wait: 1s, retention: %dms, tombstones: %dms}\n"
 			"upstreams: {default: {url: 'http://" UPSTREAM_HOST "', timeout: %dms}}\n"
-			"accounts: {from: %s}\n%s"
+			"accounts: {from: %s}\n%s%s"
 			"actions:\n",
 			RETENTION_MS, TOMBSTONE_MS, ACTION_TIMEOUT_MS,
 			declared.has_api_keys ? "key" : accounts,
-			declared.records ? "undeclared: record\n" : "");
+			declared.records ? "undeclared: record\n" : "",
+			declared.has_tools ? "mcp_servers: {bank: {upstream: default}}\n"
+					     "mcp: {wait: 400ms, timeout: 300ms}\n"
+					   : "");
 
 	for (int i = 0; i < COUNT_OF(actions); i++) {
 		if (!actions[i].is_undeclared)

@@ -122,7 +122,12 @@ static bool needs_approval(const struct sent *request)
 		return true;
 	if (request->action->approval == ON_FIRST_USE)
 		return !is_known_agent(request);
-	if (request->action->approval == OVER_THRESHOLD)
+	if (request->action->approval == ON_FIRST_USE_OR_OVER && !is_known_agent(request))
+		return true;
+	if (request->action->approval == AFTER_NEW_POLICY)
+		return is_in_force(declared.policy_changed, request->at);
+	if (request->action->approval == OVER_THRESHOLD ||
+	    request->action->approval == ON_FIRST_USE_OR_OVER)
 		return request->part[PART_AMOUNT] > threshold || request->part[PART_CURRENCY] ||
 		       request->part[PART_SHOP] == SHOP_COUNT - 1;
 	return request->action->approval == ALWAYS_BY_TWO_OPERATORS;
@@ -150,15 +155,16 @@ void check_review(const struct sent *request, struct str shown)
 {
 	const int *part = request->part;
 	const struct str expected[] = {
-		text_of("\"%s\"", request->target.at),
 		text_of("wording %d", part[PART_MEMO]),
 		text_of("%d.%02d %s", part[PART_AMOUNT] / 100, part[PART_AMOUNT] % 100,
 			part[PART_CURRENCY] ? "USD" : "EUR"),
+		/* A tool call has none of these. */
+		text_of("\"%s\"", request->target.at),
 		text_of("\"r%d\"", part[PART_REGION]),
 		part[PART_TENANT] ? STR("acct_1") : request->target,
 	};
 
-	for (int i = 0; i < COUNT_OF(expected); i++) {
+	for (int i = 0; i < (is_tool(request->action) ? 2 : COUNT_OF(expected)); i++) {
 		if (!str_contains(shown, expected[i]))
 			violate(misleading, text_of("it does not show %s", expected[i].at));
 	}

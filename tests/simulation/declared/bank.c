@@ -13,6 +13,7 @@ struct call {
 	struct socket *socket;
 	struct sent *request;
 	const int *fault;
+	struct str body;
 };
 
 void bank_reveal(struct sent *effect)
@@ -37,14 +38,25 @@ static const char *json_of(const struct sent *effect)
 		.at;
 }
 
+static void send_status(const struct call *call, int status, const char *headers, const char *body)
+{
+	if (is_tool(call->request->action))
+		tools_respond(call->socket, call->body, status, body);
+	else
+		upstream_send(call->socket, status, headers, body);
+}
+
 /* `choice` selects a status that leaves the outcome open. */
 static void send_error(const struct call *call, int choice)
 {
-	static const int statuses[] = {408, 500, 502, 503, 504};
+	static const int statuses[] = {408, 500, 502, 503, 504, 422};
 	int status = statuses[choice % COUNT_OF(statuses)];
 
+	if (status == 422 && call->request->action->is_undeclared)
+		status = 500;
+
 	trace("upstream", "returns %d for #%d", status, call->request->number);
-	upstream_send(call->socket, status, "", "{}");
+	send_status(call, status, "", status == 422 ? "{\"error\":\"internal\"}" : "{}");
 }
 
 static void respond(const struct call *call, struct sent *effect, const char *headers)
@@ -60,8 +72,34 @@ static void respond(const struct call *call, struct sent *effect, const char *he
 		count("upstream: executes after the gateway has left");
 	} else {
 		bank_reveal(effect);
-		upstream_send(call->socket, 201, headers, json_of(effect));
+		send_status(call, 201, headers, json_of(effect));
 	}
+}
+
+static bool reports_job(const struct call *call)
+{
+	return call->request->action->is_job && !call->fault[LOSE_REQUEST] &&
+	       !call->fault[LOSE_RESPONSE];
+}
+
+static void send_job(struct socket *socket, int status, struct sent *job)
+{
+	const char *state = job->executed ? "done" : job->in_progress ? "working" : "broken";
+
+	trace("upstream", "says that the job of #%d is %s", job->number, state);
+	count(text_of("upstream: a job is %s", state).at);
+	if (job->executed)
+		bank_reveal(job);
+	upstream_send(socket, status, text_of("Location: /jobs/%d\r\n", job->number).at,
+		      text_of("{\"status\":\"%s\",%s", state, json_of(job) + 1).at);
+}
+
+static void poll_job(struct socket *socket, struct sent *job)
+{
+	if (now() < job->searchable)
+		upstream_send(socket, job->number % 2 ? 404 : 503, "", "{}");
+	else
+		send_job(socket, 200, job);
 }
 
 static void execute(void *argument)
@@ -79,7 +117,7 @@ static void execute(void *argument)
 		request->executed = now();
 		check_failures();
 	}
-	if (!call->fault[FAIL_EARLY])
+	if (!call->fault[FAIL_EARLY] && !reports_job(call))
 		respond(call, request, "");
 }
 
@@ -115,7 +153,10 @@ static void begin_write(struct call *call)
 
 	if (fault[RATE_LIMIT] || fault[FORBIDDEN]) {
 		trace("upstream", "refuses #%d", request->number);
-		upstream_send(call->socket, fault[RATE_LIMIT] ? 429 : 403, "", "{}");
+		if (fault[FORBIDDEN] == 2 && !request->action->is_undeclared && !holder)
+			send_status(call, 200, "", "{\"error\":\"declined\"}");
+		else
+			send_status(call, fault[RATE_LIMIT] ? 429 : 403, "", "{}");
 	} else if (holder && holder->in_progress) {
 		upstream_send(call->socket, 409, "", "{}");
 	} else if (holder) {
@@ -128,15 +169,20 @@ static void begin_write(struct call *call)
 		event_after(MIN(fault[LATENCY], SETTLE_MS - 10) * MS, execute, call);
 		if (fault[FAIL_EARLY])
 			send_error(call, fault[FAIL_EARLY]);
+		else if (reports_job(call))
+			send_job(call->socket, 202, request);
 	}
 }
 
 static void receive_write(struct socket *socket, struct str message)
 {
-	int number = number_after(str_from_index(http_header(message, "traceparent"), 29), "0");
+	int number = number_after(str_after(message, STR("traceparent")),
+				  "00-00000000000000000000000000");
 	struct call *call = scratch(sizeof(*call));
 	struct sent *request;
 
+	if (!number)
+		number = number_after(message, "\"sent\":");
 	require(number);
 	request = &declared.requests[number - 1];
 	trace("upstream", "receives #%d", number);
@@ -148,7 +194,7 @@ static void receive_write(struct socket *socket, struct str message)
 	request->fence = number_after(message, "X-Fence: ");
 	if (!request->arrivals++)
 		request->arrived = now();
-	*call = (struct call){socket, request, faults_of(request)};
+	*call = (struct call){socket, request, faults_of(request), http_body(message)};
 	declared.outage_until = MAX(declared.outage_until, now() + call->fault[OUTAGE] * MS);
 	begin_write(call);
 }
@@ -204,7 +250,12 @@ static void on_request(void *socket)
 {
 	struct str message = http_take(socket);
 
-	if (str_starts_with(message, STR("GET ")))
+	if (str_starts_with(message, STR("POST / ")) &&
+	    tools_answer_handshake(socket, http_body(message)))
+		return;
+	if (str_starts_with(message, STR("GET /jobs/")))
+		poll_job(socket, &declared.requests[number_after(message, "/jobs/") - 1]);
+	else if (str_starts_with(message, STR("GET ")))
 		search(socket, message);
 	else if (str_starts_with(message, STR("DELETE ")))
 		undo(socket, message);

@@ -31,9 +31,10 @@ static struct socket *send_message(struct client *client, struct str method_and_
 
 	socket->owner = owner;
 	socket_write(socket,
-		     text_of("%s HTTP/1.1\r\nHost: " UPSTREAM_HOST "\r\n"
+		     text_of("%s HTTP/1.1\r\nHost: %s\r\n"
 			     "Authorization: Bearer account-%d-token-%d\r\n%s%s%s",
-			     method_and_path.at, client->account, api_key ? 0 : client->token,
+			     method_and_path.at, declared.has_tools ? "localhost" : UPSTREAM_HOST,
+			     client->account, api_key ? 0 : client->token,
 			     api_key ? text_of("Counterfoil-Key: %s\r\n", api_key).at : "",
 			     client->line->option[SDK] ? "User-Agent: acme-sdk/2\r\n" : "",
 			     rest.at));
@@ -124,7 +125,13 @@ static void read_response(struct sent *request, struct str response)
 	request->state = http_header(response, "Operation-State");
 	request->outcome = http_header(response, "Operation-Outcome");
 	request->problem = str_after(unquoted(SPAN_AT(body, "type")), STR(":problem:"));
-	request->result = status / 100 == 2 ? effect : NULL;
+	if (is_tool(request->action) && status == 200)
+		status = tools_read_response(request, body);
+	else if (status == 200 && span_is(SPAN_AT(body, "error"), "declined"))
+		status = 403;
+	else if (status == 202 && effect && str_equal(request->state, STR("completed")))
+		status = 201; /* a job has finished */
+	request->result = status == 200 || status == 201 ? effect : NULL;
 	if (request->operation.len && !request->seen_wall)
 		request->seen_wall = wall_now();
 	label = request->problem.len ? request->problem : request->outcome;
@@ -161,8 +168,9 @@ static void change_course(struct sender *sender, const int *option)
 	next->part[PART_MEMO] += option[REWORD] ? 2 : 0;
 	if ((option[REWORD] || option[NEW_KEY]) && next->key.len) {
 		next->key = key_numbered(step_number(client->attempt));
-		next->retry_of =
-			option[RETRY_OF] && sender->latest ? sender->latest->operation : STR("");
+		next->retry_of = option[RETRY_OF] && sender->latest && !is_tool(next->action)
+					 ? sender->latest->operation
+					 : STR("");
 	}
 	if (option[NEW_TOKEN] && client->token < TOKEN_COUNT - 1) {
 		trace(client->name, "has a new token");
@@ -182,7 +190,8 @@ static void change_part(struct sent *request, enum part part)
 	const struct declared_action *action = request->action;
 
 	if ((part == PART_TENANT && (action->lock || action->spends_budget)) ||
-	    (part == PART_REGION && action->is_undeclared))
+	    (part == PART_REGION && action->is_undeclared) ||
+	    (part >= PART_QUERY && is_tool(action)))
 		part = PART_MEMO;
 	request->part[part]++;
 	request->part[PART_SHOP] %= SHOP_COUNT;
@@ -198,6 +207,7 @@ static struct str compose(struct sent *request)
 {
 	static const char *const shops[SHOP_COUNT] = {"north", "North", "south"};
 	const int *part = request->part;
+	struct str content;
 
 	request->target = text_of("/%s/%s%s", request->action->route.name, shops[part[PART_SHOP]],
 				  part[PART_QUERY] ? "?express=1" : "");
@@ -206,15 +216,23 @@ static struct str compose(struct sent *request)
 			"\"memo\":\"wording %d\",\"version\":%d,\"payment\":\"effect-%d\"}",
 			part[PART_AMOUNT], part[PART_CURRENCY] ? "USD" : "EUR", part[PART_ITEM],
 			part[PART_MEMO], part[PART_VERSION], part[PART_PAYMENT]);
+	if (is_tool(request->action)) {
+		request->body = text_of("{\"shop\":\"%s\",\"sent\":%d,%s", shops[part[PART_SHOP]],
+					request->action->is_undeclared ? 0 : request->number,
+					request->body.at + 1);
+		content = tools_request(request);
+	} else {
+		content = text_of("Content-Length: %zu\r\n\r\n%s", request->body.len,
+				  request->body.at);
+	}
 	return text_of("traceparent: 00-%032d-0000000000000001-01\r\nCounterfoil-Step: %d\r\n"
 		       "X-Region: r%d\r\n%s%s%s%s"
-		       "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
+		       "Content-Type: application/json\r\n%s",
 		       request->number, request->number, part[PART_REGION],
 		       part[PART_TENANT] ? "Stripe-Account: acct_1\r\n" : "",
 		       request->attempt->option[WAIT] ? "Prefer: wait=1\r\n" : "",
 		       optional_header("Idempotency-Key", request->key).at,
-		       optional_header("Counterfoil-Retry-Of", request->retry_of).at,
-		       request->body.len, request->body.at);
+		       optional_header("Counterfoil-Retry-Of", request->retry_of).at, content.at);
 }
 
 static void inject_faults(struct sender *sender, const int *option)
@@ -250,6 +268,7 @@ static void send_attempt(void *argument)
 	*request = sender->next;
 	request->number = ++declared.request_count;
 	request->attempt = attempt;
+	request->run = client->run;
 	request->at = now();
 	if (attempt->option[CHANGE])
 		change_part(request, (enum part)((attempt->option[CHANGE] - 1) % PART_VERSION));
@@ -258,8 +277,10 @@ static void send_attempt(void *argument)
 	inject_faults(sender, attempt->option);
 	trace(client->name, "sends #%d with key '%.4s': %s %s", request->number, request->key.at,
 	      request->target.at, request->body.at);
-	client->connection = send_message(client, text_of("POST %s", request->target.at), rest,
-					  on_response, sender);
+	client->connection = send_message(
+		client,
+		text_of("POST %s", is_tool(request->action) ? TOOLS_PATH : request->target.at),
+		rest, on_response, sender);
 }
 
 static void start_sender(const struct line *line)
@@ -287,6 +308,7 @@ void declared_start(void)
 	declared = (struct declared_world){.has_api_keys = line->option[API_KEYS] && !is_run,
 					   .is_project = is_run,
 					   .records = line->option[RECORD] || is_run};
+	declared.has_tools = declared.has_api_keys && line->option[TOOLS];
 	gateway_set_up(&(struct gateway_setup){declared_configuration(), bank_accept, true});
 	gateway_start();
 	approvers_start();

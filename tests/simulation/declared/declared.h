@@ -23,11 +23,19 @@ enum {
 enum { THRESHOLD = 50, NEW_THRESHOLD = 10 }; /* of an approval, before and after NEW_POLICY */
 enum { SHOP_COUNT = 3, TOKEN_COUNT = 3, PERSON_COUNT = 7 };
 
-enum approval_condition { NO_APPROVAL, OVER_THRESHOLD, ALWAYS_BY_TWO_OPERATORS, ON_FIRST_USE };
+enum approval_condition {
+	NO_APPROVAL,
+	OVER_THRESHOLD,
+	ALWAYS_BY_TWO_OPERATORS,
+	ON_FIRST_USE,
+	ON_FIRST_USE_OR_OVER,
+	AFTER_NEW_POLICY,
+};
 
 struct declared_action {
 	struct endpoint route;
 	bool is_undeclared, has_outbox;
+	bool is_job;	/* the upstream returns 202, and the gateway polls */
 	int unique_ms;	/* of the business key, which is the shop and the item; 0: it has none */
 	bool is_global; /* its business key or lock */
 	bool opens_budget, spends_budget;
@@ -58,6 +66,7 @@ struct sent {
 	const struct line *attempt;
 	const struct declared_action *action;
 	int part[PART_COUNT];
+	int run;   /* of its client */
 	int owner; /* the gateway's account for it */
 	struct str key, target, body;
 	struct str retry_of; /* an operation; or empty */
@@ -83,7 +92,7 @@ struct sent {
 extern struct declared_world {
 	struct sent requests[LINES_MAX];
 	int request_count;
-	bool has_api_keys, is_project, records;
+	bool has_api_keys, has_tools, is_project, records;
 	int64_t policy_changed, outage_until;
 	int64_t gained, lost; /* by the wall clock's small steps forward, and by its steps back */
 	bool has_jumped;      /* so far forward that only a restarted gateway believes it */
@@ -98,6 +107,7 @@ extern struct declared_world {
 const struct endpoint *declared_route_named(struct str name); /* or NULL */
 bool script_is_declared(const struct script *script);
 const char *declared_configuration(void);
+bool is_tool(const struct declared_action *action);
 
 /* generate.c */
 
@@ -112,6 +122,18 @@ void declared_ask(struct client *client, struct str method_and_path, event_fn *o
 		  void *owner);
 /* The request whose effect the text names; or NULL. */
 struct sent *effect_in(struct str text);
+
+/* tools.c: the MCP form of requests and responses */
+
+#define TOOLS_PATH "/.counterfoil/mcp/bank"
+
+/* The last headers and the body of a tool call. */
+struct str tools_request(const struct sent *request);
+/* Reads the gateway's additions to a result, and returns the equivalent HTTP status. */
+int tools_read_response(struct sent *request, struct str body);
+/* The upstream's side. False: the message is a tool call. */
+bool tools_answer_handshake(struct socket *socket, struct str body);
+void tools_respond(struct socket *socket, struct str call, int status, const char *body);
 
 /* bank.c, the upstream */
 

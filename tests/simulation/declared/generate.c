@@ -1,21 +1,25 @@
 /* Generates scripts with declared rules. Each has one theme, so that its writes meet each other. */
 #include "declared.h"
 
-enum { THEME_ROUTES = 4, STEPS_MAX = 4, ATTEMPTS_MAX = 3 };
+enum { THEME_ROUTES = 4, STEPS_MAX = 4, ATTEMPTS_MAX = 3, PAYMENT_MS = 10 };
 
 static const struct theme {
 	const char *routes[THEME_ROUTES];
 	bool starts_with_payment, suits_run;
 } themes[] = {
 	{{"post", "send", "mail", "book"}},
+	{{"send", "send", "send", "post"}, .suits_run = true},
 	{{"post", "send", "charge", "charge"}},
 	{{"pay", "order", "bill", "ship"}, .suits_run = true},
 	{{"pay", "pay", "wire", "post"}, .suits_run = true},
 	{{"refund", "refund", "rebate", "credit"}, .starts_with_payment = true},
+	{{"refund", "refund", "refund", "rebate"}, .starts_with_payment = true},
 	{{"deploy", "revert", "scale", "promote"}},
+	{{"roll", "roll", "clear", "deploy"}},
 	{{"configure", "migrate", "configure", "revert"}},
 	{{"wire", "withdraw", "promote", "promote"}},
-	{{"grant", "invite", "grant", "withdraw"}},
+	{{"grant", "invite", "invite", "withdraw"}},
+	{{"export", "export", "publish", "wire"}},
 };
 
 /* An option is used by `scripts` percent of the scripts, in `lines` percent of their lines. */
@@ -28,6 +32,7 @@ static const struct frequency {
 	{SAME_ACCOUNT, LEVEL_CLIENT, 80, 80},
 	{API_KEYS, LEVEL_CLIENT, 60, 100},
 	{RECORD, LEVEL_CLIENT, 30, 100},
+	{TOOLS, LEVEL_CLIENT, 30, 100},
 	{SDK, LEVEL_CLIENT, 25, 70},
 	{TASK, LEVEL_CLIENT, 50, 100},
 	{ITEM, LEVEL_STEP, 50, 40, 2},
@@ -48,12 +53,12 @@ static const struct frequency {
 	{BACKOFF, LEVEL_ATTEMPT, 25, 20, 9000},
 	{LATENCY, LEVEL_ATTEMPT, 80, 60},
 	{RATE_LIMIT, LEVEL_ATTEMPT, 30, 35},
-	{FORBIDDEN, LEVEL_ATTEMPT, 25, 25},
+	{FORBIDDEN, LEVEL_ATTEMPT, 25, 25, 2},
 	{LOSE_REQUEST, LEVEL_ATTEMPT, 25, 30},
 	{LOSE_RESPONSE, LEVEL_ATTEMPT, 30, 35},
-	{FAIL_BEFORE, LEVEL_ATTEMPT, 15, 25, 5},
-	{FAIL_AFTER, LEVEL_ATTEMPT, 15, 25, 5},
-	{FAIL_EARLY, LEVEL_ATTEMPT, 20, 30, 5},
+	{FAIL_BEFORE, LEVEL_ATTEMPT, 15, 25, 6},
+	{FAIL_AFTER, LEVEL_ATTEMPT, 15, 25, 6},
+	{FAIL_EARLY, LEVEL_ATTEMPT, 20, 30, 6},
 	{OUTAGE, LEVEL_ATTEMPT, 20, 25, 4000},
 	{BAD_SEARCH, LEVEL_ATTEMPT, 30, 60},
 	{CRASH, LEVEL_ATTEMPT, 25, 15},
@@ -110,7 +115,8 @@ static struct line *add_line(struct generator *generator, enum level level)
 /* The amounts lie on both sides of the thresholds, and add up to a payment or to one more. */
 static void add_step(struct generator *generator, const char *route)
 {
-	static const int amounts[] = {THRESHOLD, THRESHOLD, THRESHOLD + 1, THRESHOLD + 1, 25, 100};
+	static const int amounts[] = {THRESHOLD, THRESHOLD, THRESHOLD + 1, THRESHOLD + 1, 25, 25,
+				      49,	 100};
 	struct line *step = add_line(generator, LEVEL_STEP);
 
 	step->route = declared_route_named(str_from(route));
@@ -125,7 +131,7 @@ static void add_payment(struct generator *generator)
 
 	add_step(generator, random_below(&generator->state, 2) ? "pay" : "charge");
 	step->option[AMOUNT] = 2 * THRESHOLD;
-	if (random_below(&generator->state, 3)) {
+	if (random_below(&generator->state, 5)) {
 		memset(step + 1, 0, ATTEMPTS_MAX * sizeof(*step));
 		generator->next = step + 1;
 	}
@@ -145,10 +151,15 @@ void declared_generate(uint64_t seed, struct script *out)
 	for (int i = 0; i < COUNT_OF(frequencies); i++)
 		generator.uses[i] = random_below(state, 100) < frequencies[i].scripts;
 	for (int client = 0; client < clients; client++) {
+		struct line *first;
+
 		add_line(&generator, LEVEL_CLIENT)->kind = is_run ? &run_client : &http_client;
-		if (theme->starts_with_payment && (!client || !random_below(state, 3)))
+		if (theme->starts_with_payment && (!client || !random_below(state, 8)))
 			add_payment(&generator);
-		for (int i = random_below(state, STEPS_MAX / clients); i >= 0; i--)
+		first = generator.next;
+		for (int i = random_below(state, STEPS_MAX / clients) + theme->starts_with_payment;
+		     i >= 0; i--)
 			add_step(&generator, theme->routes[random_below(state, 3) ? usual : other]);
+		first->option[PAUSE] += theme->starts_with_payment ? PAYMENT_MS : 0;
 	}
 }

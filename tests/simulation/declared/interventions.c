@@ -133,8 +133,11 @@ static void resolve(struct intervention *intervention, struct str operation)
 				     : STR("false");
 
 	if (effect)
-		verdict = text_of("true,\"response\":\"{\\\"id\\\":\\\"effect-%d\\\"}\"",
-				  effect->number);
+		verdict = text_of("true,\"response\":\"%s{\\\"id\\\":\\\"effect-%d\\\"}%s\"",
+				  is_tool(effect->action)
+					  ? "{\\\"content\\\":[],\\\"structuredContent\\\":"
+					  : "",
+				  effect->number, is_tool(effect->action) ? "}" : "");
 	command(intervention, "operations", "resolve",
 		text_of(",\"epoch\":%d,\"happened\":%s", number_after(operation, "\"epoch\":"),
 			verdict.at));

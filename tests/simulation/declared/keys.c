@@ -6,6 +6,7 @@
 enum { FOREVER_MS = INT32_MAX / 2, ROUNDING_MS = 2 };
 
 static const char twice[] = "15. An idempotency key has at most one effect";
+static const char unguarded[] = "15. A write without a key runs once while it is retained";
 static const char changed[] = "15. A changed key never executes or gets a success";
 static const char expired[] = "15. An expired key never gets a success";
 static const char altered[] = "15. A request arrives as it was sent";
@@ -101,16 +102,27 @@ static bool has_failed(const struct sent *request)
 	       str_equal(request->state, STR("cancelled"));
 }
 
+static bool is_intact(const struct sent *request, struct str message)
+{
+	struct str body = http_body(message);
+
+	if (is_tool(request->action))
+		return span_is(SPAN_AT(body, "params", "name"), request->action->route.name) &&
+		       str_equal(SPAN_AT(body, "params", "arguments"), request->body);
+	return str_starts_with(message, text_of("POST %s ", request->target.at)) &&
+	       str_equal(body, request->body) &&
+	       number_after(message, "X-Region: r") == request->part[PART_REGION] &&
+	       number_after(message, "acct_") == request->part[PART_TENANT] &&
+	       number_after(message, "Bearer account-") == request->client->account;
+}
+
 void check_key_arrival(const struct sent *request, struct str message)
 {
-	if (!str_starts_with(message, text_of("POST %s ", request->target.at)) ||
-	    !str_equal(http_body(message), request->body) ||
-	    number_after(message, "X-Region: r") != request->part[PART_REGION] ||
-	    number_after(message, "acct_") != request->part[PART_TENANT] ||
-	    number_after(message, "Bearer account-") != request->client->account)
+	if (!is_intact(request, message))
 		violate(altered, message);
 	if (is_unnamed(request) &&
-	    (request->arrivals || !str_equal(request->upstream_key, request->key)))
+	    (request->arrivals ||
+	     (!is_tool(request->action) && !str_equal(request->upstream_key, request->key))))
 		violate(not_direct, STR("it is resent, or has another key"));
 	check_unchanged(request, request->at);
 }
@@ -124,8 +136,36 @@ static bool is_renewed_retry(const struct sent *first, const struct sent *reques
 	       !(first->revealed && may_have_passed(first->revealed, RETENTION_MS));
 }
 
+/* A task counts identical writes, so only the first one of a run is certainly a repeat. */
+static bool is_restarted(const struct sent *first, const struct sent *request)
+{
+	for_each_sent (each) {
+		if (each != request && each->client == request->client &&
+		    each->run == request->run && has_same_content(each, request))
+			return false;
+	}
+	return request->client->has_task && first->client == request->client &&
+	       first->run < request->run;
+}
+
+static void check_keyless(const struct sent *request)
+{
+	if (request->key.len || request->action->is_undeclared || request->action->unique_ms)
+		return;
+	for_each_sent (each) {
+		int guarded_ms = RETENTION_MS + (is_restarted(each, request) ? TOMBSTONE_MS : 0);
+
+		if (each->executed && !each->key.len && !each->undone &&
+		    each->owner == request->owner && has_same_content(each, request) &&
+		    (each->client == request->client || !declared.is_project) &&
+		    !(each->revealed && may_have_passed(each->revealed, guarded_ms)))
+			violate(unguarded, text_of("it repeats #%d", each->number));
+	}
+}
+
 void check_key_effect(const struct sent *request)
 {
+	check_keyless(request);
 	if (request->executed)
 		violate(twice, text_of("#%d has executed before", request->number));
 	for_each_sent (each) {
@@ -159,6 +199,8 @@ void check_failures(void)
 		for_each_sent (each)
 			is_denied |=
 				has_failed(each) && str_equal(each->operation, effect->operation);
+		is_denied |= str_equal(effect->problem, STR("store-unavailable")) &&
+			     !effect->outcome.len;
 		if (is_denied || effect->cancelled || str_equal(effect->problem, STR("not-sent")))
 			violate(false_failure, text_of("#%d has executed", effect->number));
 	}
@@ -210,9 +252,10 @@ static void check_retained(const struct sent *request, int status)
 void check_response(const struct sent *request, int status)
 {
 	bool is_success =
-		status / 100 == 2 && (status != 202 || request->client->line->option[SDK]);
+		status / 100 == 2 &&
+		(status != 202 || (request->client->line->option[SDK] && !request->action->is_job));
 
-	if (is_success && !request->result)
+	if (is_success && !(request->result && request->result->executed))
 		violate(false_success, STR("the response names no effect"));
 	else if (is_unnamed(request) && is_success && request->result != request)
 		violate(not_direct, STR("it is replayed"));
@@ -220,5 +263,7 @@ void check_response(const struct sent *request, int status)
 		violate(not_direct, STR("it is held"));
 	else if (is_success)
 		check_result(request, request->result);
+	if (status == 403 && str_equal(request->state, STR("completed")))
+		violate(false_success, STR("a refused write is recorded as completed"));
 	check_retained(request, status);
 }

@@ -103,7 +103,7 @@ void check_rule_effect(const struct sent *request)
 
 void check_lock(const struct sent *request, int fence)
 {
-	if (request->action->lock && !fence)
+	if (request->action->lock && !fence && !is_tool(request->action))
 		violate(disorder, STR("it has no fencing token"));
 	for_each_sent (each) {
 		bool is_resend = request->action->route.deduplicates &&
@@ -113,7 +113,7 @@ void check_lock(const struct sent *request, int fence)
 			continue;
 		if (each->in_progress)
 			violate(overlap, text_of("#%d is in progress", each->number));
-		else if (each != request && each->fence >= fence)
+		else if (fence && each != request && each->fence >= fence)
 			violate(disorder, text_of("its fencing token is %d, but #%d had %d", fence,
 						  each->number, each->fence));
 	}
